@@ -16,7 +16,7 @@ comma   := ,
 SOURCES := find . -name '*.go' -not -path './.git/*' -type f
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test race fuzz bench bench-service bench-size bench-flood streams endure sim chaos lint fmt fmt-check generate generate-check vendor web-check check clean
+.PHONY: help build run test race fuzz bench bench-service bench-size bench-flood streams endure sim chaos handbook lint fmt fmt-check generate generate-check vendor web-check check clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
@@ -78,6 +78,9 @@ chaos: ## regions of hosts under one fault after another, or NEMESIS=kill,loss, 
 	@$(GO) test ./internal/chaos -run '^TestChaos$$' -count=1 -v -timeout 1h \
 		-chaos.nemesis '$(or $(NEMESIS),all)' -chaos.duration $(DURATION) $(if $(SEED),-chaos.seed $(SEED)) \
 		$(if $(CARTD),-chaos.cartd $(abspath $(CARTD)))
+
+handbook: ## do what the pages for operators say, as printed, with shoppers at work; ONLY=Backup/dump (bash, PostgreSQL)
+	@$(GO) test ./cmd/cartd -run '^TestHandbook$(ONLY)' -count=1 -v -parallel 12 -timeout 30m -handbook
 
 lint: ## run the linters of .golangci.yml
 	@$(LINTER) run ./...

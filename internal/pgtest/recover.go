@@ -11,6 +11,16 @@ import (
 // Dir returns the directory of the server, which has its data in "data", and where Run runs programs.
 func (s *Server) Dir() string { return s.dir }
 
+// Programs returns the folder of psql, pg_ctl and the like, or skips the test.
+func Programs(tb testing.TB) string {
+	tb.Helper()
+	dir, err := binaries()
+	if err != nil {
+		tb.Skip(err)
+	}
+	return dir
+}
+
 // Run runs one of the server's programs, such as pg_dump, as its user, and returns what it prints.
 func (s *Server) Run(tb testing.TB, program string, args ...string) string {
 	tb.Helper()

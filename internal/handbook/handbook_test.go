@@ -1,0 +1,72 @@
+//go:build unix
+
+package handbook
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// failures keeps what would have failed a test.
+type failures struct {
+	testing.TB
+	said []string
+}
+
+func (f *failures) Errorf(format string, args ...any) {
+	f.said = append(f.said, fmt.Sprintf(format, args...))
+}
+
+func (f *failures) want(parts ...string) {
+	f.Helper()
+	if !slices.EqualFunc(f.said, parts, strings.Contains) {
+		f.TB.Errorf("it failed with %q, not with %q", f.said, parts)
+	}
+	f.said = nil
+}
+
+func TestBlocksThatAreLeftOut(t *testing.T) {
+	f, p := &failures{TB: t}, Read(t, "testdata/page.md")
+	p.Covered(f, Scenario{Sections: []string{"Restart", "Gone"}})
+	f.want(`no section "Gone"`, `the commands of "Hosts"`)
+	o := newOperator(f, p, nil)
+	o.Section("Restart").Start("systemctl").Exits(1)
+	o.ranAll([]string{"Restart", "Hosts"})
+	f.want(`"Hosts" was not run`)
+}
+
+func TestPromises(t *testing.T) {
+	f := &failures{TB: t}
+	s := newOperator(f, Read(t, "testdata/page.md"), nil).Section("Restart")
+	s.Says("within 15 s", "5 s", "ssh")
+	f.want(`does not say "5 s"`, `does not say "ssh"`)
+	s.Shows("[::1]:80: away for\n  12ms: no route (again)", s.Block("away"))
+	f.want()
+	s.Shows("[::1]:80: back for 12ms: no route (again)", s.Block("away"), "no route")
+	f.want(`does not say "no route"`, "which is not in")
+}
+
+func TestShell(t *testing.T) {
+	Read(t, "testdata/page.md").Follow(t, Scenario{Sections: []string{"Restart", "Hosts"}, Run: func(t *testing.T, o *Operator) {
+		o.Start("echo $UNIT").Exits(1)
+		o.Start("false | true; true").Exits(1)
+		o.Set("UNIT", "cartd")
+		o.StandIn("systemctl", func(args ...string) error {
+			if args[0] == "stop" {
+				return nil
+			}
+			return errors.New(strings.Join(args, "+"))
+		})
+		if said := o.Section("Restart").Start("systemctl").Exits(1); said != "systemctl: start+cartd\n" {
+			t.Errorf("the stand-in said %q", said)
+		}
+		o.Section("Hosts").Start("ssh").Exits(255)
+		o.Host("one", "ZONE=a b")
+		if said := o.Section("Hosts").Run("ssh"); said != "hello\nhost-one a b\n" {
+			t.Errorf("the host said %q", said)
+		}
+	}})
+}

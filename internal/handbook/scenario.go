@@ -1,0 +1,121 @@
+//go:build unix
+
+package handbook
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// Scenario is something that happens to a shop, and what an operator does then.
+type Scenario struct {
+	Name     string
+	Sections []string // by heading: it runs all of their commands, and may run those of others
+	Run      func(t *testing.T, o *Operator)
+}
+
+// Covered fails the test for each block of commands that none of the scenarios answers for.
+func (p *Page) Covered(tb testing.TB, scenarios ...Scenario) {
+	tb.Helper()
+	var sections []string
+	for _, s := range scenarios {
+		sections = append(sections, s.Sections...)
+	}
+	for _, section := range sections {
+		if p.text[section] == "" {
+			tb.Errorf("%s has no section %q", p.path, section)
+		}
+	}
+	for _, b := range p.blocks {
+		if b.commands() && !slices.Contains(sections, b.section) {
+			tb.Errorf("%s:%d: no scenario runs the commands of %q", p.path, b.line, b.section)
+		}
+	}
+}
+
+// Follow runs a scenario, with the programs of some folders before those of the PATH.
+func (p *Page) Follow(t *testing.T, s Scenario, programs ...string) {
+	t.Helper()
+	o := newOperator(t, p, programs)
+	s.Run(t, o)
+	o.ranAll(s.Sections)
+}
+
+func (o *Operator) ranAll(sections []string) {
+	o.tb.Helper()
+	for _, b := range o.page.blocks {
+		if b.commands() && slices.Contains(sections, b.section) && !o.ran[b] {
+			o.tb.Errorf("%s:%d: this block of %q was not run", o.page.path, b.line, b.section)
+		}
+	}
+}
+
+// Section is a section of the page in the hands of an operator. Its blocks are named by a part of their text that no
+// other one has.
+type Section struct {
+	o       *Operator
+	heading string
+}
+
+// Section returns the section under a heading.
+func (o *Operator) Section(heading string) Section { return Section{o, heading} }
+
+// Says fails the test unless the section has each phrase.
+func (s Section) Says(phrases ...string) {
+	s.o.tb.Helper()
+	s.o.page.Says(s.o.tb, s.heading, phrases...)
+}
+
+// Shows fails the test unless the section prints each message, and output [Has] it.
+func (s Section) Shows(output string, messages ...string) {
+	s.o.tb.Helper()
+	s.Says(messages...)
+	for _, message := range messages {
+		if !Has(output, message) {
+			s.o.tb.Errorf("%s, %q prints %q, which is not in:\n%s", s.o.page.path, s.heading, message, output)
+		}
+	}
+}
+
+// Block returns the text of a block that is no commands: output, or settings.
+func (s Section) Block(part string) string {
+	s.o.tb.Helper()
+	return s.find(part, false).text
+}
+
+// Run runs a block of commands, none of which may fail, and returns what they print.
+func (s Section) Run(part string) string {
+	s.o.tb.Helper()
+	return s.Start(part).Succeeds()
+}
+
+// Start starts a block of commands. SQL goes to the database of CARTD_DATABASE_URL.
+func (s Section) Start(part string) *Job {
+	s.o.tb.Helper()
+	b := s.find(part, true)
+	s.o.ran[b] = true
+	if b.language == "sql" {
+		return s.o.Start(fmt.Sprintf("psql -X -v ON_ERROR_STOP=1 \"$CARTD_DATABASE_URL\" <<'SQL'\n%sSQL", b.text))
+	}
+	return s.o.Start(b.text)
+}
+
+// Inline starts a command that the section has in its text, between backticks.
+func (s Section) Inline(command string) *Job {
+	s.o.tb.Helper()
+	s.Says("`" + command + "`")
+	return s.o.Start(command)
+}
+
+func (s Section) find(part string, commands bool) block {
+	s.o.tb.Helper()
+	found := slices.DeleteFunc(slices.Clone(s.o.page.blocks), func(b block) bool {
+		return b.section != s.heading || b.commands() != commands || !strings.Contains(b.text, part)
+	})
+	if len(found) != 1 {
+		s.o.tb.Fatalf("%s, %q has %d blocks with %q, not one", s.o.page.path, s.heading, len(found), part)
+	}
+	return found[0]
+}
