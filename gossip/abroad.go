@@ -38,6 +38,9 @@ type RegionStatus struct {
 	Repairing  int `json:"repairing"`   // of these, those that this node is being compared with
 	OwedStates int `json:"owed_states"` // whole carts that they are to get
 
+	Unfilled int  `json:"unfilled"` // slots that were never compared with it
+	Divided  bool `json:"divided"`  // its bridges tell of different processes: it is cut in two, or two regions have its name
+
 	Crossings Crossings `json:"crossings"`
 	Repairs   Counters  `json:"repairs"` // of the processes there, since the start
 }
@@ -46,10 +49,14 @@ type RegionStatus struct {
 func (c *Core) regionStatus(now, wall time.Time) []RegionStatus {
 	all := make([]RegionStatus, 0, len(c.regions))
 	for _, r := range c.regions {
+		if r.forgotten() {
+			continue
+		}
+		unfilled := c.unfilled(r)
 		s := RegionStatus{
 			Region: r.name, Reachable: r.reachable(), Since: r.since, Bridges: []LinkStatus{},
 			Sites: len(r.placement.sites), Processes: len(r.remotes), Crossings: r.crossings,
-			Repairs: r.past,
+			Repairs: r.past, Unfilled: unfilled.len(), Divided: r.divided(),
 		}
 		if r.via != nil {
 			s.Via = r.via.who.Name

@@ -15,10 +15,11 @@ const (
 // fetch is a question to the peers, which not all have answered yet.
 type fetch struct {
 	request  uint64
+	slot     int
 	deadline time.Time
 	waiting  []uint64 // start ids of the peers that have not answered
 	payloads [][]byte
-	lost     bool // a member cannot be asked, or went away without an answer
+	lost     bool // somebody who has to answer cannot be asked, or went away without an answer
 	answer   func(payloads [][]byte, complete bool)
 }
 
@@ -34,12 +35,13 @@ func (a answers) call() {
 // Fetch asks all live peers for the durable state of a cart, as far as they have it in memory, and calls
 // answer with what came: once, after Fetch has returned, from any goroutine, when all have answered, or
 // after 150 ms. It is complete if every member has answered. Where this region is lacking something of the cart, or may
-// be, who leads the cart's slot in each other region is asked, too, as far as it can be reached, for 400 ms.
+// be, who leads the cart's slot in each other region is asked, too, for 400 ms. One that cannot be reached is left
+// out, unless this region is still being filled by it.
 func (c *Core) Fetch(id [16]byte, lacking bool, answer func(payloads [][]byte, complete bool)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.requests++
-	f := &fetch{request: c.requests, deadline: c.o.Now().Add(fetchWait), answer: answer}
+	f := &fetch{request: c.requests, slot: SlotOf(id), deadline: c.o.Now().Add(fetchWait), answer: answer}
 	it := item{kind: kindFetch, id: id, n: f.request}
 	encoded := it.encode()
 	for _, p := range c.peers {
@@ -51,16 +53,48 @@ func (c *Core) Fetch(id [16]byte, lacking bool, answer func(payloads [][]byte, c
 			f.lost = true
 		}
 	}
-	for _, p := range c.askAbroad(SlotOf(id), lacking) {
-		f.waiting = append(f.waiting, p.start)
-		f.deadline = c.o.Now().Add(fetchWaitAbroad)
-		c.ask(p, it)
-	}
+	c.askAbroad(f, it, lacking)
 	if len(f.waiting) == 0 {
 		c.o.Spawn(0, func(context.Context) { answers{f}.call() })
 		return
 	}
 	c.fetches = append(c.fetches, f)
+}
+
+// askAbroad asks the other regions that may have what this one lacks. The mutex is held.
+func (c *Core) askAbroad(f *fetch, it item, lacking bool) {
+	for _, r := range c.regions {
+		var leader *peer
+		if r.reachable() {
+			leader = r.placement.leader(f.slot)
+		}
+		switch needed := c.needs(f, r); {
+		case leader == nil || !leader.up:
+			f.lost = f.lost || needed
+		case lacking || needed || c.mayLack(leader, f.slot):
+			f.waiting = append(f.waiting, leader.start)
+			f.deadline = c.o.Now().Add(fetchWaitAbroad)
+			c.ask(leader, it)
+		}
+	}
+}
+
+// needs reports whether a fetch is not complete without the answer of a region. The mutex is held.
+func (c *Core) needs(f *fetch, r *region) bool {
+	unfilled := c.unfilled(r)
+	return unfilled.has(f.slot)
+}
+
+// answerFetch answers a fetch from another region, whose database this one's carts are not in. Who cannot tell is silent:
+// an answer without a cart says that there is none.
+func (c *Core) answerFetch(ctx context.Context, p *peer, it *item) {
+	payload, err := c.o.Carts.Durable(ctx, it.id)
+	if err != nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.ask(p, item{kind: kindFetched, id: it.id, n: it.n, m: flag(payload != nil), body: payload})
 }
 
 // maxReloads is how many fetches of a peer wait for a file. More are not answered in time anyway.
@@ -125,7 +159,11 @@ func (c *Core) fetched(p *peer, it *item, over answers) answers {
 			c.fetches = slices.Delete(c.fetches, i, i+1)
 			over = append(over, f)
 		}
-		break
+		return over
+	}
+	// A large cart is late on a narrow way each time that it is asked for: the next request is to find it here.
+	if id, payload := it.id, it.body; p.region != nil && it.m == 1 && c.placement.own.has(SlotOf(id)) {
+		c.o.Spawn(0, func(context.Context) { c.o.Carts.Arrive(p.region.name, true, id, payload) })
 	}
 	return over
 }
@@ -146,7 +184,7 @@ func (c *Core) unasked(p *peer) (over answers) {
 		if !f.strike(p.start) {
 			return false
 		}
-		f.lost = f.lost || p.region == nil // a region serves without the others
+		f.lost = f.lost || p.region == nil || c.needs(f, p.region)
 		if len(f.waiting) > 0 {
 			return false
 		}

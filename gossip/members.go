@@ -8,7 +8,6 @@ import (
 	"log"
 	"log/slog"
 	"math/rand/v2"
-	"net"
 	"net/netip"
 	"slices"
 	"sync"
@@ -41,9 +40,10 @@ type members struct {
 	self    Member
 	others  map[string]Member // those alive, by name
 	rejoin  *Rejoin
-	list    *memberlist.Memberlist // nil before start and after stop
-	again   time.Time              // when this process is to tell of itself again; zero if it is not
-	stopped bool                   // it leaves, or has left
+	seeds   map[string]map[string]attempt // of each that was tried, by the addresses that it stands for
+	list    *memberlist.Memberlist        // nil before start and after stop
+	again   time.Time                     // when this process is to tell of itself again; zero if it is not
+	stopped bool                          // it leaves, or has left
 
 	telling chan struct{} // has one while this process tells of itself
 }
@@ -64,15 +64,23 @@ func newMembers(o Options, refused *refusals) (*members, error) {
 		ring:    ring,
 		self:    o.Member,
 		others:  make(map[string]Member),
+		seeds:   make(map[string]map[string]attempt),
 	}, err
 }
 
 // open opens the gossip port, behind the gate, and returns the address that others reach it at.
 func (m *members) open(ctx context.Context) (addr netip.AddrPort, err error) {
-	if m.transport, err = openTransport(ctx, m.o, m.gate, m.refused); err != nil {
+	if m.transport, err = openTransport(ctx, m.o, m.gate, m.refused, m.active); err != nil {
 		return addr, err
 	}
 	return m.transport.address, nil
+}
+
+// active reports whether this process is.
+func (m *members) active() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.self.State == Active
 }
 
 // port names the gossip port, as ListenError does.
@@ -319,46 +327,6 @@ func (m *members) rejoinUntil(ctx context.Context) {
 	}
 }
 
-// join joins what stands behind an address, which may be a name of many, but for those that are alive.
-func (m *members) join(ctx context.Context, addr string) {
-	resolved, err := resolve(ctx, addr)
-	if err != nil {
-		m.o.Logger.Warn("gossip: address to join", "addr", addr, "error", err)
-		return
-	}
-	for _, r := range resolved {
-		m.mu.Lock()
-		missing, list := m.rejoin.Missing(r.String()), m.list
-		m.mu.Unlock()
-		if !missing || list == nil {
-			continue
-		}
-		if _, err := list.Join([]string{r.String()}); err != nil {
-			m.o.Logger.Debug("gossip: join", "addr", r.String(), "error", err)
-		}
-	}
-}
-
-// resolve returns the addresses of host:port.
-func resolve(ctx context.Context, addr string) (resolved []netip.AddrPort, err error) {
-	if a, err := netip.ParseAddrPort(addr); err == nil {
-		return []netip.AddrPort{a}, nil
-	}
-	host, service, err := net.SplitHostPort(addr)
-	if err != nil {
-		return nil, err
-	}
-	port, err := net.DefaultResolver.LookupPort(ctx, "tcp", service)
-	if err != nil {
-		return nil, err
-	}
-	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-	for _, ip := range ips {
-		resolved = append(resolved, netip.AddrPortFrom(ip.Unmap(), uint16(port)))
-	}
-	return resolved, err
-}
-
 // memberlist calls the methods below with its locks held: they do nothing that could wait for it.
 
 // NodeMeta returns the metadata of this process.
@@ -438,11 +406,7 @@ func (m *members) NotifyLeave(n *memberlist.Node) {
 		return
 	}
 	delete(m.others, n.Name)
-	if other.State == Draining {
-		m.rejoin.Left(other.GossipAddr)
-	} else {
-		m.rejoin.Lost(other.GossipAddr, time.Now())
-	}
+	m.rejoin.Lost(other.GossipAddr, time.Now()) // who left in order may come back, too, with seeds that name nobody any more
 	m.o.Logger.Info("gossip: member left or failed", "peer", other.Name, "region", other.Region, "zone", other.Zone)
 	m.signal()
 }

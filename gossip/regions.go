@@ -26,6 +26,11 @@ type region struct {
 	broken  uint64
 	settles time.Time // until then, this node does not know whether its region lacks something of it
 
+	standing
+	reviewAt    time.Time
+	behind      bool    // this node may lack something of it, as it told its peers
+	peersBehind []*peer // those that told so
+
 	roster    roster    // as the first way told last
 	placement placement // the sites and the owners of slots there
 	remotes   []*peer   // the processes there, by start id
@@ -53,6 +58,11 @@ func regionHash(name string) uint64 { return hashAddr(name) }
 // reachable reports whether there is a way.
 func (r *region) reachable() bool { return len(r.ways) > 0 }
 
+// divided reports whether this node has links with bridges of the region that know nothing of each other.
+func (r *region) divided() bool {
+	return slices.ContainsFunc(r.ways, func(w way) bool { return w.via.abroad && w.word.roster.apart(r.roster) })
+}
+
 // link returns this node's own link with the region, or nil.
 func (r *region) link() *peer {
 	if len(r.ways) > 0 && r.ways[0].via.abroad {
@@ -74,35 +84,40 @@ func (c *Core) region(hash uint64) *region {
 // meetRegion returns another region by its name, which may be a new one. It is nil where there are so many that no
 // more are told apart. The mutex is held.
 func (c *Core) meetRegion(name string) *region {
-	i, found := slices.BinarySearchFunc(c.regions, name, func(r *region, name string) int { return cmp.Compare(r.name, name) })
-	if found {
-		return c.regions[i]
-	}
-	if len(c.regions) == maxRegions {
-		return nil
+	if r := c.region(regionHash(name)); r != nil || !c.roomForRegion() {
+		return r
 	}
 	r := &region{name: name, hash: regionHash(name), since: c.o.Now()}
-	c.regions = slices.Insert(c.regions, i, r)
+	c.regions = append(c.regions, r)
+	slices.SortFunc(c.regions, func(a, b *region) int { return cmp.Compare(a.name, b.name) })
 	return r
 }
 
-// takeRegion takes what a peer tells of a region: a bridge of that region, or one of this node's.
+// takeRegion takes what a peer tells of a region. A bridge of another region is a way to its own alone.
 func (c *Core) takeRegion(p *peer, it *item) {
 	w, _ := decodeWord(it) // it is valid
+	leads := len(w.roster.sites) > 0
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var r *region
-	if w.region != c.o.Self.Region && (!p.abroad || w.region == p.who.Region) {
+	if w.region != c.o.Self.Region && (!p.abroad || !leads || w.region == p.who.Region) {
 		r = c.meetRegion(w.region)
 	}
 	switch {
 	case r == nil:
 		c.refusedCrossings++
-	case len(w.roster.sites) == 0:
+		return
+	case !leads:
 		c.dropWay(r, p)
 	case p.up:
 		c.addWay(r, way{via: p, word: w})
 	}
+	if p.abroad {
+		c.learn(r, &standing{turn: w.standing.turn})
+		return
+	}
+	c.learn(r, &w.standing)
+	r.hearBehind(p, w.behind)
 }
 
 // addWay notes a way, which may be known. The mutex is held.
@@ -210,35 +225,45 @@ func (c *Core) follow(r *region) {
 	}
 }
 
-// tellRegions tells the peers of this region which others this node reaches, and bridges of these of this one. The
+// tellRegions tells the peers of this region what this node knows of the others, and bridges of these of this one. The
 // mutex is held.
 func (c *Core) tellRegions(now time.Time) {
+	for _, r := range c.regions {
+		c.review(r, now)
+	}
 	if now.Before(c.wordAt) {
 		return
 	}
 	c.wordAt = now.Add(tellRegionsEvery)
 	if c.bridge {
-		c.tellAll(c.abroad, &word{region: c.o.Self.Region, roster: c.roster()})
+		c.tellAll(c.abroad, &word{region: c.o.Self.Region, roster: c.roster()}, func(*peer) bool { return true })
 	}
 	for _, r := range c.regions {
-		link := r.link()
-		if link == nil && !r.told {
-			continue
-		}
-		r.told = link != nil
-		w := word{region: r.name, losses: r.broken}
-		if r.told {
-			w.roster = r.ways[0].word.roster
-		}
-		c.tellAll(c.peers, &w)
+		c.tellOf(r)
 	}
 }
 
-func (c *Core) tellAll(peers []*peer, w *word) {
+// tellOf tells all but a region itself of it, each as much as it understands. The mutex is held.
+func (c *Core) tellOf(r *region) {
+	w, linked := word{region: r.name, losses: r.broken}, r.link() != nil
+	if linked {
+		w.roster = r.ways[0].word.roster
+	}
+	if linked || r.told {
+		c.tellAll(c.peers, &w, func(p *peer) bool { return p.wire < wireStanding })
+	}
+	r.told = linked
+	w.standing, w.behind = r.standing, r.behind
+	hears := func(p *peer) bool { return p.wire >= wireStanding && p.who.Region != r.name }
+	c.tellAll(c.peers, &w, hears)
+	c.tellAll(c.abroad, &word{region: r.name, standing: standing{turn: r.turn}}, hears)
+}
+
+func (c *Core) tellAll(peers []*peer, w *word, hears func(*peer) bool) {
 	it := w.item()
 	encoded := it.encode()
 	for _, p := range peers {
-		if p.up {
+		if p.up && hears(p) {
 			c.offer(p, entry{encoded: encoded}, time.Time{})
 		}
 	}

@@ -61,7 +61,7 @@ func (r *Rejoin) Alive(addr string) {
 	r.pause = rejoinEvery
 }
 
-// Left tells that a process that was alive has gone for good, as it said.
+// Left tells that a process that was alive has gone, and is not to be looked for.
 func (r *Rejoin) Left(addr string) {
 	if r.alive[addr]--; r.alive[addr] <= 0 {
 		delete(r.alive, addr)

@@ -163,25 +163,6 @@ func (c *Core) partners(yield func(*peer) bool) {
 	}
 }
 
-// askAbroad returns those processes that are to be asked for a cart, too, since they may have what this region lacks:
-// who leads its slot in each region that this one is not in sync with, or in all where it is known to be lacking
-// something. The mutex is held.
-func (c *Core) askAbroad(slot int, lacking bool) (leaders []*peer) {
-	now := c.o.Now()
-	for _, r := range c.regions {
-		if !r.reachable() {
-			continue
-		}
-		p := r.placement.leader(slot)
-		switch {
-		case p == nil || !p.up:
-		case lacking, p.both.has(slot) && p.needsSync, !p.both.has(slot) && now.Before(r.settles):
-			leaders = append(leaders, p)
-		}
-	}
-	return leaders
-}
-
 // compareAnyway reports whether a session with a remote peer is due, though there is no reason for one. One of both
 // sides opens it. The mutex is held.
 func (c *Core) compareAnyway(p *peer, now time.Time) bool {
@@ -208,15 +189,4 @@ func (c *Core) sendState(p *peer, it item, held func(holder uint64)) {
 	k := &ticket{peer: p, link: p.link, size: len(it.body)}
 	p.unheld += k.size
 	c.sendRemote(p, it, c.addTicket(k))
-}
-
-// answerFetch answers a fetch from another region, whose database this one's carts are not in.
-func (c *Core) answerFetch(ctx context.Context, p *peer, it *item) {
-	reply := item{kind: kindFetched, id: it.id, n: it.n}
-	if payload, err := c.o.Carts.Durable(ctx, it.id); err == nil && payload != nil {
-		reply.m, reply.body = 1, payload
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.ask(p, reply)
 }

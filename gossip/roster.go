@@ -23,15 +23,22 @@ type seat struct {
 	start uint64 // of the process there; 0 if there is none just now
 }
 
-// word is what a process tells of a region: a bridge of the regions that it reaches to its own region, and of its own
-// region to bridges of others.
+// word is what a process tells of a region: of all others to its peers, and as a bridge of its own region to bridges of
+// others.
 type word struct {
 	region string
 	// losses changes when something may have been lost on the way to the region.
 	losses uint64
 	// roster has no sites where the region cannot be reached this way.
 	roster roster
+
+	// From wireStanding on:
+	standing standing
+	behind   bool // the process may lack something of the region
 }
+
+// wireStanding is the version of the frames from which on words tell of the standing of regions.
+const wireStanding = 2
 
 func (w *word) item() item {
 	b := appendString(nil, w.region)
@@ -41,6 +48,10 @@ func (w *word) item() item {
 		b = appendUint(b, s.hash)
 		b = appendString(b, s.zone)
 		b = appendUint(b, s.start)
+	}
+	if s := &w.standing; *s != (standing{}) || w.behind {
+		b = appendBool(appendUint(b, s.turn), s.reached)
+		b = appendBool(s.filled.append(b), w.behind)
 	}
 	return item{kind: kindRegion, m: w.losses, body: b}
 }
@@ -74,12 +85,25 @@ func decodeWord(it *item) (word, error) {
 	if len(slices.Compact(starts)) < live {
 		r.fail("a process at two sites")
 	}
+	if len(r.b) > 0 {
+		w.standing = standing{turn: r.uint(), reached: r.bool(), filled: r.slots()}
+		w.behind = r.bool()
+	}
 	r.end()
 	return w, r.err
 }
 
 func (r roster) equal(other roster) bool {
 	return r.replicas == other.replicas && slices.Equal(r.sites, other.sites)
+}
+
+// apart reports whether two rosters have processes, and none in common.
+func (r roster) apart(other roster) bool {
+	taken := func(s seat) bool { return s.start != 0 }
+	shared := func(s seat) bool {
+		return taken(s) && slices.ContainsFunc(other.sites, func(o seat) bool { return o.start == s.start })
+	}
+	return slices.ContainsFunc(r.sites, taken) && slices.ContainsFunc(other.sites, taken) && !slices.ContainsFunc(r.sites, shared)
 }
 
 // roster returns that of this node's region, as this node knows it. The mutex is held.

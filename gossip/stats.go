@@ -12,6 +12,8 @@ type Status struct {
 
 	// RefusedCrossings are items from peers about regions that are not known, or that these may not tell of.
 	RefusedCrossings uint64 `json:"refused_crossings"`
+	// Forgotten are the names of regions that nobody misses any more; Regions has none of them.
+	Forgotten []string `json:"forgotten,omitempty"`
 }
 
 // PlacementStatus is what there is to see of the slots, as this node knows them, and of the requests for carts that
@@ -107,7 +109,7 @@ func (c *Core) Status() Status {
 	defer c.mu.Unlock()
 	now, wall := c.o.Now(), c.o.Wall()
 	s := Status{Links: make([]LinkStatus, 0, len(c.peers)), Bridge: c.bridge, Regions: c.regionStatus(now, wall), Counters: c.forgotten}
-	s.RefusedCrossings = c.refusedCrossings
+	s.RefusedCrossings, s.Forgotten = c.refusedCrossings, c.forgottenRegions()
 	s.Placement = PlacementStatus{
 		Sites: len(c.placement.sites),
 		Own:   c.placement.own.len(),

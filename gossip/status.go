@@ -9,13 +9,14 @@ import (
 // NodeStatus is what there is to see of a node.
 type NodeStatus struct {
 	Self        Member             `json:"self"`
-	Members     []Member           `json:"members"`             // the others of the region, as far as memberlist takes them for alive
-	WANAddr     string             `json:"wan_addr,omitempty"`  // host:port of the memberlist of all regions; empty without
-	WAN         []Member           `json:"wan,omitempty"`       // the others there, with their addresses there
-	Strays      []string           `json:"strays,omitempty"`    // names of those there that say they are of this region, and have not been in it for 3 minutes
-	Connections []ConnectionStatus `json:"connections"`         // by start id of the peer
-	Refused     map[string]uint64  `json:"refused"`             // what came from the network and was refused, by reason
-	RefusedAt   time.Time          `json:"refused_at,omitzero"` // the last of it
+	Members     []Member           `json:"members"`               // the others of the region, as far as memberlist takes them for alive
+	WANAddr     string             `json:"wan_addr,omitempty"`    // host:port of the memberlist of all regions; empty without
+	WAN         []Member           `json:"wan,omitempty"`         // the others there, with their addresses there
+	Strays      []string           `json:"strays,omitempty"`      // names of those there that say they are of this region, and have not been in it for 3 minutes
+	StaleSeeds  bool               `json:"stale_seeds,omitempty"` // no node of another region answers at the addresses of JoinWAN
+	Connections []ConnectionStatus `json:"connections"`           // by start id of the peer
+	Refused     map[string]uint64  `json:"refused"`               // what came from the network and was refused, by reason
+	RefusedAt   time.Time          `json:"refused_at,omitzero"`   // the last of it
 	Core        Status             `json:"core"`
 }
 
@@ -45,7 +46,7 @@ func (n *Node) Status() NodeStatus {
 	if n.wan != nil {
 		var self Member
 		self, s.WAN = n.wan.pool.all()
-		s.WANAddr, s.Strays = self.GossipAddr, n.wan.strays.names()
+		s.WANAddr, s.Strays, s.StaleSeeds = self.GossipAddr, n.wan.strays.names(), n.wan.pool.staleSeeds()
 		if s.Self.Bridge = self.Bridge; self.Bridge {
 			expected = slices.Concat(expected, BridgesAbroad(self, s.WAN))
 		}

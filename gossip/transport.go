@@ -16,6 +16,12 @@ import (
 // maxStreams is the number of streams that may be at their first message.
 const maxStreams = 32
 
+// keyRefusedMark is all that an active node answers to a stream under another key; no message of memberlist begins so.
+// Without it a node with an old key could not tell its region from one that is down.
+const keyRefusedMark = 253
+
+var errKeyRefused = errors.New("the cluster key is refused")
+
 // transport is the gossip port: the datagrams and the streams of memberlist. Nothing reaches
 // memberlist that was not encrypted with a key and under the label of the cluster, so that what it
 // allocates, decodes and logs, peers alone decide. It decrypts again what was found good here.
@@ -23,6 +29,7 @@ type transport struct {
 	network Network
 	gate    *gate
 	refused *refusals
+	active  func() bool    // reports whether this process is
 	address netip.AddrPort // to advertise
 
 	udp     PacketConn
@@ -42,7 +49,7 @@ type transport struct {
 var _ memberlist.NodeAwareTransport = (*transport)(nil)
 
 // openTransport opens the gossip port of the options, behind the gate.
-func openTransport(ctx context.Context, o Options, gate *gate, refused *refusals) (*transport, error) {
+func openTransport(ctx context.Context, o Options, gate *gate, refused *refusals, active func() bool) (*transport, error) {
 	tcp, udp, err := listenBoth(ctx, o.Network, o.GossipListen)
 	if err != nil {
 		return nil, err
@@ -55,6 +62,7 @@ func openTransport(ctx context.Context, o Options, gate *gate, refused *refusals
 		network: o.Network,
 		gate:    gate,
 		refused: refused,
+		active:  active,
 		address: address,
 		udp:     udp,
 		tcp:     tcp,
@@ -116,6 +124,9 @@ func (t *transport) accept(conn net.Conn) {
 			if t.ctx.Err() == nil {
 				t.refused.add(refusalOf(err), conn.RemoteAddr().String(), err)
 			}
+			if errors.Is(err, errKey) && t.active() {
+				_, _ = s.Write([]byte{keyRefusedMark}) // who sent it may be gone
+			}
 			_ = s.Close()
 			return
 		}
@@ -154,6 +165,9 @@ func (s *stream) Read(b []byte) (n int, err error) {
 		s.unread = s.unread[n:]
 	case s.left > 0:
 		n, err = s.Conn.Read(b[:min(len(b), s.left)])
+		if s.left == maxStream && n > 0 && b[0] == keyRefusedMark {
+			return 0, errKeyRefused
+		}
 		s.left -= n
 	default:
 		err = io.EOF

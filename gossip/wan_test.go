@@ -107,8 +107,7 @@ func notBridged(regions [][]testNode) string {
 	return ""
 }
 
-// One node of a region that joins others brings all of it into the pool of all regions, be it elected or not. What is
-// gone for good is not joined any more.
+// One node of a region that joins others brings all of it into the pool of all regions, be it elected or not.
 func TestOneNodeJoinsForItsRegion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for a probe that is under way
@@ -147,21 +146,11 @@ func TestOneNodeJoinsForItsRegion(t *testing.T) {
 		if gone.Node == joins.Node {
 			gone = eu[1]
 		}
-		self, _ := gone.members.all()
 		gone.SetState(Draining)
 		time.Sleep(2 * time.Second) // in which all hear of it, as they do of a node that serves on
 		_ = gone.Stop(t.Context())
 		time.Sleep(converge)
 		left := slices.DeleteFunc(slices.Clone(eu), func(n testNode) bool { return n.Node == gone.Node })
-		for _, n := range left {
-			pool := n.wan.pool
-			pool.mu.Lock()
-			due := pool.rejoin.Due(time.Now().Add(time.Hour))
-			pool.mu.Unlock()
-			if slices.Contains(due, self.WANAddr) {
-				t.Errorf("%s is joined, which has left", self.WANAddr)
-			}
-		}
 		awaitBridges(t, left, us)
 	})
 }

@@ -1,0 +1,84 @@
+package gossip
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// A region whose seeds name nobody any more is told so, and is found again after it was stopped in order.
+func TestRegionWithStaleSeedsIsRestarted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for a probe that is under way
+		network := newMemoryNetwork()
+		startAt := func(host, region string, join, joinWAN []string) testNode {
+			n := start(t, Options{Network: network.host(host), Member: Member{Region: region}, Join: join, WANListen: "0.0.0.0:7948", JoinWAN: joinWAN})
+			time.Sleep(converge)
+			return n
+		}
+		stop := func(n testNode) {
+			n.SetState(Draining)
+			time.Sleep(2 * time.Second)
+			_ = n.Stop(t.Context())
+			time.Sleep(5 * converge)
+		}
+		seeds := []string{"10.0.1.1:7948", "10.0.2.1:7948"}
+		first, us := startAt("10.0.1.1", "eu", nil, nil), startAt("10.0.2.1", "us", nil, seeds)
+		eu := startAt("10.0.1.2", "eu", []string{"10.0.1.1:7946"}, nil)
+		expect(t, "stale, while a seed runs", us.Status().StaleSeeds, false)
+		stop(first)
+		expect(t, "stale", us.Status().StaleSeeds, true)
+		expect(t, "stale, without seeds", eu.Status().StaleSeeds, false)
+
+		stop(us)
+		awaitBridges(t, []testNode{eu}, []testNode{startAt("10.0.2.1", "us", nil, seeds)})
+		expect(t, "a node without seeds is found by its region", linked(startAt("10.0.1.1", "eu", nil, nil), eu), true)
+	})
+}
+
+func TestNodesWithARemovedKeyAreTold(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for a probe that is under way
+		network, removed := newMemoryNetwork(), GenerateKey()
+		seeds := []string{"10.0.0.1:7946", "10.0.0.2:7946", "10.0.0.3:7946", "10.0.0.4:7946"}
+		startAt := func(host string, key Key, state MemberState) testNode {
+			return start(t, Options{Network: network.host(host), Keys: ring(key), Member: Member{State: state}, Join: seeds})
+		}
+		good := startAt("10.0.0.1", testKey, Active)
+		late := []testNode{startAt("10.0.0.2", removed, Joining), startAt("10.0.0.3", removed, Joining)}
+		for _, wait := range []time.Duration{time.Second, converge} {
+			time.Sleep(wait)
+			expect(t, "the node that serves is refused by", good.RefusedBy(), nil)
+			for _, n := range late {
+				expect(t, "refused by", n.RefusedBy(), seeds[:1])
+			}
+		}
+		expect(t, "the right key", late[0].SetKeys(ring(testKey)), nil)
+		time.Sleep(2 * rejoinEvery)
+		expect(t, "with the right key, refused by", late[0].RefusedBy(), nil)
+		_ = good.Close()
+		time.Sleep(2 * rejoinEvery)
+		expect(t, "when nobody else serves, refused by", late[1].RefusedBy(), nil)
+	})
+}
+
+// Bridges that see both regions of one name need not wait until these have noticed.
+func TestNameThatIsTakenTwice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := newMemoryNetwork()
+		us := bridges(startRegions(t, network, "eu", "us")[1])
+		expectDivided := func(want bool) {
+			t.Helper()
+			time.Sleep(converge)
+			for _, n := range us {
+				expect(t, "divided", slices.ContainsFunc(n.Status().Core.Regions, func(r RegionStatus) bool { return r.Divided }), want)
+			}
+		}
+		expectDivided(false)
+		twin := startIn(t, network, "eu", 3, 1)
+		expectDivided(true)
+		_ = twin.Close()
+		expectDivided(false)
+	})
+}
