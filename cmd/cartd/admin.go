@@ -85,7 +85,7 @@ func (c *adminConfig) ask(ctx context.Context) []reading {
 func fetchStatus(ctx context.Context, address string) (z *status, raw []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
-	code, raw, err := getAdmin(ctx, address, "/debug/cluster")
+	code, raw, err := callAdmin(ctx, http.MethodGet, address, "/debug/cluster")
 	switch {
 	case err != nil:
 		return nil, nil, fmt.Errorf("%s: %w", address, err)
@@ -99,9 +99,9 @@ func fetchStatus(ctx context.Context, address string) (z *status, raw []byte, er
 	return z, raw, nil
 }
 
-// getAdmin asks the operators' listener at an address.
-func getAdmin(ctx context.Context, address, path string) (code int, body []byte, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)
+// callAdmin asks the operators' listener at an address.
+func callAdmin(ctx context.Context, method, address, path string) (code int, body []byte, err error) {
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+address+path, nil)
 	if err != nil {
 		return 0, nil, err
 	}

@@ -68,7 +68,7 @@ func (c *healthConfig) ask(ctx context.Context, address string) error {
 	if c.live {
 		path = "/livez"
 	}
-	code, body, err := getAdmin(ctx, address, path)
+	code, body, err := callAdmin(ctx, http.MethodGet, address, path)
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("no answer within %v", c.timeout)

@@ -154,6 +154,8 @@ func (e emitter) region(r *regionStatus, bridge bool) {
 	}
 	e.gauge(mRegionLag, r.Lag, r.Region)
 	e.histogram(mRegionAge, r.lags, r.Region)
+	e.gauge(mRegionUnfilled, float64(r.Unfilled), r.Region)
+	e.gauge(mRegionDivided, truth(r.Divided), r.Region)
 	e.gauge(mRegionNeedSync, float64(r.NeedSync), r.Region)
 	e.counter(mRegionRepairs, float64(r.Repairs.RepairsEqual), r.Region, "equal")
 	e.counter(mRegionRepairs, float64(r.Repairs.RepairsDone), r.Region, "repaired")
@@ -261,6 +263,8 @@ var (
 	mRegionRoundTrip = describe("region_round_trip_seconds", "Last round trip to another region, by the fastest link of this node, a bridge.", "region")
 	mRegionLag       = describe("region_lag_seconds", "Greatest age of what arrived from another region in the last 10 to 20 s, by the clocks there.", "region")
 	mRegionAge       = describe("region_arrival_age_seconds", "Ages of what arrived from another region, by the clocks there.", "region")
+	mRegionUnfilled  = describe("region_unfilled_slots", "Slots that were never compared with another region: carts of them that are not here are asked for there.", "region")
+	mRegionDivided   = describe("region_divided", "Whether two groups of nodes that know nothing of each other say that they are that region.", "region")
 	mRegionNeedSync  = describe("region_need_sync", "Processes of another region that are to be compared with this one, since something may have been lost.", "region")
 	mRegionClock     = describe("region_clock_offset_seconds", "How far the clocks of another region are ahead of those of this one, by that which is furthest off of the bridges that this node, a bridge, has links with.", "region")
 	mRegionRepairs   = describe("region_repair_sessions_total", "Comparisons with processes of another region that ended, by what they found.", "region", "outcome")

@@ -337,6 +337,9 @@ func (n *node) join(ctx context.Context) {
 
 // mayBeActive reports whether a node that has waited for so long may be counted on by others.
 func (n *node) mayBeActive(waited time.Duration) bool {
+	if len(n.region.RefusedBy()) > 0 {
+		return false
+	}
 	core := n.region.Core()
 	met := len(n.config.cluster.join) == 0 || core.Peers() > 0 || waited > meetTimeout
 	late := waited > joinTimeout
@@ -537,6 +540,7 @@ func (n *node) adminHandler() http.Handler {
 		e.SetIndent("", "  ")
 		_ = e.Encode(n.status()) // who asked may be gone
 	})
+	mux.HandleFunc("DELETE /regions/{name}", n.serveForget)
 	mux.Handle("GET /metrics", promhttp.HandlerFor(n.metrics, promhttp.HandlerOpts{ErrorLog: slog.NewLogLogger(n.log.Handler(), slog.LevelError)}))
 	mux.Handle("GET /debug/pprof/", profiles())
 	return mux
@@ -571,7 +575,11 @@ func (n *node) ready() (checks map[string]string, ready bool) {
 	checks["joining"], checks["clock"] = "ok", "ok"
 	if n.joining.Load() {
 		fail("joining", "finding out what this node lacks")
+		if by := n.region.RefusedBy(); len(by) > 0 {
+			fail("joining", fmt.Sprintf("its cluster key is refused by %s: give it the keys of the other nodes", by[0]))
+		}
 	}
+	checks["filling"] = cmp.Or(howFar(core.Filling()...), "ok")
 	if offset, bad := core.ClockSkew(); bad {
 		fail("clock", fmt.Sprintf("that of this node is off by %s, as most others say", inWords(offset.Abs())))
 	}

@@ -104,6 +104,21 @@ func TestJudge(t *testing.T) {
 			"a cart that the database refuses", func(z *status) { z.Store.RefusedCarts, z.Store.RefusedBy = 1, "MJmv: not this one" }, atRisk,
 			"refused: by the database, which takes the rest: 1 carts; MJmv: not this one",
 		},
+		{"a region is forgotten, and still a seed", func(z *status) {
+			z.WANSeeds, z.WANSeedsStale, z.ForgottenRegions = 1, true, []string{"us"}
+		}, fine, ""},
+		{
+			"old seeds", func(z *status) { regions(z); z.WANSeedsStale = true }, fine,
+			"seeds: no node of another region answers at the addresses of --join-wan: after a restart of all nodes the regions may not meet again",
+		},
+		{
+			"being filled", func(z *status) { regions(z).Unfilled = 96 }, fine,
+			"filling: 4000 of 4096 slots compared with us: carts that are not here are asked for there",
+		},
+		{
+			"a name taken twice", func(z *status) { regions(z).Divided = true }, atRisk,
+			"region: two groups of nodes say they are us: it is cut in two, or two regions have one name",
+		},
 		{"files of their own", func(z *status) { z.Store.Kind = "sqlite" }, fine, ""},
 		{
 			"files of their own, and the others are lost", func(z *status) { z.Store.Kind = "sqlite"; lose(z, 2) }, refusing,

@@ -39,6 +39,9 @@ type status struct {
 	Regions    []regionStatus `json:"regions,omitempty"`     // the others
 	Abroad     int            `json:"abroad"`                // processes there that can hold a write at present
 
+	WANSeedsStale    bool     `json:"wan_seeds_stale,omitempty"`   // no node of another region answers at the addresses of --join-wan
+	ForgottenRegions []string `json:"forgotten_regions,omitempty"` // that nobody misses any more
+
 	Streams int64                 `json:"streams"`         // of events, that clients have open here
 	Files   map[string]fileStatus `json:"files,omitempty"` // that are read again when they change, by their flags
 
@@ -83,6 +86,9 @@ type regionStatus struct {
 	Repairs     gossip.Counters  `json:"repairs"` // with the processes there
 
 	Lag float64 `json:"lag_seconds"` // the greatest age of what arrived from there in the last 10 to 20 s
+
+	Unfilled int  `json:"unfilled_slots"` // that were never compared with it
+	Divided  bool `json:"divided"`        // its bridges tell of different processes
 
 	lags cart.Latencies // since the start
 }
@@ -330,6 +336,7 @@ func (z *status) cluster(s gossip.NodeStatus, needed int) {
 		}
 	}
 	z.WANAddress, z.WANStrays = s.WANAddr, s.Strays
+	z.WANSeedsStale, z.ForgottenRegions = s.StaleSeeds, s.Core.Forgotten
 	for _, m := range s.WAN {
 		z.WANMembers = append(z.WANMembers, memberStatusOf(m))
 	}
@@ -337,7 +344,7 @@ func (z *status) cluster(s gossip.NodeStatus, needed int) {
 		region := regionStatus{
 			Region: r.Region, Reachable: r.Reachable, Since: z.at(r.Since), Via: r.Via, RoundTrip: r.RoundTrip.Seconds(),
 			Sites: r.Sites, Processes: r.Processes, NeedSync: r.NeedSync, Repairing: r.Repairing, OwedStates: r.OwedStates,
-			Crossings: r.Crossings, Repairs: r.Repairs, Bridges: []linkStatus{},
+			Crossings: r.Crossings, Repairs: r.Repairs, Unfilled: r.Unfilled, Divided: r.Divided, Bridges: []linkStatus{},
 		}
 		region.Crossings.LastDropped = z.at(r.Crossings.LastDropped)
 		for _, l := range r.Bridges {

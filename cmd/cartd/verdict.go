@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/gossip"
 )
 
 // level is how well a node keeps the promise that no acknowledged write is lost and that writes are taken.
@@ -66,7 +67,9 @@ func judge(z *status) []finding {
 	}
 	all.links(z)
 	all.slots(z)
+	all.pool(z)
 	all.regions(z)
+	all.filling(z)
 	all.clock(z)
 	all.refusals(z)
 	all.files(z)
@@ -219,15 +222,40 @@ func (all *findings) slots(z *status) {
 	}
 }
 
-// regions judges how other regions are reached, and how far behind they are.
-func (all *findings) regions(z *status) {
-	if len(z.Regions) == 0 && z.WANSeeds > 0 {
+// pool judges how regions find each other. Old seeds are mended by a rolling restart, so they must not hold one up.
+func (all *findings) pool(z *status) {
+	if z.WANSeedsStale && z.Abroad > 0 {
+		all.add(fine, "seeds", "no node of another region answers at the addresses of --join-wan: after a restart of all nodes the regions may not meet again")
+	}
+	if len(z.Regions)+len(z.ForgottenRegions) == 0 && z.WANSeeds > 0 {
 		all.add(atRisk, "regions", "no other one is known: no node answers at the addresses of --join-wan, or none of another region")
 	}
 	if len(z.WANStrays) > 0 {
 		all.add(atRisk, "regions", "nodes that say they are of %s, and are not linked within it, such as %s: %d; "+
 			"it is cut in two, or two regions have one name", z.Node.Region, shortName(z.WANStrays[0]), len(z.WANStrays))
 	}
+	for _, r := range z.Regions {
+		if r.Divided {
+			all.add(atRisk, "region", "two groups of nodes say they are %s: it is cut in two, or two regions have one name", r.Region)
+		}
+	}
+}
+
+// filling tells how far the first comparison with each other region is.
+func (all *findings) filling(z *status) {
+	for _, r := range z.Regions {
+		switch far := howFar(gossip.Filling{Region: r.Region, Compared: gossip.Slots - r.Unfilled}); {
+		case r.Unfilled == 0:
+		case r.Reachable:
+			all.add(fine, "filling", "%s: carts that are not here are asked for there", far)
+		default:
+			all.add(atRisk, "filling", "%s: carts that are not here are answered 503", far)
+		}
+	}
+}
+
+// regions judges how other regions are reached, and how far behind they are.
+func (all *findings) regions(z *status) {
 	for i := range z.Regions {
 		r := &z.Regions[i]
 		if !r.Reachable {

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"cartd/gossip"
+)
+
+func regionsCommand(environ []string) *cobra.Command {
+	var c adminConfig
+	forget := &cobra.Command{
+		Use:   "forget NAME",
+		Short: "Stop missing a region that is lost for good",
+		Long: "Tell the nodes that a region which cannot be reached will not come back: status and alerts stop telling of it, and\n" +
+			"nothing waits for it. One node is enough; it tells the others, of all regions. No cart is deleted, and a region\n" +
+			"that comes back all the same is known again.\n\n" +
+			"Exit code 1: the region can be reached, or is not known, or no node answers.",
+		Args: usageArgs(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := fromEnvironment(cmd, environ); err != nil {
+				return usageError{err}
+			}
+			if err := c.check(); err != nil {
+				return usageError{err}
+			}
+			if err := forgetRegion(cmd.Context(), c.ask(cmd.Context()), args[0]); err != nil {
+				return err
+			}
+			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is forgotten; it is known again as soon as it is reached\n", args[0])
+			return err
+		},
+	}
+	c.addressFlag(forget.Flags())
+	cmd := &cobra.Command{
+		Use:   "regions",
+		Short: "Tell the nodes about other regions",
+		Args:  usageArgs(cobra.NoArgs),
+		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(forget)
+	return cmd
+}
+
+// forgetRegion has the nodes that know a region forget it, unless one of them reaches it. Those that do not answer are no
+// obstacle: they may be the lost ones.
+func forgetRegion(ctx context.Context, readings []reading, name string) error {
+	up := answers(readings)
+	if len(up) == 0 {
+		return failures(readings)
+	}
+	var names, knowing []string
+	for _, r := range up {
+		known := slices.Clone(r.status.ForgottenRegions)
+		for _, other := range r.status.Regions {
+			if other.Region == name && other.Reachable {
+				return fmt.Errorf("%s can be reached from %s: stop its nodes first", name, r.address)
+			}
+			known = append(known, other.Region)
+		}
+		if names = append(names, known...); slices.Contains(known, name) {
+			knowing = append(knowing, r.address)
+		}
+	}
+	if len(knowing) == 0 {
+		return fmt.Errorf("no region %s is known beside that of the nodes%s", name, didYouMean("", name, names))
+	}
+	var errs []error
+	for _, address := range knowing {
+		if err := forgetAt(ctx, address, name); err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", address, err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func forgetAt(ctx context.Context, address, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
+	defer cancel()
+	code, body, err := callAdmin(ctx, http.MethodDelete, address, "/regions/"+name)
+	switch {
+	case err != nil, code == http.StatusNoContent:
+		return err
+	case code == http.StatusNotFound:
+		return errors.New("its version cannot forget a region: it does when it is upgraded")
+	}
+	return fmt.Errorf("%d %q", code, strings.TrimSpace(string(body)))
+}
+
+// serveForget answers DELETE /regions/{name}. No page can have an operator's browser send that, as it could a POST.
+func (n *node) serveForget(w http.ResponseWriter, r *http.Request) {
+	err := gossip.ErrUnknownRegion
+	if n.serving.Load() && n.region != nil {
+		err = n.region.Core().Forget(r.PathValue("name"))
+	}
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusConflict)
+		return
+	}
+	w.WriteHeader(http.StatusNoContent)
+}
+
+// howFar tells how far a region is filled by others.
+func howFar(all ...gossip.Filling) string {
+	var said []string
+	for _, f := range all {
+		said = append(said, fmt.Sprintf("%d of %d slots compared with %s", f.Compared, gossip.Slots, f.Region))
+	}
+	return strings.Join(said, ", ")
+}
