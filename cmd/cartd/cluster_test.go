@@ -63,10 +63,16 @@ func newClusterWith(t testing.TB, key string, size int, url string, args ...stri
 		n := c.launch()
 		c.nodes = append(c.nodes, n)
 	}
-	for _, n := range c.nodes {
-		await(t, "all nodes are linked and ready", func() bool { return n.status().Linked == size-1 && n.readyStatus() == http.StatusOK })
-	}
+	c.awaitLinked()
 	return c
+}
+
+// awaitLinked returns when all nodes are ready, and linked with each other and nobody else.
+func (c *cluster) awaitLinked() {
+	c.t.Helper()
+	for _, n := range c.nodes {
+		await(c.t, "all nodes are linked and ready", func() bool { return n.status().Linked == len(c.nodes)-1 && n.readyStatus() == http.StatusOK })
+	}
 }
 
 // launch starts a node that joins those that are there.

@@ -14,6 +14,9 @@ import (
 // envPrefix is what the variables of all settings begin with.
 const envPrefix = "CARTD_"
 
+// forceFlag skips a check, for one command. It has no variable, which would go on skipping it.
+const forceFlag = "force"
+
 // fromEnvironment sets each flag that was not given from its variable: --data-dir from
 // CARTD_DATA_DIR. A CARTD_ variable that no flag goes by is an error: most likely it is misspelt. One
 // that only a flag of another command goes by is none: the commands run in one environment. Neither is one that
@@ -27,7 +30,7 @@ func fromEnvironment(cmd *cobra.Command, environ []string) error {
 	new(healthConfig).flags(others)
 	others.VisitAll(func(f *pflag.Flag) { known[variableOf(f)] = nil })
 	flags.VisitAll(func(f *pflag.Flag) {
-		if f.Name != "help" {
+		if f.Name != "help" && f.Name != forceFlag {
 			known[variableOf(f)] = f
 		}
 	})

@@ -145,16 +145,19 @@ type keysStep struct {
 
 func keysStepCommand(environ []string, s keysStep) *cobra.Command {
 	var admin adminConfig
+	var force bool
 	cmd := &cobra.Command{
 		Use:   s.name + " FILE FINGERPRINT",
 		Short: s.short,
 		Args:  usageArgs(cobra.ExactArgs(2)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := fromEnvironment(cmd, environ); err != nil {
+			if force { // nothing stands in its way, not even a misspelt variable
+				admin.addresses = nil
+			} else if err := fromEnvironment(cmd, environ); err != nil {
 				return usageError{err}
 			}
 			fingerprint, err := gossip.ParseFingerprint(args[1])
-			if err == nil && cmd.Flags().Changed("admin") {
+			if err == nil && len(admin.addresses) > 0 {
 				err = admin.check()
 			}
 			if err != nil {
@@ -167,7 +170,7 @@ func keysStepCommand(environ []string, s keysStep) *cobra.Command {
 			if err := s.edit(f, fingerprint); err != nil {
 				return err
 			}
-			if cmd.Flags().Changed("admin") {
+			if len(admin.addresses) > 0 {
 				holders, err := keyHolders(cmd.Context(), admin)
 				if err == nil {
 					err = s.can(holders, fingerprint)
@@ -185,6 +188,7 @@ func keysStepCommand(environ []string, s keysStep) *cobra.Command {
 	}
 	cmd.Flags().StringSliceVar(&admin.addresses, "admin", nil,
 		"ask these nodes first, by the addresses of their operators' listeners, and refuse the step where it is too early; may be repeated")
+	cmd.Flags().BoolVar(&force, forceFlag, false, "ask no node, whatever --admin and the environment say: for a key that has leaked")
 	return cmd
 }
 
@@ -194,7 +198,8 @@ func keysStatusCommand(environ []string) *cobra.Command {
 		Use:   "status",
 		Short: "Show which node has which keys, and what the next step can be",
 		Long: "Show which node has which keys, and say what the next step can be. The exit code is 0 when there is one or none\n" +
-			"is needed, 1 when it has to wait. A node knows the members that are alive: where some are not, ask again later.",
+			"is needed, 1 when it has to wait. A node knows the nodes of all regions that are alive: where some are not, ask again\n" +
+			"later. A region that cannot be reached is waited for.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := fromEnvironment(cmd, environ); err != nil {
@@ -204,11 +209,11 @@ func keysStatusCommand(environ []string) *cobra.Command {
 				return usageError{err}
 			}
 			holders, err := keyHolders(cmd.Context(), admin)
-			if err != nil {
-				return err
-			}
 			for _, h := range holders {
 				fmt.Fprintf(cmd.OutOrStdout(), "%s  %s\n", h.node, strings.Join(h.keys, " "))
+			}
+			if err != nil {
+				return err
 			}
 			says, err := nextStep(holders)
 			if err != nil {

@@ -257,6 +257,75 @@ func TestKeysAsksNodes(t *testing.T) {
 	asks(1, "connection refused", "status", "--admin", "127.0.0.1:1")
 }
 
+// TestKeysOfAllRegions: a step that this region is ready for waits for the nodes of the others, seen or not.
+func TestKeysOfAllRegions(t *testing.T) {
+	old, fresh := gossip.GenerateKey(), gossip.GenerateKey()
+	one, two := old.Fingerprint().String(), fresh.Fingerprint().String()
+	us := memberStatus{StartID: "b", Region: "us", GossipAddress: "10.1.0.1:7948", Keys: []string{two, one}}
+	cut := func(z *status) { z.WANMembers, z.Regions[0].Reachable = nil, false }
+	all := []string{"status", "use", "remove"}
+	for name, tt := range map[string]struct {
+		change  func(*status)
+		askUS   bool
+		refused []string
+		says    string
+	}{
+		"ready":             {change: func(*status) {}},
+		"lacks the key":     {func(z *status) { z.WANMembers[0].Keys = []string{one} }, false, all, "node us/10.1.0.1:7948"},
+		"uses the old key":  {func(z *status) { z.WANMembers[0].Keys = []string{one, two} }, false, []string{"status", "remove"}, "node us/10.1.0.1:7948"},
+		"stale news":        {change: func(z *status) { z.WANMembers[0].Keys = []string{one} }, askUS: true},
+		"an old link":       {func(z *status) { z.Regions[0].Bridges = []linkStatus{{Up: true, Key: one}} }, false, []string{"remove"}, "links of node"},
+		"cut off":           {cut, false, all, "region us cannot be reached"},
+		"cut off and asked": {change: cut, askUS: true},
+		"partly seen":       {func(z *status) { z.Regions[0].Processes = 2 }, false, all, "region us has 2 nodes, and the keys of 1 are known"},
+		"never met":         {func(z *status) { z.WANMembers, z.Regions = nil, nil }, false, all, "has met no region"},
+		"just started":      {func(z *status) { z.Node.State = "joining" }, false, all, "has not met its region"},
+	} {
+		z := &status{
+			Node:     &memberStatus{StartID: "a", Region: "eu", GossipAddress: "10.0.0.1:7946", Keys: []string{two, one}},
+			WANSeeds: 1, WANMembers: []memberStatus{us}, Regions: []regionStatus{{Region: "us", Reachable: true, Processes: 1}},
+		}
+		tt.change(z)
+		admin := nodesSay(t, z)
+		if tt.askUS {
+			admin += "," + nodesSay(t, &status{Node: &us})
+		}
+		path := keyFileOf(t, fresh.Text()+"\n"+old.Text())
+		for _, args := range [][]string{{"status"}, {"use", path, two}, {"remove", path, one}} {
+			code, _, stderr := cli(t, "", slices.Concat([]string{"keys"}, args, []string{"--admin", admin})...)
+			if refused := slices.Contains(tt.refused, args[0]); refused && (code != 1 || !strings.Contains(stderr, tt.says)) || !refused && code != 0 {
+				t.Errorf("%s: %s: exit code %d: %s", name, args[0], code, stderr)
+			}
+		}
+	}
+}
+
+// TestKeysByForce: nothing in the environment holds up a step that is forced, and nothing there forces one.
+func TestKeysByForce(t *testing.T) {
+	old, fresh := gossip.GenerateKey(), gossip.GenerateKey()
+	against := "CARTD_ADMIN=" + nodesSay(t, &status{Node: &memberStatus{Keys: []string{old.Fingerprint().String()}}})
+	for _, tt := range []struct {
+		flags, environ []string
+		code           int
+	}{
+		{nil, []string{against}, 1},
+		{nil, []string{against, "CARTD_FORCE=true"}, 2},
+		{nil, []string{"CARTD_ADMIN="}, 0},
+		{[]string{"--admin="}, []string{against}, 0},
+		{[]string{"--force"}, []string{against}, 0},
+		{[]string{"--force"}, []string{"CARTD_ADMIN=nonsense", "CARTD_AMDIN=too"}, 0},
+	} {
+		path := keyFileOf(t, fresh.Text()+"\n"+old.Text())
+		for step, key := range map[string]gossip.Key{"use": fresh, "remove": old} {
+			var out bytes.Buffer
+			args := append([]string{"keys", step, path, key.Fingerprint().String()}, tt.flags...)
+			if code := run(t.Context(), args, tt.environ, &out, &out); code != tt.code {
+				t.Errorf("%s %v with %v: exit code %d: %s", step, tt.flags, tt.environ, code, &out)
+			}
+		}
+	}
+}
+
 // TestKeyWatch: a node gets the keys of its file, and keeps them while that is no good.
 func TestKeyWatch(t *testing.T) {
 	old, fresh := gossip.GenerateKey(), gossip.GenerateKey()

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,20 +13,20 @@ import (
 
 // keyHolder is a node and the fingerprints of its keys, of the one in use first.
 type keyHolder struct {
-	node  string // its gossip address
-	keys  []string
-	links []string // keys that its links were proven with, where the node was asked
+	node   string // its gossip address; of a node that only the pool of all regions tells of, as REGION/ADDRESS
+	region string
+	keys   []string
+	links  []string // keys that its links were proven with, where the node was asked
 }
 
 // uses reports whether the node uses a key.
 func (h keyHolder) uses(key string) bool { return len(h.keys) > 0 && h.keys[0] == key }
 
-// keyHolders asks nodes who has which keys. A node says it of itself and of the members that it knows; what a
-// node says of itself counts.
+// keyHolders asks nodes who has which keys, in all regions. Where they know of nodes whose keys they cannot tell, it returns the
+// others and errWait.
 func keyHolders(ctx context.Context, c adminConfig) ([]keyHolder, error) {
-	var itself, told []memberStatus
-	links := make(map[string][]string) // by name
-	for _, r := range c.ask(ctx) {
+	readings := c.ask(ctx)
+	for _, r := range readings {
 		if r.err != nil {
 			return nil, r.err
 		}
@@ -35,24 +36,81 @@ func keyHolders(ctx context.Context, c adminConfig) ([]keyHolder, error) {
 		if f := r.status.Files[keyFileFlag]; f.LastError != "" {
 			return nil, fmt.Errorf("the file of cluster keys at %s is no good: %s", r.address, f.LastError)
 		}
-		itself = append(itself, *r.status.Node)
-		for _, l := range r.status.Links {
-			if l.Up {
-				links[r.status.Node.Name] = append(links[r.status.Node.Name], l.Key)
-			}
-		}
-		told = append(told, r.status.Members...)
 	}
-	var holders []keyHolder
+	holders := holdersIn(readings)
+	for _, r := range readings {
+		if why := unseen(r, readings, holders); why != "" {
+			return holders, fmt.Errorf("%w: %s", errWait, why)
+		}
+	}
+	return holders, nil
+}
+
+// holdersIn returns each node that some nodes tell of, by the freshest word: its own, that of its region, that of the others.
+func holdersIn(readings []reading) (holders []keyHolder) {
 	known := make(map[string]bool)
-	for _, m := range append(itself, told...) {
-		if !known[m.Name] {
-			known[m.Name] = true
-			holders = append(holders, keyHolder{m.GossipAddress, m.Keys, links[m.Name]})
+	add := func(m memberStatus, node string, links []string) {
+		if id := cmp.Or(m.StartID, m.Name); !known[id] {
+			known[id] = true
+			holders = append(holders, keyHolder{node, m.Region, m.Keys, links})
+		}
+	}
+	for _, r := range readings {
+		add(*r.status.Node, r.status.Node.GossipAddress, linkKeys(r.status))
+	}
+	for _, r := range readings {
+		for _, m := range r.status.Members {
+			add(m, m.GossipAddress, nil)
+		}
+	}
+	for _, r := range readings {
+		for _, m := range r.status.WANMembers {
+			add(m, m.Region+"/"+m.GossipAddress, nil)
 		}
 	}
 	slices.SortFunc(holders, func(a, b keyHolder) int { return strings.Compare(a.node, b.node) })
-	return holders, nil
+	return holders
+}
+
+// linkKeys returns the keys that the links of a node were proven with, those with other regions too.
+func linkKeys(z *status) (keys []string) {
+	links := slices.Clone(z.Links)
+	for _, r := range z.Regions {
+		links = append(links, r.Bridges...)
+	}
+	for _, l := range links {
+		if l.Up {
+			keys = append(keys, l.Key)
+		}
+	}
+	return keys
+}
+
+// unseen says which nodes may be missing among the holders, by what one of those that were asked knows, or returns nothing.
+func unseen(r reading, asked []reading, holders []keyHolder) string {
+	z := r.status
+	if z.Node.State == stateName(gossip.Joining) && len(z.Members) == 0 {
+		return fmt.Sprintf("the node at %s has not met its region yet", r.address)
+	}
+	if z.WANSeeds > 0 && len(z.Regions) == 0 {
+		return fmt.Sprintf("the node at %s has met no region of its --join-wan, and their keys are unknown", r.address)
+	}
+	for _, region := range z.Regions {
+		seen := 0
+		for _, h := range holders {
+			if h.region == region.Region {
+				seen++
+			}
+		}
+		switch {
+		case slices.ContainsFunc(asked, func(r reading) bool { return r.status.Node.Region == region.Region }): // it speaks for itself
+		case !region.Reachable:
+			return fmt.Sprintf("region %s cannot be reached, and its keys are unknown", region.Region)
+		case seen < region.Processes:
+			return fmt.Sprintf("region %s has %d nodes, and the keys of %d are known: name one of them in --admin", region.Region, region.Processes, seen)
+		}
+	}
+	return ""
 }
 
 // nodesThat names the nodes that something is true of, or returns nothing.
