@@ -177,6 +177,7 @@ linters:
           allow:
             - $gostd
             - cartd/gossip
+            - cartd/internal/handbook$
             - github.com/hashicorp/memberlist
             - github.com/vmihailenco/msgpack/v5
             - go.uber.org/goleak

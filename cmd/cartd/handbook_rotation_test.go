@@ -133,6 +133,7 @@ func rotateInTwoRegions(t *testing.T, o *handbook.Operator) {
 
 	us.killAll()
 	awaitAnswer(t, waits, "cartd keys status", 1, "region us cannot be reached, and its keys are unknown")
+	o.Start("until cartd regions forget us; do sleep 1; done; until cartd keys status; do sleep 1; done").Succeeds()
 }
 
 const refusedGossip = `cartd_gossip_refused_total{reason="gossip-key"}`

@@ -279,6 +279,7 @@ func TestKeysOfAllRegions(t *testing.T) {
 		"cut off and asked": {change: cut, askUS: true},
 		"partly seen":       {func(z *status) { z.Regions[0].Processes = 2 }, false, all, "region us has 2 nodes, and the keys of 1 are known"},
 		"never met":         {func(z *status) { z.WANMembers, z.Regions = nil, nil }, false, all, "has met no region"},
+		"forgotten":         {change: func(z *status) { z.WANMembers, z.Regions, z.ForgottenRegions = nil, nil, []string{"us"} }},
 		"just started":      {func(z *status) { z.Node.State = "joining" }, false, all, "has not met its region"},
 	} {
 		z := &status{

@@ -92,7 +92,7 @@ func unseen(r reading, asked []reading, holders []keyHolder) string {
 	if z.Node.State == stateName(gossip.Joining) && len(z.Members) == 0 {
 		return fmt.Sprintf("the node at %s has not met its region yet", r.address)
 	}
-	if z.WANSeeds > 0 && len(z.Regions) == 0 {
+	if z.WANSeeds > 0 && len(z.Regions)+len(z.ForgottenRegions) == 0 {
 		return fmt.Sprintf("the node at %s has met no region of its --join-wan, and their keys are unknown", r.address)
 	}
 	for _, region := range z.Regions {
