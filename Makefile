@@ -16,7 +16,7 @@ comma   := ,
 SOURCES := find . -name '*.go' -not -path './.git/*' -type f
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test race fuzz bench bench-service bench-size bench-flood streams endure sim chaos handbook lint fmt fmt-check generate generate-check vendor web-check check clean
+.PHONY: help build run test race fuzz bench bench-service bench-size bench-flood bench-narrow streams endure sim chaos handbook lint fmt fmt-check generate generate-check vendor web-check check clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
@@ -62,6 +62,9 @@ bench-flood: ROUNDS = 20
 bench-flood: DURATION ?= 2s
 bench-flood: ## what a client notices while another one floods the node, in ROUNDS (20) rounds of DURATION (2s) without and with it (Linux)
 	@$(GO) test -run '^$$' -bench '^BenchmarkFlood$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
+
+bench-narrow: ## a third region joins two with 10,000 carts over 2 Mbit/s and 100 ms (PostgreSQL)
+	@$(GO) test -run '^$$' -bench '^BenchmarkNarrowWay$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.rounds 1
 
 streams: ## memory of a node with 10,000 idle streams of events, and with 5,000 slow connections (Linux)
 	@$(GO) test ./cmd/cartd -run '^Test(IdleStreams|SlowConnections)$$' -count=1 -v
