@@ -2,59 +2,21 @@ package chaos
 
 import (
 	"context"
-	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
-	"strings"
 	"time"
+
+	"cartd/internal/wallclock"
 )
 
-// What this file has sets the clock on the wall of a process, and of no other. The kernel has one for all, so the program
-// is built with another time.Now, which adds what a file says. The time that passes is left as it is.
-
-// errNoClock says that a program cannot be had whose clock can be set.
-var errNoClock = errors.New("no clock can be set")
-
-// readsClock is where time.Now reads the clocks of the machine.
-var readsClock = regexp.MustCompile(`(?m)^func Now\(\) Time \{\n\t(\w+), \w+, \w+ := \w+\(\)\n`)
-
-// buildClocked builds cartd with a clock that can be set. The package time is made of that of the toolchain.
+// buildClocked builds cartd with a clock that can be set.
 func buildClocked(ctx context.Context, sources, dir string) (binary string, err error) {
 	if sources == "" {
-		return "", fmt.Errorf("%w in a program that is built: -chaos.cartd has to name the folder of its sources", errNoClock)
+		return "", fmt.Errorf("%w in a program that is built: -chaos.cartd has to name the folder of its sources", wallclock.ErrUnsupported)
 	}
-	root, err := exec.CommandContext(ctx, "go", "env", "GOROOT").Output()
+	overlay, err := wallclock.Overlay(ctx, dir)
 	if err != nil {
-		return "", err
-	}
-	folder := filepath.Join(strings.TrimSpace(string(root)), "src", "time")
-	original := filepath.Join(folder, "time.go")
-	source, err := os.ReadFile(original)
-	if err != nil {
-		return "", err
-	}
-	if len(readsClock.FindAll(source, -1)) != 1 {
-		return "", fmt.Errorf("%w: this toolchain has another time.Now than those known here", errNoClock)
-	}
-	patched := filepath.Join(dir, "time.go")
-	if err := os.WriteFile(patched, readsClock.ReplaceAll(source, []byte("$0\t$1 += ahead()\n")), 0o600); err != nil {
-		return "", err
-	}
-	added, err := filepath.Abs(filepath.Join("testdata", "ahead.go"))
-	if err != nil {
-		return "", err
-	}
-	list, err := json.Marshal(map[string]any{"Replace": map[string]string{original: patched, filepath.Join(folder, "ahead.go"): added}})
-	if err != nil {
-		return "", err
-	}
-	overlay := filepath.Join(dir, "overlay.json")
-	if err := os.WriteFile(overlay, list, 0o600); err != nil {
 		return "", err
 	}
 	binary = filepath.Join(dir, "cartd-clocked")
@@ -65,7 +27,7 @@ func buildClocked(ctx context.Context, sources, dir string) (binary string, err 
 func (c *cluster) useClocks(p *prepared) {
 	c.t.Helper()
 	cartd, err := p.clocked()
-	if errors.Is(err, errNoClock) {
+	if errors.Is(err, wallclock.ErrUnsupported) {
 		c.t.Skip(err)
 	} else if err != nil {
 		c.t.Fatal(err)
@@ -79,12 +41,7 @@ func (n *node) clock() string { return filepath.Join(n.region.cluster.dir, n.nam
 // setClock has the clock of the node be so far ahead, in whole seconds, from now on.
 func (n *node) setClock(ahead time.Duration) {
 	n.t.Helper()
-	f, err := os.OpenFile(n.clock(), os.O_CREATE|os.O_WRONLY, 0o600)
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	defer f.Close()
-	if _, err := f.WriteAt(binary.NativeEndian.AppendUint64(nil, uint64(ahead/time.Second)), 0); err != nil { // at once, as one word
+	if err := wallclock.Set(n.clock(), ahead); err != nil {
 		n.t.Fatal(err)
 	}
 }
