@@ -65,7 +65,7 @@ type journal struct {
 func openJournal(dir string, contents [2]content, covered int64) (*journal, error) {
 	j := &journal{dir: dir, last: covered, spare: true}
 	for i := range j.files {
-		f, err := os.OpenFile(journalName(dir, i), os.O_RDWR|os.O_CREATE, 0o600)
+		f, err := openFile(journalName(dir, i))
 		if err != nil {
 			return nil, errors.Join(err, j.close())
 		}

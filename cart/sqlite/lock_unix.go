@@ -19,7 +19,7 @@ var refusals = []error{errDiskFull, syscall.EDQUOT, syscall.EROFS}
 // lockFile takes the exclusive lock on a file that it creates, and writes the process id into it.
 // The kernel releases the lock when the file is closed or the process ends, however it ends.
 func lockFile(name string) (*os.File, error) {
-	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600)
+	f, err := openFile(name)
 	if err != nil {
 		return nil, err
 	}

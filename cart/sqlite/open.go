@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -37,22 +38,22 @@ const (
 // createDirectory makes dir and an empty database in it, which SQLite gives its permissions to the
 // files that it adds.
 func createDirectory(dir string) error {
-	var grown []string // directories that get an entry
+	var missing []string
 	for d := filepath.Clean(dir); filepath.Dir(d) != d; d = filepath.Dir(d) {
 		if _, err := os.Stat(d); !errors.Is(err, fs.ErrNotExist) {
 			break
 		}
-		grown = append(grown, filepath.Dir(d))
+		missing = append(missing, d)
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	for _, d := range grown {
-		if err := stored.SyncDirectory(d); err != nil {
+	for _, d := range slices.Backward(missing) {
+		if err := errors.Join(bequeathDirectory(d), stored.SyncDirectory(filepath.Dir(d))); err != nil {
 			return err
 		}
 	}
-	f, err := os.OpenFile(filepath.Join(dir, databaseName), os.O_RDWR|os.O_CREATE, 0o600)
+	f, err := openFile(filepath.Join(dir, databaseName))
 	if err != nil {
 		return err
 	}

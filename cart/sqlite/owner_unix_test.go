@@ -1,0 +1,40 @@
+//go:build !windows
+
+package sqlite
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+)
+
+// Neither a store nor a backup leaves anything of root's in the directory of another user, at whatever moment it is killed.
+func TestRootLeavesFilesToTheOwner(t *testing.T) {
+	const service = 12345
+	home := t.TempDir()
+	if err := os.Chown(home, service, service); err != nil {
+		t.Skip("it takes root:", err)
+	}
+	check := func(err error) {
+		t.Helper()
+		if err == nil {
+			err = filepath.Walk(home, func(path string, info fs.FileInfo, err error) error {
+				if err == nil && info.Sys().(*syscall.Stat_t).Uid != service {
+					t.Errorf("%s is root's", path)
+				}
+				return err
+			})
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	dir := filepath.Join(home, "lib", "cartd")
+	s, err := Open(t.Context(), dir, Options{})
+	check(err)
+	check(s.Close())
+	_, err = Backup(t.Context(), dir, filepath.Join(t.TempDir(), "backup"))
+	check(err)
+}
