@@ -85,47 +85,60 @@ func (s *Service) tellTaken(id ID) {
 // losses are the peers that went away, and may have taken along what few other nodes hold.
 type losses struct {
 	mu sync.Mutex
-	at map[uint64]int64 // when, by the start id, in elapsed nanoseconds
+	of map[uint64]loss // by the start id
+}
+
+type loss struct {
+	at    int64 // in elapsed nanoseconds
+	peers int   // that there were before: it is made good when as many have what the database lacks
 }
 
 // add notes a loss, and forgets those that nothing is left of that the store lacks.
-func (l *losses) add(holder uint64, at int64, left backlog) {
+func (l *losses) add(holder uint64, lost loss, left backlog) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for h, lost := range l.at {
-		if left.carts == 0 || lost < left.since {
-			delete(l.at, h)
+	for h, earlier := range l.of {
+		if left.carts == 0 || earlier.at < left.since {
+			delete(l.of, h)
 		}
 	}
-	if l.at == nil {
-		l.at = make(map[uint64]int64)
+	if l.of == nil {
+		l.of = make(map[uint64]loss)
 	}
-	l.at[holder] = at
+	l.of[holder] = lost
 }
 
-// last returns when the last of those was lost that are not alive again; 0 if there is none.
-func (l *losses) last(alive func(holder uint64) bool) (last int64) {
+// last returns the last loss of those that are not alive again; the zero one if there is none.
+func (l *losses) last(alive func(holder uint64) bool) (last loss) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for h, at := range l.at {
-		if !alive(h) {
-			last = max(last, at)
+	for h, lost := range l.of {
+		if !alive(h) && lost.at > last.at {
+			last = lost
 		}
 	}
 	return last
 }
 
+// madeGood reports whether another process has taken the place of a lost one, and was given what the database lacks.
+func (s *Service) madeGood(lost loss) bool {
+	peers, ok := s.replicator.(interface{ CoveredPeers() int })
+	return ok && peers.CoveredPeers() >= lost.peers
+}
+
 // underReplicated returns how many carts have a write that the database lacks and that, as far as this node knows,
 // too few live nodes hold: for longer than it takes to acknowledge or refuse a write. That is so of all that the
-// database lacks while too few nodes are there, of what a lost node may have held, and of writes that were refused
-// because nobody acknowledged them.
+// database lacks while too few nodes are there, of what a lost node may have held until it is replaced, and of writes
+// that were refused because nobody acknowledged them.
 func (s *Service) underReplicated() int {
 	if s.replicator == nil {
 		return 0
 	}
 	doubtful := int64(math.MinInt64) // what the database lacks since then, or longer
 	if s.lazy() {
-		doubtful = s.losses.last(s.replicator.Alive)
+		if lost := s.losses.last(s.replicator.Alive); !s.madeGood(lost) {
+			doubtful = lost.at
+		}
 		if !s.reachable() {
 			doubtful = math.MaxInt64
 		}

@@ -2,6 +2,7 @@ package cart
 
 import (
 	"context"
+	"errors"
 
 	"cartd/crdt"
 )
@@ -33,6 +34,7 @@ type Follower struct {
 	id       ID
 	seen     Context       // the last state
 	lifetime crdt.Lifetime // likewise
+	ahead    *Context      // what the client has seen, until a state holds it
 	news     *news
 	next     <-chan struct{} // closed when there may be something that was not there when the cart was last read
 	told     bool            // this node is told of all changes, or was then
@@ -42,6 +44,41 @@ type Follower struct {
 // Follow returns the durable state of a cart, as [Service.Read] does, and a Follower for those that come after it,
 // which is to be closed.
 func (s *Service) Follow(ctx context.Context, id ID, a Access, c *Context) (*Follower, *State, error) {
+	f := s.newFollower(id)
+	a.follows = true
+	state, err := s.Read(ctx, id, a, c)
+	if err != nil {
+		f.Close()
+		return nil, nil, err
+	}
+	f.note(state)
+	return f, state, nil
+}
+
+// Resume is Follow for a client that would not come again. Where other nodes have yet to bring what it has seen, there is no
+// state, and the Follower begins with the first that holds it.
+//
+// A cart that is not here at all cannot be told from one that is not the caller's. The Follower of either ends at once, for as
+// long as the caller's ticket lasts.
+func (s *Service) Resume(ctx context.Context, id ID, a Access, c *Context) (*Follower, *State, error) {
+	f, state, err := s.Follow(ctx, id, a, c)
+	if s.replicator == nil || !errors.Is(err, errContextUnavailable) {
+		return f, state, err
+	}
+	if f, _, refusal := s.Follow(ctx, id, a, nil); refusal == nil {
+		f.ahead, f.unread = c, true
+		return f, nil, nil
+	}
+	if a.Ticket == nil || !s.moment().Before(a.Ticket.Expires()) {
+		return nil, nil, err
+	}
+	f = s.newFollower(id)
+	f.told = false
+	return f, nil, nil
+}
+
+// newFollower returns one that is told of news from now on, whether there is such a cart or not.
+func (s *Service) newFollower(id ID) *Follower {
 	sh := s.shard(id)
 	sh.mu.Lock()
 	n := sh.followed[id]
@@ -53,14 +90,7 @@ func (s *Service) Follow(ctx context.Context, id ID, a Access, c *Context) (*Fol
 	sh.mu.Unlock()
 	f := &Follower{service: s, id: id, news: n}
 	f.listen()
-	a.follows = true
-	state, err := s.Read(ctx, id, a, c)
-	if err != nil {
-		f.Close()
-		return nil, nil, err
-	}
-	f.note(state)
-	return f, state, nil
+	return f
 }
 
 // Close ends the following.
@@ -118,8 +148,9 @@ func (f *Follower) Next(ctx context.Context) (*State, error) {
 			return nil, err
 		}
 		f.unread = false
-		if !f.seen.vv.Descends(state.VV) {
-			f.note(state)
+		fresh := f.ahead != nil || !f.seen.vv.Descends(state.VV)
+		if f.note(state); fresh && f.ahead.seenBy(state) {
+			f.ahead = nil
 			return state, nil
 		}
 	}

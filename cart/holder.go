@@ -291,16 +291,25 @@ func (r *resident) whole() (payload []byte, held func(holder uint64)) {
 }
 
 // refresh has a resident cart joined with what the store and the peers have of it. r.mu is held.
-func (s *Service) refresh(r *resident) {
+func (s *Service) refresh(r *resident) { s.refreshBy(r, nil) }
+
+// refreshBy is refresh where the store has been asked already, unless l is nil.
+func (s *Service) refreshBy(r *resident, l *lookup) {
 	if s.replicator == nil || r.refreshing || s.running.Err() != nil {
 		return
 	}
 	r.refreshing = true // and so it stays
 	was := r.stored
+	if l != nil {
+		was = extent{} // nothing was known to be stored then
+	}
 	s.background(func() {
-		ctx, cancel := s.scheduler.WithTimeout(s.running, loadTimeout)
-		defer cancel()
-		stored, err := s.store.Load(ctx, r.id)
+		if l == nil {
+			if l = s.lookUp(s.running, r.id, true); !isClosed(l.done) {
+				s.refreshFromPeers(r)
+			}
+		}
+		stored, err := s.answer(l)
 		states, _ := s.ask(r.id, false)
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -321,6 +330,18 @@ func (s *Service) refresh(r *resident) {
 		}
 		r.settle(s.elapsed())
 	})
+}
+
+// refreshFromPeers joins a cart that is being refreshed with what the peers have of it, for those who would wait for a slow store.
+func (s *Service) refreshFromPeers(r *resident) {
+	states, _ := s.ask(r.id, false)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, state := range states {
+		s.joinState(r, state, true)
+		r.read = s.tick.Load() + 1
+	}
+	r.broadcast()
 }
 
 // joinState joins a whole state from elsewhere into a resident cart. r.mu is held.
@@ -350,7 +371,7 @@ func (r *resident) learn(stored, was extent) {
 // is saved at once.
 func (s *Service) Lost(holder uint64) {
 	if s.lazy() {
-		s.losses.add(holder, s.elapsed(), s.backlog.all())
+		s.losses.add(holder, loss{s.elapsed(), max(s.tolerate, s.replicator.Peers()+1)}, s.backlog.all())
 		s.hurry()
 	}
 }

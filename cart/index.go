@@ -145,11 +145,16 @@ func (s *Service) seeding() {
 		if all {
 			incarnation = s.incarnation()
 		}
-		away := s.seed(all)
+		c := comparison{service: s, stored: make(map[ID]uint64)}
+		away := s.seed(all, &c)
 		incarnation = cmp.Or(incarnation, s.incarnation()) // it was read from for the first time
 		if all {
 			rest = int(seedAgain / seedProbe)
 		}
+		if all && !away {
+			s.compared(incarnation, c.differed)
+		}
+		s.followRecovery()
 		switch {
 		case !s.shared:
 			s.scheduler.Wait(gained, s.running.Done(), nil)
@@ -195,9 +200,8 @@ func (s *Service) pause(d time.Duration) bool {
 
 // seed reads the versions of what is stored in the slots that this node owns, all of them or those that it has not
 // read since it does, and compares them with the index. It reports whether the store was away in the middle of it.
-func (s *Service) seed(all bool) (away bool) {
+func (s *Service) seed(all bool, c *comparison) (away bool) {
 	wanted := s.toRead(all)
-	c := comparison{service: s, stored: make(map[ID]uint64)}
 	read, carts := 0, 0 // slots, and what was in them
 	after := ID{}
 	for from := 0; ; {
@@ -260,10 +264,10 @@ func (s *Service) toRead(all bool) (wanted slotSet) {
 
 // comparison goes through the shards, with what is stored of the carts of each.
 type comparison struct {
-	service *Service
-	next    int // the shard that stored is of
-	stored  map[ID]uint64
-	behind  int // carts that were looked at
+	service  *Service
+	next     int // the shard that stored is of
+	stored   map[ID]uint64
+	differed []*resident // carts that were looked at
 }
 
 // upTo compares the shards before one, and returns false when the Service is closed meanwhile.
@@ -276,7 +280,7 @@ func (c *comparison) upTo(shard int) bool {
 		}
 		for _, d := range differ {
 			c.service.catchUp(d.resident, d.first)
-			if c.behind++; c.behind%catchUps == 0 && !c.service.pause(catchUpPause) {
+			if c.differed = append(c.differed, d.resident); len(c.differed)%catchUps == 0 && !c.service.pause(catchUpPause) {
 				return false
 			}
 		}

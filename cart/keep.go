@@ -235,7 +235,7 @@ func (s *Service) update(ctx context.Context, r *resident) error {
 		over, stop := s.scheduler.After(loadWait)
 		defer stop()
 		s.refresh(r)
-		r.await(ctx, over, func() bool { return !r.refreshing })
+		r.await(ctx, over, func() bool { return !r.refreshing || r.read >= least })
 	}
 	sh := s.shard(r.id)
 	sh.mu.Lock()

@@ -14,7 +14,8 @@ import (
 const recallWait = 100 * time.Millisecond
 
 // Recall returns the durable state of a cart, as a payload, if it is in memory. An empty state says that there is more,
-// which is not durable or not the whole cart, as far as this node knows.
+// which is not durable or not the whole cart, as far as this node knows; or that there may be, since the database was emptied,
+// which the other node may not know.
 func (s *Service) Recall(id [16]byte) (payload []byte, known bool) {
 	sh := s.shard(id)
 	r := sh.get(id)
@@ -27,7 +28,7 @@ func (s *Service) Recall(id [16]byte) (payload []byte, known bool) {
 		if !safe {
 			whole = new(State)
 		}
-		return recalled(whole), safe || sh.keeps(id)
+		return recalled(whole), safe || sh.keeps(id) || s.emptied()
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

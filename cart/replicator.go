@@ -4,6 +4,9 @@ import "time"
 
 // Replicator keeps the other holders of a cart up to date. What it moves is opaque to it. Its methods
 // return at once, and what they are given to call back is called later, from any goroutine.
+//
+// For what operators are told it may have two more. CoveredPeers() int returns how many peers were given all that the database
+// lacks, and ReachesAll() bool reports whether every other region can be asked.
 type Replicator interface {
 	// Replicate sends a delta, which must not be changed afterwards, to the other owners of a cart. It
 	// calls held for each of them that has acknowledged it, with the start id of that process.

@@ -69,21 +69,23 @@ type Service struct {
 	log        *slog.Logger
 	scheduler  Scheduler
 
-	shards    [shards]shard
-	committer *committer
-	flusher   flusher
-	backlog   ages // of the carts of which a store that nodes share lacks something
-	losses    losses
-	crossings crossings
-	lags      lags
-	asked     atomic.Int64 // times that other regions were asked to hold a cart
-	placed    atomic.Bool  // it is known which slots are own
-	vouched   atomic.Bool  // they were sound since this node gained some last
-	gains     gains
-	hedges    atomic.Int64
-	answers   struct{ peers, database, notDurable atomic.Int64 } // to writes
-	refused   struct{ malformed, tooNew, overMemory, expired atomic.Int64 }
-	repeated  atomic.Int64
+	shards     [shards]shard
+	committer  *committer
+	flusher    flusher
+	backlog    ages // of the carts of which a store that nodes share lacks something
+	losses     losses
+	recovery   recovery
+	incomplete incomplete
+	crossings  crossings
+	lags       lags
+	asked      atomic.Int64 // times that other regions were asked to hold a cart
+	placed     atomic.Bool  // it is known which slots are own
+	vouched    atomic.Bool  // they were sound since this node gained some last
+	gains      gains
+	hedges     atomic.Int64
+	answers    struct{ peers, database, notDurable atomic.Int64 } // to writes
+	refused    struct{ malformed, tooNew, overMemory, expired atomic.Int64 }
+	repeated   atomic.Int64
 
 	budget    int64
 	memory    atomic.Int64 // estimate of what resident carts take
@@ -251,6 +253,8 @@ type Stats struct {
 	StalledBy       error         // why
 	RefusedCarts    int           // of which the store refuses something, though it takes the rest
 	RefusedBy       error         // why, of one of them
+	Recovering      bool          // the store may have gone back in time, and has not been given all that it lacks
+	Incomplete      int           // stored carts that lack their beginning, which no other node has either
 	Commits         Latencies     // that succeeded, since the start
 
 	Abroad map[string]Lag // by region
@@ -286,6 +290,8 @@ func (s *Service) Stats() Stats {
 		NotDurable:      s.answers.notDurable.Load(),
 		FlushPause:      s.flusher.pauses(),
 		Commits:         s.committer.latencies.read(),
+		Recovering:      s.recovering(),
+		Incomplete:      s.incomplete.damaged(),
 		UnderReplicated: s.underReplicated(),
 	}
 	unsaved := s.committer.backlog()
@@ -658,27 +664,52 @@ func (s *Service) hide(ctx context.Context, id ID, c *Context, err error) error 
 	}
 	absent := NewID()
 	copy(absent[:], id[:2]) // the same nodes are asked
-	if _, err = s.load(ctx, s.shard(absent), absent, s.replicator != nil); err == nil {
+	r, err := s.awaitCart(ctx, absent, c)
+	if err == nil {
+		r.mu.Unlock()
 		err = ErrNotFound
-	}
-	return s.unseen(c, err)
-}
-
-// unseen makes the refusal of a cart that is not there one for a client that has seen it, or not where c is nil.
-func (s *Service) unseen(c *Context, err error) error {
-	if errors.Is(err, ErrNotFound) && c != nil && s.replicator != nil {
-		return errContextUnavailable // it is somewhere else, maybe with nodes that this one never met
 	}
 	return err
 }
 
+// awaitCart is acquire, but where a client has seen the cart and it is not here, it waits for it: it may be on its way from
+// another region.
+func (s *Service) awaitCart(ctx context.Context, id ID, c *Context) (*resident, error) {
+	if c == nil || s.replicator == nil {
+		return s.acquire(ctx, id, true)
+	}
+	if s.shard(id).get(id) != nil {
+		if r, err := s.acquire(ctx, id, true); !errors.Is(err, ErrNotFound) {
+			return r, err
+		}
+	}
+	over, stop := s.scheduler.After(contextWait)
+	defer stop()
+	f := s.newFollower(id)
+	defer f.Close()
+	for {
+		r, err := s.acquire(ctx, id, true)
+		switch {
+		case errors.Is(err, ErrNotFound):
+			err = errContextUnavailable // it is somewhere else, maybe with nodes that this one never met
+		case !errors.Is(err, &Error{Reason: Unavailable}):
+			return r, err
+		}
+		s.scheduler.Wait(f.next, over, ctx.Done())
+		if isClosed(over) || ctx.Err() != nil {
+			return nil, err
+		}
+		f.listen()
+	}
+}
+
 // acquireSeen is acquire for a client that has seen the cart, or not where c is nil.
 func (s *Service) acquireSeen(ctx context.Context, id ID, a Access, c *Context) (*resident, error) {
-	r, err := s.acquire(ctx, id, true)
-	if errors.Is(err, ErrNotFound) {
+	r, err := s.awaitCart(ctx, id, c)
+	if err != nil {
 		a.opens(new(State), s.moment().Time)
 	}
-	return r, s.unseen(c, err)
+	return r, err
 }
 
 // awaitContext waits until the state that at returns holds what the client has seen.
@@ -1007,6 +1038,9 @@ func (s *Service) janitor() {
 		s.packIdle(int(now%idleTicks)*perTick, perTick)
 		if now%refusedTicks == 0 {
 			s.committer.offerAgain()
+		}
+		if now%searchTicks == 0 {
+			s.background(s.searchIncomplete)
 		}
 		if now%purgeTicks == 0 { // not at the start, when the clock may still have to be set
 			s.background(s.purge)

@@ -3,6 +3,7 @@ package cart
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -139,15 +140,15 @@ func (s *Service) load(ctx context.Context, sh *shard, id ID, ask bool) (*reside
 
 // fetch makes a cart resident that is in the store, or with a peer.
 func (s *Service) fetch(ctx context.Context, sh *shard, id ID, ask bool) (*resident, error) {
-	ctx, cancel := s.scheduler.WithTimeout(ctx, loadTimeout)
-	defer cancel()
-	stored, err := s.store.Load(ctx, id)
+	l := s.lookUp(ctx, id, ask)
+	stored, states, err := s.firstAnswer(l, id)
+	slow := errors.Is(err, errSlow)
 	var part *State
 	if err == nil && !stored.Erased && stored.Lifetime.Created == 0 {
 		// What a peer held of the cart was saved, and its beginning was not yet.
 		part, stored, err = stored, nil, errPart
 	}
-	absent := errors.Is(err, ErrNotFound)
+	absent, incomplete := errors.Is(err, ErrNotFound), errors.Is(err, ErrIncomplete) && s.replicator != nil
 	r := &resident{id: id, replica: newReplicaID(), service: s, latest: new(State)}
 	began, doubtful := false, false
 	r.parted = part != nil || errors.Is(err, ErrDamaged)
@@ -163,23 +164,21 @@ func (s *Service) fetch(ctx context.Context, sh *shard, id ID, ask bool) (*resid
 	} else {
 		whole, _ := sh.beginning(id)
 		began = whole != nil
-		doubtful = ask && !(began && absent)
+		doubtful = ask && !slow && !(began && absent)
 	}
+	complete := true
 	if doubtful {
-		states, complete := s.ask(id, false)
-		if len(states) == 0 && !began && (part != nil || absent && (sh.keeps(id) || sh.indexes(id))) {
+		states, complete = s.ask(id, false)
+		if len(states) == 0 && !began && (part != nil || incomplete || absent && s.mayHaveLost(id)) {
 			states, complete = s.ask(id, true)
 		}
-		for _, state := range states {
-			r.latest = crdt.Join(r.latest, state)
-			if r.durable != nil {
-				state = crdt.Join(r.durable, state)
-			}
-			r.durable = state
+	}
+	for _, state := range states {
+		r.latest = crdt.Join(r.latest, state)
+		if r.durable != nil {
+			state = crdt.Join(r.durable, state)
 		}
-		if len(states) == 0 && !complete && absent {
-			return nil, &Error{Reason: Unavailable, Detail: "nodes that may have the cart did not answer, or cannot tell"}
-		}
+		r.durable = state
 	}
 	if part != nil && (r.durable != nil || began) {
 		r.latest, r.stored = crdt.Join(r.latest, part), extentOf(part)
@@ -187,16 +186,8 @@ func (s *Service) fetch(ctx context.Context, sh *shard, id ID, ask bool) (*resid
 	if r.durable != nil && (trusted || extentOf(r.durable).covers(r.latest)) {
 		r.durable = r.latest
 	}
-	switch {
-	case err == nil || r.durable != nil || began:
-	case absent && !sh.keeps(id):
-		return nil, ErrNotFound
-	case errors.Is(err, ErrDamaged):
-		return nil, &Error{Reason: Unavailable, Detail: "what is stored of the cart is damaged", Err: err}
-	case absent || part != nil:
-		return nil, &Error{Reason: Unavailable, Detail: "the cart cannot be put together", Err: errPart}
-	default:
-		return nil, &Error{Reason: Unavailable, Detail: "the cart cannot be loaded", Err: err}
+	if err != nil && r.durable == nil && !began {
+		return nil, s.missing(ctx, id, err, ask, complete)
 	}
 	if ask {
 		r.read = s.tick.Load() + 1
@@ -204,8 +195,40 @@ func (s *Service) fetch(ctx context.Context, sh *shard, id ID, ask bool) (*resid
 	if err := s.admit(sh, r); err != nil {
 		return nil, err
 	}
+	if slow {
+		s.refreshBy(r, l)
+	}
 	r.mu.Unlock()
 	return r, nil
+}
+
+// mayHaveLost reports whether this region may have had a cart that the store does not find.
+func (s *Service) mayHaveLost(id ID) bool {
+	sh := s.shard(id)
+	return sh.keeps(id) || sh.indexes(id) || s.emptied()
+}
+
+// missing returns the refusal of a cart for which the store has an error, and that no peer gave, if they were asked.
+func (s *Service) missing(ctx context.Context, id ID, err error, asked, allAnswered bool) error {
+	switch absent := errors.Is(err, ErrNotFound); {
+	case absent && !allAnswered:
+		return &Error{Reason: Unavailable, Detail: "nodes that may have the cart did not answer, or cannot tell"}
+	case absent && s.shard(id).keeps(id), errors.Is(err, errPart):
+		return &Error{Reason: Unavailable, Detail: "the cart cannot be put together", Err: errPart}
+	case absent && !asked && s.replicator != nil: // for repair, which brings what the store has lost
+		return ErrNotFound
+	case absent:
+		return s.ruleOut(ctx, id)
+	case errors.Is(err, ErrIncomplete) && s.replicator != nil:
+		s.incomplete.add(id, 0)
+		if asked && allAnswered {
+			err = fmt.Errorf("%w, and %w", err, errNowhere)
+		}
+		return &Error{Reason: Unavailable, Detail: "the cart cannot be put together", Err: err}
+	case errors.Is(err, ErrDamaged):
+		return &Error{Reason: Unavailable, Detail: "what is stored of the cart is damaged", Err: err}
+	}
+	return &Error{Reason: Unavailable, Detail: "the cart cannot be loaded", Err: err}
 }
 
 // ask returns what the peers have in memory of a cart, and whether that is all. Other regions are asked as well where

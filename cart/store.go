@@ -15,11 +15,12 @@ import (
 //
 // A store that nodes share may be taken back to an earlier state while they run. It may have a method
 // Incarnation() int64, whose result changes when that could have happened: then the nodes look at once, and
-// otherwise within a minute.
+// otherwise within a minute. One that notices when it was emptied has the methods Emptied() bool and
+// RuleOut(context.Context, ID) error: no client is told that there is no such cart unless the second returns nil.
 type Store interface {
 	// Load returns the join of everything that was committed of a cart, but for deltas that need what
 	// was not. It returns ErrNotFound for a cart that nothing was committed of, and an error that wraps
-	// ErrDamaged where what is stored fails its checksum, or begins nowhere; then the cart is left as
+	// ErrDamaged where what is stored fails its checksum, or ErrIncomplete where it begins nowhere; then the cart is left as
 	// it is.
 	Load(ctx context.Context, id ID) (*crdt.State, error)
 
@@ -77,6 +78,10 @@ func (c *Change) size() int64 {
 var (
 	// ErrDamaged says that what is stored of a cart fails its checksum.
 	ErrDamaged = errors.New("cart: the stored cart is damaged")
+	// ErrIncomplete is the ErrDamaged of a cart of which changes are stored, and not what they build on.
+	ErrIncomplete = fmt.Errorf("%w", ErrDamaged)
+	// ErrEmptied says that a store has lost all carts, and has not been restored.
+	ErrEmptied = errors.New("cart: the store was emptied")
 	// ErrNoRoom says that a store takes no commit at present, for want of room or because it cannot be
 	// reached, and that the same commit may be tried again.
 	ErrNoRoom = errors.New("cart: the store has no room")

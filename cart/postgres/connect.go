@@ -131,5 +131,6 @@ func (s *Store) identify(ctx context.Context, c *pgx.Conn) error {
 }
 
 // Incarnation changes when connections are made to another server, database or table than before, or to a server that was
-// started again, as they are after a recovery to a point in time, a restored dump and a failover. It is 0 until there was one.
-func (s *Store) Incarnation() int64 { return s.incarnation.Load() }
+// started again, as they are after a recovery to a point in time, a restored dump and a failover; and when the database is found
+// emptied. It is 0 until there was a connection.
+func (s *Store) Incarnation() int64 { return s.incarnation.Load() + s.emptyings.Load() }

@@ -59,6 +59,9 @@
 // an outage, its tables are made anew. Then it gets what the nodes hold.
 // Until it is there and lets them in, it is away. Tables that are missing where the schema is up to date end the store.
 //
+// A database that was emptied, in that way or by TRUNCATE, is told from a new one by its [Landmarks]: see [Store.Inspect].
+// [Store.RuleOut] rules out no cart then, until [Store.Accept].
+//
 // A server that takes no writes, since it is a standby after a failover or was made read-only: connections are made to
 // the first server that takes them, of several in the URL or behind one name. Where there is only a standby the
 // database is away, for what it has may be old. One that was made read-only is read on, and commits find no room; it is asked

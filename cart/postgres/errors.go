@@ -98,6 +98,13 @@ func gone(err error) bool {
 	return broken(err) || errors.As(err, new(*pgconn.ConnectError))
 }
 
+// refusesLogin reports whether a server is there and lets this user into this database no more. One that has no more
+// connections to give will in a moment.
+func refusesLogin(err error) bool {
+	var e *pgconn.PgError
+	return errors.As(err, new(*pgconn.ConnectError)) && errors.As(err, &e) && e.Code != "53300"
+}
+
 // mayBeSetUpLater reports whether a store may be had before its database can be used. It may not where the server does not
 // know the user or the database, or is not to be used: then most likely a setting is wrong.
 func mayBeSetUpLater(err error) bool {

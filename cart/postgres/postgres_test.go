@@ -656,3 +656,16 @@ func TestSecrets(t *testing.T) {
 		}
 	}
 }
+
+// TestIncomplete: a cart without its beginning counts as damaged only where no other node can have that.
+func TestIncomplete(t *testing.T) {
+	t.Parallel()
+	for replicated, damaged := range map[bool]int{false: 1, true: 0} {
+		s, b := open(t, pgtest.New(t), Options{Replicated: replicated}), newBasket()
+		b.add(t, "apples")
+		commit(t, s, bare(b.add(t, "pears")))
+		if _, err := s.Load(background, b.id); !errors.Is(err, cart.ErrIncomplete) || s.Stats().Damaged != damaged {
+			t.Errorf("replicated %v: %v, %d damaged", replicated, err, s.Stats().Damaged)
+		}
+	}
+}

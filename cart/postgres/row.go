@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"fmt"
 
 	"cartd/cart"
 	"cartd/cart/internal/stored"
@@ -93,7 +94,7 @@ func (r row) load(id cart.ID) (state *crdt.State, left int, err error) {
 	case state != nil: // what the others build on may come, or may have died unacknowledged with its author
 		return state, len(gaps), nil
 	case len(gaps) > 0:
-		return nil, 0, damaged(id, "%d fragments build on changes that are missing", len(gaps))
+		return nil, 0, fmt.Errorf("%w: %v: %d fragments build on changes that are missing", cart.ErrIncomplete, id, len(gaps))
 	}
 	return nil, 0, cart.ErrNotFound
 }

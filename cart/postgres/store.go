@@ -29,6 +29,11 @@ type Options struct {
 	StatementTimeout time.Duration
 	// Readers is the number of connections that Load may use at once. Default: 4.
 	Readers int
+	// Replicated says that other nodes may have the beginning of a cart of which this store has later changes alone: it is
+	// not logged or counted as damaged then. Load returns cart.ErrIncomplete for it either way.
+	Replicated bool
+	// Landmarks are what an earlier store knew the database by. Default: it is taken as it is found.
+	Landmarks *Landmarks
 	// Lazy makes Open return a store also where the database cannot be reached. It is as one whose
 	// database went away, and is set up when that comes back. Default: Open fails.
 	Lazy bool
@@ -42,10 +47,12 @@ type Options struct {
 	Tracer pgx.QueryTracer
 }
 
+const statementTimeout = 2 * time.Second
+
 func (o Options) withDefaults() Options {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	o.ConnectTimeout = cmp.Or(o.ConnectTimeout, 2*time.Second)
-	o.StatementTimeout = cmp.Or(o.StatementTimeout, 2*time.Second)
+	o.StatementTimeout = cmp.Or(o.StatementTimeout, statementTimeout)
 	o.Readers = cmp.Or(o.Readers, 4)
 	return o
 }
@@ -72,6 +79,9 @@ type Store struct {
 	emptySince  time.Time    // when probe first found that the tables are missing; zero while they are there
 	stop        context.CancelFunc
 	running     sync.WaitGroup // the goroutines that probe and look again
+
+	landmarks atomic.Pointer[Landmarks]
+	emptyings atomic.Int64 // how often the database was found emptied
 
 	writeMu sync.Mutex // held around each commit; guards the next four
 	buf     []byte     // encoded states and deltas, used again by each statement
@@ -110,6 +120,7 @@ func Open(ctx context.Context, url string, opts Options) (*Store, error) {
 		reported: make(map[cart.ID]bool),
 		lacking:  make(map[cart.ID]bool),
 	}
+	s.landmarks.Store(cmp.Or(opts.Landmarks, new(Landmarks)))
 	s.breaker = newBreaker(s.log, s.probe)
 	var running context.Context
 	running, s.stop = context.WithCancel(context.Background())
@@ -150,6 +161,8 @@ func (s *Store) setUp(ctx context.Context) error {
 	if _, err := migrate(ctx, s.config, s.opts); err != nil {
 		return err
 	}
+	s.readers.Reset() // they were identified when there may have been no tables
+	s.incarnation.Store(0)
 	s.isSetUp = true
 	return nil
 }
@@ -174,6 +187,9 @@ func (s *Store) restoreTables(ctx context.Context) error {
 	waiting, cancel := s.patience(ctx)
 	defer cancel()
 	missing, err := s.lacksTables(waiting)
+	if missing {
+		s.readers.Reset() // to be identified anew when there are tables
+	}
 	if err != nil || !missing || s.opts.ReadOnly {
 		s.emptySince = time.Time{}
 		return err
@@ -225,7 +241,7 @@ func (s *Store) reach(ctx context.Context, operation func() error) error {
 		err = fmt.Errorf("%w: %w", errNoWrites, err)
 	case errors.Is(err, errReadOnly):
 		s.answered() // it can be read
-	case gone(err), lacksTable(err):
+	case gone(err), lacksTable(err), refusesLogin(err) && s.unconnected():
 		s.lost(turn, err)
 	case !silent(err):
 		s.answered()
@@ -234,6 +250,12 @@ func (s *Store) reach(ctx context.Context, operation func() error) error {
 		s.lost(turn, err)
 	}
 	return refused(s.why(ctx, err))
+}
+
+// unconnected reports whether no connection for loads is left. Those that were made before logins were refused go on working.
+func (s *Store) unconnected() bool {
+	z := poolStats(s.readers)
+	return z.Used+z.Idle == 0
 }
 
 // silence is how long nothing may be heard of a database that was asked something.
@@ -275,15 +297,20 @@ func (s *Store) Close() error {
 	return nil
 }
 
-// read runs a query that only reads, once more where its connection was broken.
+// read runs a query that only reads.
 func (s *Store) read(ctx context.Context, query func(context.Context, querier) error) error {
+	return s.repeatable(ctx, s.readers, func(ctx context.Context) error { return query(ctx, s.readers) })
+}
+
+// repeatable runs statements on a pool that do no harm when they run twice, as they do where their connection was broken.
+func (s *Store) repeatable(ctx context.Context, p *pool, run func(context.Context) error) error {
 	return s.reach(ctx, func() error {
 		waiting, cancel := s.patience(ctx)
 		defer cancel()
-		err := query(waiting, s.readers)
+		err := run(waiting)
 		if err != nil && broken(err) { // as all connections are to a server that was started again
-			s.readers.Reset()
-			err = query(waiting, s.readers)
+			p.Reset()
+			err = run(waiting)
 		}
 		return err
 	})
@@ -310,6 +337,9 @@ func (s *Store) Load(ctx context.Context, id cart.ID) (*crdt.State, error) {
 	case errors.Is(err, cart.ErrNotFound):
 		s.unreport(id)
 		return nil, err
+	case s.opts.Replicated && errors.Is(err, cart.ErrIncomplete):
+		s.noteLeft(id, len(rows[id].fragments))
+		return nil, fmt.Errorf("postgres: load: %w", err)
 	case err != nil:
 		s.report(id, err)
 		return nil, fmt.Errorf("postgres: load: %w", err)

@@ -78,7 +78,7 @@ func damaged(id cart.ID, format string, args ...any) error {
 
 // beginsNowhere is the error of a cart of which nothing can be joined.
 func beginsNowhere(id cart.ID, left []*crdt.Delta) error {
-	return damaged(id, "%d changes in the journal build on others that are missing", len(left))
+	return fmt.Errorf("%w: %v: %d changes in the journal build on others that are missing", cart.ErrIncomplete, id, len(left))
 }
 
 // fail ends the store with the first failure to write and returns it, this time and ever after.

@@ -699,3 +699,20 @@ func TestPurgeOfACartThatChanges(t *testing.T) {
 	copyDatabase(t, after, dir)
 	wantState(t, open(t, after), b)
 }
+
+// TestIncomplete: a cart without its beginning counts as damaged only where no other node can have that.
+func TestIncomplete(t *testing.T) {
+	for replicated, damaged := range map[bool]int{false: 1, true: 0} {
+		s, err := Open(background, t.TempDir(), Options{Replicated: replicated})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = s.Close() })
+		b := newBasket()
+		b.add(t, "apples")
+		commit(t, s, bare(b.add(t, "pears")))
+		if _, err := s.Load(background, b.id); !errors.Is(err, cart.ErrIncomplete) || s.Stats().Damaged != damaged {
+			t.Errorf("replicated %v: %v, %d damaged", replicated, err, s.Stats().Damaged)
+		}
+	}
+}

@@ -29,6 +29,9 @@ type Options struct {
 	LogBytes int64
 	// Readers is the number of connections that Load may use at once. Default: 4.
 	Readers int
+	// Replicated says that other nodes may have the beginning of a cart of which this store has later changes alone: it is
+	// not logged or counted as damaged then. Load returns cart.ErrIncomplete for it either way.
+	Replicated bool
 }
 
 func (o Options) withDefaults() Options {
@@ -83,7 +86,8 @@ type Store struct {
 var _ cart.Store = (*Store)(nil)
 
 // Open opens the store in dir, which it creates where it does not exist, with permissions for its
-// owner alone. Errors wrap ErrInUse where another process, or another Store, has it open,
+// owner alone; what root creates goes to the owner of the directory that it is in.
+// Errors wrap ErrInUse where another process, or another Store, has it open,
 // ErrNewerSchema, cart.ErrNoRoom where the disk takes no writes, or cart.ErrDamaged where the journal is damaged.
 //
 // The caller closes the store. What Open costs depends on the journal, not on the number of carts.
@@ -316,7 +320,13 @@ func (s *Store) Load(ctx context.Context, id cart.ID) (*crdt.State, error) {
 func (s *Store) report(id cart.ID, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.reported[id] {
+	switch {
+	case s.opts.Replicated && errors.Is(err, cart.ErrIncomplete):
+		if !s.lacking[id] {
+			s.lacking[id] = true
+			s.log.Warn("a stored cart lacks its beginning, which other nodes may have", "cart", id.String())
+		}
+	case !s.reported[id]:
 		s.reported[id] = true
 		s.log.Error("a stored cart is damaged", "cart", id.String(), "error", err)
 	}

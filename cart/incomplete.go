@@ -1,0 +1,88 @@
+package cart
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+)
+
+// What this file has is for carts of which the store has changes, and not the beginning. In a region that is usual for a
+// moment, and for longer after a crash: changes come in any order. It is damage only where nobody has the rest.
+
+const (
+	searchTicks = 10 // of the janitor, between two searches
+	inVain      = 2  // searches after which a cart is damaged: during the first its beginning may be on the way
+)
+
+// incomplete are the carts that were found so.
+type incomplete struct {
+	searching sync.Mutex
+
+	mu       sync.Mutex
+	searches map[ID]int // that all have answered, in vain
+}
+
+func (c *incomplete) add(id ID, searches int) (total int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.searches == nil {
+		c.searches = make(map[ID]int)
+	}
+	c.searches[id] += searches
+	return c.searches[id]
+}
+
+func (c *incomplete) remove(id ID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.searches, id)
+}
+
+func (c *incomplete) all() []ID {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.SortedFunc(maps.Keys(c.searches), compareIDs)
+}
+
+func (c *incomplete) damaged() (n int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, searches := range c.searches {
+		if searches >= inVain {
+			n++
+		}
+	}
+	return n
+}
+
+var errNowhere = errors.New("no other node has them")
+
+// searchIncomplete asks all other nodes for the incomplete carts, and tells of those that none has.
+func (s *Service) searchIncomplete() {
+	if !s.incomplete.searching.TryLock() {
+		return
+	}
+	defer s.incomplete.searching.Unlock()
+	for i, id := range s.incomplete.all() {
+		if i%catchUps == catchUps-1 && !s.pause(catchUpPause) {
+			return
+		}
+		r, err := s.acquire(s.running, id, true)
+		switch {
+		case err == nil:
+			r.mu.Unlock()
+			s.incomplete.remove(id)
+		case errors.Is(err, ErrNotFound):
+			s.incomplete.remove(id)
+		case errors.Is(err, errNowhere) && s.expectsNothing() && s.incomplete.add(id, 1) == inVain:
+			s.log.Error("a stored cart is damaged", "cart", id.String(), "error", err)
+		}
+	}
+}
+
+// expectsNothing reports whether all have been heard that could bring what this node lacks.
+func (s *Service) expectsNothing() bool {
+	regions, ok := s.replicator.(interface{ ReachesAll() bool })
+	return s.reachable() && s.replicator.Synced() && !s.emptied() && (!ok || regions.ReachesAll())
+}

@@ -1,0 +1,91 @@
+package cart
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// What this file has asks the store for a cart, which may be slow to answer, or have lost all it had.
+
+// slowAfter is how long a database is waited for before the peers are asked in its place.
+const slowAfter = 100 * time.Millisecond
+
+var errSlow = errors.New("cart: the store has not answered yet")
+
+// lookup is a question to the store for a cart.
+type lookup struct {
+	done  chan struct{} // closed when the rest is set
+	state *State
+	err   error
+}
+
+// lookUp asks the store for a cart, and waits for the answer: where peers may stand in for a database, for slowAfter at most.
+func (s *Service) lookUp(ctx context.Context, id ID, peers bool) *lookup {
+	l := &lookup{done: make(chan struct{})}
+	load := func() {
+		ctx, cancel := s.scheduler.WithTimeout(ctx, loadTimeout)
+		defer cancel()
+		l.state, l.err = s.store.Load(ctx, id)
+		close(l.done)
+	}
+	if !peers || !s.shared {
+		load()
+		return l
+	}
+	s.background(load)
+	slow, stop := s.scheduler.After(slowAfter)
+	defer stop()
+	s.scheduler.Wait(l.done, slow, nil)
+	return l
+}
+
+// answer waits for what the store says.
+func (s *Service) answer(l *lookup) (*State, error) {
+	s.scheduler.Wait(l.done, nil, nil)
+	return l.state, l.err
+}
+
+// firstAnswer returns what the store says, or errSlow with what the peers have, where that makes a cart and comes first.
+func (s *Service) firstAnswer(l *lookup, id ID) (stored *State, peers []*State, err error) {
+	if !isClosed(l.done) {
+		peers, _ = s.ask(id, false)
+		if whole, _ := s.shard(id).beginning(id); (len(peers) > 0 || whole != nil) && !isClosed(l.done) {
+			return nil, peers, errSlow
+		}
+	}
+	stored, err = s.answer(l)
+	return stored, peers, err
+}
+
+// emptiable is a store that notices when it has lost all carts.
+type emptiable interface {
+	// Emptied reports whether it has, as far as is known without asking.
+	Emptied() bool
+	// RuleOut returns nil where a cart that Load did not find cannot have been lost so.
+	RuleOut(ctx context.Context, id ID) error
+}
+
+func (s *Service) emptied() bool {
+	store, ok := s.store.(emptiable)
+	return ok && store.Emptied()
+}
+
+// ruleOut returns ErrNotFound for a cart that nobody has, unless the store may have lost it: a client that is told that there is
+// none forgets it for good.
+func (s *Service) ruleOut(ctx context.Context, id ID) error {
+	store, ok := s.store.(emptiable)
+	if !ok {
+		return ErrNotFound
+	}
+	ctx, cancel := s.scheduler.WithTimeout(ctx, loadTimeout)
+	defer cancel()
+	switch err := store.RuleOut(ctx, id); {
+	case err == nil:
+		return ErrNotFound
+	case errors.Is(err, ErrEmptied):
+		return &Error{Reason: Unavailable, Detail: "the database is being restored, and the cart may come with that", Err: err}
+	default:
+		return &Error{Reason: Unavailable, Detail: "the cart cannot be loaded", Err: err}
+	}
+}

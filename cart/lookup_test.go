@@ -1,0 +1,165 @@
+package cart
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// wantTakes checks how long something takes, in the time of a bubble.
+func wantTakes(t *testing.T, want time.Duration, f func()) {
+	t.Helper()
+	began := time.Now()
+	f()
+	if took := time.Since(began); took != want {
+		t.Errorf("it took %v, not %v", took, want)
+	}
+}
+
+// give has the peers answer with a state of one cart.
+func (f *fakeReplicator) give(of ID, state *State) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.fetch = func(id ID) ([][]byte, bool) {
+		if id != of {
+			return nil, true
+		}
+		return [][]byte{whole(state)}, true
+	}
+}
+
+func TestPeersStandInForASlowDatabase(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(store, peers))
+		synctest.Wait()
+		x, cold := newForeign(t, time.Now(), 3), newForeign(t, time.Now(), 1)
+		store.put(x.id, x.states[2])
+		store.put(cold.id, cold.states[1])
+		store.hookLoad(func(context.Context, ID) error { time.Sleep(time.Second); return nil })
+		peers.give(x.id, x.states[1])
+		c := x.client(t, s)
+		wantTakes(t, slowAfter, func() { c.want("A=1") })
+		wantTakes(t, time.Second, func() { cold.client(t, s).want("A=1") })
+		c.want("A=2") // the late answer counts
+		if n := store.loadsOf(x.id); n != 1 {
+			t.Errorf("%d loads", n)
+		}
+		peers.give(x.id, x.states[3])
+		if _, err := s.Read(t.Context(), x.id, c.access(), c.contextOf(x.states[3])); err != nil {
+			t.Errorf("what a peer has is not caught up with: %v", err)
+		}
+	})
+}
+
+// Who has seen a cart that is not here waits for it, and as long for one that is another's.
+func TestCartOnItsWayIsWaitedFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := start(t, peered(newFakeStore(), newFakeReplicator()))
+		x := newForeign(t, time.Now(), 1)
+		c := x.client(t, s)
+		read := func(a Access) error {
+			_, err := s.Read(t.Context(), x.id, a, c.contextOf(x.states[1]))
+			return err
+		}
+		wantTakes(t, contextWait, func() { wantReason(t, read(c.access()), ContextUnavailable) })
+		time.AfterFunc(20*time.Millisecond, func() { deliver(t, s, x.id, payload(x.deltas[1])) })
+		time.AfterFunc(40*time.Millisecond, func() { deliver(t, s, x.id, payload(x.deltas[0])) })
+		wantTakes(t, 40*time.Millisecond, func() {
+			if err := read(c.access()); err != nil {
+				t.Error(err)
+			}
+		})
+		wantTakes(t, contextWait, func() { wantReason(t, read(Access{}), ContextUnavailable) })
+	})
+}
+
+// watchedStore tells what became of it.
+type watchedStore struct {
+	*fakeStore
+	emptied  atomic.Bool
+	restarts atomic.Int64
+}
+
+func (w *watchedStore) Incarnation() int64 { return 1 + w.restarts.Load() }
+func (w *watchedStore) Emptied() bool      { return w.emptied.Load() }
+
+func (w *watchedStore) RuleOut(context.Context, ID) error {
+	if w.Emptied() {
+		return ErrEmptied
+	}
+	return nil
+}
+
+func TestEmptiedStoreRulesNothingOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, peers := &watchedStore{fakeStore: newFakeStore()}, newFakeReplicator()
+		s := start(t, Options{Store: store, Shared: true, Replicator: peers})
+		store.emptied.Store(true)
+		x := newForeign(t, time.Now(), 1)
+		x.client(t, s).refused(Unavailable, addN("A", 1))
+		if _, more := s.Recall(x.id); !more {
+			t.Error("peers are told that there is no such cart")
+		}
+		if _, known, err := s.Vector(t.Context(), x.id); known || err != nil {
+			t.Errorf("repair cannot bring it: %v, %v", known, err)
+		}
+		peers.elsewhere = [][]byte{whole(x.states[1])}
+		x.client(t, s).want("A=1")
+	})
+}
+
+func TestRecoveryEndsWhenAllIsSaved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, peers := &watchedStore{fakeStore: newFakeStore()}, newFakeReplicator()
+		s := start(t, Options{Store: store, Shared: true, Replicator: peers})
+		want := func(after time.Duration, recovering bool) {
+			t.Helper()
+			time.Sleep(after)
+			if s.Stats().Recovering != recovering {
+				t.Fatalf("recovering is not %v", recovering)
+			}
+		}
+		want(0, false)
+		c := written(t, s, peers)
+		want(10*time.Second, false)
+		store.goBack(c.id, nil)
+		release := store.full("not yet")
+		store.restarts.Add(1)
+		want(0, true)
+		want(2*seedAgain, true)
+		release()
+		want(10*time.Second, false)
+		if store.state(c.id) == nil {
+			t.Error("the cart is not saved")
+		}
+	})
+}
+
+func TestIncompleteCartIsDamagedOnlyWhereNobodyHasIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, peers := newFakeStore(), newFakeReplicator()
+		store.hookLoad(func(context.Context, ID) error { return ErrIncomplete })
+		s := start(t, Options{Store: store, Replicator: peers})
+		wantDamaged := func(want int) {
+			t.Helper()
+			time.Sleep((inVain + 1) * searchTicks * tick)
+			if got := s.Stats().Incomplete; got != want {
+				t.Errorf("%d carts are damaged, not %d", got, want)
+			}
+		}
+		abroad, x := newForeign(t, time.Now(), 1), newForeign(t, time.Now(), 1)
+		peers.elsewhere = [][]byte{whole(abroad.states[1])}
+		abroad.client(t, s).want("A=1")
+		peers.elsewhere = nil
+		peers.setPeers(0)
+		x.client(t, s).refused(Unavailable, addN("A", 1))
+		wantDamaged(0)
+		peers.setPeers(2)
+		wantDamaged(1)
+		peers.give(x.id, x.states[1])
+		wantDamaged(0)
+	})
+}

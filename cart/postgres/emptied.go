@@ -1,0 +1,135 @@
+package postgres
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"cartd/cart"
+)
+
+// What this file has tells a database that was emptied from one that is new: its landmarks are gone. Who finds that leaves a
+// note there for those who never knew them, and who accepts the database replaces it by one for those who still do.
+//
+// The note is Landmarks as JSON, in a row of fragments with an id that no cart has. That takes no right and no schema beyond
+// those of commits, and earlier releases neither read nor purge it.
+
+const (
+	putNote = `INSERT INTO fragments (id, checksum, delta) VALUES ('', 0, $1)
+		ON CONFLICT (id, checksum) DO UPDATE SET delta = excluded.delta`
+	swapNote = putNote + " WHERE fragments.delta = $2"
+)
+
+// Landmarks returns those that were seen last, which must not be changed. It asks nobody.
+func (s *Store) Landmarks() *Landmarks { return s.landmarks.Load() }
+
+// Emptied reports whether the database was emptied and not accepted since, as it was seen last. It asks nobody.
+func (s *Store) Emptied() bool { return !s.Landmarks().Emptied.IsZero() }
+
+// Inspect finds out whether the database was emptied since the last call, and leaves a note of it there. It is to be called
+// every second or so.
+func (s *Store) Inspect(ctx context.Context) error {
+	v, is, err := s.inspect(ctx)
+	if err == nil && is.Emptied.IsZero() != v.noted().Emptied.IsZero() {
+		note := is
+		if is.Emptied.IsZero() { // the rows are back
+			note = acceptance()
+		}
+		err = s.writeNote(ctx, swapNote, note, v.note)
+	}
+	if err != nil {
+		return fmt.Errorf("postgres: inspect: %w", err)
+	}
+	return nil
+}
+
+var errJustCame = errors.New("postgres: the cart has just been stored")
+
+// RuleOut returns nil where a cart that Load did not find cannot have been lost with all others, and else cart.ErrEmptied, or
+// why that is not known.
+func (s *Store) RuleOut(ctx context.Context, id cart.ID) error {
+	v, is, err := s.inspect(ctx, id[:])
+	switch {
+	case err != nil:
+		return fmt.Errorf("postgres: inspect: %w", err)
+	case !is.Emptied.IsZero():
+		return cart.ErrEmptied
+	case slices.ContainsFunc(v.found, func(r Landmark) bool { return slices.Equal(r.ID, id[:]) }):
+		return errJustCame // perhaps by a restore that has ended since
+	}
+	return nil
+}
+
+// Accept tells all stores of the database that it has the carts that it is to have, also those that have not noticed yet
+// that it was emptied. It reports whether one had.
+func (s *Store) Accept(ctx context.Context) (emptied bool, err error) {
+	v, err := s.survey(ctx, s.Landmarks(), nil)
+	if err == nil {
+		err = s.writeNote(ctx, putNote, acceptance())
+	}
+	if err != nil {
+		return false, fmt.Errorf("postgres: accept: %w", err)
+	}
+	return !v.noted().Emptied.IsZero(), nil
+}
+
+func acceptance() *Landmarks { return &Landmarks{Accepted: rand.Text()} }
+
+// inspect surveys the database, and returns what it is known by from now on.
+func (s *Store) inspect(ctx context.Context, ids ...[]byte) (v *survey, is *Landmarks, err error) {
+	was := s.Landmarks()
+	if v, err = s.survey(ctx, was, ids); err != nil {
+		return nil, nil, err
+	}
+	is = v.judge(was)
+	switch {
+	case !s.landmarks.CompareAndSwap(was, is), is.Emptied.IsZero() == was.Emptied.IsZero():
+	case is.Emptied.IsZero():
+		s.log.Info("the database counts as whole again")
+	default:
+		s.log.Error("the database was emptied: carts that no node has are unavailable until it is restored or accepted")
+		s.emptyings.Add(1)
+		s.mu.Lock()
+		s.known = memory{} // so that rows are written anew with revisions that owe nothing to those before
+		s.mu.Unlock()
+	}
+	return v, is, nil
+}
+
+// judge returns the landmarks that follow those from before the survey.
+func (v *survey) judge(was *Landmarks) *Landmarks {
+	note, is := v.noted(), v.Landmarks
+	switch {
+	case !note.Emptied.IsZero() && !note.standIn(v):
+		is = note
+	case note.Accepted != "" && note.Accepted != was.Accepted:
+	case was.lostIn(v):
+		if is = *was; is.Emptied.IsZero() {
+			is.Emptied = v.now
+		}
+	}
+	is.Incarnation, is.Accepted = v.Incarnation, note.Accepted
+	return &is
+}
+
+// noted returns what the note says. One that cannot be read is none, and is replaced like any other.
+func (v *survey) noted() (note Landmarks) {
+	if json.Unmarshal(v.note, &note) != nil {
+		return Landmarks{}
+	}
+	return note
+}
+
+func (s *Store) writeNote(ctx context.Context, statement string, note *Landmarks, more ...any) error {
+	encoded, err := json.Marshal(note)
+	if err != nil {
+		return err
+	}
+	return s.repeatable(ctx, s.writers, func(ctx context.Context) error {
+		_, err := s.writers.Exec(ctx, statement, append([]any{encoded}, more...)...)
+		return err
+	})
+}

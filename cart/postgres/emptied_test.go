@@ -1,0 +1,118 @@
+package postgres
+
+import (
+	"errors"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"cartd/cart"
+	"cartd/crdt"
+	"cartd/internal/pgtest"
+)
+
+// living returns the first change of a cart that has not expired.
+func living(t *testing.T) cart.Change {
+	c := newBasket().add(t, "apples")
+	c.State.Lifetime.Expires = crdt.TimestampAt(time.Now().Add(cart.TimeToLive))
+	return c
+}
+
+// wantEmptied checks what stores make of their database, once they reach it.
+func wantEmptied(t *testing.T, want bool, stores ...*Store) {
+	t.Helper()
+	for i, s := range stores {
+		err := s.RuleOut(background, cart.NewID())
+		for tries := 0; errors.Is(err, cart.ErrNoRoom) && tries < 10; tries++ {
+			awaitReachable(t, s)
+			err = s.RuleOut(background, cart.NewID())
+		}
+		if errors.Is(err, cart.ErrEmptied) != want || !want && err != nil {
+			t.Fatalf("store %d: got %v, want emptied %v", i, err, want)
+		}
+		if err := s.Inspect(background); err != nil || s.Emptied() != want {
+			t.Fatalf("store %d: emptied %v, %v", i, s.Emptied(), err)
+		}
+	}
+}
+
+func TestEmptiedUntilAccepted(t *testing.T) {
+	t.Parallel()
+	for _, statement := range []string{
+		"TRUNCATE carts", "TRUNCATE carts, fragments", "DELETE FROM carts", "DROP TABLE carts, fragments, goose_db_version",
+	} {
+		t.Run(statement, func(t *testing.T) {
+			url := pgtest.New(t)
+			s := open(t, url, Options{})
+			wantEmptied(t, false, s)
+			held := living(t)
+			for range 2 { // to have accepted it once is not to have for ever
+				commit(t, s, held, living(t))
+				wantEmptied(t, false, s)
+				before := s.Landmarks()
+				execute(t, url, statement)
+				unaware := open(t, url, Options{})
+				commit(t, unaware, held, living(t))
+				wantEmptied(t, true, s, unaware)
+				if _, err := s.Purge(background, crdt.TimestampAt(time.Now())); err != nil {
+					t.Fatal(err)
+				}
+				wantEmptied(t, true, open(t, url, Options{}))
+				if emptied, err := unaware.Accept(background); !emptied || err != nil {
+					t.Fatal(emptied, err)
+				}
+				wantEmptied(t, false, open(t, url, Options{Landmarks: before}), s, unaware)
+			}
+		})
+	}
+}
+
+func TestPurgedIsNotEmptied(t *testing.T) {
+	t.Parallel()
+	s := open(t, pgtest.New(t), Options{})
+	old, purged := living(t), time.Now().Add(-cart.TimeToPurge)
+	old.State.Lifetime.Expires = crdt.TimestampAt(purged.Add(-time.Hour))
+	commit(t, s, old)
+	wantEmptied(t, false, s)
+	if n, err := s.Purge(background, crdt.TimestampAt(purged)); n != 1 || err != nil {
+		t.Fatal(n, err)
+	}
+	wantEmptied(t, false, s)
+}
+
+// TestCopyIsNotEmptied: not even one that has none of the landmarks. The user may not create tables.
+func TestCopyIsNotEmptied(t *testing.T) {
+	t.Parallel()
+	server := pgtest.Start(t)
+	url, dump := server.Database(t, "shop"), filepath.Join(server.Dir(), "dump")
+	first := living(t)
+	commit(t, open(t, url, Options{}), first)
+	execute(t, url, "CREATE ROLE clerk LOGIN; REVOKE CREATE ON SCHEMA public FROM PUBLIC; "+
+		"GRANT SELECT, INSERT, UPDATE, DELETE ON carts, fragments TO clerk; GRANT SELECT ON goose_db_version TO clerk")
+	server.Run(t, "pg_dump", "--format=custom", "--file", dump, url)
+	replace := func() {
+		server.Run(t, "pg_restore", "--dbname", server.Database(t, "restored"), dump)
+		execute(t, server.URL, "DROP DATABASE shop WITH (FORCE)")
+		execute(t, server.URL, "ALTER DATABASE restored RENAME TO shop")
+	}
+	execute(t, url, "TRUNCATE carts")
+	s := open(t, strings.Replace(url, "cartd@", "clerk@", 1), Options{})
+	commit(t, s, living(t))
+	wantEmptied(t, false, s)
+	replace()
+	wantEmptied(t, false, s)
+	if err := s.RuleOut(background, first.ID); err == nil {
+		t.Error("a cart that is there is ruled out")
+	}
+
+	for _, bringBack := range []func(){
+		replace,
+		func() { server.Run(t, "pg_restore", "--data-only", "--table=carts", "--dbname", url, dump) },
+	} {
+		execute(t, url, "TRUNCATE carts")
+		wantEmptied(t, true, s, open(t, url, Options{}))
+		bringBack()
+		wantEmptied(t, false, s, open(t, url, Options{}))
+	}
+}

@@ -1,0 +1,47 @@
+package cart
+
+import (
+	"slices"
+	"sync/atomic"
+)
+
+// recovery tells operators when a database that may have gone back in time has again what this node holds: until then the node
+// is not to be stopped. All but whole belongs to seeding.
+type recovery struct {
+	whole atomic.Int64 // the incarnation of the store that is known to have it; 0 before the first comparison
+
+	compared int64       // the incarnation that was compared last
+	reading  []*resident // carts that differed then, and have not been read again
+	read     int64       // when the last of them was, in elapsed nanoseconds
+}
+
+// compared notes that all carts were compared with an incarnation of the store, and which differed.
+func (s *Service) compared(incarnation int64, differed []*resident) {
+	c := &s.recovery
+	if !c.whole.CompareAndSwap(0, incarnation) && incarnation != c.compared {
+		c.reading, c.read = differed, s.elapsed()
+	}
+	c.compared = incarnation
+}
+
+// followRecovery ends a recovery when all is saved that it found lacking.
+func (s *Service) followRecovery() {
+	c := &s.recovery
+	if len(c.reading) > 0 {
+		c.reading = slices.DeleteFunc(c.reading, func(r *resident) bool {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			return !r.refreshing && !r.unread
+		})
+		c.read = s.elapsed()
+	}
+	if len(c.reading) == 0 && s.backlog.upTo(c.read).carts == 0 {
+		c.reading = nil
+		c.whole.Store(c.compared)
+	}
+}
+
+func (s *Service) recovering() bool {
+	whole := s.recovery.whole.Load()
+	return whole != 0 && whole != s.incarnation()
+}
