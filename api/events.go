@@ -44,7 +44,11 @@ func (s *Server) FollowCart(w http.ResponseWriter, r *http.Request, cartID CartI
 		s.fail(w, r, err)
 		return
 	}
-	follower, state, err := s.service.Follow(context.WithoutCancel(r.Context()), q.Cart, q.Access, q.Context)
+	follow := s.service.Follow
+	if last != "" { // an EventSource gives up for good on any status but 200
+		follow = s.service.Resume
+	}
+	follower, state, err := follow(context.WithoutCancel(r.Context()), q.Cart, q.Access, q.Context)
 	if err != nil {
 		s.fail(w, r, err)
 		return
@@ -55,7 +59,10 @@ func (s *Server) FollowCart(w http.ResponseWriter, r *http.Request, cartID CartI
 		return
 	}
 	retry := minRetry + rand.N(maxRetry-minRetry)
-	open := t.write(fmt.Appendf(nil, "retry: %d\n\n", retry.Milliseconds())) && t.cart("cart.snapshot", q.Cart, state, last)
+	open := t.write(fmt.Appendf(nil, "retry: %d\n\n", retry.Milliseconds()))
+	if open && state != nil {
+		open = t.cart("cart.snapshot", q.Cart, state, last)
+	}
 	for open {
 		ctx, cancel := context.WithTimeout(r.Context(), heartbeat)
 		state, err = follower.Next(ctx)
@@ -69,7 +76,7 @@ func (s *Server) FollowCart(w http.ResponseWriter, r *http.Request, cartID CartI
 		case state == nil:
 			open = t.write([]byte(":\n\n"))
 		default:
-			open = t.cart("cart.updated", q.Cart, state, "")
+			open = t.cart("cart.updated", q.Cart, state, last)
 		}
 	}
 }

@@ -338,3 +338,62 @@ func TestSlowConsumer(t *testing.T) {
 		t.Errorf("%d events of %d writes", n, writes)
 	}
 }
+
+// cutOff is a region of one node that hears of no other.
+type cutOff struct{ cart.Replicator }
+
+func (cutOff) Replicate([16]byte, []byte, func(uint64))              {}
+func (cutOff) Spread([16]byte, []byte, func(uint64))                 {}
+func (cutOff) Cross([16]byte, []byte, bool, func(uint64))            {}
+func (cutOff) Mark([16]byte, []byte)                                 {}
+func (cutOff) Peers() int                                            { return 0 }
+func (cutOff) Abroad() int                                           { return 0 }
+func (cutOff) Rank([16]byte) int                                     { return 0 }
+func (cutOff) Synced() bool                                          { return true }
+func (cutOff) ClockSkew() (time.Duration, bool)                      { return 0, false }
+func (cutOff) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool)) { answer(nil, true) }
+
+// An EventSource that comes back in a region that is behind is not refused, and gets nothing that it has seen.
+func TestEventsInARegionThatIsBehind(t *testing.T) {
+	eu := open(t, dev)
+	us := open(t, func(_ *Options, o *cart.Options) { o.Replicator, o.Shared = cutOff{}, true })
+	trusted := cart.Access{Trusted: true}
+	id, _, _, err := eu.service.Create(t.Context(), trusted, "EUR", nil, cart.Default)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ticket, err := eu.service.Ticket(t.Context(), id, trusted, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := "/v1/carts/" + id.String()
+	add := func() (seen string, arrive func()) {
+		seen = eu.do("POST", path+"/line-items", `{"sku":"A","quantity":1}`).header.Get("Cart-Context")
+		state, err := eu.service.Durable(t.Context(), id)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return seen, func() { us.service.Deliver(1, id, state) }
+	}
+	_, first := add()
+	_, second := add()
+	seen, third := add()
+	_, fourth := add()
+	server := httptest.NewServer(us.handler)
+	t.Cleanup(server.Close)
+	url := server.URL + path + "/events?ticket="
+
+	e := follow(t, url+ticket.String(), "Last-Event-ID", seen)
+	e.wantRetry()
+	e.wantEnd()
+	first()
+	e = follow(t, url+ticket.String(), "Last-Event-ID", seen)
+	e.wantRetry()
+	second()
+	third()
+	if ended := follow(t, url+cart.Ticket{}.String(), "Last-Event-ID", seen); ended.status != http.StatusServiceUnavailable {
+		t.Errorf("a ticket that has ended gets %d", ended.status)
+	}
+	fourth()
+	e.want("cart.updated", 4)
+}

@@ -458,7 +458,8 @@ paths:
         Server-sent events: the cart as it is, and again whenever it has changed, wherever that was. `data` is the cart
         as in other answers, on one line, and `id` its `Cart-Context`.
 
-        - `cart.snapshot` comes first, unless `Last-Event-ID` is the context of the cart as it is.
+        - `cart.snapshot` comes first, unless `Last-Event-ID` is the context of the cart as it is, or of a state that has
+          yet to arrive in this region.
         - `cart.updated` for each newer state. Who reads slowly misses those in between and gets the newest.
         - `cart.expired` with `{}`: nothing comes after it.
 
@@ -629,7 +630,7 @@ components:
       in: header
       description: |
         The `id` of the last event that the client has got, or any `Cart-Context` of the cart: nothing older than that
-        is sent. It is treated as `Cart-Context` is elsewhere.
+        is sent. A region that has not got that state yet answers 200, and sends no event until it has.
       schema: {type: string}
     IdempotencyKey:
       name: Idempotency-Key

@@ -568,7 +568,8 @@ type ClientInterface interface {
 	// Server-sent events: the cart as it is, and again whenever it has changed, wherever that was. `data` is the cart
 	// as in other answers, on one line, and `id` its `Cart-Context`.
 	//
-	// - `cart.snapshot` comes first, unless `Last-Event-ID` is the context of the cart as it is.
+	// - `cart.snapshot` comes first, unless `Last-Event-ID` is the context of the cart as it is, or of a state that has
+	//   yet to arrive in this region.
 	// - `cart.updated` for each newer state. Who reads slowly misses those in between and gets the newest.
 	// - `cart.expired` with `{}`: nothing comes after it.
 	//
@@ -855,9 +856,10 @@ func (c *Client) PutDiscountCode(ctx context.Context, cartID CartID, code Discou
 // Server-sent events: the cart as it is, and again whenever it has changed, wherever that was. `data` is the cart
 // as in other answers, on one line, and `id` its `Cart-Context`.
 //
-// - `cart.snapshot` comes first, unless `Last-Event-ID` is the context of the cart as it is.
-// - `cart.updated` for each newer state. Who reads slowly misses those in between and gets the newest.
-// - `cart.expired` with `{}`: nothing comes after it.
+//   - `cart.snapshot` comes first, unless `Last-Event-ID` is the context of the cart as it is, or of a state that has
+//     yet to arrive in this region.
+//   - `cart.updated` for each newer state. Who reads slowly misses those in between and gets the newest.
+//   - `cart.expired` with `{}`: nothing comes after it.
 //
 // A comment comes every 15 s. The stream ends with the cart, and at any time when a node stops or carts move
 // between nodes; `retry` says when to come back. An `EventSource` does so by itself, but gives up for good on any
@@ -1779,7 +1781,8 @@ type ClientWithResponsesInterface interface {
 	// Server-sent events: the cart as it is, and again whenever it has changed, wherever that was. `data` is the cart
 	// as in other answers, on one line, and `id` its `Cart-Context`.
 	//
-	// - `cart.snapshot` comes first, unless `Last-Event-ID` is the context of the cart as it is.
+	// - `cart.snapshot` comes first, unless `Last-Event-ID` is the context of the cart as it is, or of a state that has
+	//   yet to arrive in this region.
 	// - `cart.updated` for each newer state. Who reads slowly misses those in between and gets the newest.
 	// - `cart.expired` with `{}`: nothing comes after it.
 	//
@@ -2387,9 +2390,10 @@ func (c *ClientWithResponses) PutDiscountCodeWithResponse(ctx context.Context, c
 // Server-sent events: the cart as it is, and again whenever it has changed, wherever that was. `data` is the cart
 // as in other answers, on one line, and `id` its `Cart-Context`.
 //
-// - `cart.snapshot` comes first, unless `Last-Event-ID` is the context of the cart as it is.
-// - `cart.updated` for each newer state. Who reads slowly misses those in between and gets the newest.
-// - `cart.expired` with `{}`: nothing comes after it.
+//   - `cart.snapshot` comes first, unless `Last-Event-ID` is the context of the cart as it is, or of a state that has
+//     yet to arrive in this region.
+//   - `cart.updated` for each newer state. Who reads slowly misses those in between and gets the newest.
+//   - `cart.expired` with `{}`: nothing comes after it.
 //
 // A comment comes every 15 s. The stream ends with the cart, and at any time when a node stops or carts move
 // between nodes; `retry` says when to come back. An `EventSource` does so by itself, but gives up for good on any
