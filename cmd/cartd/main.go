@@ -38,7 +38,8 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(serveCommand(environ), demoCommand(), membersCommand(environ), statusCommand(environ), healthcheckCommand(environ), backupCommand(environ),
-		restoreCommand(environ), migrateCommand(environ), keygenCommand(), keysCommand(environ), regionsCommand(environ), apikeyCommand(), versionCommand())
+		restoreCommand(environ), migrateCommand(environ), databaseCommand(environ),
+		keygenCommand(), keysCommand(environ), regionsCommand(environ), apikeyCommand(), versionCommand())
 	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)

@@ -180,7 +180,7 @@ func (n *node) openStore(ctx context.Context) (err error) {
 	if c.databaseURL == "" {
 		n.storedIn = c.dataDir
 		// Only a store that was opened goes into the interface: nil in there would not be nil.
-		s, err := sqlite.Open(ctx, c.dataDir, sqlite.Options{Logger: n.log})
+		s, err := sqlite.Open(ctx, c.dataDir, sqlite.Options{Logger: n.log, Replicated: c.cluster.keys != nil})
 		if err == nil {
 			n.store = s
 		}
@@ -191,6 +191,7 @@ func (n *node) openStore(ctx context.Context) (err error) {
 	}
 	// The nodes of a cluster hold writes without the database, from the start.
 	o := postgres.Options{Logger: n.log, Lazy: c.cluster.keys != nil, FsyncElsewhere: c.fsync.elsewhere}
+	o.Replicated, o.Landmarks = c.cluster.keys != nil, n.keptLandmarks()
 	if n.tracer != nil {
 		o.Tracer = otelpgx.NewTracer(otelpgx.WithTracerProvider(n.tracer))
 	}
@@ -224,6 +225,9 @@ func (n *node) startService(ctx context.Context) error {
 	}
 	n.service = cart.New(o)
 	n.onStop(stopTimeout, n.closeService)
+	if db, ok := n.store.(*postgres.Store); ok {
+		n.background(func(ctx context.Context) { n.watchDatabase(ctx, db) })
+	}
 	if n.region == nil {
 		return nil
 	}

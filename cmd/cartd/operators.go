@@ -337,6 +337,8 @@ func (s *storeStatus) state() string {
 		return "away"
 	case !s.StalledSince.IsZero():
 		return "stalled"
+	case !s.EmptiedSince.IsZero():
+		return "emptied"
 	}
 	return "ok"
 }

@@ -27,7 +27,8 @@ func restoreCommand(environ []string) *cobra.Command {
 		Long: "Join the carts of a backup, which is a file that cartd backup made or a PostgreSQL database, into the store of\n" +
 			"--data-dir or --database-url. Nothing is overwritten: what the store has newer stays, and what was removed or\n" +
 			"erased in either stays so. It can be repeated, and it moves a shop from one kind of store to the other.\n" +
-			"A file cartd-unsaved-…, which a node left when it ended without its database, is joined the same way.\n\n" +
+			"A file cartd-unsaved-…, which a node left when it ended without its database, is joined the same way.\n" +
+			"A database that was emptied counts as whole again when all of a backup is joined into it.\n\n" +
 			"No node may run on the data directory meanwhile; on the database nodes may run. A password for the database that\n" +
 			"is read is best given as PGPASSWORD or in ~/.pgpass: the list of processes shows it otherwise.",
 		Args: usageArgs(cobra.ExactArgs(1)),
@@ -97,6 +98,9 @@ func isDatabaseURL(text string) bool {
 func restore(cmd *cobra.Command, into place, from string) (err error) {
 	ctx := cmd.Context()
 	log := newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout()))
+	if into.databaseURL == "" {
+		defer warnOfRoot(cmd.ErrOrStderr(), into.dataDir)
+	}
 	if spill.Is(from) {
 		return restoreUnsaved(cmd, into, from, log)
 	}
@@ -116,7 +120,20 @@ func restore(cmd *cobra.Command, into place, from string) (err error) {
 		return fmt.Errorf("after %d carts: %w; what was joined stays, and the same restore can be run again", r.read, err)
 	}
 	r.report(cmd.OutOrStdout(), name, targetName, sinceRounded(begin))
-	return r.complete(name)
+	if err := r.complete(name); err != nil {
+		return err
+	}
+	if db, ok := target.(*postgres.Store); ok {
+		return acceptRestored(cmd, db)
+	}
+	return nil
+}
+
+// warnOfRoot says so where root has restored into a directory that tells of no other owner.
+func warnOfRoot(w io.Writer, dir string) {
+	if info, err := os.Stat(dir); err == nil && os.Geteuid() == 0 && owns(info) {
+		fmt.Fprintln(w, dir, "belongs to root: if the node runs as another user, chown -R it")
+	}
 }
 
 // restoreUnsaved joins a file into a store that a node left of what its own lacked.
@@ -165,14 +182,20 @@ func (p *place) open(ctx context.Context, log *slog.Logger) (store cart.Store, n
 		}
 		return &paced{s}, p.dataDir, nil
 	}
-	if name, err = postgres.Address(p.databaseURL); err != nil {
-		return nil, "", err
-	}
-	s, err := postgres.Open(ctx, p.databaseURL, postgres.Options{Logger: log, FsyncElsewhere: p.fsync.elsewhere})
+	s, name, err := p.openDatabase(ctx, log)
 	if err != nil {
 		return nil, "", err
 	}
 	return s, name, nil
+}
+
+func (p *place) openDatabase(ctx context.Context, log *slog.Logger) (db *postgres.Store, name string, err error) {
+	if name, err = postgres.Address(p.databaseURL); err != nil {
+		return nil, "", err
+	}
+	// What lacks its beginning there is about to get it.
+	db, err = postgres.Open(ctx, p.databaseURL, postgres.Options{Logger: log, FsyncElsewhere: p.fsync.elsewhere, Replicated: true})
+	return db, name, err
 }
 
 // paced is a file whose commits wait for snapshots that are far behind: what has none is in memory.

@@ -123,6 +123,7 @@ type linkStatus struct {
 	UnackedBytes  int     `json:"unacknowledged_bytes"`
 	OwedStates    int     `json:"owed_states"` // whole carts that the peer is to get
 	NeedsSync     bool    `json:"needs_sync"`
+	Covered       bool    `json:"covered,omitempty"` // it was given what the database lacks
 	Repairing     bool    `json:"repairing"`
 	ClockOffset   float64 `json:"clock_offset_seconds"` // of the peer's clock from this node's
 
@@ -189,7 +190,9 @@ type storeStatus struct {
 	LastError    string    `json:"last_error,omitempty"`
 	StalledSince time.Time `json:"stalled_since,omitzero"` // while it takes no commit, reachable or not
 	StalledBy    string    `json:"stalled_by,omitempty"`
-	RefusedCarts int       `json:"refused_carts"` // of which it refuses something, though it takes the rest
+	EmptiedSince time.Time `json:"emptied_since,omitzero"` // until it is restored or accepted; by its own clock
+	Recovering   bool      `json:"recovering,omitempty"`   // it may have gone back in time, and is being given what it lacks
+	RefusedCarts int       `json:"refused_carts"`          // of which it refuses something, though it takes the rest
 	RefusedBy    string    `json:"refused_by,omitempty"`
 	Commits      int64     `json:"commits"`
 	Changes      int64     `json:"changes"`   // in the commits
@@ -224,7 +227,11 @@ func (n *node) status() *status {
 		z.commits(carts)
 	}
 	if n.region != nil {
-		z.cluster(n.region.Status(), n.config.cluster.tolerate)
+		region := n.region.Status()
+		z.cluster(region, n.config.cluster.tolerate)
+		for i, l := range region.Core.Links {
+			z.Links[i].Covered = n.region.Core().Covered(l.Start)
+		}
 		z.lags(carts.Abroad)
 		z.Abroad, z.WANSeeds = n.region.Core().Abroad(), len(n.config.cluster.joinWAN)
 		z.Forwards.ForOthers = n.forwards.forOthers.Load()
@@ -288,7 +295,7 @@ func (z *status) store(store cart.Store, at string) {
 			Kind: "postgres", At: at, Reachable: s.Reachable, AwaySince: z.at(s.AwaySince), Outages: s.Outages,
 			Commits: s.Commits, Changes: s.Changes, Conflicts: s.Conflicts, Fragments: s.Fragments,
 			LastBatch: s.LastBatch, LastCommit: s.LastCommit.Seconds(), Damaged: s.Damaged,
-			Connections: s.Writers.Used + s.Readers.Used,
+			Connections: s.Writers.Used + s.Readers.Used, EmptiedSince: store.Landmarks().Emptied,
 		}
 		if s.LastError != nil {
 			z.Store.LastError = s.LastError.Error()
@@ -307,6 +314,8 @@ func (z *status) store(store cart.Store, at string) {
 // commits tells how the store takes what it is given.
 func (z *status) commits(s cart.Stats) {
 	z.Store.latencies = s.Commits
+	z.Store.Recovering = s.Recovering
+	z.Store.Damaged += s.Incomplete
 	z.Store.StalledSince = s.StalledSince
 	if s.StalledBy != nil {
 		z.Store.StalledBy = s.StalledBy.Error()

@@ -170,6 +170,12 @@ func (all *findings) store(z *status) {
 		all.add(l, name, "away for %s: %s", z.age(s.AwaySince), s.LastError)
 	case !s.StalledSince.IsZero():
 		all.add(l, name, "takes nothing for %s: %s", z.age(s.StalledSince), cause(s.StalledBy))
+	case s.Recovering:
+		all.add(atRisk, name, "is back, and is being given what it lacks")
+	}
+	if !s.EmptiedSince.IsZero() {
+		all.add(atRisk, name, "was emptied %s ago: carts that no node has are answered 503 until cartd restore has ended, "+
+			"or cartd database accept", z.age(s.EmptiedSince))
 	}
 	if s.RefusedCarts > 0 {
 		all.add(atRisk, "refused", "by the %s, which takes the rest: %d carts; %s", name, s.RefusedCarts, s.RefusedBy)
@@ -208,7 +214,7 @@ func (all *findings) links(z *status) {
 			all.add(atRisk, "link", "that with %s is down: %s", shortName(l.Peer), l.LastError)
 		case !l.Up:
 			all.add(fine, "lost", "%s is gone: %s", shortName(l.Peer), l.LastError)
-		case l.NeedsSync:
+		case l.NeedsSync && !(l.Covered && z.shared() && !z.takes()): // else it has all that it can be given
 			all.add(atRisk, "link", "%s needs sync: it may lack carts, and is being compared", shortName(l.Peer))
 		case lag > slowPeer:
 			all.add(atRisk, "link", "%s lags by %s; changes not acknowledged: %d", shortName(l.Peer), inWords(lag), l.BacklogItems)
