@@ -20,7 +20,6 @@ import (
 func TestKeyRotation(t *testing.T) {
 	build(t)
 	t.Parallel()
-	t.Run("database", func(t *testing.T) { testKeyRotation(t, pgtest.New(t)) })
 	t.Run("files", func(t *testing.T) { testKeyRotation(t, "") }) // a write needs a link
 	t.Run("two owners", func(t *testing.T) { testKeyRotation(t, pgtest.New(t), "--replicas", "2") })
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"net/url"
 	"os"
-	"path/filepath"
 	"testing"
 )
 
@@ -51,24 +50,4 @@ func (s *Server) Wipe(tb testing.TB) {
 	if err := errors.Join(os.RemoveAll(s.data()), s.fill()); err != nil {
 		tb.Fatal(err)
 	}
-}
-
-// Recover starts a server that was stopped with a base backup, a directory in its own, in the place of its data,
-// and with settings that tell how far to replay the log.
-func (s *Server) Recover(tb testing.TB, base string, settings ...string) {
-	tb.Helper()
-	data := filepath.Join(s.dir, "data")
-	signal := filepath.Join(s.dir, base, "recovery.signal")
-	for _, do := range []func() error{
-		func() error { return os.RemoveAll(data) },
-		func() error { return os.WriteFile(signal, nil, 0o600) },
-		func() error { return s.own(signal) },
-		func() error { return os.Rename(filepath.Join(s.dir, base), data) },
-	} {
-		if err := do(); err != nil {
-			tb.Fatal(err)
-		}
-	}
-	s.options.Settings = append(s.options.Settings, settings...)
-	s.Restart(tb)
 }

@@ -36,6 +36,16 @@ func runAs(dir string) (*syscall.SysProcAttr, error) {
 	return nil, errors.New("pgtest: neither a user postgres nor a user nobody to run a server as")
 }
 
+// User returns who may run a server, and owns dir from now on; nil is the user of the test.
+func User(tb TB, dir string) *syscall.Credential {
+	tb.Helper()
+	attr, err := runAs(dir)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return attr.Credential
+}
+
 // own gives a file to the user that the server runs as.
 func (s *Server) own(path string) error {
 	if u := s.attr.Credential; u != nil {

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"cartd/cart"
+	"cartd/internal/handbook"
+	"cartd/internal/pgtest"
+)
+
+func TestHandbookBackup(t *testing.T) {
+	followPage(t, "backup.md",
+		handbook.Scenario{Name: "file", Run: restoreAFile, Sections: []string{
+			"A node with a data directory", "Bringing it back", "Rehearsing", "Moving a shop",
+		}},
+		handbook.Scenario{Name: "archive", Run: recoverFromTheArchive, Sections: []string{
+			"PostgreSQL: recovery to a point in time", "From a second server", "From the archive", "When it is done",
+		}},
+		handbook.Scenario{Name: "dump", Run: recoverFromADump, Sections: []string{"PostgreSQL: dumps", "From a dump beside it", "From a dump"}},
+		handbook.Scenario{Name: "empty", Run: fillAnEmptyDatabase, Sections: []string{"An empty database"}},
+	)
+	page := readPage(t, "backup.md")
+	page.Says(t, "Bringing it back", "says every "+handbook.Period(reportRestoring))
+	page.Says(t, "Erased carts", "more than "+handbook.Duration(cart.TimeToPurge)+" ago")
+}
+
+// loneService starts a node on DATA_DIR that systemctl stops and starts. It has a user of its own where the test is root, who
+// owns the directory above, as in /var/lib.
+func loneService(t *testing.T, o *handbook.Operator) *cluster {
+	dir := filepath.Join(o.Dir, "cartd")
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	o.Set("DATA_DIR", dir)
+	user, c := pgtest.User(t, dir), &cluster{t: t, nodes: make([]*clusterNode, 1)}
+	o.StandIn("systemctl", func(args ...string) error {
+		switch strings.Join(args, " ") {
+		case "stop cartd":
+			if c.node(0).ended() || c.node(0).terminate() == 0 {
+				return nil
+			}
+		case "start cartd":
+			cmd := exec.Command(binaries.cartd, append(listening(), "--data-dir", dir)...)
+			cmd.SysProcAttr = &syscall.SysProcAttr{Credential: user}
+			if c.set(0, &clusterNode{process: launchCommand(t, cmd)}); c.node(0).api != "" {
+				return nil
+			}
+		}
+		return fmt.Errorf("%v failed: %s", args, c.node(0).output())
+	})
+	o.Start("systemctl start cartd").Succeeds()
+	return c
+}
+
+// rehearse looks a cart up in a backup, in a shell that has the settings of a region.
+func rehearse(t *testing.T, o *handbook.Operator, backup, path string) {
+	o.Set("FILE", backup)
+	o.Set("ID", filepath.Base(path))
+	o.Set("PORT", strings.TrimPrefix(freeAddress(t), "127.0.0.1:"))
+	o.Set("CARTD_CLUSTER_KEY_FILE", "of-the-shop") // there is none: a node that went by it would not start
+	if said := o.Section("Rehearsing").Run("curl"); !strings.Contains(said, " 0 damaged") || !strings.Contains(said, `"sku":"TEE-RED"`) {
+		t.Errorf("the rehearsal does not show the cart:\n%s", said)
+	}
+}
+
+// A node is backed up and restored, then its store is ruined, and at last it moves to PostgreSQL and back.
+func restoreAFile(t *testing.T, o *handbook.Operator) {
+	c := loneService(t, o)
+	shop := sendShoppers(t, c)
+	removed, erased := c.node(0).create(1), c.node(0).create(2)
+	backup, back := o.Section("A node with a data directory"), o.Section("Bringing it back")
+
+	o.Set("FILE", "first.db")
+	backup.Shows(backup.Run("backup"), backup.Block("checked"))
+	backup.Says("An existing file is refused", "0 with a good copy, 1 without one, 2 with `--database-url`")
+	backup.Start("backup").Exits(1)
+	o.Set("CARTD_DATABASE_URL", pgtest.New(t))
+	o.Start(`cartd backup --database-url "$CARTD_DATABASE_URL" other.db`).Exits(2)
+
+	c.node(0).removeLines(removed)
+	c.node(0).mustDo("DELETE", erased, "")
+	want := c.node(0).shown([]string{removed, erased})
+	shop.served()
+	back.Shows(back.Run("whatever stops"), back.Block("is joined"))
+	c.node(0).wantShown(want)
+	o.Section("Erased carts").Says(fmt.Sprint("the second time it is answered with ", c.node(0).must("DELETE", erased, "").status))
+	rehearse(t, o, "first.db", removed)
+	shop.served()
+
+	c.node(0).terminate() // so that the backup has all that the auditor knows of
+	o.Set("FILE", "second.db")
+	backup.Run("backup")
+	o.Start(`head -c 8192 /dev/urandom > "$DATA_DIR/cartd.db"; ! systemctl start cartd`).Succeeds()
+	back.Run(".damaged")
+	shop.served()
+
+	moving, url := o.Section("Moving a shop"), pgtest.New(t)
+	o.Set("FILE", "third.db")
+	o.Set("CARTD_DATABASE_URL", url)
+	moving.Run("restore")
+	c.set(0, &clusterNode{process: startOn(t, "--database-url", url)})
+	c.node(0).wantShown(want)
+	shop.served()
+	c.node(0).terminate()
+	moving.Inline(`cartd restore --data-dir "$DATA_DIR" "$CARTD_DATABASE_URL"`).Succeeds()
+	o.Start("systemctl start cartd").Succeeds()
+	c.node(0).wantShown(want)
+	shop.served()
+	shop.audit()
+}

@@ -1,0 +1,263 @@
+package main
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"cartd/cart"
+	"cartd/internal/handbook"
+	"cartd/internal/pgtest"
+)
+
+// recovery is a region with shoppers, on a PostgreSQL that the operator runs, as its user. Its servers listen on sockets in the
+// operator's folder alone, so the ports of the page are free.
+type recovery struct {
+	t      *testing.T
+	o      *handbook.Operator
+	url    string
+	region *cluster
+	shop   shoppers
+	want   map[string]string // what is to be shown in the end of carts that shoppers do not touch
+}
+
+func newRecovery(t *testing.T, o *handbook.Operator) *recovery {
+	r := &recovery{t: t, o: o, url: "postgres://cartd@/cartd?port=5432&host=" + url.QueryEscape(o.Dir), want: make(map[string]string)}
+	o.User = pgtest.User(t, o.Dir)
+	o.Set("CARTD_DATABASE_URL", r.url)
+	for _, name := range []string{"PGDATA", "ARCHIVE", "BASE", "FILE"} {
+		o.Set(name, filepath.Join(o.Dir, strings.ToLower(name)))
+	}
+	t.Cleanup(func() {
+		said, _ := o.Start(`for d in "$PGDATA" "$PGDATA.second"; do pg_ctl stop -m immediate -D "$d" || true; done; tail -n 40 *.log`).Wait()
+		if t.Failed() {
+			t.Log(said)
+		}
+	})
+	r.newServer()
+	r.do(`createdb --owner=cartd cartd; mkdir "$ARCHIVE"`)
+	r.region = newCluster(t, 2, r.url)
+	o.Set("CARTD_ADMIN", adminsOf(r.region))
+	r.shop = sendShoppers(t, r.region)
+	return r
+}
+
+// do does something that is not on the page.
+func (r *recovery) do(script string) string {
+	r.t.Helper()
+	return strings.TrimSpace(r.o.Start(script).Succeeds())
+}
+
+func (r *recovery) newServer() {
+	r.do(`initdb -A trust -E UTF8 --no-locale --no-sync --wal-segsize=1
+		printf '%s\n' "listen_addresses = ''" "unix_socket_directories = '$PGHOST'" >> "$PGDATA/postgresql.conf"
+		pg_ctl start -l "$PGDATA.log"
+		createuser cartd`)
+}
+
+func (r *recovery) loseMachine() { r.do(`pg_ctl stop -m immediate; rm -r "$PGDATA"`) }
+
+func (r *recovery) now() string { return query(r.t, r.url, "SELECT now()::text") }
+
+// coldCart returns a new cart that the database alone has.
+func (r *recovery) coldCart() string {
+	p := startOn(r.t, "--database-url", r.url)
+	defer p.kill()
+	path := p.create(3)
+	maps.Copy(r.want, p.shown([]string{path}))
+	return path
+}
+
+// restingCart makes a cart that the nodes have in memory and take for saved. No later write will save it again.
+func (r *recovery) restingCart() {
+	n := r.region.node(0)
+	path := n.create(1)
+	await(r.t, "the cart is saved", func() bool { return r.has(5432, path) })
+	maps.Copy(r.want, n.shown([]string{path}))
+}
+
+func (r *recovery) erase(path string) {
+	await(r.t, "the cart is erased", func() bool { return r.region.node(0).must("DELETE", path, "").status != http.StatusServiceUnavailable })
+	r.want[path] = "404"
+}
+
+// row is the end of a statement about the row of a cart.
+func (r *recovery) row(path string) string {
+	id, err := cart.ParseID(filepath.Base(path))
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return fmt.Sprintf(`FROM carts WHERE id = '\x%x'`, id[:])
+}
+
+// has reports whether the server on a port has a cart.
+func (r *recovery) has(port int, path string) bool {
+	return query(r.t, strings.Replace(r.url, "5432", fmt.Sprint(port), 1), "SELECT count(*)::text "+r.row(path)) == "1"
+}
+
+func (r *recovery) deleteByHand(path string) {
+	query(r.t, r.url, "DELETE "+r.row(path)+" RETURNING ''")
+}
+
+// unavailable checks that all nodes answer for a cart as a section says they do while it is missing.
+func (r *recovery) unavailable(section, path string) {
+	r.t.Helper()
+	for _, n := range r.region.nodes {
+		a := n.must("GET", path, "")
+		r.o.Section(section).Says(fmt.Sprintf("answer %d `%s`", a.status, filepath.Base(a.problem.Type)))
+	}
+}
+
+// finish checks that the database has all carts as soon as the page says so. Then it kills the nodes and has new ones audited,
+// which know the database alone.
+func (r *recovery) finish() {
+	done := r.o.Section("When it is done")
+	done.Run("cartd status")
+	for path, shown := range r.want {
+		if shown != "404" && !r.has(5432, path) {
+			r.t.Errorf("it is said to be done, and the database lacks %s", path)
+		}
+	}
+	z := r.region.node(0).status()
+	z.Store.Recovering = true // as it was, for too short a time to be sure to see it
+	done.Shows(r.o.Start("cartd status --admin "+nodesSay(r.t, &z)).Exits(int(exitAtRisk)), "at risk", "is back, and is being given what it lacks")
+
+	r.shop.Stop()
+	for _, n := range r.region.nodes { // the last writes of the shoppers, which SIGKILL would not wait for
+		await(r.t, "nothing is unsaved", func() bool { return n.status().Carts.Unsaved == 0 })
+	}
+	r.region.killAll()
+	for i, n := range newCluster(r.t, len(r.region.nodes), r.url).nodes {
+		r.region.set(i, n)
+		n.wantShown(r.want)
+	}
+	r.shop.audit()
+}
+
+// A row is deleted and fetched from a second server. Later the database crashes and is recovered at the fourth try, and later
+// still its machine is lost. All is done with one base backup.
+func recoverFromTheArchive(t *testing.T, o *handbook.Operator) {
+	r := newRecovery(t, o)
+	prepare, second, lost := o.Section("PostgreSQL: recovery to a point in time"), o.Section("From a second server"), o.Section("From the archive")
+	prepare.Run("archive_mode")
+	prepare.Run("pg_basebackup")
+
+	deleted := r.coldCart()
+	o.Set("UNTIL", r.now())
+	r.deleteByHand(deleted)
+	second.Run("archive_mode = off")
+	second.Run("cartd restore")
+	rehearse(t, o, "postgres:///cartd?port=5433", deleted)
+	second.Run("rm -r")
+	if !r.has(5432, deleted) {
+		t.Error("the deleted cart is not back")
+	}
+	if archived := r.do(`ls "$ARCHIVE"`); strings.Contains(archived, ".history") {
+		t.Errorf("the second server has archived:\n%s", archived)
+	}
+
+	later := r.coldCart() // at the end of the log, which is not archived
+	r.do("pg_ctl stop -m immediate")
+	r.unavailable("The database is lost", later)
+	lost.Run("ls -t")
+	lost.Run("recovery.signal")
+	if r.has(5433, later) {
+		t.Error("the recovery went beyond UNTIL")
+	}
+	lost.Run("rm -r")
+	o.Set("UNTIL", "2200-01-01 00:00:00+00")
+	if said, code := lost.Start("recovery.signal").Wait(); code == 0 {
+		t.Errorf("a recovery to a time that the log does not reach succeeded:\n%s", said)
+	}
+	o.Set("UNTIL", "")
+	for range 2 { // both give the archive the same last piece of the old timeline
+		lost.Run("rm -r")
+		lost.Run("recovery.signal")
+	}
+	if !r.has(5433, later) {
+		t.Error("the recovery lacks what was written after the second server and the first try had branched off")
+	}
+	r.unavailable("The database is lost", later)
+	lost.Run("whatever starts")
+	o.Section("When it is done").Run("cartd status")
+	lost.Inline(`rm -rf "$PGDATA.lost" "$PGDATA.timeline"`).Succeeds()
+
+	last := r.coldCart()
+	r.do(`log=$(psql -XAtc 'SELECT pg_walfile_name(pg_switch_wal())' postgres); until [ -e "$ARCHIVE/$log" ]; do sleep 0.1; done`)
+	r.erase(deleted)
+	r.restingCart()
+	r.loseMachine()
+	r.shop.served()
+	lost.Run("ls -t")
+	lost.Run("recovery.signal")
+	if !r.has(5433, last) {
+		t.Error("the second recovery lacks what was archived after the first")
+	}
+	lost.Run("whatever starts")
+	r.finish()
+}
+
+// A row is deleted and fetched from a dump. Later the machine is lost, and a new server gets the same dump.
+func recoverFromADump(t *testing.T, o *handbook.Operator) {
+	r := newRecovery(t, o)
+	deleted, cold := r.coldCart(), r.coldCart()
+	o.Section("PostgreSQL: dumps").Run("pg_dump")
+	r.deleteByHand(deleted)
+	o.Section("From a dump beside it").Run("pg_restore")
+	r.region.node(1).wantShown(map[string]string{deleted: r.want[deleted]})
+
+	r.erase(deleted)
+	r.restingCart()
+	alone := startOn(t, "--database-url", r.url)
+	gone := alone.create(1) // after the dump, and in no node's memory
+	seen := alone.mustDo("GET", gone, "").header.Get("Cart-Context")
+	alone.kill()
+	r.loseMachine()
+	r.newServer()
+	r.shop.served()
+	r.unavailable("The database is lost", cold)
+	restore := o.Section("From a dump").Start("RENAME")
+	await(t, "the cart is back", func() bool {
+		a := r.region.node(0).must("GET", cold, "")
+		if a.status == http.StatusNotFound {
+			t.Fatal("a cart of the dump is 404")
+		}
+		return a.status == http.StatusOK
+	})
+	restore.Succeeds()
+	r.want[gone] = "404"
+	r.finish()
+	a := r.region.node(0).must("GET", gone, "", "Cart-Context", seen)
+	o.Section("When the database goes back in time").Says(fmt.Sprintf("gets %d `%s`", a.status, filepath.Base(a.problem.Type)))
+}
+
+// The database is replaced by an empty one, twice: once there is a dump, and once there is none.
+func fillAnEmptyDatabase(t *testing.T, o *handbook.Operator) {
+	r := newRecovery(t, o)
+	s := o.Section("An empty database")
+	replace := func(cold string) {
+		r.do("dropdb --force cartd; createdb --owner=cartd cartd")
+		awaitAnswer(t, s, "cartd status", int(exitAtRisk), s.Block("was emptied"))
+		r.unavailable("An empty database", cold)
+		r.restingCart()
+		r.shop.served()
+	}
+
+	cold := r.coldCart()
+	o.Section("PostgreSQL: dumps").Run("pg_dump")
+	replace(cold)
+	s.Shows(o.Section("From a dump beside it").Run("pg_restore"), "the database counts as whole again")
+	o.Section("When it is done").Run("cartd status")
+	r.region.node(0).wantShown(r.want)
+
+	cold = r.coldCart()
+	replace(cold)
+	s.Shows(s.Run("accept"), s.Block("is accepted"))
+	r.want[cold] = "404"
+	r.region.node(0).wantShown(r.want)
+	r.finish()
+}

@@ -1,0 +1,12 @@
+package gossip
+
+import (
+	"testing"
+
+	"cartd/internal/handbook"
+)
+
+// TestTimesOfRotationPage: the times that docs/rotation.md promises are those of the code.
+func TestTimesOfRotationPage(t *testing.T) {
+	handbook.Read(t, "../docs/rotation.md").Says(t, "What to expect", "find each other within "+handbook.Duration(rejoinEvery))
+}
