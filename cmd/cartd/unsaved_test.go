@@ -100,7 +100,7 @@ func TestAllStopWithoutDatabase(t *testing.T) {
 				}
 			}
 			await(t, "no file is left", func() bool {
-				left, err := os.ReadDir(dir)
+				left, err := unsavedIn(dir)
 				return err == nil && len(left) == 0
 			})
 			for _, n := range next.nodes {
@@ -238,7 +238,7 @@ func TestTakeUp(t *testing.T) {
 	}
 	await(t, "nobody was", func() bool { return shown(4) == http.StatusOK })
 	await(t, "what was taken up is saved, and the others are left", func() bool {
-		left, err := os.ReadDir(dir)
+		left, err := unsavedIn(dir)
 		return err == nil && len(left) == 2
 	})
 	damaged, err := filepath.Glob(filepath.Join(dir, of("local")+"*"))
@@ -258,7 +258,7 @@ func TestStopLeavesNothing(t *testing.T) {
 	if code := c.node(0).terminate(); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
-	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
+	if left, err := unsavedIn(dir); err != nil || len(left) > 0 {
 		t.Errorf("%v is left, %v", left, err)
 	}
 }
@@ -279,7 +279,7 @@ func TestBetterFolder(t *testing.T) {
 	execute("ALTER TABLE carts DROP CONSTRAINT carts_pkey")
 	m.must("POST", "/v1/carts", `{"currency":"EUR"}`) // refused, and may take effect
 	count := func(dir string) int {
-		found, err := os.ReadDir(dir)
+		found, err := unsavedIn(dir)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -316,4 +316,10 @@ func (nowhere) Close() error                                       { return nil 
 
 func (nowhere) Expired(context.Context, crdt.Timestamp) (expired, all int, err error) {
 	return 0, 0, nil
+}
+
+// unsavedIn returns all that is in a data directory, but what the database is known by.
+func unsavedIn(dir string) ([]os.DirEntry, error) {
+	all, err := os.ReadDir(dir)
+	return slices.DeleteFunc(all, func(e os.DirEntry) bool { return strings.Contains(e.Name(), landmarksName) }), err
 }
