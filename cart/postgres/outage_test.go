@@ -474,3 +474,15 @@ func TestStats(t *testing.T) {
 		t.Errorf("got %+v, %+v", z.Writers, z.Readers)
 	}
 }
+
+// TestReasonComesFirst: that a server has no TLS is told only where that is why there is no connection.
+func TestReasonComesFirst(t *testing.T) {
+	t.Parallel()
+	p := newProxy(t, pgtest.Start(t).URL)
+	for mode, reason := range map[string]string{"prefer": "does not exist", "require": "refused TLS"} {
+		_, err := Open(background, strings.NewReplacer("cartd@", "nobody@", "disable", mode).Replace(p.url), Options{})
+		if first, _, _ := strings.Cut(fmt.Sprint(err), ";"); !strings.Contains(first, reason) {
+			t.Errorf("sslmode=%s: %v", mode, err)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -253,5 +254,17 @@ type oneLine struct{ error }
 
 var shorter = strings.NewReplacer(":\n\t", ": ", "\n\t", "; ", "\n", "; ", "ValidateConnect failed: ", "")
 
-func (e oneLine) Error() string { return shorter.Replace(e.error.Error()) }
+// Error leaves out an attempt that tells nothing beside the next one: by default each server is tried with TLS, and then without.
+func (e oneLine) Error() string {
+	lines := slices.Compact(strings.Split(e.error.Error(), "\n"))
+	var telling []string
+	for i, line := range lines {
+		server, noTLS := strings.CutSuffix(line, "tls error: server refused TLS connection")
+		if !noTLS || !slices.ContainsFunc(lines[i+1:], func(later string) bool { return strings.HasPrefix(later, server) }) {
+			telling = append(telling, line)
+		}
+	}
+	return shorter.Replace(strings.Join(telling, "\n"))
+}
+
 func (e oneLine) Unwrap() error { return e.error }
