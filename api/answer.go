@@ -36,10 +36,10 @@ type rendering struct {
 }
 
 // rendering returns what the body of c, which shows the view, is sent as. It is valid as long as that body is.
-func (c *scratch) rendering() rendering {
+func (c *scratch) rendering(service *cart.Service) rendering {
 	c.body = append(c.body, '\n')
 	z := rendering{body: c.body, version: c.view.Version()}
-	b := c.view.AppendContext(c.text[:0])
+	b := service.AppendContext(c.text[:0], &c.view)
 	context := len(b)
 	b = appendETag(b, z.version)
 	tag := len(b)
@@ -60,7 +60,7 @@ func (s *Server) render(id cart.ID, state *cart.State) cart.Rendering {
 	defer c.release()
 	c.view.Read(id, state, s.service.Limits())
 	c.body = appendCart(c.body[:0], &c.view, nil)
-	z := c.rendering()
+	z := c.rendering(s.service)
 	z.body = bytes.Clone(z.body)
 	return &z
 }

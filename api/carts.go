@@ -45,7 +45,7 @@ func (s *Server) CreateCart(w http.ResponseWriter, r *http.Request) {
 	c.view.Read(id, result.State, s.service.Limits())
 	w.Header().Set("Location", "/v1/carts/"+id.String())
 	c.body = appendCart(c.body[:0], &c.view, &token)
-	z := c.rendering()
+	z := c.rendering(s.service)
 	z.write(w, http.StatusCreated, result.Reached)
 }
 
@@ -144,7 +144,7 @@ func (s *Server) ApplyOperations(w http.ResponseWriter, r *http.Request, cartID 
 		return
 	}
 	c.body = appendResults(c.body[:0], &c.view, operations, result.Steps)
-	z := c.rendering()
+	z := c.rendering(s.service)
 	z.write(w, http.StatusOK, result.Reached)
 }
 
@@ -172,7 +172,7 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, cartID string, s
 		return
 	}
 	c.body = appendCart(c.body[:0], &c.view, nil)
-	z := c.rendering()
+	z := c.rendering(s.service)
 	z.write(w, http.StatusOK, result.Reached)
 }
 
@@ -186,7 +186,7 @@ func (s *Server) changeByBody(w http.ResponseWriter, r *http.Request, cartID str
 		return
 	}
 	c.body = appendCart(c.body[:0], &c.view, nil)
-	z := c.rendering()
+	z := c.rendering(s.service)
 	z.write(w, http.StatusOK, result.Reached)
 }
 

@@ -118,7 +118,7 @@ func (t *stream) cart(event string, id cart.ID, state *cart.State, last string) 
 	c := scratches.Get().(*scratch)
 	defer c.release()
 	c.view.Read(id, state, t.server.service.Limits())
-	c.text = c.view.AppendContext(c.text[:0])
+	c.text = t.server.service.AppendContext(c.text[:0], &c.view)
 	if last != "" && string(c.text) == last {
 		return true
 	}

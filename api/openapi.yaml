@@ -622,8 +622,7 @@ components:
         The `Cart-Context` of the last answer about this cart: what the client has seen, opaque. A node
         that has not seen it waits up to 250 ms for it, then answers 503 `context-unavailable`; a client
         that keeps getting that may read again without the header. Malformed or another cart's: 400. Up to
-        24 KiB, which takes some 1,600 nodes, restarts and evictions between the writes of one cart: see
-        that proxies let such a header pass.
+        24 KiB.
       schema: {type: string}
     LastEventID:
       name: Last-Event-ID
@@ -671,8 +670,9 @@ components:
   headers:
     CartContext:
       description: |
-        What this answer showed, opaque; to be echoed in the next request about this cart. Absent where it
-        would be larger than 24 KiB.
+        What this answer showed, opaque; to be echoed in the next request about this cart. Up to 1 KiB. While
+        nodes are upgraded, and until its first write after that, a cart that is very old may have one of up to
+        3 KiB, or none: then the next request has none either.
       schema: {type: string}
     ETag:
       description: The cart's version, a strong entity tag. Equal carts have equal tags on every node.
@@ -918,7 +918,8 @@ components:
         `not-durable`: the command may be held, but not safely enough to say so, or was not taken, as
         `detail` tells; repeat it under the same `Idempotency-Key`. `context-unavailable`: this node has not
         seen what the client has. `cart-unavailable`: the cart cannot be loaded now. `overloaded`: the node answers as
-        many requests as it may already, and did not heed this one.
+        many requests as it may already, and did not heed this one. `upgrade-pending`: the request asks for something
+        that not all nodes know yet, and changed nothing.
       headers:
         Retry-After: {$ref: '#/components/headers/RetryAfter'}
         X-Request-Id: {$ref: '#/components/headers/RequestID'}

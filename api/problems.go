@@ -41,6 +41,7 @@ var (
 	rateLimited          = problemKind{"rate-limited", http.StatusTooManyRequests, "Too many requests"}
 	overloaded           = problemKind{"overloaded", http.StatusServiceUnavailable, "The node has too much to do"}
 	notReady             = problemKind{"not-ready", http.StatusServiceUnavailable, "Send requests elsewhere"}
+	upgradePending       = problemKind{"upgrade-pending", http.StatusServiceUnavailable, "The nodes are being upgraded"}
 	internalError        = problemKind{"internal-error", http.StatusInternalServerError, "Something went wrong here"}
 )
 

@@ -44,6 +44,9 @@ func (s *Server) passOn(stream bool) MiddlewareFunc {
 			}
 			var y *relay
 			here := s.forwarder.Forward(id, stream, func(owner http.RoundTripper) bool {
+				if !understands(owner, r) {
+					return false
+				}
 				if y == nil {
 					y = s.relay(w, r)
 				}

@@ -142,7 +142,7 @@ func (s *Server) guards(o Options) (direct, streams chi.Middlewares) {
 		o.Streams = new(atomic.Int64)
 	}
 	streams = append(streams, s.bounded(o.Streams, o.Guard.Streams, "streams of events"))
-	direct, streams = append(direct, s.authorize), append(streams, s.authorize)
+	direct, streams = append(direct, s.authorize, s.awaitUpgrade), append(streams, s.authorize, s.awaitUpgrade)
 	if o.Running != nil {
 		streams = append(streams, endingWith(o.Running))
 	}

@@ -31,7 +31,8 @@ const (
 	registerTitle = "t" // of a line
 	registerImage = "i" // of a line
 
-	prefixMetadata = "m." // of both, followed by the key
+	prefixMetadata   = "m." // of both, followed by the key
+	prefixCheckpoint = "v." // of the cart, followed by the name in 16 hexadecimal digits
 )
 
 // Money is an amount in minor units of a currency.
@@ -126,13 +127,15 @@ const (
 // Version is a hash of the events that a state contains. Equal carts have equal versions on every
 // node.
 func Version(s *State) uint64 {
-	var b [16]byte
+	var block [32 * 16]byte
 	var h xxhash.Digest
 	h.Reset()
-	for _, d := range s.VV {
-		binary.LittleEndian.PutUint64(b[:8], uint64(d.Replica))
-		binary.LittleEndian.PutUint64(b[8:], d.Seq)
-		h.Write(b[:])
+	for dots := range slices.Chunk(s.VV, 32) {
+		b := block[:0]
+		for _, d := range dots {
+			b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, uint64(d.Replica)), d.Seq)
+		}
+		h.Write(b)
 	}
 	return h.Sum64()
 }

@@ -232,7 +232,9 @@ func (e *edit) checkText(before *State) error {
 }
 
 // textOf returns how many bytes the SKUs, options and registers of a cart have.
-func textOf(s *State) int { return s.Weight().Text + textOfRegisters(s.Registers) }
+func textOf(s *State) int {
+	return s.Weight().Text + textOfRegisters(s.Registers) - textOfRegisters(crdt.Registers(checkpointsOf(s)))
+}
 
 func textOfRegisters(registers crdt.Registers) int {
 	n := 0

@@ -364,7 +364,7 @@ func TestANodeCatchesUp(t *testing.T) {
 		time.Sleep(idleTicks * tick)
 		synctest.Wait()
 		c.want("A=3")
-		_, err = s.Read(t.Context(), x.id, c.access(), &Context{vv: crdt.VV{{Replica: 1, Seq: 1}}})
+		_, err = s.Read(t.Context(), x.id, c.access(), &Context{summary: summary{vv: crdt.VV{{Replica: 1, Seq: 1}}}})
 		wantReason(t, err, ContextUnavailable)
 		checkIndex(t, s)
 	})

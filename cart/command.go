@@ -111,6 +111,8 @@ type edit struct {
 	now    moment
 	drawn  []OperationID // of the request, under a key that a node drew
 
+	contextSize int // as in Options; 0: no checkpoints are made
+
 	catalogue *Catalogue // nil: anything may be added
 	trusted   bool       // what the catalogue does not have, too
 }
@@ -134,6 +136,7 @@ func (e *edit) apply(event crdt.Event, c Command) error {
 	}
 	if e.delta == nil { // once a request
 		e.forget(event, delta)
+		e.checkpoint(event, delta)
 	}
 	before := e.state
 	if e.state, err = before.Apply(delta); err != nil {

@@ -3,6 +3,7 @@ package cart
 import (
 	"encoding/base64"
 	"encoding/binary"
+	"slices"
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
@@ -11,38 +12,83 @@ import (
 )
 
 // Context is what a client has seen of a cart. Its text form is opaque to clients, who send it
-// back: base64url of a version byte, the version vector, a checksum of what was shown, and a
+// back: base64url of a byte for the form, the version vector, a checksum of what was shown, and a
 // checksum that binds it all to the cart.
 type Context struct {
-	vv    crdt.VV
+	summary
 	shown uint64
 }
 
+// The forms of the vector in a context.
 const (
-	contextVersion = 1
-	// maxContext bounds the text form, in bytes: about 1,600 residences that wrote. A server of HTTP
-	// takes no larger header, nor, by default, do the proxies in front of it take one of a half.
+	wholeVector  = 1
+	byCheckpoint = 2 // a summary
+)
+
+// WireCheckpoints is the version that nodes announce from which on they read contexts that name checkpoints.
+const WireCheckpoints = 2
+
+// Bounds on the text form, in bytes.
+const (
+	defaultContextSize = 1 << 10
+	// maxContextShown leaves room for other headers in the 4 KiB that nginx takes of an answer by default.
+	maxContextShown = 3 << 10
+	// maxContext is what the first release handed out: about 1,600 residences that wrote.
 	maxContext = 24 << 10
 )
 
 var errContext = &Error{Reason: MalformedContext, Detail: "Cart-Context is not one that this cart was shown with"}
 
-// AppendContext appends the text form of the context of a client that was shown v, and nothing where it
-// would be larger than can be sent back: such a client goes on without.
+// AppendContext appends the text form of the context of a client that was shown v. Where the whole vector is too long and
+// all nodes read that form, it names checkpoints. It appends nothing where a proxy would refuse the answer for it: such a
+// client goes on without.
+func (s *Service) AppendContext(b []byte, v *View) []byte {
+	m := summary{vv: v.state.VV}
+	if s.summarizes(v.state) {
+		if whole := v.appendContext(b, m, s.contextSize); len(whole) > len(b) {
+			return whole
+		}
+		m = summarize(v.state)
+	}
+	return v.appendContext(b, m, maxContextShown)
+}
+
+// summarizes reports whether the context of a state may name checkpoints at present.
+func (s *Service) summarizes(state *State) bool {
+	return len(checkpointsOf(state)) > 0 && s.AllKnow(WireCheckpoints)
+}
+
+// AllKnow reports whether all nodes of all regions know a version: see [Options.Wire].
+func (s *Service) AllKnow(wire uint64) bool { return s.wire == nil || s.wire() >= wire }
+
+// AppendContext is [Service.AppendContext] with the whole vector, which nodes of every release read, up to 24 KiB.
 func (v *View) AppendContext(b []byte) []byte {
+	return v.appendContext(b, summary{vv: v.state.VV}, maxContext)
+}
+
+// appendContext appends nothing where it would be more than most bytes.
+func (v *View) appendContext(b []byte, m summary, most int) []byte {
+	if minDot*len(m.vv) > most {
+		return b
+	}
 	raw := make([]byte, 0, 128)
-	raw = append(raw, contextVersion)
-	raw = binary.AppendUvarint(raw, uint64(len(v.state.VV)))
-	for _, d := range v.state.VV {
-		raw = binary.LittleEndian.AppendUint64(raw, uint64(d.Replica))
-		raw = binary.AppendUvarint(raw, d.Seq)
+	if len(m.checkpoints) == 0 {
+		raw = appendVV(append(raw, wholeVector), m.vv)
+	} else {
+		raw = m.append(append(raw, byCheckpoint))
 	}
 	raw = binary.LittleEndian.AppendUint64(raw, v.shown())
 	raw = binary.LittleEndian.AppendUint32(raw, bind(v.ID, raw))
-	if base64.RawURLEncoding.EncodedLen(len(raw)) > maxContext {
+	if base64.RawURLEncoding.EncodedLen(len(raw)) > most {
 		return b
 	}
 	return base64.RawURLEncoding.AppendEncode(b, raw)
+}
+
+// NamesCheckpoints reports whether the text of a context is of the form that nodes before [WireCheckpoints] refuse.
+func NamesCheckpoints(text string) bool {
+	head, _ := strict.DecodeString(text[:min(len(text), 4)]) // what is malformed is of no form
+	return len(head) > 0 && head[0] == byCheckpoint
 }
 
 // bind returns a checksum of a context's bytes and of the cart that it belongs to. It tells a
@@ -61,37 +107,58 @@ func ParseContext(cart ID, text string) (*Context, error) {
 		return nil, errContext
 	}
 	raw, err := strict.DecodeString(text)
-	if err != nil || len(raw) < 14 || raw[0] != contextVersion {
+	if err != nil || len(raw) < 14 {
 		return nil, errContext
 	}
 	raw, sum := raw[:len(raw)-4], raw[len(raw)-4:]
 	if binary.LittleEndian.Uint32(sum) != bind(cart, raw) {
 		return nil, errContext
 	}
-	raw, shown := raw[1:len(raw)-8], raw[len(raw)-8:]
+	form, vector, shown := raw[0], raw[1:len(raw)-8], raw[len(raw)-8:]
 	c := &Context{shown: binary.LittleEndian.Uint64(shown)}
-	n, size := shortUvarint(raw)
-	if size <= 0 || n > uint64(len(raw))/9 {
-		return nil, errContext
+	ok := false
+	switch form {
+	case wholeVector:
+		c.vv, ok = parseVV(nil, vector)
+	case byCheckpoint:
+		ok = c.parse(vector) && len(c.checkpoints) > 0
 	}
-	raw = raw[size:]
-	c.vv = make(crdt.VV, n)
-	for i := range c.vv {
-		if len(raw) < 9 {
-			return nil, errContext
-		}
-		c.vv[i].Replica = crdt.ReplicaID(binary.LittleEndian.Uint64(raw))
-		seq, size := shortUvarint(raw[8:])
-		if size <= 0 || seq == 0 || i > 0 && c.vv[i-1].Replica >= c.vv[i].Replica {
-			return nil, errContext
-		}
-		c.vv[i].Seq = seq
-		raw = raw[8+size:]
-	}
-	if len(raw) > 0 {
+	if !ok {
 		return nil, errContext
 	}
 	return c, nil
+}
+
+const minDot = 9 // bytes of an encoded one
+
+func appendVV(b []byte, vv crdt.VV) []byte {
+	b = binary.AppendUvarint(b, uint64(len(vv)))
+	for _, d := range vv {
+		b = binary.LittleEndian.AppendUint64(b, uint64(d.Replica))
+		b = binary.AppendUvarint(b, d.Seq)
+	}
+	return b
+}
+
+// parseVV reads what appendVV wrote, and nothing else, into the storage of vv.
+func parseVV(vv crdt.VV, b []byte) (_ crdt.VV, ok bool) {
+	n, size := shortUvarint(b)
+	if size <= 0 || n > uint64(len(b))/minDot {
+		return nil, false
+	}
+	b, vv = b[size:], slices.Grow(vv[:0], int(n))[:n]
+	for i := range vv {
+		if len(b) < minDot {
+			return nil, false
+		}
+		vv[i].Replica = crdt.ReplicaID(binary.LittleEndian.Uint64(b))
+		vv[i].Seq, size = shortUvarint(b[8:])
+		if size <= 0 || vv[i].Seq == 0 || i > 0 && vv[i-1].Replica >= vv[i].Replica {
+			return nil, false
+		}
+		b = b[8+size:]
+	}
+	return vv, len(b) == 0
 }
 
 // shortUvarint is binary.Uvarint that refuses numbers with needless zeros.
@@ -104,4 +171,4 @@ func shortUvarint(b []byte) (n uint64, size int) {
 }
 
 // seenBy reports whether s holds everything that the client has seen.
-func (c *Context) seenBy(s *State) bool { return c == nil || s.VV.Descends(c.vv) }
+func (c *Context) seenBy(s *State) bool { return c == nil || c.summary.seenBy(s) }

@@ -67,7 +67,9 @@ func TestMalformedContexts(t *testing.T) {
 		"twice":                     text + text,
 		"with a line break":         text[:10] + "\n" + text[10:],
 		"in standard base64":        "+" + text[1:],
-		"another version":           encodeContext(c.id, dot([]byte{2, 1}, 1, 1)),
+		"another version":           encodeContext(c.id, dot([]byte{3, 1}, 1, 1)),
+		"no checkpoint":             encodeContext(c.id, dot([]byte{2, 0, 1}, 1, 1)),
+		"checkpoints cut off":       encodeContext(c.id, dot([]byte{2, 2}, 1, 0)),
 		"of another cart":           encodeContext(NewID(), dot([]byte{1, 1}, 1, 1)),
 		"no vector":                 encodeContext(c.id, []byte{1}),
 		"a vector too short":        encodeContext(c.id, dot([]byte{1, 2}, 1, 1)),
@@ -115,6 +117,7 @@ func FuzzParseContext(f *testing.F) {
 	f.Add(text[:len(text)-1])
 	f.Add(encodeContext(id, []byte{1, 0}))
 	f.Add(text[:10] + "\r\n" + text[10:])
+	f.Add(string(summary{[]uint64{7}, s.VV}.append([]byte{byCheckpoint})))
 	f.Add("")
 	f.Fuzz(func(t *testing.T, text string) {
 		// Random text does not get past the checksum: read it as the content, too.
@@ -128,9 +131,9 @@ func FuzzParseContext(f *testing.F) {
 					t.Fatalf("%v is not a version vector", x.vv)
 				}
 			}
-			raw := binary.AppendUvarint([]byte{contextVersion}, uint64(len(x.vv)))
-			for _, d := range x.vv {
-				raw = binary.AppendUvarint(binary.LittleEndian.AppendUint64(raw, uint64(d.Replica)), d.Seq)
+			raw := appendVV([]byte{wholeVector}, x.vv)
+			if NamesCheckpoints(text) {
+				raw = x.append([]byte{byCheckpoint})
 			}
 			raw = binary.LittleEndian.AppendUint64(raw, x.shown)
 			raw = binary.LittleEndian.AppendUint32(raw, bind(id, raw))
@@ -203,7 +206,7 @@ func TestDecrementsUnderAStaleContextAreBounded(t *testing.T) {
 func TestContextAhead(t *testing.T) {
 	ahead := func(c *client) *Context {
 		x := c.contextOf(c.read())
-		return &Context{vv: x.vv.With(x.vv.Next(x.vv[0].Replica))}
+		return &Context{summary: summary{vv: x.vv.With(x.vv.Next(x.vv[0].Replica))}}
 	}
 	t.Run("never comes", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {

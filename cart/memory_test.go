@@ -200,7 +200,7 @@ func TestARequestKeepsTheCartItWaitsFor(t *testing.T) {
 		s := start(t, Options{Memory: 1})
 		c := create(t, s, addN("A", 1))
 		x := c.contextOf(c.read())
-		x = &Context{vv: x.vv.With(x.vv.Next(x.vv[0].Replica))}
+		x = &Context{summary: summary{vv: x.vv.With(x.vv.Next(x.vv[0].Replica))}}
 		answers := make(chan error)
 		go func() {
 			_, err := s.Read(t.Context(), c.id, c.access(), x)

@@ -26,6 +26,7 @@ type resident struct {
 	parted     bool  // the store has parts that could not be joined with anything yet
 	apart      bool  // the store refuses what is in it
 	overtaken  bool  // durable has changes that are safe, and lacks others before them that are not
+	summarized bool  // the context in rendering may name checkpoints
 	used       int64 // when it was last used, in ticks of the janitor
 	read       int64 // when it last was what store and peers have, in ticks from 1; 0 where nobody asked the peers
 

@@ -54,6 +54,11 @@ type Options struct {
 	Elapsed   func() time.Duration // how long it is since some moment, whatever becomes of Now; the monotonic clock where nil
 	Logger    *slog.Logger
 	Scheduler Scheduler // that of the Go runtime where nil
+	// Wire returns the greatest version that all nodes of all regions announce at present. Where it is nil, they know all
+	// that this one does.
+	Wire func() uint64
+	// ContextSize is how many bytes the text of a context is kept within, by checkpoints; 1 KiB where zero.
+	ContextSize int
 }
 
 // Service keeps the carts of one node. Its methods may be called from many goroutines.
@@ -68,6 +73,9 @@ type Service struct {
 	passed     func() time.Duration
 	log        *slog.Logger
 	scheduler  Scheduler
+
+	wire        func() uint64
+	contextSize int
 
 	shards     [shards]shard
 	committer  *committer
@@ -123,6 +131,9 @@ func New(o Options) *Service {
 		log:        o.Logger,
 		scheduler:  o.Scheduler,
 		budget:     cmp.Or(o.Memory, 1<<30),
+
+		wire:        o.Wire,
+		contextSize: cmp.Or(o.ContextSize, defaultContextSize),
 	}
 	s.running, s.stop = context.WithCancel(context.Background())
 	if s.now == nil {
@@ -404,7 +415,7 @@ func (s *Service) execute(ctx context.Context, q *Request) (Result, error) {
 	var ch *change
 	err = r.inTurn(ctx, func() error {
 		from := r.latest
-		e := &edit{state: from, limits: s.limits, catalogue: s.catalogue(), trusted: q.Access.Trusted}
+		e := &edit{state: from, limits: s.limits, contextSize: s.contextSize, catalogue: s.catalogue(), trusted: q.Access.Trusted}
 		if e.state.Erased {
 			return ErrNotFound
 		}
@@ -779,7 +790,7 @@ func (s *Service) apply(ctx context.Context, e *edit, r *resident, q *Request) (
 	result := Result{Steps: make([]StepResult, len(q.Steps)), Replayed: all}
 	event := crdt.Event{Replica: r.replica}
 	if q.Context != nil {
-		event.Context, event.Narrowed = q.Context.vv, true
+		event.Context, event.Narrowed = q.Context.vector(e.state), true
 	}
 	execute := func(c Command, id OperationID) error {
 		event.At, event.Operation = e.state.Lifetime.Updated.Next(s.now()), id
@@ -845,15 +856,16 @@ func (s *Service) Render(ctx context.Context, id ID, a Access, c *Context, rende
 		return nil, s.hide(ctx, id, c, err)
 	}
 	defer r.mu.Unlock()
-	if r.rendering != nil {
+	state := r.durable
+	summarized := s.summarizes(state)
+	if r.rendering != nil && r.summarized == summarized {
 		return r.rendering, nil
 	}
-	state := r.durable
 	r.mu.Unlock() // a large cart takes a while
 	rendering := render(id, state)
 	r.mu.Lock()
 	if r.durable == state && !r.gone {
-		r.rendering = rendering
+		r.rendering, r.summarized = rendering, summarized
 		s.resized(r)
 	}
 	return rendering, nil

@@ -129,9 +129,10 @@ func (w *encoder) delta(d *Delta, flags uint64) {
 	}
 	w.vv = d.VV
 	w.len(len(d.VV))
+	needed := cursor(d.Base)
 	for _, e := range d.VV {
 		w.uint(uint64(e.Replica))
-		base := d.Base.Get(e.Replica)
+		base := needed.get(e.Replica)
 		if flags&flagDelta != 0 {
 			w.uint(base)
 		}

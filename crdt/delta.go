@@ -35,8 +35,9 @@ func (d *Delta) mayKill(a *Delta) bool {
 	if len(d.Cancelled) > 0 {
 		return true
 	}
+	needed, held := cursor(d.Base), cursor(a.VV)
 	for _, e := range d.VV {
-		if base := d.Base.Get(e.Replica); min(e.Seq, a.VV.Get(e.Replica)) > base {
+		if min(e.Seq, held.get(e.Replica)) > needed.get(e.Replica) {
 			return true
 		}
 	}
@@ -77,6 +78,7 @@ func (d *Delta) Adjoins(o *Delta) bool {
 	if d.Erased || o.Erased {
 		return true
 	}
+	aBase, bBase := cursor(d.Base), cursor(o.Base)
 	for a, b := d.VV, o.VV; len(a) > 0 && len(b) > 0; {
 		switch {
 		case a[0].Replica < b[0].Replica:
@@ -85,7 +87,7 @@ func (d *Delta) Adjoins(o *Delta) bool {
 			b = b[1:]
 		default:
 			r := a[0].Replica
-			if d.Base.Get(r) > b[0].Seq || o.Base.Get(r) > a[0].Seq {
+			if aBase.get(r) > b[0].Seq || bBase.get(r) > a[0].Seq {
 				return false
 			}
 			a, b = a[1:], b[1:]
@@ -96,8 +98,9 @@ func (d *Delta) Adjoins(o *Delta) bool {
 
 // Within reports whether d has no event but those in the interval (base, end].
 func (d *Delta) Within(base, end VV) bool {
+	needed := cursor(d.Base)
 	for _, e := range d.VV {
-		if from := d.Base.Get(e.Replica); from < e.Seq && (from < base.Get(e.Replica) || e.Seq > end.Get(e.Replica)) {
+		if from := needed.get(e.Replica); from < e.Seq && (from < base.Get(e.Replica) || e.Seq > end.Get(e.Replica)) {
 			return false
 		}
 	}

@@ -161,6 +161,9 @@ func (e Event) Touch(s *State) *Delta {
 	return d
 }
 
+// Observe makes the event d, which e made on s, need all of s: no state holds the event without that.
+func (e Event) Observe(s *State, d *Delta) { d.needAll(s, Dot{e.Replica, d.VV.Get(e.Replica)}) }
+
 // Quantity returns the quantity of a line, counted over what the author observed alone.
 func (e Event) Quantity(s *State, key string) int64 {
 	l := s.Line(key)
@@ -224,7 +227,7 @@ func (e Event) ForgetWhere(s *State, d *Delta, old func(Operation) bool) {
 	}
 	slices.SortFunc(forgotten, Dot.Compare)
 	slices.SortFunc(cancelled, Dot.Compare)
-	d.needAll(s, Dot{e.Replica, d.VV.Get(e.Replica)})
+	e.Observe(s, d)
 	d.Forgotten = forgotten
 	d.Cancelled = Dots(nil).union(d.Cancelled, cancelled)
 }

@@ -31,13 +31,36 @@ func (v VV) Get(r ReplicaID) uint64 {
 	return 0
 }
 
+// cursor is the rest of a vector that is asked for replicas in ascending order. Long vectors of one cart are nearly the
+// same, so the next entry is most often the one that is asked for.
+type cursor VV
+
+// get is VV.Get.
+func (c *cursor) get(r ReplicaID) (seq uint64) {
+	v := VV(*c)
+	i, found := 0, len(v) > 0 && v[0].Replica == r
+	if !found {
+		i, found = v.find(r)
+	}
+	if found {
+		seq = v[i].Seq
+		i++
+	}
+	*c = (*c)[i:]
+	return seq
+}
+
 // Has reports whether v holds the event d.
 func (v VV) Has(d Dot) bool { return v.Get(d.Replica) >= d.Seq }
 
 // Descends reports whether v holds every event of o: o ≤ v.
 func (v VV) Descends(o VV) bool {
+	if sameSlice(v, o) {
+		return true
+	}
+	rest := cursor(v)
 	for _, d := range o {
-		if !v.Has(d) {
+		if rest.get(d.Replica) < d.Seq {
 			return false
 		}
 	}

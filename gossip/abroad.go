@@ -41,6 +41,8 @@ type RegionStatus struct {
 	Unfilled int  `json:"unfilled"` // slots that were never compared with it
 	Divided  bool `json:"divided"`  // its bridges tell of different processes: it is cut in two, or two regions have its name
 
+	Wire uint64 `json:"wire"` // the greatest version that all its members know
+
 	Crossings Crossings `json:"crossings"`
 	Repairs   Counters  `json:"repairs"` // of the processes there, since the start
 }
@@ -56,7 +58,7 @@ func (c *Core) regionStatus(now, wall time.Time) []RegionStatus {
 		s := RegionStatus{
 			Region: r.name, Reachable: r.reachable(), Since: r.since, Bridges: []LinkStatus{},
 			Sites: len(r.placement.sites), Processes: len(r.remotes), Crossings: r.crossings,
-			Repairs: r.past, Unfilled: unfilled.len(), Divided: r.divided(),
+			Repairs: r.past, Unfilled: unfilled.len(), Divided: r.divided(), Wire: c.wireOf(r),
 		}
 		if r.via != nil {
 			s.Via = r.via.who.Name

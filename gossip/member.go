@@ -30,8 +30,9 @@ const (
 	Draining // about to leave: nobody counts on what it holds
 )
 
-// Versions of the frames that this code understands.
+// Versions that this code understands. MaxWire grows with each change that adds a route, a field, a kind of frame or a form of
+// contexts: see [Core.Wire], and docs/upgrades.md for what each has brought.
 const (
 	MinWire = 1
-	MaxWire = 2 // a clock comes with what tells whether to trust it
+	MaxWire = 2
 )

@@ -32,6 +32,7 @@ type region struct {
 	peersBehind []*peer // those that told so
 
 	roster    roster    // as the first way told last
+	wire      uint64    // likewise, or as anybody told before there was one; 0 if nobody did
 	placement placement // the sites and the owners of slots there
 	remotes   []*peer   // the processes there, by start id
 	past      Counters  // of those that were there before
@@ -112,6 +113,7 @@ func (c *Core) takeRegion(p *peer, it *item) {
 	case p.up:
 		c.addWay(r, way{via: p, word: w})
 	}
+	r.wire = cmp.Or(r.wire, w.wire)
 	if p.abroad {
 		c.learn(r, &standing{turn: w.standing.turn})
 		return
@@ -215,6 +217,11 @@ func (c *Core) follow(r *region) {
 		r.via = via
 		c.wordAt = now
 	}
+	if via != nil {
+		if wire := max(MinWire, r.ways[0].word.wire); wire != r.wire {
+			r.wire, c.wordAt = wire, now
+		}
+	}
 	news := via != nil && !r.ways[0].word.roster.equal(r.roster)
 	if news {
 		r.roster = r.ways[0].word.roster
@@ -236,7 +243,10 @@ func (c *Core) tellRegions(now time.Time) {
 	}
 	c.wordAt = now.Add(tellRegionsEvery)
 	if c.bridge {
-		c.tellAll(c.abroad, &word{region: c.o.Self.Region, roster: c.roster()}, func(*peer) bool { return true })
+		w := word{region: c.o.Self.Region, roster: c.roster()}
+		c.tellAll(c.abroad, &w, func(p *peer) bool { return p.wire < wireStanding })
+		w.wire = c.wireHere()
+		c.tellAll(c.abroad, &w, func(p *peer) bool { return p.wire >= wireStanding })
 	}
 	for _, r := range c.regions {
 		c.tellOf(r)
@@ -253,10 +263,10 @@ func (c *Core) tellOf(r *region) {
 		c.tellAll(c.peers, &w, func(p *peer) bool { return p.wire < wireStanding })
 	}
 	r.told = linked
-	w.standing, w.behind = r.standing, r.behind
+	w.standing, w.behind, w.wire = r.standing, r.behind, r.wire
 	hears := func(p *peer) bool { return p.wire >= wireStanding && p.who.Region != r.name }
 	c.tellAll(c.peers, &w, hears)
-	c.tellAll(c.abroad, &word{region: r.name, standing: standing{turn: r.turn}}, hears)
+	c.tellAll(c.abroad, &word{region: r.name, standing: standing{turn: r.turn}, wire: r.wire}, hears)
 }
 
 func (c *Core) tellAll(peers []*peer, w *word, hears func(*peer) bool) {

@@ -34,7 +34,8 @@ type word struct {
 
 	// From wireStanding on:
 	standing standing
-	behind   bool // the process may lack something of the region
+	behind   bool   // the process may lack something of the region
+	wire     uint64 // the greatest version that all its members know; 0 where that is not known
 }
 
 // wireStanding is the version of the frames from which on words tell of the standing of regions.
@@ -49,9 +50,9 @@ func (w *word) item() item {
 		b = appendString(b, s.zone)
 		b = appendUint(b, s.start)
 	}
-	if s := &w.standing; *s != (standing{}) || w.behind {
+	if s := &w.standing; *s != (standing{}) || w.behind || w.wire != 0 {
 		b = appendBool(appendUint(b, s.turn), s.reached)
-		b = appendBool(s.filled.append(b), w.behind)
+		b = appendUint(appendBool(s.filled.append(b), w.behind), w.wire)
 	}
 	return item{kind: kindRegion, m: w.losses, body: b}
 }
@@ -87,7 +88,7 @@ func decodeWord(it *item) (word, error) {
 	}
 	if len(r.b) > 0 {
 		w.standing = standing{turn: r.uint(), reached: r.bool(), filled: r.slots()}
-		w.behind = r.bool()
+		w.behind, w.wire = r.bool(), r.uint()
 	}
 	r.end()
 	return w, r.err

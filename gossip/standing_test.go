@@ -131,7 +131,7 @@ func TestFirstVersionHearsOfNoStanding(t *testing.T) {
 			}
 			words++
 			w, _ := decodeWord(&it)
-			if w.standing != (standing{}) || w.behind || from.self.Region != to.self.Region && w.region != from.self.Region {
+			if w.standing != (standing{}) || w.behind || w.wire != 0 || from.self.Region != to.self.Region && w.region != from.self.Region {
 				t.Errorf("%s tells %s too much of %s", from.name, to.name, w.region)
 			}
 		}

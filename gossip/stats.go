@@ -14,6 +14,8 @@ type Status struct {
 	RefusedCrossings uint64 `json:"refused_crossings"`
 	// Forgotten are the names of regions that nobody misses any more; Regions has none of them.
 	Forgotten []string `json:"forgotten,omitempty"`
+	// Outdated are the names of peers that know an earlier version than this node.
+	Outdated []string `json:"outdated,omitempty"`
 }
 
 // PlacementStatus is what there is to see of the slots, as this node knows them, and of the requests for carts that
@@ -125,6 +127,9 @@ func (c *Core) Status() Status {
 	}
 	for _, p := range c.peers {
 		s.Links = append(s.Links, p.status(now, wall))
+	}
+	for _, p := range c.outdated() {
+		s.Outdated = append(s.Outdated, p.who.Name)
 	}
 	for p := range c.partners {
 		s.Counters.add(&p.counters)

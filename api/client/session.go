@@ -110,7 +110,8 @@ func (s *Session) learn(response *http.Response, body []byte, created bool) erro
 		}
 		s.Token, s.Context = c.Token, ""
 	}
-	if seen := response.Header.Get("Cart-Context"); seen != "" {
+	// A cart may be shown without one. The one before would keep a removal from what was shown since.
+	if seen := response.Header.Get("Cart-Context"); seen != "" || response.StatusCode == http.StatusOK && response.Header.Get("ETag") != "" {
 		s.Context = seen
 	}
 	return nil

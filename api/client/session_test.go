@@ -514,3 +514,14 @@ func TestSessionEndsWithTheRequest(t *testing.T) {
 		}
 	})
 }
+
+func TestSessionKeepsNoContextOlderThanWhatItWasShown(t *testing.T) {
+	session := &Session{HTTP: &answers{list: []answer{{200, `{"id":"x"}`, header("Etag", `"x"`)}}}, Token: "token", Context: "before"}
+	carts, err := NewClientWithResponses("http://cartd.example", WithHTTPClient(session))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err = carts.AddLineItemWithResponse(t.Context(), "x", LineItemAdd{SKU: "A"}); err != nil || session.Context != "" {
+		t.Errorf("%q, %v", session.Context, err)
+	}
+}

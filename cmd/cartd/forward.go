@@ -77,7 +77,7 @@ func (f *forwarder) Forward(id cart.ID, stream bool, try func(owner http.RoundTr
 	if stream {
 		transport = f.streams
 	}
-	return f.core.Forward(id, false, func(m gossip.Member) bool { return try(owner{transport, m.Start}) })
+	return f.core.Forward(id, false, func(m gossip.Member) bool { return try(owner{transport, m.Start, m.MaxWire}) })
 }
 
 // MakesCarts reports whether the clock of this node is not off: else it makes no events.
@@ -106,7 +106,11 @@ func (f *forwarder) close(context.Context) error {
 type owner struct {
 	transport *http.Transport
 	start     uint64
+	wire      uint64
 }
+
+// Wire implements api.Versioned.
+func (o owner) Wire() uint64 { return o.wire }
 
 // RoundTrip sends a request to the node.
 func (o owner) RoundTrip(r *http.Request) (*http.Response, error) {

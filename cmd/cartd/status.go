@@ -31,6 +31,9 @@ type status struct {
 	Forwards forwardsStatus  `json:"forwards"`
 	Refused  refusedStatus   `json:"refused"`
 
+	Wire     uint64   `json:"wire,omitempty"`     // the greatest version that all nodes of all regions know
+	Outdated []string `json:"outdated,omitempty"` // nodes that know less than this one, or regions that have such
+
 	// Of a node that reaches other regions.
 	WANAddress string         `json:"wan_address,omitempty"`
 	WANSeeds   int            `json:"wan_seeds,omitempty"`   // addresses of --join-wan
@@ -233,6 +236,7 @@ func (n *node) status() *status {
 			z.Links[i].Covered = n.region.Core().Covered(l.Start)
 		}
 		z.lags(carts.Abroad)
+		z.Wire = n.region.Core().Wire()
 		z.Abroad, z.WANSeeds = n.region.Core().Abroad(), len(n.config.cluster.joinWAN)
 		z.Forwards.ForOthers = n.forwards.forOthers.Load()
 		offset, bad := n.region.Core().ClockSkew()
@@ -337,7 +341,7 @@ func (z *status) cluster(s gossip.NodeStatus, needed int) {
 		c.Since = z.at(c.Since)
 		connections[c.Start] = c
 	}
-	z.Needed = needed
+	z.Needed, z.Outdated = needed, outdated(s)
 	for _, l := range s.Core.Links {
 		z.Links = append(z.Links, linkStatusOf(l, connections[l.Start]))
 		if l.Up && !l.Draining {
@@ -366,6 +370,28 @@ func (z *status) cluster(s gossip.NodeStatus, needed int) {
 	p := s.Core.Placement
 	z.Slots = &slotsStatus{p.Sites, p.Own, p.Held, p.Short, p.Gained, p.Lost}
 	z.Forwards.Forwarded, z.Forwards.TakenOver, z.Forwards.Unheeded = p.Forwarded, p.TakenOver, p.Unheeded
+}
+
+// outdated names who keeps what is new from being used.
+func outdated(s gossip.NodeStatus) (names []string) {
+	for _, name := range s.Core.Outdated {
+		names = append(names, shortName(name))
+	}
+	for _, r := range s.Core.Regions {
+		if r.Wire >= gossip.MaxWire {
+			continue
+		}
+		before := len(names)
+		for _, m := range s.WAN {
+			if m.Region == r.Region && m.MaxWire < gossip.MaxWire {
+				names = append(names, shortName(m.Name)+" in "+r.Region)
+			}
+		}
+		if len(names) == before {
+			names = append(names, "region "+r.Region)
+		}
+	}
+	return names
 }
 
 // lags tells how old what arrived from other regions was.

@@ -73,6 +73,7 @@ func judge(z *status) []finding {
 	all.clock(z)
 	all.refusals(z)
 	all.files(z)
+	all.upgrade(z)
 	slices.SortStableFunc(all, func(a, b finding) int { return cmp.Compare(b.level, a.level) })
 	return all
 }
@@ -308,6 +309,13 @@ func (z *status) why(r *regionStatus) string {
 		return "none of its nodes is a bridge"
 	}
 	return r.Bridges[len(r.Bridges)-1].LastError
+}
+
+// upgrade tells who is still to be upgraded. That must not hold up the rolling restart that does it.
+func (all *findings) upgrade(z *status) {
+	if len(z.Outdated) > 0 {
+		all.add(fine, "upgrade", "what is new waits for %s", strings.Join(z.Outdated, ", "))
+	}
 }
 
 func (all *findings) files(z *status) {

@@ -104,6 +104,7 @@ type answer struct {
 	id       cart.ID
 	token    cart.Token
 	state    *cart.State
+	context  string // of state
 	replayed bool
 }
 
@@ -206,6 +207,7 @@ func (w *world) execute(ctx context.Context, n *node, q *request, a *answer) {
 	if q.want == cart.Database && !result.Reached.Database {
 		w.fail("lost-write", "%s acknowledged a write that was to be in the database: %+v", n.name(), result.Reached)
 	}
+	a.context = n.contextOf(s, a.state)
 	w.check.answered(n, q, a.state, a.replayed)
 	if q.made.Seq == 0 {
 		return
@@ -275,7 +277,7 @@ func (s *session) create() {
 		return
 	}
 	s.subject = q.subject
-	s.learn(a.state)
+	s.learn(a)
 	w.carts = append(w.carts, q.subject)
 }
 
@@ -332,7 +334,7 @@ func (s *session) try(q *request) {
 		case a.err == nil && !a.lost:
 			s.refusals = 0
 			if a.state != nil {
-				s.learn(a.state)
+				s.learn(a)
 			}
 			return
 		case a.lost || reason == cart.NotDurable:
@@ -368,10 +370,17 @@ func (s *session) address(q *request) {
 }
 
 // learn takes note of what the session has seen.
-func (s *session) learn(state *cart.State) {
+func (s *session) learn(a *answer) { s.context, s.seen = a.context, a.state.VV }
+
+// contextOf returns the context that a process shows a state with.
+func (n *node) contextOf(s *subject, state *cart.State) string {
 	var v cart.View
-	v.Read(s.subject.id, state, cart.DefaultLimits)
-	s.context, s.seen = string(v.AppendContext(nil)), state.VV
+	v.Read(s.id, state, cart.DefaultLimits)
+	text := string(n.service.AppendContext(nil, &v))
+	if cart.NamesCheckpoints(text) {
+		n.world.count["contexts by checkpoints"]++
+	}
+	return text
 }
 
 // node returns where the next request goes.

@@ -11,7 +11,7 @@ type counts map[string]int
 
 // kinds are what has to happen in any few hundred runs.
 var kinds = []string{
-	"operations", "acknowledged", "refused", "retries", "streams", "events",
+	"operations", "acknowledged", "refused", "retries", "streams", "events", "contexts by checkpoints",
 	"crashes", "survivors", "drains", "handovers", "evictions", "forgotten",
 	"joins", "leaves", "machines lost", "moved", "held", "released", "forwards", "unanswered", "take-overs",
 	"halves", "one way", "ring", "isolated", "flickers", "resets", "stalls",

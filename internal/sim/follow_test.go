@@ -71,10 +71,8 @@ func (f *follower) stream(ctx context.Context, n *node) {
 		w.count["events"]++
 		w.trace("%s shows %s %s: %v", n.name(), f.name, s.label, w.vector(state))
 		w.check.answered(n, &request{session: f.name, subject: s, contextVV: f.seen}, state, false)
-		var v cart.View
-		v.Read(s.id, state, cart.DefaultLimits)
 		f.seen = state.VV
-		if f.context, err = cart.ParseContext(s.id, string(v.AppendContext(nil))); err == nil {
+		if f.context, err = cart.ParseContext(s.id, n.contextOf(s, state)); err == nil {
 			state, err = following.Next(ctx)
 		}
 	}

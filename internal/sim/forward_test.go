@@ -80,7 +80,7 @@ func (n *node) forward(ctx context.Context, owner gossip.Member, q *request, a *
 	if p.dead || w.rand.Float64() < w.plan.loseAnswers || !w.carry(p, n, over) {
 		return n.unanswered(owner)
 	}
-	a.err, a.state, a.replayed = b.err, b.state, b.replayed
+	a.err, a.state, a.context, a.replayed = b.err, b.state, b.context, b.replayed
 	return true
 }
 

@@ -146,6 +146,7 @@ func (w *world) boot(m *machine) {
 	n.service = cart.New(cart.Options{
 		Store: kept, Shared: m.file == nil, Replicator: replicator{n.core, n}, Placed: true, Tolerate: w.plan.tolerate,
 		Memory: w.plan.memory, Now: m.wall, Elapsed: n.uptime, Scheduler: threads{&w.scheduler, n},
+		Wire: n.core.Wire, ContextSize: w.plan.contextSize,
 	})
 	c.Service = n.service
 	m.process, m.used = n, true

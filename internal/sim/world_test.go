@@ -73,6 +73,7 @@ type plan struct {
 	loseAnswers  float64
 	clocks       bool // are wrong now and then
 	large        bool // carts are: of tens of kilobytes
+	contextSize  int  // so small, in half of the runs, that carts are old after a few residences
 }
 
 // newWorld draws a plan.
@@ -116,6 +117,7 @@ func newWorld(t *testing.T, seed uint64, out io.Writer) *world {
 	}
 	p.clocks = oneIn(4) || isClockFault(w.often)
 	p.large = p.memory == 1<<30 && p.outbox == 0 && (w.often == oftenLarge || oneIn(6))
+	p.contextSize = []int{0, 72, 0, 108}[seed%4]
 	unsure, stale := oneIn(3), oneIn(3)
 	zones := oneIn(3)
 	for _, r := range w.regions {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"cartd/cart"
 	"cartd/crdt"
 )
 
@@ -104,7 +105,9 @@ func (z *story) split(q *request) []*step {
 		note(m.Dot, Code)
 	}
 	for _, r := range d.Registers {
-		note(r.Stamp.Dot, Update)
+		if !cart.IsCheckpoint(r) { // which any command may note beside
+			note(r.Stamp.Dot, Update)
+		}
 	}
 	touched := make(map[uint64]string) // the line of an event that only wrote what is known of it
 	var steps []*step

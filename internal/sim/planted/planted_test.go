@@ -249,6 +249,35 @@ var bugs = []bug{
 		"set back",
 		1,
 	},
+	{
+		"take a context for seen without its checkpoints", "cart/checkpoint.go",
+		".find(name); !found {\n\t\t\treturn false", ".find(name); !found {\nreturn true",
+		[]string{"session"},
+		"",
+		1,
+	},
+	{
+		"leave out the checkpoints that one builds on", "cart/checkpoint.go",
+		"todo = append(todo, one.checkpoints...)", "_ = todo",
+		[]string{"resurfaced", "quantity", "lost-write"},
+		"",
+		1,
+	},
+	{
+		"let a checkpoint come before what it covers", "cart/checkpoint.go",
+		"event.Observe(e.state, d)", "_ = d",
+		[]string{"session", "resurfaced", "lost-write", "quantity"},
+		"",
+		1,
+	},
+	{
+		"keep the vector short by going on under a replica id that is in it", "cart/shard.go",
+		"r.latest, r.stored = stored, extentOf(stored)",
+		"r.latest, r.stored = stored, extentOf(stored)\nif len(stored.VV) > 1 { r.replica = stored.VV[0].Replica }",
+		[]string{"unique-dots"},
+		"",
+		1,
+	},
 }
 
 // bugsAbroad are bugs that it takes several regions to see.

@@ -1,0 +1,48 @@
+package api
+
+import (
+	"net/http"
+	"slices"
+
+	"cartd/cart"
+)
+
+// addition is something that a request may ask for and that nodes of earlier releases do not know: they would refuse it as a
+// mistake, which no client repeats, or not heed what it does.
+type addition struct {
+	wire uint64                   // the version that members announce from which on they know it
+	asks func(*http.Request) bool // by the route, a header, or the body, which has come
+	// alone says that only the node that answers has to know it, so that it need not wait for all.
+	alone bool
+}
+
+// additions are all that came after the first release.
+var additions = []addition{
+	// A client cannot choose the form of its context, and may hold one from before a node was put back.
+	{wire: cart.WireCheckpoints, alone: true, asks: func(r *http.Request) bool {
+		return cart.NamesCheckpoints(r.Header.Get("Cart-Context")) || cart.NamesCheckpoints(r.Header.Get("Last-Event-Id"))
+	}},
+}
+
+// awaitUpgrade refuses for the time being what not all nodes know.
+func (s *Server) awaitUpgrade(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if slices.ContainsFunc(additions, func(a addition) bool { return !a.alone && !s.service.AllKnow(a.wire) && a.asks(r) }) {
+			s.fail(w, r, &problem{kind: upgradePending, detail: "not all nodes know what is asked for yet: nothing was changed"})
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// Versioned is an owner that a [Forwarder] hands out and that may be of an earlier release.
+type Versioned interface {
+	// Wire returns the greatest version that it knows.
+	Wire() uint64
+}
+
+// understands reports whether a request may be passed on to an owner.
+func understands(owner http.RoundTripper, r *http.Request) bool {
+	v, ok := owner.(Versioned)
+	return !ok || !slices.ContainsFunc(additions, func(a addition) bool { return v.Wire() < a.wire && a.asks(r) })
+}

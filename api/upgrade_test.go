@@ -1,0 +1,75 @@
+package api
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"cartd/cart"
+)
+
+// versioned is an owner that tells its version.
+type versioned struct {
+	*ownerOf
+	wire uint64
+}
+
+func (v versioned) Wire() uint64 { return v.wire }
+
+// A route and a field are taken for new ones of the next version.
+func TestWhatIsNewWaitsForAllNodes(t *testing.T) {
+	const next = 99
+	before := additions
+	t.Cleanup(func() { additions = before })
+	additions = append(slices.Clip(before),
+		addition{wire: next, asks: func(r *http.Request) bool { return r.Pattern == cartRoute+"/discount-codes/{code}" }},
+		addition{wire: next, asks: func(r *http.Request) bool {
+			p, err := parse(r)
+			return err == nil && strings.Contains(string(p.data), `"note"`)
+		}},
+	)
+	var known atomic.Uint64
+	s := open(t, dev, func(_ *Options, o *cart.Options) { o.Wire = known.Load })
+	old, upgraded := versioned{&ownerOf{Handler: s.handler}, next - 1}, versioned{&ownerOf{Handler: s.handler}, next}
+	entry, c := through(s, old, upgraded), s.create(`{"currency":"EUR"}`)
+	for i, q := range [][3]string{{"PUT", "/discount-codes/X", ""}, {"PATCH", "", `{"note":"x"}`}} {
+		known.Store(next - 1)
+		a := entry.do(q[0], c.path+q[1], q[2])
+		a.wantProblem(http.StatusServiceUnavailable, "upgrade-pending", "")
+		if a.header.Get("Retry-After") == "" {
+			t.Error("no Retry-After")
+		}
+		entry.do("PATCH", c.path, `{"email":"a@shop.example"}`).want(http.StatusOK)
+
+		known.Store(next) // as if the old one had come back just now
+		entry.do(q[0], c.path+q[1], q[2]).want(http.StatusOK)
+		if len(old.seen) != i+1 || len(upgraded.seen) != i+1 {
+			t.Errorf("%v: the old owner got %d requests, the new one %d", q, len(old.seen), len(upgraded.seen))
+		}
+	}
+}
+
+// Who holds a context by checkpoints when a node is put back is answered by a node that reads it, and gets one that all read.
+func TestContextOfBeforeANodeWasPutBack(t *testing.T) {
+	var known atomic.Uint64
+	known.Store(cart.WireCheckpoints)
+	s := open(t, func(_ *Options, o *cart.Options) { o.Wire, o.ContextSize, o.Memory = known.Load, 72, 1 })
+	c, held := s.create(`{"currency":"EUR"}`), ""
+	for tries := 0; !cart.NamesCheckpoints(held); tries++ {
+		if tries == 100 {
+			t.Fatal("the cart does not grow old")
+		}
+		s.do("POST", "/v1/carts", `{"currency":"EUR"}`) // which evicts it
+		held = s.do("POST", c.path+"/line-items", `{"sku":"A"}`, "Cart-Token", c.token).header.Get("Cart-Context")
+	}
+	known.Store(1)
+	old := versioned{&ownerOf{Handler: s.handler}, 1}
+	for passedOn := range 2 {
+		held = through(s, old).do("GET", c.path, "", "Cart-Token", c.token, "Cart-Context", held).want(http.StatusOK).header.Get("Cart-Context")
+		if held == "" || cart.NamesCheckpoints(held) || len(old.seen) != passedOn {
+			t.Errorf("%q, and the old owner got %d requests", held, len(old.seen))
+		}
+	}
+}
