@@ -355,7 +355,7 @@ func (b *bug) catch(t *testing.T, root string, env ...string) {
 	dir := t.TempDir()
 	overlay := b.overlay(t, root, dir)
 	binary := filepath.Join(dir, "sim.test")
-	build := exec.Command("go", "test", "-c", "-vet=off", "-overlay", overlay, "-o", binary, "./internal/sim")
+	build := exec.Command("go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay", overlay, "-o", binary, "./internal/sim")
 	build.Dir = root
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
