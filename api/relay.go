@@ -234,6 +234,9 @@ func (y *relay) head(response *http.Response) {
 	if y.keyed {
 		response.Header.Del("Idempotent-Replayed") // of a try before this one
 	}
+	if len(response.Header.Get("Cart-Context")) > cart.MaxContextShown { // of an owner of the first release
+		response.Header.Del("Cart-Context")
+	}
 	h := y.w.Header()
 	for name, values := range response.Header {
 		h[name] = values

@@ -73,3 +73,18 @@ func TestContextOfBeforeANodeWasPutBack(t *testing.T) {
 		}
 	}
 }
+
+func TestLongContextOfAnOldOwnerIsLeftOut(t *testing.T) {
+	s := open(t)
+	c := s.create(`{"currency":"EUR"}`)
+	old := roundTrip(func(r *http.Request) (*http.Response, error) {
+		response, err := (&ownerOf{Handler: s.handler}).RoundTrip(r)
+		if err == nil {
+			response.Header.Set("Cart-Context", strings.Repeat("A", 4<<10))
+		}
+		return response, err
+	})
+	if seen := through(s, old).do("GET", c.path, "", "Cart-Token", c.token).want(http.StatusOK).header.Get("Cart-Context"); seen != "" {
+		t.Errorf("a context of %d bytes", len(seen))
+	}
+}

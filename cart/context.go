@@ -31,8 +31,8 @@ const WireCheckpoints = 2
 // Bounds on the text form, in bytes.
 const (
 	defaultContextSize = 1 << 10
-	// maxContextShown leaves room for other headers in the 4 KiB that nginx takes of an answer by default.
-	maxContextShown = 3 << 10
+	// MaxContextShown leaves room for other headers in the 4 KiB that nginx takes of an answer by default.
+	MaxContextShown = 3 << 10
 	// maxContext is what the first release handed out: about 1,600 residences that wrote.
 	maxContext = 24 << 10
 )
@@ -50,7 +50,7 @@ func (s *Service) AppendContext(b []byte, v *View) []byte {
 		}
 		m = summarize(v.state)
 	}
-	return v.appendContext(b, m, maxContextShown)
+	return v.appendContext(b, m, MaxContextShown)
 }
 
 // summarizes reports whether the context of a state may name checkpoints at present.

@@ -70,17 +70,17 @@ func newMembers(o Options, refused *refusals) (*members, error) {
 
 // open opens the gossip port, behind the gate, and returns the address that others reach it at.
 func (m *members) open(ctx context.Context) (addr netip.AddrPort, err error) {
-	if m.transport, err = openTransport(ctx, m.o, m.gate, m.refused, m.active); err != nil {
+	if m.transport, err = openTransport(ctx, m.o, m.gate, m.refused, m.state); err != nil {
 		return addr, err
 	}
 	return m.transport.address, nil
 }
 
-// active reports whether this process is.
-func (m *members) active() bool {
+// state returns that of this process.
+func (m *members) state() MemberState {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.self.State == Active
+	return m.self.State
 }
 
 // port names the gossip port, as ListenError does.

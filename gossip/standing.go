@@ -63,12 +63,15 @@ func (c *Core) learn(r *region, more *standing) {
 		return
 	}
 	c.wordAt = c.o.Now()
-	if r.forgotten() != before.forgotten() {
-		says := "gossip: a region that was forgotten is back"
-		if r.forgotten() {
-			says = "gossip: a region is forgotten"
-		}
-		c.o.Spawn(0, func(ctx context.Context) { c.o.Logger.InfoContext(ctx, says, "region", r.name) })
+	switch is, was := r.forgotten(), before.forgotten(); {
+	case is && !was:
+		c.o.Spawn(0, func(ctx context.Context) {
+			c.o.Logger.InfoContext(ctx, "gossip: a region is forgotten", "region", r.name)
+		})
+	case was && !is:
+		c.o.Spawn(0, func(ctx context.Context) {
+			c.o.Logger.InfoContext(ctx, "gossip: a forgotten region is back", "region", r.name)
+		})
 	}
 }
 

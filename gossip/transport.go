@@ -29,8 +29,8 @@ type transport struct {
 	network Network
 	gate    *gate
 	refused *refusals
-	active  func() bool    // reports whether this process is
-	address netip.AddrPort // to advertise
+	state   func() MemberState // of this process
+	address netip.AddrPort     // to advertise
 
 	udp     PacketConn
 	tcp     net.Listener
@@ -49,7 +49,7 @@ type transport struct {
 var _ memberlist.NodeAwareTransport = (*transport)(nil)
 
 // openTransport opens the gossip port of the options, behind the gate.
-func openTransport(ctx context.Context, o Options, gate *gate, refused *refusals, active func() bool) (*transport, error) {
+func openTransport(ctx context.Context, o Options, gate *gate, refused *refusals, state func() MemberState) (*transport, error) {
 	tcp, udp, err := listenBoth(ctx, o.Network, o.GossipListen)
 	if err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func openTransport(ctx context.Context, o Options, gate *gate, refused *refusals
 		network: o.Network,
 		gate:    gate,
 		refused: refused,
-		active:  active,
+		state:   state,
 		address: address,
 		udp:     udp,
 		tcp:     tcp,
@@ -124,7 +124,7 @@ func (t *transport) accept(conn net.Conn) {
 			if t.ctx.Err() == nil {
 				t.refused.add(refusalOf(err), conn.RemoteAddr().String(), err)
 			}
-			if errors.Is(err, errKey) && t.active() {
+			if errors.Is(err, errKey) && t.state() == Active {
 				_, _ = s.Write([]byte{keyRefusedMark}) // who sent it may be gone
 			}
 			_ = s.Close()

@@ -19,6 +19,21 @@ func (c *Core) Wire() uint64 {
 	return wire
 }
 
+// Wire is [Core.Wire], but MinWire until this node has joined, and has heard of another region where it was told of any:
+// before that it does not know who is there.
+func (n *Node) Wire() uint64 {
+	if n.members.state() == Joining || len(n.o.JoinWAN) > 0 && !n.core.knowsRegions() {
+		return MinWire
+	}
+	return n.core.Wire()
+}
+
+func (c *Core) knowsRegions() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.regions) > 0
+}
+
 // wireHere returns the greatest version that all members of this region know. The mutex is held.
 func (c *Core) wireHere() uint64 {
 	wire := uint64(MaxWire)

@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -54,4 +55,18 @@ func TestLostRegionCountsAsItWas(t *testing.T) {
 		expect(t, "forgetting", s.in("eu")[0].Forget("us"), nil)
 		expectWire(t, s, "when it is forgotten", MaxWire)
 	}
+}
+
+func TestWhoHasMetNobodyUsesNothingNew(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for a probe that is under way
+		network := newMemoryNetwork()
+		eu := startIn(t, network, "eu", 1, 1)
+		eu.SetState(Active)
+		expect(t, "before it has heard of other regions", eu.Wire(), MinWire)
+		us := startIn(t, network, "us", 2, 1)
+		time.Sleep(converge)
+		expect(t, "after that", eu.Wire(), MaxWire)
+		expect(t, "while it joins", us.Wire(), MinWire)
+	})
 }

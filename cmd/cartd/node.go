@@ -217,7 +217,7 @@ func (n *node) startService(ctx context.Context) error {
 		}
 		o.Replicator = through(c.seams.replicator, cart.Replicator(region.Core()))
 		o.Placed, o.Tolerate, o.Shared = true, c.cluster.tolerate, c.databaseURL != ""
-		o.Wire = region.Core().Wire
+		o.Wire = region.Wire
 		n.region = region
 		if c.cluster.keyFile != "" {
 			n.files[keyFileFlag] = newKeyWatch(c.cluster.keyFile, *c.cluster.keys, region.SetKeys, n.log)

@@ -104,7 +104,7 @@ var takenAddresses sync.Map // by freeAddress
 
 // freeAddress returns an address that a process can listen on, again and again. Its port is below those
 // that outgoing connections get, which could take it while nobody listens. None is returned twice.
-func freeAddress(t *testing.T) string {
+func freeAddress(t testing.TB) string {
 	for range 100 {
 		address := fmt.Sprintf("127.0.0.1:%d", 10_000+rand.IntN(20_000))
 		if l, err := net.Listen("tcp", address); err == nil {

@@ -236,7 +236,7 @@ func (n *node) status() *status {
 			z.Links[i].Covered = n.region.Core().Covered(l.Start)
 		}
 		z.lags(carts.Abroad)
-		z.Wire = n.region.Core().Wire()
+		z.Wire = n.region.Wire()
 		z.Abroad, z.WANSeeds = n.region.Core().Abroad(), len(n.config.cluster.joinWAN)
 		z.Forwards.ForOthers = n.forwards.forOthers.Load()
 		offset, bad := n.region.Core().ClockSkew()
