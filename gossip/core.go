@@ -106,6 +106,7 @@ type peer struct {
 	given slotSet // held slots of which it has what this node has
 
 	heard     time.Time // when the last frame came
+	moved     time.Time // of a bridge: when it acknowledged more, or bytes came of a frame that is not whole yet
 	exchanged time.Time // when the last frame with items came or went
 	beatAt    time.Time // when the next clock is to be sent
 	clock     uint64    // the last one sent
@@ -122,19 +123,20 @@ type peer struct {
 	repair
 	cover
 	remote
+	jam
 	counters Counters
 	lastErr  string
 
 	// What belongs to the caller of Receive, who is one at a time; the mutex does not guard it.
 	reading struct {
-		header   header
-		assembly assembly
-		held     []func(uint64)
-		refused  []refused
-		refusals []refusal
-		slots    []int      // of the items that Carts hold
-		states   [][16]byte // whole carts among them, held or not
-		spurned  []int      // slots of those that they do not, and that no whole state is to follow
+		header     header
+		assemblies [laneCount]assembly
+		held       []func(uint64)
+		refused    []refused
+		refusals   []refusal
+		slots      []int      // of the items that Carts hold
+		states     [][16]byte // whole carts among them, held or not
+		spurned    []int      // slots of those that they do not, and that no whole state is to follow
 	}
 }
 
@@ -204,6 +206,9 @@ func (c *Core) meet(m Member) *peer {
 	i, found := find(*peers, m.Start)
 	if !found {
 		p := &peer{start: m.Start, abroad: abroad, who: m, out: outbox{limit: c.o.MaxOutbox}}
+		if abroad {
+			p.out.lanes = &lanes{states: make(map[[16]byte]int)}
+		}
 		*peers = slices.Insert(*peers, i, p)
 	}
 	return (*peers)[i]
@@ -263,7 +268,9 @@ func (c *Core) Up(m Member, wire uint64) error {
 	p.in = inbox{}
 	p.heard, p.exchanged, p.beatAt, p.unechoed = now, now, now, time.Time{}
 	p.clock, p.echo = 0, 0
-	if !p.abroad {
+	if p.abroad {
+		p.out.lanes.interleaves = wire >= 2
+	} else {
 		if !p.met {
 			p.met, p.needsSync = true, true
 		}
@@ -352,7 +359,8 @@ func (c *Core) Tick() (stale []uint64) {
 	return stale
 }
 
-// stale reports whether the peer owes a sign of life, in either direction, for too long.
+// stale reports whether the peer owes a sign of life, in either direction, for too long. Between regions that
+// may stand behind much else, and a link that moves is alive.
 func (p *peer) stale(now time.Time) bool {
 	since := p.heard
 	if !p.unechoed.IsZero() && p.unechoed.Before(since) {
@@ -361,7 +369,7 @@ func (p *peer) stale(now time.Time) bool {
 	if at, found := p.out.oldest(); found && at.Before(since) {
 		since = at
 	}
-	return now.Sub(since) > deadAfter
+	return now.Sub(since) > deadAfter && now.Sub(p.moved) > deadAfter
 }
 
 // forget returns the peers but those that left long ago.

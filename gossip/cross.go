@@ -52,7 +52,20 @@ func (c *Core) sendAbroad(r *region, x *crossing) {
 	encoded := x.encode()
 	r.crossings.Sent++
 	r.crossings.BytesOut += uint64(len(encoded))
-	c.offer(c.wayFor(x, r.via), entry{encoded: encoded}, time.Time{})
+	c.offerCrossing(c.wayFor(x, r.via), x, encoded)
+}
+
+// offerCrossing is offer for a crossing on its way out of this region. The mutex is held.
+func (c *Core) offerCrossing(via *peer, x *crossing, encoded []byte) {
+	switch {
+	case !via.abroad:
+		c.offer(via, entry{encoded: encoded}, time.Time{})
+	case len(encoded) > MaxPayload:
+		via.counters.Dropped++
+	case c.makeRoom(via, len(encoded)):
+		via.out.pushCrossing(x, entry{encoded: encoded, at: c.o.Now()})
+		c.wake(via)
+	}
 }
 
 // wayFor returns by whom a crossing goes: best, but who waits to be told that something is held, and has a link with this
@@ -69,7 +82,9 @@ func (c *Core) wayFor(x *crossing, best *peer) *peer {
 
 // sendRemote sends an item to a process of another region. The mutex is held.
 func (c *Core) sendRemote(p *peer, it item, ticket uint64) {
-	if p.up {
+	// Such an answer would come too late, and fill the way each time that the cart is asked for.
+	futile := it.kind == kindFetched && len(it.body) > maxPrompt && p.narrow(c.o.Now())
+	if p.up && !futile {
 		c.sendAbroad(p.region, &crossing{process: p.start, ticket: ticket, durable: true, item: it})
 	}
 }
@@ -101,6 +116,11 @@ func (c *Core) takeCross(p *peer, it *item) {
 		if held != nil {
 			held(x.origin)
 		}
+		return
+	}
+	if x.wantsBase() && from.narrow(c.o.Now()) {
+		c.sendBase(from, x.item.id)
+		c.mu.Unlock()
 		return
 	}
 	x.item.body = slices.Clone(x.item.body)
@@ -159,7 +179,7 @@ func (c *Core) routeOut(p *peer, x *crossing, it *item) {
 		encoded := it.encode()
 		r.crossings.Relayed++
 		r.crossings.BytesOut += uint64(len(encoded))
-		c.offer(c.wayFor(x, r.link()), entry{encoded: encoded}, time.Time{})
+		c.offerCrossing(c.wayFor(x, r.link()), x, encoded)
 	}
 }
 
@@ -211,6 +231,6 @@ func (c *Core) arrive(p *peer, r *region, x *crossing) {
 	}
 	if lacks {
 		reply := item{kind: kindWant, id: x.item.id}
-		c.sendAbroad(r, &crossing{process: x.origin, durable: true, item: reply})
+		c.sendAbroad(r, &crossing{process: x.origin, item: reply})
 	}
 }

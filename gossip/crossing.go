@@ -7,14 +7,14 @@ type crossing struct {
 	from    uint64 // the region that it comes from
 	origin  uint64 // the start id of who sent it
 	ticket  uint64 // under which who holds it is to say so; or 0
-	durable bool   // where it comes from
+	durable bool   // where it comes from; see also wantsBase
 	item    item   // what goes there
 }
 
 // crosses reports whether items of a kind go to other regions.
 func (k kind) crosses() bool {
 	switch k {
-	case kindMark, kindPart, kindRegion, kindCross:
+	case kindMark, kindPart, kindRegion, kindCross, kindJam:
 		return false
 	}
 	return true
@@ -65,6 +65,9 @@ func decodeCrossing(it *item) (crossing, error) {
 
 // toAll reports whether it may be for all owners of the cart.
 func (x *crossing) toAll() bool { return x.item.kind == kindDelta || x.item.kind == kindState }
+
+// wantsBase reports whether it asks for a cart that a change builds on, and is no part of a session.
+func (x *crossing) wantsBase() bool { return x.item.kind == kindWant && !x.durable }
 
 // fits reports whether an item has only those fields that its kind has.
 func (it *item) fits() bool {

@@ -138,6 +138,7 @@ const (
 	kindRegion // what the sender tells of a region: m and body as word has it
 	kindCross  // id, n, m, body: something that goes to another region, as crossing has it
 	kindHolds  // n: a ticket; m: 1 if the sender holds what came with it, 0 if it was refused; in crossings only
+	kindJam    // n: a region to or from which crossings wait, see jam.go; from version 2 on
 
 	kinds // one more than the last
 )
@@ -160,7 +161,7 @@ func (it *item) travels(abroad bool) bool {
 	switch it.kind {
 	case kindHolds: // in crossings only
 		return false
-	case kindRegion, kindCross:
+	case kindRegion, kindCross, kindJam:
 		return true
 	}
 	return !abroad
@@ -187,6 +188,7 @@ var fieldsOf = [kinds]fields{
 	kindRegion:   hasM | hasBody,
 	kindCross:    hasID | hasN | hasM | hasBody,
 	kindHolds:    hasN | hasM,
+	kindJam:      hasN,
 }
 
 // item is one thing that travels: its kind on the wire, then those of its fields that the kind has.
@@ -254,7 +256,7 @@ func (r *reader) item(it *item) {
 func (it *item) valid() bool {
 	switch it.kind {
 	case kindPart:
-		return it.n > maxPiece && it.n <= maxItem && len(it.body) > 0 && it.m <= it.n-min(it.n, uint64(len(it.body)))
+		return it.n > minPiece && it.n <= maxItem && len(it.body) > 0 && it.m <= it.n-min(it.n, uint64(len(it.body)))
 	case kindFetched:
 		return it.m == 1 || it.m == 0 && len(it.body) == 0
 	case kindRoot:

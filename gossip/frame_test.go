@@ -66,6 +66,7 @@ func oneOfEach() []item {
 		someCrossing.wrap(),
 		(&crossing{to: 1, process: 9, from: 2, origin: 3, item: item{kind: kindRoot, n: 1, m: 2, body: encodeSlots(&allSlots, &slotSet{}, &slotSet{})}}).wrap(),
 		{kind: kindHolds, n: 1, m: 1},
+		{kind: kindJam, n: 7},
 	}
 }
 

@@ -37,11 +37,12 @@ var (
 // link is a connection with a peer after the hellos: two goroutines that carry frames between it and
 // the core.
 type link struct {
-	peer  Member
-	wire  uint64
-	conn  *tls.Conn
-	core  *Core
-	since time.Time
+	peer   Member
+	abroad bool // the peer is of another region
+	wire   uint64
+	conn   *tls.Conn
+	core   *Core
+	since  time.Time
 
 	proven Fingerprint // of the key that the peer proved itself with
 	ours   Fingerprint // of the one that this process did with
@@ -58,6 +59,7 @@ type link struct {
 func newLink(in introduction, conn *tls.Conn, core *Core) *link {
 	return &link{
 		peer:   in.peer,
+		abroad: in.abroad,
 		wire:   in.wire,
 		proven: in.proven,
 		ours:   in.ours,
@@ -125,10 +127,7 @@ func (l *link) write() error {
 		if n := len(frame) - frameHeader; n > 0 {
 			b = frame
 			binary.BigEndian.PutUint32(b, uint32(n))
-			if err := l.conn.SetWriteDeadline(time.Now().Add(writeTime)); err != nil {
-				return err
-			}
-			if _, err := l.conn.Write(b); err != nil {
+			if err := l.send(b); err != nil {
 				return err
 			}
 			continue
@@ -148,9 +147,37 @@ func (l *link) write() error {
 	}
 }
 
+// send writes a frame. To another region that takes as long as it takes: the core finds a link that does not move.
+func (l *link) send(frame []byte) error {
+	if !l.abroad {
+		if err := l.conn.SetWriteDeadline(time.Now().Add(writeTime)); err != nil {
+			return err
+		}
+	}
+	_, err := l.conn.Write(frame)
+	return err
+}
+
+// trickle reads the frames of a link, and tells the core of those that come bit by bit.
+type trickle struct {
+	r    io.Reader
+	link *link
+}
+
+func (t trickle) Read(b []byte) (int, error) {
+	n, err := t.r.Read(b)
+	if n > 0 && n < len(b) {
+		t.link.core.receiving(t.link.peer.Start)
+	}
+	return n, err
+}
+
 // read hands each frame to the core.
 func (l *link) read() error {
-	r := bufio.NewReaderSize(l.conn, readAhead)
+	var r io.Reader = bufio.NewReaderSize(l.conn, readAhead)
+	if l.abroad {
+		r = trickle{r, l}
+	}
 	var b []byte
 	var err error
 	for first := true; ; first = false {
@@ -209,6 +236,7 @@ type links struct {
 // introduction is what two processes learn of each other before there is a link.
 type introduction struct {
 	peer         Member
+	abroad       bool
 	wire         uint64
 	proven, ours Fingerprint
 }
@@ -290,7 +318,7 @@ func (ls *links) introduce(conn secured, ours hello) (in introduction, err error
 	if conn.peer != h.Start {
 		return in, fmt.Errorf("%w: %s says that it is %s", errIdentity, formatStart(conn.peer), h.Name)
 	}
-	in.proven, in.ours = conn.proven, conn.ours
+	in.proven, in.ours, in.abroad = conn.proven, conn.ours, h.Region != ours.Region
 	if in.wire, err = ours.agree(h); err != nil {
 		return in, err
 	}

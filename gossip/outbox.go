@@ -16,8 +16,11 @@ const (
 //
 // An outbox outlives the link. What was sent and not acknowledged when the link went down is sent
 // again on the next one, in the same order.
+//
+// On a link between regions, crossings wait in lanes, and become entries when a frame is made. See lanes.go.
 type outbox struct {
-	limit int // bytes
+	limit int    // bytes
+	lanes *lanes // nil within a region
 
 	// entries are those in frames that are not acknowledged, and behind them those that wait.
 	entries fifo[entry]
@@ -27,7 +30,7 @@ type outbox struct {
 	frames fifo[frame]
 	seq    uint64
 
-	bytes     int // that entries and marks count for: limit at most
+	bytes     int // that entries, marks and lanes count for: limit at most
 	sentBytes int // of these, in frames
 
 	// marks wait apart from the entries, since a later mark of a cart replaces an earlier one. They
@@ -46,25 +49,43 @@ type entry struct {
 	encoded []byte
 	held    func(holder uint64)
 	at      time.Time // when it came
+
+	fleeting bool // it is not for the next link, whatever its kind
 }
 
 func (e *entry) size() int { return len(e.encoded) + entryOverhead }
 
 // frame is a frame that was sent.
 type frame struct {
-	items int
-	bytes int
-	at    time.Time
+	items  int
+	bytes  int
+	flight int // bytes in frames when it was sent, with its own
+	at     time.Time
 }
 
 // waiting is how many items wait.
-func (o *outbox) waiting() int { return o.entries.len() - o.sent + len(o.order) }
+func (o *outbox) waiting() int {
+	n := o.entries.len() - o.sent + len(o.order)
+	if o.lanes != nil {
+		n += o.lanes.len()
+	}
+	return n
+}
 
 // acked is the number of the newest acknowledged frame.
 func (o *outbox) acked() uint64 { return o.seq - uint64(o.frames.len()) }
 
 // window is how many bytes may be in frames.
 func (o *outbox) window() int { return min(maxWindow, o.limit/2) }
+
+// frameSize is beyond how many bytes a frame takes no further item. A window has several, so that acknowledgements
+// keep coming.
+func (o *outbox) frameSize() int {
+	if o.lanes == nil {
+		return flushSize
+	}
+	return min(max(minPiece, o.lanes.gauge.window()/8), flushSize)
+}
 
 // room reports whether an encoded item of so many bytes fits, in parts where it is long.
 func (o *outbox) room(encoded int) bool {
@@ -75,7 +96,7 @@ func (o *outbox) room(encoded int) bool {
 // push puts an item at the end, which wants to go at the time due, and reports whether that changes what
 // ready returns.
 func (o *outbox) push(e entry, due time.Time) (wake bool) {
-	wake = o.hasten(due, e.size())
+	wake = o.hasten(due, e.size()) || o.lanes != nil // it goes before what waits there
 	o.bytes += e.size()
 	o.entries.push(e)
 	return wake
@@ -127,10 +148,10 @@ func (o *outbox) hasten(due time.Time, size int) (changed bool) {
 // ready reports whether a frame is to be made of what waits; if not, wait tells after which time
 // it is, unless something else happens; 0 if nothing else but an acknowledgement can make it so.
 func (o *outbox) ready(now time.Time) (ok bool, wait time.Duration) {
-	if o.waiting() == 0 || o.sentBytes >= o.window() {
+	if !o.open() {
 		return false, 0
 	}
-	if o.bytes-o.sentBytes >= flushSize {
+	if o.bytes-o.sentBytes >= o.frameSize() {
 		return true, 0
 	}
 	wait = o.due.Sub(now)
@@ -141,23 +162,27 @@ func (o *outbox) ready(now time.Time) (ok bool, wait time.Duration) {
 }
 
 // open reports whether a frame can be made of what waits, urgent or not.
-func (o *outbox) open() bool { return o.waiting() > 0 && o.sentBytes < o.window() }
+func (o *outbox) open() bool {
+	_, crossing := o.nextLane()
+	return (crossing || o.sent < o.entries.len() || len(o.order) > 0) && o.sentBytes < o.window()
+}
 
 // fill appends the items of the next frame to b: one at least.
 func (o *outbox) fill(b []byte, now time.Time) []byte {
 	o.release()
-	start := len(b)
+	end := len(b) + o.frameSize()
 	f := frame{at: now}
-	for f.items < maxItems && o.sent < o.entries.len() && len(b)-start < flushSize {
+	for f.items < maxItems && len(b) < end && (o.sent < o.entries.len() || o.admit()) {
 		e := o.entries.at(o.sent)
 		b = append(b, e.encoded...)
 		o.sent++
 		f.items++
 		f.bytes += e.size()
+		o.sentBytes += e.size()
 	}
+	f.flight = o.sentBytes
 	o.seq++
 	o.frames.push(f)
-	o.sentBytes += f.bytes
 	o.sentAt = now
 	return b
 }
@@ -228,6 +253,13 @@ func (o *outbox) lag(now time.Time) time.Duration {
 	if len(o.order) > 0 {
 		age = max(age, now.Sub(o.markedAt))
 	}
+	if o.lanes != nil {
+		for i := range o.lanes.queues {
+			if q := &o.lanes.queues[i]; q.len() > 0 {
+				age = max(age, now.Sub(q.at(0).at))
+			}
+		}
+	}
 	return age
 }
 
@@ -239,17 +271,23 @@ func (o *outbox) rewind() {
 	o.due, o.sentAt = time.Time{}, time.Time{}
 	o.entries.keep(func(e *entry) bool {
 		k, _ := identity(e.encoded)
-		if k.lasting() {
+		if k.lasting() && !e.fleeting {
 			return true
 		}
 		o.bytes -= e.size()
 		return false
 	})
+	if o.lanes != nil {
+		o.rewindLanes()
+	}
 }
 
 // dropWaiting removes what waits and returns how many items that were.
 func (o *outbox) dropWaiting() int {
 	n := o.waiting()
+	if o.lanes != nil {
+		o.dropLanes(laneChanges)
+	}
 	o.entries.truncate(o.sent)
 	clear(o.marks)
 	o.order = o.order[:0]

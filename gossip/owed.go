@@ -24,19 +24,27 @@ func (c *Core) owe(p *peer, id [16]byte) {
 
 // sendOwed starts a job that sends what is owed, unless there is one, or no room. The mutex is held.
 func (c *Core) sendOwed(p *peer) {
-	if p.up && !p.sending && p.owed.len() > 0 && p.roomForState() {
+	if p.up && !p.sending && p.owed.len() > 0 && c.roomForState(p) {
 		p.sending = true
 		c.o.Spawn(p.start, func(ctx context.Context) { c.sendStates(ctx, p) })
 	}
 }
 
 // roomForState reports whether so little is on its way to the peer that a state does not make others wait for long.
-func (p *peer) roomForState() bool {
-	if p.region != nil {
-		via := p.region.via
-		return via != nil && p.unheld < stateRoom && via.roomForState()
+// What is for another region waits at a bridge, with that of all other nodes.
+func (c *Core) roomForState(p *peer) bool {
+	r := p.region
+	if r == nil {
+		return p.out.bytes < min(stateRoom, p.out.limit/2)
 	}
-	return p.out.bytes < min(stateRoom, p.out.limit/2)
+	room, all := stateRoom, 0
+	if p.jammed(c.o.Now()) {
+		room = jamRoom
+	}
+	for _, q := range r.remotes {
+		all += q.unheld
+	}
+	return r.via != nil && p.unheld < room && all < maxWindow && c.roomForState(r.via)
 }
 
 // sendStates sends what is owed while there is room.
@@ -68,7 +76,7 @@ func (c *Core) sendStates(ctx context.Context, p *peer) {
 func (c *Core) nextOwed(p *peer) (id [16]byte, unsaved, some bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !p.up || p.owed.len() == 0 || !p.roomForState() {
+	if !p.up || p.owed.len() == 0 || !c.roomForState(p) {
 		p.sending = false
 		c.nextStep(p)
 		return id, false, false

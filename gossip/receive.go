@@ -65,6 +65,15 @@ func (c *Core) Receive(start uint64, frame []byte) error {
 	return nil
 }
 
+// receiving tells that bytes of a frame have come from a bridge of another region, and more are to come.
+func (c *Core) receiving(start uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if p := c.linked(start); p != nil {
+		p.moved = c.o.Now()
+	}
+}
+
 // takeHeader takes all of a frame but its items. What is to be called lies in p.reading then. It
 // reports whether the frame has items that did not come before. The mutex is held.
 func (c *Core) takeHeader(p *peer, r *reader, size int) (fresh bool, err error) {
@@ -146,6 +155,9 @@ func (c *Core) takeAck(p *peer, h *header) {
 	if h.ack <= p.out.acked() {
 		return
 	}
+	if p.abroad {
+		c.gaugeWay(p, h.ack)
+	}
 	p.reading.held, p.reading.refused = p.out.ack(h, p.reading.held, p.reading.refused[:0])
 	if !p.stays() {
 		p.reading.held = p.reading.held[:0] // what it holds, it takes with it
@@ -186,7 +198,7 @@ func (c *Core) takeItems(p *peer, r *reader) (todo []item, err error) {
 			break
 		}
 		if it.kind == kindPart {
-			encoded, last, whole := p.reading.assembly.add(&it)
+			encoded, last, whole := p.assemblyOf(&it).add(&it)
 			if last && !whole {
 				p.refuse(index, true)
 			}
@@ -211,6 +223,8 @@ func (c *Core) takeItems(p *peer, r *reader) (todo []item, err error) {
 		switch it.kind {
 		case kindRegion:
 			c.takeRegion(p, &it)
+		case kindJam:
+			c.takeJam(p, &it)
 		case kindCross:
 			c.takeCross(p, &it)
 		case kindDelta, kindState:
@@ -264,8 +278,11 @@ func (c *Core) todo(p *peer, items []item) (over answers) {
 		return over
 	}
 	p.queued += size
-	link := p.link
-	c.o.Spawn(p.start, func(ctx context.Context) {
+	link, queue := p.link, p.start
+	if rest[0].kind == kindFetch { // from another region, so alone; it does not wait while states are loaded
+		queue = ^p.start
+	}
+	c.o.Spawn(queue, func(ctx context.Context) {
 		for i := range rest {
 			if c.on(p, link) {
 				c.takeRepair(ctx, p, &rest[i])

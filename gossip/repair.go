@@ -164,7 +164,7 @@ func (p *peer) compareSoon(self uint64, now time.Time) {
 // startRepairs opens the sessions that are due and gives up those that are stuck. The mutex is held.
 func (c *Core) startRepairs(now time.Time) {
 	for p := range c.partners {
-		if p.own != nil && now.Sub(p.own.word) > p.patience() {
+		if p.own != nil && p.waited(p.own.word, now) > p.patience() {
 			c.close(p, now)
 		}
 		if p.mayOpen(now) && c.wantsSession(p, now) {
@@ -209,7 +209,7 @@ func (c *Core) wantsSession(p *peer, now time.Time) bool {
 
 // mayOpen reports whether there is a link with the peer and no session on it, and there was none just now.
 func (p *peer) mayOpen(now time.Time) bool {
-	serving := p.serving != 0 && now.Sub(p.served) <= p.patience()
+	serving := p.serving != 0 && p.waited(p.served, now) <= p.patience()
 	return p.up && p.own == nil && !serving && !now.Before(p.repairAt)
 }
 

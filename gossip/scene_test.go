@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"log/slog"
 	"math/rand/v2"
 	"slices"
@@ -27,10 +28,14 @@ type scene struct {
 	redial bool
 	// wire is the version of the frames.
 	wire uint64
+	// paddings are those of the carts that have another one than the usual.
+	paddings map[[16]byte][]byte
 	// ahead is what the clocks of nodes are that start now.
 	ahead time.Duration
 	// latency is how long a frame is on its way.
 	latency time.Duration
+	// way returns the one that frames from a node to another take in place of that, or nil. It may be nil.
+	way func(from, to *actor) *narrowWay
 
 	frames   int // carried
 	largest  int // bytes of one
@@ -289,19 +294,27 @@ func (a *actor) write() (wrote bool) {
 			}
 			wrote = true
 			a.scene.note(a, b, frame)
-			a.wire[b.start] = append(a.wire[b.start], flight{frame, a.scene.now.Add(a.scene.latency)})
+			a.wire[b.start] = append(a.wire[b.start], flight{frame, a.scene.arrival(a, b, len(frame))})
 		}
 	}
 	return wrote
+}
+
+// arrival returns when a frame arrives that is sent now.
+func (s *scene) arrival(from, to *actor, bytes int) time.Time {
+	if s.way != nil {
+		if w := s.way(from, to); w != nil {
+			return w.pass(bytes, s.now)
+		}
+	}
+	return s.now.Add(s.latency)
 }
 
 func (s *scene) note(from, to *actor, frame []byte) {
 	s.frames++
 	s.largest = max(s.largest, len(frame))
 	s.trace = mix(s.trace ^ from.start<<8 ^ to.start)
-	for _, c := range frame {
-		s.trace = mix(s.trace ^ uint64(c))
-	}
+	s.trace = mix(s.trace ^ uint64(crc32.ChecksumIEEE(frame)))
 }
 
 // deliver hands over one frame for each link.
@@ -633,7 +646,11 @@ func (c *eventCarts) State(_ context.Context, id [16]byte) ([]byte, func(uint64)
 	if !known {
 		return nil, nil, nil
 	}
-	return append(v.encode(), padding...), func(holder uint64) { c.actor.scene.expectHeld(holder, id, v) }, nil
+	pad, special := c.actor.scene.paddings[id]
+	if !special {
+		pad = padding
+	}
+	return append(v.encode(), pad...), func(holder uint64) { c.actor.scene.expectHeld(holder, id, v) }, nil
 }
 
 func (c *eventCarts) Durable(ctx context.Context, id [16]byte) ([]byte, error) {

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -13,7 +14,8 @@ const (
 
 // ticket is what a crossing is sent with of which is to be told that it is held.
 type ticket struct {
-	expires time.Time
+	number uint64
+	issued time.Time
 
 	held    func(holder uint64) // of a change
 	holders []uint64            // that it was called for
@@ -27,6 +29,8 @@ type ticket struct {
 type tickets struct {
 	queue fifo[*ticket]
 	last  uint64 // number ever given
+
+	late []*ticket // of states that are held up by a jam, by number
 }
 
 // addTicket returns the number of a new ticket. The mutex is held.
@@ -35,19 +39,23 @@ func (c *Core) addTicket(k *ticket) (number uint64) {
 	if t.queue.len() == maxTickets {
 		c.expire(t.queue.pop())
 	}
-	k.expires = c.o.Now().Add(ticketLasts)
+	k.issued = c.o.Now()
 	t.queue.push(k)
 	t.last++
+	k.number = t.last
 	return t.last
 }
 
 // find returns a ticket that has not expired, or nil.
 func (t *tickets) find(number uint64) *ticket {
 	first := t.last - uint64(t.queue.len()) + 1
-	if number < first || number > t.last {
-		return nil
+	if number >= first && number <= t.last {
+		return *t.queue.at(int(number - first))
 	}
-	return *t.queue.at(int(number - first))
+	if i, found := slices.BinarySearchFunc(t.late, number, func(k *ticket, n uint64) int { return cmp.Compare(k.number, n) }); found {
+		return t.late[i]
+	}
+	return nil
 }
 
 // takeHolds takes what a process of another region says of a ticket. It returns what is to be called with its start id,
@@ -90,9 +98,18 @@ func (c *Core) arrived(k *ticket) {
 // expireTickets drops the tickets whose time is over. The mutex is held.
 func (c *Core) expireTickets(now time.Time) {
 	t := &c.tickets
-	for t.queue.len() > 0 && !now.Before((*t.queue.at(0)).expires) {
-		c.expire(t.queue.pop())
+	for t.queue.len() > 0 && now.Sub((*t.queue.at(0)).issued) >= ticketLasts {
+		if k := t.queue.pop(); k.peer != nil {
+			t.late = append(t.late, k)
+		}
 	}
+	t.late = slices.DeleteFunc(t.late, func(k *ticket) bool {
+		if p := k.peer; p != nil && p.link == k.link && p.waited(k.issued, now) < ticketLasts {
+			return false
+		}
+		c.expire(k)
+		return true
+	})
 }
 
 // expire notes that a ticket is void. A state of which nothing was heard is lost. The mutex is held.

@@ -29,7 +29,7 @@ func (c *Core) want(p *peer, id [16]byte) (asked bool) {
 	now := c.o.Now()
 	w, found := c.wants[id]
 	again := found && w.from == p && w.link == p.link
-	if found && w.from != p && w.pending(now) {
+	if found && w.pending(now) && w.excludes(p, now) {
 		return false
 	}
 	// Where the peer did not send it before, others are to have their turn.
@@ -40,13 +40,22 @@ func (c *Core) want(p *peer, id [16]byte) (asked bool) {
 	return true
 }
 
+// excludes reports whether a peer is not asked while the want is pending. On a narrow way nothing is to go twice, and
+// a peer of this region is quicker.
+func (w *want) excludes(p *peer, now time.Time) bool {
+	if w.from.narrow(now) {
+		return p.region != nil
+	}
+	return p != w.from
+}
+
 // pending reports whether the cart may still come.
 func (w *want) pending(now time.Time) bool {
 	last := w.at
 	if w.from.stateAt.After(last) {
 		last = w.from.stateAt
 	}
-	return w.from.up && w.from.link == w.link && now.Sub(last) < wantWait
+	return w.from.up && w.from.link == w.link && w.from.waited(last, now) < wantWait
 }
 
 // came notes that a peer sent a whole cart. The mutex is held.
@@ -60,5 +69,5 @@ func (p *peer) compareAgain() { p.compare = !p.both.empty() }
 
 // forgetWants drops those that are old. The mutex is held.
 func (c *Core) forgetWants(now time.Time) {
-	maps.DeleteFunc(c.wants, func(_ [16]byte, w want) bool { return now.Sub(w.at) >= wantFor })
+	maps.DeleteFunc(c.wants, func(_ [16]byte, w want) bool { return w.from.waited(w.at, now) >= wantFor })
 }
