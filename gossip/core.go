@@ -124,6 +124,7 @@ type peer struct {
 	cover
 	remote
 	jam
+	progress
 	counters Counters
 	lastErr  string
 

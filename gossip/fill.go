@@ -25,6 +25,8 @@ func (c *Core) review(r *region, now time.Time) {
 		case !p.up:
 		case p.needsSync:
 			behind = true
+			some := p.filledSlots()
+			found.filled = found.filled.or(&some)
 		default:
 			found.filled = found.filled.or(&p.both)
 		}

@@ -114,3 +114,28 @@ func TestRegionThatCatchesUpForLong(t *testing.T) {
 	s.run(2 * settleFor)
 	expectFetched(t, s, "us", cartID(1), cartFound)
 }
+
+// Slots count as their carts come, and the old regions do not wait for a joiner that has nothing.
+func TestFillingSlotBySlot(t *testing.T) {
+	for _, opens := range []bool{false, true} {
+		j := newJoining(t, joinSetup{regions: "eu us", nodes: 2, rate: 2 * megabit, carts: 2000, large: 2, wire: MaxWire, opens: opens})
+		j.run(3 * time.Second)
+		for _, a := range j.in("eu") {
+			expect(t, "regions that fill the old one", len(a.Filling()), 0)
+		}
+		a, steps := j.in("ap")[0], map[int]bool{}
+		j.fill(time.Minute, func() {
+			for _, r := range a.regions {
+				steps[r.filled.len()] = true
+				for _, id := range j.ids {
+					if r.filled.has(SlotOf(id)) && a.carts.carts[id] == (vector{}) {
+						t.Fatalf("slot %d is filled from %s, and lacks a cart", SlotOf(id), r.name)
+					}
+				}
+			}
+		})
+		if len(steps) < 20 {
+			t.Errorf("filled in %d steps", len(steps))
+		}
+	}
+}

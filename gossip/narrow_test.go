@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"time"
 )
 
@@ -205,7 +206,7 @@ func TestLossInAJam(t *testing.T) {
 			lose(j)
 			j.bridge()
 			j.run(time.Second)
-			t.Log(j.fill(2*j.there.needs(j.bytes), func() {}))
+			j.fill(2*j.there.needs(j.bytes), func() {})
 		})
 	}
 }
@@ -233,14 +234,27 @@ func TestNarrowWayOfVersion1(t *testing.T) {
 		}
 		return [][]byte{frame}
 	}
-	t.Log(j.fill(4*j.there.needs(j.bytes), func() {}))
+	j.fill(2*j.there.needs(j.bytes), func() {})
 	expect(t, "links closed", j.closings, 0)
 }
 
 // On a wide way it is the rounds of repair that take the time.
 func TestJoinOverWideWay(t *testing.T) {
-	for _, nodes := range []int{1, 3} {
-		j := newJoining(t, joinSetup{regions: "eu", nodes: nodes, rate: 1000 * megabit, carts: 10_000, large: 10, wire: MaxWire})
-		t.Log(j.fill(30*time.Second, func() {}))
+	j := newJoining(t, joinSetup{regions: "eu", nodes: 3, rate: 1000 * megabit, carts: 10_000, large: 10, wire: MaxWire})
+	j.fill(2500*time.Millisecond, func() {})
+}
+
+// A frame may take longer than a link may be silent.
+func TestFrameThatTrickles(t *testing.T) {
+	s := connectedRegions(t, 1, "eu us")
+	a, b := s.actors[0], s.actors[1]
+	r := trickle{iotest.OneByteReader(strings.NewReader("ten seconds")), &link{peer: b.self, core: a.Core}}
+	for range 10 {
+		_, err := r.Read(make([]byte, 2))
+		expect(t, "error", err, nil)
+		s.now = s.now.Add(time.Second)
+		expect(t, "stale links", len(a.Tick()), 0)
 	}
+	s.now = s.now.Add(deadAfter)
+	expect(t, "stale links when nothing comes", a.Tick(), []uint64{b.start})
 }

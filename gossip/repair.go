@@ -105,6 +105,7 @@ type session struct {
 	todo    fifo[[16]byte] // where listings of slots that differ are to begin
 	open    int            // listings that were sent and not answered
 	failed  bool           // not every difference was dealt with
+	gaps    bool           // nor may every one have been seen
 	word    time.Time      // when something happened last
 }
 
@@ -137,7 +138,7 @@ func (c *Core) needSync(p *peer, why string) {
 	p.serving = 0
 	p.covered = slotSet{}
 	if p.own != nil {
-		p.own.failed = true
+		p.own.failed, p.own.gaps = true, true
 	}
 }
 
@@ -150,6 +151,7 @@ func (c *Core) inSync(p *peer) {
 		})
 	}
 	p.needsSync, p.compare = false, false
+	p.progress = progress{}
 }
 
 // compareSoon wants a session of this node, of start id self, with the peer: here at once, or there, and here later.
@@ -446,13 +448,16 @@ func (c *Core) endServing(p *peer, number uint64) {
 // takeDigests finds the slots that differ.
 func (c *Core) takeDigests(p *peer, it *item) {
 	ours := c.o.Carts.Digests()
+	compared, taken, theirs, _ := decodeDigests(it.body) // it is valid
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if it.n == noSession {
+		p.spared = p.spared.or(&taken)
+	}
 	s := c.session(p, it.n)
 	if s == nil {
 		return
 	}
-	compared, taken, theirs, _ := decodeDigests(it.body) // it is valid
 	if p.region != nil {
 		taken = slotSet{} // it has another database
 	}
@@ -460,12 +465,23 @@ func (c *Core) takeDigests(p *peer, it *item) {
 		s.partial = true
 	}
 	c.takeBare(p, s, &compared, &taken)
+	var spares slotSet // the peer
 	for slot := range compared.all() {
-		differ := ours[slot] != binary.BigEndian.Uint64(theirs)
+		digest := binary.BigEndian.Uint64(theirs)
+		differ := ours[slot] != digest
 		theirs = theirs[digestSize:]
 		if differ && (s.both.has(slot) || s.give.has(slot) && ours[slot] != 0) {
 			s.todo.push(firstOf(slot))
 		}
+		if !differ || digest == 0 {
+			p.spared.add(slot)
+		}
+		if !differ || ours[slot] == 0 {
+			spares.add(slot)
+		}
+	}
+	if p.region != nil && p.needsSync {
+		c.ask(p, item{kind: kindDigests, n: noSession, body: encodeDigests(ours, &slotSet{}, &spares)})
 	}
 	c.nextRound(p, s)
 }
@@ -574,6 +590,7 @@ func (c *Core) answerListing(ctx context.Context, p *peer, it *item) {
 		}
 		c.ask(p, about)
 	}
+	p.answered(SlotOf(it.id), reply.m)
 	c.ask(p, reply)
 }
 
@@ -594,7 +611,7 @@ func (c *Core) takeVector(ctx context.Context, p *peer, it *item) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err != nil && p.own != nil {
-		p.own.failed, p.unloadable = true, true
+		p.own.failed, p.own.gaps, p.unloadable = true, true, true
 	}
 	if ahead && err == nil {
 		c.owe(p, it.id)
@@ -608,12 +625,13 @@ func (c *Core) takeVector(ctx context.Context, p *peer, it *item) {
 // takeListed takes the end of the answer to a listing. The mutex is held.
 func (c *Core) takeListed(p *peer, s *session, it *item) {
 	if it.m&listedFailed != 0 {
-		s.failed, p.unloadable = true, true
+		s.failed, s.gaps, p.unloadable = true, true, true
 	}
 	if it.m&listedMore != 0 {
 		s.todo.push(it.id)
 	}
 	if s.open--; s.open == 0 {
+		p.endRound(s)
 		c.nextRound(p, s)
 	}
 }

@@ -27,6 +27,7 @@ type want struct {
 // want asks a peer for a whole cart, unless another one is about to send it. The mutex is held.
 func (c *Core) want(p *peer, id [16]byte) (asked bool) {
 	now := c.o.Now()
+	p.await(id)
 	w, found := c.wants[id]
 	again := found && w.from == p && w.link == p.link
 	if found && w.pending(now) && w.excludes(p, now) {
