@@ -35,7 +35,8 @@
 // cart's owners answers to whom [cartd/gossip.Core.Forward] has it passed on, by a model of the HTTP forwarder. The
 // database is a model that joins,
 // under outages, hangs, lost answers and stale reads; each region has one. Who is a bridge, production code decides
-// ([cartd/gossip.Term]), and links between regions are between bridges, of 10 to 80 ms one way. Membership, of a region
+// ([cartd/gossip.Term]), and links between regions are between bridges, of 10 to 80 ms one way; in a third of the runs
+// those of two regions share 0.4 to 2 Mbit/s. Membership, of a region
 // and of all regions, is a model of memberlist: who is out of
 // reach for a while is forgotten, on both sides, and stays so until somebody joins again; and it tells, sooner or
 // later, who is joining, active or about to leave.

@@ -240,11 +240,7 @@ func (l *pool) meet(address string) {
 func (l *pool) forget(p *pool) {
 	l.view = slices.DeleteFunc(l.view, func(x *pool) bool { return x == p })
 	l.news = true
-	if l.heard[p.start()].state == gossip.Draining {
-		l.rejoin.Left(p.address())
-	} else {
-		l.rejoin.Lost(p.address(), l.node.elapsed())
-	}
+	l.rejoin.Lost(p.address(), l.node.elapsed())
 }
 
 // say changes what the process says of itself. It spreads from view to view.

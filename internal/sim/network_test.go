@@ -17,6 +17,9 @@ type network struct {
 	lose      float64                        // share of frames that are lost although the link stands
 	duplicate float64
 	reorder   float64
+
+	rate int                                   // bytes a second from region to region, for all links together; 0 is any
+	free [maxRegions][maxRegions]time.Duration // when such a way has carried all that it was given
 }
 
 const (
@@ -58,6 +61,16 @@ func (w *world) delay(from, to *node) time.Duration {
 		return w.vary(w.network.far)
 	}
 	return w.vary(w.network.latency)
+}
+
+// squeeze returns when so many bytes have got through the narrowest place between two processes.
+func (w *world) squeeze(from, to *node, bytes int) time.Duration {
+	if w.network.rate == 0 || from.region() == to.region() {
+		return w.now
+	}
+	free := &w.network.free[from.region().number][to.region().number]
+	*free = max(*free, w.now) + time.Duration(bytes)*time.Second/time.Duration(w.network.rate)
+	return *free
 }
 
 // vary returns how long something takes this time.
@@ -225,7 +238,7 @@ func (e *end) transmit(frame []byte) {
 	if e.other.closed {
 		return
 	}
-	at := w.now + w.delay(e.node, e.other.node)
+	at := w.squeeze(e.node, e.other.node, len(frame)) + w.delay(e.node, e.other.node)
 	in := &e.other.incoming
 	if w.network.reorder > 0 && w.rand.Float64() < w.network.reorder {
 		w.count["reordered"]++

@@ -170,6 +170,9 @@ func (w *world) drawRegion() {
 // drawRegions draws several regions.
 func (w *world) drawRegions(n int) {
 	w.network.far = time.Duration(20+w.rand.IntN(21)) * time.Millisecond
+	if w.rand.IntN(3) == 0 {
+		w.network.rate = 50_000 + w.rand.IntN(200_000)
+	}
 	w.plan.shared = true
 	if w.plan.outbox > 0 { // so much as a comparison takes, which crosses as one piece
 		w.plan.outbox += 50_000

@@ -92,7 +92,7 @@ func (l *link) packet(bytes int) (delay time.Duration, lost bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.count(bytes)
-	return l.delay(), l.isCut() || l.random.Float64() < l.is.Loss
+	return l.delay() + l.is.Through.pass(bytes), l.isCut() || l.random.Float64() < l.is.Loss
 }
 
 // segment returns how long a part of a connection takes, which is sent again until it arrives.
@@ -100,7 +100,7 @@ func (l *link) segment(bytes int) (delay time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.count(bytes)
-	delay = l.delay()
+	delay = l.delay() + l.is.Through.pass(bytes)
 	wait := 2*l.is.Delay + resendAfter
 	for range maxResends {
 		if l.random.Float64() >= l.is.Loss {

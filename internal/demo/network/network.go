@@ -56,6 +56,8 @@ type Link struct {
 	Loss  float64       // the share of what is lost, 0 to 1
 	Cut   bool
 	Flap  bool // cut for some seconds, again and again
+
+	Through *Bottleneck // or nil
 }
 
 // Change changes what the link from one host to another does, also for what is under way.

@@ -203,3 +203,15 @@ func TestBothEndDuringACut(t *testing.T) {
 		}
 	})
 }
+
+func TestBottleneck(t *testing.T) {
+	connect(t, func(t *testing.T, p *pair) {
+		p.Change("a", "b", func(l *Link) { l.Through = &Bottleneck{Rate: len("one ") + packetHeaders} })
+		say(t, p.ab, "one", "two")
+		for _, want := range []string{"", "one ", "two "} {
+			if got := hear(t, p.ba, time.Second); got != want {
+				t.Errorf("heard %q, not %q", got, want)
+			}
+		}
+	})
+}
