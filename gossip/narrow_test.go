@@ -53,6 +53,7 @@ type joinSetup struct {
 	carts, large int // of these, those of 1 MB
 	wire         uint64
 	opens        bool // the joiners open the sessions
+	joining      bool // they are not active yet, so that each leads all slots
 }
 
 func newJoining(t *testing.T, o joinSetup) *joining {
@@ -63,7 +64,11 @@ func newJoining(t *testing.T, o joinSetup) *joining {
 		slices.Reverse(regions)
 	}
 	for i := range len(regions) * o.nodes {
-		j.add(memberIn(regions[i/o.nodes], uint64(i+1)))
+		m := memberIn(regions[i/o.nodes], uint64(i+1))
+		if o.joining && m.Region == "ap" {
+			m.State = Joining
+		}
+		j.add(m)
 	}
 	j.way = func(from, to *actor) *narrowWay {
 		switch {
@@ -116,11 +121,13 @@ func (j *joining) fill(within time.Duration, meanwhile func()) (took time.Durati
 	return took
 }
 
-// write changes a cart, and returns how long it took until all nodes had that, up to 5 s.
+// write changes a cart, and returns how long it took until all active nodes had that, up to 5 s.
 func (j *joining) write(a *actor, id [16]byte) time.Duration {
 	began := j.now
 	a.cross(id)
-	lacks := func(b *actor) bool { return b.carts.carts[id][a.start] < a.carts.carts[id][a.start] }
+	lacks := func(b *actor) bool {
+		return b.self.State == Active && b.carts.carts[id][a.start] < a.carts.carts[id][a.start]
+	}
 	for slices.ContainsFunc(j.live(), lacks) && j.now.Sub(began) < 5*time.Second {
 		j.run(10 * time.Millisecond)
 	}
@@ -130,8 +137,8 @@ func (j *joining) write(a *actor, id [16]byte) time.Duration {
 // A region is filled in twice the time that the bytes need, and changes cross within a second meanwhile.
 func TestJoinOverNarrowWay(t *testing.T) {
 	for name, o := range map[string]joinSetup{
-		"a third region":       {regions: "eu us", nodes: 3, rate: 2 * megabit, carts: 10_000, large: 10, wire: MaxWire},
-		"which opens sessions": {regions: "eu us", nodes: 2, rate: 2 * megabit, carts: 10_000, large: 10, wire: MaxWire, opens: true},
+		"a third region":       {regions: "eu us", nodes: 3, rate: 2 * megabit, carts: 10_000, large: 10, wire: MaxWire, joining: true},
+		"which opens sessions": {regions: "eu us", nodes: 2, rate: 2 * megabit, carts: 10_000, large: 10, wire: MaxWire, opens: true, joining: true},
 		"of one node":          {regions: "eu us", nodes: 1, rate: 2 * megabit, carts: 2000, large: 4, wire: MaxWire},
 		"very narrow":          {regions: "eu", nodes: 2, rate: megabit / 4, carts: 200, large: 2, wire: MaxWire},
 	} {
@@ -139,6 +146,11 @@ func TestJoinOverNarrowWay(t *testing.T) {
 			j := newJoining(t, o)
 			n, slowest, need := o.carts, time.Duration(0), j.there.needs(j.bytes)
 			took := j.fill(2*need, func() {
+				for _, a := range j.in("ap") {
+					if a.self.State == Joining && j.now.Sub(j.began) >= 10*time.Second {
+						j.turn(a, Active)
+					}
+				}
 				n++
 				slowest = max(slowest, j.write(j.actors[n%len(j.actors)], cartID(n)))
 			})

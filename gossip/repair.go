@@ -488,6 +488,13 @@ func (c *Core) takeDigests(p *peer, it *item) {
 
 // nextRound sends the next listings when nothing is owed any more. The mutex is held.
 func (c *Core) nextRound(p *peer, s *session) {
+	// Slots get other leaders while a session lasts, above all when nodes of a new region become active. Their carts
+	// would cross twice.
+	if still := s.both.and(&p.both); p.region != nil && still != s.both {
+		s.both, s.failed = still, true
+		s.todo.keep(func(from *[16]byte) bool { return still.has(SlotOf(*from)) })
+		p.compareAgain()
+	}
 	c.step(p, func(context.Context) { c.sendListings(p, s) })
 }
 
