@@ -105,6 +105,7 @@ type session struct {
 	todo    fifo[[16]byte] // where listings of slots that differ are to begin
 	open    int            // listings that were sent and not answered
 	failed  bool           // not every difference was dealt with
+	gaps    bool           // nor may every one have been seen
 	word    time.Time      // when something happened last
 }
 
@@ -137,7 +138,7 @@ func (c *Core) needSync(p *peer, why string) {
 	p.serving = 0
 	p.covered = slotSet{}
 	if p.own != nil {
-		p.own.failed = true
+		p.own.failed, p.own.gaps = true, true
 	}
 }
 
@@ -150,6 +151,7 @@ func (c *Core) inSync(p *peer) {
 		})
 	}
 	p.needsSync, p.compare = false, false
+	p.progress = progress{}
 }
 
 // compareSoon wants a session of this node, of start id self, with the peer: here at once, or there, and here later.
@@ -164,7 +166,7 @@ func (p *peer) compareSoon(self uint64, now time.Time) {
 // startRepairs opens the sessions that are due and gives up those that are stuck. The mutex is held.
 func (c *Core) startRepairs(now time.Time) {
 	for p := range c.partners {
-		if p.own != nil && now.Sub(p.own.word) > p.patience() {
+		if p.own != nil && p.waited(p.own.word, now) > p.patience() {
 			c.close(p, now)
 		}
 		if p.mayOpen(now) && c.wantsSession(p, now) {
@@ -209,7 +211,7 @@ func (c *Core) wantsSession(p *peer, now time.Time) bool {
 
 // mayOpen reports whether there is a link with the peer and no session on it, and there was none just now.
 func (p *peer) mayOpen(now time.Time) bool {
-	serving := p.serving != 0 && now.Sub(p.served) <= p.patience()
+	serving := p.serving != 0 && p.waited(p.served, now) <= p.patience()
 	return p.up && p.own == nil && !serving && !now.Before(p.repairAt)
 }
 
@@ -446,13 +448,16 @@ func (c *Core) endServing(p *peer, number uint64) {
 // takeDigests finds the slots that differ.
 func (c *Core) takeDigests(p *peer, it *item) {
 	ours := c.o.Carts.Digests()
+	compared, taken, theirs, _ := decodeDigests(it.body) // it is valid
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if it.n == noSession {
+		p.spared = p.spared.or(&taken)
+	}
 	s := c.session(p, it.n)
 	if s == nil {
 		return
 	}
-	compared, taken, theirs, _ := decodeDigests(it.body) // it is valid
 	if p.region != nil {
 		taken = slotSet{} // it has another database
 	}
@@ -460,18 +465,36 @@ func (c *Core) takeDigests(p *peer, it *item) {
 		s.partial = true
 	}
 	c.takeBare(p, s, &compared, &taken)
+	var spares slotSet // the peer
 	for slot := range compared.all() {
-		differ := ours[slot] != binary.BigEndian.Uint64(theirs)
+		digest := binary.BigEndian.Uint64(theirs)
+		differ := ours[slot] != digest
 		theirs = theirs[digestSize:]
 		if differ && (s.both.has(slot) || s.give.has(slot) && ours[slot] != 0) {
 			s.todo.push(firstOf(slot))
 		}
+		if !differ || digest == 0 {
+			p.spared.add(slot)
+		}
+		if !differ || ours[slot] == 0 {
+			spares.add(slot)
+		}
+	}
+	if p.region != nil && p.needsSync {
+		c.ask(p, item{kind: kindDigests, n: noSession, body: encodeDigests(ours, &slotSet{}, &spares)})
 	}
 	c.nextRound(p, s)
 }
 
 // nextRound sends the next listings when nothing is owed any more. The mutex is held.
 func (c *Core) nextRound(p *peer, s *session) {
+	// Slots get other leaders while a session lasts, above all when nodes of a new region become active. Their carts
+	// would cross twice.
+	if still := s.both.and(&p.both); p.region != nil && still != s.both {
+		s.both, s.failed = still, true
+		s.todo.keep(func(from *[16]byte) bool { return still.has(SlotOf(*from)) })
+		p.compareAgain()
+	}
 	c.step(p, func(context.Context) { c.sendListings(p, s) })
 }
 
@@ -574,6 +597,7 @@ func (c *Core) answerListing(ctx context.Context, p *peer, it *item) {
 		}
 		c.ask(p, about)
 	}
+	p.answered(SlotOf(it.id), reply.m)
 	c.ask(p, reply)
 }
 
@@ -594,7 +618,7 @@ func (c *Core) takeVector(ctx context.Context, p *peer, it *item) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err != nil && p.own != nil {
-		p.own.failed, p.unloadable = true, true
+		p.own.failed, p.own.gaps, p.unloadable = true, true, true
 	}
 	if ahead && err == nil {
 		c.owe(p, it.id)
@@ -608,12 +632,13 @@ func (c *Core) takeVector(ctx context.Context, p *peer, it *item) {
 // takeListed takes the end of the answer to a listing. The mutex is held.
 func (c *Core) takeListed(p *peer, s *session, it *item) {
 	if it.m&listedFailed != 0 {
-		s.failed, p.unloadable = true, true
+		s.failed, s.gaps, p.unloadable = true, true, true
 	}
 	if it.m&listedMore != 0 {
 		s.todo.push(it.id)
 	}
 	if s.open--; s.open == 0 {
+		p.endRound(s)
 		c.nextRound(p, s)
 	}
 }
