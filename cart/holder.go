@@ -194,6 +194,8 @@ func (s *Service) hold(ctx context.Context, id ID) (*resident, error) {
 		return nil, nil
 	case errors.Is(err, errPart), errors.Is(err, ErrDamaged): // a whole state makes it a cart again
 		return nil, nil
+	case errors.Is(err, ErrNewer): // what peers have is kept beside it, and repair goes on
+		return nil, nil
 	case err != nil:
 		return nil, err
 	case s.moment().purged(r.latest.Lifetime):
@@ -353,7 +355,7 @@ func (s *Service) joinState(r *resident, state *State, safe bool) {
 
 // unread reports whether a load failed so that it is not known what the store has.
 func unread(err error) bool {
-	return err != nil && !errors.Is(err, ErrNotFound) && !errors.Is(err, ErrDamaged)
+	return err != nil && !errors.Is(err, ErrNotFound) && !errors.Is(err, ErrDamaged) && !errors.Is(err, ErrNewer)
 }
 
 // learn takes what the store has of the cart, as it said when it was known to have had something: perhaps less,

@@ -703,7 +703,7 @@ func (s *Service) awaitCart(ctx context.Context, id ID, c *Context) (*resident, 
 		switch {
 		case errors.Is(err, ErrNotFound):
 			err = errContextUnavailable // it is somewhere else, maybe with nodes that this one never met
-		case !errors.Is(err, &Error{Reason: Unavailable}):
+		case !errors.Is(err, &Error{Reason: Unavailable}), errors.Is(err, ErrNewer):
 			return r, err
 		}
 		s.scheduler.Wait(f.next, over, ctx.Done())
@@ -717,6 +717,10 @@ func (s *Service) awaitCart(ctx context.Context, id ID, c *Context) (*resident, 
 // acquireSeen is acquire for a client that has seen the cart, or not where c is nil.
 func (s *Service) acquireSeen(ctx context.Context, id ID, a Access, c *Context) (*resident, error) {
 	r, err := s.awaitCart(ctx, id, c)
+	if err == nil && r.isNewer() {
+		r.mu.Unlock()
+		r, err = nil, errNewerCart
+	}
 	if err != nil {
 		a.opens(new(State), s.moment().Time)
 	}
@@ -733,6 +737,9 @@ func (s *Service) awaitContext(ctx context.Context, r *resident, c *Context, at 
 		over, stop := s.scheduler.After(refreshAfter)
 		seen := r.await(ctx, over, ready)
 		stop()
+		if r.isNewer() {
+			return errNewerCart
+		}
 		if seen {
 			return nil
 		}

@@ -225,6 +225,8 @@ func (s *Service) missing(ctx context.Context, id ID, err error, asked, allAnswe
 			err = fmt.Errorf("%w, and %w", err, errNowhere)
 		}
 		return &Error{Reason: Unavailable, Detail: "the cart cannot be put together", Err: err}
+	case errors.Is(err, ErrNewer):
+		return errNewerCart
 	case errors.Is(err, ErrDamaged):
 		return &Error{Reason: Unavailable, Detail: "what is stored of the cart is damaged", Err: err}
 	}

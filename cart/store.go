@@ -17,11 +17,14 @@ import (
 // Incarnation() int64, whose result changes when that could have happened: then the nodes look at once, and
 // otherwise within a minute. One that notices when it was emptied has the methods Emptied() bool and
 // RuleOut(context.Context, ID) error: no client is told that there is no such cart unless the second returns nil.
+//
+// A store that returns ErrNewer has the method Newer(ID) bool, which tells without I/O whether it has found a cart to be so. It
+// neither replaces nor purges what is newer, and keeps beside it what is committed of the cart, an erasure too.
 type Store interface {
 	// Load returns the join of everything that was committed of a cart, but for deltas that need what
 	// was not. It returns ErrNotFound for a cart that nothing was committed of, and an error that wraps
-	// ErrDamaged where what is stored fails its checksum, or ErrIncomplete where it begins nowhere; then the cart is left as
-	// it is.
+	// ErrDamaged where what is stored fails its checksum, ErrIncomplete where it begins nowhere, or ErrNewer; then the cart is
+	// left as it is.
 	Load(ctx context.Context, id ID) (*crdt.State, error)
 
 	// Commit returns nil once all changes survive a crash of the process and of the machine. It
@@ -46,7 +49,7 @@ type Store interface {
 	// Versions returns the versions of stored carts, ordered by id: of at most limit carts whose ids come
 	// after one and up to another, last, which is counted in. The zero ID begins, LastID reaches to the end
 	// of all; fewer than limit are the end of the range, in which the store reads nothing else. What was
-	// committed before is counted in, with two exceptions. A damaged cart has the version that is stored beside
+	// committed before is counted in, with two exceptions. A damaged or newer cart has the version that is stored beside
 	// it, and is left out where there is none. Changes that a store keeps apart because it cannot join them yet
 	// are left out too, and with them a cart that has nothing else.
 	Versions(ctx context.Context, after, last ID, limit int) ([]StoredVersion, error)
@@ -80,6 +83,8 @@ var (
 	ErrDamaged = errors.New("cart: the stored cart is damaged")
 	// ErrIncomplete is the ErrDamaged of a cart of which changes are stored, and not what they build on.
 	ErrIncomplete = fmt.Errorf("%w", ErrDamaged)
+	// ErrNewer says that what is stored passes its checksum and cannot be decoded: a later release wrote it.
+	ErrNewer = errors.New("cart: what is stored is newer than this program")
 	// ErrEmptied says that a store has lost all carts, and has not been restored.
 	ErrEmptied = errors.New("cart: the store was emptied")
 	// ErrNoRoom says that a store takes no commit at present, for want of room or because it cannot be

@@ -3,6 +3,7 @@ package cart
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -116,10 +117,12 @@ func (sh *shard) lacking(id ID) (payloads [][]byte) {
 // TakeUp joins a payload that a node held when it ended, and that its store lacked: this node holds it then, and has it
 // saved. Whoever was told of it may read it. So it does with what seems to have expired long ago: at the start nobody can
 // tell yet whether the clock is right, and a purge deletes it where it is.
+//
+// The payload has passed a checksum, so errors wrap [ErrNewer].
 func (s *Service) TakeUp(id [16]byte, payload []byte) error {
 	d, err := crdt.DecodeDelta(payload)
 	if err != nil {
-		return err
+		return fmt.Errorf("%w: %v: a change cannot be decoded: %w", ErrNewer, ID(id), err)
 	}
 	if _, lacks := s.take(0, id, d, payload, true); lacks {
 		sh := s.shard(id)

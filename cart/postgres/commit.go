@@ -29,7 +29,7 @@ const (
 		ON CONFLICT (id) DO UPDATE SET revision = carts.revision + 1, state = excluded.state,
 			checksum = excluded.checksum, version = excluded.version,
 			expires_at = excluded.expires_at, expires_hour = excluded.expires_hour
-		WHERE carts.revision # carts.version = excluded.revision
+		WHERE carts.revision # carts.checksum = excluded.revision
 		RETURNING id, revision`
 
 	// insertFragments replaces a damaged fragment by a whole one of the same name.
@@ -37,11 +37,6 @@ const (
 		SELECT id, checksum, delta, expires_at
 		FROM unnest($1::BYTEA[], $2::BIGINT[], $3::BYTEA[], $4::BIGINT[]) AS w (id, checksum, delta, expires_at)
 		ON CONFLICT (id, checksum) DO UPDATE SET delta = excluded.delta`
-
-	// upsertErased is upsert where there are erased carts, $8: what was kept apart of them goes with their content.
-	upsertErased = `WITH written AS (` + upsert + `), gone AS (
-			DELETE FROM fragments WHERE id = ANY($8) AND id IN (SELECT id FROM written))
-		SELECT id, revision FROM written`
 
 	deleteFragments = `DELETE FROM fragments WHERE (id, checksum) IN
 		(SELECT id, checksum FROM unnest($1::BYTEA[], $2::BIGINT[]) AS w (id, checksum))`
@@ -300,7 +295,7 @@ func (s *Store) remember(writes []write, written map[cart.ID]int64) {
 			s.log.Warn("what was damaged of a stored cart was replaced", "cart", w.p.id.String())
 		}
 		if ok && !w.state.Erased { // whose vector no longer tells what it absorbs
-			s.known.put(w.p.id, known{tagOf(revision, w.version), w.state.VV})
+			s.known.put(w.p.id, known{tagOf(revision, w.checksum), w.state.VV})
 		} else {
 			s.known.forget(w.p.id)
 		}
@@ -311,12 +306,12 @@ func (s *Store) remember(writes []write, written map[cart.ID]int64) {
 type write struct {
 	p        *pending
 	before   int64 // the tag of the row that is there, or a first revision where there is none
-	version  int64 // of state; set when it is written
+	checksum int64 // of state; set when it is written
 	state    *crdt.State
 	replaces bool // something damaged
 }
 
-// settled is a fragment that is part of the snapshot, or replaced by it.
+// settled is a fragment that is part of the snapshot or of another fragment, or replaced by the snapshot.
 type settled struct {
 	id       cart.ID
 	checksum int64
@@ -342,9 +337,10 @@ func (s *Store) plan(ctx context.Context, c conn, all []*pending) (*plan, error)
 	s.mu.Lock()
 	for _, p := range all {
 		k, ok := s.known.get(p.id)
-		whole := !p.read && p.state != nil && len(p.deltas) == 0
+		// The fragments of an erased cart go with its content, so they are read.
+		whole := !p.read && p.state != nil && !p.state.Erased && len(p.deltas) == 0
 		switch {
-		case whole && ok && (p.state.Erased || p.state.VV.Descends(k.vv)):
+		case whole && ok && p.state.VV.Descends(k.vv):
 			z.writes = append(z.writes, write{p: p, before: k.tag, state: p.state})
 		case whole && !ok && p.absent:
 			z.writes = append(z.writes, write{p: p, before: firstRevision(), state: p.state})
@@ -370,13 +366,37 @@ func (s *Store) plan(ctx context.Context, c conn, all []*pending) (*plan, error)
 
 // join adds to the plan what has to be written of a cart, given what the database has of it.
 func (s *Store) join(z *plan, p *pending, r row) {
-	if r.damage != nil && p.state == nil {
-		s.report(p.id, r.damage)
-		for _, d := range p.deltas {
-			z.fragments = append(z.fragments, unsettled{p.id, d})
-		}
+	_ = s.noteNewer(p.id, r) // which refuses no commit
+	switch {
+	case errors.Is(r.err, cart.ErrNewer):
+		z.keepBeside(p, r)
+	case r.err != nil && p.state == nil:
+		s.report(p.id, r.err)
+		z.keepBeside(p, r)
+	default:
+		z.joinInto(p, r)
+	}
+}
+
+// keepBeside plans fragments for all that is pending of a cart whose snapshot stays as it is. A whole state takes the place
+// of the fragments that it has outgrown, so that they do not pile up.
+func (z *plan) keepBeside(p *pending, r row) {
+	for _, d := range p.deltas {
+		z.fragments = append(z.fragments, unsettled{p.id, d})
+	}
+	if p.state == nil {
 		return
 	}
+	z.fragments = append(z.fragments, unsettled{p.id, &crdt.Delta{State: *p.state}})
+	for _, f := range r.fragments {
+		if f.err == nil && stored.Descends(p.state, &f.delta.State) && !stored.Descends(&f.delta.State, p.state) {
+			z.settled = append(z.settled, settled{p.id, f.checksum})
+		}
+	}
+}
+
+// joinInto plans a snapshot with all that can be joined of a cart. Fragments that are newer stay.
+func (z *plan) joinInto(p *pending, r row) {
 	state := r.state
 	switch {
 	case p.state == nil:
@@ -385,19 +405,19 @@ func (s *Store) join(z *plan, p *pending, r row) {
 	default:
 		state = crdt.Join(state, p.state)
 	}
-	replaces := r.damage != nil
+	replaces := r.err != nil
 	deltas := p.deltas
 	for _, f := range r.fragments {
-		if f.damage == nil {
+		if f.err == nil {
 			deltas = append(slices.Clip(deltas), f.delta)
-		} else if p.state != nil || state != nil && state.Erased {
+		} else if errors.Is(f.err, cart.ErrDamaged) && (p.state != nil || state != nil && state.Erased) {
 			replaces = true
 			z.settled = append(z.settled, settled{p.id, f.checksum})
 		}
 	}
 	state, gaps := stored.Apply(state, deltas)
 	for _, f := range r.fragments {
-		if f.damage == nil && !slices.Contains(gaps, f.delta) {
+		if f.err == nil && !slices.Contains(gaps, f.delta) {
 			z.settled = append(z.settled, settled{p.id, f.checksum})
 		}
 	}
@@ -409,7 +429,7 @@ func (s *Store) join(z *plan, p *pending, r row) {
 	if state == nil || r.state != nil && stored.Descends(r.state, state) {
 		return // nothing to write, or it is written
 	}
-	before := tagOf(r.revision, r.version)
+	before := tagOf(r.revision, r.checksum)
 	if r.revision == 0 {
 		before = firstRevision()
 	}
@@ -429,7 +449,6 @@ func (s *Store) write(ctx context.Context, c conn, writes []write) (written map[
 	tags, checksums, versions := make([]int64, n), make([]int64, n), make([]int64, n)
 	expiries := make([]struct{ at, hour int64 }, n)
 	ats, hours := make([]*int64, n), make([]*int64, n)
-	var erased [][]byte
 	s.buf = s.buf[:0]
 	for i := range writes {
 		w := &writes[i]
@@ -437,23 +456,15 @@ func (s *Store) write(ctx context.Context, c conn, writes []write) (written map[
 		s.buf = crdt.AppendState(s.buf, w.state)
 		ids[i], states[i] = w.p.id[:], s.buf[start:] // stays whole where buf moves
 		tags[i] = w.before
-		checksums[i] = int64(stored.Checksum(w.p.id, states[i]))
-		w.version = int64(cart.VersionHash(w.p.id, w.state))
-		versions[i] = w.version
+		w.checksum = int64(stored.Checksum(w.p.id, states[i]))
+		checksums[i], versions[i] = w.checksum, int64(cart.VersionHash(w.p.id, w.state))
 		if at, expires := stored.Expiry(w.state); expires {
 			e := &expiries[i]
 			e.at, e.hour = at, at/stored.MillisecondsPerHour
 			ats[i], hours[i] = &e.at, &e.hour
 		}
-		if w.state.Erased {
-			erased = append(erased, ids[i])
-		}
 	}
-	statement, args := upsert, []any{ids, tags, states, checksums, versions, ats, hours}
-	if len(erased) > 0 {
-		statement, args = upsertErased, append(args, erased)
-	}
-	rows, err := c.Query(ctx, statement, args...)
+	rows, err := c.Query(ctx, upsert, ids, tags, states, checksums, versions, ats, hours)
 	if err != nil {
 		return nil, err
 	}

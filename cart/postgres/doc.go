@@ -5,7 +5,7 @@
 // Commit joins the changes of each cart, joins that with what the database has of the cart, and
 // writes the snapshots of all carts of the batch in one statement, which is one transaction and one
 // round trip. The statement compares and sets: a row is written only where it has the revision
-// and the version that the join began from, so two processes that write one cart never overwrite each
+// and the checksum that the join began from, so two processes that write one cart never overwrite each
 // other, not even where the database was taken back to an earlier state and counts revisions anew. Carts
 // whose row was changed meanwhile are locked, loaded, joined and written again, in a transaction; the
 // others are done.
@@ -13,7 +13,7 @@
 // What was last written of a cart by this process is remembered, its revision and its version
 // vector, for a bounded number of carts. Where a change comes with a whole state that descends from
 // there, the row need not be read at all. A memory that is wrong costs a round trip and nothing
-// else: revision or version differ, and the row is loaded.
+// else: revision or checksum differ, and the row is loaded.
 //
 // A delta that cannot be joined, because its author did not hold the whole cart and the snapshot is
 // damaged or lacks what the delta needs, goes to the table fragments. Load joins fragments with the
@@ -44,6 +44,9 @@
 // fragments; a whole state of the cart, once committed, replaces the row. A damaged fragment
 // makes Load return cart.ErrDamaged too. Damaged carts are looked at again every 30 s, since another
 // process may have replaced them.
+//
+// A row or fragment that passes its checksum and cannot be decoded is newer: Load returns cart.ErrNewer, and no commit, erasure
+// or purge touches it. What is committed of a cart with such a row becomes fragments, which the later release joins.
 //
 // A database that is away: nobody waits for timeouts to find out again. What fails because no server
 // is there, or because nothing is heard of one for a second, opens a breaker: until a probe in the

@@ -15,8 +15,8 @@ type known struct {
 }
 
 // tagOf returns what tells a row from what it was before, and from what others made of what it was before:
-// its revision XOR the version of its state.
-func tagOf(revision, version int64) int64 { return revision ^ version }
+// its revision XOR the checksum of its state.
+func tagOf(revision, checksum int64) int64 { return revision ^ checksum }
 
 // memory remembers the rows that were written last, between maxKnown and twice as many. The zero
 // memory is ready to use.

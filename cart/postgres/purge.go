@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -13,82 +14,118 @@ import (
 )
 
 const (
-	// deleteExpired deletes some carts that expired, each with its fragments, when the last of these expired too. A row
-	// that is changed while the statement waits for it is judged again by what it then says; one that is locked is left
-	// for the next time.
+	// hasExpired holds for a row of carts that expired before $1, when the last of its fragments did too.
+	hasExpired = `expires_at < $1
+		AND NOT EXISTS (SELECT 1 FROM fragments WHERE fragments.id = carts.id AND fragments.expires_at >= $1)`
+
+	// selectExpired finds $2 carts that expired, by the hour $4, and are not among $3.
+	selectExpired = `SELECT id FROM carts WHERE expires_hour <= $4 AND ` + hasExpired + `
+		AND id NOT IN (SELECT unnest($3::BYTEA[])) ORDER BY expires_hour LIMIT $2`
+
+	// deleteExpired deletes the carts $2 with their fragments, as far as they are what was read: $3 are the checksums. A row
+	// that is locked is left for the next time.
 	deleteExpired = `WITH gone AS (
-			DELETE FROM carts WHERE expires_at < $2 AND id IN (
-				SELECT id FROM carts WHERE expires_hour <= $1 AND expires_at < $2
-				AND NOT EXISTS (SELECT 1 FROM fragments WHERE fragments.id = carts.id AND fragments.expires_at >= $2)
-				ORDER BY expires_hour LIMIT $3 FOR UPDATE SKIP LOCKED)
+			DELETE FROM carts WHERE expires_at < $1 AND id IN (
+				SELECT id FROM carts WHERE id = ANY($2) AND checksum = ANY($3) AND ` + hasExpired + ` FOR UPDATE SKIP LOCKED)
 			RETURNING id
-		), left_over AS (DELETE FROM fragments WHERE id IN (SELECT id FROM gone))
+		), left_over AS (DELETE FROM fragments WHERE id IN (SELECT id FROM gone) AND checksum = ANY($3))
 		SELECT id FROM gone`
 
-	// deleteFragmentsExpired deletes fragments of carts that have no row, when the last of the cart expired.
-	deleteFragmentsExpired = `DELETE FROM fragments WHERE id IN (
-		SELECT id FROM fragments WHERE NOT EXISTS (SELECT 1 FROM carts WHERE carts.id = fragments.id)
-		GROUP BY id HAVING max(expires_at) < $1)`
+	// orphans are the carts that have no row, and whose last fragment expired before $1.
+	orphans = `SELECT id FROM fragments WHERE NOT EXISTS (SELECT 1 FROM carts WHERE carts.id = fragments.id)
+		GROUP BY id HAVING max(expires_at) < $1`
+
+	// selectOrphans and deleteOrphans are selectExpired and deleteExpired for these.
+	selectOrphans = orphans + " AND id NOT IN (SELECT unnest($3::BYTEA[])) LIMIT $2"
+	deleteOrphans = "DELETE FROM fragments WHERE checksum = ANY($3) AND id IN (" + orphans + " AND id = ANY($2)) RETURNING id"
 
 	selectFragmented = "SELECT DISTINCT id FROM fragments WHERE id > $1 ORDER BY id LIMIT $2"
 )
 
 const (
-	cartsPerPurge = 1024
+	cartsPerPurge = 256
 	cartsPerFold  = 32
 )
 
 // Purge deletes the carts that expired in a millisecond before that of expiredBefore and returns
-// how many, also along with an error. A cart that is changed meanwhile stays. What there is of a cart
-// that never became whole is deleted too, and not counted.
+// how many, also along with an error. A cart that is changed meanwhile stays, and so does one that is newer.
+// What there is of a cart that never became whole is deleted too, and not counted.
 func (s *Store) Purge(ctx context.Context, expiredBefore crdt.Timestamp) (int, error) {
 	if err := s.fold(ctx); err != nil {
 		return 0, fmt.Errorf("postgres: purge: %w", err)
 	}
 	before := expiredBefore.Time().UnixMilli()
-	purged := 0
+	purged, err := s.purge(ctx, before, deleteExpired, selectExpired, before/stored.MillisecondsPerHour)
+	if err == nil {
+		_, err = s.purge(ctx, before, deleteOrphans, selectOrphans)
+	}
+	if err != nil {
+		return purged, fmt.Errorf("postgres: purge: %w", err)
+	}
+	return purged, nil
+}
+
+// purge deletes by one statement what another finds, which may have more arguments, and returns how many rows.
+func (s *Store) purge(ctx context.Context, before int64, remove, find string, more ...any) (purged int, err error) {
+	staying := s.newer.All()
 	for lost, most := 0, cartsPerPurge; ; {
-		n, err := s.purge(ctx, deleteExpired, before/stored.MillisecondsPerHour, before, most)
-		purged += n
-		if err == nil && n == 0 {
-			_, err = s.purge(ctx, deleteFragmentsExpired, before)
-			if err == nil {
-				return purged, nil
-			}
+		var gone []cart.ID
+		found, err := s.queryIDs(ctx, find, append([]any{before, most, bytesOf(staying)}, more...)...)
+		if err == nil && len(found) > 0 {
+			gone, err = s.purgeSome(ctx, before, remove, found)
 		}
 		switch {
+		case err == nil && len(found) == 0:
+			return purged, nil
+		case err == nil:
+			purged += len(gone)
+			staying = append(staying, slices.DeleteFunc(found, func(id cart.ID) bool { return slices.Contains(gone, id) })...)
 		case conflicts(err) && lost < attemptsPerCommit:
 			lost++
-		case late(err) && most > 1 && ctx.Err() == nil:
+		case corrupt(err) && len(found) == 1: // it must not keep the others
+			s.report(found[0], damaged(found[0], "its rows cannot be read: %w", err))
+			staying, most = append(staying, found[0]), cartsPerPurge
+		case (late(err) || corrupt(err)) && most > 1 && ctx.Err() == nil:
 			most /= 2
-		case err != nil:
-			return purged, fmt.Errorf("postgres: purge: %w", err)
+		default:
+			return purged, err
 		}
 	}
+}
+
+// purgeSome reads carts, and deletes those that are not newer: what keeps such a one, this program cannot tell.
+func (s *Store) purgeSome(ctx context.Context, before int64, remove string, found []cart.ID) (gone []cart.ID, err error) {
+	rows, err := s.rowsOf(ctx, found...)
+	if err != nil {
+		return nil, err
+	}
+	var ids []cart.ID
+	var checksums []int64
+	for id, r := range rows {
+		if s.noteNewer(id, r) != nil {
+			continue
+		}
+		ids, checksums = append(ids, id), append(checksums, r.checksum)
+		for _, f := range r.fragments {
+			checksums = append(checksums, f.checksum)
+		}
+	}
+	return s.queryIDs(ctx, remove, before, bytesOf(ids), checksums)
 }
 
 // fold has every fragment in the row of its cart that can be, or that is there already. Who writes a whole cart need not look
 // for fragments, and those of an erased one must not stay.
 func (s *Store) fold(ctx context.Context) error {
 	for after := (cart.ID{}); ; {
-		var some []*pending
-		err := s.read(ctx, func(ctx context.Context, c querier) error {
-			some = nil
-			rows, err := c.Query(ctx, selectFragmented, after[:], cartsPerFold)
-			if err != nil {
-				return err
-			}
-			var id []byte
-			_, err = pgx.ForEachRow(rows, []any{&id}, func() error {
-				some = append(some, &pending{id: cart.ID(id)})
-				return nil
-			})
-			return err
-		})
-		if err != nil || len(some) == 0 {
+		ids, err := s.queryIDs(ctx, selectFragmented, after[:], cartsPerFold)
+		if err != nil || len(ids) == 0 {
 			return err
 		}
-		after = some[len(some)-1].id
+		some := make([]*pending, len(ids))
+		for i, id := range ids {
+			some[i] = &pending{id: id}
+		}
+		after = ids[len(ids)-1]
 		if err := s.foldSome(ctx, some); err != nil {
 			return err
 		}
@@ -117,13 +154,22 @@ func (s *Store) Time(ctx context.Context) (now time.Time, err error) {
 	return now, nil
 }
 
-func (s *Store) purge(ctx context.Context, statement string, args ...any) (n int, err error) {
-	err = s.reach(ctx, func() error {
-		waiting, cancel := s.patience(ctx)
-		defer cancel()
-		tag, err := s.readers.Exec(waiting, statement, args...)
-		n = int(tag.RowsAffected())
+// queryIDs runs a statement that returns ids, and does no harm when it runs twice.
+func (s *Store) queryIDs(ctx context.Context, statement string, args ...any) (ids []cart.ID, err error) {
+	err = s.repeatable(ctx, s.readers, func(ctx context.Context) error {
+		rows, err := s.readers.Query(ctx, statement, args...)
+		if err != nil {
+			return err
+		}
+		ids = nil
+		var id []byte
+		_, err = pgx.ForEachRow(rows, []any{&id}, func() error {
+			if len(id) == len(cart.ID{}) { // else somebody made the row by hand
+				ids = append(ids, cart.ID(id))
+			}
+			return nil
+		})
 		return err
 	})
-	return n, err
+	return ids, err
 }

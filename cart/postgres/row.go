@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"cartd/cart"
@@ -11,23 +12,40 @@ import (
 
 // selectRows reads snapshots and fragments in one statement and so from one point in time: a
 // fragment that moves into a snapshot meanwhile is seen in one of them.
-const selectRows = `SELECT id, revision, state, checksum, version FROM carts WHERE id = ANY($1)
-	UNION ALL SELECT id, CAST(0 AS BIGINT), delta, checksum, CAST(0 AS BIGINT) FROM fragments WHERE id = ANY($1)`
+const selectRows = `SELECT id, revision, state, checksum FROM carts WHERE id = ANY($1)
+	UNION ALL SELECT id, CAST(0 AS BIGINT), delta, checksum FROM fragments WHERE id = ANY($1)`
 
 // row is what the database has of a cart.
 type row struct {
 	revision  int64       // 0 where there is no snapshot
-	version   int64       // that is stored beside the snapshot
-	state     *crdt.State // nil where there is no snapshot, or a damaged one
-	damage    error       // of the snapshot
+	checksum  int64       // that is stored beside the snapshot
+	state     *crdt.State // nil where there is no snapshot, or none that can be read
+	err       error       // why it cannot: it is damaged, or newer
 	fragments []fragment
 }
 
 // fragment is a delta that is not in the snapshot.
 type fragment struct {
 	checksum int64       // also its name
-	delta    *crdt.Delta // nil where it is damaged
-	damage   error
+	delta    *crdt.Delta // nil where it cannot be read
+	err      error       // why
+}
+
+// rowsOf is readRows on a connection for loads.
+func (s *Store) rowsOf(ctx context.Context, ids ...cart.ID) (rows map[cart.ID]row, err error) {
+	err = s.read(ctx, func(ctx context.Context, c querier) (err error) {
+		rows, err = readRows(ctx, c, bytesOf(ids))
+		return err
+	})
+	return rows, err
+}
+
+func bytesOf(ids []cart.ID) [][]byte {
+	all := make([][]byte, len(ids))
+	for i := range ids {
+		all[i] = ids[i][:]
+	}
+	return all
 }
 
 // readRows reads what the database has of the given carts. Carts that it has nothing of are not in
@@ -41,8 +59,8 @@ func readRows(ctx context.Context, c querier, ids [][]byte) (map[cart.ID]row, er
 	all := make(map[cart.ID]row, len(ids))
 	for rows.Next() {
 		var idBytes, encoded []byte
-		var revision, checksum, version int64
-		if err := rows.Scan(&idBytes, &revision, &encoded, &checksum, &version); err != nil {
+		var revision, checksum int64
+		if err := rows.Scan(&idBytes, &revision, &encoded, &checksum); err != nil {
 			return nil, err
 		}
 		var id cart.ID
@@ -50,42 +68,40 @@ func readRows(ctx context.Context, c querier, ids [][]byte) (map[cart.ID]row, er
 		r := all[id]
 		if revision == 0 {
 			f := fragment{checksum: checksum}
-			if f.damage = verify(id, "fragment", encoded, checksum); f.damage == nil {
-				if f.delta, err = crdt.DecodeDelta(encoded); err != nil {
-					f.damage = damaged(id, "a fragment cannot be decoded: %w", err)
-				}
-			}
+			f.delta, f.err = stored.Decode(id, "fragment", encoded, checksum, crdt.DecodeDelta)
 			r.fragments = append(r.fragments, f)
 		} else {
-			r.revision, r.version = revision, version
-			if r.damage = verify(id, "snapshot", encoded, checksum); r.damage == nil {
-				if r.state, err = crdt.DecodeState(encoded); err != nil {
-					r.damage = damaged(id, "its snapshot cannot be decoded: %w", err)
-				}
-			}
+			r.revision, r.checksum = revision, checksum
+			r.state, r.err = stored.Decode(id, "snapshot", encoded, checksum, crdt.DecodeState)
 		}
 		all[id] = r
 	}
 	return all, rows.Err()
 }
 
-func verify(id cart.ID, what string, encoded []byte, checksum int64) error {
-	if sum := stored.Checksum(id, encoded); sum != uint64(checksum) {
-		return damaged(id, "the checksum of its %s is %016x, not %016x", what, sum, uint64(checksum))
+// newer returns the error of the first part of a cart that is newer, or nil.
+func (r row) newer() error {
+	if errors.Is(r.err, cart.ErrNewer) {
+		return r.err
+	}
+	for _, f := range r.fragments {
+		if errors.Is(f.err, cart.ErrNewer) {
+			return f.err
+		}
 	}
 	return nil
 }
 
 // load returns the join of what the database has of a cart, as far as it can be joined, and how many
-// fragments cannot be, or the first damage.
+// fragments cannot be, or the error of the first part that cannot be read.
 func (r row) load(id cart.ID) (state *crdt.State, left int, err error) {
-	if r.damage != nil {
-		return nil, 0, r.damage
+	if r.err != nil {
+		return nil, 0, r.err
 	}
 	deltas := make([]*crdt.Delta, 0, len(r.fragments))
 	for _, f := range r.fragments {
-		if f.damage != nil {
-			return nil, 0, f.damage
+		if f.err != nil {
+			return nil, 0, f.err
 		}
 		deltas = append(deltas, f.delta)
 	}

@@ -21,6 +21,7 @@ type Stats struct {
 	Outages   int64     // how often it did
 	LastError error     // why it last was, or nil
 	Damaged   int       // carts that were found damaged and were not replaced since
+	Newer     int       // carts that were found to be newer than this program
 
 	Writers, Readers Pool
 }
@@ -38,6 +39,7 @@ func (s *Store) Stats() Stats {
 	z := s.stats
 	z.Damaged = len(s.reported)
 	s.mu.Unlock()
+	z.Newer = len(s.newer.All())
 	s.breaker.mu.Lock()
 	z.Reachable, z.Outages, z.LastError = s.breaker.cause == nil, s.breaker.outages, s.breaker.last
 	if !z.Reachable {

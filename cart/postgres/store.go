@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -16,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"cartd/cart"
+	"cartd/cart/internal/stored"
 	"cartd/crdt"
 )
 
@@ -82,6 +84,8 @@ type Store struct {
 
 	landmarks atomic.Pointer[Landmarks]
 	emptyings atomic.Int64 // how often the database was found emptied
+
+	newer stored.NewerCarts
 
 	writeMu sync.Mutex // held around each commit; guards the next four
 	buf     []byte     // encoded states and deltas, used again by each statement
@@ -319,15 +323,13 @@ func (s *Store) repeatable(ctx context.Context, p *pool, run func(context.Contex
 // Load returns the join of what was committed of a cart. A context that is done ends it. Errors wrap
 // cart.ErrNoRoom where the database cannot be asked at present.
 func (s *Store) Load(ctx context.Context, id cart.ID) (*crdt.State, error) {
-	ids := [][]byte{id[:]}
-	var rows map[cart.ID]row
-	err := s.read(ctx, func(ctx context.Context, c querier) (err error) {
-		rows, err = readRows(ctx, c, ids)
-		return err
-	})
+	rows, err := s.rowsOf(ctx, id)
 	if corrupt(err) {
 		err = damaged(id, "its rows cannot be read: %w", err)
 		s.report(id, err)
+	}
+	if err == nil {
+		err = s.noteNewer(id, rows[id])
 	}
 	if err != nil {
 		return nil, fmt.Errorf("postgres: load: %w", err)
@@ -347,6 +349,23 @@ func (s *Store) Load(ctx context.Context, id cart.ID) (*crdt.State, error) {
 	s.unreport(id)
 	s.noteLeft(id, left)
 	return state, nil
+}
+
+// Newer reports whether a part of a cart was newer than this program when it was last read.
+func (s *Store) Newer(id cart.ID) bool { return s.newer.Has(id) }
+
+// noteNewer takes note of whether what was read of a cart is newer, and returns the error that says so, or nil.
+func (s *Store) noteNewer(id cart.ID, r row) error {
+	err := r.newer()
+	if err == nil {
+		s.newer.Remove(id)
+		return nil
+	}
+	s.newer.Add(s.log, id, err)
+	if !errors.Is(r.err, cart.ErrDamaged) { // a later release may have replaced what was
+		s.unreport(id)
+	}
+	return err
 }
 
 // noteLeft logs that a load left changes of a cart out, once for as long as it does.
@@ -394,7 +413,7 @@ func (s *Store) unreport(id cart.ID) {
 	}
 }
 
-// Damaged carts are looked at again every recheckEvery, some at a time: another node may have replaced
+// Damaged and newer carts are looked at again every recheckEvery, some at a time: another node may have replaced
 // them, or a person.
 const (
 	recheckEvery = 30 * time.Second
@@ -414,11 +433,13 @@ func (s *Store) lookAgain(ctx context.Context) {
 	}
 }
 
-// recheck loads damaged carts, which corrects what is known of them.
+// recheck loads damaged and newer carts, which corrects what is known of them.
 func (s *Store) recheck(ctx context.Context) {
 	s.mu.Lock()
-	ids := slices.Collect(maps.Keys(s.reported)) // in random order
+	ids := slices.Collect(maps.Keys(s.reported))
 	s.mu.Unlock()
+	ids = append(ids, s.newer.All()...)
+	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
 	for _, id := range ids[:min(len(ids), recheckMost)] {
 		_, _ = s.Load(ctx, id)
 	}

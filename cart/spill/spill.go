@@ -22,10 +22,14 @@ import (
 )
 
 // head names the format and its version.
-const head = "cartd unsaved 1\n"
+const (
+	format = "cartd unsaved "
+	head   = format + "1\n"
+)
 
 var (
-	// ErrFormat says that a file is none of this package, or was written by a newer version of this program.
+	// ErrFormat says that a file is none of this package, or was written by a newer version of this program: then
+	// the error wraps [cart.ErrNewer] too.
 	ErrFormat = errors.New("spill: not a file of unsaved writes that this program knows")
 	// ErrDamaged says that a file is cut off, or that a part of it fails its checksum. The other parts are good.
 	ErrDamaged = errors.New("spill: the file is damaged")
@@ -102,10 +106,9 @@ func Is(path string) bool {
 		return false // who reads it says why
 	}
 	defer f.Close() //nolint:errcheck // it was only read
-	const name = "cartd unsaved "
-	start := make([]byte, len(name))
+	start := make([]byte, len(format))
 	_, err = io.ReadFull(f, start)
-	return err == nil && string(start) == name
+	return err == nil && string(start) == format
 }
 
 // Read yields the changes of a file, and an error for what is damaged of it.
@@ -131,8 +134,11 @@ func Read(path string) iter.Seq2[Change, error] {
 func read(from io.Reader, size int64, yield func(Change, error) bool) error {
 	r := bufio.NewReaderSize(from, 1<<20)
 	start := make([]byte, len(head))
-	if _, err := io.ReadFull(r, start); err != nil || string(start) != head {
+	if _, err := io.ReadFull(r, start); err != nil || !strings.HasPrefix(string(start), format) {
 		return ErrFormat
+	}
+	if string(start) != head {
+		return fmt.Errorf("%w: %w", ErrFormat, cart.ErrNewer)
 	}
 	for {
 		var number [8]byte

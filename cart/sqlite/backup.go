@@ -16,6 +16,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/crdt"
 )
 
 // Saved tells what a backup holds.
@@ -23,6 +24,7 @@ type Saved struct {
 	Carts   int64     // erased ones included
 	Bytes   int64     // of the file
 	Damaged []cart.ID // carts that fail their checksum, as they do in the store
+	Newer   []cart.ID // carts that this program cannot decode, which are copied as they are
 }
 
 // Backup writes a copy of the store in dir, as it is at one point in time, to a file that must not be there
@@ -31,7 +33,7 @@ type Saved struct {
 // is checked, and synced, before it gets its name; when Backup fails or ctx is done, there is no such file.
 //
 // Errors wrap [fs.ErrNotExist] where there is no store in dir, or no directory for the file, [fs.ErrExist] where
-// the file exists, and [cart.ErrDamaged] where the store is damaged beyond single carts.
+// the file exists, [cart.ErrNewer] where the journal is newer, and [cart.ErrDamaged] where the store is damaged beyond single carts.
 func Backup(ctx context.Context, dir, file string) (Saved, error) {
 	saved, err := backup(ctx, dir, file)
 	if err != nil {
@@ -63,7 +65,9 @@ func backup(ctx context.Context, dir, file string) (saved Saved, err error) {
 	if err := addJournal(ctx, f.Name(), journal); err != nil {
 		return saved, err
 	}
-	if saved, err = check(ctx, f.Name()); err != nil {
+	if saved, err = check(ctx, f.Name()); errors.Is(err, cart.ErrNewer) {
+		return saved, err
+	} else if err != nil {
 		return saved, fmt.Errorf("the copy is not good: %w", err)
 	}
 	info, err := f.Stat()
@@ -129,7 +133,7 @@ func addJournal(ctx context.Context, file string, contents [2]content) error {
 	})
 }
 
-// check reads all of a copy, in which a damaged cart is no error.
+// check reads all of a copy, in which a damaged or newer cart is no error.
 func check(ctx context.Context, file string) (saved Saved, err error) {
 	err = reading(file, func(db *sql.DB) error {
 		if err := checkFile(ctx, db, "integrity_check"); err != nil {
@@ -199,7 +203,10 @@ func checkCarts(ctx context.Context, db *sql.DB, saved *Saved) error {
 		var named cart.ID
 		copy(named[:], id)
 		saved.Carts++
-		if stored.Checksum(named, state) != uint64(checksum) {
+		switch _, err := stored.Decode(named, "snapshot", state, checksum, crdt.DecodeState); {
+		case errors.Is(err, cart.ErrNewer):
+			saved.Newer = append(saved.Newer, named)
+		case err != nil:
 			saved.Damaged = append(saved.Damaged, named)
 		}
 	}

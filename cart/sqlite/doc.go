@@ -47,4 +47,7 @@
 //
 // A damaged batch in the journal: Open refuses and names it. Only the last one may be cut off: by a crash, before
 // anybody was told that it is safe.
+//
+// What passes its checksum and cannot be decoded is newer, and the error is cart.ErrNewer. Such a snapshot is neither replaced nor
+// purged: all that is committed of its cart is carried along in the journal. With such a file or batch of the journal Open refuses.
 package sqlite

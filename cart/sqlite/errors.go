@@ -76,6 +76,17 @@ func damaged(id cart.ID, format string, args ...any) error {
 	return fmt.Errorf("%w: %v: %w", cart.ErrDamaged, id, fmt.Errorf(format, args...))
 }
 
+// unreadable reports whether err is about what is stored of one cart, and not about the store.
+func unreadable(err error) bool {
+	return errors.Is(err, cart.ErrDamaged) || errors.Is(err, cart.ErrNewer)
+}
+
+// newerJournal is the error of a part of the journal that passes its checksum and cannot be decoded.
+func newerJournal(part string, why error) error {
+	return fmt.Errorf("%w: %s (%w) may have acknowledged changes: leave it as it is, and use the release that wrote it",
+		cart.ErrNewer, part, why)
+}
+
 // beginsNowhere is the error of a cart of which nothing can be joined.
 func beginsNowhere(id cart.ID, left []*crdt.Delta) error {
 	return fmt.Errorf("%w: %v: %d changes in the journal build on others that are missing", cart.ErrIncomplete, id, len(left))

@@ -24,7 +24,7 @@ import (
 //
 // All but the batch take 8 bytes, little-endian; the checksums are xxHash64. When a file is used again, it is written over
 // from its beginning, with a new marker. Markers are random, so that neither an old frame is taken for a new one, nor
-// text in a cart that looks like a frame.
+// text in a cart that looks like a frame. A later format has another magic, and the checksum of its header in the same place.
 const (
 	journalMagic  = 0x314c4e5254524143 // "CARTRNL1"
 	headerSize    = 4 * 8
@@ -223,6 +223,7 @@ type content struct {
 	frames  []frame
 	written []byte // the file up to the end of its last frame; nil where there is no header
 	synced  int    // bytes of it that were synced before the last frame was written
+	newer   error  // why the file is of a later format, or nil
 	damaged bool   // something that was acknowledged is not in frames
 	doubt   []byte // the file up to the end of the first frame after that
 }
@@ -263,6 +264,9 @@ func readFiles(dir string, read func(name string) ([]byte, error)) (contents [2]
 		for i, b := range files {
 			c := parseJournal(b)
 			c.name = journalName(dir, i)
+			if c.newer != nil {
+				return contents, newerJournal(c.name, c.newer)
+			}
 			certain = certain && (!c.damaged || bytes.Equal(c.doubt, contents[i].doubt))
 			contents[i] = c
 		}
@@ -295,8 +299,11 @@ func parseJournal(b []byte) content {
 	if len(b) < headerSize || [headerSize]byte(b) == [headerSize]byte{} {
 		return content{} // it was never synced
 	}
-	if binary.LittleEndian.Uint64(b) != journalMagic || binary.LittleEndian.Uint64(b[24:]) != xxhash.Sum64(b[:24]) {
+	if binary.LittleEndian.Uint64(b[24:]) != xxhash.Sum64(b[:24]) {
 		return content{damaged: true, doubt: b[:headerSize]}
+	}
+	if binary.LittleEndian.Uint64(b) != journalMagic {
+		return content{newer: fmt.Errorf("its format is %q", b[:8])}
 	}
 	marker, before := b[8:16], int64(binary.LittleEndian.Uint64(b[16:]))
 	c := content{marker: binary.LittleEndian.Uint64(marker), before: before, last: before, written: b[:headerSize]}

@@ -20,8 +20,8 @@ const (
 )
 
 // Purge deletes the carts that expired in a millisecond before that of expiredBefore and returns
-// how many, also along with an error. A cart that is changed meanwhile stays, whatever the change. What
-// there is of a cart that never became whole is deleted too, and not counted.
+// how many, also along with an error. A cart that is changed meanwhile stays, whatever the change, and so does one that is
+// newer. What there is of a cart that never became whole is deleted too, and not counted.
 func (s *Store) Purge(ctx context.Context, expiredBefore crdt.Timestamp) (int, error) {
 	s.roundMu.Lock()
 	defer s.roundMu.Unlock()
@@ -70,7 +70,7 @@ func (s *Store) forgetLeft(before int64) error {
 		}
 		r, err := readRow(context.Background(), s.behind.read, id)
 		switch {
-		case errors.Is(err, cart.ErrDamaged):
+		case unreadable(err):
 			continue
 		case err != nil:
 			return s.failedBehind("reading a snapshot", err)
@@ -145,14 +145,22 @@ func (s *Store) expired(ctx context.Context, before int64, after place) (ids []c
 	return ids, last, rows.Err()
 }
 
-// purge deletes a few carts that expired before a time in milliseconds, unless they are pending,
+// purge deletes a few carts that expired before a time in milliseconds, unless they are pending or newer,
 // and returns how many.
 func (s *Store) purge(ids []cart.ID, before int64) (purged int, err error) {
+	for _, id := range ids { // before commits have to wait: they change no rows
+		switch _, err := readRow(context.Background(), s.behind.read, id); {
+		case errors.Is(err, cart.ErrNewer):
+			s.report(id, err)
+		case err != nil && !unreadable(err):
+			return 0, s.failedBehind("reading a snapshot", err)
+		}
+	}
 	s.commitMu.Lock()
 	defer s.commitMu.Unlock()
 	err = s.transact("purging carts", func() error {
 		for _, id := range ids {
-			if s.isPending(id) { // no commit comes in between
+			if s.Newer(id) || s.isPending(id) { // no commit comes in between
 				continue
 			}
 			result, err := s.behind.purge.Exec(id[:], before)

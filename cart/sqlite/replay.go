@@ -31,12 +31,10 @@ func (z folds) readTable(ctx context.Context, db *sql.DB) (covered int64, size t
 		if err := rows.Scan(&covered, &batch, &checksum); err != nil {
 			return 0, size, fmt.Errorf("read the journal: %w", err)
 		}
-		err := z.add(batch)
 		if sum := xxhash.Sum64(batch); sum != uint64(checksum) {
-			err = fmt.Errorf("its checksum is %016x, not %016x", sum, uint64(checksum))
-		}
-		if err != nil {
-			broken = append(broken, fmt.Sprintf("row %d (%d bytes: %v)", covered, len(batch), err))
+			broken = append(broken, fmt.Sprintf("row %d (%d bytes: its checksum is %016x, not %016x)", covered, len(batch), sum, uint64(checksum)))
+		} else if err := z.add(batch); err != nil {
+			return 0, size, newerJournal(fmt.Sprintf("batch %d of the journal", covered), err)
 		}
 		size.add(batch)
 	}

@@ -20,7 +20,7 @@ type row struct {
 }
 
 // readRow reads the snapshot of a cart. Where there is none it returns the zero row; where it is
-// damaged, what could be read and an error that wraps cart.ErrDamaged.
+// damaged or newer, what could be read and an error that says so.
 func readRow(ctx context.Context, stmt *sql.Stmt, id cart.ID) (r row, err error) {
 	var encoded []byte
 	var checksum int64
@@ -35,13 +35,8 @@ func readRow(ctx context.Context, stmt *sql.Stmt, id cart.ID) (r row, err error)
 		return row{}, err
 	}
 	r.hour = hour.Int64
-	if sum := stored.Checksum(id, encoded); sum != uint64(checksum) {
-		return r, damaged(id, "the checksum of its snapshot is %016x, not %016x", sum, uint64(checksum))
-	}
-	if r.state, err = crdt.DecodeState(encoded); err != nil {
-		return r, damaged(id, "its snapshot cannot be decoded: %w", err)
-	}
-	return r, nil
+	r.state, err = stored.Decode(id, "snapshot", encoded, checksum, crdt.DecodeState)
+	return r, err
 }
 
 // expiry returns when a cart expires, in milliseconds and in hours of Unix time, or nulls for never.

@@ -212,16 +212,16 @@ func (s *Store) snapshot(ids []cart.ID) (left []cart.ID, err error) {
 				continue
 			}
 			w, err := s.prepare(id, e)
-			damaged := errors.Is(err, cart.ErrDamaged)
-			if err != nil && !damaged {
+			waits := unreadable(err)
+			if err != nil && !waits {
 				return nil, s.failedBehind("reading a snapshot", err)
 			}
-			if damaged {
+			if waits {
 				s.report(id, err)
 			} else if len(w.left) > 0 {
 				s.reportLeft(id, w.left)
 			}
-			if (damaged || len(w.left) > 0) && !slices.Contains(left, id) { // as it may be after an attempt
+			if (waits || len(w.left) > 0) && !slices.Contains(left, id) { // as it may be after an attempt
 				left = append(left, id)
 			}
 			if !w.written.empty() {
@@ -257,7 +257,7 @@ type known struct {
 }
 
 // prepare joins into the snapshot of a cart what can be joined of e. A state replaces what is damaged,
-// changes wait until it is not; then it returns an error that wraps cart.ErrDamaged.
+// changes wait until it is not; then it returns an error that wraps cart.ErrDamaged. Beside what is newer all waits.
 func (s *Store) prepare(id cart.ID, e entry) (write, error) {
 	if k, ok := s.known[id]; ok && len(e.rest) == 0 && (e.state.Erased || e.state.VV.Descends(k.vv)) {
 		return write{id: id, before: row{revision: k.revision, hour: k.hour}, state: e.state, written: e}, nil

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/internal/stored"
 	"cartd/crdt"
 )
 
@@ -69,6 +70,8 @@ type Store struct {
 	readers *sql.DB
 	load    *sql.Stmt // on readers
 
+	newer stored.NewerCarts
+
 	mu       sync.Mutex // guards the rest; held for no I/O, the last to be locked
 	pending  map[cart.ID]entry
 	unsaved  tally // batches that snapshots do not cover
@@ -88,7 +91,7 @@ var _ cart.Store = (*Store)(nil)
 // Open opens the store in dir, which it creates where it does not exist, with permissions for its
 // owner alone; what root creates goes to the owner of the directory that it is in.
 // Errors wrap ErrInUse where another process, or another Store, has it open,
-// ErrNewerSchema, cart.ErrNoRoom where the disk takes no writes, or cart.ErrDamaged where the journal is damaged.
+// ErrNewerSchema, cart.ErrNoRoom where the disk takes no writes, or cart.ErrDamaged or cart.ErrNewer where the journal is so.
 //
 // The caller closes the store. What Open costs depends on the journal, not on the number of carts.
 func Open(ctx context.Context, dir string, opts Options) (*Store, error) {
@@ -154,7 +157,7 @@ func (s *Store) replay(ctx context.Context, dir string) error {
 	}
 	for _, f := range batches {
 		if err := found.add(f.batch); err != nil {
-			return fmt.Errorf("%w: batch %d of the journal: %w", cart.ErrDamaged, f.number, err)
+			return newerJournal(fmt.Sprintf("batch %d of the journal", f.number), err)
 		}
 		size.add(f.batch)
 	}
@@ -290,7 +293,7 @@ func (s *Store) Load(ctx context.Context, id cart.ID) (*crdt.State, error) {
 	switch {
 	case errors.Is(err, cart.ErrDamaged) && e.state != nil: // which will replace the row
 		err = nil
-	case errors.Is(err, cart.ErrDamaged):
+	case unreadable(err):
 		s.report(id, err)
 	}
 	if err != nil {
@@ -316,11 +319,16 @@ func (s *Store) Load(ctx context.Context, id cart.ID) (*crdt.State, error) {
 	return state, nil
 }
 
-// report logs a damaged cart, once.
+// Newer reports whether the snapshot of a cart was found to be newer than this program.
+func (s *Store) Newer(id cart.ID) bool { return s.newer.Has(id) }
+
+// report logs a damaged or newer cart, once.
 func (s *Store) report(id cart.ID, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
+	case errors.Is(err, cart.ErrNewer):
+		s.newer.Add(s.log, id, err)
 	case s.opts.Replicated && errors.Is(err, cart.ErrIncomplete):
 		if !s.lacking[id] {
 			s.lacking[id] = true
@@ -355,15 +363,17 @@ type Stats struct {
 	JournalBytes   int64 // of these
 	Pending        int   // carts whose snapshot is behind
 	Damaged        int   // carts that were found damaged and were not replaced since
+	Newer          int   // carts that were found to be newer than this program
 }
 
 // Stats returns the present numbers.
 func (s *Store) Stats() Stats {
+	newer := len(s.newer.All())
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	z := s.stats
 	z.JournalBatches, z.JournalBytes = s.unsaved.batches, s.unsaved.bytes
-	z.Pending, z.Damaged = len(s.pending), len(s.reported)
+	z.Pending, z.Damaged, z.Newer = len(s.pending), len(s.reported), newer
 	return z
 }
 

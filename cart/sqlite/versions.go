@@ -58,7 +58,7 @@ func (s *Store) versions(ctx context.Context, after, last cart.ID, limit int) (p
 			switch {
 			case err == nil:
 				v.Version, isStored = cart.VersionHash(v.ID, state), true
-			case !errors.Is(err, cart.ErrDamaged) && !errors.Is(err, cart.ErrNotFound): // purged by now
+			case !unreadable(err) && !errors.Is(err, cart.ErrNotFound): // purged by now
 				return nil, after, err
 			}
 		}

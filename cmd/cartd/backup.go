@@ -58,6 +58,9 @@ func backup(cmd *cobra.Command, dir, file string) error {
 	for _, id := range saved.Damaged {
 		fmt.Fprintln(cmd.ErrOrStderr(), "damaged, in the store too:", id)
 	}
+	for _, id := range saved.Newer {
+		fmt.Fprintln(cmd.ErrOrStderr(), "newer than this program, copied as it is:", id)
+	}
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %d carts, %d bytes, checked, in %v\n", file, saved.Carts, saved.Bytes, sinceRounded(begin))
 	return err
 }

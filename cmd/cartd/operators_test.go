@@ -158,6 +158,10 @@ func TestJudge(t *testing.T) {
 			"clock: 48h0m off most other nodes, more than a minute: the node is not ready, and refuses writes",
 		},
 		{
+			"newer carts", func(z *status) { z.Store.Newer = 2 }, fine,
+			"newer: stored carts that a later release wrote: 2; they are kept, and answered 503 until this node is upgraded",
+		},
+		{
 			"a cart in doubt", func(z *status) { z.Store.Damaged = 2 }, atRisk,
 			"in doubt: stored carts that fail their checksum: 2; they are answered 503 where no node has them in memory",
 		},

@@ -163,8 +163,9 @@ func restoreUnsaved(cmd *cobra.Command, into place, from string, log *slog.Logge
 // join puts a change into the batch as nodes send it to each other.
 func (r *restoration) join(ctx context.Context, c spill.Change) error {
 	d, err := crdt.DecodeDelta(c.Payload)
-	if err != nil {
-		return err
+	if err != nil { // though it has passed its checksum
+		r.skipNewer(c.ID, "file", err)
+		return nil
 	}
 	r.read++
 	return r.add(ctx, cart.Change{ID: c.ID, Delta: d}, len(c.Payload))
@@ -271,6 +272,7 @@ type restoration struct {
 	unchanged int
 	expired   int // so long ago that every node deletes them: left out
 	damaged   int // in the backup: left out
+	newer     int // than this program, in the backup or in the store: left out
 	refused   int // by the store, of those that were to change
 	erased    int // of those that changed or did not
 }
@@ -317,6 +319,10 @@ func (r *restoration) take(ctx context.Context, id cart.ID) error {
 		r.damaged++
 		r.log.Error("a cart of the backup is damaged and is skipped", "cart", id.String(), "error", err)
 		return nil
+	case errors.Is(err, cart.ErrNewer):
+		r.read++
+		r.skipNewer(id, "backup", err)
+		return nil
 	case err != nil:
 		return err
 	}
@@ -327,6 +333,9 @@ func (r *restoration) take(ctx context.Context, id cart.ID) error {
 		joined = crdt.Join(there, state)
 		lacks = cart.VersionHash(id, joined) != cart.VersionHash(id, there)
 	case errors.Is(err, cart.ErrNotFound):
+	case errors.Is(err, cart.ErrNewer):
+		r.skipNewer(id, "store", err)
+		return nil
 	case errors.Is(err, cart.ErrDamaged): // which a whole state replaces
 		if joined, err = r.unlessErased(ctx, id, state); err != nil {
 			return err
@@ -349,6 +358,12 @@ func (r *restoration) take(ctx context.Context, id cart.ID) error {
 	r.changed++
 	r.buf = crdt.AppendState(r.buf[:0], state)
 	return r.add(ctx, cart.Change{ID: id, State: state}, len(r.buf))
+}
+
+// skipNewer leaves a cart to the release that wrote it.
+func (r *restoration) skipNewer(id cart.ID, where string, err error) {
+	r.newer++
+	r.log.Error("a cart is newer than this program and is skipped", "cart", id.String(), "in", where, "error", err)
 }
 
 // add puts a change of a size into the batch, and commits that when it is full.
@@ -404,6 +419,10 @@ func (r *restoration) complete(from string) error {
 	if r.damaged > 0 {
 		errs = append(errs, fmt.Errorf("%d carts of %s are damaged and were skipped", r.damaged, from))
 	}
+	if r.newer > 0 {
+		errs = append(errs, fmt.Errorf("%d carts are newer than this program and were skipped; "+
+			"run the same restore with the release that wrote them", r.newer))
+	}
 	if r.refused > 0 {
 		errs = append(errs, fmt.Errorf("%d carts were refused and are not restored; the same restore can be run again", r.refused))
 	}
@@ -424,5 +443,8 @@ func (r *restoration) report(w io.Writer, from, into string, took time.Duration)
 		{r.erased, "of all are erased"},
 	} {
 		fmt.Fprintf(w, "%9d %s\n", line.n, line.what)
+	}
+	if r.newer > 0 {
+		fmt.Fprintf(w, "%9d newer than this program: left out\n", r.newer)
 	}
 }

@@ -204,6 +204,7 @@ type storeStatus struct {
 	LastBatch    int       `json:"last_batch"`
 	LastCommit   float64   `json:"last_commit_seconds"`
 	Damaged      int       `json:"damaged"` // carts that fail their checksum
+	Newer        int       `json:"newer"`   // carts that only a later release can decode
 	Connections  int       `json:"connections"`
 	Pending      int       `json:"pending"` // carts whose snapshot is behind the journal
 	Journal      int64     `json:"journal_bytes"`
@@ -298,7 +299,7 @@ func (z *status) store(store cart.Store, at string) {
 		z.Store = &storeStatus{
 			Kind: "postgres", At: at, Reachable: s.Reachable, AwaySince: z.at(s.AwaySince), Outages: s.Outages,
 			Commits: s.Commits, Changes: s.Changes, Conflicts: s.Conflicts, Fragments: s.Fragments,
-			LastBatch: s.LastBatch, LastCommit: s.LastCommit.Seconds(), Damaged: s.Damaged,
+			LastBatch: s.LastBatch, LastCommit: s.LastCommit.Seconds(), Damaged: s.Damaged, Newer: s.Newer,
 			Connections: s.Writers.Used + s.Readers.Used, EmptiedSince: store.Landmarks().Emptied,
 		}
 		if s.LastError != nil {
@@ -309,7 +310,7 @@ func (z *status) store(store cart.Store, at string) {
 		z.Store = &storeStatus{
 			Kind: "sqlite", At: at, Reachable: true,
 			Commits: s.Commits, Changes: s.Changes,
-			LastBatch: s.LastBatch, LastCommit: s.LastCommit.Seconds(), Damaged: s.Damaged,
+			LastBatch: s.LastBatch, LastCommit: s.LastCommit.Seconds(), Damaged: s.Damaged, Newer: s.Newer,
 			Pending: s.Pending, Journal: s.JournalBytes,
 		}
 	}

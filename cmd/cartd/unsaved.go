@@ -169,14 +169,18 @@ func (n *node) takeUp(path string, folder int) {
 		if err == nil {
 			err = n.service.TakeUp(change.ID, change.Payload)
 		}
-		if err != nil {
+		switch {
+		case err == nil:
+			f.carts = append(f.carts, change.ID)
+		case errors.Is(err, cart.ErrNewer):
 			failure = err
-			continue
+			n.log.Warn("writes that a node left are newer than this program", "file", f.path, "error", err)
+		case !spill.IsPart(path): // which ends somewhere
+			failure = err
 		}
-		f.carts = append(f.carts, change.ID)
 	}
 	n.log.Info("took up writes that a node held when it ended, and that the store lacked", "carts", len(f.carts), "file", f.path)
-	if failure != nil && !spill.IsPart(path) { // which ends somewhere
+	if failure != nil {
 		n.log.Error("not all writes that a node left can be taken up; the file stays", "file", f.path, "error", failure)
 		return
 	}

@@ -184,6 +184,9 @@ func (all *findings) store(z *status) {
 	if s.Damaged > 0 {
 		all.add(atRisk, "in doubt", "stored carts that fail their checksum: %d; they are answered 503 where no node has them in memory", s.Damaged)
 	}
+	if s.Newer > 0 { // a rolling restart mends it, so it must not hold one up
+		all.add(fine, "newer", "stored carts that a later release wrote: %d; they are kept, and answered 503 until this node is upgraded", s.Newer)
+	}
 }
 
 // cause leaves out of an error of the store what every such error says.

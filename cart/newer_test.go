@@ -1,0 +1,71 @@
+package cart
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// outgrownStore has carts that are all newer from some time on, which it finds out by a load.
+type outgrownStore struct {
+	*fakeStore
+	newer, found atomic.Bool
+}
+
+func (o *outgrownStore) Newer(ID) bool { return o.found.Load() }
+
+func (o *outgrownStore) Load(ctx context.Context, id ID) (*State, error) {
+	if o.newer.Load() {
+		o.found.Store(true)
+		return nil, ErrNewer
+	}
+	return o.fakeStore.Load(ctx, id)
+}
+
+// A newer cart is shown to nobody, wherever the rest of it is. What peers send of it is saved, and it can be evicted.
+func TestNewerCart(t *testing.T) {
+	for _, rest := range []string{"nowhere", "with a peer", "in memory"} {
+		t.Run(rest, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				store, peers := &outgrownStore{fakeStore: newFakeStore()}, newFakeReplicator()
+				x := newForeign(t, time.Now(), 2)
+				store.put(x.id, x.states[1])
+				o := peered(store.fakeStore, peers)
+				o.Store = store
+				s := start(t, o)
+				synctest.Wait()
+				c := x.client(t, s)
+				switch rest {
+				case "with a peer":
+					peers.give(x.id, x.states[1])
+				case "in memory":
+					c.want("A=1")
+				}
+				store.newer.Store(true)
+				for _, seen := range []*Context{c.contextOf(x.states[2]), nil} {
+					if _, err := s.Read(t.Context(), x.id, c.access(), seen); !errors.Is(err, ErrNewer) {
+						t.Errorf("got %v, want %v", err, ErrNewer)
+					}
+				}
+				if got := c.refusal(Unavailable, addN("B", 1)); got.Detail != errNewerCart.Detail {
+					t.Errorf("a write: %v", got)
+				}
+				if _, _, err := s.Vector(t.Context(), x.id); err != nil {
+					t.Errorf("it holds up repair: %v", err)
+				}
+				deliver(t, s, x.id, payload(x.deltas[2]))
+				time.Sleep(30 * time.Second)
+				synctest.Wait()
+				if !extentOf(store.state(x.id)).covers(x.states[2]) {
+					t.Error("what a peer sent is not saved")
+				}
+				if sh := s.shard(x.id); sh.get(x.id) != nil && !s.evictOne(sh) {
+					t.Error("it stays in memory")
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,106 @@
+package postgres
+
+import (
+	"bytes"
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/internal/stored"
+	"cartd/crdt"
+	"cartd/internal/pgtest"
+)
+
+// future is in an encoding of a later release.
+var future = []byte("\x02what a later release knows")
+
+func putRow(t *testing.T, url string, id cart.ID, encoded []byte) {
+	t.Helper()
+	execute(t, url, "UPDATE carts SET state = $2, checksum = $3 WHERE id = $1", id[:], encoded, int64(stored.Checksum(id, encoded)))
+}
+
+func putNewerFragment(t *testing.T, url string, id cart.ID) {
+	t.Helper()
+	execute(t, url, "INSERT INTO fragments VALUES ($1, $2, $3, 1)", id[:], int64(stored.Checksum(id, future)), future)
+}
+
+func wantNewer(t *testing.T, s *Store, id cart.ID) {
+	t.Helper()
+	if _, err := s.Load(background, id); !errors.Is(err, cart.ErrNewer) || errors.Is(err, cart.ErrDamaged) || !s.Newer(id) {
+		t.Fatalf("got %v, want %v", err, cart.ErrNewer)
+	}
+}
+
+// A newer row stays, though the store remembers what it wrote there. What comes meanwhile is there once the row can be read.
+func TestNewerRow(t *testing.T) {
+	t.Parallel()
+	var log bytes.Buffer
+	url, b := pgtest.New(t), newBasket()
+	s := open(t, url, Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	commit(t, s, b.add(t, "apples"))
+	later := &basket{b.id, 8, b.state}
+	later.add(t, "quinces")
+	putRow(t, url, b.id, future)
+	commit(t, s, b.add(t, "pears"))
+	if z := s.Stats(); z.Newer != 1 || z.Damaged != 0 {
+		t.Errorf("after a commit: %+v", z)
+	}
+	last := b.remove(t, "apples")
+	commit(t, s, last)
+	commit(t, s, last)
+	commit(t, s, bare(b.add(t, "plums")))
+	wantNewer(t, s, b.id)
+	if n := fragments(t, s); n != 2 {
+		t.Errorf("%d fragments, not the last state and the delta", n)
+	}
+	if said := log.String(); strings.Count(said, "cart="+b.id.String()) != 1 || strings.Contains(said, "damaged") {
+		t.Errorf("the log: %s", said)
+	}
+	putRow(t, url, b.id, crdt.AppendState(nil, later.state))
+	if s.recheck(background); s.Newer(b.id) {
+		t.Error("it is still taken for newer")
+	}
+	b.state = crdt.Join(b.state, later.state)
+	wantState(t, s, b)
+}
+
+func TestNewerOutlastsCommitsAndErasure(t *testing.T) {
+	t.Parallel()
+	url, inRow, inFragment := pgtest.New(t), newBasket(), newBasket()
+	s := open(t, url, Options{})
+	commit(t, s, inRow.add(t, "apples"), inFragment.add(t, "apples"))
+	readable := crdt.AppendState(nil, inRow.state)
+	putRow(t, url, inRow.id, future)
+	putNewerFragment(t, url, inFragment.id)
+	for _, b := range []*basket{inRow, inFragment} {
+		commit(t, open(t, url, Options{}), b.add(t, "pears"))
+		b.state = &crdt.State{Erased: true}
+		commit(t, s, cart.Change{ID: b.id, State: b.state})
+		if err := s.fold(background); err != nil {
+			t.Fatal(err)
+		}
+		wantNewer(t, s, b.id)
+	}
+	putRow(t, url, inRow.id, readable)
+	wantState(t, s, inRow)
+}
+
+func TestNewerIsNotPurged(t *testing.T) {
+	t.Parallel()
+	url, inRow, inFragment, orphan := pgtest.New(t), newBasket(), newBasket(), cart.NewID()
+	s := open(t, url, Options{})
+	commit(t, s, inRow.add(t, "apples"), inFragment.add(t, "apples"), newBasket().add(t, "apples"))
+	putRow(t, url, inRow.id, future)
+	putNewerFragment(t, url, inFragment.id)
+	putNewerFragment(t, url, orphan)
+	execute(t, url, "UPDATE carts SET expires_at = 1, expires_hour = 0")
+	if n, err := s.Purge(background, crdt.TimestampAt(time.Now())); n != 1 || err != nil {
+		t.Fatalf("purged %d, %v", n, err)
+	}
+	for _, id := range []cart.ID{inRow.id, inFragment.id, orphan} {
+		wantNewer(t, s, id)
+	}
+}

@@ -1,0 +1,103 @@
+package sqlite
+
+import (
+	"encoding/binary"
+	"errors"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"cartd/cart"
+	"cartd/cart/internal/stored"
+	"cartd/crdt"
+)
+
+// future is in an encoding of a later release, of a state or of a batch.
+var future = []byte("\x02what a later release knows")
+
+func wantNewer(t *testing.T, err error, name string) {
+	t.Helper()
+	if !errors.Is(err, cart.ErrNewer) {
+		t.Fatalf("got %v, want %v", err, cart.ErrNewer)
+	}
+	if said := err.Error(); !strings.Contains(said, name) || strings.Contains(said, "damaged") || strings.Contains(said, "away") {
+		t.Errorf("of %s it says: %s", name, said)
+	}
+}
+
+// Newer rows outlast commits, erasures and purges. What comes meanwhile is there once they can be read.
+func TestNewerRows(t *testing.T) {
+	dir := t.TempDir()
+	put := func(id cart.ID, encoded []byte) {
+		execute(t, dir, "UPDATE carts SET state = ?, checksum = ?, expires_at = 1, expires_hour = 1 WHERE id = ?",
+			encoded, int64(stored.Checksum(id, encoded)), id[:])
+	}
+	written, erased := newBasket(), newBasket()
+	rows := map[*basket][]byte{written: nil, erased: nil, newBasket(): nil}
+	s := open(t, dir)
+	for b := range rows {
+		commit(t, s, b.add(t, "apples"))
+		rows[b] = crdt.AppendState(nil, b.state)
+	}
+	closeStore(t, s)
+	for b := range rows {
+		put(b.id, future)
+	}
+	s = open(t, dir)
+	erased.state = &crdt.State{Erased: true}
+	commit(t, s, written.add(t, "pears"), cart.Change{ID: erased.id, State: erased.state})
+	for range 2 {
+		if n, err := s.Purge(background, crdt.TimestampAt(time.Now())); n != 0 || err != nil {
+			t.Fatalf("purged %d, %v", n, err)
+		}
+		for b := range rows {
+			_, err := s.Load(background, b.id)
+			wantNewer(t, err, b.id.String())
+		}
+		page, err := s.Versions(background, cart.ID{}, cart.LastID, 10)
+		if z := s.Stats(); err != nil || len(page) != 3 || z.Newer != 3 || z.Damaged != 0 {
+			t.Errorf("versions: %v, %v; %+v", page, err, z)
+		}
+		closeStore(t, s)
+		s = open(t, dir)
+	}
+	for b, encoded := range rows {
+		put(b.id, encoded)
+		wantState(t, s, b)
+	}
+}
+
+func TestNewerJournal(t *testing.T) {
+	for name, plant := range map[string]func(*testing.T, history){
+		"CARTRNL2": func(t *testing.T, h history) {
+			h.edit(t, 0, func(b []byte) []byte {
+				b[7]++
+				binary.LittleEndian.PutUint64(b[24:], xxhash.Sum64(b[:24]))
+				return b
+			})
+		},
+		"batch 8": func(t *testing.T, h history) {
+			file, from, to := h.frame(t, 8)
+			h.edit(t, file, func(b []byte) []byte {
+				b[from+frameOverhead+len(noChanges)+batchOverhead]++ // the version of its delta
+				binary.LittleEndian.PutUint64(b[from+8:], xxhash.Sum64(b[from+16:to]))
+				return b
+			})
+		},
+		"batch 3": func(t *testing.T, h history) {
+			execute(t, h.dir, "UPDATE journal SET batch = ?, checksum = ?", future, int64(xxhash.Sum64(future)))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHistory(t)
+			plant(t, h)
+			_, err := Open(background, h.dir, Options{})
+			wantNewer(t, err, name)
+			_, err = Backup(background, h.dir, filepath.Join(t.TempDir(), "copy"))
+			wantNewer(t, err, name)
+		})
+	}
+}
