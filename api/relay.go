@@ -21,6 +21,10 @@ type Forwarder interface {
 	// has answered. An owner fills in the host of the URL. With stream it takes very many requests at once, whose
 	// answers do not end.
 	Forward(id cart.ID, stream bool, try func(owner http.RoundTripper) (answered bool)) (here bool)
+}
+
+// CartMaker is a [Forwarder] whose node cannot always make carts.
+type CartMaker interface {
 	// MakesCarts reports whether this node makes carts itself. Else any owner of the new one does.
 	MakesCarts() bool
 }
@@ -36,7 +40,7 @@ func (s *Server) passOn(stream bool) MiddlewareFunc {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			id, _ := cart.ParseID(cartIDOf(r)) // as in request
 			if cartIDOf(r) == "" {             // a cart that is to be made
-				if s.forwarder.MakesCarts() {
+				if maker, ok := s.forwarder.(CartMaker); !ok || maker.MakesCarts() {
 					next.ServeHTTP(w, r)
 					return
 				}

@@ -35,8 +35,6 @@ func (o owners) Forward(_ cart.ID, _ bool, try func(http.RoundTripper) bool) (he
 	return true
 }
 
-func (owners) MakesCarts() bool { return true }
-
 // unable are owners that a node needs to make a cart, too.
 type unable struct{ owners }
 

@@ -41,7 +41,10 @@ func (s *Service) purge() {
 		return
 	}
 	before := crdt.TimestampAt(now.Add(-TimeToPurge))
-	expired, all, err := s.store.Expired(ctx, before)
+	var expired, all int
+	if counter, ok := s.store.(ExpiryCounter); ok {
+		expired, all, err = counter.Expired(ctx, before)
+	}
 	if err == nil && !s.mayPurge(expired, all) {
 		return
 	}

@@ -24,6 +24,7 @@ func TestAWrongClockPurgesNothing(t *testing.T) {
 		"the database knows better":   {func(f *fakeStore) Store { return timed{f} }, nil, purgeTicks * tick * 3 / 2, true},
 		"the other nodes know better": {func(f *fakeStore) Store { return f }, func(f *fakeReplicator) { f.skew = func() (time.Duration, bool) { return -time.Hour, true } }, purgeTicks * tick * 3 / 2, true},
 		"somebody reads the log":      {func(f *fakeStore) Store { return f }, nil, patience / 2, true},
+		"the store cannot count":      {func(f *fakeStore) Store { return struct{ Store }{f} }, nil, patience / 2, false},
 		"nobody knows":                {func(f *fakeStore) Store { return f }, nil, patience + 3*time.Hour, false},
 	} {
 		t.Run(name, func(t *testing.T) {

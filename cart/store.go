@@ -41,11 +41,6 @@ type Store interface {
 	// carts do not expire.
 	Purge(ctx context.Context, expiredBefore crdt.Timestamp) (int, error)
 
-	// Expired returns about how many carts Purge would delete now, and how many are stored, erased ones included. It is
-	// exact for a few carts. Of many a store may look at some: then all is a few percent off, and so is expired where
-	// that is a good part of all; a small part may be told as none.
-	Expired(ctx context.Context, expiredBefore crdt.Timestamp) (expired, all int, err error)
-
 	// Versions returns the versions of stored carts, ordered by id: of at most limit carts whose ids come
 	// after one and up to another, last, which is counted in. The zero ID begins, LastID reaches to the end
 	// of all; fewer than limit are the end of the range, in which the store reads nothing else. What was
@@ -56,6 +51,14 @@ type Store interface {
 
 	// Close writes out what was delayed and releases the store.
 	Close() error
+}
+
+// ExpiryCounter is a [Store] that tells what a purge would take, so that an unusually large one waits. Others are purged at once.
+type ExpiryCounter interface {
+	// Expired returns about how many carts Purge would delete now, and how many are stored, erased ones included. It is
+	// exact for a few carts. Of many a store may look at some: then all is a few percent off, and so is expired where
+	// that is a good part of all; a small part may be told as none.
+	Expired(ctx context.Context, expiredBefore crdt.Timestamp) (expired, all int, err error)
 }
 
 // Change is one step in the life of a cart: the delta, and the state that it led to. State is nil where

@@ -11,6 +11,8 @@ import (
 
 const selectSample = "SELECT id, coalesce(expires_at < $1, FALSE) FROM carts WHERE id > $2 ORDER BY id LIMIT $3"
 
+var _ cart.ExpiryCounter = (*Store)(nil)
+
 // Expired returns about how many carts Purge would delete now, and how many there are. It takes as long in a table of any
 // size: of many carts it looks at some.
 func (s *Store) Expired(ctx context.Context, expiredBefore crdt.Timestamp) (expired, all int, err error) {

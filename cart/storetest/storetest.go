@@ -187,8 +187,10 @@ func nothingStored(t *testing.T, db Database) {
 	s := open(t, db)
 	wantNone(t, s, cart.NewID())
 	commit(t, s)
-	if expired, all, err := s.Expired(t.Context(), crdt.TimestampAt(start)); expired != 0 || all != 0 || err != nil {
-		t.Fatalf("expired: got %d of %d, %v", expired, all, err)
+	if counter, ok := s.(cart.ExpiryCounter); ok {
+		if expired, all, err := counter.Expired(t.Context(), crdt.TimestampAt(start)); expired != 0 || all != 0 || err != nil {
+			t.Fatalf("expired: got %d of %d, %v", expired, all, err)
+		}
 	}
 	n, err := s.Purge(t.Context(), crdt.TimestampAt(start))
 	if n != 0 || err != nil {
@@ -519,8 +521,10 @@ func purge(t *testing.T, db Database) {
 
 	wantPurged := func(want int, before time.Time) {
 		t.Helper()
-		if n, _, err := s.Expired(t.Context(), crdt.TimestampAt(before)); n != want || err != nil {
-			t.Fatalf("expired: got %d, %v, want %d", n, err, want)
+		if counter, ok := s.(cart.ExpiryCounter); ok {
+			if n, _, err := counter.Expired(t.Context(), crdt.TimestampAt(before)); n != want || err != nil {
+				t.Fatalf("expired: got %d, %v, want %d", n, err, want)
+			}
 		}
 		if n, err := s.Purge(t.Context(), crdt.TimestampAt(before)); n != want || err != nil {
 			t.Fatalf("purge: got %d, %v, want %d", n, err, want)
@@ -553,9 +557,11 @@ func purgePages(t *testing.T, db Database) {
 		changes = append(changes, a.expire(t, start.Add(time.Duration(i)*time.Minute)))
 	}
 	commit(t, s, changes...)
-	if expired, all, err := s.Expired(t.Context(), crdt.TimestampAt(start.Add(carts/2*time.Minute))); err != nil ||
-		!near(expired, carts/2) || !near(all, carts) {
-		t.Fatalf("expired: got %d of %d, %v, want about %d of %d", expired, all, err, carts/2, carts)
+	if counter, ok := s.(cart.ExpiryCounter); ok {
+		if expired, all, err := counter.Expired(t.Context(), crdt.TimestampAt(start.Add(carts/2*time.Minute))); err != nil ||
+			!near(expired, carts/2) || !near(all, carts) {
+			t.Fatalf("expired: got %d of %d, %v, want about %d of %d", expired, all, err, carts/2, carts)
+		}
 	}
 	if n, err := s.Purge(t.Context(), crdt.TimestampAt(start.Add((carts-1)*time.Minute))); n != carts-1 || err != nil {
 		t.Fatalf("purge: got %d, %v, want %d", n, err, carts-1)
@@ -844,8 +850,10 @@ func cancelledContext(t *testing.T, db Database) {
 	if _, err := s.Purge(ctx, crdt.TimestampAt(start)); !errors.Is(err, context.Canceled) {
 		t.Fatalf("purge: got %v, want %v", err, context.Canceled)
 	}
-	if _, _, err := s.Expired(ctx, crdt.TimestampAt(start)); !errors.Is(err, context.Canceled) {
-		t.Fatalf("expired: got %v, want %v", err, context.Canceled)
+	if counter, ok := s.(cart.ExpiryCounter); ok {
+		if _, _, err := counter.Expired(ctx, crdt.TimestampAt(start)); !errors.Is(err, context.Canceled) {
+			t.Fatalf("expired: got %v, want %v", err, context.Canceled)
+		}
 	}
 	if _, err := s.Versions(ctx, cart.ID{}, cart.LastID, 1); !errors.Is(err, context.Canceled) {
 		t.Fatalf("versions: got %v, want %v", err, context.Canceled)
@@ -904,8 +912,10 @@ func closed(t *testing.T, db Database) {
 	if _, err := s.Versions(t.Context(), cart.ID{}, cart.LastID, 1); err == nil {
 		t.Fatal("versions of a closed store")
 	}
-	if _, _, err := s.Expired(t.Context(), 0); err == nil {
-		t.Fatal("a closed store counts what expired")
+	if counter, ok := s.(cart.ExpiryCounter); ok {
+		if _, _, err := counter.Expired(t.Context(), 0); err == nil {
+			t.Fatal("a closed store counts what expired")
+		}
 	}
 	if _, err := s.Purge(t.Context(), 0); err == nil {
 		t.Fatal("a purge of a closed store succeeds")

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"cartd/api"
 	"cartd/cart"
 	"cartd/gossip"
 )
@@ -79,6 +80,8 @@ func (f *forwarder) Forward(id cart.ID, stream bool, try func(owner http.RoundTr
 	}
 	return f.core.Forward(id, false, func(m gossip.Member) bool { return try(owner{transport, m.Start, m.MaxWire}) })
 }
+
+var _ api.CartMaker = (*forwarder)(nil)
 
 // MakesCarts reports whether the clock of this node is not off: else it makes no events.
 func (f *forwarder) MakesCarts() bool {

@@ -205,11 +205,12 @@ var errDead = errors.New("the process was killed")
 // mortal is a store that takes nothing any more when its process is dead. What was committed before is there.
 type mortal struct {
 	cart.Store
+	cart.ExpiryCounter
 	dead atomic.Bool
 }
 
 func (m *mortal) of(s cart.Store) cart.Store {
-	m.Store = s
+	m.Store, m.ExpiryCounter = s, s.(cart.ExpiryCounter) // as all stores of a node are
 	return m
 }
 
