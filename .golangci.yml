@@ -249,6 +249,7 @@ linters:
           allow:
             - $gostd
             - cartd
+            - go/ # of the standard library, which go.… hides from $gostd
             - github.com/cespare/xxhash/v2
             - github.com/getkin/kin-openapi
             - github.com/go-chi/chi/v5

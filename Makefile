@@ -10,13 +10,15 @@ ROUNDS   ?= 3
 NEMESIS  ?=
 ONLY     ?=
 
+SHARED_DIR ?= ../shared
+
 GO      := go
 LINTER  := $(GO) tool -modfile=.ci/lint/go.mod golangci-lint
 comma   := ,
 SOURCES := find . -name '*.go' -not -path './.git/*' -type f
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test race fuzz bench bench-service bench-size bench-flood bench-narrow streams endure sim chaos handbook lint fmt fmt-check generate generate-check vendor web-check check clean
+.PHONY: help build run test race fuzz bench bench-service bench-size bench-flood bench-narrow bench-old streams endure sim chaos handbook compat released upgrade lint fmt fmt-check generate generate-check vendor web-check check clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
@@ -66,6 +68,10 @@ bench-flood: ## what a client notices while another one floods the node, in ROUN
 bench-narrow: ## a third region joins two with 10,000 carts over 2 Mbit/s and 100 ms (PostgreSQL)
 	@$(GO) test -run '^$$' -bench '^BenchmarkNarrowWay$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.rounds 1
 
+bench-old: ROUNDS = 1000
+bench-old: ## a cart that lived through 2,000 restarts against a fresh one, ROUNDS (1000, at most 2000) requests of each kind by turns (PostgreSQL, nginx)
+	@$(GO) test -run '^$$' -bench '^BenchmarkOldCart$$' -benchtime $(ROUNDS)x -timeout 1h ./cmd/cartd -upgrade
+
 streams: ## memory of a node with 10,000 idle streams of events, and with 5,000 slow connections (Linux)
 	@$(GO) test ./cmd/cartd -run '^Test(IdleStreams|SlowConnections)$$' -count=1 -v
 
@@ -84,6 +90,17 @@ chaos: ## regions of hosts under one fault after another, or NEMESIS=kill,loss, 
 
 handbook: ## do what the pages for operators say, as printed, with shoppers at work; ONLY=Backup/dump (bash, PostgreSQL)
 	@$(GO) test ./cmd/cartd -run '^TestHandbook$(ONLY)' -count=1 -v -parallel 12 -timeout 30m -handbook
+
+compat: ## compile a program that uses every name that the release exported, with its type (git history)
+	@$(GO) test ./internal/released -count=1 -v -compat
+
+released: ## hold this build to the data and answers of the release in SHARED_DIR; .ci/accepted.txt has what may differ (git history, Python, PostgreSQL)
+	@check='$(SHARED_DIR)/released/check'; \
+	if [ ! -x "$$check" ]; then echo "skipped: there is no $$check; set SHARED_DIR"; exit; fi; \
+	$(GO) build -o bin/ ./cmd/cartd ./cmd/cartload && "$$check" bin/cartd bin/cartload .
+
+upgrade: ## upgrade regions from the release and to a planted future one, and use an old cart; ONLY=Rolling or OldCart (git history, PostgreSQL, nginx)
+	@$(GO) test ./cmd/cartd -run '^TestUpgrade$(ONLY)' -count=1 -v -timeout 30m -upgrade
 
 lint: ## run the linters of .golangci.yml
 	@$(LINTER) run ./...

@@ -18,14 +18,21 @@ import (
 
 // balancer is an nginx in front of nodes, as Debian has it.
 type balancer struct {
-	t       *testing.T
+	t       testing.TB
 	address string
 	dir     string
 	process *exec.Cmd
 }
 
+func needNginx(t testing.TB) {
+	t.Helper()
+	if _, err := exec.LookPath("nginx"); err != nil {
+		t.Skip("there is no nginx: apt-get install nginx-light")
+	}
+}
+
 // startBalancer starts a balancer, which ends with the test.
-func startBalancer(t *testing.T, nodes []string) *balancer {
+func startBalancer(t testing.TB, nodes []string) *balancer {
 	t.Helper()
 	b := &balancer{t: t, address: freeAddress(t), dir: t.TempDir()}
 	b.serve(b.nodes(nodes))
@@ -101,9 +108,7 @@ func (b *balancer) stop() {
 
 // TestBehindBalancer: clients behind a balancer go on when their nodes, or it, went away and came back.
 func TestBehindBalancer(t *testing.T) {
-	if _, err := exec.LookPath("nginx"); err != nil {
-		t.Skip("there is no nginx: apt-get install nginx-light")
-	}
+	needNginx(t)
 	build(t)
 	t.Parallel()
 	r := newRolling(t)

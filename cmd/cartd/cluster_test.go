@@ -78,17 +78,22 @@ func (c *cluster) awaitLinked() {
 // launch starts a node that joins those that are there.
 func (c *cluster) launch() *clusterNode {
 	c.t.Helper()
-	const free = "127.0.0.1:0"
+	cartd, _ := build(c.t)
+	return c.launchProgram(cartd, "127.0.0.1:0")
+}
+
+// launchProgram is launch for any build of cartd, at an address for gossip.
+func (c *cluster) launchProgram(cartd, gossipAt string) *clusterNode {
+	c.t.Helper()
 	where := []string{"--database-url", c.url}
 	if c.url == "" {
 		where = []string{"--data-dir", c.t.TempDir()}
 	}
-	args := append(append(listening(), where...), "--cluster-key-file", c.key, "--gossip-listen", free, "--link-listen", free)
+	args := append(append(listening(), where...), "--cluster-key-file", c.key, "--gossip-listen", gossipAt, "--link-listen", "127.0.0.1:0")
 	args = append(args, c.args...)
 	for _, n := range c.nodes {
 		args = append(args, "--join", n.gossip)
 	}
-	cartd, _ := build(c.t)
 	n := &clusterNode{process: launchCommand(c.t, exec.Command(cartd, args...))}
 	if n.api == "" {
 		c.t.Fatalf("cartd did not start:\n%s", n.output())

@@ -1,0 +1,281 @@
+package main
+
+import (
+	"bytes"
+	"crypto/rand"
+	"errors"
+	"flag"
+	"fmt"
+	"net/http"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"cartd/cart"
+	"cartd/crdt"
+	"cartd/internal/pgtest"
+	"cartd/internal/released"
+)
+
+var tryUpgrades = flag.Bool("upgrade", false, "run other releases beside this one, and old carts: make upgrade")
+
+func needUpgrades(t testing.TB) {
+	t.Helper()
+	if !*tryUpgrades {
+		t.Skip("make upgrade and make bench-old run these")
+	}
+}
+
+func todaysProgram(t testing.TB) string {
+	t.Helper()
+	cartd, _ := build(t)
+	return cartd
+}
+
+// mixedRegion is three nodes of any releases on a database. Two own each cart, and the third passes its requests on.
+type mixedRegion struct{ *cluster }
+
+func newMixedRegion(t testing.TB, url, program string) mixedRegion {
+	t.Helper()
+	r := mixedRegion{&cluster{t: t, url: url, key: newKey(t), args: []string{"--replicas", "2", "--drain-time", "200ms"}}}
+	for range 3 {
+		r.nodes = append(r.nodes, r.launchProgram(program, freeAddress(t)))
+	}
+	t.Cleanup(func() {
+		for i, n := range r.nodes {
+			if t.Failed() {
+				t.Logf("node %d, %s:\n%s", i, n.cmd.Path, n.output())
+			}
+		}
+	})
+	r.awaitLinked()
+	return r
+}
+
+// stop ends a node in good order. It has taken nothing for damaged.
+func (r mixedRegion) stop(i int) {
+	r.t.Helper()
+	n := r.node(i)
+	if code := n.terminate(); code != 0 || strings.Contains(n.output(), "damaged") {
+		r.t.Errorf("exit code %d:\n%s", code, n.output())
+	}
+}
+
+// install restarts a node as a program.
+func (r mixedRegion) install(i int, program string) {
+	r.t.Helper()
+	r.stop(i)
+	r.set(i, r.launchProgram(program, r.node(i).gossip))
+	r.awaitLinked()
+}
+
+// waitsFor returns when the status of all other nodes names these as outdated, and no more.
+func (r mixedRegion) waitsFor(outdated ...int) {
+	r.t.Helper()
+	var names []string
+	for _, i := range outdated {
+		names = append(names, r.node(i).gossip)
+	}
+	slices.Sort(names)
+	for i, n := range r.nodes {
+		if slices.Contains(outdated, i) {
+			continue
+		}
+		await(r.t, fmt.Sprintf("the status of node %d waits for %v", i, names), func() bool {
+			var out bytes.Buffer
+			run(r.t.Context(), []string{"status", "--admin", strings.TrimPrefix(n.admin, "http://")}, nil, &out, &out)
+			told := n.status().Outdated
+			return slices.Equal(slices.Sorted(slices.Values(told)), names) &&
+				strings.Contains(out.String(), "what is new waits for "+strings.Join(told, ", ")) == (len(names) > 0)
+		})
+	}
+}
+
+// row returns the encoded state that the database has of a cart.
+func (r mixedRegion) row(path string) (state []byte) {
+	r.t.Helper()
+	id, err := cart.ParseID(strings.TrimPrefix(path, "/v1/carts/"))
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	ctx := r.t.Context()
+	conn, err := pgx.Connect(ctx, r.url)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	err = conn.QueryRow(ctx, "SELECT state FROM carts WHERE id = $1", id[:]).Scan(&state)
+	if err := errors.Join(err, conn.Close(ctx)); err != nil {
+		r.t.Fatal(err)
+	}
+	return state
+}
+
+// insist repeats a request under one key while it is answered with 503, until the database has what it writes.
+func (p *process) insist(method, path, body string, headers ...string) (a answer) {
+	p.t.Helper()
+	headers = append([]string{"Idempotency-Key", rand.Text(), "Cart-Durability", "database"}, headers...)
+	await(p.t, method+" "+path+" is served", func() bool {
+		a = p.must(method, path, body, headers...)
+		return a.status != http.StatusServiceUnavailable
+	})
+	if a.status != http.StatusOK {
+		p.t.Fatalf("%s %s: %d %s", method, path, a.status, a.body)
+	}
+	return a
+}
+
+const oneTee = `{"sku":"TEE-RED"}`
+
+// TestUpgradeRolling: three nodes are upgraded one by one, one is put back and upgraded again, and shoppers write all along.
+func TestUpgradeRolling(t *testing.T) {
+	needUpgrades(t)
+	t.Parallel()
+	for _, test := range []struct {
+		name            string
+		from, to        func(testing.TB) string
+		route, encoding bool // of the future are tried
+	}{
+		{"released to today", released.Program, todaysProgram, false, false},
+		{"released to future", released.Program, futureProgram, true, false}, // it replaces what it cannot decode
+		{"today to future", todaysProgram, futureProgram, true, true},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			from, to := test.from(t), test.to(t)
+			r := newMixedRegion(t, pgtest.New(t), from)
+			s := sendShoppers(t, r.cluster)
+			var wrapped, encoded, refused []string
+			if test.route {
+				wrapped = r.createCarts()
+			}
+			step := func(i int, program string, outdated ...int) {
+				t.Helper()
+				r.install(i, program)
+				r.waitsFor(outdated...)
+				r.wrap(wrapped, outdated)
+				s.served()
+			}
+			step(0, to, 1, 2)
+			step(1, to, 2)
+			r.wantRegister(wrapped, "")
+			step(2, to)
+			step(0, from, 0)
+			r.wantRegister(wrapped, futureValue)
+			if test.encoding {
+				encoded, refused = r.meetEncoding()
+			}
+			step(0, to)
+			s.audit()
+			r.wantEncodingKept(encoded, refused)
+			r.wantSaved(to, slices.Concat(s.Carts(), wrapped, encoded))
+		})
+	}
+}
+
+// createCarts returns carts of one unit, of which each node has made some, and so owns them.
+func (r mixedRegion) createCarts() (paths []string) {
+	r.t.Helper()
+	for i := range 6 {
+		paths = append(paths, r.node(i%3).create(1))
+	}
+	return paths
+}
+
+// wrap asks the nodes that know the future route for it, which is open only where none is outdated.
+func (r mixedRegion) wrap(paths []string, outdated []int) {
+	r.t.Helper()
+	for i, n := range r.nodes {
+		for _, path := range paths {
+			if len(outdated) == 0 {
+				n.insist("PUT", path+futureRoute, "")
+			} else if !slices.Contains(outdated, i) {
+				a := n.must("PUT", path+futureRoute, "")
+				if a.status != http.StatusServiceUnavailable || a.problem.Type != "/problems/upgrade-pending" || a.header.Get("Retry-After") == "" {
+					r.t.Fatalf("node %d, while %v are outdated: %d %v %s", i, outdated, a.status, a.header, a.body)
+				}
+			}
+		}
+	}
+}
+
+// wantRegister has each node write carts: none shows the future register, and the database keeps its value.
+func (r mixedRegion) wantRegister(paths []string, want string) {
+	r.t.Helper()
+	for _, path := range paths {
+		for i, n := range r.nodes {
+			a := n.insist("POST", path+"/line-items", oneTee)
+			state, err := crdt.DecodeState(r.row(path))
+			if err != nil {
+				r.t.Fatal(err)
+			}
+			if got, _ := state.Registers.Get(futureRegister); got != want || bytes.Contains(a.body, []byte(futureValue)) {
+				r.t.Errorf("node %d saved %q for %q, and shows %s", i, got, want, a.body)
+			}
+		}
+	}
+}
+
+// meetEncoding has node 0, which is outdated, add to carts that it has in memory and whose rows it can no longer decode.
+// It may refuse that, but not replace them.
+func (r mixedRegion) meetEncoding() (paths, refused []string) {
+	r.t.Helper()
+	newer := func(path string) bool {
+		_, err := crdt.DecodeState(r.row(path))
+		return err != nil
+	}
+	for range 3 {
+		path := r.node(0).create(1)
+		r.node(0).insist("PATCH", path, `{"note":"of today"}`)
+		for _, n := range r.nodes[1:] { // one is its other owner
+			if !newer(path) {
+				n.must("PATCH", path, `{"note":"`+futureNote+`"}`, "Cart-Durability", "database")
+			}
+		}
+		await(r.t, "the row has the future encoding", func() bool { return newer(path) })
+		a := r.node(0).must("POST", path+"/line-items", oneTee, "Idempotency-Key", "outdated", "Cart-Durability", "database")
+		r.t.Logf("an add to a newer cart: %d %s", a.status, a.problem.Type)
+		if a.status != http.StatusOK && a.status != http.StatusServiceUnavailable || !newer(path) {
+			r.t.Errorf("%d %s, and the row is %q", a.status, a.body, r.row(path))
+		}
+		paths = append(paths, path)
+		if a.status != http.StatusOK {
+			refused = append(refused, path)
+		}
+	}
+	return paths, refused
+}
+
+// wantEncodingKept repeats the adds that meetEncoding was refused. Then each cart has its add, once, and its note.
+func (r mixedRegion) wantEncodingKept(paths, refused []string) {
+	r.t.Helper()
+	for _, path := range refused {
+		r.node(0).insist("POST", path+"/line-items", oneTee, "Idempotency-Key", "outdated")
+	}
+	for _, path := range paths {
+		if a := r.everywhere(path, time.Now().Add(time.Minute)); a.cart.TotalQuantity != 2 || !bytes.Contains(a.body, []byte(futureNote)) {
+			r.t.Errorf("not two units and the note: %s", a.body)
+		}
+	}
+}
+
+// wantSaved stops the region. A program that has only its database shows carts as all nodes did.
+func (r mixedRegion) wantSaved(program string, paths []string) {
+	r.t.Helper()
+	shown := make(map[string]answer)
+	for _, path := range paths {
+		shown[path] = r.everywhere(path, time.Now().Add(time.Minute))
+	}
+	for i := range r.nodes {
+		r.stop(i)
+	}
+	alone := launchCommand(r.t, exec.Command(program, append(listening(), "--database-url", r.url)...))
+	for path, want := range shown {
+		if got := alone.insist("GET", path, ""); !same(got, want) {
+			r.t.Errorf("the database has %s, not %s", got.body, want.body)
+		}
+	}
+}

@@ -1,0 +1,139 @@
+package released
+
+import (
+	"flag"
+	"go/ast"
+	"go/importer"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+var compat = flag.Bool("compat", false, "compile a program that uses all that the release exported: make compat")
+
+// mayGrow are the interfaces that cartd alone implements.
+var mayGrow = []string{
+	// Generated, with methods for each route.
+	"cartd/api.ServerInterface", "cartd/api/client.ClientInterface", "cartd/api/client.ClientWithResponsesInterface",
+	// What gossip.Core and cart.Service are to each other.
+	"cartd/cart.Replicator", "cartd/gossip.Carts",
+}
+
+func TestCompat(t *testing.T) {
+	if !*compat {
+		t.Skip("make compat runs it")
+	}
+	packages := importable(t, Sources(t))
+	source := writeCaller(packages, mayGrow...)
+	file := filepath.Join(t.TempDir(), "main.go")
+	if err := os.WriteFile(file, []byte(source), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	output(t, ".", "go", "build", "-gcflags=-e", "-o", os.DevNull, file)
+	t.Logf("%d lines use %d packages of %s", strings.Count(source, "\n"), len(packages), Commit)
+}
+
+// importable returns the packages of a module that others can import.
+func importable(t *testing.T, dir string) (packages []*types.Package) {
+	list := func(args ...string) string {
+		return output(t, dir, "go", append([]string{"list", "-buildvcs=false"}, args...)...)
+	}
+	compiled := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
+		return os.Open(list("-export", "-f", "{{.Export}}", path))
+	})
+	for path := range strings.FieldsSeq(list("-f", `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`, "./...")) {
+		if strings.Contains(path+"/", "/internal/") {
+			continue
+		}
+		p, err := compiled.Import(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		packages = append(packages, p)
+	}
+	if len(packages) == 0 {
+		t.Fatalf("no packages in %s", dir)
+	}
+	return packages
+}
+
+const shop = `package shop
+const Most = 10
+const Red Colour = 1
+var ErrFull error
+type Colour uint8
+type Name = string
+type owner struct{ Email string }
+type Cart struct{ owner; Units int }
+type Store interface{ Load() Cart }
+type Server interface{ Serve() }
+func Open(name string) {}
+func (Cart) Total() int64 { return 0 }
+func (*Cart) Clear() {}
+`
+
+func TestCallerCatchesWhatBreaks(t *testing.T) {
+	before, err := typeCheck(shop, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	source := writeCaller([]*types.Package{before}, "shop.Server")
+	for _, test := range []struct {
+		from, to string
+		breaks   bool
+	}{
+		{"Units int", "Units, Lines int", false},
+		{"Most = 10", "Most = 20", false},
+		{"Serve()", "Serve(); Stop()", false},
+		{"type Colour uint8", "type Hue uint8; type Colour = Hue", false},
+
+		{"Open", "open", true},
+		{"Most", "most", true},
+		{"ErrFull", "errFull", true},
+		{"Colour", "Hue", true},
+		{"Clear", "clear", true},
+		{"Units", "units", true},
+		{"Email", "email", true},
+		{"Serve()", "", true},
+
+		{"name string", "name string, more ...int", true},
+		{"Most =", "Most int =", true},
+		{"Red Colour", "Red", true},
+		{"const Red", "var Red", true},
+		{"ErrFull error", "ErrFull interface{ error; Full() }", true},
+		{"uint8", "uint16", true},
+		{"Name =", "Name", true},
+		{"Units int", "Units int32", true},
+		{"Units int", "Units int; lines []int", true},
+		{"int64", "int", true},
+		{"(Cart) Total", "(*Cart) Total", true},
+		{"Load() Cart", "Load() Cart; Close()", true},
+	} {
+		after, err := typeCheck(strings.ReplaceAll(shop, test.from, test.to), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := typeCheck(source, only{after}); (err != nil) != test.breaks {
+			t.Errorf("%q became %q: %v", test.from, test.to, err)
+		}
+	}
+}
+
+func typeCheck(source string, imports types.Importer) (*types.Package, error) {
+	files := token.NewFileSet()
+	file, err := parser.ParseFile(files, "", source, 0)
+	if err != nil {
+		return nil, err
+	}
+	return (&types.Config{Importer: imports}).Check(file.Name.Name, files, []*ast.File{file}, nil)
+}
+
+// only imports one package.
+type only struct{ *types.Package }
+
+func (o only) Import(string) (*types.Package, error) { return o.Package, nil }
