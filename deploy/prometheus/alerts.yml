@@ -110,6 +110,16 @@ groups:
           description: "Other nodes hold writes meanwhile, in memory alone. What is lost with them is lost."
           runbook_url: docs/operations.md#the-database-is-down
 
+      - alert: CartdDatabaseEmptied
+        expr: cartd_store_emptied == 1
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: "The database of {{ $labels.instance }} was emptied"
+          description: "Carts that no node has are answered 503 until somebody restores a backup, or says that there is none."
+          runbook_url: docs/operations.md#the-database-was-emptied
+
       - alert: CartdStoreStalled
         expr: cartd_store_stalled_seconds > 10 and cartd_store_reachable == 1
         for: 30s
@@ -189,6 +199,26 @@ groups:
           summary: "{{ $labels.instance }} cannot reach the region {{ $labels.region }}"
           description: "Both take writes, and neither gets the other's, if it is there at all."
           runbook_url: docs/operations.md#a-region-cannot-be-reached
+
+      - alert: CartdRegionUnfilled
+        expr: cartd_region_unfilled_slots > 0 and cartd_region_reachable == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} was cut off from the region {{ $labels.region }} before it had its carts"
+          description: "In {{ $value }} of 4096 slots, carts that are not here are answered 503."
+          runbook_url: docs/operations.md#a-region-is-being-filled
+
+      - alert: CartdRegionDivided
+        expr: cartd_region_divided == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Two groups of nodes tell {{ $labels.instance }} that they are the region {{ $labels.region }}"
+          description: "It is cut in two, or two regions have one name. Writes cross to and from one of them only."
+          runbook_url: docs/operations.md#two-regions-have-one-name
 
       - alert: CartdRegionLag
         expr: cartd_region_lag_seconds > 5 and cartd_region_reachable == 1

@@ -1,0 +1,241 @@
+package main
+
+import (
+	"crypto/rand"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"cartd/internal/handbook"
+	"cartd/internal/pgtest"
+	"cartd/internal/workload"
+)
+
+// incident is what a scenario of the runbook has: an operator with an entry open, Prometheus, and shoppers.
+type incident struct {
+	handbook.Section
+	*monitor
+	t        *testing.T
+	o        *handbook.Operator
+	key      string // of the cluster
+	admins   string // as CARTD_ADMIN
+	shoppers shoppers
+}
+
+func noError(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// eventually is await for checks that cost more, and tell what is wrong.
+func eventually(t testing.TB, check func() error) {
+	t.Helper()
+	ticker := time.NewTicker(500 * time.Millisecond)
+	defer ticker.Stop()
+	for deadline := time.Now().Add(90 * time.Second); ; <-ticker.C {
+		err := check()
+		if err == nil {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatal("waited in vain: ", err)
+		}
+	}
+}
+
+// turnTo opens another entry.
+func (in *incident) turnTo(heading string) { in.Section = in.o.Section(heading) }
+
+// site makes the machines of a region, and starts its database.
+func (in *incident) site(size int, args ...string) *site {
+	in.t.Helper()
+	s := newSite(in.t, in.key, size, args...)
+	s.install(pgtest.Options{})
+	return s
+}
+
+// region opens a shop of three nodes.
+func (in *incident) region(args ...string) *site {
+	in.t.Helper()
+	s := in.site(3, args...)
+	in.open(s)
+	return s
+}
+
+// open starts the nodes, sends shoppers, and returns when all is well. The database at hand is that of the first site.
+func (in *incident) open(sites ...*site) {
+	in.t.Helper()
+	var all []*cluster
+	for _, s := range sites {
+		s.startAll()
+		all = append(all, s.cluster)
+	}
+	in.o.Set("CARTD_DATABASE_URL", sites[0].url)
+	in.begin(all...)
+}
+
+// alone opens a shop of one node, with files.
+func (in *incident) alone(dir string) *process {
+	in.t.Helper()
+	p := start(in.t, dir)
+	in.begin(&cluster{t: in.t, nodes: []*clusterNode{{process: p}}})
+	return p
+}
+
+func (in *incident) begin(regions ...*cluster) {
+	in.t.Helper()
+	in.watch(regions...)
+	in.awaitOK()
+	in.shoppers = in.slowShoppers(regions)
+	in.silent()
+}
+
+// slowShoppers make a fifth of the load of sendShoppers: a dozen drills run at once.
+func (in *incident) slowShoppers(regions []*cluster) shoppers {
+	in.t.Helper()
+	o := workload.Options{Carts: 6, Clients: 2, Rest: 200 * time.Millisecond, Seed: *clusterSeed, FollowReady: true, Patience: 5 * time.Minute}
+	for r, c := range regions {
+		for _, n := range c.nodes { // which come back at their addresses
+			o.Nodes = append(o.Nodes, workload.Node{Name: n.api, Region: fmt.Sprint(r), API: func() string { return n.api }})
+		}
+	}
+	run, err := workload.Start(in.t.Context(), o)
+	noError(in.t, err)
+	in.t.Cleanup(run.Stop)
+	return shoppers{run, in.t}
+}
+
+// watch names the nodes of some regions to cartd status and to Prometheus.
+func (in *incident) watch(regions ...*cluster) {
+	in.admins, in.targets = adminsOf(regions...), nil
+	in.o.Set("CARTD_ADMIN", in.admins)
+	for address := range strings.SplitSeq(in.admins, ",") {
+		in.targets = append(in.targets, "http://"+address)
+	}
+}
+
+// over returns when the status is ok, shoppers are served, and no alert fires.
+func (in *incident) over() {
+	in.t.Helper()
+	in.awaitOK()
+	in.shoppers.served()
+	in.silent()
+}
+
+func (in *incident) awaitOK() {
+	in.t.Helper()
+	in.awaitText(in.status, "ok: every acknowledged write is held by")
+}
+
+// status returns what cartd status prints.
+func (in *incident) status() string { return in.statusOf(in.admins)() }
+
+func (in *incident) statusOf(admins string) func() string {
+	return func() string {
+		_, stdout, stderr := cli(in.t, "", "status", "--admin", admins)
+		return stdout + stderr
+	}
+}
+
+// sees returns when cartd status has printed each of some messages of the entry.
+func (in *incident) sees(messages ...string) {
+	in.t.Helper()
+	in.reads(in.status, messages...)
+}
+
+// reads is sees for any source, such as a log.
+func (in *incident) reads(source func() string, messages ...string) {
+	in.t.Helper()
+	in.Says(messages...)
+	for _, message := range messages {
+		in.awaitText(source, message)
+	}
+}
+
+func (in *incident) awaitText(source func() string, message string) {
+	in.t.Helper()
+	eventually(in.t, func() error {
+		if text := source(); !handbook.Has(text, message) {
+			return fmt.Errorf("no %q in\n%s", message, text)
+		}
+		return nil
+	})
+}
+
+// printedLine is a line of output, with those that continue it.
+var printedLine = regexp.MustCompile(`.+(\n {13}.+)*`)
+
+// lines returns the messages of that block of output in the entry which has a part.
+func (in *incident) lines(part string) []string {
+	in.t.Helper()
+	return printedLine.FindAllString(in.Block(part), -1)
+}
+
+// logs returns when the log of a node has a line like the one in the entry: with its message and its fields.
+func (in *incident) logs(p *process, part string) {
+	in.t.Helper()
+	head, fields, _ := strings.Cut(strings.TrimPrefix(in.Block(part), "{"), `"msg":`)
+	message, fields, _ := strings.Cut(fields, `",`)
+	names := regexp.MustCompile(`"\w+":`).FindAllString(fields, -1)
+	in.awaitText(p.output, head+`"msg":`+message+`"…`+strings.Join(names, "…"))
+}
+
+// gets returns when a node answers a read with a status, and with a problem that the entry names, if one is given.
+func (in *incident) gets(p *process, path string, status int, problem string, headers ...string) {
+	in.t.Helper()
+	in.Says(problem)
+	eventually(in.t, func() error {
+		if a := p.must("GET", path, "", headers...); a.status != status || !strings.HasSuffix(a.problem.Type, problem) {
+			return fmt.Errorf("%s is %d %s, not %d %s", path, a.status, a.body, status, problem)
+		}
+		return nil
+	})
+}
+
+// keepsOn does something five times a second, until stop or the end of the test.
+func (in *incident) keepsOn(work func()) (stop func()) {
+	tick := time.Tick(200 * time.Millisecond)
+	end := repeat(func() bool {
+		work()
+		<-tick
+		return true
+	})
+	stop = sync.OnceFunc(func() { end() })
+	in.t.Cleanup(stop)
+	return stop
+}
+
+// keepsPosting sends a write to a node again and again, ready or not, and whatever the answer.
+func (in *incident) keepsPosting(p *process, path, body string, headers ...string) (stop func()) {
+	return in.keepsOn(func() { _, _ = p.call(http.MethodPost, path, body, headers...) })
+}
+
+// coldCarts stores carts that no node has in memory, before the shop is opened, and returns their paths.
+func (in *incident) coldCarts(s *site, n int) (paths []string) {
+	in.t.Helper()
+	p := startOn(in.t, "--database-url", s.url)
+	for range n {
+		paths = append(paths, p.create(1))
+	}
+	p.terminate()
+	return paths
+}
+
+const oneUnit = `{"sku":"TEE-RED"}`
+
+// bulkyCart returns the body that creates a cart of some 40 KB, which do not compress.
+func bulkyCart() string {
+	lines := make([]string, 20)
+	for i := range lines {
+		name := make([]byte, 1000)
+		_, _ = rand.Read(name) // it never fails
+		lines[i] = fmt.Sprintf(`{"sku":"BULK-%d","image_url":"https://shop.example/%x"}`, i, name)
+	}
+	return `{"currency":"EUR","line_items":[` + strings.Join(lines, ",") + `]}`
+}

@@ -1,0 +1,188 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// monitor has the real alerting rules judge real scrapes. So that nobody waits for "for: 15m", the scrapes at both ends
+// of a few seconds are played in a loop, as a phase: gauges have their two values by turns, and counters grow as they did.
+type monitor struct {
+	t       *testing.T
+	targets []string // base URLs of operators' listeners
+	metrics []string // that the rules are on
+	history []phase
+	ended   map[string]bool // of each alert that has fired
+}
+
+const (
+	scrapeWindow = 2 * time.Second
+	phaseStep    = 30 * time.Second
+	phaseSteps   = 34 // longer than any rule waits
+	// evaluateEvery is an odd number of steps, so that the rules see both values of a gauge.
+	evaluateEvery = 3 * phaseStep
+)
+
+// scrape has the value of each series.
+type scrape map[string]float64
+
+type phase [2]scrape
+
+func newMonitor(t *testing.T) *monitor {
+	t.Helper()
+	if _, err := exec.LookPath("promtool"); err != nil {
+		t.Skip("there is no promtool: apt-get install prometheus")
+	}
+	m := &monitor{t: t, ended: make(map[string]bool)}
+	for _, a := range readAlerts(t) {
+		m.metrics = append(m.metrics, metricName.FindAllString(a.Expr, -1)...)
+	}
+	return m
+}
+
+// fires returns when the alerts fire together.
+func (m *monitor) fires(alerts ...string) {
+	m.t.Helper()
+	m.until(len(alerts), func(a string) bool { return slices.Contains(alerts, a) })
+	for _, a := range alerts {
+		m.ended[a] = false
+	}
+}
+
+// ends returns when an alert does not fire any more, whatever others do.
+func (m *monitor) ends(alert string) {
+	m.t.Helper()
+	m.until(0, func(a string) bool { return a == alert })
+}
+
+// silent returns when no alert fires. Those on latency count only once they were provoked: a busy machine fires them, too.
+func (m *monitor) silent() {
+	m.t.Helper()
+	m.until(0, func(a string) bool {
+		_, provoked := m.ended[a]
+		return provoked || a != "CartdRequestsSlow" && a != "CartdDatabaseSlow"
+	})
+	for a := range m.ended {
+		m.ended[a] = true
+	}
+}
+
+// until adds the first phase to the history at whose end so many alerts fire of those that count.
+func (m *monitor) until(want int, counts func(alert string) bool) {
+	m.t.Helper()
+	eventually(m.t, func() error {
+		first := m.scrape()
+		<-time.After(scrapeWindow) // what is measured
+		history := append(m.history, phase{first, m.scrape()})
+		firing := m.query(history, `count by (alertname) (ALERTS{alertstate="firing"})`, "alertname")
+		if got := slices.DeleteFunc(slices.Clone(firing), func(a string) bool { return !counts(a) }); len(got) != want {
+			return fmt.Errorf("%d alerts should fire, and %v do; in all: %v", want, got, firing)
+		}
+		m.t.Logf("firing: %v", firing)
+		m.history = history
+		return nil
+	})
+}
+
+var sampleLine = regexp.MustCompile(`(?m)^(cartd_\w+)(?:\{(.*)\})? (\S+)$`)
+
+func (m *monitor) scrape() scrape {
+	m.t.Helper()
+	all := make(scrape)
+	for _, target := range m.targets {
+		labels := fmt.Sprintf(`job="cartd",instance=%q`, target)
+		page, err := fetchPage(target + "/metrics")
+		all["up{"+labels+"}"] = truth(err == nil)
+		for _, sample := range sampleLine.FindAllStringSubmatch(page, -1) {
+			if slices.Contains(m.metrics, sample[1]) {
+				all[sample[1]+"{"+labels+","+sample[2]+"}"], err = strconv.ParseFloat(sample[3], 64)
+				noError(m.t, err)
+			}
+		}
+	}
+	return all
+}
+
+func fetchPage(url string) (string, error) {
+	response, err := http.Get(url)
+	if err != nil {
+		return "", err
+	}
+	defer response.Body.Close()
+	page, err := io.ReadAll(response.Body)
+	return string(page), err
+}
+
+var counterSeries = regexp.MustCompile(`^\w+_(total|count|bucket)\{`)
+
+// stretch returns the values of a series, as promtool reads them.
+func stretch(history []phase, series string) string {
+	var values strings.Builder
+	total := 0.0
+	for _, p := range history {
+		first := p[0][series]
+		switch last, found := p[1][series]; {
+		case !found:
+			fmt.Fprintf(&values, "stale _x%d ", phaseSteps-1)
+		case counterSeries.MatchString(series):
+			fmt.Fprintf(&values, "%.0f+%.0fx%d ", total, last-first, phaseSteps-1)
+			total += phaseSteps * (last - first)
+		default:
+			values.WriteString(strings.Repeat(fmt.Sprintf("%f %f ", first, last), phaseSteps/2))
+		}
+	}
+	return strings.TrimSpace(values.String())
+}
+
+// query returns a label of each result of an expression at the end of a history. promtool is told to expect none, and
+// lists what it got.
+func (m *monitor) query(history []phase, expr, label string) (values []string) {
+	m.t.Helper()
+	type object = map[string]any
+	all := make(map[string]bool)
+	for _, p := range history {
+		for series, last := range p[1] {
+			if last != p[0][series] || !counterSeries.MatchString(series) { // a counter at rest only costs time
+				all[series] = true
+			}
+		}
+	}
+	var input []object
+	for series := range all {
+		input = append(input, object{"series": series, "values": stretch(history, series)})
+	}
+	rules, err := filepath.Abs(filepath.Join("..", "..", "deploy", "prometheus", "alerts.yml"))
+	noError(m.t, err)
+	end := time.Duration(len(history)*phaseSteps-1) * phaseStep
+	test, err := yaml.Marshal(object{
+		"rule_files": []string{rules}, "evaluation_interval": evaluateEvery,
+		"tests": []object{{
+			"interval": phaseStep, "input_series": input,
+			"promql_expr_test": []object{{"expr": expr, "eval_time": end}},
+		}},
+	})
+	noError(m.t, err)
+	file := filepath.Join(m.t.TempDir(), "test.yml")
+	noError(m.t, os.WriteFile(file, test, 0o600))
+	out, err := exec.Command("env", "GOGC=800", "promtool", "test", "rules", file).CombinedOutput()
+	_, got, listed := strings.Cut(string(out), "got:")
+	if err != nil && !listed {
+		m.t.Fatalf("promtool: %v\n%s", err, out)
+	}
+	for _, match := range regexp.MustCompile(label+`="(.*?)"`).FindAllStringSubmatch(got, -1) {
+		values = append(values, match[1])
+	}
+	return values
+}

@@ -1,0 +1,335 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"cartd/cart"
+	"cartd/internal/pgtest"
+)
+
+// The drills of what befalls a database or a disk.
+
+func databaseIsDown(in *incident) {
+	s := in.site(3)
+	cold := in.coldCarts(s, 1)[0]
+	in.open(s)
+	s.server.Kill(in.t)
+	in.sees(in.lines("at risk")...)
+	in.fires("CartdDatabaseDown")
+	in.gets(s.machines[0].process, cold, http.StatusServiceUnavailable, "cart-unavailable")
+	in.shoppers.served()
+
+	in.turnTo("Carts are under-replicated")
+	s.machines[2].kill()
+	in.reads(in.statusOf(s.machines[0].host+adminPort), in.lines("backlog")...)
+	in.fires("CartdUnderReplicated")
+	s.machines[2].start()
+	in.ends("CartdUnderReplicated")
+
+	in.startDatabase(s)
+	in.gets(s.machines[0].process, cold, http.StatusOK, "")
+}
+
+func databaseIsEmptied(in *incident) {
+	s := in.site(3)
+	cold := in.coldCarts(s, 1)[0]
+	s.administer("CREATE DATABASE cartd_backup TEMPLATE cartd")
+	lost := in.coldCarts(s, 1)[0]
+	in.open(s)
+	p := s.machines[0].process
+	empties := func(statement string) {
+		in.t.Helper()
+		s.sql(statement)
+		in.sees(in.lines("was emptied")...)
+		in.fires("CartdDatabaseEmptied")
+		in.gets(p, lost, http.StatusServiceUnavailable, "cart-unavailable")
+		p.create(1)
+	}
+	empties("DROP TABLE carts, fragments, goose_db_version")
+	in.o.Set("BACKUP", s.url+"_backup")
+	in.Shows(in.Run("cartd restore"), "the database counts as whole again")
+	in.gets(p, cold, http.StatusOK, "")
+	in.over()
+
+	empties("TRUNCATE carts, fragments")
+	in.Shows(in.Run("cartd database accept"), "is accepted as it is: carts that it lacks are answered 404")
+	in.gets(p, lost, http.StatusNotFound, "")
+}
+
+// startDatabase follows "The database is down".
+func (in *incident) startDatabase(s *site) {
+	in.t.Helper()
+	in.turnTo("The database is down")
+	in.o.StandIn("systemctl", func(args ...string) error {
+		if !slices.Equal(args, []string{"restart", "postgresql"}) {
+			return fmt.Errorf("unknown command %q", args)
+		}
+		s.server.Stop(in.t)
+		s.server.Restart(in.t)
+		return nil
+	})
+	in.Run("pg_isready")
+}
+
+// holds leaves a transaction open after a statement, as somebody would who went for lunch.
+func (in *incident) holds(s *site, statement string) (pid string) {
+	in.t.Helper()
+	conn, err := pgx.Connect(in.t.Context(), s.root)
+	noError(in.t, err)
+	in.t.Cleanup(func() { _ = conn.Close(context.Background()) })
+	_, err = conn.Exec(in.t.Context(), "BEGIN; "+statement)
+	noError(in.t, err)
+	return fmt.Sprint(conn.PgConn().PID())
+}
+
+// endSession follows "The database is slow".
+func (in *incident) endSession(s *site, pid string) {
+	in.t.Helper()
+	entry := in.o.Section("The database is slow")
+	in.o.Set("CARTD_DATABASE_URL", s.root)
+	if sessions := entry.Run("pg_stat_activity"); !slices.Contains(strings.Fields(sessions), pid) {
+		in.t.Errorf("session %s is not listed:\n%s", pid, sessions)
+	}
+	in.o.Set("PID", pid)
+	entry.Run("pg_terminate_backend")
+}
+
+func databaseIsSlow(in *incident) {
+	s := in.site(3)
+	stored := in.coldCarts(s, 2)
+	in.open(s)
+	in.gets(s.machines[0].process, stored[0], http.StatusOK, "")
+	pid := in.holds(s, "LOCK TABLE carts")
+	in.gets(s.machines[1].process, stored[0], http.StatusOK, "")
+	in.gets(s.machines[1].process, stored[1], http.StatusServiceUnavailable, "")
+	in.sees(in.lines("takes nothing")...)
+	in.fires("CartdBacklogGrowing")
+	in.shoppers.served()
+	in.endSession(s, pid)
+	in.over()
+
+	// A trigger stands for a slow disk.
+	s.sql(`CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(1.05); RETURN NULL; END';
+		CREATE TRIGGER slow BEFORE INSERT ON carts EXECUTE FUNCTION slow()`)
+	p := s.machines[0].process
+	in.keepsPosting(p, p.create(1)+"/line-items", oneUnit, "Cart-Durability", "database")
+	in.fires("CartdDatabaseSlow", "CartdRequestsSlow")
+	in.turnTo("Requests are slow")
+	in.reads(p.output, "request", "seconds")
+	if slow := in.query(in.history, in.Block("histogram_quantile")+" > 1", "route"); !slices.Contains(slow, "/v1/carts/{cart_id}/line-items") {
+		in.t.Errorf("the slow routes are %v", slow)
+	}
+	s.sql("CREATE OR REPLACE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END'")
+}
+
+func databaseDiskIsFull(in *incident) {
+	disk, log := mountDisk(in.t, in.o.Dir, "128m"), filepath.Join(in.o.Dir, "postgres.log")
+	s := newSite(in.t, in.key, 3)
+	// By default it tries a recovery first, which now and then finds room.
+	s.install(pgtest.Options{Dir: disk.path("pg"), Log: log, Settings: []string{"restart_after_crash=off"}})
+	in.open(s)
+
+	disk.fill(in.t)
+	var posting []func()
+	for _, m := range s.machines {
+		posting = append(posting, in.keepsPosting(m.process, "/v1/carts", bulkyCart()))
+	}
+	in.awaitText(in.status, "at 3 of 3 nodes: takes nothing")
+	for _, stop := range posting {
+		stop()
+	}
+	in.sees(in.lines("could not extend")...)
+	in.fires("CartdStoreStalled")
+	disk.makeRoom(in.t)
+	in.over()
+
+	// Now its log needs a new file. A full disk may not let anybody log in.
+	conn, err := pgx.Connect(in.t.Context(), s.root)
+	noError(in.t, err)
+	defer func() { _ = conn.Close(in.t.Context()) }()
+	eventually(in.t, func() error {
+		if disk.fill(in.t); s.server.Ended() {
+			return nil
+		}
+		_, err := conn.Exec(in.t.Context(), "SELECT pg_switch_wal(), txid_current()")
+		return fmt.Errorf("PostgreSQL goes on: %w", err)
+	})
+	in.Shows(contentOf(in.t, log), "PANIC")
+	disk.makeRoom(in.t)
+	in.sees("away")
+	in.fires("CartdDatabaseDown") // room alone does not help
+	in.startDatabase(s)
+}
+
+func ownDiskIsFull(in *incident) {
+	disk := mountDisk(in.t, in.o.Dir, "64m")
+	p := in.alone(disk.path("cartd"))
+	path := p.create(1)
+	disk.fill(in.t)
+	stop := in.keepsPosting(p, "/v1/carts", bulkyCart())
+	in.sees(in.lines("failing")...)
+	in.fires("CartdStoreStalled")
+	stop()
+	in.gets(p, "/readyz", http.StatusServiceUnavailable, "")
+	in.gets(p, path, http.StatusOK, "")
+	disk.makeRoom(in.t)
+}
+
+func databaseRefusesAll(in *incident) {
+	s := in.region()
+	const endSessions = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'cartd'"
+	mend := func(do func(string), statement string) {
+		in.t.Helper()
+		in.shoppers.served()
+		in.Says("`" + statement + "`")
+		do(statement)
+		in.awaitOK()
+	}
+	s.sql("REVOKE ALL ON carts FROM cartd")
+	in.sees(in.lines("permission denied")...)
+	in.answers(s, "42501")
+	mend(s.sql, "GRANT ALL ON carts, fragments, goose_db_version TO cartd")
+
+	s.sql("ALTER TABLE carts DROP CONSTRAINT carts_pkey")
+	in.answers(s, "42P10")
+	s.sql("ALTER TABLE carts ADD PRIMARY KEY (id)")
+	in.awaitOK()
+
+	s.administer("ALTER ROLE cartd NOLOGIN")
+	s.administer(endSessions)
+	in.answers(s, "28000")
+	mend(s.administer, "ALTER ROLE cartd LOGIN")
+
+	s.administer("ALTER DATABASE cartd ALLOW_CONNECTIONS false")
+	s.administer(endSessions)
+	in.answers(s, "55000")
+	in.sees("away")
+	s.administer("ALTER DATABASE cartd RENAME TO other")
+	in.answers(s, "3D000")
+	s.administer("ALTER DATABASE other RENAME TO cartd")
+	mend(s.administer, "ALTER DATABASE cartd ALLOW_CONNECTIONS true")
+
+	s.administer("ALTER ROLE cartd PASSWORD 'other'")
+	s.administer(endSessions)
+	in.answers(s, "28P01")
+	s.administer("ALTER ROLE cartd PASSWORD 'secret'")
+	in.awaitOK()
+
+	in.turnTo("The disk is full")
+	s.administer("ALTER DATABASE cartd SET default_transaction_read_only = on")
+	s.administer(endSessions)
+	in.sees(in.lines("takes no writes")...)
+	s.administer("ALTER DATABASE cartd RESET default_transaction_read_only")
+}
+
+// answers returns when /readyz tells of an SQLSTATE that the entry names.
+func (in *incident) answers(s *site, state string) {
+	in.t.Helper()
+	in.Says("`" + state + "`")
+	eventually(in.t, func() error {
+		if said := s.machines[0].status().Checks["store"]; !strings.Contains(said, "SQLSTATE "+state) {
+			return fmt.Errorf("the store says %q, not %s", said, state)
+		}
+		return nil
+	})
+}
+
+// rowOf returns the condition that selects the row of a cart.
+func (in *incident) rowOf(path string) string {
+	in.t.Helper()
+	id, err := cart.ParseID(filepath.Base(path))
+	noError(in.t, err)
+	return fmt.Sprintf(`id = '\x%x'`, id[:])
+}
+
+func databaseRefusesCarts(in *incident) {
+	s := in.site(3)
+	path := in.coldCarts(s, 1)[0]
+	in.open(s)
+	m := s.machines[0]
+	in.keepsPosting(m.process, path+"/line-items", oneUnit)
+	s.sql("ALTER TABLE carts ADD CONSTRAINT small CHECK (NOT " + in.rowOf(path) + ") NOT VALID")
+	in.reads(in.statusOf(m.host+adminPort), in.lines("check constraint")...)
+	in.fires("CartdCartsRefused")
+	s.sql("ALTER TABLE carts DROP CONSTRAINT small")
+	in.over()
+
+	pid := in.holds(s, "SELECT FROM carts WHERE "+in.rowOf(path)+" FOR UPDATE")
+	in.sees("another transaction keeps its row locked")
+	in.endSession(s, pid)
+}
+
+func writesAreLeft(in *incident) {
+	s := in.region("--flush-time", "1s")
+	left := func() (all []string) {
+		for _, m := range s.machines {
+			found, err := filepath.Glob(filepath.Join(m.dir, unsavedPrefix+"*"))
+			noError(in.t, err)
+			all = append(all, found...)
+		}
+		return all
+	}
+	outage := func() {
+		s.server.Stop(in.t)
+		in.shoppers.served()
+		s.stopAll()
+		in.logs(s.machines[0].process, "they are in a file")
+	}
+	outage()
+	s.startAll()
+	in.reads(s.machines[0].output, "took up writes that a node held when it ended")
+	s.server.Restart(in.t)
+	await(in.t, "no file is left", func() bool { return len(left()) == 0 })
+	in.awaitOK()
+
+	// This time no node starts where the files are.
+	outage()
+	s.server.Restart(in.t)
+	for _, file := range left() {
+		in.o.Set("FILE", file)
+		in.Run("cartd restore")
+	}
+	if files := left(); len(files) > 0 {
+		in.t.Errorf("left: %v", files)
+	}
+	s.startAll()
+}
+
+func cartIsInDoubt(in *incident) {
+	s := in.site(3)
+	saved := in.coldCarts(s, 1)[0]
+	s.administer("CREATE DATABASE cartd_backup TEMPLATE cartd")
+	later := in.coldCarts(s, 2)
+	held, lost := later[0], later[1]
+	in.open(s)
+	a, b := s.machines[0].process, s.machines[1].process
+	in.gets(a, held, http.StatusOK, "")
+	for _, path := range []string{saved, held, lost} {
+		s.sql("UPDATE carts SET checksum = checksum # 1 WHERE " + in.rowOf(path))
+	}
+	in.gets(b, held, http.StatusOK, "")
+	in.gets(b, saved, http.StatusServiceUnavailable, "")
+	in.gets(b, lost, http.StatusServiceUnavailable, "")
+	in.sees(in.lines("in doubt")...)
+	in.fires("CartdCartInDoubt")
+
+	noError(in.t, os.WriteFile(filepath.Join(in.o.Dir, "node-2.log"), []byte(b.output()), 0o600))
+	if named := in.Inline(`grep '"a stored cart is damaged"' node-*.log`).Succeeds(); !strings.Contains(named, `"cart":"`+filepath.Base(lost)) {
+		in.t.Errorf("%s is not named:\n%s", lost, named)
+	}
+	b.must("POST", held+"/line-items", oneUnit)
+	in.o.Set("BACKUP", s.url+"_backup")
+	in.Run("cartd restore")
+	in.gets(b, saved, http.StatusOK, "")
+	in.o.Set("ID", filepath.Base(lost))
+	in.Run("DELETE FROM")
+	in.gets(b, lost, http.StatusNotFound, "")
+}
