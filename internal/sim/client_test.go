@@ -118,7 +118,9 @@ func (w *world) call(n *node, q *request) *answer {
 	}
 	ctx, cancel := context.WithCancel(n.running)
 	deadline := w.after(patience, cancel)
-	began, helpless := w.now, n.helpless()
+	// A load from a database that hangs has a bound of its own, and comes before anybody asks who could hold the write.
+	loads := n.region().database.hung && q.subject != nil && !n.memory(q.subject.id).resident
+	began, helpless := w.now, n.helpless() && !loads
 	running := w.start(n, n.name()+" request of "+q.session, func() {
 		defer close(a.done)
 		n.serve(ctx, q, a)
