@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// startAs starts a node that knows a version, at an address where that is not empty.
-func (s *scene) startAs(region string, wire uint64, addr string) *actor {
-	m := memberIn(region, uint64(len(s.actors)+1))
+// startAs starts a node of us that knows a version, at an address where that is not empty.
+func (s *scene) startAs(wire uint64, addr string) *actor {
+	m := memberIn("us", uint64(len(s.actors)+1))
 	if m.WANAddr = ""; addr != "" { // it is no bridge
 		m.GossipAddr = addr
 	}
@@ -31,15 +31,15 @@ func expectWire(t *testing.T, s *scene, when string, want uint64) {
 func TestOneOldNodeHoldsBackAllRegions(t *testing.T) {
 	s := connectedRegions(t, 3, "eu us")
 	expectWire(t, s, "at first", MaxWire)
-	old := s.startAs("us", MinWire, "")
+	old := s.startAs(MinWire, "")
 	expectWire(t, s, "beside an old node", MinWire)
 	expect(t, "outdated", s.in("us")[0].Status().Outdated, []string{old.name})
 	s.end(old)
 	expectWire(t, s, "while it may be restarting", MinWire)
-	s.startAs("us", MaxWire, old.self.GossipAddr)
+	s.startAs(MaxWire, old.self.GossipAddr)
 	expectWire(t, s, "when it is upgraded", MaxWire)
 
-	s.end(s.startAs("us", MinWire, ""))
+	s.end(s.startAs(MinWire, ""))
 	s.run(replaceAfter)
 	expectWire(t, s, "when one is gone for good", MaxWire)
 }
@@ -47,7 +47,7 @@ func TestOneOldNodeHoldsBackAllRegions(t *testing.T) {
 func TestLostRegionCountsAsItWas(t *testing.T) {
 	for _, wire := range []uint64{MinWire, MaxWire} {
 		s := connectedRegions(t, 2, "eu us")
-		s.startAs("us", wire, "")
+		s.startAs(wire, "")
 		s.run(time.Second)
 		s.destroy("us")
 		s.restart("eu")

@@ -87,7 +87,7 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 		return
 	}
 	e.gauge(mNode, 1, z.Node.Name, z.Node.Region, z.Node.Zone, z.Node.State)
-	e.gauge(mMembers, float64(1+len(z.Members)))
+	e.gauge(mMembers, float64(z.nodes()))
 	e.gauge(mLinked, float64(z.Linked))
 	e.gauge(mNeeded, float64(z.Needed))
 	e.gauge(mClockOffset, z.Clock.Offset)

@@ -255,6 +255,16 @@ func (z *status) at(t time.Time) time.Time {
 	return z.Time.Add(t.Sub(z.Time))
 }
 
+// nodes returns how many of the region are alive. One that was restarted at once is listed twice for some seconds: to count
+// both would look like a loss afterwards.
+func (z *status) nodes() int {
+	addresses := map[string]bool{shortName(z.Node.Name): true}
+	for _, m := range z.Members {
+		addresses[shortName(m.Name)] = true
+	}
+	return len(addresses)
+}
+
 // clockAbroad returns the bridge of another region whose clock is furthest from those of this one, as far as this node has a
 // link with it, and how far it is ahead of them.
 func (z *status) clockAbroad(r *regionStatus) (bridge string, ahead float64) {

@@ -3,6 +3,7 @@ package sim
 import (
 	"io"
 	"os"
+	"runtime/debug"
 	"strconv"
 	"testing"
 	"time"
@@ -10,7 +11,10 @@ import (
 	"go.uber.org/goleak"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(1000) // the heap is small, and nearly all of it garbage
+	goleak.VerifyTestMain(m)
+}
 
 // number returns the value of an environment variable that is a number.
 func number(t *testing.T, name string, otherwise uint64) uint64 {
