@@ -56,6 +56,7 @@ linters:
             - go.opentelemetry.io/otel/attribute
             - go.opentelemetry.io/otel/codes
             - go.opentelemetry.io/otel/trace
+            - golang.org/x/text
         storetest:
           list-mode: strict
           files:
@@ -128,6 +129,24 @@ linters:
             - $gostd
             - github.com/HdrHistogram/hdrhistogram-go
             - golang.org/x/sys/unix
+        textfile:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/textfile/**
+            - "!$test"
+          allow:
+            - $gostd
+            - golang.org/x/text
+        products:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/products/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/cart$
+            - cartd/internal/textfile$
+            - golang.org/x/text
         workload:
           list-mode: strict
           files:
@@ -233,6 +252,8 @@ linters:
             - "!${config-path}/internal/demo/**"
             - "!${config-path}/internal/loadgen/**"
             - "!${config-path}/internal/pgtest/**"
+            - "!${config-path}/internal/products/**"
+            - "!${config-path}/internal/textfile/**"
             - "!${config-path}/internal/workload/**"
             - "!${config-path}/cmd/**"
           allow:
@@ -259,6 +280,7 @@ linters:
             - github.com/vmihailenco/msgpack/v5
             - go.opentelemetry.io/otel
             - go.uber.org/goleak
+            - golang.org/x/text
             - modernc.org/sqlite
             - pgregory.net/rapid
     errcheck:
