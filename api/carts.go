@@ -1,11 +1,12 @@
 package api
 
 import (
+	"bytes"
 	"context"
 	"errors"
-	"iter"
 	"mime"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -264,7 +265,7 @@ func (s *Server) request(r *http.Request, cartID string) (*cart.Request, error) 
 	}
 	q.IfMatch = versions(r.Header["If-Match"])
 	for tag := range entityTags(r.Header["If-None-Match"]) {
-		if version, ok := parseETag(strings.TrimPrefix(tag, "W/")); ok {
+		if version, ok := parseETag(tag); ok {
 			q.IfNoneMatch = append(q.IfNoneMatch, version)
 		}
 		q.IfAbsent = q.IfAbsent || tag == "*"
@@ -294,47 +295,6 @@ func durability(r *http.Request) (cart.Durability, error) {
 		return cart.Database, nil
 	}
 	return cart.Default, &problem{kind: malformedRequest, detail: "Cart-Durability is default or database"}
-}
-
-// versions returns the versions that the entity tags of a list name, an empty list where none of
-// them is one, and nil where there is no condition.
-func versions(headers []string) []uint64 {
-	if len(headers) == 0 {
-		return nil
-	}
-	list := []uint64{}
-	for tag := range entityTags(headers) {
-		if tag == "*" { // any cart that there is
-			return nil
-		}
-		if version, ok := parseETag(tag); ok {
-			list = append(list, version)
-		}
-	}
-	return list
-}
-
-// matches reports whether a list of entity tags, compared weakly, names the version.
-func matches(headers []string, version uint64) bool {
-	for tag := range entityTags(headers) {
-		if v, ok := parseETag(strings.TrimPrefix(tag, "W/")); ok && v == version || tag == "*" {
-			return true
-		}
-	}
-	return false
-}
-
-// entityTags iterates over the members of a list of entity tags.
-func entityTags(headers []string) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		for _, header := range headers {
-			for tag := range strings.SplitSeq(header, ",") {
-				if !yield(strings.TrimSpace(tag)) {
-					return
-				}
-			}
-		}
-	}
 }
 
 func (s *Server) pricing(r *http.Request) pricing { return pricing(s.trusts(r)) }
@@ -375,13 +335,13 @@ func parse(r *http.Request) (*parser, error) {
 	case a.err != nil:
 		return nil, &problem{kind: malformedRequest, detail: "the body ended early"}
 	}
-	return &parser{data: a.Bytes()}, nil
+	return &parser{data: bytes.TrimPrefix(a.Bytes(), []byte("\ufeff"))}, nil
 }
 
 // isJSON reports whether a media type says that a body is in JSON, and in UTF-8.
 func isJSON(mediaType, method string) bool {
 	kind, parameters, err := mime.ParseMediaType(mediaType)
 	patch := method == http.MethodPatch && kind == "application/merge-patch+json"
-	charset := parameters["charset"]
-	return err == nil && (kind == contentType[0] || patch) && (charset == "" || strings.EqualFold(charset, "utf-8"))
+	inUTF8 := slices.Contains([]string{"", "utf-8", "utf8", "us-ascii"}, strings.ToLower(parameters["charset"]))
+	return err == nil && (kind == contentType[0] || patch) && inUTF8
 }

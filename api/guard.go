@@ -37,10 +37,7 @@ func crossOrigin(origins []string) func(http.Handler) http.Handler {
 	return cors.Handler(cors.Options{
 		AllowedOrigins: origins,
 		AllowedMethods: []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"},
-		AllowedHeaders: []string{
-			"Authorization", "Cart-Context", "Cart-Durability", "Cart-Token", "Content-Type", "Idempotency-Key", "If-Match",
-			"If-None-Match", "Last-Event-ID", "X-Request-Id",
-		},
+		AllowedHeaders: []string{"*"}, // monitoring adds its own, and a browser that may not send one sends nothing
 		ExposedHeaders: []string{
 			"Cart-Context", "Cart-Durability", "ETag", "Idempotent-Replayed", "Location", "RateLimit", "RateLimit-Policy",
 			"Retry-After", "X-Request-Id",

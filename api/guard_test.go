@@ -320,7 +320,7 @@ func TestCrossOrigin(t *testing.T) {
 		r := httptest.NewRequest("OPTIONS", path, nil)
 		r.Header.Set("Origin", origin)
 		r.Header.Set("Access-Control-Request-Method", "PATCH")
-		r.Header.Set("Access-Control-Request-Headers", "cart-context,cart-token,content-type,idempotency-key")
+		r.Header.Set("Access-Control-Request-Headers", "cart-context,cart-token,content-type,idempotency-key,traceparent,x-any-monitor")
 		w := httptest.NewRecorder()
 		s.handler.ServeHTTP(w, r)
 		if w.Code != http.StatusOK || w.Body.Len() > 0 {

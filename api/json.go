@@ -1,8 +1,6 @@
 package api
 
 import (
-	"encoding/base64"
-	"encoding/binary"
 	"iter"
 	"strconv"
 	"time"
@@ -202,25 +200,4 @@ func appendString(b []byte, s string) []byte {
 	}
 	b = append(b, s[start:]...)
 	return append(b, '"')
-}
-
-// appendETag appends the entity tag of a version. [RFC 9110, 8.8.3]
-func appendETag(b []byte, version uint64) []byte {
-	var raw [8]byte
-	binary.BigEndian.PutUint64(raw[:], version)
-	b = append(b, '"')
-	b = base64.RawURLEncoding.AppendEncode(b, raw[:])
-	return append(b, '"')
-}
-
-// parseETag reads what appendETag wrote.
-func parseETag(tag string) (version uint64, ok bool) {
-	if len(tag) != 13 || tag[0] != '"' || tag[12] != '"' {
-		return 0, false
-	}
-	var raw [8]byte
-	if n, err := base64.RawURLEncoding.Strict().Decode(raw[:], []byte(tag[1:12])); err != nil || n != len(raw) {
-		return 0, false
-	}
-	return binary.BigEndian.Uint64(raw[:]), true
 }

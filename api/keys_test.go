@@ -97,7 +97,7 @@ func TestAuthorization(t *testing.T) {
 		s.do("GET", c.path, "", "Authorization", value).want(http.StatusOK)
 	}
 	for _, value := range []string{
-		"", "Bearer", "Bearer ", keys[0], "Basic " + keys[0], "Bearer  " + keys[0], good + " ", good + "A", good[:len(good)-1],
+		"Bearer", "Bearer ", keys[0], "Basic " + keys[0], "Bearer  " + keys[0], good + " ", good + "A", good[:len(good)-1],
 		strings.ToLower(good), "Bearer " + NewKey(), "Bearer " + strings.Repeat("x", 30_000),
 	} {
 		a := s.do("GET", c.path, "", "Authorization", value, "Cart-Token", c.token)

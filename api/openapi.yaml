@@ -573,7 +573,8 @@ components:
       name: Cart-Token
       description: |
         256 random bits in base64url, given once when the cart was created; opens that cart alone. A wrong
-        or absent token is answered like an unknown cart: 404.
+        or absent token is answered like an unknown cart: 404. In a region, a request with a token waits up to
+        250 ms before that, for a cart that another node may just have made.
 
     APIKey:
       type: http
@@ -586,7 +587,8 @@ components:
           images.
         - `admin`, for the back office: it reads and erases any cart. All else is 403 `forbidden`.
 
-        A request with an `Authorization` header that is anything else is 401 `unauthorized`, whatever else it has.
+        A request with any other `Bearer`, or with a key under another scheme, is 401 `unauthorized`, whatever else it has.
+        Other `Authorization` headers, as the `Basic` of a staging proxy, are ignored.
 
     Ticket:
       type: apiKey
@@ -642,7 +644,9 @@ components:
     IfMatch:
       name: If-Match
       in: header
-      description: An `ETag` or `*`. 412 where this node knows another version.
+      description: |
+        An `ETag` or `*`. 412 where this node knows another version. What a proxy that compresses has made
+        of an `ETag`, as `W/"…"` or `"…-gzip"`, names the same version.
       schema: {type: string}
     IfNoneMatch:
       name: If-None-Match
@@ -738,7 +742,7 @@ components:
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items
     Unauthorized:
       description: |
-        `unauthorized`: there is an `Authorization` header, and it is not `Bearer` and an API key that is good here.
+        `unauthorized`: the `Bearer` of `Authorization` is no API key that is good here, or a key comes under another scheme.
       headers:
         WWW-Authenticate: {$ref: '#/components/headers/WWWAuthenticate'}
         X-Request-Id: {$ref: '#/components/headers/RequestID'}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -88,6 +89,7 @@ type relay struct {
 func (s *Server) relay(w http.ResponseWriter, r *http.Request) *relay {
 	y := &relay{server: s, w: w, in: r, header: r.Header.Clone(), deadline: time.Now().Add(s.timeout)}
 	endToEnd(y.header)
+	plain(y.header)
 	y.header.Del("Expect") // the body is here
 	y.header.Set("X-Request-Id", w.Header().Get("X-Request-Id"))
 	if r.Method == http.MethodGet || r.Method == http.MethodHead {
@@ -99,11 +101,22 @@ func (s *Server) relay(w http.ResponseWriter, r *http.Request) *relay {
 			return y
 		}
 		y.body = bytes.Clone(p.data) // a transport may read it later
+		y.header["Content-Type"] = contentType
 	}
 	if y.keyed = len(y.header["Idempotency-Key"]) == 0; y.keyed {
 		y.header.Set("Idempotency-Key", cart.DrawKey())
 	}
 	return y
+}
+
+// plain takes out of the headers of a request what proxies have added, which owners of the first release would refuse.
+func plain(h http.Header) {
+	h["Authorization"] = credentials(h)
+	for _, name := range []string{"If-Match", "If-None-Match"} {
+		if tags := slices.Collect(entityTags(h[name])); len(tags) > 0 {
+			h.Set(name, strings.Join(tags, ","))
+		}
+	}
 }
 
 // hasBody reports whether a request is to have a body: where all is in the path, an owner looks at none.

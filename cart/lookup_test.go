@@ -2,6 +2,7 @@ package cart
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -73,6 +74,30 @@ func TestCartOnItsWayIsWaitedFor(t *testing.T) {
 			}
 		})
 		wantTakes(t, contextWait, func() { wantReason(t, read(Access{}), ContextUnavailable) })
+	})
+}
+
+func TestTokenWithoutContextWaitsToo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := start(t, peered(newFakeStore(), newFakeReplicator()))
+		x := newForeign(t, time.Now(), 1)
+		guess := func(id ID) {
+			if _, err := s.Read(t.Context(), id, Access{Token: new(NewToken())}, nil); !isNotFound(err) {
+				t.Error(err)
+			}
+		}
+		wantTakes(t, contextWait, func() { guess(x.id) })
+		time.AfterFunc(40*time.Millisecond, func() { deliver(t, s, x.id, whole(x.states[1])) })
+		wantTakes(t, 40*time.Millisecond, func() { x.client(t, s).want("A=1") })
+		wantTakes(t, contextWait, func() { guess(x.id) })
+
+		var strangers sync.WaitGroup
+		for range maxAwaiting {
+			strangers.Go(func() { guess(NewID()) })
+		}
+		synctest.Wait()
+		wantTakes(t, 0, func() { guess(NewID()); guess(x.id) })
+		strangers.Wait()
 	})
 }
 

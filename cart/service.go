@@ -90,6 +90,7 @@ type Service struct {
 	placed     atomic.Bool  // it is known which slots are own
 	vouched    atomic.Bool  // they were sound since this node gained some last
 	gains      gains
+	awaiting   atomic.Int64 // requests that wait for a cart that is not here
 	hedges     atomic.Int64
 	answers    struct{ peers, database, notDurable atomic.Int64 } // to writes
 	refused    struct{ malformed, tooNew, overMemory, expired atomic.Int64 }
@@ -373,7 +374,7 @@ type StepResult struct {
 // Error of reason NotDurable it may have been applied: the retry under the same key counts once.
 func (s *Service) Execute(ctx context.Context, q *Request) (Result, error) {
 	result, err := s.execute(ctx, q)
-	err = s.hide(ctx, q.Cart, q.Context, err)
+	err = s.hide(ctx, q.Cart, q.Access, q.Context, err)
 	s.answered(result.Reached, err)
 	return result, err
 }
@@ -665,8 +666,8 @@ var (
 // hide makes the refusal of a cart that is in memory that of one that there is not, in all that could tell them apart:
 // how long it takes, and what it is while the store or other nodes do not answer. So it looks for a cart that there is
 // not. What the caller has shown is compared for an unknown cart, too, by acquireSeen. But who has seen a cart that is
-// gone is told at once, and does not come back for it.
-func (s *Service) hide(ctx context.Context, id ID, c *Context, err error) error {
+// gone is told so, and does not come back for it.
+func (s *Service) hide(ctx context.Context, id ID, a Access, c *Context, err error) error {
 	switch {
 	case errors.Is(err, errGone):
 		c = nil
@@ -675,7 +676,7 @@ func (s *Service) hide(ctx context.Context, id ID, c *Context, err error) error 
 	}
 	absent := NewID()
 	copy(absent[:], id[:2]) // the same nodes are asked
-	r, err := s.awaitCart(ctx, absent, c)
+	r, err := s.awaitCart(ctx, absent, a, c)
 	if err == nil {
 		r.mu.Unlock()
 		err = ErrNotFound
@@ -683,10 +684,13 @@ func (s *Service) hide(ctx context.Context, id ID, c *Context, err error) error 
 	return err
 }
 
-// awaitCart is acquire, but where a client has seen the cart and it is not here, it waits for it: it may be on its way from
-// another region.
-func (s *Service) awaitCart(ctx context.Context, id ID, c *Context) (*resident, error) {
-	if c == nil || s.replicator == nil {
+// maxAwaiting bounds the requests that wait for a cart that is not here, which anybody can ask for. Others are answered at once.
+const maxAwaiting = 128
+
+// awaitCart is acquire, but where a client has a token or a context of a cart that is not here, it waits for it: it may be on
+// its way from another region.
+func (s *Service) awaitCart(ctx context.Context, id ID, a Access, c *Context) (*resident, error) {
+	if c == nil && a.Token == nil || s.replicator == nil {
 		return s.acquire(ctx, id, true)
 	}
 	if s.shard(id).get(id) != nil {
@@ -701,13 +705,18 @@ func (s *Service) awaitCart(ctx context.Context, id ID, c *Context) (*resident, 
 	for {
 		r, err := s.acquire(ctx, id, true)
 		switch {
+		case errors.Is(err, ErrNotFound) && c == nil:
 		case errors.Is(err, ErrNotFound):
 			err = errContextUnavailable // it is somewhere else, maybe with nodes that this one never met
 		case !errors.Is(err, &Error{Reason: Unavailable}), errors.Is(err, ErrNewer):
 			return r, err
 		}
-		s.scheduler.Wait(f.next, over, ctx.Done())
-		if isClosed(over) || ctx.Err() != nil {
+		crowded := s.awaiting.Add(1) > maxAwaiting
+		if !crowded {
+			s.scheduler.Wait(f.next, over, ctx.Done())
+		}
+		s.awaiting.Add(-1)
+		if crowded || isClosed(over) || ctx.Err() != nil {
 			return nil, err
 		}
 		f.listen()
@@ -716,7 +725,7 @@ func (s *Service) awaitCart(ctx context.Context, id ID, c *Context) (*resident, 
 
 // acquireSeen is acquire for a client that has seen the cart, or not where c is nil.
 func (s *Service) acquireSeen(ctx context.Context, id ID, a Access, c *Context) (*resident, error) {
-	r, err := s.awaitCart(ctx, id, c)
+	r, err := s.awaitCart(ctx, id, a, c)
 	if err == nil && r.isNewer() {
 		r.mu.Unlock()
 		r, err = nil, errNewerCart
@@ -844,7 +853,7 @@ func (s *Service) apply(ctx context.Context, e *edit, r *resident, q *Request) (
 func (s *Service) Read(ctx context.Context, id ID, a Access, c *Context) (*State, error) {
 	r, err := s.read(ctx, id, a, c)
 	if err != nil {
-		return nil, s.hide(ctx, id, c, err)
+		return nil, s.hide(ctx, id, a, c, err)
 	}
 	defer r.mu.Unlock()
 	return r.durable, nil
@@ -860,7 +869,7 @@ type Rendering interface {
 func (s *Service) Render(ctx context.Context, id ID, a Access, c *Context, render func(ID, *State) Rendering) (Rendering, error) {
 	r, err := s.read(ctx, id, a, c)
 	if err != nil {
-		return nil, s.hide(ctx, id, c, err)
+		return nil, s.hide(ctx, id, a, c, err)
 	}
 	defer r.mu.Unlock()
 	state := r.durable
@@ -988,7 +997,7 @@ func (s *Service) create(r *resident, currency string, token Token) *edit {
 // Erase deletes a cart for good: what is known of it anywhere goes when it learns of this.
 func (s *Service) Erase(ctx context.Context, q *Request) (Reached, error) {
 	reached, err := s.erase(ctx, q)
-	err = s.hide(ctx, q.Cart, q.Context, err)
+	err = s.hide(ctx, q.Cart, q.Access, q.Context, err)
 	s.answered(reached, err)
 	return reached, err
 }

@@ -1,0 +1,86 @@
+package api
+
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"iter"
+	"strings"
+)
+
+// versions returns the versions that the entity tags of a list name, an empty list where none of
+// them is one, and nil where there is no condition.
+func versions(headers []string) []uint64 {
+	if len(headers) == 0 {
+		return nil
+	}
+	list := []uint64{}
+	for tag := range entityTags(headers) {
+		if tag == "*" { // any cart that there is
+			return nil
+		}
+		if version, ok := parseETag(tag); ok {
+			list = append(list, version)
+		}
+	}
+	return list
+}
+
+// matches reports whether a list of entity tags names the version.
+func matches(headers []string, version uint64) bool {
+	for tag := range entityTags(headers) {
+		if v, ok := parseETag(tag); ok && v == version || tag == "*" {
+			return true
+		}
+	}
+	return false
+}
+
+// entityTags iterates over the members of a list of entity tags, as cartd has made them.
+func entityTags(headers []string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for _, header := range headers {
+			for tag := range strings.SplitSeq(header, ",") {
+				if !yield(original(strings.TrimSpace(tag))) {
+					return
+				}
+			}
+		}
+	}
+}
+
+const etagLength = 13 // with its quotes
+
+// appendETag appends the entity tag of a version. [RFC 9110, 8.8.3]
+func appendETag(b []byte, version uint64) []byte {
+	var raw [8]byte
+	binary.BigEndian.PutUint64(raw[:], version)
+	b = append(b, '"')
+	b = base64.RawURLEncoding.AppendEncode(b, raw[:])
+	return append(b, '"')
+}
+
+// parseETag reads what appendETag wrote.
+func parseETag(tag string) (version uint64, ok bool) {
+	if len(tag) != etagLength || tag[0] != '"' || tag[etagLength-1] != '"' {
+		return 0, false
+	}
+	var raw [8]byte
+	if n, err := base64.RawURLEncoding.Strict().Decode(raw[:], []byte(tag[1:etagLength-1])); err != nil || n != len(raw) {
+		return 0, false
+	}
+	return binary.BigEndian.Uint64(raw[:]), true
+}
+
+// original undoes what a proxy that compresses has made of an entity tag: it names the same cart.
+func original(tag string) string {
+	tag = strings.TrimPrefix(tag, "W/")
+	const end = etagLength - 1 // where the closing quote was
+	if len(tag) <= etagLength {
+		return tag
+	}
+	switch strings.Trim(tag[end:], `"`) { // some put theirs behind the quote
+	case "-gzip", "--gzip", ";gzip", "-br", "-deflate", "-zstd":
+		return tag[:end] + `"`
+	}
+	return tag
+}

@@ -1,0 +1,62 @@
+package api
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// directAndRelayed runs a test at the owner of a cart, and at a node in front of one that takes nothing but plain headers.
+func directAndRelayed(t *testing.T, test func(do func(method, path, body string, headers ...string) answer)) {
+	s := open(t)
+	owner := &ownerOf{Handler: s.handler}
+	for _, entry := range []*shop{s, through(s, owner)} {
+		c := s.create(`{"currency":"EUR"}`)
+		test(func(method, path, body string, headers ...string) answer {
+			return entry.do(method, c.path+path, body, append(headers, "Cart-Token", c.token)...)
+		})
+	}
+	for _, r := range owner.seen {
+		tags := slices.Concat(r.Header["If-Match"], r.Header["If-None-Match"])
+		altered := slices.ContainsFunc(tags, func(tag string) bool { return len(tag) != etagLength })
+		if altered || len(r.Header["Authorization"]) > 0 || strings.Contains(r.Header.Get("Content-Type"), ";") {
+			t.Errorf("the owner got %v", r.Header)
+		}
+	}
+}
+
+func TestAuthorizationOfOthersIsIgnored(t *testing.T) {
+	directAndRelayed(t, func(do func(method, path, body string, headers ...string) answer) {
+		for _, value := range []string{"", "Basic YTpi", "Negotiate YII=", `Digest username="a"`} {
+			do("POST", "/line-items", `{"sku":"A"}`, "Authorization", value).want(http.StatusOK)
+			priced := `{"sku":"A","unit_price":{"amount":1,"currency":"EUR"}}`
+			do("POST", "/line-items", priced, "Authorization", value).want(do("POST", "/line-items", priced).status)
+		}
+		do("GET", "", "", "Authorization", "bearer x").want(http.StatusUnauthorized)
+	})
+}
+
+func TestEntityTagsBehindProxiesThatCompress(t *testing.T) {
+	directAndRelayed(t, func(do func(method, path, body string, headers ...string) answer) {
+		for _, form := range []string{`W/"…"`, `"…-gzip"`, `"…--gzip"`, `W/"…-br"`, `"…;gzip"`, `"…"-gzip`} {
+			tag := strings.Replace(form, "…", strings.Trim(do("GET", "", "").header.Get("ETag"), `"`), 1)
+			do("GET", "", "", "If-None-Match", tag).want(http.StatusNotModified)
+			do("POST", "/line-items", `{"sku":"A"}`, "If-None-Match", tag).want(http.StatusPreconditionFailed)
+			do("POST", "/line-items", `{"sku":"A"}`, "If-Match", tag).want(http.StatusOK)
+			do("POST", "/line-items", `{"sku":"A"}`, "If-Match", tag).want(http.StatusPreconditionFailed)
+		}
+	})
+	if tag := `"AAAAAA-gzip"`; original(tag) != tag {
+		t.Error("a tag of cartd's own that ends like a suffix is cut")
+	}
+}
+
+func TestSpellingsOfUTF8(t *testing.T) {
+	directAndRelayed(t, func(do func(method, path, body string, headers ...string) answer) {
+		for _, kind := range []string{"application/json;charset=utf8", `Application/JSON; Charset="US-ASCII"`} {
+			do("POST", "/line-items", "\ufeff"+`{"sku":"A"}`, "Content-Type", kind).want(http.StatusOK)
+			do("PATCH", "", `{"note":"é"}`, "Content-Type", kind).want(http.StatusOK)
+		}
+	})
+}
