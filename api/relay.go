@@ -113,9 +113,7 @@ func (s *Server) relay(w http.ResponseWriter, r *http.Request) *relay {
 func plain(h http.Header) {
 	h["Authorization"] = credentials(h)
 	for _, name := range []string{"If-Match", "If-None-Match"} {
-		if tags := slices.Collect(entityTags(h[name])); len(tags) > 0 {
-			h.Set(name, strings.Join(tags, ","))
-		}
+		h[name] = slices.Collect(entityTags(h[name]))
 	}
 }
 
