@@ -6,12 +6,13 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"text/tabwriter"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 	"github.com/spf13/cobra"
+
+	"cartd/internal/textfile"
 )
 
 func compareCommand() *cobra.Command {
@@ -40,7 +41,7 @@ run, without an interval. Neither knows what else the machine was at: repeat bot
 
 // readResult reads what run --json has written.
 func readResult(path string) (*result, error) {
-	content, err := os.ReadFile(path)
+	content, err := textfile.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"encoding/csv"
 	"errors"
 	"fmt"
@@ -8,10 +9,13 @@ import (
 	"iter"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"cartd/internal/textfile"
 )
 
 // invoice is what a file says about one cart: the rows of one invoice number, in the file's order.
@@ -38,13 +42,25 @@ const (
 	maxSKU      = 128             // bytes
 )
 
-var onlineRetailHeader = []string{
-	"InvoiceNo", "StockCode", "Description", "Quantity", "InvoiceDate", "UnitPrice", "CustomerID", "Country",
-}
+// skip is why a row is left out that is well formed: a shop's books have entries that no cart can hold.
+type skip string
+
+const (
+	skipAdjustment    skip = "adjustment"
+	skipNegativePrice skip = "negative price"
+	skipTinyPrice     skip = "price below a penny"
+	skipNoQuantity    skip = "no units"
+	skipLargeQuantity skip = "too many units"
+)
+
+func (s skip) Error() string { return string(s) }
+
+// skips counts the rows that were left out, by reason.
+type skips map[string]int64
 
 // openInvoices reads the invoices of a file in the format online-retail. The error, if there is
 // one, comes last and names the file.
-func openInvoices(path string) iter.Seq2[invoice, error] {
+func openInvoices(path string, skipped skips) iter.Seq2[invoice, error] {
 	return func(yield func(invoice, error) bool) {
 		f, err := os.Open(path)
 		if err != nil {
@@ -52,7 +68,7 @@ func openInvoices(path string) iter.Seq2[invoice, error] {
 			return
 		}
 		defer func() { _ = f.Close() }() // it was only read
-		for inv, err := range readInvoices(f, filepath.Base(path)) {
+		for inv, err := range readInvoices(f, filepath.Base(path), skipped) {
 			if !yield(inv, err) {
 				return
 			}
@@ -63,25 +79,25 @@ func openInvoices(path string) iter.Seq2[invoice, error] {
 // readInvoices reads the invoices of r, one at a time. All rows of an invoice stand together; a
 // number that comes back later would be a cart that is half replayed, so it is an error. The error,
 // if there is one, comes last; it names the file and the line.
-func readInvoices(r io.Reader, file string) iter.Seq2[invoice, error] {
+func readInvoices(r io.Reader, file string, skipped skips) iter.Seq2[invoice, error] {
 	return func(yield func(invoice, error) bool) {
-		in := csv.NewReader(r)
-		in.ReuseRecord = true
-		in.FieldsPerRecord = -1 // checked below, in words
 		fail := func(line int, err error) { yield(invoice{}, fmt.Errorf("%s:%d: %w", file, line, err)) }
 
-		header, err := in.Read()
-		switch {
-		case errors.Is(err, io.EOF):
-			fail(1, errors.New("the file is empty"))
-			return
-		case err != nil:
-			yield(invoice{}, csvError(file, err))
-			return
-		case !slices.Equal(header, onlineRetailHeader):
-			fail(1, fmt.Errorf("the header is not %q", strings.Join(onlineRetailHeader, ",")))
+		text, _, err := textfile.NewReader(r)
+		if err != nil {
+			fail(1, err)
 			return
 		}
+		lines := bufio.NewReader(text)
+		cols, above, err := readHeader(lines)
+		if err != nil {
+			fail(above, err)
+			return
+		}
+		in := csv.NewReader(lines)
+		in.Comma = cols.separator
+		in.ReuseRecord = true
+		in.FieldsPerRecord = -1 // checked below, in words
 
 		seen := map[string]bool{}
 		current := invoice{file: file}
@@ -91,11 +107,19 @@ func readInvoices(r io.Reader, file string) iter.Seq2[invoice, error] {
 				break
 			}
 			if err != nil {
-				yield(invoice{}, csvError(file, err))
+				yield(invoice{}, csvError(file, above, err))
 				return
 			}
+			if !slices.ContainsFunc(record, func(cell string) bool { return trim(cell) != "" }) {
+				continue
+			}
 			line, _ := in.FieldPos(0)
-			number, row, err := parseRow(record)
+			line += above
+			number, row, err := cols.parseRow(record)
+			if why, ok := errors.AsType[skip](err); ok {
+				skipped[string(why)]++
+				continue
+			}
 			if err != nil {
 				fail(line, err)
 				return
@@ -110,7 +134,7 @@ func readInvoices(r io.Reader, file string) iter.Seq2[invoice, error] {
 				if current.rows != nil && !yield(current, nil) {
 					return
 				}
-				current = invoice{file: file, number: number, country: record[7]}
+				current = invoice{file: file, number: number, country: trim(record[cols.country])}
 			}
 			current.rows = append(current.rows, row)
 		}
@@ -120,20 +144,29 @@ func readInvoices(r io.Reader, file string) iter.Seq2[invoice, error] {
 	}
 }
 
-// csvError puts an error of encoding/csv into the form of the others.
-func csvError(file string, err error) error {
+// csvError puts an error of encoding/csv into the form of the others. It has not seen the lines above the rows.
+func csvError(file string, above int, err error) error {
 	var parse *csv.ParseError
 	if errors.As(err, &parse) {
-		return fmt.Errorf("%s:%d: %w", file, parse.Line, parse.Err)
+		return fmt.Errorf("%s:%d: %w", file, above+parse.Line, parse.Err)
 	}
 	return fmt.Errorf("%s: %w", file, err)
 }
 
-func parseRow(record []string) (number string, r row, err error) {
-	if len(record) != len(onlineRetailHeader) {
-		return "", row{}, fmt.Errorf("%d columns, want %d", len(record), len(onlineRetailHeader))
+var (
+	adjustment   = regexp.MustCompile(`^A\d+$`)                  // an invoice, with the StockCode B: bad debt
+	rounded      = regexp.MustCompile(`^\d([.,]\d+)?E\+\d+$`)    // what a spreadsheet leaves of a long code
+	zeroDecimals = regexp.MustCompile(`[.,]00?$`)                // three might be thousands
+	ambiguous    = regexp.MustCompile(`^[1-9]\d{0,2}[.,]\d{3}$`) // decimals, or thousands
+	belowPenny   = regexp.MustCompile(`^0\.00+[1-9]\d*$`)
+)
+
+// parseRow reads a row, and the number of its invoice. The error may be a [skip].
+func (c columns) parseRow(record []string) (number string, r row, err error) {
+	if len(record) != c.count {
+		return "", row{}, fmt.Errorf("%d columns, want %d as in the header", len(record), c.count)
 	}
-	number, r.sku, r.title = record[0], record[1], record[2]
+	number, r.sku, r.title = trim(record[c.number]), trim(record[c.sku]), record[c.title]
 	switch {
 	case number == "":
 		return "", row{}, errors.New("InvoiceNo is empty")
@@ -142,21 +175,55 @@ func parseRow(record []string) (number string, r row, err error) {
 	case len(r.sku) > maxSKU:
 		return "", row{}, fmt.Errorf("StockCode has %d bytes, at most %d are allowed", len(r.sku), maxSKU)
 	case !utf8.ValidString(number) || !utf8.ValidString(r.sku) || !utf8.ValidString(r.title):
-		return "", row{}, errors.New("not UTF-8") // JSON would replace it, and the title not compare equal
+		return "", row{}, errors.New("not UTF-8, as the rest of the file is") // JSON would replace it, and the title not compare equal
+	case rounded.MatchString(number) || rounded.MatchString(r.sku):
+		return "", row{}, fmt.Errorf("a spreadsheet has rounded InvoiceNo %q or StockCode %q: export the column as text", number, r.sku)
+	case r.sku == "B" && adjustment.MatchString(number):
+		return "", row{}, skipAdjustment
 	}
-	r.quantity, err = strconv.ParseInt(record[3], 10, 64)
-	switch {
-	case err != nil:
-		return "", row{}, fmt.Errorf("quantity %q is not a whole number", record[3])
-	case r.quantity == 0:
-		return "", row{}, errors.New("quantity is 0")
-	case r.quantity < -maxQuantity || r.quantity > maxQuantity:
-		return "", row{}, fmt.Errorf("quantity %d is beyond ±%d", r.quantity, maxQuantity)
+	if r.quantity, err = parseQuantity(record[c.quantity]); err != nil {
+		return "", row{}, err
 	}
-	if r.price, err = parsePence(record[5]); err != nil {
-		return "", row{}, fmt.Errorf("unit price %w", err)
+	if r.price, err = c.parsePrice(record[c.price]); err != nil {
+		return "", row{}, err
 	}
 	return number, r, nil
+}
+
+func parseQuantity(cell string) (int64, error) {
+	quantity, err := strconv.ParseInt(zeroDecimals.ReplaceAllString(trim(cell), ""), 10, 64)
+	switch {
+	case err != nil:
+		return 0, fmt.Errorf("quantity %q is not a whole number: write it as 1200 or -3", cell)
+	case quantity == 0:
+		return 0, skipNoQuantity
+	case quantity < -maxQuantity || quantity > maxQuantity:
+		return 0, skipLargeQuantity
+	}
+	return quantity, nil
+}
+
+// parsePrice reads pounds with a decimal point or comma, and returns pence. Only where commas separate the columns is
+// a point sure to be the decimal sign.
+func (c columns) parsePrice(cell string) (int64, error) {
+	text, negative := strings.CutPrefix(trim(cell), "-")
+	text = trim(strings.Trim(text, "£"))
+	if ambiguous.MatchString(text) && (c.separator != ',' || strings.Contains(text, ",")) {
+		return 0, fmt.Errorf("unit price %q may have three decimals, or thousands: write it as 1.25 or 1250.00", cell)
+	}
+	if !strings.Contains(text, ".") && strings.Count(text, ",") == 1 {
+		text = strings.Replace(text, ",", ".", 1)
+	}
+	pence, err := parsePence(text)
+	switch {
+	case belowPenny.MatchString(text):
+		return 0, skipTinyPrice
+	case err != nil:
+		return 0, fmt.Errorf("unit price %w: write pounds as 1250.00", err)
+	case negative && pence > 0:
+		return 0, skipNegativePrice
+	}
+	return pence, nil
 }
 
 // parsePence reads an amount in pounds, as in "2.5" or "607.49", without going through a float.

@@ -21,7 +21,7 @@ func TestReadInvoices(t *testing.T) {
 		{"day.csv", "C3", "Malta", []row{{6, "D", "Discount", -1, 2750}}},
 	}
 	var got []invoice
-	for inv, err := range readInvoices(strings.NewReader(content), "day.csv") {
+	for inv, err := range readInvoices(strings.NewReader(content), "day.csv", skips{}) {
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -32,10 +32,54 @@ func TestReadInvoices(t *testing.T) {
 	}
 }
 
+func TestInvoicesAsSaved(t *testing.T) {
+	clean := header + "1,A,CAFÉ £,6,,2.55,,Malta\n"
+	for name, content := range map[string]string{
+		"mark and CR LF":       "\ufeff" + strings.ReplaceAll(clean, "\n", "\r\n"),
+		"Windows-1252":         strings.NewReplacer("É", "\xc9", "£", "\xa3").Replace(clean),
+		"semicolons":           "sep=;\n" + strings.NewReplacer(",", ";", ".", ",").Replace(clean),
+		"tabs":                 strings.ReplaceAll(clean, ",", "\t"),
+		"title and blank rows": "Sales of \"May\n\n" + clean + ",,,,,,,\n \n",
+		"spaces and spellings": header + " 1,A\u200b,CAFÉ £, 6.0,,£2.55\u00a0,,Malta \n",
+		"other headings":       "country,PRICE,Note,quantity,Description,Stock Code,invoice_no\nMalta,2.55,x,6,CAFÉ £,A,1",
+	} {
+		line := 1 + strings.Count(content[:strings.Index(content, "CAF")], "\n")
+		want := []invoice{{"day.csv", "1", "Malta", []row{{line, "A", "CAFÉ £", 6, 255}}}}
+		var got []invoice
+		for inv, err := range openInvoices(writeFile(t, content), skips{}) {
+			if err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
+			got = append(got, inv)
+		}
+		if !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got %v, want %v", name, got, want)
+		}
+	}
+}
+
+func TestReplaySkipsWhatNoCartHolds(t *testing.T) {
+	_, url := startFake(t)
+	code, rep, printed := replayFile(t.Context(), t, header+`1,A,TEE,9999,,1,,
+A2,B,Adjust bad debt,1,,700.06,,
+A3,B,Adjust bad debt,1,,-700.06,,
+1,A,TEE,-1,,1,,
+1,A,TEE,0,,1,,
+1,A,TEE,1,,-1,,
+1,P,PADS,1,,0.001,,
+4,A,TEE,10000,,1,,
+C5,A,TEE,-10000,,1,,
+`, "--target", url)
+	want := skips{"adjustment": 2, "no units": 1, "negative price": 1, "price below a penny": 1, "too many units": 2}
+	if code != exitOK || rep.Carts != 1 || rep.Operations != 2 || !reflect.DeepEqual(rep.RowsSkipped, want) || !strings.Contains(printed, "rows skipped") {
+		t.Errorf("exit code %d, skipped %v: %s", code, rep.RowsSkipped, printed)
+	}
+}
+
 func TestReadInvoicesStopsWhenAsked(t *testing.T) {
 	content := header + "1,A,,1,,1,,\n" + "2,A,,1,,1,,\n" + "3,A,,1,,1,,\n"
 	n := 0
-	for _, err := range readInvoices(strings.NewReader(content), "day.csv") {
+	for _, err := range readInvoices(strings.NewReader(content), "day.csv", skips{}) {
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -59,20 +103,25 @@ func TestReadInvoicesErrors(t *testing.T) {
 		{"no invoice number", header + ",A,TEE,1,,1,,\n", "day.csv:2: InvoiceNo is empty"},
 		{"no SKU", header + "1,,TEE,1,,1,,\n", "day.csv:2: StockCode is empty"},
 		{"long SKU", header + "1," + strings.Repeat("A", 129) + ",TEE,1,,1,,\n", "day.csv:2: StockCode has 129 bytes"},
-		{"not UTF-8", header + "1,A,TEE \xa3,1,,1,,\n", "day.csv:2: not UTF-8"},
+		{"not UTF-8", header + "1,A,THÉ \xa3,1,,1,,\n", "day.csv:2: not UTF-8"},
 		{"no quantity", header + "1,A,TEE,,,1,,\n", `day.csv:2: quantity "" is not a whole number`},
 		{"quantity", header + "1,A,TEE,1.5,,1,,\n", `day.csv:2: quantity "1.5" is not a whole number`},
-		{"quantity 0", header + "1,A,TEE,1,,1,,\n1,A,TEE,0,,1,,\n", "day.csv:3: quantity is 0"},
-		{"large quantity", header + "1,A,TEE,10000,,1,,\n", "day.csv:2: quantity 10000 is beyond"},
-		{"large return", header + "1,A,TEE,-80995,,1,,\n", "day.csv:2: quantity -80995 is beyond"},
-		{"price", header + "1,A,TEE,1,,-11062.06,,\n", `day.csv:2: unit price "-11062.06" is not an amount`},
+		{"thousands of units", header + "1,A,TEE,1.000,,1,,\n", `day.csv:2: quantity "1.000" is not`},
+		{"price", header + "1,A,TEE,1,,-x,,\n", `day.csv:2: unit price "x" is not an amount`},
+		{"ambiguous comma", header + "1,A,TEE,1,,\"1,250\",,\n", `day.csv:2: unit price "1,250" may have`},
+		{"ambiguous point", strings.ReplaceAll(header+"1,A,TEE,1,,1.250,,\n", ",", ";"), `day.csv:2: unit price "1.250" may have`},
+		{"rounded", header + "1,4.00638E+12,TEE,1,,1,,\n", "day.csv:2: a spreadsheet has rounded"},
+		{"below a title", "Sales\n\n" + header + "1,A\n", "day.csv:4: 2 columns"},
+		{"column twice", "Sales\nPrice," + header, "day.csv:2: the header is not that of online-retail: it has UnitPrice twice"},
+		{"workbook", "PK\x03\x04\x14", "day.csv:1: this is a workbook"},
+		{"CR", strings.ReplaceAll(oneInvoice, "\n", "\r"), "day.csv:1: lines end with CR alone"},
 		{"invoice apart", header + "1,A,,1,,1,,\n2,A,,1,,1,,\n1,B,,1,,1,,\n", "day.csv:4: invoice 1 was followed"},
 		{"quotes", header + "1,A,\"TEE\"X,1,,1,,\n", "day.csv:2: "},
 		{"open quote", header + "1,A,\"TEE,1,,1,,\n", "day.csv:"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			var last error
-			for _, err := range readInvoices(strings.NewReader(tt.content), "day.csv") {
+			for _, err := range readInvoices(strings.NewReader(tt.content), "day.csv", skips{}) {
 				if last != nil {
 					t.Error("something came after the error")
 				}
@@ -113,7 +162,7 @@ func FuzzReadInvoices(f *testing.F) {
 		seen := map[string]bool{}
 		line := 1
 		ended := false
-		for inv, err := range readInvoices(strings.NewReader(content), "f") {
+		for inv, err := range readInvoices(strings.NewReader(content), "f", skips{}) {
 			if ended {
 				t.Fatal("something came after the error")
 			}

@@ -48,6 +48,10 @@ cart in GBP; its rows are sent in order: a positive quantity as an add with pric
 one as a decrement. A server that was started without --dev takes prices from back ends alone: give an API key
 of scope storefront, as -H 'Authorization: Bearer KEY'.
 
+Files may be UTF-8, UTF-16 or Windows-1252, with commas, semicolons or tabs, and a decimal point or comma.
+Rows that no cart can hold are skipped and counted: adjustments of bad debt, negative prices, prices below
+a penny, and quantities of 0 or beyond 9,999 either way.
+
 Where targets are given with their regions, as eu=http://…, each country's invoices enter at one of
 these: the countries are dealt out to the regions in the order in which both appear. Every cart is read
 back from all targets of all regions. Those of the region that it entered at must show it at once, the
@@ -182,6 +186,7 @@ type replay struct {
 // size is what the files hold.
 type size struct {
 	carts, operations int
+	skipped           skips
 	countries         []string // each once, in the order in which they appear
 }
 
@@ -214,9 +219,9 @@ func (m mismatch) String() string {
 // measure reads the files without sending anything, so that a bad row in the last one does not leave
 // half a replay behind.
 func measure(ctx context.Context, files []string) (size, error) {
-	var s size
+	s := size{skipped: skips{}}
 	for _, path := range files {
-		for inv, err := range openInvoices(path) {
+		for inv, err := range openInvoices(path, s.skipped) {
 			if err != nil {
 				return s, err
 			}
@@ -304,7 +309,7 @@ func (r *replay) verify(ctx context.Context, e engine, workers int) (latency, er
 func (r *replay) all() iter.Seq2[invoice, error] {
 	return func(yield func(invoice, error) bool) {
 		for _, path := range r.files {
-			for inv, err := range openInvoices(path) {
+			for inv, err := range openInvoices(path, skips{}) { // measure has counted them
 				if !yield(inv, err) {
 					return
 				}

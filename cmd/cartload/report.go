@@ -24,9 +24,10 @@ type report struct {
 	Carts          int64            `json:"carts"` // replayed to the last row
 	CartsInFiles   int              `json:"carts_in_files"`
 	CartsGivenUp   int64            `json:"carts_given_up"`
-	Lines          int              `json:"lines"`      // that these carts must show
-	Operations     int64            `json:"operations"` // acknowledged adds and decrements
-	RowsInFiles    int              `json:"rows_in_files"`
+	Lines          int              `json:"lines"`         // that these carts must show
+	Operations     int64            `json:"operations"`    // acknowledged adds and decrements
+	RowsInFiles    int              `json:"rows_in_files"` // without those skipped
+	RowsSkipped    skips            `json:"rows_skipped,omitempty"`
 	Retries        map[string]int64 `json:"retries"`  // by reason
 	Refusals       map[string]int64 `json:"refusals"` // by problem
 	Unacknowledged int64            `json:"unacknowledged"`
@@ -61,6 +62,7 @@ func (r *replay) report() *report {
 		CartsGivenUp:   r.givenUp.Load(),
 		Operations:     s.operations.Load(),
 		RowsInFiles:    r.size.operations,
+		RowsSkipped:    r.size.skipped,
 		Retries:        s.retries,
 		Refusals:       s.refusals,
 		Unacknowledged: s.unacknowledged.Load(),
@@ -144,6 +146,9 @@ func (rep *report) print(w io.Writer) error {
 	line("carts", of(rep.Carts, rep.CartsInFiles), givenUp(rep.CartsGivenUp))
 	line("lines", thousands(int64(rep.Lines)), "")
 	line("operations", of(rep.Operations, rep.RowsInFiles), "")
+	if len(rep.RowsSkipped) > 0 {
+		line("rows skipped", thousands(sum(rep.RowsSkipped)), breakdown(rep.RowsSkipped))
+	}
 	line("retries", thousands(sum(rep.Retries)), breakdown(rep.Retries))
 	line("replayed answers", thousands(rep.Replayed), "")
 	line("abandoned carts", thousands(rep.Abandoned), "at most")
