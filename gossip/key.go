@@ -24,9 +24,10 @@ func GenerateKey() (k Key) {
 	return k
 }
 
-// ParseKey is the inverse of Text. White space around the text does no harm.
+// ParseKey is the inverse of Text. White space around the text does no harm, nor does the byte order mark of a file
+// that it was taken from.
 func ParseKey(text string) (k Key, err error) {
-	text = strings.TrimSpace(text)
+	text = strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
 	if text == "" {
 		return Key{}, fmt.Errorf("%w: it is empty", ErrKey)
 	}

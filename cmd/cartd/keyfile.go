@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -54,36 +53,13 @@ func fingerprints(prints []gossip.Fingerprint) []string {
 	return texts
 }
 
-// readText reads a file that may have keys in it, and so many bytes at most.
-func readText(name string, limit int64) (string, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close() //nolint:errcheck // it was only read
-	text, err := readAtMost(f, limit)
-	if errors.Is(err, errLong) {
-		err = fmt.Errorf("%s: %w", name, err)
-	}
-	return text, err
-}
-
-var errLong = errors.New("not a file of keys")
-
-func readAtMost(r io.Reader, limit int64) (string, error) {
-	b, err := io.ReadAll(io.LimitReader(r, limit+1))
-	if err == nil && int64(len(b)) > limit {
-		err = fmt.Errorf("%w: it has more than %d bytes", errLong, limit)
-	}
-	return string(b), err
-}
-
 // othersMayRead reports whether users who are neither the owner of a file nor in its group may read it.
 func othersMayRead(info fs.FileInfo) bool {
 	return info.Mode().IsRegular() && info.Mode().Perm()&0o004 != 0
 }
 
-// keyFile is a file of keys that is edited. Its comments stay.
+// keyFile is a file of keys that is edited. Its comments stay, and it becomes UTF-8 without a mark, which every
+// release reads.
 type keyFile struct {
 	path  string // of the file itself, where the name was that of a symbolic link
 	info  fs.FileInfo
@@ -144,13 +120,21 @@ func (f *keyFile) line(fingerprint gossip.Fingerprint) (int, error) {
 	panic("a key that is in no line")
 }
 
+// lineEnd returns what the lines of the file end with.
+func (f *keyFile) lineEnd() string {
+	if strings.HasSuffix(f.lines[0], "\r\n") {
+		return "\r\n"
+	}
+	return "\n"
+}
+
 // add appends a key.
 func (f *keyFile) add(key gossip.Key) error {
 	lines := slices.Clone(f.lines)
 	if last := len(lines) - 1; !strings.HasSuffix(lines[last], "\n") {
-		lines[last] += "\n"
+		lines[last] += f.lineEnd()
 	}
-	return f.set(append(lines, key.Text()+"\n"))
+	return f.set(append(lines, key.Text()+f.lineEnd()))
 }
 
 // use moves a key before the others.
@@ -162,7 +146,7 @@ func (f *keyFile) use(fingerprint gossip.Fingerprint) error {
 	lines := slices.Clone(f.lines)
 	moved := lines[from]
 	if !strings.HasSuffix(moved, "\n") {
-		moved += "\n"
+		moved += f.lineEnd()
 	}
 	to := slices.IndexFunc(lines, gossip.IsKeyLine)
 	return f.set(slices.Insert(slices.Delete(lines, from, from+1), to, moved))

@@ -112,7 +112,7 @@ func readKey(name string, stdin io.Reader) (gossip.Key, error) {
 	text, err := "", error(nil)
 	if name == "-" {
 		name = "standard input"
-		text, err = readAtMost(stdin, maxKeyFile)
+		text, err = keyText(stdin, maxKeyFile)
 	} else {
 		text, err = readText(name, maxKeyFile)
 	}

@@ -155,6 +155,7 @@ func startNode(ctx context.Context, c config, log *slog.Logger) (n *node, err er
 	o.Metrics = prometheus.WrapRegistererWithPrefix(httpMetrics, n.metrics)
 	if c.public.certificate != nil {
 		n.files[tlsCertFlag] = c.public.certificate.watch(log)
+		n.metrics.MustRegister(c.public.certificate)
 	}
 	n.serving.Store(true)
 	page := web.Handler(web.Options{Prices: c.dev}, api.New(o))
