@@ -17,6 +17,14 @@ type columns struct {
 
 	count     int
 	separator rune
+	spaced    bool // a space follows it, and is no part of a title
+}
+
+// reader returns what splits the lines of r.
+func (c columns) reader(r io.Reader) *csv.Reader {
+	in := csv.NewReader(r)
+	in.Comma, in.TrimLeadingSpace = c.separator, c.spaced
+	return in
 }
 
 // headerWithin is the lines among which the header is looked for: a title or "sep=;" may stand above it.
@@ -54,9 +62,8 @@ func readHeader(r *bufio.Reader) (columns, int, error) {
 
 // parseHeader finds the columns by their letters, in any case and order. Second names are those of "Online Retail II".
 func parseHeader(line string, separator rune) (c columns, faults []string) {
-	in := csv.NewReader(strings.NewReader(line))
-	in.Comma = separator
-	headings, _ := in.Read() // what is not CSV lacks the columns
+	c.separator, c.spaced = separator, separator != '\t' && strings.Contains(line, string(separator)+" ")
+	headings, _ := c.reader(strings.NewReader(line)).Read() // what is not CSV lacks the columns
 	find := func(names ...string) int {
 		named := func(heading string) bool {
 			words := strings.FieldsFunc(heading, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
@@ -70,11 +77,9 @@ func parseHeader(line string, separator rune) (c columns, faults []string) {
 		}
 		return i
 	}
-	c = columns{
-		number: find("InvoiceNo", "Invoice"), sku: find("StockCode"), title: find("Description"),
-		quantity: find("Quantity"), price: find("UnitPrice", "Price"), country: find("Country"),
-		count: len(headings), separator: separator,
-	}
+	c.number, c.sku, c.title = find("InvoiceNo", "Invoice"), find("StockCode"), find("Description")
+	c.quantity, c.price, c.country = find("Quantity"), find("UnitPrice", "Price"), find("Country")
+	c.count = len(headings)
 	return c, faults
 }
 

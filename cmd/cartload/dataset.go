@@ -94,8 +94,7 @@ func readInvoices(r io.Reader, file string, skipped skips) iter.Seq2[invoice, er
 			fail(above, err)
 			return
 		}
-		in := csv.NewReader(lines)
-		in.Comma = cols.separator
+		in := cols.reader(lines)
 		in.ReuseRecord = true
 		in.FieldsPerRecord = -1 // checked below, in words
 

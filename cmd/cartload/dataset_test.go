@@ -38,6 +38,7 @@ func TestInvoicesAsSaved(t *testing.T) {
 		"mark and CR LF":       "\ufeff" + strings.ReplaceAll(clean, "\n", "\r\n"),
 		"Windows-1252":         strings.NewReplacer("É", "\xc9", "£", "\xa3").Replace(clean),
 		"semicolons":           "sep=;\n" + strings.NewReplacer(",", ";", ".", ",").Replace(clean),
+		"spaces after commas":  strings.ReplaceAll(clean, ",", ", "),
 		"tabs":                 strings.ReplaceAll(clean, ",", "\t"),
 		"title and blank rows": "Sales of \"May\n\n" + clean + ",,,,,,,\n \n",
 		"spaces and spellings": header + " 1,A\u200b,CAFÉ £, 6.0,,£2.55\u00a0,,Malta \n",
