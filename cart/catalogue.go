@@ -1,16 +1,56 @@
 package cart
 
-import "cartd/crdt"
+import (
+	"math"
+	"strings"
+	"time"
+	"unicode"
+
+	"golang.org/x/text/unicode/norm"
+
+	"cartd/crdt"
+)
 
 // Catalogue is what a shop sells, and for how much. Once a [Service] has it, it does not change.
 type Catalogue struct {
-	offers map[string][]Details // by SKU, one for each currency
-	n      int
+	offers           offerTable
+	prices, products int
+}
+
+// Sale is a price that holds for a time, to the second.
+type Sale struct {
+	Amount      int64     // minor units
+	From, Until time.Time // Until is the first moment after it; zero: without that bound
+}
+
+// CanonicalSKU returns what all spellings of a SKU have in common: nothing blank or invisible around it, not the ="…" of
+// spreadsheets, and its accents composed (NFC). The case of letters counts.
+func CanonicalSKU(sku string) string {
+	unseen := func(r rune) bool { return unicode.IsSpace(r) || r > unicode.MaxASCII && unicode.Is(unicode.Cf, r) }
+	sku = strings.TrimFunc(sku, unseen)
+	if text, ok := strings.CutPrefix(sku, `="`); ok && strings.HasSuffix(text, `"`) {
+		sku = strings.TrimFunc(text[:len(text)-1], unseen)
+	}
+	return norm.NFC.String(sku)
+}
+
+// Decimals returns how many digits the minor unit of a currency has by ISO 4217, and whether carts can be in it.
+func Decimals(currency string) (digits int, ok bool) {
+	switch currency {
+	case "BIF", "CLP", "DJF", "GNF", "ISK", "JPY", "KMF", "KRW", "PYG", "RWF", "UGX", "VND", "VUV", "XAF", "XOF", "XPF":
+		return 0, true
+	case "BHD", "IQD", "JOD", "KWD", "LYD", "OMR", "TND":
+		return 3, true
+	}
+	return 2, checkCurrency("", currency) == nil
 }
 
 // Put enters what a product costs in a currency, and what it is called and looks like there, if d says so. It refuses
-// what no line could have, and a second price in one currency.
-func (c *Catalogue) Put(sku string, d Details) error {
+// what no line could have, and a second price in one currency for one spelling of a SKU.
+func (c *Catalogue) Put(sku string, d Details) error { return c.PutOnSale(sku, d, nil) }
+
+// PutOnSale is Put for a product that has another price during a sale, unless that is nil.
+func (c *Catalogue) PutOnSale(sku string, d Details, sale *Sale) error {
 	if err := checkText("/sku", "the SKU", sku, MaxSKU, true); err != nil {
 		return err
 	}
@@ -20,29 +60,64 @@ func (c *Catalogue) Put(sku string, d Details) error {
 	if err := d.check(); err != nil {
 		return err
 	}
-	if offer, _ := c.find(sku, d.UnitPrice.Currency); offer != nil {
+	prices := schedule{regular: d.UnitPrice.Amount}
+	if sale != nil {
+		if sale.Amount < 0 || sale.Amount > MaxPrice {
+			return invalid("/sale", "a price of %d is not between 0 and %d minor units", sale.Amount, int64(MaxPrice))
+		}
+		prices.sale, prices.from, prices.until = sale.Amount, sale.From.Unix(), math.MaxInt64
+		if !sale.Until.IsZero() {
+			prices.until = sale.Until.Unix()
+		}
+	}
+	o, known := c.offers.find(sku, d.UnitPrice.Currency)
+	if string(o.sku) == sku {
 		return invalid("/sku", "the SKU has a price in %s already", d.UnitPrice.Currency)
 	}
-	if c.offers == nil {
-		c.offers = make(map[string][]Details)
+	if !c.offers.add(sku, d, prices) {
+		return invalid("/sku", "the catalogue is full")
 	}
-	c.offers[sku] = append(c.offers[sku], d)
-	c.n++
+	c.prices++
+	if !known {
+		c.products++
+	}
 	return nil
 }
 
 // Len returns how many prices there are.
-func (c *Catalogue) Len() int { return c.n }
+func (c *Catalogue) Len() int { return c.prices }
 
-// find returns what there is to know of a product in a currency, or nil, and whether there is such a product at all.
-func (c *Catalogue) find(sku, currency string) (offer *Details, known bool) {
-	offers := c.offers[sku]
-	for i := range offers {
-		if offers[i].UnitPrice.Currency == currency {
-			return &offers[i], true
-		}
+// Products returns how many products there are, in whatever currencies.
+func (c *Catalogue) Products() int { return c.products }
+
+// Find returns what there is to know of a product in a currency at a time, or nil, and whether there is such a product at
+// all. SKUs are compared by [CanonicalSKU]; of several that match, the one that is spelt as sku goes first.
+func (c *Catalogue) Find(sku, currency string, at time.Time) (offer *Details, known bool) {
+	o, known := c.offers.find(sku, currency)
+	if o.sku == nil {
+		return nil, known
 	}
-	return nil, len(offers) > 0
+	// Copies, so that no cart keeps a page of a catalogue that has been replaced.
+	text := func(b []byte) *string {
+		if b == nil {
+			return nil
+		}
+		return new(string(b))
+	}
+	return &Details{UnitPrice: &Money{o.prices.at(at), currency}, Title: text(o.title), ImageURL: text(o.image)}, true
+}
+
+// schedule is what a product costs when.
+type schedule struct {
+	regular, sale int64
+	from, until   int64 // Unix time of the sale
+}
+
+func (s schedule) at(t time.Time) int64 {
+	if s.from <= t.Unix() && t.Unix() < s.until {
+		return s.sale
+	}
+	return s.regular
 }
 
 // offer completes what a command says of the product that it puts into the line of key: from the catalogue, where there
@@ -54,7 +129,7 @@ func (e *edit) offer(line LineRef, key string, d Details) (Details, error) {
 	}
 	sku, _ := splitKey(key)
 	currency := currencyOf(e.state)
-	offer, known := e.catalogue.find(sku, currency)
+	offer, known := e.catalogue.Find(sku, currency, e.now.Time)
 	pointer := "/sku"
 	if line.SKU == "" {
 		pointer = "/line_item_id"

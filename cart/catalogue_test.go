@@ -2,7 +2,10 @@ package cart
 
 import (
 	"fmt"
+	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 )
 
 // priced is what a product costs, and is called.
@@ -113,5 +116,66 @@ func TestCatalogueRefuses(t *testing.T) {
 	}
 	if e := refusalOf(t, c.Put("A", priced(2, "EUR", "")), Invalid); e.Pointer != "/sku" || c.Len() != 1 {
 		t.Errorf("%v at %q, %d prices", e, e.Pointer, c.Len())
+	}
+}
+
+// A request finds its product by any spelling of the SKU, and by its own one first.
+func TestCatalogueSpellings(t *testing.T) {
+	sold := catalogueOf(t, map[string][]Details{"NE\u0301\u00a0": {priced(1, "EUR", "")}, "B": {priced(2, "EUR", "")}, "B ": {priced(3, "EUR", "")}})
+	s := start(t, Options{Catalogue: func() *Catalogue { return sold }})
+	for sku, price := range map[string]int{"NÉ": 1, "\u200b NÉ": 1, "NE\u0301\u00a0": 1, `="NÉ"`: 1, "B": 2, "B ": 3} {
+		if got, want := offers(create(t, s, addN(sku, 1)).read()), fmt.Sprintf("%s=1 %d ;", sku, price); got != want {
+			t.Errorf("%q, not %q", got, want)
+		}
+	}
+	for _, other := range []string{"né", "NE", "N É"} {
+		if _, known := sold.Find(other, "EUR", time.Time{}); known {
+			t.Errorf("%q is sold", other)
+		}
+	}
+	if sold.Products() != 2 || sold.Len() != 3 {
+		t.Errorf("%d products, %d prices", sold.Products(), sold.Len())
+	}
+}
+
+// A sale is judged at each add.
+func TestCatalogueSale(t *testing.T) {
+	began, sold := time.Now(), new(Catalogue)
+	if err := sold.PutOnSale("A", priced(100, "EUR", "a"), &Sale{80, began.Add(time.Second), began.Add(3 * time.Second)}); err != nil {
+		t.Fatal(err)
+	}
+	var passed atomic.Int64
+	now := func() time.Time { return began.Add(time.Duration(passed.Load()) * time.Second) }
+	c := create(t, start(t, Options{Now: now, Catalogue: func() *Catalogue { return sold }}))
+	for _, want := range []string{"A=1 100 a;", "A=2 80 a;", "A=3 80 a;", "A=4 100 a;"} {
+		if c.do(addN("A", 1)); offers(c.read()) != want {
+			t.Errorf("the cart shows %s, not %s", offers(c.read()), want)
+		}
+		passed.Add(1)
+	}
+}
+
+// Offers of all sizes are found in whatever page, also those whose SKUs have one hash.
+func TestCataloguePages(t *testing.T) {
+	var skus []string
+	for i, byHash := 0, map[uint32]string{}; skus == nil; i++ {
+		sku := fmt.Sprint("S", i)
+		if other, taken := byHash[hashSKU(sku)]; taken {
+			skus = []string{sku, other}
+		}
+		byHash[hashSKU(sku)] = sku
+	}
+	for len(skus) <= MaxTitle {
+		skus = append(skus, fmt.Sprint(len(skus)))
+	}
+	products := make(map[string][]Details)
+	for i, sku := range skus {
+		products[sku] = []Details{priced(int64(i), "EUR", strings.Repeat("x", i))}
+	}
+	sold := catalogueOf(t, products)
+	for i, sku := range skus {
+		if d, _ := sold.Find(sku+" ", "EUR", time.Time{}); d == nil || d.UnitPrice.Amount != int64(i) || len(*d.Title) != i || d.ImageURL != nil {
+			t.Errorf("%s: %+v", sku, d)
+		}
 	}
 }
