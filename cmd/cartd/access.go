@@ -11,20 +11,17 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartd/api"
-	"cartd/cart"
 )
 
 // accessConfig is who may do what, and for what price.
 type accessConfig struct {
 	keysFile  string
 	keys      *api.Keys // nil: nobody has one
-	catalogue catalogueFile
-	sold      *cart.Catalogue // nil: there is no catalogue
+	catalogue catalogueConfig
 }
 
 const (
 	apiKeysFlag = "api-keys-file"
-	catalogFlag = "catalog"
 
 	// maxAPIKeysFile is the bytes of a file of API keys at most.
 	maxAPIKeysFile = 256 << 10
@@ -32,22 +29,17 @@ const (
 
 func (c *accessConfig) flags(f *pflag.FlagSet) {
 	f.StringVar(&c.keysFile, apiKeysFlag, "", "file with the API keys that are good, as the lines that cartd apikey prints; read again when it changes")
-	f.StringVar(&c.catalogue.name, catalogFlag, "", "CSV file of what the shop sells: "+strings.Join(catalogueHeader, ",")+"; read again when it changes")
+	c.catalogue.flags(f)
 }
 
-// check reads the files.
+// check reads the keys. The catalogue is read by the node: settings are kept for good, and it is not to be.
 func (c *accessConfig) check() (err error) {
 	if c.keysFile != "" {
 		if c.keys, err = readAPIKeys(c.keysFile); err != nil {
 			return fmt.Errorf("--%s: %w; \"cartd apikey\" makes a key", apiKeysFlag, err)
 		}
 	}
-	if c.catalogue.name != "" {
-		if c.sold, err = c.catalogue.read(); err != nil {
-			return fmt.Errorf("--%s: %w", catalogFlag, err)
-		}
-	}
-	return nil
+	return c.catalogue.check()
 }
 
 func readAPIKeys(name string) (*api.Keys, error) {
@@ -62,16 +54,12 @@ func readAPIKeys(name string) (*api.Keys, error) {
 	return keys, nil
 }
 
-// watchAccess has the node follow the files of API keys and of what is sold, where there are any.
+// watchAccess has the node follow the file of API keys, where there is one.
 func (n *node) watchAccess() {
 	c := &n.config.access
 	n.apiKeys.Store(c.keys)
-	n.catalogue.Store(c.sold)
 	if c.keys != nil {
 		n.files[apiKeysFlag] = newAPIKeysWatch(c.keysFile, &n.apiKeys, n.log)
-	}
-	if c.sold != nil {
-		n.files[catalogFlag] = newCatalogueWatch(&c.catalogue, &n.catalogue, n.log)
 	}
 }
 
@@ -84,18 +72,6 @@ func newAPIKeysWatch(file string, keys *atomic.Pointer[api.Keys], log *slog.Logg
 		}
 		keys.Store(fresh)
 		return fresh.Names(), nil
-	}}
-}
-
-// newCatalogueWatch keeps what is sold what a file says.
-func newCatalogueWatch(file *catalogueFile, sold *atomic.Pointer[cart.Catalogue], log *slog.Logger) *fileWatch {
-	return &fileWatch{file: file.name, log: log, load: func() (any, error) {
-		fresh, err := file.read()
-		if err != nil || fresh == nil {
-			return nil, err
-		}
-		sold.Store(fresh)
-		return fmt.Sprint(fresh.Len(), " prices"), nil
 	}}
 }
 

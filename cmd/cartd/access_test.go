@@ -5,16 +5,11 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"cartd/api"
-	"cartd/cart"
 )
 
 // apikey runs cartd apikey.
@@ -86,94 +81,6 @@ func TestAPIKeysWatch(t *testing.T) {
 	if strings.Contains(logged.String(), second) {
 		t.Errorf("a key is in the log:\n%s", logged)
 	}
-}
-
-func TestReadCatalogue(t *testing.T) {
-	const header = "sku,title,price,currency,image_url\n"
-	c, err := readCatalogue(strings.NewReader("\ufeff" + header +
-		"TEE,\"Tee, red\",2500,EUR,https://shop.example/tee.png\r\nTEE,,2700,USD,\n\nMUG,Mug,0,EUR,\n"))
-	if err != nil || c.Len() != 3 {
-		t.Fatalf("%v, %v", c, err)
-	}
-	for text, says := range map[string]string{
-		"":                                      "line 1: the header has to be sku,title,price,currency,image_url",
-		"sku,title,price,currency,image\n":      "line 1: the header has to be",
-		"sku;title;price;currency;image_url\n":  "line 1: the header has to be",
-		header + "A,a,1,EUR\n":                  "line 2, column 1: wrong number of fields",
-		header + "A,a\"b,1,EUR,\n":              "line 2, column 4: bare \" in non-quoted-field",
-		header + "A,a,1,EUR,\nB,b,1.50,EUR,\n":  `line 3, column 5 (price): "1.50" is not a whole number of minor units`,
-		header + "A,a,-1,EUR,\n":                "line 2, column 5 (price): a price of -1",
-		header + "A,a,1,Euro,\n":                "line 2, column 7 (currency): \"Euro\" is not a currency code",
-		header + "\"A\nB\",a,1,EUR,\n":          "line 2, column 1 (sku): the SKU has the control character U+000A",
-		header + " ,a,1,EUR,\n":                 "line 2, column 1 (sku): the SKU must not be blank",
-		header + "A,a,1,EUR,tee.png\n":          "line 2, column 11 (image_url): this is not an http or https URL",
-		header + "A,\u202ea,1,EUR,\n":           "line 2, column 3 (title): the title has the control character",
-		header + "A,a,1,EUR,\nA,b,2,EUR,\n":     "line 3, column 1 (sku): the SKU has a price in EUR already",
-		header + strings.Repeat("x", 200) + ",": "line 2, column 1: wrong number of fields",
-	} {
-		if _, err := readCatalogue(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), says) {
-			t.Errorf("%q: %v", text, err)
-		}
-	}
-	var many strings.Builder
-	many.WriteString(header)
-	for i := range maxOffers + 1 {
-		fmt.Fprintf(&many, "%d,,1,EUR,\n", i)
-	}
-	if _, err := readCatalogue(strings.NewReader(many.String())); err == nil || !strings.Contains(err.Error(), "more than 500000 prices") {
-		t.Error(err)
-	}
-}
-
-func FuzzReadCatalogue(f *testing.F) {
-	f.Add("sku,title,price,currency,image_url\nTEE,\"Tee, red\",2500,EUR,https://shop.example/tee.png\n")
-	f.Fuzz(func(t *testing.T, text string) {
-		if c, err := readCatalogue(strings.NewReader(text)); (c == nil) == (err == nil) {
-			t.Errorf("%v, %v", c, err)
-		}
-	})
-}
-
-// TestCatalogueFile: a catalogue is read when it has changed, but not while somebody writes it.
-func TestCatalogueFile(t *testing.T) {
-	const header = "sku,title,price,currency,image_url\n"
-	path := filepath.Join(t.TempDir(), "catalogue.csv")
-	write := func(content string, age time.Duration) {
-		t.Helper()
-		replaceFile(t, path, content)
-		at := time.Now().Add(-age)
-		if err := os.Chtimes(path, at, at); err != nil {
-			t.Fatal(err)
-		}
-	}
-	synctest.Test(t, func(t *testing.T) { // so that no time passes
-		var sold atomic.Pointer[cart.Catalogue]
-		file := &catalogueFile{name: path}
-		w := newCatalogueWatch(file, &sold, slog.New(slog.DiscardHandler))
-		for _, step := range []struct {
-			content string
-			age     time.Duration
-			prices  int
-			says    string
-		}{
-			{header + "A,,1,EUR,\n", 0, 1, ""},                    // the first time at once
-			{header + "A,,1,EUR,\nB,,1,EUR,\n", 0, 1, ""},         // it is being written
-			{header + "A,,1,EUR,\nB,,1,EUR,\n", time.Hour, 2, ""}, // it is whole
-			{header + "A,,1,EUR,\nB,,1,", time.Hour, 2, "line 3"},
-			{header + "A,,1,EUR,\n", -time.Hour, 1, ""}, // by the clock of another machine
-		} {
-			write(step.content, step.age)
-			for range 2 {
-				w.reload()
-				if z := w.read(); sold.Load().Len() != step.prices || !strings.Contains(z.LastError, step.says) || (z.LastError == "") != (step.says == "") {
-					t.Errorf("%q: %d prices, %+v", step.content, sold.Load().Len(), z)
-				}
-			}
-		}
-		if z := w.read(); z.Changes != 3 || z.Failures != 1 {
-			t.Errorf("%+v", z)
-		}
-	})
 }
 
 // TestAccess: a node sells what is in its catalogue, and knows its back ends by their keys until they are revoked.

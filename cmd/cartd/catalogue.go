@@ -1,128 +1,161 @@
 package main
 
 import (
-	"encoding/csv"
+	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
+	"log/slog"
 	"os"
-	"slices"
-	"strconv"
+	"runtime/debug"
 	"strings"
+	"sync/atomic"
 	"time"
 
+	"github.com/spf13/pflag"
+
 	"cartd/cart"
+	"cartd/internal/products"
 )
 
-// catalogueHeader names the columns of a catalogue.
-var catalogueHeader = []string{"sku", "title", "price", "currency", "image_url"}
-
-// columnOf tells which column a part of an offer is from, by its JSON pointer in the API.
-var columnOf = map[string]int{"/sku": 0, "/title": 1, "/unit_price/amount": 2, "/unit_price/currency": 3, "/image_url": 4}
-
-// Bounds of a catalogue. While it is read, the one before it is still in memory.
 const (
-	maxCatalogue = 64 << 20 // bytes
-	maxOffers    = 500_000
+	productsFlag = "products"
+	catalogFlag  = "catalog"
+	currencyFlag = "products-currency"
+	shrinkFlag   = "products-shrink-ok"
+
 	// settled is for how long a file has to be left alone before it is read again: what is being written is not whole.
 	settled = time.Second
+	// catalogueEvery is how often the file is looked at: more often than others, since reading it takes time, too.
+	catalogueEvery = filesEvery / 5
+	// largeCatalogue is the bytes of a file from which on it is worth a collection to give back what reading it took.
+	largeCatalogue = 1 << 20
 )
+
+// catalogueConfig is where a node finds what the shop sells.
+type catalogueConfig struct {
+	products, catalog string // files, of which one at most is given
+	currency          string
+	shrinkOK          bool
+}
+
+func (c *catalogueConfig) flags(f *pflag.FlagSet) {
+	f.StringVar(&c.products, productsFlag, "", "file of what the shop sells, as its shop system or a spreadsheet exports it, with prices such as 38.00; read again when it changes")
+	f.StringVar(&c.catalog, catalogFlag, "", "like --"+productsFlag+", with prices in minor units: sku,title,price,currency,image_url")
+	f.BoolVar(&c.shrinkOK, shrinkFlag, false, "take a changed file of --"+productsFlag+" that has less than half of the products")
+	c.currencyFlag(f)
+}
+
+func (c *catalogueConfig) currencyFlag(f *pflag.FlagSet) {
+	f.StringVar(&c.currency, currencyFlag, "", "currency of the prices for which the file of products names none, as EUR")
+}
+
+func (c *catalogueConfig) check() error {
+	c.currency = strings.ToUpper(strings.TrimSpace(c.currency))
+	switch _, known := cart.Decimals(c.currency); {
+	case c.products != "" && c.catalog != "":
+		return fmt.Errorf("--%s and --%s both say what is sold: give one of them", productsFlag, catalogFlag)
+	case c.currency != "" && !known:
+		return fmt.Errorf("--%s is %q, not a currency code of ISO 4217 such as EUR", currencyFlag, c.currency)
+	case c.file() == "" && (c.currency != "" || c.shrinkOK):
+		return fmt.Errorf("--%s and --%s need --%s", currencyFlag, shrinkFlag, productsFlag)
+	}
+	return nil
+}
+
+func (c *catalogueConfig) file() string { return cmp.Or(c.products, c.catalog) }
+
+// flag returns the one that names the file.
+func (c *catalogueConfig) flag() string {
+	if c.catalog != "" {
+		return catalogFlag
+	}
+	return productsFlag
+}
+
+func (c *catalogueConfig) read() (*products.Report, error) {
+	return products.ReadFile(c.file(), products.Options{MinorUnits: c.catalog != "", Currency: c.currency, Now: time.Now()})
+}
+
+// watchCatalogue reads what is sold and has the node follow its file, where there is one.
+func (n *node) watchCatalogue() error {
+	c := n.config.access.catalogue
+	if c.file() == "" {
+		return nil
+	}
+	w, err := newCatalogueWatch(c, &n.catalogue, n.log)
+	if err != nil {
+		return usageError{fmt.Errorf("--%s: %w", c.flag(), err)}
+	}
+	n.files[c.flag()] = w
+	return nil
+}
+
+// newCatalogueWatch makes what is sold what a file says, and keeps it so.
+func newCatalogueWatch(c catalogueConfig, sold *atomic.Pointer[cart.Catalogue], log *slog.Logger) (*fileWatch, error) {
+	f := &catalogueFile{catalogueConfig: c, sold: sold, log: log}
+	if _, err := f.load(); err != nil {
+		return nil, err
+	}
+	return &fileWatch{file: c.file(), every: catalogueEvery, log: log, load: f.load}, nil
+}
 
 // catalogueFile is a file of what a shop sells. It may be large, so it is read again only when it has changed.
 type catalogueFile struct {
-	name string
+	catalogueConfig
+	sold *atomic.Pointer[cart.Catalogue]
+	log  *slog.Logger
+
 	info fs.FileInfo // when it was last read, or nil
 	err  error       // what was wrong with it then
 }
 
-// read returns what the file has, or nil where that is still what it was.
-func (f *catalogueFile) read() (*cart.Catalogue, error) {
-	info, err := os.Stat(f.name)
+// load is that of a fileWatch.
+func (f *catalogueFile) load() (news any, err error) {
+	info, err := os.Stat(f.file())
 	if err != nil {
 		return nil, err
 	}
-	if f.info != nil {
-		same := os.SameFile(info, f.info) && info.Size() == f.info.Size() && info.ModTime().Equal(f.info.ModTime())
-		age := time.Since(info.ModTime())
-		if same || age >= 0 && age < settled {
-			return nil, f.err
-		}
+	again := f.info != nil
+	if age := time.Since(info.ModTime()); again && (sameVersion(info, f.info) || age >= 0 && age < settled) {
+		return nil, f.err
 	}
-	f.info = info
-	var c *cart.Catalogue
-	c, f.err = openCatalogue(f.name)
-	return c, f.err
-}
-
-func openCatalogue(name string) (*cart.Catalogue, error) {
-	f, err := os.Open(name)
+	z, err := f.read()
 	if err != nil {
-		return nil, err
+		return nil, err // and it is tried again: permissions are mended without a change of the file
 	}
-	defer f.Close() //nolint:errcheck // it was only read
-	limited := &io.LimitedReader{R: f, N: maxCatalogue + 1}
-	c, err := readCatalogue(limited)
-	if limited.N == 0 {
-		err = fmt.Errorf("more than %d bytes", maxCatalogue)
+	if info.Size() >= largeCatalogue {
+		defer debug.FreeOSMemory()
 	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
+	if after, err := os.Stat(f.file()); again && (err != nil || !sameVersion(info, after)) {
+		return nil, f.err // it was written to meanwhile
 	}
-	return c, nil
+	if f.info, f.err = info, f.use(z); f.err != nil {
+		return nil, f.err
+	}
+	return fmt.Sprint(z.Prices, " prices"), nil
 }
 
-// readCatalogue reads a CSV [RFC 4180] with the columns of catalogueHeader. Title and image may be empty.
-func readCatalogue(from io.Reader) (*cart.Catalogue, error) {
-	r := csv.NewReader(from)
-	r.ReuseRecord = true
-	c := new(cart.Catalogue)
-	for first := true; ; first = false {
-		row, err := r.Read()
-		var malformed *csv.ParseError
-		switch {
-		case errors.As(err, &malformed):
-			return nil, fmt.Errorf("line %d, column %d: %w", malformed.Line, malformed.Column, malformed.Err)
-		case first && (err == io.EOF || err == nil && !isCatalogueHeader(row)):
-			return nil, fmt.Errorf("line 1: the header has to be %s", strings.Join(catalogueHeader, ","))
-		case err == io.EOF:
-			return c, nil
-		case err != nil:
-			return nil, err
-		case first:
-			continue
-		case c.Len() == maxOffers:
-			return nil, fmt.Errorf("more than %d prices", maxOffers)
+func sameVersion(a, b fs.FileInfo) bool {
+	return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
+}
+
+// use sells what was read, unless it has faults or looks like a part of an export.
+func (f *catalogueFile) use(z *products.Report) error {
+	if err := z.Err(); err != nil {
+		return err
+	}
+	warnings := z.WarningLines()
+	if before := f.sold.Load(); before != nil && 2*z.Products < before.Products() {
+		shrunk := fmt.Sprintf("%s: it has %d products, less than half of the %d before", z.File, z.Products, before.Products())
+		if f.products != "" && !f.shrinkOK {
+			return refusedChange{errors.New(shrunk + ": upload all of it; if it is whole, restart the node, or run it with --" + shrinkFlag)}
 		}
-		if column, err := putOffer(c, row); err != nil {
-			line, at := r.FieldPos(column)
-			return nil, fmt.Errorf("line %d, column %d (%s): %w", line, at, catalogueHeader[column], err)
-		}
+		warnings = append(warnings, shrunk)
 	}
-}
-
-// isCatalogueHeader reports whether a row names the columns. Spreadsheets put a byte order mark before them.
-func isCatalogueHeader(row []string) bool {
-	row[0] = strings.TrimPrefix(row[0], "\ufeff")
-	return slices.Equal(row, catalogueHeader)
-}
-
-// putOffer enters a row into the catalogue. With an error it tells the column that is at fault.
-func putOffer(c *cart.Catalogue, row []string) (column int, err error) {
-	amount, err := strconv.ParseInt(row[2], 10, 64)
-	if err != nil {
-		return 2, fmt.Errorf("%.20q is not a whole number of minor units, such as 2500 for 25.00", row[2])
+	for _, warning := range warnings {
+		f.log.Warn("the file of products is in use, but may not be what is meant", "file", z.File, "warning", warning)
 	}
-	d := cart.Details{UnitPrice: &cart.Money{Amount: amount, Currency: row[3]}}
-	if title := row[1]; title != "" {
-		d.Title = &title
-	}
-	if image := row[4]; image != "" {
-		d.ImageURL = &image
-	}
-	var e *cart.Error
-	if err := c.Put(row[0], d); errors.As(err, &e) {
-		return columnOf[e.Pointer], errors.New(e.Detail)
-	}
-	return 0, nil
+	f.sold.Store(z.Catalogue)
+	return nil
 }

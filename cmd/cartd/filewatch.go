@@ -1,10 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"os/signal"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -17,7 +20,8 @@ const filesEvery = time.Second
 // fileWatch has a node follow one of its files.
 type fileWatch struct {
 	file   string
-	secret bool // others should not be able to read it
+	secret bool          // others should not be able to read it
+	every  time.Duration // it is looked at; 0: filesEvery
 	// load puts to use what the file has, and returns what the log is to say of it, or nil where nothing is new. After
 	// an error all is as it was.
 	load func() (news any, err error)
@@ -27,7 +31,10 @@ type fileWatch struct {
 	status fileStatus
 }
 
-// run loads the file every second, and at SIGHUP, until ctx ends. What cannot be read twice, a pipe, it leaves alone.
+// refusedChange is an error of a file that is no good in the place of the one before it. A node would start with it.
+type refusedChange struct{ error }
+
+// run loads the file again and again, and at SIGHUP, until ctx ends. What cannot be read twice, a pipe, it leaves alone.
 func (w *fileWatch) run(ctx context.Context) {
 	info, err := os.Stat(w.file)
 	if err == nil && !info.Mode().IsRegular() {
@@ -40,7 +47,7 @@ func (w *fileWatch) run(ctx context.Context) {
 	hangup := make(chan os.Signal, 1)
 	signal.Notify(hangup, syscall.SIGHUP)
 	defer signal.Stop(hangup)
-	ticker := time.NewTicker(filesEvery)
+	ticker := time.NewTicker(cmp.Or(w.every, filesEvery))
 	defer ticker.Stop()
 	for {
 		select {
@@ -70,7 +77,7 @@ func (w *fileWatch) reload() {
 		w.status.Failures++
 		w.log.Error("a file is no good: what was in it before stays in use", "file", w.file, "error", said)
 	}
-	w.status.LastError = said
+	w.status.LastError, w.status.GoodAtStart = said, errors.As(err, new(refusedChange))
 }
 
 // read returns what there is to see of the file.
@@ -82,7 +89,16 @@ func (w *fileWatch) read() fileStatus {
 
 // fileStatus tells how a file was read since the start.
 type fileStatus struct {
-	Changes   int64  `json:"changes"`
-	Failures  int64  `json:"failures"`             // changes that left it no good
-	LastError string `json:"last_error,omitempty"` // why it is no good at present
+	Changes     int64  `json:"changes"`
+	Failures    int64  `json:"failures"`                // changes that left it no good
+	LastError   string `json:"last_error,omitempty"`    // why it is no good at present
+	GoodAtStart bool   `json:"good_at_start,omitempty"` // in spite of LastError
+}
+
+// summary returns why the file is no good in one line, or "".
+func (s fileStatus) summary() string {
+	if first, _, more := strings.Cut(s.LastError, "\n"); more {
+		return first + " (the log has more)"
+	}
+	return s.LastError
 }

@@ -39,7 +39,7 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(serveCommand(environ), demoCommand(), membersCommand(environ), statusCommand(environ), healthcheckCommand(environ), backupCommand(environ),
 		restoreCommand(environ), migrateCommand(environ), databaseCommand(environ),
-		keygenCommand(), keysCommand(environ), regionsCommand(environ), apikeyCommand(), versionCommand())
+		keygenCommand(), keysCommand(environ), regionsCommand(environ), apikeyCommand(), productsCommand(environ), versionCommand())
 	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)

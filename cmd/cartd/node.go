@@ -109,6 +109,9 @@ func startNode(ctx context.Context, c config, log *slog.Logger) (n *node, err er
 			err = errInterrupted
 		}
 	}()
+	if err := n.watchCatalogue(); err != nil {
+		return n, err
+	}
 	admin, err := n.network().Listen(ctx, c.adminListen)
 	if err != nil {
 		return n, fmt.Errorf("--admin-listen: %w", err)
@@ -564,6 +567,11 @@ func (n *node) ready() (checks map[string]string, ready bool) {
 	if !n.serving.Load() {
 		fail("serving", "starting")
 		return checks, ready
+	}
+	if flag := n.config.access.catalogue.flag(); n.files[flag] != nil {
+		if why := n.files[flag].read().summary(); why != "" {
+			checks[flag] = "what was in the file before stays in use: " + why
+		}
 	}
 	refuses := n.service.Ready()
 	ready = ready && refuses == nil

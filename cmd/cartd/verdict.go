@@ -323,8 +323,11 @@ func (all *findings) upgrade(z *status) {
 
 func (all *findings) files(z *status) {
 	for _, flag := range slices.Sorted(maps.Keys(z.Files)) {
-		if f := z.Files[flag]; f.LastError != "" {
-			all.add(atRisk, "file", "--%s: %s; the node goes on with what was in it before, and would not start again", flag, f.LastError)
+		switch f := z.Files[flag]; {
+		case f.GoodAtStart: // a rolling restart may be what is to take it, so it must not hold one up
+			all.add(fine, "file", "--%s: %s; the node goes on with what was in it before", flag, f.summary())
+		case f.LastError != "":
+			all.add(atRisk, "file", "--%s: %s; the node goes on with what was in it before, and would not start again", flag, f.summary())
 		}
 	}
 }
