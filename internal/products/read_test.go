@@ -161,7 +161,7 @@ func TestShopSystems(t *testing.T) {
 func TestSales(t *testing.T) {
 	const sale = "sku,title,price,sale_price,Date sale price starts,Date sale price ends,sale_price_effective_date\nA,,9,"
 	for dates, want := range map[string]string{
-		",,": "7", "2030-06-15,2030-06-15,": "7", "2030-06-16,,": "9", ",14.06.2030,": "9",
+		",,": "7", "2030-06-15,2030-06-15,": "7", "2030-06-16,,": "9", ",14.06.2030,": "9", "6/6/2030,15/6/2030,": "7", "6/16/2030,,": "9",
 		"2030-06-15 0:00:00,2030-06-15 11:59:59,":   "9",
 		",,2030-06-15T13:00+0100/2030-06-15T12:00Z": "7",
 		",,2030-06-15T11:30-01:00/2031-01-01":       "9",
@@ -227,6 +227,7 @@ func TestMinorUnits(t *testing.T) {
 	for _, c := range []struct{ rows, samples, says string }{
 		{"", "", "no products"},
 		{"1.2E+11,,900,EUR,\n", "1.2E+11|9.00 EUR", "as text"},
+		{"Total,,900,EUR,\n", "Total|9.00 EUR", "totals"},
 		{"#REF!,,900,EUR,\n", "#REF!|9.00 EUR", "as text"},
 		{"É,,900,EUR,\nE\u0301 ,,800,EUR,\n", "É|9.00 EUR; É|8.00 EUR", "already"},
 	} {

@@ -65,10 +65,12 @@ func (r *reader) readDate(f field, text string) (begins, ends time.Time) {
 	if text == "" {
 		return begins, ends
 	}
+	const dayFirst, monthFirst = "2/1/2006", "1/2/2006" // taken only where the other gives no other day
 	text = strings.Replace(text, "T", " ", 1)
-	for _, day := range [...]string{"2006-1-2", "2006/1/2", "2.1.2006"} {
+	for _, day := range [...]string{"2006-1-2", "2006/1/2", "2.1.2006", "2 Jan 2006", dayFirst, monthFirst} {
 		for _, c := range clocks {
-			if t, err := time.Parse(day+c.layout, text); err == nil {
+			t, err := time.Parse(day+c.layout, text)
+			if err == nil && (day != dayFirst && day != monthFirst || t.Day() > 12 || t.Day() == int(t.Month())) {
 				return t, t.Add(c.lasts)
 			}
 		}

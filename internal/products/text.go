@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/unicode/norm"
 
 	"cartd/cart"
 )
@@ -40,6 +41,8 @@ func (r *reader) readSKU(written string) string {
 		r.doubt(sku, "a spreadsheet has made a number of this SKU, and lost digits: "+asText)
 	case strings.HasPrefix(code, "#") && formulaError.MatchString(code):
 		r.doubt(sku, "a spreadsheet has put an error in the place of this SKU: "+asText)
+	case r.cell(title) == "" && (strings.EqualFold(code, "total") || strings.EqualFold(code, "sum")):
+		r.doubt(sku, "this looks like a row of totals: remove it, or give the product a title")
 	case ungarbled(code) != code:
 		r.warn(sku, "the SKU looks garbled by a wrong encoding: write %q, and open and save the file as UTF-8", shortened(ungarbled(code)))
 	}
@@ -73,7 +76,7 @@ func (r *reader) readTitle(name string) string {
 	if r.MinorUnits {
 		return name
 	}
-	return strings.TrimSpace(name)
+	return norm.NFC.String(strings.TrimSpace(name))
 }
 
 var garbledLetter = regexp.MustCompile(`Ã[¡-¿]`)
