@@ -18,7 +18,7 @@ comma   := ,
 SOURCES := find . -name '*.go' -not -path './.git/*' -type f
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test race fuzz bench bench-service bench-size bench-flood bench-narrow bench-old streams endure sim chaos handbook compat released upgrade lint fmt fmt-check generate generate-check vendor web-check check clean
+.PHONY: help build run test race fuzz fuzz-smoke bench bench-service bench-size bench-flood bench-narrow bench-old streams endure sim chaos handbook compat released upgrade lint fmt fmt-check generate generate-check vendor web-check check clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
@@ -47,6 +47,17 @@ fuzz: ## run every fuzz target of PACKAGES for FUZZTIME each
 	while read -r package target; do \
 		echo "$$package $$target"; \
 		$(GO) test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) "$$package" </dev/null || exit 1; \
+	done
+
+# A count, not a time: a target that the clock stops in the middle of an input is reported as failed.
+fuzz-smoke: ## run every fuzz target on 2,000 mutations of its seeds, unguided, which spares compiling everything once more
+	@work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; \
+	for package in $$($(SOURCES) | xargs grep -l '^func Fuzz' | xargs -n 1 dirname | sort -u); do \
+		$(GO) test -c -o "$$work/test" "$$package" || exit 1; \
+		for target in $$("$$work/test" -test.list '^Fuzz'); do \
+			echo "$$package $$target"; \
+			(cd "$$package" && "$$work/test" -test.run '^$$' -test.fuzz "^$$target\$$" -test.fuzztime 2000x -test.fuzzcachedir "$$work") || exit 1; \
+		done; \
 	done
 
 bench: ## run the benchmarks BENCH of PACKAGES, COUNT times

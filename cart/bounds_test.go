@@ -100,6 +100,9 @@ func TestLargeContexts(t *testing.T) {
 // A cart remembers so many keys and no more; commands without one go on, and once it may forget, so do
 // those with one.
 func TestRecordLimit(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes long, one step after the other")
+	}
 	for _, unkeyedFirst := range []bool{false, true} {
 		clock := newClock()
 		s := start(t, Options{Now: clock.Now, Elapsed: clock.elapsed})

@@ -88,6 +88,9 @@ func TestSummariesAreExact(t *testing.T) {
 }
 
 func TestOldCartStaysLight(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes long, one step after the other")
+	}
 	young := aged(fresh(t), 1, defaultContextSize)
 	c, s := stocked(t, Options{}, young), young
 	for residences := range 2000 {

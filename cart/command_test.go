@@ -355,6 +355,9 @@ func TestBoundsOfFields(t *testing.T) {
 }
 
 func TestLimits(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes long, one step after the other")
+	}
 	small := Options{Limits: Limits{Lines: 2, Quantity: 10}}
 	t.Run("quantity", func(t *testing.T) {
 		c := create(t, start(t, small), addN("A", 9))

@@ -99,7 +99,9 @@ func TestWhoMay(t *testing.T) {
 
 // TestRefusalsTakeOneWay: for each cart that a caller is told not to be there, the store and the other nodes are asked
 // for one, once. So no time tells them apart, nor what they are answered while nobody can be asked.
-func TestRefusalsTakeOneWay(t *testing.T) {
+func TestRefusalsTakeOneWay(t *testing.T) { synctest.Test(t, refusalsTakeOneWay) }
+
+func refusalsTakeOneWay(t *testing.T) {
 	for _, region := range []bool{false, true} {
 		store := newFakeStore()
 		before := start(t, Options{Store: store})

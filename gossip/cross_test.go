@@ -680,6 +680,9 @@ func TestMalformedCrossings(t *testing.T) {
 
 // What a node remembers of other regions is bounded.
 func TestMemoryOfRegionsIsBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes long, one step after the other")
+	}
 	s := connectedRegions(t, 3, "eu us")
 	a := s.plain()
 	bridge := s.bridges()[0]

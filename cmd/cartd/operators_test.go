@@ -256,7 +256,6 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// What goes on is told from the first look that found it, until it is over.
 func TestRestartedNodeCountsOnce(t *testing.T) {
 	z := healthy()
 	z.Members = append(z.Members, memberStatus{Name: "10.0.0.1:7946/a0"}, memberStatus{Name: "10.0.0.2:7946/b0"})
@@ -265,6 +264,7 @@ func TestRestartedNodeCountsOnce(t *testing.T) {
 	}
 }
 
+// What goes on is told from the first look that found it, until it is over.
 func TestSpells(t *testing.T) {
 	var s spells
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
