@@ -8,6 +8,9 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"io"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -177,7 +180,15 @@ type sources struct {
 }
 
 func newSources(t *testing.T) *sources {
-	return &sources{t, token.NewFileSet(), importer.Default(), make(map[string]*types.Package)}
+	// importer.Default finds nothing in a test that was built with -trimpath.
+	compiled := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
+		file, err := exec.Command("go", "list", "-export", "-f", "{{.Export}}", path).Output()
+		if err != nil {
+			return nil, err
+		}
+		return os.Open(strings.TrimSpace(string(file)))
+	})
+	return &sources{t, token.NewFileSet(), compiled, make(map[string]*types.Package)}
 }
 
 // Import gives the package time, which is all that the constants need.
