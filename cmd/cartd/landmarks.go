@@ -25,16 +25,16 @@ const (
 )
 
 // watchDatabase inspects the database until ctx is done, and once more then: its first carts may just have come.
-func (n *node) watchDatabase(ctx context.Context, db *postgres.Store) {
+func (n *node) watchDatabase(ctx context.Context, db *postgres.Store, c *config) {
 	kept, keptAt := db.Landmarks(), time.Now()
 	inspect := func(ctx context.Context) {
 		_ = db.Inspect(ctx) // the store tells why it cannot be read, or written to
 		seen := db.Landmarks()
-		if !n.config.hasDataDir || seen.Like(kept) && time.Since(keptAt) < landmarksAge {
+		if !c.hasDataDir || seen.Like(kept) && time.Since(keptAt) < landmarksAge {
 			return
 		}
 		kept, keptAt = seen, time.Now()
-		if err := writeLandmarks(n.config.dataDir, seen); err != nil {
+		if err := writeLandmarks(c.dataDir, seen); err != nil {
 			n.log.Warn("what the database is known by cannot be kept for the next start", "error", err)
 		}
 	}

@@ -231,7 +231,7 @@ func (n *node) startService(ctx context.Context) error {
 	n.service = cart.New(o)
 	n.onStop(stopTimeout, n.closeService)
 	if db, ok := n.store.(*postgres.Store); ok {
-		n.background(func(ctx context.Context) { n.watchDatabase(ctx, db) })
+		n.background(func(ctx context.Context) { n.watchDatabase(ctx, db, &c) })
 	}
 	if n.region == nil {
 		return nil
