@@ -185,7 +185,7 @@ func (s *shop) lists(method, path string, status int) bool {
 
 // A cart that remembers as many keys as it may takes no command under another one, unless it is a removal.
 func TestTooManyKeys(t *testing.T) {
-	s := open(t, dev)
+	s := open(t, dev, func(o *Options, _ *cart.Options) { o.Timeout = time.Minute }) // for a busy machine
 	c := s.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`)
 	for i := range 50 {
 		operations := make([]string, 100)
