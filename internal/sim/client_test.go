@@ -119,7 +119,7 @@ func (w *world) call(n *node, q *request) *answer {
 	ctx, cancel := context.WithCancel(n.running)
 	deadline := w.after(patience, cancel)
 	// A load from a database that hangs has a bound of its own, and comes before anybody asks who could hold the write.
-	loads := n.region().database.hung && q.subject != nil && !n.memory(q.subject.id).resident
+	loads := n.region().database.hung && q.subject != nil && n.mayLoad(q.subject.id)
 	began, helpless := w.now, n.helpless() && !loads
 	running := w.start(n, n.name()+" request of "+q.session, func() {
 		defer close(a.done)
