@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/go-chi/chi/v5"
 	"github.com/go-chi/cors"
 )
 
@@ -136,4 +137,26 @@ func parseAddr(s string) (netip.Addr, bool) {
 		a = withPort.Addr()
 	}
 	return a.Unmap().WithZone(""), err == nil
+}
+
+// guards returns what the routes of carts are behind: those whose answers end, and streams of events.
+func (s *Server) guards(o Options) (direct, streams chi.Middlewares) {
+	if o.Guard.Rate > 0 {
+		l := newLimiter(o.Guard.Rate, o.Guard.Burst)
+		direct, streams = append(direct, s.limitRate(o.Guard, l, "requests")), append(streams, s.limitRate(o.Guard, l, "streams of events"))
+	}
+	there, answered := new(atomic.Int64), new(atomic.Int64)
+	direct = append(direct, s.bounded(there, arriving*o.Guard.InFlight, "requests"), await, s.bounded(answered, o.Guard.InFlight, "requests"))
+	if o.Streams == nil {
+		o.Streams = new(atomic.Int64)
+	}
+	streams = append(streams, s.bounded(o.Streams, o.Guard.Streams, "streams of events"))
+	direct, streams = append(direct, s.authorize, s.awaitUpgrade), append(streams, s.authorize, s.awaitUpgrade)
+	if o.Running != nil {
+		streams = append(streams, endingWith(o.Running))
+	}
+	if s.forwarder != nil {
+		direct, streams = append(direct, s.passOn(false)), append(streams, s.passOn(true))
+	}
+	return direct, streams
 }

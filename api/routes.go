@@ -130,28 +130,6 @@ func New(o Options) http.Handler {
 	))
 }
 
-// guards returns what the routes of carts are behind: those whose answers end, and streams of events.
-func (s *Server) guards(o Options) (direct, streams chi.Middlewares) {
-	if o.Guard.Rate > 0 {
-		l := newLimiter(o.Guard.Rate, o.Guard.Burst)
-		direct, streams = append(direct, s.limitRate(o.Guard, l, "requests")), append(streams, s.limitRate(o.Guard, l, "streams of events"))
-	}
-	there, answered := new(atomic.Int64), new(atomic.Int64)
-	direct = append(direct, s.bounded(there, arriving*o.Guard.InFlight, "requests"), await, s.bounded(answered, o.Guard.InFlight, "requests"))
-	if o.Streams == nil {
-		o.Streams = new(atomic.Int64)
-	}
-	streams = append(streams, s.bounded(o.Streams, o.Guard.Streams, "streams of events"))
-	direct, streams = append(direct, s.authorize, s.awaitUpgrade), append(streams, s.authorize, s.awaitUpgrade)
-	if o.Running != nil {
-		streams = append(streams, endingWith(o.Running))
-	}
-	if s.forwarder != nil {
-		direct, streams = append(direct, s.passOn(false)), append(streams, s.passOn(true))
-	}
-	return direct, streams
-}
-
 const (
 	cartsPath     = "/v1/carts/"
 	lineItemsPath = "/line-items"

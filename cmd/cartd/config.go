@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"cartd/cart"
 	"cartd/cart/postgres"
 )
 
@@ -23,6 +24,7 @@ type config struct {
 	fsync       fsyncConfig
 	dev         bool
 	maxLines    int
+	maxQuantity int64
 	memory      byteSize
 	access      accessConfig
 	public      publicConfig
@@ -50,6 +52,7 @@ func (c *config) flags(f *pflag.FlagSet) {
 	c.fsync.flags(f)
 	f.BoolVar(&c.dev, "dev", false, "trust callers without an API key: any cart without its token, prices, and any number of requests")
 	f.IntVar(&c.maxLines, "max-lines", 1000, "lines that a cart may have, 1 to 10000")
+	f.Int64Var(&c.maxQuantity, "max-quantity", cart.DefaultLimits.Quantity, "units that a line may have, 1 to 1000000")
 	f.Var(&c.memory, "memory", "memory for carts, as 512MiB or in bytes; carts that were not used for longest leave it")
 	c.public.flags(f)
 	c.access.flags(f)
@@ -81,6 +84,8 @@ func (c *config) check(given func(flag string) bool) error {
 		return errNoDataDir
 	case c.maxLines < 1 || c.maxLines > 10_000:
 		return fmt.Errorf("--max-lines is %d, not 1 to 10000", c.maxLines)
+	case c.maxQuantity < 1 || c.maxQuantity > 1_000_000:
+		return fmt.Errorf("--max-quantity is %d, not 1 to 1000000", c.maxQuantity)
 	case c.memory < 1<<20:
 		return fmt.Errorf("--memory is %s, less than 1MiB", c.memory)
 	}

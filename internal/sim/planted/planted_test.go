@@ -39,7 +39,7 @@ var bugs = []bug{
 		30,
 	},
 	{
-		"skip the wait for acknowledgements", "cart/service.go",
+		"skip the wait for acknowledgements", "cart/execute.go",
 		"if err := s.awaitSafe(ctx, r, ch, q.Durability); err != nil {", "if err := ctx.Err(); err != nil {",
 		[]string{"dirty-read", "lost-write"},
 		"",
@@ -96,7 +96,7 @@ var bugs = []bug{
 		366,
 	},
 	{
-		"readers see what is not durable", "cart/service.go",
+		"readers see what is not durable", "cart/read.go",
 		"\treturn r.durable, nil\n", "\treturn r.latest, nil\n",
 		[]string{"dirty-read"},
 		"",

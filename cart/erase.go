@@ -1,0 +1,60 @@
+package cart
+
+import (
+	"context"
+	"errors"
+
+	"cartd/crdt"
+)
+
+// Erase deletes a cart for good: what is known of it anywhere goes when it learns of this.
+func (s *Service) Erase(ctx context.Context, q *Request) (Reached, error) {
+	reached, err := s.erase(ctx, q)
+	err = s.hide(ctx, q.Cart, q.Access, q.Context, err)
+	s.answered(reached, err)
+	return reached, err
+}
+
+func (s *Service) erase(ctx context.Context, q *Request) (Reached, error) {
+	r, err := s.acquireSeen(ctx, q.Cart, q.Access, q.Context)
+	if err != nil {
+		return Reached{}, err
+	}
+	defer r.mu.Unlock()
+	if err := s.admitsWrite(ctx, r, q.Access); err != nil && !errors.Is(err, &Error{Reason: Expired}) {
+		return Reached{}, err
+	}
+	if err := s.awaitContext(ctx, r, q.Context, func() *State { return r.latest }); err != nil {
+		return Reached{}, err
+	}
+	var c *change
+	err = r.inTurn(ctx, func() error {
+		if r.latest.Erased {
+			return ErrNotFound
+		}
+		if err := (&edit{state: r.latest}).unmet(q); err != nil {
+			return err
+		}
+		if err := s.writable(q.Durability); err != nil {
+			return err
+		}
+		if r.apart { // the store may take that of it
+			s.committer.offerAgain()
+		}
+		erased := State{Erased: true}
+		c = s.push(r, &crdt.Delta{State: erased}, r.latest, &erased, q.Durability)
+		return nil
+	})
+	switch {
+	case errors.Is(err, &Error{Reason: NotDurable}):
+		return Reached{}, err
+	case c != nil:
+		if err := s.awaitSafe(ctx, r, c, q.Durability); err != nil {
+			return Reached{}, err
+		}
+		return r.reached(c), nil
+	case !s.awaitDurable(ctx, r, q.Durability): // what the refusal tells of
+		return Reached{}, errNotDurable
+	}
+	return Reached{}, err
+}

@@ -1,0 +1,286 @@
+package cart
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"cartd/crdt"
+)
+
+// Execute applies a request and returns once what it did is durable, or was refused. After an
+// Error of reason NotDurable it may have been applied: the retry under the same key counts once.
+func (s *Service) Execute(ctx context.Context, q *Request) (Result, error) {
+	result, err := s.execute(ctx, q)
+	err = s.hide(ctx, q.Cart, q.Access, q.Context, err)
+	s.answered(result.Reached, err)
+	return result, err
+}
+
+func (s *Service) execute(ctx context.Context, q *Request) (Result, error) {
+	if len(q.Steps) > MaxOperations {
+		return Result{}, invalid("", "%d operations, at most %d are allowed", len(q.Steps), MaxOperations)
+	}
+	if err := s.check(q.Steps); err != nil {
+		return Result{}, err
+	}
+	r, err := s.acquireSeen(ctx, q.Cart, q.Access, q.Context)
+	if err != nil {
+		return Result{}, err
+	}
+	defer r.mu.Unlock()
+	if err := s.admitsWrite(ctx, r, q.Access); err != nil {
+		return Result{}, err
+	}
+	if err := s.awaitContext(ctx, r, q.Context, func() *State { return r.latest }); err != nil {
+		return Result{}, err
+	}
+	if r.latest.Erased { // while it waited
+		return Result{}, s.admitsWrite(ctx, r, q.Access)
+	}
+	var result Result
+	var ch *change
+	err = r.inTurn(ctx, func() error {
+		from := r.latest
+		e := &edit{state: from, limits: s.limits, contextSize: s.contextSize, catalogue: s.catalogue(), trusted: q.Access.Trusted}
+		if e.state.Erased {
+			return ErrNotFound
+		}
+		var err error
+		if result, err = s.author(ctx, e, r, q); err != nil || e.delta == nil {
+			return err
+		}
+		if err := cmp.Or(s.undatable(), r.writable(q.Durability)); err != nil {
+			return err
+		}
+		ch = s.push(r, e.delta, from, e.state, q.Durability)
+		if result.State = ch.state; ch.state.Erased { // by a peer, while it was made
+			ch = nil
+			return ErrNotFound
+		}
+		return nil
+	})
+	switch {
+	case errors.Is(err, &Error{Reason: NotDurable}):
+		return Result{}, err
+	case ch != nil:
+		if err := s.awaitSafe(ctx, r, ch, q.Durability); err != nil {
+			return Result{}, err
+		}
+		result.Reached = r.reached(ch)
+		return result, nil
+	// A refusal or a replay tells of what it observed, so that has to be durable first.
+	case !s.awaitDurable(ctx, r, q.Durability):
+		return Result{}, errNotDurable
+	case err != nil:
+		return Result{}, err
+	case r.durable.Erased:
+		return Result{}, ErrNotFound
+	}
+	result.State, result.Reached = r.durable, r.reached(nil)
+	if q.Durability == Database && s.acknowledges() {
+		result.Reached = Reached{Database: true} // what it replays is there, if not all that came since
+	}
+	return result, nil
+}
+
+func (s *Service) check(steps []Step) error {
+	for i, step := range steps {
+		if err := step.Command.check(s.limits); err != nil {
+			return inStep(err, i)
+		}
+	}
+	return nil
+}
+
+// author applies a request in its turn. r.mu is held on the way in and out, but not meanwhile.
+func (s *Service) author(ctx context.Context, e *edit, r *resident, q *Request) (Result, error) {
+	r.mu.Unlock()
+	defer r.mu.Lock()
+	return s.apply(ctx, e, r, q)
+}
+
+// apply applies the steps of a request that were not executed before.
+func (s *Service) apply(ctx context.Context, e *edit, r *resident, q *Request) (Result, error) {
+	mark, ids := e.begin(q, s.moment())
+	known, all, err := replays(e.state, ids)
+	if err != nil {
+		return Result{}, err
+	}
+	if !all {
+		if err := e.unmet(q); err != nil {
+			return Result{}, err
+		}
+	}
+	result := Result{Steps: make([]StepResult, len(q.Steps)), Replayed: all}
+	event := crdt.Event{Replica: r.replica}
+	if q.Context != nil {
+		event.Context, event.Narrowed = q.Context.vector(e.state), true
+	}
+	execute := func(c Command, id OperationID) error {
+		event.At, event.Operation = e.state.Lifetime.Updated.Next(s.now()), id
+		if event.Narrowed && e.delta != nil { // those before it in the request
+			event.Also = event.Also.With(crdt.Dot{Replica: r.replica, Seq: e.state.VV.Get(r.replica)})
+		}
+		return e.apply(event, c)
+	}
+	if mark != (OperationID{}) {
+		if marked, err := executed(e.state, mark, nil); err != nil {
+			return Result{}, inStep(err, 0)
+		} else if len(marked) == 0 {
+			if err := execute(note{}, mark); err != nil {
+				return Result{}, inStep(err, 0)
+			}
+		}
+	}
+	for i, step := range q.Steps {
+		if ctx.Err() != nil {
+			return Result{}, errBusy
+		}
+		at := &result.Steps[i]
+		repeated := ids[i] != (OperationID{}) && slices.Contains(ids[:i], ids[i])
+		if repeated || len(known[i]) > 0 {
+			at.Replayed = true
+			for _, o := range known[i] {
+				event.Also = event.Also.With(o.Dot)
+			}
+		} else if err := execute(step.Command, ids[i]); err != nil {
+			return Result{}, inStep(err, i)
+		}
+		if key, line := e.find(step.Command.about()); key != "" {
+			at.Line = lineIDOf(key)
+			if line != nil {
+				at.Quantity = e.state.Quantity(line)
+			}
+		}
+	}
+	return result, nil
+}
+
+// executed returns the records of earlier executions of an operation. It refuses an id that differs
+// only in what the command was from a known one, or from one of those before it in the request.
+func executed(state *State, id OperationID, before []OperationID) (crdt.Operations, error) {
+	known := state.Operations.Of(id)
+	another := func(earlier OperationID) bool {
+		return earlier != id && bytes.Equal(earlier[:operationPrefix], id[:operationPrefix])
+	}
+	if len(known) == 0 && (len(state.Operations.WithPrefix(id[:operationPrefix])) > 0 || slices.ContainsFunc(before, another)) {
+		return nil, &Error{Reason: OperationReused, Detail: "the key was used for another request"}
+	}
+	return known, nil
+}
+
+// replays returns, for each step of a request, the records of its earlier executions, and whether
+// all steps have some.
+func replays(state *State, ids []OperationID) (known []crdt.Operations, all bool, err error) {
+	known = make([]crdt.Operations, len(ids))
+	all = len(ids) > 0
+	for i, id := range ids {
+		if id != (OperationID{}) {
+			if known[i], err = executed(state, id, ids[:i]); err != nil {
+				return nil, false, inStep(err, i)
+			}
+		}
+		all = all && len(known[i]) > 0
+	}
+	return known, all, nil
+}
+
+var errNotDurable = &Error{Reason: NotDurable, Detail: "the write is not safe yet and may still take effect: " +
+	"repeat it under the same Idempotency-Key"}
+
+// writable refuses a write that neither peers nor the store would take as is wanted, before anything is
+// changed.
+func (s *Service) writable(want Durability) error {
+	err := s.Ready()
+	if err == nil && want == Database {
+		err = s.committer.unavailable()
+	}
+	if err != nil {
+		return &Error{Reason: NotDurable, Detail: "the store takes no writes at present: nothing was changed", Err: err}
+	}
+	return nil
+}
+
+// writable refuses a write to a cart that the store refuses too, where the store would have to hold it. r.mu is held.
+func (r *resident) writable(want Durability) error {
+	s := r.service
+	if r.apart && (want == Database || !s.reachable() && !s.abroad()) {
+		return &Error{Reason: NotDurable, Detail: "the store refuses what is in this cart: nothing was changed"}
+	}
+	return s.writable(want)
+}
+
+// push makes a delta the next change of a residence and sends it on its way. It led from a state to another
+// when it was made; what peers sent meanwhile is concurrent to it. r.mu is held.
+func (s *Service) push(r *resident, d *crdt.Delta, made, state *State, want Durability) *change {
+	from := r.latest
+	if from != made {
+		var err error
+		if state, err = from.Apply(d); err != nil {
+			panic(err) // its author held what it needs, and a state only grows
+		}
+	}
+	c := &change{state: state, delta: d, events: extentOf(&d.State), author: true, done: make(chan struct{})}
+	if state == from { // erased
+		return c
+	}
+	r.push(c)
+	s.changed(r, from, d)
+	if s.replicator != nil {
+		if want == Database || s.shared && !s.reachable() {
+			r.must = r.must || want == Database
+			s.save(r)
+		}
+		s.watch(c)
+		if !s.reachable() && !s.saves() {
+			c.askAbroad()
+		}
+		s.replicator.Replicate(r.id, crdt.AppendDelta(make([]byte, 0, 96), d), func(holder uint64) { r.heldBy(c, holder) })
+	}
+	return c
+}
+
+// changed accounts for the step of a residence from a state to its latest by a delta, and has it saved in
+// time. r.mu is held.
+func (s *Service) changed(r *resident, from *State, d *crdt.Delta) {
+	s.resized(r)
+	s.reindex(r, from, r.latest)
+	if !s.shared {
+		switch {
+		case r.unsaved == nil:
+		case r.unsaved.Adjoins(d):
+			d = crdt.Merge(r.unsaved, d)
+		default: // a state tells of what is gone by what it covers: a merge would not any more
+			d = &crdt.Delta{State: *r.latest}
+		}
+		r.unsaved = d
+	}
+	if !s.lazy() {
+		s.save(r)
+		return
+	}
+	if !r.dirty() { // a mark said so before the change came
+		r.settle(s.elapsed())
+		return
+	}
+	if r.oldest == nil {
+		r.lack(s.elapsed())
+	}
+	s.list(r)
+}
+
+// reached tells how safe a change is, or the whole cart where c is nil. r.mu is held.
+func (r *resident) reached(c *change) Reached {
+	state := r.durable
+	holders := 1 + r.service.tolerate
+	if c != nil {
+		state, holders = c.state, max(holders, 1+len(c.holders))
+	}
+	if r.service.acknowledges() && r.stored.covers(state) {
+		return Reached{Database: true}
+	}
+	return Reached{Holders: holders}
+}

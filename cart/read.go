@@ -1,0 +1,81 @@
+package cart
+
+import (
+	"context"
+)
+
+// Read returns the durable state of a cart, which holds what c tells of. It waits for a load of the cart
+// and for the context, both of which have bounds of their own.
+func (s *Service) Read(ctx context.Context, id ID, a Access, c *Context) (*State, error) {
+	r, err := s.read(ctx, id, a, c)
+	if err != nil {
+		return nil, s.hide(ctx, id, a, c, err)
+	}
+	defer r.mu.Unlock()
+	return r.durable, nil
+}
+
+// Rendering is what a caller makes of a state to show it. It is kept with the cart and may be handed out to many.
+type Rendering interface {
+	Size() int // in memory, in bytes
+}
+
+// Render is Read for who wants the rendering of the state, not the state: it calls render only where the cart has changed
+// since, or was not asked for in a while.
+func (s *Service) Render(ctx context.Context, id ID, a Access, c *Context, render func(ID, *State) Rendering) (Rendering, error) {
+	r, err := s.read(ctx, id, a, c)
+	if err != nil {
+		return nil, s.hide(ctx, id, a, c, err)
+	}
+	defer r.mu.Unlock()
+	state := r.durable
+	summarized := s.summarizes(state)
+	if r.rendering != nil && r.summarized == summarized {
+		return r.rendering, nil
+	}
+	r.mu.Unlock() // a large cart takes a while
+	rendering := render(id, state)
+	r.mu.Lock()
+	if r.durable == state && !r.gone {
+		r.rendering, r.summarized = rendering, summarized
+		s.resized(r)
+	}
+	return rendering, nil
+}
+
+// read returns the resident cart, locked, whose durable state the caller may have.
+func (s *Service) read(ctx context.Context, id ID, a Access, c *Context) (*resident, error) {
+	r, err := s.acquireSeen(ctx, id, a, c)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.readable(ctx, r, a, c); err != nil {
+		r.mu.Unlock()
+		return nil, err
+	}
+	return r, nil
+}
+
+// readable waits until there is a durable state that holds what c tells of, and returns why the caller cannot have it, or
+// nil. r.mu is held on the way in and out, but not while it waits.
+func (s *Service) readable(ctx context.Context, r *resident, a Access, c *Context) error {
+	durable := func() *State { return r.durable }
+	if r.durable == nil {
+		if c == nil && (len(r.unsafe) == 0 || r.unsafe[0].author) {
+			return ErrNotFound // not created yet, as far as anybody was told
+		}
+		if s.awaitContext(ctx, r, nil, durable) != nil {
+			return &Error{Reason: Unavailable, Detail: "the cart is not safe yet, as far as this node knows"}
+		}
+	}
+	if err := s.admits(r.durable, a); err != nil {
+		return err
+	}
+	if err := s.awaitContext(ctx, r, c, durable); err != nil {
+		return err
+	}
+	if r.durable.Erased {
+		return ErrNotFound
+	}
+	return nil
+}

@@ -1,0 +1,47 @@
+package cart
+
+// Step is a command of a request.
+type Step struct {
+	Command Command
+	Key     string // names the command across its retries, in this cart; empty: by Request.Key
+}
+
+// Request is a list of commands for one cart, which are applied in order, all or none.
+type Request struct {
+	Cart        ID
+	Access      Access
+	Context     *Context   // what the client has seen; nil: everything
+	IfMatch     []uint64   // versions, one of which the cart must have; nil: any
+	IfNoneMatch []uint64   // versions that it must not have
+	IfAbsent    bool       // what a step is for must not be there: the code, the line that it requires, or else the cart
+	Key         string     // names the request across its retries, in this cart; empty: none
+	Durability  Durability // that it is to have before it is acknowledged
+	Steps       []Step
+}
+
+// Result is the answer to a request.
+type Result struct {
+	State    *State // durable, and after all steps
+	Steps    []StepResult
+	Replayed bool // every step had been executed before
+	Reached  Reached
+}
+
+// StepResult is what became of a step.
+type StepResult struct {
+	Line     LineID // zero where the step was about no line, or none that is known
+	Quantity int64  // of that line after the step
+	Replayed bool   // it had been executed before
+}
+
+// StepError is the refusal of a request for the sake of one step.
+type StepError struct {
+	Step int
+	Err  error
+}
+
+func (e *StepError) Error() string { return e.Err.Error() }
+
+func (e *StepError) Unwrap() error { return e.Err }
+
+func inStep(err error, step int) error { return &StepError{Step: step, Err: err} }

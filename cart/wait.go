@@ -1,0 +1,141 @@
+package cart
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+const (
+	// contextWait is how long a request waits for this node to see what the client has seen.
+	contextWait = 250 * time.Millisecond
+	// refreshAfter is when it asks the store and the other nodes for that, and again.
+	refreshAfter = 50 * time.Millisecond
+	// loadWait is how long a request waits for a load, whatever holds that up. What the store says, it says
+	// within loadTimeout, which is before that.
+	loadWait    = 2 * time.Second
+	loadTimeout = loadWait - 100*time.Millisecond
+)
+
+// maxAwaiting bounds the requests that wait for a cart that is not here, which anybody can ask for. Others are answered at once.
+const maxAwaiting = 128
+
+// awaitCart is acquire, but where a client has a token or a context of a cart that is not here, it waits for it: it may be on
+// its way from another region.
+func (s *Service) awaitCart(ctx context.Context, id ID, a Access, c *Context) (*resident, error) {
+	if c == nil && a.Token == nil || s.replicator == nil {
+		return s.acquire(ctx, id, true)
+	}
+	if s.shard(id).get(id) != nil {
+		if r, err := s.acquire(ctx, id, true); !errors.Is(err, ErrNotFound) {
+			return r, err
+		}
+	}
+	over, stop := s.scheduler.After(contextWait)
+	defer stop()
+	f := s.newFollower(id)
+	defer f.Close()
+	for {
+		r, err := s.acquire(ctx, id, true)
+		switch {
+		case errors.Is(err, ErrNotFound) && c == nil:
+		case errors.Is(err, ErrNotFound):
+			err = errContextUnavailable // it is somewhere else, maybe with nodes that this one never met
+		case !errors.Is(err, &Error{Reason: Unavailable}), errors.Is(err, ErrNewer):
+			return r, err
+		}
+		crowded := s.awaiting.Add(1) > maxAwaiting
+		if !crowded {
+			s.scheduler.Wait(f.next, over, ctx.Done())
+		}
+		s.awaiting.Add(-1)
+		if crowded || isClosed(over) || ctx.Err() != nil {
+			return nil, err
+		}
+		f.listen()
+	}
+}
+
+// acquireSeen is acquire for a client that has seen the cart, or not where c is nil.
+func (s *Service) acquireSeen(ctx context.Context, id ID, a Access, c *Context) (*resident, error) {
+	r, err := s.awaitCart(ctx, id, a, c)
+	if err == nil && r.isNewer() {
+		r.mu.Unlock()
+		r, err = nil, errNewerCart
+	}
+	if err != nil {
+		a.opens(new(State), s.moment().Time)
+	}
+	return r, err
+}
+
+// awaitContext waits until the state that at returns holds what the client has seen.
+func (s *Service) awaitContext(ctx context.Context, r *resident, c *Context, at func() *State) error {
+	ready := func() bool { state := at(); return state != nil && (state.Erased || c.seenBy(state)) }
+	if ready() {
+		return nil
+	}
+	for waited := time.Duration(0); waited < contextWait; waited += refreshAfter {
+		over, stop := s.scheduler.After(refreshAfter)
+		seen := r.await(ctx, over, ready)
+		stop()
+		if r.isNewer() {
+			return errNewerCart
+		}
+		if seen {
+			return nil
+		}
+		if ctx.Err() != nil {
+			break
+		}
+		s.refresh(r)
+	}
+	return errContextUnavailable
+}
+
+var errContextUnavailable = &Error{Reason: ContextUnavailable, Detail: "this node has not seen what Cart-Context tells of; another one may have"}
+
+// awaitSafe waits until a change that was pushed is durable, and as durable as is wanted. r.mu is held on
+// the way in and out, but not while it waits.
+func (s *Service) awaitSafe(ctx context.Context, r *resident, c *change, want Durability) error {
+	defer r.endWait(r.startWait(ctx), c)
+	var stalled <-chan struct{} // the hedger gives up where there are peers
+	if s.replicator == nil || want == Database {
+		stalled = s.committer.stall()
+	}
+	r.mu.Unlock()
+	s.scheduler.Wait(c.done, stalled, ctx.Done())
+	r.mu.Lock()
+	if !c.durable {
+		return errNotDurable
+	}
+	if want == Database {
+		r.await(ctx, s.committer.stall(), func() bool { return r.apart || r.stored.covers(c.state) })
+		if !r.stored.covers(c.state) {
+			return errNotDurable
+		}
+	}
+	return nil
+}
+
+// awaitDurable waits until the latest state of a residence is durable, and as durable as is wanted, or one
+// that came after it. r.mu is held on the way in and out, but not while it waits.
+func (s *Service) awaitDurable(ctx context.Context, r *resident, want Durability) bool {
+	target := r.latest
+	stall := s.committer.stall()
+	if s.replicator != nil && want == Default { // the store may take longer, as for a write
+		over, stop := s.scheduler.After(giveUpAfter)
+		defer stop()
+		stall = over
+	}
+	if want == Database && s.replicator != nil && r.dirty() {
+		r.must = true
+		s.save(r)
+	}
+	durable := func() bool {
+		return r.durable != nil && extentOf(r.durable).covers(target) && (want == Default || r.stored.covers(target))
+	}
+	refused := func() bool { return r.apart && (want == Database || s.replicator == nil) }
+	r.await(ctx, stall, func() bool { return durable() || refused() })
+	return durable()
+}
