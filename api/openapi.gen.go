@@ -56,7 +56,7 @@ type Cart struct {
 	// LineItems In the order in which they were first added.
 	LineItems []LineItem `json:"line_items"`
 
-	// Metadata The shop's own keys: at most 20, names of 1 to 64 bytes, string values of up to 512 bytes.
+	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
 	Metadata Metadata  `json:"metadata"`
 	Note     *string   `json:"note"`
 	State    CartState `json:"state"`
@@ -90,7 +90,7 @@ type CartPatch struct {
 	Email *string `json:"email,omitempty"`
 
 	// Metadata Keys to set, and with `null` to delete; others stay. `null` for the whole deletes all. Bounds as
-	// of `Metadata`, which hold for what results.
+	// of `MetadataInput`, which hold for what results.
 	Metadata MetadataPatch `json:"metadata,omitempty"`
 
 	// Note Up to 2,000 bytes; `null` deletes.
@@ -125,7 +125,7 @@ type CreatedCart struct {
 	// LineItems In the order in which they were first added.
 	LineItems []LineItem `json:"line_items"`
 
-	// Metadata The shop's own keys: at most 20, names of 1 to 64 bytes, string values of up to 512 bytes.
+	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
 	Metadata Metadata  `json:"metadata"`
 	Note     *string   `json:"note"`
 	State    CartState `json:"state"`
@@ -150,7 +150,9 @@ type FieldError struct {
 	// Detail Example: a quantity of 0 is not between 1 and 9999
 	Detail string `json:"detail"`
 
-	// Pointer JSON pointer (RFC 6901) into the request's body.
+	// Pointer JSON pointer (RFC 6901) into the request's body: to the value, or to where one is missing. Empty for the body as
+	// a whole and for a discount code. For a member whose name has more than 256 bytes it points to the object.
+	//
 	//
 	// Example: /quantity
 	Pointer string `json:"pointer"`
@@ -162,17 +164,15 @@ type LineItem struct {
 	ID       string  `json:"id"`
 	ImageURL *string `json:"image_url"`
 
-	// Metadata The shop's own keys: at most 20, names of 1 to 64 bytes, string values of up to 512 bytes.
+	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
 	Metadata Metadata `json:"metadata"`
 
-	// Options What tells variants of a SKU apart: at most 16 pairs, names of 1 to 64 bytes, values of up to 128
-	// bytes. Compared byte by byte, not normalised; `{}` is the same as absent.
-	//
+	// Options What tells variants of a SKU apart.
 	//
 	// Example: {"size":"M"}
 	Options LineItemOptions `json:"options"`
 
-	// Quantity Units. Above 9,999 only where concurrent writes summed up, which `warnings` tells.
+	// Quantity Units. Above the shop's limit only where concurrent writes summed up or it was lowered, which `warnings` tells.
 	//
 	// Example: 2
 	Quantity int `json:"quantity"`
@@ -180,32 +180,37 @@ type LineItem struct {
 	// SKU Example: TEE-RED
 	SKU string `json:"sku"`
 
-	// Subtotal `quantity` × `unit_price`; `null` without a price, or where it is beyond 63 bits.
-	Subtotal *Money `json:"subtotal"`
+	// Subtotal `Money` of a line: its `unit_price`, or its `subtotal`, which is `quantity` × `unit_price`. `null` where no price is
+	// known, and for a subtotal beyond 63 bits.
+	Subtotal *LineMoney `json:"subtotal"`
 
 	// Title Example: Red tee
 	Title *string `json:"title"`
 
-	// UnitPrice Of one unit; `null` where no price is known.
-	UnitPrice *Money `json:"unit_price"`
+	// UnitPrice `Money` of a line: its `unit_price`, or its `subtotal`, which is `quantity` × `unit_price`. `null` where no price is
+	// known, and for a subtotal beyond 63 bits.
+	UnitPrice *LineMoney `json:"unit_price"`
 }
 
 // LineItemAdd defines model for LineItemAdd.
 type LineItemAdd struct {
 	// ImageURL An absolute http or https URL of up to 2,048 bytes.
+	//
+	// Example: https://shop.example/tee.png
 	ImageURL *string `json:"image_url,omitempty"`
 
-	// Metadata The shop's own keys: at most 20, names of 1 to 64 bytes, string values of up to 512 bytes.
-	Metadata Metadata `json:"metadata,omitempty"`
+	// Metadata Keys to set; others stay. Names of 1 to 64 bytes, values of up to 512 bytes. A cart and each of its lines may have
+	// 20 at a time.
+	Metadata MetadataInput `json:"metadata,omitempty"`
 
-	// Options What tells variants of a SKU apart: at most 16 pairs, names of 1 to 64 bytes, values of up to 128
-	// bytes. Compared byte by byte, not normalised; `{}` is the same as absent.
+	// Options What tells variants of a SKU apart: at most 16 pairs, names of 1 to 64 bytes, values of up to 1,024 bytes, and
+	// 8 KiB in all with the SKU. Compared byte by byte, not normalised; `{}` is the same as absent.
 	//
 	//
 	// Example: {"size":"M"}
-	Options LineItemOptions `json:"options,omitempty"`
+	Options OptionsInput `json:"options,omitempty"`
 
-	// Quantity Units to add, 1 to 9,999; the line may not hold more than 9,999 after it.
+	// Quantity Units to add, 1 where absent. The line may hold as many as the shop allows, 9,999 by default.
 	Quantity *int `json:"quantity,omitempty"`
 
 	// SKU 1 to 128 bytes.
@@ -220,8 +225,7 @@ type LineItemAdd struct {
 	UnitPrice *Price `json:"unit_price,omitempty"`
 }
 
-// LineItemOptions What tells variants of a SKU apart: at most 16 pairs, names of 1 to 64 bytes, values of up to 128
-// bytes. Compared byte by byte, not normalised; `{}` is the same as absent.
+// LineItemOptions What tells variants of a SKU apart.
 //
 // Example: {"size":"M"}
 type LineItemOptions = map[string]string
@@ -229,22 +233,30 @@ type LineItemOptions = map[string]string
 // LineItemPatch defines model for LineItemPatch.
 type LineItemPatch struct {
 	// Metadata Keys to set, and with `null` to delete; others stay. `null` for the whole deletes all. Bounds as
-	// of `Metadata`, which hold for what results.
+	// of `MetadataInput`, which hold for what results.
 	Metadata MetadataPatch `json:"metadata,omitempty"`
 
-	// Quantity Units that the line shall have, 0 to 9,999; 0 removes it.
+	// Quantity Units that the line shall have, up to the shop's limit, 9,999 by default; 0 removes it.
 	Quantity *int `json:"quantity,omitempty"`
 
-	// QuantityDelta Units to add or, below zero, to take off: −9,999 to 9,999. The line is removed where nothing
+	// QuantityDelta Units to add or, below zero, to take off, up to the same limit. The line is removed where nothing
 	// would be left.
 	QuantityDelta *int `json:"quantity_delta,omitempty"`
 }
 
-// Metadata The shop's own keys: at most 20, names of 1 to 64 bytes, string values of up to 512 bytes.
+// LineMoney `Money` of a line: its `unit_price`, or its `subtotal`, which is `quantity` × `unit_price`. `null` where no price is
+// known, and for a subtotal beyond 63 bits.
+type LineMoney = Money
+
+// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
 type Metadata = map[string]string
 
+// MetadataInput Keys to set; others stay. Names of 1 to 64 bytes, values of up to 512 bytes. A cart and each of its lines may have
+// 20 at a time.
+type MetadataInput = Metadata
+
 // MetadataPatch Keys to set, and with `null` to delete; others stay. `null` for the whole deletes all. Bounds as
-// of `Metadata`, which hold for what results.
+// of `MetadataInput`, which hold for what results.
 type MetadataPatch = map[string]*string
 
 // Money defines model for Money.
@@ -258,38 +270,40 @@ type Money struct {
 	Currency string `json:"currency"`
 }
 
-// Operation A command to one line, or with `clear` to all. The line is named by `line_item_id`, or by `sku`
+// Operation A command to one line, or with `clear` to all. The line is named either by `line_item_id`, or by `sku`
 // and `options`. A line that never was in the cart can be named by SKU only.
 type Operation struct {
 	// ImageURL An absolute http or https URL of up to 2,048 bytes.
+	//
+	// Example: https://shop.example/tee.png
 	ImageURL *string `json:"image_url,omitempty"`
 
 	// LineItemID Not with `sku`.
 	LineItemID *string `json:"line_item_id,omitempty"`
 
-	// Metadata The shop's own keys: at most 20, names of 1 to 64 bytes, string values of up to 512 bytes.
-	Metadata Metadata `json:"metadata,omitempty"`
+	// Metadata Keys to set; others stay. Names of 1 to 64 bytes, values of up to 512 bytes. A cart and each of its lines may have
+	// 20 at a time.
+	Metadata MetadataInput `json:"metadata,omitempty"`
 
-	// OperationID Under which the operation counts once, for 48 h at least.
+	// OperationID A UUID under which the operation counts once, for 48 h at least. Letter case does not tell two apart.
 	//
 	// Example: 0b6f8a52-6f5c-4f0e-9d7a-9f0f3a1c2b3d
-	OperationID *string `json:"operation_id,omitempty"`
+	OperationID *OperationID `json:"operation_id,omitempty"`
 
-	// Options What tells variants of a SKU apart: at most 16 pairs, names of 1 to 64 bytes, values of up to 128
-	// bytes. Compared byte by byte, not normalised; `{}` is the same as absent.
+	// Options What tells variants of a SKU apart: at most 16 pairs, names of 1 to 64 bytes, values of up to 1,024 bytes, and
+	// 8 KiB in all with the SKU. Compared byte by byte, not normalised; `{}` is the same as absent.
 	//
 	//
 	// Example: {"size":"M"}
-	Options LineItemOptions `json:"options,omitempty"`
+	Options OptionsInput `json:"options,omitempty"`
 
-	// Quantity Units: 1 to 9,999 for `add` and `decrement` (1 where absent), 0 to 9,999 for `set` (required).
-	// Not with `remove` and `clear`.
+	// Quantity Units to add or take off, 1 where absent; required with `set`. Not with `remove` and `clear`.
 	Quantity *int `json:"quantity,omitempty"`
 
-	// SKU 1 to 128 bytes. Not with `line_item_id`.
+	// SKU 1 to 128 bytes.
 	SKU *string `json:"sku,omitempty"`
 
-	// Title Up to 512 bytes; with `add` and `set` only, like `unit_price`, `image_url` and `metadata`.
+	// Title Up to 512 bytes.
 	Title *string       `json:"title,omitempty"`
 	Type  OperationType `json:"type"`
 
@@ -301,6 +315,11 @@ type Operation struct {
 type OperationBatch struct {
 	Operations []Operation `json:"operations"`
 }
+
+// OperationID A UUID under which the operation counts once, for 48 h at least. Letter case does not tell two apart.
+//
+// Example: 0b6f8a52-6f5c-4f0e-9d7a-9f0f3a1c2b3d
+type OperationID = string
 
 // OperationResult defines model for OperationResult.
 type OperationResult struct {
@@ -329,6 +348,12 @@ type OperationResults struct {
 // OperationType defines model for OperationType.
 type OperationType string
 
+// OptionsInput What tells variants of a SKU apart: at most 16 pairs, names of 1 to 64 bytes, values of up to 1,024 bytes, and
+// 8 KiB in all with the SKU. Compared byte by byte, not normalised; `{}` is the same as absent.
+//
+// Example: {"size":"M"}
+type OptionsInput = LineItemOptions
+
 // Price The price of one unit, in the cart's currency; at most 10^11 minor units.
 type Price = Money
 
@@ -337,7 +362,10 @@ type Problem struct {
 	// Detail What was wrong this time.
 	Detail string `json:"detail"`
 
-	// Errors With `validation-failed`, each value that was refused.
+	// Errors The parts of the body that were refused. `validation-failed` always has it, with each wrong value, up to 20. Any
+	// other problem has it where one value, or one element of `operations` or `line_items`, is the cause:
+	// `quantity-limit`, `currency-mismatch`, and in a list also `line-item-not-found`, `line-limit`, `size-limit`, and
+	// `idempotency-key-reused` for an `operation_id`.
 	Errors []FieldError `json:"errors,omitempty"`
 
 	// Instance The path of the request.
@@ -349,11 +377,12 @@ type Problem struct {
 	// Title The name in words, the same each time.
 	Title string `json:"title"`
 
-	// Type `/problems/<name>`; the name is what programs compare.
-	//
-	// Example: /problems/validation-failed
-	Type string `json:"type"`
+	// Type What programs compare. A later release may add to these; a client goes by the status then.
+	Type ProblemType `json:"type"`
 }
+
+// ProblemType What programs compare. A later release may add to these; a client goes by the status then.
+type ProblemType = string
 
 // Readiness A node that is to be sent requests.
 type Readiness struct {

@@ -2,6 +2,9 @@ openapi: 3.0.3
 info:
   title: cartd
   version: v1
+  license:
+    name: Apache-2.0
+    url: https://www.apache.org/licenses/LICENSE-2.0
   description: |
     Shopping carts for storefronts. Any node takes any write to any cart at any time; writes that never met merge into
     the cart that the shopper meant.
@@ -56,14 +59,17 @@ info:
     Times are RFC 3339 in UTC. Money is an integer in minor units (cents, pence) and an ISO 4217 code; totals are computed
     from the lines. Lengths in bytes are counted in UTF-8; the `maxLength` of a schema counts characters and is therefore
     the looser of the two.
+servers:
+  - url: /
+    description: Where this document is served.
 tags:
-  - name: carts
-  - name: line items
-  - name: discount codes
-  - name: operations
-  - name: events
-  - name: document
-  - name: node
+  - {name: carts, description: A cart as a whole.}
+  - {name: line items, description: The products in a cart.}
+  - {name: discount codes, description: Codes that the shopper has entered.}
+  - {name: operations, description: Several commands in one request.}
+  - {name: events, description: Changes as they happen.}
+  - {name: document, description: This description of the API.}
+  - {name: node, description: For load balancers.}
 security:
   - CartToken: []
   - APIKey: []
@@ -97,6 +103,8 @@ paths:
             Cart-Context: {$ref: '#/components/headers/CartContext'}
             ETag: {$ref: '#/components/headers/ETag'}
             Cart-Durability: {$ref: '#/components/headers/CartDurability'}
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
             X-Request-Id: {$ref: '#/components/headers/RequestID'}
           content:
             application/json:
@@ -131,6 +139,8 @@ paths:
           headers:
             Cart-Context: {$ref: '#/components/headers/CartContext'}
             ETag: {$ref: '#/components/headers/ETag'}
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
             X-Request-Id: {$ref: '#/components/headers/RequestID'}
           content:
             application/json:
@@ -140,6 +150,8 @@ paths:
           headers:
             Cart-Context: {$ref: '#/components/headers/CartContext'}
             ETag: {$ref: '#/components/headers/ETag'}
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
             X-Request-Id: {$ref: '#/components/headers/RequestID'}
         '400': {$ref: '#/components/responses/Malformed'}
         '401': {$ref: '#/components/responses/Unauthorized'}
@@ -204,6 +216,8 @@ paths:
           description: Erased.
           headers:
             Cart-Durability: {$ref: '#/components/headers/CartDurability'}
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
             X-Request-Id: {$ref: '#/components/headers/RequestID'}
         '400': {$ref: '#/components/responses/Malformed'}
         '401': {$ref: '#/components/responses/Unauthorized'}
@@ -429,6 +443,8 @@ paths:
             ETag: {$ref: '#/components/headers/ETag'}
             Cart-Durability: {$ref: '#/components/headers/CartDurability'}
             Idempotent-Replayed: {$ref: '#/components/headers/IdempotentReplayed'}
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
             X-Request-Id: {$ref: '#/components/headers/RequestID'}
           content:
             application/json:
@@ -476,12 +492,15 @@ paths:
         - $ref: '#/components/parameters/RequestID'
       responses:
         '200':
-          description: The events.
+          description: The events, each a `CartEvent`.
           headers:
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
             X-Request-Id: {$ref: '#/components/headers/RequestID'}
           content:
             text/event-stream:
               schema: {type: string}
+              x-itemSchema: {$ref: '#/components/schemas/CartEvent'}
         '400': {$ref: '#/components/responses/Malformed'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '404': {$ref: '#/components/responses/CartNotFound'}
@@ -507,6 +526,8 @@ paths:
         '201':
           description: The ticket.
           headers:
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
             X-Request-Id: {$ref: '#/components/headers/RequestID'}
           content:
             application/json:
@@ -723,6 +744,8 @@ components:
         ETag: {$ref: '#/components/headers/ETag'}
         Cart-Durability: {$ref: '#/components/headers/CartDurability'}
         Idempotent-Replayed: {$ref: '#/components/headers/IdempotentReplayed'}
+        RateLimit: {$ref: '#/components/headers/RateLimit'}
+        RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
         X-Request-Id: {$ref: '#/components/headers/RequestID'}
       content:
         application/json:
@@ -730,6 +753,8 @@ components:
     Malformed:
       description: '`malformed-request`: the body is not the JSON asked for, or a header is malformed.'
       headers:
+        RateLimit: {$ref: '#/components/headers/RateLimit'}
+        RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
         X-Request-Id: {$ref: '#/components/headers/RequestID'}
       content:
         application/problem+json:
@@ -745,6 +770,8 @@ components:
         `unauthorized`: the `Bearer` of `Authorization` is no API key that is good here, or a key comes under another scheme.
       headers:
         WWW-Authenticate: {$ref: '#/components/headers/WWWAuthenticate'}
+        RateLimit: {$ref: '#/components/headers/RateLimit'}
+        RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
         X-Request-Id: {$ref: '#/components/headers/RequestID'}
       content:
         application/problem+json:
@@ -758,6 +785,8 @@ components:
     Forbidden:
       description: '`forbidden`: the API key is good, but its scope is not for this.'
       headers:
+        RateLimit: {$ref: '#/components/headers/RateLimit'}
+        RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
         X-Request-Id: {$ref: '#/components/headers/RequestID'}
       content:
         application/problem+json:
@@ -773,6 +802,8 @@ components:
         `cart-not-found`: unknown, malformed, erased, another's, or the token is wrong. Which of these it
         is, the answer does not tell.
       headers:
+        RateLimit: {$ref: '#/components/headers/RateLimit'}
+        RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
         X-Request-Id: {$ref: '#/components/headers/RequestID'}
       content:
         application/problem+json:
@@ -786,6 +817,8 @@ components:
     LineItemNotFound:
       description: '`cart-not-found` as elsewhere, or `line-item-not-found`: the cart has no such line.'
       headers:
+        RateLimit: {$ref: '#/components/headers/RateLimit'}
+        RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
         X-Request-Id: {$ref: '#/components/headers/RequestID'}
       content:
         application/problem+json:
@@ -800,6 +833,8 @@ components:
       description: |
         `currency-mismatch`: a price is not in the cart's currency, or the shop does not sell the product in it.
       headers:
+        RateLimit: {$ref: '#/components/headers/RateLimit'}
+        RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
         X-Request-Id: {$ref: '#/components/headers/RequestID'}
       content:
         application/problem+json:
@@ -814,6 +849,8 @@ components:
       description: |
         `cart-expired`: 30 days have passed since the last write.
       headers:
+        RateLimit: {$ref: '#/components/headers/RateLimit'}
+        RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
         X-Request-Id: {$ref: '#/components/headers/RequestID'}
       content:
         application/problem+json:
@@ -829,6 +866,8 @@ components:
         `precondition-failed`: this node knows another version than that of `If-Match`, or it has what `If-None-Match` is
         not to find.
       headers:
+        RateLimit: {$ref: '#/components/headers/RateLimit'}
+        RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
         X-Request-Id: {$ref: '#/components/headers/RequestID'}
       content:
         application/problem+json:
@@ -842,6 +881,8 @@ components:
     TooLarge:
       description: '`body-too-large`: more than 64 KiB.'
       headers:
+        RateLimit: {$ref: '#/components/headers/RateLimit'}
+        RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
         X-Request-Id: {$ref: '#/components/headers/RequestID'}
       content:
         application/problem+json:
@@ -855,6 +896,8 @@ components:
     UnsupportedMediaType:
       description: '`unsupported-media-type`: the body is not declared as JSON in UTF-8.'
       headers:
+        RateLimit: {$ref: '#/components/headers/RateLimit'}
+        RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
         X-Request-Id: {$ref: '#/components/headers/RequestID'}
       content:
         application/problem+json:
@@ -874,6 +917,8 @@ components:
         URLs and metadata of the cart, removed lines included, take more than 1,000 KiB, or 1 KiB a line of a higher
         limit. `idempotency-key-reused`: this key came with another body before.
       headers:
+        RateLimit: {$ref: '#/components/headers/RateLimit'}
+        RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
         X-Request-Id: {$ref: '#/components/headers/RequestID'}
       content:
         application/problem+json:
@@ -891,9 +936,9 @@ components:
         cart remembers 5,000 keys and operation ids already: those of commands that nothing is left of are forgotten
         after 48 h, with the next command, and a command without a key is taken; `Retry-After` is 3600.
       headers:
+        Retry-After: {$ref: '#/components/headers/RetryAfter'}
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
-        Retry-After: {$ref: '#/components/headers/RetryAfter'}
         X-Request-Id: {$ref: '#/components/headers/RequestID'}
       content:
         application/problem+json:
@@ -907,6 +952,8 @@ components:
     Internal:
       description: '`internal-error`: a fault of the server. Whether a command took effect is unknown.'
       headers:
+        RateLimit: {$ref: '#/components/headers/RateLimit'}
+        RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
         X-Request-Id: {$ref: '#/components/headers/RequestID'}
       content:
         application/problem+json:
@@ -926,6 +973,8 @@ components:
         that not all nodes know yet, and changed nothing.
       headers:
         Retry-After: {$ref: '#/components/headers/RetryAfter'}
+        RateLimit: {$ref: '#/components/headers/RateLimit'}
+        RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
         X-Request-Id: {$ref: '#/components/headers/RequestID'}
       content:
         application/problem+json:
@@ -953,10 +1002,23 @@ components:
           pattern: '^[A-Z]{3}$'
           example: EUR
 
+    LineMoney:
+      description: |
+        `Money` of a line: its `unit_price`, or its `subtotal`, which is `quantity` × `unit_price`. `null` where no price is
+        known, and for a subtotal beyond 63 bits.
+      x-go-type: Money
+      type: object
+      nullable: true
+      required: [amount, currency]
+      properties:
+        amount: {type: integer, format: int64, minimum: 0}
+        currency: {type: string, pattern: '^[A-Z]{3}$', example: EUR}
+
     Price:
       description: The price of one unit, in the cart's currency; at most 10^11 minor units.
       x-go-type: Money
       type: object
+      nullable: true
       additionalProperties: false
       required: [amount, currency]
       properties:
@@ -973,29 +1035,48 @@ components:
           example: EUR
 
     LineItemOptions:
-      description: |
-        What tells variants of a SKU apart: at most 16 pairs, names of 1 to 64 bytes, values of up to 128
-        bytes. Compared byte by byte, not normalised; `{}` is the same as absent.
+      description: What tells variants of a SKU apart.
       x-go-type: map[string]string
       x-go-type-skip-optional-pointer: true
       type: object
       maxProperties: 16
-      additionalProperties: {type: string, maxLength: 128}
+      additionalProperties: {type: string, maxLength: 1024}
+      example: {size: M}
+
+    OptionsInput:
+      description: |
+        What tells variants of a SKU apart: at most 16 pairs, names of 1 to 64 bytes, values of up to 1,024 bytes, and
+        8 KiB in all with the SKU. Compared byte by byte, not normalised; `{}` is the same as absent.
+      x-go-type: LineItemOptions
+      x-go-type-skip-optional-pointer: true
+      type: object
+      nullable: true
+      maxProperties: 16
+      additionalProperties: {type: string, maxLength: 1024}
       example: {size: M}
 
     Metadata:
-      description: |
-        The shop's own keys: at most 20, names of 1 to 64 bytes, string values of up to 512 bytes.
+      description: The shop's own keys. More than 20 only where concurrent writes came together.
       x-go-type: map[string]string
       x-go-type-skip-optional-pointer: true
       type: object
+      additionalProperties: {type: string, maxLength: 512}
+
+    MetadataInput:
+      description: |
+        Keys to set; others stay. Names of 1 to 64 bytes, values of up to 512 bytes. A cart and each of its lines may have
+        20 at a time.
+      x-go-type: Metadata
+      x-go-type-skip-optional-pointer: true
+      type: object
+      nullable: true
       maxProperties: 20
       additionalProperties: {type: string, maxLength: 512}
 
     MetadataPatch:
       description: |
         Keys to set, and with `null` to delete; others stay. `null` for the whole deletes all. Bounds as
-        of `Metadata`, which hold for what results.
+        of `MetadataInput`, which hold for what results.
       x-go-type: map[string]*string
       x-go-type-skip-optional-pointer: true
       type: object
@@ -1022,18 +1103,12 @@ components:
           nullable: true
           maxLength: 2048
         quantity:
-          description: Units. Above 9,999 only where concurrent writes summed up, which `warnings` tells.
+          description: Units. Above the shop's limit only where concurrent writes summed up or it was lowered, which `warnings` tells.
           type: integer
           minimum: 1
           example: 2
-        unit_price:
-          description: Of one unit; `null` where no price is known.
-          nullable: true
-          allOf: [{$ref: '#/components/schemas/Money'}]
-        subtotal:
-          description: '`quantity` × `unit_price`; `null` without a price, or where it is beyond 63 bits.'
-          nullable: true
-          allOf: [{$ref: '#/components/schemas/Money'}]
+        unit_price: {$ref: '#/components/schemas/LineMoney'}
+        subtotal: {$ref: '#/components/schemas/LineMoney'}
         metadata: {$ref: '#/components/schemas/Metadata'}
 
     CartState:
@@ -1134,6 +1209,7 @@ components:
         line_items:
           description: Added in this order; at most as many as a cart may have lines (1,000 by default).
           type: array
+          nullable: true
           items: {$ref: '#/components/schemas/LineItemAdd'}
 
     CartPatch:
@@ -1164,22 +1240,21 @@ components:
           maxLength: 128
           example: TEE-RED
         quantity:
-          description: Units to add, 1 to 9,999; the line may not hold more than 9,999 after it.
+          description: Units to add, 1 where absent. The line may hold as many as the shop allows, 9,999 by default.
           type: integer
+          nullable: true
           minimum: 1
-          maximum: 9999
-          default: 1
-        options: {$ref: '#/components/schemas/LineItemOptions'}
+          maximum: 1000000
+        options: {$ref: '#/components/schemas/OptionsInput'}
         unit_price: {$ref: '#/components/schemas/Price'}
-        title:
-          description: Up to 512 bytes.
-          type: string
-          maxLength: 512
+        title: {description: Up to 512 bytes., type: string, nullable: true, maxLength: 512}
         image_url:
           description: An absolute http or https URL of up to 2,048 bytes.
           type: string
+          nullable: true
           maxLength: 2048
-        metadata: {$ref: '#/components/schemas/Metadata'}
+          example: https://shop.example/tee.png
+        metadata: {$ref: '#/components/schemas/MetadataInput'}
 
     LineItemPatch:
       type: object
@@ -1188,65 +1263,142 @@ components:
       not: {required: [quantity, quantity_delta]}
       properties:
         quantity:
-          description: Units that the line shall have, 0 to 9,999; 0 removes it.
+          description: Units that the line shall have, up to the shop's limit, 9,999 by default; 0 removes it.
           type: integer
           minimum: 0
-          maximum: 9999
+          maximum: 1000000
         quantity_delta:
           description: |
-            Units to add or, below zero, to take off: −9,999 to 9,999. The line is removed where nothing
+            Units to add or, below zero, to take off, up to the same limit. The line is removed where nothing
             would be left.
           type: integer
-          minimum: -9999
-          maximum: 9999
+          minimum: -1000000
+          maximum: 1000000
         metadata: {$ref: '#/components/schemas/MetadataPatch'}
 
     OperationType:
       type: string
       enum: [add, set, decrement, remove, clear]
 
+    OperationID:
+      description: A UUID under which the operation counts once, for 48 h at least. Letter case does not tell two apart.
+      x-go-type: string
+      type: string
+      nullable: true
+      format: uuid
+      example: 0b6f8a52-6f5c-4f0e-9d7a-9f0f3a1c2b3d
+
     Operation:
       description: |
-        A command to one line, or with `clear` to all. The line is named by `line_item_id`, or by `sku`
+        A command to one line, or with `clear` to all. The line is named either by `line_item_id`, or by `sku`
         and `options`. A line that never was in the cart can be named by SKU only.
+      type: object
+      oneOf:
+        - $ref: '#/components/schemas/AddOperation'
+        - $ref: '#/components/schemas/SetOperation'
+        - $ref: '#/components/schemas/DecrementOperation'
+        - $ref: '#/components/schemas/RemoveOperation'
+        - $ref: '#/components/schemas/ClearOperation'
+      discriminator:
+        propertyName: type
+        mapping:
+          add: '#/components/schemas/AddOperation'
+          set: '#/components/schemas/SetOperation'
+          decrement: '#/components/schemas/DecrementOperation'
+          remove: '#/components/schemas/RemoveOperation'
+          clear: '#/components/schemas/ClearOperation'
+
+    AddOperation:
+      description: Adds units to a line, or makes it.
       type: object
       additionalProperties: false
       required: [type]
       properties:
-        type: {$ref: '#/components/schemas/OperationType'}
-        operation_id:
-          description: Under which the operation counts once, for 48 h at least.
-          type: string
-          format: uuid
-          x-go-type: string
-          example: 0b6f8a52-6f5c-4f0e-9d7a-9f0f3a1c2b3d
-        line_item_id:
-          description: Not with `sku`.
-          type: string
-          pattern: '^[A-Za-z0-9_-]{22}$'
-        sku:
-          description: 1 to 128 bytes. Not with `line_item_id`.
-          type: string
-          minLength: 1
-          maxLength: 128
-        options: {$ref: '#/components/schemas/LineItemOptions'}
+        type: {type: string, enum: [add]}
+        operation_id: {$ref: '#/components/schemas/OperationID'}
+        line_item_id: {description: Not with `sku`., type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{22}$'}
+        sku: {description: 1 to 128 bytes., type: string, nullable: true, minLength: 1, maxLength: 128}
+        options: {$ref: '#/components/schemas/OptionsInput'}
         quantity:
-          description: |
-            Units: 1 to 9,999 for `add` and `decrement` (1 where absent), 0 to 9,999 for `set` (required).
-            Not with `remove` and `clear`.
+          description: Units to add, 1 where absent. The line may hold as many as the shop allows, 9,999 by default.
           type: integer
-          minimum: 0
-          maximum: 9999
+          nullable: true
+          minimum: 1
+          maximum: 1000000
         unit_price: {$ref: '#/components/schemas/Price'}
-        title:
-          description: Up to 512 bytes; with `add` and `set` only, like `unit_price`, `image_url` and `metadata`.
-          type: string
-          maxLength: 512
+        title: {description: Up to 512 bytes., type: string, nullable: true, maxLength: 512}
         image_url:
           description: An absolute http or https URL of up to 2,048 bytes.
           type: string
+          nullable: true
           maxLength: 2048
-        metadata: {$ref: '#/components/schemas/Metadata'}
+          example: https://shop.example/tee.png
+        metadata: {$ref: '#/components/schemas/MetadataInput'}
+
+    SetOperation:
+      description: Assigns the quantity of a line, or makes it. With 0 it removes the line, and writes nothing else about it.
+      type: object
+      additionalProperties: false
+      required: [type, quantity]
+      properties:
+        type: {type: string, enum: [set]}
+        operation_id: {$ref: '#/components/schemas/OperationID'}
+        line_item_id: {description: Not with `sku`., type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{22}$'}
+        sku: {description: 1 to 128 bytes., type: string, nullable: true, minLength: 1, maxLength: 128}
+        options: {$ref: '#/components/schemas/OptionsInput'}
+        quantity:
+          description: Units that the line shall have, up to the shop's limit, 9,999 by default.
+          type: integer
+          minimum: 0
+          maximum: 1000000
+        unit_price: {$ref: '#/components/schemas/Price'}
+        title: {description: Up to 512 bytes., type: string, nullable: true, maxLength: 512}
+        image_url:
+          description: An absolute http or https URL of up to 2,048 bytes.
+          type: string
+          nullable: true
+          maxLength: 2048
+          example: https://shop.example/tee.png
+        metadata: {$ref: '#/components/schemas/MetadataInput'}
+
+    DecrementOperation:
+      description: Takes units off a line, and removes it where none would be left.
+      type: object
+      additionalProperties: false
+      required: [type]
+      properties:
+        type: {type: string, enum: [decrement]}
+        operation_id: {$ref: '#/components/schemas/OperationID'}
+        line_item_id: {description: Not with `sku`., type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{22}$'}
+        sku: {description: 1 to 128 bytes., type: string, nullable: true, minLength: 1, maxLength: 128}
+        options: {$ref: '#/components/schemas/OptionsInput'}
+        quantity:
+          description: Units to take off, 1 where absent; up to the shop's limit, 9,999 by default.
+          type: integer
+          nullable: true
+          minimum: 1
+          maximum: 1000000
+
+    RemoveOperation:
+      description: Removes what was observed of a line.
+      type: object
+      additionalProperties: false
+      required: [type]
+      properties:
+        type: {type: string, enum: [remove]}
+        operation_id: {$ref: '#/components/schemas/OperationID'}
+        line_item_id: {description: Not with `sku`., type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{22}$'}
+        sku: {description: 1 to 128 bytes., type: string, nullable: true, minLength: 1, maxLength: 128}
+        options: {$ref: '#/components/schemas/OptionsInput'}
+
+    ClearOperation:
+      description: Removes of every line what was observed.
+      type: object
+      additionalProperties: false
+      required: [type]
+      properties:
+        type: {type: string, enum: [clear]}
+        operation_id: {$ref: '#/components/schemas/OperationID'}
 
     OperationBatch:
       type: object
@@ -1293,6 +1445,36 @@ components:
           type: array
           items: {$ref: '#/components/schemas/OperationResult'}
 
+    CartEvent:
+      description: A server-sent event by its fields, with `data` read as JSON. Clients skip events that they do not know.
+      type: object
+      oneOf:
+        - $ref: '#/components/schemas/CartShownEvent'
+        - $ref: '#/components/schemas/CartExpiredEvent'
+      discriminator:
+        propertyName: event
+        mapping:
+          cart.snapshot: '#/components/schemas/CartShownEvent'
+          cart.updated: '#/components/schemas/CartShownEvent'
+          cart.expired: '#/components/schemas/CartExpiredEvent'
+
+    CartShownEvent:
+      type: object
+      required: [event, id, data]
+      properties:
+        event: {type: string, enum: [cart.snapshot, cart.updated]}
+        id:
+          description: The `Cart-Context` to send once this cart is shown; empty where it has none.
+          type: string
+        data: {$ref: '#/components/schemas/Cart'}
+
+    CartExpiredEvent:
+      type: object
+      required: [event, data]
+      properties:
+        event: {type: string, enum: [cart.expired]}
+        data: {type: object}
+
     Ticket:
       type: object
       required: [ticket, expires_at]
@@ -1314,16 +1496,43 @@ components:
         status:
           type: string
           enum: [ok]
+
+    ProblemType:
+      description: What programs compare. A later release may add to these; a client goes by the status then.
+      type: string
+      enum:
+        - /problems/body-too-large
+        - /problems/cart-expired
+        - /problems/cart-not-found
+        - /problems/cart-unavailable
+        - /problems/context-unavailable
+        - /problems/currency-mismatch
+        - /problems/forbidden
+        - /problems/idempotency-key-reused
+        - /problems/internal-error
+        - /problems/line-item-not-found
+        - /problems/line-limit
+        - /problems/malformed-request
+        - /problems/method-not-allowed
+        - /problems/not-durable
+        - /problems/not-found
+        - /problems/not-ready
+        - /problems/overloaded
+        - /problems/precondition-failed
+        - /problems/quantity-limit
+        - /problems/rate-limited
+        - /problems/size-limit
+        - /problems/unauthorized
+        - /problems/unsupported-media-type
+        - /problems/upgrade-pending
+        - /problems/validation-failed
+
     Problem:
       description: RFC 9457 problem details.
       type: object
       required: [type, title, status, detail, instance]
       properties:
-        type:
-          description: '`/problems/<name>`; the name is what programs compare.'
-          type: string
-          pattern: '^/problems/[a-z-]+$'
-          example: /problems/validation-failed
+        type: {$ref: '#/components/schemas/ProblemType'}
         title:
           description: The name in words, the same each time.
           type: string
@@ -1339,8 +1548,14 @@ components:
           description: The path of the request.
           type: string
         errors:
-          description: With `validation-failed`, each value that was refused.
+          description: |
+            The parts of the body that were refused. `validation-failed` always has it, with each wrong value, up to 20. Any
+            other problem has it where one value, or one element of `operations` or `line_items`, is the cause:
+            `quantity-limit`, `currency-mismatch`, and in a list also `line-item-not-found`, `line-limit`, `size-limit`, and
+            `idempotency-key-reused` for an `operation_id`.
           type: array
+          minItems: 1
+          maxItems: 20
           items: {$ref: '#/components/schemas/FieldError'}
 
     FieldError:
@@ -1348,7 +1563,9 @@ components:
       required: [pointer, detail]
       properties:
         pointer:
-          description: JSON pointer (RFC 6901) into the request's body.
+          description: |
+            JSON pointer (RFC 6901) into the request's body: to the value, or to where one is missing. Empty for the body as
+            a whole and for a discount code. For a member whose name has more than 256 bytes it points to the object.
           type: string
           example: /quantity
         detail:

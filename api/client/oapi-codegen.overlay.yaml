@@ -22,3 +22,18 @@ actions:
   # Both are the same JSON.
   - target: $.paths.*.*.requestBody.content['application/merge-patch+json']
     remove: true
+  # Go has no unions: an operation is one struct with the fields of all types, which are those of an add.
+  - target: $.components.schemas.Operation['oneOf', 'discriminator']
+    remove: true
+  - target: $.components.schemas.Operation
+    update:
+      allOf:
+        - $ref: '#/components/schemas/AddOperation'
+        - properties:
+            type: {$ref: '#/components/schemas/OperationType'}
+            quantity:
+              description: Units to add or take off, 1 where absent; required with `set`. Not with `remove` and `clear`.
+              type: integer
+  # Programs use the type of a problem as a string.
+  - target: $.components.schemas.ProblemType.enum
+    remove: true
