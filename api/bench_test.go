@@ -97,11 +97,13 @@ func BenchmarkMiddleware(b *testing.B) {
 	r := httptest.NewRequest("GET", c.path, nil)
 	r.Header.Set("Origin", origins[0])
 	r.Header.Set("X-Forwarded-For", "198.51.100.7")
-	server := &Server{service: s.service, dev: true}
+	server := &Server{service: s.service}
 	b.Run("handler-alone", func(b *testing.B) {
 		b.ReportAllocs()
+		x := &exchange{observer: newObserver(Options{}), caller: caller{dev: true}}
 		for b.Loop() {
-			server.GetCart(&quiet{http.Header{}}, r, c.ID)
+			x.ResponseWriter = &quiet{http.Header{}}
+			server.GetCart(x, r, c.ID)
 		}
 	})
 	for _, g := range guards {

@@ -39,7 +39,7 @@ func endingWith(running context.Context) MiddlewareFunc {
 // FollowCart sends the cart, and again whenever it has changed. It holds no state and no buffer while it waits: there
 // may be very many.
 func (s *Server) FollowCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
-	q, last, err := s.following(r, cartID)
+	q, last, err := following(w, r, cartID)
 	if err != nil {
 		s.fail(w, r, err)
 		return
@@ -82,8 +82,8 @@ func (s *Server) FollowCart(w http.ResponseWriter, r *http.Request, cartID CartI
 }
 
 // following reads a request for events, and the id of the last one that its client has got.
-func (s *Server) following(r *http.Request, cartID string) (q *cart.Request, last string, err error) {
-	if q, err = s.request(r, cartID); err != nil {
+func following(w http.ResponseWriter, r *http.Request, cartID string) (q *cart.Request, last string, err error) {
+	if q, err = request(w, r, cartID); err != nil {
 		return nil, "", err
 	}
 	if ticket, err := cart.ParseTicket(q.Cart, r.URL.Query().Get("ticket")); err == nil {
@@ -173,7 +173,7 @@ func (y *relay) stream(owner http.RoundTripper) (answered bool) {
 
 // CreateTicket makes a ticket to follow a cart.
 func (s *Server) CreateTicket(w http.ResponseWriter, r *http.Request, cartID CartID) {
-	q, err := s.request(r, cartID)
+	q, err := request(w, r, cartID)
 	if err != nil {
 		s.fail(w, r, err)
 		return

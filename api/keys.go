@@ -79,14 +79,14 @@ const MaxKeys = 1000
 
 // Keys are the API keys that are good. They are known by their SHA-256 alone.
 type Keys struct {
-	scopes map[[sha256.Size]byte]Scopes
+	scopes map[keyHash]Scopes
 	names  []string
 }
 
 // ParseKeys reads API keys, one a line: the SHA-256 of the key in hexadecimal, its scopes, and a name if it has one.
 // Empty lines and those that begin with # are for people. No error repeats a hash, which may be a key by mistake.
 func ParseKeys(text string) (*Keys, error) {
-	k := &Keys{scopes: make(map[[sha256.Size]byte]Scopes), names: []string{}}
+	k := &Keys{scopes: make(map[keyHash]Scopes), names: []string{}}
 	n := 0
 	for line := range strings.Lines(text) {
 		n++
@@ -101,7 +101,7 @@ func ParseKeys(text string) (*Keys, error) {
 }
 
 func (k *Keys) add(fields []string) error {
-	var sum [sha256.Size]byte
+	var sum keyHash
 	switch {
 	case strings.HasPrefix(fields[0], keyPrefix):
 		return errors.New("this is the key itself: the file has the line that came with it, and the key is for its holder alone")
@@ -140,12 +140,23 @@ func (k *Keys) Equal(other *Keys) bool { return maps.Equal(k.scopes, other.scope
 // Names returns what the keys are called, in their order.
 func (k *Keys) Names() []string { return k.names }
 
-// scopesOf returns what the bearer of an Authorization header may do. It looks the key up by its hash: what the time of
-// that tells of the hashes of other keys, nobody can make a key from.
-func (k *Keys) scopesOf(authorization string) Scopes {
+// keyHash is the SHA-256 of an API key.
+type keyHash [sha256.Size]byte
+
+// bearerKey returns the hash of the key in an Authorization header, if that has the form of one.
+func bearerKey(authorization string) (hash keyHash, ok bool) {
 	scheme, key, _ := strings.Cut(authorization, " ")
-	if k == nil || !strings.EqualFold(scheme, "Bearer") || len(key) != keyLength {
+	if !strings.EqualFold(scheme, "Bearer") || len(key) != keyLength {
+		return hash, false
+	}
+	return sha256.Sum256([]byte(key)), true
+}
+
+// scopesOf returns what the holder of a key may do. What the time of the look-up tells of the hashes of other keys, nobody
+// can make a key from.
+func (k *Keys) scopesOf(key keyHash) Scopes {
+	if k == nil {
 		return 0
 	}
-	return k.scopes[sha256.Sum256([]byte(key))]
+	return k.scopes[key]
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -36,13 +37,13 @@ func TestParseKeys(t *testing.T) {
 		t.Errorf("%s: %s", key, line)
 	}
 	k, err := ParseKeys("# the shop's\n\n  " + line + "\r\n" + KeyLine(NewKey(), Admin, ""))
-	if err != nil || k.scopesOf("Bearer "+key) != Storefront|Admin || fmt.Sprint(k.Names()) != "[shop unnamed]" {
+	if err != nil || k.scopesOf(sha256.Sum256([]byte(key))) != Storefront|Admin || fmt.Sprint(k.Names()) != "[shop unnamed]" {
 		t.Errorf("%v, %v", k, err)
 	}
 	if again, err := ParseKeys(line + "\n"); err != nil || again.Equal(k) || !again.Equal(again) {
 		t.Errorf("%v, %v", again, err)
 	}
-	if none, err := ParseKeys("# all revoked\n"); err != nil || none.scopesOf("Bearer "+key) != 0 {
+	if none, err := ParseKeys("# all revoked\n"); err != nil || none.scopesOf(sha256.Sum256([]byte(key))) != 0 {
 		t.Errorf("%v, %v", none, err)
 	}
 	var many strings.Builder

@@ -36,7 +36,8 @@ type observer struct {
 	log    *slog.Logger
 	tracer trace.Tracer // nil where nothing is traced
 
-	proxies []netip.Prefix
+	proxies  []netip.Prefix
+	identify func(*http.Request) caller
 
 	all       *prometheus.HistogramVec
 	durations map[route]*durations
@@ -70,6 +71,7 @@ func newObserver(o Options) *observer {
 		logged:    o.Logged,
 		log:       o.Logger,
 		proxies:   o.Guard.Proxies,
+		identify:  newAuthenticator(o).identify,
 		durations: make(map[route]*durations),
 		all: metrics.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "request_duration_seconds",
@@ -125,6 +127,7 @@ type exchange struct {
 	http.ResponseWriter
 	observer *observer
 	request  *http.Request
+	caller   caller
 	span     trace.Span // nil where nothing is traced
 	began    time.Time
 	status   int // 0 before there is one
@@ -139,7 +142,7 @@ var exchanges = sync.Pool{New: func() any { return new(exchange) }}
 func (b *observer) observe(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		x := exchanges.Get().(*exchange)
-		*x = exchange{ResponseWriter: w, observer: b, request: r, began: time.Now()}
+		*x = exchange{ResponseWriter: w, observer: b, request: r, caller: b.identify(r), began: time.Now()}
 		b.inFlight.Inc()
 		if b.tracer != nil {
 			x.trace()

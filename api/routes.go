@@ -56,7 +56,6 @@ type Options struct {
 // Server answers the HTTP API. Its methods are those of the generated ServerInterface.
 type Server struct {
 	service   *cart.Service
-	dev       bool
 	keys      func() *Keys
 	timeout   time.Duration
 	ending    ending
@@ -73,7 +72,7 @@ var document []byte
 
 // New returns the handler of the HTTP API.
 func New(o Options) http.Handler {
-	s := &Server{service: o.Service, dev: o.Dev, keys: o.Keys, timeout: o.Timeout, forwarder: o.Forwarder, ready: o.Ready, log: o.Logger}
+	s := &Server{service: o.Service, keys: o.Keys, timeout: o.Timeout, forwarder: o.Forwarder, ready: o.Ready, log: o.Logger}
 	if s.timeout == 0 {
 		s.timeout = 2 * time.Second
 	}

@@ -1,0 +1,86 @@
+package api
+
+import (
+	"errors"
+	"net/http"
+	"strconv"
+
+	"cartd/cart"
+)
+
+// change applies a command that is all in the path, and answers with the cart.
+func (s *Server) change(w http.ResponseWriter, r *http.Request, cartID string, step cart.Step) {
+	c := scratches.Get().(*scratch)
+	defer c.release()
+	q, err := request(w, r, cartID)
+	var result cart.Result
+	if err == nil {
+		q.Steps = []cart.Step{step}
+		result, err = s.execute(c, w, r, q)
+	}
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	c.body = appendCart(c.body[:0], &c.view, nil)
+	z := c.rendering(s.service)
+	z.write(w, http.StatusOK, result.Reached)
+}
+
+// changeByBody applies the commands that read finds in the body, and answers with the cart.
+func (s *Server) changeByBody(w http.ResponseWriter, r *http.Request, cartID string, read func(*parser) []cart.Step) {
+	c := scratches.Get().(*scratch)
+	defer c.release()
+	result, err := s.executeBody(c, w, r, cartID, read)
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	c.body = appendCart(c.body[:0], &c.view, nil)
+	z := c.rendering(s.service)
+	z.write(w, http.StatusOK, result.Reached)
+}
+
+func (s *Server) executeBody(c *scratch, w http.ResponseWriter, r *http.Request, cartID string, read func(*parser) []cart.Step) (cart.Result, error) {
+	p, err := parse(r)
+	if err != nil {
+		return cart.Result{}, err
+	}
+	steps := read(p)
+	if p.end(); p.err != nil {
+		return cart.Result{}, p.err
+	}
+	q, err := request(w, r, cartID)
+	if err != nil {
+		return cart.Result{}, err
+	}
+	q.Steps = steps
+	return s.execute(c, w, r, q)
+}
+
+// execute executes a request and makes the view that of the cart after it.
+func (s *Server) execute(c *scratch, w http.ResponseWriter, r *http.Request, q *cart.Request) (cart.Result, error) {
+	ctx, cancel := s.deadline(r)
+	defer cancel()
+	result, err := s.service.Execute(ctx, q)
+	if err != nil {
+		return result, err
+	}
+	if result.Replayed {
+		w.Header().Set("Idempotent-Replayed", "true")
+	}
+	c.view.Read(q.Cart, result.State, s.service.Limits())
+	return result, nil
+}
+
+// pointInto makes the error of a step point into the list that the steps came from.
+func pointInto(err error, list string) error {
+	var step *cart.StepError
+	var e *cart.Error
+	if !errors.As(err, &step) || !errors.As(err, &e) {
+		return err
+	}
+	inList := *e
+	inList.Pointer = list + strconv.Itoa(step.Step) + e.Pointer
+	return &inList
+}

@@ -1,0 +1,66 @@
+package api
+
+import (
+	"net/http"
+	"strconv"
+
+	"cartd/cart"
+)
+
+// request reads what the headers of a request say about a cart.
+func request(w http.ResponseWriter, r *http.Request, cartID string) (*cart.Request, error) {
+	id, _ := cart.ParseID(cartID) // a malformed one is the zero ID, which no cart has: it takes the way of an unknown one
+	q := &cart.Request{Cart: id, Access: callerOf(w).access()}
+	if _, _, err := single(r, "Cart-Token"); err != nil {
+		return nil, err
+	}
+	seen, ok, err := single(r, "Cart-Context")
+	if ok && err == nil {
+		q.Context, err = cart.ParseContext(id, seen)
+	}
+	if err != nil || r.Method == http.MethodGet || r.Method == http.MethodHead {
+		return q, err
+	}
+	q.Key, ok, err = single(r, "Idempotency-Key")
+	if err == nil && ok && !visible(q.Key, cart.MaxOperationKey) {
+		err = &problem{
+			kind:   malformedRequest,
+			detail: "Idempotency-Key has to be 1 to " + strconv.Itoa(cart.MaxOperationKey) + " visible ASCII characters",
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	q.IfMatch = versions(r.Header["If-Match"])
+	for tag := range entityTags(r.Header["If-None-Match"]) {
+		if version, ok := parseETag(tag); ok {
+			q.IfNoneMatch = append(q.IfNoneMatch, version)
+		}
+		q.IfAbsent = q.IfAbsent || tag == "*"
+	}
+	q.Durability, err = durability(r)
+	return q, err
+}
+
+// single returns the value of a header that may come once, and whether it is there. Its name is in the canonical form.
+func single(r *http.Request, name string) (value string, ok bool, err error) {
+	switch values := r.Header[name]; len(values) {
+	case 0:
+		return "", false, nil
+	case 1:
+		return values[0], true, nil
+	}
+	return "", false, &problem{kind: malformedRequest, detail: "the header " + name + " is there more than once"}
+}
+
+// durability returns how safe the write is to be before it is answered.
+func durability(r *http.Request) (cart.Durability, error) {
+	value, ok, err := single(r, "Cart-Durability")
+	switch {
+	case err != nil || !ok || value == "default":
+		return cart.Default, err
+	case value == "database":
+		return cart.Database, nil
+	}
+	return cart.Default, &problem{kind: malformedRequest, detail: "Cart-Durability is default or database"}
+}
