@@ -26,15 +26,11 @@ const (
 // exchange sends a request once and reads the answer, unless that is a stream of events. With an error it returns the
 // answer that it is from, if there was one.
 func (s *Session) exchange(r *http.Request) (*http.Response, []byte, error) {
-	var doer HttpRequestDoer = http.DefaultClient
-	if s.HTTP != nil {
-		doer = s.HTTP
-	}
 	ctx, cancel := context.WithCancelCause(r.Context())
 	silence := time.AfterFunc(longestSilence, func() { cancel(errSilence) })
 	defer silence.Stop()
-	response, err := doer.Do(r.WithContext(ctx))
-	if err == nil && strings.HasPrefix(response.Header.Get("Content-Type"), "text/event-stream") {
+	response, err := s.doer().Do(r.WithContext(ctx))
+	if err == nil && isStream(response) {
 		response.Body = stream{response.Body, cancel}
 		return response, nil, nil
 	}
@@ -42,7 +38,7 @@ func (s *Session) exchange(r *http.Request) (*http.Response, []byte, error) {
 	var body []byte
 	if err == nil {
 		defer response.Body.Close()
-		body, err = io.ReadAll(io.LimitReader(heard{response.Body, silence}, maxAnswer+1))
+		body, err = io.ReadAll(io.LimitReader(heard{response.Body, silence, longestSilence}, maxAnswer+1))
 	}
 	switch {
 	case err != nil && errors.Is(context.Cause(ctx), errSilence):
@@ -62,10 +58,11 @@ var errSilence = fmt.Errorf("nothing was heard for %v", longestSilence)
 type heard struct {
 	io.Reader
 	silence *time.Timer
+	longest time.Duration
 }
 
 func (h heard) Read(p []byte) (int, error) {
-	h.silence.Reset(longestSilence)
+	h.silence.Reset(h.longest)
 	return h.Reader.Read(p)
 }
 
@@ -84,8 +81,8 @@ func (s stream) Close() error {
 // has answered, but something on the way to it.
 func judge(r *http.Request, response *http.Response, body []byte) error {
 	status, kind := response.StatusCode, response.Header.Get("Content-Type")
-	if sent := response.Request; sent != nil && sent.Method != r.Method { // a redirect, which made a GET of it
-		return fmt.Errorf("%s %s was redirected to %s, and not done", r.Method, r.URL.Redacted(), sent.URL.Redacted())
+	if err := misdirected(r, response); err != nil {
+		return err
 	}
 	switch {
 	case status == http.StatusNoContent, status == http.StatusNotModified:

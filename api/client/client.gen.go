@@ -91,7 +91,7 @@ type CartCreate struct {
 	LineItems []LineItemAdd `json:"line_items,omitempty"`
 }
 
-// CartPatch defines model for CartPatch.
+// CartPatch leaves what is nil as it is; [Null] and [NullMetadata] delete.
 type CartPatch struct {
 	// Email Up to 254 bytes; `null` deletes.
 	Email *string `json:"email,omitempty"`
@@ -594,17 +594,8 @@ type ClientInterface interface {
 
 	// FollowCart Follow a cart
 	//
-	// Server-sent events: the cart as it is, and again whenever it has changed, wherever that was. `data` is the cart
-	// as in other answers, on one line, and `id` its `Cart-Context`.
-	//
-	// - `cart.snapshot` comes first, unless `Last-Event-ID` is the context of the cart as it is, or of a state that has
-	//   yet to arrive in this region.
-	// - `cart.updated` for each newer state. Who reads slowly misses those in between and gets the newest.
-	// - `cart.expired` with `{}`: nothing comes after it.
-	//
-	// A comment comes every 15 s. The stream ends with the cart, and at any time when a node stops or carts move
-	// between nodes; `retry` says when to come back. An `EventSource` does so by itself, but gives up for good on any
-	// status other than 200, as it gets once its ticket has run out: get another ticket then, and open another one.
+	// The raw server-sent events; most programs want [Session.Follow]. Who reads them from FollowCart sets Session.Context to
+	// the id of each event that is shown. FollowCartWithResponse returns only when the stream has ended.
 	//
 	// Corresponds with GET /v1/carts/{cart_id}/events (the `FollowCart` operationId).
 	FollowCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -882,17 +873,8 @@ func (c *Client) PutDiscountCode(ctx context.Context, cartID CartID, code Discou
 
 // FollowCart Follow a cart
 //
-// Server-sent events: the cart as it is, and again whenever it has changed, wherever that was. `data` is the cart
-// as in other answers, on one line, and `id` its `Cart-Context`.
-//
-//   - `cart.snapshot` comes first, unless `Last-Event-ID` is the context of the cart as it is, or of a state that has
-//     yet to arrive in this region.
-//   - `cart.updated` for each newer state. Who reads slowly misses those in between and gets the newest.
-//   - `cart.expired` with `{}`: nothing comes after it.
-//
-// A comment comes every 15 s. The stream ends with the cart, and at any time when a node stops or carts move
-// between nodes; `retry` says when to come back. An `EventSource` does so by itself, but gives up for good on any
-// status other than 200, as it gets once its ticket has run out: get another ticket then, and open another one.
+// The raw server-sent events; most programs want [Session.Follow]. Who reads them from FollowCart sets Session.Context to
+// the id of each event that is shown. FollowCartWithResponse returns only when the stream has ended.
 //
 // Corresponds with GET /v1/carts/{cart_id}/events (the `FollowCart` operationId).
 func (c *Client) FollowCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1807,17 +1789,8 @@ type ClientWithResponsesInterface interface {
 
 	// FollowCartWithResponse Follow a cart
 	//
-	// Server-sent events: the cart as it is, and again whenever it has changed, wherever that was. `data` is the cart
-	// as in other answers, on one line, and `id` its `Cart-Context`.
-	//
-	// - `cart.snapshot` comes first, unless `Last-Event-ID` is the context of the cart as it is, or of a state that has
-	//   yet to arrive in this region.
-	// - `cart.updated` for each newer state. Who reads slowly misses those in between and gets the newest.
-	// - `cart.expired` with `{}`: nothing comes after it.
-	//
-	// A comment comes every 15 s. The stream ends with the cart, and at any time when a node stops or carts move
-	// between nodes; `retry` says when to come back. An `EventSource` does so by itself, but gives up for good on any
-	// status other than 200, as it gets once its ticket has run out: get another ticket then, and open another one.
+	// The raw server-sent events; most programs want [Session.Follow]. Who reads them from FollowCart sets Session.Context to
+	// the id of each event that is shown. FollowCartWithResponse returns only when the stream has ended.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -2416,17 +2389,8 @@ func (c *ClientWithResponses) PutDiscountCodeWithResponse(ctx context.Context, c
 
 // FollowCartWithResponse Follow a cart
 //
-// Server-sent events: the cart as it is, and again whenever it has changed, wherever that was. `data` is the cart
-// as in other answers, on one line, and `id` its `Cart-Context`.
-//
-//   - `cart.snapshot` comes first, unless `Last-Event-ID` is the context of the cart as it is, or of a state that has
-//     yet to arrive in this region.
-//   - `cart.updated` for each newer state. Who reads slowly misses those in between and gets the newest.
-//   - `cart.expired` with `{}`: nothing comes after it.
-//
-// A comment comes every 15 s. The stream ends with the cart, and at any time when a node stops or carts move
-// between nodes; `retry` says when to come back. An `EventSource` does so by itself, but gives up for good on any
-// status other than 200, as it gets once its ticket has run out: get another ticket then, and open another one.
+// The raw server-sent events; most programs want [Session.Follow]. Who reads them from FollowCart sets Session.Context to
+// the id of each event that is shown. FollowCartWithResponse returns only when the stream has ended.
 //
 // Returns a wrapper object for the known response body format(s).
 //

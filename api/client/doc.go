@@ -11,5 +11,6 @@
 //	var problem *client.Problem
 //	if errors.As(err, &problem) && problem.Type == "/problems/line-limit" {
 //
-// [Header] sets any other header of one request, such as If-Match or Cart-Durability.
+// [Header] sets any other header of one request, such as If-Match or Cart-Durability. [Null] deletes a field in a patch.
+// [Session.Follow] yields the cart whenever it changes.
 package client

@@ -62,3 +62,57 @@ func Example() {
 	// TEE-RED 1
 	// /problems/validation-failed /quantity
 }
+
+// shopper returns a session, the client that sends through it, and a new cart with a mug in it.
+func shopper(url string) (*client.Session, *client.ClientWithResponses, client.CartID) {
+	session := new(client.Session)
+	carts, err := client.NewClientWithResponses(url, client.WithHTTPClient(session))
+	must(err)
+	created, err := carts.CreateCartWithResponse(context.Background(), client.CartCreate{Currency: "EUR", LineItems: []client.LineItemAdd{{SKU: "MUG"}}})
+	must(err)
+	return session, carts, created.JSON201.ID
+}
+
+func ExampleCartPatch() {
+	ctx := context.Background()
+	url, stop := serve()
+	defer stop()
+	_, carts, id := shopper(url)
+
+	_, err := carts.UpdateCartWithResponse(ctx, id, client.CartPatch{
+		Note: new("Ring twice"), Email: new("ada@shop.example"), Metadata: client.MetadataPatch{"channel": new("app")},
+	})
+	must(err)
+	// What is nil stays.
+	patched, err := carts.UpdateCartWithResponse(ctx, id, client.CartPatch{Email: client.Null, Metadata: client.NullMetadata})
+	must(err)
+	fmt.Println(*patched.JSON200.Note, patched.JSON200.Email, patched.JSON200.Metadata)
+	// Output: Ring twice <nil> map[]
+}
+
+func ExampleSession_Follow() {
+	ctx := context.Background()
+	url, stop := serve()
+	defer stop()
+	session, carts, id := shopper(url)
+	phone, err := client.NewClientWithResponses(url, client.WithHTTPClient(&client.Session{Token: session.Token}))
+	must(err)
+
+	for cart, err := range session.Follow(ctx, carts, id) {
+		must(err)
+		fmt.Println(cart.TotalQuantity)
+		switch cart.TotalQuantity {
+		case 1:
+			_, err = phone.AddLineItemWithResponse(ctx, id, client.LineItemAdd{SKU: "MUG", Quantity: new(2)})
+		case 3: // all three were shown, so all three go
+			_, err = carts.RemoveLineItemWithResponse(ctx, id, cart.LineItems[0].ID)
+		default:
+			return
+		}
+		must(err)
+	}
+	// Output:
+	// 1
+	// 3
+	// 0
+}

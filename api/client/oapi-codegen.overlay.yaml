@@ -37,3 +37,12 @@ actions:
   # Programs use the type of a problem as a string.
   - target: $.components.schemas.ProblemType.enum
     remove: true
+  # What is different in Go.
+  - target: $.paths['/v1/carts/{cart_id}/events'].get
+    update:
+      description: |
+        The raw server-sent events; most programs want [Session.Follow]. Who reads them from FollowCart sets Session.Context to
+        the id of each event that is shown. FollowCartWithResponse returns only when the stream has ended.
+  - target: $.components.schemas.CartPatch
+    update:
+      description: leaves what is nil as it is; [Null] and [NullMetadata] delete.

@@ -24,12 +24,12 @@ const (
 // Session sends the requests of one client about one cart: that which it creates, or that whose Token it has. The zero
 // value is ready for use, by one goroutine at a time. To go on with a cart later, keep Token and Context.
 type Session struct {
-	// HTTP sends the requests; http.DefaultClient where nil.
+	// HTTP sends the requests; http.DefaultClient where nil. For redirects see [CheckRedirect].
 	HTTP HttpRequestDoer
 	// Token opens the cart. It is that of the cart created last.
 	Token string
-	// Context is the Cart-Context of the last answer: what this client has seen. A node that has not seen it refuses with
-	// context-unavailable. Where that does not end, a client that forgets Context reads what the node has.
+	// Context is the Cart-Context of the last answer, or of the last cart of Follow: what this client has seen. A node that has
+	// not seen it refuses with context-unavailable. Where that does not end, a client that forgets Context reads what the node has.
 	Context string
 	// Patience is how long a request is sent again. Where it is zero, that is until the deadline of its context, or for 10 s
 	// if that has none. The end of the context always ends it.

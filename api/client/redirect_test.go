@@ -1,0 +1,53 @@
+package client
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+)
+
+// transport has a doer stand in for the network.
+type transport struct{ HttpRequestDoer }
+
+func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := t.Do(r)
+	if err == nil {
+		response.Request = r
+	}
+	return response, err
+}
+
+func TestTokenStaysWithItsHost(t *testing.T) {
+	anywhere := func(*http.Request, []*http.Request) error { return nil }
+	for way, kept := range map[string]bool{
+		"https://a.example https://A.example/other":               true,
+		"http://a.example https://a.example":                      true,
+		"https://a.example http://a.example":                      false,
+		"https://a.example https://b.example":                     false,
+		"https://a.example https://sub.a.example":                 false,
+		"https://a.example https://a.example:8443":                false,
+		"https://a.example https://b.example https://b.example/x": false,
+		"https://a.example https://b.example https://a.example":   false,
+	} {
+		for _, policy := range []func(*http.Request, []*http.Request) error{nil, anywhere} {
+			urls, server := strings.Fields(way), new(answers)
+			for _, url := range urls[1:] {
+				server.list = append(server.list, answer{307, "", header("Location", url)})
+			}
+			server.list = append(server.list, answer{404, `{"type":"/problems/cart-not-found"}`, nil})
+			session := &Session{HTTP: &http.Client{Transport: transport{server}, CheckRedirect: policy}, Token: "secret"}
+			carts, err := NewClientWithResponses(urls[0], WithHTTPClient(session))
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, err = carts.EraseCartWithResponse(t.Context(), "x")
+			if len(server.got) != len(urls) || (server.got[len(urls)-1].token != "") != kept {
+				t.Errorf("%s: %+v", way, server.got)
+			}
+			// That a cart is not found without its token does not say that it is gone.
+			if err == nil || (problemOf(err) == "cart-not-found") != kept {
+				t.Errorf("%s: %v", way, err)
+			}
+		}
+	}
+}
