@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/aes"
 	"crypto/cipher"
+	"crypto/rand"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -18,8 +19,9 @@ const maxStream = 1 << 20
 const (
 	labelMark      = 244 // then the length of the label, a byte, and the label
 	encryptedMark  = 10  // on a stream: then the length of what is encrypted, 4 bytes
-	sealHeader     = 13  // the version of the encryption, at most maxSeal, and the nonce
-	sealTag        = 16  // at the end of what is encrypted
+	streamHeader   = 5
+	sealHeader     = 13 // the version of the encryption, at most maxSeal, and the nonce
+	sealTag        = 16 // at the end of what is encrypted
 	maxSeal        = 1
 	compressedMark = 9  // what no node of this cluster sends: 30 KB can become 40 MB
 	checkedMark    = 12 // then a checksum, 4 bytes, and a message
@@ -128,7 +130,6 @@ func (g *gate) open(sealed, additional []byte) []byte {
 func (g *gate) readStream(r io.Reader) ([]byte, error) {
 	var b bytes.Buffer
 	label := 2 + len(g.label)
-	head := label + 5
 	if err := readMore(&b, r, label); err != nil {
 		return nil, err
 	}
@@ -151,8 +152,38 @@ func (g *gate) readStream(r io.Reader) ([]byte, error) {
 	if err := readMore(&b, r, int(n)); err != nil {
 		return nil, err
 	}
-	additional := append(bytes.Clone(b.Bytes()[label:head]), g.label...)
-	return b.Bytes(), g.check(b.Bytes()[head:], additional)
+	return b.Bytes(), g.check(g.splitStream(b.Bytes()))
+}
+
+// splitStream returns what is sealed of a stream, and the additional data that the seal covers.
+func (g *gate) splitStream(stream []byte) (sealed, additional []byte) {
+	stream = stream[2+len(g.label):]
+	return stream[streamHeader:], append(bytes.Clone(stream[:streamHeader]), g.label...)
+}
+
+// labelHeader returns what a stream begins with. Its answer does not.
+func (g *gate) labelHeader() []byte { return append([]byte{labelMark, byte(len(g.label))}, g.label...) }
+
+// sealStream returns a stream with one message, as memberlist would send it.
+func (g *gate) sealStream(message []byte) []byte {
+	b := binary.BigEndian.AppendUint32(append(g.labelHeader(), encryptedMark), uint32(sealHeader+len(message)+sealTag))
+	_, additional := g.splitStream(b)
+	header := [sealHeader]byte{maxSeal}
+	rand.Read(header[1:])
+	return (*g.keys.Load())[0].Seal(append(b, header[:]...), header[1:], message, additional)
+}
+
+// readAnswer returns the message that answers a stream, decrypted. It is not empty.
+func (g *gate) readAnswer(r io.Reader) ([]byte, error) {
+	stream, err := g.readStream(io.MultiReader(bytes.NewReader(g.labelHeader()), r))
+	if err != nil {
+		return nil, err
+	}
+	message := g.open(g.splitStream(stream))
+	if len(message) == 0 { // the key was removed just now
+		return nil, errKey
+	}
+	return message, nil
 }
 
 func readMore(b *bytes.Buffer, r io.Reader, n int) error {

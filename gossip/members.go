@@ -36,16 +36,18 @@ type members struct {
 
 	transport *transport // nil before open
 
-	mu      sync.Mutex
-	self    Member
-	others  map[string]Member // those alive, by name
-	rejoin  *Rejoin
-	seeds   map[string]map[string]attempt // of each that was tried, by the addresses that it stands for
-	list    *memberlist.Memberlist        // nil before start and after stop
-	again   time.Time                     // when this process is to tell of itself again; zero if it is not
-	stopped bool                          // it leaves, or has left
+	mu         sync.Mutex
+	self       Member
+	others     map[string]Member     // those alive, by name
+	candidates map[string]*candidate // those said to be, by name: see challenge.go
+	rejoin     *Rejoin
+	seeds      map[string]map[string]attempt // of each that was tried, by the addresses that it stands for
+	list       *memberlist.Memberlist        // nil before start and after stop
+	again      time.Time                     // when this process is to tell of itself again; zero if it is not
+	stopped    bool                          // it leaves, or has left
 
-	telling chan struct{} // has one while this process tells of itself
+	challenges sync.WaitGroup
+	telling    chan struct{} // has one while this process tells of itself
 }
 
 func newMembers(o Options, refused *refusals) (*members, error) {
@@ -56,15 +58,16 @@ func newMembers(o Options, refused *refusals) (*members, error) {
 	secrets := o.Keys.gossipSecrets()
 	ring, err := memberlist.NewKeyring(secrets, secrets[0])
 	return &members{
-		o:       o,
-		refused: refused,
-		changed: make(chan struct{}, 1),
-		telling: make(chan struct{}, 1),
-		gate:    gate,
-		ring:    ring,
-		self:    o.Member,
-		others:  make(map[string]Member),
-		seeds:   make(map[string]map[string]attempt),
+		o:          o,
+		refused:    refused,
+		changed:    make(chan struct{}, 1),
+		telling:    make(chan struct{}, 1),
+		gate:       gate,
+		ring:       ring,
+		self:       o.Member,
+		others:     make(map[string]Member),
+		candidates: make(map[string]*candidate),
+		seeds:      make(map[string]map[string]attempt),
 	}, err
 }
 
@@ -165,7 +168,9 @@ func (m *members) stop() error {
 	list := m.list
 	m.list, m.stopped = nil, true
 	clear(m.others)
+	clear(m.candidates)
 	m.mu.Unlock()
+	defer m.challenges.Wait()
 	switch {
 	case list != nil:
 		return list.Shutdown() // which closes the port
@@ -247,13 +252,14 @@ func (m *members) all() (self Member, others []Member) {
 	return m.self, others
 }
 
-// find returns what is known of a process that has introduced itself, or errConflict.
+// find returns what is known of a process that has introduced itself on a link, and is alive therefore, or errConflict.
 func (m *members) find(other Member) (Member, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err := m.conflict(other); err != nil {
 		return Member{}, err
 	}
+	m.admit(other.Name)
 	known, found := m.others[other.Name]
 	switch {
 	case !found:
@@ -264,11 +270,11 @@ func (m *members) find(other Member) (Member, error) {
 	return known, nil
 }
 
-// byStart returns the other process of a start id, if it is alive.
+// byStart returns the other process of a start id, if it is said to be alive.
 func (m *members) byStart(start uint64) (Member, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, o := range m.others {
+	for o := range m.eachAnnounced {
 		if o.Start == start {
 			return o, true
 		}
@@ -282,7 +288,7 @@ func (m *members) conflict(other Member) error {
 	if m.self.Start == other.Start {
 		taken = m.self.Name
 	}
-	for _, o := range m.others {
+	for o := range m.eachAnnounced {
 		if o.Start == other.Start {
 			taken = o.Name
 		}
@@ -377,22 +383,24 @@ func (m *members) NotifyConflict(existing, other *memberlist.Node) {
 }
 
 // NotifyJoin takes in a process.
-func (m *members) NotifyJoin(n *memberlist.Node) { m.learn(n, true) }
+func (m *members) NotifyJoin(n *memberlist.Node) { m.learn(n) }
 
 // NotifyUpdate takes in what changed of a process.
-func (m *members) NotifyUpdate(n *memberlist.Node) { m.learn(n, false) }
+func (m *members) NotifyUpdate(n *memberlist.Node) { m.learn(n) }
 
-func (m *members) learn(n *memberlist.Node, joined bool) {
+func (m *members) learn(n *memberlist.Node) {
 	other, err := decodeMetadata(n.Name, n.Address(), n.Meta)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err != nil || other.Name == m.self.Name || m.stopped {
 		return
 	}
-	m.others[other.Name] = other
-	if joined {
-		m.rejoin.Alive(other.GossipAddr)
-		m.o.Logger.Info("gossip: member joined", "peer", other.Name, "region", other.Region, "zone", other.Zone)
+	if _, member := m.others[other.Name]; member {
+		m.others[other.Name] = other
+	} else if c := m.candidates[other.Name]; c != nil {
+		c.Member = other
+	} else {
+		m.addCandidate(other)
 	}
 	m.signal()
 }
@@ -401,6 +409,7 @@ func (m *members) learn(n *memberlist.Node, joined bool) {
 func (m *members) NotifyLeave(n *memberlist.Node) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.dropCandidate(n.Name)
 	other, known := m.others[n.Name]
 	if !known {
 		return

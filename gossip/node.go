@@ -360,8 +360,9 @@ func (n *Node) follow(ctx context.Context) {
 		self, others := n.members.all()
 		n.core.SetMembers(others)
 		n.links.keysChanged()
-		n.requests.keep(others)
-		n.dials.keep(ctx, toDial(self, others))
+		announced := n.members.announced()
+		n.requests.keep(announced)
+		n.dials.keep(ctx, toDial(self, announced))
 		if n.wan != nil {
 			n.wan.pool.joinToo(wanAddrs(others))
 			poke(n.wan.region)

@@ -11,20 +11,21 @@ import (
 // Membership is a model of memberlist: processes probe each other, directly and through others; news
 // of who is alive spreads among those that can talk; who cannot be reached for a while is taken for dead
 // and forgotten. Two groups that forgot each other stay apart until somebody joins.
-// The state that a process is in spreads as who is alive does. Whom to join, and when, is production code:
-// gossip.Rejoin.
+// The state that a process is in spreads as who is alive does. One that was never reached directly is only a candidate.
+// Whom to join, and when, is production code: gossip.Rejoin.
 const probeEvery = 200 * time.Millisecond
 
 // pool is what a process knows of the others in a membership pool: that of its region, or that of all regions.
 type pool struct {
-	node   *node
-	all    bool            // it is that of all regions
-	view   []*pool         // whom its memberlist takes for alive, in order of birth
-	heard  map[uint64]word // what these said of their state, and the process itself
-	seen   map[uint64]time.Duration
-	news   bool // it is not what the core was told
-	left   bool // the process has said goodbye
-	rejoin *gossip.Rejoin
+	node       *node
+	all        bool            // it is that of all regions
+	view       []*pool         // whom its memberlist takes for alive, in order of birth
+	candidates []*pool         // of these, those that have not answered a challenge yet
+	heard      map[uint64]word // what these said of their state, and the process itself
+	seen       map[uint64]time.Duration
+	news       bool // it is not what the core was told
+	left       bool // the process has said goodbye
+	rejoin     *gossip.Rejoin
 }
 
 // word is what a process says of itself.
@@ -71,7 +72,7 @@ func (l *pool) member(p *pool) gossip.Member {
 // others returns those that are alive, as far as the pool knows.
 func (l *pool) others() (others []gossip.Member) {
 	for _, p := range l.view {
-		if p != l {
+		if p != l && !slices.Contains(l.candidates, p) {
 			others = append(others, l.member(p))
 		}
 	}
@@ -169,10 +170,8 @@ func (l *pool) exchange(p *pool, group map[*pool]int) {
 		start := x.start()
 		known := slices.Contains(l.view, x)
 		if at, found := group[x]; !known && found && at == group[l] && !x.left {
-			l.view = append(l.view, x)
+			l.view, l.candidates = append(l.view, x), append(l.candidates, x)
 			l.heard[start], l.seen[start] = p.heard[start], w.now
-			l.rejoin.Alive(x.address())
-			l.news = true
 		} else if known && l.heard[start].number < p.heard[start].number && w.rand.IntN(3) > 0 {
 			l.heard[start] = p.heard[start]
 			l.news = true
@@ -197,9 +196,22 @@ func (l *pool) joinOthers() {
 	})
 }
 
+// challenge makes members of the candidates that can be reached.
+func (l *pool) challenge() {
+	l.candidates = slices.DeleteFunc(l.candidates, func(p *pool) bool {
+		answers := l.node.world.reaches(l.node, p.node)
+		if answers {
+			l.rejoin.Alive(p.address())
+			l.news = true
+		}
+		return answers
+	})
+}
+
 // tell tells the core who is alive, if that has changed, and has an election held.
 func (l *pool) tell() {
 	n := l.node
+	l.challenge()
 	if !l.news || n.dead {
 		return
 	}
@@ -239,6 +251,10 @@ func (l *pool) meet(address string) {
 // forget takes a process that is taken for dead, or said goodbye, out of the view.
 func (l *pool) forget(p *pool) {
 	l.view = slices.DeleteFunc(l.view, func(x *pool) bool { return x == p })
+	if i := slices.Index(l.candidates, p); i >= 0 {
+		l.candidates = slices.Delete(l.candidates, i, i+1)
+		return
+	}
 	l.news = true
 	l.rejoin.Lost(p.address(), l.node.elapsed())
 }

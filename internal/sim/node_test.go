@@ -201,7 +201,8 @@ func (n *node) mayBeActive(waited time.Duration) bool {
 	met, late := n.core.Peers() > 0 || waited > meetTimeout, waited > joinTimeout
 	if n.store.away() {
 		linked, away := n.core.Uncovered()
-		return met && linked == 0 && (away == 0 || late)
+		candidate := slices.ContainsFunc(n.lan.candidates, func(p *pool) bool { return n.lan.member(p).State == gossip.Active })
+		return met && linked == 0 && (away == 0 && !candidate || late)
 	}
 	abroad := n.wan == nil || n.core.Abroad() > 0 || waited > meetAbroad
 	return met && abroad && n.service.Indexed() && n.core.Synced() && n.core.SyncedAbroad() || late

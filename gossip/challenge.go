@@ -1,0 +1,147 @@
+package gossip
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/vmihailenco/msgpack/v5/msgpcode"
+)
+
+// A message of memberlist proves that its author had the key, but not when: a recording of one announces processes that
+// died long ago. Neither their names nor their age tell, since the same names come back after a partition and clocks may be
+// wrong. So an announced process is only a candidate until it has given this one a sign of life that cannot have been
+// recorded: the handshake of a link, or the answer to a challenge.
+//
+// A challenge is memberlist's own ping, with a random number in place of a serial one. Every release answers it, under its
+// own name alone, and so do processes that this one has no link with, such as most of those in remote regions.
+
+// The first bytes of memberlist's ping and of its answer.
+const (
+	pingTag = 0
+	ackTag  = 2
+)
+
+// maxChallengePause bounds the pauses between challenges, which double from minRedial on.
+const maxChallengePause = 2 * time.Second
+
+var errStaleAnswer = errors.New("not the answer to this challenge")
+
+// candidate is a process that memberlist takes for alive, and that has not proved it yet.
+type candidate struct {
+	Member
+	stop context.CancelFunc // ends its challenges
+}
+
+// addCandidate challenges a process until it is admitted or dropped. The mutex is held.
+func (m *members) addCandidate(other Member) {
+	ctx, stop := context.WithCancel(m.transport.ctx)
+	m.candidates[other.Name] = &candidate{other, stop}
+	m.challenges.Go(func() {
+		for pause := minRedial; ; pause = min(2*pause, maxChallengePause) {
+			err := m.transport.challenge(other)
+			if err == nil {
+				break
+			}
+			if !sleep(ctx, pause) {
+				return
+			}
+			if pause == 4*minRedial { // once, and not for a hiccup
+				m.o.Logger.Info("gossip: an announced node does not answer, and is no member until it does", "peer", other.Name, "error", err)
+			}
+		}
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.admit(other.Name)
+	})
+}
+
+// dropCandidate removes the candidate of a name and returns it, or nil. The mutex is held.
+func (m *members) dropCandidate(name string) *candidate {
+	c := m.candidates[name]
+	if c != nil {
+		c.stop()
+		delete(m.candidates, name)
+		m.signal()
+	}
+	return c
+}
+
+// admit makes a member of the candidate of a name, if there is one. The mutex is held.
+func (m *members) admit(name string) {
+	if c := m.dropCandidate(name); c != nil {
+		m.others[name] = c.Member
+		m.rejoin.Alive(c.GossipAddr)
+		m.o.Logger.Info("gossip: member joined", "peer", name, "region", c.Region, "zone", c.Zone)
+	}
+}
+
+// announced returns the other members and the candidates.
+func (m *members) announced() []Member {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Collect(m.eachAnnounced)
+}
+
+// eachAnnounced yields the same. The mutex is held.
+func (m *members) eachAnnounced(yield func(Member) bool) {
+	for _, other := range m.others {
+		if !yield(other) {
+			return
+		}
+	}
+	for _, c := range m.candidates {
+		if !yield(c.Member) {
+			return
+		}
+	}
+}
+
+// challenge returns nil if a process answers at its gossip port now.
+func (t *transport) challenge(other Member) error {
+	conn, err := t.DialTimeout(other.GossipAddr, dialTime)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	if err := conn.SetDeadline(time.Now().Add(proofTime)); err != nil {
+		return err
+	}
+	var nonce [4]byte
+	rand.Read(nonce[:])
+	nonce[0] |= 0x80 // beyond the serial numbers
+	number := appendUint(appendString(nil, "SeqNo"), uint64(binary.BigEndian.Uint32(nonce[:])))
+	ping := append([]byte{pingTag, msgpcode.FixedMapLow | 2}, number...)
+	ping = appendString(appendString(ping, "Node"), other.Name)
+	if _, err := conn.Write(t.gate.sealStream(ping)); err != nil {
+		return err
+	}
+	answer, err := t.gate.readAnswer(conn)
+	if err == nil && (answer[0] != ackTag || !bytes.Contains(answer, number)) {
+		return errStaleAnswer
+	}
+	return err
+}
+
+// Uncovered is [Core.Uncovered], with the active candidates among those that are away: a node that joins had better wait a
+// little for one that is dead than miss what a live one holds.
+func (n *Node) Uncovered() (linked, away int) {
+	candidates := n.members.activeCandidates() // first, since they become members
+	linked, away = n.core.Uncovered()
+	return linked, away + candidates
+}
+
+func (m *members) activeCandidates() (n int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, c := range m.candidates {
+		if c.State == Active {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,229 @@
+package gossip
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// recording is what went between the gossip ports of a network in memory.
+type recording struct {
+	mu      sync.Mutex
+	packets []memoryPacket // from is where they went
+	streams []*recordedStream
+}
+
+// recordedStream is a connection that keeps what it carries.
+type recordedStream struct {
+	net.Conn
+	to           netip.AddrPort
+	sent, answer lockedBuffer
+}
+
+func (s *recordedStream) Write(b []byte) (int, error) {
+	return io.MultiWriter(&s.sent, s.Conn).Write(b)
+}
+func (s *recordedStream) Read(b []byte) (int, error) { return io.TeeReader(s.Conn, &s.answer).Read(b) }
+
+// recordedHost is a host whose gossip is recorded.
+type recordedHost struct {
+	*memoryHost
+	tape *recording
+}
+
+func (h recordedHost) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	conn, err := h.memoryHost.Dial(ctx, addr)
+	if err != nil || strings.HasSuffix(addr, ":7947") {
+		return conn, err
+	}
+	s := &recordedStream{Conn: conn, to: netip.MustParseAddrPort(addr)}
+	h.tape.mu.Lock()
+	defer h.tape.mu.Unlock()
+	h.tape.streams = append(h.tape.streams, s)
+	return s, nil
+}
+
+func (h recordedHost) ListenPacket(ctx context.Context, addr string) (PacketConn, error) {
+	conn, err := h.memoryHost.ListenPacket(ctx, addr)
+	return recordedPackets{conn, h.tape}, err
+}
+
+type recordedPackets struct {
+	PacketConn
+	tape *recording
+}
+
+func (p recordedPackets) WriteToUDPAddrPort(b []byte, to netip.AddrPort) (int, error) {
+	p.tape.mu.Lock()
+	defer p.tape.mu.Unlock()
+	p.tape.packets = append(p.tape.packets, memoryPacket{bytes.Clone(b), to})
+	return p.PacketConn.WriteToUDPAddrPort(b, to)
+}
+
+// soFar returns a copy that does not grow.
+func (r *recording) soFar() *recording {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return &recording{packets: slices.Clone(r.packets), streams: slices.Clone(r.streams)}
+}
+
+// replay sends every message again, to the same port of a host.
+func (r *recording) replay(t *testing.T, from *memoryHost, to string) {
+	t.Helper()
+	at := func(was netip.AddrPort) netip.AddrPort {
+		return netip.AddrPortFrom(netip.MustParseAddr(to), was.Port())
+	}
+	udp := &memoryPackets{host: from, addr: from.own("0.0.0.0:1")}
+	for _, p := range r.packets {
+		_, _ = udp.WriteToUDPAddrPort(p.b, at(p.from))
+		synctest.Wait()
+	}
+	for _, s := range r.streams {
+		conn, err := from.Dial(t.Context(), at(s.to).String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		say(conn, []byte(s.sent.String()))
+		hear(conn)
+		conn.Close()
+	}
+}
+
+// standIn listens at the gossip port of a host, and gives the answers that were recorded there in turn.
+func (r *recording) standIn(t *testing.T, host *memoryHost) {
+	t.Helper()
+	listener, err := host.Listen(t.Context(), "0.0.0.0:7946")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { listener.Close() })
+	streams := slices.DeleteFunc(slices.Clone(r.streams), func(s *recordedStream) bool { return s.to.String() != listener.Addr().String() })
+	turn := 0
+	go acceptAll(t.Context(), listener, func(conn net.Conn) {
+		say(conn, []byte(streams[turn%len(streams)].answer.String()))
+		hear(conn)
+		conn.Close()
+		turn++
+	})
+}
+
+// start starts a node that is in both pools, and records its gossip.
+func (r *recording) start(t *testing.T, host *memoryHost, region, seed string) testNode {
+	t.Helper()
+	return start(t, Options{
+		Network: recordedHost{host, r}, Member: Member{Region: region},
+		GossipListen: "0.0.0.0:7946", LinkListen: "0.0.0.0:7947", WANListen: "0.0.0.0:7948",
+		Join: []string{seed + ":7946"}, JoinWAN: []string{hosts[0] + ":7948"},
+	})
+}
+
+// Recorded gossip brings back neither a node nor a region, whether the node that hears it has seen them die or not.
+func TestReplayBringsNobodyBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) })
+		network, tape := newMemoryNetwork(), new(recording)
+		var nodes []testNode
+		for _, ip := range hosts {
+			nodes = append(nodes, tape.start(t, network.host(ip), "eu", hosts[0]))
+			time.Sleep(time.Second)
+		}
+		remote := tape.start(t, network.host("10.0.2.1"), "us", "10.0.2.1")
+		awaitBridges(t, nodes, []testNode{remote})
+		recorded := tape.soFar()
+		survivor := nodes[0]
+		_, _, _ = nodes[1].Close(), nodes[2].Stop(t.Context()), remote.Close()
+		time.Sleep(apart)
+		successor := tape.start(t, network.host(hosts[2]), "eu", hosts[0])
+		time.Sleep(5 * time.Second)
+
+		recorded.standIn(t, network.host(hosts[1]))
+		recorded.replay(t, network.host("10.0.0.9"), hosts[0])
+		recorded.replay(t, network.host("10.0.0.9"), hosts[2])
+		if survivor.members.list.NumMembers() == 2 || successor.wan.pool.list.NumMembers() == 2 {
+			t.Fatal("memberlist did not believe the recording")
+		}
+		for range 100 {
+			time.Sleep(200 * time.Millisecond)
+			for _, n := range []testNode{survivor, successor} {
+				s := n.Status()
+				if len(s.Members) != 1 || len(s.WAN) != 1 || s.Core.Placement.Sites != 2 || len(s.Core.Regions[0].Bridges) != 0 {
+					t.Fatalf("%d other members, %d in all regions, %d sites, %+v", len(s.Members), len(s.WAN), s.Core.Placement.Sites, s.Core.Regions)
+				}
+			}
+		}
+	})
+}
+
+// What was once said of a node that runs, that it is suspect, dead or draining, is not believed again.
+func TestReplayHarmsNoLiveNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) })
+		network, tape := newMemoryNetwork(), new(recording)
+		var nodes []testNode
+		for _, ip := range hosts {
+			nodes = append(nodes, tape.start(t, network.host(ip), "eu", hosts[0]))
+		}
+		time.Sleep(5 * time.Second)
+		nodes[2].SetState(Draining)
+		network.cut(hosts[:2], hosts[2:])
+		time.Sleep(20 * time.Second)
+		recorded := tape.soFar()
+		network.mend(hosts, hosts)
+		for _, n := range nodes {
+			n.SetState(Active)
+		}
+		time.Sleep(converge)
+		for _, ip := range hosts {
+			recorded.replay(t, network.host("10.0.0.9"), ip)
+			for _, n := range nodes {
+				if s := n.Status(); !linked(nodes...) || s.Core.Placement.Sites != 3 {
+					t.Fatalf("%+v", s.Members)
+				}
+			}
+		}
+	})
+}
+
+// A node whose link port cannot be reached is a member, so that operators are told what is wrong with it.
+func TestMemberNeedsNoLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) })
+		network := newMemoryNetwork()
+		a := start(t, Options{Network: network.host(hosts[0]), Member: Member{Start: 2}})
+		a.listener.Close()
+		b := start(t, Options{Network: network.host(hosts[1]), Member: Member{Start: 1}, Join: []string{a.addr()}})
+		time.Sleep(time.Second)
+		for _, n := range []testNode{a, b} {
+			if s := n.Status(); len(s.Members) != 1 || s.Connections[0].Up {
+				t.Errorf("%+v, %+v", s.Members, s.Connections)
+			}
+		}
+	})
+}
+
+// A node that only others can reach is waited for, and is a member as soon as it answers.
+func TestCandidateThatAnswersLate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := newMemoryNetwork()
+		nodes := startMemory(t, network)
+		network.cut(hosts[2:], []string{"10.0.0.4"})
+		newcomer := start(t, Options{Network: network.host("10.0.0.4"), Join: []string{nodes[0].addr()}})
+		time.Sleep(10 * time.Second)
+		if _, away := newcomer.Uncovered(); away != 1 || len(newcomer.Status().Members) != 2 {
+			t.Errorf("%d away, %+v", away, newcomer.Status().Members)
+		}
+		network.mend(hosts[2:], []string{"10.0.0.4"})
+		time.Sleep(maxChallengePause + time.Second)
+		if !linked(append(nodes, newcomer)...) {
+			t.Error("still apart")
+		}
+	})
+}
