@@ -405,13 +405,14 @@ func (c *checker) differences(stored bool) string {
 		for i, n := range live {
 			memory := n.memory(s.id)
 			kept[i].take(memory.state(), memory.fragments)
-			if n.owns(s.id) && !memory.resident { // it would be loaded
-				kept[i].join(stores[n.region().number])
-				if n.machine.file != nil {
-					kept[i].join(n.machine.file.sight(s.id))
-				}
+			loads := n.owns(s.id) && !memory.resident
+			if loads && n.machine.file != nil {
+				kept[i].join(n.machine.file.sight(s.id))
 			}
 			all.join(kept[i])
+			if loads { // it would show what the database has, but cannot tell others of what it has not read
+				kept[i].join(stores[n.region().number])
+			}
 		}
 		most := all.whole()
 		for i, n := range live {
