@@ -2,6 +2,7 @@ package planted
 
 import (
 	"encoding/json"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,7 +17,7 @@ import (
 // bug is a change to one line or a few of a file, after which the simulation has to fail.
 type bug struct {
 	name     string
-	file     string // below the root of the module
+	folder   string // in or below which that file is
 	old, new string
 	by       []string // the checkers that may be the first to see it
 	often    string   // the fault that brings it to light; none: any
@@ -25,35 +26,35 @@ type bug struct {
 
 var bugs = []bug{
 	{
-		"own slots until the end", "gossip/placement.go",
+		"own slots until the end", "gossip",
 		"if !c.draining {", "if c != nil {",
 		[]string{"dirty-read", "lost-write", "placement", "convergence"},
 		"resize",
 		82,
 	},
 	{
-		"leave before others have what the database lacks", "cart/flush.go",
+		"leave before others have what the database lacks", "cart",
 		"s.replicator.HandedOver()", "s.replicator.Peers() > 0",
 		[]string{"dirty-read", "lost-write"},
 		"",
 		30,
 	},
 	{
-		"skip the wait for acknowledgements", "cart/execute.go",
+		"skip the wait for acknowledgements", "cart",
 		"if err := s.awaitSafe(ctx, r, ch, q.Durability); err != nil {", "if err := ctx.Err(); err != nil {",
 		[]string{"dirty-read", "lost-write"},
 		"",
 		1,
 	},
 	{
-		"join a delta without its base", "crdt/delta.go",
+		"join a delta without its base", "crdt",
 		"if !s.VV.Descends(d.Base) {", "if false {",
 		[]string{"lost-write", "resurfaced", "equal-bytes"},
 		"",
 		1,
 	},
 	{
-		"merge deltas by the present state", "cart/command.go",
+		"merge deltas by the present state", "cart",
 		"e.delta = crdt.Merge(e.delta, delta)",
 		"e.delta = &crdt.Delta{State: crdt.Merge(e.delta, delta).State, Base: crdt.Merge(e.delta, delta).Base}",
 		[]string{"resurfaced", "equal-bytes"},
@@ -61,217 +62,218 @@ var bugs = []bug{
 		2,
 	},
 	{
-		"reuse a replica id", "cart/shard.go",
-		"replica: newReplicaID()", "replica: crdt.ReplicaID(id[1]) + 1",
+		"reuse a replica id", "cart",
+		"r.latest, r.stored = stored, extentOf(stored)",
+		"r.latest, r.stored, r.replica = stored, extentOf(stored), crdt.ReplicaID(id[1])+1",
 		[]string{"unique-dots", "lost-write", "equal-bytes", "dirty-read", "convergence", "resurfaced"},
 		"",
 		1,
 	},
 	{
-		"overwrite a snapshot", "internal/sim/database_test.go",
+		"overwrite a snapshot", "internal/sim",
 		"state = crdt.Join(state, c.State)", "state = c.State",
 		[]string{"dirty-read", "lost-write", "convergence"},
 		"",
 		1,
 	},
 	{
-		"drop the rejoin loop", "gossip/rejoin.go",
+		"drop the rejoin loop", "gossip",
 		"if now.Before(r.next) {", "if now.Before(r.next) || r.pause == rejoinEvery {",
 		[]string{"convergence"},
 		"",
 		1,
 	},
 	{
-		"count an alias twice", "crdt/operation.go",
+		"count an alias twice", "crdt",
 		"if counted {", "if counted && false {",
 		[]string{"counted-twice"},
 		"",
 		7,
 	},
 	{
-		"serve a fragment as the whole cart", "cart/shard.go",
+		"serve a fragment as the whole cart", "cart",
 		"if err != nil && r.durable == nil && !began {", "if err != nil && r.durable == nil && !began && !sh.keeps(id) {",
 		[]string{"part"},
 		"",
 		366,
 	},
 	{
-		"readers see what is not durable", "cart/read.go",
+		"readers see what is not durable", "cart",
 		"\treturn r.durable, nil\n", "\treturn r.latest, nil\n",
 		[]string{"dirty-read"},
 		"",
 		1,
 	},
 	{
-		"evict what the store lacks", "cart/resident.go",
+		"evict what the store lacks", "cart",
 		"!r.refreshing && !r.dirty()", "!r.refreshing",
 		[]string{"dirty-read", "lost-write"},
 		"",
 		7,
 	},
 	{
-		"take one holder for enough", "cart/resident.go",
+		"take one holder for enough", "cart",
 		"c.safe = r.service.enough(c.holders, c.author)", "c.safe = true",
 		[]string{"dirty-read"},
 		"",
 		4,
 	},
 	{
-		"mark as stored what was not taken", "cart/resident.go",
+		"mark as stored what was not taken", "cart",
 		"r.stored = r.stored.join(extentOf(r.taken))", "r.stored = r.stored.join(extentOf(r.latest))",
 		[]string{"dirty-read", "lost-write", "convergence"},
 		"",
 		6,
 	},
 	{
-		"lose held fragments at a load", "cart/fragment.go",
+		"lose held fragments at a load", "cart",
 		"\t\t\t_ = s.joinOne(r, f.delta(), f.safe, f.sender) // it fits\n", "\t\t\t_ = f\n",
 		[]string{"dirty-read", "lost-write", "part"},
 		"",
 		2,
 	},
 	{
-		"take a commit to a node's own file for safe", "cart/flush.go",
+		"take a commit to a node's own file for safe", "cart",
 		"return s.replicator == nil || s.shared }", "return true }",
 		[]string{"dirty-read"},
 		"",
 		6,
 	},
 	{
-		"acknowledge what was refused", "gossip/receive.go",
+		"acknowledge what was refused", "gossip",
 		"p.refuse(index, lacks)", "_ = lacks",
 		[]string{"dirty-read", "lost-write"},
 		"",
 		1,
 	},
 	{
-		"forget what was not joined when a link comes up", "gossip/repair.go",
+		"forget what was not joined when a link comes up", "gossip",
 		"if equal {", "if equal || true {",
 		[]string{"convergence", "dirty-read"},
 		"",
 		4,
 	},
 	{
-		"take for saved what a database had once", "cart/holder.go",
+		"take for saved what a database had once", "cart",
 		"!saving {\n\t\tr.stored = stored", "!saving {\n\t\tr.stored = r.stored.join(stored)",
 		[]string{"came-back"},
 		"go back",
 		26,
 	},
 	{
-		"look only at what the database has", "cart/index.go",
+		"look only at what the database has", "cart",
 		"case found && is == version, !found && !shared:", "case found && is == version, !found:",
 		[]string{"came-back"},
 		"go back",
 		26,
 	},
 	{
-		"pass on what was passed on", "gossip/forward.go",
+		"pass on what was passed on", "gossip",
 		"if own || forwarded {", "if own {",
 		[]string{"forward"},
 		"resize",
 		55,
 	},
 	{
-		"release a held slot before all of its owners have it", "gossip/held.go",
+		"release a held slot before all of its owners have it", "gossip",
 		"if !p.given.has(slot) {", "if false {",
 		[]string{"convergence", "dirty-read", "lost-write", "left-over"},
 		"resize",
 		476,
 	},
 	{
-		"let go of a slot with its ownership", "gossip/held.go",
+		"let go of a slot with its ownership", "gossip",
 		"c.hold(lost)", "_ = lost",
 		[]string{"dirty-read", "lost-write", "convergence"},
 		"resize",
 		84,
 	},
 	{
-		"give a newcomer nothing of what the database lacks", "gossip/cover.go",
+		"give a newcomer nothing of what the database lacks", "gossip",
 		"if !known.has(slot) {", "if !known.has(slot) && false {",
 		[]string{"dirty-read", "lost-write", "part"},
 		"restart all",
 		13,
 	},
 	{
-		"be ready before the others gave what the database lacks", "gossip/cover.go",
+		"be ready before the others gave what the database lacks", "gossip",
 		"p.needsSync && !left.empty():", "p.needsSync && !left.empty() && false:",
 		[]string{"dirty-read", "lost-write"},
 		"restart all",
 		107,
 	},
 	{
-		"tell who follows a cart of what comes while it is not in memory only", "cart/resident.go",
+		"tell who follows a cart of what comes while it is not in memory only", "cart",
 		"r.service.shard(r.id).tell(r.id)", "_ = r.id",
 		[]string{"stale"},
 		"",
 		1,
 	},
 	{
-		"let who follows a cart wait at a node that has lost it", "cart/keep.go",
+		"let who follows a cart wait at a node that has lost it", "cart",
 		"if changed.has(id) {\n\t\t\t\tn.tell()", "if false && changed.has(id) {\n\t\t\t\tn.tell()",
 		[]string{"stale"},
 		"resize",
 		1,
 	},
 	{
-		"purge by the clock of this node alone", "cart/purge.go",
+		"purge by the clock of this node alone", "cart",
 		"now, err := s.agreedTime(ctx)", "now, err := s.now(), error(nil)\ns.purges.many = 1 // for a day",
 		[]string{"purged"},
 		"purge",
 		7,
 	},
 	{
-		"take carts for old that were made while the clock was behind", "cart/clock.go",
+		"take carts for old that were made while the clock was behind", "cart",
 		"if step > 0 {", "if false {",
 		[]string{"session", "lost-write", "liveness", "dirty-read", "purged"},
 		"long ago",
 		1,
 	},
 	{
-		"refuse what a clock wrote that had leapt", "cart/holder.go",
+		"refuse what a clock wrote that had leapt", "cart",
 		"const maxAhead = 100 * 365 * 24 * time.Hour", "const maxAhead = 5 * time.Minute",
 		[]string{"convergence", "liveness", "lost-write"},
 		"set back",
 		1,
 	},
 	{
-		"believe a clock that has leapt", "cart/clock.go",
+		"believe a clock that has leapt", "cart",
 		"s.clock.last.Store(&next)", "next.off, next.slow = 0, nil\ns.clock.last.Store(&next)",
 		[]string{"counted-twice", "session", "lost-write", "dirty-read", "unreadable"},
 		"leap",
 		9,
 	},
 	{
-		"measure the time that passes by the clock on the wall", "cart/service.go",
+		"measure the time that passes by the clock on the wall", "cart",
 		"return int64(s.passed() + 24*time.Hour)", "return s.now().UnixNano()",
 		[]string{"convergence", "liveness", "dirty-read", "came-back"},
 		"set back",
 		29,
 	},
 	{
-		"take a context for seen without its checkpoints", "cart/checkpoint.go",
+		"take a context for seen without its checkpoints", "cart",
 		".find(name); !found {\n\t\t\treturn false", ".find(name); !found {\nreturn true",
 		[]string{"session"},
 		"",
 		9,
 	},
 	{
-		"leave out the checkpoints that one builds on", "cart/checkpoint.go",
+		"leave out the checkpoints that one builds on", "cart",
 		"todo = append(todo, one.checkpoints...)", "_ = todo",
 		[]string{"resurfaced", "quantity", "lost-write"},
 		"",
 		9,
 	},
 	{
-		"let a checkpoint come before what it covers", "cart/checkpoint.go",
+		"let a checkpoint come before what it covers", "cart",
 		"event.Observe(e.state, d)", "_ = d",
 		[]string{"session", "resurfaced", "lost-write", "quantity"},
 		"",
 		17,
 	},
 	{
-		"keep the vector short by going on under a replica id that is in it", "cart/shard.go",
+		"keep the vector short by going on under a replica id that is in it", "cart",
 		"r.latest, r.stored = stored, extentOf(stored)",
 		"r.latest, r.stored = stored, extentOf(stored)\nif len(stored.VV) > 1 { r.replica = stored.VV[0].Replica }",
 		[]string{"unique-dots", "equal-bytes"},
@@ -280,17 +282,17 @@ var bugs = []bug{
 	},
 }
 
-// bugsAbroad are bugs that it takes several regions to see.
-var bugsAbroad = []bug{
+// bugsBetweenRegions are bugs that it takes several regions to see.
+var bugsBetweenRegions = []bug{
 	{
-		"take nothing from a region whose clocks are ahead", "cart/holder.go",
+		"take nothing from a region whose clocks are ahead", "cart",
 		"const maxAhead = 100 * 365 * 24 * time.Hour", "const maxAhead = 5 * time.Minute",
 		[]string{"convergence"},
 		"drift",
 		1,
 	},
 	{
-		"a bridge acknowledges before it delivers", "gossip/cross.go",
+		"a bridge acknowledges before it delivers", "gossip",
 		"\tif x.process == 0 {\n",
 		"\tif x.process == 0 {\n" +
 			"c.sendAbroad(r, &crossing{process: x.origin, item: item{kind: kindHolds, n: x.ticket, m: 1}})\n",
@@ -299,22 +301,22 @@ var bugsAbroad = []bug{
 		91,
 	},
 	{
-		"count who refused to hold", "gossip/ticket.go",
+		"count who refused to hold", "gossip",
 		"if it.m == 0 || k.held == nil", "if k.held == nil",
 		[]string{"dirty-read", "lost-write"},
 		"",
 		103,
 	},
 	{
-		"compare regions for a reason only", "gossip/remote.go",
+		"compare regions for a reason only", "gossip",
 		"return p.region != nil && !p.both.empty()", "return false && !p.both.empty()",
 		[]string{"convergence"},
 		"",
 		25,
 	},
 	{
-		"be active before the region was compared with others", "gossip/remote.go",
-		"return p.up && p.needsSync })", "return false })",
+		"be active before the region was compared with others", "gossip",
+		"return p.up && p.needsSync }) {", "return false }) {",
 		[]string{"recovery"},
 		"lose a region",
 		54,
@@ -343,8 +345,8 @@ func TestPlantedBugs(t *testing.T) {
 	for i := range bugs {
 		run(&bugs[i], "REGIONS=1")
 	}
-	for i := range bugsAbroad {
-		run(&bugsAbroad[i], "REGIONS=2")
+	for i := range bugsBetweenRegions {
+		run(&bugsBetweenRegions[i], "REGIONS=2")
 	}
 }
 
@@ -379,16 +381,9 @@ func (b *bug) catch(t *testing.T, root string, env ...string) {
 
 // overlay writes the file with the bug in it, and the list of files that stand for others.
 func (b *bug) overlay(t *testing.T, root, dir string) string {
-	path := filepath.Join(root, filepath.FromSlash(b.file))
-	source, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if n := strings.Count(string(source), b.old); n != 1 {
-		t.Fatalf("%s has %d times what the bug is planted in, not once: %q", b.file, n, b.old)
-	}
-	mutant := filepath.Join(dir, filepath.Base(b.file))
-	replaced := strings.Replace(string(source), b.old, b.new, 1)
+	path, source := b.find(t, root)
+	mutant := filepath.Join(dir, filepath.Base(path))
+	replaced := strings.Replace(source, b.old, b.new, 1)
 	if err := os.WriteFile(mutant, []byte(replaced), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -401,4 +396,33 @@ func (b *bug) overlay(t *testing.T, root, dir string) string {
 		t.Fatal(err)
 	}
 	return overlay
+}
+
+// find returns the one file that has what the bug is planted in. Of tests, only the simulation's own are looked at.
+func (b *bug) find(t *testing.T, root string) (path, source string) {
+	found := 0
+	err := filepath.WalkDir(filepath.Join(root, b.folder), func(file string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(file) != ".go" || strings.HasSuffix(file, "_test.go") && filepath.Base(filepath.Dir(file)) != "sim" {
+			return err
+		}
+		text, err := os.ReadFile(file)
+		if n := strings.Count(string(text), b.old); n > 0 {
+			path, source, found = file, string(text), found+n
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if found != 1 {
+		t.Fatalf("%s has %d times what the bug is planted in, not once: %q", b.folder, found, b.old)
+	}
+	return path, source
+}
+
+// TestBugsFitTheSources tells at once, and without a build, when a line was changed that a bug is planted in.
+func TestBugsFitTheSources(t *testing.T) {
+	for _, b := range slices.Concat(bugs, bugsBetweenRegions) {
+		t.Run(b.name, func(t *testing.T) { b.find(t, "../../..") })
+	}
 }
