@@ -21,8 +21,8 @@ var errStranger = errors.New("no member of this region, and not linked")
 // requests are the connections with peers that carry requests, those that came and those that were dialled.
 type requests struct {
 	credentials func() *credentials
-	accepted    chan net.Conn // to the listener
-	done        chan struct{} // closed when the listener is
+	accepted    chan *requestConn // to the listener
+	done        chan struct{}     // closed when the listener is
 
 	mu      sync.Mutex
 	open    map[*requestConn]struct{}
@@ -34,7 +34,7 @@ type requests struct {
 func newRequests(credentials func() *credentials) *requests {
 	return &requests{
 		credentials: credentials,
-		accepted:    make(chan net.Conn),
+		accepted:    make(chan *requestConn),
 		done:        make(chan struct{}),
 		open:        make(map[*requestConn]struct{}),
 		turns:       make(map[uint64]chan struct{}),
@@ -190,6 +190,12 @@ func (rs *requests) closeListener() {
 	}
 }
 
+// RequestConn is a connection that the listener of [Node.Requests] has accepted.
+type RequestConn struct {
+	net.Conn
+	Peer uint64 // the start id that the other side has proved
+}
+
 // requestListener hands out the connections that came.
 type requestListener struct {
 	*requests
@@ -199,7 +205,7 @@ type requestListener struct {
 func (l requestListener) Accept() (net.Conn, error) {
 	select {
 	case conn := <-l.accepted:
-		return struct{ net.Conn }{conn}, nil // a server that sees TLS looks for HTTP/2 in its protocol, and nowhere else
+		return RequestConn{conn, conn.peer}, nil // a server that sees TLS looks for HTTP/2 in its protocol, and nowhere else
 	case <-l.done:
 		return nil, net.ErrClosed
 	}
