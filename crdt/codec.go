@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 
+	"cartd/internal/pack"
+
 	"github.com/vmihailenco/msgpack/v5"
 )
 
@@ -79,11 +81,11 @@ type encoder struct {
 	vv VV
 }
 
-func (w *encoder) uint(n uint64)   { w.b = appendUint(w.b, n) }
-func (w *encoder) int(n int64)     { w.b = appendInt(w.b, n) }
-func (w *encoder) len(n int)       { w.b = appendUint(w.b, uint64(n)) }
-func (w *encoder) string(s string) { w.b = appendString(w.b, s) }
-func (w *encoder) nil()            { w.b = appendNil(w.b) }
+func (w *encoder) uint(n uint64)   { w.b = pack.AppendUint(w.b, n) }
+func (w *encoder) int(n int64)     { w.b = pack.AppendInt(w.b, n) }
+func (w *encoder) len(n int)       { w.b = pack.AppendUint(w.b, uint64(n)) }
+func (w *encoder) string(s string) { w.b = pack.AppendString(w.b, s) }
+func (w *encoder) nil()            { w.b = pack.AppendNil(w.b) }
 
 // index returns the place of r in the version vector, which holds every event that left a trace.
 func (w *encoder) index(r ReplicaID) uint64 {
@@ -243,7 +245,7 @@ func (w *encoder) operations(operations Operations, updated Timestamp) {
 	w.len(len(operations))
 	for i := range operations {
 		o := &operations[i]
-		w.b = appendID(w.b, o.ID)
+		w.b = pack.AppendBytes(w.b, o.ID[:])
 		spent := uint64(0)
 		if o.Spent {
 			spent = 1

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"unsafe"
 
+	"cartd/internal/pack"
+
 	"github.com/vmihailenco/msgpack/v5"
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
 	"pgregory.net/rapid"
@@ -153,15 +155,15 @@ func wire(values ...any) []byte {
 	for _, v := range values {
 		switch v := v.(type) {
 		case nil:
-			b = appendNil(b)
+			b = pack.AppendNil(b)
 		case int:
-			b = appendInt(b, int64(v))
+			b = pack.AppendInt(b, int64(v))
 		case uint64:
-			b = appendUint(b, v)
+			b = pack.AppendUint(b, v)
 		case string:
-			b = appendString(b, v)
+			b = pack.AppendString(b, v)
 		case OperationID:
-			b = appendID(b, v)
+			b = pack.AppendBytes(b, v[:])
 		case []byte:
 			b = append(b, v...)
 		}

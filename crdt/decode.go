@@ -3,6 +3,8 @@ package crdt
 import (
 	"slices"
 
+	"cartd/internal/pack"
+
 	"github.com/vmihailenco/msgpack/v5"
 )
 
@@ -10,10 +12,10 @@ import (
 // Every length is bounded by the bytes that are there, or by MaxDots, before anything is allocated.
 // Errors wrap ErrMalformed.
 func DecodeState(b []byte) (*State, error) {
-	r := decoder{reader: reader{b: b}}
+	r := decoder{Reader: pack.NewCanonicalReader(b, ErrMalformed)}
 	d := r.delta(0)
-	if r.end(); r.err != nil {
-		return nil, r.err
+	if r.End(); r.Err() != nil {
+		return nil, r.Err()
 	}
 	s := d.State // without what only a delta has
 	s.derive(nil)
@@ -22,10 +24,10 @@ func DecodeState(b []byte) (*State, error) {
 
 // DecodeDelta decodes the encoding of a delta, under the same rules as DecodeState.
 func DecodeDelta(b []byte) (*Delta, error) {
-	r := decoder{reader: reader{b: b}}
+	r := decoder{Reader: pack.NewCanonicalReader(b, ErrMalformed)}
 	d := r.delta(flagDelta)
-	if r.end(); r.err != nil {
-		return nil, r.err
+	if r.End(); r.Err() != nil {
+		return nil, r.Err()
 	}
 	return d, nil
 }
@@ -58,22 +60,16 @@ func (d *Delta) DecodeMsgpack(dec *msgpack.Decoder) error {
 
 // decoder reads what encoder wrote.
 type decoder struct {
-	reader
+	pack.Reader
 	base, vv VV
 	names    []string // of registers, each once: lines have the same ones
 }
 
-func (r *decoder) end() {
-	if len(r.b) > 0 {
-		r.fail("%d bytes after the end", len(r.b))
-	}
-}
-
-func (r *decoder) string() string { return string(r.text()) }
+func (r *decoder) string() string { return r.Text(MaxString) }
 
 // name reads the name of a register.
 func (r *decoder) name() string {
-	b := r.text()
+	b := r.TextBytes(MaxString)
 	for _, name := range r.names {
 		if name == string(b) {
 			return name
@@ -87,7 +83,7 @@ func (r *decoder) name() string {
 // replica returns the last event of the replica at index.
 func (r *decoder) replica(index uint64) Dot {
 	if index >= uint64(len(r.vv)) {
-		r.fail("replica %d of %d", index, len(r.vv))
+		r.Failf("replica %d of %d", index, len(r.vv))
 		return Dot{}
 	}
 	return r.vv[index]
@@ -97,29 +93,29 @@ func (r *decoder) replica(index uint64) Dot {
 func (r *decoder) dotAt(index, seq uint64) Dot {
 	e := r.replica(index)
 	if seq == 0 || seq > e.Seq {
-		r.fail("event %d of %d", seq, e.Seq)
+		r.Failf("event %d of %d", seq, e.Seq)
 	}
 	return Dot{e.Replica, seq}
 }
 
 func (r *decoder) dot() Dot {
-	index := r.uint()
-	return r.dotAt(index, r.uint())
+	index := r.Uint()
+	return r.dotAt(index, r.Uint())
 }
 
 // own refuses a dot that is below the base of a delta: its entry has no place in it.
 func (r *decoder) own(d Dot) Dot {
 	if d.Seq <= r.base.Get(d.Replica) {
-		r.fail("an entry of an event below the base")
+		r.Failf("an entry of an event below the base")
 	}
 	return d
 }
 
 func (r *decoder) time(relativeTo Timestamp) Timestamp {
-	ms := r.int() + int64(relativeTo>>logicalBits)
-	counter := r.uint()
+	ms := r.Int() + int64(relativeTo>>logicalBits)
+	counter := r.Uint()
 	if ms < 0 || ms >= 1<<(64-logicalBits) || counter >= 1<<logicalBits {
-		r.fail("a timestamp out of range")
+		r.Failf("a timestamp out of range")
 	}
 	return Timestamp(ms)<<logicalBits | Timestamp(counter)
 }
@@ -127,18 +123,18 @@ func (r *decoder) time(relativeTo Timestamp) Timestamp {
 // known returns a timestamp that is there because it is not zero.
 func (r *decoder) known(t Timestamp) Timestamp {
 	if t == 0 {
-		r.fail("a timestamp of zero")
+		r.Failf("a timestamp of zero")
 	}
 	return t
 }
 
 func (r *decoder) delta(kind uint64) *Delta {
 	d := new(Delta)
-	if v := r.uint(); v != wireVersion {
-		r.fail("version %d", v)
+	if v := r.Uint(); v != wireVersion {
+		r.Failf("version %d", v)
 		return d
 	}
-	flags := r.uint()
+	flags := r.Uint()
 	allowed := uint64(flagsKnown)
 	if kind != flagDelta {
 		allowed &^= flagDelta | flagCancelled | flagForgotten
@@ -147,14 +143,14 @@ func (r *decoder) delta(kind uint64) *Delta {
 		allowed = kind | flagErased
 	}
 	if flags&flagDelta != kind || flags&^allowed != 0 {
-		r.fail("flags %#x", flags)
+		r.Failf("flags %#x", flags)
 		return d
 	}
 	if d.Erased = flags&flagErased != 0; d.Erased {
 		return d
 	}
 	r.vector(d, kind)
-	updated := Timestamp(r.uint())
+	updated := Timestamp(r.Uint())
 	d.Lifetime.Updated = updated
 	if flags&flagCreated != 0 {
 		d.Lifetime.Created = r.known(r.time(updated))
@@ -188,7 +184,7 @@ func (r *decoder) delta(kind uint64) *Delta {
 // filled refuses a section that is there without need.
 func (r *decoder) filled(n int) {
 	if n == 0 {
-		r.fail("an empty section")
+		r.Failf("an empty section")
 	}
 }
 
@@ -214,27 +210,27 @@ func (r *decoder) consistent(d *Delta) {
 
 func (r *decoder) absent(d Dot, from Dots) {
 	if from.Has(d) {
-		r.fail("event %d of %#x is both there and gone", d.Seq, uint64(d.Replica))
+		r.Failf("event %d of %#x is both there and gone", d.Seq, uint64(d.Replica))
 	}
 }
 
 func (r *decoder) vector(d *Delta, kind uint64) {
-	n := r.len(2)
+	n := r.Count(2)
 	if n > MaxReplicas {
-		r.fail("a version vector of %d", n)
+		r.Failf("a version vector of %d", n)
 		return
 	}
 	d.VV = make(VV, n)
 	for i := range d.VV {
 		e := &d.VV[i]
-		e.Replica = ReplicaID(r.uint())
+		e.Replica = ReplicaID(r.Uint())
 		var base uint64
 		if kind == flagDelta {
-			base = r.uint()
+			base = r.Uint()
 		}
-		e.Seq = base + r.uint()
+		e.Seq = base + r.Uint()
 		if e.Seq == 0 || e.Seq < base || i > 0 && d.VV[i-1].Replica >= e.Replica {
-			r.fail("not a version vector")
+			r.Failf("not a version vector")
 			return
 		}
 		if base > 0 {
@@ -245,7 +241,7 @@ func (r *decoder) vector(d *Delta, kind uint64) {
 }
 
 func (r *decoder) lines(d *Delta) {
-	n := r.len(4)
+	n := r.Count(4)
 	if n == 0 {
 		return
 	}
@@ -256,9 +252,9 @@ func (r *decoder) lines(d *Delta) {
 		d.Lines[i] = l
 		r.line(l, d.Lifetime.Updated)
 		if i > 0 && lines[i-1].Key >= l.Key {
-			r.fail("lines out of order")
+			r.Failf("lines out of order")
 		}
-		if r.err != nil {
+		if r.Err() != nil {
 			return
 		}
 	}
@@ -267,7 +263,7 @@ func (r *decoder) lines(d *Delta) {
 func (r *decoder) line(l *Line, updated Timestamp) {
 	l.Key = r.string()
 	first := updated
-	if !r.nil() {
+	if !r.Nil() {
 		first = r.known(r.time(updated))
 		l.First = first
 	}
@@ -276,23 +272,23 @@ func (r *decoder) line(l *Line, updated Timestamp) {
 }
 
 func (r *decoder) members(d *Delta) {
-	d.Members = make(Set, r.len(3))
+	d.Members = make(Set, r.Count(3))
 	r.filled(len(d.Members))
 	for i := range d.Members {
 		m := &d.Members[i]
 		m.Value = r.string()
 		m.Dot = r.own(r.dot())
 		if i > 0 && d.Members[i-1].Dot.Compare(m.Dot) >= 0 {
-			r.fail("members out of order")
+			r.Failf("members out of order")
 		}
-		if r.err != nil {
+		if r.Err() != nil {
 			return
 		}
 	}
 }
 
 func (r *decoder) registers(relativeTo Timestamp) Registers {
-	n := r.len(6)
+	n := r.Count(6)
 	if n == 0 {
 		return nil
 	}
@@ -300,15 +296,15 @@ func (r *decoder) registers(relativeTo Timestamp) Registers {
 	for i := range z {
 		g := &z[i]
 		g.Name = r.name()
-		if g.Deleted = r.nil(); !g.Deleted {
+		if g.Deleted = r.Nil(); !g.Deleted {
 			g.Value = r.string()
 		}
 		g.Stamp.Dot = r.dot()
 		g.Stamp.At = r.time(relativeTo)
 		if i > 0 && z[i-1].Name >= g.Name {
-			r.fail("registers out of order")
+			r.Failf("registers out of order")
 		}
-		if r.err != nil {
+		if r.Err() != nil {
 			return nil
 		}
 	}
@@ -316,59 +312,59 @@ func (r *decoder) registers(relativeTo Timestamp) Registers {
 }
 
 func (r *decoder) counter(first Timestamp) Counter {
-	runs := r.len(4)
+	runs := r.Count(4)
 	if runs == 0 {
 		return nil
 	}
 	c := make(Counter, 0, runs)
 	for range runs {
-		index := r.uint()
+		index := r.Uint()
 		if Kind(index&1) == Assignment {
 			c = append(c, r.assignment(index>>1, first))
 		} else {
 			c = r.increments(c, index>>1)
 		}
-		if r.err != nil {
+		if r.Err() != nil {
 			return nil
 		}
 	}
 	for i := range c {
 		if i > 0 && c[i-1].Dot.Compare(c[i].Dot) >= 0 {
-			r.fail("entries out of order")
+			r.Failf("entries out of order")
 		}
 		if c[i].N > MaxN || c[i].N < -MaxN {
-			r.fail("a quantity of %d", c[i].N)
+			r.Failf("a quantity of %d", c[i].N)
 		}
 	}
 	return c
 }
 
 func (r *decoder) assignment(index uint64, first Timestamp) Entry {
-	e := Entry{Dot: r.own(r.dotAt(index, r.uint())), N: r.int(), At: r.time(first), Kind: Assignment}
+	e := Entry{Dot: r.own(r.dotAt(index, r.Uint())), N: r.Int(), At: r.time(first), Kind: Assignment}
 	if e.N < 1 {
-		r.fail("an assignment of %d", e.N)
+		r.Failf("an assignment of %d", e.N)
 	}
 	return e
 }
 
 // increments appends a run of increments of the replica at index to c.
 func (r *decoder) increments(c Counter, index uint64) Counter {
-	n, replica := r.len(2), r.replica(index).Replica
+	n, replica := r.Count(2), r.replica(index).Replica
 	if n == 0 {
-		r.fail("an empty run")
+		r.Failf("an empty run")
 	}
 	if last := len(c) - 1; last >= 0 && c[last].Kind == Increment && c[last].Dot.Replica == replica {
-		r.fail("a run in two parts")
+		r.Failf("a run in two parts")
 	}
 	c = slices.Grow(c, n)
 	seq := uint64(0)
 	for range n {
-		difference := r.uint()
+		difference := r.Uint()
 		if seq += difference; seq < difference {
-			r.fail("an event out of range")
+			r.Failf("an event out of range")
 		}
-		c = append(c, Entry{Dot: r.own(r.dotAt(index, seq)), N: r.int()})
-		if r.err != nil {
+		c = append(c, Entry{Dot: r.own(r.dotAt(index, seq)), N: r.Int()})
+		if r.Err() != nil {
 			return nil
 		}
 	}
@@ -376,19 +372,19 @@ func (r *decoder) increments(c Counter, index uint64) Counter {
 }
 
 func (r *decoder) operations(d *Delta) {
-	d.Operations = make(Operations, r.len(19))
+	d.Operations = make(Operations, r.Count(19))
 	r.filled(len(d.Operations))
 	for i := range d.Operations {
 		o := &d.Operations[i]
-		o.ID = r.id()
-		index := r.uint()
+		r.ID(o.ID[:])
+		index := r.Uint()
 		o.Spent = index&1 != 0
-		o.Dot = r.own(r.dotAt(index>>1, r.uint()))
+		o.Dot = r.own(r.dotAt(index>>1, r.Uint()))
 		o.At = r.time(d.Lifetime.Updated)
 		if i > 0 && d.Operations[i-1].compare(*o) >= 0 {
-			r.fail("operations out of order")
+			r.Failf("operations out of order")
 		}
-		if r.err != nil {
+		if r.Err() != nil {
 			return
 		}
 	}
@@ -397,16 +393,16 @@ func (r *decoder) operations(d *Delta) {
 // dots reads the one list whose size its bytes do not bound, as it consists of runs: MaxDots does.
 func (r *decoder) dots() Dots {
 	var z Dots
-	for range r.len(3) {
+	for range r.Count(3) {
 		d := r.dot()
-		n := r.uint()
+		n := r.Uint()
 		if last := len(z) - 1; last >= 0 && (z[last].Compare(d) >= 0 || z[last] == Dot{d.Replica, d.Seq - 1}) {
-			r.fail("runs of dots out of order")
+			r.Failf("runs of dots out of order")
 		}
 		if n == 0 || n > uint64(MaxDots-len(z)) || n-1 > r.vv.Get(d.Replica)-d.Seq {
-			r.fail("a run of %d dots", n)
+			r.Failf("a run of %d dots", n)
 		}
-		if r.err != nil {
+		if r.Err() != nil {
 			return nil
 		}
 		z = slices.Grow(z, int(n))

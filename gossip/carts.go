@@ -1,12 +1,16 @@
 package gossip
 
-import "context"
+import (
+	"context"
 
-// Slots is the number of slots that carts are in: that of a cart is the first twelve bits of its id.
-const Slots = 4096
+	"cartd/internal/slots"
+)
+
+// Slots is the number of slots that carts are in.
+const Slots = slots.Count
 
 // SlotOf returns the slot of a cart.
-func SlotOf(id [16]byte) int { return int(id[0])<<4 | int(id[1])>>4 }
+func SlotOf(id [16]byte) int { return slots.Of(id) }
 
 // Carts are the carts of this node, as far as gossip is concerned with them. A payload is the
 // encoding of a delta or of a whole state; both are joined in the same way, and joining one again

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"cartd/internal/pack"
+
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
 )
 
@@ -114,9 +116,9 @@ func (t *transport) challenge(other Member) error {
 	var nonce [4]byte
 	rand.Read(nonce[:])
 	nonce[0] |= 0x80 // beyond the serial numbers
-	number := appendUint(appendString(nil, "SeqNo"), uint64(binary.BigEndian.Uint32(nonce[:])))
+	number := pack.AppendUint(pack.AppendString(nil, "SeqNo"), uint64(binary.BigEndian.Uint32(nonce[:])))
 	ping := append([]byte{pingTag, msgpcode.FixedMapLow | 2}, number...)
-	ping = appendString(appendString(ping, "Node"), other.Name)
+	ping = pack.AppendString(pack.AppendString(ping, "Node"), other.Name)
 	if _, err := conn.Write(t.gate.sealStream(ping)); err != nil {
 		return err
 	}

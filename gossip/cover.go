@@ -1,6 +1,10 @@
 package gossip
 
-import "context"
+import (
+	"context"
+
+	"cartd/internal/slots"
+)
 
 // What this file has is for a database that cannot be read. A node that does not know what is stored of a slot can
 // neither compare the slot with others, nor load what they have in another version. It is bare of the slot. Whoever
@@ -78,7 +82,7 @@ func (c *Core) takeBare(p *peer, s *session, compared, taken *slotSet) {
 	known := p.covered.without(&s.give)
 	for slot := range s.unsaved.all() {
 		if !known.has(slot) {
-			s.todo.push(firstOf(slot))
+			s.todo.push(slots.First(slot))
 		}
 	}
 	if p.unloadable {

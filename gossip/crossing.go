@@ -1,5 +1,7 @@
 package gossip
 
+import "cartd/internal/pack"
+
 // crossing is what goes from a process to another region: to one process there, or to the owners of a cart.
 type crossing struct {
 	to      uint64 // the region, by regionHash
@@ -29,38 +31,38 @@ func (x *crossing) encode() []byte {
 // wrap returns the crossing as an item.
 func (x *crossing) wrap() item {
 	b := make([]byte, 0, 4*9+1+3*9+len(x.item.body))
-	b = appendUint(b, x.from)
-	b = appendUint(b, x.origin)
-	b = appendUint(b, x.ticket)
-	b = appendBool(b, x.durable)
-	b = appendUint(b, uint64(x.item.kind))
-	b = appendUint(b, x.item.n)
-	b = appendUint(b, x.item.m)
+	b = pack.AppendUint(b, x.from)
+	b = pack.AppendUint(b, x.origin)
+	b = pack.AppendUint(b, x.ticket)
+	b = pack.AppendBool(b, x.durable)
+	b = pack.AppendUint(b, uint64(x.item.kind))
+	b = pack.AppendUint(b, x.item.n)
+	b = pack.AppendUint(b, x.item.m)
 	b = append(b, x.item.body...)
 	return item{kind: kindCross, id: x.item.id, n: x.to, m: x.process, body: b}
 }
 
 // decodeCrossing reads a crossing, whose body is shared with the item.
 func decodeCrossing(it *item) (crossing, error) {
-	r := reader{b: it.body}
-	x := crossing{to: it.n, process: it.m, from: r.uint(), origin: r.uint(), ticket: r.uint(), durable: r.bool()}
-	k := r.uint()
+	r := newReader(it.body)
+	x := crossing{to: it.n, process: it.m, from: r.Uint(), origin: r.Uint(), ticket: r.Uint(), durable: r.Bool()}
+	k := r.Uint()
 	if k == 0 || k >= uint64(kinds) || !kind(k).crosses() {
-		r.fail("an item of kind %d that crosses", k)
+		r.Failf("an item of kind %d that crosses", k)
 	}
-	x.item = item{kind: kind(k), id: it.id, n: r.uint(), m: r.uint(), body: r.b}
+	x.item = item{kind: kind(k), id: it.id, n: r.Uint(), m: r.Uint(), body: r.Rest()}
 	switch {
-	case r.err != nil:
+	case r.Err() != nil:
 	case x.from == x.to:
-		r.fail("it crosses to where it comes from")
+		r.Failf("it crosses to where it comes from")
 	case x.origin == 0:
-		r.fail("it comes from nobody")
+		r.Failf("it comes from nobody")
 	case x.process == 0 && !x.toAll():
-		r.fail("an item of kind %d for all owners", k)
+		r.Failf("an item of kind %d for all owners", k)
 	case !x.item.fits() || !x.item.valid():
-		r.fail("an item of kind %d, with %d, %d and %d bytes, that crosses", k, x.item.n, x.item.m, len(x.item.body))
+		r.Failf("an item of kind %d, with %d, %d and %d bytes, that crosses", k, x.item.n, x.item.m, len(x.item.body))
 	}
-	return x, r.err
+	return x, r.Err()
 }
 
 // toAll reports whether it may be for all owners of the cart.

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"cartd/internal/slots"
 )
 
 func TestForward(t *testing.T) {
@@ -90,7 +92,7 @@ func TestHomeIsASlotThatTheNodeIsTheFirstOf(t *testing.T) {
 		for range 100 {
 			home := a.Home()
 			homes[home] = true
-			expect(t, "rank", a.Rank(firstOf(home)), 0)
+			expect(t, "rank", a.Rank(slots.First(home)), 0)
 			expect(t, "own", a.ownsSlot(home), true)
 		}
 		if len(homes) < 50 {

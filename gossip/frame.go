@@ -1,5 +1,11 @@
 package gossip
 
+import (
+	"errors"
+
+	"cartd/internal/pack"
+)
+
 // Bounds of what travels on a link.
 const (
 	MaxFrame   = 512 << 10 // bytes of a frame's body
@@ -11,6 +17,14 @@ const (
 	maxItems   = 8192             // items of a frame
 	maxRefused = 8192             // refused items that a frame names
 )
+
+// ErrMalformed is wrapped by the error of whatever decodes bytes that are not what they have to be.
+var ErrMalformed = errors.New("gossip: malformed")
+
+// reader reads what frames are made of.
+type reader struct{ pack.Reader }
+
+func newReader(b []byte) reader { return reader{pack.NewReader(b, ErrMalformed)} }
 
 // header begins every frame. After it come the items of the frame, until its end.
 //
@@ -51,59 +65,59 @@ func (r refusal) before(s refusal) bool {
 }
 
 func appendHeader(b []byte, h *header) []byte {
-	b = appendUint(b, h.seq)
-	b = appendUint(b, h.ack)
-	b = appendUint(b, h.acked)
-	b = appendUint(b, h.clock)
-	b = appendUint(b, h.echo)
-	b = appendArray(b, len(h.refused))
+	b = pack.AppendUint(b, h.seq)
+	b = pack.AppendUint(b, h.ack)
+	b = pack.AppendUint(b, h.acked)
+	b = pack.AppendUint(b, h.clock)
+	b = pack.AppendUint(b, h.echo)
+	b = pack.AppendArray(b, len(h.refused))
 	for _, r := range h.refused {
-		b = appendUint(b, r.seq)
-		b = appendUint(b, uint64(r.index))
-		b = appendBool(b, r.lacks)
+		b = pack.AppendUint(b, r.seq)
+		b = pack.AppendUint(b, uint64(r.index))
+		b = pack.AppendBool(b, r.lacks)
 	}
-	b = appendBool(b, h.draining)
+	b = pack.AppendBool(b, h.draining)
 	if h.tellsOfClock() {
-		b = appendBool(appendUint(b, h.ran), h.clockSet)
+		b = pack.AppendBool(pack.AppendUint(b, h.ran), h.clockSet)
 	}
 	return b
 }
 
 // header reads a header into h, whose list of refusals it uses again.
 func (r *reader) header(h *header) {
-	h.seq, h.ack, h.acked, h.clock, h.echo = r.uint(), r.uint(), r.uint(), r.uint(), r.uint()
+	h.seq, h.ack, h.acked, h.clock, h.echo = r.Uint(), r.Uint(), r.Uint(), r.Uint(), r.Uint()
 	h.refused = h.refused[:0]
-	n := r.array(3)
+	n := r.Array(3)
 	if n > maxRefused {
-		r.fail("%d refused items", n)
+		r.Failf("%d refused items", n)
 	}
 	last := refusal{index: -1}
 	for range n {
-		next := refusal{seq: r.uint(), index: r.index(), lacks: r.bool()}
-		if r.err != nil {
+		next := refusal{seq: r.Uint(), index: r.index(), lacks: r.Bool()}
+		if r.Err() != nil {
 			break
 		}
 		if !last.before(next) || next.seq == 0 || next.seq > h.ack {
-			r.fail("refused item %d of frame %d", next.index, next.seq)
+			r.Failf("refused item %d of frame %d", next.index, next.seq)
 			break
 		}
 		h.refused = append(h.refused, next)
 		last = next
 	}
-	h.draining = r.bool()
+	h.draining = r.Bool()
 	if h.ran, h.clockSet = 0, false; h.tellsOfClock() {
-		h.ran, h.clockSet = r.uint(), r.bool()
+		h.ran, h.clockSet = r.Uint(), r.Bool()
 	}
-	if (h.seq == 0) != (len(r.b) == 0) && r.err == nil {
-		r.fail("frame %d with %d bytes of items", h.seq, len(r.b))
+	if (h.seq == 0) != (len(r.Rest()) == 0) && r.Err() == nil {
+		r.Failf("frame %d with %d bytes of items", h.seq, len(r.Rest()))
 	}
 }
 
 // index reads the place of an item in its frame.
 func (r *reader) index() int {
-	n := r.uint()
+	n := r.Uint()
 	if n >= maxItems {
-		r.fail("item %d of a frame", n)
+		r.Failf("item %d of a frame", n)
 		return 0
 	}
 	return int(n)
@@ -204,18 +218,18 @@ const itemOverhead = 1 + 2 + 16 + 9 + 9 + 5
 
 func appendItem(b []byte, it *item) []byte {
 	has := fieldsOf[it.kind]
-	b = appendUint(b, uint64(it.kind))
+	b = pack.AppendUint(b, uint64(it.kind))
 	if has&hasID != 0 {
-		b = appendBytes(b, it.id[:])
+		b = pack.AppendBytes(b, it.id[:])
 	}
 	if has&hasN != 0 {
-		b = appendUint(b, it.n)
+		b = pack.AppendUint(b, it.n)
 	}
 	if has&hasM != 0 {
-		b = appendUint(b, it.m)
+		b = pack.AppendUint(b, it.m)
 	}
 	if has&hasBody != 0 {
-		b = appendBytes(b, it.body)
+		b = pack.AppendBytes(b, it.body)
 	}
 	return b
 }
@@ -228,27 +242,27 @@ func (it *item) encode() []byte {
 // item reads an item into it. Its body is shared with the bytes that are read.
 func (r *reader) item(it *item) {
 	*it = item{}
-	k := r.uint()
+	k := r.Uint()
 	if k == 0 || k >= uint64(kinds) {
-		r.fail("an item of kind %d", k)
+		r.Failf("an item of kind %d", k)
 		return
 	}
 	it.kind = kind(k)
 	has := fieldsOf[it.kind]
 	if has&hasID != 0 {
-		it.id = r.id()
+		r.ID(it.id[:])
 	}
 	if has&hasN != 0 {
-		it.n = r.uint()
+		it.n = r.Uint()
 	}
 	if has&hasM != 0 {
-		it.m = r.uint()
+		it.m = r.Uint()
 	}
 	if has&hasBody != 0 {
-		it.body = r.bytes(MaxPayload)
+		it.body = r.Bytes(MaxPayload)
 	}
-	if r.err == nil && !it.valid() {
-		r.fail("an item of kind %d, with %d, %d and %d bytes", k, it.n, it.m, len(it.body))
+	if r.Err() == nil && !it.valid() {
+		r.Failf("an item of kind %d, with %d, %d and %d bytes", k, it.n, it.m, len(it.body))
 	}
 }
 

@@ -10,21 +10,24 @@ import (
 	"strings"
 	"testing"
 
+	"cartd/internal/pack"
+	"cartd/internal/slots"
+
 	"pgregory.net/rapid"
 )
 
 // decodeFrame returns header and items of a frame.
 func decodeFrame(b []byte) (h header, items []item, err error) {
-	r := reader{b: b}
+	r := newReader(b)
 	h.wire = MaxWire
 	r.header(&h)
-	for r.err == nil && len(r.b) > 0 {
+	for r.Err() == nil && len(r.Rest()) > 0 {
 		var it item
-		if r.item(&it); r.err == nil {
+		if r.item(&it); r.Err() == nil {
 			items = append(items, it)
 		}
 	}
-	return h, items, r.err
+	return h, items, r.Err()
 }
 
 func encodeFrame(h header, items []item) []byte {
@@ -54,8 +57,8 @@ func oneOfEach() []item {
 		{kind: kindRoot, n: 1, m: 2, body: encodeSlots(&someSlots, &slotSet{1: 1}, &slotSet{1: 1, 2: 5})},
 		{kind: kindDigests, n: 1, body: encodeDigests(new([Slots]uint64), &allSlots, &slotSet{})},
 		{kind: kindDigests, n: 1, body: encodeDigests(new([Slots]uint64), &someSlots, &slotSet{1: 1})},
-		{kind: kindListing, id: firstOf(7), n: 1, m: 1, body: encodeListing([]Version{{firstOf(7), 1}, {successor(firstOf(7)), 2}})},
-		{kind: kindListing, id: firstOf(7), n: 1, m: listingMore | listingGiven, body: encodeListing([]Version{{firstOf(7), 1}})},
+		{kind: kindListing, id: slots.First(7), n: 1, m: 1, body: encodeListing([]Version{{slots.First(7), 1}, {successor(slots.First(7)), 2}})},
+		{kind: kindListing, id: slots.First(7), n: 1, m: listingMore | listingGiven, body: encodeListing([]Version{{slots.First(7), 1}})},
 		{kind: kindListed, id: id, n: 1, m: listedMore | listedFailed},
 		{kind: kindVector, id: id, body: []byte("vector")},
 		{kind: kindWant, id: id},
@@ -146,7 +149,7 @@ func TestTruncatedFrame(t *testing.T) {
 
 func TestMalformedFrames(t *testing.T) {
 	id := cartID(1)
-	ordered := encodeListing([]Version{{firstOf(7), 1}, {successor(firstOf(7)), 2}})
+	ordered := encodeListing([]Version{{slots.First(7), 1}, {successor(slots.First(7)), 2}})
 	many := make([]refusal, maxRefused+1)
 	for i := range many {
 		many[i] = refusal{seq: uint64(i + 1)}
@@ -174,22 +177,22 @@ func TestMalformedFrames(t *testing.T) {
 		{"too few sets of slots", header{seq: 1}, []item{{kind: kindRoot, body: (&slotSet{}).append(someSlots.append(nil))}}},
 		{"more than three sets of slots", header{seq: 1}, []item{{kind: kindRoot, body: (&slotSet{}).append(encodeSlots(&someSlots, &slotSet{}, &slotSet{}))}}},
 		{"three sets without a slot", header{seq: 1}, []item{{kind: kindRoot, body: encodeSlots(&slotSet{}, &slotSet{}, &slotSet{})}}},
-		{"more slots than there are", header{seq: 1}, []item{{kind: kindRoot, body: appendUint(nil, Slots+1)}}},
+		{"more slots than there are", header{seq: 1}, []item{{kind: kindRoot, body: pack.AppendUint(nil, Slots+1)}}},
 		{"a slot beyond the last one", header{seq: 1}, []item{{kind: kindRoot, body: []byte{1, 0x10, 0, 0, 0}}}},
 		{"slots in disorder", header{seq: 1}, []item{{kind: kindRoot, body: []byte{2, 0, 2, 0, 1, 0, 0}}}},
 		{"a slot twice", header{seq: 1}, []item{{kind: kindRoot, body: []byte{2, 0, 2, 0, 2, 0, 0}}}},
-		{"fewer slots than it says", header{seq: 1}, []item{{kind: kindRoot, body: append(appendUint(nil, fewSlots), make([]byte, slotsSize+2)...)}}},
+		{"fewer slots than it says", header{seq: 1}, []item{{kind: kindRoot, body: append(pack.AppendUint(nil, fewSlots), make([]byte, slotsSize+2)...)}}},
 		{"a slot in both sets", header{seq: 1}, []item{{kind: kindRoot, body: encodeSlots(&someSlots, &slotSet{0: 3}, &slotSet{})}}},
 		{"a slot that both own and the opener is bare of", header{seq: 1}, []item{{kind: kindRoot, body: encodeSlots(&someSlots, &slotSet{}, &slotSet{0: 3})}}},
 		{"digests of one set of slots", header{seq: 1}, []item{{kind: kindDigests, body: someSlots.append(nil)}}},
 		{"too few digests", header{seq: 1}, []item{{kind: kindDigests, body: (&slotSet{}).append(someSlots.append(nil))}}},
 		{"too many digests", header{seq: 1}, []item{{kind: kindDigests, body: append(encodeDigests(new([Slots]uint64), &someSlots, &slotSet{}), make([]byte, digestSize)...)}}},
-		{"half a cart listed", header{seq: 1}, []item{{kind: kindListing, id: firstOf(7), body: ordered[:listingSize+1]}}},
-		{"listed twice", header{seq: 1}, []item{{kind: kindListing, id: firstOf(7), body: append(ordered[:listingSize:listingSize], ordered...)}}},
-		{"listed before the first", header{seq: 1}, []item{{kind: kindListing, id: successor(firstOf(7)), body: ordered}}},
-		{"listed of another slot", header{seq: 1}, []item{{kind: kindListing, id: firstOf(6), body: ordered}}},
-		{"an unknown flag of a listing", header{seq: 1}, []item{{kind: kindListing, id: firstOf(7), m: 8}}},
-		{"more than nothing listed", header{seq: 1}, []item{{kind: kindListing, id: firstOf(7), m: 1}}},
+		{"half a cart listed", header{seq: 1}, []item{{kind: kindListing, id: slots.First(7), body: ordered[:listingSize+1]}}},
+		{"listed twice", header{seq: 1}, []item{{kind: kindListing, id: slots.First(7), body: append(ordered[:listingSize:listingSize], ordered...)}}},
+		{"listed before the first", header{seq: 1}, []item{{kind: kindListing, id: successor(slots.First(7)), body: ordered}}},
+		{"listed of another slot", header{seq: 1}, []item{{kind: kindListing, id: slots.First(6), body: ordered}}},
+		{"an unknown flag of a listing", header{seq: 1}, []item{{kind: kindListing, id: slots.First(7), m: 8}}},
+		{"more than nothing listed", header{seq: 1}, []item{{kind: kindListing, id: slots.First(7), m: 1}}},
 		{"an unknown end of a listing", header{seq: 1}, []item{{kind: kindListed, m: 4}}},
 	}
 	for _, test := range tests {
@@ -205,7 +208,7 @@ func TestMalformedFrames(t *testing.T) {
 func TestAnnouncedLengths(t *testing.T) {
 	header := appendHeader(nil, &header{seq: 1})
 	id := cartID(1)
-	delta := append(appendBytes([]byte{byte(kindDelta)}, id[:]), 0xc6) // bin 32
+	delta := append(pack.AppendBytes([]byte{byte(kindDelta)}, id[:]), 0xc6) // bin 32
 	tests := map[string][]byte{
 		"a body of 4 GiB":          append(bytes.Clone(header), binary.BigEndian.AppendUint32(bytes.Clone(delta), 1<<32-1)...),
 		"a body of 16 MiB":         append(bytes.Clone(header), binary.BigEndian.AppendUint32(bytes.Clone(delta), 16<<20)...),
@@ -234,10 +237,10 @@ func TestParts(t *testing.T) {
 		if len(part) > maxPiece+itemOverhead {
 			t.Errorf("a part of %d bytes", len(part))
 		}
-		r := reader{b: part}
+		r := newReader(part)
 		var it item
-		if r.item(&it); r.err != nil {
-			t.Fatal(r.err)
+		if r.item(&it); r.Err() != nil {
+			t.Fatal(r.Err())
 		}
 		pieces = append(pieces, it)
 		expect(t, "last", last, len(pieces) == 4)

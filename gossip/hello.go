@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"cartd/internal/pack"
 )
 
 // hello is what each side of a link says first, as a frame of its own.
@@ -29,37 +31,37 @@ var (
 )
 
 func appendHello(b []byte, h hello) []byte {
-	b = appendArray(b, helloFields)
-	b = appendUint(b, h.MinWire)
-	b = appendUint(b, h.MaxWire)
-	b = appendString(b, h.label)
-	b = appendUint(b, h.Start)
-	b = appendString(b, h.Name)
-	b = appendString(b, h.Region)
-	b = appendString(b, h.Zone)
-	b = appendString(b, h.LinkAddr)
-	return appendBool(b, h.Bridge)
+	b = pack.AppendArray(b, helloFields)
+	b = pack.AppendUint(b, h.MinWire)
+	b = pack.AppendUint(b, h.MaxWire)
+	b = pack.AppendString(b, h.label)
+	b = pack.AppendUint(b, h.Start)
+	b = pack.AppendString(b, h.Name)
+	b = pack.AppendString(b, h.Region)
+	b = pack.AppendString(b, h.Zone)
+	b = pack.AppendString(b, h.LinkAddr)
+	return pack.AppendBool(b, h.Bridge)
 }
 
 // decodeHello returns the hello. Fields that a later version added are ignored.
 func decodeHello(b []byte) (hello, error) {
-	r := reader{b: b}
-	fields := r.array(1)
+	r := pack.NewReader(b, ErrMalformed)
+	fields := r.Array(1)
 	if fields < minHelloFields {
-		r.fail("a hello of %d fields", fields)
+		r.Failf("a hello of %d fields", fields)
 	}
-	h := hello{Member: Member{MinWire: r.uint(), MaxWire: r.uint()}}
-	h.label = r.text(maxLabel)
-	h.Start = r.uint()
-	h.Name = r.text(maxName)
-	h.Region = r.text(maxPlace)
-	h.Zone = r.text(maxPlace)
-	h.LinkAddr = r.text(maxLinkAddr)
+	h := hello{Member: Member{MinWire: r.Uint(), MaxWire: r.Uint()}}
+	h.label = r.Text(maxLabel)
+	h.Start = r.Uint()
+	h.Name = r.Text(maxName)
+	h.Region = r.Text(maxPlace)
+	h.Zone = r.Text(maxPlace)
+	h.LinkAddr = r.Text(maxLinkAddr)
 	if fields >= helloFields {
-		h.Bridge = r.bool()
+		h.Bridge = r.Bool()
 	}
-	if r.err != nil {
-		return hello{}, r.err
+	if r.Err() != nil {
+		return hello{}, r.Err()
 	}
 	h.State = Joining // memberlist tells more
 	return h, h.check()

@@ -121,12 +121,6 @@ func root(digests *[Slots]uint64, slots *slotSet) (hash uint64) {
 	return hash
 }
 
-// firstOf returns the least id of a slot.
-func firstOf(slot int) (id [16]byte) {
-	id[0], id[1] = byte(slot>>4), byte(slot<<4)
-	return id
-}
-
 // successor returns the next id.
 func successor(id [16]byte) [16]byte {
 	for i := len(id) - 1; i >= 0; i-- {

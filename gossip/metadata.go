@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"cartd/internal/pack"
 )
 
 // The bytes that a field of a member has at most, so that the metadata of a member fit into the 512
@@ -30,25 +32,25 @@ const roleBridge = 1
 
 // encodeMetadata returns what memberlist carries of a member beside its name and its gossip address.
 func encodeMetadata(m Member) []byte {
-	b := appendArray(nil, metadataFields)
-	b = appendUint(b, m.Start)
-	b = appendString(b, m.Region)
-	b = appendString(b, m.Zone)
-	b = appendUint(b, uint64(m.State))
+	b := pack.AppendArray(nil, metadataFields)
+	b = pack.AppendUint(b, m.Start)
+	b = pack.AppendString(b, m.Region)
+	b = pack.AppendString(b, m.Zone)
+	b = pack.AppendUint(b, uint64(m.State))
 	b = appendAddr(b, m.LinkAddr)
-	b = appendString(b, m.APIAddr)
-	b = appendUint(b, m.MinWire)
-	b = appendUint(b, m.MaxWire)
+	b = pack.AppendString(b, m.APIAddr)
+	b = pack.AppendUint(b, m.MinWire)
+	b = pack.AppendUint(b, m.MaxWire)
 	var prints []byte
 	for _, f := range m.Keys {
 		prints = append(prints, f[:]...)
 	}
-	b = appendBytes(b, prints)
+	b = pack.AppendBytes(b, prints)
 	var roles uint64
 	if m.Bridge {
 		roles |= roleBridge
 	}
-	b = appendUint(b, roles)
+	b = pack.AppendUint(b, roles)
 	return appendAddr(b, m.WANAddr)
 }
 
@@ -56,10 +58,10 @@ func encodeMetadata(m Member) []byte {
 func appendAddr(b []byte, addr string) []byte {
 	a, err := netip.ParseAddrPort(addr)
 	if err != nil {
-		return appendBytes(b, nil)
+		return pack.AppendBytes(b, nil)
 	}
 	binary, _ := a.MarshalBinary() // it never fails
-	return appendBytes(b, binary)
+	return pack.AppendBytes(b, binary)
 }
 
 // decodeMetadata returns the member that has the name and the gossip address. Fields that a later
@@ -68,56 +70,56 @@ func decodeMetadata(name, gossipAddr string, b []byte) (Member, error) {
 	if len(b) > maxMetadata {
 		return Member{}, fmt.Errorf("%w: %d bytes of metadata", ErrMalformed, len(b))
 	}
-	r := reader{b: b}
-	fields := r.array(1)
+	r := pack.NewReader(b, ErrMalformed)
+	fields := r.Array(1)
 	if fields < minMetadataFields {
-		r.fail("metadata of %d fields", fields)
+		r.Failf("metadata of %d fields", fields)
 	}
 	m := Member{
 		Name:       name,
 		GossipAddr: gossipAddr,
-		Start:      r.uint(),
-		Region:     r.text(maxPlace),
-		Zone:       r.text(maxPlace),
-		State:      memberState(r.uint()),
-		LinkAddr:   r.addr(maxLinkAddr),
-		APIAddr:    r.text(maxAPIAddr),
-		MinWire:    r.uint(),
-		MaxWire:    r.uint(),
+		Start:      r.Uint(),
+		Region:     r.Text(maxPlace),
+		Zone:       r.Text(maxPlace),
+		State:      memberState(r.Uint()),
+		LinkAddr:   readAddr(&r, maxLinkAddr),
+		APIAddr:    r.Text(maxAPIAddr),
+		MinWire:    r.Uint(),
+		MaxWire:    r.Uint(),
 	}
 	if fields > minMetadataFields {
-		m.Keys = r.fingerprints()
+		m.Keys = readFingerprints(&r)
 	}
 	if fields >= metadataFields {
-		roles := r.uint() // a later version may have more of them
+		roles := r.Uint() // a later version may have more of them
 		m.Bridge = roles&roleBridge != 0
-		m.WANAddr = r.addr(maxWANAddr)
+		m.WANAddr = readAddr(&r, maxWANAddr)
 	}
-	if r.err != nil {
-		return Member{}, r.err
+	if r.Err() != nil {
+		return Member{}, r.Err()
 	}
 	return m, m.check()
 }
 
-// addr reads an address of so many bytes at most, or none.
-func (r *reader) addr(most int) string {
-	b := r.bytes(most)
+// readAddr reads an address of so many bytes at most, or none.
+func readAddr(r *pack.Reader, most int) string {
+	b := r.Bytes(most)
 	if len(b) == 0 {
 		return ""
 	}
 	var a netip.AddrPort
 	if err := a.UnmarshalBinary(b); err != nil {
-		r.fail("an address: %v", err)
+		r.Failf("an address: %v", err)
 		return ""
 	}
 	return a.String()
 }
 
-// fingerprints reads those of the keys of a member.
-func (r *reader) fingerprints() (prints []Fingerprint) {
-	b := r.bytes(maxPrints)
+// readFingerprints reads those of the keys of a member.
+func readFingerprints(r *pack.Reader) (prints []Fingerprint) {
+	b := r.Bytes(maxPrints)
 	if len(b)%len(Fingerprint{}) != 0 {
-		r.fail("fingerprints of %d bytes", len(b))
+		r.Failf("fingerprints of %d bytes", len(b))
 		return nil
 	}
 	for f := range slices.Chunk(b, len(Fingerprint{})) {

@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"cartd/internal/pack"
 )
 
 // testMember returns a member that is as large as one can be.
@@ -54,7 +56,7 @@ func TestMetadataOfLaterVersions(t *testing.T) {
 	b := encodeMetadata(m)
 	b[0]++              // one field more
 	b[len(b)-1] |= 0x70 // more roles
-	b = appendString(b, "what this version does not know")
+	b = pack.AppendString(b, "what this version does not know")
 	if got, err := decodeMetadata(m.Name, m.GossipAddr, b); err != nil || !reflect.DeepEqual(got, m) {
 		t.Errorf("%v\n%+v", err, got)
 	}
@@ -86,8 +88,8 @@ func TestMetadataRefusesFingerprints(t *testing.T) {
 	b := encodeMetadata(m)
 	b = b[:len(b)-5]
 	for n, valid := range map[int]bool{0: true, 1: false, 4: true, 5: false, maxPrints: true, maxPrints + 1: false, maxPrints + 4: false} {
-		prints := appendBytes(b[:len(b):len(b)], make([]byte, n))
-		_, err := decodeMetadata(m.Name, m.GossipAddr, appendAddr(appendUint(prints, 0), ""))
+		prints := pack.AppendBytes(b[:len(b):len(b)], make([]byte, n))
+		_, err := decodeMetadata(m.Name, m.GossipAddr, appendAddr(pack.AppendUint(prints, 0), ""))
 		if valid && err != nil || !valid && !errors.Is(err, ErrMalformed) {
 			t.Errorf("%d bytes: %v", n, err)
 		}
@@ -101,7 +103,7 @@ func TestMetadataRefusesWANAddresses(t *testing.T) {
 	b := encodeMetadata(m)
 	b = b[:len(b)-2]
 	for n := range 2 * maxWANAddr {
-		_, err := decodeMetadata(m.Name, m.GossipAddr, appendBytes(b[:len(b):len(b)], bytes.Repeat([]byte{7}, n)))
+		_, err := decodeMetadata(m.Name, m.GossipAddr, pack.AppendBytes(b[:len(b):len(b)], bytes.Repeat([]byte{7}, n)))
 		if valid := n == 0 || n == 6 || n == 18; valid && err != nil || !valid && !errors.Is(err, ErrMalformed) {
 			t.Errorf("%d bytes: %v", n, err)
 		}
@@ -153,7 +155,7 @@ func TestHello(t *testing.T) {
 		}
 	}
 	b[0]++
-	if got, err := decodeHello(appendUint(b, 7)); err != nil || !reflect.DeepEqual(got, h) {
+	if got, err := decodeHello(pack.AppendUint(b, 7)); err != nil || !reflect.DeepEqual(got, h) {
 		t.Errorf("of a later version: %v\n%+v", err, got)
 	}
 	b[0] -= 2

@@ -232,9 +232,9 @@ func TestNarrowWayOfVersion1(t *testing.T) {
 	j.paddings[j.ids[0]] = make([]byte, maxPiece/2)
 	assemblies := map[[2]*actor]*assembly{}
 	j.carry = func(from, to *actor, frame []byte) [][]byte {
-		r, link := reader{b: frame}, [2]*actor{from, to}
+		r, link := newReader(frame), [2]*actor{from, to}
 		r.header(&header{wire: 1})
-		for len(r.b) > 0 {
+		for len(r.Rest()) > 0 {
 			var it item
 			if r.item(&it); it.kind > kindHolds || it.kind == kindPart && it.n <= maxPiece {
 				t.Fatalf("an item of kind %d, with %d", it.kind, it.n)

@@ -22,7 +22,7 @@ func (c *Core) Receive(start uint64, frame []byte) error {
 		c.mu.Unlock()
 		return errDown
 	}
-	r := reader{b: frame}
+	r := newReader(frame)
 	link := p.link
 	fresh, err := c.takeHeader(p, &r, len(frame))
 	c.mu.Unlock()
@@ -81,13 +81,13 @@ func (c *Core) takeHeader(p *peer, r *reader, size int) (fresh bool, err error) 
 	p.reading.held = p.reading.held[:0]
 	h.wire = p.wire
 	r.header(h)
-	if r.err == nil && h.ack > p.out.seq {
-		r.fail("frame %d is acknowledged, after %d were sent", h.ack, p.out.seq)
+	if r.Err() == nil && h.ack > p.out.seq {
+		r.Failf("frame %d is acknowledged, after %d were sent", h.ack, p.out.seq)
 	}
-	if r.err != nil {
+	if r.Err() != nil {
 		p.counters.Malformed++
-		p.lastErr = r.err.Error()
-		return false, r.err
+		p.lastErr = r.Err().Error()
+		return false, r.Err()
 	}
 	now := c.o.Now()
 	p.heard = now
@@ -188,13 +188,13 @@ func (c *Core) takeItems(p *peer, r *reader) (todo []item, err error) {
 	p.reading.refusals = p.reading.refusals[:0]
 	p.reading.slots, p.reading.states, p.reading.spurned = p.reading.slots[:0], p.reading.states[:0], p.reading.spurned[:0]
 	var it item
-	for index := 0; len(r.b) > 0; index++ {
+	for index := 0; len(r.Rest()) > 0; index++ {
 		if index == maxItems {
-			r.fail("more than %d items", maxItems)
+			r.Failf("more than %d items", maxItems)
 			break
 		}
 		r.item(&it)
-		if r.err != nil {
+		if r.Err() != nil {
 			break
 		}
 		if it.kind == kindPart {
@@ -205,19 +205,18 @@ func (c *Core) takeItems(p *peer, r *reader) (todo []item, err error) {
 			if encoded == nil {
 				continue
 			}
-			inner := reader{b: encoded}
+			inner := newReader(encoded)
 			inner.item(&it)
-			inner.end()
+			inner.End()
 			if it.kind == kindPart {
-				inner.fail("a part of parts")
+				inner.Failf("a part of parts")
 			}
-			if inner.err != nil {
-				r.err = inner.err
-				break
+			if inner.Err() != nil {
+				return todo, inner.Err()
 			}
 		}
 		if !it.travels(p.abroad) {
-			r.fail("an item of kind %d on a link", it.kind)
+			r.Failf("an item of kind %d on a link", it.kind)
 			break
 		}
 		switch it.kind {
@@ -248,7 +247,7 @@ func (c *Core) takeItems(p *peer, r *reader) (todo []item, err error) {
 			todo = append(todo, it)
 		}
 	}
-	return todo, r.err
+	return todo, r.Err()
 }
 
 // refuse notes that an item of the frame that is being read is not held.

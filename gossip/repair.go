@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"slices"
 	"time"
+
+	"cartd/internal/slots"
 )
 
 // Repair makes the carts of two nodes equal, whatever was lost between them. One node opens a session:
@@ -471,7 +473,7 @@ func (c *Core) takeDigests(p *peer, it *item) {
 		differ := ours[slot] != digest
 		theirs = theirs[digestSize:]
 		if differ && (s.both.has(slot) || s.give.has(slot) && ours[slot] != 0) {
-			s.todo.push(firstOf(slot))
+			s.todo.push(slots.First(slot))
 		}
 		if !differ || digest == 0 {
 			p.spared.add(slot)

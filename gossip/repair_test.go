@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"cartd/internal/slots"
+
 	"pgregory.net/rapid"
 )
 
@@ -131,7 +133,7 @@ func TestWhoIsSyncedHasEverything(t *testing.T) {
 func oneSlot(n int) [][16]byte {
 	ids := make([][16]byte, n)
 	for i := range ids {
-		ids[i] = firstOf(7)
+		ids[i] = slots.First(7)
 		binary.BigEndian.PutUint32(ids[i][12:], uint32(i))
 	}
 	return ids
@@ -322,8 +324,8 @@ func TestSuccessor(t *testing.T) {
 	expect(t, "successor", successor([16]byte{14: 1, 15: 0xff}), [16]byte{14: 2})
 	expect(t, "of the greatest", successor([16]byte{0: 0, 1: 0xff}), [16]byte{0: 0, 1: 0xff, 15: 1})
 	for slot := range Slots {
-		if SlotOf(firstOf(slot)) != slot {
-			t.Fatalf("the first id of slot %d is in slot %d", slot, SlotOf(firstOf(slot)))
+		if SlotOf(slots.First(slot)) != slot {
+			t.Fatalf("the first id of slot %d is in slot %d", slot, SlotOf(slots.First(slot)))
 		}
 	}
 }

@@ -1,6 +1,10 @@
 package gossip
 
-import "slices"
+import (
+	"slices"
+
+	"cartd/internal/pack"
+)
 
 // Bounds of what is told of regions.
 const (
@@ -42,17 +46,17 @@ type word struct {
 const wireStanding = 2
 
 func (w *word) item() item {
-	b := appendString(nil, w.region)
-	b = appendUint(b, uint64(w.roster.replicas))
-	b = appendArray(b, len(w.roster.sites))
+	b := pack.AppendString(nil, w.region)
+	b = pack.AppendUint(b, uint64(w.roster.replicas))
+	b = pack.AppendArray(b, len(w.roster.sites))
 	for _, s := range w.roster.sites {
-		b = appendUint(b, s.hash)
-		b = appendString(b, s.zone)
-		b = appendUint(b, s.start)
+		b = pack.AppendUint(b, s.hash)
+		b = pack.AppendString(b, s.zone)
+		b = pack.AppendUint(b, s.start)
 	}
 	if s := &w.standing; *s != (standing{}) || w.behind || w.wire != 0 {
-		b = appendBool(appendUint(b, s.turn), s.reached)
-		b = appendUint(appendBool(s.filled.append(b), w.behind), w.wire)
+		b = pack.AppendBool(pack.AppendUint(b, s.turn), s.reached)
+		b = pack.AppendUint(pack.AppendBool(s.filled.append(b), w.behind), w.wire)
 	}
 	return item{kind: kindRegion, m: w.losses, body: b}
 }
@@ -61,37 +65,37 @@ const minSeat = 3 // bytes of an encoded one
 
 // decodeWord reads what an item tells of a region. No process is in a roster twice.
 func decodeWord(it *item) (word, error) {
-	r := reader{b: it.body}
-	w := word{region: r.text(maxPlace), losses: it.m}
-	replicas := r.uint()
-	n := r.array(minSeat)
+	r := newReader(it.body)
+	w := word{region: r.Text(maxPlace), losses: it.m}
+	replicas := r.Uint()
+	n := r.Array(minSeat)
 	if replicas > maxReplicas || n > maxSites || n > 0 && replicas == 0 {
-		r.fail("a roster of %d sites, %d of them for each cart", n, replicas)
-		return word{}, r.err
+		r.Failf("a roster of %d sites, %d of them for each cart", n, replicas)
+		return word{}, r.Err()
 	}
 	w.roster = roster{replicas: int(replicas), sites: make([]seat, n)}
 	starts := make([]uint64, 0, n)
 	for i := range w.roster.sites {
-		s := seat{hash: r.uint(), zone: r.text(maxPlace), start: r.uint()}
+		s := seat{hash: r.Uint(), zone: r.Text(maxPlace), start: r.Uint()}
 		w.roster.sites[i] = s
 		if s.start != 0 {
 			starts = append(starts, s.start)
 		}
 		if s.hash == 0 && s.start == 0 {
-			r.fail("a site that is none")
+			r.Failf("a site that is none")
 		}
 	}
 	live := len(starts)
 	slices.Sort(starts)
 	if len(slices.Compact(starts)) < live {
-		r.fail("a process at two sites")
+		r.Failf("a process at two sites")
 	}
-	if len(r.b) > 0 {
-		w.standing = standing{turn: r.uint(), reached: r.bool(), filled: r.slots()}
-		w.behind, w.wire = r.bool(), r.uint()
+	if len(r.Rest()) > 0 {
+		w.standing = standing{turn: r.Uint(), reached: r.Bool(), filled: r.slots()}
+		w.behind, w.wire = r.Bool(), r.Uint()
 	}
-	r.end()
-	return w, r.err
+	r.End()
+	return w, r.Err()
 }
 
 func (r roster) equal(other roster) bool {

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"iter"
 	"math/bits"
+
+	"cartd/internal/pack"
 )
 
 const (
@@ -76,7 +78,7 @@ const fewSlots = slotsSize / 2
 // few, 2 bytes each, in ascending order, or a bit for each slot there is.
 func (s *slotSet) append(b []byte) []byte {
 	n := s.len()
-	b = appendUint(b, uint64(n))
+	b = pack.AppendUint(b, uint64(n))
 	switch {
 	case n == Slots:
 	case n < fewSlots:
@@ -93,17 +95,17 @@ func (s *slotSet) append(b []byte) []byte {
 
 // slots reads a set of slots.
 func (r *reader) slots() (s slotSet) {
-	n := r.uint()
+	n := r.Uint()
 	switch {
 	case n > Slots:
-		r.fail("a set of %d slots", n)
+		r.Failf("a set of %d slots", n)
 	case n == Slots:
 		return allSlots
 	case n < fewSlots:
-		for least := 0; n > 0 && r.err == nil; n-- {
-			slot := int(r.bigEndian(2))
+		for least := 0; n > 0 && r.Err() == nil; n-- {
+			slot := int(r.BigEndian(2))
 			if slot < least || slot >= Slots {
-				r.fail("slot %d out of order", slot)
+				r.Failf("slot %d out of order", slot)
 				break
 			}
 			s.add(slot)
@@ -111,10 +113,10 @@ func (r *reader) slots() (s slotSet) {
 		}
 	default:
 		for i := range s {
-			s[i] = r.bigEndian(8)
+			s[i] = r.BigEndian(8)
 		}
 		if s.len() != int(n) {
-			r.fail("%d slots, and not %d", s.len(), n)
+			r.Failf("%d slots, and not %d", s.len(), n)
 		}
 	}
 	return s
@@ -128,15 +130,15 @@ func encodeSlots(both, give, bare *slotSet) []byte {
 
 // decodeSlots reads the body of a root. It names a slot, and none twice but those that are given by who is bare of them.
 func decodeSlots(b []byte) (both, give, bare slotSet, err error) {
-	r := reader{b: b}
+	r := newReader(b)
 	both, give, bare = r.slots(), r.slots(), r.slots()
-	r.end()
+	r.End()
 	others := give.or(&bare)
 	about, twice := both.or(&others), both.and(&others)
 	if about.empty() || !twice.empty() {
-		r.fail("a session about %d slots, %d of them twice", about.len(), twice.len())
+		r.Failf("a session about %d slots, %d of them twice", about.len(), twice.len())
 	}
-	return both, give, bare, r.err
+	return both, give, bare, r.Err()
 }
 
 // encodeDigests returns the body of the answer to a root: the slots that are compared, those that are taken without
@@ -152,9 +154,9 @@ func encodeDigests(digests *[Slots]uint64, compared, taken *slotSet) []byte {
 
 // decodeDigests returns both sets of slots, and the encoded digests, one after the other.
 func decodeDigests(b []byte) (compared, taken slotSet, digests []byte, err error) {
-	r := reader{b: b}
+	r := newReader(b)
 	compared, taken = r.slots(), r.slots()
-	digests = r.take(digestSize * compared.len())
-	r.end()
-	return compared, taken, digests, r.err
+	digests = r.Take(digestSize * compared.len())
+	r.End()
+	return compared, taken, digests, r.Err()
 }

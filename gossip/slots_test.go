@@ -11,9 +11,9 @@ func TestSetsOfSlots(t *testing.T) {
 	check := func(t tester, s slotSet) {
 		t.Helper()
 		b := s.append(nil)
-		r := reader{b: b}
-		if got := r.slots(); r.err != nil || len(r.b) > 0 || got != s {
-			t.Errorf("%d slots are read as %d, with %d bytes left: %v", s.len(), got.len(), len(r.b), r.err)
+		r := newReader(b)
+		if got := r.slots(); r.Err() != nil || len(r.Rest()) > 0 || got != s {
+			t.Errorf("%d slots are read as %d, with %d bytes left: %v", s.len(), got.len(), len(r.Rest()), r.Err())
 		}
 		if len(b) > slotsSize+3 {
 			t.Errorf("%d slots take %d bytes", s.len(), len(b))

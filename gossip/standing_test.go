@@ -123,8 +123,8 @@ func TestFirstVersionHearsOfNoStanding(t *testing.T) {
 	s.wire = 1
 	words := 0
 	s.carry = func(from, to *actor, frame []byte) [][]byte {
-		r := reader{b: frame}
-		for r.header(&header{wire: 1}); len(r.b) > 0; {
+		r := newReader(frame)
+		for r.header(&header{wire: 1}); len(r.Rest()) > 0; {
 			var it item
 			if r.item(&it); it.kind != kindRegion {
 				continue

@@ -429,9 +429,9 @@ func TestLinkAbroadNeedsTwoBridges(t *testing.T) {
 	c.Replicate(cartID(1), []byte("delta"), func(uint64) { t.Error("held abroad") })
 	c.Mark(cartID(1), []byte("mark"))
 	frame, _ := c.Next(2, nil)
-	r := reader{b: frame}
-	if r.header(&header{wire: MaxWire}); r.err != nil || len(r.b) > 0 {
-		t.Errorf("a frame of %d bytes, %d of them items: %v", len(frame), len(r.b), r.err)
+	r := newReader(frame)
+	if r.header(&header{wire: MaxWire}); r.Err() != nil || len(r.Rest()) > 0 {
+		t.Errorf("a frame of %d bytes, %d of them items: %v", len(frame), len(r.Rest()), r.Err())
 	}
 	b := appendHeader(nil, &header{seq: 1})
 	it := item{kind: kindDelta, id: cartID(1), body: []byte("delta")}

@@ -1,0 +1,65 @@
+package pack
+
+import (
+	"bytes"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/vmihailenco/msgpack/v5"
+)
+
+var errBad = errors.New("bad")
+
+// agrees checks that a value is written as the msgpack library does it, is read back, and is refused when cut off.
+func agrees[T any](t *testing.T, v T, write func([]byte, T) []byte, read func(*Reader) T) {
+	t.Helper()
+	var want bytes.Buffer
+	enc := msgpack.NewEncoder(&want)
+	enc.UseCompactInts(true)
+	b := write(nil, v)
+	if err := enc.Encode(v); err != nil || !bytes.Equal(b, want.Bytes()) {
+		t.Fatalf("%.9x, want %.9x: %v", b, want.Bytes(), err)
+	}
+	r := NewCanonicalReader(b, errBad)
+	again := write(nil, read(&r))
+	if r.End(); r.Err() != nil || !bytes.Equal(again, b) {
+		t.Errorf("%.9x is read as %.9x: %v", b, again, r.Err())
+	}
+	r = NewReader(b[:len(b)-1], errBad)
+	if read(&r); !errors.Is(r.Err(), errBad) {
+		t.Errorf("%.9x, cut off: %v", b, r.Err())
+	}
+}
+
+func TestValuesAtTheBordersOfTheirForms(t *testing.T) {
+	for bits := range 64 {
+		for _, n := range []uint64{1<<bits - 1, 1 << bits, 1<<bits + 1} {
+			agrees(t, n, AppendUint, (*Reader).Uint)
+			agrees(t, -int64(n), AppendInt, (*Reader).Int)
+			agrees(t, n%2 == 0, AppendBool, (*Reader).Bool)
+			if bits <= 16 {
+				agrees(t, strings.Repeat("s", int(n)), AppendString, func(r *Reader) string { return r.Text(int(n)) })
+				agrees(t, make([]byte, n), AppendBytes, func(r *Reader) []byte { return r.Bytes(int(n)) })
+			}
+		}
+	}
+}
+
+func TestLongFormsAreNotCanonical(t *testing.T) {
+	for encoded, read := range map[string]func(*Reader){
+		"\xcc\x7f":     func(r *Reader) { r.Uint() },
+		"\xcd\x00\xff": func(r *Reader) { r.Uint() },
+		"\xd0\xe0":     func(r *Reader) { r.Int() },
+		"\xd9\x01s":    func(r *Reader) { r.Text(1) },
+		"\xc5\x00\x00": func(r *Reader) { r.Bytes(1) },
+		"\xdc\x00\x00": func(r *Reader) { r.Array(1) },
+	} {
+		lax, canonical := NewReader([]byte(encoded), errBad), NewCanonicalReader([]byte(encoded), errBad)
+		read(&lax)
+		read(&canonical)
+		if lax.Err() != nil || !errors.Is(canonical.Err(), errBad) {
+			t.Errorf("%x: %v and %v", encoded, lax.Err(), canonical.Err())
+		}
+	}
+}

@@ -1,0 +1,217 @@
+package pack
+
+import (
+	"fmt"
+
+	"github.com/vmihailenco/msgpack/v5/msgpcode"
+)
+
+// Reader takes values off a slice and keeps the first error; after one it returns zeros.
+type Reader struct {
+	b         []byte
+	err       error
+	malformed error
+	canonical bool
+}
+
+// NewReader returns a Reader of b whose errors wrap malformed.
+func NewReader(b []byte, malformed error) Reader { return Reader{b: b, malformed: malformed} }
+
+// NewCanonicalReader returns a Reader that also refuses any form of a value but the shortest, so that equal values are
+// equal bytes, wherever the bytes come from.
+func NewCanonicalReader(b []byte, malformed error) Reader {
+	return Reader{b: b, malformed: malformed, canonical: true}
+}
+
+// Err returns the first error.
+func (r *Reader) Err() error { return r.err }
+
+// Rest returns the bytes that have not been read.
+func (r *Reader) Rest() []byte { return r.b }
+
+// Failf ends the reading with an error.
+func (r *Reader) Failf(format string, args ...any) {
+	if r.err == nil {
+		r.err = fmt.Errorf("%w: %s", r.malformed, fmt.Sprintf(format, args...))
+	}
+	r.b = nil
+}
+
+// End fails if there is something left.
+func (r *Reader) End() {
+	if len(r.b) > 0 {
+		r.Failf("%d bytes after the end", len(r.b))
+	}
+}
+
+// Take returns the next n raw bytes, or nil.
+func (r *Reader) Take(n int) []byte {
+	if n > len(r.b) {
+		r.Failf("cut off")
+		return nil
+	}
+	b := r.b[:n]
+	r.b = r.b[n:]
+	return b
+}
+
+// BigEndian reads an unsigned number of size raw bytes.
+func (r *Reader) BigEndian(size int) (n uint64) {
+	for _, c := range r.Take(size) {
+		n = n<<8 | uint64(c)
+	}
+	return n
+}
+
+func (r *Reader) code() byte {
+	if len(r.b) == 0 {
+		r.Failf("cut off")
+		return 0
+	}
+	c := r.b[0]
+	r.b = r.b[1:]
+	return c
+}
+
+// operand reads the number that follows a code. Its type has forms of 1, 2, 4 and 8 bytes, which form counts from 0, and
+// numbers below fixed fit into the code itself.
+func (r *Reader) operand(form byte, fixed uint64) uint64 {
+	size, least := 1<<form, fixed
+	if size > 1 {
+		least = 1 << (4 * size)
+	}
+	return r.atLeast(least, size)
+}
+
+// atLeast reads a number of size bytes, which has a shorter form if it is less than least.
+func (r *Reader) atLeast(least uint64, size int) uint64 {
+	n := r.BigEndian(size)
+	if r.canonical && n < least {
+		r.Failf("%d in %d bytes", n, size)
+	}
+	return n
+}
+
+// Uint reads an unsigned number.
+func (r *Reader) Uint() uint64 {
+	c := r.code()
+	switch {
+	case c <= msgpcode.PosFixedNumHigh:
+		return uint64(c)
+	case c >= msgpcode.Uint8 && c <= msgpcode.Uint64:
+		return r.operand(c-msgpcode.Uint8, uint64(msgpcode.PosFixedNumHigh)+1)
+	}
+	r.Failf("%#x for an unsigned number", c)
+	return 0
+}
+
+// Int reads a signed number.
+func (r *Reader) Int() int64 {
+	if len(r.b) == 0 || r.b[0] < msgpcode.Int8 || r.b[0] > msgpcode.Int64 && r.b[0] < msgpcode.NegFixedNumLow {
+		n := r.Uint()
+		if n > 1<<63-1 {
+			r.Failf("a number of %d", n)
+			return 0
+		}
+		return int64(n)
+	}
+	c := r.code()
+	if c >= msgpcode.NegFixedNumLow {
+		return int64(int8(c))
+	}
+	size := 1 << (c - msgpcode.Int8)
+	unused := 64 - 8*size
+	n := int64(r.BigEndian(size)<<unused) >> unused
+	if r.canonical && (size == 1 && n >= -32 || size > 1 && n >= -1<<(4*size-1)) {
+		r.Failf("%d in %d bytes", n, size)
+	}
+	return n
+}
+
+// Bool reads a boolean.
+func (r *Reader) Bool() bool {
+	c := r.code()
+	if c != msgpcode.True && c != msgpcode.False {
+		r.Failf("%#x for a boolean", c)
+	}
+	return c == msgpcode.True
+}
+
+// Nil reports whether a nil comes next, and skips it.
+func (r *Reader) Nil() bool {
+	if len(r.b) == 0 || r.b[0] != msgpcode.Nil {
+		return false
+	}
+	r.b = r.b[1:]
+	return true
+}
+
+// Array reads the length of an array whose elements take at least size bytes each. It refuses one that the remaining
+// bytes cannot fill, so the caller may allocate by it.
+func (r *Reader) Array(size int) int {
+	var n uint64
+	switch c := r.code(); {
+	case msgpcode.IsFixedArray(c):
+		n = uint64(c & msgpcode.FixedArrayMask)
+	case c == msgpcode.Array16:
+		n = r.atLeast(16, 2)
+	case c == msgpcode.Array32:
+		n = r.atLeast(1<<16, 4)
+	default:
+		r.Failf("%#x for a list", c)
+	}
+	return r.fitting(n, size)
+}
+
+// Count is Array for a length that was written as an unsigned number.
+func (r *Reader) Count(size int) int { return r.fitting(r.Uint(), size) }
+
+func (r *Reader) fitting(n uint64, size int) int {
+	if n > uint64(len(r.b)/size) {
+		r.Failf("a list of %d in %d bytes", n, len(r.b))
+		return 0
+	}
+	return int(n)
+}
+
+// Bytes reads a byte string of up to limit bytes, without copying it.
+func (r *Reader) Bytes(limit int) []byte {
+	c := r.code()
+	if c < msgpcode.Bin8 || c > msgpcode.Bin32 {
+		r.Failf("%#x for bytes", c)
+		return nil
+	}
+	return r.limited(r.operand(c-msgpcode.Bin8, 0), limit)
+}
+
+// Text reads a string of up to limit bytes.
+func (r *Reader) Text(limit int) string { return string(r.TextBytes(limit)) }
+
+// TextBytes is Text without a copy.
+func (r *Reader) TextBytes(limit int) []byte {
+	var n uint64
+	switch c := r.code(); {
+	case msgpcode.IsFixedString(c):
+		n = uint64(c & msgpcode.FixedStrMask)
+	case c >= msgpcode.Str8 && c <= msgpcode.Str32:
+		n = r.operand(c-msgpcode.Str8, 32)
+	default:
+		r.Failf("%#x for a string", c)
+	}
+	return r.limited(n, limit)
+}
+
+func (r *Reader) limited(n uint64, limit int) []byte {
+	if n > uint64(limit) {
+		r.Failf("%d bytes, of %d at most", n, limit)
+		return nil
+	}
+	return r.Take(int(n))
+}
+
+// ID fills id with a byte string of just that length.
+func (r *Reader) ID(id []byte) {
+	if n := copy(id, r.Bytes(len(id))); n != len(id) {
+		r.Failf("an id of %d bytes", n)
+	}
+}
