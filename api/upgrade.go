@@ -22,6 +22,7 @@ var additions = []addition{
 	{wire: cart.WireCheckpoints, alone: true, asks: func(r *http.Request) bool {
 		return cart.NamesCheckpoints(r.Header.Get("Cart-Context")) || cart.NamesCheckpoints(r.Header.Get("Last-Event-Id"))
 	}},
+	{wire: cart.WireRules, alone: true, asks: needsNewRules},
 }
 
 // awaitUpgrade refuses for the time being what not all nodes know.

@@ -97,7 +97,7 @@ func TestLargeContexts(t *testing.T) {
 	}
 }
 
-// A cart remembers so many keys and no more; commands without one go on, and once it may forget, so do
+// Beside a node of the first release, a cart remembers so many keys and ids together; commands without one go on, and once it may forget, so do
 // those with one.
 func TestRecordLimit(t *testing.T) {
 	if testing.Short() {
@@ -105,7 +105,7 @@ func TestRecordLimit(t *testing.T) {
 	}
 	for _, unkeyedFirst := range []bool{false, true} {
 		clock := newClock()
-		s := start(t, Options{Now: clock.Now, Elapsed: clock.elapsed})
+		s := start(t, Options{Now: clock.Now, Elapsed: clock.elapsed, Wire: func() uint64 { return 1 }})
 		c := create(t, s, addN("A", 1))
 		for i := range maxRecords / MaxOperations {
 			steps := make([]Step, MaxOperations)

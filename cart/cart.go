@@ -27,19 +27,14 @@ const (
 	registerNote     = "n" // of the cart
 	registerEmail    = "e" // of the cart
 
-	registerPrice = "p" // of a line: decimal minor units of the cart's currency
-	registerTitle = "t" // of a line
-	registerImage = "i" // of a line
+	registerPrice    = "p" // of a line: decimal minor units of the cart's currency
+	registerOwnPrice = "b" // of a line, empty: a back end chose the price
+	registerTitle    = "t" // of a line
+	registerImage    = "i" // of a line
 
 	prefixMetadata   = "m." // of both, followed by the key
 	prefixCheckpoint = "v." // of the cart, followed by the name in 16 hexadecimal digits
 )
-
-// Money is an amount in minor units of a currency.
-type Money struct {
-	Amount   int64
-	Currency string // ISO 4217
-}
 
 // Pair is a named string: an option of a line, or an entry of metadata.
 type Pair struct {
@@ -100,8 +95,8 @@ func currencyOf(s *State) string {
 }
 
 // priceOf returns the unit price of a line, if it has one.
-func priceOf(l *crdt.Line) (amount int64, ok bool) {
-	text, ok := l.Registers.Get(registerPrice)
+func priceOf(line crdt.Registers) (amount int64, ok bool) {
+	text, ok := line.Get(registerPrice)
 	if !ok {
 		return 0, false
 	}
@@ -138,6 +133,14 @@ func Version(s *State) uint64 {
 		h.Write(b)
 	}
 	return h.Sum64()
+}
+
+// quantityOf returns how many units the line of a key has.
+func quantityOf(s *State, key string) int64 {
+	if l := s.Line(key); l != nil {
+		return s.Quantity(l)
+	}
+	return 0
 }
 
 // countLines returns how many lines are present.

@@ -49,12 +49,6 @@ func TestCatalogue(t *testing.T) {
 			t.Errorf("the cart shows %s, not %s", got, text)
 		}
 	}
-	backEnd := func(commands ...Command) {
-		t.Helper()
-		if _, err := c.s.Execute(t.Context(), &Request{Cart: c.id, Access: Access{Trusted: true}, Steps: stepsOf(commands)}); err != nil {
-			t.Fatal(err)
-		}
-	}
 	want("A=1 100 a;")
 	for _, refused := range []struct {
 		command Command
@@ -82,23 +76,23 @@ func TestCatalogue(t *testing.T) {
 	}
 
 	// A back end may sell what the catalogue does not have, and what it says itself goes before the catalogue.
-	backEnd(addN("C", 1), addN("B", 1), Add{Line: bySKU("A"), Quantity: 1, Details: Details{UnitPrice: &Money{80, "EUR"}}})
+	c.backEnd(addN("C", 1), addN("B", 1), Add{Line: bySKU("A"), Quantity: 1, Details: Details{UnitPrice: &Money{80, "EUR"}}})
 	want("A=3 80 a;C=1  ;B=1  ;")
+	c.backEnd(addN("A", 1))
 	c.keyed("k", addN("A", 1))
-	want("A=4 100 a;C=1  ;B=1  ;")
+	want("A=5 100 a;C=1  ;B=1  ;")
 
 	// The catalogue changes: lines keep their prices until they are added again, and a retry is a retry.
 	sold = catalogueOf(t, map[string][]Details{"B": {priced(8, "EUR", "b")}})
 	wantReplayed(t, c.keyed("k", addN("A", 1)), true)
-	inCart := LineRef{SKU: "A", Required: true}
-	c.do(Add{Line: inCart, Quantity: 1}, Set{Line: inCart, Quantity: 6}, addN("B", 1), remove("C"))
-	want("A=6 100 a;B=2 8 b;")
+	c.do(addN("B", 1), remove("C"))
+	want("A=5 100 a;B=2 8 b;")
 	if e := c.refusal(Invalid, Add{Line: byID("A"), Quantity: 1}); e.Pointer != "/line_item_id" {
 		t.Errorf("%v at %q", e, e.Pointer)
 	}
 	sold = nil
 	c.do(addN("C", 1))
-	want("A=6 100 a;C=1  ;B=2 8 b;")
+	want("A=5 100 a;C=1  ;B=2 8 b;")
 }
 
 func TestCatalogueRefuses(t *testing.T) {
@@ -108,7 +102,7 @@ func TestCatalogueRefuses(t *testing.T) {
 		"/unit_price":          func() error { return c.Put("B", Details{}) },
 		"/unit_price/amount":   func() error { return c.Put("B", priced(-1, "EUR", "")) },
 		"/unit_price/currency": func() error { return c.Put("B", priced(1, "euro", "")) },
-		"/title":               func() error { return c.Put("B", priced(1, "EUR", "a\u202eb")) },
+		"/title":               func() error { return c.Put("B", priced(1, "EUR", "a\nb")) },
 	} {
 		if e := refusalOf(t, put(), Invalid); e.Pointer != pointer {
 			t.Errorf("%v at %q, not %q", e, e.Pointer, pointer)
@@ -123,8 +117,10 @@ func TestCatalogueRefuses(t *testing.T) {
 func TestCatalogueSpellings(t *testing.T) {
 	sold := catalogueOf(t, map[string][]Details{"NE\u0301\u00a0": {priced(1, "EUR", "")}, "B": {priced(2, "EUR", "")}, "B ": {priced(3, "EUR", "")}})
 	s := start(t, Options{Catalogue: func() *Catalogue { return sold }})
-	for sku, price := range map[string]int{"NÉ": 1, "\u200b NÉ": 1, "NE\u0301\u00a0": 1, `="NÉ"`: 1, "B": 2, "B ": 3} {
-		if got, want := offers(create(t, s, addN(sku, 1)).read()), fmt.Sprintf("%s=1 %d ;", sku, price); got != want {
+	for sku, want := range map[string]string{
+		"NÉ": "NÉ=1 1 ;", "\u200b NÉ": "NÉ=1 1 ;", "NE\u0301\u00a0": "NÉ=1 1 ;", `="NÉ"`: "NÉ=1 1 ;", "B": "B=1 2 ;", " B": "B=1 2 ;", "B ": "B =1 3 ;",
+	} {
+		if got := offers(create(t, s, addN(sku, 1)).read()); got != want {
 			t.Errorf("%q, not %q", got, want)
 		}
 	}

@@ -160,10 +160,6 @@ func TestDetails(t *testing.T) {
 	want(`price 0 true, title "three" true, image "http://x.test/3" true, a="", c="2"`)
 	c.do(Describe{Line: byID("A"), Details: Details{Metadata: MetadataPatch{DropAll: true, Edits: []MetadataEdit{{"d", new("3")}}}}})
 	want(`price 0 true, title "three" true, image "http://x.test/3" true, d="3"`)
-
-	c.do(remove("A"))
-	c.do(addN("A", 2))
-	want(`price 0 true, title "three" true, image "http://x.test/3" true, d="3"`)
 }
 
 func TestUpdateOfTheCart(t *testing.T) {
@@ -241,9 +237,9 @@ func TestBoundsOfFields(t *testing.T) {
 	metadata := func(name string, value *string) MetadataPatch {
 		return MetadataPatch{Edits: []MetadataEdit{{name, value}}}
 	}
-	many := func(n int) (p MetadataPatch) {
+	many := func(n int, value *string) (p MetadataPatch) {
 		for i := range n {
-			p.Edits = append(p.Edits, MetadataEdit{Name: fmt.Sprint("m", i)})
+			p.Edits = append(p.Edits, MetadataEdit{fmt.Sprint("m", i), value})
 		}
 		return p
 	}
@@ -279,9 +275,9 @@ func TestBoundsOfFields(t *testing.T) {
 		{"an option too many", Add{Line: bySKU("A", pairs(17)...), Quantity: 1}, "/options"},
 		{"option without a name", Add{Line: bySKU("A", Pair{"", "x"}), Quantity: 1}, "/options/"},
 		{"option without a value", Add{Line: bySKU("A", Pair{"x", ""}), Quantity: 1}, "ok"},
-		{"long option", Add{Line: bySKU("A", Pair{long(64), long(128)}), Quantity: 1}, "ok"},
+		{"long option", Add{Line: bySKU("A", Pair{long(64), long(1024)}), Quantity: 1}, "ok"},
 		{"too long name of an option", Add{Line: bySKU("A", Pair{long(65), "x"}), Quantity: 1}, "/options/" + long(65)},
-		{"too long value of an option", Add{Line: bySKU("A", Pair{"x/~", long(129)}), Quantity: 1}, "/options/x~1~0"},
+		{"too long value of an option", Add{Line: bySKU("A", Pair{"x/~", long(1025)}), Quantity: 1}, "/options/x~1~0"},
 		{"option with NUL", Add{Line: bySKU("A", Pair{"x", "\x00"}), Quantity: 1}, "/options/x"},
 		{"option twice", Add{Line: bySKU("A", Pair{"x", "1"}, Pair{"y", "1"}, Pair{"x", "2"}), Quantity: 1}, "/options/x"},
 
@@ -310,8 +306,8 @@ func TestBoundsOfFields(t *testing.T) {
 		{"too long value of metadata", Update{Metadata: metadata("k", new(long(513)))}, "/metadata/k"},
 		{"bad value of metadata", Set{Line: bySKU("A"), Quantity: 1, Details: Details{Metadata: metadata("k", new("\x7f"))}}, "/metadata/k"},
 		{"bad value of a description", Describe{Line: bySKU("A"), Details: Details{Metadata: metadata("k", new("\x7f"))}}, "/metadata/k"},
-		{"many edits", Update{Metadata: many(80)}, "ok"},
-		{"too many edits", Update{Metadata: many(81)}, "/metadata"},
+		{"many deletions", Update{Metadata: many(1000, nil)}, "ok"},
+		{"too many edits", Update{Metadata: many(81, new(""))}, "/metadata"},
 
 		{"long note", Update{Note: text(long(2000))}, "ok"},
 		{"too long note", Update{Note: text(long(2001))}, "/note"},
@@ -323,7 +319,7 @@ func TestBoundsOfFields(t *testing.T) {
 		{"email without a host", Update{Email: text("b@")}, "/email"},
 		{"email without an at", Update{Email: text("b.de")}, "/email"},
 		{"email with a space", Update{Email: text("a b@c.de")}, "/email"},
-		{"blank email", Update{Email: text("")}, "/email"},
+		{"blank email", Update{Email: text("")}, "ok"},
 
 		{"long code", PutCode{long(64)}, "ok"},
 		{"too long code", PutCode{long(65)}, ""},
@@ -419,10 +415,15 @@ func TestLimits(t *testing.T) {
 				t.Errorf("the error points to %q", e.Pointer)
 			}
 			c.do(write(edits(0, 20, new("w"))))
-			for i := 20; i < 80; i += 20 { // as many names as may ever be
-				c.do(write(MetadataPatch{DropAll: true, Edits: edits(i, i+20, new("v")).Edits}))
+			names := 0
+			var err error
+			for err == nil {
+				names += 20
+				_, err = c.try(Request{Steps: stepsOf([]Command{write(MetadataPatch{DropAll: true, Edits: edits(names, names+20, new("v")).Edits})})})
 			}
-			c.refused(Invalid, write(MetadataPatch{DropAll: true, Edits: edits(80, 81, new("v")).Edits}))
+			if wantReason(t, err, TooLarge); names < 10_000 || names > 12_000 {
+				t.Errorf("it is full after %d names", names)
+			}
 			c.do(write(MetadataPatch{DropAll: true, Edits: edits(0, 20, new("v")).Edits}))
 		}
 	})

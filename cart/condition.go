@@ -25,9 +25,9 @@ func (e *edit) unmet(q *Request) error {
 func (e *edit) present(s Step) bool {
 	switch c := s.Command.(type) {
 	case PutCode:
-		return e.state.Members.Has(c.Code)
+		return e.state.Members.Has(e.findCode(c.Code))
 	case RemoveCode:
-		return e.state.Members.Has(c.Code)
+		return e.state.Members.Has(e.findCode(c.Code))
 	}
 	about := s.Command.about()
 	_, line := e.find(about)

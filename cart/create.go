@@ -17,13 +17,13 @@ func (s *Service) Create(ctx context.Context, a Access, currency string, steps [
 		s.answered(Reached{}, err)
 		return ID{}, Token{}, Result{}, err
 	}
-	if err := checkCurrency("/currency", currency); err != nil {
+	if err := CheckCurrency(currency); err != nil {
 		return fail(err)
 	}
 	if len(steps) > s.limits.Lines {
 		return fail(&Error{Reason: TooManyLines, Detail: fmt.Sprintf("the cart would have %d lines, at most %d are allowed", len(steps), s.limits.Lines)})
 	}
-	if err := s.check(steps); err != nil {
+	if err := s.limits.Check(steps); err != nil {
 		return fail(err)
 	}
 	if err := cmp.Or(s.undatable(), s.writable(want)); err != nil {
@@ -33,7 +33,7 @@ func (s *Service) Create(ctx context.Context, a Access, currency string, steps [
 	r := &resident{id: id, replica: newReplicaID(), service: s, latest: new(State)}
 	e := s.create(r, currency, token)
 	e.catalogue, e.trusted = s.catalogue(), a.Trusted
-	result, err := s.apply(ctx, e, r, &Request{Cart: id, Steps: steps})
+	result, err := s.apply(ctx, e, r.replica, &Request{Cart: id, Steps: steps})
 	if err != nil {
 		return fail(err)
 	}
@@ -55,7 +55,7 @@ func (s *Service) newID() ID {
 	id := NewID()
 	if s.replicator != nil {
 		if slot := s.replicator.Home(); slot >= 0 {
-			id[0], id[1] = byte(slot>>4), byte(slot<<4)|id[1]&0xf
+			return id.InSlot(slot)
 		}
 	}
 	return id

@@ -1,11 +1,9 @@
 package cart
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 
 	"cartd/crdt"
 )
@@ -23,7 +21,7 @@ func (s *Service) execute(ctx context.Context, q *Request) (Result, error) {
 	if len(q.Steps) > MaxOperations {
 		return Result{}, invalid("", "%d operations, at most %d are allowed", len(q.Steps), MaxOperations)
 	}
-	if err := s.check(q.Steps); err != nil {
+	if err := s.limits.Check(q.Steps); err != nil {
 		return Result{}, err
 	}
 	r, err := s.acquireSeen(ctx, q.Cart, q.Access, q.Context)
@@ -86,106 +84,11 @@ func (s *Service) execute(ctx context.Context, q *Request) (Result, error) {
 	return result, nil
 }
 
-func (s *Service) check(steps []Step) error {
-	for i, step := range steps {
-		if err := step.Command.check(s.limits); err != nil {
-			return inStep(err, i)
-		}
-	}
-	return nil
-}
-
 // author applies a request in its turn. r.mu is held on the way in and out, but not meanwhile.
 func (s *Service) author(ctx context.Context, e *edit, r *resident, q *Request) (Result, error) {
 	r.mu.Unlock()
 	defer r.mu.Lock()
-	return s.apply(ctx, e, r, q)
-}
-
-// apply applies the steps of a request that were not executed before.
-func (s *Service) apply(ctx context.Context, e *edit, r *resident, q *Request) (Result, error) {
-	mark, ids := e.begin(q, s.moment())
-	known, all, err := replays(e.state, ids)
-	if err != nil {
-		return Result{}, err
-	}
-	if !all {
-		if err := e.unmet(q); err != nil {
-			return Result{}, err
-		}
-	}
-	result := Result{Steps: make([]StepResult, len(q.Steps)), Replayed: all}
-	event := crdt.Event{Replica: r.replica}
-	if q.Context != nil {
-		event.Context, event.Narrowed = q.Context.vector(e.state), true
-	}
-	execute := func(c Command, id OperationID) error {
-		event.At, event.Operation = e.state.Lifetime.Updated.Next(s.now()), id
-		if event.Narrowed && e.delta != nil { // those before it in the request
-			event.Also = event.Also.With(crdt.Dot{Replica: r.replica, Seq: e.state.VV.Get(r.replica)})
-		}
-		return e.apply(event, c)
-	}
-	if mark != (OperationID{}) {
-		if marked, err := executed(e.state, mark, nil); err != nil {
-			return Result{}, inStep(err, 0)
-		} else if len(marked) == 0 {
-			if err := execute(note{}, mark); err != nil {
-				return Result{}, inStep(err, 0)
-			}
-		}
-	}
-	for i, step := range q.Steps {
-		if ctx.Err() != nil {
-			return Result{}, errBusy
-		}
-		at := &result.Steps[i]
-		repeated := ids[i] != (OperationID{}) && slices.Contains(ids[:i], ids[i])
-		if repeated || len(known[i]) > 0 {
-			at.Replayed = true
-			for _, o := range known[i] {
-				event.Also = event.Also.With(o.Dot)
-			}
-		} else if err := execute(step.Command, ids[i]); err != nil {
-			return Result{}, inStep(err, i)
-		}
-		if key, line := e.find(step.Command.about()); key != "" {
-			at.Line = lineIDOf(key)
-			if line != nil {
-				at.Quantity = e.state.Quantity(line)
-			}
-		}
-	}
-	return result, nil
-}
-
-// executed returns the records of earlier executions of an operation. It refuses an id that differs
-// only in what the command was from a known one, or from one of those before it in the request.
-func executed(state *State, id OperationID, before []OperationID) (crdt.Operations, error) {
-	known := state.Operations.Of(id)
-	another := func(earlier OperationID) bool {
-		return earlier != id && bytes.Equal(earlier[:operationPrefix], id[:operationPrefix])
-	}
-	if len(known) == 0 && (len(state.Operations.WithPrefix(id[:operationPrefix])) > 0 || slices.ContainsFunc(before, another)) {
-		return nil, &Error{Reason: OperationReused, Detail: "the key was used for another request"}
-	}
-	return known, nil
-}
-
-// replays returns, for each step of a request, the records of its earlier executions, and whether
-// all steps have some.
-func replays(state *State, ids []OperationID) (known []crdt.Operations, all bool, err error) {
-	known = make([]crdt.Operations, len(ids))
-	all = len(ids) > 0
-	for i, id := range ids {
-		if id != (OperationID{}) {
-			if known[i], err = executed(state, id, ids[:i]); err != nil {
-				return nil, false, inStep(err, i)
-			}
-		}
-		all = all && len(known[i]) > 0
-	}
-	return known, all, nil
+	return s.apply(ctx, e, r.replica, q)
 }
 
 var errNotDurable = &Error{Reason: NotDurable, Detail: "the write is not safe yet and may still take effect: " +
@@ -283,4 +186,11 @@ func (r *resident) reached(c *change) Reached {
 		return Reached{Database: true}
 	}
 	return Reached{Holders: holders}
+}
+
+// apply applies the steps of a request that were not executed before.
+func (s *Service) apply(ctx context.Context, e *edit, replica crdt.ReplicaID, q *Request) (Result, error) {
+	e.clock, e.now = s.now, s.moment()
+	e.idsApart = len(e.state.Operations) >= maxRecords-MaxOperations && s.AllKnow(WireRules)
+	return e.run(ctx, replica, q)
 }

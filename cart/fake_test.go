@@ -464,6 +464,14 @@ func (c *client) keyed(key string, commands ...Command) Result {
 	return c.request(Request{Key: key, Steps: stepsOf(commands)})
 }
 
+// backEnd executes commands of who is trusted.
+func (c *client) backEnd(commands ...Command) {
+	c.t.Helper()
+	if _, err := c.s.Execute(c.t.Context(), &Request{Cart: c.id, Access: Access{Trusted: true}, Steps: stepsOf(commands)}); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
 func (c *client) request(q Request) Result {
 	c.t.Helper()
 	r, err := c.try(q)
@@ -556,14 +564,6 @@ func linesOf(s *State) string {
 }
 
 // quantityOf returns the quantity of the line of key; 0 where it is absent.
-func quantityOf(s *State, key string) int64 {
-	if l := s.Line(key); l != nil {
-		return s.Quantity(l)
-	}
-	return 0
-}
-
-// bySKU names a line by its product.
 func bySKU(sku string, options ...Pair) LineRef { return LineRef{SKU: sku, Options: options} }
 
 // byID names the same line by its id.

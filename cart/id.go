@@ -14,6 +14,18 @@ type ID [16]byte
 // LastID is the greatest id.
 var LastID = ID(bytes.Repeat([]byte{0xff}, len(ID{})))
 
+// Slots is how many parts the ids are divided into, by their first twelve bits. Nodes own carts by the slot.
+const Slots = 1 << 12
+
+// Slot returns the slot of a cart.
+func (id ID) Slot() int { return int(id[0])<<4 | int(id[1])>>4 }
+
+// InSlot returns id, moved to a slot: of the zero ID its first one, of [LastID] its last.
+func (id ID) InSlot(slot int) ID {
+	id[0], id[1] = byte(slot>>4), byte(slot<<4)|id[1]&0xf
+	return id
+}
+
 // NewID draws an id.
 func NewID() (id ID) {
 	rand.Read(id[:])

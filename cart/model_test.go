@@ -33,6 +33,9 @@ func (m *model) put(sku string, n int64) Reason {
 	if n > modelLimits.Quantity {
 		return QuantityExceeded
 	}
+	if held == 0 {
+		delete(m.title, sku)
+	}
 	if n > 0 && !slices.Contains(m.ever, sku) {
 		m.ever = append(m.ever, sku)
 	}

@@ -1,10 +1,10 @@
 package cart
 
 import (
+	"cmp"
 	"crypto/rand"
-	"math"
+	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -30,36 +30,68 @@ func DrawKey() string { return drawnKey + rand.Text() }
 // KeyDrawn reports whether a node drew the key of a request, and not its client.
 func KeyDrawn(key string) bool { return strings.HasPrefix(key, drawnKey) }
 
-// begin returns the ids of the steps of a request, as operationIDs does, which is about to be executed.
-func (e *edit) begin(q *Request, now moment) (mark OperationID, ids []OperationID) {
-	mark, ids = q.operationIDs()
-	e.now = now
-	if KeyDrawn(q.Key) {
-		e.drawn = append(e.drawn, mark)
-		for i, s := range q.Steps {
-			if s.Key == "" {
-				e.drawn = append(e.drawn, ids[i])
-			}
-		}
+// WireRules is the version that nodes announce from which on they take text as people type it, and remember more ids of steps
+// than keys. Earlier ones would refuse every key for a cart that does.
+const WireRules = 2
+
+// recordKind is what a record of an operation stands for. Each kind has room of its own.
+//
+// The id cannot tell: nodes of all releases derive the same one from a key, or what two of them execute would count twice. So
+// the time does: it is as many ticks before a full millisecond as the number of the kind, which no clock says.
+type recordKind uint16
+
+const (
+	ofKey      recordKind = iota // a client's key of a request
+	ofDrawnKey                   // anything under a key that a node drew
+	ofStep                       // a step's own key, or a further step under the key of a request
+	recordKinds
+)
+
+func kindOf(o crdt.Operation) recordKind {
+	if kind := -recordKind(o.At); kind < recordKinds {
+		return kind
 	}
-	return mark, ids
+	return ofKey
+}
+
+func drawn(o crdt.Operation) bool { return kindOf(o) == ofDrawnKey }
+
+func (r *Request) keyKind() recordKind {
+	if KeyDrawn(r.Key) {
+		return ofDrawnKey
+	}
+	return ofKey
+}
+
+func (r *Request) stepKind(i int) recordKind {
+	if r.Steps[i].Key != "" || i > 0 && !KeyDrawn(r.Key) {
+		return ofStep
+	}
+	return r.keyKind()
 }
 
 // stamp returns the time of the record of an operation, whose event is at another one. Where a clock had leapt, the events of
 // a cart stay ahead for as long as that was, and records would stay, too.
-//
-// That of a key that a node drew is the last timestamp of a millisecond, which no clock says. The id cannot tell: nodes of
-// all releases derive the same one from a key, or what two of them execute would count twice.
-func (e *edit) stamp(id OperationID, event crdt.Timestamp) crdt.Timestamp {
+func (e *edit) stamp(event crdt.Timestamp) crdt.Timestamp {
 	at := min(event, crdt.TimestampAt(e.now.Add(RetryWindow)))
-	if slices.Contains(e.drawn, id) {
-		return crdt.TimestampAt(at.Time()) - 1
+	if e.kind == ofKey {
+		return at
 	}
-	return at
+	return crdt.TimestampAt(at.Time()) - crdt.Timestamp(e.kind)
 }
 
-// drawn reports whether a record is that of a key that a node drew.
-func drawn(o crdt.Operation) bool { return uint16(o.At) == math.MaxUint16 }
+// setRecordsAside spares the steps of a batch copying many records each, and reports whether it did: their delta then has to be
+// applied to the whole cart. Only records with aliases bear on what a step does.
+func (e *edit) setRecordsAside(q *Request) bool {
+	e.from = e.state
+	if len(q.Steps) < 2 || len(e.state.Operations) <= MaxOperations {
+		return false
+	}
+	light := *e.state
+	light.Operations = light.Operations.Aliased()
+	e.state = &light
+	return true
+}
 
 // forget has an event forget the operations that nothing is left of and that are older than RetryWindow. Where another
 // request might find no room, some go that are not, the oldest first: those under keys that nodes drew, after drawnWindow, and
@@ -68,25 +100,27 @@ func (e *edit) forget(event crdt.Event, d *crdt.Delta) {
 	ago := func(age time.Duration) crdt.Timestamp { return crdt.TimestampAt(e.now.Add(-age)) }
 	old, enough, ahead := ago(RetryWindow), ago(drawnWindow), ago(-RetryWindow-time.Hour)
 	early := func(o crdt.Operation) bool { return o.At > ahead || drawn(o) && o.At < enough }
-	surplus := e.surplus(early)
-	event.ForgetWhere(e.state, d, func(o crdt.Operation) bool {
-		return o.At < old && o.At < crdt.TimestampAt(e.now.since(o.At, RetryWindow).Add(-RetryWindow)) ||
+	whole := cmp.Or(e.from, e.state)
+	surplus := surplusOf(whole.Operations, early)
+	event.ForgetWhere(whole, d, func(o crdt.Operation) bool {
+		at := o.At + crdt.Timestamp(kindOf(o))
+		return at < old && at < crdt.TimestampAt(e.now.since(at, RetryWindow).Add(-RetryWindow)) ||
 			early(o) && o.At <= surplus[drawn(o)]
 	})
 }
 
-// surplus returns, for records under keys that nodes drew and for others, up to what time those go that may go early. There
+// surplusOf returns, for records under keys that nodes drew and for others, up to what time those go that may go early. There
 // is none while there is room.
-func (e *edit) surplus(early func(crdt.Operation) bool) map[bool]crdt.Timestamp {
+func surplusOf(records crdt.Operations, early func(crdt.Operation) bool) map[bool]crdt.Timestamp {
 	const full = maxRecords - MaxOperations
-	if len(e.state.Operations) <= full {
+	if len(records) <= full {
 		return nil
 	}
 	last := make(map[bool]crdt.Timestamp)
 	for _, byNode := range []bool{false, true} {
 		var times []crdt.Timestamp
 		n := 0
-		for _, o := range e.state.Operations {
+		for _, o := range records {
 			if drawn(o) != byNode {
 				continue
 			}
@@ -102,23 +136,45 @@ func (e *edit) surplus(early func(crdt.Operation) bool) map[bool]crdt.Timestamp 
 	return last
 }
 
-// checkRecords refuses the step from before to the present state if it made the cart remember too many operations of its
-// kind. What the step itself forgot makes room.
-func (e *edit) checkRecords(before *State) error {
-	if len(e.state.Operations) <= max(maxRecords, len(before.Operations)) {
+// checkRecords refuses a request that made the cart remember too many operations of a kind. What it forgot makes room.
+func (e *edit) checkRecords(q *Request) error {
+	n := len(e.state.Operations)
+	if n <= maxRecords || n <= 2*maxStepIDs && onlyRemoves(q.Steps) { // what these cancel is forgotten in time, and makes room
 		return nil
 	}
-	n, byNode := 0, slices.Contains(e.drawn, e.event.Operation)
-	for _, o := range e.state.Operations {
-		if drawn(o) == byNode {
-			n++
+	had, has := e.countRecords(e.from), e.countRecords(e.state)
+	for kind, limit := range [recordKinds]int{ofKey: maxRecords, ofDrawnKey: maxRecords, ofStep: maxStepIDs} {
+		if has[kind] <= max(limit, had[kind]) {
+			continue
+		}
+		what := "keys of requests"
+		if !e.idsApart {
+			what = "keys of requests and operations"
+		} else if recordKind(kind) == ofStep {
+			what = "operations"
+		}
+		return &Error{Reason: TooManyOperations, Detail: fmt.Sprintf("the cart remembers %d %s, for 48 hours at least", limit, what)}
+	}
+	return nil
+}
+
+func (e *edit) countRecords(s *State) (n [recordKinds]int) {
+	for _, o := range s.Operations {
+		n[kindOf(o)]++
+	}
+	if !e.idsApart {
+		n[ofKey], n[ofStep] = n[ofKey]+n[ofStep], 0
+	}
+	return n
+}
+
+func onlyRemoves(steps []Step) bool {
+	for _, s := range steps {
+		switch s.Command.(type) {
+		case Remove, Clear:
+		default:
+			return false
 		}
 	}
-	if n <= maxRecords {
-		return nil
-	}
-	return &Error{
-		Reason: TooManyOperations,
-		Detail: "the cart remembers " + strconv.Itoa(maxRecords) + " keys of requests and operations, for 48 hours at least",
-	}
+	return true
 }

@@ -1,26 +1,29 @@
 package cart
 
 import (
+	"bytes"
 	"encoding/binary"
+	"fmt"
 	"math"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"pgregory.net/rapid"
 
 	"cartd/crdt"
 )
 
 // remembering returns s with n more records of operations that nothing is left of, a millisecond apart from a time on.
-func remembering(t *testing.T, s *State, replica crdt.ReplicaID, n int, from time.Time, byNode bool) *State {
+func remembering(t *testing.T, s *State, replica crdt.ReplicaID, n int, from time.Time, kind recordKind) *State {
 	t.Helper()
 	d := &crdt.Delta{State: State{VV: crdt.VV{{Replica: replica, Seq: uint64(n)}}, Lifetime: s.Lifetime}}
 	for i := range n {
 		o := crdt.Operation{Dot: crdt.Dot{Replica: replica, Seq: uint64(i + 1)}, At: crdt.TimestampAt(from.Add(time.Duration(i) * time.Millisecond)), Spent: true}
 		binary.BigEndian.PutUint64(o.ID[:], uint64(replica))
 		binary.BigEndian.PutUint64(o.ID[8:], uint64(i))
-		if byNode {
-			o.At--
-		}
+		o.At -= crdt.Timestamp(kind)
 		d.Operations = append(d.Operations, o)
 	}
 	s, err := s.Apply(d)
@@ -45,7 +48,7 @@ func keep(t *testing.T, now *clock, change func(*State) *State) *client {
 func TestDrawnKeysHaveRoomOfTheirOwn(t *testing.T) {
 	now := newClock()
 	c := keep(t, now, func(s *State) *State {
-		return remembering(t, remembering(t, s, 1, maxRecords, now.Now(), true), 2, maxRecords-1, now.Now(), false)
+		return remembering(t, remembering(t, s, 1, maxRecords, now.Now(), ofDrawnKey), 2, maxRecords-1, now.Now(), ofKey)
 	})
 	set := func(key string) error {
 		_, err := c.try(Request{Key: key, Steps: stepsOf([]Command{setN("A", 1)})})
@@ -96,24 +99,6 @@ func TestKeysOfStepsAreNotDrawn(t *testing.T) {
 	}
 	if n != 2 || len(c.read().Operations) != 3 { // that of the request, and of the second step
 		t.Errorf("%+v", c.read().Operations)
-	}
-}
-
-// Nodes of all releases derive the same id from a key, whoever drew it: a request that two of them execute counts once.
-func TestTwinsUnderADrawnKey(t *testing.T) {
-	key := DrawKey()
-	id := OperationID{}
-	for i, drawnHere := range []bool{true, false} {
-		e := &edit{state: new(State)}
-		q := &Request{Cart: ID{1}, Key: key, Steps: stepsOf([]Command{addN("A", 1)})}
-		_, ids := e.begin(q, moment{Time: time.Now()})
-		if !drawnHere { // as a released node does
-			_, ids = q.operationIDs()
-		}
-		if i > 0 && ids[0] != id {
-			t.Errorf("%x and %x", id, ids[0])
-		}
-		id = ids[0]
 	}
 }
 
@@ -168,7 +153,7 @@ func TestALeapForgetsNothing(t *testing.T) {
 // Records of a time to come, as released nodes make them after a clock has leapt, do not keep a cart from taking keys.
 func TestRecordsOfATimeToComeMakeRoom(t *testing.T) {
 	now := newClock()
-	c := keep(t, now, func(s *State) *State { return remembering(t, s, 1, maxRecords, now.Now().AddDate(1, 0, 0), false) })
+	c := keep(t, now, func(s *State) *State { return remembering(t, s, 1, maxRecords, now.Now().AddDate(1, 0, 0), ofKey) })
 	c.keyed("k", setN("A", 1))
 	c.do(setN("A", 2))
 	wantReplayed(t, c.keyed("k", setN("A", 1)), true)
@@ -191,5 +176,63 @@ func TestAClockThatWasBehindForgetsNothing(t *testing.T) {
 		c.do(addN("B", 1))
 		wantReplayed(t, c.keyed("k", addN("A", 1)), true)
 		c.want("B=2")
+	})
+}
+
+func TestBatchTakesOneKey(t *testing.T) {
+	now := newClock()
+	batch := slices.Repeat([]Command{setN("A", 1)}, MaxOperations)
+	for kind, known := range map[recordKind]int{ofKey: maxRecords - 2, ofStep: maxStepIDs - 2*(MaxOperations-1)} {
+		c := keep(t, now, func(s *State) *State { return remembering(t, s, 1, known, now.Now(), kind) })
+		c.keyed("first", batch...)
+		c.keyed("last", batch...)
+		_, err := c.try(Request{Key: "more", Steps: stepsOf(batch[:2])})
+		wantReason(t, err, TooManyOperations)
+		wantReplayed(t, c.keyed("first", batch...), true)
+		if n := len(c.read().Operations); n != known+2*MaxOperations {
+			t.Errorf("%d records: each step has one", n)
+		}
+		now.advance(RetryWindow + time.Hour)
+		if n := len(c.keyed("more", batch...).State.Operations); n != MaxOperations+1 {
+			t.Errorf("%d records after their time", n)
+		}
+	}
+}
+
+func TestReplayUnderANewKeyChangesNothing(t *testing.T) {
+	c := create(t, start(t, Options{}))
+	steps := []Step{{Command: addN("A", 1), Key: "a"}}
+	before := c.request(Request{Key: "1", Steps: steps}).State
+	if r := c.request(Request{Key: "2", Steps: steps}); Version(r.State) != Version(before) {
+		t.Error("it made an event")
+	}
+}
+
+// With many records, of which some have aliases and some are due, a batch does what its steps do one by one.
+func TestRecordsSetAsideChangeNothing(t *testing.T) {
+	now := newClock().Now()
+	run := func(s *State, replica crdt.ReplicaID, steps ...Step) (*State, []StepResult, error) {
+		e := &edit{state: s, limits: hugeLimits, now: moment{Time: now}, clock: func() time.Time { return now }}
+		result, err := e.run(t.Context(), replica, &Request{Steps: steps})
+		return e.state, result.Steps, err
+	}
+	s, twin := author{t, 1, now}.create(Token{}), Step{addN("A", 2), "twin"}
+	here, _, _ := run(s, 2, twin, Step{addN("B", 3), "single"})
+	there, _, _ := run(s, 3, twin)
+	s = remembering(t, crdt.Join(here, there), 4, 2*MaxOperations, now.Add(-RetryWindow-50*time.Millisecond), ofStep)
+	rapid.Check(t, func(t *rapid.T) {
+		var steps []Step
+		var results []StepResult
+		want := s
+		for i, c := range rapid.SliceOfN(commands(), 2, 8).Draw(t, "commands") {
+			step := Step{c, fmt.Sprint(i)}
+			if next, result, err := run(want, 5, step); err == nil {
+				want, steps, results = next, append(steps, step), append(results, result...)
+			}
+		}
+		got, gotResults, err := run(s, 5, steps...)
+		if err != nil || !slices.Equal(gotResults, results) || !bytes.Equal(crdt.AppendState(nil, got), crdt.AppendState(nil, want)) {
+			t.Fatalf("%s, not %s: %v", linesOf(got), linesOf(want), err)
+		}
 	})
 }

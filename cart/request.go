@@ -33,15 +33,3 @@ type StepResult struct {
 	Quantity int64  // of that line after the step
 	Replayed bool   // it had been executed before
 }
-
-// StepError is the refusal of a request for the sake of one step.
-type StepError struct {
-	Step int
-	Err  error
-}
-
-func (e *StepError) Error() string { return e.Err.Error() }
-
-func (e *StepError) Unwrap() error { return e.Err }
-
-func inStep(err error, step int) error { return &StepError{Step: step, Err: err} }

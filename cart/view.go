@@ -53,7 +53,7 @@ func (v *View) Read(id ID, s *State, limits Limits) {
 		}
 		line := LineView{ID: lineIDOf(l.Key), Quantity: q, line: l}
 		line.SKU, line.options = splitKey(l.Key)
-		if line.UnitPrice, line.HasPrice = priceOf(l); line.HasPrice {
+		if line.UnitPrice, line.HasPrice = priceOf(l.Registers); line.HasPrice {
 			line.Subtotal, line.HasSubtotal = multiply(q, line.UnitPrice)
 			sum, ok := add(v.Subtotal, line.Subtotal)
 			if line.HasSubtotal && ok {

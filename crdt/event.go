@@ -192,6 +192,15 @@ func (e Event) WriteLine(d *Delta, key, name, value string, deleted bool) {
 	l.Registers = l.Registers.put(e.register(d, name, value, deleted))
 }
 
+// RetractLine makes the event d, which e made, delete a write to a register of the line of key, and no later one: the deletion
+// is dated right after it, so what others wrote meanwhile stays.
+func (e Event) RetractLine(d *Delta, key string, seen Register) {
+	if !seen.Deleted {
+		e.At = seen.Stamp.At + 1
+		e.WriteLine(d, key, seen.Name, "", true)
+	}
+}
+
 func (e Event) register(d *Delta, name, value string, deleted bool) Register {
 	dot := Dot{e.Replica, d.VV.Get(e.Replica)}
 	return Register{Name: name, Value: value, Deleted: deleted, Stamp: Stamp{e.At, dot}}

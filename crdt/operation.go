@@ -47,6 +47,16 @@ func (o Operations) WithPrefix(prefix []byte) Operations {
 	return o[i : i+n]
 }
 
+// Aliased returns the records that share their id with another one.
+func (o Operations) Aliased() (aliased Operations) {
+	for n := 0; len(o) > 0; o = o[n:] {
+		if n = o.aliases(); n > 1 {
+			aliased = append(aliased, o[:n]...)
+		}
+	}
+	return aliased
+}
+
 // aliases returns how many of the first records share their id.
 func (o Operations) aliases() int {
 	n := 0

@@ -2,6 +2,7 @@ package crdt
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 )
 
@@ -34,12 +35,27 @@ type Registers []Register
 
 // Get returns the value of the register name, and whether it was written and not deleted since.
 func (r Registers) Get(name string) (string, bool) {
-	for i := range r {
-		if r[i].Name == name {
-			return r[i].Value, !r[i].Deleted
-		}
+	if w := r.Find(name); w != nil {
+		return w.Value, !w.Deleted
 	}
 	return "", false
+}
+
+// Find returns the last write of the register name, which may have deleted it, or nil.
+func (r Registers) Find(name string) *Register {
+	for len(r) > 8 { // fewer are looked through faster
+		if half := len(r) / 2; name < r[half].Name {
+			r = r[:half]
+		} else {
+			r = r[half:]
+		}
+	}
+	for i := range r {
+		if r[i].Name == name {
+			return &r[i]
+		}
+	}
+	return nil
 }
 
 // put adds a write to a delta under construction; a later write of the same name replaces it.
@@ -52,6 +68,9 @@ func (r Registers) put(w Register) Registers {
 		r[i] = w
 		return r
 	}
+	if r == nil {
+		r = make(Registers, 0, 2) // few come alone
+	}
 	r = append(r, Register{})
 	copy(r[i+1:], r[i:])
 	r[i] = w
@@ -60,6 +79,7 @@ func (r Registers) put(w Register) Registers {
 
 // join appends the join of a and b to z.
 func (z Registers) join(a, b Registers) Registers {
+	z = slices.Grow(z, max(len(a), len(b)))
 	for len(a) > 0 && len(b) > 0 {
 		switch c := strings.Compare(a[0].Name, b[0].Name); {
 		case c < 0:

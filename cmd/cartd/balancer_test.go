@@ -47,7 +47,7 @@ func (b *balancer) nodes(urls []string) string {
 		fmt.Fprintf(&upstream, "server %s fail_timeout=1s; ", strings.TrimPrefix(url, "http://"))
 	}
 	return fmt.Sprintf(`upstream nodes { %s}
-	server { listen %s; location / { proxy_pass http://nodes; } }`, &upstream, b.address)
+	server { listen %s; location / { proxy_pass http://nodes; proxy_set_header Host $http_host; } }`, &upstream, b.address)
 }
 
 // maintenance returns what answers all requests with a page that says 503, and not when to come back.

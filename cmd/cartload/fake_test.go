@@ -150,6 +150,9 @@ func add(c *fakeCart, body *json.Decoder) (func(), error) {
 			l = &fakeLine{sku: item.SKU}
 			c.lines = append(c.lines, l)
 		}
+		if l.quantity == 0 {
+			l.title = nil
+		}
 		l.quantity += *item.Quantity
 		l.price = item.UnitPrice
 		if item.Title != nil {

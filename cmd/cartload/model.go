@@ -34,7 +34,7 @@ func expect(rows []row) *expected {
 
 // apply executes one row. An add carries price and title, and one without a title leaves the
 // earlier one; a decrement carries neither, and takes off no more than there is. A line that was
-// taken off and is added again has its title still.
+// taken off and is added again is as new.
 func (e *expected) apply(r row) {
 	l := e.bySKU[r.sku]
 	if r.quantity < 0 {
@@ -47,6 +47,9 @@ func (e *expected) apply(r row) {
 		l = &expectedLine{sku: r.sku}
 		e.bySKU[r.sku] = l
 		e.lines = append(e.lines, l)
+	}
+	if l.quantity == 0 {
+		*l = expectedLine{sku: r.sku}
 	}
 	l.quantity += r.quantity
 	l.price = r.price

@@ -34,9 +34,9 @@ func TestExpect(t *testing.T) {
 		},
 		{"a return of all", []row{{0, "A", "TEE", 5, 100}, {0, "A", "", -5, 100}}, nil},
 		{
-			"a return leaves no debt, and the title comes back with the line",
+			"a return leaves no debt, and no title",
 			[]row{{0, "A", "TEE", 5, 100}, {0, "A", "", -9, 100}, {0, "A", "", 2, 80}},
-			[]expectedLine{{"A", 2, 80, "TEE", true}},
+			[]expectedLine{{"A", 2, 80, "", false}},
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

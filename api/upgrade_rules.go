@@ -1,0 +1,72 @@
+package api
+
+import (
+	"encoding/json"
+	"math"
+	"net/http"
+	"slices"
+	"strings"
+	"unicode"
+
+	"cartd/cart"
+)
+
+// Bounds of the first release.
+const (
+	firstMaxQuantity    = 9999
+	firstMaxOptionValue = 128
+	firstMaxMembers     = 80 // of a patch of metadata
+)
+
+// needsNewRules reports whether a node of the first release might refuse what a request says, or store it as it came. Where it
+// errs, a request is answered by a node that does not own the cart, no more.
+func needsNewRules(r *http.Request) bool {
+	if _, code, ok := strings.Cut(r.URL.Path, "/discount-codes/"); ok {
+		return code != cart.CanonicalSKU(code)
+	}
+	a, ok := r.Body.(*arrival)
+	if !ok {
+		return false
+	}
+	var body any
+	if json.Unmarshal([]byte(strings.TrimPrefix(a.String(), "\ufeff")), &body) != nil {
+		return false // to all releases
+	}
+	return isNewValue(r.Method, "", body)
+}
+
+// isNewValue is needsNewRules for the value of a field.
+func isNewValue(method, field string, value any) bool {
+	switch v := value.(type) {
+	case nil:
+		return method == http.MethodPost
+	case float64:
+		return field != "amount" && math.Abs(v) > firstMaxQuantity
+	case string:
+		return isNewText(field, v)
+	case []any:
+		return slices.ContainsFunc(v, func(element any) bool { return isNewValue(method, field, element) })
+	case map[string]any:
+		for name, member := range v {
+			if field == "options" || field == "metadata" {
+				name = field
+			}
+			if isNewValue(method, name, member) {
+				return true
+			}
+		}
+		described := v["unit_price"] != nil || v["title"] != nil || v["image_url"] != nil || v["metadata"] != nil
+		return len(v) > firstMaxMembers || described && v["type"] == "set" && v["quantity"] == 0.0
+	}
+	return false
+}
+
+func isNewText(field, text string) bool {
+	switch {
+	case field == "sku", field == "email":
+		return text == "" || text != cart.CanonicalSKU(text)
+	case field == "options" && len(text) > firstMaxOptionValue:
+		return true
+	}
+	return strings.ContainsFunc(text, func(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Bidi_Control) })
+}

@@ -1,0 +1,53 @@
+package main
+
+import (
+	"encoding/json"
+	"net/http"
+	"strings"
+	"testing"
+
+	"cartd/internal/pgtest"
+	"cartd/internal/released"
+)
+
+// One new node among two of the release, which own a third of the carts without it.
+func TestUpgradeKeepsNewText(t *testing.T) {
+	needUpgrades(t)
+	t.Parallel()
+	old := released.Program(t)
+	r := newMixedRegion(t, pgtest.New(t), old)
+	r.install(0, todaysProgram(t))
+	text := "\u200fשלום\r\n\tIda\u0085"
+	long := strings.Repeat("ü", 500)
+	add, err := json.Marshal(map[string]any{
+		"sku": "MUG ", "title": nil, "options": map[string]string{"long": long, "text": text}, "metadata": map[string]string{"text": text},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	shows := func(a answer) {
+		t.Helper()
+		c := a.cart
+		if len(c.LineItems) != 2 {
+			t.Fatalf("%s", a.body)
+		}
+		if l := c.LineItems[0]; l.SKU != "MUG" || l.Options["long"] != long || l.Options["text"] != text || l.Metadata["text"] != text {
+			t.Errorf("%+v", l)
+		}
+	}
+	var carts []string
+	for range 20 {
+		made := r.node(1).must("POST", "/v1/carts", `{"currency":"EUR"}`)
+		path := made.header.Get("Location")
+		added := r.node(0).insist("POST", path+"/line-items", string(add), "Cart-Context", made.header.Get("Cart-Context"))
+		if a := r.node(1).must("POST", path+"/line-items", string(add)); a.status != http.StatusBadRequest && a.status != http.StatusUnprocessableEntity {
+			t.Errorf("the release answers its own client %d %s", a.status, a.body)
+		}
+		shows(r.node(1).insist("POST", path+"/line-items", `{"sku":"TEE"}`, "Cart-Context", added.header.Get("Cart-Context")))
+		carts = append(carts, path)
+	}
+	r.install(0, old) // which has them from the database, as the release saved them
+	for _, path := range carts {
+		shows(r.node(0).insist("GET", path, ""))
+	}
+}
