@@ -18,7 +18,7 @@ comma   := ,
 SOURCES := find . -name '*.go' -not -path './.git/*' -type f
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test race fuzz fuzz-smoke bench bench-service bench-size bench-flood bench-narrow bench-old streams endure sim chaos handbook compat released upgrade lint fmt fmt-check generate generate-check vendor web-check check clean
+.PHONY: help build run test race fuzz fuzz-smoke bench bench-service bench-size bench-flood bench-narrow bench-old streams endure sim chaos handbook compat released upgrade lint fmt fmt-check generate generate-check vendor web-check openapi-check check clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
@@ -27,9 +27,9 @@ help: ## list the targets
 # As docs/performance.md has it for a node, under "Processors".
 bench-service bench-size bench-flood: export GODEBUG := schedtrace=2147483647
 
-build: ## build bin/cartd and bin/cartload
+build: ## build bin/cartd and bin/cartload, static programs
 	@mkdir -p bin
-	@$(GO) build -trimpath -o bin/ ./cmd/cartd ./cmd/cartload
+	@CGO_ENABLED=0 $(GO) build -trimpath -o bin/ ./cmd/cartd ./cmd/cartload
 
 run: ## run a node in development mode on 127.0.0.1:8080
 	@$(GO) run ./cmd/cartd serve --dev
@@ -108,7 +108,7 @@ compat: ## compile a program that uses every name that the release exported, wit
 released: ## hold this build to the data and answers of the release in SHARED_DIR; .ci/accepted.txt has what may differ (git history, Python, PostgreSQL)
 	@check='$(SHARED_DIR)/released/check'; \
 	if [ ! -x "$$check" ]; then echo "skipped: there is no $$check; set SHARED_DIR"; exit; fi; \
-	$(GO) build -o bin/ ./cmd/cartd ./cmd/cartload && "$$check" bin/cartd bin/cartload .
+	$(MAKE) --no-print-directory build && "$$check" bin/cartd bin/cartload .
 
 upgrade: ## upgrade regions from the release and to a planted future one, and use an old cart; ONLY=Rolling or OldCart (git history, PostgreSQL, nginx)
 	@$(GO) test ./cmd/cartd -run '^TestUpgrade$(ONLY)' -count=1 -v -timeout 30m -upgrade
@@ -146,6 +146,12 @@ web-check: web/node_modules/.package-lock.json ## check the types of the web UI,
 	if [ "$$before" != "$$(cksum web/*/vendor/*)" ]; then \
 		echo 'the vendored libraries were not what `make vendor` writes; they are now: review and commit them' >&2; exit 1; \
 	fi
+
+.ci/openapi/node_modules/.package-lock.json: .ci/openapi/package-lock.json
+	@cd .ci/openapi && npm ci --ignore-scripts --no-audit --no-fund && touch node_modules/.package-lock.json
+
+openapi-check: .ci/openapi/node_modules/.package-lock.json ## lint api/openapi.yaml with Redocly, and compile its schemas with Ajv (npm)
+	@node .ci/openapi/check.js api/openapi.yaml
 
 check: fmt-check lint generate-check test ## all that a change must pass: format, lint, generated code, tests
 

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"cartd/cart"
@@ -58,6 +59,17 @@ func (c *config) flags(f *pflag.FlagSet) {
 	c.access.flags(f)
 	c.cluster.flags(f)
 	c.observe.flags(f)
+}
+
+// load completes the flags of a command from the environment, and checks the result.
+func (c *config) load(cmd *cobra.Command, environ []string) error {
+	if err := fromEnvironment(cmd, environ); err != nil {
+		return usageError{err}
+	}
+	if err := c.check(cmd.Flags().Changed); err != nil {
+		return usageError{err}
+	}
+	return nil
 }
 
 // check refuses settings that are out of range or contradict each other. given tells of a flag

@@ -5,10 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -79,11 +76,5 @@ func (c *healthConfig) ask(ctx context.Context, address string) error {
 	if err := json.Unmarshal(body, &says); err != nil || code != http.StatusServiceUnavailable {
 		return fmt.Errorf("%d %s, which is no operators' listener of cartd", code, http.StatusText(code))
 	}
-	var failing []string
-	for _, check := range slices.Sorted(maps.Keys(says.Checks)) {
-		if state := says.Checks[check]; state != "ok" {
-			failing = append(failing, check+": "+state)
-		}
-	}
-	return errors.New("not ready: " + strings.Join(failing, "; "))
+	return errors.New(notReady(says.Checks))
 }

@@ -12,11 +12,12 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"runtime/debug"
 	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
+
+	"cartd/internal/program"
 )
 
 func main() {
@@ -35,11 +36,11 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 		Args:          usageArgs(cobra.NoArgs),
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	root.CompletionOptions.HiddenDefaultCmd = true
 	root.SetFlagErrorFunc(flagError)
-	root.AddCommand(serveCommand(environ), demoCommand(), membersCommand(environ), statusCommand(environ), healthcheckCommand(environ), backupCommand(environ),
-		restoreCommand(environ), migrateCommand(environ), databaseCommand(environ),
-		keygenCommand(), keysCommand(environ), regionsCommand(environ), apikeyCommand(), productsCommand(environ), versionCommand())
+	root.AddCommand(serveCommand(environ), checkCommand(environ), demoCommand(), membersCommand(environ), statusCommand(environ),
+		healthcheckCommand(environ), backupCommand(environ), restoreCommand(environ), migrateCommand(environ), databaseCommand(environ),
+		keygenCommand(), keysCommand(environ), regionsCommand(environ), apikeyCommand(), productsCommand(environ))
+	program.AddCommands(root, root.Args)
 	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
@@ -77,33 +78,13 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 		}
 		var known []string
 		for _, c := range cmd.Commands() {
-			known = append(known, c.Name())
+			if !c.Hidden {
+				known = append(known, c.Name())
+			}
 		}
 		return usageError{fmt.Errorf("%w%s", err, didYouMean("", strings.Join(args, " "), known))}
 	}
 }
 
-func versionCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:   "version",
-		Short: "Print the version",
-		Args:  usageArgs(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			_, err := fmt.Fprintln(cmd.OutOrStdout(), "cartd", version())
-			return err
-		},
-	}
-}
-
-// version returns the version that the build is of: the module's, and the commit where it is known.
-func version() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "unknown"
-	}
-	v := info.Main.Version
-	if v == "" {
-		v = "(devel)"
-	}
-	return v + " " + info.GoVersion
-}
+// version names the build in logs and reports.
+func version() string { return program.ThisBuild().Short() }

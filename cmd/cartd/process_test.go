@@ -47,6 +47,15 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
+// modulePath returns the name of this module, which is another one in a commit of make module.
+var modulePath = sync.OnceValue(func() string {
+	out, err := exec.Command("go", "list", "-m").Output()
+	if err != nil {
+		panic(fmt.Errorf("go list -m: %w", err))
+	}
+	return strings.TrimSpace(string(out))
+})
+
 // build builds cartd and cartload and returns their paths.
 func build(t testing.TB) (cartd, cartload string) {
 	t.Helper()
@@ -59,7 +68,7 @@ func build(t testing.TB) (cartd, cartload string) {
 			return
 		}
 		b.cartd, b.loader = filepath.Join(b.dir, "cartd"), filepath.Join(b.dir, "cartload")
-		out, err := exec.Command("go", "build", "-o", b.dir, "cartd/cmd/cartd", "cartd/cmd/cartload").CombinedOutput()
+		out, err := exec.Command("go", "build", "-o", b.dir, modulePath()+"/cmd/cartd", modulePath()+"/cmd/cartload").CombinedOutput()
 		if err != nil {
 			b.err = fmt.Errorf("go build: %w\n%s", err, out)
 		}
@@ -86,7 +95,7 @@ type process struct {
 func environment() []string {
 	environ := []string{"TMPDIR=" + binaries.dir} // of what nodes leave there that nobody starts again
 	for _, e := range os.Environ() {
-		if !strings.HasPrefix(e, envPrefix) && !strings.HasPrefix(e, "TMPDIR=") {
+		if !strings.HasPrefix(e, envPrefix) && !strings.HasPrefix(e, "TMPDIR=") && !strings.HasPrefix(e, "NOTIFY_SOCKET=") {
 			environ = append(environ, e)
 		}
 	}
@@ -119,7 +128,7 @@ func listening() []string {
 func launchCommand(t testing.TB, cmd *exec.Cmd) *process {
 	t.Helper()
 	p := &process{t: t, cmd: cmd, done: make(chan struct{})}
-	p.cmd.Env = environment()
+	p.cmd.Env = append(environment(), p.cmd.Env...)
 	stderr, err := p.cmd.StderrPipe()
 	if err != nil {
 		t.Fatal(err)

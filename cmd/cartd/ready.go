@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
+	"strings"
 )
 
 // ready returns what each check says, and whether the node is ready. A check that says something else than
@@ -64,6 +67,17 @@ func (n *node) hasHolders() bool {
 func (n *node) isReady() bool {
 	_, ready := n.ready()
 	return ready
+}
+
+// notReady tells in one line what the checks say that are not ok.
+func notReady(checks map[string]string) string {
+	var failing []string
+	for _, check := range slices.Sorted(maps.Keys(checks)) {
+		if state := checks[check]; state != "ok" {
+			failing = append(failing, check+": "+strings.Join(strings.Fields(state), " "))
+		}
+	}
+	return "not ready: " + strings.Join(failing, "; ")
 }
 
 func report(w http.ResponseWriter, checks map[string]string, ok bool) {

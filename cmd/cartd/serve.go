@@ -31,11 +31,8 @@ func serveCommand(environ []string) *cobra.Command {
 			"Each flag can be given as a variable too: --data-dir as CARTD_DATA_DIR. A flag goes before its variable.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := fromEnvironment(cmd, environ); err != nil {
-				return usageError{err}
-			}
-			if err := c.check(cmd.Flags().Changed); err != nil {
-				return usageError{err}
+			if err := c.load(cmd, environ); err != nil {
+				return err
 			}
 			return serve(cmd, c, environ)
 		},
@@ -80,6 +77,7 @@ func serve(cmd *cobra.Command, c config, environ []string) error {
 			"version", version(), "listen", n.publicAddr.String(), "tls", c.public.certificate != nil, "admin_listen", n.adminAddr.String(), "store", n.storedIn,
 		}, n.place()...)...)
 	}
+	defer n.notifySystemd()()
 	if err := n.wait(cmd.Context()); err != nil {
 		log.Error("stopping", "error", err)
 		_ = n.stop() // what it finds is the same failure

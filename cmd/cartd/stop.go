@@ -17,6 +17,11 @@ const (
 	leftTimeout = time.Second     // for the rest, after that
 )
 
+// longestStop returns how long whoever stops a node should wait before killing it.
+func (c *config) longestStop() time.Duration {
+	return c.cluster.drainTime + c.cluster.flushTime + 50*time.Second
+}
+
 // stopping is a step of a stop, and how long it may take.
 type stopping struct {
 	most time.Duration

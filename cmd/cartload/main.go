@@ -19,19 +19,19 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/signal"
-	"runtime/debug"
 	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"cartd/internal/program"
 )
 
 // Exit codes.
@@ -79,7 +79,6 @@ Every flag can also be set as CARTLOAD_<FLAG>, as in CARTLOAD_RATE=1k.`,
 		Args:              cobra.NoArgs,
 		SilenceErrors:     true,
 		SilenceUsage:      true,
-		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return flagsFromEnv(cmd.Flags()) },
 		RunE:              func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -87,7 +86,8 @@ Every flag can also be set as CARTLOAD_<FLAG>, as in CARTLOAD_RATE=1k.`,
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages", fmt.Sprintf(".FlagUsagesWrapped %d", helpWidth)))
-	root.AddCommand(runCommand(), findMaxCommand(), verifyCommand(), replayCommand(), compareCommand(), reportCommand(), calibrateCommand(), idleCommand(), versionCommand())
+	root.AddCommand(runCommand(), findMaxCommand(), verifyCommand(), replayCommand(), compareCommand(), reportCommand(), calibrateCommand(), idleCommand())
+	program.AddCommands(root, root.Args)
 
 	err := root.ExecuteContext(ctx)
 	if err == nil {
@@ -107,7 +107,7 @@ func flagsFromEnv(flags *pflag.FlagSet) (err error) {
 	flags.VisitAll(func(f *pflag.Flag) {
 		name := "CARTLOAD_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
 		value := os.Getenv(name)
-		if value == "" || f.Changed || f.Name == "help" || err != nil {
+		if value == "" || f.Changed || f.Name == "help" || f.Name == "version" || err != nil {
 			return
 		}
 		if bad := flags.Set(f.Name, value); bad != nil {
@@ -117,23 +117,5 @@ func flagsFromEnv(flags *pflag.FlagSet) (err error) {
 	return err
 }
 
-func versionCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:   "version",
-		Short: "Print the version",
-		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			_, err := fmt.Fprintln(cmd.OutOrStdout(), "cartload", version())
-			return err
-		},
-	}
-}
-
-// version returns the version that the build is of: the module's, and the commit where it is known.
-func version() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "unknown"
-	}
-	return cmp.Or(info.Main.Version, "(devel)") + " " + info.GoVersion
-}
+// version names the build in logs and reports.
+func version() string { return program.ThisBuild().Short() }

@@ -30,6 +30,7 @@ func TestCompat(t *testing.T) {
 	}
 	packages := importable(t, Sources(t))
 	source := writeCaller(packages, mayGrow...)
+	source = strings.ReplaceAll(source, `"cartd/`, `"`+output(t, ".", "go", "list", "-m")+"/") // make module renames it
 	file := filepath.Join(t.TempDir(), "main.go")
 	if err := os.WriteFile(file, []byte(source), 0o600); err != nil {
 		t.Fatal(err)

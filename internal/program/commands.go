@@ -1,0 +1,59 @@
+package program
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// AddCommands gives a program the command version, the flag --version, and the hidden command __outline. From what that prints
+// make dist writes the man pages, so that no program needs a typesetter linked in. noArgs is how the program refuses arguments.
+func AddCommands(root *cobra.Command, noArgs cobra.PositionalArgs) {
+	printVersion := func(cmd *cobra.Command, _ []string) error {
+		_, err := fmt.Fprintln(cmd.OutOrStdout(), root.Name(), ThisBuild())
+		return err
+	}
+	printOutline := func(cmd *cobra.Command, _ []string) error {
+		return json.NewEncoder(cmd.OutOrStdout()).Encode(outlineOf(root))
+	}
+	root.AddCommand(
+		&cobra.Command{Use: "version", Short: "Print the version, with its commit and date", Args: noArgs, RunE: printVersion},
+		&cobra.Command{Use: "__outline", Hidden: true, Args: noArgs, RunE: printOutline},
+	)
+	// Cobra's own flag has other words, and a template for them would keep the linker from dropping unused methods.
+	asked, otherwise := root.Flags().Bool("version", false, "print the version, with its commit and date"), root.RunE
+	root.RunE = func(cmd *cobra.Command, args []string) error {
+		if *asked {
+			return printVersion(cmd, args)
+		}
+		return otherwise(cmd, args)
+	}
+}
+
+// outline is what the help says of a command and of those below it.
+type outline struct {
+	Use, Short, Long, Example string
+	Flags                     []flag
+	Commands                  []outline
+}
+
+type flag struct{ Name, Shorthand, Type, Default, Usage string }
+
+func outlineOf(cmd *cobra.Command) outline {
+	o := outline{Use: cmd.Use, Short: cmd.Short, Long: cmd.Long, Example: cmd.Example}
+	add := func(f *pflag.Flag) {
+		if !f.Hidden {
+			o.Flags = append(o.Flags, flag{f.Name, f.Shorthand, f.Value.Type(), f.DefValue, f.Usage})
+		}
+	}
+	cmd.LocalFlags().VisitAll(add)
+	cmd.InheritedFlags().VisitAll(add)
+	for _, sub := range cmd.Commands() {
+		if sub.IsAvailableCommand() {
+			o.Commands = append(o.Commands, outlineOf(sub))
+		}
+	}
+	return o
+}
