@@ -15,10 +15,10 @@ SHARED_DIR ?= ../shared
 GO      := go
 LINTER  := $(GO) tool -modfile=.ci/lint/go.mod golangci-lint
 comma   := ,
-SOURCES := find . -name '*.go' -not -path './.git/*' -type f
+SOURCES := find . -name '*.go' -not -path './.git/*' -not -path '*/node_modules/*' -type f
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test race fuzz fuzz-smoke bench bench-service bench-size bench-flood bench-narrow bench-old streams endure sim chaos handbook compat released upgrade lint fmt fmt-check generate generate-check vendor web-check openapi-check check clean
+.PHONY: help build run test race fuzz fuzz-smoke bench bench-service bench-size bench-flood bench-narrow bench-old streams endure sim chaos handbook compat released upgrade lint fmt fmt-check generate generate-check vendor web-check openapi-check client-types client-check check clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
@@ -152,6 +152,15 @@ web-check: web/node_modules/.package-lock.json ## check the types of the web UI,
 
 openapi-check: .ci/openapi/node_modules/.package-lock.json ## lint api/openapi.yaml with Redocly, and compile its schemas with Ajv (npm)
 	@node .ci/openapi/check.js api/openapi.yaml
+
+clients/js/node_modules/.package-lock.json: clients/js/package-lock.json
+	@cd clients/js && npm ci --ignore-scripts --no-audit --no-fund && touch node_modules/.package-lock.json
+
+client-types: clients/js/node_modules/.package-lock.json ## write the types of the client for pages anew, from api/openapi.yaml (npm)
+	@cd clients/js && npm run --silent generate
+
+client-check: clients/js/node_modules/.package-lock.json ## check the client for pages: types, size, its package, and its queue against a real cartd (npm, Chromium)
+	@cd clients/js && npm run --silent check
 
 check: fmt-check lint generate-check test ## all that a change must pass: format, lint, generated code, tests
 
