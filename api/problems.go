@@ -108,11 +108,11 @@ func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 		s.logFailure(w, r, err)
 	}
 	h := w.Header()
-	for name, values := range p.header {
-		h[name] = values
-	}
 	if wait := p.kind.retryAfter(); wait != "" {
 		h.Set("Retry-After", wait)
+	}
+	for name, values := range p.header {
+		h[name] = values
 	}
 	h.Set("Content-Type", "application/problem+json")
 	h.Set("Cache-Control", "no-store")
