@@ -32,7 +32,7 @@ func (k textKind) flaw(text string, limit int) string {
 		switch {
 		case unicode.IsControl(r) && (k != prose || !unicode.IsSpace(r)):
 			return fmt.Sprintf("has the control character %U", r)
-		case k == identifier && unicode.Is(unicode.Bidi_Control, r):
+		case k == identifier && r > unicode.MaxASCII && unicode.Is(unicode.Bidi_Control, r):
 			return fmt.Sprintf("has the direction mark %U", r)
 		}
 	}

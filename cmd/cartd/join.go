@@ -46,7 +46,7 @@ func (n *node) mayBeActive(waited time.Duration) bool {
 	met := len(n.config.cluster.join) == 0 || core.Peers() > 0 || waited > meetTimeout
 	late := waited > joinTimeout
 	if n.unreachable() != nil {
-		linked, away := core.Uncovered()
+		linked, away := n.region.Uncovered()
 		return met && linked == 0 && (away == 0 || late)
 	}
 	abroad := len(n.config.cluster.joinWAN) == 0 || core.Abroad() > 0 || waited > meetAbroadTimeout

@@ -6,7 +6,9 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 	"text/tabwriter"
+	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -78,7 +80,7 @@ func printProducts(to io.Writer, z *products.Report) error {
 		fmt.Fprintf(w, "; not sold: %d\n", z.NotSold)
 	}
 	for _, s := range z.Samples {
-		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", s.SKU, s.Title, s.Price, s.ImageURL)
+		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", s.SKU, withoutMarks(s.Title), s.Price, s.ImageURL)
 	}
 	for _, line := range z.WarningLines() {
 		fmt.Fprintln(w, "warning:", line)
@@ -87,4 +89,9 @@ func printProducts(to io.Writer, z *products.Report) error {
 		fmt.Fprintln(w, "fault:", line)
 	}
 	return w.Flush()
+}
+
+// withoutMarks leaves out the direction marks of a text, which would turn around the rest of a terminal's line.
+func withoutMarks(text string) string {
+	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return unicode.Is(unicode.Bidi_Control, r) }), "")
 }

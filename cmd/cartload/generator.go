@@ -6,13 +6,11 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net/http"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
-	"golang.org/x/net/http/httpguts"
 
 	"cartd/internal/loadgen"
 )
@@ -128,31 +126,6 @@ func regionWeights(text string, regions []region) ([]float64, error) {
 		return weights, nil
 	}
 	return parseWeights(text, names)
-}
-
-const headerHelp = "`header` of every request, as 'Authorization: Bearer KEY'; may be repeated"
-
-// parseHeaders reads headers like 'Authorization: Bearer KEY'.
-func parseHeaders(texts []string) (fields []loadgen.Field, err error) {
-	for _, text := range texts {
-		name, value, _ := strings.Cut(text, ":")
-		value = strings.TrimSpace(value)
-		if !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value) {
-			return nil, fmt.Errorf("--header %q is not NAME: VALUE", text)
-		}
-		fields = append(fields, loadgen.Field{Name: name, Value: value})
-	}
-	return fields, nil
-}
-
-// headerOf reads headers for clients that go through net/http.
-func headerOf(texts []string) (http.Header, error) {
-	fields, err := parseHeaders(texts)
-	header := make(http.Header)
-	for _, f := range fields {
-		header.Add(f.Name, f.Value)
-	}
-	return header, err
 }
 
 // generator makes one load after the other on a shop.

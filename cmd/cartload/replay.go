@@ -7,6 +7,7 @@ import (
 	"io"
 	"iter"
 	"math"
+	"net/http"
 	"slices"
 	"strconv"
 	"sync"
@@ -30,6 +31,7 @@ type replayFlags struct {
 	followReady bool
 	converge    time.Duration
 	headers     []string
+	header      http.Header // the same, read once: a file may be a pipe
 	rate        string
 	asserts     []string
 	logs        []string
@@ -119,7 +121,7 @@ func (f *replayFlags) check() (r *replay, conditions []condition, err error) {
 	if r.regions, err = parseTargets(f.targets); err != nil {
 		return nil, nil, err
 	}
-	if _, err = parseHeaders(f.headers); err != nil {
+	if f.header, err = headerOf(f.headers); err != nil {
 		return nil, nil, err
 	}
 	if conditions, err = parseAsserts(f.asserts, false, f.targets); err != nil {
@@ -145,9 +147,7 @@ func (f *replayFlags) replay(ctx context.Context, r *replay, conditions []condit
 	transport := newTransport(f.concurrency)
 	defer transport.CloseIdleConnections()
 	r.client = newClient(transport, targets, f.timeout, f.retryFor, f.context)
-	if r.client.header, err = headerOf(f.headers); err != nil {
-		return &exit{exitFailed, err}
-	}
+	r.client.header = f.header
 	if f.followReady {
 		stop := r.client.followReadiness(ctx)
 		defer stop()

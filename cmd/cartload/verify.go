@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"strings"
 	"text/tabwriter"
@@ -32,6 +33,7 @@ type verifyFlags struct {
 	converge    time.Duration
 	seed        uint64
 	headers     []string
+	header      http.Header // the same, read once: a file may be a pipe
 	asserts     []string
 	ledger      string
 	json        string
@@ -108,7 +110,7 @@ func besideLoad(targets, headers []string, seed uint64) *verifyFlags {
 }
 
 // check refuses flags that make no sense.
-func (f *verifyFlags) check() error {
+func (f *verifyFlags) check() (err error) {
 	switch {
 	case f.duration <= 0:
 		return fmt.Errorf("--duration %s is not above 0", f.duration)
@@ -127,10 +129,10 @@ func (f *verifyFlags) check() error {
 	case f.converge <= 0:
 		return fmt.Errorf("--converge %s is not above 0", f.converge)
 	}
-	if _, err := parseHeaders(f.headers); err != nil {
+	if f.header, err = headerOf(f.headers); err != nil {
 		return err
 	}
-	_, err := parseTargets(f.targets)
+	_, err = parseTargets(f.targets)
 	return err
 }
 
@@ -181,13 +183,9 @@ func (f *verifyFlags) start(ctx context.Context) (*witnesses, error) {
 	if err != nil {
 		return nil, err
 	}
-	header, err := headerOf(f.headers)
-	if err != nil {
-		return nil, err
-	}
 	o := workload.Options{
 		Carts: f.carts, Clients: f.clients, Rest: f.rest, Seed: cmp.Or(f.seed, rand.Uint64()),
-		FollowReady: f.followReady, Timeout: f.timeout, Patience: f.retryFor, Header: header,
+		FollowReady: f.followReady, Timeout: f.timeout, Patience: f.retryFor, Header: f.header,
 	}
 	for _, r := range regions {
 		for _, target := range r.targets {

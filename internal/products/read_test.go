@@ -178,7 +178,7 @@ func TestSales(t *testing.T) {
 
 func TestWarnings(t *testing.T) {
 	sells(t, own+"A,GrÃ¼n â€“ 1,9,,\n", inEuros, "A|9.00 EUR|Grün – 1", "garbled")
-	sells(t, own+"A,SÃO Spaß“,9,,\nB,\"a\u200f\r\n b\",9,,\n", inEuros, "A|9.00 EUR|SÃO Spaß“; B|9.00 EUR|a b", "")
+	sells(t, own+"A,SÃO Spaß“,9,,\nB,\"a\u200f\r\n b\",9,,\n", inEuros, "A|9.00 EUR|SÃO Spaß“; B|9.00 EUR|a\u200f b", "")
 	sells(t, own+"A,,9,,", inEuros, "A|9.00 EUR", "no line end")
 	sells(t, own+"A,\"a,9,,\nB,2\",8,,\n", inEuros, "A|8.00 EUR|a,9,, B,2", "other rows")
 	sells(t, "sku,title,price,status\nA,,9,soon\n", inEuros, "A|9.00 EUR", "no known status")

@@ -19,7 +19,7 @@ func unseen(r rune) bool {
 
 func trim(text string) string { return strings.TrimFunc(text, unseen) }
 
-// unfit reports whether no line of a cart can have a character.
+// unfit reports whether no SKU can have a character.
 func unfit(r rune) bool {
 	return unicode.IsControl(r) || r > unicode.MaxASCII && unicode.Is(unicode.Bidi_Control, r)
 }
@@ -52,7 +52,7 @@ func (r *reader) readSKU(written string) string {
 	return code
 }
 
-// readTitle returns a title as one line without direction marks.
+// readTitle returns a title as one line.
 func (r *reader) readTitle(name string) string {
 	switch meant := ungarbled(name); {
 	case !utf8.ValidString(name):
@@ -65,13 +65,8 @@ func (r *reader) readTitle(name string) string {
 	case strings.HasPrefix(name, "#") && formulaError.MatchString(name):
 		r.warn(title, "a spreadsheet has put an error in the place of this title: format the column as text, and write it anew")
 	}
-	if strings.ContainsFunc(name, unfit) {
-		return strings.Join(strings.Fields(strings.Map(func(c rune) rune {
-			if unicode.Is(unicode.Bidi_Control, c) {
-				return -1
-			}
-			return c
-		}, name)), " ")
+	if strings.ContainsFunc(name, unicode.IsControl) {
+		return strings.Join(strings.Fields(name), " ")
 	}
 	if r.MinorUnits {
 		return name
