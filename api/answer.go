@@ -31,17 +31,20 @@ func (c *scratch) release() {
 // rendering is a cart as it is sent.
 type rendering struct {
 	body                 []byte
-	version              uint64
 	context, tag, length []string // values of headers
 }
 
 // rendering returns what the body of c, which shows the view, is sent as. It is valid as long as that body is.
 func (c *scratch) rendering(service *cart.Service) rendering {
 	c.body = append(c.body, '\n')
-	z := rendering{body: c.body, version: c.view.Version()}
+	z := rendering{body: c.body}
 	b := service.AppendContext(c.text[:0], &c.view)
 	context := len(b)
-	b = appendETag(b, z.version)
+	warnings := c.view.Warnings
+	if len(warnings) > 0 && !service.AllKnow(cart.WireRules) { // the first release would not know the tag in If-Match
+		warnings = nil
+	}
+	b = appendETag(b, c.view.Version(), warnings)
 	tag := len(b)
 	b = strconv.AppendInt(b, int64(len(z.body)), 10)
 	c.text = b

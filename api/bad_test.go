@@ -9,8 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-
-	"cartd/cart"
 )
 
 // What bad input gets, and that the cart is unharmed by it.
@@ -19,7 +17,7 @@ func TestBadBodies(t *testing.T) {
 	c := s.create(`{"currency":"EUR","line_items":[{"sku":"A","quantity":2}]}`)
 	line := "/line-items/" + c.LineItems[0].ID
 	before := s.do("GET", c.path, "").header.Get("ETag")
-	long := strings.Repeat("x", 600)
+	long := strings.Repeat("x", 1025)
 	add := func(rest string) string { return `{"sku":"B",` + rest + `}` }
 	const malformed, invalid = http.StatusBadRequest, http.StatusUnprocessableEntity
 	for _, test := range []struct {
@@ -38,7 +36,7 @@ func TestBadBodies(t *testing.T) {
 		{"not UTF-8", "POST", "/line-items", "{\"sku\":\"\xff\"}", malformed, "malformed-request", ""},
 		{"NUL", "POST", "/line-items", "{\"sku\":\"a\x00b\"}", malformed, "malformed-request", ""},
 		{"escaped NUL", "POST", "/line-items", `{"sku":"a\u0000b"}`, malformed, "malformed-request", ""},
-		{"C1 control", "POST", "/line-items", `{"sku":"a\u0085b"}`, malformed, "malformed-request", ""},
+		{"C1 control", "POST", "/line-items", `{"sku":"a\u009bb"}`, malformed, "malformed-request", ""},
 		{"lone surrogate", "POST", "/line-items", `{"sku":"\ud800"}`, malformed, "malformed-request", ""},
 		{"array", "POST", "/line-items", `[]`, invalid, "validation-failed", ""},
 		{"unknown field", "POST", "/line-items", add(`"colour":1`), malformed, "malformed-request", ""},
@@ -48,7 +46,7 @@ func TestBadBodies(t *testing.T) {
 		{"quantity 1e309", "POST", "/line-items", add(`"quantity":1e309`), invalid, "validation-failed", "/quantity"},
 		{"quantity 2^63", "POST", "/line-items", add(`"quantity":9223372036854775808`), invalid, "validation-failed", "/quantity"},
 		{"quantity in words", "POST", "/line-items", add(`"quantity":"1"`), invalid, "validation-failed", "/quantity"},
-		{"quantity null", "POST", "/line-items", add(`"quantity":null`), invalid, "validation-failed", "/quantity"},
+		{"quantity null", "PATCH", line, `{"quantity":null}`, invalid, "validation-failed", "/quantity"},
 		{"quantity 01", "POST", "/line-items", add(`"quantity":01`), malformed, "malformed-request", ""},
 		{"quantity above", "POST", "/line-items", add(`"quantity":10000`), invalid, "validation-failed", "/quantity"},
 		{"quantity above, summed", "POST", "/line-items", `{"sku":"A","quantity":9999}`, invalid, "quantity-limit", "/quantity"},
@@ -209,20 +207,9 @@ func TestLineLimit(t *testing.T) {
 
 // A node that has not seen what a client has says so, and lets it read what there is without the header.
 func TestContextOfTheFuture(t *testing.T) {
-	var here cart.Store
-	ahead, behind := open(t, dev), open(t, dev, func(_ *Options, o *cart.Options) { here = o.Store })
+	ahead := open(t, dev)
 	c := ahead.create(`{"currency":"EUR"}`)
-	id, err := cart.ParseID(c.ID)
-	if err != nil {
-		t.Fatal(err)
-	}
-	state, err := ahead.service.Read(t.Context(), id, cart.Access{Trusted: true}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := here.Commit(t.Context(), []cart.Change{{ID: id, State: state}}); err != nil {
-		t.Fatal(err)
-	}
+	behind := ahead.restarted(c, dev)
 	seen := ahead.do("POST", c.path+"/line-items", `{"sku":"A"}`).want(http.StatusOK).header.Get("Cart-Context")
 	for _, method := range []string{"GET", "DELETE"} {
 		behind.do(method, c.path, "", "Cart-Context", seen).wantProblem(http.StatusServiceUnavailable, "context-unavailable", "")

@@ -8,7 +8,7 @@ import (
 )
 
 // The readers of bodies: JSON in, commands out. What only the cart can tell, and ranges, are left to
-// package cart.
+// package cart. The commands of a body with faults are good for nothing but to have their ranges checked.
 
 // pricing is whether a caller's prices, titles and images are taken.
 type pricing bool
@@ -16,7 +16,7 @@ type pricing bool
 func (p *parser) money() *cart.Money {
 	m := &cart.Money{}
 	var amount, currency bool
-	p.object(func(name string) {
+	ok := p.object(func(name string) {
 		switch name {
 		case "amount":
 			m.Amount, amount = p.integer(), true
@@ -26,18 +26,28 @@ func (p *parser) money() *cart.Money {
 			p.unknown(name)
 		}
 	})
-	if p.err == nil && !(amount && currency) {
+	if !ok || !amount || !currency {
 		p.invalid("amount and currency are both needed")
+		return nil
 	}
 	return m
 }
 
-// strings reads an object whose values are strings.
+// strings reads an object whose values are strings, or null, which is as if absent.
 func (p *parser) strings() (pairs []cart.Pair) {
 	p.object(func(name string) {
-		pairs = append(pairs, cart.Pair{Name: name, Value: p.string()})
+		if !p.null() {
+			pairs = append(pairs, cart.Pair{Name: name, Value: p.string()})
+		}
 	})
 	return pairs
+}
+
+func (p *parser) stringOrNull() *string {
+	if p.null() {
+		return nil
+	}
+	return new(p.string())
 }
 
 // mergePatch reads an object whose values are strings, or null where an entry is to go; or null
@@ -48,12 +58,7 @@ func (p *parser) mergePatch() (patch cart.MetadataPatch) {
 		return patch
 	}
 	p.object(func(name string) {
-		edit := cart.MetadataEdit{Name: name}
-		if !p.null() {
-			value := p.string()
-			edit.Value = &value
-		}
-		patch.Edits = append(patch.Edits, edit)
+		patch.Edits = append(patch.Edits, cart.MetadataEdit{Name: name, Value: p.stringOrNull()})
 	})
 	return patch
 }
@@ -66,75 +71,74 @@ func (p *parser) metadata() (patch cart.MetadataPatch) {
 	return patch
 }
 
-// detail reads a member that is about a line's registers, and reports whether it was one.
-func (p *parser) detail(name string, d *cart.Details, may pricing) bool {
+// detail reads a member that is about a line's registers.
+func (p *parser) detail(name string, d *cart.Details, may pricing) {
 	switch name {
+	case "metadata":
+		d.Metadata = p.metadata()
+		return
 	case "unit_price":
 		d.UnitPrice = p.money()
 	case "title":
-		title := p.string()
-		d.Title = &title
+		d.Title = new(p.string())
 	case "image_url":
-		url := p.string()
-		d.ImageURL = &url
-	case "metadata":
-		d.Metadata = p.metadata()
-		return true
-	default:
-		return false
+		d.ImageURL = new(p.string())
 	}
 	if !may {
 		p.invalid("prices, titles and images are the shop's own: they are not taken from this caller")
 	}
-	return true
 }
+
+// anySKU stands in for one that was refused: package cart looks at no options without a SKU.
+const anySKU = "?"
+
+func (p *parser) sku() string {
+	if sku := p.string(); sku != "" {
+		return sku
+	}
+	p.invalid("the SKU must not be blank")
+	return anySKU
+}
+
+var lineItemFields = []string{"sku", "quantity", "options", "unit_price", "title", "image_url", "metadata"}
 
 // lineItem reads the body of an add.
 func (p *parser) lineItem(may pricing) cart.Add {
 	c := cart.Add{Quantity: 1}
-	known := false
-	p.object(func(name string) {
+	ok := p.fields(lineItemFields, func(name string) {
 		switch name {
 		case "sku":
-			c.Line.SKU, known = p.string(), true
+			c.Line.SKU = p.sku()
 		case "quantity":
 			c.Quantity = p.integer()
 		case "options":
 			c.Line.Options = p.strings()
 		default:
-			if !p.detail(name, &c.Details, may) {
-				p.unknown(name)
-			}
+			p.detail(name, &c.Details, may)
 		}
 	})
-	p.needSKU(known, c.Line.SKU)
-	return c
-}
-
-func (p *parser) needSKU(known bool, sku string) {
-	switch {
-	case !known:
-		p.within("sku", func() { p.invalid("a SKU is needed") })
-	case sku == "":
-		p.within("sku", func() { p.invalid("the SKU must not be blank") })
+	if ok && c.Line.SKU == "" {
+		p.invalidMember("sku", "a SKU is needed")
+		c.Line.SKU = anySKU
 	}
+	return c
 }
 
 // newCart reads the body of a creation.
 func (p *parser) newCart(may pricing) (currency string, steps []cart.Step) {
-	known := false
-	p.object(func(name string) {
-		switch name {
-		case "currency":
-			currency, known = p.string(), true
-		case "line_items":
+	p.layout.list = "/line_items"
+	ok := p.fields([]string{"currency", "line_items"}, func(name string) {
+		if name == "line_items" {
 			p.array(func(int) { steps = append(steps, cart.Step{Command: p.lineItem(may)}) })
-		default:
-			p.unknown(name)
+			return
+		}
+		currency = p.string()
+		if err := cart.CheckCurrency(brief(currency)); err != nil {
+			p.invalid("%s", problemOf(err).detail)
 		}
 	})
-	if !known {
-		p.within("currency", func() { p.invalid("a currency is needed") })
+	if ok && currency == "" {
+		p.invalidMember("currency", "a currency is needed")
 	}
 	return currency, steps
 }
@@ -142,20 +146,11 @@ func (p *parser) newCart(may pricing) (currency string, steps []cart.Step) {
 // cartPatch reads the body of a change of the whole cart.
 func (p *parser) cartPatch() (c cart.Update) {
 	p.object(func(name string) {
-		var text *string
 		switch name {
 		case "note":
-			if !p.null() {
-				s := p.lines()
-				text = &s
-			}
-			c.Note = &text
+			c.Note = new(p.stringOrNull())
 		case "email":
-			if !p.null() {
-				s := p.string()
-				text = &s
-			}
-			c.Email = &text
+			c.Email = new(p.stringOrNull())
 		case "metadata":
 			c.Metadata = p.mergePatch()
 		default:
@@ -166,8 +161,7 @@ func (p *parser) cartPatch() (c cart.Update) {
 }
 
 // linePatch reads the body of a change of a line that is in the cart.
-func (p *parser) linePatch(line cart.LineRef) []cart.Step {
-	maxDelta := cart.DefaultLimits.Quantity
+func (p *parser) linePatch(line cart.LineRef, maxDelta int64) []cart.Step {
 	var quantity, delta *int64
 	described := false
 	describe := cart.Describe{Line: line}
@@ -181,7 +175,7 @@ func (p *parser) linePatch(line cart.LineRef) []cart.Step {
 			if n < -maxDelta || n > maxDelta {
 				p.invalid("a change of %d is not between %d and %d", n, -maxDelta, maxDelta)
 			}
-			delta = &n
+			delta, p.layout.delta = &n, true
 		case "metadata":
 			describe.Metadata, described = p.mergePatch(), true
 		default:
@@ -208,55 +202,60 @@ func (p *parser) linePatch(line cart.LineRef) []cart.Step {
 	return steps
 }
 
-var operationTypes = []string{"add", "set", "decrement", "remove", "clear"}
+var (
+	operationTypes  = []string{"add", "set", "decrement", "remove", "clear"}
+	operationFields = append([]string{"type", "operation_id", "line_item_id"}, lineItemFields...)
+)
 
 // operation is one of a list of operations: the step, and what its result repeats.
 type operation struct {
 	step cart.Step
 	kind string
-	id   string      // or empty
+	id   string      // as in the request, or empty
 	line cart.LineID // as in the request, or zero
 }
 
 // operations reads the body of a list of operations.
 func (p *parser) operations(may pricing) (list []operation) {
-	known := false
-	p.object(func(name string) {
-		if name != "operations" {
-			p.unknown(name)
-			return
-		}
-		known = true
+	p.layout.list = "/operations"
+	ok := p.fields([]string{"operations"}, func(string) {
 		p.array(func(i int) {
 			if i == cart.MaxOperations {
 				p.invalid("at most %d operations are taken at once", cart.MaxOperations)
+				p.giveUp()
 				return
 			}
 			list = append(list, p.operation(may))
 		})
 	})
-	if len(list) == 0 {
-		p.within("operations", func() { p.invalid("at least one operation is needed") })
-	}
-	if !known {
-		return nil
+	if ok && len(list) == 0 {
+		p.invalidMember("operations", "at least one operation is needed")
 	}
 	return list
+}
+
+func stepsOf(operations []operation) []cart.Step {
+	steps := make([]cart.Step, len(operations))
+	for i, o := range operations {
+		steps[i] = o.step
+	}
+	return steps
 }
 
 func (p *parser) operation(may pricing) (o operation) {
 	var line cart.LineRef
 	var details cart.Details
-	var quantity *int64
-	var byID, bySKU, detailed bool
-	p.object(func(name string) {
+	var byID, counted, detailed bool
+	n := int64(1)
+	ok := p.fields(operationFields, func(name string) {
 		switch name {
 		case "type":
-			if o.kind = p.string(); p.err == nil && !slices.Contains(operationTypes, o.kind) {
+			if o.kind = p.string(); !slices.Contains(operationTypes, o.kind) {
 				p.invalid("the type is one of %s", strings.Join(operationTypes, ", "))
 			}
 		case "operation_id":
-			if o.id = strings.ToLower(p.string()); p.err == nil && !isUUID(o.id) {
+			o.id = p.string()
+			if o.step.Key = strings.ToLower(o.id); !isUUID(o.step.Key) {
 				p.invalid("this is not a UUID")
 			}
 		case "line_item_id":
@@ -264,61 +263,56 @@ func (p *parser) operation(may pricing) (o operation) {
 			if line.ID, err = cart.ParseLineID(p.string()); err != nil {
 				p.invalid("this is not the id of a line item")
 			}
-			byID = true
+			o.line, byID = line.ID, true
 		case "sku":
-			if line.SKU, bySKU = p.string(), true; line.SKU == "" {
-				p.invalid("the SKU must not be blank")
-			}
+			line.SKU = p.sku()
 		case "options":
 			line.Options = p.strings()
 		case "quantity":
-			n := p.integer()
-			quantity = &n
+			n, counted = p.integer(), true
 		default:
-			if detailed = p.detail(name, &details, may); !detailed {
-				p.unknown(name)
-			}
+			p.detail(name, &details, may)
+			detailed = true
 		}
 	})
-	if p.err != nil {
+	o.step.Command = commandOf(o.kind, line, n, details)
+	if !ok {
 		return o
 	}
-	if o.kind == "" {
-		p.within("type", func() { p.invalid("a type is needed") })
-		return o
-	}
-	switch named := byID || bySKU; {
-	case o.kind == "clear" && (named || line.Options != nil):
+	switch bySKU := line.SKU != ""; {
+	case !slices.Contains(operationTypes, o.kind):
+		p.invalidMember("type", "a type is needed")
+	case o.kind == "clear" && (byID || bySKU || line.Options != nil):
 		p.invalid("clear is about all lines: it takes no line_item_id, sku and options")
 	case o.kind != "clear" && byID == bySKU:
 		p.invalid("either line_item_id or sku is needed")
 	case byID && line.Options != nil:
 		p.invalid("options go with sku, not with line_item_id")
-	case quantity != nil && (o.kind == "remove" || o.kind == "clear"):
-		p.within("quantity", func() { p.invalid("%s takes no quantity", o.kind) })
-	case quantity == nil && o.kind == "set":
-		p.within("quantity", func() { p.invalid("set needs a quantity") })
 	case detailed && o.kind != "add" && o.kind != "set":
 		p.invalid("the fields unit_price, title, image_url and metadata go with add and set")
 	}
-	n := int64(1)
-	if quantity != nil {
-		n = *quantity
-	}
-	o.step.Key, o.line = o.id, line.ID
-	switch o.kind {
-	case "add":
-		o.step.Command = cart.Add{Line: line, Quantity: n, Details: details}
-	case "set":
-		o.step.Command = cart.Set{Line: line, Quantity: n, Details: details}
-	case "decrement":
-		o.step.Command = cart.Decrement{Line: line, Quantity: n}
-	case "remove":
-		o.step.Command = cart.Remove{Line: line}
-	case "clear":
-		o.step.Command = cart.Clear{}
+	switch {
+	case counted && (o.kind == "remove" || o.kind == "clear"):
+		p.invalidMember("quantity", o.kind+" takes no quantity")
+	case !counted && o.kind == "set":
+		p.invalidMember("quantity", "set needs a quantity")
 	}
 	return o
+}
+
+// commandOf returns the command of an operation. One of an unknown type is checked as a set, which has the widest ranges.
+func commandOf(kind string, line cart.LineRef, quantity int64, details cart.Details) cart.Command {
+	switch kind {
+	case "add":
+		return cart.Add{Line: line, Quantity: quantity, Details: details}
+	case "decrement":
+		return cart.Decrement{Line: line, Quantity: quantity}
+	case "remove":
+		return cart.Remove{Line: line}
+	case "clear":
+		return cart.Clear{}
+	}
+	return cart.Set{Line: line, Quantity: quantity, Details: details}
 }
 
 // isUUID reports whether s is a UUID in lower case. [RFC 9562]

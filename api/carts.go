@@ -17,8 +17,8 @@ func (s *Server) CreateCart(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	currency, steps := p.newCart(callerOf(w).pricing())
-	if p.end(); p.err != nil {
-		s.fail(w, r, p.err)
+	if err := p.verdict(steps, s.service.Limits()); err != nil {
+		s.fail(w, r, err)
 		return
 	}
 	want, err := durability(r)
@@ -30,7 +30,7 @@ func (s *Server) CreateCart(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	id, token, result, err := s.service.Create(ctx, callerOf(w).access(), currency, steps, want)
 	if err != nil {
-		s.fail(w, r, pointInto(err, "/line_items/"))
+		s.fail(w, r, p.layout.explain(err))
 		return
 	}
 	c.view.Read(id, result.State, s.service.Limits())
@@ -53,7 +53,7 @@ func (s *Server) GetCart(w http.ResponseWriter, r *http.Request, cartID CartID) 
 		return
 	}
 	z := shown.(*rendering)
-	if matches(r.Header["If-None-Match"], z.version) {
+	if matches(r.Header["If-None-Match"], z.tag[0]) {
 		z.identify(w.Header())
 		w.WriteHeader(http.StatusNotModified)
 		return
@@ -99,7 +99,9 @@ func (s *Server) ClearLineItems(w http.ResponseWriter, r *http.Request, cartID C
 
 // UpdateLineItem changes the quantity or the metadata of a line.
 func (s *Server) UpdateLineItem(w http.ResponseWriter, r *http.Request, cartID CartID, lineItemID LineItemID) {
-	s.changeByBody(w, r, cartID, func(p *parser) []cart.Step { return p.linePatch(lineOf(lineItemID)) })
+	s.changeByBody(w, r, cartID, func(p *parser) []cart.Step {
+		return p.linePatch(lineOf(lineItemID), s.service.Limits().Quantity)
+	})
 }
 
 // RemoveLineItem removes a line.
@@ -124,14 +126,10 @@ func (s *Server) ApplyOperations(w http.ResponseWriter, r *http.Request, cartID 
 	var operations []operation
 	result, err := s.executeBody(c, w, r, cartID, func(p *parser) []cart.Step {
 		operations = p.operations(callerOf(w).pricing())
-		steps := make([]cart.Step, len(operations))
-		for i, o := range operations {
-			steps[i] = o.step
-		}
-		return steps
+		return stepsOf(operations)
 	})
 	if err != nil {
-		s.fail(w, r, pointInto(err, "/operations/"))
+		s.fail(w, r, err)
 		return
 	}
 	c.body = appendResults(c.body[:0], &c.view, operations, result.Steps)

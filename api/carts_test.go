@@ -44,7 +44,7 @@ func TestLifeOfACart(t *testing.T) {
 		{"DELETE", "/discount-codes/SPRING", "", 12, 20000, 2},
 		{"DELETE", "/line-items/" + line.ID, "", 4, 0, 1},
 		{"DELETE", "/line-items", "", 0, 0, 0},
-		{"POST", "/line-items", `{"sku":"TEE-RED","options":{"size":"M"}}`, 1, 2500, 1}, // the registers stayed
+		{"POST", "/line-items", `{"sku":"TEE-RED","options":{"size":"M"}}`, 1, 0, 1}, // as new, without its price
 	}
 	for _, step := range steps {
 		a := s.do(step.method, c.path+step.path, step.body).want(http.StatusOK)
@@ -92,7 +92,7 @@ func TestOperations(t *testing.T) {
 	if fmt.Sprint(quantities) != "[3 5 2 0 0]" || got.Cart.TotalQuantity != 7 || got.Cart.Subtotal.Amount != 500 {
 		t.Errorf("%s", a.body)
 	}
-	if *got.Results[0].OperationID != id || got.Results[1].OperationID != nil || *got.Results[0].LineItemID != got.Cart.LineItems[0].ID {
+	if *got.Results[0].OperationID != strings.ToUpper(id) || got.Results[1].OperationID != nil || *got.Results[0].LineItemID != got.Cart.LineItems[0].ID {
 		t.Errorf("%s", a.body)
 	}
 
@@ -398,4 +398,17 @@ func TestShortcut(t *testing.T) {
 	} {
 		s.do(test.method, test.path, test.body).want(test.status)
 	}
+}
+
+func TestMoreOfWhatIsNotSoldInTheCurrency(t *testing.T) {
+	sold := new(cart.Catalogue)
+	if err := sold.Put("MUG", cart.Details{UnitPrice: &cart.Money{Amount: 900, Currency: "USD"}}); err != nil {
+		t.Fatal(err)
+	}
+	before := open(t)
+	c := before.create(`{"currency":"EUR","line_items":[{"sku":"MUG","quantity":2}]}`)
+	s := before.restarted(c, func(_ *Options, o *cart.Options) { o.Catalogue = func() *cart.Catalogue { return sold } })
+	line := c.path + "/line-items/" + c.LineItems[0].ID
+	s.do("PATCH", line, `{"quantity":3}`, "Cart-Token", c.token).wantProblem(http.StatusConflict, "currency-mismatch", "/quantity")
+	s.do("PATCH", line, `{"quantity":1}`, "Cart-Token", c.token).want(http.StatusOK)
 }

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -15,7 +16,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/getkin/kin-openapi/openapi3"
 	"go.uber.org/goleak"
 
 	"cartd/cart"
@@ -63,7 +63,7 @@ func (m exhaustive) Run() int {
 
 // unseen lists the answers of the document that no test has seen.
 func unseen() (missing []string) {
-	doc, err := openapi3.NewLoader().LoadFromData(document)
+	doc, err := loadDocument()
 	if err != nil {
 		return []string{err.Error()}
 	}
@@ -185,15 +185,26 @@ func (s *shop) lists(method, path string, status int) bool {
 
 // A cart that remembers as many keys as it may takes no command under another one, unless it is a removal.
 func TestTooManyKeys(t *testing.T) {
+	if testing.Short() {
+		t.Skip("5,000 writes")
+	}
 	s := open(t, dev, func(o *Options, _ *cart.Options) { o.Timeout = time.Minute }) // for a busy machine
 	c := s.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`)
+	id, _ := cart.ParseID(c.ID)
+	steps := []cart.Step{{Command: cart.RemoveCode{Code: "NONE"}}}
+	var clients sync.WaitGroup // so that they share commits
 	for i := range 50 {
-		operations := make([]string, 100)
-		for j := range operations {
-			operations[j] = fmt.Sprintf(`{"type":"remove","sku":"NONE","operation_id":"00000000-0000-4000-8000-%012d"}`, 100*i+j)
-		}
-		s.do("POST", c.path+"/operations", `{"operations":[`+strings.Join(operations, ",")+`]}`).want(http.StatusOK)
+		clients.Go(func() {
+			for j := range 100 {
+				q := &cart.Request{Cart: id, Access: cart.Access{Trusted: true}, Key: fmt.Sprint(i, "-", j), Steps: steps}
+				if _, err := s.service.Execute(t.Context(), q); err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
 	}
+	clients.Wait()
 	for i, w := range writes(c.LineItems[0].ID) {
 		a := s.do(w[0], c.path+w[1], w[2], "Idempotency-Key", fmt.Sprint("one-more-", i))
 		removes := w[0] == "DELETE" && !strings.HasPrefix(w[1], "/discount-codes")
@@ -205,7 +216,7 @@ func TestTooManyKeys(t *testing.T) {
 
 // TestExamplesOfProblems holds the examples in the document against the problems that there are.
 func TestExamplesOfProblems(t *testing.T) {
-	doc, err := openapi3.NewLoader().LoadFromData(document)
+	doc, err := loadDocument()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -221,5 +232,25 @@ func TestExamplesOfProblems(t *testing.T) {
 		}) {
 			t.Errorf("the example of %s is no problem of this package: %v", name, example)
 		}
+	}
+}
+
+// The document names the problems that problems.go has, and no others.
+func TestProblemTypes(t *testing.T) {
+	doc, err := loadDocument()
+	if err != nil {
+		t.Fatal(err)
+	}
+	source, err := os.ReadFile("problems.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var types []string
+	for _, kind := range regexp.MustCompile(`\{"([a-z-]+)", http\.Status`).FindAllStringSubmatch(string(source), -1) {
+		types = append(types, "/problems/"+kind[1])
+	}
+	slices.Sort(types)
+	if got, want := fmt.Sprint(doc.Components.Schemas["ProblemType"].Value.Enum), fmt.Sprint(slices.Compact(types)); got != want {
+		t.Errorf("the document has\n%s, not\n%s", got, want)
 	}
 }

@@ -3,6 +3,8 @@ package api
 import (
 	"encoding/base64"
 	"encoding/binary"
+	"fmt"
+	"hash/crc32"
 	"iter"
 	"strings"
 )
@@ -25,10 +27,10 @@ func versions(headers []string) []uint64 {
 	return list
 }
 
-// matches reports whether a list of entity tags names the version.
-func matches(headers []string, version uint64) bool {
+// matches reports whether a list of entity tags names the current one.
+func matches(headers []string, current string) bool {
 	for tag := range entityTags(headers) {
-		if v, ok := parseETag(tag); ok && v == version || tag == "*" {
+		if tag == current || tag == "*" {
 			return true
 		}
 	}
@@ -48,20 +50,35 @@ func entityTags(headers []string) iter.Seq[string] {
 	}
 }
 
-const etagLength = 13 // with its quotes
+const (
+	etagLength     = 13 // with its quotes
+	warningsLength = 9  // what a cart with warnings has more: a dot and their checksum
+)
 
-// appendETag appends the entity tag of a version. [RFC 9110, 8.8.3]
-func appendETag(b []byte, version uint64) []byte {
+// appendETag appends the entity tag of a version. [RFC 9110, 8.8.3] Warnings depend on the limits of the node, so that one
+// version may be shown with different ones.
+func appendETag(b []byte, version uint64, warnings []string) []byte {
 	var raw [8]byte
 	binary.BigEndian.PutUint64(raw[:], version)
 	b = append(b, '"')
 	b = base64.RawURLEncoding.AppendEncode(b, raw[:])
+	if len(warnings) > 0 {
+		b = fmt.Appendf(b, ".%08x", crc32.ChecksumIEEE([]byte(strings.Join(warnings, "\n"))))
+	}
 	return append(b, '"')
 }
 
-// parseETag reads what appendETag wrote.
+// closingQuote returns where appendETag has ended an entity tag.
+func closingQuote(tag string) int {
+	if len(tag) > etagLength && tag[etagLength-1] == '.' {
+		return etagLength - 1 + warningsLength
+	}
+	return etagLength - 1
+}
+
+// parseETag reads the version in what appendETag wrote.
 func parseETag(tag string) (version uint64, ok bool) {
-	if len(tag) != etagLength || tag[0] != '"' || tag[etagLength-1] != '"' {
+	if end := closingQuote(tag); len(tag) != end+1 || tag[0] != '"' || tag[end] != '"' {
 		return 0, false
 	}
 	var raw [8]byte
@@ -74,8 +91,8 @@ func parseETag(tag string) (version uint64, ok bool) {
 // original undoes what a proxy that compresses has made of an entity tag: it names the same cart.
 func original(tag string) string {
 	tag = strings.TrimPrefix(tag, "W/")
-	const end = etagLength - 1 // where the closing quote was
-	if len(tag) <= etagLength {
+	end := closingQuote(tag)
+	if len(tag) <= end+1 {
 		return tag
 	}
 	switch strings.Trim(tag[end:], `"`) { // some put theirs behind the quote

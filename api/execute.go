@@ -1,9 +1,7 @@
 package api
 
 import (
-	"errors"
 	"net/http"
-	"strconv"
 
 	"cartd/cart"
 )
@@ -47,15 +45,16 @@ func (s *Server) executeBody(c *scratch, w http.ResponseWriter, r *http.Request,
 		return cart.Result{}, err
 	}
 	steps := read(p)
-	if p.end(); p.err != nil {
-		return cart.Result{}, p.err
+	if err := p.verdict(steps, s.service.Limits()); err != nil {
+		return cart.Result{}, err
 	}
 	q, err := request(w, r, cartID)
 	if err != nil {
 		return cart.Result{}, err
 	}
 	q.Steps = steps
-	return s.execute(c, w, r, q)
+	result, err := s.execute(c, w, r, q)
+	return result, p.layout.explain(err)
 }
 
 // execute executes a request and makes the view that of the cart after it.
@@ -71,16 +70,4 @@ func (s *Server) execute(c *scratch, w http.ResponseWriter, r *http.Request, q *
 	}
 	c.view.Read(q.Cart, result.State, s.service.Limits())
 	return result, nil
-}
-
-// pointInto makes the error of a step point into the list that the steps came from.
-func pointInto(err error, list string) error {
-	var step *cart.StepError
-	var e *cart.Error
-	if !errors.As(err, &step) || !errors.As(err, &e) {
-		return err
-	}
-	inList := *e
-	inList.Pointer = list + strconv.Itoa(step.Step) + e.Pointer
-	return &inList
 }

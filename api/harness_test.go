@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -52,11 +53,8 @@ func open(t testing.TB, configure ...func(*Options, *cart.Options)) *shop {
 			t.Error(err)
 		}
 	})
-	doc, err := openapi3.NewLoader().LoadFromData(document)
+	doc, err := loadDocument()
 	if err != nil {
-		t.Fatal(err)
-	}
-	if err := doc.Validate(context.Background()); err != nil {
 		t.Fatal(err)
 	}
 	if s.router, err = gorillamux.NewRouter(doc); err != nil {
@@ -64,6 +62,14 @@ func open(t testing.TB, configure ...func(*Options, *cart.Options)) *shop {
 	}
 	return s
 }
+
+var loadDocument = sync.OnceValues(func() (*openapi3.T, error) {
+	doc, err := openapi3.NewLoader().LoadFromData(document)
+	if err != nil {
+		return nil, err
+	}
+	return doc, doc.Validate(context.Background())
+})
 
 func dev(o *Options, _ *cart.Options) { o.Dev = true }
 
@@ -201,4 +207,20 @@ func (s *shop) create(body string) created {
 		s.t.Fatalf("Location %q, token %q", a.header.Get("Location"), c.Token)
 	}
 	return created{path: "/v1/carts/" + c.ID, token: c.Token, CreatedCart: c}
+}
+
+// restarted returns a shop with other settings that has a copy of a cart.
+func (s *shop) restarted(c created, configure ...func(*Options, *cart.Options)) *shop {
+	s.t.Helper()
+	var store cart.Store
+	other := open(s.t, append(configure, func(_ *Options, o *cart.Options) { store = o.Store })...)
+	id, _ := cart.ParseID(c.ID)
+	state, err := s.service.Read(s.t.Context(), id, cart.Access{Trusted: true}, nil)
+	if err == nil {
+		err = store.Commit(s.t.Context(), []cart.Change{{ID: id, State: state}})
+	}
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return other
 }

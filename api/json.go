@@ -103,6 +103,19 @@ func appendResults(b []byte, v *cart.View, operations []operation, results []car
 	return append(b, "]}"...)
 }
 
+func appendFaults(b []byte, list faults) []byte {
+	b = append(b, '[')
+	for i, f := range list {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = appendString(append(b, `{"pointer":`...), f.Pointer)
+		b = appendString(append(b, `,"detail":`...), f.Detail)
+		b = append(b, '}')
+	}
+	return append(b, ']')
+}
+
 func appendAmount(b []byte, amount int64, ok bool, currency string) []byte {
 	if !ok {
 		return append(b, "null"...)

@@ -68,8 +68,8 @@ type Cart struct {
 	TotalQuantity int64     `json:"total_quantity"`
 	UpdatedAt     time.Time `json:"updated_at"`
 
-	// Warnings Limits that concurrent writes overshot, in words. Nothing is dropped for that. Absent where
-	// there is none.
+	// Warnings Limits that concurrent writes overshot, or that were lowered since, in words. Nothing is dropped for that.
+	// Absent where there is none.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
@@ -86,11 +86,13 @@ type CartCreate struct {
 
 // CartPatch defines model for CartPatch.
 type CartPatch struct {
-	// Email Up to 254 bytes; `null` deletes.
+	// Email One address of up to 254 bytes; spaces around it go. `null` and `""` delete.
+	//
+	// Example: ada@shop.example
 	Email *string `json:"email,omitempty"`
 
 	// Metadata Keys to set, and with `null` to delete; others stay. `null` for the whole deletes all. Bounds as
-	// of `MetadataInput`, which hold for what results.
+	// of `MetadataInput`, which hold for what results: deleted keys do not count.
 	Metadata MetadataPatch `json:"metadata,omitempty"`
 
 	// Note Up to 2,000 bytes; `null` deletes.
@@ -140,8 +142,8 @@ type CreatedCart struct {
 	TotalQuantity int64     `json:"total_quantity"`
 	UpdatedAt     time.Time `json:"updated_at"`
 
-	// Warnings Limits that concurrent writes overshot, in words. Nothing is dropped for that. Absent where
-	// there is none.
+	// Warnings Limits that concurrent writes overshot, or that were lowered since, in words. Nothing is dropped for that.
+	// Absent where there is none.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
@@ -151,7 +153,7 @@ type FieldError struct {
 	Detail string `json:"detail"`
 
 	// Pointer JSON pointer (RFC 6901) into the request's body: to the value, or to where one is missing. Empty for the body as
-	// a whole and for a discount code. For a member whose name has more than 256 bytes it points to the object.
+	// a whole and for a discount code. In place of one of more than 1 KiB comes that of the object around.
 	//
 	//
 	// Example: /quantity
@@ -204,7 +206,7 @@ type LineItemAdd struct {
 	Metadata MetadataInput `json:"metadata,omitempty"`
 
 	// Options What tells variants of a SKU apart: at most 16 pairs, names of 1 to 64 bytes, values of up to 1,024 bytes, and
-	// 8 KiB in all with the SKU. Compared byte by byte, not normalised; `{}` is the same as absent.
+	// 8 KiB in all with the SKU and 2 bytes a pair. Compared byte by byte, not normalised; `{}` is the same as absent.
 	//
 	//
 	// Example: {"size":"M"}
@@ -233,7 +235,7 @@ type LineItemOptions = map[string]string
 // LineItemPatch defines model for LineItemPatch.
 type LineItemPatch struct {
 	// Metadata Keys to set, and with `null` to delete; others stay. `null` for the whole deletes all. Bounds as
-	// of `MetadataInput`, which hold for what results.
+	// of `MetadataInput`, which hold for what results: deleted keys do not count.
 	Metadata MetadataPatch `json:"metadata,omitempty"`
 
 	// Quantity Units that the line shall have, up to the shop's limit, 9,999 by default; 0 removes it.
@@ -256,7 +258,7 @@ type Metadata = map[string]string
 type MetadataInput = Metadata
 
 // MetadataPatch Keys to set, and with `null` to delete; others stay. `null` for the whole deletes all. Bounds as
-// of `MetadataInput`, which hold for what results.
+// of `MetadataInput`, which hold for what results: deleted keys do not count.
 type MetadataPatch = map[string]*string
 
 // Money defines model for Money.
@@ -291,7 +293,7 @@ type Operation struct {
 	OperationID *OperationID `json:"operation_id,omitempty"`
 
 	// Options What tells variants of a SKU apart: at most 16 pairs, names of 1 to 64 bytes, values of up to 1,024 bytes, and
-	// 8 KiB in all with the SKU. Compared byte by byte, not normalised; `{}` is the same as absent.
+	// 8 KiB in all with the SKU and 2 bytes a pair. Compared byte by byte, not normalised; `{}` is the same as absent.
 	//
 	//
 	// Example: {"size":"M"}
@@ -349,7 +351,7 @@ type OperationResults struct {
 type OperationType string
 
 // OptionsInput What tells variants of a SKU apart: at most 16 pairs, names of 1 to 64 bytes, values of up to 1,024 bytes, and
-// 8 KiB in all with the SKU. Compared byte by byte, not normalised; `{}` is the same as absent.
+// 8 KiB in all with the SKU and 2 bytes a pair. Compared byte by byte, not normalised; `{}` is the same as absent.
 //
 // Example: {"size":"M"}
 type OptionsInput = LineItemOptions

@@ -20,6 +20,10 @@ info:
     with a key of scope `storefront`, and are 422 from others. Who adds a product without them gets those of the shop's
     catalogue. Where there is one, nothing else can be added without such a key.
 
+    A line keeps its price while its quantity changes, by `PATCH` or by `set`; an add takes all that the catalogue says now.
+    Less is always allowed. Without a key, more is allowed only while the product is sold, and not where the back end has
+    given the line a price of its own.
+
     ## What a client has seen
 
     Each answer about a cart has a `Cart-Context`. Echo the last one in the next request about that cart: then no node
@@ -40,6 +44,15 @@ info:
     addresses of an IPv6 network (/64) count as one. `RateLimit-Policy` and `RateLimit` tell so in every answer about
     carts, and beyond it there is 429 `rate-limited` with `Retry-After`.
 
+    Such an address also has these limits at each node, by default. Beyond them the answer is 429 `rate-limited` too.
+
+    - 400 open streams of events. `Retry-After` is 60: meanwhile a page reads the cart now and then, and asks for no ticket.
+    - 50,000 new carts and 256 MiB of writes a day (an IPv6 /56 counts as one address). Both come back evenly over the day, and
+      `Retry-After` says when there is enough for the request. Reads, tickets and `DELETE` are never refused for this.
+    - 16 MiB at once of the node's pages and of this document, which come back within 10 s.
+
+    A client that leaves its answers unread loses its connection. One HTTP/2 connection carries 100 requests at once.
+
     ## Problems
 
     Every refusal is a problem (RFC 9457), `application/problem+json`. Programs compare `type`, which is
@@ -53,12 +66,29 @@ info:
     ## Bodies
 
     JSON in UTF-8, up to 64 KiB, uncompressed. Unknown fields, duplicate keys, trailing data, invalid UTF-8 and control
-    characters are refused with 400, values out of range with 422. A header that may come once and comes twice is 400.
-    HEAD is answered like GET, without the body.
+    characters other than line breaks and tabs are refused with 400. Values of a wrong type or out of range are 422, and
+    `errors` lists them all, up to 20; what depends on the cart or the catalogue is judged once they are right. In adds, new
+    carts and operations `null` is as if absent; in a `PATCH` it deletes.
+
+    A header that may come once and comes twice is 400. HEAD is answered like GET, without the body.
 
     Times are RFC 3339 in UTC. Money is an integer in minor units (cents, pence) and an ISO 4217 code; totals are computed
     from the lines. Lengths in bytes are counted in UTF-8; the `maxLength` of a schema counts characters and is therefore
     the looser of the two.
+
+    ## Text
+
+    | text | line breaks, tabs | direction marks | kept |
+    |---|---|---|---|
+    | `note`, values of `options` and `metadata` | yes | yes | byte for byte |
+    | `title` | no | yes | byte for byte |
+    | names of `options` and `metadata`, `image_url` | no | no | byte for byte; not blank |
+    | discount codes, `email` | no | no | without spaces and invisible characters around |
+    | `sku` | no | no | likewise, with accents composed (NFC), and `="00420"` as `00420` |
+
+    Line breaks are LF, CR, VT, FF and U+0085; direction marks U+200E, U+200F, U+061C, U+202A–U+202E and U+2066–U+2069. Where
+    one may not stand, the answer is 422 and names it. A SKU or a code of which nothing is left is 422, and letter case matters
+    in both. A line or a code that an earlier release stored in another spelling can be named as it is shown.
 servers:
   - url: /
     description: Where this document is served.
@@ -204,6 +234,9 @@ paths:
       description: |
         Nothing brings an erased cart back. It is answered like an unknown one from then on, so a client
         whose first attempt went unanswered takes a 404 for done.
+
+        The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
+        show the cart and take changes until the erasure reaches them; such changes are erased with it.
       parameters:
         - $ref: '#/components/parameters/CartContext'
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -236,7 +269,8 @@ paths:
       summary: Add to a line
       description: |
         Increments the line of this SKU and these options, or makes it. A price, title or image that
-        comes along, or that the catalogue has, replaces the line's. A line that is added again keeps its place.
+        comes along, or that the catalogue has, replaces the line's. A title or image that the catalogue no longer has goes.
+        A line that was removed comes back as new, without its old price, title, image and metadata, at its old place.
       parameters:
         - $ref: '#/components/parameters/CartContext'
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -323,6 +357,7 @@ paths:
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/LineItemNotFound'}
+        '409': {$ref: '#/components/responses/CurrencyMismatch'}
         '410': {$ref: '#/components/responses/Gone'}
         '412': {$ref: '#/components/responses/PreconditionFailed'}
         '413': {$ref: '#/components/responses/TooLarge'}
@@ -479,9 +514,12 @@ paths:
         - `cart.updated` for each newer state. Who reads slowly misses those in between and gets the newest.
         - `cart.expired` with `{}`: nothing comes after it.
 
-        A comment comes every 15 s. The stream ends with the cart, and at any time when a node stops or carts move
-        between nodes; `retry` says when to come back. An `EventSource` does so by itself, but gives up for good on any
-        status other than 200, as it gets once its ticket has run out: get another ticket then, and open another one.
+        A comment comes every 15 s. The stream ends with the cart, after an hour at most, at its next event or comment once its
+        API key is revoked, and at any time when a node stops or carts move between nodes; `retry` says when to come back.
+
+        An `EventSource` does so by itself, but gives up for good on any status other than 200, as it gets once its ticket has
+        run out: get another ticket then, and open another one. It does not show the status, which may as well be 429 for too
+        many streams (see "Rates"): wait longer after each attempt that fails, up to a minute, and read the cart meanwhile.
       security:
         - CartToken: []
         - Ticket: []
@@ -617,7 +655,7 @@ components:
       name: ticket
       description: |
         From `POST …/events/tickets`; follows that cart for a minute after. A wrong one is answered like an unknown
-        cart: 404.
+        cart: 404. It may end early when a cluster key is removed or an upgrade ends: get another one.
 
   parameters:
     CartID:
@@ -636,8 +674,10 @@ components:
       name: code
       in: path
       required: true
-      description: 1 to 64 bytes, percent-encoded where the URL needs it. Case matters.
-      schema: {type: string, minLength: 1, maxLength: 64}
+      description: |
+        1 to 64 bytes without the spaces around, percent-encoded where the URL needs it. Case matters. `.` and `..` are no
+        codes: most clients take them out of a path, which is 404 then, and from others they are 422.
+      schema: {type: string, minLength: 1, maxLength: 64, pattern: '\S'}
     CartContext:
       name: Cart-Context
       in: header
@@ -660,8 +700,8 @@ components:
       description: |
         Names this command across its retries, for 48 h at least: 1 to 255 visible ASCII characters, unique per
         cart. A replay repeats the effect and the status with the current cart. The same key with another
-        body is 422 `idempotency-key-reused`.
-      schema: {type: string, minLength: 1, maxLength: 255}
+        body is 422 `idempotency-key-reused`. A cart remembers 5,000 keys; see the answer 429.
+      schema: {type: string, minLength: 1, maxLength: 255, pattern: '^[!-~]+$'}
     IfMatch:
       name: If-Match
       in: header
@@ -689,8 +729,10 @@ components:
     RequestID:
       name: X-Request-Id
       in: header
-      description: Comes back in the answer and stands in the logs. Made up by the server where absent.
-      schema: {type: string, maxLength: 128}
+      description: |
+        1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
+        the server makes one up.
+      schema: {type: string, maxLength: 128, pattern: '^[!-~]+$'}
 
   headers:
     CartContext:
@@ -700,7 +742,10 @@ components:
         3 KiB, or none: then the next request has none either.
       schema: {type: string}
     ETag:
-      description: The cart's version, a strong entity tag. Equal carts have equal tags on every node.
+      description: |
+        The cart's version, a strong entity tag, the same on every node. It changes with each write that the cart records,
+        as `Cart-Context` does, even if the body stays the same: `updated_at` does not tell two writes in one millisecond
+        apart. It also changes where other limits bring other `warnings`, which the conditions of a write disregard.
       required: true
       schema: {type: string}
     Location:
@@ -708,7 +753,9 @@ components:
       required: true
       schema: {type: string}
     IdempotentReplayed:
-      description: '`true` where this `Idempotency-Key` was executed before. Absent otherwise.'
+      description: |
+        `true` where all that the request asks was executed before: under this `Idempotency-Key`, or each operation under its
+        `operation_id`. Such a request changes nothing, and uses up no key. Absent otherwise.
       schema: {type: string, enum: ['true']}
     CartDurability:
       description: |
@@ -801,6 +848,9 @@ components:
       description: |
         `cart-not-found`: unknown, malformed, erased, another's, or the token is wrong. Which of these it
         is, the answer does not tell.
+
+        In a region, a request with `Cart-Context` for an unknown cart or another's gets 503 `context-unavailable` instead, since
+        the cart may be on its way. For an erased one it gets 404 if it has any `Cart-Token`, a good ticket or an API key.
       headers:
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -847,7 +897,8 @@ components:
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items
     Gone:
       description: |
-        `cart-expired`: 30 days have passed since the last write.
+        `cart-expired`: 30 days have passed since the last write. After 7 more the cart is deleted, and the answer is 404
+        `cart-not-found`.
       headers:
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -910,12 +961,15 @@ components:
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items
     Invalid:
       description: |
-        `validation-failed`: values out of range, and products that the shop does not sell, each in `errors`. `line-limit`: too many lines (1,000 by
-        default), or too many different ones since the cart was made (4,000 where the limit is not above 1,000, else 4 times that).
-        `quantity-limit`: too much of one line (9,999), or
-        more adds and decrements that were not replaced by a set than are kept (2,000 a line, 100,000 a cart). `size-limit`: the SKUs, options, titles,
-        URLs and metadata of the cart, removed lines included, take more than 1,000 KiB, or 1 KiB a line of a higher
-        limit. `idempotency-key-reused`: this key came with another body before.
+        - `validation-failed`: values of a wrong type or out of range, and products that the shop does not sell.
+        - `line-limit`: too many lines (1,000 by default), or too many different ones since the cart was made (4,000 where the
+          limit is not above 1,000, else 4 times that).
+        - `quantity-limit`: too much of one line (9,999 by default, up to 1,000,000), or more adds and decrements that were not
+          replaced by a set than are kept (2,000 a line, 100,000 a cart).
+        - `size-limit`: the SKUs, options, titles, URLs and metadata of the cart, removed lines included, take more than
+          1,000 KiB, or 1 KiB a line of a higher limit. Or a name of metadata is new to a cart or line whose deleted names take
+          more than 256 KiB, each with 18 bytes more than it has.
+        - `idempotency-key-reused`: this key, or this `operation_id`, came with another command before.
       headers:
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -932,9 +986,12 @@ components:
             errors: [{pointer: /quantity, detail: a quantity of 0 is not between 1 and 9999}]
     TooManyRequests:
       description: |
-        `rate-limited`: the client's address makes too many requests, and was not heeded; `Retry-After` is 1. Or the
-        cart remembers 5,000 keys and operation ids already: those of commands that nothing is left of are forgotten
-        after 48 h, with the next command, and a command without a key is taken; `Retry-After` is 3600.
+        `rate-limited`: the client's address is beyond one of the limits under "Rates", and was not heeded.
+
+        Or the cart remembers 5,000 keys already, or 100,000 operations; `Retry-After` is 3600. A batch takes one key, and
+        its operations count if it has a key or they have ids. While a node of the first release is a member, keys and
+        operations share the 5,000. Those of commands that nothing is left of are forgotten after 48 h, with the next command.
+        Removals of lines, and commands without key and id, are still taken.
       headers:
         Retry-After: {$ref: '#/components/headers/RetryAfter'}
         RateLimit: {$ref: '#/components/headers/RateLimit'}
@@ -947,7 +1004,7 @@ components:
             type: /problems/rate-limited
             title: Too many requests under keys
             status: 429
-            detail: 'The cart remembers 5000 keys of requests and operations, for 48 hours at least.'
+            detail: 'The cart remembers 5000 keys of requests, for 48 hours at least.'
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items
     Internal:
       description: '`internal-error`: a fault of the server. Whether a command took effect is unknown.'
@@ -1046,13 +1103,13 @@ components:
     OptionsInput:
       description: |
         What tells variants of a SKU apart: at most 16 pairs, names of 1 to 64 bytes, values of up to 1,024 bytes, and
-        8 KiB in all with the SKU. Compared byte by byte, not normalised; `{}` is the same as absent.
+        8 KiB in all with the SKU and 2 bytes a pair. Compared byte by byte, not normalised; `{}` is the same as absent.
       x-go-type: LineItemOptions
       x-go-type-skip-optional-pointer: true
       type: object
       nullable: true
       maxProperties: 16
-      additionalProperties: {type: string, maxLength: 1024}
+      additionalProperties: {type: string, maxLength: 1024, nullable: true}
       example: {size: M}
 
     Metadata:
@@ -1071,12 +1128,12 @@ components:
       type: object
       nullable: true
       maxProperties: 20
-      additionalProperties: {type: string, maxLength: 512}
+      additionalProperties: {type: string, maxLength: 512, nullable: true}
 
     MetadataPatch:
       description: |
         Keys to set, and with `null` to delete; others stay. `null` for the whole deletes all. Bounds as
-        of `MetadataInput`, which hold for what results.
+        of `MetadataInput`, which hold for what results: deleted keys do not count.
       x-go-type: map[string]*string
       x-go-type-skip-optional-pointer: true
       type: object
@@ -1180,8 +1237,8 @@ components:
           format: date-time
         warnings:
           description: |
-            Limits that concurrent writes overshot, in words. Nothing is dropped for that. Absent where
-            there is none.
+            Limits that concurrent writes overshot, or that were lowered since, in words. Nothing is dropped for that.
+            Absent where there is none.
           type: array
           items: {type: string}
 
@@ -1222,7 +1279,8 @@ components:
           nullable: true
           maxLength: 2000
         email:
-          description: Up to 254 bytes; `null` deletes.
+          description: One address of up to 254 bytes; spaces around it go. `null` and `""` delete.
+          example: ada@shop.example
           type: string
           nullable: true
           maxLength: 254
@@ -1238,6 +1296,7 @@ components:
           type: string
           minLength: 1
           maxLength: 128
+          pattern: '\S'
           example: TEE-RED
         quantity:
           description: Units to add, 1 where absent. The line may hold as many as the shop allows, 9,999 by default.
@@ -1317,7 +1376,7 @@ components:
         type: {type: string, enum: [add]}
         operation_id: {$ref: '#/components/schemas/OperationID'}
         line_item_id: {description: Not with `sku`., type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{22}$'}
-        sku: {description: 1 to 128 bytes., type: string, nullable: true, minLength: 1, maxLength: 128}
+        sku: {description: 1 to 128 bytes., type: string, nullable: true, minLength: 1, maxLength: 128, pattern: '\S'}
         options: {$ref: '#/components/schemas/OptionsInput'}
         quantity:
           description: Units to add, 1 where absent. The line may hold as many as the shop allows, 9,999 by default.
@@ -1344,7 +1403,7 @@ components:
         type: {type: string, enum: [set]}
         operation_id: {$ref: '#/components/schemas/OperationID'}
         line_item_id: {description: Not with `sku`., type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{22}$'}
-        sku: {description: 1 to 128 bytes., type: string, nullable: true, minLength: 1, maxLength: 128}
+        sku: {description: 1 to 128 bytes., type: string, nullable: true, minLength: 1, maxLength: 128, pattern: '\S'}
         options: {$ref: '#/components/schemas/OptionsInput'}
         quantity:
           description: Units that the line shall have, up to the shop's limit, 9,999 by default.
@@ -1370,7 +1429,7 @@ components:
         type: {type: string, enum: [decrement]}
         operation_id: {$ref: '#/components/schemas/OperationID'}
         line_item_id: {description: Not with `sku`., type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{22}$'}
-        sku: {description: 1 to 128 bytes., type: string, nullable: true, minLength: 1, maxLength: 128}
+        sku: {description: 1 to 128 bytes., type: string, nullable: true, minLength: 1, maxLength: 128, pattern: '\S'}
         options: {$ref: '#/components/schemas/OptionsInput'}
         quantity:
           description: Units to take off, 1 where absent; up to the shop's limit, 9,999 by default.
@@ -1388,7 +1447,7 @@ components:
         type: {type: string, enum: [remove]}
         operation_id: {$ref: '#/components/schemas/OperationID'}
         line_item_id: {description: Not with `sku`., type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{22}$'}
-        sku: {description: 1 to 128 bytes., type: string, nullable: true, minLength: 1, maxLength: 128}
+        sku: {description: 1 to 128 bytes., type: string, nullable: true, minLength: 1, maxLength: 128, pattern: '\S'}
         options: {$ref: '#/components/schemas/OptionsInput'}
 
     ClearOperation:
@@ -1565,7 +1624,7 @@ components:
         pointer:
           description: |
             JSON pointer (RFC 6901) into the request's body: to the value, or to where one is missing. Empty for the body as
-            a whole and for a discount code. For a member whose name has more than 256 bytes it points to the object.
+            a whole and for a discount code. In place of one of more than 1 KiB comes that of the object around.
           type: string
           example: /quantity
         detail:

@@ -1,24 +1,31 @@
 package api
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"cartd/cart"
 )
 
 // parser reads one JSON text, and stricter than encoding/json does: a name may come once in an
-// object, strings are valid UTF-8 without control characters, whole numbers are written as such, and
-// nothing follows. The readers of bodies ask for what they know and refuse the rest, so nothing is
-// ever skipped and nothing nests deeper than they read. The first error ends it.
+// object, strings are valid UTF-8 without control characters but white space, whole numbers are written as
+// such, and nothing follows. The readers of bodies ask for what they know and refuse the rest. Text that is
+// malformed ends it; past a value that is only wrong it goes on, to find the others.
 type parser struct {
 	data    []byte
 	pos     int
 	pointer []byte // JSON pointer of the value that is being read
-	err     error
+	err     error  // why it has stopped
+	faults  faults
+	layout  layout
 }
 
 // malformed refuses the text as such.
@@ -30,9 +37,29 @@ func (p *parser) malformed(format string, args ...any) {
 
 // invalid refuses the value that is being read.
 func (p *parser) invalid(format string, args ...any) {
-	if p.err == nil {
-		p.err = &problem{kind: validationFailed, pointer: string(p.pointer), detail: fmt.Sprintf(format, args...)}
+	if p.err != nil {
+		return
 	}
+	if p.faults.add(string(p.pointer), fmt.Sprintf(format, args...)); len(p.faults) == cart.MaxFaults {
+		p.giveUp()
+	}
+}
+
+// invalidMember refuses a member of the object that was read, or that it lacks one.
+func (p *parser) invalidMember(name, detail string) {
+	p.within(name, func() { p.invalid("%s", detail) })
+}
+
+// giveUp leaves the rest of a body with faults unread.
+func (p *parser) giveUp() { p.err = p.faults.problem(validationFailed) }
+
+// skip passes over a value that was refused.
+func (p *parser) skip() {
+	rest := json.NewDecoder(bytes.NewReader(p.data[p.pos:]))
+	if rest.Decode(new(json.RawMessage)) != nil {
+		p.malformed("this is not a JSON value")
+	}
+	p.pos += int(rest.InputOffset())
 }
 
 func (p *parser) space() {
@@ -88,63 +115,63 @@ func (p *parser) wrongType(want string) {
 		p.malformed("this is not a JSON value")
 	default:
 		p.invalid("%s is expected", want)
+		p.skip()
 	}
 }
+
+var pointerEscaper = strings.NewReplacer("~", "~0", "/", "~1")
 
 // within reads a value with name appended to the pointer.
 func (p *parser) within(name string, read func()) {
 	n := len(p.pointer)
 	p.pointer = append(p.pointer, '/')
-	name = brief(name)
 	if strings.ContainsAny(name, "~/") {
-		name = strings.NewReplacer("~", "~0", "/", "~1").Replace(name)
+		name = pointerEscaper.Replace(name)
 	}
 	p.pointer = append(p.pointer, name...)
-	if read(); p.err == nil { // else the pointer of the error is kept
-		p.pointer = p.pointer[:n]
-	}
+	read()
+	p.pointer = p.pointer[:n]
 }
 
-// object reads an object: member reads the value of each name.
-func (p *parser) object(member func(name string)) {
-	if p.peek() != '{' {
+// object reads an object, and reports whether it was one: member reads the value of each name.
+func (p *parser) object(member func(name string)) bool {
+	if !p.accept('{') {
 		p.wrongType("an object")
-		return
+		return false
 	}
-	p.pos++
-	if p.accept('}') {
-		return
-	}
-	var few [8]string
-	names := few[:0]
-	for p.err == nil {
+	seen := make(map[string]bool)
+	for p.err == nil && !p.accept('}') {
+		if len(seen) > 0 {
+			p.expect(',')
+		}
 		if p.peek() != '"' {
 			p.malformed("a name is expected")
-			return
+			break
 		}
-		name := p.text(false)
-		if p.err != nil || !p.expect(':') {
-			return
+		name := p.text()
+		if !p.expect(':') {
+			break
 		}
-		if slices.Contains(names, name) {
+		if seen[name] {
 			p.malformed("the name %q comes twice", brief(name))
-			return
+			break
 		}
-		if len(names) == maxMembers {
-			p.invalid("more than %d members", maxMembers)
-			return
-		}
-		names = append(names, name)
+		seen[name] = true
 		p.within(name, func() { member(name) })
-		if p.err != nil || p.accept('}') {
-			return
-		}
-		p.expect(',')
 	}
+	return p.err == nil
 }
 
-// maxMembers bounds the members of an object, which are compared with each other.
-const maxMembers = 256
+// fields reads an object that may have the members of these names, and in which null is as if absent.
+func (p *parser) fields(names []string, member func(name string)) bool {
+	return p.object(func(name string) {
+		if !slices.Contains(names, name) {
+			p.unknown(name)
+		} else if !p.null() {
+			member(name)
+		}
+	})
+}
 
 // unknown refuses a member that the API does not have.
 func (p *parser) unknown(name string) { p.malformed("there is no field %q here", brief(name)) }
@@ -196,7 +223,6 @@ func (p *parser) integer() int64 {
 		p.wrongType("a whole number")
 		return 0
 	}
-	start := p.pos
 	number := p.number()
 	if p.err != nil {
 		return 0
@@ -207,7 +233,6 @@ func (p *parser) integer() int64 {
 	}
 	n, err := strconv.ParseInt(number, 10, 64)
 	if err != nil {
-		p.pos = start
 		p.invalid("the number is not between %d and %d", int64(math.MinInt64), int64(math.MaxInt64))
 		return 0
 	}
@@ -252,22 +277,17 @@ func (p *parser) digits() {
 	}
 }
 
-// string reads a string on one line.
-func (p *parser) string() string { return p.stringValue(false) }
-
-// lines reads a string that may have tabs and line breaks.
-func (p *parser) lines() string { return p.stringValue(true) }
-
-func (p *parser) stringValue(lines bool) string {
+// string reads a string.
+func (p *parser) string() string {
 	if p.peek() != '"' {
 		p.wrongType("a string")
 		return ""
 	}
-	return p.text(lines)
+	return p.text()
 }
 
 // text reads the string whose quote comes next.
-func (p *parser) text(lines bool) string {
+func (p *parser) text() string {
 	p.pos++
 	start := p.pos
 	for p.pos < len(p.data) {
@@ -275,9 +295,9 @@ func (p *parser) text(lines bool) string {
 		case c == '"':
 			s := p.data[start:p.pos]
 			p.pos++
-			return p.checked(string(s), lines)
+			return p.checked(string(s))
 		case c == '\\':
-			return p.checked(p.escaped(start), lines)
+			return p.checked(p.escaped(start))
 		case c < ' ':
 			p.malformed("a control character in a string")
 			return ""
@@ -358,8 +378,8 @@ func (p *parser) hex() rune {
 	return utf8.RuneError
 }
 
-// checked refuses invalid UTF-8 and control characters.
-func (p *parser) checked(s string, lines bool) string {
+// checked refuses invalid UTF-8 and control characters. Where line breaks and tabs may stand is up to package cart.
+func (p *parser) checked(s string) string {
 	if p.err != nil {
 		return ""
 	}
@@ -367,14 +387,7 @@ func (p *parser) checked(s string, lines bool) string {
 		p.malformed("the string before is not valid UTF-8")
 		return ""
 	}
-	for i := range len(s) {
-		c := s[i]
-		if c >= ' ' && c != 0x7f && c != 0xc2 {
-			continue
-		}
-		if r, _ := utf8.DecodeRuneInString(s[i:]); r >= ' ' && (r < 0x7f || r > 0x9f) || lines && (r == '\n' || r == '\r' || r == '\t') {
-			continue
-		}
+	if strings.ContainsFunc(s, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) }) {
 		p.malformed("a control character in a string")
 		return ""
 	}

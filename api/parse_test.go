@@ -17,6 +17,7 @@ func FuzzBodies(f *testing.F) {
 		`{"sku":"TEE-RED","quantity":2,"options":{"size":"M"},"unit_price":{"amount":2500,"currency":"EUR"},"title":"Red \u00e9\ud83d\ude00","metadata":{"a":"b"}}`,
 		`{"currency":"EUR","line_items":[{"sku":"A"},{"sku":"B","quantity":3}]}`,
 		`{"note":"two\nlines","email":null,"metadata":{"a":null,"b":"c"}}`,
+		`{"operations":[7,{"type":[{}],"sku":null,"quantity":-1},{"unit_price":true}]}`,
 		`{"quantity_delta":-3,"metadata":null}`,
 		`{"operations":[{"type":"set","sku":"A","quantity":0},{"type":"clear","operation_id":"0b6f8a52-6f5c-4f0e-9d7a-9f0f3a1c2b3d"}]}`,
 		`{"sku":"\ud800"}`, `{"a":-0.0e+10}`, `[[[[`, `"`, `{"sku":"` + "\xc2\x85" + `"}`,
@@ -24,21 +25,20 @@ func FuzzBodies(f *testing.F) {
 		f.Add([]byte(body))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		for name, read := range map[string]func(*parser){
-			"lineItem":   func(p *parser) { p.lineItem(true) },
-			"newCart":    func(p *parser) { p.newCart(true) },
-			"cartPatch":  func(p *parser) { p.cartPatch() },
-			"linePatch":  func(p *parser) { p.linePatch(cart.LineRef{}) },
-			"operations": func(p *parser) { p.operations(true) },
+		for name, read := range map[string]func(*parser) []cart.Step{
+			"lineItem":   func(p *parser) []cart.Step { return []cart.Step{{Command: p.lineItem(true)}} },
+			"newCart":    func(p *parser) []cart.Step { _, steps := p.newCart(true); return steps },
+			"cartPatch":  func(p *parser) []cart.Step { return []cart.Step{{Command: p.cartPatch()}} },
+			"linePatch":  func(p *parser) []cart.Step { return p.linePatch(cart.LineRef{}, cart.DefaultLimits.Quantity) },
+			"operations": func(p *parser) []cart.Step { return stepsOf(p.operations(true)) },
 		} {
 			p := &parser{data: bytes.Clone(data)}
-			read(p)
-			p.end()
-			if p.err == nil && !json.Valid(data) {
+			err := p.verdict(read(p), cart.DefaultLimits)
+			if err == nil && !json.Valid(data) {
 				t.Errorf("%s took %q, which is not JSON", name, data)
 			}
-			if p.err != nil && problemOf(p.err).kind == internalError {
-				t.Errorf("%s: %v", name, p.err)
+			if err != nil && problemOf(err).kind == internalError {
+				t.Errorf("%s: %v", name, err)
 			}
 		}
 	})
@@ -52,7 +52,7 @@ func FuzzString(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		p := &parser{data: data}
 		got := p.string()
-		if p.end(); p.err != nil {
+		if p.verdict(nil, cart.DefaultLimits) != nil {
 			return
 		}
 		var want string
@@ -73,20 +73,6 @@ func FuzzAppendString(f *testing.F) {
 			t.Errorf("%q came back as %q (%v)", s, got, err)
 		}
 	})
-}
-
-func TestETag(t *testing.T) {
-	for _, version := range []uint64{0, 1, 1 << 63, 1<<64 - 1} {
-		tag := string(appendETag(nil, version))
-		if got, ok := parseETag(tag); !ok || got != version {
-			t.Errorf("%d is %s is %d", version, tag, got)
-		}
-	}
-	for _, tag := range []string{"", `""`, `"AAAAAAAAAA"`, `"AAAAAAAAAA!"`, `"AAAAAAAAAAB"`, `AAAAAAAAAAA`, "\"AAAAAAAAAA\n\""} {
-		if _, ok := parseETag(tag); ok {
-			t.Errorf("%s is taken for an entity tag", tag)
-		}
-	}
 }
 
 func TestTime(t *testing.T) {

@@ -13,10 +13,10 @@ import (
 // problem is a refusal on its way to the client. It is an error, so that whatever finds one can
 // return it.
 type problem struct {
-	kind    problemKind
-	detail  string
-	pointer string // JSON pointer to the value that is at fault, or empty
-	header  http.Header
+	kind   problemKind
+	detail string
+	faults faults
+	header http.Header
 }
 
 func (p *problem) Error() string { return "api: " + p.kind.name + ": " + p.detail }
@@ -86,7 +86,11 @@ func problemOf(err error) *problem {
 	if !errors.As(err, &e) {
 		return &problem{kind: internalError, detail: "the request was not answered; it is in the logs under its X-Request-Id"}
 	}
-	return &problem{kind: kindOf[e.Reason], detail: e.Detail, pointer: e.Pointer}
+	p = &problem{kind: kindOf[e.Reason], detail: e.Detail}
+	if p.kind == validationFailed || e.Pointer != "" {
+		p.faults.add(e.Pointer, e.Detail)
+	}
+	return p
 }
 
 // problemStart is what the body of a problem begins with; its name follows.
@@ -127,12 +131,8 @@ func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	b = appendString(b, sentence(p.detail))
 	b = append(b, `,"instance":`...)
 	b = appendString(b, instance(r))
-	if p.kind == validationFailed || p.pointer != "" {
-		b = append(b, `,"errors":[{"pointer":`...)
-		b = appendString(b, p.pointer)
-		b = append(b, `,"detail":`...)
-		b = appendString(b, p.detail)
-		b = append(b, `}]`...)
+	if len(p.faults) > 0 {
+		b = appendFaults(append(b, `,"errors":`...), p.faults)
 	}
 	b = append(b, "}\n"...)
 	h.Set("Content-Length", strconv.Itoa(len(b)))

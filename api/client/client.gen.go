@@ -75,8 +75,8 @@ type Cart struct {
 	TotalQuantity int64     `json:"total_quantity"`
 	UpdatedAt     time.Time `json:"updated_at"`
 
-	// Warnings Limits that concurrent writes overshot, in words. Nothing is dropped for that. Absent where
-	// there is none.
+	// Warnings Limits that concurrent writes overshot, or that were lowered since, in words. Nothing is dropped for that.
+	// Absent where there is none.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
@@ -93,11 +93,13 @@ type CartCreate struct {
 
 // CartPatch leaves what is nil as it is; [Null] and [NullMetadata] delete.
 type CartPatch struct {
-	// Email Up to 254 bytes; `null` deletes.
+	// Email One address of up to 254 bytes; spaces around it go. `null` and `""` delete.
+	//
+	// Example: ada@shop.example
 	Email *string `json:"email,omitempty"`
 
 	// Metadata Keys to set, and with `null` to delete; others stay. `null` for the whole deletes all. Bounds as
-	// of `MetadataInput`, which hold for what results.
+	// of `MetadataInput`, which hold for what results: deleted keys do not count.
 	Metadata MetadataPatch `json:"metadata,omitempty"`
 
 	// Note Up to 2,000 bytes; `null` deletes.
@@ -147,8 +149,8 @@ type CreatedCart struct {
 	TotalQuantity int64     `json:"total_quantity"`
 	UpdatedAt     time.Time `json:"updated_at"`
 
-	// Warnings Limits that concurrent writes overshot, in words. Nothing is dropped for that. Absent where
-	// there is none.
+	// Warnings Limits that concurrent writes overshot, or that were lowered since, in words. Nothing is dropped for that.
+	// Absent where there is none.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
@@ -158,7 +160,7 @@ type FieldError struct {
 	Detail string `json:"detail"`
 
 	// Pointer JSON pointer (RFC 6901) into the request's body: to the value, or to where one is missing. Empty for the body as
-	// a whole and for a discount code. For a member whose name has more than 256 bytes it points to the object.
+	// a whole and for a discount code. In place of one of more than 1 KiB comes that of the object around.
 	//
 	//
 	// Example: /quantity
@@ -211,7 +213,7 @@ type LineItemAdd struct {
 	Metadata MetadataInput `json:"metadata,omitempty"`
 
 	// Options What tells variants of a SKU apart: at most 16 pairs, names of 1 to 64 bytes, values of up to 1,024 bytes, and
-	// 8 KiB in all with the SKU. Compared byte by byte, not normalised; `{}` is the same as absent.
+	// 8 KiB in all with the SKU and 2 bytes a pair. Compared byte by byte, not normalised; `{}` is the same as absent.
 	//
 	//
 	// Example: {"size":"M"}
@@ -240,7 +242,7 @@ type LineItemOptions = map[string]string
 // LineItemPatch defines model for LineItemPatch.
 type LineItemPatch struct {
 	// Metadata Keys to set, and with `null` to delete; others stay. `null` for the whole deletes all. Bounds as
-	// of `MetadataInput`, which hold for what results.
+	// of `MetadataInput`, which hold for what results: deleted keys do not count.
 	Metadata MetadataPatch `json:"metadata,omitempty"`
 
 	// Quantity Units that the line shall have, up to the shop's limit, 9,999 by default; 0 removes it.
@@ -263,7 +265,7 @@ type Metadata = map[string]string
 type MetadataInput = Metadata
 
 // MetadataPatch Keys to set, and with `null` to delete; others stay. `null` for the whole deletes all. Bounds as
-// of `MetadataInput`, which hold for what results.
+// of `MetadataInput`, which hold for what results: deleted keys do not count.
 type MetadataPatch = map[string]*string
 
 // Money defines model for Money.
@@ -298,7 +300,7 @@ type Operation struct {
 	OperationID *OperationID `json:"operation_id,omitempty"`
 
 	// Options What tells variants of a SKU apart: at most 16 pairs, names of 1 to 64 bytes, values of up to 1,024 bytes, and
-	// 8 KiB in all with the SKU. Compared byte by byte, not normalised; `{}` is the same as absent.
+	// 8 KiB in all with the SKU and 2 bytes a pair. Compared byte by byte, not normalised; `{}` is the same as absent.
 	//
 	//
 	// Example: {"size":"M"}
@@ -356,7 +358,7 @@ type OperationResults struct {
 type OperationType string
 
 // OptionsInput What tells variants of a SKU apart: at most 16 pairs, names of 1 to 64 bytes, values of up to 1,024 bytes, and
-// 8 KiB in all with the SKU. Compared byte by byte, not normalised; `{}` is the same as absent.
+// 8 KiB in all with the SKU and 2 bytes a pair. Compared byte by byte, not normalised; `{}` is the same as absent.
 //
 // Example: {"size":"M"}
 type OptionsInput = LineItemOptions
@@ -547,6 +549,9 @@ type ClientInterface interface {
 	// Nothing brings an erased cart back. It is answered like an unknown one from then on, so a client
 	// whose first attempt went unanswered takes a 404 for done.
 	//
+	// The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
+	// show the cart and take changes until the erasure reaches them; such changes are erased with it.
+	//
 	// Corresponds with DELETE /v1/carts/{cart_id} (the `EraseCart` operationId).
 	EraseCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error)
 
@@ -618,7 +623,8 @@ type ClientInterface interface {
 	// AddLineItemWithBody Add to a line
 	//
 	// Increments the line of this SKU and these options, or makes it. A price, title or image that
-	// comes along, or that the catalogue has, replaces the line's. A line that is added again keeps its place.
+	// comes along, or that the catalogue has, replaces the line's. A title or image that the catalogue no longer has goes.
+	// A line that was removed comes back as new, without its old price, title, image and metadata, at its old place.
 	//
 	// Takes any type of body and a specified content type.
 	//
@@ -628,7 +634,8 @@ type ClientInterface interface {
 	// AddLineItem Add to a line
 	//
 	// Increments the line of this SKU and these options, or makes it. A price, title or image that
-	// comes along, or that the catalogue has, replaces the line's. A line that is added again keeps its place.
+	// comes along, or that the catalogue has, replaces the line's. A title or image that the catalogue no longer has goes.
+	// A line that was removed comes back as new, without its old price, title, image and metadata, at its old place.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -765,6 +772,9 @@ func (c *Client) CreateCart(ctx context.Context, body CreateCartJSONRequestBody,
 //
 // Nothing brings an erased cart back. It is answered like an unknown one from then on, so a client
 // whose first attempt went unanswered takes a 404 for done.
+//
+// The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
+// show the cart and take changes until the erasure reaches them; such changes are erased with it.
 //
 // Corresponds with DELETE /v1/carts/{cart_id} (the `EraseCart` operationId).
 func (c *Client) EraseCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -927,7 +937,8 @@ func (c *Client) ClearLineItems(ctx context.Context, cartID CartID, reqEditors .
 // AddLineItemWithBody Add to a line
 //
 // Increments the line of this SKU and these options, or makes it. A price, title or image that
-// comes along, or that the catalogue has, replaces the line's. A line that is added again keeps its place.
+// comes along, or that the catalogue has, replaces the line's. A title or image that the catalogue no longer has goes.
+// A line that was removed comes back as new, without its old price, title, image and metadata, at its old place.
 //
 // Takes any type of body and a specified content type.
 //
@@ -947,7 +958,8 @@ func (c *Client) AddLineItemWithBody(ctx context.Context, cartID CartID, content
 // AddLineItem Add to a line
 //
 // Increments the line of this SKU and these options, or makes it. A price, title or image that
-// comes along, or that the catalogue has, replaces the line's. A line that is added again keeps its place.
+// comes along, or that the catalogue has, replaces the line's. A title or image that the catalogue no longer has goes.
+// A line that was removed comes back as new, without its old price, title, image and metadata, at its old place.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -1734,6 +1746,9 @@ type ClientWithResponsesInterface interface {
 	// Nothing brings an erased cart back. It is answered like an unknown one from then on, so a client
 	// whose first attempt went unanswered takes a 404 for done.
 	//
+	// The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
+	// show the cart and take changes until the erasure reaches them; such changes are erased with it.
+	//
 	// Returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with DELETE /v1/carts/{cart_id} (the `EraseCart` operationId).
@@ -1819,7 +1834,8 @@ type ClientWithResponsesInterface interface {
 	// AddLineItemWithBodyWithResponse Add to a line
 	//
 	// Increments the line of this SKU and these options, or makes it. A price, title or image that
-	// comes along, or that the catalogue has, replaces the line's. A line that is added again keeps its place.
+	// comes along, or that the catalogue has, replaces the line's. A title or image that the catalogue no longer has goes.
+	// A line that was removed comes back as new, without its old price, title, image and metadata, at its old place.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -1829,7 +1845,8 @@ type ClientWithResponsesInterface interface {
 	// AddLineItemWithResponse Add to a line
 	//
 	// Increments the line of this SKU and these options, or makes it. A price, title or image that
-	// comes along, or that the catalogue has, replaces the line's. A line that is added again keeps its place.
+	// comes along, or that the catalogue has, replaces the line's. A title or image that the catalogue no longer has goes.
+	// A line that was removed comes back as new, without its old price, title, image and metadata, at its old place.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -2298,6 +2315,9 @@ func (c *ClientWithResponses) CreateCartWithResponse(ctx context.Context, body C
 // Nothing brings an erased cart back. It is answered like an unknown one from then on, so a client
 // whose first attempt went unanswered takes a 404 for done.
 //
+// The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
+// show the cart and take changes until the erasure reaches them; such changes are erased with it.
+//
 // Returns a wrapper object for the known response body format(s).
 //
 // Corresponds with DELETE /v1/carts/{cart_id} (the `EraseCart` operationId).
@@ -2437,7 +2457,8 @@ func (c *ClientWithResponses) ClearLineItemsWithResponse(ctx context.Context, ca
 // AddLineItemWithBodyWithResponse Add to a line
 //
 // Increments the line of this SKU and these options, or makes it. A price, title or image that
-// comes along, or that the catalogue has, replaces the line's. A line that is added again keeps its place.
+// comes along, or that the catalogue has, replaces the line's. A title or image that the catalogue no longer has goes.
+// A line that was removed comes back as new, without its old price, title, image and metadata, at its old place.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -2453,7 +2474,8 @@ func (c *ClientWithResponses) AddLineItemWithBodyWithResponse(ctx context.Contex
 // AddLineItemWithResponse Add to a line
 //
 // Increments the line of this SKU and these options, or makes it. A price, title or image that
-// comes along, or that the catalogue has, replaces the line's. A line that is added again keeps its place.
+// comes along, or that the catalogue has, replaces the line's. A title or image that the catalogue no longer has goes.
+// A line that was removed comes back as new, without its old price, title, image and metadata, at its old place.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //

@@ -1,0 +1,130 @@
+package api
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"cartd/cart"
+)
+
+func (a answer) pointers() (list []string) {
+	for _, e := range a.problem().Errors {
+		list = append(list, e.Pointer)
+	}
+	slices.Sort(list)
+	return list
+}
+
+func TestAllFaultsAreTold(t *testing.T) {
+	s := open(t, dev)
+	c := s.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`)
+	add, batch := c.path+"/line-items", c.path+"/operations"
+	name := strings.Repeat("n", 256)
+	for _, test := range [][4]string{
+		{"POST", add, `{"sku":"A","quantity":0,"image_url":"x"}`, "/image_url /quantity"},
+		{"POST", add, `{"quantity":[1,{"a":"]"}],"title":true,"image_url":"x","options":{" ":"","b":2}}`, "/image_url /options/  /options/b /quantity /sku /title"},
+		{"POST", add, `{"sku":7,"unit_price":{"amount":1e99,"currency":"XYZ"}}`, "/sku /unit_price/amount /unit_price/currency"},
+		{"POST", add, `{"sku":"A","quantity":99999999999999999999,"unit_price":3}`, "/quantity /unit_price"},
+		{"POST", add, `{"sku":"A","metadata":{"` + name + `":1},"options":{"` + strings.Repeat(name, 9) + `":""}}`, "/metadata/" + name + " /options"},
+		{"PATCH", c.path, `{"note":1,"email":"x","metadata":{"a":{}}}`, "/email /metadata/a /note"},
+		{"PATCH", add + "/" + c.LineItems[0].ID, `{"quantity_delta":10000,"metadata":{"":"x"}}`, "/metadata/ /quantity_delta"},
+		{"POST", "/v1/carts", `{"currency":"eur","line_items":[1,{"sku":"A"},{"sku":"B","quantity":0}]}`, "/currency /line_items/0 /line_items/2/quantity"},
+		{"POST", batch, `{"operations":[null,{"type":"put","quantity":-1},{"type":"set"}]}`, "/operations/0 /operations/1/quantity /operations/1/type /operations/2 /operations/2/quantity"},
+	} {
+		a := s.do(test[0], test[1], test[2]).want(http.StatusUnprocessableEntity)
+		if got := strings.Join(a.pointers(), " "); got != test[3] {
+			t.Errorf("%s:\n got %s\nwant %s", test[2], got, test[3])
+		}
+	}
+	for _, two := range []string{`{},{},`, `{},{"type":"add","sku":" "},`, `{"type":"add","sku":" ","quantity":0},`} {
+		a := s.do("POST", batch, `{"operations":[`+strings.Repeat(two, 15)+`{"type":"clear"}]}`)
+		if n := len(slices.Compact(a.pointers())); n != cart.MaxFaults {
+			t.Errorf("%d of 30 faults are told: %s", n, a.body)
+		}
+	}
+}
+
+// Even a shopper, who may say no price, can send a line back as it was shown.
+func TestNullIsAsIfAbsent(t *testing.T) {
+	s := open(t)
+	want := s.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`).LineItems
+	for _, line := range []string{
+		`"sku":"A","title":null,"image_url":null,"unit_price":null,"options":null,"metadata":null,"quantity":null`,
+		`"sku":"A","options":{"size":null},"metadata":{"gift":null}`,
+	} {
+		got := [][]LineItem{s.create(`{"currency":"EUR","line_items":[{` + line + `}]}`).LineItems}
+		for path, body := range map[string]string{
+			"/line-items": `{` + line + `}`,
+			"/operations": `{"operations":[{"type":"add","operation_id":null,"line_item_id":null,` + line + `}]}`,
+		} {
+			c := s.create(`{"currency":"EUR","line_items":null}`)
+			s.do("POST", c.path+path, body, "Cart-Token", c.token).want(http.StatusOK)
+			got = append(got, s.do("GET", c.path, "", "Cart-Token", c.token).cart().LineItems)
+		}
+		if !reflect.DeepEqual(got, [][]LineItem{want, want, want}) {
+			t.Errorf("%s: %+v", line, got)
+		}
+	}
+	s.do("POST", "/v1/carts", `{"currency":"EUR","colour":null}`).want(http.StatusBadRequest)
+}
+
+func TestTextComesBackAsItWasTyped(t *testing.T) {
+	s := open(t, dev)
+	for _, r := range "\n\r\t\u0085\u200e\u200f\u061c\u202a\u202e\u2066\u2069" {
+		text := "a" + string(r) + "b"
+		quoted, _ := json.Marshal(text)
+		with := strings.NewReplacer("…", string(quoted)).Replace
+		c := s.create(with(`{"currency":"EUR","line_items":[{"sku":"A","options":{"o":…},"metadata":{"m":…}}]}`))
+		got := s.do("PATCH", c.path, with(`{"note":…}`)).want(http.StatusOK).cart()
+		if line := got.LineItems[0]; *got.Note != text || line.Options["o"] != text || line.Metadata["m"] != text {
+			t.Errorf("%U: %+v", r, got)
+		}
+		a := s.do("POST", c.path+"/line-items", with(`{"sku":…}`)).want(http.StatusUnprocessableEntity)
+		if !strings.Contains(a.problem().Detail, fmt.Sprintf("%U", r)) {
+			t.Errorf("%U is not named: %s", r, a.body)
+		}
+	}
+}
+
+func TestPatchDeletesAnyNumberOfNames(t *testing.T) {
+	s := open(t, dev)
+	c := s.create(`{"currency":"EUR"}`)
+	s.do("PATCH", c.path, `{"metadata":{"k2999":"v"}}`).want(http.StatusOK)
+	a := s.do("PATCH", c.path, `{"metadata":{`+strings.ReplaceAll(members(3000), `"v"`, "null")+`}}`).want(http.StatusOK)
+	if left := a.cart().Metadata; len(left) > 0 {
+		t.Error(left)
+	}
+}
+
+func limitedTo(lines int, quantity int64) func(*Options, *cart.Options) {
+	return func(_ *Options, o *cart.Options) { o.Limits = cart.Limits{Lines: lines, Quantity: quantity} }
+}
+
+func TestDeltaGoesByTheLimit(t *testing.T) {
+	s := open(t, dev, limitedTo(10, 50_000))
+	c := s.create(`{"currency":"EUR","line_items":[{"sku":"FLOUR"}]}`)
+	line := c.path + "/line-items/" + c.LineItems[0].ID
+	s.do("PATCH", line, `{"quantity_delta":49999}`).want(http.StatusOK)
+	s.do("PATCH", line, `{"quantity_delta":1}`).wantProblem(http.StatusUnprocessableEntity, "quantity-limit", "/quantity_delta")
+	s.do("PATCH", line, `{"quantity_delta":-50001}`).wantProblem(http.StatusUnprocessableEntity, "validation-failed", "/quantity_delta")
+}
+
+func TestOperationIDInAnyCase(t *testing.T) {
+	s := open(t, dev)
+	c := s.create(`{"currency":"EUR"}`)
+	const upper = "0B6F8A52-6F5C-4F0E-9D7A-9F0F3A1C2B3D"
+	for _, id := range []string{upper, strings.ToLower(upper)} {
+		var got OperationResults
+		s.do("POST", c.path+"/operations", `{"operations":[{"type":"add","sku":"A","operation_id":"`+id+`"}]}`).want(http.StatusOK).decode(&got)
+		if back := *got.Results[0].OperationID; back != id || got.Cart.TotalQuantity != 1 {
+			t.Errorf("%s came back as %s, with %d units", id, back, got.Cart.TotalQuantity)
+		}
+	}
+	s.do("POST", c.path+"/operations", `{"operations":[{"type":"clear"},{"type":"add","sku":"B","operation_id":"`+upper+`"}]}`).
+		wantProblem(http.StatusUnprocessableEntity, "idempotency-key-reused", "/operations/1")
+}

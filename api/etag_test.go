@@ -1,0 +1,36 @@
+package api
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+)
+
+// Under other limits one version of a cart has other warnings: a read has to bring them, and a write need not care.
+func TestETagCoversWarnings(t *testing.T) {
+	wide := open(t, dev)
+	c := wide.create(`{"currency":"EUR","line_items":[{"sku":"A"},{"sku":"B"}]}`)
+	narrow := wide.restarted(c, dev, limitedTo(1, 10))
+	plain := wide.do("GET", c.path, "").header.Get("ETag")
+	warned := narrow.do("GET", c.path, "", "If-None-Match", plain).want(http.StatusOK).header.Get("ETag")
+	narrow.do("GET", c.path, "", "If-None-Match", "W/"+strings.TrimSuffix(warned, `"`)+`-gzip"`).want(http.StatusNotModified)
+	wide.do("GET", c.path, "", "If-None-Match", warned).want(http.StatusOK)
+	for _, s := range []*shop{wide, narrow} {
+		s.do("PATCH", c.path, `{"note":"x"}`, "If-Match", warned).want(http.StatusOK)
+		s.do("PATCH", c.path, `{"note":"y"}`, "If-Match", warned).want(http.StatusPreconditionFailed)
+	}
+}
+
+func TestETag(t *testing.T) {
+	for _, version := range []uint64{0, 1, 1 << 63, 1<<64 - 1} {
+		tag := string(appendETag(nil, version, nil))
+		if got, ok := parseETag(tag); !ok || got != version {
+			t.Errorf("%d is %s is %d", version, tag, got)
+		}
+	}
+	for _, tag := range []string{"", `""`, `"AAAAAAAAAA"`, `"AAAAAAAAAA!"`, `"AAAAAAAAAAB"`, `AAAAAAAAAAA`, "\"AAAAAAAAAA\n\""} {
+		if _, ok := parseETag(tag); ok {
+			t.Errorf("%s is taken for an entity tag", tag)
+		}
+	}
+}

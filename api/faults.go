@@ -1,0 +1,72 @@
+package api
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	"cartd/cart"
+)
+
+// faults are the values of a body that are refused, up to cart.MaxFaults.
+type faults []FieldError
+
+// maxPointer bounds what an answer repeats of the client's names, in bytes. No name that is taken comes near it.
+const maxPointer = 1 << 10
+
+// add notes a fault, unless its value has one already. A pointer that is too long becomes that of the object around.
+func (f *faults) add(pointer, detail string) {
+	if len(pointer) > maxPointer {
+		pointer = pointer[:strings.LastIndexByte(pointer[:maxPointer], '/')]
+	}
+	if len(*f) < cart.MaxFaults && !slices.ContainsFunc(*f, func(e FieldError) bool { return e.Pointer == pointer }) {
+		*f = append(*f, FieldError{Pointer: pointer, Detail: detail})
+	}
+}
+
+// problem returns the refusal for faults, of which there are some.
+func (f faults) problem(kind problemKind) *problem {
+	return &problem{kind: kind, detail: f[0].Detail, faults: f}
+}
+
+// layout says where a body has what package cart points at.
+type layout struct {
+	list  string // pointer to the array that the steps came from, or empty
+	delta bool   // the quantity is called quantity_delta
+}
+
+// locate adds the faults that package cart has found in steps.
+func (l layout) locate(f *faults, err error) {
+	for _, step := range cart.Faults(err) {
+		switch e, ok := errors.AsType[*cart.Error](step.Err); {
+		case !ok:
+		case l.list != "":
+			f.add(l.list+"/"+strconv.Itoa(step.Step)+e.Pointer, e.Detail)
+		case l.delta && e.Pointer == "/quantity":
+			f.add("/quantity_delta", e.Detail)
+		case e.Pointer != "":
+			f.add(e.Pointer, e.Detail)
+		}
+	}
+}
+
+// explain makes an error of package cart point into the body.
+func (l layout) explain(err error) error {
+	var f faults
+	if l.locate(&f, err); f == nil {
+		return err
+	}
+	return f.problem(problemOf(err).kind)
+}
+
+// verdict ends a body that was read as steps. Where it has faults, those that package cart would find next are told with them.
+func (p *parser) verdict(steps []cart.Step, limits cart.Limits) error {
+	if p.end(); p.faults == nil {
+		return p.err
+	}
+	if p.err == nil { // else the steps are cut off
+		p.layout.locate(&p.faults, limits.Check(steps))
+	}
+	return p.faults.problem(validationFailed)
+}
