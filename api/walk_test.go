@@ -1,0 +1,356 @@
+package api
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/getkin/kin-openapi/openapi3"
+
+	"cartd/cart"
+)
+
+// TestWalk tries all that the document says of requests: each operation, parameter, media type, field and bound, valid and
+// nearly valid, in an order of the seed and from two clients at once. What is valid has to be taken, and the rest refused.
+func TestWalk(t *testing.T) {
+	seed := rand.Uint64()
+	if text := os.Getenv("SEED"); text != "" {
+		if _, err := fmt.Sscan(text, &seed); err != nil {
+			t.Fatal(err)
+		}
+	}
+	doc, err := loadDocument()
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := &walk{doc: doc, generator: generator{Rand: rand.New(rand.NewPCG(seed, 0))}, bodies: map[string]string{}, tags: map[string]string{}}
+	w.shop = open(t, dev, limitedTo(1000, 1_000_000), func(o *Options, co *cart.Options) {
+		o.Timeout, o.Guard = time.Minute, Guard{Rate: 1e6, Burst: 1e6}
+		var ticks atomic.Int64 // no two writes share a millisecond, so updated_at shows each
+		began := time.Now()
+		co.Elapsed = func() time.Duration { return time.Duration(ticks.Add(1)) * time.Millisecond }
+		co.Now = func() time.Time { return began.Add(co.Elapsed()) }
+	})
+	trials := trialsOf(t, doc)
+	w.Shuffle(len(trials), func(i, j int) { trials[i], trials[j] = trials[j], trials[i] })
+	if testing.Short() {
+		trials = trials[:100]
+	}
+	t.Logf("SEED=%d, %d trials", seed, len(trials))
+
+	var undecided []trial
+	for pair := range slices.Chunk(trials, 2) {
+		if w.path == "" || w.IntN(20) == 0 {
+			w.newCart()
+		}
+		for _, c := range w.round(pair...) {
+			undecided = append(undecided, c.trial)
+		}
+	}
+	w.plain = true
+	for _, trial := range undecided {
+		w.newCart()
+		for _, c := range w.round(trial) {
+			// The greatest change is in range, though no line that is there has room for it.
+			if c.name != "/quantity_delta at maximum" || c.answer.problem().Type != "/problems/quantity-limit" {
+				t.Errorf("undecided even on a new cart: %s", c)
+			}
+		}
+	}
+}
+
+// trial is a probe of a parameter of an operation, or of its body in a media type, or of neither.
+type trial struct {
+	probe
+	method, path string
+	operation    *openapi3.Operation
+	parameters   openapi3.Parameters
+	parameter    *openapi3.Parameter
+	mediaType    string
+}
+
+func trialsOf(t *testing.T, doc *openapi3.T) (all []trial) {
+	for _, path := range sortedKeys(doc.Paths.Map()) {
+		item := doc.Paths.Value(path)
+		for _, method := range sortedKeys(item.Operations()) {
+			op := item.GetOperation(method)
+			base := trial{probe: probe{valid: true}, method: method, path: path, operation: op, parameters: slices.Concat(item.Parameters, op.Parameters)}
+			all = append(all, base)
+			for _, parameter := range base.parameters {
+				next := base
+				next.parameter = parameter.Value
+				for _, next.probe = range probesOf(t, parameter.Value.Name, parameter.Value.Schema.Value) {
+					if next.name != " of another type" && next.name != " null" { // all is text there
+						all = append(all, next)
+					}
+				}
+			}
+			if op.RequestBody == nil {
+				continue
+			}
+			for _, base.mediaType = range sortedKeys(op.RequestBody.Value.Content) {
+				for _, base.probe = range probesOf(t, "", op.RequestBody.Value.Content[base.mediaType].Schema.Value) {
+					all = append(all, base)
+				}
+			}
+		}
+	}
+	return all
+}
+
+// walk is the cart that both clients are at, and what they were shown.
+type walk struct {
+	*shop
+	generator
+	doc          *openapi3.T
+	path, tag    string
+	bodies, tags map[string]string // each by the other
+}
+
+// call is a trial that was made.
+type call struct {
+	trial
+	request *http.Request
+	body    []byte
+	answer  answer
+}
+
+func (c call) String() string {
+	return fmt.Sprintf("%s %q\n%s %s %v %.1000s\n%d %.1000s",
+		c.operation.OperationID, c.name, c.method, c.request.URL, c.request.Header, c.body, c.answer.status, c.answer.body)
+}
+
+func (w *walk) newCart() {
+	w.path = w.create(`{"currency":"EUR","line_items":[{"sku":"MUG","quantity":3,"unit_price":{"amount":950,"currency":"EUR"}}]}`).path
+	w.known = map[string]string{"If-None-Match": `"another"`}
+	w.look()
+}
+
+// look reads the cart, and keeps what requests can refer to.
+func (w *walk) look() {
+	a := w.do("GET", w.path, "").want(http.StatusOK)
+	c, seen := a.cart(), a.header.Get("Cart-Context")
+	w.tag = a.header.Get("ETag")
+	w.checkCart(c, w.tag)
+	w.known["cart_id"], w.known["If-Match"], w.known["Last-Event-ID"] = c.ID, w.tag, seen
+	if w.known["Cart-Context"] == "" || w.maybe() { // else the clients lag behind
+		w.known["Cart-Context"] = seen
+	}
+	if n := w.Int(); len(c.LineItems) > 0 { // one draw, whoever won the last round
+		w.known["line_item_id"] = c.LineItems[n%len(c.LineItems)].ID
+	}
+}
+
+// round makes trials at once, and returns those that were refused for the state of the cart.
+func (w *walk) round(trials ...trial) (undecided []call) {
+	calls := make([]call, len(trials))
+	for i, trial := range trials {
+		calls[i] = w.prepare(trial)
+	}
+	var clients sync.WaitGroup
+	for i := range calls {
+		clients.Go(func() { calls[i].answer = w.exchange(calls[i].request) })
+	}
+	clients.Wait()
+
+	before, erased := w.tag, false
+	var written []string
+	for _, c := range calls {
+		w.checkAnswer(c)
+		if !w.judge(c) {
+			undecided = append(undecided, c)
+		}
+		erased = erased || c.answer.status == http.StatusNoContent
+		if tag := c.answer.header.Get("ETag"); c.answer.status == http.StatusOK && c.method != "GET" && tag != before {
+			written = append(written, tag)
+		}
+	}
+	if erased {
+		w.do("GET", w.path, "").want(http.StatusNotFound)
+		w.path = ""
+		return undecided
+	}
+	if w.look(); written == nil && w.tag != before || written != nil && !slices.Contains(written, w.tag) {
+		w.t.Errorf("the cart is not as the last write that was taken left it: %s", calls)
+	}
+	return undecided
+}
+
+func (w *walk) prepare(t trial) call {
+	draw := func(probed bool, field string, s *openapi3.Schema) any {
+		v := w.value(field, s)
+		if probed {
+			v = t.draw(&w.generator)
+		}
+		uuid := openapi3.WithStringFormatValidator("uuid", openapi3.NewRegexpFormatValidator(openapi3.FormatOfStringForUUIDOfRFC4122))
+		if err := s.VisitJSON(v, uuid); (err == nil) != (t.valid || !probed) {
+			w.t.Fatalf("%s %q: the validator has another opinion of %v: %v", t.operation.OperationID, t.name, v, err)
+		}
+		return v
+	}
+	c, path, header := call{trial: t}, t.path, http.Header{}
+	for _, ref := range t.parameters {
+		p := ref.Value
+		if p != t.parameter && !p.Required && !w.maybe() {
+			continue
+		}
+		switch text := fmt.Sprint(draw(p == t.parameter, p.Name, p.Schema.Value)); p.In {
+		case "path":
+			path = strings.Replace(path, "{"+p.Name+"}", url.PathEscape(text), 1)
+		case "header":
+			header.Set(p.Name, text)
+		default:
+			w.t.Fatalf("nothing tries parameters in %s", p.In)
+		}
+	}
+	if body := t.operation.RequestBody; body != nil {
+		kind := cmp.Or(t.mediaType, "application/json")
+		header.Set("Content-Type", kind)
+		c.body, _ = json.Marshal(draw(t.mediaType != "", "", body.Value.Content[kind].Schema.Value))
+	}
+	c.request = httptest.NewRequest(t.method, path, bytes.NewReader(c.body))
+	c.request.Header = header
+	return c
+}
+
+// leaver is a client that leaves once a stream has begun.
+type leaver struct {
+	*httptest.ResponseRecorder
+	leave func()
+}
+
+func (l leaver) Flush() { l.leave() }
+
+func (w *walk) exchange(r *http.Request) answer {
+	ctx, leave := context.WithCancel(r.Context())
+	defer leave()
+	l := leaver{httptest.NewRecorder(), leave}
+	w.handler.ServeHTTP(l, r.WithContext(ctx))
+	return answer{t: w.t, status: l.Code, header: l.Header(), body: l.Body.Bytes()}
+}
+
+// judge holds the outcome of a call against its probe, unless the state of the cart has decided it.
+func (w *walk) judge(c call) (decided bool) {
+	a, valid := c.answer, c.valid
+	if c.parameter != nil && c.parameter.Name == "X-Request-Id" { // a wrong one is replaced
+		if (a.header.Get("X-Request-Id") == c.request.Header.Get("X-Request-Id")) != valid {
+			w.t.Errorf("X-Request-Id is %q: %s", a.header.Get("X-Request-Id"), c)
+		}
+		valid = true
+	}
+	var right bool
+	switch place, _, _ := strings.Cut(c.name, " "); {
+	case a.status < 400:
+		right = valid
+	case valid:
+		p := a.problem()
+		if a.status == 404 || a.status == 412 || a.status == 422 && (p.Type != "/problems/validation-failed" || strings.Contains(p.Detail, "would be")) {
+			return false
+		}
+	case c.parameter != nil && c.parameter.In == "path":
+		right = a.status == 404 || a.status == 412 || a.status == 422 ||
+			a.status == 400 && c.parameter.Name == "cart_id" && strings.Contains(a.problem().Detail, "Cart-Context") // that of another cart
+	case c.parameter != nil, strings.Contains(c.name, "unknown field"):
+		right = a.status == 400
+	default:
+		right = a.status == 422 && !slices.ContainsFunc(a.pointers(), func(p string) bool { return !strings.HasPrefix(p, place) })
+		if !right && strings.Contains(c.name, "metadata beyond maxProperties") { // the cart counts them, and may refuse earlier
+			return false
+		}
+	}
+	if !right {
+		w.t.Errorf("valid: %t, but %s", valid, c)
+	}
+	return true
+}
+
+// checkAnswer holds an answer against the document, which has to name all its fields and headers, too.
+func (w *walk) checkAnswer(c call) {
+	a := c.answer
+	w.hold(c.request, a)
+	response := c.operation.Responses.Status(a.status)
+	for name := range a.header {
+		if response != nil && !slices.Contains([]string{"Content-Type", "Content-Length", "Cache-Control", "X-Accel-Buffering"}, name) &&
+			!slices.ContainsFunc(sortedKeys(response.Value.Headers), func(listed string) bool { return strings.EqualFold(listed, name) }) {
+			w.t.Errorf("the document lacks the header %s: %s", name, c)
+		}
+	}
+	if a.header.Get("Content-Type") == eventStream {
+		w.checkEvents(c)
+	}
+	if a.header.Get("ETag") == "" || a.header.Get("Cart-Context") == "" {
+		return
+	}
+	var shown struct {
+		Cart
+		Token   string
+		Within  *Cart `json:"cart"`
+		Results []OperationResult
+	}
+	decoder := json.NewDecoder(bytes.NewReader(a.body))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(&shown); err != nil {
+		w.t.Fatalf("%v: %s", err, c)
+	}
+	w.checkCart(*cmp.Or(shown.Within, &shown.Cart), a.header.Get("ETag"))
+}
+
+func (w *walk) checkEvents(c call) {
+	events := 0
+	for block := range strings.SplitSeq(string(c.answer.body), "\n\n") {
+		e := object{}
+		for line := range strings.SplitSeq(block, "\n") {
+			field, value, _ := strings.Cut(line, ": ")
+			e[field] = value
+		}
+		if text, ok := e["data"].(string); ok {
+			var data any
+			err := json.Unmarshal([]byte(text), &data)
+			e["data"] = data
+			if err := cmp.Or(err, w.doc.Components.Schemas["CartEvent"].Value.VisitJSON(e)); err != nil {
+				w.t.Errorf("%v: %s", err, c)
+			}
+			events++
+		}
+	}
+	if events == 0 && c.request.Header.Get("Last-Event-ID") == "" {
+		w.t.Errorf("no snapshot: %s", c)
+	}
+}
+
+// checkCart wants the totals of a cart to add up, and one tag for one body.
+func (w *walk) checkCart(c Cart, tag string) {
+	text, _ := json.Marshal(c)
+	body := string(text)
+	var units, sum int64
+	for _, l := range c.LineItems {
+		units += int64(l.Quantity)
+		if l.UnitPrice == nil && l.Subtotal == nil {
+			continue
+		}
+		if l.UnitPrice == nil || l.Subtotal == nil || l.Subtotal.Amount != int64(l.Quantity)*l.UnitPrice.Amount {
+			w.t.Fatalf("the subtotal of %s is wrong: %s", l.ID, body)
+		}
+		sum += l.Subtotal.Amount
+	}
+	if units != c.TotalQuantity || sum != c.Subtotal.Amount {
+		w.t.Errorf("the totals are not %d and %d: %s", units, sum, body)
+	}
+	if cmp.Or(w.bodies[tag], body) != body || cmp.Or(w.tags[body], tag) != tag {
+		w.t.Errorf("%s is the tag of %s\nthat tag had: %s\nthat body had: %s", tag, body, w.bodies[tag], w.tags[body])
+	}
+	w.bodies[tag], w.tags[body] = body, tag
+}
