@@ -1,0 +1,117 @@
+package edge
+
+import (
+	"context"
+	"crypto/tls"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestNewcomerDisplaces(t *testing.T) {
+	for name, test := range map[string]struct{ from, want string }{
+		"the oldest of the largest /24": {"198.51.100.1 192.0.2.1 ::ffff:192.0.2.2", "oxo"},
+		"the oldest of the largest /56": {"2001:db8:0:100::1 2001:db8:0:1::1 2001:db8:0:ff::1", "oxo"},
+		"the oldest among equals":       {"192.0.2.1 198.51.100.1 2001:db8::1", "xoo"},
+		"no proxy, but its neighbour":   {proxy + " " + proxy + " 10.0.0.2", "oox"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withSite(t, Options{Connections: 3}, func(t *testing.T, s *site) {
+				var clients []*client
+				for from := range strings.FieldsSeq(test.from) {
+					c := s.dial(from)
+					c.get("/200/1").status()
+					clients = append(clients, c)
+				}
+				if status := s.dial("203.0.113.1").get("/200/1").status(); status != http.StatusOK || s.Stats() != (Stats{Connections: 3, Displaced: 1}) {
+					t.Errorf("%d, %+v", status, s.Stats())
+				}
+				wantOpen(t, test.want, clients...)
+			})
+		})
+	}
+}
+
+func TestConnectionsInUseStay(t *testing.T) {
+	withSite(t, Options{Connections: 2}, func(t *testing.T, s *site) {
+		stream, deaf := s.dial("192.0.2.1").get("/stream"), s.dial("192.0.2.1").get("/200/100000")
+		stream.status()
+		second := s.dial("198.51.100.1").get("/stream")
+		second.status()
+		wantOpen(t, "oxo", stream, deaf, second)
+
+		third := s.dial("203.0.113.1")
+		pass(10 * time.Second)
+		wantOpen(t, "ooo", stream, second, third)
+		if n := s.Stats().Connections; n != 2 {
+			t.Errorf("%d connections are served", n)
+		}
+		stream.Close()
+		third.get("/stream").status()
+
+		fourth := s.dial("203.0.113.1")
+		s.Close()
+		pass(0)
+		wantOpen(t, "oox", second, third, fourth)
+	})
+}
+
+func TestIdleHTTP2IsDisplaced(t *testing.T) {
+	withSite(t, Options{Connections: 2, TLS: selfSigned(t)}, func(t *testing.T, s *site) {
+		stream, idle := s.connect("192.0.2.1").get("/stream"), s.connect("192.0.2.1").get("/204/0")
+		check(t, stream.framer.WriteWindowUpdate(1, 100))
+		pass(counted)
+		wantOpen(t, "oxo", stream, idle, s.connect("198.51.100.1"))
+	})
+}
+
+// A client that reads is held to no budget, and keeps its connection while it is idle.
+func TestHTTPS(t *testing.T) {
+	for _, version := range []int{1, 2} {
+		withSite(t, Options{Unread: 1, UnreadPerNetwork: 1, TLS: selfSigned(t)}, func(t *testing.T, s *site) {
+			c := s.dial("192.0.2.1")
+			browser := http.Client{Transport: &http.Transport{
+				DialContext:     func(context.Context, string, string) (net.Conn, error) { return c, nil },
+				TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: version == 2,
+			}}
+			for path, size := range map[string]int64{"/200/1000000": 1_000_000, "/404/10": 10, "/304/0": 0} {
+				response, err := browser.Get("https://shop" + path)
+				check(t, err)
+				n, err := io.Copy(io.Discard, response.Body)
+				response.Body.Close()
+				if err != nil || n != size || response.ProtoMajor != version {
+					t.Errorf("%s: %s, %d bytes, %v", path, response.Proto, n, err)
+				}
+				pass(time.Minute)
+			}
+			wantOpen(t, "o", c)
+		})
+	}
+}
+
+func TestWithoutHandshake(t *testing.T) {
+	withSite(t, Options{TLS: selfSigned(t)}, func(t *testing.T, s *site) {
+		silent, plain := s.dial("192.0.2.1"), s.dial("192.0.2.1").get("/")
+		if said, _ := io.ReadAll(plain); !strings.HasPrefix(string(said), "HTTP/1.0 400") {
+			t.Errorf("plain HTTP is told %q", said)
+		}
+		pass(headerTimeout)
+		wantOpen(t, "xx", silent, plain)
+	})
+}
+
+func TestHeaderSize(t *testing.T) {
+	withSite(t, Options{}, func(t *testing.T, s *site) {
+		const start, end = "GET /200/1 HTTP/1.1\r\nHost: shop\r\nX: ", "\r\n\r\n"
+		for size, want := range map[int]int{headerBytes: 200, headerBytes + 1: 431} {
+			c := s.dial("192.0.2.1")
+			c.send(start + strings.Repeat("x", size-len(start+end)) + end)
+			if got := c.status(); got != want {
+				t.Errorf("%d bytes: %d, not %d", size, got, want)
+			}
+		}
+	})
+}
