@@ -2,15 +2,15 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"net/http"
 	"net/netip"
-	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/go-chi/chi/v5"
 	"github.com/go-chi/cors"
@@ -22,12 +22,19 @@ type Guard struct {
 	// Origins are those of pages that browsers let call the API, as https://shop.example; one * in each stands for any text.
 	Origins []string
 	// Rate is how many requests a second a client address may make without an API key, and Burst how many at once; so many
-	// may also be answered at once, and so many of its streams of events be open.
+	// may also be answered at once.
 	Rate, Burst int
 	// Proxies are whose X-Forwarded-For is believed.
 	Proxies []netip.Prefix
 	// InFlight is how many requests are answered at once, beside streams of events, and Streams how many of those.
 	InFlight, Streams int
+	// ClientStreams is how many streams of events an address may have open where its Rate is limited; Burst where zero.
+	ClientStreams int
+	// DailyCarts is how many carts an address may make in a day without an API key, and DailyBytes how much all its writes may
+	// leave in the store. It may use them at once, and they come back evenly.
+	DailyCarts, DailyBytes int
+	// PageBytes is how much an address gets in 10 s of what is behind [LimitPages].
+	PageBytes int
 }
 
 // arriving is for how many requests there is room for each that is answered at once: the others wait for their bodies.
@@ -103,55 +110,26 @@ func (a *arrival) Read(b []byte) (int, error) {
 // Close does nothing: the connection's own body is the server's to close.
 func (a *arrival) Close() error { return nil }
 
-// clientOf returns the address that a request comes from: that of the connection or, where this is one of the proxies,
-// the one that it added to X-Forwarded-For, and so on from right to left. What is left of the first address that is none
-// of theirs anybody may have written. Where no address stands, the proxy that should have written one is the client.
-func clientOf(r *http.Request, proxies []netip.Prefix) netip.Addr {
-	connection, _ := netip.ParseAddrPort(r.RemoteAddr) // none for all who come by a Unix socket
-	client := connection.Addr().Unmap().WithZone("")
-	if len(proxies) == 0 {
-		return client
-	}
-	chain := strings.Join(r.Header["X-Forwarded-For"], ",")
-	for among(proxies, client) {
-		comma := strings.LastIndexByte(chain, ',')
-		before, ok := parseAddr(strings.TrimSpace(chain[comma+1:]))
-		if !ok {
-			break
-		}
-		client, chain = before, chain[:max(comma, 0)]
-	}
-	return client
-}
-
-func among(prefixes []netip.Prefix, a netip.Addr) bool {
-	return slices.ContainsFunc(prefixes, func(p netip.Prefix) bool { return p.Contains(a) })
-}
-
-// parseAddr reads an address of X-Forwarded-For. Some proxies write it with the client's port.
-func parseAddr(s string) (netip.Addr, bool) {
-	a, err := netip.ParseAddr(s)
-	if err != nil {
-		var withPort netip.AddrPort
-		withPort, err = netip.ParseAddrPort(s)
-		a = withPort.Addr()
-	}
-	return a.Unmap().WithZone(""), err == nil
-}
-
 // guards returns what the routes of carts are behind: those whose answers end, and streams of events.
 func (s *Server) guards(o Options) (direct, streams chi.Middlewares) {
-	if o.Guard.Rate > 0 {
-		l := newLimiter(o.Guard.Rate, o.Guard.Burst)
-		direct, streams = append(direct, s.limitRate(o.Guard, l, "requests")), append(streams, s.limitRate(o.Guard, l, "streams of events"))
+	g, refusals := o.Guard, newLimits(o.Metrics)
+	if g.Rate > 0 {
+		l := newLimiter(g.Rate, g.Burst)
+		requests := newHeld(g.Burst, "requests", time.Second, refusals.concurrency)
+		followers := newHeld(cmp.Or(g.ClientStreams, g.Burst), "streams of events", streamRetry, refusals.streams)
+		direct = append(direct, s.limitRate(g, l, refusals.requests, requests))
+		streams = append(streams, s.limitRate(g, l, refusals.requests, followers))
 	}
 	there, answered := new(atomic.Int64), new(atomic.Int64)
-	direct = append(direct, s.bounded(there, arriving*o.Guard.InFlight, "requests"), await, s.bounded(answered, o.Guard.InFlight, "requests"))
+	direct = append(direct, s.bounded(there, arriving*g.InFlight, "requests"), await, s.bounded(answered, g.InFlight, "requests"))
 	if o.Streams == nil {
 		o.Streams = new(atomic.Int64)
 	}
-	streams = append(streams, s.bounded(o.Streams, o.Guard.Streams, "streams of events"))
+	streams = append(streams, s.bounded(o.Streams, g.Streams, "streams of events"))
 	direct, streams = append(direct, s.authorize, s.awaitUpgrade), append(streams, s.authorize, s.awaitUpgrade)
+	if g.DailyCarts > 0 || g.DailyBytes > 0 {
+		direct = append(direct, s.limitWrites(g, refusals))
+	}
 	if o.Running != nil {
 		streams = append(streams, endingWith(o.Running))
 	}

@@ -111,7 +111,8 @@ func TestRateLimit(t *testing.T) {
 // Who does not read what he asked for leaves room for others.
 func TestHeldRequests(t *testing.T) {
 	holding, release := make(chan struct{}), make(chan struct{})
-	held := (&Server{log: slog.New(slog.DiscardHandler), keys: func() *Keys { return nil }}).limitRate(Guard{Burst: 2}, newLimiter(1_000_000, 2), "requests")(
+	refusals := newLimits(nil)
+	held := new(Server).limitRate(Guard{}, newLimiter(1_000_000, 2), refusals.requests, newHeld(2, "requests", time.Second, refusals.concurrency))(
 		http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			if r.Method == http.MethodPost {
 				holding <- struct{}{}
@@ -156,7 +157,7 @@ func TestLimiter(t *testing.T) {
 	l, now := newLimiter(20, 40), time.Now()
 	taken := func(client string, n int) (ok int) {
 		for range n {
-			if _, taken := l.take(network(netip.MustParseAddr(client)), now); taken {
+			if _, taken := l.take(network(netip.MustParseAddr(client), subnet), now); taken {
 				ok++
 			}
 		}

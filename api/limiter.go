@@ -1,37 +1,44 @@
 package api
 
 import (
-	"hash/maphash"
 	"net/http"
 	"net/netip"
 	"strconv"
 	"sync"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 	"golang.org/x/time/rate"
 )
 
-const (
-	bucketShards = 64
-	// shardBuckets is how many buckets a shard remembers at least, where it has seen as many: 65,536 addresses in all, and
-	// 20 MB at most.
-	shardBuckets = 1024
-)
+// limit counts the refusals by one of the limits for an address.
+type limit struct{ refused prometheus.Counter }
 
-// limiter has a token bucket for each client address. One that was not used for as long as it takes to fill is as good as
-// new, so it is forgotten. Where more addresses call than are remembered, those that called least recently begin with a
-// full one again: more of them are let through, and nobody is kept out.
+func newLimit(metrics prometheus.Registerer, name string) limit {
+	return limit{promauto.With(metrics).NewCounter(prometheus.CounterOpts{
+		Name: "rate_limited_total", Help: "Requests that were answered 429 for a limit of their address, by the limit.",
+		ConstLabels: prometheus.Labels{"limit": name},
+	})}
+}
+
+// refuse returns the problem of a client that is to come back after some time.
+func (l limit) refuse(after time.Duration, detail string) *problem {
+	l.refused.Inc()
+	seconds := int((min(after, day) + time.Second - 1) / time.Second)
+	return &problem{kind: rateLimited, detail: detail, header: http.Header{"Retry-After": {strconv.Itoa(seconds)}}}
+}
+
+// limits are those of the routes of carts.
+type limits struct{ requests, concurrency, streams, carts, bytes limit }
+
+func newLimits(m prometheus.Registerer) limits {
+	return limits{newLimit(m, "requests"), newLimit(m, "concurrency"), newLimit(m, "streams"), newLimit(m, "carts"), newLimit(m, "bytes")}
+}
+
+// limiter bounds the rate of requests of each client address.
 type limiter struct {
-	rate   rate.Limit
-	burst  int
-	refill time.Duration // of an empty bucket
-	seed   maphash.Seed
-	shards [bucketShards]struct {
-		sync.Mutex
-		recent, earlier map[netip.Addr]*rate.Limiter
-		turned          time.Time // when the recent ones became the earlier ones
-	}
-
+	*byAddress[*rate.Limiter]
 	policy []string   // RateLimit-Policy
 	left   [][]string // RateLimit, for each number of requests that are left
 }
@@ -39,10 +46,7 @@ type limiter struct {
 // newLimiter limits each address to so many requests a second, and so many at once.
 func newLimiter(perSecond, burst int) *limiter {
 	refill := time.Duration(burst) * time.Second / time.Duration(perSecond)
-	l := &limiter{rate: rate.Limit(perSecond), burst: burst, refill: refill, seed: maphash.MakeSeed()}
-	for i := range l.shards {
-		l.shards[i].recent, l.shards[i].earlier = make(map[netip.Addr]*rate.Limiter), make(map[netip.Addr]*rate.Limiter)
-	}
+	l := &limiter{byAddress: newByAddress(refill, func() *rate.Limiter { return rate.NewLimiter(rate.Limit(perSecond), burst) })}
 	window := (burst + perSecond - 1) / perSecond
 	l.policy = []string{`"default";q=` + strconv.Itoa(burst) + `;w=` + strconv.Itoa(window)}
 	for n := range burst + 1 {
@@ -53,40 +57,34 @@ func newLimiter(perSecond, burst int) *limiter {
 
 // take takes a request out of the bucket of a client, and returns how many are left in it, or false where there was none.
 func (l *limiter) take(client netip.Addr, now time.Time) (left int, ok bool) {
-	b := l.bucket(client, now)
+	b := l.of(client, now)
 	ok = b.AllowN(now, 1)
 	return max(int(b.TokensAt(now)), 0), ok
 }
 
-func (l *limiter) bucket(client netip.Addr, now time.Time) *rate.Limiter {
-	s := &l.shards[maphash.Comparable(l.seed, client)%bucketShards]
-	s.Lock()
-	defer s.Unlock()
-	if now.Sub(s.turned) >= l.refill || len(s.recent) == shardBuckets {
-		s.recent, s.earlier, s.turned = s.earlier, s.recent, now
-		clear(s.recent)
-	}
-	b := s.recent[client]
-	if b == nil {
-		if b = s.earlier[client]; b == nil {
-			b = rate.NewLimiter(l.rate, l.burst)
-		}
-		s.recent[client] = b
-	}
-	return b
-}
+// streamRetry is when a client with too many streams is to ask again: they end when somebody closes a page.
+const streamRetry = time.Minute
 
-// held counts what each client has at a time.
+// held bounds what each client has at a time.
 type held struct {
+	most  int
+	what  string
+	retry time.Duration
+	limit limit
+
 	sync.Mutex
 	by map[netip.Addr]int
 }
 
+func newHeld(most int, what string, retry time.Duration, l limit) *held {
+	return &held{most: most, what: what, retry: retry, limit: l, by: make(map[netip.Addr]int)}
+}
+
 // take counts one more, unless there are as many as may be.
-func (h *held) take(client netip.Addr, most int) bool {
+func (h *held) take(client netip.Addr) bool {
 	h.Lock()
 	defer h.Unlock()
-	if h.by[client] >= most {
+	if h.by[client] >= h.most {
 		return false
 	}
 	h.by[client]++
@@ -102,24 +100,23 @@ func (h *held) give(client netip.Addr) {
 }
 
 // limitRate refuses requests of addresses that make too many, unless they come with an API key. Who reads answers slowly, or
-// follows carts, holds what others need as well: an address may have as many of what is limited here as it may make at once.
-func (s *Server) limitRate(g Guard, l *limiter, what string) MiddlewareFunc {
+// follows carts, holds what others need as well: that is bounded by under.
+func (s *Server) limitRate(g Guard, l *limiter, tooFast limit, under *held) MiddlewareFunc {
 	var told sync.Once
-	under := held{by: make(map[netip.Addr]int)}
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if scopes, _ := s.caller(r); scopes != 0 { // a key that is no good is counted, and refused after this
+			if !callerOf(w).limited() { // a key that is no good is counted, and refused after this
 				next.ServeHTTP(w, r)
 				return
 			}
 			client := clientOf(r, g.Proxies)
-			whole := network(client)
+			whole := network(client, subnet)
 			left, ok := l.take(whole, time.Now())
 			h := w.Header()
 			h["Ratelimit-Policy"], h["Ratelimit"] = l.policy, l.left[left]
 			if ok {
-				if !under.take(whole, g.Burst) {
-					s.fail(w, r, &problem{kind: rateLimited, detail: "one address has " + strconv.Itoa(g.Burst) + " " + what + " at once, and no more"})
+				if !under.take(whole) {
+					s.fail(w, r, under.limit.refuse(under.retry, "one address has "+strconv.Itoa(under.most)+" "+under.what+" at once, and no more"))
 					return
 				}
 				defer under.give(whole)
@@ -132,22 +129,7 @@ func (s *Server) limitRate(g Guard, l *limiter, what string) MiddlewareFunc {
 						"address", client)
 				})
 			}
-			s.fail(w, r, &problem{kind: rateLimited, detail: "from one address " + strconv.Itoa(g.Rate) + " requests a second are answered"})
+			s.fail(w, r, tooFast.refuse(time.Second, "from one address "+strconv.Itoa(g.Rate)+" requests a second are answered"))
 		})
 	}
-}
-
-// network returns what counts as one client: an address, or an IPv6 network, as a household has 2^64 addresses.
-func network(client netip.Addr) netip.Addr {
-	if client.Is6() {
-		household, _ := client.Prefix(64) // which any has
-		return household.Addr()
-	}
-	return client
-}
-
-// isUnnamedProxy reports whether a client seems to be a proxy of the same network that nobody has named. From farther away
-// anybody may say to be one.
-func isUnnamedProxy(r *http.Request, client netip.Addr, proxies []netip.Prefix) bool {
-	return r.Header["X-Forwarded-For"] != nil && (client.IsPrivate() || client.IsLoopback()) && client == clientOf(r, nil) && !among(proxies, client)
 }

@@ -1,0 +1,113 @@
+package api
+
+import (
+	"bytes"
+	"net/http"
+	"net/netip"
+	"strconv"
+	"time"
+
+	"golang.org/x/time/rate"
+)
+
+const day = 24 * time.Hour
+
+// quota is how much of something each address may use in a period. What was used comes back evenly. It is asked before a request
+// and charged when the cost is known, so requests that run at once can overdraw it, which takes that much longer to come back.
+// A nil quota has no bound.
+type quota struct {
+	*byAddress[*rate.Limiter]
+	most int
+}
+
+func newQuota(most int, period time.Duration) *quota {
+	if most == 0 {
+		return nil
+	}
+	fresh := func() *rate.Limiter { return rate.NewLimiter(rate.Limit(float64(most)/period.Seconds()), most) }
+	return &quota{newByAddress(2*period, fresh), most} // twice, for what is overdrawn
+}
+
+// wait returns how long it is until a client has n left, or 0.
+func (q *quota) wait(client netip.Addr, n int, now time.Time) time.Duration {
+	if q == nil || n == 0 {
+		return 0
+	}
+	b := q.of(client, now)
+	lacking := max(float64(min(n, q.most))-b.TokensAt(now), 0)
+	return time.Duration(lacking / float64(b.Limit()) * float64(time.Second))
+}
+
+func (q *quota) charge(client netip.Addr, n int, now time.Time) {
+	if q != nil && n > 0 {
+		q.of(client, now).ReserveN(now, min(n, q.most))
+	}
+}
+
+// limitWrites bounds what an address leaves in the store without an API key. It stands behind await.
+func (s *Server) limitWrites(g Guard, refusals limits) MiddlewareFunc {
+	carts, space := newQuota(g.DailyCarts, day), newQuota(g.DailyBytes, day)
+	warning := rate.Sometimes{Interval: time.Minute}
+	return func(next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if !callerOf(w).limited() || !takesSpace(r) {
+				next.ServeHTTP(w, r)
+				return
+			}
+			client, now := network(writerOf(r, g.Proxies), site), time.Now()
+			made, size := 0, footprint(r)
+			if cartIDOf(r) == "" {
+				made = 1
+			}
+			forCarts, forSpace := carts.wait(client, made, now), space.wait(client, size, now)
+			if forCarts == 0 && forSpace == 0 {
+				next.ServeHTTP(w, r)
+				if w.(*exchange).status < http.StatusBadRequest { // observe is around this
+					now = time.Now()
+					carts.charge(client, made, now)
+					space.charge(client, size, now)
+				}
+				return
+			}
+			by, flag, what := refusals.carts, "--daily-carts", "make "+strconv.Itoa(g.DailyCarts)+" carts"
+			if forSpace > forCarts {
+				by, flag, what = refusals.bytes, "--daily-bytes", "write "+strconv.Itoa(g.DailyBytes)+" bytes"
+			}
+			warning.Do(func() {
+				s.log.Warn("an address has reached a daily limit: if it is a proxy, name it as --trusted-proxy", "address", client, "limit", flag)
+			})
+			s.fail(w, r, by.refuse(max(forCarts, forSpace), "without an API key one address may "+what+" a day"))
+		})
+	}
+}
+
+// takesSpace reports whether a request may add to the store. Whoever is over a limit can still remove and erase.
+func takesSpace(r *http.Request) bool {
+	return hasBody(r) || r.Method == http.MethodPut
+}
+
+// What a write stores beside the text that it sends, in bytes, generously.
+const (
+	objectFootprint = 256 // of a cart, a line or an operation: ids, keys, and texts from the catalogue
+	fieldFootprint  = 32  // of a register: its time and its writer
+)
+
+// footprint estimates what a write leaves in the store. It goes by the request, since the cart may be at another node.
+func footprint(r *http.Request) int {
+	var body []byte
+	if a, ok := r.Body.(*arrival); ok {
+		body = a.Bytes()
+	}
+	objects, fields := max(bytes.Count(body, []byte{'{'}), 1), bytes.Count(body, []byte{':'})
+	return len(body) + objects*objectFootprint + fields*fieldFootprint
+}
+
+// writerOf returns whose daily limits a request counts against. Where no proxy was named, one of the same network is
+// believed: else a single shopper could use up the day of a whole shop. The rate of its requests stays limited as one.
+func writerOf(r *http.Request, proxies []netip.Prefix) netip.Addr {
+	client := clientOf(r, proxies)
+	if len(proxies) == 0 && isUnnamedProxy(r, client, nil) {
+		return clientOf(r, []netip.Prefix{netip.PrefixFrom(client, client.BitLen())})
+	}
+	return client
+}

@@ -1,0 +1,197 @@
+package api
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartd/cart"
+	"cartd/crdt"
+)
+
+// from returns the shop as the client at an address has it.
+func (s *shop) from(address string) *shop {
+	there := *s
+	there.handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r.RemoteAddr = address + ":1"
+		s.handler.ServeHTTP(w, r)
+	})
+	return &there
+}
+
+func unhurried(o *Options, _ *cart.Options) { o.Timeout = time.Minute }
+
+func TestQuotaComesBack(t *testing.T) {
+	q, now, client := newQuota(24, day), time.Now(), netip.MustParseAddr("198.51.100.7")
+	for i, step := range []struct {
+		after        time.Duration
+		charge, asks int
+		wait         time.Duration
+	}{
+		{0, 0, 100, 0}, // more than all needs all
+		{0, 23, 1, 0},
+		{0, 1, 1, time.Hour},
+		{0, 2, 1, 3 * time.Hour}, // overdrawn
+		{23 * time.Hour, 0, 24, 3 * time.Hour},
+		{10 * day, 24, 1, time.Hour}, // nothing is saved up
+	} {
+		now = now.Add(step.after)
+		q.charge(client, step.charge, now)
+		if got := q.wait(client, step.asks, now).Round(time.Second); got != step.wait {
+			t.Errorf("step %d: wait %v, not %v", i, got, step.wait)
+		}
+	}
+	if n := testing.AllocsPerRun(10, func() { q.wait(client, 1, now); q.charge(client, 1, now) }); n > 0 {
+		t.Errorf("%v allocations", n)
+	}
+}
+
+func TestDailyCarts(t *testing.T) {
+	const body = `{"currency":"EUR"}`
+	key := NewKey()
+	keys, err := ParseKeys(KeyLine(key, Storefront, "shop"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := open(t, unhurried, guarded(Guard{DailyCarts: 1}), func(o *Options, _ *cart.Options) { o.Keys = func() *Keys { return keys } })
+	s.do("POST", "/v1/carts", `{`).want(http.StatusBadRequest) // does not count
+	c := s.create(body)
+	refused := s.do("POST", "/v1/carts", body)
+	refused.wantProblem(http.StatusTooManyRequests, "rate-limited", "")
+	if wait, _ := strconv.Atoi(refused.header.Get("Retry-After")); wait < 80_000 || wait > 86_400 {
+		t.Errorf("Retry-After is %d, not about a day", wait)
+	}
+	s.do("POST", c.path+"/line-items", `{"sku":"A"}`).want(http.StatusOK)
+	s.do("POST", "/v1/carts", body, "Authorization", "Bearer "+key).want(http.StatusCreated)
+
+	for _, test := range []struct {
+		who, address, forwarded string
+		status                  int
+	}{
+		{"another address", "192.0.2.2", "", 201},
+		{"the same, who says to be a proxy", "192.0.2.2", "198.51.100.1", 429},
+		{"a site", "[2001:db8:0:1::1]", "", 201},
+		{"another subnet of it", "[2001:db8:0:2::1]", "", 429},
+		{"the next site", "[2001:db8:0:100::1]", "", 201},
+		{"a shopper behind a proxy that was not named", "10.0.0.1", "198.51.100.1", 201},
+		{"another one", "10.0.0.1", "198.51.100.2", 201},
+		{"the first, who says to be a third", "10.0.0.1", "198.51.100.3, 198.51.100.1", 429},
+	} {
+		if a := s.from(test.address).do("POST", "/v1/carts", body, "X-Forwarded-For", test.forwarded); a.status != test.status {
+			t.Errorf("%s: %d, not %d", test.who, a.status, test.status)
+		}
+	}
+}
+
+// However an address writes, and wherever the cart is, no more is stored than it may leave.
+func TestDailyBytes(t *testing.T) {
+	const most = 32 << 10
+	owner := open(t, unhurried, dev)
+	list := func(format string) string {
+		var items []string
+		for i := range 20 {
+			items = append(items, fmt.Sprintf(format, i))
+		}
+		return strings.Join(items, ",")
+	}
+	for name, operations := range map[string]string{
+		"long texts":  `{"type":"add","sku":"#","metadata":{"a":"` + strings.Repeat("x", 500) + `"}}`,
+		"many fields": `{"type":"add","sku":"#","metadata":{` + list(`"%d":"x"`) + `}}`,
+		"many lines":  list(`{"type":"add","sku":"#-%d"}`),
+	} {
+		for where, forwarder := range map[string]Forwarder{"at an owner": nil, "passed on": owners{&ownerOf{Handler: owner.handler}}} {
+			t.Run(name+" "+where, func(t *testing.T) {
+				s := *owner
+				s.t = t
+				s.handler = New(Options{Service: s.service, Dev: true, Timeout: time.Minute, Forwarder: forwarder, Guard: Guard{DailyBytes: most}})
+				c := s.create(`{"currency":"EUR"}`)
+				last := answer{status: http.StatusOK}
+				for i := 0; last.status == http.StatusOK && i < 100; i++ {
+					n := strconv.Itoa(i)
+					last = s.do("POST", c.path+"/operations", `{"operations":[`+strings.ReplaceAll(operations, "#", n)+`]}`, "Idempotency-Key", n)
+				}
+				last.wantProblem(http.StatusTooManyRequests, "rate-limited", "")
+				id, _ := cart.ParseID(c.ID)
+				state, err := s.service.Read(t.Context(), id, cart.Access{Trusted: true}, nil)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if stored := len(crdt.AppendState(nil, state)); stored > most || stored < most/20 {
+					t.Errorf("%d bytes are stored, of %d", stored, most)
+				}
+			})
+		}
+	}
+}
+
+func TestBeyondDailyBytes(t *testing.T) {
+	s := open(t, unhurried, guarded(Guard{DailyBytes: 1}))
+	c := s.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`)
+	s.do("POST", "/v1/carts", `{"currency":"EUR"}`).want(http.StatusTooManyRequests)
+	s.do("GET", c.path, "").want(http.StatusOK)
+	s.do("POST", c.path+"/events/tickets", "").want(http.StatusCreated)
+	for _, w := range writes(c.LineItems[0].ID) {
+		if a := s.do(w[0], c.path+w[1], w[2]); (a.status == http.StatusTooManyRequests) == (w[0] == "DELETE") {
+			t.Errorf("%s %s: %d", w[0], w[1], a.status)
+		}
+	}
+}
+
+func TestStreamsOfAnAddress(t *testing.T) {
+	s := open(t, unhurried, guarded(Guard{Rate: 1_000_000, Burst: 2, ClientStreams: 3}))
+	server, c := s.serve(), s.create(`{"currency":"EUR"}`)
+	for i := range 3 {
+		if status := follow(t, server.URL+c.path+"/events").status; status != http.StatusOK {
+			t.Fatalf("stream %d: %d", i+1, status)
+		}
+	}
+	same := s.from("127.0.0.1")
+	if wait := same.do("GET", c.path+"/events", "").want(http.StatusTooManyRequests).header.Get("Retry-After"); wait != "60" {
+		t.Errorf("Retry-After is %s", wait)
+	}
+	same.do("GET", c.path, "").want(http.StatusOK)
+}
+
+func TestLimitPages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pages := LimitPages(Options{Guard: Guard{PageBytes: 1 << 20}}, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch r.URL.Path {
+			case "/large":
+				w.Write(make([]byte, 256<<10))
+			case "/unread":
+				w.Header().Set("Content-Length", strconv.Itoa(512<<10))
+				w.Write([]byte{0})
+			}
+		}))
+		for i, step := range []struct {
+			after      time.Duration
+			from, path string
+			served     int // of 100
+		}{
+			{0, "192.0.2.1", "/small", 64},
+			{0, "192.0.2.1", "/v1/carts/x", 100},
+			{0, "192.0.2.1", "/readyz", 100},
+			{0, "192.0.2.2", "/large", 4},
+			{0, "192.0.2.3", "/unread", 2},
+			{pagePeriod / 2, "192.0.2.1", "/large", 2},
+		} {
+			time.Sleep(step.after)
+			statuses := make(map[int]int)
+			for range 100 {
+				w, r := httptest.NewRecorder(), httptest.NewRequest("GET", step.path, nil)
+				r.RemoteAddr = step.from + ":1"
+				pages.ServeHTTP(w, r)
+				statuses[w.Code]++
+			}
+			if statuses[http.StatusOK] != step.served || statuses[http.StatusTooManyRequests] != 100-step.served {
+				t.Errorf("step %d: %v, not %d served", i, statuses, step.served)
+			}
+		}
+	})
+}
