@@ -80,7 +80,7 @@ func runDemo(cmd *cobra.Command, c demoConfig) (err error) {
 	case err != nil:
 		return err
 	}
-	server := serveDemo(listener, cluster, log)
+	server := serveDemo(listener, c.hosts.Only(cluster.Handler(web.Options{Demo: true, Prices: true})), log)
 	if cluster.Ready(cmd.Context()) == nil {
 		url := "http://" + listener.Addr().String()
 		demoBanner(cmd.OutOrStdout(), c, url, file.Name(), time.Since(began))
@@ -133,10 +133,10 @@ type demoServer struct {
 	done chan error
 }
 
-func serveDemo(l net.Listener, cluster *demo.Cluster, log *slog.Logger) *demoServer {
+func serveDemo(l net.Listener, page http.Handler, log *slog.Logger) *demoServer {
 	running, end := context.WithCancel(context.Background())
 	s := &demoServer{end: end, done: make(chan error, 1)}
-	s.Handler = cluster.Handler(web.Options{Demo: true, Prices: true})
+	s.Handler = page
 	s.ReadHeaderTimeout, s.IdleTimeout, s.MaxHeaderBytes = readHeaderTimeout, idleTimeout, maxHeaderBytes
 	s.ErrorLog = slog.NewLogLogger(log.Handler(), slog.LevelWarn)
 	s.BaseContext = func(net.Listener) context.Context { return running }

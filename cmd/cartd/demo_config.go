@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartd/internal/demo"
+	"cartd/internal/loopback"
 )
 
 // demoConfig is the settings of a demonstration.
@@ -23,6 +24,7 @@ type demoConfig struct {
 	loss        float64
 	seed        uint64
 	port        int
+	hosts       loopback.Hosts
 	noLoad      bool
 	dataDir     string
 	open        bool
@@ -38,6 +40,7 @@ func (c *demoConfig) flags(f *pflag.FlagSet) {
 	f.Float64Var(&c.loss, "loss", 0, "share of packets between regions that is lost, 0 to 0.5")
 	f.Uint64Var(&c.seed, "seed", 0, "of latencies, losses and the load (default: drawn)")
 	f.IntVar(&c.port, "port", 8080, "port of the page, on 127.0.0.1; 0 is any")
+	devHostFlag(f, &c.hosts, "that the page is served for")
 	f.BoolVar(&c.noLoad, "no-load", false, "begin without shoppers in the background; the page can send them")
 	f.BoolVar(&c.open, "open", false, "open the page in a browser")
 	f.StringVar(&c.dataDir, dataDirFlag, "", "directory for the carts, which are there again the next time (default: none is kept)")
@@ -63,6 +66,9 @@ func (c *demoConfig) check(given func(flag string) bool) error {
 		return fmt.Errorf("--port is %d, not 0 to 65535", c.port)
 	case given(dataDirFlag) && c.dataDir == "":
 		return errNoDataDir
+	}
+	if err := c.hosts.Check(); err != nil {
+		return fmt.Errorf("--dev-host is %w", err)
 	}
 	if !given("latency") {
 		c.latency = -1

@@ -8,12 +8,15 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"cartd/api"
+	"cartd/internal/edge"
+	"cartd/internal/loopback"
 	"cartd/web"
 )
 
@@ -36,12 +39,15 @@ func (n *node) serveClients(public net.Listener, o api.Options) {
 		n.metrics.MustRegister(c.public.certificate)
 	}
 	n.serving.Store(true)
-	page := web.Handler(web.Options{Prices: c.dev}, api.New(o))
-	n.public = &http.Server{Handler: n.closing(c.secured(page)), MaxHeaderBytes: maxHeaderBytes}
-	if c.public.certificate != nil {
-		n.public.TLSConfig = c.public.certificate.config()
+	site := api.LimitPages(o, web.Handler(web.Options{Prices: c.dev}, api.New(o)))
+	if c.dev {
+		site = c.public.local(public, c.listen, site)
 	}
-	n.serve(c.public.limited(public, log), n.public)
+	n.public = &http.Server{Handler: n.closing(c.secured(site)), MaxHeaderBytes: maxHeaderBytes}
+	n.configureServer(n.public)
+	guarded := edge.Guard(n.public, public, c.public.bounds(log))
+	n.metrics.MustRegister(edgeMetrics(guarded))
+	n.runServer(guarded, n.public)
 }
 
 // serveOperators starts the listener for operators.
@@ -52,7 +58,7 @@ func (n *node) serveOperators(ctx context.Context) error {
 	}
 	asked, end := context.WithCancel(context.Background())
 	n.admin = &http.Server{
-		Handler: n.adminHandler(), MaxHeaderBytes: maxHeaderBytes,
+		Handler: n.config.public.local(admin, n.config.adminListen, notForPages(n.adminHandler())), MaxHeaderBytes: maxHeaderBytes,
 		BaseContext: func(net.Listener) context.Context { return asked },
 	}
 	n.admin.RegisterOnShutdown(end) // no stop waits for a profile
@@ -82,6 +88,20 @@ func (n *node) adminHandler() http.Handler {
 	return mux
 }
 
+// notForPages refuses what pages of other origins ask of the operators' listener. They may link to it, as Prometheus does to
+// its targets, but not to profiles, which cost the node time whether they are read or not.
+func notForPages(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		mode := r.Header.Get("Sec-Fetch-Mode")
+		link := r.Header.Get("Origin") == "" && (mode == "" || mode == "navigate")
+		if loopback.CrossOrigin(r) && (!link || strings.HasPrefix(r.URL.Path, "/debug/pprof/")) {
+			http.Error(w, "this is not for pages of other origins", http.StatusForbidden)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
 // closing has clients close their connection after an answer, from when the node is not ready any more: one
 // that is still open when the listener closes may be closed under a request. So it has after a body in chunks: net/http
 // does not tell whether a length was given as well, by which a proxy may have sent what follows. [RFC 9112, 6.3]
@@ -94,21 +114,27 @@ func (n *node) closing(next http.Handler) http.Handler {
 	})
 }
 
-// serve serves a listener until stop, by TLS where the server has a configuration of that.
+// serve serves a listener for operators or other nodes until stop.
 func (n *node) serve(l net.Listener, server *http.Server) {
+	n.configureServer(server)
+	server.HTTP2 = &http.HTTP2Config{MaxConcurrentStreams: maxStreams, MaxReceiveBufferPerStream: streamWindow}
+	n.runServer(l, server)
+}
+
+// configureServer sets what all servers of a node have in common.
+func (n *node) configureServer(server *http.Server) {
 	server.ReadHeaderTimeout, server.ReadTimeout = readHeaderTimeout, readTimeout
 	server.WriteTimeout, server.IdleTimeout = writeTimeout, idleTimeout
-	server.HTTP2 = &http.HTTP2Config{MaxConcurrentStreams: maxStreams, MaxReceiveBufferPerStream: streamWindow}
 	server.DisableGeneralOptionsHandler = true // "OPTIONS *" is a path that there is not
 	server.ErrorLog = slog.NewLogLogger(n.log.Handler(), slog.LevelDebug)
-	serve := server.Serve
-	if server.TLSConfig != nil {
-		serve = func(l net.Listener) error { return server.ServeTLS(l, "", "") }
-	}
+}
+
+// runServer runs a server until stop.
+func (n *node) runServer(l net.Listener, server *http.Server) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if err := serve(l); !errors.Is(err, http.ErrServerClosed) {
+		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 			n.served <- err
 		}
 	}()

@@ -19,8 +19,8 @@ func TestMalformedRequests(t *testing.T) {
 	p := start(t, t.TempDir())
 	path := p.create(2)
 	before := p.must("GET", path, "").header.Get("ETag")
-	get := "GET " + path + " HTTP/1.1\r\nHost: shop\r\n"
-	post := "POST " + path + "/line-items HTTP/1.1\r\nHost: shop\r\nContent-Type: application/json\r\n"
+	get := "GET " + path + " HTTP/1.1\r\nHost: localhost\r\n"
+	post := "POST " + path + "/line-items HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
 	const chunked = "Transfer-Encoding: chunked\r\n"
 	chunk := fmt.Sprintf("400\r\n%s\r\n", strings.Repeat(" ", 0x400))
 	const byItself = "text/plain; charset=utf-8"
@@ -34,6 +34,7 @@ func TestMalformedRequests(t *testing.T) {
 		{"no host", "GET " + path + " HTTP/1.1\r\n\r\n", 400, byItself, true},
 		{"NUL in a header", get + "Cart-Token: a\x00b\r\n\r\n", 400, byItself, true},
 		{"blank before a colon", get + "Content-Length : 3\r\n\r\n", 400, byItself, true},
+		{"header of 32 KiB", get + "X-Long: " + strings.Repeat("x", 32<<10) + "\r\n\r\n", 431, byItself, true},
 		{"header of 64 KiB", get + "X-Long: " + strings.Repeat("x", 64<<10) + "\r\n\r\n", 431, byItself, true},
 		{"two lengths", post + "Content-Length: 4\r\nContent-Length: 11\r\n\r\n" + `{"sku":"A"}`, 400, byItself, true},
 		{"an encoding on the way", post + "Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n", 501, byItself, true},
@@ -44,8 +45,8 @@ func TestMalformedRequests(t *testing.T) {
 		{"no chunk", post + chunked + "\r\nzz\r\n", 400, "malformed-request", true},
 		{"endless chunks", post + chunked + "\r\n" + strings.Repeat(chunk, 1024), 413, "body-too-large", true},
 		{"65 KiB to come", post + "Content-Length: 66560\r\nExpect: 100-continue\r\n\r\n", 413, "body-too-large", true},
-		{"unknown method", "BREW " + path + " HTTP/1.1\r\nHost: shop\r\n\r\n", 405, "method-not-allowed", false},
-		{"traversal", "GET /v1/carts/../../readyz HTTP/1.1\r\nHost: shop\r\n\r\n", 404, "not-found", false},
+		{"unknown method", "BREW " + path + " HTTP/1.1\r\nHost: localhost\r\n\r\n", 405, "method-not-allowed", false},
+		{"traversal", "GET /v1/carts/../../readyz HTTP/1.1\r\nHost: localhost\r\n\r\n", 404, "not-found", false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			conn, err := net.Dial("tcp", strings.TrimPrefix(p.api, "http://"))

@@ -4,14 +4,16 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"net/http"
 	"net/netip"
 
 	"github.com/spf13/pflag"
-	"golang.org/x/net/netutil"
 
 	"cartd/api"
+	"cartd/internal/edge"
+	"cartd/internal/loopback"
 )
 
 // publicConfig is what stands between the HTTP API and callers from anywhere.
@@ -20,6 +22,10 @@ type publicConfig struct {
 	certificate     *certificate // nil without them
 
 	rateLimit, rateBurst int // requests of an address: a second, and at once
+	clientStreams        int
+	dailyCarts           int
+	dailyBytes           byteSize
+	devHosts             loopback.Hosts
 	trustedProxies       []string
 	proxies              []netip.Prefix // the same
 	corsOrigins          []string
@@ -31,6 +37,25 @@ const (
 	tlsCertFlag   = "tls-cert"
 	rateLimitFlag = "rate-limit"
 	rateBurstFlag = "rate-burst"
+
+	clientStreamsFlag = "client-streams"
+	dailyCartsFlag    = "daily-carts"
+	dailyBytesFlag    = "daily-bytes"
+)
+
+// What one address may have by default. A higher --rate-limit says that addresses stand for more shoppers, so the others grow with it.
+const (
+	defaultRate          = 20
+	defaultClientStreams = 400
+	defaultDailyCarts    = 50_000
+	defaultDailyBytes    = 256 << 20
+	defaultPageBytes     = 16 << 20
+)
+
+// How much memory answers may hold that clients are slow to read: all, and those for one network.
+const (
+	maxUnread           = 256 << 20
+	maxUnreadPerNetwork = 32 << 20
 )
 
 // Bounds of settings. For each request of a burst there is a text in memory.
@@ -42,14 +67,23 @@ const (
 func (c *publicConfig) flags(f *pflag.FlagSet) {
 	f.StringVar(&c.tlsCert, tlsCertFlag, "", "file with the certificate of --listen, and those that vouch for it, in PEM; read again when it changes: makes that HTTPS")
 	f.StringVar(&c.tlsKey, "tls-key", "", "file with the key of the certificate, in PEM")
-	f.IntVar(&c.rateLimit, rateLimitFlag, 20, "requests a second that one client address may make, without an API key; 0 for any number")
-	f.IntVar(&c.rateBurst, rateBurstFlag, 40, "requests that it may make at once, and streams of events that it may have open")
+	f.IntVar(&c.rateLimit, rateLimitFlag, defaultRate, "requests a second that one client address may make, without an API key; 0 turns all limits of an address off")
+	f.IntVar(&c.rateBurst, rateBurstFlag, 40, "requests that it may make at once")
+	f.IntVar(&c.clientStreams, clientStreamsFlag, defaultClientStreams, "streams of events that one client address may have open, without an API key; the default grows with --rate-limit")
+	f.IntVar(&c.dailyCarts, dailyCartsFlag, defaultDailyCarts, "carts a day that one client address may make, without an API key; 0 for any number; the default grows with --rate-limit")
+	c.dailyBytes = defaultDailyBytes
+	f.Var(&c.dailyBytes, dailyBytesFlag, "how much a day one client address may write, without an API key; 0 for any amount; the default grows with --rate-limit")
+	devHostFlag(f, &c.devHosts, "that --admin-listen, and with --dev --listen, answer on the loopback")
 	f.StringSliceVar(&c.trustedProxies, "trusted-proxy", nil, "addresses of proxies whose X-Forwarded-For tells the client's, as 10.0.0.0/8; may be repeated")
 	f.StringSliceVar(&c.corsOrigins, "cors-origin", nil, "origin of pages that may call the API, as https://shop.example or https://*.shop.example, or * for any; may be repeated")
 	// With 4096 at once a node that answers 10,000 a second rides out 0.4 s in which its disk does not.
 	f.IntVar(&c.maxInFlight, "max-in-flight", 4096, "requests that are answered at once; four times as many may be on their way in")
 	f.IntVar(&c.maxStreams, "max-streams", 10_000, "streams of events that may be open at once")
-	f.IntVar(&c.maxConnections, "max-connections", 15_000, "connections that clients may have open at once; further ones wait")
+	f.IntVar(&c.maxConnections, "max-connections", 15_000, "connections that clients may have open at once; a further one takes the place of an idle one")
+}
+
+func devHostFlag(f *pflag.FlagSet, hosts *loopback.Hosts, where string) {
+	f.StringSliceVar((*[]string)(hosts), "dev-host", nil, "host beside localhost "+where+", as shop.test; may be repeated")
 }
 
 // check reads the certificate and refuses what is out of range.
@@ -70,6 +104,12 @@ func (c *publicConfig) check(given func(flag string) bool, dev bool) (err error)
 	case (c.tlsCert == "") != (c.tlsKey == ""):
 		return errors.New("--tls-cert and --tls-key go together: a certificate is of use with its key alone")
 	}
+	if err := c.checkQuotas(given, dev); err != nil {
+		return err
+	}
+	if err := c.devHosts.Check(); err != nil {
+		return fmt.Errorf("--dev-host is %w", err)
+	}
 	for _, text := range c.trustedProxies {
 		p, err := parsePrefix(text)
 		if err != nil {
@@ -87,6 +127,37 @@ func (c *publicConfig) check(given func(flag string) bool, dev bool) (err error)
 	}
 	c.certificate, err = readCertificate(c.tlsCert, c.tlsKey)
 	return err
+}
+
+// checkQuotas refuses limits of an address that are out of range or would not be kept, and settles those that were not given.
+func (c *publicConfig) checkQuotas(given func(flag string) bool, dev bool) error {
+	wanted := given(clientStreamsFlag) || given(dailyCartsFlag) && c.dailyCarts != 0 || given(dailyBytesFlag) && c.dailyBytes != 0
+	switch {
+	case c.clientStreams < 1:
+		return fmt.Errorf("--%s is %d, not 1 or more", clientStreamsFlag, c.clientStreams)
+	case c.dailyCarts < 0:
+		return fmt.Errorf("--%s is %d, not 0 or more", dailyCartsFlag, c.dailyCarts)
+	case c.dailyBytes != 0 && c.dailyBytes < 1<<20:
+		return fmt.Errorf("--%s is %s, not 0 or at least 1MiB", dailyBytesFlag, c.dailyBytes)
+	case wanted && (dev || c.rateLimit == 0):
+		return fmt.Errorf("--%s, --%s and --%s contradict --dev and --%s 0, with which no address is limited",
+			clientStreamsFlag, dailyCartsFlag, dailyBytesFlag, rateLimitFlag)
+	}
+	if !given(clientStreamsFlag) {
+		c.clientStreams = max(c.scaled(defaultClientStreams), c.rateBurst) // which was the limit in the first release
+	}
+	if !given(dailyCartsFlag) {
+		c.dailyCarts = c.scaled(defaultDailyCarts)
+	}
+	if !given(dailyBytesFlag) {
+		c.dailyBytes = byteSize(c.scaled(defaultDailyBytes))
+	}
+	return nil
+}
+
+// scaled returns a default, raised by as much as --rate-limit was.
+func (c *publicConfig) scaled(n int64) int {
+	return int(min(n*int64(max(c.rateLimit, defaultRate))/defaultRate, math.MaxInt))
 }
 
 // parsePrefix reads a range of addresses, or one.
@@ -113,8 +184,9 @@ func (c *publicConfig) scheme() string {
 func (c *config) guard() api.Guard {
 	p := &c.public
 	g := api.Guard{Origins: p.corsOrigins, Proxies: p.proxies, InFlight: p.maxInFlight, Streams: p.maxStreams}
-	if !c.dev {
-		g.Rate, g.Burst = p.rateLimit, p.rateBurst
+	if !c.dev && p.rateLimit > 0 {
+		g.Rate, g.Burst, g.ClientStreams = p.rateLimit, p.rateBurst, p.clientStreams
+		g.DailyCarts, g.DailyBytes, g.PageBytes = p.dailyCarts, int(min(p.dailyBytes, math.MaxInt)), p.scaled(defaultPageBytes)
 	}
 	return g
 }
@@ -139,13 +211,24 @@ func (c *config) secured(next http.Handler) http.Handler {
 	})
 }
 
-// limited bounds how many connections of a listener are open at once. A quarter of the files that the process may have
-// open is left for the store and for other nodes.
-func (c *publicConfig) limited(l net.Listener, log *slog.Logger) net.Listener {
-	most := c.maxConnections
-	if files := maxFiles() / 4 * 3; files < most {
-		log.Warn("the process may have too few files open for --max-connections: clients get three quarters of them", "connections", files)
-		most = files
+// local has a listener that is on the loopback answer its own names alone, among them the one that it was told to listen on.
+func (c *publicConfig) local(l net.Listener, listen string, next http.Handler) http.Handler {
+	if at, ok := l.Addr().(*net.TCPAddr); !ok || !at.IP.IsLoopback() {
+		return next
 	}
-	return netutil.LimitListener(l, most)
+	return append(loopback.Hosts{listen}, c.devHosts...).Only(next)
+}
+
+// bounds returns what clients may hold of the listener. A quarter of the files that the process may have open is left for
+// the store and for other nodes.
+func (c *publicConfig) bounds(log *slog.Logger) edge.Options {
+	o := edge.Options{Connections: c.maxConnections, Unread: maxUnread, UnreadPerNetwork: maxUnreadPerNetwork, Proxies: c.proxies}
+	if files := maxFiles() / 4 * 3; files < o.Connections {
+		log.Warn("the process may have too few files open for --max-connections: clients get three quarters of them", "connections", files)
+		o.Connections = files
+	}
+	if c.certificate != nil {
+		o.TLS = c.certificate.config()
+	}
+	return o
 }

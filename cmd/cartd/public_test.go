@@ -32,6 +32,12 @@ func TestPublicSettings(t *testing.T) {
 		{"--rate-limit -1", "--rate-limit is -1"},
 		{"--rate-limit 5 --dev", "contradict"},
 		{"--rate-burst 0", "--rate-burst is 0"},
+		{"--client-streams 0", "--client-streams is 0"},
+		{"--daily-carts -1", "--daily-carts is -1"},
+		{"--daily-bytes 256", "--daily-bytes is 256B"},
+		{"--daily-carts 5 --dev", "contradict"},
+		{"--daily-bytes 1GiB --rate-limit 0", "contradict"},
+		{"--dev-host http://shop.test", `--dev-host is "http://shop.test"`},
 		{"--trusted-proxy 10.0.0.0/33", `--trusted-proxy is "10.0.0.0/33"`},
 		{"--trusted-proxy balancer", `--trusted-proxy is "balancer"`},
 		{"--trusted-proxy 10.0.0.1,0.0.0.0/0", `--trusted-proxy is "0.0.0.0/0"`},
@@ -64,8 +70,27 @@ func TestPublicSettings(t *testing.T) {
 	}
 }
 
+func TestLimitsOfAnAddress(t *testing.T) {
+	for args, want := range map[string][4]int{ // streams, carts, MiB of writes, MiB of pages
+		"":                      {400, 50_000, 256, 16},
+		"--rate-limit 1":        {400, 50_000, 256, 16},
+		"--rate-limit 40":       {800, 100_000, 512, 32},
+		"--rate-burst 1000":     {1000, 50_000, 256, 16},
+		"--rate-limit 0":        {},
+		"--dev --daily-carts 0": {},
+
+		"--rate-limit 40 --client-streams 5 --daily-carts 0 --daily-bytes 2MiB": {5, 0, 2, 32},
+	} {
+		c := parsed(t, strings.Fields(args)...)
+		g := c.guard()
+		if got := [4]int{g.ClientStreams, g.DailyCarts, g.DailyBytes >> 20, g.PageBytes >> 20}; got != want {
+			t.Errorf("%q: %v, not %v", args, got, want)
+		}
+	}
+}
+
 // writeCertificate writes a certificate for 127.0.0.1 that vouches for itself, and returns its files.
-func writeCertificate(t *testing.T, dir, name string) (cert, key string) {
+func writeCertificate(t testing.TB, dir, name string) (cert, key string) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

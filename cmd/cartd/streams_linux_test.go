@@ -46,7 +46,7 @@ func TestIdleStreams(t *testing.T) {
 		if conns[i], err = net.Dial("tcp", strings.TrimPrefix(p.api, "http://")); err != nil {
 			return err
 		}
-		if _, err := fmt.Fprintf(conns[i], "GET %s/events HTTP/1.1\r\nHost: cartd\r\n\r\n", paths[i%carts]); err != nil {
+		if _, err := fmt.Fprintf(conns[i], "GET %s/events HTTP/1.1\r\nHost: localhost\r\n\r\n", paths[i%carts]); err != nil {
 			return err
 		}
 		return awaitEvent(conns[i])
@@ -142,7 +142,7 @@ func TestSlowConnections(t *testing.T) {
 		if conns[i], err = net.Dial("tcp", strings.TrimPrefix(p.api, "http://")); err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(conns[i], "POST %s/line-items HTTP/1.1\r\nHost: cartd\r\nContent-Type: application/json\r\nContent-Length: 60000\r\nX-Slow: ", path)
+		_, err = fmt.Fprintf(conns[i], "POST %s/line-items HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 60000\r\nX-Slow: ", path)
 		if err == nil && i%2 == 0 {
 			_, err = fmt.Fprintf(conns[i], "x\r\n\r\n{")
 		}

@@ -4,10 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/http/httputil"
-	"net/netip"
 	"net/url"
 	"strings"
 
@@ -16,8 +14,7 @@ import (
 
 const maxBody = 64 << 10 // bytes
 
-// Handler serves the page, and the API that it uses, /demo/…. It refuses what is not for this machine, and what another
-// site sends to change something.
+// Handler serves the page, and the API that it uses, /demo/…. It refuses what another site sends to change something.
 func (c *Cluster) Handler(page web.Options) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /demo/state", func(w http.ResponseWriter, _ *http.Request) { c.tell(w) })
@@ -38,23 +35,7 @@ func (c *Cluster) Handler(page web.Options) http.Handler {
 	protection.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fail(w, r, http.StatusForbidden, "forbidden", "Another site may change nothing here", "")
 	}))
-	return local(protection.Handler(mux))
-}
-
-// local refuses requests for a host that is not this machine: a name that somebody lets stand for 127.0.0.1, so that the
-// page behind it could read and change what is here.
-func local(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		host := r.Host
-		if h, _, err := net.SplitHostPort(host); err == nil {
-			host = h
-		}
-		if ip, err := netip.ParseAddr(strings.Trim(host, "[]")); host != "localhost" && (err != nil || !ip.IsLoopback()) {
-			fail(w, r, http.StatusMisdirectedRequest, "forbidden", "This is for 127.0.0.1 alone", "")
-			return
-		}
-		next.ServeHTTP(w, r)
-	})
+	return protection.Handler(mux)
 }
 
 // proxy passes requests on to the nodes' own listeners, and answers as they come.

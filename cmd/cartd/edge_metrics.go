@@ -1,0 +1,26 @@
+package main
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"cartd/internal/edge"
+)
+
+var (
+	mConnections        = prometheus.NewDesc("cartd_http_connections", "Connections that clients have open.", nil, nil)
+	mUnread             = prometheus.NewDesc("cartd_http_unread_bytes", "Memory of requests and answers that wait for slow clients.", nil, nil)
+	mConnectionsDropped = prometheus.NewDesc("cartd_http_connections_dropped_total",
+		"Connections that were closed for a newcomer, for being too slow, or for holding too much memory.", []string{"reason"}, nil)
+)
+
+// edgeMetrics tells what clients hold of the public listener.
+func edgeMetrics(l *edge.Listener) prometheus.CollectorFunc {
+	return func(out chan<- prometheus.Metric) {
+		e, s := emitter{out}, l.Stats()
+		e.gauge(mConnections, float64(s.Connections))
+		e.gauge(mUnread, float64(s.Unread))
+		e.counter(mConnectionsDropped, float64(s.Displaced), "displaced")
+		e.counter(mConnectionsDropped, float64(s.TimedOut), "timeout")
+		e.counter(mConnectionsDropped, float64(s.OverBudget), "budget")
+	}
+}
