@@ -3,41 +3,131 @@
 package main
 
 import (
+	"crypto/tls"
 	"encoding/json"
 	"fmt"
 	"math"
 	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"cartd/api"
+	"cartd/cart"
 	"cartd/internal/loadgen"
 )
 
-// BenchmarkFlood has one address send ten times as many requests as it may, and tells what another one notices, that keeps
-// within the limit. Quiet and flooded times take turns. make bench-flood runs it.
+// BenchmarkFlood tells what shoppers notice of clients that go to the limits of a node and beyond. Quiet and flooded times
+// take turns. make bench-flood runs it.
 func BenchmarkFlood(b *testing.B) {
 	if *benchRounds == 0 {
 		b.Skip("-bench.rounds is not given")
 	}
+	b.Run("requests", floodOfRequests)
+	b.Run("unread-and-carts", floodOfUnreadAndCarts)
+}
+
+// floodOfRequests has one address send ten times as many requests as it may.
+func floodOfRequests(b *testing.B) {
 	const limit = 100 // a second: five times the default, for as many more latencies
 	cartd, _ := build(b)
 	p := launchCommand(b, exec.Command(cartd, "serve", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--data-dir", b.TempDir(),
 		"--rate-limit", strconv.Itoa(limit), "--rate-burst", strconv.Itoa(2*limit)))
 	shopper, flood := newCaller(b, p.api, "127.0.0.2", 1), newCaller(b, p.api, "127.0.0.3", 10)
+	refused := besideFlood(b, shopper, 0.9*limit, func(r *loadgen.Recorder) { flood.keep(10*limit, r) }).Kinds[tooMany]
+	b.ReportMetric(msAt(refused, 99), "refused-p99-ms")
+}
+
+// floodOfUnreadAndCarts has one client send 1,000 requests a second whose answers it never reads, and another one make carts
+// of 50 KB as fast as it may. The node has its defaults, but for a daily limit that is reached near the end.
+func floodOfUnreadAndCarts(b *testing.B) {
+	body, dir := heavyCart(), b.TempDir()
+	daily := max(int64(float64(*benchRounds*defaultRate*len(body))*benchDuration.Seconds()), 1<<20)
+	cartd, _ := build(b)
+	cert, key := writeCertificate(b, b.TempDir(), "flood")
+	p := launchCommand(b, exec.Command(cartd, "serve", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--data-dir", dir,
+		"--tls-cert", cert, "--tls-key", key, "--daily-bytes", fmt.Sprint(daily)))
+
+	var each [5]*caller
+	for i := range each {
+		each[i] = newCaller(b, p.api, fmt.Sprint("127.0.1.", i+1), 1)
+	}
+	shoppers := &caller{tb: b, workers: []loadgen.Worker{func(n uint64) loadgen.Outcome { return each[int(n)%len(each)].workers[0](n) }}}
+	client := clientAt(b, p.api, "127.0.2.1")
+	hoarder := &caller{tb: b, workers: []loadgen.Worker{func(uint64) loadgen.Outcome { return floodOutcome(post(client, "/v1/carts", body)) }}}
+	var held []net.Conn
+	deaf := &caller{tb: b, workers: []loadgen.Worker{func(uint64) loadgen.Outcome {
+		conn, err := neverRead(dialerAt("127.0.3.1"), strings.TrimPrefix(p.api, "https://"))
+		if err != nil {
+			return loadgen.Outcome{Problem: err.Error()}
+		}
+		held = append(held, conn)
+		return loadgen.Outcome{}
+	}}}
+
+	before, unread := p.memory("VmRSS"), 0.0
+	besideFlood(b, shoppers, 0.9*defaultRate*float64(len(each)), func(r *loadgen.Recorder) {
+		var other sync.WaitGroup
+		other.Go(func() { hoarder.keep(defaultRate, r) })
+		deaf.keep(10, r)
+		other.Wait()
+		unread = max(unread, p.metric("cartd_http_unread_bytes"))
+		for _, conn := range held { // so that the quiet time is quiet
+			conn.Close()
+		}
+		held = nil
+	})
+	grown := p.memory("VmHWM") - before
+	if code := p.terminate(); code != 0 {
+		b.Fatalf("exit code %d:\n%s", code, p.output())
+	}
+	store, err := os.Stat(filepath.Join(dir, "cartd.db"))
+	if err != nil {
+		b.Fatal(err)
+	}
+	for what, size := range map[string]struct{ is, most int64 }{
+		"unread": {int64(unread), maxUnreadPerNetwork},
+		// The heap doubles between two collections, and has an eighth of --memory to spare.
+		"memory": {grown, 2 * (maxUnreadPerNetwork + daily + (1<<30)/8)},
+		"disk":   {store.Size(), daily + 1<<20}, // with the shoppers' carts
+	} {
+		b.ReportMetric(float64(size.is)/(1<<20), what+"-MiB")
+		b.ReportMetric(float64(size.most)/(1<<20), what+"-bound-MiB")
+		if size.is > size.most {
+			b.Errorf("%s: %d bytes, more than %d", what, size.is, size.most)
+		}
+	}
+}
+
+// heavyCart returns a new cart of five lines whose metadata are full.
+func heavyCart() string {
+	var fields, lines []string
+	for i := range cart.MaxMetadata {
+		fields = append(fields, fmt.Sprintf(`"name-%d":%q`, i, strings.Repeat("x", cart.MaxMetadataValue)))
+	}
+	for i := range 5 {
+		lines = append(lines, fmt.Sprintf(`{"sku":"SKU-%d","metadata":{%s}}`, i, strings.Join(fields, ",")))
+	}
+	return `{"currency":"EUR","line_items":[` + strings.Join(lines, ",") + `]}`
+}
+
+// besideFlood reports the latencies of shoppers without and with a flood, and returns what became of that.
+func besideFlood(b *testing.B, shoppers *caller, rate float64, flood func(*loadgen.Recorder)) *loadgen.Tally {
 	alone, beside, beyond := loadgen.NewRecorder(2), loadgen.NewRecorder(2), loadgen.NewRecorder(2)
 	for b.Loop() {
 		for range *benchRounds {
-			shopper.keep(0.9*limit, alone)
-			var both sync.WaitGroup
-			both.Go(func() { flood.keep(10*limit, beyond) })
-			shopper.keep(0.9*limit, beside)
-			both.Wait()
+			shoppers.keep(rate, alone)
+			var other sync.WaitGroup
+			other.Go(func() { flood(beyond) })
+			shoppers.keep(rate, beside)
+			other.Wait()
 		}
 	}
 	quiet, flooded, flooding := alone.Take(), beside.Take(), beyond.Take()
@@ -55,10 +145,14 @@ func BenchmarkFlood(b *testing.B) {
 	for _, percent := range []float64{50, 99} {
 		b.ReportMetric(msAt(quiet.Kinds[heeded], percent), fmt.Sprintf("quiet-p%v-ms", percent))
 		b.ReportMetric(msAt(flooded.Kinds[heeded], percent), fmt.Sprintf("flooded-p%v-ms", percent))
-		b.ReportMetric(msAt(flooding.Kinds[tooMany], percent), fmt.Sprintf("refused-p%v-ms", percent))
 	}
-	b.ReportMetric(msAt(flooded.Kinds[heeded], 99)/msAt(quiet.Kinds[heeded], 99), "p99-ratio")
+	ratio := msAt(flooded.Kinds[heeded], 99) / msAt(quiet.Kinds[heeded], 99)
+	if ratio > 2 {
+		b.Logf("MISSED: the shoppers' p99 is %.1f times the usual, and the aim is twice at most", ratio)
+	}
+	b.ReportMetric(ratio, "p99-ratio")
 	b.ReportMetric(0, "ns/op")
+	return flooding
 }
 
 // The kinds of answers that are measured.
@@ -75,17 +169,27 @@ type caller struct {
 	workers []loadgen.Worker
 }
 
+func dialerAt(address string) *net.Dialer {
+	return &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(address)}}
+}
+
+// clientAt returns a client that comes from an address, and takes any certificate.
+func clientAt(tb testing.TB, target, address string) *loadgen.Client {
+	scheme, host, _ := strings.Cut(target, "://")
+	client := loadgen.NewClient(&url.URL{Scheme: "http", Host: host}, time.Minute)
+	client.Dial = dialerAt(address).DialContext
+	if scheme == "https" {
+		client.Dial = (&tls.Dialer{NetDialer: dialerAt(address), Config: &tls.Config{InsecureSkipVerify: true}}).DialContext
+	}
+	tb.Cleanup(client.Close)
+	return client
+}
+
 func newCaller(tb testing.TB, target, address string, connections int) *caller {
 	tb.Helper()
-	base, err := url.Parse(target)
-	if err != nil {
-		tb.Fatal(err)
-	}
 	c := &caller{tb: tb}
 	for range connections {
-		client := loadgen.NewClient(base, time.Minute)
-		client.Dial = (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(address)}}).DialContext
-		tb.Cleanup(client.Close)
+		client := clientAt(tb, target, address)
 		if c.path == "" {
 			c.create(client)
 		}
@@ -105,7 +209,7 @@ func (c *caller) create(client *loadgen.Client) {
 	c.header = []loadgen.Field{ofJSON[0], {Name: "Cart-Token", Value: created.Token}}
 }
 
-// keep reads and adds by turns at a constant rate.
+// keep has the workers send at a constant rate.
 func (c *caller) keep(rate float64, r *loadgen.Recorder) {
 	load := loadgen.Schedule{Stages: []loadgen.Stage{{From: rate, To: rate, For: *benchDuration}}}
 	if err := loadgen.Open(c.tb.Context(), c.workers, load.Arrivals(), math.MaxInt64, r); err != nil {
@@ -113,16 +217,20 @@ func (c *caller) keep(rate float64, r *loadgen.Recorder) {
 	}
 }
 
+// call reads and adds by turns.
 func (c *caller) call(client *loadgen.Client, n uint64) loadgen.Outcome {
 	request := loadgen.Request{Method: "GET", Path: c.path, Header: c.header}
 	if n%2 == 0 {
 		request = loadgen.Request{Method: "POST", Path: c.path + addPath, Header: c.header, Body: adds[0]}
 	}
-	answer, err := client.Do(request)
+	return floodOutcome(client.Do(request))
+}
+
+func floodOutcome(answer loadgen.Response, err error) loadgen.Outcome {
 	switch {
 	case err != nil:
 		return loadgen.Outcome{Problem: err.Error()}
-	case answer.Status == http.StatusOK:
+	case answer.Status == http.StatusOK, answer.Status == http.StatusCreated:
 		return loadgen.Outcome{Kind: heeded}
 	case answer.Status == http.StatusTooManyRequests:
 		return loadgen.Outcome{Kind: tooMany}
