@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"cartd/gossip/replication"
 	"cartd/internal/pack"
 
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
@@ -35,12 +36,12 @@ var errStaleAnswer = errors.New("not the answer to this challenge")
 
 // candidate is a process that memberlist takes for alive, and that has not proved it yet.
 type candidate struct {
-	Member
+	replication.Member
 	stop context.CancelFunc // ends its challenges
 }
 
 // addCandidate challenges a process until it is admitted or dropped. The mutex is held.
-func (m *members) addCandidate(other Member) {
+func (m *members) addCandidate(other replication.Member) {
 	ctx, stop := context.WithCancel(m.transport.ctx)
 	m.candidates[other.Name] = &candidate{other, stop}
 	m.challenges.Go(func() {
@@ -83,14 +84,14 @@ func (m *members) admit(name string) {
 }
 
 // announced returns the other members and the candidates.
-func (m *members) announced() []Member {
+func (m *members) announced() []replication.Member {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.Collect(m.eachAnnounced)
 }
 
 // eachAnnounced yields the same. The mutex is held.
-func (m *members) eachAnnounced(yield func(Member) bool) {
+func (m *members) eachAnnounced(yield func(replication.Member) bool) {
 	for _, other := range m.others {
 		if !yield(other) {
 			return
@@ -104,7 +105,7 @@ func (m *members) eachAnnounced(yield func(Member) bool) {
 }
 
 // challenge returns nil if a process answers at its gossip port now.
-func (t *transport) challenge(other Member) error {
+func (t *transport) challenge(other replication.Member) error {
 	conn, err := t.DialTimeout(other.GossipAddr, dialTime)
 	if err != nil {
 		return err
@@ -129,7 +130,7 @@ func (t *transport) challenge(other Member) error {
 	return err
 }
 
-// Uncovered is [Core.Uncovered], with the active candidates among those that are away: a node that joins had better wait a
+// Uncovered is [replication.Core.Uncovered], with the active candidates among those that are away: a node that joins had better wait a
 // little for one that is dead than miss what a live one holds.
 func (n *Node) Uncovered() (linked, away int) {
 	candidates := n.members.activeCandidates() // first, since they become members
@@ -141,7 +142,7 @@ func (m *members) activeCandidates() (n int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, c := range m.candidates {
-		if c.State == Active {
+		if c.State == replication.Active {
 			n++
 		}
 	}

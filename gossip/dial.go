@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"sync"
 	"time"
+
+	"cartd/gossip/replication"
 )
 
 // steady is how long a link has been up when the next attempt to dial comes soon again.
@@ -15,7 +17,7 @@ const steady = 5 * time.Second
 // the one with the smaller one dials.
 type dials struct {
 	// connect dials a member, runs the link and returns why it ended.
-	connect func(ctx context.Context, peer Member) error
+	connect func(ctx context.Context, peer replication.Member) error
 	logger  *slog.Logger
 	running sync.WaitGroup
 
@@ -25,19 +27,19 @@ type dials struct {
 
 // dial is the state of one peer.
 type dial struct {
-	Member
+	replication.Member
 	wanted   bool   // the member is still there
 	failures uint64 // since the last link that was steady
 	err      error  // of the last attempt
 }
 
-func newDials(connect func(context.Context, Member) error, logger *slog.Logger) *dials {
+func newDials(connect func(context.Context, replication.Member) error, logger *slog.Logger) *dials {
 	return &dials{connect: connect, logger: logger, peers: make(map[uint64]*dial)}
 }
 
 // keep makes peers those that there have to be links with, until the context ends. A link that is up
 // with another one is left alone: its own silence will end it.
-func (d *dials) keep(ctx context.Context, peers []Member) {
+func (d *dials) keep(ctx context.Context, peers []replication.Member) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, p := range d.peers {
@@ -78,7 +80,7 @@ func (d *dials) run(ctx context.Context, start uint64) {
 	}
 }
 
-func (d *dials) next(start uint64) (peer Member, wanted bool) {
+func (d *dials) next(start uint64) (peer replication.Member, wanted bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	p := d.peers[start]

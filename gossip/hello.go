@@ -6,13 +6,14 @@ import (
 	"fmt"
 	"io"
 
+	"cartd/gossip/replication"
 	"cartd/internal/pack"
 )
 
 // hello is what each side of a link says first, as a frame of its own.
 type hello struct {
 	label string
-	Member
+	replication.Member
 }
 
 const (
@@ -45,12 +46,12 @@ func appendHello(b []byte, h hello) []byte {
 
 // decodeHello returns the hello. Fields that a later version added are ignored.
 func decodeHello(b []byte) (hello, error) {
-	r := pack.NewReader(b, ErrMalformed)
+	r := pack.NewReader(b, replication.ErrMalformed)
 	fields := r.Array(1)
 	if fields < minHelloFields {
 		r.Failf("a hello of %d fields", fields)
 	}
-	h := hello{Member: Member{MinWire: r.Uint(), MaxWire: r.Uint()}}
+	h := hello{Member: replication.Member{MinWire: r.Uint(), MaxWire: r.Uint()}}
 	h.label = r.Text(maxLabel)
 	h.Start = r.Uint()
 	h.Name = r.Text(maxName)
@@ -63,8 +64,8 @@ func decodeHello(b []byte) (hello, error) {
 	if r.Err() != nil {
 		return hello{}, r.Err()
 	}
-	h.State = Joining // memberlist tells more
-	return h, h.check()
+	h.State = replication.Joining // memberlist tells more
+	return h, checkMember(h.Member)
 }
 
 // exchangeHello sends ours and returns theirs.

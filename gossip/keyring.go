@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"cartd/gossip/replication"
 )
 
 // MaxKeys is the number of keys that a Keyring has at most: the fingerprints of all of them have to fit
@@ -103,13 +105,10 @@ func (r Keyring) gossipSecrets() [][]byte {
 }
 
 // Fingerprint is the name of a key, for people. It is derived from the key and tells nothing of it.
-type Fingerprint [4]byte
+type Fingerprint = replication.Fingerprint
 
 // Fingerprint returns the name of the key.
 func (k Key) Fingerprint() Fingerprint { return Fingerprint(k.derive(fingerprintUse)[:4]) }
-
-// String returns 8 hexadecimal digits.
-func (f Fingerprint) String() string { return hex.EncodeToString(f[:]) }
 
 // ParseFingerprint is the inverse of String.
 func ParseFingerprint(text string) (f Fingerprint, err error) {

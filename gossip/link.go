@@ -14,6 +14,8 @@ import (
 	"runtime"
 	"sync"
 	"time"
+
+	"cartd/gossip/replication"
 )
 
 const (
@@ -37,11 +39,11 @@ var (
 // link is a connection with a peer after the hellos: two goroutines that carry frames between it and
 // the core.
 type link struct {
-	peer   Member
+	peer   replication.Member
 	abroad bool // the peer is of another region
 	wire   uint64
 	conn   *tls.Conn
-	core   *Core
+	core   *replication.Core
 	since  time.Time
 
 	proven Fingerprint // of the key that the peer proved itself with
@@ -56,7 +58,7 @@ type link struct {
 	why    error
 }
 
-func newLink(in introduction, conn *tls.Conn, core *Core) *link {
+func newLink(in introduction, conn *tls.Conn, core *replication.Core) *link {
 	return &link{
 		peer:   in.peer,
 		abroad: in.abroad,
@@ -167,7 +169,7 @@ type trickle struct {
 func (t trickle) Read(b []byte) (int, error) {
 	n, err := t.r.Read(b)
 	if n > 0 && n < len(b) {
-		t.link.core.receiving(t.link.peer.Start)
+		t.link.core.Receiving(t.link.peer.Start)
 	}
 	return n, err
 }
@@ -181,7 +183,7 @@ func (l *link) read() error {
 	var b []byte
 	var err error
 	for first := true; ; first = false {
-		if b, err = readFrame(r, b[:0], MaxFrame); err != nil {
+		if b, err = readFrame(r, b[:0], replication.MaxFrame); err != nil {
 			return err
 		}
 		if first {
@@ -223,8 +225,8 @@ var errTruncated = errors.New("a frame that was cut off")
 type links struct {
 	refused *refusals
 	logger  *slog.Logger
-	core    *Core
-	find    func(Member) (Member, error) // adds to a hello what memberlist knows
+	core    *replication.Core
+	find    func(replication.Member) (replication.Member, error) // adds to a hello what memberlist knows
 	crowd   crowd
 
 	mu      sync.Mutex
@@ -235,7 +237,7 @@ type links struct {
 
 // introduction is what two processes learn of each other before there is a link.
 type introduction struct {
-	peer         Member
+	peer         replication.Member
 	abroad       bool
 	wire         uint64
 	proven, ours Fingerprint
@@ -244,7 +246,7 @@ type introduction struct {
 // maxHalfOpen is the number of connections that may be before their hello at a time.
 const maxHalfOpen = 128
 
-func newLinks(id *credentials, core *Core, find func(Member) (Member, error), refused *refusals, logger *slog.Logger) *links {
+func newLinks(id *credentials, core *replication.Core, find func(replication.Member) (replication.Member, error), refused *refusals, logger *slog.Logger) *links {
 	ls := &links{id: id, refused: refused, logger: logger, core: core, find: find, up: make(map[uint64]*link)}
 	ls.crowd = crowd{most: maxHalfOpen, refused: func(conn net.Conn) {
 		refused.add(linkCrowd, conn.RemoteAddr().String(), errCrowd)
@@ -386,7 +388,7 @@ func (ls *links) refuse(conn net.Conn, err error) {
 		why = linkRegion
 	case errors.Is(err, errWire):
 		why = linkWire
-	case errors.Is(err, ErrMalformed), errors.Is(err, errFrame):
+	case errors.Is(err, replication.ErrMalformed), errors.Is(err, errFrame):
 		why = linkHello
 	case errors.As(err, &record):
 		why = linkPlaintext
@@ -478,13 +480,13 @@ func (ls *links) poke(peer uint64) {
 }
 
 // peer returns the process of a start id, if it is linked.
-func (ls *links) peer(start uint64) (Member, bool) {
+func (ls *links) peer(start uint64) (replication.Member, bool) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	if l := ls.up[start]; l != nil {
 		return l.peer, true
 	}
-	return Member{}, false
+	return replication.Member{}, false
 }
 
 // close closes the link of a peer.

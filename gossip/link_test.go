@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"context"
 	"crypto/tls"
 	"encoding/binary"
 	"errors"
@@ -8,9 +9,13 @@ import (
 	"io"
 	"net"
 	"runtime"
+	"strings"
 	"testing"
+	"testing/iotest"
 	"testing/synctest"
 	"time"
+
+	"cartd/gossip/replication"
 )
 
 // caller is somebody who dials a link port.
@@ -25,9 +30,9 @@ func newCaller(t testing.TB, key Key, start uint64) caller {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return caller{id, hello{label: "cartd", Member: Member{
-		Start: start, Name: "10.0.0.9:7946/" + formatStart(start), State: Joining,
-		LinkAddr: "10.0.0.9:7947", MinWire: MinWire, MaxWire: MaxWire,
+	return caller{id, hello{label: "cartd", Member: replication.Member{
+		Start: start, Name: "10.0.0.9:7946/" + formatStart(start), State: replication.Joining,
+		LinkAddr: "10.0.0.9:7947", MinWire: replication.MinWire, MaxWire: replication.MaxWire,
 	}}}
 }
 
@@ -126,7 +131,7 @@ func TestBadInputAtTheLinkPort(t *testing.T) {
 		}},
 		{"unknown wire version", linkWire, func(t *testing.T, conn net.Conn) {
 			c := good(t)
-			c.MinWire, c.MaxWire = MaxWire+1, MaxWire+9
+			c.MinWire, c.MaxWire = replication.MaxWire+1, replication.MaxWire+9
 			c.greet(conn)
 		}},
 		{"another's start id", linkIdentity, func(t *testing.T, conn net.Conn) {
@@ -138,7 +143,7 @@ func TestBadInputAtTheLinkPort(t *testing.T) {
 			newCaller(t, testKey, 1<<64-1).greet(conn)
 		}},
 		{"oversized frame", frameSize, func(t *testing.T, conn net.Conn) {
-			say(good(t).greet(conn), binary.BigEndian.AppendUint32(nil, MaxFrame+1))
+			say(good(t).greet(conn), binary.BigEndian.AppendUint32(nil, replication.MaxFrame+1))
 		}},
 		{"the largest length", frameSize, func(t *testing.T, conn net.Conn) {
 			say(good(t).greet(conn), []byte{0xff, 0xff, 0xff, 0xff})
@@ -160,7 +165,7 @@ func TestBadInputAtTheLinkPort(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				t.Cleanup(func() { time.Sleep(time.Minute) })
 				network := newMemoryNetwork()
-				target := start(t, Options{Network: network.host(hosts[0]), Member: Member{Start: 1 << 63}})
+				target := start(t, Options{Network: network.host(hosts[0]), Member: replication.Member{Start: 1 << 63}})
 				other := start(t, Options{Network: network.host(hosts[1]), Join: []string{target.addr()}})
 				time.Sleep(5 * time.Second)
 				if !linked(target, other) {
@@ -196,7 +201,7 @@ func TestNewConnectionReplacesTheOld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) })
 		network := newMemoryNetwork()
-		target := start(t, Options{Network: network.host(hosts[0]), Member: Member{Start: 1 << 63}})
+		target := start(t, Options{Network: network.host(hosts[0]), Member: replication.Member{Start: 1 << 63}})
 		var last net.Conn
 		for range 3 {
 			conn, err := network.host("10.0.0.9").Dial(t.Context(), target.Status().Self.LinkAddr)
@@ -213,7 +218,7 @@ func TestNewConnectionReplacesTheOld(t *testing.T) {
 		if n := target.Status().Refused[string(linkReplaced)]; n != 2 {
 			t.Errorf("%d replaced", n)
 		}
-		if _, err := readFrame(last, nil, MaxFrame); err != nil {
+		if _, err := readFrame(last, nil, replication.MaxFrame); err != nil {
 			t.Errorf("the last one: %v", err)
 		}
 	})
@@ -221,7 +226,7 @@ func TestNewConnectionReplacesTheOld(t *testing.T) {
 
 // A thousand connections that say nothing, at both ports, keep no peer out.
 func TestCrowd(t *testing.T) {
-	a := start(t, Options{Member: Member{Start: 1 << 63}})
+	a := start(t, Options{Member: replication.Member{Start: 1 << 63}})
 	before := heap()
 	const many = 1000
 	for range many {
@@ -244,7 +249,7 @@ func TestCrowd(t *testing.T) {
 		t.Errorf("the heap grew from %d to %d bytes", before, after)
 	}
 	began := time.Now()
-	b := start(t, Options{Member: Member{Start: 1}, Join: []string{a.addr()}})
+	b := start(t, Options{Member: replication.Member{Start: 1}, Join: []string{a.addr()}})
 	await(t, "a peer comes in", func() bool { return linked(a, b) })
 	if d := time.Since(began); d > proofTime {
 		t.Errorf("a peer came in after %v only", d)
@@ -262,7 +267,7 @@ func heap() uint64 {
 // A peer that does not read holds neither a goroutine nor the node's Stop.
 func TestPeerThatDoesNotRead(t *testing.T) {
 	t.Parallel()
-	a := start(t, Options{Member: Member{Start: 1 << 63}})
+	a := start(t, Options{Member: replication.Member{Start: 1 << 63}})
 	conn, err := net.Dial("tcp", a.Status().Self.LinkAddr)
 	if err != nil {
 		t.Fatal(err)
@@ -296,4 +301,24 @@ func TestRightKeyWrongProcess(t *testing.T) {
 			t.Errorf("%v", err)
 		}
 	})
+}
+
+// A frame may take longer than a link may be silent.
+func TestFrameThatTrickles(t *testing.T) {
+	now, bridge := time.Now(), replication.Member{Start: 2, Region: "us", Bridge: true}
+	core := replication.NewCore(replication.CoreOptions{
+		Self: replication.Member{Start: 1, Region: "eu"}, Replicas: 3, Tolerate: 1,
+		Now: func() time.Time { return now }, Wake: func(uint64) {}, Spawn: func(uint64, func(context.Context)) {},
+	})
+	core.SetBridges(true, []replication.Member{bridge})
+	expect(t, "error", core.Up(bridge, replication.MaxWire), nil)
+	r := trickle{iotest.OneByteReader(strings.NewReader("ten seconds")), &link{peer: bridge, core: core}}
+	for range 10 {
+		_, err := r.Read(make([]byte, 2))
+		expect(t, "error", err, nil)
+		now = now.Add(time.Second)
+		expect(t, "stale links", len(core.Tick()), 0)
+	}
+	now = now.Add(deadAfter)
+	expect(t, "stale links when nothing comes", len(core.Tick()), 1)
 }

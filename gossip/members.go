@@ -13,6 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"cartd/gossip/replication"
+
 	"github.com/hashicorp/memberlist"
 )
 
@@ -37,9 +39,9 @@ type members struct {
 	transport *transport // nil before open
 
 	mu         sync.Mutex
-	self       Member
-	others     map[string]Member     // those alive, by name
-	candidates map[string]*candidate // those said to be, by name: see challenge.go
+	self       replication.Member
+	others     map[string]replication.Member // those alive, by name
+	candidates map[string]*candidate         // those said to be, by name: see challenge.go
 	rejoin     *Rejoin
 	seeds      map[string]map[string]attempt // of each that was tried, by the addresses that it stands for
 	list       *memberlist.Memberlist        // nil before start and after stop
@@ -65,7 +67,7 @@ func newMembers(o Options, refused *refusals) (*members, error) {
 		gate:       gate,
 		ring:       ring,
 		self:       o.Member,
-		others:     make(map[string]Member),
+		others:     make(map[string]replication.Member),
 		candidates: make(map[string]*candidate),
 		seeds:      make(map[string]map[string]attempt),
 	}, err
@@ -80,7 +82,7 @@ func (m *members) open(ctx context.Context) (addr netip.AddrPort, err error) {
 }
 
 // state returns that of this process.
-func (m *members) state() MemberState {
+func (m *members) state() replication.MemberState {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.self.State
@@ -99,7 +101,7 @@ func (m *members) place(link, gossip netip.AddrPort, name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.self.LinkAddr, m.self.GossipAddr, m.self.Name = link.String(), gossip.String(), name
-	return m.self.check()
+	return checkMember(m.self)
 }
 
 // placeWAN says where this process is in the pool of all regions.
@@ -107,7 +109,7 @@ func (m *members) placeWAN(gossip netip.AddrPort) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.self.WANAddr = netip.AddrPortFrom(gossip.Addr().Unmap().WithZone(""), gossip.Port()).String()
-	return m.self.check()
+	return checkMember(m.self)
 }
 
 // joinToo makes the addresses those to join beside those of the options.
@@ -181,12 +183,12 @@ func (m *members) stop() error {
 }
 
 // setState changes the state of this process and returns when another one knows, or after a second.
-func (m *members) setState(state MemberState) {
-	m.tell(func(self *Member) { self.State = state })
+func (m *members) setState(state replication.MemberState) {
+	m.tell(func(self *replication.Member) { self.State = state })
 }
 
 // tell changes what this process tells of itself and returns when another one knows, or after a second.
-func (m *members) tell(change func(self *Member)) {
+func (m *members) tell(change func(self *replication.Member)) {
 	m.mu.Lock()
 	change(&m.self)
 	m.again = time.Now().Add(tellAgain)
@@ -242,22 +244,22 @@ func (m *members) setKeys(keys Keyring) error {
 }
 
 // all returns this process and the others, sorted by name.
-func (m *members) all() (self Member, others []Member) {
+func (m *members) all() (self replication.Member, others []replication.Member) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, o := range m.others {
 		others = append(others, o)
 	}
-	slices.SortFunc(others, func(a, b Member) int { return bytes.Compare([]byte(a.Name), []byte(b.Name)) })
+	slices.SortFunc(others, func(a, b replication.Member) int { return bytes.Compare([]byte(a.Name), []byte(b.Name)) })
 	return m.self, others
 }
 
 // find returns what is known of a process that has introduced itself on a link, and is alive therefore, or errConflict.
-func (m *members) find(other Member) (Member, error) {
+func (m *members) find(other replication.Member) (replication.Member, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err := m.conflict(other); err != nil {
-		return Member{}, err
+		return replication.Member{}, err
 	}
 	m.admit(other.Name)
 	known, found := m.others[other.Name]
@@ -265,13 +267,13 @@ func (m *members) find(other Member) (Member, error) {
 	case !found:
 		return other, nil
 	case known.Region != other.Region:
-		return Member{}, fmt.Errorf("%w: %s is in region %q and in %q", errConflict, other.Name, known.Region, other.Region)
+		return replication.Member{}, fmt.Errorf("%w: %s is in region %q and in %q", errConflict, other.Name, known.Region, other.Region)
 	}
 	return known, nil
 }
 
 // byStart returns the other process of a start id, if it is said to be alive.
-func (m *members) byStart(start uint64) (Member, bool) {
+func (m *members) byStart(start uint64) (replication.Member, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for o := range m.eachAnnounced {
@@ -279,11 +281,11 @@ func (m *members) byStart(start uint64) (Member, bool) {
 			return o, true
 		}
 	}
-	return Member{}, false
+	return replication.Member{}, false
 }
 
 // conflict returns errConflict if another process has the start id. The mutex is held.
-func (m *members) conflict(other Member) error {
+func (m *members) conflict(other replication.Member) error {
 	taken := ""
 	if m.self.Start == other.Start {
 		taken = m.self.Name

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"cartd/gossip/replication"
 	"cartd/internal/pack"
 )
 
@@ -13,10 +14,10 @@ import (
 // that memberlist carries.
 const (
 	maxMetadata = 512
-	maxPlace    = 64  // a region, a zone
-	maxLinkAddr = 64  // an address and a port
-	maxAPIAddr  = 270 // a DNS name and a port, maybe https://
-	maxName     = 96  // a gossip address and a start id
+	maxPlace    = replication.MaxPlace // a region, a zone
+	maxLinkAddr = 64                   // an address and a port
+	maxAPIAddr  = 270                  // a DNS name and a port, maybe https://
+	maxName     = 96                   // a gossip address and a start id
 	maxPrints   = MaxKeys * len(Fingerprint{})
 	maxWANAddr  = 18 // an address without a zone, and a port, in binary
 )
@@ -31,7 +32,7 @@ const (
 const roleBridge = 1
 
 // encodeMetadata returns what memberlist carries of a member beside its name and its gossip address.
-func encodeMetadata(m Member) []byte {
+func encodeMetadata(m replication.Member) []byte {
 	b := pack.AppendArray(nil, metadataFields)
 	b = pack.AppendUint(b, m.Start)
 	b = pack.AppendString(b, m.Region)
@@ -66,16 +67,16 @@ func appendAddr(b []byte, addr string) []byte {
 
 // decodeMetadata returns the member that has the name and the gossip address. Fields that a later
 // version added are ignored.
-func decodeMetadata(name, gossipAddr string, b []byte) (Member, error) {
+func decodeMetadata(name, gossipAddr string, b []byte) (replication.Member, error) {
 	if len(b) > maxMetadata {
-		return Member{}, fmt.Errorf("%w: %d bytes of metadata", ErrMalformed, len(b))
+		return replication.Member{}, fmt.Errorf("%w: %d bytes of metadata", replication.ErrMalformed, len(b))
 	}
-	r := pack.NewReader(b, ErrMalformed)
+	r := pack.NewReader(b, replication.ErrMalformed)
 	fields := r.Array(1)
 	if fields < minMetadataFields {
 		r.Failf("metadata of %d fields", fields)
 	}
-	m := Member{
+	m := replication.Member{
 		Name:       name,
 		GossipAddr: gossipAddr,
 		Start:      r.Uint(),
@@ -96,9 +97,9 @@ func decodeMetadata(name, gossipAddr string, b []byte) (Member, error) {
 		m.WANAddr = readAddr(&r, maxWANAddr)
 	}
 	if r.Err() != nil {
-		return Member{}, r.Err()
+		return replication.Member{}, r.Err()
 	}
-	return m, m.check()
+	return m, checkMember(m)
 }
 
 // readAddr reads an address of so many bytes at most, or none.
@@ -128,28 +129,28 @@ func readFingerprints(r *pack.Reader) (prints []Fingerprint) {
 	return prints
 }
 
-// check returns what is wrong with a member.
-func (m Member) check() error {
+// checkMember returns what is wrong with a member.
+func checkMember(m replication.Member) error {
 	_, err := netip.ParseAddrPort(m.LinkAddr)
 	switch {
 	case m.Start == 0:
-		return fmt.Errorf("%w: no start id", ErrMalformed)
+		return fmt.Errorf("%w: no start id", replication.ErrMalformed)
 	case len(m.Name) > maxName || !strings.HasSuffix(m.Name, "/"+formatStart(m.Start)):
-		return fmt.Errorf("%w: the name %.*q of start id %s", ErrMalformed, maxName, m.Name, formatStart(m.Start))
+		return fmt.Errorf("%w: the name %.*q of start id %s", replication.ErrMalformed, maxName, m.Name, formatStart(m.Start))
 	case len(m.Region) > maxPlace, len(m.Zone) > maxPlace:
-		return fmt.Errorf("%w: a region or zone of more than %d bytes", ErrMalformed, maxPlace)
+		return fmt.Errorf("%w: a region or zone of more than %d bytes", replication.ErrMalformed, maxPlace)
 	case len(m.APIAddr) > maxAPIAddr:
-		return fmt.Errorf("%w: an API address of more than %d bytes", ErrMalformed, maxAPIAddr)
+		return fmt.Errorf("%w: an API address of more than %d bytes", replication.ErrMalformed, maxAPIAddr)
 	case err != nil || len(m.LinkAddr) > maxLinkAddr:
-		return fmt.Errorf("%w: the link address %.*q", ErrMalformed, maxLinkAddr, m.LinkAddr)
+		return fmt.Errorf("%w: the link address %.*q", replication.ErrMalformed, maxLinkAddr, m.LinkAddr)
 	case m.WANAddr != "" && !isWANAddr(m.WANAddr):
-		return fmt.Errorf("%w: the WAN address %.*q", ErrMalformed, maxLinkAddr, m.WANAddr)
+		return fmt.Errorf("%w: the WAN address %.*q", replication.ErrMalformed, maxLinkAddr, m.WANAddr)
 	case m.State == 0:
-		return fmt.Errorf("%w: no state", ErrMalformed)
+		return fmt.Errorf("%w: no state", replication.ErrMalformed)
 	case len(m.Keys) > MaxKeys:
-		return fmt.Errorf("%w: %d keys", ErrMalformed, len(m.Keys))
+		return fmt.Errorf("%w: %d keys", replication.ErrMalformed, len(m.Keys))
 	case m.MinWire == 0 || m.MinWire > m.MaxWire:
-		return fmt.Errorf("%w: wire versions %d to %d", ErrMalformed, m.MinWire, m.MaxWire)
+		return fmt.Errorf("%w: wire versions %d to %d", replication.ErrMalformed, m.MinWire, m.MaxWire)
 	}
 	return nil
 }
@@ -163,9 +164,9 @@ func isWANAddr(addr string) bool {
 
 // memberState returns the state n, or none where it is not one that a byte can hold. States that this
 // version does not know are kept.
-func memberState(n uint64) MemberState {
+func memberState(n uint64) replication.MemberState {
 	if n > 0xff {
 		return 0
 	}
-	return MemberState(n)
+	return replication.MemberState(n)
 }

@@ -7,14 +7,15 @@ import (
 	"strings"
 	"testing"
 
+	"cartd/gossip/replication"
 	"cartd/internal/pack"
 )
 
 // testMember returns a member that is as large as one can be.
-func testMember() Member {
+func testMember() replication.Member {
 	const start = 1<<64 - 1
 	gossip := "[2001:db8:1111:2222:3333:4444:5555:6666]:65535"
-	return Member{
+	return replication.Member{
 		Start:      start,
 		Name:       gossip + "/" + formatStart(start),
 		Region:     strings.Repeat("r", maxPlace),
@@ -41,11 +42,11 @@ func TestMetadata(t *testing.T) {
 		t.Errorf("%v\n%+v\n%+v", err, got, m)
 	}
 	for n := range b {
-		if _, err := decodeMetadata(m.Name, m.GossipAddr, b[:n]); !errors.Is(err, ErrMalformed) {
+		if _, err := decodeMetadata(m.Name, m.GossipAddr, b[:n]); !errors.Is(err, replication.ErrMalformed) {
 			t.Errorf("%d of %d bytes: %v", n, len(b), err)
 		}
 	}
-	if _, err := decodeMetadata(m.Name, m.GossipAddr, make([]byte, maxMetadata+1)); !errors.Is(err, ErrMalformed) {
+	if _, err := decodeMetadata(m.Name, m.GossipAddr, make([]byte, maxMetadata+1)); !errors.Is(err, replication.ErrMalformed) {
 		t.Errorf("too long: %v", err)
 	}
 }
@@ -90,7 +91,7 @@ func TestMetadataRefusesFingerprints(t *testing.T) {
 	for n, valid := range map[int]bool{0: true, 1: false, 4: true, 5: false, maxPrints: true, maxPrints + 1: false, maxPrints + 4: false} {
 		prints := pack.AppendBytes(b[:len(b):len(b)], make([]byte, n))
 		_, err := decodeMetadata(m.Name, m.GossipAddr, appendAddr(pack.AppendUint(prints, 0), ""))
-		if valid && err != nil || !valid && !errors.Is(err, ErrMalformed) {
+		if valid && err != nil || !valid && !errors.Is(err, replication.ErrMalformed) {
 			t.Errorf("%d bytes: %v", n, err)
 		}
 	}
@@ -104,35 +105,35 @@ func TestMetadataRefusesWANAddresses(t *testing.T) {
 	b = b[:len(b)-2]
 	for n := range 2 * maxWANAddr {
 		_, err := decodeMetadata(m.Name, m.GossipAddr, pack.AppendBytes(b[:len(b):len(b)], bytes.Repeat([]byte{7}, n)))
-		if valid := n == 0 || n == 6 || n == 18; valid && err != nil || !valid && !errors.Is(err, ErrMalformed) {
+		if valid := n == 0 || n == 6 || n == 18; valid && err != nil || !valid && !errors.Is(err, replication.ErrMalformed) {
 			t.Errorf("%d bytes: %v", n, err)
 		}
 	}
 }
 
 func TestMemberCheck(t *testing.T) {
-	for name, spoil := range map[string]func(*Member){
-		"no start id":    func(m *Member) { m.Start = 0 },
-		"another's name": func(m *Member) { m.Start-- },
-		"name":           func(m *Member) { m.Name = strings.Repeat("n", maxName) + m.Name },
-		"region":         func(m *Member) { m.Region += "r" },
-		"zone":           func(m *Member) { m.Zone += "z" },
-		"no state":       func(m *Member) { m.State = 0 },
-		"no link":        func(m *Member) { m.LinkAddr = "" },
-		"link by name":   func(m *Member) { m.LinkAddr = "localhost:1" },
-		"API":            func(m *Member) { m.APIAddr += "a" },
-		"WAN by name":    func(m *Member) { m.WANAddr = "localhost:1" },
-		"WAN zone":       func(m *Member) { m.WANAddr = "[fe80::1%eth0]:1" },
-		"WAN mapped":     func(m *Member) { m.WANAddr = "[::ffff:10.0.0.1]:1" },
-		"WAN nowhere":    func(m *Member) { m.WANAddr = "0.0.0.0:1" },
-		"WAN port":       func(m *Member) { m.WANAddr = "10.0.0.1:0" },
-		"keys":           func(m *Member) { m.Keys = append(m.Keys, Fingerprint{5}) },
-		"no wire":        func(m *Member) { m.MinWire = 0 },
-		"wires":          func(m *Member) { m.MinWire, m.MaxWire = 2, 1 },
+	for name, spoil := range map[string]func(*replication.Member){
+		"no start id":    func(m *replication.Member) { m.Start = 0 },
+		"another's name": func(m *replication.Member) { m.Start-- },
+		"name":           func(m *replication.Member) { m.Name = strings.Repeat("n", maxName) + m.Name },
+		"region":         func(m *replication.Member) { m.Region += "r" },
+		"zone":           func(m *replication.Member) { m.Zone += "z" },
+		"no state":       func(m *replication.Member) { m.State = 0 },
+		"no link":        func(m *replication.Member) { m.LinkAddr = "" },
+		"link by name":   func(m *replication.Member) { m.LinkAddr = "localhost:1" },
+		"API":            func(m *replication.Member) { m.APIAddr += "a" },
+		"WAN by name":    func(m *replication.Member) { m.WANAddr = "localhost:1" },
+		"WAN zone":       func(m *replication.Member) { m.WANAddr = "[fe80::1%eth0]:1" },
+		"WAN mapped":     func(m *replication.Member) { m.WANAddr = "[::ffff:10.0.0.1]:1" },
+		"WAN nowhere":    func(m *replication.Member) { m.WANAddr = "0.0.0.0:1" },
+		"WAN port":       func(m *replication.Member) { m.WANAddr = "10.0.0.1:0" },
+		"keys":           func(m *replication.Member) { m.Keys = append(m.Keys, Fingerprint{5}) },
+		"no wire":        func(m *replication.Member) { m.MinWire = 0 },
+		"wires":          func(m *replication.Member) { m.MinWire, m.MaxWire = 2, 1 },
 	} {
 		m := testMember()
 		spoil(&m)
-		if err := m.check(); !errors.Is(err, ErrMalformed) {
+		if err := checkMember(m); !errors.Is(err, replication.ErrMalformed) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -140,7 +141,7 @@ func TestMemberCheck(t *testing.T) {
 
 func TestHello(t *testing.T) {
 	m := testMember()
-	m.State, m.APIAddr, m.GossipAddr, m.Keys, m.WANAddr = Joining, "", "", nil, ""
+	m.State, m.APIAddr, m.GossipAddr, m.Keys, m.WANAddr = replication.Joining, "", "", nil, ""
 	h := hello{label: strings.Repeat("l", maxLabel), Member: m}
 	b := appendHello(nil, h)
 	if len(b) > maxHello {
@@ -150,7 +151,7 @@ func TestHello(t *testing.T) {
 		t.Errorf("%v\n%+v\n%+v", err, got, h)
 	}
 	for n := range b {
-		if _, err := decodeHello(b[:n]); !errors.Is(err, ErrMalformed) {
+		if _, err := decodeHello(b[:n]); !errors.Is(err, replication.ErrMalformed) {
 			t.Errorf("%d of %d bytes: %v", n, len(b), err)
 		}
 	}
@@ -167,10 +168,10 @@ func TestHello(t *testing.T) {
 
 func TestHelloAgrees(t *testing.T) {
 	wires := func(low, high uint64) hello {
-		return hello{label: "l", Member: Member{Region: "r", MinWire: low, MaxWire: high}}
+		return hello{label: "l", Member: replication.Member{Region: "r", MinWire: low, MaxWire: high}}
 	}
 	other := func(label, region string) hello {
-		return hello{label: label, Member: Member{Region: region, MinWire: 2, MaxWire: 4}}
+		return hello{label: label, Member: replication.Member{Region: region, MinWire: 2, MaxWire: 4}}
 	}
 	bridge := func(h hello) hello {
 		h.Bridge = true

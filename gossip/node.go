@@ -14,6 +14,8 @@ import (
 	"sync"
 	"time"
 
+	"cartd/gossip/replication"
+
 	"github.com/hashicorp/memberlist"
 )
 
@@ -21,7 +23,7 @@ import (
 type Options struct {
 	// Member is this process: Region, Zone, State (by default Joining) and APIAddr. Start is drawn
 	// where it is 0, and the rest is filled in.
-	Member Member
+	Member replication.Member
 
 	Keys          Keyring
 	Label         string   // of the cluster: nodes of another one are refused. Default: cartd; 64 bytes at most
@@ -35,7 +37,7 @@ type Options struct {
 
 	Replicas int // owners of a cart in the region. Default: 3
 	Tolerate int // how many nodes may fail at once. Default: 1
-	Carts    Carts
+	Carts    replication.Carts
 	Network  Network // Default: Internet
 	Logger   *slog.Logger
 
@@ -56,7 +58,7 @@ func (o Options) withDefaults() (Options, error) {
 		o.Tolerate = 1
 	}
 	if o.Member.State == 0 {
-		o.Member.State = Joining
+		o.Member.State = replication.Joining
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -69,7 +71,7 @@ func (o Options) withDefaults() (Options, error) {
 		crand.Read(b[:])
 		o.Member.Start = binary.BigEndian.Uint64(b[:])
 	}
-	o.Member.MinWire, o.Member.MaxWire = MinWire, MaxWire
+	o.Member.MinWire, o.Member.MaxWire = replication.MinWire, replication.MaxWire
 	o.Member.Keys = o.Keys.Fingerprints()
 	switch {
 	case len(o.Keys.keys) == 0:
@@ -109,7 +111,7 @@ func (e *ListenError) Unwrap() error { return e.Err }
 // Node is a process of the region: its Core, with the network around it. It is safe for concurrent use.
 type Node struct {
 	o        Options
-	core     *Core
+	core     *replication.Core
 	members  *members
 	wan      *wan // nil where the region keeps to itself
 	links    *links
@@ -144,7 +146,7 @@ func New(o Options) (*Node, error) {
 	}
 	n.run, n.cancel = context.WithCancel(context.Background())
 	n.jobs = newJobs(n.run)
-	n.core = NewCore(CoreOptions{
+	n.core = replication.NewCore(replication.CoreOptions{
 		Self:     o.Member,
 		Carts:    o.Carts,
 		Replicas: o.Replicas,
@@ -252,7 +254,7 @@ func (n *Node) hello() hello {
 }
 
 // find returns what is known of a process that has introduced itself, or errConflict.
-func (n *Node) find(other Member) (Member, error) {
+func (n *Node) find(other replication.Member) (replication.Member, error) {
 	known, err := n.members.find(other)
 	if err != nil || n.wan == nil || other.Region == n.o.Member.Region {
 		return known, err
@@ -262,7 +264,7 @@ func (n *Node) find(other Member) (Member, error) {
 
 // dial opens a link with a member, runs it and returns why it ended. When other keys are in use than those that
 // the link was made with, it makes another one, which takes over.
-func (n *Node) dial(ctx context.Context, peer Member) error {
+func (n *Node) dial(ctx context.Context, peer replication.Member) error {
 	l, err := n.connect(ctx, peer)
 	if err != nil {
 		return err
@@ -288,7 +290,7 @@ func (n *Node) dial(ctx context.Context, peer Member) error {
 }
 
 // connect returns a link with a member, which is to be run.
-func (n *Node) connect(ctx context.Context, peer Member) (*link, error) {
+func (n *Node) connect(ctx context.Context, peer replication.Member) (*link, error) {
 	conn, err := dialWithin(ctx, n.o.Network, peer.LinkAddr, dialTime)
 	if err != nil {
 		return nil, err
@@ -371,7 +373,7 @@ func (n *Node) follow(ctx context.Context) {
 }
 
 // toDial returns those of the others that this process dials, and not they this one.
-func toDial(self Member, others []Member) (greater []Member) {
+func toDial(self replication.Member, others []replication.Member) (greater []replication.Member) {
 	for _, o := range others {
 		if o.Start > self.Start {
 			greater = append(greater, o)
@@ -402,12 +404,12 @@ func (n *Node) tick(ctx context.Context) {
 }
 
 // Core returns the state machine that the node drives.
-func (n *Node) Core() *Core { return n.core }
+func (n *Node) Core() *replication.Core { return n.core }
 
 // SetState tells the others what state this process is in. It returns when one of them knows, or after
 // a second; the rest hear of it from each other.
-func (n *Node) SetState(state MemberState) {
-	n.core.SetDraining(state == Draining)
+func (n *Node) SetState(state replication.MemberState) {
+	n.core.SetDraining(state == replication.Draining)
 	n.inPools(func(pool *members) { pool.setState(state) })
 }
 
@@ -431,7 +433,7 @@ func (n *Node) SetKeys(keys Keyring) error {
 	}
 	n.links.setCredentials(id)
 	n.requests.keysChanged()
-	n.inPools(func(pool *members) { pool.tell(func(self *Member) { self.Keys = keys.Fingerprints() }) })
+	n.inPools(func(pool *members) { pool.tell(func(self *replication.Member) { self.Keys = keys.Fingerprints() }) })
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("gossip: %w", err)
 	}
@@ -487,4 +489,13 @@ func (n *Node) close() error {
 	}
 	n.jobs.wait()
 	return err
+}
+
+// Wire is [replication.Core.Wire], but MinWire until this node has joined, and has heard of another region where it was told of any:
+// before that it does not know who is there.
+func (n *Node) Wire() uint64 {
+	if n.members.state() == replication.Joining || len(n.o.JoinWAN) > 0 && !n.core.KnowsRegions() {
+		return replication.MinWire
+	}
+	return n.core.Wire()
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"hash/fnv"
@@ -15,6 +16,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/gossip/replication"
+	"cartd/internal/slots"
 
 	"github.com/hashicorp/memberlist"
 )
@@ -71,16 +75,18 @@ func (w *words) Recall(id [16]byte) ([]byte, bool) {
 
 func (*words) Reload([16]byte) func(context.Context) ([]byte, bool) { return nil }
 
-func (*words) Keep(_, _ [Slots / 64]uint64) {}
+func (*words) Keep(_, _ [replication.Slots / 64]uint64) {}
 
-func (*words) Seeded() [Slots / 64]uint64 { return allSlots }
+func (*words) Seeded() [replication.Slots / 64]uint64 {
+	return [replication.Slots / 64]uint64(slices.Repeat([]uint64{1<<64 - 1}, replication.Slots/64))
+}
 
-func (w *words) Digests() *[Slots]uint64 {
-	var d [Slots]uint64
+func (w *words) Digests() *[replication.Slots]uint64 {
+	var d [replication.Slots]uint64
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for id := range w.carts {
-		d[SlotOf(id)] ^= w.version(id)
+		d[slots.Of(id)] ^= w.version(id)
 	}
 	return &d
 }
@@ -96,7 +102,7 @@ func (w *words) EachVersion(from [16]byte, yield func(id [16]byte, version uint6
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, id := range slices.SortedFunc(maps.Keys(w.carts), func(a, b [16]byte) int { return bytes.Compare(a[:], b[:]) }) {
-		if SlotOf(id) == SlotOf(from) && bytes.Compare(id[:], from[:]) >= 0 && !yield(id, w.version(id)) {
+		if slots.Of(id) == slots.Of(from) && bytes.Compare(id[:], from[:]) >= 0 && !yield(id, w.version(id)) {
 			return
 		}
 	}
@@ -145,6 +151,19 @@ func (w *words) Lost(peer uint64) {
 	w.lost = append(w.lost, peer)
 }
 
+// cartID returns the nth of some ids that are spread over the slots.
+func cartID(n int) [16]byte {
+	sum := sha256.Sum256(fmt.Append(nil, n))
+	return [16]byte(sum[:])
+}
+
+func expect[T any](t testing.TB, what string, got, want T) {
+	t.Helper()
+	if fmt.Sprint(got) != fmt.Sprint(want) {
+		t.Errorf("%s: %v, want %v", what, got, want)
+	}
+}
+
 // testNode is a node with its carts.
 type testNode struct {
 	*Node
@@ -177,7 +196,7 @@ func start(t testing.TB, o Options) testNode {
 		o.Replicas = 8
 	}
 	if o.Member.State == 0 {
-		o.Member.State = Active
+		o.Member.State = replication.Active
 	}
 	o.Logger = testLogger(t)
 	switch o.Network.(type) {
@@ -276,17 +295,17 @@ func await(t testing.TB, what string, holds func() bool) {
 }
 
 func TestNodesOnLoopback(t *testing.T) {
-	a := start(t, Options{Member: Member{Region: "eu", Zone: "a", State: Joining}})
-	b := start(t, Options{Member: Member{Region: "eu", Zone: "b"}, Join: []string{a.addr()}})
+	a := start(t, Options{Member: replication.Member{Region: "eu", Zone: "a", State: replication.Joining}})
+	b := start(t, Options{Member: replication.Member{Region: "eu", Zone: "b"}, Join: []string{a.addr()}})
 	await(t, "two nodes", func() bool { return linked(a, b) })
-	c := start(t, Options{Member: Member{Region: "eu", Zone: "c"}, Join: []string{b.addr()}})
+	c := start(t, Options{Member: replication.Member{Region: "eu", Zone: "c"}, Join: []string{b.addr()}})
 	await(t, "three nodes", func() bool { return linked(a, b, c) })
 
-	a.SetState(Active)
+	a.SetState(replication.Active)
 	for _, n := range []testNode{b, c} {
 		await(t, "a new state", func() bool {
 			_, others := n.members.all()
-			return slices.ContainsFunc(others, func(m Member) bool { return m.GossipAddr == a.addr() && m.State == Active })
+			return slices.ContainsFunc(others, func(m replication.Member) bool { return m.GossipAddr == a.addr() && m.State == replication.Active })
 		})
 	}
 	id := cartID(1)
@@ -354,7 +373,7 @@ func TestStartRefuses(t *testing.T) {
 		"no key":           {Carts: newWords()},
 		"no carts":         {Keys: ring(testKey)},
 		"label":            {Keys: ring(testKey), Carts: newWords(), Label: strings.Repeat("l", maxLabel+1)},
-		"region":           {Keys: ring(testKey), Carts: newWords(), Member: Member{Region: strings.Repeat("r", maxPlace+1)}},
+		"region":           {Keys: ring(testKey), Carts: newWords(), Member: replication.Member{Region: strings.Repeat("r", maxPlace+1)}},
 		"address to join":  {Keys: ring(testKey), Carts: newWords(), Join: []string{"10.0.0.1"}},
 		"host unreachable": {Keys: ring(testKey), Carts: newWords(), AdvertiseHost: "0.0.0.0"},
 		"gossip port":      {Keys: ring(testKey), Carts: newWords(), GossipListen: "127.0.0.1:x"},
@@ -481,12 +500,12 @@ func TestStateIsToldAgain(t *testing.T) {
 		}
 		time.Sleep(5 * time.Second)
 		network.cut(hosts[:1], hosts[1:])
-		nodes[0].SetState(Draining)
+		nodes[0].SetState(replication.Draining)
 		network.mend(hosts[:1], hosts[1:])
 		know := func() (n int) {
 			for _, other := range nodes[1:] {
 				for _, m := range other.Status().Members {
-					if m.GossipAddr == nodes[0].addr() && m.State == Draining {
+					if m.GossipAddr == nodes[0].addr() && m.State == replication.Draining {
 						n++
 					}
 				}
@@ -511,7 +530,7 @@ func TestConflicts(t *testing.T) {
 
 		// The copy of a machine: the same start id at another address.
 		twin := start(t, Options{
-			Network: network.host("10.0.0.9"), Member: Member{Start: self.Start}, Join: []string{hosts[0] + ":7946"},
+			Network: network.host("10.0.0.9"), Member: replication.Member{Start: self.Start}, Join: []string{hosts[0] + ":7946"},
 		})
 		// A process that takes the name of another one.
 		m, err := newMembers(Options{
@@ -555,7 +574,7 @@ func TestOtherRegionIsRefused(t *testing.T) {
 		network := newMemoryNetwork()
 		nodes := startMemory(t, network)
 		stranger := start(t, Options{
-			Network: network.host("10.0.0.9"), Member: Member{Region: "mars"}, Join: []string{hosts[0] + ":7946"},
+			Network: network.host("10.0.0.9"), Member: replication.Member{Region: "mars"}, Join: []string{hosts[0] + ":7946"},
 		})
 		time.Sleep(10 * time.Second)
 		if !linked(nodes...) || !linked(stranger) {
@@ -569,12 +588,12 @@ func TestOtherRegionIsRefused(t *testing.T) {
 
 // A node that has not started, or has stopped, is there to be looked at.
 func TestStatusAtAnyTime(t *testing.T) {
-	n, err := New(Options{Keys: ring(testKey), Carts: newWords(), Member: Member{Zone: "a"}})
+	n, err := New(Options{Keys: ring(testKey), Carts: newWords(), Member: replication.Member{Zone: "a"}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.SetState(Active)
-	if s := n.Status(); s.Self.State != Active || s.Self.Start == 0 || len(s.Members) != 0 {
+	n.SetState(replication.Active)
+	if s := n.Status(); s.Self.State != replication.Active || s.Self.Start == 0 || len(s.Members) != 0 {
 		t.Errorf("%+v", s)
 	}
 	answered := make(chan struct{})
@@ -587,8 +606,8 @@ func TestStatusAtAnyTime(t *testing.T) {
 	if err := n.Stop(t.Context()); err != nil {
 		t.Error(err)
 	}
-	n.SetState(Draining)
-	if s := n.Status(); s.Self.State != Draining {
+	n.SetState(replication.Draining)
+	if s := n.Status(); s.Self.State != replication.Draining {
 		t.Errorf("%+v", s)
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/gossip/replication"
 )
 
 // recording is what went between the gossip ports of a network in memory.
@@ -119,7 +121,7 @@ func (r *recording) standIn(t *testing.T, host *memoryHost) {
 func (r *recording) start(t *testing.T, host *memoryHost, region, seed string) testNode {
 	t.Helper()
 	return start(t, Options{
-		Network: recordedHost{host, r}, Member: Member{Region: region},
+		Network: recordedHost{host, r}, Member: replication.Member{Region: region},
 		GossipListen: "0.0.0.0:7946", LinkListen: "0.0.0.0:7947", WANListen: "0.0.0.0:7948",
 		Join: []string{seed + ":7946"}, JoinWAN: []string{hosts[0] + ":7948"},
 	})
@@ -172,13 +174,13 @@ func TestReplayHarmsNoLiveNode(t *testing.T) {
 			nodes = append(nodes, tape.start(t, network.host(ip), "eu", hosts[0]))
 		}
 		time.Sleep(5 * time.Second)
-		nodes[2].SetState(Draining)
+		nodes[2].SetState(replication.Draining)
 		network.cut(hosts[:2], hosts[2:])
 		time.Sleep(20 * time.Second)
 		recorded := tape.soFar()
 		network.mend(hosts, hosts)
 		for _, n := range nodes {
-			n.SetState(Active)
+			n.SetState(replication.Active)
 		}
 		time.Sleep(converge)
 		for _, ip := range hosts {
@@ -197,9 +199,9 @@ func TestMemberNeedsNoLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) })
 		network := newMemoryNetwork()
-		a := start(t, Options{Network: network.host(hosts[0]), Member: Member{Start: 2}})
+		a := start(t, Options{Network: network.host(hosts[0]), Member: replication.Member{Start: 2}})
 		a.listener.Close()
-		b := start(t, Options{Network: network.host(hosts[1]), Member: Member{Start: 1}, Join: []string{a.addr()}})
+		b := start(t, Options{Network: network.host(hosts[1]), Member: replication.Member{Start: 1}, Join: []string{a.addr()}})
 		time.Sleep(time.Second)
 		for _, n := range []testNode{a, b} {
 			if s := n.Status(); len(s.Members) != 1 || s.Connections[0].Up {

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"cartd/gossip/replication"
 )
 
 const (
@@ -143,9 +145,9 @@ func (rs *requests) keysChanged() {
 }
 
 // keep closes the connections that were dialled to processes that are no members.
-func (rs *requests) keep(members []Member) {
+func (rs *requests) keep(members []replication.Member) {
 	gone := func(start uint64) bool {
-		return !slices.ContainsFunc(members, func(m Member) bool { return m.Start == start })
+		return !slices.ContainsFunc(members, func(m replication.Member) bool { return m.Start == start })
 	}
 	rs.abort(func(c *requestConn) bool { return c.dialled && gone(c.peer) })
 	rs.mu.Lock()
@@ -268,7 +270,7 @@ func (n *Node) dialRequests(ctx context.Context, start uint64) (*requestConn, er
 }
 
 // peer returns the process of a start id, if it is a member or linked.
-func (n *Node) peer(start uint64) (Member, bool) {
+func (n *Node) peer(start uint64) (replication.Member, bool) {
 	if m, known := n.members.byStart(start); known {
 		return m, true
 	}

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"cartd/gossip/replication"
+
 	"github.com/hashicorp/memberlist"
 )
 
@@ -239,7 +241,7 @@ func TestDialIsBounded(t *testing.T) {
 	}
 	defer silent.Close()
 	a.members.mu.Lock()
-	a.members.others["silent"] = Member{Name: "silent", Start: 4711, LinkAddr: silent.Addr().String()}
+	a.members.others["silent"] = replication.Member{Name: "silent", Start: 4711, LinkAddr: silent.Addr().String()}
 	a.members.mu.Unlock()
 	ctx, cancel := context.WithCancel(t.Context())
 	var dialling sync.WaitGroup

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"cartd/gossip/replication"
 )
 
 // traffic is a stream of words that nodes take, all for one cart.
@@ -75,7 +77,7 @@ func setKeys(t testing.TB, keys Keyring, nodes ...testNode) {
 	await(t, "all know of the keys", func() bool {
 		return !slices.ContainsFunc(nodes, func(n testNode) bool {
 			self, others := n.members.all()
-			return slices.ContainsFunc(append(others, self), func(m Member) bool { return !slices.Equal(m.Keys, keys.Fingerprints()) })
+			return slices.ContainsFunc(append(others, self), func(m replication.Member) bool { return !slices.Equal(m.Keys, keys.Fingerprints()) })
 		})
 	})
 	await(t, "all are linked", func() bool { return linked(nodes...) })
@@ -157,9 +159,9 @@ func TestRotation(t *testing.T) {
 // Who only proved to have a key that was removed is out at once, and stays out; the others stay.
 func TestRemovedKeyEndsItsLinks(t *testing.T) {
 	fresh := GenerateKey()
-	a := start(t, Options{Keys: ring(fresh, testKey), Member: Member{Start: 1 << 63}})
+	a := start(t, Options{Keys: ring(fresh, testKey), Member: replication.Member{Start: 1 << 63}})
 	b := start(t, Options{Keys: ring(fresh, testKey), Join: []string{a.addr()}})
-	late := start(t, Options{Keys: ring(testKey, fresh), Member: Member{Start: 7}, Join: []string{a.addr()}})
+	late := start(t, Options{Keys: ring(testKey, fresh), Member: replication.Member{Start: 7}, Join: []string{a.addr()}})
 	await(t, "three nodes", func() bool { return linked(a, b, late) })
 	with := func(n testNode) *link { return a.links.all()[n.Status().Self.Start] }
 	kept, lost := with(b), with(late)
@@ -193,8 +195,8 @@ func TestRemovedKeyEndsItsLinks(t *testing.T) {
 // A key that the peer lacks takes no link away: the one that there is stays until the peer has the key.
 func TestKeyUsedTooEarly(t *testing.T) {
 	fresh := GenerateKey()
-	a := start(t, Options{Keys: ring(testKey, fresh), Member: Member{Start: 7}}) // which dials
-	b := start(t, Options{Member: Member{Start: 1 << 63}, Join: []string{a.addr()}})
+	a := start(t, Options{Keys: ring(testKey, fresh), Member: replication.Member{Start: 7}}) // which dials
+	b := start(t, Options{Member: replication.Member{Start: 1 << 63}, Join: []string{a.addr()}})
 	await(t, "two nodes", func() bool { return linked(a, b) })
 	with := func() *link { return a.links.all()[b.Status().Self.Start] }
 	before := with()
@@ -223,7 +225,7 @@ func TestKeyUsedTooEarly(t *testing.T) {
 // A handshake that began before its key was removed makes no link after that.
 func TestKeyRemovedDuringHandshake(t *testing.T) {
 	fresh := GenerateKey()
-	a := start(t, Options{Keys: ring(fresh, testKey), Member: Member{Start: 1 << 63}})
+	a := start(t, Options{Keys: ring(fresh, testKey), Member: replication.Member{Start: 1 << 63}})
 	conn, err := net.Dial("tcp", a.Status().Self.LinkAddr)
 	if err != nil {
 		t.Fatal(err)

@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"cartd/gossip/replication"
 )
 
 // attempt is how the last join at an address went.
@@ -81,7 +83,7 @@ func (n *Node) RefusedBy() (addrs []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, other := range m.others {
-		if other.State == Active {
+		if other.State == replication.Active {
 			return nil
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/gossip/replication"
 )
 
 // A region whose seeds name nobody any more is told so, and is found again after it was stopped in order.
@@ -13,12 +15,12 @@ func TestRegionWithStaleSeedsIsRestarted(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for a probe that is under way
 		network := newMemoryNetwork()
 		startAt := func(host, region string, join, joinWAN []string) testNode {
-			n := start(t, Options{Network: network.host(host), Member: Member{Region: region}, Join: join, WANListen: "0.0.0.0:7948", JoinWAN: joinWAN})
+			n := start(t, Options{Network: network.host(host), Member: replication.Member{Region: region}, Join: join, WANListen: "0.0.0.0:7948", JoinWAN: joinWAN})
 			time.Sleep(converge)
 			return n
 		}
 		stop := func(n testNode) {
-			n.SetState(Draining)
+			n.SetState(replication.Draining)
 			time.Sleep(2 * time.Second)
 			_ = n.Stop(t.Context())
 			time.Sleep(5 * converge)
@@ -42,11 +44,11 @@ func TestNodesWithARemovedKeyAreTold(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for a probe that is under way
 		network, removed := newMemoryNetwork(), GenerateKey()
 		seeds := []string{"10.0.0.1:7946", "10.0.0.2:7946", "10.0.0.3:7946", "10.0.0.4:7946"}
-		startAt := func(host string, key Key, state MemberState) testNode {
-			return start(t, Options{Network: network.host(host), Keys: ring(key), Member: Member{State: state}, Join: seeds})
+		startAt := func(host string, key Key, state replication.MemberState) testNode {
+			return start(t, Options{Network: network.host(host), Keys: ring(key), Member: replication.Member{State: state}, Join: seeds})
 		}
-		good := startAt("10.0.0.1", testKey, Active)
-		late := []testNode{startAt("10.0.0.2", removed, Joining), startAt("10.0.0.3", removed, Joining)}
+		good := startAt("10.0.0.1", testKey, replication.Active)
+		late := []testNode{startAt("10.0.0.2", removed, replication.Joining), startAt("10.0.0.3", removed, replication.Joining)}
 		for _, wait := range []time.Duration{time.Second, converge} {
 			time.Sleep(wait)
 			expect(t, "the node that serves is refused by", good.RefusedBy(), nil)
@@ -72,7 +74,7 @@ func TestNameThatIsTakenTwice(t *testing.T) {
 			t.Helper()
 			time.Sleep(converge)
 			for _, n := range us {
-				expect(t, "divided", slices.ContainsFunc(n.Status().Core.Regions, func(r RegionStatus) bool { return r.Divided }), want)
+				expect(t, "divided", slices.ContainsFunc(n.Status().Core.Regions, func(r replication.RegionStatus) bool { return r.Divided }), want)
 			}
 		}
 		expectDivided(false)

@@ -4,20 +4,22 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"cartd/gossip/replication"
 )
 
 // NodeStatus is what there is to see of a node.
 type NodeStatus struct {
-	Self        Member             `json:"self"`
-	Members     []Member           `json:"members"`               // the others of the region, as far as memberlist takes them for alive
-	WANAddr     string             `json:"wan_addr,omitempty"`    // host:port of the memberlist of all regions; empty without
-	WAN         []Member           `json:"wan,omitempty"`         // the others there, with their addresses there
-	Strays      []string           `json:"strays,omitempty"`      // names of those there that say they are of this region, and have not been in it for 3 minutes
-	StaleSeeds  bool               `json:"stale_seeds,omitempty"` // no node of another region answers at the addresses of JoinWAN
-	Connections []ConnectionStatus `json:"connections"`           // by start id of the peer
-	Refused     map[string]uint64  `json:"refused"`               // what came from the network and was refused, by reason
-	RefusedAt   time.Time          `json:"refused_at,omitzero"`   // the last of it
-	Core        Status             `json:"core"`
+	Self        replication.Member   `json:"self"`
+	Members     []replication.Member `json:"members"`               // the others of the region, as far as memberlist takes them for alive
+	WANAddr     string               `json:"wan_addr,omitempty"`    // host:port of the memberlist of all regions; empty without
+	WAN         []replication.Member `json:"wan,omitempty"`         // the others there, with their addresses there
+	Strays      []string             `json:"strays,omitempty"`      // names of those there that say they are of this region, and have not been in it for 3 minutes
+	StaleSeeds  bool                 `json:"stale_seeds,omitempty"` // no node of another region answers at the addresses of JoinWAN
+	Connections []ConnectionStatus   `json:"connections"`           // by start id of the peer
+	Refused     map[string]uint64    `json:"refused"`               // what came from the network and was refused, by reason
+	RefusedAt   time.Time            `json:"refused_at,omitzero"`   // the last of it
+	Core        replication.Status   `json:"core"`
 }
 
 // ConnectionStatus is the connection with a peer, up or not.
@@ -44,11 +46,11 @@ func (n *Node) Status() NodeStatus {
 	}
 	expected := s.Members
 	if n.wan != nil {
-		var self Member
+		var self replication.Member
 		self, s.WAN = n.wan.pool.all()
 		s.WANAddr, s.Strays, s.StaleSeeds = self.GossipAddr, n.wan.strays.names(), n.wan.pool.staleSeeds()
 		if s.Self.Bridge = self.Bridge; self.Bridge {
-			expected = slices.Concat(expected, BridgesAbroad(self, s.WAN))
+			expected = slices.Concat(expected, replication.RemoteBridges(self, s.WAN))
 		}
 	}
 	for _, m := range expected {
@@ -60,7 +62,7 @@ func (n *Node) Status() NodeStatus {
 	return s
 }
 
-func (n *Node) connection(self, peer Member, l *link) ConnectionStatus {
+func (n *Node) connection(self, peer replication.Member, l *link) ConnectionStatus {
 	c := ConnectionStatus{Peer: peer.Name, Start: peer.Start, Dialled: self.Start < peer.Start}
 	if l != nil {
 		c.Up, c.Since, c.Wire, c.Key = true, l.since, l.wire, l.proven.String()

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"cartd/gossip/replication"
 )
 
 // strayAfter is longer than the pool of all regions takes to find a process dead that its region misses.
@@ -23,13 +25,13 @@ type stray struct {
 
 // see takes who else is in the region and in the pool of all regions. It returns the names of those that have been strays
 // for strayAfter now, and when it is to be called again, unless that is 0.
-func (s *strays) see(name string, region, all []Member, now time.Time) (found []string, again time.Duration) {
+func (s *strays) see(name string, region, all []replication.Member, now time.Time) (found []string, again time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	before := s.known
 	s.known = make(map[string]*stray)
 	for _, m := range all {
-		if m.Region != name || slices.ContainsFunc(region, func(o Member) bool { return o.Name == m.Name }) {
+		if m.Region != name || slices.ContainsFunc(region, func(o replication.Member) bool { return o.Name == m.Name }) {
 			continue
 		}
 		one := before[m.Name]

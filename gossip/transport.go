@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"cartd/gossip/replication"
+
 	"github.com/hashicorp/memberlist"
 )
 
@@ -29,8 +31,8 @@ type transport struct {
 	network Network
 	gate    *gate
 	refused *refusals
-	state   func() MemberState // of this process
-	address netip.AddrPort     // to advertise
+	state   func() replication.MemberState // of this process
+	address netip.AddrPort                 // to advertise
 
 	udp     PacketConn
 	tcp     net.Listener
@@ -49,7 +51,7 @@ type transport struct {
 var _ memberlist.NodeAwareTransport = (*transport)(nil)
 
 // openTransport opens the gossip port of the options, behind the gate.
-func openTransport(ctx context.Context, o Options, gate *gate, refused *refusals, state func() MemberState) (*transport, error) {
+func openTransport(ctx context.Context, o Options, gate *gate, refused *refusals, state func() replication.MemberState) (*transport, error) {
 	tcp, udp, err := listenBoth(ctx, o.Network, o.GossipListen)
 	if err != nil {
 		return nil, err
@@ -124,7 +126,7 @@ func (t *transport) accept(conn net.Conn) {
 			if t.ctx.Err() == nil {
 				t.refused.add(refusalOf(err), conn.RemoteAddr().String(), err)
 			}
-			if errors.Is(err, errKey) && t.state() == Active {
+			if errors.Is(err, errKey) && t.state() == replication.Active {
 				_, _ = s.Write([]byte{keyRefusedMark}) // who sent it may be gone
 			}
 			_ = s.Close()

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"cartd/gossip/replication"
+
 	"github.com/hashicorp/memberlist"
 	"github.com/vmihailenco/msgpack/v5"
 )
@@ -63,7 +65,7 @@ func bomb(size int) []byte {
 }
 
 func TestBadInputAtTheGossipPort(t *testing.T) {
-	a := start(t, Options{Member: Member{Zone: "a"}})
+	a := start(t, Options{Member: replication.Member{Zone: "a"}})
 	b := start(t, Options{Join: []string{a.addr()}})
 	await(t, "two nodes", func() bool { return linked(a, b) })
 

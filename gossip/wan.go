@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"cartd/gossip/replication"
 )
 
 // wan is what a node has to do with other regions. It is in the pool of all regions, as every node that reaches them is.
@@ -24,7 +26,7 @@ func newWAN(n *Node) (*wan, error) {
 }
 
 // wanAddrs returns where those of the members of the region who are in the pool of all regions are to be joined there.
-func wanAddrs(region []Member) (addrs []string) {
+func wanAddrs(region []replication.Member) (addrs []string) {
 	for _, m := range region {
 		if m.WANAddr != "" {
 			addrs = append(addrs, m.WANAddr)
@@ -41,7 +43,7 @@ func (w *wan) isBridge() bool {
 
 // follow holds elections and keeps the links with other regions, as members here and there come and go.
 func (w *wan) follow(ctx context.Context) {
-	t := NewTerm(len(w.node.o.Join) > 0, time.Now())
+	t := replication.NewTerm(len(w.node.o.Join) > 0, time.Now())
 	var ends, strays <-chan time.Time
 	for {
 		select {
@@ -63,7 +65,7 @@ func (w *wan) follow(ctx context.Context) {
 }
 
 // seekStrays warns of strays, given the others of the region, and returns what receives when it is time to do so again.
-func (w *wan) seekStrays(region []Member) <-chan time.Time {
+func (w *wan) seekStrays(region []replication.Member) <-chan time.Time {
 	_, all := w.pool.all()
 	found, again := w.strays.see(w.node.o.Member.Region, region, all, time.Now())
 	for _, name := range found {
@@ -79,7 +81,7 @@ func (w *wan) seekStrays(region []Member) <-chan time.Time {
 // that are known now.
 func (w *wan) be(ctx context.Context, bridge bool) {
 	self, others := w.pool.all()
-	abroad := BridgesAbroad(self, others)
+	abroad := replication.RemoteBridges(self, others)
 	if !bridge {
 		w.dials.keep(ctx, nil)
 		w.say(false) // before links are closed: nobody dials in vain
@@ -99,7 +101,7 @@ func (w *wan) say(bridge bool) {
 		return
 	}
 	w.node.o.Logger.Info("gossip: bridge", "is", bridge)
-	w.pool.tell(func(self *Member) { self.Bridge = bridge })
+	w.pool.tell(func(self *replication.Member) { self.Bridge = bridge })
 }
 
 var errResigned = errors.New("this node is no bridge any more")

@@ -1,12 +1,21 @@
 package gossip
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/gossip/replication"
+)
+
+// What these tests expect of package replication.
+const (
+	maxBridges  = 2
+	resignAfter = 3 * time.Second
+	deadAfter   = 3 * time.Second
+	forgetAfter = time.Minute
 )
 
 // startRegions starts three active nodes in each of some regions, on a network in memory, and waits until bridges
@@ -21,7 +30,7 @@ func startRegions(t testing.TB, network *memoryNetwork, regions ...string) (node
 	}
 	for _, region := range nodes {
 		for _, n := range region {
-			n.SetState(Active)
+			n.SetState(replication.Active)
 		}
 	}
 	time.Sleep(2 * resignAfter) // of those that were the first to be active
@@ -39,7 +48,7 @@ func startIn(t testing.TB, network *memoryNetwork, region string, number, host i
 	t.Helper()
 	return start(t, Options{
 		Network: network.host(fmt.Sprintf("10.0.%d.%d", number, host)),
-		Member:  Member{Region: region, State: Joining},
+		Member:  replication.Member{Region: region, State: replication.Joining},
 		Join:    []string{fmt.Sprintf("10.0.%d.1:7946", number)},
 		// Of the other regions, too, a node that need not be a bridge.
 		WANListen: "0.0.0.0:7948", JoinWAN: []string{"10.0.1.1:7948", "10.0.2.3:7948"},
@@ -115,21 +124,20 @@ func TestOneNodeJoinsForItsRegion(t *testing.T) {
 		startIn := func(region string, number, host int, joinWAN ...string) testNode {
 			return start(t, Options{
 				Network:   network.host(fmt.Sprintf("10.0.%d.%d", number, host)),
-				Member:    Member{Region: region},
+				Member:    replication.Member{Region: region},
 				Join:      []string{fmt.Sprintf("10.0.%d.1:7946", number)},
 				WANListen: "0.0.0.0:7948", JoinWAN: joinWAN,
 			})
 		}
 		us := []testNode{startIn("us", 2, 1)}
-		var candidates []Member
+		var candidates []replication.Member
 		for host := range 3 {
-			candidates = append(candidates, Member{GossipAddr: fmt.Sprintf("10.0.1.%d:7946", host+1), State: Active, WANAddr: "10.0.1.1:7948"})
+			candidates = append(candidates, replication.Member{Start: uint64(host + 1), GossipAddr: fmt.Sprintf("10.0.1.%d:7946", host+1), State: replication.Active, WANAddr: "10.0.1.1:7948"})
 		}
-		elected := elect(candidates)
 		var eu []testNode
 		var joins testNode
 		for host, c := range candidates {
-			if slices.ContainsFunc(elected, func(m Member) bool { return m.GossipAddr == c.GossipAddr }) {
+			if elected, _ := replication.NewTerm(false, time.Now()).Hold(c, candidates, time.Now()); elected {
 				eu = append(eu, startIn("eu", 1, host+1))
 				continue
 			}
@@ -146,7 +154,7 @@ func TestOneNodeJoinsForItsRegion(t *testing.T) {
 		if gone.Node == joins.Node {
 			gone = eu[1]
 		}
-		gone.SetState(Draining)
+		gone.SetState(replication.Draining)
 		time.Sleep(2 * time.Second) // in which all hear of it, as they do of a node that serves on
 		_ = gone.Stop(t.Context())
 		time.Sleep(converge)
@@ -193,7 +201,7 @@ func TestStrays(t *testing.T) {
 		if got := strays(us); len(got) > 0 {
 			t.Errorf("abroad: %v", got)
 		}
-		twin.SetState(Draining)
+		twin.SetState(replication.Draining)
 		_ = twin.Stop(t.Context())
 		time.Sleep(converge)
 		if got := strays(regions[0]); len(got) > 0 {
@@ -309,7 +317,7 @@ func TestJoinersAsBridges(t *testing.T) {
 		mars := []testNode{startIn(t, network, "mars", 3, 2), startIn(t, network, "mars", 3, 3)} // none is where they join
 		awaitBridges(t, append(regions, mars)...)
 		for _, n := range mars {
-			if s := n.Status(); s.Self.State != Joining || !s.Core.Regions[0].Reachable {
+			if s := n.Status(); s.Self.State != replication.Joining || !s.Core.Regions[0].Reachable {
 				t.Errorf("%+v", s.Core.Regions)
 			}
 		}
@@ -322,7 +330,7 @@ func TestBridgeResigns(t *testing.T) {
 		regions := startRegions(t, newMemoryNetwork(), "eu", "us")
 		eu, us := regions[0], regions[1]
 		leaving := bridges(eu)[0]
-		leaving.SetState(Draining)
+		leaving.SetState(replication.Draining)
 		for range 200 {
 			time.Sleep(100 * time.Millisecond)
 			for _, n := range bridges(us) {
@@ -338,7 +346,7 @@ func TestBridgeResigns(t *testing.T) {
 		if got := abroad(leaving); len(got) > 0 {
 			t.Errorf("links with %x", got)
 		}
-		leaving.SetState(Active)
+		leaving.SetState(replication.Active)
 		time.Sleep(2 * resignAfter)
 		awaitBridges(t, eu, us)
 	})
@@ -353,7 +361,7 @@ func TestRegionsThatWereSplit(t *testing.T) {
 		network.cut(hosts[0], hosts[1])
 		time.Sleep(deadAfter + time.Second)
 		reachable := func(n testNode) bool {
-			return slices.ContainsFunc(n.Status().Core.Regions, func(r RegionStatus) bool { return r.Reachable })
+			return slices.ContainsFunc(n.Status().Core.Regions, func(r replication.RegionStatus) bool { return r.Reachable })
 		}
 		for _, region := range regions {
 			if !linked(region...) {
@@ -376,7 +384,7 @@ func TestStrangersAreNoBridges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := newMemoryNetwork()
 		regions := startRegions(t, network, "eu", "us")
-		mars := Options{Member: Member{Region: "mars", State: Active}, WANListen: "0.0.0.0:7948", JoinWAN: []string{"10.0.1.1:7948"}}
+		mars := Options{Member: replication.Member{Region: "mars", State: replication.Active}, WANListen: "0.0.0.0:7948", JoinWAN: []string{"10.0.1.1:7948"}}
 		var strangers []testNode
 		for i, change := range []func(*Options){
 			func(o *Options) { o.Keys = ring(GenerateKey()) },
@@ -388,7 +396,7 @@ func TestStrangersAreNoBridges(t *testing.T) {
 			strangers = append(strangers, start(t, o))
 		}
 		home := start(t, Options{
-			Network: network.host("10.0.1.9"), Member: Member{Region: "eu", State: Active}, Join: []string{"10.0.1.1:7946"},
+			Network: network.host("10.0.1.9"), Member: replication.Member{Region: "eu", State: replication.Active}, Join: []string{"10.0.1.1:7946"},
 		})
 		time.Sleep(20 * time.Second)
 		for _, n := range strangers {
@@ -401,50 +409,6 @@ func TestStrangersAreNoBridges(t *testing.T) {
 		}
 		awaitBridges(t, regions...)
 	})
-}
-
-// A bridge of its own making is refused by nodes that are none, and the other way round.
-func TestLinkAbroadNeedsTwoBridges(t *testing.T) {
-	c := NewCore(CoreOptions{
-		Self: Member{Start: 1, Region: "eu"}, Carts: newWords(), Now: time.Now, Wake: func(uint64) {},
-		Spawn: func(peer uint64, _ func(context.Context)) {
-			if peer != 0 {
-				t.Errorf("a job for %d", peer)
-			}
-		},
-		Replicas: 3, Tolerate: 1,
-	})
-	far := Member{Start: 2, Region: "us", Name: "far", Bridge: true}
-	c.SetBridges(false, []Member{far})
-	if err := c.Up(far, MaxWire); err == nil {
-		t.Error("a node that is no bridge has a link abroad")
-	}
-	c.SetBridges(true, []Member{far})
-	if err := c.Up(far, MaxWire); err != nil {
-		t.Fatal(err)
-	}
-	if c.Peers() != 0 || c.Alive(2) || c.HandedOver() || len(c.Status().Links) != 0 {
-		t.Errorf("it counts: %+v", c.Status())
-	}
-	c.Replicate(cartID(1), []byte("delta"), func(uint64) { t.Error("held abroad") })
-	c.Mark(cartID(1), []byte("mark"))
-	frame, _ := c.Next(2, nil)
-	r := newReader(frame)
-	if r.header(&header{wire: MaxWire}); r.Err() != nil || len(r.Rest()) > 0 {
-		t.Errorf("a frame of %d bytes, %d of them items: %v", len(frame), len(r.Rest()), r.Err())
-	}
-	b := appendHeader(nil, &header{seq: 1})
-	it := item{kind: kindDelta, id: cartID(1), body: []byte("delta")}
-	if err := c.Receive(2, appendItem(b, &it)); err == nil {
-		t.Error("a change from another region is taken")
-	}
-	if stats := c.Status().Regions; len(stats) != 1 || stats[0].Region != "us" || stats[0].Reachable || stats[0].Bridges[0].Counters.Malformed != 1 {
-		t.Errorf("%+v", stats)
-	}
-	c.Down(2, nil)
-	if c.Status().Regions[0].Reachable {
-		t.Error("reachable without a link")
-	}
 }
 
 // The keys of the pool of all regions are replaced with those of the region.
@@ -474,5 +438,19 @@ func TestKeysOfRegionsAreReplaced(t *testing.T) {
 				}
 			}
 		}
+	})
+}
+
+func TestWhoHasMetNobodyUsesNothingNew(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for a probe that is under way
+		network := newMemoryNetwork()
+		eu := startIn(t, network, "eu", 1, 1)
+		eu.SetState(replication.Active)
+		expect(t, "before it has heard of other regions", eu.Wire(), replication.MinWire)
+		us := startIn(t, network, "us", 2, 1)
+		time.Sleep(converge)
+		expect(t, "after that", eu.Wire(), replication.MaxWire)
+		expect(t, "while it joins", us.Wire(), replication.MinWire)
 	})
 }

@@ -23,7 +23,7 @@ const (
 
 // futureEdits make that release of today's sources: each adds some text after other text, or else at the end of its file.
 var futureEdits = []struct{ file, after, add string }{
-	{"gossip/member.go", "\tMaxWire = ", "1 + "},
+	{"gossip/replication/member.go", "\tMaxWire = ", "1 + "},
 	{"crdt/codec.go", "\tflagForgotten\n", "flagFuture\n"},
 	{"crdt/codec.go", "\tw.uint(wireVersion)\n", `if note, _ := d.Registers.Get("n"); note == "` + futureNote + `" { flags |= flagFuture };`},
 	{"cart/command.go", "", `

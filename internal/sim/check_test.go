@@ -9,7 +9,8 @@ import (
 
 	"cartd/cart"
 	"cartd/crdt"
-	"cartd/gossip"
+	"cartd/gossip/replication"
+	"cartd/internal/slots"
 )
 
 // checker has what is known of all carts, and looks at whatever is seen of them.
@@ -431,8 +432,8 @@ func (c *checker) differences(stored bool) string {
 // digestsDiffer tells of two owners of a slot whose digests of it differ, or "".
 func (c *checker) digestsDiffer() string {
 	live := c.world.live()
-	var first [gossip.Slots]*node
-	var digest [gossip.Slots]uint64
+	var first [replication.Slots]*node
+	var digest [replication.Slots]uint64
 	for _, n := range live {
 		for slot, d := range n.service.Digests() {
 			switch {
@@ -450,7 +451,7 @@ func (c *checker) digestsDiffer() string {
 // versions tells which carts of a slot have different versions in the indexes of two nodes.
 func (c *checker) versions(slot int, a, b *node) (list string) {
 	for _, s := range c.subjects {
-		if gossip.SlotOf(s.id) != slot {
+		if slots.Of(s.id) != slot {
 			continue
 		}
 		version := func(n *node) (v uint64) {

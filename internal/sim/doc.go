@@ -1,5 +1,5 @@
 // Package sim has no code but tests: a deterministic simulation of one to three regions. It runs the production
-// [cartd/cart.Service] and [cartd/gossip.Core] of three to twelve nodes in one thread, under a seeded
+// [cartd/cart.Service] and [cartd/replication.Core] of three to twelve nodes in one thread, under a seeded
 // source of randomness, while messages are lost, nodes and regions die and come back, and checks what the design promises.
 //
 // # The way of a run
@@ -32,10 +32,10 @@
 // Services and Cores are those of production, through their public interfaces. An activity of a Service
 // is a coroutine; the scheduler resumes one of those that can go on, by chance, and lets virtual time
 // pass when none can. The network carries the bytes that a Core makes. A request goes to any node; that of the
-// cart's owners answers to whom [cartd/gossip.Core.Forward] has it passed on, by a model of the HTTP forwarder. The
+// cart's owners answers to whom [cartd/replication.Core.Forward] has it passed on, by a model of the HTTP forwarder. The
 // database is a model that joins,
 // under outages, hangs, lost answers and stale reads; each region has one. Who is a bridge, production code decides
-// ([cartd/gossip.Term]), and links between regions are between bridges, of 10 to 80 ms one way; in a third of the runs
+// ([cartd/replication.Term]), and links between regions are between bridges, of 10 to 80 ms one way; in a third of the runs
 // those of two regions share 0.4 to 2 Mbit/s. Membership, of a region
 // and of all regions, is a model of memberlist: who is out of
 // reach for a while is forgotten, on both sides, and stays so until somebody joins again; and it tells, sooner or

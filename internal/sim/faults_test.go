@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"cartd/gossip"
+	"cartd/gossip/replication"
 )
 
 // fault is something that goes wrong for a while. It runs in an activity of its own and has put
@@ -236,7 +236,7 @@ func (w *world) mayCrash() bool {
 func (w *world) whole() bool {
 	return !slices.ContainsFunc(w.regions, func(r *region) bool { return !r.complete() }) && w.linked() && !slices.ContainsFunc(w.live(), func(n *node) bool {
 		linked, away := n.core.Uncovered()
-		return n.lan.heard[n.member.Start].state != gossip.Active || linked > 0 || away > 0 || !n.core.SyncedAbroad()
+		return n.lan.heard[n.member.Start].state != replication.Active || linked > 0 || away > 0 || !n.core.SyncedAbroad()
 	})
 }
 
@@ -329,7 +329,7 @@ func (w *world) drainOne() {
 // stop stops a process in good order.
 func (w *world) stop(n *node) {
 	n.leaving = true
-	n.announce(gossip.Draining)
+	n.announce(replication.Draining)
 	if w.rand.IntN(3) == 0 {
 		w.start(nil, "fault", w.outage)
 	}
@@ -413,7 +413,7 @@ func (w *world) goBack() {
 		return
 	}
 	w.check.settle()
-	if len(w.exposed) > 0 || slices.ContainsFunc(w.live(), func(n *node) bool { return n.held != slots{} || !n.isSettled() }) {
+	if len(w.exposed) > 0 || slices.ContainsFunc(w.live(), func(n *node) bool { return n.held != slotSet{} || !n.isSettled() }) {
 		return
 	}
 	r := w.anyRegion()
@@ -443,7 +443,7 @@ func (w *world) goBack() {
 // new one, slots get other owners.
 func (n *node) isSettled() bool {
 	return !slices.ContainsFunc(n.world.live(), func(other *node) bool {
-		return other.region() == n.region() && other.lan.heard[n.member.Start].state != gossip.Active
+		return other.region() == n.region() && other.lan.heard[n.member.Start].state != replication.Active
 	})
 }
 

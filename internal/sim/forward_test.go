@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"cartd/gossip"
+	"cartd/gossip/replication"
 )
 
 // forwardTimeout is how long an owner has to answer a request that another node has passed on.
@@ -20,7 +20,7 @@ func (n *node) serve(ctx context.Context, q *request, a *answer) {
 		return
 	}
 	forwarded := q.hops > 0
-	here := n.core.Forward(q.subject.id, forwarded, func(owner gossip.Member) (answered bool) {
+	here := n.core.Forward(q.subject.id, forwarded, func(owner replication.Member) (answered bool) {
 		if forwarded {
 			w.fail("forward", "%s passes on what was passed on to it: %s of %s by %s", n.name(), q.subject.label, q.session, owner.Name)
 			return true
@@ -39,7 +39,7 @@ func (n *node) serve(ctx context.Context, q *request, a *answer) {
 
 // forward passes a request on to an owner, and reports whether that has answered in time. A write without a key
 // gets one first, so that it counts once whoever executes it after that.
-func (n *node) forward(ctx context.Context, owner gossip.Member, q *request, a *answer) (answered bool) {
+func (n *node) forward(ctx context.Context, owner replication.Member, q *request, a *answer) (answered bool) {
 	w := n.world
 	if ctx.Err() != nil || n.dead {
 		return false
@@ -85,7 +85,7 @@ func (n *node) forward(ctx context.Context, owner gossip.Member, q *request, a *
 }
 
 // unanswered notes that an owner has not answered a request.
-func (n *node) unanswered(owner gossip.Member) bool {
+func (n *node) unanswered(owner replication.Member) bool {
 	n.world.count["unanswered"]++
 	n.world.trace("%s gets no answer from %s", n.name(), owner.Name)
 	return false

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"cartd/gossip"
+	"cartd/gossip/replication"
 )
 
 // Membership is a model of memberlist: processes probe each other, directly and through others; news
@@ -30,7 +31,7 @@ type pool struct {
 
 // word is what a process says of itself.
 type word struct {
-	state  gossip.MemberState
+	state  replication.MemberState
 	bridge bool // in the pool of all regions
 	number int  // a greater one is newer
 }
@@ -38,7 +39,7 @@ type word struct {
 func newPool(n *node, all bool, join []string) *pool {
 	l := &pool{node: n, all: all, heard: make(map[uint64]word), seen: make(map[uint64]time.Duration)}
 	l.view = []*pool{l}
-	l.heard[l.start()] = word{state: gossip.Joining}
+	l.heard[l.start()] = word{state: replication.Joining}
 	l.rejoin = gossip.NewRejoin(l.address(), join, rand.New(rand.NewPCG(l.start(), 0)))
 	return l
 }
@@ -62,7 +63,7 @@ func (l *pool) of(n *node) *pool {
 }
 
 // member returns what the pool knows of a process.
-func (l *pool) member(p *pool) gossip.Member {
+func (l *pool) member(p *pool) replication.Member {
 	said := l.heard[p.start()]
 	m := p.node.member
 	m.State, m.Bridge, m.GossipAddr = said.state, said.bridge, p.address()
@@ -70,7 +71,7 @@ func (l *pool) member(p *pool) gossip.Member {
 }
 
 // others returns those that are alive, as far as the pool knows.
-func (l *pool) others() (others []gossip.Member) {
+func (l *pool) others() (others []replication.Member) {
 	for _, p := range l.view {
 		if p != l && !slices.Contains(l.candidates, p) {
 			others = append(others, l.member(p))
@@ -269,9 +270,9 @@ func (l *pool) say(change func(*word)) {
 }
 
 // announce says in which state the process is.
-func (n *node) announce(state gossip.MemberState) {
+func (n *node) announce(state replication.MemberState) {
 	n.world.trace("%s is %s", n.name(), [...]string{"", "joining", "active", "draining"}[state])
-	n.core.SetDraining(state == gossip.Draining)
+	n.core.SetDraining(state == replication.Draining)
 	for _, l := range n.pools() {
 		l.say(func(said *word) { said.state = state })
 		l.tell()

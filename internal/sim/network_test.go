@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"cartd/gossip"
+	"cartd/gossip/replication"
 )
 
 // network says who can reach whom, and how well.
@@ -130,12 +130,12 @@ func (e *end) open() {
 	w.count["links"]++
 	w.trace("%s: link with %s is up", n.name(), other.name())
 	peer := other.member
-	peer.State = gossip.Joining // as a hello says
+	peer.State = replication.Joining // as a hello says
 	if other.region() != n.region() {
 		peer.GossipAddr = other.wan.address()
 		w.count["links abroad"]++
 	}
-	if err := n.core.Up(peer, gossip.MaxWire); err != nil {
+	if err := n.core.Up(peer, replication.MaxWire); err != nil {
 		w.fail("liveness", "%s: Up: %v", n.name(), err)
 	}
 	e.arrive()

@@ -11,7 +11,7 @@ import (
 
 	"cartd/cart"
 	"cartd/crdt"
-	"cartd/gossip"
+	"cartd/gossip/replication"
 )
 
 // machine is where processes run, one after the other. It has the address that others join.
@@ -35,12 +35,12 @@ func (m *machine) wanAddress() string    { return fmt.Sprintf("wan-%d", m.number
 type node struct {
 	world     *world
 	machine   *machine
-	member    gossip.Member
+	member    replication.Member
 	lan, wan  *pool // of its region, and of all regions where there are several
-	term      *gossip.Term
+	term      *replication.Term
 	bridge    bool
 	service   *cart.Service
-	core      *gossip.Core
+	core      *replication.Core
 	store     *store
 	dead      bool
 	cutOff    time.Duration // when its last link went down
@@ -54,8 +54,8 @@ type node struct {
 	cancel    context.CancelFunc
 	queues    map[uint64]*queue
 	ends      map[uint64]*end // by start id of the peer
-	own       slots           // what the Core has told the Service to keep, because they are its own
-	held      slots           // and because others may lack them
+	own       slotSet         // what the Core has told the Service to keep, because they are its own
+	held      slotSet         // and because others may lack them
 	placed    bool            // it was told once
 	witnessed bool            // the database has told it the time
 	redial    map[uint64]time.Duration
@@ -76,14 +76,14 @@ type carts struct {
 }
 
 // Keep is called in a job of the Core.
-func (c *carts) Keep(own, held slots) {
+func (c *carts) Keep(own, held slotSet) {
 	c.node.keep(own, held)
 	c.Service.Keep(own, held)
 }
 
 // replicator is what a Service sees of a Core.
 type replicator struct {
-	*gossip.Core
+	*replication.Core
 	node *node
 }
 
@@ -119,9 +119,9 @@ func (w *world) boot(m *machine) {
 		ends:    make(map[uint64]*end),
 		redial:  make(map[uint64]time.Duration),
 	}
-	n.member = gossip.Member{
+	n.member = replication.Member{
 		Start: w.rand.Uint64() | 1, Name: fmt.Sprintf("n%d.%d", m.number, w.born),
-		Region: m.region.name, Zone: m.zone, State: gossip.Joining, MinWire: gossip.MinWire, MaxWire: gossip.MaxWire,
+		Region: m.region.name, Zone: m.zone, State: replication.Joining, MinWire: replication.MinWire, MaxWire: replication.MaxWire,
 		LinkAddr: fmt.Sprintf("link-%d", m.number), GossipAddr: m.gossipAddress(),
 	}
 	if len(w.regions) > 1 {
@@ -129,7 +129,7 @@ func (w *world) boot(m *machine) {
 	}
 	n.running, n.cancel = context.WithCancel(context.Background())
 	c := &carts{node: n}
-	n.core = gossip.NewCore(gossip.CoreOptions{
+	n.core = replication.NewCore(replication.CoreOptions{
 		Self: n.member, Carts: c, Replicas: w.plan.replicas, Tolerate: w.plan.tolerate, Now: n.elapsed, Wall: m.wall, Logger: slog.New(slog.DiscardHandler),
 		Rand:  rand.New(rand.NewPCG(w.rand.Uint64(), w.rand.Uint64())),
 		Spawn: n.spawn, Wake: n.wake, MaxOutbox: w.plan.outbox,
@@ -154,7 +154,7 @@ func (w *world) boot(m *machine) {
 	w.trace("%s boots, start id %016x", n.name(), n.member.Start)
 	n.lan = newPool(n, false, m.region.join)
 	if len(w.regions) > 1 {
-		n.wan, n.term = newPool(n, true, m.region.joinAll), gossip.NewTerm(true, n.elapsed())
+		n.wan, n.term = newPool(n, true, m.region.joinAll), replication.NewTerm(true, n.elapsed())
 	}
 	n.tick()
 	if db, ok := kept.(server); ok {
@@ -192,7 +192,7 @@ func (n *node) join() {
 		w.count["newcomers in an outage"]++
 	}
 	w.trace("%s has joined, %d linked, indexed %v, synced %v", n.name(), n.core.Peers(), n.service.Indexed(), n.core.Synced())
-	n.announce(gossip.Active)
+	n.announce(replication.Active)
 	w.check.recovered(n)
 }
 
@@ -201,7 +201,7 @@ func (n *node) mayBeActive(waited time.Duration) bool {
 	met, late := n.core.Peers() > 0 || waited > meetTimeout, waited > joinTimeout
 	if n.store.away() {
 		linked, away := n.core.Uncovered()
-		candidate := slices.ContainsFunc(n.lan.candidates, func(p *pool) bool { return n.lan.member(p).State == gossip.Active })
+		candidate := slices.ContainsFunc(n.lan.candidates, func(p *pool) bool { return n.lan.member(p).State == replication.Active })
 		return met && linked == 0 && (away == 0 && !candidate || late)
 	}
 	abroad := n.wan == nil || n.core.Abroad() > 0 || waited > meetAbroad

@@ -7,16 +7,17 @@ import (
 	"slices"
 
 	"cartd/cart"
-	"cartd/gossip"
+	"cartd/gossip/replication"
+	"cartd/internal/slots"
 )
 
-// slots is a set of slots.
-type slots = [gossip.Slots / 64]uint64
+// slotSet is a set of slots.
+type slotSet = [replication.Slots / 64]uint64
 
-func has(s *slots, slot int) bool { return s[slot/64]>>(slot%64)&1 != 0 }
+func has(s *slotSet, slot int) bool { return s[slot/64]>>(slot%64)&1 != 0 }
 
 // gained returns how many slots are in now and not in before.
-func gained(before, now *slots) (n int) {
+func gained(before, now *slotSet) (n int) {
 	for i := range now {
 		n += bits.OnesCount64(now[i] &^ before[i])
 	}
@@ -24,12 +25,12 @@ func gained(before, now *slots) (n int) {
 }
 
 // keep notes which slots the process is told to keep.
-func (n *node) keep(own, held slots) {
+func (n *node) keep(own, held slotSet) {
 	w := n.world
 	if n.dead {
 		return
 	}
-	var none slots
+	var none slotSet
 	more, fewer := gained(&n.own, &own), gained(&own, &n.own)
 	pinned, released := gained(&n.held, &held), gained(&held, &n.held)
 	w.trace("%s owns %d slots, %d more and %d fewer, and holds %d, %d more and %d fewer",
@@ -51,7 +52,7 @@ func (r *region) owners(id cart.ID) []*node {
 }
 
 // owns reports whether the process is an owner of a cart, as far as it knows.
-func (n *node) owns(id cart.ID) bool { return has(&n.own, gossip.SlotOf(id)) }
+func (n *node) owns(id cart.ID) bool { return has(&n.own, slots.Of(id)) }
 
 // misplaced tells where the nodes have different views of who owns what, or other ones than they should, or "".
 func (c *checker) misplaced() (why string) {
@@ -68,16 +69,16 @@ func (r *region) misplaced() string {
 	}
 	owners, places := min(live[0].world.plan.replicas, len(live)), 0
 	for _, n := range live {
-		places += gained(&slots{}, &n.own)
+		places += gained(&slotSet{}, &n.own)
 	}
-	if places != owners*gossip.Slots {
-		return fmt.Sprintf("%d slots have %d owners in all", gossip.Slots, places)
+	if places != owners*replication.Slots {
+		return fmt.Sprintf("%d slots have %d owners in all", replication.Slots, places)
 	}
 	spread := 0
 	if live[0].machine.zone != "" {
 		spread = min(owners, zonesOf(live))
 	}
-	for slot := range gossip.Slots {
+	for slot := range replication.Slots {
 		ranked := make([]*node, owners)
 		for _, n := range live {
 			rank := n.core.Rank(cart.ID{byte(slot >> 4), byte(slot << 4)})
@@ -110,7 +111,7 @@ func zonesOf(nodes []*node) (zones int) {
 // leftOver tells what a node keeps of carts that it does not own, or "".
 func (c *checker) leftOver() string {
 	for _, n := range c.world.live() {
-		if held := gained(&slots{}, &n.held); held > 0 {
+		if held := gained(&slotSet{}, &n.held); held > 0 {
 			return fmt.Sprintf("%s holds %d slots that it does not own", n.name(), held)
 		}
 		for _, s := range c.subjects {
@@ -131,7 +132,7 @@ func (c *checker) leftOver() string {
 func (c *checker) strays() (why string) {
 	for _, s := range c.subjects {
 		for _, n := range c.world.live() {
-			n.core.Forward(s.id, false, func(owner gossip.Member) bool {
+			n.core.Forward(s.id, false, func(owner replication.Member) bool {
 				if p := c.world.processAt(owner.LinkAddr); p == nil || p.core.Rank(s.id) != 0 {
 					why = fmt.Sprintf("%s takes %s for the first owner of %s", n.name(), owner.Name, s.label)
 				}

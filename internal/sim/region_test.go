@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"cartd/cart"
-	"cartd/gossip"
+	"cartd/gossip/replication"
 )
 
 // region is machines that share a database and a membership pool.
@@ -96,7 +96,7 @@ func (n *node) elect() {
 	if again > 0 {
 		w.after(again, n.elect)
 	}
-	abroad := gossip.BridgesAbroad(n.wan.member(n.wan), n.wan.others())
+	abroad := replication.RemoteBridges(n.wan.member(n.wan), n.wan.others())
 	n.core.SetBridges(bridge, abroad)
 	if bridge != n.bridge {
 		n.bridge = bridge

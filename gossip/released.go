@@ -1,0 +1,60 @@
+package gossip
+
+import (
+	"time"
+
+	"cartd/gossip/replication"
+	"cartd/internal/slots"
+)
+
+// Types that have moved to package replication, where they are documented.
+//
+//nolint:revive // each is documented under its new name
+type (
+	Carts           = replication.Carts
+	Core            = replication.Core
+	CoreOptions     = replication.CoreOptions
+	Counters        = replication.Counters
+	Crossings       = replication.Crossings
+	Filling         = replication.Filling
+	LinkStatus      = replication.LinkStatus
+	Member          = replication.Member
+	MemberState     = replication.MemberState
+	PlacementStatus = replication.PlacementStatus
+	RegionStatus    = replication.RegionStatus
+	Status          = replication.Status
+	Term            = replication.Term
+	Version         = replication.Version
+)
+
+// Constants that have moved to package replication.
+const (
+	Joining    = replication.Joining
+	Active     = replication.Active
+	Draining   = replication.Draining
+	MinWire    = replication.MinWire
+	MaxWire    = replication.MaxWire
+	MaxFrame   = replication.MaxFrame
+	MaxPayload = replication.MaxPayload
+	Slots      = replication.Slots
+)
+
+// Errors that have moved to package replication.
+var (
+	ErrMalformed     = replication.ErrMalformed
+	ErrUnknownRegion = replication.ErrUnknownRegion
+)
+
+// SlotOf returns the slot of a cart: the first twelve bits of its id.
+func SlotOf(id [16]byte) int { return slots.Of(id) }
+
+// NewCore is [replication.NewCore].
+func NewCore(o CoreOptions) *Core { return replication.NewCore(o) }
+
+// NewTerm is [replication.NewTerm].
+func NewTerm(joins bool, now time.Time) *Term { return replication.NewTerm(joins, now) }
+
+// BridgesAbroad is [replication.RemoteBridges].
+func BridgesAbroad(self Member, others []Member) []Member {
+	return replication.RemoteBridges(self, others)
+}

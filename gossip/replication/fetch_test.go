@@ -1,0 +1,49 @@
+package replication
+
+import (
+	"slices"
+	"testing"
+	"time"
+)
+
+// Who is asked for carts that may be in its file goes on taking changes while its disk hangs, and does not look for what
+// nobody waits for any more.
+func TestFetchFromAFile(t *testing.T) {
+	s := connected(t, 2)
+	a, b := s.actors[0], s.actors[1]
+	a.change(cartID(1))
+	s.settle()
+	b.carts.filed = true
+	var answers []bool
+	fetch := func(n int) {
+		a.Fetch(cartID(n), false, func(payloads [][]byte, complete bool) {
+			answers = append(answers, len(payloads) == 1 && complete)
+		})
+	}
+	fetch(1)
+	fetch(2)
+	s.settle()
+	expect(t, "answers", answers, []bool{true, false})
+
+	b.hangs = true
+	for range 2 * maxReloads {
+		fetch(1)
+	}
+	holders := a.change(cartID(3))
+	s.settle()
+	expect(t, "holders while the disk hangs", *holders, []uint64{2})
+	expect(t, "waiting", b.peer(a.start).reloads, maxReloads)
+	s.run(time.Second)
+	expect(t, "answers", len(answers), 2+2*maxReloads)
+	if slices.Contains(answers[2:], true) {
+		t.Error("a fetch is complete that was not answered")
+	}
+	b.hangs, b.carts.reloads = false, 0
+	s.settle()
+	expect(t, "carts looked for that nobody waits for", b.carts.reloads, 0)
+	expect(t, "waiting", b.peer(a.start).reloads, 0)
+	expect(t, "links closed", s.closings, 0)
+	fetch(1)
+	s.settle()
+	expect(t, "the next answer", answers[len(answers)-1], true)
+}

@@ -1,0 +1,151 @@
+package replication
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"cartd/internal/slots"
+)
+
+func TestForward(t *testing.T) {
+	s := connected(t, 7, func(o *CoreOptions) { o.Replicas = 4 })
+	id := cartID(1)
+	last := ranked(slots.Of(id), s.actors[0].placement.sites)[6]
+	a := s.actors[slices.IndexFunc(s.actors, func(a *actor) bool { return a.self.GossipAddr == last })]
+	var owners []string
+	for _, i := range s.owners(id) {
+		owners = append(owners, s.actors[i].name)
+	}
+	forward := func(a *actor, forwarded bool, answers ...string) (here bool, tried []string) {
+		here = a.Forward(id, forwarded, func(owner Member) bool {
+			tried = append(tried, owner.Name)
+			return slices.Contains(answers, owner.Name)
+		})
+		return here, tried
+	}
+	here, tried := forward(s.actors[s.owners(id)[1]], false)
+	expect(t, "at an owner", []any{here, tried}, []any{true, []string(nil)})
+	here, tried = forward(a, true)
+	expect(t, "what was passed on", []any{here, tried}, []any{true, []string(nil)})
+	here, tried = forward(a, false, owners...)
+	expect(t, "all answer", []any{here, tried}, []any{false, owners[:1]})
+	here, tried = forward(a, false, owners[1])
+	expect(t, "the first does not", []any{here, tried}, []any{false, owners[:2]})
+	expect(t, "held", a.Status().Placement.Held, 0)
+	here, tried = forward(a, false)
+	expect(t, "none answers", []any{here, tried}, []any{true, owners[:3]})
+
+	st := a.Status().Placement
+	expect(t, "forwarded, taken over, unheeded", []uint64{st.Forwarded, st.TakenOver, st.Unheeded}, []uint64{2, 1, 4})
+	expect(t, "held", st.Held, 1)
+
+	s.turn(s.actors[s.owners(id)[0]], Draining) // it owns nothing any more
+	s.settle()
+	_, tried = forward(a, false, owners...)
+	expect(t, "the first drains", tried, owners[1:2])
+}
+
+// A node whose clock is off is asked by nobody, and has others answer, owners first, as long as there is one.
+func TestForwardWhereClocksAreOff(t *testing.T) {
+	s := connected(t, 5, two)
+	id := cartID(1)
+	first, second := s.actors[s.owners(id)[0]], s.actors[s.owners(id)[1]]
+	asks := func(a *actor, answer bool) (here bool, tried []string) {
+		here = a.Forward(id, false, func(owner Member) bool {
+			tried = append(tried, owner.Name)
+			return answer
+		})
+		return here, tried
+	}
+	first.ahead = time.Hour
+	here, tried := asks(first, true)
+	expect(t, "the owner that is off, at once", []any{here, tried}, []any{false, []string{second.name}})
+	here, tried = asks(first, false)
+	expect(t, "when nobody answers", []any{here, len(tried)}, []any{true, maxTries})
+	s.run(20 * time.Millisecond) // until the next tick
+	for _, a := range s.actors {
+		if a != first && a != second {
+			_, tried = asks(a, true)
+			expect(t, "another node", tried, []string{second.name})
+		}
+	}
+	expect(t, "what it owns", first.ownsSlot(slots.Of(id)), true)
+	second.ahead = -time.Hour
+	s.run(20 * time.Millisecond)
+	here, tried = asks(first, true)
+	expect(t, "both owners are off", []any{here, len(tried)}, []any{false, 1})
+	if tried[0] == second.name {
+		t.Error("it asks an owner that is off")
+	}
+	here, _ = asks(s.stranger(id), false)
+	expect(t, "another node, then", here, true)
+	first.ahead, second.ahead = 0, 0
+	here, _ = asks(first, true)
+	expect(t, "set right", here, true)
+}
+
+func TestHomeIsASlotThatTheNodeIsTheFirstOf(t *testing.T) {
+	s := connected(t, 5)
+	for _, a := range s.actors {
+		homes := map[int]bool{}
+		for range 100 {
+			home := a.Home()
+			homes[home] = true
+			expect(t, "rank", a.Rank(slots.First(home)), 0)
+			expect(t, "own", a.ownsSlot(home), true)
+		}
+		if len(homes) < 50 {
+			t.Errorf("%d slots in 100 draws", len(homes))
+		}
+	}
+}
+
+// Changes that come to a node that does not own the cart, pinned or not, are held until the owners have them.
+func TestChangeWhereTheCartIsNotOwned(t *testing.T) {
+	s := connected(t, 5, two)
+	id := cartID(1)
+	a := s.stranger(id)
+	s.carry = func(*actor, *actor, []byte) [][]byte { return nil }
+	a.change(id)
+	s.settle()
+	expect(t, "held", a.Status().Placement.Held, 1)
+	s.carry = nil
+	s.redial = true
+	s.run(10 * time.Second)
+	s.expectNothingHeld()
+	for _, i := range s.owners(id) {
+		expect(t, "an owner has it", s.actors[i].carts.carts[id][a.start], uint64(1))
+	}
+}
+
+// Where an owner stands still, a node that does not own the cart holds a change in its place: not one that stands still,
+// too. It does until that owner has it.
+func TestAnOwnerThatHangs(t *testing.T) {
+	s := connected(t, 6, two)
+	s.redial = true
+	id := cartID(1)
+	author, hung := s.actors[s.owners(id)[0]], s.actors[s.owners(id)[1]]
+	next := author.spares(slots.Of(id))
+	other := s.actor(next[0].peer.start)
+	s.carry = func(_, to *actor, frame []byte) [][]byte {
+		if to == hung || to == other {
+			return nil
+		}
+		return [][]byte{frame}
+	}
+	for _, p := range author.peers { // so that some of them owe an acknowledgement
+		author.offer(p, entry{encoded: (&item{kind: kindMark, id: id}).encode()}, time.Time{})
+	}
+	holders := author.change(id)
+	s.run(lateAfter)
+	expect(t, "holders", *holders, []uint64(nil))
+	author.Spread(id, eventDelta(author.start, 1), func(holder uint64) { *holders = append(*holders, holder) })
+	s.settle()
+	expect(t, "holders instead", *holders, []uint64{next[1].peer.start})
+	expect(t, "held there", s.actor((*holders)[0]).Status().Placement.Held, 1)
+	s.carry = nil
+	s.run(10 * time.Second)
+	expect(t, "the owner has it", hung.carts.carts[id][author.start], uint64(1))
+	s.expectNothingHeld()
+}

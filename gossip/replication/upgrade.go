@@ -1,0 +1,64 @@
+package replication
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Wire returns the greatest version that all members of all regions know: nothing of a later one is to be used. A region that
+// cannot be reached counts as it was, until it is forgotten.
+func (c *Core) Wire() uint64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	wire := c.wireHere()
+	for _, r := range c.regions {
+		if !r.forgotten() {
+			wire = min(wire, c.wireOf(r))
+		}
+	}
+	return wire
+}
+
+// KnowsRegions reports whether this node has heard of any remote region.
+func (c *Core) KnowsRegions() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.regions) > 0
+}
+
+// wireHere returns the greatest version that all members of this region know. The mutex is held.
+func (c *Core) wireHere() uint64 {
+	wire := uint64(MaxWire)
+	for _, p := range c.outdated() {
+		wire = min(wire, p.knows())
+	}
+	return wire
+}
+
+// wireOf returns the same of another region: what that has told, or before that what its bridges know. The mutex is held.
+func (c *Core) wireOf(r *region) uint64 {
+	wire := r.wire
+	for _, p := range c.abroad {
+		if r.wire == 0 && p.who.Region == r.name {
+			wire = min(cmp.Or(wire, MaxWire), p.knows())
+		}
+	}
+	return max(wire, MinWire)
+}
+
+// outdated returns the peers that know less than this node. One that has just gone may be restarting as it was, and counts
+// until another process is in its place. The mutex is held.
+func (c *Core) outdated() (peers []*peer) {
+	for _, p := range c.peers {
+		if p.knows() >= MaxWire || p.presence(c.o.Now()) == absent {
+			continue
+		}
+		if p.up || !slices.ContainsFunc(c.peers, func(next *peer) bool { return next.up && next.who.GossipAddr == p.who.GossipAddr }) {
+			peers = append(peers, p)
+		}
+	}
+	return peers
+}
+
+// knows returns the greatest version that a peer does.
+func (p *peer) knows() uint64 { return max(MinWire, p.who.MaxWire, p.wire) }
