@@ -43,10 +43,10 @@ func sleep(ctx context.Context, d time.Duration) bool {
 
 var errCrowd = errors.New("too many connections that prove nothing")
 
-// crowd are the connections that have proved nothing yet, a bounded number of them. Where there are
+// halfOpen has the connections that have proved nothing yet, a bounded number of them. Where there are
 // too many, the one that has been at it for longest gives way: the newest is as likely as any to be a
 // peer, and a peer needs milliseconds.
-type crowd struct {
+type halfOpen struct {
 	most    int
 	refused func(net.Conn) // called for a connection that gave way
 
@@ -55,7 +55,7 @@ type crowd struct {
 }
 
 // enter adds a connection.
-func (c *crowd) enter(conn net.Conn) {
+func (c *halfOpen) enter(conn net.Conn) {
 	var oldest net.Conn
 	c.mu.Lock()
 	if len(c.conns) >= c.most {
@@ -71,7 +71,7 @@ func (c *crowd) enter(conn net.Conn) {
 }
 
 // leave removes a connection, and returns false for one that had to give way before.
-func (c *crowd) leave(conn net.Conn) bool {
+func (c *halfOpen) leave(conn net.Conn) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for i, other := range c.conns {

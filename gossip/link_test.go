@@ -312,7 +312,7 @@ func TestFrameThatTrickles(t *testing.T) {
 	})
 	core.SetBridges(true, []replication.Member{bridge})
 	expect(t, "error", core.Up(bridge, replication.MaxWire), nil)
-	r := trickle{iotest.OneByteReader(strings.NewReader("ten seconds")), &link{peer: bridge, core: core}}
+	r := progressReader{iotest.OneByteReader(strings.NewReader("ten seconds")), &link{peer: bridge, core: core}}
 	for range 10 {
 		_, err := r.Read(make([]byte, 2))
 		expect(t, "error", err, nil)

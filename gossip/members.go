@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log"
-	"log/slog"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -41,7 +40,7 @@ type members struct {
 	mu         sync.Mutex
 	self       replication.Member
 	others     map[string]replication.Member // those alive, by name
-	candidates map[string]*candidate         // those said to be, by name: see challenge.go
+	candidates map[string]*candidate         // those said to be, by name: see members_challenge.go
 	rejoin     *Rejoin
 	seeds      map[string]map[string]attempt // of each that was tried, by the addresses that it stands for
 	list       *memberlist.Memberlist        // nil before start and after stop
@@ -110,13 +109,6 @@ func (m *members) placeWAN(gossip netip.AddrPort) error {
 	defer m.mu.Unlock()
 	m.self.WANAddr = netip.AddrPortFrom(gossip.Addr().Unmap().WithZone(""), gossip.Port()).String()
 	return checkMember(m.self)
-}
-
-// joinToo makes the addresses those to join beside those of the options.
-func (m *members) joinToo(addrs []string) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.rejoin.Name(addrs)
 }
 
 // start starts memberlist on the gossip port.
@@ -212,37 +204,6 @@ func (m *members) announce() {
 	}
 }
 
-// replaceKeys makes keys those that the pool is secured with. What passes the gate, memberlist can read: it has a new
-// key before the gate does, and an old one for longer.
-func (m *members) replaceKeys(keys Keyring) error {
-	return errors.Join(m.addKeys(keys), m.gate.setKeys(keys), m.setKeys(keys))
-}
-
-// addKeys makes memberlist take what keys encrypted, beside what it has taken before.
-func (m *members) addKeys(keys Keyring) error {
-	var errs []error
-	for _, secret := range keys.gossipSecrets() {
-		errs = append(errs, m.ring.AddKey(secret))
-	}
-	return errors.Join(errs...)
-}
-
-// setKeys makes memberlist encrypt with the first key, and take what all of keys encrypted and nothing else. They were
-// added before.
-//
-// RemoveKey writes to the list that a reader of the ring may have at hand, unless it removes the last one: so
-// all but the first go, from the end, and those that stay are added again.
-func (m *members) setKeys(keys Keyring) error {
-	secrets := keys.gossipSecrets()
-	errs := []error{m.ring.UseKey(secrets[0])}
-	if had := m.ring.GetKeys(); len(had) > len(secrets) {
-		for _, secret := range slices.Backward(had[1:]) {
-			errs = append(errs, m.ring.RemoveKey(secret))
-		}
-	}
-	return errors.Join(append(errs, m.addKeys(keys))...)
-}
-
 // all returns this process and the others, sorted by name.
 func (m *members) all() (self replication.Member, others []replication.Member) {
 	m.mu.Lock()
@@ -301,151 +262,6 @@ func (m *members) conflict(other replication.Member) error {
 	return fmt.Errorf("%w: %s and %s", errConflict, taken, other.Name)
 }
 
-// rejoinUntil joins whom Rejoin names, and tells of this process again, until the context ends.
-func (m *members) rejoinUntil(ctx context.Context) {
-	var joins sync.WaitGroup
-	defer joins.Wait()
-	turns := make(chan struct{}, joinsAtOnce)
-	for {
-		m.mu.Lock()
-		now := time.Now()
-		due := m.rejoin.Due(now)
-		again := !m.again.IsZero() && !now.Before(m.again)
-		if again {
-			m.again = time.Time{}
-		}
-		m.mu.Unlock()
-		if again {
-			joins.Go(m.announce)
-		}
-		for _, addr := range due {
-			select {
-			case turns <- struct{}{}:
-			case <-ctx.Done():
-				return
-			}
-			joins.Go(func() {
-				defer func() { <-turns }()
-				m.join(ctx, addr)
-			})
-		}
-		if !sleep(ctx, 200*time.Millisecond) {
-			return
-		}
-	}
-}
-
-// memberlist calls the methods below with its locks held: they do nothing that could wait for it.
-
-// NodeMeta returns the metadata of this process.
-func (m *members) NodeMeta(int) []byte {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return encodeMetadata(m.self)
-}
-
-// NotifyMsg ignores messages: there are links for them. So do the next three methods.
-func (m *members) NotifyMsg([]byte) {}
-
-// GetBroadcasts has none.
-func (m *members) GetBroadcasts(int, int) [][]byte { return nil }
-
-// LocalState has none.
-func (m *members) LocalState(bool) []byte { return nil }
-
-// MergeRemoteState ignores it.
-func (m *members) MergeRemoteState([]byte, bool) {}
-
-// NotifyAlive refuses what is no member of this pool. It is asked about this process too.
-func (m *members) NotifyAlive(n *memberlist.Node) error {
-	other, err := decodeMetadata(n.Name, n.Address(), n.Meta)
-	if err != nil {
-		m.refused.add(gossipMember, n.Address(), err)
-		return err
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if other.Region != m.self.Region && !m.o.everyRegion {
-		err = fmt.Errorf("%w: %q, and here it is %q", errRegion, other.Region, m.self.Region)
-		m.refused.add(gossipRegion, n.Address(), err)
-		return err
-	}
-	if err = m.conflict(other); err != nil {
-		m.refused.add(gossipConflict, n.Address(), err)
-	}
-	return err
-}
-
 var errConflict = errors.New("two processes have one start id: they are copies of one machine, perhaps, with the state of its random numbers")
 
-// NotifyConflict counts a process that comes with the name of another one.
-func (m *members) NotifyConflict(existing, other *memberlist.Node) {
-	err := fmt.Errorf("%w: %s is at %s and at %s", errConflict, existing.Name, existing.Address(), other.Address())
-	m.refused.add(gossipConflict, other.Address(), err)
-}
-
-// NotifyJoin takes in a process.
-func (m *members) NotifyJoin(n *memberlist.Node) { m.learn(n) }
-
-// NotifyUpdate takes in what changed of a process.
-func (m *members) NotifyUpdate(n *memberlist.Node) { m.learn(n) }
-
-func (m *members) learn(n *memberlist.Node) {
-	other, err := decodeMetadata(n.Name, n.Address(), n.Meta)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if err != nil || other.Name == m.self.Name || m.stopped {
-		return
-	}
-	if _, member := m.others[other.Name]; member {
-		m.others[other.Name] = other
-	} else if c := m.candidates[other.Name]; c != nil {
-		c.Member = other
-	} else {
-		m.addCandidate(other)
-	}
-	m.signal()
-}
-
-// NotifyLeave removes a process that left or is taken for dead.
-func (m *members) NotifyLeave(n *memberlist.Node) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.dropCandidate(n.Name)
-	other, known := m.others[n.Name]
-	if !known {
-		return
-	}
-	delete(m.others, n.Name)
-	m.rejoin.Lost(other.GossipAddr, time.Now()) // who left in order may come back, too, with seeds that name nobody any more
-	m.o.Logger.Info("gossip: member left or failed", "peer", other.Name, "region", other.Region, "zone", other.Zone)
-	m.signal()
-}
-
 func (m *members) signal() { poke(m.changed) }
-
-// gossipLog takes the lines that memberlist logs. What it calls an error, a node that is down or a
-// datagram that was lost, it has to cope with by itself: at most a warning.
-type gossipLog struct{ logger *slog.Logger }
-
-func (l gossipLog) Write(line []byte) (int, error) {
-	level, text := slog.LevelWarn, bytes.TrimSpace(line)
-	for _, known := range []struct {
-		mark  string
-		level slog.Level
-	}{
-		{"[DEBUG] ", slog.LevelDebug},
-		{"[INFO] ", slog.LevelDebug}, // members says the same in its own words
-		{"[WARN] ", slog.LevelInfo},
-		{"[ERR] ", slog.LevelWarn},
-		{"[ERROR] ", slog.LevelWarn},
-	} {
-		if rest, ok := bytes.CutPrefix(text, []byte(known.mark)); ok {
-			level, text = known.level, rest
-			break
-		}
-	}
-	text = bytes.TrimPrefix(text, []byte("memberlist: "))
-	l.logger.Log(context.Background(), level, "gossip: memberlist", "said", string(text))
-	return len(line), nil
-}

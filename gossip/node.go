@@ -1,101 +1,16 @@
 package gossip
 
 import (
-	"cmp"
 	"context"
-	crand "crypto/rand"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
 	"cartd/gossip/replication"
-
-	"github.com/hashicorp/memberlist"
 )
-
-// Options are what a node needs.
-type Options struct {
-	// Member is this process: Region, Zone, State (by default Joining) and APIAddr. Start is drawn
-	// where it is 0, and the rest is filled in.
-	Member replication.Member
-
-	Keys          Keyring
-	Label         string   // of the cluster: nodes of another one are refused. Default: cartd; 64 bytes at most
-	GossipListen  string   // host:port of memberlist, UDP and TCP; port 0 is any
-	LinkListen    string   // host:port of the links; port 0 is any
-	AdvertiseHost string   // that others reach this process at. Default: that of the listeners, or the first private address
-	Join          []string // host:port of gossip ports of others
-	WANListen     string   // host:port of the memberlist of all regions, UDP and TCP. Default: none; the region keeps to itself
-	JoinWAN       []string // host:port of such ports of others, beside those in the region
-	AdvertiseWAN  string   // host that other regions reach this process at, links too. Default: AdvertiseHost
-
-	Replicas int // owners of a cart in the region. Default: 3
-	Tolerate int // how many nodes may fail at once. Default: 1
-	Carts    replication.Carts
-	Network  Network // Default: Internet
-	Logger   *slog.Logger
-
-	tune func(*memberlist.Config)
-
-	everyRegion bool // the options are those of the pool of all regions
-}
-
-// withDefaults returns the options with what was left out, or what is wrong with them.
-func (o Options) withDefaults() (Options, error) {
-	if o.Label == "" {
-		o.Label = "cartd"
-	}
-	if o.Replicas == 0 {
-		o.Replicas = 3
-	}
-	if o.Tolerate == 0 {
-		o.Tolerate = 1
-	}
-	if o.Member.State == 0 {
-		o.Member.State = replication.Joining
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	if o.Network == nil {
-		o.Network = Internet{}
-	}
-	for o.Member.Start == 0 {
-		var b [8]byte
-		crand.Read(b[:])
-		o.Member.Start = binary.BigEndian.Uint64(b[:])
-	}
-	o.Member.MinWire, o.Member.MaxWire = replication.MinWire, replication.MaxWire
-	o.Member.Keys = o.Keys.Fingerprints()
-	switch {
-	case len(o.Keys.keys) == 0:
-		return o, fmt.Errorf("%w: a node that can be joined needs one", errNoKey)
-	case len(o.Label) > maxLabel:
-		return o, fmt.Errorf("a label of more than %d bytes", maxLabel)
-	case o.Carts == nil:
-		return o, errors.New("no carts")
-	}
-	for _, addr := range slices.Concat(o.Join, o.JoinWAN) {
-		if _, _, err := net.SplitHostPort(addr); err != nil {
-			return o, fmt.Errorf("an address to join: %w", err)
-		}
-	}
-	return o, nil
-}
-
-// ofWAN returns the options of the pool of all regions.
-func (o Options) ofWAN() Options {
-	o.Label += "/wan"
-	o.GossipListen, o.Join, o.AdvertiseHost = o.WANListen, o.JoinWAN, cmp.Or(o.AdvertiseWAN, o.AdvertiseHost)
-	o.everyRegion = true
-	return o
-}
 
 // ListenError says that a port cannot be opened.
 type ListenError struct {
@@ -262,83 +177,10 @@ func (n *Node) find(other replication.Member) (replication.Member, error) {
 	return n.wan.pool.find(other)
 }
 
-// dial opens a link with a member, runs it and returns why it ended. When other keys are in use than those that
-// the link was made with, it makes another one, which takes over.
-func (n *Node) dial(ctx context.Context, peer replication.Member) error {
-	l, err := n.connect(ctx, peer)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = l.conn.NetConn().Close() }()
-	ended := n.runDialled(l)
-	pause := time.After(maxRedial) // between two attempts: what a peer says of its keys may come later than its link
-	for {
-		select {
-		case <-ended:
-			return l.why
-		case <-l.keys:
-		case <-pause:
-			pause = nil
-		}
-		if pause == nil && n.outdated(l) {
-			if fresh, err := n.connect(ctx, peer); err == nil {
-				l, ended = n.takeOver(l, ended, fresh)
-			}
-			pause = time.After(maxRedial)
-		}
-	}
-}
-
-// connect returns a link with a member, which is to be run.
-func (n *Node) connect(ctx context.Context, peer replication.Member) (*link, error) {
-	conn, err := dialWithin(ctx, n.o.Network, peer.LinkAddr, dialTime)
-	if err != nil {
-		return nil, err
-	}
-	return n.links.dialled(ctx, conn, n.hello(), peer.Start)
-}
-
-// runDialled runs a link until ended is closed.
-func (n *Node) runDialled(l *link) (ended chan struct{}) {
-	ended = make(chan struct{})
-	go func() {
-		defer close(ended)
-		_ = n.links.run(l) // it is why the link was closed
-	}()
-	return ended
-}
-
-// takeOver runs a fresh link in place of one that runs, and returns which of the two does then.
-func (n *Node) takeOver(l *link, ended chan struct{}, fresh *link) (*link, chan struct{}) {
-	began := n.runDialled(fresh)
-	select {
-	case <-ended:
-	case <-began: // it came to nothing
-		return l, ended
-	}
-	select {
-	case <-fresh.heard: // the peer uses it, too
-	case <-fresh.closed:
-	}
-	_ = l.conn.NetConn().Close()
-	return fresh, began
-}
-
-// outdated reports whether a link was made with another key than this process uses now, or than the peer says that it
-// uses.
-func (n *Node) outdated(l *link) bool {
-	id := n.links.credentials()
-	if l.ours != id.inUse {
-		return true
-	}
-	peer, err := n.find(l.peer)
-	return err == nil && len(peer.Keys) > 0 && peer.Keys[0] != l.proven && id.has(peer.Keys[0])
-}
-
 // accept takes connections that become links, or carry requests.
 func (n *Node) accept(ctx context.Context) {
 	acceptAll(ctx, n.listener, func(conn net.Conn) {
-		n.links.crowd.enter(conn)
+		n.links.halfOpen.enter(conn)
 		n.running.Go(func() { n.links.accepted(ctx, conn, n.hello(), n.carry) })
 	})
 }
@@ -372,16 +214,6 @@ func (n *Node) follow(ctx context.Context) {
 	}
 }
 
-// toDial returns those of the others that this process dials, and not they this one.
-func toDial(self replication.Member, others []replication.Member) (greater []replication.Member) {
-	for _, o := range others {
-		if o.Start > self.Start {
-			greater = append(greater, o)
-		}
-	}
-	return greater
-}
-
 // How often the core's clock ticks. What needs the finer one, a request to peers that is to be given
 // up, needs a link.
 const (
@@ -411,33 +243,6 @@ func (n *Node) Core() *replication.Core { return n.core }
 func (n *Node) SetState(state replication.MemberState) {
 	n.core.SetDraining(state == replication.Draining)
 	n.inPools(func(pool *members) { pool.setState(state) })
-}
-
-// SetKeys replaces the keys of the node. From then on it encrypts and proves itself with the first of them, and
-// refuses what others did with a key that is not among them: links, and connections for requests, whose peer
-// proved itself so are closed. Other links stay until one that is made with the keys in use takes over. It returns when one of the others knows of
-// the keys, or after a second.
-func (n *Node) SetKeys(keys Keyring) error {
-	n.keys.Lock()
-	defer n.keys.Unlock()
-	if len(keys.keys) == 0 {
-		return fmt.Errorf("gossip: %w", errNoKey)
-	}
-	id, err := newCredentials(keys, n.o.Member.Start)
-	if err != nil {
-		return fmt.Errorf("gossip: %w", err)
-	}
-	var errs []error
-	for _, pool := range n.pools() {
-		errs = append(errs, pool.replaceKeys(keys))
-	}
-	n.links.setCredentials(id)
-	n.requests.keysChanged()
-	n.inPools(func(pool *members) { pool.tell(func(self *replication.Member) { self.Keys = keys.Fingerprints() }) })
-	if err := errors.Join(errs...); err != nil {
-		return fmt.Errorf("gossip: %w", err)
-	}
-	return nil
 }
 
 // Stop leaves the region, closes the links and returns when nothing of the node runs any more, or when

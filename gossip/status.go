@@ -48,7 +48,7 @@ func (n *Node) Status() NodeStatus {
 	if n.wan != nil {
 		var self replication.Member
 		self, s.WAN = n.wan.pool.all()
-		s.WANAddr, s.Strays, s.StaleSeeds = self.GossipAddr, n.wan.strays.names(), n.wan.pool.staleSeeds()
+		s.WANAddr, s.Strays, s.StaleSeeds = self.GossipAddr, n.wan.split.names(), n.wan.pool.staleSeeds()
 		if s.Self.Bridge = self.Bridge; self.Bridge {
 			expected = slices.Concat(expected, replication.RemoteBridges(self, s.WAN))
 		}

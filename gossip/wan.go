@@ -14,7 +14,7 @@ type wan struct {
 	node   *Node
 	pool   *members
 	dials  *dials
-	strays strays
+	split  splitWatch
 	region chan struct{} // receives when members of the region may have changed
 }
 
@@ -44,13 +44,13 @@ func (w *wan) isBridge() bool {
 // follow holds elections and keeps the links with other regions, as members here and there come and go.
 func (w *wan) follow(ctx context.Context) {
 	t := replication.NewTerm(len(w.node.o.Join) > 0, time.Now())
-	var ends, strays <-chan time.Time
+	var ends, split <-chan time.Time
 	for {
 		select {
 		case <-w.region:
 		case <-w.pool.changed:
 		case <-ends:
-		case <-strays:
+		case <-split:
 		case <-ctx.Done():
 			return
 		}
@@ -59,15 +59,15 @@ func (w *wan) follow(ctx context.Context) {
 		if ends = nil; again > 0 {
 			ends = time.After(again)
 		}
-		w.be(ctx, bridge)
-		strays = w.seekStrays(others)
+		w.setBridge(ctx, bridge)
+		split = w.watchForSplit(others)
 	}
 }
 
-// seekStrays warns of strays, given the others of the region, and returns what receives when it is time to do so again.
-func (w *wan) seekStrays(region []replication.Member) <-chan time.Time {
+// watchForSplit warns of outsiders, given the others of the region, and returns what receives when it is time to do so again.
+func (w *wan) watchForSplit(region []replication.Member) <-chan time.Time {
 	_, all := w.pool.all()
-	found, again := w.strays.see(w.node.o.Member.Region, region, all, time.Now())
+	found, again := w.split.update(w.node.o.Member.Region, region, all, time.Now())
 	for _, name := range found {
 		w.node.o.Logger.Warn("gossip: in the pool of all regions as one of this region, and not in that of the region", "peer", name)
 	}
@@ -77,26 +77,26 @@ func (w *wan) seekStrays(region []replication.Member) <-chan time.Time {
 	return time.After(again)
 }
 
-// be makes this process a bridge or no bridge, which it may be already, and links it with the bridges of other regions
+// setBridge makes this process a bridge or no bridge, which it may be already, and links it with the bridges of other regions
 // that are known now.
-func (w *wan) be(ctx context.Context, bridge bool) {
+func (w *wan) setBridge(ctx context.Context, bridge bool) {
 	self, others := w.pool.all()
-	abroad := replication.RemoteBridges(self, others)
+	remote := replication.RemoteBridges(self, others)
 	if !bridge {
 		w.dials.keep(ctx, nil)
-		w.say(false) // before links are closed: nobody dials in vain
-		w.node.core.SetBridges(false, abroad)
+		w.announceBridge(false) // before links are closed: nobody dials in vain
+		w.node.core.SetBridges(false, remote)
 		w.closeLinks()
 		return
 	}
-	w.node.core.SetBridges(true, abroad)
-	w.say(true) // after the core knows: somebody may come
+	w.node.core.SetBridges(true, remote)
+	w.announceBridge(true) // after the core knows: somebody may come
 	w.node.links.keysChanged()
-	w.dials.keep(ctx, toDial(self, abroad))
+	w.dials.keep(ctx, toDial(self, remote))
 }
 
-// say tells the pool whether this process is a bridge, where that is new.
-func (w *wan) say(bridge bool) {
+// announceBridge tells the pool whether this process is a bridge, where that is new.
+func (w *wan) announceBridge(bridge bool) {
 	if bridge == w.isBridge() {
 		return
 	}

@@ -60,8 +60,8 @@ func bridges(region []testNode) []testNode {
 	return slices.DeleteFunc(slices.Clone(region), func(n testNode) bool { return !n.wan.isBridge() })
 }
 
-// abroad returns the start ids of the bridges that a node has links with.
-func abroad(n testNode) (starts []uint64) {
+// linkedBridges returns the start ids of the bridges that a node has links with.
+func linkedBridges(n testNode) (starts []uint64) {
 	for _, r := range n.Status().Core.Regions {
 		for _, l := range r.Bridges {
 			if l.Up {
@@ -108,8 +108,8 @@ func notBridged(regions [][]testNode) string {
 			if !is {
 				want = nil
 			}
-			if got := abroad(n); !slices.Equal(got, want) {
-				return fmt.Sprintf("%s, a bridge: %v, is linked with %x abroad, not with %x", n.Status().Self.Name, is, got, want)
+			if got := linkedBridges(n); !slices.Equal(got, want) {
+				return fmt.Sprintf("%s, a bridge: %v, is linked with the remote %x, not with %x", n.Status().Self.Name, is, got, want)
 			}
 		}
 	}
@@ -164,7 +164,7 @@ func TestOneNodeJoinsForItsRegion(t *testing.T) {
 }
 
 // Two regions of one name, each of which would ignore the other one, are told of. A node that died is not.
-func TestStrays(t *testing.T) {
+func TestSplitRegionIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := newMemoryNetwork()
 		regions := startRegions(t, network, "eu", "us")
@@ -176,7 +176,7 @@ func TestStrays(t *testing.T) {
 		}
 		_ = regions[1][0].Close()
 		us := regions[1][1:]
-		for range 2 * strayAfter / time.Second {
+		for range 2 * splitAfter / time.Second {
 			time.Sleep(time.Second)
 			if got := strays(slices.Concat(regions[0], us)); len(got) > 0 {
 				t.Fatalf("%v: one of them died", got)
@@ -185,7 +185,7 @@ func TestStrays(t *testing.T) {
 
 		twin := startIn(t, network, "eu", 3, 1)
 		self, _ := twin.members.all()
-		time.Sleep(strayAfter - time.Second)
+		time.Sleep(splitAfter - time.Second)
 		if got := strays(regions[0]); len(got) > 0 {
 			t.Errorf("%v so early", got)
 		}
@@ -199,7 +199,7 @@ func TestStrays(t *testing.T) {
 			t.Errorf("there: %v", got)
 		}
 		if got := strays(us); len(got) > 0 {
-			t.Errorf("abroad: %v", got)
+			t.Errorf("remote: %v", got)
 		}
 		twin.SetState(replication.Draining)
 		_ = twin.Stop(t.Context())
@@ -229,14 +229,14 @@ func TestBridges(t *testing.T) {
 		regions := startRegions(t, newMemoryNetwork(), "eu", "us", "ap")
 		for _, region := range regions {
 			for _, n := range region {
-				// What is abroad owns nothing here, and counts as a holder only for who asks for one abroad.
+				// A remote bridge owns nothing here, and counts as a holder only for who asks for a remote one.
 				core := n.core
 				if core.Peers() != 2 || len(core.Status().Links) != 2 || !core.Synced() {
 					t.Errorf("%d peers, %+v", core.Peers(), core.Status().Links)
 				}
-				for _, start := range abroad(n) {
+				for _, start := range linkedBridges(n) {
 					if !core.Alive(start) {
-						t.Error("a bridge abroad is not there")
+						t.Error("a remote bridge is not there")
 					}
 				}
 				s := n.Status()
@@ -343,7 +343,7 @@ func TestBridgeResigns(t *testing.T) {
 			t.Errorf("%d bridges", len(bridges(eu)))
 		}
 		awaitBridges(t, slices.DeleteFunc(slices.Clone(eu), func(n testNode) bool { return n.Node == leaving.Node }), us)
-		if got := abroad(leaving); len(got) > 0 {
+		if got := linkedBridges(leaving); len(got) > 0 {
 			t.Errorf("links with %x", got)
 		}
 		leaving.SetState(replication.Active)

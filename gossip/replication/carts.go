@@ -23,8 +23,8 @@ type Carts interface {
 	// because that region cannot.
 	Arrive(region string, durable bool, id [16]byte, payload []byte) (held, lacks bool)
 
-	// Mark takes what the peer of start id from knows of the safety of a cart.
-	Mark(from uint64, id [16]byte, mark []byte)
+	// Mark takes a watermark: what the peer of start id from knows of the safety of a cart.
+	Mark(from uint64, id [16]byte, watermark []byte)
 
 	// Recall returns the durable state of a cart, as a payload, if it is in memory.
 	Recall(id [16]byte) (payload []byte, known bool)
@@ -36,7 +36,7 @@ type Carts interface {
 	// Keep tells which slots this node owns, and which it is to keep beside these, since not all of their owners
 	// are known to have what it has of them. Of all other slots it lets go what is stored, or safe elsewhere, and
 	// tells no more in Digests. Until the first call it keeps all slots.
-	Keep(own, held [Slots / 64]uint64)
+	Keep(own, handover [Slots / 64]uint64)
 
 	// Seeded returns the slots of which Digests and EachVersion tell of every cart that is stored.
 	Seeded() (slots [Slots / 64]uint64)

@@ -262,7 +262,7 @@ func TestWhoLeftIsForgotten(t *testing.T) {
 	}
 }
 
-func TestMarks(t *testing.T) {
+func TestWatermarks(t *testing.T) {
 	s := connected(t, 2)
 	a, b := s.actors[0], s.actors[1]
 	a.Mark(cartID(1), []byte("one"))
@@ -377,7 +377,7 @@ func TestMalformedFrameIsAnErrorAndCounted(t *testing.T) {
 	s := connected(t, 2)
 	a, b := s.actors[0], s.actors[1]
 	good := appendHeader(nil, &header{seq: b.peer(a.start).in.received + 1})
-	for _, items := range [][]byte{{0}, {byte(kinds)}, {byte(kindWant)}, nil} {
+	for _, items := range [][]byte{{0}, {byte(kinds)}, {byte(kindPull)}, nil} {
 		if err := b.Receive(a.start, append(slices.Clone(good), items...)); err == nil {
 			t.Errorf("%x: no error", items)
 		}

@@ -11,7 +11,7 @@ import (
 // How long the answers to a fetch are waited for.
 const (
 	fetchWait       = 150 * time.Millisecond
-	fetchWaitAbroad = 400 * time.Millisecond // where another region is asked, too
+	fetchWaitRemote = 400 * time.Millisecond // where another region is asked, too
 )
 
 // fetch is a question to the peers, which not all have answered yet.
@@ -55,7 +55,7 @@ func (c *Core) Fetch(id [16]byte, lacking bool, answer func(payloads [][]byte, c
 			f.lost = true
 		}
 	}
-	c.askAbroad(f, it, lacking)
+	c.askRegions(f, it, lacking)
 	if len(f.waiting) == 0 {
 		c.o.Spawn(0, func(context.Context) { answers{f}.call() })
 		return
@@ -63,8 +63,8 @@ func (c *Core) Fetch(id [16]byte, lacking bool, answer func(payloads [][]byte, c
 	c.fetches = append(c.fetches, f)
 }
 
-// askAbroad asks the other regions that may have what this one lacks. The mutex is held.
-func (c *Core) askAbroad(f *fetch, it item, lacking bool) {
+// askRegions asks the other regions that may have what this one lacks. The mutex is held.
+func (c *Core) askRegions(f *fetch, it item, lacking bool) {
 	for _, r := range c.regions {
 		var leader *peer
 		if r.reachable() {
@@ -75,8 +75,8 @@ func (c *Core) askAbroad(f *fetch, it item, lacking bool) {
 			f.lost = f.lost || needed
 		case lacking || needed || c.mayLack(leader, f.slot):
 			f.waiting = append(f.waiting, leader.start)
-			f.deadline = c.o.Now().Add(fetchWaitAbroad)
-			c.ask(leader, it)
+			f.deadline = c.o.Now().Add(fetchWaitRemote)
+			c.sendItem(leader, it)
 		}
 	}
 }
@@ -96,7 +96,7 @@ func (c *Core) answerFetch(ctx context.Context, p *peer, it *item) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.ask(p, item{kind: kindFetched, id: it.id, n: it.n, m: flag(payload != nil), body: payload})
+	c.sendItem(p, item{kind: kindFetched, id: it.id, n: it.n, m: flag(payload != nil), body: payload})
 }
 
 // maxReloads is how many fetches of a peer wait for a file. More are not answered in time anyway.
@@ -126,7 +126,7 @@ func (c *Core) reload(p *peer, id [16]byte, request uint64, load func(context.Co
 	p.reloads++
 	came, link := c.o.Now(), p.link
 	c.o.Spawn(^p.start, func(ctx context.Context) {
-		if c.o.Now().Sub(came) < fetchWait && c.on(p, link) {
+		if c.o.Now().Sub(came) < fetchWait && c.isCurrent(p, link) {
 			payload, known := load(ctx)
 			c.answer(p, id, request, payload, known)
 		}
@@ -151,7 +151,7 @@ func (c *Core) answer(p *peer, id [16]byte, request uint64, payload []byte, know
 // fetched takes a peer's answer and appends the fetch if it is the last one. The mutex is held.
 func (c *Core) fetched(p *peer, it *item, over answers) answers {
 	for i, f := range c.fetches {
-		if f.request != it.n || !f.strike(p.start) {
+		if f.request != it.n || !f.stopWaitingFor(p.start) {
 			continue
 		}
 		if it.m == 1 {
@@ -163,15 +163,15 @@ func (c *Core) fetched(p *peer, it *item, over answers) answers {
 		}
 		return over
 	}
-	// A large cart is late on a narrow way each time that it is asked for: the next request is to find it here.
+	// A large cart is late on a narrow link each time that it is asked for: the next request is to find it here.
 	if id, payload := it.id, it.body; p.region != nil && it.m == 1 && c.placement.own.has(slots.Of(id)) {
 		c.o.Spawn(0, func(context.Context) { c.o.Carts.Arrive(p.region.name, true, id, payload) })
 	}
 	return over
 }
 
-// strike takes a peer off those that are waited for, if it is one.
-func (f *fetch) strike(start uint64) bool {
+// stopWaitingFor takes a peer off those that are waited for, if it is one.
+func (f *fetch) stopWaitingFor(start uint64) bool {
 	i := slices.Index(f.waiting, start)
 	if i < 0 {
 		return false
@@ -180,10 +180,10 @@ func (f *fetch) strike(start uint64) bool {
 	return true
 }
 
-// unasked takes a peer that went away off all fetches and returns those that are over. The mutex is held.
-func (c *Core) unasked(p *peer) (over answers) {
+// dropFromFetches takes a peer that went away off all fetches and returns those that are over. The mutex is held.
+func (c *Core) dropFromFetches(p *peer) (over answers) {
 	c.fetches = slices.DeleteFunc(c.fetches, func(f *fetch) bool {
-		if !f.strike(p.start) {
+		if !f.stopWaitingFor(p.start) {
 			return false
 		}
 		f.lost = f.lost || p.region == nil || c.needs(f, p.region)
@@ -196,8 +196,8 @@ func (c *Core) unasked(p *peer) (over answers) {
 	return over
 }
 
-// overdue returns the fetches whose time is over. The mutex is held.
-func (c *Core) overdue(now time.Time) answers {
+// expiredFetches returns the fetches whose time is over. The mutex is held.
+func (c *Core) expiredFetches(now time.Time) answers {
 	var over answers
 	c.fetches = slices.DeleteFunc(c.fetches, func(f *fetch) bool {
 		if now.Before(f.deadline) {

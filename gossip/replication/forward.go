@@ -17,6 +17,8 @@ type forwards struct {
 // best first and three at most, until one has answered. Where none has, this node answers for them, and keeps
 // what it has of the cart until they have it. A node whose clock is off is not asked, and asks others itself even for what
 // it owns: it would take carts for expired, and makes no events.
+//
+// The parameter forwarded is deprecated: pass false, and answer a request that another node has passed on without asking.
 func (c *Core) Forward(id [16]byte, forwarded bool, try func(owner Member) (answered bool)) (here bool) {
 	owners, own := c.answering(slots.Of(id))
 	if own || forwarded {
@@ -68,5 +70,5 @@ func (c *Core) noteForward(slot int, answered bool, unheeded int) {
 		return
 	}
 	c.forwards.takenOver++
-	c.holdSlot(slot)
+	c.keepForOwners(slot)
 }

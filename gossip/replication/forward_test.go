@@ -135,7 +135,7 @@ func TestAnOwnerThatHangs(t *testing.T) {
 		return [][]byte{frame}
 	}
 	for _, p := range author.peers { // so that some of them owe an acknowledgement
-		author.offer(p, entry{encoded: (&item{kind: kindMark, id: id}).encode()}, time.Time{})
+		author.offer(p, entry{encoded: (&item{kind: kindWatermark, id: id}).encode()}, time.Time{})
 	}
 	holders := author.change(id)
 	s.run(lateAfter)

@@ -46,7 +46,7 @@ func oneOfEach() []item {
 	return []item{
 		{kind: kindDelta, id: id, body: []byte("delta")},
 		{kind: kindState, id: id, body: bytes.Repeat([]byte("state"), 100)},
-		{kind: kindMark, id: id, body: []byte{}},
+		{kind: kindWatermark, id: id, body: []byte{}},
 		{kind: kindPart, id: id, n: maxPiece + 5, m: maxPiece, body: []byte("parts")},
 		{kind: kindFetch, id: id, n: 1 << 40},
 		{kind: kindFetched, id: id, n: 300, m: 1, body: []byte("payload")},
@@ -61,24 +61,24 @@ func oneOfEach() []item {
 		{kind: kindListing, id: slots.First(7), n: 1, m: listingMore | listingGiven, body: encodeListing([]Version{{slots.First(7), 1}})},
 		{kind: kindListed, id: id, n: 1, m: listedMore | listedFailed},
 		{kind: kindVector, id: id, body: []byte("vector")},
-		{kind: kindWant, id: id},
+		{kind: kindPull, id: id},
 		{kind: kindFinish, n: 1, m: 1},
 		{kind: kindFinished, n: 1},
 		someRoster.item(),
-		(&word{region: "us"}).item(),
-		someCrossing.wrap(),
-		(&crossing{to: 1, process: 9, from: 2, origin: 3, item: item{kind: kindRoot, n: 1, m: 2, body: encodeSlots(&allSlots, &slotSet{}, &slotSet{})}}).wrap(),
-		{kind: kindHolds, n: 1, m: 1},
-		{kind: kindJam, n: 7},
+		(&advert{region: "us"}).item(),
+		someEnvelope.wrap(),
+		(&envelope{to: 1, process: 9, from: 2, origin: 3, item: item{kind: kindRoot, n: 1, m: 2, body: encodeSlots(&allSlots, &slotSet{}, &slotSet{})}}).wrap(),
+		{kind: kindReceipt, n: 1, m: 1},
+		{kind: kindCongestion, n: 7},
 	}
 }
 
 var (
-	someRoster = word{region: "us", losses: 7, roster: roster{3, []seat{
+	someRoster = advert{region: "us", losses: 7, roster: roster{3, []rosterSite{
 		{hash: 1 << 60, zone: "a", start: 1 << 63}, {hash: 5}, {zone: "b", start: 6},
 	}}}
-	someCrossing = crossing{
-		to: 1 << 63, from: 1 << 62, origin: 1<<64 - 1, ticket: 300, durable: true,
+	someEnvelope = envelope{
+		to: 1 << 63, from: 1 << 62, origin: 1<<64 - 1, receipt: 300, durable: true,
 		item: item{kind: kindDelta, id: cartID(1), body: []byte("delta")},
 	}
 )
@@ -159,7 +159,7 @@ func TestMalformedFrames(t *testing.T) {
 		h     header
 		items []item
 	}{
-		{"items without a number", header{}, []item{{kind: kindWant, id: id}}},
+		{"items without a number", header{}, []item{{kind: kindPull, id: id}}},
 		{"a number without items", header{seq: 1}, nil},
 		{"refused twice", header{ack: 1, refused: []refusal{{seq: 1}, {seq: 1}}}, nil},
 		{"refused in disorder", header{ack: 2, refused: []refusal{{seq: 2}, {seq: 1}}}, nil},
@@ -183,7 +183,7 @@ func TestMalformedFrames(t *testing.T) {
 		{"a slot twice", header{seq: 1}, []item{{kind: kindRoot, body: []byte{2, 0, 2, 0, 2, 0, 0}}}},
 		{"fewer slots than it says", header{seq: 1}, []item{{kind: kindRoot, body: append(pack.AppendUint(nil, fewSlots), make([]byte, slotsSize+2)...)}}},
 		{"a slot in both sets", header{seq: 1}, []item{{kind: kindRoot, body: encodeSlots(&someSlots, &slotSet{0: 3}, &slotSet{})}}},
-		{"a slot that both own and the opener is bare of", header{seq: 1}, []item{{kind: kindRoot, body: encodeSlots(&someSlots, &slotSet{}, &slotSet{0: 3})}}},
+		{"a slot that both own and the opener is unindexed of", header{seq: 1}, []item{{kind: kindRoot, body: encodeSlots(&someSlots, &slotSet{}, &slotSet{0: 3})}}},
 		{"digests of one set of slots", header{seq: 1}, []item{{kind: kindDigests, body: someSlots.append(nil)}}},
 		{"too few digests", header{seq: 1}, []item{{kind: kindDigests, body: (&slotSet{}).append(someSlots.append(nil))}}},
 		{"too many digests", header{seq: 1}, []item{{kind: kindDigests, body: append(encodeDigests(new([Slots]uint64), &someSlots, &slotSet{}), make([]byte, digestSize)...)}}},
@@ -316,32 +316,32 @@ func FuzzFrame(f *testing.F) {
 }
 
 // What regions tell of themselves, and what goes between them, is read as it was written.
-func TestCrossingsRoundTrip(t *testing.T) {
-	it := someCrossing.wrap()
-	if x, err := decodeCrossing(&it); err != nil || !reflect.DeepEqual(x, someCrossing) {
-		t.Errorf("%+v, %v, want %+v", x, err, someCrossing)
+func TestEnvelopesRoundTrip(t *testing.T) {
+	it := someEnvelope.wrap()
+	if x, err := decodeEnvelope(&it); err != nil || !reflect.DeepEqual(x, someEnvelope) {
+		t.Errorf("%+v, %v, want %+v", x, err, someEnvelope)
 	}
 	it = someRoster.item()
-	if w, err := decodeWord(&it); err != nil || !reflect.DeepEqual(w, someRoster) {
+	if w, err := decodeAdvert(&it); err != nil || !reflect.DeepEqual(w, someRoster) {
 		t.Errorf("%+v, %v, want %+v", w, err, someRoster)
 	}
 	delta := item{kind: kindDelta, id: cartID(1), body: make([]byte, 64)}
-	x := crossing{to: 1 << 63, from: 1 << 62, origin: 1 << 61, item: delta}
+	x := envelope{to: 1 << 63, from: 1 << 62, origin: 1 << 61, item: delta}
 	if more := len(x.encode()) - len(delta.encode()); more > 42 {
 		t.Errorf("a change takes %d bytes more when it crosses", more)
 	}
 }
 
-func FuzzCrossing(f *testing.F) {
+func FuzzEnvelope(f *testing.F) {
 	for _, it := range oneOfEach() {
-		if it.kind == kindCross {
+		if it.kind == kindEnvelope {
 			f.Add(it.id[:], it.n, it.m, it.body)
 		}
 	}
 	f.Fuzz(func(t *testing.T, id []byte, n, m uint64, b []byte) {
-		it := item{kind: kindCross, n: n, m: m, body: b}
+		it := item{kind: kindEnvelope, n: n, m: m, body: b}
 		copy(it.id[:], id)
-		x, err := decodeCrossing(&it)
+		x, err := decodeEnvelope(&it)
 		if err != nil {
 			if !errors.Is(err, ErrMalformed) {
 				t.Fatal(err)
@@ -349,7 +349,7 @@ func FuzzCrossing(f *testing.F) {
 			return
 		}
 		again := x.wrap()
-		if y, err := decodeCrossing(&again); err != nil || len(again.body) > len(b) || !bytes.Equal(y.encode(), x.encode()) {
+		if y, err := decodeEnvelope(&again); err != nil || len(again.body) > len(b) || !bytes.Equal(y.encode(), x.encode()) {
 			t.Fatalf("%+v became %+v, %v", x, y, err)
 		}
 	})
@@ -357,38 +357,38 @@ func FuzzCrossing(f *testing.F) {
 
 func FuzzRegion(f *testing.F) {
 	for _, it := range oneOfEach() {
-		if it.kind == kindRegion {
+		if it.kind == kindAdvert {
 			f.Add(it.m, it.body)
 		}
 	}
 	f.Fuzz(func(t *testing.T, m uint64, b []byte) {
-		w, err := decodeWord(&item{kind: kindRegion, m: m, body: b})
+		w, err := decodeAdvert(&item{kind: kindAdvert, m: m, body: b})
 		if err != nil {
 			if !errors.Is(err, ErrMalformed) {
 				t.Fatal(err)
 			}
 			return
 		}
-		if n := cap(w.roster.sites); n > len(b)/minSeat || n > maxSites {
+		if n := cap(w.roster.sites); n > len(b)/minRosterSite || n > maxSites {
 			t.Fatalf("room for %d sites of %d bytes", n, len(b))
 		}
 		again := w.item()
-		if v, err := decodeWord(&again); err != nil || len(again.body) > len(b) || !reflect.DeepEqual(v, w) {
+		if v, err := decodeAdvert(&again); err != nil || len(again.body) > len(b) || !reflect.DeepEqual(v, w) {
 			t.Fatalf("%+v became %+v, %v", w, v, err)
 		}
 	})
 }
 
 // What a bridge of another region sends, whatever it is, never makes the Core panic.
-func FuzzReceiveFromAbroad(f *testing.F) {
+func FuzzReceiveFromRemoteBridge(f *testing.F) {
 	h := header{seq: 1}
 	for _, it := range oneOfEach() {
 		f.Add(encodeFrame(h, []item{it}))
 	}
 	for _, inner := range oneOfEach() {
-		if inner.kind.crosses() && len(inner.body) < 1000 {
-			x := crossing{to: regionHash("eu"), process: 1, from: regionHash("us"), origin: 2, ticket: 1, item: inner}
-			f.Add(encodeFrame(h, []item{(&word{region: "us", roster: roster{1, []seat{{hash: 5, start: 2}}}}).item(), x.wrap()}))
+		if inner.kind.relayable() && len(inner.body) < 1000 {
+			x := envelope{to: regionHash("eu"), process: 1, from: regionHash("us"), origin: 2, receipt: 1, item: inner}
+			f.Add(encodeFrame(h, []item{(&advert{region: "us", roster: roster{1, []rosterSite{{hash: 5, start: 2}}}}).item(), x.wrap()}))
 		}
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {

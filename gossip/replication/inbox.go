@@ -3,7 +3,7 @@ package replication
 // inbox is what is known of the frames that a peer sent since the link came up.
 type inbox struct {
 	received uint64 // all frames up to this one were taken
-	owes     bool   // an acknowledgement is to be sent
+	ackDue   bool   // an acknowledgement is to be sent
 
 	// refused are the items that were not held, in ascending order, of frames whose acknowledgement has
 	// not come to the peer as far as is known here.
@@ -14,13 +14,13 @@ type inbox struct {
 func (in *inbox) take(seq uint64, refused []refusal) {
 	in.received = seq
 	in.refused = append(in.refused, refused...)
-	in.owes = true
+	in.ackDue = true
 }
 
 // confirm takes what the peer says of the acknowledgements that came to it.
 func (in *inbox) confirm(acked uint64) {
 	if len(in.refused) > maxRefused {
-		in.owes = true // the last one could not cover everything
+		in.ackDue = true // the last one could not cover everything
 	}
 	n := 0
 	for n < len(in.refused) && in.refused[n].seq <= acked {

@@ -17,7 +17,7 @@ const (
 // An outbox outlives the link. What was sent and not acknowledged when the link went down is sent
 // again on the next one, in the same order.
 //
-// On a link between regions, crossings wait in lanes, and become entries when a frame is made. See lanes.go.
+// On a link between regions, envelopes wait in lanes, and become entries when a frame is made. See bridge_lanes.go.
 type outbox struct {
 	limit int    // bytes
 	lanes *lanes // nil within a region
@@ -30,14 +30,14 @@ type outbox struct {
 	frames fifo[frame]
 	seq    uint64
 
-	bytes     int // that entries, marks and lanes count for: limit at most
+	bytes     int // that entries, watermarks and lanes count for: limit at most
 	sentBytes int // of these, in frames
 
-	// marks wait apart from the entries, since a later mark of a cart replaces an earlier one. They
+	// watermarks wait apart from the entries, since a later watermark of a cart replaces an earlier one. They
 	// become entries when a frame is made. order holds their carts, first come first.
-	marks    map[[16]byte][]byte
-	order    [][16]byte
-	markedAt time.Time // when the first of them came
+	watermarks  map[[16]byte][]byte
+	order       [][16]byte
+	watermarkAt time.Time // when the first of them came
 
 	due    time.Time // when the most urgent of those that wait wants to go; meaningless if none waits
 	sentAt time.Time // of the newest frame
@@ -50,7 +50,7 @@ type entry struct {
 	held    func(holder uint64)
 	at      time.Time // when it came
 
-	fleeting bool // it is not for the next link, whatever its kind
+	thisLinkOnly bool // it is not for the next link, whatever its kind
 }
 
 func (e *entry) size() int { return len(e.encoded) + entryOverhead }
@@ -84,7 +84,7 @@ func (o *outbox) frameSize() int {
 	if o.lanes == nil {
 		return flushSize
 	}
-	return min(max(minPiece, o.lanes.gauge.window()/8), flushSize)
+	return min(max(minPiece, o.lanes.window.size()/8), flushSize)
 }
 
 // room reports whether an encoded item of so many bytes fits, in parts where it is long.
@@ -114,22 +114,22 @@ func (o *outbox) pushParts(e entry, due time.Time) {
 	})
 }
 
-// mark puts an encoded mark of a cart at the end, in place of one that still waits. It came just now.
-func (o *outbox) mark(id [16]byte, encoded []byte, now, due time.Time) (wake bool) {
+// pushWatermark puts an encoded watermark of a cart at the end, in place of one that still waits. It came just now.
+func (o *outbox) pushWatermark(id [16]byte, encoded []byte, now, due time.Time) (wake bool) {
 	size := len(encoded) + entryOverhead
 	wake = o.hasten(due, size)
-	if earlier, found := o.marks[id]; found {
+	if earlier, found := o.watermarks[id]; found {
 		o.bytes -= len(earlier) + entryOverhead
 	} else {
 		if len(o.order) == 0 {
-			o.markedAt = now
+			o.watermarkAt = now
 		}
 		o.order = append(o.order, id)
 	}
-	if o.marks == nil {
-		o.marks = make(map[[16]byte][]byte)
+	if o.watermarks == nil {
+		o.watermarks = make(map[[16]byte][]byte)
 	}
-	o.marks[id] = encoded
+	o.watermarks[id] = encoded
 	o.bytes += size
 	return wake
 }
@@ -163,13 +163,13 @@ func (o *outbox) ready(now time.Time) (ok bool, wait time.Duration) {
 
 // open reports whether a frame can be made of what waits, urgent or not.
 func (o *outbox) open() bool {
-	_, crossing := o.nextLane()
-	return (crossing || o.sent < o.entries.len() || len(o.order) > 0) && o.sentBytes < o.window()
+	_, inLane := o.nextLane()
+	return (inLane || o.sent < o.entries.len() || len(o.order) > 0) && o.sentBytes < o.window()
 }
 
 // fill appends the items of the next frame to b: one at least.
 func (o *outbox) fill(b []byte, now time.Time) []byte {
-	o.release()
+	o.flushWatermarks()
 	end := len(b) + o.frameSize()
 	f := frame{at: now}
 	for f.items < maxItems && len(b) < end && (o.sent < o.entries.len() || o.admit()) {
@@ -187,12 +187,12 @@ func (o *outbox) fill(b []byte, now time.Time) []byte {
 	return b
 }
 
-// release turns the marks into entries.
-func (o *outbox) release() {
+// flushWatermarks turns the watermarks into entries.
+func (o *outbox) flushWatermarks() {
 	for _, id := range o.order {
-		o.entries.push(entry{encoded: o.marks[id], at: o.markedAt})
+		o.entries.push(entry{encoded: o.watermarks[id], at: o.watermarkAt})
 	}
-	clear(o.marks)
+	clear(o.watermarks)
 	o.order = o.order[:0]
 }
 
@@ -251,7 +251,7 @@ func (o *outbox) lag(now time.Time) time.Duration {
 		age = now.Sub(o.entries.at(0).at)
 	}
 	if len(o.order) > 0 {
-		age = max(age, now.Sub(o.markedAt))
+		age = max(age, now.Sub(o.watermarkAt))
 	}
 	if o.lanes != nil {
 		for i := range o.lanes.queues {
@@ -271,7 +271,7 @@ func (o *outbox) rewind() {
 	o.due, o.sentAt = time.Time{}, time.Time{}
 	o.entries.keep(func(e *entry) bool {
 		k, _ := identity(e.encoded)
-		if k.lasting() && !e.fleeting {
+		if k.outlivesLink() && !e.thisLinkOnly {
 			return true
 		}
 		o.bytes -= e.size()
@@ -289,65 +289,8 @@ func (o *outbox) dropWaiting() int {
 		o.dropLanes(laneChanges)
 	}
 	o.entries.truncate(o.sent)
-	clear(o.marks)
+	clear(o.watermarks)
 	o.order = o.order[:0]
 	o.bytes = o.sentBytes
 	return n
-}
-
-// fifo is a queue: what was pushed first is at 0.
-type fifo[T any] struct {
-	items []T // those before head are gone
-	head  int
-}
-
-func (f *fifo[T]) len() int { return len(f.items) - f.head }
-
-func (f *fifo[T]) at(i int) *T { return &f.items[f.head+i] }
-
-func (f *fifo[T]) push(v T) {
-	if len(f.items) == cap(f.items) && f.head > len(f.items)/2 {
-		n := copy(f.items, f.items[f.head:])
-		clear(f.items[n:])
-		f.items, f.head = f.items[:n], 0
-	}
-	f.items = append(f.items, v)
-}
-
-// drop removes the first n.
-func (f *fifo[T]) drop(n int) {
-	clear(f.items[f.head : f.head+n])
-	f.head += n
-	if f.len() > 0 {
-		return
-	}
-	f.items, f.head = f.items[:0], 0
-	if cap(f.items) > 4096 {
-		f.items = nil
-	}
-}
-
-// truncate removes all but the first n.
-func (f *fifo[T]) truncate(n int) {
-	clear(f.items[f.head+n:])
-	f.items = f.items[:f.head+n]
-}
-
-// keep removes those that stay does not hold of.
-func (f *fifo[T]) keep(stay func(*T) bool) {
-	kept := f.head
-	for i := f.head; i < len(f.items); i++ {
-		if stay(&f.items[i]) {
-			f.items[kept] = f.items[i]
-			kept++
-		}
-	}
-	f.truncate(kept - f.head)
-}
-
-// pop removes the first and returns it.
-func (f *fifo[T]) pop() T {
-	v := *f.at(0)
-	f.drop(1)
-	return v
 }

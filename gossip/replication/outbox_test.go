@@ -107,7 +107,7 @@ func (m *outboxModel) check(t *rapid.T) {
 		e := m.outbox.entries.at(i)
 		bytes += e.size()
 	}
-	for _, mark := range m.outbox.marks {
+	for _, mark := range m.outbox.watermarks {
 		bytes += len(mark) + entryOverhead
 	}
 	if m.bytes != bytes {
@@ -137,11 +137,11 @@ func TestOutboxAgainstItsModel(t *testing.T) {
 			},
 			"mark": func(r *rapid.T) {
 				id := cartID(rapid.IntRange(0, 3).Draw(r, "cart"))
-				if _, found := m.outbox.marks[id]; !found {
+				if _, found := m.outbox.watermarks[id]; !found {
 					m.marks++
 				}
-				it := item{kind: kindMark, id: id, body: make([]byte, rapid.IntRange(0, 9).Draw(r, "size"))}
-				m.mark(id, it.encode(), noon, noon)
+				it := item{kind: kindWatermark, id: id, body: make([]byte, rapid.IntRange(0, 9).Draw(r, "size"))}
+				m.pushWatermark(id, it.encode(), noon, noon)
 			},
 			"fill": func(r *rapid.T) {
 				if !m.open() {
@@ -188,7 +188,7 @@ func TestOutboxAgainstItsModel(t *testing.T) {
 				}
 			},
 			"rewind": func(*rapid.T) {
-				it := item{kind: kindWant, id: cartID(0)} // has no meaning afterwards
+				it := item{kind: kindPull, id: cartID(0)} // has no meaning afterwards
 				m.push(entry{encoded: it.encode()}, noon)
 				m.rewind()
 				m.sent, m.frames = 0, nil
@@ -233,12 +233,12 @@ func TestAcknowledgementCoversNoMoreThanItNames(t *testing.T) {
 		in.take(seq+1, refused)
 	}
 	for acked := range uint64(4) {
-		in.owes = false
+		in.ackDue = false
 		in.confirm(acked)
 		ack, refused := in.acknowledgement()
 		expect(t, "ack", ack, acked+1)
 		expect(t, "refused", len(refused), maxItems/2+1)
-		expect(t, "owes", in.owes, true)
+		expect(t, "owes", in.ackDue, true)
 		if acked == 2 {
 			break
 		}
@@ -295,8 +295,8 @@ func TestLag(t *testing.T) {
 		expect(t, "lag in seconds", o.lag(at(now)).Seconds(), float64(want))
 	}
 	lag(0, 0)
-	o.mark(cartID(9), make([]byte, 20), at(0), at(0))
-	o.mark(cartID(9), make([]byte, 20), at(1), at(1)) // in place of the first, whose news is not told either
+	o.pushWatermark(cartID(9), make([]byte, 20), at(0), at(0))
+	o.pushWatermark(cartID(9), make([]byte, 20), at(1), at(1)) // in place of the first, whose news is not told either
 	lag(1, 1)
 	push(2)
 	lag(3, 3)

@@ -180,9 +180,9 @@ func (p *peer) presence(now time.Time) presence {
 // leaves reports whether the peer said that it is about to leave.
 func (p *peer) leaves() bool { return p.draining || p.who.State == Draining }
 
-// survey returns the sites that are to own slots, by address, and when one of them that was lost is to do so
+// currentSites returns the sites that are to own slots, by address, and when one of them that was lost is to do so
 // no more. The mutex is held.
-func (c *Core) survey() (sites []site, expires time.Time) {
+func (c *Core) currentSites() (sites []site, expires time.Time) {
 	now := c.o.Now()
 	if !c.draining {
 		sites = append(sites, newSite(c.o.Self, nil))
@@ -222,11 +222,11 @@ func (c *Core) survey() (sites []site, expires time.Time) {
 	return sites, expires
 }
 
-// replace finds out anew which slots this node and the peers own, since a process came, went or changed. The
+// updatePlacement finds out anew which slots this node and the peers own, since a process came, went or changed. The
 // mutex is held.
-func (c *Core) replace() {
+func (c *Core) updatePlacement() {
 	at := &c.placement
-	sites, expires := c.survey()
+	sites, expires := c.currentSites()
 	same := slices.EqualFunc(at.sites, sites, func(a, b site) bool { return a.addr == b.addr && a.zone == b.zone })
 	at.sites, at.expires = sites, expires
 	if !same {
@@ -265,8 +265,8 @@ func (c *Core) replace() {
 		}
 		at.place[slot] = uint16(place)
 	}
-	c.move(own)
-	c.wordAt = c.o.Now()
+	c.setOwned(own)
+	c.advertiseAt = c.o.Now()
 }
 
 // Home returns a slot whose first live owner is this node, drawn at random, or -1 where there is none.
@@ -298,4 +298,11 @@ func (c *Core) spares(slot int) []site {
 	}
 	rank(slot, spares)
 	return spares
+}
+
+// ownsSlot reports whether this node owns a slot.
+func (c *Core) ownsSlot(slot int) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.placement.own.has(slot)
 }

@@ -40,13 +40,13 @@ func (c *Core) Receive(start uint64, frame []byte) error {
 
 	c.mu.Lock()
 	for _, slot := range p.reading.slots {
-		c.holdSlot(slot)
+		c.keepForOwners(slot)
 	}
 	for _, id := range p.reading.states {
-		c.came(p, id)
+		c.stateReceived(p, id)
 	}
-	for _, slot := range p.reading.spurned {
-		p.spurn(slot)
+	for _, slot := range p.reading.refusedSlots {
+		p.refusedHere(slot)
 	}
 	if p.link != link {
 		c.mu.Unlock()
@@ -60,7 +60,7 @@ func (c *Core) Receive(start uint64, frame []byte) error {
 	}
 	p.in.take(p.reading.header.seq, p.reading.refusals)
 	p.counters.Refused += uint64(len(p.reading.refusals))
-	over := c.todo(p, todo)
+	over := c.dispatch(p, todo)
 	c.o.Wake(p.start)
 	c.mu.Unlock()
 	over.call()
@@ -99,7 +99,7 @@ func (c *Core) takeHeader(p *peer, r *reader, size int) (fresh bool, err error) 
 	c.takeClock(p, h, now)
 	c.takeDraining(p, h)
 	c.takeAck(p, h)
-	if p.in.owes || p.echo != 0 {
+	if p.in.ackDue || p.echo != 0 {
 		c.o.Wake(p.start)
 	}
 
@@ -108,7 +108,7 @@ func (c *Core) takeHeader(p *peer, r *reader, size int) (fresh bool, err error) 
 		return false, nil
 	case h.seq <= p.in.received:
 		p.counters.Duplicates++
-		p.in.owes = true
+		p.in.ackDue = true
 		c.o.Wake(p.start)
 		return false, nil
 	case h.seq > p.in.received+1:
@@ -128,11 +128,11 @@ func (c *Core) takeClock(p *peer, h *header, now time.Time) {
 	}
 	if h.clock != 0 {
 		p.echo = h.clock
-		p.there = reading{clock: time.UnixMilli(int64(h.clock)).Add(p.roundTrip / 2), at: now}
+		p.wallClock = reading{clock: time.UnixMilli(int64(h.clock)).Add(p.roundTrip / 2), at: now}
 		// An earlier version takes its clock for the wrong one itself, where that is in doubt.
 		p.clockSet, p.older = h.clockSet || p.wire < 2, int64(min(h.ran, maxRan))-p.ran
-		if !p.abroad {
-			c.compare(p.there, now)
+		if !p.remoteBridge {
+			c.compareClock(p.wallClock, now)
 		}
 	}
 }
@@ -143,10 +143,10 @@ func (c *Core) takeDraining(p *peer, h *header) {
 		return
 	}
 	p.draining = h.draining
-	if p.abroad {
+	if p.remoteBridge {
 		return
 	}
-	c.replace()
+	c.updatePlacement()
 	if p.draining {
 		c.lost(p)
 	}
@@ -157,8 +157,8 @@ func (c *Core) takeAck(p *peer, h *header) {
 	if h.ack <= p.out.acked() {
 		return
 	}
-	if p.abroad {
-		c.gaugeWay(p, h.ack)
+	if p.remoteBridge {
+		c.measureLink(p, h.ack)
 	}
 	p.reading.held, p.reading.refused = p.out.ack(h, p.reading.held, p.reading.refused[:0])
 	if !p.stays() {
@@ -166,19 +166,19 @@ func (c *Core) takeAck(p *peer, h *header) {
 	}
 	for _, r := range p.reading.refused {
 		p.counters.RefusedByPeer++
-		if p.abroad {
-			c.loseOn(p)
+		if p.remoteBridge {
+			c.noteLossVia(p)
 			continue
 		}
 		switch {
 		case r.kind == kindDelta && r.lacks:
-			c.owe(p, r.id)
+			c.queuePush(p, r.id)
 		case r.kind != kindState: // which is left to a later session
 			c.needSync(p, "it refused a change")
 		}
-		p.lacks(slots.Of(r.id))
+		p.refusedThere(slots.Of(r.id))
 	}
-	c.sendOwed(p)
+	c.startPushing(p)
 	if p.out.waiting() > 0 {
 		c.o.Wake(p.start)
 	}
@@ -188,7 +188,7 @@ func (c *Core) takeAck(p *peer, h *header) {
 // returns the items that are left to do.
 func (c *Core) takeItems(p *peer, r *reader) (todo []item, err error) {
 	p.reading.refusals = p.reading.refusals[:0]
-	p.reading.slots, p.reading.states, p.reading.spurned = p.reading.slots[:0], p.reading.states[:0], p.reading.spurned[:0]
+	p.reading.slots, p.reading.states, p.reading.refusedSlots = p.reading.slots[:0], p.reading.states[:0], p.reading.refusedSlots[:0]
 	var it item
 	for index := 0; len(r.Rest()) > 0; index++ {
 		if index == maxItems {
@@ -217,17 +217,17 @@ func (c *Core) takeItems(p *peer, r *reader) (todo []item, err error) {
 				return todo, inner.Err()
 			}
 		}
-		if !it.travels(p.abroad) {
+		if !it.allowedOnLink(p.remoteBridge) {
 			r.Failf("an item of kind %d on a link", it.kind)
 			break
 		}
 		switch it.kind {
-		case kindRegion:
-			c.takeRegion(p, &it)
-		case kindJam:
-			c.takeJam(p, &it)
-		case kindCross:
-			c.takeCross(p, &it)
+		case kindAdvert:
+			c.takeAdvert(p, &it)
+		case kindCongestion:
+			c.takeCongestion(p, &it)
+		case kindEnvelope:
+			c.takeEnvelope(p, &it)
 		case kindDelta, kindState:
 			if it.kind == kindState {
 				p.reading.states = append(p.reading.states, it.id)
@@ -237,10 +237,10 @@ func (c *Core) takeItems(p *peer, r *reader) (todo []item, err error) {
 			} else {
 				p.refuse(index, lacks)
 				if !lacks || it.kind == kindState {
-					p.reading.spurned = append(p.reading.spurned, slots.Of(it.id))
+					p.reading.refusedSlots = append(p.reading.refusedSlots, slots.Of(it.id))
 				}
 			}
-		case kindMark:
+		case kindWatermark:
 			c.o.Carts.Mark(p.start, it.id, it.body)
 		case kindFetch:
 			c.recall(p, it.id, it.n)
@@ -257,8 +257,8 @@ func (p *peer) refuse(index int, lacks bool) {
 	p.reading.refusals = append(p.reading.refusals, refusal{p.reading.header.seq, index, lacks})
 }
 
-// todo takes the answers to fetches among the items, and gives the others to a job. The mutex is held.
-func (c *Core) todo(p *peer, items []item) (over answers) {
+// dispatch takes the answers to fetches among the items, and gives the others to a job. The mutex is held.
+func (c *Core) dispatch(p *peer, items []item) (over answers) {
 	size := 0
 	rest := items[:0]
 	for _, it := range items {
@@ -275,7 +275,7 @@ func (c *Core) todo(p *peer, items []item) (over answers) {
 	if p.queued+size > maxTodo {
 		p.counters.Overflows++
 		p.counters.Dropped += uint64(len(rest))
-		c.abandon(p)
+		c.abandonSessions(p)
 		return over
 	}
 	p.queued += size
@@ -285,7 +285,7 @@ func (c *Core) todo(p *peer, items []item) (over answers) {
 	}
 	c.o.Spawn(queue, func(ctx context.Context) {
 		for i := range rest {
-			if c.on(p, link) {
+			if c.isCurrent(p, link) {
 				c.takeRepair(ctx, p, &rest[i])
 			}
 		}
@@ -296,8 +296,8 @@ func (c *Core) todo(p *peer, items []item) (over answers) {
 	return over
 }
 
-// on reports whether a link is the present one of a peer.
-func (c *Core) on(p *peer, link uint64) bool {
+// isCurrent reports whether a link is the present one of a peer.
+func (c *Core) isCurrent(p *peer, link uint64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return p.link == link

@@ -282,9 +282,9 @@ func TestOneSessionAtATimeAPeer(t *testing.T) {
 	p.serving, p.served = 1, noon
 	open(time.Second, false)
 	open(repairGiveUp+1, true) // the peer gave up
-	p.serving, p.own = 0, &session{}
+	p.serving, p.session = 0, &session{}
 	open(time.Second, false)
-	p.own, p.up = nil, false
+	p.session, p.up = nil, false
 	open(time.Second, false)
 }
 

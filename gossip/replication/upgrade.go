@@ -38,7 +38,7 @@ func (c *Core) wireHere() uint64 {
 // wireOf returns the same of another region: what that has told, or before that what its bridges know. The mutex is held.
 func (c *Core) wireOf(r *region) uint64 {
 	wire := r.wire
-	for _, p := range c.abroad {
+	for _, p := range c.remoteBridges {
 		if r.wire == 0 && p.who.Region == r.name {
 			wire = min(cmp.Or(wire, MaxWire), p.knows())
 		}

@@ -215,8 +215,8 @@ func (w *world) execute(ctx context.Context, n *node, q *request, a *answer) {
 		return
 	}
 	made, _ := s.model.eventsOf(nil, crdt.VV{q.made})
-	if len(w.regions) > 1 && n.region().heldAbroad(s, made) {
-		w.count["held abroad"]++
+	if len(w.regions) > 1 && n.region().heldRemotely(s, made) {
+		w.count["held remotely"]++
 	}
 	if q.want == cart.Database {
 		stored, err := n.region().database.holds(s)

@@ -133,7 +133,7 @@ func (e *end) open() {
 	peer.State = replication.Joining // as a hello says
 	if other.region() != n.region() {
 		peer.GossipAddr = other.wan.address()
-		w.count["links abroad"]++
+		w.count["remote links"]++
 	}
 	if err := n.core.Up(peer, replication.MaxWire); err != nil {
 		w.fail("liveness", "%s: Up: %v", n.name(), err)

@@ -170,7 +170,7 @@ func (w *world) boot(m *machine) {
 const (
 	joinTimeout = 10 * time.Second
 	meetTimeout = 2 * time.Second
-	meetAbroad  = 5 * time.Second
+	meetRemote  = 5 * time.Second
 	joinTick    = 20 * time.Millisecond
 )
 
@@ -204,8 +204,8 @@ func (n *node) mayBeActive(waited time.Duration) bool {
 		candidate := slices.ContainsFunc(n.lan.candidates, func(p *pool) bool { return n.lan.member(p).State == replication.Active })
 		return met && linked == 0 && (away == 0 && !candidate || late)
 	}
-	abroad := n.wan == nil || n.core.Abroad() > 0 || waited > meetAbroad
-	return met && abroad && n.service.Indexed() && n.core.Synced() && n.core.SyncedAbroad() || late
+	remote := n.wan == nil || n.core.Abroad() > 0 || waited > meetRemote
+	return met && remote && n.service.Indexed() && n.core.Synced() && n.core.SyncedAbroad() || late
 }
 
 // witnessEvery is how often a process asks the database for the time, as cmd/cartd has it.

@@ -96,8 +96,8 @@ func (n *node) elect() {
 	if again > 0 {
 		w.after(again, n.elect)
 	}
-	abroad := replication.RemoteBridges(n.wan.member(n.wan), n.wan.others())
-	n.core.SetBridges(bridge, abroad)
+	remote := replication.RemoteBridges(n.wan.member(n.wan), n.wan.others())
+	n.core.SetBridges(bridge, remote)
 	if bridge != n.bridge {
 		n.bridge = bridge
 		if bridge {
@@ -140,9 +140,9 @@ func agree(a, b *node) error {
 	return nil
 }
 
-// heldAbroad reports whether it takes another region to hold an event: too few processes of this one have it, and its
+// heldRemotely reports whether it takes another region to hold an event: too few processes of this one have it, and its
 // database does not.
-func (r *region) heldAbroad(s *subject, what set) bool {
+func (r *region) heldRemotely(s *subject, what set) bool {
 	if stored, _ := r.database.holds(s); stored.erased || what.within(stored.events) {
 		return false
 	}
@@ -293,9 +293,9 @@ func (w *world) mayLose(r *region, wiped bool) bool {
 
 // reachesAll reports whether a process knows the way to all other regions, and their processes.
 func (n *node) reachesAll() bool {
-	abroad := 0
-	n.world.toOthers(n.region(), func(r *region) { abroad += min(n.world.plan.replicas, len(r.live())) })
-	return n.core.Abroad() == abroad
+	remote := 0
+	n.world.toOthers(n.region(), func(r *region) { remote += min(n.world.plan.replicas, len(r.live())) })
+	return n.core.Abroad() == remote
 }
 
 // hindered reports whether regions may not get what they want of each other at present.

@@ -175,15 +175,15 @@ var bugs = []bug{
 		55,
 	},
 	{
-		"release a held slot before all of its owners have it", "gossip",
-		"if !p.given.has(slot) {", "if false {",
+		"end a handover before all owners have the slot", "gossip",
+		"if !p.handedOver.has(slot) {", "if false {",
 		[]string{"convergence", "dirty-read", "lost-write", "left-over"},
 		"resize",
 		476,
 	},
 	{
 		"let go of a slot with its ownership", "gossip",
-		"c.hold(lost)", "_ = lost",
+		"c.beginHandover(lost)", "_ = lost",
 		[]string{"dirty-read", "lost-write", "convergence"},
 		"resize",
 		84,
@@ -295,7 +295,7 @@ var bugsBetweenRegions = []bug{
 		"a bridge acknowledges before it delivers", "gossip",
 		"\tif x.process == 0 {\n",
 		"\tif x.process == 0 {\n" +
-			"c.sendAbroad(r, &crossing{process: x.origin, item: item{kind: kindHolds, n: x.ticket, m: 1}})\n",
+			"c.sendToRegion(r, &envelope{process: x.origin, item: item{kind: kindReceipt, n: x.receipt, m: 1}})\n",
 		[]string{"dirty-read", "lost-write"},
 		"",
 		91,
@@ -309,7 +309,7 @@ var bugsBetweenRegions = []bug{
 	},
 	{
 		"compare regions for a reason only", "gossip",
-		"return p.region != nil && !p.both.empty()", "return false && !p.both.empty()",
+		"return p.region != nil && !p.shared.empty()", "return false && !p.shared.empty()",
 		[]string{"convergence"},
 		"",
 		25,

@@ -1,0 +1,143 @@
+package gossip
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"time"
+
+	"cartd/gossip/replication"
+)
+
+// maxHalfOpen is the number of connections that may be before their hello at a time.
+const maxHalfOpen = 128
+
+// introduction is what two processes learn of each other before there is a link.
+type introduction struct {
+	peer         replication.Member
+	remote       bool
+	wire         uint64
+	proven, ours Fingerprint
+}
+
+// dialled returns a link on a connection with the process of start id peer, which is to be run.
+func (ls *links) dialled(ctx context.Context, raw net.Conn, ours hello, peer uint64) (*link, error) {
+	id := ls.credentials()
+	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
+	conn, err := id.prove(ctx, tls.Client(raw, id.client(peer, linkProtocol)))
+	var in introduction
+	if err == nil {
+		in, err = ls.introduce(conn, ours)
+	}
+	if err != nil && ctx.Err() == nil {
+		ls.refuse(raw, err)
+	}
+	if !stop() || err != nil {
+		_ = raw.Close()
+		return nil, errors.Join(ctx.Err(), err)
+	}
+	return newLink(in, conn.Conn, ls.core), nil
+}
+
+// accepted runs a link on a connection that came, if it is a peer's, or has carry use it for requests.
+func (ls *links) accepted(ctx context.Context, raw net.Conn, ours hello, carry func(secured) error) {
+	defer func() { _ = raw.Close() }()
+	id := ls.credentials()
+	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
+	conn, err := id.prove(ctx, tls.Server(raw, id.server()))
+	forRequests := err == nil && conn.protocol == requestProtocol
+	var in introduction
+	if err == nil && !forRequests {
+		in, err = ls.introduce(conn, ours)
+	}
+	if !ls.halfOpen.leave(raw) {
+		return // closed, and counted
+	}
+	if forRequests {
+		defer stop()
+		if err := carry(conn); err != nil && ctx.Err() == nil {
+			ls.refuse(raw, err)
+		}
+		return
+	}
+	if err == nil && in.peer.Start >= ours.Start {
+		err = fmt.Errorf("%w: %s is to be dialled from here", errIdentity, in.peer.Name)
+	}
+	if err != nil && ctx.Err() == nil {
+		ls.refuse(raw, err)
+	}
+	if !stop() || err != nil {
+		return
+	}
+	err = ls.run(newLink(in, conn.Conn, ls.core))
+	if errors.Is(err, errRenewed) && raw.SetDeadline(time.Now().Add(proofTime)) == nil {
+		stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
+		defer stop()
+		_, _ = io.Copy(io.Discard, raw) // until the peer closes it
+	}
+}
+
+// introduce exchanges hellos, in what is left of proofTime.
+func (ls *links) introduce(conn secured, ours hello) (in introduction, err error) {
+	h, err := exchangeHello(conn, ours)
+	if err != nil {
+		return in, err
+	}
+	if conn.peer != h.Start {
+		return in, fmt.Errorf("%w: %s says that it is %s", errIdentity, formatStart(conn.peer), h.Name)
+	}
+	in.proven, in.ours, in.remote = conn.proven, conn.ours, h.Region != ours.Region
+	if in.wire, err = ours.agree(h); err != nil {
+		return in, err
+	}
+	if in.peer, err = ls.find(h.Member); err != nil {
+		return in, err
+	}
+	return in, conn.SetDeadline(time.Time{})
+}
+
+// refuse counts a connection that came to nothing, unless that is as it has to be.
+func (ls *links) refuse(conn net.Conn, err error) {
+	if errors.Is(err, errBridge) {
+		return
+	}
+	var (
+		record tls.RecordHeaderError
+		verify *tls.CertificateVerificationError
+		op     *net.OpError
+		why    = linkSilent // it ended, or its time did
+	)
+	switch {
+	case errors.Is(err, errProtocol):
+		why = linkProtocols
+	case errors.Is(err, errStranger):
+		why = linkStranger
+	case errors.Is(err, errCrowd):
+		why = linkCrowd
+	case errors.Is(err, errStopped), errors.Is(err, errRemoved):
+		return
+	case errors.Is(err, errIdentity):
+		why = linkIdentity
+	case errors.Is(err, errConflict):
+		why = linkConflict
+	case errors.Is(err, errLabel):
+		why = linkLabel
+	case errors.Is(err, errRegion):
+		why = linkRegion
+	case errors.Is(err, errWire):
+		why = linkWire
+	case errors.Is(err, replication.ErrMalformed), errors.Is(err, errFrame):
+		why = linkHello
+	case errors.As(err, &record):
+		why = linkPlaintext
+	case errors.As(err, &verify), errors.As(err, &op) && op.Op == "remote error":
+		why = linkCertificate // one side or the other does not take it
+	case op != nil, errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.ErrClosedPipe):
+	case errors.Is(err, errHandshake):
+		why = linkHandshake
+	}
+	ls.refused.add(why, conn.RemoteAddr().String(), err)
+}

@@ -1,0 +1,166 @@
+package gossip
+
+import (
+	"errors"
+	"log/slog"
+	"maps"
+	"net"
+	"sync"
+
+	"cartd/gossip/replication"
+)
+
+// links are the links of a node: at most one a peer.
+type links struct {
+	refused  *refusals
+	logger   *slog.Logger
+	core     *replication.Core
+	find     func(replication.Member) (replication.Member, error) // adds to a hello what memberlist knows
+	halfOpen halfOpen
+
+	mu      sync.Mutex
+	id      *credentials
+	up      map[uint64]*link // by start id
+	stopped bool
+}
+
+func newLinks(id *credentials, core *replication.Core, find func(replication.Member) (replication.Member, error), refused *refusals, logger *slog.Logger) *links {
+	ls := &links{id: id, refused: refused, logger: logger, core: core, find: find, up: make(map[uint64]*link)}
+	ls.halfOpen = halfOpen{most: maxHalfOpen, refused: func(conn net.Conn) {
+		refused.add(linkCrowd, conn.RemoteAddr().String(), errCrowd)
+	}}
+	return ls
+}
+
+// credentials returns what a connection that begins now is secured with.
+func (ls *links) credentials() *credentials {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	return ls.id
+}
+
+// run makes the link that of its peer, runs it and returns why it ended. A link that the peer had before
+// gives way: the peer knows better whether it is of any use. If that was made with other keys, it need not be of
+// none, and for the core there is a link all the time.
+func (ls *links) run(l *link) error {
+	gaveWay := false
+	for {
+		before, err := ls.enter(l)
+		if err != nil {
+			l.close(err)
+			if gaveWay {
+				ls.core.Down(l.peer.Start, err)
+			}
+			return err
+		}
+		if before == nil {
+			break
+		}
+		if before.ours != l.ours || before.proven != l.proven {
+			before.close(errRenewed)
+		} else {
+			before.close(errReplaced)
+		}
+		<-before.done
+		gaveWay = gaveWay || errors.Is(before.why, errRenewed)
+		ls.remove(before)
+	}
+	ls.logger.Info("gossip: link up", "peer", l.peer.Name, "wire", l.wire)
+	err := l.run()
+	ls.remove(l)
+	ls.logger.Info("gossip: link down", "peer", l.peer.Name, "error", err)
+	switch {
+	case errors.Is(err, errReplaced):
+		ls.refused.add(linkReplaced, l.peer.Name, err)
+	case errors.Is(err, errFrame):
+		ls.refused.add(frameSize, l.peer.Name, err)
+	case errors.Is(err, errTruncated):
+		ls.refused.add(frameTruncated, l.peer.Name, err)
+	case errors.Is(err, errRefusedFrame):
+		ls.refused.add(frameMalformed, l.peer.Name, err)
+	}
+	return err
+}
+
+// enter makes the link that of its peer, unless there is another one, which it returns, or there is to be none.
+func (ls *links) enter(l *link) (before *link, err error) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	switch {
+	case ls.stopped:
+		return nil, errStopped
+	case !ls.id.has(l.proven): // it was removed during the handshake
+		return nil, errRemoved
+	}
+	before = ls.up[l.peer.Start]
+	if before == nil {
+		ls.up[l.peer.Start] = l
+	}
+	return before, nil
+}
+
+func (ls *links) remove(l *link) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	if ls.up[l.peer.Start] == l {
+		delete(ls.up, l.peer.Start)
+	}
+}
+
+// poke wakes the writer of a peer.
+func (ls *links) poke(peer uint64) {
+	ls.mu.Lock()
+	l := ls.up[peer]
+	ls.mu.Unlock()
+	if l != nil {
+		l.poke()
+	}
+}
+
+// peer returns the process of a start id, if it is linked.
+func (ls *links) peer(start uint64) (replication.Member, bool) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	if l := ls.up[start]; l != nil {
+		return l.peer, true
+	}
+	return replication.Member{}, false
+}
+
+// close closes the link of a peer.
+func (ls *links) close(peer uint64, why error) {
+	ls.mu.Lock()
+	l := ls.up[peer]
+	ls.mu.Unlock()
+	if l != nil {
+		l.close(why)
+	}
+}
+
+// stop closes all links; no link comes up after it.
+func (ls *links) stop() {
+	ls.mu.Lock()
+	ls.stopped = true
+	up := make([]*link, 0, len(ls.up))
+	for _, l := range ls.up {
+		up = append(up, l)
+	}
+	ls.mu.Unlock()
+	for _, l := range up {
+		l.close(errStopped)
+	}
+}
+
+// all returns the links by the start id of the peer.
+func (ls *links) all() map[uint64]*link {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	return maps.Clone(ls.up)
+}
+
+// count returns the number of links.
+func (ls *links) count() int {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	return len(ls.up)
+}

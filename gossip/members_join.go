@@ -1,0 +1,164 @@
+package gossip
+
+import (
+	"context"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"cartd/gossip/replication"
+)
+
+// attempt is how the last join at an address went.
+type attempt uint8
+
+const (
+	unanswered attempt = iota // or not made, since a process there was known
+	answered
+	keyRefused
+)
+
+// join joins what stands behind an address, which may be a name of many, but for those that are alive.
+func (m *members) join(ctx context.Context, addr string) {
+	resolved, err := resolve(ctx, addr)
+	if err != nil {
+		m.o.Logger.Warn("gossip: address to join", "addr", addr, "error", err)
+	}
+	attempts := make(map[string]attempt, len(resolved))
+	for _, r := range resolved {
+		attempts[r.String()] = m.joinAt(r.String())
+	}
+	if slices.Contains(m.o.Join, addr) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.seeds[addr] = attempts
+	}
+}
+
+func (m *members) joinAt(addr string) attempt {
+	m.mu.Lock()
+	missing, list := m.rejoin.Missing(addr), m.list
+	m.mu.Unlock()
+	if !missing || list == nil {
+		return unanswered
+	}
+	_, err := list.Join([]string{addr})
+	switch {
+	case err == nil:
+		return answered
+	case strings.Contains(err.Error(), errKeyRefused.Error()): // memberlist keeps the text alone
+		m.o.Logger.Warn("gossip: the cluster key of this node is refused", "by", addr)
+		return keyRefused
+	}
+	m.o.Logger.Debug("gossip: join", "addr", addr, "error", err)
+	return unanswered
+}
+
+// resolve returns the addresses of host:port.
+func resolve(ctx context.Context, addr string) (resolved []netip.AddrPort, err error) {
+	if a, err := netip.ParseAddrPort(addr); err == nil {
+		return []netip.AddrPort{a}, nil
+	}
+	host, service, err := net.SplitHostPort(addr)
+	if err != nil {
+		return nil, err
+	}
+	port, err := net.DefaultResolver.LookupPort(ctx, "tcp", service)
+	if err != nil {
+		return nil, err
+	}
+	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	for _, ip := range ips {
+		resolved = append(resolved, netip.AddrPortFrom(ip.Unmap(), uint16(port)))
+	}
+	return resolved, err
+}
+
+// RefusedBy returns where active nodes of [Options.Join] refuse the key of this one, unless it has met an active one that
+// takes it. Such a node would serve apart from its region.
+func (n *Node) RefusedBy() (addrs []string) {
+	m := n.members
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, other := range m.others {
+		if other.State == replication.Active {
+			return nil
+		}
+	}
+	for _, attempts := range m.seeds {
+		for addr, a := range attempts {
+			if a == keyRefused && m.rejoin.Missing(addr) {
+				addrs = append(addrs, addr)
+			}
+		}
+	}
+	slices.Sort(addrs)
+	return slices.Compact(addrs)
+}
+
+// staleSeeds reports whether all seeds were tried, and none leads to another region.
+func (m *members) staleSeeds() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	attempts := make(map[string]attempt)
+	for _, seed := range m.o.Join {
+		if m.seeds[seed] == nil && m.rejoin.Missing(seed) {
+			return false
+		}
+		attempts[seed] = unanswered
+		maps.Copy(attempts, m.seeds[seed])
+	}
+	for _, other := range m.others {
+		if _, seed := attempts[other.GossipAddr]; seed && other.Region != m.self.Region {
+			return false
+		}
+		delete(attempts, other.GossipAddr)
+	}
+	// Who answers and is no member stands before some, as a load balancer does.
+	return len(m.o.Join) > 0 && !slices.Contains(slices.Collect(maps.Values(attempts)), answered)
+}
+
+// joinToo makes the addresses those to join beside those of the options.
+func (m *members) joinToo(addrs []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.rejoin.Name(addrs)
+}
+
+// rejoinUntil joins whom Rejoin names, and tells of this process again, until the context ends.
+func (m *members) rejoinUntil(ctx context.Context) {
+	var joins sync.WaitGroup
+	defer joins.Wait()
+	turns := make(chan struct{}, joinsAtOnce)
+	for {
+		m.mu.Lock()
+		now := time.Now()
+		due := m.rejoin.Due(now)
+		again := !m.again.IsZero() && !now.Before(m.again)
+		if again {
+			m.again = time.Time{}
+		}
+		m.mu.Unlock()
+		if again {
+			joins.Go(m.announce)
+		}
+		for _, addr := range due {
+			select {
+			case turns <- struct{}{}:
+			case <-ctx.Done():
+				return
+			}
+			joins.Go(func() {
+				defer func() { <-turns }()
+				m.join(ctx, addr)
+			})
+		}
+		if !sleep(ctx, 200*time.Millisecond) {
+			return
+		}
+	}
+}

@@ -1,0 +1,259 @@
+package replication
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+const megabit = 125_000 // bytes
+
+// narrowWay is one direction of a way that links share. Its buffer has no end.
+type narrowWay struct {
+	rate  int // bytes a second
+	delay time.Duration
+	free  time.Time // when it has sent all that it was given
+	bytes int       // that it was given
+}
+
+// needs returns how long so many bytes take.
+func (w *narrowWay) needs(bytes int) time.Duration {
+	return time.Duration(bytes) * time.Second / time.Duration(w.rate)
+}
+
+// pass returns when a frame arrives.
+func (w *narrowWay) pass(bytes int, now time.Time) time.Time {
+	bytes += 80 // of TLS, TCP and IP
+	if w.free.Before(now) {
+		w.free = now
+	}
+	w.free = w.free.Add(w.needs(bytes))
+	w.bytes += bytes
+	return w.free.Add(w.delay + time.Millisecond - 1).Truncate(time.Millisecond)
+}
+
+// joining is a scene in which the region ap joins others. One way leads there from all of them, with a round trip of
+// 100 ms.
+type joining struct {
+	*scene
+	there, back narrowWay
+	ids         [][16]byte // the large ones first
+	bytes       int        // of their states
+	began       time.Time
+}
+
+// joinSetup says what a joining is like.
+type joinSetup struct {
+	regions      string
+	nodes        int // of each
+	rate         int
+	carts, large int // of these, those of 1 MB
+	wire         uint64
+	opens        bool // the joiners open the sessions
+	joining      bool // they are not active yet, so that each leads all slots
+}
+
+func newJoining(t *testing.T, o joinSetup) *joining {
+	j := &joining{scene: newScene(t, 0), there: narrowWay{rate: o.rate, delay: 50 * time.Millisecond}}
+	j.back, j.wire, j.paddings = j.there, o.wire, map[[16]byte][]byte{}
+	regions := append(strings.Fields(o.regions), "ap")
+	if o.opens {
+		slices.Reverse(regions)
+	}
+	for i := range len(regions) * o.nodes {
+		m := memberIn(regions[i/o.nodes], uint64(i+1))
+		if o.joining && m.Region == "ap" {
+			m.State = Joining
+		}
+		j.add(m)
+	}
+	j.way = func(from, to *actor) *narrowWay {
+		switch {
+		case from.self.Region == to.self.Region:
+		case to.self.Region == "ap":
+			return &j.there
+		case from.self.Region == "ap":
+			return &j.back
+		}
+		return nil
+	}
+	j.meet()
+	j.connect()
+	j.run(3 * time.Second)
+	small, large := make([]byte, 900), make([]byte, 1_000_000)
+	for n := range o.carts {
+		id := cartID(n)
+		if j.paddings[id] = small; n < o.large {
+			j.paddings[id] = large
+		}
+		j.ids, j.bytes = append(j.ids, id), j.bytes+len(vector{}.encode())+len(j.paddings[id])
+		for _, a := range j.actors {
+			if a.self.Region != "ap" {
+				a.carts.put(id, vector{1})
+			}
+		}
+	}
+	j.bridge()
+	j.began = j.now
+	j.run(300 * time.Millisecond)
+	return j
+}
+
+// fill calls meanwhile until the joiners have all carts and know that, and fails unless it is within a time.
+func (j *joining) fill(within time.Duration, meanwhile func()) (took time.Duration) {
+	j.t.Helper()
+	for slices.ContainsFunc(j.in("ap"), func(a *actor) bool { return !a.SyncedAbroad() }) {
+		meanwhile()
+		j.run(100 * time.Millisecond)
+		if took = j.now.Sub(j.began); took > within {
+			j.t.Fatalf("after %v: %d of %d carts; %d bytes were sent for %d, %d links closed",
+				took, len(j.in("ap")[0].carts.carts), len(j.ids), j.there.bytes, j.bytes, j.closings)
+		}
+	}
+	for _, a := range j.in("ap") {
+		if slices.ContainsFunc(j.ids, func(id [16]byte) bool { return a.carts.carts[id] == vector{} }) {
+			j.t.Fatalf("%s is in sync with %d of %d carts", a.name, len(a.carts.carts), len(j.ids))
+		}
+	}
+	return took
+}
+
+// write changes a cart, and returns how long it took until all active nodes had that, up to 5 s.
+func (j *joining) write(a *actor, id [16]byte) time.Duration {
+	began := j.now
+	a.cross(id)
+	lacks := func(b *actor) bool {
+		return b.self.State == Active && b.carts.carts[id][a.start] < a.carts.carts[id][a.start]
+	}
+	for slices.ContainsFunc(j.live(), lacks) && j.now.Sub(began) < 5*time.Second {
+		j.run(10 * time.Millisecond)
+	}
+	return j.now.Sub(began)
+}
+
+// A region is filled in twice the time that the bytes need, and changes cross within a second meanwhile.
+func TestJoinOverNarrowWay(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes long, one step after the other")
+	}
+	for name, o := range map[string]joinSetup{
+		"a third region":       {regions: "eu us", nodes: 3, rate: 2 * megabit, carts: 10_000, large: 10, wire: MaxWire, joining: true},
+		"which opens sessions": {regions: "eu us", nodes: 2, rate: 2 * megabit, carts: 10_000, large: 10, wire: MaxWire, opens: true, joining: true},
+		"of one node":          {regions: "eu us", nodes: 1, rate: 2 * megabit, carts: 2000, large: 4, wire: MaxWire},
+		"very narrow":          {regions: "eu", nodes: 2, rate: megabit / 4, carts: 200, large: 2, wire: MaxWire},
+	} {
+		t.Run(name, func(t *testing.T) {
+			j := newJoining(t, o)
+			n, slowest, need := o.carts, time.Duration(0), j.there.needs(j.bytes)
+			took := j.fill(2*need, func() {
+				for _, a := range j.in("ap") {
+					if a.self.State == Joining && j.now.Sub(j.began) >= 10*time.Second {
+						j.turn(a, Active)
+					}
+				}
+				n++
+				slowest = max(slowest, j.write(j.actors[n%len(j.actors)], cartID(n)))
+			})
+			t.Logf("%v for bytes that need %v; %d bytes sent for %d; the slowest change %v", took, need, j.there.bytes, j.bytes, slowest)
+			if slowest > time.Second {
+				t.Errorf("a change took %v", slowest)
+			}
+			expect(t, "links closed", j.closings, 0)
+		})
+	}
+}
+
+// What is asked for goes before repair, and asking for a large cart again and again does not fill the way.
+func TestAskingInCongestion(t *testing.T) {
+	j := newJoining(t, joinSetup{regions: "eu", nodes: 3, rate: 2 * megabit, carts: 500, large: 5, wire: MaxWire})
+	j.run(2 * time.Second)
+	n := 0
+	j.fill(2*j.there.needs(j.bytes), func() {
+		n++
+		author, asker := j.in("eu")[n%3], j.in("ap")[n%3]
+		asker.Fetch(j.ids[0], true, func([][]byte, bool) {})
+		asker.Fetch(j.ids[5+n], true, func(payloads [][]byte, complete bool) {
+			if len(payloads) == 0 || !complete {
+				t.Errorf("after %v a fetch is not answered", j.now.Sub(j.began))
+			}
+		})
+		author.change(cartID(1000 + n)) // which does not cross
+		if took := j.write(author, cartID(1000+n)); took > time.Second {
+			t.Errorf("after %v a change without its base took %v", j.now.Sub(j.began), took)
+		}
+	})
+}
+
+// A large cart that changes all the time is whole when its state has come.
+func TestBusyCartOverNarrowWay(t *testing.T) {
+	j := newJoining(t, joinSetup{regions: "eu", nodes: 1, rate: 2 * megabit, carts: 1, large: 1, wire: MaxWire})
+	a, id := j.in("eu")[0], j.ids[0]
+	j.run(2 * time.Second)
+	j.in("ap")[0].carts.refuse = func([16]byte) bool { return j.there.bytes < j.bytes }
+	j.fill(2*j.there.needs(j.bytes), func() { a.cross(id) })
+	j.expectOwned(id)
+	expect(t, "states", j.statesSent(), 1)
+}
+
+// What is lost in congestion comes all the same.
+func TestLossInCongestion(t *testing.T) {
+	for name, lose := range map[string]func(*joining){
+		"all links": func(j *joining) { j.cutRegions() },
+		"a bridge":  func(j *joining) { j.end(j.actor(j.elected("eu")[0].Start)) },
+		"silence": func(j *joining) {
+			j.carry = func(from, to *actor, frame []byte) [][]byte {
+				if j.way(from, to) == &j.there {
+					return nil
+				}
+				return [][]byte{frame}
+			}
+			j.run(deadAfter + 500*time.Millisecond)
+			expect(t, "links closed", j.closings, 4)
+			j.carry = nil
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			j := newJoining(t, joinSetup{regions: "eu", nodes: 3, rate: 2 * megabit, carts: 500, large: 5, wire: MaxWire})
+			j.run(5 * time.Second)
+			lose(j)
+			j.bridge()
+			j.run(time.Second)
+			j.fill(2*j.there.needs(j.bytes), func() {})
+		})
+	}
+}
+
+// With version 1 of the frames nothing is sent that came later.
+func TestNarrowWayOfVersion1(t *testing.T) {
+	j := newJoining(t, joinSetup{regions: "eu", nodes: 2, rate: 2 * megabit, carts: 500, large: 4, wire: 1})
+	j.paddings[j.ids[0]] = make([]byte, maxPiece/2)
+	assemblies := map[[2]*actor]*assembly{}
+	j.carry = func(from, to *actor, frame []byte) [][]byte {
+		r, link := newReader(frame), [2]*actor{from, to}
+		r.header(&header{wire: 1})
+		for len(r.Rest()) > 0 {
+			var it item
+			if r.item(&it); it.kind > kindReceipt || it.kind == kindPart && it.n <= maxPiece {
+				t.Fatalf("an item of kind %d, with %d", it.kind, it.n)
+			}
+			if it.kind != kindPart {
+				continue
+			}
+			assemblies[link] = cmp.Or(assemblies[link], new(assembly))
+			if _, last, whole := assemblies[link].add(&it); last && !whole {
+				t.Fatal("parts of two items are mixed")
+			}
+		}
+		return [][]byte{frame}
+	}
+	j.fill(2*j.there.needs(j.bytes), func() {})
+	expect(t, "links closed", j.closings, 0)
+}
+
+// On a wide way it is the rounds of repair that take the time.
+func TestJoinOverWideWay(t *testing.T) {
+	j := newJoining(t, joinSetup{regions: "eu", nodes: 3, rate: 1000 * megabit, carts: 10_000, large: 10, wire: MaxWire})
+	j.fill(2500*time.Millisecond, func() {})
+}

@@ -1,0 +1,293 @@
+package replication
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+)
+
+// expectSkew fails unless an actor says so of its clock.
+func (a *actor) expectSkew(what string, offset time.Duration, bad bool) {
+	a.scene.t.Helper()
+	gotOffset, gotBad := a.ClockSkew()
+	expect(a.scene.t, what+": offset and bad at "+a.name, []any{gotOffset, gotBad}, []any{offset, bad})
+}
+
+// A leap of a clock shows at once, and neither it nor the next ones disturb what goes by the time that passes.
+func TestAClockThatLeaps(t *testing.T) {
+	s := connected(t, 3)
+	a, b := s.actors[0], s.actors[1]
+	for _, ahead := range []time.Duration{time.Hour, -time.Hour, 400 * 24 * time.Hour, 0} {
+		a.ahead = ahead
+		a.expectSkew("after a leap", -ahead, ahead != 0)
+		a.change(cartID(1))
+		expect(t, "lag", a.link(b).Lag, 0)
+		expect(t, "offset of a peer", a.link(b).ClockOffset, -ahead)
+		s.run(5 * time.Second)
+		expect(t, "offset as a peer sees it", b.link(a).ClockOffset, ahead)
+		a.expectSkew("later", -ahead, ahead != 0)
+	}
+	expect(t, "links closed", s.closings, 0)
+	expect(t, "round trip", a.link(b).RoundTrip, 0)
+	s.expectEqual(1)
+}
+
+// Clocks that are set one after the other agree again when the last one was, and not a beat later.
+func TestClocksAreSetTogether(t *testing.T) {
+	s := connected(t, 3)
+	s.run(beatEvery + beatEvery/10)
+	for _, a := range s.actors {
+		a.ahead = -time.Hour
+		s.run(beatEvery / 20)
+	}
+	s.run(beatEvery / 10)
+	for _, a := range s.actors {
+		a.expectSkew("soon", 0, false)
+	}
+}
+
+func TestWhoseClockIsOff(t *testing.T) {
+	const minutes, hours, days = time.Minute, time.Hour, 24 * time.Hour
+	for _, test := range []struct {
+		name     string
+		ahead    []time.Duration // of the nodes, which start in this order
+		database time.Duration   // what its clock is ahead; none if negative
+		off      []bool
+		right    time.Duration // what the right clock is ahead, where one is off
+	}{
+		{"alone", []time.Duration{hours}, -1, []bool{false}, 0},
+		{"alone with a database", []time.Duration{23 * hours}, 0, []bool{false}, 0},
+		{"alone and a day off the database", []time.Duration{days}, 0, []bool{true}, 0},
+		{"two that agree", []time.Duration{0, minutes}, -1, []bool{false, false}, 0},
+		{"two, the later one ahead", []time.Duration{0, hours}, -1, []bool{false, true}, 0},
+		{"two, the earlier one ahead", []time.Duration{hours, 0}, -1, []bool{false, true}, hours},
+		{"two and a database", []time.Duration{hours, 0}, 0, []bool{true, false}, 0},
+		{"two that agree, and not with the database", []time.Duration{0, 0}, 3 * days, []bool{false, false}, 0},
+		{"two and a database that all differ", []time.Duration{0, hours}, 2 * hours, []bool{false, true}, 0},
+		{"two that differ, the earlier one by days", []time.Duration{2 * days, 0}, hours, []bool{true, false}, 0},
+		{"one of three ahead", []time.Duration{2 * minutes, 0, 0}, -1, []bool{true, false, false}, 0},
+		{"one of three behind", []time.Duration{0, 0, -2 * minutes}, -1, []bool{false, false, true}, 0},
+		{"three that differ", []time.Duration{0, hours, 2 * hours}, -1, []bool{false, true, true}, 0},
+		{"two of four", []time.Duration{hours, 0, 0, hours}, -1, []bool{false, true, true, false}, hours},
+		{"two of four and a database", []time.Duration{hours, 0, 0, hours}, 0, []bool{true, false, false, true}, 0},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			s := newScene(t, 0)
+			for i, ahead := range test.ahead {
+				s.ahead = ahead
+				s.add(memberOf(uint64(i + 1)))
+				s.run(time.Second)
+			}
+			s.meet()
+			s.connect()
+			s.run(2 * time.Second)
+			for i, a := range s.actors {
+				if test.database >= 0 {
+					a.Witness(s.now.Add(test.database))
+				}
+				offset, off := a.ClockSkew()
+				expect(t, a.name+" is off", off, test.off[i])
+				if off {
+					expect(t, "the right time", test.ahead[i]+offset, test.right)
+				}
+			}
+		})
+	}
+}
+
+// Of two the one whose clock was set is off, though it runs longer, until both agree again.
+func TestWhoseClockWasSet(t *testing.T) {
+	s := connected(t, 1)
+	a := s.actors[0]
+	a.ahead = 10 * time.Second
+	s.run(time.Second)
+	b := s.add(memberOf(2))
+	s.meet()
+	s.connect()
+	s.run(5 * time.Second)
+	a.ahead = 2 * time.Minute
+	a.expectSkew("set", -2*time.Minute, true)
+	s.run(2 * time.Second)
+	a.expectSkew("some time after", -2*time.Minute, true)
+	b.expectSkew("some time after", 2*time.Minute, false)
+
+	s.end(b)
+	s.run(time.Second)
+	a.expectSkew("alone", 0, false)
+	c := s.add(memberOf(3))
+	s.meet()
+	s.connect()
+	s.run(2 * time.Second)
+	a.expectSkew("when another one came", -2*time.Minute, true)
+	c.expectSkew("when it came", 2*time.Minute, false)
+
+	a.ahead = 0
+	s.run(2 * time.Second)
+	a.expectSkew("set right", 0, false)
+	c.ahead = time.Hour
+	s.run(2 * time.Second)
+	a.expectSkew("the other one set", time.Hour, false)
+	c.expectSkew("the other one set", -time.Hour, true)
+}
+
+// Whatever happens to the clocks and the processes of two nodes, one of them takes writes, and not both when they
+// disagree.
+func TestTwoClocks(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		s := newScene(t, 0)
+		s.redial = true
+		latest := [2]*actor{}
+		boot := func(i int) { // one process after the other
+			if latest[i] != nil {
+				s.ahead = latest[i].ahead
+				s.end(latest[i])
+			}
+			m := memberOf(uint64(len(s.actors) + 1))
+			m.GossipAddr = []string{"a:7946", "b:7946"}[i]
+			latest[i] = s.add(m)
+			s.meet()
+		}
+		boot(0)
+		s.run(time.Duration(rapid.IntRange(0, 2000).Draw(t, "ms")) * time.Millisecond)
+		boot(1)
+		leaps := rapid.SampledFrom([]time.Duration{0, time.Second, 25 * time.Second, -40 * time.Second, 2 * time.Minute, time.Hour, -time.Hour})
+		for range rapid.IntRange(1, 12).Draw(t, "steps") {
+			i := rapid.IntRange(0, 1).Draw(t, "node")
+			switch rapid.SampledFrom([]string{"leap", "leap", "restart", "cut"}).Draw(t, "what") {
+			case "leap":
+				latest[i].ahead = leaps.Draw(t, "to")
+			case "restart":
+				boot(i)
+			case "cut":
+				s.down(latest[0], latest[1], "cut")
+			}
+			s.run(time.Duration(rapid.IntRange(2000, 4000).Draw(t, "ms")) * time.Millisecond)
+			_, first := latest[0].ClockSkew()
+			_, second := latest[1].ClockSkew()
+			differ := (latest[0].ahead - latest[1].ahead).Abs() > maxSkew
+			if first && second || (first || second) != differ {
+				t.Fatalf("clocks that are %v and %v ahead: off are %t, %t", latest[0].ahead, latest[1].ahead, first, second)
+			}
+		}
+	})
+}
+
+// The clocks of another region are told of by the bridges that hear them, and stop nobody.
+func TestTheClockOfAnotherRegion(t *testing.T) {
+	s := connectedRegions(t, 3, "eu us")
+	for _, a := range s.actors[3:] {
+		a.ahead = 10 * time.Minute
+	}
+	s.run(2 * time.Second)
+	bridges := 0
+	for i, a := range s.actors {
+		a.expectSkew("within its region", 0, false)
+		want := 10 * time.Minute
+		if i >= 3 {
+			want = -want
+		}
+		for _, r := range a.Status().Regions {
+			for _, b := range r.Bridges {
+				if b.Up {
+					bridges++
+					expect(t, "offset of a bridge of "+r.Region, b.ClockOffset, want)
+				}
+			}
+		}
+	}
+	if bridges == 0 {
+		t.Error("no bridge is linked")
+	}
+}
+
+// The database's clock counts for an hour after it was read last.
+func TestAWitnessThatIsAway(t *testing.T) {
+	s := newScene(t, 1)
+	a := s.actors[0]
+	a.Witness(s.now.Add(48 * time.Hour))
+	s.now = s.now.Add(time.Hour - 1)
+	a.expectSkew("soon", 48*time.Hour, true)
+	s.now = s.now.Add(1)
+	a.expectSkew("late", 0, false)
+}
+
+// A peer of an earlier version does not tell what its clock is worth. It takes it for the wrong one, so that of this node
+// is not, whichever started first.
+func TestClocksOfTwoVersions(t *testing.T) {
+	s := newScene(t, 1)
+	s.wire, s.ahead = 1, time.Hour
+	s.add(memberOf(2))
+	s.meet()
+	s.connect()
+	s.run(2 * time.Second)
+	s.actors[0].expectSkew("the first", time.Hour, false)
+	s.actors[1].expectSkew("the second", -time.Hour, false)
+}
+
+// However clocks differ, all nodes say the same of each, and writes are taken somewhere. Of two that have only each other
+// exactly one is off. What most clocks say is right.
+func TestClocksOfARegion(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		n := rapid.IntRange(1, 6).Draw(t, "nodes")
+		offsets := rapid.SampledFrom([]time.Duration{
+			0, 0, time.Second, -20 * time.Second, 50 * time.Second, 2 * time.Minute, time.Hour, -time.Hour, 48 * time.Hour, 1 << 62,
+		})
+		nodes := make([]clockView, n)
+		for i := range nodes {
+			nodes[i] = clockView{
+				ahead: min(offsets.Draw(t, "ahead"), century), start: uint64(i + 1),
+				set: rapid.Bool().Draw(t, "set"), older: rapid.Int64Range(0, 3).Draw(t, "ran"),
+			}
+		}
+		if rapid.Bool().Draw(t, "database") {
+			nodes = append(nodes, clockView{ahead: min(offsets.Draw(t, "database"), century)})
+		}
+		var off [][]bool // what each node says of each
+		for i := range n {
+			seen := slices.Clone(nodes)
+			for k := range seen {
+				seen[k].ahead -= nodes[i].ahead
+				seen[k].older -= nodes[i].older
+			}
+			best := referenceClock(slices.Concat(seen[i:i+1], seen[:i], seen[i+1:]))
+			var says []bool
+			for _, of := range seen[:n] {
+				says = append(says, !of.agrees(best))
+			}
+			off = append(off, says)
+		}
+		count := 0
+		for i := range n {
+			if !slices.Equal(off[i], off[0]) {
+				t.Fatalf("the nodes say %v", off)
+			}
+			count += int(flag(off[0][i]))
+			far := 0
+			for _, other := range nodes {
+				far += int(flag(!other.agrees(nodes[i])))
+			}
+			if far == 0 && off[0][i] {
+				t.Fatalf("node %d agrees with all, and is off", i)
+			}
+		}
+		switch {
+		case len(nodes) == 2 && n == 2 && !nodes[0].agrees(nodes[1]) && count != 1:
+			t.Fatalf("%d of two are off", count)
+		case count == n && len(nodes) == n:
+			t.Fatal("all are off")
+		}
+		for _, t0 := range nodes {
+			agree := slices.DeleteFunc(slices.Clone(nodes), func(t clockView) bool { return t.ahead != t0.ahead })
+			if 2*len(agree) <= len(nodes) {
+				continue
+			}
+			for i := range n {
+				if off[0][i] && nodes[i].agrees(t0) {
+					t.Fatalf("node %d says what most say, and is off", i)
+				}
+			}
+		}
+	})
+}

@@ -1,0 +1,213 @@
+package replication
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"cartd/internal/pack"
+)
+
+// Bounds of what is told of regions.
+const (
+	maxRegions  = 64
+	maxSites    = 1024 // of a region, those of processes that own nothing included
+	maxReplicas = 64   // owners of a cart
+)
+
+// roster is what a region tells the others of itself: where its processes run, so that everybody finds out who owns
+// what there.
+type roster struct {
+	replicas int // owners of a cart
+	sites    []rosterSite
+}
+
+// rosterSite is a site in a roster.
+type rosterSite struct {
+	hash  uint64 // of its address; 0 of a process that owns nothing yet
+	zone  string
+	start uint64 // of the process there; 0 if there is none just now
+}
+
+// advert is what a process tells of a region: of all others to its peers, and as a bridge of its own region to bridges of
+// others.
+type advert struct {
+	region string
+	// losses changes when something may have been lost on the way to the region.
+	losses uint64
+	// roster has no sites where the region cannot be reached this way.
+	roster roster
+
+	// From wireRegionState on:
+	state  regionState
+	behind bool   // the process may lack something of the region
+	wire   uint64 // the greatest version that all its members know; 0 where that is not known
+}
+
+// wireRegionState is the version of the frames from which on adverts carry a regionState.
+const wireRegionState = 2
+
+func (w *advert) item() item {
+	b := pack.AppendString(nil, w.region)
+	b = pack.AppendUint(b, uint64(w.roster.replicas))
+	b = pack.AppendArray(b, len(w.roster.sites))
+	for _, s := range w.roster.sites {
+		b = pack.AppendUint(b, s.hash)
+		b = pack.AppendString(b, s.zone)
+		b = pack.AppendUint(b, s.start)
+	}
+	if s := &w.state; *s != (regionState{}) || w.behind || w.wire != 0 {
+		b = pack.AppendBool(pack.AppendUint(b, s.epoch), s.reached)
+		b = pack.AppendUint(pack.AppendBool(s.filled.append(b), w.behind), w.wire)
+	}
+	return item{kind: kindAdvert, m: w.losses, body: b}
+}
+
+const minRosterSite = 3 // bytes of an encoded one
+
+// decodeAdvert reads what an item tells of a region. No process is in a roster twice.
+func decodeAdvert(it *item) (advert, error) {
+	r := newReader(it.body)
+	w := advert{region: r.Text(MaxPlace), losses: it.m}
+	replicas := r.Uint()
+	n := r.Array(minRosterSite)
+	if replicas > maxReplicas || n > maxSites || n > 0 && replicas == 0 {
+		r.Failf("a roster of %d sites, %d of them for each cart", n, replicas)
+		return advert{}, r.Err()
+	}
+	w.roster = roster{replicas: int(replicas), sites: make([]rosterSite, n)}
+	starts := make([]uint64, 0, n)
+	for i := range w.roster.sites {
+		s := rosterSite{hash: r.Uint(), zone: r.Text(MaxPlace), start: r.Uint()}
+		w.roster.sites[i] = s
+		if s.start != 0 {
+			starts = append(starts, s.start)
+		}
+		if s.hash == 0 && s.start == 0 {
+			r.Failf("a site that is none")
+		}
+	}
+	live := len(starts)
+	slices.Sort(starts)
+	if len(slices.Compact(starts)) < live {
+		r.Failf("a process at two sites")
+	}
+	if len(r.Rest()) > 0 {
+		w.state = regionState{epoch: r.Uint(), reached: r.Bool(), filled: r.slots()}
+		w.behind, w.wire = r.Bool(), r.Uint()
+	}
+	r.End()
+	return w, r.Err()
+}
+
+func (r roster) equal(other roster) bool {
+	return r.replicas == other.replicas && slices.Equal(r.sites, other.sites)
+}
+
+// disjoint reports whether two rosters have processes, and none in common.
+func (r roster) disjoint(other roster) bool {
+	taken := func(s rosterSite) bool { return s.start != 0 }
+	shared := func(s rosterSite) bool {
+		return taken(s) && slices.ContainsFunc(other.sites, func(o rosterSite) bool { return o.start == s.start })
+	}
+	return slices.ContainsFunc(r.sites, taken) && slices.ContainsFunc(other.sites, taken) && !slices.ContainsFunc(r.sites, shared)
+}
+
+// roster returns that of this node's region, as this node knows it. The mutex is held.
+func (c *Core) roster() roster {
+	z := roster{replicas: c.o.Replicas}
+	listed := make(map[uint64]bool, len(c.placement.sites))
+	for _, s := range c.placement.sites {
+		live := rosterSite{hash: s.hash, zone: s.zone}
+		switch {
+		case s.peer == nil:
+			live.start = c.o.Self.Start
+		case s.peer.stays():
+			live.start = s.peer.start
+		}
+		listed[live.start] = true
+		z.sites = append(z.sites, live)
+	}
+	for _, p := range c.peers {
+		if p.stays() && !p.leaves() && !listed[p.start] {
+			z.sites = append(z.sites, rosterSite{zone: p.who.Zone, start: p.start})
+		}
+	}
+	z.sites = z.sites[:min(len(z.sites), maxSites)]
+	return z
+}
+
+// advertise tells the peers of this region what this node knows of the others, and bridges of these of this one. The
+// mutex is held.
+func (c *Core) advertise(now time.Time) {
+	for _, r := range c.regions {
+		c.reviewFill(r, now)
+	}
+	if now.Before(c.advertiseAt) {
+		return
+	}
+	c.advertiseAt = now.Add(advertiseEvery)
+	if c.bridge {
+		w := advert{region: c.o.Self.Region, roster: c.roster()}
+		c.sendAdvert(c.remoteBridges, &w, func(p *peer) bool { return p.wire < wireRegionState })
+		w.wire = c.wireHere()
+		c.sendAdvert(c.remoteBridges, &w, func(p *peer) bool { return p.wire >= wireRegionState })
+	}
+	for _, r := range c.regions {
+		c.advertiseRegion(r)
+	}
+}
+
+// advertiseRegion tells all but a region itself of it, each as much as it understands. The mutex is held.
+func (c *Core) advertiseRegion(r *region) {
+	w, linked := advert{region: r.name, losses: r.losses}, r.link() != nil
+	if linked {
+		w.roster = r.routes[0].advert.roster
+	}
+	if linked || r.advertised {
+		c.sendAdvert(c.peers, &w, func(p *peer) bool { return p.wire < wireRegionState })
+	}
+	r.advertised = linked
+	w.state, w.behind, w.wire = r.regionState, r.behind, r.wire
+	hears := func(p *peer) bool { return p.wire >= wireRegionState && p.who.Region != r.name }
+	c.sendAdvert(c.peers, &w, hears)
+	c.sendAdvert(c.remoteBridges, &advert{region: r.name, state: regionState{epoch: r.epoch}, wire: r.wire}, hears)
+}
+
+func (c *Core) sendAdvert(peers []*peer, w *advert, hears func(*peer) bool) {
+	it := w.item()
+	encoded := it.encode()
+	for _, p := range peers {
+		if p.up && hears(p) {
+			c.offer(p, entry{encoded: encoded}, time.Time{})
+		}
+	}
+}
+
+// takeAdvert takes what a peer tells of a region. A bridge of another region is a route to its own alone.
+func (c *Core) takeAdvert(p *peer, it *item) {
+	w, _ := decodeAdvert(it) // it is valid
+	leads := len(w.roster.sites) > 0
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var r *region
+	if w.region != c.o.Self.Region && (!p.remoteBridge || !leads || w.region == p.who.Region) {
+		r = c.meetRegion(w.region)
+	}
+	switch {
+	case r == nil:
+		c.refusedEnvelopes++
+		return
+	case !leads:
+		c.dropRoute(r, p)
+	case p.up:
+		c.addRoute(r, route{via: p, advert: w})
+	}
+	r.wire = cmp.Or(r.wire, w.wire)
+	if p.remoteBridge {
+		c.mergeState(r, &regionState{epoch: w.state.epoch})
+		return
+	}
+	c.mergeState(r, &w.state)
+	r.hearBehind(p, w.behind)
+}

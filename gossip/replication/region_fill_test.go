@@ -1,0 +1,143 @@
+package replication
+
+import (
+	"testing"
+	"time"
+
+	"cartd/internal/slots"
+)
+
+// outcome is what a shopper is told of a cart that the store does not have.
+type outcome string
+
+const (
+	cartFound   outcome = "found"
+	cartAbsent  outcome = "there is none"
+	cartInDoubt outcome = "come again"
+)
+
+func expectFetched(t *testing.T, s *scene, region string, id [16]byte, want outcome) {
+	t.Helper()
+	for _, a := range s.in(region) {
+		var got outcome
+		a.Fetch(id, false, func(payloads [][]byte, complete bool) {
+			switch {
+			case len(payloads) > 0:
+				got = cartFound
+			case complete:
+				got = cartAbsent
+			default:
+				got = cartInDoubt
+			}
+		})
+		s.run(fetchWaitRemote + 20*time.Millisecond)
+		expect(t, "at "+a.name, got, want)
+	}
+}
+
+// stall keeps a region from being compared with others, or lets it.
+func (s *scene) stall(region string, stalled bool) {
+	for _, a := range s.in(region) {
+		a.carts.seeded = !stalled
+	}
+}
+
+// filling returns a scene in which ap has joined eu a while ago, and has not got cart 1 yet.
+func filling(t *testing.T) *scene {
+	s := connectedRegions(t, 3, "eu")
+	s.actors[0].change(cartID(1))
+	s.stall("eu", true)
+	s.start("ap", 3)
+	s.run(2 * settleFor)
+	return s
+}
+
+func TestRegionThatIsBeingFilled(t *testing.T) {
+	s := filling(t)
+	expect(t, "filling", s.in("ap")[0].Filling(), []Filling{{"eu", 0}})
+	expectFetched(t, s, "ap", cartID(1), cartFound)
+	expectFetched(t, s, "ap", cartID(2), cartAbsent)
+
+	s.cutRegions()
+	expectFetched(t, s, "ap", cartID(1), cartInDoubt)
+
+	s.stall("eu", false)
+	s.bridge()
+	s.run(5 * time.Second)
+	s.expectEqual(1)
+	s.destroy("eu")
+	s.restart("ap")
+	expectFetched(t, s, "ap", cartID(2), cartAbsent)
+	for _, a := range s.live() {
+		expect(t, "filling", len(a.Filling()), 0)
+	}
+}
+
+func TestFillingEndsWhenItsSourceIsForgotten(t *testing.T) {
+	s := filling(t)
+	s.destroy("eu")
+	s.restart("ap")
+	expectFetched(t, s, "ap", cartID(1), cartInDoubt)
+	expect(t, "forgetting", s.in("ap")[0].Forget("eu"), nil)
+	expectFetched(t, s, "ap", cartID(1), cartAbsent)
+}
+
+func TestRegionWithoutItsDatabaseDeniesNoCart(t *testing.T) {
+	s := filling(t)
+	for _, a := range s.in("eu") {
+		a.carts.broken = true
+	}
+	expectFetched(t, s, "ap", cartID(1), cartInDoubt)
+}
+
+func TestCartThatComesLateIsKept(t *testing.T) {
+	s := filling(t)
+	s.latency = fetchWaitRemote
+	a := s.in("ap")[0]
+	a.Fetch(cartID(1), false, func(payloads [][]byte, _ bool) { expect(t, "in time", len(payloads), 0) })
+	s.run(8 * s.latency)
+	expect(t, "carts", len(a.carts.carts), 1)
+}
+
+func TestRegionThatWasNeverReachedIsNotWaitedFor(t *testing.T) {
+	s := connectedRegions(t, 2, "eu")
+	s.actors[0].SetBridges(true, []Member{memberIn("us", 9)})
+	s.run(2 * advertiseEvery)
+	expectFetched(t, s, "eu", cartID(1), cartAbsent)
+}
+
+// After a cut all nodes ask remote regions for as long as the comparison takes, and not only those that lead it.
+func TestRegionThatCatchesUpForLong(t *testing.T) {
+	s := connectedRegions(t, 3, "eu us")
+	s.cutRegions()
+	s.actors[0].change(cartID(1))
+	s.stall("eu", true)
+	s.bridge()
+	s.run(2 * settleFor)
+	expectFetched(t, s, "us", cartID(1), cartFound)
+}
+
+// Slots count as their carts come, and the old regions do not wait for a joiner that has nothing.
+func TestFillingSlotBySlot(t *testing.T) {
+	for _, opens := range []bool{false, true} {
+		j := newJoining(t, joinSetup{regions: "eu us", nodes: 2, rate: 2 * megabit, carts: 2000, large: 2, wire: MaxWire, opens: opens})
+		j.run(3 * time.Second)
+		for _, a := range j.in("eu") {
+			expect(t, "regions that fill the old one", len(a.Filling()), 0)
+		}
+		a, steps := j.in("ap")[0], map[int]bool{}
+		j.fill(time.Minute, func() {
+			for _, r := range a.regions {
+				steps[r.filled.len()] = true
+				for _, id := range j.ids {
+					if r.filled.has(slots.Of(id)) && a.carts.carts[id] == (vector{}) {
+						t.Fatalf("slot %d is filled from %s, and lacks a cart", slots.Of(id), r.name)
+					}
+				}
+			}
+		})
+		if len(steps) < 20 {
+			t.Errorf("filled in %d steps", len(steps))
+		}
+	}
+}

@@ -1,0 +1,148 @@
+package replication
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+)
+
+func TestRegionStatesJoin(t *testing.T) {
+	states := rapid.Custom(func(r *rapid.T) regionState {
+		return regionState{rapid.Uint64Max(2).Draw(r, "turn"), rapid.Bool().Draw(r, "reached"), slotSet{rapid.Uint64().Draw(r, "filled")}}
+	})
+	join := func(a, b regionState) regionState {
+		a.join(&b)
+		return a
+	}
+	rapid.Check(t, func(r *rapid.T) {
+		a, b, c := states.Draw(r, "a"), states.Draw(r, "b"), states.Draw(r, "c")
+		if join(a, b) != join(b, a) || join(a, a) != a || join(join(a, b), c) != join(a, join(b, c)) {
+			r.Fatal("it is no join")
+		}
+		it := (&advert{region: "us", state: a}).item()
+		if w, err := decodeAdvert(&it); err != nil || w.state != a {
+			r.Fatalf("it does not travel: %v", err)
+		}
+	})
+}
+
+// start starts nodes of a region, and links all that is to be linked.
+func (s *scene) start(region string, nodes int) {
+	for range nodes {
+		s.add(memberIn(region, uint64(len(s.actors)+1)))
+	}
+	s.meet()
+	s.connect()
+	s.bridge()
+}
+
+// destroy ends all nodes of a region.
+func (s *scene) destroy(region string) {
+	for _, a := range s.in(region) {
+		s.end(a)
+	}
+	s.bridge()
+	s.run(time.Second)
+}
+
+// restart replaces the nodes of a region, one by one.
+func (s *scene) restart(region string) {
+	for _, a := range s.in(region) {
+		s.end(a)
+		s.start(region, 1)
+		s.run(time.Second)
+	}
+}
+
+func expectMissed(t *testing.T, s *scene, when string, want ...string) {
+	t.Helper()
+	for _, a := range s.live() {
+		var missed []string
+		for _, r := range a.Status().Regions {
+			if !r.Reachable {
+				missed = append(missed, r.Region)
+			}
+		}
+		expect(t, "missed by "+a.name+" "+when, missed, want)
+		expect(t, "refused by "+a.name+" "+when, a.refusals(), 0)
+	}
+}
+
+func TestRegionIsForgottenByAnOperatorAlone(t *testing.T) {
+	s := connectedRegions(t, 2, "eu us ap")
+	for name, want := range map[string]error{"us": ErrReachable, "eu": ErrUnknownRegion, "mars": ErrUnknownRegion} {
+		if err := s.actors[0].Forget(name); !errors.Is(err, want) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	s.destroy("us")
+	s.run(2 * forgetAfter)
+	s.restart("eu")
+	expectMissed(t, s, "after a rolling restart", "us")
+
+	for range 2 {
+		expect(t, "forgetting", s.in("eu")[0].Forget("us"), nil)
+		s.run(time.Second)
+		expectMissed(t, s, "when it is forgotten")
+	}
+	s.restart("ap")
+	for _, a := range s.live() { // the pool of all regions takes long to find its nodes dead
+		a.SetBridges(true, []Member{memberIn("us", 3)})
+		expect(t, "forgotten", a.Status().Forgotten, []string{"us"})
+	}
+	expectMissed(t, s, "after another rolling restart")
+
+	s.start("us", 1)
+	s.run(time.Second)
+	s.destroy("us")
+	expectMissed(t, s, "when it was back", "us")
+}
+
+func TestForgottenRegionThatWasCutOffComesBack(t *testing.T) {
+	s := connectedRegions(t, 3, "eu us")
+	s.cutRegions()
+	s.run(time.Second)
+	expect(t, "forgetting", s.plain().Forget("us"), nil)
+	s.in("us")[0].cross(cartID(1))
+	s.in("eu")[0].cross(cartID(2))
+	s.run(time.Second)
+	s.bridge()
+	s.run(5 * time.Second)
+	s.expectEqual(2)
+	for _, a := range s.live() {
+		expect(t, "regions", len(a.Status().Regions), 1)
+		expect(t, "filling", len(a.Filling()), 0)
+	}
+}
+
+// Nodes of the first version close a link on which a word has more than they know, and refuse one of a third region.
+func TestFirstVersionHearsOfNoRegionState(t *testing.T) {
+	s := newScene(t, 0)
+	s.wire = 1
+	words := 0
+	s.carry = func(from, to *actor, frame []byte) [][]byte {
+		r := newReader(frame)
+		for r.header(&header{wire: 1}); len(r.Rest()) > 0; {
+			var it item
+			if r.item(&it); it.kind != kindAdvert {
+				continue
+			}
+			words++
+			w, _ := decodeAdvert(&it)
+			if w.state != (regionState{}) || w.behind || w.wire != 0 || from.self.Region != to.self.Region && w.region != from.self.Region {
+				t.Errorf("%s tells %s too much of %s", from.name, to.name, w.region)
+			}
+		}
+		return [][]byte{frame}
+	}
+	for _, region := range []string{"eu", "us", "ap"} {
+		s.start(region, 2)
+	}
+	s.run(5 * time.Second)
+	expect(t, "there were words", words > 0, true)
+	for _, a := range s.live() {
+		expect(t, "filling", len(a.Filling()), 0)
+	}
+}

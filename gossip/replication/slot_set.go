@@ -1,0 +1,123 @@
+package replication
+
+import (
+	"encoding/binary"
+	"iter"
+	"math/bits"
+
+	"cartd/internal/pack"
+)
+
+const (
+	slotsSize  = Slots / 8 // bytes of a bit for each slot
+	digestSize = 8         // bytes of an encoded digest
+)
+
+// slotSet is a set of slots.
+type slotSet [Slots / 64]uint64
+
+var allSlots = slotSet(func() (all [Slots / 64]uint64) {
+	for i := range all {
+		all[i] = 1<<64 - 1
+	}
+	return all
+}())
+
+func (s *slotSet) has(slot int) bool { return s[slot/64]>>(slot%64)&1 != 0 }
+func (s *slotSet) add(slot int)      { s[slot/64] |= 1 << (slot % 64) }
+func (s *slotSet) empty() bool       { return *s == slotSet{} }
+
+func (s *slotSet) len() (n int) {
+	for _, word := range s {
+		n += bits.OnesCount64(word)
+	}
+	return n
+}
+
+// and returns the slots that are in both sets.
+func (s *slotSet) and(t *slotSet) (both slotSet) {
+	for i := range both {
+		both[i] = s[i] & t[i]
+	}
+	return both
+}
+
+// or returns the slots that are in one of the sets, or in both.
+func (s *slotSet) or(t *slotSet) (either slotSet) {
+	for i := range either {
+		either[i] = s[i] | t[i]
+	}
+	return either
+}
+
+// without returns the slots of s that are not in t.
+func (s *slotSet) without(t *slotSet) (rest slotSet) {
+	for i := range rest {
+		rest[i] = s[i] &^ t[i]
+	}
+	return rest
+}
+
+// all returns the slots of the set in ascending order.
+func (s *slotSet) all() iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for i, word := range s {
+			for ; word != 0; word &= word - 1 {
+				if !yield(64*i + bits.TrailingZeros64(word)) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// fewSlots is from how many slots on an encoded set has a bit for each slot there is, and not a number for each of its own.
+const fewSlots = slotsSize / 2
+
+// append appends the encoding of the set: how many slots it has and, unless that is none or all, which: the numbers of a
+// few, 2 bytes each, in ascending order, or a bit for each slot there is.
+func (s *slotSet) append(b []byte) []byte {
+	n := s.len()
+	b = pack.AppendUint(b, uint64(n))
+	switch {
+	case n == Slots:
+	case n < fewSlots:
+		for slot := range s.all() {
+			b = binary.BigEndian.AppendUint16(b, uint16(slot))
+		}
+	default:
+		for _, word := range s {
+			b = binary.BigEndian.AppendUint64(b, word)
+		}
+	}
+	return b
+}
+
+// slots reads a set of slots.
+func (r *reader) slots() (s slotSet) {
+	n := r.Uint()
+	switch {
+	case n > Slots:
+		r.Failf("a set of %d slots", n)
+	case n == Slots:
+		return allSlots
+	case n < fewSlots:
+		for least := 0; n > 0 && r.Err() == nil; n-- {
+			slot := int(r.BigEndian(2))
+			if slot < least || slot >= Slots {
+				r.Failf("slot %d out of order", slot)
+				break
+			}
+			s.add(slot)
+			least = slot + 1
+		}
+	default:
+		for i := range s {
+			s[i] = r.BigEndian(8)
+		}
+		if s.len() != int(n) {
+			r.Failf("%d slots, and not %d", s.len(), n)
+		}
+	}
+	return s
+}
