@@ -15,18 +15,22 @@ type Access struct {
 	follows bool
 }
 
-func (a Access) opens(s *State, now time.Time) bool {
-	return a.Trusted || a.Token != nil && a.Token.opens(s) || a.follows && a.Ticket != nil && a.Ticket.opens(s, now)
+// opens reports whether what a caller shows is good for a cart.
+func (s *Service) opens(a Access, state *State, now time.Time) bool {
+	return a.Trusted || a.Token != nil && a.Token.opens(state) ||
+		a.follows && a.Ticket != nil && a.Ticket.current(now) && a.Ticket.signedBy(s.ticketKeys(state))
 }
 
 // admits refuses a cart that is not the caller's, and only tells whose it is that it expired.
 func (s *Service) admits(state *State, a Access) error {
 	now := s.moment()
-	switch opens := a.opens(state, now.Time); { // for an erased one, too: see hide
-	case state.Erased, now.purged(state.Lifetime):
+	switch opens := s.opens(a, state, now.Time); { // for an erased one, too: see hide
+	case state.Erased && a.Token != nil: // nothing is left to tell the right token by
 		return errGone
 	case !opens:
 		return errHidden
+	case state.Erased, now.purged(state.Lifetime):
+		return errGone
 	}
 	if now.expired(state.Lifetime) {
 		return &Error{Reason: Expired, Detail: "the cart expired at " + state.Lifetime.Expires.Time().Format(time.RFC3339)}
@@ -57,13 +61,15 @@ var (
 
 // hide makes the refusal of a cart that is in memory that of one that there is not, in all that could tell them apart:
 // how long it takes, and what it is while the store or other nodes do not answer. So it looks for a cart that there is
-// not. What the caller has shown is compared for an unknown cart, too, by acquireSeen. But who has seen a cart that is
-// gone is told so, and does not come back for it.
+// not. What the caller has shown is compared for an unknown cart, too, by acquireSeen.
+//
+// In a region, who has seen a cart that is not here is asked to come back for it. Who may have had one that is gone is told so
+// instead.
 func (s *Service) hide(ctx context.Context, id ID, a Access, c *Context, err error) error {
-	switch {
-	case errors.Is(err, errGone):
-		c = nil
-	case !errors.Is(err, errHidden):
+	switch gone := errors.Is(err, errGone); {
+	case gone && c != nil && s.replicator != nil:
+		return ErrNotFound
+	case !gone && !errors.Is(err, errHidden):
 		return err
 	}
 	absent := NewID()

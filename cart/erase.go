@@ -3,6 +3,7 @@ package cart
 import (
 	"context"
 	"errors"
+	"time"
 
 	"cartd/crdt"
 )
@@ -10,9 +11,28 @@ import (
 // Erase deletes a cart for good: what is known of it anywhere goes when it learns of this.
 func (s *Service) Erase(ctx context.Context, q *Request) (Reached, error) {
 	reached, err := s.erase(ctx, q)
+	if err == nil {
+		s.awaitPeers(ctx, q.Cart)
+	}
 	err = s.hide(ctx, q.Cart, q.Access, q.Context, err)
 	s.answered(reached, err)
 	return reached, err
+}
+
+// peersWait is how long an erasure that is safe waits for the rest of the region.
+const peersWait = 100 * time.Millisecond
+
+// awaitPeers gives the other owners time to learn of an erasure, which no context can tell them of. Links keep their order:
+// who has answered a question has taken what was sent before it.
+func (s *Service) awaitPeers(ctx context.Context, id ID) {
+	if s.replicator == nil {
+		return
+	}
+	over, stop := s.scheduler.After(peersWait)
+	defer stop()
+	answered := make(chan struct{})
+	s.replicator.Fetch(id, false, func([][]byte, bool) { close(answered) })
+	s.scheduler.Wait(answered, over, ctx.Done())
 }
 
 func (s *Service) erase(ctx context.Context, q *Request) (Reached, error) {

@@ -69,7 +69,7 @@ func (s *Service) Resume(ctx context.Context, id ID, a Access, c *Context) (*Fol
 		f.ahead, f.unread = c, true
 		return f, nil, nil
 	}
-	if a.Ticket == nil || !s.moment().Before(a.Ticket.Expires()) {
+	if a.Ticket == nil || !a.Ticket.current(s.moment().Time) {
 		return nil, nil, err
 	}
 	f = s.newFollower(id)

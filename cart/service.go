@@ -33,6 +33,9 @@ type Options struct {
 	Wire func() uint64
 	// ContextSize is how many bytes the text of a context is kept within, by checkpoints; 1 KiB where zero.
 	ContextSize int
+	// TicketSecrets returns one secret or more, which no store has and all nodes share. Tickets are signed with the first, and
+	// taken under any. Where it is nil they are signed with what is stored of their cart, so whoever reads the store can make them.
+	TicketSecrets func() [][]byte
 }
 
 // Service keeps the carts of one node. Its methods may be called from many goroutines.
@@ -48,8 +51,9 @@ type Service struct {
 	log        *slog.Logger
 	scheduler  Scheduler
 
-	wire        func() uint64
-	contextSize int
+	wire          func() uint64
+	contextSize   int
+	ticketSecrets func() [][]byte
 
 	shards     [shards]shard
 	committer  *committer
@@ -107,8 +111,9 @@ func New(o Options) *Service {
 		scheduler:  o.Scheduler,
 		budget:     cmp.Or(o.Memory, 1<<30),
 
-		wire:        o.Wire,
-		contextSize: cmp.Or(o.ContextSize, defaultContextSize),
+		wire:          o.Wire,
+		contextSize:   cmp.Or(o.ContextSize, defaultContextSize),
+		ticketSecrets: o.TicketSecrets,
 	}
 	s.running, s.stop = context.WithCancel(context.Background())
 	if s.now == nil {

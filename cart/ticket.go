@@ -3,16 +3,23 @@ package cart
 import (
 	"context"
 	"crypto/hmac"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/binary"
+	"slices"
 	"time"
 )
 
 // TicketTime is for how long a ticket opens a cart to a new follower.
 const TicketTime = time.Minute
 
-// Ticket lets its bearer follow one cart, for where a token cannot be sent or would be seen: in an URL. It is made with
-// the hash of the token, which every node that has the cart knows, and nobody else.
+// ticketSkew is how far the clock of the node that made a ticket may be ahead.
+const ticketSkew = time.Minute
+
+// wireTicketSecrets is the version that nodes announce from which on they know [Options.TicketSecrets].
+const wireTicketSecrets = 2
+
+// Ticket lets its bearer follow one cart, for where a token cannot be sent or would be seen: in an URL.
 type Ticket struct {
 	cart    ID
 	expires uint32 // in seconds of Unix time
@@ -28,8 +35,7 @@ func (s *Service) Ticket(ctx context.Context, id ID, a Access, c *Context) (t Ti
 		return Ticket{}, err
 	}
 	t = Ticket{cart: id, expires: uint32(s.moment().Add(TicketTime).Unix())}
-	key, _ := state.Registers.Get(registerToken)
-	t.mac = t.sign(key)
+	t.mac = t.sign(s.ticketKeys(state)[0])
 	return t, nil
 }
 
@@ -53,9 +59,9 @@ func (t Ticket) String() string {
 // Expires is when the ticket ends.
 func (t Ticket) Expires() time.Time { return time.Unix(int64(t.expires), 0).UTC() }
 
-// sign returns what proves that who made the ticket has the cart, by the hash of its token. [RFC 2104]
-func (t Ticket) sign(key string) (mac [sha256.Size]byte) {
-	h := hmac.New(sha256.New, []byte(key))
+// sign returns what proves that a node made the ticket. [RFC 2104]
+func (t Ticket) sign(key []byte) (mac [sha256.Size]byte) {
+	h := hmac.New(sha256.New, key)
 	h.Write([]byte("cartd: follow"))
 	h.Write(t.cart[:])
 	h.Write(binary.BigEndian.AppendUint32(nil, t.expires))
@@ -63,9 +69,32 @@ func (t Ticket) sign(key string) (mac [sha256.Size]byte) {
 	return mac
 }
 
-// opens reports whether t is a ticket for the cart that has not ended.
-func (t Ticket) opens(s *State, now time.Time) bool {
-	key, ok := s.Registers.Get(registerToken)
-	mac := t.sign(key)
-	return ok && hmac.Equal(t.mac[:], mac[:]) && now.Before(t.Expires())
+// ticketKeys returns the keys that tickets for a cart are taken under; they are made with the first. Nodes of the first
+// release know only the hash of the cart's token, which every backup has: that counts for as long as one of them is there.
+func (s *Service) ticketKeys(state *State) [][]byte {
+	var secrets [][]byte
+	if s.ticketSecrets != nil {
+		if secrets = s.ticketSecrets(); s.AllKnow(wireTicketSecrets) {
+			return secrets
+		}
+	}
+	hash, ok := state.Registers.Get(registerToken)
+	if !ok {
+		hash = rand.Text() // anybody could sign with an empty key
+	}
+	return append([][]byte{[]byte(hash)}, secrets...)
+}
+
+// current reports whether t has not ended, and ends no later than one that a node has just made.
+func (t Ticket) current(now time.Time) bool {
+	left := t.Expires().Sub(now)
+	return left > 0 && left <= TicketTime+ticketSkew
+}
+
+// signedBy reports whether t was made with one of the keys.
+func (t Ticket) signedBy(keys [][]byte) bool {
+	return slices.ContainsFunc(keys, func(key []byte) bool {
+		mac := t.sign(key)
+		return hmac.Equal(t.mac[:], mac[:])
+	})
 }

@@ -1,6 +1,7 @@
 package cart
 
 import (
+	"bytes"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -82,6 +83,49 @@ func FuzzTicket(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		if ticket, err := ParseTicket(ID{}, text); err == nil && ticket.String() != text {
 			t.Errorf("%q is read as %q", text, ticket)
+		}
+	})
+}
+
+// What is stored of a cart makes tickets only while a node of the first release is there, and none that last.
+func TestTicketSecrets(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newFakeStore()
+		at := func(wire uint64, ahead time.Duration, secrets string) *Service {
+			o := Options{Store: store, Wire: func() uint64 { return wire }, Now: func() time.Time { return time.Now().Add(ahead) }}
+			if secrets != "" {
+				o.TicketSecrets = func() [][]byte { return bytes.Fields([]byte(secrets)) }
+			}
+			return start(t, o)
+		}
+		released, beside, upgraded := at(1, 0, ""), at(1, 0, "a"), at(2, 0, "a")
+		c := create(t, released)
+		for _, test := range []struct {
+			name         string
+			maker, taker *Service
+			opens        bool
+		}{
+			{"from a released node", released, beside, true},
+			{"for a released node", beside, released, true},
+			{"from a node that knows sooner that it is gone", upgraded, beside, true},
+			{"from a backup", released, upgraded, false},
+			{"under a second secret", upgraded, at(2, 0, "b a"), true},
+			{"under an unknown secret", at(2, 0, "b a"), upgraded, false},
+			{"of a clock that is ahead", at(2, ticketSkew, "a"), upgraded, true},
+			{"that lasts too long", at(2, ticketSkew+time.Second, "a"), upgraded, false},
+			{"from a backup, that lasts too long", at(1, time.Hour, ""), beside, false},
+		} {
+			ticket, err := test.maker.Ticket(t.Context(), c.id, c.access(), nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			f, _, err := test.taker.Follow(t.Context(), c.id, Access{Ticket: &ticket}, nil)
+			if err == nil {
+				f.Close()
+			}
+			if (err == nil) != test.opens {
+				t.Errorf("a ticket %s: %v", test.name, err)
+			}
 		}
 	})
 }

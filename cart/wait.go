@@ -64,7 +64,7 @@ func (s *Service) acquireSeen(ctx context.Context, id ID, a Access, c *Context) 
 		r, err = nil, errNewerCart
 	}
 	if err != nil {
-		a.opens(new(State), s.moment().Time)
+		s.opens(a, new(State), s.moment().Time)
 	}
 	return r, err
 }

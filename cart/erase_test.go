@@ -1,0 +1,38 @@
+package cart
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// laggingPeers hold a change at once, but the last of them takes a while to answer a fetch.
+type laggingPeers struct {
+	*promptPeers
+	lag time.Duration
+}
+
+func (p laggingPeers) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool)) {
+	time.AfterFunc(p.lag, func() { answer(nil, p.lag < time.Second) })
+}
+
+// An erasure is answered when all peers have it, but waits for none that hangs. Nor does its shopper, to be told that it is gone.
+func TestErasureWaitsForPeers(t *testing.T) {
+	for _, lag := range []time.Duration{peersWait / 2, time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			o := peered(newFakeStore(), nil)
+			o.Replicator = laggingPeers{&promptPeers{fakeReplicator: newFakeReplicator()}, lag}
+			c := create(t, start(t, o))
+			seen := &Context{summary: summary{vv: c.read().VV}}
+			began := time.Now()
+			if _, err := c.s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access()}); err != nil {
+				t.Fatal(err)
+			}
+			_, err := c.s.Read(t.Context(), c.id, c.access(), seen)
+			wantReason(t, err, NotFound)
+			if took := time.Since(began); took != min(lag, peersWait) {
+				t.Errorf("%v with a peer that lags by %v", took, lag)
+			}
+		})
+	}
+}
