@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -10,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/getkin/kin-openapi/openapi3"
 
@@ -19,22 +19,22 @@ import (
 // whoMay is what each route of the document answers to each caller. The cart is one with a line and a code, and none of
 // the callers has seen it before.
 const whoMay = `
-route                                            nobody  token  another's  storefront  admin  revoked  garbage
-POST   /v1/carts                                 201     201    201        201         403    401      401
-GET    /v1/carts/{cart_id}                       404     200    404        200         200    401      401
-PATCH  /v1/carts/{cart_id}                       404     200    404        200         403    401      401
-DELETE /v1/carts/{cart_id}                       404     204    404        204         204    401      401
-POST   /v1/carts/{cart_id}/line-items            404     200    404        200         403    401      401
-DELETE /v1/carts/{cart_id}/line-items            404     200    404        200         403    401      401
-PATCH  /v1/carts/{cart_id}/line-items/{line}     404     200    404        200         403    401      401
-DELETE /v1/carts/{cart_id}/line-items/{line}     404     200    404        200         403    401      401
-PUT    /v1/carts/{cart_id}/discount-codes/{code} 404     200    404        200         403    401      401
-DELETE /v1/carts/{cart_id}/discount-codes/{code} 404     200    404        200         403    401      401
-POST   /v1/carts/{cart_id}/operations            404     200    404        200         403    401      401
-GET    /v1/carts/{cart_id}/events                404     200    404        200         200    401      401
-POST   /v1/carts/{cart_id}/events/tickets        404     201    404        201         201    401      401
-GET    /openapi.yaml                             200     200    200        200         200    200      200
-GET    /readyz                                   200     200    200        200         200    200      200
+route                                            nobody  token  another's  storefront  admin  revoked  garbage  ticket  other-ticket
+POST   /v1/carts                                 201     201    201        201         403    401      401      201     201
+GET    /v1/carts/{cart_id}                       404     200    404        200         200    401      401      404     404
+PATCH  /v1/carts/{cart_id}                       404     200    404        200         403    401      401      404     404
+DELETE /v1/carts/{cart_id}                       404     204    404        204         204    401      401      404     404
+POST   /v1/carts/{cart_id}/line-items            404     200    404        200         403    401      401      404     404
+DELETE /v1/carts/{cart_id}/line-items            404     200    404        200         403    401      401      404     404
+PATCH  /v1/carts/{cart_id}/line-items/{line}     404     200    404        200         403    401      401      404     404
+DELETE /v1/carts/{cart_id}/line-items/{line}     404     200    404        200         403    401      401      404     404
+PUT    /v1/carts/{cart_id}/discount-codes/{code} 404     200    404        200         403    401      401      404     404
+DELETE /v1/carts/{cart_id}/discount-codes/{code} 404     200    404        200         403    401      401      404     404
+POST   /v1/carts/{cart_id}/operations            404     200    404        200         403    401      401      404     404
+GET    /v1/carts/{cart_id}/events                404     200    404        200         200    401      401      200     404
+POST   /v1/carts/{cart_id}/events/tickets        404     201    404        201         201    401      401      404     404
+GET    /openapi.yaml                             200     200    200        200         200    200      200      200     200
+GET    /readyz                                   200     200    200        200         200    200      200      200     200
 `
 
 // bodiesOf has what is sent to routes that want a body.
@@ -46,29 +46,63 @@ var bodiesOf = map[string]string{
 	"POST /v1/carts/{cart_id}/operations":         `{"operations":[{"type":"clear"}]}`,
 }
 
+// leaving is a client that leaves a stream of events as soon as it has begun.
+func leaving(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/events") {
+			gone, leave := context.WithCancel(r.Context())
+			leave()
+			r = r.WithContext(gone)
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// callersOf returns how each column of whoMay shows who it is.
+func callersOf(s *shop, storefront, admin, revoked string) map[string]func(*http.Request, created) {
+	other := s.create(`{"currency":"EUR"}`)
+	bearer := func(key string) func(*http.Request, created) {
+		return func(r *http.Request, _ created) { r.Header.Set("Authorization", "Bearer "+key) }
+	}
+	token := func(r *http.Request, c created) { r.Header.Set("Cart-Token", c.token) }
+	ticket := func(r *http.Request, c created) {
+		var made Ticket
+		s.do("POST", c.path+ticketsPath, "", "Cart-Token", c.token).want(http.StatusCreated).decode(&made)
+		r.URL.RawQuery = "ticket=" + made.Ticket
+	}
+	return map[string]func(*http.Request, created){
+		"nobody":       func(*http.Request, created) {},
+		"token":        token,
+		"another's":    func(r *http.Request, _ created) { token(r, other) },
+		"storefront":   bearer(storefront),
+		"admin":        bearer(admin),
+		"revoked":      bearer(revoked),
+		"garbage":      bearer("garbage"),
+		"ticket":       ticket,
+		"other-ticket": func(r *http.Request, _ created) { ticket(r, other) },
+	}
+}
+
 func TestWhoMay(t *testing.T) {
 	keys, option, exchange := keyed(t, "storefront", "admin", "storefront")
-	s := open(t, option)
-	text := KeyLine(keys[0], Storefront, "") + "\n" + KeyLine(keys[1], Admin, "")
-	remaining, err := ParseKeys(text)
+	s := open(t, option, func(_ *Options, o *cart.Options) {
+		o.TicketSecrets = func() [][]byte { return [][]byte{[]byte("secret")} }
+	})
+	s.handler = leaving(s.handler)
+	remaining, err := ParseKeys(KeyLine(keys[0], Storefront, "") + "\n" + KeyLine(keys[1], Admin, ""))
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.do("POST", "/v1/carts", `{"currency":"EUR"}`, "Authorization", "Bearer "+keys[2]).want(http.StatusCreated)
 	exchange(remaining)
-	other := s.create(`{"currency":"EUR"}`)
-	bearer := func(key string) func(created) [2]string {
-		return func(created) [2]string { return [2]string{"Authorization", "Bearer " + key} }
+	callers := callersOf(s, keys[0], keys[1], keys[2])
+	another := func(ownerHasDev bool) *shop {
+		return open(t, option, func(o *Options, _ *cart.Options) {
+			owner := New(Options{Service: s.service, Keys: o.Keys, Dev: ownerHasDev, Relayed: func(*http.Request) bool { return false }})
+			o.Forwarder, o.Timeout = owners{&ownerOf{Handler: leaving(owner)}}, time.Minute
+		})
 	}
-	callers := map[string]func(created) [2]string{ // to the header that each sends
-		"nobody":     func(created) [2]string { return [2]string{"Accept", "*/*"} },
-		"token":      func(c created) [2]string { return [2]string{"Cart-Token", c.token} },
-		"another's":  func(created) [2]string { return [2]string{"Cart-Token", other.token} },
-		"storefront": bearer(keys[0]),
-		"admin":      bearer(keys[1]),
-		"revoked":    bearer(keys[2]),
-		"garbage":    bearer("garbage"),
-	}
+	nodes := map[string]*shop{"the owner": s, "another node": another(false), "a node whose owner has Dev": another(true)}
 	rows := strings.Split(strings.TrimSpace(whoMay), "\n")
 	head := strings.Fields(rows[0])[1:]
 	if len(head) != len(callers) {
@@ -83,24 +117,17 @@ func TestWhoMay(t *testing.T) {
 		}
 		delete(missing, method+" "+path)
 		for i, name := range head {
-			t.Run(fmt.Sprintf("%s %s by %s", method, path, name), func(t *testing.T) {
+			for place, node := range nodes {
 				c := s.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`)
 				s.do("PUT", c.path+"/discount-codes/X", "", "Cart-Token", c.token).want(http.StatusOK)
 				at := strings.NewReplacer("{cart_id}", c.ID, "{line}", c.LineItems[0].ID, "{code}", "X").Replace(path)
 				r := httptest.NewRequest(method, at, strings.NewReader(bodiesOf[method+" "+path]))
 				r.Header.Set("Content-Type", "application/json")
-				header := callers[name](c)
-				r.Header.Set(header[0], header[1])
-				if strings.HasSuffix(path, "/events") { // which would not end
-					gone, leave := context.WithCancel(r.Context())
-					leave()
-					r = r.WithContext(gone)
+				callers[name](r, c)
+				if a := node.send(r); strconv.Itoa(a.status) != fields[2+i] {
+					t.Errorf("%s %s by %s at %s: %d, not %s: %s", method, path, name, place, a.status, fields[2+i], a.body)
 				}
-				a := s.send(r)
-				if want, err := strconv.Atoi(fields[2+i]); err != nil || a.status != want {
-					t.Errorf("status %d, not %s: %s", a.status, fields[2+i], a.body)
-				}
-			})
+			}
 		}
 	}
 	if len(missing) > 0 {
@@ -134,7 +161,7 @@ func TestPrices(t *testing.T) {
 		}
 	}
 	s := open(t, option, func(_ *Options, o *cart.Options) { o.Catalogue = func() *cart.Catalogue { return sold } })
-	backEnd := []string{"Authorization", "Bearer " + keys[0]}
+	withKey := []string{"Authorization", "Bearer " + keys[0]}
 	const own = `{"sku":"TEE","unit_price":{"amount":1,"currency":"EUR"}}`
 	for _, way := range []struct{ before, after, pointer string }{
 		{`{"currency":"EUR","line_items":[`, `]}`, "/line_items/0"},
@@ -170,9 +197,9 @@ func TestPrices(t *testing.T) {
 		send(own).wantProblem(http.StatusUnprocessableEntity, "validation-failed", way.pointer+"/unit_price")
 		send(`{"sku":"TEE","title":"x"}`).wantProblem(http.StatusUnprocessableEntity, "validation-failed", way.pointer+"/title")
 		send(`{"sku":"MUG"}`).wantProblem(http.StatusUnprocessableEntity, "validation-failed", way.pointer+"/sku")
-		shows(send(own, backEnd...), `"title":"Tee","image_url":null,"quantity":1,"unit_price":{"amount":1,"currency":"EUR"}`)
-		shows(send(`{"sku":"TEE"}`, backEnd...), `"unit_price":{"amount":2500,`)
-		shows(send(`{"sku":"MUG"}`, backEnd...), `"sku":"MUG","options":{},"title":null,"image_url":null,"quantity":1,"unit_price":null`)
+		shows(send(own, withKey...), `"title":"Tee","image_url":null,"quantity":1,"unit_price":{"amount":1,"currency":"EUR"}`)
+		shows(send(`{"sku":"TEE"}`, withKey...), `"unit_price":{"amount":2500,`)
+		shows(send(`{"sku":"MUG"}`, withKey...), `"sku":"MUG","options":{},"title":null,"image_url":null,"quantity":1,"unit_price":null`)
 	}
 	s.do("POST", "/v1/carts", `{"currency":"USD","line_items":[{"sku":"TEE"}]}`).want(http.StatusCreated)
 	s.do("POST", "/v1/carts", `{"currency":"GBP","line_items":[{"sku":"TEE"}]}`).wantProblem(http.StatusConflict, "currency-mismatch", "/line_items/0/sku")

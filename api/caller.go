@@ -28,12 +28,13 @@ type caller struct {
 
 // authenticator knows what callers are told apart by.
 type authenticator struct {
-	keys func() *Keys
-	dev  bool
+	keys    func() *Keys
+	dev     bool
+	relayed func(*http.Request) (dev bool)
 }
 
 func newAuthenticator(o Options) authenticator {
-	a := authenticator{keys: o.Keys, dev: o.Dev}
+	a := authenticator{keys: o.Keys, dev: o.Dev, relayed: o.Relayed}
 	if a.keys == nil {
 		a.keys = func() *Keys { return nil }
 	}
@@ -50,7 +51,7 @@ func (a authenticator) identify(r *http.Request) caller {
 		}
 		return caller{kind: backEnd, key: key, scopes: scopes}
 	}
-	c := caller{dev: a.dev}
+	c := caller{dev: a.dev && (a.relayed == nil || a.relayed(r))}
 	if token, err := cart.ParseToken(r.Header.Get("Cart-Token")); err == nil {
 		c.kind, c.token = tokenHolder, token
 	}
@@ -86,6 +87,9 @@ func callerOf(w http.ResponseWriter) *caller {
 
 // trusted reports whether the caller speaks for the shop: may have any cart, and set prices.
 func (c *caller) trusted() bool { return c.kind == backEnd || c.dev }
+
+// revoked reports whether the caller came with a key that is not among these any more.
+func (c *caller) revoked(keys *Keys) bool { return c.kind == backEnd && keys.scopesOf(c.key) == 0 }
 
 // limited reports whether the limits for an address apply.
 func (c *caller) limited() bool { return c.kind != backEnd }

@@ -1,9 +1,9 @@
 // Package api serves the carts of a [cart.Service] over HTTP, as openapi.yaml says. The document comes
 // first: routing and types are generated from it, and the tests hold every answer against it.
 //
-// A request passes the middleware of New, which names it, measures it and answers for a handler that panics. Where it
-// comes from a client, a [Guard] lets it in or refuses it. On its way to a cart it is asked for an API key, if it has an
-// Authorization header. One for a cart that other nodes own goes to them, where there is a [Forwarder]. The generated router,
+// A request passes the middleware of New, which names it, works out its caller once for all that follows, measures it and
+// answers for a handler that panics. Where it comes from a client, a [Guard] lets it in or refuses it. An API key that is
+// no good, or not for this, is refused next. One for a cart that other nodes own goes to them, where there is a [Forwarder]. The generated router,
 // or for reading a cart and adding to it a shortcut past it, calls a method of [Server]; that reads the headers and the body (a parser that is stricter than encoding/json), hands
 // package cart its commands, and writes the cart that comes back with encoders that append to a buffer. Whatever goes wrong
 // is a problem (RFC 9457): the reasons of package cart are mapped to their statuses in one table.

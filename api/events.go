@@ -21,6 +21,10 @@ const (
 	// minRetry and maxRetry are after what time a client comes back. Many that lose a node do not all do so at once.
 	minRetry = time.Second
 	maxRetry = 3 * time.Second
+	// minStream and maxStream are after what time a stream ends, so that its client has to show again that it may follow:
+	// a ticket that was seen in a URL is not good for ever.
+	minStream = 50 * time.Minute
+	maxStream = time.Hour
 )
 
 // endingWith has streams end with a context. That of their connections does not end when a node is told to stop: new ones
@@ -63,7 +67,8 @@ func (s *Server) FollowCart(w http.ResponseWriter, r *http.Request, cartID CartI
 	if open && state != nil {
 		open = t.cart("cart.snapshot", q.Cart, state, last)
 	}
-	for open {
+	end := time.Now().Add(minStream + rand.N(maxStream-minStream-heartbeat))
+	for open && time.Now().Before(end) {
 		ctx, cancel := context.WithTimeout(r.Context(), heartbeat)
 		state, err = follower.Next(ctx)
 		cancel()
@@ -128,8 +133,11 @@ func (t *stream) cart(event string, id cart.ID, state *cart.State, last string) 
 	return t.write(append(c.body, "\n\n"...))
 }
 
-// write sends what it is given at once, and reports whether the client took it.
+// write sends what it is given at once, and reports whether the client took it. One whose key was revoked gets nothing more.
 func (t *stream) write(b []byte) (open bool) {
+	if callerOf(t.w).revoked(t.server.keys()) {
+		return false
+	}
 	_ = t.to.SetWriteDeadline(time.Now().Add(eventTimeout)) // as above
 	_, err := t.w.Write(b)
 	return err == nil && t.to.Flush() == nil

@@ -397,3 +397,44 @@ func TestEventsInARegionThatIsBehind(t *testing.T) {
 	fourth()
 	e.want("cart.updated", 4)
 }
+
+// A silent stream ends at the heartbeat after its key was revoked, and any within an hour.
+func TestStreamsEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		keys, option, exchange := keyed(t, "admin")
+		s := open(t, option)
+		c := s.create(`{"currency":"EUR"}`)
+		lasts := func(headers ...string) time.Duration {
+			began := time.Now()
+			s.do("GET", c.path+"/events", "", headers...).want(http.StatusOK)
+			return time.Since(began)
+		}
+		time.AfterFunc(heartbeat+time.Second, func() { exchange(nil) })
+		if d := lasts("Authorization", "Bearer "+keys[0]); d != 2*heartbeat {
+			t.Errorf("that of a revoked key lasts %v", d)
+		}
+		if d := lasts("Cart-Token", c.token); d < minStream || d > maxStream {
+			t.Errorf("that of a shopper lasts %v", d)
+		}
+	})
+}
+
+// The node that a client came to ends the stream of a revoked key, whatever the owner thinks of it.
+func TestRelayedStreamOfRevokedKey(t *testing.T) {
+	keys, option, exchange := keyed(t, "admin")
+	stream, sent := io.Pipe()
+	defer sent.Close()
+	s := open(t, option, func(o *Options, _ *cart.Options) {
+		o.Forwarder = owners{roundTrip(func(*http.Request) (*http.Response, error) {
+			go fmt.Fprint(sent, "retry: 1\n\n")
+			return &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, Body: stream}, nil
+		})}
+	})
+	server := httptest.NewServer(s.handler)
+	t.Cleanup(server.Close)
+	e := follow(t, server.URL+cartsPath+cart.NewID().String()+"/events", "Authorization", "Bearer "+keys[0])
+	e.wantRetry()
+	exchange(nil)
+	fmt.Fprint(sent, "event: cart.updated\ndata: {}\n\n")
+	e.wantEnd()
+}

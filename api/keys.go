@@ -85,19 +85,22 @@ type Keys struct {
 
 // ParseKeys reads API keys, one a line: the SHA-256 of the key in hexadecimal, its scopes, and a name if it has one.
 // Empty lines and those that begin with # are for people. No error repeats a hash, which may be a key by mistake.
+//
+// The error names the first line that is wrong. The keys of all other lines are returned with it.
 func ParseKeys(text string) (*Keys, error) {
 	k := &Keys{scopes: make(map[keyHash]Scopes), names: []string{}}
+	var first error
 	n := 0
 	for line := range strings.Lines(text) {
 		n++
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
 		}
-		if err := k.add(strings.Fields(line)); err != nil {
-			return nil, fmt.Errorf("line %d: %w", n, err)
+		if err := k.add(strings.Fields(line)); err != nil && first == nil {
+			first = fmt.Errorf("line %d: %w", n, err)
 		}
 	}
-	return k, nil
+	return k, first
 }
 
 func (k *Keys) add(fields []string) error {

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"cartd/cart"
@@ -27,7 +28,9 @@ func keyed(t testing.TB, scopes ...string) (keys []string, option func(*Options,
 	if err != nil {
 		t.Fatal(err)
 	}
-	return keys, func(o *Options, _ *cart.Options) { o.Keys = func() *Keys { return good } }, func(k *Keys) { good = k }
+	var current atomic.Pointer[Keys]
+	current.Store(good)
+	return keys, func(o *Options, _ *cart.Options) { o.Keys = current.Load }, current.Store
 }
 
 func TestParseKeys(t *testing.T) {

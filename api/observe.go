@@ -32,9 +32,10 @@ const late = time.Second
 
 // observer counts, logs and traces requests.
 type observer struct {
-	logged Logged
-	log    *slog.Logger
-	tracer trace.Tracer // nil where nothing is traced
+	logged  Logged
+	log     *slog.Logger
+	tracer  trace.Tracer // nil where nothing is traced
+	relayed bool         // requests come from other nodes
 
 	proxies  []netip.Prefix
 	identify func(*http.Request) caller
@@ -69,6 +70,7 @@ func newObserver(o Options) *observer {
 	metrics := promauto.With(o.Metrics)
 	b := &observer{
 		logged:    o.Logged,
+		relayed:   o.Relayed != nil,
 		log:       o.Logger,
 		proxies:   o.Guard.Proxies,
 		identify:  newAuthenticator(o).identify,

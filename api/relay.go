@@ -90,6 +90,10 @@ func (s *Server) relay(w http.ResponseWriter, r *http.Request) *relay {
 	y := &relay{server: s, w: w, in: r, header: r.Header.Clone(), deadline: time.Now().Add(s.timeout)}
 	endToEnd(y.header)
 	plain(y.header)
+	if !callerOf(w).trusted() { // owners believe the trace that a node tells of
+		y.header.Del("Traceparent")
+		y.header.Del("Tracestate")
+	}
 	y.header.Del("Expect") // the body is here
 	y.header.Set("X-Request-Id", w.Header().Get("X-Request-Id"))
 	if r.Method == http.MethodGet || r.Method == http.MethodHead {

@@ -29,6 +29,9 @@ type Options struct {
 	Service *cart.Service
 	// Dev trusts callers without an API key: any cart without its token, and prices.
 	Dev bool
+	// Relayed, where it is not nil, says that all requests are passed on by other nodes, and reports whether the node
+	// that passed on this one has Dev too. Only then Dev counts here.
+	Relayed func(*http.Request) (dev bool)
 	// Keys returns the API keys that are good at present; where nil, none are.
 	Keys func() *Keys
 	// Timeout bounds how long a write may wait for what it needs; 2 s where zero. What a read waits for,

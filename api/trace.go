@@ -13,14 +13,24 @@ import (
 // traceContext carries a trace from the caller to the node that answers [W3C Trace Context].
 var traceContext propagation.TraceContext
 
-// trace begins the span of a request, below that of its caller. Its attributes are those of OpenTelemetry's conventions,
-// but for the path and the query, in which there are codes and tickets.
+// trace begins the span of a request. Its attributes are those of OpenTelemetry's conventions, but for the path and the
+// query, in which there are codes and tickets.
+//
+// It is below the span of a trusted caller, or of another node. That of a stranger it only links to: who names the
+// trace decides whether it is sampled, and can write into the traces of others.
 func (x *exchange) trace() {
 	r := x.request
 	ctx := traceContext.Extract(r.Context(), propagation.HeaderCarrier(r.Header))
-	ctx, x.span = x.observer.tracer.Start(ctx, "request", trace.WithSpanKind(trace.SpanKindServer))
+	options := serverSpan
+	if parent := trace.SpanContextFromContext(ctx); parent.IsRemote() && !x.caller.trusted() && !x.observer.relayed {
+		link := trace.Link{SpanContext: parent.WithTraceState(trace.TraceState{})}
+		options = append([]trace.SpanStartOption{trace.WithNewRoot(), trace.WithLinks(link)}, options...)
+	}
+	ctx, x.span = x.observer.tracer.Start(ctx, "request", options...)
 	x.request = r.WithContext(ctx)
 }
+
+var serverSpan = []trace.SpanStartOption{trace.WithSpanKind(trace.SpanKindServer)}
 
 func (x *exchange) endSpan(to route) {
 	defer x.span.End()

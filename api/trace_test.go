@@ -1,0 +1,40 @@
+package api
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"go.opentelemetry.io/otel/sdk/trace"
+	"go.opentelemetry.io/otel/sdk/trace/tracetest"
+)
+
+// A stranger can neither have a request traced nor hide it, also not by way of a node that traces nothing itself.
+func TestStrangersTraceparent(t *testing.T) {
+	s := open(t)
+	c := s.create(`{"currency":"EUR"}`)
+	theirs := strings.Repeat("a", 32)
+	traced := func(sampler trace.Sampler, flags string, relayed bool) tracetest.SpanStubs {
+		spans := tracetest.NewInMemoryExporter()
+		o := Options{Service: s.service, Tracer: trace.NewTracerProvider(trace.WithSyncer(spans), trace.WithSampler(trace.ParentBased(sampler)))}
+		if relayed {
+			o.Relayed = func(*http.Request) bool { return false }
+			o = Options{Service: s.service, Forwarder: owners{&ownerOf{Handler: New(o)}}}
+		}
+		s.handler = New(o)
+		s.do("GET", c.path, "", "Cart-Token", c.token, "Traceparent", "00-"+theirs+"-b7ad6b7169203331-"+flags, "Tracestate", "a=b").want(http.StatusOK)
+		return spans.GetSpans()
+	}
+	for _, relayed := range []bool{false, true} {
+		if spans := traced(trace.NeverSample(), "01", relayed); len(spans) != 0 {
+			t.Errorf("relayed %v: it is traced", relayed)
+		}
+		spans := traced(trace.AlwaysSample(), "00", relayed)
+		if len(spans) != 1 || spans[0].Parent.IsValid() || spans[0].SpanContext.TraceState().Len() > 0 {
+			t.Fatalf("relayed %v: not a trace of its own: %+v", relayed, spans)
+		}
+		if links := spans[0].Links; !relayed && (len(links) != 1 || links[0].SpanContext.TraceID().String() != theirs) {
+			t.Errorf("the links are %+v", links)
+		}
+	}
+}
