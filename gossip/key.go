@@ -72,6 +72,7 @@ const (
 	gossipUse      = "cartd gossip v1"
 	authorityUse   = "cartd link authority v1"
 	fingerprintUse = "cartd key fingerprint v1"
+	ticketUse      = "cartd event tickets v1"
 )
 
 // derive returns the 32 bytes of a use.

@@ -96,10 +96,15 @@ func (r Keyring) Has(f Fingerprint) bool { return indexOfKey(r.keys, f) >= 0 }
 func (r Keyring) Equal(other Keyring) bool { return slices.Equal(r.keys, other.keys) }
 
 // gossipSecrets returns what memberlist encrypts with, of each key.
-func (r Keyring) gossipSecrets() [][]byte {
+func (r Keyring) gossipSecrets() [][]byte { return r.derive(gossipUse) }
+
+// TicketSecrets returns what tickets for the events of carts are signed with, of each key. They tell nothing of the keys.
+func (r Keyring) TicketSecrets() [][]byte { return r.derive(ticketUse) }
+
+func (r Keyring) derive(use string) [][]byte {
 	secrets := make([][]byte, len(r.keys))
 	for i, k := range r.keys {
-		secrets[i] = k.derive(gossipUse)
+		secrets[i] = k.derive(use)
 	}
 	return secrets
 }

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -42,16 +44,14 @@ func (c *accessConfig) check() (err error) {
 	return c.catalogue.check()
 }
 
+// readAPIKeys returns the keys that have a good line in a file, also where there is an error.
 func readAPIKeys(name string) (*api.Keys, error) {
-	text, err := readText(name, maxAPIKeysFile)
-	if err != nil {
-		return nil, err
-	}
+	text, unread := readText(name, maxAPIKeysFile)
 	keys, err := api.ParseKeys(text)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
+		err = fmt.Errorf("%s: %w", name, err)
 	}
-	return keys, nil
+	return keys, cmp.Or(unread, err)
 }
 
 // watchAccess has the node follow the file of API keys, where there is one.
@@ -63,15 +63,22 @@ func (n *node) watchAccess() {
 	}
 }
 
-// newAPIKeysWatch keeps the API keys that are good those of a file.
+// newAPIKeysWatch keeps the API keys that are good those of a file. Nothing that is wrong with the file keeps a key good
+// that has no line in it.
 func newAPIKeysWatch(file string, keys *atomic.Pointer[api.Keys], log *slog.Logger) *fileWatch {
 	return &fileWatch{file: file, log: log, load: func() (any, error) {
 		fresh, err := readAPIKeys(file)
-		if err != nil || fresh.Equal(keys.Load()) {
+		switch {
+		case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE): // a flood is not to lock out the shop
+			return nil, err
+		case err != nil:
+			err = partlyTaken{err}
+		}
+		if fresh.Equal(keys.Load()) {
 			return nil, err
 		}
 		keys.Store(fresh)
-		return fresh.Names(), nil
+		return fresh.Names(), err
 	}}
 }
 

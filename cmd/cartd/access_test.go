@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -41,7 +42,7 @@ func TestAPIKeyCommand(t *testing.T) {
 	}
 }
 
-// TestAPIKeysWatch: the keys that are good are those of the file, and stay while that is no good.
+// TestAPIKeysWatch: the keys that are good are those that have a line, whatever else is wrong with the file.
 func TestAPIKeysWatch(t *testing.T) {
 	_, first := apikey(t, "--scope", "storefront", "--name", "first")
 	second, line := apikey(t, "--scope", "admin", "--name", "second")
@@ -54,29 +55,31 @@ func TestAPIKeysWatch(t *testing.T) {
 	good.Store(keys)
 	logged := new(logs)
 	w := newAPIKeysWatch(path, &good, slog.New(slog.NewTextHandler(logged, nil)))
-	for _, step := range []struct {
-		content string
-		names   string
-		status  fileStatus
-	}{
-		{first, "[first]", fileStatus{}},
-		{first + line, "[first second]", fileStatus{Changes: 1}},
-		{second, "[first second]", fileStatus{Changes: 1, Failures: 1}},
-		{strings.Repeat("#\n", maxAPIKeysFile), "[first second]", fileStatus{Changes: 1, Failures: 2}},
-		{line, "[second]", fileStatus{Changes: 2, Failures: 2}},
-		{"", "[]", fileStatus{Changes: 3, Failures: 2}},
+	const gone = "no file"
+	for _, step := range []struct{ content, names, says string }{
+		{first, "[first]", ""},
+		{first + line, "[first second]", ""},
+		{second + "\n" + first, "[first]", "line 1: this is the key itself"},
+		{line + strings.Repeat("#\n", maxAPIKeysFile), "[second]", "more than"},
+		{first + waysToSave(line)["PowerShell"], "[first second]", "UTF-16"},
+		{gone, "[]", "open"},
+		{line, "[second]", ""},
+		{"", "[]", ""},
 	} {
-		replaceFile(t, path, step.content)
-		w.reload()
-		w.reload()
-		z := w.read()
-		if bad := z.LastError != ""; bad != (step.status.Failures > 0 && step.status.Changes == 1) {
-			t.Errorf("%.90s: %+v", step.content, z)
+		if step.content != gone {
+			replaceFile(t, path, step.content)
+		} else if err := os.Remove(path); err != nil {
+			t.Fatal(err)
 		}
-		z.LastError = ""
-		if names := fmt.Sprint(good.Load().Names()); names != step.names || z != step.status {
+		w.reload()
+		w.reload()
+		z, names := w.read(), fmt.Sprint(good.Load().Names())
+		if names != step.names || !strings.Contains(z.LastError, step.says) || z.PartlyTaken != (step.says != "") {
 			t.Errorf("%.90s: %s are good: %+v", step.content, names, z)
 		}
+	}
+	if z := w.read(); z != (fileStatus{Changes: 7, Failures: 4}) || strings.Count(logged.String(), "only its good lines") != 4 {
+		t.Errorf("%+v:\n%s", z, logged)
 	}
 	if strings.Contains(logged.String(), second) {
 		t.Errorf("a key is in the log:\n%s", logged)

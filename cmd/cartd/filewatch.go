@@ -23,16 +23,20 @@ type fileWatch struct {
 	secret bool          // others should not be able to read it
 	every  time.Duration // it is looked at; 0: filesEvery
 	// load puts to use what the file has, and returns what the log is to say of it, or nil where nothing is new. After
-	// an error all is as it was.
+	// an error all is as it was, unless that is a partlyTaken.
 	load func() (news any, err error)
 	log  *slog.Logger
 
-	mu     sync.Mutex
-	status fileStatus
+	loading sync.Mutex // one load at a time; it may take long, and the status is read meanwhile
+	mu      sync.Mutex
+	status  fileStatus
 }
 
 // refusedChange is an error of a file that is no good in the place of the one before it. A node would start with it.
 type refusedChange struct{ error }
+
+// partlyTaken is an error of a file whose good lines are in use all the same, and nothing that was in it before.
+type partlyTaken struct{ error }
 
 // run loads the file again and again, and at SIGHUP, until ctx ends. What cannot be read twice, a pipe, it leaves alone.
 func (w *fileWatch) run(ctx context.Context) {
@@ -62,6 +66,8 @@ func (w *fileWatch) run(ctx context.Context) {
 
 // reload follows the file once.
 func (w *fileWatch) reload() {
+	w.loading.Lock()
+	defer w.loading.Unlock()
 	news, err := w.load()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -73,9 +79,10 @@ func (w *fileWatch) reload() {
 	if err != nil {
 		said = err.Error()
 	}
+	w.status.PartlyTaken = errors.As(err, new(partlyTaken))
 	if said != "" && said != w.status.LastError {
 		w.status.Failures++
-		w.log.Error("a file is no good: what was in it before stays in use", "file", w.file, "error", said)
+		w.log.Error("a file is no good: "+w.status.inUse(), "file", w.file, "error", said)
 	}
 	w.status.LastError, w.status.GoodAtStart = said, errors.As(err, new(refusedChange))
 }
@@ -93,6 +100,15 @@ type fileStatus struct {
 	Failures    int64  `json:"failures"`                // changes that left it no good
 	LastError   string `json:"last_error,omitempty"`    // why it is no good at present
 	GoodAtStart bool   `json:"good_at_start,omitempty"` // in spite of LastError
+	PartlyTaken bool   `json:"partly_taken,omitempty"`  // its good lines are in use, not what was in it before
+}
+
+// inUse says what the node goes on with while the file is no good.
+func (s fileStatus) inUse() string {
+	if s.PartlyTaken {
+		return "only its good lines are in use"
+	}
+	return "what was in it before stays in use"
 }
 
 // summary returns why the file is no good in one line, or "".

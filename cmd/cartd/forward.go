@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"strconv"
@@ -35,10 +36,11 @@ type forwarder struct {
 	core               *gossip.Core
 	transport, streams *http.Transport // where a host is the start id of a node
 
+	peers     devPeers
 	forOthers atomic.Int64 // requests
 }
 
-func newForwarder(region *gossip.Node) *forwarder {
+func newForwarder(region *gossip.Node, dev bool, log *slog.Logger) *forwarder {
 	f := &forwarder{core: region.Core(), transport: &http.Transport{
 		DialTLSContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
 			host, _, err := net.SplitHostPort(addr)
@@ -57,6 +59,7 @@ func newForwarder(region *gossip.Node) *forwarder {
 		IdleConnTimeout:        ownerIdleTimeout,
 		MaxResponseHeaderBytes: 2 * maxHeaderBytes,
 	}}
+	f.peers = devPeers{dev: dev, transport: f.transport, log: log}
 	f.streams = f.transport.Clone()
 	f.streams.Protocols = new(http.Protocols)
 	f.streams.Protocols.SetUnencryptedHTTP2(true) // as far as it knows
@@ -78,7 +81,7 @@ func (f *forwarder) Forward(id cart.ID, stream bool, try func(owner http.RoundTr
 	if stream {
 		transport = f.streams
 	}
-	return f.core.Forward(id, false, func(m gossip.Member) bool { return try(owner{transport, m.Start, m.MaxWire}) })
+	return f.core.Forward(id, false, func(m gossip.Member) bool { return try(owner{transport, &f.peers, m.Start, m.MaxWire}) })
 }
 
 var _ api.CartMaker = (*forwarder)(nil)
@@ -93,6 +96,9 @@ func (f *forwarder) MakesCarts() bool {
 // they pass on goes no further.
 func (f *forwarder) answer(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if f.peers.receiving(r) != nil {
+			panic(http.ErrAbortHandler) // without an answer the peer tries another owner, or answers itself
+		}
 		f.forOthers.Add(1)
 		next.ServeHTTP(w, r)
 	})
@@ -108,6 +114,7 @@ func (f *forwarder) close(context.Context) error {
 // owner is a node that is asked.
 type owner struct {
 	transport *http.Transport
+	peers     *devPeers
 	start     uint64
 	wire      uint64
 }
@@ -117,6 +124,9 @@ func (o owner) Wire() uint64 { return o.wire }
 
 // RoundTrip sends a request to the node.
 func (o owner) RoundTrip(r *http.Request) (*http.Response, error) {
+	if err := o.peers.sending(r, o); err != nil {
+		return nil, err
+	}
 	r.URL.Host = startID(o.start)
 	return o.transport.RoundTrip(r)
 }

@@ -37,16 +37,18 @@ var (
 		"\ufeff", "", "\u200b", "", "\u200e", "", "\u200f", "", "\u2060", "", "\x1a", "")
 )
 
-// keyText returns lines of keys in UTF-8, however they were saved.
+// keyText returns lines of keys in UTF-8, however they were saved. With errNotKeys it returns the lines that can be made out.
 func keyText(r io.Reader, limit int64) (string, error) {
 	saved, err := io.ReadAll(io.LimitReader(r, limit+1))
 	switch {
 	case err != nil:
 		return "", err
 	case int64(len(saved)) > limit:
-		return "", fmt.Errorf("%w: it has more than %d bytes", errNotKeys, limit)
+		text := plainLines.Replace(string(textfile.Decode(saved[:limit])))
+		return text[:strings.LastIndex(text, "\n")+1], fmt.Errorf("%w: it has more than %d bytes", errNotKeys, limit)
 	case bytes.Contains(saved, []byte{0}) && narrowKey.Match(saved):
-		return "", fmt.Errorf("%w: a part of it is UTF-16 or zeros, as after >> in another shell; write all of its lines again as UTF-8", errNotKeys)
+		text := plainLines.Replace(strings.ToValidUTF8(strings.ReplaceAll(string(saved), "\x00", ""), ""))
+		return text, fmt.Errorf("%w: a part of it is UTF-16 or zeros, as after >> in another shell; write all of its lines again as UTF-8", errNotKeys)
 	}
 	return plainLines.Replace(string(textfile.Decode(saved))), nil
 }

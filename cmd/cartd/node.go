@@ -33,9 +33,10 @@ type node struct {
 	left     bool         // in a stop: the database lacks what other nodes hold, or a file
 	unsaved  unsavedFiles // what the store lacks, while the node stops
 
-	files     map[string]*fileWatch // that are read again when they change, by their flags
-	apiKeys   atomic.Pointer[api.Keys]
-	catalogue atomic.Pointer[cart.Catalogue]
+	files         map[string]*fileWatch // that are read again when they change, by their flags
+	apiKeys       atomic.Pointer[api.Keys]
+	ticketSecrets atomic.Pointer[[][]byte]
+	catalogue     atomic.Pointer[cart.Catalogue]
 
 	serving atomic.Bool  // all of the above is there
 	joining atomic.Bool  // it is not known yet what this node lacks
@@ -101,10 +102,13 @@ func startNode(ctx context.Context, c config, log *slog.Logger) (n *node, err er
 		Metrics: prometheus.WrapRegistererWithPrefix(peerMetrics, n.metrics),
 	}
 	if n.region != nil {
-		n.forwards = newForwarder(n.region)
+		n.forwards = newForwarder(n.region, c.dev, log)
+		relayed := o
+		relayed.Relayed = fromDev
 		// Until after the public listener, and with headers that have grown on the way.
 		n.serve(n.region.Requests(), &http.Server{
-			Handler: n.forwards.answer(n.closing(api.New(o))), MaxHeaderBytes: 2 * maxHeaderBytes, Protocols: peerProtocols(),
+			Handler: n.forwards.answer(n.closing(api.New(relayed))), ConnContext: withPeer,
+			MaxHeaderBytes: 2 * maxHeaderBytes, Protocols: peerProtocols(),
 		})
 		n.onStop(stopTimeout, n.forwards.close)
 		o.Forwarder = n.forwards
@@ -128,6 +132,12 @@ func (n *node) startService(ctx context.Context) error {
 	c := n.config
 	limits := cart.Limits{Lines: c.maxLines, Quantity: c.maxQuantity}
 	o := cart.Options{Store: n.store, Limits: limits, Catalogue: n.catalogue.Load, Memory: int64(c.memory), Logger: n.log}
+	keys, err := n.ticketKeys()
+	if err != nil {
+		return errors.Join(err, n.store.Close())
+	}
+	n.ticketSecrets.Store(new(keys.TicketSecrets()))
+	o.TicketSecrets = func() [][]byte { return *n.ticketSecrets.Load() }
 	var carts struct{ gossip.Carts }
 	if c.cluster.keys != nil {
 		region, err := gossip.New(n.gossipOptions(&carts))
@@ -139,7 +149,7 @@ func (n *node) startService(ctx context.Context) error {
 		o.Wire = region.Wire
 		n.region = region
 		if c.cluster.keyFile != "" {
-			n.files[keyFileFlag] = newKeyWatch(c.cluster.keyFile, *c.cluster.keys, region.SetKeys, n.log)
+			n.files[keyFileFlag] = newKeyWatch(c.cluster.keyFile, *c.cluster.keys, n.setKeys, n.log)
 		}
 		n.joining.Store(true)
 	}
@@ -166,6 +176,15 @@ func (n *node) startService(ctx context.Context) error {
 	left := n.takeUpUnsaved()
 	n.background(func(ctx context.Context) { n.settleUnsaved(ctx, left) })
 	n.onStop(c.cluster.flushTime+stopTimeout, n.flush)
+	return nil
+}
+
+// setKeys puts other cluster keys to use.
+func (n *node) setKeys(keys gossip.Keyring) error {
+	if err := n.region.SetKeys(keys); err != nil {
+		return err
+	}
+	n.ticketSecrets.Store(new(keys.TicketSecrets()))
 	return nil
 }
 
