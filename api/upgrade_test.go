@@ -88,3 +88,28 @@ func TestLongContextOfAnOldOwnerIsLeftOut(t *testing.T) {
 		t.Errorf("a context of %d bytes", len(seen))
 	}
 }
+
+func TestWhatTheReleaseWouldRefuseIsAnsweredHere(t *testing.T) {
+	s := open(t, dev, func(_ *Options, o *cart.Options) { o.Limits = cart.Limits{Lines: 100, Quantity: 1_000_000} })
+	c := s.create(`{"currency":"EUR"}`)
+	for q, passedOn := range map[[3]string]int{
+		{"POST", "/line-items", `{"sku":"Ä","title":" a ","unit_price":{"amount":20000,"currency":"EUR"}}`}: 1,
+		{"PATCH", "", `{"note":null,"email":"a@x.test","metadata":{"sku":""}}`}:                             1,
+		{"PUT", "/discount-codes/X", ""}: 1,
+
+		{"PUT", "/discount-codes/X%20", ""}:                                                           0,
+		{"PATCH", "", `{"email":""}`}:                                                                 0,
+		{"PATCH", "", `{"note":"a\r\nb"}`}:                                                            0,
+		{"POST", "/line-items", `{"sku":"A "}`}:                                                       0,
+		{"POST", "/line-items", `{"sku":"A","title":null}`}:                                           0,
+		{"POST", "/line-items", `{"sku":"A","title":"\u200f"}`}:                                       0,
+		{"POST", "/line-items", `{"sku":"B","quantity":1000000}`}:                                     0,
+		{"POST", "/line-items", `{"sku":"A","options":{"a":"` + strings.Repeat("x", 129) + `"}}`}:     0,
+		{"POST", "/operations", `{"operations":[{"type":"set","sku":"A","quantity":0,"title":"a"}]}`}: 0,
+	} {
+		old := versioned{&ownerOf{Handler: s.handler}, 1}
+		if through(s, old).do(q[0], c.path+q[1], q[2]).want(http.StatusOK); len(old.seen) != passedOn {
+			t.Errorf("%q: the old owner got it %d times", q, len(old.seen))
+		}
+	}
+}
