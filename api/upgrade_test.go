@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"cartd/cart"
 )
@@ -108,7 +109,9 @@ func TestWhatTheReleaseWouldRefuseIsAnsweredHere(t *testing.T) {
 		{"POST", "/operations", `{"operations":[{"type":"set","sku":"A","quantity":0,"title":"a"}]}`}: 0,
 	} {
 		old := versioned{&ownerOf{Handler: s.handler}, 1}
-		if through(s, old).do(q[0], c.path+q[1], q[2]).want(http.StatusOK); len(old.seen) != passedOn {
+		entry := *s
+		entry.handler = New(Options{Service: s.service, Dev: true, Forwarder: owners{old}, Timeout: time.Minute})
+		if entry.do(q[0], c.path+q[1], q[2]).want(http.StatusOK); len(old.seen) != passedOn {
 			t.Errorf("%q: the old owner got it %d times", q, len(old.seen))
 		}
 	}
