@@ -16,6 +16,8 @@ import (
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
+
+	"cartd/gossip"
 )
 
 // visit gets a URL over a connection of its own, uncompressed. Headers, Host too, are names and values in turn.
@@ -174,4 +176,37 @@ func TestUnreadRefusalsEnd(t *testing.T) {
 		t.Error("the connection stays open")
 	}
 	wantSample(t, n, `cartd_http_connections_dropped_total{reason="timeout"} 1`)
+}
+
+// The node that a client comes to counts its carts and bytes, whichever node answers.
+func TestDailyLimitsInRegion(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it starts five nodes")
+	}
+	t.Parallel()
+	args := []string{
+		"--cluster-key", gossip.GenerateKey().Text(), "--gossip-listen", "127.0.0.1:0", "--link-listen", "127.0.0.1:0", "--replicas", "2",
+		"--drain-time", "0s", "--rate-limit", "1000", "--daily-carts", "1", "--daily-bytes", "1MiB",
+	}
+	var members []*member
+	for range 5 {
+		n := startPublic(t, args...)
+		members = append(members, &member{node: n, process: process{t: t, api: "http://" + n.publicAddr.String(), admin: "http://" + n.adminAddr.String()}})
+		args = append(args, "--join", n.region.Status().Self.GossipAddr)
+	}
+	awaitPlaced(t, members...)
+	var c guestCart
+	for _, m := range members {
+		c = newGuestCart(t, &m.process)
+		expect(t, http.StatusTooManyRequests, &m.process, "POST", "/v1/carts", `{"currency":"EUR"}`)
+		wantSample(t, m.node, `cartd_http_rate_limited_total{limit="carts"} 1`)
+	}
+	body := `{"sku":"A"}` + strings.Repeat(" ", 63_000) // 16 of them fit
+	for _, m := range members {
+		for range 16 {
+			expect(t, http.StatusOK, &m.process, "POST", c.path+"/line-items", body, "Cart-Token", c.Token)
+		}
+		expect(t, http.StatusTooManyRequests, &m.process, "POST", c.path+"/line-items", body, "Cart-Token", c.Token)
+		wantSample(t, m.node, `cartd_http_rate_limited_total{limit="bytes"} 1`)
+	}
 }
