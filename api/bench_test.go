@@ -199,8 +199,8 @@ func BenchmarkParse(b *testing.B) {
 	for b.Loop() {
 		p := &parser{data: body}
 		p.lineItem(true)
-		if p.end(); p.err != nil {
-			b.Fatal(p.err)
+		if err := p.verdict(nil, cart.DefaultLimits); err != nil {
+			b.Fatal(err)
 		}
 	}
 }
