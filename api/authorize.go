@@ -22,9 +22,3 @@ func (s *Server) authorize(next http.Handler) http.Handler {
 		}
 	})
 }
-
-// caller returns the scopes of the API key that a request comes with.
-func (s *Server) caller(r *http.Request) (Scopes, error) {
-	c := authenticator{keys: s.keys}.identify(r)
-	return c.scopes, c.refusal
-}

@@ -19,11 +19,12 @@ const (
 // caller is who sends a request, and what they may. It is worked out once, by identify; all that follows reads it.
 type caller struct {
 	kind    callerKind
-	token   cart.Token // of a tokenHolder
-	key     keyHash    // of a backEnd
-	scopes  Scopes     // likewise
-	dev     bool       // is trusted without a key
-	refusal error      // why the credentials are no good; the caller is anonymous then
+	token   cart.Token   // of a tokenHolder
+	key     keyHash      // of a backEnd
+	scopes  Scopes       // likewise
+	keys    func() *Keys // that are good at present, for a backEnd that stays long
+	dev     bool         // is trusted without a key
+	refusal error        // why the credentials are no good; the caller is anonymous then
 }
 
 // authenticator knows what callers are told apart by.
@@ -49,7 +50,7 @@ func (a authenticator) identify(r *http.Request) caller {
 		if !ok || scopes == 0 || len(values) > 1 {
 			return caller{refusal: errUnauthorized}
 		}
-		return caller{kind: backEnd, key: key, scopes: scopes}
+		return caller{kind: backEnd, key: key, scopes: scopes, keys: a.keys}
 	}
 	c := caller{dev: a.dev && (a.relayed == nil || a.relayed(r))}
 	if token, err := cart.ParseToken(r.Header.Get("Cart-Token")); err == nil {
@@ -88,8 +89,8 @@ func callerOf(w http.ResponseWriter) *caller {
 // trusted reports whether the caller speaks for the shop: may have any cart, and set prices.
 func (c *caller) trusted() bool { return c.kind == backEnd || c.dev }
 
-// revoked reports whether the caller came with a key that is not among these any more.
-func (c *caller) revoked(keys *Keys) bool { return c.kind == backEnd && keys.scopesOf(c.key) == 0 }
+// revoked reports whether the caller came with a key that has ceased to be good since.
+func (c *caller) revoked() bool { return c.kind == backEnd && c.keys().scopesOf(c.key) == 0 }
 
 // limited reports whether the limits for an address apply.
 func (c *caller) limited() bool { return c.kind != backEnd }

@@ -8,6 +8,6 @@
 // package cart its commands, and writes the cart that comes back with encoders that append to a buffer. Whatever goes wrong
 // is a problem (RFC 9457): the reasons of package cart are mapped to their statuses in one table.
 //
-// An answer of events does not end: it waits for the next state of the cart in the goroutine of its connection, and sends
+// An answer of events goes on for up to an hour: it waits for the next state of the cart in the goroutine of its connection, and sends
 // that whole. So there is no queue, and who reads slowly gets the newest state next.
 package api

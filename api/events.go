@@ -135,7 +135,7 @@ func (t *stream) cart(event string, id cart.ID, state *cart.State, last string) 
 
 // write sends what it is given at once, and reports whether the client took it. One whose key was revoked gets nothing more.
 func (t *stream) write(b []byte) (open bool) {
-	if callerOf(t.w).revoked(t.server.keys()) {
+	if callerOf(t.w).revoked() {
 		return false
 	}
 	_ = t.to.SetWriteDeadline(time.Now().Add(eventTimeout)) // as above

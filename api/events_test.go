@@ -426,8 +426,8 @@ func TestRelayedStreamOfRevokedKey(t *testing.T) {
 	defer sent.Close()
 	s := open(t, option, func(o *Options, _ *cart.Options) {
 		o.Forwarder = owners{roundTrip(func(*http.Request) (*http.Response, error) {
-			go fmt.Fprint(sent, "retry: 1\n\n")
-			return &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, Body: stream}, nil
+			body := io.NopCloser(io.MultiReader(strings.NewReader("retry: 1\n\n"), stream))
+			return &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, Body: body}, nil
 		})}
 	})
 	server := httptest.NewServer(s.handler)
@@ -435,6 +435,8 @@ func TestRelayedStreamOfRevokedKey(t *testing.T) {
 	e := follow(t, server.URL+cartsPath+cart.NewID().String()+"/events", "Authorization", "Bearer "+keys[0])
 	e.wantRetry()
 	exchange(nil)
-	fmt.Fprint(sent, "event: cart.updated\ndata: {}\n\n")
+	if _, err := fmt.Fprint(sent, "event: cart.updated\ndata: {}\n\n"); err != nil {
+		t.Fatal(err)
+	}
 	e.wantEnd()
 }

@@ -59,7 +59,6 @@ type Options struct {
 // Server answers the HTTP API. Its methods are those of the generated ServerInterface.
 type Server struct {
 	service   *cart.Service
-	keys      func() *Keys
 	timeout   time.Duration
 	ending    ending
 	forwarder Forwarder
@@ -75,7 +74,7 @@ var document []byte
 
 // New returns the handler of the HTTP API.
 func New(o Options) http.Handler {
-	s := &Server{service: o.Service, keys: o.Keys, timeout: o.Timeout, forwarder: o.Forwarder, ready: o.Ready, log: o.Logger}
+	s := &Server{service: o.Service, timeout: o.Timeout, forwarder: o.Forwarder, ready: o.Ready, log: o.Logger}
 	if s.timeout == 0 {
 		s.timeout = 2 * time.Second
 	}
@@ -84,9 +83,6 @@ func New(o Options) http.Handler {
 	}
 	if s.ready == nil {
 		s.ready = func() bool { return true }
-	}
-	if s.keys == nil {
-		s.keys = func() *Keys { return nil }
 	}
 	o.Logger = s.log
 	s.observer = newObserver(o)
