@@ -82,7 +82,11 @@ func (w *fileWatch) reload() {
 	w.status.PartlyTaken = errors.As(err, new(partlyTaken))
 	if said != "" && said != w.status.LastError {
 		w.status.Failures++
-		w.log.Error("a file is no good: "+w.status.inUse(), "file", w.file, "error", said)
+		if w.status.PartlyTaken {
+			w.log.Error("a file is no good: only its good lines are in use", "file", w.file, "error", said)
+		} else {
+			w.log.Error("a file is no good: what was in it before stays in use", "file", w.file, "error", said)
+		}
 	}
 	w.status.LastError, w.status.GoodAtStart = said, errors.As(err, new(refusedChange))
 }
@@ -101,14 +105,6 @@ type fileStatus struct {
 	LastError   string `json:"last_error,omitempty"`    // why it is no good at present
 	GoodAtStart bool   `json:"good_at_start,omitempty"` // in spite of LastError
 	PartlyTaken bool   `json:"partly_taken,omitempty"`  // its good lines are in use, not what was in it before
-}
-
-// inUse says what the node goes on with while the file is no good.
-func (s fileStatus) inUse() string {
-	if s.PartlyTaken {
-		return "only its good lines are in use"
-	}
-	return "what was in it before stays in use"
 }
 
 // summary returns why the file is no good in one line, or "".

@@ -173,6 +173,9 @@ func (r *publicRegion) replace(t *testing.T, flag, content string) {
 
 // TestSecurityInRegion: who gets in does not depend on which node is asked, nor on which one answers.
 func TestSecurityInRegion(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts six nodes")
+	}
 	t.Parallel()
 	r := newPublicRegion(t)
 	t.Run("tickets", r.testTickets)
