@@ -12,6 +12,7 @@ import (
 
 // Whatever was cut, killed and started, nodes that can reach each other are one region soon after.
 func TestChurn(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	if text := os.Getenv("SEED"); text != "" {
 		if _, err := fmt.Sscan(text, &seed); err != nil {
@@ -19,6 +20,10 @@ func TestChurn(t *testing.T) {
 		}
 	}
 	t.Logf("SEED=%d", seed)
+	longestPause := 60 // seconds
+	if testing.Short() {
+		longestPause = 15
+	}
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) })
 		r := rand.New(rand.NewPCG(seed, 0))
@@ -63,7 +68,7 @@ func TestChurn(t *testing.T) {
 					n.put(id, word)
 				}
 			}
-			time.Sleep(time.Duration(r.IntN(60)) * time.Second)
+			time.Sleep(time.Duration(r.IntN(longestPause)) * time.Second)
 		}
 		network.mend(ips, ips)
 		time.Sleep(rejoinEvery + 15*time.Second)

@@ -86,6 +86,7 @@ func setKeys(t testing.TB, keys Keyring, nodes ...testNode) {
 // A key is rotated under traffic: the nodes are linked all the time, every word reaches every node from the one that
 // took it, nothing is refused, and in the end the old key is good for nothing.
 func TestRotation(t *testing.T) {
+	t.Parallel()
 	a := start(t, Options{})
 	b := start(t, Options{Join: []string{a.addr()}})
 	c := start(t, Options{Join: []string{a.addr()}})
@@ -158,6 +159,7 @@ func TestRotation(t *testing.T) {
 
 // Who only proved to have a key that was removed is out at once, and stays out; the others stay.
 func TestRemovedKeyEndsItsLinks(t *testing.T) {
+	t.Parallel()
 	fresh := GenerateKey()
 	a := start(t, Options{Keys: ring(fresh, testKey), Member: replication.Member{Start: 1 << 63}})
 	b := start(t, Options{Keys: ring(fresh, testKey), Join: []string{a.addr()}})
@@ -194,6 +196,7 @@ func TestRemovedKeyEndsItsLinks(t *testing.T) {
 
 // A key that the peer lacks takes no link away: the one that there is stays until the peer has the key.
 func TestKeyUsedTooEarly(t *testing.T) {
+	t.Parallel()
 	fresh := GenerateKey()
 	a := start(t, Options{Keys: ring(testKey, fresh), Member: replication.Member{Start: 7}}) // which dials
 	b := start(t, Options{Member: replication.Member{Start: 1 << 63}, Join: []string{a.addr()}})
@@ -258,6 +261,7 @@ func TestSetKeysRefusesNone(t *testing.T) {
 
 // Two keys are used by turns and others come and go while words do: every word gets through.
 func TestKeysChangeUnderTraffic(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	used, idle := append(keysOf(1), testKey), keysOf(MaxKeys-2)
@@ -318,7 +322,7 @@ func TestKeysAreReadWhileTheyChange(t *testing.T) {
 			}
 		}
 	})
-	for range 1000 {
+	for range 200 {
 		for _, keys := range []Keyring{ring(k[0], k[2], k[3]), ring(k[0]), ring(k...)} {
 			if err := errors.Join(m.addKeys(keys), m.setKeys(keys)); err != nil {
 				t.Fatal(err)

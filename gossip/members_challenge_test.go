@@ -129,6 +129,7 @@ func (r *recording) start(t *testing.T, host *memoryHost, region, seed string) t
 
 // Recorded gossip brings back neither a node nor a region, whether the node that hears it has seen them die or not.
 func TestReplayBringsNobodyBack(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) })
 		network, tape := newMemoryNetwork(), new(recording)
@@ -166,6 +167,7 @@ func TestReplayBringsNobodyBack(t *testing.T) {
 
 // What was once said of a node that runs, that it is suspect, dead or draining, is not believed again.
 func TestReplayHarmsNoLiveNode(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) })
 		network, tape := newMemoryNetwork(), new(recording)

@@ -11,6 +11,7 @@ import (
 
 // A region whose seeds name nobody any more is told so, and is found again after it was stopped in order.
 func TestRegionWithStaleSeedsIsRestarted(t *testing.T) {
+	mostlyIdle(t)
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for a probe that is under way
 		network := newMemoryNetwork()
@@ -67,6 +68,7 @@ func TestNodesWithARemovedKeyAreTold(t *testing.T) {
 
 // Bridges that see both regions of one name need not wait until these have noticed.
 func TestNameThatIsTakenTwice(t *testing.T) {
+	mostlyIdle(t)
 	synctest.Test(t, func(t *testing.T) {
 		network := newMemoryNetwork()
 		us := bridges(startRegions(t, network, "eu", "us")[1])

@@ -418,6 +418,7 @@ func startMemory(t testing.TB, network *memoryNetwork) (nodes []testNode) {
 const apart = 5 * time.Minute
 
 func TestSplitHeals(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := newMemoryNetwork()
 		nodes := startMemory(t, network)
@@ -448,6 +449,7 @@ func TestSplitHeals(t *testing.T) {
 
 // Nothing but the rejoin loop makes them whole.
 func TestSplitLastsWithoutRejoin(t *testing.T) {
+	mostlyIdle(t)
 	synctest.Test(t, func(t *testing.T) {
 		network := newMemoryNetwork()
 		nodes := startMemory(t, network)

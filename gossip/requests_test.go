@@ -92,6 +92,7 @@ func (n testNode) openRequests() int {
 
 // Connections for requests go both ways between nodes that are linked by one, and end with either side.
 func TestRequestConnections(t *testing.T) {
+	t.Parallel()
 	a := start(t, Options{})
 	b := start(t, Options{Join: []string{a.addr()}})
 	takeRequests(t, a)
@@ -130,6 +131,7 @@ func TestRequestConnections(t *testing.T) {
 
 // A listener that is closed takes none any more; those that it has handed out stay.
 func TestRequestListenerCloses(t *testing.T) {
+	t.Parallel()
 	a := start(t, Options{})
 	b := start(t, Options{Join: []string{a.addr()}})
 	takeRequests(t, b)
@@ -149,6 +151,7 @@ func TestRequestListenerCloses(t *testing.T) {
 
 // A connection that was made with a key that is removed is closed by both sides, whoever's key it was; others stay.
 func TestRemovedKeyEndsRequestConnections(t *testing.T) {
+	t.Parallel()
 	fresh := GenerateKey()
 	nodes := func(t *testing.T) (former, a, b testNode) {
 		former = start(t, Options{Keys: ring(testKey, fresh)})
@@ -195,6 +198,9 @@ func TestRemovedKeyEndsRequestConnections(t *testing.T) {
 
 // A peer has so many connections and no more; that does nothing to those of another.
 func TestRequestConnectionsAreBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("hundreds of handshakes")
+	}
 	a := start(t, Options{})
 	b := start(t, Options{Join: []string{a.addr()}})
 	c := start(t, Options{Join: []string{a.addr()}})
@@ -214,6 +220,7 @@ func TestRequestConnectionsAreBounded(t *testing.T) {
 
 // Connections that were dialled to a process end when the region takes it for dead.
 func TestRequestConnectionsToTheDeadEnd(t *testing.T) {
+	t.Parallel()
 	fast := func(c *memberlist.Config) {
 		c.ProbeInterval, c.ProbeTimeout, c.SuspicionMult = 100*time.Millisecond, 50*time.Millisecond, 2
 	}
@@ -266,6 +273,7 @@ func TestDialIsBounded(t *testing.T) {
 
 // HTTP works over such connections, and is kept alive.
 func TestRequestsCarryHTTP(t *testing.T) {
+	t.Parallel()
 	a := start(t, Options{})
 	b := start(t, Options{Join: []string{a.addr()}})
 	await(t, "two nodes", func() bool { return linked(a, b) })

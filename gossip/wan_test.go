@@ -165,6 +165,7 @@ func TestOneNodeJoinsForItsRegion(t *testing.T) {
 
 // Two regions of one name, each of which would ignore the other one, are told of. A node that died is not.
 func TestSplitRegionIsReported(t *testing.T) {
+	mostlyIdle(t)
 	synctest.Test(t, func(t *testing.T) {
 		network := newMemoryNetwork()
 		regions := startRegions(t, network, "eu", "us")
@@ -225,6 +226,7 @@ func TestAdvertiseWAN(t *testing.T) {
 }
 
 func TestBridges(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		regions := startRegions(t, newMemoryNetwork(), "eu", "us", "ap")
 		for _, region := range regions {
@@ -271,6 +273,7 @@ func TestBridges(t *testing.T) {
 
 // When a bridge dies, another node takes its place, and nothing is told to the carts of other regions.
 func TestBridgeIsReplaced(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		regions := startRegions(t, newMemoryNetwork(), "eu", "us")
 		eu, us := regions[0], regions[1]
@@ -300,6 +303,7 @@ func TestBridgeIsReplaced(t *testing.T) {
 // A node that joins is no bridge where others are, not even before it has met them. Where there are none, it is one: so it
 // gets what other regions have before it is active.
 func TestJoinersAsBridges(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := newMemoryNetwork()
 		regions := startRegions(t, network, "eu", "us")
@@ -326,6 +330,7 @@ func TestJoinersAsBridges(t *testing.T) {
 
 // A bridge that drains gives way before it goes: there are links all the time.
 func TestBridgeResigns(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		regions := startRegions(t, newMemoryNetwork(), "eu", "us")
 		eu, us := regions[0], regions[1]
@@ -354,6 +359,7 @@ func TestBridgeResigns(t *testing.T) {
 
 // Regions that were cut off from each other find each other again, and know all the time whether they can be reached.
 func TestRegionsThatWereSplit(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := newMemoryNetwork()
 		regions := startRegions(t, network, "eu", "us")
@@ -381,6 +387,7 @@ func TestRegionsThatWereSplit(t *testing.T) {
 
 // A node with another key, or another label, gets into no pool; one that reaches no other region is no bridge.
 func TestStrangersAreNoBridges(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := newMemoryNetwork()
 		regions := startRegions(t, network, "eu", "us")
@@ -413,6 +420,7 @@ func TestStrangersAreNoBridges(t *testing.T) {
 
 // The keys of the pool of all regions are replaced with those of the region.
 func TestKeysOfRegionsAreReplaced(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		regions := startRegions(t, newMemoryNetwork(), "eu", "us")
 		all := slices.Concat(regions...)

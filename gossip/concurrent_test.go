@@ -1,8 +1,8 @@
-package replication
+package gossip
 
 import (
-	"bytes"
 	"context"
+	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"sync"
@@ -10,102 +10,23 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/gossip/replication"
 )
-
-// lockedCarts are eventCarts that may be used from many goroutines.
-type lockedCarts struct {
-	mu    sync.Mutex
-	inner eventCarts
-}
-
-func (c *lockedCarts) Deliver(from uint64, id [16]byte, payload []byte) (held, lacks bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.inner.Deliver(from, id, payload)
-}
-
-func (c *lockedCarts) Mark(from uint64, id [16]byte, mark []byte) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.inner.Mark(from, id, mark)
-}
-
-func (c *lockedCarts) Recall(id [16]byte) ([]byte, bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.inner.Recall(id)
-}
-
-func (*lockedCarts) Reload([16]byte) func(context.Context) ([]byte, bool) { return nil }
-
-func (*lockedCarts) Keep(_, _ [Slots / 64]uint64) {}
-
-func (*lockedCarts) Seeded() [Slots / 64]uint64 { return allSlots }
-
-func (c *lockedCarts) Digests() *[Slots]uint64 {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.inner.Digests()
-}
-
-func (c *lockedCarts) EachVersion(from [16]byte, yield func(id [16]byte, version uint64) bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.inner.EachVersion(from, yield)
-}
-
-func (c *lockedCarts) EachUnsaved(from [16]byte, yield func(id [16]byte, version uint64) bool) {
-	c.EachVersion(from, yield)
-}
-
-func (c *lockedCarts) Unsaved(ctx context.Context, id [16]byte) ([][]byte, error) {
-	payload, _, err := c.State(ctx, id)
-	return [][]byte{payload}, err
-}
-
-func (c *lockedCarts) Vector(ctx context.Context, id [16]byte) ([]byte, bool, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.inner.Vector(ctx, id)
-}
-
-func (c *lockedCarts) Compare(ctx context.Context, id [16]byte, vector []byte) (ahead, behind bool, err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.inner.Compare(ctx, id, vector)
-}
-
-func (c *lockedCarts) Arrive(region string, durable bool, id [16]byte, payload []byte) (held, lacks bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.inner.Arrive(region, durable, id, payload)
-}
-
-func (c *lockedCarts) Durable(ctx context.Context, id [16]byte) ([]byte, error) {
-	payload, _, err := c.State(ctx, id)
-	return payload, err
-}
-
-func (c *lockedCarts) State(_ context.Context, id [16]byte) ([]byte, func(uint64), error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	v := c.inner.carts[id]
-	return append(v.encode(), padding...), func(uint64) {}, nil
-}
-
-func (c *lockedCarts) Lost(uint64) {}
 
 // machine runs a Core with goroutines, as Node does.
 type machine struct {
-	*Core
-	start uint64
-	carts *lockedCarts
-	jobs  map[uint64]chan func(context.Context)
-	wake  map[uint64]chan struct{}
-	in    map[uint64]chan []byte
+	*replication.Core
+	changes atomic.Int64
+	start   uint64
+	carts   *words
+	jobs    map[uint64]chan func(context.Context)
+	wake    map[uint64]chan struct{}
+	in      map[uint64]chan []byte
 }
 
-// All methods from many goroutines at once, with links that come and go: for the race detector.
+// A Core is used from many goroutines at once, with links that come and go. This is here for the race detector, which leaves
+// out package replication: its tests have one goroutine each.
 func TestConcurrentUse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const nodes, changes = 3, 300
@@ -164,7 +85,7 @@ func TestConcurrentUse(t *testing.T) {
 		stop()
 		all.Wait()
 		for _, m := range machines[2:] {
-			if !bytes.Equal(m.carts.everything(), machines[1].carts.everything()) {
+			if *m.carts.Digests() != *machines[1].carts.Digests() {
 				t.Errorf("%d and 1 differ", m.start)
 			}
 		}
@@ -176,16 +97,15 @@ func TestConcurrentUse(t *testing.T) {
 
 func newMachine(start uint64, nodes int) *machine {
 	m := &machine{
-		start: start, carts: &lockedCarts{}, jobs: map[uint64]chan func(context.Context){},
+		start: start, carts: newWords(), jobs: map[uint64]chan func(context.Context){},
 		wake: map[uint64]chan struct{}{}, in: map[uint64]chan []byte{},
 	}
-	m.carts.inner.carts = map[[16]byte]vector{}
 	for peer := range uint64(nodes + 1) {
 		m.jobs[peer] = make(chan func(context.Context), 100_000)
 		m.wake[peer] = make(chan struct{}, 1)
 		m.in[peer] = make(chan []byte, 1000)
 	}
-	m.Core = NewCore(CoreOptions{
+	m.Core = replication.NewCore(replication.CoreOptions{
 		Self: memberOf(start), Carts: m.carts, Replicas: 3, Tolerate: 1, Logger: slog.New(slog.DiscardHandler),
 		Now: time.Now, Rand: rand.New(rand.NewPCG(1, start)),
 		Spawn: func(peer uint64, job func(context.Context)) { m.jobs[peer] <- job },
@@ -209,19 +129,20 @@ func reconnect(t *testing.T, a, b *machine) {
 	a.drain(b.start)
 	b.drain(a.start)
 	for _, pair := range [][2]*machine{{a, b}, {b, a}} {
-		if err := pair[0].Up(memberOf(pair[1].start), MaxWire); err != nil {
+		if err := pair[0].Up(memberOf(pair[1].start), replication.MaxWire); err != nil {
 			t.Error(err)
 		}
 	}
 }
 
+func memberOf(start uint64) replication.Member {
+	return replication.Member{Start: start, GossipAddr: hosts[start-1] + ":7946", State: replication.Active}
+}
+
 func (m *machine) change(id [16]byte, held *atomic.Int64) {
-	m.carts.mu.Lock()
-	defer m.carts.mu.Unlock() // changes of a cart are replicated in their order
-	v := m.carts.inner.carts[id]
-	v[m.start]++
-	m.carts.inner.put(id, v)
-	m.Replicate(id, eventDelta(m.start, v[m.start]), func(uint64) { held.Add(1) })
+	word := fmt.Appendln(nil, m.start, m.changes.Add(1))
+	m.carts.add(id, word)
+	m.Replicate(id, word, func(uint64) { held.Add(1) })
 }
 
 func (m *machine) runJobs(ctx context.Context, peer uint64) {
@@ -281,16 +202,4 @@ func (m *machine) drain(from uint64) {
 			return
 		}
 	}
-}
-
-func (c *lockedCarts) everything() (b []byte) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for slot := range Slots {
-		for _, id := range c.inner.slots[slot] {
-			b = append(b, id[:]...)
-			b = append(b, c.inner.carts[id].encode()...)
-		}
-	}
-	return b
 }
