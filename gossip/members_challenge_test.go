@@ -33,6 +33,7 @@ type recordedStream struct {
 func (s *recordedStream) Write(b []byte) (int, error) {
 	return io.MultiWriter(&s.sent, s.Conn).Write(b)
 }
+
 func (s *recordedStream) Read(b []byte) (int, error) { return io.TeeReader(s.Conn, &s.answer).Read(b) }
 
 // recordedHost is a host whose gossip is recorded.
@@ -106,7 +107,7 @@ func (r *recording) standIn(t *testing.T, host *memoryHost) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { listener.Close() })
+	t.Cleanup(func() { _ = listener.Close() })
 	streams := slices.DeleteFunc(slices.Clone(r.streams), func(s *recordedStream) bool { return s.to.String() != listener.Addr().String() })
 	turn := 0
 	go acceptAll(t.Context(), listener, func(conn net.Conn) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"cartd/gossip"
+	"cartd/gossip/replication"
 	"cartd/internal/demo/load"
 )
 
@@ -126,7 +127,7 @@ func (c *Cluster) link(from, to string, here, there []*node) LinkState {
 }
 
 // toRegion adds what a node says of its links with the other region.
-func (l *LinkState) toRegion(regions []gossip.RegionStatus) {
+func (l *LinkState) toRegion(regions []replication.RegionStatus) {
 	for _, r := range regions {
 		if r.Region != l.To {
 			continue
@@ -141,7 +142,7 @@ func (l *LinkState) toRegion(regions []gossip.RegionStatus) {
 }
 
 // toNode adds what a node says of its link with another one.
-func (l *LinkState) toNode(links []gossip.LinkStatus, start uint64) {
+func (l *LinkState) toNode(links []replication.LinkStatus, start uint64) {
 	for _, p := range links {
 		if p.Start == start && p.Up {
 			l.RoundTrip, l.Backlog = milliseconds(p.RoundTrip), p.BacklogBytes

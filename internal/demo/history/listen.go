@@ -2,7 +2,7 @@ package history
 
 import (
 	"cartd/cart"
-	"cartd/gossip"
+	"cartd/gossip/replication"
 )
 
 // Replicator returns a replicator that tells the recorder what a node makes, and what it is answered.
@@ -31,12 +31,12 @@ func (p *replicator) Fetch(id [16]byte, lacking bool, answer func(payloads [][]b
 }
 
 // Carts returns carts that tell the recorder what arrives at a node.
-func (r *Recorder) Carts(node string, next gossip.Carts) gossip.Carts {
+func (r *Recorder) Carts(node string, next replication.Carts) replication.Carts {
 	return &carts{next, r, node}
 }
 
 type carts struct {
-	gossip.Carts
+	replication.Carts
 	recorder *Recorder
 	node     string
 }
