@@ -30,7 +30,7 @@ func (s *Store) Landmarks() *Landmarks { return s.landmarks.Load() }
 func (s *Store) Emptied() bool { return !s.Landmarks().Emptied.IsZero() }
 
 // Inspect finds out whether the database was emptied since the last call, and leaves a note of it there. It is to be called
-// every second or so.
+// every second or so, and keeps [Store.Size] up to date.
 func (s *Store) Inspect(ctx context.Context) error {
 	v, is, err := s.inspect(ctx)
 	if err == nil && is.Emptied.IsZero() != v.noted().Emptied.IsZero() {
@@ -43,6 +43,7 @@ func (s *Store) Inspect(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("postgres: inspect: %w", err)
 	}
+	s.measure(ctx)
 	return nil
 }
 

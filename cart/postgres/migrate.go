@@ -37,7 +37,9 @@ func Migrate(ctx context.Context, url string, opts Options) (Migration, error) {
 	if err != nil {
 		return Migration{}, fmt.Errorf("postgres: %w", err)
 	}
-	m, err := migrate(ctx, config, opts.withDefaults())
+	opts = opts.withDefaults()
+	warnOfExposure(&config.ConnConfig.Config, opts.Logger)
+	m, err := migrate(ctx, config, opts)
 	if err != nil {
 		return m, fmt.Errorf("postgres: migrate: %w", err)
 	}

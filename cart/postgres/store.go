@@ -23,7 +23,8 @@ import (
 
 // Options tune a Store. The zero Options are the defaults.
 type Options struct {
-	// Logger gets what no caller is told: damaged carts, a database that is away and back. Default: none.
+	// Logger gets what no caller is told: damaged carts, a database that is away and back, a connection that
+	// nothing protects. Default: none.
 	Logger *slog.Logger
 	// ConnectTimeout bounds how long a connection may take to be made. Default: 2 s.
 	ConnectTimeout time.Duration
@@ -86,6 +87,7 @@ type Store struct {
 	emptyings atomic.Int64 // how often the database was found emptied
 
 	newer stored.NewerCarts
+	size  atomic.Pointer[measurement]
 
 	writeMu sync.Mutex // held around each commit; guards the next four
 	buf     []byte     // encoded states and deltas, used again by each statement
@@ -114,6 +116,7 @@ func Open(ctx context.Context, url string, opts Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("postgres: open: %w", err)
 	}
+	warnOfExposure(&config.ConnConfig.Config, opts.Logger)
 	s := &Store{
 		opts:     opts,
 		log:      opts.Logger,

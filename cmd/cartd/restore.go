@@ -104,7 +104,7 @@ func restore(cmd *cobra.Command, into place, from string) (err error) {
 	if spill.Is(from) {
 		return restoreUnsaved(cmd, into, from, log)
 	}
-	source, name, err := openBackup(ctx, from)
+	source, name, err := openBackup(ctx, from, log)
 	if err != nil {
 		return err
 	}
@@ -223,7 +223,7 @@ func (p *paced) Commit(ctx context.Context, changes []cart.Change) error {
 }
 
 // openBackup opens a store to read from, which is not changed.
-func openBackup(ctx context.Context, from string) (store cart.Store, name string, err error) {
+func openBackup(ctx context.Context, from string, log *slog.Logger) (store cart.Store, name string, err error) {
 	if !isDatabaseURL(from) {
 		if isDump(from) {
 			return nil, "", fmt.Errorf("%s was made by pg_dump: have pg_restore make a database of it, and name that instead", from)
@@ -237,7 +237,7 @@ func openBackup(ctx context.Context, from string) (store cart.Store, name string
 	if name, err = postgres.Address(from); err != nil {
 		return nil, "", err
 	}
-	s, err := postgres.Open(ctx, from, postgres.Options{ReadOnly: true})
+	s, err := postgres.Open(ctx, from, postgres.Options{ReadOnly: true, Logger: log.With("source", name)})
 	if err != nil {
 		return nil, "", fmt.Errorf("what to restore: %w", err)
 	}

@@ -1,0 +1,41 @@
+package postgres
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+)
+
+const (
+	selectSize   = "SELECT pg_total_relation_size('carts') + pg_total_relation_size('fragments')"
+	measureEvery = 10 * time.Second
+)
+
+type measurement struct {
+	bytes int64
+	at    time.Time
+}
+
+// Size returns the bytes of the tables and their indexes, as [Store.Inspect] found them last, or 0 where that is not known.
+// It asks nobody.
+func (s *Store) Size() (bytes int64) {
+	if m := s.size.Load(); m != nil {
+		return m.bytes
+	}
+	return 0
+}
+
+// measure asks for the size, unless it has lately. A server that does not tell is none the worse.
+func (s *Store) measure(ctx context.Context) {
+	if m := s.size.Load(); m != nil && time.Since(m.at) < measureEvery {
+		return
+	}
+	ctx, cancel := s.patience(ctx)
+	defer cancel()
+	m := measurement{at: time.Now()}
+	if rows, err := s.readers.Query(ctx, selectSize); err == nil {
+		m.bytes, _ = pgx.CollectExactlyOneRow(rows, pgx.RowTo[int64])
+	}
+	s.size.Store(&m)
+}
