@@ -143,11 +143,15 @@ func (s *Service) joinOne(r *resident, d *crdt.Delta, safe bool, sender uint64) 
 	return nil
 }
 
-// Mark takes what a peer knows of the safety of a cart.
-func (s *Service) Mark(_ uint64, id [16]byte, encoded []byte) {
+// Mark takes what a peer knows of the safety of a cart, or answers its question whether that was erased.
+func (s *Service) Mark(peer uint64, id [16]byte, encoded []byte) {
 	m, err := decodeMark(encoded)
 	if err != nil {
 		s.refused.malformed.Add(1)
+		return
+	}
+	if m.asks() {
+		s.tellErased(peer, id)
 		return
 	}
 	sh := s.shard(id)

@@ -14,9 +14,12 @@ const (
 	refusedTicks = 10
 )
 
-// janitor packs carts that are not in use and purges those that expired long ago.
+// janitor packs carts that are not in use, purges those that expired long ago, and has the store scrubbed.
 func (s *Service) janitor() {
 	const perTick = (shards + idleTicks - 1) / idleTicks
+	if store, ok := s.store.(Scrubber); ok {
+		s.background(func() { s.scrubbing(store) })
+	}
 	for {
 		over, stop := s.scheduler.After(tick)
 		s.scheduler.Wait(over, s.running.Done(), nil)

@@ -61,6 +61,13 @@ type ExpiryCounter interface {
 	Expired(ctx context.Context, expiredBefore crdt.Timestamp) (expired, all int, err error)
 }
 
+// Scrubber is a [Store] in which content outlasts its erasure or purge until it is scrubbed, as the Service has it done several times
+// an hour. One that nodes do not share has the method Incomplete() []ID, if there are carts that Versions leaves out.
+type Scrubber interface {
+	// Scrub removes what is left of the carts that were erased or purged before. After an error it may be called again.
+	Scrub(ctx context.Context) error
+}
+
 // Change is one step in the life of a cart: the delta, and the state that it led to. State is nil where
 // its author does not hold the whole cart. Delta is nil where the state alone tells all, for a store
 // that is shared: it has to join the state anyway.

@@ -367,6 +367,9 @@ func (s *Store) plan(ctx context.Context, c conn, all []*pending) (*plan, error)
 // join adds to the plan what has to be written of a cart, given what the database has of it.
 func (s *Store) join(z *plan, p *pending, r row) {
 	_ = s.noteNewer(p.id, r) // which refuses no commit
+	if p.erases(r) && !errors.Is(r.err, cart.ErrNewer) {
+		p.state = &crdt.State{Erased: true} // which replaces what is damaged
+	}
 	switch {
 	case errors.Is(r.err, cart.ErrNewer):
 		z.keepBeside(p, r)
@@ -376,6 +379,12 @@ func (s *Store) join(z *plan, p *pending, r row) {
 	default:
 		z.joinInto(p, r)
 	}
+}
+
+// erases reports whether one of the deltas is an erasure, or one of the fragments of a row.
+func (p *pending) erases(r row) bool {
+	return slices.ContainsFunc(p.deltas, func(d *crdt.Delta) bool { return d.Erased }) ||
+		slices.ContainsFunc(r.fragments, func(f fragment) bool { return f.err == nil && f.delta.Erased })
 }
 
 // keepBeside plans fragments for all that is pending of a cart whose snapshot stays as it is. A whole state takes the place

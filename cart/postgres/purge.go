@@ -113,6 +113,17 @@ func (s *Store) purgeSome(ctx context.Context, before int64, remove string, foun
 	return s.queryIDs(ctx, remove, before, bytesOf(ids), checksums)
 }
 
+var _ cart.Scrubber = (*Store)(nil)
+
+// Scrub deletes the fragments of erased carts: those that were written at the same time as the erasure, or that a crash or an
+// earlier release left. What the server keeps of deleted rows is up to the server.
+func (s *Store) Scrub(ctx context.Context) error {
+	if err := s.fold(ctx); err != nil {
+		return fmt.Errorf("postgres: scrub: %w", err)
+	}
+	return nil
+}
+
 // fold has every fragment in the row of its cart that can be, or that is there already. Who writes a whole cart need not look
 // for fragments, and those of an erased one must not stay.
 func (s *Store) fold(ctx context.Context) error {

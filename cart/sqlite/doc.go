@@ -30,6 +30,12 @@
 // does not look at the snapshots, so what it costs depends on the journal, which is bounded, and not on how
 // many carts there are.
 //
+// # What stays behind
+//
+// An erased or purged cart is still in the journal, in SQLite's log, and in bytes of the database that belong to no row.
+// Scrub truncates the first two, once snapshots have what is in them, and zeroes the third. It keeps nothing on disk of how far
+// it came: each process does all of it once, whoever wrote the files and however that ended.
+//
 // # What goes wrong
 //
 // Disk full, quota used up, file system read-only: the commit is refused with cart.ErrNoRoom; the next one is written over

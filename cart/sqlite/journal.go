@@ -166,15 +166,38 @@ func (j *journal) grow(end int64) error {
 // turn goes on in the other file, if that is not needed any more. This one will not be either, once there are snapshots of
 // all that was committed.
 func (j *journal) turn() error {
-	if !j.spare || j.end == headerSize {
+	if !j.spare {
 		return nil
 	}
-	if err := j.begin(1 - j.active); refuses(err) {
-		return nil // the present file may have room yet
-	} else if err != nil {
+	if err := j.leave(); !refuses(err) {
+		return err
+	}
+	return nil // the present file may have room yet
+}
+
+// leave goes on in the other file, of which snapshots cover all, unless this one has no batch.
+func (j *journal) leave() error {
+	if j.end == headerSize {
+		return nil
+	}
+	if err := j.begin(1 - j.active); err != nil {
 		return err
 	}
 	j.spare = false
+	return nil
+}
+
+// trim empties the other file, of which snapshots cover all, and cuts off what this one has from earlier turns.
+func (j *journal) trim() error {
+	j.spare = true
+	var needed [2]int64
+	needed[j.active] = j.end
+	for i, f := range j.files {
+		if err := f.Truncate(needed[i]); err != nil {
+			return err
+		}
+		j.sizes[i] = needed[i]
+	}
 	return nil
 }
 

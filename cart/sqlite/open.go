@@ -86,6 +86,7 @@ func dataSource(dir string, readOnly bool) (string, error) {
 		pragma("synchronous", "full")
 		pragma("fullfsync", "1") // on Apple's systems, where fsync alone stops at the drive's cache
 		pragma("checkpoint_fullfsync", "1")
+		pragma("secure_delete", "on")
 		pragma("wal_autocheckpoint", "0")
 		pragma("cache_size", strconv.Itoa(-writerCache))
 	}

@@ -20,6 +20,8 @@ func (e entry) empty() bool { return e.state == nil && len(e.rest) == 0 }
 // with returns e joined with a change.
 func (e entry) with(c cart.Change) entry {
 	switch {
+	case c.State == nil && c.Delta.Erased: // which is the whole cart, and replaces a damaged row
+		e.state = &c.Delta.State
 	case c.State == nil:
 		e.rest = gather(e.rest, c.Delta)
 	case e.state == nil || stored.Descends(c.State, e.state):

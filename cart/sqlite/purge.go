@@ -82,6 +82,7 @@ func (s *Store) forgetLeft(before int64) error {
 	if !forgotten {
 		return nil
 	}
+	s.erasures.Add(1)
 	s.covered = -1
 	return s.roundLocked()
 }
@@ -174,7 +175,7 @@ func (s *Store) purge(ids []cart.ID, before int64) (purged int, err error) {
 			purged += int(n)
 		}
 		return nil
-	}, func() {})
+	}, func() { s.erasures.Add(int64(purged)) })
 	if err != nil {
 		return 0, err
 	}

@@ -65,7 +65,11 @@ func (z folds) add(batch []byte) error {
 func (z folds) pending() map[cart.ID]entry {
 	pending := make(map[cart.ID]entry, len(z))
 	for id, f := range z {
-		pending[id] = entry{rest: f.deltas()}
+		e := entry{rest: f.deltas()}
+		if slices.ContainsFunc(e.rest, func(d *crdt.Delta) bool { return d.Erased }) {
+			e = entry{state: &crdt.State{Erased: true}}
+		}
+		pending[id] = e
 	}
 	return pending
 }

@@ -34,6 +34,7 @@ type behind struct {
 	move                    *sql.Stmt // an update of a snapshot whose hour of expiry changes
 	carry, truncate         *sql.Stmt // rows of the journal
 	purge                   *sql.Stmt
+	getPage, putPage        *sql.Stmt
 	statements              []*sql.Stmt // all of these
 }
 
@@ -68,6 +69,8 @@ func (b *behind) open(ctx context.Context) (err error) {
 			WHERE id = ? AND revision = ?`,
 		&b.move: `UPDATE carts SET revision = revision + 1, state = ?, checksum = ?, version = ?, expires_at = ?,
 			expires_hour = ? WHERE id = ? AND revision = ?`,
+		&b.getPage:  selectPage,
+		&b.putPage:  updatePage,
 		&b.carry:    insertBatch,
 		&b.truncate: "DELETE FROM journal",
 		&b.purge:    "DELETE FROM carts WHERE id = ? AND expires_at < ?",
@@ -128,11 +131,7 @@ func (s *Store) failedBehind(doing string, err error) error {
 }
 
 // round writes a snapshot of every cart that is pending, so that nothing needs the journal up to now.
-func (s *Store) round() error {
-	s.roundMu.Lock()
-	defer s.roundMu.Unlock()
-	return s.roundLocked()
-}
+func (s *Store) round() error { return s.betweenRounds(s.roundLocked) }
 
 func (s *Store) roundLocked() error {
 	begin := time.Now()

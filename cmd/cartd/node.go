@@ -153,6 +153,7 @@ func (n *node) startService(ctx context.Context) error {
 		}
 		n.joining.Store(true)
 	}
+	o.Scheduler = c.seams.scheduler
 	n.service = cart.New(o)
 	n.onStop(stopTimeout, n.closeService)
 	if db, ok := n.store.(*postgres.Store); ok {

@@ -12,6 +12,7 @@ type seams struct {
 	store      func(cart.Store) cart.Store
 	replicator func(cart.Replicator) cart.Replicator
 	carts      func(gossip.Carts) gossip.Carts
+	scheduler  cart.Scheduler
 }
 
 // through returns what f puts in the place of v, or v.

@@ -37,6 +37,9 @@ func (n *node) openStore(ctx context.Context) (err error) {
 	return err
 }
 
+// usesDataDir reports whether a node keeps anything there: beside a database, only where it was given one.
+func (c *config) usesDataDir() bool { return c.databaseURL == "" || c.hasDataDir }
+
 // unreachable returns why the database cannot be reached at present, or nil.
 func (n *node) unreachable() error {
 	if s, ok := n.store.(*postgres.Store); ok {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -39,6 +40,8 @@ const (
 	unsavedPrefix = "cartd-unsaved-"
 	// savedEvery is how often a node that took up something looks whether its store has it.
 	savedEvery = time.Second
+	// pruneEvery is how often a file that has to stay is rid of carts that were saved or erased.
+	pruneEvery = 5 * time.Minute
 	// A file that nobody has written to for so long, and that has not got its name, is what a node left that was killed.
 	abandonedAfter = 10 * time.Second
 )
@@ -46,7 +49,7 @@ const (
 // unsavedFolders returns where files of unsaved writes may be, the best place first. What is in the temporary folder may be
 // gone after a reboot.
 func (c *config) unsavedFolders() []string {
-	if c.databaseURL == "" || c.hasDataDir {
+	if c.usesDataDir() {
 		return []string{c.dataDir, os.TempDir()}
 	}
 	return []string{os.TempDir()}
@@ -192,8 +195,12 @@ func (n *node) takeUp(path string, folder int) {
 func (n *node) settleUnsaved(ctx context.Context, again bool) {
 	ticker := time.NewTicker(savedEvery)
 	defer ticker.Stop()
+	pruning := time.NewTicker(pruneEvery)
+	defer pruning.Stop()
 	for began := time.Now(); ; {
 		select {
+		case <-pruning.C:
+			n.pruneUnsaved()
 		case <-ticker.C:
 		case <-ctx.Done():
 			return
@@ -220,4 +227,42 @@ func (n *node) forgetSaved() int {
 	}
 	u.remove(func(f *unsavedFile) bool { return f.taken && len(f.carts) == 0 })
 	return len(u.files)
+}
+
+// pruneUnsaved sees to it that the files that were taken up keep no erased cart, however long the store lacks the others.
+func (n *node) pruneUnsaved() {
+	n.unsaved.mu.Lock()
+	defer n.unsaved.mu.Unlock()
+	for _, f := range n.unsaved.files {
+		if !f.taken {
+			continue
+		}
+		if err := n.prune(f.path); err != nil && !errors.Is(err, os.ErrNotExist) { // else another node has taken it up
+			n.log.Warn("erased carts may stay in a file of unsaved writes for now", "file", f.path, "error", err)
+		}
+	}
+}
+
+// prune writes a file anew without the carts that the store has, and with the erasure in the place of those that are erased.
+func (n *node) prune(path string) error {
+	var left []spill.Change
+	changed := false
+	for c, err := range spill.Read(path) {
+		if err != nil && (!spill.IsPart(path) || !errors.Is(err, spill.ErrDamaged)) {
+			return err
+		}
+		if err != nil || n.service.Saved(c.ID) {
+			changed = true
+			continue
+		}
+		if erasure := n.service.Erasure(c.ID); erasure != nil && !bytes.Equal(c.Payload, erasure) {
+			c.Payload, changed = erasure, true
+		}
+		left = append(left, c)
+	}
+	if !changed {
+		return nil
+	}
+	_, err := spill.Write(path, slices.Values(left))
+	return err
 }

@@ -206,11 +206,12 @@ var errDead = errors.New("the process was killed")
 type mortal struct {
 	cart.Store
 	cart.ExpiryCounter
+	cart.Scrubber
 	dead atomic.Bool
 }
 
 func (m *mortal) of(s cart.Store) cart.Store {
-	m.Store, m.ExpiryCounter = s, s.(cart.ExpiryCounter) // as all stores of a node are
+	m.Store, m.ExpiryCounter, m.Scrubber = s, s.(cart.ExpiryCounter), s.(cart.Scrubber) // as all stores of a node are
 	return m
 }
 

@@ -1,0 +1,120 @@
+package cart
+
+import (
+	"errors"
+	"time"
+
+	"cartd/crdt"
+)
+
+// What this file has sees to it that the content of erased and purged carts leaves the store, within an hour.
+//
+// An erasure goes to the owners of a cart. A node that owned it earlier, or stood in for an owner, still has it in its file. It
+// does not delete such a copy, which after a crash may have writes that no owner has. It asks the owners, by a mark that tells
+// nothing; they look into their index, and answer with the erasure if there is one. What is lost on the way is asked again.
+
+const (
+	scrubEvery = 15 * time.Minute
+	// scrubSoon is after the start, when the node knows its peers, and after a failure.
+	scrubSoon = time.Minute
+	// So many stored carts are gone through at once, with a pause after them.
+	inquiries    = 1024
+	inquiryPause = 50 * time.Millisecond
+)
+
+// scrubbing scrubs a store until the Service is closed.
+func (s *Service) scrubbing(store Scrubber) {
+	for failing, wait := false, scrubSoon; s.pause(wait); {
+		err := errors.Join(s.inquireAll(), store.Scrub(s.running))
+		switch {
+		case s.running.Err() != nil:
+		case err != nil && !failing:
+			s.log.Warn("what is left of erased carts stays in the store for now", "error", err)
+		case err == nil && failing:
+			s.log.Info("what was left of erased carts is gone from the store")
+		}
+		if failing, wait = err != nil, scrubEvery; failing {
+			wait = scrubSoon
+		}
+	}
+}
+
+// inquireAll asks about all carts that are in a file of this node's own, and that others own.
+func (s *Service) inquireAll() error {
+	if s.replicator == nil || s.shared || s.ownsAll() {
+		return nil
+	}
+	if store, ok := s.store.(interface{ Incomplete() []ID }); ok {
+		for _, id := range store.Incomplete() {
+			s.inquire(id)
+		}
+	}
+	for after := (ID{}); ; {
+		page, err := s.store.Versions(s.running, after, LastID, inquiries)
+		if err != nil {
+			return err
+		}
+		for _, v := range page {
+			if after = v.ID; v.Version != erasedVersion(v.ID) {
+				s.inquire(v.ID)
+			}
+		}
+		if !s.pause(inquiryPause) || len(page) < inquiries {
+			return nil
+		}
+	}
+}
+
+func (s *Service) ownsAll() bool {
+	own := allOfShard
+	for i := range s.shards {
+		sh := &s.shards[i]
+		sh.mu.Lock()
+		own &= sh.own
+		sh.mu.Unlock()
+	}
+	return own == allOfShard
+}
+
+// inquire asks the owners of a cart for its erasure. An owner gets that without asking.
+func (s *Service) inquire(id ID) {
+	if s.replicator != nil && !s.shard(id).owns(id) {
+		s.replicator.Mark(id, mark{}.encode())
+	}
+}
+
+// asks reports whether a mark is such a question.
+func (m mark) asks() bool { return !m.stored.any() && !m.durable.any() }
+
+// offerer is a Replicator that can send a delta to one peer.
+type offerer interface {
+	Offer(peer uint64, id [16]byte, delta []byte)
+}
+
+// tellErased answers a peer that has asked.
+func (s *Service) tellErased(peer uint64, id ID) {
+	if r, ok := s.replicator.(offerer); ok && s.shard(id).isErased(id) {
+		r.Offer(peer, id, erasure())
+	}
+}
+
+// Erasure returns the payload that erases a cart, if this node of a region knows that it was. Else it returns nil, and
+// asks the owners, so that a later call may know. It loads nothing.
+func (s *Service) Erasure(id [16]byte) (payload []byte) {
+	if s.shard(id).isErased(id) {
+		return erasure()
+	}
+	s.inquire(id)
+	return nil
+}
+
+// isErased reports whether the index says so of a cart.
+func (sh *shard) isErased(id ID) bool {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	return sh.version(id) == erasedVersion(id)
+}
+
+func erasedVersion(id ID) uint64 { return VersionHash(id, &State{Erased: true}) }
+
+func erasure() []byte { return crdt.AppendDelta(nil, &crdt.Delta{State: State{Erased: true}}) }

@@ -1,0 +1,45 @@
+package cart
+
+import (
+	"bytes"
+	"context"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartd/internal/handbook"
+)
+
+// scrubbed is a store that tells when it is scrubbed, and answers as it is told.
+type scrubbed struct {
+	Store
+	answers chan error
+}
+
+func (s scrubbed) Scrub(context.Context) error { return <-s.answers }
+func (scrubbed) Close() error                  { return nil }
+
+// TestScrubbing: a store is scrubbed when docs/backup.md says, and failures in a row are logged once.
+func TestScrubbing(t *testing.T) {
+	const warning = "what is left of erased carts stays in the store for now"
+	handbook.Read(t, "../docs/backup.md").Says(t, "When the content is gone", "a minute after its start", "every 15 minutes", "again each minute", warning)
+	synctest.Test(t, func(t *testing.T) {
+		var log bytes.Buffer
+		store, began := scrubbed{answers: make(chan error)}, time.Now()
+		s := New(Options{Store: store, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		var minutes []float64
+		for _, answer := range []error{ErrNoRoom, ErrNoRoom, nil, nil} {
+			store.answers <- answer
+			minutes = append(minutes, time.Since(began).Minutes())
+		}
+		if err := s.Close(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if !slices.Equal(minutes, []float64{1, 2, 3, 18}) || strings.Count(log.String(), warning) != 1 {
+			t.Errorf("scrubbed after %v minutes:\n%s", minutes, &log)
+		}
+	})
+}

@@ -1,0 +1,18 @@
+package sqlite
+
+import (
+	"os"
+	"path/filepath"
+)
+
+// Size returns the bytes of the database, its log and the journal.
+func (s *Store) Size() (bytes int64) {
+	dir := s.journal.dir
+	database := filepath.Join(dir, databaseName)
+	for _, name := range []string{database, database + "-wal", journalName(dir, 0), journalName(dir, 1)} {
+		if info, err := os.Stat(name); err == nil { // else it is not there at present
+			bytes += info.Size()
+		}
+	}
+	return bytes
+}
