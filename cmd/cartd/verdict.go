@@ -326,6 +326,8 @@ func (all *findings) files(z *status) {
 		switch f := z.Files[flag]; {
 		case f.GoodAtStart: // a rolling restart may be what is to take it, so it must not hold one up
 			all.add(fine, "file", "--%s: %s; the node goes on with what was in it before", flag, f.summary())
+		case f.PartlyTaken:
+			all.add(atRisk, "file", "--%s: %s; only its good lines are in use, and the node would not start again", flag, f.summary())
 		case f.LastError != "":
 			all.add(atRisk, "file", "--%s: %s; the node goes on with what was in it before, and would not start again", flag, f.summary())
 		}
