@@ -67,12 +67,12 @@ func (m *monitor) ends(alert string) {
 	m.until(0, func(a string) bool { return a == alert })
 }
 
-// silent returns when no alert fires. Those on latency count only once they were provoked: a busy machine fires them, too.
+// silent returns when no alert fires. Those on latency and room count only once they were provoked: a busy machine fires them, too.
 func (m *monitor) silent() {
 	m.t.Helper()
 	m.until(0, func(a string) bool {
 		_, provoked := m.ended[a]
-		return provoked || a != "CartdRequestsSlow" && a != "CartdDatabaseSlow"
+		return provoked || a != "CartdRequestsSlow" && a != "CartdDatabaseSlow" && a != "CartdDiskFilling"
 	})
 	for a := range m.ended {
 		m.ended[a] = true

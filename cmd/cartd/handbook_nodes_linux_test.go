@@ -194,7 +194,7 @@ func (in *incident) rollingRestart(s *site) {
 		// A request without its body keeps the node stopping until that was seen.
 		slow, err := net.Dial("tcp", m.host+apiPort)
 		noError(in.t, err)
-		fmt.Fprint(slow, "POST /v1/carts HTTP/1.1\r\nHost: shop\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n")
+		fmt.Fprint(slow, "POST /v1/carts HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n")
 		noError(in.t, m.cmd.Process.Signal(syscall.SIGTERM))
 		in.sees(in.lines("stopping")[1:]...)
 		slow.Close()

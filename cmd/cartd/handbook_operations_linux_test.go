@@ -33,6 +33,7 @@ var drills = []drill{
 	{"refuses-all", databaseRefusesAll, []string{"The database refuses"}, nil},
 	{"refuses-carts", databaseRefusesCarts, []string{"The database refuses"}, []string{"CartdCartsRefused"}},
 	{"disk-full", databaseDiskIsFull, []string{"The disk is full"}, []string{"CartdStoreStalled"}},
+	{"room", roomRunsOut, []string{"Room is running out"}, []string{"CartdDiskFilling", "CartdStoreGrowing"}},
 	{"disk-full-alone", ownDiskIsFull, []string{"The disk is full"}, []string{"CartdStoreStalled"}},
 	{
 		"database-slow", databaseIsSlow,

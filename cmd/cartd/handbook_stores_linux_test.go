@@ -169,6 +169,18 @@ func databaseDiskIsFull(in *incident) {
 	in.startDatabase(s)
 }
 
+func roomRunsOut(in *incident) {
+	disk := mountDisk(in.t, in.o.Dir, "64m")
+	in.alone(disk.path("cartd"))
+	noError(in.t, os.WriteFile(disk.path("ballast"), make([]byte, 58<<20), 0o600))
+	// A hole at the end of the journal stands for many carts. The node may cut it off.
+	in.keepsOn(func() { _ = os.Truncate(disk.path("cartd/cartd.journal-1"), 1<<30) })
+	in.fires("CartdDiskFilling", "CartdStoreGrowing")
+	in.awaitOK()
+	in.shoppers.served()
+	disk.makeRoom(in.t)
+}
+
 func ownDiskIsFull(in *incident) {
 	disk := mountDisk(in.t, in.o.Dir, "64m")
 	p := in.alone(disk.path("cartd"))

@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"cartd/cart"
+	"cartd/internal/program"
 )
 
 // What the names of the metrics of requests begin with: those of clients, and those that other nodes have passed on, which
@@ -41,6 +42,8 @@ func (m *metrics) Describe(out chan<- *prometheus.Desc) {
 func (m *metrics) Collect(out chan<- prometheus.Metric) {
 	z := m.read()
 	e := emitter{out}
+	b := program.ThisBuild()
+	e.gauge(mBuild, 1, b.Version, b.Revision, b.GoVersion)
 	e.gauge(mReady, truth(z.Ready))
 	e.gauge(mStreams, float64(z.Streams))
 	for flag, f := range z.Files {
@@ -79,6 +82,7 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 		e.gauge(mStoreConnections, float64(s.Connections))
 		e.gauge(mStorePending, float64(s.Pending))
 		e.gauge(mStoreJournal, float64(s.Journal))
+		e.room(s)
 	}
 	for reason, n := range z.Refused.Payloads {
 		e.counter(mPayloadsRefused, float64(n), reason)
@@ -139,6 +143,17 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 		e.gauge(mLinkUnacked, float64(l.UnackedBytes), l.Peer)
 		e.gauge(mLinkNeedsSync, truth(l.NeedsSync), l.Peer)
 		e.gauge(mLinkClockOffset, l.ClockOffset, l.Peer)
+	}
+}
+
+// room emits what is known of the room that a store takes, and has left.
+func (e emitter) room(s *storeStatus) {
+	if s.Size > 0 {
+		e.gauge(mStoreSize, float64(s.Size))
+	}
+	if s.Disk != nil {
+		e.gauge(mStoreDisk, float64(s.Disk.Bytes))
+		e.gauge(mStoreFree, float64(s.Disk.Free))
 	}
 }
 
@@ -216,6 +231,7 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
+	mBuild   = describe("build_info", "What this program was built from; the value is 1.", "version", "revision", "goversion")
 	mReady   = describe("ready", "Whether the node is ready, as /readyz says.")
 	mStreams = describe("event_streams", "Streams of events that clients have open.")
 
@@ -248,6 +264,9 @@ var (
 	mStoreConnections = describe("store_connections", "Connections to the database in use.")
 	mStorePending     = describe("store_pending_carts", "Carts whose snapshot is behind the journal.")
 	mStoreJournal     = describe("store_journal_bytes", "Size of the journal.")
+	mStoreSize        = describe("store_size_bytes", "Size of the files of the store, or of its tables in PostgreSQL with their indexes.")
+	mStoreDisk        = describe("store_disk_bytes", "Size of the file system of --data-dir.")
+	mStoreFree        = describe("store_free_bytes", "Room that is left on the file system of --data-dir.")
 
 	mPayloadsRefused  = describe("payloads_refused_total", "Changes from peers that were not taken, by reason.", "reason")
 	mPayloadsRepeated = describe("payloads_repeated_total", "Changes from peers that told nothing new.")

@@ -185,31 +185,38 @@ type cartsStatus struct {
 }
 
 type storeStatus struct {
-	Kind         string    `json:"kind"` // postgres or sqlite
-	At           string    `json:"at"`
-	Reachable    bool      `json:"reachable"`
-	AwaySince    time.Time `json:"away_since,omitzero"` // while it cannot be reached
-	Outages      int64     `json:"outages"`
-	LastError    string    `json:"last_error,omitempty"`
-	StalledSince time.Time `json:"stalled_since,omitzero"` // while it takes no commit, reachable or not
-	StalledBy    string    `json:"stalled_by,omitempty"`
-	EmptiedSince time.Time `json:"emptied_since,omitzero"` // until it is restored or accepted; by its own clock
-	Recovering   bool      `json:"recovering,omitempty"`   // it may have gone back in time, and is being given what it lacks
-	RefusedCarts int       `json:"refused_carts"`          // of which it refuses something, though it takes the rest
-	RefusedBy    string    `json:"refused_by,omitempty"`
-	Commits      int64     `json:"commits"`
-	Changes      int64     `json:"changes"`   // in the commits
-	Conflicts    int64     `json:"conflicts"` // rows that another node changed at the same time
-	Fragments    int64     `json:"fragments"` // changes kept apart because they could not be joined
-	LastBatch    int       `json:"last_batch"`
-	LastCommit   float64   `json:"last_commit_seconds"`
-	Damaged      int       `json:"damaged"` // carts that fail their checksum
-	Newer        int       `json:"newer"`   // carts that only a later release can decode
-	Connections  int       `json:"connections"`
-	Pending      int       `json:"pending"` // carts whose snapshot is behind the journal
-	Journal      int64     `json:"journal_bytes"`
+	Kind         string      `json:"kind"` // postgres or sqlite
+	At           string      `json:"at"`
+	Reachable    bool        `json:"reachable"`
+	AwaySince    time.Time   `json:"away_since,omitzero"` // while it cannot be reached
+	Outages      int64       `json:"outages"`
+	LastError    string      `json:"last_error,omitempty"`
+	StalledSince time.Time   `json:"stalled_since,omitzero"` // while it takes no commit, reachable or not
+	StalledBy    string      `json:"stalled_by,omitempty"`
+	EmptiedSince time.Time   `json:"emptied_since,omitzero"` // until it is restored or accepted; by its own clock
+	Recovering   bool        `json:"recovering,omitempty"`   // it may have gone back in time, and is being given what it lacks
+	RefusedCarts int         `json:"refused_carts"`          // of which it refuses something, though it takes the rest
+	RefusedBy    string      `json:"refused_by,omitempty"`
+	Commits      int64       `json:"commits"`
+	Changes      int64       `json:"changes"`   // in the commits
+	Conflicts    int64       `json:"conflicts"` // rows that another node changed at the same time
+	Fragments    int64       `json:"fragments"` // changes kept apart because they could not be joined
+	LastBatch    int         `json:"last_batch"`
+	LastCommit   float64     `json:"last_commit_seconds"`
+	Damaged      int         `json:"damaged"` // carts that fail their checksum
+	Newer        int         `json:"newer"`   // carts that only a later release can decode
+	Connections  int         `json:"connections"`
+	Pending      int         `json:"pending"` // carts whose snapshot is behind the journal
+	Journal      int64       `json:"journal_bytes"`
+	Size         int64       `json:"size_bytes,omitempty"` // of its files or tables, once that is known
+	Disk         *diskStatus `json:"disk,omitempty"`       // of --data-dir
 
 	latencies cart.Latencies // of the commits
+}
+
+type diskStatus struct {
+	Bytes int64 `json:"bytes"`
+	Free  int64 `json:"free_bytes"` // for users other than root
 }
 
 // status reads the node.
@@ -229,6 +236,9 @@ func (n *node) status() *status {
 	z.store(n.store, n.storedIn)
 	if z.Store != nil { // of a kind that it knows
 		z.commits(carts)
+		if n.config.usesDataDir() {
+			z.Store.Disk = diskOf(n.config.dataDir)
+		}
 	}
 	if n.region != nil {
 		region := n.region.Status()
@@ -310,7 +320,7 @@ func (z *status) store(store cart.Store, at string) {
 			Kind: "postgres", At: at, Reachable: s.Reachable, AwaySince: z.at(s.AwaySince), Outages: s.Outages,
 			Commits: s.Commits, Changes: s.Changes, Conflicts: s.Conflicts, Fragments: s.Fragments,
 			LastBatch: s.LastBatch, LastCommit: s.LastCommit.Seconds(), Damaged: s.Damaged, Newer: s.Newer,
-			Connections: s.Writers.Used + s.Readers.Used, EmptiedSince: store.Landmarks().Emptied,
+			Connections: s.Writers.Used + s.Readers.Used, EmptiedSince: store.Landmarks().Emptied, Size: store.Size(),
 		}
 		if s.LastError != nil {
 			z.Store.LastError = s.LastError.Error()
@@ -321,7 +331,7 @@ func (z *status) store(store cart.Store, at string) {
 			Kind: "sqlite", At: at, Reachable: true,
 			Commits: s.Commits, Changes: s.Changes,
 			LastBatch: s.LastBatch, LastCommit: s.LastCommit.Seconds(), Damaged: s.Damaged, Newer: s.Newer,
-			Pending: s.Pending, Journal: s.JournalBytes,
+			Pending: s.Pending, Journal: s.JournalBytes, Size: store.Size(),
 		}
 	}
 }

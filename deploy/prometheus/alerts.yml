@@ -130,6 +130,29 @@ groups:
           description: "It can be reached, and has taken no commit for {{ $value | humanizeDuration }}: a full disk, a lock, a standby, a right that is missing. cartd status says which."
           runbook_url: docs/operations.md#the-disk-is-full
 
+      - alert: CartdDiskFilling
+        expr: >-
+          cartd_store_free_bytes < 0.1 * cartd_store_disk_bytes
+          or cartd_store_free_bytes < 0.4 * cartd_store_disk_bytes and predict_linear(cartd_store_free_bytes[1h], 12 * 3600) < 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is filling up"
+          description: "{{ $value | humanize1024 }}B are free: less than a tenth, or too little for 12 more hours like the last."
+          runbook_url: docs/operations.md#room-is-running-out
+
+      # At this pace, the carts of 37 days take 888 GiB. Lower it to suit your disk.
+      - alert: CartdStoreGrowing
+        expr: cartd_store_size_bytes - min_over_time(cartd_store_size_bytes[30m]) > 512 * 1024 * 1024
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The store of {{ $labels.instance }} grows fast"
+          description: "By {{ $value | humanize1024 }}B in 30 minutes: somebody may be making carts to fill it."
+          runbook_url: docs/operations.md#room-is-running-out
+
       - alert: CartdCartsRefused
         expr: cartd_store_refused_carts > 0
         for: 1m
@@ -337,5 +360,5 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} cannot use the file of --{{ $labels.flag }}"
-          description: "It goes on with what was in it before, and does not start again with this file."
+          description: "It goes on with what was in it before (of API keys: with the good lines alone), and does not start again with this file."
           runbook_url: docs/operations.md#a-file-is-no-good

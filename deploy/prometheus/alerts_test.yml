@@ -171,3 +171,30 @@ tests:
               summary: "a refuses changes from other nodes: over-memory"
               description: "For 5 minutes. Only those that sent them hold them: for want of --memory here, or because of a clock."
               runbook_url: docs/operations.md#a-peer-lags
+
+  - name: a disk that fills is told of in time, and a store that grows; not those that are merely large
+    interval: 1m
+    input_series:
+      - {series: 'cartd_store_disk_bytes{instance="a"}', values: '107374182400x40'}
+      - {series: 'cartd_store_free_bytes{instance="a"}', values: '34359738368-67108864x40'}
+      - {series: 'cartd_store_size_bytes{instance="a"}', values: '1073741824+67108864x40'}
+      - {series: 'cartd_store_disk_bytes{instance="b"}', values: '107374182400x40'}
+      - {series: 'cartd_store_free_bytes{instance="b"}', values: '21474836480-1048576x40'}
+      - {series: 'cartd_store_size_bytes{instance="b"}', values: '85899345920+1048576x40'}
+    alert_rule_test:
+      - eval_time: 16m
+        alertname: CartdDiskFilling
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: The disk of a is filling up
+              description: "31GiB are free: less than a tenth, or too little for 12 more hours like the last."
+              runbook_url: docs/operations.md#room-is-running-out
+      - eval_time: 16m
+        alertname: CartdStoreGrowing
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: The store of a grows fast
+              description: "By 1GiB in 30 minutes: somebody may be making carts to fill it."
+              runbook_url: docs/operations.md#room-is-running-out
