@@ -9,6 +9,8 @@ SEED     ?=
 ROUNDS   ?= 3
 NEMESIS  ?=
 ONLY     ?=
+ARCHS    ?= amd64 arm64
+DIST     := dist
 
 SHARED_DIR ?= ../shared
 
@@ -18,7 +20,7 @@ comma   := ,
 SOURCES := find . -name '*.go' -not -path './.git/*' -not -path '*/node_modules/*' -type f
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test race fuzz fuzz-smoke bench bench-service bench-size bench-flood bench-narrow bench-old streams endure sim chaos handbook compat released upgrade lint fmt fmt-check generate generate-check vendor web-check openapi-check client-types client-check check clean
+.PHONY: help build module module-check dist run test race fuzz fuzz-smoke bench bench-service bench-size bench-flood bench-narrow bench-old streams endure sim chaos handbook compat released upgrade lint fmt fmt-check generate generate-check vendor web-check openapi-check client-types client-check check clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
@@ -30,6 +32,15 @@ bench-service bench-size bench-flood: export GODEBUG := schedtrace=2147483647
 build: ## build bin/cartd and bin/cartload, static programs
 	@mkdir -p bin
 	@CGO_ENABLED=0 $(GO) build -trimpath -o bin/ ./cmd/cartd ./cmd/cartload
+
+module: ## tag HEAD as a release that go install finds: MODULE=example.com/shop/cartd VERSION=v0.1.0
+	@deploy/package/module '$(MODULE)' '$(VERSION)'
+
+module-check: ## release a copy of the sources, install cartd from there, and import its packages
+	@$(GO) test -C deploy/package -count=1 .
+
+dist: ## write archives, packages and an image for ARCHS to DIST: VERSION=v0.1.0, and SIGN_KEY=FILE to sign their sums (Linux)
+	@deploy/package/dist '$(VERSION)' '$(DIST)' $(ARCHS)
 
 run: ## run a node in development mode on 127.0.0.1:8080
 	@$(GO) run ./cmd/cartd serve --dev
@@ -71,9 +82,9 @@ bench-size: DURATION ?= 3s
 bench-size: ## a node with 1,000,000 carts, and with carts of 1,000 lines (Linux)
 	@$(GO) test -run '^$$' -bench '^BenchmarkSize$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
 
-bench-flood: ROUNDS = 20
+bench-flood: ROUNDS = 12
 bench-flood: DURATION ?= 2s
-bench-flood: ## what a client notices while another one floods the node, in ROUNDS (20) rounds of DURATION (2s) without and with it (Linux)
+bench-flood: ## what shoppers notice while others flood the node, never read, or make carts, in ROUNDS (12) rounds of DURATION (2s) without and with them (Linux)
 	@$(GO) test -run '^$$' -bench '^BenchmarkFlood$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
 
 bench-narrow: ## a third region joins two with 10,000 carts over 2 Mbit/s and 100 ms (PostgreSQL)
@@ -165,6 +176,6 @@ client-check: clients/js/node_modules/.package-lock.json ## check the client for
 check: fmt-check lint generate-check test ## all that a change must pass: format, lint, generated code, tests
 
 clean: ## remove what the other targets built
-	@rm -rf bin
+	@rm -rf bin dist
 	@find . -name '*.prof' -type f -not -path './.git/*' -exec rm -f {} +
 	@find . -name '*.test' -type f -not -path './.git/*' -exec rm -f {} +

@@ -1,0 +1,136 @@
+package release_test
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// module is where testdata/publish releases cartd.
+const module = "example.test/shop/cartd.git"
+
+func TestModule(t *testing.T) {
+	dir := t.TempDir()
+	source, cartd := filepath.Join(dir, "source"), filepath.Join(dir, "bin", "cartd")
+	for variable := range strings.SplitSeq(run(t, ".", "testdata/publish", dir), "\n") {
+		name, value, _ := strings.Cut(variable, "=")
+		t.Setenv(name, value)
+	}
+	// Go also asks example.test whether a shorter path is a module. That ends here.
+	nowhere := httptest.NewServer(http.NotFoundHandler())
+	defer nowhere.Close()
+	t.Setenv("HTTPS_PROXY", nowhere.URL)
+	commit := run(t, source, "git", "rev-parse", "main")
+
+	t.Run("install", func(t *testing.T) {
+		run(t, t.TempDir(), "go", "install", module+"/cmd/cartd@latest")
+		if v := run(t, dir, cartd, "--version"); !strings.HasPrefix(v, "cartd v0.1.0 ") || !strings.Contains(v, commit+", 2026-07-01T12:00:00Z") {
+			t.Errorf("it says %q", v)
+		}
+		// Go leaves some of what is in folders named vendor out of a module.
+		run(t, dir, "diff", "--recursive", "--brief", "--exclude=*.go", "source/web", "modules/"+module+"@v0.1.0/web")
+
+		shop := t.TempDir()
+		run(t, ".", "cp", "testdata/client.go", shop)
+		run(t, shop, "go", "mod", "init", "shop")
+		run(t, shop, "go", "get", module+"/api/client@latest")
+		if got := run(t, shop, "go", "run", ".", serve(t, cartd)); got != "201 EUR" {
+			t.Errorf("the shop got %q", got)
+		}
+	})
+
+	t.Run("replace", func(t *testing.T) {
+		shop := t.TempDir()
+		write(t, filepath.Join(shop, "go.mod"), fmt.Sprintf("module shop\ngo 1.26.0\nrequire cartd v0.0.0\nreplace cartd => %q\n", source))
+		write(t, filepath.Join(shop, "shop.go"), `package shop
+			import ("cartd/api/client"; "cartd/cart/sqlite"; "cartd/crdt")
+			var _, _, _ = client.NewClient, sqlite.Open, new(crdt.Delta)`)
+		run(t, shop, "go", "build", "-mod=mod")
+	})
+
+	t.Run("refusals", func(t *testing.T) {
+		refuses := func(module, version, says string) {
+			out, err := exec.Command("make", "-C", source, "module", "MODULE="+module, "VERSION="+version).CombinedOutput()
+			if err == nil || !strings.Contains(string(out), says) {
+				t.Errorf("%q, %q: %v\n%s", module, version, err, out)
+			}
+		}
+		refuses("", "v0.2.0", "not an address")
+		refuses("https://"+module, "v0.2.0", "not an address")
+		refuses(module, "0.2.0", "not one like")
+		refuses(module, "v0.02.0", "not one like")
+		refuses(module, "v2.0.0", "ends in /v2")
+		refuses(module+"/v2", "v1.0.0", "without /v2")
+		refuses(module, "v0.1.0", "exists")
+		write(t, filepath.Join(source, "README.md"), "changed")
+		refuses(module, "v0.2.0", "commit them")
+		run(t, source, "git", "restore", "README.md")
+	})
+
+	t.Run("repository", func(t *testing.T) {
+		for command, want := range map[string]string{
+			"go list -m":                  "cartd",
+			"git status --porcelain":      "",
+			"git worktree list | wc -l":   "1",
+			"git tag":                     "source-v0.1.0\nv0.1.0",
+			"git rev-parse source-v0.1.0": commit,
+			"git rev-parse v0.1.0^":       commit,
+		} {
+			if got := run(t, source, "sh", "-c", command); got != want {
+				t.Errorf("%s: got %q, want %q", command, got, want)
+			}
+		}
+		run(t, source, "git", "checkout", "--quiet", "v0.1.0")
+		run(t, source, "go", "list", "-deps", "-test", "./...") // the imports of tests are found, too
+	})
+}
+
+// serve starts a node for the time of a test, and returns its URL.
+func serve(t *testing.T, cartd string) string {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), cartd, "serve", "--listen=127.0.0.1:0", "--admin-listen=127.0.0.1:0", "--data-dir", t.TempDir())
+	log, err := cmd.StderrPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = cmd.Wait() })
+	for lines := bufio.NewScanner(log); lines.Scan(); {
+		var entry struct{ Msg, Listen string }
+		if json.Unmarshal(lines.Bytes(), &entry) == nil && entry.Msg == "serving" {
+			return "http://" + entry.Listen
+		}
+		t.Log(lines.Text())
+	}
+	t.Fatal("cartd has ended")
+	return ""
+}
+
+// run runs a command in a folder and returns what it printed.
+func run(t *testing.T, dir, name string, args ...string) string {
+	t.Helper()
+	var stderr strings.Builder
+	cmd := exec.CommandContext(t.Context(), name, args...)
+	cmd.Dir, cmd.Stderr = dir, &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%v: %v\n%s%s", cmd, err, out, &stderr)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+func write(t *testing.T, file, text string) {
+	t.Helper()
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
