@@ -1,0 +1,134 @@
+// A tab's view of the shared state: it stores commands, and tells what has become of them.
+import type { CartClient, Options } from './client.js';
+import { follow } from './follow.js';
+import { overlay } from './overlay.js';
+import { commandsOf, enqueue, type Change, type Draft, type State } from './queue.js';
+import { createSender } from './sender.js';
+import { inTurn, load, transact } from './store.js';
+import type { Command, CurrentCart, Operation, Problem, Refusal } from './types.js';
+
+/** A random UUID. Plain http has no `crypto.randomUUID`. */
+const uuid = () => 'xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx'.replace(/x/g, () => (crypto.getRandomValues(new Uint8Array(1))[0] % 16).toString(16));
+
+/** A copy as JSON has it, but for NaN and Infinity: as null they would count as 1, as text they are refused. */
+const copy = (value: object) => JSON.parse(JSON.stringify(value, (_, v) => (typeof v === 'number' && !isFinite(v) ? `${v}` : v)));
+
+const errorOf = (problem: Problem) => Object.assign(new Error(problem.detail), { problem });
+
+/** Finds the cart of this browser, or makes one. Offline, or with commands left to send, it resolves with what is stored. */
+export async function openCart({
+  url, currency, key, store = globalThis.indexedDB ? undefined : new Map(), name = `cartd ${url} ${key?.id ?? currency}`,
+}: Options): Promise<CartClient> {
+  let state: State = (await load(store, name)) ?? { key, cart: { currency }, context: '', queue: [], refused: [], round: 0 };
+
+  const client = new EventTarget() as CartClient;
+  const closing = new AbortController();
+  const { signal } = closing;
+  const tabs: BroadcastChannel & { unref?(): void } = new BroadcastChannel(name);
+  const unstored: Draft[] = [];
+  /** What settles the promises of this tab's commands, by operation id. */
+  const promises = new Map<string, (problem?: Problem) => void>();
+  let retrying = false;
+  let opened: (problem?: Problem) => void;
+
+  const show = () => {
+    const pending = commandsOf([...state.queue, ...unstored]);
+    Object.assign(client, { pending, retrying, key: state.key, current: overlay(state.cart, pending) });
+  };
+
+  const dispatch = (type: string, detail?: Refusal) => {
+    show();
+    client.dispatchEvent(new CustomEvent(type, { detail }));
+  };
+
+  const report = (command: Command, problem: Problem) => {
+    promises.get(command.operation_id)?.(problem);
+    dispatch('refused', { command, problem });
+  };
+
+  /** Reads the stored state, or changes it. All commands that wait go in at once, since the page may be about to close. */
+  const access = (change?: Change) => inTurn(async () => {
+    let next = state;
+    let count = 0;
+    try {
+      if (change || unstored.length) {
+        await transact(store, name, (stored) => {
+          count = unstored.length;
+          next = enqueue(stored ?? state, unstored);
+          return (next = { ...next, ...change?.(next) });
+        });
+      } else next = (await load(store, name)) ?? state;
+    } catch (error) {
+      for (const { command } of unstored.splice(0)) report(command, { detail: `${error}` });
+      dispatch('change');
+      throw error;
+    }
+    unstored.splice(0, count);
+    const { round, queue } = state;
+    state = next;
+    if (state.round !== round || state.queue.length !== queue.length) announce(round);
+    return state;
+  });
+
+  /** Tells the page, the other tabs and the sender what has happened since a round. */
+  const announce = (since: number) => {
+    for (const { command, problem, round } of state.refused) {
+      if (round >= since) report(command, problem);
+    }
+    dispatch('change');
+    for (const [id, settle] of promises) {
+      if (!client.pending.some((command) => command.operation_id === id)) settle();
+    }
+    if (!signal.aborted) tabs.postMessage(0);
+    void send();
+  };
+
+  const [send, refresh] = createSender(url, name, currency, signal, access, (again, problem) => {
+    opened(problem);
+    if (retrying === again) return;
+    retrying = again;
+    dispatch('change');
+  });
+
+  const make = (operation: Operation) => {
+    const command: Command = copy({ ...operation, operation_id: uuid() });
+    const durable = new Promise<CurrentCart>((resolve, reject) =>
+      promises.set(command.operation_id, (problem) => {
+        promises.delete(command.operation_id);
+        if (problem) reject(errorOf(problem));
+        else resolve(client.current);
+      }));
+    durable.catch(() => {}); // the page may listen for `refused` instead
+    unstored.push({ command, state, pending: client.pending });
+    access().catch(send);
+    show();
+    return durable;
+  };
+
+  Object.assign(client, {
+    add: (item) => make({ ...item, type: 'add' }),
+    set: ({ sku, options }, quantity) => make({ sku, options, quantity, type: 'set' }),
+    decrement: ({ sku, options }, quantity) => make({ sku, options, quantity, type: 'decrement' }),
+    remove: ({ sku, options }) => make({ sku, options, type: 'remove' }),
+    clear: () => make({ type: 'clear' }),
+    follow: () => follow(client, url, signal),
+    refresh,
+    close() {
+      closing.abort();
+      tabs.close();
+    },
+  } satisfies Partial<CartClient>);
+  show();
+  tabs.onmessage = () => access().catch(send);
+  tabs.unref?.(); // or Node would never exit
+
+  // What is left in the queue may be refused, so the caller gets to listen before it is sent.
+  setTimeout(send);
+  const problem = await new Promise<Problem | void>((resolve) => {
+    opened = resolve;
+    if (state.queue.length) resolve();
+  });
+  if (!problem) return client;
+  client.close();
+  throw errorOf(problem);
+}

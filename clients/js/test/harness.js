@@ -1,0 +1,93 @@
+// A real cartd, and proxies before it that fail as a test tells them. `../check` sets the variables.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync } from 'node:fs';
+import { createServer, request } from 'node:http';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { setTimeout } from 'node:timers/promises';
+
+/** The folder in which the package is installed. */
+export const app = process.env.APP;
+
+export class Cartd {
+  #data = mkdtempSync(`${process.env.CARTD}-data-`);
+  #process;
+
+  async start() {
+    const flags = ['--listen=127.0.0.1:0', '--admin-listen=127.0.0.1:0', '--rate-limit=0', '--cors-origin=*', `--data-dir=${this.#data}`];
+    this.#process = spawn(process.env.CARTD, ['serve', ...flags]);
+    let log = '';
+    for (const output of [this.#process.stdout, this.#process.stderr]) output.on('data', (piece) => (log += piece));
+    this.url = `http://${await until(() => {
+      if (this.#process.exitCode !== null) throw new Error(log);
+      return /"listen":"([^"]+)"/.exec(log)?.[1];
+    })}`;
+    return this;
+  }
+
+  async kill() {
+    this.url = undefined;
+    if (this.#process.kill('SIGKILL')) await once(this.#process, 'exit');
+  }
+
+  /** A request about a cart, as from another device. */
+  ask({ id, token }, method = 'GET', path = '', body = undefined) {
+    return fetch(`${this.url}/v1/carts/${id}${path}`, { method, headers: { 'Cart-Token': token, 'Content-Type': 'application/json' }, body: JSON.stringify(body) });
+  }
+
+  add(key, sku, quantity) {
+    return this.ask(key, 'POST', '/line-items', { sku, quantity });
+  }
+
+  async holds(key) {
+    return quantities(await (await this.ask(key)).json());
+  }
+}
+
+export const quantities = (cart) => Object.fromEntries(cart.line_items.map(({ sku, quantity }) => [sku, quantity]));
+
+/** An answer for a proxy to give. */
+export const problem = (status, name, headers = {}) => ({ status, headers, body: JSON.stringify({ type: `/problems/${name}`, status, detail: name }) });
+
+const imports = { 'cartd-client': '/node_modules/cartd-client/dist/index.js', 'idb-keyval': '/node_modules/idb-keyval/dist/index.js' };
+
+/**
+ * Starts a proxy for the time of a test. It also serves a page that can import the package. Its `fault` is asked about each
+ * request: 'drop' loses that, 'cut' breaks its answer off, and an object is answered instead.
+ */
+export async function proxy(t, cartd) {
+  const way = { requests: [], fault: undefined, batches: () => way.requests.filter(({ operations }) => operations) };
+  const server = createServer(async (incoming, outgoing) => {
+    const { url, method, headers } = incoming;
+    if (url.startsWith('/node_modules/')) return outgoing.writeHead(200, { 'Content-Type': 'text/javascript' }).end(readFileSync(join(app, url)));
+    if (!url.startsWith('/v1/')) return outgoing.writeHead(200, { 'Content-Type': 'text/html' }).end(`<script type="importmap">${JSON.stringify({ imports })}</script>`);
+    const body = await text(incoming).catch(() => '');
+    const seen = { url, at: performance.now(), context: headers['cart-context'], operations: JSON.parse(body || '{}').operations };
+    way.requests.push(seen);
+    const fault = await way.fault?.(seen);
+    if (fault === 'drop' || !cartd.url) return outgoing.destroy();
+    if (fault?.status) return outgoing.writeHead(fault.status, fault.headers).end(fault.body);
+    request(cartd.url + url, { method, headers }, (answer) => {
+      seen.status = answer.statusCode;
+      outgoing.writeHead(answer.statusCode, answer.headers);
+      if (fault !== 'cut') return pipeline(answer, outgoing, () => {});
+      answer.resume();
+      outgoing.write('{', () => outgoing.destroy());
+    }).on('error', () => outgoing.destroy()).end(body);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close().closeAllConnections());
+  way.url = `http://127.0.0.1:${server.address().port}`;
+  return way;
+}
+
+/** Awaits that a function returns something, and returns that. */
+export async function until(condition) {
+  for (const deadline = performance.now() + 60_000; performance.now() < deadline; await setTimeout(10)) {
+    const value = await condition();
+    if (value) return value;
+  }
+  throw new Error(`never: ${condition}`);
+}

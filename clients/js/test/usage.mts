@@ -1,0 +1,15 @@
+// A program that has to compile against the installed package.
+import { openCart, type Problem } from 'cartd-client';
+import { createStore } from 'idb-keyval';
+
+const cart = await openCart({ url: '', currency: 'EUR', store: createStore('shop', 'carts') });
+await openCart({ url: '', key: cart.key, store: new Map() });
+await cart.add({ sku: 'MUG' });
+await cart.set(cart.current.line_items[0], 5);
+cart.addEventListener('change', () => cart.current.subtotal.amount satisfies number);
+cart.addEventListener('refused', ({ detail }) => detail.problem.type === '/problems/quantity-limit');
+
+// @ts-expect-error: an item needs a SKU
+await cart.add({ quantity: 1 });
+// @ts-expect-error: there is no such problem
+'/problems/misspelt' satisfies Problem['type'];
