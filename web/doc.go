@@ -10,9 +10,9 @@
 // # The way of a click
 //
 //   - shopper.js has the cart that the page is about: its id is in the address, its token in the browser.
-//   - A click changes a replica of the cart (replica.js): lines.js shows that at once, and api.js sends it until a node
-//     takes or refuses it.
-//   - The cart as a node then has it comes back as an event: on one node by live.js; in the demo by demo.js, for the
+//   - A click changes a replica of the cart (replica.js): lines.js shows that at once, and cartd-client queues it until a
+//     node takes or refuses it. That is clients/js, which `make vendor` bundles into the folder vendor.
+//   - The cart as a node then has it comes back as an event: on one node by the client; in the demo by demo.js, for the
 //     columns of all regions (columns.js), which agreement.js compares.
 //
 // In the demo, demo.js also says what regions, nodes and links do, and changes it. The map and the load show that; the

@@ -1,11 +1,13 @@
 // Copies the libraries of the pages from node_modules to static/vendor and docs/vendor, as modules that a browser
 // resolves by itself: they import each other by relative paths. `make vendor` runs it.
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { buildSync } from 'esbuild';
 
 /**
  * What a file is made from: `script` says that it is no module and is copied as it is; `types` is its declaration, for
- * tsc alone.
- * @typedef {Record<string, { from: string, path: string, script?: boolean, end?: string, types?: string }>} Files
+ * tsc alone; `bundle` says that `path` is a source of this repository, which is bundled with the library.
+ * @typedef {Record<string, { from: string, path: string, script?: boolean, bundle?: boolean, end?: string, types?: string }>} Files
  */
 
 /** @type {Files} */
@@ -16,6 +18,7 @@ const app = {
   'html.js': { from: 'htm', path: 'preact/index.mjs', types: "export { Component, h, html, render } from 'htm/preact';" },
   'signals-core.js': { from: '@preact/signals-core', path: 'dist/signals-core.mjs', types: "export * from '@preact/signals-core';" },
   'signals.js': { from: '@preact/signals', path: 'dist/signals.mjs', types: "export * from '@preact/signals';" },
+  'cartd-client.js': { from: 'idb-keyval', path: '../clients/js/src/index.ts', bundle: true, types: "export * from '../../../clients/js/src/index.js';" },
   // uPlot's module is three times as large as its script, which leaves a global variable instead.
   'uplot.js': { from: 'uplot', path: 'dist/uPlot.iife.min.js', end: 'export default uPlot;', types: "export { default } from 'uplot';" },
   'uplot.css': { from: 'uplot', path: 'dist/uPlot.min.css' },
@@ -41,6 +44,13 @@ const specifiers = {
 const source = new URL('node_modules/', import.meta.url);
 const read = (/** @type {string} */ path) => readFileSync(new URL(path, source), 'utf8');
 
+/** A module with all that it imports. The alias takes the library from here, whatever is installed beside the module. */
+const bundleOf = (/** @type {string} */ path, /** @type {string} */ library) =>
+  buildSync({
+    absWorkingDir: fileURLToPath(new URL('.', import.meta.url)),
+    entryPoints: [path], alias: { [library]: library }, bundle: true, minify: true, format: 'esm', write: false,
+  }).outputFiles[0].text;
+
 function vendor(/** @type {string} */ folder, /** @type {Files} */ files) {
   const target = new URL(folder, import.meta.url);
   rmSync(target, { recursive: true, force: true });
@@ -49,8 +59,8 @@ function vendor(/** @type {string} */ folder, /** @type {Files} */ files) {
   /** @type {Map<string, string[]>} */
   const made = new Map();
   let notices = '';
-  for (const [name, { from, path, script, end, types }] of Object.entries(files)) {
-    let text = read(`${from}/${path}`).replace(/^(\/\/|\/\*)# sourceMappingURL=.*$/m, '');
+  for (const [name, { from, path, script, bundle, end, types }] of Object.entries(files)) {
+    let text = bundle ? bundleOf(path, from) : read(`${from}/${path}`).replace(/^(\/\/|\/\*)# sourceMappingURL=.*$/m, '');
     if (!script) text = text.replace(/(\bfrom\s*|\bimport\s*)(["'])([\w@][^"']*)\2/g, (_, before, quote, specifier) => {
       const path = specifiers[specifier];
       if (!path) throw new Error(`${from} imports ${specifier}, which is not vendored`);
@@ -69,7 +79,8 @@ function vendor(/** @type {string} */ folder, /** @type {Files} */ files) {
   for (const [name, names] of made) {
     const { version, license } = JSON.parse(read(`${name}/package.json`));
     const notice = existsSync(new URL(`${name}/NOTICE`, source)) ? `${read(`${name}/NOTICE`).trim()}\n\n` : '';
-    licences += `${names.join(', ')}: ${name} ${version}\n\n${notice}${read(`${name}/LICENSE`).trim()}\n\n\n`;
+    const licence = existsSync(new URL(`${name}/LICENCE`, source)) ? 'LICENCE' : 'LICENSE';
+    licences += `${names.join(', ')}: ${name} ${version}\n\n${notice}${read(`${name}/${licence}`).trim()}\n\n\n`;
     table += `| ${name} | ${version} | ${license} | ${names.map((file) => `\`${file}\``).join(', ')} |\n`;
   }
   writeFileSync(new URL('licences.txt', target), (licences + notices).trimEnd() + '\n');
@@ -78,7 +89,7 @@ function vendor(/** @type {string} */ folder, /** @type {Files} */ files) {
     `# Vendored libraries
 
 Written by \`make vendor\` from the versions in \`web/package.json\`; do not edit. The licences are in
-[licences.txt](licences.txt), which is served with the page.
+[licences.txt](licences.txt), which is served with the page.${'cartd-client.js' in files ? ' `cartd-client.js` is `clients/js`, bundled.' : ''}
 
 | package | version | licence | files |
 |---|---|---|---|

@@ -21,7 +21,7 @@ func TestPage(t *testing.T) {
 	readSources(t)
 	chromium := install(t)
 	cartd := filepath.Join(t.TempDir(), "cartd")
-	if out, err := exec.Command("go", "build", "-o", cartd, "cartd/cmd/cartd").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-o", cartd, "../../cmd/cartd").CombinedOutput(); err != nil {
 		t.Fatalf("go build: %v\n%s", err, out)
 	}
 	sold := filepath.Join(t.TempDir(), "catalogue.csv")

@@ -30,9 +30,56 @@ inBrowser('a cart that was erased elsewhere gives way to a new one', { expected:
     await fetch(`/v1/carts/${id}`, { method: 'DELETE', headers: { 'Cart-Token': token } });
   });
   await page.getByText('Nothing in it yet.').waitFor();
-  assert.notEqual(page.url(), erased);
+  await eventually(async () => assert.notEqual(page.url(), erased));
   await page.getByRole('button', { name: 'Add Teapot' }).click();
   assert.equal(await page.getByRole('textbox', { name: 'Quantity of Teapot' }).inputValue(), '1');
+});
+
+inBrowser('what is clicked while the node is away outlasts a reload', { expected: /ERR_FAILED/ }, async (page) => {
+  await page.route('**/v1/**', (route) => route.abort());
+  await page.goto('/');
+  await page.getByRole('button', { name: 'Add Teapot' }).click();
+  await page.getByText('Not saved yet').waitFor();
+  const second = await page.context().newPage(); // which shows the click once that is stored
+  await second.route('**/v1/**', (route) => route.abort());
+  await second.goto('/');
+  await second.getByText('Not saved yet').waitFor();
+  await second.close();
+  await page.reload();
+  await page.getByText('Not saved yet').waitFor();
+  await page.unrouteAll();
+  await page.getByRole('status').getByText('€39.00').waitFor();
+});
+
+inBrowser('the cart that the page of the first release kept goes on', {}, async (page) => {
+  const { id, token } = await (await page.request.post('/v1/carts', { data: { currency: 'EUR', line_items: [{ sku: 'TEAPOT', quantity: 3 }] } })).json();
+  await page.addInitScript((key) => localStorage.setItem('cartd-cart', key), JSON.stringify({ id, token }));
+  await page.goto('/');
+  assert.equal(await page.getByRole('textbox', { name: 'Quantity of Teapot' }).inputValue(), '3');
+});
+
+inBrowser('line breaks and direction marks stay within their text', {}, async (page) => {
+  const texts = ['plain', 'a\r\nb\tc', '\u202eabc', '\u2069\u202eabc', '\u2067\u2067\u202eabc', 'a\u0085\u202eb', 'a\u2029\u202eb', '\u200fשלום'];
+  await page.route('**/v1/carts', async (route) => {
+    const response = await route.fetch();
+    const line_items = texts.map((text, i) => ({ sku: `S${i}`, title: text, options: { a: text, b: '12', c: '34' }, quantity: 1 }));
+    await route.fulfill({ response, json: { ...(await response.json()), line_items } });
+  });
+  await page.goto('/');
+  await page.locator('.line').first().waitFor();
+  const shown = await page.locator('.line .title').evaluateAll((titles) => titles.map((title) => {
+    const places = [];
+    for (const texts = document.createTreeWalker(title, NodeFilter.SHOW_TEXT); texts.nextNode(); ) {
+      for (const { index } of texts.currentNode.textContent?.matchAll(/[,\d]/g) ?? []) {
+        const range = new Range();
+        range.setStart(texts.currentNode, index);
+        range.setEnd(texts.currentNode, index + 1);
+        places.push({ sign: String(range), left: range.getBoundingClientRect().left });
+      }
+    }
+    return [places.sort((a, b) => a.left - b.left).map(({ sign }) => sign).join(''), title.clientHeight < 30];
+  }));
+  assert.deepEqual(shown, texts.map(() => [',12,34', true]), 'what follows reads from the left, on one line');
 });
 
 // The node was started without --dev: the page shows tokens, and the catalogue of the node says what things cost.

@@ -2,12 +2,12 @@
 // The columns of the shop: for each region the node that it shows, and the cart as it is there.
 import { computed, effect, signal } from '../vendor/signals.js';
 import { Agreement } from './agreement.js';
-import { CartClient } from './api.js';
+import { newKey } from './api.js';
 import { baseOf, followed, isAlone, isHalfCut, onCart, state } from './demo.js';
 import { Replica } from './replica.js';
 
 /** @import { Region } from './demo.js' */
-/** @import { Key } from './shopper.js' */
+/** @import { CartKey } from '../vendor/cartd-client.js' */
 
 /** The node of a region that is up, or its first one where none is. */
 export const nearest = (/** @type {Region} */ { nodes }) => nodes.find((name) => state.value?.nodes.some((node) => node.name === name && node.state === 'running' && node.ready)) ?? nodes[0];
@@ -28,11 +28,12 @@ export class Column {
 
   /**
    * @param {Region} region
-   * @param {Key} cart
+   * @param {CartKey} cart
    */
   constructor(region, cart) {
     this.region = region;
-    this.replica = new Replica(new CartClient(baseOf(this.node.peek()), cart));
+    // A column stands for a device of its own: it shares its queue with no other one, and with no other tab.
+    this.replica = new Replica({ url: () => baseOf(this.node.peek()), key: cart, store: new Map(), name: newKey() });
   }
 }
 
@@ -42,7 +43,7 @@ export class Columns {
 
   /**
    * @param {Region[]} regions
-   * @param {Key} cart
+   * @param {CartKey} cart
    */
   constructor(regions, cart) {
     this.columns = regions.map((region) => new Column(region, cart));
@@ -62,11 +63,7 @@ export class Columns {
           if (type === 'cart.updated') column.carried.value = { count: column.carried.value.count + 1, way: first ? 'up' : 'down' };
         } else this.agreement.lose(column.region.name);
       }),
-      ...this.columns.map(({ node, replica }) =>
-        effect(() => {
-          const base = baseOf(node.value);
-          if (replica.client.base !== base) replica.moveTo(base);
-        })),
+      ...this.columns.map(({ replica }) => () => replica.close()),
       // What a cut kept apart comes together when it is healed, wherever that was done.
       effect(() => {
         const cuts = state.value?.links.filter(({ cut }) => cut).length ?? 0;

@@ -4,7 +4,7 @@ import { effect, signal } from '../vendor/signals.js';
 import { send } from './api.js';
 import { inDemo } from './page.js';
 
-/** @import { Cart } from './api.js' */
+/** @import { Cart } from '../vendor/cartd-client.js' */
 
 /**
  * @typedef {'running' | 'paused' | 'killed'} NodeState

@@ -1,14 +1,33 @@
 // @ts-check
-// Numbers as people read them.
+// Numbers and text as people read them.
 
 /** A time in ms: "183 ms", "1.2 s". */
 export const duration = (/** @type {number} */ ms) => (ms < 1000 ? `${Math.round(ms)} ms` : `${(ms / 1000).toFixed(1)} s`);
 
+/** The digits of a currency's minor unit by ISO 4217. Browsers know how many people write: none for a forint, which has two. */
+const decimalsOf = (/** @type {string} */ currency) =>
+  /BIF|CLP|DJF|GNF|ISK|JPY|KMF|KRW|PYG|RWF|UGX|VND|VUV|XAF|XOF|XPF/.test(currency) ? 0 : /BHD|IQD|JOD|KWD|LYD|OMR|TND/.test(currency) ? 3 : 2;
+
 /** An amount in minor units: "€25.00". */
 export const money = (/** @type {number} */ amount, /** @type {string} */ currency) => {
-  const format = new Intl.NumberFormat('en', { style: 'currency', currency });
-  return format.format(amount / 10 ** (format.resolvedOptions().maximumFractionDigits ?? 2));
+  const digits = decimalsOf(currency);
+  return new Intl.NumberFormat('en', { style: 'currency', currency, minimumFractionDigits: digits, maximumFractionDigits: digits }).format(amount / 10 ** digits);
 };
 
 /** An amount of data: "2.4 kB". */
 export const bytes = (/** @type {number} */ n) => (n < 1000 ? `${Math.round(n)} B` : n < 1e6 ? `${(n / 1000).toFixed(1)} kB` : `${(n / 1e6).toFixed(1)} MB`);
+
+/**
+ * A cart's text, for a <bdi> on one line. Direction marks get out of that element by a paragraph's end, or by an isolate
+ * without its counterpart, and would then turn the words beside it around.
+ */
+export function inline(/** @type {string} */ text) {
+  const pop = '\u2069';
+  let open = 0;
+  const line = text.replace(/[\p{Cc}\u2028\u2029]+/gu, ' ').replace(/[\u2066-\u2069]/g, (mark) => {
+    if (mark === pop && open === 0) return '';
+    open += mark === pop ? -1 : 1;
+    return mark;
+  });
+  return line + pop.repeat(open);
+}

@@ -3,7 +3,7 @@
 import { html } from '../vendor/html.js';
 import { useSignal } from '../vendor/signals.js';
 import { currency, picture, productOf } from './catalogue.js';
-import { money } from './format.js';
+import { inline, money } from './format.js';
 import { inDemo, to } from './page.js';
 
 /** @import { Line, Replica } from './replica.js' */
@@ -45,7 +45,7 @@ function Absent(/** @type {{ line: Line }} */ { line: { sku, options, title } })
   return html`
     <li class="line absent">
       <span class="thumb">${product && picture(product, options)}</span>
-      <span class="title">${title}</span>
+      <span class="title"><bdi>${title}</bdi></span>
       <span class="price">not here</span>
     </li>`;
 }
@@ -54,7 +54,7 @@ function Item(/** @type {{ replica: Replica, line: Line, differs: boolean }} */ 
   const { title, quantity, options, price } = line;
   const product = productOf(line.sku);
   const arrival = replica.arrivals.value.get(line.key);
-  const chosen = Object.values(options).join(', ');
+  const chosen = Object.values(options).filter(Boolean).map((value, i) => html`${i > 0 && ', '}<bdi>${inline(value)}</bdi>`);
   // What is being typed stays, whatever arrives meanwhile.
   const typed = useSignal(/** @type {string | null} */ (null));
   const take = () => {
@@ -66,7 +66,7 @@ function Item(/** @type {{ replica: Replica, line: Line, differs: boolean }} */ 
     <li class=${`line ${differs ? 'differs' : ''}`}>
       ${arrival && html`<span class="arrival" key=${arrival}></span>`}
       <span class="thumb">${product && picture(product, options)}</span>
-      <span class="title">${title}${chosen && html`<span class="options">${chosen}</span>`}</span>
+      <span class="title"><bdi>${title}</bdi>${chosen.length > 0 && html`<span class="options">${chosen}</span>`}</span>
       <span class="price">
         ${price && money(price.amount, price.currency)}
         ${inDemo && line.id && html`<a href=${to('/', { why: line.id })} aria-label=${`Why ${quantity} × ${title}?`}>Why ${quantity}?</a>`}
@@ -84,9 +84,9 @@ function Item(/** @type {{ replica: Replica, line: Line, differs: boolean }} */ 
 /** What the cart comes to, and what has become of the last click. */
 export function Total(/** @type {{ replica: Replica }} */ { replica }) {
   const lines = replica.lines.value;
-  if (!lines) return null;
-  const sum = lines.reduce((sum, { price, quantity }) => sum + (price?.amount ?? 0) * quantity, 0);
   const { saving, refusal } = replica;
+  if (!lines) return refusal.value && html`<p class="refusal">${refusal.value}</p>`;
+  const sum = lines.reduce((sum, { price, quantity }) => sum + (price?.amount ?? 0) * quantity, 0);
   return html`
     <div class="total">
       <span>Total</span>

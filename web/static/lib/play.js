@@ -5,7 +5,7 @@ import { newKey, send } from './api.js';
 import { currency } from './catalogue.js';
 import { baseOf, changeNode, cutOff, followed, heal, onCart, state } from './demo.js';
 
-/** @import { Cart, NewLineItem } from './api.js' */
+/** @import { Cart, LineItemAdd } from '../vendor/cartd-client.js' */
 /** @import { NodeState } from './demo.js' */
 /** @import { Scenario, Step } from './tour.js' */
 
@@ -112,7 +112,7 @@ export class Play {
   }
 
   /** Makes a cart in a region, and follows it at all nodes. */
-  async open(/** @type {number} */ place, /** @type {NewLineItem} */ item) {
+  async open(/** @type {number} */ place, /** @type {LineItemAdd} */ item) {
     const exchange = await this.ask(place, 'POST', '', { currency, line_items: [item] });
     followed.value = { cart: this.cart, nodes: this.regions.flatMap(({ nodes }) => nodes).join() };
     return exchange;

@@ -1,10 +1,12 @@
 // @ts-check
 // A cart as one node shows it, and on top of that what was clicked since: it is seen before the node has answered.
-import { batch, computed, signal } from '../vendor/signals.js';
-import { CartClient, Problem, mayPrice, newKey } from './api.js';
+import { openCart } from '../vendor/cartd-client.js';
+import { batch, signal } from '../vendor/signals.js';
+import { mayPrice } from './api.js';
 import { currency, productOf } from './catalogue.js';
+import { inline } from './format.js';
 
-/** @import { Cart, LineItem, Money, Options } from './api.js' */
+/** @import { Cart, CartClient, CartKey, CurrentLine, LineItem, Money, Options } from '../vendor/cartd-client.js' */
 /** @import { Product } from './catalogue.js' */
 
 /**
@@ -16,25 +18,17 @@ import { currency, productOf } from './catalogue.js';
  * @property {string} title
  * @property {number} quantity
  * @property {Money | null} price of one
- *
- * @typedef {object} Change
- * @property {(lines: Line[]) => Line[]} show what it does, as far as the page knows
- * @property {(client: CartClient, options: Options) => Promise<Cart>} send
  */
 
 /** @param {Pick<LineItem, 'sku' | 'options'>} item */
 const keyOf = ({ sku, options }) => JSON.stringify([sku, Object.entries(options).sort()]);
 
 /** A line as it is shown. What the cart does not know of it, the catalogue does. @returns {Line} */
-function lineOf(/** @type {Pick<LineItem, 'sku' | 'options' | 'quantity'> & Partial<LineItem>} */ { id = '', sku, options, quantity, title, unit_price }) {
+function lineOf(/** @type {CurrentLine} */ { id = '', sku, options, quantity, title, unit_price }) {
   const product = productOf(sku);
   const price = unit_price ?? (product ? { amount: product.price, currency } : null);
-  return { key: keyOf({ sku, options }), id, sku, options, quantity, title: title ?? product?.title ?? sku, price };
+  return { key: keyOf({ sku, options }), id, sku, options, quantity, title: inline(title ?? product?.title ?? sku), price };
 }
-
-/** The lines with one of them as it is given, at the end where it is new, and left out where nothing is left of it. */
-const withLine = (/** @type {Line[]} */ lines, /** @type {Line} */ line) =>
-  (lines.some(({ key }) => key === line.key) ? lines.map((old) => (old.key === line.key ? { ...old, quantity: line.quantity } : old)) : [...lines, line]).filter(({ quantity }) => quantity > 0);
 
 /** A product as a new line item, with its usual options where none are chosen. */
 export function itemOf(/** @type {Product} */ product, /** @type {Record<string, string>} */ chosen = {}, quantity = 1) {
@@ -46,13 +40,15 @@ export function itemOf(/** @type {Product} */ product, /** @type {Record<string,
 let arrived = 0;
 
 export class Replica {
-  #saved = signal(/** @type {Cart | null} */ (null));
-  #changes = signal(/** @type {Change[]} */ ([]));
-  #turn = Promise.resolve();
-  #moved = false;
+  #options;
+  /** @type {Promise<CartClient> | undefined} */
+  #client;
 
-  /** The lines, with what was clicked; null while the node has not shown the cart. */
-  lines = computed(() => this.#saved.value && this.#changes.value.reduce((lines, { show }) => show(lines), this.#saved.value.line_items.map(lineOf)));
+  /** What opens the cart. */
+  key = signal(/** @type {CartKey | undefined} */ (undefined));
+
+  /** The lines, with what was clicked; null until the cart is opened. */
+  lines = signal(/** @type {Line[] | null} */ (null));
 
   /** Lines that changed, other than by a click here: by key, how many changes had arrived by then. */
   arrivals = signal(/** @type {ReadonlyMap<string, number>} */ (new Map()));
@@ -63,112 +59,92 @@ export class Replica {
   /** Why a click came to nothing. */
   refusal = signal('');
 
-  /** @param {CartClient} client */
-  constructor(client) {
-    this.client = client;
+  /** The cart is opened when it is first needed: a region may not have it before. @param {Options} options */
+  constructor(options) {
+    this.#options = options;
   }
 
-  /** Shows the cart at another node from now on, where changes that wait go as well. */
-  moveTo(/** @type {string} */ base) {
-    const { id, options, context } = this.client;
-    this.client = new CartClient(base, { id }, options);
-    this.client.context = context;
-    this.#moved = true;
+  /** Follows the events of the cart. */
+  follow() {
+    this.#use((client) => client.follow());
   }
 
-  /** Takes the cart as the node shows it. An older state than the last one is left out: it came by a slower way. */
+  /** Takes the cart as the node shows it. */
   receive(/** @type {Cart} */ cart, /** @type {string} */ context) {
-    if (!this.#moved && cart.updated_at < (this.#saved.value?.updated_at ?? '')) return;
-    this.#moved = false;
-    this.client.context = context;
-    batch(() => {
-      const before = this.lines.value;
-      this.#saved.value = cart;
-      const changed = this.lines.value?.filter(({ key, quantity }) => before && before.find((line) => line.key === key)?.quantity !== quantity) ?? [];
-      if (changed.length > 0) this.arrivals.value = new Map([...this.arrivals.value, ...changed.map(({ key }) => /** @type {const} */ ([key, ++arrived]))]);
+    this.#use((client) => client.refresh({ cart, context }));
+  }
+
+  /** Lets go of the cart, once all clicks are answered. */
+  close() {
+    if (!this.#client) return;
+    this.#use((client) => {
+      const close = () => client.pending.length === 0 && client.close();
+      client.addEventListener('change', close);
+      close();
     });
   }
 
   /** Adds a product. */
   add(/** @type {Product} */ product, /** @type {Record<string, string>} */ chosen = {}) {
-    this.#add(itemOf(product, chosen));
+    this.#click((client) => client.add(itemOf(product, chosen)));
   }
 
   /** Puts one more into a line, or takes one out. */
-  step(/** @type {Line} */ line, /** @type {1 | -1} */ by) {
-    const { sku, options, title, price } = line;
-    if (by === 1) this.#add({ sku, options, quantity: 1, ...(mayPrice && { title, unit_price: price }) });
-    else this.#change({ ...line, quantity: line.quantity - 1 }, (client, id, options) => client.change(id, -1, options));
+  step(/** @type {Line} */ { key, sku, options }, /** @type {1 | -1} */ by) {
+    this.#click((client) => {
+      if (by === -1) return client.decrement({ sku, options });
+      // The line may be gone by the time the add arrives, and its title and price with it.
+      const { title, unit_price } = client.current.line_items.find((line) => keyOf(line) === key) ?? {};
+      return client.add({ sku, options, ...(mayPrice && { title: title ?? undefined, unit_price: unit_price ?? undefined }) });
+    });
   }
 
   /** Sets the quantity of a line; 0 removes it. */
   set(/** @type {Line} */ line, /** @type {number} */ quantity) {
-    if (quantity === 0) this.#change({ ...line, quantity }, (client, id, options) => client.remove(id, options));
-    else this.#change({ ...line, quantity }, (client, id, options) => client.set(id, quantity, options));
+    this.#click((client) => (quantity === 0 ? client.remove(line) : client.set(line, quantity)));
   }
 
   clear() {
-    this.#make({ show: () => [], send: (client, options) => client.clear(options) });
+    this.#click((client) => client.clear());
   }
 
-  #add(/** @type {Pick<LineItem, 'sku' | 'options' | 'quantity'>} */ item) {
-    // What it comes to is fixed now: an event may show the cart with it before the request is answered.
-    const line = lineOf(item);
-    line.quantity += this.lines.value?.find(({ key }) => key === line.key)?.quantity ?? 0;
-    this.#make({ show: (lines) => withLine(lines, line), send: (client, options) => client.add(item, options) });
-  }
-
-  /**
-   * Changes a line that is there.
-   * @param {Line} line as it will be
-   * @param {(client: CartClient, id: string, options: Options) => Promise<Cart>} send
-   */
-  #change(line, send) {
-    this.#make({
-      show: (lines) => withLine(lines, line),
-      send: (client, options) => {
-        const id = this.#saved.value?.line_items.find((item) => keyOf(item) === line.key)?.id;
-        return id ? send(client, id, options) : client.read(options); // it is gone already
-      },
-    });
-  }
-
-  /** Shows a change at once, and sends it when those before it are answered. */
-  #make(/** @type {Change} */ change) {
-    batch(() => {
-      this.#changes.value = [...this.#changes.value, change];
-      this.saving.value ||= 'saving';
+  #click(/** @type {(client: CartClient) => unknown} */ command) {
+    this.#use((client) => {
+      command(client);
       this.refusal.value = '';
-    });
-    this.#turn = this.#turn.then(async () => {
-      const answer = await this.#send(change);
-      batch(() => {
-        if (answer instanceof Error) this.refusal.value = answer.message;
-        else if (answer) this.receive(answer, this.client.context);
-        this.#changes.value = this.#changes.value.filter((other) => other !== change);
-        this.saving.value = this.#changes.value.length > 0 ? 'saving' : '';
-      });
+      this.#show(client);
     });
   }
 
-  /**
-   * Sends a change until a node takes or refuses it.
-   * @returns {Promise<Cart | Error | null>} null where another removed the line first
-   */
-  async #send(/** @type {Change} */ { send }) {
-    const key = newKey();
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await send(this.client, { key });
-      } catch (error) {
-        if (!(error instanceof Problem)) return /** @type {Error} */ (error);
-        if (error.name === 'line-item-not-found') return null;
-        if (error.retryAfter === undefined) return error;
-        // What was seen may be lost for good, with the only node that had it.
-        if (error.name === 'context-unavailable' && attempt >= 3) this.client.context = '';
-        this.saving.value = 'repeating';
-        await new Promise((done) => setTimeout(done, error.retryAfter));
-      }
-    }
+  #use(/** @type {(client: CartClient) => unknown} */ task) {
+    (this.#client ??= this.#open()).then(task, (error) => {
+      this.#client = undefined;
+      this.refusal.value = error.message;
+    });
+  }
+
+  async #open() {
+    const client = await openCart(this.#options);
+    client.addEventListener('refused', ({ detail }) => {
+      this.refusal.value = detail.problem.detail;
+      this.#show(client);
+    });
+    client.addEventListener('change', () => {
+      const before = this.lines.value;
+      this.#show(client);
+      const changed = this.lines.value?.filter(({ key, quantity }) => before?.find((line) => line.key === key)?.quantity !== quantity) ?? [];
+      if (changed.length > 0) this.arrivals.value = new Map([...this.arrivals.value, ...changed.map(({ key }) => /** @type {const} */ ([key, ++arrived]))]);
+    });
+    this.refusal.value = '';
+    this.#show(client);
+    return client;
+  }
+
+  #show(/** @type {CartClient} */ { key, current, pending, retrying }) {
+    batch(() => {
+      this.key.value = key;
+      this.lines.value = current.line_items.map(lineOf);
+      this.saving.value = pending.length === 0 ? '' : retrying ? 'repeating' : 'saving';
+    });
   }
 }

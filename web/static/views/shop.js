@@ -11,7 +11,7 @@ import { duration, money } from '../lib/format.js';
 import { Lines, Total } from '../lib/lines.js';
 import { address } from '../lib/page.js';
 import { itemOf } from '../lib/replica.js';
-import { openCart, shopper } from '../lib/shopper.js';
+import { findCart, shopper } from '../lib/shopper.js';
 import { Why } from './why.js';
 
 /** @import { Column } from '../lib/columns.js' */
@@ -27,7 +27,7 @@ export function Shop() {
   const cart = shopper.value;
   useEffect(() => {
     const up = () => baseOf(nearest(/** @type {NonNullable<typeof state.value>} */ (state.value).regions[0]));
-    if (ready.value && !cart) void openCart(up, first.map((quantity, i) => itemOf(products[i], {}, quantity)));
+    if (ready.value && !cart) void findCart(up, first.map((quantity, i) => itemOf(products[i], {}, quantity)));
   }, [ready.value, cart]);
   const columns = useMemo(() => (cart && ready.value ? new Columns(state.value?.regions ?? [], cart) : null), [cart, ready.value]);
   useEffect(() => columns?.follow(), [columns]);

@@ -1,24 +1,22 @@
 // @ts-check
 // The shop on one node: what there is, and the cart beside it.
-import { useEffect, useMemo } from '../vendor/hooks.js';
+import { useEffect, useLayoutEffect, useState } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { useSignal } from '../vendor/signals.js';
-import { CartClient } from '../lib/api.js';
 import { currency, picture, products, shop } from '../lib/catalogue.js';
 import { money } from '../lib/format.js';
 import { Lines, Total } from '../lib/lines.js';
-import { follow } from '../lib/live.js';
 import { Replica } from '../lib/replica.js';
-import { openCart, shopper } from '../lib/shopper.js';
+import { storefrontCart, take } from '../lib/shopper.js';
 
 /** @import { Product } from '../lib/catalogue.js' */
 
 export function Storefront() {
-  const key = shopper.value;
-  const open = () => void openCart(() => '');
-  useEffect(open, []);
-  const replica = useMemo(() => key && new Replica(new CartClient('', key)), [key]);
-  useEffect(() => (replica ? follow(replica, open) : undefined), [replica]);
+  const [replica, setReplica] = useState(/** @type {Replica | null} */ (null));
+  useEffect(() => void storefrontCart().then((options) => setReplica(new Replica(options))), []);
+  useEffect(() => replica?.follow(), [replica]);
+  const key = replica?.key.value;
+  useLayoutEffect(() => void (key?.token && take(key)), [key?.id]); // the cart of a link has no token, and is only visited
   const count = replica?.lines.value?.reduce((sum, { quantity }) => sum + quantity, 0) ?? 0;
   return html`
     <div class="storefront">
