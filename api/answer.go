@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // scratch is what answering a request needs and the next one can use again.
@@ -41,7 +42,7 @@ func (c *scratch) rendering(service *cart.Service) rendering {
 	b := service.AppendContext(c.text[:0], &c.view)
 	context := len(b)
 	warnings := c.view.Warnings
-	if len(warnings) > 0 && !service.AllKnow(cart.WireRules) { // the first release would not know the tag in If-Match
+	if len(warnings) > 0 && !service.AllKnow(rules.WireRules) { // the first release would not know the tag in If-Match
 		warnings = nil
 	}
 	b = appendETag(b, c.view.Version(), warnings)

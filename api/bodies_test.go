@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 func (a answer) pointers() (list []string) {
@@ -43,7 +44,7 @@ func TestAllFaultsAreTold(t *testing.T) {
 	}
 	for _, two := range []string{`{},{},`, `{},{"type":"add","sku":" "},`, `{"type":"add","sku":" ","quantity":0},`} {
 		a := s.do("POST", batch, `{"operations":[`+strings.Repeat(two, 15)+`{"type":"clear"}]}`)
-		if n := len(slices.Compact(a.pointers())); n != cart.MaxFaults {
+		if n := len(slices.Compact(a.pointers())); n != rules.MaxFaults {
 			t.Errorf("%d of 30 faults are told: %s", n, a.body)
 		}
 	}

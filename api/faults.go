@@ -7,9 +7,10 @@ import (
 	"strings"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 )
 
-// faults are the values of a body that are refused, up to cart.MaxFaults.
+// faults are the values of a body that are refused, up to rules.MaxFaults.
 type faults []FieldError
 
 // maxPointer bounds what an answer repeats of the client's names, in bytes. No name that is taken comes near it.
@@ -20,7 +21,7 @@ func (f *faults) add(pointer, detail string) {
 	if len(pointer) > maxPointer {
 		pointer = pointer[:strings.LastIndexByte(pointer[:maxPointer], '/')]
 	}
-	if len(*f) < cart.MaxFaults && !slices.ContainsFunc(*f, func(e FieldError) bool { return e.Pointer == pointer }) {
+	if len(*f) < rules.MaxFaults && !slices.ContainsFunc(*f, func(e FieldError) bool { return e.Pointer == pointer }) {
 		*f = append(*f, FieldError{Pointer: pointer, Detail: detail})
 	}
 }
@@ -38,7 +39,7 @@ type layout struct {
 
 // locate adds the faults that package cart has found in steps.
 func (l layout) locate(f *faults, err error) {
-	for _, step := range cart.Faults(err) {
+	for _, step := range rules.Faults(err) {
 		switch e, ok := errors.AsType[*cart.Error](step.Err); {
 		case !ok:
 		case l.list != "":

@@ -12,7 +12,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // parser reads one JSON text, and stricter than encoding/json does: a name may come once in an
@@ -40,7 +40,7 @@ func (p *parser) invalid(format string, args ...any) {
 	if p.err != nil {
 		return
 	}
-	if p.faults.add(string(p.pointer), fmt.Sprintf(format, args...)); len(p.faults) == cart.MaxFaults {
+	if p.faults.add(string(p.pointer), fmt.Sprintf(format, args...)); len(p.faults) == rules.MaxFaults {
 		p.giveUp()
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // Forwarder finds the nodes that own a cart.
@@ -108,7 +109,7 @@ func (s *Server) relay(w http.ResponseWriter, r *http.Request) *relay {
 		y.header["Content-Type"] = contentType
 	}
 	if y.keyed = len(y.header["Idempotency-Key"]) == 0; y.keyed {
-		y.header.Set("Idempotency-Key", cart.DrawKey())
+		y.header.Set("Idempotency-Key", rules.DrawKey())
 	}
 	return y
 }
@@ -193,7 +194,7 @@ var errUnheard = &cart.Error{Reason: cart.NotDurable, Detail: "the node that was
 // has no room for the key is no matter of who gave none.
 func heard(r *http.Request, err error) error {
 	_, tried := r.Context().Deadline()
-	if tried && errors.Is(err, &cart.Error{Reason: cart.TooManyOperations}) && cart.KeyDrawn(r.Header.Get("Idempotency-Key")) {
+	if tried && errors.Is(err, &cart.Error{Reason: cart.TooManyOperations}) && rules.KeyDrawn(r.Header.Get("Idempotency-Key")) {
 		return errUnheard
 	}
 	return err
@@ -253,7 +254,7 @@ func (y *relay) head(response *http.Response) {
 	if y.keyed {
 		response.Header.Del("Idempotent-Replayed") // of a try before this one
 	}
-	if len(response.Header.Get("Cart-Context")) > cart.MaxContextShown { // of an owner of the first release
+	if len(response.Header.Get("Cart-Context")) > rules.MaxContextShown { // of an owner of the first release
 		response.Header.Del("Cart-Context")
 	}
 	h := y.w.Header()

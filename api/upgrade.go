@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"slices"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // addition is something that a request may ask for and that nodes of earlier releases do not know: they would refuse it as a
@@ -19,10 +19,10 @@ type addition struct {
 // additions are all that came after the first release.
 var additions = []addition{
 	// A client cannot choose the form of its context, and may hold one from before a node was put back.
-	{wire: cart.WireCheckpoints, alone: true, asks: func(r *http.Request) bool {
-		return cart.NamesCheckpoints(r.Header.Get("Cart-Context")) || cart.NamesCheckpoints(r.Header.Get("Last-Event-Id"))
+	{wire: rules.WireCheckpoints, alone: true, asks: func(r *http.Request) bool {
+		return rules.NamesCheckpoints(r.Header.Get("Cart-Context")) || rules.NamesCheckpoints(r.Header.Get("Last-Event-Id"))
 	}},
-	{wire: cart.WireRules, alone: true, asks: needsNewRules},
+	{wire: rules.WireRules, alone: true, asks: needsNewRules},
 }
 
 // awaitUpgrade refuses for the time being what not all nodes know.

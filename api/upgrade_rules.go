@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // Bounds of the first release.
@@ -22,7 +22,7 @@ const (
 // errs, a request is answered by a node that does not own the cart, no more.
 func needsNewRules(r *http.Request) bool {
 	if _, code, ok := strings.Cut(r.URL.Path, "/discount-codes/"); ok {
-		return code != cart.CanonicalSKU(code)
+		return code != rules.CanonicalSKU(code)
 	}
 	a, ok := r.Body.(*arrival)
 	if !ok {
@@ -64,7 +64,7 @@ func isNewValue(method, field string, value any) bool {
 func isNewText(field, text string) bool {
 	switch {
 	case field == "sku", field == "email":
-		return text == "" || text != cart.CanonicalSKU(text)
+		return text == "" || text != rules.CanonicalSKU(text)
 	case field == "options" && len(text) > firstMaxOptionValue:
 		return true
 	}

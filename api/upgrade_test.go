@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // versioned is an owner that tells its version.
@@ -55,10 +56,10 @@ func TestWhatIsNewWaitsForAllNodes(t *testing.T) {
 // Who holds a context by checkpoints when a node is put back is answered by a node that reads it, and gets one that all read.
 func TestContextOfBeforeANodeWasPutBack(t *testing.T) {
 	var known atomic.Uint64
-	known.Store(cart.WireCheckpoints)
+	known.Store(rules.WireCheckpoints)
 	s := open(t, func(_ *Options, o *cart.Options) { o.Wire, o.ContextSize, o.Memory = known.Load, 72, 1 })
 	c, held := s.create(`{"currency":"EUR"}`), ""
-	for tries := 0; !cart.NamesCheckpoints(held); tries++ {
+	for tries := 0; !rules.NamesCheckpoints(held); tries++ {
 		if tries == 100 {
 			t.Fatal("the cart does not grow old")
 		}
@@ -69,7 +70,7 @@ func TestContextOfBeforeANodeWasPutBack(t *testing.T) {
 	old := versioned{&ownerOf{Handler: s.handler}, 1}
 	for passedOn := range 2 {
 		held = through(s, old).do("GET", c.path, "", "Cart-Token", c.token, "Cart-Context", held).want(http.StatusOK).header.Get("Cart-Context")
-		if held == "" || cart.NamesCheckpoints(held) || len(old.seen) != passedOn {
+		if held == "" || rules.NamesCheckpoints(held) || len(old.seen) != passedOn {
 			t.Errorf("%q, and the old owner got %d requests", held, len(old.seen))
 		}
 	}

@@ -17,7 +17,7 @@ type Access struct {
 
 // opens reports whether what a caller shows is good for a cart.
 func (s *Service) opens(a Access, state *State, now time.Time) bool {
-	return a.Trusted || a.Token != nil && a.Token.opens(state) ||
+	return a.Trusted || a.Token != nil && a.Token.Opens(state) ||
 		a.follows && a.Ticket != nil && a.Ticket.current(now) && a.Ticket.signedBy(s.ticketKeys(state))
 }
 
@@ -29,10 +29,10 @@ func (s *Service) admits(state *State, a Access) error {
 		return errGone
 	case !opens:
 		return errHidden
-	case state.Erased, now.purged(state.Lifetime):
+	case state.Erased, now.Purged(state.Lifetime):
 		return errGone
 	}
-	if now.expired(state.Lifetime) {
+	if now.Expired(state.Lifetime) {
 		return &Error{Reason: Expired, Detail: "the cart expired at " + state.Lifetime.Expires.Time().Format(time.RFC3339)}
 	}
 	return nil

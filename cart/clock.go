@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -35,15 +36,8 @@ type reading struct {
 	off   time.Duration  // how far the right time is ahead of it, as the other nodes say; 0 while it is right
 	doubt time.Duration  // likewise, as many others say as say that it is right: never more than 0, as no cart expires by a guess
 	since crdt.Timestamp // what it said at the start, or when it was set by far
-	slow  []period
+	slow  []rules.SlowPeriod
 	steps int // by which it was set ahead by far
-}
-
-// period is a time of this process in which the clock was days behind or more: that of a machine which starts without a
-// battery, or from an old image, and has not reached a time server yet. What was written then seems to be as old.
-type period struct {
-	from, to crdt.Timestamp
-	behind   time.Duration
 }
 
 // newReading returns what is known of a clock at the start: nobody was asked yet.
@@ -89,47 +83,20 @@ func (r *reading) set(step time.Duration, wall time.Time) reading {
 	}
 	next.since, next.slow = crdt.TimestampAt(wall), nil
 	for _, p := range r.slow {
-		if p.behind += step; p.behind >= farBehind {
+		if p.Behind += step; p.Behind >= farBehind {
 			next.slow = append(next.slow, p)
 		}
 	}
 	if step > 0 {
-		next.slow = append(next.slow, period{r.since, crdt.TimestampAt(wall.Add(time.Millisecond - step)), step})
+		next.slow = append(next.slow, rules.SlowPeriod{From: r.since, To: crdt.TimestampAt(wall.Add(time.Millisecond - step)), Behind: step})
 		next.steps++
 	}
 	return next
 }
 
-// moment is the present time, as far as it is known, by which carts expire.
-type moment struct {
-	time.Time
-	doubt time.Duration
-	slow  []period
-}
-
-func (s *Service) moment() moment {
+func (s *Service) moment() rules.Moment {
 	r, wall := s.readClock()
-	return moment{wall.Add(r.off), r.doubt, r.slow}
-}
-
-// expired reports whether a cart expired.
-func (m moment) expired(l crdt.Lifetime) bool {
-	return l.Expires != 0 && l.Expires < crdt.TimestampAt(m.since(l.Updated, 0))
-}
-
-// since returns the time to compare a stamp with, which may have been made ahead of the clock by as much: what the clock
-// would say now, if it had not been set.
-func (m moment) since(stamp crdt.Timestamp, ahead time.Duration) time.Time {
-	if i := slices.IndexFunc(m.slow, func(p period) bool { return p.covers(stamp, ahead) }); i >= 0 {
-		return m.Add(m.doubt - m.slow[i].behind)
-	}
-	return m.Add(m.doubt)
-}
-
-// purged reports whether a cart expired so long ago that every replica has deleted it or will.
-func (m moment) purged(l crdt.Lifetime) bool {
-	m.Time = m.Add(-TimeToPurge)
-	return m.expired(l)
+	return rules.Moment{Time: wall.Add(r.off), Doubt: r.doubt, Slow: r.slow}
 }
 
 // undatable refuses an event that this node would give a wrong time, before anything is changed.
@@ -138,10 +105,6 @@ func (s *Service) undatable() error {
 		return &Error{Reason: NotDurable, Detail: fmt.Sprintf("the clock of this node is off by %v, as the other ones say: nothing was changed", r.off.Abs().Round(time.Second))}
 	}
 	return nil
-}
-
-func (p period) covers(stamp crdt.Timestamp, ahead time.Duration) bool {
-	return p.from <= stamp && stamp <= crdt.TimestampAt(p.to.Time().Add(ahead))
 }
 
 // renew writes to the carts that were last written to while the clock was days behind, so that they live for as long as they
@@ -162,7 +125,7 @@ func (s *Service) renew() {
 					continue
 				}
 				ctx, cancel := s.scheduler.WithTimeout(s.running, loadWait)
-				_, err := s.execute(ctx, &Request{Cart: cart.id, Access: Access{Trusted: true}, Steps: []Step{{Command: note{}}}})
+				_, err := s.execute(ctx, &Request{Cart: cart.id, Access: Access{Trusted: true}, Steps: []Step{{Command: rules.Touch{}}}})
 				cancel()
 				if err != nil {
 					s.log.Warn("a cart was made while the clock was behind, and seems older than it is", "cart", cart.id.String(), "error", err)
@@ -173,7 +136,7 @@ func (s *Service) renew() {
 }
 
 // writtenIn reports whether this residence wrote the cart last in one of the periods.
-func (r *resident) writtenIn(periods []period) bool {
+func (r *resident) writtenIn(periods []rules.SlowPeriod) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	state := r.latest
@@ -183,5 +146,5 @@ func (r *resident) writtenIn(periods []period) bool {
 			return false
 		}
 	}
-	return !r.gone && state.VV.Get(r.replica) > 0 && slices.ContainsFunc(periods, func(p period) bool { return p.covers(state.Lifetime.Updated, 0) })
+	return !r.gone && state.VV.Get(r.replica) > 0 && slices.ContainsFunc(periods, func(p rules.SlowPeriod) bool { return p.Covers(state.Lifetime.Updated, 0) })
 }

@@ -165,3 +165,35 @@ func TestAClockInDoubt(t *testing.T) {
 		c.want("A=2")
 	})
 }
+
+// A clock that leaps by days, and is set right again, lets no cart forget what it executed before.
+func TestALeapForgetsNothing(t *testing.T) {
+	now := newClock()
+	c := create(t, start(t, Options{Now: now.Now}), addN("B", 1))
+	c.keyed("k", addN("A", 1))
+	c.do(remove("A"))
+	now.advance(72 * time.Hour)
+	c.do(addN("B", 1))
+	wantReplayed(t, c.keyed("k", addN("A", 1)), true)
+	now.advance(-72 * time.Hour)
+	c.do(addN("B", 1))
+	wantReplayed(t, c.keyed("k", addN("A", 1)), true)
+	c.want("B=3")
+}
+
+// A clock that was days behind lets no cart forget what was executed then, also where the cart was written to before.
+func TestAClockThatWasBehindForgetsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newFakeStore()
+		c := create(t, start(t, Options{Store: store}), addN("B", 1))
+		var clock setClock
+		clock.set(-60 * 24 * time.Hour)
+		c = c.at(start(t, Options{Store: store, Now: clock.Now}))
+		c.keyed("k", addN("A", 1))
+		c.do(remove("A"))
+		clock.set(0)
+		c.do(addN("B", 1))
+		wantReplayed(t, c.keyed("k", addN("A", 1)), true)
+		c.want("B=2")
+	})
+}

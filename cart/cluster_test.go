@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -200,10 +201,10 @@ func TestPeerWritesWhileAuthorWorks(t *testing.T) {
 
 // occupy0 keeps the turn for a request that is refused in the end, as the cart is gone.
 func (c *client) occupy0(key string, command Command) (release func()) {
-	h := hog{working: make(chan struct{}), finish: make(chan struct{})}
+	h := &hog{Context: c.t.Context(), working: make(chan struct{}), finish: make(chan struct{})}
 	done := make(chan error)
 	go func() {
-		_, err := c.try(Request{Key: key, Steps: []Step{{Command: h}, {Command: command}}})
+		_, err := c.tryContext(h, Request{Key: key, Steps: []Step{{Command: Clear{}}, {Command: command}}})
 		done <- err
 	}()
 	<-h.working
@@ -364,7 +365,7 @@ func TestANodeCatchesUp(t *testing.T) {
 		time.Sleep(idleTicks * tick)
 		synctest.Wait()
 		c.want("A=3")
-		_, err = s.Read(t.Context(), x.id, c.access(), &Context{summary: summary{vv: crdt.VV{{Replica: 1, Seq: 1}}}})
+		_, err = s.Read(t.Context(), x.id, c.access(), rules.ContextOf(crdt.VV{{Replica: 1, Seq: 1}}))
 		wantReason(t, err, ContextUnavailable)
 		checkIndex(t, s)
 	})

@@ -5,9 +5,9 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/binary"
-	"fmt"
 
 	"cartd/crdt"
+	"cartd/internal/slots"
 )
 
 // Create makes a cart and returns its id, the token that opens it, and its durable state after
@@ -17,13 +17,7 @@ func (s *Service) Create(ctx context.Context, a Access, currency string, steps [
 		s.answered(Reached{}, err)
 		return ID{}, Token{}, Result{}, err
 	}
-	if err := CheckCurrency(currency); err != nil {
-		return fail(err)
-	}
-	if len(steps) > s.limits.Lines {
-		return fail(&Error{Reason: TooManyLines, Detail: fmt.Sprintf("the cart would have %d lines, at most %d are allowed", len(steps), s.limits.Lines)})
-	}
-	if err := s.limits.Check(steps); err != nil {
+	if err := s.limits.CheckNewCart(currency, steps); err != nil {
 		return fail(err)
 	}
 	if err := cmp.Or(s.undatable(), s.writable(want)); err != nil {
@@ -31,9 +25,7 @@ func (s *Service) Create(ctx context.Context, a Access, currency string, steps [
 	}
 	id, token := s.newID(), NewToken()
 	r := &resident{id: id, replica: newReplicaID(), service: s, latest: new(State)}
-	e := s.create(r, currency, token)
-	e.catalogue, e.trusted = s.catalogue(), a.Trusted
-	result, err := s.apply(ctx, e, r.replica, &Request{Cart: id, Steps: steps})
+	made, err := s.editor(r, a).Create(ctx, currency, token, steps)
 	if err != nil {
 		return fail(err)
 	}
@@ -41,11 +33,11 @@ func (s *Service) Create(ctx context.Context, a Access, currency string, steps [
 		return fail(err)
 	}
 	defer r.mu.Unlock()
-	c := s.push(r, e.delta, r.latest, e.state, want)
+	c := s.push(r, made.Delta, r.latest, made.State, want)
 	if err := s.awaitSafe(ctx, r, c, want); err != nil {
 		return fail(err)
 	}
-	result.State, result.Reached = c.state, r.reached(c)
+	result := Result{State: c.state, Steps: made.Steps, Reached: r.reached(c)}
 	s.answered(result.Reached, nil)
 	return id, token, result, nil
 }
@@ -55,29 +47,10 @@ func (s *Service) newID() ID {
 	id := NewID()
 	if s.replicator != nil {
 		if slot := s.replicator.Home(); slot >= 0 {
-			return id.InSlot(slot)
+			return slots.Into(id, slot)
 		}
 	}
 	return id
-}
-
-// create returns an edit that has made the first event of a cart.
-func (s *Service) create(r *resident, currency string, token Token) *edit {
-	event := crdt.Event{Replica: r.replica, At: crdt.Timestamp(0).Next(s.now())}
-	d := event.Touch(r.latest)
-	hash := token.hash()
-	event.Write(d, registerCurrency, currency, false)
-	event.Write(d, registerToken, string(hash[:]), false)
-	d.Lifetime = crdt.Lifetime{
-		Created: event.At,
-		Updated: event.At,
-		Expires: crdt.TimestampAt(event.At.Time().Add(TimeToLive)),
-	}
-	state, err := r.latest.Apply(d)
-	if err != nil {
-		panic(err) // the delta has no base
-	}
-	return &edit{state: state, delta: d, limits: s.limits}
 }
 
 func newReplicaID() crdt.ReplicaID {

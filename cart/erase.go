@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -52,7 +53,7 @@ func (s *Service) erase(ctx context.Context, q *Request) (Reached, error) {
 		if r.latest.Erased {
 			return ErrNotFound
 		}
-		if err := (&edit{state: r.latest}).unmet(q); err != nil {
+		if err := rules.Unmet(r.latest, q.commands()); err != nil {
 			return err
 		}
 		if err := s.writable(q.Durability); err != nil {

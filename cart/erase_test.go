@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/cart/rules"
 )
 
 // laggingPeers hold a change at once, but the last of them takes a while to answer a fetch.
@@ -23,7 +25,7 @@ func TestErasureWaitsForPeers(t *testing.T) {
 			o := peered(newFakeStore(), nil)
 			o.Replicator = laggingPeers{&promptPeers{fakeReplicator: newFakeReplicator()}, lag}
 			c := create(t, start(t, o))
-			seen := &Context{summary: summary{vv: c.read().VV}}
+			seen := rules.ContextOf(c.read().VV)
 			began := time.Now()
 			if _, err := c.s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access()}); err != nil {
 				t.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -18,10 +19,7 @@ func (s *Service) Execute(ctx context.Context, q *Request) (Result, error) {
 }
 
 func (s *Service) execute(ctx context.Context, q *Request) (Result, error) {
-	if len(q.Steps) > MaxOperations {
-		return Result{}, invalid("", "%d operations, at most %d are allowed", len(q.Steps), MaxOperations)
-	}
-	if err := s.limits.Check(q.Steps); err != nil {
+	if err := s.limits.CheckBatch(q.Steps); err != nil {
 		return Result{}, err
 	}
 	r, err := s.acquireSeen(ctx, q.Cart, q.Access, q.Context)
@@ -42,18 +40,17 @@ func (s *Service) execute(ctx context.Context, q *Request) (Result, error) {
 	var ch *change
 	err = r.inTurn(ctx, func() error {
 		from := r.latest
-		e := &edit{state: from, limits: s.limits, contextSize: s.contextSize, catalogue: s.catalogue(), trusted: q.Access.Trusted}
-		if e.state.Erased {
+		if from.Erased {
 			return ErrNotFound
 		}
-		var err error
-		if result, err = s.author(ctx, e, r, q); err != nil || e.delta == nil {
+		made, err := s.author(ctx, r, q)
+		if result.Steps, result.Replayed = made.Steps, made.Replayed; err != nil || made.Delta == nil {
 			return err
 		}
 		if err := cmp.Or(s.undatable(), r.writable(q.Durability)); err != nil {
 			return err
 		}
-		ch = s.push(r, e.delta, from, e.state, q.Durability)
+		ch = s.push(r, made.Delta, from, made.State, q.Durability)
 		if result.State = ch.state; ch.state.Erased { // by a peer, while it was made
 			ch = nil
 			return ErrNotFound
@@ -85,10 +82,18 @@ func (s *Service) execute(ctx context.Context, q *Request) (Result, error) {
 }
 
 // author applies a request in its turn. r.mu is held on the way in and out, but not meanwhile.
-func (s *Service) author(ctx context.Context, e *edit, r *resident, q *Request) (Result, error) {
+func (s *Service) author(ctx context.Context, r *resident, q *Request) (rules.Outcome, error) {
+	from := r.latest
 	r.mu.Unlock()
 	defer r.mu.Lock()
-	return s.apply(ctx, e, r.replica, q)
+	return s.editor(r, q.Access).Apply(ctx, from, q.commands())
+}
+
+func (s *Service) editor(r *resident, a Access) rules.Editor {
+	return rules.Editor{
+		Replica: r.replica, Limits: s.limits, Catalogue: s.catalogue(), Trusted: a.Trusted,
+		Clock: s.now, Now: s.moment(), ContextSize: s.contextSize, Wire: s.wire,
+	}
 }
 
 var errNotDurable = &Error{Reason: NotDurable, Detail: "the write is not safe yet and may still take effect: " +
@@ -186,11 +191,4 @@ func (r *resident) reached(c *change) Reached {
 		return Reached{Database: true}
 	}
 	return Reached{Holders: holders}
-}
-
-// apply applies the steps of a request that were not executed before.
-func (s *Service) apply(ctx context.Context, e *edit, replica crdt.ReplicaID, q *Request) (Result, error) {
-	e.clock, e.now = s.now, s.moment()
-	e.idsApart = len(e.state.Operations) >= maxRecords-MaxOperations && s.AllKnow(WireRules)
-	return e.run(ctx, replica, q)
 }

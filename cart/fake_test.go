@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -464,14 +465,6 @@ func (c *client) keyed(key string, commands ...Command) Result {
 	return c.request(Request{Key: key, Steps: stepsOf(commands)})
 }
 
-// backEnd executes commands of who is trusted.
-func (c *client) backEnd(commands ...Command) {
-	c.t.Helper()
-	if _, err := c.s.Execute(c.t.Context(), &Request{Cart: c.id, Access: Access{Trusted: true}, Steps: stepsOf(commands)}); err != nil {
-		c.t.Fatal(err)
-	}
-}
-
 func (c *client) request(q Request) Result {
 	c.t.Helper()
 	r, err := c.try(q)
@@ -564,12 +557,23 @@ func linesOf(s *State) string {
 }
 
 // quantityOf returns the quantity of the line of key; 0 where it is absent.
+func quantityOf(s *State, key string) int64 { return crdt.Event{}.Quantity(s, key) }
+
+func viewOf(s *State) *View {
+	v := new(View)
+	v.Read(ID{1}, s, DefaultLimits)
+	return v
+}
+
+func lineID(key string) LineID {
+	id, _ := LineOf(key)
+	return id
+}
+
 func bySKU(sku string, options ...Pair) LineRef { return LineRef{SKU: sku, Options: options} }
 
 // byID names the same line by its id.
-func byID(sku string, options ...Pair) LineRef {
-	return LineRef{ID: lineIDOf(lineKey(sku, options))}
-}
+func byID(sku string) LineRef { return LineRef{ID: lineID(sku)} }
 
 func addN(sku string, n int64) Add { return Add{Line: bySKU(sku), Quantity: n} }
 func setN(sku string, n int64) Set { return Set{Line: bySKU(sku), Quantity: n} }
@@ -578,32 +582,33 @@ func takeOff(sku string, n int64) Decrement {
 	return Decrement{Line: bySKU(sku), Quantity: n}
 }
 
-// hugeLimits let everything pass.
-var hugeLimits = Limits{Lines: 1 << 30, Quantity: 1 << 60}
-
-// author makes states without a Service, as another node would.
+// author makes states as another node would, without limits.
 type author struct {
 	t       testing.TB
 	replica crdt.ReplicaID
 	now     time.Time
 }
 
+func (a author) editor() rules.Editor {
+	return rules.Editor{Replica: a.replica, Limits: Limits{Lines: 1 << 30, Quantity: 1 << 60}, Now: rules.Moment{Time: a.now}, Clock: func() time.Time { return a.now }}
+}
+
+func (a author) must(o rules.Outcome, err error) *State {
+	a.t.Helper()
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	return o.State
+}
+
 // create returns the state of a new cart in EUR.
 func (a author) create(token Token) *State {
-	return new(Service{now: func() time.Time { return a.now }}).
-		create(&resident{replica: a.replica, latest: new(State)}, "EUR", token).state
+	return a.must(a.editor().Create(context.Background(), "EUR", token, nil))
 }
 
 // apply returns s after the commands.
 func (a author) apply(s *State, commands ...Command) *State {
-	a.t.Helper()
-	e := &edit{state: s, limits: hugeLimits}
-	for _, c := range commands {
-		if err := e.apply(crdt.Event{Replica: a.replica, At: e.state.Lifetime.Updated.Next(a.now)}, c); err != nil {
-			a.t.Fatalf("%+v: %v", c, err)
-		}
-	}
-	return e.state
+	return a.must(a.editor().Apply(context.Background(), s, rules.Request{Steps: stepsOf(commands)}))
 }
 
 // addOnes returns s after n adds of one unit to the line of A, in one step.
@@ -625,4 +630,12 @@ func (a author) addOnes(s *State, n int) *State {
 		a.t.Fatal(err)
 	}
 	return z
+}
+
+// stocked returns the client of a cart that is stored in some state.
+func stocked(t testing.TB, o Options, state *State) *client {
+	store := newFakeStore()
+	store.put(ID{1}, state)
+	o.Store = store
+	return &client{t: t, s: start(t, o), id: ID{1}}
 }

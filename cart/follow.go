@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -32,7 +33,7 @@ func (sh *shard) tell(id ID) {
 type Follower struct {
 	service  *Service
 	id       ID
-	seen     Context       // the last state
+	seen     crdt.VV       // of the last state
 	lifetime crdt.Lifetime // likewise
 	ahead    *Context      // what the client has seen, until a state holds it
 	news     *news
@@ -114,10 +115,10 @@ func (f *Follower) listen() {
 	f.next, f.told = f.news.next, sh.own.has(f.id)
 }
 
-func (f *Follower) note(s *State) { f.seen.vv, f.lifetime = s.VV, s.Lifetime }
+func (f *Follower) note(s *State) { f.seen, f.lifetime = s.VV, s.Lifetime }
 
 // overdue reports whether the cart has expired since, unless it was written to.
-func (f *Follower) overdue() bool { return f.service.moment().expired(f.lifetime) }
+func (f *Follower) overdue() bool { return f.service.moment().Expired(f.lifetime) }
 
 var errElsewhere = &Error{Reason: Unavailable, Detail: "other nodes are told of the changes of the cart"}
 
@@ -140,7 +141,7 @@ func (f *Follower) Next(ctx context.Context) (*State, error) {
 			continue
 		}
 		f.unread = true
-		state, err := s.Read(ctx, f.id, Access{Trusted: true}, &f.seen)
+		state, err := s.Read(ctx, f.id, Access{Trusted: true}, rules.ContextOf(f.seen))
 		switch {
 		case err != nil && ctx.Err() != nil:
 			return nil, nil // the next call reads it
@@ -148,8 +149,8 @@ func (f *Follower) Next(ctx context.Context) (*State, error) {
 			return nil, err
 		}
 		f.unread = false
-		fresh := f.ahead != nil || !f.seen.vv.Descends(state.VV)
-		if f.note(state); fresh && f.ahead.seenBy(state) {
+		fresh := f.ahead != nil || !f.seen.Descends(state.VV)
+		if f.note(state); fresh && f.ahead.SeenBy(state) {
 			f.ahead = nil
 			return state, nil
 		}

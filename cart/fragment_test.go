@@ -9,19 +9,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
 // step returns the delta from s to the state after the commands, and that state.
 func (a author) step(s *State, commands ...Command) (*crdt.Delta, *State) {
 	a.t.Helper()
-	e := &edit{state: s, limits: hugeLimits}
-	for _, c := range commands {
-		if err := e.apply(crdt.Event{Replica: a.replica, At: e.state.Lifetime.Updated.Next(a.now)}, c); err != nil {
-			a.t.Fatalf("%+v: %v", c, err)
-		}
-	}
-	return e.delta, e.state
+	o, err := a.editor().Apply(context.Background(), s, rules.Request{Steps: stepsOf(commands)})
+	return o.Delta, a.must(o, err)
 }
 
 // payload encodes a delta as a peer would send it.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartd/crdt"
+	"cartd/internal/slots"
 )
 
 // What this file has is for the nodes that hold the same carts: a Service takes what they send, and tells
@@ -44,7 +45,7 @@ func (s *Service) admissible(payload []byte) *crdt.Delta {
 		s.refused.malformed.Add(1)
 	case d.Newest() > crdt.TimestampAt(s.now().Add(maxAhead)):
 		s.refused.tooNew.Add(1)
-	case s.moment().purged(d.Lifetime):
+	case s.moment().Purged(d.Lifetime):
 		s.refused.expired.Add(1)
 	case !s.makeRoom() && s.memory.Load() > s.budget+s.budget/8:
 		s.refused.overMemory.Add(1)
@@ -167,8 +168,8 @@ func (s *Service) Mark(peer uint64, id [16]byte, encoded []byte) {
 }
 
 // Digests returns a digest of each slot: of two nodes, equal slots have equal digests.
-func (s *Service) Digests() *[slots]uint64 {
-	z := new([slots]uint64)
+func (s *Service) Digests() *[slots.Count]uint64 {
+	z := new([slots.Count]uint64)
 	for i := range s.shards {
 		sh := &s.shards[i]
 		sh.mu.Lock()
@@ -202,7 +203,7 @@ func (s *Service) hold(ctx context.Context, id ID) (*resident, error) {
 		return nil, nil
 	case err != nil:
 		return nil, err
-	case s.moment().purged(r.latest.Lifetime):
+	case s.moment().Purged(r.latest.Lifetime):
 		s.drop(r)
 		r.mu.Unlock()
 		return nil, nil

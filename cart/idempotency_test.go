@@ -25,7 +25,7 @@ func TestRetryCountsOnce(t *testing.T) {
 	if got := linesOf(r.State); got != "A=3" {
 		t.Fatalf("the replay shows %q, not the current cart", got)
 	}
-	if got := r.Steps[0]; got != (StepResult{lineIDOf("A"), 3, true}) {
+	if got := r.Steps[0]; got != (StepResult{lineID("A"), 3, true}) {
 		t.Errorf("the result of the step is %+v", got)
 	}
 	c.want("A=3")

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartd/crdt"
+	"cartd/internal/slots"
 )
 
 // The index tells of every cart in the slots that this node keeps, resident or not, which version it has of it, by
@@ -205,12 +206,12 @@ func (s *Service) seed(all bool, c *comparison) (away bool) {
 	read, carts := 0, 0 // slots, and what was in them
 	after := ID{}
 	for from := 0; ; {
-		gap := slots // until it is known how many carts a slot has
+		gap := slots.Count // until it is known how many carts a slot has
 		if read > 0 {
 			gap = seedOver * read / max(1, carts)
 		}
 		first, last := wanted.run(from, gap)
-		if first == slots {
+		if first == slots.Count {
 			break
 		}
 		if first > from {
@@ -234,15 +235,15 @@ func (s *Service) seed(all bool, c *comparison) (away bool) {
 			if !c.upTo(int(v.ID[0])) {
 				return away
 			}
-			if wanted.has(slotOf(v.ID)) {
+			if wanted.has(slots.Of(v.ID)) {
 				c.stored[v.ID] = v.Version
 			}
 		}
 		if after, from = lastOf(last), last+1; len(page) == seedBatch {
 			after = page[seedBatch-1].ID
-			from = slotOf(after) // which may have more
+			from = slots.Of(after) // which may have more
 		}
-		read, carts = read+slotOf(after)-first+1, carts+len(page)
+		read, carts = read+slots.Of(after)-first+1, carts+len(page)
 	}
 	c.upTo(shards)
 	return away
@@ -365,7 +366,7 @@ func (s *Service) catchUp(r *resident, first bool) {
 	switch {
 	case !first && r.dirty():
 		r.stored = extent{} // it may have less than it had: all of the cart is saved, whatever others save of it
-	case s.moment().purged(r.latest.Lifetime): // from the store as well
+	case s.moment().Purged(r.latest.Lifetime): // from the store as well
 		s.drop(r)
 	default:
 		s.refresh(r)

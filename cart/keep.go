@@ -2,9 +2,10 @@ package cart
 
 import (
 	"context"
-	"encoding/binary"
 	"math"
 	"sync"
+
+	"cartd/internal/slots"
 )
 
 // What this file has is for a region with more nodes than a cart has owners. A node indexes the slots that it owns
@@ -15,21 +16,13 @@ import (
 
 // slotsPerShard is how many slots the carts of a shard are in: a shard is the first eight bits of the id,
 // a slot the first twelve.
-const (
-	slotsPerShard = 16
-	slots         = shards * slotsPerShard
-)
+const slotsPerShard = slots.Count / shards
 
-func slotOf(id ID) int         { return int(binary.BigEndian.Uint16(id[:]) >> 4) }
-func slotInShard(id ID) int    { return int(id[1] >> 4) }
+func slotInShard(id ID) int    { return slots.Of(id) % slotsPerShard }
 func slotBit(id ID) shardSlots { return 1 << slotInShard(id) }
 
 // lastOf returns the greatest id of a slot.
-func lastOf(slot int) ID {
-	id := LastID
-	binary.BigEndian.PutUint16(id[:], uint16(slot<<4|0xf))
-	return id
-}
+func lastOf(slot int) ID { return slots.Into(LastID, slot) }
 
 // shardSlots is a set of slots of a shard, a bit each.
 type shardSlots uint16
@@ -39,7 +32,7 @@ const allOfShard = ^shardSlots(0)
 func (z shardSlots) has(id ID) bool { return z&slotBit(id) != 0 }
 
 // slotSet is a set of slots.
-type slotSet [slots / 64]uint64
+type slotSet [slots.Count / 64]uint64
 
 const shardsPerWord = 64 / slotsPerShard
 
@@ -56,11 +49,11 @@ func (z *slotSet) addShard(i int, of shardSlots) {
 // run returns the first and the last slot of the next run in the set, from one on. It goes over gaps of at most so
 // many slots. Where there is none, first is slots.
 func (z *slotSet) run(from, gap int) (first, last int) {
-	for first = from; first < slots && !z.has(first); {
+	for first = from; first < slots.Count && !z.has(first); {
 		first++
 	}
 	last = first
-	for i := first + 1; i < slots && i <= last+gap+1; i++ {
+	for i := first + 1; i < slots.Count && i <= last+gap+1; i++ {
 		if z.has(i) {
 			last = i
 		}
@@ -72,7 +65,7 @@ func (z *slotSet) run(from, gap int) (first, last int) {
 // Those that it gains are indexed soon, and [Service.Seeded] then. Of those that are neither own nor held it lets go
 // what is in memory and in the index, once the store has it; nothing is deleted from the store. One call is made at
 // a time. A node that is alone keeps all.
-func (s *Service) Keep(own, held [slots / 64]uint64) {
+func (s *Service) Keep(own, held [slots.Count / 64]uint64) {
 	if s.replicator == nil {
 		return
 	}
@@ -116,7 +109,7 @@ func (g *gains) tell() {
 }
 
 // Seeded returns the slots that this node owns of which Digests and EachVersion tell of every cart that is stored.
-func (s *Service) Seeded() [slots / 64]uint64 {
+func (s *Service) Seeded() [slots.Count / 64]uint64 {
 	var z slotSet
 	for i := range s.shards {
 		sh := &s.shards[i]

@@ -12,11 +12,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/internal/slots"
 )
 
 // slotsWhere returns the slots for which in holds.
-func slotsWhere(in func(slot int) bool) (z [slots / 64]uint64) {
-	for slot := range slots {
+func slotsWhere(in func(slot int) bool) (z [slots.Count / 64]uint64) {
+	for slot := range slots.Count {
 		if in(slot) {
 			z[slot/64] |= 1 << (slot % 64)
 		}
@@ -27,7 +29,7 @@ func slotsWhere(in func(slot int) bool) (z [slots / 64]uint64) {
 var (
 	allSlots  = slotsWhere(func(int) bool { return true })
 	evenSlots = slotsWhere(func(slot int) bool { return slot%2 == 0 })
-	noSlots   [slots / 64]uint64
+	noSlots   [slots.Count / 64]uint64
 )
 
 // newForeignIn is newForeign of a cart in a slot that is even, or odd.
@@ -45,7 +47,7 @@ func wantNothingLeft(t *testing.T, s *Service) {
 	if z := s.Stats(); z.Memory != 0 || z.Resident != 0 {
 		t.Errorf("%d carts of %d bytes are in memory", z.Resident, z.Memory)
 	}
-	if *s.Digests() != [slots]uint64{} {
+	if *s.Digests() != [slots.Count]uint64{} {
 		t.Error("the index has something")
 	}
 	checkMemory(t, s)
@@ -103,7 +105,7 @@ func TestSlotsThatAreLostAndGained(t *testing.T) {
 				store.put(late.id, late.states[1])
 				s.Keep(allSlots, noSlots)
 				synctest.Wait()
-				ofBoth[slotOf(late.id)] ^= VersionHash(late.id, late.states[1])
+				ofBoth[slots.Of(late.id)] ^= VersionHash(late.id, late.states[1])
 				if *s.Digests() != ofBoth || s.Seeded() != allSlots || !s.Indexed() {
 					t.Error("the slots that were gained are not indexed")
 				}
@@ -237,14 +239,14 @@ func TestWhatComesForAnotherSlotStays(t *testing.T) {
 		s := start(t, o)
 		x := newForeign(t, time.Now(), 1)
 		want := VersionHash(x.id, x.states[1])
-		for _, held := range [][slots / 64]uint64{allSlots, noSlots} {
+		for _, held := range [][slots.Count / 64]uint64{allSlots, noSlots} {
 			deliver(t, s, x.id, whole(x.states[1]))
 			synctest.Wait()
 			if s.Stats().Memory != 0 || store.state(x.id) == nil {
 				t.Error("the fragment was not saved")
 			}
 			s.Keep(noSlots, noSlots) // by who does not know of it yet
-			if got := s.Digests()[slotOf(x.id)]; got != want {
+			if got := s.Digests()[slots.Of(x.id)]; got != want {
 				t.Errorf("the digest is %x, not %x", got, want)
 			}
 			s.Keep(noSlots, held)
@@ -252,7 +254,7 @@ func TestWhatComesForAnotherSlotStays(t *testing.T) {
 			if held == noSlots {
 				want = 0
 			}
-			if got := s.Digests()[slotOf(x.id)]; got != want {
+			if got := s.Digests()[slots.Of(x.id)]; got != want {
 				t.Errorf("the digest is %x, not %x", got, want)
 			}
 		}
@@ -373,19 +375,19 @@ func TestGuestsStayWhileTheyAreWritten(t *testing.T) {
 func TestPlaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newFakeStore()
-		var want [slots]uint64
+		var want [slots.Count]uint64
 		for i := range 60 {
 			x := newForeignIn(t, i%3 == 0, time.Now(), 1)
 			store.put(x.id, x.states[1])
 			if i%3 == 0 {
-				want[slotOf(x.id)] ^= VersionHash(x.id, x.states[1])
+				want[slots.Of(x.id)] ^= VersionHash(x.id, x.states[1])
 			}
 		}
 		o := peered(store, newFakeReplicator())
 		o.Placed = true
 		s := start(t, o)
 		time.Sleep(2*seedAgain + seedAgain/4)
-		if s.Indexed() || s.Seeded() != noSlots || *s.Digests() != [slots]uint64{} || store.told() > 0 {
+		if s.Indexed() || s.Seeded() != noSlots || *s.Digests() != [slots.Count]uint64{} || store.told() > 0 {
 			t.Errorf("%d versions were read before it was known of what", store.told())
 		}
 		s.Keep(evenSlots, noSlots)
@@ -444,7 +446,7 @@ func TestSlotsAreGainedWhileOthersAreRead(t *testing.T) {
 		close(store.gate)
 		synctest.Wait()
 		d := s.Digests()
-		if s.Seeded() != allSlots || d[slotOf(x.id)] == 0 || d[slotOf(y.id)] == 0 {
+		if s.Seeded() != allSlots || d[slots.Of(x.id)] == 0 || d[slots.Of(y.id)] == 0 {
 			t.Error("the slots are not indexed")
 		}
 	})
@@ -507,7 +509,7 @@ func TestRunsOfSlots(t *testing.T) {
 		in, end := 0, -1-gap-1
 		for from := 0; ; {
 			first, last := z.run(from, gap)
-			if first == slots {
+			if first == slots.Count {
 				break
 			}
 			if first-end-1 <= gap || !z.has(first) || !z.has(last) {
@@ -526,7 +528,7 @@ func TestRunsOfSlots(t *testing.T) {
 			from, end = last+1, last
 		}
 		all := 0
-		for i := range slots {
+		for i := range slots.Count {
 			if z.has(i) {
 				all++
 			}
@@ -543,20 +545,20 @@ func TestReadingStrewnSlots(t *testing.T) {
 	for _, tc := range []struct{ carts, pages, rows int }{
 		{0, 1, 0},
 		{1000, 1, 1000},
-		{60_000, slots / 8, 24_000},
+		{60_000, slots.Count / 8, 24_000},
 	} {
 		t.Run(fmt.Sprint(tc.carts), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				store := new(sortedStore)
 				random := rand.New(rand.NewPCG(1, 2))
 				own := slotSet(slotsWhere(func(int) bool { return random.IntN(8) == 0 }))
-				var want [slots]uint64
+				var want [slots.Count]uint64
 				var versions []StoredVersion
 				for i := range tc.carts {
 					v := StoredVersion{NewID(), uint64(i + 1)}
 					versions = append(versions, v)
-					if own.has(slotOf(v.ID)) {
-						want[slotOf(v.ID)] ^= v.Version
+					if own.has(slots.Of(v.ID)) {
+						want[slots.Of(v.ID)] ^= v.Version
 					}
 				}
 				store.add(versions)
@@ -583,12 +585,12 @@ func TestACartIsMadeAtHome(t *testing.T) {
 	peers.setPeers(0)
 	s := start(t, peered(newFakeStore(), peers))
 	ids := make(map[ID]bool)
-	for _, home := range []int{0, 1, 15, 16, 2748, slots - 1} {
+	for _, home := range []int{0, 1, 15, 16, 2748, slots.Count - 1} {
 		peers.home = home
 		for range 20 {
 			c := create(t, s)
-			if slotOf(c.id) != home || ids[c.id] {
-				t.Fatalf("the cart %x is in the slot %d, not %d", c.id, slotOf(c.id), home)
+			if slots.Of(c.id) != home || ids[c.id] {
+				t.Fatalf("the cart %x is in the slot %d, not %d", c.id, slots.Of(c.id), home)
 			}
 			ids[c.id] = true
 		}
@@ -676,7 +678,7 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 						t.Errorf("a read shows %d units, %d adds were acknowledged", quantityOf(state, "A"), before)
 					}
 				case action < 11:
-					half := func() [slots / 64]uint64 { return slotsWhere(func(int) bool { return random.IntN(2) == 0 }) }
+					half := func() [slots.Count / 64]uint64 { return slotsWhere(func(int) bool { return random.IntN(2) == 0 }) }
 					peers.keeping.Lock()
 					s.Keep(half(), half())
 					peers.keeping.Unlock()

@@ -199,8 +199,7 @@ func TestARequestKeepsTheCartItWaitsFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, Options{Memory: 1})
 		c := create(t, s, addN("A", 1))
-		x := c.contextOf(c.read())
-		x = &Context{summary: summary{vv: x.vv.With(x.vv.Next(x.vv[0].Replica))}}
+		x := ahead(c)
 		answers := make(chan error)
 		go func() {
 			_, err := s.Read(t.Context(), c.id, c.access(), x)

@@ -89,7 +89,7 @@ func (s *Service) agreedTime(ctx context.Context) (time.Time, error) {
 	}
 	now = now.Add(r.doubt)
 	for _, p := range r.slow { // what was written then is older than it seems; renew may have missed some
-		now = earlier(now, p.from.Time().Add(TimeToLive+TimeToPurge))
+		now = earlier(now, p.From.Time().Add(TimeToLive+TimeToPurge))
 	}
 	if store, ok := s.store.(timekeeper); ok {
 		there, err := store.Time(ctx)

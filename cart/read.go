@@ -2,6 +2,8 @@ package cart
 
 import (
 	"context"
+
+	"cartd/cart/rules"
 )
 
 // Read returns the durable state of a cart, which holds what c tells of. It waits for a load of the cart
@@ -78,4 +80,14 @@ func (s *Service) readable(ctx context.Context, r *resident, a Access, c *Contex
 		return ErrNotFound
 	}
 	return nil
+}
+
+// AppendContext appends the context of a client that was shown v, in the shortest form that all nodes read.
+func (s *Service) AppendContext(b []byte, v *View) []byte {
+	return v.AppendShortContext(b, s.contextSize, s.summarizes(v.State()))
+}
+
+// summarizes reports whether the context of a state may name checkpoints at present.
+func (s *Service) summarizes(state *State) bool {
+	return rules.HasCheckpoints(state) && s.AllKnow(rules.WireCheckpoints)
 }

@@ -1,10 +1,6 @@
 package cart
 
-// Step is a command of a request.
-type Step struct {
-	Command Command
-	Key     string // names the command across its retries, in this cart; empty: by Request.Key
-}
+import "cartd/cart/rules"
 
 // Request is a list of commands for one cart, which are applied in order, all or none.
 type Request struct {
@@ -19,17 +15,17 @@ type Request struct {
 	Steps       []Step
 }
 
+// commands returns what the rules have to know of a request.
+func (q *Request) commands() rules.Request {
+	return rules.Request{
+		Cart: q.Cart, Context: q.Context, IfMatch: q.IfMatch, IfNoneMatch: q.IfNoneMatch, IfAbsent: q.IfAbsent, Key: q.Key, Steps: q.Steps,
+	}
+}
+
 // Result is the answer to a request.
 type Result struct {
 	State    *State // durable, and after all steps
 	Steps    []StepResult
 	Replayed bool // every step had been executed before
 	Reached  Reached
-}
-
-// StepResult is what became of a step.
-type StepResult struct {
-	Line     LineID // zero where the step was about no line, or none that is known
-	Quantity int64  // of that line after the step
-	Replayed bool   // it had been executed before
 }

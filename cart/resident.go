@@ -7,6 +7,7 @@ import (
 
 	"go.opentelemetry.io/otel/trace"
 
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -382,7 +383,7 @@ func (r *resident) takeTurn(ctx context.Context) error {
 		return nil
 	}
 	if len(r.authors) == maxAuthors {
-		return errBusy
+		return rules.ErrBusy
 	}
 	turn := make(chan struct{})
 	r.authors = append(r.authors, turn)
@@ -394,7 +395,7 @@ func (r *resident) takeTurn(ctx context.Context) error {
 	}
 	i := slices.Index(r.authors, turn)
 	r.authors = slices.Delete(r.authors, i, i+1)
-	return errBusy
+	return rules.ErrBusy
 }
 
 func (r *resident) passTurn() {
@@ -405,8 +406,6 @@ func (r *resident) passTurn() {
 	close(r.authors[0])
 	r.authors = slices.Delete(r.authors, 0, 1)
 }
-
-var errBusy = &Error{Reason: NotDurable, Detail: "more is asked of the node than it keeps up with: nothing was changed"}
 
 // clean reports whether the cart is durable as it is, the store is known to have it, and nobody is at it. r.mu is
 // held.
@@ -471,5 +470,5 @@ func sizeOfState(s *State) int64 {
 }
 
 func sizeOfRegisters(registers crdt.Registers) int {
-	return sizeRegister*len(registers) + textOfRegisters(registers)
+	return sizeRegister*len(registers) + registers.Text()
 }

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"cartd/cart/rules"
 )
 
 // Options configure a Service. Only Store is required.
@@ -112,7 +114,7 @@ func New(o Options) *Service {
 		budget:     cmp.Or(o.Memory, 1<<30),
 
 		wire:          o.Wire,
-		contextSize:   cmp.Or(o.ContextSize, defaultContextSize),
+		contextSize:   cmp.Or(o.ContextSize, rules.DefaultContextSize),
 		ticketSecrets: o.TicketSecrets,
 	}
 	s.running, s.stop = context.WithCancel(context.Background())
@@ -229,3 +231,6 @@ func (s *Service) Stalled() error { return s.committer.unavailable() }
 
 // Limits returns the limits that commands are held to.
 func (s *Service) Limits() Limits { return s.limits }
+
+// AllKnow reports whether all nodes of all regions know a version: see [Options.Wire].
+func (s *Service) AllKnow(wire uint64) bool { return s.wire == nil || s.wire() >= wire }

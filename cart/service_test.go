@@ -2,7 +2,9 @@ package cart
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -19,7 +21,7 @@ func TestLifeOfACart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if linesOf(r.State) != "A=2 B=1" || r.Steps[0].Quantity != 2 || r.Steps[1].Line != lineIDOf("B") {
+	if linesOf(r.State) != "A=2 B=1" || r.Steps[0].Quantity != 2 || r.Steps[1].Line != lineID("B") {
 		t.Errorf("the answer to Create is %+v", r)
 	}
 	c := &client{t, s, id, token}
@@ -31,13 +33,13 @@ func TestLifeOfACart(t *testing.T) {
 	if Version(stored) != Version(c.read()) {
 		t.Error("the store has another cart than the service")
 	}
-	if hash := token.hash(); !slices.ContainsFunc(stored.Registers, func(r crdt.Register) bool { return r.Value == string(hash[:]) }) {
+	if hash := sha256.Sum256(token[:]); !slices.ContainsFunc(stored.Registers, func(r crdt.Register) bool { return r.Value == string(hash[:]) }) {
 		t.Error("the hash of the token is not stored")
 	}
 
 	_, err = c.try(Request{Steps: stepsOf([]Command{remove("A"), addN("C", 0)})})
 	wantReason(t, err, Invalid)
-	if _, err := s.Erase(t.Context(), &Request{Cart: id, Access: c.access(), IfMatch: []uint64{1}}); !errors.Is(err, errPrecondition) {
+	if _, err := s.Erase(t.Context(), &Request{Cart: id, Access: c.access(), IfMatch: []uint64{1}}); !errors.Is(err, &Error{Reason: PreconditionFailed}) {
 		t.Errorf("Erase of another version: %v", err)
 	}
 	if _, err := s.Erase(t.Context(), &Request{Cart: id, Access: c.access(), IfMatch: []uint64{1, Version(c.read())}}); err != nil {
@@ -346,4 +348,39 @@ func TestCloseEndsLoads(t *testing.T) {
 			t.Error("the store was closed under a load")
 		}
 	})
+}
+
+// A new cart takes as many lines as a cart may have.
+func TestCreateLines(t *testing.T) {
+	s := start(t, Options{Limits: Limits{Lines: 300, Quantity: 9}})
+	steps := make([]Step, 301)
+	for i := range steps {
+		steps[i].Command = addN(fmt.Sprintf("SKU-%d", i), 1)
+	}
+	if _, _, _, err := s.Create(t.Context(), Access{}, "EUR", steps, Default); err == nil {
+		t.Error("301 lines of 300 were taken")
+	} else {
+		wantReason(t, err, TooManyLines)
+	}
+	_, _, r, err := s.Create(t.Context(), Access{}, "EUR", steps[:300], Default)
+	if err != nil || len(viewOf(r.State).Lines) != 300 {
+		t.Errorf("%v, %d lines", err, len(viewOf(r.State).Lines))
+	}
+}
+
+// Erasing waits for what the client has seen, and refuses a version that has passed.
+func TestEraseConditions(t *testing.T) {
+	s := start(t, Options{})
+	c := create(t, s)
+	a := author{t, 99, time.Now()}
+	ahead := c.contextOf(a.apply(c.read(), addN("A", 1)))
+	_, err := s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access(), Context: ahead})
+	wantReason(t, err, ContextUnavailable)
+	_, err = s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access(), IfAbsent: true})
+	wantReason(t, err, PreconditionFailed)
+	was := Version(c.read())
+	c.do(addN("A", 1))
+	_, err = s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access(), IfMatch: []uint64{was}})
+	wantReason(t, err, PreconditionFailed)
+	c.want("A=1")
 }

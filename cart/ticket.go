@@ -5,9 +5,12 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
+	"encoding/base64"
 	"encoding/binary"
 	"slices"
 	"time"
+
+	"cartd/cart/rules"
 )
 
 // TicketTime is for how long a ticket opens a cart to a new follower.
@@ -28,6 +31,8 @@ type Ticket struct {
 
 const ticketSize = 4 + sha256.Size
 
+var ticketText = base64.RawURLEncoding.Strict()
+
 // Ticket returns a ticket for a cart to who may read it.
 func (s *Service) Ticket(ctx context.Context, id ID, a Access, c *Context) (t Ticket, err error) {
 	state, err := s.Read(ctx, id, a, c)
@@ -42,10 +47,10 @@ func (s *Service) Ticket(ctx context.Context, id ID, a Access, c *Context) (t Ti
 // ParseTicket reads the text form of a ticket for a cart.
 func ParseTicket(id ID, text string) (Ticket, error) {
 	var raw [ticketSize]byte
-	if len(text) != strict.EncodedLen(ticketSize) {
+	if len(text) != ticketText.EncodedLen(ticketSize) {
 		return Ticket{}, ErrMalformedID
 	}
-	if n, err := strict.Decode(raw[:], []byte(text)); err != nil || n != ticketSize {
+	if n, err := ticketText.Decode(raw[:], []byte(text)); err != nil || n != ticketSize {
 		return Ticket{}, ErrMalformedID
 	}
 	return Ticket{cart: id, expires: binary.BigEndian.Uint32(raw[:]), mac: [sha256.Size]byte(raw[4:])}, nil
@@ -53,7 +58,7 @@ func ParseTicket(id ID, text string) (Ticket, error) {
 
 func (t Ticket) String() string {
 	raw := binary.BigEndian.AppendUint32(make([]byte, 0, ticketSize), t.expires)
-	return strict.EncodeToString(append(raw, t.mac[:]...))
+	return ticketText.EncodeToString(append(raw, t.mac[:]...))
 }
 
 // Expires is when the ticket ends.
@@ -78,7 +83,7 @@ func (s *Service) ticketKeys(state *State) [][]byte {
 			return secrets
 		}
 	}
-	hash, ok := state.Registers.Get(registerToken)
+	hash, ok := rules.TokenHash(state)
 	if !ok {
 		hash = rand.Text() // anybody could sign with an empty key
 	}

@@ -2,31 +2,35 @@ package cart
 
 import (
 	"context"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 )
 
-// hog is a command that takes as long as the test wants. It is an author that does not let go.
+// hog is the context of an author that takes long: it does not say whether it has ended until it is let finish.
 type hog struct {
-	Clear
+	context.Context
+	once    sync.Once
 	working chan struct{}
 	finish  chan struct{}
 }
 
-func (h hog) append(b []byte) []byte {
-	close(h.working)
-	<-h.finish
-	return h.Clear.append(b)
+func (h *hog) Err() error {
+	h.once.Do(func() {
+		close(h.working)
+		<-h.finish
+	})
+	return h.Context.Err()
 }
 
 // occupy keeps the turn at a cart, within a bubble, until release is called.
 func (c *client) occupy() (release func()) {
-	h := hog{working: make(chan struct{}), finish: make(chan struct{})}
+	h := &hog{Context: c.t.Context(), working: make(chan struct{}), finish: make(chan struct{})}
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if _, err := c.try(Request{Key: "hog", Steps: []Step{{Command: h}}}); err != nil {
+		if _, err := c.tryContext(h, Request{Key: "hog", Steps: []Step{{Command: Clear{}}}}); err != nil {
 			c.t.Errorf("the author that took long: %v", err)
 		}
 	}()

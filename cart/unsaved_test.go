@@ -7,12 +7,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/internal/slots"
 )
 
 // unsavedOf returns the versions of what a Service says that the store lacks.
 func unsavedOf(s *Service) map[ID]uint64 {
 	versions := make(map[ID]uint64)
-	for slot := range slots {
+	for slot := range slots.Count {
 		var from ID
 		from[0], from[1] = byte(slot>>4), byte(slot<<4)
 		s.EachUnsaved(from, func(id [16]byte, version uint64) bool {

@@ -71,7 +71,7 @@ func (s *Service) acquireSeen(ctx context.Context, id ID, a Access, c *Context) 
 
 // awaitContext waits until the state that at returns holds what the client has seen.
 func (s *Service) awaitContext(ctx context.Context, r *resident, c *Context, at func() *State) error {
-	ready := func() bool { state := at(); return state != nil && (state.Erased || c.seenBy(state)) }
+	ready := func() bool { state := at(); return state != nil && (state.Erased || c.SeenBy(state)) }
 	if ready() {
 		return nil
 	}

@@ -58,6 +58,14 @@ func (r Registers) Find(name string) *Register {
 	return nil
 }
 
+// Text returns the bytes of the names and values.
+func (r Registers) Text() (n int) {
+	for i := range r {
+		n += len(r[i].Name) + len(r[i].Value)
+	}
+	return n
+}
+
 // put adds a write to a delta under construction; a later write of the same name replaces it.
 func (r Registers) put(w Register) Registers {
 	i := 0

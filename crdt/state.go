@@ -41,11 +41,7 @@ func (w Weight) minus(v Weight) Weight {
 }
 
 func (l *Line) weight() Weight {
-	w := Weight{len(l.Counter), len(l.Registers), len(l.Key)}
-	for i := range l.Registers {
-		w.Text += len(l.Registers[i].Name) + len(l.Registers[i].Value)
-	}
-	return w
+	return Weight{len(l.Counter), len(l.Registers), len(l.Key) + l.Registers.Text()}
 }
 
 // Weight returns how much there is on the lines of s.

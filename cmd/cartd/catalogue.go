@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/internal/products"
 )
 
@@ -52,7 +53,7 @@ func (c *catalogueConfig) currencyFlag(f *pflag.FlagSet) {
 
 func (c *catalogueConfig) check() error {
 	c.currency = strings.ToUpper(strings.TrimSpace(c.currency))
-	switch _, known := cart.Decimals(c.currency); {
+	switch _, known := rules.Decimals(c.currency); {
 	case c.products != "" && c.catalog != "":
 		return fmt.Errorf("--%s and --%s both say what is sold: give one of them", productsFlag, catalogFlag)
 	case c.currency != "" && !known:

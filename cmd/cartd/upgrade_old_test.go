@@ -8,6 +8,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/postgres"
+	"cartd/cart/rules"
 	"cartd/internal/pgtest"
 	"cartd/internal/released"
 )
@@ -139,10 +140,10 @@ func TestUpgradeOldCart(t *testing.T) {
 		c.nginx = behindNginx(t, c.nodes[i+1:])
 		for range c.nodes[i+1:] {
 			c.everywhere(c.old, time.Now().Add(time.Minute))
-			if context := ask(c.nginx, "POST", "/line-items", oneTee, 1); cart.NamesCheckpoints(context) {
+			if context := ask(c.nginx, "POST", "/line-items", oneTee, 1); rules.NamesCheckpoints(context) {
 				t.Errorf("a context that the released node would refuse: %s", context)
 			}
-			if a := c.nginx.insist("GET", c.old, ""); cart.NamesCheckpoints(a.header.Get("Cart-Context")) {
+			if a := c.nginx.insist("GET", c.old, ""); rules.NamesCheckpoints(a.header.Get("Cart-Context")) {
 				t.Errorf("a context that the released node would refuse: %v", a.header)
 			}
 		}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // symbols has the currencies that a sign, in upper case, may stand for.
@@ -26,7 +26,7 @@ func currenciesOf(unit string) []string {
 	if all, ok := symbols[unit]; ok {
 		return all
 	}
-	if _, ok := cart.Decimals(unit); ok {
+	if _, ok := rules.Decimals(unit); ok {
 		return []string{unit}
 	}
 	return nil
@@ -72,12 +72,12 @@ func (r *reader) readCurrency(f field, unit, fallback string) (code string, ok b
 }
 
 func decimalsOf(code string) int {
-	n, _ := cart.Decimals(code)
+	n, _ := rules.Decimals(code)
 	return n
 }
 
 // show writes money as 38.00 EUR.
-func show(m cart.Money) string {
+func show(m rules.Money) string {
 	n := decimalsOf(m.Currency)
 	digits := fmt.Sprintf("%0*d", n+1, m.Amount)
 	return strings.TrimSuffix(digits[:len(digits)-n]+"."+digits[len(digits)-n:], ".") + " " + m.Currency

@@ -8,7 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // signs is a set of decimal signs.
@@ -22,16 +22,16 @@ const (
 const notAPrice = "this is not a price: write one that is not negative, such as 38.00 or 1.299,00 EUR"
 
 // readMoney reads the price in a field. Its currency is fallback where nothing names one.
-func (r *reader) readMoney(f field, fallback string) (m cart.Money, ok bool) {
+func (r *reader) readMoney(f field, fallback string) (m rules.Money, ok bool) {
 	if r.MinorUnits {
 		amount, err := strconv.ParseInt(r.cell(f), 10, 64)
-		if err != nil || amount < 0 || amount > cart.MaxPrice {
+		if err != nil || amount < 0 || amount > rules.MaxPrice {
 			r.fault(f, "this is not a whole number of minor units from 0 to %d: write 2500 for 25.00, or give the file to --products, "+
-				"which reads money as people write it", int64(cart.MaxPrice))
+				"which reads money as people write it", int64(rules.MaxPrice))
 			return m, false
 		}
 		code, ok := r.readCurrency(f, "", fallback)
-		return cart.Money{Amount: amount, Currency: code}, ok
+		return rules.Money{Amount: amount, Currency: code}, ok
 	}
 	number, unit, ok := splitMoney(r.cell(f))
 	if !ok {
@@ -52,8 +52,8 @@ func (r *reader) readMoney(f field, fallback string) (m cart.Money, ok bool) {
 	}
 	var err error
 	m.Amount, err = strconv.ParseInt("0"+d.whole+d.fraction+strings.Repeat("0", decimals-len(d.fraction)), 10, 64)
-	if err != nil || m.Amount > cart.MaxPrice {
-		r.fault(f, "the price is too high: write at most %s", show(cart.Money{Amount: cart.MaxPrice, Currency: m.Currency}))
+	if err != nil || m.Amount > rules.MaxPrice {
+		r.fault(f, "the price is too high: write at most %s", show(rules.Money{Amount: rules.MaxPrice, Currency: m.Currency}))
 		return m, false
 	}
 	return m, true

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strings"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // cell returns what the present row has for a field.
@@ -31,7 +31,7 @@ func (r *reader) offer(code, name, picture string) {
 	if !ok || r.repeats(code, regular) {
 		return
 	}
-	d := cart.Details{UnitPrice: &regular}
+	d := rules.Details{UnitPrice: &regular}
 	if name = r.readTitle(name); name != "" {
 		d.Title = &name
 	}
@@ -49,7 +49,7 @@ func (r *reader) offer(code, name, picture string) {
 	if len(r.report.Samples) < maxSamples {
 		seen, _ := r.sold.Find(code, regular.Currency, r.Now)
 		m := *seen.UnitPrice
-		r.report.Samples = append(r.report.Samples, Sample{cart.CanonicalSKU(code), name, show(m), m.Amount, m.Currency, picture})
+		r.report.Samples = append(r.report.Samples, Sample{rules.CanonicalSKU(code), name, show(m), m.Amount, m.Currency, picture})
 	}
 }
 
@@ -64,7 +64,7 @@ func (r *reader) lacks(f field, what string) {
 }
 
 // repeats reports whether a row is left out because an earlier one has the same product and currency.
-func (r *reader) repeats(code string, m cart.Money) bool {
+func (r *reader) repeats(code string, m rules.Money) bool {
 	earlier, _ := r.sold.Find(code, m.Currency, r.Now)
 	if earlier != nil {
 		r.doubt(sku, "the SKU has a price in %s already, %s: remove one of the rows, or give it a SKU of its own", m.Currency, show(*earlier.UnitPrice))
@@ -74,16 +74,16 @@ func (r *reader) repeats(code string, m cart.Money) bool {
 
 // refused tells what the catalogue has against a row.
 func (r *reader) refused(err error) {
-	e, ok := errors.AsType[*cart.Error](err)
+	e, ok := errors.AsType[*rules.Error](err)
 	switch {
 	case !ok:
 		r.fault(none, "%v", err)
 	case e.Pointer == "/image_url":
 		r.fault(r.imageField(), "%s: write one such as https://shop.example/mug.png, or nothing", e.Detail)
 	case e.Pointer == "/title":
-		r.fault(title, "%s: write up to %d bytes of text, and save the file as UTF-8", e.Detail, cart.MaxTitle)
+		r.fault(title, "%s: write up to %d bytes of text, and save the file as UTF-8", e.Detail, rules.MaxTitle)
 	default:
-		r.fault(sku, "%s: write a SKU of its own, of up to %d visible characters", e.Detail, cart.MaxSKU)
+		r.fault(sku, "%s: write a SKU of its own, of up to %d visible characters", e.Detail, rules.MaxSKU)
 	}
 }
 

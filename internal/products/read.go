@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/internal/textfile"
 )
 
@@ -56,7 +56,7 @@ func Read(name string, file io.ReaderAt, size int64, o Options) (*Report, error)
 	known := &hindsight{parents: make(map[string]parent), missed: make(map[string]bool)}
 	pass := func(counting bool) (*reader, error) {
 		known.revised = false
-		r := &reader{Options: o, hindsight: known, report: newReport(name), sold: new(cart.Catalogue), counting: counting}
+		r := &reader{Options: o, hindsight: known, report: newReport(name), sold: new(rules.Catalogue), counting: counting}
 		return r, r.read(io.NewSectionReader(file, 0, size))
 	}
 	// Counting is several times as fast as reading, so a file that may have too many prices is counted first.
@@ -101,12 +101,12 @@ type reader struct {
 	Options
 	*hindsight
 	report *Report
-	sold   *cart.Catalogue
+	sold   *rules.Catalogue
 	layout layout
 
 	row, line int            // where the present row is; 0: at none
 	cells     [fields]string // of that row, as they are written
-	dearest   cart.Money     // of the prices in currencies with a minor unit
+	dearest   rules.Money    // of the prices in currencies with a minor unit
 	counting  bool           // prices are only counted
 	prices    int            // so far, good or not
 	full      bool           // there are more than MaxPrices

@@ -9,9 +9,9 @@ import (
 	"testing/iotest"
 	"time"
 
-	"golang.org/x/text/encoding/unicode"
+	"cartd/cart/rules"
 
-	"cartd/cart"
+	"golang.org/x/text/encoding/unicode"
 )
 
 const own = "sku,title,price,currency,image_url\n"
@@ -262,10 +262,10 @@ func FuzzStrictCatalogue(f *testing.F) {
 		if err != nil {
 			return
 		}
-		var strict cart.Catalogue
+		var strict rules.Catalogue
 		for _, row := range rows[1:] {
 			amount, err := strconv.ParseInt(row[2], 10, 64)
-			d := cart.Details{UnitPrice: &cart.Money{Amount: amount, Currency: row[3]}, Title: &row[1]}
+			d := rules.Details{UnitPrice: &rules.Money{Amount: amount, Currency: row[3]}, Title: &row[1]}
 			if row[4] != "" {
 				d.ImageURL = &row[4]
 			}

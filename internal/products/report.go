@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 const (
@@ -16,7 +16,7 @@ const (
 
 // Report is what was read of a file.
 type Report struct {
-	Catalogue *cart.Catalogue `json:"-"` // nil where there are faults
+	Catalogue *rules.Catalogue `json:"-"` // nil where there are faults
 
 	File         string         `json:"file"`
 	Format       string         `json:"format,omitempty"`

@@ -4,11 +4,11 @@ import (
 	"strings"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // readSale returns the sale of the present row, or nil.
-func (r *reader) readSale(regular cart.Money) *cart.Sale {
+func (r *reader) readSale(regular rules.Money) *rules.Sale {
 	if r.cell(salePrice) == "" {
 		return nil
 	}
@@ -36,7 +36,7 @@ func (r *reader) readSale(regular cart.Money) *cart.Sale {
 		first, last = salePeriod, salePeriod
 		from, until, _ = strings.Cut(period, "/")
 	}
-	sale := &cart.Sale{Amount: m.Amount}
+	sale := &rules.Sale{Amount: m.Amount}
 	sale.From, _ = r.readDate(first, trim(from))
 	_, sale.Until = r.readDate(last, trim(until))
 	if !sale.Until.IsZero() && !sale.From.Before(sale.Until) {

@@ -6,10 +6,10 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"cartd/cart/rules"
+
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/unicode/norm"
-
-	"cartd/cart"
 )
 
 // unseen reports whether a character is blank or invisible.
@@ -31,7 +31,7 @@ var (
 )
 
 // cleanSKU is the canonical SKU, without the apostrophe by which exports mark text.
-func cleanSKU(written string) string { return strings.TrimPrefix(cart.CanonicalSKU(written), "'") }
+func cleanSKU(written string) string { return strings.TrimPrefix(rules.CanonicalSKU(written), "'") }
 
 func (r *reader) readSKU(written string) string {
 	const asText = "format the column as text, enter or import the SKUs anew, and export again"

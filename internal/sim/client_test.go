@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -379,7 +380,7 @@ func (n *node) contextOf(s *subject, state *cart.State) string {
 	var v cart.View
 	v.Read(s.id, state, cart.DefaultLimits)
 	text := string(n.service.AppendContext(nil, &v))
-	if cart.NamesCheckpoints(text) {
+	if rules.NamesCheckpoints(text) {
 		n.world.count["contexts by checkpoints"]++
 	}
 	return text

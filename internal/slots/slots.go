@@ -9,4 +9,10 @@ const Count = 1 << 12
 func Of(id [16]byte) int { return int(id[0])<<4 | int(id[1])>>4 }
 
 // First returns the least id of a slot.
-func First(slot int) [16]byte { return [16]byte{byte(slot >> 4), byte(slot << 4)} }
+func First(slot int) [16]byte { return Into([16]byte{}, slot) }
+
+// Into returns an id, moved into a slot.
+func Into(id [16]byte, slot int) [16]byte {
+	id[0], id[1] = byte(slot>>4), byte(slot<<4)|id[1]&0xf
+	return id
+}

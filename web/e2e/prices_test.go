@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // TestPrices holds the page to the decimals of every currency that a cart can be in.
@@ -18,7 +18,7 @@ func TestPrices(t *testing.T) {
 	var currencies, want []string
 	for i := range rune(26 * 26 * 26) {
 		code := string([]rune{'A' + i/26/26, 'A' + i/26%26, 'A' + i%26})
-		if digits, ok := cart.Decimals(code); ok {
+		if digits, ok := rules.Decimals(code); ok {
 			point := len(amount) - digits
 			currencies = append(currencies, code)
 			want = append(want, strings.TrimSuffix(amount[:point]+"."+amount[point:], "."))

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -105,7 +105,7 @@ func (z *story) split(q *request) []*step {
 		note(m.Dot, Code)
 	}
 	for _, r := range d.Registers {
-		if !cart.IsCheckpoint(r) { // which any command may note beside
+		if !rules.IsCheckpoint(r) { // which any command may note beside
 			note(r.Stamp.Dot, Update)
 		}
 	}

@@ -1,0 +1,48 @@
+package cart
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"cartd/cart/rules"
+)
+
+type headerRendering string
+
+func (headerRendering) Size() int { return 0 }
+
+// The form follows what all nodes know, though the cart and its rendering stay.
+func TestCheckpointsAreNamedWhenAllKnowThem(t *testing.T) {
+	var wire atomic.Uint64
+	c := stocked(t, Options{Wire: wire.Load}, aged(t, 100))
+	for _, known := range []uint64{1, rules.WireCheckpoints, 1} {
+		wire.Store(known)
+		z, err := c.s.Render(t.Context(), c.id, c.access(), nil, func(_ ID, s *State) Rendering { return headerRendering(c.s.AppendContext(nil, viewOf(s))) })
+		if header := fmt.Sprint(z); err != nil || header == "" || rules.NamesCheckpoints(header) != (known == rules.WireCheckpoints) {
+			t.Errorf("where all know %d: %q, %v", known, header, err)
+		}
+	}
+}
+
+// aged returns a cart after so many residences have written it.
+func aged(t *testing.T, residences int) *State {
+	s := author{t, 1, time.Now()}.create(Token{})
+	for range residences {
+		a := author{t, newReplicaID(), time.Now()}
+		e := a.editor()
+		e.ContextSize = rules.DefaultContextSize
+		s = a.must(e.Apply(t.Context(), s, rules.Request{Steps: []Step{{Command: setN("A", 1)}}}))
+	}
+	return s
+}
+
+func TestOldCartTakesLittleMemory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes long, one step after the other")
+	}
+	if more := sizeOfState(aged(t, 2001)) - sizeOfState(aged(t, 1)); more > 64<<10 {
+		t.Errorf("%d bytes more after 2,000 residences", more)
+	}
+}

@@ -1,0 +1,113 @@
+package cart
+
+import "cartd/cart/rules"
+
+// The types of package rules, under the names that they were released with.
+//
+//nolint:revive // each is described there
+type (
+	State         = rules.State
+	OperationID   = rules.OperationID
+	ID            = rules.ID
+	LineID        = rules.LineID
+	Token         = rules.Token
+	Money         = rules.Money
+	Pair          = rules.Pair
+	Limits        = rules.Limits
+	Catalogue     = rules.Catalogue
+	Context       = rules.Context
+	View          = rules.View
+	LineView      = rules.LineView
+	Reason        = rules.Reason
+	Error         = rules.Error
+	StepError     = rules.StepError
+	Step          = rules.Step
+	StepResult    = rules.StepResult
+	Command       = rules.Command
+	Add           = rules.Add
+	Set           = rules.Set
+	Decrement     = rules.Decrement
+	Remove        = rules.Remove
+	Clear         = rules.Clear
+	Describe      = rules.Describe
+	PutCode       = rules.PutCode
+	RemoveCode    = rules.RemoveCode
+	Update        = rules.Update
+	LineRef       = rules.LineRef
+	Details       = rules.Details
+	MetadataPatch = rules.MetadataPatch
+	MetadataEdit  = rules.MetadataEdit
+)
+
+// Its constants.
+const (
+	NotFound            = rules.NotFound
+	LineNotFound        = rules.LineNotFound
+	Expired             = rules.Expired
+	Invalid             = rules.Invalid
+	WrongCurrency       = rules.WrongCurrency
+	TooManyLines        = rules.TooManyLines
+	QuantityExceeded    = rules.QuantityExceeded
+	TooLarge            = rules.TooLarge
+	TooManyOperations   = rules.TooManyOperations
+	PreconditionFailed  = rules.PreconditionFailed
+	OperationReused     = rules.OperationReused
+	MalformedContext    = rules.MalformedContext
+	NotDurable          = rules.NotDurable
+	ContextUnavailable  = rules.ContextUnavailable
+	Unavailable         = rules.Unavailable
+	ServiceOverCapacity = rules.ServiceOverCapacity
+
+	MaxSKU           = rules.MaxSKU
+	MaxTitle         = rules.MaxTitle
+	MaxImageURL      = rules.MaxImageURL
+	MaxNote          = rules.MaxNote
+	MaxEmail         = rules.MaxEmail
+	MaxCode          = rules.MaxCode
+	MaxCodes         = rules.MaxCodes
+	MaxOptions       = rules.MaxOptions
+	MaxOptionName    = rules.MaxOptionName
+	MaxOptionValue   = rules.MaxOptionValue
+	MaxMetadata      = rules.MaxMetadata
+	MaxMetadataName  = rules.MaxMetadataName
+	MaxMetadataValue = rules.MaxMetadataValue
+	MaxPrice         = rules.MaxPrice
+	MaxOperations    = rules.MaxOperations
+	MaxOperationKey  = rules.MaxOperationKey
+
+	TimeToLive  = rules.TimeToLive
+	TimeToPurge = rules.TimeToPurge
+	RetryWindow = rules.RetryWindow
+)
+
+// Its variables.
+var (
+	DefaultLimits  = rules.DefaultLimits
+	LastID         = rules.LastID
+	ErrNotFound    = rules.ErrNotFound
+	ErrMalformedID = rules.ErrMalformedID
+)
+
+// NewID is [rules.NewID].
+func NewID() ID { return rules.NewID() }
+
+// ParseID is [rules.ParseID].
+func ParseID(text string) (ID, error) { return rules.ParseID(text) }
+
+// LineOf is [rules.LineOf].
+func LineOf(key string) (id LineID, sku string) { return rules.LineOf(key) }
+
+// ParseLineID is [rules.ParseLineID].
+func ParseLineID(text string) (LineID, error) { return rules.ParseLineID(text) }
+
+// NewToken is [rules.NewToken].
+func NewToken() Token { return rules.NewToken() }
+
+// ParseToken is [rules.ParseToken].
+func ParseToken(text string) (Token, error) { return rules.ParseToken(text) }
+
+// ParseContext is [rules.ParseContext].
+func ParseContext(cart ID, text string) (*Context, error) { return rules.ParseContext(cart, text) }
+
+// Version is [rules.Version].
+func Version(s *State) uint64 { return rules.Version(s) }

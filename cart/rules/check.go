@@ -1,0 +1,195 @@
+package rules
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"strings"
+)
+
+// CheckBatch is Check for the steps of one request.
+func (l Limits) CheckBatch(steps []Step) error {
+	if len(steps) > MaxOperations {
+		return invalid("", "%d operations, at most %d are allowed", len(steps), MaxOperations)
+	}
+	return l.Check(steps)
+}
+
+// CheckNewCart is Check for a cart that is to be made.
+func (l Limits) CheckNewCart(currency string, steps []Step) error {
+	if _, known := Decimals(currency); !known {
+		return invalid("/currency", unknownCurrency, currency)
+	}
+	if len(steps) > l.Lines {
+		return &Error{Reason: TooManyLines, Detail: fmt.Sprintf("the cart would have %d lines, at most %d are allowed", len(steps), l.Lines)}
+	}
+	return l.Check(steps)
+}
+
+// Check refuses what is out of range in steps whatever the cart. [Faults] lists what it found.
+func (l Limits) Check(steps []Step) error {
+	var refusal rejection
+	for i, step := range steps {
+		for _, fault := range step.Command.check(l) {
+			refusal.add(fault, i)
+		}
+	}
+	return refusal.err()
+}
+
+// faults are the values of a command that are out of range, one fault for each.
+type faults []*Error
+
+func (c Add) check(limits Limits) (f faults) {
+	f.line(c.Line, CanonicalSKU)
+	f.quantity(c.Quantity, 1, limits.Quantity)
+	f.details(c.Details)
+	return f
+}
+
+func (c Set) check(limits Limits) (f faults) {
+	if c.Quantity > 0 {
+		f.line(c.Line, CanonicalSKU)
+	} else {
+		f.line(c.Line, lineSKU)
+	}
+	f.quantity(c.Quantity, 0, limits.Quantity)
+	f.details(c.Details)
+	return f
+}
+
+func (c Decrement) check(limits Limits) (f faults) {
+	f.line(c.Line, lineSKU)
+	f.quantity(c.Quantity, 1, limits.Quantity)
+	return f
+}
+
+func (c Remove) check(Limits) (f faults) {
+	f.line(c.Line, lineSKU)
+	return f
+}
+
+func (Touch) check(Limits) faults { return nil }
+func (Clear) check(Limits) faults { return nil }
+
+func (c Describe) check(Limits) (f faults) {
+	f.line(c.Line, lineSKU)
+	f.details(c.Details)
+	return f
+}
+
+func (c PutCode) check(Limits) (f faults) {
+	if code := trim(c.Code); f.text("", "the code", code, identifier, MaxCode) && (code == "." || code == "..") {
+		f.add("", "the code %q could not be removed again: clients take it out of a path", code)
+	}
+	return f
+}
+
+func (c RemoveCode) check(Limits) (f faults) {
+	f.text("", "the code", cmp.Or(trim(c.Code), c.Code), identifier, MaxCode)
+	return f
+}
+
+func (c Update) check(Limits) (f faults) {
+	if c.Note != nil && *c.Note != nil {
+		f.text("/note", "note", **c.Note, prose, MaxNote)
+	}
+	if email := c.address(); email != "" && f.text("/email", "email", email, identifier, MaxEmail) && !isAddress(email) {
+		f.add("/email", "this is not an e-mail address")
+	}
+	f.metadata(c.Metadata)
+	return f
+}
+
+func (f *faults) add(pointer, format string, args ...any) {
+	if len(*f) < MaxFaults {
+		*f = append(*f, invalid(pointer, format, args...))
+	}
+}
+
+func (f *faults) text(pointer, what, text string, kind textKind, limit int) (good bool) {
+	flaw := kind.flaw(text, limit)
+	if flaw != "" {
+		f.add(pointer, "%s %s", what, flaw)
+	}
+	return flaw == ""
+}
+
+var pointerEscaper = strings.NewReplacer("~", "~0", "/", "~1")
+
+// pair checks a member of the object at pointer.
+func (f *faults) pair(pointer string, p Pair, maxName, maxValue int) {
+	what, flaw := "the name", identifier.flaw(p.Name, maxName)
+	if flaw == "" {
+		what, flaw = "the value", prose.flaw(p.Value, maxValue)
+	}
+	if flaw != "" {
+		f.add(pointer+"/"+pointerEscaper.Replace(p.Name), "%s %s", what, flaw)
+	}
+}
+
+func (f *faults) quantity(n, low, high int64) {
+	if n < low || n > high {
+		f.add("/quantity", "a quantity of %d is not between %d and %d", n, low, high)
+	}
+}
+
+func (f *faults) line(r LineRef, spelling func(sku string) string) {
+	if r.SKU == "" {
+		return
+	}
+	before, sku := len(*f), spelling(r.SKU)
+	f.text("/sku", "the SKU", sku, identifier, MaxSKU)
+	if len(r.Options) > MaxOptions {
+		f.add("/options", "%d options, at most %d are allowed", len(r.Options), MaxOptions)
+		return
+	}
+	size, options := len(sku), sorted(r.Options)
+	for i, o := range options {
+		f.pair("/options", o, MaxOptionName, MaxOptionValue)
+		if i > 0 && o.Name == options[i-1].Name {
+			f.add("/options/"+pointerEscaper.Replace(o.Name), "the option is there twice")
+		}
+		size += 1 + len(o.Name) + 1 + len(o.Value) // as in lineKey
+	}
+	if size > MaxLineKey && len(*f) == before {
+		f.add("/options", "SKU and options take %d bytes together, at most %d are allowed", size, MaxLineKey)
+	}
+}
+
+func (f *faults) details(d Details) {
+	if d.UnitPrice != nil {
+		f.price("/unit_price/amount", d.UnitPrice.Amount)
+		if _, known := Decimals(d.UnitPrice.Currency); !known {
+			f.add("/unit_price/currency", unknownCurrency, d.UnitPrice.Currency)
+		}
+	}
+	if d.Title != nil {
+		f.text("/title", "the title", *d.Title, oneLine, MaxTitle)
+	}
+	if d.ImageURL != nil && f.text("/image_url", "the URL", *d.ImageURL, identifier, MaxImageURL) {
+		if u, err := url.Parse(*d.ImageURL); err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
+			f.add("/image_url", "this is not an http or https URL")
+		}
+	}
+	f.metadata(d.Metadata)
+}
+
+func (f *faults) price(pointer string, amount int64) {
+	if amount < 0 || amount > MaxPrice {
+		f.add(pointer, "a price of %d is not between 0 and %d minor units", amount, int64(MaxPrice))
+	}
+}
+
+func (f *faults) metadata(p MetadataPatch) {
+	written := 0
+	for _, m := range p.Edits {
+		f.pair("/metadata", Pair{m.Name, valueOf(m.Value)}, MaxMetadataName, MaxMetadataValue)
+		if m.Value != nil {
+			written++
+		}
+	}
+	if written > maxMetadataWrites {
+		f.add("/metadata", "%d entries, at most %d are allowed", written, MaxMetadata)
+	}
+}

@@ -1,0 +1,161 @@
+package rules
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"cartd/crdt"
+)
+
+// writtenBy returns a state after a residence has set a line; with a contextSize of 0 as the first release does.
+func writtenBy(s *State, replica crdt.ReplicaID, contextSize int) *State {
+	e := Editor{Replica: replica, Limits: DefaultLimits, Clock: time.Now, ContextSize: contextSize}
+	o, err := e.Apply(context.Background(), s, Request{Steps: []Step{{Command: setN("A", 1)}}})
+	if err != nil {
+		panic(err)
+	}
+	return o.State
+}
+
+// aged returns a state after so many residences have written it.
+func aged(s *State, residences, contextSize int) *State {
+	for range residences {
+		s = writtenBy(s, newReplicaID(), contextSize)
+	}
+	return s
+}
+
+func fresh(t testing.TB) *State { return author{t, newReplicaID(), time.Now()}.create(Token{}) }
+
+// header returns the text of the context that a state is shown with.
+func (c *client) header(s *State) string {
+	return string(viewOf(s).AppendShortContext(nil, DefaultContextSize, HasCheckpoints(s)))
+}
+
+func (c *client) echo(header string) *Context {
+	c.t.Helper()
+	x, err := ParseContext(c.id, header)
+	if err != nil {
+		c.t.Fatalf("%q: %v", header, err)
+	}
+	return x
+}
+
+// However regions write and meet, a context means the vector that it was made of, at every state and for ever.
+func TestSummariesAreExact(t *testing.T) {
+	first := fresh(t)
+	c := stocked(t, shop{}, first)
+	rapid.Check(t, func(r *rapid.T) {
+		regions, replicas := []*State{first, first, first}, []crdt.ReplicaID{1, 2, 3}
+		var shown []*State
+		for step := range uint64(rapid.IntRange(10, 60).Draw(r, "steps")) {
+			i := rapid.IntRange(0, 2).Draw(r, "region")
+			switch rapid.SampledFrom([]string{"restart", "restart", "write", "meet"}).Draw(r, "step") {
+			case "restart":
+				replicas[i] = crdt.ReplicaID(rapid.Uint64Max(7).Draw(r, "replica")<<61 + step + 4)
+			case "meet":
+				regions[i] = crdt.Join(regions[i], regions[(i+1)%3])
+				shown = append(shown, regions[i])
+			}
+			regions[i] = writtenBy(regions[i], replicas[i], rapid.SampledFrom([]int{120, 200, 0}).Draw(r, "size"))
+			shown = append(shown, regions[i])
+		}
+		for _, s := range shown {
+			x := c.echo(string(viewOf(s).AppendShortContext(nil, 1, true)))
+			for _, at := range shown {
+				if seen := x.SeenBy(at); seen != at.VV.Descends(s.VV) || seen && !slices.Equal(x.vector(at), s.VV) {
+					r.Fatalf("%v is %v at %v, seen: %v", s.VV, x.vector(at), at.VV, seen)
+				}
+			}
+		}
+	})
+}
+
+func TestOldCartStaysLight(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes long, one step after the other")
+	}
+	young := aged(fresh(t), 1, DefaultContextSize)
+	c, s := stocked(t, shop{}, young), young
+	for residences := range 2000 {
+		s = aged(s, 1, DefaultContextSize)
+		var v View
+		v.Read(c.id, s, DefaultLimits)
+		header, whole := c.header(s), string(v.AppendContext(nil))
+		if header == "" || len(header) > 1<<10 || whole != "" && len(whole) <= 1<<10 && header != whole {
+			t.Fatalf("after %d residences: %q", residences, header)
+		}
+	}
+	stored := len(crdt.AppendState(nil, s)) - len(crdt.AppendState(nil, young))
+	t.Logf("%d bytes more in the store", stored)
+	if stored > 64<<10 {
+		t.Error("that is more than 64 KiB")
+	}
+	apart := []*State{s, s, s}
+	for residences := range 60 {
+		for i := range apart {
+			apart[i] = aged(apart[i], 1, DefaultContextSize)
+		}
+		if n := len(c.header(crdt.Join(apart[0], crdt.Join(apart[1], apart[2])))); n == 0 || n > 1<<10 {
+			t.Fatalf("when three regions meet after %d residences each: %d bytes", residences, n)
+		}
+	}
+}
+
+// A cart that the first release has let grow old is mended by its next write.
+func TestCartWithoutCheckpoints(t *testing.T) {
+	for residences, shown := range map[int]bool{200: true, 1500: false} {
+		old := aged(fresh(t), residences, 0)
+		c := stocked(t, shop{}, old)
+		if header := c.header(old); (header != "") != shown || len(header) > 3<<10 || NamesCheckpoints(header) {
+			t.Errorf("after %d residences: %q", residences, header)
+		}
+		held := c.contextOf(old)
+		header := c.header(c.do(addN("A", 10)).State)
+		if len(header) > 100 || !NamesCheckpoints(header) {
+			t.Errorf("after a write: %q", header)
+		}
+		c.do(addN("A", 100))
+		c.request(Request{Context: held, Steps: []Step{{Command: remove("A")}}})
+		c.want("A=110")
+		c.request(Request{Context: c.echo(header), Steps: []Step{{Command: remove("A")}}})
+		c.want("A=100")
+	}
+}
+
+func TestCheckpointFitsARegister(t *testing.T) {
+	m := summary{make([]uint64, checkpointNames), slices.Repeat(crdt.VV{{Seq: math.MaxUint64}}, checkpointDots)}
+	if n := len(m.append(nil)); n > crdt.MaxString {
+		t.Errorf("%d bytes", n)
+	}
+}
+
+// BenchmarkOldCart is what a write takes beside the store, with the context of the last answer.
+func BenchmarkOldCart(b *testing.B) {
+	for _, residences := range []int{1, 2000} {
+		b.Run(fmt.Sprint(residences), func(b *testing.B) {
+			s := aged(fresh(b), residences, DefaultContextSize)
+			c, replica := stocked(b, shop{}, s), newReplicaID()
+			for b.Loop() {
+				c.echo(c.header(s)).vector(s)
+				s = writtenBy(s, replica, DefaultContextSize)
+				Version(s)
+			}
+		})
+	}
+}
+
+func TestWhoLacksACheckpointHasNotSeenIt(t *testing.T) {
+	old := aged(fresh(t), 100, 0)
+	c := stocked(t, shop{}, old)
+	x := c.echo(c.header(aged(old, 1, DefaultContextSize)))
+	if x.vv = nil; x.SeenBy(old) {
+		t.Error("a cart without the checkpoint has seen it")
+	}
+}

@@ -1,0 +1,37 @@
+package rules
+
+import "slices"
+
+var (
+	errPrecondition = &Error{Reason: PreconditionFailed, Detail: "the cart has changed since"}
+	errUnchanged    = &Error{Reason: PreconditionFailed, Detail: "the cart has not changed since"}
+	errPresent      = &Error{Reason: PreconditionFailed, Detail: "what the request is for is there already"}
+)
+
+// Unmet returns which condition of a request a cart does not meet, or nil.
+func Unmet(s *State, q Request) error { return (&edit{state: s}).unmet(&q) }
+
+func (e *edit) unmet(q *Request) error {
+	switch {
+	case q.IfMatch != nil && !slices.Contains(q.IfMatch, Version(e.state)):
+		return errPrecondition
+	case q.IfAbsent && (len(q.Steps) == 0 || slices.ContainsFunc(q.Steps, e.present)):
+		return errPresent
+	case len(q.IfNoneMatch) > 0 && slices.Contains(q.IfNoneMatch, Version(e.state)):
+		return errUnchanged
+	}
+	return nil
+}
+
+// present reports whether what a step is for is there: a discount code, a line that it requires, or else the cart.
+func (e *edit) present(s Step) bool {
+	switch c := s.Command.(type) {
+	case PutCode:
+		return e.state.Members.Has(e.findCode(c.Code))
+	case RemoveCode:
+		return e.state.Members.Has(e.findCode(c.Code))
+	}
+	about := s.Command.about()
+	_, line := e.find(about)
+	return !about.Required || line != nil && e.state.Quantity(line) > 0
+}

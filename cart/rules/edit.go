@@ -1,0 +1,136 @@
+package rules
+
+import (
+	"context"
+	"slices"
+
+	"cartd/crdt"
+)
+
+// edit is the application of one request to a cart: a state that evolves command by command.
+type edit struct {
+	Editor
+	from  *State // that the request found
+	state *State
+	delta *crdt.Delta       // of all commands so far, or nil
+	keys  map[LineID]string // of all lines, once one was asked for by id
+
+	// Of the command that is being applied:
+	event crdt.Event
+	kind  recordKind
+}
+
+// run applies the steps of a request that were not executed before.
+func (e *edit) run(ctx context.Context, q *Request) (Outcome, error) {
+	mark, ids := q.operationIDs()
+	known, all, err := replays(e.state, q.Steps, ids)
+	if err != nil {
+		return Outcome{}, err
+	}
+	if !all {
+		if err := e.unmet(q); err != nil {
+			return Outcome{}, err
+		}
+	}
+	var marked crdt.Operations
+	if mark != (OperationID{}) {
+		if marked, err = executed(e.state, mark, nil); err != nil {
+			return Outcome{}, err
+		}
+	}
+	event := crdt.Event{Replica: e.Replica}
+	if q.Context != nil {
+		event.Context, event.Narrowed = q.Context.vector(e.state), true
+	}
+	var refusal rejection
+	execute := func(step int, c Command, id OperationID, kind recordKind) {
+		event.At, event.Operation, e.kind = e.state.Lifetime.Updated.Next(e.Clock()), id, kind
+		if event.Narrowed && e.delta != nil { // those before it in the request
+			event.Also = event.Also.With(crdt.Dot{Replica: e.Replica, Seq: e.state.VV.Get(e.Replica)})
+		}
+		if err := e.apply(event, c); err != nil {
+			refusal.add(err, step) // the rest is tried without it, to tell of all faults at once
+		}
+	}
+	aside := e.setRecordsAside(q)
+	if mark != (OperationID{}) && len(marked) == 0 && !all {
+		execute(0, Touch{}, mark, q.keyKind())
+	}
+	result := Outcome{State: e.from, Steps: make([]StepResult, len(q.Steps)), Replayed: all}
+	for i, step := range q.Steps {
+		if ctx.Err() != nil {
+			return Outcome{}, ErrBusy
+		}
+		at := &result.Steps[i]
+		key, _ := e.find(step.Command.about())
+		if at.Replayed = len(known[i]) > 0 || ids[i] != (OperationID{}) && slices.Contains(ids[:i], ids[i]); !at.Replayed {
+			execute(i, step.Command, ids[i], q.stepKind(i))
+		}
+		for _, o := range known[i] {
+			event.Also = event.Also.With(o.Dot)
+		}
+		if key != "" {
+			at.Line, at.Quantity = lineIDOf(key), quantityOf(e.state, key)
+		}
+	}
+	if err := refusal.err(); err != nil {
+		return Outcome{}, err
+	}
+	if e.delta == nil {
+		return result, nil
+	}
+	if aside {
+		e.state = after(e.from, e.delta)
+	}
+	result.State, result.Delta = e.state, e.delta
+	return result, e.checkRecords(q)
+}
+
+// apply applies a command under an event, or refuses it and changes nothing.
+func (e *edit) apply(event crdt.Event, c Command) error {
+	e.event = event
+	key, line := e.find(c.about())
+	present := line != nil && e.state.Quantity(line) > 0
+	if c.about().Required && !present {
+		return errLineNotFound
+	}
+	delta, err := c.apply(e, key, present)
+	if err != nil || delta == nil {
+		return err
+	}
+	delta.Lifetime.Expires = crdt.TimestampAt(event.At.Time().Add(TimeToLive))
+	for i := range delta.Operations {
+		delta.Operations[i].At = e.stamp(event.At)
+	}
+	if e.delta == nil { // once a request
+		e.forget(event, delta)
+		e.checkpoint(event, delta)
+	}
+	before := e.state
+	e.state = after(before, delta)
+	if err := e.checkStep(before, c, key); err != nil {
+		e.state, e.keys = before, nil
+		return err
+	}
+	if e.delta == nil {
+		e.delta = delta
+	} else {
+		e.delta = crdt.Merge(e.delta, delta)
+	}
+	return nil
+}
+
+// after returns a state after a delta that was made on it.
+func after(s *State, d *crdt.Delta) *State {
+	s, err := s.Apply(d)
+	if err != nil {
+		panic(err) // an author has what its own events need
+	}
+	return s
+}
+
+// worthAnEvent reports whether a command that changes something, or does not, has to be remembered:
+// an operation that found nothing must not find something when it is retried.
+func (e *edit) worthAnEvent(changes bool) bool {
+	return changes || e.event.Operation != (OperationID{})
+}

@@ -1,0 +1,271 @@
+package rules
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"cartd/crdt"
+)
+
+// shop is the settings under which a test edits carts. Each may be left out.
+type shop struct {
+	Limits    Limits
+	Catalogue func() *Catalogue
+	Now       func() time.Time
+	Wire      func() uint64
+}
+
+// client has one cart, of which it keeps the state itself.
+type client struct {
+	t       testing.TB
+	shop    shop
+	id      ID
+	replica crdt.ReplicaID
+	state   *State
+}
+
+func newReplicaID() crdt.ReplicaID { return crdt.ReplicaID(rand.Uint64()) }
+
+// stocked returns the client of a cart in some state.
+func stocked(t testing.TB, s shop, state *State) *client {
+	return &client{t, s, ID{1}, newReplicaID(), state}
+}
+
+// create makes a cart in EUR.
+func create(t testing.TB, s shop, commands ...Command) *client {
+	t.Helper()
+	c := stocked(t, s, nil)
+	made, err := c.editor().Create(t.Context(), "EUR", Token{}, stepsOf(commands))
+	if err != nil {
+		t.Fatalf("Create: %v", err)
+	}
+	c.state = made.State
+	return c
+}
+
+func (c *client) editor() Editor {
+	e := Editor{Replica: c.replica, Limits: cmp.Or(c.shop.Limits, DefaultLimits), Clock: time.Now, Wire: c.shop.Wire, ContextSize: DefaultContextSize}
+	if c.shop.Now != nil {
+		e.Clock = c.shop.Now
+	}
+	if c.shop.Catalogue != nil {
+		e.Catalogue = c.shop.Catalogue()
+	}
+	e.Now.Time = e.Clock()
+	return e
+}
+
+func (c *client) try(q Request) (Outcome, error) { return c.tryAs(c.editor(), q) }
+
+// tryAs executes a request, and sees that another replica gets the same state from its delta.
+func (c *client) tryAs(e Editor, q Request) (Outcome, error) {
+	if err := e.Limits.CheckBatch(q.Steps); err != nil {
+		return Outcome{}, err
+	}
+	q.Cart = c.id
+	o, err := e.Apply(c.t.Context(), c.state, q)
+	if err != nil || o.Delta == nil {
+		return o, err
+	}
+	sent, err := crdt.DecodeDelta(crdt.AppendDelta(nil, o.Delta))
+	if err != nil || !bytes.Equal(crdt.AppendState(nil, after(c.state, sent)), crdt.AppendState(nil, o.State)) {
+		c.t.Fatalf("the delta of %+v leads elsewhere: %v", q.Steps, err)
+	}
+	c.state = o.State
+	return o, nil
+}
+
+// backEnd executes commands of who is trusted.
+func (c *client) backEnd(commands ...Command) {
+	c.t.Helper()
+	e := c.editor()
+	e.Trusted = true
+	if _, err := c.tryAs(e, Request{Steps: stepsOf(commands)}); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *client) read() *State { return c.state }
+
+func wantReplayed(t *testing.T, o Outcome, replayed bool) {
+	t.Helper()
+	if o.Replayed != replayed {
+		t.Errorf("replayed: %v", o.Replayed)
+	}
+}
+
+type clock struct{ now time.Time }
+
+func newClock() *clock                   { return &clock{time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)} }
+func (c *clock) Now() time.Time          { return c.now }
+func (c *clock) advance(d time.Duration) { c.now = c.now.Add(d) }
+
+// author makes states as another node would, without limits.
+type author struct {
+	t       testing.TB
+	replica crdt.ReplicaID
+	now     time.Time
+}
+
+func (a author) editor() Editor {
+	return Editor{Replica: a.replica, Limits: Limits{Lines: 1 << 30, Quantity: 1 << 60}, Now: Moment{Time: a.now}, Clock: func() time.Time { return a.now }}
+}
+
+func (a author) must(o Outcome, err error) *State {
+	a.t.Helper()
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	return o.State
+}
+
+// create returns the state of a new cart in EUR.
+func (a author) create(token Token) *State {
+	return a.must(a.editor().Create(context.Background(), "EUR", token, nil))
+}
+
+// apply returns s after the commands.
+func (a author) apply(s *State, commands ...Command) *State {
+	return a.must(a.editor().Apply(context.Background(), s, Request{Steps: stepsOf(commands)}))
+}
+
+// addOnes returns s after n adds of one unit to the line of A, in one step.
+func (a author) addOnes(s *State, n int) *State {
+	a.t.Helper()
+	seq := s.VV.Get(a.replica)
+	at := s.Lifetime.Updated + 1
+	d := &crdt.Delta{State: State{VV: crdt.VV{{Replica: a.replica, Seq: seq + uint64(n)}}, Lifetime: crdt.Lifetime{Updated: at}}}
+	if seq > 0 {
+		d.Base = crdt.VV{{Replica: a.replica, Seq: seq}}
+	}
+	l := &crdt.Line{Key: "A", First: at}
+	for i := range n {
+		l.Counter = append(l.Counter, crdt.Entry{Dot: crdt.Dot{Replica: a.replica, Seq: seq + 1 + uint64(i)}, N: 1})
+	}
+	d.Lines = []*crdt.Line{l}
+	z, err := s.Apply(d)
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	return z
+}
+
+func stepsOf(commands []Command) []Step {
+	var steps []Step
+	for _, command := range commands {
+		steps = append(steps, Step{Command: command})
+	}
+	return steps
+}
+
+// do executes commands that must succeed.
+func (c *client) do(commands ...Command) Outcome {
+	c.t.Helper()
+	return c.request(Request{Steps: stepsOf(commands)})
+}
+
+// keyed executes commands, which must succeed, under a key of the request.
+func (c *client) keyed(key string, commands ...Command) Outcome {
+	c.t.Helper()
+	return c.request(Request{Key: key, Steps: stepsOf(commands)})
+}
+
+func (c *client) request(q Request) Outcome {
+	c.t.Helper()
+	r, err := c.try(q)
+	if err != nil {
+		c.t.Fatalf("Execute(%+v): %v", q.Steps, err)
+	}
+	return r
+}
+
+// refused executes commands that must be refused for the reason.
+func (c *client) refused(reason Reason, commands ...Command) {
+	c.t.Helper()
+	_ = c.refusal(reason, commands...)
+}
+
+// refusal is refused, and returns the Error.
+func (c *client) refusal(reason Reason, commands ...Command) *Error {
+	c.t.Helper()
+	_, err := c.try(Request{Steps: stepsOf(commands)})
+	return refusalOf(c.t, err, reason)
+}
+
+// want compares what the cart shows.
+func (c *client) want(lines string) {
+	c.t.Helper()
+	if got := linesOf(c.read()); got != lines {
+		c.t.Fatalf("the cart shows %q, want %q", got, lines)
+	}
+}
+
+// contextOf returns the context of a client that was shown s.
+func (c *client) contextOf(s *State) *Context {
+	c.t.Helper()
+	var v View
+	v.Read(c.id, s, DefaultLimits)
+	x, err := ParseContext(c.id, string(v.AppendContext(nil)))
+	if err != nil {
+		c.t.Fatalf("ParseContext: %v", err)
+	}
+	return x
+}
+
+// wantReason checks that err is an Error of the reason.
+func wantReason(t testing.TB, err error, reason Reason) {
+	t.Helper()
+	_ = refusalOf(t, err, reason)
+}
+
+// refusalOf is wantReason, and returns the Error.
+func refusalOf(t testing.TB, err error, reason Reason) *Error {
+	t.Helper()
+	var e *Error
+	if !errors.As(err, &e) || e.Reason != reason {
+		t.Fatalf("the error is %v, want one of reason %s", err, reason)
+	}
+	return e
+}
+
+// linesOf renders the lines of s, in the order of display: "A=2 B(size:M)=1".
+func linesOf(s *State) string {
+	var v View
+	v.Read(ID{}, s, DefaultLimits)
+	text := ""
+	for i := range v.Lines {
+		l := &v.Lines[i]
+		if i > 0 {
+			text += " "
+		}
+		text += l.SKU
+		for name, value := range l.Options() {
+			text += "(" + name + ":" + value + ")"
+		}
+		text += fmt.Sprintf("=%d", l.Quantity)
+	}
+	return text
+}
+
+func bySKU(sku string, options ...Pair) LineRef { return LineRef{SKU: sku, Options: options} }
+
+// byID names the same line by its id.
+func byID(sku string, options ...Pair) LineRef {
+	return LineRef{ID: lineIDOf(lineKey(sku, options))}
+}
+
+func addN(sku string, n int64) Add { return Add{Line: bySKU(sku), Quantity: n} }
+
+func setN(sku string, n int64) Set { return Set{Line: bySKU(sku), Quantity: n} }
+
+func remove(sku string) Remove { return Remove{bySKU(sku)} }
+
+func takeOff(sku string, n int64) Decrement {
+	return Decrement{Line: bySKU(sku), Quantity: n}
+}

@@ -1,0 +1,100 @@
+package rules
+
+import (
+	"cartd/crdt"
+)
+
+// offer returns what the catalogue says now of the product of a line, or nil.
+func (e *edit) offer(key string) *Details {
+	if e.Catalogue == nil {
+		return nil
+	}
+	sku, _ := splitKey(key)
+	offer, _ := e.Catalogue.Find(sku, currencyOf(e.state), e.Now.Time)
+	return offer
+}
+
+// stock has an event that puts units on a line describe it: by what the caller said, else by the catalogue. A line that is
+// there keeps its price while only its quantity changes, and takes the present offer where the product is added again.
+func (e *edit) stock(d *crdt.Delta, key string, said Details, present, added bool) error {
+	var has crdt.Registers
+	if l := e.state.Line(key); l != nil {
+		has = l.Registers
+	}
+	if !present {
+		// Its removal left them, for units that were added meanwhile.
+		for _, r := range has {
+			e.event.RetractLine(d, key, r)
+		}
+		has = nil
+	}
+	amount, priced := priceOf(has)
+	if !added && priced {
+		return said.write(e, d, key)
+	}
+	offer := e.offer(key)
+	if offer == nil {
+		return said.write(e, d, key)
+	}
+	// What the line says already is not written again: most adds are to lines that are there.
+	if !priced || amount != offer.UnitPrice.Amount || pricedByBackEnd(has) {
+		e.writePrice(d, key, offer.UnitPrice.Amount)
+	}
+	update := func(register string, value *string) {
+		if text, ok := has.Get(register); ok != (value != nil) || text != valueOf(value) {
+			e.event.WriteLine(d, key, register, valueOf(value), value == nil)
+		}
+	}
+	update(registerTitle, offer.Title)
+	update(registerImage, offer.ImageURL)
+	return said.write(e, d, key)
+}
+
+// ownPrice reports whether a price that the caller says is a back end's own, and not the one that everybody gets.
+func (e *edit) ownPrice(key string, price Money) bool {
+	if !e.Trusted {
+		return false
+	}
+	offer := e.offer(key)
+	return offer == nil || *offer.UnitPrice != price
+}
+
+// pricedByBackEnd reports whether a line has a back end's own price. The note counts for the price of the same event alone, so
+// the two agree after any merge, also with nodes that do not know of it.
+func pricedByBackEnd(line crdt.Registers) bool {
+	note, price := line.Find(registerOwnPrice), line.Find(registerPrice)
+	return note != nil && price != nil && !note.Deleted && note.Stamp == price.Stamp
+}
+
+// checkSold refuses a shopper the step from before to the present state if it got her more of what is not for sale to her. It
+// goes by the result: under an old context a set adds to what it has not seen.
+func (e *edit) checkSold(before *State, line LineRef, key string) error {
+	if e.Trusted {
+		return nil
+	}
+	had := quantityOf(before, key)
+	if quantityOf(e.state, key) <= had {
+		return nil
+	}
+	if had > 0 && pricedByBackEnd(before.Line(key).Registers) {
+		return invalid("/quantity", "the shop gave this line a price of its own: only the shop can add to it")
+	}
+	if e.Catalogue == nil {
+		return nil
+	}
+	pointer := "/sku"
+	if line.Required {
+		pointer = "/quantity"
+	} else if line.SKU == "" {
+		pointer = "/line_item_id"
+	}
+	sku, _ := splitKey(key)
+	currency := currencyOf(e.state)
+	switch offer, known := e.Catalogue.offers.find(sku, currency); {
+	case !known:
+		return invalid(pointer, "the shop does not sell this")
+	case offer.sku == nil:
+		return &Error{Reason: WrongCurrency, Pointer: pointer, Detail: "the shop does not sell this in " + currency}
+	}
+	return nil
+}

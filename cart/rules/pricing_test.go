@@ -1,0 +1,113 @@
+package rules
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"cartd/crdt"
+)
+
+var engraved = Details{UnitPrice: &Money{900, "EUR"}, Title: new("old"), ImageURL: new("https://x.test/a"), Metadata: entry("for", "Ida")}
+
+func TestRemovedLineIsAsNew(t *testing.T) {
+	sold := catalogueOf(t, map[string][]Details{"A": {priced(900, "EUR", "old")}})
+	for _, catalogue := range []*Catalogue{nil, sold} {
+		s := shop{Catalogue: func() *Catalogue { return catalogue }}
+		for _, again := range []Command{addN("A", 1), setN("A", 1), Add{bySKU("A"), 1, Details{Title: new("new"), Metadata: entry("k", "v")}}} {
+			want := detailsOf(t, create(t, s, again).read(), "A")
+			for _, removal := range []Command{remove("A"), setN("A", 0), Set{bySKU("A"), 0, engraved}, takeOff("A", 2), Clear{}} {
+				c := create(t, s)
+				c.backEnd(Add{bySKU("A"), 2, engraved})
+				c.keyed("k", removal)
+				if got := detailsOf(t, c.do(again).State, "A"); got != want {
+					t.Errorf("%T, %+v: %s, not %s", removal, again, got, want)
+				}
+			}
+		}
+	}
+}
+
+func TestRemovalAndWhatHappensMeanwhile(t *testing.T) {
+	began := newClock().Now()
+	first, other, late := author{t, 1, began}, author{t, 2, began.Add(time.Second)}, author{t, 3, began.Add(time.Minute)}
+	s := first.apply(first.create(Token{}), Add{bySKU("A"), 1, engraved})
+	removed := first.apply(s, remove("A"))
+
+	// This fails where a removal deletes registers.
+	if got, want := detailsOf(t, crdt.Join(removed, other.apply(s, addN("A", 1))), "A"), detailsOf(t, s, "A"); got != want {
+		t.Errorf("a unit that was added meanwhile has %s, not %s", got, want)
+	}
+	// And this where the add deletes them at its own time.
+	described := other.apply(s, Describe{bySKU("A"), Details{Metadata: entry("for", "Bo")}})
+	const want = `price 0 false, title "" false, image "" false, for="Bo"`
+	if got := detailsOf(t, crdt.Join(late.apply(removed, addN("A", 1)), described), "A"); got != want {
+		t.Errorf("%s, not %s", got, want)
+	}
+}
+
+// changes returns all ways to change the quantity of the line of A from 5 to n, but for adding the product again.
+func changes(n int64) []Command {
+	inPath := LineRef{ID: lineIDOf("A"), Required: true}
+	all := []Command{setN("A", n), Set{Line: byID("A"), Quantity: n}, Set{Line: inPath, Quantity: n}}
+	switch {
+	case n > 5:
+		return append(all, Add{Line: inPath, Quantity: n - 5})
+	case n < 5:
+		return append(all, takeOff("A", 5-n))
+	}
+	return all
+}
+
+func TestQuantityChangesAtTheOldPrice(t *testing.T) {
+	was := catalogueOf(t, map[string][]Details{"A": {priced(100, "EUR", "a")}})
+	dearer := catalogueOf(t, map[string][]Details{"A": {{UnitPrice: &Money{120, "EUR"}}}})
+	for name, tc := range map[string]struct {
+		before, now *Catalogue
+		price       int64  // that the back end says
+		again       string // after a shopper adds one; empty: she gets no more
+	}{
+		"dearer":                   {was, dearer, 100, "A=6 120 ;"},
+		"withdrawn":                {was, new(Catalogue), 100, ""},
+		"a gift":                   {was, was, 0, ""},
+		"a surcharge":              {was, was, 150, ""},
+		"a gift without catalogue": {nil, nil, 0, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			try := func(change Command, want string) {
+				t.Helper()
+				sold := tc.before
+				c := create(t, shop{Catalogue: func() *Catalogue { return sold }})
+				c.backEnd(Add{bySKU("A"), 5, priced(tc.price, "EUR", "a")})
+				if sold = tc.now; want == "" {
+					c.refused(Invalid, change)
+					c.backEnd(change)
+				} else if got := offers(c.do(change).State); got != want {
+					t.Errorf("%+v: %s, not %s", change, got, want)
+				}
+			}
+			for _, n := range []int64{2, 5, 500} {
+				want := fmt.Sprintf("A=%d %d a;", n, tc.price)
+				if n > 5 && tc.again == "" {
+					want = ""
+				}
+				for _, change := range changes(n) {
+					try(change, want)
+				}
+			}
+			try(addN("A", 1), tc.again)
+		})
+	}
+}
+
+func TestNoSecondGift(t *testing.T) {
+	sold := catalogueOf(t, map[string][]Details{"A": {priced(100, "EUR", "a")}})
+	c := create(t, shop{Catalogue: func() *Catalogue { return sold }})
+	unaware := c.contextOf(c.read())
+	c.backEnd(Add{bySKU("A"), 1, priced(0, "EUR", "gift")})
+	_, err := c.try(Request{Context: unaware, Steps: stepsOf([]Command{setN("A", 1)})})
+	wantReason(t, err, Invalid)
+	if got := offers(c.do(remove("A"), setN("A", 500), addN("A", 1)).State); got != "A=501 100 a;" {
+		t.Error(got)
+	}
+}

@@ -1,0 +1,283 @@
+package rules
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"math"
+	"slices"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"cartd/crdt"
+)
+
+// remembering returns s with n more records of operations that nothing is left of, a millisecond apart from a time on.
+func remembering(t *testing.T, s *State, replica crdt.ReplicaID, n int, from time.Time, kind recordKind) *State {
+	t.Helper()
+	d := &crdt.Delta{State: State{VV: crdt.VV{{Replica: replica, Seq: uint64(n)}}, Lifetime: s.Lifetime}}
+	for i := range n {
+		o := crdt.Operation{Dot: crdt.Dot{Replica: replica, Seq: uint64(i + 1)}, At: crdt.TimestampAt(from.Add(time.Duration(i) * time.Millisecond)), Spent: true}
+		binary.BigEndian.PutUint64(o.ID[:], uint64(replica))
+		binary.BigEndian.PutUint64(o.ID[8:], uint64(i))
+		o.At -= crdt.Timestamp(kind)
+		d.Operations = append(d.Operations, o)
+	}
+	s, err := s.Apply(d)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// keep returns a cart that remembers operations.
+func keep(t *testing.T, now *clock, change func(*State) *State) *client {
+	t.Helper()
+	c := create(t, shop{Now: now.Now}, addN("A", 1))
+	c.state = change(c.state)
+	return c
+}
+
+// Keys that nodes draw and those of clients have room of their own. Of the former the oldest make room after an hour, and all
+// are forgotten after 48.
+func TestDrawnKeysHaveRoomOfTheirOwn(t *testing.T) {
+	now := newClock()
+	c := keep(t, now, func(s *State) *State {
+		return remembering(t, remembering(t, s, 1, maxRecords, now.Now(), ofDrawnKey), 2, maxRecords-1, now.Now(), ofKey)
+	})
+	set := func(key string) error {
+		_, err := c.try(Request{Key: key, Steps: stepsOf([]Command{setN("A", 1)})})
+		return err
+	}
+	wantReason(t, set(DrawKey()), TooManyOperations)
+	if err := set("mine"); err != nil {
+		t.Error(err)
+	}
+	wantReason(t, set("another"), TooManyOperations)
+
+	now.advance(drawnWindow - time.Minute)
+	wantReason(t, set(DrawKey()), TooManyOperations)
+	now.advance(2 * time.Minute)
+	if err := set(DrawKey()); err != nil {
+		t.Error(err)
+	}
+	oldest, n := crdt.Timestamp(math.MaxUint64), 0
+	for _, o := range c.read().Operations {
+		if drawn(o) {
+			oldest, n = min(oldest, o.At), n+1
+		}
+	}
+	const gone = maxRecords / 10
+	if want := newClock().now.Add((gone - 1) * time.Millisecond); n != maxRecords-gone+1 || !oldest.Time().Equal(want) {
+		t.Errorf("%d are left, since %v, not %v", n, oldest.Time(), want)
+	}
+	wantReason(t, set("another"), TooManyOperations)
+
+	now.advance(RetryWindow)
+	if err := set("another"); err != nil {
+		t.Error(err)
+	}
+	if n := len(c.read().Operations); n > 2 {
+		t.Errorf("%d records after %v", n, RetryWindow)
+	}
+}
+
+// What a step has a key of its own for is the client's, though a node drew one for the request.
+func TestKeysOfStepsAreNotDrawn(t *testing.T) {
+	c := create(t, shop{})
+	c.request(Request{Key: DrawKey(), Steps: []Step{{Command: setN("A", 1), Key: "mine"}, {Command: setN("A", 2)}}})
+	n := 0
+	for _, o := range c.read().Operations {
+		if drawn(o) {
+			n++
+		}
+	}
+	if n != 2 || len(c.read().Operations) != 3 { // that of the request, and of the second step
+		t.Errorf("%+v", c.read().Operations)
+	}
+}
+
+// However far the events of a cart are ahead, since a clock was, an operation is forgotten when its time is over: not before,
+// and not that much later.
+func TestRecordsGoByThePresentTime(t *testing.T) {
+	for _, leap := range []time.Duration{0, time.Hour, 72 * time.Hour, 365 * 24 * time.Hour} {
+		t.Run(leap.String(), func(t *testing.T) {
+			now := newClock()
+			c := create(t, shop{Now: now.Now}, addN("B", 1))
+			before := c.state
+			c.keyed("k", addN("A", 1))
+			c.do(remove("A"))
+			// Another node, whose clock has leapt and which knows nothing of that, writes as well.
+			other := author{t, 7, now.Now().Add(leap)}
+			c.state = crdt.Join(c.state, other.apply(before, addN("B", 1)))
+			c.do(addN("B", 1))
+			wantReplayed(t, c.keyed("k", addN("A", 1)), true)
+			c.keyed("later", addN("A", 1))
+			c.do(remove("A"))
+			now.advance(RetryWindow - time.Minute)
+			c.do(addN("B", 1))
+			wantReplayed(t, c.keyed("later", addN("A", 1)), true)
+			c.want("B=4")
+			now.advance(min(leap, RetryWindow) + 2*time.Minute)
+			c.do(addN("B", 1))
+			if left := c.read().Operations; len(left) > 0 {
+				t.Errorf("%d records are left", len(left))
+			}
+		})
+	}
+}
+
+// Records of a time to come, as released nodes make them after a clock has leapt, do not keep a cart from taking keys.
+func TestRecordsOfATimeToComeMakeRoom(t *testing.T) {
+	now := newClock()
+	c := keep(t, now, func(s *State) *State { return remembering(t, s, 1, maxRecords, now.Now().AddDate(1, 0, 0), ofKey) })
+	c.keyed("k", setN("A", 1))
+	c.do(setN("A", 2))
+	wantReplayed(t, c.keyed("k", setN("A", 1)), true)
+	if n := len(c.read().Operations); n != maxRecords-maxRecords/10+1 {
+		t.Errorf("%d records", n)
+	}
+}
+
+func TestBatchTakesOneKey(t *testing.T) {
+	now := newClock()
+	batch := slices.Repeat([]Command{setN("A", 1)}, MaxOperations)
+	for kind, known := range map[recordKind]int{ofKey: maxRecords - 2, ofStep: maxStepIDs - 2*(MaxOperations-1)} {
+		c := keep(t, now, func(s *State) *State { return remembering(t, s, 1, known, now.Now(), kind) })
+		c.keyed("first", batch...)
+		c.keyed("last", batch...)
+		_, err := c.try(Request{Key: "more", Steps: stepsOf(batch[:2])})
+		wantReason(t, err, TooManyOperations)
+		wantReplayed(t, c.keyed("first", batch...), true)
+		if n := len(c.read().Operations); n != known+2*MaxOperations {
+			t.Errorf("%d records: each step has one", n)
+		}
+		now.advance(RetryWindow + time.Hour)
+		if n := len(c.keyed("more", batch...).State.Operations); n != MaxOperations+1 {
+			t.Errorf("%d records after their time", n)
+		}
+	}
+}
+
+func TestReplayUnderANewKeyChangesNothing(t *testing.T) {
+	c := create(t, shop{})
+	steps := []Step{{Command: addN("A", 1), Key: "a"}}
+	before := c.request(Request{Key: "1", Steps: steps}).State
+	if r := c.request(Request{Key: "2", Steps: steps}); Version(r.State) != Version(before) {
+		t.Error("it made an event")
+	}
+}
+
+// With many records, of which some have aliases and some are due, a batch does what its steps do one by one.
+func TestRecordsSetAsideChangeNothing(t *testing.T) {
+	now := newClock().Now()
+	run := func(s *State, replica crdt.ReplicaID, steps ...Step) (*State, []StepResult, error) {
+		o, err := author{t, replica, now}.editor().Apply(t.Context(), s, Request{Steps: steps})
+		return o.State, o.Steps, err
+	}
+	s, twin := author{t, 1, now}.create(Token{}), Step{addN("A", 2), "twin"}
+	here, _, _ := run(s, 2, twin, Step{addN("B", 3), "single"})
+	there, _, _ := run(s, 3, twin)
+	s = remembering(t, crdt.Join(here, there), 4, 2*MaxOperations, now.Add(-RetryWindow-50*time.Millisecond), ofStep)
+	commands := rapid.SampledFrom([]Command{
+		addN("A", 1), setN("A", 4), takeOff("A", 1), takeOff("A", 9), remove("A"), addN("B", 1), takeOff("B", 2), Clear{}, PutCode{"X"}, RemoveCode{"X"},
+	})
+	rapid.Check(t, func(t *rapid.T) {
+		var steps []Step
+		var results []StepResult
+		want := s
+		for i, c := range rapid.SliceOfN(commands, 2, 8).Draw(t, "commands") {
+			step := Step{c, fmt.Sprint(i)}
+			if next, result, err := run(want, 5, step); err == nil {
+				want, steps, results = next, append(steps, step), append(results, result...)
+			}
+		}
+		got, gotResults, err := run(s, 5, steps...)
+		if err != nil || !slices.Equal(gotResults, results) || !bytes.Equal(crdt.AppendState(nil, got), crdt.AppendState(nil, want)) {
+			t.Fatalf("%s, not %s: %v", linesOf(got), linesOf(want), err)
+		}
+	})
+}
+
+// The key of a request is recorded even where its steps have keys of their own.
+func TestRequestKeyBesideStepKeys(t *testing.T) {
+	c := create(t, shop{})
+	own := func(sku, key string) Step { return Step{Command: addN(sku, 1), Key: key} }
+	mixed := Request{Key: "K", Steps: []Step{own("A", "a"), {Command: addN("B", 1)}}}
+	c.request(mixed)
+	for name, q := range map[string]Request{
+		"another body":                 {Key: "K", Steps: stepsOf([]Command{addN("B", 1)})},
+		"another body with step keys":  {Key: "K", Steps: []Step{own("Z", "z")}},
+		"the same step key and a step": {Key: "K", Steps: []Step{own("A", "a"), {Command: addN("C", 1)}}},
+	} {
+		_, err := c.try(q)
+		if err == nil {
+			t.Errorf("%s was executed", name)
+			continue
+		}
+		wantReason(t, err, OperationReused)
+	}
+	if r := c.request(mixed); !r.Replayed {
+		t.Error("the retry is not a replay")
+	}
+	c.want("A=1 B=1")
+
+	// And the other way round.
+	c.keyed("L", addN("D", 1))
+	_, err := c.try(Request{Key: "L", Steps: []Step{own("E", "e")}})
+	wantReason(t, err, OperationReused)
+	c.want("A=1 B=1 D=1")
+}
+
+// Beside a node of the first release, a cart remembers so many keys and ids together; commands without one go on, and once it may forget, so do
+// those with one.
+func TestRecordLimit(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes long, one step after the other")
+	}
+	for _, unkeyedFirst := range []bool{false, true} {
+		clock := newClock()
+		s := shop{Now: clock.Now, Wire: func() uint64 { return 1 }}
+		c := create(t, s, addN("A", 1))
+		for i := range maxRecords / MaxOperations {
+			steps := make([]Step, MaxOperations)
+			for k := range steps {
+				steps[k] = Step{Command: remove("X"), Key: fmt.Sprint(i, "-", k)}
+			}
+			c.request(Request{Steps: steps})
+		}
+		_, err := c.try(Request{Key: "one more", Steps: stepsOf([]Command{addN("A", 1)})})
+		wantReason(t, err, TooManyOperations)
+		c.do(addN("A", 1))
+		if r := c.request(Request{Steps: []Step{{Command: remove("X"), Key: "0-0"}}}); !r.Replayed {
+			t.Error("a key that is remembered is no replay")
+		}
+		clock.advance(RetryWindow + time.Hour)
+		if unkeyedFirst {
+			c.do(addN("A", 1))
+		} else {
+			c.keyed("first", addN("A", 1))
+		}
+		c.keyed("one more", addN("A", 1))
+		c.want("A=4")
+	}
+}
+
+// A code that was put under one key in two places, and removed by who saw one of them, is gone.
+func TestCodeUnderOneKey(t *testing.T) {
+	now := time.Now()
+	here, there, third := author{t, 1, now}, author{t, 2, now}, author{t, 3, now}
+	s := here.create(NewToken())
+	keyed := func(a author) *State {
+		return a.must(a.editor().Apply(t.Context(), s, Request{Key: "k", Steps: stepsOf([]Command{PutCode{"SPRING"}})}))
+	}
+	a, b := keyed(here), keyed(there)
+	if codes := codesOf(nil, crdt.Join(a, b)); len(codes) != 1 {
+		t.Errorf("put twice: %v", codes)
+	}
+	if codes := codesOf(nil, crdt.Join(third.apply(a, RemoveCode{"SPRING"}), b)); len(codes) != 0 {
+		t.Errorf("removed: %v", codes)
+	}
+}

@@ -1,0 +1,115 @@
+package cart
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartd/cart/rules"
+)
+
+// ahead returns a context with one event more than the cart has.
+func ahead(c *client) *Context {
+	vv := c.read().VV
+	return rules.ContextOf(vv.With(vv.Next(vv[0].Replica)))
+}
+
+func TestContextAhead(t *testing.T) {
+	t.Run("never comes", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			c := create(t, start(t, Options{}), addN("A", 1))
+			x := ahead(c)
+			for _, call := range []func() error{
+				func() error { _, err := c.s.Read(t.Context(), c.id, c.access(), x); return err },
+				func() error {
+					_, err := c.try(Request{Context: x, Steps: stepsOf([]Command{addN("A", 1)})})
+					return err
+				},
+			} {
+				began := time.Now()
+				wantReason(t, call(), ContextUnavailable)
+				if waited := time.Since(began); waited != 250*time.Millisecond {
+					t.Errorf("waited %v", waited)
+				}
+			}
+			c.want("A=1")
+		})
+	})
+	t.Run("comes in time", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			c := create(t, start(t, Options{}), addN("A", 1))
+			x := ahead(c)
+			began := time.Now()
+			answers := make(chan error, 2)
+			go func() {
+				s, err := c.s.Read(t.Context(), c.id, c.access(), x)
+				if err == nil && linesOf(s) != "A=2" {
+					err = errors.New("the read shows " + linesOf(s))
+				}
+				answers <- err
+			}()
+			go func() {
+				_, err := c.try(Request{Context: x, Steps: stepsOf([]Command{PutCode{"X"}})})
+				answers <- err
+			}()
+			time.Sleep(100 * time.Millisecond)
+			c.do(addN("A", 1))
+			for range 2 {
+				if err := <-answers; err != nil {
+					t.Error(err)
+				}
+			}
+			if waited := time.Since(began); waited != 100*time.Millisecond {
+				t.Errorf("waited %v", waited)
+			}
+		})
+	})
+	t.Run("erased meanwhile", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			c := create(t, start(t, Options{}), addN("A", 1))
+			x := ahead(c)
+			answers := make(chan error, 2)
+			go func() {
+				_, err := c.s.Read(t.Context(), c.id, c.access(), x)
+				answers <- err
+			}()
+			go func() {
+				_, err := c.try(Request{Context: x, Steps: stepsOf([]Command{addN("A", 1)})})
+				answers <- err
+			}()
+			synctest.Wait()
+			if _, err := c.s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access()}); err != nil {
+				t.Fatal(err)
+			}
+			for range 2 {
+				if err := <-answers; !isNotFound(err) {
+					t.Errorf("the error is %v", err)
+				}
+			}
+		})
+	})
+	// A read waits until what the client has seen is durable, not only known.
+	t.Run("known but not durable", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			store := newFakeStore()
+			c := create(t, start(t, Options{Store: store}), addN("A", 1))
+			x := ahead(c)
+			_, release := store.blockCommits()
+			defer release()
+			c.begin("", addN("A", 1))
+			_, err := c.s.Read(t.Context(), c.id, c.access(), x)
+			wantReason(t, err, ContextUnavailable)
+			answer := make(chan *State)
+			go func() {
+				s, _ := c.s.Read(t.Context(), c.id, c.access(), x)
+				answer <- s
+			}()
+			synctest.Wait()
+			release()
+			if s := <-answer; s == nil || linesOf(s) != "A=2" {
+				t.Error("the read did not get what its client has seen")
+			}
+		})
+	})
+}
