@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// What this file has tells operators of what the store lacks: how much, since when, and how much of it might be
+// This file tells operators of what the store lacks: how much, since when, and how much of it might be
 // lost with one node.
 
 // backlog is how many carts wait to be saved, and since when the first of them does.

@@ -41,16 +41,16 @@ func TestBacklogIsWhatTheDatabaseLacks(t *testing.T) {
 		time.Sleep(200 * time.Millisecond)
 		wantBacklog(t, s, 2, 200*time.Millisecond, 0)
 
-		s.Mark(9, c.id, mark{stored: extentOf(c.read())}.encode())
+		s.Mark(9, c.id, watermark{stored: extentOf(c.read())}.encode())
 		wantBacklog(t, s, 1, 200*time.Millisecond, 0)
 		saved := x.deltas[1].VV
-		s.Mark(9, x.id, mark{stored: extent{vv: saved}}.encode())
+		s.Mark(9, x.id, watermark{stored: extent{vv: saved}}.encode())
 		wantBacklog(t, s, 0, 0, 0)
 
 		y := newForeign(t, time.Now(), 1)
 		deliver(t, s, y.id, payload(y.deltas[0]))
 		y.client(t, s).want("")
-		s.Mark(9, y.id, mark{stored: extent{vv: y.deltas[1].VV}}.encode())
+		s.Mark(9, y.id, watermark{stored: extent{vv: y.deltas[1].VV}}.encode())
 		deliver(t, s, y.id, payload(y.deltas[1]))
 		wantBacklog(t, s, 0, 0, 0)
 		checkLists(t, s)

@@ -28,8 +28,8 @@ func fiveLines(i int) []Step {
 	var steps []Step
 	for k := range 5 {
 		title := fmt.Sprintf("The title of product %03d", k)
-		steps = append(steps, Step{Key: fmt.Sprint(i, k), Command: Add{bySKU(fmt.Sprintf("SKU-%04d", k)), 2, Details{
-			UnitPrice: &Money{int64(1000 + i%100), "EUR"}, Title: &title,
+		steps = append(steps, Step{Key: fmt.Sprint(i, k), Command: Add{Line: bySKU(fmt.Sprintf("SKU-%04d", k)), Quantity: 2, Details: Details{
+			UnitPrice: &Money{Amount: int64(1000 + i%100), Currency: "EUR"}, Title: &title,
 		}}})
 	}
 	return steps

@@ -11,12 +11,12 @@ import (
 	"cartd/crdt"
 )
 
-// What this file has is about the clock on the wall. It makes the timestamps of events and tells which carts have expired,
+// This file is about the clock on the wall. It makes the timestamps of events and tells which carts have expired,
 // and nothing else. It may be wrong, and be set at any moment, by seconds or by weeks. So nothing is decided by it that
 // others know better, and nothing that cannot be taken back before others were asked.
 
 const (
-	// askClocks is how long the word of the other nodes that this one's clock is right holds, unless that was set meanwhile.
+	// askClocks is how long the word of the other nodes that this one's clock is right counts, unless that was set meanwhile.
 	askClocks = time.Second
 	// farBehind is how far a clock has to have been behind for the carts of that time to live on: less they can spare.
 	farBehind = 24 * time.Hour
@@ -25,7 +25,7 @@ const (
 // wallClock is what a Service knows of the one on its wall.
 type wallClock struct {
 	last    atomic.Pointer[reading]
-	reading sync.Mutex // held by who makes the next
+	reading sync.Mutex // locked by who makes the next
 	renewed int        // for how many steps the carts of before were; the janitor's
 }
 
@@ -146,5 +146,5 @@ func (r *resident) writtenIn(periods []rules.SlowPeriod) bool {
 			return false
 		}
 	}
-	return !r.gone && state.VV.Get(r.replica) > 0 && slices.ContainsFunc(periods, func(p rules.SlowPeriod) bool { return p.Covers(state.Lifetime.Updated, 0) })
+	return r.phase != evicted && state.VV.Get(r.replica) > 0 && slices.ContainsFunc(periods, func(p rules.SlowPeriod) bool { return p.Covers(state.Lifetime.Updated, 0) })
 }

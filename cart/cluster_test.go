@@ -137,7 +137,7 @@ func TestOwnFile(t *testing.T) {
 			t.Errorf("%+v", r.Reached)
 		}
 		// The marks of a peer tell of its own file.
-		s.Mark(9, c.id, mark{stored: extent{vv: crdt.VV{{Replica: 5, Seq: 9}}}}.encode())
+		s.Mark(9, c.id, watermark{stored: extent{vv: crdt.VV{{Replica: 5, Seq: 9}}}}.encode())
 		if r := s.shard(c.id).get(c.id); r.behind() {
 			t.Error("a peer's file counts as a database")
 		}
@@ -278,16 +278,16 @@ func TestMarksOfWhatIsDurable(t *testing.T) {
 		c := x.client(t, s)
 		_, err := s.Read(t.Context(), x.id, c.access(), nil)
 		wantReason(t, err, Unavailable)
-		s.Mark(9, x.id, mark{durable: extentOf(x.states[1])}.encode())
+		s.Mark(9, x.id, watermark{durable: extentOf(x.states[1])}.encode())
 		c.want("A=1")
 		deliver(t, s, x.id, payload(x.deltas[2]))
 		c.want("A=1")
-		s.Mark(9, x.id, mark{durable: extentOf(x.states[1])}.encode())
+		s.Mark(9, x.id, watermark{durable: extentOf(x.states[1])}.encode())
 		c.want("A=1")
 		deliver(t, s, x.id, payload(&crdt.Delta{State: State{Erased: true}}))
-		s.Mark(9, x.id, mark{durable: extentOf(x.states[2])}.encode())
+		s.Mark(9, x.id, watermark{durable: extentOf(x.states[2])}.encode())
 		c.want("A=2")
-		s.Mark(9, x.id, mark{durable: extent{erased: true}}.encode())
+		s.Mark(9, x.id, watermark{durable: extent{erased: true}}.encode())
 		if _, err := s.Read(t.Context(), x.id, c.access(), nil); !isNotFound(err) {
 			t.Error(err)
 		}
@@ -307,7 +307,7 @@ func TestAMarkComesBeforeTheChange(t *testing.T) {
 		x := newForeign(t, time.Now(), 2)
 		store.put(x.id, x.states[1])
 		x.client(t, s).want(linesOf(x.states[1]))
-		s.Mark(9, x.id, mark{stored: extentOf(x.states[2])}.encode())
+		s.Mark(9, x.id, watermark{stored: extentOf(x.states[2])}.encode())
 		deliver(t, s, x.id, payload(x.deltas[2]))
 		x.client(t, s).want(linesOf(x.states[2]))
 	})
@@ -318,7 +318,7 @@ func TestHoldersAreCountedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		peers := &mortal{fakeReplicator: newFakeReplicator()}
 		s := start(t, Options{Replicator: peers, Tolerate: 2})
-		r := &resident{id: NewID(), replica: 5, service: s, latest: new(State)}
+		r := &resident{id: NewID(), replica: 5, service: s, sequence: sequence{latest: new(State)}}
 		c := &change{state: r.latest}
 		r.push(c)
 		r.heldBy(c, 1)
@@ -360,7 +360,7 @@ func TestANodeCatchesUp(t *testing.T) {
 			t.Errorf("%v after %v", err, time.Since(began))
 		}
 		store.put(x.id, x.states[3])
-		s.Mark(9, x.id, mark{stored: extentOf(x.states[3])}.encode())
+		s.Mark(9, x.id, watermark{stored: extentOf(x.states[3])}.encode())
 		c.want("A=1")
 		time.Sleep(idleTicks * tick)
 		synctest.Wait()
@@ -443,7 +443,7 @@ func FuzzPeer(f *testing.F) {
 	x := newForeign(f, time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC), 3)
 	f.Add(byte(0), payload(x.deltas[2]))
 	f.Add(byte(1), whole(x.states[3]))
-	f.Add(byte(2), mark{base: x.states[1].VV, stored: extentOf(x.states[2]), durable: extentOf(x.states[1])}.encode())
+	f.Add(byte(2), watermark{base: x.states[1].VV, stored: extentOf(x.states[2]), durable: extentOf(x.states[1])}.encode())
 	f.Add(byte(3), crdt.AppendState(nil, x.states[2]))
 	f.Add(byte(0), payload(&crdt.Delta{State: State{Erased: true}}))
 	f.Fuzz(func(t *testing.T, what byte, b []byte) {

@@ -119,7 +119,7 @@ func (c *committer) stalledSince() (since int64, why error) {
 	return c.full, c.noRoom
 }
 
-// wake makes run go on. c.mu is held.
+// wake makes run go on. c.mu is locked.
 func (c *committer) wake() {
 	if c.idle != nil {
 		close(c.idle)

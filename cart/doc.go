@@ -1,5 +1,5 @@
-// Package cart is the shopping cart and the service that keeps the carts of one node. It builds on
-// package crdt and knows no network, no SQL and no HTTP: what it needs of them are the interfaces
+// Package cart is the service that keeps the carts of one node: in memory, safe with peers, saved in a store. What a command does
+// to a cart is in package rules. It knows no network, no SQL and no HTTP: what it needs of them are the interfaces
 // [Store] and [Replicator].
 //
 // # The life of a write
@@ -47,6 +47,26 @@
 //
 // Nodes that each keep a file of their own save at once, and that acknowledges nothing: [Options.Shared]. What of a file
 // is safe a node knows after it was compared with enough others, and goes on knowing when they are gone.
+//
+// # The states of a resident cart
+//
+// It is in one state of each row. The rows move independently, since requests, the committer and peers work on a cart at once.
+//
+//	                  takes the turn                 clean, and no room
+//	phase      authoring ◀─────────▶ available ─────────────────────────▶ evicted
+//	                  passes it on   (packed while clean and not used)
+//
+//	                     peers are late            due, or the database is asked for
+//	urgency    notQueued ─────────────▶ tentative ──────────────────────────────────▶ required
+//	               ▲  └──────────────────────────────────────────────────────────────────▲ │
+//	               └─────────────────── the committer takes either ◀───────────────────────┘
+//
+//	                   it may lack something             the store says nothing
+//	freshness  current ◀───────────────────▶ refreshing ◀──────────────────────▶ unread
+//	                   the store has answered            the janitor asks again
+//
+// A cart is dirty while the store lacks anything of it. It is clean when it is available, notQueued and current, all of it is
+// durable and stored, and nobody waits for it.
 //
 // # Memory
 //

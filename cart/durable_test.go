@@ -112,7 +112,7 @@ func TestRefusalsAndReplaysTellOfDurableStates(t *testing.T) {
 		defer release()
 		removed := c.begin("k", remove("A"))
 		retried := c.begin("k", remove("A"))
-		gone := c.begin("", Remove{LineRef{SKU: "A", Required: true}})
+		gone := c.begin("", Remove{Line: LineRef{SKU: "A", Required: true}})
 		nothing := c.begin("", remove("A"))
 		wantPending(t, removed)
 		wantPending(t, retried)

@@ -59,7 +59,7 @@ func (s *Service) erase(ctx context.Context, q *Request) (Reached, error) {
 		if err := s.writable(q.Durability); err != nil {
 			return err
 		}
-		if r.apart { // the store may take that of it
+		if r.rejected { // the store may take that of it
 			s.committer.offerAgain()
 		}
 		erased := State{Erased: true}

@@ -81,7 +81,7 @@ func (s *Service) execute(ctx context.Context, q *Request) (Result, error) {
 	return result, nil
 }
 
-// author applies a request in its turn. r.mu is held on the way in and out, but not meanwhile.
+// author applies a request in its turn. r.mu is locked on the way in and out, but not meanwhile.
 func (s *Service) author(ctx context.Context, r *resident, q *Request) (rules.Outcome, error) {
 	from := r.latest
 	r.mu.Unlock()
@@ -112,23 +112,23 @@ func (s *Service) writable(want Durability) error {
 	return nil
 }
 
-// writable refuses a write to a cart that the store refuses too, where the store would have to hold it. r.mu is held.
+// writable refuses a write to a cart that the store refuses too, where the store would have to hold it. r.mu is locked.
 func (r *resident) writable(want Durability) error {
 	s := r.service
-	if r.apart && (want == Database || !s.reachable() && !s.abroad()) {
+	if r.rejected && (want == Database || !s.reachable() && !s.regionsReachable()) {
 		return &Error{Reason: NotDurable, Detail: "the store refuses what is in this cart: nothing was changed"}
 	}
 	return s.writable(want)
 }
 
 // push makes a delta the next change of a residence and sends it on its way. It led from a state to another
-// when it was made; what peers sent meanwhile is concurrent to it. r.mu is held.
+// when it was made; what peers sent meanwhile is concurrent to it. r.mu is locked.
 func (s *Service) push(r *resident, d *crdt.Delta, made, state *State, want Durability) *change {
 	from := r.latest
 	if from != made {
 		var err error
 		if state, err = from.Apply(d); err != nil {
-			panic(err) // its author held what it needs, and a state only grows
+			panic(err) // its author had what it needs, and a state only grows
 		}
 	}
 	c := &change{state: state, delta: d, events: extentOf(&d.State), author: true, done: make(chan struct{})}
@@ -138,49 +138,21 @@ func (s *Service) push(r *resident, d *crdt.Delta, made, state *State, want Dura
 	r.push(c)
 	s.changed(r, from, d)
 	if s.replicator != nil {
-		if want == Database || s.shared && !s.reachable() {
-			r.must = r.must || want == Database
-			s.save(r)
+		if want == Database {
+			s.save(r, required)
+		} else if s.shared && !s.reachable() {
+			s.save(r, tentative)
 		}
 		s.watch(c)
 		if !s.reachable() && !s.saves() {
-			c.askAbroad()
+			c.askRegions()
 		}
 		s.replicator.Replicate(r.id, crdt.AppendDelta(make([]byte, 0, 96), d), func(holder uint64) { r.heldBy(c, holder) })
 	}
 	return c
 }
 
-// changed accounts for the step of a residence from a state to its latest by a delta, and has it saved in
-// time. r.mu is held.
-func (s *Service) changed(r *resident, from *State, d *crdt.Delta) {
-	s.resized(r)
-	s.reindex(r, from, r.latest)
-	if !s.shared {
-		switch {
-		case r.unsaved == nil:
-		case r.unsaved.Adjoins(d):
-			d = crdt.Merge(r.unsaved, d)
-		default: // a state tells of what is gone by what it covers: a merge would not any more
-			d = &crdt.Delta{State: *r.latest}
-		}
-		r.unsaved = d
-	}
-	if !s.lazy() {
-		s.save(r)
-		return
-	}
-	if !r.dirty() { // a mark said so before the change came
-		r.settle(s.elapsed())
-		return
-	}
-	if r.oldest == nil {
-		r.lack(s.elapsed())
-	}
-	s.list(r)
-}
-
-// reached tells how safe a change is, or the whole cart where c is nil. r.mu is held.
+// reached tells how safe a change is, or the whole cart where c is nil. r.mu is locked.
 func (r *resident) reached(c *change) Reached {
 	state := r.durable
 	holders := 1 + r.service.tolerate

@@ -224,7 +224,7 @@ type fakeReplicator struct {
 	dead       uint64 // the start id of a peer that went away
 	sent       []sent
 	spread     []sent // to nodes that do not own the cart
-	marks      []mark
+	marks      []watermark
 	crossed    []crossed
 	abroad     int // processes of other regions
 	fetch      func(id ID) (payloads [][]byte, complete bool)
@@ -268,7 +268,7 @@ func (f *fakeReplicator) spreads() []sent {
 }
 
 func (f *fakeReplicator) Mark(_ [16]byte, encoded []byte) {
-	m, err := decodeMark(encoded)
+	m, err := decodeWatermark(encoded)
 	if err != nil {
 		panic(err)
 	}
@@ -577,7 +577,7 @@ func byID(sku string) LineRef { return LineRef{ID: lineID(sku)} }
 
 func addN(sku string, n int64) Add { return Add{Line: bySKU(sku), Quantity: n} }
 func setN(sku string, n int64) Set { return Set{Line: bySKU(sku), Quantity: n} }
-func remove(sku string) Remove     { return Remove{bySKU(sku)} }
+func remove(sku string) Remove     { return Remove{Line: bySKU(sku)} }
 func takeOff(sku string, n int64) Decrement {
 	return Decrement{Line: bySKU(sku), Quantity: n}
 }

@@ -37,7 +37,7 @@ func TestOwnersSaveInTurn(t *testing.T) {
 			if store.state(c.id) != nil {
 				t.Errorf("owner %d saved before %v", rank, want)
 			}
-			s.Mark(9, other.id, mark{stored: extentOf(other.read())}.encode())
+			s.Mark(9, other.id, watermark{stored: extentOf(other.read())}.encode())
 			time.Sleep(3 * flushTick)
 			synctest.Wait()
 			if got := store.state(c.id); got == nil || linesOf(got) != "A=2" {
@@ -78,7 +78,7 @@ func TestCartsShareACommit(t *testing.T) {
 	})
 }
 
-// A mark that has less than the cart, or begins beyond what is known to be stored, leaves it dirty.
+// A watermark that has less than the cart, or begins beyond what is known to be stored, leaves it dirty.
 func TestMarksThatSayLess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, peers := newFakeStore(), newFakeReplicator()
@@ -86,17 +86,17 @@ func TestMarksThatSayLess(t *testing.T) {
 		c := written(t, s, peers)
 		r := s.shard(c.id).get(c.id)
 		state := c.read()
-		s.Mark(9, c.id, mark{base: state.VV[:1], stored: extentOf(state)}.encode())
+		s.Mark(9, c.id, watermark{base: state.VV[:1], stored: extentOf(state)}.encode())
 		if !r.dirty() {
-			t.Error("a mark with a base that is not stored counts")
+			t.Error("a watermark with a base that is not stored counts")
 		}
-		s.Mark(9, c.id, mark{stored: extent{vv: state.VV[:1]}}.encode())
+		s.Mark(9, c.id, watermark{stored: extent{vv: state.VV[:1]}}.encode())
 		if !r.dirty() {
-			t.Error("a mark of a part counts for all")
+			t.Error("a watermark of a part counts for all")
 		}
-		s.Mark(9, c.id, mark{base: state.VV[:1], stored: extentOf(state)}.encode())
+		s.Mark(9, c.id, watermark{base: state.VV[:1], stored: extentOf(state)}.encode())
 		if r.dirty() {
-			t.Error("a mark that adjoins what is stored does not count")
+			t.Error("a watermark that adjoins what is stored does not count")
 		}
 		checkLists(t, s)
 	})
@@ -143,8 +143,7 @@ func TestALostHolderMakesHaste(t *testing.T) {
 		entered, release := store.blockCommits()
 		r := s.shard(busy.id).get(busy.id)
 		r.mu.Lock()
-		r.must = true
-		s.save(r)
+		s.save(r, required)
 		r.mu.Unlock()
 		<-entered
 		n := len(peers.sent)

@@ -35,7 +35,7 @@ type Follower struct {
 	id       ID
 	seen     crdt.VV       // of the last state
 	lifetime crdt.Lifetime // likewise
-	ahead    *Context      // what the client has seen, until a state holds it
+	ahead    *Context      // what the client has seen, until a state includes it
 	news     *news
 	next     <-chan struct{} // closed when there may be something that was not there when the cart was last read
 	told     bool            // this node is told of all changes, or was then
@@ -57,7 +57,7 @@ func (s *Service) Follow(ctx context.Context, id ID, a Access, c *Context) (*Fol
 }
 
 // Resume is Follow for a client that would not come again. Where other nodes have yet to bring what it has seen, there is no
-// state, and the Follower begins with the first that holds it.
+// state, and the Follower begins with the first that includes it.
 //
 // A cart that is not here at all cannot be told from one that is not the caller's. The Follower of either ends at once, for as
 // long as the caller's ticket lasts.

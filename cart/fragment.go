@@ -11,16 +11,16 @@ import (
 // fragments are deltas of a cart that is not resident, or that it cannot be joined with yet. They count as
 // held: nothing of them is let go before the store has it. Guarded by the shard's lock.
 type fragments struct {
-	id      ID
-	shard   *shard
-	deltas  []fragment
-	taken   []*crdt.Delta // what the committer is saving
-	queued  bool          // the committer will take them
-	listed  bool          // the flusher will look at them
-	apart   bool          // the store refuses them
-	lacked  bool          // the store, which nodes share, lacks something of them
-	since   int64         // when the first of that came, in elapsed nanoseconds
-	takenAt int64         // when taken was, likewise
+	id       ID
+	shard    *shard
+	deltas   []fragment
+	taken    []*crdt.Delta // what the committer is saving
+	queued   bool          // the committer will take them
+	listed   bool          // the flusher will look at them
+	rejected bool          // the store refuses them
+	lacked   bool          // the store, which nodes share, lacks something of them
+	since    int64         // when the first of that came, in elapsed nanoseconds
+	takenAt  int64         // when taken was, likewise
 }
 
 // fragment is a delta, as what it is to be merged from: most are saved by another node and let go before anybody
@@ -119,7 +119,7 @@ func (f *fragments) add(encoded []byte, events span, safe bool, sender uint64) {
 	s.memory.Add(f.deltas[i].size())
 }
 
-// remove lets go the fragments for which gone holds, and the rest of f with the last of them.
+// remove lets go the fragments for which gone is true, and the rest of f with the last of them.
 func (f *fragments) remove(gone func(g *fragment) bool) {
 	s := f.shard.service
 	kept := f.deltas[:0]
@@ -225,9 +225,9 @@ func (f *fragments) cart() ID { return f.id }
 func (f *fragments) refused(why error) (apart bool) {
 	f.shard.mu.Lock()
 	defer f.shard.mu.Unlock()
-	f.shard.service.tellRefused(f.id, f.apart, why)
+	f.shard.service.tellRefused(f.id, f.rejected, why)
 	apart = !f.queued
-	f.queued, f.apart = true, true
+	f.queued, f.rejected = true, true
 	for i := range f.deltas {
 		f.deltas[i].taken = false
 	}
@@ -259,8 +259,8 @@ func (f *fragments) saved() {
 	sh := f.shard
 	s := sh.service
 	sh.mu.Lock()
-	if f.apart {
-		f.apart = false
+	if f.rejected {
+		f.rejected = false
 		s.tellTaken(f.id)
 	}
 	loading := sh.loads[f.id] != nil
@@ -277,9 +277,9 @@ func (f *fragments) saved() {
 	r := sh.carts[f.id]
 	sh.mu.Unlock()
 	for _, d := range f.taken {
-		m := mark{base: d.Base, stored: extentOf(&d.State)}
+		m := watermark{base: d.Base, stored: extentOf(&d.State)}
 		if r != nil { // it became resident in the meantime
-			r.mark(m)
+			r.applyWatermark(m)
 		}
 		if s.lazy() {
 			s.replicator.Mark(f.id, m.encode())
@@ -288,12 +288,12 @@ func (f *fragments) saved() {
 	clear(f.taken)
 }
 
-// mark takes what a peer knows of their safety. The shard is locked.
-func (f *fragments) mark(m mark) {
+// applyWatermark takes what a peer knows of their safety. The shard is locked.
+func (f *fragments) applyWatermark(m watermark) {
 	s := f.shard.service
 	for i := range f.deltas {
 		g := &f.deltas[i]
-		g.safe = g.safe || m.durable.any() && m.durable.holds(g.end)
+		g.safe = g.safe || m.durable.any() && m.durable.includes(g.end)
 	}
 	if s.shared && m.stored.any() {
 		loading := f.shard.loads[f.id] != nil
@@ -336,7 +336,7 @@ func joins(state *State, d span) bool {
 	return state.Erased || d.end.erased || state.VV.Descends(d.base)
 }
 
-// joinFragments joins a resident cart with the fragments that fit by now. r.mu is held.
+// joinFragments joins a resident cart with the fragments that fit by now. r.mu is locked.
 func (s *Service) joinFragments(r *resident) {
 	sh := s.shard(r.id)
 	for {
@@ -367,12 +367,12 @@ func (sh *shard) keeps(id ID) bool {
 	return sh.fragments[id] != nil
 }
 
-// keepsBeyond reports whether the shard has fragments of a cart that an extent does not hold.
+// keepsBeyond reports whether the shard has fragments of a cart that an extent does not include.
 func (sh *shard) keepsBeyond(id ID, e extent) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	f := sh.fragments[id]
-	return f != nil && slices.ContainsFunc(f.deltas, func(g fragment) bool { return !e.holds(g.end) })
+	return f != nil && slices.ContainsFunc(f.deltas, func(g fragment) bool { return !e.includes(g.end) })
 }
 
 // beginning returns what the fragments of a cart make of it, if they begin with its first event and leave no

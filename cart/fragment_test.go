@@ -248,7 +248,7 @@ func TestFragmentsThatAreSavedDuringALoad(t *testing.T) {
 						t.Fatal(err)
 					}
 				} else {
-					s.Mark(9, x.id, mark{stored: extentOf(x.states[2])}.encode())
+					s.Mark(9, x.id, watermark{stored: extentOf(x.states[2])}.encode())
 				}
 				synctest.Wait()
 				close(gate)
@@ -289,23 +289,23 @@ func TestFragmentsOfALoadThatFails(t *testing.T) {
 	})
 }
 
-// A mark lets go what the database has, and nothing else.
+// A watermark lets go what the database has, and nothing else.
 func TestMarksOfFragments(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		x := newForeign(t, time.Now(), 6)
 		for _, c := range []struct {
 			name string
-			mark mark
+			mark watermark
 			left int
 		}{
-			{"of all", mark{stored: extentOf(x.states[6])}, 0},
-			{"of more", mark{stored: extent{vv: crdt.VV{{Replica: 7, Seq: 9}, {Replica: 77, Seq: 99}}}}, 0},
-			{"of an erasure", mark{stored: extent{erased: true}}, 0},
-			{"of the first", mark{stored: extentOf(x.states[2])}, 1},
-			{"of the last alone", mark{base: x.states[4].VV, stored: extentOf(x.states[6])}, 1},
-			{"of a part", mark{stored: extentOf(x.states[1])}, 2},
-			{"of another's events", mark{stored: extent{vv: crdt.VV{{Replica: 78, Seq: 99}}}}, 2},
-			{"of what is durable", mark{durable: extentOf(x.states[6])}, 2},
+			{"of all", watermark{stored: extentOf(x.states[6])}, 0},
+			{"of more", watermark{stored: extent{vv: crdt.VV{{Replica: 7, Seq: 9}, {Replica: 77, Seq: 99}}}}, 0},
+			{"of an erasure", watermark{stored: extent{erased: true}}, 0},
+			{"of the first", watermark{stored: extentOf(x.states[2])}, 1},
+			{"of the last alone", watermark{base: x.states[4].VV, stored: extentOf(x.states[6])}, 1},
+			{"of a part", watermark{stored: extentOf(x.states[1])}, 2},
+			{"of another's events", watermark{stored: extent{vv: crdt.VV{{Replica: 78, Seq: 99}}}}, 2},
+			{"of what is durable", watermark{durable: extentOf(x.states[6])}, 2},
 		} {
 			store, peers := newFakeStore(), newFakeReplicator()
 			s := New(peered(store, peers))
@@ -313,7 +313,7 @@ func TestMarksOfFragments(t *testing.T) {
 			deliver(t, s, x.id, payload(crdt.Merge(x.deltas[5], x.deltas[6])))
 			s.Mark(9, x.id, c.mark.encode())
 			if got := fragmentsOf(s, x.id); got != c.left {
-				t.Errorf("a mark %s leaves %d fragments, want %d", c.name, got, c.left)
+				t.Errorf("a watermark %s leaves %d fragments, want %d", c.name, got, c.left)
 			}
 			checkMemory(t, s)
 			checkLists(t, s)

@@ -18,21 +18,21 @@ func wantReplayed(t *testing.T, r Result, replayed bool) {
 
 func TestRetryCountsOnce(t *testing.T) {
 	c := create(t, start(t, Options{}))
-	wantReplayed(t, c.keyed("k", addN("A", 2), PutCode{"X"}), false)
+	wantReplayed(t, c.keyed("k", addN("A", 2), PutCode{Code: "X"}), false)
 	c.do(addN("A", 1))
-	r := c.keyed("k", addN("A", 2), PutCode{"X"})
+	r := c.keyed("k", addN("A", 2), PutCode{Code: "X"})
 	wantReplayed(t, r, true)
 	if got := linesOf(r.State); got != "A=3" {
 		t.Fatalf("the replay shows %q, not the current cart", got)
 	}
-	if got := r.Steps[0]; got != (StepResult{lineID("A"), 3, true}) {
+	if got := r.Steps[0]; got != (StepResult{Line: lineID("A"), Quantity: 3, Replayed: true}) {
 		t.Errorf("the result of the step is %+v", got)
 	}
 	c.want("A=3")
 
 	// Nor does it count again once the line is gone.
 	c.do(remove("A"))
-	wantReplayed(t, c.keyed("k", addN("A", 2), PutCode{"X"}), true)
+	wantReplayed(t, c.keyed("k", addN("A", 2), PutCode{Code: "X"}), true)
 	c.want("")
 }
 
@@ -53,18 +53,18 @@ func TestEveryCommandIsReplayed(t *testing.T) {
 		addN("A", 1), setN("A", 3), setN("A", 0), takeOff("A", 1), takeOff("A", 9), remove("A"),
 		Clear{},
 		takeOff("none", 1), remove("none"), setN("none", 0),
-		RemoveCode{"none"},
-		Remove{byID("none")},
-		PutCode{"Y"},
-		RemoveCode{"X"},
+		RemoveCode{Code: "none"},
+		Remove{Line: byID("none")},
+		PutCode{Code: "Y"},
+		RemoveCode{Code: "X"},
 		Update{Note: new(new("n"))},
 		Update{},
 		Update{Metadata: MetadataPatch{DropAll: true}},
-		Describe{bySKU("A"), Details{Title: new("t")}},
+		Describe{Line: bySKU("A"), Details: Details{Title: new("t")}},
 		Describe{Line: bySKU("A")},
 	} {
 		t.Run(fmt.Sprintf("%T %+v", command, command), func(t *testing.T) {
-			c := create(t, start(t, Options{}), addN("A", 5), PutCode{"X"})
+			c := create(t, start(t, Options{}), addN("A", 5), PutCode{Code: "X"})
 			first := c.keyed("k", command)
 			wantReplayed(t, first, false)
 			second := c.keyed("k", command)
@@ -86,8 +86,8 @@ func TestKeyOfAnotherBody(t *testing.T) {
 		"fewer":            {addN("A", 1)},
 		"more":             {addN("A", 1), addN("B", 1), addN("C", 1)},
 		"another order":    {addN("B", 1), addN("A", 1)},
-		"a detail":         {Add{bySKU("A"), 1, Details{Title: new("")}}, addN("B", 1)},
-		"an option":        {Add{Line: bySKU("A", Pair{"x", ""}), Quantity: 1}, addN("B", 1)},
+		"a detail":         {Add{Line: bySKU("A"), Quantity: 1, Details: Details{Title: new("")}}, addN("B", 1)},
+		"an option":        {Add{Line: bySKU("A", Pair{Name: "x", Value: ""}), Quantity: 1}, addN("B", 1)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := c.try(Request{Key: "k", Steps: stepsOf(commands)})
@@ -106,11 +106,11 @@ func TestKeyOfAnotherBody(t *testing.T) {
 
 func TestOrderOfOptionsIsNotAnotherBody(t *testing.T) {
 	c := create(t, start(t, Options{}))
-	x, y := Pair{"x", "1"}, Pair{"y", "2"}
+	x, y := Pair{Name: "x", Value: "1"}, Pair{Name: "y", Value: "2"}
 	metadata := func(edits ...MetadataEdit) Details { return Details{Metadata: MetadataPatch{Edits: edits}} }
-	m, n := MetadataEdit{"m", new("1")}, MetadataEdit{"n", nil}
-	c.keyed("k", Add{bySKU("A", x, y), 1, metadata(m, n)})
-	wantReplayed(t, c.keyed("k", Add{bySKU("A", y, x), 1, metadata(n, m)}), true)
+	m, n := MetadataEdit{Name: "m", Value: new("1")}, MetadataEdit{Name: "n", Value: nil}
+	c.keyed("k", Add{Line: bySKU("A", x, y), Quantity: 1, Details: metadata(m, n)})
+	wantReplayed(t, c.keyed("k", Add{Line: bySKU("A", y, x), Quantity: 1, Details: metadata(n, m)}), true)
 }
 
 func TestKeysOfSteps(t *testing.T) {
@@ -168,9 +168,9 @@ func TestRetryOfWhatDidNothing(t *testing.T) {
 		c.want("A=2")
 	}
 	c := create(t, start(t, Options{}))
-	c.keyed("k", RemoveCode{"X"})
-	c.do(PutCode{"X"})
-	c.keyed("k", RemoveCode{"X"})
+	c.keyed("k", RemoveCode{Code: "X"})
+	c.do(PutCode{Code: "X"})
+	c.keyed("k", RemoveCode{Code: "X"})
 	if !c.read().Members.Has("X") {
 		t.Error("the retry removed the code")
 	}

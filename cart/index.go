@@ -67,7 +67,7 @@ func (sh *shard) forgetVersion(id ID) {
 	}
 }
 
-// reindex notes that a resident cart has moved from one state to another. r.mu is held.
+// reindex notes that a resident cart has moved from one state to another. r.mu is locked.
 func (s *Service) reindex(r *resident, from, to *State) {
 	if s.replicator == nil {
 		return
@@ -350,7 +350,7 @@ func (sh *shard) compare(stored map[ID]uint64, shared bool) (differ []difference
 func (r *resident) doubt() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.doubted = r.service.shared
+	r.differs = r.service.shared
 }
 
 // catchUp has a cart joined with what is stored of it, which nobody else may have: it was committed by a node
@@ -359,8 +359,8 @@ func (r *resident) doubt() {
 func (s *Service) catchUp(r *resident, first bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.doubted = false
-	if r.gone || r.unpack() != nil {
+	r.differs = false
+	if r.phase == evicted || r.unpack() != nil {
 		return
 	}
 	switch {

@@ -400,7 +400,7 @@ func TestADirtyCartOfADatabaseThatWentBack(t *testing.T) {
 		time.Sleep(time.Second + 100*time.Millisecond)
 		synctest.Wait()
 		last := crdt.VV{{Replica: 77, Seq: x.states[3].VV.Get(77)}}
-		s.Mark(9, x.id, mark{base: x.states[2].VV, stored: extent{vv: last}}.encode()) // of a node that saved the last step alone
+		s.Mark(9, x.id, watermark{base: x.states[2].VV, stored: extent{vv: last}}.encode()) // of a node that saved the last step alone
 		if err := s.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}

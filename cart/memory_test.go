@@ -33,8 +33,8 @@ func checkMemory(t testing.TB, s *Service) {
 		r.mu.Lock()
 		residents++
 		memory += r.size
-		if r.gone || s.shard(r.id).get(r.id) != r || r.size != r.measure() {
-			t.Errorf("the cart %v: gone %v, size %d, measured %d", r.id, r.gone, r.size, r.measure())
+		if r.phase == evicted || s.shard(r.id).get(r.id) != r || r.size != r.measure() {
+			t.Errorf("the cart %v: gone %v, size %d, measured %d", r.id, r.phase == evicted, r.size, r.measure())
 		}
 		r.mu.Unlock()
 	}
@@ -129,7 +129,7 @@ func TestEvictionTakesTheLeastRecentlyUsed(t *testing.T) {
 	sh := &s.shards[0]
 	var residents []*resident
 	for i := range evictionSample {
-		r := &resident{id: ID{0, byte(i)}, latest: new(State), durable: new(State)}
+		r := &resident{id: ID{0, byte(i)}, sequence: sequence{latest: new(State), durable: new(State)}}
 		if err := s.admit(sh, r); err != nil {
 			t.Fatal(err)
 		}
@@ -142,8 +142,8 @@ func TestEvictionTakesTheLeastRecentlyUsed(t *testing.T) {
 			t.Fatal("nothing was evicted")
 		}
 		for _, r := range residents {
-			if r.gone != (r.used <= int64(want)) {
-				t.Fatalf("after %d evictions the cart used at %d is gone: %v", want+1, r.used, r.gone)
+			if (r.phase == evicted) != (r.used <= int64(want)) {
+				t.Fatalf("after %d evictions the cart used at %d is gone: %v", want+1, r.used, r.phase == evicted)
 			}
 		}
 	}
@@ -209,14 +209,14 @@ func TestARequestKeepsTheCartItWaitsFor(t *testing.T) {
 		r := s.shard(c.id).get(c.id)
 		r.used = -100
 		s.packIdle(0, shards)
-		if s.makeRoom() || r.gone || r.packed != nil {
+		if s.makeRoom() || r.phase == evicted || r.packed != nil {
 			t.Fatal("a cart that a request waits for was evicted or packed")
 		}
 		c.do(addN("A", 1))
 		if err := <-answers; err != nil {
 			t.Fatal(err)
 		}
-		if !s.makeRoom() || !r.gone {
+		if !s.makeRoom() || r.phase != evicted {
 			t.Fatal("a cart that nobody waits for stays")
 		}
 		checkMemory(t, s)
@@ -234,7 +234,7 @@ func TestIdleCartsArePacked(t *testing.T) {
 			return r.packed != nil
 		}
 		idle, used, erased := create(t, s), create(t, s), create(t, s)
-		idle.keyed("k", Add{bySKU("A", Pair{"size", "M"}), 2, Details{UnitPrice: &Money{100, "EUR"}, Title: new("t")}}, PutCode{"X"})
+		idle.keyed("k", Add{Line: bySKU("A", Pair{Name: "size", Value: "M"}), Quantity: 2, Details: Details{UnitPrice: &Money{Amount: 100, Currency: "EUR"}, Title: new("t")}}, PutCode{Code: "X"})
 		if _, err := s.Erase(t.Context(), &Request{Cart: erased.id, Access: erased.access()}); err != nil {
 			t.Fatal(err)
 		}
@@ -260,7 +260,7 @@ func TestIdleCartsArePacked(t *testing.T) {
 			t.Errorf("accounted for %d bytes", got)
 		}
 		checkMemory(t, s)
-		wantReplayed(t, idle.keyed("k", Add{bySKU("A", Pair{"size", "M"}), 2, Details{UnitPrice: &Money{100, "EUR"}, Title: new("t")}}, PutCode{"X"}), true)
+		wantReplayed(t, idle.keyed("k", Add{Line: bySKU("A", Pair{Name: "size", Value: "M"}), Quantity: 2, Details: Details{UnitPrice: &Money{Amount: 100, Currency: "EUR"}, Title: new("t")}}, PutCode{Code: "X"}), true)
 		if n := len(idle.do(addN("A", 1)).State.VV); n != 1 {
 			t.Errorf("%d entries in the version vector: packing is not a new residence", n)
 		}
@@ -304,7 +304,7 @@ func TestTheJanitorKeepsTheBudget(t *testing.T) {
 			clients = append(clients, create(t, s))
 		}
 		for _, c := range clients {
-			c.do(Add{bySKU("A"), 1, Details{ImageURL: new("https://x.test/" + string(bytes.Repeat([]byte("x"), 2000)))}})
+			c.do(Add{Line: bySKU("A"), Quantity: 1, Details: Details{ImageURL: new("https://x.test/" + string(bytes.Repeat([]byte("x"), 2000)))}})
 			var commands []Command
 			for range 100 {
 				commands = append(commands, addN("A", 1))

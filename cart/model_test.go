@@ -157,13 +157,13 @@ func commands() *rapid.Generator[Command] {
 		case "remove":
 			return remove(sku)
 		case "required":
-			return Remove{LineRef{SKU: sku, Required: true}}
+			return Remove{Line: LineRef{SKU: sku, Required: true}}
 		case "clear":
 			return Clear{}
 		case "code":
-			return PutCode{sku}
+			return PutCode{Code: sku}
 		case "no code":
-			return RemoveCode{sku}
+			return RemoveCode{Code: sku}
 		default:
 			if n > 6 {
 				return Update{Note: new((*string)(nil))}
@@ -285,7 +285,7 @@ func (m *machine) retry(t *rapid.T) {
 func (m *machine) reuse(t *rapid.T) {
 	p := m.drawPast(t)
 	steps := slices.Clone(p.steps)
-	steps[0].Command = Describe{bySKU("A"), Details{Title: new("another")}}
+	steps[0].Command = Describe{Line: bySKU("A"), Details: Details{Title: new("another")}}
 	_, err := m.execute(&Request{Key: p.key, Steps: steps}, time.Minute)
 	if !errors.Is(err, &Error{Reason: OperationReused}) {
 		t.Fatalf("a key for another body: %v", err)

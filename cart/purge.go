@@ -9,7 +9,7 @@ import (
 	"cartd/crdt"
 )
 
-// What this file has deletes carts for their age. A wrong clock would delete them all, so no clock is trusted by itself.
+// This file deletes carts for their age. A wrong clock would delete them all, so no clock is trusted by itself.
 
 // An hour's purge deletes what was last written to in one hour of five weeks ago. Where it would be more than one cart of
 // usualShare, it waits for patience: then clocks have agreed for so long, and somebody could read of it.

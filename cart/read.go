@@ -6,7 +6,7 @@ import (
 	"cartd/cart/rules"
 )
 
-// Read returns the durable state of a cart, which holds what c tells of. It waits for a load of the cart
+// Read returns the durable state of a cart, which includes what c tells of. It waits for a load of the cart
 // and for the context, both of which have bounds of their own.
 func (s *Service) Read(ctx context.Context, id ID, a Access, c *Context) (*State, error) {
 	r, err := s.read(ctx, id, a, c)
@@ -38,7 +38,7 @@ func (s *Service) Render(ctx context.Context, id ID, a Access, c *Context, rende
 	r.mu.Unlock() // a large cart takes a while
 	rendering := render(id, state)
 	r.mu.Lock()
-	if r.durable == state && !r.gone {
+	if r.durable == state && r.phase != evicted {
 		r.rendering, r.summarized = rendering, summarized
 		s.resized(r)
 	}
@@ -58,8 +58,8 @@ func (s *Service) read(ctx context.Context, id ID, a Access, c *Context) (*resid
 	return r, nil
 }
 
-// readable waits until there is a durable state that holds what c tells of, and returns why the caller cannot have it, or
-// nil. r.mu is held on the way in and out, but not while it waits.
+// readable waits until there is a durable state that includes what c tells of, and returns why the caller cannot have it, or
+// nil. r.mu is locked on the way in and out, but not while it waits.
 func (s *Service) readable(ctx context.Context, r *resident, a Access, c *Context) error {
 	durable := func() *State { return r.durable }
 	if r.durable == nil {

@@ -174,7 +174,7 @@ func TestARefusedCartThatAnotherNodeSaved(t *testing.T) {
 		saved := r.latest
 		r.mu.Unlock()
 		store.put(c.id, saved)
-		s.Mark(1, c.id, mark{stored: extentOf(saved)}.encode())
+		s.Mark(1, c.id, watermark{stored: extentOf(saved)}.encode())
 		synctest.Wait()
 		if n := s.Stats().RefusedCarts; n != 0 {
 			t.Errorf("%d carts are refused", n)

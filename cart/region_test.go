@@ -364,7 +364,7 @@ func checkIndex(t testing.TB, s *Service) {
 		}
 		sh := s.shard(r.id)
 		sh.mu.Lock()
-		if err != nil || !r.gone && sh.version(r.id) != VersionHash(r.id, state) {
+		if err != nil || r.phase != evicted && sh.version(r.id) != VersionHash(r.id, state) {
 			t.Errorf("the index has another version of %v than there is (%v)", r.id, err)
 		}
 		sh.mu.Unlock()
@@ -403,15 +403,15 @@ func checkLists(t testing.TB, s *Service) {
 	for _, r := range residentsOf(s) {
 		r.mu.Lock()
 		switch {
-		case r.gone:
-		case r.dirty() && !r.listed && !r.queued && r.taken == nil:
+		case r.phase == evicted:
+		case r.dirty() && !r.listed && r.queued == notQueued && r.taken == nil:
 			t.Errorf("%v is dirty and in no list", r.id)
 		case s.lazy() && r.listed && !due(r.id):
 			t.Errorf("%v takes itself for listed", r.id)
 		case s.lazy() && r.dirty() != (r.oldest != nil):
 			t.Errorf("%v is counted in the backlog: %v, dirty: %v", r.id, r.oldest != nil, r.dirty())
 		}
-		if r.oldest != nil && !r.gone {
+		if r.oldest != nil && r.phase != evicted {
 			lacked++
 		}
 		r.mu.Unlock()

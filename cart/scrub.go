@@ -7,10 +7,10 @@ import (
 	"cartd/crdt"
 )
 
-// What this file has sees to it that the content of erased and purged carts leaves the store, within an hour.
+// This file sees to it that the content of erased and purged carts leaves the store, within an hour.
 //
 // An erasure goes to the owners of a cart. A node that owned it earlier, or stood in for an owner, still has it in its file. It
-// does not delete such a copy, which after a crash may have writes that no owner has. It asks the owners, by a mark that tells
+// does not delete such a copy, which after a crash may have writes that no owner has. It asks the owners, by a watermark that tells
 // nothing; they look into their index, and answer with the erasure if there is one. What is lost on the way is asked again.
 
 const (
@@ -79,12 +79,12 @@ func (s *Service) ownsAll() bool {
 // inquire asks the owners of a cart for its erasure. An owner gets that without asking.
 func (s *Service) inquire(id ID) {
 	if s.replicator != nil && !s.shard(id).owns(id) {
-		s.replicator.Mark(id, mark{}.encode())
+		s.replicator.Mark(id, watermark{}.encode())
 	}
 }
 
-// asks reports whether a mark is such a question.
-func (m mark) asks() bool { return !m.stored.any() && !m.durable.any() }
+// asks reports whether a watermark is such a question.
+func (m watermark) asks() bool { return !m.stored.any() && !m.durable.any() }
 
 // offerer is a Replicator that can send a delta to one peer.
 type offerer interface {

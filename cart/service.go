@@ -57,24 +57,24 @@ type Service struct {
 	contextSize   int
 	ticketSecrets func() [][]byte
 
-	shards     [shards]shard
-	committer  *committer
-	flusher    flusher
-	backlog    ages // of the carts of which a store that nodes share lacks something
-	losses     losses
-	recovery   recovery
-	incomplete incomplete
-	crossings  crossings
-	lags       lags
-	asked      atomic.Int64 // times that other regions were asked to hold a cart
-	placed     atomic.Bool  // it is known which slots are own
-	vouched    atomic.Bool  // they were sound since this node gained some last
-	gains      gains
-	awaiting   atomic.Int64 // requests that wait for a cart that is not here
-	hedges     atomic.Int64
-	answers    struct{ peers, database, notDurable atomic.Int64 } // to writes
-	refused    struct{ malformed, tooNew, overMemory, expired atomic.Int64 }
-	repeated   atomic.Int64
+	shards        [shards]shard
+	committer     *committer
+	flusher       flusher
+	backlog       ages // of the carts of which a store that nodes share lacks something
+	losses        losses
+	recovery      recovery
+	incomplete    incomplete
+	outboundCarts outboundCarts
+	lags          lags
+	asked         atomic.Int64 // times that other regions were asked to hold a cart
+	placed        atomic.Bool  // it is known which slots are own
+	vouched       atomic.Bool  // they were sound since this node gained some last
+	gains         gains
+	awaiting      atomic.Int64 // requests that wait for a cart that is not here
+	hedges        atomic.Int64
+	answers       struct{ peers, database, notDurable atomic.Int64 } // to writes
+	refused       struct{ malformed, tooNew, overMemory, expired atomic.Int64 }
+	repeated      atomic.Int64
 
 	budget    int64
 	memory    atomic.Int64 // estimate of what resident carts take
@@ -216,7 +216,7 @@ func (s *Service) Ready() error {
 	switch {
 	case s.Err() != nil:
 		return s.Err()
-	case s.reachable(), s.abroad():
+	case s.reachable(), s.regionsReachable():
 		return nil
 	case !s.acknowledges():
 		return errAlone
@@ -229,7 +229,7 @@ var errAlone = errors.New("cart: too few nodes are there to hold a write")
 // Stalled returns why the store takes no commit at present, or nil. The node may be ready all the same.
 func (s *Service) Stalled() error { return s.committer.unavailable() }
 
-// Limits returns the limits that commands are held to.
+// Limits returns the limits that commands have to keep.
 func (s *Service) Limits() Limits { return s.limits }
 
 // AllKnow reports whether all nodes of all regions know a version: see [Options.Wire].

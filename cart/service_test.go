@@ -92,7 +92,7 @@ func TestWhoMay(t *testing.T) {
 		t.Error(err)
 	}
 	// Whether a command is refused is nobody's business but the cart's holder's.
-	q := &Request{Cart: c.id, Steps: stepsOf([]Command{Remove{LineRef{SKU: "none", Required: true}}})}
+	q := &Request{Cart: c.id, Steps: stepsOf([]Command{Remove{Line: LineRef{SKU: "none", Required: true}}})}
 	if _, err := s.Execute(t.Context(), q); !isNotFound(err) {
 		t.Error(err)
 	}

@@ -15,7 +15,7 @@ func startSpan(ctx context.Context, parent trace.Span, name string, o ...trace.S
 }
 
 // startWait begins the span in which a write waits until it is durable. The commit that brings it to the store comes below
-// it, maybe after it. r.mu is held.
+// it, maybe after it. r.mu is locked.
 func (r *resident) startWait(ctx context.Context) trace.Span {
 	span := trace.SpanFromContext(ctx)
 	if !span.IsRecording() {
@@ -28,7 +28,7 @@ func (r *resident) startWait(ctx context.Context) trace.Span {
 	return span
 }
 
-// endWait ends it, and tells what holds the write. r.mu is held.
+// endWait ends it, and tells what holds the write. r.mu is locked.
 func (r *resident) endWait(span trace.Span, c *change) {
 	if !span.IsRecording() {
 		return

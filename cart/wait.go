@@ -11,7 +11,7 @@ const (
 	contextWait = 250 * time.Millisecond
 	// refreshAfter is when it asks the store and the other nodes for that, and again.
 	refreshAfter = 50 * time.Millisecond
-	// loadWait is how long a request waits for a load, whatever holds that up. What the store says, it says
+	// loadWait is how long a request waits for a load, whatever delays that. What the store says, it says
 	// within loadTimeout, which is before that.
 	loadWait    = 2 * time.Second
 	loadTimeout = loadWait - 100*time.Millisecond
@@ -69,7 +69,7 @@ func (s *Service) acquireSeen(ctx context.Context, id ID, a Access, c *Context) 
 	return r, err
 }
 
-// awaitContext waits until the state that at returns holds what the client has seen.
+// awaitContext waits until the state that at returns includes what the client has seen.
 func (s *Service) awaitContext(ctx context.Context, r *resident, c *Context, at func() *State) error {
 	ready := func() bool { state := at(); return state != nil && (state.Erased || c.SeenBy(state)) }
 	if ready() {
@@ -95,7 +95,7 @@ func (s *Service) awaitContext(ctx context.Context, r *resident, c *Context, at 
 
 var errContextUnavailable = &Error{Reason: ContextUnavailable, Detail: "this node has not seen what Cart-Context tells of; another one may have"}
 
-// awaitSafe waits until a change that was pushed is durable, and as durable as is wanted. r.mu is held on
+// awaitSafe waits until a change that was pushed is durable, and as durable as is wanted. r.mu is locked on
 // the way in and out, but not while it waits.
 func (s *Service) awaitSafe(ctx context.Context, r *resident, c *change, want Durability) error {
 	defer r.endWait(r.startWait(ctx), c)
@@ -110,7 +110,7 @@ func (s *Service) awaitSafe(ctx context.Context, r *resident, c *change, want Du
 		return errNotDurable
 	}
 	if want == Database {
-		r.await(ctx, s.committer.stall(), func() bool { return r.apart || r.stored.covers(c.state) })
+		r.await(ctx, s.committer.stall(), func() bool { return r.rejected || r.stored.covers(c.state) })
 		if !r.stored.covers(c.state) {
 			return errNotDurable
 		}
@@ -119,7 +119,7 @@ func (s *Service) awaitSafe(ctx context.Context, r *resident, c *change, want Du
 }
 
 // awaitDurable waits until the latest state of a residence is durable, and as durable as is wanted, or one
-// that came after it. r.mu is held on the way in and out, but not while it waits.
+// that came after it. r.mu is locked on the way in and out, but not while it waits.
 func (s *Service) awaitDurable(ctx context.Context, r *resident, want Durability) bool {
 	target := r.latest
 	stall := s.committer.stall()
@@ -129,13 +129,12 @@ func (s *Service) awaitDurable(ctx context.Context, r *resident, want Durability
 		stall = over
 	}
 	if want == Database && s.replicator != nil && r.dirty() {
-		r.must = true
-		s.save(r)
+		s.save(r, required)
 	}
 	durable := func() bool {
 		return r.durable != nil && extentOf(r.durable).covers(target) && (want == Default || r.stored.covers(target))
 	}
-	refused := func() bool { return r.apart && (want == Database || s.replicator == nil) }
+	refused := func() bool { return r.rejected && (want == Database || s.replicator == nil) }
 	r.await(ctx, stall, func() bool { return durable() || refused() })
 	return durable()
 }

@@ -50,7 +50,7 @@ func TestContextAhead(t *testing.T) {
 				answers <- err
 			}()
 			go func() {
-				_, err := c.try(Request{Context: x, Steps: stepsOf([]Command{PutCode{"X"}})})
+				_, err := c.try(Request{Context: x, Steps: stepsOf([]Command{PutCode{Code: "X"}})})
 				answers <- err
 			}()
 			time.Sleep(100 * time.Millisecond)

@@ -106,7 +106,7 @@ var bugs = []bug{
 	},
 	{
 		"evict what the store lacks", "cart",
-		"!r.refreshing && !r.dirty()", "!r.refreshing",
+		"!r.differs && !r.dirty()", "!r.differs",
 		[]string{"dirty-read", "lost-write"},
 		"",
 		7,

@@ -1,78 +1,30 @@
 package cart
 
 import (
-	"context"
 	"math"
 	"sync"
 
 	"cartd/internal/slots"
 )
 
-// What this file has is for a region with more nodes than a cart has owners. A node indexes the slots that it owns
-// and is told of their changes. It keeps what it has of those that it holds for others, and for a while of any that
-// something came for: who replicates tells only later that they are held. Of the rest it keeps what the store
+// This file is for a region with more nodes than a cart has owners. A node indexes the slots that it owns
+// and is told of their changes. It keeps what it has of those that it is handing over, and for a while of any that
+// something came for: who replicates tells only later that they are to be handed over. Of the rest it keeps what the store
 // lacks. A resident cart that this node does not own is a guest: nobody tells it of its changes. So is one that was
 // resident when its slot was gained.
 
-// slotsPerShard is how many slots the carts of a shard are in: a shard is the first eight bits of the id,
-// a slot the first twelve.
-const slotsPerShard = slots.Count / shards
-
-func slotInShard(id ID) int    { return slots.Of(id) % slotsPerShard }
-func slotBit(id ID) shardSlots { return 1 << slotInShard(id) }
-
-// lastOf returns the greatest id of a slot.
-func lastOf(slot int) ID { return slots.Into(LastID, slot) }
-
-// shardSlots is a set of slots of a shard, a bit each.
-type shardSlots uint16
-
-const allOfShard = ^shardSlots(0)
-
-func (z shardSlots) has(id ID) bool { return z&slotBit(id) != 0 }
-
-// slotSet is a set of slots.
-type slotSet [slots.Count / 64]uint64
-
-const shardsPerWord = 64 / slotsPerShard
-
-func (z *slotSet) has(slot int) bool { return z[slot/64]>>(slot%64)&1 != 0 }
-
-func (z *slotSet) ofShard(i int) shardSlots {
-	return shardSlots(z[i/shardsPerWord] >> (i % shardsPerWord * slotsPerShard))
-}
-
-func (z *slotSet) addShard(i int, of shardSlots) {
-	z[i/shardsPerWord] |= uint64(of) << (i % shardsPerWord * slotsPerShard)
-}
-
-// run returns the first and the last slot of the next run in the set, from one on. It goes over gaps of at most so
-// many slots. Where there is none, first is slots.
-func (z *slotSet) run(from, gap int) (first, last int) {
-	for first = from; first < slots.Count && !z.has(first); {
-		first++
-	}
-	last = first
-	for i := first + 1; i < slots.Count && i <= last+gap+1; i++ {
-		if z.has(i) {
-			last = i
-		}
-	}
-	return first, last
-}
-
-// Keep tells which slots this node owns, and which it is to hold beside these: the bit slot%64 of the word slot/64.
-// Those that it gains are indexed soon, and [Service.Seeded] then. Of those that are neither own nor held it lets go
+// Keep tells which slots this node owns, and which it keeps for a handover: the bit slot%64 of the word slot/64.
+// Those that it gains are indexed soon, and [Service.Seeded] then. Of those that are neither it lets go
 // what is in memory and in the index, once the store has it; nothing is deleted from the store. One call is made at
 // a time. A node that is alone keeps all.
-func (s *Service) Keep(own, held [slots.Count / 64]uint64) {
+func (s *Service) Keep(own, handover [slots.Count / 64]uint64) {
 	if s.replicator == nil {
 		return
 	}
 	gained := false
 	for i := range s.shards {
-		own, held := (*slotSet)(&own).ofShard(i), (*slotSet)(&held).ofShard(i)
-		if s.shards[i].assign(own, held) {
+		own, handover := (*slotSet)(&own).ofShard(i), (*slotSet)(&handover).ofShard(i)
+		if s.shards[i].assign(own, handover) {
 			gained = true
 		}
 	}
@@ -138,10 +90,10 @@ func (s *Service) Indexed() bool {
 }
 
 // kept returns the slots of which the shard lets go nothing. The shard is locked.
-func (sh *shard) kept() shardSlots { return sh.own | sh.held | sh.recent[0] | sh.recent[1] }
+func (sh *shard) kept() shardSlots { return sh.own | sh.handover | sh.recent[0] | sh.recent[1] }
 
-// assign tells which slots are own, and which are held. It reports whether some are own that were not.
-func (sh *shard) assign(own, held shardSlots) (gained bool) {
+// assign tells which slots are own, and which are kept for a handover. It reports whether some are own that were not.
+func (sh *shard) assign(own, handover shardSlots) (gained bool) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	before := sh.kept()
@@ -158,7 +110,7 @@ func (sh *shard) assign(own, held shardSlots) (gained bool) {
 			}
 		}
 	}
-	sh.own, sh.held = own, held
+	sh.own, sh.handover = own, handover
 	sh.reading &= own
 	sh.seeded &= own
 	sh.sound &= own
@@ -217,29 +169,4 @@ func (sh *shard) lapse(id ID) {
 	if !sh.kept().has(id) && sh.carts[id] == nil && sh.fragments[id] == nil {
 		sh.unindex(id)
 	}
-}
-
-// update has a guest joined with what the store and the peers have of it, unless that was done within a tick. Where
-// neither can be asked, a cart that is kept is shown as it is, for its owners may be away as well. r.mu is held on the
-// way in and out, but not while it waits.
-func (s *Service) update(ctx context.Context, r *resident) error {
-	least := s.tick.Load()
-	if r.read < least {
-		over, stop := s.scheduler.After(loadWait)
-		defer stop()
-		s.refresh(r)
-		r.await(ctx, over, func() bool { return !r.refreshing || r.read >= least })
-	}
-	sh := s.shard(r.id)
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	switch {
-	case r.read >= least:
-		if sh.own.has(r.id) { // now it is told of all that comes
-			delete(sh.guests, r.id)
-		}
-	case !sh.kept().has(r.id):
-		return &Error{Reason: Unavailable, Detail: "the cart is other nodes', and what it is now cannot be read", Err: ctx.Err()}
-	}
-	return nil
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// What this file has asks the store for a cart, which may be slow to answer, or have lost all it had.
+// This file asks the store for a cart, which may be slow to answer, or have lost all it had.
 
 // slowAfter is how long a database is waited for before the peers are asked in its place.
 const slowAfter = 100 * time.Millisecond

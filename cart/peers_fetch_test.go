@@ -32,7 +32,7 @@ func TestPeersDoNotWaitForADisk(t *testing.T) {
 			for _, id := range []ID{NewID(), x.id, y.id, z.id} {
 				s.Recall(id)
 				s.Reload(id)
-				s.Mark(9, id, mark{stored: extentOf(x.states[0])}.encode())
+				s.Mark(9, id, watermark{stored: extentOf(x.states[0])}.encode())
 			}
 			s.Deliver(9, x.id, payload(x.deltas[0]))
 			s.Arrive("us", true, y.id, payload(y.deltas[0]))

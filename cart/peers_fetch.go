@@ -8,7 +8,7 @@ import (
 	"cartd/crdt"
 )
 
-// What this file has answers other nodes that look for a cart.
+// This file asks other nodes for a cart, and answers those that look for one.
 
 // recallWait is how long this node's own file is waited for.
 const recallWait = 100 * time.Millisecond
@@ -75,4 +75,40 @@ func recalled(s *State) []byte {
 		s = new(State)
 	}
 	return crdt.AppendDelta(nil, &crdt.Delta{State: *s})
+}
+
+// ask returns what the peers have in memory of a cart, and whether that is all. Other regions are asked as well where
+// this one is lacking something of it.
+func (s *Service) ask(id ID, lacking bool) (states []*State, complete bool) {
+	var answer struct {
+		payloads [][]byte
+		complete bool
+	}
+	answered := make(chan struct{})
+	s.replicator.Fetch(id, lacking, func(payloads [][]byte, complete bool) {
+		answer.payloads, answer.complete = payloads, complete
+		close(answered)
+	})
+	s.scheduler.Wait(answered, s.running.Done(), nil)
+	if !isClosed(answered) {
+		return nil, false
+	}
+	for _, p := range answer.payloads {
+		d, err := crdt.DecodeDelta(p)
+		switch {
+		case err != nil || len(d.Base) > 0:
+			s.refused.malformed.Add(1)
+		case !extentOf(&d.State).any():
+			answer.complete = false
+		case d.Newest() > crdt.TimestampAt(s.now().Add(maxAhead)):
+			s.refused.tooNew.Add(1)
+		case s.moment().Purged(d.Lifetime):
+			s.refused.expired.Add(1)
+		default:
+			if state, err := new(State).Apply(d); err == nil {
+				states = append(states, state)
+			}
+		}
+	}
+	return states, answer.complete
 }

@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// What this file has is for carts of which the store has changes, and not the beginning. In a region that is usual for a
+// This file is for carts of which the store has changes, and not the beginning. In a region that is usual for a
 // moment, and for longer after a crash: changes come in any order. It is damage only where nobody has the rest.
 
 const (

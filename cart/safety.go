@@ -7,7 +7,7 @@ import (
 	"cartd/crdt"
 )
 
-// What this file has is how a node knows of what it holds that enough others do. Who could tell may be gone when somebody
+// This file is how a node knows of what it holds that enough others do. Who could tell may be gone when somebody
 // asks, so it notes that as soon as it can, and what was safe once stays so.
 //
 // In a file of this node's own may also be what nobody else has: a write that was refused. A slot is sound when the file
@@ -144,7 +144,7 @@ func (f *flusher) resendUnsure() {
 		}
 		sent[r] = true
 		r.mu.Lock()
-		if !r.gone && len(r.unsafe) > 0 {
+		if r.phase != evicted && len(r.unsafe) > 0 {
 			r.resend()
 		}
 		r.mu.Unlock()
@@ -152,36 +152,31 @@ func (f *flusher) resendUnsure() {
 }
 
 // sentBy counts who sent a whole state as a holder of all that is in it. Of what another delta builds on that says nothing:
-// it may have been passed on. r.mu is held.
+// it may have been passed on. r.mu is locked.
 func (r *resident) sentBy(peer uint64, d *crdt.Delta) {
 	if peer == 0 || len(r.unsafe) == 0 || len(d.Base) > 0 || !r.service.replicator.Alive(peer) {
 		return
 	}
 	has := extentOf(&d.State)
 	for _, c := range r.unsafe {
-		if has.holds(c.events) {
+		if has.includes(c.events) {
 			r.credit(c, peer)
 		}
 	}
 	r.advance()
 }
 
-// overtake shows what others made and is safe, though something before it in this residence is not, and may never be: who
-// could tell is gone. It builds on nothing of that. r.mu is held.
-func (r *resident) overtake() {
-	if r.durable == nil || len(r.unsafe) == 0 || !r.unsafe[0].closed {
-		return
-	}
-	for _, c := range r.unsafe[1:] {
-		if !c.safe || c.shown || c.author || c.delta == nil || !joins(r.durable, spanOf(c.delta)) {
-			continue
-		}
-		state, err := r.durable.Apply(c.delta)
-		if err != nil {
-			continue // it needs what is not safe
-		}
-		c.shown, r.overtaken = true, true
-		r.reveal(state)
-		r.broadcast()
-	}
+// lazy reports whether the database gets a write only later, because nodes hold it meanwhile.
+func (s *Service) lazy() bool { return s.replicator != nil && s.shared }
+
+// acknowledges reports whether a commit makes a write safe: not where a file can die with its node while
+// others are there to hold the write.
+func (s *Service) acknowledges() bool { return s.replicator == nil || s.shared }
+
+// reachable reports whether enough nodes are there to hold a write.
+func (s *Service) reachable() bool { return s.replicator != nil && s.replicator.Peers() >= s.tolerate }
+
+// saves reports whether the store makes writes safe, and has done so just now.
+func (s *Service) saves() bool {
+	return s.shared && s.committer.unavailable() == nil && s.elapsed()-s.committer.succeeded.Load() < int64(giveUpAfter)
 }

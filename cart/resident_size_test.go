@@ -33,15 +33,15 @@ func TestEstimatesOfMemory(t *testing.T) {
 			return Request{Key: fmt.Sprint(k), Steps: []Step{{Command: addN("A", 1)}}}
 		})},
 		{"long details", 200, each(10, func(i, k int) Request {
-			return one(Add{bySKU(fmt.Sprint(*long(100, i), k), Pair{"size", "M"}), 1, Details{ImageURL: new("https://x.test/" + *long(2000, i))}})
+			return one(Add{Line: bySKU(fmt.Sprint(*long(100, i), k), Pair{Name: "size", Value: "M"}), Quantity: 1, Details: Details{ImageURL: new("https://x.test/" + *long(2000, i))}})
 		})},
 		{"metadata", 200, each(20, func(i, k int) Request {
-			return one(Update{Note: new(long(1000, i)), Metadata: MetadataPatch{Edits: []MetadataEdit{{fmt.Sprint(*long(40, i), k), long(200, k)}}}})
+			return one(Update{Note: new(long(1000, i)), Metadata: MetadataPatch{Edits: []MetadataEdit{{Name: fmt.Sprint(*long(40, i), k), Value: long(200, k)}}}})
 		})},
 		{"metadata of a line", 200, each(20, func(i, k int) Request {
-			return one(Add{bySKU("A"), 1, Details{Metadata: MetadataPatch{Edits: []MetadataEdit{{fmt.Sprint("k", k), long(100, i)}}}}})
+			return one(Add{Line: bySKU("A"), Quantity: 1, Details: Details{Metadata: MetadataPatch{Edits: []MetadataEdit{{Name: fmt.Sprint("k", k), Value: long(100, i)}}}}})
 		})},
-		{"codes", 200, each(40, func(i, k int) Request { return one(PutCode{fmt.Sprint(*long(40, i), k)}) })},
+		{"codes", 200, each(40, func(i, k int) Request { return one(PutCode{Code: fmt.Sprint(*long(40, i), k)}) })},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			written, packed, unpacked := measureCarts(t, tc.carts, tc.requests)

@@ -10,7 +10,7 @@ import (
 	"cartd/crdt"
 )
 
-// What this file has is for a database that cannot be read. A node that starts then does not know what is stored, and
+// This file is for a database that cannot be read. A node that starts then does not know what is stored, and
 // will read it later; of what the others hold beside, they give it without having to load a cart.
 
 // EachUnsaved is [Service.EachVersion] for the carts of which the store lacks something. A store that nodes do not

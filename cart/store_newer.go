@@ -1,11 +1,11 @@
 package cart
 
-// What this file has is for carts that a later release has stored in a form that this one cannot decode. A node holds and saves
+// This file is for carts that a later release has stored in a form that this one cannot decode. A node holds and saves
 // what it gets of them, but shows them to no client: a part would be missing.
 
 var errNewerCart = &Error{Reason: Unavailable, Detail: "the cart was stored by a newer release than this node runs", Err: ErrNewer}
 
-// isNewer reports whether the store has found a cart in memory to be newer. Of an erased one no part is missing. r.mu is held.
+// isNewer reports whether the store has found a cart in memory to be newer. Of an erased one no part is missing. r.mu is locked.
 func (r *resident) isNewer() bool {
 	store, ok := r.service.store.(interface{ Newer(id ID) bool })
 	return ok && !r.latest.Erased && store.Newer(r.id)

@@ -31,7 +31,7 @@ func (s *Service) followRecovery() {
 		c.reading = slices.DeleteFunc(c.reading, func(r *resident) bool {
 			r.mu.Lock()
 			defer r.mu.Unlock()
-			return !r.refreshing && !r.unread
+			return r.freshness == current
 		})
 		c.read = s.elapsed()
 	}

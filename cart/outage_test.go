@@ -73,7 +73,7 @@ func TestUnsavedIsGivenWithoutALoad(t *testing.T) {
 			t.Fatal(err)
 		}
 		for id, want := range map[ID]*State{part.id: part.states[3], resident.id: resident.states[3], erased: {Erased: true}} {
-			if is := store.state(id); is == nil || !extentOf(is).holds(extentOf(want)) {
+			if is := store.state(id); is == nil || !extentOf(is).includes(extentOf(want)) {
 				t.Errorf("the store has %v of %v", is, id)
 			}
 		}

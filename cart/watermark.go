@@ -7,17 +7,17 @@ import (
 	"cartd/crdt"
 )
 
-// mark is what a node tells the others of the safety of a cart.
-type mark struct {
+// watermark is what a node tells the others of the safety of a cart.
+type watermark struct {
 	base    crdt.VV // the database has what is in (base, stored]
 	stored  extent
 	durable extent // so many nodes hold this, that the author shows it to readers
 }
 
-var errMark = errors.New("cart: malformed mark")
+var errWatermark = errors.New("cart: malformed mark")
 
 // encode returns the encodings of two deltas without content, each after its length.
-func (m mark) encode() []byte {
+func (m watermark) encode() []byte {
 	b := make([]byte, 0, 64)
 	for _, d := range [...]crdt.Delta{
 		{State: State{VV: m.stored.vv, Erased: m.stored.erased}, Base: m.base},
@@ -30,15 +30,15 @@ func (m mark) encode() []byte {
 	return b
 }
 
-func decodeMark(b []byte) (m mark, err error) {
+func decodeWatermark(b []byte) (m watermark, err error) {
 	var parts [2]*crdt.Delta
 	for i := range parts {
 		if len(b) < 4 {
-			return m, errMark
+			return m, errWatermark
 		}
 		n := binary.BigEndian.Uint32(b)
 		if b = b[4:]; uint64(n) > uint64(len(b)) {
-			return m, errMark
+			return m, errWatermark
 		}
 		if parts[i], err = crdt.DecodeDelta(b[:n]); err != nil {
 			return m, err
@@ -46,17 +46,17 @@ func decodeMark(b []byte) (m mark, err error) {
 		b = b[n:]
 	}
 	if len(b) > 0 {
-		return m, errMark
+		return m, errWatermark
 	}
-	return mark{parts[0].Base, extentOf(&parts[0].State), extentOf(&parts[1].State)}, nil
+	return watermark{parts[0].Base, extentOf(&parts[0].State), extentOf(&parts[1].State)}, nil
 }
 
-// announce tells the other owners how far the cart is safe. r.mu is held.
+// announce tells the other owners how far the cart is safe. r.mu is locked.
 func (s *Service) announce(r *resident) {
 	if s.replicator == nil {
 		return
 	}
-	var m mark
+	var m watermark
 	if s.shared {
 		m.stored = r.stored
 	}
@@ -68,11 +68,11 @@ func (s *Service) announce(r *resident) {
 	}
 }
 
-// mark draws the conclusions from what a node knows of the cart.
-func (r *resident) mark(m mark) {
+// applyWatermark draws the conclusions from what a node knows of the cart.
+func (r *resident) applyWatermark(m watermark) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.gone || r.packed != nil {
+	if r.phase == evicted || r.packed != nil {
 		return
 	}
 	if r.service.shared && (m.stored.erased || r.stored.vv.Descends(m.base)) {
@@ -80,4 +80,27 @@ func (r *resident) mark(m mark) {
 	}
 	r.confirm(m.durable)
 	r.settle(r.service.elapsed())
+}
+
+// Mark takes what a peer knows of the safety of a cart, or answers its question whether that was erased.
+func (s *Service) Mark(peer uint64, id [16]byte, encoded []byte) {
+	m, err := decodeWatermark(encoded)
+	if err != nil {
+		s.refused.malformed.Add(1)
+		return
+	}
+	if m.asks() {
+		s.tellErased(peer, id)
+		return
+	}
+	sh := s.shard(id)
+	sh.mu.Lock()
+	r := sh.carts[id]
+	if f := sh.fragments[id]; f != nil {
+		f.applyWatermark(m)
+	}
+	sh.mu.Unlock()
+	if r != nil {
+		r.applyWatermark(m)
+	}
 }

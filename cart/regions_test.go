@@ -226,7 +226,7 @@ func TestAPartFromAbroadIsNotShown(t *testing.T) {
 		if shown, err := read(); !errors.Is(err, &Error{Reason: Unavailable}) {
 			t.Errorf("%s is shown, %v", linesOf(shown), err)
 		}
-		s.Mark(9, x.id, mark{durable: extentOf(state)}.encode())
+		s.Mark(9, x.id, watermark{durable: extentOf(state)}.encode())
 		if shown, err := read(); err != nil || linesOf(shown) != linesOf(state) {
 			t.Errorf("%v, %v", shown, err)
 		}

@@ -1,0 +1,218 @@
+package cart
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"go.opentelemetry.io/otel/trace"
+
+	"cartd/crdt"
+)
+
+// load is a cart on its way into memory, for all who want it.
+type load struct {
+	asks     bool          // the peers too
+	done     chan struct{} // closed when the rest is set
+	resident *resident
+	err      error
+}
+
+// acquire returns the resident cart of id, locked and unpacked. It loads the cart where it is not
+// resident; many that want it at once cause one load. ask has the peers asked where the store does not
+// have it, cannot tell, or may not have all that they have, and has a guest updated.
+func (s *Service) acquire(ctx context.Context, id ID, ask bool) (*resident, error) {
+	sh := s.shard(id)
+	for {
+		r, guest := sh.find(id)
+		if r == nil {
+			var err error
+			if r, err = s.load(ctx, sh, id, ask && s.replicator != nil); err != nil {
+				return nil, err
+			}
+			_, guest = sh.find(id)
+		}
+		r.mu.Lock()
+		if r.phase == evicted {
+			r.mu.Unlock()
+			continue
+		}
+		r.used = s.tick.Load()
+		if err := r.unpack(); err != nil {
+			r.mu.Unlock()
+			return nil, &Error{Reason: Unavailable, Detail: "the cart cannot be read", Err: err}
+		}
+		if ask && guest {
+			if err := s.update(ctx, r); err != nil {
+				r.mu.Unlock()
+				return nil, err
+			}
+		}
+		return r, nil
+	}
+}
+
+// load returns the resident cart of id, once it is, or gives up after loadWait. The load is nobody's:
+// it goes on when the request that asked for it first ends.
+func (s *Service) load(ctx context.Context, sh *shard, id ID, ask bool) (*resident, error) {
+	over, stop := s.scheduler.After(loadWait)
+	defer stop()
+	for {
+		sh.mu.Lock()
+		if r := sh.carts[id]; r != nil {
+			sh.mu.Unlock()
+			return r, nil
+		}
+		l := sh.loads[id]
+		if l == nil {
+			l = &load{asks: ask, done: make(chan struct{})}
+			sh.loads[id] = l
+			s.background(func() {
+				l.resident, l.err = s.fetch(trace.ContextWithSpan(s.running, trace.SpanFromContext(ctx)), sh, id, ask)
+				sh.mu.Lock()
+				sh.loaded(id)
+				sh.mu.Unlock()
+				close(l.done)
+			})
+		}
+		sh.mu.Unlock()
+		s.scheduler.Wait(l.done, over, ctx.Done())
+		switch {
+		case !isClosed(l.done):
+			return nil, &Error{Reason: Unavailable, Detail: "the cart was not loaded in time", Err: ctx.Err()}
+		case l.err != nil && ask && !l.asks:
+			continue // the peers may have it
+		}
+		return l.resident, l.err
+	}
+}
+
+// fetch makes a cart resident that is in the store, or with a peer.
+func (s *Service) fetch(ctx context.Context, sh *shard, id ID, ask bool) (*resident, error) {
+	l := s.lookUp(ctx, id, ask)
+	stored, states, err := s.firstAnswer(l, id)
+	slow := errors.Is(err, errSlow)
+	var part *State
+	if err == nil && !stored.Erased && stored.Lifetime.Created == 0 {
+		// What a peer held of the cart was saved, and its beginning was not yet.
+		part, stored, err = stored, nil, errPart
+	}
+	absent, incomplete := errors.Is(err, ErrNotFound), errors.Is(err, ErrIncomplete) && s.replicator != nil
+	r := &resident{id: id, replica: newReplicaID(), service: s, sequence: sequence{latest: new(State)}}
+	began, doubtful := false, false
+	r.unjoined = part != nil || errors.Is(err, ErrDamaged)
+	if part == nil {
+		r.freshness = freshnessAfter(err)
+	}
+	own := sh.owns(id)
+	trusted := s.trusted(id)
+	if err == nil {
+		r.latest, r.stored = stored, extentOf(stored)
+		if trusted {
+			r.durable = stored
+		}
+		doubtful = ask && (!own || !s.replicator.Synced() || sh.keepsGap(id, stored))
+	} else {
+		whole, _ := sh.beginning(id)
+		began = whole != nil
+		doubtful = ask && !slow && !(began && absent)
+	}
+	complete := true
+	if doubtful {
+		states, complete = s.ask(id, false)
+		if len(states) == 0 && !began && (part != nil || incomplete || absent && s.mayHaveLost(id)) {
+			states, complete = s.ask(id, true)
+		}
+	}
+	for _, state := range states {
+		r.latest = crdt.Join(r.latest, state)
+		if r.durable != nil {
+			state = crdt.Join(r.durable, state)
+		}
+		r.durable = state
+	}
+	if part != nil && (r.durable != nil || began) {
+		r.latest, r.stored = crdt.Join(r.latest, part), extentOf(part)
+	}
+	if r.durable != nil && (trusted || extentOf(r.durable).covers(r.latest)) {
+		r.durable = r.latest
+	}
+	if err != nil && r.durable == nil && !began {
+		return nil, s.missing(ctx, id, err, ask, complete)
+	}
+	if ask {
+		r.read = s.tick.Load() + 1
+	}
+	if err := s.admit(sh, r); err != nil {
+		return nil, err
+	}
+	if slow {
+		s.refreshBy(r, l)
+	}
+	r.mu.Unlock()
+	return r, nil
+}
+
+// mayHaveLost reports whether this region may have had a cart that the store does not find.
+func (s *Service) mayHaveLost(id ID) bool {
+	sh := s.shard(id)
+	return sh.keeps(id) || sh.indexes(id) || s.emptied()
+}
+
+// missing returns the refusal of a cart for which the store has an error, and that no peer gave, if they were asked.
+func (s *Service) missing(ctx context.Context, id ID, err error, asked, allAnswered bool) error {
+	switch absent := errors.Is(err, ErrNotFound); {
+	case absent && !allAnswered:
+		return &Error{Reason: Unavailable, Detail: "nodes that may have the cart did not answer, or cannot tell"}
+	case absent && s.shard(id).keeps(id), errors.Is(err, errPart):
+		return &Error{Reason: Unavailable, Detail: "the cart cannot be put together", Err: errPart}
+	case absent && !asked && s.replicator != nil: // for repair, which brings what the store has lost
+		return ErrNotFound
+	case absent:
+		return s.ruleOut(ctx, id)
+	case errors.Is(err, ErrIncomplete) && s.replicator != nil:
+		s.incomplete.add(id, 0)
+		if asked && allAnswered {
+			err = fmt.Errorf("%w, and %w", err, errNowhere)
+		}
+		return &Error{Reason: Unavailable, Detail: "the cart cannot be put together", Err: err}
+	case errors.Is(err, ErrNewer):
+		return errNewerCart
+	case errors.Is(err, ErrDamaged):
+		return &Error{Reason: Unavailable, Detail: "what is stored of the cart is damaged", Err: err}
+	}
+	return &Error{Reason: Unavailable, Detail: "the cart cannot be loaded", Err: err}
+}
+
+// admit makes a cart resident, if there is room for it, and locks it before anybody can evict it. It is
+// joined with the fragments that came before it.
+func (s *Service) admit(sh *shard, r *resident) error {
+	if !s.makeRoom() {
+		return &Error{Reason: ServiceOverCapacity, Detail: "the node holds as many unsaved carts as its memory allows"}
+	}
+	r.mu.Lock()
+	r.used = s.tick.Load()
+	s.residents.Add(1)
+	sh.mu.Lock()
+	sh.carts[r.id] = r
+	if !sh.own.has(r.id) {
+		sh.guests[r.id] = r
+	}
+	indexed, version := sh.versions[r.id], VersionHash(r.id, r.latest)
+	stale := indexed != 0 && indexed != version && sh.fragments[r.id] == nil
+	sh.setVersion(r.id, version)
+	sh.followed[r.id].tell() // it may be newer than what was here before
+	sh.mu.Unlock()
+	if stale { // the store has said that it has another version
+		s.refresh(r)
+	}
+	s.resized(r)
+	if !s.acknowledges() && r.durable != r.latest && extentOf(r.latest).any() {
+		r.conceal()
+	}
+	if r.durable != nil && r.dirty() { // what a peer had and the store did not
+		s.changed(r, nil, &crdt.Delta{State: *r.latest})
+	}
+	s.joinFragments(r)
+	return nil
+}

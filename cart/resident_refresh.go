@@ -1,0 +1,133 @@
+package cart
+
+import (
+	"context"
+	"errors"
+
+	"cartd/crdt"
+)
+
+// syncing is what a resident cart knows of what store and peers have beyond it.
+type syncing struct {
+	read      int64 // when it last was what they have, in ticks from 1; 0 where nobody asked the peers
+	freshness freshness
+	differs   bool // the index says that the store has another version, maybe less than it had
+	unjoined  bool // the store has parts that could not be joined with anything yet
+}
+
+// freshness tells whether the store has said what it has of a cart.
+type freshness uint8
+
+const (
+	current    freshness = iota
+	unread               // it did not: that may be more
+	refreshing           // it and the peers are being asked
+)
+
+// behind reports whether the store has what the residence lacks. r.mu is locked.
+func (r *resident) behind() bool { return r.packed == nil && !extentOf(r.latest).includes(r.stored) }
+
+// refresh has a resident cart joined with what the store and the peers have of it. r.mu is locked.
+func (s *Service) refresh(r *resident) { s.refreshBy(r, nil) }
+
+// refreshBy is refresh where the store has been asked already, unless l is nil.
+func (s *Service) refreshBy(r *resident, l *lookup) {
+	if s.replicator == nil || r.freshness == refreshing || s.running.Err() != nil {
+		return
+	}
+	r.freshness = refreshing // and so it stays resident
+	was := r.stored
+	if l != nil {
+		was = extent{} // nothing was known to be stored then
+	}
+	s.background(func() {
+		if l == nil {
+			if l = s.lookUp(s.running, r.id, true); !isClosed(l.done) {
+				s.refreshFromPeers(r)
+			}
+		}
+		stored, err := s.answer(l)
+		states, _ := s.ask(r.id, false)
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.freshness = freshnessAfter(err)
+		switch {
+		case err == nil:
+			r.learn(extentOf(stored), was)
+			// In a file of this node's own is also what is not safe of the cart in memory.
+			s.joinState(r, stored, s.acknowledges() || len(r.unsafe) == 0 && s.trusted(r.id))
+		case r.freshness == current: // there is nothing, or nothing that can be read
+			r.learn(extent{}, was)
+		}
+		if freshnessAfter(err) == current || len(states) > 0 {
+			r.read = s.tick.Load() + 1
+		}
+		for _, state := range states {
+			s.joinState(r, state, true)
+		}
+		r.settle(s.elapsed())
+	})
+}
+
+// refreshFromPeers joins a cart that is being refreshed with what the peers have of it, for those who would wait for a slow store.
+func (s *Service) refreshFromPeers(r *resident) {
+	states, _ := s.ask(r.id, false)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, state := range states {
+		s.joinState(r, state, true)
+		r.read = s.tick.Load() + 1
+	}
+	r.broadcast()
+}
+
+// joinState joins a whole state from elsewhere into a resident cart. r.mu is locked.
+func (s *Service) joinState(r *resident, state *State, safe bool) {
+	if err := s.join(r, &crdt.Delta{State: *state}, safe, 0); err != nil {
+		s.log.Error("a cart cannot be joined with what is stored of it", "cart", r.id.String(), "error", err)
+	}
+}
+
+// freshnessAfter tells whether it is known what the store has, after a load that failed or did not.
+func freshnessAfter(err error) freshness {
+	if err == nil || errors.Is(err, ErrNotFound) || errors.Is(err, ErrDamaged) || errors.Is(err, ErrNewer) {
+		return current
+	}
+	return unread
+}
+
+// learn takes what the store has of the cart, as it said when it was known to have had something: perhaps less,
+// where a store that nodes share was taken back to an earlier state. Then the rest is saved again. r.mu is locked.
+func (r *resident) learn(stored, was extent) {
+	saving := r.taken != nil || !was.includes(r.stored) // or has saved since: the store may have been asked before
+	if r.service.shared && !saving {
+		r.stored = stored
+	} else {
+		r.stored = r.stored.join(stored)
+	}
+}
+
+// update has a guest joined with what the store and the peers have of it, unless that was done within a tick. Where
+// neither can be asked, a cart that is kept is shown as it is, for its owners may be away as well. r.mu is locked on the
+// way in and out, but not while it waits.
+func (s *Service) update(ctx context.Context, r *resident) error {
+	least := s.tick.Load()
+	if r.read < least {
+		over, stop := s.scheduler.After(loadWait)
+		defer stop()
+		s.refresh(r)
+		r.await(ctx, over, func() bool { return r.freshness != refreshing || r.read >= least })
+	}
+	sh := s.shard(r.id)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	switch {
+	case r.read >= least:
+		if sh.own.has(r.id) { // now it is told of all that comes
+			delete(sh.guests, r.id)
+		}
+	case !sh.kept().has(r.id):
+		return &Error{Reason: Unavailable, Detail: "the cart is other nodes', and what it is now cannot be read", Err: ctx.Err()}
+	}
+	return nil
+}

@@ -1,0 +1,188 @@
+package cart
+
+import (
+	"go.opentelemetry.io/otel/trace"
+
+	"cartd/crdt"
+)
+
+// saving is the way of a resident cart to the store. It may be at several stations at once, with changes of different ages.
+type saving struct {
+	stored   extent      // what the store is known to have; the cart is dirty where that is not all
+	unsaved  *crdt.Delta // the changes since the last take, for a store that wants deltas
+	taken    *State      // what the committer is saving
+	takenAt  int64       // since when
+	oldest   *State      // the first state that the store did not have, and since when
+	oldestAt int64       // in elapsed nanoseconds
+	write    trace.Span  // the first write that is traced and that the store lacks, or nil
+
+	queued   urgency
+	listed   bool // the flusher will look at it
+	rejected bool // the store refuses what is in it
+}
+
+// urgency tells whether a cart is in the committer's queue, and on what terms. Until it is taken, that only rises.
+type urgency uint8
+
+const (
+	notQueued urgency = iota
+	tentative         // a database is spared it where enough nodes hold it by then
+	required
+)
+
+// dirty reports whether the store lacks anything. r.mu is locked.
+func (r *resident) dirty() bool { return r.packed == nil && !r.stored.covers(r.latest) }
+
+// take gives the committer what the store lacks.
+func (r *resident) take(batch []Change) []Change {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	terms := r.queued
+	r.queued = notQueued
+	if !r.dirty() {
+		return batch
+	}
+	if r.service.lazy() && terms != required && len(r.unsafe) == 0 {
+		r.service.list(r) // its peers have come round
+		return batch
+	}
+	c := Change{ID: r.id, Delta: r.unsaved, State: r.latest, New: !r.stored.any(), write: r.write}
+	r.unsaved, r.taken, r.write = nil, r.latest, nil
+	if r.service.lazy() {
+		r.takenAt = r.service.elapsed()
+	}
+	return append(batch, c)
+}
+
+func (r *resident) cart() ID { return r.id }
+
+// refused tells that the store refuses what was taken, and lets go who waits for that.
+func (r *resident) refused(why error) (apart bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.service.tellRefused(r.id, r.rejected, why)
+	r.taken, apart = nil, r.queued == notQueued
+	r.queued, r.rejected = required, true
+	if !r.service.shared {
+		r.unsaved = &crdt.Delta{State: *r.latest}
+	}
+	if r.service.replicator == nil {
+		for _, c := range r.unsafe {
+			c.close()
+		}
+	}
+	r.broadcast()
+	return apart
+}
+
+// saved tells that the store has what was taken.
+func (r *resident) saved() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.stored = r.stored.join(extentOf(r.taken))
+	r.taken = nil
+	r.accepted()
+	if r.unjoined { // now they may be
+		r.unjoined = false
+		r.service.refresh(r)
+	}
+	r.settle(r.takenAt)
+	r.service.announce(r)
+}
+
+// accepted notes that the store does not refuse the cart any more, and has the committer keep it apart no longer. r.mu is
+// locked.
+func (r *resident) accepted() {
+	if r.rejected {
+		r.rejected = false
+		r.service.tellTaken(r.id)
+		r.service.committer.offerAgain()
+	}
+}
+
+// settle draws the conclusions from what the store now has, to which it was given at a time. r.mu is locked.
+func (r *resident) settle(since int64) {
+	if r.service.acknowledges() {
+		for _, c := range r.unsafe {
+			c.safe = c.safe || r.stored.covers(c.state)
+		}
+		r.advance()
+	}
+	if r.rejected && !r.dirty() { // another node has saved it
+		r.accepted()
+	}
+	r.broadcast()
+	switch {
+	case !r.service.lazy():
+	case r.dirty():
+		if r.oldest == nil || r.stored.covers(r.oldest) {
+			r.lack(since)
+		}
+		r.service.list(r)
+	default:
+		r.lackNothing()
+		r.write = nil // another node has saved it
+	}
+}
+
+// lack notes that the store, which nodes share, lacks the latest state and has all before it, since a time.
+// r.mu is locked.
+func (r *resident) lack(since int64) {
+	r.lackNothing()
+	r.oldest, r.oldestAt = r.latest, since
+	r.service.backlog.add(since)
+}
+
+// backdate notes that what the store lacks of the latest state it has lacked since an earlier time, when the cart was
+// not resident. r.mu is locked.
+func (r *resident) backdate(since int64) {
+	if r.oldest != nil && since < r.oldestAt {
+		r.service.backlog.move(r.oldestAt, since)
+		r.oldestAt = since
+	}
+}
+
+// lackNothing notes that the store has everything. r.mu is locked.
+func (r *resident) lackNothing() {
+	if r.oldest != nil {
+		r.oldest = nil
+		r.service.backlog.remove(r.oldestAt)
+	}
+}
+
+// save has the committer take what the store lacks of a cart. r.mu is locked.
+func (s *Service) save(r *resident, terms urgency) {
+	if r.queued == notQueued {
+		s.committer.enqueue(r)
+	}
+	r.queued = max(r.queued, terms)
+}
+
+// changed accounts for the step of a residence from a state to its latest by a delta, and has it saved in
+// time. r.mu is locked.
+func (s *Service) changed(r *resident, from *State, d *crdt.Delta) {
+	s.resized(r)
+	s.reindex(r, from, r.latest)
+	if !s.shared {
+		switch {
+		case r.unsaved == nil:
+		case r.unsaved.Adjoins(d):
+			d = crdt.Merge(r.unsaved, d)
+		default: // a state tells of what is gone by what it covers: a merge would not any more
+			d = &crdt.Delta{State: *r.latest}
+		}
+		r.unsaved = d
+	}
+	if !s.lazy() {
+		s.save(r, tentative)
+		return
+	}
+	if !r.dirty() { // a watermark said so before the change came
+		r.settle(s.elapsed())
+		return
+	}
+	if r.oldest == nil {
+		r.lack(s.elapsed())
+	}
+	s.list(r)
+}

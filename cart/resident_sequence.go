@@ -1,0 +1,168 @@
+package cart
+
+import (
+	"slices"
+
+	"cartd/crdt"
+)
+
+// sequence is the states that a resident cart goes through.
+type sequence struct {
+	// latest is what commands observe: everything that this residence knows. durable is what
+	// readers see: the newest state in this residence's sequence whose events are all safe. Both
+	// are nil while the cart is packed, and durable is nil before the first event is safe.
+	latest, durable *State
+	unsafe          []*change   // the changes between durable and latest, oldest first
+	outbound        *crdt.Delta // the durable changes that other regions are to be sent
+	overtaken       bool        // durable has changes that are safe, and lacks others before them that are not
+}
+
+// change is a step in the sequence of a residence, on its way to being safe.
+type change struct {
+	resident *resident
+	state    *State        // that it led to
+	delta    *crdt.Delta   // the step to it; nil where it is the whole cart
+	events   extent        // what its delta reaches up to
+	author   bool          // this node made it
+	holders  []uint64      // other nodes that have it
+	safe     bool          // so many have it, or the store
+	durable  bool          // it is safe, and all before it are
+	shown    bool          // it is, and something before it is not
+	found    bool          // this node has found out itself that it is safe
+	done     chan struct{} // closed when it is durable, or when nobody makes it so in time; nil where nobody waits
+	closed   bool          // done is
+	asked    bool          // other regions were asked to hold it
+	spread   bool          // nodes were that do not own the cart
+}
+
+// push appends a change to the residence's sequence. r.mu is locked.
+func (r *resident) push(c *change) {
+	c.resident = r
+	r.latest = c.state
+	if c.safe && len(r.unsafe) == 0 {
+		r.show(c)
+	} else {
+		r.unsafe = append(r.unsafe, c)
+		r.overtake()
+	}
+	r.broadcast()
+}
+
+// show notes that a change is durable, and all before it. What has come without the beginning of the cart yet is a part of
+// it, which nobody is shown. r.mu is locked.
+func (r *resident) show(c *change) {
+	c.durable = true
+	state := c.state
+	switch {
+	case state == r.latest:
+		r.overtaken = false
+	case r.overtaken:
+		state = crdt.Join(r.durable, state)
+	}
+	if state.Erased || state.Lifetime.Created != 0 {
+		r.reveal(state)
+	}
+}
+
+// reveal has readers see a state. r.mu is locked.
+func (r *resident) reveal(state *State) {
+	r.durable = state
+	if r.rendering != nil {
+		r.rendering = nil
+		r.service.resized(r)
+	}
+	r.service.shard(r.id).tell(r.id)
+}
+
+// conceal keeps the latest state from readers until enough other nodes are known to have it. r.mu is locked.
+func (r *resident) conceal() {
+	c := &change{state: r.latest, events: extentOf(r.latest)}
+	r.push(c)
+	r.service.watch(c)
+	r.resend()
+}
+
+// heldBy tells that a peer has the change.
+func (r *resident) heldBy(c *change, holder uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.credit(c, holder)
+	r.advance()
+}
+
+// credit counts a holder of a change. r.mu is locked.
+func (r *resident) credit(c *change, holder uint64) {
+	if c.safe {
+		return
+	}
+	if !slices.Contains(c.holders, holder) {
+		c.holders = append(c.holders, holder)
+	}
+	c.safe = r.service.enough(c.holders, c.author)
+	c.found = c.safe
+}
+
+// confirm notes that what others hold is safe. r.mu is locked.
+func (r *resident) confirm(durable extent) {
+	for _, c := range r.unsafe {
+		c.safe = c.safe || durable.any() && durable.includes(c.events)
+	}
+	r.advance()
+}
+
+// advance moves durable over the changes that are safe without a gap. r.mu is locked.
+func (r *resident) advance() {
+	n, news := 0, false
+	for n < len(r.unsafe) && r.unsafe[n].safe {
+		c := r.unsafe[n]
+		r.show(c)
+		c.close()
+		r.sendToRegions(c)
+		news = news || c.author || c.found
+		n++
+	}
+	if n == 0 {
+		r.overtake()
+		return
+	}
+	if n == len(r.unsafe) {
+		r.unsafe = nil
+	} else {
+		r.unsafe = r.unsafe[n:]
+		r.overtake()
+	}
+	r.broadcast()
+	if news && r.service.tolerate > 1 {
+		r.service.announce(r)
+	}
+}
+
+// close lets go who waits for the change. r.mu is locked.
+func (c *change) close() {
+	if !c.closed {
+		c.closed = true
+		if c.done != nil {
+			close(c.done)
+		}
+	}
+}
+
+// overtake shows what others made and is safe, though something before it in this residence is not, and may never be: who
+// could tell is gone. It builds on nothing of that. r.mu is locked.
+func (r *resident) overtake() {
+	if r.durable == nil || len(r.unsafe) == 0 || !r.unsafe[0].closed {
+		return
+	}
+	for _, c := range r.unsafe[1:] {
+		if !c.safe || c.shown || c.author || c.delta == nil || !joins(r.durable, spanOf(c.delta)) {
+			continue
+		}
+		state, err := r.durable.Apply(c.delta)
+		if err != nil {
+			continue // it needs what is not safe
+		}
+		c.shown, r.overtaken = true, true
+		r.reveal(state)
+		r.broadcast()
+	}
+}

@@ -1,0 +1,50 @@
+package cart
+
+import (
+	"cartd/crdt"
+)
+
+// Estimates of memory, in bytes. TestEstimatesOfMemory compares them with what is measured.
+const (
+	sizeResident = 290 // and its place in the shard
+	sizeState    = 336
+	sizeDot      = 16 // of the version vector
+	sizeLine     = 100
+	sizeEntry    = 48
+	sizeRegister = 84
+	sizeMember   = 52
+	sizeRecord   = 56
+)
+
+// measure estimates the memory of the residence. r.mu is locked.
+func (r *resident) measure() int64 {
+	if r.packed != nil {
+		return sizeResident + int64(cap(r.packed))
+	}
+	size := sizeResident + sizeOfState(r.latest)
+	if r.rendering != nil {
+		size += int64(r.rendering.Size())
+	}
+	return size
+}
+
+func sizeOfState(s *State) int64 {
+	w := s.Weight()
+	size := sizeState + sizeDot*len(s.VV) + sizeRecord*len(s.Operations) + sizeOfRegisters(s.Registers) +
+		sizeLine*len(s.Lines) + sizeEntry*w.Entries + sizeRegister*w.Registers + w.Text
+	for i := range s.Members {
+		size += sizeMember + len(s.Members[i].Value)
+	}
+	return int64(size)
+}
+
+func sizeOfRegisters(registers crdt.Registers) int {
+	return sizeRegister*len(registers) + registers.Text()
+}
+
+// resized accounts for what a residence now takes. r.mu is locked.
+func (s *Service) resized(r *resident) {
+	size := r.measure()
+	s.memory.Add(size - r.size)
+	r.size = size
+}

@@ -1,0 +1,53 @@
+package cart
+
+import (
+	"cartd/internal/slots"
+)
+
+// slotsPerShard is how many slots the carts of a shard are in: a shard is the first eight bits of the id,
+// a slot the first twelve.
+const slotsPerShard = slots.Count / shards
+
+func slotInShard(id ID) int { return slots.Of(id) % slotsPerShard }
+
+func slotBit(id ID) shardSlots { return 1 << slotInShard(id) }
+
+// lastOf returns the greatest id of a slot.
+func lastOf(slot int) ID { return slots.Into(LastID, slot) }
+
+// shardSlots is a set of slots of a shard, a bit each.
+type shardSlots uint16
+
+const allOfShard = ^shardSlots(0)
+
+func (z shardSlots) has(id ID) bool { return z&slotBit(id) != 0 }
+
+// slotSet is a set of slots.
+type slotSet [slots.Count / 64]uint64
+
+const shardsPerWord = 64 / slotsPerShard
+
+func (z *slotSet) has(slot int) bool { return z[slot/64]>>(slot%64)&1 != 0 }
+
+func (z *slotSet) ofShard(i int) shardSlots {
+	return shardSlots(z[i/shardsPerWord] >> (i % shardsPerWord * slotsPerShard))
+}
+
+func (z *slotSet) addShard(i int, of shardSlots) {
+	z[i/shardsPerWord] |= uint64(of) << (i % shardsPerWord * slotsPerShard)
+}
+
+// run returns the first and the last slot of the next run in the set, from one on. It goes over gaps of at most so
+// many slots. Where there is none, first is slots.
+func (z *slotSet) run(from, gap int) (first, last int) {
+	for first = from; first < slots.Count && !z.has(first); {
+		first++
+	}
+	last = first
+	for i := first + 1; i < slots.Count && i <= last+gap+1; i++ {
+		if z.has(i) {
+			last = i
+		}
+	}
+	return first, last
+}
