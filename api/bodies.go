@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // The readers of bodies: JSON in, commands out. What only the cart can tell, and ranges, are left to
@@ -133,7 +134,7 @@ func (p *parser) newCart(may pricing) (currency string, steps []cart.Step) {
 			return
 		}
 		currency = p.string()
-		if err := cart.CheckCurrency(brief(currency)); err != nil {
+		if err := rules.CheckCurrency(brief(currency)); err != nil {
 			p.invalid("%s", problemOf(err).detail)
 		}
 	})

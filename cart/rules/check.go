@@ -17,8 +17,8 @@ func (l Limits) CheckBatch(steps []Step) error {
 
 // CheckNewCart is Check for a cart that is to be made.
 func (l Limits) CheckNewCart(currency string, steps []Step) error {
-	if _, known := Decimals(currency); !known {
-		return invalid("/currency", unknownCurrency, currency)
+	if err := CheckCurrency(currency); err != nil {
+		return err
 	}
 	if len(steps) > l.Lines {
 		return &Error{Reason: TooManyLines, Detail: fmt.Sprintf("the cart would have %d lines, at most %d are allowed", len(steps), l.Lines)}

@@ -30,6 +30,14 @@ var isCurrency = func() map[string]bool {
 
 const unknownCurrency = "%q is not a currency code of ISO 4217"
 
+// CheckCurrency refuses a currency that no cart can be in.
+func CheckCurrency(code string) error {
+	if !isCurrency[code] {
+		return invalid("/currency", unknownCurrency, code)
+	}
+	return nil
+}
+
 // Decimals returns how many digits the minor unit of a currency has by ISO 4217, and whether carts can be in it.
 func Decimals(currency string) (digits int, ok bool) {
 	switch currency {

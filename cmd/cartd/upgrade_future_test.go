@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -26,7 +27,7 @@ var futureEdits = []struct{ file, after, add string }{
 	{"gossip/replication/member.go", "\tMaxWire = ", "1 + "},
 	{"crdt/codec.go", "\tflagForgotten\n", "flagFuture\n"},
 	{"crdt/codec.go", "\tw.uint(wireVersion)\n", `if note, _ := d.Registers.Get("n"); note == "` + futureNote + `" { flags |= flagFuture };`},
-	{"cart/command.go", "", `
+	{"cart/rules/command.go", "", `
 		type Wrap struct{ Update }
 
 		func (Wrap) apply(e *edit, _ string, _ bool) (*crdt.Delta, error) {
@@ -34,7 +35,8 @@ var futureEdits = []struct{ file, after, add string }{
 			e.event.Write(d, "` + futureRegister + `", "` + futureValue + `", false)
 			return d, nil
 		}`},
-	{"api/routes.go", "import (\n", `"cartd/gossip";`},
+	{"cart/released.go", "", "type Wrap = rules.Wrap"},
+	{"api/routes.go", "import (\n", strconv.Quote(modulePath()+"/gossip") + ";"},
 	{"api/routes.go", "direct, streams := s.guards(o)\n", `
 		mux.With(direct...).Put(cartRoute+"` + futureRoute + `", func(w http.ResponseWriter, r *http.Request) {
 			s.change(w, r, cartIDOf(r), cart.Step{Command: cart.Wrap{}})
