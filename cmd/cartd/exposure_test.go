@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cartd/cart/spill"
 	"net"
 	"path/filepath"
 	"slices"
@@ -10,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"cartd/cart/spill"
 )
 
 // askingServer stands in for a PostgreSQL without TLS that asks for a password in some way, and takes none.
