@@ -10,8 +10,8 @@ import (
 
 // SetKeys replaces the keys of the node. From then on it encrypts and proves itself with the first of them, and
 // refuses what others did with a key that is not among them: links, and connections for requests, whose peer
-// proved itself so are closed. Other links stay until one that is made with the keys in use takes over. It returns when one of the others knows of
-// the keys, or after a second.
+// proved itself so are closed. Other links stay until one that is made with the keys in use takes over. It returns when one
+// of the others knows of the keys, or after a second.
 func (n *Node) SetKeys(keys Keyring) error {
 	n.keys.Lock()
 	defer n.keys.Unlock()

@@ -130,8 +130,8 @@ func (t *transport) challenge(other replication.Member) error {
 	return err
 }
 
-// Uncovered is [replication.Core.Uncovered], with the active candidates among those that are away: a node that joins had better wait a
-// little for one that is dead than miss what a live one holds.
+// Uncovered is [replication.Core.Uncovered], with the active candidates among those that are away: a node that joins had
+// better wait a little for one that is dead than miss what a live one holds.
 func (n *Node) Uncovered() (linked, away int) {
 	candidates := n.members.activeCandidates() // first, since they become members
 	linked, away = n.core.Uncovered()

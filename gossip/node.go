@@ -296,8 +296,8 @@ func (n *Node) close() error {
 	return err
 }
 
-// Wire is [replication.Core.Wire], but MinWire until this node has joined, and has heard of another region where it was told of any:
-// before that it does not know who is there.
+// Wire is [replication.Core.Wire], but MinWire until this node has joined, and has heard of another region where it was
+// told of any: before that it does not know who is there.
 func (n *Node) Wire() uint64 {
 	if n.members.state() == replication.Joining || len(n.o.JoinWAN) > 0 && !n.core.KnowsRegions() {
 		return replication.MinWire

@@ -11,8 +11,8 @@ import (
 // splitAfter is longer than the pool of all regions takes to find a process dead that its region misses.
 const splitAfter = 3 * time.Minute
 
-// splitWatch finds outsiders: processes in the pool of all regions that say that they are of this region, and are not in its pool: those
-// of another region of the same name, or of the other half of this one.
+// splitWatch finds outsiders: processes in the pool of all regions that say that they are of this region, and are not in
+// its pool: those of another region of the same name, or of the other half of this one.
 type splitWatch struct {
 	mu    sync.Mutex
 	known map[string]*outsider // by name

@@ -75,7 +75,8 @@ func (c *Core) mergeState(r *region, more *regionState) {
 	}
 }
 
-// roomForRegion reports whether one more region can be told apart, if need be in the place of a forgotten one. The mutex is held.
+// roomForRegion reports whether one more region can be told apart, if need be in the place of a forgotten one. The mutex is
+// held.
 func (c *Core) roomForRegion() bool {
 	if len(c.regions) < maxRegions {
 		return true
