@@ -9,6 +9,13 @@ import (
 	"time"
 )
 
+// One packet of HTTP/2 can begin 100 requests, behind which those of others wait for a processor. While a network leaves
+// maxBacklog small answers unread, each of its connections begins one request every pace.
+const (
+	maxBacklog = 64
+	pace       = 10 * time.Millisecond
+)
+
 // conn is a connection as the server sees it: in plain text.
 type conn struct {
 	net.Conn // socket, or TLS over it
@@ -50,7 +57,9 @@ func (c *conn) Read(b []byte) (int, error) {
 	n, err := secure.Read(b)
 	if !c.proxy {
 		for range c.frames.scan(b[:n]) {
-			c.requestBegins()
+			if c.requestBegins() {
+				time.Sleep(pace)
+			}
 		}
 	}
 	return n, err

@@ -51,7 +51,8 @@ func (f *frames) scan(b []byte) (requests int) {
 
 // requestBegins waits for a request of HTTP/2 to reach a handler. Either its headers are slow if it does not, or net/http has
 // refused it, with an answer that may lie unread. Both cost the connection, as they do over HTTP/1.
-func (c *conn) requestBegins() {
+// It reports whether the network has a backlog.
+func (c *conn) requestBegins() (behind bool) {
 	l := c.listener
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -64,6 +65,7 @@ func (c *conn) requestBegins() {
 	*w = wait{conn: c, kind: forHeaders, bytes: requestCost + l.server.MaxHeaderBytes, refusal: true}
 	c.arriving = append(c.arriving, w)
 	l.add(w)
+	return c.network.backlog >= maxBacklog
 }
 
 // requestArrived ends the oldest of those waits: a handler does not know its stream.

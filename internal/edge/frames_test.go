@@ -41,6 +41,28 @@ func TestRequestsThatReachNoHandler(t *testing.T) {
 	}
 }
 
+func TestBacklogSlowsItsNetwork(t *testing.T) {
+	withSite(t, Options{TLS: selfSigned(t)}, func(t *testing.T, s *site) {
+		paced := func(from string) bool {
+			began := time.Now()
+			s.connect(from).get("/204/0").get("/204/0")
+			return time.Since(began) >= pace
+		}
+		deaf, following := s.connect("192.0.2.1"), s.connect("198.51.100.1")
+		for range maxBacklog {
+			deaf.get("/429/100")
+			following.get("/stream")
+		}
+		pass(counted)
+		if own, other := paced("192.0.2.2"), paced("198.51.100.1"); !own || other {
+			t.Errorf("its own network is slowed: %t, another: %t", own, other)
+		}
+		if pass(smallTimeout); paced("192.0.2.1") {
+			t.Error("it is slowed when the backlog is gone")
+		}
+	})
+}
+
 // Requests are found whatever frames carry, and in whatever pieces they come.
 func FuzzFrames(f *testing.F) {
 	f.Add([]byte{}, uint8(0))

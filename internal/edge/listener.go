@@ -59,6 +59,7 @@ type Listener struct {
 type network struct {
 	prefix      netip.Prefix
 	open, spare int
+	backlog     int // waits that last, but for downloads and streams, which may be slow
 	// conns has the spare connections, longest first, then divider, then the others. So none allocates when it changes sides.
 	conns   list.List
 	divider *list.Element

@@ -72,9 +72,17 @@ func (l *Listener) remove(w *wait) {
 	l.waits[w.position-1] = l.waits[last]
 	l.waits, w.position = slices.Delete(l.waits, last, last+1), 0
 	if w.lasts() {
-		w.conn.stalled--
-		l.classify(w.conn)
+		l.stall(w, -1)
 	}
+}
+
+// stall counts a wait that lasts in or out, under l.mu.
+func (l *Listener) stall(w *wait, by int) {
+	w.conn.stalled += by
+	if w.kind != forAnswer {
+		w.conn.network.backlog += by
+	}
+	l.classify(w.conn)
 }
 
 // sweep closes the connections that are waited for too long, or at too high a cost. It comes again while any is waited for.
@@ -92,8 +100,7 @@ func (l *Listener) sweep() {
 			continue
 		}
 		if lasting = append(lasting, w); !lasted {
-			w.conn.stalled++
-			l.classify(w.conn)
+			l.stall(w, 1)
 		}
 	}
 	l.dropOverdue(lasting)
