@@ -16,6 +16,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -83,6 +84,7 @@ func floodOfUnreadAndCarts(b *testing.B) {
 			conn.Close()
 		}
 		held = nil
+		await(b, "no answer waits", func() bool { return p.metric("cartd_http_unread_bytes") == 0 })
 	})
 	grown := p.memory("VmHWM") - before
 	if code := p.terminate(); code != 0 {
@@ -121,6 +123,9 @@ func heavyCart() string {
 // besideFlood reports the latencies of shoppers without and with a flood, and returns what became of that.
 func besideFlood(b *testing.B, shoppers *caller, rate float64, flood func(*loadgen.Recorder)) *loadgen.Tally {
 	alone, beside, beyond := loadgen.NewRecorder(2), loadgen.NewRecorder(2), loadgen.NewRecorder(2)
+	// A disk that still writes the program out would spoil the first quiet time, and flatter the ratio.
+	syscall.Sync()
+	shoppers.keep(rate, loadgen.NewRecorder(2))
 	for b.Loop() {
 		for range *benchRounds {
 			shoppers.keep(rate, alone)
