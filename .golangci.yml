@@ -33,6 +33,7 @@ linters:
             - "!$test"
           allow:
             - $gostd
+            - cartd/internal/pack$
             - github.com/vmihailenco/msgpack/v5
         crdt-test:
           list-mode: strict
@@ -40,6 +41,7 @@ linters:
             - ${config-path}/crdt/**_test.go
           allow:
             - $gostd
+            - cartd/internal/pack$
             - cartd/crdt
             - github.com/vmihailenco/msgpack/v5
             - go.uber.org/goleak
@@ -51,12 +53,37 @@ linters:
             - "!$test"
           allow:
             - $gostd
+            - cartd/cart/rules$
+            - cartd/internal/slots$
             - cartd/crdt$
             - github.com/cespare/xxhash/v2
             - go.opentelemetry.io/otel/attribute
             - go.opentelemetry.io/otel/codes
             - go.opentelemetry.io/otel/trace
+        rules:
+          list-mode: strict
+          files:
+            - ${config-path}/cart/rules/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/crdt$
+            - github.com/cespare/xxhash/v2
             - golang.org/x/text
+        # What is pure reaches neither files nor the network.
+        pure:
+          list-mode: lax
+          files:
+            - ${config-path}/crdt/**
+            - ${config-path}/cart/rules/**
+            - ${config-path}/gossip/replication/**
+            - "!$test"
+          deny:
+            - pkg: database/sql
+            - pkg: net$
+            - pkg: net/http
+            - pkg: os
+            - pkg: syscall
         storetest:
           list-mode: strict
           files:
@@ -129,6 +156,23 @@ linters:
             - $gostd
             - github.com/HdrHistogram/hdrhistogram-go
             - golang.org/x/sys/unix
+        pack:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/pack/**
+            - "!$test"
+          allow:
+            - $gostd
+            - github.com/vmihailenco/msgpack/v5
+        program:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/program/**
+            - "!$test"
+          allow:
+            - $gostd
+            - github.com/spf13/cobra
+            - github.com/spf13/pflag
         textfile:
           list-mode: strict
           files:
@@ -144,7 +188,7 @@ linters:
             - "!$test"
           allow:
             - $gostd
-            - cartd/cart$
+            - cartd/cart/rules$
             - cartd/internal/textfile$
             - golang.org/x/text
         workload:
@@ -162,6 +206,7 @@ linters:
             - "!$test"
           allow:
             - $gostd
+            - cartd/cart/rules$
             - cartd/api
             - cartd/cart$
             - github.com/go-chi/chi/v5
@@ -186,15 +231,28 @@ linters:
             - "!$test"
           allow:
             - $gostd
+            - cartd/internal/pack$
+            - cartd/internal/slots$
             - cartd/gossip
             - github.com/hashicorp/memberlist
             - github.com/vmihailenco/msgpack/v5
+        replication:
+          list-mode: strict
+          files:
+            - ${config-path}/gossip/replication/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/internal/pack$
+            - cartd/internal/slots$
         gossip-test:
           list-mode: strict
           files:
             - ${config-path}/gossip/**_test.go
           allow:
             - $gostd
+            - cartd/internal/pack$
+            - cartd/internal/slots$
             - cartd/gossip
             - cartd/internal/handbook$
             - github.com/hashicorp/memberlist
@@ -208,6 +266,7 @@ linters:
             - "!$test"
           allow:
             - $gostd
+            - cartd/gossip/replication$
             - cartd/cart$
             - cartd/gossip$
             - cartd/internal/demo
@@ -220,9 +279,10 @@ linters:
             - "!$test"
           allow:
             - $gostd
+            - cartd/cart/rules$
             - cartd/cart$
             - cartd/crdt$
-            - cartd/gossip$
+            - cartd/gossip/replication$
         demo-load:
           list-mode: strict
           files:
@@ -251,7 +311,9 @@ linters:
             - "!${config-path}/gossip/**"
             - "!${config-path}/internal/demo/**"
             - "!${config-path}/internal/loadgen/**"
+            - "!${config-path}/internal/pack/**"
             - "!${config-path}/internal/pgtest/**"
+            - "!${config-path}/internal/program/**"
             - "!${config-path}/internal/products/**"
             - "!${config-path}/internal/textfile/**"
             - "!${config-path}/internal/workload/**"
@@ -269,6 +331,7 @@ linters:
             - "!${config-path}/cmd/**"
           allow:
             - $gostd
+            - golang.org/x/net/http2
             - cartd
             - go/ # of the standard library, which go.… hides from $gostd
             - github.com/cespare/xxhash/v2
@@ -329,7 +392,7 @@ linters:
       - path: ^cmd/cartload/client_test\.go$
         linters: [bodyclose]
       # The error is in the interface, for those commands that can fail.
-      - path: ^cart/command\.go$
+      - path: ^cart/rules/command\.go$
         text: '\.apply - result 1 \(error\) is always nil'
         linters: [unparam]
       # z is the destination of a join, as in math/big.
