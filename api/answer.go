@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"cartd/cart"
-	"cartd/cart/rules"
 )
 
 // scratch is what answering a request needs and the next one can use again.
@@ -41,11 +40,7 @@ func (c *scratch) rendering(service *cart.Service) rendering {
 	z := rendering{body: c.body}
 	b := service.AppendContext(c.text[:0], &c.view)
 	context := len(b)
-	warnings := c.view.Warnings
-	if len(warnings) > 0 && !service.AllKnow(rules.WireRules) { // the first release would not know the tag in If-Match
-		warnings = nil
-	}
-	b = appendETag(b, c.view.Version(), warnings)
+	b = appendETag(b, c.view.Version(), ownWarnings(service, &c.view))
 	tag := len(b)
 	b = strconv.AppendInt(b, int64(len(z.body)), 10)
 	c.text = b

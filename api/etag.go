@@ -6,7 +6,11 @@ import (
 	"fmt"
 	"hash/crc32"
 	"iter"
+	"slices"
 	"strings"
+
+	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // versions returns the versions that the entity tags of a list name, an empty list where none of
@@ -62,10 +66,26 @@ func appendETag(b []byte, version uint64, warnings []string) []byte {
 	binary.BigEndian.PutUint64(raw[:], version)
 	b = append(b, '"')
 	b = base64.RawURLEncoding.AppendEncode(b, raw[:])
-	if len(warnings) > 0 {
+	if warnings != nil {
 		b = fmt.Appendf(b, ".%08x", crc32.ChecksumIEEE([]byte(strings.Join(warnings, "\n"))))
 	}
 	return append(b, '"')
+}
+
+// ownWarnings returns the warnings of a cart for its entity tag, where the limits of this node bring others than the usual ones.
+// Any other cart has the tag that every release gives it, as all do beside the first: that would not know the longer one.
+func ownWarnings(service *cart.Service, v *cart.View) []string {
+	limits, usual := service.Limits(), cart.DefaultLimits
+	if limits == usual {
+		return nil
+	}
+	differs := func(n, limit, usual int64) bool { return limit != usual && n > min(limit, usual) }
+	own := differs(int64(len(v.Lines)), int64(limits.Lines), int64(usual.Lines)) ||
+		slices.ContainsFunc(v.Lines, func(l cart.LineView) bool { return differs(l.Quantity, limits.Quantity, usual.Quantity) })
+	if !own || !service.AllKnow(rules.WireRules) {
+		return nil
+	}
+	return append([]string{}, v.Warnings...) // none, too, are others
 }
 
 // closingQuote returns where appendETag has ended an entity tag.

@@ -182,16 +182,14 @@ type LineItem struct {
 	// SKU Example: TEE-RED
 	SKU string `json:"sku"`
 
-	// Subtotal `Money` of a line: its `unit_price`, or its `subtotal`, which is `quantity` × `unit_price`. `null` where no price is
-	// known, and for a subtotal beyond 63 bits.
-	Subtotal *LineMoney `json:"subtotal"`
+	// Subtotal is nil where no price is known.
+	Subtotal *Money `json:"subtotal"`
 
 	// Title Example: Red tee
 	Title *string `json:"title"`
 
-	// UnitPrice `Money` of a line: its `unit_price`, or its `subtotal`, which is `quantity` × `unit_price`. `null` where no price is
-	// known, and for a subtotal beyond 63 bits.
-	UnitPrice *LineMoney `json:"unit_price"`
+	// UnitPrice is nil where no price is known.
+	UnitPrice *Money `json:"unit_price"`
 }
 
 // LineItemAdd defines model for LineItemAdd.
@@ -201,16 +199,13 @@ type LineItemAdd struct {
 	// Example: https://shop.example/tee.png
 	ImageURL *string `json:"image_url,omitempty"`
 
-	// Metadata Keys to set; others stay. Names of 1 to 64 bytes, values of up to 512 bytes. A cart and each of its lines may have
-	// 20 at a time.
-	Metadata MetadataInput `json:"metadata,omitempty"`
+	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
+	Metadata Metadata `json:"metadata,omitempty"`
 
-	// Options What tells variants of a SKU apart: at most 16 pairs, names of 1 to 64 bytes, values of up to 1,024 bytes, and
-	// 8 KiB in all with the SKU and 2 bytes a pair. Compared byte by byte, not normalised; `{}` is the same as absent.
-	//
+	// Options What tells variants of a SKU apart.
 	//
 	// Example: {"size":"M"}
-	Options OptionsInput `json:"options,omitempty"`
+	Options LineItemOptions `json:"options,omitempty"`
 
 	// Quantity Units to add, 1 where absent. The line may hold as many as the shop allows, 9,999 by default.
 	Quantity *int `json:"quantity,omitempty"`
@@ -246,16 +241,8 @@ type LineItemPatch struct {
 	QuantityDelta *int `json:"quantity_delta,omitempty"`
 }
 
-// LineMoney `Money` of a line: its `unit_price`, or its `subtotal`, which is `quantity` × `unit_price`. `null` where no price is
-// known, and for a subtotal beyond 63 bits.
-type LineMoney = Money
-
 // Metadata The shop's own keys. More than 20 only where concurrent writes came together.
 type Metadata = map[string]string
-
-// MetadataInput Keys to set; others stay. Names of 1 to 64 bytes, values of up to 512 bytes. A cart and each of its lines may have
-// 20 at a time.
-type MetadataInput = Metadata
 
 // MetadataPatch Keys to set, and with `null` to delete; others stay. `null` for the whole deletes all. Bounds as
 // of `MetadataInput`, which hold for what results: deleted keys do not count.
@@ -283,21 +270,16 @@ type Operation struct {
 	// LineItemID Not with `sku`.
 	LineItemID *string `json:"line_item_id,omitempty"`
 
-	// Metadata Keys to set; others stay. Names of 1 to 64 bytes, values of up to 512 bytes. A cart and each of its lines may have
-	// 20 at a time.
-	Metadata MetadataInput `json:"metadata,omitempty"`
+	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
+	Metadata Metadata `json:"metadata,omitempty"`
 
-	// OperationID A UUID under which the operation counts once, for 48 h at least. Letter case does not tell two apart.
-	//
-	// Example: 0b6f8a52-6f5c-4f0e-9d7a-9f0f3a1c2b3d
-	OperationID *OperationID `json:"operation_id,omitempty"`
+	// OperationID is a UUID under which the operation counts once.
+	OperationID *string `json:"operation_id,omitempty"`
 
-	// Options What tells variants of a SKU apart: at most 16 pairs, names of 1 to 64 bytes, values of up to 1,024 bytes, and
-	// 8 KiB in all with the SKU and 2 bytes a pair. Compared byte by byte, not normalised; `{}` is the same as absent.
-	//
+	// Options What tells variants of a SKU apart.
 	//
 	// Example: {"size":"M"}
-	Options OptionsInput `json:"options,omitempty"`
+	Options LineItemOptions `json:"options,omitempty"`
 
 	// Quantity Units to add or take off, 1 where absent; required with `set`. Not with `remove` and `clear`.
 	Quantity *int `json:"quantity,omitempty"`
@@ -317,11 +299,6 @@ type Operation struct {
 type OperationBatch struct {
 	Operations []Operation `json:"operations"`
 }
-
-// OperationID A UUID under which the operation counts once, for 48 h at least. Letter case does not tell two apart.
-//
-// Example: 0b6f8a52-6f5c-4f0e-9d7a-9f0f3a1c2b3d
-type OperationID = string
 
 // OperationResult defines model for OperationResult.
 type OperationResult struct {
@@ -350,12 +327,6 @@ type OperationResults struct {
 // OperationType defines model for OperationType.
 type OperationType string
 
-// OptionsInput What tells variants of a SKU apart: at most 16 pairs, names of 1 to 64 bytes, values of up to 1,024 bytes, and
-// 8 KiB in all with the SKU and 2 bytes a pair. Compared byte by byte, not normalised; `{}` is the same as absent.
-//
-// Example: {"size":"M"}
-type OptionsInput = LineItemOptions
-
 // Price The price of one unit, in the cart's currency; at most 10^11 minor units.
 type Price = Money
 
@@ -379,12 +350,9 @@ type Problem struct {
 	// Title The name in words, the same each time.
 	Title string `json:"title"`
 
-	// Type What programs compare. A later release may add to these; a client goes by the status then.
-	Type ProblemType `json:"type"`
+	// Type is what programs compare, such as /problems/cart-not-found.
+	Type string `json:"type"`
 }
-
-// ProblemType What programs compare. A later release may add to these; a client goes by the status then.
-type ProblemType = string
 
 // Readiness A node that is to be sent requests.
 type Readiness struct {

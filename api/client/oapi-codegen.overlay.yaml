@@ -34,8 +34,26 @@ actions:
             quantity:
               description: Units to add or take off, 1 where absent; required with `set`. Not with `remove` and `clear`.
               type: integer
-  # Programs use the type of a problem as a string.
-  - target: $.components.schemas.ProblemType.enum
+  # Schemas that differ only in their bounds are one type, and the type of a problem is a string.
+  - target: $.components.schemas['LineItemAdd', 'AddOperation'].properties
+    update:
+      options: {$ref: '#/components/schemas/LineItemOptions'}
+      metadata: {$ref: '#/components/schemas/Metadata'}
+  - target: $.components.schemas.LineItem.properties['unit_price', 'subtotal']['$ref']
+    remove: true
+  - target: $.components.schemas.LineItem.properties['unit_price', 'subtotal']
+    update: {description: is nil where no price is known., type: object, nullable: true, x-go-type: Money}
+  - target: $.components.schemas.AddOperation.properties.operation_id['$ref']
+    remove: true
+  - target: $.components.schemas.AddOperation.properties.operation_id
+    update: {description: is a UUID under which the operation counts once., type: string}
+  - target: $.components.schemas.Problem.properties.type['$ref']
+    remove: true
+  - target: $.components.schemas.Problem.properties.type
+    update: {description: 'is what programs compare, such as /problems/cart-not-found.', type: string}
+  - target: $.components.schemas['SetOperation', 'DecrementOperation', 'RemoveOperation', 'ClearOperation']
+    remove: true
+  - target: $.components.schemas['LineMoney', 'MetadataInput', 'OptionsInput', 'OperationID', 'ProblemType']
     remove: true
   # What is different in Go.
   - target: $.paths['/v1/carts/{cart_id}/events'].get
