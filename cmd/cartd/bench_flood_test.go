@@ -226,7 +226,8 @@ func (c *caller) keep(rate float64, r *loadgen.Recorder) {
 func (c *caller) call(client *loadgen.Client, n uint64) loadgen.Outcome {
 	request := loadgen.Request{Method: "GET", Path: c.path, Header: c.header}
 	if n%2 == 0 {
-		request = loadgen.Request{Method: "POST", Path: c.path + addPath, Header: c.header, Body: adds[0]}
+		body := fmt.Sprintf(`{"sku":"TEE-%d"}`, n/2%11) // one line takes only 2,000 adds
+		request = loadgen.Request{Method: "POST", Path: c.path + addPath, Header: c.header, Body: body}
 	}
 	return floodOutcome(client.Do(request))
 }
