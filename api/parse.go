@@ -286,6 +286,8 @@ func (p *parser) string() string {
 	return p.text()
 }
 
+const unescaped = "the control character %U in a string is not escaped"
+
 // text reads the string whose quote comes next.
 func (p *parser) text() string {
 	p.pos++
@@ -299,7 +301,7 @@ func (p *parser) text() string {
 		case c == '\\':
 			return p.checked(p.escaped(start))
 		case c < ' ':
-			p.malformed("a control character in a string")
+			p.malformed(unescaped, c)
 			return ""
 		}
 		p.pos++
@@ -318,7 +320,7 @@ func (p *parser) escaped(start int) string {
 		case c == '"':
 			return string(b)
 		case c < ' ':
-			p.malformed("a control character in a string")
+			p.malformed(unescaped, c)
 			return ""
 		case c != '\\':
 			b = append(b, c)
@@ -387,9 +389,11 @@ func (p *parser) checked(s string) string {
 		p.malformed("the string before is not valid UTF-8")
 		return ""
 	}
-	if strings.ContainsFunc(s, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) }) {
-		p.malformed("a control character in a string")
-		return ""
+	for _, r := range s {
+		if unicode.IsControl(r) && !unicode.IsSpace(r) {
+			p.malformed("the string before has the control character %U", r)
+			return ""
+		}
 	}
 	return s
 }
