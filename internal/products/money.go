@@ -2,6 +2,7 @@ package products
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -65,8 +66,7 @@ func (r *reader) readNumber(f field, number string, decimals int) (d decimal, ok
 	byComma, commaFits := parseDecimal(number, ",")
 	switch {
 	case !pointFits && !commaFits:
-		r.fault(f, notAPrice)
-		return d, false
+		return r.readScientific(f, number, decimals)
 	case !commaFits:
 		r.shows(f, point)
 		return byPoint, true
@@ -92,6 +92,27 @@ func (r *reader) readNumber(f field, number string, decimals int) (d decimal, ok
 	r.fault(f, "this is ambiguous, %s or the decimal %s.%s, and the other prices do not tell which: write %[1]s, or with two or four decimals",
 		large.whole, small.whole, cmp.Or(small.fraction, "0"))
 	return d, false
+}
+
+var withExponent = regexp.MustCompile(`^(\d)(?:[.,](\d+))?[Ee]([+-]\d\d?)$`)
+
+// readScientific reads a number such as 1.29900E+03, if its digits reach down to the minor unit: spreadsheets write 1299 as
+// 1.30E+03, too.
+func (r *reader) readScientific(f field, number string, decimals int) (d decimal, ok bool) {
+	m := withExponent.FindStringSubmatch(number)
+	if m == nil {
+		r.fault(f, notAPrice)
+		return d, false
+	}
+	exponent, _ := strconv.Atoi(m[3])
+	places := len(m[2]) - exponent
+	if places < decimals {
+		r.fault(f, "a spreadsheet has written this price with an exponent, and may have rounded it: format the column as a number, and export again")
+		return d, false
+	}
+	digits := strings.Repeat("0", max(0, -exponent)) + m[1] + m[2]
+	whole := len(digits) - places
+	return decimal{digits[:whole], strings.TrimRight(digits[whole:], "0")}, true
 }
 
 // shows notes that a column has a decimal sign.
