@@ -88,6 +88,17 @@ func (c Update) about() LineRef     { return LineRef{} }
 
 func (Touch) about() LineRef { return LineRef{} }
 
+// removes reports whether a command is one of the ways to say that lines are to go.
+func removes(c Command) bool {
+	switch c := c.(type) {
+	case Remove, Clear:
+		return true
+	case Set:
+		return c.Quantity == 0
+	}
+	return false
+}
+
 func (Touch) apply(e *edit, _ string, _ bool) (*crdt.Delta, error) {
 	return e.event.Touch(e.state), nil
 }

@@ -169,14 +169,7 @@ func countRecords(s *State, idsApart bool) (n [recordKinds]int) {
 }
 
 func onlyRemoves(steps []Step) bool {
-	for _, s := range steps {
-		switch s.Command.(type) {
-		case Remove, Clear:
-		default:
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(steps, func(s Step) bool { return !removes(s.Command) })
 }
 
 // executed returns the records of earlier executions of an operation. It refuses an id that differs

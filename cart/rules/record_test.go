@@ -281,3 +281,12 @@ func TestCodeUnderOneKey(t *testing.T) {
 		t.Errorf("removed: %v", codes)
 	}
 }
+
+func TestRemovalsNeedNoRoomForKeys(t *testing.T) {
+	now := newClock()
+	for _, removal := range []Command{remove("A"), setN("A", 0), Clear{}} {
+		c := keep(t, now, func(s *State) *State { return remembering(t, s, 1, maxRecords, now.Now(), ofKey) })
+		c.keyed("k", removal)
+		c.want("")
+	}
+}
