@@ -95,6 +95,9 @@ func (e *edit) apply(event crdt.Event, c Command) error {
 		return errLineNotFound
 	}
 	delta, err := c.apply(e, key, present)
+	if err == nil && delta != nil && e.observeUncovered(c, delta) {
+		delta, err = c.apply(e, key, present)
+	}
 	if err != nil || delta == nil {
 		return err
 	}

@@ -1,6 +1,8 @@
 package rules
 
 import (
+	"slices"
+
 	"cartd/crdt"
 )
 
@@ -64,6 +66,32 @@ func (e *edit) ownPrice(key string, price Money) bool {
 func pricedByBackEnd(line crdt.Registers) bool {
 	note, price := line.Find(registerOwnPrice), line.Find(registerPrice)
 	return note != nil && price != nil && !note.Deleted && note.Stamp == price.Stamp
+}
+
+// observeUncovered has the event observe all of each line at a back end's price that a shopper's removal d would make grow, and
+// reports whether there is one. Under a context, d may cancel just what holds a quantity down: the later of two sets, or a decrement.
+func (e *edit) observeUncovered(c Command, d *crdt.Delta) (found bool) {
+	_, decrements := c.(Decrement)
+	if e.Trusted || !e.event.Narrowed || len(d.Cancelled) == 0 || !decrements && !removes(c) {
+		return false
+	}
+	var left *State
+	for _, l := range e.state.Lines {
+		if len(l.Counter) < 2 || !pricedByBackEnd(l.Registers) {
+			continue
+		}
+		if left == nil {
+			left = after(e.state, d)
+		}
+		if quantityOf(left, l.Key) > e.state.Quantity(l) {
+			e.event.Also = slices.Clone(e.event.Also) // the next steps share it
+			for _, entry := range l.Counter {
+				e.event.Also = e.event.Also.With(entry.Dot)
+			}
+			found = true
+		}
+	}
+	return found
 }
 
 // checkSold refuses a shopper the step from before to the present state if it got her more of what is not for sale to her. It

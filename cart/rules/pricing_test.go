@@ -111,3 +111,19 @@ func TestNoSecondGift(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+// Of two sets at two replicas the later one counts, and the other again once that alone is removed.
+func TestRemovalUncoversNoGifts(t *testing.T) {
+	for _, removal := range []Command{remove("A"), setN("A", 0), takeOff("A", 1), Clear{}} {
+		now := newClock()
+		c := create(t, shop{Now: now.Now})
+		elsewhere := author{t, 2, now.Now()}.apply(c.read(), setN("A", 500), addN("B", 1))
+		now.advance(time.Second)
+		c.backEnd(Set{bySKU("A"), 1, priced(0, "EUR", "gift")})
+		seen := c.contextOf(c.read())
+		c.state = crdt.Join(c.state, elsewhere)
+		c.want("A=1 B=1")
+		c.request(Request{Context: seen, Steps: stepsOf([]Command{removal})})
+		c.want("B=1")
+	}
+}
