@@ -16,7 +16,6 @@ type (
 	CoreOptions     = replication.CoreOptions
 	Counters        = replication.Counters
 	Crossings       = replication.Crossings
-	Filling         = replication.Filling
 	LinkStatus      = replication.LinkStatus
 	Member          = replication.Member
 	MemberState     = replication.MemberState
@@ -39,11 +38,8 @@ const (
 	Slots      = replication.Slots
 )
 
-// Errors that have moved to package replication.
-var (
-	ErrMalformed     = replication.ErrMalformed
-	ErrUnknownRegion = replication.ErrUnknownRegion
-)
+// ErrMalformed has moved to package replication.
+var ErrMalformed = replication.ErrMalformed
 
 // SlotOf returns the slot of a cart: the first twelve bits of its id.
 func SlotOf(id [16]byte) int { return slots.Of(id) }

@@ -6,25 +6,12 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"cartd/cart/sqlite"
 )
 
-// place is the settings of where carts are kept.
-type place struct {
-	dataDir     string
-	databaseURL string // holds a password: never to be shown
-	fsync       fsyncConfig
-}
-
-func (p *place) flags(f *pflag.FlagSet) {
-	f.StringVar(&p.dataDir, dataDirFlag, defaultDataDir, "directory of the store")
-	f.StringVar(&p.databaseURL, databaseURLFlag, "", "the PostgreSQL database: postgres://user:password@host:5432/database")
-}
-
 func backupCommand(environ []string) *cobra.Command {
-	var p place
+	var p storeConfig
 	cmd := &cobra.Command{
 		Use:   "backup FILE",
 		Short: "Copy the carts of a data directory to a file",

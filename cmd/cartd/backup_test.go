@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"cartd/cart"
+	"cartd/cart/sqlite"
 	"cartd/internal/pgtest"
 )
 
@@ -354,7 +355,7 @@ func TestBackupSettings(t *testing.T) {
 func mustBackUpNothing(t *testing.T) (file string) {
 	t.Helper()
 	dir := t.TempDir()
-	store, _, err := (&place{dataDir: dir}).open(t.Context(), slog.New(slog.DiscardHandler))
+	store, err := sqlite.Open(t.Context(), dir, sqlite.Options{Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,6 +22,7 @@ import (
 
 	"cartd/api"
 	"cartd/cart"
+	"cartd/internal/filetest"
 	"cartd/internal/loadgen"
 )
 
@@ -52,7 +53,7 @@ func floodOfUnreadAndCarts(b *testing.B) {
 	body, dir := heavyCart(), b.TempDir()
 	daily := max(int64(float64(*benchRounds*defaultRate*len(body))*benchDuration.Seconds()), 1<<20)
 	cartd, _ := build(b)
-	cert, key := writeCertificate(b, b.TempDir(), "flood")
+	cert, key := filetest.WriteCertificate(b, b.TempDir(), "flood")
 	p := launchCommand(b, exec.Command(cartd, "serve", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--data-dir", dir,
 		"--tls-cert", cert, "--tls-key", key, "--daily-bytes", fmt.Sprint(daily)))
 
@@ -95,9 +96,9 @@ func floodOfUnreadAndCarts(b *testing.B) {
 		b.Fatal(err)
 	}
 	for what, size := range map[string]struct{ is, most int64 }{
-		"unread": {int64(unread), maxUnreadPerNetwork},
+		"unread": {int64(unread), unreadPerNetwork},
 		// The heap doubles between two collections, and has an eighth of --memory to spare.
-		"memory": {grown, 2 * (maxUnreadPerNetwork + daily + (1<<30)/8)},
+		"memory": {grown, 2 * (unreadPerNetwork + daily + (1<<30)/8)},
 		"disk":   {store.Size(), daily + 1<<20}, // with the shoppers' carts
 	} {
 		b.ReportMetric(float64(size.is)/(1<<20), what+"-MiB")
@@ -243,3 +244,6 @@ func floodOutcome(answer loadgen.Response, err error) loadgen.Outcome {
 	}
 	return loadgen.Outcome{Problem: strconv.Itoa(answer.Status)}
 }
+
+// unreadPerNetwork is how much of its answers one network may leave unread, by docs/operations.md.
+const unreadPerNetwork = 32 << 20

@@ -97,7 +97,7 @@ func (g *growth) settle() {
 	g.tb.Helper()
 	for _, n := range g.nodes {
 		await(g.tb, "the region is at rest", func() bool {
-			s := n.region.Status().Core
+			s := n.Region().Status().Core
 			z := n.debug()
 			rest := s.Placement.Sites == len(g.nodes) && s.Placement.Held == 0 && z.Carts.Unsaved == 0 && z.Carts.Indexed
 			for _, l := range s.Links {
@@ -158,7 +158,7 @@ func (g *growth) traffic(do func() (times float64)) traffic {
 // counters returns those of all nodes, added up.
 func (g *growth) counters() (z gossip.Counters) {
 	for _, n := range g.nodes {
-		c := n.region.Status().Core.Counters
+		c := n.Region().Status().Core.Counters
 		z.ItemsSent += c.ItemsSent
 		z.FramesSent += c.FramesSent
 		z.BytesSent += c.BytesSent

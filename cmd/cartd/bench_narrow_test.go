@@ -15,6 +15,7 @@ import (
 	"cartd/cart"
 	"cartd/gossip"
 	"cartd/internal/demo/network"
+	"cartd/internal/node"
 	"cartd/internal/pgtest"
 )
 
@@ -35,10 +36,10 @@ func BenchmarkNarrowWay(b *testing.B) {
 	for n := range 10_000 {
 		stockCart(eu[0], n < 10)
 	}
-	await(b, "us has all carts", func() bool { return *eu[0].service.Digests() == *us[0].service.Digests() })
+	await(b, "us has all carts", func() bool { return *eu[0].Service().Digests() == *us[0].Service().Digests() })
 	ids, bytes := cartsOf(eu[0]), 0
 	for id := range ids {
-		state, err := eu[0].service.Durable(b.Context(), id)
+		state, err := eu[0].Service().Durable(b.Context(), id)
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -53,7 +54,7 @@ func BenchmarkNarrowWay(b *testing.B) {
 		m.wantReady()
 	}
 	var crossings []time.Duration
-	for n := 0; slices.ContainsFunc(ap, func(m *member) bool { return len(m.region.Core().Filling()) > 0 }); n++ {
+	for n := 0; slices.ContainsFunc(ap, func(m *member) bool { return len(m.Region().Core().Filling()) > 0 }); n++ {
 		if time.Since(began) > 4*need {
 			b.Fatalf("%d carts after %v\n%s", len(cartsOf(ap[0])), time.Since(began), ap[0].logs)
 		}
@@ -96,16 +97,16 @@ func (w *narrowWorld) region(name string) (nodes []*member) {
 		if w.regions > 1 {
 			args = append(args, "--join-wan", "127.1.1.1:7948")
 		}
-		c := parsed(w.b, append(args, "--region", name, "--cluster-key", w.key, "--database-url", url)...)
+		c := configured(w.b, append(args, "--region", name, "--cluster-key", w.key, "--database-url", url)...)
 		host := w.network.Host(fmt.Sprint(name, i), addr)
 		w.b.Cleanup(host.Kill)
-		c.seams.network = openHost{host}
+		c.Hooks.Network = openHost{host}
 		m := &member{logs: new(logs), key: w.key}
-		n, err := startNode(w.b.Context(), c, slog.New(slog.NewJSONHandler(m.logs, nil)))
+		n, err := node.Start(w.b.Context(), c, slog.New(slog.NewJSONHandler(m.logs, nil)))
 		if err != nil {
 			w.b.Fatal(err)
 		}
-		m.node, m.process = n, process{t: w.b, api: "http://" + n.publicAddr.String(), admin: "http://" + n.adminAddr.String()}
+		m.Node, m.process = n, process{t: w.b, api: "http://" + n.Addr().String(), admin: "http://" + n.AdminAddr().String()}
 		w.b.Cleanup(m.halt)
 		nodes = append(nodes, m)
 	}
@@ -152,7 +153,7 @@ func stockCart(m *member, large bool) {
 func cartsOf(m *member) map[[16]byte]bool {
 	ids := map[[16]byte]bool{}
 	for slot := range gossip.Slots {
-		m.service.EachVersion([16]byte{byte(slot >> 4), byte(slot << 4)}, func(id [16]byte, _ uint64) bool {
+		m.Service().EachVersion([16]byte{byte(slot >> 4), byte(slot << 4)}, func(id [16]byte, _ uint64) bool {
 			ids[id] = true
 			return true
 		})
@@ -168,7 +169,7 @@ func crossingTime(from, to *member) time.Duration {
 	}
 	began := time.Now()
 	await(from.process.t, "a new cart has crossed", func() (has bool) {
-		to.service.EachVersion(id, func(first [16]byte, _ uint64) bool {
+		to.Service().EachVersion(id, func(first [16]byte, _ uint64) bool {
 			has = first == id
 			return false
 		})

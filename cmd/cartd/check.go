@@ -4,9 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/spf13/cobra"
+
+	"cartd/cart"
+	"cartd/internal/reload"
 )
 
 func checkCommand(environ []string) *cobra.Command {
@@ -22,9 +26,11 @@ func checkCommand(environ []string) *cobra.Command {
 			if err := c.load(cmd, environ); err != nil {
 				return err
 			}
-			n := &node{config: c, log: newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout())), files: make(map[string]*fileWatch)}
-			if err := n.watchCatalogue(); err != nil {
-				return err
+			if source := c.access.catalogue.source(); source.File != "" {
+				log := newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout()))
+				if _, err := reload.Catalogue(source, new(atomic.Pointer[cart.Catalogue]), log); err != nil {
+					return usageError{err}
+				}
 			}
 			if err := c.checkDataDir(); err != nil {
 				return usageError{err}

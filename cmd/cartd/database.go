@@ -5,8 +5,6 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
-
-	"cartd/cart/postgres"
 )
 
 func databaseCommand(environ []string) *cobra.Command {
@@ -21,7 +19,7 @@ func databaseCommand(environ []string) *cobra.Command {
 }
 
 func acceptCommand(environ []string) *cobra.Command {
-	var p place
+	var p storeConfig
 	cmd := &cobra.Command{
 		Use:   "accept",
 		Short: "Say that no restore comes for a database that was emptied",
@@ -47,8 +45,8 @@ func acceptCommand(environ []string) *cobra.Command {
 	return cmd
 }
 
-func acceptDatabase(cmd *cobra.Command, p place) (err error) {
-	db, name, err := p.openDatabase(cmd.Context(), newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout())))
+func acceptDatabase(cmd *cobra.Command, p storeConfig) (err error) {
+	db, name, err := p.target().OpenDatabase(cmd.Context(), newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout())))
 	if err != nil {
 		return err
 	}
@@ -62,17 +60,5 @@ func acceptDatabase(cmd *cobra.Command, p place) (err error) {
 		says = "is accepted as it is: carts that it lacks are answered 404"
 	}
 	_, err = fmt.Fprintln(cmd.OutOrStdout(), name, says)
-	return err
-}
-
-// acceptRestored tells the nodes of a database that a restore has ended.
-func acceptRestored(cmd *cobra.Command, db *postgres.Store) error {
-	emptied, err := db.Accept(cmd.Context())
-	if err != nil {
-		return fmt.Errorf("all is restored, but the nodes are not told so, which cartd database accept does: %w", err)
-	}
-	if emptied {
-		_, err = fmt.Fprintln(cmd.OutOrStdout(), "the database counts as whole again")
-	}
 	return err
 }

@@ -10,13 +10,15 @@ import (
 	"cartd/cart"
 	"cartd/cart/spill"
 	"cartd/crdt"
+	"cartd/internal/node"
 	"cartd/internal/pgtest"
+	"cartd/internal/status"
 )
 
 // findsThat reports whether a node has a finding with these words.
 func (p *process) findsThat(words string) bool {
 	z := p.status()
-	return slices.ContainsFunc(judge(&z), func(f finding) bool { return strings.Contains(f.says, words) })
+	return slices.ContainsFunc(status.Judge(&z), func(f status.Finding) bool { return strings.Contains(f.Says, words) })
 }
 
 // A node that is alone, and to which nobody writes, tells what became of its database.
@@ -55,7 +57,7 @@ func TestDatabaseIsWatched(t *testing.T) {
 	p.create(1)
 	p.terminate()
 	p = startOn(t, "--database-url", url)
-	unsaved := filepath.Join(dir, unsavedPrefix+"file")
+	unsaved := filepath.Join(dir, node.UnsavedPrefix+"file")
 	erasure := spill.Change{ID: cart.NewID(), Payload: crdt.AppendDelta(nil, &crdt.Delta{State: crdt.State{Erased: true}})}
 	if _, err := spill.Write(unsaved, slices.Values([]spill.Change{erasure})); err != nil {
 		t.Fatal(err)

@@ -15,9 +15,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
-	"cartd/gossip"
 	"cartd/internal/demo"
 	"cartd/web"
 )
@@ -109,16 +107,9 @@ func openDemoLog(dir string) (*os.File, error) {
 }
 
 func startDemo(ctx context.Context, c demoConfig, log *slog.Logger) (*demo.Cluster, error) {
-	keys, err := gossip.NewKeyring(gossip.GenerateKey())
-	if err != nil {
-		return nil, err
-	}
 	o := demo.Options{
 		Regions: c.regions, Nodes: c.nodes, Latency: c.latency, Loss: c.loss, Seed: c.seed, DataDir: c.dataDir,
-		Rate: demoRate, Reads: demoReads,
-		Start: func(ctx context.Context, s demo.Settings) (*demo.Process, error) {
-			return startDemoNode(ctx, s, keys, log.With("node", s.Name))
-		},
+		Rate: demoRate, Reads: demoReads, Log: log,
 	}
 	if c.noLoad {
 		o.Rate = 0
@@ -137,7 +128,7 @@ func serveDemo(l net.Listener, page http.Handler, log *slog.Logger) *demoServer 
 	running, end := context.WithCancel(context.Background())
 	s := &demoServer{end: end, done: make(chan error, 1)}
 	s.Handler = page
-	s.ReadHeaderTimeout, s.IdleTimeout, s.MaxHeaderBytes = readHeaderTimeout, idleTimeout, maxHeaderBytes
+	s.ReadHeaderTimeout, s.IdleTimeout, s.MaxHeaderBytes = 5*time.Second, 2*time.Minute, 32<<10
 	s.ErrorLog = slog.NewLogLogger(log.Handler(), slog.LevelWarn)
 	s.BaseContext = func(net.Listener) context.Context { return running }
 	go func() { s.done <- s.Serve(l) }()
@@ -147,7 +138,9 @@ func serveDemo(l net.Listener, page http.Handler, log *slog.Logger) *demoServer 
 // stop ends all requests.
 func (s *demoServer) stop() error {
 	s.end()
-	err := within(time.Second, s.Shutdown)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	err := s.Shutdown(ctx)
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = s.Close()
 	}
@@ -160,21 +153,4 @@ func (s *demoServer) stop() error {
 func demoBanner(w io.Writer, c demoConfig, url, log string, took time.Duration) {
 	fmt.Fprintf(w, "\n  cartd demo   %s\n\n  %s: %d nodes each, ready in %.1f s; they log to %s\n  Ctrl-C ends it.\n\n",
 		url, strings.Join(demoRegionNames(c.regions), ", "), c.nodes, took.Seconds(), log)
-}
-
-// startDemoNode starts a production node with the settings of one of a demonstration.
-func startDemoNode(ctx context.Context, s demo.Settings, keys gossip.Keyring, log *slog.Logger) (*demo.Process, error) {
-	var c config
-	c.flags(pflag.NewFlagSet("", pflag.ContinueOnError)) // the defaults
-	c.listen, c.adminListen, c.dataDir, c.dev = s.API, s.Admin, s.DataDir, true
-	c.cluster.keys, c.cluster.region = &keys, s.Region
-	c.cluster.gossipListen, c.cluster.linkListen, c.cluster.wanListen = s.Gossip, s.Link, s.WAN
-	c.cluster.join, c.cluster.joinWAN = s.Join, s.JoinWAN
-	c.cluster.drainTime = 0
-	c.seams = seams{network: s.Network, store: s.Store, replicator: s.Replicator, carts: s.Carts}
-	n, err := startNode(ctx, c, log)
-	if err != nil {
-		return nil, err
-	}
-	return &demo.Process{Service: n.service, Region: n.region, Ready: n.isReady, Stop: n.stop}, nil
 }

@@ -26,7 +26,7 @@ func TestHandbookBackup(t *testing.T) {
 		handbook.Scenario{Name: "empty", Run: fillAnEmptyDatabase, Sections: []string{"An empty database"}},
 	)
 	page := readPage(t, "backup.md")
-	page.Says(t, "Bringing it back", "says every "+handbook.Period(reportRestoring))
+	page.Says(t, "Bringing it back", "says every "+handbook.Period(newSources(t).duration("internal/restore", "reportRestoring")))
 	page.Says(t, "Erased carts", "more than "+handbook.Duration(cart.TimeToPurge)+" ago")
 }
 

@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"testing"
 
+	"cartd/internal/filetest"
 	"cartd/internal/pgtest"
 	"cartd/internal/wallclock"
 )
@@ -68,7 +69,7 @@ func newSite(t *testing.T, key string, size int, args ...string) *site {
 	for range size {
 		m := &machine{
 			site: s, host: newHost(), inside: newHost(), outside: newHost(), links: newRoute(t),
-			dir: t.TempDir(), key: keyFileOf(t, key), clock: filepath.Join(t.TempDir(), "clock"),
+			dir: t.TempDir(), key: filetest.New(t, key), clock: filepath.Join(t.TempDir(), "clock"),
 		}
 		noError(t, wallclock.Set(m.clock, 0))
 		newRoute(t).lead(m.inside+gossipPort, m.host+gossipPort)
@@ -100,7 +101,7 @@ func (s *site) install(o pgtest.Options) {
 	noError(s.t, pgtest.Exec(s.server.URL, "CREATE ROLE root SUPERUSER LOGIN"))
 	s.administer("ALTER ROLE cartd RENAME TO postgres; CREATE ROLE cartd LOGIN PASSWORD 'secret'")
 	hba := filepath.Join(s.server.Dir(), "data", "pg_hba.conf")
-	noError(s.t, os.WriteFile(hba, []byte("host all cartd samenet password\n"+contentOf(s.t, hba)), 0o600))
+	noError(s.t, os.WriteFile(hba, []byte("host all cartd samenet password\n"+filetest.Content(s.t, hba)), 0o600))
 	s.administer("SELECT pg_reload_conf()")
 	s.administer("CREATE DATABASE cartd OWNER cartd")
 }

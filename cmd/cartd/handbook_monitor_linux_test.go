@@ -104,7 +104,10 @@ func (m *monitor) scrape() scrape {
 	for _, target := range m.targets {
 		labels := fmt.Sprintf(`job="cartd",instance=%q`, target)
 		page, err := fetchPage(target + "/metrics")
-		all["up{"+labels+"}"] = truth(err == nil)
+		all["up{"+labels+"}"] = 0
+		if err == nil {
+			all["up{"+labels+"}"] = 1
+		}
 		for _, sample := range sampleLine.FindAllStringSubmatch(page, -1) {
 			if slices.Contains(m.metrics, sample[1]) {
 				all[sample[1]+"{"+labels+","+sample[2]+"}"], err = strconv.ParseFloat(sample[3], 64)

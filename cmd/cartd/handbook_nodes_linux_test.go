@@ -17,6 +17,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"cartd/api"
+	"cartd/internal/filetest"
+	"cartd/internal/metrics"
 	"cartd/internal/pgtest"
 )
 
@@ -126,18 +128,18 @@ func peerPortsRefuse(in *incident) {
 	s := in.region()
 	a, wrong := s.machines[0], s.machines[2]
 	wrong.stop()
-	replaceFile(in.t, wrong.key, keygen(in.t))
+	filetest.Replace(in.t, wrong.key, keygen(in.t))
 	wrong.start()
 	in.fires("CartdPeerPortRefusals")
 	in.sees(in.lines("at the peer ports")...)
 	in.logs(a.process, "gossip: refused")
 	in.turnTo("A node does not become ready")
 	in.sees("its cluster key is refused by 10.0.0.7:7946: give it the keys of the other nodes")
-	replaceFile(in.t, wrong.key, in.key)
+	filetest.Replace(in.t, wrong.key, in.key)
 	in.over()
 	in.turnTo("The peer ports refuse something")
 
-	certificate, err := tls.LoadX509KeyPair(writeCertificate(in.t, in.t.TempDir(), "stranger"))
+	certificate, err := tls.LoadX509KeyPair(filetest.WriteCertificate(in.t, in.t.TempDir(), "stranger"))
 	noError(in.t, err)
 	stranger := tls.Dialer{Config: &tls.Config{
 		InsecureSkipVerify: true, NextProtos: []string{"cartd-link/1"},
@@ -159,7 +161,7 @@ func peerPortsRefuse(in *incident) {
 
 func fileIsNoGood(in *incident) {
 	m := in.region().machines[0]
-	replaceFile(in.t, m.key, in.key+"half a key\n")
+	filetest.Replace(in.t, m.key, in.key+"half a key\n")
 	in.fires("CartdFile")
 	in.o.Set("FILE", m.key)
 	listed := in.Inline(`cartd keys list "$FILE"`).Exits(1)
@@ -169,7 +171,7 @@ func fileIsNoGood(in *incident) {
 		}
 	}
 	in.shoppers.served()
-	replaceFile(in.t, m.key, in.key)
+	filetest.Replace(in.t, m.key, in.key)
 	noError(in.t, m.cmd.Process.Signal(syscall.SIGHUP))
 }
 
@@ -245,7 +247,7 @@ func handlerPanics(in *incident) {
 	in.alone(in.t.TempDir())
 	registry, log := prometheus.NewRegistry(), new(logs)
 	broken := httptest.NewServer(api.New(api.Options{
-		Dev: true, Metrics: prometheus.WrapRegistererWithPrefix(httpMetrics, registry), Logger: slog.New(slog.NewJSONHandler(log, nil)),
+		Dev: true, Metrics: prometheus.WrapRegistererWithPrefix(metrics.HTTPPrefix, registry), Logger: slog.New(slog.NewJSONHandler(log, nil)),
 	}))
 	defer broken.Close()
 	admin := httptest.NewServer(promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))

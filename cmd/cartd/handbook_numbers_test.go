@@ -35,16 +35,16 @@ func figures(t *testing.T) []figure {
 	return []figure{
 		{"| `at risk` | {3} |", here, "exitAtRisk"},
 		{"| `failing` | {4} |", here, "exitFailing"},
-		{"(`--tolerate`, {1})", here, fmt.Sprint(defaults.cluster.tolerate)},
+		{"(`--tolerate`, {1})", here, fmt.Sprint(defaults.cluster.Tolerate)},
 		{"`SLOTS` of {4096}", "internal/slots", "Count"},
 		{"up to {5 s} is as it should be", "cart", "maxPause"},
 		{"{20} requests a second", here, fmt.Sprint(defaults.public.rateLimit)},
 		{"and {40} at once", here, fmt.Sprint(defaults.public.rateBurst)},
 		{"alone, up to {24 KiB}", "cart/rules", "maxContext"},
 		{"silent for {15 s}", "api", "heartbeat"},
-		{"for less than {2 minutes}", here, "idleTimeout"},
-		{"its place for {30 s}", here, "writeTimeout"},
-		{"headers have {5 s}", here, "readHeaderTimeout"},
+		{"for less than {2 minutes}", "internal/node", "idleTimeout"},
+		{"its place for {30 s}", "internal/node", "writeTimeout"},
+		{"headers have {5 s}", "internal/node", "readHeaderTimeout"},
 		{"{400} streams of events", here, "defaultClientStreams"},
 		{"{50},000 new carts a day", here, "defaultDailyCarts / 1000"},
 		{"{256 MiB} of writes a day", here, "defaultDailyBytes"},
@@ -54,12 +54,12 @@ func figures(t *testing.T) []figure {
 		{"an answer of up to {4 KiB}", "internal/edge", "smallAnswer"},
 		{"unread for {2 s}", "internal/edge", "smallTimeout"},
 		{"waited for {100 ms}", "internal/edge", "2 * sweepEvery"},
-		{"{32 MiB} for one network", here, "maxUnreadPerNetwork"},
-		{"{256 MiB} in all", here, "maxUnread"},
-		{"bodies {10 s}", here, "readTimeout"},
-		{"are read {every second}", here, "filesEvery"},
+		{"{32 MiB} for one network", "internal/node", "maxUnreadPerNetwork"},
+		{"{256 MiB} in all", "internal/node", "maxUnread"},
+		{"bodies {10 s}", "internal/node", "readTimeout"},
+		{"are read {every second}", "internal/reload", "Every"},
 		{"after more than {a second}", "api", "late"},
-		{"once {a minute} at most", here, "spansLost"},
+		{"once {a minute} at most", "internal/tracing", "spansLost"},
 		{"`--timeout` ({3 s})", here, "adminTimeout"},
 		{"asks about {every second}", "cart", "longestRest"},
 		{"looked up again every {15 s}", "gossip", "rejoinEvery"},
@@ -82,11 +82,11 @@ func figures(t *testing.T) []figure {
 		{"or {2 s} with enough nodes", "cart", "giveUpOnPeers"},
 		{"replaced after {30 s}", "gossip/replication", "replaceAfter"},
 		{"for {30 s} after one was lost", "gossip/replication", "replaceAfter"},
-		{"In the {first minute}", here, "catchesUp"},
-		{"{10 s} at most, and ask", here, "joinTimeout"},
+		{"In the {first minute}", "internal/status", "CatchUp"},
+		{"{10 s} at most, and ask", "internal/node", "joinTimeout"},
 		{"after {3 minutes}", "gossip", "splitAfter"},
-		{"lacks, for {10 s} at most", here, "joinTimeout"},
-		{"up to {5 s} until it reaches", here, "meetAbroadTimeout"},
+		{"lacks, for {10 s} at most", "internal/node", "joinTimeout"},
+		{"up to {5 s} until it reaches", "internal/node", "meetAbroadTimeout"},
 		{"joins within {15 s}", "gossip", "rejoinEvery"},
 		{"exceeds {64 MiB}", "gossip/replication", "defaultMaxOutbox"},
 		{"after {3 s} without a sign", "gossip/replication", "deadAfter"},
@@ -97,12 +97,12 @@ func figures(t *testing.T) []figure {
 		{"more than one cart in {10}", "cart", "usualShare"},
 		{"deleted {a day} later", "cart", "patience"},
 		{"each reason every {10 s}", "gossip", "quiet"},
-		{"within {2 s}, or at once", here, "filesEvery + settled"},
+		{"within {2 s}, or at once", "internal/reload", "Every + settled"},
 		{"looked at again every {30 s}", "cart/postgres", "recheckEvery"},
 		{"the {37 days} that carts stay", "cart/rules", "TimeToLive + TimeToPurge"},
 		{"purged {37 days} after", "cart/rules", "TimeToLive + TimeToPurge"},
 		{"up to {5 s} of writes", "cart", "maxPause"},
-		{"`--flush-time` ({1 minute})", here, fmt.Sprint(int64(defaults.cluster.flushTime))},
+		{"`--flush-time` ({1 minute})", here, fmt.Sprint(int64(defaults.cluster.FlushTime))},
 	}
 }
 
@@ -159,7 +159,7 @@ func TestRunbookNumbers(t *testing.T) {
 func TestRunbookRareMessages(t *testing.T) {
 	text, code := prose(t), newSources(t)
 	for folder, messages := range map[string][]string{
-		"cmd/cartd": {
+		"internal/status": {
 			"is reached by way of … alone", "none of its nodes is heard of at the port of --wan-listen", "nodes that say they are of …",
 			"no node of another region answers at the addresses of --join-wan", "is back, and is being given what it lacks",
 		},
@@ -244,6 +244,11 @@ func (s *sources) constant(folder, expr string) int64 {
 	}
 	n, _ := constant.Int64Val(result.Value)
 	return n
+}
+
+func (s *sources) duration(folder, expr string) time.Duration {
+	s.t.Helper()
+	return time.Duration(s.constant(folder, expr))
 }
 
 // literals returns those of a package, one a line.

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"cartd/internal/status"
 	"cartd/internal/wallclock"
 )
 
@@ -167,10 +168,10 @@ func (in *incident) findingsLater(s *site) func() string {
 		for _, m := range s.machines {
 			z := m.status()
 			for i := range z.Regions {
-				z.Regions[i].Since = z.Regions[i].Since.Add(-catchesUp)
+				z.Regions[i].Since = z.Regions[i].Since.Add(-status.CatchUp)
 			}
-			for _, f := range judge(&z) {
-				all += f.about + " " + f.String() + "\n"
+			for _, f := range status.Judge(&z) {
+				all += f.About + " " + f.String() + "\n"
 			}
 		}
 		return all

@@ -11,8 +11,11 @@ import (
 	"time"
 
 	"cartd/gossip"
+	"cartd/internal/filetest"
 	"cartd/internal/handbook"
 	"cartd/internal/pgtest"
+	"cartd/internal/reload"
+	"cartd/internal/rotation"
 )
 
 func TestHandbookRotation(t *testing.T) {
@@ -22,9 +25,9 @@ func TestHandbookRotation(t *testing.T) {
 		handbook.Scenario{Name: "leak", Sections: []string{"A leaked key"}, Run: rotateLeakedKey},
 	)
 	page := readPage(t, "rotation.md")
-	page.Says(t, "Rotating the cluster key", fmt.Sprintf("up to %d keys", gossip.MaxKeys), "again every "+handbook.Period(filesEvery))
+	page.Says(t, "Rotating the cluster key", fmt.Sprintf("up to %d keys", gossip.MaxKeys), "again every "+handbook.Period(reload.Every))
 	page.Says(t, "What to expect", fmt.Sprintf("more than %d", gossip.MaxKeys))
-	page.Says(t, "A leaked key", "closed within "+handbook.Duration(2*filesEvery), fmt.Sprintf("sleep %d", 3*filesEvery/time.Second))
+	page.Says(t, "A leaked key", "closed within "+handbook.Duration(2*reload.Every), fmt.Sprintf("sleep %d", 3*reload.Every/time.Second))
 }
 
 // keyHosts are hosts with a node and a file of keys each.
@@ -38,7 +41,7 @@ type keyHosts struct {
 
 func newKeyHosts(t *testing.T, o *handbook.Operator) *keyHosts {
 	h := &keyHosts{t: t, o: o, old: gossip.GenerateKey()}
-	replaceFile(t, filepath.Join(o.Dir, "cluster.keys"), h.old.Text())
+	filetest.Replace(t, filepath.Join(o.Dir, "cluster.keys"), h.old.Text())
 	o.Set("KEYS", "cluster.keys")
 	s := o.Section("Rotating the cluster key")
 	list := s.Inline(`cartd keys list "$KEYS"`).Succeeds()
@@ -53,7 +56,7 @@ func (h *keyHosts) region(size int, args ...string) *cluster {
 	for range size {
 		name := fmt.Sprint("node-", len(h.names))
 		c.key = filepath.Join(h.o.Host(name), "cluster.keys")
-		replaceFile(h.t, c.key, h.old.Text())
+		filetest.Replace(h.t, c.key, h.old.Text())
 		c.nodes, h.names, h.files = append(c.nodes, c.launch()), append(h.names, name), append(h.files, c.key)
 	}
 	c.awaitLinked()
@@ -100,9 +103,9 @@ func rotateInTwoRegions(t *testing.T, o *handbook.Operator) {
 	steps, waits := o.Section("The three steps"), o.Section("When a step waits")
 	held := func(step, message string) *handbook.Job {
 		waits.Says(message)
-		before, job := contentOf(t, h.files[0]), steps.Start(step)
+		before, job := filetest.Content(t, h.files[0]), steps.Start(step)
 		await(t, "the step waits for us", func() bool { return handbook.Has(job.Output(), message+"us/") })
-		if job.Ended() || contentOf(t, h.files[0]) != before {
+		if job.Ended() || filetest.Content(t, h.files[0]) != before {
 			t.Fatalf("%s did not wait:\n%s", step, job.Output())
 		}
 		return job
@@ -112,7 +115,7 @@ func rotateInTwoRegions(t *testing.T, o *handbook.Operator) {
 	fresh := h.add()
 	awaitAnswer(t, waits, "cartd keys status", 1, waits.Block("cartd: wait"))
 	use := held("keys use", "3f2a7c15 cannot be used yet: missing at node …")
-	replaceFile(t, h.files[3], contentOf(t, h.files[0]))
+	filetest.Replace(t, h.files[3], filetest.Content(t, h.files[0]))
 	use.Succeeds()
 
 	h.on(h.names...)
@@ -124,7 +127,7 @@ func rotateInTwoRegions(t *testing.T, o *handbook.Operator) {
 	awaitRegions(t, []*cluster{eu, us})
 	for _, n := range slices.Concat(eu.nodes, us.nodes) {
 		z := n.status()
-		if keys := slices.Compact(append(linkKeys(&z), z.Node.Keys...)); !slices.Equal(keys, []string{fresh}) {
+		if keys := slices.Compact(append(rotation.LinkKeys(&z), z.Node.Keys...)); !slices.Equal(keys, []string{fresh}) {
 			t.Errorf("a node and its links have the keys %v, not %s alone", keys, fresh)
 		}
 	}
@@ -146,7 +149,7 @@ func rotateWithMistakes(t *testing.T, o *handbook.Operator) {
 	steps, s := o.Section("The three steps"), o.Section("What to expect")
 
 	s.Says("`cartd_file_good` 0", "`files` of `/debug/cluster`", "exits with 2")
-	replaceFile(t, h.files[2], h.old.Text()[:30])
+	filetest.Replace(t, h.files[2], h.old.Text()[:30])
 	c.signal(syscall.SIGHUP)
 	await(t, "the node tells of its file", func() bool {
 		n := c.node(2)
@@ -157,7 +160,7 @@ func rotateWithMistakes(t *testing.T, o *handbook.Operator) {
 	if code := launch(t, t.TempDir(), "--cluster-key-file", h.files[2]).exitCode(); code != 2 {
 		t.Errorf("a node that starts with that file exits with %d", code)
 	}
-	replaceFile(t, h.files[2], h.old.Text())
+	filetest.Replace(t, h.files[2], h.old.Text())
 
 	c.node(2).terminate()
 	o.Set("CARTD_ADMIN", adminsOf(&cluster{nodes: c.nodes[:2]}))
@@ -174,15 +177,15 @@ func rotateWithMistakes(t *testing.T, o *handbook.Operator) {
 	if code := c.node(2).readyStatus(); code != http.StatusServiceUnavailable {
 		t.Errorf("/readyz of a node with a removed key is %d", code)
 	}
-	keys := contentOf(t, h.files[0])
-	replaceFile(t, h.files[2], keys)
+	keys := filetest.Content(t, h.files[0])
+	filetest.Replace(t, h.files[2], keys)
 	c.awaitLinked()
 
 	early := gossip.GenerateKey().Text() + "\n"
-	replaceFile(t, h.files[2], early+keys)
+	filetest.Replace(t, h.files[2], early+keys)
 	await(t, "the node is taken for dead", func() bool { return len(c.node(0).status().Members) == 1 })
 	for _, file := range h.files[:2] {
-		replaceFile(t, file, keys+early)
+		filetest.Replace(t, file, keys+early)
 	}
 	await(t, "it is found again", func() bool { return len(c.node(0).status().Members) == 2 })
 	c.awaitLinked()
@@ -198,7 +201,7 @@ func rotateLeakedKey(t *testing.T, o *handbook.Operator) {
 	for _, name := range h.names {
 		o.Host(name, "CARTD_ADMIN="+adminsOf(c), "CARTD_AMDIN=")
 	}
-	c.key = keyFileOf(t, h.old.Text())
+	c.key = filetest.New(t, h.old.Text())
 	stranger := c.launch()
 	await(t, "the stranger is linked", func() bool { return stranger.status().Linked == 3 })
 	shop := sendShoppers(t, c)

@@ -12,6 +12,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"cartd/cart"
+	"cartd/internal/filetest"
+	"cartd/internal/node"
 	"cartd/internal/pgtest"
 )
 
@@ -162,7 +164,7 @@ func databaseDiskIsFull(in *incident) {
 		_, err := conn.Exec(in.t.Context(), "SELECT pg_switch_wal(), txid_current()")
 		return fmt.Errorf("PostgreSQL goes on: %w", err)
 	})
-	in.Shows(contentOf(in.t, log), "PANIC")
+	in.Shows(filetest.Content(in.t, log), "PANIC")
 	disk.makeRoom(in.t)
 	in.sees("away")
 	in.fires("CartdDatabaseDown") // room alone does not help
@@ -283,7 +285,7 @@ func writesAreLeft(in *incident) {
 	s := in.region("--flush-time", "1s")
 	left := func() (all []string) {
 		for _, m := range s.machines {
-			found, err := filepath.Glob(filepath.Join(m.dir, unsavedPrefix+"*"))
+			found, err := filepath.Glob(filepath.Join(m.dir, node.UnsavedPrefix+"*"))
 			noError(in.t, err)
 			all = append(all, found...)
 		}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"cartd/internal/status"
 )
 
 // healthConfig says what healthcheck asks.
@@ -76,5 +78,5 @@ func (c *healthConfig) ask(ctx context.Context, address string) error {
 	if err := json.Unmarshal(body, &says); err != nil || code != http.StatusServiceUnavailable {
 		return fmt.Errorf("%d %s, which is no operators' listener of cartd", code, http.StatusText(code))
 	}
-	return errors.New(notReady(says.Checks))
+	return errors.New(status.NotReady(says.Checks))
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -12,6 +13,12 @@ func TestHealthcheck(t *testing.T) {
 		server := httptest.NewServer(h)
 		t.Cleanup(server.Close)
 		return strings.TrimPrefix(server.URL, "http://")
+	}
+	report := func(w http.ResponseWriter, checks map[string]string, ok bool) {
+		if !ok {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+		_ = json.NewEncoder(w).Encode(map[string]any{"checks": checks})
 	}
 	checks := map[string]string{"serving": "ok", "store": "ok"}
 	ready := listener(func(w http.ResponseWriter, _ *http.Request) { report(w, checks, true) })

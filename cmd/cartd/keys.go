@@ -2,12 +2,14 @@ package main
 
 import (
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"cartd/gossip"
+	"cartd/internal/fileutil"
+	"cartd/internal/keyfile"
+	"cartd/internal/rotation"
 )
 
 func keysCommand(environ []string) *cobra.Command {
@@ -25,15 +27,15 @@ func keysCommand(environ []string) *cobra.Command {
 		keysStepCommand(environ, keysStep{
 			name:  "use",
 			short: "Make a key of a file the one in use",
-			can:   canUse,
-			edit:  (*keyFile).use,
+			can:   rotation.CanUse,
+			edit:  (*keyfile.File).Use,
 			did:   "%v is in use",
 		}),
 		keysStepCommand(environ, keysStep{
 			name:  "remove",
 			short: "Remove a key that is not in use from a file",
-			can:   canRemove,
-			edit:  (*keyFile).remove,
+			can:   rotation.CanRemove,
+			edit:  (*keyfile.File).Remove,
 			did:   "%v is removed",
 		}),
 		keysStatusCommand(environ))
@@ -46,7 +48,7 @@ func keysListCommand() *cobra.Command {
 		Short: "Show the fingerprints of the keys in a file",
 		Args:  usageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			keys, err := readKeys(args[0])
+			keys, err := keyfile.ReadKeyring(args[0])
 			if err != nil {
 				return err
 			}
@@ -78,20 +80,20 @@ func keysAddCommand() *cobra.Command {
 			}
 			key := gossip.GenerateKey()
 			if cmd.Flags().Changed("key-file") {
-				if key, err = readKey(from, cmd.InOrStdin()); err != nil {
+				if key, err = keyfile.ReadKey(from, cmd.InOrStdin()); err != nil {
 					return err
 				}
 			}
 			fingerprint := key.Fingerprint()
-			says := fmt.Sprintf("%s has %v already; %v is in use", f.path, fingerprint, f.inUse())
-			if !f.keys.Has(fingerprint) {
-				if err := f.add(key); err != nil {
+			says := fmt.Sprintf("%s has %v already; %v is in use", f.Path, fingerprint, f.InUse())
+			if !f.Keys.Has(fingerprint) {
+				if err := f.Add(key); err != nil {
 					return err
 				}
-				if err := f.write(); err != nil {
+				if err := f.Write(); err != nil {
 					return err
 				}
-				says = fmt.Sprintf("%s has %v now; %v is in use", f.path, fingerprint, f.inUse())
+				says = fmt.Sprintf("%s has %v now; %v is in use", f.Path, fingerprint, f.InUse())
 			}
 			if show {
 				fmt.Fprintln(cmd.OutOrStdout(), key.Text())
@@ -107,30 +109,11 @@ func keysAddCommand() *cobra.Command {
 	return cmd
 }
 
-// readKey reads the one key of a file, or of the standard input where the name is -.
-func readKey(name string, stdin io.Reader) (gossip.Key, error) {
-	text, err := "", error(nil)
-	if name == "-" {
-		name = "standard input"
-		text, err = keyText(stdin, maxKeyFile)
-	} else {
-		text, err = readText(name, maxKeyFile)
-	}
-	if err != nil {
-		return gossip.Key{}, err
-	}
-	key, err := gossip.ParseKey(text)
-	if err != nil {
-		return gossip.Key{}, fmt.Errorf("%s is %w", name, err)
-	}
-	return key, nil
-}
-
 // editKeys opens a file of keys, and warns of what its permissions are.
-func editKeys(cmd *cobra.Command, name string) (*keyFile, error) {
-	f, err := openKeyFile(name)
-	if err == nil && othersMayRead(f.info) {
-		fmt.Fprintf(cmd.ErrOrStderr(), "cartd: every user of this machine can read %s (%v)\n", f.path, f.info.Mode().Perm())
+func editKeys(cmd *cobra.Command, name string) (*keyfile.File, error) {
+	f, err := keyfile.Open(name)
+	if err == nil && fileutil.OthersMayRead(f.Info) {
+		fmt.Fprintf(cmd.ErrOrStderr(), "cartd: every user of this machine can read %s (%v)\n", f.Path, f.Info.Mode().Perm())
 	}
 	return f, err
 }
@@ -138,8 +121,8 @@ func editKeys(cmd *cobra.Command, name string) (*keyFile, error) {
 // keysStep is a step of a rotation, on one node.
 type keysStep struct {
 	name, short string
-	can         func([]keyHolder, gossip.Fingerprint) error // why it is not to be taken yet
-	edit        func(*keyFile, gossip.Fingerprint) error
+	can         func([]rotation.Holder, gossip.Fingerprint) error // why it is not to be taken yet
+	edit        func(*keyfile.File, gossip.Fingerprint) error
 	did         string
 }
 
@@ -171,7 +154,7 @@ func keysStepCommand(environ []string, s keysStep) *cobra.Command {
 				return err
 			}
 			if len(admin.addresses) > 0 {
-				holders, err := keyHolders(cmd.Context(), admin)
+				holders, err := rotation.Holders(admin.ask(cmd.Context()))
 				if err == nil {
 					err = s.can(holders, fingerprint)
 				}
@@ -179,10 +162,10 @@ func keysStepCommand(environ []string, s keysStep) *cobra.Command {
 					return err
 				}
 			}
-			if err := f.write(); err != nil {
+			if err := f.Write(); err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "%s: "+s.did+"\n", f.path, fingerprint)
+			fmt.Fprintf(cmd.OutOrStdout(), "%s: "+s.did+"\n", f.Path, fingerprint)
 			return nil
 		},
 	}
@@ -208,14 +191,14 @@ func keysStatusCommand(environ []string) *cobra.Command {
 			if err := admin.check(); err != nil {
 				return usageError{err}
 			}
-			holders, err := keyHolders(cmd.Context(), admin)
+			holders, err := rotation.Holders(admin.ask(cmd.Context()))
 			for _, h := range holders {
-				fmt.Fprintf(cmd.OutOrStdout(), "%s  %s\n", h.node, strings.Join(h.keys, " "))
+				fmt.Fprintf(cmd.OutOrStdout(), "%s  %s\n", h.Node, strings.Join(h.Keys, " "))
 			}
 			if err != nil {
 				return err
 			}
-			says, err := nextStep(holders)
+			says, err := rotation.NextStep(holders)
 			if err != nil {
 				return err
 			}

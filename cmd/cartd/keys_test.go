@@ -3,8 +3,6 @@ package main
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -14,41 +12,16 @@ import (
 	"testing"
 
 	"cartd/gossip"
+	"cartd/internal/filetest"
+	"cartd/internal/keyfile"
+	"cartd/internal/status"
 )
-
-// keyFileOf writes a file and returns its path.
-func keyFileOf(t testing.TB, content string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "keys")
-	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
-// replaceFile replaces a file at once.
-func replaceFile(t testing.TB, path, content string) {
-	t.Helper()
-	fresh := path + ".fresh"
-	if err := errors.Join(os.WriteFile(fresh, []byte(content), 0o600), os.Rename(fresh, path)); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func contentOf(t testing.TB, path string) string {
-	t.Helper()
-	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(b)
-}
 
 // cli runs a command of cartd.
 func cli(t testing.TB, stdin string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	if stdin != "" {
-		in, err := os.Open(keyFileOf(t, stdin))
+		in, err := os.Open(filetest.New(t, stdin))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -67,7 +40,7 @@ func cli(t testing.TB, stdin string, args ...string) (code int, stdout, stderr s
 func TestKeys(t *testing.T) {
 	first, second, third := gossip.GenerateKey(), gossip.GenerateKey(), gossip.GenerateKey()
 	one, two, three := first.Fingerprint().String(), second.Fingerprint().String(), third.Fingerprint().String()
-	path := keyFileOf(t, "# the keys of eu-1\n"+first.Text())
+	path := filetest.New(t, "# the keys of eu-1\n"+first.Text())
 	if err := os.Chmod(path, 0o640); err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +48,7 @@ func TestKeys(t *testing.T) {
 	if err := os.Symlink(path, link); err != nil {
 		t.Fatal(err)
 	}
-	fresh := keyFileOf(t, third.Text()+"\n")
+	fresh := filetest.New(t, third.Text()+"\n")
 	for _, step := range []struct {
 		args  []string
 		stdin string
@@ -117,12 +90,12 @@ func TestKeys(t *testing.T) {
 				t.Errorf("%v: a key is shown: %s", step.args, said)
 			}
 		}
-		keys, err := readKeys(path)
-		if err != nil || !slices.Equal(fingerprints(keys.Fingerprints()), step.keys) {
-			t.Fatalf("%v: the file has %v, %v", step.args, fingerprints(keys.Fingerprints()), err)
+		keys, err := keyfile.ReadKeyring(path)
+		if err != nil || !slices.Equal(status.Fingerprints(keys.Fingerprints()), step.keys) {
+			t.Fatalf("%v: the file has %v, %v", step.args, status.Fingerprints(keys.Fingerprints()), err)
 		}
 	}
-	if got := contentOf(t, path); got != "# the keys of eu-1\n"+third.Text()+"\n" {
+	if got := filetest.Content(t, path); got != "# the keys of eu-1\n"+third.Text()+"\n" {
 		t.Errorf("the file is %q", got)
 	}
 	info, err := os.Lstat(path)
@@ -139,12 +112,12 @@ func TestKeys(t *testing.T) {
 
 // A fresh key is printed where that was asked for, alone, and is the one that the file got.
 func TestKeysAddFresh(t *testing.T) {
-	path := keyFileOf(t, keygen(t))
+	path := filetest.New(t, keygen(t))
 	if code, stdout, stderr := cli(t, "", "keys", "add", path); code != 0 || stderr != "" || strings.Contains(stdout, "=") {
 		t.Errorf("exit code %d: %s%s", code, stdout, stderr)
 	}
 	code, stdout, stderr := cli(t, "", "keys", "add", path, "--show")
-	if code != 0 || !strings.HasSuffix(contentOf(t, path), stdout) {
+	if code != 0 || !strings.HasSuffix(filetest.Content(t, path), stdout) {
 		t.Errorf("exit code %d: %s%s", code, stdout, stderr)
 	}
 	if key, err := gossip.ParseKey(stdout); err != nil || !strings.Contains(stderr, key.Fingerprint().String()) {
@@ -157,7 +130,7 @@ func TestKeysAddFresh(t *testing.T) {
 }
 
 func TestKeysWarnsOfOpenFiles(t *testing.T) {
-	path := keyFileOf(t, keygen(t))
+	path := filetest.New(t, keygen(t))
 	if err := os.Chmod(path, 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -166,53 +139,8 @@ func TestKeysWarnsOfOpenFiles(t *testing.T) {
 	}
 }
 
-func TestLinksHoldAKey(t *testing.T) {
-	old, fresh := gossip.GenerateKey().Fingerprint(), gossip.GenerateKey().Fingerprint()
-	holder := keyHolder{node: "a:1", keys: []string{fresh.String(), old.String()}, links: []string{fresh.String(), old.String()}}
-	if err := canRemove([]keyHolder{holder}, old); err == nil || !strings.Contains(err.Error(), "links of node a:1") {
-		t.Errorf("a key that a link was made with can be removed: %v", err)
-	}
-	holder.links = holder.links[:1]
-	if err := canRemove([]keyHolder{holder}, old); err != nil {
-		t.Error(err)
-	}
-}
-
-func TestNextStep(t *testing.T) {
-	type nodes map[string]string // the keys of each
-	for name, tt := range map[string]struct {
-		nodes nodes
-		says  string
-		wait  bool
-	}{
-		"one key":          {nodes{"a:1": "old", "b:1": "old"}, "all use old, and there is no other key", false},
-		"added at one":     {nodes{"a:1": "old new", "b:1": "old"}, "new is missing at node b:1", true},
-		"added everywhere": {nodes{"a:1": "old new", "b:1": "old new"}, "every node has new: it can be used now", false},
-		"used by one":      {nodes{"a:1": "new old", "b:1": "old new"}, "new in use at node a:1 and old at node b:1", true},
-		"used by all":      {nodes{"a:1": "new old", "b:1": "new old"}, "all use new: old can be removed", false},
-		"removed at one":   {nodes{"a:1": "new", "b:1": "new old"}, "old is missing at node a:1; it can be removed", true},
-		"used too early":   {nodes{"a:1": "new old", "b:1": "old", "c:1": "old"}, "node a:1 uses new, which is missing at nodes b:1, c:1: add it there", true},
-		"apart":            {nodes{"a:1": "new", "b:1": "old"}, "node a:1 uses new, which is missing at node b:1", true},
-		"three keys":       {nodes{"a:1": "x y z", "b:1": "x z y"}, "every node has y and z", false},
-		"an older node":    {nodes{"a:1": "old", "b:1": ""}, "unknown keys at node b:1", true},
-	} {
-		var holders []keyHolder
-		for node, keys := range tt.nodes {
-			holders = append(holders, keyHolder{node: node, keys: strings.Fields(keys)})
-		}
-		slices.SortFunc(holders, func(a, b keyHolder) int { return strings.Compare(a.node, b.node) })
-		says, err := nextStep(holders)
-		if err != nil {
-			says = err.Error()
-		}
-		if !strings.Contains(says, tt.says) || errors.Is(err, errWait) != tt.wait || (err != nil) != tt.wait {
-			t.Errorf("%s: %s", name, says)
-		}
-	}
-}
-
 // nodesSay starts an operators' listener that shows a status.
-func nodesSay(t *testing.T, z *status) (address string) {
+func nodesSay(t *testing.T, z *status.Document) (address string) {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_ = json.NewEncoder(w).Encode(z)
@@ -225,17 +153,17 @@ func nodesSay(t *testing.T, z *status) (address string) {
 func TestKeysAsksNodes(t *testing.T) {
 	old, fresh := gossip.GenerateKey(), gossip.GenerateKey()
 	one, two := old.Fingerprint().String(), fresh.Fingerprint().String()
-	z := &status{Node: &memberStatus{Name: "a", GossipAddress: "10.0.0.1:7946"}, Members: []memberStatus{{Name: "b", GossipAddress: "10.0.0.2:7946"}}}
+	z := &status.Document{Node: &status.Member{Name: "a", GossipAddress: "10.0.0.1:7946"}, Members: []status.Member{{Name: "b", GossipAddress: "10.0.0.2:7946"}}}
 	admin := nodesSay(t, z)
-	path := keyFileOf(t, old.Text()+"\n"+fresh.Text()+"\n")
+	path := filetest.New(t, old.Text()+"\n"+fresh.Text()+"\n")
 	asks := func(wantCode int, says string, args ...string) {
 		t.Helper()
-		before := contentOf(t, path)
+		before := filetest.Content(t, path)
 		code, stdout, stderr := cli(t, "", append([]string{"keys"}, args...)...)
 		if code != wantCode || !strings.Contains(stdout+stderr, says) {
 			t.Errorf("%v: exit code %d: %s%s", args, code, stdout, stderr)
 		}
-		if code != 0 && contentOf(t, path) != before {
+		if code != 0 && filetest.Content(t, path) != before {
 			t.Errorf("%v: the file was changed", args)
 		}
 	}
@@ -248,12 +176,12 @@ func TestKeysAsksNodes(t *testing.T) {
 	asks(0, two+" is in use", "use", path, two, "--admin", admin)
 	asks(1, one+" cannot be removed yet: in use at nodes 10.0.0.1:7946, 10.0.0.2:7946", "remove", path, one, "--admin", admin)
 	z.Node.Keys, z.Members[0].Keys = []string{two, one}, []string{two, one}
-	z.Files = map[string]fileStatus{keyFileFlag: {LastError: "line 2 is bad"}}
+	z.Files = map[string]status.File{keyFileFlag: {LastError: "line 2 is bad"}}
 	asks(1, "is no good: line 2 is bad", "remove", path, one, "--admin", admin)
 	z.Files = nil
 	asks(0, "10.0.0.2:7946  "+two+" "+one, "status", "--admin", admin)
 	asks(0, one+" is removed", "remove", path, one, "--admin", admin)
-	asks(1, "no cluster key", "status", "--admin", nodesSay(t, new(status)))
+	asks(1, "no cluster key", "status", "--admin", nodesSay(t, new(status.Document)))
 	asks(1, "connection refused", "status", "--admin", "127.0.0.1:1")
 }
 
@@ -261,37 +189,37 @@ func TestKeysAsksNodes(t *testing.T) {
 func TestKeysOfAllRegions(t *testing.T) {
 	old, fresh := gossip.GenerateKey(), gossip.GenerateKey()
 	one, two := old.Fingerprint().String(), fresh.Fingerprint().String()
-	us := memberStatus{StartID: "b", Region: "us", GossipAddress: "10.1.0.1:7948", Keys: []string{two, one}}
-	cut := func(z *status) { z.WANMembers, z.Regions[0].Reachable = nil, false }
+	us := status.Member{StartID: "b", Region: "us", GossipAddress: "10.1.0.1:7948", Keys: []string{two, one}}
+	cut := func(z *status.Document) { z.WANMembers, z.Regions[0].Reachable = nil, false }
 	all := []string{"status", "use", "remove"}
 	for name, tt := range map[string]struct {
-		change  func(*status)
+		change  func(*status.Document)
 		askUS   bool
 		refused []string
 		says    string
 	}{
-		"ready":             {change: func(*status) {}},
-		"lacks the key":     {func(z *status) { z.WANMembers[0].Keys = []string{one} }, false, all, "node us/10.1.0.1:7948"},
-		"uses the old key":  {func(z *status) { z.WANMembers[0].Keys = []string{one, two} }, false, []string{"status", "remove"}, "node us/10.1.0.1:7948"},
-		"stale news":        {change: func(z *status) { z.WANMembers[0].Keys = []string{one} }, askUS: true},
-		"an old link":       {func(z *status) { z.Regions[0].Bridges = []linkStatus{{Up: true, Key: one}} }, false, []string{"remove"}, "links of node"},
+		"ready":             {change: func(*status.Document) {}},
+		"lacks the key":     {func(z *status.Document) { z.WANMembers[0].Keys = []string{one} }, false, all, "node us/10.1.0.1:7948"},
+		"uses the old key":  {func(z *status.Document) { z.WANMembers[0].Keys = []string{one, two} }, false, []string{"status", "remove"}, "node us/10.1.0.1:7948"},
+		"stale news":        {change: func(z *status.Document) { z.WANMembers[0].Keys = []string{one} }, askUS: true},
+		"an old link":       {func(z *status.Document) { z.Regions[0].Bridges = []status.Link{{Up: true, Key: one}} }, false, []string{"remove"}, "links of node"},
 		"cut off":           {cut, false, all, "region us cannot be reached"},
 		"cut off and asked": {change: cut, askUS: true},
-		"partly seen":       {func(z *status) { z.Regions[0].Processes = 2 }, false, all, "region us has 2 nodes, and the keys of 1 are known"},
-		"never met":         {func(z *status) { z.WANMembers, z.Regions = nil, nil }, false, all, "has met no region"},
-		"forgotten":         {change: func(z *status) { z.WANMembers, z.Regions, z.ForgottenRegions = nil, nil, []string{"us"} }},
-		"just started":      {func(z *status) { z.Node.State = "joining" }, false, all, "has not met its region"},
+		"partly seen":       {func(z *status.Document) { z.Regions[0].Processes = 2 }, false, all, "region us has 2 nodes, and the keys of 1 are known"},
+		"never met":         {func(z *status.Document) { z.WANMembers, z.Regions = nil, nil }, false, all, "has met no region"},
+		"forgotten":         {change: func(z *status.Document) { z.WANMembers, z.Regions, z.ForgottenRegions = nil, nil, []string{"us"} }},
+		"just started":      {func(z *status.Document) { z.Node.State = "joining" }, false, all, "has not met its region"},
 	} {
-		z := &status{
-			Node:     &memberStatus{StartID: "a", Region: "eu", GossipAddress: "10.0.0.1:7946", Keys: []string{two, one}},
-			WANSeeds: 1, WANMembers: []memberStatus{us}, Regions: []regionStatus{{Region: "us", Reachable: true, Processes: 1}},
+		z := &status.Document{
+			Node:     &status.Member{StartID: "a", Region: "eu", GossipAddress: "10.0.0.1:7946", Keys: []string{two, one}},
+			WANSeeds: 1, WANMembers: []status.Member{us}, Regions: []status.Region{{Region: "us", Reachable: true, Processes: 1}},
 		}
 		tt.change(z)
 		admin := nodesSay(t, z)
 		if tt.askUS {
-			admin += "," + nodesSay(t, &status{Node: &us})
+			admin += "," + nodesSay(t, &status.Document{Node: &us})
 		}
-		path := keyFileOf(t, fresh.Text()+"\n"+old.Text())
+		path := filetest.New(t, fresh.Text()+"\n"+old.Text())
 		for _, args := range [][]string{{"status"}, {"use", path, two}, {"remove", path, one}} {
 			code, _, stderr := cli(t, "", slices.Concat([]string{"keys"}, args, []string{"--admin", admin})...)
 			if refused := slices.Contains(tt.refused, args[0]); refused && (code != 1 || !strings.Contains(stderr, tt.says)) || !refused && code != 0 {
@@ -304,7 +232,7 @@ func TestKeysOfAllRegions(t *testing.T) {
 // TestKeysByForce: nothing in the environment holds up a step that is forced, and nothing there forces one.
 func TestKeysByForce(t *testing.T) {
 	old, fresh := gossip.GenerateKey(), gossip.GenerateKey()
-	against := "CARTD_ADMIN=" + nodesSay(t, &status{Node: &memberStatus{Keys: []string{old.Fingerprint().String()}}})
+	against := "CARTD_ADMIN=" + nodesSay(t, &status.Document{Node: &status.Member{Keys: []string{old.Fingerprint().String()}}})
 	for _, tt := range []struct {
 		flags, environ []string
 		code           int
@@ -316,7 +244,7 @@ func TestKeysByForce(t *testing.T) {
 		{[]string{"--force"}, []string{against}, 0},
 		{[]string{"--force"}, []string{"CARTD_ADMIN=nonsense", "CARTD_AMDIN=too"}, 0},
 	} {
-		path := keyFileOf(t, fresh.Text()+"\n"+old.Text())
+		path := filetest.New(t, fresh.Text()+"\n"+old.Text())
 		for step, key := range map[string]gossip.Key{"use": fresh, "remove": old} {
 			var out bytes.Buffer
 			args := append([]string{"keys", step, path, key.Fingerprint().String()}, tt.flags...)
@@ -327,73 +255,50 @@ func TestKeysByForce(t *testing.T) {
 	}
 }
 
-// TestKeyWatch: a node gets the keys of its file, and keeps them while that is no good.
-func TestKeyWatch(t *testing.T) {
+func TestClusterKeysAsSaved(t *testing.T) {
 	old, fresh := gossip.GenerateKey(), gossip.GenerateKey()
-	path := keyFileOf(t, old.Text())
-	keys, err := readKeys(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var has gossip.Keyring
-	var refuse error
-	logged := new(logs)
-	w := newKeyWatch(path, keys, func(keys gossip.Keyring) error {
-		if refuse == nil {
-			has = keys
+	for way, saved := range filetest.WaysToSave("# Zürich\n" + old.Text() + "\n") {
+		path := filetest.New(t, saved)
+		for _, args := range [][]string{
+			{"keys", "list", path},
+			{"keys", "add", path, "--key-file", "-"},
+			{"keys", "use", path, fresh.Fingerprint().String()},
+		} {
+			if code, _, said := cli(t, filetest.WaysToSave(fresh.Text() + "\n")[way], args...); code != 0 {
+				t.Fatalf("%s: %v: %s", way, args, said)
+			}
 		}
-		return refuse
-	}, slog.New(slog.NewTextHandler(logged, nil)))
-	w.reload()
-	if z := w.read(); z != (fileStatus{}) {
-		t.Errorf("nothing has changed: %+v", z)
-	}
-	replaceFile(t, path, old.Text()+"\n"+fresh.Text())
-	w.reload()
-	w.reload()
-	if z := w.read(); z != (fileStatus{Changes: 1}) || !has.Has(fresh.Fingerprint()) {
-		t.Errorf("a key was added: %+v", z)
-	}
-	before := has
-	failures := int64(0)
-	for name, spoil := range map[string]func(){
-		"empty":     func() { replaceFile(t, path, "") },
-		"malformed": func() { replaceFile(t, path, fresh.Text()+"\n"+old.Text()[:43]) },
-		"long":      func() { replaceFile(t, path, strings.Repeat(old.Text()+"\n", 1000)) },
-		"gone":      func() { _ = os.Remove(path) },
-		"directory": func() { _ = os.Mkdir(path, 0o700) },
-	} {
-		if err := os.RemoveAll(path); err != nil {
-			t.Fatal(err)
+		text := filetest.Content(t, path)
+		if !slices.Equal(strings.Fields(text), []string{"#", "Zürich", fresh.Text(), old.Text()}) {
+			t.Errorf("%s: the file is %q", way, text)
 		}
-		spoil()
-		failures++
-		w.reload()
-		w.reload()
-		if z := w.read(); z.Failures != failures || z.LastError == "" || z.Changes != 1 || !has.Equal(before) {
-			t.Errorf("%s: %+v", name, z)
+		if way == "PowerShell" && strings.Count(text, "\r\n") != 3 {
+			t.Errorf("the ends of lines have changed: %q", text)
 		}
 	}
-	if err := os.RemoveAll(path); err != nil {
-		t.Fatal(err)
+	if key, err := gossip.ParseKey("\ufeff" + old.Text() + "\r"); err != nil || key != old {
+		t.Errorf("a variable that was filled from a file: %v", err)
 	}
-	replaceFile(t, path, fresh.Text())
-	refuse = errors.New("not now")
-	w.reload()
-	if z := w.read(); z.LastError != "not now" || !has.Equal(before) {
-		t.Errorf("%+v", z)
+}
+
+// keygen runs cartd keygen.
+func keygen(t *testing.T) string {
+	t.Helper()
+	var stdout, stderr bytes.Buffer
+	if code := run(t.Context(), []string{"keygen"}, nil, &stdout, &stderr); code != 0 || stderr.Len() > 0 {
+		t.Fatalf("exit code %d: %s", code, &stderr)
 	}
-	refuse = nil
-	w.reload()
-	if z := w.read(); z.LastError != "" || z.Changes != 2 || has.Has(old.Fingerprint()) {
-		t.Errorf("a key was removed: %+v", z)
+	return stdout.String()
+}
+
+func TestKeygen(t *testing.T) {
+	first, second := keygen(t), keygen(t)
+	if first == second {
+		t.Errorf("twice the same key")
 	}
-	for _, k := range []gossip.Key{old, fresh} {
-		if strings.Contains(logged.String(), k.Text()[:40]) {
-			t.Errorf("a key is in the log:\n%s", logged)
-		}
-	}
-	if n := strings.Count(logged.String(), "level=ERROR"); n != 6 {
-		t.Errorf("%d errors in the log, not 6:\n%s", n, logged)
+	if text := strings.TrimSuffix(first, "\n"); len(text) != 44 || len(first) != 45 {
+		t.Errorf("not one line of 44 characters: %q", first)
+	} else if _, err := gossip.ParseKey(text); err != nil {
+		t.Error(err)
 	}
 }

@@ -1,5 +1,8 @@
 // Command cartd keeps shopping carts and serves them over HTTP.
 //
+// Each command has a file of its name, and the flags that commands share are in flags*.go. What serve runs is package
+// internal/node. Tests named e2e_, deploy_, handbook_, upgrade_ and bench_ try the program as a whole, with harness_*_test.go.
+//
 // Exit codes: 0 after a clean stop, 1 after a failure while running, 2 for settings that it was
 // started with and cannot follow. Those of status are 0, 3 and 4 for a region that is ok, at risk or
 // failing, and 1 where no node answers.

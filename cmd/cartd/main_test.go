@@ -10,7 +10,7 @@ func TestVersionFlag(t *testing.T) {
 	if code, got, _ := cartd(t, "--version"); code != 0 || got != want || !strings.HasPrefix(got, "cartd "+version()) {
 		t.Errorf("exit code %d: %q, and the command says %q", code, got, want)
 	}
-	if code, _, said := cartd(t, "--versionn"); code != 2 || !strings.Contains(said, "did you mean --version?") {
+	if code, _, said := cartd(t, "--verzion"); code != 2 || !strings.Contains(said, "did you mean --version?") {
 		t.Errorf("exit code %d: %s", code, said)
 	}
 }

@@ -47,7 +47,7 @@ func productsCheckCommand(environ []string) *cobra.Command {
 			if err := c.check(); err != nil {
 				return usageError{err}
 			}
-			z, err := c.read()
+			z, err := c.source().Read()
 			if err != nil {
 				return err
 			}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartd/gossip"
+	"cartd/internal/status"
 )
 
 func regionsCommand(environ []string) *cobra.Command {
@@ -50,22 +50,22 @@ func regionsCommand(environ []string) *cobra.Command {
 
 // forgetRegion has the nodes that know a region forget it, unless one of them reaches it. Those that do not answer are no
 // obstacle: they may be the lost ones.
-func forgetRegion(ctx context.Context, readings []reading, name string) error {
-	up := answers(readings)
+func forgetRegion(ctx context.Context, readings []status.Reading, name string) error {
+	up := status.Answers(readings)
 	if len(up) == 0 {
-		return failures(readings)
+		return status.Failures(readings)
 	}
 	var names, knowing []string
 	for _, r := range up {
-		known := slices.Clone(r.status.ForgottenRegions)
-		for _, other := range r.status.Regions {
+		known := slices.Clone(r.Status.ForgottenRegions)
+		for _, other := range r.Status.Regions {
 			if other.Region == name && other.Reachable {
-				return fmt.Errorf("%s can be reached from %s: stop its nodes first", name, r.address)
+				return fmt.Errorf("%s can be reached from %s: stop its nodes first", name, r.Address)
 			}
 			known = append(known, other.Region)
 		}
 		if names = append(names, known...); slices.Contains(known, name) {
-			knowing = append(knowing, r.address)
+			knowing = append(knowing, r.Address)
 		}
 	}
 	if len(knowing) == 0 {
@@ -91,26 +91,4 @@ func forgetAt(ctx context.Context, address, name string) error {
 		return errors.New("its version cannot forget a region: it does when it is upgraded")
 	}
 	return fmt.Errorf("%d %q", code, strings.TrimSpace(string(body)))
-}
-
-// serveForget answers DELETE /regions/{name}. No page can have an operator's browser send that, as it could a POST.
-func (n *node) serveForget(w http.ResponseWriter, r *http.Request) {
-	err := gossip.ErrUnknownRegion
-	if n.serving.Load() && n.region != nil {
-		err = n.region.Core().Forget(r.PathValue("name"))
-	}
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusConflict)
-		return
-	}
-	w.WriteHeader(http.StatusNoContent)
-}
-
-// howFar tells how far a region is filled by others.
-func howFar(all ...gossip.Filling) string {
-	var said []string
-	for _, f := range all {
-		said = append(said, fmt.Sprintf("%d of %d slots compared with %s", f.Compared, gossip.Slots, f.Region))
-	}
-	return strings.Join(said, ", ")
 }

@@ -4,20 +4,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
-	"net"
-	"net/netip"
 	"os"
 	"os/signal"
 	"runtime"
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
-	"github.com/lmittmann/tint"
-	"github.com/mattn/go-isatty"
 	"github.com/spf13/cobra"
+
+	"cartd/internal/node"
+	"cartd/internal/status"
 )
 
 func serveCommand(environ []string) *cobra.Command {
@@ -62,11 +59,13 @@ func serve(cmd *cobra.Command, c config, environ []string) error {
 	defer signal.Stop(hangup)
 	ballast := make([]byte, garbage(c.memory, environ))
 	defer runtime.KeepAlive(ballast)
-	n, err := startNode(cmd.Context(), c, log)
+	n, err := node.Start(cmd.Context(), c.node(), log)
 	switch {
-	case errors.Is(err, errInterrupted):
+	case errors.Is(err, node.ErrInterrupted):
 		log.Info("stopped", "reason", err)
 		return nil
+	case errors.As(err, new(node.ConfigError)):
+		return usageError{err}
 	case err != nil:
 		return err
 	}
@@ -74,33 +73,31 @@ func serve(cmd *cobra.Command, c config, environ []string) error {
 		banner(cmd.OutOrStdout(), c, n)
 	} else {
 		log.Info("serving", append([]any{
-			"version", version(), "listen", n.publicAddr.String(), "tls", c.public.certificate != nil, "admin_listen", n.adminAddr.String(), "store", n.storedIn,
-		}, n.place()...)...)
+			"version", version(), "listen", n.Addr().String(), "tls", c.public.certificate != nil, "admin_listen", n.AdminAddr().String(), "store", n.StoredIn(),
+		}, clusterAttrs(n)...)...)
 	}
-	defer n.notifySystemd()()
-	if err := n.wait(cmd.Context()); err != nil {
+	defer n.NotifySystemd()()
+	if err := n.Wait(cmd.Context()); err != nil {
 		log.Error("stopping", "error", err)
-		_ = n.stop() // what it finds is the same failure
+		_ = n.Stop() // what it finds is the same failure
 		return err
 	}
 	log.Info("stopping", "reason", "signal")
-	if err := n.stop(); err != nil {
-		return uncleanly(err)
+	if err := n.Stop(); err != nil {
+		return fmt.Errorf("stopped, but not cleanly: %w", err)
 	}
 	log.Info("stopped")
 	return nil
 }
 
-func uncleanly(err error) error { return fmt.Errorf("stopped, but not cleanly: %w", err) }
-
-// place tells where in a cluster the node is, as the attributes of a log line.
-func (n *node) place() []any {
-	if n.region == nil {
+// clusterAttrs tells where in a cluster the node is, as the attributes of a log line.
+func clusterAttrs(n *node.Node) []any {
+	if n.Region() == nil {
 		return nil
 	}
-	s := n.region.Status()
+	s := n.Region().Status()
 	place := []any{
-		"region", s.Self.Region, "zone", s.Self.Zone, "start_id", startID(s.Self.Start),
+		"region", s.Self.Region, "zone", s.Self.Zone, "start_id", status.StartID(s.Self.Start),
 		"gossip", s.Self.GossipAddr, "link", s.Self.LinkAddr,
 	}
 	if s.WANAddr != "" {
@@ -109,55 +106,11 @@ func (n *node) place() []any {
 	return place
 }
 
-// warn logs what an operator may not have had in mind.
-func (n *node) warn() {
-	c := n.config
-	if c.dev {
-		n.log.Warn("--dev: every caller is trusted with every cart and with prices, as often as it likes; keep this node to yourself")
-	}
-	if n.region == nil {
-		return
-	}
-	if c.databaseURL == "" {
-		n.log.Warn("carts are in a file of this node, which can die with it: a write is acknowledged only when other nodes hold it, "+
-			"and not while too few are there; with --database-url the region has a store that all its nodes share",
-			"needed", c.cluster.tolerate)
-	}
-	self := n.region.Status().Self
-	if a, err := netip.ParseAddrPort(self.LinkAddr); err == nil && a.Addr().IsLoopback() && joinsElsewhere(slices.Concat(c.cluster.join, c.cluster.joinWAN)) {
-		n.log.Warn("nodes on other machines cannot reach this one: it listens on the loopback; see --gossip-listen, --link-listen, --wan-listen and --advertise-host",
-			"gossip", self.GossipAddr, "link", self.LinkAddr)
-	}
-}
-
-// joinsElsewhere reports whether some address to join is not on this machine.
-func joinsElsewhere(join []string) bool {
-	return slices.ContainsFunc(join, func(address string) bool {
-		host, _, _ := net.SplitHostPort(address)
-		ip, err := netip.ParseAddr(host)
-		return host != "localhost" && (err != nil || !ip.IsLoopback())
-	})
-}
-
-func banner(w io.Writer, c config, n *node) {
+func banner(w io.Writer, c config, n *node.Node) {
 	fmt.Fprintf(w, "cartd %s\n  API       %s%s   (the contract: /openapi.yaml)\n  operators http://%s/readyz\n  carts in  %s, up to %s of them in memory\n",
-		version(), c.public.scheme(), n.publicAddr, n.adminAddr, n.storedIn, c.memory)
-	if n.region != nil {
-		self := n.region.Status().Self
+		version(), c.public.scheme(), n.Addr(), n.AdminAddr(), n.StoredIn(), c.memory)
+	if n.Region() != nil {
+		self := n.Region().Status().Self
 		fmt.Fprintf(w, "  region    %s, as %s; links at %s\n", self.Region, self.Name, self.LinkAddr)
 	}
-}
-
-func isTerminal(w io.Writer) bool {
-	f, ok := w.(*os.File)
-	return ok && isatty.IsTerminal(f.Fd())
-}
-
-// newLogger logs for people on a terminal and in JSON elsewhere.
-func newLogger(w io.Writer, terminal bool) *slog.Logger {
-	if terminal {
-		_, plain := os.LookupEnv("NO_COLOR")
-		return slog.New(tint.NewTextHandler(w, &tint.Options{TimeFormat: time.TimeOnly, NoColor: plain}))
-	}
-	return slog.New(slog.NewJSONHandler(w, nil))
 }

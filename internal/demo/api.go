@@ -73,7 +73,7 @@ func (c *Cluster) proxy() http.Handler {
 }
 
 // node returns the node of a name, or nil.
-func (c *Cluster) node(name string) *node {
+func (c *Cluster) node(name string) *machine {
 	for _, n := range c.nodes {
 		if n.name == name {
 			return n

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/netip"
 	"sync"
 	"time"
 
+	"cartd/gossip"
 	"cartd/internal/demo/history"
 	"cartd/internal/demo/load"
 	"cartd/internal/demo/network"
@@ -29,16 +31,17 @@ type Options struct {
 	Rate  float64 // of the background load, in requests per second; 0: none
 	Reads float64 // the share of these that only read
 
-	Start func(context.Context, Settings) (*Process, error)
+	Log *slog.Logger // of the nodes
 }
 
 // Cluster is regions of nodes that run.
 type Cluster struct {
 	options Options
+	keys    gossip.Keyring
 	network *network.Network
 	page    *network.Host // whoever asks nodes from outside: it is near to all of them
 	client  *http.Transport
-	nodes   []*node // by region
+	nodes   []*machine // by region
 	began   time.Time
 	pulse   *pulse
 	history *history.Recorder
@@ -53,8 +56,12 @@ var discard = log.New(io.Discard, "", 0)
 
 // Start starts all nodes, and returns when they listen. It fails as a whole.
 func Start(ctx context.Context, o Options) (*Cluster, error) {
+	keys, err := gossip.NewKeyring(gossip.GenerateKey())
+	if err != nil {
+		return nil, err
+	}
 	n := network.New(o.Seed)
-	c := &Cluster{options: o, network: n, page: n.Host("page", netip.AddrFrom4([4]byte{10, 0, 0, 1})), began: time.Now(), pulse: newPulse()}
+	c := &Cluster{options: o, keys: keys, network: n, page: n.Host("page", netip.AddrFrom4([4]byte{10, 0, 0, 1})), began: time.Now(), pulse: newPulse()}
 	c.client = &http.Transport{
 		DialContext:         func(ctx context.Context, _, addr string) (net.Conn, error) { return c.page.Dial(ctx, addr) },
 		DisableCompression:  true,
@@ -63,14 +70,14 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 	}
 	for r, region := range o.Regions {
 		for i := range o.Nodes {
-			c.nodes = append(c.nodes, newNode(region.Name, i+1, netip.AddrFrom4([4]byte{10, byte(r + 1), 0, byte(i + 1)})))
+			c.nodes = append(c.nodes, newMachine(region.Name, i+1, netip.AddrFrom4([4]byte{10, byte(r + 1), 0, byte(i + 1)})))
 		}
 	}
 	c.heal()
 	c.history = c.newHistory()
 	c.run, c.end = context.WithCancel(context.Background())
 	c.running.Go(func() { c.pulse.run(c.run, c.traffic) })
-	err := c.start(ctx)
+	err = c.start(ctx)
 	if err == nil {
 		c.load, err = c.startLoad()
 	}
@@ -82,7 +89,7 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 
 // start starts the first node of each region, which waits for no other one there, and then the others.
 func (c *Cluster) start(ctx context.Context) error {
-	var first, others []*node
+	var first, others []*machine
 	for i, n := range c.nodes {
 		if i%c.options.Nodes == 0 {
 			first = append(first, n)
@@ -90,10 +97,10 @@ func (c *Cluster) start(ctx context.Context) error {
 			others = append(others, n)
 		}
 	}
-	if err := inParallel(first, func(n *node) error { return n.start(ctx, c, nil, addresses(first, n, wanPort)) }); err != nil {
+	if err := inParallel(first, func(n *machine) error { return n.start(ctx, c, nil, addresses(first, n, wanPort)) }); err != nil {
 		return err
 	}
-	return inParallel(others, func(n *node) error { return n.start(ctx, c, addresses(c.in(n.region), n, gossipPort), nil) })
+	return inParallel(others, func(n *machine) error { return n.start(ctx, c, addresses(c.in(n.region), n, gossipPort), nil) })
 }
 
 // Stop ends all nodes, and returns when nothing of the cluster runs any more.
@@ -104,7 +111,7 @@ func (c *Cluster) Stop() error {
 	}
 	c.end()
 	c.running.Wait()
-	err := inParallel(c.nodes, (*node).stop)
+	err := inParallel(c.nodes, (*machine).stop)
 	c.client.CloseIdleConnections()
 	c.network.Close()
 	return err
@@ -140,7 +147,7 @@ func (c *Cluster) isReady() bool {
 			return false
 		}
 		for _, r := range c.options.Regions {
-			if r.Name != n.region && !reaches([]*node{n}, r.Name) {
+			if r.Name != n.region && !reaches([]*machine{n}, r.Name) {
 				return false
 			}
 		}
@@ -160,7 +167,7 @@ func (c *Cluster) traffic() map[[2]string]network.Traffic {
 }
 
 // in returns the nodes of a region.
-func (c *Cluster) in(region string) (nodes []*node) {
+func (c *Cluster) in(region string) (nodes []*machine) {
 	for _, n := range c.nodes {
 		if n.region == region {
 			nodes = append(nodes, n)
@@ -170,7 +177,7 @@ func (c *Cluster) in(region string) (nodes []*node) {
 }
 
 // addresses returns a port of all nodes but one.
-func addresses(nodes []*node, but *node, port uint16) (all []string) {
+func addresses(nodes []*machine, but *machine, port uint16) (all []string) {
 	for _, n := range nodes {
 		if n != but {
 			all = append(all, n.at(port))
@@ -180,7 +187,7 @@ func addresses(nodes []*node, but *node, port uint16) (all []string) {
 }
 
 // inParallel does something with all nodes at the same time.
-func inParallel(nodes []*node, do func(*node) error) error {
+func inParallel(nodes []*machine, do func(*machine) error) error {
 	errs := make([]error, len(nodes))
 	var all sync.WaitGroup
 	for i, n := range nodes {

@@ -30,7 +30,7 @@ type cartEvent struct {
 // events sends a page all that it follows, as one stream: the state, and a cart at some nodes.
 func (c *Cluster) events(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
-	var follow []*node
+	var follow []*machine
 	id := query.Get("cart")
 	if id != "" {
 		if _, err := cart.ParseID(id); err != nil {

@@ -96,7 +96,7 @@ func (c *Cluster) heal() {
 }
 
 // configured returns the link from one node to another without faults.
-func (c *Cluster) configured(from, to *node) network.Link {
+func (c *Cluster) configured(from, to *machine) network.Link {
 	trip := roundTrip(from.region, to.region)
 	if from.region == to.region {
 		return network.Link{Delay: trip / 2}
@@ -108,7 +108,7 @@ func (c *Cluster) configured(from, to *node) network.Link {
 }
 
 // named returns the node of a name, or those of the region of that name.
-func (c *Cluster) named(name string) (nodes []*node) {
+func (c *Cluster) named(name string) (nodes []*machine) {
 	for _, n := range c.nodes {
 		if n.name == name || n.region == name {
 			nodes = append(nodes, n)

@@ -21,7 +21,7 @@ const (
 const down = "down"
 
 // follow puts into a mailbox what a node says of a cart, until that has expired or the context ends.
-func (c *Cluster) follow(ctx context.Context, n *node, id string, to *mailbox) {
+func (c *Cluster) follow(ctx context.Context, n *machine, id string, to *mailbox) {
 	last, lost := "", false // what the node said last, and whether it has gone since
 	for {
 		expired := false
@@ -49,7 +49,7 @@ func (c *Cluster) follow(ctx context.Context, n *node, id string, to *mailbox) {
 var errNoCart = errors.New("the node does not have the cart")
 
 // stream hands out the events of a cart at a node, after the last one that is known, until they end.
-func (c *Cluster) stream(ctx context.Context, n *node, id, last string, take func(cartEvent)) error {
+func (c *Cluster) stream(ctx context.Context, n *machine, id, last string, take func(cartEvent)) error {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, n.url()+"/v1/carts/"+url.PathEscape(id)+"/events", nil)
 	if err != nil {
 		return err

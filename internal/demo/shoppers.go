@@ -45,13 +45,13 @@ func (c *Cluster) severed(from, to string) bool {
 }
 
 // reaches reports whether some node that runs knows a way to a region.
-func reaches(nodes []*node, region string) bool {
+func reaches(nodes []*machine, region string) bool {
 	for _, n := range nodes {
 		life, process := n.look()
 		if life != Running || process == nil {
 			continue
 		}
-		for _, r := range process.Region.Core().Status().Regions {
+		for _, r := range process.Region().Core().Status().Regions {
 			if r.Region == region && r.Reachable {
 				return true
 			}

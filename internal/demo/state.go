@@ -68,13 +68,13 @@ type LinkState struct {
 // state returns what there is to see now.
 func (c *Cluster) state() *State {
 	s := &State{Seed: c.options.Seed, Uptime: time.Since(c.began).Seconds(), Load: c.load.State(), Process: processState()}
-	seen := make(map[*node]gossip.NodeStatus)
+	seen := make(map[*machine]gossip.NodeStatus)
 	for _, n := range c.nodes {
 		life, process := n.look()
 		ns := NodeState{Name: n.name, Region: n.region, State: life}
 		if process != nil {
-			status := process.Region.Status()
-			carts := process.Service.Stats()
+			status := process.Region().Status()
+			carts := process.Service().Stats()
 			seen[n] = status
 			ns.Ready, ns.Bridge = life == Running && process.Ready(), status.Self.Bridge
 			ns.Carts, ns.Memory = carts.Resident, carts.Memory
@@ -100,7 +100,7 @@ func (c *Cluster) state() *State {
 		for _, from := range here {
 			for _, to := range here {
 				if from != to {
-					l := c.link(from.name, to.name, []*node{from}, []*node{to})
+					l := c.link(from.name, to.name, []*machine{from}, []*machine{to})
 					l.toNode(seen[from].Core.Links, seen[to].Self.Start)
 					s.Links = append(s.Links, l)
 				}
@@ -111,7 +111,7 @@ func (c *Cluster) state() *State {
 }
 
 // link sums up the links from some nodes to others: cut are they where all are.
-func (c *Cluster) link(from, to string, here, there []*node) LinkState {
+func (c *Cluster) link(from, to string, here, there []*machine) LinkState {
 	l := LinkState{From: from, To: to, Cut: true, Flap: true}
 	for _, a := range here {
 		for _, b := range there {

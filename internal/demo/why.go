@@ -27,7 +27,7 @@ func (c *Cluster) states(ctx context.Context, id cart.ID) (map[string][]byte, er
 		if life != Running || process == nil {
 			continue
 		}
-		payload, _, err := process.Service.State(ctx, id)
+		payload, _, err := process.Service().State(ctx, id)
 		if err != nil {
 			return nil, err
 		}

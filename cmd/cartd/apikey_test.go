@@ -1,0 +1,83 @@
+package main
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"cartd/internal/filetest"
+)
+
+// apikey runs cartd apikey.
+func apikey(t testing.TB, args ...string) (key, line string) {
+	t.Helper()
+	code, stdout, stderr := cli(t, "", append([]string{"apikey"}, args...)...)
+	key, line, _ = strings.Cut(stdout, "\n")
+	if code != 0 || !strings.HasPrefix(key, "cartd_") || strings.Contains(line+stderr, key) || strings.Count(stdout, "\n") != 2 {
+		t.Fatalf("exit code %d: %s%s", code, stdout, stderr)
+	}
+	return key, line
+}
+
+func TestAPIKeyCommand(t *testing.T) {
+	for scopes, ends := range map[string]string{"storefront": " storefront shop\n", "admin": " admin shop\n", "storefront,admin": " admin,storefront shop\n"} {
+		if key, line := apikey(t, "--scope", scopes, "--name", "shop"); !strings.HasSuffix(line, ends) {
+			t.Errorf("%s: %s %q", scopes, key, line)
+		}
+	}
+	for args, says := range map[string]string{
+		"":                          "--scope is needed",
+		"--scope root":              `"root" is not a scope`,
+		"--scope admin --name über": "--name",
+		"--scope admin FILE":        "unknown command",
+	} {
+		if code, stdout, stderr := cli(t, "", append([]string{"apikey"}, strings.Fields(args)...)...); code != 2 || stdout != "" || !strings.Contains(stderr, says) {
+			t.Errorf("%q: exit code %d: %s%s", args, code, stdout, stderr)
+		}
+	}
+}
+
+// TestAccess: a node sells what is in its catalogue, and knows its back ends by their keys until they are revoked.
+func TestAccess(t *testing.T) {
+	key, line := apikey(t, "--scope", "storefront", "--name", "shop")
+	keys := filetest.New(t, line)
+	catalogue := filetest.New(t, "sku,title,price,currency,image_url\nTEE,Tee,2500,EUR,\n")
+	n := startPublic(t, "--api-keys-file", keys, "--catalog", catalogue)
+	create := func(body string, key string) (status int, answer string) {
+		t.Helper()
+		r, err := http.NewRequestWithContext(t.Context(), "POST", "http://"+n.Addr().String()+"/v1/carts", strings.NewReader(body))
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.Header.Set("Content-Type", "application/json")
+		if key != "" {
+			r.Header.Set("Authorization", "Bearer "+key)
+		}
+		a, err := http.DefaultClient.Do(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer a.Body.Close()
+		text, err := io.ReadAll(a.Body)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return a.StatusCode, string(text)
+	}
+	const priced = `{"currency":"EUR","line_items":[{"sku":"TEE","unit_price":{"amount":100,"currency":"EUR"}}]}`
+	if status, a := create(`{"currency":"EUR","line_items":[{"sku":"TEE","quantity":2}]}`, ""); status != http.StatusCreated || !strings.Contains(a, `"subtotal":{"amount":5000,`) {
+		t.Errorf("%d %s", status, a)
+	}
+	if status, a := create(priced, ""); status != http.StatusUnprocessableEntity {
+		t.Errorf("%d %s", status, a)
+	}
+	if status, a := create(priced, key); status != http.StatusCreated || !strings.Contains(a, `"subtotal":{"amount":100,`) || !strings.Contains(a, `"title":"Tee"`) {
+		t.Errorf("%d %s", status, a)
+	}
+	filetest.Replace(t, keys, "")
+	await(t, "the key is revoked", func() bool {
+		status, _ := create(priced, key)
+		return status == http.StatusUnauthorized
+	})
+}

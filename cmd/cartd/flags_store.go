@@ -1,0 +1,81 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/pflag"
+
+	"cartd/cart/postgres"
+	"cartd/internal/restore"
+)
+
+const (
+	dataDirFlag    = "data-dir"
+	defaultDataDir = "./cartd-data"
+
+	databaseURLFlag  = "database-url"
+	databaseURLUsage = "keep carts in this PostgreSQL database, not in --data-dir: postgres://user:password@host:5432/database"
+	dataDirUsage     = "directory of the store, created where it is missing; with --database-url, of what the database lacks when the node stops"
+)
+
+var (
+	errTwoStores = errors.New("--database-url and --data-dir contradict each other: carts are kept in one of them")
+	errNoDataDir = errors.New("--data-dir must not be empty")
+)
+
+// storeConfig is the settings of where carts are kept.
+type storeConfig struct {
+	dataDir     string
+	databaseURL string // holds a password: never to be shown
+	fsync       fsyncConfig
+}
+
+func (p *storeConfig) flags(f *pflag.FlagSet) {
+	f.StringVar(&p.dataDir, dataDirFlag, defaultDataDir, "directory of the store")
+	f.StringVar(&p.databaseURL, databaseURLFlag, "", "the PostgreSQL database: postgres://user:password@host:5432/database")
+}
+
+// check refuses settings that name no store, or two.
+func (p *storeConfig) check(given func(flag string) bool) error {
+	if err := p.fsync.check(given); err != nil {
+		return err
+	}
+	switch {
+	case given(databaseURLFlag) && given(dataDirFlag):
+		return errTwoStores
+	case given(databaseURLFlag):
+		return checkDatabaseURL(p.databaseURL)
+	case p.dataDir == "":
+		return errNoDataDir
+	}
+	return nil
+}
+
+func (p *storeConfig) target() restore.Target {
+	return restore.Target{DataDir: p.dataDir, DatabaseURL: p.databaseURL, FsyncElsewhere: p.fsync.elsewhere}
+}
+
+func checkDatabaseURL(url string) error {
+	if err := postgres.CheckURL(url); err != nil {
+		return fmt.Errorf("--database-url is %w", err) // which does not tell the password
+	}
+	return nil
+}
+
+const fsyncElsewhereFlag = "database-fsync-elsewhere"
+
+// fsyncConfig says who sees to it that a database keeps what it committed.
+type fsyncConfig struct{ elsewhere bool }
+
+func (c *fsyncConfig) flags(f *pflag.FlagSet) {
+	f.BoolVar(&c.elsewhere, fsyncElsewhereFlag, false,
+		"take a server that runs with fsync=off: the storage of --database-url keeps what was committed, as that of some managed ones does")
+}
+
+func (c *fsyncConfig) check(given func(flag string) bool) error {
+	if c.elsewhere && !given(databaseURLFlag) {
+		return errors.New("--" + fsyncElsewhereFlag + " needs --" + databaseURLFlag)
+	}
+	return nil
+}

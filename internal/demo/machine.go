@@ -1,0 +1,205 @@
+package demo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+
+	"cartd/cart"
+	"cartd/gossip"
+	"cartd/internal/demo/network"
+	"cartd/internal/node"
+)
+
+// Life is where a node is in it.
+type Life string
+
+// What a node can be.
+const (
+	Running Life = "running"
+	Paused  Life = "paused"
+	Killed  Life = "killed"
+)
+
+// Ports of each node.
+const (
+	apiPort    = 8080
+	adminPort  = 8081
+	gossipPort = 7946
+	linkPort   = 7947
+	wanPort    = 7948
+)
+
+// machine is the place of a node: one process after another runs there.
+type machine struct {
+	name    string
+	region  string
+	address netip.Addr
+
+	changes sync.Mutex // held while its life changes
+
+	mu      sync.Mutex
+	life    Life
+	process *node.Node // nil while it starts
+	host    *network.Host
+	store   *mortal
+	ended   chan struct{} // closed when nothing of the process before runs any more
+}
+
+func newMachine(region string, number int, address netip.Addr) *machine {
+	n := &machine{name: fmt.Sprintf("%s-%d", region, number), region: region, address: address, life: Killed, ended: make(chan struct{})}
+	close(n.ended)
+	return n
+}
+
+func (n *machine) at(port uint16) string { return netip.AddrPortFrom(n.address, port).String() }
+
+// url returns the base URL of the node's API, for whoever is in the network.
+func (n *machine) url() string { return "http://" + n.at(apiPort) }
+
+// look returns where the node is in its life, and the process that runs, or nil.
+func (n *machine) look() (Life, *node.Node) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.life, n.process
+}
+
+// start starts a process that joins others.
+func (n *machine) start(ctx context.Context, c *Cluster, join, joinWAN []string) error {
+	host, store := c.network.Host(n.name, n.address), new(mortal)
+	n.mu.Lock()
+	n.life, n.host, n.store, n.ended = Running, host, store, make(chan struct{})
+	n.mu.Unlock()
+	config := node.Defaults()
+	config.Listen, config.AdminListen, config.Dev = n.at(apiPort), n.at(adminPort), true
+	config.DataDir = filepath.Join(c.options.DataDir, n.name)
+	cluster := &config.Cluster
+	cluster.Keys, cluster.Region, cluster.DrainTime = &c.keys, n.region, 0
+	cluster.GossipListen, cluster.LinkListen, cluster.WANListen = n.at(gossipPort), n.at(linkPort), n.at(wanPort)
+	cluster.Join, cluster.JoinWAN = join, joinWAN
+	config.Hooks = node.Hooks{
+		Network:    host,
+		Store:      store.of,
+		Replicator: func(next cart.Replicator) cart.Replicator { return c.history.Replicator(n.name, next) },
+		Carts:      func(next gossip.Carts) gossip.Carts { return c.history.Carts(n.name, next) },
+	}
+	p, err := node.Start(ctx, config, c.options.Log.With("node", n.name))
+	if err != nil {
+		host.Kill()
+		close(n.ended)
+		n.mu.Lock()
+		n.life = Killed
+		n.mu.Unlock()
+		return fmt.Errorf("%s: %w", n.name, err)
+	}
+	n.mu.Lock()
+	n.process = p
+	n.mu.Unlock()
+	return nil
+}
+
+// change has the node run, pause or be killed.
+func (n *machine) change(ctx context.Context, c *Cluster, to Life) error {
+	n.changes.Lock()
+	defer n.changes.Unlock()
+	life, _ := n.look()
+	switch {
+	case to != Running && to != Paused && to != Killed:
+		return fmt.Errorf("state is %q, not %s, %s or %s", to, Running, Paused, Killed)
+	case to == life:
+		return nil
+	case to == Killed:
+		n.kill()
+		return nil
+	case life == Killed:
+		select {
+		case <-n.ended:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		if err := n.start(c.run, c, addresses(c.in(n.region), n, gossipPort), addresses(c.nodes, n, wanPort)); err != nil {
+			return err
+		}
+	}
+	if to == Running {
+		n.resume()
+		return nil
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.life = Paused
+	n.host.Pause()
+	return nil
+}
+
+// resume has a paused node go on.
+func (n *machine) resume() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.life == Paused {
+		n.life = Running
+		n.host.Resume()
+	}
+}
+
+// kill ends the process as SIGKILL does: from now on nothing of it is heard or written. What is left of it is taken
+// down behind that, until ended is closed.
+func (n *machine) kill() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.host.Kill()
+	n.store.dead.Store(true)
+	n.life = Killed
+	p, ended := n.process, n.ended
+	n.process = nil
+	go func() {
+		defer close(ended)
+		_ = p.Region().Close() // without a word to the others
+		_ = p.Stop()           // that it fails to save anything is the point
+	}()
+}
+
+// stop ends the process with all others: nobody is left to be told, and what it holds it saves.
+func (n *machine) stop() error {
+	n.changes.Lock()
+	defer n.changes.Unlock()
+	n.mu.Lock()
+	p, host, ended := n.process, n.host, n.ended
+	n.life, n.process = Killed, nil
+	n.mu.Unlock()
+	if p == nil {
+		<-ended
+		return nil
+	}
+	err := errors.Join(p.Region().Close(), p.Stop())
+	host.Kill()
+	close(ended)
+	return err
+}
+
+var errDead = errors.New("the process was killed")
+
+// mortal is a store that takes nothing any more when its process is dead. What was committed before is there.
+type mortal struct {
+	cart.Store
+	cart.ExpiryCounter
+	cart.Scrubber
+	dead atomic.Bool
+}
+
+func (m *mortal) of(s cart.Store) cart.Store {
+	m.Store, m.ExpiryCounter, m.Scrubber = s, s.(cart.ExpiryCounter), s.(cart.Scrubber) // as all stores of a node are
+	return m
+}
+
+// Commit commits, or fails for good.
+func (m *mortal) Commit(ctx context.Context, changes []cart.Change) error {
+	if m.dead.Load() {
+		return errDead
+	}
+	return m.Store.Commit(ctx, changes)
+}

@@ -1,0 +1,128 @@
+package keyfile
+
+import (
+	"bytes"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/asn1"
+	"encoding/pem"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// ReadKeyPair reads a chain of certificates and the key of the first. An error says which file to mend, and how.
+func ReadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+	chain, err := readPEM(certFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := readPEM(keyFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	pair, err := tls.X509KeyPair(chain.text, key.text)
+	if err != nil {
+		return tls.Certificate{}, whyNoPair(chain, key, err)
+	}
+	return pair, nil
+}
+
+// pemFile is a file that should be PEM.
+type pemFile struct {
+	name   string
+	text   []byte
+	binary bool // it is DER instead
+}
+
+// pemLines begins a line after CR, and between files that were joined where the first lacked its last end of line.
+var pemLines = strings.NewReplacer("\r\n", "\n", "\r", "\n", "----------BEGIN", "-----\n-----BEGIN")
+
+// readPEM reads a file however it was saved. A chain is often joined from files of several encodings, and a block that
+// is not understood would be left out in silence. But PEM is ASCII: without marks and zeros, all encodings are the same.
+func readPEM(name string) (pemFile, error) {
+	saved, err := os.ReadFile(name)
+	if err != nil {
+		return pemFile{}, err
+	}
+	var value asn1.RawValue
+	rest, err := asn1.Unmarshal(saved, &value)
+	f := pemFile{name: name, binary: err == nil && len(rest) == 0 && value.Tag == asn1.TagSequence}
+	const ctrlZ = 0x1a
+	ascii := slices.DeleteFunc(saved, func(b byte) bool { return b == 0 || b == ctrlZ || b > unicode.MaxASCII })
+	for line := range strings.Lines(pemLines.Replace(string(ascii))) {
+		f.text = fmt.Appendln(f.text, strings.TrimSpace(line))
+	}
+	return f, nil
+}
+
+// blocks returns those whose type ends with kind.
+func (f pemFile) blocks(kind string) (found []*pem.Block) {
+	for block, rest := pem.Decode(f.text); block != nil; block, rest = pem.Decode(rest) {
+		if strings.HasSuffix(block.Type, kind) {
+			found = append(found, block)
+		}
+	}
+	return found
+}
+
+// damaged reports whether a block begins that cannot be read.
+func (f pemFile) damaged() bool { return bytes.Count(f.text, []byte("-----BEGIN")) > len(f.blocks("")) }
+
+// lacks says what the file has in place of a kind of block, which a command of openssl writes.
+func (f pemFile) lacks(kind, command string) error {
+	switch others := f.blocks(""); {
+	case f.binary:
+		return fmt.Errorf(`%s is binary, not PEM: convert DER with "openssl %s -inform der -in FILE", a .pfx or .p12 with "openssl pkcs12 -nodes -in FILE"`, f.name, command)
+	case f.damaged():
+		return fmt.Errorf("%s is cut off or damaged: copy it again, with all lines from -----BEGIN to -----END", f.name)
+	case len(others) > 0:
+		return fmt.Errorf("%s has a %.40q, and no %q", f.name, others[0].Type, kind)
+	}
+	return fmt.Errorf("%s is not PEM: it has no line -----BEGIN %s-----", f.name, kind)
+}
+
+// Kinds of blocks.
+const (
+	pemCertificate = "CERTIFICATE"
+	pemKey         = "PRIVATE KEY"
+)
+
+// whyNoPair finds the cause of a refusal by crypto/tls, which has the same words for several.
+func whyNoPair(chain, key pemFile, refusal error) error {
+	certs, keys := chain.blocks(pemCertificate), key.blocks(pemKey)
+	switch {
+	case len(certs) == 0 && len(chain.blocks(pemKey)) > 0 && len(key.blocks(pemCertificate)) > 0:
+		return fmt.Errorf("the files are swapped: %s has the key, and %s the certificate", chain.name, key.name)
+	case len(certs) == 0 || chain.damaged():
+		return chain.lacks(pemCertificate, "x509")
+	case len(keys) == 0:
+		return key.lacks(pemKey, "pkey")
+	case strings.Contains(keys[0].Type+keys[0].Headers["Proc-Type"], "ENCRYPTED"):
+		return fmt.Errorf(`%s is encrypted with a passphrase: "openssl pkey -in FILE -out NEW" writes the key without`, key.name)
+	}
+	first, err := x509.ParseCertificate(certs[0].Bytes)
+	if err != nil {
+		return fmt.Errorf("%s: %w", chain.name, err)
+	}
+	for i, block := range certs[1:] {
+		if pair, err := tls.X509KeyPair(pem.EncodeToMemory(block), key.text); err == nil {
+			return fmt.Errorf("%s is in the wrong order: the certificate of the key, %q, is number %d; put it first, before the CA's",
+				chain.name, Subject(pair.Leaf), i+2)
+		}
+	}
+	if strings.Contains(refusal.Error(), "does not match") { // crypto/tls has no value for it
+		return fmt.Errorf("%w: %s is the key of another certificate than %q in %s", refusal, key.name, Subject(first), chain.name)
+	}
+	return fmt.Errorf("%s with %s: %w", chain.name, key.name, refusal)
+}
+
+// Subject returns what people know a certificate by.
+func Subject(c *x509.Certificate) string {
+	if len(c.DNSNames) > 0 {
+		return c.DNSNames[0]
+	}
+	return c.Subject.String()
+}

@@ -1,0 +1,43 @@
+package metrics
+
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"cartd/cart"
+)
+
+func (e emitter) gauge(d *prometheus.Desc, v float64, labels ...string) {
+	e.out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
+}
+
+func (e emitter) counter(d *prometheus.Desc, v float64, labels ...string) {
+	e.out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, v, labels...)
+}
+
+func (e emitter) histogram(d *prometheus.Desc, l cart.Latencies, labels ...string) {
+	buckets := make(map[float64]uint64)
+	for _, class := range l.Classes {
+		buckets[class.UpTo.Seconds()] = uint64(class.Count)
+	}
+	e.out <- prometheus.MustNewConstHistogram(d, uint64(l.Count), l.Sum.Seconds(), buckets, labels...)
+}
+
+// emitter emits values. That they have the labels of their descriptions, the test sees to.
+type emitter struct{ out chan<- prometheus.Metric }
+
+func truth(b bool) float64 {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+// secondsSince returns 0 for no time at all.
+func secondsSince(t time.Time) float64 {
+	if t.IsZero() {
+		return 0
+	}
+	return max(0, time.Since(t).Seconds())
+}

@@ -1,0 +1,36 @@
+package metrics
+
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"cartd/internal/edge"
+)
+
+var (
+	mConnections        = prometheus.NewDesc("cartd_http_connections", "Connections that clients have open.", nil, nil)
+	mUnread             = prometheus.NewDesc("cartd_http_unread_bytes", "Memory of requests and answers that wait for slow clients.", nil, nil)
+	mConnectionsDropped = prometheus.NewDesc("cartd_http_connections_dropped_total",
+		"Connections that were closed for a newcomer, for being too slow, or for holding too much memory.", []string{"reason"}, nil)
+)
+
+// Listener tells what clients hold of the public listener.
+func Listener(l *edge.Listener) prometheus.CollectorFunc {
+	return func(out chan<- prometheus.Metric) {
+		e, s := emitter{out}, l.Stats()
+		e.gauge(mConnections, float64(s.Connections))
+		e.gauge(mUnread, float64(s.Unread))
+		e.counter(mConnectionsDropped, float64(s.Displaced), "displaced")
+		e.counter(mConnectionsDropped, float64(s.TimedOut), "timeout")
+		e.counter(mConnectionsDropped, float64(s.OverBudget), "budget")
+	}
+}
+
+var mCertificateExpiry = prometheus.NewDesc("cartd_tls_certificate_expiry_timestamp_seconds",
+	"When the certificate of --tls-cert that is in use expires, in seconds since 1970.", nil, nil)
+
+// Certificate tells when the certificate in use expires.
+func Certificate(expires func() time.Time) prometheus.CollectorFunc {
+	return func(out chan<- prometheus.Metric) { emitter{out}.gauge(mCertificateExpiry, float64(expires().Unix())) }
+}

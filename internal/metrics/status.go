@@ -1,0 +1,179 @@
+package metrics
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"cartd/internal/program"
+	"cartd/internal/status"
+)
+
+// NewRegistry returns the metrics of what read reads, and those of the process.
+func NewRegistry(read func() *status.Document) *prometheus.Registry {
+	registry := prometheus.NewPedanticRegistry()
+	registry.MustRegister(
+		&collector{read: read},
+		collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+	)
+	return registry
+}
+
+// collector collects what a node's status tells, as it is when somebody asks.
+type collector struct{ read func() *status.Document }
+
+// Describe describes every metric that there can be.
+func (m *collector) Describe(out chan<- *prometheus.Desc) {
+	for _, d := range described {
+		out <- d
+	}
+}
+
+// Collect reads the node.
+func (m *collector) Collect(out chan<- prometheus.Metric) {
+	z := m.read()
+	e := emitter{out}
+	b := program.ThisBuild()
+	e.gauge(mBuild, 1, b.Version, b.Revision, b.GoVersion)
+	e.gauge(mReady, truth(z.Ready))
+	e.gauge(mStreams, float64(z.Streams))
+	for flag, f := range z.Files {
+		e.gauge(mFileGood, truth(f.LastError == ""), flag)
+	}
+	if c := z.Carts; c != nil {
+		e.gauge(mResident, float64(c.Resident))
+		e.gauge(mCartsMemory, float64(c.MemoryBytes))
+		e.counter(mEvicted, float64(c.Evicted))
+		e.gauge(mUnsaved, float64(c.Unsaved))
+		e.gauge(mOldestUnsaved, c.OldestUnsaved)
+		e.gauge(mUnderReplicated, float64(c.UnderReplicated))
+		e.gauge(mFlushPause, c.FlushPause)
+		e.counter(mAcknowledged, float64(c.AckedByPeers), "peers")
+		e.counter(mAcknowledged, float64(c.AckedByDatabase), "database")
+		e.counter(mNotDurable, float64(c.NotDurable))
+		e.counter(mHedges, float64(c.Hedges))
+		e.counter(mPayloadsRepeated, float64(c.Repeated))
+		e.counter(mAskedAbroad, float64(c.AskedAbroad))
+	}
+	if s := z.Store; s != nil {
+		e.gauge(mStoreReachable, truth(s.Reachable))
+		e.gauge(mStoreAway, secondsSince(s.AwaySince))
+		e.gauge(mStoreStalled, secondsSince(s.StalledSince))
+		e.gauge(mStoreEmptied, truth(!s.EmptiedSince.IsZero()))
+		e.gauge(mStoreRefused, float64(s.RefusedCarts))
+		e.histogram(mStoreLatency, s.Latencies)
+		e.counter(mStoreOutages, float64(s.Outages))
+		e.counter(mStoreCommits, float64(s.Commits))
+		e.counter(mStoreChanges, float64(s.Changes))
+		e.counter(mStoreConflicts, float64(s.Conflicts))
+		e.gauge(mStoreLastBatch, float64(s.LastBatch))
+		e.gauge(mStoreLastCommit, s.LastCommit)
+		e.gauge(mStoreDamaged, float64(s.Damaged))
+		e.gauge(mStoreNewer, float64(s.Newer))
+		e.gauge(mStoreConnections, float64(s.Connections))
+		e.gauge(mStorePending, float64(s.Pending))
+		e.gauge(mStoreJournal, float64(s.Journal))
+		e.room(s)
+	}
+	for reason, n := range z.Refused.Payloads {
+		e.counter(mPayloadsRefused, float64(n), reason)
+	}
+	if z.Node == nil {
+		return
+	}
+	e.gauge(mNode, 1, z.Node.Name, z.Node.Region, z.Node.Zone, z.Node.State)
+	e.gauge(mMembers, float64(z.Nodes()))
+	e.gauge(mLinked, float64(z.Linked))
+	e.gauge(mNeeded, float64(z.Needed))
+	e.gauge(mClockOffset, z.Clock.Offset)
+	if z.WANAddress != "" {
+		e.gauge(mWANMembers, float64(1+len(z.WANMembers)))
+		e.gauge(mBridge, truth(z.Node.Bridge))
+	}
+	e.gauge(mAbroad, float64(z.Abroad))
+	e.counter(mCrossingsRefused, float64(z.Refused.Crossings))
+	for _, r := range z.Regions {
+		e.region(&r, z.Node.Bridge)
+		if bridge, ahead := z.ClockAbroad(&r); bridge != "" {
+			e.gauge(mRegionClock, ahead, r.Region)
+		}
+	}
+	for reason, n := range z.Refused.Network {
+		e.counter(mGossipRefused, float64(n), reason)
+	}
+	e.counter(mRepairs, float64(z.Counters.RepairsEqual), "equal")
+	e.counter(mRepairs, float64(z.Counters.RepairsDone), "repaired")
+	e.counter(mStatesSent, float64(z.Counters.StatesSent))
+	e.counter(mFrames, float64(z.Counters.FramesSent), "sent")
+	e.counter(mFrames, float64(z.Counters.FramesReceived), "received")
+	e.counter(mFrameBytes, float64(z.Counters.BytesSent), "sent")
+	e.counter(mFrameBytes, float64(z.Counters.BytesReceived), "received")
+	e.counter(mFramesRefused, float64(z.Counters.Duplicates), "duplicate")
+	e.counter(mFramesRefused, float64(z.Counters.Gaps), "gap")
+	e.counter(mFramesRefused, float64(z.Counters.Malformed), "malformed")
+	e.counter(mItemsRefused, float64(z.Counters.Refused), "here")
+	e.counter(mItemsRefused, float64(z.Counters.RefusedByPeer), "by peer")
+	e.counter(mOverflows, float64(z.Counters.Overflows))
+	e.counter(mDropped, float64(z.Counters.Dropped))
+	e.gauge(mSites, float64(z.Slots.Sites))
+	e.gauge(mSlots, float64(z.Slots.Own), "own")
+	e.gauge(mSlots, float64(z.Slots.Held), "held")
+	e.gauge(mSlotsShort, float64(z.Slots.UnderReplicated))
+	e.counter(mSlotsMoved, float64(z.Slots.Gained), "gained")
+	e.counter(mSlotsMoved, float64(z.Slots.Lost), "lost")
+	e.counter(mForwarded, float64(z.Forwards.Forwarded), "owner")
+	e.counter(mForwarded, float64(z.Forwards.TakenOver), "here")
+	e.counter(mUnheeded, float64(z.Forwards.Unheeded))
+	e.counter(mForOthers, float64(z.Forwards.ForOthers))
+	for _, l := range z.Links {
+		e.gauge(mLinkUp, truth(l.Up), l.Peer)
+		e.gauge(mLinkRoundTrip, l.RoundTrip, l.Peer)
+		e.gauge(mLinkBacklogItems, float64(l.BacklogItems), l.Peer)
+		e.gauge(mLinkBacklogBytes, float64(l.BacklogBytes), l.Peer)
+		e.gauge(mLinkLag, l.Lag, l.Peer)
+		e.gauge(mLinkUnacked, float64(l.UnackedBytes), l.Peer)
+		e.gauge(mLinkNeedsSync, truth(l.NeedsSync), l.Peer)
+		e.gauge(mLinkClockOffset, l.ClockOffset, l.Peer)
+	}
+}
+
+// room emits what is known of the room that a store takes, and has left.
+func (e emitter) room(s *status.Store) {
+	if s.Size > 0 {
+		e.gauge(mStoreSize, float64(s.Size))
+	}
+	if s.Disk != nil {
+		e.gauge(mStoreDisk, float64(s.Disk.Bytes))
+		e.gauge(mStoreFree, float64(s.Disk.Free))
+	}
+}
+
+// region emits what there is to see of another region, from a bridge or not.
+func (e emitter) region(r *status.Region, bridge bool) {
+	e.gauge(mRegionReachable, truth(r.Reachable), r.Region)
+	away := 0.0
+	if !r.Reachable {
+		away = secondsSince(r.Since)
+	}
+	e.gauge(mRegionAway, away, r.Region)
+	if bridge {
+		e.gauge(mRegionLinks, float64(r.Linked()), r.Region)
+		e.gauge(mRegionRoundTrip, r.RoundTrip, r.Region)
+	}
+	e.gauge(mRegionLag, r.Lag, r.Region)
+	e.histogram(mRegionAge, r.Lags, r.Region)
+	e.gauge(mRegionUnfilled, float64(r.Unfilled), r.Region)
+	e.gauge(mRegionDivided, truth(r.Divided), r.Region)
+	e.gauge(mRegionNeedSync, float64(r.NeedSync), r.Region)
+	e.counter(mRegionRepairs, float64(r.Repairs.RepairsEqual), r.Region, "equal")
+	e.counter(mRegionRepairs, float64(r.Repairs.RepairsDone), r.Region, "repaired")
+	e.counter(mRegionStates, float64(r.Repairs.StatesSent), r.Region)
+	x := r.Crossings
+	e.counter(mCrossings, float64(x.Sent), r.Region, "sent")
+	e.counter(mCrossings, float64(x.Received), r.Region, "received")
+	e.counter(mCrossings, float64(x.Relayed), r.Region, "relayed")
+	e.counter(mCrossings, float64(x.Dropped), r.Region, "dropped")
+	e.counter(mCrossings, float64(x.Refused), r.Region, "refused")
+	e.counter(mCrossingBytes, float64(x.BytesOut), r.Region, "out")
+	e.counter(mCrossingBytes, float64(x.BytesIn), r.Region, "in")
+}

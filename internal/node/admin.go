@@ -1,0 +1,102 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/pprof"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"cartd/gossip/replication"
+	"cartd/internal/loopback"
+)
+
+// serveOperators starts the listener for operators.
+func (n *Node) serveOperators(ctx context.Context) error {
+	admin, err := n.network().Listen(ctx, n.config.AdminListen)
+	if err != nil {
+		return fmt.Errorf("--admin-listen: %w", err)
+	}
+	asked, end := context.WithCancel(context.Background())
+	n.admin = &http.Server{
+		Handler: n.config.Public.local(admin, n.config.AdminListen, notForPages(n.adminHandler())), MaxHeaderBytes: maxHeaderBytes,
+		BaseContext: func(net.Listener) context.Context { return asked },
+	}
+	n.admin.RegisterOnShutdown(end) // no stop waits for a profile
+	n.serve(admin, n.admin)
+	n.adminAddr = admin.Addr()
+	return nil
+}
+
+func (n *Node) adminHandler() http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) {
+		report(w, map[string]string{"process": "ok"}, true)
+	})
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+		checks, ready := n.checks()
+		report(w, checks, ready)
+	})
+	mux.HandleFunc("GET /debug/cluster", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		e := json.NewEncoder(w)
+		e.SetIndent("", "  ")
+		_ = e.Encode(n.Status()) // who asked may be gone
+	})
+	mux.HandleFunc("DELETE /regions/{name}", n.serveForget)
+	mux.Handle("GET /metrics", promhttp.HandlerFor(n.metrics, promhttp.HandlerOpts{ErrorLog: slog.NewLogLogger(n.log.Handler(), slog.LevelError)}))
+	mux.Handle("GET /debug/pprof/", profiles())
+	return mux
+}
+
+// notForPages refuses what pages of other origins ask of the operators' listener. They may link to it, as Prometheus does to
+// its targets, but not to profiles, which cost the node time whether they are read or not.
+func notForPages(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		mode := r.Header.Get("Sec-Fetch-Mode")
+		link := r.Header.Get("Origin") == "" && (mode == "" || mode == "navigate")
+		if loopback.CrossOrigin(r) && (!link || strings.HasPrefix(r.URL.Path, "/debug/pprof/")) {
+			http.Error(w, "this is not for pages of other origins", http.StatusForbidden)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// serveForget answers DELETE /regions/{name}. No page can have an operator's browser send that, as it could a POST.
+func (n *Node) serveForget(w http.ResponseWriter, r *http.Request) {
+	err := replication.ErrUnknownRegion
+	if n.serving.Load() && n.region != nil {
+		err = n.region.Core().Forget(r.PathValue("name"))
+	}
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusConflict)
+		return
+	}
+	w.WriteHeader(http.StatusNoContent)
+}
+
+func report(w http.ResponseWriter, checks map[string]string, ok bool) {
+	w.Header().Set("Content-Type", "application/json")
+	status := "ok"
+	if !ok {
+		status = "failing"
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}
+	_ = json.NewEncoder(w).Encode(map[string]any{"status": status, "checks": checks}) // who asked may be gone
+}
+
+// profiles serves the profiles of the process, but not its command line, in which there may be a key or a password. They take
+// as long as is asked for: pprof has them outlast the limits of the server.
+func profiles() http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("/debug/pprof/", pprof.Index)
+	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
+	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
+	return mux
+}

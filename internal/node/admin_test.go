@@ -1,0 +1,35 @@
+package node
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+)
+
+// TestProfiles: a profile may take longer than other answers, and none tells the command line.
+func TestProfiles(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewUnstartedServer(profiles())
+	server.Config.ReadTimeout, server.Config.WriteTimeout = 1500*time.Millisecond, 1500*time.Millisecond
+	server.Start()
+	defer server.Close()
+	for path, want := range map[string]int{
+		"":                   http.StatusOK,
+		"heap":               http.StatusOK,
+		"profile?seconds=2":  http.StatusOK,
+		"trace?seconds=0.01": http.StatusOK,
+		"cmdline":            http.StatusNotFound,
+	} {
+		response, err := http.Get(server.URL + "/debug/pprof/" + path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, err := io.ReadAll(response.Body)
+		response.Body.Close()
+		if err != nil || response.StatusCode != want || len(body) == 0 {
+			t.Errorf("%s: %d, %d bytes, %v", path, response.StatusCode, len(body), err)
+		}
+	}
+}

@@ -1,0 +1,38 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"cartd/gossip"
+)
+
+const (
+	// clockEvery is how often the database is asked for the time, and clockTimeout how old the answer is at most.
+	clockEvery   = 5 * time.Second
+	clockTimeout = 2 * time.Second
+)
+
+// timekeeper is a database with a clock of its own.
+type timekeeper interface {
+	Time(ctx context.Context) (time.Time, error)
+}
+
+// reportDatabaseTime tells what the clock of the database says, by which the nodes of a region find out whose is off. When it cannot
+// be asked, what it said before goes on counting for a while.
+func reportDatabaseTime(ctx context.Context, db timekeeper, core *gossip.Core) {
+	ticker := time.NewTicker(clockEvery)
+	defer ticker.Stop()
+	for {
+		asking, cancel := context.WithTimeout(ctx, clockTimeout)
+		if clock, err := db.Time(asking); err == nil {
+			core.Witness(clock)
+		}
+		cancel()
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}

@@ -1,0 +1,63 @@
+package node
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartd/gossip"
+)
+
+// clockOf is a database that tells the time, if it answers.
+type clockOf struct {
+	ahead atomic.Int64
+	hangs atomic.Bool
+}
+
+func (c *clockOf) Time(ctx context.Context) (time.Time, error) {
+	if c.hangs.Load() {
+		<-ctx.Done()
+		return time.Time{}, ctx.Err()
+	}
+	return time.Now().Add(time.Duration(c.ahead.Load())), nil
+}
+
+func TestDatabaseTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		core := gossip.NewCore(gossip.CoreOptions{
+			Self: gossip.Member{Start: 1}, Replicas: 3, Tolerate: 1, Now: time.Now,
+			Spawn: func(uint64, func(context.Context)) {}, Wake: func(uint64) {},
+		})
+		db := new(clockOf)
+		db.ahead.Store(int64(48 * time.Hour))
+		ctx, cancel := context.WithCancel(t.Context())
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			reportDatabaseTime(ctx, db, core)
+		}()
+		expect := func(when string, want time.Duration, wantBad bool) {
+			t.Helper()
+			synctest.Wait()
+			if offset, bad := core.ClockSkew(); offset != want || bad != wantBad {
+				t.Errorf("%s: %v %t, want %v %t", when, offset, bad, want, wantBad)
+			}
+		}
+		expect("at once", 48*time.Hour, true)
+		db.ahead.Store(int64(time.Second))
+		time.Sleep(clockEvery)
+		expect("set right", time.Second, false)
+		db.hangs.Store(true)
+		time.Sleep(time.Minute)
+		expect("while it hangs", time.Second, false)
+		time.Sleep(2 * time.Hour)
+		expect("when it has hung for long", 0, false)
+		db.hangs.Store(false)
+		time.Sleep(clockEvery + clockTimeout)
+		expect("when it answers again", time.Second, false)
+		cancel()
+		<-done
+	})
+}

@@ -1,0 +1,8 @@
+//go:build !(darwin || dragonfly || freebsd || linux)
+
+package node
+
+import "cartd/internal/status"
+
+// diskOf returns nil: how much room there is, is not known on this system.
+func diskOf(string) *status.Disk { return nil }

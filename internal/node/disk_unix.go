@@ -1,0 +1,19 @@
+//go:build darwin || dragonfly || freebsd || linux
+
+package node
+
+import (
+	"syscall"
+
+	"cartd/internal/status"
+)
+
+// diskOf returns how much room there is in a directory, or nil where that is not known.
+func diskOf(dir string) *status.Disk {
+	var fs syscall.Statfs_t
+	if syscall.Statfs(dir, &fs) != nil || fs.Blocks == 0 {
+		return nil
+	}
+	block := int64(fs.Bsize) //nolint:unconvert // its type differs between systems
+	return &status.Disk{Bytes: int64(fs.Blocks) * block, Free: max(0, int64(fs.Bavail)) * block}
+}

@@ -1,0 +1,61 @@
+package node
+
+import (
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+	"weak"
+
+	"cartd/internal/filetest"
+	"cartd/internal/status"
+)
+
+// TestCatalogueOfNode: a node tells of a file that it has not taken, stays ready, and keeps no catalogue that is replaced.
+func TestCatalogueOfNode(t *testing.T) {
+	path := filetest.New(t, filetest.Products("ABC"))
+	c := loneConfig(t)
+	c.Catalogue.File = path
+	n := mustStart(t, c)
+	first := weak.Make(n.catalogue.Load())
+	filetest.ReplaceAged(t, path, filetest.Products("A"), time.Hour)
+	await(t, "the checks tell of the file", func() bool {
+		checks, ready := n.checks()
+		return ready && strings.Contains(checks[status.ProductsFile], "less than half")
+	})
+	if found := status.Judge(n.Status()); len(found) != 1 || found[0].Level != status.OK {
+		t.Errorf("a restart that would take the file is held up, or nobody is told: %v", found)
+	}
+	filetest.ReplaceAged(t, path, filetest.Products("AB"), time.Hour)
+	await(t, "the first catalogue is freed", func() bool {
+		runtime.GC()
+		return first.Value() == nil
+	})
+}
+
+func TestCertificateMetric(t *testing.T) {
+	cert, key := filetest.PEMPair(t, "expired", time.Unix(1e9, 0))
+	file := filetest.New(t, cert+key)
+	n := mustStart(t, withTLS(t, file, file))
+	expiry := func() float64 {
+		families, err := n.metrics.Gather()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, f := range families {
+			if f.GetName() == "cartd_tls_certificate_expiry_timestamp_seconds" {
+				return f.GetMetric()[0].GetGauge().GetValue()
+			}
+		}
+		return 0
+	}
+	if got := expiry(); got != 1e9+3600 {
+		t.Fatalf("it expires at %v", got)
+	}
+	cert, key = filetest.PEMPair(t, "renewed", time.Unix(2e9, 0))
+	filetest.Replace(t, file, cert+key)
+	n.Reload()
+	if got := expiry(); got != 2e9+3600 {
+		t.Errorf("the new one expires at %v", got)
+	}
+}

@@ -1,0 +1,23 @@
+package node
+
+import (
+	"cartd/cart"
+	"cartd/gossip"
+)
+
+// Hooks let the demo and tests replace a node's network and scheduler, and wrap its parts. Each may be nil.
+type Hooks struct {
+	Network    gossip.Network
+	Store      func(cart.Store) cart.Store
+	Replicator func(cart.Replicator) cart.Replicator
+	Carts      func(gossip.Carts) gossip.Carts
+	Scheduler  cart.Scheduler
+}
+
+// wrapped returns what f puts in the place of v, or v.
+func wrapped[T any](f func(T) T, v T) T {
+	if f == nil {
+		return v
+	}
+	return f(v)
+}

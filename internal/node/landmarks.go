@@ -1,0 +1,88 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"cartd/cart/postgres"
+	"cartd/internal/fileutil"
+)
+
+// What this file has watches the database, whether anybody writes or not. A node with a data directory keeps there what it
+// knows the database by, and so notices too when that was emptied while no node ran.
+
+const (
+	inspectEvery  = time.Second
+	landmarksName = "cartd-database.json"
+	maxLandmarks  = 64 << 10 // bytes of that file
+	// landmarksAge is when the file is written though it names the same rows: they expire later by now.
+	landmarksAge = time.Hour
+)
+
+// watchDatabase inspects the database until ctx is done, and once more then: its first carts may just have come.
+func (n *Node) watchDatabase(ctx context.Context, db *postgres.Store, c *Config) {
+	kept, keptAt := db.Landmarks(), time.Now()
+	inspect := func(ctx context.Context) {
+		_ = db.Inspect(ctx) // the store tells why it cannot be read, or written to
+		seen := db.Landmarks()
+		if !c.HasDataDir || seen.Like(kept) && time.Since(keptAt) < landmarksAge {
+			return
+		}
+		kept, keptAt = seen, time.Now()
+		if err := writeLandmarks(c.DataDir, seen); err != nil {
+			n.log.Warn("what the database is known by cannot be kept for the next start", "error", err)
+		}
+	}
+	ticker := time.NewTicker(inspectEvery)
+	defer ticker.Stop()
+	for ctx.Err() == nil {
+		inspect(ctx)
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+		}
+	}
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), inspectEvery/2)
+	defer cancel()
+	inspect(last)
+}
+
+// keptLandmarks returns what the database was known by when a node ran here last.
+func (n *Node) keptLandmarks() *postgres.Landmarks {
+	if !n.config.HasDataDir {
+		return nil
+	}
+	var kept *postgres.Landmarks
+	f, err := os.Open(filepath.Join(n.config.DataDir, landmarksName))
+	if err == nil {
+		err = errors.Join(json.NewDecoder(io.LimitReader(f, maxLandmarks)).Decode(&kept), f.Close())
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		n.log.Warn("what the database was known by cannot be read; it is taken as it is", "file", landmarksName, "error", err)
+		return nil
+	}
+	return kept
+}
+
+func writeLandmarks(dir string, l *postgres.Landmarks) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	f, err := os.CreateTemp(dir, "."+landmarksName+".*")
+	if err != nil {
+		return err
+	}
+	if err = errors.Join(json.NewEncoder(f).Encode(l), f.Sync(), f.Close()); err == nil {
+		err = os.Rename(f.Name(), filepath.Join(dir, landmarksName))
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(f.Name()))
+	}
+	return fileutil.SyncDir(dir)
+}

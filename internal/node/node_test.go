@@ -1,0 +1,94 @@
+package node
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"testing"
+	"time"
+
+	"cartd/gossip"
+	"cartd/internal/filetest"
+	"cartd/internal/pgtest"
+	"cartd/internal/reload"
+)
+
+func TestMain(m *testing.M) {
+	code := m.Run()
+	if err := pgtest.Close(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		code = 1
+	}
+	os.Exit(code)
+}
+
+// await waits until a condition holds.
+func await(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	deadline, tick := time.After(time.Minute), time.Tick(20*time.Millisecond)
+	for !holds() {
+		select {
+		case <-tick:
+		case <-deadline:
+			t.Fatalf("waited in vain until %s", what)
+		}
+	}
+}
+
+const anyPort = "127.0.0.1:0"
+
+// loneConfig returns the settings of a node that is alone.
+func loneConfig(t *testing.T) Config {
+	c := Defaults()
+	c.Listen, c.AdminListen, c.DataDir = anyPort, anyPort, t.TempDir()
+	return c
+}
+
+// withTLS returns those of one that has a certificate.
+func withTLS(t *testing.T, certFile, keyFile string) Config {
+	t.Helper()
+	cert, err := reload.ReadCertificate(certFile, keyFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := loneConfig(t)
+	c.Public.Certificate = cert
+	return c
+}
+
+// regionConfig returns those of the first node of a region, which is quick to stop.
+func regionConfig(t *testing.T, databaseURL string) Config {
+	t.Helper()
+	keys, err := gossip.NewKeyring(gossip.GenerateKey())
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := loneConfig(t)
+	c.DatabaseURL, c.Dev = databaseURL, true
+	c.Cluster.Keys, c.Cluster.GossipListen, c.Cluster.LinkListen = &keys, anyPort, anyPort
+	c.Cluster.DrainTime, c.Cluster.FlushTime = 0, time.Second
+	return c
+}
+
+// mustStart starts a node that runs until the test ends.
+func mustStart(t *testing.T, c Config) *Node {
+	t.Helper()
+	n, err := Start(t.Context(), c, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := n.Stop(); err != nil {
+			t.Error(err)
+		}
+	})
+	return n
+}
+
+func TestPeersLearnOfTLS(t *testing.T) {
+	cert, key := filetest.WriteCertificate(t, t.TempDir(), "one")
+	n := mustStart(t, withTLS(t, cert, key))
+	if at := n.apiAddr(); at != "https://"+n.Addr().String() {
+		t.Errorf("other nodes are told %s", at)
+	}
+}

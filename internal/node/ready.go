@@ -1,0 +1,68 @@
+package node
+
+import (
+	"cmp"
+	"fmt"
+
+	"cartd/internal/status"
+)
+
+// checks returns what each check says, and whether the node is ready. A check that says something else than
+// ok need not be failing: a database that is away is none where enough nodes are there.
+func (n *Node) checks() (checks map[string]string, ready bool) {
+	checks = map[string]string{"serving": "ok", "store": "ok"}
+	ready = true
+	fail := func(check, why string) { checks[check], ready = why, false }
+	if n.running.Err() != nil {
+		fail("serving", "stopping")
+	}
+	if !n.serving.Load() {
+		fail("serving", "starting")
+		return checks, ready
+	}
+	if flag := n.config.Catalogue.Flag(); n.files[flag] != nil {
+		if why := n.files[flag].Status().Summary(); why != "" {
+			checks[flag] = "what was in the file before stays in use: " + why
+		}
+	}
+	refuses := n.service.Ready()
+	ready = ready && refuses == nil
+	if away := n.unreachable(); away != nil {
+		checks["store"] = away.Error()
+		ready = ready && n.hasHolders()
+	} else if why := cmp.Or(n.service.Stalled(), refuses); why != nil {
+		checks["store"] = why.Error()
+	}
+	if n.region == nil {
+		return checks, ready
+	}
+	core := n.region.Core()
+	checks["peers"] = fmt.Sprintf("%d linked, %d needed", core.Peers(), n.config.Cluster.Tolerate)
+	checks["joining"], checks["clock"] = "ok", "ok"
+	if n.joining.Load() {
+		fail("joining", "finding out what this node lacks")
+		if by := n.region.RefusedBy(); len(by) > 0 {
+			fail("joining", fmt.Sprintf("its cluster key is refused by %s: give it the keys of the other nodes", by[0]))
+		}
+	}
+	checks["filling"] = cmp.Or(status.FillProgress(core.Filling()...), "ok")
+	if offset, bad := core.ClockSkew(); bad {
+		fail("clock", fmt.Sprintf("that of this node is off by %s, as most others say", status.InWords(offset.Abs())))
+	}
+	return checks, ready
+}
+
+// hasHolders reports whether enough other nodes are there to hold a write, in this region or in others.
+func (n *Node) hasHolders() bool {
+	if n.region == nil {
+		return false
+	}
+	core, needed := n.region.Core(), n.config.Cluster.Tolerate
+	return core.Peers() >= needed || core.Abroad() >= needed
+}
+
+// Ready reports what /readyz says.
+func (n *Node) Ready() bool {
+	_, ready := n.checks()
+	return ready
+}

@@ -1,0 +1,114 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+
+	"cartd/cart"
+	"cartd/cart/postgres"
+	"cartd/gossip"
+	"cartd/internal/reload"
+	"cartd/internal/status"
+)
+
+// startService starts the service on the store and, in a cluster, what connects it with the other nodes.
+// Each of these two needs the other: the carts are filled in before the region calls them.
+func (n *Node) startService(ctx context.Context) error {
+	c := n.config
+	o := cart.Options{Store: n.store, Limits: c.Limits, Catalogue: n.catalogue.Load, Memory: c.Memory, Logger: n.log}
+	keys, err := n.ticketKeys()
+	if err != nil {
+		return errors.Join(err, n.store.Close())
+	}
+	n.ticketSecrets.Store(new(keys.TicketSecrets()))
+	o.TicketSecrets = func() [][]byte { return *n.ticketSecrets.Load() }
+	var carts struct{ gossip.Carts }
+	if c.Cluster.Keys != nil {
+		region, err := gossip.New(n.gossipOptions(&carts))
+		if err != nil {
+			return errors.Join(err, n.store.Close())
+		}
+		o.Replicator = wrapped(c.Hooks.Replicator, cart.Replicator(region.Core()))
+		o.Placed, o.Tolerate, o.Shared = true, c.Cluster.Tolerate, c.DatabaseURL != ""
+		o.Wire = region.Wire
+		n.region = region
+		if c.Cluster.KeyFile != "" {
+			n.files[status.ClusterKeysFile] = reload.ClusterKeys(c.Cluster.KeyFile, *c.Cluster.Keys, n.setKeys, n.log)
+		}
+		n.joining.Store(true)
+	}
+	o.Scheduler = c.Hooks.Scheduler
+	n.service = cart.New(o)
+	n.onStop(stopTimeout, n.closeService)
+	if db, ok := n.store.(*postgres.Store); ok {
+		n.background(func(ctx context.Context) { n.watchDatabase(ctx, db, &c) })
+	}
+	if n.region == nil {
+		return nil
+	}
+	carts.Carts = wrapped(c.Hooks.Carts, gossip.Carts(n.service))
+	if err := n.region.Start(ctx); err != nil {
+		var l *gossip.ListenError
+		if errors.As(err, &l) {
+			return fmt.Errorf("--%s-listen: %w", l.Port, l.Err)
+		}
+		return err
+	}
+	n.onStop(stopTimeout, n.region.Stop)
+	if db, ok := n.store.(timekeeper); ok {
+		n.background(func(ctx context.Context) { reportDatabaseTime(ctx, db, n.region.Core()) })
+	}
+	left := n.takeUpUnsaved()
+	n.background(func(ctx context.Context) { n.settleUnsaved(ctx, left) })
+	n.onStop(c.Cluster.FlushTime+stopTimeout, n.flush)
+	return nil
+}
+
+// setKeys puts other cluster keys to use.
+func (n *Node) setKeys(keys gossip.Keyring) error {
+	if err := n.region.SetKeys(keys); err != nil {
+		return err
+	}
+	n.ticketSecrets.Store(new(keys.TicketSecrets()))
+	return nil
+}
+
+func (n *Node) gossipOptions(carts gossip.Carts) gossip.Options {
+	c := n.config.Cluster
+	return gossip.Options{
+		Member:        gossip.Member{Region: c.Region, Zone: c.Zone, APIAddr: n.apiAddr()},
+		Keys:          *c.Keys,
+		GossipListen:  c.GossipListen,
+		LinkListen:    c.LinkListen,
+		AdvertiseHost: c.AdvertiseHost,
+		Join:          c.Join,
+		WANListen:     c.WANListen,
+		JoinWAN:       c.JoinWAN,
+		AdvertiseWAN:  c.AdvertiseWAN,
+		Replicas:      c.Replicas,
+		Tolerate:      c.Tolerate,
+		Carts:         carts,
+		Network:       n.network(),
+		Logger:        n.log,
+	}
+}
+
+// apiAddr returns where other nodes find the HTTP API, or nothing where that is not known.
+func (n *Node) apiAddr() string {
+	host, port, err := net.SplitHostPort(n.publicAddr.String())
+	if err != nil {
+		return ""
+	}
+	switch ip := net.ParseIP(host); {
+	case n.config.Cluster.AdvertiseHost != "" && !ip.IsLoopback():
+		host = n.config.Cluster.AdvertiseHost
+	case ip.IsUnspecified():
+		return ""
+	}
+	if n.config.Public.Certificate != nil {
+		return "https://" + net.JoinHostPort(host, port)
+	}
+	return net.JoinHostPort(host, port)
+}

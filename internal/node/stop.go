@@ -1,0 +1,113 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"cartd/cart"
+	"cartd/gossip"
+)
+
+const (
+	// stopTimeout bounds how long a stop waits for requests in flight, and then for the store.
+	stopTimeout = 15 * time.Second
+	flushWarn   = 5 * time.Second // when it says that it waits for --flush-time
+	leftTimeout = time.Second     // for the rest, after that
+)
+
+// stopping is a step of a stop, and how long it may take.
+type stopping struct {
+	most time.Duration
+	do   func(context.Context) error
+}
+
+// onStop adds a step, which is taken before those that are there.
+func (n *Node) onStop(most time.Duration, do func(context.Context) error) {
+	n.stops = append(n.stops, stopping{most, do})
+}
+
+// Stop ends the node: not ready, but in a region serving until that is noticed; requests in flight finish, those that
+// other nodes have passed on last; what was accepted is written, or held by enough other nodes, and the operator's listener goes last.
+func (n *Node) Stop() error {
+	n.halt()
+	var errs []error
+	for i := len(n.stops) - 1; i >= 0; i-- {
+		errs = append(errs, within(n.stops[i].most, n.stops[i].do))
+	}
+	n.stops = nil
+	return errors.Join(errs...)
+}
+
+// within calls stop with a context that ends after timeout, and gives up on it a moment later: a write
+// that hangs in the kernel is not to be interrupted, and the process ends all the same.
+func within(timeout time.Duration, stop func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	done := make(chan error, 1)
+	go func() { done <- stop(ctx) }()
+	select {
+	case err := <-done:
+		return err
+	case <-time.After(timeout + time.Second):
+		return fmt.Errorf("it did not stop within %v", timeout)
+	}
+}
+
+// drain tells the other nodes that this one is about to leave, so that none counts on what it holds, and goes on
+// serving for a while: for those who send requests here until they have noticed that it is not ready. Whoever stops it may
+// have little patience, so what the store lacks goes to a file first.
+func (n *Node) drain(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, n.config.Cluster.DrainTime)
+	defer cancel()
+	n.region.SetState(gossip.Draining)
+	_, _ = n.keepUnsaved() // an error is logged
+	<-ctx.Done()
+	return nil
+}
+
+// flush saves what the nodes of the region hold and the database lacks, or leaves it to the other nodes: as soon as
+// enough of them have it. Until then it keeps it for them, and at last leaves it in a file.
+func (n *Node) flush(ctx context.Context) error {
+	_, _ = n.keepUnsaved() // with what the last requests wrote; an error is logged
+	ctx, cancel := context.WithTimeout(ctx, n.config.Cluster.FlushTime)
+	defer cancel()
+	late := time.AfterFunc(flushWarn, func() {
+		n.log.Warn("the database lacks writes, and too few other nodes hold them: the node goes on holding them",
+			"for", n.config.Cluster.FlushTime, "database", n.service.Stalled())
+	})
+	defer late.Stop()
+	err := n.service.Flush(ctx)
+	switch {
+	case err == nil:
+		n.unsaved.clear()
+		return nil
+	case errors.Is(err, cart.ErrLeft):
+		n.left = true
+		n.log.Warn("the database lacks writes, which are left to the other nodes", "database", n.service.Stalled())
+		n.unsaved.clear()
+		return nil
+	}
+	if path, failure := n.keepUnsaved(); failure == nil {
+		n.left = true
+		n.log.Warn("the database lacks writes, and too few other nodes hold them: they are in a file, which the next start takes up",
+			"file", path, "database", n.service.Stalled())
+		return nil
+	}
+	return fmt.Errorf("the database lacks writes, and too few other nodes hold them: %w", err)
+}
+
+// closeService closes the service. What is left to other nodes need not wait for the database once more.
+func (n *Node) closeService(ctx context.Context) error {
+	if !n.left {
+		return n.service.Close(ctx)
+	}
+	ctx, cancel := context.WithTimeout(ctx, leftTimeout)
+	defer cancel()
+	err := n.service.Close(ctx)
+	if errors.Is(err, context.DeadlineExceeded) || errors.As(err, new(cart.RefusedError)) {
+		return nil // as flush said
+	}
+	return err
+}

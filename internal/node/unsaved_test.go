@@ -1,0 +1,102 @@
+package node
+
+import (
+	"net/http"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/spill"
+	"cartd/crdt"
+	"cartd/internal/filetest"
+	"cartd/internal/pgtest"
+)
+
+// TestErasedLeavesUnsavedFile: a file that stays, because the database is away, loses the erased cart and keeps the other.
+func TestErasedLeavesUnsavedFile(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	c := regionConfig(t, "postgres://cartd@/cartd?host="+dir)
+	c.DataDir, c.HasDataDir = dir, true
+	m := mustStart(t, c)
+	var changes []spill.Change
+	for i := range 2 {
+		d := crdt.Event{Replica: 7, At: crdt.TimestampAt(time.Now())}.Add(new(crdt.State), strconv.Itoa(i), 1)
+		changes = append(changes, spill.Change{ID: cart.NewID(), Payload: crdt.AppendDelta(nil, d)})
+	}
+	if _, err := spill.Write(filepath.Join(dir, m.unsavedName()), slices.Values(changes)); err != nil {
+		t.Fatal(err)
+	}
+	m.takeUpUnsaved()
+	changes[0].Payload = crdt.AppendDelta(nil, &crdt.Delta{State: crdt.State{Erased: true}})
+	m.service.Deliver(1, changes[0].ID, changes[0].Payload)
+	m.pruneUnsaved()
+
+	files := unsavedPaths(dir)
+	if len(files) != 1 {
+		t.Fatalf("files: %v", files)
+	}
+	var left []spill.Change
+	for c, err := range spill.Read(files[0]) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		left = append(left, c)
+	}
+	if !reflect.DeepEqual(left, changes) {
+		t.Errorf("the file has %q, not %q", left, changes)
+	}
+}
+
+// TestBetterFolder: what was written to a folder that lasts is not deleted for a file in one that may not.
+func TestBetterFolder(t *testing.T) {
+	server := pgtest.Start(t)
+	worse, better := t.TempDir(), t.TempDir()
+	t.Setenv("TMPDIR", worse)
+	m := mustStart(t, regionConfig(t, server.URL))
+	m.config.HasDataDir, m.config.DataDir = true, better
+	await(t, "the node is ready", m.Ready)
+	execute := func(statement string) {
+		if err := pgtest.Exec(server.URL, statement); err != nil {
+			t.Fatal(err)
+		}
+	}
+	execute("ALTER TABLE carts DROP CONSTRAINT carts_pkey")
+	response, err := http.Post("http://"+m.Addr().String()+"/v1/carts", "application/json", strings.NewReader(`{"currency":"EUR"}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	response.Body.Close() // refused, and may take effect
+	count := func(dir string) int { return len(unsavedPaths(dir)) }
+	write := func(dir string, inBetter, inWorse int) {
+		t.Helper()
+		m.config.DataDir = dir
+		if path, err := m.keepUnsaved(); path == "" || err != nil {
+			t.Errorf("%q, %v", path, err)
+		}
+		if b, w := count(better), count(worse); b != inBetter || w != inWorse {
+			t.Errorf("%d files in the better folder and %d in the worse, not %d and %d", b, w, inBetter, inWorse)
+		}
+	}
+	write(better, 1, 0)
+	write(filepath.Join(filetest.New(t, ""), "none"), 1, 1) // no folder can be made in a file
+	write(better, 1, 0)
+	execute("ALTER TABLE carts ADD PRIMARY KEY (id)")
+	await(t, "all is saved", func() bool { return m.Status().Carts.Unsaved == 0 })
+	if err := m.Stop(); err != nil {
+		t.Error(err)
+	}
+	if b, w := count(better), count(worse); b+w > 0 {
+		t.Errorf("%d and %d files are left", b, w)
+	}
+}
+
+func unsavedPaths(dir string) []string {
+	paths, _ := filepath.Glob(filepath.Join(dir, UnsavedPrefix+"*")) // the pattern is well-formed
+	return paths
+}

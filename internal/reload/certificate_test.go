@@ -1,0 +1,83 @@
+package reload
+
+import (
+	"encoding/pem"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartd/internal/filetest"
+)
+
+func TestCertificateAsSaved(t *testing.T) {
+	cert, key := filetest.PEMPair(t, "shop", time.Now())
+	authority, _ := filetest.PEMPair(t, "authority", time.Now())
+	c, err := ReadCertificate(filetest.New(t, cert+authority), filetest.New(t, cert+key))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for way, first := range filetest.WaysToSave(cert) {
+		for other, second := range filetest.WaysToSave(authority) {
+			c.certFile, c.keyFile = filetest.New(t, first+second), filetest.New(t, filetest.WaysToSave(key)[way])
+			if news, err := c.load(); news != nil || err != nil {
+				t.Fatalf("%s, then %s, is not the same chain: %v, %v", way, other, news, err)
+			}
+		}
+	}
+}
+
+func TestCertificateFaults(t *testing.T) {
+	cert, key := filetest.PEMPair(t, "shop", time.Now())
+	authority, otherKey := filetest.PEMPair(t, "authority", time.Now())
+	_, otherKind := filetest.WriteCertificate(t, t.TempDir(), "other")
+	der, _ := pem.Decode([]byte(cert))
+	locked := func(kind string, headers map[string]string) string {
+		return string(pem.EncodeToMemory(&pem.Block{Type: kind, Headers: headers, Bytes: []byte("ciphertext")}))
+	}
+	for _, test := range []struct{ cert, key, says string }{
+		{cert, locked("ENCRYPTED PRIVATE KEY", nil), "KEY is encrypted with a passphrase"},
+		{cert, locked("RSA PRIVATE KEY", map[string]string{"Proc-Type": "4,ENCRYPTED"}), "KEY is encrypted with a passphrase"},
+		{authority + cert, key, `CERT is in the wrong order: the certificate of the key, "shop", is number 2`},
+		{cert, otherKey, `KEY is the key of another certificate than "shop" in CERT`},
+		{cert, filetest.Content(t, otherKind), "KEY is the key of another certificate"},
+		{key, cert, "swapped"},
+		{cert, cert, `KEY has a "CERTIFICATE", and no "PRIVATE KEY"`},
+		{string(der.Bytes), key, "CERT is binary"},
+		{cert[:100] + "\n" + authority, key, "CERT is cut off"},
+		{cert, "", "KEY is not PEM"},
+	} {
+		certFile, keyFile := filetest.New(t, test.cert), filetest.New(t, test.key)
+		_, err := ReadCertificate(certFile, keyFile)
+		if err == nil || !strings.Contains(strings.NewReplacer(certFile, "CERT", keyFile, "KEY").Replace(err.Error()), test.says) {
+			t.Errorf("got %v, want %s", err, test.says)
+		}
+	}
+}
+
+func TestCertificateOutOfDate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cert, key := filetest.PEMPair(t, "old", time.Now().Add(-2*time.Hour))
+		file := filetest.New(t, cert+key)
+		c, err := ReadCertificate(file, file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var log strings.Builder
+		w := c.Watch(slog.New(slog.NewTextHandler(&log, nil)))
+		if !strings.Contains(log.String(), "old expired at 1999-12-31T23:00:00Z") {
+			t.Errorf("at the start: %s", &log)
+		}
+		cert, key = filetest.PEMPair(t, "new", time.Now().Add(30*time.Minute))
+		filetest.Replace(t, file, cert+key)
+		for hour, want := range []string{"new is not yet valid", "", "new expired", ""} {
+			log.Reset()
+			w.Reload()
+			if got := log.String(); !strings.Contains(got, want) || want == "" && got != "" {
+				t.Errorf("after %d h: got %q, want %q", hour, got, want)
+			}
+			time.Sleep(time.Hour)
+		}
+	})
+}

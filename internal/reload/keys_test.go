@@ -1,0 +1,154 @@
+package reload
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"cartd/api"
+	"cartd/gossip"
+	"cartd/internal/filetest"
+	"cartd/internal/keyfile"
+	"cartd/internal/status"
+)
+
+// TestKeyWatch: a node gets the keys of its file, and keeps them while that is no good.
+func TestKeyWatch(t *testing.T) {
+	old, fresh := gossip.GenerateKey(), gossip.GenerateKey()
+	path := filetest.New(t, old.Text())
+	keys, err := keyfile.ReadKeyring(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var has gossip.Keyring
+	var refuse error
+	logged := new(bytes.Buffer)
+	w := ClusterKeys(path, keys, func(keys gossip.Keyring) error {
+		if refuse == nil {
+			has = keys
+		}
+		return refuse
+	}, slog.New(slog.NewTextHandler(logged, nil)))
+	w.Reload()
+	if z := w.Status(); z != (status.File{}) {
+		t.Errorf("nothing has changed: %+v", z)
+	}
+	filetest.Replace(t, path, old.Text()+"\n"+fresh.Text())
+	w.Reload()
+	w.Reload()
+	if z := w.Status(); z != (status.File{Changes: 1}) || !has.Has(fresh.Fingerprint()) {
+		t.Errorf("a key was added: %+v", z)
+	}
+	before := has
+	failures := int64(0)
+	for name, spoil := range map[string]func(){
+		"empty":     func() { filetest.Replace(t, path, "") },
+		"malformed": func() { filetest.Replace(t, path, fresh.Text()+"\n"+old.Text()[:43]) },
+		"long":      func() { filetest.Replace(t, path, strings.Repeat(old.Text()+"\n", 1000)) },
+		"gone":      func() { _ = os.Remove(path) },
+		"directory": func() { _ = os.Mkdir(path, 0o700) },
+	} {
+		if err := os.RemoveAll(path); err != nil {
+			t.Fatal(err)
+		}
+		spoil()
+		failures++
+		w.Reload()
+		w.Reload()
+		if z := w.Status(); z.Failures != failures || z.LastError == "" || z.Changes != 1 || !has.Equal(before) {
+			t.Errorf("%s: %+v", name, z)
+		}
+	}
+	if err := os.RemoveAll(path); err != nil {
+		t.Fatal(err)
+	}
+	filetest.Replace(t, path, fresh.Text())
+	refuse = errors.New("not now")
+	w.Reload()
+	if z := w.Status(); z.LastError != "not now" || !has.Equal(before) {
+		t.Errorf("%+v", z)
+	}
+	refuse = nil
+	w.Reload()
+	if z := w.Status(); z.LastError != "" || z.Changes != 2 || has.Has(old.Fingerprint()) {
+		t.Errorf("a key was removed: %+v", z)
+	}
+	for _, k := range []gossip.Key{old, fresh} {
+		if strings.Contains(logged.String(), k.Text()[:40]) {
+			t.Errorf("a key is in the log:\n%s", logged)
+		}
+	}
+	if n := strings.Count(logged.String(), "level=ERROR"); n != 6 {
+		t.Errorf("%d errors in the log, not 6:\n%s", n, logged)
+	}
+}
+
+// TestAPIKeysWatch: the keys that are good are those that have a line, whatever else is wrong with the file.
+func TestAPIKeysWatch(t *testing.T) {
+	first := api.KeyLine(api.NewKey(), api.Storefront, "first") + "\n"
+	second := api.NewKey()
+	line := api.KeyLine(second, api.Admin, "second") + "\n"
+	path := filetest.New(t, first)
+	keys, err := keyfile.ReadAPIKeys(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var good atomic.Pointer[api.Keys]
+	good.Store(keys)
+	logged := new(bytes.Buffer)
+	w := APIKeys(path, &good, slog.New(slog.NewTextHandler(logged, nil)))
+	const gone = "no file"
+	for _, step := range []struct{ content, names, says string }{
+		{first, "[first]", ""},
+		{first + line, "[first second]", ""},
+		{second + "\n" + first, "[first]", "line 1: this is the key itself"},
+		{line + strings.Repeat("#\n", keyfile.MaxAPIKeysSize), "[second]", "more than"},
+		{first + filetest.WaysToSave(line)["PowerShell"], "[first second]", "UTF-16"},
+		{gone, "[]", "open"},
+		{line, "[second]", ""},
+		{"", "[]", ""},
+	} {
+		if step.content != gone {
+			filetest.Replace(t, path, step.content)
+		} else if err := os.Remove(path); err != nil {
+			t.Fatal(err)
+		}
+		w.Reload()
+		w.Reload()
+		z, names := w.Status(), fmt.Sprint(good.Load().Names())
+		if names != step.names || !strings.Contains(z.LastError, step.says) || z.PartlyTaken != (step.says != "") {
+			t.Errorf("%.90s: %s are good: %+v", step.content, names, z)
+		}
+	}
+	if z := w.Status(); z != (status.File{Changes: 7, Failures: 4}) || strings.Count(logged.String(), "only its good lines") != 4 {
+		t.Errorf("%+v:\n%s", z, logged)
+	}
+	if strings.Contains(logged.String(), second) {
+		t.Errorf("a key is in the log:\n%s", logged)
+	}
+}
+
+func TestAPIKeysAsSaved(t *testing.T) {
+	shop, office := api.KeyLine(api.NewKey(), api.Storefront, "shop")+"\n", api.KeyLine(api.NewKey(), api.Admin, "")+"\n"
+	want, err := api.ParseKeys(shop + office)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for way, saved := range filetest.WaysToSave("# Zürich\n" + shop + office) {
+		if got, err := keyfile.ReadAPIKeys(filetest.New(t, saved)); err != nil || !got.Equal(want) || !slices.Equal(got.Names(), want.Names()) {
+			t.Errorf("%s: %v, %v", way, got, err)
+		}
+	}
+	wide := filetest.WaysToSave(shop)["PowerShell"]
+	for _, mixed := range []string{wide + office, office + wide} {
+		if _, err := keyfile.ReadAPIKeys(filetest.New(t, mixed)); err == nil || !strings.Contains(err.Error(), "a part of it is UTF-16") {
+			t.Errorf("two encodings: %v", err)
+		}
+	}
+}

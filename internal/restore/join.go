@@ -1,0 +1,179 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/spill"
+	"cartd/crdt"
+)
+
+// join puts a change into the batch as nodes send it to each other.
+func (r *restoration) join(ctx context.Context, c spill.Change) error {
+	d, err := crdt.DecodeDelta(c.Payload)
+	if err != nil { // though it has passed its checksum
+		r.skipNewer(c.ID, "file", err)
+		return nil
+	}
+	r.read++
+	return r.add(ctx, cart.Change{ID: c.ID, Delta: d}, len(c.Payload))
+}
+
+// restoration joins the carts of one store into another one.
+type restoration struct {
+	from, into cart.Store
+	now        time.Time
+	log        *slog.Logger
+
+	batch []cart.Change
+	size  int    // of the states in it, in bytes
+	buf   []byte // an encoded state, used again
+
+	read      int // carts of the backup
+	changed   int // the store lacked something of them
+	unchanged int
+	expired   int // so long ago that every node deletes them: left out
+	damaged   int // in the backup: left out
+	newer     int // than this program, in the backup or in the store: left out
+	refused   int // by the store, of those that were to change
+	erased    int // of those that changed or did not
+}
+
+func (r *restoration) run(ctx context.Context) error {
+	told := time.Now()
+	for after := (cart.ID{}); ; {
+		page, err := r.from.Versions(ctx, after, cart.LastID, cartsPerPage)
+		if err != nil {
+			return err
+		}
+		for _, v := range page {
+			after = v.ID
+			if err := r.take(ctx, v.ID); err != nil {
+				return err
+			}
+			if time.Since(told) > reportRestoring {
+				told = time.Now()
+				r.log.Info("restoring", "read", r.read, "changed", r.changed, "unchanged", r.unchanged, "damaged", r.damaged)
+			}
+		}
+		if len(page) < cartsPerPage {
+			return r.commit(ctx)
+		}
+	}
+}
+
+// take reads a cart, and puts what the store lacks of it into the batch.
+func (r *restoration) take(ctx context.Context, id cart.ID) error {
+	state, err := r.from.Load(ctx, id)
+	switch {
+	case errors.Is(err, cart.ErrNotFound): // it was purged by now
+		return nil
+	case errors.Is(err, cart.ErrDamaged):
+		r.read++
+		r.damaged++
+		r.log.Error("a cart of the backup is damaged and is skipped", "cart", id.String(), "error", err)
+		return nil
+	case errors.Is(err, cart.ErrNewer):
+		r.read++
+		r.skipNewer(id, "backup", err)
+		return nil
+	case err != nil:
+		return err
+	}
+	r.read++
+	joined, lacks := state, true
+	switch there, err := r.into.Load(ctx, id); {
+	case err == nil:
+		joined = crdt.Join(there, state)
+		lacks = cart.VersionHash(id, joined) != cart.VersionHash(id, there)
+	case errors.Is(err, cart.ErrNotFound):
+	case errors.Is(err, cart.ErrNewer):
+		r.skipNewer(id, "store", err)
+		return nil
+	case errors.Is(err, cart.ErrDamaged): // which a whole state replaces
+		if joined, err = r.unlessErased(ctx, id, state); err != nil {
+			return err
+		}
+		state = joined
+	default:
+		return err
+	}
+	switch {
+	case !joined.Erased && joined.Lifetime.Expires < crdt.TimestampAt(r.now.Add(-cart.TimeToPurge)):
+		r.expired++
+		return nil
+	case joined.Erased:
+		r.erased++
+	}
+	if !lacks {
+		r.unchanged++
+		return nil
+	}
+	r.changed++
+	r.buf = crdt.AppendState(r.buf[:0], state)
+	return r.add(ctx, cart.Change{ID: id, State: state}, len(r.buf))
+}
+
+// skipNewer leaves a cart to the release that wrote it.
+func (r *restoration) skipNewer(id cart.ID, where string, err error) {
+	r.newer++
+	r.log.Error("a cart is newer than this program and is skipped", "cart", id.String(), "in", where, "error", err)
+}
+
+// add puts a change of a size into the batch, and commits that when it is full.
+func (r *restoration) add(ctx context.Context, c cart.Change, size int) error {
+	r.batch = append(r.batch, c)
+	if r.size += size; r.size < bytesPerCommit && len(r.batch) < cartsPerCommit {
+		return nil
+	}
+	return r.commit(ctx)
+}
+
+// unlessErased returns the state to store of a cart that is damaged there: of one that was erased, as the version beside
+// it tells, it stays so.
+func (r *restoration) unlessErased(ctx context.Context, id cart.ID, state *crdt.State) (*crdt.State, error) {
+	before := id // the last id that comes before it
+	for i := len(before) - 1; i >= 0; i-- {
+		if before[i]--; before[i] != 0xff {
+			break
+		}
+	}
+	page, err := r.into.Versions(ctx, before, id, 1)
+	erased := &crdt.State{Erased: true}
+	if err == nil && len(page) == 1 && page[0] == (cart.StoredVersion{ID: id, Version: cart.VersionHash(id, erased)}) {
+		return erased, nil
+	}
+	return state, err
+}
+
+// commit commits the batch. A database that took too long is given less with each attempt, until that is a single cart.
+func (r *restoration) commit(ctx context.Context) error {
+	var err error
+	for range commitAttempts {
+		if err = r.into.Commit(ctx, r.batch); !errors.Is(err, cart.ErrNoRoom) {
+			break
+		}
+	}
+	var refusal cart.RefusedError
+	if errors.As(err, &refusal) {
+		err = nil
+		for id, why := range refusal.Carts {
+			r.refused++
+			r.log.Error("the store refuses a cart, which is skipped", "cart", id.String(), "error", why)
+		}
+	}
+	clear(r.batch)
+	r.batch, r.size = r.batch[:0], 0
+	return err
+}
+
+const (
+	cartsPerPage    = 1024
+	cartsPerCommit  = 256
+	bytesPerCommit  = 4 << 20
+	commitAttempts  = 12
+	reportRestoring = 10 * time.Second
+)

@@ -1,0 +1,58 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"cartd/cart"
+	"cartd/crdt"
+)
+
+// reluctant is a store that takes a commit when it was asked some times, but for one cart.
+type reluctant struct {
+	cart.Store
+	times   int
+	refuses cart.ID
+	taken   int
+}
+
+func (r *reluctant) Commit(_ context.Context, changes []cart.Change) error {
+	if r.times > 0 {
+		r.times--
+		return cart.ErrNoRoom
+	}
+	r.taken += len(changes)
+	for _, c := range changes {
+		if c.ID == r.refuses {
+			r.taken--
+			return cart.RefusedError{Carts: map[cart.ID]error{c.ID: errors.New("locked")}}
+		}
+	}
+	return nil
+}
+
+// A restore goes on with a database that is slow for a while, and past a cart that it refuses, which is told.
+func TestRestoreIntoAReluctantStore(t *testing.T) {
+	into := &reluctant{times: commitAttempts - 1, refuses: cart.NewID()}
+	r := restoration{into: into, log: slog.New(slog.DiscardHandler)}
+	for range 2 {
+		for _, id := range []cart.ID{cart.NewID(), into.refuses, cart.NewID()} {
+			if err := r.add(t.Context(), cart.Change{ID: id, State: new(crdt.State)}, 1); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := r.commit(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := r.complete("a backup"); into.taken != 4 || err == nil || !strings.Contains(err.Error(), "2 carts were refused") {
+		t.Errorf("%d carts were taken, %v", into.taken, err)
+	}
+	into.times = commitAttempts
+	if err := r.commit(t.Context()); !errors.Is(err, cart.ErrNoRoom) {
+		t.Errorf("got %v", err)
+	}
+}

@@ -1,0 +1,115 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"time"
+
+	"cartd/cart/postgres"
+	"cartd/cart/spill"
+)
+
+// Run joins a backup, a database or a file of unsaved writes into a store, and reports to out what became of the carts.
+func Run(ctx context.Context, from string, into Target, out io.Writer, log *slog.Logger) (err error) {
+	if spill.Is(from) {
+		return restoreUnsaved(ctx, from, into, out, log)
+	}
+	source, name, err := openBackup(ctx, from, log)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, source.Close()) }()
+	target, targetName, err := into.open(ctx, log)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, target.Close()) }()
+	begin := time.Now()
+	r := restoration{from: source, into: target, now: begin, log: log}
+	if err := r.run(ctx); err != nil {
+		return fmt.Errorf("after %d carts: %w; what was joined stays, and the same restore can be run again", r.read, err)
+	}
+	r.report(out, name, targetName, time.Since(begin).Round(time.Millisecond))
+	if err := r.complete(name); err != nil {
+		return err
+	}
+	if db, ok := target.(*postgres.Store); ok {
+		return acceptRestored(ctx, db, out)
+	}
+	return nil
+}
+
+// restoreUnsaved joins a file into a store that a node left of what its own lacked.
+func restoreUnsaved(ctx context.Context, from string, into Target, out io.Writer, log *slog.Logger) (err error) {
+	target, targetName, err := into.open(ctx, log)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, target.Close()) }()
+	r := restoration{into: target, log: log}
+	for c, err := range spill.Read(from) {
+		if err == nil {
+			err = r.join(ctx, c)
+		}
+		if err != nil {
+			err = errors.Join(err, r.commit(ctx))
+			return fmt.Errorf("after %d changes: %w; what was joined stays, and the same restore can be run again", r.read, err)
+		}
+	}
+	if err := r.commit(ctx); err != nil {
+		return err
+	}
+	fmt.Fprintf(out, "%s is joined into %s: %d changes that a node held when it ended\n", from, targetName, r.read)
+	return r.complete(from)
+}
+
+// acceptRestored tells the nodes of a database that a restore has ended.
+func acceptRestored(ctx context.Context, db *postgres.Store, out io.Writer) error {
+	emptied, err := db.Accept(ctx)
+	if err != nil {
+		return fmt.Errorf("all is restored, but the nodes are not told so, which cartd database accept does: %w", err)
+	}
+	if emptied {
+		_, err = fmt.Fprintln(out, "the database counts as whole again")
+	}
+	return err
+}
+
+// complete returns an error where carts were left out that should not have been.
+func (r *restoration) complete(from string) error {
+	var errs []error
+	if r.damaged > 0 {
+		errs = append(errs, fmt.Errorf("%d carts of %s are damaged and were skipped", r.damaged, from))
+	}
+	if r.newer > 0 {
+		errs = append(errs, fmt.Errorf("%d carts are newer than this program and were skipped; "+
+			"run the same restore with the release that wrote them", r.newer))
+	}
+	if r.refused > 0 {
+		errs = append(errs, fmt.Errorf("%d carts were refused and are not restored; the same restore can be run again", r.refused))
+	}
+	return errors.Join(errs...)
+}
+
+// report tells what became of the carts.
+func (r *restoration) report(w io.Writer, from, into string, took time.Duration) {
+	fmt.Fprintf(w, "%s is joined into %s: %d carts in %v\n", from, into, r.read, took)
+	for _, line := range []struct {
+		n    int
+		what string
+	}{
+		{r.changed, "changed: the store lacked something of them"},
+		{r.unchanged, "unchanged: the store had all of them"},
+		{r.expired, "expired long ago: left out"},
+		{r.damaged, "damaged in the backup: left out"},
+		{r.erased, "of all are erased"},
+	} {
+		fmt.Fprintf(w, "%9d %s\n", line.n, line.what)
+	}
+	if r.newer > 0 {
+		fmt.Fprintf(w, "%9d newer than this program: left out\n", r.newer)
+	}
+}

@@ -1,0 +1,78 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"strings"
+
+	"cartd/cart"
+	"cartd/cart/postgres"
+	"cartd/cart/sqlite"
+)
+
+// CheckSource refuses to read from what is no database's URL, or from where the carts are to go.
+func (t Target) CheckSource(from string) error {
+	if !isDatabaseURL(from) {
+		if scheme, _, ok := strings.Cut(from, "://"); ok {
+			return fmt.Errorf("what to restore is %s://…, neither a file nor a URL like postgres://user:password@host:5432/database", scheme)
+		}
+		return nil
+	}
+	if err := postgres.CheckURL(from); err != nil {
+		return fmt.Errorf("what to restore is %w", err)
+	}
+	if t.DatabaseURL == "" {
+		return nil
+	}
+	source, err := postgres.Address(from)
+	if err != nil {
+		return err
+	}
+	target, err := postgres.Address(t.DatabaseURL)
+	if err == nil && source == target {
+		err = fmt.Errorf("%s is both what to restore and where to", source)
+	}
+	return err
+}
+
+func isDatabaseURL(text string) bool {
+	return strings.HasPrefix(text, "postgres://") || strings.HasPrefix(text, "postgresql://")
+}
+
+// openBackup opens a store to read from, which is not changed.
+func openBackup(ctx context.Context, from string, log *slog.Logger) (store cart.Store, name string, err error) {
+	if !isDatabaseURL(from) {
+		if isDump(from) {
+			return nil, "", fmt.Errorf("%s was made by pg_dump: have pg_restore make a database of it, and name that instead", from)
+		}
+		s, err := sqlite.OpenBackup(ctx, from)
+		if err != nil {
+			return nil, "", err
+		}
+		return s, from, nil
+	}
+	if name, err = postgres.Address(from); err != nil {
+		return nil, "", err
+	}
+	s, err := postgres.Open(ctx, from, postgres.Options{ReadOnly: true, Logger: log.With("source", name)})
+	if err != nil {
+		return nil, "", fmt.Errorf("what to restore: %w", err)
+	}
+	return s, name, nil
+}
+
+// isDump reports whether a file begins as those that pg_dump makes for pg_restore.
+func isDump(name string) bool {
+	f, err := os.Open(name)
+	if err != nil {
+		return false // who opens it next says why
+	}
+	defer f.Close() //nolint:errcheck // it was only read
+	const mark = "PGDMP"
+	start := make([]byte, len(mark))
+	_, err = io.ReadFull(f, start)
+	return err == nil && string(start) == mark
+}

@@ -1,0 +1,75 @@
+package status
+
+import (
+	"testing"
+	"time"
+
+	"cartd/gossip"
+)
+
+// healthy is the status of one of three nodes with a database, of which nothing is short.
+func healthy() *Document {
+	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+	z := &Document{
+		Time: now, Ready: true, Linked: 2, Needed: 1,
+		Checks:  map[string]string{"serving": "ok", "store": "ok", "joining": "ok", "clock": "ok", "peers": "2 linked, 1 needed"},
+		Node:    &Member{Name: "10.0.0.1:7946/a1", StartID: "a1", Zone: "one", State: "active"},
+		Refused: Refused{Network: map[string]uint64{"gossip-key": 0}, Payloads: map[string]int64{"malformed": 0}},
+		Carts:   &Carts{Resident: 1000, Unsaved: 12, OldestUnsaved: 0.3},
+		Store:   &Store{Kind: "postgres", Reachable: true},
+	}
+	for _, peer := range []string{"10.0.0.2:7946/b2", "10.0.0.3:7946/c3"} {
+		id := peer[len(peer)-2:]
+		z.Members = append(z.Members, Member{Name: peer, StartID: id})
+		z.Links = append(z.Links, Link{Peer: peer, StartID: id, Up: true, RoundTrip: 0.0004, BacklogItems: 3, Lag: 0.02})
+	}
+	return z
+}
+
+// regions makes a node a bridge that reaches another region, which it returns.
+func regions(z *Document) *Region {
+	z.Node.Bridge, z.Node.Region, z.WANAddress, z.Abroad = true, "eu", "10.0.0.1:7948", 3
+	z.WANMembers = []Member{{Name: "10.1.0.1:7946/d4", StartID: "d4", Region: "us", Bridge: true}}
+	z.Regions = []Region{{
+		Region: "us", Reachable: true, Since: z.Time.Add(-2 * time.Hour), Via: "10.1.0.1:7946/d4", RoundTrip: 0.08, Lag: 0.05,
+		Crossings: gossip.Crossings{Sent: 120_000, Received: 110_000, Dropped: 7, LastDropped: z.Time.Add(-time.Hour)},
+		Bridges: []Link{
+			{Peer: "10.1.0.1:7946/d4", StartID: "d4", Up: true, RoundTrip: 0.08},
+			{Peer: "10.1.0.2:7946/e5", StartID: "e5", LastError: "i/o timeout"},
+		},
+	}}
+	return &z.Regions[0]
+}
+
+// cutOff makes a region one that cannot be reached.
+func cutOff(r *Region) *Region {
+	r.Reachable, r.RoundTrip, r.Via = false, 0, ""
+	r.Bridges[0].Up, r.Bridges[0].LastError = false, "i/o timeout"
+	return r
+}
+
+// alone makes a node one without a cluster.
+func alone(z *Document, kind string) {
+	z.Node, z.Members, z.Links, z.Linked, z.Needed = nil, nil, nil, 0, 0
+	z.Store.Kind = kind
+}
+
+func lose(z *Document, peers int) {
+	z.Linked -= peers
+	for i := range peers {
+		z.Links[i].Up, z.Links[i].LastError = false, "EOF"
+	}
+	z.Members = z.Members[peers:]
+}
+
+func away(z *Document) {
+	z.Store.Reachable, z.Store.AwaySince, z.Store.LastError = false, z.Time.Add(-2*time.Minute), "connection refused"
+}
+
+func TestRestartedNodeCountsOnce(t *testing.T) {
+	z := healthy()
+	z.Members = append(z.Members, Member{Name: "10.0.0.1:7946/a0"}, Member{Name: "10.0.0.2:7946/b0"})
+	if n := z.Nodes(); n != 3 {
+		t.Errorf("%d nodes", n)
+	}
+}

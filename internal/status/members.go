@@ -1,0 +1,63 @@
+package status
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+
+	"cartd/gossip"
+)
+
+// WriteMembers shows the nodes of a region and the links with them, as one of them sees them.
+func WriteMembers(w io.Writer, z *Document) {
+	if z.Node == nil {
+		fmt.Fprintln(w, "This node is alone: it has no cluster key.")
+		return
+	}
+	t := newTable(w, "NAME", "REGION", "ZONE", "STATE", "API", "LINK", "ROUND TRIP", "BACKLOG", "CLOCK")
+	links := make(map[string]Link)
+	for _, l := range z.Links {
+		links[l.StartID] = l
+	}
+	row := func(m Member, link ...string) {
+		t.row(append([]string{m.Name, m.Region, m.Zone, m.stateColumn(), m.APIAddress}, link...)...)
+	}
+	row(*z.Node, "this node")
+	for _, m := range z.Members {
+		m.Bridge = slices.ContainsFunc(z.WANMembers, func(known Member) bool { return known.StartID == m.StartID && known.Bridge })
+		l, found := links[m.StartID]
+		delete(links, m.StartID)
+		if !found {
+			row(m, "none")
+			continue
+		}
+		row(m, linkColumns(l)...)
+	}
+	for _, l := range z.Links { // with processes that went away a moment ago
+		if _, left := links[l.StartID]; left {
+			row(Member{Name: l.Peer, State: "gone"}, linkColumns(l)...)
+		}
+	}
+	t.show()
+}
+
+// linkColumns shows a link: LINK, ROUND TRIP, BACKLOG and CLOCK.
+func linkColumns(l Link) []string {
+	backlog := strconv.Itoa(l.BacklogItems)
+	if l.BacklogItems > 0 {
+		backlog += ", " + InWords(seconds(l.Lag))
+	}
+	if !l.Up {
+		return []string{"down", "", backlog}
+	}
+	return []string{"up", InWords(seconds(l.RoundTrip)), backlog, offset(l.ClockOffset)}
+}
+
+// stateColumn shows the state of a process. A bridge is active, unless a region has but joining ones.
+func (m *Member) stateColumn() string {
+	if m.Bridge && m.State == StateName(gossip.Active) {
+		return "bridge"
+	}
+	return m.State
+}

@@ -1,0 +1,251 @@
+package status
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+)
+
+// What status prints has 100 columns and, for up to six nodes, 25 lines.
+const (
+	screen       = 98 // columns, and room for an ellipsis
+	mostLines    = 25
+	mostFindings = 9 // lines
+)
+
+// WriteSummary shows what nodes said, on one screen for three of them, and returns the level of the worst. Of all
+// that were asked, up are those that answered: one at least.
+func WriteSummary(w io.Writer, up, all []Reading) (l Level) {
+	groups := groupFindings(up, all)
+	for _, g := range groups {
+		l = max(l, g.Level)
+	}
+	held := up[0].Status.held()
+	switch l {
+	case OK:
+		fmt.Fprintf(w, "ok: every acknowledged write is held by %s\n", held)
+	case AtRisk:
+		if slices.ContainsFunc(up, func(r Reading) bool { return r.Status.Carts != nil && r.Status.Carts.UnderReplicated > 0 }) {
+			fmt.Fprintf(w, "at risk: writes are taken, but some are not known to be held by %s:\n", held)
+		} else {
+			fmt.Fprintf(w, "at risk: writes are taken, and held by %s, but not everything is well:\n", held)
+		}
+	case Failing:
+		if slices.ContainsFunc(groups, func(g group) bool { return g.Level == Failing && g.About != "clock" }) {
+			fmt.Fprintf(w, "failing: writes are refused with 503, for they cannot be held by %s:\n", held)
+		} else {
+			fmt.Fprintln(w, "failing: writes are refused with 503, for a clock is off:")
+		}
+	}
+	var lines []string
+	for _, g := range groups {
+		if lines = append(lines, g.lines(len(all))...); len(lines) > mostFindings {
+			lines = append(lines[:mostFindings-1], fmt.Sprintf("  … and more, %d findings in all: see --json", len(groups)))
+			break
+		}
+	}
+	fmt.Fprintln(w, strings.Join(append(lines, ""), "\n"))
+	writeNodes(w, up)
+	var rest bytes.Buffer
+	writeRegions(&rest, up)
+	writeTotals(&rest, up)
+	const around = 5 // the verdict, an empty line before each of two tables, and their headers
+	writeLinks(w, up, mostLines-around-len(lines)-len(up)-bytes.Count(rest.Bytes(), []byte("\n")))
+	_, _ = rest.WriteTo(w) // as with a table
+	return l
+}
+
+// group is what several nodes found alike. It shows what the first of them says.
+type group struct {
+	Finding
+	at    string // the address of that one
+	nodes int
+}
+
+// groupFindings puts together what nodes found, and what they did not answer, the worst first.
+func groupFindings(up, all []Reading) (groups []group) {
+	add := func(f Finding, at string) {
+		same := func(g group) bool {
+			return g.Level == f.Level && g.About == f.About && g.at != at && alike(g.Says, f.Says)
+		}
+		if i := slices.IndexFunc(groups, same); i >= 0 {
+			groups[i].nodes++
+			return
+		}
+		groups = append(groups, group{f, at, 1})
+	}
+	for _, r := range up {
+		for _, f := range Judge(r.Status) {
+			add(f, r.Address)
+		}
+	}
+	for _, r := range all {
+		if r.Err != nil {
+			add(Finding{Level: AtRisk, About: "no answer", Says: r.Err.Error()}, "")
+		}
+	}
+	slices.SortStableFunc(groups, func(a, b group) int { return cmp.Compare(b.Level, a.Level) })
+	return groups
+}
+
+// alike reports whether two findings differ in how many or how long at most.
+func alike(a, b string) bool {
+	number := func(word string) bool {
+		return word[0] >= '0' && word[0] <= '9' && !strings.Contains(strings.TrimRight(word, ":"), ":") // no address
+	}
+	return slices.EqualFunc(strings.Fields(a), strings.Fields(b), func(a, b string) bool {
+		return a == b || number(a) && number(b)
+	})
+}
+
+// lines shows what was found in a line or two.
+func (g group) lines(asked int) []string {
+	where := ""
+	switch {
+	case g.nodes > 1:
+		where = fmt.Sprintf("at %d of %d nodes: ", g.nodes, asked)
+	case asked > 1 && g.at != "":
+		where = g.at + ": "
+	}
+	const margin = 13
+	var lines []string
+	line := fmt.Sprintf("  %-9s ", g.About)
+	for _, word := range strings.Fields(where + g.String()) { // errors may have several lines
+		if long := []rune(word); len(long) > screen-margin {
+			word = string(long[:screen-margin-1]) + "…"
+		}
+		if utf8.RuneCountInString(line)+1+utf8.RuneCountInString(word) > screen {
+			lines = append(lines, line)
+			line = strings.Repeat(" ", margin-1)
+		}
+		line += " " + word
+	}
+	if lines = append(lines, line); len(lines) > 2 {
+		return []string{lines[0], lines[1] + " …"}
+	}
+	return lines
+}
+
+func writeNodes(w io.Writer, up []Reading) {
+	place := "ZONE"
+	if slices.ContainsFunc(up, func(r Reading) bool { return len(r.Status.Regions) > 0 }) {
+		place = "REGION"
+	}
+	t := newTable(w, "NODE", place, "STATE", "READY", "LINKED", "NEED", "SLOTS", "STORE", "CARTS", "UNSAVED", "OLDEST", "IN DOUBT")
+	for _, r := range up {
+		z := r.Status
+		name, zone, state := r.Address, "", "alone"
+		if z.Node != nil {
+			name, zone, state = ShortName(z.Node.Name), z.Node.Zone, z.Node.stateColumn()
+			if place == "REGION" {
+				zone = strings.TrimSuffix(z.Node.Region+"/"+zone, "/")
+			}
+		}
+		row := []string{name, zone, state, "no", "", "", ""}
+		if z.Ready {
+			row[3] = "yes"
+		}
+		if z.Node != nil {
+			row[4], row[5] = strconv.Itoa(z.Linked), strconv.Itoa(z.Needed)
+		}
+		if p := z.Slots; p != nil {
+			row[6] = strconv.Itoa(p.Own)
+			if p.Held > 0 {
+				row[6] += fmt.Sprintf("+%d", p.Held)
+			}
+		}
+		if c, s := z.Carts, z.Store; c != nil && s != nil {
+			row = append(row, s.state(), strconv.FormatInt(c.Resident, 10), strconv.Itoa(c.Unsaved),
+				InWords(seconds(c.OldestUnsaved)), strconv.Itoa(s.Damaged))
+		}
+		t.row(row...)
+	}
+	t.show()
+}
+
+// state is what a store does, in a word.
+func (s *Store) state() string {
+	switch {
+	case !s.Reachable:
+		return "away"
+	case !s.StalledSince.IsZero():
+		return "stalled"
+	case !s.EmptiedSince.IsZero():
+		return "emptied"
+	}
+	return "ok"
+}
+
+// writeLinks shows the links in so many lines at most, those with the longest backlog if not all.
+func writeLinks(w io.Writer, up []Reading, most int) {
+	type row struct {
+		from string
+		Link
+	}
+	var rows []row
+	for _, r := range up {
+		for _, l := range r.Status.Links {
+			if !r.Status.replaced(l) {
+				rows = append(rows, row{ShortName(r.Status.Node.Name), l})
+			}
+		}
+	}
+	left := 0
+	if len(rows) > most {
+		slices.SortStableFunc(rows, func(a, b row) int { return cmp.Compare(b.trouble(), a.trouble()) })
+		left = len(rows) - max(0, most-1)
+		rows = rows[:len(rows)-left]
+	}
+	if len(rows) == 0 {
+		return
+	}
+	fmt.Fprintln(w)
+	t := newTable(w, "LINK FROM", "TO", "IS", "ROUND TRIP", "BACKLOG", "CLOCK")
+	for _, r := range rows {
+		t.row(append([]string{r.from, ShortName(r.Peer)}, linkColumns(r.Link)...)...)
+	}
+	t.show()
+	if left > 0 {
+		fmt.Fprintf(w, "… and %d links with less to tell\n", left)
+	}
+}
+
+// trouble grows with how much there is to be told of a link.
+func (l *Link) trouble() float64 {
+	if !l.Up {
+		return math.Inf(1)
+	}
+	return l.Lag
+}
+
+func writeTotals(w io.Writer, up []Reading) {
+	var total Carts
+	var forwards Forwards
+	for _, r := range up {
+		if c := r.Status.Carts; c != nil {
+			total.AckedByPeers += c.AckedByPeers
+			total.AckedByDatabase += c.AckedByDatabase
+			total.NotDurable += c.NotDurable
+			total.AskedAbroad += c.AskedAbroad
+		}
+		forwards.Forwarded += r.Status.Forwards.Forwarded
+		forwards.TakenOver += r.Status.Forwards.TakenOver
+		forwards.ForOthers += r.Status.Forwards.ForOthers
+	}
+	fmt.Fprintf(w, "\nwrites since the start: %d held by nodes, %d by the %s, %d refused with 503",
+		total.AckedByPeers, total.AckedByDatabase, up[0].Status.storeName(), total.NotDurable)
+	if total.AskedAbroad > 0 {
+		fmt.Fprintf(w, "; %d asked abroad", total.AskedAbroad)
+	}
+	fmt.Fprintln(w)
+	if forwards != (Forwards{}) {
+		fmt.Fprintf(w, "requests for carts of others: %d passed on, %d answered for others, %d taken over\n",
+			forwards.Forwarded, forwards.ForOthers, forwards.TakenOver)
+	}
+}

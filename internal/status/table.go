@@ -1,0 +1,35 @@
+package status
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"text/tabwriter"
+)
+
+// table is text in columns.
+type table struct {
+	*tabwriter.Writer // which holds the rows back
+	columns           int
+}
+
+// show writes what the rows are. A command line has nowhere to report that its terminal is gone.
+func (t table) show() { _ = t.Flush() }
+
+// row adds a row. What is empty or missing shows as a dash.
+func (t table) row(cells ...string) {
+	row := make([]string, t.columns)
+	for i := range row {
+		row[i] = "-"
+		if i < len(cells) && cells[i] != "" {
+			row[i] = cells[i]
+		}
+	}
+	fmt.Fprintln(t, strings.Join(row, "\t"))
+}
+
+func newTable(w io.Writer, header ...string) table {
+	t := table{tabwriter.NewWriter(w, 0, 0, 2, ' ', 0), len(header)}
+	t.row(header...)
+	return t
+}

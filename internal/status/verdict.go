@@ -1,0 +1,372 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"cartd/cart"
+	"cartd/gossip"
+	"cartd/gossip/replication"
+)
+
+// Level is how well a node keeps the promise that no acknowledged write is lost and that writes are taken.
+type Level int
+
+// The levels, from best to worst.
+const (
+	OK      Level = iota // nothing is short
+	AtRisk               // writes are safe and taken, and the next failure may change that
+	Failing              // writes are refused
+)
+
+func (l Level) String() string {
+	switch l {
+	case OK:
+		return "ok"
+	case AtRisk:
+		return "at risk"
+	}
+	return "failing"
+}
+
+// What operators are told of before a node is at risk by it.
+const (
+	slowBacklog   = 10 * time.Second // that the database is behind, of which up to 5 s are wanted
+	slowPeer      = 3 * time.Second  // that a peer has not acknowledged
+	noticedOffset = 5 * time.Second  // of clocks; a minute makes a node not ready
+	slowRegion    = 5 * time.Second  // that what arrives from another region is old
+	CatchUp       = time.Minute      // since another region was reached: until then it may be old
+	passes        = 10 * time.Second // what goes on for longer does not end by itself
+)
+
+// Finding is something that an operator is to know. One that is OK needs nothing done at once.
+type Finding struct {
+	Level Level
+	About string // holders, database, …
+	Says  string
+	Why   string // of what nodes may find for different reasons; or empty
+}
+
+func (f *Finding) String() string {
+	if f.Why == "" {
+		return f.Says
+	}
+	return f.Says + ": " + f.Why
+}
+
+// Judge tells how a node is, by its status alone, the worst first.
+func Judge(z *Document) []Finding {
+	var all findings
+	all.serving(z)
+	if z.Store != nil && z.Carts != nil {
+		all.holders(z)
+		all.store(z)
+		all.backlog(z)
+	}
+	all.links(z)
+	all.slots(z)
+	all.pool(z)
+	all.regions(z)
+	all.filling(z)
+	all.clock(z)
+	all.refusals(z)
+	all.files(z)
+	all.upgrade(z)
+	slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Compare(b.Level, a.Level) })
+	return all
+}
+
+type findings []Finding
+
+func (all *findings) add(l Level, about, format string, args ...any) {
+	*all = append(*all, Finding{Level: l, About: about, Says: fmt.Sprintf(format, args...)})
+}
+
+// shared reports whether the nodes of a region share the store: else its commit acknowledges nothing, but at a
+// node that is alone.
+func (z *Document) shared() bool { return z.Store != nil && z.Store.Kind == "postgres" }
+
+// lists reports whether one of the other live members is such a one.
+func (z *Document) lists(such func(Member) bool) bool {
+	return slices.ContainsFunc(z.Members, such)
+}
+
+// replaced reports whether a link is with a process that is gone, and another one has come in its place.
+func (z *Document) replaced(l Link) bool {
+	return !l.Up && z.lists(func(m Member) bool { return m.StartID != l.StartID && ShortName(m.Name) == ShortName(l.Peer) })
+}
+
+func (z *Document) storeName() string {
+	if z.Store != nil && z.Store.Kind != "postgres" {
+		return "disk"
+	}
+	return "database"
+}
+
+// takes reports whether the store takes what it is given.
+func (z *Document) takes() bool { return z.Store.Reachable && z.Store.StalledSince.IsZero() }
+
+// held names what holds a write that is acknowledged.
+func (z *Document) held() string {
+	switch {
+	case z.Node == nil && z.shared():
+		return "the database"
+	case z.Node == nil:
+		return "this node's disk"
+	case z.shared():
+		return fmt.Sprintf("%d nodes or the database", 1+z.Needed)
+	}
+	return fmt.Sprintf("%d nodes", 1+z.Needed)
+}
+
+// age tells how long ago something was when the status was read.
+func (z *Document) age(since time.Time) string { return InWords(z.since(since)) }
+
+// since returns how long ago something was.
+func (z *Document) since(t time.Time) time.Duration { return max(0, z.Time.Sub(t)) }
+
+func (all *findings) serving(z *Document) {
+	for _, check := range []string{"serving", "joining"} {
+		if says, found := z.Checks[check]; found && says != "ok" {
+			all.add(AtRisk, check, "the node is not ready: %s", says)
+		}
+	}
+}
+
+// holders judges whether a write finds who holds it.
+func (all *findings) holders(z *Document) {
+	if z.Node == nil {
+		return
+	}
+	database := z.shared() && z.takes()
+	switch {
+	case z.Linked >= z.Needed:
+	case database:
+		all.add(AtRisk, "holders", "%d other nodes linked, %d needed: only the database holds writes", z.Linked, z.Needed)
+	case z.Abroad >= z.Needed:
+		all.add(AtRisk, "holders", "%d other nodes linked, %d needed, and no database: other regions hold writes", z.Linked, z.Needed)
+	default:
+		all.add(Failing, "holders", "%d other nodes linked, %d needed, and no database: nobody can hold a write", z.Linked, z.Needed)
+	}
+}
+
+// store judges the database, or the file.
+func (all *findings) store(z *Document) {
+	s, name, l := z.Store, z.storeName(), AtRisk
+	if max(z.Linked, z.Abroad) < z.Needed || z.Node == nil {
+		l = Failing
+	}
+	switch {
+	case !s.Reachable:
+		all.add(l, name, "away for %s: %s", z.age(s.AwaySince), s.LastError)
+	case !s.StalledSince.IsZero():
+		all.add(l, name, "takes nothing for %s: %s", z.age(s.StalledSince), cause(s.StalledBy))
+	case s.Recovering:
+		all.add(AtRisk, name, "is back, and is being given what it lacks")
+	}
+	if !s.EmptiedSince.IsZero() {
+		all.add(AtRisk, name, "was emptied %s ago: carts that no node has are answered 503 until cartd restore has ended, "+
+			"or cartd database accept", z.age(s.EmptiedSince))
+	}
+	if s.RefusedCarts > 0 {
+		all.add(AtRisk, "refused", "by the %s, which takes the rest: %d carts; %s", name, s.RefusedCarts, s.RefusedBy)
+	}
+	if s.Damaged > 0 {
+		all.add(AtRisk, "in doubt", "stored carts that fail their checksum: %d; they are answered 503 where no node has them in memory", s.Damaged)
+	}
+	if s.Newer > 0 { // a rolling restart mends it, so it must not hold one up
+		all.add(OK, "newer", "stored carts that a later release wrote: %d; they are kept, and answered 503 until this node is upgraded", s.Newer)
+	}
+}
+
+// cause leaves out of an error of the store what every such error says.
+func cause(why string) string {
+	if _, rest, found := strings.Cut(why, cart.ErrNoRoom.Error()+": "); found {
+		return rest
+	}
+	return why
+}
+
+// backlog judges what the database lacks.
+func (all *findings) backlog(z *Document) {
+	c := z.Carts
+	if c.UnderReplicated > 0 {
+		all.add(AtRisk, "backlog", "carts with writes that the database lacks and fewer than %d live nodes are known to hold: %d",
+			1+z.Needed, c.UnderReplicated)
+	}
+	if oldest := seconds(c.OldestUnsaved); c.Unsaved > 0 && oldest > slowBacklog {
+		all.add(AtRisk, "backlog", "carts not yet saved: %d, the oldest write for %s", c.Unsaved, InWords(oldest))
+	}
+}
+
+// links judges how well the peers keep up. One that is gone is a matter of the holders that are left.
+func (all *findings) links(z *Document) {
+	for _, l := range z.Links {
+		switch lag := seconds(l.Lag); {
+		case z.replaced(l):
+		case !l.Up && z.lists(func(m Member) bool { return m.StartID == l.StartID }):
+			all.add(AtRisk, "link", "that with %s is down: %s", ShortName(l.Peer), l.LastError)
+		case !l.Up:
+			all.add(OK, "lost", "%s is gone: %s", ShortName(l.Peer), l.LastError)
+		case l.NeedsSync && !(l.Covered && z.shared() && !z.takes()): // else it has all that it can be given
+			all.add(AtRisk, "link", "%s needs sync: it may lack carts, and is being compared", ShortName(l.Peer))
+		case lag > slowPeer:
+			all.add(AtRisk, "link", "%s lags by %s; changes not acknowledged: %d", ShortName(l.Peer), InWords(lag), l.BacklogItems)
+		}
+	}
+}
+
+func (all *findings) slots(z *Document) {
+	if z.Slots != nil && z.Slots.UnderReplicated > 0 && z.Linked >= z.Needed { // else all of them are
+		all.add(AtRisk, "slots", "with fewer than %d live owners: %d; their writes go to other nodes, or the database", z.Needed+1, z.Slots.UnderReplicated)
+	}
+}
+
+// pool judges how regions find each other. Old seeds are mended by a rolling restart, so they must not hold one up.
+func (all *findings) pool(z *Document) {
+	if z.WANSeedsStale && z.Abroad > 0 {
+		all.add(OK, "seeds", "no node of another region answers at the addresses of --join-wan: after a restart of all nodes the regions may not meet again")
+	}
+	if len(z.Regions)+len(z.ForgottenRegions) == 0 && z.WANSeeds > 0 {
+		all.add(AtRisk, "regions", "no other one is known: no node answers at the addresses of --join-wan, or none of another region")
+	}
+	if len(z.WANStrays) > 0 {
+		all.add(AtRisk, "regions", "nodes that say they are of %s, and are not linked within it, such as %s: %d; "+
+			"it is cut in two, or two regions have one name", z.Node.Region, ShortName(z.WANStrays[0]), len(z.WANStrays))
+	}
+	for _, r := range z.Regions {
+		if r.Divided {
+			all.add(AtRisk, "region", "two groups of nodes say they are %s: it is cut in two, or two regions have one name", r.Region)
+		}
+	}
+}
+
+// filling tells how far the first comparison with each other region is.
+func (all *findings) filling(z *Document) {
+	for _, r := range z.Regions {
+		switch far := FillProgress(replication.Filling{Region: r.Region, Compared: gossip.Slots - r.Unfilled}); {
+		case r.Unfilled == 0:
+		case r.Reachable:
+			all.add(OK, "filling", "%s: carts that are not here are asked for there", far)
+		default:
+			all.add(AtRisk, "filling", "%s: carts that are not here are answered 503", far)
+		}
+	}
+}
+
+// regions judges how other regions are reached, and how far behind they are.
+func (all *findings) regions(z *Document) {
+	for i := range z.Regions {
+		r := &z.Regions[i]
+		if !r.Reachable {
+			says := fmt.Sprintf("%s cannot be reached for %s, and writes do not arrive there", r.Region, z.age(r.Since))
+			*all = append(*all, Finding{AtRisk, "region", says, z.why(r)})
+			continue
+		}
+		if z.Node.Bridge && r.Linked() == 0 {
+			all.add(AtRisk, "region", "%s is reached by way of %s alone: %s", r.Region, ShortName(r.Via), z.why(r))
+		}
+		if !slices.ContainsFunc(z.WANMembers, func(m Member) bool { return m.Region == r.Region }) && z.WANAddress != "" {
+			all.add(AtRisk, "region", "%s is linked, and none of its nodes is heard of at the port of --wan-listen: "+
+				"nobody would learn of a new bridge", r.Region)
+		}
+		if bridge, ahead := z.ClockAbroad(r); seconds(ahead).Abs() > noticedOffset {
+			side := "ahead of"
+			if ahead < 0 {
+				side = "behind"
+			}
+			all.add(AtRisk, "clock", "that of %s, in %s, is %s %s those here: it decides between what both regions write",
+				ShortName(bridge), r.Region, InWords(seconds(ahead).Abs()), side)
+		}
+		if lasts := seconds(r.NeedSyncFor); r.NeedSync > 0 && lasts > passes {
+			all.add(AtRisk, "sync", "%s is not in sync for %s: it may lack what was written here, or have what nobody here has", r.Region, InWords(lasts))
+		}
+		if z.since(r.Since) < CatchUp {
+			continue
+		}
+		if lag := seconds(r.Lag); lag > slowRegion {
+			all.add(AtRisk, "lag", "what arrives from %s is up to %s old", r.Region, InWords(lag))
+		}
+		if x := r.Crossings; x.Dropped > 0 && z.since(x.LastDropped) < time.Minute {
+			all.add(AtRisk, "dropped", "on the way between here and %s, the last %s ago: %d; repair makes up for it", r.Region, z.age(x.LastDropped), x.Dropped)
+		}
+	}
+}
+
+// why tells why this node has no link with another region.
+func (z *Document) why(r *Region) string {
+	switch {
+	case !z.Node.Bridge:
+		return "no bridge of this region has a link with it"
+	case len(r.Bridges) == 0:
+		return "none of its nodes is a bridge"
+	}
+	return r.Bridges[len(r.Bridges)-1].LastError
+}
+
+// upgrade tells who is still to be upgraded. That must not hold up the rolling restart that does it.
+func (all *findings) upgrade(z *Document) {
+	if len(z.Outdated) > 0 {
+		all.add(OK, "upgrade", "what is new waits for %s", strings.Join(z.Outdated, ", "))
+	}
+}
+
+func (all *findings) files(z *Document) {
+	for _, flag := range slices.Sorted(maps.Keys(z.Files)) {
+		switch f := z.Files[flag]; {
+		case f.GoodAtStart: // a rolling restart may be what is to take it, so it must not hold one up
+			all.add(OK, "file", "--%s: %s; the node goes on with what was in it before", flag, f.Summary())
+		case f.PartlyTaken:
+			all.add(AtRisk, "file", "--%s: %s; only its good lines are in use, and the node would not start again", flag, f.Summary())
+		case f.LastError != "":
+			all.add(AtRisk, "file", "--%s: %s; the node goes on with what was in it before, and would not start again", flag, f.Summary())
+		}
+	}
+}
+
+func (all *findings) clock(z *Document) {
+	switch offset := seconds(z.Clock.Offset); {
+	case z.Clock.Bad:
+		l := AtRisk
+		if z.Linked == 0 { // nobody makes changes in its place
+			l = Failing
+		}
+		all.add(l, "clock", "%s off most other nodes, more than a minute: the node is not ready, and refuses writes", InWords(offset.Abs()))
+	case offset.Abs() > noticedOffset:
+		all.add(AtRisk, "clock", "%s off the other nodes; more than a minute makes the node not ready", InWords(offset.Abs()))
+	}
+}
+
+func (all *findings) refusals(z *Document) {
+	if said := counted(z.Refused.Network); said != "" {
+		all.add(OK, "refused", "at the peer ports, the last %s ago: %s", z.age(z.Refused.NetworkLast), said)
+	}
+	goesOn := time.Duration(0)
+	for _, lasts := range z.Refused.PayloadsFor {
+		goesOn = max(goesOn, seconds(lasts))
+	}
+	switch said := counted(z.Refused.Payloads); {
+	case goesOn > passes:
+		all.add(AtRisk, "refused", "changes from other nodes, for %s: %s; only those hold them", InWords(goesOn), said)
+	case said != "":
+		all.add(OK, "refused", "changes from other nodes: %s", said)
+	}
+	if n := z.Refused.Crossings; n > 0 {
+		all.add(OK, "refused", "items between regions that their sender may not send, or of unknown regions: %d", n)
+	}
+}
+
+// counted names the reasons that anything was counted for.
+func counted[N uint64 | int64](counts map[string]N) string {
+	var said []string
+	for _, reason := range slices.Sorted(maps.Keys(counts)) {
+		if n := counts[reason]; n > 0 {
+			said = append(said, fmt.Sprintf("%s %d", reason, n))
+		}
+	}
+	return strings.Join(said, ", ")
+}

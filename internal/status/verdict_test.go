@@ -1,0 +1,198 @@
+package status
+
+import (
+	"testing"
+	"time"
+)
+
+func TestJudge(t *testing.T) {
+	for _, test := range []struct {
+		name   string
+		change func(z *Document)
+		level  Level
+		want   string // what is found first
+	}{
+		{"healthy", func(*Document) {}, OK, ""},
+		{"one of three is lost", func(z *Document) { lose(z, 1) }, OK, "lost: 10.0.0.2:7946 is gone: EOF"},
+		{"one was replaced", func(z *Document) { lose(z, 1); z.Members[0].Name = "10.0.0.2:7946/d4" }, OK, ""},
+		{
+			"the others are lost", func(z *Document) { lose(z, 2) }, AtRisk,
+			"holders: 0 other nodes linked, 1 needed: only the database holds writes",
+		},
+		{"no link with a live member", func(z *Document) { z.Linked, z.Links[1].Up = 1, false }, AtRisk, "link: that with 10.0.0.3:7946 is down: "},
+		{"the database is away", away, AtRisk, "database: away for 2m0s: connection refused"},
+		{"the database is away, and one node", func(z *Document) { away(z); lose(z, 1) }, AtRisk, "database: away for 2m0s: connection refused"},
+		{
+			"the database is away, and all other nodes", func(z *Document) { away(z); lose(z, 2) }, Failing,
+			"holders: 0 other nodes linked, 1 needed, and no database: nobody can hold a write",
+		},
+		{"the database is full", func(z *Document) {
+			z.Store.StalledSince, z.Store.StalledBy = z.Time.Add(-time.Second), "No space left on device"
+		}, AtRisk, "database: takes nothing for 1s: No space left on device"},
+		{"the database is full, and the others are lost", func(z *Document) {
+			lose(z, 2)
+			z.Store.StalledSince, z.Store.StalledBy = z.Time, "No space left on device"
+		}, Failing, "holders: 0 other nodes linked, 1 needed, and no database: nobody can hold a write"},
+		{
+			"a cart that the database refuses", func(z *Document) { z.Store.RefusedCarts, z.Store.RefusedBy = 1, "MJmv: not this one" }, AtRisk,
+			"refused: by the database, which takes the rest: 1 carts; MJmv: not this one",
+		},
+		{"a region is forgotten, and still a seed", func(z *Document) {
+			z.WANSeeds, z.WANSeedsStale, z.ForgottenRegions = 1, true, []string{"us"}
+		}, OK, ""},
+		{
+			"old seeds", func(z *Document) { regions(z); z.WANSeedsStale = true }, OK,
+			"seeds: no node of another region answers at the addresses of --join-wan: after a restart of all nodes the regions may not meet again",
+		},
+		{
+			"being filled", func(z *Document) { regions(z).Unfilled = 96 }, OK,
+			"filling: 4000 of 4096 slots compared with us: carts that are not here are asked for there",
+		},
+		{
+			"a name taken twice", func(z *Document) { regions(z).Divided = true }, AtRisk,
+			"region: two groups of nodes say they are us: it is cut in two, or two regions have one name",
+		},
+		{"files of their own", func(z *Document) { z.Store.Kind = "sqlite" }, OK, ""},
+		{
+			"files of their own, and the others are lost", func(z *Document) { z.Store.Kind = "sqlite"; lose(z, 2) }, Failing,
+			"holders: 0 other nodes linked, 1 needed, and no database: nobody can hold a write",
+		},
+		{"alone", func(z *Document) { alone(z, "sqlite") }, OK, ""},
+		{"alone, the disk is full", func(z *Document) {
+			alone(z, "sqlite")
+			z.Store.StalledSince, z.Store.StalledBy = z.Time, "disk full"
+		}, Failing, "disk: takes nothing for 0s: disk full"},
+		{"alone, the database is away", func(z *Document) { alone(z, "postgres"); away(z) }, Failing, "database: away for 2m0s: connection refused"},
+		{"starting", func(z *Document) {
+			*z = Document{Time: z.Time, Checks: map[string]string{"serving": "starting", "store": "ok"}}
+		}, AtRisk, "serving: the node is not ready: starting"},
+		{"joining", func(z *Document) { z.Checks["joining"] = "finding out" }, AtRisk, "joining: the node is not ready: finding out"},
+		{"behind", func(z *Document) { z.Carts.OldestUnsaved = 12 }, AtRisk, "backlog: carts not yet saved: 12, the oldest write for 12s"},
+		{"as far behind as is wanted", func(z *Document) { z.Carts.OldestUnsaved = 6 }, OK, ""},
+		{
+			"under-replicated", func(z *Document) { z.Carts.UnderReplicated = 4 }, AtRisk,
+			"backlog: carts with writes that the database lacks and fewer than 2 live nodes are known to hold: 4",
+		},
+		{"a peer lags", func(z *Document) { z.Links[0].Lag = 4 }, AtRisk, "link: 10.0.0.2:7946 lags by 4s; changes not acknowledged: 3"},
+		{
+			"a peer needs sync", func(z *Document) { z.Links[0].NeedsSync = true }, AtRisk,
+			"link: 10.0.0.2:7946 needs sync: it may lack carts, and is being compared",
+		},
+		{
+			"a clock is off", func(z *Document) { z.Clock.Offset = -7.5 }, AtRisk,
+			"clock: 7.5s off the other nodes; more than a minute makes the node not ready",
+		},
+		{
+			"a clock is bad", func(z *Document) { z.Clock = Clock{90, true} }, AtRisk,
+			"clock: 1m30s off most other nodes, more than a minute: the node is not ready, and refuses writes",
+		},
+		{
+			"a clock is bad, and nobody else is there", func(z *Document) { lose(z, 2); z.Clock = Clock{172800, true} }, Failing,
+			"clock: 48h0m off most other nodes, more than a minute: the node is not ready, and refuses writes",
+		},
+		{
+			"newer carts", func(z *Document) { z.Store.Newer = 2 }, OK,
+			"newer: stored carts that a later release wrote: 2; they are kept, and answered 503 until this node is upgraded",
+		},
+		{
+			"a cart in doubt", func(z *Document) { z.Store.Damaged = 2 }, AtRisk,
+			"in doubt: stored carts that fail their checksum: 2; they are answered 503 where no node has them in memory",
+		},
+		{
+			"a key file that cannot be read", func(z *Document) {
+				z.Files = map[string]File{"catalog": {}, ClusterKeysFile: {LastError: "line 2 is no key"}}
+			}, AtRisk,
+			"file: --cluster-key-file: line 2 is no key; the node goes on with what was in it before, and would not start again",
+		},
+		{
+			"short of owners", func(z *Document) { z.Slots = &Slots{Sites: 9, Own: 1365, UnderReplicated: 12} }, AtRisk,
+			"slots: with fewer than 2 live owners: 12; their writes go to other nodes, or the database",
+		},
+		{"refusals", func(z *Document) {
+			z.Refused.Network = map[string]uint64{"link-certificate": 3, "gossip-key": 7}
+			z.Refused.NetworkLast = z.Time.Add(-time.Minute)
+		}, OK, "refused: at the peer ports, the last 1m0s ago: gossip-key 7, link-certificate 3"},
+		{"regions", func(z *Document) { regions(z) }, OK, ""},
+		{
+			"a region is cut off", func(z *Document) { cutOff(regions(z)) }, AtRisk,
+			"region: us cannot be reached for 2h0m, and writes do not arrive there: i/o timeout",
+		},
+		{
+			"a region that others are to reach", func(z *Document) { cutOff(regions(z)); z.Node.Bridge = false }, AtRisk,
+			"region: us cannot be reached for 2h0m, and writes do not arrive there: no bridge of this region has a link with it",
+		},
+		{
+			"a region without bridges", func(z *Document) { cutOff(regions(z)).Bridges = nil }, AtRisk,
+			"region: us cannot be reached for 2h0m, and writes do not arrive there: none of its nodes is a bridge",
+		},
+		{"a region by way of another bridge", func(z *Document) {
+			us := cutOff(regions(z))
+			us.Reachable, us.Via = true, "10.0.0.2:7946/b2"
+		}, AtRisk, "region: us is reached by way of 10.0.0.2:7946 alone: i/o timeout"},
+		{
+			"a pool that sees one side", func(z *Document) { regions(z); z.WANMembers = nil }, AtRisk,
+			"region: us is linked, and none of its nodes is heard of at the port of --wan-listen: nobody would learn of a new bridge",
+		},
+		{
+			"no other region", func(z *Document) { regions(z); z.Regions, z.WANSeeds = nil, 2 }, AtRisk,
+			"regions: no other one is known: no node answers at the addresses of --join-wan, or none of another region",
+		},
+		{
+			"two regions of one name", func(z *Document) { regions(z); z.WANStrays = []string{"10.1.0.1:7946/d4", "10.1.0.2:7946/e5"} }, AtRisk,
+			"regions: nodes that say they are of eu, and are not linked within it, such as 10.1.0.1:7946: 2; it is cut in two, or two regions have one name",
+		},
+		{"the first region", func(z *Document) { regions(z); z.Regions = nil }, OK, ""},
+		{"a region lags", func(z *Document) { regions(z).Lag = 8 }, AtRisk, "lag: what arrives from us is up to 8s old"},
+		{"a region catches up", func(z *Document) {
+			us := regions(z)
+			us.Lag, us.Since, us.Crossings.LastDropped = 3600, z.Time.Add(-CatchUp/2), z.Time
+		}, OK, ""},
+		{
+			"crossings are dropped", func(z *Document) { regions(z).Crossings.LastDropped = z.Time.Add(-2 * time.Second) }, AtRisk,
+			"dropped: on the way between here and us, the last 2s ago: 7; repair makes up for it",
+		},
+		{
+			"other regions hold writes", func(z *Document) { regions(z); z.Abroad = 2; lose(z, 2); away(z) }, AtRisk,
+			"holders: 0 other nodes linked, 1 needed, and no database: other regions hold writes",
+		},
+		{"refused changes", func(z *Document) { z.Refused.Payloads["too-new"] = 1 }, OK, "refused: changes from other nodes: too-new 1"},
+		{"changes that are refused all the time", func(z *Document) {
+			z.Refused.Payloads["over-memory"], z.Refused.PayloadsFor = 79, map[string]float64{"over-memory": 65}
+		}, AtRisk, "refused: changes from other nodes, for 1m5s: over-memory 79; only those hold them"},
+		{"a region that is being compared", func(z *Document) { us := regions(z); us.NeedSync, us.NeedSyncFor = 2, 5 }, OK, ""},
+		{
+			"a region that takes nothing", func(z *Document) { us := regions(z); us.NeedSync, us.NeedSyncFor = 2, 45 }, AtRisk,
+			"sync: us is not in sync for 45s: it may lack what was written here, or have what nobody here has",
+		},
+		{
+			"a clock abroad", func(z *Document) { regions(z).Bridges[0].ClockOffset = 600 }, AtRisk,
+			"clock: that of 10.1.0.1:7946, in us, is 10m0s ahead of those here: it decides between what both regions write",
+		},
+		{
+			"a clock abroad that is behind", func(z *Document) { regions(z).Bridges[0].ClockOffset = -7 }, AtRisk,
+			"clock: that of 10.1.0.1:7946, in us, is 7s behind those here: it decides between what both regions write",
+		},
+		{
+			"the clock here", func(z *Document) { z.Clock.Offset, regions(z).Bridges[0].ClockOffset = 30, 31 }, AtRisk,
+			"clock: 30s off the other nodes; more than a minute makes the node not ready",
+		},
+	} {
+		z := healthy()
+		test.change(z)
+		found, first := Judge(z), ""
+		if len(found) > 0 {
+			first = found[0].About + ": " + found[0].String()
+		}
+		if got := worst(found); got != test.level || first != test.want {
+			t.Errorf("%s: %v, by %q; want %v, by %q", test.name, got, first, test.level, test.want)
+		}
+	}
+}
+
+// worst returns the level of a node with these findings.
+func worst(all []Finding) (l Level) {
+	for _, f := range all {
+		l = max(l, f.Level)
+	}
+	return l
+}
