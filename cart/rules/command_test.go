@@ -113,13 +113,13 @@ func TestOptionsAreIdentity(t *testing.T) {
 }
 
 // detailsOf renders what is known of the line of sku.
-func detailsOf(t *testing.T, s *State, sku string) string {
+func detailsOf(t *testing.T, s *State) string {
 	t.Helper()
 	var v View
 	v.Read(ID{}, s, DefaultLimits)
 	for i := range v.Lines {
 		l := &v.Lines[i]
-		if l.SKU != sku {
+		if l.SKU != "A" {
 			continue
 		}
 		title, hasTitle := l.Title()
@@ -137,7 +137,7 @@ func TestDetails(t *testing.T) {
 	c := create(t, shop{}, addN("A", 1))
 	want := func(details string) {
 		t.Helper()
-		if got := detailsOf(t, c.read(), "A"); got != details {
+		if got := detailsOf(t, c.read()); got != details {
 			t.Fatalf("the line has %s, want %s", got, details)
 		}
 	}

@@ -15,12 +15,12 @@ func TestRemovedLineIsAsNew(t *testing.T) {
 	for _, catalogue := range []*Catalogue{nil, sold} {
 		s := shop{Catalogue: func() *Catalogue { return catalogue }}
 		for _, again := range []Command{addN("A", 1), setN("A", 1), Add{bySKU("A"), 1, Details{Title: new("new"), Metadata: entry("k", "v")}}} {
-			want := detailsOf(t, create(t, s, again).read(), "A")
+			want := detailsOf(t, create(t, s, again).read())
 			for _, removal := range []Command{remove("A"), setN("A", 0), Set{bySKU("A"), 0, engraved}, takeOff("A", 2), Clear{}} {
 				c := create(t, s)
 				c.backEnd(Add{bySKU("A"), 2, engraved})
 				c.keyed("k", removal)
-				if got := detailsOf(t, c.do(again).State, "A"); got != want {
+				if got := detailsOf(t, c.do(again).State); got != want {
 					t.Errorf("%T, %+v: %s, not %s", removal, again, got, want)
 				}
 			}
@@ -35,13 +35,13 @@ func TestRemovalAndWhatHappensMeanwhile(t *testing.T) {
 	removed := first.apply(s, remove("A"))
 
 	// This fails where a removal deletes registers.
-	if got, want := detailsOf(t, crdt.Join(removed, other.apply(s, addN("A", 1))), "A"), detailsOf(t, s, "A"); got != want {
+	if got, want := detailsOf(t, crdt.Join(removed, other.apply(s, addN("A", 1)))), detailsOf(t, s); got != want {
 		t.Errorf("a unit that was added meanwhile has %s, not %s", got, want)
 	}
 	// And this where the add deletes them at its own time.
 	described := other.apply(s, Describe{bySKU("A"), Details{Metadata: entry("for", "Bo")}})
 	const want = `price 0 false, title "" false, image "" false, for="Bo"`
-	if got := detailsOf(t, crdt.Join(late.apply(removed, addN("A", 1)), described), "A"); got != want {
+	if got := detailsOf(t, crdt.Join(late.apply(removed, addN("A", 1)), described)); got != want {
 		t.Errorf("%s, not %s", got, want)
 	}
 }

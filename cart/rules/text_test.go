@@ -42,8 +42,11 @@ func TestNamesHideNothing(t *testing.T) {
 	for _, mark := range slices.Concat(lineBreaks, directionMarks) {
 		name := "a" + mark + "b"
 		for _, command := range []Command{
-			addN(name, 1), Add{Line: bySKU("A", Pair{name, ""}), Quantity: 1}, PutCode{name},
-			Update{Metadata: entry(name, "")}, Update{Email: new(new(name + "@x.test"))},
+			addN(name, 1),
+			Add{Line: bySKU("A", Pair{name, ""}), Quantity: 1},
+			PutCode{name},
+			Update{Metadata: entry(name, "")},
+			Update{Email: new(new(name + "@x.test"))},
 		} {
 			if e := c.refusal(Invalid, command); !strings.Contains(e.Detail, fmt.Sprintf("%U", []rune(mark)[0])) {
 				t.Errorf("%+v: %v", command, e)
