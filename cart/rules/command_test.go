@@ -112,7 +112,7 @@ func TestOptionsAreIdentity(t *testing.T) {
 	c.want("T(size:L)=4 T=24 T(engraving:)(z:1)=32")
 }
 
-// detailsOf renders what is known of the line of sku.
+// detailsOf renders what is known of the line of A.
 func detailsOf(t *testing.T, s *State) string {
 	t.Helper()
 	var v View
