@@ -37,7 +37,7 @@ var bugs = []bug{
 		"s.replicator.HandedOver()", "s.replicator.Peers() > 0",
 		[]string{"dirty-read", "lost-write"},
 		"",
-		30,
+		36,
 	},
 	{
 		"skip the wait for acknowledgements", "cart",
@@ -172,14 +172,14 @@ var bugs = []bug{
 		"if own || forwarded {", "if own {",
 		[]string{"forward"},
 		"resize",
-		55,
+		66,
 	},
 	{
 		"end a handover before all owners have the slot", "gossip",
 		"if !p.handedOver.has(slot) {", "if false {",
 		[]string{"convergence", "dirty-read", "lost-write", "left-over"},
 		"resize",
-		476,
+		547,
 	},
 	{
 		"let go of a slot with its ownership", "gossip",
@@ -214,7 +214,7 @@ var bugs = []bug{
 		"if changed.has(id) {\n\t\t\t\tn.tell()", "if false && changed.has(id) {\n\t\t\t\tn.tell()",
 		[]string{"stale"},
 		"resize",
-		1,
+		11,
 	},
 	{
 		"purge by the clock of this node alone", "cart",
@@ -312,14 +312,14 @@ var bugsBetweenRegions = []bug{
 		"return p.region != nil && !p.shared.empty()", "return false && !p.shared.empty()",
 		[]string{"convergence"},
 		"",
-		25,
+		29,
 	},
 	{
 		"be active before the region was compared with others", "gossip",
 		"return p.up && p.needsSync }) {", "return false }) {",
 		[]string{"recovery"},
 		"lose a region",
-		54,
+		78,
 	},
 }
 
