@@ -114,7 +114,8 @@ func (j *journal) begin(file int) error {
 	header = binary.LittleEndian.AppendUint64(header, uint64(j.last))
 	header = binary.LittleEndian.AppendUint64(header, xxhash.Sum64(header))
 	if _, err := j.files[file].WriteAt(header, 0); err != nil {
-		return err
+		j.sizes[file] = 0
+		return errors.Join(err, j.files[file].Truncate(0)) // the next start would take part of a header for damage
 	}
 	j.active, j.marker, j.end = file, binary.LittleEndian.Uint64(marker[:]), headerSize
 	return nil

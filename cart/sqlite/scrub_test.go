@@ -136,6 +136,11 @@ func TestScrub(t *testing.T) {
 			}
 			return s
 		},
+		"a crash on a full disk": func(p *shop, s *Store) *Store {
+			defer s.Fill()()
+			_ = s.Scrub(background) // it leaves off in a header of the journal
+			return open(p.t, crashed(p.t, s.journal.dir))
+		},
 		"a reader": func(p *shop, s *Store) *Store {
 			rows, err := s.readers.Query("SELECT id FROM carts")
 			if err != nil || !rows.Next() || rows.Err() != nil {
