@@ -81,10 +81,15 @@ export function createSender(
     }
 
     stale = due = true;
+    // A slow or broken line is no fault of the commands. Fewer of them may arrive in time.
+    if (problem.detail === 'The body ended early.') {
+      limit = count >> 1 || 1;
+      throw problem;
+    }
     const unreadable = status === 400 || status === 431;
     if (context && context !== lost && (unreadable || unavailable >= contextAttempts)) return (lost = context);
-    // A proxy's 403 or 404, which has no type, says nothing about a command.
-    const final = unreadable || status === 413 || (problem.type && status < 500 && status !== 429) || (unavailable && context === lost);
+    // A proxy's 400, 403 or 404, which has no type, says nothing about a command.
+    const final = status === 413 || (problem.type && status < 500 && status !== 429) || ((unreadable || unavailable) && context === lost);
     if (!final) {
       retryAfter = retryAfterOf(response);
       throw problem;

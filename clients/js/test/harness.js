@@ -55,7 +55,7 @@ const imports = { 'cartd-client': '/node_modules/cartd-client/dist/index.js', 'i
 
 /**
  * Starts a proxy for the time of a test. It also serves a page that can import the package. Its `fault` is asked about each
- * request: 'drop' loses that, 'cut' breaks its answer off, and an object is answered instead.
+ * request: 'drop' loses that, 'short' the end of its body, 'cut' breaks its answer off, and an object is answered instead.
  */
 export async function proxy(t, cartd) {
   const way = { requests: [], fault: undefined, batches: () => way.requests.filter(({ operations }) => operations) };
@@ -69,13 +69,15 @@ export async function proxy(t, cartd) {
     const fault = await way.fault?.(seen);
     if (fault === 'drop' || !cartd.url) return outgoing.destroy();
     if (fault?.status) return outgoing.writeHead(fault.status, fault.headers).end(fault.body);
-    request(cartd.url + url, { method, headers }, (answer) => {
+    const passed = request(cartd.url + url, { method, headers }, (answer) => {
       seen.status = answer.statusCode;
       outgoing.writeHead(answer.statusCode, answer.headers);
       if (fault !== 'cut') return pipeline(answer, outgoing, () => {});
       answer.resume();
       outgoing.write('{', () => outgoing.destroy());
-    }).on('error', () => outgoing.destroy()).end(body);
+    }).on('error', () => outgoing.destroy());
+    if (fault === 'short') passed.write(body.slice(0, -1), () => passed.socket.end());
+    else passed.end(body);
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => server.close().closeAllConnections());

@@ -69,6 +69,14 @@ test('the same commands go again until a node has answered', async (t) => {
   assert.deepEqual(await cartd.holds(cart.key), { MUG: faults.length });
 });
 
+for (const [name, fault] of [['a body that did not arrive', 'short'], ["a proxy's own reasons", { status: 400, body: '<h1>Bad Request' }]]) {
+  test(`a 400 for ${name} costs no command`, async (t) => {
+    const { cart, way } = await open(t);
+    way.fault = () => way.batches().length <= 2 && fault;
+    assert.deepEqual(quantities(await cart.add(mug)), { MUG: 1 });
+  });
+}
+
 test('what is refused is reported, and the rest is sent', async (t) => {
   const { cart, refused } = await open(t);
   const cases = [
