@@ -117,9 +117,7 @@ compat: ## compile a program that uses every name that the release exported, wit
 	@$(GO) test ./internal/released -count=1 -v -compat
 
 released: ## hold this build to the data and answers of the release in SHARED_DIR; .ci/accepted.txt has what may differ (git history, Python, PostgreSQL)
-	@check='$(SHARED_DIR)/released/check'; \
-	if [ ! -x "$$check" ]; then echo "skipped: there is no $$check; set SHARED_DIR"; exit; fi; \
-	$(MAKE) --no-print-directory build && "$$check" bin/cartd bin/cartload .
+	@SHARED_DIR='$(SHARED_DIR)' .ci/released
 
 upgrade: ## upgrade regions from the release and to a planted future one, and use an old cart; ONLY=Rolling or OldCart (git history, PostgreSQL, nginx)
 	@$(GO) test ./cmd/cartd -run '^TestUpgrade$(ONLY)' -count=1 -v -timeout 30m -upgrade
