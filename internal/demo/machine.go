@@ -84,7 +84,7 @@ func (n *machine) start(ctx context.Context, c *Cluster, join, joinWAN []string)
 	config.Hooks = node.Hooks{
 		Network:    host,
 		Store:      store.of,
-		Replicator: func(next cart.Replicator) cart.Replicator { return c.history.Replicator(n.name, next) },
+		Replicator: func(next *gossip.Core) cart.Replicator { return c.history.Replicator(n.name, next) },
 		Carts:      func(next gossip.Carts) gossip.Carts { return c.history.Carts(n.name, next) },
 	}
 	p, err := node.Start(ctx, config, c.options.Log.With("node", n.name))

@@ -9,7 +9,7 @@ import (
 type Hooks struct {
 	Network    gossip.Network
 	Store      func(cart.Store) cart.Store
-	Replicator func(cart.Replicator) cart.Replicator
+	Replicator func(*gossip.Core) cart.Replicator
 	Carts      func(gossip.Carts) gossip.Carts
 	Scheduler  cart.Scheduler
 }

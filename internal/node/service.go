@@ -30,7 +30,10 @@ func (n *Node) startService(ctx context.Context) error {
 		if err != nil {
 			return errors.Join(err, n.store.Close())
 		}
-		o.Replicator = wrapped(c.Hooks.Replicator, cart.Replicator(region.Core()))
+		o.Replicator = region.Core()
+		if c.Hooks.Replicator != nil {
+			o.Replicator = c.Hooks.Replicator(region.Core())
+		}
 		o.Placed, o.Tolerate, o.Shared = true, c.Cluster.Tolerate, c.DatabaseURL != ""
 		o.Wire = region.Wire
 		n.region = region

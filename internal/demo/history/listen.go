@@ -2,27 +2,29 @@ package history
 
 import (
 	"cartd/cart"
+	"cartd/gossip"
 	"cartd/gossip/replication"
 )
 
 // Replicator returns a replicator that tells the recorder what a node makes, and what it is answered.
-func (r *Recorder) Replicator(node string, next cart.Replicator) cart.Replicator {
+func (r *Recorder) Replicator(node string, next *gossip.Core) cart.Replicator {
 	return &replicator{next, r, node}
 }
 
 type replicator struct {
-	cart.Replicator
+	*gossip.Core // not the interface, which would hide the optional methods that the service looks for
+
 	recorder *Recorder
 	node     string
 }
 
 func (p *replicator) Replicate(id [16]byte, delta []byte, held func(holder uint64)) {
 	p.recorder.authored(p.node, id, delta)
-	p.Replicator.Replicate(id, delta, held)
+	p.Core.Replicate(id, delta, held)
 }
 
 func (p *replicator) Fetch(id [16]byte, lacking bool, answer func(payloads [][]byte, complete bool)) {
-	p.Replicator.Fetch(id, lacking, func(payloads [][]byte, complete bool) {
+	p.Core.Fetch(id, lacking, func(payloads [][]byte, complete bool) {
 		for _, payload := range payloads {
 			p.recorder.arrived(p.node, id, payload)
 		}
