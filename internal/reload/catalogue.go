@@ -16,8 +16,10 @@ import (
 )
 
 const (
-	// settled is for how long a file has to be left alone before it is read again: what is being written is not whole.
+	// settled is for how long a file has to be left alone before it is used: what is being written is not whole.
 	settled = time.Second
+	// paused is after how much of that time it is read: a large file takes as long as the rest.
+	paused = settled / 10
 	// catalogueEvery is how often the file is looked at: more often than others, since reading it takes time, too.
 	catalogueEvery = Every / 5
 	// largeCatalogue is the bytes of a file from which on it is worth a collection to give back what reading it took.
@@ -47,7 +49,7 @@ func (c CatalogueSource) Read() (*products.Report, error) {
 
 // Catalogue makes what is sold what a file says, and keeps it so.
 func Catalogue(c CatalogueSource, sold *atomic.Pointer[cart.Catalogue], log *slog.Logger) (*Watch, error) {
-	f := &catalogueFile{CatalogueSource: c, sold: sold, log: log}
+	f := &catalogueFile{CatalogueSource: c, read: c.Read, sold: sold, log: log}
 	if _, err := f.load(); err != nil {
 		return nil, fmt.Errorf("--%s: %w", c.Flag(), err)
 	}
@@ -57,37 +59,76 @@ func Catalogue(c CatalogueSource, sold *atomic.Pointer[cart.Catalogue], log *slo
 // catalogueFile is a file of what a shop sells. It may be large, so it is read again only when it has changed.
 type catalogueFile struct {
 	CatalogueSource
+	read func() (*products.Report, error)
 	sold *atomic.Pointer[cart.Catalogue]
 	log  *slog.Logger
 
-	info fs.FileInfo // when it was last read, or nil
+	info fs.FileInfo // when it was last used or refused, or nil
 	err  error       // what was wrong with it then
+
+	pending *catalogueVersion // read since, and waiting for the file to settle
+	tried   bool              // it was read since: an upload that goes on after a pause is not read again until it has settled
+}
+
+// catalogueVersion is what a file had at one time.
+type catalogueVersion struct {
+	info   fs.FileInfo
+	report *products.Report
 }
 
 // load is that of a Watch.
 func (f *catalogueFile) load() (news any, err error) {
-	info, err := os.Stat(f.File)
-	if err != nil {
-		return nil, err
-	}
-	again := f.info != nil
-	if age := time.Since(info.ModTime()); again && (sameVersion(info, f.info) || age >= 0 && age < settled) {
+	v, err := f.next()
+	switch {
+	case err != nil:
+		return nil, err // and it is tried again: permissions are mended without a change of the file
+	case v == nil:
 		return nil, f.err
 	}
-	z, err := f.Read()
-	if err != nil {
-		return nil, err // and it is tried again: permissions are mended without a change of the file
-	}
-	if info.Size() >= largeCatalogue {
+	if v.info.Size() >= largeCatalogue {
 		defer debug.FreeOSMemory()
 	}
-	if after, err := os.Stat(f.File); again && (err != nil || !sameVersion(info, after)) {
-		return nil, f.err // it was written to meanwhile
-	}
-	if f.info, f.err = info, f.use(z); f.err != nil {
+	f.pending, f.tried = nil, false
+	if f.info, f.err = v.info, f.use(v.report); f.err != nil {
 		return nil, f.err
 	}
-	return fmt.Sprint(z.Prices, " prices"), nil
+	return fmt.Sprint(v.report.Prices, " prices"), nil
+}
+
+// next returns a new version of the file that has settled, or nil. The first one is taken as it is.
+func (f *catalogueFile) next() (*catalogueVersion, error) {
+	info, err := os.Stat(f.File)
+	if err != nil || f.pending != nil && !sameVersion(info, f.pending.info) {
+		f.pending = nil
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case f.info == nil:
+		report, err := f.read()
+		return &catalogueVersion{info, report}, err
+	case sameVersion(info, f.info), writtenWithin(info, paused), f.tried && writtenWithin(info, settled):
+		return nil, nil
+	case f.pending == nil:
+		f.tried = true
+		var report *products.Report
+		if report, err = f.read(); err == nil {
+			f.pending = &catalogueVersion{info, report}
+		}
+	}
+	if writtenWithin(info, settled) {
+		return nil, nil
+	}
+	if after, err := os.Stat(f.File); err != nil || !sameVersion(info, after) {
+		return nil, nil // it was written to while it was read
+	}
+	return f.pending, err
+}
+
+// writtenWithin reports whether a file is younger than d. A time in the future is that of another machine, and tells nothing.
+func writtenWithin(info fs.FileInfo, d time.Duration) bool {
+	age := time.Since(info.ModTime())
+	return age >= 0 && age < d
 }
 
 // use sells what was read, unless it has faults or looks like a part of an export.

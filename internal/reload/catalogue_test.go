@@ -10,6 +10,7 @@ import (
 
 	"cartd/cart"
 	"cartd/internal/filetest"
+	"cartd/internal/products"
 )
 
 // TestCatalogueFile: a catalogue is read when it has changed, but not while somebody writes it, and is taken if it is whole.
@@ -48,4 +49,60 @@ func TestCatalogueFile(t *testing.T) {
 			t.Errorf("%+v", z)
 		}
 	})
+}
+
+// TestCatalogueIsReadWhileItSettles: reading and settling overlap, and no part of an upload is sold.
+func TestCatalogueIsReadWhileItSettles(t *testing.T) {
+	const ms = time.Millisecond
+	for name, c := range map[string]struct {
+		reading, between time.Duration // the time of a read, and from one write to the next
+		writes, reads    int
+		within           time.Duration // of the last write
+	}{
+		"small":              {0, 0, 1, 1, 1200 * ms},
+		"large":              {1300 * ms, 0, 1, 1, 1600 * ms},
+		"steady upload":      {1300 * ms, 30 * ms, 20, 1, 1600 * ms},
+		"small, with pauses": {0, 910 * ms, 20, 2, 1200 * ms},
+		"large, with pauses": {1300 * ms, 910 * ms, 20, 2, 2500 * ms},
+	} {
+		t.Run(name, func(t *testing.T) {
+			source := CatalogueSource{File: filetest.New(t, filetest.Products("A")), ShrinkOK: true}
+			synctest.Test(t, func(t *testing.T) {
+				reads := 0
+				f := &catalogueFile{CatalogueSource: source, sold: new(atomic.Pointer[cart.Catalogue]), log: slog.New(slog.DiscardHandler)}
+				f.read = func() (*products.Report, error) {
+					reads++
+					defer time.Sleep(c.reading)
+					return source.Read()
+				}
+				awaitNews := func() {
+					for range 1000 {
+						time.Sleep(catalogueEvery)
+						if news, _ := f.load(); news != nil {
+							return
+						}
+					}
+				}
+				awaitNews()
+				for range 2 { // one upload leaves nothing behind for the next
+					reads = 0
+					written := make(chan time.Time, 1)
+					go func() {
+						time.Sleep(ms) // never at the instant of a look
+						for i := range c.writes {
+							time.Sleep(c.between)
+							filetest.ReplaceAged(t, source.File, filetest.Products("ABCDEFGHIJKLMNOPQRSTU"[:i+2]), 0)
+						}
+						written <- time.Now()
+					}()
+					awaitNews()
+					used := time.Now()
+					took, prices := used.Sub(<-written), f.sold.Load().Len()
+					if took < settled || took > c.within || reads != c.reads || prices != c.writes+1 {
+						t.Errorf("%d prices after %v and %d reads", prices, took, reads)
+					}
+				}
+			})
+		})
+	}
 }
