@@ -259,6 +259,112 @@ linters:
             - github.com/vmihailenco/msgpack/v5
             - go.uber.org/goleak
             - pgregory.net/rapid
+        node:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/node/*.go
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/api$
+            - cartd/cart$
+            - cartd/cart/postgres$
+            - cartd/cart/spill$
+            - cartd/cart/sqlite$
+            - cartd/gossip$
+            - cartd/gossip/replication$
+            - cartd/internal/node/edge$
+            - cartd/internal/fileutil$
+            - cartd/internal/keyfile$
+            - cartd/internal/loopback$
+            - cartd/internal/node/metrics$
+            - cartd/internal/program$
+            - cartd/internal/node/reload$
+            - cartd/internal/status$
+            - cartd/internal/node/tracing$
+            - cartd/web$
+            - github.com/coreos/go-systemd/v22/daemon
+            - github.com/exaring/otelpgx
+            - github.com/prometheus/client_golang
+            - go.opentelemetry.io/otel
+        status:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/status/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/cart$
+            - cartd/gossip$
+            - cartd/gossip/replication$
+        metrics:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/node/metrics/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/cart$
+            - cartd/internal/node/edge$
+            - cartd/internal/program$
+            - cartd/internal/status$
+            - github.com/prometheus/client_golang
+        tracing:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/node/tracing/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/internal/program$
+            - github.com/go-logr/logr
+            - go.opentelemetry.io/otel
+        reload:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/node/reload/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/api$
+            - cartd/cart$
+            - cartd/gossip$
+            - cartd/internal/fileutil$
+            - cartd/internal/keyfile$
+            - cartd/internal/products$
+            - cartd/internal/status$
+        keyfile:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/keyfile/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/api$
+            - cartd/gossip$
+            - cartd/internal/fileutil$
+            - cartd/internal/textfile$
+        rotation:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/rotation/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/gossip$
+            - cartd/internal/status$
+        restore:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/restore/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/cart$
+            - cartd/cart/postgres$
+            - cartd/cart/spill$
+            - cartd/cart/sqlite$
+            - cartd/crdt$
         demo:
           list-mode: strict
           files:
@@ -270,6 +376,7 @@ linters:
             - cartd/cart$
             - cartd/gossip$
             - cartd/internal/demo
+            - cartd/internal/node$
             - cartd/internal/workload$
             - cartd/web$
         demo-history:
@@ -311,6 +418,14 @@ linters:
             - "!${config-path}/gossip/**"
             - "!${config-path}/internal/demo/**"
             - "!${config-path}/internal/loadgen/**"
+            - "!${config-path}/internal/node/*.go"
+            - "!${config-path}/internal/status/**"
+            - "!${config-path}/internal/node/metrics/**"
+            - "!${config-path}/internal/node/tracing/**"
+            - "!${config-path}/internal/node/reload/**"
+            - "!${config-path}/internal/keyfile/**"
+            - "!${config-path}/internal/rotation/**"
+            - "!${config-path}/internal/restore/**"
             - "!${config-path}/internal/pack/**"
             - "!${config-path}/internal/pgtest/**"
             - "!${config-path}/internal/program/**"
@@ -381,7 +496,7 @@ linters:
     generated: strict
     rules:
       # A command line has nowhere to report that its terminal is gone.
-      - path: ^cmd/
+      - path: ^(cmd|internal/(status|restore))/
         source: fmt\.Fprint
         linters: [errcheck]
       # A test that tears down what it started has nothing to do about it.

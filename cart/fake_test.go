@@ -611,27 +611,6 @@ func (a author) apply(s *State, commands ...Command) *State {
 	return a.must(a.editor().Apply(context.Background(), s, rules.Request{Steps: stepsOf(commands)}))
 }
 
-// addOnes returns s after n adds of one unit to the line of A, in one step.
-func (a author) addOnes(s *State, n int) *State {
-	a.t.Helper()
-	seq := s.VV.Get(a.replica)
-	at := s.Lifetime.Updated + 1
-	d := &crdt.Delta{State: State{VV: crdt.VV{{Replica: a.replica, Seq: seq + uint64(n)}}, Lifetime: crdt.Lifetime{Updated: at}}}
-	if seq > 0 {
-		d.Base = crdt.VV{{Replica: a.replica, Seq: seq}}
-	}
-	l := &crdt.Line{Key: "A", First: at}
-	for i := range n {
-		l.Counter = append(l.Counter, crdt.Entry{Dot: crdt.Dot{Replica: a.replica, Seq: seq + 1 + uint64(i)}, N: 1})
-	}
-	d.Lines = []*crdt.Line{l}
-	z, err := s.Apply(d)
-	if err != nil {
-		a.t.Fatal(err)
-	}
-	return z
-}
-
 // stocked returns the client of a cart that is stored in some state.
 func stocked(t testing.TB, o Options, state *State) *client {
 	store := newFakeStore()

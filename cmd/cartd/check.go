@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartd/cart"
-	"cartd/internal/reload"
+	"cartd/internal/node/reload"
 )
 
 func checkCommand(environ []string) *cobra.Command {

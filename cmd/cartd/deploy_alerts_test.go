@@ -12,7 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"cartd/api"
-	"cartd/internal/metrics"
+	"cartd/internal/node/metrics"
 )
 
 const operations = "docs/operations.md"

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/internal/metrics"
+	"cartd/internal/node/metrics"
 	"cartd/internal/pgtest"
 )
 

@@ -17,8 +17,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"cartd/internal/filetest"
-	"cartd/internal/metrics"
 	"cartd/internal/node"
+	"cartd/internal/node/metrics"
 	"cartd/internal/pgtest"
 )
 

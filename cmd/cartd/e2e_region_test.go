@@ -12,8 +12,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"cartd/internal/metrics"
 	"cartd/internal/node"
+	"cartd/internal/node/metrics"
 	"cartd/internal/pgtest"
 	"cartd/internal/status"
 )

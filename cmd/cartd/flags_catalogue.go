@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartd/cart/rules"
-	"cartd/internal/reload"
+	"cartd/internal/node/reload"
 	"cartd/internal/status"
 )
 

@@ -11,7 +11,7 @@ import (
 	"cartd/api"
 	"cartd/internal/loopback"
 	"cartd/internal/node"
-	"cartd/internal/reload"
+	"cartd/internal/node/reload"
 	"cartd/internal/status"
 )
 

@@ -18,7 +18,7 @@ import (
 
 	"cartd/api"
 	"cartd/internal/filetest"
-	"cartd/internal/metrics"
+	"cartd/internal/node/metrics"
 	"cartd/internal/pgtest"
 )
 

@@ -13,8 +13,8 @@ import (
 	"cartd/gossip"
 	"cartd/internal/filetest"
 	"cartd/internal/handbook"
+	"cartd/internal/node/reload"
 	"cartd/internal/pgtest"
-	"cartd/internal/reload"
 	"cartd/internal/rotation"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"cartd/cart"
 	"cartd/internal/filetest"
+	"cartd/internal/node/reload"
 	"cartd/internal/products"
-	"cartd/internal/reload"
 )
 
 func TestCatalogueMayShrink(t *testing.T) {

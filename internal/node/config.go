@@ -7,7 +7,7 @@ import (
 	"cartd/cart"
 	"cartd/gossip"
 	"cartd/internal/loopback"
-	"cartd/internal/reload"
+	"cartd/internal/node/reload"
 )
 
 // Config is the settings of a node. Begin with [Defaults]; that they are in range is for the caller to check.

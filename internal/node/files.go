@@ -1,7 +1,7 @@
 package node
 
 import (
-	"cartd/internal/reload"
+	"cartd/internal/node/reload"
 	"cartd/internal/status"
 )
 

@@ -15,8 +15,8 @@ import (
 	"cartd/api"
 	"cartd/cart"
 	"cartd/gossip"
-	"cartd/internal/metrics"
-	"cartd/internal/reload"
+	"cartd/internal/node/metrics"
+	"cartd/internal/node/reload"
 	"cartd/internal/status"
 )
 

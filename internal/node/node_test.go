@@ -9,8 +9,8 @@ import (
 
 	"cartd/gossip"
 	"cartd/internal/filetest"
+	"cartd/internal/node/reload"
 	"cartd/internal/pgtest"
-	"cartd/internal/reload"
 )
 
 func TestMain(m *testing.M) {

@@ -8,10 +8,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"cartd/api"
-	"cartd/internal/edge"
 	"cartd/internal/fileutil"
 	"cartd/internal/loopback"
-	"cartd/internal/metrics"
+	"cartd/internal/node/edge"
+	"cartd/internal/node/metrics"
 	"cartd/internal/status"
 	"cartd/web"
 )

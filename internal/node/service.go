@@ -9,7 +9,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/postgres"
 	"cartd/gossip"
-	"cartd/internal/reload"
+	"cartd/internal/node/reload"
 	"cartd/internal/status"
 )
 

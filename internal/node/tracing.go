@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"cartd/internal/tracing"
+	"cartd/internal/node/tracing"
 )
 
 // lastSpans bounds how long a stop waits for a collector to take the last spans.

@@ -166,7 +166,7 @@ func (w *world) boot(m *machine) {
 	w.start(n, n.name()+" join", n.join)
 }
 
-// When a process becomes an active one, as cmd/cartd has it.
+// When a process becomes an active one, as internal/node has it.
 const (
 	joinTimeout = 10 * time.Second
 	meetTimeout = 2 * time.Second
@@ -208,7 +208,7 @@ func (n *node) mayBeActive(waited time.Duration) bool {
 	return met && remote && n.service.Indexed() && n.core.Synced() && n.core.SyncedAbroad() || late
 }
 
-// witnessEvery is how often a process asks the database for the time, as cmd/cartd has it.
+// witnessEvery is how often a process asks the database for the time, as internal/node has it.
 const witnessEvery = 5 * time.Second
 
 // witness tells the core what the clock of the database says.

@@ -2,17 +2,16 @@ package history
 
 import (
 	"cartd/cart"
-	"cartd/gossip"
 	"cartd/gossip/replication"
 )
 
 // Replicator returns a replicator that tells the recorder what a node makes, and what it is answered.
-func (r *Recorder) Replicator(node string, next *gossip.Core) cart.Replicator {
+func (r *Recorder) Replicator(node string, next *replication.Core) cart.Replicator {
 	return &replicator{next, r, node}
 }
 
 type replicator struct {
-	*gossip.Core // not the interface, which would hide the optional methods that the service looks for
+	*replication.Core // not the interface, which would hide the optional methods that the service looks for
 
 	recorder *Recorder
 	node     string

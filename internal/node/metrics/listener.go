@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"cartd/internal/edge"
+	"cartd/internal/node/edge"
 )
 
 var (
