@@ -10,7 +10,7 @@ import (
 )
 
 // One packet of HTTP/2 can begin 100 requests, behind which those of others wait for a processor. While a network leaves
-// maxBacklog small answers unread, each of its connections begins one request every pace.
+// maxBacklog small answers unread, each of its connections begins one request every pace, and a pace later for each that is its own.
 const (
 	maxBacklog = 64
 	pace       = 10 * time.Millisecond
@@ -33,6 +33,7 @@ type conn struct {
 	place      *list.Element // in network.conns
 	active     bool          // it has a request
 	stalled    int           // how many of its waits last
+	backlog    int           // its part of the network's
 	spareSince uint64        // the listener's turn; 0 while it is not spare
 	gone       bool
 	tail       wait    // HTTP/1: for the end of an answer, which is written after its handler
@@ -57,9 +58,7 @@ func (c *conn) Read(b []byte) (int, error) {
 	n, err := secure.Read(b)
 	if !c.proxy {
 		for range c.frames.scan(b[:n]) {
-			if c.requestBegins() {
-				time.Sleep(pace)
-			}
+			time.Sleep(c.requestBegins())
 		}
 	}
 	return n, err

@@ -3,6 +3,7 @@ package edge
 import (
 	"encoding/binary"
 	"slices"
+	"time"
 )
 
 // What is needed of HTTP/2. [RFC 9113, 3.4, 4.1 and 6.2]
@@ -51,8 +52,8 @@ func (f *frames) scan(b []byte) (requests int) {
 
 // requestBegins waits for a request of HTTP/2 to reach a handler. Either its headers are slow if it does not, or net/http has
 // refused it, with an answer that may lie unread. Both cost the connection, as they do over HTTP/1.
-// It reports whether the network has a backlog.
-func (c *conn) requestBegins() (behind bool) {
+// It returns how long the request is to be delayed.
+func (c *conn) requestBegins() time.Duration {
 	l := c.listener
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -65,7 +66,10 @@ func (c *conn) requestBegins() (behind bool) {
 	*w = wait{conn: c, kind: forHeaders, bytes: requestCost + l.server.MaxHeaderBytes, refusal: true}
 	c.arriving = append(c.arriving, w)
 	l.add(w)
-	return c.network.backlog >= maxBacklog
+	if c.network.backlog < maxBacklog {
+		return 0
+	}
+	return pace * time.Duration(1+c.backlog)
 }
 
 // requestArrived ends the oldest of those waits: a handler does not know its stream.

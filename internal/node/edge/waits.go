@@ -80,6 +80,7 @@ func (l *Listener) remove(w *wait) {
 func (l *Listener) stall(w *wait, by int) {
 	w.conn.stalled += by
 	if w.kind != forAnswer {
+		w.conn.backlog += by
 		w.conn.network.backlog += by
 	}
 	l.classify(w.conn)
