@@ -3,7 +3,6 @@ package rules
 import (
 	"cmp"
 	"fmt"
-	"net/url"
 	"strings"
 )
 
@@ -79,14 +78,14 @@ func (c Describe) check(Limits) (f faults) {
 }
 
 func (c PutCode) check(Limits) (f faults) {
-	if code := trim(c.Code); f.text("", "the code", code, identifier, MaxCode) && (code == "." || code == "..") {
+	if code := Trim(c.Code); f.text("", "the code", code, identifier, MaxCode) && (code == "." || code == "..") {
 		f.add("", "the code %q could not be removed again: clients take it out of a path", code)
 	}
 	return f
 }
 
 func (c RemoveCode) check(Limits) (f faults) {
-	f.text("", "the code", cmp.Or(trim(c.Code), c.Code), identifier, MaxCode)
+	f.text("", "the code", cmp.Or(Trim(c.Code), c.Code), identifier, MaxCode)
 	return f
 }
 
@@ -167,10 +166,8 @@ func (f *faults) details(d Details) {
 	if d.Title != nil {
 		f.text("/title", "the title", *d.Title, oneLine, MaxTitle)
 	}
-	if d.ImageURL != nil && f.text("/image_url", "the URL", *d.ImageURL, identifier, MaxImageURL) {
-		if u, err := url.Parse(*d.ImageURL); err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
-			f.add("/image_url", "this is not an http or https URL")
-		}
+	if d.ImageURL != nil && f.text("/image_url", "the URL", *d.ImageURL, identifier, MaxImageURL) && !isImageURL(*d.ImageURL) {
+		f.add("/image_url", "this is not an http or https URL")
 	}
 	f.metadata(d.Metadata)
 }

@@ -193,5 +193,5 @@ func (c Update) address() string {
 	if c.Email == nil {
 		return ""
 	}
-	return trim(valueOf(*c.Email))
+	return Trim(valueOf(*c.Email))
 }

@@ -29,7 +29,7 @@ func (e *edit) findCode(text string) string {
 	if e.state.Members.Has(text) {
 		return text
 	}
-	return trim(text)
+	return Trim(text)
 }
 
 // lineByID returns the line of an id, or nil. The ids of all lines are computed once for a request,

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"fmt"
+	"net/url"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -25,6 +26,8 @@ func (k textKind) flaw(text string, limit int) string {
 		return "must not be blank"
 	case len(text) > limit:
 		return fmt.Sprintf("has %d bytes, at most %d are allowed", len(text), limit)
+	case printableASCII(text):
+		return ""
 	case !utf8.ValidString(text):
 		return "is not valid UTF-8"
 	}
@@ -39,20 +42,39 @@ func (k textKind) flaw(text string, limit int) string {
 	return ""
 }
 
+// printableASCII reports whether a text has nothing that needs a closer look, as most have not.
+func printableASCII(text string) bool {
+	for i := range len(text) {
+		if text[i] < ' ' || text[i] > '~' {
+			return false
+		}
+	}
+	return true
+}
+
 // invisible reports whether a character is a space of any width, or only formats text.
 func invisible(r rune) bool {
 	return unicode.IsSpace(r) || r > unicode.MaxASCII && unicode.Is(unicode.Cf, r)
 }
 
-// trim takes off what comes along with a text that is pasted.
-func trim(text string) string { return strings.TrimFunc(text, invisible) }
+// Trim takes off what comes along with a text that is pasted: spaces of any width, and invisible characters.
+func Trim(text string) string {
+	text = strings.TrimSpace(text)
+	if text == "" || text[0]|text[len(text)-1] < utf8.RuneSelf {
+		return text
+	}
+	return strings.TrimFunc(text, invisible)
+}
 
 // CanonicalSKU returns what all spellings of a SKU have in common: nothing blank or invisible around it, not the ="…" of
 // spreadsheets, and its accents composed (NFC). The case of letters counts.
 func CanonicalSKU(sku string) string {
-	sku = trim(sku)
+	sku = Trim(sku)
 	if text, ok := strings.CutPrefix(sku, `="`); ok && strings.HasSuffix(text, `"`) {
-		sku = trim(text[:len(text)-1])
+		sku = Trim(text[:len(text)-1])
+	}
+	if printableASCII(sku) {
+		return sku
 	}
 	return norm.NFC.String(sku)
 }
@@ -80,4 +102,18 @@ func isAddress(text string) bool {
 		return part != "" && !strings.ContainsAny(part, `@,;:<>()[]"\`)
 	}
 	return plainOrWithin(text[:at], `""`) && plainOrWithin(text[at+1:], "[]")
+}
+
+// isImageURL reports whether an identifier is an absolute URL that a page may show an image from.
+func isImageURL(text string) bool {
+	// Parsing the usual ones would take a tenth of the time that a catalogue is read in.
+	if rest, ok := strings.CutPrefix(text, "https://"); ok && !strings.Contains(rest, "%") {
+		host, _, _ := strings.Cut(rest, "/")
+		unusual := func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') && r != '.' && r != '-' }
+		if host != "" && !strings.ContainsFunc(host, unusual) {
+			return true
+		}
+	}
+	u, err := url.Parse(text)
+	return err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http")
 }

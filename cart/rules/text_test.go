@@ -3,9 +3,12 @@ package rules
 import (
 	"fmt"
 	"maps"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
+
+	"pgregory.net/rapid"
 
 	"cartd/crdt"
 )
@@ -150,4 +153,14 @@ func TestAllFaultsAreTold(t *testing.T) {
 		t.Errorf("%d are told", len(got))
 	}
 	c.want("")
+}
+
+func TestShortcutsChangeNoAnswer(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		text := rapid.StringMatching(`[ \x{a0}\x{200b}]{0,2}[a.:@-]{0,3}/?[a%?#:/ ü\[]{0,5}[ \x{feff}]{0,2}`).Draw(t, "text")
+		u, err := url.Parse("https://" + text)
+		if isImageURL("https://"+text) != (err == nil && u.Host != "") || Trim(text) != strings.TrimFunc(text, invisible) {
+			t.Fatalf("%q", text)
+		}
+	})
 }

@@ -17,7 +17,7 @@ func unseen(r rune) bool {
 	return unicode.IsSpace(r) || r > unicode.MaxASCII && unicode.Is(unicode.Cf, r)
 }
 
-func trim(text string) string { return strings.TrimFunc(text, unseen) }
+func trim(text string) string { return rules.Trim(text) }
 
 // unfit reports whether no SKU can have a character.
 func unfit(r rune) bool {

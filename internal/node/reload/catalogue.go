@@ -21,7 +21,7 @@ const (
 	// paused is after how much of that time it is read: a large file takes as long as the rest.
 	paused = settled / 10
 	// catalogueEvery is how often the file is looked at: more often than others, since reading it takes time, too.
-	catalogueEvery = Every / 5
+	catalogueEvery = Every / 10
 	// largeCatalogue is the bytes of a file from which on it is worth a collection to give back what reading it took.
 	largeCatalogue = 1 << 20
 )
