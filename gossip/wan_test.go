@@ -229,6 +229,7 @@ func TestBridges(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		regions := startRegions(t, newMemoryNetwork(), "eu", "us", "ap")
+		time.Sleep(2 * forgetAfter) // until those that are none have heard who is a bridge, and forgotten who was
 		for _, region := range regions {
 			for _, n := range region {
 				// A remote bridge owns nothing here, and counts as a holder only for who asks for a remote one.

@@ -1,0 +1,34 @@
+package cart
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartd/crdt"
+)
+
+// What a node held when it ended is taken up whatever the clock says: nobody has told by then whether it is right, and the
+// file goes when the store has what was taken up.
+func TestTakeUpWithAWrongClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newFakeStore()
+		c := create(t, start(t, Options{Store: newFakeStore()}), addN("A", 1))
+		payload := crdt.AppendDelta(nil, &crdt.Delta{State: *c.read()})
+		var clock setClock
+		clock.set(TimeToLive + TimeToPurge + 24*time.Hour)
+		o := peered(store, newFakeReplicator())
+		o.Now = clock.Now
+		s := start(t, o)
+		if err := s.TakeUp(c.id, payload); err != nil {
+			t.Fatal(err)
+		}
+		clock.set(0)
+		for i := 0; !s.Saved(c.id) && i < 100; i++ {
+			time.Sleep(time.Second)
+		}
+		if !s.Saved(c.id) || store.state(c.id) == nil {
+			t.Errorf("saved: %v, in the store: %v", s.Saved(c.id), store.state(c.id) != nil)
+		}
+	})
+}
