@@ -2,11 +2,14 @@ package api
 
 import (
 	"bytes"
+	"errors"
+	"io"
 	"mime"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // maxBody bounds the body of a request, in bytes.
@@ -49,3 +52,45 @@ func isJSON(mediaType, method string) bool {
 	inUTF8 := slices.Contains([]string{"", "utf-8", "utf8", "us-ascii"}, strings.ToLower(parameters["charset"]))
 	return err == nil && (kind == contentType[0] || patch) && inUTF8
 }
+
+// arrival is the body of a request, read from its connection.
+type arrival struct {
+	bytes.Buffer
+	from io.LimitedReader
+	err  error // why there is no more, if that was not its end
+}
+
+var arrivals = sync.Pool{New: func() any { return new(arrival) }}
+
+// await has next called when the body is there: who sends it slowly holds up nobody else. The body is an arrival then, unless
+// there is none, or too much.
+func await(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.ContentLength == 0 || r.ContentLength > maxBody { // the latter is refused unread
+			next.ServeHTTP(w, r)
+			return
+		}
+		body, a := r.Body, arrivals.Get().(*arrival)
+		defer func() {
+			r.Body = body
+			a.Reset()
+			a.from.R = nil
+			arrivals.Put(a)
+		}()
+		a.from = io.LimitedReader{R: body, N: maxBody + 1} // one too many is refused, too
+		_, a.err = a.ReadFrom(&a.from)
+		r.Body = a
+		next.ServeHTTP(w, r)
+	})
+}
+
+func (a *arrival) Read(b []byte) (int, error) {
+	n, err := a.Buffer.Read(b)
+	if errors.Is(err, io.EOF) && a.err != nil {
+		err = a.err
+	}
+	return n, err
+}
+
+// Close does nothing: the connection's own body is the server's to close.
+func (a *arrival) Close() error { return nil }

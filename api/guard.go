@@ -1,14 +1,10 @@
 package api
 
 import (
-	"bytes"
 	"cmp"
-	"errors"
-	"io"
 	"net/http"
 	"net/netip"
 	"strconv"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -67,48 +63,6 @@ func (s *Server) bounded(n *atomic.Int64, most int, what string) MiddlewareFunc 
 		})
 	}
 }
-
-// arrival is the body of a request, read from its connection.
-type arrival struct {
-	bytes.Buffer
-	from io.LimitedReader
-	err  error // why there is no more, if that was not its end
-}
-
-var arrivals = sync.Pool{New: func() any { return new(arrival) }}
-
-// await has next called when the body is there: who sends it slowly holds up nobody else. The body is an arrival then, unless
-// there is none, or too much.
-func await(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.ContentLength == 0 || r.ContentLength > maxBody { // the latter is refused unread
-			next.ServeHTTP(w, r)
-			return
-		}
-		body, a := r.Body, arrivals.Get().(*arrival)
-		defer func() {
-			r.Body = body
-			a.Reset()
-			a.from.R = nil
-			arrivals.Put(a)
-		}()
-		a.from = io.LimitedReader{R: body, N: maxBody + 1} // one too many is refused, too
-		_, a.err = a.ReadFrom(&a.from)
-		r.Body = a
-		next.ServeHTTP(w, r)
-	})
-}
-
-func (a *arrival) Read(b []byte) (int, error) {
-	n, err := a.Buffer.Read(b)
-	if errors.Is(err, io.EOF) && a.err != nil {
-		err = a.err
-	}
-	return n, err
-}
-
-// Close does nothing: the connection's own body is the server's to close.
-func (a *arrival) Close() error { return nil }
 
 // guards returns what the routes of carts are behind: those whose answers end, and streams of events.
 func (s *Server) guards(o Options) (direct, streams chi.Middlewares) {

@@ -1,11 +1,16 @@
 package api
 
 import (
+	"crypto/rand"
+	"errors"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"net/netip"
+	"runtime/debug"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-chi/chi/v5"
@@ -260,4 +265,43 @@ func (x *exchange) log() {
 		line = append(line, slog.String("trace_id", x.span.SpanContext().TraceID().String()))
 	}
 	x.observer.log.LogAttrs(x.request.Context(), level, "request", line...)
+}
+
+// requestID names the request, as the client did or with a name of its own: one of the process, and a
+// number.
+func requestID(next http.Handler) http.Handler {
+	process := rand.Text()[:12] + "-"
+	var requests atomic.Uint64
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		id := r.Header["X-Request-Id"]
+		if len(id) != 1 || !visible(id[0], 128) {
+			id = []string{process + strconv.FormatUint(requests.Add(1), 10)}
+		}
+		w.Header()["X-Request-Id"] = id
+		next.ServeHTTP(w, r)
+	})
+}
+
+// recoverer answers a request whose handler panicked. Where some of an answer was written, the client is to see that it
+// ends early.
+func (s *Server) recoverer(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		defer func() {
+			v := recover()
+			if v == nil {
+				return
+			}
+			if err, ok := v.(error); ok && errors.Is(err, http.ErrAbortHandler) {
+				panic(v)
+			}
+			s.observer.panics.Inc()
+			err := fmt.Errorf("panic: %v\n%s", v, debug.Stack())
+			if w.(*exchange).status != 0 { // observe is around this
+				s.logFailure(w, r, err)
+				panic(http.ErrAbortHandler)
+			}
+			s.fail(w, r, err)
+		}()
+		next.ServeHTTP(w, r)
+	})
 }

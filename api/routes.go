@@ -2,16 +2,11 @@ package api
 
 import (
 	"context"
-	"crypto/rand"
 	_ "embed"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"net/url"
-	"runtime/debug"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -204,21 +199,6 @@ func (s *Server) GetReadiness(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(Readiness{Status: ReadinessStatusOk}) // who asked may be gone
 }
 
-// requestID names the request, as the client did or with a name of its own: one of the process, and a
-// number.
-func requestID(next http.Handler) http.Handler {
-	process := rand.Text()[:12] + "-"
-	var requests atomic.Uint64
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		id := r.Header["X-Request-Id"]
-		if len(id) != 1 || !visible(id[0], 128) {
-			id = []string{process + strconv.FormatUint(requests.Add(1), 10)}
-		}
-		w.Header()["X-Request-Id"] = id
-		next.ServeHTTP(w, r)
-	})
-}
-
 // visible reports whether s is 1 to limit visible ASCII characters.
 func visible(s string, limit int) bool {
 	if s == "" || len(s) > limit {
@@ -230,28 +210,4 @@ func visible(s string, limit int) bool {
 		}
 	}
 	return true
-}
-
-// recoverer answers a request whose handler panicked. Where some of an answer was written, the client is to see that it
-// ends early.
-func (s *Server) recoverer(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		defer func() {
-			v := recover()
-			if v == nil {
-				return
-			}
-			if err, ok := v.(error); ok && errors.Is(err, http.ErrAbortHandler) {
-				panic(v)
-			}
-			s.observer.panics.Inc()
-			err := fmt.Errorf("panic: %v\n%s", v, debug.Stack())
-			if w.(*exchange).status != 0 { // observe is around this
-				s.logFailure(w, r, err)
-				panic(http.ErrAbortHandler)
-			}
-			s.fail(w, r, err)
-		}()
-		next.ServeHTTP(w, r)
-	})
 }

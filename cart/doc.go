@@ -50,20 +50,17 @@
 //
 // # The states of a resident cart
 //
-// It is in one state of each row. The rows move independently, since requests, the committer and peers work on a cart at once.
+// It is in one state of each of three types. They move independently, since requests, the committer and peers work on a cart at once.
 //
-//	                  takes the turn                 clean, and no room
-//	phase      authoring ◀─────────▶ available ─────────────────────────▶ evicted
-//	                  passes it on   (packed while clean and not used)
+//	phase      available ── a request takes the turn ──▶ authoring ── nobody waits for it ──▶ available
+//	           available ── clean, and not needed ─────▶ evicted
 //
-//	                     peers are late            due, or the database is asked for
-//	urgency    notQueued ─────────────▶ tentative ──────────────────────────────────▶ required
-//	               ▲  └──────────────────────────────────────────────────────────────────▲ │
-//	               └─────────────────── the committer takes either ◀───────────────────────┘
+//	urgency    notQueued ── peers are late or too few ─▶ tentative
+//	           either ───── due, asked for or rejected ▶ required
+//	           any ──────── the committer takes it ────▶ notQueued
 //
-//	                   it may lack something             the store says nothing
-//	freshness  current ◀───────────────────▶ refreshing ◀──────────────────────▶ unread
-//	                   the store has answered            the janitor asks again
+//	freshness  current ──── it may lack something ─────▶ refreshing ── the store answers ───▶ current
+//	           unread ───── the janitor asks again ────▶ refreshing ── it does not ─────────▶ unread
 //
 // A cart is dirty while the store lacks anything of it. It is clean when it is available, notQueued and current, all of it is
 // durable and stored, and nobody waits for it.

@@ -34,29 +34,6 @@ type fragment struct {
 	saved   bool   // the store has it, but who is loading the cart may have asked the store before
 }
 
-// span is which events a delta has: those in (base, end].
-type span struct {
-	base crdt.VV
-	end  extent
-}
-
-func spanOf(d *crdt.Delta) span { return span{d.Base, extentOf(&d.State)} }
-
-// bare returns a delta with these events and nothing else.
-func (s span) bare() *crdt.Delta {
-	return &crdt.Delta{State: State{VV: s.end.vv, Erased: s.end.erased}, Base: s.base}
-}
-
-// merge returns the span of the merge of two deltas.
-func (s span) merge(o span) span { return spanOf(crdt.Merge(s.bare(), o.bare())) }
-
-// mergeable reports whether each of two deltas has what the other needs of it, and needs nothing else that the
-// other does not: then their merge loses nothing, and can be joined wherever either of them can. Of others
-// one would have to wait for what the other lacks, perhaps for ever.
-func (s span) mergeable(o span) bool {
-	return s.end.erased || o.end.erased || s.end.vv.Descends(o.base) && o.end.vv.Descends(s.base)
-}
-
 const (
 	sizeFragments = 160 // and their place in the shard
 	sizeFragment  = 96
@@ -143,23 +120,6 @@ func (f *fragments) remove(gone func(g *fragment) bool) {
 	}
 }
 
-// stored reports whether the store has all of them that it is to have.
-func (f *fragments) stored() bool { return !slices.ContainsFunc(f.deltas, f.lacks) }
-
-// lacks reports whether the store is to have a fragment and does not: a file of this node's own gets nothing that is not
-// safe of carts that are not in memory, for it could not tell it apart.
-func (f *fragments) lacks(g fragment) bool {
-	return !g.saved && (g.safe || f.shard.service.acknowledges())
-}
-
-// lack notes that the store lacks something of them.
-func (f *fragments) lack() {
-	if s := f.shard.service; s.lazy() && !f.lacked {
-		f.lacked, f.since = true, s.elapsed()
-		s.backlog.add(f.since)
-	}
-}
-
 // keep holds a delta, which a payload is the encoding of, as a fragment. Its sender is a peer, or 0. The shard is locked.
 func (sh *shard) keep(id ID, d *crdt.Delta, payload []byte, safe bool, sender uint64) {
 	s := sh.service
@@ -188,104 +148,6 @@ func (sh *shard) keep(id ID, d *crdt.Delta, payload []byte, safe bool, sender ui
 		}
 	}
 	f.list()
-}
-
-// list has the fragments saved in time. The shard is locked.
-func (f *fragments) list() {
-	s := f.shard.service
-	switch {
-	case f.queued || f.listed || f.stored():
-	case s.lazy():
-		f.listed = true
-		s.flusher.add(s.due(f.id, max(f.since, f.takenAt)))
-	default:
-		f.queued = true
-		s.committer.enqueue(f)
-	}
-}
-
-// flush has the committer take the fragments of a cart, if it has any.
-func (sh *shard) flush(id ID) {
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	f := sh.fragments[id]
-	if f == nil {
-		return
-	}
-	f.listed = false
-	if !f.queued {
-		f.queued = true
-		sh.service.committer.enqueue(f)
-	}
-}
-
-func (f *fragments) cart() ID { return f.id }
-
-// refused keeps what was taken as it was before.
-func (f *fragments) refused(why error) (apart bool) {
-	f.shard.mu.Lock()
-	defer f.shard.mu.Unlock()
-	f.shard.service.tellRefused(f.id, f.rejected, why)
-	apart = !f.queued
-	f.queued, f.rejected = true, true
-	for i := range f.deltas {
-		f.deltas[i].taken = false
-	}
-	clear(f.taken)
-	return apart
-}
-
-func (f *fragments) take(batch []Change) []Change {
-	f.shard.mu.Lock()
-	defer f.shard.mu.Unlock()
-	f.queued = false
-	f.takenAt = f.shard.service.elapsed()
-	f.taken = f.taken[:0]
-	for i := range f.deltas {
-		g := &f.deltas[i]
-		if !f.lacks(*g) {
-			continue
-		}
-		g.taken = true
-		d := g.delta()
-		f.taken = append(f.taken, d)
-		batch = append(batch, Change{ID: f.id, Delta: d})
-	}
-	return batch
-}
-
-// saved lets go what was taken, unless the cart is being loaded.
-func (f *fragments) saved() {
-	sh := f.shard
-	s := sh.service
-	sh.mu.Lock()
-	if f.rejected {
-		f.rejected = false
-		s.tellTaken(f.id)
-	}
-	loading := sh.loads[f.id] != nil
-	f.remove(func(g *fragment) bool {
-		g.saved = g.saved || g.taken
-		g.taken = false
-		return g.saved && !loading
-	})
-	if f.lacked { // by what came since
-		s.backlog.move(f.since, f.takenAt)
-		f.since = f.takenAt
-	}
-	f.list()
-	r := sh.carts[f.id]
-	sh.mu.Unlock()
-	for _, d := range f.taken {
-		m := watermark{base: d.Base, stored: extentOf(&d.State)}
-		if r != nil { // it became resident in the meantime
-			r.applyWatermark(m)
-		}
-		if s.lazy() {
-			s.replicator.Mark(f.id, m.encode())
-		}
-	}
-	clear(f.taken)
 }
 
 // applyWatermark takes what a peer knows of their safety. The shard is locked.
@@ -329,11 +191,6 @@ func (sh *shard) takeFragments(id ID, state *State) (fit []fragment, since int64
 		return fits
 	})
 	return fit, since
-}
-
-// joins reports whether a delta can be joined to a state.
-func joins(state *State, d span) bool {
-	return state.Erased || d.end.erased || state.VV.Descends(d.base)
 }
 
 // joinFragments joins a resident cart with the fragments that fit by now. r.mu is locked.

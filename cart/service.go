@@ -234,3 +234,11 @@ func (s *Service) Limits() Limits { return s.limits }
 
 // AllKnow reports whether all nodes of all regions know a version: see [Options.Wire].
 func (s *Service) AllKnow(wire uint64) bool { return s.wire == nil || s.wire() >= wire }
+
+// pause waits, and reports whether the Service still runs then.
+func (s *Service) pause(d time.Duration) bool {
+	over, stop := s.scheduler.After(d)
+	s.scheduler.Wait(over, s.running.Done(), nil)
+	stop()
+	return s.running.Err() == nil
+}

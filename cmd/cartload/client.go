@@ -1,26 +1,17 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"maps"
 	"math/rand/v2"
-	"mime"
-	"net"
 	"net/http"
-	"net/url"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"cartd/api"
 	"cartd/internal/workload"
 )
 
@@ -125,90 +116,6 @@ type request struct {
 	key    string // Idempotency-Key, or empty
 	target string // base URL, or empty to hop between those of the cart
 	answer any    // what to decode an answer into, or nil
-}
-
-// cartHandle is a cart that was created: what is needed to send it commands. One goroutine uses it
-// at a time.
-type cartHandle struct {
-	client  *client
-	targets []string // that its requests hop between
-	id      string
-	token   string
-	context string // the last Cart-Context
-}
-
-// create creates a cart at one of the targets, to which its requests will go, too. A retry makes another
-// one, so an attempt that may have made one and whose answer never came leaves an abandoned cart.
-func (c *client) create(ctx context.Context, targets []string) (*cartHandle, error) {
-	h := &cartHandle{client: c, targets: targets}
-	var created api.CreatedCart
-	err := c.do(ctx, h, request{
-		kind:   "create",
-		method: http.MethodPost,
-		path:   "/v1/carts",
-		body:   api.CartCreate{Currency: currency},
-		answer: &created,
-	})
-	if err != nil {
-		return nil, err
-	}
-	if created.ID == "" || created.Token == "" {
-		return nil, &refusal{kind: "create", problem: "malformed answer", detail: "no id or no token"}
-	}
-	h.id, h.token = created.ID, created.Token
-	return h, nil
-}
-
-func (h *cartHandle) path() string { return "/v1/carts/" + url.PathEscape(h.id) }
-
-// add adds to a line.
-func (h *cartHandle) add(ctx context.Context, key string, item api.LineItemAdd) error {
-	return h.client.do(ctx, h, request{
-		kind:   "add",
-		method: http.MethodPost,
-		path:   h.path() + "/line-items",
-		body:   item,
-		key:    key,
-	})
-}
-
-// decrement takes units off a line, and nothing off one that is not there.
-func (h *cartHandle) decrement(ctx context.Context, key, sku string, units int) error {
-	return h.client.do(ctx, h, request{
-		kind:   "decrement",
-		method: http.MethodPost,
-		path:   h.path() + "/operations",
-		body: api.OperationBatch{Operations: []api.Operation{{
-			Type:     api.OperationTypeDecrement,
-			SKU:      &sku,
-			Quantity: &units,
-		}}},
-		key: key,
-	})
-}
-
-// read reads the cart from one target.
-func (h *cartHandle) read(ctx context.Context, target string) (*api.Cart, error) {
-	var cart api.Cart
-	r := h.reading(&cart)
-	r.target = target
-	err := h.client.do(ctx, h, r)
-	return &cart, err
-}
-
-// glance reads the cart from one target, once and without Cart-Context, and counts nothing. It returns nil
-// where the answer is no cart.
-func (h *cartHandle) glance(ctx context.Context, target string) *api.Cart {
-	var cart api.Cart
-	a := h.client.attempt(ctx, h, h.reading(&cart), target, "", nil)
-	if !a.settled() || a.refused != nil {
-		return nil
-	}
-	return &cart
-}
-
-func (h *cartHandle) reading(into *api.Cart) request {
-	return request{kind: "read", method: http.MethodGet, path: h.path(), answer: into}
 }
 
 // do sends a request until it is acknowledged, which is nil, or refused, or retryFor is over, or ctx
@@ -317,146 +224,6 @@ func (c *client) target(ctx context.Context, targets []string, patience time.Dur
 		return targets[0]
 	}
 	return targets[(c.hops.Add(1)-1)%uint64(len(targets))]
-}
-
-const contextUnavailable = "503 context-unavailable"
-
-// outcome is what became of one attempt.
-type outcome struct {
-	refused *refusal // final
-	again   string   // why it is worth another attempt, in few words, or empty
-	detail  string   // with again, in more words
-
-	retryAfter      time.Duration // what the server asked for
-	mayHaveHappened bool          // with again: the server may have executed it
-	context         string
-	replayed        bool
-}
-
-// settled reports whether the request was acknowledged or refused.
-func (o outcome) settled() bool { return o.again == "" }
-
-// attempt sends the request once. An answer that did not arrive whole is none.
-func (c *client) attempt(ctx context.Context, h *cartHandle, r request, target, echo string, body []byte) outcome {
-	ctx, cancel := context.WithTimeout(ctx, c.timeout)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, r.method, target+r.path, bytes.NewReader(body))
-	if err != nil {
-		return outcome{refused: &refusal{kind: r.kind, problem: "malformed request", detail: err.Error()}}
-	}
-	maps.Copy(req.Header, c.header)
-	if body != nil {
-		req.Header.Set("Content-Type", "application/json")
-	}
-	set := func(name, value string) {
-		if value != "" {
-			req.Header.Set(name, value)
-		}
-	}
-	set("Cart-Token", h.token)
-	set("Cart-Context", echo)
-	set("Idempotency-Key", r.key)
-
-	resp, err := c.http.Do(req)
-	if err != nil {
-		return failed(err)
-	}
-	c.answers.Add(1)
-	defer resp.Body.Close()
-	if resp.StatusCode < 200 || resp.StatusCode > 299 {
-		return judge(r.kind, resp)
-	}
-	if media, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type")); media == "text/html" { // of something in between
-		return outcome{refused: &refusal{kind: r.kind, problem: "malformed answer", detail: resp.Status + " with a page of HTML"}}
-	}
-	limited := &io.LimitedReader{R: resp.Body, N: maxAnswer + 1}
-	var answer []byte
-	if r.answer != nil {
-		answer, err = io.ReadAll(limited)
-	} else {
-		_, err = io.Copy(io.Discard, limited) // acknowledged is what arrived whole
-	}
-	switch {
-	case err != nil:
-		return failed(err)
-	case limited.N == 0:
-		return outcome{refused: &refusal{kind: r.kind, problem: "malformed answer", detail: fmt.Sprintf("longer than %d bytes", maxAnswer)}}
-	case r.answer != nil:
-		if err := json.Unmarshal(answer, r.answer); err != nil {
-			return outcome{refused: &refusal{kind: r.kind, problem: "malformed answer", detail: err.Error()}}
-		}
-	}
-	return outcome{
-		context:  resp.Header.Get("Cart-Context"),
-		replayed: resp.Header.Get("Idempotent-Replayed") == "true",
-	}
-}
-
-// timedOut is why an attempt is worth another one that had no answer in time.
-const timedOut = "timeout"
-
-// failed judges an attempt that got no answer, or only a part of one.
-func failed(err error) outcome {
-	o := outcome{again: "connection", detail: err.Error(), mayHaveHappened: true}
-	var network net.Error
-	if errors.As(err, &network) && network.Timeout() {
-		o.again = timedOut
-	}
-	var op *net.OpError
-	if errors.As(err, &op) && op.Op == "dial" {
-		o.mayHaveHappened = false
-	}
-	return o
-}
-
-// judge judges an answer that is not 2xx.
-func judge(kind string, resp *http.Response) outcome {
-	body, err := io.ReadAll(io.LimitReader(resp.Body, 64<<10))
-	if err != nil {
-		return failed(err)
-	}
-	status := strconv.Itoa(resp.StatusCode)
-	name, detail := problemOf(resp.Header, body)
-	if resp.StatusCode == http.StatusTooManyRequests || resp.StatusCode >= 500 || name == "idempotency-in-progress" {
-		return outcome{
-			again:           strings.TrimSpace(status + " " + name),
-			detail:          detail,
-			retryAfter:      retryAfter(resp.Header),
-			mayHaveHappened: resp.StatusCode != http.StatusTooManyRequests,
-		}
-	}
-	if name == "" {
-		name = "status " + status
-	}
-	return outcome{refused: &refusal{kind: kind, problem: name, detail: detail}}
-}
-
-// problemOf returns the name of the problem type that an answer tells, and its detail; nothing where it is no problem.
-func problemOf(h http.Header, body []byte) (name, detail string) {
-	var p api.Problem
-	if media, _, _ := mime.ParseMediaType(h.Get("Content-Type")); media != "application/problem+json" || json.Unmarshal(body, &p) != nil {
-		return "", ""
-	}
-	return strings.TrimPrefix(p.Type, "/problems/"), p.Detail
-}
-
-// retryAfter returns how long an answer asks to wait: so many seconds, or until a date. That is by the clock of who says so,
-// which need not be right.
-func retryAfter(h http.Header) time.Duration {
-	value := h.Get("Retry-After")
-	seconds, err := strconv.ParseUint(value, 10, 33) // 272 years, as a Duration has
-	if err == nil || errors.Is(err, strconv.ErrRange) {
-		return time.Duration(seconds) * time.Second
-	}
-	at, err := http.ParseTime(value)
-	if err != nil {
-		return 0
-	}
-	now, err := http.ParseTime(h.Get("Date"))
-	if err != nil {
-		now = time.Now()
-	}
-	return max(0, at.Sub(now))
 }
 
 // sleep waits for d, or for the end of ctx, whose cause it returns then.

@@ -1,0 +1,120 @@
+package cart
+
+import (
+	"slices"
+)
+
+// stored reports whether the store has all of them that it is to have.
+func (f *fragments) stored() bool { return !slices.ContainsFunc(f.deltas, f.lacks) }
+
+// lacks reports whether the store is to have a fragment and does not: a file of this node's own gets nothing that is not
+// safe of carts that are not in memory, for it could not tell it apart.
+func (f *fragments) lacks(g fragment) bool {
+	return !g.saved && (g.safe || f.shard.service.acknowledges())
+}
+
+// lack notes that the store lacks something of them.
+func (f *fragments) lack() {
+	if s := f.shard.service; s.lazy() && !f.lacked {
+		f.lacked, f.since = true, s.elapsed()
+		s.backlog.add(f.since)
+	}
+}
+
+// list has the fragments saved in time. The shard is locked.
+func (f *fragments) list() {
+	s := f.shard.service
+	switch {
+	case f.queued || f.listed || f.stored():
+	case s.lazy():
+		f.listed = true
+		s.flusher.add(s.due(f.id, max(f.since, f.takenAt)))
+	default:
+		f.queued = true
+		s.committer.enqueue(f)
+	}
+}
+
+// flush has the committer take the fragments of a cart, if it has any.
+func (sh *shard) flush(id ID) {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	f := sh.fragments[id]
+	if f == nil {
+		return
+	}
+	f.listed = false
+	if !f.queued {
+		f.queued = true
+		sh.service.committer.enqueue(f)
+	}
+}
+
+func (f *fragments) cart() ID { return f.id }
+
+// refused keeps what was taken as it was before.
+func (f *fragments) refused(why error) (apart bool) {
+	f.shard.mu.Lock()
+	defer f.shard.mu.Unlock()
+	f.shard.service.tellRefused(f.id, f.rejected, why)
+	apart = !f.queued
+	f.queued, f.rejected = true, true
+	for i := range f.deltas {
+		f.deltas[i].taken = false
+	}
+	clear(f.taken)
+	return apart
+}
+
+func (f *fragments) take(batch []Change) []Change {
+	f.shard.mu.Lock()
+	defer f.shard.mu.Unlock()
+	f.queued = false
+	f.takenAt = f.shard.service.elapsed()
+	f.taken = f.taken[:0]
+	for i := range f.deltas {
+		g := &f.deltas[i]
+		if !f.lacks(*g) {
+			continue
+		}
+		g.taken = true
+		d := g.delta()
+		f.taken = append(f.taken, d)
+		batch = append(batch, Change{ID: f.id, Delta: d})
+	}
+	return batch
+}
+
+// saved lets go what was taken, unless the cart is being loaded.
+func (f *fragments) saved() {
+	sh := f.shard
+	s := sh.service
+	sh.mu.Lock()
+	if f.rejected {
+		f.rejected = false
+		s.tellTaken(f.id)
+	}
+	loading := sh.loads[f.id] != nil
+	f.remove(func(g *fragment) bool {
+		g.saved = g.saved || g.taken
+		g.taken = false
+		return g.saved && !loading
+	})
+	if f.lacked { // by what came since
+		s.backlog.move(f.since, f.takenAt)
+		f.since = f.takenAt
+	}
+	f.list()
+	r := sh.carts[f.id]
+	sh.mu.Unlock()
+	for _, d := range f.taken {
+		m := watermark{base: d.Base, stored: extentOf(&d.State)}
+		if r != nil { // it became resident in the meantime
+			r.applyWatermark(m)
+		}
+		if s.lazy() {
+			s.replicator.Mark(f.id, m.encode())
+		}
+	}
+	clear(f.taken)
+}
