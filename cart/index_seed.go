@@ -1,7 +1,6 @@
 package cart
 
 import (
-	"cmp"
 	"time"
 
 	"cartd/crdt"
@@ -39,11 +38,14 @@ func (s *Service) seeding() {
 		}
 		c := comparison{service: s, stored: make(map[ID]uint64)}
 		away := s.seed(all, &c)
-		incarnation = cmp.Or(incarnation, s.incarnation()) // it was read from for the first time
+		first := incarnation == 0 // it was not read from before
+		if first {
+			incarnation = s.incarnation()
+		}
 		if all {
 			rest = int(seedAgain / seedProbe)
 		}
-		if all && !away {
+		if (all || first) && !away {
 			s.compared(incarnation, c.differed)
 		}
 		s.followRecovery()

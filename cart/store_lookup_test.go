@@ -163,6 +163,25 @@ func TestRecoveryEndsWhenAllIsSaved(t *testing.T) {
 	})
 }
 
+// A node that owns no slots yet has read nothing, and its store has not told which incarnation it is in.
+func TestRecoveryInTheFirstMinute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, peers := &watchedStore{fakeStore: newFakeStore()}, newFakeReplicator()
+		store.restarts.Store(-1)
+		s := start(t, Options{Store: store, Shared: true, Replicator: peers, Placed: true})
+		synctest.Wait()
+		store.restarts.Add(1)
+		s.Keep(slotsWhere(func(int) bool { return true }), noSlots)
+		time.Sleep(10 * time.Second)
+		if s.Stats().Recovering {
+			t.Error("a start is taken for a recovery")
+		}
+		if store.restarts.Add(1); !s.Stats().Recovering {
+			t.Error("another database is taken to have everything")
+		}
+	})
+}
+
 func TestIncompleteCartIsDamagedOnlyWhereNobodyHasIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, peers := newFakeStore(), newFakeReplicator()
