@@ -8,7 +8,9 @@ import (
 )
 
 // The index tells of every cart in the slots that this node keeps, resident or not, which version it has of it, by
-// [VersionHash]. A digest for each slot, which is the XOR of the versions in it, is what two nodes compare. Of a cart that is not resident the version is the one that was stored, with the fragments
+// [VersionHash]. A digest for each slot, which is the XOR of the versions in it, is what two nodes compare.
+//
+// Of a cart that is not resident the version is the one that was stored, with the fragments
 // that came since: it may be wrong where a fragment did not begin where the store ended. Then digests
 // differ that need not, and repair, which loads the cart, sets it right.
 

@@ -231,8 +231,8 @@ func TestRequestKeyBesideStepKeys(t *testing.T) {
 	c.want("A=1 B=1 D=1")
 }
 
-// Beside a node of the first release, a cart remembers so many keys and ids together; commands without one go on, and once it may forget, so do
-// those with one.
+// Beside a node of the first release, a cart remembers so many keys and ids together; commands without one go on,
+// and once it may forget, so do those with one.
 func TestRecordLimit(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes long, one step after the other")
