@@ -743,7 +743,7 @@ components:
       schema: {type: string}
     ETag:
       description: |
-        The cart's version, a strong entity tag, the same on every node. It changes with each write that the cart records,
+        The cart's version, a strong entity tag, the same on nodes with equal limits. It changes with each write that the cart records,
         as `Cart-Context` does, even if the body stays the same: `updated_at` does not tell two writes in one millisecond
         apart. It also changes where other limits bring other `warnings`, which the conditions of a write disregard.
       required: true

@@ -82,7 +82,7 @@ func (s *Service) readable(ctx context.Context, r *resident, a Access, c *Contex
 	return nil
 }
 
-// AppendContext appends the context of a client that was shown v, in the shortest form that all nodes read.
+// AppendContext appends the context of a client that was shown v, in a form that all nodes read.
 func (s *Service) AppendContext(b []byte, v *View) []byte {
 	return v.AppendShortContext(b, s.contextSize, s.summarizes(v.State()))
 }

@@ -6,7 +6,8 @@ import "time"
 // return at once, and what they are given to call back is called later, from any goroutine.
 //
 // For what operators are told it may have two more. CoveredPeers() int returns how many peers were given all that the database
-// lacks, and ReachesAll() bool reports whether every other region can be asked.
+// lacks, and ReachesAll() bool reports whether every other region can be asked. With Offer(peer uint64, id [16]byte, delta []byte),
+// which sends to one peer, an erasure also reaches former owners.
 type Replicator interface {
 	// Replicate sends a delta, which must not be changed afterwards, to the other owners of a cart. It
 	// calls held for each of them that has acknowledged it, with the start id of that process.

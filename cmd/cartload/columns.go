@@ -82,8 +82,3 @@ func parseHeader(line string, separator rune) (c columns, faults []string) {
 	c.count = len(headings)
 	return c, faults
 }
-
-// trim drops the spaces around a cell, those without width too.
-func trim(cell string) string {
-	return strings.TrimFunc(cell, func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) })
-}

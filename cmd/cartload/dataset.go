@@ -15,6 +15,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"cartd/cart/rules"
 	"cartd/internal/textfile"
 )
 
@@ -109,7 +110,7 @@ func readInvoices(r io.Reader, file string, skipped skips) iter.Seq2[invoice, er
 				yield(invoice{}, csvError(file, above, err))
 				return
 			}
-			if !slices.ContainsFunc(record, func(cell string) bool { return trim(cell) != "" }) {
+			if !slices.ContainsFunc(record, func(cell string) bool { return rules.Trim(cell) != "" }) {
 				continue
 			}
 			line, _ := in.FieldPos(0)
@@ -133,7 +134,7 @@ func readInvoices(r io.Reader, file string, skipped skips) iter.Seq2[invoice, er
 				if current.rows != nil && !yield(current, nil) {
 					return
 				}
-				current = invoice{file: file, number: number, country: trim(record[cols.country])}
+				current = invoice{file: file, number: number, country: rules.Trim(record[cols.country])}
 			}
 			current.rows = append(current.rows, row)
 		}
@@ -165,7 +166,7 @@ func (c columns) parseRow(record []string) (number string, r row, err error) {
 	if len(record) != c.count {
 		return "", row{}, fmt.Errorf("%d columns, want %d as in the header", len(record), c.count)
 	}
-	number, r.sku, r.title = trim(record[c.number]), trim(record[c.sku]), record[c.title]
+	number, r.sku, r.title = rules.Trim(record[c.number]), rules.CanonicalSKU(record[c.sku]), record[c.title]
 	switch {
 	case number == "":
 		return "", row{}, errors.New("InvoiceNo is empty")
@@ -190,7 +191,7 @@ func (c columns) parseRow(record []string) (number string, r row, err error) {
 }
 
 func parseQuantity(cell string) (int64, error) {
-	quantity, err := strconv.ParseInt(zeroDecimals.ReplaceAllString(trim(cell), ""), 10, 64)
+	quantity, err := strconv.ParseInt(zeroDecimals.ReplaceAllString(rules.Trim(cell), ""), 10, 64)
 	switch {
 	case err != nil:
 		return 0, fmt.Errorf("quantity %q is not a whole number: write it as 1200 or -3", cell)
@@ -205,8 +206,8 @@ func parseQuantity(cell string) (int64, error) {
 // parsePrice reads pounds with a decimal point or comma, and returns pence. Only where commas separate the columns is
 // a point sure to be the decimal sign.
 func (c columns) parsePrice(cell string) (int64, error) {
-	text, negative := strings.CutPrefix(trim(cell), "-")
-	text = trim(strings.Trim(text, "£"))
+	text, negative := strings.CutPrefix(rules.Trim(cell), "-")
+	text = rules.Trim(strings.Trim(text, "£"))
 	if ambiguous.MatchString(text) && (c.separator != ',' || strings.Contains(text, ",")) {
 		return 0, fmt.Errorf("unit price %q may have three decimals, or thousands: write it as 1.25 or 1250.00", cell)
 	}

@@ -42,6 +42,7 @@ func TestInvoicesAsSaved(t *testing.T) {
 		"tabs":                 strings.ReplaceAll(clean, ",", "\t"),
 		"title and blank rows": "Sales of \"May\n\n" + clean + ",,,,,,,\n \n",
 		"spaces and spellings": header + " 1,A\u200b,CAFÉ £, 6.0,,£2.55\u00a0,,Malta \n",
+		"a SKU kept as text":   strings.Replace(clean, ",A,", `,"=""A""",`, 1),
 		"other headings":       "country,PRICE,Note,quantity,Description,Stock Code,invoice_no\nMalta,2.55,x,6,CAFÉ £,A,1",
 	} {
 		line := 1 + strings.Count(content[:strings.Index(content, "CAF")], "\n")
