@@ -36,7 +36,7 @@ const (
 // contexts: see [Core.Wire], and docs/upgrades.md for what each has brought.
 const (
 	MinWire = 1
-	MaxWire = 2
+	MaxWire = 3
 )
 
 // MaxPlace is the most bytes that the name of a region or a zone has.
