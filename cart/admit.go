@@ -29,7 +29,7 @@ func (s *Service) admits(state *State, a Access) error {
 		return errGone
 	case !opens:
 		return errHidden
-	case state.Erased, now.Purged(state.Lifetime):
+	case state.Erased, now.Purged(state):
 		return errGone
 	}
 	if now.Expired(state.Lifetime) {

@@ -251,7 +251,7 @@ func (s *Service) catchUp(r *resident, first bool) {
 	switch {
 	case !first && r.dirty():
 		r.stored = extent{} // it may have less than it had: all of the cart is saved, whatever others save of it
-	case s.moment().Purged(r.latest.Lifetime): // from the store as well
+	case s.moment().Purged(r.latest): // from the store as well
 		s.drop(r)
 	default:
 		s.refresh(r)

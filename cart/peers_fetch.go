@@ -102,7 +102,7 @@ func (s *Service) ask(id ID, lacking bool) (states []*State, complete bool) {
 			answer.complete = false
 		case d.Newest() > crdt.TimestampAt(s.now().Add(maxAhead)):
 			s.refused.tooNew.Add(1)
-		case s.moment().Purged(d.Lifetime):
+		case s.moment().Purged(&d.State):
 			s.refused.expired.Add(1)
 		default:
 			if state, err := new(State).Apply(d); err == nil {

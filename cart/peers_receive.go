@@ -41,7 +41,7 @@ func (s *Service) admissible(payload []byte) *crdt.Delta {
 		s.refused.malformed.Add(1)
 	case d.Newest() > crdt.TimestampAt(s.now().Add(maxAhead)):
 		s.refused.tooNew.Add(1)
-	case s.moment().Purged(d.Lifetime):
+	case s.moment().Purged(&d.State):
 		s.refused.expired.Add(1)
 	case !s.makeRoom() && s.memory.Load() > s.budget+s.budget/8:
 		s.refused.overMemory.Add(1)

@@ -45,7 +45,7 @@ func (s *Service) acquireForRepair(ctx context.Context, id ID) (*resident, error
 		return nil, nil
 	case err != nil:
 		return nil, err
-	case s.moment().Purged(r.latest.Lifetime):
+	case s.moment().Purged(r.latest):
 		s.drop(r)
 		r.mu.Unlock()
 		return nil, nil

@@ -8,7 +8,7 @@ type Kind uint8
 // The kinds of entries.
 const (
 	Increment  Kind = iota // adds N, which may be negative
-	Assignment             // sets N ≥ 1; of several assignments that of the greatest (At, Dot) counts
+	Assignment             // sets N ≥ 1; of several assignments of one origin that of the greatest (At, Dot) counts
 )
 
 // Entry is the effect of one event on one line, for as long as no event that observed it cancels it.
@@ -21,26 +21,48 @@ type Entry struct {
 
 func (e Entry) dot() Dot { return e.Dot }
 
+func (e Entry) stamp() Stamp { return Stamp{e.At, e.Dot} }
+
 // Counter is the live entries of one line, sorted by dot. Nothing is summed away: an increment can
 // be cancelled only under the dot under which it was observed.
 type Counter []Entry
 
-// sum returns the assignment that counts plus all increments that do. The sum of concurrent
+// Has reports whether the entry of d is live.
+func (c Counter) Has(d Dot) bool {
+	_, found := slices.BinarySearchFunc(c, Entry{Dot: d}, byDot)
+	return found
+}
+
+// AppendDots appends the dots of all entries.
+func (c Counter) AppendDots(dots Dots) Dots {
+	for i := range c {
+		dots = append(dots, c[i].Dot)
+	}
+	return dots
+}
+
+// sum returns the assignment that counts, for each origin, plus all increments that do. The sum of concurrent
 // decrements can be below zero.
-func (c Counter) sum(counts func(Dot) bool) int64 {
+func (s *State) sum(c Counter, counts func(Dot) bool) int64 {
 	var sum int64
 	var assigned *Entry
+	assignments := 0
 	for i := range c {
-		e := &c[i]
-		switch {
+		switch e := &c[i]; {
 		case !counts(e.Dot):
 		case e.Kind == Increment:
 			sum += e.N
-		case assigned == nil || (Stamp{e.At, e.Dot}).Compare(Stamp{assigned.At, assigned.Dot}) > 0:
-			assigned = e
+		default:
+			if assignments++; assigned == nil || e.stamp().Compare(assigned.stamp()) > 0 {
+				assigned = e
+			}
 		}
 	}
-	if assigned != nil {
+	if assignments > 1 && len(s.Registers.WithPrefix(OriginPrefix)) > 0 {
+		for _, e := range s.lastAssignments(c, counts) {
+			sum += e.N
+		}
+	} else if assigned != nil {
 		sum += assigned.N
 	}
 	return sum

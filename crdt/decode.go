@@ -67,6 +67,9 @@ type decoder struct {
 
 func (r *decoder) string() string { return r.Text(MaxString) }
 
+// sharedNames bounds the names that each one is compared with: a state may have thousands that come once.
+const sharedNames = 32
+
 // name reads the name of a register.
 func (r *decoder) name() string {
 	b := r.TextBytes(MaxString)
@@ -76,7 +79,9 @@ func (r *decoder) name() string {
 		}
 	}
 	name := string(b)
-	r.names = append(r.names, name)
+	if len(r.names) < sharedNames {
+		r.names = append(r.names, name)
+	}
 	return name
 }
 

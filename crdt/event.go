@@ -82,7 +82,7 @@ func (e Event) observedOf(s *State, key string) Dots {
 func (e Event) Add(s *State, key string, n int64) *Delta {
 	d, dot := e.begin(s)
 	d.put(key, e.At, Entry{Dot: dot, N: n})
-	if l := s.Line(key); l != nil && l.Counter.sum(s.Counts) < 0 {
+	if l := s.Line(key); l != nil && s.InDebt(l) {
 		d.cancel(s, dot, Event{}.observedOf(s, key))
 	}
 	return d
@@ -131,6 +131,15 @@ func (e Event) Clear(s *State) *Delta {
 	return d
 }
 
+// Cancel cancels entries and members by their dots, which it sorts and keeps. It needs all of s, also where there are none.
+func (e Event) Cancel(s *State, dots Dots) *Delta {
+	d, dot := e.begin(s)
+	d.needAll(s, dot)
+	slices.SortFunc(dots, Dot.Compare)
+	d.Cancelled = dots
+	return d
+}
+
 // Insert puts value into the set, in place of the members of that value that the author observed.
 func (e Event) Insert(s *State, value string) *Delta {
 	d := e.Discard(s, value)
@@ -174,7 +183,7 @@ func (e Event) Quantity(s *State, key string) int64 {
 		return s.Quantity(l)
 	}
 	muted := s.Operations.muted(e.observed)
-	return max(0, l.Counter.sum(func(d Dot) bool { return e.observed(d) && !muted.Has(d) }))
+	return max(0, s.sum(l.Counter, func(d Dot) bool { return e.observed(d) && !muted.Has(d) }))
 }
 
 // Write makes the event d, which e made, write a register of the state, or delete it.
@@ -198,6 +207,14 @@ func (e Event) RetractLine(d *Delta, key string, seen Register) {
 	if !seen.Deleted {
 		e.At = seen.Stamp.At + 1
 		e.WriteLine(d, key, seen.Name, "", true)
+	}
+}
+
+// Retract is [Event.RetractLine] for a register of the state.
+func (e Event) Retract(d *Delta, seen Register) {
+	if !seen.Deleted {
+		e.At = seen.Stamp.At + 1
+		e.Write(d, seen.Name, "", true)
 	}
 }
 

@@ -22,6 +22,8 @@ type Operation struct {
 	Spent bool
 }
 
+func (o Operation) dot() Dot { return o.Dot }
+
 func (o Operation) compare(p Operation) int {
 	if c := bytes.Compare(o.ID[:], p.ID[:]); c != 0 {
 		return c

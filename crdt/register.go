@@ -3,6 +3,7 @@ package crdt
 import (
 	"cmp"
 	"slices"
+	"sort"
 	"strings"
 )
 
@@ -56,6 +57,12 @@ func (r Registers) Find(name string) *Register {
 		}
 	}
 	return nil
+}
+
+// WithPrefix returns the registers whose names begin with prefix.
+func (r Registers) WithPrefix(prefix string) Registers {
+	r = r[sort.Search(len(r), func(i int) bool { return r[i].Name >= prefix }):]
+	return r[:sort.Search(len(r), func(i int) bool { return !strings.HasPrefix(r[i].Name, prefix) })]
 }
 
 // Text returns the bytes of the names and values.

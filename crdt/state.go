@@ -96,7 +96,10 @@ func (s *State) Ordered() iter.Seq[*Line] {
 func (s *State) Counts(d Dot) bool { return len(s.muted) == 0 || !s.muted.Has(d) }
 
 // Quantity returns the quantity of l, a line of s. The line is present iff that is above zero.
-func (s *State) Quantity(l *Line) int64 { return max(0, l.Counter.sum(s.Counts)) }
+func (s *State) Quantity(l *Line) int64 { return max(0, s.sum(l.Counter, s.Counts)) }
+
+// InDebt reports whether concurrent decrements have left l, a line of s, below zero.
+func (s *State) InDebt(l *Line) bool { return s.sum(l.Counter, s.Counts) < 0 }
 
 // derive computes what State keeps beside its content; like is a state that most of it may be
 // shared with, or nil.

@@ -140,11 +140,7 @@ func HasCheckpoints(s *State) bool { return len(checkpointsOf(s)) > 0 }
 type checkpoints crdt.Registers
 
 func checkpointsOf(s *State) checkpoints {
-	from := func(name string) int {
-		i, _ := slices.BinarySearchFunc(s.Registers, name, func(r crdt.Register, name string) int { return strings.Compare(r.Name, name) })
-		return i
-	}
-	return checkpoints(s.Registers[from(prefixCheckpoint):from(prefixCheckpoint+"\xff")])
+	return checkpoints(s.Registers.WithPrefix(prefixCheckpoint))
 }
 
 func checkpointName(r crdt.Register) uint64 {

@@ -32,7 +32,7 @@ type MetadataEdit struct {
 // write writes the details into the registers of the line of key, in place of what the event has written there so far.
 func (c Details) write(e *edit, d *crdt.Delta, key string) error {
 	if c.UnitPrice != nil {
-		if currency := currencyOf(e.state); c.UnitPrice.Currency != currency {
+		if currency := CurrencyOf(e.state); c.UnitPrice.Currency != currency {
 			return &Error{
 				Reason: WrongCurrency, Pointer: "/unit_price/currency",
 				Detail: "a price in " + c.UnitPrice.Currency + " in a cart in " + currency,

@@ -23,6 +23,8 @@ type edit struct {
 // run applies the steps of a request that were not executed before.
 func (e *edit) run(ctx context.Context, q *Request) (Outcome, error) {
 	mark, ids := q.operationIDs()
+	ofGuests := e.guestIDs(q)
+	ofGuests.adopt(e.state, ids)
 	known, all, err := replays(e.state, q.Steps, ids)
 	if err != nil {
 		return Outcome{}, err
@@ -65,6 +67,9 @@ func (e *edit) run(ctx context.Context, q *Request) (Outcome, error) {
 		key, _ := e.find(step.Command.about())
 		if at.Replayed = len(known[i]) > 0 || ids[i] != (OperationID{}) && slices.Contains(ids[:i], ids[i]); !at.Replayed {
 			execute(i, step.Command, ids[i], q.stepKind(i))
+			for _, id := range ofGuests.claims(q, i) {
+				execute(i, Touch{}, id, ofStep)
+			}
 		}
 		for _, o := range known[i] {
 			event.Also = event.Also.With(o.Dot)
@@ -101,7 +106,7 @@ func (e *edit) apply(event crdt.Event, c Command) error {
 	if err != nil || delta == nil {
 		return err
 	}
-	delta.Lifetime.Expires = crdt.TimestampAt(event.At.Time().Add(TimeToLive))
+	delta.Lifetime.Expires = expiry(e.state, event.At)
 	for i := range delta.Operations {
 		delta.Operations[i].At = e.stamp(event.At)
 	}

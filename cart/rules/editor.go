@@ -34,16 +34,31 @@ var ErrBusy = &Error{Reason: NotDurable, Detail: "more is asked of the node than
 
 // Apply applies the steps of a request that were not executed before, all or none. They have passed [Limits.CheckBatch].
 func (by Editor) Apply(ctx context.Context, s *State, q Request) (Outcome, error) {
-	return (&edit{Editor: by, state: s}).run(ctx, &q)
+	apply := func(s *State) (Outcome, error) { return (&edit{Editor: by, state: s}).run(ctx, &q) }
+	if !by.Now.Dormant(s) {
+		return apply(s)
+	}
+	if err := Unmet(by.Now.Show(s), q); err != nil {
+		return Outcome{}, err
+	}
+	q.IfMatch, q.IfNoneMatch = nil, nil
+	return by.wake(s, apply)
 }
 
 // Create makes a cart that a token opens, and applies steps to it. They have passed [Limits.CheckNewCart].
 func (by Editor) Create(ctx context.Context, currency string, token Token, steps []Step) (Outcome, error) {
-	event, empty := crdt.Event{Replica: by.Replica, At: crdt.Timestamp(0).Next(by.Clock())}, new(State)
-	d := event.Touch(empty)
 	hash := token.hash()
-	event.Write(d, registerCurrency, currency, false)
-	event.Write(d, registerToken, string(hash[:]), false)
-	d.Lifetime = crdt.Lifetime{Created: event.At, Updated: event.At, Expires: crdt.TimestampAt(event.At.Time().Add(TimeToLive))}
-	return (&edit{Editor: by, state: after(empty, d), delta: d}).run(ctx, &Request{Steps: steps})
+	d := by.begin(crdt.Register{Name: registerCurrency, Value: currency}, crdt.Register{Name: registerToken, Value: string(hash[:])})
+	return (&edit{Editor: by, state: after(new(State), d), delta: d}).run(ctx, &Request{Steps: steps})
+}
+
+// begin returns the first event of a cart, which writes registers.
+func (by Editor) begin(registers ...crdt.Register) *crdt.Delta {
+	event := crdt.Event{Replica: by.Replica, At: crdt.Timestamp(0).Next(by.Clock())}
+	d := event.Touch(new(State))
+	for _, r := range registers {
+		event.Write(d, r.Name, r.Value, false)
+	}
+	d.Lifetime = crdt.Lifetime{Created: event.At, Updated: event.At, Expires: expiry(&d.State, event.At)}
+	return d
 }

@@ -27,6 +27,11 @@ const (
 	ContextUnavailable  Reason = "context-unavailable"   // the node has not seen what the client has
 	Unavailable         Reason = "cart-unavailable"      // the cart cannot be loaded
 	ServiceOverCapacity Reason = "service-over-capacity" // more unsaved carts than memory allows
+
+	Merged               Reason = "cart-merged"
+	CustomerErased       Reason = "customer-erased"
+	CustomersUnavailable Reason = "customers-unavailable"
+	UpgradePending       Reason = "upgrade-pending"
 )
 
 // Error is a refusal of a request. Nothing has changed, except after NotDurable.
@@ -35,6 +40,8 @@ type Error struct {
 	Detail  string // one sentence for a person
 	Pointer string // JSON pointer to the part of the request that is at fault, or empty
 	Err     error  // the cause, or nil
+
+	MergedInto ID // where a cart has gone, if the caller may know
 }
 
 func (e *Error) Error() string {

@@ -12,7 +12,17 @@ const (
 	TimeToLive  = 30 * 24 * time.Hour // since the last write; then it is expired
 	TimeToPurge = 7 * 24 * time.Hour  // since it expired; then it is deleted
 	RetryWindow = 48 * time.Hour      // in which the retry of a command is known as one
+
+	CustomerTimeToLive = 3 * TimeToLive // of a customer's cart
 )
+
+// expiry returns when a cart expires that is written to at a time.
+func expiry(s *State, written crdt.Timestamp) crdt.Timestamp {
+	if _, ok := CustomerOf(s); ok {
+		return crdt.TimestampAt(written.Time().Add(CustomerTimeToLive))
+	}
+	return crdt.TimestampAt(written.Time().Add(TimeToLive))
+}
 
 // Moment is the present time, as far as it is known, by which carts expire.
 type Moment struct {
@@ -36,9 +46,13 @@ func (m Moment) since(stamp crdt.Timestamp, ahead time.Duration) time.Time {
 }
 
 // Purged reports whether a cart expired so long ago that every replica has deleted it or will.
-func (m Moment) Purged(l crdt.Lifetime) bool {
+func (m Moment) Purged(s *State) bool {
 	m.Time = m.Add(-TimeToPurge)
-	return m.Expired(l)
+	if !m.Expired(s.Lifetime) {
+		return false
+	}
+	expired, ok := PurgeTime(s)
+	return ok && m.Expired(crdt.Lifetime{Updated: s.Lifetime.Updated, Expires: expired})
 }
 
 // SlowPeriod is a time of this process in which the clock was days behind or more: that of a machine which starts without a

@@ -137,7 +137,7 @@ func (e *edit) checkText(before *State) error {
 
 // textOf returns how many bytes the SKUs, options and registers of a cart have.
 func textOf(s *State) int {
-	return s.Weight().Text + s.Registers.Text() - crdt.Registers(checkpointsOf(s)).Text()
+	return s.Weight().Text + s.Registers.Text() - s.Registers.WithPrefix(prefixCheckpoint).Text() - s.Registers.WithPrefix(crdt.OriginPrefix).Text()
 }
 
 func (e *edit) checkCodes(before *State) error {

@@ -28,6 +28,9 @@ var isCurrency = func() map[string]bool {
 	return known
 }()
 
+// Currencies returns those that carts can be in, sorted.
+func Currencies() []string { return strings.Fields(currencies) }
+
 const unknownCurrency = "%q is not a currency code of ISO 4217"
 
 // CheckCurrency refuses a currency that no cart can be in.

@@ -12,7 +12,7 @@ func (e *edit) offer(key string) *Details {
 		return nil
 	}
 	sku, _ := splitKey(key)
-	offer, _ := e.Catalogue.Find(sku, currencyOf(e.state), e.Now.Time)
+	offer, _ := e.Catalogue.Find(sku, CurrencyOf(e.state), e.Now.Time)
 	return offer
 }
 
@@ -117,7 +117,7 @@ func (e *edit) checkSold(before *State, line LineRef, key string) error {
 		pointer = "/line_item_id"
 	}
 	sku, _ := splitKey(key)
-	currency := currencyOf(e.state)
+	currency := CurrencyOf(e.state)
 	switch offer, known := e.Catalogue.offers.find(sku, currency); {
 	case !known:
 		return invalid(pointer, "the shop does not sell this")

@@ -25,6 +25,9 @@ const (
 	registerToken    = "t" // of the cart: the SHA-256 of its token
 	registerNote     = "n" // of the cart
 	registerEmail    = "e" // of the cart
+	registerCustomer = "u" // of a customer's cart: her id
+	registerSwept    = "x" // of a customer's cart: when it was emptied for its age, in decimal milliseconds of Unix time
+	registerMerged   = "g" // of a guest's cart: the id of the one that it went into, which names it in registers of crdt.OriginPrefix
 
 	registerPrice    = "p" // of a line: decimal minor units of the cart's currency
 	registerOwnPrice = "b" // of a line, empty: a back end chose the price
@@ -88,7 +91,8 @@ func pairsOf(options string) iter.Seq2[string, string] {
 	}
 }
 
-func currencyOf(s *State) string {
+// CurrencyOf returns the currency of a cart.
+func CurrencyOf(s *State) string {
 	currency, _ := s.Registers.Get(registerCurrency)
 	return currency
 }
@@ -126,6 +130,9 @@ func Version(s *State) uint64 {
 			b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, uint64(d.Replica)), d.Seq)
 		}
 		h.Write(b)
+	}
+	if len(s.Lines) == 0 && isStandIn(s) { // the same events, and another sight
+		return ^h.Sum64()
 	}
 	return h.Sum64()
 }

@@ -44,7 +44,7 @@ type LineView struct {
 
 // Read fills v with the cart of id at the state s, as limits would have it.
 func (v *View) Read(id ID, s *State, limits Limits) {
-	*v = View{ID: id, Currency: currencyOf(s), Lines: v.Lines[:0], Codes: v.Codes[:0], Warnings: v.Warnings[:0], state: s}
+	*v = View{ID: id, Currency: CurrencyOf(s), Lines: v.Lines[:0], Codes: v.Codes[:0], Warnings: v.Warnings[:0], state: s}
 	overflow := false
 	for l := range s.Ordered() {
 		q := s.Quantity(l)
@@ -106,6 +106,9 @@ func (v *View) State() *State { return v.state }
 
 // Version is the version of the state that is shown.
 func (v *View) Version() uint64 { return Version(v.state) }
+
+// Customer returns whose the cart is, unless it is a guest's.
+func (v *View) Customer() (string, bool) { return CustomerOf(v.state) }
 
 // Note returns the note, if there is one.
 func (v *View) Note() (string, bool) { return v.state.Registers.Get(registerNote) }

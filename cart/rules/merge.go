@@ -1,0 +1,207 @@
+package rules
+
+import (
+	"fmt"
+	"slices"
+
+	"cartd/crdt"
+)
+
+// A login merge joins a guest's cart into a customer's like one of its replicas. Nothing is copied, so nothing is copied twice, and
+// what either side removes, before or after, stays removed. Each join that brings something has an event of the customer's cart with
+// it: what is taken of the registers depends on both carts, and equal version vectors still have to mean equal states.
+
+// Merge joins a guest's cart into a customer's at her login.
+func (by Editor) Merge(s *State, guestID ID, guest *State) (Outcome, error) {
+	merge := func(s *State) (Outcome, error) {
+		made := by.join(s, guestID, guest, max(s.Lifetime.Updated, guest.Lifetime.Updated).Next(by.Clock()))
+		if made.Delta == nil {
+			return made, nil
+		}
+		return made, by.checkMerge(made.State)
+	}
+	if by.Now.Dormant(s) {
+		return by.wake(s, merge)
+	}
+	return merge(s)
+}
+
+// Rejoin returns what brings a customer's cart the writes to a merged one that it lacks, or nil. They were acknowledged: no limit
+// keeps them out.
+func (by Editor) Rejoin(s *State, guestID ID, guest *State) *crdt.Delta {
+	return by.join(s, guestID, guest, max(s.Lifetime.Updated, guest.Lifetime.Updated)+1).Delta
+}
+
+// MarkMerged returns the event that notes in a guest's cart where it went, or nil if it has gone somewhere before.
+func (by Editor) MarkMerged(guest *State, into ID) *crdt.Delta {
+	if KindOf(guest) == MergedCart {
+		return nil
+	}
+	event := crdt.Event{Replica: by.Replica, At: guest.Lifetime.Updated.Next(by.Clock())}
+	d := event.Touch(guest)
+	event.Write(d, registerMerged, string(into[:]), false)
+	d.Lifetime.Expires = expiry(guest, event.At) // time for late writes to arrive
+	return d
+}
+
+// Holds reports whether a customer's cart has all events of a guest's, but for the one that marked it as merged.
+func Holds(s, guest *State) bool {
+	mark := guest.Registers.Find(registerMerged)
+	return !slices.ContainsFunc(guest.VV, func(last crdt.Dot) bool {
+		if mark != nil && last == mark.Stamp.Dot {
+			last.Seq--
+		}
+		return !s.VV.Has(last)
+	})
+}
+
+func (by Editor) join(s *State, guestID ID, guest *State, at crdt.Timestamp) Outcome {
+	if Holds(s, guest) {
+		return Outcome{State: s}
+	}
+	m := merger{hers: s, guest: guest, event: crdt.Event{Replica: by.Replica, At: at}}
+	brought := m.brought()
+	joined := crdt.Join(s, brought)
+	d := m.event.Cancel(joined, m.debts(brought))
+	d.Lifetime.Expires = expiry(s, at)
+	for _, last := range guest.VV {
+		if s.Origin(last.Replica) == "" {
+			m.event.Adopt(d, last.Replica, string(guestID[:]))
+		}
+	}
+	for _, l := range brought.Lines {
+		m.settleDetails(d, l)
+	}
+	(&edit{Editor: by, state: joined}).checkpoint(m.event, d)
+	return Outcome{State: after(joined, d), Delta: crdt.Merge(crdt.Difference(s, joined), d)}
+}
+
+// merger is one join of a guest's cart into a customer's.
+type merger struct {
+	hers, guest *State
+	event       crdt.Event
+}
+
+// brought returns the guest's cart without what is its own: its token, its lifetime, and the details of lines that are gone.
+func (m *merger) brought() *State {
+	z := &State{VV: m.guest.VV, Members: m.guest.Members, Operations: m.guest.Operations, Lines: make([]*crdt.Line, 0, len(m.guest.Lines))}
+	for _, r := range m.guest.Registers {
+		if ofShopper(r) {
+			z.Registers = append(z.Registers, r)
+		}
+	}
+	for _, l := range m.guest.Lines {
+		switch {
+		case !slices.ContainsFunc(l.Counter, func(e crdt.Entry) bool { return m.survives(l.Key, e) }):
+		case m.guest.Quantity(l) > 0:
+			z.Lines = append(z.Lines, l)
+		default:
+			z.Lines = append(z.Lines, &crdt.Line{Key: l.Key, First: l.First, Counter: l.Counter})
+		}
+	}
+	return z
+}
+
+// survives reports whether an entry of the guest's is new to her cart, or still live there.
+func (m *merger) survives(key string, e crdt.Entry) bool {
+	l := m.hers.Line(key)
+	return !m.hers.VV.Has(e.Dot) || l != nil && l.Counter.Has(e.Dot)
+}
+
+// adds reports whether a line of the guest's has units that her cart has not seen.
+func (m *merger) adds(l *crdt.Line) bool {
+	return m.guest.Quantity(l) > 0 && slices.ContainsFunc(l.Counter, func(e crdt.Entry) bool { return e.N > 0 && !m.hers.VV.Has(e.Dot) })
+}
+
+// debts returns the entries of the lines that concurrent decrements have left below zero in one cart: they would swallow
+// units of the other.
+func (m *merger) debts(brought *State) (debts crdt.Dots) {
+	for _, l := range brought.Lines {
+		if m.guest.InDebt(l) {
+			debts = l.Counter.AppendDots(debts)
+		} else if hers := m.hers.Line(l.Key); hers != nil && m.hers.InDebt(hers) && m.adds(l) {
+			debts = hers.Counter.AppendDots(debts)
+		}
+	}
+	return debts
+}
+
+// settleDetails has the event d set right what the last writer would make of the registers of a line that units come to.
+func (m *merger) settleDetails(d *crdt.Delta, l *crdt.Line) {
+	hers := m.hers.Line(l.Key)
+	switch {
+	case hers == nil || !m.adds(l):
+	case m.hers.Quantity(hers) == 0: // it remembers its own from before it was removed
+		for _, r := range hers.Registers {
+			m.prefer(d, l, r)
+		}
+	case undercuts(hers, m.hers, l):
+		m.prefer(d, l, *hers.Registers.Find(registerPrice))
+	case undercuts(l, m.guest, hers):
+		m.prefer(d, hers, *l.Registers.Find(registerPrice))
+	}
+}
+
+// undercuts reports whether a back end has given a line of s a lower price than everybody's, which another line has and it had not seen.
+// It did so for the units that were there: a shopper must not get more at that price by logging in.
+func undercuts(l *crdt.Line, s *State, other *crdt.Line) bool {
+	if !pricedByBackEnd(l.Registers) || pricedByBackEnd(other.Registers) {
+		return false
+	}
+	special, _ := priceOf(l.Registers)
+	usual, priced := priceOf(other.Registers)
+	return priced && special < usual && !s.VV.Has(other.Registers.Find(registerPrice).Stamp.Dot)
+}
+
+// prefer has the event d write what a line says right after a rival write that would win, so that later ones still do.
+func (m *merger) prefer(d *crdt.Delta, l *crdt.Line, rival crdt.Register) {
+	switch own := l.Registers.Find(rival.Name); {
+	case rival.Name == registerOwnPrice: // goes with the price
+	case own == nil:
+		m.event.RetractLine(d, l.Key, rival)
+	case own.Stamp.Compare(rival.Stamp) < 0:
+		event := m.event
+		event.At = rival.Stamp.At + 1
+		event.WriteLine(d, l.Key, own.Name, own.Value, own.Deleted)
+		if own.Name == registerPrice && pricedByBackEnd(l.Registers) {
+			event.WriteLine(d, l.Key, registerOwnPrice, "", false)
+		}
+	}
+}
+
+const (
+	// mergeRoom is by what factor merges may overshoot the limits of a cart. Without any bound they could make one that nobody can decode.
+	mergeRoom = 3
+	// maxRecentGuests bounds the carts that a key is looked up for.
+	maxRecentGuests = 1000
+)
+
+// checkMerge refuses a login that would leave a cart far beyond its limits. The guest's cart then stays as it is.
+func (by Editor) checkMerge(s *State) error {
+	if len(s.VV) > maxReplicas || len(s.Lines) > mergeRoom*by.Limits.linesEver() || textOf(s) > mergeRoom*by.Limits.text() ||
+		s.Weight().Entries+len(s.Members) > mergeRoom*maxCartEntries || len(s.Operations) > mergeRoom*maxStepIDs {
+		return &Error{Reason: TooLarge, Detail: "the two carts together are far beyond the limits of one: nothing was merged"}
+	}
+	if len(s.VV) > maxRecentGuests && len(Guests(s, by.Now.Add(-RetryWindow))) > maxRecentGuests {
+		return &Error{Reason: TooManyOperations, Detail: fmt.Sprintf("%d carts were merged into this one in 48 hours", maxRecentGuests)}
+	}
+	return nil
+}
+
+// MergedLine tells what a merge did to a line: Had + Came = Now. Came is negative where a guest's late removal arrived.
+type MergedLine struct {
+	ID             LineID
+	SKU            string
+	Had, Came, Now int64
+}
+
+// ReportMerge returns the lines whose quantity a merge has changed, in the order of the cart.
+func ReportMerge(before, after *State) (lines []MergedLine) {
+	for l := range after.Ordered() {
+		if had, now := quantityOf(before, l.Key), after.Quantity(l); had != now {
+			id, sku := LineOf(l.Key)
+			lines = append(lines, MergedLine{ID: id, SKU: sku, Had: had, Came: now - had, Now: now})
+		}
+	}
+	return lines
+}

@@ -1,0 +1,69 @@
+package crdt
+
+import "slices"
+
+// Difference returns the delta that leads from a state to a later one: before + difference = after. Its base is what before holds.
+func Difference(before, after *State) *Delta {
+	if after.Erased {
+		return &Delta{State: State{Erased: true}}
+	}
+	d := &Delta{Base: before.VV}
+	d.VV, d.Lifetime = after.VV, after.Lifetime
+	if d.Lifetime.Created == before.Lifetime.Created {
+		d.Lifetime.Created = 0
+	}
+	for _, l := range after.Lines {
+		d.addLine(before.Line(l.Key), l)
+	}
+	d.Members, d.Cancelled = subtract(before.Members, after.Members, byDot, d.Cancelled)
+	d.Operations, d.Forgotten = subtract(before.Operations, after.Operations, Operation.compare, nil)
+	d.Registers = after.Registers.writtenSince(before.Registers)
+	slices.SortFunc(d.Cancelled, Dot.Compare)
+	slices.SortFunc(d.Forgotten, Dot.Compare)
+	return d
+}
+
+// addLine adds to a difference what has become of a line. before is nil for one that is new.
+func (d *Delta) addLine(before, after *Line) {
+	if before == nil {
+		d.Lines = append(d.Lines, after)
+		return
+	}
+	if before.same(after) {
+		return
+	}
+	l := &Line{Key: after.Key, First: after.First, Registers: after.Registers.writtenSince(before.Registers)}
+	l.Counter, d.Cancelled = subtract(before.Counter, after.Counter, byDot, d.Cancelled)
+	if l.First != before.First || len(l.Counter) > 0 || len(l.Registers) > 0 {
+		d.Lines = append(d.Lines, l)
+	}
+}
+
+func byDot[E dotted](a, b E) int { return a.dot().Compare(b.dot()) }
+
+// subtract returns what only after has of two sorted lists, and appends to gone the dots of what only before has.
+func subtract[S ~[]E, E dotted](before, after S, compare func(a, b E) int, gone Dots) (added S, _ Dots) {
+	for _, e := range before {
+		for len(after) > 0 && compare(after[0], e) < 0 {
+			added, after = append(added, after[0]), after[1:]
+		}
+		if len(after) > 0 && compare(after[0], e) == 0 {
+			after = after[1:]
+		} else {
+			gone = append(gone, e.dot())
+		}
+	}
+	return append(added, after...), gone
+}
+
+func (r Registers) writtenSince(before Registers) (written Registers) {
+	for _, w := range r {
+		if len(before) == 0 || before[0].Name != w.Name || before[0].Stamp != w.Stamp {
+			written = append(written, w)
+		}
+		if len(before) > 0 && before[0].Name == w.Name { // no register ever goes
+			before = before[1:]
+		}
+	}
+	return written
+}
