@@ -55,18 +55,3 @@ type Replicator interface {
 	// nodes of this region have a part of it at most, those of others are asked, too.
 	Fetch(id [16]byte, lacking bool, answer func(payloads [][]byte, complete bool))
 }
-
-// Durability is how safe a write has to be before it is acknowledged.
-type Durability int
-
-// The durabilities that a request may ask for.
-const (
-	Default  Durability = iota // one node more holds it than may fail, or the database has it
-	Database                   // the database has it
-)
-
-// Reached is how safe a write is.
-type Reached struct {
-	Database bool // the database has it
-	Holders  int  // else so many nodes do, the author included
-}
