@@ -1,0 +1,93 @@
+package checkout
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"cartd/cart/rules"
+)
+
+// Row is a checkout as a ledger keeps it.
+type Row struct {
+	Head
+	Goods    []byte // what is sold
+	Personal []byte // note, e-mail and metadata; empty after an erasure
+}
+
+// Both parts of a row are a byte for the format, then msgpack with structs as arrays. So a change to the fields of these
+// types, or of those within, is a new format.
+const rowFormat = 1
+
+type goods struct {
+	Offer rules.Offer // without what is personal
+	Claim rules.Claim
+	Turns []Turn
+}
+
+type personal struct {
+	Note, Email *string
+	Metadata    []rules.Pair
+	OfLines     [][]rules.Pair
+}
+
+// Row returns c as a ledger keeps it.
+func (c *Checkout) Row() Row {
+	o, p := c.Offer, personal{Note: c.Note, Email: c.Email, Metadata: c.Metadata}
+	o.Note, o.Email, o.Metadata, o.Lines = nil, nil, nil, slices.Clone(o.Lines)
+	for i := range o.Lines {
+		p.OfLines = append(p.OfLines, o.Lines[i].Metadata)
+		o.Lines[i].Metadata = nil
+	}
+	return Row{Head: c.Head, Goods: encode(&goods{o, c.claim, c.turns}), Personal: encode(&p)}
+}
+
+// Checkout returns the checkout that a row holds.
+func (r Row) Checkout() (*Checkout, error) {
+	var g goods
+	var p personal
+	err := decode(r.Goods, &g)
+	if err == nil && len(r.Personal) > 0 {
+		err = decode(r.Personal, &p)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("checkout %s cannot be read: %w", r.ID, err)
+	}
+	c := &Checkout{Head: r.Head, Offer: g.Offer, claim: g.Claim, turns: g.Turns}
+	c.Note, c.Email, c.Metadata = p.Note, p.Email, p.Metadata
+	for i := range min(len(c.Lines), len(p.OfLines)) {
+		c.Lines[i].Metadata = p.OfLines[i]
+	}
+	return c, nil
+}
+
+func encode(v any) []byte {
+	b := bytes.NewBuffer(append(make([]byte, 0, 1<<10), rowFormat))
+	enc := msgpack.NewEncoder(b)
+	enc.UseArrayEncodedStructs(true)
+	enc.UseCompactInts(true)
+	if err := enc.Encode(v); err != nil {
+		panic(err) // plain values, into memory
+	}
+	return b.Bytes()
+}
+
+func decode(b []byte, v any) error {
+	if len(b) == 0 || b[0] != rowFormat {
+		return errors.New("it is damaged, or of a newer program")
+	}
+	// Going over it first shows that no length is greater than what is there.
+	if err := msgpack.NewDecoder(bytes.NewReader(b[1:])).Skip(); err != nil {
+		return err
+	}
+	return msgpack.Unmarshal(b[1:], v)
+}
+
+func hashOf(parts ...any) Hash {
+	sum := sha256.Sum256(encode(parts))
+	return Hash(sum[:len(Hash{})])
+}

@@ -1,0 +1,116 @@
+package rules
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+
+	"cartd/crdt"
+)
+
+// Claim is what the sale of an offer takes out of a cart. It lists what was live under the offer's context, so it needs no
+// checkpoint to be read, and is good for any cart that these events have reached, even if only some have.
+type Claim struct {
+	Keys []SaleKey // of the entries that are sold; sorted
+	Dots crdt.Dots // of all entries and codes that were seen, and of the write of the note
+}
+
+// SaleKey names an entry in every cart and region: it is its operation id, which a retry has too, or else its dot.
+type SaleKey [16]byte
+
+// Compare orders keys by their bytes.
+func (k SaleKey) Compare(o SaleKey) int { return bytes.Compare(k[:], o[:]) }
+
+// saleKeys returns a function that tells the key of each entry of s.
+func saleKeys(s *State) func(crdt.Dot) SaleKey {
+	ids := make(map[crdt.Dot]OperationID)
+	for _, o := range s.Operations {
+		if !o.Spent {
+			ids[o.Dot] = o.ID
+		}
+	}
+	return func(d crdt.Dot) (key SaleKey) {
+		if id, ok := ids[d]; ok {
+			return SaleKey(id)
+		}
+		binary.BigEndian.PutUint64(key[:], uint64(d.Replica))
+		binary.BigEndian.PutUint64(key[8:], d.Seq)
+		return key
+	}
+}
+
+// claimOf returns the claim to all of a cart. An assignment that a later one hides is sold with it, or a region that has only
+// the earlier one could sell the line again.
+func claimOf(s *State) (c Claim) {
+	keyOf := saleKeys(s)
+	for _, l := range s.Lines {
+		shown := s.Quantity(l) > 0
+		for _, e := range l.Counter {
+			c.Dots = append(c.Dots, e.Dot)
+			if shown && s.Counts(e.Dot) {
+				c.Keys = append(c.Keys, keyOf(e.Dot))
+			}
+		}
+	}
+	for _, m := range s.Members {
+		c.Dots = append(c.Dots, m.Dot)
+	}
+	if note := s.Registers.Find(registerNote); note != nil && !note.Deleted {
+		c.Dots = append(c.Dots, note.Stamp.Dot)
+	}
+	slices.SortFunc(c.Keys, SaleKey.Compare)
+	slices.SortFunc(c.Dots, crdt.Dot.Compare)
+	c.Dots = slices.Compact(c.Dots)
+	return c
+}
+
+// Context returns the context of who has seen all that is claimed.
+func (c Claim) Context() *Context {
+	var vv crdt.VV
+	for i, d := range c.Dots {
+		if i+1 == len(c.Dots) || c.Dots[i+1].Replica != d.Replica {
+			vv = append(vv, d)
+		}
+	}
+	return ContextOf(vv)
+}
+
+// liveIn returns the entries and codes of s that are claimed. A retry of what is claimed is, too.
+func (c Claim) liveIn(s *State) (live crdt.Dots) {
+	keyOf := saleKeys(s)
+	for _, l := range s.Lines {
+		for _, e := range l.Counter {
+			if _, sold := slices.BinarySearchFunc(c.Keys, keyOf(e.Dot), SaleKey.Compare); sold || c.Dots.Has(e.Dot) {
+				live = append(live, e.Dot)
+			}
+		}
+	}
+	for _, m := range s.Members {
+		if c.Dots.Has(m.Dot) {
+			live = append(live, m.Dot)
+		}
+	}
+	slices.SortFunc(live, crdt.Dot.Compare)
+	return live
+}
+
+// ClearSale returns the event that takes what was sold out of a cart, or nil where none of it is there. It may be made late,
+// twice, or in several regions. It prolongs the life of the cart like any write, but does not revive one that expired.
+func (by Editor) ClearSale(s *State, sold Claim) *crdt.Delta {
+	live := sold.liveIn(s)
+	note := s.Registers.Find(registerNote)
+	offered := note != nil && !note.Deleted && sold.Dots.Has(note.Stamp.Dot)
+	if len(live) == 0 && !offered {
+		return nil
+	}
+	event := crdt.Event{Replica: by.Replica, At: s.Lifetime.Updated.Next(by.Clock())}
+	d := event.Touch(s)
+	event.Observe(s, d)
+	d.Cancelled = live
+	if offered {
+		retraction := event
+		retraction.At = note.Stamp.At + 1 // so that any later note wins
+		retraction.Write(d, registerNote, "", true)
+	}
+	return d
+}
