@@ -21,7 +21,23 @@ import (
 
 // Defines values for CartState.
 const (
-	CartStateActive CartState = "active"
+	CartStateActive  CartState = "active"
+	CartStateExpired CartState = "expired"
+	CartStateMerged  CartState = "merged"
+)
+
+// Defines values for CheckoutState.
+const (
+	CheckoutStateCancelled CheckoutState = "cancelled"
+	CheckoutStateCompleted CheckoutState = "completed"
+	CheckoutStateExpired   CheckoutState = "expired"
+	CheckoutStateOpen      CheckoutState = "open"
+)
+
+// Defines values for ExplainedEntryKind.
+const (
+	ExplainedEntryKindAdd ExplainedEntryKind = "add"
+	ExplainedEntryKindSet ExplainedEntryKind = "set"
 )
 
 // Defines values for OperationType.
@@ -47,26 +63,31 @@ type Cart struct {
 	// Example: EUR
 	Currency string `json:"currency"`
 
-	// CustomerID `null` while the cart is anonymous.
+	// CustomerID Whose cart it is; `null` for a guest's.
 	CustomerID *string `json:"customer_id"`
 
 	// DiscountCodes At most 50, sorted by bytes.
 	DiscountCodes []string `json:"discount_codes"`
 	Email         *string  `json:"email"`
 
-	// ExpiresAt When the cart will be gone unless it is written to before.
+	// ExpiresAt When the cart will be gone, or a customer's empty, unless it is written to before.
 	ExpiresAt time.Time `json:"expires_at"`
 
-	// ID 128 random bits in base64url.
+	// ID 128 bits in base64url, which nobody can guess.
 	ID string `json:"id"`
 
 	// LineItems In the order in which they were first added.
 	LineItems []LineItem `json:"line_items"`
 
+	// MergedInto The customer's cart that it went into. Only where it is `merged`.
+	MergedInto *string `json:"merged_into,omitempty"`
+
 	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
-	Metadata Metadata  `json:"metadata"`
-	Note     *string   `json:"note"`
-	State    CartState `json:"state"`
+	Metadata Metadata `json:"metadata"`
+	Note     *string  `json:"note"`
+
+	// State Only the back office is shown carts that are not `active`.
+	State CartState `json:"state"`
 
 	// Subtotal The sum of the lines' subtotals; lines without a price do not count.
 	Subtotal Money `json:"subtotal"`
@@ -91,6 +112,26 @@ type CartCreate struct {
 	LineItems []LineItemAdd `json:"line_items,omitempty"`
 }
 
+// CartList defines model for CartList.
+type CartList struct {
+	Carts []Cart `json:"carts"`
+
+	// NextCursor The `cursor` of the next page. Only `null` ends the list; a page before that may be short, or empty.
+	NextCursor *string `json:"next_cursor"`
+}
+
+// CartMerge defines model for CartMerge.
+type CartMerge struct {
+	// CartContext The last `Cart-Context` of the guest's cart. With it the answer has all that the guest was shown.
+	CartContext *string `json:"cart_context,omitempty"`
+
+	// CartID The guest's cart.
+	CartID string `json:"cart_id"`
+
+	// Token Its token.
+	Token string `json:"token"`
+}
+
 // CartPatch leaves what is nil as it is; [Null] and [NullMetadata] delete.
 type CartPatch struct {
 	// Email One address of up to 254 bytes; spaces around it go. `null` and `""` delete.
@@ -106,8 +147,52 @@ type CartPatch struct {
 	Note *string `json:"note,omitempty"`
 }
 
-// CartState defines model for CartState.
+// CartState Only the back office is shown carts that are not `active`.
 type CartState string
+
+// Checkout An offer of what a cart showed. It is also the `data` of the webhooks `checkout.*`.
+type Checkout struct {
+	CartID      string     `json:"cart_id"`
+	CompletedAt *time.Time `json:"completed_at"`
+	CreatedAt   time.Time  `json:"created_at"`
+
+	// CustomerID Whose cart it was; `null` for a guest's, and once she is erased.
+	CustomerID    *string  `json:"customer_id"`
+	DiscountCodes []string `json:"discount_codes"`
+	Email         *string  `json:"email"`
+
+	// ExpiresAt From when on it is `expired` if it is still open.
+	ExpiresAt time.Time  `json:"expires_at"`
+	ID        string     `json:"id"`
+	LineItems []LineItem `json:"line_items"`
+
+	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
+	Metadata Metadata `json:"metadata"`
+	Note     *string  `json:"note"`
+
+	// OrderID What the shop named when it completed the checkout.
+	OrderID       *string       `json:"order_id"`
+	State         CheckoutState `json:"state"`
+	Subtotal      Money         `json:"subtotal"`
+	TotalQuantity int64         `json:"total_quantity"`
+}
+
+// CheckoutCompletion defines model for CheckoutCompletion.
+type CheckoutCompletion struct {
+	// OrderID The shop's own name for the order, 1 to 255 bytes.
+	OrderID *string `json:"order_id,omitempty"`
+}
+
+// CheckoutList defines model for CheckoutList.
+type CheckoutList struct {
+	Checkouts []Checkout `json:"checkouts"`
+
+	// NextCursor The `cursor` of the next page, or `null` at the end.
+	NextCursor *string `json:"next_cursor"`
+}
+
+// CheckoutState defines model for CheckoutState.
+type CheckoutState string
 
 // CreatedCart defines model for CreatedCart.
 type CreatedCart struct {
@@ -118,26 +203,31 @@ type CreatedCart struct {
 	// Example: EUR
 	Currency string `json:"currency"`
 
-	// CustomerID `null` while the cart is anonymous.
+	// CustomerID Whose cart it is; `null` for a guest's.
 	CustomerID *string `json:"customer_id"`
 
 	// DiscountCodes At most 50, sorted by bytes.
 	DiscountCodes []string `json:"discount_codes"`
 	Email         *string  `json:"email"`
 
-	// ExpiresAt When the cart will be gone unless it is written to before.
+	// ExpiresAt When the cart will be gone, or a customer's empty, unless it is written to before.
 	ExpiresAt time.Time `json:"expires_at"`
 
-	// ID 128 random bits in base64url.
+	// ID 128 bits in base64url, which nobody can guess.
 	ID string `json:"id"`
 
 	// LineItems In the order in which they were first added.
 	LineItems []LineItem `json:"line_items"`
 
+	// MergedInto The customer's cart that it went into. Only where it is `merged`.
+	MergedInto *string `json:"merged_into,omitempty"`
+
 	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
-	Metadata Metadata  `json:"metadata"`
-	Note     *string   `json:"note"`
-	State    CartState `json:"state"`
+	Metadata Metadata `json:"metadata"`
+	Note     *string  `json:"note"`
+
+	// State Only the back office is shown carts that are not `active`.
+	State CartState `json:"state"`
 
 	// Subtotal The sum of the lines' subtotals; lines without a price do not count.
 	Subtotal Money `json:"subtotal"`
@@ -154,13 +244,70 @@ type CreatedCart struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
+// CustomerExport defines model for CustomerExport.
+type CustomerExport struct {
+	// Carts Hers, and the guests' carts that were merged into them and are not deleted yet.
+	Carts []Cart `json:"carts"`
+
+	// Checkouts Hers, and those of the guests' carts that were merged into hers.
+	Checkouts  []Checkout `json:"checkouts"`
+	CustomerID string     `json:"customer_id"`
+}
+
+// ExplainedEntry defines model for ExplainedEntry.
+type ExplainedEntry struct {
+	// At When it was made. The cart does not keep that for an `add` without an `Idempotency-Key` or `operation_id`.
+	At     *time.Time `json:"at"`
+	Counts bool       `json:"counts"`
+
+	// FromCart The guest's cart that it came from.
+	FromCart *string            `json:"from_cart"`
+	Kind     ExplainedEntryKind `json:"kind"`
+
+	// Quantity Below zero for an `add` that took units off.
+	Quantity int64 `json:"quantity"`
+
+	// WhyNot What keeps it from counting, for people.
+	WhyNot *string `json:"why_not"`
+}
+
+// ExplainedEntryKind defines model for ExplainedEntry.Kind.
+type ExplainedEntryKind string
+
+// ExplainedLineItem defines model for ExplainedLineItem.
+type ExplainedLineItem struct {
+	// Entries The oldest first, after those without a time.
+	Entries []ExplainedEntry `json:"entries"`
+	ID      string           `json:"id"`
+
+	// Quantity Example: 3
+	Quantity int64 `json:"quantity"`
+
+	// Sentence For people.
+	//
+	// Example: There are 3: it was set to 2 and 1 was added.
+	Sentence string `json:"sentence"`
+
+	// SKU Example: TEE-RED
+	SKU string `json:"sku"`
+}
+
+// Explanation defines model for Explanation.
+type Explanation struct {
+	Cart Cart `json:"cart"`
+
+	// LineItems The lines that have entries, also where those come to nothing.
+	LineItems []ExplainedLineItem `json:"line_items"`
+}
+
 // FieldError defines model for FieldError.
 type FieldError struct {
 	// Detail Example: a quantity of 0 is not between 1 and 9999
 	Detail string `json:"detail"`
 
 	// Pointer JSON pointer (RFC 6901) into the request's body: to the value, or to where one is missing. Empty for the body as
-	// a whole and for a discount code. In place of one of more than 1 KiB comes that of the object around.
+	// a whole and for a discount code. In place of one of more than 1 KiB comes that of the object around. A parameter
+	// is named like a field, as `/limit`.
 	//
 	//
 	// Example: /quantity
@@ -246,6 +393,85 @@ type LineItemPatch struct {
 	// QuantityDelta Units to add or, below zero, to take off, up to the same limit. The line is removed where nothing
 	// would be left.
 	QuantityDelta *int `json:"quantity_delta,omitempty"`
+}
+
+// MergeReport defines model for MergeReport.
+type MergeReport struct {
+	// CartID The guest's cart.
+	CartID string `json:"cart_id"`
+
+	// LineItems The lines that it brought. A merge that was made before brings none.
+	LineItems []MergedLineItem `json:"line_items"`
+}
+
+// MergedCart defines model for MergedCart.
+type MergedCart struct {
+	CreatedAt time.Time `json:"created_at"`
+
+	// Currency ISO 4217 code, fixed at creation.
+	//
+	// Example: EUR
+	Currency string `json:"currency"`
+
+	// CustomerID Whose cart it is; `null` for a guest's.
+	CustomerID *string `json:"customer_id"`
+
+	// DiscountCodes At most 50, sorted by bytes.
+	DiscountCodes []string `json:"discount_codes"`
+	Email         *string  `json:"email"`
+
+	// ExpiresAt When the cart will be gone, or a customer's empty, unless it is written to before.
+	ExpiresAt time.Time `json:"expires_at"`
+
+	// ID 128 bits in base64url, which nobody can guess.
+	ID string `json:"id"`
+
+	// LineItems In the order in which they were first added.
+	LineItems   []LineItem  `json:"line_items"`
+	MergeReport MergeReport `json:"merge_report"`
+
+	// MergedInto The customer's cart that it went into. Only where it is `merged`.
+	MergedInto *string `json:"merged_into,omitempty"`
+
+	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
+	Metadata Metadata `json:"metadata"`
+	Note     *string  `json:"note"`
+
+	// State Only the back office is shown carts that are not `active`.
+	State CartState `json:"state"`
+
+	// Subtotal The sum of the lines' subtotals; lines without a price do not count.
+	Subtotal Money `json:"subtotal"`
+
+	// TotalQuantity Units of all lines.
+	TotalQuantity int64     `json:"total_quantity"`
+	UpdatedAt     time.Time `json:"updated_at"`
+
+	// Warnings Limits that concurrent writes overshot, or that were lowered since, in words. Nothing is dropped for that.
+	// Absent where there is none.
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+// MergedLineItem defines model for MergedLineItem.
+type MergedLineItem struct {
+	// Came Units that the guest's cart brought.
+	//
+	// Example: 1
+	Came int64 `json:"came"`
+
+	// Had Units in her cart before.
+	//
+	// Example: 2
+	Had int64  `json:"had"`
+	ID  string `json:"id"`
+
+	// Now Units in her cart now.
+	//
+	// Example: 3
+	Now int64 `json:"now"`
+
+	// SKU Example: TEE-RED
+	SKU string `json:"sku"`
 }
 
 // Metadata The shop's own keys. More than 20 only where concurrent writes came together.
@@ -339,6 +565,8 @@ type Price = Money
 
 // Problem RFC 9457 problem details.
 type Problem struct {
+	Cart *Cart `json:"cart,omitempty"`
+
 	// Detail What was wrong this time.
 	Detail string `json:"detail"`
 
@@ -351,10 +579,16 @@ type Problem struct {
 	// Instance The path of the request.
 	Instance string `json:"instance"`
 
+	// MergedInto With `cart-merged`, the customer's cart that it went into.
+	MergedInto *string `json:"merged_into,omitempty"`
+
+	// SoldBy With `checkout-conflict` at a completion, the checkout that came first.
+	SoldBy *string `json:"sold_by,omitempty"`
+
 	// Status The HTTP status, repeated.
 	Status int `json:"status"`
 
-	// Title The name in words, the same each time.
+	// Title The problem in words.
 	Title string `json:"title"`
 
 	// Type is what programs compare, such as /problems/cart-not-found.
@@ -381,11 +615,71 @@ type Ticket struct {
 // CartID defines model for CartID.
 type CartID = string
 
+// CheckoutID defines model for CheckoutID.
+type CheckoutID = string
+
+// Cursor defines model for Cursor.
+type Cursor = string
+
+// CustomerID defines model for CustomerID.
+type CustomerID = string
+
 // DiscountCode defines model for DiscountCode.
 type DiscountCode = string
 
 // LineItemID defines model for LineItemID.
 type LineItemID = string
+
+// PageLimit defines model for PageLimit.
+type PageLimit = int
+
+// ListCartsParams defines parameters for ListCarts.
+type ListCartsParams struct {
+	// CustomerID Only the carts of this customer, and the guests' carts that were merged into them.
+	CustomerID *string `form:"customer_id,omitempty" json:"customer_id,omitempty"`
+
+	// State Only carts in this state.
+	State *CartState `form:"state,omitempty" json:"state,omitempty"`
+
+	// UpdatedBefore Only carts that were last written to before this time.
+	UpdatedBefore *time.Time `form:"updated_before,omitempty" json:"updated_before,omitempty"`
+
+	// UpdatedAfter Only carts that were last written to after this time.
+	UpdatedAfter *time.Time `form:"updated_after,omitempty" json:"updated_after,omitempty"`
+
+	// Cursor The `next_cursor` of the page before. With other filters than that page had, it is 400.
+	Cursor *Cursor `form:"cursor,omitempty" json:"cursor,omitempty"`
+
+	// Limit The most that the page shall have.
+	Limit *PageLimit `form:"limit,omitempty" json:"limit,omitempty"`
+}
+
+// ListCheckoutsParams defines parameters for ListCheckouts.
+type ListCheckoutsParams struct {
+	// CartID Only checkouts of this cart.
+	CartID *string `form:"cart_id,omitempty" json:"cart_id,omitempty"`
+
+	// State Only checkouts in this state.
+	State *CheckoutState `form:"state,omitempty" json:"state,omitempty"`
+
+	// Cursor The `next_cursor` of the page before. With other filters than that page had, it is 400.
+	Cursor *Cursor `form:"cursor,omitempty" json:"cursor,omitempty"`
+
+	// Limit The most that the page shall have.
+	Limit *PageLimit `form:"limit,omitempty" json:"limit,omitempty"`
+}
+
+// GetMyCartParams defines parameters for GetMyCart.
+type GetMyCartParams struct {
+	// Currency ISO 4217 code, upper case.
+	Currency string `form:"currency" json:"currency"`
+}
+
+// MergeCartParams defines parameters for MergeCart.
+type MergeCartParams struct {
+	// DryRun With `true` the answer shows what would become of her cart, and nothing changes.
+	DryRun *bool `form:"dry_run,omitempty" json:"dry_run,omitempty"`
+}
 
 // CreateCartJSONRequestBody defines body for CreateCart for application/json ContentType.
 type CreateCartJSONRequestBody = CartCreate
@@ -401,6 +695,12 @@ type UpdateLineItemJSONRequestBody = LineItemPatch
 
 // ApplyOperationsJSONRequestBody defines body for ApplyOperations for application/json ContentType.
 type ApplyOperationsJSONRequestBody = OperationBatch
+
+// CompleteCheckoutJSONRequestBody defines body for CompleteCheckout for application/json ContentType.
+type CompleteCheckoutJSONRequestBody = CheckoutCompletion
+
+// MergeCartJSONRequestBody defines body for MergeCart for application/json ContentType.
+type MergeCartJSONRequestBody = CartMerge
 
 // RequestEditorFn is the function signature for the RequestEditor callback function
 type RequestEditorFn func(ctx context.Context, req *http.Request) error
@@ -490,11 +790,21 @@ type ClientInterface interface {
 	// Corresponds with GET /readyz (the `GetReadiness` operationId).
 	GetReadiness(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error)
 
+	// ListCarts List carts
+	//
+	// The longest untouched first, as the region's database has them, which may be some seconds behind. A cart that is not
+	// written to meanwhile is on exactly one page; one that is may come again. A parameter that is empty is as if absent.
+	//
+	// Corresponds with GET /v1/carts (the `ListCarts` operationId).
+	ListCarts(ctx context.Context, params *ListCartsParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
 	// CreateCartWithBody Create an anonymous cart
 	//
 	// The answer alone carries `token`, which opens this cart and no other. `Idempotency-Key` is ignored
 	// here, because only a hash of the token is kept: a retry makes another cart, and the one that was
 	// never answered expires unseen. So `If-None-Match: *` always holds here: there is no cart yet.
+	//
+	// A customer gets 403: her cart is at `/v1/me/cart`.
 	//
 	// Takes any type of body and a specified content type.
 	//
@@ -506,6 +816,8 @@ type ClientInterface interface {
 	// The answer alone carries `token`, which opens this cart and no other. `Idempotency-Key` is ignored
 	// here, because only a hash of the token is kept: a retry makes another cart, and the one that was
 	// never answered expires unseen. So `If-None-Match: *` always holds here: there is no cart yet.
+	//
+	// A customer gets 403: her cart is at `/v1/me/cart`.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -519,6 +831,8 @@ type ClientInterface interface {
 	//
 	// The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
 	// show the cart and take changes until the erasure reaches them; such changes are erased with it.
+	//
+	// A customer's cart is emptied instead, and stays hers. Only the back office erases a customer.
 	//
 	// Corresponds with DELETE /v1/carts/{cart_id} (the `EraseCart` operationId).
 	EraseCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -550,6 +864,19 @@ type ClientInterface interface {
 	// Corresponds with PATCH /v1/carts/{cart_id} (the `UpdateCart` operationId).
 	UpdateCart(ctx context.Context, cartID CartID, body UpdateCartJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
+	// OpenCheckout Open a checkout
+	//
+	// Makes an offer of exactly what `Cart-Context` showed, with the note and the email as they are now. Without that header the
+	// answer is 428, and where it showed no line 422. The request has no body.
+	//
+	// The cart stays as it is. What was added since is no part of the offer. Where something was removed or sold since, or costs
+	// something else, the answer is 409 with the present cart: show that, and open again under its context.
+	//
+	// An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout.
+	//
+	// Corresponds with POST /v1/carts/{cart_id}/checkout (the `OpenCheckout` operationId).
+	OpenCheckout(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error)
+
 	// RemoveDiscountCode Remove a discount code
 	//
 	// A code that is not with the cart changes nothing and is 200.
@@ -580,6 +907,13 @@ type ClientInterface interface {
 	//
 	// Corresponds with POST /v1/carts/{cart_id}/events/tickets (the `CreateTicket` operationId).
 	CreateTicket(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ExplainCart Tell why each quantity is what it is
+	//
+	// Also of a cart that was merged or has expired, until it is deleted. What was removed has left no entry.
+	//
+	// Corresponds with GET /v1/carts/{cart_id}/explanation (the `ExplainCart` operationId).
+	ExplainCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ClearLineItems Clear the cart
 	//
@@ -658,6 +992,105 @@ type ClientInterface interface {
 	//
 	// Corresponds with POST /v1/carts/{cart_id}/operations (the `ApplyOperations` operationId).
 	ApplyOperations(ctx context.Context, cartID CartID, body ApplyOperationsJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ListCheckouts List checkouts
+	//
+	// The oldest first. A parameter that is empty is as if absent.
+	//
+	// Corresponds with GET /v1/checkouts (the `ListCheckouts` operationId).
+	ListCheckouts(ctx context.Context, params *ListCheckoutsParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// GetCheckout Read a checkout
+	//
+	// For who has its cart, or the cart that this was merged into.
+	//
+	// Corresponds with GET /v1/checkouts/{checkout_id} (the `GetCheckout` operationId).
+	GetCheckout(ctx context.Context, checkoutID CheckoutID, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// CancelCheckout Cancel a checkout
+	//
+	// It will not be paid, and the cart stays as it is. For who has that, or the cart that it was merged into. The request has no body.
+	//
+	// Corresponds with POST /v1/checkouts/{checkout_id}/cancel (the `CancelCheckout` operationId).
+	CancelCheckout(ctx context.Context, checkoutID CheckoutID, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// CompleteCheckoutWithBody Complete a checkout
+	//
+	// Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
+	// Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
+	//
+	// One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/checkouts/{checkout_id}/complete (the `CompleteCheckout` operationId).
+	CompleteCheckoutWithBody(ctx context.Context, checkoutID CheckoutID, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// CompleteCheckout Complete a checkout
+	//
+	// Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
+	// Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
+	//
+	// One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/checkouts/{checkout_id}/complete (the `CompleteCheckout` operationId).
+	CompleteCheckout(ctx context.Context, checkoutID CheckoutID, body CompleteCheckoutJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// EraseCustomer Erase a customer for good
+	//
+	// Her carts in all currencies go, and the guests' carts that were merged into them; in a region that is cut off, once it is
+	// back. Their ids answer her with 410 `customer-erased`. If she logs in again she has new, empty carts. Their checkouts
+	// lose her id, email, note and metadata; what was sold stays.
+	//
+	// After any answer but 204, send the request again: it completes what was begun.
+	//
+	// Corresponds with DELETE /v1/customers/{customer_id} (the `EraseCustomer` operationId).
+	EraseCustomer(ctx context.Context, customerID CustomerID, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ExportCustomer Read all that is known of a customer
+	//
+	// cartd keeps no list of customers, so one that it has never seen is 200 with nothing, as is one that was erased.
+	//
+	// Corresponds with GET /v1/customers/{customer_id} (the `ExportCustomer` operationId).
+	ExportCustomer(ctx context.Context, customerID CustomerID, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// GetMyCart Read the customer's cart
+	//
+	// She has one for each currency, with the same id in all regions. One that there is not yet is shown empty and is not saved;
+	// its id is good for all routes of carts, and the first write makes it. 90 days after its last write it is empty again.
+	//
+	// Corresponds with GET /v1/me/cart (the `GetMyCart` operationId).
+	GetMyCart(ctx context.Context, params *GetMyCartParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// MergeCartWithBody Merge a guest's cart into the customer's
+	//
+	// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
+	// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
+	// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`.
+	//
+	// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
+	// `Cart-Context` of either cart is heeded, and any other is ignored.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/me/cart/merge (the `MergeCart` operationId).
+	MergeCartWithBody(ctx context.Context, params *MergeCartParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// MergeCart Merge a guest's cart into the customer's
+	//
+	// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
+	// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
+	// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`.
+	//
+	// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
+	// `Cart-Context` of either cart is heeded, and any other is ignored.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/me/cart/merge (the `MergeCart` operationId).
+	MergeCart(ctx context.Context, params *MergeCartParams, body MergeCartJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 }
 
 // GetOpenAPI Read this document
@@ -694,11 +1127,31 @@ func (c *Client) GetReadiness(ctx context.Context, reqEditors ...RequestEditorFn
 	return c.Client.Do(req)
 }
 
+// ListCarts List carts
+//
+// The longest untouched first, as the region's database has them, which may be some seconds behind. A cart that is not
+// written to meanwhile is on exactly one page; one that is may come again. A parameter that is empty is as if absent.
+//
+// Corresponds with GET /v1/carts (the `ListCarts` operationId).
+func (c *Client) ListCarts(ctx context.Context, params *ListCartsParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListCartsRequest(c.Server, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
 // CreateCartWithBody Create an anonymous cart
 //
 // The answer alone carries `token`, which opens this cart and no other. `Idempotency-Key` is ignored
 // here, because only a hash of the token is kept: a retry makes another cart, and the one that was
 // never answered expires unseen. So `If-None-Match: *` always holds here: there is no cart yet.
+//
+// A customer gets 403: her cart is at `/v1/me/cart`.
 //
 // Takes any type of body and a specified content type.
 //
@@ -720,6 +1173,8 @@ func (c *Client) CreateCartWithBody(ctx context.Context, contentType string, bod
 // The answer alone carries `token`, which opens this cart and no other. `Idempotency-Key` is ignored
 // here, because only a hash of the token is kept: a retry makes another cart, and the one that was
 // never answered expires unseen. So `If-None-Match: *` always holds here: there is no cart yet.
+//
+// A customer gets 403: her cart is at `/v1/me/cart`.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -743,6 +1198,8 @@ func (c *Client) CreateCart(ctx context.Context, body CreateCartJSONRequestBody,
 //
 // The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
 // show the cart and take changes until the erasure reaches them; such changes are erased with it.
+//
+// A customer's cart is emptied instead, and stays hers. Only the back office erases a customer.
 //
 // Corresponds with DELETE /v1/carts/{cart_id} (the `EraseCart` operationId).
 func (c *Client) EraseCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -814,6 +1271,29 @@ func (c *Client) UpdateCart(ctx context.Context, cartID CartID, body UpdateCartJ
 	return c.Client.Do(req)
 }
 
+// OpenCheckout Open a checkout
+//
+// Makes an offer of exactly what `Cart-Context` showed, with the note and the email as they are now. Without that header the
+// answer is 428, and where it showed no line 422. The request has no body.
+//
+// The cart stays as it is. What was added since is no part of the offer. Where something was removed or sold since, or costs
+// something else, the answer is 409 with the present cart: show that, and open again under its context.
+//
+// An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout.
+//
+// Corresponds with POST /v1/carts/{cart_id}/checkout (the `OpenCheckout` operationId).
+func (c *Client) OpenCheckout(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewOpenCheckoutRequest(c.Server, cartID)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
 // RemoveDiscountCode Remove a discount code
 //
 // A code that is not with the cart changes nothing and is 200.
@@ -875,6 +1355,23 @@ func (c *Client) FollowCart(ctx context.Context, cartID CartID, reqEditors ...Re
 // Corresponds with POST /v1/carts/{cart_id}/events/tickets (the `CreateTicket` operationId).
 func (c *Client) CreateTicket(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewCreateTicketRequest(c.Server, cartID)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ExplainCart Tell why each quantity is what it is
+//
+// Also of a cart that was merged or has expired, until it is deleted. What was removed has left no entry.
+//
+// Corresponds with GET /v1/carts/{cart_id}/explanation (the `ExplainCart` operationId).
+func (c *Client) ExplainCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewExplainCartRequest(c.Server, cartID)
 	if err != nil {
 		return nil, err
 	}
@@ -1043,6 +1540,205 @@ func (c *Client) ApplyOperations(ctx context.Context, cartID CartID, body ApplyO
 	return c.Client.Do(req)
 }
 
+// ListCheckouts List checkouts
+//
+// The oldest first. A parameter that is empty is as if absent.
+//
+// Corresponds with GET /v1/checkouts (the `ListCheckouts` operationId).
+func (c *Client) ListCheckouts(ctx context.Context, params *ListCheckoutsParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListCheckoutsRequest(c.Server, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// GetCheckout Read a checkout
+//
+// For who has its cart, or the cart that this was merged into.
+//
+// Corresponds with GET /v1/checkouts/{checkout_id} (the `GetCheckout` operationId).
+func (c *Client) GetCheckout(ctx context.Context, checkoutID CheckoutID, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewGetCheckoutRequest(c.Server, checkoutID)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// CancelCheckout Cancel a checkout
+//
+// It will not be paid, and the cart stays as it is. For who has that, or the cart that it was merged into. The request has no body.
+//
+// Corresponds with POST /v1/checkouts/{checkout_id}/cancel (the `CancelCheckout` operationId).
+func (c *Client) CancelCheckout(ctx context.Context, checkoutID CheckoutID, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewCancelCheckoutRequest(c.Server, checkoutID)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// CompleteCheckoutWithBody Complete a checkout
+//
+// Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
+// Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
+//
+// One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/checkouts/{checkout_id}/complete (the `CompleteCheckout` operationId).
+func (c *Client) CompleteCheckoutWithBody(ctx context.Context, checkoutID CheckoutID, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewCompleteCheckoutRequestWithBody(c.Server, checkoutID, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// CompleteCheckout Complete a checkout
+//
+// Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
+// Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
+//
+// One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/checkouts/{checkout_id}/complete (the `CompleteCheckout` operationId).
+func (c *Client) CompleteCheckout(ctx context.Context, checkoutID CheckoutID, body CompleteCheckoutJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewCompleteCheckoutRequest(c.Server, checkoutID, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// EraseCustomer Erase a customer for good
+//
+// Her carts in all currencies go, and the guests' carts that were merged into them; in a region that is cut off, once it is
+// back. Their ids answer her with 410 `customer-erased`. If she logs in again she has new, empty carts. Their checkouts
+// lose her id, email, note and metadata; what was sold stays.
+//
+// After any answer but 204, send the request again: it completes what was begun.
+//
+// Corresponds with DELETE /v1/customers/{customer_id} (the `EraseCustomer` operationId).
+func (c *Client) EraseCustomer(ctx context.Context, customerID CustomerID, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewEraseCustomerRequest(c.Server, customerID)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ExportCustomer Read all that is known of a customer
+//
+// cartd keeps no list of customers, so one that it has never seen is 200 with nothing, as is one that was erased.
+//
+// Corresponds with GET /v1/customers/{customer_id} (the `ExportCustomer` operationId).
+func (c *Client) ExportCustomer(ctx context.Context, customerID CustomerID, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewExportCustomerRequest(c.Server, customerID)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// GetMyCart Read the customer's cart
+//
+// She has one for each currency, with the same id in all regions. One that there is not yet is shown empty and is not saved;
+// its id is good for all routes of carts, and the first write makes it. 90 days after its last write it is empty again.
+//
+// Corresponds with GET /v1/me/cart (the `GetMyCart` operationId).
+func (c *Client) GetMyCart(ctx context.Context, params *GetMyCartParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewGetMyCartRequest(c.Server, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// MergeCartWithBody Merge a guest's cart into the customer's
+//
+// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
+// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
+// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`.
+//
+// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
+// `Cart-Context` of either cart is heeded, and any other is ignored.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/me/cart/merge (the `MergeCart` operationId).
+func (c *Client) MergeCartWithBody(ctx context.Context, params *MergeCartParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewMergeCartRequestWithBody(c.Server, params, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// MergeCart Merge a guest's cart into the customer's
+//
+// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
+// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
+// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`.
+//
+// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
+// `Cart-Context` of either cart is heeded, and any other is ignored.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/me/cart/merge (the `MergeCart` operationId).
+func (c *Client) MergeCart(ctx context.Context, params *MergeCartParams, body MergeCartJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewMergeCartRequest(c.Server, params, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
 // NewGetOpenAPIRequest constructs an http.Request for the GetOpenAPI method
 func NewGetOpenAPIRequest(server string) (*http.Request, error) {
 	var err error
@@ -1087,6 +1783,120 @@ func NewGetReadinessRequest(server string) (*http.Request, error) {
 	queryURL, err := serverURL.Parse(operationPath)
 	if err != nil {
 		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewListCartsRequest constructs an http.Request for the ListCarts method
+func NewListCartsRequest(server string, params *ListCartsParams) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/carts")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if params.CustomerID != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "customer_id", *params.CustomerID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if params.State != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "state", *params.State, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if params.UpdatedBefore != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "updated_before", *params.UpdatedBefore, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: "date-time"}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if params.UpdatedAfter != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "updated_after", *params.UpdatedAfter, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: "date-time"}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if params.Cursor != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "cursor", *params.Cursor, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if params.Limit != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "limit", *params.Limit, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
 	}
 
 	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
@@ -1252,6 +2062,40 @@ func NewUpdateCartRequestWithBody(server string, cartID CartID, contentType stri
 	return req, nil
 }
 
+// NewOpenCheckoutRequest constructs an http.Request for the OpenCheckout method
+func NewOpenCheckoutRequest(server string, cartID CartID) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "cart_id", cartID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/carts/%s/checkout", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
 // NewRemoveDiscountCodeRequest constructs an http.Request for the RemoveDiscountCode method
 func NewRemoveDiscountCodeRequest(server string, cartID CartID, code DiscountCode) (*http.Request, error) {
 	var err error
@@ -1395,6 +2239,40 @@ func NewCreateTicketRequest(server string, cartID CartID) (*http.Request, error)
 	}
 
 	req, err := http.NewRequest(http.MethodPost, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewExplainCartRequest constructs an http.Request for the ExplainCart method
+func NewExplainCartRequest(server string, cartID CartID) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "cart_id", cartID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/carts/%s/explanation", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -1625,6 +2503,396 @@ func NewApplyOperationsRequestWithBody(server string, cartID CartID, contentType
 	return req, nil
 }
 
+// NewListCheckoutsRequest constructs an http.Request for the ListCheckouts method
+func NewListCheckoutsRequest(server string, params *ListCheckoutsParams) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/checkouts")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if params.CartID != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "cart_id", *params.CartID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if params.State != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "state", *params.State, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if params.Cursor != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "cursor", *params.Cursor, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if params.Limit != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "limit", *params.Limit, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewGetCheckoutRequest constructs an http.Request for the GetCheckout method
+func NewGetCheckoutRequest(server string, checkoutID CheckoutID) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "checkout_id", checkoutID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/checkouts/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewCancelCheckoutRequest constructs an http.Request for the CancelCheckout method
+func NewCancelCheckoutRequest(server string, checkoutID CheckoutID) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "checkout_id", checkoutID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/checkouts/%s/cancel", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewCompleteCheckoutRequest calls the generic CompleteCheckout builder with application/json body
+func NewCompleteCheckoutRequest(server string, checkoutID CheckoutID, body CompleteCheckoutJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewCompleteCheckoutRequestWithBody(server, checkoutID, "application/json", bodyReader)
+}
+
+// NewCompleteCheckoutRequestWithBody constructs an http.Request for the CompleteCheckout method, with any body, and a specified content type
+func NewCompleteCheckoutRequestWithBody(server string, checkoutID CheckoutID, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "checkout_id", checkoutID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/checkouts/%s/complete", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewEraseCustomerRequest constructs an http.Request for the EraseCustomer method
+func NewEraseCustomerRequest(server string, customerID CustomerID) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "customer_id", customerID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/customers/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewExportCustomerRequest constructs an http.Request for the ExportCustomer method
+func NewExportCustomerRequest(server string, customerID CustomerID) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "customer_id", customerID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/customers/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewGetMyCartRequest constructs an http.Request for the GetMyCart method
+func NewGetMyCartRequest(server string, params *GetMyCartParams) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/me/cart")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "currency", params.Currency, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewMergeCartRequest calls the generic MergeCart builder with application/json body
+func NewMergeCartRequest(server string, params *MergeCartParams, body MergeCartJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewMergeCartRequestWithBody(server, params, "application/json", bodyReader)
+}
+
+// NewMergeCartRequestWithBody constructs an http.Request for the MergeCart method, with any body, and a specified content type
+func NewMergeCartRequestWithBody(server string, params *MergeCartParams, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/me/cart/merge")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if params.DryRun != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "dry_run", *params.DryRun, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
 func (c *Client) applyEditors(ctx context.Context, req *http.Request, additionalEditors []RequestEditorFn) error {
 	for _, r := range c.RequestEditors {
 		if err := r(ctx, req); err != nil {
@@ -1687,11 +2955,23 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with GET /readyz (the `GetReadiness` operationId).
 	GetReadinessWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*GetReadinessResponse, error)
 
+	// ListCartsWithResponse List carts
+	//
+	// The longest untouched first, as the region's database has them, which may be some seconds behind. A cart that is not
+	// written to meanwhile is on exactly one page; one that is may come again. A parameter that is empty is as if absent.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/carts (the `ListCarts` operationId).
+	ListCartsWithResponse(ctx context.Context, params *ListCartsParams, reqEditors ...RequestEditorFn) (*ListCartsResponse, error)
+
 	// CreateCartWithBodyWithResponse Create an anonymous cart
 	//
 	// The answer alone carries `token`, which opens this cart and no other. `Idempotency-Key` is ignored
 	// here, because only a hash of the token is kept: a retry makes another cart, and the one that was
 	// never answered expires unseen. So `If-None-Match: *` always holds here: there is no cart yet.
+	//
+	// A customer gets 403: her cart is at `/v1/me/cart`.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -1703,6 +2983,8 @@ type ClientWithResponsesInterface interface {
 	// The answer alone carries `token`, which opens this cart and no other. `Idempotency-Key` is ignored
 	// here, because only a hash of the token is kept: a retry makes another cart, and the one that was
 	// never answered expires unseen. So `If-None-Match: *` always holds here: there is no cart yet.
+	//
+	// A customer gets 403: her cart is at `/v1/me/cart`.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -1716,6 +2998,8 @@ type ClientWithResponsesInterface interface {
 	//
 	// The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
 	// show the cart and take changes until the erasure reaches them; such changes are erased with it.
+	//
+	// A customer's cart is emptied instead, and stays hers. Only the back office erases a customer.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -1750,6 +3034,21 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with PATCH /v1/carts/{cart_id} (the `UpdateCart` operationId).
 	UpdateCartWithResponse(ctx context.Context, cartID CartID, body UpdateCartJSONRequestBody, reqEditors ...RequestEditorFn) (*UpdateCartResponse, error)
+
+	// OpenCheckoutWithResponse Open a checkout
+	//
+	// Makes an offer of exactly what `Cart-Context` showed, with the note and the email as they are now. Without that header the
+	// answer is 428, and where it showed no line 422. The request has no body.
+	//
+	// The cart stays as it is. What was added since is no part of the offer. Where something was removed or sold since, or costs
+	// something else, the answer is 409 with the present cart: show that, and open again under its context.
+	//
+	// An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/carts/{cart_id}/checkout (the `OpenCheckout` operationId).
+	OpenCheckoutWithResponse(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*OpenCheckoutResponse, error)
 
 	// RemoveDiscountCodeWithResponse Remove a discount code
 	//
@@ -1789,6 +3088,15 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with POST /v1/carts/{cart_id}/events/tickets (the `CreateTicket` operationId).
 	CreateTicketWithResponse(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*CreateTicketResponse, error)
+
+	// ExplainCartWithResponse Tell why each quantity is what it is
+	//
+	// Also of a cart that was merged or has expired, until it is deleted. What was removed has left no entry.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/carts/{cart_id}/explanation (the `ExplainCart` operationId).
+	ExplainCartWithResponse(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*ExplainCartResponse, error)
 
 	// ClearLineItemsWithResponse Clear the cart
 	//
@@ -1871,6 +3179,117 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with POST /v1/carts/{cart_id}/operations (the `ApplyOperations` operationId).
 	ApplyOperationsWithResponse(ctx context.Context, cartID CartID, body ApplyOperationsJSONRequestBody, reqEditors ...RequestEditorFn) (*ApplyOperationsResponse, error)
+
+	// ListCheckoutsWithResponse List checkouts
+	//
+	// The oldest first. A parameter that is empty is as if absent.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/checkouts (the `ListCheckouts` operationId).
+	ListCheckoutsWithResponse(ctx context.Context, params *ListCheckoutsParams, reqEditors ...RequestEditorFn) (*ListCheckoutsResponse, error)
+
+	// GetCheckoutWithResponse Read a checkout
+	//
+	// For who has its cart, or the cart that this was merged into.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/checkouts/{checkout_id} (the `GetCheckout` operationId).
+	GetCheckoutWithResponse(ctx context.Context, checkoutID CheckoutID, reqEditors ...RequestEditorFn) (*GetCheckoutResponse, error)
+
+	// CancelCheckoutWithResponse Cancel a checkout
+	//
+	// It will not be paid, and the cart stays as it is. For who has that, or the cart that it was merged into. The request has no body.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/checkouts/{checkout_id}/cancel (the `CancelCheckout` operationId).
+	CancelCheckoutWithResponse(ctx context.Context, checkoutID CheckoutID, reqEditors ...RequestEditorFn) (*CancelCheckoutResponse, error)
+
+	// CompleteCheckoutWithBodyWithResponse Complete a checkout
+	//
+	// Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
+	// Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
+	//
+	// One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/checkouts/{checkout_id}/complete (the `CompleteCheckout` operationId).
+	CompleteCheckoutWithBodyWithResponse(ctx context.Context, checkoutID CheckoutID, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*CompleteCheckoutResponse, error)
+
+	// CompleteCheckoutWithResponse Complete a checkout
+	//
+	// Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
+	// Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
+	//
+	// One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/checkouts/{checkout_id}/complete (the `CompleteCheckout` operationId).
+	CompleteCheckoutWithResponse(ctx context.Context, checkoutID CheckoutID, body CompleteCheckoutJSONRequestBody, reqEditors ...RequestEditorFn) (*CompleteCheckoutResponse, error)
+
+	// EraseCustomerWithResponse Erase a customer for good
+	//
+	// Her carts in all currencies go, and the guests' carts that were merged into them; in a region that is cut off, once it is
+	// back. Their ids answer her with 410 `customer-erased`. If she logs in again she has new, empty carts. Their checkouts
+	// lose her id, email, note and metadata; what was sold stays.
+	//
+	// After any answer but 204, send the request again: it completes what was begun.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/customers/{customer_id} (the `EraseCustomer` operationId).
+	EraseCustomerWithResponse(ctx context.Context, customerID CustomerID, reqEditors ...RequestEditorFn) (*EraseCustomerResponse, error)
+
+	// ExportCustomerWithResponse Read all that is known of a customer
+	//
+	// cartd keeps no list of customers, so one that it has never seen is 200 with nothing, as is one that was erased.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/customers/{customer_id} (the `ExportCustomer` operationId).
+	ExportCustomerWithResponse(ctx context.Context, customerID CustomerID, reqEditors ...RequestEditorFn) (*ExportCustomerResponse, error)
+
+	// GetMyCartWithResponse Read the customer's cart
+	//
+	// She has one for each currency, with the same id in all regions. One that there is not yet is shown empty and is not saved;
+	// its id is good for all routes of carts, and the first write makes it. 90 days after its last write it is empty again.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/me/cart (the `GetMyCart` operationId).
+	GetMyCartWithResponse(ctx context.Context, params *GetMyCartParams, reqEditors ...RequestEditorFn) (*GetMyCartResponse, error)
+
+	// MergeCartWithBodyWithResponse Merge a guest's cart into the customer's
+	//
+	// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
+	// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
+	// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`.
+	//
+	// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
+	// `Cart-Context` of either cart is heeded, and any other is ignored.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/me/cart/merge (the `MergeCart` operationId).
+	MergeCartWithBodyWithResponse(ctx context.Context, params *MergeCartParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*MergeCartResponse, error)
+
+	// MergeCartWithResponse Merge a guest's cart into the customer's
+	//
+	// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
+	// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
+	// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`.
+	//
+	// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
+	// `Cart-Context` of either cart is heeded, and any other is ignored.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/me/cart/merge (the `MergeCart` operationId).
+	MergeCartWithResponse(ctx context.Context, params *MergeCartParams, body MergeCartJSONRequestBody, reqEditors ...RequestEditorFn) (*MergeCartResponse, error)
 }
 
 type GetOpenAPIResponse struct {
@@ -1913,6 +3332,29 @@ func (r GetReadinessResponse) Status() string {
 
 // StatusCode returns HTTPResponse.StatusCode
 func (r GetReadinessResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+type ListCartsResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *CartList
+}
+
+// Status returns HTTPResponse.Status
+func (r ListCartsResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ListCartsResponse) StatusCode() int {
 	if r.HTTPResponse != nil {
 		return r.HTTPResponse.StatusCode
 	}
@@ -2009,6 +3451,31 @@ func (r UpdateCartResponse) StatusCode() int {
 	return 0
 }
 
+type OpenCheckoutResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Checkout
+	// JSON201 the response for an HTTP 201 `application/json` response
+	JSON201 *Checkout
+}
+
+// Status returns HTTPResponse.Status
+func (r OpenCheckoutResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r OpenCheckoutResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
 type RemoveDiscountCodeResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
@@ -2093,6 +3560,29 @@ func (r CreateTicketResponse) Status() string {
 
 // StatusCode returns HTTPResponse.StatusCode
 func (r CreateTicketResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+type ExplainCartResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Explanation
+}
+
+// Status returns HTTPResponse.Status
+func (r ExplainCartResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ExplainCartResponse) StatusCode() int {
 	if r.HTTPResponse != nil {
 		return r.HTTPResponse.StatusCode
 	}
@@ -2214,6 +3704,188 @@ func (r ApplyOperationsResponse) StatusCode() int {
 	return 0
 }
 
+type ListCheckoutsResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *CheckoutList
+}
+
+// Status returns HTTPResponse.Status
+func (r ListCheckoutsResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ListCheckoutsResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+type GetCheckoutResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Checkout
+}
+
+// Status returns HTTPResponse.Status
+func (r GetCheckoutResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r GetCheckoutResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+type CancelCheckoutResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Checkout
+}
+
+// Status returns HTTPResponse.Status
+func (r CancelCheckoutResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r CancelCheckoutResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+type CompleteCheckoutResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Checkout
+}
+
+// Status returns HTTPResponse.Status
+func (r CompleteCheckoutResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r CompleteCheckoutResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+type EraseCustomerResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+}
+
+// Status returns HTTPResponse.Status
+func (r EraseCustomerResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r EraseCustomerResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+type ExportCustomerResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *CustomerExport
+}
+
+// Status returns HTTPResponse.Status
+func (r ExportCustomerResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ExportCustomerResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+type GetMyCartResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Cart
+}
+
+// Status returns HTTPResponse.Status
+func (r GetMyCartResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r GetMyCartResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+type MergeCartResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *MergedCart
+}
+
+// Status returns HTTPResponse.Status
+func (r MergeCartResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r MergeCartResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
 // GetOpenAPIWithResponse Read this document
 //
 // Returns a wrapper object for the known response body format(s).
@@ -2244,11 +3916,29 @@ func (c *ClientWithResponses) GetReadinessWithResponse(ctx context.Context, reqE
 	return ParseGetReadinessResponse(rsp)
 }
 
+// ListCartsWithResponse List carts
+//
+// The longest untouched first, as the region's database has them, which may be some seconds behind. A cart that is not
+// written to meanwhile is on exactly one page; one that is may come again. A parameter that is empty is as if absent.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/carts (the `ListCarts` operationId).
+func (c *ClientWithResponses) ListCartsWithResponse(ctx context.Context, params *ListCartsParams, reqEditors ...RequestEditorFn) (*ListCartsResponse, error) {
+	rsp, err := c.ListCarts(ctx, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListCartsResponse(rsp)
+}
+
 // CreateCartWithBodyWithResponse Create an anonymous cart
 //
 // The answer alone carries `token`, which opens this cart and no other. `Idempotency-Key` is ignored
 // here, because only a hash of the token is kept: a retry makes another cart, and the one that was
 // never answered expires unseen. So `If-None-Match: *` always holds here: there is no cart yet.
+//
+// A customer gets 403: her cart is at `/v1/me/cart`.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -2266,6 +3956,8 @@ func (c *ClientWithResponses) CreateCartWithBodyWithResponse(ctx context.Context
 // The answer alone carries `token`, which opens this cart and no other. `Idempotency-Key` is ignored
 // here, because only a hash of the token is kept: a retry makes another cart, and the one that was
 // never answered expires unseen. So `If-None-Match: *` always holds here: there is no cart yet.
+//
+// A customer gets 403: her cart is at `/v1/me/cart`.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //
@@ -2285,6 +3977,8 @@ func (c *ClientWithResponses) CreateCartWithResponse(ctx context.Context, body C
 //
 // The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
 // show the cart and take changes until the erasure reaches them; such changes are erased with it.
+//
+// A customer's cart is emptied instead, and stays hers. Only the back office erases a customer.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -2342,6 +4036,27 @@ func (c *ClientWithResponses) UpdateCartWithResponse(ctx context.Context, cartID
 		return nil, err
 	}
 	return ParseUpdateCartResponse(rsp)
+}
+
+// OpenCheckoutWithResponse Open a checkout
+//
+// Makes an offer of exactly what `Cart-Context` showed, with the note and the email as they are now. Without that header the
+// answer is 428, and where it showed no line 422. The request has no body.
+//
+// The cart stays as it is. What was added since is no part of the offer. Where something was removed or sold since, or costs
+// something else, the answer is 409 with the present cart: show that, and open again under its context.
+//
+// An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/carts/{cart_id}/checkout (the `OpenCheckout` operationId).
+func (c *ClientWithResponses) OpenCheckoutWithResponse(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*OpenCheckoutResponse, error) {
+	rsp, err := c.OpenCheckout(ctx, cartID, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseOpenCheckoutResponse(rsp)
 }
 
 // RemoveDiscountCodeWithResponse Remove a discount code
@@ -2405,6 +4120,21 @@ func (c *ClientWithResponses) CreateTicketWithResponse(ctx context.Context, cart
 		return nil, err
 	}
 	return ParseCreateTicketResponse(rsp)
+}
+
+// ExplainCartWithResponse Tell why each quantity is what it is
+//
+// Also of a cart that was merged or has expired, until it is deleted. What was removed has left no entry.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/carts/{cart_id}/explanation (the `ExplainCart` operationId).
+func (c *ClientWithResponses) ExplainCartWithResponse(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*ExplainCartResponse, error) {
+	rsp, err := c.ExplainCart(ctx, cartID, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseExplainCartResponse(rsp)
 }
 
 // ClearLineItemsWithResponse Clear the cart
@@ -2537,6 +4267,177 @@ func (c *ClientWithResponses) ApplyOperationsWithResponse(ctx context.Context, c
 	return ParseApplyOperationsResponse(rsp)
 }
 
+// ListCheckoutsWithResponse List checkouts
+//
+// The oldest first. A parameter that is empty is as if absent.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/checkouts (the `ListCheckouts` operationId).
+func (c *ClientWithResponses) ListCheckoutsWithResponse(ctx context.Context, params *ListCheckoutsParams, reqEditors ...RequestEditorFn) (*ListCheckoutsResponse, error) {
+	rsp, err := c.ListCheckouts(ctx, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListCheckoutsResponse(rsp)
+}
+
+// GetCheckoutWithResponse Read a checkout
+//
+// For who has its cart, or the cart that this was merged into.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/checkouts/{checkout_id} (the `GetCheckout` operationId).
+func (c *ClientWithResponses) GetCheckoutWithResponse(ctx context.Context, checkoutID CheckoutID, reqEditors ...RequestEditorFn) (*GetCheckoutResponse, error) {
+	rsp, err := c.GetCheckout(ctx, checkoutID, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseGetCheckoutResponse(rsp)
+}
+
+// CancelCheckoutWithResponse Cancel a checkout
+//
+// It will not be paid, and the cart stays as it is. For who has that, or the cart that it was merged into. The request has no body.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/checkouts/{checkout_id}/cancel (the `CancelCheckout` operationId).
+func (c *ClientWithResponses) CancelCheckoutWithResponse(ctx context.Context, checkoutID CheckoutID, reqEditors ...RequestEditorFn) (*CancelCheckoutResponse, error) {
+	rsp, err := c.CancelCheckout(ctx, checkoutID, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseCancelCheckoutResponse(rsp)
+}
+
+// CompleteCheckoutWithBodyWithResponse Complete a checkout
+//
+// Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
+// Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
+//
+// One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/checkouts/{checkout_id}/complete (the `CompleteCheckout` operationId).
+func (c *ClientWithResponses) CompleteCheckoutWithBodyWithResponse(ctx context.Context, checkoutID CheckoutID, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*CompleteCheckoutResponse, error) {
+	rsp, err := c.CompleteCheckoutWithBody(ctx, checkoutID, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseCompleteCheckoutResponse(rsp)
+}
+
+// CompleteCheckoutWithResponse Complete a checkout
+//
+// Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
+// Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
+//
+// One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/checkouts/{checkout_id}/complete (the `CompleteCheckout` operationId).
+func (c *ClientWithResponses) CompleteCheckoutWithResponse(ctx context.Context, checkoutID CheckoutID, body CompleteCheckoutJSONRequestBody, reqEditors ...RequestEditorFn) (*CompleteCheckoutResponse, error) {
+	rsp, err := c.CompleteCheckout(ctx, checkoutID, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseCompleteCheckoutResponse(rsp)
+}
+
+// EraseCustomerWithResponse Erase a customer for good
+//
+// Her carts in all currencies go, and the guests' carts that were merged into them; in a region that is cut off, once it is
+// back. Their ids answer her with 410 `customer-erased`. If she logs in again she has new, empty carts. Their checkouts
+// lose her id, email, note and metadata; what was sold stays.
+//
+// After any answer but 204, send the request again: it completes what was begun.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/customers/{customer_id} (the `EraseCustomer` operationId).
+func (c *ClientWithResponses) EraseCustomerWithResponse(ctx context.Context, customerID CustomerID, reqEditors ...RequestEditorFn) (*EraseCustomerResponse, error) {
+	rsp, err := c.EraseCustomer(ctx, customerID, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseEraseCustomerResponse(rsp)
+}
+
+// ExportCustomerWithResponse Read all that is known of a customer
+//
+// cartd keeps no list of customers, so one that it has never seen is 200 with nothing, as is one that was erased.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/customers/{customer_id} (the `ExportCustomer` operationId).
+func (c *ClientWithResponses) ExportCustomerWithResponse(ctx context.Context, customerID CustomerID, reqEditors ...RequestEditorFn) (*ExportCustomerResponse, error) {
+	rsp, err := c.ExportCustomer(ctx, customerID, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseExportCustomerResponse(rsp)
+}
+
+// GetMyCartWithResponse Read the customer's cart
+//
+// She has one for each currency, with the same id in all regions. One that there is not yet is shown empty and is not saved;
+// its id is good for all routes of carts, and the first write makes it. 90 days after its last write it is empty again.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/me/cart (the `GetMyCart` operationId).
+func (c *ClientWithResponses) GetMyCartWithResponse(ctx context.Context, params *GetMyCartParams, reqEditors ...RequestEditorFn) (*GetMyCartResponse, error) {
+	rsp, err := c.GetMyCart(ctx, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseGetMyCartResponse(rsp)
+}
+
+// MergeCartWithBodyWithResponse Merge a guest's cart into the customer's
+//
+// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
+// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
+// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`.
+//
+// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
+// `Cart-Context` of either cart is heeded, and any other is ignored.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/me/cart/merge (the `MergeCart` operationId).
+func (c *ClientWithResponses) MergeCartWithBodyWithResponse(ctx context.Context, params *MergeCartParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*MergeCartResponse, error) {
+	rsp, err := c.MergeCartWithBody(ctx, params, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseMergeCartResponse(rsp)
+}
+
+// MergeCartWithResponse Merge a guest's cart into the customer's
+//
+// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
+// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
+// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`.
+//
+// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
+// `Cart-Context` of either cart is heeded, and any other is ignored.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/me/cart/merge (the `MergeCart` operationId).
+func (c *ClientWithResponses) MergeCartWithResponse(ctx context.Context, params *MergeCartParams, body MergeCartJSONRequestBody, reqEditors ...RequestEditorFn) (*MergeCartResponse, error) {
+	rsp, err := c.MergeCart(ctx, params, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseMergeCartResponse(rsp)
+}
+
 // ParseGetOpenAPIResponse parses an HTTP response from a GetOpenAPIWithResponse call
 func ParseGetOpenAPIResponse(rsp *http.Response) (*GetOpenAPIResponse, error) {
 	bodyBytes, err := io.ReadAll(rsp.Body)
@@ -2579,6 +4480,32 @@ func ParseGetReadinessResponse(rsp *http.Response) (*GetReadinessResponse, error
 	switch {
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
 		var dest Readiness
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseListCartsResponse parses an HTTP response from a ListCartsWithResponse call
+func ParseListCartsResponse(rsp *http.Response) (*ListCartsResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ListCartsResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest CartList
 		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
 			return nil, err
 		}
@@ -2686,6 +4613,39 @@ func ParseUpdateCartResponse(rsp *http.Response) (*UpdateCartResponse, error) {
 	return response, nil
 }
 
+// ParseOpenCheckoutResponse parses an HTTP response from a OpenCheckoutWithResponse call
+func ParseOpenCheckoutResponse(rsp *http.Response) (*OpenCheckoutResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &OpenCheckoutResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Checkout
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 201:
+		var dest Checkout
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON201 = &dest
+
+	}
+
+	return response, nil
+}
+
 // ParseRemoveDiscountCodeResponse parses an HTTP response from a RemoveDiscountCodeWithResponse call
 func ParseRemoveDiscountCodeResponse(rsp *http.Response) (*RemoveDiscountCodeResponse, error) {
 	bodyBytes, err := io.ReadAll(rsp.Body)
@@ -2774,6 +4734,32 @@ func ParseCreateTicketResponse(rsp *http.Response) (*CreateTicketResponse, error
 			return nil, err
 		}
 		response.JSON201 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseExplainCartResponse parses an HTTP response from a ExplainCartWithResponse call
+func ParseExplainCartResponse(rsp *http.Response) (*ExplainCartResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ExplainCartResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Explanation
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
 
 	}
 
@@ -2900,6 +4886,207 @@ func ParseApplyOperationsResponse(rsp *http.Response) (*ApplyOperationsResponse,
 	switch {
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
 		var dest OperationResults
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseListCheckoutsResponse parses an HTTP response from a ListCheckoutsWithResponse call
+func ParseListCheckoutsResponse(rsp *http.Response) (*ListCheckoutsResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ListCheckoutsResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest CheckoutList
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseGetCheckoutResponse parses an HTTP response from a GetCheckoutWithResponse call
+func ParseGetCheckoutResponse(rsp *http.Response) (*GetCheckoutResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &GetCheckoutResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Checkout
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseCancelCheckoutResponse parses an HTTP response from a CancelCheckoutWithResponse call
+func ParseCancelCheckoutResponse(rsp *http.Response) (*CancelCheckoutResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &CancelCheckoutResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Checkout
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseCompleteCheckoutResponse parses an HTTP response from a CompleteCheckoutWithResponse call
+func ParseCompleteCheckoutResponse(rsp *http.Response) (*CompleteCheckoutResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &CompleteCheckoutResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Checkout
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseEraseCustomerResponse parses an HTTP response from a EraseCustomerWithResponse call
+func ParseEraseCustomerResponse(rsp *http.Response) (*EraseCustomerResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &EraseCustomerResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	return response, nil
+}
+
+// ParseExportCustomerResponse parses an HTTP response from a ExportCustomerWithResponse call
+func ParseExportCustomerResponse(rsp *http.Response) (*ExportCustomerResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ExportCustomerResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest CustomerExport
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseGetMyCartResponse parses an HTTP response from a GetMyCartWithResponse call
+func ParseGetMyCartResponse(rsp *http.Response) (*GetMyCartResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &GetMyCartResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Cart
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case rsp.StatusCode == 304:
+		break // No content-type
+
+	}
+
+	return response, nil
+}
+
+// ParseMergeCartResponse parses an HTTP response from a MergeCartWithResponse call
+func ParseMergeCartResponse(rsp *http.Response) (*MergeCartResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &MergeCartResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest MergedCart
 		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
 			return nil, err
 		}

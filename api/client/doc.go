@@ -13,4 +13,7 @@
 //
 // [Header] sets any other header of one request, such as If-Match or Cart-Durability. [Null] deletes a field in a patch.
 // [Session.Follow] yields the cart whenever it changes.
+//
+// To log a customer in, set Session.JWT, and call [Session.Merge] or GetMyCart. OpenCheckout offers what the session was shown last.
+// Where the cart no longer has that, the [Problem] comes with the present Cart: show it before opening again.
 package client

@@ -6,7 +6,7 @@ info:
   version: v1
 actions:
   # Session sends headers and keeps what comes back in them. Who wants another one gives it with Header.
-  - target: $.paths.*.*.parameters
+  - target: $.paths.*.*.parameters[?(@.in != 'query' && @['$ref'] != '#/components/parameters/Cursor' && @['$ref'] != '#/components/parameters/PageLimit')]
     remove: true
   - target: $.components.parameters[?(@.in == 'header')]
     remove: true

@@ -13,19 +13,22 @@ const maxRedirects = 10
 // CheckRedirect is a policy for an [http.Client] that keeps Cart-Token from other hosts and ports, and from HTTP after HTTPS:
 // net/http does not know it for a secret. A [Session] sees to that by itself, unless its HTTP hides the client in another type.
 func CheckRedirect(next *http.Request, via []*http.Request) error {
-	withholdToken(next, via)
 	if len(via) >= maxRedirects {
 		return fmt.Errorf("more than %d redirects", maxRedirects)
 	}
-	return nil
+	return withholdToken(next, via)
 }
 
-func withholdToken(next *http.Request, via []*http.Request) {
+func withholdToken(next *http.Request, via []*http.Request) error {
 	if slices.ContainsFunc(via, func(r *http.Request) bool {
 		return !strings.EqualFold(r.URL.Host, next.URL.Host) || r.URL.Scheme == "https" && next.URL.Scheme != "https"
 	}) {
 		next.Header.Del("Cart-Token")
+		if merges(via[0]) { // which has the token in its body
+			return http.ErrUseLastResponse
+		}
 	}
+	return nil
 }
 
 // doer returns what sends the requests of the session. A client's own policy for redirects has the last word.
@@ -41,7 +44,9 @@ func (s *Session) doer() HttpRequestDoer {
 	guarded.CheckRedirect = CheckRedirect
 	if given.CheckRedirect != nil {
 		guarded.CheckRedirect = func(next *http.Request, via []*http.Request) error {
-			withholdToken(next, via)
+			if err := withholdToken(next, via); err != nil {
+				return err
+			}
 			return given.CheckRedirect(next, via)
 		}
 	}

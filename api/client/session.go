@@ -21,8 +21,8 @@ const (
 	firstRest, longestRest = 50 * time.Millisecond, 2 * time.Second
 )
 
-// Session sends the requests of one client about one cart: that which it creates, or that whose Token it has. The zero
-// value is ready for use, by one goroutine at a time. To go on with a cart later, keep Token and Context.
+// Session sends the requests of one client about one cart: that which it creates, that whose Token it has, or a customer's.
+// The zero value is ready for use, by one goroutine at a time. To go on with a cart later, keep Token and Context.
 type Session struct {
 	// HTTP sends the requests; http.DefaultClient where nil. For redirects see [CheckRedirect].
 	HTTP HttpRequestDoer
@@ -34,6 +34,10 @@ type Session struct {
 	// Patience is how long a request is sent again. Where it is zero, that is until the deadline of its context, or for 10 s
 	// if that has none. The end of the context always ends it.
 	Patience time.Duration
+	// JWT logs a customer in; replace it before it expires. [Session.Merge] brings along what she chose as a guest.
+	JWT string
+	// Customer names her instead, for a back end that sends its API key.
+	Customer string
 }
 
 // Do sends a request until a node has answered it, and returns a refusal as a *Problem. It goes on past lost connections, and
@@ -41,8 +45,8 @@ type Session struct {
 // whose body cannot be read again, for want of GetBody, is sent once. Of a command that got no other answer than an error it
 // is unknown whether it took effect.
 func (s *Session) Do(r *http.Request) (*http.Response, error) {
-	creates := r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/v1/carts")
-	if !creates {
+	s.introduce(r.Header)
+	if !creates(r) && !s.looksAhead(r) {
 		set(r.Header, "Cart-Token", s.Token)
 		set(r.Header, "Cart-Context", s.Context)
 		if r.Method != http.MethodGet {
@@ -57,7 +61,10 @@ func (s *Session) Do(r *http.Request) (*http.Response, error) {
 		response, body, err := s.exchange(r)
 		switch {
 		case err == nil:
-			return response, s.learn(response, body, creates)
+			return response, s.learn(r, response, body)
+		case showsCart(err):
+			s.Context = response.Header.Get("Cart-Context")
+			return nil, err
 		case happened && erases(r) && problemOf(err) == "cart-not-found":
 			return &http.Response{
 				Status: "204 No Content", StatusCode: http.StatusNoContent, Header: response.Header, Body: http.NoBody, Request: r,
@@ -92,6 +99,17 @@ func (s *Session) patient(ctx context.Context) (context.Context, context.CancelF
 	return context.WithTimeout(ctx, cmp.Or(patience, defaultPatience))
 }
 
+// showsCart reports whether a refusal comes with the cart as it is now.
+func showsCart(err error) bool {
+	p, ok := errors.AsType[*Problem](err)
+	return ok && p.Cart != nil
+}
+
+// creates reports whether a request is to create a cart.
+func creates(r *http.Request) bool {
+	return r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/v1/carts")
+}
+
 // erases reports whether a request is to erase a cart.
 func erases(r *http.Request) bool {
 	_, id, found := strings.Cut(r.URL.Path, "/v1/carts/")
@@ -99,8 +117,13 @@ func erases(r *http.Request) bool {
 }
 
 // learn keeps what an answer says about the cart.
-func (s *Session) learn(response *http.Response, body []byte, created bool) error {
-	if created {
+func (s *Session) learn(r *http.Request, response *http.Response, body []byte) error {
+	switch {
+	case s.looksAhead(r):
+		return nil
+	case merges(r) && r.URL.Query().Get("dry_run") != "true":
+		s.Token = ""
+	case creates(r):
 		var c CreatedCart
 		if err := json.Unmarshal(body, &c); err != nil {
 			return err

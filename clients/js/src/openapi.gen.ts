@@ -11,13 +11,20 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        get?: never;
+        /**
+         * List carts
+         * @description The longest untouched first, as the region's database has them, which may be some seconds behind. A cart that is not
+         *     written to meanwhile is on exactly one page; one that is may come again. A parameter that is empty is as if absent.
+         */
+        get: operations["ListCarts"];
         put?: never;
         /**
          * Create an anonymous cart
          * @description The answer alone carries `token`, which opens this cart and no other. `Idempotency-Key` is ignored
          *     here, because only a hash of the token is kept: a retry makes another cart, and the one that was
          *     never answered expires unseen. So `If-None-Match: *` always holds here: there is no cart yet.
+         *
+         *     A customer gets 403: her cart is at `/v1/me/cart`.
          */
         post: operations["CreateCart"];
         delete?: never;
@@ -50,6 +57,8 @@ export interface paths {
          *
          *     The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
          *     show the cart and take changes until the erasure reaches them; such changes are erased with it.
+         *
+         *     A customer's cart is emptied instead, and stays hers. Only the back office erases a customer.
          */
         delete: operations["EraseCart"];
         options?: never;
@@ -198,9 +207,11 @@ export interface paths {
          *       yet to arrive in this region.
          *     - `cart.updated` for each newer state. Who reads slowly misses those in between and gets the newest.
          *     - `cart.expired` with `{}`: nothing comes after it.
+         *     - `cart.merged` with `merged_into`: the guest has logged in, and nothing comes after it.
          *
          *     A comment comes every 15 s. The stream ends with the cart, after an hour at most, at its next event or comment once its
-         *     API key is revoked, and at any time when a node stops or carts move between nodes; `retry` says when to come back.
+         *     API key or the key of its JWT is revoked, when that JWT expires, and at any time when a node stops or carts move between
+         *     nodes; `retry` says when to come back.
          *
          *     An `EventSource` does so by itself, but gives up for good on any status other than 200, as it gets once its ticket has
          *     run out: get another ticket then, and open another one. It does not show the status, which may as well be 429 for too
@@ -234,6 +245,227 @@ export interface paths {
          */
         post: operations["CreateTicket"];
         delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/carts/{cart_id}/explanation": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                cart_id: components["parameters"]["CartID"];
+            };
+            cookie?: never;
+        };
+        /**
+         * Tell why each quantity is what it is
+         * @description Also of a cart that was merged or has expired, until it is deleted. What was removed has left no entry.
+         */
+        get: operations["ExplainCart"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/carts/{cart_id}/checkout": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                cart_id: components["parameters"]["CartID"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Open a checkout
+         * @description Makes an offer of exactly what `Cart-Context` showed, with the note and the email as they are now. Without that header the
+         *     answer is 428, and where it showed no line 422. The request has no body.
+         *
+         *     The cart stays as it is. What was added since is no part of the offer. Where something was removed or sold since, or costs
+         *     something else, the answer is 409 with the present cart: show that, and open again under its context.
+         *
+         *     An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout.
+         */
+        post: operations["OpenCheckout"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/checkouts": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List checkouts
+         * @description The oldest first. A parameter that is empty is as if absent.
+         */
+        get: operations["ListCheckouts"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/checkouts/{checkout_id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The checkout. A malformed id is answered like an unknown one, 404. */
+                checkout_id: components["parameters"]["CheckoutID"];
+            };
+            cookie?: never;
+        };
+        /**
+         * Read a checkout
+         * @description For who has its cart, or the cart that this was merged into.
+         */
+        get: operations["GetCheckout"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/checkouts/{checkout_id}/complete": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The checkout. A malformed id is answered like an unknown one, 404. */
+                checkout_id: components["parameters"]["CheckoutID"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Complete a checkout
+         * @description Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
+         *     Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
+         *
+         *     One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
+         */
+        post: operations["CompleteCheckout"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/checkouts/{checkout_id}/cancel": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The checkout. A malformed id is answered like an unknown one, 404. */
+                checkout_id: components["parameters"]["CheckoutID"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Cancel a checkout
+         * @description It will not be paid, and the cart stays as it is. For who has that, or the cart that it was merged into. The request has no body.
+         */
+        post: operations["CancelCheckout"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/me/cart": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Read the customer's cart
+         * @description She has one for each currency, with the same id in all regions. One that there is not yet is shown empty and is not saved;
+         *     its id is good for all routes of carts, and the first write makes it. 90 days after its last write it is empty again.
+         */
+        get: operations["GetMyCart"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/me/cart/merge": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Merge a guest's cart into the customer's
+         * @description Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
+         *     repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
+         *     for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`.
+         *
+         *     A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
+         *     `Cart-Context` of either cart is heeded, and any other is ignored.
+         */
+        post: operations["MergeCart"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/customers/{customer_id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The `sub` of her tokens, 1 to 255 bytes, percent-encoded where the URL needs it. */
+                customer_id: components["parameters"]["CustomerID"];
+            };
+            cookie?: never;
+        };
+        /**
+         * Read all that is known of a customer
+         * @description cartd keeps no list of customers, so one that it has never seen is 200 with nothing, as is one that was erased.
+         */
+        get: operations["ExportCustomer"];
+        put?: never;
+        post?: never;
+        /**
+         * Erase a customer for good
+         * @description Her carts in all currencies go, and the guests' carts that were merged into them; in a region that is cut off, once it is
+         *     back. Their ids answer her with 410 `customer-erased`. If she logs in again she has new, empty carts. Their checkouts
+         *     lose her id, email, note and metadata; what was sold stays.
+         *
+         *     After any answer but 204, send the request again: it completes what was begun.
+         */
+        delete: operations["EraseCustomer"];
         options?: never;
         head?: never;
         patch?: never;
@@ -372,13 +604,18 @@ export interface components {
             subtotal: components["schemas"]["LineMoney"];
             metadata: components["schemas"]["Metadata"];
         };
-        /** @enum {string} */
-        CartState: "active";
+        /**
+         * @description Only the back office is shown carts that are not `active`.
+         * @enum {string}
+         */
+        CartState: "active" | "merged" | "expired";
         Cart: {
-            /** @description 128 random bits in base64url. */
+            /** @description 128 bits in base64url, which nobody can guess. */
             id: string;
             state: components["schemas"]["CartState"];
-            /** @description `null` while the cart is anonymous. */
+            /** @description The customer's cart that it went into. Only where it is `merged`. */
+            merged_into?: string;
+            /** @description Whose cart it is; `null` for a guest's. */
             customer_id: string | null;
             /**
              * @description ISO 4217 code, fixed at creation.
@@ -405,7 +642,7 @@ export interface components {
             updated_at: string;
             /**
              * Format: date-time
-             * @description When the cart will be gone unless it is written to before.
+             * @description When the cart will be gone, or a customer's empty, unless it is written to before.
              */
             expires_at: string;
             /**
@@ -417,6 +654,137 @@ export interface components {
         CreatedCart: components["schemas"]["Cart"] & {
             /** @description What `Cart-Token` wants, 256 random bits in base64url. It is not shown again. */
             token: string;
+        };
+        CartMerge: {
+            /** @description The guest's cart. */
+            cart_id: string;
+            /** @description Its token. */
+            token: string;
+            /** @description The last `Cart-Context` of the guest's cart. With it the answer has all that the guest was shown. */
+            cart_context?: string | null;
+        };
+        MergedCart: components["schemas"]["Cart"] & {
+            merge_report: components["schemas"]["MergeReport"];
+        };
+        MergeReport: {
+            /** @description The guest's cart. */
+            cart_id: string;
+            /** @description The lines that it brought. A merge that was made before brings none. */
+            line_items: components["schemas"]["MergedLineItem"][];
+        };
+        MergedLineItem: {
+            id: string;
+            /** @example TEE-RED */
+            sku: string;
+            /**
+             * Format: int64
+             * @description Units in her cart before.
+             * @example 2
+             */
+            had: number;
+            /**
+             * Format: int64
+             * @description Units that the guest's cart brought.
+             * @example 1
+             */
+            came: number;
+            /**
+             * Format: int64
+             * @description Units in her cart now.
+             * @example 3
+             */
+            now: number;
+        };
+        CartList: {
+            carts: components["schemas"]["Cart"][];
+            /** @description The `cursor` of the next page. Only `null` ends the list; a page before that may be short, or empty. */
+            next_cursor: string | null;
+        };
+        Explanation: {
+            cart: components["schemas"]["Cart"];
+            /** @description The lines that have entries, also where those come to nothing. */
+            line_items: components["schemas"]["ExplainedLineItem"][];
+        };
+        ExplainedLineItem: {
+            id: string;
+            /** @example TEE-RED */
+            sku: string;
+            /**
+             * Format: int64
+             * @example 3
+             */
+            quantity: number;
+            /**
+             * @description For people.
+             * @example There are 3: it was set to 2 and 1 was added.
+             */
+            sentence: string;
+            /** @description The oldest first, after those without a time. */
+            entries: components["schemas"]["ExplainedEntry"][];
+        };
+        ExplainedEntry: {
+            /** @enum {string} */
+            kind: "add" | "set";
+            /**
+             * Format: int64
+             * @description Below zero for an `add` that took units off.
+             */
+            quantity: number;
+            /**
+             * Format: date-time
+             * @description When it was made. The cart does not keep that for an `add` without an `Idempotency-Key` or `operation_id`.
+             */
+            at: string | null;
+            counts: boolean;
+            /** @description What keeps it from counting, for people. */
+            why_not: string | null;
+            /** @description The guest's cart that it came from. */
+            from_cart: string | null;
+        };
+        CustomerExport: {
+            customer_id: string;
+            /** @description Hers, and the guests' carts that were merged into them and are not deleted yet. */
+            carts: components["schemas"]["Cart"][];
+            /** @description Hers, and those of the guests' carts that were merged into hers. */
+            checkouts: components["schemas"]["Checkout"][];
+        };
+        /** @enum {string} */
+        CheckoutState: "open" | "completed" | "cancelled" | "expired";
+        /** @description An offer of what a cart showed. It is also the `data` of the webhooks `checkout.*`. */
+        Checkout: {
+            id: string;
+            cart_id: string;
+            /** @description Whose cart it was; `null` for a guest's, and once she is erased. */
+            customer_id: string | null;
+            state: components["schemas"]["CheckoutState"];
+            line_items: components["schemas"]["LineItem"][];
+            discount_codes: string[];
+            note: string | null;
+            email: string | null;
+            metadata: components["schemas"]["Metadata"];
+            /** Format: int64 */
+            total_quantity: number;
+            subtotal: components["schemas"]["Money"];
+            /** @description What the shop named when it completed the checkout. */
+            order_id: string | null;
+            /** Format: date-time */
+            created_at: string;
+            /**
+             * Format: date-time
+             * @description From when on it is `expired` if it is still open.
+             */
+            expires_at: string;
+            /** Format: date-time */
+            completed_at: string | null;
+        };
+        CheckoutCompletion: {
+            /** @description The shop's own name for the order, 1 to 255 bytes. */
+            order_id?: string | null;
+        };
+        CheckoutList: {
+            checkouts: components["schemas"]["Checkout"][];
+            /** @description The `cursor` of the next page, or `null` at the end. */
+            next_cursor: string | null;
         };
         CartCreate: {
             /**
@@ -591,7 +959,7 @@ export interface components {
             results: components["schemas"]["OperationResult"][];
         };
         /** @description A server-sent event by its fields, with `data` read as JSON. Clients skip events that they do not know. */
-        CartEvent: components["schemas"]["CartShownEvent"] | components["schemas"]["CartExpiredEvent"];
+        CartEvent: components["schemas"]["CartShownEvent"] | components["schemas"]["CartExpiredEvent"] | components["schemas"]["CartMergedEvent"];
         CartShownEvent: {
             /**
              * @description discriminator enum property added by openapi-typescript
@@ -609,6 +977,17 @@ export interface components {
              */
             event: "cart.expired";
             data: Record<string, never>;
+        };
+        CartMergedEvent: {
+            /**
+             * @description discriminator enum property added by openapi-typescript
+             * @enum {string}
+             */
+            event: "cart.merged";
+            data: {
+                /** @description The customer's cart; `null` for a follower who is another customer. */
+                merged_into: string | null;
+            };
         };
         Ticket: {
             /** @description For the parameter `ticket`, 48 characters of base64url. */
@@ -628,11 +1007,11 @@ export interface components {
          * @description What programs compare. A later release may add to these; a client goes by the status then.
          * @enum {string}
          */
-        ProblemType: "/problems/body-too-large" | "/problems/cart-expired" | "/problems/cart-not-found" | "/problems/cart-unavailable" | "/problems/context-unavailable" | "/problems/currency-mismatch" | "/problems/forbidden" | "/problems/idempotency-key-reused" | "/problems/internal-error" | "/problems/line-item-not-found" | "/problems/line-limit" | "/problems/malformed-request" | "/problems/method-not-allowed" | "/problems/not-durable" | "/problems/not-found" | "/problems/not-ready" | "/problems/overloaded" | "/problems/precondition-failed" | "/problems/quantity-limit" | "/problems/rate-limited" | "/problems/size-limit" | "/problems/unauthorized" | "/problems/unsupported-media-type" | "/problems/upgrade-pending" | "/problems/validation-failed";
+        ProblemType: "/problems/body-too-large" | "/problems/cart-expired" | "/problems/cart-merged" | "/problems/cart-not-found" | "/problems/cart-unavailable" | "/problems/checkout-closed" | "/problems/checkout-conflict" | "/problems/checkout-not-found" | "/problems/checkout-unavailable" | "/problems/context-unavailable" | "/problems/currency-mismatch" | "/problems/customer-erased" | "/problems/customers-unavailable" | "/problems/forbidden" | "/problems/idempotency-key-reused" | "/problems/internal-error" | "/problems/line-item-not-found" | "/problems/line-limit" | "/problems/malformed-request" | "/problems/method-not-allowed" | "/problems/not-durable" | "/problems/not-found" | "/problems/not-ready" | "/problems/overloaded" | "/problems/precondition-failed" | "/problems/precondition-required" | "/problems/quantity-limit" | "/problems/rate-limited" | "/problems/size-limit" | "/problems/unauthorized" | "/problems/unsupported-media-type" | "/problems/upgrade-pending" | "/problems/validation-failed";
         /** @description RFC 9457 problem details. */
         Problem: {
             type: components["schemas"]["ProblemType"];
-            /** @description The name in words, the same each time. */
+            /** @description The problem in words. */
             title: string;
             /** @description The HTTP status, repeated. */
             status: number;
@@ -640,6 +1019,11 @@ export interface components {
             detail: string;
             /** @description The path of the request. */
             instance: string;
+            /** @description With `cart-merged`, the customer's cart that it went into. */
+            merged_into?: string;
+            /** @description With `checkout-conflict` at a completion, the checkout that came first. */
+            sold_by?: string;
+            cart?: components["schemas"]["Cart"];
             /**
              * @description The parts of the body that were refused. `validation-failed` always has it, with each wrong value, up to 20. Any
              *     other problem has it where one value, or one element of `operations` or `line_items`, is the cause:
@@ -651,7 +1035,8 @@ export interface components {
         FieldError: {
             /**
              * @description JSON pointer (RFC 6901) into the request's body: to the value, or to where one is missing. Empty for the body as
-             *     a whole and for a discount code. In place of one of more than 1 KiB comes that of the object around.
+             *     a whole and for a discount code. In place of one of more than 1 KiB comes that of the object around. A parameter
+             *     is named like a field, as `/limit`.
              * @example /quantity
              */
             pointer: string;
@@ -676,7 +1061,7 @@ export interface components {
                 "application/json": components["schemas"]["Cart"];
             };
         };
-        /** @description `malformed-request`: the body is not the JSON asked for, or a header is malformed. */
+        /** @description `malformed-request`: the body is not the JSON asked for, or a header, the query or a cursor is malformed. */
         Malformed: {
             headers: {
                 RateLimit: components["headers"]["RateLimit"];
@@ -697,7 +1082,10 @@ export interface components {
                 "application/problem+json": components["schemas"]["Problem"];
             };
         };
-        /** @description `unauthorized`: the `Bearer` of `Authorization` is no API key that is good here, or a key comes under another scheme. */
+        /**
+         * @description `unauthorized`: the `Bearer` of `Authorization` is no API key or JWT that is good here, a key comes under another
+         *     scheme, or there is none where one is needed.
+         */
         Unauthorized: {
             headers: {
                 "WWW-Authenticate": components["headers"]["WWWAuthenticate"];
@@ -719,7 +1107,10 @@ export interface components {
                 "application/problem+json": components["schemas"]["Problem"];
             };
         };
-        /** @description `forbidden`: the API key is good, but its scope is not for this. */
+        /**
+         * @description `forbidden`: the route is not for this caller, or for the scope of this API key; or `Cart-Customer` comes without a key of
+         *     the scope `storefront`.
+         */
         Forbidden: {
             headers: {
                 RateLimit: components["headers"]["RateLimit"];
@@ -788,6 +1179,76 @@ export interface components {
                 "application/problem+json": components["schemas"]["Problem"];
             };
         };
+        /** @description `checkout-not-found`: unknown, malformed or another's. Which of these it is, the answer does not tell. */
+        CheckoutNotFound: {
+            headers: {
+                RateLimit: components["headers"]["RateLimit"];
+                "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                "X-Request-Id": components["headers"]["RequestID"];
+                [name: string]: unknown;
+            };
+            content: {
+                /**
+                 * @example {
+                 *       "type": "/problems/checkout-not-found",
+                 *       "title": "There is no such checkout",
+                 *       "status": 404,
+                 *       "detail": "There is no such checkout.",
+                 *       "instance": "/v1/checkouts/p3Xk0mJ1RZ6uYw8dTq2LbA"
+                 *     }
+                 */
+                "application/problem+json": components["schemas"]["Problem"];
+            };
+        };
+        /**
+         * @description `checkout-conflict` at an opening: the cart no longer has what the context showed. `cart` is what it has now, and
+         *     `Cart-Context` is of that. At a completion: the checkout `sold_by` came first.
+         *
+         *     `checkout-closed`: it was cancelled, or expired more than 7 days ago, and is to be completed; or it was completed, and is to be
+         *     cancelled or to get another `order_id`.
+         */
+        CheckoutConflict: {
+            headers: {
+                "Cart-Context": components["headers"]["CartContext"];
+                RateLimit: components["headers"]["RateLimit"];
+                "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                "X-Request-Id": components["headers"]["RequestID"];
+                [name: string]: unknown;
+            };
+            content: {
+                /**
+                 * @example {
+                 *       "type": "/problems/checkout-closed",
+                 *       "title": "The checkout is closed",
+                 *       "status": 409,
+                 *       "detail": "The checkout was cancelled.",
+                 *       "instance": "/v1/checkouts/p3Xk0mJ1RZ6uYw8dTq2LbA/complete"
+                 *     }
+                 */
+                "application/problem+json": components["schemas"]["Problem"];
+            };
+        };
+        /** @description `precondition-required`: there is no `Cart-Context`. */
+        PreconditionRequired: {
+            headers: {
+                RateLimit: components["headers"]["RateLimit"];
+                "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                "X-Request-Id": components["headers"]["RequestID"];
+                [name: string]: unknown;
+            };
+            content: {
+                /**
+                 * @example {
+                 *       "type": "/problems/precondition-required",
+                 *       "title": "The request has to say what was seen",
+                 *       "status": 428,
+                 *       "detail": "A checkout needs the Cart-Context of the cart that the shopper saw.",
+                 *       "instance": "/v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/checkout"
+                 *     }
+                 */
+                "application/problem+json": components["schemas"]["Problem"];
+            };
+        };
         /** @description `currency-mismatch`: a price is not in the cart's currency, or the shop does not sell the product in it. */
         CurrencyMismatch: {
             headers: {
@@ -812,6 +1273,10 @@ export interface components {
         /**
          * @description `cart-expired`: 30 days have passed since the last write. After 7 more the cart is deleted, and the answer is 404
          *     `cart-not-found`.
+         *
+         *     `cart-merged`: the guest has logged in. `merged_into` names the customer's cart, unless the caller is another customer.
+         *
+         *     `customer-erased`: the cart was the caller's, and she was erased. `GET /v1/me/cart` gives her a new one.
          */
         Gone: {
             headers: {
@@ -991,7 +1456,8 @@ export interface components {
          *     `detail` tells; repeat it under the same `Idempotency-Key`. `context-unavailable`: this node has not
          *     seen what the client has. `cart-unavailable`: the cart cannot be loaded now. `overloaded`: the node answers as
          *     many requests as it may already, and did not heed this one. `upgrade-pending`: the request asks for something
-         *     that not all nodes know yet, and changed nothing.
+         *     that not all nodes know yet, and changed nothing. `customers-unavailable`: the node lacks the keys that it needs for
+         *     customers. `checkout-unavailable`: there is no ledger, or it did not answer in time; send the request again.
          */
         Unavailable: {
             headers: {
@@ -1018,6 +1484,14 @@ export interface components {
     parameters: {
         /** @description The cart. A malformed id is answered like an unknown one, 404. */
         CartID: string;
+        /** @description The checkout. A malformed id is answered like an unknown one, 404. */
+        CheckoutID: string;
+        /** @description The `sub` of her tokens, 1 to 255 bytes, percent-encoded where the URL needs it. */
+        CustomerID: string;
+        /** @description The `next_cursor` of the page before. With other filters than that page had, it is 400. */
+        Cursor: string;
+        /** @description The most that the page shall have. */
+        PageLimit: number;
         /** @description The line, from `id` of a line item. A malformed id is answered like an unknown one, 404. */
         LineItemID: string;
         /**
@@ -1059,8 +1533,12 @@ export interface components {
          * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
          *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
          *     there is none, and `database` adds a commit to the file of the node that answers.
+         *
+         *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
+         *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
+         *     and the write may still arrive. Without the header, the node's `--durability` counts.
          */
-        CartDurability: "default" | "database";
+        CartDurability: string;
         /**
          * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
          *     the server makes one up.
@@ -1081,7 +1559,7 @@ export interface components {
          *     apart. It also changes where other limits bring other `warnings`, which the conditions of a write disregard.
          */
         ETag: string;
-        /** @description The path of the new cart. */
+        /** @description The path of the cart or the checkout. */
         Location: string;
         /**
          * @description `true` where all that the request asks was executed before: under this `Idempotency-Key`, or each operation under its
@@ -1090,7 +1568,8 @@ export interface components {
         IdempotentReplayed: "true";
         /**
          * @description What held the write when it was answered: `database`, a commit in the database, or in the file of a node
-         *     that is alone; or `peers=` and so many nodes, the answering one included.
+         *     that is alone; or `peers=` and so many nodes, the answering one included. Where regions were asked for, their number
+         *     follows: `peers=2; regions=2`.
          */
         CartDurability: string;
         /** @description Seconds to wait before the next attempt. */
@@ -1108,6 +1587,55 @@ export interface components {
 }
 export type $defs = Record<string, never>;
 export interface operations {
+    ListCarts: {
+        parameters: {
+            query?: {
+                /** @description Only the carts of this customer, and the guests' carts that were merged into them. */
+                customer_id?: string;
+                /** @description Only carts in this state. */
+                state?: components["schemas"]["CartState"];
+                /** @description Only carts that were last written to before this time. */
+                updated_before?: string;
+                /** @description Only carts that were last written to after this time. */
+                updated_after?: string;
+                /** @description The `next_cursor` of the page before. With other filters than that page had, it is 400. */
+                cursor?: components["parameters"]["Cursor"];
+                /** @description The most that the page shall have. */
+                limit?: components["parameters"]["PageLimit"];
+            };
+            header?: {
+                /**
+                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
+                 *     the server makes one up.
+                 */
+                "X-Request-Id"?: components["parameters"]["RequestID"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A page of carts. */
+            200: {
+                headers: {
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CartList"];
+                };
+            };
+            400: components["responses"]["Malformed"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            422: components["responses"]["Invalid"];
+            429: components["responses"]["TooManyRequests"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
     CreateCart: {
         parameters: {
             query?: never;
@@ -1116,6 +1644,10 @@ export interface operations {
                  * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
                  *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
                  *     there is none, and `database` adds a commit to the file of the node that answers.
+                 *
+                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
+                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
+                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -1226,6 +1758,7 @@ export interface operations {
             };
             400: components["responses"]["Malformed"];
             401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
             404: components["responses"]["CartNotFound"];
             410: components["responses"]["Gone"];
             429: components["responses"]["TooManyRequests"];
@@ -1266,6 +1799,10 @@ export interface operations {
                  * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
                  *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
                  *     there is none, and `database` adds a commit to the file of the node that answers.
+                 *
+                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
+                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
+                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -1295,7 +1832,9 @@ export interface operations {
             };
             400: components["responses"]["Malformed"];
             401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
             404: components["responses"]["CartNotFound"];
+            410: components["responses"]["Gone"];
             412: components["responses"]["PreconditionFailed"];
             429: components["responses"]["TooManyRequests"];
             500: components["responses"]["Internal"];
@@ -1335,6 +1874,10 @@ export interface operations {
                  * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
                  *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
                  *     there is none, and `database` adds a commit to the file of the node that answers.
+                 *
+                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
+                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
+                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -1420,6 +1963,10 @@ export interface operations {
                  * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
                  *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
                  *     there is none, and `database` adds a commit to the file of the node that answers.
+                 *
+                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
+                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
+                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -1498,6 +2045,10 @@ export interface operations {
                  * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
                  *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
                  *     there is none, and `database` adds a commit to the file of the node that answers.
+                 *
+                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
+                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
+                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -1560,6 +2111,10 @@ export interface operations {
                  * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
                  *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
                  *     there is none, and `database` adds a commit to the file of the node that answers.
+                 *
+                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
+                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
+                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -1624,6 +2179,10 @@ export interface operations {
                  * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
                  *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
                  *     there is none, and `database` adds a commit to the file of the node that answers.
+                 *
+                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
+                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
+                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -1706,6 +2265,10 @@ export interface operations {
                  * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
                  *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
                  *     there is none, and `database` adds a commit to the file of the node that answers.
+                 *
+                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
+                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
+                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -1773,6 +2336,10 @@ export interface operations {
                  * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
                  *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
                  *     there is none, and `database` adds a commit to the file of the node that answers.
+                 *
+                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
+                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
+                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -1840,6 +2407,10 @@ export interface operations {
                  * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
                  *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
                  *     there is none, and `database` adds a commit to the file of the node that answers.
+                 *
+                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
+                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
+                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -1950,6 +2521,7 @@ export interface operations {
             };
             400: components["responses"]["Malformed"];
             401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
             404: components["responses"]["CartNotFound"];
             410: components["responses"]["Gone"];
             429: components["responses"]["TooManyRequests"];
@@ -1996,8 +2568,514 @@ export interface operations {
             };
             400: components["responses"]["Malformed"];
             401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
             404: components["responses"]["CartNotFound"];
             410: components["responses"]["Gone"];
+            429: components["responses"]["TooManyRequests"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    ExplainCart: {
+        parameters: {
+            query?: never;
+            header?: {
+                /**
+                 * @description The `Cart-Context` of the last answer about this cart: what the client has seen, opaque. A node
+                 *     that has not seen it waits up to 250 ms for it, then answers 503 `context-unavailable`; a client
+                 *     that keeps getting that may read again without the header. Malformed or another cart's: 400. Up to
+                 *     24 KiB.
+                 */
+                "Cart-Context"?: components["parameters"]["CartContext"];
+                /**
+                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
+                 *     the server makes one up.
+                 */
+                "X-Request-Id"?: components["parameters"]["RequestID"];
+            };
+            path: {
+                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                cart_id: components["parameters"]["CartID"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The lines and what makes them. */
+            200: {
+                headers: {
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Explanation"];
+                };
+            };
+            400: components["responses"]["Malformed"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["CartNotFound"];
+            429: components["responses"]["TooManyRequests"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    OpenCheckout: {
+        parameters: {
+            query?: never;
+            header: {
+                /** @description The `Cart-Context` of the cart as the shopper saw it. */
+                "Cart-Context": string;
+                /**
+                 * @description Names this command across its retries, for 48 h at least: 1 to 255 visible ASCII characters, unique per
+                 *     cart. A replay repeats the effect and the status with the current cart. The same key with another
+                 *     body is 422 `idempotency-key-reused`. A cart remembers 5,000 keys; see the answer 429.
+                 */
+                "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
+                /**
+                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
+                 *     the server makes one up.
+                 */
+                "X-Request-Id"?: components["parameters"]["RequestID"];
+            };
+            path: {
+                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                cart_id: components["parameters"]["CartID"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The same offer was open already, so two tabs pay one checkout. */
+            200: {
+                headers: {
+                    Location: components["headers"]["Location"];
+                    "Idempotent-Replayed": components["headers"]["IdempotentReplayed"];
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Checkout"];
+                };
+            };
+            /** @description The new checkout. */
+            201: {
+                headers: {
+                    Location: components["headers"]["Location"];
+                    "Idempotent-Replayed": components["headers"]["IdempotentReplayed"];
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Checkout"];
+                };
+            };
+            400: components["responses"]["Malformed"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["CartNotFound"];
+            409: components["responses"]["CheckoutConflict"];
+            410: components["responses"]["Gone"];
+            422: components["responses"]["Invalid"];
+            428: components["responses"]["PreconditionRequired"];
+            429: components["responses"]["TooManyRequests"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    ListCheckouts: {
+        parameters: {
+            query?: {
+                /** @description Only checkouts of this cart. */
+                cart_id?: string;
+                /** @description Only checkouts in this state. */
+                state?: components["schemas"]["CheckoutState"];
+                /** @description The `next_cursor` of the page before. With other filters than that page had, it is 400. */
+                cursor?: components["parameters"]["Cursor"];
+                /** @description The most that the page shall have. */
+                limit?: components["parameters"]["PageLimit"];
+            };
+            header?: {
+                /**
+                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
+                 *     the server makes one up.
+                 */
+                "X-Request-Id"?: components["parameters"]["RequestID"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A page of checkouts. */
+            200: {
+                headers: {
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CheckoutList"];
+                };
+            };
+            400: components["responses"]["Malformed"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            422: components["responses"]["Invalid"];
+            429: components["responses"]["TooManyRequests"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    GetCheckout: {
+        parameters: {
+            query?: never;
+            header?: {
+                /**
+                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
+                 *     the server makes one up.
+                 */
+                "X-Request-Id"?: components["parameters"]["RequestID"];
+            };
+            path: {
+                /** @description The checkout. A malformed id is answered like an unknown one, 404. */
+                checkout_id: components["parameters"]["CheckoutID"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The checkout. */
+            200: {
+                headers: {
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Checkout"];
+                };
+            };
+            400: components["responses"]["Malformed"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["CheckoutNotFound"];
+            429: components["responses"]["TooManyRequests"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    CompleteCheckout: {
+        parameters: {
+            query?: never;
+            header?: {
+                /**
+                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
+                 *     the server makes one up.
+                 */
+                "X-Request-Id"?: components["parameters"]["RequestID"];
+            };
+            path: {
+                /** @description The checkout. A malformed id is answered like an unknown one, 404. */
+                checkout_id: components["parameters"]["CheckoutID"];
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                /**
+                 * @example {
+                 *       "order_id": "A-1042"
+                 *     }
+                 */
+                "application/json": components["schemas"]["CheckoutCompletion"];
+            };
+        };
+        responses: {
+            /** @description The checkout, completed now or before. */
+            200: {
+                headers: {
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Checkout"];
+                };
+            };
+            400: components["responses"]["Malformed"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["CheckoutNotFound"];
+            409: components["responses"]["CheckoutConflict"];
+            413: components["responses"]["TooLarge"];
+            415: components["responses"]["UnsupportedMediaType"];
+            422: components["responses"]["Invalid"];
+            429: components["responses"]["TooManyRequests"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    CancelCheckout: {
+        parameters: {
+            query?: never;
+            header?: {
+                /**
+                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
+                 *     the server makes one up.
+                 */
+                "X-Request-Id"?: components["parameters"]["RequestID"];
+            };
+            path: {
+                /** @description The checkout. A malformed id is answered like an unknown one, 404. */
+                checkout_id: components["parameters"]["CheckoutID"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The checkout, cancelled now or before. */
+            200: {
+                headers: {
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Checkout"];
+                };
+            };
+            400: components["responses"]["Malformed"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["CheckoutNotFound"];
+            409: components["responses"]["CheckoutConflict"];
+            429: components["responses"]["TooManyRequests"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    GetMyCart: {
+        parameters: {
+            query: {
+                /** @description ISO 4217 code, upper case. */
+                currency: string;
+            };
+            header?: {
+                /**
+                 * @description The `Cart-Context` of the last answer about this cart: what the client has seen, opaque. A node
+                 *     that has not seen it waits up to 250 ms for it, then answers 503 `context-unavailable`; a client
+                 *     that keeps getting that may read again without the header. Malformed or another cart's: 400. Up to
+                 *     24 KiB.
+                 */
+                "Cart-Context"?: components["parameters"]["CartContext"];
+                /**
+                 * @description One or more `ETag`s, or `*`. Where one of them is the cart's, a read is 304 and a write 412. With `*` a write is 412
+                 *     where there is already what it is for: the discount code or the line of its path, or else the cart. So a `PUT`
+                 *     with `*` enters a code only if it is new. The retry of a write that has taken effect, under its
+                 *     `Idempotency-Key`, is a replay all the same.
+                 */
+                "If-None-Match"?: components["parameters"]["IfNoneMatch"];
+                /**
+                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
+                 *     the server makes one up.
+                 */
+                "X-Request-Id"?: components["parameters"]["RequestID"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Her cart. */
+            200: {
+                headers: {
+                    "Cart-Context": components["headers"]["CartContext"];
+                    ETag: components["headers"]["ETag"];
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Cart"];
+                };
+            };
+            /** @description The client has this version, by `If-None-Match`. */
+            304: {
+                headers: {
+                    "Cart-Context": components["headers"]["CartContext"];
+                    ETag: components["headers"]["ETag"];
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["Malformed"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            422: components["responses"]["Invalid"];
+            429: components["responses"]["TooManyRequests"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    MergeCart: {
+        parameters: {
+            query?: {
+                /** @description With `true` the answer shows what would become of her cart, and nothing changes. */
+                dry_run?: boolean;
+            };
+            header?: {
+                /**
+                 * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
+                 *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
+                 *     there is none, and `database` adds a commit to the file of the node that answers.
+                 *
+                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
+                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
+                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
+                 */
+                "Cart-Durability"?: components["parameters"]["CartDurability"];
+                /**
+                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
+                 *     the server makes one up.
+                 */
+                "X-Request-Id"?: components["parameters"]["RequestID"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["CartMerge"];
+            };
+        };
+        responses: {
+            /** @description Her cart, and what came. A dry run has no `Cart-Context`, `ETag` and `Cart-Durability`. */
+            200: {
+                headers: {
+                    "Cart-Context": components["headers"]["CartContext"];
+                    /** @description The version of her cart. */
+                    ETag?: string;
+                    /** @description What held the merge when it was answered. */
+                    "Cart-Durability"?: string;
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["MergedCart"];
+                };
+            };
+            400: components["responses"]["Malformed"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["CartNotFound"];
+            410: components["responses"]["Gone"];
+            413: components["responses"]["TooLarge"];
+            415: components["responses"]["UnsupportedMediaType"];
+            422: components["responses"]["Invalid"];
+            429: components["responses"]["TooManyRequests"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    ExportCustomer: {
+        parameters: {
+            query?: never;
+            header?: {
+                /**
+                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
+                 *     the server makes one up.
+                 */
+                "X-Request-Id"?: components["parameters"]["RequestID"];
+            };
+            path: {
+                /** @description The `sub` of her tokens, 1 to 255 bytes, percent-encoded where the URL needs it. */
+                customer_id: components["parameters"]["CustomerID"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Her data. */
+            200: {
+                headers: {
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CustomerExport"];
+                };
+            };
+            400: components["responses"]["Malformed"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            422: components["responses"]["Invalid"];
+            429: components["responses"]["TooManyRequests"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    EraseCustomer: {
+        parameters: {
+            query?: never;
+            header?: {
+                /**
+                 * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
+                 *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
+                 *     there is none, and `database` adds a commit to the file of the node that answers.
+                 *
+                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
+                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
+                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
+                 */
+                "Cart-Durability"?: components["parameters"]["CartDurability"];
+                /**
+                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
+                 *     the server makes one up.
+                 */
+                "X-Request-Id"?: components["parameters"]["RequestID"];
+            };
+            path: {
+                /** @description The `sub` of her tokens, 1 to 255 bytes, percent-encoded where the URL needs it. */
+                customer_id: components["parameters"]["CustomerID"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Erased. */
+            204: {
+                headers: {
+                    "Cart-Durability": components["headers"]["CartDurability"];
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["Malformed"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            422: components["responses"]["Invalid"];
             429: components["responses"]["TooManyRequests"];
             500: components["responses"]["Internal"];
             503: components["responses"]["Unavailable"];
