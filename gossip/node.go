@@ -71,6 +71,8 @@ func New(o Options) (*Node, error) {
 		Spawn:    n.jobs.spawn,
 		Wake:     func(peer uint64) { n.links.poke(peer) },
 		Logger:   o.Logger,
+
+		ExpectsRegions: len(o.JoinWAN) > 0,
 	})
 	n.links = newLinks(id, n.core, n.find, n.refused, o.Logger)
 	n.requests = newRequests(n.links.credentials)
@@ -303,4 +305,14 @@ func (n *Node) Wire() uint64 {
 		return replication.MinWire
 	}
 	return n.core.Wire()
+}
+
+// Announce is [replication.Core.Announce]. It may be called before Start.
+func (n *Node) Announce(topic, value string) error { return n.core.Announce(topic, value) }
+
+// Announcements is [replication.Core.Announcements], but never complete before this node has joined.
+func (n *Node) Announcements(topic string) (others []replication.Announcement, complete bool) {
+	joined := n.members.state() != replication.Joining
+	others, complete = n.core.Announcements(topic)
+	return others, complete && joined
 }

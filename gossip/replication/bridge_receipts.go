@@ -18,8 +18,8 @@ type pendingReceipt struct {
 	number uint64
 	issued time.Time
 
-	held    func(holder uint64) // of a change
-	holders []uint64            // that it was called for
+	held    func(holder uint64, region string) // of a change
+	holders []uint64                           // that it was called for
 
 	peer *peer // who gets a state; nil of a change
 	link uint64
@@ -59,9 +59,9 @@ func (t *receipts) find(number uint64) *pendingReceipt {
 	return nil
 }
 
-// takeReceipt takes a receipt from a process of another region. It returns what is to be called with its start id,
-// or nil. The mutex is held.
-func (c *Core) takeReceipt(p *peer, it *item) (held func(holder uint64)) {
+// takeReceipt takes a receipt from a process of another region. It returns what is to be called with its start id
+// and region, or nil. The mutex is held.
+func (c *Core) takeReceipt(p *peer, it *item) (held func(holder uint64, region string)) {
 	k := c.receipts.find(it.n)
 	if k == nil {
 		return nil

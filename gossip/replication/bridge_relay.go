@@ -18,11 +18,25 @@ func (c *Core) dropEnvelope(r *region) {
 // holds the change: once each, after Cross has returned, from any goroutine. What goes on the way to a region that
 // cannot be reached, repair finds.
 func (c *Core) Cross(id [16]byte, delta []byte, durable bool, held func(holder uint64)) {
+	var k *pendingReceipt
+	if held != nil {
+		k = &pendingReceipt{held: func(holder uint64, _ string) { held(holder) }}
+	}
+	c.sendToRegions(id, delta, durable, k)
+}
+
+// CrossAndConfirm is Cross for a whole, durable cart, but calls held with the region of each process that holds it.
+func (c *Core) CrossAndConfirm(id [16]byte, state []byte, held func(region string)) {
+	c.sendToRegions(id, state, true, &pendingReceipt{held: func(_ uint64, region string) { held(region) }})
+}
+
+// sendToRegions sends a change to all that can be reached, and asks for receipts unless k is nil.
+func (c *Core) sendToRegions(id [16]byte, delta []byte, durable bool, k *pendingReceipt) {
 	x := envelope{durable: durable, item: item{kind: kindDelta, id: id, body: delta}}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if held != nil {
-		x.receipt = c.awaitReceipt(&pendingReceipt{held: held})
+	if k != nil {
+		x.receipt = c.awaitReceipt(k)
 	}
 	for _, r := range c.regions {
 		if r.reachable() {
@@ -103,7 +117,7 @@ func (c *Core) takeEnvelope(p *peer, it *item) {
 		held := c.takeReceipt(from, &x.item)
 		c.mu.Unlock()
 		if held != nil {
-			held(x.origin)
+			held(x.origin, r.name)
 		}
 		return
 	}

@@ -24,6 +24,8 @@ type CoreOptions struct {
 	MaxOutbox int // bytes on their way to a peer, beside what repair sends; 64 MiB if 0
 	Logger    *slog.Logger
 
+	ExpectsRegions bool // this node was told that there are others: it does not take its own for the only one
+
 	Now  func() time.Time // tells how much time passes
 	Wall func() time.Time // what the clock on the wall says, which may be set at any time; Now if nil
 	Rand *rand.Rand
@@ -67,6 +69,9 @@ type Core struct {
 	routineAt     time.Time
 	draining      bool // this node is about to leave
 
+	announced map[string]string // by this process, by topic
+	informed  bool              // it has heard all of its peers once
+
 	agreed        reading     // of this node's clock, when another one agreed with it last, or at the start
 	databaseClock reading     // of the database's clock
 	clocks        []clockView // those that were looked at last
@@ -87,7 +92,7 @@ func NewCore(o CoreOptions) *Core {
 	if o.Wall == nil {
 		o.Wall = o.Now
 	}
-	c := &Core{o: o, began: o.Now(), pulls: make(map[[16]byte]pull)}
+	c := &Core{o: o, began: o.Now(), pulls: make(map[[16]byte]pull), announced: make(map[string]string)}
 	c.agreed = reading{clock: o.Wall().Round(0), at: c.began}
 	c.ticked = c.agreed
 	c.updatePlacement()

@@ -32,4 +32,9 @@
 // Each region elects two bridges, which have links with those of other regions and advertise the routes to them. What is
 // durable in a region goes, in an envelope that the bridges relay, to the owners of the cart in the others. The leader of a
 // slot, which is its first live owner, repairs it with the leader in each remote region.
+//
+// # What all nodes know (upgrade.go, announcements.go)
+//
+// Adverts also tell which version the members of a region know, and the few bytes that each of them announces. Both stay known
+// of a region that is cut off.
 package replication

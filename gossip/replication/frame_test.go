@@ -66,6 +66,7 @@ func oneOfEach() []item {
 		{kind: kindFinished, n: 1},
 		someRoster.item(),
 		(&advert{region: "us"}).item(),
+		(&advert{region: "us", bulletin: bulletin{true, []Announcement{{Topic: "key", Value: "\xff", Node: "a", Nodes: 2}}}}).item(),
 		someEnvelope.wrap(),
 		(&envelope{to: 1, process: 9, from: 2, origin: 3, item: item{kind: kindRoot, n: 1, m: 2, body: encodeSlots(&allSlots, &slotSet{}, &slotSet{})}}).wrap(),
 		{kind: kindReceipt, n: 1, m: 1},

@@ -20,9 +20,10 @@ type peer struct {
 	up           bool      // its link is
 	// draining is what the peer's last frame said: it is about to leave.
 	draining bool
-	met      bool   // its link was up once
-	link     uint64 // counts the links; what began on another one has no business here
-	wire     uint64 // the version of its frames
+	met      bool     // its link was up once
+	link     uint64   // counts the links; what began on another one has no business here
+	wire     uint64   // the version of its frames
+	bulletin bulletin // as it told last
 
 	out outbox
 	in  inbox

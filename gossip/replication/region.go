@@ -33,6 +33,7 @@ type region struct {
 
 	roster    roster    // as the first route told last
 	wire      uint64    // likewise, or as anybody told before there was one; 0 if nobody did
+	bulletin  bulletin  // likewise
 	placement placement // the sites and the owners of slots there
 	remotes   []*peer   // the processes there, by start id
 	past      Counters  // of those that were there before
@@ -87,4 +88,18 @@ func (c *Core) ReachesAll() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return !slices.ContainsFunc(c.regions, func(r *region) bool { return !r.forgotten() && !r.reachable() })
+}
+
+// missesRegions reports whether there are other regions, and this node has heard of none yet. The mutex is held.
+func (c *Core) missesRegions() bool { return c.o.ExpectsRegions && len(c.regions) == 0 }
+
+// Regions returns how many there are that are not forgotten, this one included. Where others are expected, that is at least 2
+// before any was heard of.
+func (c *Core) Regions() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.missesRegions() {
+		return 2
+	}
+	return 1 + len(c.regions) - len(c.forgottenRegions())
 }

@@ -30,7 +30,7 @@ type rosterSite struct {
 }
 
 // advert is what a process tells of a region: of all others to its peers, and as a bridge of its own region to bridges of
-// others.
+// others. Of their own region it tells its peers only its own bulletin.
 type advert struct {
 	region string
 	// losses changes when something may have been lost on the way to the region.
@@ -42,10 +42,24 @@ type advert struct {
 	state  regionState
 	behind bool   // the process may lack something of the region
 	wire   uint64 // the greatest version that all its members know; 0 where that is not known
+
+	bulletin bulletin // from wireAnnouncements on
 }
 
 // wireRegionState is the version of the frames from which on adverts carry a regionState.
 const wireRegionState = 2
+
+// forWire returns as much of the advert as a version of the frames has.
+func (w *advert) forWire(wire uint64) *advert {
+	known := *w
+	if wire < wireAnnouncements {
+		known.bulletin = bulletin{}
+	}
+	if wire < wireRegionState {
+		known.state, known.behind, known.wire = regionState{}, false, 0
+	}
+	return &known
+}
 
 func (w *advert) item() item {
 	b := pack.AppendString(nil, w.region)
@@ -56,9 +70,12 @@ func (w *advert) item() item {
 		b = pack.AppendString(b, s.zone)
 		b = pack.AppendUint(b, s.start)
 	}
-	if s := &w.state; *s != (regionState{}) || w.behind || w.wire != 0 {
+	if s := &w.state; *s != (regionState{}) || w.behind || w.wire != 0 || w.bulletin.known {
 		b = pack.AppendBool(pack.AppendUint(b, s.epoch), s.reached)
 		b = pack.AppendUint(pack.AppendBool(s.filled.append(b), w.behind), w.wire)
+	}
+	if w.bulletin.known {
+		b = appendBulletin(b, w.bulletin)
 	}
 	return item{kind: kindAdvert, m: w.losses, body: b}
 }
@@ -95,6 +112,9 @@ func decodeAdvert(it *item) (advert, error) {
 	if len(r.Rest()) > 0 {
 		w.state = regionState{epoch: r.Uint(), reached: r.Bool(), filled: r.slots()}
 		w.behind, w.wire = r.Bool(), r.Uint()
+	}
+	if len(r.Rest()) > 0 {
+		w.bulletin = r.bulletin(w.region)
 	}
 	r.End()
 	return w, r.Err()
@@ -148,39 +168,42 @@ func (c *Core) advertise(now time.Time) {
 	}
 	c.advertiseAt = now.Add(advertiseEvery)
 	if c.bridge {
-		w := advert{region: c.o.Self.Region, roster: c.roster()}
-		c.sendAdvert(c.remoteBridges, &w, func(p *peer) bool { return p.wire < wireRegionState })
-		w.wire = c.wireHere()
-		c.sendAdvert(c.remoteBridges, &w, func(p *peer) bool { return p.wire >= wireRegionState })
+		w := advert{region: c.o.Self.Region, roster: c.roster(), wire: c.wireHere(), bulletin: c.regionBulletin()}
+		c.sendAdvert(c.remoteBridges, &w, func(*peer) bool { return true })
 	}
 	for _, r := range c.regions {
 		c.advertiseRegion(r)
 	}
+	// This comes last, so that who has heard a peer knows all the regions that it does.
+	own := advert{region: c.o.Self.Region, bulletin: c.bulletinWith(nil)}
+	c.sendAdvert(c.peers, &own, func(p *peer) bool { return p.wire >= wireAnnouncements })
 }
 
-// advertiseRegion tells all but a region itself of it, each as much as it understands. The mutex is held.
+// advertiseRegion tells all but a region itself of it. The mutex is held.
 func (c *Core) advertiseRegion(r *region) {
-	w, linked := advert{region: r.name, losses: r.losses}, r.link() != nil
+	w := advert{region: r.name, losses: r.losses, state: r.regionState, behind: r.behind, wire: r.wire, bulletin: r.bulletin}
+	linked := r.link() != nil
 	if linked {
 		w.roster = r.routes[0].advert.roster
 	}
-	if linked || r.advertised {
-		c.sendAdvert(c.peers, &w, func(p *peer) bool { return p.wire < wireRegionState })
-	}
+	c.sendAdvert(c.peers, &w, func(p *peer) bool { return p.wire >= wireRegionState || linked || r.advertised })
 	r.advertised = linked
-	w.state, w.behind, w.wire = r.regionState, r.behind, r.wire
-	hears := func(p *peer) bool { return p.wire >= wireRegionState && p.who.Region != r.name }
-	c.sendAdvert(c.peers, &w, hears)
-	c.sendAdvert(c.remoteBridges, &advert{region: r.name, state: regionState{epoch: r.epoch}, wire: r.wire}, hears)
+	w = advert{region: r.name, state: regionState{epoch: r.epoch}, wire: r.wire, bulletin: r.bulletin}
+	c.sendAdvert(c.remoteBridges, &w, func(p *peer) bool { return p.wire >= wireRegionState && p.who.Region != r.name })
 }
 
+// sendAdvert tells each peer that hears it as much as that understands. The mutex is held.
 func (c *Core) sendAdvert(peers []*peer, w *advert, hears func(*peer) bool) {
-	it := w.item()
-	encoded := it.encode()
+	var encoded [MaxWire + 1][]byte
 	for _, p := range peers {
-		if p.up && hears(p) {
-			c.offer(p, entry{encoded: encoded}, time.Time{})
+		if !p.up || !hears(p) {
+			continue
 		}
+		if encoded[p.wire] == nil {
+			it := w.forWire(p.wire).item()
+			encoded[p.wire] = it.encode()
+		}
+		c.offer(p, entry{encoded: encoded[p.wire]}, time.Time{})
 	}
 }
 
@@ -190,6 +213,10 @@ func (c *Core) takeAdvert(p *peer, it *item) {
 	leads := len(w.roster.sites) > 0
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if w.region == c.o.Self.Region && !p.remoteBridge && w.bulletin.known {
+		c.updateBulletin(&p.bulletin, w.bulletin)
+		return
+	}
 	var r *region
 	if w.region != c.o.Self.Region && (!p.remoteBridge || !leads || w.region == p.who.Region) {
 		r = c.meetRegion(w.region)
@@ -204,6 +231,9 @@ func (c *Core) takeAdvert(p *peer, it *item) {
 		c.addRoute(r, route{via: p, advert: w})
 	}
 	r.wire = cmp.Or(r.wire, w.wire)
+	if !r.bulletin.known {
+		c.updateBulletin(&r.bulletin, w.bulletin)
+	}
 	if p.remoteBridge {
 		c.mergeState(r, &regionState{epoch: w.state.epoch})
 		return

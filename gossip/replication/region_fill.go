@@ -21,7 +21,7 @@ func (c *Core) reviewFill(r *region, now time.Time) {
 		return
 	}
 	r.reviewAt = now.Add(reviewEvery)
-	found, behind := regionState{epoch: r.epoch}, false
+	found, behind := regionState{epoch: r.epoch}, !r.reachable()
 	for _, p := range r.remotes {
 		switch {
 		case !p.up:
@@ -67,6 +67,32 @@ func (c *Core) mayLack(leader *peer, slot int) bool {
 	}
 	r := leader.region
 	return c.o.Now().Before(r.settles) || slices.ContainsFunc(r.peersBehind, func(p *peer) bool { return p.up && p.owns.has(slot) })
+}
+
+// CaughtUp reports whether this node lacks nothing that any other has, but for what is under way: it is linked with all members
+// and with all regions that are not forgotten, and repair has brought what they had when the links came up.
+func (c *Core) CaughtUp() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	apart := func(p *peer) bool { return p.up && p.needsSync || !p.up && p.member && c.counts(p) }
+	ahead := func(r *region) bool { return !r.forgotten() && !c.caughtUpWith(r) }
+	return !c.missesRegions() && !slices.ContainsFunc(c.peers, apart) && !slices.ContainsFunc(c.regions, ahead)
+}
+
+// caughtUpWith reports whether every slot was compared with a region since anything may have been lost. The mutex is held.
+func (c *Core) caughtUpWith(r *region) bool {
+	var compared slotSet
+	for _, p := range r.remotes {
+		if p.up && !p.needsSync {
+			compared = compared.or(&p.leads)
+		}
+	}
+	// For the slots that peers lead there is only their word, which lags behind a loss and behind a change of leaders.
+	now := c.o.Now()
+	unsure := func(p *peer) bool {
+		return now.Sub(p.left) < settleFor || p.up && (now.Before(r.settles) || p.wire < wireRegionState || slices.Contains(r.peersBehind, p))
+	}
+	return compared == allSlots && r.filled == allSlots && !slices.ContainsFunc(c.peers, unsure)
 }
 
 // Filling is how far this region is in its first comparison with another one.

@@ -141,3 +141,54 @@ func TestFillingSlotBySlot(t *testing.T) {
 		}
 	}
 }
+
+func expectCaughtUp(t *testing.T, s *scene, when string, want bool) {
+	t.Helper()
+	for _, a := range s.live() {
+		expect(t, a.name+" has caught up "+when, a.CaughtUp(), want)
+	}
+}
+
+func TestCaughtUpInOneRegion(t *testing.T) {
+	expectCaughtUp(t, connected(t, 1), "alone", true)
+	expectCaughtUp(t, connected(t, 2, expectRegions), "before it hears of other regions", false)
+	s := connected(t, 2)
+	expectCaughtUp(t, s, "in sync", true)
+	s.down(s.actors[0], s.actors[1], "cut")
+	expectCaughtUp(t, s, "without its peer", false)
+}
+
+func TestCaughtUpOnlyWithAllThatOtherRegionsHad(t *testing.T) {
+	const carts = 30
+	for _, cut := range []time.Duration{20 * time.Millisecond, 2 * settleFor} {
+		s := connectedRegions(t, 3, "eu us", expectRegions)
+		s.run(settleFor)
+		expectCaughtUp(t, s, "at first", true)
+		s.cutRegions()
+		for n := range carts {
+			s.in("us")[0].cross(cartID(n))
+		}
+		s.run(cut)
+		expectCaughtUp(t, s, "while cut off", false)
+
+		s.latency = 40 * time.Millisecond
+		s.bridge()
+		for _, hangs := range []bool{true, false} { // the others depend on it for the slots that it leads
+			s.plain().hangs = hangs
+			for end := s.now.Add(settleFor + 5*time.Second); s.now.Before(end); s.run(10 * time.Millisecond) {
+				for _, a := range s.in("eu") {
+					if a.CaughtUp() && len(a.carts.carts) < carts {
+						t.Fatalf("%s has caught up with %d carts", a.name, len(a.carts.carts))
+					}
+				}
+			}
+		}
+		expectCaughtUp(t, s, "after repair", true)
+
+		s.destroy("us")
+		expectCaughtUp(t, s, "with a region that is lost", false)
+		expect(t, "forgetting", s.plain().Forget("us"), nil)
+		s.run(time.Second)
+		expectCaughtUp(t, s, "when that is forgotten", true)
+	}
+}

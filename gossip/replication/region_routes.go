@@ -88,6 +88,7 @@ func (c *Core) selectRoute(r *region) {
 		if wire := max(MinWire, r.routes[0].advert.wire); wire != r.wire {
 			r.wire, c.advertiseAt = wire, now
 		}
+		c.updateBulletin(&r.bulletin, r.routes[0].advert.bulletin)
 	}
 	news := via != nil && !r.routes[0].advert.roster.equal(r.roster)
 	if news {

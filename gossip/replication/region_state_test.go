@@ -131,7 +131,8 @@ func TestFirstVersionHearsOfNoRegionState(t *testing.T) {
 			}
 			words++
 			w, _ := decodeAdvert(&it)
-			if w.state != (regionState{}) || w.behind || w.wire != 0 || from.self.Region != to.self.Region && w.region != from.self.Region {
+			if w.state != (regionState{}) || w.behind || w.wire != 0 || w.bulletin.known ||
+				from.self.Region != to.self.Region && w.region != from.self.Region {
 				t.Errorf("%s tells %s too much of %s", from.name, to.name, w.region)
 			}
 		}

@@ -46,18 +46,21 @@ func (c *Core) wireOf(r *region) uint64 {
 	return max(wire, MinWire)
 }
 
-// outdated returns the peers that know less than this node. One that has just gone may be restarting as it was, and counts
-// until another process is in its place. The mutex is held.
+// outdated returns the peers that know less than this node. The mutex is held.
 func (c *Core) outdated() (peers []*peer) {
 	for _, p := range c.peers {
-		if p.knows() >= MaxWire || p.presence(c.o.Now()) == absent {
-			continue
-		}
-		if p.up || !slices.ContainsFunc(c.peers, func(next *peer) bool { return next.up && next.who.GossipAddr == p.who.GossipAddr }) {
+		if p.knows() < MaxWire && c.counts(p) {
 			peers = append(peers, p)
 		}
 	}
 	return peers
+}
+
+// counts reports whether a peer is to be reckoned with. One that has just gone may be restarting as it was, and counts until
+// another process is in its place. The mutex is held.
+func (c *Core) counts(p *peer) bool {
+	replaces := func(next *peer) bool { return next.up && next.who.GossipAddr == p.who.GossipAddr }
+	return p.up || p.presence(c.o.Now()) != absent && !slices.ContainsFunc(c.peers, replaces)
 }
 
 // knows returns the greatest version that a peer does.

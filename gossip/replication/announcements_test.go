@@ -1,0 +1,104 @@
+package replication
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+func expectRegions(o *CoreOptions) { o.ExpectsRegions = true }
+
+// expectHeard fails unless all nodes but the speaker have heard everybody, and just this of the topic "key".
+func expectHeard(t *testing.T, s *scene, when string, speaker *actor, value string) {
+	t.Helper()
+	s.run(100 * time.Millisecond)
+	for _, a := range s.live() {
+		heard, complete := a.Announcements("key")
+		expect(t, "complete at "+a.name+" "+when, complete, true)
+		if a == speaker || value == "" {
+			expect(t, "announcements at "+a.name+" "+when, len(heard), 0)
+		} else {
+			expect(t, "heard at "+a.name+" "+when, heard, []Announcement{{"key", value, speaker.self.Region, speaker.name, 1}})
+		}
+	}
+}
+
+func TestAnnouncementsReachAllRegions(t *testing.T) {
+	s := connectedRegions(t, 3, "eu us")
+	a := s.plain()
+	for _, b := range s.in("us") {
+		expect(t, "announcing", b.Announce("ledger", "7"), nil)
+	}
+	for _, value := range []string{"first", "\x00\xff", "", "last"} {
+		expect(t, "announcing", a.Announce("key", value), nil)
+		expectHeard(t, s, "after a change", a, value)
+	}
+	heard, _ := a.Announcements("ledger")
+	expect(t, "equal ones", heard, []Announcement{{"ledger", "7", "us", "d", 3}})
+
+	s.end(a)
+	expectHeard(t, s, "while it may be restarting", a, "last")
+	s.run(replaceAfter)
+	expectHeard(t, s, "when it is gone for good", a, "")
+
+	a = s.in("us")[0]
+	expect(t, "announcing", a.Announce("key", "k"), nil)
+	s.turn(a, Draining)
+	expectHeard(t, s, "while it drains", a, "k")
+	s.end(a)
+	expectHeard(t, s, "when it has left", a, "")
+}
+
+func TestAnnouncementsOfALostRegionStay(t *testing.T) {
+	for regions, nodes := range map[string]int{"eu us": 2, "eu us ap": 1} { // told by a peer, or by a third region
+		s := connectedRegions(t, nodes, regions)
+		a := s.in("us")[0]
+		expect(t, "announcing", a.Announce("key", "k"), nil)
+		s.run(time.Second)
+		s.destroy("us")
+		s.run(2 * forgetAfter)
+		s.restart("eu")
+		expectHeard(t, s, "after a restart", a, "k")
+		expect(t, "forgetting", s.in("eu")[0].Forget("us"), nil)
+		expectHeard(t, s, "when it is forgotten", a, "")
+	}
+}
+
+func TestAnnouncementsAreIncompleteUntilAllWereHeard(t *testing.T) {
+	s := connected(t, 0, expectRegions)
+	expectComplete := func(when string, want bool) {
+		t.Helper()
+		s.run(time.Second)
+		_, complete := s.actors[0].Announcements("key")
+		expect(t, "complete "+when, complete, want)
+	}
+	s.start("eu", 1)
+	expectComplete("before any region is known", false)
+	s.add(memberIn("us", 2))
+	s.add(memberIn("us", 3))
+	s.meet()
+	s.bridge()
+	expectComplete("before its bridges have heard their peers", false)
+	s.connect()
+	expectComplete("when they have", true)
+	s.add(memberIn("eu", 4))
+	s.meet()
+	expectComplete("beside a member without a link", false)
+	s.wire = wireAnnouncements - 1
+	s.connect()
+	expectComplete("beside an earlier version", false)
+}
+
+func TestAnnouncementsAreBounded(t *testing.T) {
+	s := connected(t, 2)
+	a, longest := s.actors[0], strings.Repeat("x", maxAnnounced)
+	expect(t, "a long value is refused", a.Announce("key", longest+"x") != nil, true)
+	expect(t, "a long topic is refused", a.Announce(longest+"x", "v") != nil, true)
+	expect(t, "announcing", a.Announce("key", "v"), nil)
+	for n := 2; n <= maxTopics+1; n++ {
+		expect(t, "refused", a.Announce(strconv.Itoa(n), "v") != nil, n > maxTopics)
+	}
+	expect(t, "changing one", a.Announce("key", longest), nil)
+	expectHeard(t, s, "at the bounds", a, longest)
+}
