@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"cartd/cart/rules"
 )
 
 // Access is what a caller shows to be let at a cart.
@@ -11,31 +13,53 @@ type Access struct {
 	Token   *Token
 	Ticket  *Ticket // opens the cart to Follow alone
 	Trusted bool    // may have any cart, whatever the token, and add what no catalogue has
+	// Customer opens her carts, also one that there is not yet. Who is Trusted and names one may have no others.
+	Customer string
 
-	follows bool
+	follows  bool
+	inspects bool // may have it when it is merged or has expired
 }
+
+// ownAccess is that of the Service itself.
+var ownAccess = Access{Trusted: true, inspects: true}
 
 // opens reports whether what a caller shows is good for a cart.
 func (s *Service) opens(a Access, state *State, now time.Time) bool {
-	return a.Trusted || a.Token != nil && a.Token.Opens(state) ||
+	if a.Customer != "" {
+		if customer, _ := rules.CustomerOf(state); customer == a.Customer {
+			return true
+		}
+	} else if a.Trusted {
+		return true
+	}
+	return a.Token != nil && a.Token.Opens(state) ||
 		a.follows && a.Ticket != nil && a.Ticket.current(now) && a.Ticket.signedBy(s.ticketKeys(state))
 }
 
-// admits refuses a cart that is not the caller's, and only tells whose it is that it expired.
+// admits refuses a cart that is not the caller's, and only tells whose it is that it is merged or has expired.
 func (s *Service) admits(state *State, a Access) error {
-	now := s.moment()
+	now, kind := s.moment(), rules.KindOf(state)
 	switch opens := s.opens(a, state, now.Time); { // for an erased one, too: see hide
-	case state.Erased && a.Token != nil: // nothing is left to tell the right token by
+	case state.Erased && (a.Token != nil || a.Customer != ""): // nothing is left to tell whose it was
 		return errGone
+	case kind == rules.MergedCart && !a.inspects && !now.Purged(state):
+		into, _ := rules.MergedInto(state)
+		return mergedError{into, opens}
 	case !opens:
 		return errHidden
-	case state.Erased, now.Purged(state):
+	case kind == rules.CustomerCart && a.Customer != "":
+		_, err := s.customerKey()
+		return err
+	case state.Erased, kind != rules.CustomerCart && now.Purged(state):
 		return errGone
-	}
-	if now.Expired(state.Lifetime) {
-		return &Error{Reason: Expired, Detail: "the cart expired at " + state.Lifetime.Expires.Time().Format(time.RFC3339)}
+	case kind == rules.GuestCart && !a.inspects && now.Expired(state.Lifetime):
+		return errExpired(state)
 	}
 	return nil
+}
+
+func errExpired(state *State) error {
+	return &Error{Reason: Expired, Detail: "the cart expired at " + state.Lifetime.Expires.Time().Format(time.RFC3339)}
 }
 
 // admitsWrite is admits for who is about to observe the latest state, but that the cart was erased
@@ -59,6 +83,40 @@ var (
 	errGone   = errors.New("cart: it was erased, or expired long ago")
 )
 
+// mergedError is one of them, too.
+type mergedError struct {
+	into  ID
+	opens bool // what the caller shows is good for the guest's cart
+}
+
+func (mergedError) Error() string { return "cart: it was merged" }
+
+// disclose returns what a caller may know of a cart that is merged or erased, or else the refusal as it is.
+func (s *Service) disclose(ctx context.Context, id ID, a Access, refusal error) error {
+	merged, isMerged := errors.AsType[mergedError](refusal)
+	if isMerged {
+		id = merged.into
+	}
+	hers := false
+	if a.Customer != "" && (isMerged || errors.Is(refusal, errGone)) {
+		_, err := s.currencyOf(ctx, a.Customer, id)
+		if hers = err == nil; !hers && !errors.Is(err, ErrNotFound) {
+			return err
+		}
+	}
+	switch {
+	case !isMerged && hers:
+		return errCustomerErased
+	case !isMerged:
+		return refusal
+	case hers, merged.opens && a.Customer == "":
+		return errMergedInto(merged.into)
+	case merged.opens:
+		return errMergedInto(ID{})
+	}
+	return errHidden
+}
+
 // hide makes the refusal of a cart that is in memory that of one that there is not, in all that could tell them apart:
 // how long it takes, and what it is while the store or other nodes do not answer. So it looks for a cart that there is
 // not. What the caller has shown is compared for an unknown cart, too, by acquireSeen.
@@ -66,6 +124,7 @@ var (
 // In a region, who has seen a cart that is not here is asked to come back for it. Who may have had one that is gone is told so
 // instead.
 func (s *Service) hide(ctx context.Context, id ID, a Access, c *Context, err error) error {
+	err = s.disclose(ctx, id, a, err)
 	switch gone := errors.Is(err, errGone); {
 	case gone && c != nil && s.replicator != nil:
 		return ErrNotFound

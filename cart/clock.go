@@ -125,7 +125,7 @@ func (s *Service) renew() {
 					continue
 				}
 				ctx, cancel := s.scheduler.WithTimeout(s.running, loadWait)
-				_, err := s.execute(ctx, &Request{Cart: cart.id, Access: Access{Trusted: true}, Steps: []Step{{Command: rules.Touch{}}}})
+				err := s.touch(ctx, cart.id, ownAccess)
 				cancel()
 				if err != nil {
 					s.log.Warn("a cart was made while the clock was behind, and seems older than it is", "cart", cart.id.String(), "error", err)

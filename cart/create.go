@@ -25,7 +25,7 @@ func (s *Service) Create(ctx context.Context, a Access, currency string, steps [
 	}
 	id, token := s.newID(), NewToken()
 	r := &resident{id: id, replica: newReplicaID(), service: s, sequence: sequence{latest: new(State)}}
-	made, err := s.editor(r, a).Create(ctx, currency, token, steps)
+	made, err := s.editor(r.replica, a).Create(ctx, currency, token, steps)
 	if err != nil {
 		return fail(err)
 	}

@@ -9,9 +9,16 @@ import (
 	"cartd/crdt"
 )
 
-// Erase deletes a cart for good: what is known of it anywhere goes when it learns of this.
+// Erase deletes a cart for good: what is known of it anywhere goes when it learns of this. A customer's cart is
+// cleared instead: see [Service.EraseCustomer].
 func (s *Service) Erase(ctx context.Context, q *Request) (Reached, error) {
 	reached, err := s.erase(ctx, q)
+	if errors.Is(err, errCustomers) || q.Access.Customer != "" && (errors.Is(err, ErrNotFound) || errors.Is(err, errHidden)) {
+		clearing := *q
+		clearing.Steps = []Step{{Command: rules.Reset{}}}
+		result, err := s.Execute(ctx, &clearing)
+		return result.Reached, err
+	}
 	if err == nil {
 		s.awaitPeers(ctx, q.Cart)
 	}
@@ -19,6 +26,8 @@ func (s *Service) Erase(ctx context.Context, q *Request) (Reached, error) {
 	s.answered(reached, err)
 	return reached, err
 }
+
+var errCustomers = errors.New("cart: it is a customer's")
 
 // peersWait is how long an erasure that is safe waits for the rest of the region.
 const peersWait = 100 * time.Millisecond
@@ -44,6 +53,9 @@ func (s *Service) erase(ctx context.Context, q *Request) (Reached, error) {
 	defer r.mu.Unlock()
 	if err := s.admitsWrite(ctx, r, q.Access); err != nil && !errors.Is(err, &Error{Reason: Expired}) {
 		return Reached{}, err
+	}
+	if !q.Access.inspects && rules.KindOf(r.latest) == rules.CustomerCart {
+		return Reached{}, errCustomers
 	}
 	if err := s.awaitContext(ctx, r, q.Context, func() *State { return r.latest }); err != nil {
 		return Reached{}, err

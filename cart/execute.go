@@ -13,7 +13,6 @@ import (
 // Error of reason NotDurable it may have been applied: the retry under the same key counts once.
 func (s *Service) Execute(ctx context.Context, q *Request) (Result, error) {
 	result, err := s.execute(ctx, q)
-	err = s.hide(ctx, q.Cart, q.Access, q.Context, err)
 	s.answered(result.Reached, err)
 	return result, err
 }
@@ -22,6 +21,32 @@ func (s *Service) execute(ctx context.Context, q *Request) (Result, error) {
 	if err := s.limits.CheckBatch(q.Steps); err != nil {
 		return Result{}, err
 	}
+	return s.writeOrBegin(ctx, q, func(by rules.Editor, from *State) (rules.Outcome, error) { return by.Apply(ctx, from, q.commands()) })
+}
+
+// amend makes an event of the Service's own in any cart that is not erased, once that has what c tells of. edit returns nil where
+// there is nothing to do.
+func (s *Service) amend(ctx context.Context, id ID, c *Context, want Durability,
+	edit func(rules.Editor, *State) (*crdt.Delta, error),
+) (*State, Reached, error) {
+	q := Request{Cart: id, Access: ownAccess, Context: c, Durability: want}
+	result, err := s.write(ctx, &q, func(by rules.Editor, from *State) (made rules.Outcome, err error) {
+		if made.Delta, err = edit(by, from); err == nil && made.Delta != nil {
+			made.State, err = from.Apply(made.Delta)
+		}
+		return made, err
+	})
+	if errors.Is(err, errGone) {
+		err = ErrNotFound
+	}
+	return result.State, result.Reached, err
+}
+
+// editing makes the next state of a cart.
+type editing func(by rules.Editor, from *State) (rules.Outcome, error)
+
+// write has the cart of a request edited in its turn, and returns once that is durable, or was refused.
+func (s *Service) write(ctx context.Context, q *Request, edit editing) (Result, error) {
 	r, err := s.acquireSeen(ctx, q.Cart, q.Access, q.Context)
 	if err != nil {
 		return Result{}, err
@@ -43,7 +68,7 @@ func (s *Service) execute(ctx context.Context, q *Request) (Result, error) {
 		if from.Erased {
 			return ErrNotFound
 		}
-		made, err := s.author(ctx, r, q)
+		made, err := s.author(r, q.Access, edit)
 		if result.Steps, result.Replayed = made.Steps, made.Replayed; err != nil || made.Delta == nil {
 			return err
 		}
@@ -74,7 +99,7 @@ func (s *Service) execute(ctx context.Context, q *Request) (Result, error) {
 	case r.durable.Erased:
 		return Result{}, ErrNotFound
 	}
-	result.State, result.Reached = r.durable, r.reached(nil)
+	result.State, result.Reached = s.shown(r.durable, q.Access), r.reached(nil)
 	if q.Durability == Database && s.acknowledges() {
 		result.Reached = Reached{Database: true} // what it replays is there, if not all that came since
 	}
@@ -82,16 +107,16 @@ func (s *Service) execute(ctx context.Context, q *Request) (Result, error) {
 }
 
 // author applies a request in its turn. r.mu is locked on the way in and out, but not meanwhile.
-func (s *Service) author(ctx context.Context, r *resident, q *Request) (rules.Outcome, error) {
+func (s *Service) author(r *resident, a Access, edit editing) (rules.Outcome, error) {
 	from := r.latest
 	r.mu.Unlock()
 	defer r.mu.Lock()
-	return s.editor(r, q.Access).Apply(ctx, from, q.commands())
+	return edit(s.editor(r.replica, a), from)
 }
 
-func (s *Service) editor(r *resident, a Access) rules.Editor {
+func (s *Service) editor(replica crdt.ReplicaID, a Access) rules.Editor {
 	return rules.Editor{
-		Replica: r.replica, Limits: s.limits, Catalogue: s.catalogue(), Trusted: a.Trusted,
+		Replica: replica, Limits: s.limits, Catalogue: s.catalogue(), Trusted: a.Trusted,
 		Clock: s.now, Now: s.moment(), ContextSize: s.contextSize, Wire: s.wire,
 	}
 }

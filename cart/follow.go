@@ -35,6 +35,8 @@ type Follower struct {
 	id       ID
 	seen     crdt.VV       // of the last state
 	lifetime crdt.Lifetime // likewise
+	dormant  bool          // likewise: a customer's that is shown empty
+	access   Access        // by which the next one is read
 	ahead    *Context      // what the client has seen, until a state includes it
 	news     *news
 	next     <-chan struct{} // closed when there may be something that was not there when the cart was last read
@@ -52,7 +54,9 @@ func (s *Service) Follow(ctx context.Context, id ID, a Access, c *Context) (*Fol
 		f.Close()
 		return nil, nil, err
 	}
-	f.note(state)
+	if f.note(state); len(state.VV) == 0 { // only she can read what there is not yet
+		f.access.Customer = a.Customer
+	}
 	return f, state, nil
 }
 
@@ -89,7 +93,7 @@ func (s *Service) newFollower(id ID) *Follower {
 	}
 	n.followers++
 	sh.mu.Unlock()
-	f := &Follower{service: s, id: id, news: n}
+	f := &Follower{service: s, id: id, news: n, access: Access{Trusted: true}}
 	f.listen()
 	return f
 }
@@ -115,15 +119,17 @@ func (f *Follower) listen() {
 	f.next, f.told = f.news.next, sh.own.has(f.id)
 }
 
-func (f *Follower) note(s *State) { f.seen, f.lifetime = s.VV, s.Lifetime }
+func (f *Follower) note(s *State) {
+	f.seen, f.lifetime, f.dormant = s.VV, s.Lifetime, rules.StandsIn(s)
+}
 
 // overdue reports whether the cart has expired since, unless it was written to.
-func (f *Follower) overdue() bool { return f.service.moment().Expired(f.lifetime) }
+func (f *Follower) overdue() bool { return !f.dormant && f.service.moment().Expired(f.lifetime) }
 
 var errElsewhere = &Error{Reason: Unavailable, Detail: "other nodes are told of the changes of the cart"}
 
 // Next waits for a state that is newer than the last one, and returns nil when ctx is done before. An [Error] ends the
-// following: the cart has expired, which is noticed when Next is called, or was erased, or this node is not told of its
+// following: the cart has expired, which is noticed when Next is called, or was merged or erased, or this node is not told of its
 // changes any more.
 func (f *Follower) Next(ctx context.Context) (*State, error) {
 	s := f.service
@@ -141,7 +147,7 @@ func (f *Follower) Next(ctx context.Context) (*State, error) {
 			continue
 		}
 		f.unread = true
-		state, err := s.Read(ctx, f.id, Access{Trusted: true}, rules.ContextOf(f.seen))
+		state, err := s.Read(ctx, f.id, f.access, rules.ContextOf(f.seen))
 		switch {
 		case err != nil && ctx.Err() != nil:
 			return nil, nil // the next call reads it
@@ -149,7 +155,7 @@ func (f *Follower) Next(ctx context.Context) (*State, error) {
 			return nil, err
 		}
 		f.unread = false
-		fresh := f.ahead != nil || !f.seen.Descends(state.VV)
+		fresh := f.ahead != nil || !f.seen.Descends(state.VV) || f.dormant != rules.StandsIn(state)
 		if f.note(state); fresh && f.ahead.SeenBy(state) {
 			f.ahead = nil
 			return state, nil

@@ -136,6 +136,10 @@ func (sh *shard) keep(id ID, d *crdt.Delta, payload []byte, safe bool, sender ui
 	f.lack()
 	sh.touch(id)
 	sh.followed[id].tell()
+	if sh.merged[id] != 0 {
+		s.rejoinAfter(id, rejoinDelay)
+	}
+	s.noticeMerged(id, &d.State)
 	switch {
 	case sh.carts[id] != nil: // whose version is that of its state
 	case d.Erased:

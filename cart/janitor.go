@@ -20,6 +20,9 @@ func (s *Service) janitor() {
 	if store, ok := s.store.(Scrubber); ok {
 		s.background(func() { s.scrubbing(store) })
 	}
+	if store, ok := s.store.(Lister); ok {
+		s.background(func() { s.reviewing(store) })
+	}
 	for {
 		over, stop := s.scheduler.After(tick)
 		s.scheduler.Wait(over, s.running.Done(), nil)

@@ -20,17 +20,17 @@ type load struct {
 
 // acquire returns the resident cart of id, locked and unpacked. It loads the cart where it is not
 // resident; many that want it at once cause one load. ask has the peers asked where the store does not
-// have it, cannot tell, or may not have all that they have, and has a guest updated.
+// have it, cannot tell, or may not have all that they have, and has a visitor updated.
 func (s *Service) acquire(ctx context.Context, id ID, ask bool) (*resident, error) {
 	sh := s.shard(id)
 	for {
-		r, guest := sh.find(id)
+		r, visitor := sh.find(id)
 		if r == nil {
 			var err error
-			if r, err = s.load(ctx, sh, id, ask && s.replicator != nil); err != nil {
+			if r, err = s.load(ctx, sh, id, ask && s.replicator != nil, nil); err != nil {
 				return nil, err
 			}
-			_, guest = sh.find(id)
+			_, visitor = sh.find(id)
 		}
 		r.mu.Lock()
 		if r.phase == evicted {
@@ -42,7 +42,7 @@ func (s *Service) acquire(ctx context.Context, id ID, ask bool) (*resident, erro
 			r.mu.Unlock()
 			return nil, &Error{Reason: Unavailable, Detail: "the cart cannot be read", Err: err}
 		}
-		if ask && guest {
+		if ask && visitor {
 			if err := s.update(ctx, r); err != nil {
 				r.mu.Unlock()
 				return nil, err
@@ -53,8 +53,8 @@ func (s *Service) acquire(ctx context.Context, id ID, ask bool) (*resident, erro
 }
 
 // load returns the resident cart of id, once it is, or gives up after loadWait. The load is nobody's:
-// it goes on when the request that asked for it first ends.
-func (s *Service) load(ctx context.Context, sh *shard, id ID, ask bool) (*resident, error) {
+// it goes on when the request that asked for it first ends. A cart that there is not is made by first, unless that is nil.
+func (s *Service) load(ctx context.Context, sh *shard, id ID, ask bool, first *beginning) (*resident, error) {
 	over, stop := s.scheduler.After(loadWait)
 	defer stop()
 	for {
@@ -69,6 +69,9 @@ func (s *Service) load(ctx context.Context, sh *shard, id ID, ask bool) (*reside
 			sh.loads[id] = l
 			s.background(func() {
 				l.resident, l.err = s.fetch(trace.ContextWithSpan(s.running, trace.SpanFromContext(ctx)), sh, id, ask)
+				if first != nil && errors.Is(l.err, ErrNotFound) {
+					l.resident, l.err = s.admitNew(sh, id, first)
+				}
 				sh.mu.Lock()
 				sh.loaded(id)
 				sh.mu.Unlock()
@@ -78,10 +81,14 @@ func (s *Service) load(ctx context.Context, sh *shard, id ID, ask bool) (*reside
 		sh.mu.Unlock()
 		s.scheduler.Wait(l.done, over, ctx.Done())
 		switch {
+		case !isClosed(l.done) && first != nil:
+			return nil, errNotDurable
 		case !isClosed(l.done):
 			return nil, &Error{Reason: Unavailable, Detail: "the cart was not loaded in time", Err: ctx.Err()}
 		case l.err != nil && ask && !l.asks:
 			continue // the peers may have it
+		case first != nil && errors.Is(l.err, ErrNotFound):
+			continue // it was the load of another request
 		}
 		return l.resident, l.err
 	}
@@ -196,7 +203,7 @@ func (s *Service) admit(sh *shard, r *resident) error {
 	sh.mu.Lock()
 	sh.carts[r.id] = r
 	if !sh.own.has(r.id) {
-		sh.guests[r.id] = r
+		sh.visitors[r.id] = r
 	}
 	indexed, version := sh.versions[r.id], VersionHash(r.id, r.latest)
 	stale := indexed != 0 && indexed != version && sh.fragments[r.id] == nil
@@ -214,5 +221,6 @@ func (s *Service) admit(sh *shard, r *resident) error {
 		s.changed(r, nil, &crdt.Delta{State: *r.latest})
 	}
 	s.joinFragments(r)
+	s.noticeMerged(r.id, r.latest)
 	return nil
 }

@@ -20,8 +20,9 @@ const (
 
 // purges is what was found when carts were to be purged last.
 type purges struct {
-	lead int64 // that the clock of this node had over the time that passes
-	many int64 // since when too many have expired, in elapsed nanoseconds; 0 while they have not
+	lead    int64 // that the clock of this node had over the time that passes
+	many    int64 // since when too many have expired, in elapsed nanoseconds; 0 while they have not
+	overdue int64 // likewise, since when customers' carts are found that should have been emptied long ago
 }
 
 // timekeeper is a store with a clock of its own.
@@ -36,7 +37,7 @@ func (s *Service) purge() {
 	defer cancel()
 	now, err := s.agreedTime(ctx)
 	if err != nil {
-		s.purges.many = 0
+		s.purges.many, s.purges.overdue = 0, 0
 		s.log.Warn("no expired carts are purged for now", "error", err)
 		return
 	}
@@ -56,6 +57,12 @@ func (s *Service) purge() {
 		s.log.Error("purge of expired carts", "error", err)
 	} else if n > 0 {
 		s.log.Info("purged expired carts", "carts", n)
+	}
+	s.forgetMerged(before)
+	if n, err = s.sweep(ctx, now); err != nil {
+		s.log.Warn("customers' carts that expired are emptied later", "error", err)
+	} else if n > 0 {
+		s.log.Info("emptied customers' carts that expired", "carts", n)
 	}
 }
 

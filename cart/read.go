@@ -11,10 +11,24 @@ import (
 func (s *Service) Read(ctx context.Context, id ID, a Access, c *Context) (*State, error) {
 	r, err := s.read(ctx, id, a, c)
 	if err != nil {
-		return nil, s.hide(ctx, id, a, c, err)
+		return s.blank(ctx, id, a, s.hide(ctx, id, a, c, err))
 	}
 	defer r.mu.Unlock()
-	return r.durable, nil
+	return s.shown(r.durable, a), nil
+}
+
+// Inspect is Read, but returns a cart that is merged or has expired as it is kept.
+func (s *Service) Inspect(ctx context.Context, id ID, a Access, c *Context) (*State, error) {
+	a.inspects = true
+	return s.Read(ctx, id, a, c)
+}
+
+// shown returns what a caller sees of a cart.
+func (s *Service) shown(state *State, a Access) *State {
+	if _, ok := rules.CustomerOf(state); !ok || a.inspects {
+		return state
+	}
+	return s.moment().Show(state)
 }
 
 // Rendering is what a caller makes of a state to show it. It is kept with the cart and may be handed out to many.
@@ -27,12 +41,16 @@ type Rendering interface {
 func (s *Service) Render(ctx context.Context, id ID, a Access, c *Context, render func(ID, *State) Rendering) (Rendering, error) {
 	r, err := s.read(ctx, id, a, c)
 	if err != nil {
-		return nil, s.hide(ctx, id, a, c, err)
+		blank, err := s.blank(ctx, id, a, s.hide(ctx, id, a, c, err))
+		if err != nil {
+			return nil, err
+		}
+		return render(id, blank), nil
 	}
 	defer r.mu.Unlock()
-	state := r.durable
+	state := s.shown(r.durable, a)
 	summarized := s.summarizes(state)
-	if r.rendering != nil && r.summarized == summarized {
+	if r.rendering != nil && r.summarized == summarized && state == r.durable {
 		return r.rendering, nil
 	}
 	r.mu.Unlock() // a large cart takes a while
@@ -58,16 +76,18 @@ func (s *Service) read(ctx context.Context, id ID, a Access, c *Context) (*resid
 	return r, nil
 }
 
+var errNotSafe = &Error{Reason: Unavailable, Detail: "the cart is not safe yet, as far as this node knows"}
+
 // readable waits until there is a durable state that includes what c tells of, and returns why the caller cannot have it, or
 // nil. r.mu is locked on the way in and out, but not while it waits.
 func (s *Service) readable(ctx context.Context, r *resident, a Access, c *Context) error {
 	durable := func() *State { return r.durable }
 	if r.durable == nil {
-		if c == nil && (len(r.unsafe) == 0 || r.unsafe[0].author) {
+		if c.Empty() && (len(r.unsafe) == 0 || r.unsafe[0].author) {
 			return ErrNotFound // not created yet, as far as anybody was told
 		}
 		if s.awaitContext(ctx, r, nil, durable) != nil {
-			return &Error{Reason: Unavailable, Detail: "the cart is not safe yet, as far as this node knows"}
+			return errNotSafe
 		}
 	}
 	if err := s.admits(r.durable, a); err != nil {

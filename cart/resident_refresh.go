@@ -107,7 +107,7 @@ func (r *resident) learn(stored, was extent) {
 	}
 }
 
-// update has a guest joined with what the store and the peers have of it, unless that was done within a tick. Where
+// update has a visitor joined with what the store and the peers have of it, unless that was done within a tick. Where
 // neither can be asked, a cart that is kept is shown as it is, for its owners may be away as well. r.mu is locked on the
 // way in and out, but not while it waits.
 func (s *Service) update(ctx context.Context, r *resident) error {
@@ -124,7 +124,7 @@ func (s *Service) update(ctx context.Context, r *resident) error {
 	switch {
 	case r.read >= least:
 		if sh.own.has(r.id) { // now it is told of all that comes
-			delete(sh.guests, r.id)
+			delete(sh.visitors, r.id)
 		}
 	case !sh.kept().has(r.id):
 		return &Error{Reason: Unavailable, Detail: "the cart is other nodes', and what it is now cannot be read", Err: ctx.Err()}

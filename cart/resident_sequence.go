@@ -2,7 +2,9 @@ package cart
 
 import (
 	"slices"
+	"time"
 
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -66,6 +68,12 @@ func (r *resident) show(c *change) {
 
 // reveal has readers see a state. r.mu is locked.
 func (r *resident) reveal(state *State) {
+	if state.Erased && r.durable != nil {
+		for _, guest := range rules.Guests(r.durable, time.Time{}) { // who erased it may not have known of all
+			r.service.rejoinAfter(guest, rejoinDelay)
+		}
+	}
+	r.service.noticeMerged(r.id, state)
 	r.durable = state
 	if r.rendering != nil {
 		r.rendering = nil

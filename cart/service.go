@@ -38,6 +38,11 @@ type Options struct {
 	// TicketSecrets returns one secret or more, which no store has and all nodes share. Tickets are signed with the first, and
 	// taken under any. Where it is nil they are signed with what is stored of their cart, so whoever reads the store can make them.
 	TicketSecrets func() [][]byte
+	// CustomerKey returns the key of customers' carts, or why this node is to serve none at present. It is called for each request of
+	// a customer. Where it is nil there are only guests.
+	CustomerKey func() (*rules.CustomerKey, error)
+	// GuestErased is called before a merged cart is erased because its customer is, for what others keep of it. After an error it is called again.
+	GuestErased func(ctx context.Context, guest ID) error
 }
 
 // Service keeps the carts of one node. Its methods may be called from many goroutines.
@@ -56,6 +61,11 @@ type Service struct {
 	wire          func() uint64
 	contextSize   int
 	ticketSecrets func() [][]byte
+
+	customers   func() (*rules.CustomerKey, error)
+	usedKey     atomic.Bool
+	guestErased func(context.Context, ID) error
+	rejoins     rejoins
 
 	shards        [shards]shard
 	committer     *committer
@@ -116,6 +126,8 @@ func New(o Options) *Service {
 		wire:          o.Wire,
 		contextSize:   cmp.Or(o.ContextSize, rules.DefaultContextSize),
 		ticketSecrets: o.TicketSecrets,
+		customers:     o.CustomerKey,
+		guestErased:   o.GuestErased,
 	}
 	s.running, s.stop = context.WithCancel(context.Background())
 	if s.now == nil {
@@ -147,7 +159,7 @@ func New(o Options) *Service {
 		sh.carts, sh.loads, sh.fragments = make(map[ID]*resident), make(map[ID]*load), make(map[ID]*fragments)
 		sh.followed = make(map[ID]*news)
 		if s.replicator != nil {
-			sh.versions, sh.guests = make(map[ID]uint64), make(map[ID]*resident)
+			sh.versions, sh.visitors = make(map[ID]uint64), make(map[ID]*resident)
 		}
 	}
 	s.committer = newCommitter(s.store, s.scheduler, s.elapsed)

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"sync"
+
+	"cartd/crdt"
 )
 
 // shard is a part of the carts. Who has its lock only tries for that of a resident; who has a
@@ -25,9 +27,10 @@ type shard struct {
 	reading  shardSlots       // own ones that are being read from the store
 	seeded   shardSlots       // own ones of which versions tells of all that is stored
 	sound    shardSlots       // own ones of which the store has nothing that is not safe, but what is in memory
-	guests   map[ID]*resident // those that were not told of all changes
+	visitors map[ID]*resident // those that were not told of all changes
 
-	followed map[ID]*news // carts that somebody follows
+	followed map[ID]*news          // carts that somebody follows
+	merged   map[ID]crdt.Timestamp // guests' carts that went into customers', and when they expire
 }
 
 const shards = 256
@@ -39,11 +42,11 @@ func (sh *shard) get(id ID) *resident {
 	return r
 }
 
-// find returns the resident cart of id, or nil, and whether it is a guest.
-func (sh *shard) find(id ID) (r *resident, guest bool) {
+// find returns the resident cart of id, or nil, and whether it is a visitor.
+func (sh *shard) find(id ID) (r *resident, visitor bool) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	return sh.carts[id], sh.guests[id] != nil
+	return sh.carts[id], sh.visitors[id] != nil
 }
 
 // owns reports whether this node owns a cart.
@@ -60,7 +63,7 @@ func (sh *shard) remove(r *resident) {
 	if r.shifted != 0 {
 		sh.versions[r.id] ^= r.shifted
 	}
-	delete(sh.guests, r.id)
+	delete(sh.visitors, r.id)
 	sh.lapse(r.id)
 	sh.service.memory.Add(-r.size)
 	sh.service.residents.Add(-1)

@@ -10,7 +10,7 @@ import (
 // This file is for a region with more nodes than a cart has owners. A node indexes the slots that it owns
 // and is told of their changes. It keeps what it has of those that it is handing over, and for a while of any that
 // something came for: who replicates tells only later that they are to be handed over. Of the rest it keeps what the store
-// lacks. A resident cart that this node does not own is a guest: nobody tells it of its changes. So is one that was
+// lacks. A resident cart that this node does not own is a visitor: nobody tells it of its changes. So is one that was
 // resident when its slot was gained.
 
 // Keep tells which slots this node owns, and which it keeps for a handover: the bit slot%64 of the word slot/64.
@@ -101,7 +101,7 @@ func (sh *shard) assign(own, handover shardSlots) (gained bool) {
 	if changed := own ^ sh.own; changed != 0 {
 		for id, r := range sh.carts {
 			if changed.has(id) {
-				sh.guests[id] = r
+				sh.visitors[id] = r
 			}
 		}
 		for id, n := range sh.followed {
@@ -128,7 +128,7 @@ func (sh *shard) age(now int64) {
 	before := sh.kept()
 	sh.recent = [2]shardSlots{0, sh.recent[0]}
 	sh.release(before&^sh.kept(), now-1)
-	sh.evictGuests(now - 1)
+	sh.evictVisitors(now - 1)
 }
 
 // release lets go of some slots. What is not clean, or was used since a tick, stays for now, in the index as well. The
@@ -137,7 +137,7 @@ func (sh *shard) release(gone shardSlots, since int64) {
 	if gone == 0 {
 		return
 	}
-	sh.evictGuests(since)
+	sh.evictVisitors(since)
 	left := make(map[ID]uint64) // a map does not shrink
 	for id, version := range sh.versions {
 		if gone.has(id) && sh.carts[id] == nil && sh.fragments[id] == nil {
@@ -149,11 +149,11 @@ func (sh *shard) release(gone shardSlots, since int64) {
 	sh.versions = left
 }
 
-// evictGuests evicts the carts that are clean, whose slots are not kept, and that were not used since a tick. The
+// evictVisitors evicts the carts that are clean, whose slots are not kept, and that were not used since a tick. The
 // shard is locked.
-func (sh *shard) evictGuests(since int64) {
+func (sh *shard) evictVisitors(since int64) {
 	kept := sh.kept()
-	for id, r := range sh.guests {
+	for id, r := range sh.visitors {
 		if kept.has(id) || !r.mu.TryLock() {
 			continue
 		}

@@ -33,9 +33,13 @@ const ticketSize = 4 + sha256.Size
 
 var ticketText = base64.RawURLEncoding.Strict()
 
-// Ticket returns a ticket for a cart to who may read it.
+// Ticket returns a ticket for a cart to who may read it. It makes a customer's cart that there is not yet, for
+// a ticket does not tell whose that would be.
 func (s *Service) Ticket(ctx context.Context, id ID, a Access, c *Context) (t Ticket, err error) {
 	state, err := s.Read(ctx, id, a, c)
+	if err == nil && len(state.VV) == 0 {
+		err = s.touch(ctx, id, a)
+	}
 	if err != nil {
 		return Ticket{}, err
 	}
@@ -77,13 +81,13 @@ func (t Ticket) sign(key []byte) (mac [sha256.Size]byte) {
 // ticketKeys returns the keys that tickets for a cart are taken under; they are made with the first. Nodes of the first
 // release know only the hash of the cart's token, which every backup has: that counts for as long as one of them is there.
 func (s *Service) ticketKeys(state *State) [][]byte {
+	hash, ok := rules.TokenHash(state)
 	var secrets [][]byte
 	if s.ticketSecrets != nil {
-		if secrets = s.ticketSecrets(); s.AllKnow(wireTicketSecrets) {
+		if secrets = s.ticketSecrets(); !ok || s.AllKnow(wireTicketSecrets) {
 			return secrets
 		}
 	}
-	hash, ok := rules.TokenHash(state)
 	if !ok {
 		hash = rand.Text() // anybody could sign with an empty key
 	}

@@ -21,9 +21,10 @@ const (
 const maxAwaiting = 128
 
 // awaitCart is acquire, but where a client has a token or a context of a cart that is not here, it waits for it: it may be on
-// its way from another region.
+// its way from another region. A customer waits for one that another node is just making.
 func (s *Service) awaitCart(ctx context.Context, id ID, a Access, c *Context) (*resident, error) {
-	if c == nil && a.Token == nil || s.replicator == nil {
+	expected := !c.Empty() || a.Token != nil
+	if !expected && a.Customer == "" && !a.inspects || s.replicator == nil {
 		return s.acquire(ctx, id, true)
 	}
 	if s.shard(id).get(id) != nil {
@@ -38,7 +39,9 @@ func (s *Service) awaitCart(ctx context.Context, id ID, a Access, c *Context) (*
 	for {
 		r, err := s.acquire(ctx, id, true)
 		switch {
-		case errors.Is(err, ErrNotFound) && c == nil:
+		case errors.Is(err, ErrNotFound) && !expected:
+			return nil, err
+		case errors.Is(err, ErrNotFound) && c.Empty():
 		case errors.Is(err, ErrNotFound):
 			err = errContextUnavailable // it is somewhere else, maybe with nodes that this one never met
 		case !errors.Is(err, &Error{Reason: Unavailable}), errors.Is(err, ErrNewer):

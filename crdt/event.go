@@ -140,6 +140,24 @@ func (e Event) Cancel(s *State, dots Dots) *Delta {
 	return d
 }
 
+// Reset cancels what the author observed of all lines and of the set, and retracts what it observed of some registers of the state.
+func (e Event) Reset(s *State, retracts func(Register) bool) *Delta {
+	var live Dots
+	for _, l := range s.Lines {
+		live = l.Counter.AppendDots(live)
+	}
+	for _, m := range s.Members {
+		live = append(live, m.Dot)
+	}
+	d := e.Cancel(s, slices.DeleteFunc(live, func(d Dot) bool { return !e.observed(d) }))
+	for _, r := range s.Registers {
+		if retracts(r) && e.observed(r.Stamp.Dot) {
+			e.Retract(d, r)
+		}
+	}
+	return d
+}
+
 // Insert puts value into the set, in place of the members of that value that the author observed.
 func (e Event) Insert(s *State, value string) *Delta {
 	d := e.Discard(s, value)

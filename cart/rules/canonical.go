@@ -46,6 +46,8 @@ func (Touch) append(b []byte) []byte { return append(b, 'n') }
 
 func (c Clear) append(b []byte) []byte { return append(b, 'c') }
 
+func (Reset) append(b []byte) []byte { return append(b, 'z') }
+
 func (c PutCode) append(b []byte) []byte { return appendText(append(b, 'p'), c.Code) }
 
 func (c RemoveCode) append(b []byte) []byte { return appendText(append(b, 'q'), c.Code) }

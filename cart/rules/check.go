@@ -70,6 +70,7 @@ func (c Remove) check(Limits) (f faults) {
 
 func (Touch) check(Limits) faults { return nil }
 func (Clear) check(Limits) faults { return nil }
+func (Reset) check(Limits) faults { return nil }
 
 func (c Describe) check(Limits) (f faults) {
 	f.line(c.Line, lineSKU)

@@ -54,6 +54,9 @@ type Remove struct{ Line LineRef }
 // Clear removes all lines, as far as the caller has seen them.
 type Clear struct{}
 
+// Reset is Clear, and takes off codes, note, e-mail address and metadata as well.
+type Reset struct{}
+
 // Describe writes the metadata of a line.
 type Describe struct {
 	Line LineRef
@@ -87,11 +90,12 @@ func (c RemoveCode) about() LineRef { return LineRef{} }
 func (c Update) about() LineRef     { return LineRef{} }
 
 func (Touch) about() LineRef { return LineRef{} }
+func (Reset) about() LineRef { return LineRef{} }
 
 // removes reports whether a command is one of the ways to say that lines are to go.
 func removes(c Command) bool {
 	switch c := c.(type) {
-	case Remove, Clear:
+	case Remove, Clear, Reset:
 		return true
 	case Set:
 		return c.Quantity == 0
@@ -141,6 +145,14 @@ func (c Clear) apply(e *edit, _ string, _ bool) (*crdt.Delta, error) {
 		return nil, nil
 	}
 	return e.event.Clear(e.state), nil
+}
+
+func (Reset) apply(e *edit, _ string, _ bool) (*crdt.Delta, error) {
+	d := e.event.Reset(e.state, ofShopper)
+	if !e.worthAnEvent(len(d.Cancelled)+len(d.Registers) > 0) {
+		return nil, nil
+	}
+	return d, nil
 }
 
 func (c Describe) apply(e *edit, key string, _ bool) (*crdt.Delta, error) {

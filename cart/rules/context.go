@@ -168,3 +168,6 @@ func shortUvarint(b []byte) (n uint64, size int) {
 
 // SeenBy reports whether s holds everything that the client has seen.
 func (c *Context) SeenBy(s *State) bool { return c == nil || c.summary.seenBy(s) }
+
+// Empty reports whether the client has seen no event, or does not tell.
+func (c *Context) Empty() bool { return c == nil || len(c.vv)+len(c.checkpoints) == 0 }

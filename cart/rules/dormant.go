@@ -32,8 +32,9 @@ func (m Moment) Show(s *State) *State {
 // standInMark is the last register of what Show makes up.
 var standInMark = crdt.Register{Name: registerSwept}
 
-func isStandIn(s *State) bool {
-	return len(s.Registers) > 0 && s.Registers[len(s.Registers)-1] == standInMark
+// StandsIn reports whether s is what [Moment.Show] or [Blank] made up.
+func StandsIn(s *State) bool {
+	return len(s.Registers) > 0 && (len(s.VV) == 0 || s.Registers[len(s.Registers)-1] == standInMark)
 }
 
 // ofShopper reports whether a register of a cart has what a client wrote.
@@ -62,20 +63,8 @@ func (by Editor) wake(s *State, write func(*State) (Outcome, error)) (Outcome, e
 
 // Sweep returns the event that empties a customer's cart which has expired. It does not prolong its life.
 func (by Editor) Sweep(s *State) *crdt.Delta {
-	var live crdt.Dots
-	for _, l := range s.Lines {
-		live = l.Counter.AppendDots(live)
-	}
-	for _, m := range s.Members {
-		live = append(live, m.Dot)
-	}
 	event := crdt.Event{Replica: by.Replica, At: s.Lifetime.Updated + 1}
-	d := event.Cancel(s, live)
-	for _, r := range s.Registers {
-		if ofShopper(r) {
-			event.Retract(d, r)
-		}
-	}
+	d := event.Reset(s, ofShopper)
 	event.Write(d, registerSwept, strconv.FormatInt(by.Now.UnixMilli(), 10), false)
 	return d
 }

@@ -131,7 +131,7 @@ func Version(s *State) uint64 {
 		}
 		h.Write(b)
 	}
-	if len(s.Lines) == 0 && isStandIn(s) { // the same events, and another sight
+	if len(s.Lines) == 0 && StandsIn(s) { // the same events, and another sight
 		return ^h.Sum64()
 	}
 	return h.Sum64()

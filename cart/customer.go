@@ -1,0 +1,146 @@
+package cart
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"cartd/cart/rules"
+)
+
+var (
+	errNoCustomers    = &Error{Reason: rules.CustomersUnavailable, Detail: "this node has no key for customers' carts"}
+	errUpgradePending = &Error{Reason: rules.UpgradePending, Detail: "not all nodes know customers yet: nothing was changed"}
+	errCustomerErased = &Error{Reason: rules.CustomerErased, Detail: "the customer was erased, and this cart with her"}
+)
+
+// customerKey returns the key of customers' carts, or why this node serves none.
+func (s *Service) customerKey() (*rules.CustomerKey, error) {
+	if s.customers == nil {
+		return nil, errNoCustomers
+	}
+	switch key, err := s.customers(); {
+	case err != nil:
+		return nil, &Error{Reason: rules.CustomersUnavailable, Detail: "this node serves no customers at present", Err: err}
+	case key == nil:
+		return nil, errNoCustomers
+	default:
+		return key, nil
+	}
+}
+
+// keyFor is customerKey for who is about to derive the ids of a customer's carts.
+func (s *Service) keyFor(customer string) (*rules.CustomerKey, error) {
+	if err := rules.CheckCustomer(customer); err != nil {
+		return nil, err
+	}
+	if !s.AllKnow(rules.WireCustomers) {
+		return nil, errUpgradePending
+	}
+	return s.customerKey()
+}
+
+// UsedCustomerKey reports whether this process has made a cart or the marker of an erasure with [Options.CustomerKey].
+func (s *Service) UsedCustomerKey() bool { return s.usedKey.Load() }
+
+// CustomerCart returns the id of a customer's cart in a currency, whether there is one yet or not.
+func (s *Service) CustomerCart(ctx context.Context, customer, currency string) (ID, error) {
+	key, err := s.keyFor(customer)
+	if err := cmp.Or(rules.CheckCurrency(currency), err); err != nil {
+		return ID{}, err
+	}
+	present, err := s.presentCart(ctx, key, customer, currency)
+	return present.ID, err
+}
+
+// presentCart returns the first of a customer's carts in a currency that is not erased. It has no state where there is none yet.
+func (s *Service) presentCart(ctx context.Context, key *rules.CustomerKey, customer, currency string) (Listed, error) {
+	for number := range rules.MaxErasures + 1 {
+		id := key.CartID(customer, currency, number)
+		if state, err := s.peek(ctx, id); state == nil || !state.Erased {
+			return Listed{id, state}, err
+		}
+	}
+	return Listed{}, errCustomerErased
+}
+
+// peek returns the durable state of a cart, whatever it is, or nil where there is none.
+func (s *Service) peek(ctx context.Context, id ID) (*State, error) {
+	r, err := s.awaitCart(ctx, id, Access{inspects: true}, nil)
+	if errors.Is(err, ErrNotFound) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	defer r.mu.Unlock()
+	if r.durable == nil && !s.awaitDurable(ctx, r, Default) {
+		return nil, errNotSafe
+	}
+	return r.durable, nil
+}
+
+// currencyOf returns in which currency an id is that of a customer's cart, or ErrNotFound where it is not hers. The cart is not asked:
+// there may be none yet, or none any more.
+func (s *Service) currencyOf(ctx context.Context, customer string, id ID) (string, error) {
+	key, err := s.keyFor(customer)
+	if err != nil {
+		return "", err
+	}
+	for number := range rules.MaxErasures + 1 {
+		if currency, ok := key.Currency(id, customer, number); ok {
+			return currency, nil
+		}
+		// An erasure marks all currencies. One number more is tried than this one tells of: markers arrive in any order.
+		if number > 0 {
+			if state, err := s.peek(ctx, key.CartID(customer, "EUR", number-1)); state == nil || !state.Erased {
+				return "", cmp.Or[error](err, ErrNotFound)
+			}
+		}
+	}
+	return "", ErrNotFound
+}
+
+// blank returns what stands for a cart that was refused only because the caller, a customer, has not written to it yet. Else it
+// returns the refusal.
+func (s *Service) blank(ctx context.Context, id ID, a Access, refusal error) (*State, error) {
+	if a.Customer == "" || !errors.Is(refusal, ErrNotFound) {
+		return nil, refusal
+	}
+	currency, err := s.currencyOf(ctx, a.Customer, id)
+	if err != nil {
+		return nil, err
+	}
+	return rules.Blank(a.Customer, currency, s.moment().Time), nil
+}
+
+// CartsOf returns a customer's carts in all currencies as they are kept, and after them the guests' carts that went into these.
+func (s *Service) CartsOf(ctx context.Context, customer string) ([]Listed, error) {
+	key, err := s.keyFor(customer)
+	if err != nil {
+		return nil, err
+	}
+	hers, err := collect(s, rules.Currencies(), func(currency string) (Listed, error) { return s.presentCart(ctx, key, customer, currency) })
+	if err != nil {
+		return nil, err
+	}
+	hers = s.existing(hers)
+	var ids []ID
+	for _, c := range hers {
+		ids = append(ids, rules.Guests(c.State, time.Time{})...)
+	}
+	guests, err := collect(s, ids, func(id ID) (Listed, error) {
+		state, err := s.peek(ctx, id)
+		return Listed{id, state}, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return append(hers, s.existing(guests)...), nil
+}
+
+func (s *Service) existing(carts []Listed) []Listed {
+	now := s.moment()
+	return slices.DeleteFunc(carts, func(c Listed) bool { return c.State == nil || c.State.Erased || now.Purged(c.State) })
+}

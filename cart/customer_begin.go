@@ -1,0 +1,88 @@
+package cart
+
+import (
+	"cmp"
+	"context"
+
+	"cartd/cart/rules"
+	"cartd/crdt"
+)
+
+// beginning is the first change of a cart whose id is given, so that others may make it at the same time. It is pushed by the load that
+// finds no such cart: nothing can be saved of it here between the two.
+type beginning struct {
+	replica crdt.ReplicaID
+	delta   *crdt.Delta
+	want    Durability
+	change  *change // set by the load that has pushed it
+}
+
+// begin makes a cart by its first change, and waits until that is durable. Where there is such a cart it does nothing, and the
+// result has no state.
+func (s *Service) begin(ctx context.Context, id ID, first *beginning) (Result, error) {
+	if err := s.writable(first.want); err != nil {
+		return Result{}, err
+	}
+	r, err := s.load(ctx, s.shard(id), id, s.replicator != nil, first)
+	if err != nil || first.change == nil {
+		return Result{}, err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err := s.awaitSafe(ctx, r, first.change, first.want); err != nil {
+		return Result{}, err
+	}
+	return Result{State: first.change.state, Reached: r.reached(first.change)}, nil
+}
+
+// admitNew makes a cart resident that there was not, and pushes its first change.
+func (s *Service) admitNew(sh *shard, id ID, first *beginning) (*resident, error) {
+	r := &resident{id: id, replica: first.replica, service: s, sequence: sequence{latest: new(State)}}
+	r.read = s.tick.Load() + 1
+	if err := s.admit(sh, r); err != nil {
+		return nil, err
+	}
+	defer r.mu.Unlock()
+	if !r.latest.Erased { // by what has just come
+		s.usedKey.Store(true)
+		first.change = s.push(r, first.delta, nil, nil, first.want)
+	}
+	return r, nil
+}
+
+// writeOrBegin is write for a client: it makes a customer's cart that there is not yet, and hides others.
+func (s *Service) writeOrBegin(ctx context.Context, q *Request, edit editing) (Result, error) {
+	result, err := s.write(ctx, q, edit)
+	if err == nil {
+		return result, nil
+	}
+	blank, err := s.blank(ctx, q.Cart, q.Access, s.hide(ctx, q.Cart, q.Access, q.Context, err))
+	if err != nil {
+		return Result{}, err
+	}
+	if result, err = s.writeFirst(ctx, q, blank, edit); err != nil || result.State != nil {
+		return result, err
+	}
+	result, err = s.write(ctx, q, edit) // another request has made it
+	return result, s.hide(ctx, q.Cart, q.Access, q.Context, err)
+}
+
+func (s *Service) writeFirst(ctx context.Context, q *Request, blank *State, edit editing) (Result, error) {
+	by := s.editor(newReplicaID(), q.Access)
+	made, err := edit(by, blank)
+	if err := cmp.Or(err, s.undatable()); err != nil {
+		return Result{}, err
+	}
+	if made.Delta == nil {
+		return Result{State: blank, Steps: made.Steps, Reached: Reached{Database: s.acknowledges(), Holders: 1 + s.tolerate}}, nil
+	}
+	result, err := s.begin(ctx, q.Cart, &beginning{replica: by.Replica, delta: made.Delta, want: q.Durability})
+	result.Steps = made.Steps
+	return result, err
+}
+
+// touch writes to a cart and changes nothing.
+func (s *Service) touch(ctx context.Context, id ID, a Access) error {
+	_, err := s.execute(ctx, &Request{Cart: id, Access: a, Steps: []Step{{Command: rules.Touch{}}}})
+	return err
+}

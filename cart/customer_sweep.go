@@ -1,0 +1,102 @@
+package cart
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"cartd/cart/rules"
+	"cartd/crdt"
+)
+
+// This file empties customers' carts that have expired, so that they can be deleted.
+
+const sweepPage = 200
+
+// sweep empties the carts that are due at a time that is surely past. It is a part of a purge.
+func (s *Service) sweep(ctx context.Context, now time.Time) (swept int, err error) {
+	store, ok := s.store.(Lister)
+	if !ok || !s.AllKnow(rules.WireCustomers) {
+		return 0, nil
+	}
+	due := now.Add(-rules.TimeToSweep)
+	q := Query{Kind: rules.CustomerCart, UpdatedBefore: due.Add(-rules.CustomerTimeToLive), Limit: sweepPage}
+	for s.caughtUp() {
+		var page []Listed
+		if page, q.After, err = store.List(ctx, q); err != nil {
+			return swept, err
+		}
+		page = slices.DeleteFunc(page, func(c Listed) bool {
+			return !unswept(c.State, due) || s.lazy() && s.replicator.Rank(c.ID) > 0
+		})
+		if len(page) > 0 && !s.maySweep(page[0].State, due) {
+			break
+		}
+		errs := make([]error, len(page)) // one that fails holds up no other
+		s.sideBySide(len(page), func(i int) { errs[i] = s.sweepCart(ctx, page[i].ID, due) })
+		errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil })
+		if swept += len(page) - len(errs); len(errs) > 0 {
+			s.log.Warn("customers' carts that expired are emptied later", "carts", len(errs), "error", errs[0])
+		}
+		if q.After == nil {
+			s.purges.overdue = 0
+			break
+		}
+	}
+	return swept, nil
+}
+
+func unswept(state *State, expiredBefore time.Time) bool {
+	_, swept := rules.PurgeTime(state)
+	return !swept && state.Lifetime.Expires < crdt.TimestampAt(expiredBefore)
+}
+
+// caughtUp reports whether no region can have a write that this node has not heard of, but those of the last moments.
+func (s *Service) caughtUp() bool {
+	if regions, ok := s.replicator.(interface{ CaughtUp() bool }); ok {
+		return regions.CaughtUp()
+	}
+	return s.replicator == nil || s.expectsNothing()
+}
+
+// maySweep is mayPurge for customers' carts, by the oldest: if it should have been emptied long ago, a clock may have leapt.
+func (s *Service) maySweep(oldest *State, due time.Time) bool {
+	if !unswept(oldest, due.Add(-patience)) {
+		return true
+	}
+	if s.purges.overdue == 0 {
+		s.purges.overdue = s.elapsed()
+		s.log.Warn("customers' carts have expired longer ago than is usual: they are emptied in a day, unless a clock is found to be wrong")
+	}
+	return s.elapsed()-s.purges.overdue >= int64(patience)
+}
+
+func (s *Service) sweepCart(ctx context.Context, id ID, due time.Time) error {
+	_, _, err := s.amend(ctx, id, nil, Default, func(by rules.Editor, state *State) (*crdt.Delta, error) {
+		if !unswept(state, due) { // the store was behind
+			return nil, nil
+		}
+		return by.Sweep(state), nil
+	})
+	if errors.Is(err, ErrNotFound) {
+		return nil
+	}
+	return err
+}
+
+// sweepPredecessor empties the one of two states of a customer's cart that had expired before the other began, which are about
+// to be joined. r.mu is locked.
+func (s *Service) sweepPredecessor(r *resident, d *crdt.Delta) {
+	var earlier *State
+	switch {
+	case len(d.Base) == 0 && rules.Succeeds(r.latest, &d.State):
+		earlier = crdt.Join(new(State), &d.State)
+	case rules.Succeeds(&d.State, r.latest):
+		earlier = r.latest
+	default:
+		return
+	}
+	sweep := s.editor(newReplicaID(), ownAccess).Sweep(earlier) // a request may be making the next event of the residence
+	s.push(r, crdt.Merge(&crdt.Delta{State: *earlier}, sweep), nil, nil, Default)
+}

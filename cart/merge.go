@@ -1,0 +1,96 @@
+package cart
+
+import (
+	"context"
+	"errors"
+
+	"cartd/cart/rules"
+	"cartd/crdt"
+)
+
+// MergeRequest asks for a guest's cart to go into that of a customer in the same currency.
+type MergeRequest struct {
+	Customer   string
+	Guest      ID
+	Token      *Token   // of the guest's cart
+	Context    *Context // what the client has seen of it, or nil
+	DryRun     bool     // tell what would be, and change nothing
+	Durability Durability
+}
+
+// MergeResult is the customer's cart after a merge. That of a dry run has events that there are not: nobody may get its context.
+type MergeResult struct {
+	Cart    ID
+	State   *State
+	Lines   []rules.MergedLine
+	Reached Reached
+}
+
+// Merge joins a guest's cart into a customer's, and then marks it as merged. It may be repeated, anywhere, with the same outcome.
+func (s *Service) Merge(ctx context.Context, q MergeRequest) (MergeResult, error) {
+	guest, into, err := s.mergeable(ctx, &q)
+	if err != nil {
+		return MergeResult{}, err
+	}
+	result := MergeResult{Cart: into}
+	written, err := s.writeOrBegin(ctx, &Request{Cart: into, Access: Access{Customer: q.Customer}, Durability: q.Durability},
+		func(by rules.Editor, hers *State) (rules.Outcome, error) {
+			made, err := by.Merge(hers, q.Guest, guest)
+			if err != nil {
+				return made, err
+			}
+			result.State = by.Now.Show(made.State)
+			result.Lines = rules.ReportMerge(by.Now.Show(hers), result.State)
+			if q.DryRun {
+				return rules.Outcome{State: hers}, nil
+			}
+			return made, nil
+		})
+	if !q.DryRun {
+		if result.State, result.Reached = written.State, written.Reached; err == nil {
+			err = s.markMerged(ctx, q.Guest, into, q.Durability)
+		}
+		s.answered(result.Reached, err)
+	}
+	if err != nil {
+		return MergeResult{}, err
+	}
+	return result, nil
+}
+
+// mergeable returns the guest's cart of a merge and the id of the customer's, or why there is to be none.
+func (s *Service) mergeable(ctx context.Context, q *MergeRequest) (guest *State, into ID, err error) {
+	if _, err = s.keyFor(q.Customer); err != nil {
+		return nil, into, err
+	}
+	if guest, err = s.Inspect(ctx, q.Guest, Access{Customer: q.Customer, Token: q.Token}, q.Context); err != nil {
+		return nil, into, err
+	}
+	if rules.KindOf(guest) == rules.CustomerCart {
+		return nil, into, &Error{Reason: Invalid, Pointer: "/cart_id", Detail: "only a guest's cart can be merged"}
+	}
+	if into, err = s.CustomerCart(ctx, q.Customer, rules.CurrencyOf(guest)); err != nil {
+		return nil, into, err
+	}
+	if went, merged := rules.MergedInto(guest); merged && went != into {
+		return nil, into, errMergedInto(ID{})
+	}
+	if s.moment().Expired(guest.Lifetime) {
+		return nil, into, errExpired(guest)
+	}
+	return guest, into, nil
+}
+
+func (s *Service) markMerged(ctx context.Context, guest, into ID, want Durability) error {
+	_, _, err := s.amend(ctx, guest, nil, want, func(by rules.Editor, state *State) (*crdt.Delta, error) {
+		return by.MarkMerged(state, into), nil
+	})
+	if err == nil || errors.Is(err, ErrNotFound) { // it was erased meanwhile
+		return nil
+	}
+	return &Error{Reason: NotDurable, Detail: "the carts are merged, but the guest's is not closed yet: repeat the request", Err: err}
+}
+
+func errMergedInto(into ID) error {
+	return &Error{Reason: rules.Merged, Detail: "the cart went into a customer's at her login", MergedInto: into}
+}
