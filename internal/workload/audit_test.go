@@ -381,6 +381,8 @@ func TestRisk(t *testing.T) {
 		{"another time", Risk{Nodes: []int{1}, Database: true}, write{node: 1, durability: peers, took: later}, sure},
 		{"the database has it", Risk{}, write{durability: database, took: in}, sure},
 		{"the database is lost, too", Risk{Database: true}, write{durability: database, took: in}, risky},
+		{"another region has it", Risk{Database: true}, write{durability: peers + "; regions=2", took: in}, sure},
+		{"no other region has it", Risk{}, write{durability: peers + "; regions=1", took: in}, risky},
 		{"another database is lost", Risk{Nodes: []int{1}, Database: true}, write{durability: database, took: in}, sure},
 	} {
 		test.risk.From, test.risk.To, test.write.outcome = now, now.Add(time.Second), acknowledged

@@ -192,7 +192,8 @@ func (k Risk) during() span { return span{k.From, k.To} }
 
 // covers reports whether a write that was acknowledged may be lost.
 func (k Risk) covers(w *write) bool {
-	return w.took.overlaps(k.during()) && (k.Database || w.byPeers()) && (k.Nodes == nil || slices.Contains(k.Nodes, w.node))
+	exposed := regionsOf(w.durability) == 1 && (k.Database || w.byPeers())
+	return exposed && w.took.overlaps(k.during()) && (k.Nodes == nil || slices.Contains(k.Nodes, w.node))
 }
 
 // risks are which writes may be lost.

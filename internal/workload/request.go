@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"regexp"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -200,7 +201,19 @@ const (
 )
 
 // held is what Cart-Durability says: one node alone never acknowledges.
-var held = regexp.MustCompile(`^(database|peers=([2-9]|[1-9][0-9]+))$`)
+var held = regexp.MustCompile(`^(database|peers=([2-9]|[1-9][0-9]+))(; regions=[1-9][0-9]*)?$`)
+
+// regionsOf returns the number of regions in a Cart-Durability: 1 where it has none.
+func regionsOf(durability string) int {
+	_, number, _ := strings.Cut(durability, "regions=")
+	n, _ := strconv.Atoi(number)
+	return max(1, n)
+}
+
+// satisfies reports whether the Cart-Durability of an answer is at least that of its request.
+func satisfies(reached, asked string) bool {
+	return regionsOf(reached) >= regionsOf(asked) && (strings.HasPrefix(reached, "database") || !strings.HasPrefix(asked, "database"))
+}
 
 // decode reads a cart, and checks what holds for any.
 func (a *answer) decode(q request) {
@@ -242,7 +255,7 @@ func (a *answer) decode(q request) {
 		a.wrong("no Cart-Context or no ETag")
 	case q.method != http.MethodGet && !held.MatchString(a.Durability):
 		a.wrong("Cart-Durability is %q", a.Durability)
-	case q.durability != "" && a.Durability != q.durability:
+	case !satisfies(a.Durability, q.durability):
 		a.wrong("Cart-Durability is %q, and %q was asked for", a.Durability, q.durability)
 	}
 }

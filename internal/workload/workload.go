@@ -54,7 +54,7 @@ type Options struct {
 	// CartWrites is after how many writes a new cart takes the place of one, under the same number: 1 to 1,000;
 	// 0 is DefaultCartWrites.
 	CartWrites int
-	// Durability of the writes to a cart: "", or "database" (the Cart-Durability header). Nil asks for nothing.
+	// Durability of the next write to a cart: "", "database" or "regions=2" (the Cart-Durability header). Nil asks for nothing.
 	Durability func(cart int) string
 	// Observe is told of every attempt, from the goroutine that made it: at once by several. May be nil.
 	Observe func(Attempt)
@@ -246,7 +246,7 @@ func (r *Run) enter(c *cart) {
 	r.all = append(r.all, c)
 }
 
-// Risk says which writes may be lost, as more failed at once than may.
+// Risk says which writes may be lost, as more failed at once than may. None is that several regions acknowledged.
 type Risk struct {
 	From, To time.Time // when they were under way
 	Nodes    []int     // that acknowledged them, as numbered by Options; nil: any
