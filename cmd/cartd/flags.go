@@ -25,6 +25,7 @@ type config struct {
 	maxQuantity int64
 	memory      byteSize
 	access      accessConfig
+	customers   customersConfig
 	public      publicConfig
 	cluster     clusterConfig
 	observe     observeConfig
@@ -45,6 +46,7 @@ func (c *config) flags(f *pflag.FlagSet) {
 	f.Var(&c.memory, "memory", "memory for carts, as 512MiB or in bytes; carts that were not used for longest leave it")
 	c.public.flags(f)
 	c.access.flags(f)
+	c.customers.flags(f)
 	c.cluster.flags(f)
 	c.observe.flags(f)
 }
@@ -76,6 +78,7 @@ func (c *config) node() node.Config {
 		APIKeysFile:    c.access.keysFile,
 		APIKeys:        c.access.keys,
 		Catalogue:      c.access.catalogue.source(),
+		Customers:      c.customers.Customers,
 		Public:         node.Public{Guard: c.guard(), Certificate: p.certificate, MaxConnections: p.maxConnections, DevHosts: p.devHosts},
 		Cluster:        c.cluster.Cluster,
 		Logged:         logged[c.observe.logRequests],
@@ -101,8 +104,13 @@ func (c *config) check(given func(flag string) bool) error {
 	if err := c.access.check(); err != nil {
 		return err
 	}
+	if err := c.customers.check(); err != nil {
+		return err
+	}
 	c.hasDataDir = given(dataDirFlag)
-	switch {
+	switch n := c.node(); {
+	case n.Customers.TakesTokens() && !n.HasCustomerKey():
+		return errNoCustomerKey
 	case c.dataDir == "":
 		return errNoDataDir
 	case c.maxLines < 1 || c.maxLines > 10_000:

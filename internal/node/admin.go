@@ -39,7 +39,7 @@ func (n *Node) adminHandler() http.Handler {
 		report(w, map[string]string{"process": "ok"}, true)
 	})
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		checks, ready := n.checks()
+		checks, ready := n.allChecks()
 		report(w, checks, ready)
 	})
 	mux.HandleFunc("GET /debug/cluster", func(w http.ResponseWriter, _ *http.Request) {

@@ -5,7 +5,9 @@ import (
 
 	"cartd/api"
 	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/gossip"
+	"cartd/internal/identity"
 	"cartd/internal/loopback"
 	"cartd/internal/node/reload"
 )
@@ -28,14 +30,27 @@ type Config struct {
 	APIKeys     *api.Keys // as read from that file; nil: nobody has one
 	Catalogue   reload.CatalogueSource
 
-	Public  Public
-	Cluster Cluster
+	Customers Customers
+	Public    Public
+	Cluster   Cluster
 
 	Logged       api.Logged // which requests
 	OTLPEndpoint string     // empty: nothing is traced
 
 	Hooks Hooks
 }
+
+// Customers is how those who log in, and their carts, are known.
+type Customers struct {
+	Key *rules.CustomerKey // nil: a node that is alone makes its own
+
+	Tokens   identity.Options
+	KeysFrom reload.TokenKeySource // that their keys were read from, if any
+	KeysURL  string                // that they are fetched from instead
+}
+
+// TakesTokens reports whether there are keys for them, or will be.
+func (c Customers) TakesTokens() bool { return c.Tokens.Keys != nil || c.KeysURL != "" }
 
 // Public is what stands between the HTTP API and callers from anywhere.
 type Public struct {
@@ -88,3 +103,8 @@ func (c Cluster) LongestStop() time.Duration {
 
 // usesDataDir reports whether a node keeps anything there: beside a database, only where it was given one.
 func (c *Config) usesDataDir() bool { return c.DatabaseURL == "" || c.HasDataDir }
+
+// HasCustomerKey reports whether a node is given one, or can keep one of its own.
+func (c *Config) HasCustomerKey() bool {
+	return c.Customers.Key != nil || c.Cluster.Keys == nil && c.usesDataDir()
+}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"cartd/cart"
+	"cartd/cart/checkout"
 	"cartd/gossip"
 )
 
@@ -12,6 +13,7 @@ type Hooks struct {
 	Replicator func(*gossip.Core) cart.Replicator
 	Carts      func(gossip.Carts) gossip.Carts
 	Scheduler  cart.Scheduler
+	Ledger     checkout.Ledger // in place of any other; the node neither closes it nor sends its webhooks
 }
 
 // wrapped returns what f puts in the place of v, or v.

@@ -35,6 +35,8 @@ type Node struct {
 	left     bool         // in a stop: the database lacks what other nodes hold, or a file
 	unsaved  unsavedFiles // what the store lacks, while the node stops
 
+	customers customers
+
 	files         map[string]*reload.Watch // that are read again when they change, by their flags
 	apiKeys       atomic.Pointer[api.Keys]
 	ticketSecrets atomic.Pointer[[][]byte]
@@ -98,11 +100,13 @@ func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error)
 	if err := n.startService(ctx); err != nil {
 		return nil, errors.Join(err, public.Close())
 	}
+	n.compareCustomerKey(ctx)
 	o := api.Options{
 		Service: n.service, Dev: c.Dev, Keys: n.apiKeys.Load, Ready: n.Ready, Running: n.running,
 		Logger: log.With("forwarded", true), Logged: c.Logged, Tracer: n.tracer,
 		Metrics: prometheus.WrapRegistererWithPrefix(metrics.PeerPrefix, n.metrics),
 	}
+	n.verifyTokens(&o)
 	if n.region != nil {
 		n.forwards = newForwarder(n.region, c.Dev, log)
 		relayed := o

@@ -52,6 +52,19 @@ func (n *Node) checks() (checks map[string]string, ready bool) {
 	return checks, ready
 }
 
+// allChecks adds what is wrong with customers. That leaves a node ready: it tends to be so at all nodes at once, and a
+// balancer would take all carts away for it.
+func (n *Node) allChecks() (checks map[string]string, ready bool) {
+	checks, ready = n.checks()
+	if !n.serving.Load() {
+		return checks, ready
+	}
+	if why := n.customers.status().Unserved(); why != "" {
+		checks["customers"] = why
+	}
+	return checks, ready
+}
+
 // hasHolders reports whether enough other nodes are there to hold a write, in this region or in others.
 func (n *Node) hasHolders() bool {
 	if n.region == nil {

@@ -42,7 +42,8 @@ func (n *Node) startService(ctx context.Context) error {
 		}
 		n.joining.Store(true)
 	}
-	o.Scheduler = c.Hooks.Scheduler
+	n.guardCustomerKey()
+	o.Scheduler, o.CustomerKey = c.Hooks.Scheduler, n.customers.key
 	n.service = cart.New(o)
 	n.onStop(stopTimeout, n.closeService)
 	if db, ok := n.store.(*postgres.Store); ok {

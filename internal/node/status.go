@@ -15,11 +15,11 @@ import (
 // Status reads the node.
 func (n *Node) Status() *status.Document {
 	z := &status.Document{Version: program.ThisBuild().Short(), Time: time.Now(), Members: []status.Member{}, Links: []status.Link{}}
-	z.Checks, z.Ready = n.checks()
+	z.Checks, z.Ready = n.allChecks()
 	if !n.serving.Load() {
 		return z
 	}
-	z.Streams = n.streams.Load()
+	z.Streams, z.Customers = n.streams.Load(), n.customers.status()
 	z.Files = make(map[string]status.File, len(n.files))
 	for flag, w := range n.files {
 		z.Files[flag] = w.Status()

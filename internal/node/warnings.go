@@ -12,6 +12,9 @@ func (n *Node) warn() {
 	if c.Dev {
 		n.log.Warn("--dev: every caller is trusted with every cart and with prices, as often as it likes; keep this node to yourself")
 	}
+	if c.Customers.KeysFrom.Secret && !c.Dev {
+		n.log.Warn("--jwt-secret-file is for development: whoever can read it can be any customer; --jwks has public keys only")
+	}
 	if n.region == nil {
 		return
 	}

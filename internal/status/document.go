@@ -48,6 +48,8 @@ type Document struct {
 
 	Carts *Carts `json:"carts,omitempty"` // nothing until the store is open
 	Store *Store `json:"store,omitempty"`
+
+	Customers *Customers `json:"customers,omitempty"` // nothing without a customer key
 }
 
 // Member is a process of the region.
@@ -249,6 +251,8 @@ const (
 	CertificateFile = "tls-cert"
 	ProductsFile    = "products"
 	CatalogFile     = "catalog"
+	JWKSFile        = "jwks"
+	JWTSecretFile   = "jwt-secret-file"
 )
 
 // File tells how a file was read since the start.

@@ -75,6 +75,7 @@ func Judge(z *Document) []Finding {
 	all.clock(z)
 	all.refusals(z)
 	all.files(z)
+	all.customers(z)
 	all.upgrade(z)
 	slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Compare(b.Level, a.Level) })
 	return all

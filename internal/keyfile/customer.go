@@ -1,0 +1,67 @@
+package keyfile
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"cartd/cart/rules"
+	"cartd/gossip"
+	"cartd/internal/fileutil"
+)
+
+// OwnCustomerKey returns the file in which a node that is alone keeps the customer key that it made.
+func OwnCustomerKey(dataDir string) string { return filepath.Join(dataDir, "cartd-customers.key") }
+
+// ReadCustomerKey reads the one key of a file, which may have comments.
+func ReadCustomerKey(name string) (*rules.CustomerKey, error) {
+	text, err := readText(name, maxKeyFile)
+	if err != nil {
+		return nil, err
+	}
+	lines := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool { return !gossip.IsKeyLine(line) })
+	if len(lines) != 1 {
+		return nil, fmt.Errorf("%s has %d lines beside comments, and a customer key is one", name, len(lines))
+	}
+	key, err := gossip.ParseKey(lines[0])
+	if err != nil {
+		return nil, fmt.Errorf("%s is %w", name, err)
+	}
+	secret, err := base64.StdEncoding.DecodeString(key.Text())
+	return (*rules.CustomerKey)(secret), err
+}
+
+// WriteCustomerKey makes or replaces a file, at once and for good. Only its owner may read it: for root, that of its directory.
+func WriteCustomerKey(name string, key *rules.CustomerKey) error {
+	dir := filepath.Dir(name)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	f, err := os.CreateTemp(dir, ".cartd-keys-*")
+	if err != nil {
+		return err
+	}
+	if info, err := os.Stat(dir); err == nil && os.Geteuid() == 0 {
+		_ = fileutil.ChownLike(f, info) // not every root may
+	}
+	_, err = fmt.Fprintln(f, base64.StdEncoding.EncodeToString(key[:]))
+	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
+		err = os.Rename(f.Name(), name)
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(f.Name()))
+	}
+	return fileutil.SyncDir(dir)
+}
+
+// CustomerFingerprint names a key without telling it.
+func CustomerFingerprint(key *rules.CustomerKey) string {
+	sum := sha256.Sum256(append([]byte("cartd customer key\x00"), key[:]...))
+	return hex.EncodeToString(sum[:4])
+}

@@ -1,0 +1,61 @@
+package customerkey
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"cartd/gossip/replication"
+	"cartd/internal/status"
+)
+
+// topic is under which nodes announce their keys.
+const topic = "customer-key"
+
+// standing is how far a key has got. Nodes announce these numbers.
+type standing int
+
+const (
+	given standing = iota
+	serving
+	used // it has made carts
+)
+
+// claim is a key, and what the nodes that have it say.
+type claim struct {
+	fingerprint string
+	standing    standing
+	nodes       int
+	holder      string // one of them
+}
+
+func (c claim) announcement() string { return fmt.Sprintf("%s %d", c.fingerprint, c.standing) }
+
+// tally sums up by key what this node and the others say.
+func tally(own claim, others []replication.Announcement) (_ claim, rivals []claim) {
+	all := []claim{own}
+	for _, a := range others {
+		c := claim{holder: status.ShortName(a.Node) + " in " + a.Region}
+		if _, err := fmt.Sscan(a.Value, &c.fingerprint, &c.standing); err != nil {
+			continue
+		}
+		i := slices.IndexFunc(all, func(known claim) bool { return known.fingerprint == c.fingerprint })
+		if i < 0 {
+			i, all = len(all), append(all, c)
+		}
+		all[i].standing = max(all[i].standing, c.standing)
+		all[i].nodes += max(1, a.Nodes)
+	}
+	return all[0], all[1:]
+}
+
+// yields returns why a key may not serve beside another, or nil. Of two, one at least yields.
+func (c claim) yields(rival claim) error {
+	switch {
+	case c.standing == used && rival.standing == used:
+		return fmt.Errorf("the customer keys differ, and both have made carts: %s here, %s at %s", c.fingerprint, rival.fingerprint, rival.holder)
+	case cmp.Or(cmp.Compare(c.standing, rival.standing), cmp.Compare(c.nodes, rival.nodes), cmp.Compare(c.fingerprint, rival.fingerprint)) < 0:
+		return fmt.Errorf("its customer key %s is not that of the nodes that serve: %s at %s", c.fingerprint, rival.fingerprint, rival.holder)
+	}
+	return nil
+}
