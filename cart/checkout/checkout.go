@@ -16,7 +16,7 @@ const (
 )
 
 // MaxOrderID is how many bytes the id of an order may have.
-const MaxOrderID = 255
+const MaxOrderID = rules.MaxOrderID
 
 // ID names a checkout. It is drawn and spelt like that of a cart.
 type ID [16]byte
@@ -39,6 +39,8 @@ const (
 	Cancelled State = "cancelled"
 	Expired   State = "expired"
 )
+
+func (s State) final() bool { return s == Completed || s == Cancelled }
 
 // Head is all of a checkout but what it offers. Times are in UTC, to the millisecond.
 type Head struct {

@@ -1,6 +1,9 @@
 package checkout
 
 import (
+	"errors"
+	"slices"
+
 	"cartd/cart"
 	"cartd/cart/rules"
 )
@@ -26,3 +29,9 @@ type ConflictError struct {
 func (e *ConflictError) Error() string { return e.Err.Error() }
 
 func (e *ConflictError) Unwrap() error { return e.Err }
+
+// refused reports whether err is a refusal for one of the reasons.
+func refused(err error, reasons ...cart.Reason) bool {
+	e, ok := errors.AsType[*cart.Error](err)
+	return ok && slices.Contains(reasons, e.Reason)
+}

@@ -90,7 +90,6 @@ func (c Claim) liveIn(s *State) (live crdt.Dots) {
 			live = append(live, m.Dot)
 		}
 	}
-	slices.SortFunc(live, crdt.Dot.Compare)
 	return live
 }
 
@@ -103,14 +102,17 @@ func (by Editor) ClearSale(s *State, sold Claim) *crdt.Delta {
 	if len(live) == 0 && !offered {
 		return nil
 	}
-	event := crdt.Event{Replica: by.Replica, At: s.Lifetime.Updated.Next(by.Clock())}
-	d := event.Touch(s)
-	event.Observe(s, d)
-	d.Cancelled = live
-	if offered {
-		retraction := event
-		retraction.At = note.Stamp.At + 1 // so that any later note wins
-		retraction.Write(d, registerNote, "", true)
+	event := crdt.Event{Replica: by.Replica, At: s.Lifetime.Updated + 1}
+	var expires crdt.Timestamp
+	if !by.Now.Expired(s.Lifetime) {
+		event.At = s.Lifetime.Updated.Next(by.Clock())
+		expires = expiry(s, event.At)
 	}
+	d := event.Cancel(s, live)
+	d.Lifetime.Expires = expires
+	if offered {
+		event.Retract(d, *note)
+	}
+	(&edit{Editor: by, state: s}).checkpoint(event, d)
 	return d
 }

@@ -1,8 +1,11 @@
 package rules
 
 import (
+	"encoding/binary"
 	"iter"
 	"slices"
+
+	"github.com/cespare/xxhash/v2"
 
 	"cartd/crdt"
 )
@@ -39,6 +42,17 @@ var (
 	errNothingShown = &Error{Reason: Invalid, Detail: "Cart-Context shows an empty cart: there is nothing to pay for"}
 )
 
+// MaxOrderID is how many bytes the id of an order may have.
+const MaxOrderID = 255
+
+// CheckOrderID refuses what cannot be the id of the order that an offer becomes.
+func CheckOrderID(id string) error {
+	if flaw := identifier.flaw(id, MaxOrderID); flaw != "" {
+		return invalid("/order_id", "the id of an order %s", flaw)
+	}
+	return nil
+}
+
 // OfferOf returns what a context showed of a cart that has seen it, and what selling that takes out of the cart. Whatever came
 // later is left out. trusted is as in an [Editor].
 func OfferOf(s *State, c *Context, trusted bool) (Offer, Claim, error) {
@@ -54,7 +68,30 @@ func OfferOf(s *State, c *Context, trusted bool) (Offer, Claim, error) {
 	return v.offer(), claimOf(seen), nil
 }
 
-func (c *Context) shows(v *View) bool { return c.shown == v.shown() }
+// shows reports whether the checksum of a context is that of v. Earlier releases made it of all lines in their order.
+func (c *Context) shows(v *View) bool {
+	if c.shown == v.shown() {
+		return true
+	}
+	h := xxhash.New()
+	for i := range v.Lines {
+		terms := v.Lines[i].terms()
+		h.Write(terms[:])
+	}
+	return c.shown == h.Sum64()
+}
+
+// terms returns what a shopper decides by: which line it is, its quantity and its price.
+func (l *LineView) terms() (b [32]byte) {
+	price := int64(-1)
+	if l.HasPrice {
+		price = l.UnitPrice
+	}
+	copy(b[:], l.ID[:])
+	binary.LittleEndian.PutUint64(b[16:], uint64(l.Quantity))
+	binary.LittleEndian.PutUint64(b[24:], uint64(price))
+	return b
+}
 
 // under returns s with only those entries and codes that are among some events. Of live aliases the smallest among these
 // counts, while a spent one counts from anywhere.

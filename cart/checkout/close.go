@@ -1,0 +1,100 @@
+package checkout
+
+import (
+	"context"
+
+	"cartd/cart"
+	"cartd/cart/rules"
+)
+
+var (
+	errSecond       = &cart.Error{Reason: Conflict, Detail: "another checkout of this cart was completed since this one was opened"}
+	errCancelled    = &cart.Error{Reason: Closed, Detail: "the checkout was cancelled"}
+	errCompleted    = &cart.Error{Reason: Closed, Detail: "the checkout was completed"}
+	errAnotherOrder = &cart.Error{Reason: Closed, Detail: "the checkout was completed with another order_id"}
+	errTooLate      = &cart.Error{Reason: Closed, Detail: "the checkout expired more than 7 days ago"}
+)
+
+// Complete sells what a checkout offers, and takes it out of the cart. It is for back ends alone. It may be repeated with the
+// same order id, or with none. The sale stands even where the cart cannot be cleared at once: [Service.Run] sees to that.
+func (s *Service) Complete(ctx context.Context, id ID, a cart.Access, orderID string) (_ *Checkout, err error) {
+	defer s.counts.answered(&err)
+	if !a.Trusted {
+		return nil, ErrNotFound
+	}
+	if orderID != "" {
+		if err := rules.CheckOrderID(orderID); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.selling(); err != nil {
+		return nil, err
+	}
+	c, err := s.get(ctx, id, a)
+	if err == nil && !c.State.final() {
+		c.Head, err = s.sell(ctx, c, orderID)
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case c.State == Cancelled:
+		return nil, errCancelled
+	case orderID != "" && orderID != c.OrderID:
+		return nil, errAnotherOrder
+	}
+	s.clearAtOnce(ctx, c)
+	return c, nil
+}
+
+// sell has the ledger decide on a sale, and returns the head in a final state.
+func (s *Service) sell(ctx context.Context, c *Checkout, orderID string) (head Head, err error) {
+	sale := Sale{ID: c.ID, OrderID: orderID, Keys: c.claim.Keys, Turns: c.turns, Now: s.now()}
+	if sale.Now.After(c.ExpiresAt.Add(LatePayment)) {
+		return Head{}, errTooLate
+	}
+	var soldBy ID
+	err = s.ask(ctx, answerWait, func(ctx context.Context) error {
+		head, soldBy, err = s.ledger.Sell(ctx, sale)
+		return err
+	})
+	if err == nil && soldBy != (ID{}) {
+		return Head{}, &ConflictError{Err: errSecond, SoldBy: soldBy}
+	}
+	if row, ok := s.lookUp(ctx, c.ID, err); ok && row.State.final() {
+		head, err = row.Head, nil
+	}
+	if err == nil && head.CompletedAt.Equal(sale.Now) {
+		s.counts.completed.Add(1)
+	}
+	return head, err
+}
+
+// Cancel closes a checkout that will not be paid, for who may [Service.Get] it. It may be repeated.
+func (s *Service) Cancel(ctx context.Context, id ID, a cart.Access) (_ *Checkout, err error) {
+	defer s.counts.answered(&err)
+	c, err := s.get(ctx, id, a)
+	if err == nil && !c.State.final() {
+		c.Head, err = s.cancel(ctx, id)
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case c.State == Completed:
+		return nil, errCompleted
+	}
+	return c, nil
+}
+
+func (s *Service) cancel(ctx context.Context, id ID) (head Head, err error) {
+	err = s.ask(ctx, answerWait, func(ctx context.Context) error {
+		head, err = s.ledger.Cancel(ctx, id, s.now())
+		return err
+	})
+	if row, ok := s.lookUp(ctx, id, err); ok && row.State.final() {
+		head, err = row.Head, nil
+	}
+	if err == nil && head.State == Cancelled {
+		s.counts.cancelled.Add(1)
+	}
+	return head, err
+}

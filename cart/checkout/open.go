@@ -1,0 +1,165 @@
+package checkout
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/rules"
+)
+
+// OpenRequest asks for an offer of what a client has seen of a cart.
+type OpenRequest struct {
+	Cart    cart.ID
+	Access  cart.Access
+	Context *cart.Context // required
+	IfMatch []uint64      // versions, one of which the cart must have; nil: any
+	Key     string        // names the opening across its retries, in this cart; empty: none
+}
+
+// Opened is the answer to an OpenRequest.
+type Opened struct {
+	*Checkout
+	Created  bool // else the same offer was open already; a replay says what the first answer did
+	Replayed bool // the key was known
+}
+
+// Open opens a checkout, or returns the one that is open for the same offer. It changes the cart only where that still has
+// something that was sold.
+func (s *Service) Open(ctx context.Context, q OpenRequest) (_ Opened, err error) {
+	defer s.counts.answered(&err)
+	if q.Context == nil {
+		return Opened{}, &cart.Error{Reason: cart.MalformedContext, Detail: "a checkout needs the Cart-Context of what the shopper saw"}
+	}
+	var key Hash
+	if q.Key != "" {
+		key = hashOf(q.Cart, q.Key)
+	}
+	for {
+		c, carts, err := s.draft(ctx, q)
+		if err != nil {
+			return s.replay(ctx, key, err)
+		}
+		found, err := s.survey(ctx, Inquiry{Key: key, Keys: c.claim.Keys, Carts: carts, Now: c.CreatedAt})
+		switch {
+		case err != nil:
+			return Opened{}, err
+		case found.Earlier != nil:
+			return s.opened(*found.Earlier)
+		case len(found.Sales) == 0:
+			c.turns = found.Turns
+			return s.insert(ctx, c, key)
+		}
+		// The next round finds a conflict, unless all that goes was hidden by a later assignment.
+		if err := s.clearOf(ctx, q.Cart, found.Sales); err != nil {
+			return Opened{}, err
+		}
+	}
+}
+
+// draft returns the checkout that a request asks for, without its turns, and the carts that it needs a turn of.
+func (s *Service) draft(ctx context.Context, q OpenRequest) (*Checkout, []cart.ID, error) {
+	state, err := s.carts.Read(ctx, q.Cart, q.Access, q.Context)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := rules.Unmet(state, rules.Request{IfMatch: q.IfMatch}); err != nil {
+		return nil, nil, err
+	}
+	offer, claim, err := rules.OfferOf(state, q.Context, q.Access.Trusted)
+	if refused(err, Conflict) {
+		err = &ConflictError{Err: err, Cart: state}
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	now := s.now()
+	head := Head{ID: ID(rules.NewID()), Cart: q.Cart, State: Open, CreatedAt: now, ExpiresAt: now.Add(s.ttl).Truncate(time.Millisecond)}
+	head.Customer, _ = rules.CustomerOf(state)
+	return &Checkout{Head: head, Offer: offer, claim: claim}, s.sources(q.Cart, state, now), nil
+}
+
+// sources returns a cart, and the guests' carts in it that may still have a checkout which can be completed, sorted.
+func (s *Service) sources(id cart.ID, state *cart.State, now time.Time) []cart.ID {
+	const unheard = 24 * time.Hour // in which a region may not have known of the login
+	carts := append(rules.Guests(state, now.Add(-unheard-s.ttl-LatePayment)), id)
+	slices.SortFunc(carts, compareCarts)
+	return carts
+}
+
+func compareCarts(a, b cart.ID) int { return bytes.Compare(a[:], b[:]) }
+
+// replay returns the opening that a key names, whatever has become of its cart since, or else the refusal.
+func (s *Service) replay(ctx context.Context, key Hash, refusal error) (Opened, error) {
+	admitted := refused(refusal, Conflict, cart.Invalid, cart.PreconditionFailed, cart.Expired, rules.Merged)
+	if key == (Hash{}) || !admitted {
+		return Opened{}, refusal
+	}
+	switch found, err := s.survey(ctx, Inquiry{Key: key, Now: s.now()}); {
+	case err != nil:
+		return Opened{}, err
+	case found.Earlier == nil:
+		return Opened{}, refusal
+	default:
+		return s.opened(*found.Earlier)
+	}
+}
+
+func (s *Service) survey(ctx context.Context, q Inquiry) (found Findings, err error) {
+	if err := s.selling(); err != nil {
+		return found, err
+	}
+	err = s.ask(ctx, answerWait, func(ctx context.Context) error {
+		found, err = s.ledger.Survey(ctx, q)
+		return err
+	})
+	return found, err
+}
+
+// clearOf clears a cart of sales, which may be those of other carts that had the same entries.
+func (s *Service) clearOf(ctx context.Context, id cart.ID, sales []Row) error {
+	for _, row := range sales {
+		sold, err := present(row, s.now())
+		if err != nil {
+			return err
+		}
+		if _, err := s.carts.ClearSale(ctx, id, sold.claim); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Service) insert(ctx context.Context, c *Checkout, key Hash) (Opened, error) {
+	o := Opening{Row: c.Row(), Digest: c.digest(), Key: key}
+	var in Inserted
+	err := s.ask(ctx, answerWait, func(ctx context.Context) (err error) {
+		in, err = s.ledger.Insert(ctx, o)
+		return err
+	})
+	if row, ok := s.lookUp(ctx, c.ID, err); ok {
+		in, err = Inserted{Row: row, Created: true}, nil
+	}
+	if err != nil {
+		return Opened{}, err
+	}
+	if in.Row.ID == c.ID {
+		s.counts.opened.Add(1)
+	}
+	return s.opened(in)
+}
+
+// digest is equal for offers of the same entries on the same terms, with no sale between them.
+func (c *Checkout) digest() Hash {
+	offer := c.Offer
+	offer.Lines = slices.Clone(offer.Lines) // regions need not agree on their order yet
+	slices.SortFunc(offer.Lines, func(a, b rules.OfferLine) int { return bytes.Compare(a.ID[:], b.ID[:]) })
+	return hashOf(c.Cart, &offer, c.claim.Keys, c.turns)
+}
+
+func (s *Service) opened(in Inserted) (Opened, error) {
+	c, err := present(in.Row, s.now())
+	return Opened{Checkout: c, Created: in.Created, Replayed: in.Replayed}, err
+}

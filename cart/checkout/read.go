@@ -1,0 +1,119 @@
+package checkout
+
+import (
+	"context"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/rules"
+)
+
+// Get returns a checkout to who has its cart, or the one that this was merged into.
+func (s *Service) Get(ctx context.Context, id ID, a cart.Access) (_ *Checkout, err error) {
+	defer s.counts.answered(&err)
+	return s.get(ctx, id, a)
+}
+
+func (s *Service) get(ctx context.Context, id ID, a cart.Access) (*Checkout, error) {
+	row, err := s.row(ctx, id, answerWait)
+	if err != nil {
+		return nil, err
+	}
+	switch err := s.admits(ctx, row.Head, a); {
+	case refused(err, cart.NotFound, rules.CustomerErased):
+		return nil, ErrNotFound
+	case err != nil:
+		return nil, err
+	}
+	return present(row, s.now())
+}
+
+// admits refuses a caller whose checkout it is not. Back ends, and customers who opened it as such, need no cart for that.
+func (s *Service) admits(ctx context.Context, h Head, a cart.Access) error {
+	switch {
+	case a.Customer == "" && a.Trusted, a.Customer != "" && a.Customer == h.Customer:
+		return nil
+	case h.Customer != "", a.Customer == "" && a.Token == nil:
+		return cart.ErrNotFound
+	}
+	_, refusal := s.carts.Inspect(ctx, h.Cart, a, nil)
+	if a.Customer == "" || !refused(refusal, cart.NotFound) {
+		return refusal
+	}
+	guest, err := s.carts.Inspect(ctx, h.Cart, trusted, nil)
+	if err != nil {
+		return err
+	}
+	if into, merged := rules.MergedInto(guest); merged {
+		_, refusal = s.carts.Inspect(ctx, into, a, nil)
+	}
+	return refusal
+}
+
+func (s *Service) row(ctx context.Context, id ID, wait time.Duration) (row Row, err error) {
+	err = s.ask(ctx, wait, func(ctx context.Context) error {
+		row, err = s.ledger.Get(ctx, id)
+		return err
+	})
+	return row, err
+}
+
+// lookUp reads a row after a commit whose outcome says that it had no answer, and reports whether it did.
+func (s *Service) lookUp(ctx context.Context, id ID, outcome error) (Row, bool) {
+	if !refused(outcome, Unavailable) {
+		return Row{}, false
+	}
+	row, err := s.row(ctx, id, lookupWait)
+	return row, err == nil
+}
+
+// present returns the checkout of a row as it is at a time: it expires before the ledger says so.
+func present(row Row, now time.Time) (*Checkout, error) {
+	if row.State == Open && !row.ExpiresAt.After(now) {
+		row.State = Expired
+	}
+	c, err := row.Checkout()
+	if err != nil {
+		return nil, &cart.Error{Reason: Unavailable, Detail: "this node cannot read what the ledger has", Err: err}
+	}
+	return c, nil
+}
+
+// defaultPage is how many checkouts a list has where no limit is given.
+const defaultPage = 100
+
+// List returns a page of anybody's checkouts, and where the next one begins: nil at the end.
+func (s *Service) List(ctx context.Context, q Query) (page []*Checkout, next *Position, err error) {
+	defer s.counts.answered(&err)
+	now := s.surelyNow()
+	for more := q.State == Open || q.State == Expired; more; { // so that the filter agrees with what is shown
+		if more, err = s.expire(ctx, now); err != nil {
+			return nil, nil, err
+		}
+	}
+	limit := q.Limit
+	if limit <= 0 {
+		limit = defaultPage
+	}
+	q.Limit = limit + 1
+	var rows []Row
+	err = s.ask(ctx, answerWait, func(ctx context.Context) error {
+		rows, err = s.ledger.List(ctx, q)
+		return err
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	if len(rows) > limit {
+		last := rows[limit-1]
+		rows, next = rows[:limit], &Position{Created: last.CreatedAt.UnixMilli(), ID: last.ID}
+	}
+	for _, row := range rows {
+		c, err := present(row, now)
+		if err != nil {
+			return nil, nil, err
+		}
+		page = append(page, c)
+	}
+	return page, next, nil
+}

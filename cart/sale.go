@@ -1,0 +1,65 @@
+package cart
+
+import (
+	"context"
+	"errors"
+
+	"cartd/cart/rules"
+	"cartd/crdt"
+)
+
+// This file has what package checkout needs of a Service, beside what clients do.
+
+// ClearSale takes what was sold out of a cart, and out of the one that it was merged into. It does not wait for entries that have
+// not arrived here: then it is not done, and has to be called again, at any node.
+func (s *Service) ClearSale(ctx context.Context, id ID, sold rules.Claim) (done bool, err error) {
+	state, done, err := s.clearSale(ctx, id, sold)
+	if state == nil {
+		return done, err
+	}
+	// What the customer's cart lacks of the guest's comes to it together with the clearing.
+	if into, merged := rules.MergedInto(state); merged {
+		_, _, err = s.clearSale(ctx, into, sold)
+	}
+	return done && err == nil, err
+}
+
+// clearSale clears one cart, and returns it if it is there.
+func (s *Service) clearSale(ctx context.Context, id ID, sold rules.Claim) (state *State, done bool, err error) {
+	state, _, err = s.amend(ctx, id, nil, Default, func(by rules.Editor, state *State) (*crdt.Delta, error) {
+		done = sold.Context().SeenBy(state)
+		return by.ClearSale(state, sold), nil
+	})
+	if errors.Is(err, ErrNotFound) {
+		gone, err := s.peek(ctx, id)
+		return nil, gone != nil && (gone.Erased || s.moment().Purged(gone)), err
+	}
+	return state, done && err == nil, err
+}
+
+// ErasedCarts returns the ids that the erasures of a customer have marked.
+func (s *Service) ErasedCarts(ctx context.Context, customer string) ([]ID, error) {
+	key, err := s.keyFor(customer)
+	if err != nil {
+		return nil, err
+	}
+	// An erasure that has succeeded has marked all currencies, so one tells for all.
+	currencies := rules.Currencies()
+	present, err := s.presentCart(ctx, key, customer, currencies[0])
+	if err != nil {
+		return nil, err
+	}
+	var ids []ID
+	for number := 0; key.CartID(customer, currencies[0], number) != present.ID; number++ {
+		for _, currency := range currencies {
+			ids = append(ids, key.CartID(customer, currency, number))
+		}
+	}
+	return ids, nil
+}
+
+// Moment returns the present time, corrected by what other nodes say of this one's clock.
+func (s *Service) Moment() rules.Moment { return s.moment() }
+
+// Scheduler returns the one that the Service runs on.
+func (s *Service) Scheduler() Scheduler { return s.scheduler }
