@@ -43,10 +43,10 @@ func (n *node) memory(id cart.ID) (z memory) {
 	return z
 }
 
-// mayLoad reports whether a request for a cart may have to wait for the store: it is not in memory, or as a guest.
+// mayLoad reports whether a request for a cart may have to wait for the store: it is not in memory, or as a visitor.
 func (n *node) mayLoad(id cart.ID) bool {
-	guests := reflect.ValueOf(n.service).Elem().FieldByName("shards").Index(int(id[0])).FieldByName("guests")
-	return !n.memory(id).resident || guests.MapIndex(reflect.ValueOf(id)).IsValid()
+	visitors := reflect.ValueOf(n.service).Elem().FieldByName("shards").Index(int(id[0])).FieldByName("visitors")
+	return !n.memory(id).resident || visitors.MapIndex(reflect.ValueOf(id)).IsValid()
 }
 
 // state returns the state of a resident cart, or nil.
