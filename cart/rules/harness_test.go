@@ -73,6 +73,9 @@ func (c *client) tryAs(e Editor, q Request) (Outcome, error) {
 	if err != nil || o.Delta == nil {
 		return o, err
 	}
+	if StandsIn(c.state) {
+		c.state = new(State)
+	}
 	sent, err := crdt.DecodeDelta(crdt.AppendDelta(nil, o.Delta))
 	if err != nil || !bytes.Equal(crdt.AppendState(nil, after(c.state, sent)), crdt.AppendState(nil, o.State)) {
 		c.t.Fatalf("the delta of %+v leads elsewhere: %v", q.Steps, err)

@@ -1,0 +1,165 @@
+package rules
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"cartd/crdt"
+)
+
+// beforeLogin returns the empty carts of a guest and a customer, in a shop whose clock goes on with each look at it.
+func beforeLogin(t *testing.T) (guest, hers *client, now *clock) {
+	now = newClock()
+	s := shop{Now: func() time.Time { now.advance(time.Millisecond); return now.now }}
+	guest, hers = create(t, s), stocked(t, s, Blank("ann", "EUR", now.now))
+	hers.id = ID{2}
+	return guest, hers, now
+}
+
+func (c *client) merge(guest *client) []MergedLine {
+	c.t.Helper()
+	before := c.state
+	made, err := c.editor().Merge(before, guest.id, guest.state)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.state = made.State
+	return ReportMerge(before, c.state)
+}
+
+func TestMergeReport(t *testing.T) {
+	guest, hers, _ := beforeLogin(t)
+	hers.do(setN("A", 20), addN("B", 1))
+	guest.do(setN("A", 10), addN("C", 2), addN("D", 1), remove("D"), PutCode{"X"}, Update{Note: new(new("ring"))})
+	if got, want := hers.merge(guest), []MergedLine{{lineIDOf("A"), "A", 20, 10, 30}, {lineIDOf("C"), "C", 0, 2, 2}}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+	merged := hers.state
+	if note, _ := merged.Registers.Get(registerNote); note != "ring" || !merged.Members.Has("X") || (Token{}).Opens(merged) || merged.Line("D") != nil {
+		t.Errorf("her cart is %+v", merged)
+	}
+	guest.state = after(guest.state, guest.editor().MarkMerged(guest.state, hers.id))
+	if hers.merge(guest); hers.state != merged {
+		t.Error("a merge that brings nothing is an event")
+	}
+}
+
+func TestMergeOfDetails(t *testing.T) {
+	at := func(price int64) Add { return Add{bySKU("A"), 1, Details{UnitPrice: &Money{price, "EUR"}}} }
+	titled := at(7)
+	titled.Title = new("old")
+	for name, test := range map[string]struct {
+		shop func(first, second *client)
+		want string // price, title, whether it is a back end's
+	}{
+		"both have it: the later":      {func(a, b *client) { a.do(titled); b.do(at(5)) }, "5 old false"},
+		"one has removed it since":     {func(a, b *client) { a.do(at(5)); b.do(titled, remove("A")) }, "5  false"},
+		"one had removed it before":    {func(a, b *client) { a.do(titled, remove("A")); b.do(addN("A", 1)) }, "0  false"},
+		"a back end's stays its own":   {func(a, b *client) { a.backEnd(at(1)); b.do(titled, remove("A")) }, "1  true"},
+		"a back end's was removed":     {func(a, b *client) { a.do(at(5)); b.backEnd(at(1), remove("A")) }, "5  false"},
+		"a discount does not spread":   {func(a, b *client) { a.do(at(5)); b.backEnd(at(1)) }, "5  false"},
+		"a surcharge is the later one": {func(a, b *client) { a.do(at(5)); b.backEnd(at(9)) }, "9  true"},
+	} {
+		for _, guestFirst := range []bool{true, false} {
+			guest, hers, _ := beforeLogin(t)
+			if guestFirst {
+				test.shop(guest, hers)
+			} else {
+				test.shop(hers, guest)
+			}
+			hers.merge(guest)
+			r := hers.state.Line("A").Registers
+			price, _ := priceOf(r)
+			title, _ := r.Get(registerTitle)
+			if got := fmt.Sprintf("%d %s %v", price, title, pricedByBackEnd(r)); got != test.want {
+				t.Errorf("%s, the guest first: %v: got %q, want %q", name, guestFirst, got, test.want)
+			}
+		}
+	}
+}
+
+func TestKeysAcrossTheLogin(t *testing.T) {
+	guest, hers, now := beforeLogin(t)
+	queue := Request{Key: "queue", Steps: []Step{{addN("B", 1), "1"}, {addN("B", 2), "2"}}}
+	guest.keyed("known", addN("A", 1))
+	guest.request(Request{Steps: queue.Steps[:1]})
+	hers.merge(guest)
+	guest.keyed("late", addN("C", 1))
+
+	wantReplayed(t, hers.keyed("known", addN("A", 1)), true)
+	hers.request(queue)
+	wantReplayed(t, hers.request(queue), true)
+	wantReplayed(t, hers.keyed("late", addN("C", 1)), false)
+	_, err := hers.try(Request{Key: "known", Steps: stepsOf([]Command{addN("A", 2)})})
+	wantReason(t, err, OperationReused)
+	hers.merge(guest)
+	hers.want("A=1 B=3 C=1")
+
+	now.advance(RetryWindow + time.Hour)
+	hers.do(Touch{}) // forgets
+	hers.want("A=1 B=3 C=1")
+}
+
+func TestMergeBeyondTheLimits(t *testing.T) {
+	guest, hers, now := beforeLogin(t)
+	hers.shop.Limits = Limits{Lines: 1, Quantity: 5}
+	hers.do(addN("A", 5))
+	guest.do(addN("A", 5), addN("B", 1))
+	hers.merge(guest)
+	hers.want("A=10 B=1")
+
+	_, err := hers.editor().Merge(hers.state, guest.id, author{t, 9, now.now}.addOnes(guest.state, mergeRoom*maxCartEntries))
+	wantReason(t, err, TooLarge)
+}
+
+func TestContextStaysShortOverManyLogins(t *testing.T) {
+	_, hers, _ := beforeLogin(t)
+	for i := range 200 {
+		guest := create(t, hers.shop, setN("A", 1))
+		guest.id = ID{3, byte(i)}
+		hers.merge(guest)
+	}
+	hers.want("A=200")
+	var v View
+	v.Read(hers.id, hers.state, DefaultLimits)
+	if n := len(v.AppendShortContext(nil, DefaultContextSize, true)); n == 0 || n > DefaultContextSize {
+		t.Errorf("a context of %d bytes", n)
+	}
+}
+
+func TestDormantCart(t *testing.T) {
+	_, hers, now := beforeLogin(t)
+	hers.do(addN("A", 1), PutCode{"X"}, Update{Email: new(new("ann@example.com"))})
+	old := hers.state
+	if now.advance(CustomerTimeToLive - time.Second); hers.editor().Now.Show(old) != old {
+		t.Error("it is empty before its time")
+	}
+	now.advance(3 * TimeToPurge)
+	shown := hers.editor().Now.Show(old)
+	swept := after(old, author{t, 9, now.now}.editor().Sweep(old))
+	for _, s := range []*State{shown, swept} {
+		if _, email := s.Registers.Get(registerEmail); email || linesOf(s) != "" || len(s.Members) > 0 || Version(s) == Version(old) || s.Lifetime.Expires != old.Lifetime.Expires {
+			t.Errorf("an expired cart is %+v", s)
+		}
+	}
+	purged := func(s *State, in time.Duration) bool { return Moment{Time: now.now.Add(in)}.Purged(s) }
+	if purged(old, time.Hour) || purged(swept, 23*time.Hour) || !purged(swept, 25*time.Hour) {
+		t.Error("it is not deleted a day after it was swept")
+	}
+	hers.request(Request{IfMatch: []uint64{Version(shown)}, Steps: stepsOf([]Command{addN("B", 1)})})
+	hers.state = crdt.Join(crdt.Join(hers.state, old), swept)
+	hers.want("B=1")
+	if hers.do(Clear{}); purged(hers.state, 2*CustomerTimeToLive) {
+		t.Error("an old sweep counts for the next expiry")
+	}
+}
+
+func TestCustomerCartID(t *testing.T) {
+	var key CustomerKey
+	// printf 'cart\0ann\0EUR\0%s' 0 | openssl mac -digest sha256 -macopt hexkey:00 HMAC
+	if got := fmt.Sprintf("%x", [16]byte(key.CartID("ann", "EUR", 0))); got != "2036f4753f9cdb3cca52a831a19dc83c" {
+		t.Errorf("got %s", got)
+	}
+}

@@ -1,0 +1,28 @@
+package crdt
+
+import (
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+// Before + difference = after, also on the wire, and at who has more than before.
+func TestDifferenceLaw(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		h := lived(t)
+		before := h.drawState(t, "before")
+		after, more := Join(before, h.drawState(t, "joined")), Join(before, h.drawState(t, "more"))
+		d, err := DecodeDelta(AppendDelta(nil, Difference(before, after)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, s := range []*State{before, more} {
+			if got, err := s.Apply(d); err != nil || !equal(got, Join(s, after)) {
+				t.Fatalf("the difference leads to %+v, not to %+v: %v", got, Join(s, after), err)
+			}
+		}
+		if none := Difference(after, after); len(none.Lines)+len(none.Registers)+len(none.Operations)+len(none.Cancelled) > 0 {
+			t.Fatalf("equal states differ by %+v", none)
+		}
+	})
+}
