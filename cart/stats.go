@@ -60,10 +60,7 @@ func (s *Service) Stats() Stats {
 		Incomplete:      s.incomplete.damaged(),
 		UnderReplicated: s.underReplicated(),
 	}
-	unsaved := s.committer.backlog()
-	if s.lazy() {
-		unsaved = s.backlog.all()
-	}
+	unsaved := s.unsaved()
 	z.Unsaved = unsaved.carts
 	if unsaved.carts > 0 {
 		z.OldestUnsaved = time.Duration(max(0, s.elapsed()-unsaved.since))
@@ -75,6 +72,14 @@ func (s *Service) Stats() Stats {
 		z.RefusedCarts, z.RefusedBy = len(refusal.Carts), refusal.example()
 	}
 	return z
+}
+
+// unsaved returns what the store lacks.
+func (s *Service) unsaved() backlog {
+	if s.lazy() {
+		return s.backlog.all()
+	}
+	return s.committer.backlog()
 }
 
 // answered counts the answer to a write.

@@ -25,11 +25,18 @@ const (
 		SELECT id, revision, state, checksum, version, expires_at, expires_hour
 		FROM unnest($1::BYTEA[], $2::BIGINT[], $3::BYTEA[], $4::BIGINT[], $5::BIGINT[], $6::BIGINT[], $7::BIGINT[])
 			AS w (id, revision, state, checksum, version, expires_at, expires_hour)
-		ON CONFLICT (id) DO UPDATE SET revision = carts.revision + 1, state = excluded.state,
-			checksum = excluded.checksum, version = excluded.version,
-			expires_at = excluded.expires_at, expires_hour = excluded.expires_hour
-		WHERE carts.revision # carts.checksum = excluded.revision
-		RETURNING id, revision`
+		` + setSnapshot + ifUnchanged
+
+	// upsertLabelled is upsert for a table that has the columns for labels.
+	upsertLabelled = `INSERT INTO carts (id, revision, state, checksum, version, expires_at, expires_hour, kind, updated_at, labelled)
+		SELECT id, revision, state, checksum, version, expires_at, expires_hour, kind, updated_at, checksum
+		FROM unnest($1::BYTEA[], $2::BIGINT[], $3::BYTEA[], $4::BIGINT[], $5::BIGINT[], $6::BIGINT[], $7::BIGINT[], $8::BIGINT[], $9::BIGINT[])
+			AS w (id, revision, state, checksum, version, expires_at, expires_hour, kind, updated_at)
+		` + setSnapshot + ", kind = excluded.kind, updated_at = excluded.updated_at, labelled = excluded.labelled" + ifUnchanged
+
+	setSnapshot = `ON CONFLICT (id) DO UPDATE SET revision = carts.revision + 1, state = excluded.state,
+		checksum = excluded.checksum, version = excluded.version, expires_at = excluded.expires_at, expires_hour = excluded.expires_hour`
+	ifUnchanged = " WHERE carts.revision # carts.checksum = excluded.revision RETURNING id, revision"
 
 	// insertFragments replaces a damaged fragment by a whole one of the same name.
 	insertFragments = `INSERT INTO fragments (id, checksum, delta, expires_at)
@@ -178,8 +185,13 @@ func (s *Store) commit(ctx context.Context, all []*pending) error {
 	var lost error
 	reconnected, locking := false, false
 	for range attemptsPerCommit {
+		labels := s.labels.Load()
 		left, err := s.attempt(ctx, all, locking)
 		switch {
+		case labels && lacksColumn(err): // a table of the first release has taken the place of the one before
+			lost = err
+			s.labels.Store(false)
+			continue
 		case err != nil && !reconnected && broken(err):
 			// As all connections are to a server that was started again. Where it had carried out
 			// the statement, the revisions differ now.
@@ -310,6 +322,7 @@ func (s *Store) write(ctx context.Context, c conn, writes []write) (written map[
 	ids, states := make([][]byte, n), make([][]byte, n)
 	tags, checksums, versions := make([]int64, n), make([]int64, n), make([]int64, n)
 	expiries := make([]struct{ at, hour int64 }, n)
+	labels := make([]stored.Label, n)
 	ats, hours := make([]*int64, n), make([]*int64, n)
 	s.buf = s.buf[:0]
 	for i := range writes {
@@ -317,7 +330,7 @@ func (s *Store) write(ctx context.Context, c conn, writes []write) (written map[
 		start := len(s.buf)
 		s.buf = crdt.AppendState(s.buf, w.state)
 		ids[i], states[i] = w.p.id[:], s.buf[start:] // stays whole where buf moves
-		tags[i] = w.before
+		tags[i], labels[i] = w.before, stored.LabelOf(w.state)
 		w.checksum = int64(stored.Checksum(w.p.id, states[i]))
 		checksums[i], versions[i] = w.checksum, int64(cart.VersionHash(w.p.id, w.state))
 		if at, expires := stored.Expiry(w.state); expires {
@@ -326,7 +339,12 @@ func (s *Store) write(ctx context.Context, c conn, writes []write) (written map[
 			ats[i], hours[i] = &e.at, &e.hour
 		}
 	}
-	rows, err := c.Query(ctx, upsert, ids, tags, states, checksums, versions, ats, hours)
+	kinds, times := columnsOf(labels)
+	statement, args := upsertLabelled, []any{ids, tags, states, checksums, versions, ats, hours, kinds, times}
+	if !s.labels.Load() {
+		statement, args = upsert, args[:len(args)-2]
+	}
+	rows, err := c.Query(ctx, statement, args...)
 	if err != nil {
 		return nil, err
 	}
@@ -364,7 +382,7 @@ func (s *Store) insertFragments(ctx context.Context, c conn, fragments []unsettl
 		seen[name] = true
 		ids, deltas, checksums = append(ids, f.id[:]), append(deltas, s.buf[start:]), append(checksums, name.checksum)
 		var at *int64
-		if ms, expires := stored.Expiry(&f.delta.State); expires {
+		if ms, expires := stored.FragmentExpiry(f.delta); expires {
 			at = &ms
 		}
 		ats = append(ats, at)

@@ -35,6 +35,17 @@ func lacksTable(err error) bool {
 	return errors.As(err, &e) && e.Code == "42P01"
 }
 
+func lacksColumn(err error) bool {
+	var e *pgconn.PgError
+	return errors.As(err, &e) && e.Code == "42703"
+}
+
+// contended reports whether a change of the schema has met somebody who has the lock, or has made the same index.
+func contended(err error) bool {
+	var e *pgconn.PgError
+	return conflicts(err) || errors.As(err, &e) && (e.Code == "55P03" || e.Code == "42P07")
+}
+
 // refused returns err as one that wraps cart.ErrNoRoom: the same changes may be committed again. That goes for whatever the
 // server says. Nodes may hold the only copies of what it does not take, and a person can mend it.
 func refused(err error) error {

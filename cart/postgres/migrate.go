@@ -40,6 +40,9 @@ func Migrate(ctx context.Context, url string, opts Options) (Migration, error) {
 	opts = opts.withDefaults()
 	warnOfExposure(&config.ConnConfig.Config, opts.Logger)
 	m, err := migrate(ctx, config, opts)
+	if err == nil && !opts.ReadOnly {
+		err = migrateLabels(ctx, config, opts)
+	}
 	if err != nil {
 		return m, fmt.Errorf("postgres: migrate: %w", err)
 	}
@@ -50,11 +53,7 @@ func Migrate(ctx context.Context, url string, opts Options) (Migration, error) {
 // URL sets. Behind a pooler that is not done.
 func migrate(ctx context.Context, config *pgxpool.Config, opts Options) (m Migration, err error) {
 	c := config.ConnConfig.Copy()
-	c.ConnectTimeout = opts.ConnectTimeout
-	c.DefaultQueryExecMode = pgx.QueryExecModeExec // prepares nothing by name, which a pooler would give to others
-	setDefault(c.RuntimeParams, "application_name", "cartd migrate")
-	opts.chooseServer(c, false) // a schema that is up to date is only read
-	s := opts.settings(c, 0)
+	s := opts.forMigration(c)
 	db := stdlib.OpenDB(*c, stdlib.OptionAfterConnect(func(ctx context.Context, c *pgx.Conn) error {
 		_, err := s.begin(ctx, c)
 		return err
@@ -103,6 +102,15 @@ func migrate(ctx context.Context, config *pgxpool.Config, opts Options) (m Migra
 		_, err = p.Up(ctx)
 	}
 	return m, err
+}
+
+// forMigration sets up a connection for statements that may take long, and returns what they run under.
+func (o Options) forMigration(c *pgx.ConnConfig) settings {
+	c.ConnectTimeout = o.ConnectTimeout
+	c.DefaultQueryExecMode = pgx.QueryExecModeExec // prepares nothing by name, which a pooler would give to others
+	setDefault(c.RuntimeParams, "application_name", "cartd migrate")
+	o.chooseServer(c, false) // a schema that is up to date is only read
+	return o.settings(c, 0)
 }
 
 // checkTransactions refuses a database without transactions of several statements, as it is behind some poolers.

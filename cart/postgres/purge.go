@@ -102,7 +102,7 @@ func (s *Store) purgeSome(ctx context.Context, before int64, remove string, foun
 	var ids []cart.ID
 	var checksums []int64
 	for id, r := range rows {
-		if s.noteNewer(id, r) != nil {
+		if s.noteNewer(id, r) != nil || !r.expired(before) {
 			continue
 		}
 		ids, checksums = append(ids, id), append(checksums, r.checksum)
@@ -111,6 +111,17 @@ func (s *Store) purgeSome(ctx context.Context, before int64, remove string, foun
 		}
 	}
 	return s.queryIDs(ctx, remove, before, bytesOf(ids), checksums)
+}
+
+// expired reports whether all that can be read of a cart expired before a time in milliseconds.
+func (r row) expired(before int64) bool {
+	var deltas []*crdt.Delta
+	for _, f := range r.fragments {
+		if f.err == nil {
+			deltas = append(deltas, f.delta)
+		}
+	}
+	return stored.Expired(r.state, deltas, before)
 }
 
 var _ cart.Scrubber = (*Store)(nil)

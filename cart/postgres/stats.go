@@ -22,6 +22,7 @@ type Stats struct {
 	LastError error     // why it last was, or nil
 	Damaged   int       // carts that were found damaged and were not replaced since
 	Newer     int       // carts that were found to be newer than this program
+	Unlisted  error     // why carts cannot be listed, or nil
 
 	Writers, Readers Pool
 }

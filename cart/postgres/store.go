@@ -78,13 +78,14 @@ type Store struct {
 	isSetUp     bool         // used by Open and then by probe alone
 	emptySince  time.Time    // when probe first found that the tables are missing; zero while they are there
 	stop        context.CancelFunc
-	running     sync.WaitGroup // the goroutines that probe and look again
+	running     sync.WaitGroup // the goroutines that probe, look again and label
 
 	landmarks atomic.Pointer[Landmarks]
 	emptyings atomic.Int64 // how often the database was found emptied
 
-	newer stored.NewerCarts
-	size  atomic.Pointer[measurement]
+	labels atomic.Bool // the table has the columns for them
+	newer  stored.NewerCarts
+	size   atomic.Pointer[measurement]
 
 	writeMu sync.Mutex // held around each commit; guards the next four
 	buf     []byte     // encoded states and deltas, used again by each statement
@@ -133,6 +134,9 @@ func Open(ctx context.Context, url string, opts Options) (*Store, error) {
 	}
 	s.running.Go(func() { s.breaker.run(running) })
 	s.running.Go(func() { s.lookAgain(running) })
+	if !opts.ReadOnly {
+		s.running.Go(func() { s.labelling(running) })
+	}
 	return s, nil
 }
 
@@ -165,6 +169,7 @@ func (s *Store) setUp(ctx context.Context) error {
 	if _, err := migrate(ctx, s.config, s.opts); err != nil {
 		return err
 	}
+	s.setUpLabels(ctx)
 	s.readers.Reset() // they were identified when there may have been no tables
 	s.incarnation.Store(0)
 	s.isSetUp = true

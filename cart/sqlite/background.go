@@ -3,6 +3,7 @@ package sqlite
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 )
 
@@ -14,6 +15,11 @@ const (
 // background does what no commit waits for, until stop is closed.
 func (s *Store) background() {
 	defer close(s.done)
+	var labelling sync.WaitGroup
+	defer labelling.Wait()
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	labelling.Go(func() { s.labelling(ctx) })
 	ticker := time.NewTicker(min(checkEvery, s.opts.SnapshotEvery))
 	defer ticker.Stop()
 	last, stuck := time.Now(), false

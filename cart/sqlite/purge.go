@@ -75,7 +75,7 @@ func (s *Store) forgetLeft(before int64) error {
 		case err != nil:
 			return s.failedBehind("reading a snapshot", err)
 		}
-		if _, left := e.on(r.state); len(left) == len(e.rest) && allExpired(r.state, left, before) && s.forget(id, e) {
+		if _, left := e.on(r.state); len(left) == len(e.rest) && stored.Expired(r.state, left, before) && s.forget(id, e) {
 			forgotten = true
 		}
 	}
@@ -99,23 +99,6 @@ func (s *Store) forget(id cart.ID, was entry) bool {
 	delete(s.lacking, id)
 	delete(s.reported, id)
 	return true
-}
-
-// allExpired reports whether a cart expired before a time in milliseconds, also with what is left of it.
-func allExpired(state *crdt.State, left []*crdt.Delta, before int64) bool {
-	last, expires := int64(0), false
-	extend := func(s *crdt.State) {
-		if ms, ok := stored.Expiry(s); ok {
-			last, expires = max(last, ms), true
-		}
-	}
-	if state != nil {
-		extend(state)
-	}
-	for _, d := range left {
-		extend(&d.State)
-	}
-	return expires && last < before
 }
 
 func (s *Store) isClosed() bool {
@@ -149,18 +132,21 @@ func (s *Store) expired(ctx context.Context, before int64, after place) (ids []c
 // purge deletes a few carts that expired before a time in milliseconds, unless they are pending or newer,
 // and returns how many.
 func (s *Store) purge(ids []cart.ID, before int64) (purged int, err error) {
+	var due []cart.ID
 	for _, id := range ids { // before commits have to wait: they change no rows
-		switch _, err := readRow(context.Background(), s.behind.read, id); {
+		switch r, err := readRow(context.Background(), s.behind.read, id); {
 		case errors.Is(err, cart.ErrNewer):
 			s.report(id, err)
 		case err != nil && !unreadable(err):
 			return 0, s.failedBehind("reading a snapshot", err)
+		case stored.Expired(r.state, nil, before):
+			due = append(due, id)
 		}
 	}
 	s.commitMu.Lock()
 	defer s.commitMu.Unlock()
 	err = s.transact("purging carts", func() error {
-		for _, id := range ids {
+		for _, id := range due {
 			if s.Newer(id) || s.isPending(id) { // no commit comes in between
 				continue
 			}

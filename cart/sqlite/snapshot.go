@@ -22,7 +22,11 @@ const (
 	restAfterWork       = 3  // how many times as long as it has worked a round rests
 )
 
-const insertBatch = "INSERT INTO journal (seq, batch, checksum) VALUES (?, ?, ?)"
+const (
+	insertBatch    = "INSERT INTO journal (seq, batch, checksum) VALUES (?, ?, ?)"
+	updateSnapshot = `UPDATE carts SET revision = revision + 1, state = ?1, checksum = ?2, labelled = ?2, version = ?3,
+		expires_at = ?4, kind = ?5, updated_at = ?6`
+)
 
 // behind is the connection on which everything is written that no commit waits for.
 type behind struct {
@@ -33,7 +37,7 @@ type behind struct {
 	insert, update          *sql.Stmt // of snapshots
 	move                    *sql.Stmt // an update of a snapshot whose hour of expiry changes
 	carry, truncate         *sql.Stmt // rows of the journal
-	purge                   *sql.Stmt
+	purge, label            *sql.Stmt
 	getPage, putPage        *sql.Stmt
 	statements              []*sql.Stmt // all of these
 }
@@ -55,6 +59,9 @@ func (b *behind) open(ctx context.Context) (err error) {
 	if err := migrate(ctx, b.db); err != nil {
 		return err
 	}
+	if err := b.addLabels(ctx); err != nil {
+		return err
+	}
 	if b.conn, err = b.db.Conn(ctx); err != nil {
 		return err
 	}
@@ -63,12 +70,11 @@ func (b *behind) open(ctx context.Context) (err error) {
 		&b.commit:   "COMMIT",
 		&b.rollback: "ROLLBACK",
 		&b.read:     selectRow,
-		&b.insert: `INSERT INTO carts (revision, state, checksum, version, expires_at, expires_hour, id)
-			VALUES (1, ?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO NOTHING`,
-		&b.update: `UPDATE carts SET revision = revision + 1, state = ?, checksum = ?, version = ?, expires_at = ?
-			WHERE id = ? AND revision = ?`,
-		&b.move: `UPDATE carts SET revision = revision + 1, state = ?, checksum = ?, version = ?, expires_at = ?,
-			expires_hour = ? WHERE id = ? AND revision = ?`,
+		&b.insert: `INSERT INTO carts (revision, state, checksum, labelled, version, expires_at, kind, updated_at, expires_hour, id)
+			VALUES (1, ?1, ?2, ?2, ?3, ?4, ?5, ?6, ?7, ?8) ON CONFLICT (id) DO NOTHING`,
+		&b.update:   updateSnapshot + " WHERE id = ?7 AND revision = ?8",
+		&b.move:     updateSnapshot + ", expires_hour = ?7 WHERE id = ?8 AND revision = ?9",
+		&b.label:    updateLabel,
 		&b.getPage:  selectPage,
 		&b.putPage:  updatePage,
 		&b.carry:    insertBatch,
@@ -340,15 +346,16 @@ func (b *behind) put(w *write, encoded []byte) (bool, error) {
 	w.revision = w.before.revision + 1
 	checksum, version := int64(stored.Checksum(w.id, encoded)), int64(cart.VersionHash(w.id, w.state))
 	at, hour := expiry(w.state)
+	label := stored.LabelOf(w.state)
 	var result sql.Result
 	var err error
 	switch {
 	case w.before.revision == 0:
-		result, err = b.insert.Exec(encoded, checksum, version, at, hour, w.id[:])
+		result, err = b.insert.Exec(encoded, checksum, version, at, label.Kind, label.Updated, hour, w.id[:])
 	case hour.Int64 == w.before.hour && !w.replaces:
-		result, err = b.update.Exec(encoded, checksum, version, at, w.id[:], w.before.revision)
+		result, err = b.update.Exec(encoded, checksum, version, at, label.Kind, label.Updated, w.id[:], w.before.revision)
 	default:
-		result, err = b.move.Exec(encoded, checksum, version, at, hour, w.id[:], w.before.revision)
+		result, err = b.move.Exec(encoded, checksum, version, at, label.Kind, label.Updated, hour, w.id[:], w.before.revision)
 	}
 	if err != nil {
 		return false, err

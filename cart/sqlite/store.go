@@ -73,6 +73,9 @@ type Store struct {
 
 	newer stored.NewerCarts
 
+	labelled   chan struct{}         // closed when all rows are
+	unlabelled atomic.Pointer[error] // what kept them from it last
+
 	erasures atomic.Int64 // counts what leaves content in slack: erasures, purges, and the processes before this one
 	scrubbed atomic.Int64 // up to which of them the slack was zeroed
 
@@ -119,6 +122,7 @@ func newStore(opts Options) *Store {
 		pending:  make(map[cart.ID]entry),
 		reported: make(map[cart.ID]bool),
 		lacking:  make(map[cart.ID]bool),
+		labelled: make(chan struct{}),
 		failed:   make(chan struct{}),
 		wake:     make(chan struct{}, 1),
 		stop:     make(chan struct{}),

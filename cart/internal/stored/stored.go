@@ -18,17 +18,6 @@ func Checksum(id cart.ID, encoded []byte) uint64 {
 	return d.Sum64()
 }
 
-// MillisecondsPerHour converts the time of an expiry to its hour.
-const MillisecondsPerHour = 60 * 60 * 1000
-
-// Expiry returns when a cart expires, in milliseconds of Unix time, and whether it does.
-func Expiry(s *crdt.State) (ms int64, expires bool) {
-	if s.Erased || s.Lifetime.Expires == 0 {
-		return 0, false
-	}
-	return s.Lifetime.Expires.Time().UnixMilli(), true
-}
-
 // Descends reports whether a holds everything that b holds.
 func Descends(a, b *crdt.State) bool { return a.Erased || !b.Erased && a.VV.Descends(b.VV) }
 

@@ -1,0 +1,194 @@
+package cart
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"cartd/cart/rules"
+)
+
+// Stage is where in its life a cart is.
+type Stage string
+
+// The stages of a cart that is not erased. A merged one stays so until it is deleted.
+const (
+	StageActive  Stage = "active"
+	StageMerged  Stage = "merged"
+	StageExpired Stage = "expired"
+)
+
+// kindsAt has the kinds of carts that can be at a stage, or at any.
+var kindsAt = map[Stage][]rules.Kind{
+	"":           {rules.GuestCart, rules.CustomerCart, rules.MergedCart},
+	StageActive:  {rules.GuestCart, rules.CustomerCart},
+	StageExpired: {rules.GuestCart, rules.CustomerCart},
+	StageMerged:  {rules.MergedCart},
+}
+
+// StageOf returns the stage that a cart is at now.
+func (s *Service) StageOf(state *State) Stage { return stageOf(state, s.moment()) }
+
+func stageOf(state *State, now rules.Moment) Stage {
+	switch {
+	case rules.KindOf(state) == rules.MergedCart:
+		return StageMerged
+	case now.Expired(state.Lifetime):
+		return StageExpired
+	}
+	return StageActive
+}
+
+// MaxPage is the most carts that a page may have.
+const MaxPage = 200
+
+const defaultPage = 100
+
+// Search asks for a page of carts. What is zero leaves none out.
+type Search struct {
+	Customer                    string // her carts, and the guests' that went into them
+	Stage                       Stage
+	UpdatedAfter, UpdatedBefore time.Time // both exclusive
+	Cursor                      string    // Next of the page before, of the same search
+	Limit                       int       // 100 where zero; it may change from page to page
+	// Local says that what the store of this node has at present will do, as it does for work that all nodes repeat.
+	Local bool
+}
+
+// Found is a cart in a page, as it is stored.
+type Found struct {
+	ID    ID
+	State *State
+	Stage Stage
+}
+
+// Page is a part of what a search finds.
+type Page struct {
+	Carts []Found
+	Next  string // empty at the end
+}
+
+// List returns carts by their last write, the longest untouched first. Who follows the cursors gets a cart that is not written
+// meanwhile exactly once; one that is may come again. Errors are [ErrCursor], or an [Error].
+func (s *Service) List(ctx context.Context, q Search) (page Page, err error) {
+	switch q.Limit = cmp.Or(q.Limit, defaultPage); {
+	case q.Limit < 1 || q.Limit > MaxPage:
+		return page, &Error{Reason: Invalid, Detail: fmt.Sprintf("a page has 1 to %d carts", MaxPage)}
+	case kindsAt[q.Stage] == nil:
+		return page, &Error{Reason: Invalid, Detail: "the state of a cart is active, merged or expired"}
+	}
+	f := filter{Search: q, now: s.moment()}
+	cursors, err := s.cursorsOf(q)
+	if err != nil {
+		return page, err
+	}
+	if f.after, err = cursors.parse(q.Cursor); err != nil {
+		return page, err
+	}
+	carts, err := s.find(ctx, &f)
+	if err != nil {
+		return page, err
+	}
+	if len(carts) > q.Limit {
+		carts, page.Next = carts[:q.Limit], cursors.at(carts[q.Limit-1].Position())
+	}
+	for _, c := range carts {
+		page.Carts = append(page.Carts, Found{c.ID, c.State, stageOf(c.State, f.now)})
+	}
+	return page, nil
+}
+
+// find returns the carts of a page, and one more where there is another page.
+func (s *Service) find(ctx context.Context, f *filter) ([]Listed, error) {
+	store, lists := s.store.(Lister)
+	switch {
+	case f.Customer != "":
+		carts, err := s.CartsOf(ctx, f.Customer)
+		return f.first(slices.DeleteFunc(carts, f.rejects)), err
+	case !lists:
+		return nil, &Error{Reason: Unavailable, Detail: "the store lists no carts", Err: ErrUnlisted}
+	case f.Local || s.replicator == nil:
+		return f.read(ctx, store)
+	}
+	if err := s.storesAll(); err != nil {
+		return nil, err
+	}
+	carts, err := f.read(ctx, store)
+	if err != nil || !s.mayBeStale(f, carts) {
+		return carts, err
+	}
+	if err := s.awaitStored(ctx); err != nil {
+		return nil, err
+	}
+	return f.read(ctx, store)
+}
+
+// filter is a search at a moment, from a position on.
+type filter struct {
+	Search
+	now   rules.Moment
+	after *Position
+}
+
+func (f *filter) rejects(c Listed) bool {
+	updated := c.State.Lifetime.Updated.Time()
+	return c.State.Lifetime.Created == 0 || // a part, whose beginning is still with other nodes
+		f.now.Purged(c.State) ||
+		f.Stage != "" && f.Stage != stageOf(c.State, f.now) ||
+		!updated.After(f.UpdatedAfter) ||
+		!f.UpdatedBefore.IsZero() && !updated.Before(f.UpdatedBefore) ||
+		f.after != nil && c.Position().Compare(*f.after) <= 0
+}
+
+// first puts carts in order, and returns those of the page and one more.
+func (f *filter) first(carts []Listed) []Listed {
+	slices.SortFunc(carts, func(a, b Listed) int { return a.Position().Compare(b.Position()) })
+	return carts[:min(len(carts), f.Limit+1)]
+}
+
+// read merges the lists of all kinds.
+func (f *filter) read(ctx context.Context, store Lister) (all []Listed, err error) {
+	for _, kind := range kindsAt[f.Stage] {
+		q := f.query(kind)
+		for enough, more := len(all)+q.Limit, true; more && len(all) < enough; more = q.After != nil {
+			var carts []Listed
+			if carts, q.After, err = store.List(ctx, q); err != nil {
+				return nil, unlisted(err)
+			}
+			all = append(all, slices.DeleteFunc(carts, f.rejects)...)
+		}
+	}
+	return f.first(all), nil
+}
+
+func unlisted(err error) error {
+	if errors.Is(err, ErrUnlisted) {
+		return &Error{Reason: Unavailable, Detail: err.Error(), Err: ErrUnlisted}
+	}
+	return &Error{Reason: Unavailable, Detail: "the list of carts cannot be read", Err: err}
+}
+
+// query returns what to ask a store for. A cart expires a fixed time after its last write, so a stage is a span of time too, and
+// no page has to go through the carts of another one.
+func (f *filter) query(kind rules.Kind) Query {
+	const rounding = 2 * time.Millisecond
+	q := Query{Kind: kind, UpdatedAfter: f.UpdatedAfter, UpdatedBefore: f.UpdatedBefore, After: f.after, Limit: f.Limit + 1}
+	expiring := f.now.Add(f.now.Doubt - TimeToLive)
+	oldest := expiring.Add(-TimeToPurge)
+	if kind == rules.CustomerCart {
+		expiring, oldest = f.now.Add(f.now.Doubt-rules.CustomerTimeToLive), time.Time{}
+	}
+	if f.Stage == StageActive {
+		oldest = expiring
+	}
+	if from := oldest.Add(-rounding); from.After(q.UpdatedAfter) && len(f.now.Slow) == 0 { // else some seem older than they are
+		q.UpdatedAfter = from
+	}
+	if to := expiring.Add(rounding); f.Stage == StageExpired && (q.UpdatedBefore.IsZero() || to.Before(q.UpdatedBefore)) {
+		q.UpdatedBefore = to
+	}
+	return q
+}

@@ -1,0 +1,74 @@
+package cart
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+)
+
+// This file is for lists in a region, where a write is acknowledged before a store has it.
+
+// listWait is how long a list waits for the store to have what was acknowledged.
+const listWait = 1500 * time.Millisecond
+
+// storesAll returns why a list of this node's store would lack carts, or nil.
+func (s *Service) storesAll() error {
+	switch {
+	case s.emptied():
+		return &Error{Reason: Unavailable, Detail: "the database is being restored", Err: ErrEmptied}
+	case s.shared:
+	case !s.ownsAll():
+		return &Error{Reason: Unavailable, Err: ErrUnlisted, Detail: "the file of this node has only a part of the carts: " +
+			"a list of all needs a database for the region, or as many replicas as there are nodes"}
+	case !s.replicator.Synced():
+		return &Error{Reason: Unavailable, Detail: "this node is still getting carts from the others"}
+	}
+	return nil
+}
+
+// mayBeStale reports whether writes that are on their way to the store could belong in a page, or change one of its carts.
+func (s *Service) mayBeStale(f *filter, carts []Listed) bool {
+	end := f.UpdatedBefore
+	if len(carts) > f.Limit {
+		end = carts[f.Limit].State.Lifetime.Updated.Time()
+	}
+	recent := maxPause
+	if b := s.unsaved(); b.carts > 0 {
+		recent += time.Duration(s.elapsed() - b.since)
+	}
+	return f.Stage != StageExpired && (end.IsZero() || f.now.Sub(end) < recent) ||
+		slices.ContainsFunc(carts, func(c Listed) bool { return !s.Saved(c.ID) })
+}
+
+// awaitStored has the store given what this node holds. Other nodes cannot be told to do so: where they own carts that this one
+// does not, they get the time that they take unless they are busy.
+func (s *Service) awaitStored(ctx context.Context) error {
+	begin := s.elapsed()
+	var least time.Duration
+	if !s.ownsAll() {
+		least = 2 * minPause
+	}
+	s.flushDue(math.MaxInt64)
+	for {
+		waited := time.Duration(s.elapsed() - begin)
+		if waited >= least && s.storedUpTo(begin) {
+			return nil
+		}
+		if waited > listWait || ctx.Err() != nil || !s.pause(flushTick) {
+			return &Error{Reason: Unavailable, Detail: "the store lacks the latest writes", Err: ctx.Err()}
+		}
+		if waited < time.Duration(2*ageStep) { // what was being saved then, or counts as just as old
+			s.flushDue(math.MaxInt64)
+		}
+	}
+}
+
+// storedUpTo reports whether the store has what this node held at a time, but for the carts that it refuses.
+func (s *Service) storedUpTo(at int64) bool {
+	b := s.committer.backlog()
+	if s.lazy() {
+		b = s.backlog.upTo(at)
+	}
+	return b.since > at || b.carts <= len(s.committer.refuses().Carts)
+}

@@ -1,0 +1,177 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/internal/stored"
+)
+
+// This file gives a [stored.Label] to the rows that were written without: by the first release, or while the columns were missing.
+
+const (
+	// selectUnlabelled has an order so that the planner takes the index, in which rows lie as they do in the table.
+	selectUnlabelled = `SELECT id, state, checksum, CAST(0 AS BIGINT) FROM carts WHERE labelled IS DISTINCT FROM checksum
+		ORDER BY kind LIMIT (SELECT $1::BIGINT)`
+
+	// updateLabels waits for no writer, and leaves revisions alone: no commit has to be tried again for it.
+	updateLabels = `UPDATE carts SET kind = w.kind, updated_at = w.updated_at, labelled = w.checksum
+		FROM unnest($1::BYTEA[], $2::BIGINT[], $3::BIGINT[], $4::BIGINT[]) AS w (id, checksum, kind, updated_at)
+		WHERE carts.id = w.id AND carts.checksum = w.checksum AND coalesce(carts.labelled <> w.checksum, TRUE)
+			AND carts.id = ANY (ARRAY (SELECT id FROM carts WHERE id = ANY($1) FOR NO KEY UPDATE SKIP LOCKED))`
+)
+
+const (
+	labelsPerStep = 256
+	labelEvery    = 30 * time.Second
+	labelSoon     = 2 * time.Second // while there is no list
+)
+
+var errRestoring = errors.New("the table carts lacks its indexes: unless a dump is being restored, run cartd migrate")
+
+// checkTable returns why the table is not fit for lists, or nil: [stored.ErrIndexing] where this store can see to that.
+func (s *Store) checkTable(ctx context.Context, c querier) error {
+	t, err := readTable(ctx, c)
+	if err != nil {
+		return err
+	}
+	s.labels.Store(t.columns)
+	switch {
+	case t.ready():
+		return nil
+	case t.restoring():
+		return fmt.Errorf("%w: %w", cart.ErrUnlisted, errRestoring)
+	case !t.owned || s.opts.ReadOnly:
+		return fmt.Errorf("%w: %w", cart.ErrUnlisted, errNotOwner)
+	}
+	return stored.ErrIndexing
+}
+
+// setUpLabels does as much for lists as a start has time for. Carts are kept whatever comes of it.
+func (s *Store) setUpLabels(ctx context.Context) {
+	ctx, cancel := s.patience(ctx)
+	defer cancel()
+	err := s.checkTable(ctx, s.readers)
+	if errors.Is(err, stored.ErrIndexing) && extendTable(ctx, s.config, s.opts, false) == nil {
+		err = s.checkTable(ctx, s.readers)
+	}
+	s.noteUnlisted(err)
+}
+
+// noteUnlisted takes note of whether an outcome says that carts can be listed, and logs when that changes.
+func (s *Store) noteUnlisted(err error) {
+	if err != nil && !errors.Is(err, cart.ErrUnlisted) {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	was := s.stats.Unlisted
+	s.stats.Unlisted = err
+	switch {
+	case s.opts.ReadOnly, fmt.Sprint(was) == fmt.Sprint(err):
+	case err == nil:
+		s.log.Info("carts can be listed")
+	case errors.Is(err, stored.ErrIndexing):
+		s.log.Info("carts are being indexed, and cannot be listed until then")
+	default:
+		s.log.Warn("carts cannot be listed", "error", err)
+	}
+}
+
+// labelling keeps the table fit for lists until ctx is done: older nodes may write to it, and an old dump may take its place.
+func (s *Store) labelling(ctx context.Context) {
+	for last := time.Now(); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(labelSoon/2 + rand.N(labelSoon)): // not all nodes at once
+		}
+		if s.labels.Load() && s.Stats().Unlisted == nil && time.Since(last) < labelEvery {
+			continue
+		}
+		if err := s.labelAll(ctx); ctx.Err() == nil {
+			s.noteUnlisted(err)
+		}
+		last = time.Now()
+	}
+}
+
+func (s *Store) labelAll(ctx context.Context) error {
+	if err := s.indexLabels(ctx); err != nil {
+		return err
+	}
+	for {
+		begin := time.Now()
+		rows, err := s.readSnapshots(ctx, selectUnlabelled, labelsPerStep)
+		if err == nil && len(rows) > 0 {
+			err = s.label(ctx, rows)
+		}
+		if err != nil || len(rows) < labelsPerStep {
+			return err
+		}
+		select { // half of the time is left to others
+		case <-ctx.Done():
+		case <-time.After(time.Since(begin)):
+		}
+	}
+}
+
+// indexLabels returns nil once the table has its columns and indexes.
+func (s *Store) indexLabels(ctx context.Context) error {
+	if err := s.tableFit(ctx); !errors.Is(err, stored.ErrIndexing) {
+		return err
+	}
+	switch err := extendTable(ctx, s.config, s.opts, true); {
+	case contended(err):
+		return stored.ErrIndexing
+	case err != nil:
+		s.noteUnlisted(fmt.Errorf("%w: %w", cart.ErrUnlisted, err))
+		select { // each attempt may read all of the table
+		case <-ctx.Done():
+		case <-time.After(labelEvery):
+		}
+		return err
+	}
+	return s.tableFit(ctx)
+}
+
+// tableFit is checkTable on a connection for loads.
+func (s *Store) tableFit(ctx context.Context) (unfit error) {
+	err := s.read(ctx, func(ctx context.Context, c querier) error {
+		if unfit = s.checkTable(ctx, c); errors.Is(unfit, cart.ErrUnlisted) {
+			return nil
+		}
+		return unfit
+	})
+	if err != nil {
+		return err
+	}
+	return unfit
+}
+
+// label labels rows, as far as they still are what was read.
+func (s *Store) label(ctx context.Context, rows []snapshot) error {
+	ids, checksums := make([][]byte, len(rows)), make([]int64, len(rows))
+	labels := make([]stored.Label, len(rows))
+	for i := range rows {
+		ids[i], checksums[i], labels[i] = rows[i].ID[:], rows[i].checksum, stored.LabelOf(rows[i].state)
+	}
+	kinds, times := columnsOf(labels)
+	_, err := s.queryIDs(ctx, updateLabels, ids, checksums, kinds, times)
+	return err
+}
+
+// columnsOf returns labels as the arrays of a statement.
+func columnsOf(labels []stored.Label) (kinds, times []*int64) {
+	kinds, times = make([]*int64, len(labels)), make([]*int64, len(labels))
+	for i := range labels {
+		if l := &labels[i]; l.Kind.Valid {
+			kinds[i], times[i] = &l.Kind.Int64, &l.Updated.Int64
+		}
+	}
+	return kinds, times
+}

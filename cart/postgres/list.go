@@ -1,0 +1,114 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"cartd/cart"
+	"cartd/cart/internal/stored"
+	"cartd/crdt"
+)
+
+// The limit is hidden from the planner, which then walks the index: where its statistics make it expect fewer rows than
+// that, it might fetch and sort all there are.
+const (
+	selectListed = `SELECT id, state, checksum, updated_at FROM carts
+		WHERE kind = $1 AND (updated_at, id) > ($2, $3) AND (updated_at, id) < ($4, $5)`
+	selectOldest = selectListed + " ORDER BY updated_at, id LIMIT (SELECT $6::BIGINT)"
+	selectNewest = selectListed + " ORDER BY updated_at DESC, id DESC LIMIT (SELECT $6::BIGINT)"
+)
+
+var _ cart.Lister = (*Store)(nil)
+
+// List returns a page of carts. As with Versions, fragments are not counted in.
+func (s *Store) List(ctx context.Context, q cart.Query) (carts []cart.Listed, next *cart.Position, err error) {
+	unlabelled, err := s.fewUnlabelled(ctx)
+	if !errors.Is(err, stored.ErrIndexing) || s.Stats().Unlisted == nil { // else more may be known of why
+		s.noteUnlisted(err)
+	}
+	if err == nil {
+		carts, next, err = s.listing(ctx, q, unlabelled).Page(q)
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("postgres: list: %w", err)
+	}
+	return carts, next, nil
+}
+
+// fewUnlabelled returns all rows that lack their label. Where they are many it labels some first, for a while.
+func (s *Store) fewUnlabelled(ctx context.Context) ([]snapshot, error) {
+	err := s.tableFit(ctx)
+	for begin := time.Now(); err == nil; {
+		var rows []snapshot
+		if rows, err = s.readSnapshots(ctx, selectUnlabelled, labelsPerStep); err != nil || len(rows) < labelsPerStep {
+			return rows, err
+		}
+		if s.opts.ReadOnly || time.Since(begin) > stored.LabelWait {
+			return nil, stored.ErrIndexing
+		}
+		err = s.label(ctx, rows)
+	}
+	return nil, err
+}
+
+func (s *Store) listing(ctx context.Context, q cart.Query, unlabelled []snapshot) (l stored.Listing) {
+	states := make(map[cart.ID]*crdt.State)
+	for _, r := range unlabelled {
+		if stored.IsOfKind(r.state, q.Kind) {
+			states[r.ID] = r.state
+			l.Unindexed = append(l.Unindexed, cart.Listed{ID: r.ID, State: r.state}.Position())
+		}
+	}
+	statement := selectOldest
+	if q.NewestFirst {
+		statement = selectNewest
+	}
+	l.Indexed = func(span stored.Span, limit int) ([]cart.Position, error) {
+		rows, err := s.readSnapshots(ctx, statement, int16(q.Kind), span.Low.Updated, span.Low.ID[:], span.High.Updated, span.High.ID[:], limit)
+		positions := make([]cart.Position, len(rows))
+		for i, r := range rows {
+			positions[i], states[r.ID] = r.Position, r.state
+		}
+		return positions, err
+	}
+	l.Load = func(id cart.ID) (*crdt.State, error) { return states[id], nil }
+	return l
+}
+
+// snapshot is a row of the table carts.
+type snapshot struct {
+	cart.Position // by its label
+	checksum      int64
+	state         *crdt.State // nil where it cannot be read
+}
+
+// readSnapshots runs a query for id, state, checksum and updated_at.
+func (s *Store) readSnapshots(ctx context.Context, statement string, args ...any) (all []snapshot, err error) {
+	err = s.read(ctx, func(ctx context.Context, c querier) error {
+		rows, err := c.Query(ctx, statement, args...)
+		if err == nil {
+			all, err = pgx.CollectRows(rows, s.scanSnapshot)
+		}
+		return err
+	})
+	return all, err
+}
+
+func (s *Store) scanSnapshot(from pgx.CollectableRow) (r snapshot, err error) {
+	var id, encoded []byte
+	if err := from.Scan(&id, &encoded, &r.checksum, &r.Updated); err != nil {
+		return r, err
+	}
+	copy(r.ID[:], id)
+	switch r.state, err = stored.Decode(r.ID, "snapshot", encoded, r.checksum, crdt.DecodeState); {
+	case errors.Is(err, cart.ErrNewer):
+		s.newer.Add(s.log, r.ID, err)
+	case err != nil:
+		s.report(r.ID, err)
+	}
+	return r, nil
+}

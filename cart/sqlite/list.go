@@ -1,0 +1,109 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"maps"
+
+	"cartd/cart"
+	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
+	"cartd/crdt"
+)
+
+const (
+	selectPositions = `SELECT updated_at, id FROM carts INDEXED BY carts_by_label
+		WHERE kind = ? AND (updated_at, id) > (?, ?) AND (updated_at, id) < (?, ?)`
+	selectOldest = selectPositions + " ORDER BY updated_at, id LIMIT ?"
+	selectNewest = selectPositions + " ORDER BY updated_at DESC, id DESC LIMIT ?"
+)
+
+var _ cart.Lister = (*Store)(nil)
+
+// List returns a page of carts, with what only the journal has of them. It writes nothing, and waits for no snapshot.
+func (s *Store) List(ctx context.Context, q cart.Query) (carts []cart.Listed, next *cart.Position, err error) {
+	if err = s.awaitLabels(ctx); err == nil {
+		carts, next, err = s.list(ctx, q)
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("sqlite: list: %w", err)
+	}
+	return carts, next, nil
+}
+
+func (s *Store) list(ctx context.Context, q cart.Query) ([]cart.Listed, *cart.Position, error) {
+	s.mu.Lock()
+	pending := maps.Clone(s.pending) // before the rows: a snapshot may move from here to there
+	s.mu.Unlock()
+	tx, err := s.readers.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
+	if err != nil {
+		return nil, nil, err
+	}
+	defer func() { _ = tx.Rollback() }() // it only reads
+	read := tx.StmtContext(ctx, s.load)
+	defer read.Close()
+	l := stored.Listing{
+		Indexed: func(span stored.Span, limit int) ([]cart.Position, error) {
+			return readPositions(ctx, tx, q, span, limit)
+		},
+		Load: func(id cart.ID) (*crdt.State, error) { return s.loadListed(ctx, read, id, pending[id]) },
+	}
+	if l.Unindexed, err = positionsOf(pending, q.Kind, l.Load); err != nil {
+		return nil, nil, err
+	}
+	return l.Page(q)
+}
+
+// loadListed joins a snapshot with what is pending. It returns nil for a cart that cannot be read.
+func (s *Store) loadListed(ctx context.Context, read *sql.Stmt, id cart.ID, e entry) (*crdt.State, error) {
+	r, err := readRow(context.WithoutCancel(ctx), read, id) // the transaction ends with ctx; to watch it for each row is dear
+	switch {
+	case err == nil, errors.Is(err, cart.ErrDamaged) && e.state != nil:
+		state, _ := e.on(r.state)
+		return state, nil
+	case unreadable(err):
+		s.report(id, err)
+		return nil, nil
+	}
+	return nil, err
+}
+
+// positionsOf returns where the pending carts of a kind are listed. Who held a whole cart knew its kind; others are loaded.
+func positionsOf(pending map[cart.ID]entry, kind rules.Kind, load func(cart.ID) (*crdt.State, error)) (all []cart.Position, err error) {
+	for id, e := range pending {
+		state := e.state
+		if len(e.rest) > 0 {
+			if state, err = load(id); err != nil {
+				return nil, err
+			}
+		}
+		if stored.IsOfKind(state, kind) {
+			all = append(all, cart.Listed{ID: id, State: state}.Position())
+		}
+	}
+	return all, nil
+}
+
+func readPositions(ctx context.Context, tx *sql.Tx, q cart.Query, span stored.Span, limit int) (all []cart.Position, err error) {
+	statement := selectOldest
+	if q.NewestFirst {
+		statement = selectNewest
+	}
+	rows, err := tx.QueryContext(ctx, statement, q.Kind, span.Low.Updated, span.Low.ID[:], span.High.Updated, span.High.ID[:], limit)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		var p cart.Position
+		var id []byte
+		if err := rows.Scan(&p.Updated, &id); err != nil {
+			return nil, err
+		}
+		copy(p.ID[:], id)
+		all = append(all, p)
+	}
+	return all, rows.Err()
+}

@@ -1,0 +1,170 @@
+package storetest
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/crdt"
+)
+
+func (a *author) editor(at time.Time) rules.Editor {
+	return rules.Editor{Replica: a.replica, Limits: rules.DefaultLimits, Now: rules.Moment{Time: at}, Clock: func() time.Time { return at }}
+}
+
+func (a *author) begin(tb TB, made rules.Outcome, err error) cart.Change {
+	tb.Helper()
+	if err != nil {
+		tb.Fatalf("make a cart: %v", err)
+	}
+	c := a.change(tb, made.Delta)
+	c.New = true
+	return c
+}
+
+func adding(sku string) []rules.Step {
+	return []rules.Step{{Command: rules.Add{Line: rules.LineRef{SKU: sku}, Quantity: 1}}}
+}
+
+func (a *author) beginGuest(tb TB, at time.Time, sku string) cart.Change {
+	tb.Helper()
+	made, err := a.editor(at).Create(context.Background(), "EUR", rules.Token{}, adding(sku))
+	return a.begin(tb, made, err)
+}
+
+func (a *author) beginCustomer(tb TB, at time.Time, sku string) cart.Change {
+	tb.Helper()
+	made, err := a.editor(at).Apply(context.Background(), rules.Blank("anna", "EUR", at), rules.Request{Steps: adding(sku)})
+	return a.begin(tb, made, err)
+}
+
+// shop is add at a given time.
+func (a *author) shop(tb TB, at time.Time, sku string) cart.Change {
+	tb.Helper()
+	return a.change(tb, crdt.Event{Replica: a.replica, At: a.state.Lifetime.Updated.Next(at)}.Add(a.state, sku, 1))
+}
+
+func reopened(t *testing.T, db Database, s cart.Store) cart.Store {
+	t.Helper()
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return open(t, db)
+}
+
+// wantKept checks carts as they are, after a crash, and after an orderly end. It returns the store that is open then.
+func wantKept(t *testing.T, db Database, s cart.Store, authors ...*author) cart.Store {
+	t.Helper()
+	check := func() {
+		t.Helper()
+		for _, a := range authors {
+			wantState(t, s, a.id, a.state)
+		}
+		if _, ok := s.(cart.Lister); ok {
+			wantListed(t, s, cart.Query{Kind: rules.CustomerCart, Limit: 10}, authors)
+		}
+	}
+	check()
+	db.Crash(t)
+	s = open(t, db)
+	check()
+	s = reopened(t, db, s)
+	check()
+	return s
+}
+
+// severalBeginnings makes a customer's cart in several places under one id. Each takes it for new.
+func severalBeginnings(t *testing.T, db Database) {
+	s := open(t, db)
+	all := newAuthor(cart.NewID(), nil)
+	begin := func(after time.Duration, sku string) cart.Change {
+		c := newAuthor(all.id, nil).beginCustomer(t, start.Add(after), sku)
+		all.state = crdt.Join(all.state, c.State)
+		return c
+	}
+	commit(t, s, begin(time.Minute, "apples"), begin(time.Hour, "pears"))
+	commit(t, s, begin(time.Second, "apples"))
+	s = wantKept(t, db, s, all)
+	commit(t, s, begin(0, "plums"))
+	s = wantKept(t, db, s, all)
+	commit(t, s, bare(begin(2*time.Hour, "figs")))
+	wantKept(t, db, s, all)
+}
+
+// mergeOfManyReplicas commits the delta of a login merge, and that of a late write to the guest's cart before it.
+func mergeOfManyReplicas(t *testing.T, db Database) {
+	s := open(t, db)
+	hers, guest := newAuthor(cart.NewID(), nil), newAuthor(cart.NewID(), nil)
+	commit(t, s, hers.beginCustomer(t, start, "apples"))
+	guest.beginGuest(t, start, "figs")
+	for range 40 {
+		guest = newAuthor(guest.id, guest.state)
+		guest.shop(t, start, "apples")
+	}
+	made, err := hers.editor(start.Add(time.Minute)).Merge(hers.state, guest.id, guest.state)
+	if err != nil {
+		t.Fatal(err)
+	}
+	merge := hers.change(t, made.Delta)
+	guest.remove(t, "figs")
+	commit(t, s, bare(hers.change(t, hers.editor(start).Rejoin(hers.state, guest.id, guest.state))))
+	commit(t, s, bare(merge), bare(hers.shop(t, start.Add(time.Hour), "pears")))
+	wantKept(t, db, s, hers)
+}
+
+// markers erases a customer in all currencies. She has a cart in one, and another comes later, from a region that was cut off.
+func markers(t *testing.T, db Database) {
+	s := open(t, db)
+	var authors []*author
+	var changes []cart.Change
+	for i := range rules.Currencies() {
+		a := newAuthor(cart.NewID(), nil)
+		c := a.erase(t)
+		if c.New = true; i%2 == 1 {
+			c = bare(c)
+		}
+		authors, changes = append(authors, a), append(changes, c)
+	}
+	commit(t, s, newAuthor(authors[0].id, nil).beginCustomer(t, start, "apples"))
+	commit(t, s, changes...)
+	s = reopened(t, db, s)
+	commit(t, s, newAuthor(authors[1].id, nil).beginCustomer(t, start, "pears"))
+	wantPurge(t, s, start.AddDate(10, 0, 0), 0)
+	wantKept(t, db, s, authors...)
+}
+
+func wantPurge(t *testing.T, s cart.Store, before time.Time, want int) {
+	t.Helper()
+	if n, err := s.Purge(t.Context(), crdt.TimestampAt(before)); n != want || err != nil {
+		t.Fatalf("purge: got %d, %v, want %d", n, err, want)
+	}
+}
+
+// purgeOfCustomers deletes a customer's cart only after an event has emptied it, and takes a new one under its id. It is for
+// stores that list carts: others were written before there were customers.
+func purgeOfCustomers(t *testing.T, db Database) {
+	s := openLister(t, db)
+	late := start.AddDate(1, 0, 0)
+	a := newAuthor(cart.NewID(), nil)
+	commit(t, s, a.beginCustomer(t, start, "apples"))
+	missing := a.add(t, "pears", 1)
+	commit(t, s, bare(a.expire(t, a.state.Lifetime.Expires.Time())))
+	wantPurge(t, s, late, 0)
+	commit(t, s, bare(missing))
+	wantState(t, s, a.id, a.state)
+
+	sweep := a.change(t, a.editor(late).Sweep(a.state))
+	commit(t, s, sweep)
+	wantPurge(t, s, late.Add(-rules.TimeToSweep), 0) // it has its day to reach all regions
+	wantPurge(t, s, late, 1)
+	commit(t, s, bare(sweep))
+	wantPurge(t, s, late, 0)
+	wantNone(t, s, a.id)
+
+	a = newAuthor(a.id, nil)
+	commit(t, s, a.beginCustomer(t, late, "plums"))
+	wantPurge(t, s, late.AddDate(1, 0, 0), 0)
+	wantKept(t, db, s, a)
+}

@@ -1,0 +1,168 @@
+package storetest
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/crdt"
+)
+
+var kinds = []rules.Kind{rules.GuestCart, rules.CustomerCart, rules.MergedCart}
+
+// openLister is open for tests of what a store need not have.
+func openLister(t *testing.T, db Database) cart.Store {
+	t.Helper()
+	s := open(t, db)
+	if _, ok := s.(cart.Lister); !ok {
+		t.Skip("this store lists no carts")
+	}
+	return s
+}
+
+// listAll goes through the pages of a query. It waits for a store that is still indexing.
+func listAll(tb TB, s cart.Store, q cart.Query) (all []cart.Listed) {
+	tb.Helper()
+	for begin := time.Now(); ; {
+		page, next, err := s.(cart.Lister).List(context.Background(), q)
+		if errors.Is(err, cart.ErrUnlisted) && time.Since(begin) < time.Minute {
+			continue
+		}
+		if err != nil || len(page) > q.Limit || next != nil && len(page) < q.Limit {
+			tb.Fatalf("list %+v: got %d carts, then %v, %v", q, len(page), next, err)
+		}
+		if all, q.After = append(all, page...), next; next == nil {
+			return all
+		}
+	}
+}
+
+// wantListed compares the answer to a query with what authors have.
+func wantListed(tb TB, s cart.Store, q cart.Query, authors []*author) {
+	tb.Helper()
+	var want []cart.Listed
+	for _, a := range authors {
+		at := a.state.Lifetime.Updated.Time()
+		if !a.state.Erased && rules.KindOf(a.state) == q.Kind && at.After(q.UpdatedAfter) && (q.UpdatedBefore.IsZero() || at.Before(q.UpdatedBefore)) {
+			want = append(want, cart.Listed{ID: a.id, State: a.state})
+		}
+	}
+	slices.SortFunc(want, func(a, b cart.Listed) int { return a.Position().Compare(b.Position()) })
+	if q.NewestFirst {
+		slices.Reverse(want)
+	}
+	same := func(a, b cart.Listed) bool {
+		return a.ID == b.ID && bytes.Equal(crdt.AppendState(nil, a.State), crdt.AppendState(nil, b.State))
+	}
+	if got := listAll(tb, s, q); !slices.EqualFunc(got, want, same) {
+		tb.Fatalf("list %+v: got %v, want %v", q, got, want)
+	}
+}
+
+// list has carts of all kinds, several to a millisecond, and moves them in time and from one kind to another.
+func list(t *testing.T, db Database) {
+	s := openLister(t, db)
+	var authors []*author
+	check := func() {
+		t.Helper()
+		for _, kind := range kinds {
+			for _, q := range []cart.Query{
+				{Limit: 1000},
+				{Limit: 7},
+				{Limit: 10, NewestFirst: true},
+				{Limit: 1, UpdatedAfter: start.Add(time.Millisecond), UpdatedBefore: start.Add(3 * time.Millisecond)},
+				{Limit: 9, UpdatedAfter: start.Add(time.Millisecond - 1), UpdatedBefore: start.Add(3*time.Millisecond + 1), NewestFirst: true},
+			} {
+				q.Kind = kind
+				wantListed(t, s, q, authors)
+			}
+		}
+	}
+	check()
+	var changes []cart.Change
+	for i := range 120 {
+		a := newAuthor(cart.NewID(), nil)
+		at := start.Add(time.Duration(i%11) * time.Millisecond)
+		if authors = append(authors, a); i%3 == 0 {
+			changes = append(changes, a.beginCustomer(t, at, "apples"))
+		} else {
+			changes = append(changes, a.beginGuest(t, at, "pears"))
+		}
+	}
+	commit(t, s, changes...)
+	check()
+	s = reopened(t, db, s)
+	check()
+	changes = nil
+	for i, a := range authors {
+		switch later := start.Add(time.Duration(i) * time.Minute); i % 6 {
+		case 0:
+			changes = append(changes, a.shop(t, later, "plums"))
+		case 1:
+			changes = append(changes, bare(a.change(t, a.editor(later).MarkMerged(a.state, authors[0].id))))
+		case 2:
+			changes = append(changes, a.erase(t))
+		case 4:
+			changes = append(changes, bare(a.shop(t, later, "figs")))
+		}
+	}
+	commit(t, s, changes...)
+	check()
+	db.Crash(t)
+	s = open(t, db)
+	check()
+	s = reopened(t, db, s)
+	check()
+}
+
+// listBesideWriters goes through 10,000 carts while every tenth keeps changing. Each of the others comes exactly once.
+func listBesideWriters(t *testing.T, db Database) {
+	s := openLister(t, db)
+	carts := 10_000
+	if testing.Short() {
+		carts = 1000
+	}
+	var busy []*author
+	var changes []cart.Change
+	seen := make(map[cart.ID]int)
+	for i := range carts {
+		a := newAuthor(cart.NewID(), nil)
+		if changes = append(changes, a.beginGuest(t, start.Add(time.Duration(i/7)*time.Second), "apples")); i%10 == 0 {
+			busy = append(busy, a)
+		} else {
+			seen[a.id] = 0
+		}
+	}
+	commit(t, s, changes...)
+	listing, stop := context.WithCancel(t.Context())
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	defer stop()
+	writer.Go(func() {
+		for i := 0; listing.Err() == nil; i++ {
+			a := busy[i*7919%len(busy)]
+			at := a.state.Lifetime.Updated.Time().Add(time.Minute)
+			some := []cart.Change{a.shop(t, at, "apples"), newAuthor(cart.NewID(), nil).beginGuest(t, start, "pears")}
+			if err := s.Commit(t.Context(), some); err != nil {
+				t.Errorf("commit: %v", err)
+				return
+			}
+		}
+	})
+	for _, c := range listAll(t, s, cart.Query{Limit: 200, UpdatedBefore: start.Add(time.Hour)}) {
+		if _, quiet := seen[c.ID]; quiet {
+			seen[c.ID]++
+		}
+	}
+	for id, n := range seen {
+		if n != 1 {
+			t.Fatalf("%v was listed %d times", id, n)
+		}
+	}
+}
