@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -221,8 +222,10 @@ func (w *world) above(c cart.Change) string {
 // expired returns what expired before a time, and is not erased.
 func (d *database) expired(before crdt.Timestamp) (ids []cart.ID) {
 	for id := range d.rows {
-		if state := d.last(id).state; state != nil && !state.Erased && state.Lifetime.Expires < before {
-			ids = append(ids, id)
+		if state := d.last(id).state; state != nil {
+			if expired, ok := rules.PurgeTime(state); ok && expired < before {
+				ids = append(ids, id)
+			}
 		}
 	}
 	slices.SortFunc(ids, func(a, b cart.ID) int { return bytes.Compare(a[:], b[:]) })

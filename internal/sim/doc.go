@@ -72,6 +72,13 @@
 // tolerated, until what they held is held elsewhere again, or those that took their places are active and say that
 // they have it. A region is lost when all that was shown is held by so many nodes elsewhere, or in a database that stays.
 //
+// # Customers
+//
+// TestCustomers has the same nodes, network and databases. Two customers shop on three devices each, as guests and logged in, and one
+// may be erased. Then months may go by, in which their carts expire and are purged, or live on in a region that is cut off; and the
+// database of a region is restored from a backup. After each of these every node has to show what was acknowledged, once, and nothing that
+// was removed, erased or has expired. Carts share shards here, so a seed may not repeat step by step.
+//
 // # Running it
 //
 //	go test ./internal/sim                       200 seeds; package planted checks the checkers

@@ -3,6 +3,7 @@ package sim
 import (
 	"encoding/binary"
 	"reflect"
+	"sync/atomic"
 
 	"cartd/cart"
 	"cartd/crdt"
@@ -47,6 +48,11 @@ func (n *node) memory(id cart.ID) (z memory) {
 func (n *node) mayLoad(id cart.ID) bool {
 	visitors := reflect.ValueOf(n.service).Elem().FieldByName("shards").Index(int(id[0])).FieldByName("visitors")
 	return !n.memory(id).resident || visitors.MapIndex(reflect.ValueOf(id)).IsValid()
+}
+
+// ticks returns how often the janitor has woken.
+func (n *node) ticks() *atomic.Int64 {
+	return (*atomic.Int64)(reflect.ValueOf(n.service).Elem().FieldByName("tick").Addr().UnsafePointer())
 }
 
 // state returns the state of a resident cart, or nil.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/crdt"
 	"cartd/gossip/replication"
 )
@@ -132,7 +133,7 @@ func (w *world) boot(m *machine) {
 	n.core = replication.NewCore(replication.CoreOptions{
 		Self: n.member, Carts: c, Replicas: w.plan.replicas, Tolerate: w.plan.tolerate, Now: n.elapsed, Wall: m.wall, Logger: slog.New(slog.DiscardHandler),
 		Rand:  rand.New(rand.NewPCG(w.rand.Uint64(), w.rand.Uint64())),
-		Spawn: n.spawn, Wake: n.wake, MaxOutbox: w.plan.outbox,
+		Spawn: n.spawn, Wake: n.wake, MaxOutbox: w.plan.outbox, ExpectsRegions: w.customers != nil && len(w.regions) > 1,
 	})
 	db := m.region.database
 	if m.file != nil {
@@ -143,10 +144,13 @@ func (w *world) boot(m *machine) {
 	if m.file == nil {
 		kept = server{n.store}
 	}
+	if w.customers != nil {
+		kept = listing{n.store}
+	}
 	n.service = cart.New(cart.Options{
 		Store: kept, Shared: m.file == nil, Replicator: replicator{n.core, n}, Placed: true, Tolerate: w.plan.tolerate,
 		Memory: w.plan.memory, Now: m.wall, Elapsed: n.uptime, Scheduler: threads{&w.scheduler, n},
-		Wire: n.core.Wire, ContextSize: w.plan.contextSize,
+		Wire: n.core.Wire, ContextSize: w.plan.contextSize, CustomerKey: func() (*rules.CustomerKey, error) { return &customerKey, nil },
 	})
 	c.Service = n.service
 	m.process, m.used = n, true
@@ -349,7 +353,7 @@ var errGone = errors.New("sim: the process is dead")
 
 // authored is told of every delta that a Service makes.
 func (w *world) authored(n *node, id cart.ID, encoded []byte) {
-	if n.dead {
+	if n.dead || w.customers != nil {
 		return
 	}
 	d, err := crdt.DecodeDelta(encoded)

@@ -29,11 +29,18 @@ func number(t *testing.T, name string, otherwise uint64) uint64 {
 	return n
 }
 
-// TestSimulation runs SEEDS seeds from FIRST on, until FAILURES of them have failed, or just SEED.
 func TestSimulation(t *testing.T) {
-	first, seeds, most := number(t, "FIRST", 1), number(t, "SEEDS", 200), number(t, "FAILURES", 3)
+	if sum, complete := simulate(t, 200, func(*world) {}); complete {
+		sum.wantAll(t)
+	}
+}
+
+// simulate runs SEEDS seeds from FIRST on, until FAILURES of them have failed, or just SEED. It returns what happened in them, and
+// whether that should be some of everything.
+func simulate(t *testing.T, usual uint64, prepare func(*world)) (sum counts, complete bool) {
+	first, seeds, most := number(t, "FIRST", 1), number(t, "SEEDS", usual), number(t, "FAILURES", 3)
 	if testing.Short() {
-		seeds = min(seeds, 20)
+		seeds = min(seeds, usual/10)
 	}
 	var out io.Writer
 	if seed := number(t, "SEED", 0); seed > 0 {
@@ -42,12 +49,13 @@ func TestSimulation(t *testing.T) {
 			out = os.Stdout
 		}
 	}
-	sum := counts{}
+	sum = counts{}
 	var slowest time.Duration
 	began := time.Now()
 	failed := uint64(0)
 	for seed := first; seed < first+seeds && failed < most; seed++ {
 		w := newWorld(t, seed, out)
+		prepare(w)
 		failure := w.run()
 		sum.add(w.count)
 		slowest = max(slowest, w.slowest)
@@ -58,12 +66,10 @@ func TestSimulation(t *testing.T) {
 		if out == nil {
 			t.Log("the end of the trace:\n" + w.log.String())
 		}
-		t.Errorf("seed %d: %s\nreplay: SEED=%d go test ./internal/sim -run TestSimulation -count=1 -v", seed, failure, seed)
+		t.Errorf("seed %d: %s\nreplay: SEED=%d go test ./internal/sim -run %s -count=1 -v", seed, failure, seed, t.Name())
 	}
 	t.Logf("%d seeds in %v, replicas equal after %v at most: %v", seeds, time.Since(began).Round(time.Millisecond), slowest, sum)
-	if seeds >= 100 && failed == 0 && number(t, "REGIONS", 0) == 0 && number(t, "FILES", 0) == 0 {
-		sum.wantAll(t)
-	}
+	return sum, seeds >= usual && failed == 0 && number(t, "REGIONS", 0) == 0 && number(t, "FILES", 0) == 0
 }
 
 // TestOneSeedOneTrace runs seeds twice.

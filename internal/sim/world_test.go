@@ -33,6 +33,7 @@ type world struct {
 	processes []*node    // all there ever were
 	born      int
 	carts     []*subject
+	customers []*customer // who shop in the place of sessions
 	check     checker
 
 	shopping   bool
@@ -200,7 +201,11 @@ func (w *world) run() string {
 	w.probe()
 	w.lookOften()
 	w.start(nil, "director", func() {
-		w.direct()
+		if w.customers != nil {
+			w.directCustomers()
+		} else {
+			w.direct()
+		}
 		w.over = true
 	})
 	for !w.over && w.failure == "" && w.panicked == "" {

@@ -323,6 +323,37 @@ var bugsBetweenRegions = []bug{
 	},
 }
 
+var bugsOfCustomers = []bug{
+	{
+		"leave late writes behind", "cart",
+		"return by.Rejoin(hers, id, guest), nil", "return nil, nil",
+		[]string{"lost-write", "resurfaced"},
+		"",
+		1,
+	},
+	{
+		"keep a cart that went into an erased one", "cart",
+		"_, err := s.eraseGuest(ctx, id, Default)", "var err error",
+		[]string{"resurfaced"},
+		"",
+		1,
+	},
+	{
+		"sweep while a region is cut off", "cart",
+		"for s.caughtUp() {", "for {",
+		[]string{"lost-write"},
+		"",
+		1,
+	},
+	{
+		"join a cart with its predecessor", "cart",
+		"s.sweepPredecessor(r, d)", "",
+		[]string{"resurfaced"},
+		"",
+		1,
+	},
+}
+
 // TestPlantedBugs checks that the checkers check something: with any of these bugs in the sources, some
 // of the first seeds fail, and by the checker that is there for it.
 func TestPlantedBugs(t *testing.T) {
@@ -334,26 +365,29 @@ func TestPlantedBugs(t *testing.T) {
 		t.Fatal(err)
 	}
 	turns := make(chan struct{}, runtime.GOMAXPROCS(0))
-	run := func(b *bug, env ...string) {
+	run := func(b *bug, test string, env ...string) {
 		t.Run(strings.ReplaceAll(b.name, " ", "-"), func(t *testing.T) {
 			t.Parallel()
 			turns <- struct{}{}
 			defer func() { <-turns }()
-			b.catch(t, root, env...)
+			b.catch(t, root, test, env...)
 		})
 	}
 	for i := range bugs {
-		run(&bugs[i], "REGIONS=1")
+		run(&bugs[i], "TestSimulation", "REGIONS=1")
 	}
 	for i := range bugsBetweenRegions {
-		run(&bugsBetweenRegions[i], "REGIONS=2")
+		run(&bugsBetweenRegions[i], "TestSimulation", "REGIONS=2")
+	}
+	for i := range bugsOfCustomers {
+		run(&bugsOfCustomers[i], "TestCustomers", "REGIONS=2")
 	}
 }
 
 var verdict = regexp.MustCompile(`seed (\d+): ([a-z-]+): .*`)
 
 // catch builds package sim with the bug and runs it.
-func (b *bug) catch(t *testing.T, root string, env ...string) {
+func (b *bug) catch(t *testing.T, root, test string, env ...string) {
 	dir := t.TempDir()
 	overlay := b.overlay(t, root, dir)
 	binary := filepath.Join(dir, "sim.test")
@@ -362,7 +396,7 @@ func (b *bug) catch(t *testing.T, root string, env ...string) {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	run := exec.Command(binary, "-test.run=^TestSimulation$")
+	run := exec.Command(binary, "-test.run=^"+test+"$")
 	run.Dir = dir
 	run.Env = append(append(os.Environ(), "SEEDS=300", "FIRST="+strconv.Itoa(b.first), "FAILURES=1", "FAULT="+b.often), env...)
 	out, err := run.CombinedOutput()
@@ -422,7 +456,7 @@ func (b *bug) find(t *testing.T, root string) (path, source string) {
 
 // TestBugsFitTheSources tells at once, and without a build, when a line was changed that a bug is planted in.
 func TestBugsFitTheSources(t *testing.T) {
-	for _, b := range slices.Concat(bugs, bugsBetweenRegions) {
+	for _, b := range slices.Concat(bugs, bugsBetweenRegions, bugsOfCustomers) {
 		t.Run(b.name, func(t *testing.T) { b.find(t, "../../..") })
 	}
 }

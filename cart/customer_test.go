@@ -1,0 +1,210 @@
+package cart
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartd/cart/rules"
+	"cartd/crdt"
+)
+
+var ann = Access{Customer: "ann"}
+
+// onePage is a store that lists all carts of a kind at once, and purges none.
+type onePage struct{ *fakeStore }
+
+func (f onePage) List(_ context.Context, q Query) (carts []Listed, _ *Position, _ error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for id, state := range f.carts {
+		if rules.KindOf(state) == q.Kind {
+			carts = append(carts, Listed{id, state})
+		}
+	}
+	return carts, nil, nil
+}
+
+func (onePage) Purge(context.Context, crdt.Timestamp) (int, error)        { return 0, nil }
+func (onePage) Expired(context.Context, crdt.Timestamp) (int, int, error) { return 0, 1, nil }
+
+// serveAnn starts a Service with customers, and returns the id of Ann's cart.
+func serveAnn(t *testing.T, store *fakeStore, o Options) (*Service, ID) {
+	t.Helper()
+	o.Store, o.CustomerKey = onePage{store}, func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil }
+	return start(t, o), new(rules.CustomerKey).CartID("ann", "EUR", 0)
+}
+
+func annDoes(t *testing.T, s *Service, id ID, commands ...Command) {
+	t.Helper()
+	if _, err := s.Execute(t.Context(), &Request{Cart: id, Access: ann, Steps: stepsOf(commands)}); err != nil {
+		t.Error(err)
+	}
+}
+
+func annSees(t *testing.T, s *Service, id ID, lines string) {
+	t.Helper()
+	if state, err := s.Read(t.Context(), id, ann, nil); err != nil {
+		t.Fatal(err)
+	} else if got := linesOf(state); got != lines {
+		t.Fatalf("she sees %q, want %q", got, lines)
+	}
+}
+
+func annLogsIn(t *testing.T, s *Service, guest *client) {
+	t.Helper()
+	if _, err := s.Merge(t.Context(), MergeRequest{Customer: "ann", Guest: guest.id, Token: &guest.token}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestTheFirstWriteMakesHerCart(t *testing.T) {
+	store := newFakeStore()
+	s, id := serveAnn(t, store, Options{})
+	annSees(t, s, id, "")
+	annDoes(t, s, id, Clear{})
+	guest := create(t, s, addN("B", 1))
+	preview, err := s.Merge(t.Context(), MergeRequest{Customer: "ann", Guest: guest.id, Token: &guest.token, DryRun: true})
+	if err != nil || linesOf(preview.State) != "B=1" {
+		t.Fatalf("a dry run: %+v, %v", preview, err)
+	}
+	_, err = s.Execute(t.Context(), &Request{Cart: id, Access: Access{Customer: "bob", Trusted: true}, Steps: stepsOf([]Command{addN("A", 1)})})
+	if guest.want("B=1"); !isNotFound(err) || store.state(id) != nil || s.UsedCustomerKey() {
+		t.Fatalf("the cart was made: %v", err)
+	}
+	var writers sync.WaitGroup
+	for range 20 {
+		writers.Go(func() { annDoes(t, s, id, addN("A", 1)) })
+	}
+	writers.Wait()
+	annSees(t, s, id, "A=20")
+	if _, err := s.Erase(t.Context(), &Request{Cart: id, Access: Access{Trusted: true}}); err != nil {
+		t.Fatal(err)
+	}
+	annSees(t, s, id, "")
+}
+
+func TestWhoIsToldOfAMerge(t *testing.T) {
+	s, id := serveAnn(t, newFakeStore(), Options{})
+	guest := create(t, s, addN("A", 1))
+	annLogsIn(t, s, guest)
+	for name, test := range map[string]struct {
+		access Access
+		reason Reason
+		into   ID
+	}{
+		"the token":               {guest.access(), rules.Merged, id},
+		"she":                     {ann, rules.Merged, id},
+		"another, with the token": {Access{Customer: "bob", Token: &guest.token}, rules.Merged, ID{}},
+		"another":                 {Access{Customer: "bob"}, NotFound, ID{}},
+		"nobody":                  {Access{}, NotFound, ID{}},
+	} {
+		if _, err := s.Read(t.Context(), guest.id, test.access, nil); refusalOf(t, err, test.reason).MergedInto != test.into {
+			t.Errorf("%s is told %#v", name, err)
+		}
+	}
+}
+
+// What a crash has left undone of a merged cart is found in the store.
+func TestMergedCartsAreReviewedAtTheStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newFakeStore()
+		s, id := serveAnn(t, store, Options{})
+		guest := create(t, s, addN("A", 1))
+		annLogsIn(t, s, guest)
+		time.Sleep(time.Second)
+		store.put(guest.id, author{t, 7, time.Now()}.apply(store.state(guest.id), remove("A"), addN("B", 2)))
+		s, _ = serveAnn(t, store, Options{})
+		time.Sleep(time.Second)
+		annSees(t, s, id, "B=2")
+
+		var calls atomic.Int64
+		store.put(id, &State{Erased: true})
+		serveAnn(t, store, Options{GuestErased: func(context.Context, ID) error {
+			if calls.Add(1) == 1 {
+				return errors.New("away")
+			}
+			return nil
+		}})
+		if time.Sleep(5 * time.Second); !store.state(guest.id).Erased || calls.Load() != 2 {
+			t.Errorf("the guest's cart is %+v after %d calls", store.state(guest.id), calls.Load())
+		}
+	})
+}
+
+func TestSheRegistersAgainAfterAnErasure(t *testing.T) {
+	store := newFakeStore()
+	s, id := serveAnn(t, store, Options{})
+	for number := range 3 {
+		guest := create(t, s, addN("A", 1))
+		annLogsIn(t, s, guest)
+		annSees(t, s, id, "A=1")
+		if carts, err := s.CartsOf(t.Context(), "ann"); err != nil || len(carts) != 2 {
+			t.Fatalf("she has %v: %v", carts, err)
+		}
+		if _, err := s.EraseCustomer(t.Context(), "ann", Default); err != nil || !store.state(guest.id).Erased {
+			t.Fatalf("the guest's cart is left: %v", err)
+		}
+		_, err := s.Read(t.Context(), id, ann, nil)
+		wantReason(t, err, rules.CustomerErased)
+		if id, err = s.CustomerCart(t.Context(), "ann", "EUR"); id != new(rules.CustomerKey).CartID("ann", "EUR", number+1) {
+			t.Fatalf("her next cart is %v: %v", id, err)
+		}
+	}
+}
+
+func TestFollowingHerCartFromBeforeItsBeginningToItsExpiry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		now := newClock()
+		s, id := serveAnn(t, newFakeStore(), Options{Now: now.Now, Elapsed: now.elapsed})
+		f, _, err := s.Follow(t.Context(), id, ann, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		next := func(want string) {
+			t.Helper()
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			if state, err := f.Next(ctx); err != nil || (state == nil) != (want == "nothing") || state != nil && linesOf(state) != want {
+				t.Fatalf("got %+v, %v; want %q", state, err, want)
+			}
+		}
+		next("nothing")
+		annDoes(t, s, id, addN("A", 1))
+		next("A=1")
+		now.advance(rules.CustomerTimeToLive + time.Hour)
+		next("")
+		next("nothing")
+		annDoes(t, s, id, addN("B", 1))
+		next("B=1")
+	})
+}
+
+func TestWhenHerCartIsSwept(t *testing.T) {
+	const due = rules.CustomerTimeToLive + rules.TimeToSweep
+	for name, test := range map[string]struct {
+		purges []time.Duration // before each
+		swept  bool
+	}{
+		"too early":           {[]time.Duration{due - time.Hour}, false},
+		"in time":             {[]time.Duration{due + time.Hour}, true},
+		"the clock may leap":  {[]time.Duration{2 * due, patience / 2}, false},
+		"nobody has objected": {[]time.Duration{2 * due, patience}, true},
+	} {
+		now, store := newClock(), newFakeStore()
+		s, id := serveAnn(t, store, Options{Now: now.Now, Elapsed: now.elapsed})
+		annDoes(t, s, id, addN("A", 1))
+		for _, after := range test.purges {
+			now.advance(after)
+			s.purge()
+		}
+		if _, swept := rules.PurgeTime(store.state(id)); swept != test.swept {
+			t.Errorf("%s: swept: %v", name, swept)
+		}
+	}
+}

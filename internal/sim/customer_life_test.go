@@ -1,0 +1,190 @@
+package sim
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/crdt"
+)
+
+// TestCustomers is TestSimulation with logins, erasures, restores, and months that go by.
+func TestCustomers(t *testing.T) {
+	sum, complete := simulate(t, 30, func(w *world) {
+		w.customers = []*customer{{world: w, name: "ann", products: map[string]*product{}}, {world: w, name: "bob", products: map[string]*product{}}}
+	})
+	for _, name := range []string{"merges", "late writes", "erasures", "evictions", "crashes", "restores", "expiries"} {
+		if complete && sum[name] == 0 {
+			t.Errorf("no run had %s", name)
+		}
+	}
+}
+
+// directCustomers is the way of such a run.
+func (w *world) directCustomers() {
+	w.plan.clocks = false
+	for _, r := range w.regions {
+		r.database.stale = 0
+		w.bootRegion(r)
+	}
+	w.shopping = true
+	for _, c := range slices.Repeat(w.customers, 3) {
+		w.fault(func(*world) { c.shop() })
+	}
+	if w.plan.memory > 1<<20 && w.rand.IntN(2) == 0 { // there is room for the markers
+		w.fault(func(*world) { w.last(0, w.plan.trouble); w.customers[1].erase() })
+	}
+	w.fault(func(*world) { w.last(0, w.plan.trouble); w.crash() })
+	troubles := []func(*world){(*world).partition, (*world).partition, (*world).cutOff, (*world).cutOff, (*world).flicker, (*world).reset, (*world).outage, (*world).slow}
+	restored := w.anyRegion()
+	var backup map[cart.ID][]row
+	for end := w.now + w.plan.trouble; w.now < end; w.last(0, w.plan.calm) {
+		w.fault(troubles[w.rand.IntN(len(troubles))])
+		if backup == nil || w.rand.IntN(3) == 0 {
+			backup = maps.Clone(restored.database.rows)
+		}
+	}
+	w.shopping = false
+	close(w.closing)
+	close(w.healing)
+	w.until(time.Hour, func() bool { return w.faults == 0 })
+	if w.audit("the heal"); len(w.regions) == 1 || w.failed() {
+		return
+	}
+	switch w.rand.IntN(6) {
+	case 0:
+		w.expire()
+	case 1:
+		w.stayApart()
+	}
+	w.count["restores"]++
+	w.haltRegions(restored)
+	restored.database.rows = backup
+	w.bootRegion(restored)
+	w.audit("the restore")
+}
+
+func (w *world) bootRegion(r *region) {
+	for _, m := range r.machines[:r.nodes] {
+		w.boot(m)
+	}
+}
+
+// haltRegions ends all processes of some regions, when they have saved what they have.
+func (w *world) haltRegions(regions ...*region) {
+	w.sleep(letGoIn, nil)
+	for _, r := range regions {
+		for _, n := range r.live() {
+			n.exit()
+		}
+	}
+	w.sleep(time.Second, nil)
+}
+
+// audit waits until all processes show the customers what they should.
+func (w *world) audit(after string) {
+	w.until(meetAgain+placeIn, w.whole)
+	w.sleep(w.healIn(), nil)
+	end := w.now + lookIn
+	for _, n := range w.live() {
+		for _, c := range w.customers {
+			for checker, problem := c.flaw(n); problem != "" && !w.failed(); checker, problem = c.flaw(n) {
+				if w.sleep(time.Second, nil); w.now > end {
+					w.fail(checker, "after %s, %s at %s: %s", after, c.name, n.name(), problem)
+				}
+			}
+		}
+	}
+}
+
+const day = 24 * time.Hour
+
+// skip lets time go by in which no process runs.
+func (w *world) skip(d time.Duration) {
+	w.haltRegions(w.regions...)
+	w.now += d
+	for _, r := range w.regions {
+		w.bootRegion(r)
+	}
+	w.sleep(meetAgain, nil)
+}
+
+// purgeSoon has the janitors of all processes take their first hour for over.
+func (w *world) purgeSoon() {
+	w.sleep(meetAgain, nil)
+	for _, n := range w.live() {
+		n.ticks().Store(int64(purgeEvery/time.Second) - 2)
+	}
+	w.sleep(5*time.Second, nil)
+}
+
+// expire has the carts expire and be deleted everywhere, and a customer come back.
+func (w *world) expire() {
+	w.count["expiries"]++
+	w.skip(rules.CustomerTimeToLive + rules.TimeToSweep + time.Hour)
+	for _, c := range w.customers {
+		c.guests = nil // purged
+		for _, p := range c.products {
+			*p = product{in: c.basket(), removed: true}
+		}
+	}
+	w.audit("the expiry")
+	w.purgeSoon()
+	w.skip(day + time.Hour)
+	w.purgeSoon()
+	ann := w.customers[0]
+	for _, d := range w.databases() {
+		if d.last(ann.basket().id).state != nil {
+			w.fail("left-over", "%s has a customer's cart that expired more than a week ago", d.name)
+		}
+	}
+	w.skip(time.Hour)
+	ann.add(ann.basket())
+	w.audit("her return")
+}
+
+// stayApart has the carts live on in one region, while those that are cut off from it take them for expired.
+func (w *world) stayApart() {
+	for _, r := range w.regions {
+		w.toOthers(r, func(other *region) { w.network.severed[r.number][other.number] = true })
+	}
+	w.skip(rules.CustomerTimeToLive - day)
+	for _, c := range w.customers {
+		c.guests = nil
+		p, add := c.newProduct(c.basket())
+		p.unsure = !w.until(saveIn, func() bool { return c.erased || w.ask(w.regions[0].live()[0], add) == nil })
+	}
+	w.skip(day + rules.TimeToSweep + time.Hour)
+	w.purgeSoon()
+	w.network.severed = [maxRegions][maxRegions]bool{}
+	w.audit("months apart")
+}
+
+// listing is a store that is a cart.Lister, among so many other carts that no purge is unusually large.
+type listing struct{ *store }
+
+func (s listing) Expired(context.Context, crdt.Timestamp) (expired, all int, err error) {
+	return 0, 1, nil
+}
+
+// List returns all carts of the kind as one page.
+func (s listing) List(_ context.Context, q cart.Query) (carts []cart.Listed, _ *cart.Position, _ error) {
+	if err := s.ask(s.world.now); err != nil {
+		return nil, nil, err
+	}
+	for id := range s.rows {
+		if state := s.last(id).state; state != nil && rules.KindOf(state) == q.Kind {
+			carts = append(carts, cart.Listed{ID: id, State: state})
+		}
+	}
+	slices.SortFunc(carts, func(a, b cart.Listed) int {
+		return cmp.Or(cmp.Compare(a.State.Lifetime.Updated, b.State.Lifetime.Updated), bytes.Compare(a.ID[:], b.ID[:]))
+	})
+	return carts, nil, nil
+}
