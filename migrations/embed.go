@@ -12,3 +12,11 @@ var SQLite embed.FS
 //
 //go:embed postgres/*.sql
 var Postgres embed.FS
+
+// Ledger is the schemas of the checkout ledger, in the folders ledger/sqlite and ledger/postgres.
+//
+//go:embed ledger
+var Ledger embed.FS
+
+// LedgerVersions is the table that counts the ledger's migrations, apart from those of carts in the same database.
+const LedgerVersions = "ledger_db_version"

@@ -49,9 +49,17 @@ func Migrate(ctx context.Context, url string, opts Options) (Migration, error) {
 	return m, nil
 }
 
-// migrate runs on connections of its own: no timeout applies to the statements of a migration, but for one that the
-// URL sets. Behind a pooler that is not done.
 func migrate(ctx context.Context, config *pgxpool.Config, opts Options) (m Migration, err error) {
+	schema, err := fs.Sub(migrations.Postgres, "postgres")
+	if err != nil {
+		return m, err
+	}
+	return migrateSchema(ctx, config, opts, schema, goose.DefaultTablename)
+}
+
+// migrateSchema runs on connections of its own: no timeout applies to the statements of a migration, but for one that the
+// URL sets. Behind a pooler that is not done.
+func migrateSchema(ctx context.Context, config *pgxpool.Config, opts Options, schema fs.FS, versions string) (m Migration, err error) {
 	c := config.ConnConfig.Copy()
 	s := opts.forMigration(c)
 	db := stdlib.OpenDB(*c, stdlib.OptionAfterConnect(func(ctx context.Context, c *pgx.Conn) error {
@@ -63,10 +71,6 @@ func migrate(ctx context.Context, config *pgxpool.Config, opts Options) (m Migra
 		return m, err
 	}
 
-	schema, err := fs.Sub(migrations.Postgres, "postgres")
-	if err != nil {
-		return m, err
-	}
 	// Not PostgreSQL's advisory locks: CockroachDB takes them and does nothing.
 	locker, err := lock.NewPostgresTableLocker(
 		lock.WithTableLockTimeout(lockEvery, lockAttempts),
@@ -77,12 +81,12 @@ func migrate(ctx context.Context, config *pgxpool.Config, opts Options) (m Migra
 		return m, err
 	}
 	p, err := goose.NewProvider(goose.DialectPostgres, db, schema,
-		goose.WithDisableGlobalRegistry(true), goose.WithLocker(locker))
+		goose.WithDisableGlobalRegistry(true), goose.WithLocker(locker), goose.WithTableName(versions))
 	if err != nil {
 		return m, err
 	}
 	if opts.ReadOnly { // else goose would try to make its table
-		if err := checkTables(ctx, db); err != nil {
+		if err := checkTables(ctx, db, versions); err != nil {
 			return m, err
 		}
 	}
@@ -123,9 +127,9 @@ func checkTransactions(ctx context.Context, db *sql.DB) error {
 }
 
 // checkTables refuses a database without a schema of this program.
-func checkTables(ctx context.Context, db *sql.DB) error {
+func checkTables(ctx context.Context, db *sql.DB, versions string) error {
 	var tables int
-	err := db.QueryRowContext(ctx, "SELECT count(*) FROM information_schema.tables WHERE table_name = $1", goose.DefaultTablename).Scan(&tables)
+	err := db.QueryRowContext(ctx, "SELECT count(*) FROM information_schema.tables WHERE table_name = $1", versions).Scan(&tables)
 	if err == nil && tables == 0 {
 		err = errors.New("it is a database of something else, or empty, or its tables are another user's")
 	}

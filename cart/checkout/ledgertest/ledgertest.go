@@ -1,0 +1,279 @@
+// Package ledgertest is the contract of a checkout.Ledger, as tests. Every ledger passes [Run].
+package ledgertest
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/checkout"
+)
+
+// Run tests the ledgers that open returns, an empty one for each call.
+func Run(t *testing.T, open func(*testing.T) checkout.Ledger) {
+	for name, test := range map[string]func(Shop){
+		"Opening": opening, "IdempotencyKey": idempotencyKey, "Sale": sale, "LargeSale": largeSale, "Cancel": cancel,
+		"List": list, "Due": due, "Abandon": abandon, "Erase": erase, "Purge": purge,
+		"RacingOpenings": racingOpenings, "RacingSales": racingSales, "RacingErasure": racingErasure,
+	} {
+		t.Run(name, func(t *testing.T) { test(Shop{t, open(t)}) })
+	}
+}
+
+func opening(s Shop) {
+	o := Fresh("zoë")
+	_, errGet := s.Ledger.Get(s.Context(), o.Row.ID)
+	_, _, errSell := s.Ledger.Sell(s.Context(), o.Sale)
+	_, errCancel := s.Ledger.Cancel(s.Context(), o.Row.ID, o.Sale.Now)
+	for _, err := range []error{errGet, errSell, errCancel} {
+		s.Equal("not found", errors.Is(err, checkout.ErrNotFound), true)
+	}
+	s.Equal("first opening", s.Open(o), checkout.Inserted{Row: o.Row, Created: true})
+	s.Equal("row", s.Get(o), o.Row)
+	s.Equal("the same offer", s.Open(o.again(time.Minute)), checkout.Inserted{Row: o.Row})
+	late := o.again(checkout.DefaultTTL)
+	s.Equal("the same offer after its time", s.Open(late), checkout.Inserted{Row: late.Row, Created: true})
+	s.Equal("state of the first", s.Get(o).State, checkout.Expired)
+	head, _ := s.Sell(o)
+	s.Equal("state after a late payment", head.State, checkout.Completed)
+}
+
+func idempotencyKey(s Shop) {
+	o := Fresh("")
+	tab := o.again(0)
+	o.Key, tab.Key = NewID(), NewID()
+	s.Equal("an unknown key is found", s.survey(o).Earlier != nil, false)
+	s.Open(o)
+	s.Open(tab)
+	s.Cancel(o)
+	replay := checkout.Inserted{Row: s.Get(o), Created: true, Replayed: true}
+	retry := o.again(checkout.KeyWindow - time.Second)
+	s.Equal("survey", s.survey(retry).Earlier, &replay)
+	s.Equal("replay", s.Open(retry), replay)
+	s.Equal("row of the retry", s.Get(retry), checkout.Row{})
+	replay.Created = false
+	s.Equal("replay in the second tab", s.Open(tab), replay)
+
+	late := o.again(checkout.KeyWindow + time.Second)
+	s.Equal("an old key is found", s.survey(late).Earlier != nil, false)
+	s.Equal("opening under an old key", s.Open(late), checkout.Inserted{Row: late.Row, Created: true})
+	s.Equal("its replay", s.Open(late.again(0)), checkout.Inserted{Row: late.Row, Created: true, Replayed: true})
+}
+
+func sale(s Shop) {
+	_, err := s.Ledger.Survey(s.Context(), checkout.Inquiry{Now: time.Now()})
+	s.Check(err)
+	o := Fresh("")
+	s.Equal("turns before", s.survey(o).Turns, o.Sale.Turns)
+	s.Buy(o)
+	want, next := o.Row, checkout.Turn{Cart: o.Row.Cart, Number: 1}
+	want.State, want.OrderID, want.CompletedAt = checkout.Completed, o.Sale.OrderID, o.Sale.Now
+	s.Equal("findings", s.survey(o), checkout.Findings{Sales: []checkout.Row{want}, Turns: []checkout.Turn{next}})
+
+	o.Sale.OrderID = "another"
+	head, soldBy := s.Sell(o)
+	s.Equal("second completion", []any{head, soldBy}, []any{want.Head, checkout.ID{}})
+
+	spare, other := NewID(), NewCart()
+	s.Refuse(NewOffer("", other, spare, o.Sale.Keys[1]), o)
+	s.Refuse(NewOffer("", o.Sale.Turns[0], spare), o)
+	s.Buy(NewOffer("", other, spare)) // who was refused has taken nothing
+	s.Buy(NewOffer("", next, NewID()))
+}
+
+func largeSale(s Shop) {
+	keys := make([]checkout.Key, 2000)
+	for i := range keys {
+		keys[i] = NewID()
+	}
+	o := s.Buy(NewOffer("", NewCart(), keys...))
+	s.Equal("sales", len(s.survey(o).Sales), 1)
+	s.Refuse(NewOffer("", NewCart(), o.Sale.Keys[len(keys)-1]), o)
+}
+
+func cancel(s Shop) {
+	o := Fresh("")
+	s.Open(o)
+	s.Equal("cancelled", s.Cancel(o), checkout.Cancelled)
+	s.Equal("cancelled twice", s.Cancel(o), checkout.Cancelled)
+	s.Sell(o)
+	again := s.Buy(o.again(0))
+	head, soldBy := s.Sell(o)
+	s.Equal("completion of what was cancelled", []any{head.State, soldBy}, []any{checkout.Cancelled, checkout.ID{}})
+	s.Equal("cancelling a sale", s.Cancel(again), checkout.Completed)
+}
+
+func list(s Shop) {
+	a, b, c := Fresh("ann"), Fresh("bob").again(time.Minute), Fresh("ann")
+	b.Row.ID[0], c.Row.ID[0], c.Row.CreatedAt = 1, 2, b.Row.CreatedAt
+	s.Open(c)
+	s.Open(b)
+	s.Buy(a)
+	for q, offers := range map[checkout.Query][]Offer{
+		{Limit: 9}:                            {a, b, c},
+		{Limit: 2}:                            {a, b},
+		{Limit: 9, Customer: "ann"}:           {a, c},
+		{Limit: 9, Cart: b.Row.Cart}:          {b},
+		{Limit: 9, State: checkout.Completed}: {a},
+		{Limit: 9, State: checkout.Open, Customer: "ann"}: {c},
+
+		{Limit: 9, After: &checkout.Position{Created: b.Row.CreatedAt.UnixMilli(), ID: b.Row.ID}}: {c},
+	} {
+		var want []checkout.Row
+		for _, o := range offers {
+			want = append(want, s.Get(o))
+		}
+		got, err := s.Ledger.List(s.Context(), q)
+		s.Check(err)
+		s.Equal(fmt.Sprintf("%+v", q), got, want)
+	}
+}
+
+func due(s Shop) {
+	ask := func(now time.Time, after checkout.ID) checkout.Due {
+		d, err := s.Ledger.Due(s.Context(), now, after, 2)
+		s.Check(err)
+		return d
+	}
+	var sold []checkout.ID
+	for range 3 {
+		s.Open(Fresh(""))
+		sold = append(sold, s.Buy(Fresh("")).Row.ID)
+	}
+	slices.SortFunc(sold, func(a, b checkout.ID) int { return bytes.Compare(a[:], b[:]) })
+	later := time.Now().Add(checkout.DefaultTTL)
+	s.Open(Fresh("").again(time.Minute))
+	s.Equal("due now", ask(time.Now(), checkout.ID{}), checkout.Due{Uncleared: sold[:2]})
+	s.Equal("due later", ask(later, sold[1]), checkout.Due{Uncleared: sold[2:], Expiry: true})
+	s.Check(s.Ledger.MarkCleared(s.Context(), sold[1:]))
+	for _, want := range []int{2, 1, 0} {
+		n, err := s.Ledger.Expire(s.Context(), later, 2)
+		s.Check(err)
+		s.Equal("expired", n, want)
+	}
+	s.Equal("due at last", ask(later, checkout.ID{}), checkout.Due{Uncleared: sold[:1]})
+}
+
+func abandon(s Shop) {
+	o := Fresh("ann")
+	written := o.again(time.Hour)
+	s.Equal("news", []bool{s.Abandon(o), s.Abandon(o), s.Abandon(written), s.Abandon(o)}, []bool{true, false, true, false})
+	for region, want := range map[string]time.Time{"eu": written.Row.CreatedAt, "us": {}} {
+		through, err := s.Ledger.Searched(s.Context(), region)
+		s.Check(err)
+		s.Equal("searched in "+region, through.UTC(), want)
+	}
+}
+
+func erase(s Shop) {
+	sold, asGuest, other := s.Buy(Fresh("ann")), s.Buy(Fresh("")), s.Buy(Fresh(""))
+	open, unknown := Fresh("ann"), Fresh("")
+	s.Open(open)
+	s.Erase("ann", asGuest.Row.Cart, asGuest.Row.Cart)
+	s.Erase("", unknown.Row.Cart)
+	s.WantAnonymous(sold)
+	s.WantAnonymous(asGuest)
+	s.Equal("her open checkout", s.Get(open), checkout.Row{})
+	s.Equal("another's", s.Get(other).Personal, other.Row.Personal)
+	s.Refuse(sold.Rival(), sold)
+	_, err := s.Ledger.Insert(s.Context(), unknown.Opening)
+	s.Equal("opening of an erased cart", err, checkout.ErrErased)
+	s.Equal("an erased cart is abandoned", s.Abandon(unknown), false)
+}
+
+func purge(s Shop) {
+	purgeAfter := func(d time.Duration) {
+		for more, err := true, error(nil); more; s.Check(err) {
+			more, err = s.Ledger.Purge(s.Context(), time.Now().Add(d), 1)
+		}
+	}
+	once, regular := s.Buy(Fresh("")), s.Buy(Fresh(""))
+	next := NewOffer("", checkout.Turn{Cart: regular.Row.Cart, Number: 1}, NewID()).again(checkout.Retention)
+	s.Open(next)
+	purgeAfter(checkout.Retention - time.Hour)
+	s.Equal("sales within the year", len(s.survey(once).Sales), 1)
+	purgeAfter(checkout.Retention + time.Minute)
+	s.Equal("rows after it", []checkout.Row{s.Get(once), s.Get(regular), s.Get(next)}, []checkout.Row{{}, {}, next.Row})
+	s.Equal("turn of a cart with a checkout", s.survey(next).Turns, next.Sale.Turns)
+	s.Buy(once.again(checkout.Retention))
+}
+
+const rounds, racers = 5, 6
+
+func race(f func(i int)) {
+	var all sync.WaitGroup
+	for i := range racers {
+		all.Go(func() { f(i) })
+	}
+	all.Wait()
+}
+
+func racingOpenings(s Shop) {
+	for round := range 2 * rounds {
+		o, key := Fresh(""), NewID()
+		var ids [racers]checkout.ID
+		race(func(i int) {
+			mine := o.again(0)
+			if round%2 == 0 {
+				mine.Key, mine.Digest = key, NewID()
+			}
+			ids[i] = s.Open(mine).Row.ID
+		})
+		rows, err := s.Ledger.List(s.Context(), checkout.Query{Cart: o.Row.Cart, Limit: racers})
+		s.Check(err)
+		s.Equal("rows and answers", []int{len(rows), len(slices.Compact(ids[:]))}, []int{1, 1})
+	}
+}
+
+// racingSales completes three offers, twice each, of which any two have an entry in common.
+func racingSales(s Shop) {
+	for range rounds {
+		a, b, c := NewID(), NewID(), NewID()
+		offers := []Offer{NewOffer("", NewCart(), a, b), NewOffer("", NewCart(), b, c), NewOffer("", NewCart(), c, a)}
+		for _, o := range offers {
+			s.Open(o)
+		}
+		var winners [racers]checkout.ID
+		var completed atomic.Int32
+		race(func(i int) {
+			var head checkout.Head
+			if head, winners[i] = s.Sell(offers[i/2]); head.State == checkout.Completed {
+				s.Equal("the winner's rival", winners[i], checkout.ID{})
+				winners[i] = head.ID
+				completed.Add(1)
+			}
+		})
+		s.Equal("completions and winners", []int{int(completed.Load()), len(slices.Compact(winners[:]))}, []int{2, 1})
+	}
+}
+
+func racingErasure(s Shop) {
+	for range rounds {
+		var id cart.ID = NewID()
+		race(func(i int) {
+			if i == racers/2 {
+				s.Erase("ann", id)
+				return
+			}
+			o := NewOffer("ann", checkout.Turn{Cart: id}, NewID())
+			_, err := s.Ledger.Insert(s.Context(), o.Opening)
+			if err == nil {
+				_, _, err = s.Ledger.Sell(s.Context(), o.Sale)
+			}
+			if !errors.Is(err, checkout.ErrErased) && !errors.Is(err, checkout.ErrNotFound) {
+				s.Check(err)
+			}
+		})
+		rows, err := s.Ledger.List(s.Context(), checkout.Query{Cart: id, Limit: racers})
+		s.Check(err)
+		for _, row := range rows {
+			s.WantAnonymous(Offer{Opening: checkout.Opening{Row: row}})
+		}
+	}
+}

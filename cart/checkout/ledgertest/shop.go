@@ -1,0 +1,172 @@
+package ledgertest
+
+import (
+	"bytes"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"cartd/cart"
+	"cartd/cart/checkout"
+	"cartd/cart/rules"
+)
+
+// Offer is a checkout that can be opened and sold.
+type Offer struct {
+	checkout.Opening
+	Sale checkout.Sale
+}
+
+// NewID draws an id, a key or a hash.
+func NewID() (id [16]byte) {
+	rand.Read(id[:])
+	return id
+}
+
+// NewOffer returns the offer of a customer, or of a guest for "", made now. Its e-mail is the customer's id at example.com.
+func NewOffer(customer string, turn checkout.Turn, keys ...checkout.Key) Offer {
+	now, email := time.Now().UTC().Truncate(time.Millisecond), customer+"@example.com"
+	c := checkout.Checkout{Offer: rules.Offer{Email: &email}, Head: checkout.Head{
+		ID: NewID(), Cart: turn.Cart, Customer: customer, State: checkout.Open, CreatedAt: now, ExpiresAt: now.Add(checkout.DefaultTTL),
+	}}
+	sale := checkout.Sale{
+		ID: c.ID, OrderID: "order-" + c.ID.String(), Now: now.Add(time.Second),
+		Keys: slices.SortedFunc(slices.Values(keys), checkout.Key.Compare), Turns: []checkout.Turn{turn},
+	}
+	// Only a service puts keys and turns into a checkout.
+	goods, err := msgpack.Marshal([]any{rules.Offer{Currency: "EUR"}, rules.Claim{Keys: sale.Keys}, sale.Turns})
+	if err != nil {
+		panic(err)
+	}
+	row := c.Row()
+	row.Goods = append(row.Goods[:1], goods...)
+	return Offer{checkout.Opening{Row: row, Digest: NewID()}, sale}
+}
+
+// NewCart returns the first turn of a new cart.
+func NewCart() checkout.Turn { return checkout.Turn{Cart: NewID()} }
+
+// Fresh returns an offer that has nothing in common with any other.
+func Fresh(customer string) Offer { return NewOffer(customer, NewCart(), NewID(), NewID()) }
+
+// Rival returns an offer of another cart that has an entry in common with o.
+func (o Offer) Rival() Offer { return NewOffer("", NewCart(), o.Sale.Keys[0], NewID()) }
+
+// again returns the same offer as it is made some time later.
+func (o Offer) again(after time.Duration) Offer {
+	o.Row.ID = NewID()
+	o.Row.CreatedAt, o.Row.ExpiresAt = o.Row.CreatedAt.Add(after), o.Row.ExpiresAt.Add(after)
+	o.Sale.ID, o.Sale.Now = o.Row.ID, o.Sale.Now.Add(after)
+	return o
+}
+
+// Shop uses a ledger, and fails a test at any error. Any goroutine may use it.
+type Shop struct {
+	testing.TB
+	Ledger checkout.Ledger
+}
+
+// Check fails the test unless err is nil.
+func (s Shop) Check(err error) {
+	s.Helper()
+	if err != nil {
+		s.Error(err)
+	}
+}
+
+// Equal fails the test unless got is want.
+func (s Shop) Equal(what string, got, want any) {
+	s.Helper()
+	if !reflect.DeepEqual(got, want) {
+		s.Errorf("%s: got %+v, want %+v", what, got, want)
+	}
+}
+
+// Open inserts an offer.
+func (s Shop) Open(o Offer) checkout.Inserted {
+	s.Helper()
+	inserted, err := s.Ledger.Insert(s.Context(), o.Opening)
+	s.Check(err)
+	return inserted
+}
+
+// Sell tries to complete an offer that was opened.
+func (s Shop) Sell(o Offer) (checkout.Head, checkout.ID) {
+	s.Helper()
+	head, soldBy, err := s.Ledger.Sell(s.Context(), o.Sale)
+	s.Check(err)
+	return head, soldBy
+}
+
+// Buy opens and completes an offer, and returns it.
+func (s Shop) Buy(o Offer) Offer {
+	s.Helper()
+	s.Open(o)
+	head, _ := s.Sell(o)
+	s.Equal("state after a sale", head.State, checkout.Completed)
+	return o
+}
+
+// Refuse opens an offer, and wants its completion refused for an earlier sale.
+func (s Shop) Refuse(o, earlier Offer) {
+	s.Helper()
+	s.Open(o)
+	head, soldBy := s.Sell(o)
+	s.Equal("head of a refused sale", head, o.Row.Head)
+	s.Equal("sold by", soldBy, earlier.Row.ID)
+}
+
+// Cancel tries to cancel an offer, and returns its state.
+func (s Shop) Cancel(o Offer) checkout.State {
+	s.Helper()
+	head, err := s.Ledger.Cancel(s.Context(), o.Row.ID, o.Sale.Now)
+	s.Check(err)
+	return head.State
+}
+
+// Get returns the row of an offer, which is zero if there is none.
+func (s Shop) Get(o Offer) checkout.Row {
+	s.Helper()
+	row, err := s.Ledger.Get(s.Context(), o.Row.ID)
+	if !errors.Is(err, checkout.ErrNotFound) {
+		s.Check(err)
+	}
+	return row
+}
+
+// Erase erases a customer and carts.
+func (s Shop) Erase(customer string, carts ...cart.ID) {
+	s.Helper()
+	s.Check(s.Ledger.Erase(s.Context(), customer, carts, time.Now()))
+}
+
+// WantAnonymous wants an offer to be completed, with its goods and nothing personal.
+func (s Shop) WantAnonymous(o Offer) {
+	s.Helper()
+	if r := s.Get(o); r.State != checkout.Completed || r.Customer != "" || len(r.Personal) > 0 || !bytes.Equal(r.Goods, o.Row.Goods) {
+		s.Errorf("a sale after its erasure: %+v, %q", r.Head, r.Personal)
+	}
+}
+
+// Abandon notes the cart of an offer as abandoned a second after it was made, and reports whether that was news.
+func (s Shop) Abandon(o Offer) bool {
+	s.Helper()
+	n, err := s.Ledger.Abandon(s.Context(), checkout.Search{Region: "eu", Through: o.Row.CreatedAt, Now: o.Sale.Now, Found: []checkout.AbandonedCart{{
+		Cart: o.Row.Cart, Customer: o.Row.Customer, UpdatedAt: o.Row.CreatedAt, Body: fmt.Appendf(nil, `{"customer_id":%q}`, o.Row.Customer),
+	}}})
+	s.Check(err)
+	return n == 1
+}
+
+func (s Shop) survey(o Offer) checkout.Findings {
+	s.Helper()
+	f, err := s.Ledger.Survey(s.Context(), checkout.Inquiry{Key: o.Key, Keys: o.Sale.Keys, Carts: []cart.ID{o.Row.Cart}, Now: o.Row.CreatedAt})
+	s.Check(err)
+	return f
+}

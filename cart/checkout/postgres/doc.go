@@ -1,0 +1,18 @@
+// Package postgres keeps the checkout ledger in a PostgreSQL database, which may be that of a region's carts. It connects as
+// package cart/postgres does, also through a pooler. Each transaction is one round trip.
+//
+// # A database that is away
+//
+// The database is looked at twice a second. While that fails, so does every method, at once. An empty database gets the
+// tables, and with them a new id.
+//
+// # A database that went back
+//
+// A standby that is promoted lacks the last sales, and would sell their units again. So each process retains its own for
+// Options.Lag, and each transaction begins with a guard that fails on any server but the one that was looked at last. The next look
+// inserts what is missing. Other processes need time to do the same: the first to see a new timeline notes that in the
+// ledger, and none uses it for five seconds from then.
+//
+// That does not save the sales of a process that ends before it can insert them. One that comes later than those
+// five seconds still does, and reports what was sold twice meanwhile. Only a synchronous standby rules out both.
+package postgres

@@ -1,0 +1,85 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"cartd/cart/checkout/sqlledger"
+)
+
+const (
+	timeline    = "substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)"
+	incarnation = timeline + " || extract(epoch FROM pg_postmaster_start_time())::TEXT"
+
+	// settling is true while other processes may still be giving up their connections to the old primary.
+	settling = "coalesce(clock_timestamp() BETWEEN promoted_at AND promoted_at + INTERVAL '5 seconds', FALSE)"
+)
+
+var (
+	errSettling = errors.New("its database failed over, and the nodes are inserting their last sales again")
+	errWentBack = errors.New("its database went back, and the last sales are being inserted again")
+)
+
+// tellsTimeline reports whether promotions of a server matter and can be seen. A distributed database has many servers, and
+// never goes back.
+func (w *watched) tellsTimeline(ctx context.Context, version string) (bool, error) {
+	if w.opts.Lag == 0 || w.opts.ReadOnly || strings.Contains(version, "CockroachDB") || strings.Contains(version, "-YB-") {
+		return false, nil
+	}
+	err := w.queryRow(ctx, "SELECT "+incarnation, nil)
+	if unsupported(err) {
+		w.opts.Logger.Warn("the ledger's database does not tell its timeline: checkout will not pause after a failover", "error", err)
+		return false, nil
+	}
+	return true, err
+}
+
+// catchUp finds out which server has the ledger, and gives it what it has lost.
+func (w *watched) catchUp(ctx context.Context) (server, error) {
+	begin := time.Now()
+	s, unsettled, err := w.identify(ctx)
+	if err != nil {
+		return s, err
+	}
+	ledger := sqlledger.New(s, w.opts.Options, nil)
+	if s == w.state.Load().server {
+		switch whole, err := w.retained.LatestIsIn(ctx, ledger); {
+		case err != nil:
+			return s, err
+		case whole:
+			w.retained.Release(begin)
+			return s, nil
+		}
+		w.publish(s, errWentBack) // on the same server, which the guard lets pass
+	}
+	if err = w.retained.Reinstate(ctx, ledger); err == nil && unsettled {
+		err = errSettling
+	}
+	return s, err
+}
+
+// identify also reports whether the server was promoted a moment ago.
+func (w *watched) identify(ctx context.Context) (s server, unsettled bool, err error) {
+	if !w.hasTimelines {
+		s = server{db: w.db, expression: "''"}
+		err = w.queryRow(ctx, "SELECT id FROM ledger", &s.id)
+		return s, false, err
+	}
+	const (
+		unnoted = "timeline IS DISTINCT FROM " + timeline
+		note    = "UPDATE ledger SET timeline = " + timeline + ", promoted_at = CASE WHEN timeline IS NOT NULL THEN now() END WHERE " + unnoted
+	)
+	s = server{db: w.db, expression: incarnation}
+	for {
+		var news bool
+		err = w.queryRow(ctx, "SELECT id, "+incarnation+", "+unnoted+", "+settling+" FROM ledger", &s.id, &s.incarnation, &news, &unsettled)
+		if err != nil || !news {
+			return s, unsettled, err
+		}
+		if err := s.Run(ctx, sqlledger.Transaction{{SQL: note}}); err != nil {
+			return s, false, err
+		}
+	}
+}

@@ -1,0 +1,93 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"cartd/cart/checkout/sqlledger"
+	store "cartd/cart/postgres"
+	"cartd/migrations"
+)
+
+// ErrNotMigrated says that the user may not make the ledger's tables, or may not use them.
+var ErrNotMigrated = errors.New("the database's user may not make or use the tables of the ledger: run cartd migrate as one who may, and grant the rights")
+
+// Options tune a ledger. The zero Options are the defaults.
+type Options struct {
+	sqlledger.Options
+	// Lazy makes Open return a ledger also where the database is away, or not migrated. It works once that is mended.
+	Lazy bool
+	// ReadOnly changes nothing: Open returns sqlledger.ErrNone for a database without a ledger. A standby will do.
+	ReadOnly bool
+	// FsyncElsewhere takes a server that runs with fsync=off: its storage keeps what was committed.
+	FsyncElsewhere bool
+	// Lag is how far a standby may be behind when it is promoted. Default: not at all.
+	Lag time.Duration
+	// Tracer is told of statements and connections. Default: none.
+	Tracer pgx.QueryTracer
+}
+
+// Open opens the ledger at a URL like postgres://user:password@host:5432/database, and brings its schema up to date. Errors wrap
+// ErrUnsafe or ErrNewerSchema of package cart/postgres where it must not be used, and never tell the password. The caller closes it.
+func Open(ctx context.Context, url string, opts Options) (*sqlledger.Ledger, error) {
+	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
+	db, err := store.NewSidecar(url, store.Options{
+		Logger: opts.Logger, ReadOnly: opts.ReadOnly, FsyncElsewhere: opts.FsyncElsewhere, Tracer: opts.Tracer,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("ledger: %w", err)
+	}
+	w := &watched{db: db, opts: opts, retained: sqlledger.Retain(opts.Lag, opts.Logger)}
+	w.state.Store(new(state))
+	found, err := w.firstLook(ctx)
+	if err != nil && !errors.Is(err, errSettling) && (!opts.Lazy || db.Misconfigured(err) || ctx.Err() != nil) {
+		db.Close()
+		return nil, fmt.Errorf("ledger: %w", err)
+	}
+	w.publish(found, err)
+	var running context.Context
+	running, w.stop = context.WithCancel(context.Background())
+	w.running.Go(func() { w.watch(running) })
+	return sqlledger.New(w, opts.Options, w.retained), nil
+}
+
+// firstLook does not let a server that hangs hold up the start of a node.
+func (w *watched) firstLook(ctx context.Context) (server, error) {
+	if w.opts.Lazy {
+		briefly, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		if err := w.queryRow(briefly, "SELECT 1", nil); err != nil {
+			return server{}, err
+		}
+	}
+	return w.look(ctx)
+}
+
+// Migrate brings the schema of a ledger up to date.
+func Migrate(ctx context.Context, url string, log *slog.Logger) (store.Migration, error) {
+	db, err := store.NewSidecar(url, store.Options{Logger: log})
+	if err != nil {
+		return store.Migration{}, fmt.Errorf("ledger: %w", err)
+	}
+	defer db.Close()
+	m, err := migrate(ctx, db)
+	if err != nil {
+		return m, fmt.Errorf("ledger: migrate: %w", err)
+	}
+	return m, nil
+}
+
+func migrate(ctx context.Context, db *store.Sidecar) (store.Migration, error) {
+	schema, err := fs.Sub(migrations.Ledger, "ledger/postgres")
+	if err != nil {
+		return store.Migration{}, err
+	}
+	return db.Migrate(ctx, schema, migrations.LedgerVersions)
+}

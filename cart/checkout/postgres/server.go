@@ -1,0 +1,89 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"cartd/cart/checkout/sqlledger"
+	store "cartd/cart/postgres"
+)
+
+var dialect = sqlledger.Dialect{
+	Parameter: func(position int, value any) string { return fmt.Sprintf("$%d::%s", position, typeOf(value)) },
+	In:        "= ANY(%s)",
+	From:      "FROM unnest(%s) AS list (value)",
+	RowLocks:  true,
+}
+
+func typeOf(value any) string {
+	switch value.(type) {
+	case int64:
+		return "BIGINT"
+	case bool:
+		return "BOOLEAN"
+	case string:
+		return "TEXT"
+	case []byte:
+		return "BYTEA"
+	case [][]byte:
+		return "BYTEA[]"
+	}
+	panic(fmt.Sprintf("a parameter of type %T", value))
+}
+
+// The server's codes of errors.
+const (
+	divisionByZero   = "22012"
+	uniqueViolation  = "23505"
+	permissionDenied = "42501"
+)
+
+func codeOf(err error) string {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return e.Code
+	}
+	return ""
+}
+
+var errOtherServer = errors.New("its database was restarted or replaced")
+
+// server is the ledger as a look found it: a sqlledger.Database whose transactions fail on any other.
+type server struct {
+	db          *store.Sidecar
+	id          string
+	incarnation string // differs after a restart or a promotion
+	expression  string // that tells it
+}
+
+func (s server) ID() (string, error) { return s.id, nil }
+
+func (server) Close() error { return nil }
+
+func (s server) Run(ctx context.Context, t sqlledger.Transaction) error {
+	var level pgx.TxIsoLevel
+	if t.ReadOnly() {
+		level = pgx.RepeatableRead
+	}
+	err := s.db.Transact(ctx, level, func(b *pgx.Batch) {
+		// Plain SQL has no other way to end a transaction on a condition.
+		b.Queue("SELECT 1 / count(*) AS same_server FROM ledger WHERE id = $1 AND "+s.expression+" = $2", s.id, s.incarnation)
+		for _, statement := range t {
+			sql, args := dialect.Translate(statement)
+			b.Queue(sql, args...).Query(func(rows pgx.Rows) (err error) {
+				statement.Rows, err = pgx.CollectRows(rows, pgx.CollectableRow.Values)
+				return err
+			})
+		}
+	})
+	switch codeOf(err) {
+	case uniqueViolation:
+		return sqlledger.ErrDuplicate
+	case divisionByZero:
+		return errOtherServer
+	}
+	return err
+}

@@ -1,0 +1,165 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"cartd/cart/checkout/sqlledger"
+	store "cartd/cart/postgres"
+)
+
+const (
+	lookEvery = 500 * time.Millisecond
+	// lookRarely is for a database that waits for a person, and logs each refusal.
+	lookRarely = 5 * time.Second
+	// emptyFor is how long tables that were there are missing before they are made anew: a dump that is restored drops them first.
+	emptyFor = 2 * time.Second
+)
+
+var errNoTables = errors.New("its tables are missing")
+
+// watched is a sqlledger.Database that follows its database through outages and failovers.
+type watched struct {
+	db       *store.Sidecar
+	opts     Options
+	retained *sqlledger.Retained
+	state    atomic.Pointer[state]
+	stop     context.CancelFunc
+	running  sync.WaitGroup
+
+	// Only looks use these.
+	isSetUp, hasTimelines bool
+	hadTables             bool
+	emptySince            time.Time
+}
+
+// state is the outcome of a look.
+type state struct {
+	server
+	err error
+}
+
+func (w *watched) ID() (string, error) {
+	s := w.state.Load()
+	return s.id, s.err
+}
+
+func (w *watched) Run(ctx context.Context, t sqlledger.Transaction) error {
+	s := w.state.Load()
+	if s.err != nil {
+		return s.err
+	}
+	if err := s.Run(ctx, t); err != nil {
+		return fmt.Errorf("ledger: %w", err)
+	}
+	return nil
+}
+
+func (w *watched) Close() error {
+	w.stop()
+	w.running.Wait()
+	w.db.Close()
+	return nil
+}
+
+func (w *watched) watch(ctx context.Context) {
+	for {
+		wait := lookEvery
+		if err := w.state.Load().err; codeOf(err) == permissionDenied || errors.Is(err, store.ErrNewerSchema) {
+			wait = lookRarely
+		}
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return
+		}
+		if found, err := w.look(ctx); ctx.Err() == nil {
+			w.publish(found, err)
+		}
+	}
+}
+
+// publish has transactions go to a server, or fail with err.
+func (w *watched) publish(s server, err error) {
+	if err != nil {
+		s, err = server{}, fmt.Errorf("ledger: %w", err)
+	}
+	switch before := w.state.Swap(&state{s, err}).err; {
+	case err != nil && (before == nil || w.needsPerson(err) != w.needsPerson(before)):
+		w.opts.Logger.Warn("the ledger cannot be used: there is no checkout meanwhile", "error", err)
+	case err == nil && before != nil:
+		w.opts.Logger.Info("the ledger can be used again", "ledger", s.id)
+	}
+}
+
+func (w *watched) needsPerson(err error) bool {
+	return errors.Is(err, ErrNotMigrated) || w.db.Misconfigured(err)
+}
+
+// look returns the server that has the ledger, once that has all that it should.
+func (w *watched) look(ctx context.Context) (s server, err error) {
+	if !w.isSetUp {
+		err = w.setUp(ctx)
+		w.isSetUp = err == nil
+	}
+	if err == nil {
+		s, err = w.catchUp(ctx)
+	}
+	if unsupported(err) { // it may be another database
+		w.isSetUp = false
+	}
+	if codeOf(err) == permissionDenied {
+		err = fmt.Errorf("%w: %w", ErrNotMigrated, err)
+	}
+	return s, err
+}
+
+// setUp brings the schema up to date, and finds out what the server can tell.
+func (w *watched) setUp(ctx context.Context) error {
+	var hasTables, mayCreate bool
+	var version string
+	err := w.queryRow(ctx, "SELECT to_regclass('ledger') IS NOT NULL, coalesce(has_schema_privilege(current_schema(), 'CREATE'), FALSE), version()",
+		&hasTables, &mayCreate, &version)
+	switch {
+	case err != nil:
+		return err
+	case hasTables:
+	case w.opts.ReadOnly:
+		return sqlledger.ErrNone
+	case !mayCreate && !w.hadTables:
+		return fmt.Errorf("%w: %w", sqlledger.ErrNone, ErrNotMigrated)
+	case !mayCreate:
+		return ErrNotMigrated
+	case w.hadTables:
+		if w.emptySince = cmp.Or(w.emptySince, time.Now()); time.Since(w.emptySince) < emptyFor {
+			return errNoTables
+		}
+		w.opts.Logger.Error("the ledger's database is empty: a new ledger is made, into which cartd restore joins a backup")
+	}
+	if _, err := migrate(ctx, w.db); err != nil {
+		return err
+	}
+	w.hadTables, w.emptySince = true, time.Time{}
+	w.hasTimelines, err = w.tellsTimeline(ctx, version)
+	return err
+}
+
+func (w *watched) queryRow(ctx context.Context, sql string, into ...any) error {
+	return w.db.Transact(ctx, "", func(b *pgx.Batch) {
+		b.Queue(sql).QueryRow(func(row pgx.Row) error { return row.Scan(into...) })
+	})
+}
+
+// unsupported reports whether the server lacks a table, a function or a feature, or keeps it from this user.
+func unsupported(err error) bool {
+	code := codeOf(err)
+	return strings.HasPrefix(code, "42") || code == "0A000" || code == "55000"
+}

@@ -1,0 +1,67 @@
+package sqlite
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"path/filepath"
+
+	"github.com/pressly/goose/v3"
+
+	"cartd/cart/checkout/sqlledger"
+	store "cartd/cart/sqlite"
+	"cartd/migrations"
+)
+
+// FileName is that of the ledger in a data directory.
+const FileName = "ledger.db"
+
+// Open opens the ledger of a data directory, and creates it where it is missing. Errors wrap ErrNewerSchema of package
+// cart/sqlite for that of a newer program. The caller closes it.
+func Open(ctx context.Context, dir string, opts sqlledger.Options) (*sqlledger.Ledger, error) {
+	file := filepath.Join(dir, FileName)
+	db, err := store.OpenSidecar(file)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	d, err := newDatabase(ctx, db)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, errors.Join(err, db.Close()))
+	}
+	var running context.Context
+	running, d.stop = context.WithCancel(context.Background())
+	d.running.Go(func() { keepScrubbed(running, db, cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))) })
+	return sqlledger.New(d, opts, nil), nil
+}
+
+func newDatabase(ctx context.Context, db store.Sidecar) (*database, error) {
+	p, err := migrator(db)
+	if err != nil {
+		return nil, err
+	}
+	current, known, err := p.GetVersions(ctx)
+	switch {
+	case err != nil:
+	case current > known:
+		err = fmt.Errorf("%w: the ledger's schema has version %d, and this program knows %d", store.ErrNewerSchema, current, known)
+	case current < known:
+		_, err = p.Up(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	d := &database{db: db, stop: func() {}}
+	return d, db.QueryRowContext(ctx, "SELECT id FROM ledger").Scan(&d.id)
+}
+
+func migrator(db store.Sidecar) (*goose.Provider, error) {
+	schema, err := fs.Sub(migrations.Ledger, "ledger/sqlite")
+	if err != nil {
+		return nil, err
+	}
+	return goose.NewProvider(goose.DialectSQLite3, db.DB, schema,
+		goose.WithDisableGlobalRegistry(true), goose.WithTableName(migrations.LedgerVersions))
+}

@@ -1,0 +1,49 @@
+package sqlite
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	store "cartd/cart/sqlite"
+)
+
+const (
+	scrubEvery   = 15 * time.Minute
+	scrubSoon    = time.Minute // after the start, and after a failure
+	scrubAtClose = time.Second // what takes longer is left to the next process
+)
+
+// keepScrubbed scrubs until ctx ends, and once more then.
+func keepScrubbed(ctx context.Context, db store.Sidecar, log *slog.Logger) {
+	for wait := scrubSoon; ; {
+		select {
+		case <-time.After(wait):
+			wait = scrubEvery
+			if err := scrub(ctx, db); err != nil && ctx.Err() == nil {
+				log.Warn("what is left of erased checkouts could not be removed from the ledger's file", "error", err)
+				wait = scrubSoon
+			}
+		case <-ctx.Done():
+			closing, cancel := context.WithTimeout(context.Background(), scrubAtClose)
+			defer cancel()
+			if err := scrub(closing, db); err != nil {
+				log.Info("the next start looks for what is left of erased checkouts", "reason", err)
+			}
+			return
+		}
+	}
+}
+
+// scrub removes the traces of the erasures that the schema's triggers have counted.
+func scrub(ctx context.Context, db store.Sidecar) error {
+	var erasures int64
+	if err := db.QueryRowContext(ctx, "SELECT unscrubbed FROM ledger").Scan(&erasures); err != nil || erasures == 0 {
+		return err
+	}
+	certain, err := db.Scrub(ctx)
+	if err == nil && certain {
+		_, err = db.ExecContext(ctx, "UPDATE ledger SET unscrubbed = 0 WHERE unscrubbed = ?", erasures)
+	}
+	return err
+}

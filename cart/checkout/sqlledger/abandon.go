@@ -1,0 +1,53 @@
+package sqlledger
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"cartd/cart/checkout"
+)
+
+// Searched returns how far a region has looked for abandoned carts.
+func (l *Ledger) Searched(ctx context.Context, region string) (time.Time, error) {
+	rows, err := l.run(ctx, Args{"region": region}, "SELECT nullif(through, 0) FROM ledger_searches WHERE region = @region")
+	if len(rows) == 0 {
+		return time.Time{}, err
+	}
+	return asTime(rows[0][0]), nil
+}
+
+const advanceSearch = `INSERT INTO ledger_searches (region, through) VALUES (@region, @through)
+	ON CONFLICT (region) DO UPDATE SET through = @through WHERE ledger_searches.through < @through`
+
+// Abandon notes carts as abandoned.
+func (l *Ledger) Abandon(ctx context.Context, s checkout.Search) (noted int, err error) {
+	const ifNews = "WHERE cart = @cart AND NOT erased AND (abandoned_at IS NULL OR abandoned_at < @updated)"
+	byCart := func(a, b checkout.AbandonedCart) int { return bytes.Compare(a.Cart[:], b.Cart[:]) }
+	var t Transaction
+	for _, c := range slices.SortedFunc(slices.Values(s.Found), byCart) {
+		// Derived, so that an event which a failover has written twice has one id.
+		subject := sha256.Sum256(binary.AppendVarint(c.Cart[:], millis(c.UpdatedAt)))
+		args := Args{
+			"subject": subject[:len(checkout.ID{})], "type": string(Abandoned), "cart": c.Cart[:], "customer": c.Customer,
+			"body": c.Body, "updated": millis(c.UpdatedAt), "now": millis(s.Now),
+		}
+		t.add(args, lockCart)
+		if l.webhooks {
+			t.add(args, `INSERT INTO ledger_outbox (subject, type, cart, customer, body, occurred_at, due_at)
+				SELECT @subject, @type, cart, nullif(@customer, ''), @body, @now, @now FROM ledger_carts `+ifNews+" ON CONFLICT DO NOTHING")
+		}
+		t.add(args, "UPDATE ledger_carts SET abandoned_at = @now "+ifNews+" RETURNING cart")
+	}
+	t.add(Args{"region": s.Region, "through": millis(s.Through)}, advanceSearch)
+	if err := l.db.Run(ctx, t); err != nil {
+		return 0, err
+	}
+	for _, statement := range t {
+		noted += len(statement.Rows)
+	}
+	return noted, nil
+}

@@ -1,0 +1,66 @@
+package sqlledger_test
+
+import (
+	"fmt"
+	"os"
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"cartd/cart/checkout"
+	"cartd/cart/checkout/ledgertest"
+	"cartd/cart/checkout/postgres"
+	"cartd/cart/checkout/sqlite"
+	"cartd/cart/checkout/sqlledger"
+	"cartd/internal/pgtest"
+)
+
+func TestMain(m *testing.M) {
+	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
+		if err := pgtest.Close(); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			code = 1
+		}
+		os.Exit(code)
+	}))
+}
+
+// shop has an empty ledger with an outbox.
+type shop struct {
+	ledgertest.Shop
+	l *sqlledger.Ledger
+}
+
+func newShop(t *testing.T, l *sqlledger.Ledger, err error) shop {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := shop{ledgertest.Shop{TB: t, Ledger: l}, l}
+	t.Cleanup(func() { s.Check(l.Close()) })
+	return s
+}
+
+func onSQLite(t *testing.T) shop {
+	l, err := sqlite.Open(t.Context(), t.TempDir(), sqlledger.Options{Webhooks: true})
+	return newShop(t, l, err)
+}
+
+func onPostgres(t *testing.T) shop {
+	l, err := postgres.Open(t.Context(), pgtest.New(t), postgres.Options{Options: sqlledger.Options{Webhooks: true}, Lag: time.Minute})
+	return newShop(t, l, err)
+}
+
+// onBoth runs a test with either database as the one and the other.
+func onBoth(t *testing.T, test func(t *testing.T, one, other func(*testing.T) shop)) {
+	t.Parallel()
+	t.Run("SQLite", func(t *testing.T) { test(t, onSQLite, onPostgres) })
+	t.Run("PostgreSQL", func(t *testing.T) { test(t, onPostgres, onSQLite) })
+}
+
+func TestContract(t *testing.T) {
+	onBoth(t, func(t *testing.T, open, _ func(*testing.T) shop) {
+		ledgertest.Run(t, func(t *testing.T) checkout.Ledger { return open(t).l })
+	})
+}

@@ -1,0 +1,13 @@
+// Package sqlledger is a checkout.Ledger in SQL, with the outbox of its webhooks. The packages checkout/sqlite and
+// checkout/postgres open one.
+//
+// A transaction is a list of statements of which none needs the result of another: each carries its own condition. So a
+// [Database] can send them all at once, and no lock is held while a message is under way.
+//
+// They are right under READ COMMITTED and anything stricter. Locks are taken in one order, so completions never deadlock:
+// carts, checkouts, turns, sold entries, each sorted. The SQL is what SQLite, PostgreSQL, CockroachDB and YugabyteDB share;
+// the last two are untested.
+//
+// What a ledger has lost comes back by a join that can be repeated: from a backup ([Ledger.Join]), or from what a node
+// retains of its latest sales ([Retained]).
+package sqlledger

@@ -1,0 +1,50 @@
+package sqlledger
+
+import (
+	"context"
+	"time"
+
+	"cartd/cart"
+)
+
+const (
+	ofErased       = "cart IN (SELECT cart FROM ledger_carts WHERE cart IN @carts AND erased)"
+	erasedIDs      = "SELECT id FROM ledger_checkouts WHERE " + ofErased
+	unsoldOfErased = erasedIDs + " AND state <> 'completed'"
+)
+
+// forget leaves only the sales of those of @carts that are marked as erased, and nothing personal in them.
+var forget = []string{
+	erasedIDs + " ORDER BY id FOR UPDATE",
+	"DELETE FROM ledger_outbox WHERE " + ofErased + " AND subject NOT IN (" + erasedIDs + " AND state = 'completed')",
+	"DELETE FROM ledger_offers WHERE id IN (" + unsoldOfErased + ")",
+	"DELETE FROM ledger_checkouts WHERE id IN (" + unsoldOfErased + ")",
+	"UPDATE ledger_offers SET personal = NULL WHERE personal IS NOT NULL AND id IN (" + erasedIDs + ")",
+	"UPDATE ledger_checkouts SET customer = NULL WHERE customer IS NOT NULL AND " + ofErased,
+}
+
+// Erase takes out what is known of a customer and of carts. All carts that the ledger knows as hers count as erased from then on,
+// so that neither a restore nor a failover brings her back.
+func (l *Ledger) Erase(ctx context.Context, customer string, carts []cart.ID, now time.Time) error {
+	if l.neverMade() {
+		return nil
+	}
+	if customer != "" {
+		hers, err := l.run(ctx, Args{"customer": customer},
+			"SELECT cart FROM ledger_checkouts WHERE customer = @customer UNION SELECT cart FROM ledger_outbox WHERE customer = @customer")
+		if err != nil {
+			return err
+		}
+		carts = append(asIDs[cart.ID](hers), carts...)
+	}
+	args := Args{"carts": list(carts), "now": millis(now)}
+	var t Transaction
+	t.add(args, `INSERT INTO ledger_carts (cart, touched_at, erased) SELECT DISTINCT value, @now, TRUE FROM @carts WHERE TRUE ORDER BY value
+		ON CONFLICT (cart) DO UPDATE SET erased = TRUE, `+touch)
+	t.add(args, forget...)
+	if err := l.db.Run(ctx, t); err != nil {
+		return err
+	}
+	l.retained.addErasure(carts)
+	return nil
+}

@@ -1,0 +1,72 @@
+package sqlledger_test
+
+import (
+	"slices"
+	"testing"
+
+	"cartd/cart/checkout"
+	"cartd/cart/checkout/ledgertest"
+	"cartd/cart/checkout/sqlledger"
+)
+
+func (s shop) join(from shop) sqlledger.Joined {
+	s.Helper()
+	joined, err := s.l.Join(s.Context(), from.l)
+	s.Check(err)
+	return joined
+}
+
+func TestJoinMovesAll(t *testing.T) {
+	onBoth(t, func(t *testing.T, one, other func(*testing.T) shop) {
+		into, from := one(t), other(t)
+		const sales = 51 // more than a page of events
+		var sold ledgertest.Offer
+		for range sales {
+			sold = from.Buy(ledgertest.Fresh("ann"))
+		}
+		from.Check(from.l.MarkCleared(t.Context(), []checkout.ID{sold.Row.ID}))
+		open := ledgertest.Fresh("bob")
+		open.Key = ledgertest.NewID()
+		from.Open(open)
+		from.Abandon(open)
+
+		into.Equal("joined", into.join(from), sqlledger.Joined{Checkouts: sales + 1})
+		into.Equal("joined again", into.join(from), sqlledger.Joined{})
+		into.Equal("sale", into.Get(sold), from.Get(sold))
+		into.Equal("events", into.undelivered(), from.undelivered())
+		z, err := into.l.Stats(t.Context())
+		into.Check(err)
+		into.Equal("carts to clear, for their copy may be older", z.Uncleared, int64(sales))
+		into.Refuse(sold.Rival(), sold)
+		into.Refuse(ledgertest.NewOffer("", sold.Sale.Turns[0], ledgertest.NewID()), sold)
+		into.Equal("abandoned again", into.Abandon(open), false)
+		into.Equal("replayed", into.Open(open).Replayed, true)
+		open.Key, open.Row.ID = checkout.Hash{}, ledgertest.NewID()
+		into.Equal("the same offer is new", into.Open(open).Created, false)
+	})
+}
+
+func TestJoinForgetsNothing(t *testing.T) {
+	onBoth(t, func(t *testing.T, one, other func(*testing.T) shop) {
+		into, from := one(t), other(t)
+		here, there, twice := into.Buy(ledgertest.Fresh("")), from.Buy(ledgertest.Fresh("")), from.Buy(ledgertest.Fresh(""))
+		from.Open(here)
+		into.Open(there)
+		into.Buy(twice.Rival())
+
+		ann, bob, unpaid := from.Buy(ledgertest.Fresh("ann")), into.Buy(ledgertest.Fresh("bob")), ledgertest.Fresh("ann")
+		from.Open(unpaid)
+		from.Abandon(unpaid)
+		into.Erase("ann", ann.Row.Cart, unpaid.Row.Cart)
+		from.Erase("bob", bob.Row.Cart)
+
+		into.Equal("joined", into.join(from), sqlledger.Joined{Checkouts: 3, SoldTwice: []checkout.ID{twice.Row.ID}})
+		for _, o := range []ledgertest.Offer{here, there, twice} {
+			into.Equal("order", into.Get(o).OrderID, o.Sale.OrderID)
+		}
+		into.WantAnonymous(ann)
+		into.WantAnonymous(bob)
+		into.Equal("her open checkout", into.Get(unpaid), checkout.Row{})
+		into.Equal("its events are back", slices.ContainsFunc(into.undelivered(), func(e sqlledger.Event) bool { return e.Cart == unpaid.Row.Cart }), false)
+	})
+}

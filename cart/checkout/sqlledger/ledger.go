@@ -1,0 +1,128 @@
+package sqlledger
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/checkout"
+)
+
+// Options are what all ledgers can be told.
+type Options struct {
+	// Logger gets what no caller is told. Default: none.
+	Logger *slog.Logger
+	// Webhooks has events written into the outbox.
+	Webhooks bool
+}
+
+// Ledger is a checkout.Ledger, which tells what its methods promise. They may be called from any goroutine.
+type Ledger struct {
+	db       Database
+	webhooks bool
+	retained *Retained
+}
+
+var _ checkout.Ledger = (*Ledger)(nil)
+
+// New returns the ledger in a database. It adds its sales and erasures to retained, unless that is nil.
+func New(db Database, opts Options, retained *Retained) *Ledger {
+	return &Ledger{db, opts.Webhooks, cmp.Or(retained, new(Retained))}
+}
+
+// ID returns what tells this ledger from others, or why it cannot be used at present. It asks nobody.
+func (l *Ledger) ID(context.Context) (string, error) { return l.db.ID() }
+
+// Close waits for what is under way and closes the database.
+func (l *Ledger) Close() error { return l.db.Close() }
+
+// neverMade reports whether the tables are yet to be made. Then nothing is known of any customer, and that is no reason
+// to refuse her export or her erasure.
+func (l *Ledger) neverMade() bool {
+	_, err := l.db.ID()
+	return errors.Is(err, ErrNone)
+}
+
+// run runs statements as one transaction, and returns the rows of the last one.
+func (l *Ledger) run(ctx context.Context, args Args, statements ...string) ([][]any, error) {
+	var t Transaction
+	last := t.add(args, statements...)
+	if err := l.db.Run(ctx, t); err != nil {
+		return nil, err
+	}
+	return last.Rows, nil
+}
+
+// runAndGet runs a transaction that ends by reading a checkout.
+func (l *Ledger) runAndGet(ctx context.Context, t Transaction, id checkout.ID) (checkout.Row, error) {
+	found := t.add(Args{"id": id[:]}, selectRow)
+	if err := l.db.Run(ctx, t); err != nil {
+		return checkout.Row{}, err
+	}
+	if len(found.Rows) == 0 {
+		return checkout.Row{}, checkout.ErrNotFound
+	}
+	row := asRow(found.Rows[0])
+	l.retained.addSale(row) // also after a mere read: that is how a completion without an answer is acknowledged
+	return row, nil
+}
+
+// Get returns a checkout.
+func (l *Ledger) Get(ctx context.Context, id checkout.ID) (checkout.Row, error) {
+	return l.runAndGet(ctx, nil, id)
+}
+
+// List returns the checkouts that a query asks for.
+func (l *Ledger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, error) {
+	if l.neverMade() {
+		return nil, nil
+	}
+	args := Args{"cart": q.Cart[:], "customer": q.Customer, "state": string(q.State), "limit": int64(q.Limit)}
+	where := "WHERE TRUE"
+	if q.Cart != (cart.ID{}) {
+		where += " AND cart = @cart"
+	}
+	if q.Customer != "" {
+		where += " AND customer = @customer"
+	}
+	if q.State != "" {
+		where += " AND state = @state"
+		if q.State != checkout.Completed {
+			where += " AND state <> 'completed'" // names the partial index
+		}
+	}
+	if q.After != nil {
+		args["created"], args["id"] = q.After.Created, q.After.ID[:]
+		where += " AND (created_at, id) > (@created, @id)"
+	}
+	rows, err := l.run(ctx, args, selectRows+where+" ORDER BY created_at, id LIMIT @limit")
+	return asRows(rows), err
+}
+
+// Stats tell what waits in a ledger, and what this process did about failovers.
+type Stats struct {
+	Unsent, GivenUp               int64 // events
+	Uncleared                     int64 // completed checkouts
+	OldestUnsent, OldestUncleared time.Time
+
+	Retained   int64 // sales and erasures that are kept in case of a failover
+	Reinstated int64 // sales that the database had lost
+	SoldTwice  int64 // those of them of which another checkout had sold something meanwhile
+}
+
+// Stats counts. What is about this process is returned with an error too.
+func (l *Ledger) Stats(ctx context.Context) (Stats, error) {
+	z := l.retained.stats()
+	rows, err := l.run(ctx, nil, `SELECT * FROM
+		(SELECT count(*), min(occurred_at) FROM ledger_outbox WHERE due_at IS NOT NULL) AS unsent,
+		(SELECT count(*) FROM ledger_outbox WHERE due_at IS NULL) AS given_up,
+		(SELECT count(*), min(sold_at) FROM ledger_uncleared) AS uncleared`)
+	for _, r := range rows {
+		z.Unsent, z.OldestUnsent, z.GivenUp = as[int64](r[0]), asTime(r[1]), as[int64](r[2])
+		z.Uncleared, z.OldestUncleared = as[int64](r[3]), asTime(r[4])
+	}
+	return z, err
+}

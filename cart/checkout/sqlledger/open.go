@@ -1,0 +1,96 @@
+package sqlledger
+
+import (
+	"context"
+
+	"cartd/cart"
+	"cartd/cart/checkout"
+)
+
+const (
+	lockCart = `INSERT INTO ledger_carts (cart, touched_at) VALUES (@cart, @now) ON CONFLICT (cart) DO UPDATE SET ` + touch
+	touch    = `touched_at = CASE WHEN ledger_carts.touched_at > @now THEN ledger_carts.touched_at ELSE @now END`
+
+	selectErased = "SELECT cart FROM ledger_carts WHERE cart = @cart AND erased"
+
+	openingTables = rowTables + "JOIN ledger_openings ON checkout = id WHERE opening = @key AND opened_at > @window"
+	selectOpening = "SELECT created, " + rowColumns + openingTables
+	keyIsNew      = "NOT EXISTS (SELECT 1" + openingTables + ")"
+
+	// These two want a WHERE.
+	insertCheckout = `INSERT INTO ledger_checkouts (id, cart, customer, state, order_id, digest, created_at, expires_at, completed_at)
+		SELECT @id, @cart, nullif(@customer, ''), @state, nullif(@order, ''), @digest, @created, @expires, nullif(@completed, 0) `
+	insertOffer = "INSERT INTO ledger_offers (id, goods, personal) SELECT @id, @goods, @personal "
+)
+
+// Survey reads what an opening has to know.
+func (l *Ledger) Survey(ctx context.Context, q checkout.Inquiry) (checkout.Findings, error) {
+	args := Args{"key": optional(q.Key), "window": millis(q.Now.Add(-checkout.KeyWindow)), "entries": list(q.Keys), "carts": list(q.Carts)}
+	var t Transaction
+	earlier := t.addReplay(q.Key, args)
+	turns := t.add(args, "SELECT cart, max(turn) + 1 FROM ledger_turns WHERE cart IN @carts GROUP BY cart")
+	sales := t.add(args, selectRows+"WHERE id IN (SELECT checkout FROM ledger_sold WHERE entry IN @entries)")
+	if err := l.db.Run(ctx, t); err != nil {
+		return checkout.Findings{}, err
+	}
+	next := make(map[cart.ID]int64)
+	for _, r := range turns.Rows {
+		next[asID(r[0])] = as[int64](r[1])
+	}
+	f := checkout.Findings{Earlier: asReplay(earlier.Rows), Sales: asRows(sales.Rows)}
+	for _, id := range q.Carts {
+		f.Turns = append(f.Turns, checkout.Turn{Cart: id, Number: next[id]})
+	}
+	return f, nil
+}
+
+// addReplay looks for the opening that a key names.
+func (t *Transaction) addReplay(key checkout.Hash, args Args) *Statement {
+	if key == (checkout.Hash{}) {
+		return new(Statement)
+	}
+	return t.add(args, selectOpening)
+}
+
+func asReplay(rows [][]any) *checkout.Inserted {
+	if len(rows) == 0 {
+		return nil
+	}
+	return &checkout.Inserted{Row: asRow(rows[0][1:]), Created: asBool(rows[0][0]), Replayed: true}
+}
+
+// Insert opens a checkout, unless its key or its offer is known.
+func (l *Ledger) Insert(ctx context.Context, o checkout.Opening) (checkout.Inserted, error) {
+	const (
+		overdue = "digest = @digest AND expires_at <= @now"
+		offered = "WHERE (id = @id OR digest = @digest)"
+	)
+	now := o.Row.CreatedAt
+	args := rowArgs(o.Row, o.Digest)
+	args["now"], args["key"], args["window"] = millis(now), optional(o.Key), millis(now.Add(-checkout.KeyWindow))
+
+	var t Transaction
+	t.add(args, lockCart, "SELECT id FROM ledger_checkouts WHERE digest = @digest FOR UPDATE")
+	earlier := t.addReplay(o.Key, args)
+	l.addChange(&t, args, checkout.Expired, overdue)
+	t.add(args, insertCheckout+"WHERE "+keyIsNew+" AND NOT EXISTS ("+selectErased+") ON CONFLICT DO NOTHING")
+	l.addEvent(&t, args, Opened, "id = @id AND NOT EXISTS (SELECT 1 FROM ledger_offers WHERE id = @id)")
+	t.add(args, insertOffer+"WHERE EXISTS (SELECT 1 FROM ledger_checkouts WHERE id = @id) ON CONFLICT DO NOTHING")
+	if o.Key != (checkout.Hash{}) {
+		t.add(args, `INSERT INTO ledger_openings (opening, checkout, created, opened_at)
+			SELECT @key, id, id = @id, @now FROM ledger_checkouts `+offered+" AND "+keyIsNew+`
+			ON CONFLICT (opening) DO UPDATE SET checkout = excluded.checkout, created = excluded.created, opened_at = @now`)
+	}
+	found := t.add(args, selectRows+offered)
+	if err := l.db.Run(ctx, t); err != nil {
+		return checkout.Inserted{}, err
+	}
+	if replay := asReplay(earlier.Rows); replay != nil {
+		return *replay, nil
+	}
+	if len(found.Rows) == 0 {
+		return checkout.Inserted{}, checkout.ErrErased
+	}
+	row := asRow(found.Rows[0])
+	return checkout.Inserted{Row: row, Created: row.ID == o.Row.ID}, nil
+}

@@ -1,0 +1,119 @@
+package sqlledger_test
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"cartd/cart/checkout"
+	"cartd/cart/checkout/ledgertest"
+	"cartd/cart/checkout/sqlledger"
+)
+
+func (s shop) lease(now time.Time, limit int) []sqlledger.Event {
+	s.Helper()
+	events, err := s.l.Lease(s.Context(), now, now.Add(time.Minute), limit)
+	s.Check(err)
+	return events
+}
+
+func (s shop) undelivered() []sqlledger.Event {
+	s.Helper()
+	events, err := s.l.Undelivered(s.Context())
+	s.Check(err)
+	return events
+}
+
+// told returns what the events say that are due after some time.
+func (s shop) told(after time.Duration) (all []string) {
+	s.Helper()
+	for _, e := range s.lease(time.Now().Add(after), 100) {
+		data, err := e.Data(func(c *checkout.Checkout) []byte {
+			return fmt.Appendf(nil, "%s %s order=%t email=%t", c.Customer, c.State, c.OrderID != "", c.Email != nil)
+		})
+		s.Check(err)
+		all = append(all, fmt.Sprintf("%s %s", e.Type, data))
+	}
+	slices.Sort(all)
+	return all
+}
+
+func TestEvents(t *testing.T) {
+	onBoth(t, func(t *testing.T, open, _ func(*testing.T) shop) {
+		s := open(t)
+		sold, cancelled, left := s.Buy(ledgertest.Fresh("ann")), ledgertest.Fresh("ann"), ledgertest.Fresh("ann")
+		s.Refuse(ledgertest.NewOffer("bob", ledgertest.NewCart(), sold.Sale.Keys...), sold)
+		s.Open(cancelled)
+		repeat := func() {
+			s.Sell(sold)
+			s.Cancel(sold)
+			s.Cancel(cancelled)
+			s.Abandon(left)
+			_, err := s.l.Expire(t.Context(), time.Now().Add(time.Hour), 9)
+			s.Check(err)
+		}
+		repeat()
+		s.Equal("events", s.told(2*time.Hour), []string{
+			`cart.abandoned {"customer_id":"ann"}`,
+			"checkout.cancelled ann cancelled order=false email=true",
+			"checkout.completed ann completed order=true email=true",
+			"checkout.expired bob expired order=false email=true",
+			"checkout.opened ann open order=false email=true",
+			"checkout.opened ann open order=false email=true",
+			"checkout.opened bob open order=false email=true",
+		})
+		for _, e := range s.undelivered() {
+			s.Check(s.l.Settle(t.Context(), []sqlledger.Outcome{{ID: e.ID, Delivered: true}}))
+		}
+		repeat()
+		s.Equal("events of what changed nothing", len(s.undelivered()), 0)
+
+		s.Buy(ledgertest.Fresh("eve"))
+		s.Open(ledgertest.Fresh("eve"))
+		s.Abandon(ledgertest.Fresh("eve"))
+		s.Erase("eve")
+		s.Equal("rows after an erasure", len(s.undelivered()), 2)
+		s.Equal("events after it", s.told(time.Hour), []string{
+			"checkout.completed  completed order=true email=false", "checkout.opened  open order=false email=false",
+		})
+	})
+}
+
+func TestLeases(t *testing.T) {
+	onBoth(t, func(t *testing.T, open, _ func(*testing.T) shop) {
+		s, o := open(t), ledgertest.Fresh("")
+		s.Open(o)
+		now := o.Row.CreatedAt
+		leases := make([][]sqlledger.Event, 4)
+		var nodes sync.WaitGroup
+		for i := range leases {
+			nodes.Go(func() { leases[i] = s.lease(now, 9) })
+		}
+		nodes.Wait()
+		first, second := slices.Concat(leases...), s.lease(now.Add(time.Minute), 9)
+		if len(first) != 1 || len(second) != 1 {
+			t.Fatalf("leased %v, and when that ran out %v", first, second)
+		}
+		id := first[0].ID
+		giveUp := func(e sqlledger.Event) sqlledger.Stats {
+			s.Check(s.l.Settle(t.Context(), []sqlledger.Outcome{{ID: id, Lease: e.Due, Progress: sqlledger.Progress{Tries: 10, Failure: "a\x00\xff"}}}))
+			z, err := s.l.Stats(t.Context())
+			s.Check(err)
+			return z
+		}
+		s.Equal("after a lease that ran out", giveUp(first[0]), sqlledger.Stats{Unsent: 1, OldestUnsent: now})
+		s.Equal("after the present one", giveUp(second[0]), sqlledger.Stats{GivenUp: 1})
+		s.Equal("leased though given up", len(s.lease(now.Add(time.Hour), 9)), 0)
+
+		s.Check(s.l.Resend(t.Context(), id, now))
+		s.Equal("progress", s.undelivered()[0].Progress, sqlledger.Progress{Failure: "a\ufffd\ufffd", Due: now})
+		s.Check(s.l.Settle(t.Context(), []sqlledger.Outcome{{ID: id, Delivered: true}}))
+		s.Check(s.l.Resend(t.Context(), id, now))
+		s.Equal("resent after its delivery", s.lease(now, 9), first)
+		for _, unknown := range []string{"", "x", "checkout_completed_" + o.Row.ID.String()} {
+			s.Equal("resending "+unknown, s.l.Resend(t.Context(), unknown, now), sqlledger.ErrNoEvent)
+		}
+	})
+}

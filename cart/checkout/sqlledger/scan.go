@@ -1,0 +1,42 @@
+package sqlledger
+
+import (
+	"context"
+	"fmt"
+	"strings"
+)
+
+// pageSize is how many rows of a long job go into one transaction.
+const pageSize = 100
+
+// table is something that can be read in the order of its key.
+type table struct {
+	from    string
+	key     []string
+	columns string // they begin with the key
+}
+
+var outboxTable = table{from: "ledger_outbox", key: []string{"subject", "type"}}
+
+func (t table) with(columns string) table {
+	t.columns = columns
+	return t
+}
+
+// scan reads all of a table, page by page.
+func (l *Ledger) scan(ctx context.Context, t table, visit func(page [][]any) error) error {
+	key, after, args := strings.Join(t.key, ", "), "TRUE", Args{}
+	for {
+		page, err := l.run(ctx, args, fmt.Sprintf("SELECT %s FROM %s WHERE %s ORDER BY %s LIMIT %d", t.columns, t.from, after, key, pageSize))
+		if len(page) == 0 {
+			return err
+		}
+		if err := visit(page); err != nil {
+			return err
+		}
+		after = fmt.Sprintf("(%s) > (@%s)", key, strings.Join(t.key, ", @"))
+		for i, name := range t.key {
+			args[name] = page[len(page)-1][i]
+		}
+	}
+}

@@ -1,0 +1,95 @@
+package sqlledger
+
+import (
+	"time"
+
+	"cartd/cart/checkout"
+)
+
+// as returns a value of a result. NULL is the zero value, here and below.
+func as[T int64 | string | []byte](value any) T {
+	v, _ := value.(T)
+	return v
+}
+
+func asBool(value any) bool { return value == true || value == int64(1) }
+
+func asID(value any) (id [16]byte) {
+	copy(id[:], as[[]byte](value))
+	return id
+}
+
+func asTime(value any) time.Time {
+	if value == nil {
+		return time.Time{}
+	}
+	return time.UnixMilli(as[int64](value)).UTC()
+}
+
+// asIDs returns the first column of a result.
+func asIDs[T ~[16]byte](rows [][]any) (ids []T) {
+	for _, r := range rows {
+		ids = append(ids, asID(r[0]))
+	}
+	return ids
+}
+
+// list returns ids as a parameter.
+func list[T ~[16]byte](ids []T) [][]byte {
+	all := make([][]byte, len(ids))
+	for i := range ids {
+		all[i] = ids[i][:]
+	}
+	return all
+}
+
+// optional returns a hash as a parameter, NULL for none.
+func optional(h checkout.Hash) []byte {
+	if h == (checkout.Hash{}) {
+		return nil
+	}
+	return h[:]
+}
+
+// millis returns a time as a parameter, 0 for none.
+func millis(t time.Time) int64 {
+	if t.IsZero() {
+		return 0
+	}
+	return t.UnixMilli()
+}
+
+const (
+	rowColumns = "id, cart, customer, state, order_id, created_at, expires_at, completed_at, goods, personal"
+	rowTables  = " FROM ledger_checkouts JOIN ledger_offers USING (id) "
+	selectRows = "SELECT " + rowColumns + rowTables
+	selectRow  = selectRows + "WHERE id = @id"
+)
+
+// asRow reads rowColumns.
+func asRow(r []any) checkout.Row {
+	return checkout.Row{
+		Head: checkout.Head{
+			ID: asID(r[0]), Cart: asID(r[1]), Customer: as[string](r[2]),
+			State: checkout.State(as[string](r[3])), OrderID: as[string](r[4]),
+			CreatedAt: asTime(r[5]), ExpiresAt: asTime(r[6]), CompletedAt: asTime(r[7]),
+		},
+		Goods: as[[]byte](r[8]), Personal: as[[]byte](r[9]),
+	}
+}
+
+func asRows(rows [][]any) (all []checkout.Row) {
+	for _, r := range rows {
+		all = append(all, asRow(r))
+	}
+	return all
+}
+
+// rowArgs are the parameters of insertCheckout and insertOffer.
+func rowArgs(r checkout.Row, digest checkout.Hash) Args {
+	return Args{
+		"id": r.ID[:], "cart": r.Cart[:], "customer": r.Customer, "state": string(r.State), "order": r.OrderID,
+		"created": millis(r.CreatedAt), "expires": millis(r.ExpiresAt), "completed": millis(r.CompletedAt),
+		"digest": optional(digest), "goods": r.Goods, "personal": r.Personal,
+	}
+}

@@ -1,0 +1,108 @@
+package postgres
+
+import (
+	"context"
+	"io/fs"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+// sidecarConns is how many connections a Sidecar has at most, unless its URL sets pool_max_conns.
+const sidecarConns = 8
+
+// Sidecar reaches other tables than those of carts, such as the checkout ledger's, the way a Store does: at the server that takes
+// writes, through a pooler or not, and never at one that may lose commits. Its methods may be called from any goroutine.
+type Sidecar struct {
+	opts   Options
+	config *pgxpool.Config
+	pool   *pool
+}
+
+// NewSidecar connects to nothing yet. The caller closes it.
+func NewSidecar(url string, opts Options) (*Sidecar, error) {
+	opts = opts.withDefaults()
+	config, err := parseURL(url)
+	if err != nil {
+		return nil, err
+	}
+	warnOfExposure(&config.ConnConfig.Config, opts.Logger)
+	if !strings.Contains(url, "pool_max_conns=") {
+		config.MaxConns = sidecarConns
+	}
+	config.MaxConnIdleTime = min(config.MaxConnIdleTime, time.Minute)
+	config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false } // the server may be an ocean away
+	p, err := newPool(config, opts, int(config.MaxConns), true, opts.checkConnection)
+	if err != nil {
+		return nil, err
+	}
+	return &Sidecar{opts, config, p}, nil
+}
+
+// Close waits for what is under way and closes all connections.
+func (s *Sidecar) Close() { s.pool.Close() }
+
+// Migrate is like the function [Migrate], for goose migrations that are counted in the table versions.
+func (s *Sidecar) Migrate(ctx context.Context, schema fs.FS, versions string) (Migration, error) {
+	return migrateSchema(ctx, s.config, s.opts, schema, versions)
+}
+
+// Misconfigured reports whether an error calls for other settings, where another would call for patience.
+func (*Sidecar) Misconfigured(err error) bool { return err != nil && !mayBeSetUpLater(err) }
+
+// Transact runs the statements that queue adds to a batch as one transaction, in one round trip. It begins anew where
+// the server ends that in favour of another one.
+func (s *Sidecar) Transact(ctx context.Context, level pgx.TxIsoLevel, queue func(*pgx.Batch)) error {
+	waiting, cancel := context.WithTimeout(ctx, time.Duration(len(hosts(s.config)))*s.opts.ConnectTimeout+s.opts.StatementTimeout)
+	defer cancel()
+	err := s.transact(waiting, level, queue)
+	for conflicts(err) {
+		err = s.transact(waiting, level, queue)
+	}
+	if gone(err) || becameReadOnly(err) || silent(err) && ctx.Err() == nil {
+		s.pool.Reset() // the other connections are no better
+	}
+	return err
+}
+
+func (s *Sidecar) transact(ctx context.Context, level pgx.TxIsoLevel, queue func(*pgx.Batch)) error {
+	conn, err := connected(s.pool, func() (*pgxpool.Conn, error) { return s.pool.Acquire(ctx) })
+	if err != nil {
+		return err
+	}
+	defer conn.Release()
+	var b pgx.Batch
+	if level == "" {
+		b.Queue("BEGIN")
+	} else {
+		b.Queue("BEGIN ISOLATION LEVEL " + string(level))
+	}
+	if s.pool.pooled.Load() {
+		b.Queue(setForTransaction, s.pool.settings.names, s.pool.settings.values).QueryRow(s.checkPooled)
+	}
+	queue(&b)
+	b.Queue("COMMIT")
+	err = conn.SendBatch(ctx, &b).Close()
+	if conn.Conn().PgConn().TxStatus() == 'E' && !becameReadOnly(err) {
+		_, _ = conn.Exec(ctx, "ROLLBACK") // if it fails, the pool drops the connection
+	}
+	return explain(err)
+}
+
+// checkPooled reads which server a pooler has led to.
+func (s *Sidecar) checkPooled(row pgx.Row) error {
+	var standby bool
+	var started time.Time
+	if err := row.Scan(&standby, &started, nil); err != nil {
+		return err
+	}
+	if standby && s.pool.primary {
+		return errPooledStandby
+	}
+	if before := s.pool.started.Swap(started.UnixMicro()); before != 0 && before != started.UnixMicro() {
+		s.pool.Reset() // new connections check its settings
+	}
+	return nil
+}
