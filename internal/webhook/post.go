@@ -1,0 +1,85 @@
+package webhook
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"cartd/cart/checkout/sqlledger"
+)
+
+const (
+	answerTimeout = 15 * time.Second
+	maxAnswer     = 64 << 10 // bytes that are read of its header, and of its body
+)
+
+var errNoAnswer = fmt.Errorf("no answer within %v", answerTimeout)
+
+func newClient() *http.Client {
+	return &http.Client{
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport: &http.Transport{
+			Proxy:                  http.ProxyFromEnvironment,
+			TLSHandshakeTimeout:    answerTimeout,
+			MaxIdleConnsPerHost:    maxInFlight,
+			IdleConnTimeout:        time.Minute,
+			MaxResponseHeaderBytes: maxAnswer,
+			HTTP2:                  &http.HTTP2Config{SendPingTimeout: answerTimeout}, // else all tries share a dead connection
+		},
+	}
+}
+
+// post sends an event once. Its errors do not show the URL, which may have a token in it.
+func (s *Sender) post(ctx context.Context, e sqlledger.Event) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, answerTimeout, errNoAnswer)
+	defer cancel()
+	request, err := s.request(ctx, e)
+	if err != nil {
+		return withoutURL(err)
+	}
+	response, err := s.client.Do(request)
+	if err != nil {
+		return withoutURL(err)
+	}
+	defer response.Body.Close()                           //nolint:errcheck // it was only read
+	_, _ = io.CopyN(io.Discard, response.Body, maxAnswer) // so that the connection can be used again
+	if response.StatusCode/100 != 2 {
+		return refusal{response.StatusCode, response.Header.Get("Retry-After")}
+	}
+	return nil
+}
+
+func (s *Sender) request(ctx context.Context, e sqlledger.Event) (*http.Request, error) {
+	data, err := e.Data(s.opts.Render)
+	if err != nil {
+		return nil, err
+	}
+	body := fmt.Appendf(nil, `{"type":%q,"timestamp":%q,"data":%s}`, e.Type, e.At.UTC().Format(time.RFC3339Nano), bytes.TrimSpace(data))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, s.opts.URL, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	timestamp := strconv.FormatInt(time.Now().Unix(), 10)
+	request.Header = http.Header{
+		"Content-Type":      {"application/json"},
+		"User-Agent":        {"cartd"},
+		"Webhook-Id":        {e.ID},
+		"Webhook-Timestamp": {timestamp},
+		"Webhook-Signature": {s.opts.Secrets().sign(e.ID, timestamp, body)},
+		"Idempotency-Key":   nil, // not sent: it lets net/http replace an idle connection that the receiver has just closed
+	}
+	return request, nil
+}
+
+func withoutURL(err error) error {
+	if e, ok := errors.AsType[*url.Error](err); ok {
+		return e.Err
+	}
+	return err
+}

@@ -1,0 +1,43 @@
+package webhook
+
+import (
+	"errors"
+	"net/http"
+	"strconv"
+	"time"
+)
+
+// pauses lie between the ten tries of an event.
+var pauses = [...]time.Duration{
+	5 * time.Second, 5 * time.Minute, 30 * time.Minute,
+	2 * time.Hour, 5 * time.Hour, 10 * time.Hour, 14 * time.Hour, 20 * time.Hour, 24 * time.Hour,
+}
+
+// maxRetryAfter keeps a mistaken header from putting an event off for good.
+const maxRetryAfter = 7 * 24 * time.Hour
+
+// refusal is an answer other than 2xx.
+type refusal struct {
+	status     int
+	retryAfter string
+}
+
+func (r refusal) Error() string { return "status " + strconv.Itoa(r.status) }
+
+// pause returns how long the receiver wants to be left alone.
+func (r refusal) pause(now time.Time) time.Duration {
+	if at, err := http.ParseTime(r.retryAfter); err == nil {
+		return min(at.Sub(now), maxRetryAfter)
+	}
+	seconds, _ := strconv.ParseUint(r.retryAfter, 10, 32) // 0 for what is no number, the greatest for too great a one
+	return min(time.Duration(seconds)*time.Second, maxRetryAfter)
+}
+
+// nextTry returns when an event is due that has failed so many times, or the zero time to give it up.
+func nextTry(tries int, failure error, now time.Time) time.Time {
+	answer, _ := errors.AsType[refusal](failure)
+	if tries > len(pauses) || answer.status == http.StatusGone {
+		return time.Time{}
+	}
+	return now.Add(max(pauses[tries-1], answer.pause(now)))
+}

@@ -1,0 +1,67 @@
+package webhook
+
+import (
+	"bytes"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+const (
+	secretPrefix = "whsec_"
+	minSecret    = 24 // bytes
+	maxSecrets   = 2  // the old one and the new one, while the receiver changes over
+)
+
+// Secrets are the keys that sign each message.
+type Secrets [][]byte
+
+// ParseSecrets reads one or two secrets, each whsec_ and base64. A # begins a comment. No error shows a secret.
+func ParseSecrets(text string) (Secrets, error) {
+	var secrets Secrets
+	for i, line := range strings.Split(text, "\n") {
+		line, _, _ = strings.Cut(line, "#")
+		for word := range strings.FieldsSeq(line) {
+			secret, err := parseSecret(word)
+			if err != nil {
+				return nil, fmt.Errorf("line %d: %w", i+1, err)
+			}
+			secrets = append(secrets, secret)
+		}
+	}
+	if len(secrets) == 0 || len(secrets) > maxSecrets {
+		return nil, fmt.Errorf("there are %d secrets, not one or two", len(secrets))
+	}
+	return secrets, nil
+}
+
+func parseSecret(text string) ([]byte, error) {
+	encoded, prefixed := strings.CutPrefix(text, secretPrefix)
+	secret, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(encoded, "="))
+	switch {
+	case !prefixed || err != nil:
+		return nil, errors.New(`a secret is whsec_ and base64, as from: echo "whsec_$(openssl rand -base64 32)"`)
+	case len(secret) < minSecret:
+		return nil, fmt.Errorf("the secret has %d bytes, and needs at least %d", len(secret), minSecret)
+	}
+	return secret, nil
+}
+
+// Equal reports whether both are the same secrets in the same order.
+func (s Secrets) Equal(other Secrets) bool { return slices.EqualFunc(s, other, bytes.Equal) }
+
+// sign returns the header webhook-signature of a message.
+func (s Secrets) sign(id, timestamp string, body []byte) string {
+	signatures := make([]string, len(s))
+	for i, secret := range s {
+		mac := hmac.New(sha256.New, secret)
+		mac.Write([]byte(id + "." + timestamp + "."))
+		mac.Write(body)
+		signatures[i] = "v1," + base64.StdEncoding.EncodeToString(mac.Sum(nil))
+	}
+	return strings.Join(signatures, " ")
+}

@@ -1,0 +1,168 @@
+package webhook
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"cartd/cart/checkout"
+	"cartd/cart/checkout/sqlledger"
+)
+
+const (
+	maxInFlight   = 64
+	pollEvery     = 500 * time.Millisecond
+	outboxTimeout = 2 * time.Second
+	// lease outlasts a try, with time to note its outcome.
+	lease = 2 * answerTimeout
+	// maxFailure is how many characters of a failure are kept.
+	maxFailure = 200
+)
+
+// Outbox has the events that are to be sent. See [sqlledger.Ledger] for its methods.
+type Outbox interface {
+	Lease(ctx context.Context, now, until time.Time, limit int) ([]sqlledger.Event, error)
+	Settle(ctx context.Context, outcomes []sqlledger.Outcome) error
+}
+
+// Options say what a Sender sends, and where to. All but Logger are needed.
+type Options struct {
+	URL     string
+	Secrets func() Secrets // asked for each try
+	Outbox  Outbox
+	Render  func(*checkout.Checkout) []byte // as JSON
+	Logger  *slog.Logger
+}
+
+// Stats count the tries of a Sender. GivenUp are those of Failed that were the last of their event.
+type Stats struct{ Delivered, Failed, GivenUp int64 }
+
+// Sender sends the events of an outbox, which it may share with others.
+type Sender struct {
+	opts   Options
+	client *http.Client
+
+	delivered, failed, givenUp atomic.Int64
+	logFailure, logOutbox      rate.Sometimes
+}
+
+// NewSender returns a sender that does nothing until Run.
+func NewSender(opts Options) *Sender {
+	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
+	return &Sender{
+		opts:       opts,
+		client:     newClient(),
+		logFailure: rate.Sometimes{Interval: time.Minute},
+		logOutbox:  rate.Sometimes{Interval: time.Minute},
+	}
+}
+
+// Stats may be called from any goroutine.
+func (s *Sender) Stats() Stats { return Stats{s.delivered.Load(), s.failed.Load(), s.givenUp.Load()} }
+
+// Run sends until ctx ends. Then it breaks off what is under way, and gives that back to the outbox.
+func (s *Sender) Run(ctx context.Context) {
+	defer s.client.CloseIdleConnections()
+	poll := time.NewTicker(pollEvery)
+	defer poll.Stop()
+	w := window{Sender: s, ended: make(chan sqlledger.Outcome, maxInFlight), backlog: true}
+	for ctx.Err() == nil {
+		err := w.settle(ctx)
+		if err == nil {
+			err = w.fill(ctx)
+		}
+		if err != nil && ctx.Err() == nil {
+			s.logOutbox.Do(func() { s.opts.Logger.Warn("webhooks wait for the ledger", "error", err) })
+		}
+		select {
+		case outcome := <-w.ended:
+			w.unsettled = append(w.unsettled, outcome)
+		case <-poll.C:
+			w.backlog = true
+		case <-ctx.Done():
+		}
+	}
+	w.tries.Wait()
+	_ = w.settle(context.WithoutCancel(ctx)) // else their leases run out
+}
+
+// window is the events that a sender has leased.
+type window struct {
+	*Sender
+	leased    int
+	tries     sync.WaitGroup
+	ended     chan sqlledger.Outcome
+	unsettled []sqlledger.Outcome
+	backlog   bool // more may be due
+}
+
+// fill leases as many events as there is room for, and begins to send them.
+func (w *window) fill(ctx context.Context) error {
+	room := maxInFlight - w.leased
+	if room == 0 || !w.backlog {
+		return nil
+	}
+	asking, cancel := context.WithTimeout(ctx, outboxTimeout)
+	defer cancel()
+	now := time.Now()
+	events, err := w.opts.Outbox.Lease(asking, now, now.Add(lease), room)
+	w.leased += len(events)
+	w.backlog = len(events) == room
+	for _, e := range events {
+		w.tries.Go(func() { w.ended <- w.try(ctx, e) })
+	}
+	return err
+}
+
+// settle tells the outbox of all tries that have ended.
+func (w *window) settle(ctx context.Context) error {
+	for range len(w.ended) {
+		w.unsettled = append(w.unsettled, <-w.ended)
+	}
+	if len(w.unsettled) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, outboxTimeout)
+	defer cancel()
+	if err := w.opts.Outbox.Settle(ctx, w.unsettled); err != nil {
+		return err
+	}
+	w.leased -= len(w.unsettled)
+	w.unsettled = nil
+	return nil
+}
+
+func (s *Sender) try(ctx context.Context, e sqlledger.Event) sqlledger.Outcome {
+	err := s.post(ctx, e)
+	o := sqlledger.Outcome{ID: e.ID, Lease: e.Due, Progress: e.Progress}
+	switch {
+	case err == nil:
+		s.delivered.Add(1)
+		o.Delivered = true
+	case ctx.Err() != nil && !errors.As(err, new(refusal)): // not the receiver's fault
+		o.Due = time.Now()
+	default:
+		o.Tries++
+		o.Due, o.Failure = nextTry(o.Tries, err, time.Now()), fmt.Sprintf("%.*v", maxFailure, err)
+		s.report(o)
+	}
+	return o
+}
+
+func (s *Sender) report(o sqlledger.Outcome) {
+	s.failed.Add(1)
+	if o.Due.IsZero() {
+		s.givenUp.Add(1)
+		s.opts.Logger.Error("a webhook is given up: cartd webhooks resend sends it again", "id", o.ID, "tries", o.Tries, "error", o.Failure)
+		return
+	}
+	s.logFailure.Do(func() { s.opts.Logger.Warn("a webhook failed and will be sent again", "id", o.ID, "error", o.Failure) })
+}
