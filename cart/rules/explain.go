@@ -1,0 +1,143 @@
+package rules
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"cartd/crdt"
+)
+
+// ExplainedLine tells why a line has its quantity.
+type ExplainedLine struct {
+	ID       LineID
+	SKU      string
+	Quantity int64
+	Sentence string
+	Entries  []ExplainedEntry // the oldest first, after those without a time
+}
+
+// ExplainedEntry is a set, an add or a decrement that nobody has removed.
+type ExplainedEntry struct {
+	Set      bool
+	Quantity int64     // negative for a decrement
+	At       time.Time // zero for an add or a decrement without a key: the cart keeps no time of those
+	WhyNot   string    // what keeps it from counting; empty where it counts
+	From     ID        // the guest's cart that it came from, or zero
+}
+
+// What keeps an entry from counting.
+const (
+	whyRetry      = "It is a retry of an operation that counts once."
+	whyUndone     = "It is a retry of an operation that has been removed, replaced or sold."
+	whySuperseded = "A later set counts instead."
+)
+
+// Explain returns the lines that have entries, in the order of the cart, also those that come to nothing.
+func Explain(s *State) (lines []ExplainedLine) {
+	records := make(map[crdt.Dot]crdt.Operation)
+	for _, o := range s.Operations {
+		if !o.Spent {
+			records[o.Dot] = o
+		}
+	}
+	for l := range s.Ordered() {
+		if len(l.Counter) == 0 {
+			continue
+		}
+		line := ExplainedLine{Quantity: s.Quantity(l)}
+		line.ID, line.SKU = LineOf(l.Key)
+		for _, e := range l.Counter {
+			line.Entries = append(line.Entries, explainEntry(s, l, e, records[e.Dot]))
+		}
+		slices.SortStableFunc(line.Entries, func(a, b ExplainedEntry) int { return a.At.Compare(b.At) })
+		line.Sentence = line.tell()
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+// explainEntry explains an entry, whose record is zero where it has none.
+func explainEntry(s *State, l *crdt.Line, e crdt.Entry, record crdt.Operation) ExplainedEntry {
+	z := ExplainedEntry{Set: e.Kind == crdt.Assignment, Quantity: e.N}
+	z.From, _ = OriginOf(s, e.Dot)
+	if z.Set {
+		z.At = e.At.Time()
+	} else if record.At != 0 {
+		z.At = (record.At + crdt.Timestamp(kindOf(record))).Time()
+	}
+	switch muted := !s.Counts(e.Dot); {
+	case muted && slices.ContainsFunc(s.Operations.Of(record.ID), func(o crdt.Operation) bool { return o.Spent }):
+		z.WhyNot = whyUndone
+	case muted:
+		z.WhyNot = whyRetry
+	case z.Set && s.Superseded(l, e):
+		z.WhyNot = whySuperseded
+	}
+	return z
+}
+
+// tell sums up the entries of a line: what counts, cart by cart, and then what does not.
+func (l *ExplainedLine) tell() string {
+	byCart, void := make(map[ID]contribution), make(map[string]int64)
+	for _, e := range l.Entries {
+		if e.WhyNot == "" {
+			byCart[e.From] = byCart[e.From].with(e)
+		} else {
+			void[e.WhyNot]++
+		}
+	}
+	var clauses []string
+	for _, from := range slices.SortedFunc(maps.Keys(byCart), func(a, b ID) int { return bytes.Compare(a[:], b[:]) }) {
+		clause := byCart[from].String()
+		if from != (ID{}) {
+			clause = fmt.Sprintf("in the guest's cart %s, %s", from, clause)
+		}
+		clauses = append(clauses, clause)
+	}
+	clauses = appendCount(clauses, void[whyRetry]+void[whyUndone], "retry does not count", "retries do not count")
+	clauses = appendCount(clauses, void[whySuperseded], "set gave way to a later one", "sets gave way to later ones")
+	return fmt.Sprintf("The quantity is %d: %s.", l.Quantity, strings.Join(clauses, "; "))
+}
+
+// contribution is what the entries that were made in one cart do to a line.
+type contribution struct{ set, added, takenOff int64 }
+
+func (c contribution) with(e ExplainedEntry) contribution {
+	switch {
+	case e.Set:
+		c.set = e.Quantity
+	case e.Quantity > 0:
+		c.added += e.Quantity
+	default:
+		c.takenOff -= e.Quantity
+	}
+	return c
+}
+
+func (c contribution) String() string {
+	var parts []string
+	if c.set > 0 {
+		parts = append(parts, fmt.Sprintf("it was set to %d", c.set))
+	}
+	parts = appendCount(parts, c.added, "was added", "were added")
+	parts = appendCount(parts, c.takenOff, "was taken off", "were taken off")
+	if last := len(parts) - 1; last > 0 {
+		return strings.Join(parts[:last], ", ") + " and " + parts[last]
+	}
+	return strings.Join(parts, "")
+}
+
+// appendCount appends a number and the words that agree with it, unless it is 0.
+func appendCount(list []string, n int64, one, many string) []string {
+	switch n {
+	case 0:
+		return list
+	case 1:
+		return append(list, "1 "+one)
+	}
+	return append(list, fmt.Sprint(n, " ", many))
+}
