@@ -2,49 +2,71 @@ package api
 
 import (
 	"context"
-	"maps"
+	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/getkin/kin-openapi/openapi3"
-
 	"cartd/cart"
 )
 
-// whoMay is what each route of the document answers to each caller. The cart is one with a line and a code, and none of
-// the callers has seen it before.
+// whoMay is what each route of the document answers to each caller, in a scene with a guest's cart. She and the other are customers, for
+// whom the storefront speaks by Cart-Customer. The body of a merge has the token.
 const whoMay = `
-route                                            nobody  token  another's  storefront  admin  revoked  garbage  ticket  other-ticket
-POST   /v1/carts                                 201     201    201        201         403    401      401      201     201
-GET    /v1/carts/{cart_id}                       404     200    404        200         200    401      401      404     404
-PATCH  /v1/carts/{cart_id}                       404     200    404        200         403    401      401      404     404
-DELETE /v1/carts/{cart_id}                       404     204    404        204         204    401      401      404     404
-POST   /v1/carts/{cart_id}/line-items            404     200    404        200         403    401      401      404     404
-DELETE /v1/carts/{cart_id}/line-items            404     200    404        200         403    401      401      404     404
-PATCH  /v1/carts/{cart_id}/line-items/{line}     404     200    404        200         403    401      401      404     404
-DELETE /v1/carts/{cart_id}/line-items/{line}     404     200    404        200         403    401      401      404     404
-PUT    /v1/carts/{cart_id}/discount-codes/{code} 404     200    404        200         403    401      401      404     404
-DELETE /v1/carts/{cart_id}/discount-codes/{code} 404     200    404        200         403    401      401      404     404
-POST   /v1/carts/{cart_id}/operations            404     200    404        200         403    401      401      404     404
-GET    /v1/carts/{cart_id}/events                404     200    404        200         200    401      401      200     404
-POST   /v1/carts/{cart_id}/events/tickets        404     201    404        201         201    401      401      404     404
-GET    /openapi.yaml                             200     200    200        200         200    200      200      200     200
-GET    /readyz                                   200     200    200        200         200    200      200      200     200
+route                                                  nobody token another's ticket other-ticket she other storefront for-her for-other admin bad
+GET    /v1/carts/{cart_id}                             404    200   404       404    404          404 404   200        404     404       200   401
+PATCH  /v1/carts/{cart_id}                             404    200   404       404    404          404 404   200        404     404       403   401
+DELETE /v1/carts/{cart_id}                             404    204   404       404    404          404 404   204        404     404       204   401
+POST   /v1/carts/{cart_id}/line-items                  404    200   404       404    404          404 404   200        404     404       403   401
+DELETE /v1/carts/{cart_id}/line-items                  404    200   404       404    404          404 404   200        404     404       403   401
+PATCH  /v1/carts/{cart_id}/line-items/{line_item_id}   404    200   404       404    404          404 404   200        404     404       403   401
+DELETE /v1/carts/{cart_id}/line-items/{line_item_id}   404    200   404       404    404          404 404   200        404     404       403   401
+PUT    /v1/carts/{cart_id}/discount-codes/{code}       404    200   404       404    404          404 404   200        404     404       403   401
+DELETE /v1/carts/{cart_id}/discount-codes/{code}       404    200   404       404    404          404 404   200        404     404       403   401
+POST   /v1/carts/{cart_id}/operations                  404    200   404       404    404          404 404   200        404     404       403   401
+GET    /v1/carts/{cart_id}/events                      404    200   404       200    404          404 404   200        404     404       200   401
+POST   /v1/carts/{cart_id}/events/tickets              404    201   404       404    404          404 404   201        404     404       201   401
+GET    /v1/carts/{cart_id}/explanation                 401    401   401       401    401          403 403   403        403     403       200   401
+POST   /v1/carts/{cart_id}/checkout                    404    200   404       404    404          404 404   200        404     404       403   401
+GET    /v1/checkouts/{checkout_id}                     404    200   404       404    404          404 404   200        404     404       200   401
+POST   /v1/checkouts/{checkout_id}/cancel              404    200   404       404    404          404 404   200        404     404       403   401
+POST   /v1/checkouts/{checkout_id}/complete            403    403   403       403    403          403 403   200        404     404       403   401
+POST   /v1/me/cart/merge                               401    401   401       401    401          200 200   403        200     200       403   401
+POST   /v1/carts                                       201    201   201       201    201          403 403   201        403     403       403   401
+GET    /v1/me/cart                                     401    401   401       401    401          200 200   403        200     200       403   401
+GET    /v1/carts                                       401    401   401       401    401          403 403   403        403     403       200   401
+GET    /v1/checkouts                                   401    401   401       401    401          403 403   403        403     403       200   401
+GET    /v1/customers/{customer_id}                     401    401   401       401    401          403 403   403        403     403       200   401
+DELETE /v1/customers/{customer_id}                     401    401   401       401    401          403 403   403        403     403       204   401
+GET    /openapi.yaml                                   200    200   200       200    200          200 200   200        200     200       200   200
+GET    /readyz                                         200    200   200       200    200          200 200   200        200     200       200   200
 `
 
-// bodiesOf has what is sent to routes that want a body.
-var bodiesOf = map[string]string{
-	"POST /v1/carts":                              `{"currency":"EUR"}`,
-	"PATCH /v1/carts/{cart_id}":                   `{"note":"x"}`,
-	"POST /v1/carts/{cart_id}/line-items":         `{"sku":"A"}`,
-	"PATCH /v1/carts/{cart_id}/line-items/{line}": `{"quantity":3}`,
-	"POST /v1/carts/{cart_id}/operations":         `{"operations":[{"type":"clear"}]}`,
-}
+// whoMayHers is the same where the cart is hers, and the token that of a guest's cart which went into it.
+const whoMayHers = `
+route                                                  nobody token another's ticket other-ticket she other storefront for-her for-other admin bad
+GET    /v1/carts/{cart_id}                             404    404   404       404    404          200 404   200        200     404       200   401
+PATCH  /v1/carts/{cart_id}                             404    404   404       404    404          200 404   200        200     404       403   401
+DELETE /v1/carts/{cart_id}                             404    404   404       404    404          204 404   204        204     404       204   401
+POST   /v1/carts/{cart_id}/line-items                  404    404   404       404    404          200 404   200        200     404       403   401
+DELETE /v1/carts/{cart_id}/line-items                  404    404   404       404    404          200 404   200        200     404       403   401
+PATCH  /v1/carts/{cart_id}/line-items/{line_item_id}   404    404   404       404    404          200 404   200        200     404       403   401
+DELETE /v1/carts/{cart_id}/line-items/{line_item_id}   404    404   404       404    404          200 404   200        200     404       403   401
+PUT    /v1/carts/{cart_id}/discount-codes/{code}       404    404   404       404    404          200 404   200        200     404       403   401
+DELETE /v1/carts/{cart_id}/discount-codes/{code}       404    404   404       404    404          200 404   200        200     404       403   401
+POST   /v1/carts/{cart_id}/operations                  404    404   404       404    404          200 404   200        200     404       403   401
+GET    /v1/carts/{cart_id}/events                      404    404   404       200    404          200 404   200        200     404       200   401
+POST   /v1/carts/{cart_id}/events/tickets              404    404   404       404    404          201 404   201        201     404       201   401
+GET    /v1/carts/{cart_id}/explanation                 401    401   401       401    401          403 403   403        403     403       200   401
+POST   /v1/carts/{cart_id}/checkout                    404    404   404       404    404          200 404   200        200     404       403   401
+GET    /v1/checkouts/{checkout_id}                     404    404   404       404    404          200 404   200        200     404       200   401
+POST   /v1/checkouts/{checkout_id}/cancel              404    404   404       404    404          200 404   200        200     404       403   401
+POST   /v1/checkouts/{checkout_id}/complete            403    403   403       403    403          403 403   200        200     404       403   401
+POST   /v1/me/cart/merge                               401    401   401       401    401          422 404   403        422     404       403   401
+`
 
 // leaving is a client that leaves a stream of events as soon as it has begun.
 func leaving(next http.Handler) http.Handler {
@@ -58,97 +80,119 @@ func leaving(next http.Handler) http.Handler {
 	})
 }
 
-// callersOf returns how each column of whoMay shows who it is.
-func callersOf(s *shop, storefront, admin, revoked string) map[string]func(*http.Request, created) {
-	other := s.create(`{"currency":"EUR"}`)
-	bearer := func(key string) func(*http.Request, created) {
-		return func(r *http.Request, _ created) { r.Header.Set("Authorization", "Bearer "+key) }
-	}
-	token := func(r *http.Request, c created) { r.Header.Set("Cart-Token", c.token) }
-	ticket := func(r *http.Request, c created) {
+// showing has a request show who sends it.
+type showing func(*http.Request, scene)
+
+func withHeaders(headers ...string) showing {
+	return func(r *http.Request, _ scene) { setHeaders(r, headers) }
+}
+
+// callers returns the ways in which each column of whoMay shows who it is.
+func (m *mall) callers() map[string][]showing {
+	other := m.guestScene()
+	ticket := func(r *http.Request, c scene) {
 		var made Ticket
-		s.do("POST", c.path+ticketsPath, "", "Cart-Token", c.token).want(http.StatusCreated).decode(&made)
-		r.URL.RawQuery = "ticket=" + made.Ticket
+		m.do("POST", c.path+ticketsPath, "", c.holder...).want(http.StatusCreated).decode(&made)
+		r.URL.RawQuery += "&ticket=" + made.Ticket
 	}
-	return map[string]func(*http.Request, created){
-		"nobody":       func(*http.Request, created) {},
-		"token":        token,
-		"another's":    func(r *http.Request, _ created) { token(r, other) },
-		"storefront":   bearer(storefront),
-		"admin":        bearer(admin),
-		"revoked":      bearer(revoked),
-		"garbage":      bearer("garbage"),
-		"ticket":       ticket,
-		"other-ticket": func(r *http.Request, _ created) { ticket(r, other) },
+	return map[string][]showing{
+		"nobody":       {withHeaders()},
+		"token":        {func(r *http.Request, c scene) { r.Header.Set("Cart-Token", c.token) }},
+		"another's":    {withHeaders(other.holder...)},
+		"ticket":       {ticket},
+		"other-ticket": {func(r *http.Request, _ scene) { ticket(r, other) }},
+		"she":          {func(r *http.Request, c scene) { setHeaders(r, as(c.customer)) }},
+		"other":        {withHeaders(as("other")...)},
+		"storefront":   {withHeaders(m.storefront...)},
+		"for-her":      {func(r *http.Request, c scene) { setHeaders(r, m.speakingFor(c.customer)) }},
+		"for-other":    {withHeaders(m.speakingFor("other")...)},
+		"admin":        {withHeaders(m.admin...)},
+		"bad":          m.badCallers(),
 	}
 }
 
+// badCallers have credentials that are no good, which a good Cart-Token does not make up for. Two were good a moment ago.
+func (m *mall) badCallers() (all []showing) {
+	byRemovedKey := rsaToken("ada")
+	m.do("GET", myCart, "", bearer(byRemovedKey)...).want(http.StatusOK)
+	m.do("GET", "/v1/carts", "", m.spare...).want(http.StatusOK)
+	m.trust(edJWK, rsaJWK("renamed"))
+	m.revokeSpare()
+	for _, headers := range [][]string{
+		m.spare,
+		bearer(byRemovedKey),
+		bearer("garbage"),
+		bearer(edToken("ada", object{"exp": time.Now().Add(-2 * time.Minute).Unix()})),
+		bearer(edToken("ada", object{"aud": "another"})),
+		bearer(token("none", "ed", "ada", nil, func([]byte) []byte { return nil })),
+		bearer(token("HS256", "renamed", "ada", nil, macByPublicKey)),
+	} {
+		all = append(all, func(r *http.Request, c scene) { setHeaders(r, append(headers, "Cart-Token", c.token)) })
+	}
+	return all
+}
+
 func TestWhoMay(t *testing.T) {
-	keys, option, exchange := keyed(t, "storefront", "admin", "storefront")
-	s := open(t, option, func(_ *Options, o *cart.Options) {
-		o.TicketSecrets = func() [][]byte { return [][]byte{[]byte("secret")} }
-	})
-	s.handler = leaving(s.handler)
-	remaining, err := ParseKeys(KeyLine(keys[0], Storefront, "") + "\n" + KeyLine(keys[1], Admin, ""))
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.do("POST", "/v1/carts", `{"currency":"EUR"}`, "Authorization", "Bearer "+keys[2]).want(http.StatusCreated)
-	exchange(remaining)
-	callers := callersOf(s, keys[0], keys[1], keys[2])
+	m := openMall(t)
+	callers := m.callers()
 	another := func(ownerHasDev bool) *shop {
-		return open(t, option, func(o *Options, _ *cart.Options) {
-			owner := New(Options{Service: s.service, Keys: o.Keys, Dev: ownerHasDev, Relayed: func(*http.Request) bool { return false }})
-			o.Forwarder, o.Timeout = owners{&ownerOf{Handler: leaving(owner)}}, time.Minute
-		})
+		owner := m.with(func(o *Options) { o.Dev, o.Relayed = ownerHasDev, func(*http.Request) bool { return false } })
+		return m.before(&ownerOf{Handler: owner.handler})
 	}
-	nodes := map[string]*shop{"the owner": s, "another node": another(false), "a node whose owner has Dev": another(true)}
-	rows := strings.Split(strings.TrimSpace(whoMay), "\n")
-	head := strings.Fields(rows[0])[1:]
-	if len(head) != len(callers) {
-		t.Fatalf("the table has %v", head)
+	nodes := map[string]*shop{"the owner": m.shop, "another node": another(false), "a node whose owner has Dev": another(true)}
+	if testing.Short() {
+		delete(nodes, "another node")
 	}
-	missing := routesOf(t)
-	for _, row := range rows[1:] {
-		fields := strings.Fields(row)
-		method, path := fields[0], fields[1]
-		if !missing[method+" "+path] {
-			t.Errorf("%s %s is not in the document", method, path)
+	missing, notFound := routes(), make(map[string]bool)
+	for table, newScene := range map[string]func() scene{whoMay: m.guestScene, whoMayHers: m.herScene} {
+		rows, c := strings.Split(strings.TrimSpace(table), "\n"), newScene()
+		head := strings.Fields(rows[0])[1:]
+		if !slices.Equal(slices.Sorted(slices.Values(head)), sortedKeys(callers)) {
+			t.Fatalf("the table has %v", head)
 		}
-		delete(missing, method+" "+path)
-		for i, name := range head {
+		try := func(route, caller, want string) {
 			for place, node := range nodes {
-				c := s.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`)
-				s.do("PUT", c.path+"/discount-codes/X", "", "Cart-Token", c.token).want(http.StatusOK)
-				at := strings.NewReplacer("{cart_id}", c.ID, "{line}", c.LineItems[0].ID, "{code}", "X").Replace(path)
-				r := httptest.NewRequest(method, at, strings.NewReader(bodiesOf[method+" "+path]))
-				r.Header.Set("Content-Type", "application/json")
-				callers[name](r, c)
-				if a := node.send(r); strconv.Itoa(a.status) != fields[2+i] {
-					t.Errorf("%s %s by %s at %s: %d, not %s: %s", method, path, name, place, a.status, fields[2+i], a.body)
+				for i, show := range callers[caller] {
+					r := c.request(route)
+					show(r, c)
+					switch a := node.send(r); {
+					case strconv.Itoa(a.status) != want:
+						t.Errorf("%s of %s by %s (%d) at %s: %d, not %s: %s", route, c.holder[0], caller, i, place, a.status, want, a.body)
+					case a.status == http.StatusNotFound:
+						notFound[a.anonymous()] = true
+					case a.status < http.StatusBadRequest && !reads(r):
+						c = newScene()
+					}
 				}
+			}
+		}
+		for _, row := range rows[1:] {
+			fields := strings.Fields(row)
+			route := fields[0] + " " + fields[1]
+			delete(missing, route)
+			for i, caller := range head {
+				try(route, caller, fields[2+i])
 			}
 		}
 	}
 	if len(missing) > 0 {
-		t.Errorf("the table lacks %v", slices.Sorted(maps.Keys(missing)))
+		t.Errorf("the tables lack %v", sortedKeys(missing))
+	}
+	c := m.guestScene()
+	c.ID, c.checkout = cart.NewID().String(), cart.NewID().String()
+	notFound[m.send(c.request("GET "+cartRoute)).anonymous()] = true
+	notFound[m.send(c.request("GET "+checkoutRoute)).anonymous()] = true
+	if len(notFound) != 2 {
+		t.Errorf("not all 404 are that of an unknown cart or checkout: %q", sortedKeys(notFound))
 	}
 }
 
-// routesOf returns the routes of the document.
-func routesOf(t *testing.T) map[string]bool {
-	t.Helper()
-	doc, err := openapi3.NewLoader().LoadFromData(document)
-	if err != nil {
-		t.Fatal(err)
-	}
-	routes := make(map[string]bool)
-	for path, item := range doc.Paths.Map() {
-		for method := range item.Operations() {
-			routes[method+" "+strings.Replace(path, "{line_item_id}", "{line}", 1)] = true
-		}
-	}
-	return routes
+// anonymous returns all of a problem but what names its request.
+func (a answer) anonymous() string {
+	header := a.header.Clone()
+	header.Del("X-Request-Id")
+	header.Del("Content-Length")
+	return fmt.Sprint(header, strings.Replace(string(a.body), a.problem().Instance, "", 1))
 }
 
 // Prices come from the shop: its back end, or its catalogue.

@@ -80,12 +80,12 @@ var (
 // durabilityHeader says what holds a write, or is nil where there was none.
 func durabilityHeader(r cart.Reached) []string {
 	switch {
-	case r.Database:
+	case r.Regions == 0 && r.Database:
 		return inDatabase
-	case r.Holders < len(onPeers):
+	case r.Regions == 0 && r.Holders < len(onPeers):
 		return onPeers[r.Holders]
 	}
-	return []string{"peers=" + strconv.Itoa(r.Holders)}
+	return []string{r.String()}
 }
 
 // identify sets the headers that say which state of a cart the answer is about. Their names are in the canonical form that a
@@ -111,4 +111,13 @@ func (z *rendering) write(w http.ResponseWriter, status int, reached cart.Reache
 	}
 	w.WriteHeader(status)
 	w.Write(z.body) // the client may be gone; there is nobody to tell
+}
+
+// writeJSON sends an answer that is no version of a cart, and that nobody is to keep.
+func writeJSON(w http.ResponseWriter, status int, body []byte) {
+	body = append(body, '\n')
+	h := w.Header()
+	h["Content-Type"], h["Cache-Control"], h["Content-Length"] = contentType, noStore, []string{strconv.Itoa(len(body))}
+	w.WriteHeader(status)
+	w.Write(body) // the client may be gone; there is nobody to tell
 }

@@ -2,23 +2,96 @@ package api
 
 import "net/http"
 
+// What a 401 asks for. [RFC 6750, 3]
+var (
+	anyToken     = http.Header{"Www-Authenticate": {"Bearer"}}
+	invalidToken = http.Header{"Www-Authenticate": {`Bearer error="invalid_token"`}}
+)
+
 var errUnauthorized = &problem{
 	kind:   unauthorized,
 	detail: "the Authorization header has to be Bearer and an API key that is good here",
-	header: http.Header{"Www-Authenticate": {`Bearer error="invalid_token"`}},
+	header: invalidToken,
 }
 
-// authorize refuses a request with an API key that is not good, or not for this. To take it for an anonymous one would
-// hide that something is set up wrongly.
+// authorize refuses a request with credentials that are not good, or not for its route. To take it for an anonymous one would
+// hide that something is set up wrongly. Whose a cart is, package cart decides.
 func (s *Server) authorize(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch c := callerOf(w); {
-		case c.refusal != nil:
-			s.fail(w, r, c.refusal)
-		case c.kind == backEnd && !c.scopes.allow(r):
-			s.fail(w, r, &problem{kind: forbidden, detail: "the API key has the scope " + c.scopes.String() + ", which is not for this"})
-		default:
-			next.ServeHTTP(w, r)
+		c := callerOf(w)
+		err := c.refusal
+		if err == nil {
+			err = c.logIn(r)
 		}
+		if err == nil {
+			err = c.may(r)
+		}
+		if err != nil {
+			s.fail(w, r, err)
+			return
+		}
+		next.ServeHTTP(w, r)
 	})
+}
+
+// audience is whom a route is for.
+type audience uint8
+
+const (
+	holders    audience = iota // who has the cart
+	overseers                  // they, and the back office
+	guests                     // who is no customer
+	customers                  // who is one
+	storefront                 // the back end of the shop
+	backOffice
+)
+
+func audienceOf(r *http.Request) audience {
+	if makesCart(r) {
+		return guests
+	}
+	switch r.Pattern {
+	case cartsRoute, explanationRoute, customerRoute, checkoutsRoute:
+		return backOffice
+	case myCartRoute, mergeRoute:
+		return customers
+	case completeRoute:
+		return storefront
+	}
+	if reads(r) || r.Pattern == cartRoute+ticketsPath || r.Pattern == cartRoute && r.Method == http.MethodDelete {
+		return overseers
+	}
+	return holders
+}
+
+// scopes returns those of which an API key needs one.
+func (a audience) scopes() Scopes {
+	switch a {
+	case backOffice:
+		return Admin
+	case overseers:
+		return Admin | Storefront
+	}
+	return Storefront
+}
+
+// may returns why the route of a request is not for the caller, or nil.
+func (c *caller) may(r *http.Request) error {
+	switch to, loggedIn := audienceOf(r), c.customer != ""; {
+	case c.backEnd() && !c.has(to.scopes()):
+		return &problem{kind: forbidden, detail: "the API key has the scope " + c.scopes.String() + ", which is not for this"}
+	case to == guests && loggedIn:
+		return &problem{kind: notAllowed, detail: "a customer makes no cart: hers is at " + myCartRoute}
+	case to == customers && !loggedIn && c.backEnd():
+		return &problem{kind: notAllowed, detail: "a back end has to name the customer in Cart-Customer"}
+	case to == customers && !loggedIn:
+		return &problem{kind: noCredentials, detail: "the Authorization header has to be Bearer and a customer's token", header: anyToken}
+	case to == storefront && !c.has(Storefront):
+		return &problem{kind: notAllowed, detail: "only the shop's back end may do this, with an API key of the scope storefront"}
+	case to == backOffice && loggedIn:
+		return &problem{kind: notAllowed, detail: "the back office is not for customers"}
+	case to == backOffice && !c.has(Admin):
+		return &problem{kind: noCredentials, detail: "the Authorization header has to be Bearer and an API key of the scope admin", header: anyToken}
+	}
+	return nil
 }

@@ -333,3 +333,37 @@ func isUUID(s string) bool {
 	}
 	return true
 }
+
+// merge reads the body of a merge.
+func (p *parser) merge() (m CartMerge) {
+	ok := p.fields([]string{"cart_id", "token", "cart_context"}, func(name string) {
+		switch value := p.string(); name {
+		case "cart_id":
+			m.CartID = value
+		case "token":
+			m.Token = value
+		default:
+			m.CartContext = &value
+		}
+	})
+	if ok && m.CartID == "" {
+		p.invalidMember("cart_id", "the id of the guest's cart is needed")
+	}
+	if ok && m.Token == "" {
+		p.invalidMember("token", "the token of the guest's cart is needed")
+	}
+	return m
+}
+
+// completion reads the body of a completion, which may have none.
+func (p *parser) completion() (order string) {
+	if len(p.data) == 0 {
+		return ""
+	}
+	p.fields([]string{"order_id"}, func(string) {
+		if order = p.string(); order == "" {
+			p.invalid("the id of an order must not be empty")
+		}
+	})
+	return order
+}

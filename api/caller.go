@@ -1,41 +1,42 @@
 package api
 
 import (
+	"context"
 	"net/http"
+	"slices"
 	"strings"
+	"time"
 
 	"cartd/cart"
 )
 
-// callerKind is the strongest thing that a caller has shown.
-type callerKind uint8
-
-const (
-	anonymous   callerKind = iota
-	tokenHolder            // has a Cart-Token; whether it is the right one, only the cart can tell
-	backEnd                // has an API key that is good
-)
-
-// caller is who sends a request, and what they may. It is worked out once, by identify; all that follows reads it.
+// caller is who sends a request, and what they may. It is worked out once, by identify and logIn; all that follows reads it.
 type caller struct {
-	kind    callerKind
-	token   cart.Token   // of a tokenHolder
-	key     keyHash      // of a backEnd
-	scopes  Scopes       // likewise
-	keys    func() *Keys // that are good at present, for a backEnd that stays long
-	dev     bool         // is trusted without a key
-	refusal error        // why the credentials are no good; the caller is anonymous then
+	by      *authenticator // for one that stays long
+	dev     bool           // is trusted without a key
+	refusal error          // why the credentials are no good; the caller is anonymous then
+
+	token    cart.Token // whether it is the right one, only the cart can tell
+	hasToken bool
+
+	key    keyHash // of a back end
+	scopes Scopes  // likewise; others have none
+
+	customer string    // by her JWT, or as a back end has named her
+	jwt      string    // not verified before logIn
+	until    time.Time // when that expires
 }
 
 // authenticator knows what callers are told apart by.
 type authenticator struct {
 	keys    func() *Keys
+	verify  Verifier
 	dev     bool
 	relayed func(*http.Request) (dev bool)
 }
 
-func newAuthenticator(o Options) authenticator {
-	a := authenticator{keys: o.Keys, dev: o.Dev, relayed: o.Relayed}
+func newAuthenticator(o Options) *authenticator {
+	a := &authenticator{keys: o.Keys, verify: o.Verify, dev: o.Dev, relayed: o.Relayed}
 	if a.keys == nil {
 		a.keys = func() *Keys { return nil }
 	}
@@ -43,30 +44,39 @@ func newAuthenticator(o Options) authenticator {
 }
 
 // identify works out the caller of a request. It refuses nobody: bad credentials have to count against the limits first.
-func (a authenticator) identify(r *http.Request) caller {
-	if values := credentials(r.Header); len(values) > 0 {
-		key, ok := bearerKey(values[0])
-		scopes := a.keys().scopesOf(key)
-		if !ok || scopes == 0 || len(values) > 1 {
-			return caller{refusal: errUnauthorized}
-		}
-		return caller{kind: backEnd, key: key, scopes: scopes, keys: a.keys}
+func (a *authenticator) identify(r *http.Request) caller {
+	c := caller{by: a}
+	if values := credentials(r.Header); len(values) > 1 || len(values) == 1 && !c.present(values[0]) {
+		return caller{refusal: errUnauthorized}
 	}
-	c := caller{dev: a.dev && (a.relayed == nil || a.relayed(r))}
-	if token, err := cart.ParseToken(r.Header.Get("Cart-Token")); err == nil {
-		c.kind, c.token = tokenHolder, token
-	}
+	c.dev = a.dev && !c.backEnd() && (a.relayed == nil || a.relayed(r))
+	token, err := cart.ParseToken(r.Header.Get("Cart-Token"))
+	c.token, c.hasToken = token, err == nil
 	return c
+}
+
+// present reads an Authorization header, and reports whether it has a key that is good, or a JWT that may be.
+func (c *caller) present(authorization string) (ok bool) {
+	if c.key, ok = bearerKey(authorization); ok {
+		c.scopes = c.by.keys().scopesOf(c.key)
+	}
+	if c.backEnd() {
+		return true
+	}
+	c.jwt, ok = bearerJWT(authorization)
+	return ok && c.by.verify != nil
 }
 
 // credentials returns the Authorization headers that are meant for cartd: a browser also sends the password of a staging
 // proxy along. An API key under another scheme is meant for it, and is refused.
-func credentials(h http.Header) (values []string) {
-	for _, value := range h["Authorization"] {
+func credentials(h http.Header) []string {
+	foreign := func(value string) bool {
 		scheme, rest, _ := strings.Cut(value, " ")
-		if strings.EqualFold(scheme, "Bearer") || strings.HasPrefix(scheme, keyPrefix) || strings.HasPrefix(rest, keyPrefix) {
-			values = append(values, value)
-		}
+		return !strings.EqualFold(scheme, "Bearer") && !strings.HasPrefix(scheme, keyPrefix) && !strings.HasPrefix(rest, keyPrefix)
+	}
+	values := h["Authorization"]
+	if slices.ContainsFunc(values, foreign) {
+		return slices.DeleteFunc(slices.Clone(values), foreign)
 	}
 	return values
 }
@@ -86,21 +96,33 @@ func callerOf(w http.ResponseWriter) *caller {
 	}
 }
 
-// trusted reports whether the caller speaks for the shop: may have any cart, and set prices.
-func (c *caller) trusted() bool { return c.kind == backEnd || c.dev }
+// backEnd reports whether the caller has an API key that is good.
+func (c *caller) backEnd() bool { return c.scopes != 0 }
 
-// revoked reports whether the caller came with a key that has ceased to be good since.
-func (c *caller) revoked() bool { return c.kind == backEnd && c.keys().scopesOf(c.key) == 0 }
+// has reports whether the caller may do what one of some scopes is for.
+func (c *caller) has(scopes Scopes) bool { return c.dev || c.scopes&scopes != 0 }
 
-// limited reports whether the limits for an address apply.
-func (c *caller) limited() bool { return c.kind != backEnd }
+// trusted reports whether the caller speaks for the shop: may set prices, and have any cart unless it names a customer.
+func (c *caller) trusted() bool { return c.backEnd() || c.dev }
+
+// revoked reports whether the caller came with a key or a JWT that has ceased to be good since.
+func (c *caller) revoked() bool {
+	if c.jwt != "" {
+		_, _, err := c.by.verify(context.Background(), c.jwt)
+		return err != nil
+	}
+	return c.backEnd() && c.by.keys().scopesOf(c.key) == 0
+}
+
+// limited reports whether the limits for an address apply. They do for customers: anybody can register.
+func (c *caller) limited() bool { return !c.backEnd() }
 
 func (c *caller) pricing() pricing { return pricing(c.trusted()) }
 
 // access returns what the caller shows to a cart.
 func (c *caller) access() cart.Access {
-	a := cart.Access{Trusted: c.trusted()}
-	if c.kind == tokenHolder {
+	a := cart.Access{Trusted: c.trusted(), Customer: c.customer}
+	if c.hasToken && (c.customer != "" || !c.backEnd()) { // a key alone opens every cart
 		a.Token = &c.token
 	}
 	return a

@@ -21,7 +21,7 @@ func (s *Server) CreateCart(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err)
 		return
 	}
-	want, err := durability(r)
+	want, err := s.durabilityOf(r)
 	if err != nil {
 		s.fail(w, r, err)
 		return
@@ -42,7 +42,7 @@ func (s *Server) CreateCart(w http.ResponseWriter, r *http.Request) {
 
 // GetCart reads a cart.
 func (s *Server) GetCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
-	q, err := request(w, r, cartID)
+	q, err := s.request(w, r, cartID)
 	if err != nil {
 		s.fail(w, r, err)
 		return
@@ -63,7 +63,7 @@ func (s *Server) GetCart(w http.ResponseWriter, r *http.Request, cartID CartID) 
 
 // EraseCart deletes a cart for good.
 func (s *Server) EraseCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
-	q, err := request(w, r, cartID)
+	q, err := s.request(w, r, cartID)
 	var reached cart.Reached
 	if err == nil {
 		ctx, cancel := s.deadline(r)

@@ -287,7 +287,7 @@ func TestNoSuchPath(t *testing.T) {
 		s.do("GET", path, "").wantProblem(http.StatusNotFound, "not-found", "")
 	}
 	for path, allow := range map[string]string{
-		"/v1/carts":              "POST",
+		"/v1/carts":              "GET, HEAD, POST",
 		"/v1/carts/x":            "DELETE, GET, HEAD, PATCH",
 		"/v1/carts/x/line-items": "DELETE, POST",
 		"/openapi.yaml":          "GET, HEAD",

@@ -146,7 +146,7 @@ func TestRefusals(t *testing.T) {
 			requests = append(requests, [3]string{"POST", "/v1/carts", `{"currency":"EUR"}`})
 		}
 		for _, r := range requests {
-			if !s.lists(r[0], r[1], test.status) {
+			if !s.lists(r[0], r[1], test.status) || test.problem == "cart-expired" && r[0] == "DELETE" && r[1] == c.path { // it can still be erased
 				continue
 			}
 			if test.status == http.StatusRequestEntityTooLarge {
@@ -160,6 +160,35 @@ func TestRefusals(t *testing.T) {
 			if a.status != test.status || test.problem != "" && a.problem().Type != "/problems/"+test.problem {
 				t.Errorf("%s %s: %d %s, not %d %s", r[0], r[1], a.status, a.body, test.status, test.problem)
 			}
+		}
+	}
+}
+
+// TestRefusalsOfAllRoutes is TestRefusals for the reasons that need no cart.
+func TestRefusalsOfAllRoutes(t *testing.T) {
+	m := openMall(t)
+	c := m.guestScene()
+	broken := m.with(func(o *Options) {
+		o.Verify = func(context.Context, string) (string, time.Time, error) { panic("ouch") }
+	})
+	keyless := m.with(func(o *Options) {
+		o.Verify = func(context.Context, string) (string, time.Time, error) { return "", time.Time{}, ErrNoKeys }
+	})
+	for route, operation := range routes() {
+		if !strings.Contains(route, "/v1/") {
+			continue
+		}
+		m.send(c.request(route, m.speakingFor("")...)).wantProblem(400, "malformed-request", "")
+		for _, shopper := range [][]string{nil, c.holder, as("ada"), m.admin} {
+			m.send(c.request(route, append(shopper, "Cart-Customer", "ada")...)).wantProblem(403, "forbidden", "")
+		}
+		broken.send(c.request(route, as("ada")...)).wantProblem(500, "internal-error", "")
+		keyless.send(c.request(route, as("ada")...)).wantProblem(503, "customers-unavailable", "")
+		if operation.RequestBody != nil {
+			m.send(c.request(route, append(m.entitled(route, c), "Content-Type", "text/plain")...)).wantProblem(415, "unsupported-media-type", "")
+			large := c.request(route, m.entitled(route, c)...)
+			large.ContentLength = maxBody + 1
+			m.send(large).wantProblem(413, "body-too-large", "")
 		}
 	}
 }
@@ -220,7 +249,8 @@ func TestExamplesOfProblems(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	kinds := append(slices.Collect(maps.Values(kindOf)), malformedRequest, unauthorized, forbidden, unsupportedMediaType, bodyTooLarge, internalError)
+	kinds := append(slices.Collect(maps.Values(kindOf)), malformedRequest, unauthorized, forbidden, unsupportedMediaType, bodyTooLarge,
+		preconditionRequired, internalError)
 	for name, response := range doc.Components.Responses {
 		media := response.Value.Content["application/problem+json"]
 		if media == nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 const (
@@ -43,7 +44,7 @@ func endingWith(running context.Context) MiddlewareFunc {
 // FollowCart sends the cart, and again whenever it has changed. It holds no state and no buffer while it waits: there
 // may be very many.
 func (s *Server) FollowCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
-	q, last, err := following(w, r, cartID)
+	q, last, err := s.following(w, r, cartID)
 	if err != nil {
 		s.fail(w, r, err)
 		return
@@ -68,15 +69,16 @@ func (s *Server) FollowCart(w http.ResponseWriter, r *http.Request, cartID CartI
 		open = t.cart("cart.snapshot", q.Cart, state, last)
 	}
 	end := time.Now().Add(minStream + rand.N(maxStream-minStream-heartbeat))
+	if c := callerOf(w); c.jwt != "" && c.until.Before(end) {
+		end = c.until
+	}
 	for open && time.Now().Before(end) {
-		ctx, cancel := context.WithTimeout(r.Context(), heartbeat)
+		ctx, cancel := context.WithTimeout(r.Context(), min(heartbeat, time.Until(end)))
 		state, err = follower.Next(ctx)
 		cancel()
 		switch {
-		case errors.Is(err, &cart.Error{Reason: cart.Expired}):
-			t.write([]byte("event: cart.expired\ndata: {}\n\n"))
-			return
-		case err != nil || r.Context().Err() != nil: // the client comes back, and is told why if it still is so
+		case err != nil || r.Context().Err() != nil:
+			t.end(err)
 			return
 		case state == nil:
 			open = t.write([]byte(":\n\n"))
@@ -87,8 +89,8 @@ func (s *Server) FollowCart(w http.ResponseWriter, r *http.Request, cartID CartI
 }
 
 // following reads a request for events, and the id of the last one that its client has got.
-func following(w http.ResponseWriter, r *http.Request, cartID string) (q *cart.Request, last string, err error) {
-	if q, err = request(w, r, cartID); err != nil {
+func (s *Server) following(w http.ResponseWriter, r *http.Request, cartID string) (q *cart.Request, last string, err error) {
+	if q, err = s.request(w, r, cartID); err != nil {
 		return nil, "", err
 	}
 	if ticket, err := cart.ParseTicket(q.Cart, r.URL.Query().Get("ticket")); err == nil {
@@ -133,7 +135,17 @@ func (t *stream) cart(event string, id cart.ID, state *cart.State, last string) 
 	return t.write(append(c.body, "\n\n"...))
 }
 
-// write sends what it is given at once, and reports whether the client took it. One whose key was revoked gets nothing more.
+// end sends the last event, if there is one for what has ended the stream. Else the client comes back, and is told why if it still is so.
+func (t *stream) end(cause error) {
+	switch e, ok := errors.AsType[*cart.Error](cause); {
+	case ok && e.Reason == cart.Expired:
+		t.write([]byte("event: cart.expired\ndata: {}\n\n"))
+	case ok && e.Reason == rules.Merged:
+		t.write(fmt.Appendf(nil, "event: cart.merged\ndata: {\"merged_into\":%s}\n\n", appendID(nil, e.MergedInto)))
+	}
+}
+
+// write sends what it is given at once, and reports whether the client took it. One whose credentials were revoked gets nothing more.
 func (t *stream) write(b []byte) (open bool) {
 	if callerOf(t.w).revoked() {
 		return false
@@ -181,7 +193,7 @@ func (y *relay) stream(owner http.RoundTripper) (answered bool) {
 
 // CreateTicket makes a ticket to follow a cart.
 func (s *Server) CreateTicket(w http.ResponseWriter, r *http.Request, cartID CartID) {
-	q, err := request(w, r, cartID)
+	q, err := s.request(w, r, cartID)
 	if err != nil {
 		s.fail(w, r, err)
 		return
@@ -191,10 +203,7 @@ func (s *Server) CreateTicket(w http.ResponseWriter, r *http.Request, cartID Car
 		s.fail(w, r, err)
 		return
 	}
-	h := w.Header()
-	h["Content-Type"], h["Cache-Control"] = contentType, noStore
-	w.WriteHeader(http.StatusCreated)
 	b := append(append(make([]byte, 0, 128), `{"ticket":"`...), ticket.String()...)
 	b = appendTime(append(b, `","expires_at":`...), ticket.Expires())
-	w.Write(append(b, "}\n"...)) // the client may be gone; there is nobody to tell
+	writeJSON(w, http.StatusCreated, append(b, '}'))
 }

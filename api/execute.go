@@ -10,7 +10,7 @@ import (
 func (s *Server) change(w http.ResponseWriter, r *http.Request, cartID string, step cart.Step) {
 	c := scratches.Get().(*scratch)
 	defer c.release()
-	q, err := request(w, r, cartID)
+	q, err := s.request(w, r, cartID)
 	var result cart.Result
 	if err == nil {
 		q.Steps = []cart.Step{step}
@@ -48,7 +48,7 @@ func (s *Server) executeBody(c *scratch, w http.ResponseWriter, r *http.Request,
 	if err := p.verdict(steps, s.service.Limits()); err != nil {
 		return cart.Result{}, err
 	}
-	q, err := request(w, r, cartID)
+	q, err := s.request(w, r, cartID)
 	if err != nil {
 		return cart.Result{}, err
 	}

@@ -145,10 +145,11 @@ func TestHeldRequests(t *testing.T) {
 }
 
 func TestRateOfEachOperation(t *testing.T) {
-	s := open(t, guarded(Guard{Rate: 1, Burst: 1}))
-	for _, r := range append(about("/v1/carts/AAAAAAAAAAAAAAAAAAAAAA", "x"), [3]string{"POST", "/v1/carts", `{"currency":"EUR"}`}) {
-		for status := 0; status != http.StatusTooManyRequests; { // there is one more each second
-			status = s.do(r[0], r[1], r[2]).status
+	m := openMall(t)
+	s, c := m.with(func(o *Options) { o.Guard = Guard{Rate: 1, Burst: 1} }), m.guestScene()
+	for route := range routes() {
+		for status := 0; status != http.StatusTooManyRequests && strings.Contains(route, "/v1/"); { // there is one more each second
+			status = s.send(c.request(route)).status
 		}
 	}
 }

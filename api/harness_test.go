@@ -26,6 +26,7 @@ import (
 type shop struct {
 	t       testing.TB
 	handler http.Handler
+	options Options // of the handler
 	service *cart.Service
 	router  routers.Router
 	now     time.Time
@@ -45,7 +46,7 @@ func open(t testing.TB, configure ...func(*Options, *cart.Options)) *shop {
 	}
 	s.service = cart.New(co)
 	o.Service = s.service
-	s.handler = New(o)
+	s.handler, s.options = New(o), o
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
@@ -92,10 +93,14 @@ func (s *shop) do(method, path, body string, headers ...string) answer {
 	if body != "" {
 		r.Header.Set("Content-Type", "application/json")
 	}
+	setHeaders(r, headers)
+	return s.send(r)
+}
+
+func setHeaders(r *http.Request, headers []string) {
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])
 	}
-	return s.send(r)
 }
 
 func (s *shop) send(r *http.Request) answer {

@@ -11,15 +11,26 @@ import (
 // The encoders of responses append to a buffer: no reflection and, in a buffer that is used again,
 // no allocation.
 
+// CartJSON returns a cart as answers and webhooks show it.
+func CartJSON(v *cart.View) []byte { return appendCart(nil, v, nil) }
+
 // appendCart appends the JSON of a cart. token is that of a cart just created, or nil.
 func appendCart(b []byte, v *cart.View, token *cart.Token) []byte {
-	b = append(b, `{"id":"`...)
+	return append(appendCartFields(append(b, '{'), v, token, cart.StageActive), '}')
+}
+
+func appendCartFields(b []byte, v *cart.View, token *cart.Token, stage cart.Stage) []byte {
+	b = append(b, `"id":"`...)
 	b, _ = v.ID.AppendText(b)
 	if token != nil {
 		b = append(b, `","token":"`...)
 		b = append(b, token.String()...)
 	}
-	b = append(b, `","state":"active","customer_id":null,"currency":`...)
+	b = append(b, `","state":"`...)
+	b = append(b, stage...)
+	b = append(b, `","customer_id":`...)
+	b = appendOptional(b, v.Customer)
+	b = append(b, `,"currency":`...)
 	b = appendString(b, v.Currency)
 	b = append(b, `,"line_items":[`...)
 	for i := range v.Lines {
@@ -50,7 +61,7 @@ func appendCart(b []byte, v *cart.View, token *cart.Token) []byte {
 		b = append(b, `,"warnings":`...)
 		b = appendStrings(b, v.Warnings)
 	}
-	return append(b, '}')
+	return b
 }
 
 func appendLine(b []byte, l *cart.LineView, currency string) []byte {
@@ -87,13 +98,13 @@ func appendResults(b []byte, v *cart.View, operations []operation, results []car
 		b = append(b, `{"type":`...)
 		b = appendString(b, o.kind)
 		b = append(b, `,"operation_id":`...)
-		b = appendOptional(b, func() (string, bool) { return o.id, o.id != "" })
+		b = appendNonEmpty(b, o.id)
 		b = append(b, `,"line_item_id":`...)
 		line := results[i].Line
 		if line == (cart.LineID{}) {
 			line = o.line // of no line that ever was in the cart
 		}
-		b = appendOptional(b, func() (string, bool) { return line.String(), line != (cart.LineID{}) })
+		b = appendID(b, line)
 		b = append(b, `,"quantity":`...)
 		b = strconv.AppendInt(b, results[i].Quantity, 10)
 		b = append(b, `,"replayed":`...)
@@ -103,17 +114,19 @@ func appendResults(b []byte, v *cart.View, operations []operation, results []car
 	return append(b, "]}"...)
 }
 
-func appendFaults(b []byte, list faults) []byte {
-	b = append(b, '[')
-	for i, f := range list {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = appendString(append(b, `{"pointer":`...), f.Pointer)
-		b = appendString(append(b, `,"detail":`...), f.Detail)
-		b = append(b, '}')
+func appendFault(b []byte, f FieldError) []byte {
+	b = appendString(append(b, `{"pointer":`...), f.Pointer)
+	b = appendString(append(b, `,"detail":`...), f.Detail)
+	return append(b, '}')
+}
+
+// appendID appends the id of a cart, a line or a checkout, or null where it is zero.
+func appendID(b []byte, id [16]byte) []byte {
+	if id == [16]byte{} {
+		return append(b, "null"...)
 	}
-	return append(b, ']')
+	b, _ = cart.ID(id).AppendText(append(b, '"'))
+	return append(b, '"')
 }
 
 func appendAmount(b []byte, amount int64, ok bool, currency string) []byte {
@@ -138,13 +151,20 @@ func appendOptional(b []byte, value func() (string, bool)) []byte {
 	return append(b, "null"...)
 }
 
-func appendStrings(b []byte, list []string) []byte {
+// appendNonEmpty appends a string, or null where it is empty.
+func appendNonEmpty(b []byte, s string) []byte {
+	return appendOptional(b, func() (string, bool) { return s, s != "" })
+}
+
+func appendStrings(b []byte, list []string) []byte { return appendList(b, list, appendString) }
+
+func appendList[E any](b []byte, list []E, encode func([]byte, E) []byte) []byte {
 	b = append(b, '[')
-	for i, s := range list {
+	for i, element := range list {
 		if i > 0 {
 			b = append(b, ',')
 		}
-		b = appendString(b, s)
+		b = encode(b, element)
 	}
 	return append(b, ']')
 }
@@ -162,6 +182,13 @@ func appendPairs(b []byte, pairs iter.Seq2[string, string]) []byte {
 		b = appendString(b, value)
 	}
 	return append(b, '}')
+}
+
+func appendTimeOrNull(b []byte, t time.Time) []byte {
+	if t.IsZero() {
+		return append(b, "null"...)
+	}
+	return appendTime(b, t)
 }
 
 // appendTime appends t, which is in UTC, to the millisecond. [RFC 3339] Time.Format takes five times as long.

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 )
@@ -16,9 +15,9 @@ import (
 type Scopes uint8
 
 const (
-	// Storefront is for the back end of a shop: it may do everything with any cart, and sets prices.
+	// Storefront is for the back end of a shop: it may do everything with any cart, sets prices, and completes checkouts.
 	Storefront Scopes = 1 << iota
-	// Admin is for the back office: it reads and erases any cart.
+	// Admin is for the back office: it lists, reads and erases carts and customers.
 	Admin
 )
 
@@ -45,18 +44,6 @@ func (s Scopes) String() string {
 	}
 	slices.Sort(names)
 	return strings.Join(names, ",")
-}
-
-// allow reports whether the scopes are for what a request asks for.
-func (s Scopes) allow(r *http.Request) bool {
-	if s&Storefront != 0 || r.Method == http.MethodGet || r.Method == http.MethodHead {
-		return true
-	}
-	switch r.Method + " " + r.Pattern {
-	case "DELETE " + cartRoute, "POST " + cartRoute + ticketsPath:
-		return true
-	}
-	return false
 }
 
 // keyPrefix is what those who look for secrets in the wrong places find API keys by.

@@ -5,10 +5,10 @@ info:
   title: What the generated code leaves to the handlers
   version: v1
 actions:
-  # Handlers read headers themselves: the generated binding goes through reflection, at each request.
+  # Handlers read headers and queries themselves: the generated binding goes through reflection, at each request.
   - target: $.paths.*.*.parameters
     remove: true
-  - target: $.components.parameters[?(@.in == 'header')]
+  - target: $.components.parameters[?(@.in != 'path')]
     remove: true
   # A shared response would become one more type, equal to Cart or Problem.
   - target: $.paths.*.*.responses.*

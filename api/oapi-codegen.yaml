@@ -13,6 +13,6 @@ output-options:
   name-normalizer: ToCamelCaseWithInitialisms
   additional-initialisms: [SKU]
   prefer-skip-optional-pointer-on-container-types: true
-  exclude-schemas: [AddOperation, SetOperation, DecrementOperation, RemoveOperation, ClearOperation, CartEvent, CartShownEvent, CartExpiredEvent]
+  exclude-schemas: [AddOperation, SetOperation, DecrementOperation, RemoveOperation, ClearOperation, CartEvent, CartShownEvent, CartExpiredEvent, CartMergedEvent]
   overlay:
     path: oapi-codegen.overlay.yaml

@@ -14,7 +14,23 @@ import (
 
 // Defines values for CartState.
 const (
-	CartStateActive CartState = "active"
+	CartStateActive  CartState = "active"
+	CartStateExpired CartState = "expired"
+	CartStateMerged  CartState = "merged"
+)
+
+// Defines values for CheckoutState.
+const (
+	CheckoutStateCancelled CheckoutState = "cancelled"
+	CheckoutStateCompleted CheckoutState = "completed"
+	CheckoutStateExpired   CheckoutState = "expired"
+	CheckoutStateOpen      CheckoutState = "open"
+)
+
+// Defines values for ExplainedEntryKind.
+const (
+	ExplainedEntryKindAdd ExplainedEntryKind = "add"
+	ExplainedEntryKindSet ExplainedEntryKind = "set"
 )
 
 // Defines values for OperationType.
@@ -40,26 +56,31 @@ type Cart struct {
 	// Example: EUR
 	Currency string `json:"currency"`
 
-	// CustomerID `null` while the cart is anonymous.
+	// CustomerID Whose cart it is; `null` for a guest's.
 	CustomerID *string `json:"customer_id"`
 
 	// DiscountCodes At most 50, sorted by bytes.
 	DiscountCodes []string `json:"discount_codes"`
 	Email         *string  `json:"email"`
 
-	// ExpiresAt When the cart will be gone unless it is written to before.
+	// ExpiresAt When the cart will be gone, or a customer's empty, unless it is written to before.
 	ExpiresAt time.Time `json:"expires_at"`
 
-	// ID 128 random bits in base64url.
+	// ID 128 bits in base64url, which nobody can guess.
 	ID string `json:"id"`
 
 	// LineItems In the order in which they were first added.
 	LineItems []LineItem `json:"line_items"`
 
+	// MergedInto The customer's cart that it went into. Only where it is `merged`.
+	MergedInto *string `json:"merged_into,omitempty"`
+
 	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
-	Metadata Metadata  `json:"metadata"`
-	Note     *string   `json:"note"`
-	State    CartState `json:"state"`
+	Metadata Metadata `json:"metadata"`
+	Note     *string  `json:"note"`
+
+	// State Only the back office is shown carts that are not `active`.
+	State CartState `json:"state"`
 
 	// Subtotal The sum of the lines' subtotals; lines without a price do not count.
 	Subtotal Money `json:"subtotal"`
@@ -84,6 +105,26 @@ type CartCreate struct {
 	LineItems []LineItemAdd `json:"line_items,omitempty"`
 }
 
+// CartList defines model for CartList.
+type CartList struct {
+	Carts []Cart `json:"carts"`
+
+	// NextCursor The `cursor` of the next page. Only `null` ends the list; a page before that may be short, or empty.
+	NextCursor *string `json:"next_cursor"`
+}
+
+// CartMerge defines model for CartMerge.
+type CartMerge struct {
+	// CartContext The last `Cart-Context` of the guest's cart. With it the answer has all that the guest was shown.
+	CartContext *string `json:"cart_context,omitempty"`
+
+	// CartID The guest's cart; not empty.
+	CartID string `json:"cart_id"`
+
+	// Token Its token; not empty.
+	Token string `json:"token"`
+}
+
 // CartPatch defines model for CartPatch.
 type CartPatch struct {
 	// Email One address of up to 254 bytes; spaces around it go. `null` and `""` delete.
@@ -99,8 +140,52 @@ type CartPatch struct {
 	Note *string `json:"note,omitempty"`
 }
 
-// CartState defines model for CartState.
+// CartState Only the back office is shown carts that are not `active`.
 type CartState string
+
+// Checkout An offer of what a cart showed. It is also the `data` of the webhooks `checkout.*`.
+type Checkout struct {
+	CartID      string     `json:"cart_id"`
+	CompletedAt *time.Time `json:"completed_at"`
+	CreatedAt   time.Time  `json:"created_at"`
+
+	// CustomerID Whose cart it was; `null` for a guest's, and once she is erased.
+	CustomerID    *string  `json:"customer_id"`
+	DiscountCodes []string `json:"discount_codes"`
+	Email         *string  `json:"email"`
+
+	// ExpiresAt From when on it is `expired` if it is still open.
+	ExpiresAt time.Time  `json:"expires_at"`
+	ID        string     `json:"id"`
+	LineItems []LineItem `json:"line_items"`
+
+	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
+	Metadata Metadata `json:"metadata"`
+	Note     *string  `json:"note"`
+
+	// OrderID What the shop named when it completed the checkout.
+	OrderID       *string       `json:"order_id"`
+	State         CheckoutState `json:"state"`
+	Subtotal      Money         `json:"subtotal"`
+	TotalQuantity int64         `json:"total_quantity"`
+}
+
+// CheckoutCompletion defines model for CheckoutCompletion.
+type CheckoutCompletion struct {
+	// OrderID The shop's own name for the order, 1 to 255 bytes.
+	OrderID *string `json:"order_id,omitempty"`
+}
+
+// CheckoutList defines model for CheckoutList.
+type CheckoutList struct {
+	Checkouts []Checkout `json:"checkouts"`
+
+	// NextCursor The `cursor` of the next page, or `null` at the end.
+	NextCursor *string `json:"next_cursor"`
+}
+
+// CheckoutState defines model for CheckoutState.
+type CheckoutState string
 
 // CreatedCart defines model for CreatedCart.
 type CreatedCart struct {
@@ -111,26 +196,31 @@ type CreatedCart struct {
 	// Example: EUR
 	Currency string `json:"currency"`
 
-	// CustomerID `null` while the cart is anonymous.
+	// CustomerID Whose cart it is; `null` for a guest's.
 	CustomerID *string `json:"customer_id"`
 
 	// DiscountCodes At most 50, sorted by bytes.
 	DiscountCodes []string `json:"discount_codes"`
 	Email         *string  `json:"email"`
 
-	// ExpiresAt When the cart will be gone unless it is written to before.
+	// ExpiresAt When the cart will be gone, or a customer's empty, unless it is written to before.
 	ExpiresAt time.Time `json:"expires_at"`
 
-	// ID 128 random bits in base64url.
+	// ID 128 bits in base64url, which nobody can guess.
 	ID string `json:"id"`
 
 	// LineItems In the order in which they were first added.
 	LineItems []LineItem `json:"line_items"`
 
+	// MergedInto The customer's cart that it went into. Only where it is `merged`.
+	MergedInto *string `json:"merged_into,omitempty"`
+
 	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
-	Metadata Metadata  `json:"metadata"`
-	Note     *string   `json:"note"`
-	State    CartState `json:"state"`
+	Metadata Metadata `json:"metadata"`
+	Note     *string  `json:"note"`
+
+	// State Only the back office is shown carts that are not `active`.
+	State CartState `json:"state"`
 
 	// Subtotal The sum of the lines' subtotals; lines without a price do not count.
 	Subtotal Money `json:"subtotal"`
@@ -147,13 +237,70 @@ type CreatedCart struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
+// CustomerExport defines model for CustomerExport.
+type CustomerExport struct {
+	// Carts Hers, and the guests' carts that were merged into them and are not deleted yet.
+	Carts []Cart `json:"carts"`
+
+	// Checkouts Hers, and those of the guests' carts that were merged into hers.
+	Checkouts  []Checkout `json:"checkouts"`
+	CustomerID string     `json:"customer_id"`
+}
+
+// ExplainedEntry defines model for ExplainedEntry.
+type ExplainedEntry struct {
+	// At When it was made. The cart does not keep that for an `add` without an `Idempotency-Key` or `operation_id`.
+	At     *time.Time `json:"at"`
+	Counts bool       `json:"counts"`
+
+	// FromCart The guest's cart that it came from.
+	FromCart *string            `json:"from_cart"`
+	Kind     ExplainedEntryKind `json:"kind"`
+
+	// Quantity Below zero for an `add` that took units off.
+	Quantity int64 `json:"quantity"`
+
+	// WhyNot What keeps it from counting, for people.
+	WhyNot *string `json:"why_not"`
+}
+
+// ExplainedEntryKind defines model for ExplainedEntry.Kind.
+type ExplainedEntryKind string
+
+// ExplainedLineItem defines model for ExplainedLineItem.
+type ExplainedLineItem struct {
+	// Entries The oldest first, after those without a time.
+	Entries []ExplainedEntry `json:"entries"`
+	ID      string           `json:"id"`
+
+	// Quantity Example: 3
+	Quantity int64 `json:"quantity"`
+
+	// Sentence For people.
+	//
+	// Example: The quantity is 3: it was set to 2 and 1 was added.
+	Sentence string `json:"sentence"`
+
+	// SKU Example: TEE-RED
+	SKU string `json:"sku"`
+}
+
+// Explanation defines model for Explanation.
+type Explanation struct {
+	Cart Cart `json:"cart"`
+
+	// LineItems The lines that have entries, also where those come to nothing.
+	LineItems []ExplainedLineItem `json:"line_items"`
+}
+
 // FieldError defines model for FieldError.
 type FieldError struct {
 	// Detail Example: a quantity of 0 is not between 1 and 9999
 	Detail string `json:"detail"`
 
 	// Pointer JSON pointer (RFC 6901) into the request's body: to the value, or to where one is missing. Empty for the body as
-	// a whole and for a discount code. In place of one of more than 1 KiB comes that of the object around.
+	// a whole and for a discount code. In place of one of more than 1 KiB comes that of the object around. A parameter
+	// is named like a field, as `/limit`.
 	//
 	//
 	// Example: /quantity
@@ -239,6 +386,85 @@ type LineItemPatch struct {
 	// QuantityDelta Units to add or, below zero, to take off, up to the same limit. The line is removed where nothing
 	// would be left.
 	QuantityDelta *int `json:"quantity_delta,omitempty"`
+}
+
+// MergeReport defines model for MergeReport.
+type MergeReport struct {
+	// CartID The guest's cart.
+	CartID string `json:"cart_id"`
+
+	// LineItems The lines that it brought. A merge that was made before brings none.
+	LineItems []MergedLineItem `json:"line_items"`
+}
+
+// MergedCart defines model for MergedCart.
+type MergedCart struct {
+	CreatedAt time.Time `json:"created_at"`
+
+	// Currency ISO 4217 code, fixed at creation.
+	//
+	// Example: EUR
+	Currency string `json:"currency"`
+
+	// CustomerID Whose cart it is; `null` for a guest's.
+	CustomerID *string `json:"customer_id"`
+
+	// DiscountCodes At most 50, sorted by bytes.
+	DiscountCodes []string `json:"discount_codes"`
+	Email         *string  `json:"email"`
+
+	// ExpiresAt When the cart will be gone, or a customer's empty, unless it is written to before.
+	ExpiresAt time.Time `json:"expires_at"`
+
+	// ID 128 bits in base64url, which nobody can guess.
+	ID string `json:"id"`
+
+	// LineItems In the order in which they were first added.
+	LineItems   []LineItem  `json:"line_items"`
+	MergeReport MergeReport `json:"merge_report"`
+
+	// MergedInto The customer's cart that it went into. Only where it is `merged`.
+	MergedInto *string `json:"merged_into,omitempty"`
+
+	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
+	Metadata Metadata `json:"metadata"`
+	Note     *string  `json:"note"`
+
+	// State Only the back office is shown carts that are not `active`.
+	State CartState `json:"state"`
+
+	// Subtotal The sum of the lines' subtotals; lines without a price do not count.
+	Subtotal Money `json:"subtotal"`
+
+	// TotalQuantity Units of all lines.
+	TotalQuantity int64     `json:"total_quantity"`
+	UpdatedAt     time.Time `json:"updated_at"`
+
+	// Warnings Limits that concurrent writes overshot, or that were lowered since, in words. Nothing is dropped for that.
+	// Absent where there is none.
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+// MergedLineItem defines model for MergedLineItem.
+type MergedLineItem struct {
+	// Came Units that the guest's cart brought.
+	//
+	// Example: 1
+	Came int64 `json:"came"`
+
+	// Had Units in her cart before.
+	//
+	// Example: 2
+	Had int64  `json:"had"`
+	ID  string `json:"id"`
+
+	// Now Units in her cart now.
+	//
+	// Example: 3
+	Now int64 `json:"now"`
+
+	// SKU Example: TEE-RED
+	SKU string `json:"sku"`
 }
 
 // Metadata The shop's own keys. More than 20 only where concurrent writes came together.
@@ -332,6 +558,8 @@ type Price = Money
 
 // Problem RFC 9457 problem details.
 type Problem struct {
+	Cart *Cart `json:"cart,omitempty"`
+
 	// Detail What was wrong this time.
 	Detail string `json:"detail"`
 
@@ -344,10 +572,16 @@ type Problem struct {
 	// Instance The path of the request.
 	Instance string `json:"instance"`
 
+	// MergedInto With `cart-merged`, the customer's cart that it went into.
+	MergedInto *string `json:"merged_into,omitempty"`
+
+	// SoldBy With `checkout-conflict` at a completion, the checkout that came first.
+	SoldBy *string `json:"sold_by,omitempty"`
+
 	// Status The HTTP status, repeated.
 	Status int `json:"status"`
 
-	// Title The name in words, the same each time.
+	// Title The problem in words.
 	Title string `json:"title"`
 
 	// Type is what programs compare, such as /problems/cart-not-found.
@@ -373,6 +607,12 @@ type Ticket struct {
 
 // CartID defines model for CartID.
 type CartID = string
+
+// CheckoutID defines model for CheckoutID.
+type CheckoutID = string
+
+// CustomerID defines model for CustomerID.
+type CustomerID = string
 
 // DiscountCode defines model for DiscountCode.
 type DiscountCode = string
@@ -401,6 +641,12 @@ type UpdateLineItemApplicationMergePatchPlusJSONRequestBody = LineItemPatch
 // ApplyOperationsJSONRequestBody defines body for ApplyOperations for application/json ContentType.
 type ApplyOperationsJSONRequestBody = OperationBatch
 
+// CompleteCheckoutJSONRequestBody defines body for CompleteCheckout for application/json ContentType.
+type CompleteCheckoutJSONRequestBody = CheckoutCompletion
+
+// MergeCartJSONRequestBody defines body for MergeCart for application/json ContentType.
+type MergeCartJSONRequestBody = CartMerge
+
 // ServerInterface represents all server handlers.
 type ServerInterface interface {
 	// GetOpenAPI Read this document
@@ -409,6 +655,9 @@ type ServerInterface interface {
 	// GetReadiness Ask whether the node is to be sent requests
 	// (GET /readyz)
 	GetReadiness(w http.ResponseWriter, r *http.Request)
+	// ListCarts List carts
+	// (GET /v1/carts)
+	ListCarts(w http.ResponseWriter, r *http.Request)
 	// CreateCart Create an anonymous cart
 	// (POST /v1/carts)
 	CreateCart(w http.ResponseWriter, r *http.Request)
@@ -421,6 +670,9 @@ type ServerInterface interface {
 	// UpdateCart Change note, email or metadata
 	// (PATCH /v1/carts/{cart_id})
 	UpdateCart(w http.ResponseWriter, r *http.Request, cartID CartID)
+	// OpenCheckout Open a checkout
+	// (POST /v1/carts/{cart_id}/checkout)
+	OpenCheckout(w http.ResponseWriter, r *http.Request, cartID CartID)
 	// RemoveDiscountCode Remove a discount code
 	// (DELETE /v1/carts/{cart_id}/discount-codes/{code})
 	RemoveDiscountCode(w http.ResponseWriter, r *http.Request, cartID CartID, code DiscountCode)
@@ -433,6 +685,9 @@ type ServerInterface interface {
 	// CreateTicket Get a ticket to follow a cart
 	// (POST /v1/carts/{cart_id}/events/tickets)
 	CreateTicket(w http.ResponseWriter, r *http.Request, cartID CartID)
+	// ExplainCart Tell why each quantity is what it is
+	// (GET /v1/carts/{cart_id}/explanation)
+	ExplainCart(w http.ResponseWriter, r *http.Request, cartID CartID)
 	// ClearLineItems Clear the cart
 	// (DELETE /v1/carts/{cart_id}/line-items)
 	ClearLineItems(w http.ResponseWriter, r *http.Request, cartID CartID)
@@ -448,6 +703,30 @@ type ServerInterface interface {
 	// ApplyOperations Apply up to 100 commands, all or none
 	// (POST /v1/carts/{cart_id}/operations)
 	ApplyOperations(w http.ResponseWriter, r *http.Request, cartID CartID)
+	// ListCheckouts List checkouts
+	// (GET /v1/checkouts)
+	ListCheckouts(w http.ResponseWriter, r *http.Request)
+	// GetCheckout Read a checkout
+	// (GET /v1/checkouts/{checkout_id})
+	GetCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID)
+	// CancelCheckout Cancel a checkout
+	// (POST /v1/checkouts/{checkout_id}/cancel)
+	CancelCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID)
+	// CompleteCheckout Complete a checkout
+	// (POST /v1/checkouts/{checkout_id}/complete)
+	CompleteCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID)
+	// EraseCustomer Erase a customer for good
+	// (DELETE /v1/customers/{customer_id})
+	EraseCustomer(w http.ResponseWriter, r *http.Request, customerID CustomerID)
+	// ExportCustomer Read all that is known of a customer
+	// (GET /v1/customers/{customer_id})
+	ExportCustomer(w http.ResponseWriter, r *http.Request, customerID CustomerID)
+	// GetMyCart Read the customer's cart
+	// (GET /v1/me/cart)
+	GetMyCart(w http.ResponseWriter, r *http.Request)
+	// MergeCart Merge a guest's cart into the customer's
+	// (POST /v1/me/cart/merge)
+	MergeCart(w http.ResponseWriter, r *http.Request)
 }
 
 // Unimplemented server implementation that returns http.StatusNotImplemented for each endpoint.
@@ -463,6 +742,12 @@ func (_ Unimplemented) GetOpenAPI(w http.ResponseWriter, r *http.Request) {
 // GetReadiness Ask whether the node is to be sent requests
 // (GET /readyz)
 func (_ Unimplemented) GetReadiness(w http.ResponseWriter, r *http.Request) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// ListCarts List carts
+// (GET /v1/carts)
+func (_ Unimplemented) ListCarts(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
@@ -490,6 +775,12 @@ func (_ Unimplemented) UpdateCart(w http.ResponseWriter, r *http.Request, cartID
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
+// OpenCheckout Open a checkout
+// (POST /v1/carts/{cart_id}/checkout)
+func (_ Unimplemented) OpenCheckout(w http.ResponseWriter, r *http.Request, cartID CartID) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
 // RemoveDiscountCode Remove a discount code
 // (DELETE /v1/carts/{cart_id}/discount-codes/{code})
 func (_ Unimplemented) RemoveDiscountCode(w http.ResponseWriter, r *http.Request, cartID CartID, code DiscountCode) {
@@ -511,6 +802,12 @@ func (_ Unimplemented) FollowCart(w http.ResponseWriter, r *http.Request, cartID
 // CreateTicket Get a ticket to follow a cart
 // (POST /v1/carts/{cart_id}/events/tickets)
 func (_ Unimplemented) CreateTicket(w http.ResponseWriter, r *http.Request, cartID CartID) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// ExplainCart Tell why each quantity is what it is
+// (GET /v1/carts/{cart_id}/explanation)
+func (_ Unimplemented) ExplainCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
@@ -544,6 +841,54 @@ func (_ Unimplemented) ApplyOperations(w http.ResponseWriter, r *http.Request, c
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
+// ListCheckouts List checkouts
+// (GET /v1/checkouts)
+func (_ Unimplemented) ListCheckouts(w http.ResponseWriter, r *http.Request) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// GetCheckout Read a checkout
+// (GET /v1/checkouts/{checkout_id})
+func (_ Unimplemented) GetCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// CancelCheckout Cancel a checkout
+// (POST /v1/checkouts/{checkout_id}/cancel)
+func (_ Unimplemented) CancelCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// CompleteCheckout Complete a checkout
+// (POST /v1/checkouts/{checkout_id}/complete)
+func (_ Unimplemented) CompleteCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// EraseCustomer Erase a customer for good
+// (DELETE /v1/customers/{customer_id})
+func (_ Unimplemented) EraseCustomer(w http.ResponseWriter, r *http.Request, customerID CustomerID) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// ExportCustomer Read all that is known of a customer
+// (GET /v1/customers/{customer_id})
+func (_ Unimplemented) ExportCustomer(w http.ResponseWriter, r *http.Request, customerID CustomerID) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// GetMyCart Read the customer's cart
+// (GET /v1/me/cart)
+func (_ Unimplemented) GetMyCart(w http.ResponseWriter, r *http.Request) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// MergeCart Merge a guest's cart into the customer's
+// (POST /v1/me/cart/merge)
+func (_ Unimplemented) MergeCart(w http.ResponseWriter, r *http.Request) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
 // ServerInterfaceWrapper converts contexts to parameters.
 type ServerInterfaceWrapper struct {
 	Handler            ServerInterface
@@ -572,6 +917,20 @@ func (siw *ServerInterfaceWrapper) GetReadiness(w http.ResponseWriter, r *http.R
 
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		siw.Handler.GetReadiness(w, r)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// ListCarts operation middleware
+func (siw *ServerInterfaceWrapper) ListCarts(w http.ResponseWriter, r *http.Request) {
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.ListCarts(w, r)
 	}))
 
 	for _, middleware := range siw.HandlerMiddlewares {
@@ -664,6 +1023,32 @@ func (siw *ServerInterfaceWrapper) UpdateCart(w http.ResponseWriter, r *http.Req
 
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		siw.Handler.UpdateCart(w, r, cartID)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// OpenCheckout operation middleware
+func (siw *ServerInterfaceWrapper) OpenCheckout(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "cart_id" -------------
+	var cartID CartID
+
+	err = runtime.BindStyledParameterWithOptions("simple", "cart_id", chi.URLParam(r, "cart_id"), &cartID, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "cart_id", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.OpenCheckout(w, r, cartID)
 	}))
 
 	for _, middleware := range siw.HandlerMiddlewares {
@@ -786,6 +1171,32 @@ func (siw *ServerInterfaceWrapper) CreateTicket(w http.ResponseWriter, r *http.R
 
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		siw.Handler.CreateTicket(w, r, cartID)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// ExplainCart operation middleware
+func (siw *ServerInterfaceWrapper) ExplainCart(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "cart_id" -------------
+	var cartID CartID
+
+	err = runtime.BindStyledParameterWithOptions("simple", "cart_id", chi.URLParam(r, "cart_id"), &cartID, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "cart_id", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.ExplainCart(w, r, cartID)
 	}))
 
 	for _, middleware := range siw.HandlerMiddlewares {
@@ -943,6 +1354,178 @@ func (siw *ServerInterfaceWrapper) ApplyOperations(w http.ResponseWriter, r *htt
 	handler.ServeHTTP(w, r)
 }
 
+// ListCheckouts operation middleware
+func (siw *ServerInterfaceWrapper) ListCheckouts(w http.ResponseWriter, r *http.Request) {
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.ListCheckouts(w, r)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// GetCheckout operation middleware
+func (siw *ServerInterfaceWrapper) GetCheckout(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "checkout_id" -------------
+	var checkoutID CheckoutID
+
+	err = runtime.BindStyledParameterWithOptions("simple", "checkout_id", chi.URLParam(r, "checkout_id"), &checkoutID, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "checkout_id", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.GetCheckout(w, r, checkoutID)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// CancelCheckout operation middleware
+func (siw *ServerInterfaceWrapper) CancelCheckout(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "checkout_id" -------------
+	var checkoutID CheckoutID
+
+	err = runtime.BindStyledParameterWithOptions("simple", "checkout_id", chi.URLParam(r, "checkout_id"), &checkoutID, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "checkout_id", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.CancelCheckout(w, r, checkoutID)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// CompleteCheckout operation middleware
+func (siw *ServerInterfaceWrapper) CompleteCheckout(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "checkout_id" -------------
+	var checkoutID CheckoutID
+
+	err = runtime.BindStyledParameterWithOptions("simple", "checkout_id", chi.URLParam(r, "checkout_id"), &checkoutID, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "checkout_id", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.CompleteCheckout(w, r, checkoutID)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// EraseCustomer operation middleware
+func (siw *ServerInterfaceWrapper) EraseCustomer(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "customer_id" -------------
+	var customerID CustomerID
+
+	err = runtime.BindStyledParameterWithOptions("simple", "customer_id", chi.URLParam(r, "customer_id"), &customerID, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "customer_id", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.EraseCustomer(w, r, customerID)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// ExportCustomer operation middleware
+func (siw *ServerInterfaceWrapper) ExportCustomer(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "customer_id" -------------
+	var customerID CustomerID
+
+	err = runtime.BindStyledParameterWithOptions("simple", "customer_id", chi.URLParam(r, "customer_id"), &customerID, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "customer_id", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.ExportCustomer(w, r, customerID)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// GetMyCart operation middleware
+func (siw *ServerInterfaceWrapper) GetMyCart(w http.ResponseWriter, r *http.Request) {
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.GetMyCart(w, r)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// MergeCart operation middleware
+func (siw *ServerInterfaceWrapper) MergeCart(w http.ResponseWriter, r *http.Request) {
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.MergeCart(w, r)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
 type UnescapedCookieParamError struct {
 	ParamName string
 	Err       error
@@ -1063,6 +1646,9 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 		r.Get(options.BaseURL+"/readyz", wrapper.GetReadiness)
 	})
 	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/v1/carts", wrapper.ListCarts)
+	})
+	r.Group(func(r chi.Router) {
 		r.Post(options.BaseURL+"/v1/carts", wrapper.CreateCart)
 	})
 	r.Group(func(r chi.Router) {
@@ -1075,6 +1661,9 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 		r.Patch(options.BaseURL+"/v1/carts/{cart_id}", wrapper.UpdateCart)
 	})
 	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/carts/{cart_id}/checkout", wrapper.OpenCheckout)
+	})
+	r.Group(func(r chi.Router) {
 		r.Delete(options.BaseURL+"/v1/carts/{cart_id}/discount-codes/{code}", wrapper.RemoveDiscountCode)
 	})
 	r.Group(func(r chi.Router) {
@@ -1085,6 +1674,9 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 	})
 	r.Group(func(r chi.Router) {
 		r.Post(options.BaseURL+"/v1/carts/{cart_id}/events/tickets", wrapper.CreateTicket)
+	})
+	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/v1/carts/{cart_id}/explanation", wrapper.ExplainCart)
 	})
 	r.Group(func(r chi.Router) {
 		r.Delete(options.BaseURL+"/v1/carts/{cart_id}/line-items", wrapper.ClearLineItems)
@@ -1100,6 +1692,30 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 	})
 	r.Group(func(r chi.Router) {
 		r.Post(options.BaseURL+"/v1/carts/{cart_id}/operations", wrapper.ApplyOperations)
+	})
+	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/v1/checkouts", wrapper.ListCheckouts)
+	})
+	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/v1/checkouts/{checkout_id}", wrapper.GetCheckout)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/checkouts/{checkout_id}/cancel", wrapper.CancelCheckout)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/checkouts/{checkout_id}/complete", wrapper.CompleteCheckout)
+	})
+	r.Group(func(r chi.Router) {
+		r.Delete(options.BaseURL+"/v1/customers/{customer_id}", wrapper.EraseCustomer)
+	})
+	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/v1/customers/{customer_id}", wrapper.ExportCustomer)
+	})
+	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/v1/me/cart", wrapper.GetMyCart)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/me/cart/merge", wrapper.MergeCart)
 	})
 
 	return r

@@ -15,6 +15,10 @@ info:
     request about that cart, and keep it as you would a password. Whoever does not have it is told that there is no such
     cart.
 
+    A customer who has logged in sends the JWT of the shop's identity provider, as `Authorization: Bearer …`. It opens her carts,
+    one for each currency, and no others. `GET /v1/me/cart` finds them, and `POST /v1/me/cart/merge` brings in what she chose as a
+    guest.
+
     The back end of a shop sends an API key instead, as `Authorization: Bearer …`, and may have any cart. What a product
     costs, and how it is called and looks, is the shop's own: `unit_price`, `title` and `image_url` are taken from callers
     with a key of scope `storefront`, and are 422 from others. Who adds a product without them gets those of the shop's
@@ -40,8 +44,8 @@ info:
 
     ## Rates
 
-    Callers without an API key may make so many requests a second from one address, by default 20, and 40 at once; the
-    addresses of an IPv6 network (/64) count as one. `RateLimit-Policy` and `RateLimit` tell so in every answer about
+    Callers without an API key, customers too, may make so many requests a second from one address, by default 20, and 40 at
+    once; the addresses of an IPv6 network (/64) count as one. `RateLimit-Policy` and `RateLimit` tell so in every answer about
     carts, and beyond it there is 429 `rate-limited` with `Retry-After`.
 
     Such an address also has these limits at each node, by default. Beyond them the answer is 429 `rate-limited` too.
@@ -70,7 +74,8 @@ info:
     `errors` lists them all, up to 20; what depends on the cart or the catalogue is judged once they are right. In adds, new
     carts and operations `null` is as if absent; in a `PATCH` it deletes.
 
-    A header that may come once and comes twice is 400. HEAD is answered like GET, without the body.
+    A parameter of a query that is unknown or comes twice is 400 in lists and merges, and a value out of range is 422. A header
+    that may come once and comes twice is 400. HEAD is answered like GET, without the body.
 
     Times are RFC 3339 in UTC. Money is an integer in minor units (cents, pence) and an ISO 4217 code; totals are computed
     from the lines. Lengths in bytes are counted in UTF-8; the `maxLength` of a schema counts characters and is therefore
@@ -89,6 +94,14 @@ info:
     Line breaks are LF, CR, VT, FF and U+0085; direction marks U+200E, U+200F, U+061C, U+202A–U+202E and U+2066–U+2069. Where
     one may not stand, the answer is 422 and names it. A SKU or a code of which nothing is left is 422, and letter case matters
     in both. A line or a code that an earlier release stored in another spelling can be named as it is shown.
+
+    ## Webhooks
+
+    Nodes with `--webhook-url` post `{"type", "timestamp", "data"}` there: `checkout.opened`, `checkout.completed`,
+    `checkout.cancelled` and `checkout.expired` with the `Checkout`, and `cart.abandoned` with the `Cart`. They follow the
+    Standard Webhooks specification: `webhook-id` is the same at each try, `webhook-timestamp` is in seconds, and `webhook-signature`
+    has `v1,` and the base64 of HMAC-SHA256 over id `.` timestamp `.` body, once for each secret. Each comes at least once, in no
+    order. Without a 2xx within 15 s it is tried 10 times in 75 h; a 410 gives it up.
 servers:
   - url: /
     description: Where this document is served.
@@ -98,11 +111,16 @@ tags:
   - {name: discount codes, description: Codes that the shopper has entered.}
   - {name: operations, description: Several commands in one request.}
   - {name: events, description: Changes as they happen.}
+  - {name: customers, description: The carts of shoppers who have logged in.}
+  - {name: checkouts, description: 'Selling exactly what the shopper saw, once.'}
+  - {name: back office, description: For API keys of the scope `admin`.}
   - {name: document, description: This description of the API.}
   - {name: node, description: For load balancers.}
 security:
   - CartToken: []
+  - Customer: []
   - APIKey: []
+  - {APIKey: [], CartCustomer: []}
 paths:
   /v1/carts:
     post:
@@ -113,6 +131,8 @@ paths:
         The answer alone carries `token`, which opens this cart and no other. `Idempotency-Key` is ignored
         here, because only a hash of the token is kept: a retry makes another cart, and the one that was
         never answered expires unseen. So `If-None-Match: *` always holds here: there is no cart yet.
+
+        A customer gets 403: her cart is at `/v1/me/cart`.
       security:
         - {}
         - APIKey: []
@@ -145,6 +165,52 @@ paths:
         '409': {$ref: '#/components/responses/CurrencyMismatch'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Invalid'}
+        '429': {$ref: '#/components/responses/TooManyRequests'}
+        '500': {$ref: '#/components/responses/Internal'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+    get:
+      operationId: ListCarts
+      tags: [back office]
+      summary: List carts
+      description: |
+        The longest untouched first, as the region's database has them, which may be some seconds behind. A cart that is not
+        written to meanwhile is on exactly one page; one that is may come again. A parameter that is empty is as if absent.
+      security:
+        - APIKey: []
+      parameters:
+        - name: customer_id
+          in: query
+          description: Only the carts of this customer, and the guests' carts that were merged into them.
+          schema: {type: string, maxLength: 255}
+        - name: state
+          in: query
+          description: Only carts in this state.
+          schema: {$ref: '#/components/schemas/CartState'}
+        - name: updated_before
+          in: query
+          description: Only carts that were last written to before this time.
+          schema: {type: string, format: date-time, example: '2036-07-01T00:00:00Z'}
+        - name: updated_after
+          in: query
+          description: Only carts that were last written to after this time.
+          schema: {type: string, format: date-time, example: '2026-06-01T00:00:00Z'}
+        - $ref: '#/components/parameters/Cursor'
+        - $ref: '#/components/parameters/PageLimit'
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        '200':
+          description: A page of carts.
+          headers:
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/CartList'}
+        '400': {$ref: '#/components/responses/Malformed'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
         '422': {$ref: '#/components/responses/Invalid'}
         '429': {$ref: '#/components/responses/TooManyRequests'}
         '500': {$ref: '#/components/responses/Internal'}
@@ -185,6 +251,7 @@ paths:
             X-Request-Id: {$ref: '#/components/headers/RequestID'}
         '400': {$ref: '#/components/responses/Malformed'}
         '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/CartNotFound'}
         '410': {$ref: '#/components/responses/Gone'}
         '429': {$ref: '#/components/responses/TooManyRequests'}
@@ -237,6 +304,8 @@ paths:
 
         The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
         show the cart and take changes until the erasure reaches them; such changes are erased with it.
+
+        A customer's cart is emptied instead, and stays hers. Only the back office erases a customer.
       parameters:
         - $ref: '#/components/parameters/CartContext'
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -254,7 +323,9 @@ paths:
             X-Request-Id: {$ref: '#/components/headers/RequestID'}
         '400': {$ref: '#/components/responses/Malformed'}
         '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/CartNotFound'}
+        '410': {$ref: '#/components/responses/Gone'}
         '412': {$ref: '#/components/responses/PreconditionFailed'}
         '429': {$ref: '#/components/responses/TooManyRequests'}
         '500': {$ref: '#/components/responses/Internal'}
@@ -513,9 +584,11 @@ paths:
           yet to arrive in this region.
         - `cart.updated` for each newer state. Who reads slowly misses those in between and gets the newest.
         - `cart.expired` with `{}`: nothing comes after it.
+        - `cart.merged` with `merged_into`: the guest has logged in, and nothing comes after it.
 
         A comment comes every 15 s. The stream ends with the cart, after an hour at most, at its next event or comment once its
-        API key is revoked, and at any time when a node stops or carts move between nodes; `retry` says when to come back.
+        API key or the key of its JWT is revoked, when that JWT expires, and at any time when a node stops or carts move between
+        nodes; `retry` says when to come back.
 
         An `EventSource` does so by itself, but gives up for good on any status other than 200, as it gets once its ticket has
         run out: get another ticket then, and open another one. It does not show the status, which may as well be 429 for too
@@ -523,7 +596,9 @@ paths:
       security:
         - CartToken: []
         - Ticket: []
+        - Customer: []
         - APIKey: []
+        - {APIKey: [], CartCustomer: []}
       parameters:
         - $ref: '#/components/parameters/LastEventID'
         - $ref: '#/components/parameters/CartContext'
@@ -541,6 +616,7 @@ paths:
               x-itemSchema: {$ref: '#/components/schemas/CartEvent'}
         '400': {$ref: '#/components/responses/Malformed'}
         '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/CartNotFound'}
         '410': {$ref: '#/components/responses/Gone'}
         '429': {$ref: '#/components/responses/TooManyRequests'}
@@ -572,8 +648,399 @@ paths:
               schema: {$ref: '#/components/schemas/Ticket'}
         '400': {$ref: '#/components/responses/Malformed'}
         '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/CartNotFound'}
         '410': {$ref: '#/components/responses/Gone'}
+        '429': {$ref: '#/components/responses/TooManyRequests'}
+        '500': {$ref: '#/components/responses/Internal'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
+  /v1/carts/{cart_id}/explanation:
+    parameters:
+      - $ref: '#/components/parameters/CartID'
+    get:
+      operationId: ExplainCart
+      tags: [back office]
+      summary: Tell why each quantity is what it is
+      description: Also of a cart that was merged or has expired, until it is deleted. What was removed has left no entry.
+      security:
+        - APIKey: []
+      parameters:
+        - $ref: '#/components/parameters/CartContext'
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        '200':
+          description: The lines and what makes them.
+          headers:
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Explanation'}
+        '400': {$ref: '#/components/responses/Malformed'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/CartNotFound'}
+        '429': {$ref: '#/components/responses/TooManyRequests'}
+        '500': {$ref: '#/components/responses/Internal'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
+  /v1/carts/{cart_id}/checkout:
+    parameters:
+      - $ref: '#/components/parameters/CartID'
+    post:
+      operationId: OpenCheckout
+      tags: [checkouts]
+      summary: Open a checkout
+      description: |
+        Makes an offer of exactly what `Cart-Context` showed, with the note and the email as they are now. Without that header the
+        answer is 428, and where it showed no line 422. The request has no body.
+
+        The cart stays as it is. What was added since is no part of the offer. Where something was removed or sold since, or costs
+        something else, the answer is 409 with the present cart: show that, and open again under its context.
+
+        An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout.
+      parameters:
+        - name: Cart-Context
+          in: header
+          required: true
+          description: The `Cart-Context` of the cart as the shopper saw it.
+          schema: {type: string}
+        - $ref: '#/components/parameters/IfMatch'
+        - $ref: '#/components/parameters/IdempotencyKey'
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        '200':
+          description: The same offer was open already, so two tabs pay one checkout.
+          headers:
+            Location: {$ref: '#/components/headers/Location'}
+            Idempotent-Replayed: {$ref: '#/components/headers/IdempotentReplayed'}
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Checkout'}
+        '201':
+          description: The new checkout.
+          headers:
+            Location: {$ref: '#/components/headers/Location'}
+            Idempotent-Replayed: {$ref: '#/components/headers/IdempotentReplayed'}
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Checkout'}
+        '400': {$ref: '#/components/responses/Malformed'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/CartNotFound'}
+        '409': {$ref: '#/components/responses/CheckoutConflict'}
+        '410': {$ref: '#/components/responses/Gone'}
+        '412': {$ref: '#/components/responses/PreconditionFailed'}
+        '422': {$ref: '#/components/responses/Invalid'}
+        '428': {$ref: '#/components/responses/PreconditionRequired'}
+        '429': {$ref: '#/components/responses/TooManyRequests'}
+        '500': {$ref: '#/components/responses/Internal'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
+  /v1/checkouts:
+    get:
+      operationId: ListCheckouts
+      tags: [back office]
+      summary: List checkouts
+      description: The oldest first. A parameter that is empty is as if absent.
+      security:
+        - APIKey: []
+      parameters:
+        - name: cart_id
+          in: query
+          description: Only checkouts of this cart.
+          schema: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
+        - name: state
+          in: query
+          description: Only checkouts in this state.
+          schema: {$ref: '#/components/schemas/CheckoutState'}
+        - $ref: '#/components/parameters/Cursor'
+        - $ref: '#/components/parameters/PageLimit'
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        '200':
+          description: A page of checkouts.
+          headers:
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/CheckoutList'}
+        '400': {$ref: '#/components/responses/Malformed'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '422': {$ref: '#/components/responses/Invalid'}
+        '429': {$ref: '#/components/responses/TooManyRequests'}
+        '500': {$ref: '#/components/responses/Internal'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
+  /v1/checkouts/{checkout_id}:
+    parameters:
+      - $ref: '#/components/parameters/CheckoutID'
+    get:
+      operationId: GetCheckout
+      tags: [checkouts]
+      summary: Read a checkout
+      description: For who has its cart, or the cart that this was merged into.
+      parameters:
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        '200':
+          description: The checkout.
+          headers:
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Checkout'}
+        '400': {$ref: '#/components/responses/Malformed'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/CheckoutNotFound'}
+        '429': {$ref: '#/components/responses/TooManyRequests'}
+        '500': {$ref: '#/components/responses/Internal'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
+  /v1/checkouts/{checkout_id}/complete:
+    parameters:
+      - $ref: '#/components/parameters/CheckoutID'
+    post:
+      operationId: CompleteCheckout
+      tags: [checkouts]
+      summary: Complete a checkout
+      description: |
+        Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
+        Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
+
+        One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
+      security:
+        - APIKey: []
+        - {APIKey: [], CartCustomer: []}
+      parameters:
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/CheckoutCompletion'}
+            example: {order_id: A-1042}
+      responses:
+        '200':
+          description: The checkout, completed now or before.
+          headers:
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Checkout'}
+        '400': {$ref: '#/components/responses/Malformed'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/CheckoutNotFound'}
+        '409': {$ref: '#/components/responses/CheckoutConflict'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Invalid'}
+        '429': {$ref: '#/components/responses/TooManyRequests'}
+        '500': {$ref: '#/components/responses/Internal'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
+  /v1/checkouts/{checkout_id}/cancel:
+    parameters:
+      - $ref: '#/components/parameters/CheckoutID'
+    post:
+      operationId: CancelCheckout
+      tags: [checkouts]
+      summary: Cancel a checkout
+      description: It will not be paid, and the cart stays as it is. For who has that, or the cart that it was merged into. The request has no body.
+      parameters:
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        '200':
+          description: The checkout, cancelled now or before.
+          headers:
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Checkout'}
+        '400': {$ref: '#/components/responses/Malformed'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/CheckoutNotFound'}
+        '409': {$ref: '#/components/responses/CheckoutConflict'}
+        '429': {$ref: '#/components/responses/TooManyRequests'}
+        '500': {$ref: '#/components/responses/Internal'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
+  /v1/me/cart:
+    get:
+      operationId: GetMyCart
+      tags: [customers]
+      summary: Read the customer's cart
+      description: |
+        She has one for each currency, with the same id in all regions. One that there is not yet is shown empty and is not saved;
+        its id is good for all routes of carts, and the first write makes it. 90 days after its last write it is empty again.
+      security:
+        - Customer: []
+        - {APIKey: [], CartCustomer: []}
+      parameters:
+        - name: currency
+          in: query
+          required: true
+          description: ISO 4217 code, upper case.
+          schema: {type: string, pattern: '^[A-Z]{3}$', example: EUR}
+        - $ref: '#/components/parameters/CartContext'
+        - $ref: '#/components/parameters/IfNoneMatch'
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        '200':
+          description: Her cart.
+          headers:
+            Cart-Context: {$ref: '#/components/headers/CartContext'}
+            ETag: {$ref: '#/components/headers/ETag'}
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Cart'}
+        '304':
+          description: The client has this version, by `If-None-Match`.
+          headers:
+            Cart-Context: {$ref: '#/components/headers/CartContext'}
+            ETag: {$ref: '#/components/headers/ETag'}
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+        '400': {$ref: '#/components/responses/Malformed'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '422': {$ref: '#/components/responses/Invalid'}
+        '429': {$ref: '#/components/responses/TooManyRequests'}
+        '500': {$ref: '#/components/responses/Internal'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
+  /v1/me/cart/merge:
+    post:
+      operationId: MergeCart
+      tags: [customers]
+      summary: Merge a guest's cart into the customer's
+      description: |
+        Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
+        repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
+        for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`.
+
+        A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
+        `Cart-Context` of either cart is heeded, and any other is ignored.
+      security:
+        - Customer: []
+        - {APIKey: [], CartCustomer: []}
+      parameters:
+        - name: dry_run
+          in: query
+          description: With `true` the answer shows what would become of her cart, and nothing changes.
+          schema: {type: boolean, default: false}
+        - $ref: '#/components/parameters/CartDurability'
+        - $ref: '#/components/parameters/RequestID'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/CartMerge'}
+      responses:
+        '200':
+          description: Her cart, and what came. A dry run has no `Cart-Context`, `ETag` and `Cart-Durability`.
+          headers:
+            Cart-Context: {$ref: '#/components/headers/CartContext'}
+            ETag: {description: The version of her cart., schema: {type: string}}
+            Cart-Durability: {description: What held the merge when it was answered., schema: {type: string}}
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/MergedCart'}
+        '400': {$ref: '#/components/responses/Malformed'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/CartNotFound'}
+        '410': {$ref: '#/components/responses/Gone'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/UnsupportedMediaType'}
+        '422': {$ref: '#/components/responses/Invalid'}
+        '429': {$ref: '#/components/responses/TooManyRequests'}
+        '500': {$ref: '#/components/responses/Internal'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
+  /v1/customers/{customer_id}:
+    parameters:
+      - $ref: '#/components/parameters/CustomerID'
+    get:
+      operationId: ExportCustomer
+      tags: [back office]
+      summary: Read all that is known of a customer
+      description: cartd keeps no list of customers, so one that it has never seen is 200 with nothing, as is one that was erased.
+      security:
+        - APIKey: []
+      parameters:
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        '200':
+          description: Her data.
+          headers:
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/CustomerExport'}
+        '400': {$ref: '#/components/responses/Malformed'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '422': {$ref: '#/components/responses/Invalid'}
+        '429': {$ref: '#/components/responses/TooManyRequests'}
+        '500': {$ref: '#/components/responses/Internal'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+    delete:
+      operationId: EraseCustomer
+      tags: [back office]
+      summary: Erase a customer for good
+      description: |
+        Her carts in all currencies go, and the guests' carts that were merged into them; in a region that is cut off, once it is
+        back. Their ids answer her with 410 `customer-erased`. If she logs in again she has new, empty carts. Their checkouts
+        lose her id, email, note and metadata; what was sold stays.
+
+        After any answer but 204, send the request again: it completes what was begun.
+      security:
+        - APIKey: []
+      parameters:
+        - $ref: '#/components/parameters/CartDurability'
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        '204':
+          description: Erased.
+          headers:
+            Cart-Durability: {$ref: '#/components/headers/CartDurability'}
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+        '400': {$ref: '#/components/responses/Malformed'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '422': {$ref: '#/components/responses/Invalid'}
         '429': {$ref: '#/components/responses/TooManyRequests'}
         '500': {$ref: '#/components/responses/Internal'}
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -635,6 +1102,23 @@ components:
         or absent token is answered like an unknown cart: 404. In a region, a request with a token waits up to
         250 ms before that, for a cart that another node may just have made.
 
+    Customer:
+      type: http
+      scheme: bearer
+      bearerFormat: JWT
+      description: |
+        A JWT of up to 8 KiB with `iss`, `aud`, `exp` and `sub`, which names the customer in 1 to 255 bytes. It opens her carts,
+        which no `Cart-Token` does; with a `Cart-Token` beside it, that guest's cart too. One that is not good is 401.
+
+    CartCustomer:
+      type: apiKey
+      in: header
+      name: Cart-Customer
+      description: |
+        The id of a customer, from a back end that keeps sessions itself, beside its key of the scope `storefront`. It is answered as
+        she would be, but may set prices and complete her checkouts, and has no rate limit.
+        From others it is 403, except at a node with `--dev`.
+
     APIKey:
       type: http
       scheme: bearer
@@ -642,11 +1126,12 @@ components:
         For the shop's own servers, never for browsers: `Authorization: Bearer cartd_…`, a key that `cartd apikey` has
         made. Its scopes are
 
-        - `storefront`, for the back end of a shop: it may do everything with any cart, and sets prices, titles and
-          images.
-        - `admin`, for the back office: it reads and erases any cart. All else is 403 `forbidden`.
+        - `storefront`, for the back end of a shop: it may do everything with any cart, sets prices, titles and
+          images, and completes checkouts.
+        - `admin`, for the back office: it lists, reads and erases carts and customers, and reads checkouts.
+          All else is 403 `forbidden`.
 
-        A request with any other `Bearer`, or with a key under another scheme, is 401 `unauthorized`, whatever else it has.
+        A `Bearer` that is neither a good key nor a good JWT, or a key under another scheme, is 401 `unauthorized`.
         Other `Authorization` headers, as the `Basic` of a staging proxy, are ignored.
 
     Ticket:
@@ -664,6 +1149,28 @@ components:
       required: true
       description: The cart. A malformed id is answered like an unknown one, 404.
       schema: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
+    CheckoutID:
+      name: checkout_id
+      in: path
+      required: true
+      description: The checkout. A malformed id is answered like an unknown one, 404.
+      schema: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
+    CustomerID:
+      name: customer_id
+      in: path
+      required: true
+      description: The `sub` of her tokens, 1 to 255 bytes, percent-encoded where the URL needs it.
+      schema: {type: string, minLength: 1, maxLength: 255}
+    Cursor:
+      name: cursor
+      in: query
+      description: The `next_cursor` of the page before. With other filters than that page had, it is 400.
+      schema: {type: string}
+    PageLimit:
+      name: limit
+      in: query
+      description: The most that the page shall have.
+      schema: {type: integer, minimum: 1, maximum: 200, default: 100}
     LineItemID:
       name: line_item_id
       in: path
@@ -725,7 +1232,12 @@ components:
         What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
         the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
         there is none, and `database` adds a commit to the file of the node that answers.
-      schema: {type: string, enum: [default, database], default: default}
+
+        `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
+        builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
+        and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
+        `--durability` counts.
+      schema: {type: string, pattern: '^(default|database|(database; ?)?regions=([1-9]|[1-5][0-9]|6[0-4]|all))$', example: default}
     RequestID:
       name: X-Request-Id
       in: header
@@ -749,7 +1261,7 @@ components:
       required: true
       schema: {type: string}
     Location:
-      description: The path of the new cart.
+      description: The path of the cart or the checkout.
       required: true
       schema: {type: string}
     IdempotentReplayed:
@@ -760,9 +1272,10 @@ components:
     CartDurability:
       description: |
         What held the write when it was answered: `database`, a commit in the database, or in the file of a node
-        that is alone; or `peers=` and so many nodes, the answering one included.
+        that is alone; or `peers=` and so many nodes, the answering one included. Where regions were asked for, their number
+        follows: `peers=2; regions=2`.
       required: true
-      schema: {type: string, pattern: '^(database|peers=[1-9][0-9]*)$'}
+      schema: {type: string, pattern: '^(database|peers=[1-9][0-9]*)(; regions=[1-9][0-9]*)?$'}
     RetryAfter:
       description: Seconds to wait before the next attempt.
       required: true
@@ -798,7 +1311,7 @@ components:
         application/json:
           schema: {$ref: '#/components/schemas/Cart'}
     Malformed:
-      description: '`malformed-request`: the body is not the JSON asked for, or a header is malformed.'
+      description: '`malformed-request`: the body is not the JSON asked for, or a header, the query or a cursor is malformed.'
       headers:
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -814,7 +1327,8 @@ components:
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items
     Unauthorized:
       description: |
-        `unauthorized`: the `Bearer` of `Authorization` is no API key that is good here, or a key comes under another scheme.
+        `unauthorized`: the `Bearer` of `Authorization` is no API key or JWT that is good here, a key comes under another
+        scheme, or there is none where one is needed.
       headers:
         WWW-Authenticate: {$ref: '#/components/headers/WWWAuthenticate'}
         RateLimit: {$ref: '#/components/headers/RateLimit'}
@@ -830,7 +1344,9 @@ components:
             detail: The Authorization header has to be Bearer and an API key that is good here.
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw
     Forbidden:
-      description: '`forbidden`: the API key is good, but its scope is not for this.'
+      description: |
+        `forbidden`: the route is not for this caller, or for the scope of this API key; or `Cart-Customer` comes without a key of
+        the scope `storefront`.
       headers:
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -879,6 +1395,59 @@ components:
             status: 404
             detail: There is no such line in the cart.
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items/kqK0yXbhEjX4jUDYhCcv2Q
+    CheckoutNotFound:
+      description: |
+        `checkout-not-found`: unknown, malformed or another's. Which of these it is, the answer does not tell.
+      headers:
+        RateLimit: {$ref: '#/components/headers/RateLimit'}
+        RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+        X-Request-Id: {$ref: '#/components/headers/RequestID'}
+      content:
+        application/problem+json:
+          schema: {$ref: '#/components/schemas/Problem'}
+          example:
+            type: /problems/checkout-not-found
+            title: There is no such checkout
+            status: 404
+            detail: There is no such checkout.
+            instance: /v1/checkouts/p3Xk0mJ1RZ6uYw8dTq2LbA
+    CheckoutConflict:
+      description: |
+        `checkout-conflict` at an opening: the cart no longer has what the context showed. `cart` is what it has now, and
+        `Cart-Context` is of that. At a completion: the checkout `sold_by` came first.
+
+        `checkout-closed`: it was cancelled, or expired more than 7 days ago, and is to be completed; or it was completed, and is to be
+        cancelled or to get another `order_id`.
+      headers:
+        Cart-Context: {$ref: '#/components/headers/CartContext'}
+        RateLimit: {$ref: '#/components/headers/RateLimit'}
+        RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+        X-Request-Id: {$ref: '#/components/headers/RequestID'}
+      content:
+        application/problem+json:
+          schema: {$ref: '#/components/schemas/Problem'}
+          example:
+            type: /problems/checkout-closed
+            title: The checkout is closed
+            status: 409
+            detail: The checkout was cancelled.
+            instance: /v1/checkouts/p3Xk0mJ1RZ6uYw8dTq2LbA/complete
+    PreconditionRequired:
+      description: |
+        `precondition-required`: there is no `Cart-Context`.
+      headers:
+        RateLimit: {$ref: '#/components/headers/RateLimit'}
+        RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+        X-Request-Id: {$ref: '#/components/headers/RequestID'}
+      content:
+        application/problem+json:
+          schema: {$ref: '#/components/schemas/Problem'}
+          example:
+            type: /problems/precondition-required
+            title: The request has to say what was seen
+            status: 428
+            detail: A checkout needs the Cart-Context of the cart that the shopper saw.
+            instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/checkout
     CurrencyMismatch:
       description: |
         `currency-mismatch`: a price is not in the cart's currency, or the shop does not sell the product in it.
@@ -899,6 +1468,10 @@ components:
       description: |
         `cart-expired`: 30 days have passed since the last write. After 7 more the cart is deleted, and the answer is 404
         `cart-not-found`.
+
+        `cart-merged`: the guest has logged in. `merged_into` names the customer's cart, unless the caller is another customer.
+
+        `customer-erased`: the cart was the caller's, and she was erased. `GET /v1/me/cart` gives her a new one.
       headers:
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -1027,7 +1600,8 @@ components:
         `detail` tells; repeat it under the same `Idempotency-Key`. `context-unavailable`: this node has not
         seen what the client has. `cart-unavailable`: the cart cannot be loaded now. `overloaded`: the node answers as
         many requests as it may already, and did not heed this one. `upgrade-pending`: the request asks for something
-        that not all nodes know yet, and changed nothing.
+        that not all nodes know yet, and changed nothing. `customers-unavailable`: the node lacks the keys that it needs for
+        customers. `checkout-unavailable`: there is no ledger, or it did not answer in time; send the request again.
       headers:
         Retry-After: {$ref: '#/components/headers/RetryAfter'}
         RateLimit: {$ref: '#/components/headers/RateLimit'}
@@ -1169,8 +1743,9 @@ components:
         metadata: {$ref: '#/components/schemas/Metadata'}
 
     CartState:
+      description: Only the back office is shown carts that are not `active`.
       type: string
-      enum: [active]
+      enum: [active, merged, expired]
 
     Cart:
       type: object
@@ -1191,12 +1766,16 @@ components:
         - expires_at
       properties:
         id:
-          description: 128 random bits in base64url.
+          description: 128 bits in base64url, which nobody can guess.
           type: string
           pattern: '^[A-Za-z0-9_-]{22}$'
         state: {$ref: '#/components/schemas/CartState'}
+        merged_into:
+          description: The customer's cart that it went into. Only where it is `merged`.
+          type: string
+          pattern: '^[A-Za-z0-9_-]{22}$'
         customer_id:
-          description: '`null` while the cart is anonymous.'
+          description: Whose cart it is; `null` for a guest's.
           type: string
           nullable: true
         currency:
@@ -1232,7 +1811,7 @@ components:
         created_at: {type: string, format: date-time}
         updated_at: {type: string, format: date-time}
         expires_at:
-          description: When the cart will be gone unless it is written to before.
+          description: When the cart will be gone, or a customer's empty, unless it is written to before.
           type: string
           format: date-time
         warnings:
@@ -1252,6 +1831,174 @@ components:
               description: What `Cart-Token` wants, 256 random bits in base64url. It is not shown again.
               type: string
               pattern: '^[A-Za-z0-9_-]{43}$'
+
+    CartMerge:
+      type: object
+      additionalProperties: false
+      required: [cart_id, token]
+      properties:
+        cart_id: {description: The guest's cart; not empty., type: string}
+        token: {description: Its token; not empty., type: string}
+        cart_context:
+          description: The last `Cart-Context` of the guest's cart. With it the answer has all that the guest was shown.
+          type: string
+          nullable: true
+
+    MergedCart:
+      allOf:
+        - $ref: '#/components/schemas/Cart'
+        - type: object
+          required: [merge_report]
+          properties:
+            merge_report: {$ref: '#/components/schemas/MergeReport'}
+
+    MergeReport:
+      type: object
+      required: [cart_id, line_items]
+      properties:
+        cart_id: {description: The guest's cart., type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
+        line_items:
+          description: The lines that it brought. A merge that was made before brings none.
+          type: array
+          items: {$ref: '#/components/schemas/MergedLineItem'}
+
+    MergedLineItem:
+      type: object
+      required: [id, sku, had, came, now]
+      properties:
+        id: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
+        sku: {type: string, example: TEE-RED}
+        had: {description: Units in her cart before., type: integer, format: int64, example: 2}
+        came: {description: Units that the guest's cart brought., type: integer, format: int64, example: 1}
+        now: {description: Units in her cart now., type: integer, format: int64, example: 3}
+
+    CartList:
+      type: object
+      required: [carts, next_cursor]
+      properties:
+        carts:
+          type: array
+          items: {$ref: '#/components/schemas/Cart'}
+        next_cursor:
+          description: The `cursor` of the next page. Only `null` ends the list; a page before that may be short, or empty.
+          type: string
+          nullable: true
+
+    Explanation:
+      type: object
+      required: [cart, line_items]
+      properties:
+        cart: {$ref: '#/components/schemas/Cart'}
+        line_items:
+          description: The lines that have entries, also where those come to nothing.
+          type: array
+          items: {$ref: '#/components/schemas/ExplainedLineItem'}
+
+    ExplainedLineItem:
+      type: object
+      required: [id, sku, quantity, sentence, entries]
+      properties:
+        id: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
+        sku: {type: string, example: TEE-RED}
+        quantity: {type: integer, format: int64, minimum: 0, example: 3}
+        sentence: {description: For people., type: string, example: 'The quantity is 3: it was set to 2 and 1 was added.'}
+        entries:
+          description: The oldest first, after those without a time.
+          type: array
+          items: {$ref: '#/components/schemas/ExplainedEntry'}
+
+    ExplainedEntry:
+      type: object
+      required: [kind, quantity, at, counts, why_not, from_cart]
+      properties:
+        kind: {type: string, enum: [add, set]}
+        quantity: {description: Below zero for an `add` that took units off., type: integer, format: int64}
+        at:
+          description: When it was made. The cart does not keep that for an `add` without an `Idempotency-Key` or `operation_id`.
+          type: string
+          format: date-time
+          nullable: true
+        counts: {type: boolean}
+        why_not: {description: 'What keeps it from counting, for people.', type: string, nullable: true}
+        from_cart: {description: The guest's cart that it came from., type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{22}$'}
+
+    CustomerExport:
+      type: object
+      required: [customer_id, carts, checkouts]
+      properties:
+        customer_id: {type: string}
+        carts:
+          description: Hers, and the guests' carts that were merged into them and are not deleted yet.
+          type: array
+          items: {$ref: '#/components/schemas/Cart'}
+        checkouts:
+          description: Hers, and those of the guests' carts that were merged into hers.
+          type: array
+          items: {$ref: '#/components/schemas/Checkout'}
+
+    CheckoutState:
+      type: string
+      enum: [open, completed, cancelled, expired]
+
+    Checkout:
+      description: An offer of what a cart showed. It is also the `data` of the webhooks `checkout.*`.
+      type: object
+      required:
+        - id
+        - cart_id
+        - customer_id
+        - state
+        - line_items
+        - discount_codes
+        - note
+        - email
+        - metadata
+        - total_quantity
+        - subtotal
+        - order_id
+        - created_at
+        - expires_at
+        - completed_at
+      properties:
+        id: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
+        cart_id: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
+        customer_id: {description: "Whose cart it was; `null` for a guest's, and once she is erased.", type: string, nullable: true}
+        state: {$ref: '#/components/schemas/CheckoutState'}
+        line_items:
+          type: array
+          items: {$ref: '#/components/schemas/LineItem'}
+        discount_codes:
+          type: array
+          items: {type: string}
+        note: {type: string, nullable: true}
+        email: {type: string, nullable: true}
+        metadata: {$ref: '#/components/schemas/Metadata'}
+        total_quantity: {type: integer, format: int64, minimum: 1}
+        subtotal: {$ref: '#/components/schemas/Money'}
+        order_id: {description: What the shop named when it completed the checkout., type: string, nullable: true}
+        created_at: {type: string, format: date-time}
+        expires_at: {description: From when on it is `expired` if it is still open., type: string, format: date-time}
+        completed_at: {type: string, format: date-time, nullable: true}
+
+    CheckoutCompletion:
+      type: object
+      additionalProperties: false
+      properties:
+        order_id:
+          description: The shop's own name for the order, 1 to 255 bytes.
+          type: string
+          nullable: true
+          minLength: 1
+          maxLength: 255
+
+    CheckoutList:
+      type: object
+      required: [checkouts, next_cursor]
+      properties:
+        checkouts:
+          type: array
+          items: {$ref: '#/components/schemas/Checkout'}
+        next_cursor: {description: 'The `cursor` of the next page, or `null` at the end.', type: string, nullable: true}
 
     CartCreate:
       type: object
@@ -1510,12 +2257,14 @@ components:
       oneOf:
         - $ref: '#/components/schemas/CartShownEvent'
         - $ref: '#/components/schemas/CartExpiredEvent'
+        - $ref: '#/components/schemas/CartMergedEvent'
       discriminator:
         propertyName: event
         mapping:
           cart.snapshot: '#/components/schemas/CartShownEvent'
           cart.updated: '#/components/schemas/CartShownEvent'
           cart.expired: '#/components/schemas/CartExpiredEvent'
+          cart.merged: '#/components/schemas/CartMergedEvent'
 
     CartShownEvent:
       type: object
@@ -1533,6 +2282,21 @@ components:
       properties:
         event: {type: string, enum: [cart.expired]}
         data: {type: object}
+
+    CartMergedEvent:
+      type: object
+      required: [event, data]
+      properties:
+        event: {type: string, enum: [cart.merged]}
+        data:
+          type: object
+          required: [merged_into]
+          properties:
+            merged_into:
+              description: The customer's cart; `null` for a follower who is another customer.
+              type: string
+              nullable: true
+              pattern: '^[A-Za-z0-9_-]{22}$'
 
     Ticket:
       type: object
@@ -1562,10 +2326,17 @@ components:
       enum:
         - /problems/body-too-large
         - /problems/cart-expired
+        - /problems/cart-merged
         - /problems/cart-not-found
         - /problems/cart-unavailable
+        - /problems/checkout-closed
+        - /problems/checkout-conflict
+        - /problems/checkout-not-found
+        - /problems/checkout-unavailable
         - /problems/context-unavailable
         - /problems/currency-mismatch
+        - /problems/customer-erased
+        - /problems/customers-unavailable
         - /problems/forbidden
         - /problems/idempotency-key-reused
         - /problems/internal-error
@@ -1578,6 +2349,7 @@ components:
         - /problems/not-ready
         - /problems/overloaded
         - /problems/precondition-failed
+        - /problems/precondition-required
         - /problems/quantity-limit
         - /problems/rate-limited
         - /problems/size-limit
@@ -1593,7 +2365,7 @@ components:
       properties:
         type: {$ref: '#/components/schemas/ProblemType'}
         title:
-          description: The name in words, the same each time.
+          description: The problem in words.
           type: string
         status:
           description: The HTTP status, repeated.
@@ -1606,6 +2378,15 @@ components:
         instance:
           description: The path of the request.
           type: string
+        merged_into:
+          description: With `cart-merged`, the customer's cart that it went into.
+          type: string
+          pattern: '^[A-Za-z0-9_-]{22}$'
+        sold_by:
+          description: With `checkout-conflict` at a completion, the checkout that came first.
+          type: string
+          pattern: '^[A-Za-z0-9_-]{22}$'
+        cart: {$ref: '#/components/schemas/Cart'}
         errors:
           description: |
             The parts of the body that were refused. `validation-failed` always has it, with each wrong value, up to 20. Any
@@ -1624,7 +2405,8 @@ components:
         pointer:
           description: |
             JSON pointer (RFC 6901) into the request's body: to the value, or to where one is missing. Empty for the body as
-            a whole and for a discount code. In place of one of more than 1 KiB comes that of the object around.
+            a whole and for a discount code. In place of one of more than 1 KiB comes that of the object around. A parameter
+            is named like a field, as `/limit`.
           type: string
           example: /quantity
         detail:

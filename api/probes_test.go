@@ -115,6 +115,10 @@ func (g *generator) value(field string, s *openapi3.Schema) any {
 		return base64.RawURLEncoding.EncodeToString([]byte("never in a cart!"))
 	case field == "sku" && g.plain: // a line of its own
 		return fmt.Sprint(g.Uint64())
+	case field == "cursor": // only that of the first page goes with any filters
+		return ""
+	case s.Type.Is("boolean"):
+		return g.maybe()
 	case g.known[field] != "":
 		return g.known[field]
 	case s.Format == "uuid", field == "Idempotency-Key":

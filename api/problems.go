@@ -8,15 +8,18 @@ import (
 	"strings"
 
 	"cartd/cart"
+	"cartd/cart/checkout"
+	"cartd/cart/rules"
 )
 
 // problem is a refusal on its way to the client. It is an error, so that whatever finds one can
 // return it.
 type problem struct {
-	kind   problemKind
-	detail string
-	faults faults
-	header http.Header
+	kind    problemKind
+	detail  string
+	faults  faults
+	header  http.Header
+	members []byte // more of its JSON, each with a comma before
 }
 
 func (p *problem) Error() string { return "api: " + p.kind.name + ": " + p.detail }
@@ -35,9 +38,13 @@ var (
 	unsupportedMediaType = problemKind{"unsupported-media-type", http.StatusUnsupportedMediaType, "The body is not of a type that is read here"}
 	bodyTooLarge         = problemKind{"body-too-large", http.StatusRequestEntityTooLarge, "The body is too large"}
 	unauthorized         = problemKind{"unauthorized", http.StatusUnauthorized, "The API key is not good"}
+	badJWT               = problemKind{"unauthorized", http.StatusUnauthorized, "The customer's token is not good"}
+	noCredentials        = problemKind{"unauthorized", http.StatusUnauthorized, "The caller is not known"}
+	notAllowed           = problemKind{"forbidden", http.StatusForbidden, "This is not for the caller"}
 	forbidden            = problemKind{"forbidden", http.StatusForbidden, "The API key is not for this"}
 	notFound             = problemKind{"not-found", http.StatusNotFound, "There is no such path"}
 	methodNotAllowed     = problemKind{"method-not-allowed", http.StatusMethodNotAllowed, "The path has no such method"}
+	preconditionRequired = problemKind{"precondition-required", http.StatusPreconditionRequired, "The request has to say what was seen"}
 	rateLimited          = problemKind{"rate-limited", http.StatusTooManyRequests, "Too many requests"}
 	overloaded           = problemKind{"overloaded", http.StatusServiceUnavailable, "The node has too much to do"}
 	notReady             = problemKind{"not-ready", http.StatusServiceUnavailable, "Send requests elsewhere"}
@@ -63,6 +70,16 @@ var kindOf = map[cart.Reason]problemKind{
 	cart.ContextUnavailable:  {"context-unavailable", http.StatusServiceUnavailable, "This node has not seen what the client has"},
 	cart.Unavailable:         {"cart-unavailable", http.StatusServiceUnavailable, "The cart cannot be loaded"},
 	cart.ServiceOverCapacity: {"cart-unavailable", http.StatusServiceUnavailable, "The cart cannot be loaded"},
+
+	rules.Merged:               {"cart-merged", http.StatusGone, "The cart was merged into a customer's"},
+	rules.CustomerErased:       {"customer-erased", http.StatusGone, "The customer was erased"},
+	rules.CustomersUnavailable: {"customers-unavailable", http.StatusServiceUnavailable, "Customers cannot be served"},
+	rules.UpgradePending:       upgradePending,
+
+	checkout.NotFound:    {"checkout-not-found", http.StatusNotFound, "There is no such checkout"},
+	checkout.Conflict:    {"checkout-conflict", http.StatusConflict, "What was shown is no longer for sale"},
+	checkout.Closed:      {"checkout-closed", http.StatusConflict, "The checkout is closed"},
+	checkout.Unavailable: {"checkout-unavailable", http.StatusServiceUnavailable, "Checkouts cannot be served"},
 }
 
 // retryAfter returns how long a client is asked to wait, in seconds, or nothing.
@@ -89,6 +106,12 @@ func problemOf(err error) *problem {
 	p = &problem{kind: kindOf[e.Reason], detail: e.Detail}
 	if p.kind == validationFailed || e.Pointer != "" {
 		p.faults.add(e.Pointer, e.Detail)
+	}
+	if e.MergedInto != (cart.ID{}) {
+		p.members = appendID([]byte(`,"merged_into":`), e.MergedInto)
+	}
+	if conflict, ok := errors.AsType[*checkout.ConflictError](err); ok && conflict.SoldBy != (checkout.ID{}) {
+		p.members = appendID([]byte(`,"sold_by":`), conflict.SoldBy)
 	}
 	return p
 }
@@ -132,8 +155,9 @@ func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	b = append(b, `,"instance":`...)
 	b = appendString(b, instance(r))
 	if len(p.faults) > 0 {
-		b = appendFaults(append(b, `,"errors":`...), p.faults)
+		b = appendList(append(b, `,"errors":`...), p.faults, appendFault)
 	}
+	b = append(b, p.members...)
 	b = append(b, "}\n"...)
 	h.Set("Content-Length", strconv.Itoa(len(b)))
 	w.WriteHeader(p.kind.status)

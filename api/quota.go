@@ -56,13 +56,16 @@ func (s *Server) limitWrites(g Guard, refusals limits) MiddlewareFunc {
 			}
 			client, now := network(writerOf(r, g.Proxies), site), time.Now()
 			made, size := 0, footprint(r)
-			if cartIDOf(r) == "" {
+			if makesCart(r) {
 				made = 1
 			}
 			forCarts, forSpace := carts.wait(client, made, now), space.wait(client, size, now)
 			if forCarts == 0 && forSpace == 0 {
 				next.ServeHTTP(w, r)
-				if w.(*exchange).status < http.StatusBadRequest { // observe is around this
+				if x := w.(*exchange); x.status < http.StatusBadRequest { // observe is around this
+					if r.Pattern == openRoute && x.status == http.StatusCreated { // the ledger keeps a copy of the cart
+						size += int(x.bytes)
+					}
 					now = time.Now()
 					carts.charge(client, made, now)
 					space.charge(client, size, now)
@@ -83,7 +86,7 @@ func (s *Server) limitWrites(g Guard, refusals limits) MiddlewareFunc {
 
 // takesSpace reports whether a request may add to the store. Whoever is over a limit can still remove and erase.
 func takesSpace(r *http.Request) bool {
-	return hasBody(r) || r.Method == http.MethodPut
+	return hasBody(r) || r.Method == http.MethodPut || r.Pattern == openRoute
 }
 
 // What a write stores beside the text that it sends, in bytes, generously.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/checkout"
 	"cartd/cart/rules"
 )
 
@@ -40,17 +41,14 @@ func (s *Server) passOn(stream bool) MiddlewareFunc {
 	}
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			id, _ := cart.ParseID(cartIDOf(r)) // as in request
-			if cartIDOf(r) == "" {             // a cart that is to be made
-				if maker, ok := s.forwarder.(CartMaker); !ok || maker.MakesCarts() {
-					next.ServeHTTP(w, r)
-					return
-				}
-				id = cart.NewID() // who makes it draws another one
+			id, ok := s.destination(w, r)
+			if !ok {
+				next.ServeHTTP(w, r)
+				return
 			}
 			var y *relay
 			here := s.forwarder.Forward(id, stream, func(owner http.RoundTripper) bool {
-				if !understands(owner, r) {
+				if !s.understands(owner, r) {
 					return false
 				}
 				if y == nil {
@@ -69,6 +67,25 @@ func (s *Server) passOn(stream bool) MiddlewareFunc {
 			}
 		})
 	}
+}
+
+// destination returns the cart whose owners are to answer a request, or false where any node will do.
+func (s *Server) destination(w http.ResponseWriter, r *http.Request) (id cart.ID, ok bool) {
+	switch named := cartIDOf(r); {
+	case named != "":
+		id, _ = cart.ParseID(named) // as in request
+		return id, true
+	case r.Pattern == myCartRoute:
+		currency, err := currencyOf(r)
+		if err == nil {
+			id, err = s.service.LikelyCart(callerOf(w).customer, currency)
+		}
+		return id, err == nil // the handler refuses it
+	}
+	if maker, ok := s.forwarder.(CartMaker); reads(r) || !ok || maker.MakesCarts() {
+		return id, false
+	}
+	return cart.NewID(), true // this node makes no events: any other one is to
 }
 
 // relay is a request on its way to owners of its cart, and the answer on its way back.
@@ -97,8 +114,11 @@ func (s *Server) relay(w http.ResponseWriter, r *http.Request) *relay {
 	}
 	y.header.Del("Expect") // the body is here
 	y.header.Set("X-Request-Id", w.Header().Get("X-Request-Id"))
-	if r.Method == http.MethodGet || r.Method == http.MethodHead {
+	if reads(r) {
 		return y
+	}
+	if len(y.header["Cart-Durability"]) == 0 && s.durability != cart.Default { // an owner may have another default
+		y.header.Set("Cart-Durability", s.durability.String())
 	}
 	if hasBody(r) {
 		p, err := parse(r)
@@ -124,7 +144,11 @@ func plain(h http.Header) {
 
 // hasBody reports whether a request is to have a body: where all is in the path, an owner looks at none.
 func hasBody(r *http.Request) bool {
-	return (r.Method == http.MethodPost || r.Method == http.MethodPatch) && r.Pattern != cartRoute+ticketsPath
+	switch r.Pattern {
+	case cartRoute + ticketsPath, openRoute, cancelRoute:
+		return false
+	}
+	return r.Method == http.MethodPost || r.Method == http.MethodPatch
 }
 
 // request makes r the request that is passed on.
@@ -139,19 +163,19 @@ func (y *relay) request(r *http.Request) *http.Request {
 	return r
 }
 
-// patience returns how long an owner may take for its answer. That of a write to the database may take long
-// where nothing is wrong with the owner; for others there is time to try three.
+// patience returns how long an owner may take for its answer. One that waits for a database or for other regions may take
+// long where nothing is wrong with the owner; for others there is time to try three.
 func (y *relay) patience() time.Duration {
 	most := y.server.timeout / 4
-	if y.header.Get("Cart-Durability") == "database" {
+	if want := y.header.Get("Cart-Durability"); want != "" && want != "default" || y.in.Pattern == openRoute {
 		most *= 3
 	}
 	return min(most, time.Until(y.deadline))
 }
 
 // try has an owner answer. Any answer is one, 503 too: the owner has asked the other owners and the database before
-// it gave up. There is none when the connection ends first, or nothing comes in time. The client's going does not end
-// it, as it does not end what is answered here.
+// it gave up. There is none when the connection ends first, nothing comes in time, or the owner is not set up for it.
+// The client's going does not end it, as it does not end what is answered here.
 func (y *relay) try(owner http.RoundTripper) (answered bool) {
 	if y.err != nil {
 		y.server.fail(y.w, y.in, y.err)
@@ -235,6 +259,8 @@ func (y *relay) answer(response *http.Response, late *time.Timer) (answered bool
 		err = errTooLong
 	case err == nil && !late.Stop():
 		err = context.DeadlineExceeded
+	case err == nil && y.ownFault(problemIn(body.Bytes())):
+		err = errUnfit
 	}
 	if err != nil {
 		y.missed(err)
@@ -243,6 +269,21 @@ func (y *relay) answer(response *http.Response, late *time.Timer) (answered bool
 	y.head(response)
 	y.w.Write(body.Bytes()) // the client may be gone; there is nobody to tell
 	return true
+}
+
+var errUnfit = errors.New("it lacks the keys or the ledger for this request")
+
+// ownFault reports whether a problem may be that of one owner's setup, so that another node can do better.
+func (y *relay) ownFault(problem string) bool {
+	switch problem {
+	case unauthorized.name:
+		return callerOf(y.w).jwt != "" // which this node has found good
+	case string(rules.CustomersUnavailable):
+		return true
+	case string(checkout.Unavailable): // unless it has waited for the ledger, as any other would
+		return time.Until(y.deadline) > y.server.timeout*3/4
+	}
+	return false
 }
 
 // relayed are the buffers that answers go through.

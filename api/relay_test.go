@@ -17,7 +17,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/go-chi/chi/v5"
 
 	"cartd/cart"
@@ -246,15 +245,11 @@ func TestRelayedRequests(t *testing.T) {
 	}
 }
 
-// TestRelayedRoutes: for each operation of the document, whatever the request has and lacks, the answer does not depend on
+// TestRelayedRoutes: for each operation on a cart, whatever the request has and lacks, the answer does not depend on
 // whether an owner of the cart gets it from the client or from another node.
 func TestRelayedRoutes(t *testing.T) {
-	doc, err := openapi3.NewLoader().LoadFromData(document)
-	if err != nil {
-		t.Fatal(err)
-	}
-	owner, other := open(t), open(t)
-	other.handler = New(Options{Service: other.service, Forwarder: owners{&ownerOf{Handler: owner.handler}}, Timeout: time.Minute})
+	m := openMall(t)
+	other := m.before(&ownerOf{Handler: m.handler})
 	header := func(name string, values ...string) func(*http.Request) {
 		return func(r *http.Request) { r.Header[name] = values }
 	}
@@ -301,38 +296,28 @@ func TestRelayedRoutes(t *testing.T) {
 		"an API key that is none":   header("Authorization", "Bearer x"),
 		"headers of a connection":   header("Connection", "close, X-Hop"),
 	}
-	for path, item := range doc.Paths.Map() {
-		for method, operation := range item.Operations() {
-			if strings.HasSuffix(path, "/events") {
-				method = http.MethodHead // the answer to which ends
+	for route := range routes() {
+		if !strings.Contains(route, "{cart_id}") && route != "GET "+myCartRoute { // any node answers it
+			continue
+		}
+		for name, vary := range variants {
+			answers := make([]answer, 2)
+			for i, s := range []*shop{m.shop, other} {
+				c := m.cartScene()
+				r := c.request(route, m.entitled(route, c)...)
+				r.Header.Set("X-Request-Id", "one")
+				vary(r)
+				answers[i] = s.send(r)
+				answers[i].body = bytes.ReplaceAll(answers[i].body, []byte(c.ID), nil)
 			}
-			for name, vary := range variants {
-				answers := make([]answer, 2)
-				for i, s := range []*shop{owner, other} {
-					c := owner.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`)
-					r := httptest.NewRequest(method, strings.NewReplacer("{cart_id}", c.ID, "{line_item_id}", c.LineItems[0].ID, "{code}", "X").Replace(path), nil)
-					if operation.RequestBody != nil {
-						for _, w := range append(writes(c.LineItems[0].ID), [3]string{"POST", "", `{"currency":"EUR"}`}) {
-							if w[0] == method && (c.path+w[1] == r.URL.Path || path == "/v1/carts") {
-								body(w[2], "application/json", false)(r)
-							}
-						}
-					}
-					r.Header.Set("Cart-Token", c.token)
-					r.Header.Set("X-Request-Id", "one")
-					vary(r)
-					answers[i] = s.send(r)
-					answers[i].body = bytes.ReplaceAll(answers[i].body, []byte(c.ID), nil)
-				}
-				direct, relayed := answers[0], answers[1]
-				names := func(a answer) []string { return slices.Sorted(maps.Keys(a.header)) }
-				if direct.status != relayed.status || !slices.Equal(names(direct), names(relayed)) || direct.status >= 300 && !bytes.Equal(direct.body, relayed.body) {
-					t.Errorf("%s %s, %s: %d %v %s, not %d %v %s", method, path, name,
-						relayed.status, relayed.header, relayed.body, direct.status, direct.header, direct.body)
-				}
-				if name == "as it should be" && direct.status >= 300 {
-					t.Errorf("%s %s: %d %s", method, path, direct.status, direct.body)
-				}
+			direct, relayed := answers[0], answers[1]
+			names := func(a answer) []string { return slices.Sorted(maps.Keys(a.header)) }
+			if direct.status != relayed.status || !slices.Equal(names(direct), names(relayed)) || direct.status >= 300 && !bytes.Equal(direct.body, relayed.body) {
+				t.Errorf("%s, %s: %d %v %s, not %d %v %s", route, name,
+					relayed.status, relayed.header, relayed.body, direct.status, direct.header, direct.body)
+			}
+			if name == "as it should be" && direct.status >= 300 {
+				t.Errorf("%s: %d %s", route, direct.status, direct.body)
 			}
 		}
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // request reads what the headers of a request say about a cart.
-func request(w http.ResponseWriter, r *http.Request, cartID string) (*cart.Request, error) {
+func (s *Server) request(w http.ResponseWriter, r *http.Request, cartID string) (*cart.Request, error) {
 	id, _ := cart.ParseID(cartID) // a malformed one is the zero ID, which no cart has: it takes the way of an unknown one
 	q := &cart.Request{Cart: id, Access: callerOf(w).access()}
 	if _, _, err := single(r, "Cart-Token"); err != nil {
@@ -18,7 +18,7 @@ func request(w http.ResponseWriter, r *http.Request, cartID string) (*cart.Reque
 	if ok && err == nil {
 		q.Context, err = cart.ParseContext(id, seen)
 	}
-	if err != nil || r.Method == http.MethodGet || r.Method == http.MethodHead {
+	if err != nil || reads(r) {
 		return q, err
 	}
 	q.Key, ok, err = single(r, "Idempotency-Key")
@@ -38,7 +38,7 @@ func request(w http.ResponseWriter, r *http.Request, cartID string) (*cart.Reque
 		}
 		q.IfAbsent = q.IfAbsent || tag == "*"
 	}
-	q.Durability, err = durability(r)
+	q.Durability, err = s.durabilityOf(r)
 	return q, err
 }
 
@@ -53,14 +53,20 @@ func single(r *http.Request, name string) (value string, ok bool, err error) {
 	return "", false, &problem{kind: malformedRequest, detail: "the header " + name + " is there more than once"}
 }
 
-// durability returns how safe the write is to be before it is answered.
-func durability(r *http.Request) (cart.Durability, error) {
+// durabilityOf returns how safe the write is to be before it is answered.
+func (s *Server) durabilityOf(r *http.Request) (cart.Durability, error) {
 	value, ok, err := single(r, "Cart-Durability")
-	switch {
-	case err != nil || !ok || value == "default":
-		return cart.Default, err
-	case value == "database":
-		return cart.Database, nil
+	if !ok {
+		return s.durability, err
 	}
-	return cart.Default, &problem{kind: malformedRequest, detail: "Cart-Durability is default or database"}
+	want, err := cart.ParseDurability(value)
+	if err != nil {
+		return want, &problem{kind: malformedRequest, detail: "in Cart-Durability, " + err.Error()}
+	}
+	return want, nil
 }
+
+// reads reports whether a request changes nothing, by its method.
+func reads(r *http.Request) bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }
+
+func makesCart(r *http.Request) bool { return r.Method == http.MethodPost && r.Pattern == cartsRoute }

@@ -17,18 +17,25 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"cartd/cart"
+	"cartd/cart/checkout"
 )
 
 // Options configure the HTTP API. Only Service is required.
 type Options struct {
 	Service *cart.Service
-	// Dev trusts callers without an API key: any cart without its token, and prices.
+	// Checkouts sells what is in carts; where nil, there is no checkout.
+	Checkouts *checkout.Service
+	// Dev trusts callers without an API key as if they had one of all scopes.
 	Dev bool
 	// Relayed, where it is not nil, says that all requests are passed on by other nodes, and reports whether the node
 	// that passed on this one has Dev too. Only then Dev counts here.
 	Relayed func(*http.Request) (dev bool)
 	// Keys returns the API keys that are good at present; where nil, none are.
 	Keys func() *Keys
+	// Verify checks the tokens of customers; where nil, none are good.
+	Verify Verifier
+	// Durability is that of writes which name none.
+	Durability cart.Durability
 	// Timeout bounds how long a write may wait for what it needs; 2 s where zero. What a read waits for,
 	// package cart bounds.
 	Timeout time.Duration
@@ -53,13 +60,15 @@ type Options struct {
 
 // Server answers the HTTP API. Its methods are those of the generated ServerInterface.
 type Server struct {
-	service   *cart.Service
-	timeout   time.Duration
-	ending    ending
-	forwarder Forwarder
-	ready     func() bool
-	log       *slog.Logger
-	observer  *observer
+	service    *cart.Service
+	checkouts  *checkout.Service
+	durability cart.Durability
+	timeout    time.Duration
+	ending     ending
+	forwarder  Forwarder
+	ready      func() bool
+	log        *slog.Logger
+	observer   *observer
 }
 
 var _ ServerInterface = (*Server)(nil)
@@ -69,7 +78,10 @@ var document []byte
 
 // New returns the handler of the HTTP API.
 func New(o Options) http.Handler {
-	s := &Server{service: o.Service, timeout: o.Timeout, forwarder: o.Forwarder, ready: o.Ready, log: o.Logger}
+	s := &Server{
+		service: o.Service, checkouts: o.Checkouts, durability: o.Durability,
+		timeout: o.Timeout, forwarder: o.Forwarder, ready: o.Ready, log: o.Logger,
+	}
 	if s.timeout == 0 {
 		s.timeout = 2 * time.Second
 	}
@@ -127,7 +139,21 @@ const (
 	cartsPath     = "/v1/carts/"
 	lineItemsPath = "/line-items"
 	ticketsPath   = "/events/tickets"
-	cartRoute     = cartsPath + "{cart_id}"
+)
+
+// The patterns of routes that middleware tells apart.
+const (
+	cartsRoute       = "/v1/carts"
+	cartRoute        = cartsPath + "{cart_id}"
+	explanationRoute = cartRoute + "/explanation"
+	myCartRoute      = "/v1/me/cart"
+	mergeRoute       = myCartRoute + "/merge"
+	customerRoute    = "/v1/customers/{customer_id}"
+	openRoute        = cartRoute + "/checkout"
+	checkoutsRoute   = "/v1/checkouts"
+	checkoutRoute    = checkoutsRoute + "/{checkout_id}"
+	completeRoute    = checkoutRoute + "/complete"
+	cancelRoute      = checkoutRoute + "/cancel"
 )
 
 // shortcut leads the two requests that most clients make past the router, which allocates for each, and past the generated

@@ -3,6 +3,7 @@ package api
 import (
 	"net/http"
 	"slices"
+	"strings"
 
 	"cartd/cart/rules"
 )
@@ -23,12 +24,26 @@ var additions = []addition{
 		return rules.NamesCheckpoints(r.Header.Get("Cart-Context")) || rules.NamesCheckpoints(r.Header.Get("Last-Event-Id"))
 	}},
 	{wire: rules.WireRules, alone: true, asks: needsNewRules},
+	{wire: rules.WireCustomers, asks: func(r *http.Request) bool { return isNewRoute(r) || namesCustomer(r) || namesRegions(r) }},
+}
+
+// isNewRoute reports whether the route of a request came with customers and checkouts.
+func isNewRoute(r *http.Request) bool {
+	switch r.Pattern {
+	case myCartRoute, mergeRoute, openRoute, checkoutRoute, completeRoute, cancelRoute:
+		return true
+	}
+	return audienceOf(r) == backOffice
+}
+
+func namesRegions(r *http.Request) bool {
+	return !reads(r) && strings.Contains(r.Header.Get("Cart-Durability"), "regions=")
 }
 
 // awaitUpgrade refuses for the time being what not all nodes know.
 func (s *Server) awaitUpgrade(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if slices.ContainsFunc(additions, func(a addition) bool { return !a.alone && !s.service.AllKnow(a.wire) && a.asks(r) }) {
+		if slices.ContainsFunc(additions, func(a addition) bool { return !a.alone && a.asks(r) && !s.service.AllKnow(a.wire) }) {
 			s.fail(w, r, &problem{kind: upgradePending, detail: "not all nodes know what is asked for yet: nothing was changed"})
 			return
 		}
@@ -43,7 +58,10 @@ type Versioned interface {
 }
 
 // understands reports whether a request may be passed on to an owner.
-func understands(owner http.RoundTripper, r *http.Request) bool {
+func (s *Server) understands(owner http.RoundTripper, r *http.Request) bool {
 	v, ok := owner.(Versioned)
+	if ok && v.Wire() < rules.WireCustomers && s.durability.Regions() != 0 && !reads(r) {
+		return false // it cannot be told of this node's default, which holds during an upgrade too
+	}
 	return !ok || !slices.ContainsFunc(additions, func(a addition) bool { return v.Wire() < a.wire && a.asks(r) })
 }

@@ -117,3 +117,22 @@ func TestWhatTheReleaseWouldRefuseIsAnsweredHere(t *testing.T) {
 		}
 	}
 }
+
+func TestCustomersAndCheckoutsWaitForAllNodes(t *testing.T) {
+	var known atomic.Uint64
+	known.Store(rules.WireCustomers)
+	m := openMall(t, func(_ *Options, o *cart.Options) { o.Wire = known.Load })
+	c := m.guestScene()
+	known.Store(rules.WireCustomers - 1)
+	for route, operation := range routes() {
+		if slices.Contains([]string{"customers", "checkouts", "back office"}, operation.Tags[0]) {
+			m.send(c.request(route, m.entitled(route, c)...)).wantProblem(503, "upgrade-pending", "")
+		}
+	}
+	// An old owner would not heed Cart-Customer, and open any cart to the key.
+	for _, headers := range [][]string{as("ada"), m.speakingFor("ada"), {"Cart-Durability", "regions=2"}} {
+		m.do("PATCH", c.path, `{"note":"x"}`, append(headers, c.holder...)...).wantProblem(503, "upgrade-pending", "")
+	}
+	m.do("PATCH", c.path, `{"note":"x"}`, m.storefront...).want(200)
+	m.create(`{"currency":"EUR"}`)
+}

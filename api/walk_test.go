@@ -37,7 +37,7 @@ func TestWalk(t *testing.T) {
 		t.Fatal(err)
 	}
 	w := &walk{doc: doc, generator: generator{Rand: rand.New(rand.NewPCG(seed, 0))}, bodies: map[string]string{}, tags: map[string]string{}}
-	w.shop = open(t, dev, limitedTo(1000, 1_000_000), func(o *Options, co *cart.Options) {
+	w.mall = openMall(t, dev, limitedTo(1000, 1_000_000), func(o *Options, co *cart.Options) {
 		o.Timeout, o.Guard = time.Minute, Guard{Rate: 1e6, Burst: 1e6}
 		var ticks atomic.Int64 // no two writes share a millisecond, so updated_at shows each
 		began := time.Now()
@@ -113,7 +113,7 @@ func trialsOf(t *testing.T, doc *openapi3.T) (all []trial) {
 
 // walk is the cart that both clients are at, and what they were shown.
 type walk struct {
-	*shop
+	*mall
 	generator
 	doc          *openapi3.T
 	path, tag    string
@@ -173,6 +173,9 @@ func (w *walk) round(trials ...trial) (undecided []call) {
 		if !w.judge(c) {
 			undecided = append(undecided, c)
 		}
+		if !strings.HasPrefix(c.path, cartRoute) || c.path == openRoute { // it leaves this cart as it is
+			continue
+		}
 		erased = erased || c.answer.status == http.StatusNoContent
 		if tag := c.answer.header.Get("ETag"); c.answer.status == http.StatusOK && c.method != "GET" && tag != before {
 			written = append(written, tag)
@@ -201,7 +204,11 @@ func (w *walk) prepare(t trial) call {
 		}
 		return v
 	}
-	c, path, header := call{trial: t}, t.path, http.Header{}
+	c, path, header, query := call{trial: t}, t.path, http.Header{}, url.Values{}
+	if !strings.HasPrefix(path, cartsRoute) {
+		defer func(known map[string]string) { w.known = known }(w.known)
+		w.known = w.aside(path, header)
+	}
 	for _, ref := range t.parameters {
 		p := ref.Value
 		if p != t.parameter && !p.Required && !w.maybe() {
@@ -212,6 +219,8 @@ func (w *walk) prepare(t trial) call {
 			path = strings.Replace(path, "{"+p.Name+"}", url.PathEscape(text), 1)
 		case "header":
 			header.Set(p.Name, text)
+		case "query":
+			query.Set(p.Name, text)
 		default:
 			w.t.Fatalf("nothing tries parameters in %s", p.In)
 		}
@@ -221,9 +230,21 @@ func (w *walk) prepare(t trial) call {
 		header.Set("Content-Type", kind)
 		c.body, _ = json.Marshal(draw(t.mediaType != "", "", body.Value.Content[kind].Schema.Value))
 	}
-	c.request = httptest.NewRequest(t.method, path, bytes.NewReader(c.body))
+	c.request = httptest.NewRequest(t.method, path+"?"+query.Encode(), bytes.NewReader(c.body))
 	c.request.Header = header
 	return c
+}
+
+// aside returns what a request can refer to that is about a customer or a checkout. It gets carts of its own, since it may end them.
+func (w *walk) aside(path string, header http.Header) map[string]string {
+	guest, hers := w.guestScene(), w.herScene()
+	if strings.HasPrefix(path, myCartRoute) {
+		header.Set("Cart-Customer", hers.customer)
+	}
+	return map[string]string{
+		"cart_id": guest.ID, "token": guest.token, "cart_context": guest.seen, "checkout_id": guest.checkout,
+		"customer_id": hers.customer, "Cart-Context": hers.seen, "If-None-Match": `"another"`,
+	}
 }
 
 // leaver is a client that leaves once a stream has begun.
@@ -257,12 +278,15 @@ func (w *walk) judge(c call) (decided bool) {
 		right = valid
 	case valid:
 		p := a.problem()
-		if a.status == 404 || a.status == 412 || a.status == 422 && (p.Type != "/problems/validation-failed" || strings.Contains(p.Detail, "would be")) {
+		if a.status == 404 || a.status == 412 || a.status == 422 && (p.Type != "/problems/validation-failed" || strings.Contains(p.Detail, "would be")) ||
+			c.path == openRoute && (a.status == 409 || a.status == 422) {
 			return false
 		}
 	case c.parameter != nil && c.parameter.In == "path":
 		right = a.status == 404 || a.status == 412 || a.status == 422 ||
 			a.status == 400 && c.parameter.Name == "cart_id" && strings.Contains(a.problem().Detail, "Cart-Context") // that of another cart
+	case c.parameter != nil && c.parameter.In == "query":
+		right = a.status == 422 && slices.Equal(a.pointers(), []string{"/" + c.parameter.Name})
 	case c.parameter != nil, strings.Contains(c.name, "unknown field"):
 		right = a.status == 400
 	default:
@@ -299,6 +323,7 @@ func (w *walk) checkAnswer(c call) {
 		Token   string
 		Within  *Cart `json:"cart"`
 		Results []OperationResult
+		Report  MergeReport `json:"merge_report"`
 	}
 	decoder := json.NewDecoder(bytes.NewReader(a.body))
 	decoder.DisallowUnknownFields()

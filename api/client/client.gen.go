@@ -125,10 +125,10 @@ type CartMerge struct {
 	// CartContext The last `Cart-Context` of the guest's cart. With it the answer has all that the guest was shown.
 	CartContext *string `json:"cart_context,omitempty"`
 
-	// CartID The guest's cart.
+	// CartID The guest's cart; not empty.
 	CartID string `json:"cart_id"`
 
-	// Token Its token.
+	// Token Its token; not empty.
 	Token string `json:"token"`
 }
 
@@ -285,7 +285,7 @@ type ExplainedLineItem struct {
 
 	// Sentence For people.
 	//
-	// Example: There are 3: it was set to 2 and 1 was added.
+	// Example: The quantity is 3: it was set to 2 and 1 was added.
 	Sentence string `json:"sentence"`
 
 	// SKU Example: TEE-RED

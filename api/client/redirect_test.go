@@ -51,3 +51,15 @@ func TestTokenStaysWithItsHost(t *testing.T) {
 		}
 	}
 }
+
+func TestMergeStaysWithItsHost(t *testing.T) {
+	server := &answers{list: []answer{{307, "", header("Location", "https://b.example")}}}
+	session := &Session{HTTP: &http.Client{Transport: transport{server}}, Token: "secret"}
+	carts, err := NewClientWithResponses("https://a.example", WithHTTPClient(session))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := session.Merge(t.Context(), carts, "x"); err == nil || len(server.got) != 1 || session.Token == "" {
+		t.Errorf("%v, after %+v", err, server.got)
+	}
+}

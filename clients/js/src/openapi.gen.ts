@@ -656,9 +656,9 @@ export interface components {
             token: string;
         };
         CartMerge: {
-            /** @description The guest's cart. */
+            /** @description The guest's cart; not empty. */
             cart_id: string;
-            /** @description Its token. */
+            /** @description Its token; not empty. */
             token: string;
             /** @description The last `Cart-Context` of the guest's cart. With it the answer has all that the guest was shown. */
             cart_context?: string | null;
@@ -716,7 +716,7 @@ export interface components {
             quantity: number;
             /**
              * @description For people.
-             * @example There are 3: it was set to 2 and 1 was added.
+             * @example The quantity is 3: it was set to 2 and 1 was added.
              */
             sentence: string;
             /** @description The oldest first, after those without a time. */
@@ -1536,7 +1536,8 @@ export interface components {
          *
          *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
          *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-         *     and the write may still arrive. Without the header, the node's `--durability` counts.
+         *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
+         *     `--durability` counts.
          */
         CartDurability: string;
         /**
@@ -1647,7 +1648,8 @@ export interface operations {
                  *
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
+                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
+                 *     `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -1802,7 +1804,8 @@ export interface operations {
                  *
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
+                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
+                 *     `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -1877,7 +1880,8 @@ export interface operations {
                  *
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
+                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
+                 *     `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -1966,7 +1970,8 @@ export interface operations {
                  *
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
+                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
+                 *     `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -2048,7 +2053,8 @@ export interface operations {
                  *
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
+                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
+                 *     `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -2114,7 +2120,8 @@ export interface operations {
                  *
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
+                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
+                 *     `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -2182,7 +2189,8 @@ export interface operations {
                  *
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
+                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
+                 *     `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -2268,7 +2276,8 @@ export interface operations {
                  *
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
+                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
+                 *     `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -2339,7 +2348,8 @@ export interface operations {
                  *
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
+                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
+                 *     `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -2410,7 +2420,8 @@ export interface operations {
                  *
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
+                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
+                 *     `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -2629,6 +2640,11 @@ export interface operations {
                 /** @description The `Cart-Context` of the cart as the shopper saw it. */
                 "Cart-Context": string;
                 /**
+                 * @description An `ETag` or `*`. 412 where this node knows another version. What a proxy that compresses has made
+                 *     of an `ETag`, as `W/"…"` or `"…-gzip"`, names the same version.
+                 */
+                "If-Match"?: components["parameters"]["IfMatch"];
+                /**
                  * @description Names this command across its retries, for 48 h at least: 1 to 255 visible ASCII characters, unique per
                  *     cart. A replay repeats the effect and the status with the current cart. The same key with another
                  *     body is 422 `idempotency-key-reused`. A cart remembers 5,000 keys; see the answer 429.
@@ -2682,6 +2698,7 @@ export interface operations {
             404: components["responses"]["CartNotFound"];
             409: components["responses"]["CheckoutConflict"];
             410: components["responses"]["Gone"];
+            412: components["responses"]["PreconditionFailed"];
             422: components["responses"]["Invalid"];
             428: components["responses"]["PreconditionRequired"];
             429: components["responses"]["TooManyRequests"];
@@ -2946,7 +2963,8 @@ export interface operations {
                  *
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
+                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
+                 *     `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -3044,7 +3062,8 @@ export interface operations {
                  *
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. Without the header, the node's `--durability` counts.
+                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
+                 *     `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**

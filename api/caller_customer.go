@@ -1,0 +1,75 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"cartd/cart/rules"
+)
+
+// Verifier checks a customer's JWT, and returns whose it is and until when it is good. It is called for each request, and for each event of a
+// stream. Its error is shown to the client, unless it is [ErrNoKeys].
+type Verifier = func(ctx context.Context, jwt string) (customer string, until time.Time, err error)
+
+// ErrNoKeys is the error of a [Verifier] that could not read any keys, so that a token is neither good nor bad.
+var ErrNoKeys = errors.New("api: the keys of customers' tokens could not be read")
+
+// maxJWT bounds a customer's token, in bytes.
+const maxJWT = 8 << 10
+
+// bearerJWT returns what an Authorization header has in the form of a JWT.
+func bearerJWT(authorization string) (jwt string, ok bool) {
+	scheme, jwt, _ := strings.Cut(authorization, " ")
+	return strings.TrimLeft(jwt, " "), strings.EqualFold(scheme, "Bearer") && strings.Count(jwt, ".") == 2
+}
+
+// namesCustomer reports whether a request claims to be a customer's.
+func namesCustomer(r *http.Request) bool {
+	return len(r.Header["Cart-Customer"]) > 0 ||
+		slices.ContainsFunc(r.Header["Authorization"], func(value string) bool { _, ok := bearerJWT(value); return ok })
+}
+
+// logIn works out which customer the caller is, if any. A signature is dear, so this waits until the limits have let a request in.
+func (c *caller) logIn(r *http.Request) error {
+	if c.jwt != "" {
+		if err := c.checkJWT(r.Context()); err != nil {
+			return err
+		}
+	}
+	named, ok, err := single(r, "Cart-Customer")
+	switch {
+	case !ok:
+		return err
+	case !c.has(Storefront):
+		return &problem{kind: notAllowed, detail: "Cart-Customer is taken only beside an API key of the scope storefront"}
+	}
+	if err := rules.CheckCustomer(named); err != nil { // an empty one must not leave the key with all carts
+		return &problem{kind: malformedRequest, detail: "in Cart-Customer, " + problemOf(err).detail}
+	}
+	c.customer = named
+	return nil
+}
+
+func (c *caller) checkJWT(ctx context.Context) error {
+	if len(c.jwt) > maxJWT {
+		return refuseJWT("the token has more than 8 KiB")
+	}
+	customer, until, err := c.by.verify(ctx, c.jwt)
+	switch {
+	case errors.Is(err, ErrNoKeys):
+		return &problem{kind: kindOf[rules.CustomersUnavailable], detail: "the keys of customers' tokens could not be read"}
+	case err != nil:
+		return refuseJWT(strings.ToValidUTF8(err.Error(), ""))
+	}
+	if err := rules.CheckCustomer(customer); err != nil {
+		return refuseJWT("in the token, " + problemOf(err).detail)
+	}
+	c.customer, c.until = customer, until
+	return nil
+}
+
+func refuseJWT(why string) error { return &problem{kind: badJWT, detail: why, header: invalidToken} }

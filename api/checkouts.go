@@ -1,0 +1,108 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"cartd/cart"
+	"cartd/cart/checkout"
+)
+
+var errNoLedger = &cart.Error{Reason: checkout.Unavailable, Detail: "there is no ledger: several regions need --ledger-url"}
+
+// OpenCheckout makes an offer of what the client was shown.
+func (s *Server) OpenCheckout(w http.ResponseWriter, r *http.Request, cartID CartID) {
+	opened, err := s.open(w, r, cartID)
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	w.Header().Set("Location", checkoutsRoute+"/"+opened.ID.String())
+	if opened.Replayed {
+		w.Header().Set("Idempotent-Replayed", "true")
+	}
+	status := http.StatusOK
+	if opened.Created {
+		status = http.StatusCreated
+	}
+	writeJSON(w, status, CheckoutJSON(opened.Checkout))
+}
+
+func (s *Server) open(w http.ResponseWriter, r *http.Request, cartID CartID) (opened checkout.Opened, err error) {
+	if r.Header.Get("Cart-Context") == "" {
+		return opened, &problem{kind: preconditionRequired, detail: "a checkout needs the Cart-Context of the cart that the shopper saw"}
+	}
+	q, err := s.request(w, r, cartID)
+	if err != nil {
+		return opened, err
+	}
+	if s.checkouts == nil {
+		return opened, errNoLedger
+	}
+	ctx, cancel := s.deadline(r)
+	defer cancel()
+	opened, err = s.checkouts.Open(ctx, checkout.OpenRequest{Cart: q.Cart, Access: q.Access, Context: q.Context, IfMatch: q.IfMatch, Key: q.Key})
+	if conflict, ok := errors.AsType[*checkout.ConflictError](err); ok && conflict.Cart != nil {
+		err = s.withCart(problemOf(err), q.Cart, conflict.Cart)
+	}
+	return opened, err
+}
+
+// withCart has a problem show a cart, with the context that a client goes on from.
+func (s *Server) withCart(p *problem, id cart.ID, state *cart.State) *problem {
+	var v cart.View
+	v.Read(id, state, s.service.Limits())
+	p.members = appendCart(append(p.members, `,"cart":`...), &v, nil)
+	if seen := s.service.AppendContext(nil, &v); len(seen) > 0 {
+		p.header = http.Header{"Cart-Context": {string(seen)}}
+	}
+	return p
+}
+
+// GetCheckout reads a checkout.
+func (s *Server) GetCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID) {
+	s.answerCheckout(w, r, checkoutID, s.checkouts.Get)
+}
+
+// CancelCheckout notes that a checkout will not be paid.
+func (s *Server) CancelCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID) {
+	s.answerCheckout(w, r, checkoutID, s.checkouts.Cancel)
+}
+
+// CompleteCheckout sells what a checkout offers.
+func (s *Server) CompleteCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID) {
+	s.answerCheckout(w, r, checkoutID, func(ctx context.Context, id checkout.ID, a cart.Access) (*checkout.Checkout, error) {
+		p, err := parse(r)
+		if err != nil {
+			return nil, err
+		}
+		order := p.completion()
+		if err := p.verdict(nil, s.service.Limits()); err != nil {
+			return nil, err
+		}
+		return s.checkouts.Complete(ctx, id, a, order)
+	})
+}
+
+// checkoutAction does something to a checkout for a caller, and returns it as it is then.
+type checkoutAction func(context.Context, checkout.ID, cart.Access) (*checkout.Checkout, error)
+
+func (s *Server) answerCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID, act checkoutAction) {
+	_, _, err := single(r, "Cart-Token")
+	if err == nil && s.checkouts == nil {
+		err = errNoLedger
+	}
+	var c *checkout.Checkout
+	if err == nil {
+		ctx, cancel := s.deadline(r)
+		defer cancel()
+		id, _ := checkout.ParseID(checkoutID) // a malformed one is zero, and takes the way of an unknown one
+		c, err = act(ctx, id, callerOf(w).access())
+	}
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	writeJSON(w, http.StatusOK, CheckoutJSON(c))
+}

@@ -1,0 +1,134 @@
+package api
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"cartd/cart/checkout"
+)
+
+func TestCheckout(t *testing.T) {
+	m := openMall(t)
+	c := m.cartScene()
+	m.do("POST", c.path+lineItemsPath, `{"sku":"TEE","quantity":2,"options":{"size":"M"},"unit_price":{"amount":2500,"currency":"EUR"},
+		"title":"Tee","image_url":"https://shop.example/tee.png","metadata":{"gift":"yes"}}`, m.storefront...).want(200)
+	m.do("PUT", c.path+"/discount-codes/SPRING", "", c.holder...).want(200)
+	shown := m.do("PATCH", c.path, `{"note":"Ring","email":"a@shop.example","metadata":{"via":"app"}}`, c.holder...)
+	c.seen = shown.header.Get("Cart-Context")
+	m.do("POST", c.path+lineItemsPath, `{"sku":"UNSEEN"}`, c.holder...).want(200)
+	openUnder := func(key string) answer {
+		return m.send(c.request("POST "+openRoute, append(c.holder, "Idempotency-Key", key)...))
+	}
+
+	opened := openUnder("one-tab").want(201).shows(`"cart_id":"` + c.ID + `","customer_id":null,"state":"open"`)
+	path := opened.header.Get("Location")
+	var offer, saw map[string]json.RawMessage
+	opened.decode(&offer)
+	shown.decode(&saw)
+	for _, field := range []string{"line_items", "discount_codes", "note", "email", "metadata", "total_quantity", "subtotal"} {
+		if !bytes.Equal(offer[field], saw[field]) {
+			t.Errorf("%s: %s, not %s", field, offer[field], saw[field])
+		}
+	}
+	openUnder("another-tab").want(200).shows(string(opened.body))
+	m.do("GET", path, "", c.holder...).want(200).shows(string(opened.body))
+	m.do("GET", c.path, "", c.holder...).wantUnits(4)
+
+	for range 2 {
+		m.do("POST", path+"/complete", `{"order_id":"A-1"}`, m.storefront...).want(200).shows(`"state":"completed"`).shows(`"order_id":"A-1"`)
+	}
+	m.do("GET", c.path, "", c.holder...).wantUnits(1).shows("UNSEEN")
+	if a := openUnder("one-tab").want(201).shows(`"state":"completed"`); a.header.Get("Idempotent-Replayed") != "true" {
+		t.Errorf("a replay has %v", a.header)
+	}
+	m.do("POST", path+"/complete", `{"order_id":"A-2"}`, m.storefront...).wantProblem(409, "checkout-closed", "")
+	m.do("POST", path+"/cancel", "", c.holder...).wantProblem(409, "checkout-closed", "")
+
+	stale := openUnder("late").shows(`"cart":{"id":"` + c.ID)
+	stale.wantProblem(409, "checkout-conflict", "")
+	c.seen = stale.header.Get("Cart-Context")
+	openUnder("again").want(201).shows("UNSEEN")
+}
+
+func TestBadCheckouts(t *testing.T) {
+	m := openMall(t)
+	c, other := m.guestScene(), m.guestScene()
+	opening := func(headers ...string) answer {
+		return m.do("POST", c.path+"/checkout", "", append(c.holder, headers...)...)
+	}
+	complete := func(c scene) answer { return m.send(c.request("POST "+completeRoute, m.storefront...)) }
+	opening().wantProblem(428, "precondition-required", "")
+	opening("Cart-Context", other.seen).wantProblem(400, "malformed-request", "")
+	opening("Cart-Context", c.seen, "If-Match", `"of another time"`).wantProblem(412, "precondition-failed", "")
+	m.do("GET", checkoutsRoute+"/x", "", m.storefront...).wantProblem(404, "checkout-not-found", "")
+
+	second := c
+	second.seen = m.do("POST", c.path+lineItemsPath, `{"sku":"B"}`, c.holder...).header.Get("Cart-Context")
+	second = m.offered(second)
+	complete(second).want(200)
+	complete(c).shows(`"sold_by":"`+second.checkout).wantProblem(409, "checkout-conflict", "")
+	opening("Cart-Context", m.do("GET", c.path, "", c.holder...).wantUnits(0).header.Get("Cart-Context")).wantProblem(422, "validation-failed", "")
+
+	m.merge(other.created, as("ada")...).want(200)
+	for _, holder := range [][]string{as("ada"), other.holder} {
+		m.send(other.request("POST "+cancelRoute, holder...)).want(200).shows(`"state":"cancelled"`)
+	}
+	complete(other).wantProblem(409, "checkout-closed", "")
+
+	late, tooLate := m.guestScene(), m.guestScene()
+	m.pass(checkout.DefaultTTL)
+	m.send(late.request("GET "+checkoutRoute, late.holder...)).shows(`"state":"expired"`)
+	complete(late).want(200)
+	m.pass(checkout.LatePayment + time.Minute)
+	complete(tooLate).wantProblem(409, "checkout-closed", "")
+}
+
+func TestWithoutALedger(t *testing.T) {
+	m := openMall(t)
+	s := m.with(func(o *Options) { o.Checkouts = nil })
+	for route := range routes() {
+		c := m.guestScene()
+		if a := s.send(c.request(route, m.entitled(route, c)...)); strings.Contains(route, "/checkout") {
+			a.wantProblem(503, "checkout-unavailable", "")
+		} else if a.status >= 300 {
+			t.Errorf("%s: %d %s", route, a.status, a.body)
+		}
+	}
+}
+
+func TestListCheckouts(t *testing.T) {
+	m := openMall(t)
+	var scenes []scene
+	for range 3 {
+		m.pass(time.Second)
+		scenes = append(scenes, m.guestScene())
+	}
+	m.send(scenes[1].request("POST "+cancelRoute, m.storefront...)).want(200)
+	first, second, third := scenes[0].checkout+" open", scenes[1].checkout+" cancelled", scenes[2].checkout+" open"
+	for query, want := range map[string][]string{
+		"limit=2": {first, second, third}, "state=open&limit=1": {first, third}, "cart_id=" + scenes[1].ID: {second}, "state=completed": nil,
+	} {
+		if got := m.listed("/v1/checkouts?" + query); !slices.Equal(got, want) {
+			t.Errorf("%s: %v, not %v", query, got, want)
+		}
+	}
+	var page CheckoutList
+	m.do("GET", "/v1/checkouts?limit=1", "", m.admin...).decode(&page)
+	for _, cursor := range []string{"x", *page.NextCursor + "AA", *page.NextCursor + "&state=open", *page.NextCursor + "&cart_id=" + scenes[0].ID} {
+		m.do("GET", "/v1/checkouts?cursor="+cursor, "", m.admin...).wantProblem(400, "malformed-request", "")
+	}
+}
+
+// An opening has no body, and leaves a copy of the cart in the ledger.
+func TestCheckoutsCountAsDailyBytes(t *testing.T) {
+	m := openMall(t)
+	s, c := m.with(func(o *Options) { o.Guard.DailyBytes = 2000 }), m.cartScene()
+	m.do("PATCH", c.path, `{"note":"`+strings.Repeat("x", 2000)+`"}`, c.holder...).want(200)
+	c.checkout = s.send(c.request("POST "+openRoute, c.holder...)).want(201).checkout().ID
+	s.send(c.request("POST "+cancelRoute, c.holder...)).want(200)
+	s.send(c.request("POST "+openRoute, c.holder...)).wantProblem(429, "rate-limited", "")
+}

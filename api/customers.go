@@ -1,0 +1,121 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+
+	"cartd/cart"
+	"cartd/cart/rules"
+)
+
+// GetMyCart reads the caller's cart in a currency.
+func (s *Server) GetMyCart(w http.ResponseWriter, r *http.Request) {
+	currency, err := currencyOf(r)
+	var id cart.ID
+	if err == nil {
+		id, err = s.service.CustomerCart(context.WithoutCancel(r.Context()), callerOf(w).customer, currency)
+	}
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	s.GetCart(w, r, id.String())
+}
+
+// currencyOf returns the currency in the query of a request.
+func currencyOf(r *http.Request) (string, error) {
+	values := r.URL.Query()["currency"]
+	if len(values) != 1 {
+		return "", &cart.Error{Reason: cart.Invalid, Pointer: "/currency", Detail: "one currency is needed, as in ?currency=EUR"}
+	}
+	return values[0], rules.CheckCurrency(brief(values[0]))
+}
+
+// MergeCart merges a guest's cart into the caller's.
+func (s *Server) MergeCart(w http.ResponseWriter, r *http.Request) {
+	q, err := s.mergeRequest(w, r)
+	var result cart.MergeResult
+	if err == nil {
+		result, err = s.merge(r, q)
+	}
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	c := scratches.Get().(*scratch)
+	defer c.release()
+	c.view.Read(result.Cart, result.State, s.service.Limits())
+	c.body = appendMerged(c.body[:0], &c.view, q.Guest, result.Lines)
+	if q.DryRun { // no node will ever have this state, so it has no context
+		writeJSON(w, http.StatusOK, c.body)
+		return
+	}
+	z := c.rendering(s.service)
+	z.write(w, http.StatusOK, result.Reached)
+}
+
+// merge returns no less of her cart than the client has seen. Which cart that is, only the guest's currency tells.
+func (s *Server) merge(r *http.Request, q cart.MergeRequest) (cart.MergeResult, error) {
+	ctx, cancel := s.deadline(r)
+	defer cancel()
+	result, err := s.service.Merge(ctx, q)
+	if err != nil || q.DryRun {
+		return result, err
+	}
+	if seen := contextFor(r, result.Cart); !seen.SeenBy(result.State) {
+		result.State, err = s.service.Read(ctx, result.Cart, cart.Access{Customer: q.Customer}, seen)
+	}
+	return result, err
+}
+
+// contextFor returns the Cart-Context of a request that is about two carts, if it is of this one.
+func contextFor(r *http.Request, id cart.ID) *cart.Context {
+	seen, err := cart.ParseContext(id, r.Header.Get("Cart-Context"))
+	if err != nil {
+		return nil
+	}
+	return seen
+}
+
+func (s *Server) mergeRequest(w http.ResponseWriter, r *http.Request) (q cart.MergeRequest, err error) {
+	parameters := parseQuery(r, "dry_run")
+	q.Customer, q.DryRun = callerOf(w).customer, parameters.flag("dry_run")
+	if err := parameters.verdict(); err != nil {
+		return q, err
+	}
+	p, err := parse(r)
+	if err != nil {
+		return q, err
+	}
+	body := p.merge()
+	if err := p.verdict(nil, s.service.Limits()); err != nil {
+		return q, err
+	}
+	// Malformed ones are zero, and take the way of wrong ones.
+	q.Guest, _ = cart.ParseID(body.CartID)
+	token, _ := cart.ParseToken(body.Token)
+	q.Token = &token
+	if body.CartContext == nil || *body.CartContext == "" {
+		q.Context = contextFor(r, q.Guest)
+	} else if q.Context, err = cart.ParseContext(q.Guest, *body.CartContext); err != nil {
+		return q, &problem{kind: malformedRequest, detail: "the cart_context is malformed, or not that of this cart_id"}
+	}
+	q.Durability, err = s.durabilityOf(r)
+	return q, err
+}
+
+// appendMerged appends the JSON of a customer's cart with the report of a merge.
+func appendMerged(b []byte, v *cart.View, guest cart.ID, lines []rules.MergedLine) []byte {
+	b = appendCartFields(append(b, '{'), v, nil, cart.StageActive)
+	b = appendID(append(b, `,"merge_report":{"cart_id":`...), guest)
+	b = appendList(append(b, `,"line_items":`...), lines, func(b []byte, l rules.MergedLine) []byte {
+		b = appendID(append(b, `{"id":`...), l.ID)
+		b = appendString(append(b, `,"sku":`...), l.SKU)
+		b = strconv.AppendInt(append(b, `,"had":`...), l.Had, 10)
+		b = strconv.AppendInt(append(b, `,"came":`...), l.Came, 10)
+		b = strconv.AppendInt(append(b, `,"now":`...), l.Now, 10)
+		return append(b, '}')
+	})
+	return append(b, "}}"...)
+}

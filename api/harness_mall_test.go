@@ -1,0 +1,188 @@
+package api
+
+import (
+	"crypto/rand"
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/getkin/kin-openapi/openapi3"
+
+	"cartd/cart"
+	"cartd/cart/checkout"
+	ledger "cartd/cart/checkout/sqlite"
+	"cartd/cart/checkout/sqlledger"
+	"cartd/cart/rules"
+	"cartd/internal/identity"
+)
+
+const myCart = myCartRoute + "?currency=EUR"
+
+// mall is a shop with customers, checkouts and API keys. Its clients leave a stream of events as soon as it has begun.
+type mall struct {
+	*shop
+	storefront, admin, spare []string // the headers of API keys
+	revokeSpare              func()
+	verifier                 *identity.Verifier
+	ledger                   checkout.Ledger
+	passed                   atomic.Int64 // time that was skipped
+}
+
+func openMall(t testing.TB, configure ...func(*Options, *cart.Options)) *mall {
+	t.Helper()
+	keys, withKeys, exchange := keyed(t, "storefront", "admin", "admin,storefront")
+	m := &mall{storefront: bearer(keys[0]), admin: bearer(keys[1]), spare: bearer(keys[2])}
+	m.revokeSpare = func() {
+		exchange(must(ParseKeys(KeyLine(keys[0], Storefront, "") + "\n" + KeyLine(keys[1], Admin, ""))))
+	}
+	m.verifier = identity.New(identity.Options{Issuer: "login", Audience: "cartd"})
+	m.trust(edJWK, rsaJWK("rsa"))
+	sales := must(ledger.Open(t.Context(), t.TempDir(), sqlledger.Options{}))
+	t.Cleanup(func() { _ = sales.Close() })
+	began, key := time.Now(), &rules.CustomerKey{1}
+	m.shop = open(t, slices.Insert(configure, 0, withKeys, unhurried, func(o *Options, co *cart.Options) {
+		o.Verify = m.verifier.Verify
+		co.CustomerKey = func() (*rules.CustomerKey, error) { return key, nil }
+		co.TicketSecrets = func() [][]byte { return [][]byte{[]byte("secret")} }
+		co.Elapsed = func() time.Duration { return time.Since(began) + time.Duration(m.passed.Load()) }
+		co.Now = func() time.Time { return began.Add(co.Elapsed()) }
+	})...)
+	m.ledger = sales
+	m.shop = m.withLedger(sales)
+	return m
+}
+
+func (m *mall) pass(d time.Duration) { m.passed.Add(int64(d)) }
+
+// trust replaces the keys that tokens may be signed with.
+func (m *mall) trust(keys ...object) {
+	m.verifier.SetKeys(must(identity.ParseKeySet(must(json.Marshal(object{"keys": keys})))))
+}
+
+// with returns another node, which has the same carts.
+func (s *shop) with(change func(*Options)) *shop {
+	other := *s
+	other.options.Metrics = nil
+	change(&other.options)
+	other.handler = leaving(New(other.options))
+	return &other
+}
+
+func (s *shop) withLedger(l checkout.Ledger) *shop {
+	return s.with(func(o *Options) { o.Checkouts = checkout.New(checkout.Options{Carts: s.service, Ledger: l}) })
+}
+
+// before returns a node that passes requests on to owners.
+func (s *shop) before(all ...http.RoundTripper) *shop {
+	other := s.with(func(o *Options) { o.Forwarder = owners(all) })
+	other.handler = New(other.options) // a stream ends with that of its owner
+	return other
+}
+
+func (m *mall) speakingFor(customer string) []string {
+	return append(m.storefront, "Cart-Customer", customer)
+}
+
+// entitled returns the headers of the least caller whom a route is for.
+func (m *mall) entitled(route string, c scene) []string {
+	method, pattern, _ := strings.Cut(route, " ")
+	switch audienceOf(&http.Request{Method: method, Pattern: pattern}) {
+	case backOffice:
+		return m.admin
+	case storefront:
+		return m.storefront
+	case customers:
+		return as(c.customer)
+	}
+	return c.holder
+}
+
+// scene is all that a request can be about: a cart with one unit of A, an open checkout of that, and a customer.
+type scene struct {
+	created
+	holder                   []string // the headers that open the cart
+	seen, checkout, customer string
+}
+
+// cartScene has a guest's cart, and no checkout yet.
+func (m *mall) cartScene() scene {
+	c := scene{created: m.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`), customer: "customer-" + rand.Text()}
+	c.holder = []string{"Cart-Token", c.token}
+	c.seen = m.do("GET", c.path, "", c.holder...).header.Get("Cart-Context")
+	return c
+}
+
+func (m *mall) guestScene() scene { return m.offered(m.cartScene()) }
+
+// herScene has the customer's cart, and the token of the guest's that went into it.
+func (m *mall) herScene() scene {
+	c := m.cartScene()
+	c.holder = as(c.customer)
+	a := m.merge(c.created, c.holder...).want(http.StatusOK)
+	c.ID, c.seen = a.cart().ID, a.header.Get("Cart-Context")
+	c.path = cartsPath + c.ID
+	return m.offered(c)
+}
+
+func (m *mall) offered(c scene) scene {
+	m.t.Helper()
+	c.checkout = m.send(c.request("POST "+openRoute, c.holder...)).want(http.StatusCreated).checkout().ID
+	return c
+}
+
+func (a answer) checkout() (c Checkout) {
+	a.t.Helper()
+	a.decode(&c)
+	return c
+}
+
+func (s *shop) merge(guest created, headers ...string) answer {
+	s.t.Helper()
+	return s.do("POST", mergeRoute, guest.merging(), headers...)
+}
+
+func (c created) merging() string { return `{"cart_id":"` + c.ID + `","token":"` + c.token + `"}` }
+
+// request returns one that is good for a route, as "GET /v1/carts/{cart_id}", but for its credentials.
+func (c scene) request(route string, headers ...string) *http.Request {
+	body := map[string]string{
+		"POST /v1/carts":                                      `{"currency":"EUR"}`,
+		"PATCH /v1/carts/{cart_id}":                           `{"note":"x"}`,
+		"POST /v1/carts/{cart_id}/line-items":                 `{"sku":"A"}`,
+		"PATCH /v1/carts/{cart_id}/line-items/{line_item_id}": `{"quantity":3}`,
+		"POST /v1/carts/{cart_id}/operations":                 `{"operations":[{"type":"clear"}]}`,
+		"POST /v1/me/cart/merge":                              c.merging(),
+		"POST /v1/checkouts/{checkout_id}/complete":           `{"order_id":"A-1"}`,
+	}[route]
+	method, pattern, _ := strings.Cut(route, " ")
+	path := strings.NewReplacer(
+		"{cart_id}", c.ID, "{line_item_id}", c.LineItems[0].ID, "{code}", "X", "{checkout_id}", c.checkout, "{customer_id}", c.customer,
+	).Replace(pattern)
+	r := httptest.NewRequest(method, path, strings.NewReader(body))
+	switch {
+	case body != "":
+		r.Header.Set("Content-Type", "application/json")
+	case pattern == myCartRoute:
+		r.URL.RawQuery = "currency=EUR"
+	case pattern == openRoute:
+		r.Header.Set("Cart-Context", c.seen)
+	}
+	setHeaders(r, headers)
+	return r
+}
+
+// routes returns the operations of the document by their routes.
+func routes() map[string]*openapi3.Operation {
+	all := make(map[string]*openapi3.Operation)
+	for path, item := range must(loadDocument()).Paths.Map() {
+		for method, operation := range item.Operations() {
+			all[method+" "+path] = operation
+		}
+	}
+	return all
+}

@@ -1,0 +1,116 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"cartd/cart"
+	"cartd/cart/checkout"
+	"cartd/cart/rules"
+)
+
+// officeDeadline bounds a request of the back office. It is about many carts, so it has more time than a write.
+func (s *Server) officeDeadline(r *http.Request) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(r.Context()), 3*s.timeout)
+}
+
+// ListCarts answers with a page of carts.
+func (s *Server) ListCarts(w http.ResponseWriter, r *http.Request) {
+	search, err := searchOf(r)
+	var page cart.Page
+	if err == nil {
+		ctx, cancel := s.officeDeadline(r)
+		defer cancel()
+		page, err = s.service.List(ctx, search)
+	}
+	if errors.Is(err, cart.ErrCursor) {
+		err = errCursor
+	}
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	b := appendList([]byte(`{"carts":`), page.Carts, s.appendFound)
+	b = appendNonEmpty(append(b, `,"next_cursor":`...), page.Next)
+	writeJSON(w, http.StatusOK, append(b, '}'))
+}
+
+func searchOf(r *http.Request) (cart.Search, error) {
+	q := parseQuery(r, "customer_id", "state", "updated_before", "updated_after", "cursor", "limit")
+	search := cart.Search{
+		Customer:      q.Get("customer_id"),
+		Stage:         cart.Stage(q.oneOf("state", "active", "merged", "expired")),
+		UpdatedBefore: q.time("updated_before"),
+		UpdatedAfter:  q.time("updated_after"),
+		Cursor:        q.Get("cursor"),
+		Limit:         q.limit(),
+	}
+	if err := rules.CheckCustomer(search.Customer); err != nil && search.Customer != "" {
+		q.faults.add("/customer_id", problemOf(err).detail)
+	}
+	return search, q.verdict()
+}
+
+// ExplainCart tells why each quantity of a cart is what it is.
+func (s *Server) ExplainCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
+	q, err := s.request(w, r, cartID)
+	var state *cart.State
+	if err == nil {
+		state, err = s.service.Inspect(context.WithoutCancel(r.Context()), q.Cart, q.Access, q.Context)
+	}
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	b := s.appendListed([]byte(`{"cart":`), cart.Listed{ID: q.Cart, State: state})
+	b = appendList(append(b, `,"line_items":`...), rules.Explain(state), appendExplainedLine)
+	writeJSON(w, http.StatusOK, append(b, '}'))
+}
+
+// ExportCustomer answers with all that is known of a customer.
+func (s *Server) ExportCustomer(w http.ResponseWriter, r *http.Request, customer CustomerID) {
+	ctx, cancel := s.officeDeadline(r)
+	defer cancel()
+	var carts []cart.Listed
+	err := rules.CheckCustomer(customer)
+	if err == nil {
+		carts, err = s.service.CartsOf(ctx, customer)
+	}
+	var checkouts []*checkout.Checkout
+	if err == nil && s.checkouts != nil {
+		checkouts, err = s.checkouts.OfCustomer(ctx, customer, carts)
+	}
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	b := appendString([]byte(`{"customer_id":`), customer)
+	b = appendList(append(b, `,"carts":`...), carts, s.appendListed)
+	b = appendList(append(b, `,"checkouts":`...), checkouts, appendCheckout)
+	writeJSON(w, http.StatusOK, append(b, '}'))
+}
+
+// EraseCustomer erases a customer for good.
+func (s *Server) EraseCustomer(w http.ResponseWriter, r *http.Request, customer CustomerID) {
+	erase := s.service.EraseCustomer
+	if s.checkouts != nil { // which erases her carts, too
+		erase = s.checkouts.EraseCustomer
+	}
+	want, err := s.durabilityOf(r)
+	if err == nil {
+		err = rules.CheckCustomer(customer)
+	}
+	var reached cart.Reached
+	if err == nil {
+		ctx, cancel := s.officeDeadline(r)
+		defer cancel()
+		reached, err = erase(ctx, customer, want)
+	}
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	w.Header()["Cart-Durability"] = durabilityHeader(reached)
+	w.WriteHeader(http.StatusNoContent)
+}

@@ -1,0 +1,143 @@
+package api
+
+import (
+	"context"
+	"net/url"
+	"reflect"
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/checkout"
+)
+
+// listed follows the cursors of a list of carts or checkouts, and returns each as its id and state.
+func (m *mall) listed(path string) (all []string) {
+	m.t.Helper()
+	for cursor := new(""); cursor != nil; {
+		var page struct {
+			Carts, Checkouts []struct{ ID, State string }
+			Next             *string `json:"next_cursor"`
+		}
+		m.do("GET", path+"&cursor="+*cursor, "", m.admin...).want(200).decode(&page)
+		for _, c := range append(page.Carts, page.Checkouts...) {
+			all = append(all, c.ID+" "+c.State)
+		}
+		cursor = page.Next
+	}
+	return all
+}
+
+func TestListCarts(t *testing.T) {
+	m := openMall(t)
+	expired := m.cartScene().ID + " expired"
+	m.pass(cart.TimeToLive + time.Hour)
+	first, guest := m.cartScene(), m.cartScene()
+	m.pass(time.Minute)
+	id := m.merge(guest.created, as("ada")...).want(200).cart().ID
+	m.pass(time.Minute)
+	m.do("PATCH", cartsPath+id, `{"note":"x"}`, as("ada")...).want(200)
+	active, merged, hers := first.ID+" active", guest.ID+" merged", id+" active"
+	then := first.UpdatedAt.In(time.FixedZone("", 2*60*60)).Format(time.RFC3339Nano)
+	for query, want := range map[string][]string{
+		"customer_id=&state=&updated_before=&updated_after=&limit=": {expired, active, merged, hers},
+
+		"limit=1":                      {expired, active, merged, hers},
+		"state=active&limit=1":         {active, hers},
+		"state=merged":                 {merged},
+		"state=expired":                {expired},
+		"updated_before=" + then:       {expired},
+		"updated_after=" + then:        {merged, hers},
+		"customer_id=ada&limit=1":      {merged, hers},
+		"customer_id=ada&state=active": {hers},
+		"customer_id=bob":              nil,
+	} {
+		if got := m.listed("/v1/carts?" + query); !slices.Equal(got, want) {
+			t.Errorf("%s: %v, not %v", query, got, want)
+		}
+	}
+	var page CartList
+	m.do("GET", "/v1/carts?limit=3", "", m.admin...).shows(`"merged_into":"` + id).decode(&page)
+	for _, query := range []string{"cursor=x", "state=active&cursor=" + *page.NextCursor, "customer_id=ada&cursor=" + *page.NextCursor, "customer=ada"} {
+		m.do("GET", "/v1/carts?"+query, "", m.admin...).wantProblem(400, "malformed-request", "")
+	}
+}
+
+func TestExplanation(t *testing.T) {
+	m := openMall(t)
+	hers, guest := m.herScene(), m.cartScene()
+	set := m.do("PATCH", hers.path+"/line-items/"+hers.LineItems[0].ID, `{"quantity":2}`, hers.holder...).want(200).cart()
+	m.merge(guest.created, hers.holder...).wantUnits(3)
+	var got Explanation
+	m.do("GET", hers.path+"/explanation", "", m.admin...).want(200).decode(&got)
+	want := []ExplainedLineItem{{
+		ID: guest.LineItems[0].ID, SKU: "A", Quantity: 3,
+		Sentence: "The quantity is 3: it was set to 2; in the guest's cart " + guest.ID + ", 1 was added.",
+		Entries: []ExplainedEntry{
+			{Kind: "add", Quantity: 1, Counts: true, FromCart: &guest.ID},
+			{Kind: "set", Quantity: 2, Counts: true, At: &set.UpdatedAt},
+		},
+	}}
+	if !reflect.DeepEqual(got.LineItems, want) {
+		t.Errorf("%+v, not %+v", got.LineItems, want)
+	}
+	m.do("GET", guest.path+"/explanation", "", m.admin...).shows(`"state":"merged"`).shows("The quantity is 1: 1 was added.")
+	m.do("GET", cartsPath+cart.NewID().String()+"/explanation", "", m.admin...).wantProblem(404, "cart-not-found", "")
+}
+
+// failingLedger fails after so many erasures.
+type failingLedger struct {
+	checkout.Ledger
+	left int
+}
+
+func (l *failingLedger) Erase(ctx context.Context, customer string, carts []cart.ID, now time.Time) error {
+	if l.left--; l.left < 0 {
+		return errAway
+	}
+	return l.Ledger.Erase(ctx, customer, carts, now)
+}
+
+func TestExportAndErasure(t *testing.T) {
+	m := openMall(t)
+	bystander := m.herScene()
+	for erasures, customer := range []string{"auth0|zoë/1", "100%25 zoë"} {
+		path, her := "/v1/customers/"+url.PathEscape(customer), as(customer)
+		guest := m.cartScene()
+		m.do("PATCH", guest.path, `{"email":"zoe@shop.example"}`, guest.holder...).want(200)
+		guest = m.offered(guest)
+		hers := cartsPath + m.merge(guest.created, her...).want(200).cart().ID
+		seen := m.do("POST", hers+lineItemsPath, `{"sku":"SOLD"}`, her...).header.Get("Cart-Context")
+		sale := m.do("POST", hers+"/checkout", "", as(customer, "Cart-Context", seen)...).want(201).header.Get("Location")
+		m.do("POST", sale+"/complete", "", m.storefront...).want(200)
+		m.merge(m.create(`{"currency":"USD"}`), her...).want(200)
+
+		var export CustomerExport
+		m.do("GET", path, "", m.admin...).want(200).shows("zoe@shop.example").decode(&export)
+		if export.CustomerID != customer || len(export.Carts) != 4 || len(export.Checkouts) != 2 {
+			t.Errorf("%+v", export)
+		}
+
+		// The ledger fails before her carts are erased, or after.
+		m.withLedger(&failingLedger{m.ledger, erasures}).do("DELETE", path, "", m.admin...).wantProblem(503, "checkout-unavailable", "")
+		m.do("DELETE", path, "", m.admin...).want(204)
+
+		m.do("GET", path, "", m.admin...).shows(`"carts":[],"checkouts":[]`)
+		for _, list := range []string{cartsRoute, checkoutsRoute} {
+			if a := m.do("GET", list, "", m.admin...).shows(bystander.customer); regexp.MustCompile("zoë|zoe@").Match(a.body) {
+				t.Errorf("she is still in %s", a.body)
+			}
+		}
+		m.do("GET", sale, "", m.admin...).shows(`"sku":"SOLD"`)
+		m.do("GET", sale, "", her...).want(404)
+		m.do("GET", guest.path, "", guest.holder...).want(404)
+		m.do("GET", hers, "", as("bob")...).want(404)
+		m.do("GET", hers, "", her...).wantProblem(410, "customer-erased", "")
+		m.do("POST", hers+lineItemsPath, `{"sku":"A"}`, her...).wantProblem(410, "customer-erased", "")
+		again := cartsPath + m.do("GET", myCart, "", her...).wantUnits(0).cart().ID
+		m.do("POST", again+lineItemsPath, `{"sku":"A"}`, her...).wantUnits(1)
+		m.do("DELETE", path, "", m.admin...).want(204)
+	}
+}

@@ -1,0 +1,41 @@
+package api
+
+import (
+	"errors"
+	"net/http/httptest"
+	"testing"
+
+	"cartd/api/client"
+)
+
+func TestSessionLogsInAndChecksOut(t *testing.T) {
+	m, ctx := openMall(t), t.Context()
+	server := httptest.NewServer(m.handler)
+	t.Cleanup(server.Close)
+	hers, session := m.herScene(), &client.Session{HTTP: server.Client()}
+	carts := must(client.NewClientWithResponses(server.URL, client.WithHTTPClient(session)))
+	guest := must(carts.CreateCartWithResponse(ctx, client.CartCreate{Currency: "EUR"})).JSON201
+
+	// Neither a look at her cart nor a dry run takes the session from the guest's.
+	session.JWT = edToken(hers.customer, nil)
+	must(carts.GetMyCartWithResponse(ctx, &client.GetMyCartParams{Currency: "EUR"}))
+	must(carts.MergeCartWithResponse(ctx, &client.MergeCartParams{DryRun: new(true)}, client.CartMerge{CartID: guest.ID, Token: guest.Token}))
+	must(carts.AddLineItemWithResponse(ctx, guest.ID, client.LineItemAdd{SKU: "B"}))
+	if merged := must(session.Merge(ctx, carts, guest.ID)); merged.ID != hers.ID || merged.TotalQuantity != 2 || session.Token != "" {
+		t.Fatalf("%+v, with %+v", merged, session)
+	}
+
+	m.do("DELETE", hers.path+"/line-items/"+hers.LineItems[0].ID, "", hers.holder...).want(200)
+	_, err := carts.OpenCheckoutWithResponse(ctx, hers.ID)
+	if p, ok := errors.AsType[*client.Problem](err); !ok || p.Cart == nil || p.Cart.TotalQuantity != 1 {
+		t.Fatalf("after a removal on another device: %v", err)
+	}
+	offer := must(carts.OpenCheckoutWithResponse(ctx, hers.ID)).JSON201
+
+	session.JWT, session.Customer = "", hers.customer
+	key := client.Header(m.storefront[0], m.storefront[1])
+	must(carts.CompleteCheckoutWithResponse(ctx, offer.ID, client.CheckoutCompletion{}, key))
+	if left := must(carts.GetMyCartWithResponse(ctx, &client.GetMyCartParams{Currency: "EUR"}, key)).JSON200; left.ID != hers.ID || left.TotalQuantity != 0 {
+		t.Errorf("%+v", left)
+	}
+}
