@@ -1,7 +1,6 @@
 package rules
 
 import (
-	"encoding/binary"
 	"iter"
 	"slices"
 
@@ -79,18 +78,6 @@ func (c *Context) shows(v *View) bool {
 		h.Write(terms[:])
 	}
 	return c.shown == h.Sum64()
-}
-
-// terms returns what a shopper decides by: which line it is, its quantity and its price.
-func (l *LineView) terms() (b [32]byte) {
-	price := int64(-1)
-	if l.HasPrice {
-		price = l.UnitPrice
-	}
-	copy(b[:], l.ID[:])
-	binary.LittleEndian.PutUint64(b[16:], uint64(l.Quantity))
-	binary.LittleEndian.PutUint64(b[24:], uint64(price))
-	return b
 }
 
 // under returns s with only those entries and codes that are among some events. Of live aliases the smallest among these

@@ -151,21 +151,23 @@ func metadataOf(registers crdt.Registers) iter.Seq2[string, string] {
 	}
 }
 
-// shown is a checksum of what a shopper decides by: lines, quantities and prices.
-func (v *View) shown() uint64 {
-	var b [32]byte
-	var h xxhash.Digest
-	h.Reset()
+// shown is a checksum of the terms of all lines. Their order has no part in it: an add that arrives later may change that.
+func (v *View) shown() (sum uint64) {
 	for i := range v.Lines {
-		l := &v.Lines[i]
-		copy(b[:16], l.ID[:])
-		binary.LittleEndian.PutUint64(b[16:], uint64(l.Quantity))
-		price := int64(-1)
-		if l.HasPrice {
-			price = l.UnitPrice
-		}
-		binary.LittleEndian.PutUint64(b[24:], uint64(price))
-		h.Write(b[:])
+		terms := v.Lines[i].terms()
+		sum += xxhash.Sum64(terms[:])
 	}
-	return h.Sum64()
+	return sum
+}
+
+// terms returns what a shopper decides by: which line it is, its quantity and its price.
+func (l *LineView) terms() (b [32]byte) {
+	price := int64(-1)
+	if l.HasPrice {
+		price = l.UnitPrice
+	}
+	copy(b[:], l.ID[:])
+	binary.LittleEndian.PutUint64(b[16:], uint64(l.Quantity))
+	binary.LittleEndian.PutUint64(b[24:], uint64(price))
+	return b
 }

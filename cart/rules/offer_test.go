@@ -1,0 +1,180 @@
+package rules
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"cartd/crdt"
+)
+
+func addAt(sku string, n, price int64) Add {
+	return Add{Line: bySKU(sku), Quantity: n, Details: Details{UnitPrice: &Money{price, "EUR"}}}
+}
+
+// offered returns the claim of an offer that has to be of so many units.
+func (c *client) offered(seen *Context, units int64) Claim {
+	c.t.Helper()
+	offer, claim, err := OfferOf(c.state, seen, false)
+	if err != nil || offer.TotalQuantity != units {
+		c.t.Fatalf("the offer is %+v, %v, want one of %d units", offer, err, units)
+	}
+	return claim
+}
+
+// sell clears the cart of a sale, as another replica would learn of it.
+func (c *client) sell(claim Claim) {
+	c.t.Helper()
+	d, err := crdt.DecodeDelta(crdt.AppendDelta(nil, c.editor().ClearSale(c.state, claim)))
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	if c.state = after(c.state, d); c.editor().ClearSale(c.state, claim) != nil {
+		c.t.Error("a second clearing is an event")
+	}
+}
+
+func TestOfferAndLaterCommands(t *testing.T) {
+	for name, x := range map[string]struct {
+		later    Command
+		conflict bool   // if it comes before the opening
+		left     string // by the sale, if it comes after
+	}{
+		"another line":  {addN("C", 1), false, "C=1"},
+		"more":          {addAt("A", 2, 100), false, "A=2"},
+		"fewer":         {takeOff("A", 1), false, ""},
+		"a code":        {PutCode{"LATE"}, false, ""},
+		"another price": {addAt("A", 2, 90), true, "A=2"},
+		"a first price": {addAt("B", 1, 0), true, "B=1"},
+		"a set":         {setN("A", 3), true, "A=3"},
+		"a removal":     {remove("B"), true, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := create(t, shop{}, addAt("A", 3, 100), addN("B", 1), PutCode{"SEEN"})
+			seen := c.contextOf(c.state)
+			claim := c.offered(seen, 4)
+			c.do(x.later)
+			if offer, _, err := OfferOf(c.state, seen, false); x.conflict {
+				wantReason(t, err, CheckoutConflict)
+			} else if offer.Subtotal != 300 || offer.TotalQuantity != 4 || fmt.Sprint(offer.Codes) != "[SEEN]" {
+				t.Errorf("the offer is %+v, %v", offer, err)
+			}
+			c.sell(claim)
+			c.want(x.left)
+			if c.state.Members.Has("SEEN") || c.state.Members.Has("LATE") != (name == "a code") {
+				t.Errorf("codes: %v", c.state.Members)
+			}
+			had := quantityOf(c.state, "A")
+			if got := quantityOf(c.do(addN("A", 1)).State, "A"); got != had+1 {
+				t.Errorf("%d + 1 = %d", had, got)
+			}
+		})
+	}
+}
+
+func TestOfferOfNothing(t *testing.T) {
+	c := create(t, shop{}, PutCode{"X"})
+	empty, full := c.contextOf(c.state), c.contextOf(c.do(addN("A", 1)).State)
+	_, _, err := OfferOf(c.state, empty, false)
+	wantReason(t, err, Invalid)
+	_, _, err = OfferOf(c.do(Clear{}).State, full, false)
+	wantReason(t, err, CheckoutConflict)
+}
+
+func TestOfferAfterLinesChangedPlaces(t *testing.T) {
+	clock := newClock()
+	c := create(t, shop{Now: clock.Now})
+	elsewhere := stocked(t, c.shop, c.state).do(addN("B", 5)).State
+	clock.advance(time.Second)
+	seen := c.contextOf(c.do(addN("A", 1), addN("B", 1)).State)
+	c.state = crdt.Join(c.state, elsewhere)
+	c.want("B=6 A=1")
+	c.offered(seen, 2)
+}
+
+func TestOfferUnderTheChecksumOfEarlierReleases(t *testing.T) {
+	c := create(t, shop{}, addAt("B", 1, 7), addN("A", 2))
+	a, b, seen := lineIDOf("A"), lineIDOf("B"), ContextOf(c.state.VV)
+	seen.shown = xxhash.Sum64(slices.Concat(b[:], []byte{0: 1, 8: 7, 15: 0}, a[:], []byte{0: 2, 7: 0}, slices.Repeat([]byte{0xff}, 8)))
+	c.offered(seen, 3)
+}
+
+func TestOfferUnderCheckpoints(t *testing.T) {
+	c := create(t, shop{})
+	grow := func(sku string) {
+		for range 100 {
+			c.replica = newReplicaID()
+			c.do(addN(sku, 1))
+		}
+	}
+	grow("A")
+	text := c.header(c.state)
+	seen, err := ParseContext(c.id, text)
+	if err != nil || !NamesCheckpoints(text) {
+		t.Fatalf("%q: %v", text, err)
+	}
+	grow("B")
+	c.sell(c.offered(seen, 100))
+	c.want("B=100")
+}
+
+func TestOfferKeepsToABackEndsPrice(t *testing.T) {
+	c := create(t, shop{})
+	c.backEnd(addAt("A", 10, 1))
+	seen := c.contextOf(c.state)
+	c.backEnd(takeOff("A", 9))
+	_, _, err := OfferOf(c.state, seen, false)
+	wantReason(t, err, CheckoutConflict)
+	if _, _, err := OfferOf(c.state, seen, true); err != nil {
+		t.Errorf("for a back end: %v", err)
+	}
+}
+
+func TestSaleOfARetry(t *testing.T) {
+	clock := newClock()
+	here := create(t, shop{Now: clock.Now})
+	there := stocked(t, here.shop, here.state)
+	here.keyed("k", addN("A", 1))
+	there.keyed("k", addN("A", 1))
+	both := stocked(t, here.shop, crdt.Join(here.state, there.state))
+	claim := here.offered(here.contextOf(here.state), 1)
+	for _, saw := range []*client{here, there, both} { // whichever alias counts
+		if keys := both.offered(both.contextOf(saw.state), 1).Keys; !slices.Equal(keys, claim.Keys) {
+			t.Errorf("keys: %x, want %x", keys, claim.Keys)
+		}
+	}
+	here.sell(claim)
+	both.state = crdt.Join(both.state, here.state)
+	if keys := both.offered(both.contextOf(both.do(addN("A", 2)).State), 2).Keys; slices.Contains(keys, claim.Keys[0]) {
+		t.Error("an alias that does not count is for sale")
+	}
+
+	clock.advance(RetryWindow + time.Hour)
+	here.state = crdt.Join(here.do(Touch{}).State, there.state)
+	here.want("A=1") // the record is forgotten, and the key is not
+	here.sell(claim)
+	here.want("")
+}
+
+func TestSaleTakesOnlyTheOfferedNote(t *testing.T) {
+	clock := newClock()
+	c := create(t, shop{Now: clock.Now}, addN("A", 1))
+	seen := c.contextOf(c.state)
+	c.do(Update{Note: new(new("offered")), Email: new(new("ada@example.com"))})
+	claim := c.offered(seen, 1)
+	clock.advance(time.Second)
+	elsewhere := stocked(t, c.shop, c.state)
+	elsewhere.do(Update{Note: new(new("later"))})
+	clock.advance(time.Second)
+	c.sell(claim)
+	elsewhere.sell(claim)
+	for s, want := range map[*State]string{c.state: "", elsewhere.state: "later", crdt.Join(c.state, elsewhere.state): "later"} {
+		note, _ := s.Registers.Get(registerNote)
+		if _, email := s.Registers.Get(registerEmail); note != want || !email {
+			t.Errorf("the note is %q, want %q; e-mail: %v", note, want, email)
+		}
+	}
+}
