@@ -16,6 +16,7 @@ type Carts interface {
 	Read(ctx context.Context, id cart.ID, a cart.Access, c *cart.Context) (*cart.State, error)
 	Inspect(ctx context.Context, id cart.ID, a cart.Access, c *cart.Context) (*cart.State, error)
 	ClearSale(ctx context.Context, id cart.ID, sold rules.Claim) (done bool, err error)
+	List(ctx context.Context, q cart.Search) (cart.Page, error)
 
 	CartsOf(ctx context.Context, customer string) ([]cart.Listed, error)
 	EraseCustomer(ctx context.Context, customer string, want cart.Durability) (cart.Reached, error)
