@@ -1,0 +1,283 @@
+package checkout_test
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/checkout"
+)
+
+// tables are what a ledger in memory has.
+type tables struct {
+	rows      []row
+	keys      map[checkout.Key]checkout.ID
+	turns     map[checkout.Turn]checkout.ID
+	openings  map[checkout.Hash]opening
+	searched  map[string]time.Time
+	abandoned map[cart.ID]time.Time
+	erased    []cart.ID
+	outbox    []event
+	changes   []event   // of rows, in the order of their commits
+	purged    time.Time // what Purge was last told; it deletes nothing
+}
+
+type row struct {
+	checkout.Row
+	digest  checkout.Hash
+	cleared bool
+}
+
+type opening struct {
+	id      checkout.ID
+	created bool
+	at      time.Time
+}
+
+// event says that a checkout came into a state, or that a cart is "abandoned".
+type event struct {
+	about [16]byte
+	state checkout.State
+}
+
+func (t *tables) clone() *tables {
+	return &tables{
+		rows: slices.Clone(t.rows), keys: cloned(t.keys), turns: cloned(t.turns), openings: cloned(t.openings),
+		searched: cloned(t.searched), abandoned: cloned(t.abandoned), erased: slices.Clip(t.erased),
+		outbox: slices.Clip(t.outbox), changes: slices.Clip(t.changes),
+	}
+}
+
+func cloned[K comparable, V any](m map[K]V) map[K]V { return maps.Collect(maps.All(m)) }
+
+func (t *tables) row(id checkout.ID) *row {
+	if i := slices.IndexFunc(t.rows, func(r row) bool { return r.ID == id }); i >= 0 {
+		return &t.rows[i]
+	}
+	return nil
+}
+
+func (t *tables) change(r *row, state checkout.State) {
+	r.State, t.changes = state, append(t.changes, event{r.ID, state})
+	t.outbox = append(t.outbox, event{r.ID, state})
+}
+
+// told returns how often an event is in the outbox.
+func (t *tables) told(about [16]byte, state checkout.State) int {
+	return len(slices.DeleteFunc(slices.Clone(t.outbox), func(e event) bool { return e != event{about, state} }))
+}
+
+func (t *tables) earlier(key checkout.Hash, now time.Time) *checkout.Inserted {
+	if o := t.openings[key]; key != (checkout.Hash{}) && now.Sub(o.at) < checkout.KeyWindow && t.row(o.id) != nil {
+		return &checkout.Inserted{Row: t.row(o.id).Row, Created: o.created, Replayed: true}
+	}
+	return nil
+}
+
+func (r *row) overdue(now time.Time) bool { return r.State == checkout.Open && !r.ExpiresAt.After(now) }
+
+func (r *row) pending() bool { return r.State == checkout.Open || r.State == checkout.Expired }
+
+// ledger is a checkout.Ledger: tables, and a way to them.
+type ledger struct {
+	*tables
+	// send has a transaction run, sooner, later or never. It fails where no answer came.
+	send func(ctx context.Context, method string, transaction func()) error
+}
+
+func transact[T any](ctx context.Context, l ledger, method string, f func() (T, error)) (none T, _ error) {
+	var result T
+	var refusal error
+	if err := l.send(ctx, method, func() { result, refusal = f() }); err != nil {
+		return none, err
+	}
+	return result, refusal
+}
+
+// withRow runs a transaction on one row, and returns it as it is then.
+func (l ledger) withRow(ctx context.Context, method string, id checkout.ID, f func(*row)) (checkout.Row, error) {
+	return transact(ctx, l, method, func() (checkout.Row, error) {
+		r := l.row(id)
+		if r == nil {
+			return checkout.Row{}, checkout.ErrNotFound
+		}
+		f(r)
+		return r.Row, nil
+	})
+}
+
+func (l ledger) Survey(ctx context.Context, q checkout.Inquiry) (checkout.Findings, error) {
+	return transact(ctx, l, "Survey", func() (f checkout.Findings, _ error) {
+		f.Earlier = l.earlier(q.Key, q.Now)
+		for _, r := range l.rows {
+			if slices.ContainsFunc(q.Keys, func(k checkout.Key) bool { return l.keys[k] == r.ID }) {
+				f.Sales = append(f.Sales, r.Row)
+			}
+		}
+		for _, id := range q.Carts {
+			next := checkout.Turn{Cart: id}
+			for l.turns[next] != (checkout.ID{}) {
+				next.Number++
+			}
+			f.Turns = append(f.Turns, next)
+		}
+		return f, nil
+	})
+}
+
+func (l ledger) Insert(ctx context.Context, o checkout.Opening) (checkout.Inserted, error) {
+	return transact(ctx, l, "Insert", func() (in checkout.Inserted, _ error) {
+		now := o.Row.CreatedAt
+		if slices.Contains(l.erased, o.Row.Cart) {
+			return in, checkout.ErrErased
+		}
+		if earlier := l.earlier(o.Key, now); earlier != nil {
+			return *earlier, nil
+		}
+		i := slices.IndexFunc(l.rows, func(r row) bool { return r.State == checkout.Open && r.digest == o.Digest })
+		if i >= 0 && l.rows[i].overdue(now) {
+			l.change(&l.rows[i], checkout.Expired)
+			i = -1
+		}
+		if in.Created = i < 0; in.Created {
+			i, l.rows = len(l.rows), append(l.rows, row{Row: o.Row, digest: o.Digest})
+			l.change(&l.rows[i], checkout.Open)
+		}
+		in.Row = l.rows[i].Row
+		l.openings[o.Key] = opening{in.Row.ID, in.Created, now}
+		return in, nil
+	})
+}
+
+func (l ledger) Get(ctx context.Context, id checkout.ID) (checkout.Row, error) {
+	return l.withRow(ctx, "Get", id, func(*row) {})
+}
+
+func (l ledger) Sell(ctx context.Context, s checkout.Sale) (_ checkout.Head, soldBy checkout.ID, _ error) {
+	r, err := l.withRow(ctx, "Sell", s.ID, func(r *row) {
+		if !r.pending() {
+			return
+		}
+		if soldBy = cmp.Or(takenBy(l.keys, s.Keys), takenBy(l.turns, s.Turns)); soldBy == (checkout.ID{}) {
+			take(l.keys, s.Keys, s.ID)
+			take(l.turns, s.Turns, s.ID)
+			r.OrderID, r.CompletedAt = s.OrderID, s.Now
+			l.change(r, checkout.Completed)
+		}
+	})
+	return r.Head, soldBy, err
+}
+
+func takenBy[K comparable](taken map[K]checkout.ID, keys []K) (by checkout.ID) {
+	for _, k := range keys {
+		by = cmp.Or(by, taken[k])
+	}
+	return by
+}
+
+func take[K comparable](taken map[K]checkout.ID, keys []K, by checkout.ID) {
+	for _, k := range keys {
+		taken[k] = by
+	}
+}
+
+func (l ledger) Cancel(ctx context.Context, id checkout.ID, _ time.Time) (checkout.Head, error) {
+	r, err := l.withRow(ctx, "Cancel", id, func(r *row) {
+		if r.pending() {
+			l.change(r, checkout.Cancelled)
+		}
+	})
+	return r.Head, err
+}
+
+func compareIDs(a, b checkout.ID) int { return bytes.Compare(a[:], b[:]) }
+
+func (l ledger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, error) {
+	compare := func(r checkout.Row, created int64, id checkout.ID) int {
+		return cmp.Or(cmp.Compare(r.CreatedAt.UnixMilli(), created), compareIDs(r.ID, id))
+	}
+	return transact(ctx, l, "List", func() (rows []checkout.Row, _ error) {
+		for _, r := range l.rows {
+			if cmp.Or(q.Cart, r.Cart) == r.Cart && cmp.Or(q.Customer, r.Customer) == r.Customer && cmp.Or(q.State, r.State) == r.State &&
+				(q.After == nil || compare(r.Row, q.After.Created, q.After.ID) > 0) {
+				rows = append(rows, r.Row)
+			}
+		}
+		slices.SortFunc(rows, func(a, b checkout.Row) int { return compare(a, b.CreatedAt.UnixMilli(), b.ID) })
+		return rows[:min(len(rows), q.Limit)], nil
+	})
+}
+
+func (l ledger) Due(ctx context.Context, now time.Time, after checkout.ID, limit int) (checkout.Due, error) {
+	return transact(ctx, l, "Due", func() (due checkout.Due, _ error) {
+		for _, r := range l.rows {
+			due.Expiry = due.Expiry || r.overdue(now)
+			if r.State == checkout.Completed && !r.cleared && compareIDs(r.ID, after) > 0 {
+				due.Uncleared = append(due.Uncleared, r.ID)
+			}
+		}
+		slices.SortFunc(due.Uncleared, compareIDs)
+		due.Uncleared = due.Uncleared[:min(len(due.Uncleared), limit)]
+		return due, nil
+	})
+}
+
+func (l ledger) MarkCleared(ctx context.Context, ids []checkout.ID) error {
+	return l.send(ctx, "MarkCleared", func() {
+		for _, id := range ids {
+			l.row(id).cleared = true
+		}
+	})
+}
+
+func (l ledger) Expire(ctx context.Context, now time.Time, limit int) (int, error) {
+	return transact(ctx, l, "Expire", func() (n int, _ error) {
+		for i := range l.rows {
+			if n < limit && l.rows[i].overdue(now) {
+				l.change(&l.rows[i], checkout.Expired)
+				n++
+			}
+		}
+		return n, nil
+	})
+}
+
+func (l ledger) Searched(ctx context.Context, region string) (time.Time, error) {
+	return transact(ctx, l, "Searched", func() (time.Time, error) { return l.searched[region], nil })
+}
+
+func (l ledger) Abandon(ctx context.Context, s checkout.Search) (int, error) {
+	return transact(ctx, l, "Abandon", func() (n int, _ error) {
+		for _, c := range s.Found {
+			if !slices.Contains(l.erased, c.Cart) && l.abandoned[c.Cart].Before(c.UpdatedAt) {
+				l.abandoned[c.Cart], l.outbox = s.Now, append(l.outbox, event{c.Cart, "abandoned"})
+				n++
+			}
+		}
+		if s.Through.After(l.searched[s.Region]) {
+			l.searched[s.Region] = s.Through
+		}
+		return n, nil
+	})
+}
+
+func (l ledger) Erase(ctx context.Context, customer string, carts []cart.ID, _ time.Time) error {
+	hers := func(r row) bool { return customer != "" && r.Customer == customer || slices.Contains(carts, r.Cart) }
+	return l.send(ctx, "Erase", func() {
+		l.erased = append(l.erased, carts...)
+		l.rows = slices.DeleteFunc(l.rows, func(r row) bool { return hers(r) && r.State != checkout.Completed })
+		for i, r := range l.rows {
+			if hers(r) {
+				l.rows[i].Customer, l.rows[i].Personal = "", nil
+			}
+		}
+	})
+}
+
+func (l ledger) Purge(ctx context.Context, now time.Time, _ int) (bool, error) {
+	return false, l.send(ctx, "Purge", func() { l.purged = now })
+}

@@ -1,0 +1,240 @@
+package checkout_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"testing/cryptotest"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"cartd/cart"
+	"cartd/cart/checkout"
+	"cartd/cart/rules"
+	"cartd/crdt"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// world is two regions of one node each, with the Services of production, and their ledger. They are cut off from each other but
+// for exchange.
+type world struct {
+	*scheduler
+	t      *testing.T
+	eu, us *region
+	ledger *tables
+	route  func(method string) trip // decides on each call to the ledger
+	ahead  time.Duration            // by which the clocks were set
+}
+
+// trip is how long a call takes to the ledger, and its answer back.
+type trip struct{ there, back time.Duration }
+
+const never = 100 * checkout.Retention
+
+func prompt(string) trip { return trip{time.Millisecond, time.Millisecond} }
+
+// only returns a route on which the calls of one method take a trip, and others are prompt.
+func only(method string, t trip) func(string) trip {
+	return func(called string) trip {
+		if called == method {
+			return t
+		}
+		return prompt(called)
+	}
+}
+
+type region struct {
+	*process
+	w        *world
+	options  checkout.Options
+	database database
+}
+
+// process is one life of a region's node.
+type process struct {
+	*checkout.Service
+	carts *cart.Service
+	ctx   context.Context // until it is killed
+	kill  func()
+}
+
+var (
+	limits      = cart.Limits{Lines: 1000, Quantity: 1 << 31}
+	customerKey = new(rules.CustomerKey)
+	backEnd     = cart.Access{Trusted: true}
+)
+
+func newWorld(t *testing.T, seed uint64, o checkout.Options) *world {
+	cryptotest.SetGlobalRandom(t, seed)
+	w := &world{scheduler: &scheduler{rand: rand.New(rand.NewPCG(seed, 0))}, t: t, ledger: new(tables).clone(), route: prompt}
+	start := func(name string) *region {
+		o.Region = name
+		r := &region{w: w, options: o, database: database{}}
+		r.boot()
+		return r
+	}
+	w.eu, w.us = start("eu"), start("us")
+	t.Cleanup(func() {
+		w.eu.kill()
+		w.us.kill()
+		for len(w.activities) > 0 {
+			w.step()
+		}
+	})
+	return w
+}
+
+func newShop(t *testing.T) *world { return newWorld(t, 1, checkout.Options{}) }
+
+func (r *region) boot() {
+	w, p := r.w, new(process)
+	p.ctx, p.kill = context.WithCancel(context.Background())
+	p.carts = cart.New(cart.Options{
+		Store: store{r.database, p.ctx}, Shared: true, Replicator: noPeers{w.scheduler}, Limits: limits, Scheduler: w.scheduler,
+		Now: func() time.Time { return w.now().Add(w.ahead) }, Elapsed: func() time.Duration { return w.elapsed },
+		CustomerKey: func() (*rules.CustomerKey, error) { return customerKey, nil },
+		GuestErased: func(ctx context.Context, id cart.ID) error { return p.EraseCart(ctx, id) },
+	})
+	r.options.Carts, r.options.Ledger = p.carts, ledger{w.ledger, w.send}
+	p.Service, r.process = checkout.New(r.options), p
+	w.Go(func() {
+		p.Run(p.ctx)
+		w.sleep(time.Second)     // for its requests to end
+		_ = p.carts.Close(p.ctx) // its store takes nothing any more
+	})
+}
+
+func (w *world) send(ctx context.Context, method string, transaction func()) error {
+	if ctx.Err() == nil {
+		t, answered := w.route(method), make(chan struct{})
+		w.after(t.there, func() {
+			transaction()
+			w.after(t.back, func() { close(answered) })
+		})
+		w.Wait(answered, ctx.Done(), nil)
+	}
+	return ctx.Err()
+}
+
+// tell sends a cart to another region, if that lacks some of it.
+func (r *region) tell(to *region, id cart.ID) {
+	if state := r.database[id]; to.ctx.Err() == nil && !includes(to.database[id], state) {
+		to.carts.Arrive(r.options.Region, true, id, crdt.AppendDelta(nil, &crdt.Delta{State: *state}))
+	}
+}
+
+func includes(a, b *cart.State) bool {
+	return b == nil || a != nil && (a.Erased || !b.Erased && a.VV.Descends(b.VV))
+}
+
+// exchange has the regions tell each other of all carts.
+func (w *world) exchange() {
+	for _, id := range append(w.eu.database.ids(), w.us.database.ids()...) {
+		w.eu.tell(w.us, id)
+		w.us.tell(w.eu, id)
+	}
+}
+
+// holder is who has a cart.
+type holder struct {
+	cart   cart.ID
+	access cart.Access
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func add(sku string, n int64) cart.Add { return cart.Add{Line: cart.LineRef{SKU: sku}, Quantity: n} }
+func set(sku string, n int64) cart.Set { return cart.Set{Line: cart.LineRef{SKU: sku}, Quantity: n} }
+
+var giveEmail = cart.Update{Email: new(new("ada@example.com"))}
+
+func (r *region) guest(commands ...cart.Command) holder {
+	id, token, _, err := r.carts.Create(r.ctx, cart.Access{}, "EUR", nil, cart.Default)
+	return r.do(holder{must(id, err), cart.Access{Token: &token}}, commands...)
+}
+
+func customer(name string) holder {
+	return holder{customerKey.CartID(name, "EUR", 0), cart.Access{Customer: name}}
+}
+
+func (r *region) do(h holder, commands ...cart.Command) holder {
+	for _, c := range commands {
+		must(r.carts.Execute(r.ctx, &cart.Request{Cart: h.cart, Access: h.access, Steps: []cart.Step{{Command: c}}}))
+	}
+	return h
+}
+
+func (r *region) logIn(guest, as holder) (cart.MergeResult, error) {
+	return r.carts.Merge(r.ctx, cart.MergeRequest{Customer: as.access.Customer, Guest: guest.cart, Token: guest.access.Token})
+}
+
+func viewOf(id cart.ID, state *cart.State) *cart.View {
+	v := new(cart.View)
+	v.Read(id, state, limits)
+	return v
+}
+
+func (r *region) view(h holder) *cart.View {
+	return viewOf(h.cart, must(r.carts.Inspect(r.ctx, h.cart, h.access, nil)))
+}
+
+func contextOf(v *cart.View) *cart.Context {
+	return must(cart.ParseContext(v.ID, string(v.AppendContext(nil))))
+}
+
+// look returns the request to pay what the region shows of a cart.
+func (r *region) look(h holder) checkout.OpenRequest {
+	return checkout.OpenRequest{Cart: h.cart, Access: h.access, Context: contextOf(r.view(h))}
+}
+
+func (r *region) open(h holder) checkout.ID { return must(r.Open(r.ctx, r.look(h))).ID }
+
+func (r *region) complete(id checkout.ID) (*checkout.Checkout, error) {
+	return r.Complete(r.ctx, id, backEnd, "")
+}
+
+func linesOf(v *cart.View) string {
+	var lines []string
+	for _, l := range v.Lines {
+		lines = append(lines, fmt.Sprint(l.SKU, "=", l.Quantity))
+	}
+	return strings.Join(lines, " ")
+}
+
+func (r *region) shows(h holder, lines string) {
+	r.w.t.Helper()
+	equal(r.w.t, "the cart in "+r.options.Region, linesOf(r.view(h)), lines)
+}
+
+func equal[T comparable](t *testing.T, what string, got, want T) {
+	t.Helper()
+	if got != want {
+		t.Fatalf("%s: %v, want %v", what, got, want)
+	}
+}
+
+// reason returns for which reason a call was refused, or none.
+func reason[T any](_ T, err error) cart.Reason {
+	if e, ok := errors.AsType[*cart.Error](err); ok {
+		return e.Reason
+	}
+	return must(cart.Reason(""), err)
+}
+
+func conflict[T any](_ T, err error) *checkout.ConflictError {
+	c, ok := errors.AsType[*checkout.ConflictError](err)
+	if !ok || reason(c, err) != checkout.Conflict {
+		panic(fmt.Sprint("no conflict: ", err))
+	}
+	return c
+}

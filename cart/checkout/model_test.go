@@ -1,0 +1,302 @@
+package checkout_test
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"cartd/cart"
+	"cartd/cart/checkout"
+	"cartd/cart/rules"
+	"cartd/crdt"
+)
+
+// The model tries every order of a few writes, a login, openings, completions, clearings and deliveries in two regions, with the
+// Service and the rules of production. The node that completes always dies before it clears: that comes late, anywhere, or twice.
+// Each state is also settled, and compared with an oracle that knows only who had seen what.
+//
+//	go test ./cart/checkout -run Model -v -model '3 as 2 0'
+var model = flag.String("model", "", "bounds of TestModel: writes, their kinds (add, set, remove, keyed add: asrk), checkouts, logins")
+
+type bounds struct {
+	writes            int
+	kinds             string
+	checkouts, logins int
+}
+
+func TestModel(t *testing.T) {
+	all := []string{"1 ask 2 1", "2 asrk 2 0"}
+	if *model != "" {
+		all = []string{*model}
+	} else if testing.Short() {
+		all = []string{"2 k 1 0"}
+	}
+	for _, text := range all {
+		var b bounds
+		must(fmt.Sscan(text, &b.writes, &b.kinds, &b.checkouts, &b.logins))
+		first := firstHistory()
+		visited := map[uint64]bool{first.hash(): true}
+		for todo := []*history{first}; len(todo) > 0; {
+			h := todo[len(todo)-1]
+			todo = todo[:len(todo)-1]
+			if err := h.check(); err != nil {
+				t.Fatalf("%v, after:%s", err, h.trace)
+			}
+			for _, next := range h.successors(b) {
+				if hash := next.hash(); !visited[hash] {
+					visited[hash], todo = true, append(todo, next)
+				}
+			}
+		}
+		t.Logf("%+v holds in %d states", b, len(visited))
+	}
+}
+
+const guests, hers = 0, 1 // the two carts
+
+// place is a cart in a region.
+type place struct{ cart, region int }
+
+var places = []place{{guests, 0}, {guests, 1}, {hers, 0}, {hers, 1}}
+
+func (p place) id() cart.ID { return cart.ID{1, byte(p.cart)} }
+
+func (p place) editor(now time.Time) rules.Editor {
+	return rules.Editor{
+		Replica: crdt.ReplicaID(10*p.cart + p.region + 1), Limits: limits, Now: rules.Moment{Time: now}, Clock: func() time.Time { return now },
+	}
+}
+
+// history is a state of the model. A step changes a copy, and replaces what copies share.
+type history struct {
+	replicas [2][2]replica
+	writes   []write // the later, the greater its timestamp
+	offers   []offer // for each row of the ledger
+	ledger   *tables
+	logins   int
+	trace    string
+}
+
+type replica struct {
+	state *cart.State
+	seen  units // the writes that it has heard of
+}
+
+type write struct {
+	cart       int
+	kind       rune
+	unit, seen units // a retry has the unit of the first try
+}
+
+type offer struct {
+	cart        int
+	shown, seen units
+	sold        *rules.Claim
+}
+
+func firstHistory() *history {
+	ctx, touch := context.Background(), rules.Request{Steps: []cart.Step{{Command: rules.Touch{}}}}
+	guest := replica{state: must(place{guests, 0}.editor(epoch).Create(ctx, "EUR", cart.Token{}, nil)).State}
+	her := replica{state: must(place{hers, 0}.editor(epoch).Apply(ctx, rules.Blank("ada", "EUR", epoch), touch)).State}
+	return &history{replicas: [2][2]replica{{guest, guest}, {her, her}}, ledger: new(tables).clone()}
+}
+
+func (h *history) at(p place) *replica { return &h.replicas[p.cart][p.region] }
+
+func (h *history) successors(b bounds) (all []*history) {
+	try := func(what string, p place, step func(*history, place) bool) {
+		if next := *h; step(&next, p) {
+			next.trace += fmt.Sprintf("\n%+v: %s", p, what)
+			all = append(all, &next)
+		}
+	}
+	for _, p := range places {
+		if p.cart == guests && b.logins == 0 {
+			continue
+		}
+		try("hears of the other region", p, (*history).deliver)
+		for _, kind := range b.kinds {
+			if len(h.writes) < b.writes {
+				try("write "+string(kind), p, func(h *history, p place) bool { return h.write(p, kind) })
+			}
+		}
+		if len(h.offers) < b.checkouts {
+			try("open", p, (*history).open)
+		}
+		if p.cart == hers && h.logins < b.logins {
+			try("login", p, (*history).merge)
+		}
+		for i, o := range h.offers {
+			if o.sold != nil && o.cart == p.cart {
+				try(fmt.Sprint("clear of ", i), p, func(h *history, p place) bool { return h.clear(p, *o.sold) })
+			} else if p == (place{o.cart, 0}) {
+				try(fmt.Sprint("complete ", i), p, func(h *history, _ place) bool { return h.complete(i) })
+			}
+		}
+	}
+	return all
+}
+
+// The steps report whether they have changed anything.
+
+func (h *history) apply(p place, d *crdt.Delta, seen units) bool {
+	r := h.at(p)
+	before := r.state
+	if d != nil {
+		*r = replica{must(before.Apply(d)), r.seen | seen}
+	}
+	return r.state != before
+}
+
+func (h *history) deliver(p place) bool {
+	other := h.at(place{p.cart, 1 - p.region})
+	return h.apply(p, &crdt.Delta{State: *other.state}, other.seen)
+}
+
+func (h *history) merge(p place) bool {
+	h.logins++
+	from := place{guests, p.region}
+	return h.apply(p, must(p.editor(epoch).Merge(h.at(p).state, from.id(), h.at(from).state)).Delta, h.at(from).seen)
+}
+
+func (h *history) clear(p place, sold rules.Claim) bool {
+	return h.apply(p, p.editor(epoch).ClearSale(h.at(p).state, sold), 0)
+}
+
+func (h *history) write(p place, kind rune) bool {
+	w := write{cart: p.cart, kind: kind, unit: 1 << len(h.writes), seen: h.at(p).seen}
+	q := rules.Request{Cart: p.id()}
+	if kind == 'k' {
+		q.Key = fmt.Sprint(p.cart)
+		if i := slices.IndexFunc(h.writes, func(o write) bool { return o.kind == 'k' && o.cart == p.cart }); i >= 0 {
+			w.unit = h.writes[i].unit
+		}
+	}
+	q.Steps = []cart.Step{{Command: map[rune]cart.Command{'a': add("A", w.unit), 'k': add("A", w.unit), 's': set("A", w.unit), 'r': set("A", 0)}[kind]}}
+	h.writes = append(slices.Clip(h.writes), w)
+	by := p.editor(epoch.Add(time.Duration(len(h.writes)) * time.Second))
+	return h.apply(p, must(by.Apply(context.Background(), h.at(p).state, q)).Delta, w.unit)
+}
+
+func (h *history) open(p place) bool {
+	before := *h.at(p)
+	s := h.service(modelCarts{replica: h.at(p), clear: func(sold rules.Claim) { h.clear(p, sold) }})
+	o, err := s.Open(context.Background(), checkout.OpenRequest{Cart: p.id(), Context: contextOf(viewOf(p.id(), before.state))})
+	if err == nil && o.Created {
+		h.offers = append(h.offers, offer{cart: p.cart, shown: o.TotalQuantity, seen: before.seen})
+	}
+	return o.Created || *h.at(p) != before
+}
+
+func (h *history) complete(i int) bool {
+	s := h.service(modelCarts{clear: func(sold rules.Claim) { h.offers[i].sold = &sold }})
+	return reason(s.Complete(context.Background(), h.ledger.rows[i].ID, backEnd, "")) == ""
+}
+
+func (h *history) service(carts modelCarts) *checkout.Service {
+	h.ledger, h.offers = h.ledger.clone(), slices.Clone(h.offers)
+	return checkout.New(checkout.Options{Carts: carts, Ledger: ledger{h.ledger, func(_ context.Context, _ string, transaction func()) error {
+		transaction()
+		return nil
+	}}})
+}
+
+// modelCarts is as much of checkout.Carts as opening and completing need.
+type modelCarts struct {
+	checkout.Carts
+	*replica
+	clear func(rules.Claim)
+}
+
+func (modelCarts) Moment() rules.Moment      { return rules.Moment{Time: epoch} }
+func (modelCarts) Scheduler() cart.Scheduler { return new(scheduler) }
+
+func (c modelCarts) Read(context.Context, cart.ID, cart.Access, *cart.Context) (*cart.State, error) {
+	return c.state, nil
+}
+
+func (c modelCarts) ClearSale(_ context.Context, _ cart.ID, sold rules.Claim) (bool, error) {
+	c.clear(sold)
+	return true, nil
+}
+
+// hash leaves out the ids of checkouts, which are drawn, and the trace.
+func (h *history) hash() uint64 {
+	b := append(make([]byte, 0, 2<<10), byte(h.logins))
+	for _, p := range places {
+		b = append(crdt.AppendState(b, h.at(p).state), byte(h.at(p).seen))
+	}
+	for _, w := range h.writes {
+		b = append(b, byte(w.cart), byte(w.kind), byte(w.seen))
+	}
+	for i, r := range h.ledger.rows {
+		o := h.ledger.order(r.ID, 0)
+		b = append(append(b, r.Goods...), byte(h.offers[i].cart), byte(h.offers[i].seen), byte(o.opened), byte(o.completed))
+	}
+	return xxhash.Sum64(b)
+}
+
+func (h *history) check() error {
+	var orders []order
+	var gone units
+	replaces := make([]units, len(h.writes))
+	for i, w := range h.writes {
+		if w.kind == 's' || w.kind == 'r' {
+			replaces[i], gone = w.seen, gone|w.seen
+		}
+	}
+	for i, o := range h.offers {
+		if o.sold != nil {
+			orders, gone = append(orders, h.ledger.order(h.ledger.rows[i].ID, o.shown)), gone|o.seen
+		}
+	}
+	want, end := h.left(gone), *h
+	end.settle()
+	for _, p := range places {
+		if got := viewOf(p.id(), end.at(p).state).TotalQuantity; got != want[p.cart] && (p.cart == hers || h.logins == 0) {
+			return fmt.Errorf("oracle: %+v has %b in the end, want %b", p, got, want[p.cart])
+		}
+	}
+	return soldTwice(orders, replaces)
+}
+
+// left is the oracle: of the writes that no removal, set or sale had seen, all adds count, and the last set of each cart.
+func (h *history) left(gone units) (left [2]units) {
+	var lastSet [2]units
+	for _, w := range h.writes {
+		switch {
+		case w.unit&gone != 0 || w.kind == 'r':
+		case w.kind == 's':
+			left[w.cart], lastSet[w.cart] = left[w.cart]&^lastSet[w.cart]|w.unit, w.unit
+		default:
+			left[w.cart] |= w.unit
+		}
+	}
+	if h.logins > 0 {
+		left[hers] |= left[guests]
+	}
+	return left
+}
+
+// settle does what nodes do by themselves, until nothing is left to do.
+func (h *history) settle() {
+	for before := ([2][2]replica{}); before != h.replicas; {
+		before = h.replicas
+		for _, p := range places {
+			h.deliver(p)
+			if from := (place{guests, p.region}); p.cart == hers && h.logins > 0 {
+				h.apply(p, p.editor(epoch).Rejoin(h.at(p).state, from.id(), h.at(from).state), 0)
+			}
+			for _, o := range h.offers {
+				if o.sold != nil && o.cart == p.cart {
+					h.clear(p, *o.sold)
+				}
+			}
+		}
+	}
+}

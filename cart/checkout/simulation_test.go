@@ -1,0 +1,298 @@
+package checkout_test
+
+import (
+	"flag"
+	"fmt"
+	"math/bits"
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/checkout"
+)
+
+// In the simulation one person shops in several tabs and both regions, as a guest and logged in. Meanwhile the regions are cut off,
+// nodes are killed, and the ledger answers late, not at all, or commits and says nothing. A seed decides everything:
+//
+//	go test ./cart/checkout -run Simulation -seeds 5000
+//	go test ./cart/checkout -run 'Simulation/^17$' -seeds 17
+var seeds = flag.Uint64("seeds", 100, "how many runs TestSimulation makes")
+
+// units is a set of adds and sets. Each has a quantity of its own, a power of two, so a total tells which of them count: the
+// checks need to know nothing of dots and keys.
+type units = int64
+
+const maxWrites = 30
+
+type simulation struct {
+	*world
+	guest, ada holder
+	loggedIn   bool // or tried to
+	cut, over  bool
+
+	replaces     []units // for each add and set, what its author saw of the line that it set
+	sets         map[string]units
+	acknowledged units
+	removed      units // or perhaps
+	answered     map[event]bool
+	outcomes     map[string]int
+}
+
+func TestSimulation(t *testing.T) {
+	n, outcomes := *seeds, map[string]int{}
+	if testing.Short() {
+		n = 5
+	}
+	for seed := uint64(1); seed <= n && !t.Failed(); seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { simulate(t, seed, outcomes) })
+	}
+	t.Log(outcomes)
+	for _, outcome := range []string{
+		"open ", "open checkout-conflict", "open checkout-unavailable", "cancel ", "cancel checkout-closed",
+		"complete ", "complete checkout-conflict", "complete checkout-closed", "complete checkout-unavailable",
+	} {
+		if outcomes["runs"] >= 100 && outcomes[outcome] == 0 {
+			t.Errorf("no run had %q", outcome)
+		}
+	}
+}
+
+func TestOneSeedOneLedger(t *testing.T) {
+	var ledgers [2]*tables
+	for i := range ledgers {
+		t.Run("", func(t *testing.T) { ledgers[i] = simulate(t, 1, map[string]int{}) })
+	}
+	if !reflect.DeepEqual(ledgers[0], ledgers[1]) {
+		t.Error("a seed has two outcomes")
+	}
+}
+
+func simulate(t *testing.T, seed uint64, outcomes map[string]int) *tables {
+	outcomes["runs"]++
+	s := &simulation{
+		world: newWorld(t, seed, checkout.Options{TTL: 3 * time.Second}), ada: customer("ada"),
+		sets: map[string]units{}, answered: map[event]bool{}, outcomes: outcomes,
+	}
+	s.guest, s.route = s.eu.guest(), s.unreliable
+	s.exchange()
+	faults := s.start(s.disturb)
+	for _, join := range []func(){s.start(s.browse), s.start(s.browse), s.start(s.browse), s.start(s.browse)} {
+		join()
+	}
+	s.over, s.route = true, prompt
+	faults()
+	s.sleep(latest) // for commits that are on their way
+	if s.loggedIn {
+		must(s.eu.logIn(s.guest, s.ada))
+	}
+	for range 50 { // the five seconds that are promised
+		s.exchange()
+		s.sleep(100 * time.Millisecond)
+	}
+	s.checkCarts(s.checkLedger())
+	return s.ledger
+}
+
+const latest = 2 * time.Second
+
+func (s *simulation) unreliable(string) trip {
+	t := trip{s.upTo(20 * time.Millisecond), s.upTo(20 * time.Millisecond)}
+	switch s.rand.IntN(24) {
+	case 0:
+		t.there = s.upTo(latest)
+	case 1:
+		t.back = s.upTo(latest)
+	case 2:
+		t.there = never
+	case 3:
+		t.back = never
+	}
+	return t
+}
+
+func oneOf[T any](s *simulation, all ...T) T { return all[s.rand.IntN(len(all))] }
+
+func (s *simulation) anywhere() *region { return oneOf(s, s.eu, s.us) }
+
+func (s *simulation) disturb() {
+	for ; !s.over; s.sleep(s.upTo(100 * time.Millisecond)) {
+		switch n := s.rand.IntN(100); {
+		case n == 0:
+			r := s.anywhere()
+			r.kill()
+			r.boot()
+		case n < 4:
+			s.cut = !s.cut
+		case !s.cut:
+			s.anywhere().tell(s.anywhere(), oneOf(s, s.guest, s.ada).cart)
+		}
+	}
+}
+
+// browse is a tab. It acts on what it saw a while ago.
+func (s *simulation) browse() {
+	for range 25 {
+		h, r := s.guest, s.anywhere()
+		if otherDevice := s.rand.IntN(5) == 0; otherDevice != s.loggedIn {
+			h = s.ada
+		}
+		state, err := r.carts.Read(r.ctx, h.cart, h.access, nil)
+		s.sleep(s.upTo(100 * time.Millisecond))
+		switch n := s.rand.IntN(20); {
+		case n == 0:
+			s.loggedIn = true
+			s.note("login", reason(r.logIn(s.guest, s.ada)))
+		case n < 5:
+			s.close(r, n == 1)
+		case err != nil:
+		case n < 13:
+			s.open(r, h, viewOf(h.cart, state))
+		case len(s.replaces) < maxWrites:
+			s.write(r, h, viewOf(h.cart, state))
+		}
+	}
+}
+
+// note counts the outcome of a request, and reports whether it succeeded.
+func (s *simulation) note(request string, refusal cart.Reason) bool {
+	s.outcomes[request+" "+string(refusal)]++
+	return refusal == ""
+}
+
+func (s *simulation) write(r *region, h holder, saw *cart.View) {
+	sku, unit := oneOf(s, "A", "A", "A", "A", "A", "B"), units(1)<<len(s.replaces)
+	q := cart.Request{Cart: h.cart, Access: h.access, Steps: []cart.Step{{Command: add(sku, unit)}}}
+	var replaces units
+	at := []*region{r}
+	switch n := s.rand.IntN(8); {
+	case n < 4:
+		if n == 0 {
+			unit = 0 // a removal
+		}
+		if i := slices.IndexFunc(saw.Lines, func(l cart.LineView) bool { return l.SKU == sku }); i >= 0 {
+			replaces = saw.Lines[i].Quantity
+		}
+		q.Context, q.Steps[0].Command = contextOf(saw), set(sku, unit)
+		s.sets[sku] |= unit
+	case n < 6: // with a retry in the other region
+		q.Key, at = fmt.Sprint(unit), []*region{s.eu, s.us}
+	}
+	s.replaces, s.removed = append(s.replaces, replaces), s.removed|replaces
+	for _, r := range at {
+		if s.note("write", reason(r.carts.Execute(r.ctx, &q))) {
+			s.acknowledged |= unit
+		}
+	}
+}
+
+func (s *simulation) open(r *region, h holder, saw *cart.View) {
+	q := checkout.OpenRequest{Cart: h.cart, Access: h.access, Context: contextOf(saw), Key: oneOf(s, "", fmt.Sprint(s.rand.Int()))}
+	var first checkout.ID
+	for _, r := range oneOf(s, []*region{r}, []*region{r, s.anywhere()}) {
+		switch o, err := r.Open(r.ctx, q); {
+		case !s.note("open", reason(o, err)):
+		case o.TotalQuantity != saw.TotalQuantity:
+			s.t.Errorf("unseen: %b is offered to who saw %b", o.TotalQuantity, saw.TotalQuantity)
+		case q.Key != "" && first != (checkout.ID{}) && first != o.ID:
+			s.t.Errorf("opened-twice: a key names %v and %v", first, o.ID)
+		default:
+			first = o.ID
+		}
+	}
+}
+
+// close completes or cancels one of the last checkouts.
+func (s *simulation) close(r *region, cancel bool) {
+	rows := s.ledger.rows
+	if len(rows) == 0 {
+		return
+	}
+	id := oneOf(s, rows[max(0, len(rows)-4):]...).ID
+	switch {
+	case cancel && s.note("cancel", reason(r.Cancel(r.ctx, id, backEnd))):
+		s.answered[event{id, checkout.Cancelled}] = true
+	case !cancel && s.note("complete", reason(r.complete(id))):
+		s.answered[event{id, checkout.Completed}] = true
+	}
+}
+
+// checkLedger returns what was sold.
+func (s *simulation) checkLedger() (sold units) {
+	var orders []order
+	for _, r := range s.ledger.rows {
+		for _, state := range []checkout.State{checkout.Open, checkout.Completed, checkout.Cancelled} {
+			if s.answered[event{r.ID, state}] && state != r.State {
+				s.t.Fatalf("lied: %v is %s, and was said to be %s", r.ID, r.State, state)
+			}
+			if n := s.ledger.told(r.ID, state); n > 1 || (n == 1) != (state == checkout.Open || state == r.State) {
+				s.t.Fatalf("outbox: %v is %s, and has %d events for %s", r.ID, r.State, n, state)
+			}
+		}
+		if r.State != checkout.Completed {
+			continue
+		}
+		if !r.cleared {
+			s.t.Fatalf("uncleared: %v is not marked", r.ID)
+		}
+		o := s.ledger.order(r.ID, must(r.Checkout()).TotalQuantity)
+		orders, sold = append(orders, o), sold|o.units
+	}
+	if err := soldTwice(orders, s.replaces); err != nil {
+		s.t.Fatal(err)
+	}
+	return sold
+}
+
+func (s *simulation) checkCarts(sold units) {
+	var left units
+	holders := []holder{s.ada}
+	if !s.loggedIn {
+		holders = append(holders, s.guest)
+	}
+	for _, h := range holders {
+		v := s.eu.view(h)
+		equal(s.t, "convergence", linesOf(s.us.view(h)), linesOf(v))
+		left |= v.TotalQuantity
+	}
+	if left&sold != 0 {
+		s.t.Errorf("uncleared: %b is sold, and in the carts", left&sold)
+	}
+	missing := s.acknowledged &^ (left | sold | s.removed)
+	for _, sets := range s.sets {
+		if bits.OnesCount64(uint64(sets)) > 1 { // one may have lost to another; TestModel knows which
+			missing &^= sets
+		}
+	}
+	if missing != 0 {
+		s.t.Errorf("vanished: nobody bought or removed %b", missing)
+	}
+}
+
+// order is a completed checkout, with the places of its two commits among all.
+type order struct {
+	units             units
+	opened, completed int
+}
+
+func (t *tables) order(id checkout.ID, u units) order {
+	return order{u, slices.Index(t.changes, event{id, checkout.Open}), slices.Index(t.changes, event{id, checkout.Completed})}
+}
+
+// soldTwice finds two orders of one unit, or two that were open at once, of a unit and of what was set in its place.
+func soldTwice(orders []order, replaces []units) error {
+	for _, a := range orders {
+		for _, b := range orders {
+			if a != b && a.units&b.units != 0 {
+				return fmt.Errorf("sold-twice: %b", a.units&b.units)
+			}
+			for i, replaced := range replaces {
+				if a != b && a.opened < b.completed && b.opened < a.completed && a.units>>i&1 != 0 && b.units&replaced != 0 {
+					return fmt.Errorf("sold-both: %b, and %b that was set in its place", b.units&replaced, 1<<i)
+				}
+			}
+		}
+	}
+	return nil
+}
