@@ -35,14 +35,19 @@ type Saved struct {
 // Errors wrap [fs.ErrNotExist] where there is no store in dir, or no directory for the file, [fs.ErrExist] where
 // the file exists, [cart.ErrNewer] where the journal is newer, and [cart.ErrDamaged] where the store is damaged beyond single carts.
 func Backup(ctx context.Context, dir, file string) (Saved, error) {
-	saved, err := backup(ctx, dir, file)
+	return BackupWith(ctx, dir, file, Extras{})
+}
+
+// BackupWith is [Backup] with more in the copy.
+func BackupWith(ctx context.Context, dir, file string, extras Extras) (Saved, error) {
+	saved, err := backup(ctx, dir, file, extras)
 	if err != nil {
 		return Saved{}, fmt.Errorf("sqlite: backup of %s: %w", dir, err)
 	}
 	return saved, nil
 }
 
-func backup(ctx context.Context, dir, file string) (saved Saved, err error) {
+func backup(ctx context.Context, dir, file string, extras Extras) (saved Saved, err error) {
 	if _, err := os.Stat(filepath.Join(dir, databaseName)); err != nil {
 		return saved, fmt.Errorf("there is no store: %w", err)
 	}
@@ -63,6 +68,9 @@ func backup(ctx context.Context, dir, file string) (saved Saved, err error) {
 		return saved, err
 	}
 	if err := addJournal(ctx, f.Name(), journal); err != nil {
+		return saved, err
+	}
+	if err := extras.addTo(ctx, f.Name()); err != nil {
 		return saved, err
 	}
 	if saved, err = check(ctx, f.Name()); errors.Is(err, cart.ErrNewer) {
@@ -107,11 +115,7 @@ func vacuumInto(ctx context.Context, dir, file string) (err error) {
 
 // addJournal adds to a copy what its snapshots lack.
 func addJournal(ctx context.Context, file string, contents [2]content) error {
-	name, err := fileURI(file, url.Values{"_pragma": {"journal_mode(memory)", "synchronous(off)"}}) // nobody uses it yet
-	if err != nil {
-		return err
-	}
-	return using(name, func(db *sql.DB) error {
+	return completing(file, func(db *sql.DB) error {
 		var covered int64
 		if err := db.QueryRowContext(ctx, "SELECT coalesce(max(seq), 0) FROM journal").Scan(&covered); err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/cart/spill"
 	"cartd/crdt"
 )
@@ -28,6 +29,9 @@ type restoration struct {
 	now        time.Time
 	log        *slog.Logger
 
+	keys      customerKeys
+	forgotten []cart.ID // carts of the backup whose customer the store has erased under another key
+
 	batch []cart.Change
 	size  int    // of the states in it, in bytes
 	buf   []byte // an encoded state, used again
@@ -40,32 +44,25 @@ type restoration struct {
 	newer     int // than this program, in the backup or in the store: left out
 	refused   int // by the store, of those that were to change
 	erased    int // of those that changed or did not
+	soldTwice int // checkouts
 }
 
 func (r *restoration) run(ctx context.Context) error {
 	told := time.Now()
-	for after := (cart.ID{}); ; {
-		page, err := r.from.Versions(ctx, after, cart.LastID, cartsPerPage)
-		if err != nil {
-			return err
+	err := eachCart(ctx, r.from, func(id cart.ID) error {
+		if time.Since(told) > reportRestoring {
+			told = time.Now()
+			r.log.Info("restoring", "read", r.read, "changed", r.changed, "unchanged", r.unchanged, "damaged", r.damaged)
 		}
-		for _, v := range page {
-			after = v.ID
-			if err := r.take(ctx, v.ID); err != nil {
-				return err
-			}
-			if time.Since(told) > reportRestoring {
-				told = time.Now()
-				r.log.Info("restoring", "read", r.read, "changed", r.changed, "unchanged", r.unchanged, "damaged", r.damaged)
-			}
-		}
-		if len(page) < cartsPerPage {
-			return r.commit(ctx)
-		}
+		return r.take(ctx, id)
+	})
+	if err != nil {
+		return err
 	}
+	return r.commit(ctx)
 }
 
-// take reads a cart, and puts what the store lacks of it into the batch.
+// take reads a cart of the backup, and has it put.
 func (r *restoration) take(ctx context.Context, id cart.ID) error {
 	state, err := r.from.Load(ctx, id)
 	switch {
@@ -84,9 +81,23 @@ func (r *restoration) take(ctx context.Context, id cart.ID) error {
 		return err
 	}
 	r.read++
+	if state, err = r.screen(ctx, id, state); err != nil {
+		return err
+	}
+	return r.put(ctx, id, state)
+}
+
+// put puts what the store lacks of a cart into the batch.
+func (r *restoration) put(ctx context.Context, id cart.ID, state *crdt.State) error {
 	joined, lacks := state, true
 	switch there, err := r.into.Load(ctx, id); {
+	case err == nil && rules.Succeeds(there, state): // she has come back since, and its lines must not
+		r.expired++
+		return nil
 	case err == nil:
+		if rules.Succeeds(state, there) {
+			state = crdt.Join(r.editor().Swept(there), state)
+		}
 		joined = crdt.Join(there, state)
 		lacks = cart.VersionHash(id, joined) != cart.VersionHash(id, there)
 	case errors.Is(err, cart.ErrNotFound):

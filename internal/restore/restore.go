@@ -29,17 +29,29 @@ func Run(ctx context.Context, from string, into Target, out io.Writer, log *slog
 	defer func() { err = errors.Join(err, target.Close()) }()
 	begin := time.Now()
 	r := restoration{from: source, into: target, now: begin, log: log}
+	if r.keys, err = into.customerKeys(ctx, from); err != nil {
+		return err
+	}
 	if err := r.run(ctx); err != nil {
 		return fmt.Errorf("after %d carts: %w; what was joined stays, and the same restore can be run again", r.read, err)
 	}
 	r.report(out, name, targetName, time.Since(begin).Round(time.Millisecond))
+	if err := r.joinLedger(ctx, from, into, out); err != nil {
+		return fmt.Errorf("the ledger: %w; the same restore can be run again", err)
+	}
+	if err := r.settleKey(ctx, out); err != nil {
+		return fmt.Errorf("the customer key: %w; the same restore can be run again", err)
+	}
 	if err := r.complete(name); err != nil {
 		return err
 	}
 	if db, ok := target.(*postgres.Store); ok {
-		return acceptRestored(ctx, db, out)
+		err = acceptRestored(ctx, db, out)
 	}
-	return nil
+	if err == nil && r.soldTwice > 0 {
+		return fmt.Errorf("all is restored, but the units of %d sales were sold twice: look at the orders of the checkouts named above", r.soldTwice)
+	}
+	return err
 }
 
 // restoreUnsaved joins a file into a store that a node left of what its own lacked.

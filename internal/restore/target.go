@@ -17,6 +17,9 @@ type Target struct {
 	DataDir        string
 	DatabaseURL    string // holds a password: never to be shown
 	FsyncElsewhere bool   // a server that runs with fsync=off is taken
+
+	LedgerURL       string // empty: the ledger is where the carts are
+	CustomerKeyFile string // empty: that of the data directory, or none
 }
 
 // open opens a store to write to.

@@ -1,0 +1,110 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/crdt"
+)
+
+// rekey joins the customers' carts that another key made into those of a key, and returns how many there were.
+func (r *restoration) rekey(ctx context.Context, key *rules.CustomerKey) (moved int, err error) {
+	err = r.eachCustomerCart(ctx, func(c cart.Listed) error {
+		if made(key, c.ID, c.State) {
+			return nil
+		}
+		moved++
+		return r.move(ctx, key, c)
+	})
+	return moved, err
+}
+
+// move joins a cart into its customer's present one. It stays hers until all else is committed, so a move that ends early is made again.
+func (r *restoration) move(ctx context.Context, key *rules.CustomerKey, former cart.Listed) error {
+	present, err := r.presentCart(ctx, key, former.State)
+	if err != nil {
+		return err
+	}
+	state, refused := r.editor().Swept(former.State), r.refused
+	r.batch = append(r.batch, cart.Change{ID: present.ID, State: r.editor().Inherit(present.ID, present.State, former.ID, state)})
+	for _, id := range rules.Guests(state, time.Time{}) {
+		guest, err := r.stored(ctx, id)
+		if err != nil {
+			return err
+		}
+		if into, _ := rules.MergedInto(guest); into == former.ID && id != present.ID {
+			r.batch = append(r.batch, cart.Change{ID: id, State: r.editor().Redirect(guest, present.ID)})
+		}
+	}
+	if err := r.commit(ctx); err != nil || r.refused > refused {
+		return err
+	}
+	r.batch = append(r.batch, cart.Change{ID: former.ID, State: r.editor().Redirect(state, present.ID)})
+	return r.commit(ctx)
+}
+
+// presentCart returns the first cart of a key that is not erased, of the customer and in the currency of another.
+func (r *restoration) presentCart(ctx context.Context, key *rules.CustomerKey, like *cart.State) (cart.Listed, error) {
+	customer, _ := rules.CustomerOf(like)
+	for number := 0; ; number++ {
+		id := key.CartID(customer, rules.CurrencyOf(like), number)
+		if state, err := r.stored(ctx, id); err != nil || !state.Erased {
+			return cart.Listed{ID: id, State: state}, err
+		}
+	}
+}
+
+// screen returns a cart of the backup as it may be joined: erased, if the store has erased its customer under another key.
+func (r *restoration) screen(ctx context.Context, id cart.ID, state *cart.State) (*cart.State, error) {
+	customer, ok := rules.CustomerOf(state)
+	if !ok {
+		return state, nil
+	}
+	k := &r.keys
+	ofBackupKey := made(k.backup, id, state)
+	k.backupUsed = k.backupUsed || ofBackupKey
+	if k.store == nil || made(k.store, id, state) {
+		return state, nil
+	}
+	marker, err := r.stored(ctx, k.store.CartID(customer, rules.CurrencyOf(state), 0))
+	if err != nil || !marker.Erased {
+		return state, err
+	}
+	erased := append(rules.Guests(state, time.Time{}), id)
+	r.forgotten = append(r.forgotten, erased...)
+	if ofBackupKey {
+		number, _ := k.backup.Number(id, state)
+		for _, currency := range rules.Currencies() {
+			if currency != rules.CurrencyOf(state) {
+				erased = append(erased, k.backup.CartID(customer, currency, number))
+			}
+		}
+	}
+	for _, id := range erased {
+		if err := r.add(ctx, cart.Change{ID: id, State: marker}, 0); err != nil {
+			return nil, err
+		}
+	}
+	return marker, nil
+}
+
+// stored returns a cart of the store, or an empty state where that has none that can be used.
+func (r *restoration) stored(ctx context.Context, id cart.ID) (*cart.State, error) {
+	switch state, err := r.into.Load(ctx, id); {
+	case errors.Is(err, cart.ErrNotFound), errors.Is(err, cart.ErrNewer):
+		return new(cart.State), nil
+	case errors.Is(err, cart.ErrDamaged):
+		return r.unlessErased(ctx, id, new(cart.State))
+	default:
+		return state, err
+	}
+}
+
+// editor returns one with a replica id of its own: carts that are joined must have none in common.
+func (r *restoration) editor() rules.Editor {
+	return rules.Editor{Replica: crdt.ReplicaID(rand.Uint64() | 1), Now: rules.Moment{Time: r.now}, Clock: time.Now}
+}
