@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartd/cart/sqlite"
+	"cartd/internal/restore"
 )
 
 func backupCommand(environ []string) *cobra.Command {
@@ -17,7 +17,8 @@ func backupCommand(environ []string) *cobra.Command {
 		Short: "Copy the carts of a data directory to a file",
 		Long: "Copy the carts of --data-dir to a file, as they are at one point in time. The node may be running; it is not\n" +
 			"disturbed. The copy is checked before it gets its name, and nothing is overwritten. Carts in PostgreSQL are\n" +
-			"backed up by pg_dump, or by archiving its log; see docs/backup.md.",
+			"backed up by pg_dump, or by archiving its log; see docs/backup.md.\n\n" +
+			"The copy also has the ledger of the directory, and the customer key.",
 		Args: usageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := fromEnvironment(cmd, environ); err != nil {
@@ -29,16 +30,17 @@ func backupCommand(environ []string) *cobra.Command {
 			case p.dataDir == "":
 				return usageError{errNoDataDir}
 			}
-			return backup(cmd, p.dataDir, args[0])
+			return backup(cmd, p, args[0])
 		},
 	}
 	p.flags(cmd.Flags())
+	cmd.Flags().StringVar(&p.customerKeyFile, customerKeyFlag, "", "the customer key that goes into the copy (default: the node's own, in --data-dir)")
 	return cmd
 }
 
-func backup(cmd *cobra.Command, dir, file string) error {
+func backup(cmd *cobra.Command, p storeConfig, file string) error {
 	begin := time.Now()
-	saved, err := sqlite.Backup(cmd.Context(), dir, file)
+	saved, err := restore.Backup(cmd.Context(), p.dataDir, p.customerKeyFile, file)
 	if err != nil {
 		return err
 	}

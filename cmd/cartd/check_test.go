@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"cartd/internal/filetest"
 )
 
 func TestCheckRefusesWhatServeDoes(t *testing.T) {
@@ -18,6 +20,7 @@ func TestCheckRefusesWhatServeDoes(t *testing.T) {
 	if err := os.WriteFile("junk", []byte("junk\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	const hooks = "--webhook-url http://127.0.0.1:1 --webhook-secret-file "
 	for _, test := range []struct {
 		args, variable string
 		says           string
@@ -38,6 +41,25 @@ func TestCheckRefusesWhatServeDoes(t *testing.T) {
 		{args: "--tls-cert junk --tls-key junk", says: "--tls-cert"},
 		{args: "--products missing", says: "--products"},
 		{args: "--catalog junk", says: "--catalog"},
+		{args: "--customer-key-file junk", says: "--customer-key-file"},
+		{args: "--customer-key-file " + filetest.New(t, keygen(t)+keygen(t)), says: "a customer key is one"},
+		{args: "--jwks junk", says: "needs --jwt-issuer"},
+		{args: "--jwt-issuer a", says: "need --jwks"},
+		{args: "--jwks junk --jwt-secret-file junk", says: "contradict"},
+		{args: "--jwt-issuer a --jwt-audience b --jwks junk", says: "not a JWK Set"},
+		{args: "--jwt-issuer a --jwt-audience b --jwks ftp://127.0.0.1:1", says: "--jwks is not a URL"},
+		{args: "--jwt-issuer a --jwt-audience b --jwt-secret-file junk", says: "fewer than 32"},
+		{args: "--jwt-issuer a --jwt-audience b --jwks http://127.0.0.1:1 --cluster-key-file " + newKey(t), says: "need --customer-key-file"},
+		{args: "--ledger-url=", says: "--ledger-url"},
+		{args: "--checkout-ttl 0", says: "--checkout-ttl"},
+		{args: "--abandoned-after -1h", says: "--abandoned-after"},
+		{args: "--webhook-url http://127.0.0.1:1", says: "need each other"},
+		{args: "--webhook-url ftp://127.0.0.1:1 --webhook-secret-file junk", says: "--webhook-url is"},
+		{args: hooks + filetest.New(t, "whsec_c2hvcnQ="), says: "24"},
+		{args: hooks + filetest.New(t, "whsec_"+keygen(t)) + " --cluster-key-file " + newKey(t), says: "needs --ledger-url"},
+		{args: "--durability always", says: "--durability"},
+		{args: "--durability regions=2", says: "--wan-listen"},
+		{args: "--database-lag -1s", says: "--database-lag"},
 		{args: "--data-dir junk", says: "not a directory", serveCode: 1},
 		{args: "--data-dir junk/below", says: "not a directory", serveCode: 1},
 		{variable: "CARTD_PRODUCTS=junk", says: "--products"},

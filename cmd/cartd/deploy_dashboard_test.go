@@ -91,7 +91,7 @@ func TestDashboardMetrics(t *testing.T) {
 	in := func(region string, more ...string) []string {
 		return append(more, "--region", region, "--data-dir", t.TempDir(), "--wan-listen", "127.0.0.1:0", "--drain-time", "0s", "--flush-time", "1s")
 	}
-	m := startMember(t, key, nil, in("eu")...)
+	m := startMember(t, key, nil, in("eu", "--customer-key-file", newKey(t), "--ledger-url", pgtest.New(t))...)
 	others := []*member{startMember(t, key, []*member{m}, in("eu")...), startMember(t, key, nil, in("us", "--join-wan", m.debug().WANAddress)...)}
 	defer stopAll(append(others, m))
 	await(t, "a peer and a region are known", func() bool { z := m.debug(); return len(z.Links) > 0 && len(z.Regions) > 0 })

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"strings"
@@ -26,6 +27,8 @@ type config struct {
 	memory      byteSize
 	access      accessConfig
 	customers   customersConfig
+	checkout    checkoutConfig
+	durability  durabilityConfig
 	public      publicConfig
 	cluster     clusterConfig
 	observe     observeConfig
@@ -47,6 +50,8 @@ func (c *config) flags(f *pflag.FlagSet) {
 	c.public.flags(f)
 	c.access.flags(f)
 	c.customers.flags(f)
+	c.checkout.flags(f)
+	c.durability.flags(f)
 	c.cluster.flags(f)
 	c.observe.flags(f)
 }
@@ -79,6 +84,9 @@ func (c *config) node() node.Config {
 		APIKeys:        c.access.keys,
 		Catalogue:      c.access.catalogue.source(),
 		Customers:      c.customers.Customers,
+		Checkout:       c.checkout.Checkout,
+		Durability:     c.durability.level,
+		DatabaseLag:    c.durability.lag,
 		Public:         node.Public{Guard: c.guard(), Certificate: p.certificate, MaxConnections: p.maxConnections, DevHosts: p.devHosts},
 		Cluster:        c.cluster.Cluster,
 		Logged:         logged[c.observe.logRequests],
@@ -104,13 +112,15 @@ func (c *config) check(given func(flag string) bool) error {
 	if err := c.access.check(); err != nil {
 		return err
 	}
-	if err := c.customers.check(); err != nil {
+	if err := cmp.Or(c.customers.check(), c.checkout.check(given), c.durability.check(c.cluster.Cluster)); err != nil {
 		return err
 	}
 	c.hasDataDir = given(dataDirFlag)
 	switch n := c.node(); {
 	case n.Customers.TakesTokens() && !n.HasCustomerKey():
 		return errNoCustomerKey
+	case n.Checkout.WebhookURL != "" && !n.HasLedger():
+		return errNoLedger
 	case c.dataDir == "":
 		return errNoDataDir
 	case c.maxLines < 1 || c.maxLines > 10_000:

@@ -36,6 +36,7 @@ func fromEnvironment(cmd *cobra.Command, environ []string) error {
 	})
 	given := make(map[string]bool)
 	flags.Visit(func(f *pflag.Flag) { given[f.Name] = true })
+	hasLedger := given[ledgerURLFlag] || slices.ContainsFunc(environ, func(s string) bool { return strings.HasPrefix(s, "CARTD_LEDGER_URL=") })
 	for _, entry := range slices.Sorted(slices.Values(environ)) {
 		name, value, _ := strings.Cut(entry, "=")
 		if !strings.HasPrefix(name, envPrefix) || ofService.MatchString(entry) {
@@ -45,7 +46,10 @@ func fromEnvironment(cmd *cobra.Command, environ []string) error {
 		switch {
 		case !ok:
 			return fmt.Errorf("unknown %s%s", name, didYouMean(envPrefix, name, slices.Sorted(maps.Keys(known))))
-		case f == nil, f.Changed, given[instead[f.Name]]:
+		case f == nil, f.Changed:
+			continue
+		case f.Name == fsyncElsewhereFlag && hasLedger: // it speaks of that too, wherever the carts are
+		case given[instead[f.Name]]:
 			continue
 		}
 		if err := flags.Set(f.Name, value); err != nil {

@@ -29,6 +29,9 @@ type storeConfig struct {
 	dataDir     string
 	databaseURL string // holds a password: never to be shown
 	fsync       fsyncConfig
+
+	ledgerURL       string
+	customerKeyFile string
 }
 
 func (p *storeConfig) flags(f *pflag.FlagSet) {
@@ -53,7 +56,10 @@ func (p *storeConfig) check(given func(flag string) bool) error {
 }
 
 func (p *storeConfig) target() restore.Target {
-	return restore.Target{DataDir: p.dataDir, DatabaseURL: p.databaseURL, FsyncElsewhere: p.fsync.elsewhere}
+	return restore.Target{
+		DataDir: p.dataDir, DatabaseURL: p.databaseURL, FsyncElsewhere: p.fsync.elsewhere,
+		LedgerURL: p.ledgerURL, CustomerKeyFile: p.customerKeyFile,
+	}
 }
 
 func checkDatabaseURL(url string) error {
@@ -70,12 +76,12 @@ type fsyncConfig struct{ elsewhere bool }
 
 func (c *fsyncConfig) flags(f *pflag.FlagSet) {
 	f.BoolVar(&c.elsewhere, fsyncElsewhereFlag, false,
-		"take a server that runs with fsync=off: the storage of --database-url keeps what was committed, as that of some managed ones does")
+		"take a server that runs with fsync=off: the storage of --database-url and --ledger-url keeps what was committed, as that of some managed ones does")
 }
 
 func (c *fsyncConfig) check(given func(flag string) bool) error {
-	if c.elsewhere && !given(databaseURLFlag) {
-		return errors.New("--" + fsyncElsewhereFlag + " needs --" + databaseURLFlag)
+	if c.elsewhere && !given(databaseURLFlag) && !given(ledgerURLFlag) {
+		return errors.New("--" + fsyncElsewhereFlag + " needs --" + databaseURLFlag + " or --" + ledgerURLFlag)
 	}
 	return nil
 }

@@ -30,6 +30,13 @@ var drills = []drill{
 	},
 	{"region-cut", regionIsCutOff, []string{"A region cannot be reached"}, []string{"CartdRegionUnreachable"}},
 	{"in-doubt", cartIsInDoubt, []string{"A cart is in doubt"}, []string{"CartdCartInDoubt"}},
+	{"customers", customersAreNotServed, []string{"Customers are not served"}, []string{"CartdCustomersUnserved", "CartdTokenKeysStale"}},
+	{"ledger", nothingIsSold, []string{"Nothing is sold", "Backing up and restoring the ledger"}, []string{"CartdLedgerDown", "CartdLedgersDiffer"}},
+	{
+		"sales", salesNeedAPerson,
+		[]string{"Webhooks are not delivered", "A cart still has what was sold", "Something was sold twice"},
+		[]string{"CartdWebhooksUnsent", "CartdWebhooksGivenUp", "CartdCartsUncleared", "CartdSoldTwice"},
+	},
 	{"refuses-all", databaseRefusesAll, []string{"The database refuses"}, nil},
 	{"refuses-carts", databaseRefusesCarts, []string{"The database refuses"}, []string{"CartdCartsRefused"}},
 	{"disk-full", databaseDiskIsFull, []string{"The disk is full"}, []string{"CartdStoreStalled"}},

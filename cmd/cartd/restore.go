@@ -21,6 +21,8 @@ func restoreCommand(environ []string) *cobra.Command {
 			"erased in either stays so. It can be repeated, and it moves a shop from one kind of store to the other.\n" +
 			"A file cartd-unsaved-…, which a node left when it ended without its database, is joined the same way.\n" +
 			"A database that was emptied counts as whole again when all of a backup is joined into it.\n\n" +
+			"Checkouts are joined into the ledger. A data directory gets the backup's customer key, and customers' carts that\n" +
+			"another key made are joined into the ids of that one, or of --customer-key-file.\n\n" +
 			"No node may run on the data directory meanwhile; on the database nodes may run. A password for the database that\n" +
 			"is read is best given as PGPASSWORD or in ~/.pgpass: the list of processes shows it otherwise.",
 		Args: usageArgs(cobra.ExactArgs(1)),
@@ -30,6 +32,11 @@ func restoreCommand(environ []string) *cobra.Command {
 			}
 			if err := p.check(cmd.Flags().Changed); err != nil {
 				return usageError{err}
+			}
+			if cmd.Flags().Changed(ledgerURLFlag) {
+				if err := checkLedgerURL(p.ledgerURL); err != nil {
+					return usageError{err}
+				}
 			}
 			if err := p.target().CheckSource(args[0]); err != nil {
 				return usageError{err}
@@ -43,6 +50,8 @@ func restoreCommand(environ []string) *cobra.Command {
 	}
 	p.flags(cmd.Flags())
 	p.fsync.flags(cmd.Flags())
+	cmd.Flags().StringVar(&p.ledgerURL, ledgerURLFlag, "", "the ledger that checkouts go to (default: where the carts go)")
+	cmd.Flags().StringVar(&p.customerKeyFile, customerKeyFlag, "", "the customer key of the nodes; where the file is missing, the backup's is written to it")
 	return cmd
 }
 

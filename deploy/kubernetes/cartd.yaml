@@ -51,6 +51,13 @@ spec:
             - --memory=1GiB
             - --drain-time=10s # until no proxy of the cluster sends requests here any more
             - --flush-time=1m
+            # For customers and webhooks, with the Secret cartd-shop:
+            # - --customer-key-file=/etc/cartd-shop/customer.key
+            # - --jwks=https://login.shop.example/.well-known/jwks.json
+            # - --jwt-issuer=https://login.shop.example/
+            # - --jwt-audience=carts
+            # - --webhook-url=https://shop.example/hooks/cartd
+            # - --webhook-secret-file=/etc/cartd-shop/webhook.secret
           env:
             - name: POD_IP
               valueFrom:
@@ -61,6 +68,9 @@ spec:
             - name: CARTD_DATABASE_URL
               valueFrom:
                 secretKeyRef: {name: cartd-database, key: url}
+            - name: CARTD_LEDGER_URL # for several regions; one alone sells by its own database
+              valueFrom:
+                secretKeyRef: {name: cartd-ledger, key: url, optional: true}
             - name: CARTD_DATA_DIR # of what the database lacks when the node stops
               value: /var/lib/cartd
             - name: GOMEMLIMIT # nine tenths of the limit below
@@ -90,10 +100,13 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: cluster-key, mountPath: /etc/cartd, readOnly: true}
+            - {name: shop, mountPath: /etc/cartd-shop, readOnly: true}
             - {name: unsaved, mountPath: /var/lib/cartd}
       volumes:
         - name: cluster-key
           secret: {secretName: cartd-cluster-key, defaultMode: 0440}
+        - name: shop
+          secret: {secretName: cartd-shop, defaultMode: 0440, optional: true}
   volumeClaimTemplates:
     - metadata:
         name: unsaved

@@ -362,3 +362,82 @@ groups:
           summary: "{{ $labels.instance }} cannot use the file of --{{ $labels.flag }}"
           description: "It goes on with what was in it before (of API keys: with the good lines alone), and does not start again with this file."
           runbook_url: docs/operations.md#a-file-is-no-good
+
+      - alert: CartdCustomersUnserved
+        expr: cartd_customers_served == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} serves no customers"
+          description: "Its customer key is the wrong one, or it has no keys for their tokens. Guests are served."
+          runbook_url: docs/operations.md#customers-are-not-served
+
+      - alert: CartdTokenKeysStale
+        expr: cartd_token_keys_stale == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot fetch --jwks"
+          description: "For 10 minutes. The keys from before stay good until it is restarted; tokens of new ones are refused."
+          runbook_url: docs/operations.md#customers-are-not-served
+
+      - alert: CartdLedgerDown
+        expr: cartd_ledger_reachable == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The ledger does not answer {{ $labels.instance }}"
+          description: "Checkouts are refused with 503 there. Carts go on."
+          runbook_url: docs/operations.md#nothing-is-sold
+
+      - alert: CartdLedgersDiffer
+        expr: cartd_ledgers_differ == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} knows of a node with another ledger"
+          description: "No checkout is opened or completed until all have the same --ledger-url. Carts go on."
+          runbook_url: docs/operations.md#nothing-is-sold
+
+      - alert: CartdSoldTwice
+        expr: cartd_checkouts_sold_twice > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "Units were sold twice, as {{ $labels.instance }} found"
+          description: "The ledger lost {{ $value }} of its sales and sold their units again. The log names the checkouts."
+          runbook_url: docs/operations.md#something-was-sold-twice
+
+      - alert: CartdCartsUncleared
+        expr: max(cartd_checkouts_uncleared) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Carts still have what was sold"
+          description: "Of {{ $value }} sales, for 5 minutes. It cannot be sold again."
+          runbook_url: docs/operations.md#a-cart-still-has-what-was-sold
+
+      - alert: CartdWebhooksUnsent
+        expr: max(cartd_webhooks_oldest_unsent_seconds) > 600
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Webhooks are not delivered"
+          description: "The oldest has waited for {{ $value | humanizeDuration }}. After 75 hours it is given up."
+          runbook_url: docs/operations.md#webhooks-are-not-delivered
+
+      - alert: CartdWebhooksGivenUp
+        expr: max(cartd_webhooks_given_up) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Webhooks were given up"
+          description: "{{ $value }} are not tried again until cartd webhooks resend."
+          runbook_url: docs/operations.md#webhooks-are-not-delivered

@@ -7,6 +7,7 @@ import (
 
 	"cartd/api"
 	"cartd/gossip"
+	"cartd/internal/webhook"
 )
 
 // maxKeyFile is the bytes of a file of keys at most: there is room for comments.
@@ -55,4 +56,17 @@ func ReadAPIKeys(name string) (*api.Keys, error) {
 		err = fmt.Errorf("%s: %w", name, err)
 	}
 	return keys, cmp.Or(unread, err)
+}
+
+// ReadWebhookSecrets reads those of a file. No error shows any of them.
+func ReadWebhookSecrets(name string) (webhook.Secrets, error) {
+	text, err := readText(name, maxKeyFile)
+	if err != nil {
+		return nil, err
+	}
+	secrets, err := webhook.ParseSecrets(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return secrets, nil
 }

@@ -21,18 +21,11 @@ type timekeeper interface {
 // reportDatabaseTime tells what the clock of the database says, by which the nodes of a region find out whose is off. When it cannot
 // be asked, what it said before goes on counting for a while.
 func reportDatabaseTime(ctx context.Context, db timekeeper, core *gossip.Core) {
-	ticker := time.NewTicker(clockEvery)
-	defer ticker.Stop()
-	for {
+	every(ctx, clockEvery, func() {
 		asking, cancel := context.WithTimeout(ctx, clockTimeout)
+		defer cancel()
 		if clock, err := db.Time(asking); err == nil {
 			core.Witness(clock)
 		}
-		cancel()
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return
-		}
-	}
+	})
 }

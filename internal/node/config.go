@@ -10,6 +10,7 @@ import (
 	"cartd/internal/identity"
 	"cartd/internal/loopback"
 	"cartd/internal/node/reload"
+	"cartd/internal/webhook"
 )
 
 // Config is the settings of a node. Begin with [Defaults]; that they are in range is for the caller to check.
@@ -22,6 +23,9 @@ type Config struct {
 	DatabaseURL    string // holds a password: never to be shown
 	FsyncElsewhere bool   // a database server that runs with fsync=off is taken
 
+	Durability  cart.Durability // of requests that name none
+	DatabaseLag time.Duration   // for which what PostgreSQL has committed may be lost in a failover
+
 	Limits cart.Limits
 	Memory int64 // for carts, in bytes
 
@@ -31,6 +35,7 @@ type Config struct {
 	Catalogue   reload.CatalogueSource
 
 	Customers Customers
+	Checkout  Checkout
 	Public    Public
 	Cluster   Cluster
 
@@ -51,6 +56,17 @@ type Customers struct {
 
 // TakesTokens reports whether there are keys for them, or will be.
 func (c Customers) TakesTokens() bool { return c.Tokens.Keys != nil || c.KeysURL != "" }
+
+// Checkout is where sales are decided, and who is told of them.
+type Checkout struct {
+	LedgerURL string        // holds a password: never to be shown. Empty: see [Config.HasLedger]
+	TTL       time.Duration // of an open checkout
+
+	WebhookURL        string // empty: nobody is told
+	WebhookSecrets    webhook.Secrets
+	WebhookSecretFile string        // that they were read from, if any
+	AbandonedAfter    time.Duration // 0: never
+}
 
 // Public is what stands between the HTTP API and callers from anywhere.
 type Public struct {
@@ -88,6 +104,9 @@ func Defaults() Config {
 		Public:  Public{Guard: api.Guard{InFlight: 4096, Streams: 10_000}, MaxConnections: 15_000},
 		Cluster: Cluster{Region: "local", Replicas: 3, Tolerate: 1, DrainTime: 2 * time.Second, FlushTime: time.Minute},
 		Logged:  api.LogFailures,
+
+		DatabaseLag: time.Minute,
+		Checkout:    Checkout{TTL: time.Hour, AbandonedAfter: 24 * time.Hour},
 	}
 }
 

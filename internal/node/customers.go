@@ -104,6 +104,13 @@ func (n *Node) verifyTokens(o *api.Options) {
 	} else if c.KeysFrom.File != "" {
 		n.files[c.KeysFrom.Flag()] = reload.TokenKeys(c.KeysFrom, v, n.log)
 	}
+	o.Verify = func(ctx context.Context, token string) (string, time.Time, error) {
+		customer, until, err := v.Verify(ctx, token)
+		if errors.Is(err, identity.ErrNoKeys) {
+			err = api.ErrNoKeys
+		}
+		return customer, until, err
+	}
 }
 
 // status returns nil for a node that is not meant to serve customers.
@@ -120,9 +127,7 @@ func (c *customers) status() (z *status.Customers) {
 		z.Tokens = &status.Tokens{Keys: c.verifier.Keys()}
 	}
 	if c.remote != nil {
-		if err := c.remote.Err(); err != nil {
-			z.Tokens.FetchError = err.Error()
-		}
+		z.Tokens.FetchError = textOf(c.remote.Err())
 	}
 	return z
 }

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"sync/atomic"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.opentelemetry.io/otel/trace"
@@ -36,6 +37,7 @@ type Node struct {
 	unsaved  unsavedFiles // what the store lacks, while the node stops
 
 	customers customers
+	sales     sales
 
 	files         map[string]*reload.Watch // that are read again when they change, by their flags
 	apiKeys       atomic.Pointer[api.Keys]
@@ -91,6 +93,9 @@ func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error)
 		return nil, err
 	}
 	n.store = wrapped(c.Hooks.Store, n.store)
+	if err := n.openLedger(ctx); err != nil {
+		return nil, errors.Join(err, n.store.Close())
+	}
 	n.watchAPIKeys()
 	public, err := n.network().Listen(ctx, c.Listen)
 	if err != nil {
@@ -103,6 +108,7 @@ func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error)
 	n.compareCustomerKey(ctx)
 	o := api.Options{
 		Service: n.service, Dev: c.Dev, Keys: n.apiKeys.Load, Ready: n.Ready, Running: n.running,
+		Checkouts: n.startSales(), Durability: c.Durability,
 		Logger: log.With("forwarded", true), Logged: c.Logged, Tracer: n.tracer,
 		Metrics: prometheus.WrapRegistererWithPrefix(metrics.PeerPrefix, n.metrics),
 	}
@@ -153,6 +159,20 @@ func (n *Node) background(f func(context.Context)) {
 		<-done
 		return nil
 	})
+}
+
+// every calls f at once, and then at an interval until ctx is done.
+func every(ctx context.Context, interval time.Duration, f func()) {
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for {
+		f()
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // Wait returns when ctx is done, with nil, or when the node cannot go on, with the reason.

@@ -52,7 +52,7 @@ func (n *Node) checks() (checks map[string]string, ready bool) {
 	return checks, ready
 }
 
-// allChecks adds what is wrong with customers. That leaves a node ready: it tends to be so at all nodes at once, and a
+// allChecks adds what is wrong with customers or checkout. That leaves a node ready: it tends to be so at all nodes at once, and a
 // balancer would take all carts away for it.
 func (n *Node) allChecks() (checks map[string]string, ready bool) {
 	checks, ready = n.checks()
@@ -61,6 +61,9 @@ func (n *Node) allChecks() (checks map[string]string, ready bool) {
 	}
 	if why := n.customers.status().Unserved(); why != "" {
 		checks["customers"] = why
+	}
+	if why := n.checkoutStatus().Unserved(); why != "" {
+		checks["ledger"] = why
 	}
 	return checks, ready
 }

@@ -43,6 +43,7 @@ func (n *Node) startService(ctx context.Context) error {
 		n.joining.Store(true)
 	}
 	n.guardCustomerKey()
+	n.prepareSales(ctx, &o)
 	o.Scheduler, o.CustomerKey = c.Hooks.Scheduler, n.customers.key
 	n.service = cart.New(o)
 	n.onStop(stopTimeout, n.closeService)

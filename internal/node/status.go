@@ -19,7 +19,7 @@ func (n *Node) Status() *status.Document {
 	if !n.serving.Load() {
 		return z
 	}
-	z.Streams, z.Customers = n.streams.Load(), n.customers.status()
+	z.Streams, z.Customers, z.Checkout = n.streams.Load(), n.customers.status(), n.checkoutStatus()
 	z.Files = make(map[string]status.File, len(n.files))
 	for flag, w := range n.files {
 		z.Files[flag] = w.Status()
@@ -70,6 +70,14 @@ func byClockOf(z *status.Document, t time.Time) time.Time {
 		return t
 	}
 	return z.Time.Add(t.Sub(z.Time))
+}
+
+// textOf returns what an error says, or "" for none.
+func textOf(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
 }
 
 func fillCarts(z *status.Document, s cart.Stats, indexed bool) {

@@ -23,6 +23,9 @@ func (n *Node) warn() {
 			"and not while too few are there; with --database-url the region has a store that all its nodes share",
 			"needed", c.Cluster.Tolerate)
 	}
+	if !n.sells() {
+		n.log.Info("there is no checkout: these nodes have no database in common, and need --ledger-url for it")
+	}
 	self := n.region.Status().Self
 	if a, err := netip.ParseAddrPort(self.LinkAddr); err == nil && a.Addr().IsLoopback() && joinsElsewhere(slices.Concat(c.Cluster.Join, c.Cluster.JoinWAN)) {
 		n.log.Warn("nodes on other machines cannot reach this one: it listens on the loopback; see --gossip-listen, --link-listen, --wan-listen and --advertise-host",

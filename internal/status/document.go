@@ -50,6 +50,7 @@ type Document struct {
 	Store *Store `json:"store,omitempty"`
 
 	Customers *Customers `json:"customers,omitempty"` // nothing without a customer key
+	Checkout  *Checkout  `json:"checkout,omitempty"`  // nothing without a ledger
 }
 
 // Member is a process of the region.
@@ -246,13 +247,14 @@ func (z *Document) ClockAbroad(r *Region) (bridge string, ahead float64) {
 
 // The files that a node reads again, named after their flags.
 const (
-	ClusterKeysFile = "cluster-key-file"
-	APIKeysFile     = "api-keys-file"
-	CertificateFile = "tls-cert"
-	ProductsFile    = "products"
-	CatalogFile     = "catalog"
-	JWKSFile        = "jwks"
-	JWTSecretFile   = "jwt-secret-file"
+	ClusterKeysFile   = "cluster-key-file"
+	APIKeysFile       = "api-keys-file"
+	CertificateFile   = "tls-cert"
+	ProductsFile      = "products"
+	CatalogFile       = "catalog"
+	JWKSFile          = "jwks"
+	JWTSecretFile     = "jwt-secret-file"
+	WebhookSecretFile = "webhook-secret-file"
 )
 
 // File tells how a file was read since the start.

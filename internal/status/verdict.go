@@ -76,6 +76,7 @@ func Judge(z *Document) []Finding {
 	all.refusals(z)
 	all.files(z)
 	all.customers(z)
+	all.checkout(z)
 	all.upgrade(z)
 	slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Compare(b.Level, a.Level) })
 	return all

@@ -56,6 +56,26 @@ var (
 	mStoreDisk        = describe("store_disk_bytes", "Size of the file system of --data-dir.")
 	mStoreFree        = describe("store_free_bytes", "Room that is left on the file system of --data-dir.")
 
+	mCustomersServed = describe("customers_served", "Whether this node serves customers: its customer key is the right one, and it has keys for their tokens if it takes any.")
+	mTokenKeys       = describe("token_keys", "Keys that customers' tokens are checked with.")
+	mTokenKeysStale  = describe("token_keys_stale", "Whether the last fetch of --jwks failed.")
+
+	mLedgerReachable  = describe("ledger_reachable", "Whether the ledger answers.")
+	mLedgersDiffer    = describe("ledgers_differ", "Whether another node has another ledger, so that nothing is sold.")
+	mCheckouts        = describe("checkouts_total", "Checkouts that this node opened, completed, cancelled or let expire.", "event")
+	mCheckoutsRefused = describe("checkouts_refused_total", "Requests for checkouts that were refused, by reason.", "reason")
+	mUncleared        = describe("checkouts_uncleared", "Completed checkouts whose units are still in their carts after some seconds.")
+	mNeverCleared     = describe("checkouts_never_cleared_total", "Completed checkouts whose carts were given up on.")
+	mSalesRetained    = describe("checkouts_retained", "Completed checkouts that are remembered for --database-lag.")
+	mReinstated       = describe("checkouts_reinstated_total", "Completed checkouts that the ledger had lost, and was given again.")
+	mSoldTwice        = describe("checkouts_sold_twice", "Completed checkouts of this process that the ledger had lost, and whose units it sold again.")
+	mAbandoned        = describe("carts_abandoned_total", "Carts that this node noted as abandoned.")
+
+	mWebhooksUnsent  = describe("webhooks_unsent", "Events in the ledger that wait to be delivered.")
+	mWebhooksOldest  = describe("webhooks_oldest_unsent_seconds", "Age of the oldest of them.")
+	mWebhooksGivenUp = describe("webhooks_given_up", "Events in the ledger that are not tried any more.")
+	mWebhookTries    = describe("webhook_tries_total", "Tries of this node to deliver an event, by outcome.", "outcome")
+
 	mPayloadsRefused  = describe("payloads_refused_total", "Changes from peers that were not taken, by reason.", "reason")
 	mPayloadsRepeated = describe("payloads_repeated_total", "Changes from peers that told nothing new.")
 

@@ -75,6 +75,8 @@ func (m *collector) Collect(out chan<- prometheus.Metric) {
 		e.gauge(mStoreJournal, float64(s.Journal))
 		e.room(s)
 	}
+	e.customers(z.Customers)
+	e.checkout(z.Checkout)
 	for reason, n := range z.Refused.Payloads {
 		e.counter(mPayloadsRefused, float64(n), reason)
 	}

@@ -2,6 +2,7 @@ package reload
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"syscall"
@@ -10,6 +11,7 @@ import (
 	"cartd/gossip"
 	"cartd/internal/keyfile"
 	"cartd/internal/status"
+	"cartd/internal/webhook"
 )
 
 // ClusterKeys keeps the keys of a node those of its file.
@@ -43,5 +45,17 @@ func APIKeys(file string, keys *atomic.Pointer[api.Keys], log *slog.Logger) *Wat
 		}
 		keys.Store(fresh)
 		return fresh.Names(), err
+	}}
+}
+
+// WebhookSecrets keeps those that sign webhooks those of a file.
+func WebhookSecrets(file string, secrets *atomic.Pointer[webhook.Secrets], log *slog.Logger) *Watch {
+	return &Watch{file: file, secret: true, log: log, load: func() (any, error) {
+		fresh, err := keyfile.ReadWebhookSecrets(file)
+		if err != nil || fresh.Equal(*secrets.Load()) {
+			return nil, err
+		}
+		secrets.Store(&fresh)
+		return fmt.Sprint("secrets: ", len(fresh)), nil
 	}}
 }

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"cartd/cart/postgres"
+	"cartd/cart/rules"
+	"cartd/internal/keyfile"
+	"cartd/internal/loopback"
+	"cartd/internal/node"
+	"cartd/internal/status"
+)
+
+const (
+	ledgerURLFlag     = "ledger-url"
+	webhookURLFlag    = "webhook-url"
+	webhookSecretFlag = status.WebhookSecretFile
+
+	// maxCheckoutTTL keeps an offer, with its week of grace, within the 8 days for which a merged cart's sales count as hers.
+	maxCheckoutTTL = 24 * time.Hour
+)
+
+var errNoLedger = errors.New("--" + webhookURLFlag + " needs --" + ledgerURLFlag + ": these nodes have no database in common")
+
+// checkoutConfig is where sales are decided, and who is told of them.
+type checkoutConfig struct{ node.Checkout }
+
+func (c *checkoutConfig) flags(f *pflag.FlagSet) {
+	defaults := node.Defaults().Checkout
+	f.StringVar(&c.LedgerURL, ledgerURLFlag, "", "PostgreSQL database that decides on sales, the same for all regions "+
+		"(default: --database-url without --wan-listen; ledger.db in --data-dir of a node that is alone; else there is no checkout)")
+	f.DurationVar(&c.TTL, "checkout-ttl", defaults.TTL, "how long a checkout stays open, up to 24h")
+	f.StringVar(&c.WebhookURL, webhookURLFlag, "", "where events of checkouts and abandoned carts are posted: https, or on the loopback; the same on all nodes")
+	f.StringVar(&c.WebhookSecretFile, webhookSecretFlag, "", "file with one or two secrets that sign them, each whsec_ and base64; read again when it changes")
+	f.DurationVar(&c.AbandonedAfter, "abandoned-after", defaults.AbandonedAfter, "how long after its last write a cart is told of as abandoned; 0 for never")
+}
+
+// check reads the secrets and refuses what is out of range.
+func (c *checkoutConfig) check(given func(flag string) bool) (err error) {
+	if given(ledgerURLFlag) { // an empty one must not lead to another ledger
+		if err := checkLedgerURL(c.LedgerURL); err != nil {
+			return err
+		}
+	}
+	switch {
+	case c.TTL <= 0 || c.TTL > maxCheckoutTTL:
+		return fmt.Errorf("--checkout-ttl is %v, not more than 0 and up to %v", c.TTL, maxCheckoutTTL)
+	case c.AbandonedAfter < 0 || c.AbandonedAfter >= rules.TimeToLive && given("abandoned-after"):
+		return fmt.Errorf("--abandoned-after is %v, not 0 or less than the %v that a cart lives", c.AbandonedAfter, rules.TimeToLive)
+	case c.WebhookURL == "" && c.WebhookSecretFile == "":
+		return nil
+	case c.WebhookURL == "" || c.WebhookSecretFile == "":
+		return fmt.Errorf("--%s and --%s need each other", webhookURLFlag, webhookSecretFlag)
+	}
+	if err := loopback.CheckURL(c.WebhookURL); err != nil {
+		return fmt.Errorf("--%s is %w", webhookURLFlag, err)
+	}
+	if c.WebhookSecrets, err = keyfile.ReadWebhookSecrets(c.WebhookSecretFile); err != nil {
+		return fmt.Errorf("--%s: %w; whsec_ before what \"cartd keygen\" prints is a secret", webhookSecretFlag, err)
+	}
+	return nil
+}
+
+func checkLedgerURL(url string) error {
+	if err := postgres.CheckURL(url); err != nil {
+		return fmt.Errorf("--%s is %w", ledgerURLFlag, err) // which does not tell the password
+	}
+	return nil
+}

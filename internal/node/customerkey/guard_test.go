@@ -1,0 +1,121 @@
+package customerkey
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/gossip/replication"
+)
+
+// node hears at once what its peers announce.
+type node struct {
+	*Guard
+	told    string
+	peers   []*node
+	joining bool
+}
+
+func (n *node) Announce(_, value string) error {
+	n.told = value
+	return nil
+}
+
+func (n *node) Announcements(string) (others []replication.Announcement, complete bool) {
+	for _, p := range n.peers {
+		if p != n {
+			others = append(others, replication.Announcement{Value: p.told, Region: "eu", Node: "peer"})
+		}
+	}
+	return others, !n.joining
+}
+
+func start(key byte) *node {
+	n := new(node)
+	n.Guard = New(&rules.CustomerKey{key}, n, slog.New(slog.DiscardHandler))
+	return n
+}
+
+// meet lets nodes hear each other and nobody else, and returns for each whether it serves then: + or -.
+func meet(nodes ...*node) (serves string) {
+	for range 3 {
+		for _, n := range nodes {
+			n.peers = nodes
+			_ = n.review()
+		}
+	}
+	for _, n := range nodes {
+		if _, err := n.Key(); err == nil {
+			serves += "+"
+		} else {
+			serves += "-"
+		}
+	}
+	return serves
+}
+
+func TestWhoServes(t *testing.T) {
+	for _, keys := range [][2]byte{{1, 2}, {2, 1}} { // whichever wins a tie
+		expect := func(what, want string, nodes ...*node) {
+			t.Helper()
+			if got := meet(nodes...); got != want {
+				t.Errorf("keys %v, %s: %s, want %s", keys, what, got, want)
+			}
+		}
+		a, b := keys[0], keys[1]
+		expect("all start at once", "-++", start(b), start(a), start(a))
+
+		first, other, heir := start(a), start(b), start(a)
+		first.joining = true
+		expect("nobody is heard yet", "-", first)
+		first.joining = false
+		expect("alone", "+", first)
+		expect("two come with another key", "--+", other, start(b), first)
+		if z := first.Status(); len(z.OtherKeys) != 1 || !strings.Contains(other.Status().Refusal, z.Key) {
+			t.Errorf("the statuses are %+v and %+v", z, other.Status())
+		}
+		expect("the first has gone", "+", other)
+		if got := meet(first, other); got != "+-" && got != "-+" {
+			t.Errorf("both have served, without carts: %s", got)
+		}
+
+		first.witness(true, false)
+		expect("one has made carts", "-++", other, first, heir)
+		other.witness(true, false)
+		expect("both have, and the node that did is replaced", "--", other, heir)
+		expect("the other is given the key", "++", start(a), heir)
+	}
+}
+
+// store has a cart of each of some keys, one a page.
+type store []byte
+
+func (s store) List(_ context.Context, q cart.Query) ([]cart.Listed, *cart.Position, error) {
+	var at int64
+	if q.After != nil {
+		at = q.After.Updated
+	}
+	if int(at) == len(s) {
+		return nil, nil, nil
+	}
+	c := cart.Listed{ID: (&rules.CustomerKey{s[at]}).CartID("anna", "EUR", 1), State: rules.Blank("anna", "EUR", time.Now())}
+	return []cart.Listed{c}, &cart.Position{Updated: at + 1}, nil
+}
+
+func TestStoreIsTheWitnessAfterARestart(t *testing.T) {
+	for _, test := range []struct {
+		store store
+		want  string
+	}{{store{1}, "+-"}, {store{2}, "-+"}, {store{3}, "--"}, {store{3, 3, 1}, "+-"}, {store{1, 2}, "--"}} {
+		a, b := start(1), start(2)
+		a.Inspect(t.Context(), test.store)
+		b.Inspect(t.Context(), test.store)
+		if got := meet(a, b); got != test.want {
+			t.Errorf("with carts of the keys %v: %s, want %s", test.store, got, test.want)
+		}
+	}
+}

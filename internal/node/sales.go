@@ -1,0 +1,144 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"cartd/api"
+	"cartd/cart"
+	"cartd/cart/checkout"
+	"cartd/cart/checkout/sqlledger"
+	"cartd/internal/node/reload"
+	"cartd/internal/status"
+	"cartd/internal/webhook"
+)
+
+const (
+	compareLedgersEvery = 100 * time.Millisecond
+	identifyLedgerEvery = 250 * time.Millisecond // which takes no round trip
+	countLedgerEvery    = 5 * time.Second
+)
+
+// sales is what a node sells with.
+type sales struct {
+	checkouts atomic.Pointer[checkout.Service]
+	ledger    *sqlledger.Ledger // nil where there is none, or that of the hooks
+	at        string            // where it is, without a password
+	gate      ledgerGate
+	counts    atomic.Pointer[sqlledger.Stats] // as the ledger last told them
+	webhooks  *webhook.Sender                 // nil where none are sent
+}
+
+func (n *Node) sells() bool { return n.sales.ledger != nil || n.config.Hooks.Ledger != nil }
+
+// prepareSales does what has to come before the carts are served and the other nodes are met.
+func (n *Node) prepareSales(ctx context.Context, o *cart.Options) {
+	s := &n.sales
+	if n.sells() {
+		o.GuestErased = s.eraseGuest
+	}
+	if s.ledger != nil {
+		s.gate.region, s.gate.log = n.region, n.log
+		s.identify(ctx)
+	}
+}
+
+func (s *sales) eraseGuest(ctx context.Context, guest cart.ID) error {
+	checkouts := s.checkouts.Load()
+	if checkouts == nil {
+		return errors.New("the node is starting")
+	}
+	return checkouts.EraseCart(ctx, guest)
+}
+
+// startSales returns the service of checkouts, or nil where there is no ledger.
+func (n *Node) startSales() *checkout.Service {
+	c, s := &n.config, &n.sales
+	if !n.sells() {
+		return nil
+	}
+	o := checkout.Options{
+		Carts: n.service, Ledger: c.Hooks.Ledger, TTL: c.Checkout.TTL, Region: c.Cluster.Region, CartJSON: api.CartJSON, Logger: n.log,
+	}
+	if n.region != nil && c.DatabaseURL == "" { // each node searches its own file for abandoned carts
+		o.Region += "/" + status.ShortName(n.region.Status().Self.Name)
+	}
+	if s.ledger != nil {
+		o.Ledger, o.Gate = s.ledger, s.gate.pass
+		n.watchLedger()
+		if c.Checkout.WebhookURL != "" {
+			o.AbandonedAfter = c.Checkout.AbandonedAfter
+			n.sendWebhooks()
+		}
+	}
+	checkouts := checkout.New(o)
+	s.checkouts.Store(checkouts)
+	n.background(checkouts.Run)
+	return checkouts
+}
+
+func (n *Node) watchLedger() {
+	s := &n.sales
+	n.background(func(ctx context.Context) { every(ctx, identifyLedgerEvery, func() { s.identify(ctx) }) })
+	n.background(func(ctx context.Context) { every(ctx, countLedgerEvery, func() { s.count(ctx) }) })
+	if n.region != nil {
+		n.background(s.gate.follow)
+	}
+}
+
+// identify asks the ledger for its id, which changes when an empty database takes its place.
+func (s *sales) identify(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, firstLook)
+	defer cancel()
+	if id, err := s.ledger.ID(ctx); err == nil {
+		s.gate.identify(id)
+	}
+}
+
+func (s *sales) count(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, countLedgerEvery)
+	defer cancel()
+	if counts, err := s.ledger.Stats(ctx); err == nil {
+		s.counts.Store(&counts)
+	}
+}
+
+func (n *Node) sendWebhooks() {
+	c := n.config.Checkout
+	var secrets atomic.Pointer[webhook.Secrets]
+	secrets.Store(&c.WebhookSecrets)
+	if c.WebhookSecretFile != "" {
+		n.files[status.WebhookSecretFile] = reload.WebhookSecrets(c.WebhookSecretFile, &secrets, n.log)
+	}
+	n.sales.webhooks = webhook.NewSender(webhook.Options{
+		URL: c.WebhookURL, Secrets: func() webhook.Secrets { return *secrets.Load() },
+		Outbox: n.sales.ledger, Render: api.CheckoutJSON, Logger: n.log,
+	})
+	n.background(n.sales.webhooks.Run)
+}
+
+// checkoutStatus returns nil where there is no ledger.
+func (n *Node) checkoutStatus() *status.Checkout {
+	s := &n.sales
+	if !n.sells() {
+		return nil
+	}
+	c := s.checkouts.Load().Stats()
+	z := &status.Checkout{
+		At: s.at, LastError: textOf(c.LedgerErr), NotSetUp: n.config.neverSetUp(c.LedgerErr),
+		Opened: c.Opened, Completed: c.Completed, Cancelled: c.Cancelled, Expired: c.Expired, Conflicts: c.Conflicts,
+		Unavailable: c.Unavailable, Abandoned: c.Abandoned, Uncleared: c.Uncleared, NeverCleared: c.NeverCleared,
+	}
+	s.gate.fill(z)
+	if l := s.counts.Load(); l != nil {
+		z.Retained, z.Reinstated, z.SoldTwice = l.Retained, l.Reinstated, l.SoldTwice
+		z.Webhooks = status.Webhooks{Unsent: l.Unsent, OldestUnsent: l.OldestUnsent, GivenUp: l.GivenUp}
+	}
+	if s.webhooks != nil {
+		w := s.webhooks.Stats()
+		z.Webhooks.Delivered, z.Webhooks.Failed = w.Delivered, w.Failed
+	}
+	return z
+}

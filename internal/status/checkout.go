@@ -1,0 +1,80 @@
+package status
+
+import (
+	"cmp"
+	"time"
+)
+
+// lateWebhook is the age of one that has failed three times.
+const lateWebhook = 10 * time.Minute
+
+// Checkout is how a node and its ledger sell.
+type Checkout struct {
+	At        string `json:"ledger_at"`
+	LedgerID  string `json:"ledger_id,omitempty"`  // once it has answered
+	LastError string `json:"last_error,omitempty"` // while it does not
+	NotSetUp  bool   `json:"not_set_up,omitempty"` // nobody asked for it, and the node may not make its tables
+	Refusal   string `json:"refusal,omitempty"`    // another node has another ledger
+
+	// At this node, since the start.
+	Opened       int64 `json:"opened"`
+	Completed    int64 `json:"completed"`
+	Cancelled    int64 `json:"cancelled"`
+	Expired      int64 `json:"expired"`
+	Conflicts    int64 `json:"conflicts"`
+	Unavailable  int64 `json:"unavailable"`
+	Abandoned    int64 `json:"abandoned_carts"`
+	NeverCleared int64 `json:"never_cleared"` // sales whose cart was given up on
+	Reinstated   int64 `json:"reinstated"`    // sales that the ledger had lost, and was given again
+	SoldTwice    int64 `json:"sold_twice"`    // that it had lost, and whose units it sold again
+
+	Uncleared int64    `json:"uncleared"` // sales whose units are still in their carts after some seconds
+	Retained  int64    `json:"retained"`  // that this node remembers for --database-lag
+	Webhooks  Webhooks `json:"webhooks"`
+}
+
+// Webhooks tells of the outbox, which all nodes share, and of this node's tries.
+type Webhooks struct {
+	Unsent       int64     `json:"unsent"`
+	OldestUnsent time.Time `json:"oldest_unsent,omitzero"`
+	GivenUp      int64     `json:"given_up"`
+	Delivered    int64     `json:"delivered"`
+	Failed       int64     `json:"failed"`
+}
+
+// Unserved returns why checkouts are refused, or "".
+func (c *Checkout) Unserved() string {
+	if c == nil {
+		return ""
+	}
+	return cmp.Or(c.Refusal, c.LastError)
+}
+
+func (all *findings) checkout(z *Document) {
+	c := z.Checkout
+	if c == nil {
+		return
+	}
+	switch {
+	case c.NotSetUp:
+		all.add(OK, "ledger", "there is no checkout until the owner of the database runs cartd migrate")
+	case c.Refusal != "":
+		all.add(AtRisk, "ledger", "nothing is sold: %s", c.Refusal)
+	case c.LastError == "", z.Store != nil && z.Store.At == c.At && !z.takes(): // that is told of the database
+	default:
+		all.add(AtRisk, "ledger", "does not answer, and nothing is sold: %s", c.LastError)
+	}
+	// No restart makes the rest worse, so it must not hold one up.
+	if c.SoldTwice > 0 {
+		all.add(OK, "ledger", "sales that it lost in a failover, and whose units it sold again: %d; the log names them", c.SoldTwice)
+	}
+	if c.Uncleared > 0 {
+		all.add(OK, "sales", "whose units are still in their carts: %d", c.Uncleared)
+	}
+	if w := c.Webhooks; w.Unsent > 0 && z.since(w.OldestUnsent) > lateWebhook {
+		all.add(OK, "webhooks", "not delivered yet: %d, the oldest for %s", w.Unsent, z.age(w.OldestUnsent))
+	}
+	if n := c.Webhooks.GivenUp; n > 0 {
+		all.add(OK, "webhooks", "given up: %d; see cartd webhooks list", n)
+	}
+}
