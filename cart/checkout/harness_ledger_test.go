@@ -6,10 +6,13 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
+	"testing"
 	"time"
 
 	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/checkout/ledgertest"
 )
 
 // tables are what a ledger in memory has.
@@ -23,7 +26,7 @@ type tables struct {
 	erased    []cart.ID
 	outbox    []event
 	changes   []event   // of rows, in the order of their commits
-	purged    time.Time // what Purge was last told; it deletes nothing
+	purged    time.Time // what Purge was last told
 }
 
 type row struct {
@@ -279,5 +282,25 @@ func (l ledger) Erase(ctx context.Context, customer string, carts []cart.ID, _ t
 }
 
 func (l ledger) Purge(ctx context.Context, now time.Time, _ int) (bool, error) {
-	return false, l.send(ctx, "Purge", func() { l.purged = now })
+	return false, l.send(ctx, "Purge", func() {
+		l.purged = now
+		l.rows = slices.DeleteFunc(l.rows, func(r row) bool { return now.Sub(r.CreatedAt) > checkout.Retention })
+		maps.DeleteFunc(l.keys, func(_ checkout.Key, by checkout.ID) bool { return l.row(by) == nil })
+		maps.DeleteFunc(l.turns, func(t checkout.Turn, by checkout.ID) bool {
+			return l.row(by) == nil && !slices.ContainsFunc(l.rows, func(r row) bool { return r.Cart == t.Cart })
+		})
+	})
+}
+
+// What the simulation finds holds for real ledgers as far as this one behaves like them.
+func TestLedgerInMemory(t *testing.T) {
+	var mu sync.Mutex
+	ledgertest.Run(t, func(*testing.T) checkout.Ledger {
+		return ledger{new(tables).clone(), func(_ context.Context, _ string, transaction func()) error {
+			mu.Lock()
+			defer mu.Unlock()
+			transaction()
+			return nil
+		}}
+	})
 }
