@@ -91,18 +91,18 @@ func (s *Service) write(ctx context.Context, q *Request, edit editing) (Result, 
 		}
 		result.Reached = r.reached(ch)
 		return result, nil
+	}
 	// A refusal or a replay tells of what it observed, so that has to be durable first.
-	case !s.awaitDurable(ctx, r, q.Durability):
+	reached, durable := s.awaitLatest(ctx, r, q.Durability)
+	switch {
+	case !durable:
 		return Result{}, errNotDurable
 	case err != nil:
 		return Result{}, err
 	case r.durable.Erased:
 		return Result{}, ErrNotFound
 	}
-	result.State, result.Reached = s.shown(r.durable, q.Access), r.reached(nil)
-	if q.Durability == Database && s.acknowledges() {
-		result.Reached = Reached{Database: true} // what it replays is there, if not all that came since
-	}
+	result.State, result.Reached = s.shown(r.durable, q.Access), reached
 	return result, nil
 }
 
@@ -128,7 +128,7 @@ var errNotDurable = &Error{Reason: NotDurable, Detail: "the write is not safe ye
 // changed.
 func (s *Service) writable(want Durability) error {
 	err := s.Ready()
-	if err == nil && want == Database {
+	if err == nil && want.database() {
 		err = s.committer.unavailable()
 	}
 	if err != nil {
@@ -140,7 +140,7 @@ func (s *Service) writable(want Durability) error {
 // writable refuses a write to a cart that the store refuses too, where the store would have to hold it. r.mu is locked.
 func (r *resident) writable(want Durability) error {
 	s := r.service
-	if r.rejected && (want == Database || !s.reachable() && !s.regionsReachable()) {
+	if r.rejected && (want.database() || !s.reachable() && !s.regionsReachable()) {
 		return &Error{Reason: NotDurable, Detail: "the store refuses what is in this cart: nothing was changed"}
 	}
 	return s.writable(want)
@@ -163,7 +163,7 @@ func (s *Service) push(r *resident, d *crdt.Delta, made, state *State, want Dura
 	r.push(c)
 	s.changed(r, from, d)
 	if s.replicator != nil {
-		if want == Database {
+		if want.database() {
 			s.save(r, required)
 		} else if s.shared && !s.reachable() {
 			s.save(r, tentative)
@@ -177,15 +177,15 @@ func (s *Service) push(r *resident, d *crdt.Delta, made, state *State, want Dura
 	return c
 }
 
-// reached tells how safe a change is, or the whole cart where c is nil. r.mu is locked.
+// reached tells how safe a change is. r.mu is locked.
 func (r *resident) reached(c *change) Reached {
-	state := r.durable
-	holders := 1 + r.service.tolerate
-	if c != nil {
-		state, holders = c.state, max(holders, 1+len(c.holders))
-	}
+	return r.reachedBy(c.state, len(c.holders), int(c.regions))
+}
+
+// reachedBy tells how safe a durable state is that so many peers and regions are known to hold. r.mu is locked.
+func (r *resident) reachedBy(state *State, peers, regions int) Reached {
 	if r.service.acknowledges() && r.stored.covers(state) {
-		return Reached{Database: true}
+		return Reached{Database: true, Regions: regions}
 	}
-	return Reached{Holders: holders}
+	return Reached{Holders: 1 + max(peers, r.service.tolerate), Regions: regions}
 }

@@ -66,10 +66,16 @@ func (s *Service) sendOutbound() {
 	}
 	for _, r := range s.outboundCarts.take() {
 		r.mu.Lock()
-		d := r.outbound
-		r.outbound = nil
+		r.flushOutbound()
 		r.mu.Unlock()
-		s.replicator.Cross(r.id, crdt.AppendDelta(nil, d), true, nil)
+	}
+}
+
+// flushOutbound sends the other regions what waits for them. r.mu is locked.
+func (r *resident) flushOutbound() {
+	if r.outbound != nil {
+		r.service.replicator.Cross(r.id, crdt.AppendDelta(nil, r.outbound), true, nil)
+		r.outbound = nil
 	}
 }
 

@@ -35,6 +35,7 @@ type change struct {
 	closed   bool          // done is
 	asked    bool          // other regions were asked to hold it
 	spread   bool          // nodes were that do not own the cart
+	regions  uint8         // that hold it, where its author waited for them
 }
 
 // push appends a change to the residence's sequence. r.mu is locked.

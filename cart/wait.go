@@ -103,7 +103,7 @@ var errContextUnavailable = &Error{Reason: ContextUnavailable, Detail: "this nod
 func (s *Service) awaitSafe(ctx context.Context, r *resident, c *change, want Durability) error {
 	defer r.endWait(r.startWait(ctx), c)
 	var stalled <-chan struct{} // the hedger gives up where there are peers
-	if s.replicator == nil || want == Database {
+	if s.replicator == nil || want.database() {
 		stalled = s.committer.stall()
 	}
 	r.mu.Unlock()
@@ -112,7 +112,12 @@ func (s *Service) awaitSafe(ctx context.Context, r *resident, c *change, want Du
 	if !c.durable {
 		return errNotDurable
 	}
-	if want == Database {
+	regions, enough := s.awaitRegions(ctx, r, c.state, want) // the database commits meanwhile
+	if !enough {
+		return errTooFewRegions
+	}
+	c.regions = uint8(regions)
+	if want.database() {
 		r.await(ctx, s.committer.stall(), func() bool { return r.rejected || r.stored.covers(c.state) })
 		if !r.stored.covers(c.state) {
 			return errNotDurable
@@ -124,20 +129,30 @@ func (s *Service) awaitSafe(ctx context.Context, r *resident, c *change, want Du
 // awaitDurable waits until the latest state of a residence is durable, and as durable as is wanted, or one
 // that came after it. r.mu is locked on the way in and out, but not while it waits.
 func (s *Service) awaitDurable(ctx context.Context, r *resident, want Durability) bool {
+	_, durable := s.awaitLatest(ctx, r, want)
+	return durable
+}
+
+// awaitLatest is awaitDurable, and also tells what that state has reached.
+func (s *Service) awaitLatest(ctx context.Context, r *resident, want Durability) (Reached, bool) {
 	target := r.latest
 	stall := s.committer.stall()
-	if s.replicator != nil && want == Default { // the store may take longer, as for a write
+	if s.replicator != nil && !want.database() { // the store may take longer, as for a write
 		over, stop := s.scheduler.After(giveUpAfter)
 		defer stop()
 		stall = over
 	}
-	if want == Database && s.replicator != nil && r.dirty() {
+	if want.database() && s.replicator != nil && r.dirty() {
 		s.save(r, required)
 	}
 	durable := func() bool {
-		return r.durable != nil && extentOf(r.durable).covers(target) && (want == Default || r.stored.covers(target))
+		return r.durable != nil && extentOf(r.durable).covers(target) && (!want.database() || r.stored.covers(target))
 	}
-	refused := func() bool { return r.rejected && (want == Database || s.replicator == nil) }
+	refused := func() bool { return r.rejected && (want.database() || s.replicator == nil) }
 	r.await(ctx, stall, func() bool { return durable() || refused() })
-	return durable()
+	if !durable() {
+		return Reached{}, false
+	}
+	regions, enough := s.awaitRegions(ctx, r, target, want)
+	return r.reachedBy(target, 0, regions), enough
 }

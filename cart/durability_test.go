@@ -1,0 +1,21 @@
+package cart
+
+import "testing"
+
+func TestParseDurability(t *testing.T) {
+	for text, want := range map[string]Durability{
+		"default": Default, "database": Database, "regions=1": InRegions(1), "regions=64": InRegions(64), "regions=all": AllRegions,
+		"database; regions=2": Database | InRegions(2), "database; regions=all": Database | AllRegions,
+	} {
+		if got, err := ParseDurability(text); err != nil || got != want || got.String() != text {
+			t.Errorf("%q is %v, %v", text, got, err)
+		}
+	}
+	for _, text := range []string{
+		"", "2", "all", "regions=", "regions=0", "regions=-1", "regions=+2", "regions=02", "regions=65", "regions=2;", "database;", "peers=2",
+	} {
+		if got, err := ParseDurability(text); err == nil {
+			t.Errorf("%q is %v", text, got)
+		}
+	}
+}

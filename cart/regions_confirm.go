@@ -1,0 +1,70 @@
+package cart
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+// A write that is to outlive its region waits until others confirm it. They get the whole cart for that. A delta would not do:
+// a node holds one without knowing whether its region has what it builds on, and finding out would take a second round trip.
+
+// The cart is sent so often, and waited for so long each time: it may be lost with a bridge.
+const (
+	confirmTries = 2
+	confirmWait  = 600 * time.Millisecond
+)
+
+// confirmer is a Replicator that tells regions apart. With any other there is one region.
+type confirmer interface {
+	// Regions returns how many there are, this one and those that cannot be reached included.
+	Regions() int
+
+	// CrossAndConfirm sends a whole, durable cart to its owners in the other regions, and calls held with the region of each
+	// that has it.
+	CrossAndConfirm(id [16]byte, state []byte, held func(region string))
+}
+
+// awaitRegions waits until as many regions as are wanted hold a state that is durable here, and returns how many do: 0 where
+// want names none. r.mu is locked on the way in and out, but not while it waits.
+func (s *Service) awaitRegions(ctx context.Context, r *resident, state *State, want Durability) (regions int, enough bool) {
+	need, all := want.Regions(), 1
+	if need == 0 {
+		return 0, true
+	}
+	remote, ok := s.replicator.(confirmer)
+	if ok {
+		all = remote.Regions()
+	}
+	if need < 0 {
+		need = all
+	}
+	if need == 1 || need > all {
+		return 1, need == 1
+	}
+	var others []string
+	held := func(region string) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if !slices.Contains(others, region) {
+			others = append(others, region)
+			r.broadcast()
+		}
+	}
+	for try := 0; try < confirmTries && !enough && ctx.Err() == nil; try++ {
+		// An owner that has not loaded the cart follows its version by the deltas. A state that is not where they end would have
+		// repair load it.
+		r.flushOutbound()
+		if r.durable != nil && extentOf(r.durable).covers(state) {
+			state = r.durable
+		}
+		remote.CrossAndConfirm(r.id, recalled(state), held)
+		over, stop := s.scheduler.After(confirmWait)
+		enough = r.await(ctx, over, func() bool { return 1+len(others) >= need })
+		stop()
+	}
+	return 1 + len(others), enough
+}
+
+var errTooFewRegions = &Error{Reason: NotDurable, Detail: "the write has taken effect, but fewer regions hold it than were asked for: " +
+	"repeat it under the same Idempotency-Key"}

@@ -1,0 +1,170 @@
+package cart
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// farRegion is another region, of one node.
+type farRegion struct {
+	*Service
+	name      string
+	roundTrip time.Duration
+	cut       atomic.Bool
+}
+
+// world is the Replicator of a node in eu, whose peers answer at once.
+type world struct {
+	*fakeReplicator
+	eu     *Service
+	us, ap *farRegion
+}
+
+func newWorld(t *testing.T, o Options) *world {
+	far := func(name string, roundTrip time.Duration) *farRegion {
+		return &farRegion{Service: start(t, peered(newFakeStore(), newFakeReplicator())), name: name, roundTrip: roundTrip}
+	}
+	w := &world{fakeReplicator: newFakeReplicator(), us: far("us", 80*time.Millisecond), ap: far("ap", 200*time.Millisecond)}
+	w.setAbroad(2)
+	o.Store, o.Shared, o.Replicator = newFakeStore(), true, w
+	w.eu = start(t, o)
+	return w
+}
+
+func (*world) Regions() int { return 3 }
+
+func (*world) Replicate(_ [16]byte, _ []byte, held func(uint64)) { go held(7) }
+
+func (w *world) Cross(id [16]byte, delta []byte, _ bool, _ func(uint64)) {
+	w.CrossAndConfirm(id, delta, func(string) {})
+}
+
+func (w *world) CrossAndConfirm(id [16]byte, payload []byte, held func(region string)) {
+	for _, r := range []*farRegion{w.us, w.ap} {
+		if r.cut.Load() {
+			continue
+		}
+		if has, _ := r.Arrive("eu", true, id, payload); has {
+			time.AfterFunc(r.roundTrip, func() { held(r.name); held(r.name) }) // as two owners would
+		}
+	}
+}
+
+func (w *world) cutOff(cut bool) {
+	w.us.cut.Store(cut)
+	w.ap.cut.Store(cut)
+}
+
+func addWith(key string, want Durability) Request {
+	return Request{Key: key, Durability: want, Steps: stepsOf([]Command{addN("A", 1)})}
+}
+
+func TestWritesWaitForRegionsSideBySide(t *testing.T) {
+	for _, test := range []struct {
+		want    Durability
+		takes   time.Duration
+		reached string
+	}{
+		{Default, 0, "peers=2"},
+		{InRegions(1), 0, "peers=2; regions=1"},
+		{InRegions(2), 80 * time.Millisecond, "peers=2; regions=2"},
+		{Database | InRegions(2), 80 * time.Millisecond, "database; regions=2"},
+		{Database | AllRegions, 200 * time.Millisecond, "database; regions=3"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := create(t, newWorld(t, Options{}).eu)
+			var writers sync.WaitGroup
+			for i := range 10 { // every other one is a retry
+				writers.Go(func() {
+					began := time.Now()
+					r, err := c.try(addWith(fmt.Sprint(i/2), test.want))
+					if took := time.Since(began); err != nil || took != test.takes || r.Reached.String() != test.reached {
+						t.Errorf("%v: write %d reached %v after %v: %v", test.want, i, r.Reached, took, err)
+					}
+				})
+				time.Sleep(time.Millisecond)
+			}
+			writers.Wait()
+			c.want("A=5")
+		})
+	}
+}
+
+func TestOtherRegionHoldsAllThatAWriteBuildsOn(t *testing.T) {
+	for _, had := range []string{"nothing", "fragments", "a row", "the cart in memory"} {
+		t.Run(had, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, Options{})
+				w.cutOff(had == "nothing")
+				c := create(t, w.eu, addN("B", 1), addN("C", 1))
+				time.Sleep(2 * outboundDelay)
+				switch had {
+				case "a row":
+					time.Sleep(10 * time.Second)
+				case "the cart in memory":
+					c.at(w.us.Service).read()
+				}
+				w.cutOff(true)
+				c.do(setN("B", 0), setN("C", 5))
+				time.Sleep(2 * outboundDelay)
+				w.cutOff(false)
+				wantTakes(t, w.us.roundTrip, func() { c.request(addWith("", InRegions(2))) })
+				c.at(w.us.Service).want(linesOf(c.read()))
+			})
+		})
+	}
+}
+
+func TestConfirmedWritesLeaveNothingToRepair(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, Options{})
+		c := create(t, w.eu)
+		for range 10 {
+			c.do(setN("A", 2))
+			c.request(addWith("", InRegions(2)))
+			if *w.eu.Digests() != *w.us.Digests() {
+				t.Fatal("the digests differ")
+			}
+		}
+		time.Sleep(10 * time.Second)
+		c.at(w.us.Service).want("A=3")
+	})
+}
+
+func TestWriteStaysWhenRegionsAreOutOfReach(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, Options{})
+		c := create(t, w.eu)
+		refused := func(want Durability, after time.Duration) {
+			t.Helper()
+			wantTakes(t, after, func() {
+				_, err := c.try(addWith("k", want))
+				wantReason(t, err, NotDurable)
+			})
+			c.want("A=1")
+		}
+		w.ap.cut.Store(true)
+		refused(AllRegions, confirmTries*confirmWait)
+		refused(AllRegions, confirmTries*confirmWait) // its retry
+		refused(InRegions(4), 0)
+
+		time.AfterFunc(confirmWait/2, func() { w.cutOff(false) })
+		if r := c.request(addWith("k", AllRegions)); !r.Replayed || r.Reached.Regions != 3 {
+			t.Errorf("%+v", r)
+		}
+		c.at(w.ap.Service).want("A=1")
+	})
+}
+
+func TestNodeThatIsAloneIsOneRegion(t *testing.T) {
+	c := create(t, start(t, Options{Store: newFakeStore()}))
+	if r := c.request(addWith("", AllRegions)); r.Reached != (Reached{Database: true, Regions: 1}) {
+		t.Errorf("reached %v", r.Reached)
+	}
+	_, err := c.try(addWith("", InRegions(2)))
+	wantReason(t, err, NotDurable)
+}
