@@ -47,8 +47,9 @@ type Stats struct{ Delivered, Failed, GivenUp int64 }
 
 // Sender sends the events of an outbox, which it may share with others.
 type Sender struct {
-	opts   Options
-	client *http.Client
+	opts      Options
+	client    *http.Client
+	pollEvery time.Duration
 
 	delivered, failed, givenUp atomic.Int64
 	logFailure, logOutbox      rate.Sometimes
@@ -60,6 +61,7 @@ func NewSender(opts Options) *Sender {
 	return &Sender{
 		opts:       opts,
 		client:     newClient(),
+		pollEvery:  pollEvery,
 		logFailure: rate.Sometimes{Interval: time.Minute},
 		logOutbox:  rate.Sometimes{Interval: time.Minute},
 	}
@@ -71,7 +73,7 @@ func (s *Sender) Stats() Stats { return Stats{s.delivered.Load(), s.failed.Load(
 // Run sends until ctx ends. Then it breaks off what is under way, and gives that back to the outbox.
 func (s *Sender) Run(ctx context.Context) {
 	defer s.client.CloseIdleConnections()
-	poll := time.NewTicker(pollEvery)
+	poll := time.NewTicker(s.pollEvery)
 	defer poll.Stop()
 	w := window{Sender: s, ended: make(chan sqlledger.Outcome, maxInFlight), backlog: true}
 	for ctx.Err() == nil {

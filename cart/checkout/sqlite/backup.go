@@ -5,9 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/sqlite"
@@ -18,9 +15,9 @@ import (
 //
 // Carts are to be copied first: a restore can clear a cart of a later sale, but cannot tell a sale from a cleared cart.
 func Backup(ctx context.Context, dir, into string) error {
-	file := filepath.Join(dir, FileName)
-	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%w in %s", sqlledger.ErrNone, dir)
+	file, err := existingFile(dir)
+	if err != nil {
+		return err
 	}
 	db, err := store.OpenSidecarCopy(into, false)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"os"
 	"path/filepath"
 
 	"github.com/pressly/goose/v3"
@@ -22,7 +23,40 @@ const FileName = "ledger.db"
 // Open opens the ledger of a data directory, and creates it where it is missing. Errors wrap ErrNewerSchema of package
 // cart/sqlite for that of a newer program. The caller closes it.
 func Open(ctx context.Context, dir string, opts sqlledger.Options) (*sqlledger.Ledger, error) {
+	d, err := openFile(ctx, filepath.Join(dir, FileName))
+	if err != nil {
+		return nil, err
+	}
+	var running context.Context
+	running, d.stop = context.WithCancel(context.Background())
+	d.running.Go(func() { keepScrubbed(running, d.db, cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))) })
+	return sqlledger.New(d, opts, nil), nil
+}
+
+// OpenExisting is Open for a command beside a node, to which it leaves the scrubbing. Errors wrap sqlledger.ErrNone where the
+// directory has no ledger.
+func OpenExisting(ctx context.Context, dir string) (*sqlledger.Ledger, error) {
+	file, err := existingFile(dir)
+	if err != nil {
+		return nil, err
+	}
+	d, err := openFile(ctx, file)
+	if err != nil {
+		return nil, err
+	}
+	return sqlledger.New(d, sqlledger.Options{}, nil), nil
+}
+
+func existingFile(dir string) (string, error) {
 	file := filepath.Join(dir, FileName)
+	_, err := os.Stat(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = fmt.Errorf("%w in %s", sqlledger.ErrNone, dir)
+	}
+	return file, err
+}
+
+func openFile(ctx context.Context, file string) (*database, error) {
 	db, err := store.OpenSidecar(file)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
@@ -31,10 +65,7 @@ func Open(ctx context.Context, dir string, opts sqlledger.Options) (*sqlledger.L
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, errors.Join(err, db.Close()))
 	}
-	var running context.Context
-	running, d.stop = context.WithCancel(context.Background())
-	d.running.Go(func() { keepScrubbed(running, db, cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))) })
-	return sqlledger.New(d, opts, nil), nil
+	return d, nil
 }
 
 func newDatabase(ctx context.Context, db store.Sidecar) (*database, error) {

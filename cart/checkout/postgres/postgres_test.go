@@ -1,0 +1,145 @@
+package postgres
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"cartd/cart/checkout"
+	"cartd/cart/checkout/ledgertest"
+	"cartd/cart/checkout/sqlledger"
+	store "cartd/cart/postgres"
+	"cartd/internal/pgtest"
+)
+
+// The contract on a plain server runs with the tests of package sqlledger.
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func startServer(t *testing.T, settings ...string) *pgtest.Server {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("starts a server of its own")
+	}
+	t.Parallel()
+	return pgtest.Start(t, settings...)
+}
+
+// node is the ledger of one process.
+type node struct {
+	ledgertest.Shop
+	l *sqlledger.Ledger
+}
+
+func open(t *testing.T, url string, opts Options) node {
+	t.Helper()
+	opts.Webhooks = true
+	l, err := Open(t.Context(), url, opts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n := node{ledgertest.Shop{TB: t, Ledger: l}, l}
+	t.Cleanup(func() { n.Check(l.Close()) })
+	return n
+}
+
+func (n node) await(what string, holds func() bool) {
+	n.Helper()
+	for deadline := time.Now().Add(time.Minute); !holds(); <-time.After(5 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			_, err := n.l.ID(n.Context())
+			n.Fatalf("waited in vain until %s: %v", what, err)
+		}
+	}
+}
+
+// stats waits until the ledger answers.
+func (n node) stats() (z sqlledger.Stats) {
+	n.Helper()
+	n.await("the ledger answers", func() bool {
+		var err error
+		z, err = n.l.Stats(n.Context())
+		return err == nil
+	})
+	return z
+}
+
+func execute(t *testing.T, url, statements string) {
+	t.Helper()
+	if err := pgtest.Exec(url, statements); err != nil {
+		t.Fatal(err)
+	}
+}
+
+const truncate = `TRUNCATE ledger_carts, ledger_checkouts, ledger_offers, ledger_openings, ledger_sold, ledger_turns,
+	ledger_uncleared, ledger_searches, ledger_outbox`
+
+// Serializable is the default of CockroachDB: races end transactions, which have to begin anew.
+func TestContractSerializableBehindPooler(t *testing.T) {
+	server := startServer(t, "default_transaction_isolation=serializable")
+	n := open(t, server.Bouncer(t, "pool_mode=transaction", "default_pool_size=3").URL("postgres"), Options{})
+	ledgertest.Run(t, func(t *testing.T) checkout.Ledger {
+		execute(t, server.URL, truncate)
+		return n.l
+	})
+}
+
+// The server would end a deadlock and the ledger try again, which hides it. Here it would last until the statement times out.
+func TestCompletionsDoNotDeadlock(t *testing.T) {
+	n := open(t, startServer(t, "deadlock_timeout=1h").URL, Options{})
+	for range 5 {
+		keys := make([]checkout.Key, 1000)
+		for i := range keys {
+			keys[i] = ledgertest.NewID()
+		}
+		a, b := ledgertest.NewOffer("", ledgertest.NewCart(), keys...), ledgertest.NewOffer("", ledgertest.NewCart(), keys...)
+		slices.Reverse(b.Sale.Keys)
+		n.Open(a)
+		n.Open(b)
+		var other sync.WaitGroup
+		other.Go(func() { n.Sell(a) })
+		n.Sell(b)
+		other.Wait()
+	}
+	n.Equal("sales", n.stats().Uncleared, int64(5))
+}
+
+func TestSetUp(t *testing.T) {
+	server := startServer(t, "fsync=off")
+	refused := func(opts Options, want error) {
+		t.Helper()
+		if _, err := Open(t.Context(), server.URL, opts); !errors.Is(err, want) {
+			t.Errorf("got %v, want %v", err, want)
+		}
+	}
+	refused(Options{}, store.ErrUnsafe)
+	refused(Options{ReadOnly: true}, sqlledger.ErrNone)
+
+	execute(t, server.URL, "CREATE ROLE shop LOGIN; REVOKE CREATE ON SCHEMA public FROM PUBLIC; "+
+		"ALTER DEFAULT PRIVILEGES GRANT SELECT, INSERT, UPDATE, DELETE ON TABLES TO shop")
+	server.Stop(t)
+	n := open(t, strings.Replace(server.URL, "cartd@", "shop@", 1), Options{Lazy: true, FsyncElsewhere: true, Lag: time.Minute})
+	n.Equal("an erasure fails while it is away", n.l.Erase(t.Context(), "ann", nil, time.Now()) != nil, true)
+	server.Restart(t)
+	n.await("it knows what it lacks", func() bool {
+		_, err := n.l.ID(t.Context())
+		return errors.Is(err, ErrNotMigrated)
+	})
+	n.Erase("ann")
+	m, err := Migrate(t.Context(), server.URL, nil)
+	n.Check(err)
+	n.Equal("migration", m, store.Migration{To: 1})
+	n.stats()
+	n.Buy(ledgertest.Fresh(""))
+
+	m, err = store.Migrate(t.Context(), server.URL, store.Options{})
+	n.Check(err)
+	n.Equal("version of the carts' schema before", m.From, int64(0))
+	execute(t, server.URL, "INSERT INTO ledger_db_version (version_id, is_applied) VALUES (999, TRUE)")
+	refused(Options{FsyncElsewhere: true}, store.ErrNewerSchema)
+}

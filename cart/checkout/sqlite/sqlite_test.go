@@ -1,0 +1,126 @@
+package sqlite
+
+import (
+	"bytes"
+	"errors"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"cartd/cart/checkout"
+	"cartd/cart/checkout/ledgertest"
+	"cartd/cart/checkout/sqlledger"
+	store "cartd/cart/sqlite"
+	"cartd/internal/filetest"
+)
+
+// The contract runs with the tests of package sqlledger.
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func open(t *testing.T, dir string) (ledgertest.Shop, *sqlledger.Ledger) {
+	t.Helper()
+	l, err := Open(t.Context(), dir, sqlledger.Options{Webhooks: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := ledgertest.Shop{TB: t, Ledger: l}
+	t.Cleanup(func() { s.Check(l.Close()) })
+	return s, l
+}
+
+func execute(t *testing.T, dir, statements string) {
+	t.Helper()
+	db, err := store.OpenSidecar(filepath.Join(dir, FileName))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = db.Exec(statements)
+	if err = errors.Join(err, db.Close()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestIdentityAndVersion(t *testing.T) {
+	idOf := func(dir string) string {
+		s, l := open(t, dir)
+		id, err := l.ID(t.Context())
+		s.Check(errors.Join(err, l.Close()))
+		return id
+	}
+	dir := filepath.Join(t.TempDir(), "a new?one")
+	if id := idOf(dir); id != idOf(dir) || id == idOf(t.TempDir()) {
+		t.Errorf("the id %q does not last, or is another's too", id)
+	}
+	execute(t, dir, "INSERT INTO ledger_db_version (version_id, is_applied) VALUES (999, TRUE)")
+	if _, err := Open(t.Context(), dir, sqlledger.Options{}); !errors.Is(err, store.ErrNewerSchema) {
+		t.Errorf("the ledger of a newer program: %v", err)
+	}
+}
+
+func TestErasureLeavesNothingInFiles(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		s, l := open(t, dir)
+		inFiles := func(customer string) bool {
+			files, _ := filepath.Glob(filepath.Join(dir, "*"))
+			return slices.ContainsFunc(files, func(f string) bool { return strings.Contains(filetest.Content(t, f), customer) })
+		}
+		for range 10 {
+			for _, customer := range []string{"annabelle", "bartholomew", "cornelia"} {
+				o := ledgertest.Fresh(customer)
+				o.Row.Personal = bytes.Repeat(o.Row.Personal, 1000) // for overflow, and for several steps
+				s.Abandon(s.Buy(o))
+				s.Open(ledgertest.Fresh(customer))
+			}
+		}
+		// Copies between rows, as the balancing of pages leaves them now and then.
+		execute(t, dir, `PRAGMA secure_delete = off; INSERT INTO ledger_searches VALUES ('a copy of annabelle', 0);
+			DELETE FROM ledger_searches WHERE through = 0`)
+		s.Erase("annabelle")
+		s.Equal("there before the scrub", inFiles("annabelle"), true)
+		time.Sleep(scrubEvery)
+		s.Equal("there after it", inFiles("annabelle"), false)
+		s.Erase("bartholomew")
+		s.Check(l.Close())
+		s.Equal("there after closing", inFiles("bartholomew"), false)
+
+		_, l = open(t, dir)
+		rows, err := l.List(t.Context(), checkout.Query{Customer: "cornelia", Limit: 99})
+		s.Check(err)
+		s.Equal("another's checkouts", len(rows), 20)
+	})
+}
+
+func TestBackupWhileSelling(t *testing.T) {
+	dir, file := t.TempDir(), filetest.New(t, "")
+	_, err := OpenBackup(t.Context(), file)
+	if other := Backup(t.Context(), dir, file); !errors.Is(err, sqlledger.ErrNone) || !errors.Is(other, sqlledger.ErrNone) {
+		t.Errorf("without a ledger: %v, %v", err, other)
+	}
+	s, _ := open(t, dir)
+	before := s.Buy(ledgertest.Fresh("ann"))
+	done := make(chan error, 1)
+	go func() { done <- Backup(t.Context(), dir, file) }()
+	for len(done) == 0 {
+		s.Buy(ledgertest.Fresh(""))
+	}
+	s.Check(<-done)
+
+	backup, err := OpenBackup(t.Context(), file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	z, err := backup.Stats(t.Context())
+	s.Check(err)
+	restored, l := open(t, t.TempDir())
+	joined, err := l.Join(t.Context(), backup)
+	s.Check(errors.Join(err, backup.Close()))
+	s.Equal("events: one for each opening and each sale", z.Unsent, int64(joined.Checkouts)+z.Uncleared)
+	restored.Refuse(before.Rival(), before)
+}

@@ -1,0 +1,218 @@
+package webhook
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	standard "github.com/standard-webhooks/standard-webhooks/libraries/go"
+
+	"cartd/cart/checkout"
+	"cartd/cart/checkout/ledgertest"
+	"cartd/cart/checkout/sqlite"
+	"cartd/cart/checkout/sqlledger"
+)
+
+// world is a ledger and a receiver, on the clock of a bubble. It is the receiver's listener, and the outbox of its senders.
+type world struct {
+	ledgertest.Shop
+	ledger *sqlledger.Ledger
+	away   atomic.Bool // the ledger takes no outcomes
+	conns  chan net.Conn
+	poll   time.Duration
+
+	mu    sync.Mutex
+	tries map[string][]time.Time // by id
+}
+
+var testSecrets = []string{secretOf(24), secretOf(64)}
+
+func inWorld(t *testing.T, answer func(w http.ResponseWriter, r *http.Request, try int), test func(*world)) {
+	synctest.Test(t, func(t *testing.T) {
+		l, err := sqlite.Open(t.Context(), t.TempDir(), sqlledger.Options{Webhooks: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		w := &world{
+			Shop: ledgertest.Shop{TB: t, Ledger: l}, ledger: l,
+			conns: make(chan net.Conn), poll: pollEvery, tries: make(map[string][]time.Time),
+		}
+		server := http.Server{Handler: http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) { answer(out, r, w.receive(r)) })}
+		go func() { w.Equal("end of the receiver", server.Serve(w), http.ErrServerClosed) }()
+		t.Cleanup(func() { w.Check(errors.Join(server.Close(), l.Close())) })
+		test(w)
+	})
+}
+
+func (w *world) Accept() (net.Conn, error) {
+	if c, ok := <-w.conns; ok {
+		return c, nil
+	}
+	return nil, net.ErrClosed
+}
+
+func (w *world) Close() error { close(w.conns); return nil }
+
+func (*world) Addr() net.Addr { return new(net.TCPAddr) }
+
+func (w *world) Lease(ctx context.Context, now, until time.Time, limit int) ([]sqlledger.Event, error) {
+	return w.ledger.Lease(ctx, now, until, limit)
+}
+
+func (w *world) Settle(ctx context.Context, outcomes []sqlledger.Outcome) error {
+	if w.away.Load() {
+		return errors.New("away")
+	}
+	return w.ledger.Settle(ctx, outcomes)
+}
+
+// receive checks a request with the specification's own library, and returns which try of its event it is.
+func (w *world) receive(r *http.Request) int {
+	body, err := io.ReadAll(r.Body)
+	w.Check(err)
+	for _, secret := range testSecrets {
+		verifier, err := standard.NewWebhook(secret)
+		w.Check(err)
+		w.Check(verifier.Verify(body, r.Header))
+	}
+	var message struct {
+		Type, Data string
+		Timestamp  time.Time
+	}
+	w.Check(json.Unmarshal(body, &message))
+	id := r.Header.Get("Webhook-Id")
+	w.Equal("id", id, strings.Replace(message.Type, ".", "_", 1)+"_"+message.Data)
+	w.Equal("request", r.Method+" "+r.URL.Path, "POST /token")
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.tries[id] = append(w.tries[id], time.Now())
+	return len(w.tries[id])
+}
+
+// start starts a sender, whose connections are pipes.
+func (w *world) start() (s *Sender, stop func()) {
+	secrets, err := ParseSecrets(strings.Join(testSecrets, "\n"))
+	w.Check(err)
+	s = NewSender(Options{
+		URL: "http://localhost/token", Secrets: func() Secrets { return secrets }, Outbox: w,
+		Render: func(c *checkout.Checkout) []byte { return fmt.Appendf(nil, "%q", c.ID) },
+	})
+	s.pollEvery = w.poll
+	s.client.Transport.(*http.Transport).DialContext = func(context.Context, string, string) (net.Conn, error) {
+		near, far := net.Pipe()
+		w.conns <- far
+		return near, nil
+	}
+	ctx, cancel := context.WithCancel(w.Context())
+	var running sync.WaitGroup
+	running.Go(func() { s.Run(ctx) })
+	w.Cleanup(running.Wait)
+	return s, func() { cancel(); running.Wait() }
+}
+
+// after lets time pass, and returns what is undelivered then.
+func (w *world) after(d time.Duration) []sqlledger.Event {
+	time.Sleep(d)
+	synctest.Wait()
+	events, err := w.ledger.Undelivered(w.Context())
+	w.Check(err)
+	return events
+}
+
+func TestReceiverIsBackAfterAnHour(t *testing.T) {
+	inWorld(t, func(w http.ResponseWriter, r *http.Request, try int) {
+		w.Header().Set("Connection", "close")
+		switch try {
+		case 1:
+			w.WriteHeader(http.StatusInternalServerError)
+		case 2:
+			<-r.Context().Done()
+		case 3:
+			panic(http.ErrAbortHandler)
+		case 4:
+			http.Redirect(w, r, "/elsewhere", http.StatusTemporaryRedirect)
+		}
+	}, func(w *world) {
+		sold := w.Buy(ledgertest.Fresh(""))
+		w.Refuse(sold.Rival(), sold) // its completion is rolled back
+		w.poll = 5 * time.Second
+		w.start()
+		w.start()
+		w.Equal("a receiver that hangs", w.after(time.Minute)[0].Failure, errNoAnswer.Error())
+		w.Equal("one that cuts off", w.after(9 * time.Minute)[0].Failure, "EOF")
+		w.Equal("one that redirects", w.after(50 * time.Minute)[0].Failure, "status 307")
+		w.Equal("undelivered", len(w.after(2*time.Hour)), 0)
+		w.Equal("events", len(w.tries), 3)
+		for id, tries := range w.tries {
+			w.Equal("tries of "+id, len(tries), 5)
+		}
+	})
+}
+
+func TestGivingUp(t *testing.T) {
+	inWorld(t, func(w http.ResponseWriter, _ *http.Request, try int) {
+		if try > 10 {
+			w.WriteHeader(http.StatusGone)
+			return
+		}
+		w.Header().Set("Retry-After", "120")
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}, func(w *world) {
+		w.Open(ledgertest.Fresh(""))
+		w.poll = time.Minute
+		s, _ := w.start()
+		e := w.after(76 * time.Hour)[0]
+		w.Equal("progress", e.Progress, sqlledger.Progress{Tries: 10, Failure: "status 503"})
+		var minutes []float64
+		for i, at := range w.tries[e.ID][1:] {
+			minutes = append(minutes, at.Sub(w.tries[e.ID][i]).Minutes())
+		}
+		w.Equal("pauses", minutes, []float64{2, 5, 30, 2 * 60, 5 * 60, 10 * 60, 14 * 60, 20 * 60, 24 * 60})
+
+		w.Check(w.ledger.Resend(w.Context(), e.ID, time.Now()))
+		w.Equal("after 410", w.after(time.Hour)[0].Progress, sqlledger.Progress{Tries: 1, Failure: "status 410"})
+		w.Equal("counts", s.Stats(), Stats{Failed: 11, GivenUp: 2})
+	})
+}
+
+func TestHangingDelaysNothingElse(t *testing.T) {
+	inWorld(t, func(_ http.ResponseWriter, r *http.Request, try int) {
+		if try == 1 && strings.HasPrefix(r.Header.Get("Webhook-Id"), "checkout_completed") {
+			<-r.Context().Done()
+		}
+	}, func(w *world) {
+		w.Buy(ledgertest.Fresh(""))
+		_, stop := w.start()
+		w.after(time.Second)
+		for range maxInFlight + 10 {
+			w.Open(ledgertest.Fresh(""))
+		}
+		w.Equal("undelivered after one poll", len(w.after(pollEvery)), 1)
+		stop()
+		w.Equal("tries that a stop has cost", w.after(0)[0].Tries, 0)
+		w.start()
+		w.Equal("undelivered when another has taken over", len(w.after(0)), 0)
+	})
+}
+
+func TestOutcomesWaitForTheLedger(t *testing.T) {
+	inWorld(t, func(http.ResponseWriter, *http.Request, int) {}, func(w *world) {
+		w.Open(ledgertest.Fresh(""))
+		w.away.Store(true)
+		s, _ := w.start()
+		w.Equal("in the outbox meanwhile", len(w.after(2*lease)), 1)
+		w.away.Store(false)
+		w.Equal("afterwards", len(w.after(pollEvery)), 0)
+		w.Equal("counts", s.Stats(), Stats{Delivered: 1})
+	})
+}
