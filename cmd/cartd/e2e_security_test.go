@@ -41,7 +41,7 @@ type guestCart struct {
 // expect repeats a request while a busy machine has it answered with 503, and fails the test unless it then has a status.
 func expect(t testing.TB, status int, at *process, method, path, body string, headers ...string) (a answer) {
 	t.Helper()
-	headers = append(headers, "Idempotency-Key", rand.Text())
+	headers = append([]string{"Idempotency-Key", rand.Text()}, headers...)
 	await(t, method+" "+path+" is served", func() bool {
 		var err error
 		if a, err = at.call(method, path, body, headers...); err != nil {

@@ -28,6 +28,7 @@ func fromEnvironment(cmd *cobra.Command, environ []string) error {
 	new(config).flags(others)
 	new(adminConfig).flags(others)
 	new(healthConfig).flags(others)
+	new(officeConfig).flags(others)
 	others.VisitAll(func(f *pflag.Flag) { known[variableOf(f)] = nil })
 	flags.VisitAll(func(f *pflag.Flag) {
 		if f.Name != "help" && f.Name != forceFlag {

@@ -42,7 +42,8 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(serveCommand(environ), checkCommand(environ), demoCommand(), membersCommand(environ), statusCommand(environ),
 		healthcheckCommand(environ), backupCommand(environ), restoreCommand(environ), migrateCommand(environ), databaseCommand(environ),
-		keygenCommand(), keysCommand(environ), regionsCommand(environ), apikeyCommand(), webhooksCommand(environ), tokenCommand(environ), productsCommand(environ))
+		keygenCommand(), keysCommand(environ), regionsCommand(environ), apikeyCommand(), webhooksCommand(environ), tokenCommand(environ), productsCommand(environ),
+		cartsCommand(environ), customersCommand(environ))
 	program.AddCommands(root, root.Args)
 	root.SetArgs(args)
 	root.SetOut(stdout)
