@@ -1,14 +1,9 @@
 package main
 
 import (
-	"cmp"
-	"encoding/json"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 )
@@ -59,32 +54,10 @@ func futureProgram(t testing.TB) string {
 	if _, err := os.Stat(program); err == nil {
 		return program
 	}
-	write := func(content []byte) string {
-		path := filepath.Join(t.TempDir(), "overlay")
-		if err := os.WriteFile(path, content, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return path
-	}
-	edited := make(map[string]string)
+	o := newOverlay(t)
 	for _, e := range futureEdits {
-		path := filepath.Join("..", "..", e.file)
-		source, err := os.ReadFile(cmp.Or(edited[path], path))
-		if err != nil {
-			t.Fatal(err)
-		}
-		at := strings.LastIndex(string(source), e.after)
-		if at < 0 {
-			t.Fatalf("%s no longer has %q", e.file, e.after)
-		}
-		edited[path] = write(slices.Insert(source, at+len(e.after), []byte(e.add)...))
+		o.insert(e.file, e.after, e.add)
 	}
-	overlay, err := json.Marshal(map[string]any{"Replace": edited})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if out, err := exec.Command("go", "build", "-overlay", write(overlay), "-o", program, ".").CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v\n%s", err, out)
-	}
+	o.build(program)
 	return program
 }
