@@ -269,7 +269,18 @@ var ErrLeft = errors.New("cart: the store lacks writes, which are left to the ot
 // Flush saves everything that the store lacks. It returns when that is done, or with what ctx says; with ErrLeft
 // when the store has taken nothing for a while, or failed, and so many other nodes have all there is that none needs this
 // one. A node that is alone leaves it to Close.
+//
+// It is for a node that stops: what was saved within [Options.DatabaseLag] goes to other nodes, unless the standbys have it.
 func (s *Service) Flush(ctx context.Context) error {
+	err := s.flushAll(ctx, true)
+	if s.relinquish(ctx) {
+		err = s.flushAll(ctx, false)
+	}
+	return err
+}
+
+// flushAll waits until the store has everything, or other nodes do if it may be left to them.
+func (s *Service) flushAll(ctx context.Context, mayLeave bool) error {
 	began := s.elapsed()
 	for s.replicator != nil {
 		s.flushDue(1<<63 - 1)
@@ -286,7 +297,7 @@ func (s *Service) Flush(ctx context.Context) error {
 			return errors.Join(err, s.Err())
 		}
 		waited := s.elapsed() - max(began, s.committer.succeeded.Load())
-		if waited > int64(giveUpAfter) && s.replicator.HandedOver() && !s.keepsGaps() {
+		if mayLeave && waited > int64(giveUpAfter) && s.replicator.HandedOver() && !s.keepsGaps() {
 			return ErrLeft
 		}
 	}

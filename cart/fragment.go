@@ -32,6 +32,7 @@ type fragment struct {
 	safe    bool   // enough nodes hold it
 	taken   bool   // the committer is saving it
 	saved   bool   // the store has it, but who is loading the cart may have asked the store before
+	savedIn period // when it got it, where the fragment was retained
 }
 
 const (
@@ -120,15 +121,33 @@ func (f *fragments) remove(gone func(g *fragment) bool) {
 	}
 }
 
-// keep holds a delta, which a payload is the encoding of, as a fragment. Its sender is a peer, or 0. The shard is locked.
-func (sh *shard) keep(id ID, d *crdt.Delta, payload []byte, safe bool, sender uint64) {
-	s := sh.service
+// release retains the fragments that the store has, unless their cart is being loaded, and lets them go. The shard is locked.
+func (f *fragments) release() {
+	loading := f.shard.loads[f.id] != nil
+	f.remove(func(g *fragment) bool {
+		if g.saved && !loading {
+			f.shard.retain(f.id, g)
+		}
+		return g.saved && !loading
+	})
+}
+
+// fragmentsFor returns the fragments of a cart, for who adds one. The shard is locked.
+func (sh *shard) fragmentsFor(id ID) *fragments {
 	f := sh.fragments[id]
 	if f == nil {
 		f = &fragments{id: id, shard: sh}
-		s.memory.Add(sizeFragments)
+		sh.service.memory.Add(sizeFragments)
 		sh.fragments[id] = f
-	} else if f.covers(d) {
+	}
+	return f
+}
+
+// keep holds a delta, which a payload is the encoding of, as a fragment. Its sender is a peer, or 0. The shard is locked.
+func (sh *shard) keep(id ID, d *crdt.Delta, payload []byte, safe bool, sender uint64) {
+	s := sh.service
+	f := sh.fragmentsFor(id)
+	if f.covers(d) {
 		s.repeated.Add(1)
 		return
 	}
@@ -162,11 +181,11 @@ func (f *fragments) applyWatermark(m watermark) {
 		g.safe = g.safe || m.durable.any() && m.durable.includes(g.end)
 	}
 	if s.shared && m.stored.any() {
-		loading := f.shard.loads[f.id] != nil
-		f.remove(func(g *fragment) bool {
+		for i := range f.deltas {
+			g := &f.deltas[i]
 			g.saved = g.saved || m.stored.erased || g.bare().Within(m.base, m.stored.vv)
-			return g.saved && !loading
-		})
+		}
+		f.release()
 	}
 	f.list()
 }
@@ -175,7 +194,7 @@ func (f *fragments) applyWatermark(m watermark) {
 func (sh *shard) loaded(id ID) {
 	delete(sh.loads, id)
 	if f := sh.fragments[id]; f != nil {
-		f.remove(func(g *fragment) bool { return g.saved })
+		f.release()
 	}
 }
 
@@ -209,7 +228,10 @@ func (s *Service) joinFragments(r *resident) {
 		}
 		unsure := false
 		for _, f := range fit {
-			_ = s.joinOne(r, f.delta(), f.safe, f.sender) // it fits
+			if f.savedIn == 0 || !extentOf(r.latest).includes(f.end) { // what was retained is hardly ever news
+				_ = s.joinOne(r, f.delta(), f.safe, f.sender) // it fits
+			}
+			r.savedIn = max(r.savedIn, f.savedOr(s.retention.now()))
 			unsure = unsure || !f.safe
 		}
 		r.backdate(since)

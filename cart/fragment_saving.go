@@ -94,12 +94,11 @@ func (f *fragments) saved() {
 		f.rejected = false
 		s.tellTaken(f.id)
 	}
-	loading := sh.loads[f.id] != nil
-	f.remove(func(g *fragment) bool {
-		g.saved = g.saved || g.taken
-		g.taken = false
-		return g.saved && !loading
-	})
+	for i := range f.deltas {
+		g := &f.deltas[i]
+		g.saved, g.taken = g.saved || g.taken, false
+	}
+	f.release()
 	if f.lacked { // by what came since
 		s.backlog.move(f.since, f.takenAt)
 		f.since = f.takenAt

@@ -80,8 +80,13 @@ func (s *Service) incarnation() int64 {
 // mayHaveGoneBack reports whether the store is away, or not in the incarnation that it was in: it may be at an earlier
 // state.
 func (s *Service) mayHaveGoneBack(incarnation int64) bool {
+	return s.storeAway() || s.incarnation() != incarnation
+}
+
+// storeAway asks the store whether it is there, which also brings its incarnation up to date.
+func (s *Service) storeAway() bool {
 	_, err := s.store.Versions(s.running, LastID, LastID, 1)
-	return err != nil || s.incarnation() != incarnation
+	return err != nil
 }
 
 // seed reads the versions of what is stored in the slots that this node owns, all of them or those that it has not

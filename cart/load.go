@@ -99,6 +99,9 @@ func (s *Service) fetch(ctx context.Context, sh *shard, id ID, ask bool) (*resid
 	l := s.lookUp(ctx, id, ask)
 	stored, states, err := s.firstAnswer(l, id)
 	slow := errors.Is(err, errSlow)
+	if freshnessAfter(err) == current { // by itself, what is retained may be out of date
+		sh.lendRetained(id)
+	}
 	var part *State
 	if err == nil && !stored.Erased && stored.Lifetime.Created == 0 {
 		// What a peer held of the cart was saved, and its beginning was not yet.

@@ -78,6 +78,7 @@ func (s *Service) take(peer uint64, id ID, d *crdt.Delta, payload []byte, durabl
 		}
 		if err == nil {
 			r.sentBy(peer, d)
+			r.savedIn = s.retention.now() // if the store has it already
 		}
 		if err == nil && durable {
 			r.confirm(extentOf(&d.State))

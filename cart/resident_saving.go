@@ -17,8 +17,9 @@ type saving struct {
 	write    trace.Span  // the first write that is traced and that the store lacks, or nil
 
 	queued   urgency
-	listed   bool // the flusher will look at it
-	rejected bool // the store refuses what is in it
+	listed   bool   // the flusher will look at it
+	rejected bool   // the store refuses what is in it
+	savedIn  period // when the store last got something of it
 }
 
 // urgency tells whether a cart is in the committer's queue, and on what terms. Until it is taken, that only rises.
@@ -80,7 +81,7 @@ func (r *resident) saved() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.stored = r.stored.join(extentOf(r.taken))
-	r.taken = nil
+	r.taken, r.savedIn = nil, r.service.retention.now()
 	r.accepted()
 	if r.unjoined { // now they may be
 		r.unjoined = false
@@ -145,7 +146,7 @@ func (r *resident) backdate(since int64) {
 // lackNothing notes that the store has everything. r.mu is locked.
 func (r *resident) lackNothing() {
 	if r.oldest != nil {
-		r.oldest = nil
+		r.oldest, r.savedIn = nil, r.service.retention.now()
 		r.service.backlog.remove(r.oldestAt)
 	}
 }

@@ -23,6 +23,9 @@ type Options struct {
 	Tolerate   int        // how many nodes may fail at once, where there is a Replicator; 1 where zero
 	Limits     Limits     // DefaultLimits where zero
 	Memory     int64      // budget for carts in bytes; 1 GiB where zero
+	// DatabaseLag is how far the store may go back when it fails over. What was saved is retained for so long, within a quarter
+	// of Memory or 32 MiB beside that, and is saved again then. Zero: not at all.
+	DatabaseLag time.Duration
 	// Catalogue returns what the shop sells at present. Who adds a product gets its price, title and image from there,
 	// as far as he does not say them himself. Where it is nil, nobody knows.
 	Catalogue func() *Catalogue
@@ -73,6 +76,7 @@ type Service struct {
 	backlog       ages // of the carts of which a store that nodes share lacks something
 	losses        losses
 	recovery      recovery
+	retention     retention
 	incomplete    incomplete
 	outboundCarts outboundCarts
 	lags          lags
@@ -164,6 +168,7 @@ func New(o Options) *Service {
 	}
 	s.committer = newCommitter(s.store, s.scheduler, s.elapsed)
 	s.scheduler.Go(s.committer.run)
+	s.startRetaining(o.DatabaseLag)
 	s.background(s.janitor)
 	if s.replicator != nil {
 		s.flusher.pause = minPause

@@ -20,6 +20,7 @@ type shard struct {
 	versions  map[ID]uint64     // of every cart that is known of; nil in a node that is alone
 	doubtful  map[ID]uint64     // of those that are not in memory, and differed from what was stored when that was last read
 	digests   [slotsPerShard]uint64
+	retained  [generations]generation
 
 	own      shardSlots       // of which this node gets all changes
 	handover shardSlots       // that it keeps beside these, until their owners have them
@@ -58,6 +59,7 @@ func (sh *shard) owns(id ID) bool {
 
 // remove makes a cart not resident. It is locked, and so is the shard.
 func (sh *shard) remove(r *resident) {
+	sh.retainResident(r)
 	r.phase = evicted
 	delete(sh.carts, r.id)
 	if r.shifted != 0 {

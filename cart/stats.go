@@ -23,7 +23,8 @@ type Stats struct {
 	Incomplete      int           // stored carts that lack their beginning, which no other node has either
 	Commits         Latencies     // that succeeded, since the start
 
-	Abroad map[string]Lag // by region
+	Retained Retained
+	Abroad   map[string]Lag // by region
 
 	AckedByPeers    int64   // writes that were acknowledged because enough nodes held them, since the start
 	AckedByDatabase int64   // because the store, which may be a file, had them
@@ -56,6 +57,7 @@ func (s *Service) Stats() Stats {
 		NotDurable:      s.answers.notDurable.Load(),
 		FlushPause:      s.flusher.pauses(),
 		Commits:         s.committer.latencies.read(),
+		Retained:        s.retention.read(),
 		Recovering:      s.recovering(),
 		Incomplete:      s.incomplete.damaged(),
 		UnderReplicated: s.underReplicated(),

@@ -18,6 +18,9 @@ import (
 // otherwise within a minute. One that notices when it was emptied has the methods Emptied() bool and
 // RuleOut(context.Context, ID) error: no client is told that there is no such cart unless the second returns nil.
 //
+// One with standbys has the method Replication(context.Context) (Replication, error), by which a node that stops knows whether
+// others have to retain what it saved lately.
+//
 // A store that returns ErrNewer has the method Newer(ID) bool, which tells without I/O whether it has found a cart to be so. It
 // neither replaces nor purges what is newer, and keeps beside it what is committed of the cart, an erasure too.
 type Store interface {

@@ -42,6 +42,6 @@ func (s *Service) followRecovery() {
 }
 
 func (s *Service) recovering() bool {
-	whole := s.recovery.whole.Load()
-	return whole != 0 && whole != s.incarnation()
+	outdated := func(incarnation int64) bool { return incarnation != 0 && incarnation != s.incarnation() }
+	return outdated(s.recovery.whole.Load()) || outdated(s.retention.resaved.Load())
 }

@@ -1,0 +1,34 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"cartd/cart"
+)
+
+// selectReplication counts standbys with a slot, whose position any role sees, and those that are connected without one: theirs
+// takes pg_monitor.
+const selectReplication = `SELECT count(*) > 0, (pg_current_wal_flush_lsn() - '0/0')::BIGINT, coalesce(min(coalesce(copied - '0/0', 0)), 0)::BIGINT
+	FROM (SELECT restart_lsn FROM pg_replication_slots WHERE slot_type = 'physical'
+		UNION ALL SELECT flush_lsn FROM pg_stat_replication WHERE NOT EXISTS (SELECT 1 FROM pg_replication_slots WHERE active_pid = pid)
+	) AS standbys (copied)`
+
+// Replication tells how far the standbys of the database are.
+func (s *Store) Replication(ctx context.Context) (z cart.Replication, err error) {
+	if err := s.Reachable(); err != nil {
+		return z, err
+	}
+	ctx, cancel := s.patience(ctx)
+	defer cancel()
+	rows, err := s.readers.Query(ctx, selectReplication) // past the breaker: a server without these views is none the worse
+	if err == nil {
+		z, err = pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[cart.Replication])
+	}
+	if err != nil {
+		return z, fmt.Errorf("postgres: ask for the standbys: %w", err)
+	}
+	return z, nil
+}

@@ -1,0 +1,133 @@
+package cart
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"cartd/crdt"
+)
+
+// This file is for a node that stops within the lag. Nodes that started after a change was saved know nothing of it, so a rolling
+// restart would leave it to the database alone.
+
+// Replication is how far the standbys of a database are. Positions are those in its log.
+type Replication struct {
+	Standbys bool  // it has some
+	Written  int64 // by the database
+	Copied   int64 // by all of them; 0 where that is not known
+}
+
+// replicated is a store that tells of its standbys.
+type replicated interface {
+	Replication(ctx context.Context) (Replication, error)
+}
+
+const (
+	// How long a stop waits for the standbys: before it hands over to other nodes, and where there are none.
+	standbyMoment   = time.Second
+	standbyPatience = 10 * time.Second
+	standbyPoll     = 100 * time.Millisecond
+
+	// handoverWindow bounds the bytes that are on their way to other nodes, and handoverWait how long these may be silent.
+	handoverWindow = 256 << 10
+	handoverWait   = 2 * time.Second
+)
+
+func (s *Service) noteStandby() {
+	if store, ok := s.store.(replicated); ok {
+		if z, err := store.Replication(s.running); err == nil && z.Standbys {
+			s.retention.standby.Store(int32(s.retention.now()))
+		}
+	}
+}
+
+// relinquish sees to it that what was saved lately can do without this node: the standbys have it, or other nodes. Where the
+// database may have lost it already it counts as unsaved again, and relinquish reports that.
+func (s *Service) relinquish(ctx context.Context) (unsaved bool) {
+	t := &s.retention
+	exposed := t.recent(period(t.standby.Load()))
+	switch {
+	case t.lag == 0, !exposed && s.incarnation() == t.resaved.Load():
+		return false
+	case s.awaitStandbys(ctx, standbyMoment), s.handOver(ctx), s.awaitStandbys(ctx, min(t.lag, standbyPatience)):
+		return false
+	case !s.mayHaveGoneBack(t.resaved.Load()):
+		s.log.Warn("the node stops, and no standby or other node is known to have what it saved lately")
+		return false
+	}
+	for i := range s.shards {
+		s.shards[i].resave()
+	}
+	return true
+}
+
+// awaitStandbys reports whether all standbys have within a while what the database has now, and that has lost nothing.
+func (s *Service) awaitStandbys(ctx context.Context, most time.Duration) bool {
+	store, ok := s.store.(replicated)
+	if !ok {
+		return false
+	}
+	ctx, cancel := s.scheduler.WithTimeout(ctx, most)
+	defer cancel()
+	z, err := store.Replication(ctx)
+	for goal := z.Written; err == nil && z.Copied > 0 && s.incarnation() == s.retention.resaved.Load(); z, err = store.Replication(ctx) {
+		if z.Copied >= goal {
+			return true
+		}
+		if !s.pause(standbyPoll) {
+			break
+		}
+	}
+	return false
+}
+
+// handOver sends what was saved lately to the owners, who save and retain it like any change. It reports whether each
+// part is with one of them.
+func (s *Service) handOver(ctx context.Context) bool {
+	var open atomic.Int64 // bytes that nobody has acknowledged
+	settles := func(most int64) bool {
+		for begin := s.elapsed(); open.Load() > most; {
+			if ctx.Err() != nil || s.elapsed()-begin > int64(handoverWait) || !s.pause(flushTick) {
+				return false
+			}
+		}
+		return true
+	}
+	for i := range s.shards {
+		for _, c := range s.shards[i].savedLately() {
+			if s.replicator == nil || s.replicator.Peers() == 0 || !settles(handoverWindow) {
+				return false
+			}
+			payload := crdt.AppendDelta(nil, c.Delta)
+			size := int64(len(payload))
+			open.Add(size)
+			held := sync.OnceFunc(func() { open.Add(-size) })
+			s.replicator.Replicate(c.ID, payload, func(uint64) { held() })
+		}
+	}
+	return settles(0)
+}
+
+// savedLately returns that of the shard as deltas, the older ones of a cart first.
+func (sh *shard) savedLately() (all []Change) {
+	for _, r := range sh.residents() {
+		r.mu.Lock()
+		if d := r.recentState(); d != nil {
+			all = append(all, Change{ID: r.id, Delta: d})
+		}
+		r.mu.Unlock()
+	}
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	oldest := sh.service.retention.now() + 1
+	for i := range period(generations) {
+		for id, runs := range sh.retained[(oldest+i)%generations].carts {
+			for _, run := range runs {
+				all = append(all, Change{ID: id, Delta: (&fragment{encoded: run}).delta()})
+			}
+		}
+	}
+	return all
+}

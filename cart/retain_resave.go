@@ -1,0 +1,141 @@
+package cart
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"cartd/crdt"
+)
+
+// This file lets the lag pass for what is retained, and saves that again where the database may have gone back.
+
+// startRetaining has changes retained for a lag, if there is any.
+func (s *Service) startRetaining(lag time.Duration) {
+	if lag <= 0 {
+		return
+	}
+	t := &s.retention
+	t.lag, t.limit = lag, max(s.budget/retainedShare, minRetained)
+	t.present.Store(1)
+	s.background(s.retaining)
+}
+
+// retaining watches the database until Close. Time in which that is away does not count: no standby catches up then.
+func (s *Service) retaining() {
+	t := &s.retention
+	var passed time.Duration // of the period
+	var dropped int64        // before it
+	away, dropping := false, false
+	for running := true; running; running = s.pause(seedProbe) {
+		if s.storeAway() {
+			away = true
+			continue
+		}
+		if incarnation := s.incarnation(); incarnation != t.resaved.Load() || away && incarnation == 0 {
+			s.resave()
+			t.resaved.Store(incarnation)
+		}
+		away = false
+		s.noteStandby()
+		if passed += seedProbe; passed < t.lag/periodsPerLag {
+			continue
+		}
+		passed = 0
+		t.present.Add(1)
+		for i := range s.shards {
+			s.shards[i].expireRetained()
+		}
+		more := t.counters.dropped.Load() - dropped
+		if more > 0 && !dropping {
+			s.log.Warn("saved carts are let go before the lag of the database is over, for want of memory", "carts", more, "limit", t.limit)
+		}
+		dropped, dropping = dropped+more, more > 0
+	}
+}
+
+// resave gives the store all that was saved within the lag, a shard at a time so that requests find room, and waits until it has that.
+func (s *Service) resave() {
+	const mostPerShard = int64(time.Second)
+	carts := 0
+	for i := range s.shards {
+		n := s.shards[i].resave()
+		carts += n
+		for begin := s.elapsed(); n > 0 && s.crowded() && s.elapsed()-begin < mostPerShard; {
+			if !s.pause(flushTick) {
+				return
+			}
+		}
+	}
+	if carts == 0 {
+		return
+	}
+	s.log.Info("the database may have gone back: what was saved lately is saved again", "carts", carts)
+	for end := s.elapsed(); !s.storedUpTo(end) && s.pause(minPause); {
+		s.flushDue(math.MaxInt64)
+	}
+}
+
+func (s *Service) crowded() bool { return s.committer.backlog().carts >= maxBatch || !s.makeRoom() }
+
+// resave has the store given what was saved lately of the shard, and returns of how many carts.
+func (sh *shard) resave() (carts int) {
+	for _, r := range sh.residents() { // first, so that one which is evicted meanwhile is among the retained
+		if r.resave() {
+			carts++
+		}
+	}
+	for _, id := range sh.unsaveRetained() {
+		sh.flush(id)
+		if r := sh.get(id); r != nil { // it came from peers while the database was away
+			r.mu.Lock()
+			if r.phase != evicted && r.unpack() == nil {
+				sh.service.joinFragments(r)
+			}
+			r.mu.Unlock()
+			r.resave()
+		}
+		carts++
+	}
+	sh.service.retention.counters.resaved.Add(int64(carts))
+	return carts
+}
+
+// resave has all of a cart saved, and reports whether it was saved lately: else it does nothing.
+func (r *resident) resave() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := r.service
+	if r.phase == evicted || !s.retention.recent(r.savedIn) || r.unpack() != nil {
+		return false
+	}
+	r.stored = extent{}
+	if !s.shared {
+		r.unsaved = &crdt.Delta{State: *r.latest}
+	}
+	s.save(r, required)
+	r.settle(s.elapsed())
+	return true
+}
+
+// unsaveRetained turns all that is retained into fragments that the store lacks, and returns of which carts.
+func (sh *shard) unsaveRetained() (ids []ID) {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	for i := range sh.retained {
+		for id := range sh.retained[i].carts {
+			sh.reinstate(id)
+		}
+	}
+	for id, f := range sh.fragments {
+		if !slices.ContainsFunc(f.deltas, func(g fragment) bool { return g.saved }) {
+			continue
+		}
+		for i := range f.deltas {
+			f.deltas[i].saved, f.deltas[i].savedIn = false, 0
+		}
+		f.lack()
+		ids = append(ids, id)
+	}
+	return ids
+}

@@ -1,0 +1,221 @@
+package cart
+
+import (
+	"bytes"
+	"context"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// lagging is a database whose standby has nothing, unless it is abreast.
+type lagging struct {
+	restartable
+	abreast atomic.Bool
+}
+
+func newLagging() *lagging {
+	db := &lagging{restartable: restartable{fakeStore: newFakeStore()}}
+	db.incarnation.Store(1)
+	return db
+}
+
+func (db *lagging) Replication(ctx context.Context) (Replication, error) {
+	z := Replication{Standbys: true, Written: 2, Copied: 1}
+	if db.abreast.Load() {
+		z.Copied = z.Written
+	}
+	return z, ctx.Err()
+}
+
+func (db *lagging) failOver() {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	clear(db.carts)
+	db.incarnation.Add(1)
+}
+
+// node starts a node that is alone where it has no peers.
+func (db *lagging) node(t *testing.T, peers *fakeReplicator) *Service {
+	o := Options{Store: db, DatabaseLag: time.Minute}
+	if peers != nil {
+		o.Shared, o.Replicator = true, peers
+	}
+	defer synctest.Wait()
+	return start(t, o)
+}
+
+func (db *lagging) want(t *testing.T, id ID, lines string) {
+	t.Helper()
+	if got := db.state(id); got == nil || linesOf(got) != lines {
+		t.Fatalf("the database has %v, want %s", got, lines)
+	}
+}
+
+func pushOut(t *testing.T, s *Service, id ID) {
+	t.Helper()
+	synctest.Wait()
+	for sh := s.shard(id); sh.get(id) != nil; {
+		if !s.evictOne(sh) {
+			t.Fatal("the cart cannot be evicted")
+		}
+	}
+}
+
+// savedByAnother has a node hold a cart that it never loads, and that another one saves.
+func savedByAnother(t *testing.T, s *Service, db *lagging) foreign {
+	x := newForeign(t, time.Now(), 2)
+	for i, d := range x.deltas {
+		deliver(t, s, x.id, payload(d))
+		db.put(x.id, x.states[i])
+		s.Mark(1, x.id, watermark{stored: extentOf(x.states[i])}.encode())
+	}
+	return x
+}
+
+func TestRetainedCartsOutliveAFailover(t *testing.T) {
+	for name, peers := range map[string]func() *fakeReplicator{"alone": func() *fakeReplicator { return nil }, "in a region": newFakeReplicator} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				db := newLagging()
+				s := db.node(t, peers())
+				evicted, read := create(t, s, addN("A", 1)), create(t, s, addN("B", 1))
+				pushOut(t, s, evicted.id)
+				time.Sleep(30 * time.Second)
+				evicted.want("A=1")
+				pushOut(t, s, evicted.id)
+				pushOut(t, s, read.id) // which is packed by now
+				kept := create(t, s, addN("C", 1))
+				time.Sleep(30 * time.Second)
+				db.setAway(true)
+				time.Sleep(3 * time.Minute)
+				db.failOver()
+				read.want("B=1") // before the node has noticed
+				if !s.Stats().Recovering {
+					t.Error("the node does not say that it has to stay")
+				}
+				db.setAway(false)
+				for range 2 {
+					time.Sleep(5 * time.Second)
+					db.want(t, evicted.id, "A=1")
+					db.want(t, read.id, "B=1")
+					db.want(t, kept.id, "C=1")
+					db.failOver()
+				}
+				time.Sleep(90 * time.Second)
+				pushOut(t, s, kept.id)
+				if z := s.Stats(); z.Retained != (Retained{Resaved: 9}) || z.Recovering || z.Unsaved > 0 {
+					t.Errorf("after the lag: %+v", z)
+				}
+				checkMemory(t, s)
+			})
+		})
+	}
+}
+
+// The node that saved a cart may be lost together with the database.
+func TestRetainedByAllOwners(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newLagging()
+		s := db.node(t, newFakeReplicator())
+		kept, erased := savedByAnother(t, s, db), savedByAnother(t, s, db)
+		deliver(t, s, erased.id, erasure())
+		time.Sleep(20 * time.Second)
+		for _, c := range s.shard(erased.id).savedLately() {
+			if c.ID == erased.id && !c.Delta.Erased {
+				t.Error("the content of an erased cart is retained")
+			}
+		}
+		before := *s.Digests()
+		db.failOver()
+		db.put(erased.id, erased.states[1])
+		if _, known := s.Recall(kept.id); !known {
+			t.Error("other nodes are told that there is no such cart")
+		}
+		time.Sleep(3 * time.Second)
+		if db.want(t, kept.id, "A=2"); !db.state(erased.id).Erased || *s.Digests() != before {
+			t.Error("an erasure is lost, or the index has changed")
+		}
+		checkMemory(t, s)
+	})
+}
+
+func TestRetainedWithinALimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log bytes.Buffer
+		db := newLagging()
+		o := peered(db, newFakeReplicator())
+		o.DatabaseLag, o.Logger = time.Minute, slog.New(slog.NewTextHandler(&log, nil))
+		s := start(t, o)
+		s.retention.limit = 10_000
+		synctest.Wait()
+		for range 100 {
+			savedByAnother(t, s, db)
+		}
+		time.Sleep(10 * time.Second)
+		synctest.Wait()
+		if z := s.Stats().Retained; z.Bytes > 10_000 || z.Bytes < 9000 || z.Dropped == 0 || !strings.Contains(log.String(), "for want of memory") {
+			t.Errorf("got %+v, and the log %q", z, &log)
+		}
+	})
+}
+
+// heirs are the peers of a node that stops: one that has just started.
+type heirs struct {
+	*fakeReplicator
+	heir *Service
+}
+
+func (h heirs) Replicate(id [16]byte, delta []byte, held func(uint64)) {
+	if has, _ := h.heir.Deliver(1, id, delta); has {
+		go held(2)
+	}
+}
+
+func TestRetainedIsHandedOver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newLagging()
+		heir := db.node(t, newFakeReplicator())
+		s := start(t, Options{Store: db, Shared: true, DatabaseLag: time.Minute, Replicator: heirs{newFakeReplicator(), heir}})
+		synctest.Wait()
+		held, loaded := savedByAnother(t, s, db), savedByAnother(t, s, db)
+		loaded.client(t, s).want("A=2")
+		loaded.client(t, heir).want("A=2")
+		for _, abreast := range []bool{true, false} {
+			db.abreast.Store(abreast)
+			if err := s.Flush(t.Context()); err != nil || heir.Saved(held.id) != abreast {
+				t.Fatalf("standby abreast: %t; handed over: %t, %v", abreast, !heir.Saved(held.id), err)
+			}
+		}
+		s.stop()
+		time.Sleep(5 * time.Second)
+		pushOut(t, heir, loaded.id)
+		db.failOver()
+		time.Sleep(3 * time.Second)
+		db.want(t, held.id, "A=2")
+		db.want(t, loaded.id, "A=2")
+	})
+}
+
+// The last node that stops in the middle of a failover has what it retained among what it leaves in a file.
+func TestRetainedByTheLastNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, peers := newLagging(), newFakeReplicator()
+		s := db.node(t, peers)
+		x := savedByAnother(t, s, db)
+		peers.setPeers(0)
+		db.setAway(true)
+		db.failCommits(ErrNoRoom)
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		defer cancel()
+		if err := s.Flush(ctx); err == nil {
+			t.Error("the node takes all for saved")
+		}
+		if got := linesOf(joined(t, new(State), s.shard(x.id).lacking(x.id)...)); got != "A=2" {
+			t.Errorf("it leaves %q", got)
+		}
+	})
+}
