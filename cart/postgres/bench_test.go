@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/crdt"
 	"cartd/internal/pgtest"
 )
@@ -255,4 +256,37 @@ func BenchmarkLoad(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+}
+
+// BenchmarkList reads pages of 100 out of 1,000,000 carts of five lines, of which half were written in one second and the others in
+// a month. It begins with a table of the first release: index-s is how long there is no list then.
+func BenchmarkList(b *testing.B) {
+	spans := []time.Duration{time.Second, cart.TimeToLive}
+	url := pgtest.New(b)
+	s := open(b, url, Options{StatementTimeout: time.Minute})
+	state := baskets(b, s, 1)[0].state
+	for i := range 100 {
+		commit(b, s, spread(*state, 10_000, spans[i%2])...)
+	}
+	_ = s.Close()
+	execute(b, url, beforeLabels)
+	begin := time.Now()
+	s = open(b, url, Options{})
+	for again := time.Tick(time.Second); s.Stats().Unlisted != nil; {
+		<-again
+	}
+	indexed := time.Since(begin)
+	var longest time.Duration
+	for i := 0; b.Loop(); i++ {
+		begin := time.Now()
+		for kind := range rules.MergedCart + 1 { // as for a page of the back office
+			q := cart.Query{Kind: kind, After: &cart.Position{Updated: at.Add(rand.N(spans[i%2] / 2)).UnixMilli()}, Limit: 100}
+			if page, _, err := s.List(background, q); err != nil || kind == rules.GuestCart && len(page) != q.Limit {
+				b.Fatalf("got %d carts, %v", len(page), err)
+			}
+		}
+		longest = max(longest, time.Since(begin))
+	}
+	b.ReportMetric(longest.Seconds()*1000, "max-ms")
+	b.ReportMetric(indexed.Seconds(), "index-s")
 }

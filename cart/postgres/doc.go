@@ -22,6 +22,13 @@
 // The statements run one by one, and rows are written in the order of their ids. They stay within
 // the SQL that CockroachDB and YugabyteDB share with PostgreSQL. Both are untested.
 //
+// # Lists
+//
+// A row has the kind of its cart and the time of its last write as a label, under an index. The time is exact, though the entry
+// moves with every write: under a coarser one a page would have to sort all the carts of a busy minute. A second index has the
+// rows whose label is missing or out of date, because the first release wrote them. List sorts in a few of these; more are
+// labelled in the background. A store adds columns and indexes itself where its role may, and keeps carts without them.
+//
 // # What goes wrong
 //
 // The network, a server that stops, fails over or has no room, a timeout, a right or a key that is missing: whatever it is,

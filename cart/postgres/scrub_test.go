@@ -1,9 +1,12 @@
 package postgres
 
 import (
+	"errors"
 	"testing"
+	"time"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/crdt"
 	"cartd/internal/pgtest"
 )
@@ -34,5 +37,41 @@ func TestScrub(t *testing.T) {
 	}
 	if n := fragments(t, s); n != 1 {
 		t.Errorf("%d fragments are left, not the one that waits", n)
+	}
+}
+
+// TestErasedCustomerLeaves: nothing tells of her afterwards, or of the guest that she was.
+func TestErasedCustomerLeaves(t *testing.T) {
+	t.Parallel()
+	url := pgtest.New(t)
+	s := open(t, url, Options{StatementTimeout: time.Minute})
+	traces := func() int {
+		n, err := pgtest.Count(url, "(SELECT state FROM carts UNION ALL SELECT delta FROM fragments) AS kept WHERE position('secret' IN state) > 0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return n
+	}
+	service := cart.New(cart.Options{Store: s, CustomerKey: func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil }})
+	defer service.Close(background)
+	steps := []cart.Step{
+		{Command: cart.Add{Line: cart.LineRef{SKU: "secret-sku"}, Quantity: 1}},
+		{Command: cart.Update{Email: new(new("secret@example.com"))}},
+	}
+	for _, currency := range []string{"EUR", "USD"} {
+		guest, token, _, err := service.Create(background, cart.Access{}, currency, steps, cart.Default)
+		if err == nil {
+			_, err = service.Merge(background, cart.MergeRequest{Customer: "secret-id", Guest: guest, Token: &token})
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if traces() == 0 {
+		t.Fatal("she is not found before")
+	}
+	_, err := service.EraseCustomer(background, "secret-id", cart.Default)
+	if err := errors.Join(err, s.Scrub(background)); err != nil || traces() > 0 {
+		t.Errorf("%d traces are left, %v", traces(), err)
 	}
 }

@@ -5,12 +5,14 @@ package sqlite
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"syscall"
 	"testing"
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -176,4 +178,47 @@ func abandon(tb testing.TB, s *Store) {
 	if got := s.Close(); !errors.Is(got, err) {
 		tb.Fatal(got)
 	}
+}
+
+// BenchmarkList reads pages of 100 out of 1,000,000 carts of five lines, of which half were written in one second and the others in
+// a month. It begins with a table of the first release: index-s is how long there is no list then.
+func BenchmarkList(b *testing.B) {
+	spans := []time.Duration{time.Second, cart.TimeToLive}
+	dir := b.TempDir()
+	s := open(b, dir)
+	all, pending := baskets(b, 10_000)
+	for i := range 100 {
+		var writes []write
+		for _, c := range spread(*all[0].state, 10_000, spans[i%2]) {
+			writes = append(writes, write{id: c.ID, state: c.State})
+		}
+		err := s.betweenRounds(func() error { // in one transaction, not in those of a round
+			s.written = make(map[cart.ID]known)
+			_, err := s.write(writes)
+			return err
+		})
+		if err != nil {
+			b.Fatal(err)
+		}
+	}
+	closeStore(b, s)
+	execute(b, dir, beforeLabels+"UPDATE carts SET revision = 1 WHERE rowid = 1")
+	begin := time.Now()
+	s = open(b, dir)
+	commit(b, s, pending...)
+	<-s.labelled
+	indexed := time.Since(begin)
+	var longest time.Duration
+	for i := 0; b.Loop(); i++ {
+		begin := time.Now()
+		for kind := range rules.MergedCart + 1 { // as for a page of the back office
+			q := cart.Query{Kind: kind, After: &cart.Position{Updated: at.Add(rand.N(spans[i%2] / 2)).UnixMilli()}, Limit: 100}
+			if page, _, err := s.List(background, q); err != nil || kind == rules.GuestCart && len(page) != q.Limit {
+				b.Fatalf("got %d carts, %v", len(page), err)
+			}
+		}
+		longest = max(longest, time.Since(begin))
+	}
+	b.ReportMetric(longest.Seconds()*1000, "max-ms")
+	b.ReportMetric(indexed.Seconds(), "index-s")
 }

@@ -30,6 +30,12 @@
 // does not look at the snapshots, so what it costs depends on the journal, which is bounded, and not on how
 // many carts there are.
 //
+// # Lists
+//
+// A row has the kind of its cart and the time of its last write as a label, under an index. List walks that, and sorts in what
+// is pending. Rows that the first release wrote are indexed and labelled after Open, in the background; List returns
+// cart.ErrUnlisted until then.
+//
 // # What stays behind
 //
 // An erased or purged cart is still in the journal, in SQLite's log, and in bytes of the database that belong to no row.

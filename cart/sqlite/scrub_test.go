@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -301,5 +302,46 @@ func BenchmarkScrub(b *testing.B) {
 	for b.Loop() {
 		s.erasures.Add(1)
 		scrub(b, s)
+	}
+}
+
+// TestErasedCustomerLeaves: nothing tells of her afterwards, or of the guest that she was.
+func TestErasedCustomerLeaves(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := open(t, dir)
+	traces := func() (n int) {
+		files, _ := filepath.Glob(filepath.Join(dir, "*")) // the pattern is well-formed
+		for _, name := range files {
+			b, err := os.ReadFile(name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			n += strings.Count(string(b), "secret")
+		}
+		return n
+	}
+	service := cart.New(cart.Options{Store: s, CustomerKey: func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil }})
+	defer service.Close(background)
+	steps := []cart.Step{
+		{Command: cart.Add{Line: cart.LineRef{SKU: "secret-sku"}, Quantity: 1}},
+		{Command: cart.Update{Email: new(new("secret@example.com"))}},
+	}
+	for _, currency := range []string{"EUR", "USD"} {
+		guest, token, _, err := service.Create(background, cart.Access{}, currency, steps, cart.Default)
+		if err == nil {
+			_, err = service.Merge(background, cart.MergeRequest{Customer: "secret-id", Guest: guest, Token: &token})
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	round(t, s)
+	if traces() == 0 {
+		t.Fatal("she is not found before")
+	}
+	_, err := service.EraseCustomer(background, "secret-id", cart.Default)
+	if err := errors.Join(err, s.Scrub(background)); err != nil || traces() > 0 {
+		t.Errorf("%d traces are left, %v", traces(), err)
 	}
 }

@@ -1,0 +1,146 @@
+package cart
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartd/cart/rules"
+)
+
+// pagedStore is a Lister that counts the carts that it returns.
+type pagedStore struct {
+	*fakeStore
+	returned int
+}
+
+func (f *pagedStore) List(_ context.Context, q Query) (carts []Listed, next *Position, _ error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for id, state := range f.carts {
+		c, at := Listed{id, state}, state.Lifetime.Updated.Time()
+		if !state.Erased && rules.KindOf(state) == q.Kind && at.After(q.UpdatedAfter) &&
+			(q.UpdatedBefore.IsZero() || at.Before(q.UpdatedBefore)) && (q.After == nil || q.After.Compare(c.Position()) < 0) {
+			carts = append(carts, c)
+		}
+	}
+	slices.SortFunc(carts, func(a, b Listed) int { return a.Position().Compare(b.Position()) })
+	if len(carts) > q.Limit {
+		carts, next = carts[:q.Limit], new(carts[q.Limit-1].Position())
+	}
+	f.returned += len(carts)
+	return carts, next, nil
+}
+
+// wantFound follows the cursors of a search, a cart at a time and all at once.
+func wantFound(t *testing.T, s *Service, q Search, want ...ID) {
+	t.Helper()
+	for _, q.Limit = range []int{1, 0} {
+		var got []ID
+		for more := true; more; more = q.Cursor != "" {
+			page, err := s.List(t.Context(), q)
+			if err != nil || len(page.Carts) == 0 && len(want) > 0 {
+				t.Fatalf("%+v: got %+v, %v", q, page, err)
+			}
+			for _, c := range page.Carts {
+				got = append(got, c.ID)
+			}
+			q.Cursor = page.Next
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%+v: got %v, want %v", q, got, want)
+		}
+	}
+}
+
+func TestList(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const day = 24 * time.Hour
+		store, clock, key := &pagedStore{fakeStore: newFakeStore()}, newClock(), new(rules.CustomerKey)
+		s := start(t, Options{Store: store, Now: clock.Now, Elapsed: clock.elapsed, CustomerKey: func() (*rules.CustomerKey, error) { return key, nil }})
+		dormant, hers := key.CartID("ann", "USD", 0), key.CartID("ann", "EUR", 0)
+		annDoes(t, s, dormant, addN("A", 1))
+		for range 20 { // gone, though no purge has deleted them
+			create(t, s)
+		}
+		clock.advance(70 * day)
+		expired := create(t, s).id
+		clock.advance(time.Millisecond)
+		active, made := create(t, s).id, clock.Now()
+		clock.advance(day)
+		merged := create(t, s, addN("B", 1))
+		if _, err := s.Merge(t.Context(), MergeRequest{Customer: "ann", Guest: merged.id, Token: &merged.token}); err != nil {
+			t.Fatal(err)
+		}
+		clock.advance(TimeToLive - day)
+		annDoes(t, s, hers, addN("C", 1))
+
+		if wantFound(t, s, Search{Stage: StageActive}, active, hers); store.returned >= 20 {
+			t.Errorf("%d carts were read to find two", store.returned)
+		}
+		wantFound(t, s, Search{}, dormant, expired, active, merged.id, hers)
+		wantFound(t, s, Search{Stage: StageExpired}, dormant, expired)
+		wantFound(t, s, Search{Stage: StageMerged}, merged.id)
+		wantFound(t, s, Search{UpdatedAfter: made, UpdatedBefore: clock.Now()}, merged.id)
+		wantFound(t, s, Search{Customer: "ann"}, dormant, merged.id, hers)
+		wantFound(t, s, Search{Customer: "ann", Stage: StageActive, UpdatedAfter: made}, hers)
+		wantFound(t, s, Search{Customer: "bob"})
+
+		page, _ := s.List(t.Context(), Search{Customer: "ann", Limit: 1})
+		for _, q := range []Search{
+			{Cursor: page.Next},
+			{Cursor: page.Next, Customer: "bob"},
+			{Cursor: page.Next, Customer: "ann", Stage: StageActive},
+			{Cursor: page.Next, Customer: "ann", UpdatedAfter: made},
+			{Cursor: page.Next, Customer: "ann", UpdatedBefore: made},
+			{Cursor: "B" + page.Next[1:], Customer: "ann"},
+			{Cursor: page.Next + "A", Customer: "ann"},
+		} {
+			if _, err := s.List(t.Context(), q); !errors.Is(err, ErrCursor) {
+				t.Errorf("%+v: got %v", q, err)
+			}
+		}
+		for _, q := range []Search{{Limit: -1}, {Limit: MaxPage + 1}, {Stage: "sold"}} {
+			_, err := s.List(t.Context(), q)
+			wantReason(t, err, Invalid)
+		}
+	})
+}
+
+func TestListHasWhatOnlyNodesHold(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := &pagedStore{fakeStore: newFakeStore()}
+		s := start(t, peered(store, newFakeReplicator()))
+		old, fresh := newForeign(t, time.Now().Add(-time.Hour), 0), newForeign(t, time.Now(), 1)
+		store.put(old.id, old.states[0])
+		deliver(t, s, fresh.id, payload(fresh.deltas[0]))
+		wantFound(t, s, Search{Local: true}, old.id)
+		wantFound(t, s, Search{}, old.id, fresh.id)
+
+		deliver(t, s, old.id, erasure())
+		wantFound(t, s, Search{UpdatedBefore: time.Now().Add(-time.Minute)})
+
+		store.failCommits(ErrNoRoom)
+		deliver(t, s, fresh.id, payload(fresh.deltas[1]))
+		_, err := s.List(t.Context(), Search{})
+		wantReason(t, err, Unavailable)
+	})
+}
+
+func TestListOfAFileWithSomeCarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, x := &pagedStore{fakeStore: newFakeStore()}, newForeign(t, time.Now(), 0)
+		store.put(x.id, x.states[0])
+		s := start(t, Options{Store: store, Replicator: newFakeReplicator()})
+		wantFound(t, s, Search{}, x.id)
+		some := slotsWhere(func(slot int) bool { return slot > 0 })
+		s.Keep(some, some)
+		if _, err := s.List(t.Context(), Search{}); !errors.Is(err, ErrUnlisted) {
+			t.Errorf("got %v", err)
+		}
+		wantFound(t, s, Search{Local: true}, x.id)
+	})
+}

@@ -1,0 +1,126 @@
+package postgres
+
+import (
+	"errors"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
+	"cartd/crdt"
+	"cartd/internal/pgtest"
+)
+
+// beforeLabels takes a table back to the first release.
+const beforeLabels = `DROP INDEX carts_by_label; DROP INDEX carts_awaiting_label;
+	ALTER TABLE carts DROP COLUMN kind; ALTER TABLE carts DROP COLUMN updated_at; ALTER TABLE carts DROP COLUMN labelled;`
+
+// spread returns new carts that were written over a span of time.
+func spread(state crdt.State, n int, span time.Duration) (changes []cart.Change) {
+	for range n {
+		state.Lifetime.Updated = crdt.TimestampAt(at.Add(rand.N(span)))
+		changes = append(changes, cart.Change{ID: cart.NewID(), State: new(state), New: true})
+	}
+	return changes
+}
+
+// rewrite makes a cart a customer's, and stores that as the first release would.
+func rewrite(t *testing.T, where string, b *basket) {
+	t.Helper()
+	b.change(t, func(e crdt.Event) *crdt.Delta {
+		d := e.Touch(b.state)
+		for _, r := range rules.Blank("ann", "EUR", at).Registers {
+			e.Write(d, r.Name, r.Value, false)
+		}
+		return d
+	})
+	encoded := crdt.AppendState(nil, b.state)
+	execute(t, where, "UPDATE carts SET revision = revision + 1, state = $1, checksum = $2, expires_at = 1, expires_hour = 0 WHERE id = $3",
+		encoded, int64(stored.Checksum(b.id, encoded)), b.id[:])
+}
+
+// wantListed checks how many carts of a kind there are, once there is a list.
+func wantListed(t *testing.T, s *Store, kind rules.Kind, want int) {
+	t.Helper()
+	await(t, "there is no list", func() bool {
+		carts, _, err := s.List(background, cart.Query{Kind: kind, Limit: want + 1})
+		if !errors.Is(err, cart.ErrUnlisted) && (err != nil || len(carts) != want) {
+			t.Fatalf("got %d carts of kind %d, want %d: %v", len(carts), kind, want, err)
+		}
+		return err == nil
+	})
+}
+
+// TestRowsOfTheFirstRelease: what an older node rewrites is listed as it is, and so is a table from a dump of that release.
+func TestRowsOfTheFirstRelease(t *testing.T) {
+	t.Parallel()
+	url := pgtest.New(t)
+	s, b, hurt := open(t, url, Options{}), newBasket(), newBasket()
+	commit(t, s, b.add(t, "apples"), hurt.add(t, "pears"))
+	execute(t, url, flipByte, hurt.id[:])
+	rewrite(t, url, b)
+	wantListed(t, s, rules.GuestCart, 0)
+	if n, err := s.Purge(background, crdt.TimestampAt(at)); n != 0 || err != nil {
+		t.Errorf("purged %d, %v", n, err)
+	}
+	wantListed(t, s, rules.CustomerCart, 1)
+
+	execute(t, url, beforeLabels)
+	commit(t, s, newBasket().add(t, "plums"))
+	wantListed(t, s, rules.GuestCart, 1)
+}
+
+// TestLabelsOfALargeTable: carts are kept whatever holds up columns and indexes, and these come when it is over.
+func TestLabelsOfALargeTable(t *testing.T) {
+	t.Parallel()
+	const carts = 2100
+	server := pgtest.Start(t)
+	execute(t, server.URL, "CREATE ROLE clerk LOGIN")
+	for name, hinder := range map[string]func(t *testing.T, url string) (nodes string, end func()){
+		"dumped": func(t *testing.T, url string) (string, func()) { return url, keepLocked(t, url, "SELECT 1 FROM carts") },
+		"pooled": func(t *testing.T, url string) (string, func()) {
+			execute(t, url, addLabels)
+			if pgtest.Exec(url, "CREATE UNIQUE INDEX CONCURRENTLY carts_by_label ON carts (expires_hour)") == nil {
+				t.Fatal("no invalid index is left")
+			}
+			return server.Bouncer(t, "pool_mode=transaction").URL("pooled"), keepLocked(t, url, "LOCK carts IN ROW EXCLUSIVE MODE")
+		},
+		"unowned": func(t *testing.T, url string) (string, func()) {
+			execute(t, url, "GRANT SELECT, INSERT, UPDATE, DELETE ON carts, fragments, goose_db_version TO clerk")
+			as := strings.Replace(url, "cartd@", "clerk@", 1)
+			return as, func() {
+				if err := open(t, as, Options{}).Stats().Unlisted; !errors.Is(err, errNotOwner) {
+					t.Errorf("the operator is told: %v", err)
+				}
+				if m, err := Migrate(background, url, Options{}); err != nil || m.To != 1 {
+					t.Fatalf("migrate: %+v, %v", m, err)
+				}
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			url, b := server.Database(t, name), newBasket()
+			first := open(t, url, Options{StatementTimeout: time.Minute})
+			commit(t, first, spread(*b.add(t, "apples").State, carts, time.Hour)...)
+			_ = first.Close()
+			execute(t, url, beforeLabels)
+			url, end := hinder(t, url)
+			nodes := []*Store{open(t, url, Options{}), open(t, url, Options{})}
+			for _, s := range nodes {
+				commit(t, s, b.add(t, "pears"))
+				wantState(t, s, b)
+				if _, _, err := s.List(background, cart.Query{Limit: 1}); !errors.Is(err, cart.ErrUnlisted) {
+					t.Errorf("got %v", err)
+				}
+			}
+			end()
+			for _, s := range nodes {
+				wantListed(t, s, rules.GuestCart, carts+1)
+			}
+		})
+	}
+}

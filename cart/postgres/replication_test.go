@@ -1,0 +1,32 @@
+package postgres
+
+import (
+	"strings"
+	"testing"
+
+	"cartd/cart"
+	"cartd/internal/pgtest"
+)
+
+func TestReplication(t *testing.T) {
+	t.Parallel()
+	server := pgtest.Start(t)
+	s := open(t, server.URL, Options{})
+	execute(t, server.URL, "CREATE ROLE clerk LOGIN IN ROLE pg_read_all_data")
+	clerk := open(t, strings.Replace(server.URL, "cartd@", "clerk@", 1), Options{})
+	want := func(s *Store, what string, holds func(cart.Replication) bool) {
+		t.Helper()
+		await(t, "not told: "+what, func() bool {
+			z, err := s.Replication(background)
+			return err == nil && holds(z)
+		})
+	}
+	want(s, "no standby", func(z cart.Replication) bool { return !z.Standbys })
+	standby := server.Standby(t)
+	want(s, "one that is abreast", func(z cart.Replication) bool { return z.Standbys && z.Copied >= z.Written })
+	want(clerk, "one that is somewhere", func(z cart.Replication) bool { return z.Standbys && z.Copied == 0 })
+	standby.Stop(t)
+	execute(t, server.URL, "SELECT pg_create_physical_replication_slot('away', TRUE)")
+	commit(t, s, newBasket().add(t, "apples"))
+	want(clerk, "one that is behind", func(z cart.Replication) bool { return z.Standbys && z.Copied > 0 && z.Copied < z.Written })
+}

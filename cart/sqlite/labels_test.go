@@ -1,0 +1,78 @@
+package sqlite
+
+import (
+	"errors"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
+	"cartd/crdt"
+)
+
+// beforeLabels takes a table back to the first release.
+const beforeLabels = `DROP INDEX carts_by_label; DROP INDEX carts_awaiting_label;
+	ALTER TABLE carts DROP COLUMN kind; ALTER TABLE carts DROP COLUMN updated_at; ALTER TABLE carts DROP COLUMN labelled;`
+
+// spread returns new carts that were written over a span of time.
+func spread(state crdt.State, n int, span time.Duration) (changes []cart.Change) {
+	for range n {
+		state.Lifetime.Updated = crdt.TimestampAt(at.Add(rand.N(span)))
+		changes = append(changes, cart.Change{ID: cart.NewID(), State: new(state), New: true})
+	}
+	return changes
+}
+
+// rewrite makes a cart a customer's, and stores that as the first release would.
+func rewrite(t *testing.T, where string, b *basket) {
+	t.Helper()
+	b.change(t, func(e crdt.Event) *crdt.Delta {
+		d := e.Touch(b.state)
+		for _, r := range rules.Blank("ann", "EUR", at).Registers {
+			e.Write(d, r.Name, r.Value, false)
+		}
+		return d
+	})
+	encoded := crdt.AppendState(nil, b.state)
+	execute(t, where, "UPDATE carts SET revision = revision + 1, state = $1, checksum = $2, expires_at = 1, expires_hour = 0 WHERE id = $3",
+		encoded, int64(stored.Checksum(b.id, encoded)), b.id[:])
+}
+
+// wantListed checks how many carts of a kind there are, once there is a list.
+func wantListed(t *testing.T, s *Store, kind rules.Kind, want int) {
+	t.Helper()
+	await(t, func() bool {
+		carts, _, err := s.List(background, cart.Query{Kind: kind, Limit: want + 1})
+		if !errors.Is(err, cart.ErrUnlisted) && (err != nil || len(carts) != want) {
+			t.Fatalf("got %d carts of kind %d, want %d: %v", len(carts), kind, want, err)
+		}
+		return err == nil
+	})
+}
+
+// TestRowsOfTheFirstRelease: they are listed after an upgrade, and after that release was put back for a while.
+func TestRowsOfTheFirstRelease(t *testing.T) {
+	t.Parallel()
+	const carts = 2 * labelsPerStep
+	dir := t.TempDir()
+	s, b, hurt := open(t, dir), newBasket(), newBasket()
+	commit(t, s, b.add(t, "apples"), hurt.add(t, "pears"))
+	commit(t, s, spread(*b.state, carts, time.Hour)...)
+	closeStore(t, s)
+	damageSnapshot(t, dir, hurt.id)
+	execute(t, dir, beforeLabels+"UPDATE journal SET seq = seq")
+	closeStore(t, open(t, dir)) // in the middle of it
+	s = open(t, dir)
+	wantListed(t, s, rules.GuestCart, carts+1)
+	closeStore(t, s)
+
+	rewrite(t, dir, b)
+	s = open(t, dir)
+	wantListed(t, s, rules.GuestCart, carts)
+	if n, err := s.Purge(background, crdt.TimestampAt(at)); n != 0 || err != nil {
+		t.Errorf("purged %d, %v", n, err)
+	}
+	wantListed(t, s, rules.CustomerCart, 1)
+}
