@@ -123,6 +123,9 @@ func (c *cluster) start(durability func(cart int) string) {
 		// A cart is replaced as late as can be: a region that is cut off knows nothing of the new one.
 		CartWrites: 1000,
 	}
+	if c.nemesis.standby {
+		o.Carts = manyCarts
+	}
 	for _, n := range c.nodes {
 		o.Nodes = append(o.Nodes, workload.Node{Name: n.name, Region: n.region.name, API: func() string { return n.url(apiPort, "") }})
 	}

@@ -33,6 +33,8 @@ type nemesis struct {
 	disk  int64 // bytes for the database, 0: enough
 	// pooled says that the nodes reach their database by a pooler.
 	pooled bool
+	// standby says that the database has one, and that there are more carts than nodes have memory for.
+	standby bool
 	// files says that each node keeps a file of its own, and there is no database.
 	files    bool
 	replicas int  // owners of a cart; 0: what is usual
@@ -55,6 +57,8 @@ var nemeses = []nemesis{
 	{name: "slow-fsync", fault: slowFsync, available: most, needs: "strace"},
 	{name: "failing-fsync", fault: failingFsync, available: most, needs: "strace"},
 	{name: "database-refuses", fault: refuseAll, available: most, pooled: true, needs: "pgbouncer"},
+	{name: "database-failover", fault: failOver, standby: true},
+	{name: "database-failover-restarts", fault: failOverAfterRestarts, standby: true},
 	{name: "kill-all", fault: killAll, loses: flushWindow},
 	{name: "rolling-restart", fault: rollingRestart, available: 100_000},
 	{name: "rolling-restart-tls", fault: rollingRestart, available: 100_000, tls: true},

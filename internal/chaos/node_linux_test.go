@@ -76,6 +76,9 @@ func (n *node) start() {
 	} else {
 		args = append(args, "--data-dir", filepath.Join(c.dir, n.name))
 	}
+	if c.nemesis.standby {
+		args = append(args, "--memory", leastMemory)
+	}
 	if c.nemesis.replicas > 0 {
 		args = append(args, "--replicas", strconv.Itoa(c.nemesis.replicas))
 	}
@@ -187,7 +190,10 @@ type status struct {
 		Reachable bool
 		NeedSync  int `json:"need_sync"`
 	}
-	Carts struct{ Indexed bool }
+	Carts struct {
+		Indexed  bool
+		Resident int
+	}
 }
 
 // isInSync reports whether the node has links with all others of its region, and has been compared with every other

@@ -23,10 +23,11 @@ type region struct {
 	cluster *cluster
 	name    string // none where it is the only one
 
-	nodes  []*node        // one that is not at work from the begin comes last
-	host   *host          // of the database
-	server *pgtest.Server // nil: nodes have files of their own
-	pooler *exec.Cmd      // in front of it; nil: there is none
+	nodes   []*node        // one that is not at work from the begin comes last
+	host    *host          // of the database
+	server  *pgtest.Server // nil: nodes have files of their own
+	pooler  *exec.Cmd      // in front of it; nil: there is none
+	standby *standby       // likewise
 }
 
 // newRegion starts the database of a region.
@@ -59,6 +60,9 @@ func newRegion(c *cluster, net *network, p *prepared, n nemesis, i int) *region 
 		Dir: filepath.Join(home, r.host.name), Data: p.data, Log: r.serverLog(),
 		Namespace: r.host.namespace, Address: r.host.address.String(),
 	})
+	if n.standby {
+		r.addStandby(net)
+	}
 	if n.pooled {
 		r.pool()
 	}
@@ -66,6 +70,9 @@ func newRegion(c *cluster, net *network, p *prepared, n nemesis, i int) *region 
 }
 
 func (r *region) databaseURL() string {
+	if r.standby != nil {
+		return fmt.Sprintf("postgres://cartd@%s:%d,%s:%[2]d/postgres?sslmode=disable", r.host.address, pgtest.Port, r.standby.host.address)
+	}
 	if r.pooler != nil {
 		return fmt.Sprintf("postgres://%s@%s:%d/postgres?sslmode=disable", clerk, r.host.address, poolerPort)
 	}

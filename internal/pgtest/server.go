@@ -162,7 +162,7 @@ func (s *Server) fill() error {
 	if err != nil {
 		return err
 	}
-	_, err = hba.WriteString("host all all samenet trust\n")
+	_, err = hba.WriteString("host all all samenet trust\nhost replication all samenet trust\n")
 	return errors.Join(err, hba.Close())
 }
 

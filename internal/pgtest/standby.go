@@ -1,13 +1,20 @@
 package pgtest
 
 import (
+	"cmp"
 	"testing"
 )
 
 // Standby starts a server that follows this one, until Promote.
 func (s *Server) Standby(tb testing.TB) *Server {
 	tb.Helper()
-	standby, err := place(Options{})
+	return s.StandbyWith(tb, Options{})
+}
+
+// StandbyWith is Standby with options. It follows over the network where this server has an address.
+func (s *Server) StandbyWith(tb testing.TB, o Options) *Server {
+	tb.Helper()
+	standby, err := place(o)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -16,7 +23,7 @@ func (s *Server) Standby(tb testing.TB) *Server {
 			tb.Error(err)
 		}
 	})
-	s.Run(tb, "pg_basebackup", "--host="+s.dir, "--username=cartd", "--pgdata="+standby.data(), "--write-recovery-conf", "--checkpoint=fast", "--no-sync")
+	s.Run(tb, "pg_basebackup", "--host="+cmp.Or(s.options.Address, s.dir), "--username=cartd", "--pgdata="+standby.data(), "--write-recovery-conf", "--checkpoint=fast", "--no-sync")
 	standby.Restart(tb)
 	return standby
 }
