@@ -49,17 +49,14 @@ func (s *Service) awaitStored(ctx context.Context) error {
 	if !s.ownsAll() {
 		least = 2 * minPause
 	}
-	s.flushDue(math.MaxInt64)
 	for {
+		s.flushDue(math.MaxInt64) // each time: a cart that was being saved is not due before that is done
 		waited := time.Duration(s.elapsed() - begin)
 		if waited >= least && s.storedUpTo(begin) {
 			return nil
 		}
 		if waited > listWait || ctx.Err() != nil || !s.pause(flushTick) {
 			return &Error{Reason: Unavailable, Detail: "the store lacks the latest writes", Err: ctx.Err()}
-		}
-		if waited < time.Duration(2*ageStep) { // what was being saved then, or counts as just as old
-			s.flushDue(math.MaxInt64)
 		}
 	}
 }
