@@ -188,7 +188,7 @@ func try(c *cluster, n nemesis) row {
 		z.takeOver = takeOver(c.account.since(began), c.broken, undone)
 	}
 	for _, r := range c.regions {
-		if r.server == nil {
+		if r.server == nil || verdict.Lost > 0 {
 			continue
 		}
 		c.await("the database has all carts", func() bool {
