@@ -5,9 +5,6 @@ import "cartd/crdt"
 // A customer's cart that another key made goes into her present one as a guest's does, and stays behind as a merged cart. So its
 // checkouts and idempotency keys stay hers, an old backup cannot bring it back, and it is erased with her.
 
-// formerSelf is the origin of what a cart had before it was moved away and back.
-const formerSelf = "self"
-
 // Inherit returns a customer's cart with what she has in that of another key. s is empty where she has none yet.
 func (by Editor) Inherit(id ID, s *State, formerID ID, former *State) *State {
 	s = by.Swept(s)
@@ -23,8 +20,8 @@ func (by Editor) Inherit(id ID, s *State, formerID ID, former *State) *State {
 	for _, last := range former.VV {
 		switch origin := former.Origin(last.Replica); origin {
 		case "":
-		case string(id[:]):
-			event.Adopt(d, last.Replica, formerSelf)
+		case string(id[:]): // it was moved away and comes back: an origin still, but not its own guest
+			event.Adopt(d, last.Replica, "former "+origin)
 		default:
 			event.Adopt(d, last.Replica, origin)
 		}

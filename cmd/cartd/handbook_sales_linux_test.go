@@ -116,8 +116,8 @@ func salesNeedAPerson(in *incident) {
 
 	in.turnTo("Webhooks are not delivered")
 	receiver.Store(http.StatusOK)
-	for _, id := range regexp.MustCompile(`msg_\S+`).FindAllString(in.Run("cartd webhooks list"), -1) {
+	for _, id := range regexp.MustCompile(`checkout_\S+`).FindAllString(in.Run("cartd webhooks list"), -1) {
 		in.o.Set("ID", id)
-		in.Start("cartd webhooks resend").Wait() // it may have been delivered meanwhile
+		in.Run("cartd webhooks resend")
 	}
 }

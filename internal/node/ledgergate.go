@@ -88,5 +88,5 @@ func (g *ledgerGate) compare() error {
 func (g *ledgerGate) fill(z *status.Checkout) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	z.LedgerID, z.Refusal = g.id, textOf(g.differ)
+	z.LedgerID, z.Refusal, z.Uncompared = g.id, textOf(g.differ), g.region != nil && !g.heard
 }

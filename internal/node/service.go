@@ -18,6 +18,9 @@ import (
 func (n *Node) startService(ctx context.Context) error {
 	c := n.config
 	o := cart.Options{Store: n.store, Limits: c.Limits, Catalogue: n.catalogue.Load, Memory: c.Memory, Logger: n.log}
+	if c.DatabaseURL != "" {
+		o.DatabaseLag = c.DatabaseLag
+	}
 	keys, err := n.ticketKeys()
 	if err != nil {
 		return errors.Join(err, n.store.Close())
@@ -51,6 +54,7 @@ func (n *Node) startService(ctx context.Context) error {
 		n.background(func(ctx context.Context) { n.watchDatabase(ctx, db, &c) })
 	}
 	if n.region == nil {
+		n.onStop(stopTimeout, n.awaitStandbys)
 		return nil
 	}
 	carts.Carts = wrapped(c.Hooks.Carts, gossip.Carts(n.service))

@@ -91,6 +91,7 @@ func fillCarts(z *status.Document, s cart.Stats, indexed bool) {
 		FlushPause:      s.FlushPause.Seconds(),
 		Indexed:         indexed,
 		Repeated:        s.Repeated,
+		Retained:        status.Retained(s.Retained),
 
 		AckedByPeers:    s.AckedByPeers,
 		AckedByDatabase: s.AckedByDatabase,
@@ -115,9 +116,7 @@ func fillStore(z *status.Document, store cart.Store, at string) {
 			Commits: s.Commits, Changes: s.Changes, Conflicts: s.Conflicts, Fragments: s.Fragments,
 			LastBatch: s.LastBatch, LastCommit: s.LastCommit.Seconds(), Damaged: s.Damaged, Newer: s.Newer,
 			Connections: s.Writers.Used + s.Readers.Used, EmptiedSince: store.Landmarks().Emptied, Size: store.Size(),
-		}
-		if s.LastError != nil {
-			z.Store.LastError = s.LastError.Error()
+			LastError: textOf(s.LastError), Unlisted: textOf(s.Unlisted),
 		}
 	case *sqlite.Store:
 		s := store.Stats()

@@ -98,6 +98,14 @@ func (n *Node) flush(ctx context.Context) error {
 	return fmt.Errorf("the database lacks writes, and too few other nodes hold them: %w", err)
 }
 
+// awaitStandbys gives those of the database a moment to get what a node that is alone has saved last.
+func (n *Node) awaitStandbys(ctx context.Context) error {
+	if n.config.DatabaseURL != "" && n.unreachable() == nil {
+		_ = n.service.Flush(ctx) // closing tells of what is not saved
+	}
+	return nil
+}
+
 // closeService closes the service. What is left to other nodes need not wait for the database once more.
 func (n *Node) closeService(ctx context.Context) error {
 	if !n.left {

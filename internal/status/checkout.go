@@ -10,11 +10,12 @@ const lateWebhook = 10 * time.Minute
 
 // Checkout is how a node and its ledger sell.
 type Checkout struct {
-	At        string `json:"ledger_at"`
-	LedgerID  string `json:"ledger_id,omitempty"`  // once it has answered
-	LastError string `json:"last_error,omitempty"` // while it does not
-	NotSetUp  bool   `json:"not_set_up,omitempty"` // nobody asked for it, and the node may not make its tables
-	Refusal   string `json:"refusal,omitempty"`    // another node has another ledger
+	At         string `json:"ledger_at"`
+	LedgerID   string `json:"ledger_id,omitempty"`  // once it has answered
+	LastError  string `json:"last_error,omitempty"` // while it does not
+	NotSetUp   bool   `json:"not_set_up,omitempty"` // nobody asked for it, and the node may not make its tables
+	Refusal    string `json:"refusal,omitempty"`    // another node has another ledger
+	Uncompared bool   `json:"uncompared,omitempty"` // not all nodes have told theirs yet
 
 	// At this node, since the start.
 	Opened       int64 `json:"opened"`
@@ -47,7 +48,10 @@ func (c *Checkout) Unserved() string {
 	if c == nil {
 		return ""
 	}
-	return cmp.Or(c.Refusal, c.LastError)
+	if why := cmp.Or(c.Refusal, c.LastError); why != "" || !c.Uncompared {
+		return why
+	}
+	return "not all nodes and regions have told their ledgers yet"
 }
 
 func (all *findings) checkout(z *Document) {

@@ -179,12 +179,22 @@ type Carts struct {
 	Indexed         bool    `json:"indexed"`
 	Repeated        int64   `json:"repeated_payloads"` // changes from peers that told nothing new
 
+	Retained Retained `json:"retained"`
+
 	// Writes since the start.
 	AckedByPeers    int64 `json:"acknowledged_by_peers"`
 	AckedByDatabase int64 `json:"acknowledged_by_database"`
 	NotDurable      int64 `json:"refused_not_durable"` // neither held them in time
 	Hedges          int64 `json:"hedges"`              // that went to the database because peers were late
 	AskedAbroad     int64 `json:"asked_abroad"`        // times that other regions were asked to hold a cart
+}
+
+// Retained is what was saved within --database-lag, and is remembered for a failover.
+type Retained struct {
+	Carts   int   `json:"carts"`
+	Bytes   int64 `json:"bytes"`
+	Dropped int64 `json:"dropped"` // early, for want of memory; since the start
+	Resaved int64 `json:"resaved"` // since the start
 }
 
 // Store is how the database, or the file, is doing.
@@ -201,6 +211,7 @@ type Store struct {
 	Recovering   bool      `json:"recovering,omitempty"`   // it may have gone back in time, and is being given what it lacks
 	RefusedCarts int       `json:"refused_carts"`          // of which it refuses something, though it takes the rest
 	RefusedBy    string    `json:"refused_by,omitempty"`
+	Unlisted     string    `json:"unlisted,omitempty"` // why its carts cannot be listed
 	Commits      int64     `json:"commits"`
 	Changes      int64     `json:"changes"`   // in the commits
 	Conflicts    int64     `json:"conflicts"` // rows that another node changed at the same time

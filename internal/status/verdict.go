@@ -180,6 +180,12 @@ func (all *findings) store(z *Document) {
 	if s.Damaged > 0 {
 		all.add(AtRisk, "in doubt", "stored carts that fail their checksum: %d; they are answered 503 where no node has them in memory", s.Damaged)
 	}
+	if s.Unlisted != "" && z.takes() {
+		all.add(OK, "lists", "%s", s.Unlisted)
+	}
+	if n := z.Carts.Retained.Dropped; n > 0 {
+		all.add(OK, "retained", "saved carts that were let go before --database-lag was over, for want of memory: %d", n)
+	}
 	if s.Newer > 0 { // a rolling restart mends it, so it must not hold one up
 		all.add(OK, "newer", "stored carts that a later release wrote: %d; they are kept, and answered 503 until this node is upgraded", s.Newer)
 	}

@@ -35,6 +35,11 @@ var (
 	mHedges          = describe("hedges_total", "Writes that went to the database because peers were late.")
 	mAskedAbroad     = describe("asked_abroad_total", "Times that other regions were asked to hold a cart, since this one could hold a write neither in enough nodes nor in its database.")
 
+	mRetained        = describe("retained_carts", "Carts of which what was saved is remembered for --database-lag.")
+	mRetainedBytes   = describe("retained_bytes", "Memory that this takes, beside --memory.")
+	mRetainedDropped = describe("retained_dropped_total", "Such carts that were let go early, for want of memory.")
+	mRetainedResaved = describe("retained_resaved_total", "Such carts that were saved again after the database went back.")
+
 	mStoreReachable   = describe("store_reachable", "Whether the store can be reached.")
 	mStoreAway        = describe("store_away_seconds", "For how long the store cannot be reached; 0 while it can.")
 	mStoreStalled     = describe("store_stalled_seconds", "For how long the store has taken no commit, reachable or not; 0 while it does.")

@@ -54,6 +54,10 @@ func (m *collector) Collect(out chan<- prometheus.Metric) {
 		e.counter(mHedges, float64(c.Hedges))
 		e.counter(mPayloadsRepeated, float64(c.Repeated))
 		e.counter(mAskedAbroad, float64(c.AskedAbroad))
+		e.gauge(mRetained, float64(c.Retained.Carts))
+		e.gauge(mRetainedBytes, float64(c.Retained.Bytes))
+		e.counter(mRetainedDropped, float64(c.Retained.Dropped))
+		e.counter(mRetainedResaved, float64(c.Retained.Resaved))
 	}
 	if s := z.Store; s != nil {
 		e.gauge(mStoreReachable, truth(s.Reachable))
