@@ -84,19 +84,3 @@ func (s *Service) sweepCart(ctx context.Context, id ID, due time.Time) error {
 	}
 	return err
 }
-
-// sweepPredecessor empties the one of two states of a customer's cart that had expired before the other began, which are about
-// to be joined. r.mu is locked.
-func (s *Service) sweepPredecessor(r *resident, d *crdt.Delta) {
-	var earlier *State
-	switch {
-	case len(d.Base) == 0 && rules.Succeeds(r.latest, &d.State):
-		earlier = crdt.Join(new(State), &d.State)
-	case rules.Succeeds(&d.State, r.latest):
-		earlier = r.latest
-	default:
-		return
-	}
-	sweep := s.editor(newReplicaID(), ownAccess).Sweep(earlier) // a request may be making the next event of the residence
-	s.push(r, crdt.Merge(&crdt.Delta{State: *earlier}, sweep), nil, nil, Default)
-}

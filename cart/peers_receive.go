@@ -115,7 +115,6 @@ func (s *Service) joinOne(r *resident, d *crdt.Delta, safe bool, sender uint64) 
 	if !r.latest.Erased && d.VV.Get(r.replica) > r.latest.VV.Get(r.replica) {
 		return errForged
 	}
-	s.sweepPredecessor(r, d)
 	from := r.latest
 	state, err := from.Apply(d)
 	switch {

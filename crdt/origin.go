@@ -31,6 +31,15 @@ func (s *State) Origin(r ReplicaID) string {
 	return origin
 }
 
+// Adopter returns the replica that noted the origin of another, or r itself if that is one of the state's own.
+func (s *State) Adopter(r ReplicaID) ReplicaID {
+	name := originName(r)
+	if note := s.Registers.Find(string(name[:])); note != nil {
+		return note.Stamp.Dot.Replica
+	}
+	return r
+}
+
 // Superseded reports whether an entry of l is an assignment in whose place a later one of the same origin counts.
 func (s *State) Superseded(l *Line, e Entry) bool {
 	last, ok := s.lastAssignments(l.Counter, s.Counts)[s.Origin(e.Dot.Replica)]

@@ -103,13 +103,14 @@ func (by Editor) ClearSale(s *State, sold Claim) *crdt.Delta {
 		return nil
 	}
 	event := crdt.Event{Replica: by.Replica, At: s.Lifetime.Updated + 1}
-	var expires crdt.Timestamp
-	if !by.Now.Expired(s.Lifetime) {
+	alive := !by.Now.Expired(s.Lifetime)
+	if alive {
 		event.At = s.Lifetime.Updated.Next(by.Clock())
-		expires = expiry(s, event.At)
 	}
 	d := event.Cancel(s, live)
-	d.Lifetime.Expires = expires
+	if alive {
+		prolong(s, event, d)
+	}
 	if offered {
 		event.Retract(d, *note)
 	}

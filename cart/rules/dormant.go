@@ -20,10 +20,10 @@ func (m Moment) Dormant(s *State) bool {
 	return (len(s.VV) == 0 || m.Expired(s.Lifetime)) && KindOf(s) == CustomerCart
 }
 
-// Show returns what clients see of a cart: s itself, unless it is a customer's that has expired.
+// Show returns what clients see of a cart: s itself, unless it is a customer's with something that has expired.
 func (m Moment) Show(s *State) *State {
 	if len(s.VV) == 0 || !m.Dormant(s) {
-		return s
+		return withoutLapsed(s)
 	}
 	kept := slices.DeleteFunc(slices.Clone(s.Registers), func(r crdt.Register) bool { return ofShopper(r) || r.Name >= registerSwept })
 	return &State{VV: s.VV, Lifetime: s.Lifetime, Registers: append(kept, standInMark)}
@@ -42,15 +42,22 @@ func ofShopper(r crdt.Register) bool {
 	return r.Name == registerNote || r.Name == registerEmail || strings.HasPrefix(r.Name, prefixMetadata)
 }
 
-// wake has a write applied to an empty cart in the place of a dormant one. One that changes nothing leaves it dormant.
+func (by Editor) mustWake(s *State) bool {
+	return by.Now.Dormant(s) || dropLapsed(s, by.Replica) != nil
+}
+
+// wake makes a cart what it is shown as, and has a write applied to that. One that changes nothing leaves it as it was.
 func (by Editor) wake(s *State, write func(*State) (Outcome, error)) (Outcome, error) {
-	var empty *State
-	if len(s.VV) == 0 {
-		empty = after(new(State), by.begin(s.Registers...))
-	} else {
-		empty = after(s, by.Sweep(s))
+	var awake *State
+	switch {
+	case len(s.VV) == 0:
+		awake = after(new(State), by.begin(s.Registers...))
+	case by.Now.Dormant(s):
+		awake = after(s, by.Sweep(s))
+	default:
+		awake = after(s, dropLapsed(s, by.Replica))
 	}
-	made, err := write(empty)
+	made, err := write(awake)
 	switch {
 	case err != nil:
 	case made.Delta == nil:
@@ -67,16 +74,6 @@ func (by Editor) Sweep(s *State) *crdt.Delta {
 	d := event.Reset(s, ofShopper)
 	event.Write(d, registerSwept, strconv.FormatInt(by.Now.UnixMilli(), 10), false)
 	return d
-}
-
-// Succeeds reports whether a customer's cart began after another one of its id had expired, which no event has emptied: it comes from
-// an old backup, say. That has to be swept before the two are joined.
-func Succeeds(later, earlier *State) bool {
-	if earlier.Lifetime.Created == 0 || later.Lifetime.Created <= earlier.Lifetime.Expires || KindOf(earlier) != CustomerCart {
-		return false
-	}
-	_, swept := PurgeTime(earlier)
-	return !swept
 }
 
 // PurgeTime returns from when on [TimeToPurge] runs for a cart, unless it is not to be deleted as it is.

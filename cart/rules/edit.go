@@ -106,7 +106,7 @@ func (e *edit) apply(event crdt.Event, c Command) error {
 	if err != nil || delta == nil {
 		return err
 	}
-	delta.Lifetime.Expires = expiry(e.state, event.At)
+	prolong(e.state, event, delta)
 	for i := range delta.Operations {
 		delta.Operations[i].At = e.stamp(event.At)
 	}

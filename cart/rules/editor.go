@@ -35,7 +35,7 @@ var ErrBusy = &Error{Reason: NotDurable, Detail: "more is asked of the node than
 // Apply applies the steps of a request that were not executed before, all or none. They have passed [Limits.CheckBatch].
 func (by Editor) Apply(ctx context.Context, s *State, q Request) (Outcome, error) {
 	apply := func(s *State) (Outcome, error) { return (&edit{Editor: by, state: s}).run(ctx, &q) }
-	if !by.Now.Dormant(s) {
+	if !by.mustWake(s) {
 		return apply(s)
 	}
 	if err := Unmet(by.Now.Show(s), q); err != nil {
@@ -59,6 +59,7 @@ func (by Editor) begin(registers ...crdt.Register) *crdt.Delta {
 	for _, r := range registers {
 		event.Write(d, r.Name, r.Value, false)
 	}
-	d.Lifetime = crdt.Lifetime{Created: event.At, Updated: event.At, Expires: expiry(&d.State, event.At)}
+	d.Lifetime.Created = event.At
+	prolong(&d.State, event, d)
 	return d
 }

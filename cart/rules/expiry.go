@@ -16,14 +16,6 @@ const (
 	CustomerTimeToLive = 3 * TimeToLive // of a customer's cart
 )
 
-// expiry returns when a cart expires that is written to at a time.
-func expiry(s *State, written crdt.Timestamp) crdt.Timestamp {
-	if _, ok := CustomerOf(s); ok {
-		return crdt.TimestampAt(written.Time().Add(CustomerTimeToLive))
-	}
-	return crdt.TimestampAt(written.Time().Add(TimeToLive))
-}
-
 // Moment is the present time, as far as it is known, by which carts expire.
 type Moment struct {
 	time.Time

@@ -137,7 +137,13 @@ func (e *edit) checkText(before *State) error {
 
 // textOf returns how many bytes the SKUs, options and registers of a cart have.
 func textOf(s *State) int {
-	return s.Weight().Text + s.Registers.Text() - s.Registers.WithPrefix(prefixCheckpoint).Text() - s.Registers.WithPrefix(crdt.OriginPrefix).Text()
+	n := s.Weight().Text
+	for _, r := range s.Registers {
+		if ofShopper(r) {
+			n += len(r.Name) + len(r.Value)
+		}
+	}
+	return n
 }
 
 func (e *edit) checkCodes(before *State) error {

@@ -20,7 +20,7 @@ func (by Editor) Merge(s *State, guestID ID, guest *State) (Outcome, error) {
 		}
 		return made, by.checkMerge(made.State)
 	}
-	if by.Now.Dormant(s) {
+	if by.mustWake(s) {
 		return by.wake(s, merge)
 	}
 	return merge(s)
@@ -40,7 +40,7 @@ func (by Editor) MarkMerged(guest *State, into ID) *crdt.Delta {
 	event := crdt.Event{Replica: by.Replica, At: guest.Lifetime.Updated.Next(by.Clock())}
 	d := event.Touch(guest)
 	event.Write(d, registerMerged, string(into[:]), false)
-	d.Lifetime.Expires = expiry(guest, event.At) // time for late writes to arrive
+	prolong(guest, event, d) // time for late writes to arrive
 	return d
 }
 
@@ -63,7 +63,7 @@ func (by Editor) join(s *State, guestID ID, guest *State, at crdt.Timestamp) Out
 	brought := m.brought()
 	joined := crdt.Join(s, brought)
 	d := m.event.Cancel(joined, m.debts(brought))
-	d.Lifetime.Expires = expiry(s, at)
+	prolong(s, m.event, d)
 	for _, last := range guest.VV {
 		if s.Origin(last.Replica) == "" {
 			m.event.Adopt(d, last.Replica, string(guestID[:]))

@@ -116,7 +116,7 @@ func (o oracle) debts(guest, hers deeds) deeds {
 		}
 	}
 	for i, d := range o {
-		if (guest&^hers&^dead).has(i) && d.units > 0 && o.sum(guest) > 0 && o.sum(hers) < 0 {
+		if (guest &^ hers &^ dead).has(i) && d.units > 0 && o.sum(guest) > 0 && o.sum(hers) < 0 {
 			return hers
 		}
 	}

@@ -156,6 +156,29 @@ func TestDormantCart(t *testing.T) {
 	}
 }
 
+// A cart that is made where its id is unknown meets another: from an old backup, or from a region where it has lived on.
+func TestTwoCartsOfOneID(t *testing.T) {
+	for pause, want := range map[time.Duration]string{CustomerTimeToLive + TimeToPurge: "C=1 D=1", CustomerTimeToLive - time.Hour: "A=1 B=1 C=1 D=1"} {
+		guest, old, now := beforeLogin(t)
+		guest.do(addN("A", 1))
+		old.merge(guest)
+		now.advance(TimeToLive)
+		old.do(addN("B", 1))
+		now.advance(pause)
+		next := stocked(t, old.shop, Blank("ann", "EUR", now.now))
+		guest = create(t, old.shop, addN("C", 1))
+		guest.id = ID{3}
+		next.merge(guest)
+		next.do(addN("D", 1))
+		next.state = crdt.Join(next.state, old.state)
+		if got := linesOf(next.editor().Now.Show(next.state)); got != want {
+			t.Errorf("after %v it shows %q, want %q", pause, got, want)
+		}
+		next.do(Touch{})
+		next.want(want)
+	}
+}
+
 func TestCustomerCartID(t *testing.T) {
 	var key CustomerKey
 	// printf 'cart\0ann\0EUR\0%s' 0 | openssl mac -digest sha256 -macopt hexkey:00 HMAC

@@ -35,6 +35,7 @@ const (
 	registerImage    = "i" // of a line
 
 	prefixMetadata   = "m." // of both, followed by the key
+	prefixActivity   = "a." // of a customer's cart, empty, followed by 8 hexadecimal digits that only tell them apart
 	prefixCheckpoint = "v." // of the cart, followed by the name in 16 hexadecimal digits
 )
 

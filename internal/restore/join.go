@@ -91,11 +91,11 @@ func (r *restoration) take(ctx context.Context, id cart.ID) error {
 func (r *restoration) put(ctx context.Context, id cart.ID, state *crdt.State) error {
 	joined, lacks := state, true
 	switch there, err := r.into.Load(ctx, id); {
-	case err == nil && rules.Succeeds(there, state): // she has come back since, and its lines must not
+	case err == nil && succeeds(there, state): // she has come back since, and its lines must not
 		r.expired++
 		return nil
 	case err == nil:
-		if rules.Succeeds(state, there) {
+		if succeeds(state, there) {
 			state = crdt.Join(r.editor().Swept(there), state)
 		}
 		joined = crdt.Join(there, state)
@@ -188,3 +188,8 @@ const (
 	commitAttempts  = 12
 	reportRestoring = 10 * time.Second
 )
+
+// succeeds reports whether a customer's cart began after another one of its id had expired.
+func succeeds(later, earlier *crdt.State) bool {
+	return rules.KindOf(earlier) == rules.CustomerCart && later.Lifetime.Created > earlier.Lifetime.Expires
+}

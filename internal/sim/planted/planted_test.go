@@ -99,7 +99,7 @@ var bugs = []bug{
 	},
 	{
 		"readers see what is not durable", "cart",
-		"\treturn r.durable, nil\n", "\treturn r.latest, nil\n",
+		"return s.shown(r.durable, a), nil", "return r.latest, nil",
 		[]string{"dirty-read"},
 		"",
 		1,
@@ -346,8 +346,8 @@ var bugsOfCustomers = []bug{
 		1,
 	},
 	{
-		"join a cart with its predecessor", "cart",
-		"s.sweepPredecessor(r, d)", "",
+		"show what an old backup brings back", "cart",
+		"return withoutLapsed(s)", "return s",
 		[]string{"resurfaced"},
 		"",
 		1,
