@@ -141,7 +141,7 @@ func TestWhoMay(t *testing.T) {
 	}
 	nodes := map[string]*shop{"the owner": m.shop, "another node": another(false), "a node whose owner has Dev": another(true)}
 	if testing.Short() {
-		delete(nodes, "another node")
+		nodes = map[string]*shop{"the owner": m.shop}
 	}
 	missing, notFound := routes(), make(map[string]bool)
 	for table, newScene := range map[string]func() scene{whoMay: m.guestScene, whoMayHers: m.herScene} {

@@ -40,7 +40,7 @@ func (c *scratch) rendering(service *cart.Service) rendering {
 	z := rendering{body: c.body}
 	b := service.AppendContext(c.text[:0], &c.view)
 	context := len(b)
-	b = appendETag(b, c.view.Version(), ownWarnings(service, &c.view))
+	b = appendETag(b, c.view.Version(), variantOf(service, &c.view))
 	tag := len(b)
 	b = strconv.AppendInt(b, int64(len(z.body)), 10)
 	c.text = b

@@ -45,11 +45,12 @@ func TestMyCart(t *testing.T) {
 	m.do("GET", path, "", ada...).wantUnits(0)
 	m.do("GET", "/v1/carts", "", m.admin...).shows(`"carts":[]`)
 
-	added := m.do("POST", path+lineItemsPath, `{"sku":"A"}`, as("ada", "Cart-Context", blank.header.Get("Cart-Context"))...).wantUnits(1)
+	saw := as("ada", "Cart-Context", blank.header.Get("Cart-Context"), "If-Match", blank.header.Get("ETag"))
+	added := m.do("POST", path+lineItemsPath, `{"sku":"A"}`, saw...).wantUnits(1)
 	m.do("GET", myCart, "", as("ada", "If-None-Match", blank.header.Get("ETag"))...).wantUnits(1)
 	m.do("GET", myCart, "", as("ada", "If-None-Match", added.header.Get("ETag"))...).want(304)
 	m.do("GET", myCartRoute+"?currency=USD", "", ada...).wantUnits(0)
-	m.do("GET", myCart, "", as("bob")...).wantUnits(0)
+	m.do("GET", myCart, "", as("bob", "If-None-Match", blank.header.Get("ETag"))...).wantUnits(0) // from the cache of the same browser
 
 	const priced = `{"sku":"B","unit_price":{"amount":1,"currency":"EUR"}}`
 	m.do("POST", path+lineItemsPath, priced, ada...).wantProblem(422, "validation-failed", "/unit_price")
@@ -233,6 +234,31 @@ func TestOwnersThatAreNotSetUpArePassedOver(t *testing.T) {
 		if a := m.before(first).send(c.request(route, c.holder...)); a.status != 200 || len(first.seen) != 1 {
 			t.Errorf("beside an owner with %s: %d %s", name, a.status, a.body)
 		}
+	}
+}
+
+func TestPagesMaySendWhoTheCustomerIs(t *testing.T) {
+	const origin, headers = "https://shop.example", "Authorization, Cart-Customer"
+	r, w := httptest.NewRequest("OPTIONS", mergeRoute, nil), httptest.NewRecorder()
+	setHeaders(r, []string{"Origin", origin, "Access-Control-Request-Method", "POST", "Access-Control-Request-Headers", headers})
+	New(Options{Guard: Guard{Origins: []string{origin}}}).ServeHTTP(w, r)
+	if got := w.Header().Get("Access-Control-Allow-Headers"); got != headers { // * would not stand for Authorization
+		t.Errorf("%q are allowed", got)
+	}
+}
+
+func TestReadOfACustomerAllocatesNoMore(t *testing.T) {
+	if testing.Short() {
+		t.Skip("pools lose what they hold under the race detector")
+	}
+	m := openMall(t)
+	allocations := func(c scene) float64 {
+		r, w := c.request("GET "+cartRoute, c.holder...), &quiet{header: http.Header{}}
+		return testing.AllocsPerRun(1000, func() { m.handler.ServeHTTP(w, r) })
+	}
+	allocations(m.cartScene()) // the ids of the first requests take one less
+	if guest, customer := allocations(m.cartScene()), allocations(m.herScene()); customer > guest {
+		t.Errorf("%v allocations with a JWT, %v with a token", customer, guest)
 	}
 }
 

@@ -174,3 +174,40 @@ func TestUnknownDurability(t *testing.T) {
 		t.Errorf("a refused write changed the cart: %s", a.body)
 	}
 }
+
+func TestDurabilityInRegions(t *testing.T) {
+	m := openMall(t)
+	c := m.cartScene()
+	old, owner := versioned{&ownerOf{Handler: m.handler}, 2}, &ownerOf{Handler: m.handler}
+	byDefault := func(f Forwarder) *shop {
+		return m.with(func(o *Options) { o.Durability, o.Forwarder = cart.AllRegions, f })
+	}
+	for i, test := range []struct {
+		at             *shop
+		asked, reached string
+	}{
+		{m.shop, "regions=all", "database; regions=1"},
+		{m.shop, "database; regions=1", "database; regions=1"},
+		{byDefault(nil), "", "database; regions=1"},
+		{byDefault(nil), "default", "database"},
+		{byDefault(owners{old, owner}), "", "database; regions=1"},
+	} {
+		headers := c.holder
+		if test.asked != "" {
+			headers = append(headers, "Cart-Durability", test.asked)
+		}
+		if got := test.at.do("POST", c.path+lineItemsPath, `{"sku":"A"}`, headers...).want(200).header.Get("Cart-Durability"); got != test.reached {
+			t.Errorf("%d: %q, not %q", i, got, test.reached)
+		}
+	}
+	if len(old.seen) != 0 || len(owner.seen) != 1 {
+		t.Errorf("the old owner got %d requests, the new one %d", len(old.seen), len(owner.seen))
+	}
+	for _, asked := range []string{"regions=0", "regions=65", "regions=", "regions=two"} {
+		m.do("PATCH", c.path, `{}`, append(c.holder, "Cart-Durability", asked)...).wantProblem(400, "malformed-request", "")
+	}
+	m.do("PATCH", c.path, `{"note":"x"}`, append(c.holder, "Cart-Durability", "regions=2")...).wantProblem(503, "not-durable", "")
+	if m.do("GET", c.path, "", c.holder...).cart().Note == nil {
+		t.Error("the write that reached too few regions is gone")
+	}
+}

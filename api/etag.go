@@ -55,21 +55,29 @@ func entityTags(headers []string) iter.Seq[string] {
 }
 
 const (
-	etagLength     = 13 // with its quotes
-	warningsLength = 9  // what a cart with warnings has more: a dot and their checksum
+	etagLength    = 13 // with its quotes
+	variantLength = 9  // what a variant adds: a dot and its checksum
 )
 
-// appendETag appends the entity tag of a version. [RFC 9110, 8.8.3] Warnings depend on the limits of the node, so that one
-// version may be shown with different ones.
-func appendETag(b []byte, version uint64, warnings []string) []byte {
+// appendETag appends the entity tag of a version. [RFC 9110, 8.8.3] One that may be shown in several ways has a variant.
+func appendETag(b []byte, version uint64, variant []string) []byte {
 	var raw [8]byte
 	binary.BigEndian.PutUint64(raw[:], version)
 	b = append(b, '"')
 	b = base64.RawURLEncoding.AppendEncode(b, raw[:])
-	if warnings != nil {
-		b = fmt.Appendf(b, ".%08x", crc32.ChecksumIEEE([]byte(strings.Join(warnings, "\n"))))
+	if variant != nil {
+		b = fmt.Appendf(b, ".%08x", crc32.ChecksumIEEE([]byte(strings.Join(variant, "\n"))))
 	}
 	return append(b, '"')
+}
+
+// variantOf returns what the version of a cart does not tell of its answer, or nil. All carts that there are not yet have one
+// version, and one URL too: a browser would show the next customer what it has kept of the last.
+func variantOf(service *cart.Service, v *cart.View) []string {
+	if len(v.State().VV) == 0 {
+		return []string{v.ID.String()}
+	}
+	return ownWarnings(service, v)
 }
 
 // ownWarnings returns the warnings of a cart for its entity tag, where the limits of this node bring others than the usual ones.
@@ -91,7 +99,7 @@ func ownWarnings(service *cart.Service, v *cart.View) []string {
 // closingQuote returns where appendETag has ended an entity tag.
 func closingQuote(tag string) int {
 	if len(tag) > etagLength && tag[etagLength-1] == '.' {
-		return etagLength - 1 + warningsLength
+		return etagLength - 1 + variantLength
 	}
 	return etagLength - 1
 }

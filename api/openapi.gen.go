@@ -109,7 +109,7 @@ type CartCreate struct {
 type CartList struct {
 	Carts []Cart `json:"carts"`
 
-	// NextCursor The `cursor` of the next page. Only `null` ends the list; a page before that may be short, or empty.
+	// NextCursor The `cursor` of the next page, or `null` at the end.
 	NextCursor *string `json:"next_cursor"`
 }
 
@@ -447,7 +447,7 @@ type MergedCart struct {
 
 // MergedLineItem defines model for MergedLineItem.
 type MergedLineItem struct {
-	// Came Units that the guest's cart brought.
+	// Came Units that the guest's cart brought; below zero for a late removal.
 	//
 	// Example: 1
 	Came int64 `json:"came"`

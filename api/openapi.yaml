@@ -305,7 +305,8 @@ paths:
         The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
         show the cart and take changes until the erasure reaches them; such changes are erased with it.
 
-        A customer's cart is emptied instead, and stays hers. Only the back office erases a customer.
+        A customer's cart is emptied instead, and stays hers. Only the back office erases a customer. Checkouts of the cart stay
+        in the ledger.
       parameters:
         - $ref: '#/components/parameters/CartContext'
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -632,7 +633,8 @@ paths:
       summary: Get a ticket to follow a cart
       description: |
         For browsers, whose `EventSource` sends no headers. A ticket opens the events of this cart, at any node, and
-        nothing else; a stream that it has opened goes on after it has run out. The request has no body.
+        nothing else; a stream that it has opened goes on after it has run out. The request has no body. It makes a customer's cart
+        that there is not yet.
       parameters:
         - $ref: '#/components/parameters/CartContext'
         - $ref: '#/components/parameters/RequestID'
@@ -941,7 +943,8 @@ paths:
       description: |
         Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
         repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
-        for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`.
+        for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
+        that would be three times as large as one may is refused, with 422 `size-limit`.
 
         A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
         `Cart-Context` of either cart is heeded, and any other is ignored.
@@ -1471,7 +1474,8 @@ components:
 
         `cart-merged`: the guest has logged in. `merged_into` names the customer's cart, unless the caller is another customer.
 
-        `customer-erased`: the cart was the caller's, and she was erased. `GET /v1/me/cart` gives her a new one.
+        `customer-erased`: the cart was the caller's, and she was erased. `GET /v1/me/cart` without
+        the old `Cart-Context` gives her a new one.
       headers:
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -1869,7 +1873,7 @@ components:
         id: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
         sku: {type: string, example: TEE-RED}
         had: {description: Units in her cart before., type: integer, format: int64, example: 2}
-        came: {description: Units that the guest's cart brought., type: integer, format: int64, example: 1}
+        came: {description: Units that the guest's cart brought; below zero for a late removal., type: integer, format: int64, example: 1}
         now: {description: Units in her cart now., type: integer, format: int64, example: 3}
 
     CartList:
@@ -1879,10 +1883,7 @@ components:
         carts:
           type: array
           items: {$ref: '#/components/schemas/Cart'}
-        next_cursor:
-          description: The `cursor` of the next page. Only `null` ends the list; a page before that may be short, or empty.
-          type: string
-          nullable: true
+        next_cursor: {description: 'The `cursor` of the next page, or `null` at the end.', type: string, nullable: true}
 
     Explanation:
       type: object

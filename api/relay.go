@@ -167,7 +167,8 @@ func (y *relay) request(r *http.Request) *http.Request {
 // long where nothing is wrong with the owner; for others there is time to try three.
 func (y *relay) patience() time.Duration {
 	most := y.server.timeout / 4
-	if want := y.header.Get("Cart-Durability"); want != "" && want != "default" || y.in.Pattern == openRoute {
+	asksLedger := slices.Contains([]string{openRoute, completeRoute, cancelRoute, customerRoute}, y.in.Pattern)
+	if want := y.header.Get("Cart-Durability"); want != "" && want != "default" || asksLedger {
 		most *= 3
 	}
 	return min(most, time.Until(y.deadline))

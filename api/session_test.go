@@ -38,4 +38,12 @@ func TestSessionLogsInAndChecksOut(t *testing.T) {
 	if left := must(carts.GetMyCartWithResponse(ctx, &client.GetMyCartParams{Currency: "EUR"}, key)).JSON200; left.ID != hers.ID || left.TotalQuantity != 0 {
 		t.Errorf("%+v", left)
 	}
+
+	m.do("DELETE", "/v1/customers/"+hers.customer, "", m.admin...).want(204)
+	if _, err := carts.GetCartWithResponse(ctx, hers.ID, key); err == nil {
+		t.Error("her cart is still there")
+	}
+	if _, err := carts.GetMyCartWithResponse(ctx, &client.GetMyCartParams{Currency: "EUR"}, key); err != nil {
+		t.Errorf("she gets no new cart: %v", err)
+	}
 }

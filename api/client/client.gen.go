@@ -116,7 +116,7 @@ type CartCreate struct {
 type CartList struct {
 	Carts []Cart `json:"carts"`
 
-	// NextCursor The `cursor` of the next page. Only `null` ends the list; a page before that may be short, or empty.
+	// NextCursor The `cursor` of the next page, or `null` at the end.
 	NextCursor *string `json:"next_cursor"`
 }
 
@@ -454,7 +454,7 @@ type MergedCart struct {
 
 // MergedLineItem defines model for MergedLineItem.
 type MergedLineItem struct {
-	// Came Units that the guest's cart brought.
+	// Came Units that the guest's cart brought; below zero for a late removal.
 	//
 	// Example: 1
 	Came int64 `json:"came"`
@@ -832,7 +832,8 @@ type ClientInterface interface {
 	// The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
 	// show the cart and take changes until the erasure reaches them; such changes are erased with it.
 	//
-	// A customer's cart is emptied instead, and stays hers. Only the back office erases a customer.
+	// A customer's cart is emptied instead, and stays hers. Only the back office erases a customer. Checkouts of the cart stay
+	// in the ledger.
 	//
 	// Corresponds with DELETE /v1/carts/{cart_id} (the `EraseCart` operationId).
 	EraseCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -903,7 +904,8 @@ type ClientInterface interface {
 	// CreateTicket Get a ticket to follow a cart
 	//
 	// For browsers, whose `EventSource` sends no headers. A ticket opens the events of this cart, at any node, and
-	// nothing else; a stream that it has opened goes on after it has run out. The request has no body.
+	// nothing else; a stream that it has opened goes on after it has run out. The request has no body. It makes a customer's cart
+	// that there is not yet.
 	//
 	// Corresponds with POST /v1/carts/{cart_id}/events/tickets (the `CreateTicket` operationId).
 	CreateTicket(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -1068,7 +1070,8 @@ type ClientInterface interface {
 	//
 	// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
 	// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
-	// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`.
+	// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
+	// that would be three times as large as one may is refused, with 422 `size-limit`.
 	//
 	// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
 	// `Cart-Context` of either cart is heeded, and any other is ignored.
@@ -1082,7 +1085,8 @@ type ClientInterface interface {
 	//
 	// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
 	// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
-	// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`.
+	// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
+	// that would be three times as large as one may is refused, with 422 `size-limit`.
 	//
 	// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
 	// `Cart-Context` of either cart is heeded, and any other is ignored.
@@ -1199,7 +1203,8 @@ func (c *Client) CreateCart(ctx context.Context, body CreateCartJSONRequestBody,
 // The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
 // show the cart and take changes until the erasure reaches them; such changes are erased with it.
 //
-// A customer's cart is emptied instead, and stays hers. Only the back office erases a customer.
+// A customer's cart is emptied instead, and stays hers. Only the back office erases a customer. Checkouts of the cart stay
+// in the ledger.
 //
 // Corresponds with DELETE /v1/carts/{cart_id} (the `EraseCart` operationId).
 func (c *Client) EraseCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1350,7 +1355,8 @@ func (c *Client) FollowCart(ctx context.Context, cartID CartID, reqEditors ...Re
 // CreateTicket Get a ticket to follow a cart
 //
 // For browsers, whose `EventSource` sends no headers. A ticket opens the events of this cart, at any node, and
-// nothing else; a stream that it has opened goes on after it has run out. The request has no body.
+// nothing else; a stream that it has opened goes on after it has run out. The request has no body. It makes a customer's cart
+// that there is not yet.
 //
 // Corresponds with POST /v1/carts/{cart_id}/events/tickets (the `CreateTicket` operationId).
 func (c *Client) CreateTicket(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1695,7 +1701,8 @@ func (c *Client) GetMyCart(ctx context.Context, params *GetMyCartParams, reqEdit
 //
 // Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
 // repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
-// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`.
+// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
+// that would be three times as large as one may is refused, with 422 `size-limit`.
 //
 // A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
 // `Cart-Context` of either cart is heeded, and any other is ignored.
@@ -1719,7 +1726,8 @@ func (c *Client) MergeCartWithBody(ctx context.Context, params *MergeCartParams,
 //
 // Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
 // repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
-// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`.
+// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
+// that would be three times as large as one may is refused, with 422 `size-limit`.
 //
 // A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
 // `Cart-Context` of either cart is heeded, and any other is ignored.
@@ -2999,7 +3007,8 @@ type ClientWithResponsesInterface interface {
 	// The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
 	// show the cart and take changes until the erasure reaches them; such changes are erased with it.
 	//
-	// A customer's cart is emptied instead, and stays hers. Only the back office erases a customer.
+	// A customer's cart is emptied instead, and stays hers. Only the back office erases a customer. Checkouts of the cart stay
+	// in the ledger.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -3082,7 +3091,8 @@ type ClientWithResponsesInterface interface {
 	// CreateTicketWithResponse Get a ticket to follow a cart
 	//
 	// For browsers, whose `EventSource` sends no headers. A ticket opens the events of this cart, at any node, and
-	// nothing else; a stream that it has opened goes on after it has run out. The request has no body.
+	// nothing else; a stream that it has opened goes on after it has run out. The request has no body. It makes a customer's cart
+	// that there is not yet.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -3267,7 +3277,8 @@ type ClientWithResponsesInterface interface {
 	//
 	// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
 	// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
-	// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`.
+	// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
+	// that would be three times as large as one may is refused, with 422 `size-limit`.
 	//
 	// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
 	// `Cart-Context` of either cart is heeded, and any other is ignored.
@@ -3281,7 +3292,8 @@ type ClientWithResponsesInterface interface {
 	//
 	// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
 	// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
-	// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`.
+	// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
+	// that would be three times as large as one may is refused, with 422 `size-limit`.
 	//
 	// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
 	// `Cart-Context` of either cart is heeded, and any other is ignored.
@@ -3978,7 +3990,8 @@ func (c *ClientWithResponses) CreateCartWithResponse(ctx context.Context, body C
 // The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
 // show the cart and take changes until the erasure reaches them; such changes are erased with it.
 //
-// A customer's cart is emptied instead, and stays hers. Only the back office erases a customer.
+// A customer's cart is emptied instead, and stays hers. Only the back office erases a customer. Checkouts of the cart stay
+// in the ledger.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -4109,7 +4122,8 @@ func (c *ClientWithResponses) FollowCartWithResponse(ctx context.Context, cartID
 // CreateTicketWithResponse Get a ticket to follow a cart
 //
 // For browsers, whose `EventSource` sends no headers. A ticket opens the events of this cart, at any node, and
-// nothing else; a stream that it has opened goes on after it has run out. The request has no body.
+// nothing else; a stream that it has opened goes on after it has run out. The request has no body. It makes a customer's cart
+// that there is not yet.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -4402,7 +4416,8 @@ func (c *ClientWithResponses) GetMyCartWithResponse(ctx context.Context, params 
 //
 // Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
 // repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
-// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`.
+// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
+// that would be three times as large as one may is refused, with 422 `size-limit`.
 //
 // A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
 // `Cart-Context` of either cart is heeded, and any other is ignored.
@@ -4422,7 +4437,8 @@ func (c *ClientWithResponses) MergeCartWithBodyWithResponse(ctx context.Context,
 //
 // Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
 // repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
-// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`.
+// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
+// that would be three times as large as one may is refused, with 422 `size-limit`.
 //
 // A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
 // `Cart-Context` of either cart is heeded, and any other is ignored.

@@ -62,7 +62,7 @@ func (s *Session) Do(r *http.Request) (*http.Response, error) {
 		switch {
 		case err == nil:
 			return response, s.learn(r, response, body)
-		case showsCart(err):
+		case showsCart(err), problemOf(err) == "customer-erased": // her next cart is another one, and this answer has no context
 			s.Context = response.Header.Get("Cart-Context")
 			return nil, err
 		case happened && erases(r) && problemOf(err) == "cart-not-found":

@@ -58,7 +58,8 @@ export interface paths {
          *     The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
          *     show the cart and take changes until the erasure reaches them; such changes are erased with it.
          *
-         *     A customer's cart is emptied instead, and stays hers. Only the back office erases a customer.
+         *     A customer's cart is emptied instead, and stays hers. Only the back office erases a customer. Checkouts of the cart stay
+         *     in the ledger.
          */
         delete: operations["EraseCart"];
         options?: never;
@@ -241,7 +242,8 @@ export interface paths {
         /**
          * Get a ticket to follow a cart
          * @description For browsers, whose `EventSource` sends no headers. A ticket opens the events of this cart, at any node, and
-         *     nothing else; a stream that it has opened goes on after it has run out. The request has no body.
+         *     nothing else; a stream that it has opened goes on after it has run out. The request has no body. It makes a customer's cart
+         *     that there is not yet.
          */
         post: operations["CreateTicket"];
         delete?: never;
@@ -428,7 +430,8 @@ export interface paths {
          * Merge a guest's cart into the customer's
          * @description Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
          *     repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
-         *     for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`.
+         *     for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
+         *     that would be three times as large as one may is refused, with 422 `size-limit`.
          *
          *     A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
          *     `Cart-Context` of either cart is heeded, and any other is ignored.
@@ -684,7 +687,7 @@ export interface components {
             had: number;
             /**
              * Format: int64
-             * @description Units that the guest's cart brought.
+             * @description Units that the guest's cart brought; below zero for a late removal.
              * @example 1
              */
             came: number;
@@ -697,7 +700,7 @@ export interface components {
         };
         CartList: {
             carts: components["schemas"]["Cart"][];
-            /** @description The `cursor` of the next page. Only `null` ends the list; a page before that may be short, or empty. */
+            /** @description The `cursor` of the next page, or `null` at the end. */
             next_cursor: string | null;
         };
         Explanation: {
@@ -1276,7 +1279,8 @@ export interface components {
          *
          *     `cart-merged`: the guest has logged in. `merged_into` names the customer's cart, unless the caller is another customer.
          *
-         *     `customer-erased`: the cart was the caller's, and she was erased. `GET /v1/me/cart` gives her a new one.
+         *     `customer-erased`: the cart was the caller's, and she was erased. `GET /v1/me/cart` without
+         *     the old `Cart-Context` gives her a new one.
          */
         Gone: {
             headers: {
