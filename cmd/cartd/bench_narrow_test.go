@@ -27,7 +27,7 @@ func BenchmarkNarrowWay(b *testing.B) {
 	if *benchRounds == 0 {
 		b.Skip("takes minutes: make bench-narrow")
 	}
-	w := &narrowWorld{b: b, size: 2, network: network.New(1), key: strings.TrimSpace(gossip.GenerateKey().Text())}
+	w := &narrowWorld{b: b, network: network.New(1), key: strings.TrimSpace(gossip.GenerateKey().Text())}
 	b.Cleanup(w.network.Close)
 	eu, us := w.region("eu"), w.region("us")
 	for _, m := range slices.Concat(eu, us) {
@@ -75,12 +75,11 @@ func BenchmarkNarrowWay(b *testing.B) {
 	b.ReportMetric(float64(slices.Max(crossings).Milliseconds()), "ms-slowest-crossing")
 }
 
-// narrowWorld is regions with a PostgreSQL each.
+// narrowWorld is regions of two nodes and a PostgreSQL each.
 type narrowWorld struct {
 	b       *testing.B
 	network *network.Network
 	key     string
-	size    byte // nodes of a region
 	regions byte
 }
 
@@ -88,7 +87,7 @@ type narrowWorld struct {
 func (w *narrowWorld) region(name string) (nodes []*member) {
 	w.regions++
 	url := pgtest.Start(w.b).URL
-	for i := range w.size {
+	for i := range byte(2) {
 		addr := netip.AddrFrom4([4]byte{127, 1, w.regions, i + 1})
 		args := strings.Fields(fmt.Sprintf("--dev --listen 127.0.0.1:0 --admin-listen 127.0.0.1:0 --drain-time 0 "+
 			"--gossip-listen %[1]s:7946 --link-listen %[1]s:7947 --wan-listen %[1]s:7948", addr))

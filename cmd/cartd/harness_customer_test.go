@@ -3,6 +3,7 @@ package main
 import (
 	"crypto/ed25519"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"testing"
@@ -99,7 +100,11 @@ func (p *process) operate(c heldCart, kind, sku string, quantity int, headers ..
 	if quantity != 0 {
 		operation += fmt.Sprintf(`,"quantity":%d`, quantity)
 	}
-	return expect(p.t, http.StatusOK, p, "POST", c.path()+"/operations", `{"operations":[{`+operation+`}]}`, append(headers, c.as...)...)
+	a := expect(p.t, http.StatusOK, p, "POST", c.path()+"/operations", `{"operations":[{`+operation+`}]}`, append(headers, c.as...)...)
+	if err := json.Unmarshal(a.body, &struct{ Cart any }{&a.cart}); err != nil {
+		p.t.Fatal(err)
+	}
+	return a
 }
 
 func (p *process) merge(guest, into heldCart, headers ...string) answer {
