@@ -103,6 +103,23 @@ func figures(t *testing.T) []figure {
 		{"purged {37 days} after", "cart/rules", "TimeToLive + TimeToPurge"},
 		{"up to {5 s} of writes", "cart", "maxPause"},
 		{"`--flush-time` ({1 minute})", here, fmt.Sprint(int64(defaults.cluster.FlushTime))},
+		{"`--database-lag` ({1 minute})", here, fmt.Sprint(int64(defaults.durability.lag))},
+		{"at least {32 MiB}", "cart", "minRetained"},
+		{"waits {10 s} more", "cart", "standbyPatience"},
+		{"{60 s} of leeway", "internal/identity", "leeway"},
+		{"may have {8 KiB}", "internal/identity", "maxToken"},
+		{"{32 MiB} of checked tokens", "internal/identity", "cacheBytes"},
+		{"| a file | {every second}", "internal/node/reload", "Every"},
+		{"| {each hour}, and", "internal/identity", "fetchEvery"},
+		{"at most once {a minute}", "internal/identity", "refetchEvery"},
+		{"asks every {2 s}", "internal/identity", "keylessEvery"},
+		{"killed counts for {30 s}", "gossip/replication", "replaceAfter"},
+		{"does not answer within {1 s}", "cart/checkout", "answerWait"},
+		{"`--checkout-ttl` ({1 hour}", here, fmt.Sprint(int64(defaults.checkout.TTL))},
+		{"`--abandoned-after` ({24 hours}", here, fmt.Sprint(int64(defaults.checkout.AbandonedAfter))},
+		{"receiver has {15 s}", "internal/webhook", "answerTimeout"},
+		{"file is read {every second}", "internal/node/reload", "Every"},
+		{"no node after {48 hours}", "cart/rules", "RetryWindow"},
 	}
 }
 
@@ -116,7 +133,8 @@ var (
 	fencedBlock = regexp.MustCompile("(?s)```.*?```")
 	unitOf      = map[string]time.Duration{
 		"": 1, "KiB": 1 << 10, "MiB": 1 << 20, "ms": time.Millisecond, "s": time.Second, "second": time.Second,
-		"minute": time.Minute, "minutes": time.Minute, "h": time.Hour, "hour": time.Hour, "day": 24 * time.Hour, "days": 24 * time.Hour,
+		"minute": time.Minute, "minutes": time.Minute, "h": time.Hour, "hour": time.Hour, "hours": time.Hour,
+		"day": 24 * time.Hour, "days": 24 * time.Hour,
 	}
 )
 
@@ -162,9 +180,11 @@ func TestRunbookRareMessages(t *testing.T) {
 		"internal/status": {
 			"is reached by way of … alone", "none of its nodes is heard of at the port of --wan-listen", "nodes that say they are of …",
 			"no node of another region answers at the addresses of --join-wan", "is back, and is being given what it lacks",
+			"the keys from before stay good until a restart", "there is no checkout until the owner of the database runs cartd migrate",
 		},
-		"gossip": {"link-identity", "link-wire", "gossip-label"},
-		"cart":   {"the store has no room", "unusually many carts have expired", "await durability"},
+		"internal/node/customerkey": {"the customer keys differ, and both have made carts", "is not the one that made the customers' carts in the store"},
+		"gossip":                    {"link-identity", "link-wire", "gossip-label"},
+		"cart":                      {"the store has no room", "unusually many carts have expired", "await durability"},
 		"cart/postgres": {
 			"sslmode does not protect the connection to the database", "the password of the database is sent in plain text",
 			"its tables are missing", "set pool_mode of the connection pooler …", "behind a connection pooler the URL cannot set it …",

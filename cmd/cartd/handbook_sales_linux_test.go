@@ -54,7 +54,7 @@ func customersAreNotServed(in *incident) {
 func nothingIsSold(in *incident) {
 	s := in.site(2, "--drain-time", "0s")
 	right, stray := s.ledger("ledger"), s.ledger("stray")
-	elsewhere := start(in.t, in.t.TempDir(), "--ledger-url", stray)
+	elsewhere := start(in.t, in.t.TempDir(), "--database-url", s.url, "--ledger-url", stray)
 	sale := elsewhere.sellAll(elsewhere.create(1))
 	elsewhere.terminate()
 	s.args = append(s.args, "--ledger-url", right)
