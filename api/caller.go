@@ -64,7 +64,7 @@ func (c *caller) present(authorization string) (ok bool) {
 		return true
 	}
 	c.jwt, ok = bearerJWT(authorization)
-	return ok && c.by.verify != nil
+	return ok
 }
 
 // credentials returns the Authorization headers that are meant for cartd: a browser also sends the password of a staging

@@ -55,7 +55,10 @@ func (c *caller) logIn(r *http.Request) error {
 }
 
 func (c *caller) checkJWT(ctx context.Context) error {
-	if len(c.jwt) > maxJWT {
+	switch {
+	case c.by.verify == nil:
+		return refuseJWT("this node takes no tokens of customers: it has neither --jwks nor --jwt-secret-file")
+	case len(c.jwt) > maxJWT:
 		return refuseJWT("the token has more than 8 KiB")
 	}
 	customer, until, err := c.by.verify(ctx, c.jwt)

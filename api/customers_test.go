@@ -95,7 +95,7 @@ func TestBadCustomers(t *testing.T) {
 		m.do("GET", myCart, "", m.speakingFor(name)...).wantProblem(400, "malformed-request", "")
 	}
 	plain := open(t, dev)
-	plain.do("GET", myCart, "", as("ada")...).wantProblem(401, "unauthorized", "")
+	plain.do("GET", myCart, "", as("ada")...).shows("--jwks").wantProblem(401, "unauthorized", "")
 	plain.do("GET", myCart, "", "Cart-Customer", "ada").wantProblem(503, "customers-unavailable", "")
 }
 

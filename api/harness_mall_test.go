@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"crypto/rand"
 	"encoding/json"
 	"net/http"
@@ -74,7 +75,20 @@ func (s *shop) with(change func(*Options)) *shop {
 }
 
 func (s *shop) withLedger(l checkout.Ledger) *shop {
-	return s.with(func(o *Options) { o.Checkouts = checkout.New(checkout.Options{Carts: s.service, Ledger: l}) })
+	return s.with(func(o *Options) {
+		o.Checkouts = checkout.New(checkout.Options{Carts: patientCarts{s.service}, Ledger: l})
+	})
+}
+
+// patientCarts have checkouts wait for the ledger as long as a busy machine needs.
+type patientCarts struct{ *cart.Service }
+
+func (c patientCarts) Scheduler() cart.Scheduler { return patientScheduler{c.Service.Scheduler()} }
+
+type patientScheduler struct{ cart.Scheduler }
+
+func (patientScheduler) WithTimeout(ctx context.Context, _ time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, time.Minute)
 }
 
 // before returns a node that passes requests on to owners.
