@@ -1,6 +1,7 @@
 package cart
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -19,9 +20,7 @@ func (s *Service) EraseCustomer(ctx context.Context, customer string, want Durab
 	}
 	// Where one cart of a number was erased before, she may have one of the next.
 	for number := range rules.MaxErasures + 1 {
-		reached, err := collect(s, rules.Currencies(), func(currency string) (Reached, error) {
-			return s.eraseOrMark(ctx, key.CartID(customer, currency, number), want)
-		})
+		reached, err := s.eraseNumber(ctx, key, customer, number, want)
 		if err != nil {
 			return Reached{}, err
 		}
@@ -31,6 +30,19 @@ func (s *Service) EraseCustomer(ctx context.Context, customer string, want Durab
 		}
 	}
 	return Reached{}, errCustomerErased
+}
+
+// eraseNumber erases a customer's carts of one number, in all currencies.
+func (s *Service) eraseNumber(ctx context.Context, key *rules.CustomerKey, customer string, number int, want Durability) ([]Reached, error) {
+	currencies, together := rules.Currencies(), width
+	if want.Regions() != 0 { // each waits for a round trip
+		together = len(currencies)
+	}
+	reached, errs := make([]Reached, len(currencies)), make([]error, len(currencies))
+	s.atATime(together, len(currencies), func(i int) {
+		reached[i], errs[i] = s.eraseOrMark(ctx, key.CartID(customer, currencies[i], number), want)
+	})
+	return reached, cmp.Or(errs...)
 }
 
 // eraseOrMark erases a customer's cart, also one that there is not. It reaches nothing for one that was erased before.

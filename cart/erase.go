@@ -52,6 +52,12 @@ func (s *Service) erase(ctx context.Context, q *Request) (Reached, error) {
 	}
 	defer r.mu.Unlock()
 	if err := s.admitsWrite(ctx, r, q.Access); err != nil && !errors.Is(err, &Error{Reason: Expired}) {
+		// This may be the retry of an erasure that was not as durable as is wanted. The wait tells that there was such a cart, so it
+		// is only for who may know: see hide.
+		mayKnow := q.Access.Trusted && q.Access.Customer == "" || q.Access.Token != nil && !q.Context.Empty() && s.replicator != nil
+		if r.latest.Erased && mayKnow && q.Durability != Default && !s.awaitDurable(ctx, r, q.Durability) {
+			return Reached{}, errNotDurable
+		}
 		return Reached{}, err
 	}
 	if !q.Access.inspects && rules.KindOf(r.latest) == rules.CustomerCart {

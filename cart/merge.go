@@ -1,6 +1,7 @@
 package cart
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -33,7 +34,7 @@ func (s *Service) Merge(ctx context.Context, q MergeRequest) (MergeResult, error
 		return MergeResult{}, err
 	}
 	result := MergeResult{Cart: into}
-	written, err := s.writeOrBegin(ctx, &Request{Cart: into, Access: Access{Customer: q.Customer}, Durability: q.Durability},
+	written, err := s.writeOrBegin(ctx, &Request{Cart: into, Access: Access{Customer: q.Customer}, Durability: q.Durability & Database},
 		func(by rules.Editor, hers *State) (rules.Outcome, error) {
 			made, err := by.Merge(hers, q.Guest, guest)
 			if err != nil {
@@ -48,7 +49,7 @@ func (s *Service) Merge(ctx context.Context, q MergeRequest) (MergeResult, error
 		})
 	if !q.DryRun {
 		if result.State, result.Reached = written.State, written.Reached; err == nil {
-			err = s.markMerged(ctx, q.Guest, into, q.Durability)
+			err = s.finishMerge(ctx, &q, &result)
 		}
 		s.answered(result.Reached, err)
 	}
@@ -79,6 +80,23 @@ func (s *Service) mergeable(ctx context.Context, q *MergeRequest) (guest *State,
 		return nil, into, errExpired(guest)
 	}
 	return guest, into, nil
+}
+
+// finishMerge marks the guest's cart once the join is durable in this region. Others confirm both in one round trip.
+func (s *Service) finishMerge(ctx context.Context, q *MergeRequest, result *MergeResult) error {
+	if q.Durability.Regions() == 0 {
+		return s.markMerged(ctx, q.Guest, result.Cart, q.Durability)
+	}
+	nothing := func(rules.Editor, *State) (*crdt.Delta, error) { return nil, nil }
+	var joined, marked error
+	s.sideBySide(2, func(i int) {
+		if i == 0 {
+			_, result.Reached, joined = s.amend(ctx, result.Cart, nil, q.Durability, nothing)
+		} else {
+			marked = s.markMerged(ctx, q.Guest, result.Cart, q.Durability)
+		}
+	})
+	return cmp.Or(joined, marked)
 }
 
 func (s *Service) markMerged(ctx context.Context, guest, into ID, want Durability) error {

@@ -9,7 +9,10 @@ import (
 const width = 32
 
 // sideBySide calls f with each number below n, several at a time, and returns when all have.
-func (s *Service) sideBySide(n int, f func(i int)) {
+func (s *Service) sideBySide(n int, f func(i int)) { s.atATime(width, n, f) }
+
+// atATime is sideBySide with a width of its own.
+func (s *Service) atATime(width, n int, f func(i int)) {
 	var next atomic.Int64
 	workers := make([]chan struct{}, min(n, width))
 	for w := range workers {

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/cart/rules"
 )
 
 // farRegion is another region, of one node.
@@ -167,4 +169,55 @@ func TestNodeThatIsAloneIsOneRegion(t *testing.T) {
 	}
 	_, err := c.try(addWith("", InRegions(2)))
 	wantReason(t, err, NotDurable)
+}
+
+func TestCreationAndErasureWaitForRegions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, trusted := newWorld(t, Options{}), Access{Trusted: true}
+		for _, cut := range []bool{false, true} {
+			id, _, r, err := w.eu.Create(t.Context(), trusted, "EUR", nil, InRegions(2))
+			if _, there := w.us.Read(t.Context(), id, trusted, nil); err != nil || there != nil || r.Reached.Regions != 2 {
+				t.Fatalf("a new cart reached %v: %v, %v", r.Reached, err, there)
+			}
+			w.cutOff(cut)
+			q := &Request{Cart: id, Access: trusted, Durability: InRegions(2)}
+			reached, err := w.eu.Erase(t.Context(), q)
+			if cut { // a retry is not told that the cart is gone before it is so there
+				wantReason(t, err, NotDurable)
+				_, err = w.eu.Erase(t.Context(), q)
+				wantReason(t, err, NotDurable)
+				w.cutOff(false)
+				_, err = w.eu.Erase(t.Context(), q)
+				wantReason(t, err, NotFound)
+			} else if err != nil || reached.Regions != 2 {
+				t.Errorf("an erasure reached %v: %v", reached, err)
+			}
+			_, err = w.us.Read(t.Context(), id, trusted, nil)
+			wantReason(t, err, NotFound)
+		}
+	})
+}
+
+func TestMergeAndErasureOfACustomerWaitForRegions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, Options{CustomerKey: func() (*rules.CustomerKey, error) { return &rules.CustomerKey{1}, nil }})
+		w.setAbroad(0) // nothing crosses but what is to be confirmed
+		guest := create(t, w.eu, addN("A", 1))
+		wantTakes(t, w.us.roundTrip, func() {
+			r, err := w.eu.Merge(t.Context(), MergeRequest{Customer: "ann", Guest: guest.id, Token: &guest.token, Durability: InRegions(2)})
+			if err != nil || r.Reached.Regions != 2 {
+				t.Fatalf("a merge reached %v: %v", r.Reached, err)
+			}
+			if hers, err := w.us.Read(t.Context(), r.Cart, Access{Trusted: true}, nil); err != nil || linesOf(hers) != "A=1" {
+				t.Errorf("the other region has %s: %v", dumpOf(hers), err)
+			}
+		})
+		guest.at(w.us.Service).refused(rules.Merged, addN("A", 1))
+		wantTakes(t, 2*w.us.roundTrip, func() { // the guest's cart, then hers
+			if reached, err := w.eu.EraseCustomer(t.Context(), "ann", InRegions(2)); err != nil || reached.Regions != 2 {
+				t.Errorf("an erasure reached %v: %v", reached, err)
+			}
+		})
+		guest.at(w.us.Service).refused(NotFound, addN("A", 1))
+	})
 }
