@@ -1,7 +1,10 @@
 package postgres
 
 import (
+	"crypto/rand"
 	"errors"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -19,7 +22,18 @@ import (
 
 // The contract on a plain server runs with the tests of package sqlledger.
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
+		_ = os.RemoveAll(template) // it is in the temporary folder
+		os.Exit(code)
+	}))
+}
+
+// All servers start from the files of one initdb.
+var (
+	template     = filepath.Join(os.TempDir(), "ledger-"+rand.Text())
+	makeTemplate = sync.OnceValue(func() error { return pgtest.Init(template, "--wal-segsize=1") })
+)
 
 func startServer(t *testing.T, settings ...string) *pgtest.Server {
 	t.Helper()
@@ -27,7 +41,12 @@ func startServer(t *testing.T, settings ...string) *pgtest.Server {
 		t.Skip("starts a server of its own")
 	}
 	t.Parallel()
-	return pgtest.Start(t, settings...)
+	if err := makeTemplate(); errors.Is(err, pgtest.ErrNoBinaries) {
+		t.Skip(err)
+	} else if err != nil {
+		t.Fatal(err)
+	}
+	return pgtest.StartWith(t, pgtest.Options{Data: template, Settings: settings})
 }
 
 // node is the ledger of one process.

@@ -125,9 +125,9 @@ func (w *watched) look(ctx context.Context) (s server, err error) {
 // setUp brings the schema up to date, and finds out what the server can tell.
 func (w *watched) setUp(ctx context.Context) error {
 	var hasTables, mayCreate bool
-	var version string
-	err := w.queryRow(ctx, "SELECT to_regclass('ledger') IS NOT NULL, coalesce(has_schema_privilege(current_schema(), 'CREATE'), FALSE), version()",
-		&hasTables, &mayCreate, &version)
+	var version, synchronous string
+	err := w.queryRow(ctx, `SELECT to_regclass('ledger') IS NOT NULL, coalesce(has_schema_privilege(current_schema(), 'CREATE'), FALSE),
+		version(), coalesce(current_setting('synchronous_commit', TRUE), '')`, &hasTables, &mayCreate, &version, &synchronous)
 	switch {
 	case err != nil:
 		return err
@@ -146,6 +146,9 @@ func (w *watched) setUp(ctx context.Context) error {
 	}
 	if _, err := migrate(ctx, w.db); err != nil {
 		return err
+	}
+	if synchronous == "off" && !w.hadTables && !w.opts.ReadOnly {
+		w.opts.Logger.Warn("the ledger's database runs with synchronous_commit=off: a crash of its server loses the last sales")
 	}
 	w.hadTables, w.emptySince = true, time.Time{}
 	w.hasTimelines, err = w.tellsTimeline(ctx, version)

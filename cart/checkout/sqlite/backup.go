@@ -52,12 +52,12 @@ func OpenBackup(ctx context.Context, file string) (*sqlledger.Ledger, error) {
 	if err != nil {
 		return nil, err
 	}
-	var d *database
+	d := newDatabase(db)
 	switch err = db.QueryRowContext(ctx, "SELECT 1 FROM sqlite_schema WHERE name = 'ledger'").Scan(new(int)); {
 	case errors.Is(err, sql.ErrNoRows):
 		err = sqlledger.ErrNone
 	case err == nil:
-		d, err = newDatabase(ctx, db)
+		err = d.setUp(ctx)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, errors.Join(err, db.Close()))

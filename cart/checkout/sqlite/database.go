@@ -36,13 +36,22 @@ func jsonList(list [][]byte) string {
 // database is a sqlledger.Database.
 type database struct {
 	db       store.Sidecar
-	id       string
 	prepared sync.Map // by their SQL; they are closed with db
 	stop     context.CancelFunc
 	running  sync.WaitGroup
+
+	mu  sync.Mutex
+	id  string
+	err error // why it is not set up yet
 }
 
-func (d *database) ID() (string, error) { return d.id, nil }
+func newDatabase(db store.Sidecar) *database { return &database{db: db, stop: func() {}} }
+
+func (d *database) ID() (string, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.id, d.err
+}
 
 func (d *database) Close() error {
 	d.stop()
@@ -51,6 +60,9 @@ func (d *database) Close() error {
 }
 
 func (d *database) Run(ctx context.Context, t sqlledger.Transaction) (err error) {
+	if err := d.setUp(ctx); err != nil {
+		return fmt.Errorf("ledger: %w", err)
+	}
 	queries := make([]query, len(t))
 	for i, s := range t { // before the transaction has the one connection
 		if queries[i], err = d.prepare(ctx, s); err != nil {
@@ -73,6 +85,11 @@ func (d *database) Run(ctx context.Context, t sqlledger.Transaction) (err error)
 		return fmt.Errorf("ledger: %w", cmp.Or(ctx.Err(), err))
 	}
 	return nil
+}
+
+func diskRefuses(err error) bool {
+	e, ok := errors.AsType[*sqlite.Error](err)
+	return ok && (e.Code()&0xff == sqlite3.SQLITE_FULL || e.Code()&0xff == sqlite3.SQLITE_IOERR)
 }
 
 type query struct {

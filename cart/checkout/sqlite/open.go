@@ -21,7 +21,7 @@ import (
 const FileName = "ledger.db"
 
 // Open opens the ledger of a data directory, and creates it where it is missing. Errors wrap ErrNewerSchema of package
-// cart/sqlite for that of a newer program. The caller closes it.
+// cart/sqlite for that of a newer program. On a full disk it returns a ledger that works once there is room. The caller closes it.
 func Open(ctx context.Context, dir string, opts sqlledger.Options) (*sqlledger.Ledger, error) {
 	d, err := openFile(ctx, filepath.Join(dir, FileName))
 	if err != nil {
@@ -61,17 +61,29 @@ func openFile(ctx context.Context, file string) (*database, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
-	d, err := newDatabase(ctx, db)
-	if err != nil {
+	d := newDatabase(db)
+	if err := d.setUp(ctx); err != nil && !diskRefuses(err) {
 		return nil, fmt.Errorf("%s: %w", file, errors.Join(err, db.Close()))
 	}
 	return d, nil
 }
 
-func newDatabase(ctx context.Context, db store.Sidecar) (*database, error) {
+// setUp brings the schema up to date and reads the id, unless that was done.
+func (d *database) setUp(ctx context.Context) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.id == "" {
+		if d.err = migrate(ctx, d.db); d.err == nil {
+			d.err = d.db.QueryRowContext(ctx, "SELECT id FROM ledger").Scan(&d.id)
+		}
+	}
+	return d.err
+}
+
+func migrate(ctx context.Context, db store.Sidecar) error {
 	p, err := migrator(db)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	current, known, err := p.GetVersions(ctx)
 	switch {
@@ -81,11 +93,7 @@ func newDatabase(ctx context.Context, db store.Sidecar) (*database, error) {
 	case current < known:
 		_, err = p.Up(ctx)
 	}
-	if err != nil {
-		return nil, err
-	}
-	d := &database{db: db, stop: func() {}}
-	return d, db.QueryRowContext(ctx, "SELECT id FROM ledger").Scan(&d.id)
+	return err
 }
 
 func migrator(db store.Sidecar) (*goose.Provider, error) {

@@ -8,6 +8,9 @@
 // carts, checkouts, turns, sold entries, each sorted. The SQL is what SQLite, PostgreSQL, CockroachDB and YugabyteDB share;
 // the last two are untested.
 //
+// On the way of a sale, rows are looked up by subqueries on a key. PostgreSQL keeps the plan of a join that it made while the
+// tables were small, and then reads all of them.
+//
 // What a ledger has lost comes back by a join that can be repeated: from a backup ([Ledger.Join]), or from what a node
 // retains of its latest sales ([Retained]).
 package sqlledger

@@ -31,7 +31,7 @@ func (l *Ledger) Join(ctx context.Context, from *Ledger) (Joined, error) {
 	if err := l.copy(ctx, from, cartsCopy); err != nil { // erasures first
 		return Joined{}, err
 	}
-	checkouts := table{"ledger_checkouts JOIN ledger_offers USING (id)", []string{"id"}, rowColumns + ", digest"}
+	checkouts := table{"ledger_checkouts", []string{"id"}, rowColumns + ", digest"}
 	err = from.scan(ctx, checkouts, func(page [][]any) error {
 		openings := make([]checkout.Opening, len(page))
 		for i, r := range page {

@@ -2,6 +2,7 @@ package sqlledger
 
 import (
 	"context"
+	"slices"
 
 	"cartd/cart"
 	"cartd/cart/checkout"
@@ -13,7 +14,7 @@ const (
 
 	selectErased = "SELECT cart FROM ledger_carts WHERE cart = @cart AND erased"
 
-	openingTables = rowTables + "JOIN ledger_openings ON checkout = id WHERE opening = @key AND opened_at > @window"
+	openingTables = " FROM ledger_checkouts JOIN ledger_openings ON checkout = id WHERE opening = @key AND opened_at > @window"
 	selectOpening = "SELECT created, " + rowColumns + openingTables
 	keyIsNew      = "NOT EXISTS (SELECT 1" + openingTables + ")"
 
@@ -28,8 +29,8 @@ func (l *Ledger) Survey(ctx context.Context, q checkout.Inquiry) (checkout.Findi
 	args := Args{"key": optional(q.Key), "window": millis(q.Now.Add(-checkout.KeyWindow)), "entries": list(q.Keys), "carts": list(q.Carts)}
 	var t Transaction
 	earlier := t.addReplay(q.Key, args)
-	turns := t.add(args, "SELECT cart, max(turn) + 1 FROM ledger_turns WHERE cart IN @carts GROUP BY cart")
-	sales := t.add(args, selectRows+"WHERE id IN (SELECT checkout FROM ledger_sold WHERE entry IN @entries)")
+	turns := t.add(args, "SELECT value, (SELECT max(turn) + 1 FROM ledger_turns WHERE cart = value) FROM @carts")
+	sales := t.add(args, "SELECT DISTINCT (SELECT checkout FROM ledger_sold WHERE entry = value) FROM @entries")
 	if err := l.db.Run(ctx, t); err != nil {
 		return checkout.Findings{}, err
 	}
@@ -37,11 +38,17 @@ func (l *Ledger) Survey(ctx context.Context, q checkout.Inquiry) (checkout.Findi
 	for _, r := range turns.Rows {
 		next[asID(r[0])] = as[int64](r[1])
 	}
-	f := checkout.Findings{Earlier: asReplay(earlier.Rows), Sales: asRows(sales.Rows)}
+	f := checkout.Findings{Earlier: asReplay(earlier.Rows)}
 	for _, id := range q.Carts {
 		f.Turns = append(f.Turns, checkout.Turn{Cart: id, Number: next[id]})
 	}
-	return f, nil
+	sold := slices.DeleteFunc(sales.Rows, func(r []any) bool { return r[0] == nil })
+	if len(sold) == 0 {
+		return f, nil
+	}
+	rows, err := l.run(ctx, Args{"ids": list(asIDs[checkout.ID](sold))}, selectRows+"WHERE id IN @ids") // a sale is final
+	f.Sales = asRows(rows)
+	return f, err
 }
 
 // addReplay looks for the opening that a key names.
@@ -62,8 +69,9 @@ func asReplay(rows [][]any) *checkout.Inserted {
 // Insert opens a checkout, unless its key or its offer is known.
 func (l *Ledger) Insert(ctx context.Context, o checkout.Opening) (checkout.Inserted, error) {
 	const (
-		overdue = "digest = @digest AND expires_at <= @now"
-		offered = "WHERE (id = @id OR digest = @digest)"
+		same    = "(SELECT id FROM ledger_checkouts WHERE digest = @digest)"
+		overdue = "id = " + same + " AND expires_at <= @now"
+		offered = "WHERE id = coalesce(" + same + ", @id)"
 	)
 	now := o.Row.CreatedAt
 	args := rowArgs(o.Row, o.Digest)

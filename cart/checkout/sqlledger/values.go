@@ -60,9 +60,9 @@ func millis(t time.Time) int64 {
 }
 
 const (
-	rowColumns = "id, cart, customer, state, order_id, created_at, expires_at, completed_at, goods, personal"
-	rowTables  = " FROM ledger_checkouts JOIN ledger_offers USING (id) "
-	selectRows = "SELECT " + rowColumns + rowTables
+	rowColumns = "id, cart, customer, state, order_id, created_at, expires_at, completed_at, (SELECT goods" + itsOffer + "), (SELECT personal" + itsOffer + ")"
+	itsOffer   = " FROM ledger_offers WHERE ledger_offers.id = ledger_checkouts.id"
+	selectRows = "SELECT " + rowColumns + " FROM ledger_checkouts "
 	selectRow  = selectRows + "WHERE id = @id"
 )
 
