@@ -59,7 +59,7 @@ func (s *Service) CustomerCart(ctx context.Context, customer, currency string) (
 func (s *Service) presentCart(ctx context.Context, key *rules.CustomerKey, customer, currency string) (Listed, error) {
 	for number := range rules.MaxErasures + 1 {
 		id := key.CartID(customer, currency, number)
-		if state, err := s.peek(ctx, id); state == nil || !state.Erased {
+		if state, err := s.peekFor(ctx, customer, id); state == nil || !state.Erased {
 			return Listed{id, state}, err
 		}
 	}
@@ -67,8 +67,12 @@ func (s *Service) presentCart(ctx context.Context, key *rules.CustomerKey, custo
 }
 
 // peek returns the durable state of a cart, whatever it is, or nil where there is none.
-func (s *Service) peek(ctx context.Context, id ID) (*State, error) {
-	r, err := s.awaitCart(ctx, id, Access{inspects: true}, nil)
+func (s *Service) peek(ctx context.Context, id ID) (*State, error) { return s.peekFor(ctx, "", id) }
+
+// peekFor is peek where the id may be one of a customer's: see mayBegin.
+func (s *Service) peekFor(ctx context.Context, customer string, id ID) (*State, error) {
+	s.outdate(id)
+	r, err := s.awaitCart(ctx, id, Access{Customer: customer, inspects: true}, nil)
 	if errors.Is(err, ErrNotFound) {
 		return nil, nil
 	} else if err != nil {
@@ -94,7 +98,7 @@ func (s *Service) currencyOf(ctx context.Context, customer string, id ID) (strin
 		}
 		// An erasure marks all currencies. One number more is tried than this one tells of: markers arrive in any order.
 		if number > 0 {
-			if state, err := s.peek(ctx, key.CartID(customer, "EUR", number-1)); state == nil || !state.Erased {
+			if state, err := s.peekFor(ctx, customer, key.CartID(customer, "EUR", number-1)); state == nil || !state.Erased {
 				return "", cmp.Or[error](err, ErrNotFound)
 			}
 		}
@@ -143,4 +147,14 @@ func (s *Service) CartsOf(ctx context.Context, customer string) ([]Listed, error
 func (s *Service) existing(carts []Listed) []Listed {
 	now := s.moment()
 	return slices.DeleteFunc(carts, func(c Listed) bool { return c.State == nil || c.State.Erased || now.Purged(c.State) })
+}
+
+// LikelyCart is [Service.CustomerCart] without asking the store or other nodes, for who looks for an owner to pass a request on to.
+// It is right unless the customer was erased before.
+func (s *Service) LikelyCart(customer, currency string) (ID, error) {
+	key, err := s.keyFor(customer)
+	if err != nil {
+		return ID{}, err
+	}
+	return key.CartID(customer, currency, 0), nil
 }

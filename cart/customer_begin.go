@@ -3,6 +3,7 @@ package cart
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"cartd/cart/rules"
 	"cartd/crdt"
@@ -16,6 +17,12 @@ type beginning struct {
 	want    Durability
 	change  *change // set by the load that has pushed it
 }
+
+var errNoTrace = errors.New("cart: neither the store nor any node that answered knows of it")
+
+// mayBegin reports whether a load has failed so that a customer's cart counts as not made yet. That need not be sure, or one node
+// that hangs would stop all first logins: two beginnings join, and no client forgets her id.
+func mayBegin(err error) bool { return errors.Is(err, ErrNotFound) || errors.Is(err, errNoTrace) }
 
 // begin makes a cart by its first change, and waits until that is durable. Where there is such a cart it does nothing, and the
 // result has no state.

@@ -18,48 +18,76 @@ func (s *Service) EraseCustomer(ctx context.Context, customer string, want Durab
 	if err != nil {
 		return Reached{}, err
 	}
-	// Where one cart of a number was erased before, she may have one of the next.
-	for number := range rules.MaxErasures + 1 {
-		reached, err := s.eraseNumber(ctx, key, customer, number, want)
+	for number := 0; ; number++ {
+		erasures, err := s.eraseAll(ctx, cartsOfNumber(key, customer, number), want)
 		if err != nil {
 			return Reached{}, err
 		}
-		if !slices.Contains(reached, Reached{}) {
-			least := max(0, slices.IndexFunc(reached, func(r Reached) bool { return !r.Database }))
-			return reached[least], nil
+		more, err := s.mayHaveReturned(ctx, customer, cartsOfNumber(key, customer, number+1), erasures)
+		if err != nil || !more || number == rules.MaxErasures {
+			least := max(0, slices.IndexFunc(erasures, func(e erasedCart) bool { return !e.Database }))
+			return erasures[least].Reached, err
 		}
 	}
-	return Reached{}, errCustomerErased
 }
 
-// eraseNumber erases a customer's carts of one number, in all currencies.
-func (s *Service) eraseNumber(ctx context.Context, key *rules.CustomerKey, customer string, number int, want Durability) ([]Reached, error) {
-	currencies, together := rules.Currencies(), width
-	if want.Regions() != 0 { // each waits for a round trip
-		together = len(currencies)
+func cartsOfNumber(key *rules.CustomerKey, customer string, number int) (ids []ID) {
+	for _, currency := range rules.Currencies() {
+		ids = append(ids, key.CartID(customer, currency, number))
 	}
-	reached, errs := make([]Reached, len(currencies)), make([]error, len(currencies))
-	s.atATime(together, len(currencies), func(i int) {
-		reached[i], errs[i] = s.eraseOrMark(ctx, key.CartID(customer, currencies[i], number), want)
-	})
-	return reached, cmp.Or(errs...)
+	return ids
 }
 
-// eraseOrMark erases a customer's cart, also one that there is not. It reaches nothing for one that was erased before.
-func (s *Service) eraseOrMark(ctx context.Context, id ID, want Durability) (Reached, error) {
+// erasedCart is how safe the erasure of one cart is, and whether it had been made before.
+type erasedCart struct {
+	Reached
+	repeated bool
+}
+
+// mayHaveReturned reports whether a customer may have one of some carts that follow erased ones. A mere retry uses up no number.
+func (s *Service) mayHaveReturned(ctx context.Context, customer string, next []ID, erasures []erasedCart) (bool, error) {
+	var possible []ID
+	for i, e := range erasures {
+		if e.repeated {
+			possible = append(possible, next[i])
+		}
+	}
+	if len(possible) == len(next) && !s.caughtUp() {
+		return true, nil
+	}
+	found, err := collect(s, possible, func(id ID) (bool, error) {
+		state, err := s.peekFor(ctx, customer, id)
+		return state != nil, err
+	})
+	return slices.Contains(found, true), err
+}
+
+func (s *Service) eraseAll(ctx context.Context, ids []ID, want Durability) ([]erasedCart, error) {
+	together := width
+	if want.Regions() != 0 { // each waits for a round trip
+		together = len(ids)
+	}
+	erasures, errs := make([]erasedCart, len(ids)), make([]error, len(ids))
+	s.atATime(together, len(ids), func(i int) { erasures[i], errs[i] = s.eraseOrMark(ctx, ids[i], want) })
+	return erasures, cmp.Or(errs...)
+}
+
+// eraseOrMark erases a customer's cart, also one that there is not.
+func (s *Service) eraseOrMark(ctx context.Context, id ID, want Durability) (erasedCart, error) {
 	marked, err := s.begin(ctx, id, &beginning{replica: newReplicaID(), delta: &crdt.Delta{State: State{Erased: true}}, want: want})
 	if err != nil || marked.State != nil {
-		return marked.Reached, err
+		return erasedCart{Reached: marked.Reached}, err
 	}
 	state, err := s.peek(ctx, id)
 	if state == nil {
-		return Reached{}, err
+		return erasedCart{}, cmp.Or[error](err, errNotSafe)
 	}
 	// These first: nothing names them afterwards.
 	if _, err := collect(s, rules.Guests(state, time.Time{}), func(guest ID) (Reached, error) { return s.eraseGuest(ctx, guest, want) }); err != nil {
-		return Reached{}, err
+		return erasedCart{}, err
 	}
-	return s.eraseAny(ctx, id, want)
+	reached, err := s.eraseAny(ctx, id, want)
+	return erasedCart{reached, state.Erased}, err
 }
 
 func (s *Service) eraseGuest(ctx context.Context, id ID, want Durability) (Reached, error) {
@@ -75,7 +103,7 @@ func (s *Service) eraseGuest(ctx context.Context, id ID, want Durability) (Reach
 func (s *Service) eraseAny(ctx context.Context, id ID, want Durability) (Reached, error) {
 	reached, err := s.erase(ctx, &Request{Cart: id, Access: ownAccess, Durability: want})
 	if errors.Is(err, errGone) || errors.Is(err, ErrNotFound) {
-		return Reached{}, nil
+		return reached, nil
 	}
 	if err == nil {
 		s.awaitPeers(ctx, id)

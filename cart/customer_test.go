@@ -88,6 +88,37 @@ func TestTheFirstWriteMakesHerCart(t *testing.T) {
 	annSees(t, s, id, "")
 }
 
+func TestFirstLoginWhileANodeHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, peers := newFakeStore(), newFakeReplicator()
+		peers.fetch = func(ID) ([][]byte, bool) { return nil, false }
+		s, id := serveAnn(t, store, peered(store, peers))
+		annSees(t, s, id, "")
+		annLogsIn(t, s, create(t, s, addN("A", 1)))
+		annSees(t, s, id, "A=1")
+		if _, err := s.EraseCustomer(t.Context(), "ann", Default); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestMergeAtANodeThatOwnsNeitherCart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, peers := newFakeStore(), newFakeReplicator()
+		peers.setPeers(0)
+		o := peered(store, peers)
+		o.Placed = true
+		s, id := serveAnn(t, store, o)
+		annDoes(t, s, id, addN("A", 1))
+		guest := create(t, s)
+		guest.want("")
+		store.put(id, author{t, 7, time.Now()}.apply(store.state(id), addN("A", 2)))
+		store.put(guest.id, author{t, 8, time.Now()}.apply(store.state(guest.id), addN("A", 4)))
+		annLogsIn(t, s, guest)
+		annSees(t, s, id, "A=7")
+	})
+}
+
 func TestWhoIsToldOfAMerge(t *testing.T) {
 	s, id := serveAnn(t, newFakeStore(), Options{})
 	guest := create(t, s, addN("A", 1))
@@ -146,8 +177,10 @@ func TestSheRegistersAgainAfterAnErasure(t *testing.T) {
 		if carts, err := s.CartsOf(t.Context(), "ann"); err != nil || len(carts) != 2 {
 			t.Fatalf("she has %v: %v", carts, err)
 		}
-		if _, err := s.EraseCustomer(t.Context(), "ann", Default); err != nil || !store.state(guest.id).Erased {
-			t.Fatalf("the guest's cart is left: %v", err)
+		for range 2 { // a retry uses up no number
+			if reached, err := s.EraseCustomer(t.Context(), "ann", Default); err != nil || !reached.Database || !store.state(guest.id).Erased {
+				t.Fatalf("the erasure has reached %v: %v", reached, err)
+			}
 		}
 		_, err := s.Read(t.Context(), id, ann, nil)
 		wantReason(t, err, rules.CustomerErased)

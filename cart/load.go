@@ -69,7 +69,7 @@ func (s *Service) load(ctx context.Context, sh *shard, id ID, ask bool, first *b
 			sh.loads[id] = l
 			s.background(func() {
 				l.resident, l.err = s.fetch(trace.ContextWithSpan(s.running, trace.SpanFromContext(ctx)), sh, id, ask)
-				if first != nil && errors.Is(l.err, ErrNotFound) {
+				if first != nil && mayBegin(l.err) {
 					l.resident, l.err = s.admitNew(sh, id, first)
 				}
 				sh.mu.Lock()
@@ -87,7 +87,7 @@ func (s *Service) load(ctx context.Context, sh *shard, id ID, ask bool, first *b
 			return nil, &Error{Reason: Unavailable, Detail: "the cart was not loaded in time", Err: ctx.Err()}
 		case l.err != nil && ask && !l.asks:
 			continue // the peers may have it
-		case first != nil && errors.Is(l.err, ErrNotFound):
+		case first != nil && mayBegin(l.err):
 			continue // it was the load of another request
 		}
 		return l.resident, l.err
@@ -173,7 +173,11 @@ func (s *Service) mayHaveLost(id ID) bool {
 func (s *Service) missing(ctx context.Context, id ID, err error, asked, allAnswered bool) error {
 	switch absent := errors.Is(err, ErrNotFound); {
 	case absent && !allAnswered:
-		return &Error{Reason: Unavailable, Detail: "nodes that may have the cart did not answer, or cannot tell"}
+		refusal := &Error{Reason: Unavailable, Detail: "nodes that may have the cart did not answer, or cannot tell"}
+		if (s.shared || s.shard(id).owns(id)) && !s.mayHaveLost(id) {
+			refusal.Err = errNoTrace
+		}
+		return refusal
 	case absent && s.shard(id).keeps(id), errors.Is(err, errPart):
 		return &Error{Reason: Unavailable, Detail: "the cart cannot be put together", Err: errPart}
 	case absent && !asked && s.replicator != nil: // for repair, which brings what the store has lost

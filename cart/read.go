@@ -20,6 +20,7 @@ func (s *Service) Read(ctx context.Context, id ID, a Access, c *Context) (*State
 // Inspect is Read, but returns a cart that is merged or has expired as it is kept.
 func (s *Service) Inspect(ctx context.Context, id ID, a Access, c *Context) (*State, error) {
 	a.inspects = true
+	s.outdate(id)
 	return s.Read(ctx, id, a, c)
 }
 

@@ -131,3 +131,13 @@ func (s *Service) update(ctx context.Context, r *resident) error {
 	}
 	return nil
 }
+
+// outdate has a visitor updated by the next request, however lately it was. That is for requests about several carts, which no
+// one owner can answer.
+func (s *Service) outdate(id ID) {
+	if r, visitor := s.shard(id).find(id); visitor {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.read = -1
+	}
+}

@@ -264,7 +264,7 @@ func TestWhatComesForAnotherSlotStays(t *testing.T) {
 
 // A cart that others own is read anew for a request, and shown as it is when nobody can be asked only where it is
 // held. It leaves memory when it is not used any more.
-func TestGuests(t *testing.T) {
+func TestVisitors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, peers := newFakeStore(), newFakeReplicator()
 		o := peered(store, peers)
@@ -326,7 +326,7 @@ func TestGuests(t *testing.T) {
 }
 
 // A cart that was resident when its slot was gained is read anew once: it was not told of what came before.
-func TestAGuestThatIsOwnedNow(t *testing.T) {
+func TestAVisitorThatIsOwnedNow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newFakeStore()
 		s := start(t, peered(store, newFakeReplicator()))
@@ -349,9 +349,9 @@ func TestAGuestThatIsOwnedNow(t *testing.T) {
 	})
 }
 
-// Requests at a guest find the resident they began with: it leaves when it was not used for a tick, so that not
+// Requests at a visitor find the resident they began with: it leaves when it was not used for a tick, so that not
 // each of them writes under another replica id.
-func TestGuestsStayWhileTheyAreWritten(t *testing.T) {
+func TestVisitorsStayWhileTheyAreWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, peers := newFakeStore(), newFakeReplicator()
 		peers.setPeers(0)

@@ -39,8 +39,8 @@ func (s *Service) awaitCart(ctx context.Context, id ID, a Access, c *Context) (*
 	for {
 		r, err := s.acquire(ctx, id, true)
 		switch {
-		case errors.Is(err, ErrNotFound) && !expected:
-			return nil, err
+		case !expected && (errors.Is(err, ErrNotFound) || a.Customer != "" && mayBegin(err)):
+			return nil, ErrNotFound
 		case errors.Is(err, ErrNotFound) && c.Empty():
 		case errors.Is(err, ErrNotFound):
 			err = errContextUnavailable // it is somewhere else, maybe with nodes that this one never met
