@@ -154,6 +154,7 @@ func must[T any](value T, err error) T {
 }
 
 func add(sku string, n int64) cart.Add { return cart.Add{Line: cart.LineRef{SKU: sku}, Quantity: n} }
+
 func set(sku string, n int64) cart.Set { return cart.Set{Line: cart.LineRef{SKU: sku}, Quantity: n} }
 
 var giveEmail = cart.Update{Email: new(new("ada@example.com"))}
