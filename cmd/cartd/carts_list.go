@@ -45,7 +45,7 @@ func cartsListCommand(environ []string) *cobra.Command {
 			return err
 		})
 	}
-	filter("customer-id", "only the carts of the customer with this `id`", func(id string) (string, error) { return id, rules.CheckCustomer(id) })
+	filter("customer-id", "only the carts of the customer with this `id`", func(id string) (string, error) { return id, checkCustomerID(id) })
 	filter("state", "only those in this `state`: "+cartStates, parseCartState)
 	filter("updated-before", "only those last written before this `time`", parseMoment)
 	filter("updated-after", "only those last written after this `time`", parseMoment)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -19,7 +20,7 @@ func customersCommand(environ []string) *cobra.Command {
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	const whatID = "ID is the sub of her tokens, or what the back end sends as Cart-Customer. Put -- before one that begins with a dash."
-	oneCustomer := usageArgs(cobra.MatchAll(cobra.ExactArgs(1), func(_ *cobra.Command, args []string) error { return rules.CheckCustomer(args[0]) }))
+	oneCustomer := usageArgs(cobra.MatchAll(cobra.ExactArgs(1), func(_ *cobra.Command, args []string) error { return checkCustomerID(args[0]) }))
 	cmd.AddCommand(officeCommand(environ, &cobra.Command{
 		Use:   "export ID",
 		Short: "Print all that is known of a customer, as JSON",
@@ -33,6 +34,13 @@ func customersCommand(environ []string) *cobra.Command {
 		Args: oneCustomer,
 	}, eraseCustomer))
 	return cmd
+}
+
+func checkCustomerID(id string) error {
+	if refusal, ok := errors.AsType[*rules.Error](rules.CheckCustomer(id)); ok {
+		return errors.New(refusal.Detail)
+	}
+	return nil
 }
 
 func customerPath(id string) string { return "/v1/customers/" + url.PathEscape(id) }
