@@ -137,11 +137,12 @@ func TestUpgradeRolling(t *testing.T) {
 	for _, test := range []struct {
 		name            string
 		from, to        func(testing.TB) string
+		customers       bool // come with it
 		route, encoding bool // of the future are tried
 	}{
-		{"released to today", released.Program, todaysProgram, false, false},
-		{"released to future", released.Program, futureProgram, true, false}, // it replaces what it cannot decode
-		{"today to future", todaysProgram, futureProgram, true, true},
+		{"released to today", released.Program, todaysProgram, true, false, false},
+		{"released to future", released.Program, futureProgram, false, true, false}, // it replaces what it cannot decode
+		{"today to future", todaysProgram, futureProgram, false, true, true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
@@ -152,12 +153,24 @@ func TestUpgradeRolling(t *testing.T) {
 			if test.route {
 				wrapped = r.createCarts()
 			}
+			newcomer := r.newcomer()
+			args := map[string][]string{from: r.args, to: r.args}
+			if test.customers {
+				args[to] = append([]string{"--customer-key-file", newKey(t)}, r.args...)
+			}
 			step := func(i int, program string, outdated ...int) {
 				t.Helper()
+				r.args = args[program]
 				r.install(i, program)
 				r.waitsFor(outdated...)
 				r.wrap(wrapped, outdated)
+				if test.customers {
+					newcomer.try(outdated)
+				}
 				s.served()
+				if !test.encoding {
+					r.wantNothingRefused()
+				}
 			}
 			step(0, to, 1, 2)
 			step(1, to, 2)
@@ -173,6 +186,18 @@ func TestUpgradeRolling(t *testing.T) {
 			r.wantEncodingKept(encoded, refused)
 			r.wantSaved(to, slices.Concat(s.Carts(), wrapped, encoded))
 		})
+	}
+}
+
+// wantNothingRefused fails where a node has not taken a change from another one.
+func (r mixedRegion) wantNothingRefused() {
+	r.t.Helper()
+	for i, n := range r.nodes {
+		for reason, count := range n.status().Refused.Payloads {
+			if count > 0 {
+				r.t.Errorf("node %d has refused %d payloads: %s", i, count, reason)
+			}
+		}
 	}
 }
 
