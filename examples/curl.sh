@@ -3,16 +3,21 @@
 # not what it gets.
 #
 #   CARTD_URL=http://127.0.0.1:8080 examples/curl.sh
+#
+# That will do for a node with --dev. Another one needs STOREFRONT_KEY, an API key of that scope, for the login and the checkout.
 set -eu
 
 url=${CARTD_URL:-http://127.0.0.1:8080}
-token= context= # curl leaves out a header that has no value
+token= customer= context= # curl leaves out a header that has no value
 
-# request METHOD PATH [OPTION...] sends a request with the token of the cart and with what this client has seen of it. It
-# sets status, head and body, and context for the next request.
+# request METHOD PATH [OPTION...] sends a request with the token of the cart, or for a customer, and with what this client
+# has seen of the cart. It sets status, head and body, and context for the next request.
 request() {
 	method=$1 path=$2
 	shift 2
+	if [ -n "$customer" ]; then
+		set -- -H "Cart-Customer: $customer" -H "Authorization: ${STOREFRONT_KEY:+Bearer $STOREFRONT_KEY}" "$@"
+	fi
 	answer=$(curl -sS -i -X "$method" "$url$path" -H "Cart-Token: $token" -H "Cart-Context: $context" "$@" | tr -d '\r')
 	head=$(printf '%s\n' "$answer" | sed '/^$/q')
 	body=$(printf '%s\n' "$answer" | sed '1,/^$/d')
@@ -83,3 +88,41 @@ request DELETE "$cart"
 expect status "$status" 204
 request GET "$cart"
 expect status "$status" 404
+
+# Another guest takes two mugs.
+token= context=
+request POST /v1/carts -H "$json" -d '{"currency":"EUR","line_items":[{"sku":"MUG","quantity":2}]}'
+expect status "$status" 201
+guest="{\"cart_id\":\"$(field id | sed 1q)\",\"token\":\"$(field token)\",\"cart_context\":\"$context\"}"
+
+# She logs in. Here the shop's back end says who she is; her browser would send "Authorization: Bearer JWT" instead.
+customer=example-$(date +%s)-$$ context=
+request GET '/v1/me/cart?currency=EUR'
+if [ "$status" = 403 ] && [ -z "${STOREFRONT_KEY:-}" ]; then
+	echo 'The login and the checkout are left out: they need STOREFRONT_KEY, or a node with --dev.'
+	exit 0
+fi
+expect status "$status" 200
+cart=/v1/carts/$(field id)
+request POST "$cart/line-items" -H "$json" -d '{"sku":"MUG"}'
+expect total_quantity "$(field total_quantity)" 1
+
+# What she took as a guest comes into her own cart, once.
+for attempt in first second; do
+	request POST /v1/me/cart/merge -H "$json" -d "$guest"
+	expect "$attempt total_quantity" "$(field total_quantity)" 3
+done
+
+# A checkout offers exactly what she has seen. What she adds while she pays is not sold, and stays.
+request POST "$cart/checkout"
+expect status "$status" 201
+checkout=$(header Location)
+request POST "$cart/line-items" -H "$json" -d '{"sku":"MUG"}'
+expect total_quantity "$(field total_quantity)" 4
+
+# Only the back end can say that she has paid: it authorises the payment, completes, and then captures.
+request POST "$checkout/complete" -H "$json" -d '{"order_id":"1001"}'
+expect state "$(field state)" completed
+expect total_quantity "$(field total_quantity)" 3
+request GET "$cart"
+expect total_quantity "$(field total_quantity)" 1
