@@ -20,14 +20,14 @@ comma   := ,
 SOURCES := find . -name '*.go' -not -path './.git/*' -not -path '*/node_modules/*' -type f
 
 .DEFAULT_GOAL := help
-.PHONY: help build module module-check dist run test race fuzz fuzz-smoke bench bench-service bench-size bench-flood bench-narrow bench-old streams endure sim chaos handbook compat released upgrade lint fmt fmt-check generate generate-check vendor web-check openapi-check client-types client-check check clean
+.PHONY: help build module module-check dist run test race fuzz fuzz-smoke bench bench-service bench-checkout bench-size bench-flood bench-narrow bench-regions bench-old streams endure soak sim chaos chaos-region logins linearizable ledger-faults handbook compat released upgrade lint fmt fmt-check generate generate-check vendor web-check openapi-check client-types client-check check clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 	@printf '\nVariables: PACKAGES=%s BENCH=%s COUNT=%s FUZZTIME=%s SEEDS=%s ROUNDS=%s\n' '$(PACKAGES)' '$(BENCH)' '$(COUNT)' '$(FUZZTIME)' '$(SEEDS)' '$(ROUNDS)'
 
 # As docs/performance.md has it for a node, under "Processors".
-bench-service bench-size bench-flood: export GODEBUG := schedtrace=2147483647
+bench-service bench-checkout bench-size bench-flood: export GODEBUG := schedtrace=2147483647
 
 build: ## build bin/cartd and bin/cartload, static programs
 	@mkdir -p bin
@@ -75,8 +75,11 @@ bench: ## run the benchmarks BENCH of PACKAGES, COUNT times
 	@$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem -count $(COUNT) $(PACKAGES)
 
 bench-service: DURATION ?= 3s
-bench-service: ## what the service aims at, against what it reaches, in ROUNDS rounds of DURATION (3s) a measurement; ONLY=read,add,regions,memory,growth,healing (Linux, PostgreSQL, root for healing)
+bench-service: ## what the service aims at, against what it reaches, in ROUNDS rounds of DURATION (3s) a measurement; ONLY=read,add,jwt,merge,erasure,regions,memory,growth,healing (Linux, PostgreSQL, root for healing)
 	@$(GO) test -run '^$$' -bench '^BenchmarkService$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 2h ./cmd/cartd -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
+
+bench-checkout: ## what checkout aims at, against what it reaches, in ROUNDS rounds; ONLY=trips,rate,latency,webhooks,adds (Linux, PostgreSQL, git history)
+	@$(GO) test -run '^$$' -bench '^BenchmarkCheckout$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.rounds $(ROUNDS)
 
 bench-size: DURATION ?= 3s
 bench-size: ## a node with 1,000,000 carts, and with carts of 1,000 lines (Linux)
@@ -90,6 +93,9 @@ bench-flood: ## what shoppers notice while others flood the node, never read, or
 bench-narrow: ## a third region joins two with 10,000 carts over 2 Mbit/s and 100 ms (PostgreSQL)
 	@$(GO) test -run '^$$' -bench '^BenchmarkNarrowWay$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.rounds 1
 
+bench-regions: ## adds with Cart-Durability: regions=2, at 200/s and 40 ms one way (PostgreSQL)
+	@$(GO) test -run '^$$' -bench '^BenchmarkTwoRegions$$' -benchtime 1x ./cmd/cartd -bench.rounds 1
+
 bench-old: ROUNDS = 1000
 bench-old: ## a cart that lived through 2,000 restarts against a fresh one, ROUNDS (1000, at most 2000) requests of each kind by turns (PostgreSQL, nginx)
 	@$(GO) test -run '^$$' -bench '^BenchmarkOldCart$$' -benchtime $(ROUNDS)x -timeout 1h ./cmd/cartd -upgrade
@@ -101,6 +107,10 @@ endure: DURATION ?= 1h
 endure: ## run the demo with its load for DURATION (1h): it may not grow, and all that was acknowledged has to be found
 	@$(GO) test ./cmd/cartd -run '^TestDemoEndures$$' -count=1 -v -timeout 24h -demo.time $(DURATION)
 
+soak: DURATION ?= 30m
+soak: ## three nodes, 200 shoppers and a restart every minute, with lifetimes of minutes, for DURATION (30m): nothing may grow; STORE=sqlite; LEAK=1 plants one (Linux, PostgreSQL)
+	@$(GO) test ./cmd/cartd -run '^TestSoak$$' -count=1 -v -timeout 0 -soak.time $(DURATION) $(if $(STORE),-soak.store $(STORE)) $(if $(LEAK),-soak.leak)
+
 sim: ## simulate a region under SEEDS seeds, or under one, with its trace: SEED=17
 	@$(if $(SEED),SEED='$(SEED)',SEEDS='$(SEEDS)') $(GO) test ./internal/sim -run '^TestSimulation$$' -count=1 -v -timeout 2h
 
@@ -109,6 +119,20 @@ chaos: ## regions of hosts under one fault after another, or NEMESIS=kill,loss, 
 	@$(GO) test ./internal/chaos -run '^TestChaos$$' -count=1 -v -timeout 1h \
 		-chaos.nemesis '$(or $(NEMESIS),all)' -chaos.duration $(DURATION) $(if $(SEED),-chaos.seed $(SEED)) \
 		$(if $(CARTD),-chaos.cartd $(abspath $(CARTD)))
+
+chaos-region: ROUNDS = 20
+chaos-region: ## a region is destroyed while shoppers write with regions=2, ROUNDS (20) times (Linux, root)
+	@$(GO) test ./internal/chaos -run '^TestRegionDestroyed$$' -count=1 -v -timeout 1h -chaos.destructions $(ROUNDS) $(if $(SEED),-chaos.seed $(SEED))
+
+logins: ROUNDS = 10
+logins: ## customers log in and are erased in regions that are cut off, and the merging node is killed at ROUNDS (10) moments (Linux, PostgreSQL)
+	@$(GO) test ./cmd/cartd -run '^TestLogins' -count=1 -v -logins.kills $(ROUNDS)
+
+linearizable: ## 10,000 checkouts at six nodes under kills and partitions (Linux, PostgreSQL)
+	@$(GO) test ./cmd/cartd -run Linearizable -count=1 -v -timeout 1h -checkouts 10000
+
+ledger-faults: ## kill a node at every statement of a sale and while it sends webhooks, and keep the ledger away for 30 s (Linux, PostgreSQL)
+	@$(GO) test ./cmd/cartd -run '^Test(CheckoutCrashes|LedgerGone|WebhooksOutliveTheirSender)$$' -count=1 -v -ledger.full
 
 handbook: ## do what the pages for operators say, as printed, with shoppers at work; ONLY=Backup/dump (bash, PostgreSQL)
 	@$(GO) test ./cmd/cartd -run '^TestHandbook$(ONLY)' -count=1 -v -parallel 12 -timeout 30m -handbook
