@@ -18,7 +18,7 @@ const app = {
   'html.js': { from: 'htm', path: 'preact/index.mjs', types: "export { Component, h, html, render } from 'htm/preact';" },
   'signals-core.js': { from: '@preact/signals-core', path: 'dist/signals-core.mjs', types: "export * from '@preact/signals-core';" },
   'signals.js': { from: '@preact/signals', path: 'dist/signals.mjs', types: "export * from '@preact/signals';" },
-  'cartd-client.js': { from: 'idb-keyval', path: '../clients/js/src/index.ts', bundle: true, types: "export * from '../../../clients/js/src/index.js';" },
+  'cartd-client.js': { from: 'idb-keyval', path: '../clients/js/src/shop.ts', bundle: true, types: "export * from '../../../clients/js/src/shop.js';" },
   // uPlot's module is three times as large as its script, which leaves a global variable instead.
   'uplot.js': { from: 'uplot', path: 'dist/uPlot.iife.min.js', end: 'export default uPlot;', types: "export { default } from 'uplot';" },
   'uplot.css': { from: 'uplot', path: 'dist/uPlot.min.css' },

@@ -1,6 +1,6 @@
 // What a page sees of the client.
 import type { Store } from './store.js';
-import type { Address, CartKey, Command, CurrentCart, Line, LineItemAdd, Refusal, Snapshot } from './types.js';
+import type { Address, CartKey, Command, CurrentCart, Fetch, Line, LineItemAdd, Refusal, Snapshot } from './types.js';
 
 export interface Options {
   url: Address;
@@ -12,6 +12,8 @@ export interface Options {
   store?: Store;
   /** Under what name. By default there is one cart for each url and key, or else currency. Give one if url is a function. */
   name?: string;
+  /** Makes the requests, in place of the global function. */
+  fetch?: Fetch;
 }
 
 /**
@@ -25,6 +27,8 @@ export interface CartClient extends EventTarget {
   readonly pending: Command[];
   /** What opens the cart, for the shop's checkout; undefined until there is a cart. */
   readonly key?: CartKey;
+  /** The `Cart-Context` of the last answer. */
+  readonly context: string;
   /** Whether the last request failed and will be repeated. */
   readonly retrying: boolean;
 

@@ -1,10 +1,10 @@
 // The stream of a cart's events.
 import type { CartClient } from './client.js';
-import { backoff, cartURL, request, retryAfterOf } from './request.js';
+import { backoff, cartURL, retryAfterOf, type Requester } from './request.js';
 import type { Address, CartKey, Ticket } from './types.js';
 
 /** Hands the events of its cart to a client, until what is returned is called or the client is closed. */
-export function follow(client: CartClient, url: Address, closed: AbortSignal) {
+export function follow(client: CartClient, url: Address, request: Requester, closed: AbortSignal) {
   const following = new AbortController();
   const { signal } = following;
   let key: CartKey | undefined;
@@ -32,11 +32,12 @@ export function follow(client: CartClient, url: Address, closed: AbortSignal) {
     if (!key || signal.aborted || globalThis.document?.hidden) return;
     if (!globalThis.EventSource) return retry();
     try {
-      const response = await request(url, failures, key, '/events/tickets');
+      const response = await request(failures, key, '/events/tickets');
       const { ticket }: Partial<Ticket> = await response.json();
       if (!ticket || attempt !== attempts) return retry(retryAfterOf(response));
       events = new EventSource(`${cartURL(url, key)}/events?ticket=${ticket}`);
       events.onerror = () => retry();
+      events.addEventListener('cart.merged', () => client.refresh());
       for (const type of ['cart.snapshot', 'cart.updated']) {
         events.addEventListener(type, (event) => {
           failures = 0;

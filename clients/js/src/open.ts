@@ -2,9 +2,10 @@
 import type { CartClient, Options } from './client.js';
 import { follow } from './follow.js';
 import { overlay } from './overlay.js';
-import { commandsOf, enqueue, type Change, type Draft, type State } from './queue.js';
+import { commandsOf, enqueue, initial, type Change, type Draft } from './queue.js';
+import { errorOf, requester } from './request.js';
 import { createSender } from './sender.js';
-import { inTurn, load, transact } from './store.js';
+import { defaultName, defaultStore, inTurn, load, transact } from './store.js';
 import type { Command, CurrentCart, Operation, Problem, Refusal } from './types.js';
 
 /** A random UUID. Plain http has no `crypto.randomUUID`. */
@@ -13,14 +14,13 @@ const uuid = () => 'xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx'.replace(/x/g, () => (c
 /** A copy as JSON has it, but for NaN and Infinity: as null they would count as 1, as text they are refused. */
 const copy = (value: object) => JSON.parse(JSON.stringify(value, (_, v) => (typeof v === 'number' && !isFinite(v) ? `${v}` : v)));
 
-const errorOf = (problem: Problem) => Object.assign(new Error(problem.detail), { problem });
-
 /** Finds the cart of this browser, or makes one. Offline, or with commands left to send, it resolves with what is stored. */
 export async function openCart({
-  url, currency, key, store = globalThis.indexedDB ? undefined : new Map(), name = `cartd ${url} ${key?.id ?? currency}`,
+  url, currency, key, fetch, store = defaultStore(), name = defaultName(url, key, currency),
 }: Options): Promise<CartClient> {
-  let state: State = (await load(store, name)) ?? { key, cart: { currency }, context: '', queue: [], refused: [], round: 0 };
+  let state = (await load(store, name)) ?? initial(key, currency);
 
+  const request = requester(url, fetch);
   const client = new EventTarget() as CartClient;
   const closing = new AbortController();
   const { signal } = closing;
@@ -33,7 +33,7 @@ export async function openCart({
 
   const show = () => {
     const pending = commandsOf([...state.queue, ...unstored]);
-    Object.assign(client, { pending, retrying, key: state.key, current: overlay(state.cart, pending) });
+    Object.assign(client, { pending, retrying, key: state.key, context: state.context, current: overlay(state.cart, pending) });
   };
 
   const dispatch = (type: string, detail?: Refusal) => {
@@ -83,7 +83,7 @@ export async function openCart({
     void send();
   };
 
-  const [send, refresh] = createSender(url, name, currency, signal, access, (again, problem) => {
+  const [send, refresh] = createSender(request, name, currency, signal, access, (again, problem) => {
     opened(problem);
     if (retrying === again) return;
     retrying = again;
@@ -111,7 +111,7 @@ export async function openCart({
     decrement: ({ sku, options }, quantity) => make({ sku, options, quantity, type: 'decrement' }),
     remove: ({ sku, options }) => make({ sku, options, type: 'remove' }),
     clear: () => make({ type: 'clear' }),
-    follow: () => follow(client, url, signal),
+    follow: () => follow(client, url, request, signal),
     refresh,
     close() {
       closing.abort();

@@ -34,6 +34,8 @@ export interface State {
   round: number;
 }
 
+export const initial = (key?: CartKey, currency?: string): State => ({ key, cart: { currency }, context: '', queue: [], refused: [], round: 0 });
+
 /** A change of the state: it returns the fields that differ, or nothing. */
 export type Change = (state: State) => Partial<State> | undefined;
 
@@ -76,17 +78,21 @@ export function nextBatch(queue: Entry[], limit: number): [replays: Command[], c
   return [replays, commands, context];
 }
 
+const quantities = (command: Command, { line_items = [] }: Partial<CurrentCart>) =>
+  JSON.stringify(line_items.filter((line) => touches(command, line)).map((line) => lineKey(line) + line.quantity).sort());
+
+/** Whether two carts are equal in the lines that a command is about. */
+export const sameLines = (command: Command, a: Partial<CurrentCart>, b: Partial<CurrentCart>) => quantities(command, a) === quantities(command, b);
+
 /** The first count commands are durable, and answer is the cart after them. */
 export const acknowledge = (count: number, answer: Snapshot): Change => (state) => {
   const done = state.queue.slice(0, count);
   const expected = overlay(state.cart, commandsOf(done));
   const queue = state.queue.slice(count).map((entry) => {
     if (entry.command.type === 'add') return entry;
-    const quantities = (cart: CurrentCart) =>
-      JSON.stringify(cart.line_items.filter((line) => touches(entry.command, line)).map((line) => lineKey(line) + line.quantity).sort());
     const seen = done.filter((earlier) => touches(entry.command, earlier.command));
     const replays = [...entry.replays, ...commandsOf(seen)];
-    const noNews = entry.context === state.context && quantities(expected) === quantities(answer.cart);
+    const noNews = entry.context === state.context && sameLines(entry.command, expected, answer.cart);
     // A decrement takes off no more than its quantity, so it need not expire where its replays fit no request.
     return noNews || (entry.command.type === 'decrement' && replays.length >= maxOperations)
       ? { ...entry, context: answer.context, replays: [] }

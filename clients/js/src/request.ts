@@ -1,15 +1,20 @@
 // A request to cartd, and when to make the next.
-import type { Address, CartKey } from './types.js';
+import type { Address, CartKey, Fetch, Problem } from './types.js';
 
-export const cartURL = (url: Address, key?: CartKey) =>
-  `${(typeof url === 'string' ? url : url()).replace(/\/$/, '')}/v1/carts${key ? `/${encodeURIComponent(key.id)}` : ''}`;
+export const baseURL = (url: Address) => (typeof url === 'string' ? url : url()).replace(/\/$/, '');
+
+export const cartURL = (url: Address, key?: CartKey) => `${baseURL(url)}/v1/carts${key ? `/${encodeURIComponent(key.id)}` : ''}`;
+
+export const errorOf = (problem: Problem) => Object.assign(new Error(problem.detail), { problem });
+
+export type Requester = ReturnType<typeof requester>;
 
 /**
- * Reads the cart of key, posts to a path below it or, without a key, makes a cart. Each of the failures before it gives
+ * Returns what reads the cart of key, posts to a path below it or, without a key, makes a cart. Each of the failures before it gives
  * a request more time, for the sake of slow networks.
  */
-export const request = (url: Address, failures: number, key?: CartKey, path = '', context?: string, body?: object) =>
-  fetch(cartURL(url, key) + path, {
+export const requester = (url: Address, send?: Fetch) => (failures: number, key?: CartKey, path = '', context?: string, body?: object) =>
+  (send ?? fetch)(cartURL(url, key) + path, {
     method: body || path ? 'POST' : 'GET',
     headers: {
       ...(body && { 'Content-Type': 'application/json' }),

@@ -3,9 +3,9 @@
 // Every tab has a sender, so the queue goes on when one dies. The lock only spares requests: without it, operation ids
 // make a command count once, and of two answers in one round the second is dropped.
 import { acknowledge, begin, expired, maxOperations, nextBatch, refuse, type Change, type State } from './queue.js';
-import { backoff, request, retryAfterOf } from './request.js';
+import { backoff, retryAfterOf, type Requester } from './request.js';
 import { locked } from './store.js';
-import type { Address, Cart, Problem, Snapshot } from './types.js';
+import type { Cart, Problem, Snapshot } from './types.js';
 
 /** After so many `context-unavailable` in a row, what was seen counts as lost, as after the restore of a backup. */
 const contextAttempts = 5;
@@ -18,7 +18,7 @@ const contextAttempts = 5;
  * @param attempted is told whether a request has to be repeated, and why there is no cart to be had, if so
  */
 export function createSender(
-  url: Address,
+  request: Requester,
   name: string,
   currency: string | undefined,
   signal: AbortSignal,
@@ -67,8 +67,8 @@ export function createSender(
     const [replays, commands, context = last === lost ? '' : last] = nextBatch(key ? queue : [], limit);
     const count = commands.length;
     const response = await (count
-      ? request(url, failures, key, '/operations', context, { operations: [...replays, ...commands] })
-      : request(url, failures, key, '', context, key ? undefined : { currency }));
+      ? request(failures, key, '/operations', context, { operations: [...replays, ...commands] })
+      : request(failures, key, '', context, key ? undefined : { currency }));
     const { status } = response;
     const body = await response.json().catch(() => ({ status, detail: `HTTP ${status}` }));
     const problem: Problem = body;
@@ -97,8 +97,8 @@ export function createSender(
 
     const gone = status === 410 || problem.type === '/problems/cart-not-found';
     if (gone && key && currency) {
-      // An expired cart took none of the commands. An erased one may have, and been ordered with them.
-      return settle((state) => ({ ...refuse(0, status === 410 ? 0 : queue.length, problem)(state), key: undefined, cart: { currency }, context: '' }));
+      // An expired cart took none of the commands. An erased or merged one may have, and been ordered with them.
+      return settle((state) => ({ ...refuse(0, problem.type === '/problems/cart-expired' ? 0 : queue.length, problem)(state), key: undefined, cart: { currency }, context: '' }));
     }
     if (gone || !count) {
       stale = false;

@@ -1,9 +1,15 @@
 // The state that the tabs of a browser share.
 import { get, update, type UseStore } from 'idb-keyval';
 import type { State } from './queue.js';
+import type { Address, CartKey } from './types.js';
 
 /** A store of idb-keyval's `createStore`, or anything that keeps values by name, as a Map does. Its methods may be async. */
 export type Store = UseStore | { get(name: string): unknown; set(name: string, value: unknown): unknown };
+
+/** Where there is IndexedDB, none: idb-keyval has its own. */
+export const defaultStore = () => (globalThis.indexedDB ? undefined : new Map());
+
+export const defaultName = (url: Address, key?: CartKey, currency?: string) => `cartd ${url} ${key?.id ?? currency}`;
 
 /** How long to wait for another tab, in ms. One that is frozen never lets go of its lock. */
 const patience = 10_000;

@@ -4,6 +4,8 @@ import type { components } from './openapi.gen.js';
 type Schemas = components['schemas'];
 
 export type Cart = Schemas['Cart'];
+export type Checkout = Schemas['Checkout'];
+export type MergeReport = Schemas['MergeReport'];
 export type LineItem = Schemas['LineItem'];
 export type LineItemAdd = Schemas['LineItemAdd'];
 export type Money = Schemas['Money'];
@@ -36,6 +38,8 @@ export interface Refusal {
 
 /** Where cartd is, without `/v1`; '' for the origin of the page. A function is asked before each request. */
 export type Address = string | (() => string);
+
+export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
 /** What opens a cart. Nodes that run with `--dev` need no token. */
 export interface CartKey {

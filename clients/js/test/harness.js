@@ -15,9 +15,9 @@ export class Cartd {
   #data = mkdtempSync(`${process.env.CARTD}-data-`);
   #process;
 
-  async start() {
+  async start(...more) {
     const flags = ['--listen=127.0.0.1:0', '--admin-listen=127.0.0.1:0', '--rate-limit=0', '--cors-origin=*', `--data-dir=${this.#data}`];
-    this.#process = spawn(process.env.CARTD, ['serve', ...flags]);
+    this.#process = spawn(process.env.CARTD, ['serve', ...flags, ...more]);
     let log = '';
     for (const output of [this.#process.stdout, this.#process.stderr]) output.on('data', (piece) => (log += piece));
     this.url = `http://${await until(() => {

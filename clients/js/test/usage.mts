@@ -1,5 +1,6 @@
 // A program that has to compile against the installed package.
 import { openCart, type Problem } from 'cartd-client';
+import { openCart as openShopCart } from 'cartd-client/shop';
 import { createStore } from 'idb-keyval';
 
 const cart = await openCart({ url: '', currency: 'EUR', store: createStore('shop', 'carts') });
@@ -8,6 +9,10 @@ await cart.add({ sku: 'MUG' });
 await cart.set(cart.current.line_items[0], 5);
 cart.addEventListener('change', () => cart.current.subtotal.amount satisfies number);
 cart.addEventListener('refused', ({ detail }) => detail.problem.type === '/problems/quantity-limit');
+
+const hers = await openShopCart({ url: '', currency: 'EUR', credentials: async () => ({ Authorization: 'Bearer …' }) });
+(await hers.logIn())?.line_items[0].came satisfies number | undefined;
+(await hers.checkout()).subtotal.amount satisfies number;
 
 // @ts-expect-error: an item needs a SKU
 await cart.add({ quantity: 1 });

@@ -1,0 +1,30 @@
+// `cartd-client/shop`: the cart of `cartd-client`, with login and checkout.
+import { checkouts, type Checkouts } from './checkout.js';
+import type { CartClient, Options } from './client.js';
+import { Login, type Credentials } from './login.js';
+import { openCart as open } from './open.js';
+import { defaultName, defaultStore } from './store.js';
+import type { MergeReport } from './types.js';
+
+export type * from './index.js';
+export type { Credentials };
+
+export interface ShopOptions extends Options {
+  credentials?: Credentials;
+}
+
+export interface ShopClient extends CartClient, Checkouts {
+  /**
+   * Goes on with the customer's cart, now that `credentials` name her. It resolves once the guest's cart is merged into hers:
+   * with the report, unless another tab was first or there was nothing to merge.
+   */
+  logIn(): Promise<MergeReport | undefined>;
+}
+
+/** Finds the cart of this browser, which is the customer's while there are credentials. */
+export async function openCart(options: ShopOptions): Promise<ShopClient> {
+  const { url, currency, key, store = defaultStore(), name = defaultName(url, key, currency) } = options;
+  const login = new Login({ ...options, store, name });
+  const client = await open({ ...options, store, name, fetch: login.fetch });
+  return Object.assign(client, checkouts(client, login.ask), { logIn: login.attach(client) });
+}

@@ -1,0 +1,101 @@
+// Login and checkout, in Node, against a real cartd that takes customers' tokens.
+import assert from 'node:assert/strict';
+import { createHmac, randomUUID } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { after, test } from 'node:test';
+import { Cartd, app, proxy, quantities, until } from './harness.js';
+
+const { openCart } = await import(createRequire(`${app}/`).resolve('cartd-client/shop'));
+const secret = randomUUID();
+writeFileSync(`${app}/secret`, secret, { mode: 0o600 });
+const cartd = await new Cartd().start(`--jwt-secret-file=${app}/secret`, '--jwt-issuer=shop', '--jwt-audience=cartd');
+after(() => cartd.kill());
+
+const [mug, tee] = [{ sku: 'MUG' }, { sku: 'TEE' }];
+const refusedAs = (name) => (error) => error.problem.type === `/problems/${name}`;
+
+function customer(sub = randomUUID(), seconds = 3600) {
+  const parts = [{ alg: 'HS256' }, { sub, iss: 'shop', aud: 'cartd', exp: Math.floor(Date.now() / 1000) + seconds }];
+  const signed = parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.');
+  return { Authorization: `Bearer ${signed}.${createHmac('sha256', secret).update(signed).digest('base64url')}` };
+}
+
+/** A device, on which whoever is `as` is logged in. */
+async function open(t, as, options) {
+  const device = { as, way: await proxy(t, cartd) };
+  device.cart = await openCart({ url: device.way.url, currency: 'EUR', credentials: () => device.as, ...options });
+  t.after(device.cart.close);
+  return device;
+}
+
+/** A customer with two mugs in her cart. */
+async function regular(t) {
+  const { as, cart } = await open(t, customer());
+  await cart.add({ ...mug, quantity: 2 });
+  return as;
+}
+
+test('a login made offline merges the queue once, and takes off nothing of hers', async (t) => {
+  const phone = await open(t);
+  phone.way.fault = () => 'cut';
+  const made = [phone.cart.add(tee), phone.cart.clear(), phone.cart.add(mug)];
+  await until(() => phone.cart.retrying);
+  phone.as = await regular(t);
+  const login = phone.cart.logIn();
+  phone.way.fault = undefined;
+  await Promise.all(made);
+  assert.deepEqual((await login).line_items.map(({ sku, had, came, now }) => [sku, had, came, now]), [['MUG', 2, 1, 3]]);
+  assert.deepEqual(quantities(await phone.cart.add(tee)), { MUG: 3, TEE: 1 });
+});
+
+test('a queue follows a cart that was merged elsewhere, under its operation ids', async (t) => {
+  const phone = await open(t);
+  phone.way.fault = () => 'cut';
+  const counted = phone.cart.add(mug);
+  await until(() => phone.cart.retrying);
+  phone.way.fault = () => 'drop';
+  const [unsent, unsafe] = [phone.cart.add(tee), phone.cart.remove(mug)];
+  phone.as = await regular(t);
+  await open(t, phone.as, { key: phone.cart.key });
+  phone.way.fault = undefined;
+  await assert.rejects(unsafe, refusedAs('cart-merged'));
+  await counted;
+  assert.deepEqual(quantities(await unsent), { MUG: 3, TEE: 1 });
+});
+
+test('a guest whose cart was merged is told of its queue, and begins anew', async (t) => {
+  const { cart } = await open(t);
+  await open(t, customer(), { key: cart.key });
+  await assert.rejects(cart.add(mug), refusedAs('cart-merged'));
+  assert.deepEqual(quantities(await cart.add(tee)), { TEE: 1 });
+});
+
+test('the queue waits for a new token, and a logout leaves her cart behind', async (t) => {
+  const laptop = await open(t, customer('mia'));
+  laptop.as = customer('mia', -3600);
+  const added = laptop.cart.add(mug);
+  await assert.rejects(laptop.cart.logIn(), refusedAs('unauthorized'));
+  laptop.as = customer('mia');
+  assert.deepEqual(quantities(await added), { MUG: 1 });
+  laptop.as = undefined;
+  laptop.cart.refresh();
+  await until(() => laptop.cart.key?.token);
+  assert.deepEqual(quantities(laptop.cart.current), {});
+});
+
+test('a checkout has what was shown, or is refused', async (t) => {
+  const { cart } = await open(t);
+  cart.add(mug);
+  const { id } = await cart.checkout();
+  await cartd.add(cart.key, 'TEE', 1);
+  assert.equal((await cart.checkout()).id, id);
+  assert.deepEqual(quantities(await cart.readCheckout(id)), { MUG: 1 });
+  assert.equal((await cart.cancelCheckout(id)).state, 'cancelled');
+
+  cart.add(mug); // whose answer brings the tee, which nobody has seen
+  await assert.rejects(cart.checkout(), refusedAs('checkout-conflict'));
+  await cartd.ask(cart.key, 'DELETE', '/line-items');
+  await assert.rejects(cart.checkout(), refusedAs('checkout-conflict'));
+  await until(() => cart.current.total_quantity === 0);
+});
