@@ -9,6 +9,7 @@ import (
 	"html/template"
 	"io/fs"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -35,10 +36,7 @@ type content struct {
 type site struct {
 	assets map[string]*content // by path: /ui/<hash>/app.js
 	base   string              // /ui/<hash>
-	// modules has the paths of all scripts: the page names them, so that a browser need not find one import after
-	// another.
-	modules []string
-	index   *template.Template
+	index  *template.Template
 }
 
 // The sites are made when a path of them is first asked for.
@@ -74,12 +72,25 @@ func load(folder, below string) *site {
 	}
 	for name, c := range served {
 		s.assets[s.base+name] = c
-		if path.Ext(name) == ".js" {
-			s.modules = append(s.modules, s.base+name)
+	}
+	return s
+}
+
+// staticImport finds what a module needs before it runs. Comments that import types begin with an @.
+var staticImport = regexp.MustCompile(`(?m)(?:^|;)(?:import|export)(?:[\s\w$,{}*]*\bfrom)?\s*["'](\.[^"']+)["']`)
+
+// modules returns the path of a script, and those of all that it needs: the page names them, so that a browser need not find one
+// import after another.
+func (s *site) modules(script string) []string {
+	all := []string{s.base + script}
+	for i := 0; i < len(all); i++ {
+		for _, match := range staticImport.FindAllSubmatch(s.assets[all[i]].plain, -1) {
+			if name := path.Join(path.Dir(all[i]), string(match[1])); !slices.Contains(all, name) {
+				all = append(all, name)
+			}
 		}
 	}
-	slices.Sort(s.modules)
-	return s
+	return all
 }
 
 func newContent(contentType string, text []byte) *content {

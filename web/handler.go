@@ -16,7 +16,7 @@ import (
 type Options struct {
 	// Demo adds the views that need the API of the demo.
 	Demo bool
-	// Prices says that callers may set prices, as with --dev.
+	// Prices says that callers may set prices, as with --dev. The page then also lets them log in and buy.
 	Prices bool
 }
 
@@ -35,12 +35,16 @@ type view struct {
 
 // Handler serves the pages and their assets, and leaves every other path to next.
 func Handler(o Options, next http.Handler) http.Handler {
-	page := sync.OnceValue(func() view { return embedded().page(o, policy) })
+	script := "/app.js"
+	if o.Demo {
+		script = "/demo.js"
+	}
+	page := sync.OnceValue(func() view { return embedded().page(o, script, policy) })
 	views := map[string]func() view{"/": page}
 	if o.Demo {
-		views["/map"], views["/load"], views["/tour"] = page, page, page
+		views["/login"], views["/map"], views["/load"], views["/tour"] = page, page, page, page
 	} else {
-		views["/docs"] = sync.OnceValue(func() view { return docs().page(o, docsPolicy) })
+		views["/docs"] = sync.OnceValue(func() view { return docs().page(o, "/docs.js", docsPolicy) })
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		page := views[r.URL.Path]
@@ -72,14 +76,14 @@ func Handler(o Options, next http.Handler) http.Handler {
 	})
 }
 
-// page returns index.html as it is for o.
-func (s *site) page(o Options, policy string) view {
+// page returns index.html as it is for o, with the script that it begins with.
+func (s *site) page(o Options, script, policy string) view {
 	var text bytes.Buffer
 	err := s.index.Execute(&text, struct {
 		Options
 		Base    string
 		Modules []string
-	}{o, s.base, s.modules})
+	}{o, s.base, s.modules(script)})
 	if err != nil {
 		panic(err) // tests execute it for all options
 	}

@@ -78,6 +78,7 @@ func TestPaths(t *testing.T) {
 		{"HEAD", "/", 200, 200},
 		{"GET", "/?cart=x", 200, 200},
 		{"POST", "/", 405, 405},
+		{"GET", "/login", 418, 200},
 		{"GET", "/map", 418, 200},
 		{"GET", "/load", 418, 200},
 		{"GET", "/tour", 418, 200},

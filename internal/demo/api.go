@@ -23,6 +23,7 @@ func (c *Cluster) Handler(page web.Options) http.Handler {
 		c.heal()
 		c.tell(w)
 	})
+	mux.HandleFunc("PATCH /demo/regions/{region}", c.patchRegion)
 	mux.HandleFunc("PATCH /demo/nodes/{node}", c.patchNode)
 	mux.HandleFunc("PATCH /demo/load", c.patchLoad)
 	mux.HandleFunc("GET /demo/events", c.events)
@@ -90,6 +91,20 @@ func (c *Cluster) patchLinks(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if err := c.changeLinks(body.Links); err != nil {
+		refuse(w, r, err)
+		return
+	}
+	c.tell(w)
+}
+
+func (c *Cluster) patchRegion(w http.ResponseWriter, r *http.Request) {
+	var body struct {
+		Cut bool `json:"cut"`
+	}
+	if !read(w, r, &body) {
+		return
+	}
+	if err := c.cutOff(r.PathValue("region"), body.Cut); err != nil {
 		refuse(w, r, err)
 		return
 	}

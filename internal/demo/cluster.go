@@ -2,9 +2,11 @@ package demo
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log"
 	"log/slog"
 	"net"
@@ -13,10 +15,14 @@ import (
 	"sync"
 	"time"
 
+	"cartd/cart/checkout/sqlite"
+	"cartd/cart/checkout/sqlledger"
+	"cartd/cart/rules"
 	"cartd/gossip"
 	"cartd/internal/demo/history"
 	"cartd/internal/demo/load"
 	"cartd/internal/demo/network"
+	"cartd/internal/keyfile"
 )
 
 // Options say what to run.
@@ -26,7 +32,7 @@ type Options struct {
 	Latency time.Duration // round trip between any two regions; negative: realistic ones
 	Loss    float64       // the share of packets between regions that is lost
 	Seed    uint64
-	DataDir string // with a directory for each node
+	DataDir string // with a directory for each node, the ledger and the customer key
 
 	Rate  float64 // of the background load, in requests per second; 0: none
 	Reads float64 // the share of these that only read
@@ -36,19 +42,23 @@ type Options struct {
 
 // Cluster is regions of nodes that run.
 type Cluster struct {
-	options Options
-	keys    gossip.Keyring
-	network *network.Network
-	page    *network.Host // whoever asks nodes from outside: it is near to all of them
-	client  *http.Transport
-	nodes   []*machine // by region
-	began   time.Time
-	pulse   *pulse
-	history *history.Recorder
-	load    *load.Load
-	run     context.Context // of what runs beside the nodes
-	end     context.CancelFunc
-	running sync.WaitGroup
+	options   Options
+	keys      gossip.Keyring
+	customers *rules.CustomerKey
+	ledger    *sqlledger.Ledger
+	network   *network.Network
+	page      *network.Host // whoever asks nodes from outside: it is near to all of them
+	client    *http.Transport
+	nodes     []*machine // by region
+	faults    sync.Mutex // held while links change
+	cuts      cuts
+	began     time.Time
+	pulse     *pulse
+	history   *history.Recorder
+	load      *load.Load
+	run       context.Context // of what runs beside the nodes
+	end       context.CancelFunc
+	running   sync.WaitGroup
 }
 
 // discard takes what libraries want to log.
@@ -60,8 +70,19 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
+	customers, err := customerKey(o.DataDir)
+	if err != nil {
+		return nil, err
+	}
+	ledger, err := sqlite.Open(ctx, o.DataDir, sqlledger.Options{Logger: o.Log})
+	if err != nil {
+		return nil, err
+	}
 	n := network.New(o.Seed)
-	c := &Cluster{options: o, keys: keys, network: n, page: n.Host("page", netip.AddrFrom4([4]byte{10, 0, 0, 1})), began: time.Now(), pulse: newPulse()}
+	c := &Cluster{
+		options: o, keys: keys, customers: customers, ledger: ledger, cuts: cuts{byRegion: make(map[string][]Cut)},
+		network: n, page: n.Host("page", netip.AddrFrom4([4]byte{10, 0, 0, 1})), began: time.Now(), pulse: newPulse(),
+	}
 	c.client = &http.Transport{
 		DialContext:         func(ctx context.Context, _, addr string) (net.Conn, error) { return c.page.Dial(ctx, addr) },
 		DisableCompression:  true,
@@ -85,6 +106,18 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 		return nil, errors.Join(err, c.Stop())
 	}
 	return c, nil
+}
+
+// customerKey reads the key of a data directory, or makes it: customers' carts are found by it the next time.
+func customerKey(dir string) (*rules.CustomerKey, error) {
+	name := keyfile.OwnCustomerKey(dir)
+	key, err := keyfile.ReadCustomerKey(name)
+	if !errors.Is(err, fs.ErrNotExist) {
+		return key, err
+	}
+	key = new(rules.CustomerKey)
+	rand.Read(key[:])
+	return key, keyfile.WriteCustomerKey(name, key)
 }
 
 // start starts the first node of each region, which waits for no other one there, and then the others.
@@ -114,7 +147,7 @@ func (c *Cluster) Stop() error {
 	err := inParallel(c.nodes, (*machine).stop)
 	c.client.CloseIdleConnections()
 	c.network.Close()
-	return err
+	return errors.Join(err, c.ledger.Close())
 }
 
 // changeNode has a node run, pause or be killed.

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -27,26 +29,35 @@ type cartEvent struct {
 	Cart    json.RawMessage `json:"cart,omitempty"`
 }
 
-// events sends a page all that it follows, as one stream: the state, and a cart at some nodes.
-func (c *Cluster) events(w http.ResponseWriter, r *http.Request) {
-	query := r.URL.Query()
-	var follow []*machine
-	id := query.Get("cart")
-	if id != "" {
+// followed returns the cart to follow at each node. The query has one for all nodes, or one for each.
+func (c *Cluster) followed(query url.Values) (map[*machine]string, error) {
+	follow := make(map[*machine]string)
+	if query.Get("cart") == "" {
+		return follow, nil
+	}
+	ids := strings.Split(query.Get("cart"), ",")
+	for i, name := range strings.Split(query.Get("nodes"), ",") {
+		id, n := ids[min(i, len(ids)-1)], c.node(name)
 		if _, err := cart.ParseID(id); err != nil {
-			fail(w, r, http.StatusNotFound, "cart-not-found", "There is no such cart", "")
-			return
+			return nil, err
 		}
-		for name := range strings.SplitSeq(query.Get("nodes"), ",") {
-			n := c.node(name)
-			if n == nil {
-				refuse(w, r, fmt.Errorf("%w: %q", errNowhere, name))
-				return
-			}
-			if !slices.Contains(follow, n) {
-				follow = append(follow, n)
-			}
+		if n == nil {
+			return nil, fmt.Errorf("%w: %q", errNowhere, name)
 		}
+		follow[n] = id
+	}
+	return follow, nil
+}
+
+// events sends a page all that it follows, as one stream: the state, and carts at some nodes.
+func (c *Cluster) events(w http.ResponseWriter, r *http.Request) {
+	follow, err := c.followed(r.URL.Query())
+	if errors.Is(err, errNowhere) {
+		refuse(w, r, err)
+		return
+	} else if err != nil {
+		fail(w, r, http.StatusNotFound, "cart-not-found", "There is no such cart", "")
+		return
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
@@ -66,7 +77,7 @@ func (c *Cluster) events(w http.ResponseWriter, r *http.Request) {
 	defer followers.Wait()
 	defer cancel()
 	news := newMailbox()
-	for _, n := range follow {
+	for n, id := range follow {
 		followers.Go(func() { c.follow(ctx, n, id, news) })
 	}
 	for {

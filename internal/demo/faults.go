@@ -51,6 +51,9 @@ func (c *Cluster) changeLinks(changes []linkChange) error {
 			return fmt.Errorf("delay_ms is %v, not 0 to %d", *l.Delay.ms, maxDelay)
 		}
 	}
+	c.faults.Lock()
+	defer c.faults.Unlock()
+	isolated := c.isolated()
 	for _, l := range changes {
 		for _, from := range c.named(l.From) {
 			for _, to := range c.named(l.To) {
@@ -60,6 +63,7 @@ func (c *Cluster) changeLinks(changes []linkChange) error {
 			}
 		}
 	}
+	c.noteCuts(isolated)
 	c.pulse.beat()
 	return nil
 }
@@ -85,7 +89,10 @@ func (l *linkChange) apply(to *network.Link, configured network.Link) {
 
 // heal takes all faults of links back.
 func (c *Cluster) heal() {
+	c.faults.Lock()
+	defer c.faults.Unlock()
 	for _, from := range c.nodes {
+		c.cuts.set(from.region, false)
 		for _, to := range c.nodes {
 			if from != to {
 				c.network.Change(from.name, to.name, func(l *network.Link) { *l = c.configured(from, to) })

@@ -20,17 +20,17 @@ const (
 // down is the type of the event that a node's stream was lost.
 const down = "down"
 
-// follow puts into a mailbox what a node says of a cart, until that has expired or the context ends.
+// follow puts into a mailbox what a node says of a cart, until that has expired or was merged, or the context ends.
 func (c *Cluster) follow(ctx context.Context, n *machine, id string, to *mailbox) {
 	last, lost := "", false // what the node said last, and whether it has gone since
 	for {
-		expired := false
+		over := false
 		err := c.stream(ctx, n, id, last, func(e cartEvent) {
 			e.Node, e.At = n.name, c.now()
-			last, lost, expired = e.Context, false, e.Type == "cart.expired"
+			last, lost, over = e.Context, false, e.Type == "cart.expired" || e.Type == "cart.merged"
 			to.put(e)
 		})
-		if expired {
+		if over {
 			return
 		}
 		// A node that ends a stream in good order wants to be asked again.

@@ -77,11 +77,13 @@ func (n *machine) start(ctx context.Context, c *Cluster, join, joinWAN []string)
 	config := node.Defaults()
 	config.Listen, config.AdminListen, config.Dev = n.at(apiPort), n.at(adminPort), true
 	config.DataDir = filepath.Join(c.options.DataDir, n.name)
+	config.Customers.Key = c.customers
 	cluster := &config.Cluster
 	cluster.Keys, cluster.Region, cluster.DrainTime = &c.keys, n.region, 0
 	cluster.GossipListen, cluster.LinkListen, cluster.WANListen = n.at(gossipPort), n.at(linkPort), n.at(wanPort)
 	cluster.Join, cluster.JoinWAN = join, joinWAN
 	config.Hooks = node.Hooks{
+		Ledger:     c.ledgerOf(n.region),
 		Network:    host,
 		Store:      store.of,
 		Replicator: func(next *gossip.Core) cart.Replicator { return c.history.Replicator(n.name, next) },
@@ -188,11 +190,12 @@ type mortal struct {
 	cart.Store
 	cart.ExpiryCounter
 	cart.Scrubber
+	cart.Lister
 	dead atomic.Bool
 }
 
 func (m *mortal) of(s cart.Store) cart.Store {
-	m.Store, m.ExpiryCounter, m.Scrubber = s, s.(cart.ExpiryCounter), s.(cart.Scrubber) // as all stores of a node are
+	m.Store, m.ExpiryCounter, m.Scrubber, m.Lister = s, s.(cart.ExpiryCounter), s.(cart.Scrubber), s.(cart.Lister) // as all stores of a node are
 	return m
 }
 

@@ -9,17 +9,18 @@ import (
 type Region struct {
 	Name   string
 	Title  string
+	Place  string // the title within a sentence
 	Letter string // stands for it where there is little room
 }
 
 // Regions are those that there are, in the order in which a number of them is taken.
 var Regions = []Region{
-	{"eu", "Europe", "E"},
-	{"us", "United States", "U"},
-	{"ap", "Asia Pacific", "A"},
-	{"sa", "South America", "S"},
-	{"jp", "Japan", "J"},
-	{"oc", "Oceania", "O"},
+	{"eu", "Europe", "Europe", "E"},
+	{"us", "United States", "the United States", "U"},
+	{"ap", "Asia Pacific", "Asia Pacific", "A"},
+	{"sa", "South America", "South America", "S"},
+	{"jp", "Japan", "Japan", "J"},
+	{"oc", "Oceania", "Oceania", "O"},
 }
 
 // roundTrips are milliseconds between regions, in the order of Regions: about what data centres in Frankfurt, Virginia,

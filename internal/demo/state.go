@@ -36,8 +36,10 @@ func processState() ProcessState {
 type RegionState struct {
 	Name   string   `json:"name"`
 	Title  string   `json:"title"`
+	Place  string   `json:"place"` // the title within a sentence
 	Letter string   `json:"letter"`
 	Nodes  []string `json:"nodes"`
+	Cuts   []Cut    `json:"cuts"` // the latest last
 }
 
 // NodeState is a node.
@@ -83,7 +85,7 @@ func (c *Cluster) state() *State {
 	}
 	for _, r := range c.options.Regions {
 		here := c.in(r.Name)
-		rs := RegionState{Name: r.Name, Title: r.Title, Letter: r.Letter}
+		rs := RegionState{Name: r.Name, Title: r.Title, Place: r.Place, Letter: r.Letter, Cuts: c.cuts.of(r.Name)}
 		for _, n := range here {
 			rs.Nodes = append(rs.Nodes, n.name)
 		}

@@ -3,6 +3,7 @@ package demo
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 
@@ -16,7 +17,11 @@ func (c *Cluster) newHistory() *history.Recorder {
 	for _, n := range c.nodes {
 		regions[n.name] = n.region
 	}
-	return history.New(history.Options{Regions: regions, States: c.states})
+	places := make(map[string]string)
+	for _, r := range c.options.Regions {
+		places[r.Name] = r.Place
+	}
+	return history.New(history.Options{Regions: regions, Places: places, States: c.states})
 }
 
 // states returns what each node that runs has of a cart.
@@ -47,12 +52,17 @@ func (c *Cluster) remember(r *http.Request) {
 	}
 }
 
-// tellHistory tells why a cart is as it is.
+// tellHistory tells why a cart is as it is, in all regions together or in the one that is asked for.
 func (c *Cluster) tellHistory(w http.ResponseWriter, r *http.Request) {
+	region := r.URL.Query().Get("region")
+	if region != "" && len(c.in(region)) == 0 {
+		refuse(w, r, fmt.Errorf("%w: %q", errNowhere, region))
+		return
+	}
 	id, err := cart.ParseID(r.PathValue("cart"))
 	var h *history.History
 	if err == nil {
-		h, err = c.history.History(r.Context(), id)
+		h, err = c.history.History(r.Context(), id, region)
 	}
 	switch {
 	case errors.Is(err, cart.ErrNotFound), errors.Is(err, cart.ErrMalformedID):

@@ -1,33 +1,8 @@
 // @ts-check
 // The page of `cartd demo`. All its tests share one demo: each has a cart of its own, and begins with whole links.
 import assert from 'node:assert/strict';
-import { accessible, eventually, inBrowser, paintsWithin, tabTo } from './harness.js';
-
-/** @import { Page } from 'playwright-core' */
-
-const titles = ['Europe', 'United States', 'Asia Pacific'];
-
-const region = (/** @type {Page} */ page, /** @type {string} */ title) => page.getByRole('region', { name: title, exact: true });
-
-/** The quantity of a product that a region shows now. */
-const quantityOf = (/** @type {Page} */ page, /** @type {string} */ title, /** @type {string} */ product) =>
-  region(page, title)
-    .getByRole('textbox', { name: `Quantity of ${product}` })
-    .evaluateAll((fields) => Number(/** @type {HTMLInputElement | undefined} */ (fields[0])?.value ?? 0));
-
-/** Awaits that every region shows a quantity of a product. */
-const agree = (/** @type {Page} */ page, /** @type {string} */ product, /** @type {number} */ quantity) =>
-  eventually(async () => {
-    const shown = await Promise.all(titles.map((title) => quantityOf(page, title, product)));
-    assert.deepEqual(shown, titles.map(() => quantity), `${product} in ${titles}`);
-  });
-
-/** Opens the shop, whose cart begins with two mugs among others. */
-async function open(/** @type {Page} */ page) {
-  assert.ok((await page.request.post('/demo/heal')).ok());
-  await page.goto('/');
-  await agree(page, 'Enamel mug', 2);
-}
+import { eventually, flawless, inBrowser, paintsWithin, tabTo } from './harness.js';
+import { agree, open, quantityOf, region } from './shop.js';
 
 paintsWithin(1000, '/');
 
@@ -138,10 +113,10 @@ inBrowser('a drawer says why a line has its quantity', {}, async (page) => {
   const why = region(page, 'Europe').getByRole('link', { name: 'Why 1 × Enamel mug?' });
   await why.press('Enter');
   const drawer = page.getByRole('dialog', { name: 'Why 1 × Enamel mug?' });
-  await drawer.getByText("us +1 stayed: eu's remove had not seen it.").waitFor();
+  await drawer.getByText("+1 in the United States stayed: the removal in Europe had not seen it.").waitFor();
   const steps = drawer.getByRole('listitem');
   assert.deepEqual(await steps.locator('.quantity').allTextContents(), ['2', '0', '1']);
-  await accessible(page);
+  await flawless(page, 'why');
 
   // The focus is where arrow keys go through the steps, and where it was before once the drawer is closed.
   await page.keyboard.press('ArrowLeft');
@@ -156,18 +131,25 @@ inBrowser('the load is as wanted, and nothing is lost', {}, async (page) => {
   await page.goto('/load');
   await page.getByRole('slider', { name: 'Requests a second' }).press('Home');
   await eventually(async () => assert.equal((await (await page.request.get('/demo/state')).json()).load.rate, 0));
-  const [acknowledged, found] = (await page.getByRole('heading', { level: 1 }).innerText()).match(/\d[\d,]*/g) ?? [];
+  const { acknowledged, found } = (await (await page.request.get('/demo/state')).json()).load;
   assert.equal(found, acknowledged);
   await page.getByText('Table').first().click();
   await page.getByRole('table', { name: 'Latency, every 10 seconds' }).getByRole('rowheader').first().waitFor();
 });
 
-for (const colorScheme of /** @type {const} */ (['light', 'dark'])) {
-  for (const path of ['/', '/map', '/load', '/tour']) {
-    inBrowser(`axe finds nothing serious in ${path}, ${colorScheme}`, { colorScheme }, async (page) => {
-      await page.goto(path);
-      await page.getByRole('heading', { level: 1 }).waitFor();
-      await accessible(page);
-    });
-  }
+inBrowser('the load does not count as everywhere what a region could not have', {}, async (page) => {
+  const state = await (await page.request.get('/demo/state')).json();
+  const during = { ...state, load: { ...state.load, acknowledged: 50, found: 50, everywhere: 30 } };
+  await page.route('**/demo/events*', (route) => route.fulfill({ contentType: 'text/event-stream', body: `event: state\ndata: ${JSON.stringify(during)}\n\n` }));
+  await page.goto('/load');
+  await page.getByRole('heading', { name: '50 acknowledged, 30 found in every region' }).waitFor();
+  await page.getByText('20 more were found in the regions that could have them').waitFor();
+});
+
+for (const path of ['/map', '/load', '/tour']) {
+  inBrowser(`axe finds nothing in ${path}`, {}, async (page) => {
+    await page.goto(path);
+    await page.getByRole('heading', { level: 1 }).waitFor();
+    await flawless(page, path.slice(1));
+  });
 }

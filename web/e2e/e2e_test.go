@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"sync"
 	"syscall"
 	"testing"
@@ -28,15 +29,18 @@ func TestPage(t *testing.T) {
 	if err := os.WriteFile(sold, []byte("sku,title,price,currency,image_url\nTEAPOT,Teapot,3900,EUR,\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	serve := []string{"serve", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--data-dir"}
 	for _, server := range []struct {
-		name string
+		name string // of the file with its tests
 		args []string
 	}{
-		{"serve", []string{"--catalog", sold, "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--data-dir", t.TempDir()}},
-		{"demo", []string{"--port", "0", "--seed", "7"}},
+		{"serve", slices.Concat(serve, []string{t.TempDir(), "--catalog", sold})},
+		{"dev", slices.Concat(serve, []string{t.TempDir(), "--dev"})},
+		{"demo", []string{"demo", "--port", "0", "--seed", "7"}},
+		{"shop", []string{"demo", "--port", "0", "--seed", "7", "--no-load"}},
 	} {
 		t.Run(server.name, func(t *testing.T) {
-			url := start(t, cartd, append([]string{server.name}, server.args...)...)
+			url := start(t, cartd, server.args...)
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 			defer cancel()
 			tests := exec.CommandContext(ctx, "node", "--test", "--test-reporter=spec", server.name+".test.js")

@@ -106,17 +106,33 @@ export function paintsWithin(/** @type {number} */ ms, /** @type {string} */ pat
 
 const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 
-/** Fails for whatever axe finds on the page that is serious for people who need help to use it, but by the rules in except. */
-export async function accessible(/** @type {Page} */ page, /** @type {string[]} */ ...except) {
-  await page.evaluate(axe);
-  const violations = await page.evaluate(async () => {
+/** What axe finds on the page. @returns {Promise<{ id: string, impact: string }[]>} */
+async function violations(/** @type {Page} */ page, rules = {}) {
+  if (!(await page.evaluate(() => 'axe' in globalThis))) await page.evaluate(axe);
+  return page.evaluate(async (rules) => {
+    // Text that is fading in has no contrast yet.
+    for (const animation of document.getAnimations()) if (animation.effect?.getTiming().iterations === 1) animation.finish();
     // To preload means to make style elements of style sheets, which the page's policy refuses.
-    const found = await /** @type {any} */ (globalThis).axe.run({ preload: false });
+    const found = await /** @type {any} */ (globalThis).axe.run({ preload: false, resultTypes: ['violations'], ...rules });
     return found.violations.map((/** @type {any} */ { id, impact, help, nodes }) => ({
       id, impact, help, at: nodes.map((/** @type {any} */ node) => `${node.target}: ${node.failureSummary}`),
     }));
-  });
-  const serious = violations.filter((/** @type {any} */ { id, impact }) => (impact === 'serious' || impact === 'critical') && !except.includes(id));
+  }, rules);
+}
+
+/** Fails for anything that axe finds in a state of the page, light or dark. With SCREENSHOTS=DIR it leaves pictures of both. */
+export async function flawless(/** @type {Page} */ page, /** @type {string} */ state) {
+  for (const colorScheme of /** @type {const} */ (['dark', 'light'])) {
+    await page.emulateMedia({ colorScheme });
+    const found = await violations(page, colorScheme === 'dark' ? { runOnly: ['color-contrast', 'link-in-text-block'] } : {}); // nothing else differs
+    if (process.env.SCREENSHOTS) await page.screenshot({ path: join(process.env.SCREENSHOTS, `${state}-${colorScheme}.png`) });
+    assert.deepEqual(found, [], `axe has found something in ${state}, ${colorScheme}: ${JSON.stringify(found)}`);
+  }
+}
+
+/** Fails for what axe finds serious on a page that is not ours, but by the rules in except. */
+export async function accessible(/** @type {Page} */ page, /** @type {string[]} */ ...except) {
+  const serious = (await violations(page)).filter(({ id, impact }) => (impact === 'serious' || impact === 'critical') && !except.includes(id));
   assert.deepEqual(serious, [], 'axe has found something');
 }
 

@@ -1,7 +1,7 @@
 // @ts-check
 // The page of `cartd serve`.
 import assert from 'node:assert/strict';
-import { accessible, eventually, inBrowser, paintsWithin } from './harness.js';
+import { accessible, eventually, flawless, inBrowser, paintsWithin } from './harness.js';
 
 /** @import { Page } from 'playwright-core' */
 
@@ -39,7 +39,7 @@ inBrowser('what is clicked while the node is away outlasts a reload', { expected
   await page.route('**/v1/**', (route) => route.abort());
   await page.goto('/');
   await page.getByRole('button', { name: 'Add Teapot' }).click();
-  await page.getByText('Not saved yet').waitFor();
+  await page.getByRole('status').getByText('Not saved yet').waitFor();
   const second = await page.context().newPage(); // which shows the click once that is stored
   await second.route('**/v1/**', (route) => route.abort());
   await second.goto('/');
@@ -88,7 +88,7 @@ inBrowser('prices are those of the catalogue', { expected: /\b422\b/ }, async (p
   await page.getByRole('button', { name: 'Add Teapot' }).click();
   await page.getByRole('region', { name: 'Your cart' }).getByText('€39.00').first().waitFor();
   await page.getByRole('button', { name: 'Add Honey, 250 g' }).click();
-  await page.getByText('The shop does not sell this.').waitFor();
+  await page.getByRole('status').getByText('The shop does not sell this.').waitFor();
 });
 
 // The page asks whether there is such a cart.
@@ -104,12 +104,13 @@ inBrowser('a link to a cart that does not open leaves the shopper theirs', { exp
   }
 });
 
-for (const colorScheme of /** @type {const} */ (['light', 'dark'])) {
-  inBrowser(`axe finds nothing serious, ${colorScheme}`, { colorScheme }, async (page) => {
-    await page.goto('/');
-    await accessible(page);
-  });
-}
+inBrowser('without --dev nobody is offered to log in or to buy', {}, async (page) => {
+  await page.goto('/');
+  await page.getByRole('button', { name: 'Add Teapot' }).click();
+  await page.getByRole('status').getByText('€39.00').waitFor();
+  assert.equal(await page.getByRole('button', { name: /Log in|Buy/ }).count(), 0);
+  await flawless(page, 'storefront');
+});
 
 // With what the page may do, also after a request: the harness fails for what its policy refuses.
 for (const colorScheme of /** @type {const} */ (['light', 'dark'])) {

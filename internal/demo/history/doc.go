@@ -12,6 +12,11 @@
 // vector of each node, from what it made and what arrived there. A client may have seen less than its node: where it set
 // or removed a line and something of that stayed, it had not seen what stayed.
 //
+// # Receipts
+//
+// A [Receipt] is about the events between two versions that all regions had, where several of them wrote in between: what each line
+// held before and after, why, and what it would hold if the last save won.
+//
 // # What is told
 //
 // An event of which only its author knows is not told yet: no node shows it, and it may be lost. Deltas say what happened

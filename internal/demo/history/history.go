@@ -9,6 +9,8 @@ type History struct {
 	Earlier uint64  `json:"earlier"`
 	Events  []Event `json:"events"` // in the order in which they were made
 	Lines   []Line  `json:"lines"`  // in the order in which they were first added; removed ones, too
+	// Receipt is that of the last time that regions changed the cart without knowing of each other, or null.
+	Receipt *Receipt `json:"receipt"`
 }
 
 // Event is what one command did to one line, or to the cart as a whole. Its name is REPLICA:SEQ; where a command touched
@@ -19,6 +21,7 @@ type Event struct {
 	Region        string           `json:"region"`
 	At            time.Time        `json:"at"`
 	Kind          Kind             `json:"kind"`
+	Cause         Cause            `json:"cause,omitempty"`
 	LineItemID    *string          `json:"line_item_id"`   // null: the whole cart
 	Quantity      int64            `json:"quantity"`       // units that it added, set, or took off
 	After         []string         `json:"after"`          // the latest events that its author had seen

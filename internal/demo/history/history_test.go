@@ -89,7 +89,7 @@ func TestLate(t *testing.T) {
 	}
 	w.play("sync; ap-1 add 1; sync")
 	h := w.history()
-	if l := h.line("A"); h.Earlier != 4 || len(h.Events) != 1 || l.Quantity != 7 || l.Sentence != "6 from before, then ap added 1." {
+	if l := h.line("A"); h.Earlier != 4 || len(h.Events) != 1 || l.Quantity != 7 || l.Sentence != "6 from before, then Asia Pacific added 1." {
 		t.Errorf("%+v", h)
 	}
 }
@@ -103,7 +103,7 @@ func TestUnknown(t *testing.T) {
 			}
 			return nil, nil
 		}})
-		if _, err := r.History(t.Context(), cart.NewID()); !errors.Is(err, want) {
+		if _, err := r.History(t.Context(), cart.NewID(), ""); !errors.Is(err, want) {
 			t.Errorf("%v, want %v", err, want)
 		}
 		if len(r.carts) > 0 {
@@ -198,11 +198,38 @@ func TestAtOnce(t *testing.T) {
 			w.play("eu-1 create; sync")
 			for range 50 {
 				w.play("eu-1 add 1; us-1 add 1; sync")
-				if h, err := recorder.History(t.Context(), w.id); err != nil || len(h.Events) < 3 {
+				if h, err := recorder.History(t.Context(), w.id, ""); err != nil || len(h.Events) < 3 {
 					t.Errorf("%+v, %v", h, err)
 				}
 			}
 		})
 	}
 	working.Wait()
+}
+
+// TestOfRegion: a region is told only what it has, also where the record began while regions were apart.
+func TestOfRegion(t *testing.T) {
+	for _, late := range []bool{false, true} {
+		w := newWorld(t)
+		w.play("eu-1 create; eu-1 add 1; sync; eu-1 add 1; eu-1 to eu-2; us-1 add 2; us-1 to ap-1")
+		if late {
+			w.recorder = New(w.recorder.options)
+		}
+		for region, want := range map[string]int64{"eu": 2, "ap": 3, "": 4} {
+			if h, err := w.recorder.History(t.Context(), w.id, region); err != nil || h.line("A").Quantity != want {
+				t.Errorf("in %q, late %t: %+v, %v; want %d", region, late, h, err, want)
+			}
+		}
+	}
+}
+
+// TestSale: what leaves the cart because it was bought is told once, and not as a shopper's removal.
+func TestSale(t *testing.T) {
+	w := newWorld(t)
+	w.play("eu-1 create; eu-1 add 2; sync")
+	w.recorder.Sold(w.id)
+	w.play("us-1 add 1; eu-1 clear; ap-1 clear; sync")
+	if h := w.history(); h.Receipt != nil || h.line("A").Sentence != "+1 in the United States stayed: the sale in Europe had not seen it." {
+		t.Errorf("%+v", h)
+	}
 }

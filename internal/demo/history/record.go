@@ -14,6 +14,7 @@ type record struct {
 	start    *crdt.State
 	requests []request // in the order in which they were executed
 	known    crdt.VV   // the events of start and requests
+	sold     crdt.VV   // the events before the last sale
 	erased   bool
 	nodes    map[string]*node
 	kept     bool   // somebody asked for it
@@ -26,6 +27,7 @@ type request struct {
 	at    time.Time
 	delta *crdt.Delta
 	saw   crdt.VV                  // what the node had
+	sold  crdt.VV                  // that of the record, by then
 	seen  map[string]time.Duration // by region: after at
 	// held tells that another node has it. Until then nobody is shown it, and it may be lost with its author.
 	held bool
@@ -68,7 +70,7 @@ func (r *record) authored(name, region string, at time.Time, d *crdt.Delta) {
 	r.erased = d.Erased
 	n := r.node(name)
 	r.requests = append(r.requests, request{
-		node: name, at: at, delta: d, saw: n.vv.Join(d.Base), seen: map[string]time.Duration{region: 0},
+		node: name, at: at, delta: d, saw: n.vv.Join(d.Base), sold: r.sold, seen: map[string]time.Duration{region: 0},
 	})
 	r.known = r.known.Join(d.VV)
 	n.join(d)
@@ -119,7 +121,7 @@ func (n *node) has(q *request) bool {
 		return n.erased
 	}
 	last := q.last()
-	return n.vv.Has(last) || slices.ContainsFunc(n.waiting, func(w *crdt.Delta) bool {
+	return n.vv.Descends(q.delta.VV) || slices.ContainsFunc(n.waiting, func(w *crdt.Delta) bool {
 		return w.VV.Has(last) && !w.Base.Has(last)
 	})
 }
@@ -147,6 +149,14 @@ func (r *record) fold(n int) {
 		}
 	}
 	r.requests = slices.Delete(r.requests, 0, n)
+}
+
+// narrow leaves of a copy what a state has.
+func (r *record) narrow(s *crdt.State) {
+	if !s.VV.Descends(r.start.VV) {
+		r.start, r.requests = s, nil
+	}
+	r.requests = slices.DeleteFunc(r.requests, func(q request) bool { return !s.VV.Descends(q.delta.VV) || q.delta.Erased && !s.Erased })
 }
 
 // copy returns what can be read while r goes on.

@@ -22,6 +22,7 @@ const (
 // Options say whom the recorder listens to.
 type Options struct {
 	Regions map[string]string // of each node, by its name
+	Places  map[string]string // what sentences call each region: "the United States"
 	// States returns what each node that runs has of a cart that was not recorded from its beginning, by the node's name:
 	// whole states, as cart.Service.State returns them. None: there is no such cart.
 	States func(ctx context.Context, id cart.ID) (map[string][]byte, error)
@@ -165,8 +166,20 @@ func (r *Recorder) enter(id cart.ID, kept bool) *record {
 	return c
 }
 
-// History tells why a cart is as it is, and has its history kept. It fails as Keep does.
-func (r *Recorder) History(ctx context.Context, id cart.ID) (*History, error) {
+// stateIn returns what the nodes of a region have of a cart.
+func (r *Recorder) stateIn(ctx context.Context, id cart.ID, region string) (*crdt.State, error) {
+	states, err := r.states(ctx, id)
+	joined := new(crdt.State)
+	for node, s := range states {
+		if r.options.Regions[node] == region {
+			joined = crdt.Join(joined, s)
+		}
+	}
+	return joined, err
+}
+
+// History tells why a cart is as it is in a region, or in all together for "", and has its history kept. It fails as Keep does.
+func (r *Recorder) History(ctx context.Context, id cart.ID, region string) (*History, error) {
 	for again := false; ; again = true {
 		c, err := r.keep(ctx, id, again)
 		if err != nil {
@@ -175,8 +188,15 @@ func (r *Recorder) History(ctx context.Context, id cart.ID) (*History, error) {
 		r.mu.Lock()
 		c = c.copy()
 		r.mu.Unlock()
+		if region != "" {
+			there, err := r.stateIn(ctx, id, region)
+			if err != nil {
+				return nil, err
+			}
+			c.narrow(there)
+		}
 		// Where something is missing, it was written before it was recorded, and only came to light now.
-		if h, whole := c.tell(id, r.options.Regions); whole || again {
+		if h, whole := c.tell(id, r.options); whole || again {
 			return h, nil
 		}
 	}

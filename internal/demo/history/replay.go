@@ -13,7 +13,10 @@ type step struct {
 	dot       crdt.Dot
 	id        string
 	request   *request
+	before    *crdt.State // all earlier requests, merged
 	region    string
+	place     string // the region, in a sentence
+	cause     Cause
 	kind      Kind // never Retry
 	line      string
 	n         int64
@@ -46,7 +49,7 @@ type placed struct {
 
 // replay merges the requests in the order in which they were executed, but those that only their authors have. It
 // tells whether nothing is missing that some of them need.
-func (r *record) replay(regions map[string]string) (z *story, whole bool) {
+func (r *record) replay(o Options) (z *story, whole bool) {
 	z = &story{state: r.start, entries: make(map[crdt.Dot]placed)}
 	z.enter(r.start.Lines)
 	whole = true
@@ -58,14 +61,19 @@ func (r *record) replay(regions map[string]string) (z *story, whole bool) {
 			continue
 		}
 		z.enter(q.delta.Lines)
-		steps := z.split(q)
+		split := z.split
+		if q.merges(next) {
+			split = z.brought
+		}
+		steps := split(q)
 		for _, s := range steps {
-			s.region = regions[q.node]
-			if l := next.Line(s.line); l != nil {
-				s.after = next.Quantity(l)
+			s.region = o.Regions[q.node]
+			s.place, s.before, s.after = o.Places[s.region], z.state, quantity(next, s.line)
+			if s.clearsSale() {
+				s.cause = Sale
 			}
 		}
-		z.steps, z.state = append(z.steps, steps...), next
+		z.steps, z.state = append(z.steps, slices.DeleteFunc(steps, z.soldBefore)...), next
 	}
 	for _, s := range z.steps {
 		s.live, s.counts = z.judge(s)
@@ -113,15 +121,8 @@ func (z *story) split(q *request) []*step {
 	var steps []*step
 	for _, l := range d.Lines {
 		for _, e := range l.Counter {
-			s := &step{dot: e.Dot, line: l.Key, n: e.N, cancelled: cancelled[l.Key]}
-			switch {
-			case e.Kind == crdt.Assignment:
-				s.kind = Set
-			case e.N > 0:
-				s.kind = Add
-			default:
-				s.kind, s.n = Decrement, -e.N
-			}
+			s := entered(l.Key, e)
+			s.cancelled = cancelled[l.Key]
 			steps = append(steps, s)
 			lines = slices.DeleteFunc(lines, func(line string) bool { return line == l.Key })
 			told[e.Dot.Seq] = s.kind
@@ -158,6 +159,17 @@ func (z *story) split(q *request) []*step {
 	}
 	z.complete(q, steps)
 	return steps
+}
+
+// entered returns the step that put an entry on a line.
+func entered(line string, e crdt.Entry) *step {
+	s := &step{dot: e.Dot, kind: Add, line: line, n: e.N}
+	if e.Kind == crdt.Assignment {
+		s.kind = Set
+	} else if e.N <= 0 {
+		s.kind, s.n = Decrement, -e.N
+	}
+	return s
 }
 
 // cancelled returns the entries that a request took out, by line, and these lines. Its own ones are not among them.
@@ -244,7 +256,7 @@ func (z *story) units(dots crdt.Dots) int64 {
 }
 
 // judge tells whether the entry of a step is there in the end, and whether the step counts: that of an assignment only if
-// it is the latest one.
+// no later one supersedes it.
 func (z *story) judge(s *step) (live, counts bool) {
 	switch s.kind {
 	case Add, Set, Decrement:
@@ -255,13 +267,10 @@ func (z *story) judge(s *step) (live, counts bool) {
 	if l == nil {
 		return false, false
 	}
-	var latest crdt.Stamp // of the assignments
 	for _, e := range l.Counter {
-		live = live || e.Dot == s.dot
-		stamp := crdt.Stamp{At: e.At, Dot: e.Dot}
-		if e.Kind == crdt.Assignment && z.state.Counts(e.Dot) && stamp.Compare(latest) > 0 {
-			latest = stamp
+		if e.Dot == s.dot {
+			return true, z.state.Counts(s.dot) && !z.state.Superseded(l, e)
 		}
 	}
-	return live, live && z.state.Counts(s.dot) && (s.kind != Set || s.dot == latest.Dot)
+	return false, false
 }

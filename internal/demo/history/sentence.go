@@ -53,12 +53,8 @@ func (z *story) line(l *crdt.Line) *line {
 		}
 		n.steps = append(n.steps, s)
 		before = slices.DeleteFunc(before, func(d crdt.Dot) bool { return d == s.dot })
-		switch {
-		case !s.adds():
-		case s.kind == Decrement:
-			n.sum -= s.n
-		default:
-			n.sum += s.n
+		if s.adds() {
+			n.sum += s.signed()
 		}
 	}
 	n.before = z.units(before)
@@ -70,6 +66,30 @@ func (z *story) line(l *crdt.Line) *line {
 func (s *step) adds() bool { return s.counts && !s.removes() }
 
 func (s *step) removes() bool { return s.kind == Remove || s.kind == Clear }
+
+// signed returns the units of the step's entry.
+func (s *step) signed() int64 {
+	if s.kind == Decrement {
+		return -s.n
+	}
+	return s.n
+}
+
+// noun returns what a sentence calls the step.
+func (s *step) noun() string {
+	switch {
+	case s.cause != "":
+		return string(s.cause)
+	case s.removes():
+		return "removal"
+	}
+	return string(s.kind)
+}
+
+// superseded reports whether a later assignment, which had not seen that of the step, counts in its place.
+func (n *line) superseded(s *step) bool {
+	return s.kind == Set && s.live && !s.counts && n.state.Counts(s.dot)
+}
 
 func concurrent(a, b *step) bool { return a.dot != b.dot && !a.sees(b) && !b.sees(a) }
 
@@ -126,19 +146,19 @@ func (n *line) retried() reason {
 	case by == nil:
 		return n.because(about, "%s, which was taken out: it does not come back.", same)
 	}
-	return n.because(about, "%s, which %s's %s took out: it does not come back.", same, in(by), by.kind)
+	return n.because(about, "%s, which the %s in %s took out: it does not come back.", same, by.noun(), in(by))
 }
 
 // outdated: of several assignments the latest one counts.
 func (n *line) outdated() reason {
-	loser := n.last(func(s *step) bool { return s.kind == Set && s.live && !s.counts && n.state.Counts(s.dot) })
+	loser := n.last(n.superseded)
 	winner := n.last(func(s *step) bool { return s.kind == Set && s.counts })
 	if loser == nil || winner == nil {
 		return reason{}
 	}
 	about := []*step{loser, winner}
 	in := names(about)
-	return n.because(about, "set to %d in %s came later than set to %d in %s.", winner.n, in(winner), loser.n, in(loser))
+	return n.because(about, "set to %d in %s came later, and replaced the %d in %s.", winner.n, in(winner), loser.n, in(loser))
 }
 
 // overdrawn: what a decrement had counted, a removal took out as well.
@@ -161,7 +181,7 @@ func (n *line) overdrawn() reason {
 		about = append(about, more)
 	}
 	in := names(about)
-	same := fmt.Sprintf("%s −%d counted units that %s's %s took out as well", in(a), a.n, in(b), b.kind)
+	same := fmt.Sprintf("−%d in %s counted units that the %s in %s took out as well", a.n, in(a), b.noun(), in(b))
 	if more == nil {
 		return n.because(about, "%s: nothing is shown below 0.", same)
 	}
@@ -191,7 +211,7 @@ func (n *line) stayed() reason {
 	if many {
 		it = "them"
 	}
-	return n.because(about, "%s stayed: %s's %s had not seen %s.", what, in(removal), removal.kind, it)
+	return n.because(about, "%s stayed: the %s in %s had not seen %s.", what, removal.noun(), in(removal), it)
 }
 
 // together: changes whose authors had not seen each other's add up.
@@ -224,7 +244,7 @@ func (n *line) removedTwice() reason {
 	}
 	about := []*step{a, b}
 	in := names(about)
-	return n.because(about, "the %s in %s and the %s in %s took out the same units.", a.kind, in(a), b.kind, in(b))
+	return n.because(about, "the %s in %s and the %s in %s took out the same units.", a.noun(), in(a), b.noun(), in(b))
 }
 
 // maxInOrder is how many steps are told one by one.
@@ -233,7 +253,7 @@ const maxInOrder = 3
 // inOrder tells of what was done one after the other.
 func (n *line) inOrder() string {
 	if removal := n.last((*step).removes); removal != nil && n.last((*step).adds) == nil && n.before == 0 {
-		return fmt.Sprintf("%s took it out: it had seen all of it.", removal.region)
+		return fmt.Sprintf("the %s in %s had seen all of it.", removal.noun(), removal.place)
 	}
 	var parts []string
 	if n.before > 0 {
@@ -245,7 +265,7 @@ func (n *line) inOrder() string {
 		if !s.adds() {
 			continue
 		}
-		if last != nil && s.kind == last.kind && s.region == last.region {
+		if last != nil && s.kind == last.kind && s.cause == last.cause && s.region == last.region {
 			units += s.n
 			parts = parts[:len(parts)-1]
 		} else {
@@ -257,21 +277,26 @@ func (n *line) inOrder() string {
 	case len(parts) == 0:
 		return "taken out before."
 	case len(parts) > maxInOrder:
-		return fmt.Sprintf("%s, then %d changes more, the last one in %s.", parts[0], len(parts)-1, last.region)
+		return fmt.Sprintf("%s, then %d changes more, the last one in %s.", parts[0], len(parts)-1, last.place)
 	}
 	return strings.Join(parts, ", then ") + "."
 }
 
 // did tells that a region did what a step did, with so many units.
 func did(s *step, units int64) string {
-	switch s.kind {
-	case Set:
-		return fmt.Sprintf("%s set it to %d", s.region, units)
-	case Decrement:
-		return fmt.Sprintf("%s took off %d", s.region, units)
-	default:
-		return fmt.Sprintf("%s added %d", s.region, units)
+	switch {
+	case s.cause == Sale:
+		return fmt.Sprintf("%s sold %d", s.place, units)
+	case s.removes():
+		return fmt.Sprintf("%s removed %d", s.place, units)
+	case s.kind == Decrement:
+		return fmt.Sprintf("%s took off %d", s.place, units)
+	case s.cause == Login:
+		return fmt.Sprintf("a login in %s brought %d", s.place, units)
+	case s.kind == Set:
+		return fmt.Sprintf("%s set it to %d", s.place, units)
 	}
+	return fmt.Sprintf("%s added %d", s.place, units)
 }
 
 // names returns how to name who made some steps: by region, or by node where all are of one region.
@@ -282,7 +307,7 @@ func names(about []*step) func(*step) string {
 		if nodes {
 			return s.request.node
 		}
-		return s.region
+		return s.place
 	}
 }
 
@@ -309,7 +334,7 @@ func amounts(steps []*step, in func(*step) string) (text string, many bool) {
 		}
 		switch {
 		case set == nil:
-			parts = append(parts, fmt.Sprintf("%s %s", who, signed(sum)))
+			parts = append(parts, fmt.Sprintf("%s in %s", signed(sum), who))
 		case sum == 0:
 			parts = append(parts, fmt.Sprintf("set to %d in %s", set.n, who))
 		default:

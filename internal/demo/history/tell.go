@@ -9,9 +9,9 @@ import (
 )
 
 // tell tells what is known of a cart, and whether nothing is missing that its events need.
-func (r *record) tell(id cart.ID, regions map[string]string) (h *History, whole bool) {
-	z, whole := r.replay(regions)
-	h = &History{CartID: id.String(), Events: []Event{}, Lines: []Line{}}
+func (r *record) tell(id cart.ID, o Options) (h *History, whole bool) {
+	z, whole := r.replay(o)
+	h = &History{CartID: id.String(), Events: []Event{}, Lines: []Line{}, Receipt: z.receipt()}
 	for _, d := range r.start.VV {
 		h.Earlier += d.Seq
 	}
@@ -30,7 +30,7 @@ func (r *record) tell(id cart.ID, regions map[string]string) (h *History, whole 
 func (z *story) event(i int, s *step) Event {
 	e := Event{
 		ID: s.id, Node: s.request.node, Region: s.region, At: s.request.at.UTC().Truncate(time.Millisecond),
-		Kind: s.kind, Quantity: s.n, After: z.parents(i), Cancels: []string{}, CancelledBy: []string{},
+		Kind: s.kind, Cause: s.cause, Quantity: s.n, After: z.parents(i), Cancels: []string{}, CancelledBy: []string{},
 		Counts: s.counts, QuantityAfter: s.after, Seen: make(map[string]int64, len(s.request.seen)),
 	}
 	if s.line != "" {

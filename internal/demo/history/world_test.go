@@ -33,9 +33,11 @@ type sent struct {
 
 var regions = map[string]string{"eu-1": "eu", "eu-2": "eu", "us-1": "us", "ap-1": "ap"}
 
+var places = map[string]string{"eu": "Europe", "us": "the United States", "ap": "Asia Pacific"}
+
 func newWorld(t *testing.T) *world {
 	w := &world{t: t, id: cart.NewID(), nodes: make(map[string]*writer)}
-	w.recorder = New(Options{Regions: regions, States: w.states})
+	w.recorder = New(Options{Regions: regions, Places: places, States: w.states})
 	for i, name := range []string{"eu-1", "eu-2", "us-1", "ap-1"} {
 		w.nodes[name] = &writer{replica: crdt.ReplicaID(i + 1), state: new(crdt.State)}
 	}
@@ -154,7 +156,7 @@ func (w *world) sync() {
 
 func (w *world) history() *History {
 	w.t.Helper()
-	h, err := w.recorder.History(w.t.Context(), w.id)
+	h, err := w.recorder.History(w.t.Context(), w.id, "")
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -71,9 +71,9 @@ func (l *Load) judge(ctx context.Context, carts []*cart) (left []*cart) {
 			switch {
 			case ctx.Err() != nil: // and not all were asked
 			case most > c.asked: // something was counted twice
-				l.count(c, c.acknowledged+most-c.asked)
+				l.count(c, c.acknowledged+most-c.asked, false)
 			case answered:
-				l.count(c, least)
+				l.count(c, least, false)
 			}
 		})
 	}

@@ -18,5 +18,5 @@
 // acknowledged, these count as acknowledged and as found. Where one still shows less after ten seconds, they count as
 // acknowledged, and as found what it shows. A region that what was written does not get to is not waited for: one that is
 // cut off, or has no node that is ready. But a cart that was left is looked at until all regions have shown all of it; then
-// it is erased.
+// it is erased. Only what every region has shown counts as found everywhere.
 package load

@@ -66,7 +66,7 @@ func (l *Load) look(ctx context.Context, c *cart) (decided, all bool) {
 			continue
 		}
 		if s.units > c.asked { // something was counted twice
-			l.count(c, c.acknowledged+s.units-c.asked)
+			l.count(c, c.acknowledged+s.units-c.asked, false)
 			return true, false
 		}
 		answers++
@@ -84,24 +84,29 @@ func (l *Load) look(ctx context.Context, c *cart) (decided, all bool) {
 	all = answers == len(l.regions) && lowest == c.acknowledged
 	switch {
 	case late < c.acknowledged:
-		l.count(c, late)
+		l.count(c, late, false)
 		return true, false
 	case c.found != c.counted && !all: // what was missing has to be seen everywhere
 		return false, false
 	case answers > 0 && lowest == c.acknowledged, reached > 0 && least == c.acknowledged:
-		l.count(c, c.acknowledged)
+		l.count(c, c.acknowledged, all)
 		return true, all
 	}
 	return false, false
 }
 
-// count makes what was acknowledged of a cart, and what was found of that, part of what the load tells.
-func (l *Load) count(c *cart, found int64) {
+// count makes what was acknowledged of a cart, and what was found of that, part of what the load tells. With all, every
+// region has shown that much.
+func (l *Load) count(c *cart, found int64, all bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.acknowledged += c.acknowledged - c.counted
 	l.found += found - c.found
 	c.counted, c.found = c.acknowledged, found
+	if all || found < c.everywhere {
+		l.everywhere += found - c.everywhere
+		c.everywhere = found
+	}
 }
 
 // compare waits until all regions that the shopper's cart gets to show all of it. One that does not in time makes the

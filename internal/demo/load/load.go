@@ -57,6 +57,7 @@ type State struct {
 	ErrorsPerSecond   float64 `json:"errors_per_second"`
 	Acknowledged      int64   `json:"acknowledged"` // units that shoppers were told are in carts, and that had time to converge
 	Found             int64   `json:"found"`        // what each region that can have them shows of these
+	Everywhere        int64   `json:"everywhere"`   // what all regions have shown of these, none left out
 	Carts             int     `json:"carts"`        // in use
 }
 
@@ -87,6 +88,7 @@ type Load struct {
 	left         []*cart       // that are not known to be whole everywhere
 	acknowledged int64
 	found        int64
+	everywhere   int64
 	reach        reach
 }
 
@@ -157,7 +159,7 @@ func (l *Load) State() State {
 		RequestsPerSecond: requests.perSecond, P50: requests.p50, P99: requests.p99, P999: requests.p999,
 		ConvergedP50: converged.p50, ConvergedP99: converged.p99,
 		Errors: l.errors.Load(), ErrorsPerSecond: requests.failuresPerSecond,
-		Acknowledged: l.acknowledged, Found: l.found, Carts: carts,
+		Acknowledged: l.acknowledged, Found: l.found, Everywhere: l.everywhere, Carts: carts,
 	}
 }
 

@@ -162,9 +162,14 @@ func TestSevered(t *testing.T) {
 			if s.Acknowledged < before.Acknowledged+1000 {
 				t.Errorf("%d units are acknowledged after %d", s.Acknowledged, before.Acknowledged)
 			}
-			before = s
+			if s.Everywhere > s.Found-1000 {
+				t.Errorf("%s is cut off, and %d of %d units are said to be everywhere", region, s.Everywhere, s.Found)
+			}
 			w.heal()
-			time.Sleep(10 * time.Second)
+			time.Sleep(40 * time.Second)
+			if before = l.State(); before.Everywhere != before.Found {
+				t.Errorf("after the cut: %+v", before)
+			}
 		}
 	}, allFound)
 }

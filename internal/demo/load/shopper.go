@@ -48,10 +48,11 @@ type cart struct {
 	wrote        []bool    // by region: whether it took writes
 	written      time.Time // last, or created
 
-	looked  time.Time // by whoever compared it last
-	whole   bool      // all regions have shown all of it: it is erased, or about to be
-	counted int64     // in what the load tells as acknowledged
-	found   int64     // and in what it tells as found
+	looked     time.Time // by whoever compared it last
+	whole      bool      // all regions have shown all of it: it is erased, or about to be
+	counted    int64     // in what the load tells as acknowledged
+	found      int64     // and in what it tells as found
+	everywhere int64     // and as seen in all regions
 }
 
 // request is what a shopper wants, whatever the number of attempts.

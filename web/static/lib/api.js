@@ -1,19 +1,24 @@
 // @ts-check
 // Single requests, as the demo and its tour make them. What a shopper clicks goes through cartd-client instead.
+import { traced } from './exchange.js';
 
 /**
  * @typedef {object} Options
  * @property {unknown} [body]
  * @property {string} [token]
+ * @property {string} [customer]
  * @property {string} [context] what the client has seen
  * @property {string} [key] the Idempotency-Key: under one key a request counts once, at whatever nodes
  */
 
-/** Whether callers may set prices and titles, as they may with --dev. */
-export const mayPrice = document.querySelector('meta[name=cartd-prices]')?.getAttribute('content') === 'true';
+/** Whether callers may set prices, name customers and complete checkouts, as they may with --dev. */
+export const trusted = document.querySelector('meta[name=cartd-prices]')?.getAttribute('content') === 'true';
 
 /** What an answer other than 2xx says, or why there was none. */
 export class Problem extends Error {
+  /** All that the node said. @type {object | undefined} */
+  problem;
+
   /**
    * @param {string} name as in /problems/<name>; 'unreachable' where there was no answer
    * @param {string} detail
@@ -39,13 +44,14 @@ export const newKey = () => Array.from(crypto.getRandomValues(new Uint8Array(16)
  * @returns {Promise<Response>}
  * @throws {Problem}
  */
-export async function send(method, url, { body, token, context, key = newKey() } = {}) {
+export async function send(method, url, { body, token, customer, context, key = newKey() } = {}) {
   const headers = new Headers();
   if (body !== undefined) headers.set('Content-Type', 'application/json');
   if (method !== 'GET') headers.set('Idempotency-Key', key);
   if (token) headers.set('Cart-Token', token);
+  if (customer) headers.set('Cart-Customer', customer);
   if (context) headers.set('Cart-Context', context);
-  const answer = await fetch(url, {
+  const answer = await traced(url, {
     method, headers, body: body === undefined ? undefined : JSON.stringify(body),
     keepalive: method !== 'GET', // a change is made also when the page is closed at once
   }).catch(() => null);
@@ -53,10 +59,21 @@ export async function send(method, url, { body, token, context, key = newKey() }
   return answer;
 }
 
+export const read = async (/** @type {string} */ url) => (await send('GET', url)).json();
+
+/** Whether there is a cart, or what else a URL names. @throws {Problem} where that cannot be told */
+export const exists = (/** @type {string} */ url) =>
+  send('GET', url).then(() => true, (error) => {
+    if ([400, 404, 410].includes(error.status)) return false;
+    throw error;
+  });
+
 /** @param {Response | null} answer */
 async function problemOf(answer) {
   if (!answer) return new Problem('unreachable', 'The node does not answer.', 0, 1000);
-  const { type = '', title = '', detail = '' } = await answer.json().catch(() => ({}));
+  const problem = await answer.json().catch(() => undefined);
+  const { type = '', title = '', detail = '' } = problem ?? {};
   const after = answer.headers.get('Retry-After');
-  return new Problem(type.split('/').at(-1), detail || title || `The node answered ${answer.status}.`, answer.status, after === null ? undefined : Number(after) * 1000);
+  const error = new Problem(type.split('/').at(-1), detail || title || `The node answered ${answer.status}.`, answer.status, after === null ? undefined : Number(after) * 1000);
+  return Object.assign(error, { problem });
 }

@@ -7,7 +7,7 @@ import { state } from './demo.js';
 
 /** The class that gives an element, and all in it, the colour of a region as `--region`. */
 export function hue(/** @type {string} */ region) {
-  const index = state.value?.regions.findIndex(({ name }) => name === region) ?? 0;
+  const index = state.peek()?.regions.findIndex(({ name }) => name === region) ?? 0;
   return `hue-${Math.max(index, 0) % 6}`;
 }
 

@@ -1,14 +1,20 @@
 // @ts-check
 // The API of the demo: what its regions, nodes and links do, and what is to happen to them.
-import { effect, signal } from '../vendor/signals.js';
+import { computed, effect, signal } from '../vendor/signals.js';
 import { send } from './api.js';
-import { inDemo } from './page.js';
 
 /** @import { Cart } from '../vendor/cartd-client.js' */
 
 /**
  * @typedef {'running' | 'paused' | 'killed'} NodeState
- * @typedef {{ name: string, title: string, letter: string, nodes: string[] }} Region
+ *
+ * @typedef {object} Region
+ * @property {string} name
+ * @property {string} title
+ * @property {string} place the title within a sentence: "the United States"
+ * @property {string} letter
+ * @property {string[]} nodes
+ * @property {{ from: string, until: string | null }[]} cuts when it was cut off, the latest last
  *
  * @typedef {object} Node
  * @property {string} name
@@ -43,14 +49,15 @@ import { inDemo } from './page.js';
  * @property {number} errors
  * @property {number} errors_per_second
  * @property {number} acknowledged units that the load was told are in carts
- * @property {number} found those of them that every region shows
+ * @property {number} found those of them that every region shows that can have them
+ * @property {number} everywhere those that all regions have shown
  * @property {number} carts
  *
  * @typedef {{ seed: number, uptime_seconds: number, regions: Region[], nodes: Node[], links: Link[], load: Load }} State
  *
  * @typedef {object} CartEvent
  * @property {string} node
- * @property {'cart.snapshot' | 'cart.updated' | 'cart.expired' | 'down'} type
+ * @property {'cart.snapshot' | 'cart.updated' | 'cart.expired' | 'cart.merged' | 'down'} type
  * @property {number} [at] ms since the demo started, as `uptime_seconds`
  * @property {string} [context]
  * @property {Cart} [cart]
@@ -61,10 +68,12 @@ import { inDemo } from './page.js';
 /** What the demo said last, twice a second; null until it has said something. */
 export const state = signal(/** @type {State | null} */ (null));
 
+export const regionCount = computed(() => state.value?.regions.length ?? 0);
+
 /** Whether the demo is there at all. */
 export const connected = signal(true);
 
-/** The cart to follow, and at which nodes. There is one stream for all of a tab: browsers allow 6 to a host. */
+/** The nodes to follow, and one cart for all or one for each. There is one stream for all of a tab: browsers allow 6 to a host. */
 export const followed = signal({ cart: '', nodes: '' });
 
 /** @type {Set<(event: CartEvent) => void>} */
@@ -83,29 +92,27 @@ document.addEventListener('visibilitychange', () => {
   hidden.value = document.hidden;
 });
 
-if (inDemo) {
-  effect(() => {
-    const { cart, nodes } = followed.value;
-    if (hidden.value) return;
-    void ended.value;
-    const events = new EventSource('/demo/events' + (cart && nodes ? `?${new URLSearchParams({ cart, nodes })}` : ''));
-    events.addEventListener('state', ({ data }) => {
-      const now = /** @type {State} */ (JSON.parse(data));
-      if (state.value && now.seed !== state.value.seed) return location.reload(); // another demo, without the carts of the last one
-      state.value = now;
-      connected.value = true;
-    });
-    events.addEventListener('cart', ({ data }) => {
-      const event = JSON.parse(data);
-      for (const listener of listeners) listener(event);
-    });
-    events.addEventListener('error', () => {
-      connected.value = false;
-      if (events.readyState === EventSource.CLOSED) setTimeout(() => ended.value++, 1000);
-    });
-    return () => events.close();
+effect(() => {
+  const { cart, nodes } = followed.value;
+  if (hidden.value) return;
+  void ended.value;
+  const events = new EventSource('/demo/events' + (cart && nodes ? `?${new URLSearchParams({ cart, nodes })}` : ''));
+  events.addEventListener('state', ({ data }) => {
+    const now = /** @type {State} */ (JSON.parse(data));
+    if (state.value && now.seed !== state.value.seed) return location.reload(); // another demo, without the carts of the last one
+    state.value = now;
+    connected.value = true;
   });
-}
+  events.addEventListener('cart', ({ data }) => {
+    const event = JSON.parse(data);
+    for (const listener of listeners) listener(event);
+  });
+  events.addEventListener('error', () => {
+    connected.value = false;
+    if (events.readyState === EventSource.CLOSED) setTimeout(() => ended.value++, 1000);
+  });
+  return () => events.close();
+});
 
 /** Where the API of a node begins. */
 export const baseOf = (/** @type {string} */ node) => `/demo/nodes/${node}`;
@@ -132,22 +139,21 @@ export const changeNode = (/** @type {string} */ node, /** @type {NodeState} */ 
 /** Sets the rate of the background load, 0 to stop it, and the part of it that reads. */
 export const changeLoad = (/** @type {Partial<Pick<Load, 'rate' | 'reads'>>} */ load) => change('PATCH', 'load', load);
 
-/** The links between a region and the others, in both directions. */
-const linksOf = (/** @type {State} */ { regions, links }, /** @type {string} */ region) =>
-  links.filter(({ from, to }) => (from === region) !== (to === region) && regions.some(({ name }) => name === (from === region ? to : from)));
+/** Cuts a region off from the others and from the ledger, or connects it again. */
+export const cutOff = (/** @type {string} */ region, cut = true) => change('PATCH', `regions/${region}`, { cut });
 
-/** Whether nothing passes between a region and the others. */
-export function isAlone(/** @type {State} */ state, /** @type {string} */ region) {
-  const links = linksOf(state, region);
-  return links.length > 0 && links.every(({ cut }) => cut);
-}
+/** The region of a name that the demo gave. */
+export const regionOf = (/** @type {string} */ name) => /** @type {Region} */ (state.peek()?.regions.find((region) => region.name === name));
 
-/** Whether a region that is not alone is cut off from another one that is not, one way at least. */
-export const isHalfCut = (/** @type {State} */ state, /** @type {string} */ region) =>
-  !isAlone(state, region) && linksOf(state, region).some(({ from, to, cut }) => cut && !isAlone(state, from === region ? to : from));
+/** Whether a region was cut off. One that is merely left over when all others are was not. */
+export const isCutOff = (/** @type {string} */ region) => state.value?.regions.find(({ name }) => name === region)?.cuts.at(-1)?.until === null;
 
-/** Cuts a region off from all others, or connects it again. */
-export async function cutOff(/** @type {string} */ region, cut = true) {
-  const links = state.value ? linksOf(state.value, region) : [];
-  await changeLinks(links.map(({ from, to }) => ({ from, to, cut, ...(cut ? {} : { flap: false }) })));
-}
+/** Whether a link of a region is cut, one way at least, though neither of its ends was cut off. */
+export const isHalfCut = (/** @type {string} */ region) =>
+  state.value?.links.some(({ from, to, cut }) => cut && [from, to].includes(region) && !isCutOff(from) && !isCutOff(to));
+
+export const isUp = (/** @type {string} */ node) => state.value?.nodes.some(({ name, ready }) => name === node && ready);
+
+/** The first node of a region that is up; or else that runs, or else its first one. */
+export const nearest = (/** @type {Region} */ { name, nodes }) =>
+  nodes.find(isUp) ?? state.value?.nodes.find((node) => node.region === name && node.state === 'running')?.name ?? nodes[0];

@@ -4,7 +4,7 @@ import { useEffect, useRef } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { signal, useSignal } from '../vendor/signals.js';
 import { hue } from './badge.js';
-import { isAlone } from './demo.js';
+import { isCutOff } from './demo.js';
 import { actionsOn, pairs } from './faults.js';
 import { bytes, duration } from './format.js';
 import { lane, layout } from './geometry.js';
@@ -54,7 +54,7 @@ export function Drawing(/** @type {{ state: State }} */ { state }) {
 
   const regions = state.regions.map((region) => {
     const point = place(region.name);
-    const cut = isAlone(state, region.name);
+    const cut = isCutOff(region.name);
     return html`
       <g key=${region.name} class=${`region-mark ${hue(region.name)} ${cut ? 'cut' : ''}`}>
         <g ...${opens(region.name, { label: `${region.title}${cut ? ', cut off' : ''}`, at: { x: point.x, y: point.y - 88 }, is: region })}>

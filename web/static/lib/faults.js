@@ -1,6 +1,6 @@
 // @ts-check
 // What can be done to the network of the demo, in the words of the map.
-import { changeLinks, changeNode, cutOff, heal, isAlone, state } from './demo.js';
+import { changeLinks, changeNode, cutOff, heal, isCutOff, state } from './demo.js';
 
 /** @import { Link, LinkChange, Node, Region, State } from './demo.js' */
 
@@ -42,7 +42,7 @@ export const faults = [
  */
 export function actionsOn(thing, titles) {
   if ('nodes' in thing) {
-    const cut = state.value !== null && isAlone(state.value, thing.name);
+    const cut = isCutOff(thing.name);
     return [{ title: 'Cut off', on: cut, act: () => cutOff(thing.name, !cut) }];
   }
   if ('state' in thing) {
@@ -79,7 +79,7 @@ export const presets = [
     title: 'Cut a region off',
     regions: 2,
     words: ({ regions: [first] }) => `${first.title} goes on alone.`,
-    make: (state) => between(state, (from, to, first) => from === first || to === first, { cut: true }),
+    make: ({ regions: [first] }) => cutOff(first.name),
   },
   {
     title: 'Split in halves',

@@ -31,3 +31,21 @@ export function inline(/** @type {string} */ text) {
   });
   return line + pop.repeat(open);
 }
+
+/** A time of day: "14:03:09". */
+export const clock = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' }).format;
+
+/** "+1", "−2" */
+export const signed = (/** @type {number} */ n) => (n < 0 ? `−${-n}` : `+${n}`);
+
+/** "three" */
+export const spelt = (/** @type {number} */ n) => ['no', 'one', 'two', 'three', 'four', 'five', 'six'][n] ?? String(n);
+
+/** "1 device", "2 devices" */
+export const counted = (/** @type {number} */ n, /** @type {string} */ noun) => `${n} ${noun}${n === 1 ? '' : 's'}`;
+
+/** "a, b and c", without what is false. */
+export const listed = (/** @type {(string | false)[]} */ parts) => new Intl.ListFormat('en-GB').format(parts.filter((part) => part !== false));
+
+/** Text that begins a sentence. */
+export const capital = (/** @type {string} */ text) => text.charAt(0).toUpperCase() + text.slice(1);

@@ -3,10 +3,10 @@
 import { signal } from '../vendor/signals.js';
 
 /** Whether the page belongs to `cartd demo`, which has regions to look at and to cut off. */
-export const inDemo = document.querySelector('meta[name=cartd]')?.getAttribute('content') === 'demo';
+const inDemo = document.querySelector('meta[name=cartd]')?.getAttribute('content') === 'demo';
 
 /** The paths of the views. Any other leads out of the page. */
-const paths = inDemo ? ['/', '/map', '/load', '/tour'] : ['/'];
+const paths = inDemo ? ['/', '/login', '/map', '/load', '/tour'] : ['/'];
 
 /** The address, as it is now. */
 export const address = signal(new URL(location.href));

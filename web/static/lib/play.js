@@ -4,6 +4,7 @@ import { computed, signal } from '../vendor/signals.js';
 import { newKey, send } from './api.js';
 import { currency } from './catalogue.js';
 import { baseOf, changeNode, cutOff, followed, heal, onCart, state } from './demo.js';
+import { pause } from './wait.js';
 
 /** @import { Cart, LineItemAdd } from '../vendor/cartd-client.js' */
 /** @import { NodeState } from './demo.js' */
@@ -23,7 +24,6 @@ const patience = 15_000;
 const pace = 600;
 
 const runs = (/** @type {string} */ name) => state.value?.nodes.some((node) => node.name === name && node.state === 'running');
-const pause = (/** @type {number} */ ms) => new Promise((done) => setTimeout(done, ms));
 
 /** Takes all faults back. All is sent at once, since the page may be closing. */
 function tidy() {
@@ -148,7 +148,7 @@ export class Play {
   /** Cuts a region off from all others. @returns {Promise<Exchange>} */
   async cut(/** @type {number} */ place) {
     await cutOff(this.regions[place].name);
-    return this.#links('PATCH /demo/links');
+    return this.#links(`PATCH /demo/regions/${this.regions[place].name} {"cut":true}`);
   }
 
   /** Connects all regions. @returns {Promise<Exchange>} */

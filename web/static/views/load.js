@@ -31,21 +31,25 @@ const lines = {
   ],
   units: [
     { name: 'acknowledged', look: 'wrong', of: ({ acknowledged }) => acknowledged },
-    { name: 'found', look: 'strong', of: ({ found }) => found },
+    { name: 'found in every region', look: 'strong', of: ({ everywhere }) => everywhere },
   ],
 };
 
 export function Load() {
   if (!state.value) return null;
-  const { rate, reads, acknowledged, found } = state.value.load;
+  const { rate, reads, acknowledged, found, everywhere } = state.value.load;
   const missing = acknowledged - found;
   const step = rates.findLastIndex((each) => each <= rate);
   return html`
     <div class="load">
       <section class="opening">
         <div>
-          <h1>${number(acknowledged)} acknowledged, <span class=${missing ? 'missing' : ''}>${number(found)} found</span></h1>
-          <p>Shoppers in the background add to their carts in all regions. Every unit that they were told is in a cart has to be there, in every region.</p>
+          <h1>${number(acknowledged)} acknowledged, <span class=${missing ? 'missing' : ''}>${number(everywhere)} found in every region</span></h1>
+          <p>
+            Shoppers in the background add to their carts, and the demo looks for every unit that they were told is there.
+            ${found > everywhere && ` ${number(found - everywhere)} more were found in the regions that could have them: another was cut off or down when it looked.`}
+            ${missing !== 0 && ` ${number(Math.abs(missing))} are ${missing > 0 ? 'missing' : 'too many'}.`}
+          </p>
         </div>
         <fieldset>
           <${Slider} name="Requests a second" max=${rates.length - 1} value=${step} text=${(/** @type {number} */ i) => number(i === step ? rate : rates[i])} set=${(/** @type {number} */ i) => changeLoad({ rate: rates[i] })} />

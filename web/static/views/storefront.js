@@ -1,22 +1,40 @@
 // @ts-check
 // The shop on one node: what there is, and the cart beside it.
-import { useEffect, useLayoutEffect, useState } from '../vendor/hooks.js';
+import { useEffect, useLayoutEffect, useMemo, useState } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { useSignal } from '../vendor/signals.js';
+import { Account, closeWelcome, credentials, customer, Welcome } from '../cart/account.js';
+import { Aside } from '../cart/aside.js';
+import { Item } from '../cart/lines.js';
+import { Outcome } from '../cart/outcome.js';
+import { Payment } from '../cart/payment.js';
+import { Replica } from '../cart/replica.js';
+import { storefrontCart, take } from '../cart/shopper.js';
+import { Till } from '../cart/till.js';
+import { Total } from '../cart/total.js';
+import { trusted } from '../lib/api.js';
 import { currency, picture, products, shop } from '../lib/catalogue.js';
 import { money } from '../lib/format.js';
-import { Lines, Total } from '../lib/lines.js';
-import { Replica } from '../lib/replica.js';
-import { storefrontCart, take } from '../lib/shopper.js';
+import { address, go, to } from '../lib/page.js';
 
 /** @import { Product } from '../lib/catalogue.js' */
 
+/** The cart of a link is only visited: nobody logs in with it. */
+async function open() {
+  const options = await storefrontCart();
+  const own = options.currency !== undefined;
+  return { own, replica: new Replica({ ...options, ...(own && { credentials }) }) };
+}
+
 export function Storefront() {
-  const [replica, setReplica] = useState(/** @type {Replica | null} */ (null));
-  useEffect(() => void storefrontCart().then((options) => setReplica(new Replica(options))), []);
+  const [{ own, replica }, setCart] = useState({ own: false, replica: /** @type {Replica | null} */ (null) });
+  useEffect(() => void open().then(setCart), []);
   useEffect(() => replica?.follow(), [replica]);
   const key = replica?.key.value;
-  useLayoutEffect(() => void (key?.token && take(key)), [key?.id]); // the cart of a link has no token, and is only visited
+  useLayoutEffect(() => {
+    if (key?.token) take(key);
+    else if (key && own) go(to('/', { cart: null }), true); // a customer's cart is found by her name
+  }, [key?.id]);
   const count = replica?.lines.value?.reduce((sum, { quantity }) => sum + quantity, 0) ?? 0;
   return html`
     <div class="storefront">
@@ -29,11 +47,30 @@ export function Storefront() {
       </section>
       <section class="basket region" id="cart" aria-labelledby="basket">
         <h2 id="basket">Your cart</h2>
-        ${count === 0 && html`<p class="empty">Nothing in it yet.</p>`}
-        ${replica && html`<${Lines} replica=${replica} /><${Total} replica=${replica} />`}
+        ${replica && own && trusted && html`<${Account} replica=${replica} />`}
+        ${replica && html`<${Basket} key=${customer.value} replica=${replica} owner=${own ? customer.value : ''} />`}
       </section>
       <a class="to-cart" href="#cart">Your cart <strong>${count}</strong></a>
     </div>`;
+}
+
+/** Only with --dev may a page complete a checkout, so only then does it offer to buy. */
+function Basket(/** @type {{ replica: Replica, owner: string }} */ { replica, owner }) {
+  const till = useMemo(() => new Till(replica, () => ''), []);
+  const aside = useMemo(() => (owner ? new Aside(replica, owner) : undefined), []);
+  const lines = replica.lines.value ?? [];
+  const checkout = trusted && address.value.searchParams.get('checkout');
+  const buy = () => {
+    closeWelcome();
+    void till.open(({ id }) => go(to('/', { checkout: id })));
+  };
+  return html`
+    <div aria-live="polite">${aside && html`<${Welcome} replica=${replica} aside=${aside} />`}</div>
+    <${Outcome} till=${till} />
+    ${lines.length === 0 && html`<p class="empty">Nothing in it yet.</p>`}
+    <ul>${lines.map((line) => html`<${Item} key=${line.key} replica=${replica} line=${line} />`)}</ul>
+    <${Total} replica=${replica} till=${till} aside=${aside} buy=${trusted ? buy : undefined} />
+    ${checkout && html`<${Payment} key=${checkout} id=${checkout} replica=${replica} till=${till} />`}`;
 }
 
 /** A product, with its options to choose from. */

@@ -1,6 +1,6 @@
 // @ts-check
 // Why a cart is as it is: its history, and what that says about one line.
-import { send } from './api.js';
+import { read } from '../lib/api.js';
 
 /**
  * @typedef {object} HistoryEvent
@@ -9,6 +9,7 @@ import { send } from './api.js';
  * @property {string} region
  * @property {string} at
  * @property {'create' | 'add' | 'set' | 'decrement' | 'remove' | 'clear' | 'retry' | 'code' | 'update' | 'erase'} kind
+ * @property {'login' | 'sale'} [cause] where no shopper asked for it
  * @property {string | null} line_item_id null for the whole cart
  * @property {number} quantity
  * @property {string[]} after the latest events that its author had seen
@@ -16,9 +17,15 @@ import { send } from './api.js';
  * @property {string | null} alias_of
  * @property {boolean} counts
  * @property {number} quantity_after of the line, when this event and all before it are merged
+ * @property {Record<string, number>} seen by region, after how many ms it had the event
+ *
+ * @typedef {object} Receipt of the last time that regions changed the cart without knowing of each other
+ * @property {string[]} events
+ * @property {{ line_item_id: string, sku: string, before: number, after: number, reason: string, last_save: number }[]} lines
+ * @property {string} last_save the region that wrote last
  *
  * @typedef {{ line_item_id: string, sku: string, quantity: number, sentence: string }} HistoryLine
- * @typedef {{ earlier: number, events: HistoryEvent[], lines: HistoryLine[] }} History events stand after all that their
+ * @typedef {{ earlier: number, events: HistoryEvent[], lines: HistoryLine[], receipt: Receipt | null }} History events stand after all that their
  *   authors had seen; `earlier` is how many came before, of which nothing more is known
  *
  * @typedef {object} Step an event that changed the quantity of a line; others are meant by their places among the steps
@@ -29,8 +36,8 @@ import { send } from './api.js';
  * @property {number[]} takers those that took its units out
  */
 
-/** @returns {Promise<History>} */
-export const historyOf = async (/** @type {string} */ cart) => (await send('GET', `/demo/carts/${cart}/history`)).json();
+/** As a region knows it, or all together. @returns {Promise<History>} */
+export const historyOf = (/** @type {string} */ cart, region = '') => read(`/demo/carts/${cart}/history${region && `?region=${region}`}`);
 
 /** What happened to one line. @returns {Step[]} */
 export function stepsOf(/** @type {History} */ { events }, /** @type {string} */ line) {

@@ -1,29 +1,31 @@
 // @ts-check
 import { html } from '../vendor/html.js';
 import { useEffect, useRef, useState } from '../vendor/hooks.js';
-import { hue } from '../lib/badge.js';
 import { productOf } from '../lib/catalogue.js';
-import { onCart, state } from '../lib/demo.js';
-import { historyOf, stepsOf } from '../lib/history.js';
-import { go, to } from '../lib/page.js';
-import { Steps } from '../lib/steps.js';
+import { onCart } from '../lib/demo.js';
+import { address, go, to } from '../lib/page.js';
+import { coalesced } from '../lib/wait.js';
+import { historyOf, stepsOf } from './history.js';
+import { Steps } from './steps.js';
+import { withNames } from './words.js';
 
-/** @import { History } from '../lib/history.js' */
+/** @import { Region } from '../lib/demo.js' */
+/** @import { History } from './history.js' */
 
-/** Why a line has its quantity: a drawer beside the shop, which `?why=<line item id>` opens. */
-export function Why(/** @type {{ cart: string, line: string }} */ { cart, line }) {
+/** Why a line has its quantity: a drawer beside the shop, which `?why=<line item id>` opens. With `&in=<region>` it knows no more than that. */
+export function Why(/** @type {{ cart: string, line: string, region?: Region, title?: string }} */ { cart, line, region, title }) {
   const drawer = useRef(/** @type {HTMLDialogElement | null} */ (null));
   const [history, setHistory] = useState(/** @type {History | null} */ (null));
   const [refusal, setRefusal] = useState('');
 
   useEffect(() => {
-    const look = () => historyOf(cart).then((history) => {
+    const look = coalesced(() => historyOf(cart, region?.name).then((history) => {
       setHistory(history);
       setRefusal('');
-    }, (error) => setRefusal(error.message));
+    }, (error) => setRefusal(error.message)));
     void look();
     return onCart(look);
-  }, [cart]);
+  }, [cart, region]);
   // A modal dialog takes the focus, keeps it and, when it closes, gives it back.
   const ready = history !== null || refusal !== '';
   useEffect(() => {
@@ -35,11 +37,12 @@ export function Why(/** @type {{ cart: string, line: string }} */ { cart, line }
   const steps = history ? stepsOf(history, line) : [];
   return html`
     <dialog class="drawer" ref=${drawer} aria-labelledby="why"
-      onClose=${() => go(to('/', { why: null }), true)}
+      onClose=${() => go(to(address.value.pathname, { why: null, in: null }), true)}
       onClick=${(/** @type {MouseEvent} */ event) => event.target === drawer.current && close()}>
       <div>
         <header>
-          <h2 id="why">Why ${told ? `${told.quantity} × ${productOf(told.sku)?.title ?? told.sku}` : 'this quantity'}?</h2>
+          <h2 id="why">Why ${told ? html`${told.quantity} × <bdi>${title ?? productOf(told.sku)?.title ?? told.sku}</bdi>` : 'this quantity'}?</h2>
+          ${region && html`<small>as ${region.place} knows it</small>`}
           <button class="quiet" aria-label="Close" onClick=${close}>×</button>
         </header>
         ${told && html`<p class="sentence">${withNames(told.sentence)}</p>`}
@@ -49,12 +52,4 @@ export function Why(/** @type {{ cart: string, line: string }} */ { cart, line }
         ${refusal && html`<p class="refusal">${refusal}</p>`}
       </div>
     </dialog>`;
-}
-
-/** A sentence in which regions and nodes have their colour. */
-function withNames(/** @type {string} */ sentence) {
-  const regions = state.value?.regions.map(({ name }) => name) ?? [];
-  return sentence.split(new RegExp(`\\b((?:${regions.join('|')})(?:-\\d+)?)\\b`)).map((part, i) =>
-    i % 2 === 1 ? html`<b class=${hue(part.split('-')[0])}>${part}</b>` :
-    i === 0 ? part.charAt(0).toUpperCase() + part.slice(1) : part);
 }

@@ -8,10 +8,9 @@ const unremarkable = 500;
 /**
  * @typedef {object} Verdict
  * @property {number} versions that there are
- * @property {number} regions that show the cart
- * @property {number} [took] ms from the first region that had the present version to the last one
+ * @property {string[]} regions that show the cart
+ * @property {boolean} [fresh] whether the page saw the present version arrive in all of them
  * @property {number} [healed] ms from when a cut was healed to when that had made them one
- * @property {Record<string, number>} [after] by region, ms after the first one
  */
 
 export class Agreement {
@@ -20,24 +19,27 @@ export class Agreement {
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer;
   #healed = NaN;
+  #expected;
 
   /** What there is to say; what happens within half a second is one thing. */
-  verdict = signal(/** @type {Verdict} */ ({ versions: 0, regions: 0 }));
+  verdict = signal(/** @type {Verdict} */ ({ versions: 0, regions: [] }));
+
+  /** @param {() => number} expected how many regions are to show the cart */
+  constructor(expected) {
+    this.#expected = expected;
+  }
 
   /**
    * Takes note of what a region shows.
    * @param {string} region
    * @param {string} context
    * @param {number} at ms, on one clock for all; NaN where it may have shown that for long
-   * @returns {boolean} whether it is the first to show that
    */
   show(region, context, at) {
-    const first = ![...this.#shown.values()].some((other) => other.context === context);
     if (this.#shown.get(region)?.context !== context) {
       this.#shown.set(region, { context, at });
       this.#judge();
     }
-    return first;
   }
 
   /** Takes note that a region shows nothing. */
@@ -54,24 +56,23 @@ export class Agreement {
     return new Set([...this.#shown.values()].map(({ context }) => context)).size;
   }
 
+  get #now() {
+    return { versions: this.#versions, regions: [...this.#shown.keys()] };
+  }
+
   #judge() {
-    const versions = this.#versions;
-    const regions = this.#shown.size;
-    if (versions > 1) {
+    if (this.#versions > 1 || this.#shown.size < this.#expected()) {
       this.#timer ??= setTimeout(() => {
         this.#timer = undefined;
-        this.verdict.value = { versions: this.#versions, regions: this.#shown.size };
+        this.verdict.value = this.#now;
       }, unremarkable);
       return;
     }
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    const times = [...this.#shown.values()].map(({ at }) => at);
-    const first = Math.min(...times);
-    const last = Math.max(...times);
-    if (last >= this.#healed) this.verdict.value = { versions, regions, healed: last - this.#healed };
-    else if (regions < 2 || Number.isNaN(last)) this.verdict.value = { versions, regions };
-    else this.verdict.value = { versions, regions, took: last - first, after: Object.fromEntries([...this.#shown].map(([region, { at }]) => [region, at - first])) };
+    const times = [...this.#shown.values()].map(({ at }) => at).filter(Number.isFinite);
+    const healed = Math.max(...times) - this.#healed;
+    this.verdict.value = { ...this.#now, ...(healed >= 0 ? { healed } : { fresh: times.length > 1 && times.length === this.#shown.size }) };
     this.#healed = NaN;
   }
 }

@@ -2,29 +2,19 @@
 // What happened to a line, one step below the other, in a graph of who had seen what.
 import { html } from '../vendor/html.js';
 import { useEffect, useRef, useState } from '../vendor/hooks.js';
-import { hue } from './badge.js';
-import { state } from './demo.js';
+import { hue } from '../lib/badge.js';
+import { state } from '../lib/demo.js';
+import { clock } from '../lib/format.js';
+import { did, nameOf } from './words.js';
 
-/** @import { HistoryEvent, Step } from './history.js' */
-
-/** What each kind of event did, and what it is called. @type {Partial<Record<HistoryEvent['kind'], [did: (n: number) => string, name: (n: number) => string]>>} */
-const words = {
-  add: [(n) => `added ${n}`, (n) => `+${n}`],
-  decrement: [(n) => `took off ${n}`, (n) => `−${n}`],
-  set: [(n) => `set it to ${n}`, (n) => `set to ${n}`],
-  remove: [() => 'removed it', () => 'removal'],
-  clear: [() => 'cleared the cart', () => 'clear'],
-  retry: [() => 'got the same request again', () => 'retry'],
-};
-const did = (/** @type {HistoryEvent} */ { node, kind, quantity }) => `${node} ${words[kind]?.[0](quantity)}`;
-const name = (/** @type {HistoryEvent} */ { node, kind, quantity }) => `${node}'s ${words[kind]?.[1](quantity)}`;
+/** @import { Step } from './history.js' */
 
 /** What became of a step or, if it counts, what its author had not seen. */
 function remark(/** @type {Step[]} */ steps, /** @type {Step} */ { event, takers, missed }) {
-  if (takers.length > 0) return `cancelled by ${takers.map((place) => name(steps[place].event)).join(' and ')}`;
-  if (!event.counts) return event.kind === 'set' ? 'a later one counts' : 'sent twice, counts once';
+  if (takers.length > 0) return `cancelled by ${takers.map((place) => nameOf(steps[place].event)).join(' and ')}`;
+  if (!event.counts) return event.kind === 'set' ? 'replaced by a later one' : 'sent twice, counts once';
   if (missed.length > 1) return `had not seen ${missed.length} of the others`;
-  return missed.length === 1 ? `had not seen ${name(steps[missed[0]].event)}` : '';
+  return missed.length === 1 ? `had not seen ${nameOf(steps[missed[0]].event)}` : '';
 }
 
 /** A line from one step to a later one, in units of lanes and steps. It goes around others that are in its lane. */
@@ -66,7 +56,7 @@ export function Steps(/** @type {{ steps: Step[] }} */ { steps }) {
             <span class=${`badge ${hue(step.event.region)} ${step.event.counts ? '' : 'hollow'}`} style=${{ gridColumn: lanes[place] + 1 }} aria-hidden="true">${regions[lanes[place]]?.letter}</span>
             <p>
               ${step.event.counts ? did(step.event) : html`<s>${did(step.event)}</s>`}
-              <small><time>${new Date(step.event.at).toLocaleTimeString('en-GB')}</time>${remark(steps, step)}</small>
+              <small><time>${clock(new Date(step.event.at))} at ${step.event.node}</time>${remark(steps, step)}</small>
             </p>
             <span class="quantity">${step.event.quantity_after}</span>
           </li>`)}

@@ -1,13 +1,13 @@
 // @ts-check
 // A cart as one node shows it, and on top of that what was clicked since: it is seen before the node has answered.
 import { openCart } from '../vendor/cartd-client.js';
-import { batch, signal } from '../vendor/signals.js';
-import { mayPrice } from './api.js';
-import { currency, productOf } from './catalogue.js';
-import { inline } from './format.js';
+import { batch, computed, signal } from '../vendor/signals.js';
+import { trusted } from '../lib/api.js';
+import { currency, productOf } from '../lib/catalogue.js';
+import { inline, money } from '../lib/format.js';
 
-/** @import { Cart, CartClient, CartKey, CurrentLine, LineItem, Money, Options } from '../vendor/cartd-client.js' */
-/** @import { Product } from './catalogue.js' */
+/** @import { Cart, CartKey, CurrentLine, LineItem, Money, ShopClient, ShopOptions } from '../vendor/cartd-client.js' */
+/** @import { Product } from '../lib/catalogue.js' */
 
 /**
  * @typedef {object} Line
@@ -18,22 +18,24 @@ import { inline } from './format.js';
  * @property {string} title
  * @property {number} quantity
  * @property {Money | null} price of one
+ * @property {{ title?: string, unit_price?: Money }} details as the cart has them
  */
 
 /** @param {Pick<LineItem, 'sku' | 'options'>} item */
 const keyOf = ({ sku, options }) => JSON.stringify([sku, Object.entries(options).sort()]);
 
 /** A line as it is shown. What the cart does not know of it, the catalogue does. @returns {Line} */
-function lineOf(/** @type {CurrentLine} */ { id = '', sku, options, quantity, title, unit_price }) {
+export function lineOf(/** @type {CurrentLine} */ { id = '', sku, options, quantity, title, unit_price }) {
   const product = productOf(sku);
   const price = unit_price ?? (product ? { amount: product.price, currency } : null);
-  return { key: keyOf({ sku, options }), id, sku, options, quantity, title: inline(title ?? product?.title ?? sku), price };
+  const details = { title: title ?? undefined, unit_price: unit_price ?? undefined };
+  return { key: keyOf({ sku, options }), id, sku, options, quantity, title: inline(title ?? product?.title ?? sku), price, details };
 }
 
 /** A product as a new line item, with its usual options where none are chosen. */
 export function itemOf(/** @type {Product} */ product, /** @type {Record<string, string>} */ chosen = {}, quantity = 1) {
   const options = Object.fromEntries(Object.entries(product.options).map(([name, values]) => [name, chosen[name] ?? values[0]]));
-  return { sku: product.sku, options, quantity, ...(mayPrice && { title: product.title, unit_price: { amount: product.price, currency } }) };
+  return { sku: product.sku, options, quantity, ...(trusted && { title: product.title, unit_price: { amount: product.price, currency } }) };
 }
 
 /** How many changes have arrived anywhere. */
@@ -41,7 +43,7 @@ let arrived = 0;
 
 export class Replica {
   #options;
-  /** @type {Promise<CartClient> | undefined} */
+  /** @type {Promise<ShopClient> | undefined} */
   #client;
 
   /** What opens the cart. */
@@ -49,6 +51,12 @@ export class Replica {
 
   /** The lines, with what was clicked; null until the cart is opened. */
   lines = signal(/** @type {Line[] | null} */ (null));
+
+  /** What they come to: "€82.00". */
+  total = computed(() => {
+    const lines = this.lines.value ?? [];
+    return money(lines.reduce((sum, { price, quantity }) => sum + (price?.amount ?? 0) * quantity, 0), lines.find(({ price }) => price)?.price?.currency ?? currency);
+  });
 
   /** Lines that changed, other than by a click here: by key, how many changes had arrived by then. */
   arrivals = signal(/** @type {ReadonlyMap<string, number>} */ (new Map()));
@@ -59,9 +67,16 @@ export class Replica {
   /** Why a click came to nothing. */
   refusal = signal('');
 
-  /** The cart is opened when it is first needed: a region may not have it before. @param {Options} options */
+  /** The cart is opened when it is first needed: a region may not have it before. @param {ShopOptions} options */
   constructor(options) {
     this.#options = options;
+  }
+
+  get client() {
+    return (this.#client ??= this.#open().catch((error) => {
+      this.#client = undefined;
+      throw error;
+    }));
   }
 
   /** Follows the events of the cart. */
@@ -89,14 +104,9 @@ export class Replica {
     this.#click((client) => client.add(itemOf(product, chosen)));
   }
 
-  /** Puts one more into a line, or takes one out. */
-  step(/** @type {Line} */ { key, sku, options }, /** @type {1 | -1} */ by) {
-    this.#click((client) => {
-      if (by === -1) return client.decrement({ sku, options });
-      // The line may be gone by the time the add arrives, and its title and price with it.
-      const { title, unit_price } = client.current.line_items.find((line) => keyOf(line) === key) ?? {};
-      return client.add({ sku, options, ...(mayPrice && { title: title ?? undefined, unit_price: unit_price ?? undefined }) });
-    });
+  /** Puts units into a line, or takes some out. The line may be gone by the time an add arrives, and its details with it. */
+  step(/** @type {Line} */ { sku, options, details }, /** @type {number} */ by) {
+    this.#click((client) => (by < 0 ? client.decrement({ sku, options }, -by) : client.add({ sku, options, quantity: by, ...(trusted && details) })));
   }
 
   /** Sets the quantity of a line; 0 removes it. */
@@ -108,7 +118,7 @@ export class Replica {
     this.#click((client) => client.clear());
   }
 
-  #click(/** @type {(client: CartClient) => unknown} */ command) {
+  #click(/** @type {(client: ShopClient) => unknown} */ command) {
     this.#use((client) => {
       command(client);
       this.refusal.value = '';
@@ -116,11 +126,8 @@ export class Replica {
     });
   }
 
-  #use(/** @type {(client: CartClient) => unknown} */ task) {
-    (this.#client ??= this.#open()).then(task, (error) => {
-      this.#client = undefined;
-      this.refusal.value = error.message;
-    });
+  #use(/** @type {(client: ShopClient) => unknown} */ task) {
+    this.client.then(task, (error) => (this.refusal.value = error.message));
   }
 
   async #open() {
@@ -140,7 +147,7 @@ export class Replica {
     return client;
   }
 
-  #show(/** @type {CartClient} */ { key, current, pending, retrying }) {
+  #show(/** @type {ShopClient} */ { key, current, pending, retrying }) {
     batch(() => {
       this.key.value = key;
       this.lines.value = current.line_items.map(lineOf);

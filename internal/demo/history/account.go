@@ -1,0 +1,91 @@
+package history
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// account tells, for a receipt, what each of the line's last steps did and what became of it.
+func (n *line) account(steps []*step) string {
+	deeds := condense(steps)
+	var sentences []string
+	for i, s := range deeds {
+		text := did(s, s.n)
+		if slices.ContainsFunc(deeds[:i], func(t *step) bool { return concurrent(s, t) }) {
+			text += " meanwhile"
+		}
+		sentences = append(sentences, strings.ToUpper(text[:1])+text[1:]+n.fate(s, deeds)+".")
+	}
+	if winner := n.last(func(s *step) bool { return s.kind == Set && s.counts }); winner != nil {
+		for _, s := range deeds {
+			if n.superseded(s) && s.n != winner.n {
+				sentences = append(sentences, fmt.Sprintf("The %d was replaced by the %d, which came later.", s.n, winner.n))
+			}
+		}
+	}
+	if sum := n.addition(deeds); sum != "" {
+		sentences = append(sentences, sum)
+	}
+	return strings.Join(sentences, " ")
+}
+
+// condense makes one step of the clicks on + or − that a region made in a row, where they fared alike.
+func condense(steps []*step) (deeds []*step) {
+	last := make(map[string]*step)
+	for _, s := range steps {
+		d := last[s.region]
+		if d != nil && (s.kind == Add || s.kind == Decrement) && d.kind == s.kind && d.cause == s.cause && d.live == s.live && d.counts == s.counts {
+			d.n += s.n
+			continue
+		}
+		deed := *s
+		deeds, last[s.region] = append(deeds, &deed), &deed
+	}
+	return deeds
+}
+
+// fate returns a clause for a step that does not count, or counts though another one emptied the line.
+func (n *line) fate(s *step, deeds []*step) string {
+	if s.live && !n.state.Counts(s.dot) {
+		return ", a request that came twice and does not count twice"
+	}
+	i := slices.IndexFunc(deeds, func(t *step) bool { return t.removes() && concurrent(s, t) })
+	if i < 0 || !s.adds() || s.kind == Decrement {
+		return ""
+	}
+	outcome := "it stays"
+	if n.sum < s.n { // a decrement has taken some of it
+		outcome = "that counts"
+	} else if s.n > 1 {
+		outcome = "they stay"
+	}
+	return fmt.Sprintf(", which %s had not seen, so %s", deeds[i].place, outcome)
+}
+
+// addition does the sum where several deeds count.
+func (n *line) addition(deeds []*step) string {
+	var terms []int64
+	earlier := n.sum
+	for _, s := range deeds {
+		if s.adds() {
+			terms, earlier = append(terms, s.signed()), earlier-s.signed()
+		}
+	}
+	if len(terms) < 2 {
+		return ""
+	}
+	if earlier != 0 {
+		terms = slices.Insert(terms, 0, earlier)
+	}
+	parts := []string{strings.TrimPrefix(signed(terms[0]), "+")}
+	for _, term := range terms[1:] {
+		parts = append(parts, spaced.Replace(signed(term)))
+	}
+	if n.sum < 0 {
+		return fmt.Sprintf("Together, %s leaves none.", strings.Join(parts, " "))
+	}
+	return fmt.Sprintf("Together, %s = %d.", strings.Join(parts, " "), n.sum)
+}
+
+var spaced = strings.NewReplacer("+", "+ ", "−", "− ")

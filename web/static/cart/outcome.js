@@ -1,0 +1,49 @@
+// @ts-check
+// What a press of "Buy" came to.
+import { useEffect, useRef } from '../vendor/hooks.js';
+import { html } from '../vendor/html.js';
+import { money } from '../lib/format.js';
+import { inWords } from './lines.js';
+import { lineOf } from './replica.js';
+import { placeOf } from './till.js';
+
+/** @import { ComponentChildren } from '../vendor/preact.js' */
+/** @import { Outcome as Result, Till } from './till.js' */
+
+/** @returns {[title: string, words: ComponentChildren]} */
+function wordsFor(/** @type {Result} */ outcome) {
+  switch (outcome.is) {
+    case 'ordered':
+      return [`Order ${outcome.order.number}`, html`${inWords(outcome.order.line_items.map(lineOf))}: what this screen showed when you pressed.`];
+    case 'ordered already':
+      return [`This is order ${outcome.order.number} already`, `It was bought ${placeOf(outcome.order) ? `in ${placeOf(outcome.order)} first` : 'before'}, and is not sold again.`];
+    case 'changed':
+      return ['Not sold: the cart had changed', 'Look at it once more before you buy.'];
+    case 'unavailable':
+      return ['Not sold from here', 'The ledger, which knows what is sold already, was out of reach. The cart still takes changes.'];
+    case 'unconfirmed':
+      return ['No answer from the ledger', 'The order may or may not be placed. Asking again cannot make a second one.'];
+    case 'refused':
+      return ['Not sold', outcome.detail];
+  }
+}
+
+export const Outcome = (/** @type {{ till: Till }} */ { till: { outcome } }) =>
+  html`<div class="sales" role="status">${outcome.value && html`<${Card} outcome=${outcome.value} />`}</div>`;
+
+function Card(/** @type {{ outcome: Result }} */ { outcome }) {
+  const card = useRef(/** @type {HTMLElement | null} */ (null));
+  // "Buy" is at the other end of the cart. A phone stays with the region that it shows.
+  useEffect(() => {
+    const { left = -1 } = card.current?.getBoundingClientRect() ?? {};
+    if (left >= 0 && left < innerWidth) card.current?.scrollIntoView({ block: 'nearest' });
+  }, [outcome]);
+  const [title, words] = wordsFor(outcome);
+  const total = 'order' in outcome && outcome.order.subtotal;
+  return html`
+    <div ref=${card} class=${`sale ${total ? '' : 'unsold'}`}>
+      <h3><span>${title}</span> ${total && html`<span>${money(total.amount, total.currency)}</span>`}</h3>
+      <p>${words}</p>
+      ${'again' in outcome && html`<button onClick=${outcome.again}>Ask again</button>`}
+    </div>`;
+}

@@ -1,0 +1,86 @@
+// @ts-check
+// Buying. The page opens a checkout as a shopper does, and completes it as a shop's back end does, which --dev lets anybody.
+import { signal } from '../vendor/signals.js';
+import { newKey, read, send } from '../lib/api.js';
+
+/** @import { Checkout, CurrentCart, Problem } from '../vendor/cartd-client.js' */
+/** @import { Replica } from './replica.js' */
+
+/**
+ * @typedef {Checkout & { number: number }} Order numbered among those of its cart
+ * @typedef {{ is: 'ordered' | 'ordered already', order: Order }
+ *   | { is: 'changed' | 'unavailable' }
+ *   | { is: 'unconfirmed', again: () => void }
+ *   | { is: 'refused', detail: string }} Outcome
+ */
+
+/** @returns {Problem} */
+const problemOf = (/** @type {any} */ error) => error.problem ?? { detail: error.message };
+
+/** Where an order was placed, if a till with a place did. */
+export const placeOf = (/** @type {Order} */ { order_id }) => order_id?.split('@')[1];
+
+export class Till {
+  #replica;
+  #base;
+  #place;
+  busy = signal(false);
+  outcome = signal(/** @type {Outcome | null} */ (null));
+
+  /** @param {Replica} replica @param {() => string} base where the node's API begins @param {string} [place] goes into the ids of its orders */
+  constructor(replica, base, place = '') {
+    this.#replica = replica;
+    this.#base = base;
+    this.#place = place;
+  }
+
+  /** Opens a checkout of what is shown, and hands it over to be paid. */
+  async open(/** @type {(checkout: Checkout) => unknown} */ pay) {
+    this.outcome.value = null;
+    this.busy.value = true;
+    const client = await this.#replica.client;
+    const shown = client.current;
+    await client.checkout().then(pay, async (error) => (this.outcome.value = await this.#whyNot(problemOf(error), shown)));
+    this.busy.value = false;
+  }
+
+  /** Places the order. Its id is that of this press, which tells it from others that pay the same checkout. */
+  async complete(/** @type {Checkout} */ checkout, id = `${newKey()}@${this.#place}`) {
+    this.busy.value = true;
+    this.outcome.value = await this.#sell(checkout, id).catch(() => /** @type {Outcome} */ ({ is: 'unconfirmed', again: () => this.complete(checkout, id) }));
+    this.busy.value = false;
+  }
+
+  /** Throws where it is not known whether the cart is sold. @returns {Promise<Outcome>} */
+  async #sell(/** @type {Checkout} */ { id, cart_id }, /** @type {string} */ order_id) {
+    const refusal = await send('POST', `${this.#base()}/v1/checkouts/${id}/complete`, { body: { order_id } }).then(() => null, (error) => {
+      if (!error.status || error.status >= 500) throw error;
+      return problemOf(error);
+    });
+    (await this.#replica.client).refresh();
+    const sale = refusal?.sold_by ? await read(`${this.#base()}/v1/checkouts/${refusal.sold_by}`) : { id, cart_id };
+    const order = (await this.#orders(sale.cart_id)).find(({ id }) => id === sale.id);
+    return order ? { is: order.order_id === order_id ? 'ordered' : 'ordered already', order } : { is: 'refused', detail: refusal?.detail ?? '' };
+  }
+
+  /** @returns {Promise<Outcome>} */
+  async #whyNot(/** @type {Problem} */ { type, detail }, /** @type {CurrentCart} */ { id = '', updated_at = '' }) {
+    if (type === '/problems/checkout-unavailable') return { is: 'unavailable' };
+    if (type !== '/problems/checkout-conflict') return { is: 'refused', detail };
+    const order = (await this.#orders(id).catch(() => [])).at(-1);
+    return order && Date.parse(order.completed_at ?? '') > Date.parse(updated_at) ? { is: 'ordered already', order } : { is: 'changed' };
+  }
+
+  /** The orders of a cart, as the ledger has them. @returns {Promise<Order[]>} */
+  async #orders(/** @type {string} */ cart_id) {
+    /** @type {Checkout[]} */
+    const orders = [];
+    const query = new URLSearchParams({ cart_id, state: 'completed' });
+    for (;;) {
+      const { checkouts, next_cursor } = await read(`${this.#base()}/v1/checkouts?${query}`);
+      orders.push(...checkouts);
+      if (!next_cursor) return orders.map((order, i) => ({ ...order, number: i + 1 }));
+      query.set('cursor', next_cursor);
+    }
+  }
+}

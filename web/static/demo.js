@@ -1,0 +1,15 @@
+// @ts-check
+// The page of the demo. Views other than the shop are loaded when they are first shown.
+import { computed } from './vendor/signals.js';
+import { connected } from './lib/demo.js';
+import './lib/samples.js'; // the charts of the load begin when the page does
+import { lazy, show } from './lib/shell.js';
+import { Shop } from './views/shop.js';
+
+show([
+  { path: '/', title: 'Shop', view: Shop },
+  { path: '/login', title: 'Login', view: lazy(async () => (await import('./views/login.js')).Login) },
+  { path: '/map', title: 'Map', view: lazy(async () => (await import('./views/map.js')).RegionMap) },
+  { path: '/load', title: 'Load', view: lazy(async () => (await import('./views/load.js')).Load) },
+  { path: '/tour', title: 'Tour', view: lazy(async () => (await import('./views/tour.js')).Tour) },
+], computed(() => (connected.value ? '' : 'The demo does not answer. Is it still running?')));

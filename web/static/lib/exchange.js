@@ -1,0 +1,22 @@
+// @ts-check
+// The last request that was to change a cart, and its answer.
+import { signal } from '../vendor/signals.js';
+
+/**
+ * @typedef {{ status: number, durability: string | null, body: string, took: number }} Answer
+ * @typedef {{ url: string, init: RequestInit, answer?: Answer }} Exchange
+ */
+
+export const exchange = signal(/** @type {Exchange | null} */ (null));
+
+/** `fetch`, which takes note of what is written through the API of a node. */
+export async function traced(/** @type {string} */ url, /** @type {RequestInit} */ init) {
+  if (init.method === 'GET' || !url.includes('/v1/')) return fetch(url, init);
+  const sent = (exchange.value = { url, init });
+  const began = performance.now();
+  const response = await fetch(url, init);
+  const body = await response.clone().text();
+  const answer = { status: response.status, durability: response.headers.get('Cart-Durability'), body, took: performance.now() - began };
+  if (exchange.peek() === sent) exchange.value = { ...sent, answer };
+  return response;
+}

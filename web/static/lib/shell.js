@@ -1,0 +1,41 @@
+// @ts-check
+// What is around every view, and which view an address shows.
+import { useEffect } from '../vendor/hooks.js';
+import { html, render } from '../vendor/html.js';
+import { signal } from '../vendor/signals.js';
+import './focus.js';
+import { address, to } from './page.js';
+
+/** @import { FunctionComponent } from '../vendor/preact.js' */
+/** @import { ReadonlySignal } from '../vendor/signals.js' */
+
+/** @typedef {{ path: string, title: string, view: FunctionComponent }} View */
+
+/** A view that is loaded when it is first shown. @returns {FunctionComponent} */
+export function lazy(/** @type {() => Promise<FunctionComponent>} */ load) {
+  const view = signal(/** @type {FunctionComponent} */ (() => null));
+  const Missing = () => html`<p role="alert">This view could not be loaded. Reload the page.</p>`;
+  return () => {
+    useEffect(() => void load().catch(() => Missing).then((loaded) => (view.value = loaded)), []);
+    return html`<${view.value} />`;
+  };
+}
+
+function Shell(/** @type {{ views: View[], notice?: ReadonlySignal<string> }} */ { views, notice }) {
+  const { view: View, title } = views.find(({ path }) => path === address.value.pathname) ?? views[0];
+  useEffect(() => void (document.title = `${title} · cartd`), [title]);
+  const link = (/** @type {string} */ path) => to(path, { why: null, in: null });
+  return html`
+    <header class="bar">
+      <a class="wordmark" href=${link('/')}>cartd</a>
+      ${views.length > 1 && html`
+        <nav aria-label="Views">
+          ${views.map(({ path, title }) => html`<a href=${link(path)} aria-current=${path === address.value.pathname ? 'page' : undefined}>${title}</a>`)}
+        </nav>`}
+      ${notice?.value && html`<p class="notice" role="alert">${notice.value}</p>`}
+    </header>
+    <main><${View} /></main>`;
+}
+
+/** Shows the page. @param {View[]} views @param {ReadonlySignal<string>} [notice] what is wrong with all of them */
+export const show = (views, notice) => render(html`<${Shell} views=${views} notice=${notice} />`, document.body);

@@ -1,0 +1,67 @@
+// @ts-check
+// The shop floor of the demo: the regions side by side, with receipts above them and their history below.
+import { useEffect, useRef } from '../vendor/hooks.js';
+import { html } from '../vendor/html.js';
+import { useSignal } from '../vendor/signals.js';
+import { Badge } from '../lib/badge.js';
+import { spelt } from '../lib/format.js';
+import { address } from '../lib/page.js';
+import { MergeReceipt } from './merge.js';
+import { PurchaseReceipt } from './purchase.js';
+import { Region, Switch } from './region.js';
+import { Request } from './request.js';
+import { Timeline } from './timeline.js';
+import { Why } from './why.js';
+
+/** @import { ComponentChildren } from '../vendor/preact.js' */
+/** @import { Columns } from './columns.js' */
+/** @import { Customer } from './customer.js' */
+
+/** @param {{ columns: Columns, customer?: Customer, children?: ComponentChildren }} props its children stand among the receipts */
+export function Floor({ columns, customer, children }) {
+  useEffect(() => columns.follow(), [columns]);
+  const regions = useRef(/** @type {HTMLElement | null} */ (null));
+  const { all, purchase, sharing, lines } = columns;
+  const rows = Math.max(1, lines.value.length, ...all.map(({ replica }) => replica.lines.value?.length ?? 0));
+  const why = address.value.searchParams.get('why');
+  const asking = all.find(({ region }) => region.name === address.value.searchParams.get('in'));
+  const buyers = sharing.value.length;
+  return html`
+    <div aria-live="polite">
+      ${children}
+      <${MergeReceipt} columns=${columns} />
+      <${PurchaseReceipt} purchase=${purchase} />
+    </div>
+    <div class=${`regions ${all.length > 3 ? 'many' : ''}`} ref=${regions} style=${{ '--rows': rows }}>
+      ${all.map((column) => html`<${Region} key=${column.region.name} column=${column} columns=${columns} customer=${customer} />`)}
+    </div>
+    ${buyers > 1 && lines.value.length > 0 && html`
+      <button class="quiet at-once" onClick=${() => sharing.value.forEach((column) => purchase.press(column))}>Press “Buy” in ${spelt(buyers)} regions at once</button>`}
+    <${Timeline} columns=${columns} />
+    <${Request} />
+    ${all.length > 1 && html`<${Dots} columns=${columns} regions=${regions} />`}
+    ${why && html`<${Why} cart=${(asking ?? all[0]).cart.value} line=${why} region=${asking?.region} title=${columns.known.get(why)?.title} />`}`;
+}
+
+/** Where there is room for one region at a time: which one it is, and the others to go to. */
+function Dots(/** @type {{ columns: Columns, regions: { current: HTMLElement | null } }} */ { columns: { all: columns }, regions }) {
+  const shown = useSignal(0);
+  useEffect(() => {
+    const { current } = regions;
+    const look = () => {
+      const places = [...(current?.children ?? [])].map((column) => Math.abs(column.getBoundingClientRect().left));
+      shown.value = places.indexOf(Math.min(...places));
+    };
+    current?.addEventListener('scroll', look, { passive: true });
+    return () => current?.removeEventListener('scroll', look);
+  }, []);
+  return html`
+    <nav class="dots" aria-label="Regions">
+      ${columns.map(({ region }, i) => html`
+        <button key=${region.name} aria-current=${i === shown.value} aria-label=${region.title} onClick=${() => regions.current?.scrollTo({ left: (i * regions.current.scrollWidth) / columns.length })}>
+          <${Badge} region=${region} />
+        </button>`)}
+      <b>${columns[shown.value].region.title}</b>
+      <${Switch} column=${columns[shown.value]} />
+    </nav>`;
+}

@@ -1,0 +1,38 @@
+// @ts-check
+// What the view is about, and whether the regions agree. It says only what the page has compared.
+import { html } from '../vendor/html.js';
+import { counted, duration, listed, money } from '../lib/format.js';
+
+/** @import { ComponentChildren } from '../vendor/preact.js' */
+/** @import { Columns } from './columns.js' */
+
+/** @returns {[verdict: string, words: string, apart?: boolean]} */
+function judge(/** @type {Columns} */ { all, agreement, purchase, sharing, receipt, history }) {
+  const { versions, regions, fresh, healed } = agreement.verdict.value;
+  const guests = all.length - sharing.value.length;
+  const [sale, ...more] = purchase.sales.value;
+  if (sale && more.length === 0 && !receipt.value) {
+    const { number, subtotal } = sale.order;
+    return ['Sold once', `Order ${number}, ${money(subtotal.amount, subtotal.currency)}.${versions > 1 ? ` The cart has ${versions} versions for now.` : ''}`];
+  }
+  if (versions > 1) return [`${versions} versions`, 'They become one when the regions hear of each other.', true];
+  if (guests === all.length) return [counted(guests, 'guest cart'), 'Nobody has logged in yet.'];
+  if (versions === 0) return ['', ''];
+  if (guests > 0) return [`Her cart, on ${counted(sharing.value.length, 'device')}`, `${counted(guests, 'other')} still ${guests === 1 ? 'has' : 'have'} a guest’s cart.`];
+  const lacking = all.filter(({ region }) => !regions.includes(region.name)).map(({ region }) => region.place);
+  if (lacking.length > 0) return [`In ${regions.length} of ${all.length} regions`, `No node shows the cart in ${listed(lacking)}.`, true];
+  if (healed !== undefined) return ['One cart again', `The same in every region, ${duration(healed)} after the cut was healed.`];
+  const delays = Object.values(history.value?.events.at(-1)?.seen ?? {});
+  const timed = fresh && delays.length === all.length;
+  return ['One version', `The cart is the same in every region${timed ? `, ${duration(Math.max(...delays))} after its last change` : ''}.`];
+}
+
+export function Headline(/** @type {{ title: string, lead: ComponentChildren, columns: Columns | null }} */ { title, lead, columns }) {
+  const [verdict, words, apart] = columns ? judge(columns) : [];
+  return html`
+    <div class="headline">
+      <h1>${title}</h1>
+      <p class=${`verdict ${apart ? 'apart' : ''}`} aria-live="polite">${verdict}</p>
+    </div>
+    <div class="intro"><p>${lead}</p><p>${words}</p></div>`;
+}

@@ -1,0 +1,60 @@
+// @ts-check
+// Presses of "Buy" that belong together, and the receipt of what they came to.
+import { html } from '../vendor/html.js';
+import { batch, computed, signal } from '../vendor/signals.js';
+import { inWords } from '../cart/lines.js';
+import { Receipt } from '../cart/receipt.js';
+import { counted, money } from '../lib/format.js';
+import { pause } from '../lib/wait.js';
+
+/** @import { Column } from './column.js' */
+
+/** How long paying takes, in ms: time to press elsewhere, or to add something. */
+const payment = 1500;
+
+export class Purchase {
+  /** With the total that the button showed. */
+  presses = signal(/** @type {{ column: Column, total: string }[]} */ ([]));
+  #columns = computed(() => [...new Set(this.presses.value.map(({ column }) => column))]);
+  paying = computed(() => this.#columns.value.some(({ till }) => till.busy.value));
+  /** The orders that they placed. */
+  sales = computed(() => this.#columns.value.flatMap((column) => {
+    const outcome = column.till.outcome.value;
+    return outcome?.is === 'ordered' ? [{ column, order: outcome.order }] : [];
+  }));
+
+  /** Buys what a column shows. That is a new purchase unless one is being paid, or the column still shows what was bought. */
+  press(/** @type {Column} */ column) {
+    const { till, replica } = column;
+    if (till.busy.value || !replica.lines.value?.length) return;
+    const late = column.cut.value && replica.total.value === this.presses.value[0]?.total;
+    if (till.outcome.value?.is === 'ordered' || !(this.paying.value || late)) this.close();
+    this.presses.value = [...this.presses.value, { column, total: replica.total.value }];
+    void till.open((checkout) => pause(payment).then(() => till.complete(checkout)));
+  }
+
+  close() {
+    batch(() => {
+      for (const { till } of this.#columns.value) till.outcome.value = null;
+      this.presses.value = [];
+    });
+  }
+}
+
+export function PurchaseReceipt(/** @type {{ purchase: Purchase }} */ { purchase }) {
+  const [presses, sales] = [purchase.presses.value, purchase.sales.value];
+  if (sales.length === 0) return null;
+  const left = sales[0].column.replica.lines.value ?? [];
+  return html`
+    <${Receipt} title="What became of the purchase" close=${() => purchase.close()}>
+      <ul class="figures">
+        <li><b>${presses.length}</b> ${presses.length === 1 ? 'time' : 'times'} pressed</li>
+        <li><b>${sales.length}</b> ${sales.length === 1 ? 'order' : 'orders'}</li>
+        ${sales.map(({ column, order: { subtotal } }) => {
+          const [seen, sold] = [presses.findLast((press) => press.column === column)?.total, money(subtotal.amount, subtotal.currency)];
+          return html`<li><b>${sold}</b> ${seen === sold ? 'seen, and sold' : `sold; the button said ${seen}`}</li>`;
+        })}
+        ${left.length > 0 && html`<li><b>${left.length === 1 ? inWords(left) : counted(left.length, 'product')}</b> not in the order, and still in the cart</li>`}
+      </ul>
+    <//>`;
+}

@@ -1,0 +1,99 @@
+// @ts-check
+// A column, from the wire that it hangs on down to its total.
+import { html } from '../vendor/html.js';
+import { signal } from '../vendor/signals.js';
+import { Outcome } from '../cart/outcome.js';
+import { Total } from '../cart/total.js';
+import { Badge, hue } from '../lib/badge.js';
+import { currency, picture, products } from '../lib/catalogue.js';
+import { changeNode, cutOff, nearest, state } from '../lib/demo.js';
+import { duration, money } from '../lib/format.js';
+import { Rows } from './rows.js';
+
+/** @import { Column } from './column.js' */
+/** @import { Columns } from './columns.js' */
+/** @import { Customer } from './customer.js' */
+
+/** Whether the shelves show everything that there is. */
+const everything = signal(false);
+
+export function Region(/** @type {{ column: Column, columns: Columns, customer?: Customer }} */ { column, columns, customer }) {
+  const { region, replica, till, cut } = column;
+  // By the history, not by who showed it first: a region's last node shows its own change only when another region holds it.
+  const last = columns.sharing.value.includes(column) ? columns.history.value?.events.at(-1) : undefined;
+  const after = last?.seen[region.name];
+  const here = last?.region === region.name;
+  const news = after === undefined || !columns.agreement.verdict.value.fresh ? '' : here ? 'changed here' : `${duration(after)} later`;
+  const device = customer?.deviceOf(column);
+  return html`
+    <section class=${`region ${hue(region.name)} ${cut.value}`} aria-labelledby=${`region-${region.name}`}>
+      <div class="wire">
+        ${after !== undefined && html`<span key=${last?.id} class=${here ? 'up' : 'down'}></span>`}
+        ${columns.all.length > 1 && html`<${Switch} column=${column} />`}
+        <${Nodes} column=${column} />
+      </div>
+      <header>
+        <${Badge} region=${region} />
+        <h2 id=${`region-${region.name}`}>${region.title}</h2>
+        <span class="news">${{ alone: 'cut off', half: 'partly cut off', '': news }[cut.value]}</span>
+      </header>
+      <div>
+        <${Outages} column=${column} />
+        ${device && html`
+          <p class="device">
+            <span>Mia’s <b>${device.name}</b>, ${{ guest: 'as a guest', merging: 'logging in…', customer: 'logged in' }[device.is.value]}</span>
+            ${device.is.value === 'guest' && html`<button onClick=${() => customer?.logIn(device)}>Log in<span class="unseen"> on the ${device.name}</span></button>`}
+          </p>`}
+      </div>
+      <${Outcome} till=${till} />
+      <${Shelf} column=${column} />
+      <${Rows} columns=${columns} column=${column} />
+      <${Total} replica=${replica} till=${till} aside=${device?.aside} buy=${() => columns.purchase.press(column)} />
+    </section>`;
+}
+
+/** Cuts a region off, and connects it again. */
+export function Switch(/** @type {{ column: Column }} */ { column: { region, cut } }) {
+  return html`
+    <button class=${`switch ${cut.value ? 'reconnect' : ''}`} onClick=${() => cutOff(region.name, cut.value === '')}>
+      ${cut.value ? 'Reconnect' : 'Cut off'}<span class="unseen"> ${region.title}</span>
+    </button>`;
+}
+
+/** The node that the column shows, to choose and to kill. */
+function Nodes(/** @type {{ column: Column }} */ { column: { region, node, picked, down } }) {
+  const kill = () => changeNode(node.value, 'killed').then(() => (picked.value = ''));
+  return html`
+    <div class="nodes">
+      <select aria-label=${`Node of ${region.title}`} value=${picked.value} onChange=${(/** @type {Event & { currentTarget: HTMLSelectElement }} */ event) => void (picked.value = event.currentTarget.value)}>
+        <option value="">nearest: ${nearest(region)}</option>
+        ${region.nodes.map((name) => html`<option value=${name}>${name}</option>`)}
+      </select>
+      ${!down.value && html`<button class="quiet" onClick=${kill}>Kill ${node.value}</button>`}
+    </div>`;
+}
+
+/** The region's nodes that do not run, and where the cart is instead. */
+function Outages(/** @type {{ column: Column }} */ { column: { region, node, down } }) {
+  const out = state.value?.nodes.filter((each) => each.region === region.name && each.state !== 'running') ?? [];
+  return html`
+    <div role="status">
+      ${out.map(({ name, state }, i) => html`
+        <p class="outage" key=${name}>
+          <span>${name} was ${state}. ${i === out.length - 1 && (down.value ? 'Clicks wait in this page.' : `The cart goes on at ${node.value}.`)}</span>
+          <button onClick=${() => changeNode(name, 'running')}>Start<span class="unseen"> ${name}</span></button>
+        </p>`)}
+    </div>`;
+}
+
+/** What there is to buy, as pictures. */
+function Shelf(/** @type {{ column: Column }} */ { column }) {
+  return html`
+    <div class="shelf" role="group" aria-label=${`Add to the cart in ${column.region.title}`}>
+      ${products.slice(0, everything.value ? undefined : 5).map((product) => html`
+        <button key=${product.sku} title=${`${product.title}, ${money(product.price, currency)}`} aria-label=${`Add ${product.title}`} onClick=${() => column.add(product)}>
+          ${picture(product)}
+        </button>`)}
+      <button class="more" aria-expanded=${everything.value} onClick=${() => void (everything.value = !everything.value)}>${everything.value ? 'Less' : 'All'}</button>
+    </div>`;
+}

@@ -1,0 +1,54 @@
+// @ts-check
+// The lines of a column. Each has one place in all columns of its cart, and says where they differ and what waits to be sent.
+import { html } from '../vendor/html.js';
+import { Absent, Item } from '../cart/lines.js';
+import { Badge } from '../lib/badge.js';
+import { listed } from '../lib/format.js';
+import { address, to } from '../lib/page.js';
+import { changesQuantity, summary } from './words.js';
+
+/** @import { Line } from '../cart/replica.js' */
+/** @import { Column } from './column.js' */
+/** @import { Columns } from './columns.js' */
+
+const lineIn = (/** @type {Column} */ { replica }, /** @type {Line} */ { key }) => replica.lines.value?.find((line) => line.key === key);
+
+/** The changes of a line that a region has. */
+const changes = (/** @type {Columns} */ { history }, /** @type {Column} */ { region }, /** @type {Line} */ { id }) =>
+  history.value?.events.filter((event) => event.line_item_id === id && changesQuantity(event) && region.name in event.seen) ?? [];
+
+/** What a region did to a line that others have not heard of, or ''. Of a sale, "not sent yet" would seem to mean the parcel. */
+function waiting(/** @type {Columns} */ columns, /** @type {Column} */ column, /** @type {Line} */ line) {
+  if (!columns.apart.value && !column.cut.value) return '';
+  const others = columns.all.filter((other) => other !== column).map(({ region }) => region);
+  const unsent = changes(columns, column, line).filter(({ region, cause, seen }) =>
+    region === column.region.name && cause !== 'sale' && others.some(({ name }) => !(name in seen)));
+  const lacking = others.filter(({ name }) => unsent.some(({ seen }) => !(name in seen)));
+  if (unsent.length === 0) return '';
+  return `${summary(unsent)}, not sent yet${lacking.length < others.length ? ` to ${listed(lacking.map(({ place }) => place.replaceAll(' ', '\u00a0')))}` : ''}`;
+}
+
+export function Rows(/** @type {{ columns: Columns, column: Column }} */ { columns, column }) {
+  const { replica, region, lack } = column;
+  const shared = columns.sharing.value.includes(column);
+  const peers = shared ? columns.sharing.value.filter(({ replica }) => replica.lines.value) : [];
+  const rows = shared ? columns.lines.value : replica.lines.value ?? [];
+  if (!replica.lines.value) return html`<div class="rows"><p class="empty" key=${lack.value}>${lack.value}</p></div>`;
+  if (rows.length === 0) return html`<div class="rows"><p class="empty">Nothing in the cart.</p></div>`;
+  return html`
+    <ul class="rows">
+      ${rows.map((row) => {
+        const line = lineIn(column, row);
+        const differs = peers.some((peer) => lineIn(peer, row)?.quantity !== line?.quantity);
+        const waits = shared && waiting(columns, column, row);
+        return html`
+          <${line ? Item : Absent} key=${row.key} replica=${replica} line=${line ?? row} differs=${differs} sold=${!line && changes(columns, column, row).at(-1)?.cause === 'sale'}>
+            ${line?.id && html`
+              <a href=${to(address.value.pathname, { why: line.id, in: region.name })} aria-label=${`Why ${line.quantity} × ${line.title}?`}>Why ${line.quantity}?</a>`}
+            ${waits && html`<span class="waits">${waits}</span>`}
+            ${differs && columns.apart.value && html`
+              <span class="everywhere">${peers.map((peer) => html`<span><${Badge} region=${peer.region} label /> ${lineIn(peer, row)?.quantity ?? 0}</span>`)}</span>`}
+          <//>`;
+      })}
+    </ul>`;
+}
