@@ -78,7 +78,7 @@ func (s Sidecar) Transact(ctx context.Context, readOnly bool, f func(*sql.Tx) er
 	if err != nil {
 		return err
 	}
-	defer tx.Rollback() //nolint:errcheck // it was committed, or has failed before
+	defer tx.Rollback()
 	if err := f(tx); err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ func (s *Sender) post(ctx context.Context, e sqlledger.Event) error {
 	if err != nil {
 		return withoutURL(err)
 	}
-	defer response.Body.Close()                           //nolint:errcheck // it was only read
+	defer response.Body.Close()
 	_, _ = io.CopyN(io.Discard, response.Body, maxAnswer) // so that the connection can be used again
 	if response.StatusCode/100 != 2 {
 		return refusal{response.StatusCode, response.Header.Get("Retry-After")}

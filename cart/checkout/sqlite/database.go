@@ -116,7 +116,7 @@ func (d *database) prepare(ctx context.Context, s *sqlledger.Statement) (q query
 }
 
 func (q query) run(tx *sql.Tx) ([][]any, error) {
-	return collect(tx.Stmt(q.statement).Query(q.args...))
+	return collect(tx.Stmt(q.statement).Query(q.args...)) //nolint:sqlclosecheck // the transaction closes it
 }
 
 // collect reads the result of a query.

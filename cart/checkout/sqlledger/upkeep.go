@@ -52,12 +52,12 @@ func (l *Ledger) Expire(ctx context.Context, now time.Time, limit int) (int, err
 
 // purges say which rows have had their time, checkouts apart.
 var purges = []struct{ table, key, old string }{
-	{"ledger_carts", "cart", "touched_at < @before"},
-	{"ledger_openings", "opening", "opened_at < @window"},
+	{"ledger_carts", "cart", "touched_at < @before ORDER BY touched_at"},
+	{"ledger_openings", "opening", "opened_at < @window ORDER BY opened_at"},
 	{"ledger_turns", "cart, turn", `sold_at < @before AND (
-		NOT EXISTS (SELECT 1 FROM ledger_checkouts AS c WHERE c.cart = ledger_turns.cart) OR
-		EXISTS (SELECT 1 FROM ledger_turns AS later WHERE later.cart = ledger_turns.cart AND later.turn > ledger_turns.turn))`},
-	{"ledger_sold", "entry", "sold_at < @before"},
+		(SELECT count(*) FROM ledger_checkouts AS c WHERE c.cart = ledger_turns.cart) = 0 OR
+		(SELECT max(t.turn) FROM ledger_turns AS t WHERE t.cart = ledger_turns.cart) > turn) ORDER BY sold_at`},
+	{"ledger_sold", "entry", "sold_at < @before ORDER BY sold_at"},
 	{"ledger_outbox", "subject, type", "occurred_at < @before"},
 }
 
