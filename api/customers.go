@@ -20,6 +20,9 @@ func (s *Server) GetMyCart(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err)
 		return
 	}
+	if seen := r.Header.Get("Cart-Context"); seen != "" {
+		id = s.service.SeenCart(callerOf(w).customer, currency, id, seen) // which may have been erased
+	}
 	s.GetCart(w, r, id.String())
 }
 

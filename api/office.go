@@ -87,8 +87,21 @@ func (s *Server) ExportCustomer(w http.ResponseWriter, r *http.Request, customer
 	}
 	b := appendString([]byte(`{"customer_id":`), customer)
 	b = appendList(append(b, `,"carts":`...), carts, s.appendListed)
+	var removed []cart.LineView
+	for _, c := range carts {
+		removed = append(removed, rules.RemovedLines(c.State)...)
+	}
+	b = appendList(append(b, `,"removed_line_items":`...), removed, appendRemoved)
 	b = appendList(append(b, `,"checkouts":`...), checkouts, appendCheckout)
 	writeJSON(w, http.StatusOK, append(b, '}'))
+}
+
+func appendRemoved(b []byte, l cart.LineView) []byte {
+	b = appendString(append(b, `{"sku":`...), l.SKU)
+	b = appendPairs(append(b, `,"options":`...), l.Options())
+	b = appendOptional(append(b, `,"title":`...), l.Title)
+	b = appendOptional(append(b, `,"image_url":`...), l.ImageURL)
+	return append(appendPairs(append(b, `,"metadata":`...), l.Metadata()), '}')
 }
 
 // EraseCustomer erases a customer for good.

@@ -116,7 +116,7 @@ func TestExportAndErasure(t *testing.T) {
 
 		var export CustomerExport
 		m.do("GET", path, "", m.admin...).want(200).shows("zoe@shop.example").decode(&export)
-		if export.CustomerID != customer || len(export.Carts) != 4 || len(export.Checkouts) != 2 {
+		if export.CustomerID != customer || len(export.Carts) != 4 || len(export.Checkouts) != 2 || len(export.RemovedLineItems) < 2 {
 			t.Errorf("%+v", export)
 		}
 
@@ -124,7 +124,7 @@ func TestExportAndErasure(t *testing.T) {
 		m.withLedger(&failingLedger{m.ledger, erasures}).do("DELETE", path, "", m.admin...).wantProblem(503, "checkout-unavailable", "")
 		m.do("DELETE", path, "", m.admin...).want(204)
 
-		m.do("GET", path, "", m.admin...).shows(`"carts":[],"checkouts":[]`)
+		m.do("GET", path, "", m.admin...).shows(`"carts":[],"removed_line_items":[],"checkouts":[]`)
 		for _, list := range []string{cartsRoute, checkoutsRoute} {
 			if a := m.do("GET", list, "", m.admin...).shows(bystander.customer); regexp.MustCompile("zoë|zoe@").Match(a.body) {
 				t.Errorf("she is still in %s", a.body)
@@ -136,6 +136,7 @@ func TestExportAndErasure(t *testing.T) {
 		m.do("GET", hers, "", as("bob")...).want(404)
 		m.do("GET", hers, "", her...).wantProblem(410, "customer-erased", "")
 		m.do("POST", hers+lineItemsPath, `{"sku":"A"}`, her...).wantProblem(410, "customer-erased", "")
+		m.do("GET", myCart, "", as(customer, "Cart-Context", seen)...).wantProblem(410, "customer-erased", "")
 		again := cartsPath + m.do("GET", myCart, "", her...).wantUnits(0).cart().ID
 		m.do("POST", again+lineItemsPath, `{"sku":"A"}`, her...).wantUnits(1)
 		m.do("DELETE", path, "", m.admin...).want(204)

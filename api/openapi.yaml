@@ -930,6 +930,7 @@ paths:
         '400': {$ref: '#/components/responses/Malformed'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
+        '410': {$ref: '#/components/responses/Gone'}
         '422': {$ref: '#/components/responses/Invalid'}
         '429': {$ref: '#/components/responses/TooManyRequests'}
         '500': {$ref: '#/components/responses/Internal'}
@@ -1925,17 +1926,31 @@ components:
 
     CustomerExport:
       type: object
-      required: [customer_id, carts, checkouts]
+      required: [customer_id, carts, removed_line_items, checkouts]
       properties:
         customer_id: {type: string}
         carts:
           description: Hers, and the guests' carts that were merged into them and are not deleted yet.
           type: array
           items: {$ref: '#/components/schemas/Cart'}
+        removed_line_items:
+          description: What these carts remember of lines that were removed or sold.
+          type: array
+          items: {$ref: '#/components/schemas/RemovedLineItem'}
         checkouts:
           description: Hers, and those of the guests' carts that were merged into hers.
           type: array
           items: {$ref: '#/components/schemas/Checkout'}
+
+    RemovedLineItem:
+      type: object
+      required: [sku, options, title, image_url, metadata]
+      properties:
+        sku: {type: string}
+        options: {type: object, additionalProperties: {type: string}}
+        title: {type: string, nullable: true}
+        image_url: {type: string, nullable: true}
+        metadata: {type: object, additionalProperties: {type: string}}
 
     CheckoutState:
       type: string

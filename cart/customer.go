@@ -158,3 +158,18 @@ func (s *Service) LikelyCart(customer, currency string) (ID, error) {
 	}
 	return key.CartID(customer, currency, 0), nil
 }
+
+// SeenCart returns the earlier cart of a customer that the text of a context is of, or else her present one.
+func (s *Service) SeenCart(customer, currency string, present ID, seen string) ID {
+	key, err := s.customerKey()
+	for number := 0; err == nil && number < rules.MaxErasures; number++ {
+		id := key.CartID(customer, currency, number)
+		if id == present {
+			break
+		}
+		if _, err := ParseContext(id, seen); err == nil {
+			return id
+		}
+	}
+	return present
+}

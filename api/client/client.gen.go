@@ -252,6 +252,9 @@ type CustomerExport struct {
 	// Checkouts Hers, and those of the guests' carts that were merged into hers.
 	Checkouts  []Checkout `json:"checkouts"`
 	CustomerID string     `json:"customer_id"`
+
+	// RemovedLineItems What these carts remember of lines that were removed or sold.
+	RemovedLineItems []RemovedLineItem `json:"removed_line_items"`
 }
 
 // ExplainedEntry defines model for ExplainedEntry.
@@ -602,6 +605,15 @@ type Readiness struct {
 
 // ReadinessStatus defines model for Readiness.Status.
 type ReadinessStatus string
+
+// RemovedLineItem defines model for RemovedLineItem.
+type RemovedLineItem struct {
+	ImageURL *string           `json:"image_url"`
+	Metadata map[string]string `json:"metadata"`
+	Options  map[string]string `json:"options"`
+	SKU      string            `json:"sku"`
+	Title    *string           `json:"title"`
+}
 
 // Ticket defines model for Ticket.
 type Ticket struct {

@@ -42,7 +42,8 @@ const (
 	linesEver   = 4       // lines, removed ones included
 	textPerLine = 1 << 10 // of their texts and those of the cart
 	leastLines  = 1000
-	minText     = leastLines * textPerLine
+	// customersLines is leastLines for a customer, who shops for years and cannot take a new cart.
+	customersLines = 5 * leastLines
 	// maxEntries is how many increments and assignments may be live on a line. Each of them can
 	// still be removed on its own by who saw no more than it, so they cannot be summed up; setting
 	// the line's quantity replaces them. Each command for the line copies them.
@@ -67,10 +68,17 @@ const (
 )
 
 // linesEver returns how many lines may ever have been in a cart.
-func (l Limits) linesEver() int { return linesEver * max(leastLines, l.Lines) }
+func (l Limits) linesEver(s *State) int { return linesEver * l.room(s) }
 
 // text returns how many bytes the texts of a cart may take, those of removed lines included.
-func (l Limits) text() int { return max(minText, textPerLine*l.Lines) }
+func (l Limits) text(s *State) int { return textPerLine * l.room(s) }
+
+func (l Limits) room(s *State) int {
+	if _, ok := CustomerOf(s); ok {
+		return max(customersLines, l.Lines)
+	}
+	return max(leastLines, l.Lines)
+}
 
 // checkStep refuses the step from before to the present state, by a command about the line of key, if it went too far.
 func (e *edit) checkStep(before *State, c Command, key string) error {
@@ -114,8 +122,8 @@ func (e *edit) checkLine(before *State, key string) error {
 			" changes that can still be undone one by one: set the quantities of its lines to replace them"}
 	case q > 0 && held == 0 && countLines(e.state) > e.Limits.Lines:
 		return &Error{Reason: TooManyLines, Detail: "the cart would have more than " + strconv.Itoa(e.Limits.Lines) + " lines"}
-	case len(e.state.Lines) > e.Limits.linesEver() && len(e.state.Lines) > len(before.Lines):
-		return &Error{Reason: TooManyLines, Detail: "more than " + strconv.Itoa(e.Limits.linesEver()) +
+	case len(e.state.Lines) > e.Limits.linesEver(e.state) && len(e.state.Lines) > len(before.Lines):
+		return &Error{Reason: TooManyLines, Detail: "more than " + strconv.Itoa(e.Limits.linesEver(e.state)) +
 			" different lines have been in the cart"}
 	}
 	if err := checkMetadataOf(was.Registers, l.Registers); err != nil {
@@ -127,7 +135,7 @@ func (e *edit) checkLine(before *State, key string) error {
 // checkText refuses the step from before to the present state if it made the texts of the cart, those of
 // removed lines included, outgrow their limit: they are in each answer, each snapshot and in memory.
 func (e *edit) checkText(before *State) error {
-	limit := e.Limits.text()
+	limit := e.Limits.text(e.state)
 	if n := textOf(e.state); n > limit && n > textOf(before) {
 		return &Error{Reason: TooLarge, Detail: "the texts of the cart would take " + strconv.Itoa(n) + " bytes, at most " +
 			strconv.Itoa(limit) + " are allowed"}

@@ -27,7 +27,7 @@ func TestTextLimit(t *testing.T) {
 			break
 		}
 	}
-	if n := textOf(c.read()); n > minText || n < minText-MaxMetadata*(MaxMetadataValue+10) {
+	if n, most := textOf(c.read()), leastLines*textPerLine; n > most || n < most-MaxMetadata*(MaxMetadataValue+10) {
 		t.Errorf("%d bytes were taken", n)
 	}
 	note := strings.Repeat("n", MaxNote)

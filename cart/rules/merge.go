@@ -69,6 +69,7 @@ func (by Editor) join(s *State, guestID ID, guest *State, at crdt.Timestamp) Out
 			m.event.Adopt(d, last.Replica, string(guestID[:]))
 		}
 	}
+	m.keepValues(d, brought.Registers)
 	for _, l := range brought.Lines {
 		m.settleDetails(d, l)
 	}
@@ -86,7 +87,7 @@ type merger struct {
 func (m *merger) brought() *State {
 	z := &State{VV: m.guest.VV, Members: m.guest.Members, Operations: m.guest.Operations, Lines: make([]*crdt.Line, 0, len(m.guest.Lines))}
 	for _, r := range m.guest.Registers {
-		if ofShopper(r) {
+		if ofShopper(r) && !deletesUnseen(m.guest, &r, m.hers.Registers.Find(r.Name)) {
 			z.Registers = append(z.Registers, r)
 		}
 	}
@@ -100,6 +101,25 @@ func (m *merger) brought() *State {
 		}
 	}
 	return z
+}
+
+// deletesUnseen reports whether a write to s would delete a value of another cart that s never had, as an empty form would.
+func deletesUnseen(s *State, write, value *crdt.Register) bool {
+	return write != nil && value != nil && write.Deleted && !value.Deleted && !s.VV.Has(value.Stamp.Dot) && write.Stamp.Compare(value.Stamp) > 0
+}
+
+// keepValues has the event d write again what such a deletion in her cart would hide of the guest's.
+func (m *merger) keepValues(d *crdt.Delta, brought crdt.Registers) {
+	for _, r := range brought {
+		if hers := m.hers.Registers.Find(r.Name); deletesUnseen(m.hers, hers, &r) {
+			m.after(*hers).Write(d, r.Name, r.Value, false)
+		}
+	}
+}
+
+// after returns the event of the merge, dated right after a write.
+func (m *merger) after(r crdt.Register) crdt.Event {
+	return crdt.Event{Replica: m.event.Replica, At: r.Stamp.At + 1}
 }
 
 // survives reports whether an entry of the guest's is new to her cart, or still live there.
@@ -142,15 +162,18 @@ func (m *merger) settleDetails(d *crdt.Delta, l *crdt.Line) {
 	}
 }
 
-// undercuts reports whether a back end has given a line of s a lower price than everybody's, which another line has and it had not seen.
-// It did so for the units that were there: a shopper must not get more at that price by logging in.
+// undercuts reports whether the price of a line of s must not spread to the units of another, which it had not seen. Of a back
+// end's own price and everybody's the higher one counts, and a gift makes nothing else free: no shopper gets a discount by logging in.
 func undercuts(l *crdt.Line, s *State, other *crdt.Line) bool {
-	if !pricedByBackEnd(l.Registers) || pricedByBackEnd(other.Registers) {
+	price, priced := priceOf(l.Registers)
+	if !priced || pricedByBackEnd(l.Registers) == pricedByBackEnd(other.Registers) {
 		return false
 	}
-	special, _ := priceOf(l.Registers)
-	usual, priced := priceOf(other.Registers)
-	return priced && special < usual && !s.VV.Has(other.Registers.Find(registerPrice).Stamp.Dot)
+	rival, priced := priceOf(other.Registers)
+	if !priced {
+		return price == 0
+	}
+	return price < rival && !s.VV.Has(other.Registers.Find(registerPrice).Stamp.Dot)
 }
 
 // prefer has the event d write what a line says right after a rival write that would win, so that later ones still do.
@@ -160,8 +183,7 @@ func (m *merger) prefer(d *crdt.Delta, l *crdt.Line, rival crdt.Register) {
 	case own == nil:
 		m.event.RetractLine(d, l.Key, rival)
 	case own.Stamp.Compare(rival.Stamp) < 0:
-		event := m.event
-		event.At = rival.Stamp.At + 1
+		event := m.after(rival)
 		event.WriteLine(d, l.Key, own.Name, own.Value, own.Deleted)
 		if own.Name == registerPrice && pricedByBackEnd(l.Registers) {
 			event.WriteLine(d, l.Key, registerOwnPrice, "", false)
@@ -171,14 +193,16 @@ func (m *merger) prefer(d *crdt.Delta, l *crdt.Line, rival crdt.Register) {
 
 const (
 	// mergeRoom is by what factor merges may overshoot the limits of a cart. Without any bound they could make one that nobody can decode.
-	mergeRoom = 3
+	mergeRoom = 2
+	// maxMergedText keeps the cart within what nodes send each other in one piece, whatever the limits.
+	maxMergedText = 12 << 20
 	// maxRecentGuests bounds the carts that a key is looked up for.
 	maxRecentGuests = 1000
 )
 
 // checkMerge refuses a login that would leave a cart far beyond its limits. The guest's cart then stays as it is.
 func (by Editor) checkMerge(s *State) error {
-	if len(s.VV) > maxReplicas || len(s.Lines) > mergeRoom*by.Limits.linesEver() || textOf(s) > mergeRoom*by.Limits.text() ||
+	if len(s.VV) > maxReplicas || len(s.Lines) > mergeRoom*by.Limits.linesEver(s) || textOf(s) > min(mergeRoom*by.Limits.text(s), maxMergedText) ||
 		s.Weight().Entries+len(s.Members) > mergeRoom*maxCartEntries || len(s.Operations) > mergeRoom*maxStepIDs {
 		return &Error{Reason: TooLarge, Detail: "the two carts together are far beyond the limits of one: nothing was merged"}
 	}

@@ -60,6 +60,8 @@ func TestMergeOfDetails(t *testing.T) {
 		"a back end's stays its own":   {func(a, b *client) { a.backEnd(at(1)); b.do(titled, remove("A")) }, "1  true"},
 		"a back end's was removed":     {func(a, b *client) { a.do(at(5)); b.backEnd(at(1), remove("A")) }, "5  false"},
 		"a discount does not spread":   {func(a, b *client) { a.do(at(5)); b.backEnd(at(1)) }, "5  false"},
+		"a surcharge is not dodged":    {func(a, b *client) { a.backEnd(at(9)); b.do(at(5)) }, "9  true"},
+		"a gift makes nothing free":    {func(a, b *client) { a.backEnd(at(0)); b.do(addN("A", 99)) }, "0  false"},
 		"a surcharge is the later one": {func(a, b *client) { a.do(at(5)); b.backEnd(at(9)) }, "9  true"},
 	} {
 		for _, guestFirst := range []bool{true, false} {
@@ -78,6 +80,38 @@ func TestMergeOfDetails(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestADeletionTakesOnlyItsOwnCartsNote(t *testing.T) {
+	write, empty := Update{Note: new(new("ring"))}, Update{Note: new(*string)}
+	for name, test := range map[string]struct {
+		shop func(guest, hers *client)
+		kept bool
+	}{
+		"an empty form of the guest's": {func(guest, hers *client) { hers.do(write); guest.do(empty) }, true},
+		"an empty form of hers":        {func(guest, hers *client) { guest.do(write); hers.do(empty) }, true},
+		"a late one of the guest's":    {func(guest, hers *client) { guest.do(write); hers.merge(guest); guest.do(empty) }, false},
+		"hers, after the login":        {func(guest, hers *client) { guest.do(write); hers.merge(guest); hers.do(empty); guest.do(Touch{}) }, false},
+	} {
+		guest, hers, _ := beforeLogin(t)
+		test.shop(guest, hers)
+		hers.merge(guest)
+		if _, kept := hers.state.Registers.Get(registerNote); kept != test.kept {
+			t.Errorf("%s: the note is kept: %v", name, kept)
+		}
+	}
+}
+
+func TestHerCartOutlastsAGuests(t *testing.T) {
+	_, hers, _ := beforeLogin(t)
+	hers.do(Touch{})
+	full := *hers.state
+	for i := range linesEver * leastLines {
+		full.Lines = append(full.Lines, &crdt.Line{Key: fmt.Sprintf("%05d", i)})
+	}
+	hers.state = crdt.Join(new(State), &full)
+	hers.do(addN("A", 1))
+	hers.want("A=1")
 }
 
 func TestKeysAcrossTheLogin(t *testing.T) {

@@ -748,8 +748,21 @@ export interface components {
             customer_id: string;
             /** @description Hers, and the guests' carts that were merged into them and are not deleted yet. */
             carts: components["schemas"]["Cart"][];
+            /** @description What these carts remember of lines that were removed or sold. */
+            removed_line_items: components["schemas"]["RemovedLineItem"][];
             /** @description Hers, and those of the guests' carts that were merged into hers. */
             checkouts: components["schemas"]["Checkout"][];
+        };
+        RemovedLineItem: {
+            sku: string;
+            options: {
+                [key: string]: string;
+            };
+            title: string | null;
+            image_url: string | null;
+            metadata: {
+                [key: string]: string;
+            };
         };
         /** @enum {string} */
         CheckoutState: "open" | "completed" | "cancelled" | "expired";
@@ -2947,6 +2960,7 @@ export interface operations {
             400: components["responses"]["Malformed"];
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
+            410: components["responses"]["Gone"];
             422: components["responses"]["Invalid"];
             429: components["responses"]["TooManyRequests"];
             500: components["responses"]["Internal"];
