@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"cartd/api"
+	"cartd/internal/filetest"
 )
 
 // supervised is a node, and the socket at which the test plays systemd.
@@ -99,7 +100,8 @@ func TestSystemdUnit(t *testing.T) {
 		t.Fatal(err)
 	}
 	unit := readFile(t, "deploy", "package", "cartd.service")
-	suggested := strings.NewReplacer("/etc/cartd/cluster.keys", newKey(t), "/etc/cartd/api.keys", keys, "/etc/cartd", "../../examples").
+	suggested := strings.NewReplacer("/etc/cartd/cluster.keys", newKey(t), "/etc/cartd/api.keys", keys, "/etc/cartd/customer.key", newKey(t),
+		"/etc/cartd/webhook.secret", filetest.New(t, "whsec_"+keygen(t)), "/etc/cartd", "../../examples").
 		Replace(readFile(t, "deploy", "package", "cartd.env"))
 	c := checked(t, nil, regexp.MustCompile(`CARTD_\w+=.*`).FindAllString(unit+suggested, -1))
 	if c.databaseURL == "" || !c.hasDataDir || c.dataDir != "/var/lib/cartd" {

@@ -38,9 +38,9 @@ func newLogin(t *testing.T) (jwks, authorization string) {
 }
 
 // asCustomer sends a request of a customer's to a node with --dev, and wants a status.
-func (p *process) asCustomer(customer string, status int, method, path, body string, headers ...string) answer {
+func (p *process) asCustomer(customer string, status int, method, path, body string) answer {
 	p.t.Helper()
-	a := p.must(method, path, body, append(headers, "Cart-Customer", customer)...)
+	a := p.must(method, path, body, "Cart-Customer", customer)
 	if a.status != status {
 		p.t.Fatalf("%s %s: %d %s, want %d", method, path, a.status, a.body, status)
 	}

@@ -98,9 +98,20 @@ func TestVerify(t *testing.T) {
 		expect(t, v, what, token, false)
 	}
 	for _, claims := range []jwt.MapClaims{
-		{"iss": nil}, {"iss": "other"}, {"aud": nil}, {"aud": "mail"}, {"exp": nil}, {"exp": 1}, {"exp": "never"},
-		{"sub": nil, "SUB": "anna"}, {"sub": ""}, {"sub": 7}, {"sub": "a\x00b"}, {"sub": strings.Repeat("a", 256)},
-		{"nbf": time.Now().Unix() + 3600}, {"more": strings.Repeat("a", maxToken)},
+		{"iss": nil},
+		{"iss": "other"},
+		{"aud": nil},
+		{"aud": "mail"},
+		{"exp": nil},
+		{"exp": 1},
+		{"exp": "never"},
+		{"sub": nil, "SUB": "anna"},
+		{"sub": ""},
+		{"sub": 7},
+		{"sub": "a\x00b"},
+		{"sub": strings.Repeat("a", 256)},
+		{"nbf": time.Now().Unix() + 3600},
+		{"more": strings.Repeat("a", maxToken)},
 	} {
 		expect(t, v, fmt.Sprintf("%.20v", claims), ed.token(claims), false)
 	}

@@ -126,6 +126,9 @@ func (n *Node) checkoutStatus() *status.Checkout {
 		return nil
 	}
 	c := s.checkouts.Load().Stats()
+	if refusal, ok := errors.AsType[*cart.Error](c.LedgerErr); ok && refusal.Err != nil {
+		c.LedgerErr = refusal.Err // without what clients are told
+	}
 	z := &status.Checkout{
 		At: s.at, LastError: textOf(c.LedgerErr), NotSetUp: n.config.neverSetUp(c.LedgerErr),
 		Opened: c.Opened, Completed: c.Completed, Cancelled: c.Cancelled, Expired: c.Expired, Conflicts: c.Conflicts,

@@ -32,6 +32,7 @@ type Guard struct {
 	cluster     Cluster // nil where the node is alone
 	log         *slog.Logger
 	serves      atomic.Bool
+	searched    bool // Inspect has come to an end once
 
 	mu       sync.Mutex
 	standing standing

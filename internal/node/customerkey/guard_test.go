@@ -119,3 +119,25 @@ func TestStoreIsTheWitnessAfterARestart(t *testing.T) {
 		}
 	}
 }
+
+// counted counts the pages that are read.
+type counted struct {
+	store
+	pages int
+}
+
+func (c *counted) List(ctx context.Context, q cart.Query) ([]cart.Listed, *cart.Position, error) {
+	c.pages++
+	return c.store.List(ctx, q)
+}
+
+func TestStoreOfAnotherKeyIsReadOnce(t *testing.T) {
+	n, s := start(1), &counted{store: store{2, 2, 2}}
+	n.Inspect(t.Context(), s)
+	if s.pages = 0; n.Inspect(t.Context(), s) || s.pages != 1 || meet(n) != "-" {
+		t.Errorf("the second look reads %d pages: %+v", s.pages, n.Status())
+	}
+	if !n.Inspect(t.Context(), store{1, 2, 2}) || meet(n) != "+" {
+		t.Error("a new cart of its key is not noticed")
+	}
+}
