@@ -40,10 +40,18 @@ func (by Editor) Redirect(s *State, into ID) *State {
 	return after(s, d)
 }
 
-// Swept returns a cart as it is, or emptied if it is a customer's that has expired.
+// Moved reports whether a merged cart was a customer's.
+func Moved(s *State) bool {
+	return KindOf(s) == MergedCart && s.Registers.Find(registerCustomer) != nil
+}
+
+// Swept returns a customer's cart without what has expired or lapsed.
 func (by Editor) Swept(s *State) *State {
-	if !by.Now.Dormant(s) {
-		return s
+	if by.Now.Dormant(s) {
+		return after(s, by.Sweep(s))
 	}
-	return after(s, by.Sweep(s))
+	if d := dropLapsed(s, by.Replica); d != nil {
+		return after(s, d)
+	}
+	return s
 }

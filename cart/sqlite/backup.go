@@ -73,7 +73,7 @@ func backup(ctx context.Context, dir, file string, extras Extras) (saved Saved, 
 	if err := extras.addTo(ctx, f.Name()); err != nil {
 		return saved, err
 	}
-	if saved, err = check(ctx, f.Name()); errors.Is(err, cart.ErrNewer) {
+	if saved, err = check(ctx, f.Name(), extras); errors.Is(err, cart.ErrNewer) {
 		return saved, err
 	} else if err != nil {
 		return saved, fmt.Errorf("the copy is not good: %w", err)
@@ -138,15 +138,15 @@ func addJournal(ctx context.Context, file string, contents [2]content) error {
 }
 
 // check reads all of a copy, in which a damaged or newer cart is no error.
-func check(ctx context.Context, file string) (saved Saved, err error) {
+func check(ctx context.Context, file string, extras Extras) (saved Saved, err error) {
 	err = reading(file, func(db *sql.DB) error {
 		if err := checkFile(ctx, db, "integrity_check"); err != nil {
 			return err
 		}
-		if err := checkCarts(ctx, db, &saved); err != nil {
+		if err := checkCarts(ctx, db, &saved, extras); err != nil {
 			return err
 		}
-		return checkJournal(ctx, db, &saved)
+		return checkJournal(ctx, db, &saved, extras)
 	})
 	return saved, err
 }
@@ -192,7 +192,7 @@ func checkFile(ctx context.Context, db *sql.DB, pragma string) error {
 }
 
 // checkCarts counts the snapshots of a copy.
-func checkCarts(ctx context.Context, db *sql.DB, saved *Saved) error {
+func checkCarts(ctx context.Context, db *sql.DB, saved *Saved, extras Extras) error {
 	rows, err := db.QueryContext(ctx, "SELECT id, state, checksum FROM carts")
 	if err != nil {
 		return err
@@ -207,28 +207,33 @@ func checkCarts(ctx context.Context, db *sql.DB, saved *Saved) error {
 		var named cart.ID
 		copy(named[:], id)
 		saved.Carts++
-		switch _, err := stored.Decode(named, "snapshot", state, checksum, crdt.DecodeState); {
+		switch decoded, err := stored.Decode(named, "snapshot", state, checksum, crdt.DecodeState); {
 		case errors.Is(err, cart.ErrNewer):
 			saved.Newer = append(saved.Newer, named)
 		case err != nil:
 			saved.Damaged = append(saved.Damaged, named)
+		case extras.See != nil:
+			extras.See(named, decoded)
 		}
 	}
 	return rows.Err()
 }
 
 // checkJournal reads the journal of a copy, and counts the carts that have no snapshot yet.
-func checkJournal(ctx context.Context, db *sql.DB, saved *Saved) error {
+func checkJournal(ctx context.Context, db *sql.DB, saved *Saved, extras Extras) error {
 	found := make(folds)
 	if _, _, err := found.readTable(ctx, db); err != nil {
 		return err
 	}
-	for id := range found {
+	for id, f := range found {
 		var rows int64
 		if err := db.QueryRowContext(ctx, "SELECT count(*) FROM carts WHERE id = ?", id[:]).Scan(&rows); err != nil {
 			return err
 		}
 		saved.Carts += 1 - rows
+		if rows == 0 && extras.See != nil {
+			extras.See(id, &f.deltas()[0].State)
+		}
 	}
 	return nil
 }

@@ -5,12 +5,16 @@ import (
 	"database/sql"
 	"fmt"
 	"net/url"
+
+	"cartd/cart"
 )
 
 // Extras is what goes into a backup beside the carts, in tables that a store does not look at.
 type Extras struct {
 	CustomerKey []byte                  // nil: none
 	Add         func(file string) error // adds tables of its own to the copy; or nil
+	// See is shown the carts of the copy as they are checked, without their latest changes. It may be nil.
+	See func(cart.ID, *cart.State)
 }
 
 func (x Extras) addTo(ctx context.Context, file string) error {

@@ -40,7 +40,7 @@ func backupCommand(environ []string) *cobra.Command {
 
 func backup(cmd *cobra.Command, p storeConfig, file string) error {
 	begin := time.Now()
-	saved, err := restore.Backup(cmd.Context(), p.dataDir, p.customerKeyFile, file)
+	saved, err := restore.Backup(cmd.Context(), p.dataDir, p.customerKeyFile, file, newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout())))
 	if err != nil {
 		return err
 	}

@@ -134,3 +134,43 @@ func TestShopMovesWithCustomersAndSales(t *testing.T) {
 	p.wantOwn("anna", 2)
 	p.mustDo("GET", sale, "")
 }
+
+func TestErasureFollowsACartToAnotherKey(t *testing.T) {
+	t.Parallel()
+	shop, dir, key := t.TempDir(), t.TempDir(), newKey(t)
+	p := start(t, shop)
+	guest := p.bringGuest("anna", 1)
+	p.addToOwn("ben", 1)
+	before := mustBackUp(t, shop)
+	p.mustDo("DELETE", "/v1/customers/anna", "")
+	p.mustDo("DELETE", "/v1/customers/ben", "")
+	p.addToOwn("ben", 7)
+	after := mustBackUp(t, shop)
+	p.terminate()
+	for _, file := range []string{before, after, after, before} {
+		restoreWith(t, "--data-dir", dir, "--customer-key-file", key, file)
+	}
+	p = start(t, dir, "--customer-key-file", key)
+	p.wantOwn("anna", 0)
+	p.wantOwn("ben", 7)
+	p.asCustomer("anna", 404, "GET", guest, "")
+
+	standIn := t.TempDir() // where he shops after he has come back
+	start(t, standIn).addToOwn("ben", 3)
+	restoreWith(t, "--data-dir", shop, mustBackUp(t, standIn))
+	start(t, shop).wantOwn("ben", 10)
+}
+
+func TestBackupWithoutItsCustomerKeyWarns(t *testing.T) {
+	t.Parallel()
+	dir, key := t.TempDir(), newKey(t)
+	start(t, dir, "--customer-key-file", key).addToOwn("anna", 1)
+	for flag, warns := range map[string]bool{"": true, key: false} {
+		file := filepath.Join(t.TempDir(), "backup")
+		for _, args := range [][]string{{"backup", "--data-dir", dir, "--customer-key-file", flag, file}, {"restore", "--data-dir", t.TempDir(), file}} {
+			if code, _, stderr := cartd(t, args...); code != 0 || strings.Contains(stderr, "but not their key") != warns {
+				t.Errorf("%s: exit code %d, %s", args, code, stderr)
+			}
+		}
+	}
+}

@@ -6,26 +6,37 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 
+	"cartd/cart"
 	fileledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/cart/rules"
 	"cartd/cart/sqlite"
 	"cartd/internal/keyfile"
 )
 
 // Backup copies the carts of a data directory, its ledger and the customer key into one file. keyFile is empty for the node's own key.
-func Backup(ctx context.Context, dir, keyFile, file string) (sqlite.Saved, error) {
+func Backup(ctx context.Context, dir, keyFile, file string, log *slog.Logger) (sqlite.Saved, error) {
 	extras := sqlite.Extras{Add: func(into string) error {
 		if err := fileledger.Backup(ctx, dir, into); !errors.Is(err, sqlledger.ErrNone) {
 			return err
 		}
 		return nil
 	}}
-	switch key, err := keyfile.ReadCustomerKey(cmp.Or(keyFile, keyfile.OwnCustomerKey(dir))); {
+	key, err := keyfile.ReadCustomerKey(cmp.Or(keyFile, keyfile.OwnCustomerKey(dir)))
+	switch {
 	case err == nil:
 		extras.CustomerKey = key[:]
 	case keyFile != "" || !errors.Is(err, fs.ErrNotExist):
 		return sqlite.Saved{}, fmt.Errorf("the customer key: %w", err)
+	}
+	warned := false
+	extras.See = func(id cart.ID, s *cart.State) {
+		if !warned && rules.KindOf(s) == rules.CustomerCart && !made(key, id, s) {
+			warned = true
+			log.Warn("the copy has customers' carts, but not their key: give the node's --customer-key-file, or keep that file elsewhere")
+		}
 	}
 	return sqlite.BackupWith(ctx, dir, file, extras)
 }

@@ -30,7 +30,9 @@ type restoration struct {
 	log        *slog.Logger
 
 	keys      customerKeys
-	forgotten []cart.ID // carts of the backup whose customer the store has erased under another key
+	forgotten []cart.ID // carts whose customer was erased under another key
+	// movedAndErased has where each went. They are erased last, or that would count against a cart that she has made since.
+	movedAndErased map[cart.ID]cart.ID
 
 	batch []cart.Change
 	size  int    // of the states in it, in bytes
@@ -49,6 +51,7 @@ type restoration struct {
 
 func (r *restoration) run(ctx context.Context) error {
 	told := time.Now()
+	r.movedAndErased = make(map[cart.ID]cart.ID)
 	err := eachCart(ctx, r.from, func(id cart.ID) error {
 		if time.Since(told) > reportRestoring {
 			told = time.Now()
@@ -59,7 +62,10 @@ func (r *restoration) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return r.commit(ctx)
+	if err := r.commit(ctx); err != nil {
+		return err
+	}
+	return r.eraseMoved(ctx)
 }
 
 // take reads a cart of the backup, and has it put.
@@ -81,7 +87,7 @@ func (r *restoration) take(ctx context.Context, id cart.ID) error {
 		return err
 	}
 	r.read++
-	if state, err = r.screen(ctx, id, state); err != nil {
+	if state, err = r.screen(ctx, cart.Listed{ID: id, State: state}); err != nil {
 		return err
 	}
 	return r.put(ctx, id, state)
@@ -91,6 +97,11 @@ func (r *restoration) take(ctx context.Context, id cart.ID) error {
 func (r *restoration) put(ctx context.Context, id cart.ID, state *crdt.State) error {
 	joined, lacks := state, true
 	switch there, err := r.into.Load(ctx, id); {
+	case err == nil && state.Erased && rules.Moved(there):
+		r.movedAndErased[id], _ = rules.MergedInto(there)
+		r.changed++
+		r.erased++
+		return nil
 	case err == nil && succeeds(there, state): // she has come back since, and its lines must not
 		r.expired++
 		return nil

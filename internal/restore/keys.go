@@ -19,6 +19,7 @@ type customerKeys struct {
 	backup, store *rules.CustomerKey
 	file          string // that has the store's, or is to; empty where nobody named one for a database
 	given         bool   // that file is the operator's: it is made where it is missing, and never replaced
+	unknownUsed   bool   // the backup has a cart that neither made
 	backupUsed    bool   // the backup has a cart that its key made
 }
 
@@ -44,6 +45,15 @@ func (t Target) customerKeys(ctx context.Context, from string) (k customerKeys, 
 		return k, fmt.Errorf("--customer-key-file: %w", err)
 	}
 	return k, nil
+}
+
+// note takes in which key made a customer's cart of the backup.
+func (k *customerKeys) note(c cart.Listed) {
+	if made(k.backup, c.ID, c.State) {
+		k.backupUsed = true
+	} else {
+		k.unknownUsed = k.unknownUsed || !made(k.store, c.ID, c.State)
+	}
 }
 
 // made reports whether a key, which may be nil, made a customer's cart.
@@ -78,6 +88,9 @@ func (r *restoration) chooseKey(ctx context.Context) (*rules.CustomerKey, error)
 // settleKey leaves the store with one key, and all customers' carts under its ids. The key is written last: a restore that is run
 // again needs the former one.
 func (r *restoration) settleKey(ctx context.Context, out io.Writer) error {
+	if r.keys.unknownUsed && !r.keys.given {
+		r.log.Warn("the backup has customers' carts, but not their key: give both restore and the nodes their --customer-key-file")
+	}
 	if r.keys.file == "" {
 		if r.keys.backupUsed {
 			fmt.Fprintf(out, "the nodes need the backup's customer key, %s: --customer-key-file names a file to write it to\n",

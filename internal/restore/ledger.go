@@ -41,6 +41,19 @@ func (r *restoration) joinLedger(ctx context.Context, from string, into Target, 
 		r.soldTwice++
 		r.log.Error("a sale of the backup has units that the ledger has sold again", "checkout", id.String())
 	}
+	return nil
+}
+
+// eraseInLedger takes out of it whose the forgotten carts were.
+func (r *restoration) eraseInLedger(ctx context.Context, into Target) (err error) {
+	if len(r.forgotten) == 0 {
+		return nil
+	}
+	target, err := into.openLedger(ctx, r.log)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, target.Close()) }()
 	for carts := range slices.Chunk(r.forgotten, cartsPerCommit) {
 		if err := target.Erase(ctx, "", carts, r.now); err != nil {
 			return err

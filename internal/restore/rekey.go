@@ -58,40 +58,6 @@ func (r *restoration) presentCart(ctx context.Context, key *rules.CustomerKey, l
 	}
 }
 
-// screen returns a cart of the backup as it may be joined: erased, if the store has erased its customer under another key.
-func (r *restoration) screen(ctx context.Context, id cart.ID, state *cart.State) (*cart.State, error) {
-	customer, ok := rules.CustomerOf(state)
-	if !ok {
-		return state, nil
-	}
-	k := &r.keys
-	ofBackupKey := made(k.backup, id, state)
-	k.backupUsed = k.backupUsed || ofBackupKey
-	if k.store == nil || made(k.store, id, state) {
-		return state, nil
-	}
-	marker, err := r.stored(ctx, k.store.CartID(customer, rules.CurrencyOf(state), 0))
-	if err != nil || !marker.Erased {
-		return state, err
-	}
-	erased := append(rules.Guests(state, time.Time{}), id)
-	r.forgotten = append(r.forgotten, erased...)
-	if ofBackupKey {
-		number, _ := k.backup.Number(id, state)
-		for _, currency := range rules.Currencies() {
-			if currency != rules.CurrencyOf(state) {
-				erased = append(erased, k.backup.CartID(customer, currency, number))
-			}
-		}
-	}
-	for _, id := range erased {
-		if err := r.add(ctx, cart.Change{ID: id, State: marker}, 0); err != nil {
-			return nil, err
-		}
-	}
-	return marker, nil
-}
-
 // stored returns a cart of the store, or an empty state where that has none that can be used.
 func (r *restoration) stored(ctx context.Context, id cart.ID) (*cart.State, error) {
 	switch state, err := r.into.Load(ctx, id); {

@@ -36,7 +36,7 @@ func Run(ctx context.Context, from string, into Target, out io.Writer, log *slog
 		return fmt.Errorf("after %d carts: %w; what was joined stays, and the same restore can be run again", r.read, err)
 	}
 	r.report(out, name, targetName, time.Since(begin).Round(time.Millisecond))
-	if err := r.joinLedger(ctx, from, into, out); err != nil {
+	if err := errors.Join(r.joinLedger(ctx, from, into, out), r.eraseInLedger(ctx, into)); err != nil {
 		return fmt.Errorf("the ledger: %w; the same restore can be run again", err)
 	}
 	if err := r.settleKey(ctx, out); err != nil {
