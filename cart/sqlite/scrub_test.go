@@ -322,7 +322,7 @@ func TestErasedCustomerLeaves(t *testing.T) {
 		return n
 	}
 	service := cart.New(cart.Options{Store: s, CustomerKey: func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil }})
-	defer service.Close(background)
+	t.Cleanup(func() { _ = service.Close(background) })
 	steps := []cart.Step{
 		{Command: cart.Add{Line: cart.LineRef{SKU: "secret-sku"}, Quantity: 1}},
 		{Command: cart.Update{Email: new(new("secret@example.com"))}},
