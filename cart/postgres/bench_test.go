@@ -4,6 +4,7 @@ package postgres
 
 import (
 	"bytes"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -258,14 +259,16 @@ func BenchmarkLoad(b *testing.B) {
 	}
 }
 
-// BenchmarkList reads pages of 100 out of 1,000,000 carts of five lines, of which half were written in one second and the others in
+var listedCarts = flag.Int("list.carts", 100_000, "carts that BenchmarkList has stored")
+
+// BenchmarkList reads pages of 100 out of many carts of five lines, of which half were written in one second and the others in
 // a month. It begins with a table of the first release: index-s is how long there is no list then.
 func BenchmarkList(b *testing.B) {
 	spans := []time.Duration{time.Second, cart.TimeToLive}
 	url := pgtest.New(b)
 	s := open(b, url, Options{StatementTimeout: time.Minute})
 	state := baskets(b, s, 1)[0].state
-	for i := range 100 {
+	for i := range *listedCarts / 10_000 {
 		commit(b, s, spread(*state, 10_000, spans[i%2])...)
 	}
 	_ = s.Close()

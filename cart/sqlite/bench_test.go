@@ -4,6 +4,7 @@ package sqlite
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -180,14 +181,16 @@ func abandon(tb testing.TB, s *Store) {
 	}
 }
 
-// BenchmarkList reads pages of 100 out of 1,000,000 carts of five lines, of which half were written in one second and the others in
+var listedCarts = flag.Int("list.carts", 100_000, "carts that BenchmarkList has stored")
+
+// BenchmarkList reads pages of 100 out of many carts of five lines, of which half were written in one second and the others in
 // a month. It begins with a table of the first release: index-s is how long there is no list then.
 func BenchmarkList(b *testing.B) {
 	spans := []time.Duration{time.Second, cart.TimeToLive}
 	dir := b.TempDir()
 	s := open(b, dir)
 	all, pending := baskets(b, 10_000)
-	for i := range 100 {
+	for i := range *listedCarts / 10_000 {
 		var writes []write
 		for _, c := range spread(*all[0].state, 10_000, spans[i%2]) {
 			writes = append(writes, write{id: c.ID, state: c.State})
@@ -207,7 +210,7 @@ func BenchmarkList(b *testing.B) {
 	s = open(b, dir)
 	commit(b, s, pending...)
 	<-s.labelled
-	indexed := time.Since(begin)
+	indexed, used := time.Since(begin), processor(b)
 	var longest time.Duration
 	for i := 0; b.Loop(); i++ {
 		begin := time.Now()
@@ -219,6 +222,7 @@ func BenchmarkList(b *testing.B) {
 		}
 		longest = max(longest, time.Since(begin))
 	}
+	b.ReportMetric((processor(b)-used).Seconds()*1000/float64(b.N), "cpu-ms/page")
 	b.ReportMetric(longest.Seconds()*1000, "max-ms")
 	b.ReportMetric(indexed.Seconds(), "index-s")
 }
