@@ -21,34 +21,38 @@ type SaleKey [16]byte
 // Compare orders keys by their bytes.
 func (k SaleKey) Compare(o SaleKey) int { return bytes.Compare(k[:], o[:]) }
 
-// saleKeys returns a function that tells the key of each entry of s.
-func saleKeys(s *State) func(crdt.Dot) SaleKey {
-	ids := make(map[crdt.Dot]OperationID)
+// saleKeys returns a function that tells the keys of each entry of s: its own, and those of its twins in guests' carts.
+func saleKeys(s *State) func(crdt.Dot) []SaleKey {
+	records := make(map[crdt.Dot]crdt.Operation)
 	for _, o := range s.Operations {
-		if !o.Spent {
-			ids[o.Dot] = o.ID
+		if !o.Spent || kindOf(o) == ofTwin {
+			records[o.Dot] = o
 		}
 	}
-	return func(d crdt.Dot) (key SaleKey) {
-		if id, ok := ids[d]; ok {
-			return SaleKey(id)
+	return func(d crdt.Dot) []SaleKey {
+		o, keyed := records[d]
+		keys := []SaleKey{SaleKey(o.ID)}
+		if !keyed {
+			binary.BigEndian.PutUint64(keys[0][:], uint64(d.Replica))
+			binary.BigEndian.PutUint64(keys[0][8:], d.Seq)
 		}
-		binary.BigEndian.PutUint64(key[:], uint64(d.Replica))
-		binary.BigEndian.PutUint64(key[8:], d.Seq)
-		return key
+		for d.Seq++; kindOf(records[d]) == ofTwin; d.Seq++ {
+			keys = append(keys, SaleKey(records[d].ID))
+		}
+		return keys
 	}
 }
 
 // claimOf returns the claim to all of a cart. An assignment that a later one hides is sold with it, or a region that has only
 // the earlier one could sell the line again.
 func claimOf(s *State) (c Claim) {
-	keyOf := saleKeys(s)
+	keysOf := saleKeys(s)
 	for _, l := range s.Lines {
 		shown := s.Quantity(l) > 0
 		for _, e := range l.Counter {
 			c.Dots = append(c.Dots, e.Dot)
 			if shown && s.Counts(e.Dot) {
-				c.Keys = append(c.Keys, keyOf(e.Dot))
+				c.Keys = append(c.Keys, keysOf(e.Dot)...)
 			}
 		}
 	}
@@ -75,12 +79,17 @@ func (c Claim) Context() *Context {
 	return ContextOf(vv)
 }
 
+func (c Claim) has(key SaleKey) bool {
+	_, found := slices.BinarySearchFunc(c.Keys, key, SaleKey.Compare)
+	return found
+}
+
 // liveIn returns the entries and codes of s that are claimed. A retry of what is claimed is, too.
 func (c Claim) liveIn(s *State) (live crdt.Dots) {
-	keyOf := saleKeys(s)
+	keysOf := saleKeys(s)
 	for _, l := range s.Lines {
 		for _, e := range l.Counter {
-			if _, sold := slices.BinarySearchFunc(c.Keys, keyOf(e.Dot), SaleKey.Compare); sold || c.Dots.Has(e.Dot) {
+			if slices.ContainsFunc(keysOf(e.Dot), c.has) || c.Dots.Has(e.Dot) {
 				live = append(live, e.Dot)
 			}
 		}

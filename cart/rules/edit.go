@@ -67,8 +67,8 @@ func (e *edit) run(ctx context.Context, q *Request) (Outcome, error) {
 		key, _ := e.find(step.Command.about())
 		if at.Replayed = len(known[i]) > 0 || ids[i] != (OperationID{}) && slices.Contains(ids[:i], ids[i]); !at.Replayed {
 			execute(i, step.Command, ids[i], q.stepKind(i))
-			for _, id := range ofGuests.claims(q, i) {
-				execute(i, Touch{}, id, ofStep)
+			for _, id := range ofGuests.twins(q, i) {
+				execute(i, Touch{}, id, ofTwin)
 			}
 		}
 		for _, o := range known[i] {

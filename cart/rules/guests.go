@@ -45,8 +45,8 @@ func Guests(s *State, since time.Time) (guests []ID) {
 // guestIDs are the ids that the steps of a request would have had in the guests' carts that came lately: an id is derived from its cart.
 type guestIDs [][]OperationID // by cart, the latest first, then by step
 
-// claimedGuests is for how many of these carts an operation is claimed: the devices that one person uses at a time.
-const claimedGuests = 3
+// twinGuests is for how many of these carts an operation records its twin: the devices that one person uses at a time.
+const twinGuests = 3
 
 func (e *edit) guestIDs(q *Request) (all guestIDs) {
 	if (q.Key == "" || KeyDrawn(q.Key)) && !slices.ContainsFunc(q.Steps, func(s Step) bool { return s.Key != "" }) {
@@ -73,13 +73,13 @@ func (all guestIDs) adopt(s *State, ids []OperationID) {
 	}
 }
 
-// claims returns the ids to be recorded as spent beside a step that is executed. A guest's cart may have executed it too, at a
+// twins returns the ids to be recorded as spent beside a step that is executed. A guest's cart may have executed it too, at a
 // node that has not told yet: when that arrives it has a spent alias, and does not count.
-func (all guestIDs) claims(q *Request, step int) (ids []OperationID) {
+func (all guestIDs) twins(q *Request, step int) (ids []OperationID) {
 	if len(all) == 0 || q.stepKind(step) == ofDrawnKey || removes(q.Steps[step].Command) {
 		return nil
 	}
-	for _, there := range all[:min(len(all), claimedGuests)] {
+	for _, there := range all[:min(len(all), twinGuests)] {
 		if there[step] != (OperationID{}) {
 			ids = append(ids, there[step])
 		}

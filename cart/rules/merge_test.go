@@ -220,3 +220,19 @@ func TestCustomerCartID(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+// An add to the guest's cart and its retry on hers are one unit, also in regions that have not heard of each other.
+func TestARetryAcrossTheLoginIsSoldOnce(t *testing.T) {
+	guest, hers, _ := beforeLogin(t)
+	hers.merge(guest)
+	guest.keyed("k", addN("A", 1))
+	hers.keyed("before", addN("B", 1))
+	hers.keyed("k", addN("A", 1))
+	hers.keyed("after", addN("C", 1))
+	sold := claimOf(guest.state)
+	if !slices.Contains(claimOf(hers.state).Keys, sold.Keys[0]) {
+		t.Fatal("both can be sold")
+	}
+	hers.state = after(hers.state, hers.editor().ClearSale(hers.state, sold))
+	hers.want("B=1 C=1")
+}

@@ -34,7 +34,7 @@ func KeyDrawn(key string) bool { return strings.HasPrefix(key, drawnKey) }
 // than keys. Earlier ones would refuse every key for a cart that does.
 const WireRules = 2
 
-// recordKind is what a record of an operation stands for. Each kind has room of its own.
+// recordKind is what a record of an operation stands for. Each kind has room of its own, but twins share that of steps.
 //
 // The id cannot tell: nodes of all releases derive the same one from a key, or what two of them execute would count twice. So
 // the time does: it is as many ticks before a full millisecond as the number of the kind, which no clock says.
@@ -44,6 +44,7 @@ const (
 	ofKey      recordKind = iota // a client's key of a request
 	ofDrawnKey                   // anything under a key that a node drew
 	ofStep                       // a step's own key, or a further step under the key of a request
+	ofTwin                       // the id that the event before would have had in a guest's cart
 	recordKinds
 )
 
@@ -162,6 +163,7 @@ func countRecords(s *State, idsApart bool) (n [recordKinds]int) {
 	for _, o := range s.Operations {
 		n[kindOf(o)]++
 	}
+	n[ofStep], n[ofTwin] = n[ofStep]+n[ofTwin], 0
 	if !idsApart {
 		n[ofKey], n[ofStep] = n[ofKey]+n[ofStep], 0
 	}
