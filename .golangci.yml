@@ -91,6 +91,7 @@ linters:
           allow:
             - $gostd
             - cartd/cart$
+            - cartd/cart/rules$
             - cartd/crdt$
             - go.uber.org/goleak
             - pgregory.net/rapid
@@ -103,6 +104,7 @@ linters:
             - $gostd
             - cartd/cart$
             - cartd/cart/internal
+            - cartd/cart/rules$
             - cartd/crdt$
             - cartd/migrations$
             - github.com/cespare/xxhash/v2
@@ -125,6 +127,7 @@ linters:
           allow:
             - $gostd
             - cartd/cart$
+            - cartd/cart/rules$
             - cartd/crdt$
             - github.com/cespare/xxhash/v2
         postgres:
@@ -206,14 +209,16 @@ linters:
             - "!$test"
           allow:
             - $gostd
-            - cartd/cart/rules$
             - cartd/api
             - cartd/cart$
+            - cartd/cart/checkout$
+            - cartd/cart/rules$
             - github.com/go-chi/chi/v5
             - github.com/go-chi/cors
             - github.com/oapi-codegen/runtime
             - github.com/prometheus/client_golang
             - go.opentelemetry.io/otel
+            - go.yaml.in/yaml/v3
             - golang.org/x/time/rate
         # What its users import brings nothing of the server along.
         client:
@@ -224,6 +229,7 @@ linters:
           allow:
             - $gostd
             - github.com/oapi-codegen/runtime
+            - go.yaml.in/yaml/v3
         gossip:
           list-mode: strict
           files:
@@ -268,20 +274,28 @@ linters:
             - $gostd
             - cartd/api$
             - cartd/cart$
+            - cartd/cart/checkout$
+            - cartd/cart/checkout/postgres$
+            - cartd/cart/checkout/sqlite$
+            - cartd/cart/checkout/sqlledger$
             - cartd/cart/postgres$
+            - cartd/cart/rules$
             - cartd/cart/spill$
             - cartd/cart/sqlite$
             - cartd/gossip$
             - cartd/gossip/replication$
-            - cartd/internal/node/edge$
             - cartd/internal/fileutil$
+            - cartd/internal/identity$
             - cartd/internal/keyfile$
             - cartd/internal/loopback$
+            - cartd/internal/node/customerkey$
+            - cartd/internal/node/edge$
             - cartd/internal/node/metrics$
-            - cartd/internal/program$
             - cartd/internal/node/reload$
-            - cartd/internal/status$
             - cartd/internal/node/tracing$
+            - cartd/internal/program$
+            - cartd/internal/status$
+            - cartd/internal/webhook$
             - cartd/web$
             - github.com/coreos/go-systemd/v22/daemon
             - github.com/exaring/otelpgx
@@ -330,9 +344,11 @@ linters:
             - cartd/cart$
             - cartd/gossip$
             - cartd/internal/fileutil$
+            - cartd/internal/identity$
             - cartd/internal/keyfile$
             - cartd/internal/products$
             - cartd/internal/status$
+            - cartd/internal/webhook$
         keyfile:
           list-mode: strict
           files:
@@ -341,9 +357,12 @@ linters:
           allow:
             - $gostd
             - cartd/api$
+            - cartd/cart/rules$
             - cartd/gossip$
             - cartd/internal/fileutil$
+            - cartd/internal/identity$
             - cartd/internal/textfile$
+            - cartd/internal/webhook$
         rotation:
           list-mode: strict
           files:
@@ -361,10 +380,16 @@ linters:
           allow:
             - $gostd
             - cartd/cart$
+            - cartd/cart/checkout$
+            - cartd/cart/checkout/postgres$
+            - cartd/cart/checkout/sqlite$
+            - cartd/cart/checkout/sqlledger$
             - cartd/cart/postgres$
+            - cartd/cart/rules$
             - cartd/cart/spill$
             - cartd/cart/sqlite$
             - cartd/crdt$
+            - cartd/internal/keyfile$
         demo:
           list-mode: strict
           files:
@@ -372,10 +397,15 @@ linters:
             - "!$test"
           allow:
             - $gostd
-            - cartd/gossip/replication$
             - cartd/cart$
+            - cartd/cart/checkout$
+            - cartd/cart/checkout/sqlite$
+            - cartd/cart/checkout/sqlledger$
+            - cartd/cart/rules$
             - cartd/gossip$
+            - cartd/gossip/replication$
             - cartd/internal/demo
+            - cartd/internal/keyfile$
             - cartd/internal/node$
             - cartd/internal/workload$
             - cartd/web$
@@ -407,6 +437,69 @@ linters:
           allow:
             - $gostd
             - cartd/gossip$
+        checkout:
+          list-mode: strict
+          files:
+            - ${config-path}/cart/checkout/*.go
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/cart$
+            - cartd/cart/rules$
+            - github.com/vmihailenco/msgpack/v5
+        ledgers:
+          list-mode: strict
+          files:
+            - ${config-path}/cart/checkout/*/*.go
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/cart$
+            - cartd/cart/checkout$
+            - cartd/cart/checkout/sqlledger$
+            - cartd/cart/postgres$
+            - cartd/cart/rules$
+            - cartd/cart/sqlite$
+            - cartd/migrations$
+            - github.com/jackc/pgx/v5
+            - github.com/pressly/goose/v3
+            - github.com/vmihailenco/msgpack/v5
+            - modernc.org/sqlite
+        identity:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/identity/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/cart/rules$
+            - cartd/internal/loopback$
+            - cartd/internal/textfile$
+            - github.com/MicahParks/jwkset
+            - github.com/MicahParks/keyfunc/v3
+            - github.com/golang-jwt/jwt/v5
+        webhook:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/webhook/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/cart/checkout$
+            - cartd/cart/checkout/sqlledger$
+            - golang.org/x/time/rate
+        customerkey:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/node/customerkey/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/cart$
+            - cartd/cart/rules$
+            - cartd/gossip/replication$
+            - cartd/internal/keyfile$
+            - cartd/internal/status$
         elsewhere:
           list-mode: strict
           files:
@@ -426,6 +519,9 @@ linters:
             - "!${config-path}/internal/keyfile/**"
             - "!${config-path}/internal/rotation/**"
             - "!${config-path}/internal/restore/**"
+            - "!${config-path}/internal/identity/**"
+            - "!${config-path}/internal/webhook/**"
+            - "!${config-path}/internal/node/customerkey/**"
             - "!${config-path}/internal/pack/**"
             - "!${config-path}/internal/pgtest/**"
             - "!${config-path}/internal/program/**"
@@ -451,6 +547,9 @@ linters:
             - go/ # of the standard library, which go.… hides from $gostd
             - github.com/cespare/xxhash/v2
             - github.com/getkin/kin-openapi
+            - github.com/golang-jwt/jwt/v5
+            - github.com/MicahParks/jwkset
+            - github.com/standard-webhooks/standard-webhooks
             - github.com/go-chi/chi/v5
             - github.com/jackc/pgx/v5
             - github.com/pressly/goose/v3

@@ -14,7 +14,7 @@ import (
 
 // faults are statements that are put before a piece of source, and the check of the simulation that has to find each.
 var faults = []struct{ name, file, before, statement, foundBy string }{
-	{"keys without operation ids", "../rules/claim.go", "return func(d crdt.Dot) (key SaleKey)", "clear(ids)", "sold-twice"},
+	{"keys without operation ids", "../rules/claim.go", "return func(d crdt.Dot) []SaleKey", "clear(records)", "sold-twice"},
 	{"keys without the number of sales", "close.go", "var soldBy ID", "sale.Turns = nil", "sold-both"},
 	{"keys without that of guests' carts", "open.go", "slices.SortFunc(carts,", "carts = []cart.ID{id}", "sold-both"},
 	{
