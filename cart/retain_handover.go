@@ -2,7 +2,7 @@ package cart
 
 import (
 	"context"
-	"sync"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -30,9 +30,11 @@ const (
 	standbyPatience = 10 * time.Second
 	standbyPoll     = 100 * time.Millisecond
 
-	// handoverWindow bounds the bytes that are on their way to other nodes, and handoverWait how long these may be silent.
+	// So many bytes go to other nodes at a time. What they refuse, as they do until they have saved enough to have room, is
+	// sent again, until they have taken nothing for handoverWait.
 	handoverWindow = 256 << 10
-	handoverWait   = 2 * time.Second
+	handoverAgain  = 250 * time.Millisecond
+	handoverWait   = 5 * time.Second
 )
 
 func (s *Service) noteStandby() {
@@ -86,28 +88,50 @@ func (s *Service) awaitStandbys(ctx context.Context, most time.Duration) bool {
 // handOver sends what was saved lately to the owners, who save and retain it like any change. It reports whether each
 // part is with one of them.
 func (s *Service) handOver(ctx context.Context) bool {
-	var open atomic.Int64 // bytes that nobody has acknowledged
-	settles := func(most int64) bool {
-		for begin := s.elapsed(); open.Load() > most; {
-			if ctx.Err() != nil || s.elapsed()-begin > int64(handoverWait) || !s.pause(flushTick) {
-				return false
-			}
-		}
-		return true
-	}
+	var window []*parcel
+	size, all := 0, true
 	for i := range s.shards {
 		for _, c := range s.shards[i].savedLately() {
-			if s.replicator == nil || s.replicator.Peers() == 0 || !settles(handoverWindow) {
+			p := &parcel{id: c.ID, payload: crdt.AppendDelta(nil, c.Delta)}
+			if window, size = append(window, p), size+len(p.payload); size < handoverWindow {
+				continue
+			}
+			left := s.sendParcels(ctx, window)
+			if left == len(window) {
 				return false
 			}
-			payload := crdt.AppendDelta(nil, c.Delta)
-			size := int64(len(payload))
-			open.Add(size)
-			held := sync.OnceFunc(func() { open.Add(-size) })
-			s.replicator.Replicate(c.ID, payload, func(uint64) { held() })
+			window, size, all = nil, 0, all && left == 0
 		}
 	}
-	return settles(0)
+	return s.sendParcels(ctx, window) == 0 && all
+}
+
+// parcel is a payload that is being handed over.
+type parcel struct {
+	id      ID
+	payload []byte
+	held    atomic.Bool
+}
+
+// sendParcels returns how many of them no other node takes.
+func (s *Service) sendParcels(ctx context.Context, open []*parcel) (left int) {
+	var sent int64
+	for heard := s.elapsed(); len(open) > 0 && s.replicator != nil && s.replicator.Peers() > 0; {
+		if now := s.elapsed(); sent == 0 || now-max(sent, heard) >= int64(handoverAgain) {
+			sent = now
+			for _, p := range open {
+				s.replicator.Replicate(p.id, p.payload, func(uint64) { p.held.Store(true) })
+			}
+		}
+		if ctx.Err() != nil || s.elapsed()-heard > int64(handoverWait) || !s.pause(flushTick) {
+			break
+		}
+		before := len(open)
+		if open = slices.DeleteFunc(open, func(p *parcel) bool { return p.held.Load() }); len(open) < before {
+			heard = s.elapsed()
+		}
+	}
+	return len(open)
 }
 
 // savedLately returns that of the shard as deltas, the older ones of a cart first.

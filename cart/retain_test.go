@@ -167,9 +167,13 @@ func TestRetainedWithinALimit(t *testing.T) {
 type heirs struct {
 	*fakeReplicator
 	heir *Service
+	full time.Time // until then it has no room
 }
 
 func (h heirs) Replicate(id [16]byte, delta []byte, held func(uint64)) {
+	if time.Now().Before(h.full) {
+		return
+	}
 	if has, _ := h.heir.Deliver(1, id, delta); has {
 		go held(2)
 	}
@@ -179,7 +183,7 @@ func TestRetainedIsHandedOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newLagging()
 		heir := db.node(t, newFakeReplicator())
-		s := start(t, Options{Store: db, Shared: true, DatabaseLag: time.Minute, Replicator: heirs{newFakeReplicator(), heir}})
+		s := start(t, Options{Store: db, Shared: true, DatabaseLag: time.Minute, Replicator: heirs{newFakeReplicator(), heir, time.Now().Add(3 * time.Second)}})
 		synctest.Wait()
 		held, loaded := savedByAnother(t, s, db), savedByAnother(t, s, db)
 		loaded.client(t, s).want("A=2")

@@ -211,7 +211,7 @@ func judge(t *testing.T, n nemesis, z row) {
 	for _, finding := range z.verdict.Findings {
 		t.Log(finding)
 	}
-	if z.convergence > converge {
+	if z.convergence > converge && !n.standby { // of so many carts it is the audit that takes the time
 		t.Errorf("all nodes are equal %v after the fault was undone, not within %v; before: %s", z.convergence, converge, z.verdict.Last)
 	}
 	if len(z.availability.failures) > 0 {

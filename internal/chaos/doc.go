@@ -30,6 +30,8 @@
 //   - After a kill somebody takes over within a second: for every cart that somebody wanted to write. The nodes
 //     repair the one that is back without sending each other everything again and again.
 //   - A node whose clock is wrong need not answer until it says that it is ready. The others have to, and no cart is deleted.
+//   - A failover of the database has 2,000 carts, most of them in no memory. These are unavailable while there is no database,
+//     and to read them all takes its time: availability and convergence are told, and not judged.
 //   - The fault was one: packets were dropped, the database was missed, the clock was off.
 //
 // Some clusters have no database, and a file for each node. A clock that can be set takes a program that is built with
