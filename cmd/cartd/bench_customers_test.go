@@ -3,9 +3,12 @@
 package main
 
 import (
+	"cmp"
 	"crypto/rand"
+	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,10 +19,10 @@ import (
 
 const benchCustomers = 2000
 
-// clientele is the customers of some nodes. Each has a cart of five lines, and another one as a guest.
+// clientele is the customers of a node. Each has a cart of five lines, and another one as a guest.
 type clientele struct {
 	load
-	nodes       []*process
+	node        *process
 	names       []string
 	own, guests []heldCart
 }
@@ -27,41 +30,57 @@ type clientele struct {
 // fiveAdds gives a customer's cart the lines of newCart.
 var fiveAdds = strings.NewReplacer(`"currency":"EUR","line_items"`, `"operations"`, `{"sku"`, `{"type":"add","sku"`).Replace(newCart)
 
-func newClientele(b *testing.B, m *merchant, size int, nodes ...*process) *clientele {
-	c := &clientele{load: load{tb: b, targets: targetsOf(nodes...)}, nodes: nodes}
-	for i := range size {
-		n, name := nodes[i%len(nodes)], rand.Text()
-		own := n.cartOf(m.login(name, time.Hour), "EUR")
-		expect(b, http.StatusOK, n, "POST", own.path()+"/operations", fiveAdds, append(m.backEnd, "Cart-Customer", name)...)
-		guest := heldByGuest(expect(b, http.StatusCreated, n, "POST", "/v1/carts", newCart, m.backEnd...))
-		c.names, c.own, c.guests = append(c.names, name), append(c.own, own), append(c.guests, guest)
-	}
+func newClientele(b *testing.B, m *merchant, size int, node *process) *clientele {
+	c := &clientele{load{tb: b, targets: targetsOf(node)}, node, make([]string, size), make([]heldCart, size), make([]heldCart, size)}
+	c.each(16, size, func(client *loadgen.Client, i int) (err error) {
+		do := func(r loadgen.Request) (z answer) {
+			body, failure := served(client, r)
+			err = cmp.Or(err, failure, json.Unmarshal(body, &z.cart))
+			return z
+		}
+		c.names[i] = rand.Text()
+		as := m.login(c.names[i], time.Hour)
+		c.own[i] = heldCart{do(requestAs(as, "GET", "/v1/me/cart?currency=EUR", "")).cart.ID, as}
+		do(requestAs(append(m.backEnd, "Cart-Customer", c.names[i]), "POST", c.own[i].path()+"/operations", fiveAdds))
+		c.guests[i] = heldByGuest(do(requestAs(m.backEnd, "POST", "/v1/carts", newCart)))
+		return err
+	})
 	return c
 }
 
-// cost makes a request for each customer, so many times, and returns the µs of processor that the nodes take for one, until
+// cost makes a request for each customer, so many times, and returns the µs of processor that the node takes for one, until
 // it is saved.
 func (c *clientele) cost(times int, request func(customer int) loadgen.Request) float64 {
-	used := func() (seconds float64) {
-		settle(c.nodes)
-		for _, n := range c.nodes {
-			seconds += cpuOf(c.tb, n.cmd.Process.Pid)
-		}
-		return seconds
+	used := func() float64 {
+		settle([]*process{c.node})
+		return cpuOf(c.tb, c.node.cmd.Process.Pid)
 	}
 	before, n := used(), times*len(c.own)
-	c.each(32/len(c.nodes), n, func(client *loadgen.Client, i int) error {
-		a, err := client.Do(request(i % len(c.own)))
-		if err == nil && a.Status != http.StatusOK {
-			err = fmt.Errorf("%d %s", a.Status, a.Body)
-		}
+	c.each(32, n, func(client *loadgen.Client, i int) error {
+		_, err := served(client, request(i%len(c.own)))
 		return err
 	})
 	return (used() - before) * 1e6 / float64(n)
 }
 
+// read is the cost of reading carts, which are unpacked then.
+func (c *clientele) read(times int, carts []heldCart) float64 {
+	return c.cost(times, func(i int) loadgen.Request { return requestAs(carts[i].as, "GET", carts[i].path(), "") })
+}
+
+func served(client *loadgen.Client, r loadgen.Request) (body []byte, err error) {
+	a, err := client.Do(r)
+	if err == nil && a.Status >= http.StatusMultipleChoices {
+		err = fmt.Errorf("%s %s: %s", r.Method, r.Path, a.Body)
+	}
+	return a.Body, err
+}
+
 func requestAs(as []string, method, path, body string) loadgen.Request {
-	r := loadgen.Request{Method: method, Path: path, Body: body, Header: []loadgen.Field{{Name: as[0], Value: as[1]}}}
+	r := loadgen.Request{Method: method, Path: path, Body: body}
+	for header := range slices.Chunk(as, 2) {
+		r.Header = append(r.Header, loadgen.Field{Name: header[0], Value: header[1]})
+	}
 	if body != "" {
 		r.Header = append(r.Header, ofJSON...)
 	}
@@ -81,46 +100,49 @@ func (z *results) ratioOf(what string, reach float64, one, other []float64) {
 func measureJWT(b *testing.B, z *results) {
 	m := newMerchant(b)
 	c := newClientele(b, m, benchCustomers, start(b, b.TempDir(), m.args()...))
-	read := func(carts []heldCart) float64 {
-		return c.cost(10, func(i int) loadgen.Request { return requestAs(carts[i].as, "GET", carts[i].path(), "") })
-	}
-	read(c.own) // all are unpacked
-	read(c.guests)
+	c.read(1, c.own)
+	c.read(1, c.guests)
 	var withJWT, withToken []float64
 	for range *benchRounds {
 		var own, guests, turns float64
 		for began := time.Now(); time.Since(began) < *benchDuration; turns++ {
-			own, guests = own+read(c.own), guests+read(c.guests)
+			own, guests = own+c.read(10, c.own), guests+c.read(10, c.guests)
 		}
 		withJWT, withToken = append(withJWT, own/turns), append(withToken, guests/turns)
 	}
 	z.ratioOf("read with a JWT, to one with a Cart-Token", 1.1, withJWT, withToken)
 }
 
-// measureMerge has each guest add a unit, and then log in: each cart is saved once for either.
+// measureMerge has guests log in, and others add. A merge has two carts saved, and so it is held against an add that has
+// one saved, and against one of many that share a snapshot, as in measureCall.
 func measureMerge(b *testing.B, z *results) {
 	m := newMerchant(b)
 	node := start(b, b.TempDir(), m.args()...)
-	var merged, added []float64
+	var merged, single, ofMany []float64
 	for range *benchRounds {
 		c := newClientele(b, m, 2*benchCustomers, node)
-		added = append(added, c.cost(1, func(i int) loadgen.Request {
-			return requestAs(m.backEnd, "POST", c.guests[i].path()+addPath, adds[i%len(adds)])
-		}))
+		c.read(1, c.own)
+		c.read(1, c.guests)
 		merged = append(merged, c.cost(1, func(i int) loadgen.Request { return requestAs(c.own[i].as, "POST", mergePath, c.guests[i].merging()) }))
+
+		c = newClientele(b, m, 2*benchCustomers, node)
+		c.read(1, c.guests)
+		add := func(i int) loadgen.Request {
+			return requestAs(m.backEnd, "POST", c.guests[i].path()+addPath, adds[i%len(adds)])
+		}
+		single, ofMany = append(single, c.cost(1, add)), append(ofMany, c.cost(10, add))
 	}
-	z.ratioOf("merge of two carts of five lines, to an add, one node", 4, merged, added)
+	z.ratioOf("merge of two carts of five lines, to a single add, one node", 4, merged, single)
+	z.ratioOf("to one of ten adds to a cart", 4, merged, ofMany)
 }
 
 // measureErasure erases customers who have logged in and opened a checkout.
 func measureErasure(b *testing.B, z *results) {
 	const customers = 10
 	m := newMerchant(b)
-	for setup, node := range []*process{oneNode: start(b, b.TempDir(), m.args()...), threeNodes: newCluster(b, 3, pgtest.Start(b).URL, m.args()...).node(0).process} {
-		if node == nil {
-			continue
-		}
-		a := aim{what: fmt.Sprintf("slowest of %d erasures of a customer, %s", customers, setups[setup].name), unit: " ms", reach: 1000}
+	region := newCluster(b, 3, pgtest.Start(b).URL, m.args()...)
+	for setup, node := range []*process{start(b, b.TempDir(), m.args()...), region.node(0).process} {
+		a := aim{what: fmt.Sprintf("slowest of %d erasures of a customer, %s", customers, setups[oneNode+setup].name), unit: " ms", reach: 1000}
 		for range *benchRounds {
 			c := newClientele(b, m, customers, node)
 			var slowest time.Duration
