@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -31,7 +32,7 @@ type merchant struct {
 
 func newMerchant(t testing.TB) *merchant {
 	t.Helper()
-	public, private, err := ed25519.GenerateKey(nil)
+	_, private, err := ed25519.GenerateKey(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,9 +40,19 @@ func newMerchant(t testing.TB) *merchant {
 	admin, adminLine := apikey(t, "--scope", "admin")
 	return &merchant{
 		t: t, signer: private, backEnd: asBearer(storefront), office: asBearer(admin),
-		jwks:    filetest.New(t, fmt.Sprintf(`{"keys":[{"kty":"OKP","crv":"Ed25519","alg":"EdDSA","kid":"1","x":%q}]}`, base64.RawURLEncoding.EncodeToString(public))),
+		jwks:    filetest.New(t, jwksOf(private)),
 		apiKeys: filetest.New(t, storefrontLine+adminLine), customerKey: newKey(t), officeKey: filetest.New(t, admin+"\n"+adminLine),
 	}
+}
+
+// jwksOf returns the set of the public halves of keys, whose ids count from 1.
+func jwksOf(keys ...ed25519.PrivateKey) string {
+	var set []string
+	for i, key := range keys {
+		public := base64.RawURLEncoding.EncodeToString(key.Public().(ed25519.PublicKey))
+		set = append(set, fmt.Sprintf(`{"kty":"OKP","crv":"Ed25519","alg":"EdDSA","kid":"%d","x":%q}`, i+1, public))
+	}
+	return `{"keys":[` + strings.Join(set, ",") + `]}`
 }
 
 func asBearer(token string) []string { return []string{"Authorization", "Bearer " + token} }

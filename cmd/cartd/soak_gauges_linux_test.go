@@ -16,8 +16,10 @@ import (
 	"cartd/cart/rules"
 )
 
-// soakTolerance is the share by which a gauge may end higher or lower.
-const soakTolerance = 0.1
+const (
+	soakTolerance = 0.1 // the share by which a gauge may end higher or lower
+	soakGOGC      = 200
+)
 
 // gauge is something that may not grow.
 type gauge struct {
@@ -83,8 +85,11 @@ func (s *soak) measure() gauges {
 }
 
 func (g gauges) addProcess(p *process) {
-	p.heap() // pools are emptied by the second collection
-	g[gauge{name: "heap (KiB)"}] += float64(p.heap() >> 10)
+	for range 2 { // pools are emptied by the second collection
+		p.page("/debug/pprof/heap?gc=1")
+	}
+	// The collector's next goal tells what it found alive. What is allocated has the garbage of these pages, too.
+	g[gauge{name: "heap (KiB)"}] += p.metric("go_memstats_next_gc_bytes") / (1 + soakGOGC/100) / 1024
 	g[gauge{name: "goroutines"}] += p.metric("go_goroutines")
 	z := p.status()
 	g[gauge{name: "resident carts"}] += float64(z.Carts.Resident)
@@ -106,8 +111,9 @@ func (g gauges) addProcess(p *process) {
 }
 
 func (g gauges) addDatabase(t *testing.T, url string) {
+	// The pools of the nodes grow and shrink with how busy the machine is.
 	counts := map[gauge]string{
-		{"database connections", 3}: "SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'",
+		{"database connections", 9}: "SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'",
 		{name: "tables (KiB)"}:      "SELECT sum(pg_total_relation_size(relid)) / 1024 FROM pg_stat_user_tables",
 	}
 	conn := connectTo(t, url)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/ed25519"
 	"crypto/rand"
 	"encoding/base64"
 	"flag"
@@ -48,6 +49,7 @@ var soakConstants = []struct{ folder, name, value string }{
 	{"cart/checkout", "storedAfter", "30 * time.Second"},
 	{"cart/checkout", "Retention", "2 * time.Minute"},
 	{"cart/checkout", "purgePause", "5 * time.Second"},
+	{"cart/postgres", "maxKnown", "256"}, // a cache that would take an hour to fill
 	{"cart", "reviewEvery", "time.Minute"},
 	{"cart", "purgeTicks", "5"},
 	{"cart", "patience", "10 * time.Second"},
@@ -89,7 +91,7 @@ func newSoak(t *testing.T) *soak {
 		cluster: &cluster{t: t, key: newKey(t)}, t: t, merchant: newMerchant(t), program: soakProgram(t), database: server.URL,
 		products: filetest.New(t, ""), secrets: filetest.New(t, ""), certificates: t.TempDir(),
 	}
-	t.Setenv("GOGC", "200")                     // so that nodes keep no ballast, beside which a leak would look small
+	t.Setenv("GOGC", fmt.Sprint(soakGOGC))      // so that nodes keep no ballast, beside which a leak would look small
 	t.Setenv("GODEBUG", "memprofilerate=32768") // their heaps are small
 	t.Setenv("GOMAXPROCS", "1")                 // on a busy machine, threads that collect garbage wait for each other
 	if *soakStore == "postgres" {
@@ -134,7 +136,9 @@ func (s *soak) changeFiles() {
 	_, line := apikey(s.t, "--scope", "admin")
 	after(2, s.merchant.apiKeys, line)
 	after(1, s.key, gossip.GenerateKey().Text())
-	filetest.Replace(s.t, s.merchant.jwks, filetest.Content(s.t, s.merchant.jwks)+"\n")
+	_, spare, err := ed25519.GenerateKey(nil)
+	noError(s.t, err)
+	filetest.Replace(s.t, s.merchant.jwks, jwksOf(s.merchant.signer, spare))
 	filetest.Replace(s.t, s.products, filetest.Products(soakSKUs)+rand.Text()+",,900,EUR,\n")
 	filetest.Replace(s.t, s.secrets, "whsec_"+base64.StdEncoding.EncodeToString([]byte(rand.Text())))
 	filetest.WriteCertificate(s.t, s.certificates, "shop")
