@@ -26,7 +26,7 @@ import (
 	"cartd/internal/status"
 )
 
-// minuteHand is a cart.Scheduler on which waits of a minute to an hour pass as the test says. Others take their time.
+// minuteHand is a cart.Scheduler on which waits of minutes pass as the test says. Those of seconds or hours take their time.
 type minuteHand struct {
 	mu     sync.Mutex
 	now    time.Duration
@@ -50,7 +50,7 @@ func (*minuteHand) WithTimeout(ctx context.Context, d time.Duration) (context.Co
 }
 
 func (h *minuteHand) After(d time.Duration) (<-chan struct{}, func()) {
-	if d < time.Minute || d > time.Hour {
+	if d < time.Minute || d >= time.Hour {
 		ctx, cancel := context.WithTimeout(context.Background(), d)
 		return ctx.Done(), cancel
 	}

@@ -51,7 +51,7 @@ func readOfficeKey(name string) (string, error) {
 		}
 		return "", err
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // it was only read
 	saved, err := io.ReadAll(io.LimitReader(f, keyfile.MaxAPIKeysSize))
 	if err != nil {
 		return "", err

@@ -117,7 +117,6 @@ func (g gauges) addDatabase(t *testing.T, url string) {
 		{name: "tables (KiB)"}:      "SELECT sum(pg_total_relation_size(relid)) / 1024 FROM pg_stat_user_tables",
 	}
 	conn := connectTo(t, url)
-	defer conn.Close(t.Context())
 	for _, table := range tablesOf(t, conn) {
 		counts[gauge{"rows of " + table, 20}] = "SELECT count(*) FROM " + table
 	}
@@ -126,6 +125,7 @@ func (g gauges) addDatabase(t *testing.T, url string) {
 		noError(t, conn.QueryRow(t.Context(), statement).Scan(&n))
 		g[k] = n
 	}
+	noError(t, conn.Close(t.Context()))
 }
 
 // storedSize returns the bytes of a cart in the store.
