@@ -136,9 +136,9 @@ func (w *continents) travel(customers int) []traveller {
 	return all
 }
 
-// mergeAtOnce merges a traveller's carts at the first node of each region, while something else happens. It returns how long
-// that took. She repeats a merge only if she has no answer and still finds her guest's cart.
-func (w *continents) mergeAtOnce(v traveller, meanwhile func()) time.Duration {
+// mergeAtOnce merges a traveller's carts at the first node of each region, while something else happens. It returns how far
+// each had come. She repeats a merge only if she has no answer and still finds her guest's cart.
+func (w *continents) mergeAtOnce(v traveller, meanwhile func()) (outcomes []string) {
 	w.t.Helper()
 	merges := []struct {
 		in    *site
@@ -146,14 +146,11 @@ func (w *continents) mergeAtOnce(v traveller, meanwhile func()) time.Duration {
 	}{{w.eu, v.both}, {w.us, v.both}, {w.eu, v.inEU}, {w.us, v.inUS}}
 	answers := make([]answer, len(merges))
 	var merging sync.WaitGroup
-	began := time.Now()
 	for i, m := range merges {
 		merging.Go(func() { answers[i], _ = m.in.node(0).call("POST", mergePath, m.guest.merging(), v.own.as...) }) // the node may die
 	}
 	meanwhile()
 	merging.Wait()
-	took := time.Since(began)
-	var outcomes []string
 	for i, m := range merges {
 		outcome := "answered"
 		switch a, other := answers[i], m.in.node(1); {
@@ -169,8 +166,7 @@ func (w *continents) mergeAtOnce(v traveller, meanwhile func()) time.Duration {
 		}
 		outcomes = append(outcomes, outcome)
 	}
-	w.t.Logf("the merges after %v: %q", took, outcomes)
-	return took
+	return outcomes
 }
 
 // reunite heals the cut. Then each traveller has one cart.
@@ -200,17 +196,25 @@ func TestLogins(t *testing.T) {
 
 	t.Log("both regions merge at once")
 	travellers := w.travel(1)
-	long := w.mergeAtOnce(travellers[0], func() {})
+	began := time.Now()
+	w.mergeAtOnce(travellers[0], func() {})
+	moment := time.Since(began)
 	w.reunite(travellers)
 
 	t.Log("the merging node is killed")
 	travellers = w.travel(*loginKills)
-	for i, v := range travellers {
+	for _, v := range travellers {
 		victim := w.eu.machines[0]
-		w.mergeAtOnce(v, func() {
-			loadgen.Sleep(long * time.Duration(i+1) / time.Duration(len(travellers)+1)) // any moment has to do
+		outcomes := w.mergeAtOnce(v, func() {
+			loadgen.Sleep(moment) // any moment has to do
 			victim.kill()
 		})
+		t.Logf("killed after %v: %q", moment, outcomes)
+		if slices.Contains(outcomes, "not begun") { // the moments close in on the middle of a merge
+			moment = moment * 3 / 2
+		} else {
+			moment = moment * 3 / 4
+		}
 		victim.start()
 		w.eu.awaitLinked()
 	}
