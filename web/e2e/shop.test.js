@@ -226,7 +226,7 @@ inBrowser('long titles are whole, and a long cart keeps its headings', desktop, 
   }
 });
 
-inBrowser('the cart goes on at another node when its node is killed', desktop, async (page) => {
+inBrowser('the cart goes on at another node when its node is killed', { ...desktop, expected: /\b503\b.*\/operations\)/ }, async (page) => {
   await enter(page);
   await press(page, eu, 'Kill eu-1');
   await says(region(page, eu), /eu-1 was killed\. The cart goes on at eu-2\..*Cotton tee.*Enamel mug.*Rubber plant.*Total €82\.00/);
@@ -236,7 +236,12 @@ inBrowser('the cart goes on at another node when its node is killed', desktop, a
   await press(page, eu, 'Add Headphones');
   await region(page, us).getByText(/ later$/).waitFor();
   await region(page, eu).getByText('changed here').waitFor();
+
+  await press(page, eu, 'Kill eu-2');
+  await says(region(page, eu), /Clicks wait in this page/);
+  await press(page, eu, 'One Enamel mug more');
+  await region(page, eu).getByText('changed, not saved yet').waitFor();
   await flawless(page, 'killed');
-  await press(page, eu, 'Start eu-1');
-  await region(page, eu).getByRole('button', { name: 'Kill eu-1' }).waitFor();
+  for (const node of ['eu-1', 'eu-2']) await press(page, eu, `Start ${node}`);
+  await agree(page, 'Enamel mug', 3);
 });

@@ -60,6 +60,9 @@ func (n *line) fate(s *step, deeds []*step) string {
 	} else if s.n > 1 {
 		outcome = "they stay"
 	}
+	if deeds[i].cause == Sale {
+		return ", which was no part of the order, so " + outcome
+	}
 	return fmt.Sprintf(", which %s had not seen, so %s", deeds[i].place, outcome)
 }
 

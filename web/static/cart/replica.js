@@ -6,7 +6,7 @@ import { trusted } from '../lib/api.js';
 import { currency, productOf } from '../lib/catalogue.js';
 import { inline, money } from '../lib/format.js';
 
-/** @import { Cart, CartKey, CurrentLine, LineItem, Money, ShopClient, ShopOptions } from '../vendor/cartd-client.js' */
+/** @import { Cart, CartKey, CurrentLine, Money, ShopClient, ShopOptions } from '../vendor/cartd-client.js' */
 /** @import { Product } from '../lib/catalogue.js' */
 
 /**
@@ -21,7 +21,7 @@ import { inline, money } from '../lib/format.js';
  * @property {{ title?: string, unit_price?: Money }} details as the cart has them
  */
 
-/** @param {Pick<LineItem, 'sku' | 'options'>} item */
+/** @param {{ sku: string, options: object }} item */
 const keyOf = ({ sku, options }) => JSON.stringify([sku, Object.entries(options).sort()]);
 
 /** A line as it is shown. What the cart does not know of it, the catalogue does. @returns {Line} */
@@ -63,6 +63,9 @@ export class Replica {
 
   /** What has become of the last clicks. */
   saving = signal(/** @type {'' | 'saving' | 'repeating'} */ (''));
+
+  /** The keys of the lines whose clicks no node has taken, though it was tried. */
+  unsaved = signal(/** @type {string[]} */ ([]));
 
   /** Why a click came to nothing. */
   refusal = signal('');
@@ -151,6 +154,7 @@ export class Replica {
     batch(() => {
       this.key.value = key;
       this.lines.value = current.line_items.map(lineOf);
+      this.unsaved.value = retrying ? pending.map(({ sku = '', options }) => keyOf({ sku, options: options ?? {} })) : [];
       this.saving.value = pending.length === 0 ? '' : retrying ? 'repeating' : 'saving';
     });
   }

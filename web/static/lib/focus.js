@@ -1,8 +1,8 @@
 // @ts-check
 // When the control that has the focus leaves the page, its neighbour takes over: a browser would begin again at the top.
 
-/** Nothing that removes, buys, cuts or kills: a key that is held down would go on there. */
-const heirs = 'a, input, select, button:not(.remove, .close, .buy, .wire *, .account *)';
+/** Nothing that removes, buys, cuts or kills: a key that is held down would go on there. No field, which a phone would open. */
+const heirs = 'a, button:not(.remove, .close, .buy, .wire *, .account *)';
 
 /** @type {{ control: Element, neighbours: HTMLElement[] } | undefined} */
 let focused;

@@ -2,7 +2,7 @@
 // Numbers and text as people read them.
 
 /** A time in ms: "183 ms", "1.2 s". */
-export const duration = (/** @type {number} */ ms) => (ms < 1000 ? `${Math.round(ms)} ms` : `${(ms / 1000).toFixed(1)} s`);
+export const duration = (/** @type {number} */ ms) => (ms < 1000 ? `${Math.round(ms)}\u00a0ms` : `${(ms / 1000).toFixed(1)}\u00a0s`);
 
 /** The digits of a currency's minor unit by ISO 4217. Browsers know how many people write: none for a forint, which has two. */
 const decimalsOf = (/** @type {string} */ currency) =>

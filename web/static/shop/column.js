@@ -20,6 +20,8 @@ export class Column {
   down = computed(() => state.value?.nodes.find(({ name }) => name === this.node.value)?.state !== 'running');
   /** How it is cut off from other regions. */
   cut = computed(() => (isCutOff(this.region.name) ? 'alone' : isHalfCut(this.region.name) ? 'half' : ''));
+  /** Whether the region has a second node that runs. Without, it can save nothing while it is cut off. */
+  paired = computed(() => (state.value?.nodes.filter((node) => node.region === this.region.name && node.state === 'running').length ?? 0) > 1);
   /** Whether a node of the region has shown the cart. */
   heard = signal(false);
   /** Why there is no cart to show, or ''. */

@@ -30,7 +30,7 @@ export function Floor({ columns, customer, children }) {
     <div aria-live="polite">
       ${children}
       <${MergeReceipt} columns=${columns} />
-      <${PurchaseReceipt} purchase=${purchase} />
+      ${!columns.receipt.value && html`<${PurchaseReceipt} purchase=${purchase} />`}
     </div>
     <div class=${`regions ${all.length > 3 ? 'many' : ''}`} ref=${regions} style=${{ '--rows': rows }}>
       ${all.map((column) => html`<${Region} key=${column.region.name} column=${column} columns=${columns} customer=${customer} />`)}

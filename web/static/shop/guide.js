@@ -45,7 +45,7 @@ function stepsFor(/** @type {Columns} */ { all: [here, there] }) {
 /** The step that is due, or -1 where the cart does not lend itself to them. */
 function progress(/** @type {Columns} */ { all: [here, there], receipt, history, purchase }, /** @type {number} */ before) {
   if (receipt.value) return 4;
-  if (before === 4 || purchase.sales.value.length > 0 || !here.replica.lines.value) return -1;
+  if (before === 4 || purchase.sales.value.length > 0 || !here.replica.lines.value || !here.paired.value || there.down.value) return -1;
   if (here.cut.value !== 'alone' && before === 3) return 3;
   const mug = mugIn(there);
   if (!mug) return -1;

@@ -21,10 +21,11 @@ function judge(/** @type {Columns} */ { all, agreement, purchase, sharing, recei
   if (guests > 0) return [`Her cart, on ${counted(sharing.value.length, 'device')}`, `${counted(guests, 'other')} still ${guests === 1 ? 'has' : 'have'} a guest’s cart.`];
   const lacking = all.filter(({ region }) => !regions.includes(region.name)).map(({ region }) => region.place);
   if (lacking.length > 0) return [`In ${regions.length} of ${all.length} regions`, `No node shows the cart in ${listed(lacking)}.`, true];
-  if (healed !== undefined) return ['One cart again', `The same in every region, ${duration(healed)} after the cut was healed.`];
+  if (all.some(({ replica }) => replica.saving.value === 'repeating')) return ['A change waits', 'What is saved is the same in every region.', true];
+  if (healed !== undefined) return ['One cart again', `The same everywhere, ${duration(healed)} after reconnecting.`];
   const delays = Object.values(history.value?.events.at(-1)?.seen ?? {});
   const timed = fresh && delays.length === all.length;
-  return ['One version', `The cart is the same in every region${timed ? `, ${duration(Math.max(...delays))} after its last change` : ''}.`];
+  return ['One version', timed ? `The same everywhere, ${duration(Math.max(...delays))} after the change.` : 'The cart is the same in every region.'];
 }
 
 export function Headline(/** @type {{ title: string, lead: ComponentChildren, columns: Columns | null }} */ { title, lead, columns }) {

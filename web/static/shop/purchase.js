@@ -1,5 +1,6 @@
 // @ts-check
 // Presses of "Buy" that belong together, and the receipt of what they came to.
+import { useEffect } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { batch, computed, signal } from '../vendor/signals.js';
 import { inWords } from '../cart/lines.js';
@@ -43,6 +44,7 @@ export class Purchase {
 
 export function PurchaseReceipt(/** @type {{ purchase: Purchase }} */ { purchase }) {
   const [presses, sales] = [purchase.presses.value, purchase.sales.value];
+  useEffect(() => void (sales.length > 0 && scrollTo(0, 0)), [sales.length]);
   if (sales.length === 0) return null;
   const left = sales[0].column.replica.lines.value ?? [];
   return html`

@@ -74,7 +74,7 @@ function Nodes(/** @type {{ column: Column }} */ { column: { region, node, picke
 }
 
 /** The region's nodes that do not run, and where the cart is instead. */
-function Outages(/** @type {{ column: Column }} */ { column: { region, node, down } }) {
+function Outages(/** @type {{ column: Column }} */ { column: { region, node, down, cut, paired } }) {
   const out = state.value?.nodes.filter((each) => each.region === region.name && each.state !== 'running') ?? [];
   return html`
     <div role="status">
@@ -83,6 +83,7 @@ function Outages(/** @type {{ column: Column }} */ { column: { region, node, dow
           <span>${name} was ${state}. ${i === out.length - 1 && (down.value ? 'Clicks wait in this page.' : `The cart goes on at ${node.value}.`)}</span>
           <button onClick=${() => changeNode(name, 'running')}>Start<span class="unseen"> ${name}</span></button>
         </p>`)}
+      ${cut.value === 'alone' && !paired.value && !down.value && html`<p class="outage">A change is saved once two nodes hold it, and ${node.value} is alone.</p>`}
     </div>`;
 }
 

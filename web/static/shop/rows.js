@@ -40,10 +40,11 @@ export function Rows(/** @type {{ columns: Columns, column: Column }} */ { colum
       ${rows.map((row) => {
         const line = lineIn(column, row);
         const differs = peers.some((peer) => lineIn(peer, row)?.quantity !== line?.quantity);
-        const waits = shared && waiting(columns, column, row);
+        const unsaved = replica.unsaved.value.includes(row.key);
+        const waits = unsaved ? 'changed, not saved yet' : shared && waiting(columns, column, row);
         return html`
           <${line ? Item : Absent} key=${row.key} replica=${replica} line=${line ?? row} differs=${differs} sold=${!line && changes(columns, column, row).at(-1)?.cause === 'sale'}>
-            ${line?.id && html`
+            ${line?.id && !unsaved && html`
               <a href=${to(address.value.pathname, { why: line.id, in: region.name })} aria-label=${`Why ${line.quantity} × ${line.title}?`}>Why ${line.quantity}?</a>`}
             ${waits && html`<span class="waits">${waits}</span>`}
             ${differs && columns.apart.value && html`

@@ -11,7 +11,7 @@ import { did, nameOf } from './words.js';
 
 /** What became of a step or, if it counts, what its author had not seen. */
 function remark(/** @type {Step[]} */ steps, /** @type {Step} */ { event, takers, missed }) {
-  if (takers.length > 0) return `cancelled by ${takers.map((place) => nameOf(steps[place].event)).join(' and ')}`;
+  if (takers.length > 0) return `taken out by ${takers.map((place) => nameOf(steps[place].event)).join(' and ')}`;
   if (!event.counts) return event.kind === 'set' ? 'replaced by a later one' : 'sent twice, counts once';
   if (missed.length > 1) return `had not seen ${missed.length} of the others`;
   return missed.length === 1 ? `had not seen ${nameOf(steps[missed[0]].event)}` : '';
