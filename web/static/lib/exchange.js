@@ -9,9 +9,9 @@ import { signal } from '../vendor/signals.js';
 
 export const exchange = signal(/** @type {Exchange | null} */ (null));
 
-/** `fetch`, which takes note of what is written through the API of a node. */
+/** `fetch`, which takes note of what is written through the API of a node. No click makes a cart, so that is left out. */
 export async function traced(/** @type {string} */ url, /** @type {RequestInit} */ init) {
-  if (init.method === 'GET' || !url.includes('/v1/')) return fetch(url, init);
+  if (init.method === 'GET' || !/\/v1\/\w+\//.test(url)) return fetch(url, init);
   const sent = (exchange.value = { url, init });
   const began = performance.now();
   const response = await fetch(url, init);

@@ -13,6 +13,9 @@ import { Floor } from '../shop/floor.js';
 import { Guide } from '../shop/guide.js';
 import { Headline } from '../shop/headline.js';
 
+const lead = 'Every region takes every change at once, and tells the others. Cut one off, change the cart on both sides, connect it again, and read what became of each change.';
+const leadOfOne = 'Two nodes hold every change before it is answered. Kill one, and see the cart go on at another.';
+
 export function Shop() {
   const [cart, count] = [shopper.value, regionCount.value];
   useEffect(() => void (count && !cart && findCart()), [count, cart]);
@@ -23,7 +26,7 @@ export function Shop() {
   return html`
     <div class="shop" style=${{ '--columns': count || 3 }}>
       <${Headline} columns=${columns} title=${`One cart, open in ${spelt(count || 3)} ${count === 1 ? 'region' : 'regions'}`}
-        lead="Every region takes every change at once, and tells the others. Cut one off, change the cart on both sides, connect it again, and read what became of each change." />
+        lead=${count === 1 ? leadOfOne : lead} />
       ${columns && html`<${Floor} key=${cart?.id} columns=${columns}><${Guide} columns=${columns} /><//>`}
     </div>`;
 }
