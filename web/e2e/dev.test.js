@@ -41,6 +41,16 @@ inBrowser('a login merges the guest’s cart into hers, in all tabs', {}, async 
   await says(cart(second), /Total €71\.00/);
 });
 
+inBrowser('an open tab logs an erased customer out', { expected: /\b410\b/ }, async (page) => {
+  await page.goto('/');
+  await press(page, 'Log in');
+  await says(cart(page), /Logged in as Mia/);
+  assert.ok((await page.request.delete('/v1/customers/Mia')).ok());
+  await page.getByRole('button', { name: 'Log in' }).waitFor();
+  await page.waitForURL(/cart=/); // a guest's
+  assert.deepEqual((await (await page.request.get('/v1/carts?customer_id=Mia')).json()).carts, []);
+});
+
 inBrowser('two tabs pay at once: one order, and what was added meanwhile stays', { expected: /\b409\b.*\/complete\)/ }, async (page) => {
   await page.goto('/');
   await press(page, 'Add Teapot');

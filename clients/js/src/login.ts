@@ -13,6 +13,12 @@ type Fields = Record<string, string>;
 /** Returns the headers that name the customer, or nothing for a guest. It is asked before each request. */
 export type Credentials = () => Fields | undefined | Promise<Fields | undefined>;
 
+export interface ShopOptions extends Options {
+  credentials?: Credentials;
+  /** Is told that the back office has erased the customer. Her credentials are not used again before the next `logIn`. */
+  onErased?: () => void;
+}
+
 /** A request to a path below `/v1`, as the shopper. */
 export type Ask = (method: string, path: string, headers?: Fields, body?: object) => Promise<Response>;
 
@@ -42,7 +48,7 @@ export class Login {
   /** Whether a node has taken the credentials since `logIn` was called. Until then the cart may be that of the customer before. */
   #accepted = false;
 
-  constructor(options: Options & { name: string; credentials?: Credentials }) {
+  constructor(options: ShopOptions & { name: string }) {
     this.#options = options;
   }
 
@@ -57,24 +63,25 @@ export class Login {
     return () => new Promise<MergeReport | undefined>((resolve, reject) => {
       this.#accepted = false;
       this.#waiting.push({ resolve, reject });
-      Promise.resolve(this.#options.credentials?.()).then((customer) => (customer ? client.refresh() : this.#fail({ detail: 'There are no credentials.' })), reject);
+      this.#change(() => ({ erased: false }))
+        .then(() => this.#customer())
+        .then((customer) => (customer ? client.refresh() : this.#fail({ detail: 'There are no credentials.' })), reject);
     });
   }
 
   ask: Ask = async (method, path, headers, body) =>
     this.#send(`${baseURL(this.#options.url)}/v1${path}`, {
       method, headers: { ...headers, ...(body && { 'Content-Type': 'application/json' }) }, body: JSON.stringify(body), signal: AbortSignal.timeout(patience),
-    }, await this.#options.credentials?.());
+    }, await this.#customer());
 
   /** Makes a request of the client's, or the one that is due in its place. */
   fetch: Fetch = async (url, init) => {
-    const { store, name, key, currency, credentials } = this.#options;
-    const customer = await credentials?.();
+    const customer = await this.#customer();
     if (url.endsWith('/tickets')) return this.#send(url, init, customer);
-    const state = (await inTurn(() => load(store, name))) ?? initial(key, currency);
+    const state = await this.#state();
     if (!customer) {
       // Her cart is not for whoever uses the browser next, even where a node would show it.
-      const left = credentials && state.cart.customer_id;
+      const left = this.#options.credentials && state.cart.customer_id;
       return left ? Response.json({ type: '/problems/cart-not-found', detail: 'The customer has logged out.' }, { status: 404 }) : this.#send(url, init);
     }
     const response = await this.#asCustomer(url, init, customer, state);
@@ -82,6 +89,10 @@ export class Login {
     if (response.status === 401 || response.status === 403) {
       this.#fail(await bodyOf(response));
       throw new Error('the credentials are refused'); // the queue waits for better ones
+    }
+    if (response.status === 410 && !this.#waiting.length && (await bodyOf(response)).type === '/problems/customer-erased') {
+      await this.#change(() => ({ erased: true })); // or a tab that was left open would store her id again, with a new cart
+      this.#options.onErased?.();
     }
     return response;
   };
@@ -115,9 +126,23 @@ export class Login {
     if (!cart.line_items) return response;
     this.#report = merge_report;
     const change = move({ cart, context: response.headers.get('Cart-Context') ?? '' });
-    await inTurn(() => transact(this.#options.store, this.#options.name, (state = from) =>
-      ({ ...state, ...(state.key?.id === from.key?.id && change(state)), round: state.round + 1 })));
+    await this.#change((state) => ({ ...(state.key?.id === from.key?.id && change(state)), round: state.round + 1 }));
     return response;
+  }
+
+  async #customer() {
+    const customer = await this.#options.credentials?.();
+    return customer && !(await this.#state()).erased ? customer : undefined;
+  }
+
+  async #state() {
+    const { store, name, key, currency } = this.#options;
+    return (await inTurn(() => load(store, name))) ?? initial(key, currency);
+  }
+
+  #change(change: Change) {
+    const { store, name, key, currency } = this.#options;
+    return inTurn(() => transact(store, name, (state = initial(key, currency)) => ({ ...state, ...change(state) })));
   }
 
   #send(url: string, init: RequestInit, customer?: Fields) {

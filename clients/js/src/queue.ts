@@ -32,6 +32,8 @@ export interface State {
   refused: (Refusal & { at: number; round: number })[];
   /** Counts the changes that senders made. Within a round the queue only grows. */
   round: number;
+  /** The customer was erased, and has not logged in since. */
+  erased?: boolean;
 }
 
 export const initial = (key?: CartKey, currency?: string): State => ({ key, cart: { currency }, context: '', queue: [], refused: [], round: 0 });

@@ -1,17 +1,13 @@
 // `cartd-client/shop`: the cart of `cartd-client`, with login and checkout.
 import { checkouts, type Checkouts } from './checkout.js';
-import type { CartClient, Options } from './client.js';
-import { Login, type Credentials } from './login.js';
+import type { CartClient } from './client.js';
+import { Login, type Credentials, type ShopOptions } from './login.js';
 import { openCart as open } from './open.js';
 import { defaultName, defaultStore } from './store.js';
 import type { MergeReport } from './types.js';
 
 export type * from './index.js';
-export type { Credentials };
-
-export interface ShopOptions extends Options {
-  credentials?: Credentials;
-}
+export type { Credentials, ShopOptions };
 
 export interface ShopClient extends CartClient, Checkouts {
   /**

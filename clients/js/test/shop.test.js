@@ -4,7 +4,7 @@ import { createHmac, randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { after, test } from 'node:test';
-import { Cartd, app, proxy, quantities, until } from './harness.js';
+import { Cartd, app, problem, proxy, quantities, until } from './harness.js';
 
 const { openCart } = await import(createRequire(`${app}/`).resolve('cartd-client/shop'));
 const secret = randomUUID();
@@ -82,6 +82,20 @@ test('the queue waits for a new token, and a logout leaves her cart behind', asy
   laptop.cart.refresh();
   await until(() => laptop.cart.key?.token);
   assert.deepEqual(quantities(laptop.cart.current), {});
+});
+
+test('an erased customer stays a guest, also after a reload, until she logs in', async (t) => {
+  const options = { store: new Map(), name: 'erased', onErased: t.mock.fn() };
+  const { as, cart, way } = await open(t, customer(), options);
+  const hers = cart.key.id;
+  way.fault = ({ url }) => url.includes(hers) && problem(410, 'customer-erased');
+  await assert.rejects(cart.add(mug), refusedAs('customer-erased'));
+  await until(() => cart.key?.token);
+  cart.close();
+  const { cart: reloaded } = await open(t, as, options);
+  assert.deepEqual([reloaded.current.customer_id, options.onErased.mock.callCount()], [null, 1]);
+  await reloaded.logIn();
+  assert.ok(reloaded.current.customer_id);
 });
 
 test('a checkout has what was shown, or is refused', async (t) => {

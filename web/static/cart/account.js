@@ -16,7 +16,11 @@ const stored = () => (trusted && localStorage.getItem(item)) || '';
 export const customer = signal(stored());
 addEventListener('storage', () => (customer.value = stored()));
 
-export const credentials = () => (stored() ? { 'Cart-Customer': encodeURIComponent(stored()) } : undefined);
+/** What the cart's client needs to follow her. */
+export const session = {
+  credentials: () => (stored() ? { 'Cart-Customer': encodeURIComponent(stored()) } : undefined),
+  onErased: () => become(''),
+};
 
 /** Her cart right after the login, with the units that the guest's brought. */
 const merged = signal(/** @type {(Line & { came: number })[]} */ ([]));

@@ -3,7 +3,7 @@
 import { useEffect, useLayoutEffect, useMemo, useState } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { useSignal } from '../vendor/signals.js';
-import { Account, closeWelcome, credentials, customer, Welcome } from '../cart/account.js';
+import { Account, closeWelcome, customer, session, Welcome } from '../cart/account.js';
 import { Aside } from '../cart/aside.js';
 import { Item } from '../cart/lines.js';
 import { Outcome } from '../cart/outcome.js';
@@ -23,7 +23,7 @@ import { address, go, to } from '../lib/page.js';
 async function open() {
   const options = await storefrontCart();
   const own = options.currency !== undefined;
-  return { own, replica: new Replica({ ...options, ...(own && { credentials }) }) };
+  return { own, replica: new Replica({ ...options, ...(own && session) }) };
 }
 
 export function Storefront() {
