@@ -298,10 +298,10 @@ func (n *Node) close() error {
 	return err
 }
 
-// Wire is [replication.Core.Wire], but MinWire until this node has joined, and has heard of another region where it was
+// Wire is [replication.Core.Wire], but MinWire until this node has joined, and knows or recalls another region where it was
 // told of any: before that it does not know who is there.
 func (n *Node) Wire() uint64 {
-	if n.members.state() == replication.Joining || len(n.o.JoinWAN) > 0 && !n.core.KnowsRegions() {
+	if n.members.state() == replication.Joining || n.core.AwaitsRegions() {
 		return replication.MinWire
 	}
 	return n.core.Wire()

@@ -1,9 +1,13 @@
 package main
 
 import (
+	"bytes"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -107,4 +111,39 @@ func TestLedgersAreCompared(t *testing.T) {
 	}
 	other.halt()
 	first.sellAll(first.create(1))
+}
+
+func TestDamagedLedgerStopsNoCarts(t *testing.T) {
+	t.Parallel()
+	for name, damage := range map[string]func([]byte) []byte{
+		"no database": func([]byte) []byte { return bytes.Repeat([]byte("rubbish "), 1024) },
+		"cut short":   func(b []byte) []byte { return b[:len(b)/2] },
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			p := start(t, dir)
+			p.sellAll(p.addToOwn("anna", 1))
+			p.terminate()
+			file := filepath.Join(dir, "ledger.db")
+			whole, err := os.ReadFile(file)
+			if err = errors.Join(err, os.WriteFile(file, damage(whole), 0o600)); err != nil {
+				t.Fatal(err)
+			}
+
+			p = start(t, dir)
+			p.wantNoSale()
+			p.addToOwn("anna", 1)
+			p.awaitCheck("ledger", file)
+			p.awaitStatus(t, "cannot be opened, and nothing is sold: "+file)
+			if a := p.must("DELETE", "/v1/customers/anna", ""); a.status != http.StatusServiceUnavailable {
+				t.Errorf("an erasure that cannot reach her checkouts gets %d %s", a.status, a.body)
+			}
+			if code := p.terminate(); code != 0 || !strings.Contains(p.output(), "the ledger cannot be opened") {
+				t.Errorf("exit code %d, after\n%s", code, p.output())
+			}
+			if left, err := os.ReadFile(file); err != nil || !bytes.Equal(left, damage(whole)) {
+				t.Errorf("the file was not left alone: %v", err)
+			}
+		})
+	}
 }

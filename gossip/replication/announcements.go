@@ -23,10 +23,11 @@ const (
 
 // Announcement is what one or more processes of a region say on a topic.
 type Announcement struct {
-	Topic, Value string // any bytes
-	Region       string
-	Node         string // the first of them, by name
-	Nodes        int    // how many they are
+	Topic  string `json:"topic"` // any bytes
+	Value  string `json:"value"` // too
+	Region string `json:"region"`
+	Node   string `json:"node"`  // the first of them, by name
+	Nodes  int    `json:"nodes"` // how many they are
 }
 
 // bulletin is all that a process, or a region, announces.
@@ -62,11 +63,9 @@ func (c *Core) Announce(topic, value string) error {
 func (c *Core) Announcements(topic string) (others []Announcement, complete bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	others, complete = c.peersAnnouncements(), c.heardPeers() && !c.missesRegions()
-	for _, r := range c.regions {
-		if !r.forgotten() {
-			others, complete = append(others, r.bulletin.entries...), complete && r.bulletin.known
-		}
+	others, complete = c.peersAnnouncements(), c.heardPeers() && !c.awaitsRegions()
+	for _, r := range c.records() {
+		others, complete = append(others, r.Announcements...), complete && r.Announced
 	}
 	return slices.DeleteFunc(others, func(a Announcement) bool { return a.Topic != topic }), complete
 }

@@ -70,6 +70,7 @@ type Core struct {
 	draining      bool // this node is about to leave
 
 	announced map[string]string // by this process, by topic
+	recalled  []RegionRecord    // nil where no earlier process has heard of another region
 	informed  bool              // it has heard all of its peers once
 
 	agreed        reading     // of this node's clock, when another one agreed with it last, or at the start

@@ -11,19 +11,15 @@ func (c *Core) Wire() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	wire := c.wireHere()
+	for _, r := range c.onlyRecalled() {
+		wire = min(wire, max(r.Wire, MinWire))
+	}
 	for _, r := range c.regions {
 		if !r.forgotten() {
 			wire = min(wire, c.wireOf(r))
 		}
 	}
 	return wire
-}
-
-// KnowsRegions reports whether this node has heard of any remote region.
-func (c *Core) KnowsRegions() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return len(c.regions) > 0
 }
 
 // wireHere returns the greatest version that all members of this region know. The mutex is held.
@@ -35,13 +31,17 @@ func (c *Core) wireHere() uint64 {
 	return wire
 }
 
-// wireOf returns the same of another region: what that has told, or before that what its bridges know. The mutex is held.
+// wireOf returns the same of another region: what that has told, or before that what its bridges know, or what is recalled.
+// The mutex is held.
 func (c *Core) wireOf(r *region) uint64 {
 	wire := r.wire
 	for _, p := range c.remoteBridges {
 		if r.wire == 0 && p.who.Region == r.name {
 			wire = min(cmp.Or(wire, MaxWire), p.knows())
 		}
+	}
+	if wire == 0 {
+		wire = c.recalledOf(r).Wire
 	}
 	return max(wire, MinWire)
 }

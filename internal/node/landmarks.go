@@ -35,7 +35,7 @@ func (n *Node) watchDatabase(ctx context.Context, db *postgres.Store, c *Config)
 			return
 		}
 		kept, keptAt = seen, time.Now()
-		if err := writeLandmarks(c.DataDir, seen); err != nil {
+		if err := replaceJSON(c.DataDir, landmarksName, seen); err != nil {
 			n.log.Warn("what the database is known by cannot be kept for the next start", "error", err)
 		}
 	}
@@ -70,16 +70,17 @@ func (n *Node) keptLandmarks() *postgres.Landmarks {
 	return kept
 }
 
-func writeLandmarks(dir string, l *postgres.Landmarks) error {
+// replaceJSON writes a file so that a crash leaves either the old one or the new one.
+func replaceJSON(dir, name string, content any) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(dir, "."+landmarksName+".*")
+	f, err := os.CreateTemp(dir, "."+name+".*")
 	if err != nil {
 		return err
 	}
-	if err = errors.Join(json.NewEncoder(f).Encode(l), f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), filepath.Join(dir, landmarksName))
+	if err = errors.Join(json.NewEncoder(f).Encode(content), f.Sync(), f.Close()); err == nil {
+		err = os.Rename(f.Name(), filepath.Join(dir, name))
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(f.Name()))

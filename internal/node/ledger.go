@@ -12,6 +12,7 @@ import (
 	fileledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/postgres"
+	"cartd/cart/sqlite"
 )
 
 // HasLedger reports whether a node is given one, or has a store that all who sell share.
@@ -19,7 +20,7 @@ func (c *Config) HasLedger() bool {
 	return c.Checkout.LedgerURL != "" || c.Cluster.Keys == nil || c.DatabaseURL != "" && c.Cluster.WANListen == ""
 }
 
-// openLedger opens that of the node, if it has one. A database that is away hinders no start: carts do not wait for it.
+// openLedger opens that of the node, if it has one. One that is away or damaged hinders no start: carts do not wait for it.
 func (n *Node) openLedger(ctx context.Context) (err error) {
 	c, s := &n.config, &n.sales
 	if c.Hooks.Ledger != nil || !c.HasLedger() {
@@ -30,7 +31,7 @@ func (n *Node) openLedger(ctx context.Context) (err error) {
 		s.ledger, s.at, err = n.connectLedger(ctx, url, o)
 	} else {
 		s.at = filepath.Join(c.DataDir, fileledger.FileName)
-		s.ledger, err = fileledger.Open(ctx, c.DataDir, o)
+		s.ledger, err = n.openLedgerFile(ctx, o)
 	}
 	if err != nil {
 		return err
@@ -38,6 +39,24 @@ func (n *Node) openLedger(ctx context.Context) (err error) {
 	n.onStop(stopTimeout, func(context.Context) error { return s.ledger.Close() })
 	return nil
 }
+
+// openLedgerFile never replaces a file that cannot be opened, nor tries it again: it may be all there is of the sales.
+func (n *Node) openLedgerFile(ctx context.Context, o sqlledger.Options) (*sqlledger.Ledger, error) {
+	l, err := fileledger.Open(ctx, n.config.DataDir, o)
+	if err == nil || ctx.Err() != nil || errors.Is(err, sqlite.ErrNewerSchema) {
+		return l, err
+	}
+	n.log.Error("the ledger cannot be opened, and nothing is sold: mend or restore the file, and start again", "error", err)
+	n.sales.unopened = err
+	return sqlledger.New(unopenedLedger{err}, o, nil), nil
+}
+
+// unopenedLedger refuses everything. With no ledger at all, an erasure would succeed and leave the customer in the file.
+type unopenedLedger struct{ why error }
+
+func (u unopenedLedger) Run(context.Context, sqlledger.Transaction) error { return u.why }
+func (u unopenedLedger) ID() (string, error)                              { return "", u.why }
+func (unopenedLedger) Close() error                                       { return nil }
 
 func (n *Node) connectLedger(ctx context.Context, url string, common sqlledger.Options) (l *sqlledger.Ledger, at string, err error) {
 	if at, err = postgres.Address(url); err != nil {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync/atomic"
@@ -26,6 +27,7 @@ type sales struct {
 	checkouts atomic.Pointer[checkout.Service]
 	ledger    *sqlledger.Ledger // nil where there is none, or that of the hooks
 	at        string            // where it is, without a password
+	unopened  error             // why its file could not be opened
 	gate      ledgerGate
 	counts    atomic.Pointer[sqlledger.Stats] // as the ledger last told them
 	webhooks  *webhook.Sender                 // nil where none are sent
@@ -130,7 +132,7 @@ func (n *Node) checkoutStatus() *status.Checkout {
 		c.LedgerErr = refusal.Err // without what clients are told
 	}
 	z := &status.Checkout{
-		At: s.at, LastError: textOf(c.LedgerErr), NotSetUp: n.config.neverSetUp(c.LedgerErr),
+		At: s.at, LastError: textOf(cmp.Or(s.unopened, c.LedgerErr)), Unopened: s.unopened != nil, NotSetUp: n.config.neverSetUp(c.LedgerErr),
 		Opened: c.Opened, Completed: c.Completed, Cancelled: c.Cancelled, Expired: c.Expired, Conflicts: c.Conflicts,
 		Unavailable: c.Unavailable, Abandoned: c.Abandoned, Uncleared: c.Uncleared, NeverCleared: c.NeverCleared,
 	}

@@ -69,6 +69,9 @@ func (n *Node) startService(ctx context.Context) error {
 	if db, ok := n.store.(timekeeper); ok {
 		n.background(func(ctx context.Context) { reportDatabaseTime(ctx, db, n.region.Core()) })
 	}
+	if c.Cluster.WANListen != "" {
+		n.background(n.noteRegions)
+	}
 	left := n.takeUpUnsaved()
 	n.background(func(ctx context.Context) { n.settleUnsaved(ctx, left) })
 	n.onStop(c.Cluster.FlushTime+stopTimeout, n.flush)

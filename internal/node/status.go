@@ -42,6 +42,7 @@ func (n *Node) Status() *status.Document {
 		fillLags(z, carts.Abroad)
 		z.Wire = n.region.Wire()
 		z.Abroad, z.WANSeeds = n.region.Core().Abroad(), len(n.config.Cluster.JoinWAN)
+		z.AwaitsRegions, z.RecalledRegions = n.region.Core().AwaitsRegions(), n.region.Core().Recalled()
 		z.Forwards.ForOthers = n.forwards.forOthers.Load()
 		offset, bad := n.region.Core().ClockSkew()
 		z.Clock = status.Clock{Offset: offset.Seconds(), Bad: bad}

@@ -2,6 +2,7 @@ package status
 
 import (
 	"cmp"
+	"slices"
 	"time"
 )
 
@@ -13,6 +14,7 @@ type Checkout struct {
 	At         string `json:"ledger_at"`
 	LedgerID   string `json:"ledger_id,omitempty"`  // once it has answered
 	LastError  string `json:"last_error,omitempty"` // while it does not
+	Unopened   bool   `json:"unopened,omitempty"`   // its file could not be opened at the start
 	NotSetUp   bool   `json:"not_set_up,omitempty"` // nobody asked for it, and the node may not make its tables
 	Refusal    string `json:"refusal,omitempty"`    // another node has another ledger
 	Uncompared bool   `json:"uncompared,omitempty"` // not all nodes have told theirs yet
@@ -54,6 +56,11 @@ func (c *Checkout) Unserved() string {
 	return "not all nodes and regions have told their ledgers yet"
 }
 
+// cutOff reports whether a region that counts cannot be reached.
+func (z *Document) cutOff() bool {
+	return len(z.RecalledRegions) > 0 || slices.ContainsFunc(z.Regions, func(r Region) bool { return !r.Reachable })
+}
+
 func (all *findings) checkout(z *Document) {
 	c := z.Checkout
 	if c == nil {
@@ -62,8 +69,12 @@ func (all *findings) checkout(z *Document) {
 	switch {
 	case c.NotSetUp:
 		all.add(OK, "ledger", "there is no checkout until the owner of the database runs cartd migrate")
+	case c.Unopened:
+		all.add(AtRisk, "ledger", "cannot be opened, and nothing is sold: %s; mend or restore the file, and start again", c.LastError)
 	case c.Refusal != "":
 		all.add(AtRisk, "ledger", "nothing is sold: %s", c.Refusal)
+	case c.LastError == "" && c.Uncompared && z.cutOff():
+		all.add(AtRisk, "ledger", "nothing is sold until all regions have told their ledgers: reach them, or forget one that is lost for good")
 	case c.LastError == "", z.Store != nil && z.Store.At == c.At && !z.takes(): // that is told of the database
 	default:
 		all.add(AtRisk, "ledger", "does not answer, and nothing is sold: %s", c.LastError)

@@ -42,6 +42,8 @@ type Document struct {
 
 	WANSeedsStale    bool     `json:"wan_seeds_stale,omitempty"`   // no node of another region answers at the addresses of --join-wan
 	ForgottenRegions []string `json:"forgotten_regions,omitempty"` // that nobody misses any more
+	RecalledRegions  []string `json:"recalled_regions,omitempty"`  // not heard of since the start, that count as they were before it
+	AwaitsRegions    bool     `json:"awaits_regions,omitempty"`    // none is known or recalled, so nothing new is used
 
 	Streams int64           `json:"streams"`         // of events, that clients have open here
 	Files   map[string]File `json:"files,omitempty"` // that are read again when they change, by their flags

@@ -321,6 +321,16 @@ func (all *findings) upgrade(z *Document) {
 	if len(z.Outdated) > 0 {
 		all.add(OK, "upgrade", "what is new waits for %s", strings.Join(z.Outdated, ", "))
 	}
+	const remedy = "if no other region will come back, restart without --join-wan"
+	switch recalled := strings.Join(z.RecalledRegions, ", "); {
+	case z.AwaitsRegions:
+		all.add(AtRisk, "waiting", "customers and checkout wait until another region is heard of, or the %s tells of one; %s", z.storeName(), remedy)
+	case recalled == "":
+	case z.Ready && z.Wire < gossip.MaxWire && len(z.Outdated) == 0:
+		all.add(AtRisk, "waiting", "what is new waits for regions that were not all upgraded when last heard of: %s; %s", recalled, remedy)
+	default:
+		all.add(OK, "recalled", "not heard of since the start: %s; versions, customer keys and ledgers there count as they were; %s", recalled, remedy)
+	}
 }
 
 func (all *findings) files(z *Document) {

@@ -141,6 +141,14 @@ func TestJudge(t *testing.T) {
 			"two regions of one name", func(z *Document) { regions(z); z.WANStrays = []string{"10.1.0.1:7946/d4", "10.1.0.2:7946/e5"} }, AtRisk,
 			"regions: nodes that say they are of eu, and are not linked within it, such as 10.1.0.1:7946: 2; it is cut in two, or two regions have one name",
 		},
+		{
+			"an old region is recalled", func(z *Document) { z.RecalledRegions, z.Wire = []string{"us"}, 1 }, AtRisk,
+			"waiting: what is new waits for regions that were not all upgraded when last heard of: us; if no other region will come back, restart without --join-wan",
+		},
+		{
+			"a region never told its ledger", func(z *Document) { z.RecalledRegions, z.Checkout = []string{"us"}, &Checkout{Uncompared: true} }, AtRisk,
+			"ledger: nothing is sold until all regions have told their ledgers: reach them, or forget one that is lost for good",
+		},
 		{"the first region", func(z *Document) { regions(z); z.Regions = nil }, OK, ""},
 		{"a region lags", func(z *Document) { regions(z).Lag = 8 }, AtRisk, "lag: what arrives from us is up to 8s old"},
 		{"a region catches up", func(z *Document) {

@@ -1,0 +1,84 @@
+package replication
+
+import "slices"
+
+// A region that cannot be reached counts as it was, and a process that starts learns that from its peers. Where all of them start
+// at once, records from before take their place: for versions and announcements, and for nothing that concerns carts.
+
+// RegionRecord is what another region told last. It can be kept as JSON where announcements are text.
+type RegionRecord struct {
+	Region        string         `json:"region"`
+	Wire          uint64         `json:"wire"`
+	Announced     bool           `json:"announced"` // it has told its announcements, if only that there are none
+	Announcements []Announcement `json:"announcements,omitempty"`
+}
+
+// Records returns one for each other region that is not forgotten, or nil where this process has heard of none.
+func (c *Core) Records() []RegionRecord {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.regions) == 0 {
+		return nil
+	}
+	return c.records()
+}
+
+// Recall takes the [Core.Records] of an earlier process of this region. All of them count while regions are expected and none is
+// known; after that, those of the known regions, until these tell for themselves.
+func (c *Core) Recall(records []RegionRecord) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.recalled = records
+}
+
+// AwaitsRegions reports whether there are other regions, of which this node neither knows nor recalls anything.
+func (c *Core) AwaitsRegions() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.awaitsRegions()
+}
+
+func (c *Core) awaitsRegions() bool { return c.missesRegions() && c.recalled == nil }
+
+// Recalled names the regions that count by their records alone.
+func (c *Core) Recalled() (names []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, r := range c.onlyRecalled() {
+		names = append(names, r.Region)
+	}
+	return names
+}
+
+// records returns those of the regions that count. The mutex is held.
+func (c *Core) records() []RegionRecord {
+	all := append([]RegionRecord{}, c.onlyRecalled()...)
+	for _, r := range c.regions {
+		if r.forgotten() {
+			continue
+		}
+		record := c.recalledOf(r)
+		record.Wire = c.wireOf(r)
+		if r.bulletin.known {
+			record.Announced, record.Announcements = true, r.bulletin.entries
+		}
+		all = append(all, record)
+	}
+	return all
+}
+
+// onlyRecalled returns the records that count though their regions are not known. The mutex is held.
+func (c *Core) onlyRecalled() []RegionRecord {
+	if c.missesRegions() {
+		return c.recalled
+	}
+	return nil
+}
+
+// recalledOf returns the record of a region, or an empty one. The mutex is held.
+func (c *Core) recalledOf(r *region) RegionRecord {
+	if i := slices.IndexFunc(c.recalled, func(record RegionRecord) bool { return record.Region == r.name }); i >= 0 {
+		return c.recalled[i]
+	}
+	return RegionRecord{Region: r.name}
+}

@@ -1,0 +1,50 @@
+package replication
+
+import (
+	"testing"
+	"time"
+)
+
+func TestRecalledRegionCountsUntilItTells(t *testing.T) {
+	s := connected(t, 0, expectRegions)
+	s.start("eu", 1)
+	a := s.actors[0]
+	expectTold := func(when string, wire uint64, announcements int, complete bool) {
+		t.Helper()
+		s.run(time.Second)
+		heard, all := a.Announcements("key")
+		expect(t, "version, announcements, complete "+when, []any{a.Wire(), len(heard), all}, []any{wire, announcements, complete})
+	}
+	expect(t, "it waits without records", a.AwaitsRegions(), true)
+	a.Recall([]RegionRecord{{Region: "us", Wire: MinWire}})
+	expectTold("of an earlier release", MinWire, 0, false)
+	a.Recall([]RegionRecord{{"us", MaxWire, true, []Announcement{{"key", "k", "us", "b", 1}}}})
+	expectTold("of this release", MaxWire, 1, true)
+	expect(t, "caught up", a.CaughtUp(), false)
+	expect(t, "it has records of its own", a.Records() != nil, false)
+
+	for _, m := range []Member{memberIn("us", 2), memberIn("us", 3)} {
+		m.MaxWire = MaxWire
+		s.add(m)
+	}
+	s.meet()
+	s.bridge()
+	expectTold("when it is known, and has not told", MaxWire, 1, true)
+	s.connect()
+	expectTold("when it has", MaxWire, 0, true)
+}
+
+func TestForgottenRegionIsNotAwaitedAfterARestart(t *testing.T) {
+	before := connectedRegions(t, 1, "eu us")
+	before.destroy("us")
+	before.run(2 * forgetAfter)
+	eu := before.in("eu")[0]
+	expect(t, "records of a lost region", len(eu.Records()), 1)
+	expect(t, "forgetting", eu.Forget("us"), nil)
+	expect(t, "records of a forgotten one", len(eu.Records()), 0)
+
+	s := connected(t, 0, expectRegions)
+	s.start("eu", 1)
+	s.actors[0].Recall(eu.Records())
+	expect(t, "it waits", s.actors[0].AwaitsRegions(), false)
+}

@@ -1,0 +1,123 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"time"
+
+	"cartd/gossip/replication"
+)
+
+// What other regions told last is noted where the carts are. So a region whose nodes all restart while it is cut off goes on
+// serving customers and selling, if it did before.
+
+const (
+	noteRegionsEvery = time.Second
+	regionsNoteAge   = time.Minute // when the same is written again: the database may have lost it
+	regionsNoteName  = "cartd-regions.json"
+	maxRegionsNote   = 1 << 20 // bytes of that file
+)
+
+type regionsNote struct {
+	Region string                     `json:"region"` // whose it is: another may begin with a copy of the database
+	Others []replication.RegionRecord `json:"others"`
+}
+
+// noteStore is the region's database, or a noteDir.
+type noteStore interface {
+	RegionsNote(ctx context.Context) ([]byte, error)
+	PutRegionsNote(ctx context.Context, note []byte) error
+}
+
+// noteRegions recalls the note, and keeps it up to date until ctx is done, and once more then.
+func (n *Node) noteRegions(ctx context.Context) {
+	k := noteKeeper{store: noteDir(n.config.DataDir), core: n.region.Core(), region: n.config.Cluster.Region, log: n.log}
+	if db, ok := n.store.(noteStore); ok {
+		k.store = db
+	} else if n.config.DatabaseURL != "" { // behind a hook
+		return
+	}
+	failing := false
+	every(ctx, noteRegionsEvery, func() {
+		err := k.keep(ctx)
+		if err != nil && !failing && ctx.Err() == nil {
+			n.log.Warn("what other regions told cannot be kept for the next start, and will be tried again", "error", err)
+		}
+		failing = err != nil
+	})
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), noteRegionsEvery/2)
+	defer cancel()
+	_ = k.keep(last) // it would only add the last second
+}
+
+type noteKeeper struct {
+	store  noteStore
+	core   *replication.Core
+	region string
+	log    *slog.Logger
+
+	recalled  bool
+	written   []byte
+	writtenAt time.Time
+}
+
+func (k *noteKeeper) keep(ctx context.Context) error {
+	if err := k.recall(ctx); err != nil {
+		return err
+	}
+	others := k.core.Records()
+	if others == nil {
+		return nil
+	}
+	note, err := json.Marshal(regionsNote{k.region, others})
+	if err != nil || bytes.Equal(note, k.written) && time.Since(k.writtenAt) < regionsNoteAge {
+		return err
+	}
+	if err = k.store.PutRegionsNote(ctx, note); err == nil {
+		k.written, k.writtenAt = note, time.Now()
+	}
+	return err
+}
+
+// recall reads the note, unless that was done.
+func (k *noteKeeper) recall(ctx context.Context) error {
+	if k.recalled {
+		return nil
+	}
+	encoded, err := k.store.RegionsNote(ctx)
+	if k.recalled = err == nil; err != nil || encoded == nil {
+		return err
+	}
+	var note regionsNote
+	if err := json.Unmarshal(encoded, &note); err != nil {
+		k.log.Warn("the note on other regions is damaged, and counts as none", "error", err)
+	} else if note.Region == k.region {
+		k.core.Recall(note.Others)
+	}
+	return nil
+}
+
+// noteDir is the data directory of a node without a database.
+type noteDir string
+
+func (d noteDir) RegionsNote(context.Context) ([]byte, error) {
+	f, err := os.Open(filepath.Join(string(d), regionsNoteName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	note, err := io.ReadAll(io.LimitReader(f, maxRegionsNote))
+	return note, errors.Join(err, f.Close())
+}
+
+func (d noteDir) PutRegionsNote(_ context.Context, note []byte) error {
+	return replaceJSON(string(d), regionsNoteName, json.RawMessage(note))
+}
