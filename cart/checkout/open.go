@@ -151,12 +151,13 @@ func (s *Service) insert(ctx context.Context, c *Checkout, key Hash) (Opened, er
 	return s.opened(in)
 }
 
-// digest is equal for offers of the same entries on the same terms, with no sale between them.
+// digest is equal for offers of the same entries on the same terms, with no sale between them. A code or note that was written
+// again makes another offer, for the sale of the first would leave it in the cart.
 func (c *Checkout) digest() Hash {
 	offer := c.Offer
 	offer.Lines = slices.Clone(offer.Lines) // regions need not agree on their order yet
 	slices.SortFunc(offer.Lines, func(a, b rules.OfferLine) int { return bytes.Compare(a.ID[:], b.ID[:]) })
-	return hashOf(c.Cart, &offer, c.claim.Keys, c.turns)
+	return hashOf(c.Cart, &offer, c.claim.Keys, c.claim.Terms, c.turns)
 }
 
 func (s *Service) opened(in Inserted) (Opened, error) {

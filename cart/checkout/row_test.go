@@ -21,7 +21,7 @@ func example() *Checkout {
 				Quantity: 2, UnitPrice: new(int64(2500)), Subtotal: new(int64(5000)), Metadata: private,
 			}},
 		},
-		claim: rules.Claim{Keys: []Key{{2}}, Dots: crdt.Dots{{Replica: 1<<63 + 3, Seq: 4}}},
+		claim: rules.Claim{Keys: []Key{{2}}, Dots: crdt.Dots{{Replica: 1<<63 + 3, Seq: 4}}, Terms: crdt.Dots{{Replica: 7, Seq: 8}}},
 		turns: []Turn{{Cart: rules.ID{5}, Number: 6}},
 	}
 }
@@ -29,8 +29,8 @@ func example() *Checkout {
 // Ledgers keep rows for a year: these bytes have to stay readable.
 func TestRowFormat(t *testing.T) {
 	const want = "AZOYo0VVUpKZxBAAAAAAAAAAAAAAAAAAAAAApEdJRlTAoMABAMDAmcQQAQAAAAAAAAAAAAAAAAAAAKNURUWRkqRzaXploU2jVGVl" +
-		"oi90As0JxM0TiMCRplNQUklORwPNE4jAwMCSkcQQAgAAAAAAAAAAAAAAAAAAAJGSz4AAAAAAAAADBJGSxBAFAAAAAAAAAAAAAAAA" +
-		"AAAABgGUo2FkYa9hZGFAZXhhbXBsZS5jb22RkqNmb3KjYWRhksCRkqNmb3KjYWRh"
+		"oi90As0JxM0TiMCRplNQUklORwPNE4jAwMCTkcQQAgAAAAAAAAAAAAAAAAAAAJGSz4AAAAAAAAADBJGSBwiRksQQBQAAAAAAAAAA" +
+		"AAAAAAAAAAYBlKNhZGGvYWRhQGV4YW1wbGUuY29tkZKjZm9yo2FkYZLAkZKjZm9yo2FkYQ=="
 	row := example().Row()
 	if got := base64.StdEncoding.EncodeToString(append(row.Goods, row.Personal...)); got != want {
 		t.Errorf("the format has changed: %s", got)

@@ -267,3 +267,26 @@ func TestExportAndErasure(t *testing.T) {
 	r.open(r.do(ada, add("E", 1)))
 	equal(t, "exported when she is back", exported(), 1)
 }
+
+func TestFormSentTwice(t *testing.T) {
+	r := newShop(t).eu
+	for _, form := range []cart.Command{cart.Update{Note: new(new("gift"))}, cart.PutCode{Code: "ONCE"}} {
+		h := r.guest(add("A", 1))
+		first, second := r.open(r.do(h, form)), r.open(r.do(h, form))
+		must(r.complete(second))
+		note, _ := r.view(h).Note()
+		equal(t, "left in the cart", note+strings.Join(r.view(h).Codes, ""), "")
+		equal(t, "sold by", conflict(r.complete(first)).SoldBy, second)
+	}
+}
+
+func TestGuestsSaleLeavesHerOwnDecrement(t *testing.T) {
+	w := newShop(t)
+	ada, guest := w.us.do(customer("ada"), add("A", 3)), w.eu.guest(add("A", 1))
+	w.exchange()
+	w.eu.do(ada, cart.Decrement{Line: cart.LineRef{SKU: "A"}, Quantity: 1})
+	id := w.eu.open(guest)
+	must(w.eu.logIn(guest, ada))
+	must(w.eu.complete(id))
+	w.eu.shows(ada, "A=2")
+}

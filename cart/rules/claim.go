@@ -11,8 +11,9 @@ import (
 // Claim is what the sale of an offer takes out of a cart. It lists what was live under the offer's context, so it needs no
 // checkpoint to be read, and is good for any cart that these events have reached, even if only some have.
 type Claim struct {
-	Keys []SaleKey // of the entries that are sold; sorted
-	Dots crdt.Dots // of all entries and codes that were seen, and of the write of the note
+	Keys  []SaleKey // of the entries that are sold; sorted
+	Dots  crdt.Dots // of all entries that were seen
+	Terms crdt.Dots // of the codes that were seen, and of the writes of the note and of back ends' own prices
 }
 
 // SaleKey names an entry in every cart and region: it is its operation id, which a retry has too, or else its dot.
@@ -49,6 +50,9 @@ func claimOf(s *State) (c Claim) {
 	keysOf := saleKeys(s)
 	for _, l := range s.Lines {
 		shown := s.Quantity(l) > 0
+		if shown && pricedByBackEnd(l.Registers) {
+			c.Terms = append(c.Terms, l.Registers.Find(registerPrice).Stamp.Dot)
+		}
 		for _, e := range l.Counter {
 			c.Dots = append(c.Dots, e.Dot)
 			if shown && s.Counts(e.Dot) {
@@ -57,22 +61,25 @@ func claimOf(s *State) (c Claim) {
 		}
 	}
 	for _, m := range s.Members {
-		c.Dots = append(c.Dots, m.Dot)
+		c.Terms = append(c.Terms, m.Dot)
 	}
 	if note := s.Registers.Find(registerNote); note != nil && !note.Deleted {
-		c.Dots = append(c.Dots, note.Stamp.Dot)
+		c.Terms = append(c.Terms, note.Stamp.Dot)
 	}
 	slices.SortFunc(c.Keys, SaleKey.Compare)
 	slices.SortFunc(c.Dots, crdt.Dot.Compare)
-	c.Dots = slices.Compact(c.Dots)
+	slices.SortFunc(c.Terms, crdt.Dot.Compare)
+	c.Terms = slices.Compact(c.Terms)
 	return c
 }
 
 // Context returns the context of who has seen all that is claimed.
 func (c Claim) Context() *Context {
+	dots := slices.Concat(c.Dots, c.Terms)
+	slices.SortFunc(dots, crdt.Dot.Compare)
 	var vv crdt.VV
-	for i, d := range c.Dots {
-		if i+1 == len(c.Dots) || c.Dots[i+1].Replica != d.Replica {
+	for i, d := range dots {
+		if i+1 == len(dots) || dots[i+1].Replica != d.Replica {
 			vv = append(vv, d)
 		}
 	}
@@ -95,20 +102,31 @@ func (c Claim) liveIn(s *State) (live crdt.Dots) {
 		}
 	}
 	for _, m := range s.Members {
-		if c.Dots.Has(m.Dot) {
+		if c.Terms.Has(m.Dot) {
 			live = append(live, m.Dot)
 		}
 	}
+	slices.SortFunc(live, crdt.Dot.Compare)
 	return live
 }
 
 // ClearSale returns the event that takes what was sold out of a cart, or nil where none of it is there. It may be made late,
 // twice, or in several regions. It prolongs the life of the cart like any write, but does not revive one that expired.
 func (by Editor) ClearSale(s *State, sold Claim) *crdt.Delta {
-	live := sold.liveIn(s)
+	e := &edit{Editor: by, state: s}
+	claimed, times := sold.liveIn(s), eventTimesOf(s)
+	live := slices.Clone(claimed)
+	var discounted []*crdt.Line
+	for _, l := range s.Lines {
+		taken, rest := split(s, l, claimed)
+		live = append(live, decrementsOfSold(s, times, taken, rest)...)
+		if e.usesUpDiscount(sold, l, rest) {
+			discounted = append(discounted, l)
+		}
+	}
 	note := s.Registers.Find(registerNote)
-	offered := note != nil && !note.Deleted && sold.Dots.Has(note.Stamp.Dot)
-	if len(live) == 0 && !offered {
+	offered := note != nil && !note.Deleted && sold.Terms.Has(note.Stamp.Dot)
+	if len(live) == 0 && len(discounted) == 0 && !offered {
 		return nil
 	}
 	event := crdt.Event{Replica: by.Replica, At: s.Lifetime.Updated + 1}
@@ -123,6 +141,9 @@ func (by Editor) ClearSale(s *State, sold Claim) *crdt.Delta {
 	if offered {
 		event.Retract(d, *note)
 	}
-	(&edit{Editor: by, state: s}).checkpoint(event, d)
+	for _, l := range discounted {
+		e.endDiscount(d, l)
+	}
+	e.checkpoint(event, d)
 	return d
 }

@@ -1,0 +1,98 @@
+package rules
+
+import (
+	"slices"
+
+	"cartd/crdt"
+)
+
+// This file is about the rest of a line: the entries that a sale leaves, because its offer had not seen them.
+
+// split returns those entries of a line that count and are sold, and those that count and are not.
+func split(s *State, l *crdt.Line, claimed crdt.Dots) (sold, rest crdt.Counter) {
+	for _, e := range l.Counter {
+		switch {
+		case !s.Counts(e.Dot):
+		case claimed.Has(e.Dot):
+			sold = append(sold, e)
+		default:
+			rest = append(rest, e)
+		}
+	}
+	return sold, rest
+}
+
+// eventTimes are the times of those events of a cart that have an operation id.
+type eventTimes map[crdt.Dot]crdt.Timestamp
+
+func eventTimesOf(s *State) eventTimes {
+	times := make(eventTimes)
+	for _, o := range s.Operations {
+		if !o.Spent {
+			times[o.Dot] = o.At
+		}
+	}
+	return times
+}
+
+// before reports whether a is known to have come before b. A cart does not keep what an event had seen, so often neither is.
+func (t eventTimes) before(a, b crdt.Dot) bool {
+	if a.Replica == b.Replica {
+		return a.Seq < b.Seq
+	}
+	return t[a] != 0 && t[a] < t[b]
+}
+
+// decrementsOfSold returns the decrements among the rest of a line that counted only sold units: left behind, they would swallow
+// later adds. In doubt the add wins, unless the decrement was made in another cart than those units.
+func decrementsOfSold(s *State, times eventTimes, sold, rest crdt.Counter) (dots crdt.Dots) {
+	var units int64
+	origins := make(map[string]bool)
+	for _, e := range sold {
+		units += e.N
+		origins[s.Origin(e.Dot.Replica)] = true
+	}
+	adds := without(rest, func(e crdt.Entry) bool { return e.N < 0 })
+	adds = slices.CompactFunc(adds, func(a, b crdt.Entry) bool { return a.Dot.Replica == b.Dot.Replica }) // the first of each
+	for _, e := range rest {
+		if e.N > 0 || -e.N > units {
+			continue
+		}
+		sameCart := origins[s.Origin(e.Dot.Replica)]
+		counted := func(add crdt.Entry) bool {
+			return times.before(add.Dot, e.Dot) || !sameCart && !times.before(e.Dot, add.Dot)
+		}
+		if !slices.ContainsFunc(adds, counted) {
+			dots, units = append(dots, e.Dot), units+e.N
+		}
+	}
+	return dots
+}
+
+// usesUpDiscount reports whether a sale ends the price of a line: a back end's own that is below the catalogue's, or a gift. Else
+// a shopper could set the quantity during each payment, and buy at that price for ever. It ends also where nothing is left, for a
+// set may be on its way. It stays where the rest is adds alone, which only a back end can make to such a line.
+func (e *edit) usesUpDiscount(sold Claim, l *crdt.Line, rest crdt.Counter) bool {
+	if !pricedByBackEnd(l.Registers) || !sold.Terms.Has(l.Registers.Find(registerPrice).Stamp.Dot) {
+		return false
+	}
+	if len(rest) > 0 && !slices.ContainsFunc(rest, func(x crdt.Entry) bool { return x.Kind == crdt.Assignment || x.N < 0 }) {
+		return false
+	}
+	price, _ := priceOf(l.Registers)
+	if offer := e.offer(l.Key); offer != nil {
+		return price < offer.UnitPrice.Amount
+	}
+	return price == 0
+}
+
+// endDiscount has the event d give a line the catalogue's price, or none. That is dated right after the discount, so any later
+// price wins.
+func (e *edit) endDiscount(d *crdt.Delta, l *crdt.Line) {
+	e.event = crdt.Event{Replica: e.Replica, At: l.Registers.Find(registerPrice).Stamp.At + 1}
+	if offer := e.offer(l.Key); offer != nil {
+		e.writePrice(d, l.Key, offer.UnitPrice.Amount)
+	} else {
+		e.event.WriteLine(d, l.Key, registerPrice, "", true)
+	}
+}

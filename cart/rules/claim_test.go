@@ -1,0 +1,123 @@
+package rules
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"cartd/crdt"
+)
+
+// tvShop sells a TV for 900, and nothing else.
+func tvShop(t *testing.T) shop {
+	sold := catalogueOf(t, map[string][]Details{"TV": {priced(900, "EUR", "tv")}})
+	return shop{Catalogue: func() *Catalogue { return sold }, Now: ticking()}
+}
+
+// ticking returns a clock that is a second further each time.
+func ticking() func() time.Time {
+	clock := newClock()
+	return func() time.Time {
+		clock.advance(time.Second)
+		return clock.Now()
+	}
+}
+
+const noPrice = -1
+
+func (c *client) wantPrice(sku string, want int64) {
+	c.t.Helper()
+	got, priced := priceOf(c.state.Line(sku).Registers)
+	if !priced {
+		got = noPrice
+	}
+	if got != want {
+		c.t.Errorf("%s costs %d, want %d", sku, got, want)
+	}
+}
+
+func TestSaleEndsADiscount(t *testing.T) {
+	for name, x := range map[string]struct {
+		sku       string
+		own, left int64
+	}{
+		"cheaper":              {"TV", 1, 900},
+		"a gift":               {"TV", 0, 900},
+		"dearer":               {"TV", 950, 950},
+		"not in the catalogue": {"PEN", 5, 5},
+		"a gift that is not":   {"PEN", 0, noPrice},
+	} {
+		t.Run(name, func(t *testing.T) {
+			here := create(t, tvShop(t))
+			here.backEnd(addAt(x.sku, 1, x.own))
+			here.do(setN(x.sku, 1)) // the entry that is sold is not the event that wrote the price
+			claim := here.offered(here.contextOf(here.state), 1)
+			unaware := stocked(t, here.shop, here.state)
+			unaware.sell(claim)
+			unaware.state = crdt.Join(unaware.state, here.do(setN(x.sku, 1)).State)
+			if here.editor().ClearSale(here.state, claim) != nil {
+				here.sell(claim)
+			}
+			for _, c := range []*client{here, unaware} {
+				c.want(x.sku + "=1")
+				c.wantPrice(x.sku, x.left)
+			}
+		})
+	}
+}
+
+func TestSaleLeavesADiscountThatWasGivenAgain(t *testing.T) {
+	c := create(t, tvShop(t))
+	c.backEnd(addAt("TV", 1, 1))
+	seen := c.contextOf(c.state)
+	c.backEnd(addAt("TV", 2, 1)) // before the opening
+	c.sell(c.offered(seen, 1))
+	c.want("TV=2")
+	c.wantPrice("TV", 1)
+
+	claim := c.offered(c.contextOf(c.state), 2)
+	elsewhere := stocked(t, c.shop, c.state)
+	elsewhere.backEnd(addAt("TV", 3, 1)) // after it
+	c.sell(claim)
+	c.state = crdt.Join(c.state, elsewhere.state)
+	c.want("TV=3")
+	c.wantPrice("TV", 1)
+}
+
+func TestSaleTakesDecrementsOfWhatItSold(t *testing.T) {
+	for _, x := range []struct {
+		later         []Command // than the opening for 3
+		left, unknown string    // where their order can be told, and where not
+	}{
+		{[]Command{takeOff("A", 3), addN("A", 2)}, "A=2", "A=2"},
+		{[]Command{takeOff("A", 1), takeOff("A", 1), addN("A", 2)}, "A=2", "A=2"},
+		{[]Command{takeOff("A", 1), addN("A", 4), takeOff("A", 1)}, "A=3", "A=4"},
+		{[]Command{addN("A", 2), takeOff("A", 2)}, "", "A=2"},
+		{[]Command{addN("A", 10), takeOff("A", 9)}, "A=1", "A=1"},
+	} {
+		for _, how := range []string{"one node", "one node, keys", "several nodes, keys", "several nodes"} {
+			t.Run(how, func(t *testing.T) {
+				c := create(t, shop{Now: ticking()}, addN("A", 3))
+				claim := c.offered(c.contextOf(c.state), 3)
+				for i, command := range x.later {
+					if strings.HasPrefix(how, "several") {
+						c.replica = newReplicaID()
+					}
+					if strings.HasSuffix(how, "keys") {
+						c.keyed(strings.Repeat("k", i+1), command)
+					} else {
+						c.do(command)
+					}
+				}
+				if c.editor().ClearSale(c.state, claim) != nil {
+					c.sell(claim)
+				}
+				if how == "several nodes" {
+					c.want(x.unknown)
+				} else {
+					c.want(x.left)
+				}
+			})
+		}
+	}
+}
