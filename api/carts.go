@@ -68,7 +68,11 @@ func (s *Server) EraseCart(w http.ResponseWriter, r *http.Request, cartID CartID
 	if err == nil {
 		ctx, cancel := s.deadline(r)
 		defer cancel()
-		reached, err = s.service.Erase(ctx, q)
+		erase := s.service.Erase
+		if s.checkouts != nil { // which erases the cart, too
+			erase = s.checkouts.Erase
+		}
+		reached, err = erase(ctx, q)
 	}
 	if err != nil {
 		s.fail(w, r, err)

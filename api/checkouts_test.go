@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -131,4 +132,17 @@ func TestCheckoutsCountAsDailyBytes(t *testing.T) {
 	c.checkout = s.send(c.request("POST "+openRoute, c.holder...)).want(201).checkout().ID
 	s.send(c.request("POST "+cancelRoute, c.holder...)).want(200)
 	s.send(c.request("POST "+openRoute, c.holder...)).wantProblem(429, "rate-limited", "")
+}
+
+func TestDeleteReachesTheLedger(t *testing.T) {
+	m := openMall(t)
+	guest, her := m.guestScene(), m.herScene()
+	for _, c := range []scene{guest, her} {
+		m.do("DELETE", c.path, "", c.holder...).want(204)
+	}
+	stopped, stop := context.WithCancel(t.Context())
+	stop()
+	m.options.Checkouts.Run(stopped) // which tells the ledger before it returns
+	m.send(guest.request("GET "+checkoutRoute, m.storefront...)).wantProblem(404, "checkout-not-found", "")
+	m.send(her.request("GET "+checkoutRoute, m.storefront...)).want(200)
 }

@@ -37,6 +37,18 @@ func (s *Service) clearSale(ctx context.Context, id ID, sold rules.Claim) (state
 	return state, done && err == nil, err
 }
 
+// Erased reports whether this node has a cart as erased, be that durable or not. It asks no peer.
+func (s *Service) Erased(ctx context.Context, id ID) (bool, error) {
+	r, err := s.acquire(ctx, id, false)
+	if errors.Is(err, ErrNotFound) {
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	defer r.mu.Unlock()
+	return r.latest.Erased, nil
+}
+
 // ErasedCarts returns the ids that the erasures of a customer have marked.
 func (s *Service) ErasedCarts(ctx context.Context, customer string) ([]ID, error) {
 	key, err := s.keyFor(customer)

@@ -844,8 +844,9 @@ type ClientInterface interface {
 	// The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
 	// show the cart and take changes until the erasure reaches them; such changes are erased with it.
 	//
-	// A customer's cart is emptied instead, and stays hers. Only the back office erases a customer. Checkouts of the cart stay
-	// in the ledger.
+	// Soon after the answer its completed checkouts lose email, note and metadata, and its other ones are deleted.
+	//
+	// A customer's cart is emptied instead, and stays hers, with its checkouts. Only the back office erases a customer.
 	//
 	// Corresponds with DELETE /v1/carts/{cart_id} (the `EraseCart` operationId).
 	EraseCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -885,7 +886,8 @@ type ClientInterface interface {
 	// The cart stays as it is. What was added since is no part of the offer. Where something was removed or sold since, or costs
 	// something else, the answer is 409 with the present cart: show that, and open again under its context.
 	//
-	// An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout.
+	// An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout. With another `Cart-Context` it still
+	// returns the first offer: use a new key for each cart that is shown.
 	//
 	// Corresponds with POST /v1/carts/{cart_id}/checkout (the `OpenCheckout` operationId).
 	OpenCheckout(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -1032,6 +1034,7 @@ type ClientInterface interface {
 	//
 	// Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
 	// Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
+	// After `checkout-closed` read the checkout, and release the payment only if it is not completed.
 	//
 	// One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
 	//
@@ -1044,6 +1047,7 @@ type ClientInterface interface {
 	//
 	// Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
 	// Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
+	// After `checkout-closed` read the checkout, and release the payment only if it is not completed.
 	//
 	// One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
 	//
@@ -1215,8 +1219,9 @@ func (c *Client) CreateCart(ctx context.Context, body CreateCartJSONRequestBody,
 // The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
 // show the cart and take changes until the erasure reaches them; such changes are erased with it.
 //
-// A customer's cart is emptied instead, and stays hers. Only the back office erases a customer. Checkouts of the cart stay
-// in the ledger.
+// Soon after the answer its completed checkouts lose email, note and metadata, and its other ones are deleted.
+//
+// A customer's cart is emptied instead, and stays hers, with its checkouts. Only the back office erases a customer.
 //
 // Corresponds with DELETE /v1/carts/{cart_id} (the `EraseCart` operationId).
 func (c *Client) EraseCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1296,7 +1301,8 @@ func (c *Client) UpdateCart(ctx context.Context, cartID CartID, body UpdateCartJ
 // The cart stays as it is. What was added since is no part of the offer. Where something was removed or sold since, or costs
 // something else, the answer is 409 with the present cart: show that, and open again under its context.
 //
-// An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout.
+// An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout. With another `Cart-Context` it still
+// returns the first offer: use a new key for each cart that is shown.
 //
 // Corresponds with POST /v1/carts/{cart_id}/checkout (the `OpenCheckout` operationId).
 func (c *Client) OpenCheckout(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1613,6 +1619,7 @@ func (c *Client) CancelCheckout(ctx context.Context, checkoutID CheckoutID, reqE
 //
 // Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
 // Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
+// After `checkout-closed` read the checkout, and release the payment only if it is not completed.
 //
 // One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
 //
@@ -1635,6 +1642,7 @@ func (c *Client) CompleteCheckoutWithBody(ctx context.Context, checkoutID Checko
 //
 // Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
 // Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
+// After `checkout-closed` read the checkout, and release the payment only if it is not completed.
 //
 // One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
 //
@@ -3019,8 +3027,9 @@ type ClientWithResponsesInterface interface {
 	// The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
 	// show the cart and take changes until the erasure reaches them; such changes are erased with it.
 	//
-	// A customer's cart is emptied instead, and stays hers. Only the back office erases a customer. Checkouts of the cart stay
-	// in the ledger.
+	// Soon after the answer its completed checkouts lose email, note and metadata, and its other ones are deleted.
+	//
+	// A customer's cart is emptied instead, and stays hers, with its checkouts. Only the back office erases a customer.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -3064,7 +3073,8 @@ type ClientWithResponsesInterface interface {
 	// The cart stays as it is. What was added since is no part of the offer. Where something was removed or sold since, or costs
 	// something else, the answer is 409 with the present cart: show that, and open again under its context.
 	//
-	// An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout.
+	// An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout. With another `Cart-Context` it still
+	// returns the first offer: use a new key for each cart that is shown.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -3233,6 +3243,7 @@ type ClientWithResponsesInterface interface {
 	//
 	// Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
 	// Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
+	// After `checkout-closed` read the checkout, and release the payment only if it is not completed.
 	//
 	// One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
 	//
@@ -3245,6 +3256,7 @@ type ClientWithResponsesInterface interface {
 	//
 	// Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
 	// Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
+	// After `checkout-closed` read the checkout, and release the payment only if it is not completed.
 	//
 	// One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
 	//
@@ -4002,8 +4014,9 @@ func (c *ClientWithResponses) CreateCartWithResponse(ctx context.Context, body C
 // The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
 // show the cart and take changes until the erasure reaches them; such changes are erased with it.
 //
-// A customer's cart is emptied instead, and stays hers. Only the back office erases a customer. Checkouts of the cart stay
-// in the ledger.
+// Soon after the answer its completed checkouts lose email, note and metadata, and its other ones are deleted.
+//
+// A customer's cart is emptied instead, and stays hers, with its checkouts. Only the back office erases a customer.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -4071,7 +4084,8 @@ func (c *ClientWithResponses) UpdateCartWithResponse(ctx context.Context, cartID
 // The cart stays as it is. What was added since is no part of the offer. Where something was removed or sold since, or costs
 // something else, the answer is 409 with the present cart: show that, and open again under its context.
 //
-// An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout.
+// An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout. With another `Cart-Context` it still
+// returns the first offer: use a new key for each cart that is shown.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -4342,6 +4356,7 @@ func (c *ClientWithResponses) CancelCheckoutWithResponse(ctx context.Context, ch
 //
 // Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
 // Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
+// After `checkout-closed` read the checkout, and release the payment only if it is not completed.
 //
 // One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
 //
@@ -4360,6 +4375,7 @@ func (c *ClientWithResponses) CompleteCheckoutWithBodyWithResponse(ctx context.C
 //
 // Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
 // Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
+// After `checkout-closed` read the checkout, and release the payment only if it is not completed.
 //
 // One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
 //

@@ -22,11 +22,14 @@ type chore struct {
 
 // Run does the work in the background until ctx ends. While there is none, that is one read of the ledger each second.
 func (s *Service) Run(ctx context.Context) {
-	chores := []chore{{"poll", pollPause, s.poll}, {"mark", markPause, s.mark}, {"purge", purgePause, s.purge}}
+	chores := []chore{
+		{"poll", pollPause, s.poll}, {"mark", markPause, s.mark}, {"erase", pollPause, s.tellErasures}, {"purge", purgePause, s.purge},
+	}
 	if s.abandonedAfter > 0 {
 		chores = append(chores, chore{"abandoned", min(max(s.abandonedAfter/10, time.Second), time.Minute), s.searchAbandoned})
 	}
 	s.together(len(chores), func(i int) { s.repeat(ctx, chores[i]) })
+	s.tellLastErasures(ctx)
 }
 
 // repeat does a chore until ctx ends. Of failures in a row it logs the first.

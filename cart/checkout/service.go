@@ -18,6 +18,8 @@ type Carts interface {
 	ClearSale(ctx context.Context, id cart.ID, sold rules.Claim) (done bool, err error)
 	List(ctx context.Context, q cart.Search) (cart.Page, error)
 
+	Erase(ctx context.Context, q *cart.Request) (cart.Reached, error)
+	Erased(ctx context.Context, id cart.ID) (bool, error)
 	CartsOf(ctx context.Context, customer string) ([]cart.Listed, error)
 	EraseCustomer(ctx context.Context, customer string, want cart.Durability) (cart.Reached, error)
 	ErasedCarts(ctx context.Context, customer string) ([]cart.ID, error)
@@ -57,6 +59,7 @@ type Service struct {
 
 	cleared   cleared
 	uncleared map[ID]*uncleared // only poll uses it
+	erasures  erasures
 	counts    counts
 }
 

@@ -58,8 +58,9 @@ export interface paths {
          *     The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
          *     show the cart and take changes until the erasure reaches them; such changes are erased with it.
          *
-         *     A customer's cart is emptied instead, and stays hers. Only the back office erases a customer. Checkouts of the cart stay
-         *     in the ledger.
+         *     Soon after the answer its completed checkouts lose email, note and metadata, and its other ones are deleted.
+         *
+         *     A customer's cart is emptied instead, and stays hers, with its checkouts. Only the back office erases a customer.
          */
         delete: operations["EraseCart"];
         options?: never;
@@ -295,7 +296,8 @@ export interface paths {
          *     The cart stays as it is. What was added since is no part of the offer. Where something was removed or sold since, or costs
          *     something else, the answer is 409 with the present cart: show that, and open again under its context.
          *
-         *     An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout.
+         *     An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout. With another `Cart-Context` it still
+         *     returns the first offer: use a new key for each cart that is shown.
          */
         post: operations["OpenCheckout"];
         delete?: never;
@@ -363,6 +365,7 @@ export interface paths {
          * Complete a checkout
          * @description Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
          *     Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
+         *     After `checkout-closed` read the checkout, and release the payment only if it is not completed.
          *
          *     One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
          */

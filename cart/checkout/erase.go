@@ -1,0 +1,82 @@
+package checkout
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"cartd/cart"
+)
+
+// maxErasures is how many erased carts may wait for the ledger.
+const maxErasures = 100_000
+
+// Erase is [cart.Service.Erase], and has [Service.Run] take an erased cart out of the ledger too. It never waits for the ledger.
+// What a crash has left there goes when a back end repeats the request, although that finds no cart.
+func (s *Service) Erase(ctx context.Context, q *cart.Request) (cart.Reached, error) {
+	reached, err := s.carts.Erase(ctx, q)
+	if err == nil || refused(err, cart.NotDurable) || q.Access.Trusted && refused(err, cart.NotFound) {
+		switch erased, unknown := s.carts.Erased(ctx, q.Cart); { // a customer's is only emptied
+		case unknown != nil:
+			s.leftInLedger(q.Cart, unknown.Error())
+		case erased && !s.erasures.add(q.Cart):
+			s.leftInLedger(q.Cart, "too many erasures wait for it")
+		}
+	}
+	return reached, err
+}
+
+func (s *Service) leftInLedger(id cart.ID, reason string) {
+	s.log.Warn("the ledger was not told of a deleted cart: repeat the DELETE with an API key", "cart", id.String(), "reason", reason)
+}
+
+// tellErasures tells the ledger of the erasures that wait. After an error the rest goes on waiting.
+func (s *Service) tellErasures(ctx context.Context) error {
+	for ids := range slices.Chunk(s.erasures.waiting(), batch) {
+		if err := s.ask(ctx, batchWait, func(ctx context.Context) error { return s.ledger.Erase(ctx, "", ids, s.now()) }); err != nil {
+			return err
+		}
+		s.erasures.drop(len(ids))
+	}
+	return nil
+}
+
+// tellLastErasures is the last try of a node that stops.
+func (s *Service) tellLastErasures(ctx context.Context) {
+	ctx, cancel := s.scheduler.WithTimeout(context.WithoutCancel(ctx), answerWait)
+	defer cancel()
+	if s.tellErasures(ctx) != nil {
+		for _, id := range s.erasures.waiting() {
+			s.leftInLedger(id, "it does not answer, and the node stops")
+		}
+	}
+}
+
+// erasures are the erased carts that the ledger is yet to be told of, the oldest first.
+type erasures struct {
+	mu  sync.Mutex
+	ids []cart.ID
+}
+
+// add reports whether there was room.
+func (e *erasures) add(id cart.ID) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if len(e.ids) == maxErasures {
+		return false
+	}
+	e.ids = append(e.ids, id)
+	return true
+}
+
+func (e *erasures) waiting() []cart.ID {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.ids
+}
+
+func (e *erasures) drop(n int) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.ids = e.ids[n:]
+}

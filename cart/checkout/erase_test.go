@@ -1,0 +1,61 @@
+package checkout_test
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/checkout"
+)
+
+func (r *region) erase(id cart.ID, a cart.Access) cart.Reason {
+	return reason(r.Erase(r.ctx, &cart.Request{Cart: id, Access: a}))
+}
+
+func TestErasureOfAGuestsCart(t *testing.T) {
+	w := newShop(t)
+	r := w.eu
+	h, other, ada := r.guest(add("A", 1), giveEmail), r.guest(add("A", 1)), r.do(customer("ada"), add("A", 1))
+	sold := must(r.complete(r.open(h))).ID
+	unpaid, kept := r.open(r.do(h, add("B", 1))), []checkout.ID{r.open(other), r.open(ada)}
+
+	w.route = only("Erase", trip{there: never})
+	began := w.elapsed
+	equal(t, "without the ledger", r.erase(h.cart, h.access), "")
+	equal(t, "it has waited", w.elapsed-began >= time.Second, false)
+	equal(t, "with another's token", r.erase(other.cart, h.access), cart.NotFound)
+	equal(t, "for a customer who does not have it", r.erase(other.cart, cart.Access{Trusted: true, Customer: "bob"}), cart.NotFound)
+	equal(t, "a customer's", r.erase(ada.cart, backEnd), "")
+	w.sleep(time.Minute)
+	w.route = prompt
+	w.sleep(time.Minute)
+
+	equal(t, "the e-mail of the sale", must(r.Get(r.ctx, sold, backEnd)).Email, nil)
+	equal(t, "the unpaid one", reason(r.complete(unpaid)), checkout.NotFound)
+	equal(t, "erasures in the ledger", len(w.ledger.erased), 1)
+	for _, id := range kept {
+		must(r.complete(id))
+	}
+}
+
+func TestErasureThatWasLeftIsRepeated(t *testing.T) {
+	var log strings.Builder
+	w := newWorld(t, 1, checkout.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	r := w.eu
+	h := r.guest(add("A", 1))
+	id := r.open(h)
+	w.route = only("Erase", trip{there: never})
+	equal(t, "erasing", r.erase(h.cart, h.access), "")
+	r.kill()
+	w.sleep(5 * time.Second)
+	equal(t, "warnings that name the cart", strings.Count(log.String(), h.cart.String()), 1)
+
+	w.route = prompt
+	r.boot()
+	must(r.Get(r.ctx, id, backEnd))
+	equal(t, "repeating it", r.erase(h.cart, backEnd), cart.NotFound)
+	w.sleep(2 * time.Second)
+	equal(t, "the checkout", reason(r.Get(r.ctx, id, backEnd)), checkout.NotFound)
+}
