@@ -19,4 +19,4 @@ var Postgres embed.FS
 var Ledger embed.FS
 
 // LedgerVersions is the table that counts the ledger's migrations, apart from those of carts in the same database.
-const LedgerVersions = "ledger_db_version"
+const LedgerVersions = "cartd_ledger_db_version"

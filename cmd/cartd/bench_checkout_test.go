@@ -190,7 +190,7 @@ func measureSales(b *testing.B, z *results) {
 	var size float64
 	conn := connectTo(b, t.database)
 	err := conn.QueryRow(b.Context(), `SELECT sum(pg_total_relation_size(tablename::text))::float8 FROM pg_tables
-		WHERE schemaname = current_schema() AND tablename LIKE 'ledger%'`).Scan(&size)
+		WHERE schemaname = current_schema() AND tablename LIKE 'cartd_ledger%'`).Scan(&size)
 	if err := errors.Join(err, conn.Close(b.Context())); err != nil {
 		b.Fatal(err)
 	}
@@ -256,7 +256,7 @@ func measureWebhooks(b *testing.B, z *results) {
 	conn := connectTo(b, t.database)
 	defer conn.Close(b.Context()) //nolint:errcheck // nothing is under way
 	drained := func() (done bool) {
-		return conn.QueryRow(b.Context(), "SELECT count(due_at) = 0 FROM ledger_outbox").Scan(&done) == nil && done
+		return conn.QueryRow(b.Context(), "SELECT count(due_at) = 0 FROM cartd_ledger_outbox").Scan(&done) == nil && done
 	}
 	var rates []float64
 	for range *benchRounds {
@@ -265,7 +265,7 @@ func measureWebhooks(b *testing.B, z *results) {
 		t.sellAll()
 		await(b, "all are given up", drained)
 		taking.Store(true)
-		due, err := conn.Exec(b.Context(), "UPDATE ledger_outbox SET due_at = occurred_at")
+		due, err := conn.Exec(b.Context(), "UPDATE cartd_ledger_outbox SET due_at = occurred_at")
 		if err != nil {
 			b.Fatal(err)
 		}

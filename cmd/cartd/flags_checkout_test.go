@@ -83,7 +83,7 @@ func TestRoleThatMayMakeNoLedger(t *testing.T) {
 		}
 	}
 	asOwner(`CREATE ROLE shop LOGIN; REVOKE CREATE ON SCHEMA public FROM PUBLIC;
-		DO $$ BEGIN EXECUTE (SELECT 'DROP TABLE ' || string_agg(tablename, ', ') FROM pg_tables WHERE tablename LIKE 'ledger%'); END $$;`)
+		DO $$ BEGIN EXECUTE (SELECT 'DROP TABLE ' || string_agg(tablename, ', ') FROM pg_tables WHERE tablename LIKE 'cartd_ledger%'); END $$;`)
 	p := start(t, t.TempDir(), "--database-url", db.URL+"&user=shop")
 	p.awaitCheck("ledger", "cartd migrate")
 	p.wantNoSale()

@@ -93,7 +93,7 @@ func salesNeedAPerson(in *incident) {
 	in.sees("given up: …")
 	receiver.Store(http.StatusBadGateway)
 	a.offerAll(a.create(1))
-	s.sql("UPDATE ledger_outbox SET occurred_at = occurred_at - 3600000")
+	s.sql("UPDATE cartd_ledger_outbox SET occurred_at = occurred_at - 3600000")
 	in.sees("not delivered yet: …")
 
 	in.turnTo("A cart still has what was sold")
@@ -107,8 +107,8 @@ func salesNeedAPerson(in *incident) {
 	in.turnTo("Something was sold twice")
 	sale := filepath.Base(a.sellAll(a.create(1)))
 	id := "decode(translate('" + sale + "', '-_', '+/') || '==', 'base64')"
-	noError(in.t, pgtest.Exec(s.root, "UPDATE ledger_checkouts SET state = 'open', completed_at = NULL WHERE id = "+id+
-		"; UPDATE ledger_sold SET checkout = decode(md5('another'), 'hex') WHERE checkout = "+id))
+	noError(in.t, pgtest.Exec(s.root, "UPDATE cartd_ledger_checkouts SET state = 'open', completed_at = NULL WHERE id = "+id+
+		"; UPDATE cartd_ledger_sold SET checkout = decode(md5('another'), 'hex') WHERE checkout = "+id))
 	in.reads(a.output, "something was sold again while the ledger had lost its sale")
 	in.fires("CartdWebhooksUnsent", "CartdWebhooksGivenUp", "CartdCartsUncleared", "CartdSoldTwice")
 	a.restart()

@@ -8,11 +8,12 @@
 //
 // # A database that went back
 //
-// A standby that is promoted lacks the last sales, and would sell their units again. So each process retains its own for
-// Options.Lag, and each transaction begins with a guard that fails on any server but the one that was looked at last. The next look
+// A standby that is promoted lacks the last sales, and would sell their units again. So each process retains sales, cancellations
+// and erasures for Options.Lag: its own at once, and those of others, also from before its start, by reading them after each look.
+// Each transaction begins with a guard that fails on any server but the one that was looked at last. The next look
 // inserts what is missing. Other processes need time to do the same: the first to see a new timeline notes that in the
 // ledger, and none uses it for five seconds from then.
 //
-// That does not save the sales of a process that ends before it can insert them. One that comes later than those
-// five seconds still does, and reports what was sold twice meanwhile. Only a synchronous standby rules out both.
+// That does not save a sale whose process and server both end before another process has read it. A process that comes later than
+// those five seconds still inserts what it has, and reports what was sold twice meanwhile. Only a synchronous standby rules out both.
 package postgres

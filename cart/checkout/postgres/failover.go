@@ -64,17 +64,17 @@ func (w *watched) catchUp(ctx context.Context) (server, error) {
 func (w *watched) identify(ctx context.Context) (s server, unsettled bool, err error) {
 	if !w.hasTimelines {
 		s = server{db: w.db, expression: "''"}
-		err = w.queryRow(ctx, "SELECT id FROM ledger", &s.id)
+		err = w.queryRow(ctx, "SELECT id FROM cartd_ledger", &s.id)
 		return s, false, err
 	}
 	const (
 		unnoted = "timeline IS DISTINCT FROM " + timeline
-		note    = "UPDATE ledger SET timeline = " + timeline + ", promoted_at = CASE WHEN timeline IS NOT NULL THEN now() END WHERE " + unnoted
+		note    = "UPDATE cartd_ledger SET timeline = " + timeline + ", promoted_at = CASE WHEN timeline IS NOT NULL THEN now() END WHERE " + unnoted
 	)
 	s = server{db: w.db, expression: incarnation}
 	for {
 		var news bool
-		err = w.queryRow(ctx, "SELECT id, "+incarnation+", "+unnoted+", "+settling+" FROM ledger", &s.id, &s.incarnation, &news, &unsettled)
+		err = w.queryRow(ctx, "SELECT id, "+incarnation+", "+unnoted+", "+settling+" FROM cartd_ledger", &s.id, &s.incarnation, &news, &unsettled)
 		if err != nil || !news {
 			return s, unsettled, err
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 
@@ -55,15 +56,72 @@ func TestFailover(t *testing.T) {
 	seller.Equal("reinstated, sold twice, to be cleared", []int64{z.Reinstated, z.SoldTwice, z.Uncleared}, []int64{3, 0, 4})
 }
 
+func TestFailoverAfterTheSellerEnded(t *testing.T) {
+	for _, heir := range []string{"peer", "successor"} {
+		t.Run(heir, func(t *testing.T) {
+			primary := startServer(t)
+			seller := open(t, primary.URL, Options{}) // retains nothing
+			paid, cancelled, hers := ledgertest.Fresh("ann"), ledgertest.Fresh("bob"), ledgertest.Fresh("eve")
+			paid.Sale.Now = paid.Sale.Now.Add(-2 * time.Hour) // its clock does not matter
+			seller.Open(paid)
+			seller.Open(cancelled)
+			standby := primary.Standby(t)
+			standby.Stop(t)
+
+			start := sync.OnceValue(func() node { return open(t, primary.Either(standby), Options{Lag: time.Hour}) })
+			retains := func(want int64) {
+				start().await("it retains what the seller did", func() bool { return start().stats().Retained == want })
+			}
+			seller.Buy(hers)
+			if heir == "peer" {
+				retains(1) // with her e-mail
+			}
+			seller.Sell(paid)
+			seller.Cancel(cancelled)
+			seller.Erase("eve")
+			want := []checkout.Row{seller.Get(paid), seller.Get(cancelled)}
+			retains(4)
+
+			primary.Kill(t)
+			standby.Restart(t)
+			standby.Promote(t)
+			n := start()
+			n.Equal("events: two openings, two sales and a cancellation", n.stats().Unsent, int64(5))
+			n.Equal("checkouts", []checkout.Row{n.Get(paid), n.Get(cancelled)}, want)
+			n.Refuse(paid.Rival(), paid)
+			n.WantAnonymous(hers)
+			next := open(t, standby.URL, Options{Lag: time.Hour})
+			next.await("all is retained for the next failover", func() bool { return next.stats().Retained == 4 })
+		})
+	}
+}
+
+func TestLostCancellation(t *testing.T) {
+	server := startServer(t)
+	n := open(t, server.URL, Options{Lag: time.Hour})
+	cancelled, erased := ledgertest.Fresh("bob"), ledgertest.Fresh("eve")
+	for _, o := range []ledgertest.Offer{cancelled, erased} {
+		n.Open(o)
+		n.Cancel(o)
+	}
+	n.Erase("eve")
+	execute(t, server.URL, "UPDATE cartd_ledger_checkouts SET state = 'open'")
+	n.await("it is cancelled again", func() bool { return n.stats().Reinstated == 1 })
+	head, _ := n.Sell(cancelled)
+	n.Equal("state after a completion", head.State, checkout.Cancelled)
+	n.Equal("what was erased", n.Get(erased), checkout.Row{})
+}
+
 func TestLossOnTheSameServer(t *testing.T) {
 	server := startServer(t)
 	brief := open(t, server.URL, Options{Lag: time.Millisecond})
 	forgotten := brief.Buy(ledgertest.Fresh(""))
 	brief.await("it is let go after the lag", func() bool { return brief.stats().Retained == 0 })
+	execute(t, server.URL, "UPDATE cartd_ledger_checkouts SET decided_at = decided_at - INTERVAL '2 hours'") // too old for the next node
 
 	n := open(t, server.URL, Options{Lag: time.Hour})
 	sold := n.Buy(ledgertest.Fresh(""))
-	execute(t, server.URL, fmt.Sprintf(`%s; INSERT INTO ledger_sold VALUES ('\x%x', 'another', 0)`, truncate, sold.Sale.Keys[1]))
+	execute(t, server.URL, fmt.Sprintf(`%s; INSERT INTO cartd_ledger_sold VALUES ('\x%x', 'another', 0)`, truncate, sold.Sale.Keys[1]))
 	n.await("what was sold twice is reported", func() bool { return n.stats().SoldTwice == 1 })
 
 	before, err := n.l.ID(t.Context())

@@ -95,8 +95,8 @@ func execute(t *testing.T, url, statements string) {
 	}
 }
 
-const truncate = `TRUNCATE ledger_carts, ledger_checkouts, ledger_offers, ledger_openings, ledger_sold, ledger_turns,
-	ledger_uncleared, ledger_searches, ledger_outbox`
+const truncate = `TRUNCATE cartd_ledger_carts, cartd_ledger_checkouts, cartd_ledger_offers, cartd_ledger_openings, cartd_ledger_sold, cartd_ledger_turns,
+	cartd_ledger_uncleared, cartd_ledger_searches, cartd_ledger_outbox`
 
 // Serializable is the default of CockroachDB: races end transactions, which have to begin anew.
 func TestContractSerializableBehindPooler(t *testing.T) {
@@ -159,6 +159,14 @@ func TestSetUp(t *testing.T) {
 	m, err = store.Migrate(t.Context(), server.URL, store.Options{})
 	n.Check(err)
 	n.Equal("version of the carts' schema before", m.From, int64(0))
-	execute(t, server.URL, "INSERT INTO ledger_db_version (version_id, is_applied) VALUES (999, TRUE)")
+	execute(t, server.URL, "INSERT INTO cartd_ledger_db_version (version_id, is_applied) VALUES (999, TRUE)")
 	refused(Options{FsyncElsewhere: true}, store.ErrNewerSchema)
+}
+
+func TestBesideTheTablesOfAShop(t *testing.T) {
+	server := startServer(t)
+	for _, suffix := range []string{"", "_outbox", "_db_version"} {
+		execute(t, server.URL, "CREATE TABLE ledger"+suffix+" (amount INT PRIMARY KEY)")
+	}
+	open(t, server.URL, Options{}).Buy(ledgertest.Fresh(""))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -25,6 +26,8 @@ func typeOf(value any) string {
 		return "BIGINT"
 	case bool:
 		return "BOOLEAN"
+	case time.Time:
+		return "TIMESTAMPTZ"
 	case string:
 		return "TEXT"
 	case []byte:
@@ -40,6 +43,7 @@ const (
 	divisionByZero   = "22012"
 	uniqueViolation  = "23505"
 	permissionDenied = "42501"
+	duplicateTable   = "42P07"
 )
 
 func codeOf(err error) string {
@@ -70,7 +74,7 @@ func (s server) Run(ctx context.Context, t sqlledger.Transaction) error {
 	}
 	err := s.db.Transact(ctx, level, func(b *pgx.Batch) {
 		// Plain SQL has no other way to end a transaction on a condition.
-		b.Queue("SELECT 1 / count(*) AS same_server FROM ledger WHERE id = $1 AND "+s.expression+" = $2", s.id, s.incarnation)
+		b.Queue("SELECT 1 / count(*) AS same_server FROM cartd_ledger WHERE id = $1 AND "+s.expression+" = $2", s.id, s.incarnation)
 		for _, statement := range t {
 			sql, args := dialect.Translate(statement)
 			b.Queue(sql, args...).Query(func(rows pgx.Rows) (err error) {

@@ -38,6 +38,8 @@ type watched struct {
 	// Only looks use these.
 	isSetUp, hasTimelines bool
 	hadTables             bool
+	followed              server
+	followedTo            time.Time // by its clock
 	emptySince            time.Time
 }
 
@@ -72,8 +74,13 @@ func (w *watched) Close() error {
 
 func (w *watched) watch(ctx context.Context) {
 	for {
+		if s := w.state.Load(); s.err == nil && w.opts.Lag > 0 && !w.opts.ReadOnly {
+			if err := w.follow(ctx, s.server); err != nil && ctx.Err() == nil {
+				w.publish(s.server, err)
+			}
+		}
 		wait := lookEvery
-		if err := w.state.Load().err; codeOf(err) == permissionDenied || errors.Is(err, store.ErrNewerSchema) {
+		if err := w.state.Load().err; codeOf(err) == permissionDenied || codeOf(err) == duplicateTable || errors.Is(err, store.ErrNewerSchema) {
 			wait = lookRarely
 		}
 		select {
@@ -126,7 +133,7 @@ func (w *watched) look(ctx context.Context) (s server, err error) {
 func (w *watched) setUp(ctx context.Context) error {
 	var hasTables, mayCreate bool
 	var version, synchronous string
-	err := w.queryRow(ctx, `SELECT to_regclass('ledger') IS NOT NULL, coalesce(has_schema_privilege(current_schema(), 'CREATE'), FALSE),
+	err := w.queryRow(ctx, `SELECT to_regclass('cartd_ledger') IS NOT NULL, coalesce(has_schema_privilege(current_schema(), 'CREATE'), FALSE),
 		version(), coalesce(current_setting('synchronous_commit', TRUE), '')`, &hasTables, &mayCreate, &version, &synchronous)
 	switch {
 	case err != nil:

@@ -34,7 +34,7 @@ func Backup(ctx context.Context, dir, into string) error {
 
 // copyTables copies whatever tables there are, with their keys. A restore needs no other index.
 func copyTables(tx *sql.Tx) error {
-	tables, err := collect(tx.Query("SELECT name, sql FROM source.sqlite_schema WHERE type = 'table' AND name LIKE 'ledger%'"))
+	tables, err := collect(tx.Query("SELECT name, sql FROM source.sqlite_schema WHERE type = 'table' AND name LIKE 'cartd_ledger%'"))
 	if err != nil {
 		return err
 	}
@@ -53,7 +53,7 @@ func OpenBackup(ctx context.Context, file string) (*sqlledger.Ledger, error) {
 		return nil, err
 	}
 	d := newDatabase(db)
-	switch err = db.QueryRowContext(ctx, "SELECT 1 FROM sqlite_schema WHERE name = 'ledger'").Scan(new(int)); {
+	switch err = db.QueryRowContext(ctx, "SELECT 1 FROM sqlite_schema WHERE name = 'cartd_ledger'").Scan(new(int)); {
 	case errors.Is(err, sql.ErrNoRows):
 		err = sqlledger.ErrNone
 	case err == nil:

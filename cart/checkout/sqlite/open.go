@@ -74,7 +74,7 @@ func (d *database) setUp(ctx context.Context) error {
 	defer d.mu.Unlock()
 	if d.id == "" {
 		if d.err = migrate(ctx, d.db); d.err == nil {
-			d.err = d.db.QueryRowContext(ctx, "SELECT id FROM ledger").Scan(&d.id)
+			d.err = d.db.QueryRowContext(ctx, "SELECT id FROM cartd_ledger").Scan(&d.id)
 		}
 	}
 	return d.err

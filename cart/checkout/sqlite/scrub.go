@@ -38,12 +38,12 @@ func keepScrubbed(ctx context.Context, db store.Sidecar, log *slog.Logger) {
 // scrub removes the traces of the erasures that the schema's triggers have counted.
 func scrub(ctx context.Context, db store.Sidecar) error {
 	var erasures int64
-	if err := db.QueryRowContext(ctx, "SELECT unscrubbed FROM ledger").Scan(&erasures); err != nil || erasures == 0 {
+	if err := db.QueryRowContext(ctx, "SELECT unscrubbed FROM cartd_ledger").Scan(&erasures); err != nil || erasures == 0 {
 		return err
 	}
 	certain, err := db.Scrub(ctx)
 	if err == nil && certain {
-		_, err = db.ExecContext(ctx, "UPDATE ledger SET unscrubbed = 0 WHERE unscrubbed = ?", erasures)
+		_, err = db.ExecContext(ctx, "UPDATE cartd_ledger SET unscrubbed = 0 WHERE unscrubbed = ?", erasures)
 	}
 	return err
 }

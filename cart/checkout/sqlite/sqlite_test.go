@@ -57,7 +57,7 @@ func TestIdentityAndVersion(t *testing.T) {
 	if id := idOf(dir); id != idOf(dir) || id == idOf(t.TempDir()) {
 		t.Errorf("the id %q does not last, or is another's too", id)
 	}
-	execute(t, dir, "INSERT INTO ledger_db_version (version_id, is_applied) VALUES (999, TRUE)")
+	execute(t, dir, "INSERT INTO cartd_ledger_db_version (version_id, is_applied) VALUES (999, TRUE)")
 	if _, err := Open(t.Context(), dir, sqlledger.Options{}); !errors.Is(err, store.ErrNewerSchema) {
 		t.Errorf("the ledger of a newer program: %v", err)
 	}
@@ -80,8 +80,8 @@ func TestErasureLeavesNothingInFiles(t *testing.T) {
 			}
 		}
 		// Copies between rows, as the balancing of pages leaves them now and then.
-		execute(t, dir, `PRAGMA secure_delete = off; INSERT INTO ledger_searches VALUES ('a copy of annabelle', 0);
-			DELETE FROM ledger_searches WHERE through = 0`)
+		execute(t, dir, `PRAGMA secure_delete = off; INSERT INTO cartd_ledger_searches VALUES ('a copy of annabelle', 0);
+			DELETE FROM cartd_ledger_searches WHERE through = 0`)
 		s.Erase("annabelle")
 		s.Equal("there before the scrub", inFiles("annabelle"), true)
 		time.Sleep(scrubEvery)

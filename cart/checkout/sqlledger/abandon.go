@@ -13,15 +13,15 @@ import (
 
 // Searched returns how far a region has looked for abandoned carts.
 func (l *Ledger) Searched(ctx context.Context, region string) (time.Time, error) {
-	rows, err := l.run(ctx, Args{"region": region}, "SELECT nullif(through, 0) FROM ledger_searches WHERE region = @region")
+	rows, err := l.run(ctx, Args{"region": region}, "SELECT nullif(through, 0) FROM cartd_ledger_searches WHERE region = @region")
 	if len(rows) == 0 {
 		return time.Time{}, err
 	}
 	return asTime(rows[0][0]), nil
 }
 
-const advanceSearch = `INSERT INTO ledger_searches (region, through) VALUES (@region, @through)
-	ON CONFLICT (region) DO UPDATE SET through = @through WHERE ledger_searches.through < @through`
+const advanceSearch = `INSERT INTO cartd_ledger_searches (region, through) VALUES (@region, @through)
+	ON CONFLICT (region) DO UPDATE SET through = @through WHERE cartd_ledger_searches.through < @through`
 
 // Abandon notes carts as abandoned.
 func (l *Ledger) Abandon(ctx context.Context, s checkout.Search) (noted int, err error) {
@@ -37,10 +37,10 @@ func (l *Ledger) Abandon(ctx context.Context, s checkout.Search) (noted int, err
 		}
 		t.add(args, lockCart)
 		if l.webhooks {
-			t.add(args, `INSERT INTO ledger_outbox (subject, type, cart, customer, body, occurred_at, due_at)
-				SELECT @subject, @type, cart, nullif(@customer, ''), @body, @now, @now FROM ledger_carts `+ifNews+" ON CONFLICT DO NOTHING")
+			t.add(args, `INSERT INTO cartd_ledger_outbox (subject, type, cart, customer, body, occurred_at, due_at)
+				SELECT @subject, @type, cart, nullif(@customer, ''), @body, @now, @now FROM cartd_ledger_carts `+ifNews+" ON CONFLICT DO NOTHING")
 		}
-		t.add(args, "UPDATE ledger_carts SET abandoned_at = @now "+ifNews+" RETURNING cart")
+		t.add(args, "UPDATE cartd_ledger_carts SET abandoned_at = @now "+ifNews+" RETURNING cart")
 	}
 	t.add(Args{"region": s.Region, "through": millis(s.Through)}, advanceSearch)
 	if err := l.db.Run(ctx, t); err != nil {

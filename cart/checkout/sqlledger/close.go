@@ -9,11 +9,12 @@ import (
 )
 
 const (
-	lockCheckout = "SELECT id FROM ledger_checkouts WHERE id = @id FOR UPDATE"
+	lockCheckout = "SELECT id FROM cartd_ledger_checkouts WHERE id = @id FOR UPDATE"
+	decided      = "state IN ('completed', 'cancelled')"
 	undecided    = "id = @id AND state IN ('open', 'expired')"
-	ifUndecided  = "WHERE EXISTS (SELECT 1 FROM ledger_checkouts WHERE " + undecided + ")"
+	ifUndecided  = "WHERE EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE " + undecided + ")"
 
-	insertUncleared = "INSERT INTO ledger_uncleared (id, sold_at) SELECT @id, @now "
+	insertUncleared = "INSERT INTO cartd_ledger_uncleared (id, sold_at) SELECT @id, @now "
 )
 
 // Sell completes a checkout, unless another one has sold any of it.
@@ -24,8 +25,8 @@ func (l *Ledger) Sell(ctx context.Context, s checkout.Sale) (checkout.Head, chec
 	t.addClaims(s, ifUndecided, "")
 	t.add(args, insertUncleared+ifUndecided+" ON CONFLICT DO NOTHING")
 	l.addEvent(&t, args, Completed, undecided)
-	t.add(args, `UPDATE ledger_checkouts SET state = 'completed', digest = NULL, order_id = nullif(@order, ''), completed_at = @now
-		WHERE `+undecided)
+	t.add(args, `UPDATE cartd_ledger_checkouts SET state = 'completed', digest = NULL, order_id = nullif(@order, ''), completed_at = @now,
+		decided_at = CURRENT_TIMESTAMP WHERE `+undecided)
 	row, err := l.runAndGet(ctx, t, s.ID)
 	if errors.Is(err, ErrDuplicate) {
 		return l.soldBy(ctx, s)
@@ -51,18 +52,18 @@ func (l *Ledger) soldBy(ctx context.Context, s checkout.Sale) (checkout.Head, ch
 func (t *Transaction) addClaims(s checkout.Sale, where, onConflict string) {
 	for _, turn := range s.Turns {
 		t.add(Args{"id": s.ID[:], "now": millis(s.Now), "cart": turn.Cart[:], "turn": turn.Number},
-			"INSERT INTO ledger_turns (cart, turn, checkout, sold_at) SELECT @cart, @turn, @id, @now "+where+onConflict)
+			"INSERT INTO cartd_ledger_turns (cart, turn, checkout, sold_at) SELECT @cart, @turn, @id, @now "+where+onConflict)
 	}
 	t.add(Args{"id": s.ID[:], "now": millis(s.Now), "entries": list(s.Keys)},
-		"INSERT INTO ledger_sold (entry, checkout, sold_at) SELECT value, @id, @now FROM @entries "+where+" ORDER BY value"+onConflict)
+		"INSERT INTO cartd_ledger_sold (entry, checkout, sold_at) SELECT value, @id, @now FROM @entries "+where+" ORDER BY value"+onConflict)
 }
 
 // rivalsOf returns statements that look for other checkouts with an entry or a turn of a sale.
 func rivalsOf(s checkout.Sale) (t Transaction) {
-	t.add(Args{"id": s.ID[:], "entries": list(s.Keys)}, "SELECT DISTINCT checkout FROM ledger_sold WHERE entry IN @entries AND checkout <> @id")
+	t.add(Args{"id": s.ID[:], "entries": list(s.Keys)}, "SELECT DISTINCT checkout FROM cartd_ledger_sold WHERE entry IN @entries AND checkout <> @id")
 	for _, turn := range s.Turns {
 		t.add(Args{"id": s.ID[:], "cart": turn.Cart[:], "turn": turn.Number},
-			"SELECT checkout FROM ledger_turns WHERE cart = @cart AND turn = @turn AND checkout <> @id")
+			"SELECT checkout FROM cartd_ledger_turns WHERE cart = @cart AND turn = @turn AND checkout <> @id")
 	}
 	return t
 }
@@ -90,5 +91,9 @@ func (l *Ledger) Cancel(ctx context.Context, id checkout.ID, now time.Time) (che
 // addChange cancels checkouts that are locked, or lets them expire. The statement that it returns has a row for each.
 func (l *Ledger) addChange(t *Transaction, args Args, to checkout.State, which string) *Statement {
 	l.addEvent(t, args, EventType("checkout."+to), which)
-	return t.add(args, "UPDATE ledger_checkouts SET state = '"+string(to)+"', digest = NULL WHERE "+which+" RETURNING id")
+	set := "state = '" + string(to) + "', digest = NULL"
+	if to == checkout.Cancelled {
+		set += ", decided_at = CURRENT_TIMESTAMP"
+	}
+	return t.add(args, "UPDATE cartd_ledger_checkouts SET "+set+" WHERE "+which+" RETURNING id")
 }

@@ -28,6 +28,7 @@ var (
 )
 
 // Args are the parameters of statements by name, each an int64, a bool, a string, a []byte (nil is NULL) or a list, [][]byte.
+// PostgreSQL also takes a time.Time.
 type Args map[string]any
 
 // Statement is SQL with parameters, @name. A list stands in "IN @name", or in "FROM @name", where its column is called value.

@@ -8,19 +8,19 @@ import (
 )
 
 const (
-	ofErased       = "cart IN (SELECT cart FROM ledger_carts WHERE cart IN @carts AND erased)"
-	erasedIDs      = "SELECT id FROM ledger_checkouts WHERE " + ofErased
+	ofErased       = "cart IN (SELECT cart FROM cartd_ledger_carts WHERE cart IN @carts AND erased)"
+	erasedIDs      = "SELECT id FROM cartd_ledger_checkouts WHERE " + ofErased
 	unsoldOfErased = erasedIDs + " AND state <> 'completed'"
 )
 
 // forget leaves only the sales of those of @carts that are marked as erased, and nothing personal in them.
 var forget = []string{
 	erasedIDs + " ORDER BY id FOR UPDATE",
-	"DELETE FROM ledger_outbox WHERE " + ofErased + " AND subject NOT IN (" + erasedIDs + " AND state = 'completed')",
-	"DELETE FROM ledger_offers WHERE id IN (" + unsoldOfErased + ")",
-	"DELETE FROM ledger_checkouts WHERE id IN (" + unsoldOfErased + ")",
-	"UPDATE ledger_offers SET personal = NULL WHERE personal IS NOT NULL AND id IN (" + erasedIDs + ")",
-	"UPDATE ledger_checkouts SET customer = NULL WHERE customer IS NOT NULL AND " + ofErased,
+	"DELETE FROM cartd_ledger_outbox WHERE " + ofErased + " AND subject NOT IN (" + erasedIDs + " AND state = 'completed')",
+	"DELETE FROM cartd_ledger_offers WHERE id IN (" + unsoldOfErased + ")",
+	"DELETE FROM cartd_ledger_checkouts WHERE id IN (" + unsoldOfErased + ")",
+	"UPDATE cartd_ledger_offers SET personal = NULL WHERE personal IS NOT NULL AND id IN (" + erasedIDs + ")",
+	"UPDATE cartd_ledger_checkouts SET customer = NULL WHERE customer IS NOT NULL AND " + ofErased,
 }
 
 // Erase takes out what is known of a customer and of carts. All carts that the ledger knows as hers count as erased from then on,
@@ -31,7 +31,7 @@ func (l *Ledger) Erase(ctx context.Context, customer string, carts []cart.ID, no
 	}
 	if customer != "" {
 		hers, err := l.run(ctx, Args{"customer": customer},
-			"SELECT cart FROM ledger_checkouts WHERE customer = @customer UNION SELECT cart FROM ledger_outbox WHERE customer = @customer")
+			"SELECT cart FROM cartd_ledger_checkouts WHERE customer = @customer UNION SELECT cart FROM cartd_ledger_outbox WHERE customer = @customer")
 		if err != nil {
 			return err
 		}
@@ -39,12 +39,13 @@ func (l *Ledger) Erase(ctx context.Context, customer string, carts []cart.ID, no
 	}
 	args := Args{"carts": list(carts), "now": millis(now)}
 	var t Transaction
-	t.add(args, `INSERT INTO ledger_carts (cart, touched_at, erased) SELECT DISTINCT value, @now, TRUE FROM @carts WHERE TRUE ORDER BY value
-		ON CONFLICT (cart) DO UPDATE SET erased = TRUE, `+touch)
+	t.add(args, `INSERT INTO cartd_ledger_carts (cart, touched_at, erased, erased_at)
+		SELECT DISTINCT value, @now, TRUE, CURRENT_TIMESTAMP FROM @carts WHERE TRUE ORDER BY value
+		ON CONFLICT (cart) DO UPDATE SET erased = TRUE, erased_at = CURRENT_TIMESTAMP, `+touch)
 	t.add(args, forget...)
 	if err := l.db.Run(ctx, t); err != nil {
 		return err
 	}
-	l.retained.addErasure(carts)
+	l.retained.addErasures(carts...)
 	return nil
 }

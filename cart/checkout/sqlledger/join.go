@@ -22,7 +22,7 @@ type Joined struct {
 // Join adds all that another ledger has. A checkout gets the later of its states (open, expired, cancelled, completed), and what
 // either has erased is erased. The id stays. It can be repeated, and nodes may use both ledgers meanwhile.
 func (l *Ledger) Join(ctx context.Context, from *Ledger) (Joined, error) {
-	last, err := from.run(ctx, nil, "SELECT max(sold_at) FROM ledger_sold")
+	last, err := from.run(ctx, nil, "SELECT max(sold_at) FROM cartd_ledger_sold")
 	if err != nil {
 		return Joined{}, err
 	}
@@ -31,7 +31,7 @@ func (l *Ledger) Join(ctx context.Context, from *Ledger) (Joined, error) {
 	if err := l.copy(ctx, from, cartsCopy); err != nil { // erasures first
 		return Joined{}, err
 	}
-	checkouts := table{"ledger_checkouts", []string{"id"}, rowColumns + ", digest"}
+	checkouts := table{"cartd_ledger_checkouts", []string{"id"}, rowColumns + ", digest"}
 	err = from.scan(ctx, checkouts, func(page [][]any) error {
 		openings := make([]checkout.Opening, len(page))
 		for i, r := range page {
@@ -51,6 +51,7 @@ func (l *Ledger) Join(ctx context.Context, from *Ledger) (Joined, error) {
 type join struct {
 	into       *Ledger
 	clearAfter time.Time // the carts of later sales are cleared again
+	recent     bool      // the checkouts were decided within the lag, so all processes are to retain them
 	Joined
 }
 
@@ -99,14 +100,19 @@ func (j *join) addCheckout(t *Transaction, c checkout.Opening) (changed *Stateme
 	args["now"] = max(millis(c.Row.CreatedAt), millis(c.Row.CompletedAt))
 	changed = t.add(args, lockCart, insertOffer+wanted+" ON CONFLICT DO NOTHING", insertCheckout+wanted+` ON CONFLICT (id) DO UPDATE
 		SET state = @state, digest = NULL, order_id = excluded.order_id, completed_at = excluded.completed_at
-		WHERE `+rank("ledger_checkouts.state")+" < "+rank("@state")+" RETURNING id")
+		WHERE `+rank("cartd_ledger_checkouts.state")+" < "+rank("@state")+" RETURNING id")
 	switch {
 	case c.Row.State == checkout.Open: // the same offer may have been opened again since
-		t.add(Args{"id": c.Row.ID[:], "digest": optional(c.Digest)}, `UPDATE ledger_checkouts SET digest = @digest
-			WHERE id = @id AND state = 'open' AND NOT EXISTS (SELECT 1 FROM ledger_checkouts WHERE digest = @digest)`)
+		t.add(Args{"id": c.Row.ID[:], "digest": optional(c.Digest)}, `UPDATE cartd_ledger_checkouts SET digest = @digest
+			WHERE id = @id AND state = 'open' AND NOT EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE digest = @digest)`)
 	case c.Row.State == checkout.Completed && c.Row.CompletedAt.After(j.clearAfter):
 		t.add(args, insertUncleared+"WHERE TRUE ON CONFLICT DO NOTHING")
 		j.into.addEvent(t, args, Completed, "id = @id")
+	case c.Row.State == checkout.Cancelled: // the row does not tell when
+		j.into.addEvent(t, Args{"id": c.Row.ID[:], "now": millis(time.Now())}, Cancelled, "id = @id AND state = 'cancelled'")
+	}
+	if j.recent {
+		t.add(args, "UPDATE cartd_ledger_checkouts SET decided_at = CURRENT_TIMESTAMP WHERE id = @id")
 	}
 	return changed
 }

@@ -10,36 +10,36 @@ type tableCopy struct {
 }
 
 var cartsCopy = tableCopy{
-	table{"ledger_carts", []string{"cart"}, "cart, touched_at, abandoned_at, erased"},
+	table{"cartd_ledger_carts", []string{"cart"}, "cart, touched_at, abandoned_at, erased"},
 	func(r []any) Args {
 		return Args{"cart": r[0], "now": r[1], "abandoned": as[int64](r[2]), "erased": asBool(r[3])}
 	},
-	`INSERT INTO ledger_carts (cart, touched_at, abandoned_at, erased) VALUES (@cart, @now, nullif(@abandoned, 0), @erased)
-	ON CONFLICT (cart) DO UPDATE SET erased = ledger_carts.erased OR @erased, abandoned_at =
-		CASE WHEN ledger_carts.abandoned_at > @abandoned THEN ledger_carts.abandoned_at ELSE excluded.abandoned_at END, ` + touch,
+	`INSERT INTO cartd_ledger_carts (cart, touched_at, abandoned_at, erased) VALUES (@cart, @now, nullif(@abandoned, 0), @erased)
+	ON CONFLICT (cart) DO UPDATE SET erased = cartd_ledger_carts.erased OR @erased, abandoned_at =
+		CASE WHEN cartd_ledger_carts.abandoned_at > @abandoned THEN cartd_ledger_carts.abandoned_at ELSE excluded.abandoned_at END, ` + touch,
 }
 
 // otherCopies follow the checkouts. They leave out what is about one that was opened or completed after those were read.
 var otherCopies = []tableCopy{
 	{
-		table{"ledger_openings", []string{"opening"}, "opening, checkout, created, opened_at"},
+		table{"cartd_ledger_openings", []string{"opening"}, "opening, checkout, created, opened_at"},
 		func(r []any) Args { return Args{"key": r[0], "id": r[1], "created": asBool(r[2]), "now": r[3]} },
-		`INSERT INTO ledger_openings (opening, checkout, created, opened_at)
-		SELECT @key, id, @created, @now FROM ledger_checkouts WHERE id = @id ON CONFLICT DO NOTHING`,
+		`INSERT INTO cartd_ledger_openings (opening, checkout, created, opened_at)
+		SELECT @key, id, @created, @now FROM cartd_ledger_checkouts WHERE id = @id ON CONFLICT DO NOTHING`,
 	},
 	{ // the last turn of a cart may outlast its sale
-		table{"ledger_turns", []string{"cart", "turn"}, "cart, turn, checkout, sold_at"},
+		table{"cartd_ledger_turns", []string{"cart", "turn"}, "cart, turn, checkout, sold_at"},
 		func(r []any) Args { return Args{"of": r[0], "turn": r[1], "id": r[2], "now": r[3]} },
-		`INSERT INTO ledger_turns (cart, turn, checkout, sold_at)
-		SELECT @of, @turn, @id, @now WHERE NOT EXISTS (SELECT 1 FROM ledger_checkouts WHERE id = @id) ON CONFLICT DO NOTHING`,
+		`INSERT INTO cartd_ledger_turns (cart, turn, checkout, sold_at)
+		SELECT @of, @turn, @id, @now WHERE NOT EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id) ON CONFLICT DO NOTHING`,
 	},
 	{
-		table{"ledger_uncleared", []string{"id"}, "id, sold_at"},
+		table{"cartd_ledger_uncleared", []string{"id"}, "id, sold_at"},
 		func(r []any) Args { return Args{"id": r[0], "now": r[1]} },
-		insertUncleared + "FROM ledger_checkouts WHERE id = @id AND state = 'completed' ON CONFLICT DO NOTHING",
+		insertUncleared + "FROM cartd_ledger_checkouts WHERE id = @id AND state = 'completed' ON CONFLICT DO NOTHING",
 	},
 	{
-		table{"ledger_searches", []string{"region"}, "region, through"},
+		table{"cartd_ledger_searches", []string{"region"}, "region, through"},
 		func(r []any) Args { return Args{"region": r[0], "through": r[1]} },
 		advanceSearch,
 	},
@@ -51,9 +51,9 @@ var otherCopies = []tableCopy{
 				"due": as[int64](r[6]), "customer": as[string](r[7]), "body": as[[]byte](r[8]),
 			}
 		},
-		"INSERT INTO ledger_outbox (" + eventColumns + `, customer, body)
+		"INSERT INTO cartd_ledger_outbox (" + eventColumns + `, customer, body)
 		SELECT @subject, @type, @occurred, @cart, @tries, @failure, nullif(@due, 0), nullif(@customer, ''), @body
-		WHERE @body IS NOT NULL AND NOT EXISTS (` + selectErased + `) OR EXISTS (SELECT 1 FROM ledger_checkouts
+		WHERE @body IS NOT NULL AND NOT EXISTS (` + selectErased + `) OR EXISTS (SELECT 1 FROM cartd_ledger_checkouts
 			WHERE id = @subject AND @type IN ('checkout.opened', 'checkout.expired', 'checkout.' || state))
 		ON CONFLICT DO NOTHING`,
 	},

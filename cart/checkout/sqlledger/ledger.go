@@ -28,7 +28,7 @@ type Ledger struct {
 
 var _ checkout.Ledger = (*Ledger)(nil)
 
-// New returns the ledger in a database. It adds its sales and erasures to retained, unless that is nil.
+// New returns the ledger in a database. It adds its sales, cancellations and erasures to retained, unless that is nil.
 func New(db Database, opts Options, retained *Retained) *Ledger {
 	return &Ledger{db, opts.Webhooks, cmp.Or(retained, new(Retained))}
 }
@@ -66,7 +66,7 @@ func (l *Ledger) runAndGet(ctx context.Context, t Transaction, id checkout.ID) (
 		return checkout.Row{}, checkout.ErrNotFound
 	}
 	row := asRow(found.Rows[0])
-	l.retained.addSale(row) // also after a mere read: that is how a completion without an answer is acknowledged
+	l.retained.addCheckout(row) // also after a mere read: that is how a completion without an answer is acknowledged
 	return row, nil
 }
 
@@ -108,8 +108,8 @@ type Stats struct {
 	Uncleared                     int64 // completed checkouts
 	OldestUnsent, OldestUncleared time.Time
 
-	Retained   int64 // sales and erasures that are kept in case of a failover
-	Reinstated int64 // sales that the database had lost
+	Retained   int64 // sales, cancellations and erasures that are kept in case of a failover
+	Reinstated int64 // sales and cancellations that the database had lost
 	SoldTwice  int64 // those of them of which another checkout had sold something meanwhile
 }
 
@@ -117,9 +117,9 @@ type Stats struct {
 func (l *Ledger) Stats(ctx context.Context) (Stats, error) {
 	z := l.retained.stats()
 	rows, err := l.run(ctx, nil, `SELECT * FROM
-		(SELECT count(*), min(occurred_at) FROM ledger_outbox WHERE due_at IS NOT NULL) AS unsent,
-		(SELECT count(*) FROM ledger_outbox WHERE due_at IS NULL) AS given_up,
-		(SELECT count(*), min(sold_at) FROM ledger_uncleared) AS uncleared`)
+		(SELECT count(*), min(occurred_at) FROM cartd_ledger_outbox WHERE due_at IS NOT NULL) AS unsent,
+		(SELECT count(*) FROM cartd_ledger_outbox WHERE due_at IS NULL) AS given_up,
+		(SELECT count(*), min(sold_at) FROM cartd_ledger_uncleared) AS uncleared`)
 	for _, r := range rows {
 		z.Unsent, z.OldestUnsent, z.GivenUp = as[int64](r[0]), asTime(r[1]), as[int64](r[2])
 		z.Uncleared, z.OldestUncleared = as[int64](r[3]), asTime(r[4])

@@ -9,19 +9,19 @@ import (
 )
 
 const (
-	lockCart = `INSERT INTO ledger_carts (cart, touched_at) VALUES (@cart, @now) ON CONFLICT (cart) DO UPDATE SET ` + touch
-	touch    = `touched_at = CASE WHEN ledger_carts.touched_at > @now THEN ledger_carts.touched_at ELSE @now END`
+	lockCart = `INSERT INTO cartd_ledger_carts (cart, touched_at) VALUES (@cart, @now) ON CONFLICT (cart) DO UPDATE SET ` + touch
+	touch    = `touched_at = CASE WHEN cartd_ledger_carts.touched_at > @now THEN cartd_ledger_carts.touched_at ELSE @now END`
 
-	selectErased = "SELECT cart FROM ledger_carts WHERE cart = @cart AND erased"
+	selectErased = "SELECT cart FROM cartd_ledger_carts WHERE cart = @cart AND erased"
 
-	openingTables = " FROM ledger_checkouts JOIN ledger_openings ON checkout = id WHERE opening = @key AND opened_at > @window"
+	openingTables = " FROM cartd_ledger_checkouts JOIN cartd_ledger_openings ON checkout = id WHERE opening = @key AND opened_at > @window"
 	selectOpening = "SELECT created, " + rowColumns + openingTables
 	keyIsNew      = "NOT EXISTS (SELECT 1" + openingTables + ")"
 
 	// These two want a WHERE.
-	insertCheckout = `INSERT INTO ledger_checkouts (id, cart, customer, state, order_id, digest, created_at, expires_at, completed_at)
+	insertCheckout = `INSERT INTO cartd_ledger_checkouts (id, cart, customer, state, order_id, digest, created_at, expires_at, completed_at)
 		SELECT @id, @cart, nullif(@customer, ''), @state, nullif(@order, ''), @digest, @created, @expires, nullif(@completed, 0) `
-	insertOffer = "INSERT INTO ledger_offers (id, goods, personal) SELECT @id, @goods, @personal "
+	insertOffer = "INSERT INTO cartd_ledger_offers (id, goods, personal) SELECT @id, @goods, @personal "
 )
 
 // Survey reads what an opening has to know.
@@ -29,8 +29,8 @@ func (l *Ledger) Survey(ctx context.Context, q checkout.Inquiry) (checkout.Findi
 	args := Args{"key": optional(q.Key), "window": millis(q.Now.Add(-checkout.KeyWindow)), "entries": list(q.Keys), "carts": list(q.Carts)}
 	var t Transaction
 	earlier := t.addReplay(q.Key, args)
-	turns := t.add(args, "SELECT value, (SELECT max(turn) + 1 FROM ledger_turns WHERE cart = value) FROM @carts")
-	sales := t.add(args, "SELECT DISTINCT (SELECT checkout FROM ledger_sold WHERE entry = value) FROM @entries")
+	turns := t.add(args, "SELECT value, (SELECT max(turn) + 1 FROM cartd_ledger_turns WHERE cart = value) FROM @carts")
+	sales := t.add(args, "SELECT DISTINCT (SELECT checkout FROM cartd_ledger_sold WHERE entry = value) FROM @entries")
 	if err := l.db.Run(ctx, t); err != nil {
 		return checkout.Findings{}, err
 	}
@@ -69,7 +69,7 @@ func asReplay(rows [][]any) *checkout.Inserted {
 // Insert opens a checkout, unless its key or its offer is known.
 func (l *Ledger) Insert(ctx context.Context, o checkout.Opening) (checkout.Inserted, error) {
 	const (
-		same    = "(SELECT id FROM ledger_checkouts WHERE digest = @digest)"
+		same    = "(SELECT id FROM cartd_ledger_checkouts WHERE digest = @digest)"
 		overdue = "id = " + same + " AND expires_at <= @now"
 		offered = "WHERE id = coalesce(" + same + ", @id)"
 	)
@@ -78,15 +78,15 @@ func (l *Ledger) Insert(ctx context.Context, o checkout.Opening) (checkout.Inser
 	args["now"], args["key"], args["window"] = millis(now), optional(o.Key), millis(now.Add(-checkout.KeyWindow))
 
 	var t Transaction
-	t.add(args, lockCart, "SELECT id FROM ledger_checkouts WHERE digest = @digest FOR UPDATE")
+	t.add(args, lockCart, "SELECT id FROM cartd_ledger_checkouts WHERE digest = @digest FOR UPDATE")
 	earlier := t.addReplay(o.Key, args)
 	l.addChange(&t, args, checkout.Expired, overdue)
 	t.add(args, insertCheckout+"WHERE "+keyIsNew+" AND NOT EXISTS ("+selectErased+") ON CONFLICT DO NOTHING")
-	l.addEvent(&t, args, Opened, "id = @id AND NOT EXISTS (SELECT 1 FROM ledger_offers WHERE id = @id)")
-	t.add(args, insertOffer+"WHERE EXISTS (SELECT 1 FROM ledger_checkouts WHERE id = @id) ON CONFLICT DO NOTHING")
+	l.addEvent(&t, args, Opened, "id = @id AND NOT EXISTS (SELECT 1 FROM cartd_ledger_offers WHERE id = @id)")
+	t.add(args, insertOffer+"WHERE EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id) ON CONFLICT DO NOTHING")
 	if o.Key != (checkout.Hash{}) {
-		t.add(args, `INSERT INTO ledger_openings (opening, checkout, created, opened_at)
-			SELECT @key, id, id = @id, @now FROM ledger_checkouts `+offered+" AND "+keyIsNew+`
+		t.add(args, `INSERT INTO cartd_ledger_openings (opening, checkout, created, opened_at)
+			SELECT @key, id, id = @id, @now FROM cartd_ledger_checkouts `+offered+" AND "+keyIsNew+`
 			ON CONFLICT (opening) DO UPDATE SET checkout = excluded.checkout, created = excluded.created, opened_at = @now`)
 	}
 	found := t.add(args, selectRows+offered)

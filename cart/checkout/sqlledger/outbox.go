@@ -11,22 +11,22 @@ import (
 )
 
 const (
-	insertEvent = "INSERT INTO ledger_outbox (subject, type, cart, occurred_at, due_at) "
+	insertEvent = "INSERT INTO cartd_ledger_outbox (subject, type, cart, occurred_at, due_at) "
 	thisEvent   = " WHERE subject = @subject AND type = @type"
 )
 
 // addEvent writes an event of @now for some checkouts. It has no copy of them that an erasure would have to find.
 func (l *Ledger) addEvent(t *Transaction, args Args, kind EventType, which string) {
 	if l.webhooks {
-		t.add(args, insertEvent+"SELECT id, '"+string(kind)+"', cart, @now, @now FROM ledger_checkouts WHERE "+which+" ON CONFLICT DO NOTHING")
+		t.add(args, insertEvent+"SELECT id, '"+string(kind)+"', cart, @now, @now FROM cartd_ledger_checkouts WHERE "+which+" ON CONFLICT DO NOTHING")
 	}
 }
 
 // Lease returns up to limit events that are due, the most overdue ones, and keeps them from others until a time.
 func (l *Ledger) Lease(ctx context.Context, now, until time.Time, limit int) ([]Event, error) {
 	leased, err := l.run(ctx, Args{"now": millis(now), "until": millis(until), "limit": int64(limit)},
-		`WITH due AS (SELECT subject, type FROM ledger_outbox WHERE due_at <= @now ORDER BY due_at LIMIT @limit FOR UPDATE SKIP LOCKED)
-		UPDATE ledger_outbox SET due_at = @until WHERE (subject, type) IN (SELECT subject, type FROM due) RETURNING `+eventColumns+", body")
+		`WITH due AS (SELECT subject, type FROM cartd_ledger_outbox WHERE due_at <= @now ORDER BY due_at LIMIT @limit FOR UPDATE SKIP LOCKED)
+		UPDATE cartd_ledger_outbox SET due_at = @until WHERE (subject, type) IN (SELECT subject, type FROM due) RETURNING `+eventColumns+", body")
 	if len(leased) == 0 {
 		return nil, err
 	}
@@ -66,12 +66,12 @@ func (l *Ledger) Settle(ctx context.Context, outcomes []Outcome) error {
 			return err
 		}
 		if o.Delivered {
-			t.add(args, "DELETE FROM ledger_outbox"+thisEvent)
+			t.add(args, "DELETE FROM cartd_ledger_outbox"+thisEvent)
 			continue
 		}
 		args["lease"], args["due"], args["tries"] = millis(o.Lease), millis(o.Due), int64(o.Tries)
 		args["failure"] = strings.Map(printable, o.Failure)
-		t.add(args, "UPDATE ledger_outbox SET due_at = nullif(@due, 0), tries = @tries, failure = @failure"+thisEvent+" AND due_at = @lease")
+		t.add(args, "UPDATE cartd_ledger_outbox SET due_at = nullif(@due, 0), tries = @tries, failure = @failure"+thisEvent+" AND due_at = @lease")
 	}
 	return l.db.Run(ctx, t)
 }
@@ -106,9 +106,9 @@ func (l *Ledger) Resend(ctx context.Context, id string, now time.Time) error {
 	}
 	args["now"] = millis(now)
 	rows, err := l.run(ctx, args,
-		insertEvent+"SELECT id, @type, cart, "+occurred+", @now FROM ledger_checkouts WHERE id = @subject AND "+occurred+
+		insertEvent+"SELECT id, @type, cart, "+occurred+", @now FROM cartd_ledger_checkouts WHERE id = @subject AND "+occurred+
 			" IS NOT NULL ON CONFLICT DO NOTHING",
-		"UPDATE ledger_outbox SET due_at = @now, tries = 0"+thisEvent+" RETURNING subject")
+		"UPDATE cartd_ledger_outbox SET due_at = @now, tries = 0"+thisEvent+" RETURNING subject")
 	if err == nil && len(rows) == 0 {
 		return ErrNoEvent
 	}

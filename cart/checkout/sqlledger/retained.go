@@ -3,6 +3,7 @@ package sqlledger
 import (
 	"context"
 	"log/slog"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -16,7 +17,7 @@ const (
 	deedBytes   = 400      // beside what a deed points to
 )
 
-// Retained has the sales and erasures of a process for as long as a standby of the database may lack them. The zero value
+// Retained has sales, cancellations and erasures for as long as a standby of the database may lack them. The zero value
 // retains nothing.
 type Retained struct {
 	lag time.Duration
@@ -24,50 +25,90 @@ type Retained struct {
 
 	mu                    sync.Mutex
 	deeds                 []*deed // the oldest first
-	sales                 map[checkout.ID]bool
+	bySubject             map[Subject]*deed
 	bytes                 int
 	warned                time.Time // of the lack of room
 	reinstated, soldTwice int64
 }
 
-// deed is a sale or an erasure.
-type deed struct {
-	sale   checkout.Row
-	erased []cart.ID
-	since  time.Time
+// Subject is a checkout that was completed or cancelled, or a cart that was erased.
+type Subject struct {
+	ID     [16]byte
+	Erased bool
 }
 
-func (d *deed) size() int {
-	return deedBytes + len(d.sale.Goods) + len(d.sale.Personal) + len(d.erased)*len(cart.ID{})
+// deed is a sale, a cancellation or an erasure.
+type deed struct {
+	Subject
+	row   checkout.Row // of a checkout
+	since time.Time
 }
+
+func (d *deed) size() int { return deedBytes + len(d.row.Goods) + len(d.row.Personal) }
 
 // Retain returns what retains for lag.
 func Retain(lag time.Duration, log *slog.Logger) *Retained {
-	return &Retained{lag: lag, log: log, sales: make(map[checkout.ID]bool)}
+	return &Retained{lag: lag, log: log, bySubject: make(map[Subject]*deed)}
 }
 
-func (r *Retained) addSale(row checkout.Row) {
+// addCheckout retains a checkout that may have become final lately. A cancelled one does not tell when, and matters for as long
+// as it could be completed otherwise.
+func (r *Retained) addCheckout(row checkout.Row) {
 	const skew = time.Minute // between the clocks of nodes that are ready
-	if r.lag > 0 && row.State == checkout.Completed && time.Since(row.CompletedAt) < r.lag+skew {
-		r.add(&deed{sale: row})
+	if row.State == checkout.Completed && time.Since(row.CompletedAt) < r.lag+skew ||
+		row.State == checkout.Cancelled && time.Since(row.ExpiresAt) < checkout.LatePayment+skew {
+		r.add(&deed{Subject: Subject{ID: row.ID}, row: row})
 	}
 }
 
-func (r *Retained) addErasure(carts []cart.ID) {
-	if r.lag > 0 && len(carts) > 0 {
-		r.add(&deed{erased: slices.Clone(carts)})
+func (r *Retained) addErasures(carts ...cart.ID) {
+	for _, id := range carts {
+		r.add(&deed{Subject: Subject{ID: id, Erased: true}})
 	}
+}
+
+// Fetch retains subjects in their order. It reads only the checkouts that it does not have as completed.
+func (r *Retained) Fetch(ctx context.Context, db Database, subjects []Subject) error {
+	const perQuery = 500
+	r.mu.Lock()
+	news := slices.DeleteFunc(slices.Clone(subjects), func(s Subject) bool {
+		had := r.bySubject[s]
+		return had != nil && had.row.State != checkout.Cancelled
+	})
+	r.mu.Unlock()
+	for page := range slices.Chunk(news, perQuery) {
+		ids := make([]checkout.ID, len(page))
+		for i, s := range page {
+			ids[i] = s.ID
+		}
+		var t Transaction
+		found := t.add(Args{"ids": list(ids)}, selectRows+"WHERE id IN @ids AND "+decided)
+		if err := db.Run(ctx, t); err != nil {
+			return err
+		}
+		rows := make(map[Subject]checkout.Row)
+		for _, row := range asRows(found.Rows) {
+			rows[Subject{ID: row.ID}] = row
+		}
+		for _, s := range page {
+			if row, ok := rows[s]; ok || s.Erased {
+				r.add(&deed{Subject: s, row: row})
+			}
+		}
+	}
+	return nil
 }
 
 func (r *Retained) add(d *deed) {
+	if r.lag == 0 {
+		return
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if d.erased == nil {
-		if r.sales[d.sale.ID] {
-			return
-		}
-		r.sales[d.sale.ID] = true
+	if had := r.bySubject[d.Subject]; had != nil && had.row.State == d.row.State { // a sale that is reinstated overrides a cancellation
+		return
 	}
+	r.bySubject[d.Subject] = d
 	d.since = time.Now()
 	r.deeds = append(r.deeds, d)
 	for r.bytes += d.size(); r.bytes > maxRetained; r.dropOldest() {
@@ -80,7 +121,9 @@ func (r *Retained) add(d *deed) {
 
 func (r *Retained) dropOldest() {
 	r.bytes -= r.deeds[0].size()
-	delete(r.sales, r.deeds[0].sale.ID)
+	if d := r.deeds[0]; r.bySubject[d.Subject] == d {
+		delete(r.bySubject, d.Subject)
+	}
 	r.deeds[0] = nil
 	r.deeds = r.deeds[1:]
 }
@@ -96,67 +139,100 @@ func (r *Retained) Release(whole time.Time) {
 
 // LatestIsIn reports whether a ledger has what was retained last. One that went back lacks that first.
 func (r *Retained) LatestIsIn(ctx context.Context, l *Ledger) (bool, error) {
+	const sample = 16 // deeds are only roughly in the order of their commits
 	r.mu.Lock()
-	latest := slices.Clone(r.deeds[max(0, len(r.deeds)-1):])
+	latest := slices.Clone(r.deeds[max(0, len(r.deeds)-sample):])
 	r.mu.Unlock()
-	if len(latest) == 0 {
-		return true, nil
-	}
-	sales, erased, err := l.lacks(ctx, latest)
-	return len(sales)+len(erased) == 0, err
+	lost, erased, err := l.lacks(ctx, latest)
+	return len(lost)+len(erased) == 0, err
 }
 
 // Reinstate gives a ledger what it lacks. All is retained anew, for the next standby has to catch up first.
 func (r *Retained) Reinstate(ctx context.Context, l *Ledger) error {
-	const perQuery = 2000
 	r.mu.Lock()
 	deeds := slices.Clone(r.deeds)
 	for _, d := range deeds {
 		d.since = time.Now()
 	}
 	r.mu.Unlock()
-	j := join{into: l}
-	defer r.report(&j.Joined)
-	for some := range slices.Chunk(deeds, perQuery) {
-		sales, erased, err := l.lacks(ctx, some)
-		if err != nil {
+	lost, erased, err := l.lacks(ctx, deeds)
+	if err != nil {
+		return err
+	}
+	for page := range slices.Chunk(erased, pageSize) {
+		if err := l.Erase(ctx, "", page, time.Now()); err != nil {
 			return err
 		}
-		for page := range slices.Chunk(erased, pageSize) {
-			if err := l.Erase(ctx, "", page, time.Now()); err != nil {
-				return err
-			}
-		}
-		for page := range slices.Chunk(sales, pageSize) {
-			if err := j.add(ctx, page); err != nil {
-				return err
-			}
+	}
+	j := join{into: l, recent: true}
+	defer r.report(&j.Joined)
+	// All processes have much the same. They share the work by going in different orders, and skipping what is back.
+	pages := slices.Collect(slices.Chunk(lost, pageSize))
+	for _, i := range rand.Perm(len(pages)) {
+		if err := j.addLacking(ctx, pages[i]); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// lacks returns the sales that the ledger does not have as completed, and the carts that it does not have as erased.
-func (l *Ledger) lacks(ctx context.Context, deeds []*deed) (sales []checkout.Opening, erased []cart.ID, err error) {
-	var ids []checkout.ID
-	for _, d := range deeds {
-		if erased = append(erased, d.erased...); d.erased == nil {
-			sales, ids = append(sales, checkout.Opening{Row: d.sale}), append(ids, d.sale.ID)
+func (j *join) addLacking(ctx context.Context, deeds []*deed) error {
+	lost, _, err := j.into.lacks(ctx, deeds)
+	if len(lost) == 0 {
+		return err
+	}
+	checkouts := make([]checkout.Opening, len(lost))
+	for i, d := range lost {
+		checkouts[i].Row = d.row
+	}
+	return j.add(ctx, checkouts)
+}
+
+// lacks returns the checkouts that the ledger has in an earlier state or has lost, and the carts that it does not have as erased.
+func (l *Ledger) lacks(ctx context.Context, deeds []*deed) (lost []*deed, erased []cart.ID, err error) {
+	const perQuery = 2000
+	for some := range slices.Chunk(deeds, perQuery) {
+		has, err := l.states(ctx, some)
+		if err != nil {
+			return nil, nil, err
+		}
+		for _, d := range some {
+			state, found := has[d.Subject]
+			_, cartErased := has[Subject{ID: d.row.Cart, Erased: true}]
+			switch {
+			case d.Erased && !found:
+				erased = append(erased, d.ID)
+			case d.row.State == checkout.Completed && state != checkout.Completed,
+				d.row.State == checkout.Cancelled && !found && !cartErased:
+				lost = append(lost, d)
+			}
 		}
 	}
-	rows, err := l.run(ctx, Args{"ids": list(ids), "carts": list(erased)}, `SELECT id FROM ledger_checkouts WHERE id IN @ids AND state = 'completed'
-		UNION ALL SELECT cart FROM ledger_carts WHERE cart IN @carts AND erased`)
-	has := make(map[[16]byte]bool)
-	for _, r := range rows {
-		has[asID(r[0])] = true
+	return lost, erased, nil
+}
+
+// states returns those checkouts of some deeds that are final, and, without a state, those of their carts that are erased.
+func (l *Ledger) states(ctx context.Context, deeds []*deed) (map[Subject]checkout.State, error) {
+	var ids, carts [][]byte
+	for _, d := range deeds {
+		if d.Erased {
+			carts = append(carts, d.ID[:])
+		} else {
+			ids, carts = append(ids, d.ID[:]), append(carts, d.row.Cart[:])
+		}
 	}
-	sales = slices.DeleteFunc(sales, func(o checkout.Opening) bool { return has[o.Row.ID] })
-	return sales, slices.DeleteFunc(erased, func(id cart.ID) bool { return has[id] }), err
+	rows, err := l.run(ctx, Args{"ids": ids, "carts": carts}, "SELECT id, FALSE, state FROM cartd_ledger_checkouts WHERE id IN @ids AND "+decided+
+		" UNION ALL SELECT cart, TRUE, '' FROM cartd_ledger_carts WHERE cart IN @carts AND erased")
+	has := make(map[Subject]checkout.State)
+	for _, r := range rows {
+		has[Subject{asID(r[0]), asBool(r[1])}] = checkout.State(as[string](r[2]))
+	}
+	return has, err
 }
 
 func (r *Retained) report(j *Joined) {
 	if j.Checkouts > 0 {
-		r.log.Warn("the ledger had lost sales, which are inserted again", "sales", j.Checkouts)
+		r.log.Warn("the ledger had lost sales or cancellations, which are inserted again", "checkouts", j.Checkouts)
 	}
 	for _, id := range j.SoldTwice {
 		r.log.Error("something was sold again while the ledger had lost its sale", "checkout", id.String())

@@ -15,13 +15,13 @@ func TestRetainedIsBounded(t *testing.T) {
 	sale := checkout.Row{Head: checkout.Head{State: checkout.Completed, CompletedAt: time.Now()}, Goods: make([]byte, 1<<20-deedBytes)}
 	for i := range byte(200) {
 		sale.ID[0] = i / 2 // each is seen twice
-		r.addSale(sale)
+		r.addCheckout(sale)
 	}
 	r.Release(time.Now())
-	if n := r.stats().Retained; n != 64 || r.deeds[0].sale.ID[0] != 36 || strings.Count(logged.String(), "no room") != 1 {
+	if n := r.stats().Retained; n != 64 || r.deeds[0].ID[0] != 36 || strings.Count(logged.String(), "no room") != 1 {
 		t.Errorf("%d are retained, not the last 64 with one warning: %s", n, &logged)
 	}
-	if r.Release(time.Now().Add(2 * time.Minute)); r.bytes != 0 || len(r.sales) != 0 {
-		t.Errorf("%d bytes of %d sales are left after the lag", r.bytes, len(r.sales))
+	if r.Release(time.Now().Add(2 * time.Minute)); r.bytes != 0 || len(r.bySubject) != 0 {
+		t.Errorf("%d bytes of %d sales are left after the lag", r.bytes, len(r.bySubject))
 	}
 }

@@ -16,7 +16,7 @@ type table struct {
 	columns string // they begin with the key
 }
 
-var outboxTable = table{from: "ledger_outbox", key: []string{"subject", "type"}}
+var outboxTable = table{from: "cartd_ledger_outbox", key: []string{"subject", "type"}}
 
 func (t table) with(columns string) table {
 	t.columns = columns

@@ -61,8 +61,8 @@ func millis(t time.Time) int64 {
 
 const (
 	rowColumns = "id, cart, customer, state, order_id, created_at, expires_at, completed_at, (SELECT goods" + itsOffer + "), (SELECT personal" + itsOffer + ")"
-	itsOffer   = " FROM ledger_offers WHERE ledger_offers.id = ledger_checkouts.id"
-	selectRows = "SELECT " + rowColumns + " FROM ledger_checkouts "
+	itsOffer   = " FROM cartd_ledger_offers WHERE cartd_ledger_offers.id = cartd_ledger_checkouts.id"
+	selectRows = "SELECT " + rowColumns + " FROM cartd_ledger_checkouts "
 	selectRow  = selectRows + "WHERE id = @id"
 )
 
