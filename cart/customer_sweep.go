@@ -73,7 +73,7 @@ func (s *Service) maySweep(oldest *State, due time.Time) bool {
 }
 
 func (s *Service) sweepCart(ctx context.Context, id ID, due time.Time) error {
-	_, _, err := s.amend(ctx, id, nil, Default, func(by rules.Editor, state *State) (*crdt.Delta, error) {
+	_, _, err := s.amend(ctx, id, Default, func(by rules.Editor, state *State) (*crdt.Delta, error) {
 		if !unswept(state, due) { // the store was behind
 			return nil, nil
 		}

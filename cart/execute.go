@@ -24,12 +24,12 @@ func (s *Service) execute(ctx context.Context, q *Request) (Result, error) {
 	return s.writeOrBegin(ctx, q, func(by rules.Editor, from *State) (rules.Outcome, error) { return by.Apply(ctx, from, q.commands()) })
 }
 
-// amend makes an event of the Service's own in any cart that is not erased, once that has what c tells of. edit returns nil where
+// amend makes an event of the Service's own in any cart that is not erased. edit returns nil where
 // there is nothing to do.
-func (s *Service) amend(ctx context.Context, id ID, c *Context, want Durability,
+func (s *Service) amend(ctx context.Context, id ID, want Durability,
 	edit func(rules.Editor, *State) (*crdt.Delta, error),
 ) (*State, Reached, error) {
-	q := Request{Cart: id, Access: ownAccess, Context: c, Durability: want}
+	q := Request{Cart: id, Access: ownAccess, Durability: want}
 	result, err := s.write(ctx, &q, func(by rules.Editor, from *State) (made rules.Outcome, err error) {
 		if made.Delta, err = edit(by, from); err == nil && made.Delta != nil {
 			made.State, err = from.Apply(made.Delta)

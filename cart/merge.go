@@ -91,7 +91,7 @@ func (s *Service) finishMerge(ctx context.Context, q *MergeRequest, result *Merg
 	var joined, marked error
 	s.sideBySide(2, func(i int) {
 		if i == 0 {
-			_, result.Reached, joined = s.amend(ctx, result.Cart, nil, q.Durability, nothing)
+			_, result.Reached, joined = s.amend(ctx, result.Cart, q.Durability, nothing)
 		} else {
 			marked = s.markMerged(ctx, q.Guest, result.Cart, q.Durability)
 		}
@@ -100,7 +100,7 @@ func (s *Service) finishMerge(ctx context.Context, q *MergeRequest, result *Merg
 }
 
 func (s *Service) markMerged(ctx context.Context, guest, into ID, want Durability) error {
-	_, _, err := s.amend(ctx, guest, nil, want, func(by rules.Editor, state *State) (*crdt.Delta, error) {
+	_, _, err := s.amend(ctx, guest, want, func(by rules.Editor, state *State) (*crdt.Delta, error) {
 		return by.MarkMerged(state, into), nil
 	})
 	if err == nil || errors.Is(err, ErrNotFound) { // it was erased meanwhile

@@ -121,7 +121,7 @@ func (s *Service) rejoin(id ID) error {
 	case rules.Holds(hers, guest):
 		return nil
 	}
-	_, _, err = s.amend(ctx, into, nil, Default, func(by rules.Editor, hers *State) (*crdt.Delta, error) {
+	_, _, err = s.amend(ctx, into, Default, func(by rules.Editor, hers *State) (*crdt.Delta, error) {
 		return by.Rejoin(hers, id, guest), nil
 	})
 	return err

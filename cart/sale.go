@@ -26,7 +26,7 @@ func (s *Service) ClearSale(ctx context.Context, id ID, sold rules.Claim) (done 
 
 // clearSale clears one cart, and returns it if it is there.
 func (s *Service) clearSale(ctx context.Context, id ID, sold rules.Claim) (state *State, done bool, err error) {
-	state, _, err = s.amend(ctx, id, nil, Default, func(by rules.Editor, state *State) (*crdt.Delta, error) {
+	state, _, err = s.amend(ctx, id, Default, func(by rules.Editor, state *State) (*crdt.Delta, error) {
 		done = sold.Context().SeenBy(state)
 		return by.ClearSale(state, sold), nil
 	})

@@ -4,8 +4,6 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/cespare/xxhash/v2"
-
 	"cartd/crdt"
 )
 
@@ -55,29 +53,16 @@ func CheckOrderID(id string) error {
 // OfferOf returns what a context showed of a cart that has seen it, and what selling that takes out of the cart. Whatever came
 // later is left out. trusted is as in an [Editor].
 func OfferOf(s *State, c *Context, trusted bool) (Offer, Claim, error) {
-	if c.shows(new(View)) {
+	if c.shown == (&View{state: s}).shown() {
 		return Offer{}, Claim{}, errNothingShown
 	}
 	seen := under(s, c.vector(s))
 	var v View
 	v.Read(ID{}, seen, DefaultLimits)
-	if !c.shows(&v) || !trusted && exceedsOwnPrice(&v, s) {
+	if c.shown != v.shown() || !trusted && exceedsOwnPrice(&v, s) {
 		return Offer{}, Claim{}, errNotAsShown
 	}
 	return v.offer(), claimOf(seen), nil
-}
-
-// shows reports whether the checksum of a context is that of v. Earlier releases made it of all lines in their order.
-func (c *Context) shows(v *View) bool {
-	if c.shown == v.shown() {
-		return true
-	}
-	h := xxhash.New()
-	for i := range v.Lines {
-		terms := v.Lines[i].terms()
-		h.Write(terms[:])
-	}
-	return c.shown == h.Sum64()
 }
 
 // under returns s with only those entries and codes that are among some events. Of live aliases the smallest among these

@@ -151,13 +151,20 @@ func metadataOf(registers crdt.Registers) iter.Seq2[string, string] {
 	}
 }
 
-// shown is a checksum of the terms of all lines. Their order has no part in it: an add that arrives later may change that.
+// shown is a checksum of the terms of all lines. In a customer's cart their order has no part in it, since a merge changes that. A
+// guest's has the same context in every release.
 func (v *View) shown() (sum uint64) {
+	_, anyOrder := v.Customer()
+	var inOrder xxhash.Digest
+	inOrder.Reset()
 	for i := range v.Lines {
-		terms := v.Lines[i].terms()
-		sum += xxhash.Sum64(terms[:])
+		if terms := v.Lines[i].terms(); anyOrder {
+			sum += xxhash.Sum64(terms[:])
+		} else {
+			inOrder.Write(terms[:])
+		}
 	}
-	return sum
+	return sum + inOrder.Sum64()
 }
 
 // terms returns what a shopper decides by: which line it is, its quantity and its price.

@@ -88,7 +88,8 @@ func countRoundTrips(t testing.TB, database string, trips *atomic.Int64) string 
 	}
 	relays.Go(func() {
 		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
-			server, err := net.Dial(pgconn.NetworkAddress(config.Host, config.Port))
+			network, address := pgconn.NetworkAddress(config.Host, config.Port)
+			server, err := net.Dial(network, address)
 			if err != nil {
 				t.Error(errors.Join(err, client.Close()))
 				return

@@ -71,9 +71,9 @@ var (
 	mCheckoutsRefused = describe("checkouts_refused_total", "Requests for checkouts that were refused, by reason.", "reason")
 	mUncleared        = describe("checkouts_uncleared", "Completed checkouts whose units are still in their carts after some seconds.")
 	mNeverCleared     = describe("checkouts_never_cleared_total", "Completed checkouts whose carts were given up on.")
-	mSalesRetained    = describe("checkouts_retained", "Completed checkouts that are remembered for --database-lag.")
-	mReinstated       = describe("checkouts_reinstated_total", "Completed checkouts that the ledger had lost, and was given again.")
-	mSoldTwice        = describe("checkouts_sold_twice", "Completed checkouts of this process that the ledger had lost, and whose units it sold again.")
+	mSalesRetained    = describe("checkouts_retained", "Sales, cancellations and erasures of all nodes that are remembered for --database-lag.")
+	mReinstated       = describe("checkouts_reinstated_total", "Completed or cancelled checkouts that the ledger had lost, and was given again.")
+	mSoldTwice        = describe("checkouts_sold_twice", "Lost sales that this process gave back to the ledger, which had sold their units again.")
 	mAbandoned        = describe("carts_abandoned_total", "Carts that this node noted as abandoned.")
 
 	mWebhooksUnsent  = describe("webhooks_unsent", "Events in the ledger that wait to be delivered.")
