@@ -42,7 +42,7 @@ func (s *Store) list(ctx context.Context, q cart.Query) ([]cart.Listed, *cart.Po
 		return nil, nil, err
 	}
 	defer func() { _ = tx.Rollback() }() // it only reads
-	read := tx.StmtContext(ctx, s.load)  //nolint:sqlclosecheck // the transaction does
+	read := tx.StmtContext(ctx, s.load)
 	l := stored.Listing{
 		Indexed: func(span stored.Span, limit int) ([]cart.Position, error) {
 			return readPositions(ctx, tx, q, span, limit)
