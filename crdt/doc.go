@@ -33,5 +33,6 @@
 //	dot        the name of an event: (replica id, sequence number)
 //	entry      what an event put on a line, alive until an event that observed it cancels it
 //	operation  a command with an id of its own; events with one id are its aliases
+//	origin     the other state that a replica's events were joined in from
 //	context    the version vector that a command's author had observed
 package crdt

@@ -8,4 +8,7 @@
 //   - [Editor.Apply] skips the steps that were executed before, and makes an event (crdt.Event) of each other. Together they
 //     are one delta and the next state; one refused step refuses them all.
 //   - [View.Read] shows that state, and [View.AppendContext] tells what its reader has seen: the [Context] of the next request.
+//
+// [Editor.Merge] joins a guest's cart into a customer's. [OfferOf] copies what a context showed, and [Editor.ClearSale] takes it
+// out of the cart once it is sold.
 package rules
