@@ -15,7 +15,7 @@ var kinds = []string{
 	"crashes", "survivors", "drains", "handovers", "evictions", "forgotten",
 	"joins", "leaves", "machines lost", "moved", "held", "released", "forwards", "unanswered", "take-overs",
 	"halves", "one way", "ring", "isolated", "flickers", "resets", "stalls",
-	"outages", "restarts of all", "newcomers in an outage", "replaced", "hangs", "unsure", "loads", "stale", "gaps", "commits", "gone back",
+	"outages", "restarts of all", "newcomers in an outage", "hangs", "unsure", "loads", "stale", "gaps", "commits", "gone back",
 	"regions cut off", "regions cut one way", "stranded", "regions lost", "databases wiped", "elections", "remote links",
 	"crossings", "relayed", "crossings dropped", "repairs between regions", "held remotely",
 	"leaps", "wrong starts", "clocks set back", "clocks set ahead", "drifts", "purges",

@@ -35,6 +35,23 @@ func TestSimulation(t *testing.T) {
 	}
 }
 
+// That a process is replaced while another is still alone with a write is too rare to count on among any 200 seeds.
+func TestSomeRunHasAReplacement(t *testing.T) {
+	t.Setenv("FAULT", "restart all")
+	t.Setenv("REGIONS", "1")
+	const first = 24 // those before it have none
+	for seed := uint64(first); seed < first+1000; seed++ {
+		w := newWorld(t, seed, nil)
+		if failure := w.run(); failure != "" {
+			t.Fatalf("seed %d: %s", seed, failure)
+		}
+		if w.count["replaced"] > 0 {
+			return
+		}
+	}
+	t.Error("no run had one")
+}
+
 // simulate runs SEEDS seeds from FIRST on, until FAILURES of them have failed, or just SEED. It returns what happened in them, and
 // whether that should be some of everything.
 func simulate(t *testing.T, usual uint64, prepare func(*world)) (sum counts, complete bool) {

@@ -94,13 +94,15 @@ func groupFindings(up, all []Reading) (groups []group) {
 	return groups
 }
 
-// alike reports whether two findings differ in how many or how long at most.
+// alike reports whether two findings differ at most in how many, how long, or the near end of a connection.
 func alike(a, b string) bool {
 	number := func(word string) bool {
 		return word[0] >= '0' && word[0] <= '9' && !strings.Contains(strings.TrimRight(word, ":"), ":") // no address
 	}
 	return slices.EqualFunc(strings.Fields(a), strings.Fields(b), func(a, b string) bool {
-		return a == b || number(a) && number(b)
+		_, farA, connection := strings.Cut(a, "->")
+		_, farB, _ := strings.Cut(b, "->")
+		return a == b || number(a) && number(b) || connection && farA == farB
 	})
 }
 

@@ -145,3 +145,13 @@ func TestStatusFitsOnAScreen(t *testing.T) {
 		t.Errorf("%s", said)
 	}
 }
+
+func TestFindingsAreAlikeWhateverTheSocket(t *testing.T) {
+	const first = "that with 10.0.0.3:7946 is down: read tcp 10.0.0.1:57460->10.0.0.3:7947: reset"
+	if !alike(first, "that with 10.0.0.3:7946 is down: read tcp 10.0.0.2:41002->10.0.0.3:7947: reset") {
+		t.Error("one lost node is two findings")
+	}
+	if alike(first, "that with 10.0.0.4:7946 is down: read tcp 10.0.0.1:57460->10.0.0.4:7947: reset") {
+		t.Error("two lost nodes are one finding")
+	}
+}

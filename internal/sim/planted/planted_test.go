@@ -247,9 +247,9 @@ var bugs = []bug{
 	{
 		"measure the time that passes by the clock on the wall", "cart",
 		"return int64(s.passed() + 24*time.Hour)", "return s.now().UnixNano()",
-		[]string{"convergence", "liveness", "dirty-read", "came-back"},
+		[]string{"convergence", "liveness", "dirty-read", "came-back", "left-over"},
 		"set back",
-		29,
+		43,
 	},
 	{
 		"take a context for seen without its checkpoints", "cart",
