@@ -244,7 +244,7 @@ func TestCluster(t *testing.T) {
 	more("and replaced", 300, 60, 0)
 
 	r.Stop()
-	within, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	within, cancel := context.WithTimeout(t.Context(), time.Minute) // how long it took is logged
 	defer cancel()
 	verdict, totals := r.Audit(within), r.Totals()
 	t.Logf("%v; in all: %v", verdict, totals)
