@@ -9,6 +9,7 @@ SEED     ?=
 ROUNDS   ?= 3
 NEMESIS  ?=
 ONLY     ?=
+CARTS    ?= 1000000
 ARCHS    ?= amd64 arm64
 DIST     := dist
 
@@ -20,14 +21,14 @@ comma   := ,
 SOURCES := find . -name '*.go' -not -path './.git/*' -not -path '*/node_modules/*' -type f
 
 .DEFAULT_GOAL := help
-.PHONY: help build module module-check dist run test race fuzz fuzz-smoke bench bench-service bench-checkout bench-size bench-flood bench-narrow bench-regions bench-old streams endure soak sim chaos chaos-region logins linearizable ledger-faults handbook compat released upgrade lint fmt fmt-check generate generate-check vendor web-check openapi-check client-types client-check check clean
+.PHONY: help build module module-check dist run test race fuzz fuzz-smoke bench bench-service bench-checkout bench-size bench-long bench-flood bench-narrow bench-regions bench-old streams endure soak sim chaos chaos-region logins linearizable ledger-faults handbook compat released upgrade lint fmt fmt-check generate generate-check vendor web-check openapi-check client-types client-check check clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 	@printf '\nVariables: PACKAGES=%s BENCH=%s COUNT=%s FUZZTIME=%s SEEDS=%s ROUNDS=%s\n' '$(PACKAGES)' '$(BENCH)' '$(COUNT)' '$(FUZZTIME)' '$(SEEDS)' '$(ROUNDS)'
 
 # As docs/performance.md has it for a node, under "Processors".
-bench-service bench-checkout bench-size bench-flood: export GODEBUG := schedtrace=2147483647
+bench-service bench-checkout bench-size bench-long bench-flood: export GODEBUG := schedtrace=2147483647
 
 build: ## build bin/cartd and bin/cartload, static programs
 	@mkdir -p bin
@@ -82,8 +83,12 @@ bench-checkout: ## what checkout aims at, against what it reaches, in ROUNDS rou
 	@$(GO) test -run '^$$' -bench '^BenchmarkCheckout$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.rounds $(ROUNDS)
 
 bench-size: DURATION ?= 3s
-bench-size: ## a node with 1,000,000 carts, and with carts of 1,000 lines (Linux)
-	@$(GO) test -run '^$$' -bench '^BenchmarkSize$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
+bench-size: ## a node with CARTS (1000000) resting carts (Linux)
+	@$(GO) test -run '^$$' -bench '^BenchmarkSize$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.rounds $(ROUNDS) -bench.duration $(DURATION) -bench.carts $(CARTS)
+
+bench-long: DURATION ?= 3s
+bench-long: ## adds to carts of 1,000 lines against adds to carts of five (Linux)
+	@$(GO) test -run '^$$' -bench '^BenchmarkLongCarts$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
 
 bench-flood: ROUNDS = 12
 bench-flood: DURATION ?= 2s

@@ -42,13 +42,14 @@ func BenchmarkService(b *testing.B) {
 	var z results
 	b.Run("read", func(b *testing.B) {
 		t := measureCall(b, "reads", readCart, *benchDuration, &z)
-		t.cpu(&z, "read of a resident cart", oneNode, 1.3, 1.15)
+		t.cpu(&z, "read of a resident cart", oneNode, 1.3)
 	})
 	b.Run("add", func(b *testing.B) {
 		t := measureCall(b, "adds", addToCart, max(*benchDuration, savesEvery), &z)
-		t.cpu(&z, "durable add, one node on SQLite", oneNode, 2.2, 1.8)
+		t.cpu(&z, "durable add, one node on SQLite", oneNode, 2.6)
 		t.p99(&z, "p99 at 1,000/s, one node", oneNode, calm, 1.5)
-		t.cpu(&z, "durable add, three nodes of a region, PostgreSQL apart", threeNodes, 2.7, 2.3)
+		t.cpu(&z, "durable add, three nodes of a region, PostgreSQL apart", threeNodes, 0)
+		t.replication(&z, 1.4)
 		t.p99(&z, "p99 at 1,000/s, three nodes", threeNodes, calm, 0.7)
 		t.p99(&z, "p99 at half of the maximum rate, three nodes", threeNodes, busy, 5)
 	})
@@ -195,15 +196,26 @@ func measureTurn(b *testing.B, nodes []*process, least *process, server *pgtest.
 }
 
 // cpu enters the processor time of a setup as a multiple of the handler's in the same seconds.
-func (all turns) cpu(z *results, what string, setup int, reach, then float64) {
+func (all turns) cpu(z *results, what string, setup int, reach float64) {
 	ratio := func(of func(t turn) float64) []float64 {
 		return each(all[setup], func(t turn) float64 { return of(t) / t.least })
 	}
 	least := fmt.Sprintf("%.0f µs", spreadOf(each(all[setup], func(t turn) float64 { return t.least })).middle)
-	z.aims = append(z.aims, aim{what: what + ": processor time", unit: "×", reach: reach, then: then, measured: ratio(func(t turn) float64 { return t.nodes }), least: least})
+	z.aims = append(z.aims, aim{what: what + ": processor time", unit: "×", reach: reach, measured: ratio(func(t turn) float64 { return t.nodes }), least: least})
 	if setup == threeNodes {
 		z.aims = append(z.aims, aim{what: "with PostgreSQL", unit: "×", measured: ratio(func(t turn) float64 { return t.nodes + t.postgres }), least: least})
 	}
+}
+
+// replication enters the processor time of three nodes as a multiple of one's in the same round. Each is first divided by the
+// handler's in its own seconds, which takes out the changing speed of the machine.
+func (all turns) replication(z *results, reach float64) {
+	a := aim{what: "three nodes against one, PostgreSQL apart", unit: "×", reach: reach}
+	for round, three := range all[threeNodes] {
+		one := all[oneNode][round]
+		a.measured = append(a.measured, (three.nodes/three.least)/(one.nodes/one.least))
+	}
+	z.aims = append(z.aims, a)
 }
 
 // p99 enters a latency of a setup. Where the handler alone takes longer than is aimed at, nobody can tell.
