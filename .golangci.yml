@@ -54,6 +54,7 @@ linters:
           allow:
             - $gostd
             - cartd/cart/rules$
+            - cartd/internal/offheap$
             - cartd/internal/slots$
             - cartd/crdt$
             - github.com/cespare/xxhash/v2
@@ -158,6 +159,15 @@ linters:
           allow:
             - $gostd
             - github.com/HdrHistogram/hdrhistogram-go
+            - golang.org/x/sys/unix
+        offheap:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/offheap/**
+            - "!$test"
+          allow:
+            - $gostd
+            - github.com/cespare/xxhash/v2
             - golang.org/x/sys/unix
         pack:
           list-mode: strict
@@ -522,6 +532,7 @@ linters:
             - "!${config-path}/internal/identity/**"
             - "!${config-path}/internal/webhook/**"
             - "!${config-path}/internal/node/customerkey/**"
+            - "!${config-path}/internal/offheap/**"
             - "!${config-path}/internal/pack/**"
             - "!${config-path}/internal/pgtest/**"
             - "!${config-path}/internal/program/**"

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"cartd/crdt"
+	"cartd/internal/offheap"
 )
 
 // nullStore takes everything at once and has nothing.
@@ -157,27 +158,27 @@ func BenchmarkView(b *testing.B) {
 	})
 }
 
-// heapInUse returns the bytes of live objects.
-func heapInUse() int64 {
+// memoryInUse returns the bytes of live objects and of carts at rest.
+func memoryInUse() int64 {
 	var m runtime.MemStats
 	for range 3 { // what was unreachable, what that kept, and what pools kept
 		runtime.GC()
 	}
 	runtime.ReadMemStats(&m)
-	return int64(m.HeapAlloc)
+	return int64(m.HeapAlloc) + offheap.Mapped()
 }
 
 // measured is what a cart takes, in bytes, and what the Service believes.
 type measured struct{ real, estimate float64 }
 
-// measureCarts measures n carts that were made by requests: as those left them, packed, and in use
+// measureCarts measures n carts that were made by requests: as those left them, resting, and in use
 // again.
-func measureCarts(t testing.TB, n int, requests func(i int) []Request) (written, packed, unpacked measured) {
+func measureCarts(t testing.TB, n int, requests func(i int) []Request) (written, resting, woken measured) {
 	s := start(t, Options{Store: nullStore{}, Memory: 1 << 40})
 	clients := make([]client, n)
-	empty := heapInUse()
+	empty := memoryInUse()
 	measure := func() measured {
-		return measured{float64(heapInUse()-empty) / float64(n), float64(s.Stats().Memory) / float64(n)}
+		return measured{float64(memoryInUse()-empty) / float64(n), float64(s.Stats().Memory) / float64(n)}
 	}
 	for i := range clients {
 		id, token, _, err := s.Create(t.Context(), Access{}, "EUR", nil, Default)
@@ -190,26 +191,26 @@ func measureCarts(t testing.TB, n int, requests func(i int) []Request) (written,
 		}
 	}
 	written = measure()
-	s.tick.Add(idleTicks)
-	s.packIdle(0, shards)
-	packed = measure()
+	restAll(s)
+	resting = measure()
 	for i := range clients {
 		clients[i].read()
 	}
-	unpacked = measure()
+	s.restIdle(0, shards) // compacts
+	woken = measure()
 	runtime.KeepAlive(clients)
-	return written, packed, unpacked
+	return written, resting, woken
 }
 
 // BenchmarkResidentMemory measures what a five-line cart takes in memory: as its commands left it,
-// packed, and in use again. The estimate is what the Service accounts for.
+// resting, and in use again. The estimate is what the Service accounts for.
 func BenchmarkResidentMemory(b *testing.B) {
 	const carts = 20_000
-	for _, state := range []string{"written", "packed", "unpacked"} {
+	for _, state := range []string{"written", "resting", "woken"} {
 		b.Run(state, func(b *testing.B) {
 			for b.Loop() {
-				written, packed, unpacked := measureCarts(b, carts, func(i int) []Request { return []Request{{Steps: fiveLines(i)}} })
-				m := map[string]measured{"written": written, "packed": packed, "unpacked": unpacked}[state]
+				written, resting, woken := measureCarts(b, carts, func(i int) []Request { return []Request{{Steps: fiveLines(i)}} })
+				m := map[string]measured{"written": written, "resting": resting, "woken": woken}[state]
 				b.ReportMetric(m.real, "B/cart")
 				b.ReportMetric(m.estimate, "estimated-B/cart")
 			}

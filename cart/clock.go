@@ -117,18 +117,18 @@ func (s *Service) renew() {
 	s.clock.renewed = r.steps
 	s.background(func() {
 		for i := range s.shards {
-			for _, cart := range s.shards[i].residents() {
+			for _, id := range s.shards[i].residentIDs(func(restingCart) bool { return true }) {
 				if s.running.Err() != nil {
 					return
 				}
-				if !cart.writtenIn(r.slow) {
+				if cart := s.shards[i].peek(id); cart == nil || !cart.writtenIn(r.slow) {
 					continue
 				}
 				ctx, cancel := s.scheduler.WithTimeout(s.running, loadWait)
-				err := s.touch(ctx, cart.id, ownAccess)
+				err := s.touch(ctx, id, ownAccess)
 				cancel()
 				if err != nil {
-					s.log.Warn("a cart was made while the clock was behind, and seems older than it is", "cart", cart.id.String(), "error", err)
+					s.log.Warn("a cart was made while the clock was behind, and seems older than it is", "cart", id.String(), "error", err)
 				}
 			}
 		}
@@ -139,12 +139,5 @@ func (s *Service) renew() {
 func (r *resident) writtenIn(periods []rules.SlowPeriod) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	state := r.latest
-	if r.packed != nil {
-		var err error
-		if state, err = crdt.DecodeState(r.packed); err != nil {
-			return false
-		}
-	}
-	return r.phase != evicted && state.VV.Get(r.replica) > 0 && slices.ContainsFunc(periods, func(p rules.SlowPeriod) bool { return p.Covers(state.Lifetime.Updated, 0) })
+	return r.latest.VV.Get(r.replica) > 0 && slices.ContainsFunc(periods, func(p rules.SlowPeriod) bool { return p.Covers(r.latest.Lifetime.Updated, 0) })
 }

@@ -53,7 +53,7 @@
 // It is in one state of each of three types. They move independently, since requests, the committer and peers work on a cart at once.
 //
 //	phase      available ── a request takes the turn ──▶ authoring ── nobody waits for it ──▶ available
-//	           available ── clean, and not needed ─────▶ evicted
+//	           available ── clean, and not needed ─────▶ evicted, or at rest
 //
 //	urgency    notQueued ── peers are late or too few ─▶ tentative
 //	           either ───── due, asked for or rejected ▶ required
@@ -67,7 +67,7 @@
 //
 // # Memory
 //
-// A cart that was not used for a while is packed into its encoding. Beyond the memory budget the
+// A cart that was not used for a while rests, as its encoding outside of the heap. Beyond the memory budget the
 // carts that were not used for longest are evicted, but never one that is dirty: if those alone
 // exceed the budget, requests for other carts are refused with [ServiceOverCapacity].
 //

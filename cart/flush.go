@@ -198,7 +198,7 @@ func (s *Service) flushDue(now int64) {
 			return
 		}
 		sh := s.shard(d.id)
-		if r := sh.get(d.id); r != nil {
+		if r := sh.awake(d.id); r != nil {
 			s.flushResident(r, d, now)
 		}
 		sh.flush(d.id)

@@ -121,12 +121,12 @@ func TestFollowersKeepNothingInMemory(t *testing.T) {
 		f := x.client(t, s).follow(t, "A=1")
 		f.wantNothing()
 		time.Sleep(3 * idleTicks * tick)
-		if r := s.shard(x.id).get(x.id); r.packed == nil {
-			t.Error("the cart is not packed")
+		if !rests(s, x.id) {
+			t.Error("the cart does not rest")
 		}
 		f.wantNothing()
-		if r := s.shard(x.id).get(x.id); r.packed == nil {
-			t.Error("waiting has unpacked it")
+		if !rests(s, x.id) {
+			t.Error("waiting has woken it")
 		}
 		deliver(t, s, x.id, payload(x.deltas[2]))
 		f.want("A=2")

@@ -160,13 +160,13 @@ func (sh *shard) keep(id ID, d *crdt.Delta, payload []byte, safe bool, sender ui
 	}
 	s.noticeMerged(id, &d.State)
 	switch {
-	case sh.carts[id] != nil: // whose version is that of its state
+	case sh.holds(id): // whose version is that of its state
 	case d.Erased:
 		sh.setVersion(id, VersionHash(id, &d.State))
 	default:
 		// What came before and has been saved since must not be taken out again: then nodes would be equal
 		// to those that never had it.
-		if span := spanHash(id, d); len(d.Base) > 0 || sh.versions[id] != span {
+		if span := spanHash(id, d); len(d.Base) > 0 || sh.version(id) != span {
 			sh.shiftVersion(id, span)
 		}
 	}
@@ -293,7 +293,7 @@ func (s *Service) keepsGaps() bool {
 		sh := &s.shards[i]
 		sh.mu.Lock()
 		for id, f := range sh.fragments {
-			if sh.carts[id] != nil && !f.stored() {
+			if sh.holds(id) && !f.stored() {
 				sh.mu.Unlock()
 				return true
 			}

@@ -2,6 +2,7 @@ package cart
 
 import (
 	"bytes"
+	"iter"
 	"slices"
 
 	"cartd/crdt"
@@ -15,9 +16,12 @@ import (
 // differ that need not, and repair, which loads the cart, sets it right.
 
 // version returns the version of a cart, or 0 if it is not in the index. The shard is locked.
-func (sh *shard) version(id ID) uint64 { return sh.present(id, sh.versions[id]) }
+func (sh *shard) version(id ID) uint64 {
+	version, _ := sh.slot(id).versions.Get(id)
+	return sh.present(id, version)
+}
 
-// present returns the version of a cart of which versions has another one as long as the cart is in memory. The shard is
+// present returns the version of a cart of which versions has another one as long as the cart is awake. The shard is
 // locked.
 func (sh *shard) present(id ID, version uint64) uint64 {
 	if r := sh.carts[id]; r != nil {
@@ -28,24 +32,24 @@ func (sh *shard) present(id ID, version uint64) uint64 {
 
 // setVersion notes the version of a cart. The shard is locked.
 func (sh *shard) setVersion(id ID, version uint64) {
-	if sh.versions == nil {
-		return // a node that is alone compares nothing
-	}
 	sh.shiftVersion(id, sh.version(id)^version)
 }
 
 // shiftVersion notes a difference between the version of a cart and the one before. The shard is locked.
 func (sh *shard) shiftVersion(id ID, difference uint64) {
-	if sh.versions != nil {
-		sh.digests[slotInShard(id)] ^= difference
-		sh.versions[id] ^= difference
+	if sh.service.replicator == nil {
+		return // a node that is alone compares nothing
 	}
+	sh.digests[slotInShard(id)] ^= difference
+	versions := &sh.slot(id).versions
+	version, _ := versions.Get(id)
+	versions.Set(id, version^difference)
 }
 
 // unindex takes a cart out of the index. The shard is locked.
 func (sh *shard) unindex(id ID) {
 	sh.digests[slotInShard(id)] ^= sh.version(id)
-	delete(sh.versions, id)
+	sh.slot(id).versions.Delete(id)
 	delete(sh.doubtful, id)
 }
 
@@ -53,7 +57,7 @@ func (sh *shard) unindex(id ID) {
 func (sh *shard) indexes(id ID) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	_, known := sh.versions[id]
+	_, known := sh.slot(id).versions.Get(id)
 	return known
 }
 
@@ -61,7 +65,7 @@ func (sh *shard) indexes(id ID) bool {
 func (sh *shard) forgetVersion(id ID) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	if sh.carts[id] == nil && sh.fragments[id] == nil {
+	if !sh.inMemory(id) {
 		sh.unindex(id)
 	}
 }
@@ -120,11 +124,25 @@ func spanHash(id ID, d *crdt.Delta) (sum uint64) {
 func (sh *shard) versionsFrom(from ID) (z []StoredVersion) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	for id, version := range sh.versions {
-		if slotInShard(id) == slotInShard(from) && bytes.Compare(id[:], from[:]) >= 0 {
-			z = append(z, StoredVersion{id, sh.present(id, version)})
+	for id, version := range sh.versionsIn(slotBit(from)) {
+		if bytes.Compare(id[:], from[:]) >= 0 {
+			z = append(z, StoredVersion{id, version})
 		}
 	}
 	slices.SortFunc(z, func(a, b StoredVersion) int { return bytes.Compare(a.ID[:], b.ID[:]) })
 	return z
+}
+
+// versionsIn yields what the index has of some slots. Meanwhile versions may change, but no cart enter or leave the index. The
+// shard is locked.
+func (sh *shard) versionsIn(some shardSlots) iter.Seq2[ID, uint64] {
+	return func(yield func(ID, uint64) bool) {
+		for i := range some.all() {
+			for id, version := range sh.slots[i].versions.All() {
+				if !yield(id, sh.present(id, version)) {
+					return
+				}
+			}
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package cart
 
 import (
+	"slices"
 	"time"
 
 	"cartd/crdt"
@@ -158,7 +159,8 @@ type comparison struct {
 	service  *Service
 	next     int // the shard that stored is of
 	stored   map[ID]uint64
-	differed []*resident // carts that were looked at
+	looked   int         // at so many carts that differed
+	differed []*resident // those of them that may still have to be read
 }
 
 // upTo compares the shards before one, and returns false when the Service is closed meanwhile.
@@ -166,12 +168,11 @@ func (c *comparison) upTo(shard int) bool {
 	for ; c.next < shard; c.next++ {
 		sh := &c.service.shards[c.next]
 		differ := sh.compare(c.stored, c.service.shared)
-		for _, d := range differ {
-			d.resident.doubt()
+		for i := range differ {
+			differ[i].resident = sh.doubt(differ[i].id)
 		}
 		for _, d := range differ {
-			c.service.catchUp(d.resident, d.first)
-			if c.differed = append(c.differed, d.resident); len(c.differed)%catchUps == 0 && !c.service.pause(catchUpPause) {
+			if d.resident != nil && !c.catchUp(d) {
 				return false
 			}
 		}
@@ -180,10 +181,22 @@ func (c *comparison) upTo(shard int) bool {
 	return true
 }
 
+// catchUp looks after a cart that differs, and returns false when the Service is closed meanwhile.
+func (c *comparison) catchUp(d difference) bool {
+	c.service.catchUp(d.resident, d.first)
+	c.differed = append(c.differed, d.resident)
+	if c.looked++; c.looked%catchUps != 0 {
+		return true
+	}
+	c.differed = slices.DeleteFunc(c.differed, (*resident).isCurrent) // or all would stay on the heap
+	return c.service.pause(catchUpPause)
+}
+
 // difference is a cart in memory of which the store has another version, or nothing.
 type difference struct {
-	resident *resident
-	first    bool // it is stored, and its slot was not read before
+	id       ID
+	resident *resident // once it is awake
+	first    bool      // it is stored, and its slot was not read before
 }
 
 // compare sets right what the index says of carts that are not in memory, and returns those that are and of
@@ -200,24 +213,23 @@ func (sh *shard) compare(stored map[ID]uint64, shared bool) (differ []difference
 	first := read &^ sh.seeded
 	sh.seeded |= read
 	for id, version := range stored {
-		if _, known := sh.versions[id]; !known && read.has(id) {
+		if _, known := sh.slot(id).versions.Get(id); !known && read.has(id) {
 			sh.setVersion(id, version)
 		}
 	}
 	doubtful := make(map[ID]uint64)
-	for id, version := range sh.versions {
+	var gone []ID
+	for id, version := range sh.versionsIn(allOfShard) {
 		is, found := stored[id]
 		was, again := sh.doubtful[id]
-		r := sh.carts[id]
-		version = sh.present(id, version)
 		switch {
 		case !read.has(id):
 			if again {
 				doubtful[id] = was
 			}
 		case found && is == version, !found && !shared:
-		case r != nil:
-			differ = append(differ, difference{r, found && first.has(id)})
+		case sh.holds(id):
+			differ = append(differ, difference{id: id, first: found && first.has(id)})
 		case !shared && found && first.has(id): // a peer's came before it was read: what both make, a load tells
 			sh.setVersion(id, is)
 		case !shared || sh.fragments[id] != nil || sh.loads[id] != nil: // it may be on its way to the store
@@ -229,18 +241,24 @@ func (sh *shard) compare(stored map[ID]uint64, shared bool) (differ []difference
 		case found:
 			sh.setVersion(id, is)
 		default:
-			sh.unindex(id)
+			gone = append(gone, id)
 		}
+	}
+	for _, id := range gone {
+		sh.unindex(id)
 	}
 	sh.doubtful = doubtful
 	return differ
 }
 
-// doubt keeps a cart in memory until catchUp has looked after it.
-func (r *resident) doubt() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.differs = r.service.shared
+// doubt returns the resident cart of id, or nil, and keeps it awake until catchUp has looked after it.
+func (sh *shard) doubt(id ID) *resident {
+	r := sh.lock(id)
+	if r != nil {
+		r.differs = true
+		r.mu.Unlock()
+	}
+	return r
 }
 
 // catchUp has a cart joined with what is stored of it, which nobody else may have: it was committed by a node
@@ -250,9 +268,6 @@ func (s *Service) catchUp(r *resident, first bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.differs = false
-	if r.phase == evicted || r.unpack() != nil {
-		return
-	}
 	switch {
 	case !first && r.dirty():
 		r.stored = extent{} // it may have less than it had: all of the cart is saved, whatever others save of it

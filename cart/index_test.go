@@ -111,7 +111,7 @@ func scatter(t *testing.T, random *rand.Rand, s *Service, foreigners []foreign) 
 			time.Sleep(time.Duration(random.IntN(600)) * time.Millisecond)
 		case 3:
 			s.tick.Add(idleTicks)
-			s.packIdle(0, shards)
+			s.restIdle(0, shards)
 		}
 		checkIndex(t, s)
 	}
@@ -219,15 +219,15 @@ func (f *fakeStore) setAway(away bool) {
 }
 
 // What a database has lost, because it was taken back to an earlier state, it gets again of whoever holds it:
-// states of carts in memory, packed or not, and the end of carts that were erased, in memory or not. Of others
+// states of carts in memory, resting or not, and the end of carts that were erased, in memory or not. Of others
 // the index forgets what nobody can show any more.
 func TestADatabaseThatWentBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newFakeStore()
 		s := start(t, peered(store, newFakeReplicator()))
 		const carts = 3
-		var used, packed, evicted, erased, gone [carts]foreign
-		for _, kind := range []*[carts]foreign{&used, &packed, &evicted, &erased, &gone} {
+		var used, resting, evicted, erased, gone [carts]foreign
+		for _, kind := range []*[carts]foreign{&used, &resting, &evicted, &erased, &gone} {
 			for i := range kind {
 				x := newForeign(t, time.Now(), 4)
 				kind[i] = x
@@ -248,19 +248,19 @@ func TestADatabaseThatWentBack(t *testing.T) {
 				s.evictOne(sh)
 			}
 		}
-		for i := range packed { // that may have been evicted with the others
-			packed[i].client(t, s).want(linesOf(packed[i].states[4]))
+		for i := range resting { // that may have been evicted with the others
+			resting[i].client(t, s).want(linesOf(resting[i].states[4]))
 		}
 		time.Sleep(2 * idleTicks * tick)
 		for i := range used {
 			used[i].client(t, s).want(linesOf(used[i].states[4]))
-			if r := s.shard(packed[i].id).get(packed[i].id); r.packed == nil {
-				t.Error("a cart that nobody used is not packed")
+			if !rests(s, resting[i].id) {
+				t.Error("a cart that nobody used does not rest")
 			}
 		}
 
 		for i, n := range [carts]int{3, 1, 0} {
-			for _, x := range []foreign{used[i], packed[i], evicted[i], erased[i], gone[i]} {
+			for _, x := range []foreign{used[i], resting[i], evicted[i], erased[i], gone[i]} {
 				if n > 0 {
 					store.goBack(x.id, x.states[n])
 				} else {
@@ -271,7 +271,7 @@ func TestADatabaseThatWentBack(t *testing.T) {
 		time.Sleep(2*seedAgain + 10*time.Second)
 		synctest.Wait()
 		for i, n := range [carts]int{3, 1, 0} {
-			for _, x := range []foreign{used[i], packed[i]} {
+			for _, x := range []foreign{used[i], resting[i]} {
 				if got := store.state(x.id); got == nil || VersionHash(x.id, got) != VersionHash(x.id, x.states[4]) {
 					t.Errorf("a cart in memory was not saved again: %v", got)
 				}
@@ -282,7 +282,7 @@ func TestADatabaseThatWentBack(t *testing.T) {
 				}
 			}
 			x := evicted[i]
-			version, known := s.shard(x.id).versions[x.id]
+			version, known := s.shard(x.id).slot(x.id).versions.Get(x.id)
 			if known != (n > 0) || known && version != VersionHash(x.id, x.states[n]) {
 				t.Errorf("the index tells of what is nowhere: %x", version)
 			}

@@ -18,7 +18,7 @@ type load struct {
 	err      error
 }
 
-// acquire returns the resident cart of id, locked and unpacked. It loads the cart where it is not
+// acquire returns the resident cart of id, awake and locked. It loads the cart where it is not
 // resident; many that want it at once cause one load. ask has the peers asked where the store does not
 // have it, cannot tell, or may not have all that they have, and has a visitor updated.
 func (s *Service) acquire(ctx context.Context, id ID, ask bool) (*resident, error) {
@@ -38,10 +38,6 @@ func (s *Service) acquire(ctx context.Context, id ID, ask bool) (*resident, erro
 			continue
 		}
 		r.used = s.tick.Load()
-		if err := r.unpack(); err != nil {
-			r.mu.Unlock()
-			return nil, &Error{Reason: Unavailable, Detail: "the cart cannot be read", Err: err}
-		}
 		if ask && visitor {
 			if err := s.update(ctx, r); err != nil {
 				r.mu.Unlock()
@@ -59,7 +55,7 @@ func (s *Service) load(ctx context.Context, sh *shard, id ID, ask bool, first *b
 	defer stop()
 	for {
 		sh.mu.Lock()
-		if r := sh.carts[id]; r != nil {
+		if r := sh.wake(id); r != nil {
 			sh.mu.Unlock()
 			return r, nil
 		}
@@ -208,11 +204,8 @@ func (s *Service) admit(sh *shard, r *resident) error {
 	r.used = s.tick.Load()
 	s.residents.Add(1)
 	sh.mu.Lock()
-	sh.carts[r.id] = r
-	if !sh.own.has(r.id) {
-		sh.visitors[r.id] = r
-	}
-	indexed, version := sh.versions[r.id], VersionHash(r.id, r.latest)
+	sh.attach(r, !sh.own.has(r.id))
+	indexed, version := sh.version(r.id), VersionHash(r.id, r.latest)
 	stale := indexed != 0 && indexed != version && sh.fragments[r.id] == nil
 	sh.setVersion(r.id, version)
 	sh.followed[r.id].tell() // it may be newer than what was here before

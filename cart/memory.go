@@ -1,9 +1,5 @@
 package cart
 
-import (
-	"time"
-)
-
 // evictionSample is how many carts of a shard are looked at to find one that was not used for
 // long: the choice is nearly that of a full LRU. [Redis, "Key eviction"]
 const evictionSample = 8
@@ -40,10 +36,34 @@ func (s *Service) makeRoom() bool {
 	return true
 }
 
-// evictOne evicts the least recently used of a sample of clean carts in the shard.
+// evictOne evicts a cart of the shard, if there is a clean one.
 func (s *Service) evictOne(sh *shard) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
+	if !sh.evictResting() && !sh.evictAwake() {
+		return false
+	}
+	s.evictions.Add(1)
+	return true
+}
+
+// evictResting evicts the least recently used of the carts that have rested longest in their slots. The shard is locked.
+func (sh *shard) evictResting() bool {
+	var victim restingCart
+	var victimID ID
+	for i := range sh.slots {
+		if id, c, ok := sh.slots[i].resting.Oldest(); ok && (victim == nil || restingCart(c).used() < victim.used()) {
+			victim, victimID = c, id
+		}
+	}
+	if victim != nil {
+		sh.removeResting(victimID, victim)
+	}
+	return victim != nil
+}
+
+// evictAwake evicts the least recently used of a sample of clean carts. The shard is locked.
+func (sh *shard) evictAwake() bool {
 	var victim *resident
 	n := 0
 	for _, r := range sh.carts { // in random order
@@ -67,42 +87,6 @@ func (s *Service) evictOne(sh *shard) bool {
 		return false
 	}
 	sh.remove(victim)
-	s.evictions.Add(1)
 	victim.mu.Unlock()
 	return true
-}
-
-// So long at a time idle carts are packed, and so long they are not then: who packs many in one go takes the processors from
-// requests.
-const (
-	packWork = 500 * time.Microsecond
-	packRest = time.Millisecond
-)
-
-// packIdle packs the carts of some shards that were not used for idleTicks, and refreshes those that the
-// store has more of, or may have.
-func (s *Service) packIdle(first, n int) {
-	now, began := s.tick.Load(), s.elapsed()
-	for i := first; i < first+n && i < shards; i++ {
-		for _, r := range s.shards[i].residents() {
-			if !r.mu.TryLock() {
-				continue
-			}
-			switch {
-			case r.phase == evicted:
-			case r.behind() || r.freshness == unread:
-				s.refresh(r)
-			case r.packed == nil && r.clean() && now-r.used >= idleTicks:
-				r.pack()
-				s.resized(r)
-			}
-			r.mu.Unlock()
-			if s.elapsed()-began > int64(packWork) {
-				over, stop := s.scheduler.After(packRest)
-				s.scheduler.Wait(over, s.running.Done(), nil)
-				stop()
-				began = s.elapsed()
-			}
-		}
-	}
 }

@@ -12,7 +12,7 @@ import (
 	"cartd/crdt"
 )
 
-// residentsOf returns the carts in memory, none of them locked.
+// residentsOf returns the carts that are awake, none of them locked.
 func residentsOf(s *Service) (all []*resident) {
 	for i := range s.shards {
 		sh := &s.shards[i]
@@ -41,6 +41,15 @@ func checkMemory(t testing.TB, s *Service) {
 	for i := range s.shards {
 		sh := &s.shards[i]
 		sh.mu.Lock()
+		for k := range sh.slots {
+			for id, c := range sh.slots[k].resting.All() {
+				residents++
+				memory += restingCart(c).size()
+				if sh.carts[id] != nil || !sh.kept().has(id) {
+					t.Errorf("%v rests, and is awake as well or of a slot that is not kept", ID(id))
+				}
+			}
+		}
 		for id, f := range sh.fragments {
 			memory += sizeFragments
 			for _, g := range f.deltas {
@@ -208,9 +217,9 @@ func TestARequestKeepsTheCartItWaitsFor(t *testing.T) {
 		synctest.Wait()
 		r := s.shard(c.id).get(c.id)
 		r.used = -100
-		s.packIdle(0, shards)
-		if s.makeRoom() || r.phase == evicted || r.packed != nil {
-			t.Fatal("a cart that a request waits for was evicted or packed")
+		s.restIdle(0, shards)
+		if s.makeRoom() || r.phase == evicted {
+			t.Fatal("a cart that a request waits for was evicted or rests")
 		}
 		c.do(addN("A", 1))
 		if err := <-answers; err != nil {
@@ -223,16 +232,11 @@ func TestARequestKeepsTheCartItWaitsFor(t *testing.T) {
 	})
 }
 
-func TestIdleCartsArePacked(t *testing.T) {
+func TestIdleCartsRest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newFakeStore()
 		s := start(t, Options{Store: store})
-		packed := func(c *client) bool {
-			r := s.shard(c.id).get(c.id)
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			return r.packed != nil
-		}
+		resting := func(c *client) bool { return rests(s, c.id) }
 		idle, used, erased := create(t, s), create(t, s), create(t, s)
 		idle.keyed("k", Add{Line: bySKU("A", Pair{Name: "size", Value: "M"}), Quantity: 2, Details: Details{UnitPrice: &Money{Amount: 100, Currency: "EUR"}, Title: new("t")}}, PutCode{Code: "X"})
 		if _, err := s.Erase(t.Context(), &Request{Cart: erased.id, Access: erased.access()}); err != nil {
@@ -244,17 +248,17 @@ func TestIdleCartsArePacked(t *testing.T) {
 			time.Sleep(tick)
 			used.read()
 		}
-		if !packed(idle) || !packed(erased) || packed(used) {
-			t.Fatalf("packed: idle %v, erased %v, used %v", packed(idle), packed(erased), packed(used))
+		if !resting(idle) || !resting(erased) || resting(used) {
+			t.Fatalf("resting: idle %v, erased %v, used %v", resting(idle), resting(erased), resting(used))
 		}
 		if got := s.Stats().Memory; got >= memory {
-			t.Errorf("packing took the memory from %d to %d bytes", memory, got)
+			t.Errorf("resting took the memory from %d to %d bytes", memory, got)
 		}
 		checkMemory(t, s)
 
 		after := idle.read()
-		if packed(idle) || !bytes.Equal(crdt.AppendState(nil, before), crdt.AppendState(nil, after)) || linesOf(after) != linesOf(before) {
-			t.Error("the unpacked cart is not the one that was packed")
+		if resting(idle) || !bytes.Equal(crdt.AppendState(nil, before), crdt.AppendState(nil, after)) || linesOf(after) != linesOf(before) {
+			t.Error("the cart that woke is not the one that went to rest")
 		}
 		if got := s.Stats().Memory; got >= memory {
 			t.Errorf("accounted for %d bytes", got)
@@ -262,18 +266,18 @@ func TestIdleCartsArePacked(t *testing.T) {
 		checkMemory(t, s)
 		wantReplayed(t, idle.keyed("k", Add{Line: bySKU("A", Pair{Name: "size", Value: "M"}), Quantity: 2, Details: Details{UnitPrice: &Money{Amount: 100, Currency: "EUR"}, Title: new("t")}}, PutCode{Code: "X"}), true)
 		if n := len(idle.do(addN("A", 1)).State.VV); n != 1 {
-			t.Errorf("%d entries in the version vector: packing is not a new residence", n)
+			t.Errorf("%d entries in the version vector: resting is not a new residence", n)
 		}
 		if _, err := s.Erase(t.Context(), &Request{Cart: erased.id, Access: erased.access()}); !isNotFound(err) {
 			t.Error(err)
 		}
 		if store.loadsOf(idle.id) != 0 {
-			t.Error("a packed cart was loaded")
+			t.Error("a resting cart was loaded")
 		}
 	})
 }
 
-func TestDirtyCartsAreNotPacked(t *testing.T) {
+func TestDirtyCartsDoNotRest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newFakeStore()
 		s := start(t, Options{Store: store})
@@ -282,20 +286,20 @@ func TestDirtyCartsAreNotPacked(t *testing.T) {
 		defer release()
 		pending := c.begin("", addN("A", 1))
 		time.Sleep(3 * idleTicks * tick)
-		if s.shard(c.id).get(c.id).packed != nil {
-			t.Error("a dirty cart was packed")
+		if rests(s, c.id) {
+			t.Error("a dirty cart rests")
 		}
 		release()
 		wantAnswer(t, pending, "A=1")
 		time.Sleep(3 * idleTicks * tick)
-		if s.shard(c.id).get(c.id).packed == nil {
-			t.Error("a clean cart was not packed")
+		if !rests(s, c.id) {
+			t.Error("a clean cart does not rest")
 		}
 		c.want("A=1")
 	})
 }
 
-// Carts that grow, or are unpacked, take no new room; the janitor makes it.
+// Carts that grow, or wake, take no new room; the janitor makes it.
 func TestTheJanitorKeepsTheBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, Options{Memory: 20_000})
@@ -322,20 +326,6 @@ func TestTheJanitorKeepsTheBudget(t *testing.T) {
 	})
 }
 
-func TestAPackedCartThatCannotBeRead(t *testing.T) {
-	s := start(t, Options{})
-	c, other := create(t, s), create(t, s)
-	r := s.shard(c.id).get(c.id)
-	r.mu.Lock()
-	r.pack()
-	r.packed = r.packed[:len(r.packed)/2]
-	s.resized(r)
-	r.mu.Unlock()
-	_, err := s.Read(context.Background(), c.id, c.access(), nil)
-	wantReason(t, err, Unavailable)
-	other.do(addN("A", 1))
-}
-
 // What holders have is safe, but only what the store has may leave the memory: all of it.
 func TestCartsThatOnlyHoldersHaveStay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -352,9 +342,8 @@ func TestCartsThatOnlyHoldersHaveStay(t *testing.T) {
 		wantAnswer(t, second, "A=2")
 		for range 1 { // before the commit
 			time.Sleep(3 * idleTicks * tick)
-			r := s.shard(c.id).get(c.id)
-			if r == nil || r.packed != nil {
-				t.Fatal("a cart that the store does not have was evicted or packed")
+			if s.shard(c.id).awake(c.id) == nil {
+				t.Fatal("a cart that the store does not have was evicted or rests")
 			}
 			gates <- struct{}{}
 			synctest.Wait()
@@ -383,7 +372,7 @@ func TestEvictionWhileCartsAreAdmitted(t *testing.T) {
 				for i := range s.shards {
 					s.evictOne(&s.shards[i])
 				}
-				s.packIdle(0, shards)
+				s.restIdle(0, shards)
 			}
 		}
 	}()

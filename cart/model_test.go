@@ -343,7 +343,7 @@ func TestServiceAgainstAModel(t *testing.T) {
 			"pack": func(*rapid.T) {
 				s := m.nodes[m.at]
 				s.tick.Add(idleTicks)
-				s.packIdle(0, shards)
+				s.restIdle(0, shards)
 			},
 			"restart": func(t *rapid.T) {
 				m.stop(t, m.at)

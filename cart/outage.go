@@ -70,7 +70,7 @@ func (s *Service) Unsaved(ctx context.Context, id [16]byte) (payloads [][]byte, 
 	return s.shard(id).lacking(id), nil
 }
 
-// parts returns the resident cart of id, or nil, and those of its fragments that the store lacks.
+// parts returns the cart of id if it is awake, and those of its fragments that the store lacks.
 func (sh *shard) parts(id ID) (r *resident, parts []fragment) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()

@@ -18,7 +18,7 @@ const recallWait = 100 * time.Millisecond
 // which the other node may not know.
 func (s *Service) Recall(id [16]byte) (payload []byte, known bool) {
 	sh := s.shard(id)
-	r := sh.get(id)
+	r := sh.peek(id)
 	switch {
 	case r != nil:
 	case !s.shared:
@@ -32,15 +32,7 @@ func (s *Service) Recall(id [16]byte) (payload []byte, known bool) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	durable := r.durable
-	if r.packed != nil {
-		state, err := crdt.DecodeState(r.packed)
-		if err != nil {
-			return nil, false
-		}
-		durable = state
-	}
-	return recalled(durable), true
+	return recalled(r.durable), true
 }
 
 // Reload returns what Recall does of a cart that is not in memory, from a file of this node's own. That may take long, so it
@@ -65,8 +57,8 @@ func (s *Service) Reload(id [16]byte) (load func(context.Context) (payload []byt
 func (sh *shard) isWithout(id ID) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	_, indexed := sh.versions[id]
-	return sh.seeded.has(id) && !indexed && sh.carts[id] == nil && sh.fragments[id] == nil
+	_, indexed := sh.slot(id).versions.Get(id)
+	return sh.seeded.has(id) && !indexed && !sh.inMemory(id)
 }
 
 // recalled returns a state as a payload; nil is the empty one.

@@ -60,7 +60,7 @@ func (s *Service) take(peer uint64, id ID, d *crdt.Delta, payload []byte, durabl
 	for {
 		sh := s.shard(id)
 		sh.mu.Lock()
-		r := sh.carts[id]
+		r := sh.wake(id)
 		if r == nil {
 			sh.keep(id, d, payload, safe, peer)
 			sh.mu.Unlock()
@@ -72,10 +72,7 @@ func (s *Service) take(peer uint64, id ID, d *crdt.Delta, payload []byte, durabl
 			r.mu.Unlock()
 			continue
 		}
-		err := r.unpack()
-		if err == nil {
-			err = s.join(r, d, safe, peer)
-		}
+		err := s.join(r, d, safe, peer)
 		if err == nil {
 			r.sentBy(peer, d)
 			r.savedIn = s.retention.now() // if the store has it already
@@ -91,7 +88,7 @@ func (s *Service) take(peer uint64, id ID, d *crdt.Delta, payload []byte, durabl
 			s.refused.malformed.Add(1)
 			return false, false
 		case err != nil:
-			s.log.Error("a cart in memory cannot be read", "cart", id.String(), "error", err)
+			s.log.Error("a change cannot be joined with its cart", "cart", id.String(), "error", err)
 			return false, false
 		}
 		return true, false

@@ -356,16 +356,20 @@ func (g *region) settle() {
 // checkIndex checks that the index has the versions of what is resident.
 func checkIndex(t testing.TB, s *Service) {
 	t.Helper()
-	for _, r := range residentsOf(s) {
-		r.mu.Lock()
-		state, err := r.latest, error(nil)
-		if r.packed != nil {
-			state, err = crdt.DecodeState(r.packed)
+	var ids []ID
+	for i := range s.shards {
+		ids = append(ids, s.shards[i].residentIDs(func(restingCart) bool { return true })...)
+	}
+	for _, id := range ids {
+		r := s.shard(id).peek(id)
+		if r == nil {
+			continue
 		}
+		r.mu.Lock()
 		sh := s.shard(r.id)
 		sh.mu.Lock()
-		if err != nil || r.phase != evicted && sh.version(r.id) != VersionHash(r.id, state) {
-			t.Errorf("the index has another version of %v than there is (%v)", r.id, err)
+		if r.phase != evicted && sh.version(r.id) != VersionHash(r.id, r.latest) {
+			t.Errorf("the index has another version of %v than there is", r.id)
 		}
 		sh.mu.Unlock()
 		r.mu.Unlock()
@@ -374,11 +378,9 @@ func checkIndex(t testing.TB, s *Service) {
 		sh := &s.shards[i]
 		sh.mu.Lock()
 		var digests [slotsPerShard]uint64
-		for id, version := range sh.versions {
-			digests[slotInShard(id)] ^= sh.present(id, version)
-		}
-		for id := range sh.versions {
-			if !sh.kept().has(id) && sh.carts[id] == nil && sh.fragments[id] == nil {
+		for id, version := range sh.versionsIn(allOfShard) {
+			digests[slotInShard(id)] ^= version
+			if !sh.kept().has(id) && !sh.inMemory(id) {
 				t.Errorf("the index has %v, of which nothing is in memory, in a slot that is not kept", id)
 			}
 		}

@@ -7,7 +7,7 @@ import (
 	"cartd/crdt"
 )
 
-// resident is a cart in memory, under a replica id of its own for as long as it stays. What every request
+// resident is a cart in memory that is awake, under a replica id of its own for as long as it stays. What every request
 // needs comes first: most carts are not in the processor's cache.
 type resident struct {
 	mu sync.Mutex // guards everything but id, replica and service
@@ -15,7 +15,6 @@ type resident struct {
 	phase      phase
 	summarized bool      // the context in rendering may name checkpoints
 	used       int64     // when it was last used, in ticks of the janitor
-	packed     []byte    // the encoding of a cart that is not in use
 	rendering  Rendering // of durable, where a reader made one
 
 	sequence
@@ -39,7 +38,7 @@ type phase uint8
 const (
 	available phase = iota
 	authoring       // a request is about to make the next state: no other may
-	evicted         // look the cart up again
+	evicted         // or gone to rest: look the cart up again
 )
 
 func (r *resident) broadcast() {
@@ -75,25 +74,4 @@ func (r *resident) await(ctx context.Context, giveUp <-chan struct{}, ready func
 func (r *resident) clean() bool {
 	return len(r.unsafe) == 0 && r.waiting == 0 && r.phase != authoring && r.queued == notQueued && r.taken == nil &&
 		r.freshness == current && !r.differs && !r.dirty()
-}
-
-// pack exchanges the states of a clean cart for their encoding. r.mu is locked.
-func (r *resident) pack() {
-	b := crdt.AppendState(nil, r.latest)
-	r.packed = append(make([]byte, 0, len(b)), b...)
-	r.latest, r.durable, r.rendering, r.stored = nil, nil, nil, extent{}
-}
-
-// unpack makes a packed cart usable. r.mu is locked.
-func (r *resident) unpack() error {
-	if r.packed == nil {
-		return nil
-	}
-	s, err := crdt.DecodeState(r.packed)
-	if err != nil {
-		return err
-	}
-	r.latest, r.durable, r.packed, r.stored = s, s, nil, extentOf(s)
-	r.service.resized(r)
-	return nil
 }

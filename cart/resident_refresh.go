@@ -24,8 +24,14 @@ const (
 	refreshing           // it and the peers are being asked
 )
 
+func (r *resident) isCurrent() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.freshness == current
+}
+
 // behind reports whether the store has what the residence lacks. r.mu is locked.
-func (r *resident) behind() bool { return r.packed == nil && !extentOf(r.latest).includes(r.stored) }
+func (r *resident) behind() bool { return !extentOf(r.latest).includes(r.stored) }
 
 // refresh has a resident cart joined with what the store and the peers have of it. r.mu is locked.
 func (s *Service) refresh(r *resident) { s.refreshBy(r, nil) }

@@ -32,7 +32,7 @@ const (
 )
 
 // dirty reports whether the store lacks anything. r.mu is locked.
-func (r *resident) dirty() bool { return r.packed == nil && !r.stored.covers(r.latest) }
+func (r *resident) dirty() bool { return !r.stored.covers(r.latest) }
 
 // take gives the committer what the store lacks.
 func (r *resident) take(batch []Change) []Change {

@@ -124,14 +124,12 @@ func (r *resident) recentState() *crdt.Delta {
 	if r.savedIn == 0 || !r.service.retention.recent(r.savedIn) {
 		return nil
 	}
-	state := r.latest
-	if r.packed != nil {
-		state, _ = crdt.DecodeState(r.packed) // else nobody can use it
-	}
-	if state == nil {
-		return nil
-	}
-	return &crdt.Delta{State: *state}
+	return &crdt.Delta{State: *r.latest}
+}
+
+// recentIDs returns the ids of the resident carts that may have been saved lately.
+func (sh *shard) recentIDs() []ID {
+	return sh.residentIDs(func(c restingCart) bool { return sh.service.retention.recent(c.savedIn()) })
 }
 
 // remove takes a cart out of a generation, and returns its runs.

@@ -136,7 +136,11 @@ func (s *Service) sendParcels(ctx context.Context, open []*parcel) (left int) {
 
 // savedLately returns that of the shard as deltas, the older ones of a cart first.
 func (sh *shard) savedLately() (all []Change) {
-	for _, r := range sh.residents() {
+	for _, id := range sh.recentIDs() {
+		r := sh.peek(id)
+		if r == nil {
+			continue // it is among the retained now
+		}
 		r.mu.Lock()
 		if d := r.recentState(); d != nil {
 			all = append(all, Change{ID: r.id, Delta: d})

@@ -80,20 +80,17 @@ func (s *Service) crowded() bool { return s.committer.backlog().carts >= maxBatc
 
 // resave has the store given what was saved lately of the shard, and returns of how many carts.
 func (sh *shard) resave() (carts int) {
-	for _, r := range sh.residents() { // first, so that one which is evicted meanwhile is among the retained
-		if r.resave() {
+	for _, id := range sh.recentIDs() { // first, so that one which is evicted meanwhile is among the retained
+		if sh.resaveResident(id) {
 			carts++
 		}
 	}
 	for _, id := range sh.unsaveRetained() {
 		sh.flush(id)
-		if r := sh.get(id); r != nil { // it came from peers while the database was away
-			r.mu.Lock()
-			if r.phase != evicted && r.unpack() == nil {
-				sh.service.joinFragments(r)
-			}
+		if r := sh.lock(id); r != nil { // it came from peers while the database was away
+			sh.service.joinFragments(r)
 			r.mu.Unlock()
-			r.resave()
+			sh.resaveResident(id)
 		}
 		carts++
 	}
@@ -101,12 +98,15 @@ func (sh *shard) resave() (carts int) {
 	return carts
 }
 
-// resave has all of a cart saved, and reports whether it was saved lately: else it does nothing.
-func (r *resident) resave() bool {
-	r.mu.Lock()
+// resaveResident has all of a cart saved, and reports whether it was saved lately: else it does nothing.
+func (sh *shard) resaveResident(id ID) bool {
+	r := sh.lock(id)
+	if r == nil {
+		return false
+	}
 	defer r.mu.Unlock()
 	s := r.service
-	if r.phase == evicted || !s.retention.recent(r.savedIn) || r.unpack() != nil {
+	if !s.retention.recent(r.savedIn) {
 		return false
 	}
 	r.stored = extent{}

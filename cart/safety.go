@@ -107,7 +107,7 @@ func (s *Service) unsureFragments() (ids []ID) {
 		sh := &s.shards[i]
 		sh.mu.Lock()
 		for id, f := range sh.fragments {
-			if sh.carts[id] == nil && slices.ContainsFunc(f.deltas, func(g fragment) bool { return !g.safe && !g.saved }) {
+			if !sh.holds(id) && slices.ContainsFunc(f.deltas, func(g fragment) bool { return !g.safe && !g.saved }) {
 				ids = append(ids, id)
 			}
 		}

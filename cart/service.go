@@ -163,7 +163,7 @@ func New(o Options) *Service {
 		sh.carts, sh.loads, sh.fragments = make(map[ID]*resident), make(map[ID]*load), make(map[ID]*fragments)
 		sh.followed = make(map[ID]*news)
 		if s.replicator != nil {
-			sh.versions, sh.visitors = make(map[ID]uint64), make(map[ID]*resident)
+			sh.visitors = make(map[ID]*resident)
 		}
 	}
 	s.committer = newCommitter(s.store, s.scheduler, s.elapsed)
@@ -211,7 +211,11 @@ func (s *Service) Close(ctx context.Context) error {
 	a.over = over
 	a.Unlock()
 	s.scheduler.Wait(over, nil, nil)
-	return errors.Join(s.committer.close(ctx), s.store.Close())
+	err := errors.Join(s.committer.close(ctx), s.store.Close())
+	for i := range s.shards {
+		s.shards[i].close()
+	}
+	return err
 }
 
 // Failed returns a channel that is closed when the store failed for good: from then on nothing is

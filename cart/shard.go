@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"cartd/crdt"
+	"cartd/internal/offheap"
 )
 
 // shard is a part of the carts. Who has its lock only tries for that of a resident; who has a
@@ -14,11 +15,12 @@ type shard struct {
 	service *Service
 
 	mu        sync.Mutex
-	carts     map[ID]*resident
+	carts     map[ID]*resident  // those that are awake
+	most      int               // that carts has had since it was made
 	loads     map[ID]*load      // under way
 	fragments map[ID]*fragments // of carts that are not resident, and what a resident one still lacks the base of
-	versions  map[ID]uint64     // of every cart that is known of; nil in a node that is alone
 	doubtful  map[ID]uint64     // of those that are not in memory, and differed from what was stored when that was last read
+	slots     [slotsPerShard]slot
 	digests   [slotsPerShard]uint64
 	retained  [generations]generation
 
@@ -28,26 +30,61 @@ type shard struct {
 	reading  shardSlots       // own ones that are being read from the store
 	seeded   shardSlots       // own ones of which versions tells of all that is stored
 	sound    shardSlots       // own ones of which the store has nothing that is not safe, but what is in memory
-	visitors map[ID]*resident // those that were not told of all changes
+	visitors map[ID]*resident // those of carts that were not told of all changes
 
 	followed map[ID]*news          // carts that somebody follows
 	merged   map[ID]crdt.Timestamp // guests' carts that went into customers', and when they expire
+}
+
+// slot is what a shard has of a slot outside of the heap. Each is small enough to be copied while requests wait.
+type slot struct {
+	resting  offheap.Log   // of restingCart; empty unless the slot is kept
+	versions offheap.Table // of every cart that is known of; empty in a node that is alone
+	tenure   uint32        // how often this node has gained or lost the slot
 }
 
 const shards = 256
 
 func (s *Service) shard(id ID) *shard { return &s.shards[id[0]] }
 
+func (sh *shard) slot(id ID) *slot { return &sh.slots[slotInShard(id)] }
+
+// holds reports whether a cart is resident, awake or not. The shard is locked.
+func (sh *shard) holds(id ID) bool { return sh.carts[id] != nil || sh.resting(id) != nil }
+
+// inMemory reports whether a cart is resident or has fragments. The shard is locked.
+func (sh *shard) inMemory(id ID) bool { return sh.holds(id) || sh.fragments[id] != nil }
+
+// awake returns the resident cart of id unless it rests, or nil.
+func (sh *shard) awake(id ID) *resident {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	return sh.carts[id]
+}
+
+// lock wakes the resident cart of id and returns it locked, or nil.
+func (sh *shard) lock(id ID) *resident {
+	for r := sh.get(id); r != nil; r = sh.get(id) {
+		r.mu.Lock()
+		if r.phase != evicted {
+			return r
+		}
+		r.mu.Unlock()
+	}
+	return nil
+}
+
 func (sh *shard) get(id ID) *resident {
 	r, _ := sh.find(id)
 	return r
 }
 
-// find returns the resident cart of id, or nil, and whether it is a visitor.
+// find wakes the resident cart of id and returns it, or nil, and whether it is a visitor.
 func (sh *shard) find(id ID) (r *resident, visitor bool) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	return sh.carts[id], sh.visitors[id] != nil
+	r = sh.wake(id)
+	return r, sh.visitors[id] != nil
 }
 
 // owns reports whether this node owns a cart.
@@ -57,23 +94,77 @@ func (sh *shard) owns(id ID) bool {
 	return sh.own.has(id)
 }
 
+// attach makes a cart one of those that are awake. The shard is locked.
+func (sh *shard) attach(r *resident, visitor bool) {
+	sh.carts[r.id] = r
+	sh.most = max(sh.most, len(sh.carts))
+	if visitor {
+		sh.visitors[r.id] = r
+	}
+}
+
+// detach undoes attach. The cart is locked, and so is the shard.
+func (sh *shard) detach(r *resident) {
+	r.phase = evicted
+	if r.shifted != 0 {
+		sh.slot(r.id).versions.Set(r.id, sh.version(r.id))
+	}
+	delete(sh.carts, r.id)
+	delete(sh.visitors, r.id)
+	sh.service.memory.Add(-r.size)
+}
+
 // remove makes a cart not resident. It is locked, and so is the shard.
 func (sh *shard) remove(r *resident) {
 	sh.retainResident(r)
-	r.phase = evicted
-	delete(sh.carts, r.id)
-	if r.shifted != 0 {
-		sh.versions[r.id] ^= r.shifted
-	}
-	delete(sh.visitors, r.id)
+	sh.detach(r)
 	sh.lapse(r.id)
-	sh.service.memory.Add(-r.size)
 	sh.service.residents.Add(-1)
 }
 
-// residents returns the carts in memory, none of them locked.
+// residents returns the carts that are awake, none of them locked.
 func (sh *shard) residents() []*resident {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	return slices.AppendSeq(make([]*resident, 0, len(sh.carts)), maps.Values(sh.carts))
+}
+
+// residentIDs returns the ids of the carts that are awake, and of some that rest.
+func (sh *shard) residentIDs(wanted func(restingCart) bool) []ID {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	ids := slices.Collect(maps.Keys(sh.carts))
+	for i := range sh.slots {
+		for id, c := range sh.slots[i].resting.All() {
+			if wanted(c) {
+				ids = append(ids, id)
+			}
+		}
+	}
+	return ids
+}
+
+// compact gives back some of the memory of carts that have moved, and reports whether there may be more.
+func (sh *shard) compact() (more bool) {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	for i := range sh.slots {
+		if sh.slots[i].resting.Compact() {
+			return true
+		}
+	}
+	if len(sh.carts)*8 < sh.most { // a map does not shrink, and the collector reads all of it
+		sh.carts, sh.most = maps.Collect(maps.All(sh.carts)), len(sh.carts)
+	}
+	return false
+}
+
+// close gives back the memory that the collector does not know of.
+func (sh *shard) close() {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	for i := range sh.slots {
+		sh.slots[i].resting.Clear()
+		sh.slots[i].versions.Clear()
+	}
 }

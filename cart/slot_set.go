@@ -1,6 +1,8 @@
 package cart
 
 import (
+	"iter"
+
 	"cartd/internal/slots"
 )
 
@@ -21,6 +23,17 @@ type shardSlots uint16
 const allOfShard = ^shardSlots(0)
 
 func (z shardSlots) has(id ID) bool { return z&slotBit(id) != 0 }
+
+// all yields the numbers of the slots within their shard.
+func (z shardSlots) all() iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for i := range slotsPerShard {
+			if z>>i&1 != 0 && !yield(i) {
+				return
+			}
+		}
+	}
+}
 
 // slotSet is a set of slots.
 type slotSet [slots.Count / 64]uint64

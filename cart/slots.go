@@ -1,6 +1,7 @@
 package cart
 
 import (
+	"maps"
 	"math"
 	"sync"
 
@@ -99,6 +100,9 @@ func (sh *shard) assign(own, handover shardSlots) (gained bool) {
 	before := sh.kept()
 	gained = own&^sh.own != 0
 	if changed := own ^ sh.own; changed != 0 {
+		for i := range changed.all() {
+			sh.slots[i].tenure++ // those that rest wake as visitors
+		}
 		for id, r := range sh.carts {
 			if changed.has(id) {
 				sh.visitors[id] = r
@@ -138,15 +142,14 @@ func (sh *shard) release(gone shardSlots, since int64) {
 		return
 	}
 	sh.evictVisitors(since)
-	left := make(map[ID]uint64) // a map does not shrink
-	for id, version := range sh.versions {
-		if gone.has(id) && sh.carts[id] == nil && sh.fragments[id] == nil {
-			sh.unindex(id)
-		} else {
-			left[id] = version
+	for i := range gone.all() {
+		for id, c := range sh.slots[i].resting.All() {
+			sh.removeResting(id, c)
 		}
 	}
-	sh.versions = left
+	for id := range maps.Collect(sh.versionsIn(gone)) {
+		sh.lapse(id)
+	}
 }
 
 // evictVisitors evicts the carts that are clean, whose slots are not kept, and that were not used since a tick. The
@@ -166,7 +169,7 @@ func (sh *shard) evictVisitors(since int64) {
 
 // lapse takes a cart out of the index that has left memory, if its slot is not kept. The shard is locked.
 func (sh *shard) lapse(id ID) {
-	if !sh.kept().has(id) && sh.carts[id] == nil && sh.fragments[id] == nil {
+	if !sh.kept().has(id) && !sh.inMemory(id) {
 		sh.unindex(id)
 	}
 }

@@ -684,7 +684,7 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 					peers.keeping.Unlock()
 				default:
 					s.tick.Add(idleTicks)
-					s.packIdle(0, shards)
+					s.restIdle(0, shards)
 					s.makeRoom()
 				}
 				time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond)

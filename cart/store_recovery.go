@@ -28,11 +28,7 @@ func (s *Service) compared(incarnation int64, differed []*resident) {
 func (s *Service) followRecovery() {
 	c := &s.recovery
 	if len(c.reading) > 0 {
-		c.reading = slices.DeleteFunc(c.reading, func(r *resident) bool {
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			return r.freshness == current
-		})
+		c.reading = slices.DeleteFunc(c.reading, (*resident).isCurrent)
 		c.read = s.elapsed()
 	}
 	if len(c.reading) == 0 && s.backlog.upTo(c.read).carts == 0 {

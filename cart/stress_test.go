@@ -105,7 +105,7 @@ func TestStress(t *testing.T) {
 						})
 					default:
 						s.tick.Add(idleTicks)
-						s.packIdle(0, shards)
+						s.restIdle(0, shards)
 						s.makeRoom()
 					}
 				}

@@ -72,7 +72,7 @@ func (s *Service) announce(r *resident) {
 func (r *resident) applyWatermark(m watermark) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.phase == evicted || r.packed != nil {
+	if r.phase == evicted {
 		return
 	}
 	if r.service.shared && (m.stored.erased || r.stored.vv.Descends(m.base)) {

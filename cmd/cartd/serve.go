@@ -43,12 +43,12 @@ func serveCommand(environ []string) *cobra.Command {
 // requests. To have it wait longer, the heap gets something that counts, and takes no memory since nobody touches it. With
 // GOGC or GOMEMLIMIT the operator says when it runs.
 //
-// It is 1 GiB at most: not every system hands out more memory than it has, even if nobody touches it.
+// It is 128 MiB at most: a larger budget is for carts at rest, which make no collection longer.
 func garbage(memory byteSize, environ []string) byteSize {
 	if slices.ContainsFunc(environ, func(s string) bool { return strings.HasPrefix(s, "GOGC=") || strings.HasPrefix(s, "GOMEMLIMIT=") }) {
 		return 0
 	}
-	return min(memory/8, 1<<30)
+	return min(memory/8, 128<<20)
 }
 
 func serve(cmd *cobra.Command, c config, environ []string) error {

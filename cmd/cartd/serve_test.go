@@ -51,7 +51,8 @@ func TestGarbage(t *testing.T) {
 		want    byteSize
 	}{
 		{1 << 30, []string{"HOME=/", "GODEBUG=x"}, 128 << 20},
-		{1 << 40, nil, 1 << 30},
+		{1 << 40, nil, 128 << 20},
+		{64 << 20, nil, 8 << 20},
 		{1 << 30, []string{"GOGC=200"}, 0},
 		{1 << 30, []string{"GOMEMLIMIT=2GiB"}, 0},
 	} {

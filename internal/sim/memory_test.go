@@ -3,19 +3,21 @@ package sim
 import (
 	"encoding/binary"
 	"reflect"
+	"slices"
 	"sync/atomic"
 
 	"cartd/cart"
 	"cartd/crdt"
+	"cartd/internal/offheap"
 )
 
 // memory is what a process has in memory of a cart. The simulation looks there itself, by reflection: to
 // ask the Service would load the cart.
 type memory struct {
-	resident        bool
-	latest, durable *crdt.State // nil while the cart is packed
-	packed          []byte
-	fragments       []*crdt.Delta
+	resident, visitor bool
+	latest, durable   *crdt.State // nil while the cart rests
+	resting           []byte
+	fragments         []*crdt.Delta
 }
 
 func (n *node) memory(id cart.ID) (z memory) {
@@ -23,10 +25,15 @@ func (n *node) memory(id cart.ID) (z memory) {
 	shard := reflect.ValueOf(n.service).Elem().FieldByName("shards").Index(int(id[0]))
 	if r := shard.FieldByName("carts").MapIndex(key); r.IsValid() {
 		r = r.Elem()
-		z.resident = true
+		z.resident, z.visitor = true, shard.FieldByName("visitors").MapIndex(key).IsValid()
 		z.latest = (*crdt.State)(r.FieldByName("latest").UnsafePointer())
 		z.durable = (*crdt.State)(r.FieldByName("durable").UnsafePointer())
-		z.packed = r.FieldByName("packed").Bytes()
+	}
+	slot := shard.FieldByName("slots").Index(int(id[1] >> 4))
+	if c, ok := (*offheap.Log)(slot.FieldByName("resting").Addr().UnsafePointer()).Get(id); ok {
+		const tenureAt, stateAt = 16, 21 // in cart's restingCart
+		z.resident, z.resting = true, slices.Clone(c[stateAt:])
+		z.visitor = uint64(binary.LittleEndian.Uint32(c[tenureAt:])) != slot.FieldByName("tenure").Uint()
 	}
 	if f := shard.FieldByName("fragments").MapIndex(key); f.IsValid() {
 		deltas := f.Elem().FieldByName("deltas")
@@ -46,8 +53,8 @@ func (n *node) memory(id cart.ID) (z memory) {
 
 // mayLoad reports whether a request for a cart may have to wait for the store: it is not in memory, or as a visitor.
 func (n *node) mayLoad(id cart.ID) bool {
-	visitors := reflect.ValueOf(n.service).Elem().FieldByName("shards").Index(int(id[0])).FieldByName("visitors")
-	return !n.memory(id).resident || visitors.MapIndex(reflect.ValueOf(id)).IsValid()
+	z := n.memory(id)
+	return !z.resident || z.visitor
 }
 
 // ticks returns how often the janitor has woken.
@@ -57,10 +64,10 @@ func (n *node) ticks() *atomic.Int64 {
 
 // state returns the state of a resident cart, or nil.
 func (z *memory) state() *crdt.State {
-	if z.packed == nil {
+	if z.resting == nil {
 		return z.latest
 	}
-	s, err := crdt.DecodeState(z.packed)
+	s, err := crdt.DecodeState(z.resting)
 	if err != nil {
 		return nil
 	}

@@ -1,0 +1,132 @@
+package cart
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"cartd/crdt"
+	"cartd/internal/offheap"
+)
+
+// A clean cart that nobody uses rests: all that is left of it is a string of bytes outside of the heap. It is still resident, and
+// goes on under the same replica id when it wakes.
+
+// restingCart is what its residence has to remember, followed by the encoding of its state.
+type restingCart []byte
+
+const restingHeader = 21
+
+func (c restingCart) replica() crdt.ReplicaID { return crdt.ReplicaID(binary.LittleEndian.Uint64(c)) }
+func (c restingCart) used() int64             { return int64(binary.LittleEndian.Uint32(c[8:])) }
+func (c restingCart) savedIn() period         { return period(binary.LittleEndian.Uint32(c[12:])) }
+func (c restingCart) tenure() uint32          { return binary.LittleEndian.Uint32(c[16:]) }
+func (c restingCart) unjoined() bool          { return c[20] != 0 }
+func (c restingCart) state() (*State, error)  { return crdt.DecodeState(c[restingHeader:]) }
+func (c restingCart) size() int64             { return int64(offheap.Overhead + len(c)) }
+
+// note fills the header in. The tenure is the last of its slot in which the cart was told of all changes. r.mu is locked.
+func (c restingCart) note(r *resident, tenure uint32) {
+	binary.LittleEndian.PutUint64(c, uint64(r.replica))
+	binary.LittleEndian.PutUint32(c[8:], uint32(r.used))
+	binary.LittleEndian.PutUint32(c[12:], uint32(r.savedIn))
+	binary.LittleEndian.PutUint32(c[16:], tenure)
+	if r.unjoined {
+		c[20] = 1
+	}
+}
+
+// rest puts a clean cart to rest, unless it is about to be evicted because its slot is not kept. r.mu is locked.
+func (sh *shard) rest(r *resident) {
+	c := restingCart(crdt.AppendState(make([]byte, restingHeader, 512), r.latest))
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	if !sh.kept().has(r.id) {
+		return
+	}
+	slot := sh.slot(r.id)
+	tenure := slot.tenure
+	if sh.visitors[r.id] != nil {
+		tenure--
+	}
+	c.note(r, tenure)
+	sh.detach(r)
+	slot.resting.Put(r.id, c)
+	sh.service.memory.Add(c.size())
+}
+
+// resting returns a cart that rests, or nil. The shard is locked, and the bytes are good until it is not.
+func (sh *shard) resting(id ID) restingCart {
+	c, _ := sh.slot(id).resting.Get(id)
+	return c
+}
+
+// wake returns the resident cart of id, or nil, and wakes it if it rests. The shard is locked on the way in and out, but not
+// while the cart is decoded, which takes a while for a large one.
+func (sh *shard) wake(id ID) *resident {
+	for {
+		if r := sh.carts[id]; r != nil {
+			return r
+		}
+		c := slices.Clone(sh.resting(id))
+		if c == nil {
+			return nil
+		}
+		r := sh.residentOf(id, c)
+		r.mu.Lock()
+		sh.slot(id).resting.Delete(id)
+		sh.attach(r, c.tenure() != sh.slot(id).tenure)
+		sh.mu.Unlock()
+		decoded := r.decode(c)
+		sh.service.resized(r)
+		sh.mu.Lock()
+		if !decoded {
+			sh.remove(r) // the store has it
+		}
+		r.mu.Unlock()
+	}
+}
+
+// peek returns the resident cart of id to be looked at, or nil. Of one that rests it returns a copy.
+func (sh *shard) peek(id ID) *resident {
+	sh.mu.Lock()
+	r, c := sh.carts[id], slices.Clone(sh.resting(id))
+	sh.mu.Unlock()
+	if c != nil {
+		if r = sh.residentOf(id, c); !r.decode(c) {
+			return nil
+		}
+	}
+	return r
+}
+
+// residentOf returns the residence of a cart that rests, without its state.
+func (sh *shard) residentOf(id ID, c restingCart) *resident {
+	r := &resident{id: id, replica: c.replica(), service: sh.service, used: c.used(), size: c.size()}
+	r.savedIn, r.unjoined = c.savedIn(), c.unjoined()
+	return r
+}
+
+// decode gives a residence the state with which it went to rest, and reports whether it could. r.mu is locked.
+func (r *resident) decode(c restingCart) bool {
+	state, err := c.state()
+	if err != nil {
+		r.service.log.Error("a cart in memory cannot be read", "cart", r.id.String(), "error", err)
+		r.latest, r.savedIn = new(State), 0
+		return false
+	}
+	r.latest, r.durable, r.stored = state, state, extentOf(state)
+	return true
+}
+
+// removeResting makes a cart that rests not resident. The shard is locked.
+func (sh *shard) removeResting(id ID, c restingCart) {
+	if sh.service.retention.recent(c.savedIn()) {
+		if r := sh.residentOf(id, c); r.decode(slices.Clone(c)) {
+			sh.retainResident(r)
+		}
+	}
+	sh.slot(id).resting.Delete(id)
+	sh.lapse(id)
+	sh.service.memory.Add(-c.size())
+	sh.service.residents.Add(-1)
+}

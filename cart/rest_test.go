@@ -1,0 +1,133 @@
+package cart
+
+import (
+	"math/rand/v2"
+	"runtime"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartd/internal/slots"
+)
+
+func rests(s *Service, id ID) bool {
+	sh := s.shard(id)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	return sh.resting(id) != nil
+}
+
+func restAll(s *Service) {
+	s.tick.Add(idleTicks)
+	s.restIdle(0, shards)
+}
+
+// putToRest makes a state a resting cart.
+func putToRest(tb testing.TB, s *Service, id ID, state *State) {
+	r := &resident{id: id, replica: newReplicaID(), service: s, sequence: sequence{latest: state, durable: state}}
+	r.stored = extentOf(state)
+	if err := s.admit(s.shard(id), r); err != nil {
+		tb.Fatal(err)
+	}
+	defer r.mu.Unlock()
+	s.shard(id).rest(r)
+}
+
+func TestRestingCartsAreNoObjectsOnTheHeap(t *testing.T) {
+	s := start(t, Options{})
+	state := create(t, s).request(Request{Steps: fiveLines(0)}).State
+	objects := func() int {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return int(m.HeapObjects)
+	}
+	const carts = 10_000
+	before := objects()
+	for range carts {
+		putToRest(t, s, slots.Into(NewID(), 0), state)
+	}
+	if more := objects() - before; more > carts/10 || s.Stats().Resident != 1+carts {
+		t.Errorf("%d objects for %d carts", more, s.Stats().Resident)
+	}
+	checkMemory(t, s)
+}
+
+func TestRestingCartsAreEvictedFirstAndInOrder(t *testing.T) {
+	s := start(t, Options{})
+	state := create(t, start(t, Options{})).read()
+	var ids []ID
+	for i := range 40 {
+		s.tick.Add(1)
+		ids = append(ids, slots.Into(NewID(), i*7%slotsPerShard))
+		putToRest(t, s, ids[i], state)
+	}
+	sh := &s.shards[0]
+	sh.get(ids[0])
+	for i, id := range append(ids[1:], ids[0]) {
+		if !s.evictOne(sh) || sh.peek(id) != nil {
+			t.Fatalf("eviction %d has not taken its cart", i)
+		}
+	}
+	checkMemory(t, s)
+}
+
+func TestARestingCartThatCannotBeReadIsLoadedAgain(t *testing.T) {
+	s := start(t, Options{})
+	c := create(t, s, addN("A", 1))
+	restAll(s)
+	sh := s.shard(c.id)
+	sh.mu.Lock()
+	clear(sh.resting(c.id)[restingHeader:])
+	sh.mu.Unlock()
+	c.want("A=1")
+	checkMemory(t, s)
+}
+
+// Nobody tells a node of the changes in a slot that it does not own, and its carts that rest do not notice that it was so.
+func TestARestingCartCatchesUpAfterItsSlotWasAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newFakeStore()
+		s := start(t, peered(store, newFakeReplicator()))
+		x := newForeign(t, time.Now(), 4)
+		store.put(x.id, x.states[1])
+		x.client(t, s).want("A=1")
+		synctest.Wait()
+		restAll(s)
+		sh := s.shard(x.id)
+		sh.assign(0, allOfShard)
+		store.put(x.id, x.states[2])
+		sh.assign(allOfShard, 0)
+		sh.get(x.id) // as a peer wakes it, which updates nothing
+		if restAll(s); !rests(s, x.id) {
+			t.Fatal("the cart does not rest")
+		}
+		x.client(t, s).want("A=2")
+		restAll(s)
+		if _, visitor := sh.find(x.id); visitor {
+			t.Error("it is still a visitor")
+		}
+		restAll(s)
+		if sh.assign(0, 0); s.Stats().Resident != 0 || sh.indexes(x.id) {
+			t.Error("it stays though its slot is gone")
+		}
+		checkMemory(t, s)
+		checkIndex(t, s)
+	})
+}
+
+// BenchmarkWake wakes carts of five lines in random order, out of too many for the processor's caches.
+func BenchmarkWake(b *testing.B) {
+	s := start(b, Options{Store: nullStore{}, Memory: 1 << 40})
+	state := create(b, s).request(Request{Steps: fiveLines(0)}).State
+	ids := make([]ID, max(b.N, 1_000_000))
+	for i := range ids {
+		ids[i] = NewID()
+		putToRest(b, s, ids[i], state)
+	}
+	rand.Shuffle(len(ids), func(i, k int) { ids[i], ids[k] = ids[k], ids[i] })
+	b.ResetTimer()
+	for _, id := range ids[:b.N] {
+		s.shard(id).get(id)
+	}
+}
