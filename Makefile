@@ -21,14 +21,14 @@ comma   := ,
 SOURCES := find . -name '*.go' -not -path './.git/*' -not -path '*/node_modules/*' -type f
 
 .DEFAULT_GOAL := help
-.PHONY: help build module module-check dist run test race fuzz fuzz-smoke bench bench-service bench-checkout bench-size bench-long bench-flood bench-narrow bench-regions bench-old streams endure soak sim chaos chaos-region logins linearizable ledger-faults handbook compat released upgrade lint fmt fmt-check generate generate-check vendor web-check openapi-check client-types client-check check clean
+.PHONY: help build module module-check dist run test race fuzz fuzz-smoke bench peers-check bench-service bench-peers bench-checkout bench-size bench-long bench-flood bench-narrow bench-regions bench-old streams endure soak sim chaos chaos-region logins linearizable ledger-faults handbook compat released upgrade lint fmt fmt-check generate generate-check vendor web-check openapi-check client-types client-check check clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 	@printf '\nVariables: PACKAGES=%s BENCH=%s COUNT=%s FUZZTIME=%s SEEDS=%s ROUNDS=%s\n' '$(PACKAGES)' '$(BENCH)' '$(COUNT)' '$(FUZZTIME)' '$(SEEDS)' '$(ROUNDS)'
 
 # As docs/performance.md has it for a node, under "Processors".
-bench-service bench-checkout bench-size bench-long bench-flood: export GODEBUG := schedtrace=2147483647
+bench-service bench-peers bench-checkout bench-size bench-long bench-flood: export GODEBUG := schedtrace=2147483647
 
 build: ## build bin/cartd and bin/cartload, static programs
 	@mkdir -p bin
@@ -76,8 +76,16 @@ bench: ## run the benchmarks BENCH of PACKAGES, COUNT times
 	@$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem -count $(COUNT) $(PACKAGES)
 
 bench-service: DURATION ?= 3s
-bench-service: ## what the service aims at, against what it reaches, in ROUNDS rounds of DURATION (3s) a measurement; ONLY=read,add,jwt,merge,erasure,regions,memory,growth,healing (Linux, PostgreSQL, root for healing)
+bench-service: ## what the service aims at, against what it reaches, in ROUNDS rounds of DURATION (3s) a measurement; ONLY=read,add,links,jwt,merge,erasure,regions,memory,growth,healing (Linux, PostgreSQL, root for healing)
 	@$(GO) test -run '^$$' -bench '^BenchmarkService$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 2h ./cmd/cartd -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
+
+bench-peers: DURATION ?= 3s
+bench-peers: ## cartd beside services on Redis and on PostgreSQL, in ROUNDS rounds with DURATION (3s) of adds (Linux, Redis, PostgreSQL)
+	@$(GO) test -run '^TestPeers' -bench '^BenchmarkPeers$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.peers -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
+
+peers-check: ## lint those services, and test that they answer as cartd does (Linux, Redis, PostgreSQL)
+	@linter=$$($(GO) tool -n -modfile=.ci/lint/go.mod golangci-lint) && cd internal/peers && "$$linter" run --allow-parallel-runners --disable depguard
+	@$(GO) test ./cmd/cartd -run '^TestPeers' -count=1 -bench.peers
 
 bench-checkout: ## what checkout aims at, against what it reaches, in ROUNDS rounds; ONLY=trips,rate,latency,webhooks,adds (Linux, PostgreSQL, git history)
 	@$(GO) test -run '^$$' -bench '^BenchmarkCheckout$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.rounds $(ROUNDS)

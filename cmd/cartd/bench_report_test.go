@@ -19,28 +19,24 @@ type results struct {
 
 // aim is a number to reach, and what was measured.
 type aim struct {
-	what, unit  string
-	reach, then float64   // at most; 0: there is no aim
-	measured    []float64 // by round; none: it could not be
-	least       string    // what the machine needs for it without cartd
-	noisy       bool      // that is more than the aim
+	what, unit string
+	reach      float64   // at most; 0: there is no aim
+	measured   []float64 // by round; none: it could not be
+	least      string    // what the machine needs for it without cartd
+	noisy      bool      // that is more than the aim
 }
 
 func (a aim) cells() []string {
-	limit := func(most float64) string {
-		if most == 0 {
-			return ""
-		}
-		return fmt.Sprintf("≤ %v%s", most, a.unit)
+	limit := ""
+	if a.reach != 0 {
+		limit = fmt.Sprintf("≤ %v%s", a.reach, a.unit)
 	}
 	verdict := ""
 	s := spreadOf(a.measured)
 	switch {
 	case len(a.measured) == 0:
-		return []string{a.what, limit(a.reach), limit(a.then), "not measured", "", a.least}
+		return []string{a.what, limit, "not measured", "", a.least}
 	case a.reach == 0:
-	case s.middle <= a.then:
-		verdict = "yes, and what comes then"
 	case s.middle <= a.reach:
 		verdict = "yes"
 	case a.noisy:
@@ -48,17 +44,19 @@ func (a aim) cells() []string {
 	default:
 		verdict = "no"
 	}
-	return []string{a.what, limit(a.reach), limit(a.then), s.text(a.unit), verdict, a.least}
+	return []string{a.what, limit, s.text(a.unit), verdict, a.least}
 }
 
 func (z *results) print() {
-	aims := grid{{"what", "aim", "then", "measured", "reached", "without cartd"}}
+	aims := grid{{"what", "aim", "measured", "reached", "without cartd"}}
 	for _, a := range z.aims {
 		aims = append(aims, a.cells())
 	}
 	fmt.Printf("\n%d rounds of %v, %d processors: median (least to greatest). Latencies count from when a request was due.\n", *benchRounds, *benchDuration, runtime.NumCPU())
 	for _, t := range append([]grid{aims}, z.details...) {
-		fmt.Printf("\n%v", t)
+		if len(t) > 1 {
+			fmt.Printf("\n%v", t)
+		}
 	}
 }
 

@@ -3,16 +3,12 @@
 package main
 
 import (
-	"bytes"
 	"flag"
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"runtime/debug"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -37,8 +33,7 @@ func BenchmarkService(b *testing.B) {
 	if *benchRounds == 0 {
 		b.Skip("takes minutes: make bench-service")
 	}
-	debug.SetGCPercent(-1) // the load takes less from the nodes, and is late less often
-	debug.SetMemoryLimit(4 << 30)
+	spareCollections()
 	var z results
 	b.Run("read", func(b *testing.B) {
 		t := measureCall(b, "reads", readCart, *benchDuration, &z)
@@ -53,6 +48,7 @@ func BenchmarkService(b *testing.B) {
 		t.p99(&z, "p99 at 1,000/s, three nodes", threeNodes, calm, 0.7)
 		t.p99(&z, "p99 at half of the maximum rate, three nodes", threeNodes, busy, 5)
 	})
+	b.Run("links", func(b *testing.B) { measureLinks(b, &z) })
 	b.Run("jwt", func(b *testing.B) { measureJWT(b, &z) })
 	b.Run("merge", func(b *testing.B) { measureMerge(b, &z) })
 	b.Run("erasure", func(b *testing.B) { measureErasure(b, &z) })
@@ -63,20 +59,14 @@ func BenchmarkService(b *testing.B) {
 	z.print()
 }
 
-// setups are what requests are sent to, by turns.
-var setups = [...]struct {
-	name  string
-	start func(b *testing.B, server *pgtest.Server) []*process
-}{
-	handler: {"handler", func(b *testing.B, _ *pgtest.Server) []*process { return []*process{startHandler(b)} }},
-	oneNode: {"one node, SQLite", func(b *testing.B, _ *pgtest.Server) []*process { return []*process{start(b, b.TempDir())} }},
-	threeNodes: {"three nodes, PostgreSQL", func(b *testing.B, server *pgtest.Server) (nodes []*process) {
-		for _, n := range newCluster(b, 3, database(b, server)).nodes {
-			nodes = append(nodes, n.process)
-		}
-		return nodes
-	}},
+// spareCollections has the load take less from the nodes, and be late less often.
+func spareCollections() {
+	debug.SetGCPercent(-1)
+	debug.SetMemoryLimit(4 << 30)
 }
+
+// setups are what requests are sent to, by turns.
+var setups = [...]setup{handler: bareHandler, oneNode: cartdAlone, threeNodes: cartdRegion}
 
 const (
 	handler = iota // the least that a server in Go needs
@@ -94,13 +84,10 @@ func database(b *testing.B, server *pgtest.Server) (url string) {
 	return strings.Replace(server.URL, "/postgres?", "/"+name+"?", 1)
 }
 
-// turn is what was measured of a setup in a round. Processor time is in µs a request, when there are as many as it can
-// answer.
+// turn is what was measured of a setup in a round.
 type turn struct {
-	rate                float64 // requests a second, at most
-	nodes, postgres, by float64 // processor time: of all nodes, of the database, and of who sends the requests
-	least               float64 // that of the handler, in the same seconds
-	at                  [2]*outcome
+	cost
+	at [2]*outcome
 }
 
 // The rates at which latencies are measured.
@@ -115,16 +102,11 @@ type turns [len(setups)][]turn
 // measureCall measures a request at all setups by turns, as what else the machine does varies. Each turn begins with
 // fresh processes and carts, and has the processor time of so long.
 func measureCall(b *testing.B, name string, do call, long time.Duration, z *results) (all turns) {
-	server := pgtest.Start(b)
 	least := startHandler(b)
 	defer least.kill()
 	for range *benchRounds {
 		for i, s := range setups {
-			nodes := s.start(b, server)
-			all[i] = append(all[i], measureTurn(b, nodes, least, server, do, long))
-			for _, n := range nodes {
-				n.kill()
-			}
+			all[i] = append(all[i], measureTurn(b, s.start(b), least, do, long))
 		}
 	}
 	lines := []struct {
@@ -134,7 +116,7 @@ func measureCall(b *testing.B, name string, do call, long time.Duration, z *resu
 		{name + "/s at most", func(t turn) float64 { return t.rate }},
 		{"processor time of the nodes, µs", func(t turn) float64 { return t.nodes }},
 		{"of the handler in the same seconds, µs", func(t turn) float64 { return t.least }},
-		{"of PostgreSQL, µs", func(t turn) float64 { return t.postgres }},
+		{"of PostgreSQL, µs", func(t turn) float64 { return t.stores }},
 		{"of who sends them, µs", func(t turn) float64 { return t.by }},
 		{"at 1,000/s: p50, ms", func(t turn) float64 { return msAt(t.at[calm].latencies, 50) }},
 		{"p99, ms", func(t turn) float64 { return msAt(t.at[calm].latencies, 99) }},
@@ -159,51 +141,34 @@ func measureCall(b *testing.B, name string, do call, long time.Duration, z *resu
 	return all
 }
 
-func measureTurn(b *testing.B, nodes []*process, least *process, server *pgtest.Server, do call, long time.Duration) (t turn) {
+func measureTurn(b *testing.B, s system, least *process, do call, long time.Duration) (t turn) {
 	b.Helper()
-	l := &load{tb: b, targets: targetsOf(nodes...)}
+	defer s.kill(b)
+	l := &load{tb: b, targets: targetsOf(s.nodes...)}
 	l.prepare(benchCarts)
-	settle(nodes)
+	settle(s.nodes)
 	l.use() // some seconds have passed
 	t.at[calm] = l.open(do, benchRate, *benchDuration)
 
 	l.closed(do, warmUp)
-	h := &load{tb: b, targets: targetsOf(least), carts: l.carts}
-	used := func() (nodesCPU, postgres, own, handlerCPU float64) {
-		for _, n := range nodes {
-			nodesCPU += cpuOf(b, n.cmd.Process.Pid)
-		}
-		return nodesCPU, cpuOf(b, server.Pid()), ownCPU(b), cpuOf(b, least.cmd.Process.Pid)
-	}
-	var took time.Duration
-	var answered, byHandler int64
-	for took < long { // the machine is faster in one second than in the next: the handler has some of each
-		_, _, _, before := used()
-		byHandler += h.closed(do, 500*time.Millisecond).answered
-		nodesCPU, postgres, own, after := used()
-		t.least += after - before
-		z := l.closed(do, time.Second)
-		answered, took = answered+z.answered, took+z.took
-		nodesAfter, postgresAfter, ownAfter, _ := used()
-		t.nodes, t.postgres, t.by = t.nodes+nodesAfter-nodesCPU, t.postgres+postgresAfter-postgres, t.by+ownAfter-own
-	}
-	perCall := 1e6 / float64(answered) // µs a request, of a second
-	t.nodes, t.postgres, t.by = t.nodes*perCall, t.postgres*perCall, t.by*perCall
-	t.least *= 1e6 / float64(byHandler)
-	t.rate = float64(answered) / took.Seconds()
+	t.cost = s.measureCost(l, least, do, long)
 	t.at[busy] = l.open(do, t.rate/2, *benchDuration)
 	return t
 }
 
-// cpu enters the processor time of a setup as a multiple of the handler's in the same seconds.
+// cpuAim returns the processor time of the nodes as a multiple of the handler's in the same seconds.
+func cpuAim(what string, rounds []turn, reach float64) aim {
+	least := fmt.Sprintf("%.0f µs", spreadOf(each(rounds, func(t turn) float64 { return t.least })).middle)
+	return aim{what: what + ": processor time", unit: "×", reach: reach, measured: each(rounds, turn.multiple), least: least}
+}
+
+// cpu enters the processor time of a setup.
 func (all turns) cpu(z *results, what string, setup int, reach float64) {
-	ratio := func(of func(t turn) float64) []float64 {
-		return each(all[setup], func(t turn) float64 { return of(t) / t.least })
-	}
-	least := fmt.Sprintf("%.0f µs", spreadOf(each(all[setup], func(t turn) float64 { return t.least })).middle)
-	z.aims = append(z.aims, aim{what: what + ": processor time", unit: "×", reach: reach, measured: ratio(func(t turn) float64 { return t.nodes }), least: least})
+	a := cpuAim(what, all[setup], reach)
+	z.aims = append(z.aims, a)
 	if setup == threeNodes {
-		z.aims = append(z.aims, aim{what: "with PostgreSQL", unit: "×", measured: ratio(func(t turn) float64 { return t.nodes + t.postgres }), least: least})
+		whole := each(all[setup], func(t turn) float64 { return (t.nodes + t.stores) / t.least })
+		z.aims = append(z.aims, aim{what: "with PostgreSQL", unit: "×", measured: whole, least: a.least})
 	}
 }
 
@@ -212,8 +177,7 @@ func (all turns) cpu(z *results, what string, setup int, reach float64) {
 func (all turns) replication(z *results, reach float64) {
 	a := aim{what: "three nodes against one, PostgreSQL apart", unit: "×", reach: reach}
 	for round, three := range all[threeNodes] {
-		one := all[oneNode][round]
-		a.measured = append(a.measured, (three.nodes/three.least)/(one.nodes/one.least))
+		a.measured = append(a.measured, three.multiple()/all[oneNode][round].multiple())
 	}
 	z.aims = append(z.aims, a)
 }
@@ -243,62 +207,6 @@ func targetsOf(nodes ...*process) (targets []string) {
 		targets = append(targets, n.target())
 	}
 	return targets
-}
-
-// settle returns when the nodes have saved what they acknowledged, and have nothing left to do behind that.
-func settle(nodes []*process) {
-	for _, n := range nodes {
-		if n.admin != "http://" { // the handler has none
-			await(n.t, "a node has saved everything", func() bool { z := n.status(); return z.Carts.Unsaved+z.Store.Pending == 0 })
-		}
-	}
-}
-
-// cpuOf returns the seconds of processor that a process has used, and those that it started.
-func cpuOf(tb testing.TB, pid int) (seconds float64) {
-	tb.Helper()
-	all, err := filepath.Glob("/proc/[0-9]*/stat")
-	if err != nil {
-		tb.Fatal(err)
-	}
-	const ticks = 100 // a second, on every Linux that Go runs on
-	found := false
-	for _, path := range all {
-		content, err := os.ReadFile(path)
-		if err != nil {
-			continue // it has ended
-		}
-		// After the name, which is in parentheses: the state, the parent, …; see proc(5).
-		fields := strings.Fields(string(content[bytes.LastIndexByte(content, ')')+1:]))
-		number := func(i int) int {
-			n, err := strconv.Atoi(fields[i-3])
-			if err != nil {
-				tb.Fatalf("%s: %v", path, err)
-			}
-			return n
-		}
-		is := filepath.Base(filepath.Dir(path)) == strconv.Itoa(pid)
-		if is || number(4) == pid {
-			seconds += float64(number(14)+number(15)) / ticks
-		}
-		if is { // and of those that have ended
-			seconds += float64(number(16)+number(17)) / ticks
-		}
-		found = found || is
-	}
-	if !found {
-		tb.Fatalf("there is no process %d", pid)
-	}
-	return seconds
-}
-
-// ownCPU returns the seconds of processor that this process has used.
-func ownCPU(tb testing.TB) float64 {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		tb.Fatal(err)
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano()).Seconds()
 }
 
 // measureHealing has make chaos cut two regions off from each other, and enters how long after that all nodes are equal.

@@ -1,0 +1,85 @@
+//go:build linux
+
+package main
+
+import (
+	"fmt"
+	"testing"
+	"time"
+)
+
+// contender is a setup that runs beside others, with its carts and what was measured of it, by round.
+type contender struct {
+	setup
+	system
+	load        *load
+	reads, adds []turn
+}
+
+func startContenders(b *testing.B, all ...setup) (contenders []*contender) {
+	for _, s := range all {
+		c := &contender{setup: s, system: s.start(b)}
+		c.load = &load{tb: b, targets: targetsOf(c.nodes...)}
+		c.load.prepare(benchCarts)
+		c.load.closed(addToCart, time.Second) // for its heap to grow
+		contenders = append(contenders, c)
+	}
+	for _, c := range contenders {
+		settle(c.nodes)
+	}
+	return contenders
+}
+
+// BenchmarkPeers compares cartd with what a shop would pick instead, as make bench-peers prints it.
+func BenchmarkPeers(b *testing.B) {
+	if *benchRounds == 0 {
+		b.Skip("takes minutes: make bench-peers")
+	}
+	spareCollections()
+	least := startHandler(b)
+	all := startContenders(b, bareHandler, onRedis, onRedisReplica, onPostgres, cartdAlone, cartdRegion)
+	for range *benchRounds {
+		for _, c := range all {
+			measure := func(do call, long time.Duration) (t turn) {
+				t.at[calm] = c.load.open(do, benchRate, *benchDuration/2)
+				t.cost = c.measureCost(c.load, least, do, long)
+				return t
+			}
+			c.load.use()
+			c.reads = append(c.reads, measure(readCart, *benchDuration/3))
+			c.adds = append(c.adds, measure(addToCart, *benchDuration))
+		}
+	}
+	heading := []string{"processor time of all processes, µs", "against the handler", "p50 at 1,000/s, ms", "p99, ms"}
+	reads, adds := grid{append([]string{"a read"}, heading...)}, grid{append(append([]string{"an add"}, heading...), "it survives")}
+	for _, c := range all {
+		reads = append(reads, peerCells(c.name, c.reads))
+		adds = append(adds, append(peerCells(c.name, c.adds), c.survives))
+	}
+	(&results{details: []grid{adds, reads}}).print()
+}
+
+func peerCells(name string, rounds []turn) []string {
+	over := func(of func(turn) float64) spread { return spreadOf(each(rounds, of)) }
+	return []string{
+		name,
+		fmt.Sprintf("%.0f", over(func(t turn) float64 { return t.nodes + t.stores }).middle),
+		over(func(t turn) float64 { return (t.nodes + t.stores) / t.least }).text("×"),
+		fmt.Sprintf("%.2f", over(func(t turn) float64 { return msAt(t.at[calm].latencies, 50) }).middle),
+		over(func(t turn) float64 { return msAt(t.at[calm].latencies, 99) }).text(""),
+	}
+}
+
+// measureLinks enters what three nodes cannot do without: being three processes, and exchanging frames.
+func measureLinks(b *testing.B, z *results) {
+	least := startHandler(b)
+	all := startContenders(b, threeHandlers, linkedHandlers)
+	for range *benchRounds {
+		for _, c := range all {
+			c.adds = append(c.adds, turn{cost: c.measureCost(c.load, least, addToCart, *benchDuration)})
+		}
+	}
+	for _, c := range all {
+		z.aims = append(z.aims, cpuAim("add, "+c.name, c.adds, 0))
+	}
+}

@@ -1,0 +1,69 @@
+// Peers is what the benchmarks of cmd/cartd compare cartd with: small services that take the same requests to create a cart, read
+// it and add to it. It is a module of its own, so that cartd does not depend on its libraries.
+//
+//	peers handler                    parses a request and sends a prepared answer
+//	peers linked LISTEN [PEER...]    the handler, but an add waits until a peer has acknowledged 90 bytes
+//	peers redis SOCKET REPLICAS      a hash a cart; a write waits for so many replicas
+//	peers postgres URL               a row a line
+//
+// Each listens on a free port of the loopback, which it logs as cartd does, and runs until it is killed.
+package main
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"runtime/debug"
+	"strconv"
+)
+
+func main() {
+	slog.SetDefault(slog.New(slog.NewJSONHandler(os.Stderr, nil)))
+	debug.SetGCPercent(400) // a small heap would be collected all the time
+	fail(serve(os.Args[1:]))
+}
+
+func fail(err error) {
+	slog.Error("stopped", "error", err)
+	os.Exit(1)
+}
+
+func serve(args []string) error {
+	h, err := choose(context.Background(), args)
+	if err != nil {
+		return err
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	slog.Info("serving", "listen", l.Addr().String())
+	return http.Serve(l, h)
+}
+
+func choose(ctx context.Context, args []string) (http.Handler, error) {
+	switch {
+	case len(args) == 1 && args[0] == "handler":
+		return newHandler(func() {})
+	case len(args) >= 2 && args[0] == "linked":
+		m, err := joinMesh(args[1], args[2:])
+		if err != nil {
+			return nil, err
+		}
+		return newHandler(m.replicate)
+	case len(args) == 3 && args[0] == "redis":
+		replicas, err := strconv.Atoi(args[2])
+		if err != nil {
+			return nil, err
+		}
+		s, err := openRedis(ctx, args[1], replicas)
+		return newService(s), err
+	case len(args) == 2 && args[0] == "postgres":
+		s, err := openPostgres(ctx, args[1])
+		return newService(s), err
+	}
+	return nil, errors.New("usage: peers handler | linked LISTEN [PEER...] | redis SOCKET REPLICAS | postgres URL")
+}

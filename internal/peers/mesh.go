@@ -1,0 +1,182 @@
+package main
+
+import (
+	"bufio"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/binary"
+	"io"
+	"net"
+	"runtime"
+	"sync"
+	"time"
+)
+
+const (
+	changeSize = 90               // bytes, about those of an add between two nodes of cartd
+	nagle      = time.Millisecond // between two frames while one is unacknowledged, as in cartd
+)
+
+// mesh does only what the links of a region cannot do without: it sends each peer some bytes for a change, over TLS, and waits
+// for the first acknowledgement. A frame is the counts of changes received and sent so far, then the new changes. A link that
+// fails ends the process.
+type mesh struct {
+	mu      sync.Mutex // guards the links' fields, too
+	links   []*link
+	held    int             // changes that a peer has acknowledged
+	waiting []chan struct{} // for each of the later ones
+}
+
+type link struct {
+	conn                  net.Conn
+	wake                  chan struct{}
+	sent, acked, received int // changes
+	sentAt                time.Time
+	ackDue                bool
+}
+
+func joinMesh(listen string, peers []string) (*mesh, error) {
+	config, err := anonymousTLS()
+	if err != nil {
+		return nil, err
+	}
+	listener, err := tls.Listen("tcp", listen, config)
+	if err != nil {
+		return nil, err
+	}
+	m := new(mesh)
+	for _, address := range peers {
+		conn, err := tls.Dial("tcp", address, config)
+		if err != nil {
+			return nil, err
+		}
+		m.link(conn)
+	}
+	go func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				fail(err)
+			}
+			m.link(conn)
+		}
+	}()
+	return m, nil
+}
+
+// anonymousTLS encrypts without checking who the peer is: only its cost matters here.
+func anonymousTLS() (*tls.Config, error) {
+	public, private, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		return nil, err
+	}
+	var self x509.Certificate
+	der, err := x509.CreateCertificate(rand.Reader, &self, &self, public, private)
+	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: private}}, InsecureSkipVerify: true}, err
+}
+
+func (m *mesh) link(conn net.Conn) {
+	l := &link{conn: conn, wake: make(chan struct{}, 1)}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.links = append(m.links, l)
+	go func() { fail(m.write(l)) }()
+	go func() { fail(m.read(l)) }()
+}
+
+func (l *link) poke() {
+	select {
+	case l.wake <- struct{}{}:
+	default:
+	}
+}
+
+// unsent returns how many changes wait for a link. m.mu is locked.
+func (m *mesh) unsent(l *link) int { return m.held + len(m.waiting) - l.sent }
+
+// replicate makes a change, and returns when a peer has it.
+func (m *mesh) replicate() {
+	held := make(chan struct{})
+	m.mu.Lock()
+	m.waiting = append(m.waiting, held)
+	for _, l := range m.links {
+		if m.unsent(l) == 1 {
+			l.poke()
+		}
+	}
+	m.mu.Unlock()
+	<-held
+}
+
+func (m *mesh) write(l *link) error {
+	again := time.NewTimer(0)
+	var frame []byte
+	for {
+		select {
+		case <-l.wake:
+			runtime.Gosched() // who can run now may have more for the frame
+		case <-again.C:
+		}
+		if frame = m.next(l, frame[:0], again); len(frame) == 0 {
+			continue
+		}
+		if _, err := l.conn.Write(frame); err != nil {
+			return err
+		}
+	}
+}
+
+// next appends a frame if one is due, or sets the timer for when it will be.
+func (m *mesh) next(l *link, b []byte, again *time.Timer) []byte {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	changes, now := m.unsent(l), time.Now()
+	switch pause := nagle - now.Sub(l.sentAt); {
+	case l.ackDue:
+	case changes == 0:
+		return b
+	case l.acked < l.sent && pause > 0:
+		again.Reset(pause)
+		return b
+	}
+	again.Stop()
+	l.ackDue = false
+	if changes > 0 {
+		l.sent, l.sentAt = l.sent+changes, now
+	}
+	b = binary.BigEndian.AppendUint64(b, uint64(l.received))
+	b = binary.BigEndian.AppendUint64(b, uint64(l.sent))
+	return append(b, make([]byte, changes*changeSize)...)
+}
+
+func (m *mesh) read(l *link) error {
+	r := bufio.NewReaderSize(l.conn, 16<<10)
+	header := make([]byte, 16)
+	for {
+		if _, err := io.ReadFull(r, header); err != nil {
+			return err
+		}
+		acked, received := int(binary.BigEndian.Uint64(header)), int(binary.BigEndian.Uint64(header[8:]))
+		if _, err := r.Discard((received - l.received) * changeSize); err != nil {
+			return err
+		}
+		m.take(l, acked, received)
+	}
+}
+
+// take notes the counts of a frame, and lets go who waited for it.
+func (m *mesh) take(l *link, acked, received int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for ; m.held < acked; m.held++ {
+		close(m.waiting[0])
+		m.waiting = m.waiting[1:]
+	}
+	l.ackDue = l.ackDue || received > l.received
+	l.acked, l.received = acked, received
+	if l.ackDue || m.unsent(l) > 0 {
+		l.poke()
+	}
+}

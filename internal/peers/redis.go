@@ -1,0 +1,156 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// A cart is a hash with its currency and, for each line, these prefixes before the SKU.
+const (
+	quantityOf = "q:"
+	titleOf    = "t:"
+	priceOf    = "p:"
+)
+
+// addScript adds to a cart, if there is one. It takes the lifetime, a field and its increment, then fields and their values.
+const addScript = `
+if redis.call('EXPIRE', KEYS[1], ARGV[1]) == 0 then return 0 end
+if #ARGV > 3 then redis.call('HSET', KEYS[1], unpack(ARGV, 4)) end
+return redis.call('HINCRBY', KEYS[1], ARGV[2], ARGV[3])`
+
+const (
+	maxPipeline = 256 // requests
+	replicaTime = 2 * time.Second
+)
+
+// redisStore sends concurrent requests as one pipeline, so that they share system calls, the fsync and the WAIT, as those of
+// cartd share a commit or a frame.
+type redisStore struct {
+	client   *redis.Client
+	replicas int
+	addSHA   string
+	requests chan *redisRequest
+}
+
+// redisRequest is commands that change a cart, if any, and a read of it.
+type redisRequest struct {
+	id     string
+	writes [][]any
+	fields *redis.MapStringStringCmd
+	done   chan error
+}
+
+func openRedis(ctx context.Context, socket string, replicas int) (store, error) {
+	client := redis.NewClient(&redis.Options{Network: "unix", Addr: socket, Protocol: 2, MaxRetries: -1}) // a retry could add twice
+	sha, err := client.ScriptLoad(ctx, addScript).Result()
+	if err != nil {
+		return nil, err
+	}
+	s := &redisStore{client, replicas, sha, make(chan *redisRequest, maxPipeline)}
+	go s.pipeline(ctx)
+	return s, nil
+}
+
+func (s *redisStore) create(_ context.Context, c cart) (cart, error) {
+	writes := [][]any{{"MULTI"}, {"HSET", c.ID, "currency", c.Currency}, {"EXPIRE", c.ID, int(lifetime / time.Second)}}
+	for _, l := range c.Lines {
+		writes = append(writes, s.addCommand(c.ID, l))
+	}
+	return s.readAfter(c.ID, append(writes, []any{"EXEC"})...)
+}
+
+func (s *redisStore) read(_ context.Context, id string) (cart, error) { return s.readAfter(id) }
+
+func (s *redisStore) add(_ context.Context, id string, l line) (cart, error) {
+	return s.readAfter(id, s.addCommand(id, l))
+}
+
+func (s *redisStore) addCommand(id string, l line) []any {
+	command := []any{"EVALSHA", s.addSHA, 1, id, int(lifetime / time.Second), quantityOf + l.SKU, l.Quantity}
+	if l.Title != nil {
+		command = append(command, titleOf+l.SKU, *l.Title)
+	}
+	if l.UnitPrice != nil {
+		command = append(command, priceOf+l.SKU, l.UnitPrice.Amount)
+	}
+	return command
+}
+
+func (s *redisStore) readAfter(id string, writes ...[]any) (cart, error) {
+	r := &redisRequest{id: id, writes: writes, done: make(chan error, 1)}
+	s.requests <- r
+	if err := <-r.done; err != nil {
+		return cart{}, err
+	}
+	return cartOfHash(id, r.fields.Val())
+}
+
+func (s *redisStore) pipeline(ctx context.Context) {
+	var batch []*redisRequest
+	for first := range s.requests {
+		runtime.Gosched() // who can run now may have more for the pipeline
+		batch = append(batch[:0], first)
+		for range len(s.requests) {
+			batch = append(batch, <-s.requests)
+		}
+		err := s.execute(ctx, batch)
+		for _, r := range batch {
+			r.done <- err
+		}
+	}
+}
+
+func (s *redisStore) execute(ctx context.Context, batch []*redisRequest) error {
+	p := s.client.Pipeline()
+	wrote := false
+	for _, r := range batch {
+		for _, command := range r.writes {
+			p.Do(ctx, command...)
+			wrote = true
+		}
+		r.fields = p.HGetAll(ctx, r.id)
+	}
+	var wait *redis.Cmd
+	if wrote && s.replicas > 0 {
+		wait = p.Do(ctx, "WAIT", s.replicas, replicaTime.Milliseconds())
+	}
+	if _, err := p.Exec(ctx); err != nil || wait == nil {
+		return err
+	}
+	reached, err := wait.Int()
+	if err == nil && reached < s.replicas {
+		err = fmt.Errorf("%d of %d replicas have the write", reached, s.replicas)
+	}
+	return err
+}
+
+func cartOfHash(id string, fields map[string]string) (c cart, err error) {
+	c = cart{ID: id, Currency: fields["currency"], Lines: make([]line, 0, len(fields)/3)}
+	for field, quantity := range fields {
+		sku, found := strings.CutPrefix(field, quantityOf)
+		if !found {
+			continue
+		}
+		l := line{SKU: sku}
+		if l.Quantity, err = strconv.ParseInt(quantity, 10, 64); err != nil {
+			return cart{}, err
+		}
+		if title, found := fields[titleOf+sku]; found {
+			l.Title = &title
+		}
+		if price, found := fields[priceOf+sku]; found {
+			l.UnitPrice = new(money)
+			if l.UnitPrice.Amount, err = strconv.ParseInt(price, 10, 64); err != nil {
+				return cart{}, err
+			}
+		}
+		c.Lines = append(c.Lines, l)
+	}
+	return c, nil
+}
