@@ -167,11 +167,28 @@ func (c Describe) apply(e *edit, key string, _ bool) (*crdt.Delta, error) {
 }
 
 func (c PutCode) apply(e *edit, _ string, _ bool) (*crdt.Delta, error) {
-	// The new member takes the place of all there are, seen or not: it keeps the code in the cart
-	// wherever they would have, and they do not pile up under a context that never moves.
+	// The new member takes the place of those there are, seen or not, so that they do not pile up under a context that never
+	// moves. The first of each replica stays: whoever was shown the code has seen one of these, and is offered it by that.
 	event := e.event
 	event.Narrowed = false
-	return event.Insert(e.state, e.findCode(c.Code)), nil
+	d := event.Insert(e.state, e.findCode(c.Code))
+	if len(e.state.Members) < maxMembers {
+		d.Cancelled = repetitions(e.state, d.Cancelled)
+	}
+	return d, nil
+}
+
+// repetitions returns those of some members that follow one of the same replica which counts.
+func repetitions(s *State, members crdt.Dots) (later crdt.Dots) {
+	entered := make(map[crdt.ReplicaID]bool)
+	for _, d := range members {
+		if entered[d.Replica] {
+			later = append(later, d)
+		} else {
+			entered[d.Replica] = s.Counts(d)
+		}
+	}
+	return later
 }
 
 func (c RemoveCode) apply(e *edit, _ string, _ bool) (*crdt.Delta, error) {

@@ -219,8 +219,28 @@ func TestCodesDoNotPileUpUnderAStaleContext(t *testing.T) {
 	for range 10 {
 		c.request(Request{Context: stale, Steps: stepsOf([]Command{PutCode{"X"}})})
 	}
-	if n := len(c.read().Members); n != 1 {
+	if n := len(c.read().Members); n > 2 {
 		t.Fatalf("one code takes %d members", n)
+	}
+}
+
+func TestCodesDoNotPileUpOverResidences(t *testing.T) {
+	c := create(t, shop{})
+	for range 2 * maxMembers {
+		c.replica = newReplicaID()
+		if n := len(c.do(PutCode{"X"}).State.Members); n > maxMembers {
+			t.Fatalf("one code takes %d members", n)
+		}
+	}
+}
+
+// Else a replica could remove the second, and the first would bring the code back.
+func TestACodeEnteredAgainArrivesAfterTheFirst(t *testing.T) {
+	c := create(t, shop{})
+	behind := c.state
+	again := stocked(t, c.shop, c.do(PutCode{"X"}).State).do(PutCode{"X"})
+	if _, err := behind.Apply(again.Delta); err == nil {
+		t.Error("it is joined without")
 	}
 }
 

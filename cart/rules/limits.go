@@ -52,6 +52,8 @@ const (
 	// cancels has to be decoded again when the journal is replayed (crdt.MaxDots), also where several
 	// replicas brought the cart to its limit at once.
 	maxCartEntries = 100_000
+	// maxMembers is up to how many members of the set of codes one that is entered again keeps earlier ones.
+	maxMembers = 10 * MaxCodes
 	// maxRecords is how many keys of requests a cart remembers of clients, and as many operations under keys that nodes drew.
 	maxRecords = 5000
 	// maxStepIDs is how many other ids of steps it remembers: each request looks at them all.

@@ -65,26 +65,6 @@ func OfferOf(s *State, c *Context, trusted bool) (Offer, Claim, error) {
 	return v.offer(), claimOf(seen), nil
 }
 
-// maxReordering bounds how many lines are hashed in search of the order that a client saw.
-const maxReordering = 100_000
-
-// shows reports whether the checksum of a context is that of v, the part of s that it has seen. An unseen add may have moved a line
-// up: that is tried at each later place.
-func (c *Context) shows(v *View, s *State) bool {
-	found, tried, left := c.shown == v.shown(), View{state: v.state}, maxReordering
-	for i := 0; i < len(v.Lines) && !found && left > 0; i++ {
-		if seen := v.Lines[i].line; len(seen.Counter) == len(s.Line(seen.Key).Counter) {
-			continue
-		}
-		tried.Lines = slices.Clone(v.Lines)
-		for k := i + 1; k < len(v.Lines) && !found && left > 0; k++ {
-			tried.Lines[k-1], tried.Lines[k] = tried.Lines[k], tried.Lines[k-1]
-			found, left = c.shown == tried.shown(), left-len(v.Lines)
-		}
-	}
-	return found
-}
-
 // under returns s with only those entries and codes that are among some events. Of live aliases the smallest among these
 // counts, while a spent one counts from anywhere.
 func under(s *State, events crdt.VV) *State {

@@ -84,15 +84,51 @@ func TestOfferOfNothing(t *testing.T) {
 	wantReason(t, err, CheckoutConflict)
 }
 
+func TestOfferOfACodeEnteredAgain(t *testing.T) {
+	c := create(t, shop{}, addN("A", 1))
+	shown := map[*Context]string{c.contextOf(c.state): "[]"}
+	for _, c.replica = range []crdt.ReplicaID{3, 3, 3, 2, 1, 2, 4} {
+		shown[c.contextOf(c.do(PutCode{"X"}).State)] = "[X]"
+	}
+	for seen, codes := range shown {
+		if offer, _, err := OfferOf(c.state, seen, false); err != nil || fmt.Sprint(offer.Codes) != codes {
+			t.Errorf("the offer under %v has %v, want %s: %v", seen.vv, offer.Codes, codes, err)
+		}
+	}
+}
+
 func TestOfferAfterLinesChangedPlaces(t *testing.T) {
-	clock := newClock()
-	c := create(t, shop{Now: clock.Now})
-	elsewhere := stocked(t, c.shop, c.state).do(addN("B", 5)).State
-	clock.advance(time.Second)
-	seen := c.contextOf(c.do(addN("A", 1), addN("B", 1)).State)
-	c.state = crdt.Join(c.state, elsewhere)
-	c.want("B=6 A=1")
-	c.offered(seen, 2)
+	for name, x := range map[string]struct {
+		lines, moved, replicas int
+		keyed                  bool
+	}{
+		"added at one node":   {300, 200, 1, false},
+		"added under keys":    {50, 50, 50, true},
+		"neither, but few":    {7, 7, 7, false},
+		"neither, two moved":  {50, 2, 50, false},
+		"neither, one of 400": {400, 1, 400, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, _, _ := beforeLogin(t)
+			elsewhere := stocked(t, c.shop, c.state)
+			for i := range x.moved {
+				elsewhere.do(addN(fmt.Sprint(x.lines-1-i), 5))
+			}
+			for i := range x.lines {
+				c.replica = crdt.ReplicaID(1 + i%x.replicas)
+				if sku := fmt.Sprint(i); x.keyed {
+					c.keyed(sku, addN(sku, 1))
+				} else {
+					c.do(addN(sku, 1))
+				}
+			}
+			seen := c.contextOf(c.state)
+			c.state = crdt.Join(c.state, elsewhere.state)
+			c.offered(seen, int64(x.lines))
+			_, _, err := OfferOf(c.do(addAt("0", 1, 9)).State, seen, false)
+			wantReason(t, err, CheckoutConflict)
+		})
+	}
 }
 
 func TestOfferUnderTheChecksumOfEarlierReleases(t *testing.T) {

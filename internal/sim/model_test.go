@@ -222,6 +222,18 @@ func (r reading) codes() map[string]bool {
 	return codes
 }
 
+// repetitions returns those of some entries that follow one of the same replica which counts.
+func (r reading) repetitions(entries set) (later set) {
+	entries.each(func(i int) {
+		entries.each(func(k int) {
+			if a, b := r.m.events[i].dot, r.m.events[k].dot; a.Replica == b.Replica && a.Seq < b.Seq && r.counts(i, r.visible) {
+				later = later.with(k)
+			}
+		})
+	})
+	return later
+}
+
 // author is who makes an event, and what of the cart it knows.
 type author struct {
 	replica  crdt.ReplicaID
@@ -290,7 +302,7 @@ func (m *model) execute(by *author, c command, operation string, at func(crdt.Do
 		e.kills = live(observed, func(x *event) bool { return !x.kind.aboutCode() })
 	case putCode:
 		e.entry = true
-		e.kills = live(by.seen, ofCode)
+		e.kills = r.repetitions(live(by.seen, ofCode))
 	case dropCode:
 		changes = live(by.seen, ofCode).len() > 0
 		e.kills = live(observed, ofCode)

@@ -1,0 +1,92 @@
+package rules
+
+import (
+	"slices"
+
+	"cartd/crdt"
+)
+
+// The checksum in a guest's context depends on the order of the lines. An add that she has not seen moves a line up if it was made
+// before hers, and the cart does not keep where the line was. So the order that she saw has to be found again.
+
+// maxReordering bounds how many lines are hashed in search of it.
+const maxReordering = 200_000
+
+// shows reports whether the checksum of a context is that of v, the part of s that it has seen.
+func (c *Context) shows(v *View, s *State) bool {
+	if same := c.shown == v.shown(); same || KindOf(s) == CustomerCart {
+		return same
+	}
+	var moved []int // the lines that may have, the last first: putting one back leaves the next where it is
+	for i, l := range slices.Backward(v.Lines) {
+		if len(l.line.Counter) < len(s.Line(l.line.Key).Counter) {
+			moved = append(moved, i)
+		}
+	}
+	found := c.shown == likelyOrder(v, moved).shown()
+	search := reordering{View{Lines: slices.Clone(v.Lines), state: v.state}, c.shown, maxReordering}
+	for n := 1; n <= len(moved) && !found; n++ {
+		found = search.putBack(moved, n)
+	}
+	return found
+}
+
+// likelyOrder returns v with each moved line behind those that are known to have been added before it.
+func likelyOrder(v *View, moved []int) *View {
+	times, first := eventTimesOf(v.state), make(map[*crdt.Line]crdt.Dot)
+	for _, l := range v.Lines {
+		for i, e := range l.line.Counter {
+			if i == 0 || times.before(e.Dot, first[l.line]) {
+				first[l.line] = e.Dot
+			}
+		}
+	}
+	lines := slices.Clone(v.Lines)
+	for _, from := range moved {
+		added, to := first[lines[from].line], len(lines)-1
+		for to > from && !times.before(first[lines[to].line], added) {
+			to--
+		}
+		move(lines, from, to)
+	}
+	return &View{Lines: lines, state: v.state}
+}
+
+// reordering tries one order after the other.
+type reordering struct {
+	tried View
+	want  uint64
+	left  int // of maxReordering
+}
+
+// putBack reports whether the checksum is right with n of the moved lines at later places.
+func (r *reordering) putBack(moved []int, n int) bool {
+	lines := r.tried.Lines
+	if n == 0 {
+		r.left -= len(lines)
+		return r.tried.shown() == r.want
+	}
+	for ; len(moved) >= n; moved = moved[1:] {
+		for to := moved[0] + 1; to < len(lines); to++ {
+			if r.left <= 0 {
+				return false
+			}
+			if move(lines, to-1, to); r.putBack(moved[1:], n-1) {
+				return true
+			}
+		}
+		move(lines, len(lines)-1, moved[0])
+	}
+	return false
+}
+
+// move puts a line at another place, within the same slice.
+func move(lines []LineView, from, to int) {
+	l := lines[from]
+	if from < to {
+		copy(lines[from:to], lines[from+1:])
+	} else {
+		copy(lines[to+1:], lines[to:from])
+	}
+	lines[to] = l
+}
