@@ -279,6 +279,12 @@ func BenchmarkList(b *testing.B) {
 		<-again
 	}
 	indexed := time.Since(begin)
+	for hourly := range slices.Chunk(spread(*state, maxHourly, spans[0]), 1000) { // the most that a page has to sort for one store
+		for i := range hourly {
+			hourly[i].New = false
+		}
+		commit(b, s, hourly...)
+	}
 	var longest time.Duration
 	for i := 0; b.Loop(); i++ {
 		begin := time.Now()

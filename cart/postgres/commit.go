@@ -27,12 +27,16 @@ const (
 			AS w (id, revision, state, checksum, version, expires_at, expires_hour)
 		` + setSnapshot + ifUnchanged
 
-	// upsertLabelled is upsert for a table that has the columns for labels.
-	upsertLabelled = `INSERT INTO carts (id, revision, state, checksum, version, expires_at, expires_hour, kind, updated_at, labelled)
-		SELECT id, revision, state, checksum, version, expires_at, expires_hour, kind, updated_at, checksum
-		FROM unnest($1::BYTEA[], $2::BIGINT[], $3::BYTEA[], $4::BIGINT[], $5::BIGINT[], $6::BIGINT[], $7::BIGINT[], $8::BIGINT[], $9::BIGINT[])
-			AS w (id, revision, state, checksum, version, expires_at, expires_hour, kind, updated_at)
-		` + setSnapshot + ", kind = excluded.kind, updated_at = excluded.updated_at, labelled = excluded.labelled" + ifUnchanged
+	// upsertLabelled is upsert for a table that has the columns for labels. For the hour see lacksLabel.
+	upsertLabelled = `INSERT INTO carts (id, revision, state, checksum, version, expires_at, expires_hour,
+			labelled_hour, kind, updated_at, hourly, filed_at)
+		SELECT id, revision, state, checksum, version, expires_at, expires_hour - 1,
+			coalesce(expires_hour - 1, 0), kind, updated_at, filed_at <> updated_at, filed_at
+		FROM unnest($1::BYTEA[], $2::BIGINT[], $3::BYTEA[], $4::BIGINT[], $5::BIGINT[], $6::BIGINT[], $7::BIGINT[],
+				$8::BIGINT[], $9::BIGINT[], $10::BIGINT[])
+			AS w (id, revision, state, checksum, version, expires_at, expires_hour, kind, updated_at, filed_at)
+		` + setSnapshot + `, labelled_hour = excluded.labelled_hour, kind = excluded.kind, updated_at = excluded.updated_at,
+			hourly = excluded.hourly, filed_at = excluded.filed_at` + ifUnchanged
 
 	setSnapshot = `ON CONFLICT (id) DO UPDATE SET revision = carts.revision + 1, state = excluded.state,
 		checksum = excluded.checksum, version = excluded.version, expires_at = excluded.expires_at, expires_hour = excluded.expires_hour`
@@ -322,7 +326,7 @@ func (s *Store) write(ctx context.Context, c conn, writes []write) (written map[
 	ids, states := make([][]byte, n), make([][]byte, n)
 	tags, checksums, versions := make([]int64, n), make([]int64, n), make([]int64, n)
 	expiries := make([]struct{ at, hour int64 }, n)
-	labels := make([]stored.Label, n)
+	labels, filed, now := make([]stored.Label, n), make([]int64, n), time.Now()
 	ats, hours := make([]*int64, n), make([]*int64, n)
 	s.buf = s.buf[:0]
 	for i := range writes {
@@ -331,6 +335,9 @@ func (s *Store) write(ctx context.Context, c conn, writes []write) (written map[
 		s.buf = crdt.AppendState(s.buf, w.state)
 		ids[i], states[i] = w.p.id[:], s.buf[start:] // stays whole where buf moves
 		tags[i], labels[i] = w.before, stored.LabelOf(w.state)
+		if filed[i] = labels[i].Updated.Int64; !w.p.absent && s.hourly.admit(w.p.id, now) {
+			filed[i] = startOfHour(filed[i])
+		}
 		w.checksum = int64(stored.Checksum(w.p.id, states[i]))
 		checksums[i], versions[i] = w.checksum, int64(cart.VersionHash(w.p.id, w.state))
 		if at, expires := stored.Expiry(w.state); expires {
@@ -340,9 +347,9 @@ func (s *Store) write(ctx context.Context, c conn, writes []write) (written map[
 		}
 	}
 	kinds, times := columnsOf(labels)
-	statement, args := upsertLabelled, []any{ids, tags, states, checksums, versions, ats, hours, kinds, times}
+	statement, args := upsertLabelled, []any{ids, tags, states, checksums, versions, ats, hours, kinds, times, filed}
 	if !s.labels.Load() {
-		statement, args = upsert, args[:len(args)-2]
+		statement, args = upsert, args[:len(args)-3]
 	}
 	rows, err := c.Query(ctx, statement, args...)
 	if err != nil {

@@ -24,8 +24,8 @@
 //
 // # Lists
 //
-// A row has the kind of its cart and the time of its last write as a label, under an index. The time is exact, though the entry
-// moves with every write: under a coarser one a page would have to sort all the carts of a busy minute. A second index has the
+// A row has the kind of its cart and the time of its last write as a label, under an index. For a bounded number of carts
+// that has only the hour, so that writing them again touches no index; a page sorts those of its hours. A second index has the
 // rows whose label is missing or out of date, because the first release wrote them. List sorts in a few of these; more are
 // labelled in the background. A store adds columns and indexes itself where its role may, and keeps carts without them.
 //

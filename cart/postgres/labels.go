@@ -14,14 +14,20 @@ import (
 // This file gives a [stored.Label] to the rows that were written without: by the first release, or while the columns were missing.
 
 const (
-	// selectUnlabelled has an order so that the planner takes the index, in which rows lie as they do in the table.
-	selectUnlabelled = `SELECT id, state, checksum, CAST(0 AS BIGINT) FROM carts WHERE labelled IS DISTINCT FROM checksum
-		ORDER BY kind LIMIT (SELECT $1::BIGINT)`
+	// lacksLabel holds for these rows. It is the condition of an index, so it must not name a column that every write changes.
+	// Instead a labelled row has an expires_hour that is one too early, which a purge does not mind, and a copy of it. Whoever
+	// writes without a label puts the true hour there.
+	lacksLabel = "labelled_hour IS DISTINCT FROM coalesce(expires_hour, 0)"
 
-	// updateLabels waits for no writer, and leaves revisions alone: no commit has to be tried again for it.
-	updateLabels = `UPDATE carts SET kind = w.kind, updated_at = w.updated_at, labelled = w.checksum
+	// selectUnlabelled has an order so that the planner takes the index, in which rows lie as they do in the table.
+	selectUnlabelled = "SELECT id, state, checksum, CAST(0 AS BIGINT) FROM carts WHERE " + lacksLabel + " ORDER BY kind LIMIT (SELECT $1::BIGINT)"
+
+	// updateLabels waits for no writer, and leaves revisions alone: no commit has to be tried again for it. It spells lacksLabel
+	// in a way that keeps the planner from that index.
+	updateLabels = `UPDATE carts SET kind = w.kind, updated_at = w.updated_at, hourly = FALSE, filed_at = w.updated_at,
+			expires_hour = expires_hour - 1, labelled_hour = coalesce(expires_hour - 1, 0)
 		FROM unnest($1::BYTEA[], $2::BIGINT[], $3::BIGINT[], $4::BIGINT[]) AS w (id, checksum, kind, updated_at)
-		WHERE carts.id = w.id AND carts.checksum = w.checksum AND coalesce(carts.labelled <> w.checksum, TRUE)
+		WHERE carts.id = w.id AND carts.checksum = w.checksum AND coalesce(labelled_hour <> coalesce(expires_hour, 0), TRUE)
 			AND carts.id = ANY (ARRAY (SELECT id FROM carts WHERE id = ANY($1) FOR NO KEY UPDATE SKIP LOCKED))`
 )
 

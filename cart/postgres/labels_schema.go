@@ -14,15 +14,18 @@ import (
 // This file adds the columns and indexes for labels to a table that is in use. They are in no numbered migration, since the
 // first release would refuse the database then.
 
-const addLabels = `ALTER TABLE carts ADD COLUMN IF NOT EXISTS kind SMALLINT,
-	ADD COLUMN IF NOT EXISTS updated_at BIGINT, ADD COLUMN IF NOT EXISTS labelled BIGINT`
+// addLabels adds a label's kind and updated_at, and what it is indexed by: filed_at is updated_at, or for an hourly row the start
+// of that hour. The column that it drops is of an earlier form of labels.
+const addLabels = `ALTER TABLE carts ADD COLUMN IF NOT EXISTS kind SMALLINT, ADD COLUMN IF NOT EXISTS hourly BOOLEAN,
+	ADD COLUMN IF NOT EXISTS updated_at BIGINT, ADD COLUMN IF NOT EXISTS filed_at BIGINT,
+	ADD COLUMN IF NOT EXISTS labelled_hour BIGINT, DROP COLUMN IF EXISTS labelled`
 
 type index struct{ name, on string }
 
 // labelIndexes have names that come before carts_expiry, as they then do in a dump: see [table.restoring].
 var labelIndexes = []index{
-	{"carts_awaiting_label", " ON carts (kind) WHERE labelled IS DISTINCT FROM checksum"},
-	{"carts_by_label", " ON carts (kind, updated_at, id) WHERE kind IS NOT NULL"},
+	{"carts_awaiting_label", " ON carts (kind) WHERE " + lacksLabel},
+	{"carts_by_label", " ON carts (kind, hourly, filed_at, id) WHERE kind IS NOT NULL"},
 }
 
 // table is what the catalogue says of the table carts.
@@ -32,7 +35,7 @@ type table struct {
 	owned   bool     // this role may alter it
 }
 
-const selectTable = `SELECT EXISTS (SELECT 1 FROM pg_attribute WHERE attrelid = t.oid AND attname = 'labelled'),
+const selectTable = `SELECT EXISTS (SELECT 1 FROM pg_attribute WHERE attrelid = t.oid AND attname = 'labelled_hour'),
 		ARRAY (SELECT i.relname::TEXT FROM pg_index JOIN pg_class i ON i.oid = indexrelid WHERE indrelid = t.oid AND indisvalid),
 		pg_has_role(t.relowner, 'USAGE')
 	FROM pg_class t WHERE t.oid = to_regclass('carts')`
@@ -46,8 +49,9 @@ func readTable(ctx context.Context, c querier) (t table, err error) {
 	return t, err
 }
 
+// missing returns the indexes that are to be made. One that is there without the columns is of an earlier form.
 func (t table) missing() []index {
-	return slices.DeleteFunc(slices.Clone(labelIndexes), func(i index) bool { return slices.Contains(t.indexes, i.name) })
+	return slices.DeleteFunc(slices.Clone(labelIndexes), func(i index) bool { return t.columns && slices.Contains(t.indexes, i.name) })
 }
 
 func (t table) ready() bool { return len(t.missing()) == 0 }

@@ -3,6 +3,7 @@ package postgres
 import (
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,7 +17,7 @@ import (
 
 // beforeLabels takes a table back to the first release.
 const beforeLabels = `DROP INDEX carts_by_label; DROP INDEX carts_awaiting_label;
-	ALTER TABLE carts DROP COLUMN kind; ALTER TABLE carts DROP COLUMN updated_at; ALTER TABLE carts DROP COLUMN labelled;`
+	ALTER TABLE carts DROP kind, DROP updated_at, DROP hourly, DROP filed_at, DROP labelled_hour;`
 
 // spread returns new carts that were written over a span of time.
 func spread(state crdt.State, n int, span time.Duration) (changes []cart.Change) {
@@ -71,6 +72,97 @@ func TestRowsOfTheFirstRelease(t *testing.T) {
 	execute(t, url, beforeLabels)
 	commit(t, s, newBasket().add(t, "plums"))
 	wantListed(t, s, rules.GuestCart, 1)
+}
+
+// TestRewriteWithinTheHour: a write without a label is noticed although the cart expires in the same hour as before.
+func TestRewriteWithinTheHour(t *testing.T) {
+	t.Parallel()
+	s, b := open(t, pgtest.New(t), Options{}), newBasket()
+	commit(t, s, b.addAt(t, time.Minute))
+	for i := range 2 { // after a commit has labelled it, and after the background has
+		s.labels.Store(false)
+		commit(t, s, b.addAt(t, time.Duration(2+i)*time.Minute))
+		wantListed(t, s, rules.GuestCart, 1)
+		if err := s.labelAll(background); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// addAt adds to a cart some time into an hour.
+func (b *basket) addAt(t *testing.T, after time.Duration) cart.Change {
+	return b.change(t, func(e crdt.Event) *crdt.Delta {
+		e.At = crdt.TimestampAt(at.Truncate(time.Hour).Add(after))
+		return e.Add(b.state, "apples", 1)
+	})
+}
+
+func TestRewritesTouchNoIndex(t *testing.T) {
+	t.Parallel()
+	s, b := open(t, pgtest.New(t), Options{}), newBasket()
+	tx, err := s.readers.Begin(background) // whose statistics are up to date
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = tx.Rollback(background) }()
+	for i := range 10 {
+		change := b.addAt(t, time.Duration(1+i)*time.Minute)
+		if _, err := s.run(background, tx, collect([]cart.Change{change}), func() error { return nil }); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var inPlace int
+	if err := tx.QueryRow(background, "SELECT pg_stat_get_xact_tuples_hot_updated('carts'::regclass)").Scan(&inPlace); err != nil || inPlace < 8 {
+		t.Errorf("%d of 9 updates left the indexes alone: %v", inPlace, err)
+	}
+}
+
+func TestHourlyCartsAreBounded(t *testing.T) {
+	var h hourlyCarts
+	first, late := cart.NewID(), cart.NewID()
+	h.admit(first, at)
+	for range maxHourly - 1 {
+		h.admit(cart.NewID(), at)
+	}
+	if got := [...]bool{h.admit(first, at), h.admit(late, at), h.admit(late, at.Add(time.Hour))}; got != [...]bool{true, false, true} {
+		t.Errorf("the first, one too many, and that an hour later: %v", got)
+	}
+}
+
+func TestListOfHourlyAndExactRows(t *testing.T) {
+	t.Parallel()
+	s := open(t, pgtest.New(t), Options{})
+	changes := spread(*newBasket().add(t, "apples").State, 600, 6*time.Hour)
+	var want []cart.Position
+	for i, c := range changes {
+		changes[i].New = i%4 == 0
+		want = append(want, cart.Listed{ID: c.ID, State: c.State}.Position())
+	}
+	commit(t, s, changes...)
+	slices.SortFunc(want, cart.Position.Compare)
+	for _, q := range []cart.Query{{Limit: 40}, {Limit: 40, NewestFirst: true}} {
+		for positions := range slices.Chunk(want, q.Limit) {
+			page, next, err := s.List(background, q)
+			if !slices.EqualFunc(page, positions, func(c cart.Listed, p cart.Position) bool { return c.Position() == p }) {
+				t.Fatalf("%+v: got %v, want %v: %v", q, page, positions, err)
+			}
+			q.After = next
+		}
+		slices.Reverse(want)
+	}
+}
+
+func TestLabelsOfTheEarlierForm(t *testing.T) {
+	t.Parallel()
+	url := pgtest.New(t)
+	first := open(t, url, Options{})
+	commit(t, first, newBasket().add(t, "apples"))
+	_ = first.Close()
+	execute(t, url, beforeLabels+`ALTER TABLE carts ADD kind SMALLINT, ADD updated_at BIGINT, ADD labelled BIGINT;
+		UPDATE carts SET kind = 0, updated_at = 1, labelled = checksum, expires_at = NULL, expires_hour = NULL;
+		CREATE INDEX carts_awaiting_label ON carts (kind) WHERE labelled IS DISTINCT FROM checksum;
+		CREATE INDEX carts_by_label ON carts (kind, updated_at, id) WHERE kind IS NOT NULL`)
+	wantListed(t, open(t, url, Options{}), rules.GuestCart, 1)
 }
 
 // TestLabelsOfALargeTable: carts are kept whatever holds up columns and indexes, and these come when it is over.

@@ -13,14 +13,24 @@ import (
 	"cartd/crdt"
 )
 
+// selectListed finds the first $6 rows of the kind $1 between two positions, of which the lower is in the hour from $7. Of hourly
+// rows it sorts those of as many hours as it takes to have $6.
+//
 // The limit is hidden from the planner, which then walks the index: where its statistics make it expect fewer rows than
 // that, it might fetch and sort all there are.
 const (
-	selectListed = `SELECT id, state, checksum, updated_at FROM carts
-		WHERE kind = $1 AND (updated_at, id) > ($2, $3) AND (updated_at, id) < ($4, $5)`
-	selectOldest = selectListed + " ORDER BY updated_at, id LIMIT (SELECT $6::BIGINT)"
-	selectNewest = selectListed + " ORDER BY updated_at DESC, id DESC LIMIT (SELECT $6::BIGINT)"
+	selectListed = `(SELECT id, state, checksum, updated_at ` + exactRows + ` ORDER BY filed_at %[1]s, id %[1]s` + hiddenLimit + `)
+		UNION ALL SELECT id, state, checksum, updated_at ` + hourlyRows + `
+			AND filed_at = ANY (ARRAY (SELECT DISTINCT filed_at FROM (` + firstHours + `) AS hours))
+		ORDER BY updated_at %[1]s, id %[1]s` + hiddenLimit
+
+	exactRows   = "FROM carts WHERE kind = $1 AND NOT hourly AND (filed_at, id) > ($2, $3) AND (filed_at, id) < ($4, $5)"
+	hourlyRows  = "FROM carts WHERE kind = $1 AND hourly AND (updated_at, id) > ($2, $3) AND (updated_at, id) < ($4, $5)"
+	firstHours  = "SELECT filed_at " + hourlyRows + " AND filed_at BETWEEN $7 AND $4 ORDER BY filed_at %[1]s" + hiddenLimit
+	hiddenLimit = " LIMIT (SELECT $6::BIGINT)"
 )
+
+var selectOldest, selectNewest = fmt.Sprintf(selectListed, "ASC"), fmt.Sprintf(selectListed, "DESC")
 
 var _ cart.Lister = (*Store)(nil)
 
@@ -68,7 +78,8 @@ func (s *Store) listing(ctx context.Context, q cart.Query, unlabelled []snapshot
 		statement = selectNewest
 	}
 	l.Indexed = func(span stored.Span, limit int) ([]cart.Position, error) {
-		rows, err := s.readSnapshots(ctx, statement, int16(q.Kind), span.Low.Updated, span.Low.ID[:], span.High.Updated, span.High.ID[:], limit)
+		rows, err := s.readSnapshots(ctx, statement, int16(q.Kind), span.Low.Updated, span.Low.ID[:], span.High.Updated, span.High.ID[:],
+			limit, startOfHour(span.Low.Updated))
 		positions := make([]cart.Position, len(rows))
 		for i, r := range rows {
 			positions[i], states[r.ID] = r.Position, r.state

@@ -87,9 +87,10 @@ type Store struct {
 	newer  stored.NewerCarts
 	size   atomic.Pointer[measurement]
 
-	writeMu sync.Mutex // held around each commit; guards the next four
+	writeMu sync.Mutex // held around each commit; guards the next five
 	buf     []byte     // encoded states and deltas, used again by each statement
 	portion portion
+	hourly  hourlyCarts
 	late    map[cart.ID]bool // the carts of the last statement that took too long
 	slow    map[cart.ID]bool // carts that the server did not take in time
 

@@ -12,8 +12,8 @@ import (
 	"cartd/crdt"
 )
 
-// Label is what a row is listed by: its columns kind and updated_at. A third, labelled, has the checksum of the state that they
-// tell of. The first release knows none of them, so the rows that it writes are those where the two checksums differ.
+// Label is what a row is listed by: its columns kind and updated_at. The first release knows neither, so each store has another
+// column by which it finds the rows that were written without.
 type Label struct{ Kind, Updated sql.NullInt64 }
 
 // LabelOf returns the label of a snapshot: nulls where it is erased, or nil because it cannot be read.
