@@ -91,7 +91,11 @@ func (s *Service) eraseOrMark(ctx context.Context, id ID, want Durability) (eras
 }
 
 func (s *Service) eraseGuest(ctx context.Context, id ID, want Durability) (Reached, error) {
-	if s.guestErased != nil {
+	state, err := s.peek(ctx, id)
+	if state == nil { // as for most logins of years
+		return Reached{}, err
+	}
+	if s.guestErased != nil && !state.Erased {
 		if err := s.guestErased(ctx, id); err != nil {
 			return Reached{}, err
 		}

@@ -70,6 +70,31 @@ func (s *Service) ErasedCarts(ctx context.Context, customer string) ([]ID, error
 	return ids, nil
 }
 
+// StoredErasures returns the erased ones among the next carts of the store, and after which to go on: the zero ID at the end.
+func (s *Service) StoredErasures(ctx context.Context, after ID) (erased []ID, next ID, err error) {
+	const limit = 1024
+	page, err := s.store.Versions(ctx, after, LastID, limit)
+	for _, v := range page {
+		if v.Version == erasedVersion(v.ID) {
+			erased = append(erased, v.ID)
+		}
+	}
+	if len(page) == limit {
+		next = page[limit-1].ID
+	}
+	return erased, next, err
+}
+
+// ExpiredCustomers returns a page of the customers' carts in the store that have expired, as a [Lister] does.
+func (s *Service) ExpiredCustomers(ctx context.Context, after *Position) (carts []Listed, next *Position, err error) {
+	store, ok := s.store.(Lister)
+	if !ok { // then none is ever deleted
+		return nil, nil, nil
+	}
+	now := s.moment()
+	return store.List(ctx, Query{Kind: rules.CustomerCart, UpdatedBefore: now.Add(now.Doubt - rules.CustomerTimeToLive), After: after, Limit: sweepPage})
+}
+
 // Moment returns the present time, corrected by what other nodes say of this one's clock.
 func (s *Service) Moment() rules.Moment { return s.moment() }
 

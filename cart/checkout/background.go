@@ -24,6 +24,7 @@ type chore struct {
 func (s *Service) Run(ctx context.Context) {
 	chores := []chore{
 		{"poll", pollPause, s.poll}, {"mark", markPause, s.mark}, {"erase", pollPause, s.tellErasures}, {"purge", purgePause, s.purge},
+		reviewing(s, "review erased carts", s.reviewErased), reviewing(s, "review expired carts", s.reviewExpired),
 	}
 	if s.abandonedAfter > 0 {
 		chores = append(chores, chore{"abandoned", min(max(s.abandonedAfter/10, time.Second), time.Minute), s.searchAbandoned})

@@ -78,8 +78,8 @@ func TestSaleOfACartThatIsGone(t *testing.T) {
 	expired, erased := r.guest(add("A", 1)), r.guest(add("A", 1))
 	w.skip(rules.TimeToLive - time.Minute)
 	seen, ids := r.look(expired), []checkout.ID{r.open(expired), r.open(erased)}
-	must(r.carts.Erase(r.ctx, &cart.Request{Cart: erased.cart, Access: erased.access}))
 	w.skip(time.Hour)
+	must(r.carts.Erase(r.ctx, &cart.Request{Cart: erased.cart, Access: erased.access})) // and the ledger has not heard yet
 	for _, id := range ids {
 		must(r.complete(id))
 		w.sleep(time.Second)

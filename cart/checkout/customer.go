@@ -1,6 +1,8 @@
 package checkout
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -15,8 +17,12 @@ func (s *Service) OfCustomer(ctx context.Context, customer string, carts []cart.
 	if err := rules.CheckCustomer(customer); err != nil {
 		return nil, err
 	}
+	guests, err := s.known(ctx, guestsAmong(carts))
+	if err != nil {
+		return nil, err
+	}
 	queries := []Query{{Customer: customer}}
-	for _, id := range guestsAmong(carts) {
+	for _, id := range guests {
 		queries = append(queries, Query{Cart: id})
 	}
 	for _, q := range queries {
@@ -28,8 +34,10 @@ func (s *Service) OfCustomer(ctx context.Context, customer string, carts []cart.
 			all = append(all, page...)
 		}
 	}
-	slices.SortStableFunc(all, func(a, b *Checkout) int { return a.CreatedAt.Compare(b.CreatedAt) })
-	return all, nil
+	slices.SortFunc(all, func(a, b *Checkout) int {
+		return cmp.Or(a.CreatedAt.Compare(b.CreatedAt), bytes.Compare(a.ID[:], b.ID[:]))
+	})
+	return slices.CompactFunc(all, func(a, b *Checkout) bool { return a.ID == b.ID }), nil // a guest's may be attributed to her
 }
 
 // guestsAmong returns the guests' carts that went into a customer's, also those that were deleted long ago.

@@ -5,8 +5,8 @@
 //     entry, and the [Turn] of each cart that it comes from. The cart stays as it is.
 //   - [Service.Complete] has the ledger take these keys, all or none. No key is taken twice. Then it clears the cart of what
 //     was sold.
-//   - [Service.Run] clears the carts that a crash or a partition left, lets checkouts expire, tells of abandoned carts, and
-//     deletes what is a year old. Every node runs it, and doing any of it twice does no harm.
+//   - [Service.Run] clears the carts that a crash or a partition left, lets checkouts expire, tells of abandoned carts,
+//     makes up for lost erasures, and deletes what is a year old. Every node runs it, and doing any of it twice does no harm.
 //
 // Cancelling and expiry change a row, and no cart.
 package checkout

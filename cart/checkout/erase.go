@@ -12,7 +12,7 @@ import (
 const maxErasures = 100_000
 
 // Erase is [cart.Service.Erase], and has [Service.Run] take an erased cart out of the ledger too. It never waits for the ledger.
-// What a crash has left there goes when a back end repeats the request, although that finds no cart.
+// What a crash has left there goes with the next review, or when a back end repeats the request, although that finds no cart.
 func (s *Service) Erase(ctx context.Context, q *cart.Request) (cart.Reached, error) {
 	reached, err := s.carts.Erase(ctx, q)
 	if err == nil || refused(err, cart.NotDurable) || q.Access.Trusted && refused(err, cart.NotFound) {

@@ -8,6 +8,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/rules"
 )
 
 func (r *region) erase(id cart.ID, a cart.Access) cart.Reason {
@@ -58,4 +59,61 @@ func TestErasureThatWasLeftIsRepeated(t *testing.T) {
 	equal(t, "repeating it", r.erase(h.cart, backEnd), cart.NotFound)
 	w.sleep(2 * time.Second)
 	equal(t, "the checkout", reason(r.Get(r.ctx, id, backEnd)), checkout.NotFound)
+}
+
+func TestErasureOutlivesACrash(t *testing.T) {
+	w := newShop(t)
+	r := w.eu
+	h, other := r.guest(add("A", 1), giveEmail), r.guest(add("A", 1), giveEmail)
+	sold, kept := must(r.complete(r.open(h))).ID, r.open(other)
+	w.route = only("Erase", trip{there: never})
+	equal(t, "erasing", r.erase(h.cart, h.access), "")
+	r.kill()
+	w.sleep(5 * time.Second)
+	for range 5000 { // more than a page
+		r.database[rules.NewID()] = &cart.State{Erased: true}
+	}
+	r.boot()
+	w.sleep(time.Minute)
+	w.route = prompt
+	w.sleep(time.Minute)
+	equal(t, "the e-mail of the sale", must(r.Get(r.ctx, sold, backEnd)).Email, nil)
+	equal(t, "erasures in the ledger", len(w.ledger.erased), 1)
+	must(r.complete(kept))
+}
+
+func TestErasureAfterHerCartWasDeleted(t *testing.T) {
+	w := newShop(t)
+	r := w.eu
+	h := r.guest(add("A", 1), giveEmail)
+	sold := must(r.complete(r.open(h))).ID
+	must(r.logIn(h, customer("ada")))
+	for _, meanwhile := range []func(){func() { w.ahead = rules.CustomerTimeToLive + time.Hour }, func() { clear(r.database) }} {
+		r.kill()
+		w.sleep(5 * time.Second)
+		meanwhile()
+		r.boot()
+		w.sleep(time.Minute)
+		equal(t, "checkouts in her export", len(must(r.OfCustomer(r.ctx, "ada", must(r.carts.CartsOf(r.ctx, "ada"))))), 1)
+	}
+	must(r.EraseCustomer(r.ctx, "ada", cart.Default))
+	equal(t, "the e-mail of the sale", must(r.Get(r.ctx, sold, backEnd)).Email, nil)
+}
+
+// With a call to the ledger for each login of years, neither would end within the deadline of a request.
+func TestExportAndErasureAfterManyLogins(t *testing.T) {
+	w := newShop(t)
+	r, ada := w.eu, customer("ada")
+	for range 100 {
+		must(r.logIn(r.guest(), ada))
+	}
+	r.kill()
+	w.sleep(5 * time.Second)
+	r.database = database{ada.cart: r.database[ada.cart]}
+	r.boot()
+	calls := map[string]int{}
+	w.route = func(method string) trip { calls[method]++; return prompt(method) }
+	must(r.OfCustomer(r.ctx, "ada", must(r.carts.CartsOf(r.ctx, "ada"))))
+	must(r.EraseCustomer(r.ctx, "ada", cart.Default))
+	equal(t, "lists and erasures", [2]int{calls["List"], calls["Erase"]}, [2]int{1, 2})
 }

@@ -268,6 +268,24 @@ func (l ledger) Abandon(ctx context.Context, s checkout.Search) (int, error) {
 	})
 }
 
+func (l ledger) Known(ctx context.Context, carts []cart.ID) ([]cart.ID, error) {
+	return transact(ctx, l, "Known", func() ([]cart.ID, error) {
+		return slices.DeleteFunc(slices.Clone(carts), func(id cart.ID) bool {
+			return slices.Contains(l.erased, id) || l.abandoned[id].IsZero() && !slices.ContainsFunc(l.rows, func(r row) bool { return r.Cart == id })
+		}), nil
+	})
+}
+
+func (l ledger) Attribute(ctx context.Context, customer string, guests []cart.ID) error {
+	return l.send(ctx, "Attribute", func() {
+		for i, r := range l.rows {
+			if slices.Contains(guests, r.Cart) && !slices.Contains(l.erased, r.Cart) {
+				l.rows[i].Customer = cmp.Or(r.Customer, customer)
+			}
+		}
+	})
+}
+
 func (l ledger) Erase(ctx context.Context, customer string, carts []cart.ID, _ time.Time) error {
 	hers := func(r row) bool { return customer != "" && r.Customer == customer || slices.Contains(carts, r.Cart) }
 	return l.send(ctx, "Erase", func() {

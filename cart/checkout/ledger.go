@@ -55,6 +55,12 @@ type Ledger interface {
 	// that was noted at or after its UpdatedAt.
 	Abandon(ctx context.Context, s Search) (int, error)
 
+	// Known returns those of some carts that have a checkout or an event, and that Erase was not told of.
+	Known(ctx context.Context, carts []cart.ID) ([]cart.ID, error)
+
+	// Attribute makes the checkouts and events of guests' carts a customer's, unless they are somebody's or the cart is erased.
+	Attribute(ctx context.Context, customer string, guests []cart.ID) error
+
 	// Erase takes out what is known of a customer, unless that is empty, and of carts. Their completed checkouts lose Customer,
 	// Personal and digest. Their other ones are deleted, with their events, as are the events of their abandoned carts. The ids
 	// of the carts are kept, for a region that is cut off may still have them.

@@ -23,6 +23,8 @@ type Carts interface {
 	CartsOf(ctx context.Context, customer string) ([]cart.Listed, error)
 	EraseCustomer(ctx context.Context, customer string, want cart.Durability) (cart.Reached, error)
 	ErasedCarts(ctx context.Context, customer string) ([]cart.ID, error)
+	StoredErasures(ctx context.Context, after cart.ID) (erased []cart.ID, next cart.ID, err error)
+	ExpiredCustomers(ctx context.Context, after *cart.Position) (carts []cart.Listed, next *cart.Position, err error)
 
 	Limits() cart.Limits
 	Moment() rules.Moment

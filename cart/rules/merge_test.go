@@ -136,6 +136,15 @@ func TestKeysAcrossTheLogin(t *testing.T) {
 	hers.want("A=1 B=3 C=1")
 }
 
+// This is a limit that the manual states: an id is a hash of cart and key, so a merge cannot tell that two are of one key.
+func TestARetryBeforeTheMergeCountsAgain(t *testing.T) {
+	guest, hers, _ := beforeLogin(t)
+	guest.keyed("k", addN("A", 1))
+	hers.keyed("k", addN("A", 1))
+	hers.merge(guest)
+	hers.want("A=2")
+}
+
 func TestMergeBeyondTheLimits(t *testing.T) {
 	guest, hers, now := beforeLogin(t)
 	hers.shop.Limits = Limits{Lines: 1, Quantity: 5}

@@ -19,7 +19,7 @@ import (
 func Run(t *testing.T, open func(*testing.T) checkout.Ledger) {
 	for name, test := range map[string]func(Shop){
 		"Opening": opening, "IdempotencyKey": idempotencyKey, "Sale": sale, "LargeSale": largeSale, "Cancel": cancel,
-		"List": list, "Due": due, "Abandon": abandon, "Erase": erase, "Purge": purge,
+		"List": list, "Due": due, "Abandon": abandon, "Erase": erase, "Known": known, "Attribute": attribute, "Purge": purge,
 		"RacingOpenings": racingOpenings, "RacingSales": racingSales, "RacingErasure": racingErasure,
 	} {
 		t.Run(name, func(t *testing.T) { test(Shop{t, open(t)}) })
@@ -185,6 +185,25 @@ func erase(s Shop) {
 	_, err := s.Ledger.Insert(s.Context(), unknown.Opening)
 	s.Equal("opening of an erased cart", err, checkout.ErrErased)
 	s.Equal("an erased cart is abandoned", s.Abandon(unknown), false)
+}
+
+func known(s Shop) {
+	sold, erased := s.Buy(Fresh("")).Row.Cart, s.Buy(Fresh("")).Row.Cart
+	s.Buy(Fresh(""))
+	s.Erase("", erased)
+	found, err := s.Ledger.Known(s.Context(), []cart.ID{erased, sold, NewID()})
+	s.Check(err)
+	s.Equal("known carts", found, []cart.ID{sold})
+}
+
+func attribute(s Shop) {
+	asGuest, erased, bobs, other := s.Buy(Fresh("")), s.Buy(Fresh("")), s.Buy(Fresh("bob")), s.Buy(Fresh(""))
+	s.Erase("", erased.Row.Cart)
+	s.Check(s.Ledger.Attribute(s.Context(), "ann", []cart.ID{asGuest.Row.Cart, erased.Row.Cart, bobs.Row.Cart}))
+	s.Equal("whose they are", []string{s.Get(asGuest).Customer, s.Get(bobs).Customer, s.Get(other).Customer}, []string{"ann", "bob", ""})
+	s.WantAnonymous(erased)
+	s.Erase("ann")
+	s.WantAnonymous(asGuest)
 }
 
 func purge(s Shop) {

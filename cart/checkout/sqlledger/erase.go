@@ -49,3 +49,25 @@ func (l *Ledger) Erase(ctx context.Context, customer string, carts []cart.ID, no
 	l.retained.addErasures(carts...)
 	return nil
 }
+
+// Known returns those of some carts that an erasure has yet to take something of.
+func (l *Ledger) Known(ctx context.Context, carts []cart.ID) ([]cart.ID, error) {
+	if l.neverMade() {
+		return nil, nil
+	}
+	rows, err := l.run(ctx, Args{"carts": list(carts)}, `SELECT cart FROM cartd_ledger_checkouts WHERE cart IN @carts
+		UNION SELECT cart FROM cartd_ledger_outbox WHERE cart IN @carts
+		EXCEPT SELECT cart FROM cartd_ledger_carts WHERE cart IN @carts AND erased`)
+	return asIDs[cart.ID](rows), err
+}
+
+// Attribute makes what is known of guests' carts a customer's.
+func (l *Ledger) Attribute(ctx context.Context, customer string, guests []cart.ID) error {
+	const nobodys = " WHERE cart IN @carts AND customer IS NULL AND NOT " + ofErased
+	_, err := l.run(ctx, Args{"customer": customer, "carts": list(guests)},
+		"SELECT cart FROM cartd_ledger_carts WHERE cart IN @carts ORDER BY cart FOR UPDATE",
+		"SELECT id FROM cartd_ledger_checkouts"+nobodys+" ORDER BY id FOR UPDATE",
+		"UPDATE cartd_ledger_checkouts SET customer = @customer"+nobodys,
+		"UPDATE cartd_ledger_outbox SET customer = @customer"+nobodys+" AND body IS NOT NULL")
+	return err
+}
