@@ -22,6 +22,7 @@ type MergeRequest struct {
 // MergeResult is the customer's cart after a merge. That of a dry run has events that there are not: nobody may get its context.
 type MergeResult struct {
 	Cart    ID
+	Before  *State // as the merge found it
 	State   *State
 	Lines   []rules.MergedLine
 	Reached Reached
@@ -40,7 +41,7 @@ func (s *Service) Merge(ctx context.Context, q MergeRequest) (MergeResult, error
 			if err != nil {
 				return made, err
 			}
-			result.State = by.Now.Show(made.State)
+			result.Before, result.State = hers, by.Now.Show(made.State)
 			result.Lines = rules.ReportMerge(by.Now.Show(hers), result.State)
 			if q.DryRun {
 				return rules.Outcome{State: hers}, nil

@@ -122,7 +122,7 @@ func (e *edit) checkLine(before *State, key string) error {
 	case len(l.Counter) > len(was.Counter) && e.state.Weight().Entries > maxCartEntries:
 		return &Error{Reason: QuantityExceeded, Pointer: "/quantity", Detail: "the cart has more than " + strconv.Itoa(maxCartEntries) +
 			" changes that can still be undone one by one: set the quantities of its lines to replace them"}
-	case q > 0 && held == 0 && countLines(e.state) > e.Limits.Lines:
+	case q > 0 && held == 0 && len(e.state.Lines) > e.Limits.Lines && countLines(e.state) > e.Limits.Lines:
 		return &Error{Reason: TooManyLines, Detail: "the cart would have more than " + strconv.Itoa(e.Limits.Lines) + " lines"}
 	case len(e.state.Lines) > e.Limits.linesEver(e.state) && len(e.state.Lines) > len(before.Lines):
 		return &Error{Reason: TooManyLines, Detail: "more than " + strconv.Itoa(e.Limits.linesEver(e.state)) +
