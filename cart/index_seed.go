@@ -27,13 +27,13 @@ const (
 )
 
 // seeding reads the versions of what is stored in the slots that this node owns: of those that it gains, and, where
-// other nodes write to the store, of all again and again.
+// other nodes write to the store, of all again and again. A file of its own it reads again after each purge.
 func (s *Service) seeding() {
 	var incarnation int64
 	rest := 0 // probes, before all are read again
 	for s.running.Err() == nil {
 		gained := s.gains.wait()
-		all := rest == 0
+		all := s.purged.Swap(false) || rest == 0
 		if all {
 			incarnation = s.incarnation()
 		}
@@ -227,12 +227,13 @@ func (sh *shard) compare(stored map[ID]uint64, shared bool) (differ []difference
 			if again {
 				doubtful[id] = was
 			}
-		case found && is == version, !found && !shared:
+		case found && is == version:
+		case !shared && found != first.has(id): // a file's news is what it has at first, and later what was purged
 		case sh.holds(id):
 			differ = append(differ, difference{id: id, first: found && first.has(id)})
-		case !shared && found && first.has(id): // a peer's came before it was read: what both make, a load tells
+		case !shared && found: // a peer's came before it was read: what both make, a load tells
 			sh.setVersion(id, is)
-		case !shared || sh.fragments[id] != nil || sh.loads[id] != nil: // it may be on its way to the store
+		case sh.fragments[id] != nil || sh.loads[id] != nil: // it may be on its way to the store
 		case version == VersionHash(id, &State{Erased: true}):
 			erased := &crdt.Delta{State: State{Erased: true}}
 			sh.keep(id, erased, crdt.AppendDelta(nil, erased), true, 0)
@@ -270,7 +271,9 @@ func (s *Service) catchUp(r *resident, first bool) {
 	r.differs = false
 	switch {
 	case !first && r.dirty():
-		r.stored = extent{} // it may have less than it had: all of the cart is saved, whatever others save of it
+		if s.shared {
+			r.stored = extent{} // it may have less than it had: all of the cart is saved, whatever others save of it
+		}
 	case s.moment().Purged(r.latest): // from the store as well
 		s.drop(r)
 	default:

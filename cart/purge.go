@@ -58,6 +58,10 @@ func (s *Service) purge() {
 	} else if n > 0 {
 		s.log.Info("purged expired carts", "carts", n)
 	}
+	if !s.shared {
+		s.purged.Store(true)
+		s.gains.tell()
+	}
 	s.forgetMerged(before)
 	if n, err = s.sweep(ctx, now); err != nil {
 		s.log.Warn("customers' carts that expired are emptied later", "error", err)

@@ -101,6 +101,7 @@ type Service struct {
 	clock   wallClock
 	tick    atomic.Int64
 	purges  purges
+	purged  atomic.Bool     // this node's own file was, since the index was compared with it
 	unsure  unsure          // at the last one
 	running context.Context // until Close
 	stop    context.CancelFunc

@@ -36,7 +36,7 @@ func (s *Service) Keep(own, handover [slots.Count / 64]uint64) {
 	}
 }
 
-// gains tells when this node owns slots that it did not before.
+// gains tells when there are slots to be read from the store, as when this node has gained some.
 type gains struct {
 	mu   sync.Mutex
 	next chan struct{} // nil where nobody waits

@@ -128,7 +128,7 @@ var bugs = []bug{
 	},
 	{
 		"look only at what the database has", "cart",
-		"case found && is == version, !found && !shared:", "case found && is == version, !found:",
+		"case found && is == version:", "case found && is == version, !found:",
 		[]string{"came-back"},
 		"go back",
 	},
