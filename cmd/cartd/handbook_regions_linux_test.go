@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"net/http"
-	"os/exec"
 	"path/filepath"
 	"time"
 
@@ -212,15 +211,11 @@ func clockIsOff(in *incident) {
 // clocked builds a cartd whose clock can be set.
 func (in *incident) clocked() (program string) {
 	in.t.Helper()
-	dir := in.t.TempDir()
-	overlay, err := wallclock.Overlay(in.t.Context(), dir)
+	program = filepath.Join(in.t.TempDir(), "cartd")
+	err := wallclock.Build(in.t.Context(), ".", program)
 	if errors.Is(err, wallclock.ErrUnsupported) {
 		in.t.Skip(err)
 	}
 	noError(in.t, err)
-	program = filepath.Join(dir, "cartd")
-	if out, err := exec.Command("go", "build", "-overlay", overlay, "-o", program, ".").CombinedOutput(); err != nil {
-		in.t.Fatalf("go build: %v\n%s", err, out)
-	}
 	return program
 }

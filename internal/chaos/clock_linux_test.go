@@ -15,12 +15,8 @@ func buildClocked(ctx context.Context, sources, dir string) (binary string, err 
 	if sources == "" {
 		return "", fmt.Errorf("%w in a program that is built: -chaos.cartd has to name the folder of its sources", wallclock.ErrUnsupported)
 	}
-	overlay, err := wallclock.Overlay(ctx, dir)
-	if err != nil {
-		return "", err
-	}
 	binary = filepath.Join(dir, "cartd-clocked")
-	return binary, build(ctx, sources, binary, "-overlay", overlay)
+	return binary, wallclock.Build(ctx, filepath.Join(sources, "cmd", "cartd"), binary)
 }
 
 // useClocks has the cluster run a program whose clocks can be set, or skips the test where there is none.

@@ -1,8 +1,9 @@
 // Package wallclock lets tests set the wall clock of one process. The kernel has one for all, so the program is built
-// with another time.Now ([Overlay]), which adds what a file says ([Set]). The monotonic clock is left as it is.
+// with another time.Now ([Build]), which adds what a file says ([Set]). The monotonic clock is left as it is.
 package wallclock
 
 import (
+	"bytes"
 	"context"
 	_ "embed"
 	"encoding/binary"
@@ -23,45 +24,86 @@ const Variable = "WALL_CLOCK"
 // ErrUnsupported says that no program can be had whose clock can be set.
 var ErrUnsupported = errors.New("no clock can be set")
 
-// addition is a further file of the package time.
+// addition is a further file of the main package.
 //
 //go:embed testdata/ahead.go
 var addition []byte
 
 // readsClock is where time.Now reads the clocks of the machine.
-var readsClock = regexp.MustCompile(`(?m)^func Now\(\) Time \{\n\t(\w+), \w+, \w+ := \w+\(\)\n`)
+var readsClock = regexp.MustCompile(`(?m)^func Now\(\) Time \{\n\t(\w+), \w+, \w+ := \w+\(\)$`)
 
-// Overlay writes a patched package time to a folder, and returns the file for "go build -overlay".
-func Overlay(ctx context.Context, dir string) (string, error) {
-	root, err := exec.CommandContext(ctx, "go", "env", "GOROOT").Output()
+// Build builds the main package in dir with a clock that can be set. binary is an absolute path; scratch files are left
+// beside it.
+//
+// Only the linker is given the patched package time. The compiler would rebuild all that imports it, which takes minutes.
+func Build(ctx context.Context, dir, binary string) error {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return err
+	}
+	patched, err := compileTime(ctx, dir, binary+".time")
+	if err != nil {
+		return err
+	}
+	all, err := runGo(ctx, dir, "list", "-export", "-f", importEntry, "-deps", ".")
+	if err != nil {
+		return err
+	}
+	config, overlay := binary+".importcfg", binary+".main"
+	if err := errors.Join(
+		os.WriteFile(config, []byte(all+"\n"+patched), 0o600), // the later entry wins
+		writeOverlay(overlay, filepath.Join(dir, "wallclock.go"), addition),
+	); err != nil {
+		return err
+	}
+	_, err = runGo(ctx, dir, "build", "-overlay", overlay, "-ldflags=-w '-importcfg="+config+"'", "-o", binary, ".")
+	return err
+}
+
+// importEntry has "go list" print a line of the linker's -importcfg.
+const importEntry = "{{if .Export}}packagefile {{.ImportPath}}={{.Export}}{{end}}"
+
+// compileTime compiles the patched package time, and returns its importEntry. The patch moves no line and defines no
+// symbol, because the linker refuses a package whose export data has changed.
+func compileTime(ctx context.Context, dir, overlay string) (string, error) {
+	root, err := runGo(ctx, dir, "env", "GOROOT")
 	if err != nil {
 		return "", err
 	}
-	folder := filepath.Join(strings.TrimSpace(string(root)), "src", "time")
-	source, err := os.ReadFile(filepath.Join(folder, "time.go"))
+	path := filepath.Join(root, "src", "time", "time.go")
+	source, err := os.ReadFile(path)
 	if err != nil {
 		return "", err
 	}
 	if len(readsClock.FindAll(source, -1)) != 1 {
 		return "", fmt.Errorf("%w: this toolchain has another time.Now than those known here", ErrUnsupported)
 	}
-	replace := make(map[string]string)
-	for name, content := range map[string][]byte{
-		"time.go":  readsClock.ReplaceAll(source, []byte("$0\t$1 += ahead()\n")),
-		"ahead.go": addition,
-	} {
-		path := filepath.Join(dir, name)
-		if err := os.WriteFile(path, content, 0o600); err != nil {
-			return "", err
-		}
-		replace[filepath.Join(folder, name)] = path
-	}
-	list, err := json.Marshal(map[string]any{"Replace": replace})
-	if err != nil {
+	source = readsClock.ReplaceAll(source, []byte("$0; $1 += ahead()"))
+	source = append(source, "\n//go:linkname ahead\nfunc ahead() int64\n"...)
+	if err := writeOverlay(overlay, path, source); err != nil {
 		return "", err
 	}
-	overlay := filepath.Join(dir, "overlay.json")
-	return overlay, os.WriteFile(overlay, list, 0o600)
+	return runGo(ctx, dir, "list", "-export", "-f", importEntry, "-overlay", overlay, "time")
+}
+
+// writeOverlay writes a file for -overlay that gives path another content.
+func writeOverlay(overlay, path string, content []byte) error {
+	list, err := json.Marshal(map[string]any{"Replace": map[string]string{path: overlay + ".go"}})
+	if err != nil {
+		return err
+	}
+	return errors.Join(os.WriteFile(overlay+".go", content, 0o600), os.WriteFile(overlay, list, 0o600))
+}
+
+func runGo(ctx context.Context, dir string, args ...string) (string, error) {
+	var stderr bytes.Buffer
+	cmd := exec.CommandContext(ctx, "go", args...)
+	cmd.Dir, cmd.Stderr = dir, &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("go %s: %w\n%s", args[0], err, &stderr)
+	}
+	return strings.TrimSpace(string(out)), nil
 }
 
 // Set has the clock of a file be so far ahead, in whole seconds, from now on.

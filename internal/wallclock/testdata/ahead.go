@@ -1,4 +1,4 @@
-package time
+package main
 
 import (
 	"sync/atomic"
@@ -24,4 +24,12 @@ var wall = func() *int64 {
 	return (*int64)(unsafe.Pointer(unsafe.SliceData(b)))
 }()
 
-func ahead() int64 { return atomic.LoadInt64(wall) }
+// clockAhead is called by time.Now, also on the scheduler's stack: it must not block, allocate or make a system call.
+//
+//go:linkname clockAhead time.ahead
+func clockAhead() int64 {
+	if wall == nil { // other packages are initialised first
+		return 0
+	}
+	return atomic.LoadInt64(wall)
+}
