@@ -40,7 +40,7 @@ func apikeyCommand() *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().StringSliceVar(&scopes, "scope", nil, "what the key is for: storefront, admin; may be repeated")
-	cmd.Flags().StringVar(&name, "name", "", "what people call it, without blanks")
+	cmd.Flags().StringSliceVar(&scopes, "scope", nil, "scope of the key: storefront or admin; may be repeated")
+	cmd.Flags().StringVar(&name, "name", "", "name of the key, without spaces")
 	return cmd
 }

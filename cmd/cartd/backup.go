@@ -34,7 +34,7 @@ func backupCommand(environ []string) *cobra.Command {
 		},
 	}
 	p.flags(cmd.Flags())
-	cmd.Flags().StringVar(&p.customerKeyFile, customerKeyFlag, "", "the customer key that goes into the copy (default: the node's own, in --data-dir)")
+	cmd.Flags().StringVar(&p.customerKeyFile, customerKeyFlag, "", "customer key to include in the backup (default: the node's own, in --data-dir)")
 	return cmd
 }
 

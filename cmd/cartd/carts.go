@@ -5,7 +5,7 @@ import "github.com/spf13/cobra"
 func cartsCommand(environ []string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "carts",
-		Short: "List carts, and show why one has what it has",
+		Short: "List carts and explain their quantities",
 		Args:  usageArgs(cobra.NoArgs),
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}

@@ -49,8 +49,8 @@ func cartsListCommand(environ []string) *cobra.Command {
 	filter("state", "only those in this `state`: "+cartStates, parseCartState)
 	filter("updated-before", "only those last written before this `time`", parseMoment)
 	filter("updated-after", "only those last written after this `time`", parseMoment)
-	f.UintVar(&l.limit, "limit", 0, "stop after so many carts; 0 for all")
-	f.BoolVar(&l.json, "json", false, "print each cart whole, as a line of JSON")
+	f.UintVar(&l.limit, "limit", 0, "stop after this many carts; 0 for all")
+	f.BoolVar(&l.json, "json", false, "print each cart in full, as a line of JSON")
 	return cmd
 }
 

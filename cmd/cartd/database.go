@@ -10,7 +10,7 @@ import (
 func databaseCommand(environ []string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "database",
-		Short: "Tell the nodes what to make of their PostgreSQL database",
+		Short: "Manage the nodes' PostgreSQL database",
 		Args:  usageArgs(cobra.NoArgs),
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -22,7 +22,7 @@ func acceptCommand(environ []string) *cobra.Command {
 	var p storeConfig
 	cmd := &cobra.Command{
 		Use:   "accept",
-		Short: "Say that no restore comes for a database that was emptied",
+		Short: "Accept an emptied database without restoring it",
 		Long: "Nodes whose database was emptied answer 503 for carts that none of them has, until cartd restore has ended.\n" +
 			"This says that no restore comes: they answer 404 from then on, and storefronts forget those carts. It is\n" +
 			"noted in the database, for all nodes, whether they run or not.",

@@ -36,14 +36,14 @@ const maxDemoNodes = 5
 func (c *demoConfig) flags(f *pflag.FlagSet) {
 	f.StringVar(&c.regionNames, "regions", "3", fmt.Sprintf("how many regions, 1 to %d, or which: %s", len(demo.Regions), strings.Join(demoRegionNames(demo.Regions), ",")))
 	f.IntVar(&c.nodes, "nodes-per-region", 2, fmt.Sprintf("nodes in each region, 1 to %d", maxDemoNodes))
-	f.DurationVar(&c.latency, "latency", 0, "round trip between any two regions, up to 1s (default: as between the places that they are named after)")
+	f.DurationVar(&c.latency, "latency", 0, "round-trip time between regions, up to 1s (default: realistic for their locations)")
 	f.Float64Var(&c.loss, "loss", 0, "share of packets between regions that is lost, 0 to 0.5")
-	f.Uint64Var(&c.seed, "seed", 0, "of latencies, losses and the load (default: drawn)")
-	f.IntVar(&c.port, "port", 8080, "port of the page, on 127.0.0.1; 0 is any")
-	devHostFlag(f, &c.hosts, "that the page is served for")
-	f.BoolVar(&c.noLoad, "no-load", false, "begin without shoppers in the background; the page can send them")
+	f.Uint64Var(&c.seed, "seed", 0, "seed for latencies, packet loss and load (default: random)")
+	f.IntVar(&c.port, "port", 8080, "port of the page on 127.0.0.1; 0 picks a free one")
+	devHostFlag(f, &c.hosts, "the page accepts")
+	f.BoolVar(&c.noLoad, "no-load", false, "start without background shoppers")
 	f.BoolVar(&c.open, "open", false, "open the page in a browser")
-	f.StringVar(&c.dataDir, dataDirFlag, "", "directory for the carts, which are there again the next time (default: none is kept)")
+	f.StringVar(&c.dataDir, dataDirFlag, "", "directory that keeps the carts between runs (default: they are discarded)")
 }
 
 func demoRegionNames(regions []demo.Region) (names []string) {

@@ -20,7 +20,7 @@ type accessConfig struct {
 const apiKeysFlag = status.APIKeysFile
 
 func (c *accessConfig) flags(f *pflag.FlagSet) {
-	f.StringVar(&c.keysFile, apiKeysFlag, "", "file with the API keys that are good, as the lines that cartd apikey prints; read again when it changes")
+	f.StringVar(&c.keysFile, apiKeysFlag, "", "file of API key hashes, as printed by cartd apikey; reloaded on change")
 	c.catalogue.flags(f)
 }
 

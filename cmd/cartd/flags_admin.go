@@ -18,12 +18,12 @@ type adminConfig struct {
 
 func (c *adminConfig) addressFlag(f *pflag.FlagSet) {
 	f.StringSliceVar(&c.addresses, "admin", []string{"127.0.0.1:8081"},
-		"addresses of the operators' listeners of the nodes to ask, host:port, as their --admin-listen; with commas or repeated")
+		"--admin-listen addresses of the nodes to ask, host:port; may be repeated")
 }
 
 func (c *adminConfig) flags(f *pflag.FlagSet) {
 	c.addressFlag(f)
-	f.BoolVar(&c.json, "json", false, "print what each node answers at /debug/cluster, as it is, one after the other")
+	f.BoolVar(&c.json, "json", false, "print each node's /debug/cluster response")
 }
 
 func (c *adminConfig) check() error {

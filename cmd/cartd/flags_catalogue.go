@@ -27,14 +27,14 @@ type catalogueConfig struct {
 }
 
 func (c *catalogueConfig) flags(f *pflag.FlagSet) {
-	f.StringVar(&c.products, productsFlag, "", "file of what the shop sells, as its shop system or a spreadsheet exports it, with prices such as 38.00; read again when it changes")
+	f.StringVar(&c.products, productsFlag, "", "price list exported from a shop system or spreadsheet, with prices such as 38.00; reloaded on change")
 	f.StringVar(&c.catalog, catalogFlag, "", "like --"+productsFlag+", with prices in minor units: sku,title,price,currency,image_url")
-	f.BoolVar(&c.shrinkOK, shrinkFlag, false, "take a changed file of --"+productsFlag+" that has less than half of the products")
+	f.BoolVar(&c.shrinkOK, shrinkFlag, false, "reload --"+productsFlag+" even if it has lost more than half of its products")
 	c.currencyFlag(f)
 }
 
 func (c *catalogueConfig) currencyFlag(f *pflag.FlagSet) {
-	f.StringVar(&c.currency, currencyFlag, "", "currency of the prices for which the file of products names none, as EUR")
+	f.StringVar(&c.currency, currencyFlag, "", "currency of prices for which the products file names none, such as EUR")
 }
 
 func (c *catalogueConfig) check() error {

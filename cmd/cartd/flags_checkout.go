@@ -31,12 +31,12 @@ type checkoutConfig struct{ node.Checkout }
 
 func (c *checkoutConfig) flags(f *pflag.FlagSet) {
 	defaults := node.Defaults().Checkout
-	f.StringVar(&c.LedgerURL, ledgerURLFlag, "", "PostgreSQL database that decides on sales, the same for all regions "+
-		"(default: --database-url without --wan-listen; ledger.db in --data-dir of a node that is alone; else there is no checkout)")
+	f.StringVar(&c.LedgerURL, ledgerURLFlag, "", "PostgreSQL database that records sales, shared by all regions "+
+		"(default: --database-url unless --wan-listen is set, or ledger.db in a single node's --data-dir; otherwise no checkout)")
 	f.DurationVar(&c.TTL, "checkout-ttl", defaults.TTL, "how long a checkout stays open, up to 24h")
-	f.StringVar(&c.WebhookURL, webhookURLFlag, "", "where events of checkouts and abandoned carts are posted: https, or on the loopback; the same on all nodes")
-	f.StringVar(&c.WebhookSecretFile, webhookSecretFlag, "", "file with one or two secrets that sign them, each whsec_ and base64; read again when it changes")
-	f.DurationVar(&c.AbandonedAfter, "abandoned-after", defaults.AbandonedAfter, "how long after its last write a cart is told of as abandoned; 0 for never")
+	f.StringVar(&c.WebhookURL, webhookURLFlag, "", "https or loopback URL that receives webhooks; the same on all nodes")
+	f.StringVar(&c.WebhookSecretFile, webhookSecretFlag, "", "file with one or two webhook signing secrets; reloaded on change")
+	f.DurationVar(&c.AbandonedAfter, "abandoned-after", defaults.AbandonedAfter, "time without a write after which a cart is reported as abandoned; 0 for never")
 }
 
 // check reads the secrets and refuses what is out of range.

@@ -48,21 +48,21 @@ var clusterFlags = []string{
 
 func (c *clusterConfig) flags(f *pflag.FlagSet) {
 	defaults := node.Defaults().Cluster
-	f.StringVar(&c.KeyFile, keyFileFlag, "", "file with the key of the cluster, as cartd keygen prints it, or several: makes this a node of a region")
-	f.StringVar(&c.keyText, keyFlag, "", "the key itself; the list of processes shows it, so rather give a file")
+	f.StringVar(&c.KeyFile, keyFileFlag, "", "file with the cluster keys, from cartd keygen; enables clustering; reloaded on change")
+	f.StringVar(&c.keyText, keyFlag, "", "the cluster key itself; visible in the process list, so prefer --cluster-key-file")
 	f.StringVar(&c.Region, "region", defaults.Region, "region of the node; its nodes share a database")
 	f.StringVar(&c.Zone, "zone", "", "zone of the node: nodes of one zone may fail together")
 	f.StringSliceVar(&c.Join, "join", nil, "gossip addresses of other nodes, host:port; may be repeated")
-	f.StringVar(&c.GossipListen, "gossip-listen", "127.0.0.1:7946", "address for membership, TCP and UDP")
-	f.StringVar(&c.LinkListen, "link-listen", "127.0.0.1:7947", "address for the links that carry the carts, TCP")
-	f.StringVar(&c.WANListen, wanListenFlag, "", "address for the membership of all regions, TCP and UDP (default none: the region keeps to itself)")
-	f.StringSliceVar(&c.JoinWAN, "join-wan", nil, "addresses of nodes of other regions, as their --wan-listen, host:port; may be repeated; on one node of the region is enough, better on all")
+	f.StringVar(&c.GossipListen, "gossip-listen", "127.0.0.1:7946", "address for membership gossip within the region, TCP and UDP")
+	f.StringVar(&c.LinkListen, "link-listen", "127.0.0.1:7947", "address for replication and forwarded requests, TCP")
+	f.StringVar(&c.WANListen, wanListenFlag, "", "address for membership gossip between regions, TCP and UDP; needs --region (default: no other regions)")
+	f.StringSliceVar(&c.JoinWAN, "join-wan", nil, "--wan-listen addresses of nodes in other regions, host:port; may be repeated; needed on one node, best set on all")
 	f.StringVar(&c.AdvertiseHost, "advertise-host", "", "host that other nodes reach this one at (default: that of --gossip-listen and --link-listen, or the first private address)")
 	f.StringVar(&c.AdvertiseWAN, "advertise-wan-host", "", "host that nodes of other regions reach this one at (default: that of --advertise-host)")
-	f.IntVar(&c.Replicas, "replicas", defaults.Replicas, fmt.Sprintf("nodes of the region that own a cart, 2 to %d: they get its writes at once", maxReplicas))
-	f.IntVar(&c.Tolerate, "tolerate", defaults.Tolerate, "nodes that may fail at once without a loss: a write is acknowledged when one more holds it")
-	f.DurationVar(&c.DrainTime, "drain-time", defaults.DrainTime, fmt.Sprintf("how long a node that is told to stop goes on serving, for balancers that have not noticed, 0 to %v", maxDrainTime))
-	f.DurationVar(&c.FlushTime, "flush-time", defaults.FlushTime, fmt.Sprintf("how long it then waits for the database, or for enough others to hold what that lacks, %v to %v", minFlushTime, maxFlushTime))
+	f.IntVar(&c.Replicas, "replicas", defaults.Replicas, fmt.Sprintf("nodes per region that own each cart, 2 to %d", maxReplicas))
+	f.IntVar(&c.Tolerate, "tolerate", defaults.Tolerate, "nodes that may fail at once without losing a write; at least 1 and less than --replicas")
+	f.DurationVar(&c.DrainTime, "drain-time", defaults.DrainTime, fmt.Sprintf("how long a stopping node keeps serving until load balancers notice, 0 to %v", maxDrainTime))
+	f.DurationVar(&c.FlushTime, "flush-time", defaults.FlushTime, fmt.Sprintf("how long a stopping node waits for the database or its peers to take its unsaved writes, %v to %v", minFlushTime, maxFlushTime))
 }
 
 // check reads the keys and refuses what is out of range.

@@ -33,17 +33,17 @@ type customersConfig struct {
 }
 
 func (c *customersConfig) flags(f *pflag.FlagSet) {
-	f.StringVar(&c.keyFile, customerKeyFlag, "", "file with the key that the ids of customers' carts are made with, as cartd keygen prints it: "+
-		"the same on all nodes, and never changed (default: a node that is alone makes one in --data-dir)")
-	f.StringVar(&c.jwks, jwksFlag, "", "file or https URL of the JWK Set that customers' tokens are checked with; a file is read again when it changes, a URL each hour")
+	f.StringVar(&c.keyFile, customerKeyFlag, "", "file with the key that derives customers' cart ids, from cartd keygen; "+
+		"the same on all nodes, and never changed (default: a single node creates one in --data-dir)")
+	f.StringVar(&c.jwks, jwksFlag, "", "file or https URL of the JWK Set that verifies customers' tokens; a file is reloaded on change, a URL hourly")
 	c.signingFlags(f)
 }
 
 // signingFlags declares those that cartd token has, too.
 func (c *customersConfig) signingFlags(f *pflag.FlagSet) {
 	f.StringVar(&c.secretFile, jwtSecretFlag, "", "for development: file with the secret of customers' tokens (HS256), 32 bytes or more")
-	f.StringVar(&c.Tokens.Issuer, "jwt-issuer", "", "the iss of customers' tokens")
-	f.StringVar(&c.Tokens.Audience, "jwt-audience", "", "the aud of customers' tokens")
+	f.StringVar(&c.Tokens.Issuer, "jwt-issuer", "", "issuer (iss) of customers' tokens")
+	f.StringVar(&c.Tokens.Audience, "jwt-audience", "", "audience (aud) of customers' tokens")
 }
 
 // check reads the files.

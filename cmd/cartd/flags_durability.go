@@ -18,9 +18,9 @@ type durabilityConfig struct {
 }
 
 func (c *durabilityConfig) flags(f *pflag.FlagSet) {
-	f.StringVar(&c.text, "durability", "default", "Cart-Durability of requests that name none: default, database, regions=2, regions=all")
+	f.StringVar(&c.text, "durability", "default", "durability of requests without a Cart-Durability header: default, database, regions=2 or regions=all")
 	f.DurationVar(&c.lag, "database-lag", node.Defaults().DatabaseLag,
-		"how far a standby of PostgreSQL may be behind: what was saved is remembered so long, to be saved again after a failover; 0 for not at all")
+		"how long saved writes are kept, to save them again after a failover to a lagging standby; 0 disables")
 }
 
 func (c *durabilityConfig) check(cluster node.Cluster) (err error) {

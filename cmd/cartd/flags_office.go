@@ -21,8 +21,8 @@ type officeConfig struct{ url, keyFile string }
 const officeKeyFlag = "api-key-file"
 
 func (c *officeConfig) flags(f *pflag.FlagSet) {
-	f.StringVar(&c.url, "url", "http://127.0.0.1:8080", "where the HTTP API is: any node's --listen, or the balancer in front")
-	f.StringVar(&c.keyFile, officeKeyFlag, "", "file with an API key of the scope admin, as cartd apikey prints it; a node with --dev needs none")
+	f.StringVar(&c.url, "url", "http://127.0.0.1:8080", "URL of the HTTP API, at any node or a load balancer")
+	f.StringVar(&c.keyFile, officeKeyFlag, "", "file with an admin API key, as printed by cartd apikey; not needed for a node with --dev")
 }
 
 func (c *officeConfig) client() (*officeClient, error) {

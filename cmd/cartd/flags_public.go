@@ -58,25 +58,25 @@ const (
 )
 
 func (c *publicConfig) flags(f *pflag.FlagSet) {
-	f.StringVar(&c.tlsCert, tlsCertFlag, "", "file with the certificate of --listen, and those that vouch for it, in PEM; read again when it changes: makes that HTTPS")
-	f.StringVar(&c.tlsKey, "tls-key", "", "file with the key of the certificate, in PEM")
-	f.IntVar(&c.rateLimit, rateLimitFlag, defaultRate, "requests a second that one client address may make, without an API key; 0 turns all limits of an address off")
-	f.IntVar(&c.rateBurst, rateBurstFlag, 40, "requests that it may make at once")
-	f.IntVar(&c.clientStreams, clientStreamsFlag, defaultClientStreams, "streams of events that one client address may have open, without an API key; the default grows with --rate-limit")
-	f.IntVar(&c.dailyCarts, dailyCartsFlag, defaultDailyCarts, "carts a day that one client address may make, without an API key; 0 for any number; the default grows with --rate-limit")
+	f.StringVar(&c.tlsCert, tlsCertFlag, "", "PEM file with the certificate chain; enables HTTPS on --listen; reloaded on change")
+	f.StringVar(&c.tlsKey, "tls-key", "", "PEM file with the private key of --tls-cert")
+	f.IntVar(&c.rateLimit, rateLimitFlag, defaultRate, "requests per second per client address without an API key; 0 disables all per-address limits")
+	f.IntVar(&c.rateBurst, rateBurstFlag, 40, "burst size of --rate-limit")
+	f.IntVar(&c.clientStreams, clientStreamsFlag, defaultClientStreams, "open event streams per client address without an API key; the default grows with --rate-limit")
+	f.IntVar(&c.dailyCarts, dailyCartsFlag, defaultDailyCarts, "new carts per day per client address without an API key; 0 for no limit; the default grows with --rate-limit")
 	c.dailyBytes = defaultDailyBytes
-	f.Var(&c.dailyBytes, dailyBytesFlag, "how much a day one client address may write, without an API key; 0 for any amount; the default grows with --rate-limit")
-	devHostFlag(f, &c.devHosts, "that --admin-listen, and with --dev --listen, answer on the loopback")
-	f.StringSliceVar(&c.trustedProxies, "trusted-proxy", nil, "addresses of proxies whose X-Forwarded-For tells the client's, as 10.0.0.0/8; may be repeated")
-	f.StringSliceVar(&c.corsOrigins, "cors-origin", nil, "origin of pages that may call the API, as https://shop.example or https://*.shop.example, or * for any; may be repeated")
+	f.Var(&c.dailyBytes, dailyBytesFlag, "bytes written per day per client address without an API key; 0 for no limit; the default grows with --rate-limit")
+	devHostFlag(f, &c.devHosts, "loopback listeners accept (--admin-listen, and --listen with --dev)")
+	f.StringSliceVar(&c.trustedProxies, "trusted-proxy", nil, "proxies whose X-Forwarded-For is trusted, such as 10.0.0.0/8; needed behind a load balancer; may be repeated")
+	f.StringSliceVar(&c.corsOrigins, "cors-origin", nil, "origin allowed to call the API, such as https://shop.example, https://*.shop.example or *; may be repeated")
 	defaults := node.Defaults().Public
-	f.IntVar(&c.maxInFlight, "max-in-flight", defaults.Guard.InFlight, "requests that are answered at once; four times as many may be on their way in")
-	f.IntVar(&c.maxStreams, "max-streams", defaults.Guard.Streams, "streams of events that may be open at once")
-	f.IntVar(&c.maxConnections, "max-connections", defaults.MaxConnections, "connections that clients may have open at once; a further one takes the place of an idle one")
+	f.IntVar(&c.maxInFlight, "max-in-flight", defaults.Guard.InFlight, "maximum concurrent requests, beyond which clients get 503; four times as many may still be uploading")
+	f.IntVar(&c.maxStreams, "max-streams", defaults.Guard.Streams, "maximum open event streams, beyond which clients get 503")
+	f.IntVar(&c.maxConnections, "max-connections", defaults.MaxConnections, "maximum client connections, beyond which a new one replaces an idle one")
 }
 
 func devHostFlag(f *pflag.FlagSet, hosts *loopback.Hosts, where string) {
-	f.StringSliceVar((*[]string)(hosts), "dev-host", nil, "host beside localhost "+where+", as shop.test; may be repeated")
+	f.StringSliceVar((*[]string)(hosts), "dev-host", nil, "host name besides localhost that "+where+", such as shop.test; may be repeated")
 }
 
 // check reads the certificate and refuses what is out of range.

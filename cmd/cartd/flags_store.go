@@ -16,7 +16,7 @@ const (
 
 	databaseURLFlag  = "database-url"
 	databaseURLUsage = "keep carts in this PostgreSQL database, not in --data-dir: postgres://user:password@host:5432/database"
-	dataDirUsage     = "directory of the store, created where it is missing; with --database-url, of what the database lacks when the node stops"
+	dataDirUsage     = "directory of the SQLite store, created if missing; with --database-url, it keeps unsaved writes when the node stops"
 )
 
 var (
@@ -76,7 +76,7 @@ type fsyncConfig struct{ elsewhere bool }
 
 func (c *fsyncConfig) flags(f *pflag.FlagSet) {
 	f.BoolVar(&c.elsewhere, fsyncElsewhereFlag, false,
-		"take a server that runs with fsync=off: the storage of --database-url and --ledger-url keeps what was committed, as that of some managed ones does")
+		"accept a PostgreSQL server with fsync=off because its storage makes commits durable, as in some managed services")
 }
 
 func (c *fsyncConfig) check(given func(flag string) bool) error {

@@ -21,8 +21,8 @@ type healthConfig struct {
 }
 
 func (c *healthConfig) flags(f *pflag.FlagSet) {
-	f.BoolVar(&c.live, "live", false, "ask whether the process runs (/livez), and not whether it is to be sent requests (/readyz)")
-	f.DurationVar(&c.timeout, "timeout", adminTimeout, "how long the answer may take")
+	f.BoolVar(&c.live, "live", false, "check liveness (/livez) instead of readiness (/readyz)")
+	f.DurationVar(&c.timeout, "timeout", adminTimeout, "how long to wait for the response")
 }
 
 func healthcheckCommand(environ []string) *cobra.Command {
@@ -30,7 +30,7 @@ func healthcheckCommand(environ []string) *cobra.Command {
 	var c healthConfig
 	cmd := &cobra.Command{
 		Use:   "healthcheck",
-		Short: "Tell whether a node is ready, for the probes of containers",
+		Short: "Check whether a node is ready, for container probes",
 		Long: "Ask a node whether it is ready, or with --live whether it runs, for the probes of containers: exit code 0 if so, 1\n" +
 			"if not, and one line that says why. Of several nodes all have to be.",
 		Args: usageArgs(cobra.NoArgs),

@@ -26,14 +26,14 @@ func keysCommand(environ []string) *cobra.Command {
 	cmd.AddCommand(keysListCommand(), keysAddCommand(),
 		keysStepCommand(environ, keysStep{
 			name:  "use",
-			short: "Make a key of a file the one in use",
+			short: "Make a key in the file the active one",
 			can:   rotation.CanUse,
 			edit:  (*keyfile.File).Use,
 			did:   "%v is in use",
 		}),
 		keysStepCommand(environ, keysStep{
 			name:  "remove",
-			short: "Remove a key that is not in use from a file",
+			short: "Remove an inactive key from the file",
 			can:   rotation.CanRemove,
 			edit:  (*keyfile.File).Remove,
 			did:   "%v is removed",
@@ -170,8 +170,8 @@ func keysStepCommand(environ []string, s keysStep) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringSliceVar(&admin.addresses, "admin", nil,
-		"ask these nodes first, by the addresses of their operators' listeners, and refuse the step where it is too early; may be repeated")
-	cmd.Flags().BoolVar(&force, forceFlag, false, "ask no node, whatever --admin and the environment say: for a key that has leaked")
+		"--admin-listen addresses of nodes to ask first; the step is refused if it is too early; may be repeated")
+	cmd.Flags().BoolVar(&force, forceFlag, false, "skip the check with --admin, for a leaked key")
 	return cmd
 }
 

@@ -33,7 +33,7 @@ func main() {
 func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) int {
 	root := &cobra.Command{
 		Use:           "cartd",
-		Short:         "Shopping carts that any node takes writes to and no failure loses writes of",
+		Short:         "A replicated shopping-cart service",
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          usageArgs(cobra.NoArgs),

@@ -38,7 +38,7 @@ func migrateCommand(environ []string) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&url, databaseURLFlag, "", "the database: postgres://user:password@host:5432/database")
-	cmd.Flags().StringVar(&ledgerURL, ledgerURLFlag, "", "that of the ledger (default: --database-url)")
+	cmd.Flags().StringVar(&ledgerURL, ledgerURLFlag, "", "the ledger's database (default: --database-url)")
 	return cmd
 }
 

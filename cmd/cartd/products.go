@@ -31,7 +31,7 @@ func productsCheckCommand(environ []string) *cobra.Command {
 	var minorUnits, asJSON bool
 	cmd := &cobra.Command{
 		Use:   "check FILE",
-		Short: "Tell what a node would sell with this file of --" + productsFlag,
+		Short: "Check and summarise a file for --" + productsFlag,
 		Long: "Read a file as --" + productsFlag + " does, without a node: how many products it has, in which currencies, the first five as a\n" +
 			"shopper sees them, warnings and faults. Exit code 1 if it has faults: a node would not take it.",
 		Args: usageArgs(cobra.ExactArgs(1)),
@@ -65,7 +65,7 @@ func productsCheckCommand(environ []string) *cobra.Command {
 		},
 	}
 	c.currencyFlag(cmd.Flags())
-	cmd.Flags().BoolVar(&minorUnits, "minor-units", false, "read it as --"+catalogFlag+" does")
+	cmd.Flags().BoolVar(&minorUnits, "minor-units", false, "read prices in minor units, as --"+catalogFlag+" does")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	return cmd
 }

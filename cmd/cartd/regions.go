@@ -17,7 +17,7 @@ func regionsCommand(environ []string) *cobra.Command {
 	var c adminConfig
 	forget := &cobra.Command{
 		Use:   "forget NAME",
-		Short: "Stop missing a region that is lost for good",
+		Short: "Forget a region that is permanently lost",
 		Long: "Tell the nodes that a region which cannot be reached will not come back: status and alerts stop telling of it, and\n" +
 			"nothing waits for it. One node is enough; it tells the others, of all regions. No cart is deleted, and a region\n" +
 			"that comes back all the same is known again.\n\n" +

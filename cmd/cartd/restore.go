@@ -50,8 +50,8 @@ func restoreCommand(environ []string) *cobra.Command {
 	}
 	p.flags(cmd.Flags())
 	p.fsync.flags(cmd.Flags())
-	cmd.Flags().StringVar(&p.ledgerURL, ledgerURLFlag, "", "the ledger that checkouts go to (default: where the carts go)")
-	cmd.Flags().StringVar(&p.customerKeyFile, customerKeyFlag, "", "the customer key of the nodes; where the file is missing, the backup's is written to it")
+	cmd.Flags().StringVar(&p.ledgerURL, ledgerURLFlag, "", "the ledger to restore checkouts into (default: the carts' store)")
+	cmd.Flags().StringVar(&p.customerKeyFile, customerKeyFlag, "", "the nodes' customer key; if the file is missing, the backup's key is written to it")
 	return cmd
 }
 

@@ -35,7 +35,7 @@ func membersCommand(environ []string) *cobra.Command {
 func statusCommand(environ []string) *cobra.Command {
 	return askingCommand(environ, &cobra.Command{
 		Use:   "status",
-		Short: "Tell whether a region keeps its promise, and what is short if not",
+		Short: "Show a region's health and any problems",
 		Long: "Tell whether nodes keep the promise that an acknowledged write is not lost, and take writes; and what is\n" +
 			"short if not. It is about the nodes that are asked: give --admin of all of a region to learn of all.\n\n" +
 			"Exit codes: 0 ok, 3 at risk (writes are safe and taken, and the next failure may change that), 4 failing (a\n" +

@@ -38,7 +38,7 @@ func tokenCommand(environ []string) *cobra.Command {
 	}
 	c.signingFlags(cmd.Flags())
 	cmd.Flags().StringVar(&customer, "sub", "", "id of the customer, 1 to 255 bytes")
-	cmd.Flags().DurationVar(&ttl, "ttl", time.Hour, "how long the token is good; below -1m it has expired")
+	cmd.Flags().DurationVar(&ttl, "ttl", time.Hour, "lifetime of the token; below -1m gives an expired one")
 	return cmd
 }
 

@@ -27,13 +27,13 @@ func webhooksCommand(environ []string) *cobra.Command {
 	}
 	list := onLedger(environ, true, listWebhooks, &cobra.Command{
 		Use:   "list",
-		Short: "Show the webhooks that wait or were given up, the oldest first",
+		Short: "List pending and failed webhooks, oldest first",
 		Args:  usageArgs(cobra.NoArgs),
 	})
 	list.Flags().Bool("json", false, "print a JSON object for each, one a line")
 	cmd.AddCommand(list, onLedger(environ, false, resendWebhooks, &cobra.Command{
 		Use:   "resend ID…",
-		Short: "Have the nodes send webhooks now, with ten new tries",
+		Short: "Send webhooks again now, with ten new attempts",
 		Long: "Have the nodes send webhooks now, under the same ids and with ten new tries. Beside those that list shows, it\n" +
 			"takes checkout_opened_ID and checkout_completed_ID for the ID of any checkout, also after their delivery.",
 		Args: usageArgs(cobra.MinimumNArgs(1)),
@@ -45,7 +45,7 @@ func webhooksCommand(environ []string) *cobra.Command {
 func onLedger(environ []string, readOnly bool, work func(*cobra.Command, *sqlledger.Ledger, []string) error, cmd *cobra.Command) *cobra.Command {
 	var p ledgerPlace
 	p.flags(cmd.Flags())
-	cmd.Flags().StringVar(&p.ledgerURL, ledgerURLFlag, "", "the ledger, where it is not with the carts")
+	cmd.Flags().StringVar(&p.ledgerURL, ledgerURLFlag, "", "the ledger's database, if it is not the carts' store")
 	if !readOnly {
 		p.fsync.flags(cmd.Flags())
 	}
