@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartd/api"
+	"cartd/internal/program"
 )
 
 func apikeyCommand() *cobra.Command {
@@ -42,5 +43,6 @@ func apikeyCommand() *cobra.Command {
 	}
 	cmd.Flags().StringSliceVar(&scopes, "scope", nil, "scope of the key: storefront or admin; may be repeated")
 	cmd.Flags().StringVar(&name, "name", "", "name of the key, without spaces")
+	cmd.Flags().VisitAll(program.NoVariable)
 	return cmd
 }

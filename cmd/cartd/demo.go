@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartd/internal/demo"
+	"cartd/internal/program"
 	"cartd/web"
 )
 
@@ -42,6 +43,7 @@ func demoCommand() *cobra.Command {
 		},
 	}
 	c.flags(cmd.Flags())
+	cmd.Flags().VisitAll(program.NoVariable)
 	return cmd
 }
 

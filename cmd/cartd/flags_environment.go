@@ -7,15 +7,14 @@ import (
 	"slices"
 	"strings"
 
+	"cartd/internal/program"
+
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
 
 // envPrefix is what the variables of all settings begin with.
 const envPrefix = "CARTD_"
-
-// forceFlag skips a check, for one command. It has no variable, which would go on skipping it.
-const forceFlag = "force"
 
 // fromEnvironment sets each flag that was not given from its variable: --data-dir from
 // CARTD_DATA_DIR. A CARTD_ variable that no flag goes by is an error: most likely it is misspelt. One
@@ -31,8 +30,8 @@ func fromEnvironment(cmd *cobra.Command, environ []string) error {
 	new(officeConfig).flags(others)
 	others.VisitAll(func(f *pflag.Flag) { known[variableOf(f)] = nil })
 	flags.VisitAll(func(f *pflag.Flag) {
-		if f.Name != "help" && f.Name != forceFlag {
-			known[variableOf(f)] = f
+		if name := variableOf(f); name != "" {
+			known[name] = f
 		}
 	})
 	given := make(map[string]bool)
@@ -72,7 +71,5 @@ var ofService = regexp.MustCompile(`^CARTD_([A-Z0-9_]+_)?(` + strings.Join([]str
 // instead names the flag that says where carts are kept instead, for what says where they are or how.
 var instead = map[string]string{databaseURLFlag: dataDirFlag, dataDirFlag: databaseURLFlag, fsyncElsewhereFlag: dataDirFlag}
 
-// variableOf returns the name of the variable that sets a flag.
-func variableOf(f *pflag.Flag) string {
-	return envPrefix + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
-}
+// variableOf returns the name of the variable that sets a flag, if there is one.
+func variableOf(f *pflag.Flag) string { return program.Variable("cartd", f) }

@@ -2,8 +2,13 @@ package main
 
 import (
 	"bytes"
+	"context"
+	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
+
+	"cartd/internal/program"
 )
 
 // TestServicesOfKubernetes: where Services are named after cartd, each command goes on to what it is to do.
@@ -37,4 +42,33 @@ func TestServicesOfKubernetes(t *testing.T) {
 			t.Errorf("%s: %s", test.args, said)
 		}
 	}
+}
+
+// TestListedVariablesAreRead: a command reads the environment if docs/configuration.md lists variables for it.
+func TestListedVariablesAreRead(t *testing.T) {
+	var root program.Outline
+	_, text, _ := cartd(t, "__outline")
+	if err := json.Unmarshal([]byte(text), &root); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel() // so that a command that ignores the variable ends too
+	var check func(parents []string, commands []program.Outline)
+	check = func(parents []string, commands []program.Outline) {
+		for _, c := range commands {
+			if c.Use == "completion" { // listed without variables
+				continue
+			}
+			args := slices.Concat(parents, strings.Fields(strings.Replace(c.Use, " ID", " VfJ5qRGqkUeRDJYwGD4cRw", 1)))
+			check(args, c.Commands)
+			if !slices.ContainsFunc(c.Flags, func(f program.Flag) bool { return f.Variable != "" }) {
+				continue
+			}
+			var out bytes.Buffer
+			if run(ctx, args, []string{"CARTD_NONSENSE=1"}, &out, &out); !strings.Contains(out.String(), "unknown CARTD_NONSENSE") {
+				t.Errorf("%s ignores the environment: %s", args, &out)
+			}
+		}
+	}
+	check(nil, root.Commands)
 }

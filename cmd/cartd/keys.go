@@ -9,6 +9,7 @@ import (
 	"cartd/gossip"
 	"cartd/internal/fileutil"
 	"cartd/internal/keyfile"
+	"cartd/internal/program"
 	"cartd/internal/rotation"
 )
 
@@ -106,6 +107,7 @@ func keysAddCommand() *cobra.Command {
 	}
 	cmd.Flags().StringVar(&from, "key-file", "", "file with the one key to add, as cartd keygen prints it; - is the standard input")
 	cmd.Flags().BoolVar(&show, "show", false, "print the key that was added, for the other nodes")
+	cmd.Flags().VisitAll(program.NoVariable)
 	return cmd
 }
 
@@ -171,7 +173,8 @@ func keysStepCommand(environ []string, s keysStep) *cobra.Command {
 	}
 	cmd.Flags().StringSliceVar(&admin.addresses, "admin", nil,
 		"--admin-listen addresses of nodes to ask first; the step is refused if it is too early; may be repeated")
-	cmd.Flags().BoolVar(&force, forceFlag, false, "skip the check with --admin, for a leaked key")
+	cmd.Flags().BoolVar(&force, "force", false, "skip the check with --admin, for a leaked key")
+	program.NoVariable(cmd.Flags().Lookup("force")) // a variable would go on skipping the check
 	return cmd
 }
 

@@ -9,7 +9,8 @@ import (
 )
 
 // AddCommands gives a program the command version, the flag --version, and the hidden command __outline. From what that prints
-// make dist writes the man pages, so that no program needs a typesetter linked in. noArgs is how the program refuses arguments.
+// the man pages and docs/configuration.md are written, so that no program needs a typesetter linked in.
+// noArgs is how the program refuses arguments.
 func AddCommands(root *cobra.Command, noArgs cobra.PositionalArgs) {
 	printVersion := func(cmd *cobra.Command, _ []string) error {
 		_, err := fmt.Fprintln(cmd.OutOrStdout(), root.Name(), ThisBuild())
@@ -32,20 +33,21 @@ func AddCommands(root *cobra.Command, noArgs cobra.PositionalArgs) {
 	}
 }
 
-// outline is what the help says of a command and of those below it.
-type outline struct {
+// Outline is what the help says of a command and of those below it.
+type Outline struct {
 	Use, Short, Long, Example string
-	Flags                     []flag
-	Commands                  []outline
+	Flags                     []Flag
+	Commands                  []Outline
 }
 
-type flag struct{ Name, Shorthand, Type, Default, Usage string }
+// Flag describes a flag of a command. Variable is empty if it has none.
+type Flag struct{ Name, Shorthand, Type, Default, Usage, Variable string }
 
-func outlineOf(cmd *cobra.Command) outline {
-	o := outline{Use: cmd.Use, Short: cmd.Short, Long: cmd.Long, Example: cmd.Example}
+func outlineOf(cmd *cobra.Command) Outline {
+	o := Outline{Use: cmd.Use, Short: cmd.Short, Long: cmd.Long, Example: cmd.Example}
 	add := func(f *pflag.Flag) {
 		if !f.Hidden {
-			o.Flags = append(o.Flags, flag{f.Name, f.Shorthand, f.Value.Type(), f.DefValue, f.Usage})
+			o.Flags = append(o.Flags, Flag{f.Name, f.Shorthand, f.Value.Type(), f.DefValue, f.Usage, Variable(cmd.Root().Name(), f)})
 		}
 	}
 	cmd.LocalFlags().VisitAll(add)
