@@ -21,6 +21,7 @@ const operations = "docs/operations.md"
 type alert struct {
 	Alert       string
 	Expr        string
+	For         string `yaml:",omitempty"`
 	Labels      struct{ Severity string }
 	Annotations struct {
 		Summary     string
@@ -55,7 +56,7 @@ func readAlerts(t *testing.T) (alerts []alert) {
 
 var metricName = regexp.MustCompile(`\b(cartd_\w+|up\b)`)
 
-// TestAlerts: each alert is on metrics that there are, says how bad it is, and has an entry in the runbook.
+// TestAlerts: each alert is on metrics that there are, says how bad it is, and leads to an entry of the runbook that names it.
 func TestAlerts(t *testing.T) {
 	registry := metrics.NewRegistry(nil)
 	for _, prefix := range []string{metrics.HTTPPrefix, metrics.PeerPrefix} {
@@ -74,7 +75,7 @@ func TestAlerts(t *testing.T) {
 			exposed[name+"_bucket"], exposed[name+"_sum"], exposed[name+"_count"] = true, true, true
 		}
 	}
-	entries := headings(readFile(t, operations))
+	runbook, entries := readPage(t, "operations.md"), headings(readFile(t, operations))
 	for _, a := range readAlerts(t) {
 		names := metricName.FindAllString(a.Expr, -1)
 		if len(names) == 0 {
@@ -95,6 +96,7 @@ func TestAlerts(t *testing.T) {
 		if file != operations || entries[anchor] == "" {
 			t.Errorf("%s: the runbook has no entry %q", a.Alert, a.Annotations.Runbook)
 		}
+		runbook.Says(t, entries[anchor], "`"+a.Alert+"`")
 	}
 }
 
@@ -108,31 +110,6 @@ func TestAlertRules(t *testing.T) {
 		cmd.Dir = filepath.Join("..", "..", "deploy", "prometheus")
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Errorf("promtool %s: %v\n%s", strings.Join(args, " "), err, out)
-		}
-	}
-}
-
-// TestRunbook: each entry is in the table above the entries, which names the alerts that lead to it.
-func TestRunbook(t *testing.T) {
-	text := readFile(t, operations)
-	table, runbook, found := strings.Cut(text, "\n### ")
-	if !found {
-		t.Fatal("no runbook")
-	}
-	for anchor, heading := range headings("### " + runbook) {
-		row := regexp.MustCompile(`(?m)^\| \[[^]]+\]\(#` + anchor + `\) \|.*$`).FindString(table)
-		if row == "" {
-			t.Errorf("%q is not in the table", heading)
-		}
-		for _, a := range readAlerts(t) {
-			if leads := strings.HasSuffix(a.Annotations.Runbook, "#"+anchor); leads != strings.Contains(row, "`"+a.Alert+"`") {
-				t.Errorf("%s leads to %q: %v, and the table says otherwise", a.Alert, heading, leads)
-			}
-		}
-	}
-	for _, link := range regexp.MustCompile(`\]\(#([^)]+)\)`).FindAllStringSubmatch(text, -1) {
-		if headings(text)[link[1]] == "" {
-			t.Errorf("a link to #%s, which there is not", link[1])
 		}
 	}
 }

@@ -116,7 +116,7 @@ func TestManifests(t *testing.T) {
 	if err := errors.Join(limit.Set(cartd.Resources.Limits.Memory+"B"), collect.Set(given["GOMEMLIMIT"])); err != nil {
 		t.Fatal(err)
 	}
-	if limit < 9*c.memory/4 || collect > limit*9/10 || collect < 9*c.memory/4 { // docs/performance.md, "Memory and the garbage collector"
+	if limit < 9*c.memory/4 || collect > limit*9/10 || collect < 9*c.memory/4 { // docs/performance.md, "Memory"
 		t.Errorf("a limit of %s and a GOMEMLIMIT of %s for %s of carts", limit, collect, c.memory)
 	}
 }
@@ -136,7 +136,8 @@ func TestManifestsAreOfKubernetes(t *testing.T) {
 	if out, err := run("mod", "download"); err != nil {
 		t.Skipf("the types of Kubernetes cannot be had: %v\n%s", err, out)
 	}
-	if out, err := run("run", ".", filepath.Join("..", "..", manifests)); err != nil || !strings.Contains(out, "StatefulSet\n") {
+	// Without inlining, the types of Kubernetes compile faster.
+	if out, err := run("run", "-gcflags=k8s.io/...=-l -dwarf=false", ".", filepath.Join("..", "..", manifests)); err != nil || !strings.Contains(out, "StatefulSet\n") {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -16,18 +16,16 @@ import (
 
 func TestHandbookBackup(t *testing.T) {
 	followPage(t, "backup.md",
-		handbook.Scenario{Name: "file", Run: restoreAFile, Sections: []string{
-			"A node with a data directory", "Bringing it back", "Rehearsing", "Moving a shop",
-		}},
+		handbook.Scenario{Name: "file", Run: restoreAFile, Sections: []string{"Restoring a data directory", "Testing a backup"}},
 		handbook.Scenario{Name: "archive", Run: recoverFromTheArchive, Sections: []string{
-			"PostgreSQL: recovery to a point in time", "From a second server", "From the archive", "When it is done",
+			"Backing up PostgreSQL", "From a second server", "From the archive",
 		}},
-		handbook.Scenario{Name: "dump", Run: recoverFromADump, Sections: []string{"PostgreSQL: dumps", "From a dump beside it", "From a dump"}},
-		handbook.Scenario{Name: "empty", Run: fillAnEmptyDatabase, Sections: []string{"An empty database"}},
+		handbook.Scenario{Name: "dump", Run: recoverFromADump, Sections: []string{"From a dump beside it", "From a dump"}},
+		handbook.Scenario{Name: "empty", Run: fillAnEmptyDatabase},
 	)
 	page := readPage(t, "backup.md")
-	page.Says(t, "Bringing it back", "says every "+handbook.Period(newSources(t).duration("internal/restore", "reportRestoring")))
-	page.Says(t, "Erased carts", "more than "+handbook.Duration(cart.TimeToPurge)+" ago")
+	page.Says(t, "Restoring a data directory", "progress every "+handbook.Period(newSources(t).duration("internal/restore", "reportRestoring")))
+	page.Says(t, "Restoring a data directory", "more than "+handbook.Duration(cart.TimeToPurge)+" ago")
 }
 
 // loneService starts a node on DATA_DIR that systemctl stops and starts. It has a user of its own where the test is root, who
@@ -64,7 +62,7 @@ func rehearse(t *testing.T, o *handbook.Operator, backup, path string) {
 	o.Set("ID", filepath.Base(path))
 	o.Set("PORT", strings.TrimPrefix(freeAddress(t), "127.0.0.1:"))
 	o.Set("CARTD_CLUSTER_KEY_FILE", "of-the-shop") // there is none: a node that went by it would not start
-	if said := o.Section("Rehearsing").Run("curl"); !strings.Contains(said, " 0 damaged") || !strings.Contains(said, `"sku":"TEE-RED"`) {
+	if said := o.Section("Testing a backup").Run("curl"); !strings.Contains(said, " 0 damaged") || !strings.Contains(said, `"sku":"TEE-RED"`) {
 		t.Errorf("the rehearsal does not show the cart:\n%s", said)
 	}
 }
@@ -74,12 +72,12 @@ func restoreAFile(t *testing.T, o *handbook.Operator) {
 	c := loneService(t, o)
 	shop := sendShoppers(t, c)
 	removed, erased := c.node(0).create(1), c.node(0).create(2)
-	backup, back := o.Section("A node with a data directory"), o.Section("Bringing it back")
+	backup, back := o.Section("Backing up a data directory"), o.Section("Restoring a data directory")
 
 	o.Set("FILE", "first.db")
-	backup.Shows(backup.Run("backup"), backup.Block("checked"))
+	backup.Inline("cartd backup …").Succeeds()
 	backup.Says("An existing file is refused", "0 with a good copy, 1 without one, 2 with `--database-url`")
-	backup.Start("backup").Exits(1)
+	backup.Inline("cartd backup …").Exits(1)
 	o.Set("CARTD_DATABASE_URL", pgtest.New(t))
 	o.Start(`cartd backup --database-url "$CARTD_DATABASE_URL" other.db`).Exits(2)
 
@@ -87,23 +85,25 @@ func restoreAFile(t *testing.T, o *handbook.Operator) {
 	c.node(0).mustDo("DELETE", erased, "")
 	want := c.node(0).shown([]string{removed, erased})
 	shop.served()
-	back.Shows(back.Run("whatever stops"), back.Block("is joined"))
+	back.Run("a store in use")
 	c.node(0).wantShown(want)
-	o.Section("Erased carts").Says(fmt.Sprint("the second time it is answered with ", c.node(0).must("DELETE", erased, "").status))
+	o.Section("Erased carts").Says(fmt.Sprint("harmless and returns ", c.node(0).must("DELETE", erased, "").status))
 	rehearse(t, o, "first.db", removed)
 	shop.served()
 
 	c.node(0).terminate() // so that the backup has all that the auditor knows of
 	o.Set("FILE", "second.db")
-	backup.Run("backup")
+	backup.Inline("cartd backup …").Succeeds()
 	o.Start(`head -c 8192 /dev/urandom > "$DATA_DIR/cartd.db"; ! systemctl start cartd`).Succeeds()
 	back.Run(".damaged")
 	shop.served()
 
-	moving, url := o.Section("Moving a shop"), pgtest.New(t)
+	moving, url := o.Section("Moving to PostgreSQL"), pgtest.New(t)
 	o.Set("FILE", "third.db")
 	o.Set("CARTD_DATABASE_URL", url)
-	moving.Run("restore")
+	c.node(0).terminate()
+	backup.Inline("cartd backup …").Succeeds()
+	moving.Inline("cartd restore --database-url …").Succeeds()
 	c.set(0, &clusterNode{process: startOn(t, "--database-url", url)})
 	c.node(0).wantShown(want)
 	shop.served()

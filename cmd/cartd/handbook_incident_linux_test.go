@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/http"
-	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -166,24 +165,6 @@ func (in *incident) awaitText(source func() string, message string) {
 		}
 		return nil
 	})
-}
-
-// printedLine is a line of output, with those that continue it.
-var printedLine = regexp.MustCompile(`.+(\n {13}.+)*`)
-
-// lines returns the messages of that block of output in the entry which has a part.
-func (in *incident) lines(part string) []string {
-	in.t.Helper()
-	return printedLine.FindAllString(in.Block(part), -1)
-}
-
-// logs returns when the log of a node has a line like the one in the entry: with its message and its fields.
-func (in *incident) logs(p *process, part string) {
-	in.t.Helper()
-	head, fields, _ := strings.Cut(strings.TrimPrefix(in.Block(part), "{"), `"msg":`)
-	message, fields, _ := strings.Cut(fields, `",`)
-	names := regexp.MustCompile(`"\w+":`).FindAllString(fields, -1)
-	in.awaitText(p.output, head+`"msg":`+message+`"…`+strings.Join(names, "…"))
 }
 
 // gets returns when a node answers a read with a status, and with a problem that the entry names, if one is given.

@@ -4,9 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -15,6 +13,8 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"cartd/internal/filetest"
 )
 
 // monitor has the real alerting rules judge real scrapes. So that nobody waits for "for: 15m", the scrapes at both ends
@@ -22,7 +22,7 @@ import (
 type monitor struct {
 	t       *testing.T
 	targets []string // base URLs of operators' listeners
-	metrics []string // that the rules are on
+	alerts  []alert
 	history []phase
 	ended   map[string]bool // of each alert that has fired
 }
@@ -45,11 +45,7 @@ func newMonitor(t *testing.T) *monitor {
 	if _, err := exec.LookPath("promtool"); err != nil {
 		t.Skip("there is no promtool: apt-get install prometheus")
 	}
-	m := &monitor{t: t, ended: make(map[string]bool)}
-	for _, a := range readAlerts(t) {
-		m.metrics = append(m.metrics, metricName.FindAllString(a.Expr, -1)...)
-	}
-	return m
+	return &monitor{t: t, alerts: readAlerts(t), ended: make(map[string]bool)}
 }
 
 // fires returns when the alerts fire together.
@@ -82,13 +78,14 @@ func (m *monitor) silent() {
 // until adds the first phase to the history at whose end so many alerts fire of those that count.
 func (m *monitor) until(want int, counts func(alert string) bool) {
 	m.t.Helper()
+	rules := slices.DeleteFunc(slices.Clone(m.alerts), func(a alert) bool { return !counts(a.Alert) })
 	eventually(m.t, func() error {
 		first := m.scrape()
 		<-time.After(scrapeWindow) // what is measured
 		history := append(m.history, phase{first, m.scrape()})
-		firing := m.query(history, `count by (alertname) (ALERTS{alertstate="firing"})`, "alertname")
-		if got := slices.DeleteFunc(slices.Clone(firing), func(a string) bool { return !counts(a) }); len(got) != want {
-			return fmt.Errorf("%d alerts should fire, and %v do; in all: %v", want, got, firing)
+		firing := m.query(history, `count by (alertname) (ALERTS{alertstate="firing"})`, "alertname", rules...)
+		if len(firing) != want {
+			return fmt.Errorf("%d alerts should fire, and %v do", want, firing)
 		}
 		m.t.Logf("firing: %v", firing)
 		m.history = history
@@ -109,10 +106,8 @@ func (m *monitor) scrape() scrape {
 			all["up{"+labels+"}"] = 1
 		}
 		for _, sample := range sampleLine.FindAllStringSubmatch(page, -1) {
-			if slices.Contains(m.metrics, sample[1]) {
-				all[sample[1]+"{"+labels+","+sample[2]+"}"], err = strconv.ParseFloat(sample[3], 64)
-				noError(m.t, err)
-			}
+			all[sample[1]+"{"+labels+","+sample[2]+"}"], err = strconv.ParseFloat(sample[3], 64)
+			noError(m.t, err)
 		}
 	}
 	return all
@@ -150,14 +145,19 @@ func stretch(history []phase, series string) string {
 }
 
 // query returns a label of each result of an expression at the end of a history. promtool is told to expect none, and
-// lists what it got.
-func (m *monitor) query(history []phase, expr, label string) (values []string) {
+// lists what it got. It is given only the rules and series that matter, since it takes much of a drill's processor time.
+func (m *monitor) query(history []phase, expr, label string, alerts ...alert) (values []string) {
 	m.t.Helper()
 	type object = map[string]any
+	metrics := metricName.FindAllString(expr, -1)
+	for _, a := range alerts {
+		metrics = append(metrics, metricName.FindAllString(a.Expr, -1)...)
+	}
 	all := make(map[string]bool)
 	for _, p := range history {
 		for series, last := range p[1] {
-			if last != p[0][series] || !counterSeries.MatchString(series) { // a counter at rest only costs time
+			name, _, _ := strings.Cut(series, "{")
+			if slices.Contains(metrics, name) && (last != p[0][series] || !counterSeries.MatchString(series)) { // no counter at rest
 				all[series] = true
 			}
 		}
@@ -166,19 +166,18 @@ func (m *monitor) query(history []phase, expr, label string) (values []string) {
 	for series := range all {
 		input = append(input, object{"series": series, "values": stretch(history, series)})
 	}
-	rules, err := filepath.Abs(filepath.Join("..", "..", "deploy", "prometheus", "alerts.yml"))
+	rules, err := yaml.Marshal(object{"groups": []object{{"name": "cartd", "rules": alerts}}})
 	noError(m.t, err)
 	end := time.Duration(len(history)*phaseSteps-1) * phaseStep
 	test, err := yaml.Marshal(object{
-		"rule_files": []string{rules}, "evaluation_interval": evaluateEvery,
+		"rule_files": []string{filetest.New(m.t, string(rules))}, "evaluation_interval": evaluateEvery,
 		"tests": []object{{
 			"interval": phaseStep, "input_series": input,
 			"promql_expr_test": []object{{"expr": expr, "eval_time": end}},
 		}},
 	})
 	noError(m.t, err)
-	file := filepath.Join(m.t.TempDir(), "test.yml")
-	noError(m.t, os.WriteFile(file, test, 0o600))
+	file := filetest.New(m.t, string(test))
 	out, err := exec.Command("env", "GOGC=800", "promtool", "test", "rules", file).CombinedOutput()
 	_, got, listed := strings.Cut(string(out), "got:")
 	if err != nil && !listed {

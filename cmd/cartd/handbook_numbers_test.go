@@ -20,113 +20,95 @@ import (
 	"time"
 )
 
-// figure is a number that the page gives, and where it is from.
+// figure is a number that a page gives, and where it is from.
 type figure struct {
 	phrase string // with the number between braces
 	folder string // of a package
 	expr   string // of its constants
 }
 
-// figures returns those of docs/operations.md.
+// figures returns those of the pages that prose reads.
 func figures(t *testing.T) []figure {
 	t.Helper()
 	const here = "cmd/cartd"
 	defaults := parsed(t)
 	return []figure{
-		{"| `at risk` | {3} |", here, "exitAtRisk"},
-		{"| `failing` | {4} |", here, "exitFailing"},
-		{"(`--tolerate`, {1})", here, fmt.Sprint(defaults.cluster.Tolerate)},
-		{"`SLOTS` of {4096}", "internal/slots", "Count"},
-		{"up to {5 s} is as it should be", "cart", "maxPause"},
-		{"{20} requests a second", here, fmt.Sprint(defaults.public.rateLimit)},
-		{"and {40} at once", here, fmt.Sprint(defaults.public.rateBurst)},
-		{"alone, up to {24 KiB}", "cart/rules", "maxContext"},
-		{"silent for {15 s}", "api", "heartbeat"},
-		{"for less than {2 minutes}", "internal/node", "idleTimeout"},
-		{"its place for {30 s}", "internal/node", "writeTimeout"},
-		{"headers have {5 s}", "internal/node", "readHeaderTimeout"},
-		{"{400} streams of events", here, "defaultClientStreams"},
-		{"{50},000 new carts a day", here, "defaultDailyCarts / 1000"},
-		{"{256 MiB} of writes a day", here, "defaultDailyBytes"},
-		{"{16 MiB} of pages", here, "defaultPageBytes"},
-		{"`/openapi.yaml` in {10 s}", "api", "pagePeriod"},
-		{"counts as {16 KiB}", "api", "leastPage"},
-		{"an answer of up to {4 KiB}", "internal/node/edge", "smallAnswer"},
-		{"unread for {2 s}", "internal/node/edge", "smallTimeout"},
-		{"waited for {100 ms}", "internal/node/edge", "2 * sweepEvery"},
-		{"{32 MiB} for one network", "internal/node", "maxUnreadPerNetwork"},
-		{"{256 MiB} in all", "internal/node", "maxUnread"},
-		{"bodies {10 s}", "internal/node", "readTimeout"},
-		{"are read {every second}", "internal/node/reload", "Every"},
-		{"after more than {a second}", "api", "late"},
-		{"once {a minute} at most", "internal/node/tracing", "spansLost"},
-		{"`--timeout` ({3 s})", here, "adminTimeout"},
-		{"asks about {every second}", "cart", "longestRest"},
-		{"looked up again every {15 s}", "gossip", "rejoinEvery"},
-		{"old addresses for {24 h}", "gossip", "lostFor"},
-		{"waits there for {250 ms}", "cart", "contextWait"},
-		{"up to {15 s} later", "gossip", "rejoinEvery"},
-		{"below it for {a minute}", "gossip/replication", "forgetAfter"},
-		{"given up after {2 s}", "cart/postgres", "statementTimeout"},
-		{"the {5 s} that it should be", "cart", "maxPause"},
-		{"waits {100 ms} for the database", "cart", "slowAfter"},
-		{"waits for up to {2 s}", "cart", "loadWait"},
-		{"stays below {5 s}", "cart", "maxPause"},
-		{"offered again {each second}", "cart", "longestRest"},
-		{"within {a second} of", "cart", "longestRest"},
-		{"all of it {each second}", "cart", "longestRest"},
-		{"single carts every {10 s}", "cart", "refusedTicks * tick"},
-		{"single carts within {10 s}", "cart", "refusedTicks * tick"},
-		{"anew after {2 s}", "cart/postgres", "emptyFor"},
+		{"risk` (exit code {3}", here, "exitAtRisk"},
+		{"`failing` (exit code {4}", here, "exitFailing"},
+		{"owns, out of {4096}", "internal/slots", "Count"},
+		{"write; up to {5 s}", "cart", "maxPause"},
+		{"is gone` for {a minute}", "gossip/replication", "forgetAfter"},
+		{"for at most {10 s}", "internal/node", "joinTimeout"},
+		{"waits up to {5 s}", "internal/node", "meetAbroadTimeout"},
+		{"It joins within {15 s}", "gossip", "rejoinEvery"},
+		{"once, the last {5 s}", "cart", "maxPause"},
 		{"a write within {450 ms}", "cart", "giveUpAfter"},
-		{"or {2 s} with enough nodes", "cart", "giveUpOnPeers"},
-		{"replaced after {30 s}", "gossip/replication", "replaceAfter"},
-		{"for {30 s} after one was lost", "gossip/replication", "replaceAfter"},
-		{"In the {first minute}", "internal/status", "CatchUp"},
-		{"{10 s} at most, and ask", "internal/node", "joinTimeout"},
-		{"after {3 minutes}", "gossip", "splitAfter"},
-		{"lacks, for {10 s} at most", "internal/node", "joinTimeout"},
-		{"up to {5 s} until it reaches", "internal/node", "meetAbroadTimeout"},
-		{"joins within {15 s}", "gossip", "rejoinEvery"},
-		{"exceeds {64 MiB}", "gossip/replication", "defaultMaxOutbox"},
-		{"after {3 s} without a sign", "gossip/replication", "deadAfter"},
-		{"From {a minute} on", "gossip/replication", "maxSkew"},
-		{"until it is {a day} off", "gossip/replication", "farOff"},
-		{"in the {first hour} of a node", "cart", "purgeTicks * tick"},
-		{"more than {5 minutes}", "cart", "maxStep"},
-		{"more than one cart in {10}", "cart", "usualShare"},
-		{"deleted {a day} later", "cart", "patience"},
-		{"each reason every {10 s}", "gossip", "quiet"},
-		{"within {2 s}, or at once", "internal/node/reload", "Every + settled"},
-		{"looked at again every {30 s}", "cart/postgres", "recheckEvery"},
-		{"the {37 days} that carts stay", "cart/rules", "TimeToLive + TimeToPurge"},
-		{"purged {37 days} after", "cart/rules", "TimeToLive + TimeToPurge"},
-		{"up to {5 s} of writes", "cart", "maxPause"},
-		{"`--flush-time` ({1 minute})", here, fmt.Sprint(int64(defaults.cluster.FlushTime))},
-		{"`--database-lag` ({1 minute})", here, fmt.Sprint(int64(defaults.durability.lag))},
-		{"at least {32 MiB}", "cart", "minRetained"},
-		{"waits {10 s} more", "cart", "standbyPatience"},
-		{"{60 s} of leeway", "internal/identity", "leeway"},
-		{"may have {8 KiB}", "internal/identity", "maxToken"},
-		{"{32 MiB} of checked tokens", "internal/identity", "cacheBytes"},
-		{"| a file | {every second}", "internal/node/reload", "Every"},
-		{"| {each hour}, and", "internal/identity", "fetchEvery"},
+		{"(or {2 s}", "cart", "giveUpOnPeers"},
+		{"time out after {2 s}", "cart/postgres", "statementTimeout"},
+		{"its peers after {100 ms}", "cart", "slowAfter"},
+		{"returns 503 after {2 s}", "cart", "loadWait"},
+		{"They retry {every second}", "cart", "longestRest"},
+		{"single carts every {10 s}", "cart", "refusedTicks * tick"},
+		{"after {2 s}", "cart/postgres", "emptyFor"},
+		{"a shop's first {37 days}", "cart/rules", "TimeToLive + TimeToPurge"},
+		{"and resume within {a second}", "cart", "longestRest"},
+		{"are rechecked every {30 s}", "cart/postgres", "recheckEvery"},
+		{"is replaced after {30 s}", "gossip/replication", "replaceAfter"},
+		{"is dropped after {3 s}", "gossip/replication", "deadAfter"},
+		{"A backlog above {64 MiB}", "gossip/replication", "defaultMaxOutbox"},
+		{"node that is {a minute}", "gossip/replication", "maxSkew"},
+		{"the limit is {a day}", "gossip/replication", "farOff"},
+		{"off, or for {an hour}", "cart", "purgeTicks * tick"},
+		{"of more than {5 minutes}", "cart", "maxStep"},
+		{"one cart in {10}", "cart", "usualShare"},
+		{"purge waits for {a day}", "cart", "patience"},
+		{"at most every {10 s}", "gossip", "quiet"},
+		{"node reloads within {2 s}", "internal/node/reload", "Every + settled"},
+		{"is normal for {a minute}", "internal/status", "CatchUp"},
+		{"of …` after {3 minutes}", "gossip", "splitAfter"},
+		{"still counts for {30 s}", "gossip/replication", "replaceAfter"},
+		{"keep trying for {48 hours}", "cart/rules", "RetryWindow"},
+		{"`--tolerate` peers (default {1}", here, fmt.Sprint(defaults.cluster.Tolerate)},
+		{"are resolved every {15 s}", "gossip", "rejoinEvery"},
+		{"are tried for {24 h}", "gossip", "lostFor"},
+		{"waits up to {250 ms}", "cart", "contextWait"},
+		{"and look again {every second}", "cart", "longestRest"},
+		{"for `--database-lag` (default {1 minute}", here, fmt.Sprint(int64(defaults.durability.lag))},
+		{"`--memory` (at least {32 MiB}", "cart", "minRetained"},
+		{"node waits another {10 s}", "cart", "standbyPatience"},
+		{"of up to {24 KiB}", "cart/rules", "maxContext"},
+		{"for more than {15 s}", "api", "heartbeat"},
+		{"which is after {2 minutes}", "internal/node", "idleTimeout"},
+		{"| Rate of {20}", here, fmt.Sprint(defaults.public.rateLimit)},
+		{"second, burst of {40}", here, fmt.Sprint(defaults.public.rateBurst)},
+		{"| `streams` | {400}", here, "defaultClientStreams"},
+		{"| `carts` | {50}", here, "defaultDailyCarts / 1000"},
+		{"| `bytes` | {256 MiB}", here, "defaultDailyBytes"},
+		{"| `pages` | {16 MiB}", here, "defaultPageBytes"},
+		{"and `/openapi.yaml` in {10 s}", "api", "pagePeriod"},
+		{"counting at least {16 KiB}", "api", "leastPage"},
+		{"Slow clients get {5 s}", "internal/node", "readHeaderTimeout"},
+		{"to send headers, {10 s}", "internal/node", "readTimeout"},
+		{"the body and {30 s}", "internal/node", "writeTimeout"},
+		{"of up to {4 KiB}", "internal/node/edge", "smallAnswer"},
+		{"stays unread for {2 s}", "internal/node/edge", "smallTimeout"},
+		{"waiting longer than {100 ms}", "internal/node/edge", "2 * sweepEvery"},
+		{"exceed {32 MiB}", "internal/node", "maxUnreadPerNetwork"},
+		{"per network or {256 MiB}", "internal/node", "maxUnread"},
+		{"file is reread {every second}", "internal/node/reload", "Every"},
+		{"loopback) is fetched {every hour}", "internal/identity", "fetchEvery"},
 		{"at most once {a minute}", "internal/identity", "refetchEvery"},
-		{"asks every {2 s}", "internal/identity", "keylessEvery"},
-		{"killed counts for {30 s}", "gossip/replication", "replaceAfter"},
-		{"does not answer within {1 s}", "cart/checkout", "answerWait"},
-		{"`--checkout-ttl` ({1 hour}", here, fmt.Sprint(int64(defaults.checkout.TTL))},
-		{"`--abandoned-after` ({24 hours}", here, fmt.Sprint(int64(defaults.checkout.AbandonedAfter))},
-		{"receiver has {15 s}", "internal/webhook", "answerTimeout"},
-		{"file is read {every second}", "internal/node/reload", "Every"},
-		{"no node after {48 hours}", "cart/rules", "RetryWindow"},
+		{"and retries every {2 s}", "internal/identity", "keylessEvery"},
+		{"caches up to {32 MiB}", "internal/identity", "cacheBytes"},
+		{"checkouts wait for {1 s}", "cart/checkout", "answerWait"},
+		{"node counts for {30 s}", "gossip/replication", "replaceAfter"},
+		{"that takes over {a second}", "api", "late"},
+		{"most one warning {a minute}", "internal/node/tracing", "spansLost"},
 	}
 }
 
 // noFigures look like figures, and are advice, margins, or those of other programs.
-var noFigures = []string{
-	"every second or so", "processor, for 30 s", "log in to alone for 15 s", "restart each day", "looks back an hour", "and 50 s",
-}
+var noFigures = []string{"PgBouncer waits 15 s", "clears after an hour", "plus 50 s"}
 
 var (
 	quantity    = regexp.MustCompile(`\b(\d+|an?|each|every|first) (ms|s|second|minute|h|hour|day|KiB|MiB)s?\b`)
@@ -138,14 +120,18 @@ var (
 	}
 )
 
-// prose returns the page without its blocks, in one line.
+// prose returns the pages on running cartd without their blocks, in one line.
 func prose(t *testing.T) string {
 	t.Helper()
-	return strings.Join(strings.Fields(fencedBlock.ReplaceAllString(readFile(t, operations), "")), " ")
+	pages := readFile(t, operations) + readFile(t, "docs/deployment.md") + readFile(t, "docs/observability.md")
+	return strings.Join(strings.Fields(fencedBlock.ReplaceAllString(pages, "")), " ")
 }
 
-// TestRunbookNumbers: each duration and size on the page is that of the code.
+// TestRunbookNumbers: each duration and size on the pages is that of the code.
 func TestRunbookNumbers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("type-checks packages, and has nothing concurrent")
+	}
 	text, code := prose(t), newSources(t)
 	checked := slices.Clone(noFigures)
 	for _, f := range figures(t) {
@@ -163,9 +149,9 @@ func TestRunbookNumbers(t *testing.T) {
 	}
 	for _, phrase := range checked {
 		if !strings.Contains(text, phrase) {
-			t.Errorf("the page does not say %q", phrase)
+			t.Errorf("no page says %q", phrase)
 		}
-		text = strings.ReplaceAll(text, phrase, "…")
+		text = strings.Replace(text, phrase, "…", 1)
 	}
 	for _, at := range quantity.FindAllStringIndex(text, -1) {
 		t.Errorf("no figure for %q", text[max(0, at[0]-40):at[1]])
@@ -175,27 +161,28 @@ func TestRunbookNumbers(t *testing.T) {
 // TestRunbookRareMessages: the code has those messages of the page that no drill waits for. They take minutes or days to
 // come, pass too soon, or are provoked by the tests of their packages.
 func TestRunbookRareMessages(t *testing.T) {
-	text, code := prose(t), newSources(t)
+	text, code := prose(t)+readFile(t, "docs/security.md"), newSources(t)
 	for folder, messages := range map[string][]string{
 		"internal/status": {
-			"is reached by way of … alone", "none of its nodes is heard of at the port of --wan-listen", "nodes that say they are of …",
-			"no node of another region answers at the addresses of --join-wan", "is back, and is being given what it lacks",
-			"the keys from before stay good until a restart", "there is no checkout until the owner of the database runs cartd migrate",
+			"is reached by way of … alone", "none of its nodes is heard of", "nodes that say they are of …",
+			"no node of another region answers", "not heard of since the start", "wait until another region is heard of",
+			"not all upgraded when last heard of", "what is new waits for …", "cannot be opened",
+			"the keys from before stay good", "until the owner of the database runs cartd migrate",
 		},
-		"internal/node/customerkey": {"the customer keys differ, and both have made carts", "is not the one that made the customers' carts in the store"},
+		"internal/node/customerkey": {"both have made carts", "is not the one that made the customers' carts"},
 		"gossip":                    {"link-identity", "link-wire", "gossip-label"},
 		"cart":                      {"the store has no room", "unusually many carts have expired", "await durability"},
 		"cart/postgres": {
 			"sslmode does not protect the connection to the database", "the password of the database is sent in plain text",
-			"its tables are missing", "set pool_mode of the connection pooler …", "behind a connection pooler the URL cannot set it …",
+			"its tables are missing", "… connection pooler …", "this role may not add",
 		},
 		"cart/sqlite": {"batch … cannot be read", "in the table journal: …"},
-		"api":         {"rate-limited", "overloaded", "unmatched"},
+		"api":         {"rate-limited", "overloaded", "unmatched", "has reached a daily limit"},
 	} {
 		literals := code.literals(folder)
 		for _, message := range messages {
 			if !strings.Contains(text, "`"+message+"`") {
-				t.Errorf("the page does not print %q", message)
+				t.Errorf("no page prints %q", message)
 			}
 			for part := range strings.SplitSeq(message, "…") {
 				if !strings.Contains(literals, strings.TrimSpace(part)) {

@@ -103,20 +103,20 @@ func (r *recovery) deleteByHand(path string) {
 	query(r.t, r.url, "DELETE "+r.row(path)+" RETURNING ''")
 }
 
-// unavailable checks that all nodes answer for a cart as a section says they do while it is missing.
-func (r *recovery) unavailable(section, path string) {
+// unavailable checks that all nodes answer for a cart as the page says they do while it is missing.
+func (r *recovery) unavailable(path string) {
 	r.t.Helper()
 	for _, n := range r.region.nodes {
 		a := n.must("GET", path, "")
-		r.o.Section(section).Says(fmt.Sprintf("answer %d `%s`", a.status, filepath.Base(a.problem.Type)))
+		r.o.Section("The database is lost").Says(fmt.Sprintf("answer %d `%s`", a.status, filepath.Base(a.problem.Type)))
 	}
 }
 
 // finish checks that the database has all carts as soon as the page says so. Then it kills the nodes and has new ones audited,
 // which know the database alone.
 func (r *recovery) finish() {
-	done := r.o.Section("When it is done")
-	done.Run("cartd status")
+	done := r.o.Section("The database is lost")
+	done.Inline("until cartd status…").Succeeds()
 	for path, shown := range r.want {
 		if shown != "404" && !r.has(5432, path) {
 			r.t.Errorf("it is said to be done, and the database lacks %s", path)
@@ -124,7 +124,7 @@ func (r *recovery) finish() {
 	}
 	z := r.region.node(0).status()
 	z.Store.Recovering = true // as it was, for too short a time to be sure to see it
-	done.Shows(r.o.Start("cartd status --admin "+nodesSay(r.t, &z)).Exits(int(exitAtRisk)), "at risk", "is back, and is being given what it lacks")
+	done.Shows(r.o.Start("cartd status --admin "+nodesSay(r.t, &z)).Exits(int(exitAtRisk)), "at risk", "is being given what it lacks")
 
 	r.shop.Stop()
 	for _, n := range r.region.nodes { // the last writes of the shoppers, which SIGKILL would not wait for
@@ -142,17 +142,17 @@ func (r *recovery) finish() {
 // still its machine is lost. All is done with one base backup.
 func recoverFromTheArchive(t *testing.T, o *handbook.Operator) {
 	r := newRecovery(t, o)
-	prepare, second, lost := o.Section("PostgreSQL: recovery to a point in time"), o.Section("From a second server"), o.Section("From the archive")
+	prepare, second, lost := o.Section("Backing up PostgreSQL"), o.Section("From a second server"), o.Section("From the archive")
 	prepare.Run("archive_mode")
-	prepare.Run("pg_basebackup")
+	prepare.Inline("pg_basebackup …").Succeeds()
 
 	deleted := r.coldCart()
 	o.Set("UNTIL", r.now())
 	r.deleteByHand(deleted)
 	second.Run("archive_mode = off")
-	second.Run("cartd restore")
+	second.Inline("cartd restore …").Succeeds()
 	rehearse(t, o, "postgres:///cartd?port=5433", deleted)
-	second.Run("rm -r")
+	second.Inline("pg_ctl stop …").Succeeds()
 	if !r.has(5432, deleted) {
 		t.Error("the deleted cart is not back")
 	}
@@ -162,28 +162,28 @@ func recoverFromTheArchive(t *testing.T, o *handbook.Operator) {
 
 	later := r.coldCart() // at the end of the log, which is not archived
 	r.do("pg_ctl stop -m immediate")
-	r.unavailable("The database is lost", later)
+	r.unavailable(later)
 	lost.Run("ls -t")
 	lost.Run("recovery.signal")
 	if r.has(5433, later) {
 		t.Error("the recovery went beyond UNTIL")
 	}
-	lost.Run("rm -r")
+	lost.Inline("if pg_ctl status…").Succeeds()
 	o.Set("UNTIL", "2200-01-01 00:00:00+00")
 	if said, code := lost.Start("recovery.signal").Wait(); code == 0 {
 		t.Errorf("a recovery to a time that the log does not reach succeeded:\n%s", said)
 	}
 	o.Set("UNTIL", "")
 	for range 2 { // both give the archive the same last piece of the old timeline
-		lost.Run("rm -r")
+		lost.Inline("if pg_ctl status…").Succeeds()
 		lost.Run("recovery.signal")
 	}
 	if !r.has(5433, later) {
 		t.Error("the recovery lacks what was written after the second server and the first try had branched off")
 	}
-	r.unavailable("The database is lost", later)
-	lost.Run("whatever starts")
-	o.Section("When it is done").Run("cartd status")
+	r.unavailable(later)
+	lost.Inline("pg_ctl stop …").Succeeds()
+	o.Section("The database is lost").Inline("until cartd status…").Succeeds()
 	lost.Inline(`rm -rf "$PGDATA.lost" "$PGDATA.timeline"`).Succeeds()
 
 	last := r.coldCart()
@@ -197,7 +197,7 @@ func recoverFromTheArchive(t *testing.T, o *handbook.Operator) {
 	if !r.has(5433, last) {
 		t.Error("the second recovery lacks what was archived after the first")
 	}
-	lost.Run("whatever starts")
+	lost.Inline("pg_ctl stop …").Succeeds()
 	r.finish()
 }
 
@@ -205,7 +205,7 @@ func recoverFromTheArchive(t *testing.T, o *handbook.Operator) {
 func recoverFromADump(t *testing.T, o *handbook.Operator) {
 	r := newRecovery(t, o)
 	deleted, cold := r.coldCart(), r.coldCart()
-	o.Section("PostgreSQL: dumps").Run("pg_dump")
+	o.Section("Backing up PostgreSQL").Inline("pg_dump …").Succeeds()
 	r.deleteByHand(deleted)
 	o.Section("From a dump beside it").Run("pg_restore")
 	r.region.node(1).wantShown(map[string]string{deleted: r.want[deleted]})
@@ -219,7 +219,7 @@ func recoverFromADump(t *testing.T, o *handbook.Operator) {
 	r.loseMachine()
 	r.newServer()
 	r.shop.served()
-	r.unavailable("The database is lost", cold)
+	r.unavailable(cold)
 	restore := o.Section("From a dump").Start("RENAME")
 	await(t, "the cart is back", func() bool {
 		a := r.region.node(0).must("GET", cold, "")
@@ -238,25 +238,26 @@ func recoverFromADump(t *testing.T, o *handbook.Operator) {
 // The database is replaced by an empty one, twice: once there is a dump, and once there is none.
 func fillAnEmptyDatabase(t *testing.T, o *handbook.Operator) {
 	r := newRecovery(t, o)
-	s := o.Section("An empty database")
+	entry := readPage(t, "operations.md")
+	entry.Says(t, "The database was emptied", "was emptied", "`cartd database accept`")
 	replace := func(cold string) {
 		r.do("dropdb --force cartd; createdb --owner=cartd cartd")
-		awaitAnswer(t, s, "cartd status", int(exitAtRisk), s.Block("was emptied"))
-		r.unavailable("An empty database", cold)
+		r.do(`until [[ $(cartd status) == *"was emptied"* ]]; do sleep 0.25; done`)
+		r.unavailable(cold)
 		r.restingCart()
 		r.shop.served()
 	}
 
 	cold := r.coldCart()
-	o.Section("PostgreSQL: dumps").Run("pg_dump")
+	o.Section("Backing up PostgreSQL").Inline("pg_dump …").Succeeds()
 	replace(cold)
-	s.Shows(o.Section("From a dump beside it").Run("pg_restore"), "the database counts as whole again")
-	o.Section("When it is done").Run("cartd status")
+	o.Section("From a dump beside it").Run("pg_restore")
+	o.Section("The database is lost").Inline("until cartd status…").Succeeds()
 	r.region.node(0).wantShown(r.want)
 
 	cold = r.coldCart()
 	replace(cold)
-	s.Shows(s.Run("accept"), s.Block("is accepted"))
+	r.do("cartd database accept")
 	r.want[cold] = "404"
 	r.region.node(0).wantShown(r.want)
 	r.finish()

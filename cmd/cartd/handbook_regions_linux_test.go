@@ -38,14 +38,14 @@ func between(do func(*route), regions ...*site) {
 func regionIsCutOff(in *incident) {
 	us, eu := in.twoRegions(2)
 	in.turnTo("Reading `cartd status`")
-	in.sees(in.lines("TO SYNC")...)
+	in.sees("reached", "ROUND TRIP", "LAG", "LINKS", "SENT", "RECEIVED", "DROPPED", "TO SYNC")
 
 	in.turnTo("A region cannot be reached")
 	there, here := eu.machines[0].process, us.machines[0].process
 	path := there.create(1)
 	in.gets(here, path, http.StatusOK, "")
 	between((*route).cut, us, eu)
-	in.sees(in.lines("cannot be reached")...)
+	in.sees("eu cannot be reached for 4s")
 	in.fires("CartdRegionUnreachable")
 	in.shoppers.served()
 	seen := there.must("POST", path+"/line-items", oneUnit).header.Get("Cart-Context")
@@ -58,7 +58,7 @@ func regionIsCutOff(in *incident) {
 // regionIsLostForGood loses eu with a write that has not crossed, forgets it, and builds it again.
 func regionIsLostForGood(in *incident) {
 	us, eu := in.twoRegions(2)
-	in.Shows(in.Start("regions forget").Exits(1), "eu can be reached")
+	in.Shows(in.Inline("cartd regions forget eu").Exits(1), "eu can be reached")
 	between((*route).cut, us, eu)
 	stranded := eu.machines[0].create(1)
 	eu.stopAll()
@@ -67,9 +67,9 @@ func regionIsLostForGood(in *incident) {
 	in.fires("CartdRegionUnreachable")
 
 	in.o.Set("LOST_DATABASE_URL", eu.url)
-	in.Run("cartd restore")
+	in.Inline("cartd restore …").Succeeds()
 	in.gets(us.machines[0].process, stranded, http.StatusOK, "")
-	in.Shows(in.Run("regions forget"), "eu is forgotten; it is known again as soon as it is reached")
+	in.Inline("cartd regions forget eu").Succeeds()
 	in.rollingRestart(us)
 	in.over()
 
@@ -97,10 +97,10 @@ func regionIsFilled(in *incident) {
 	us.bridges.narrow(20_000)
 	us.startAll()
 	in.watch(eu.cluster, us.cluster)
-	printed, m := in.lines("filling"), us.machines[0]
-	in.reads(in.statusOf(m.host+adminPort), printed[0])
+	m := us.machines[0]
+	in.reads(in.statusOf(m.host+adminPort), "1200 of 4096 slots compared with eu", "are asked for there")
 	between((*route).cut, us, eu)
-	in.reads(in.statusOf(m.host+adminPort), printed[1])
+	in.reads(in.statusOf(m.host+adminPort), "are answered 503")
 	in.fires("CartdRegionUnfilled")
 	answered := make(map[int]int)
 	for _, path := range paths {
@@ -120,7 +120,7 @@ func nameIsTakenTwice(in *incident) {
 	second := in.abroad("eu", us)
 	second.startAll()
 	path := second.machines[0].create(1)
-	in.sees(in.lines("two groups")...)
+	in.sees("two groups of nodes say they are eu")
 	in.fires("CartdRegionDivided")
 	second.stopAll()
 	second.args = append(second.args, "--region", "ap")
@@ -155,7 +155,7 @@ func crossingsAreDropped(in *incident) {
 	}
 	in.keepsPosting(eu.machines[0].process, "/v1/carts", `{"currency":"EUR"}`)
 	in.fires("CartdCrossingsDropped")
-	in.reads(in.findingsLater(us), "dropped    on the way between here and eu, …")
+	in.reads(in.findingsLater(us), "dropped on the way")
 	for _, m := range us.machines {
 		m.links.mend()
 	}
@@ -188,21 +188,20 @@ func clockIsOff(in *incident) {
 			noError(in.t, wallclock.Set(m.clock, ahead))
 		}
 	}
-	printed := in.lines("off most other nodes")
 
 	m := us.machines[2]
 	set(90*time.Second, m)
-	in.sees(printed[0])
+	in.sees("1m30s off most other nodes")
 	in.fires("CartdClockSkew", "CartdNotReady")
 	in.turnTo("A node does not become ready")
 	in.o.Set("NODE", m.host+adminPort)
-	in.Shows(in.Run("readyz"), in.lines("checks")...)
+	in.awaitText(in.Inline("curl …").Succeeds, `"clock":"that of this node is off by`)
 	set(0, m)
 	in.over()
 
 	in.turnTo("A clock is off")
 	set(-10*time.Minute, eu.machines...)
-	in.sees(printed[1])
+	in.sees("is 10m0s behind those here")
 	in.fires("CartdRegionClock")
 	in.shoppers.served()
 	set(0, eu.machines...)

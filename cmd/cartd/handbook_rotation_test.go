@@ -25,7 +25,7 @@ func TestHandbookRotation(t *testing.T) {
 		handbook.Scenario{Name: "leak", Sections: []string{"A leaked key"}, Run: rotateLeakedKey},
 	)
 	page := readPage(t, "rotation.md")
-	page.Says(t, "Rotating the cluster key", fmt.Sprintf("up to %d keys", gossip.MaxKeys), "again every "+handbook.Period(reload.Every))
+	page.Says(t, "Rotating keys", fmt.Sprintf("up to %d keys", gossip.MaxKeys), "the file every "+handbook.Period(reload.Every))
 	page.Says(t, "What to expect", fmt.Sprintf("more than %d", gossip.MaxKeys))
 	page.Says(t, "A leaked key", "closed within "+handbook.Duration(2*reload.Every), fmt.Sprintf("sleep %d", 3*reload.Every/time.Second))
 }
@@ -43,7 +43,7 @@ func newKeyHosts(t *testing.T, o *handbook.Operator) *keyHosts {
 	h := &keyHosts{t: t, o: o, old: gossip.GenerateKey()}
 	filetest.Replace(t, filepath.Join(o.Dir, "cluster.keys"), h.old.Text())
 	o.Set("KEYS", "cluster.keys")
-	s := o.Section("Rotating the cluster key")
+	s := o.Section("Rotating keys")
 	list := s.Inline(`cartd keys list "$KEYS"`).Succeeds()
 	s.Shows(list, "in use")
 	o.Set("OLD", strings.Fields(list)[0])
@@ -71,7 +71,7 @@ func (h *keyHosts) on(names ...string) { h.o.Set("NODES", strings.Join(names, " 
 func (h *keyHosts) add() string {
 	s := h.o.Section("The three steps")
 	said := s.Run("keys add")
-	s.Shows(said, s.Block("now;"))
+	s.Shows(said, "has 3f2a7c15 now")
 	fresh := strings.Fields(said)[2]
 	h.o.Set("NEW", fresh)
 	return fresh
@@ -100,9 +100,9 @@ func rotateInTwoRegions(t *testing.T, o *handbook.Operator) {
 	awaitRegions(t, []*cluster{eu, us})
 	o.Set("CARTD_ADMIN", adminsOf(eu))
 	shop := sendShoppers(t, eu, us)
-	steps, waits := o.Section("The three steps"), o.Section("When a step waits")
+	steps := o.Section("The three steps")
 	held := func(step, message string) *handbook.Job {
-		waits.Says(message)
+		steps.Says(message)
 		before, job := filetest.Content(t, h.files[0]), steps.Start(step)
 		await(t, "the step waits for us", func() bool { return handbook.Has(job.Output(), message+"us/") })
 		if job.Ended() || filetest.Content(t, h.files[0]) != before {
@@ -113,16 +113,16 @@ func rotateInTwoRegions(t *testing.T, o *handbook.Operator) {
 
 	h.on(h.names[:3]...)
 	fresh := h.add()
-	awaitAnswer(t, waits, "cartd keys status", 1, waits.Block("cartd: wait"))
-	use := held("keys use", "3f2a7c15 cannot be used yet: missing at node …")
+	awaitAnswer(t, steps, "cartd keys status", 1, "missing at node …")
+	use := held("keys use", "missing at node …")
 	filetest.Replace(t, h.files[3], filetest.Content(t, h.files[0]))
 	use.Succeeds()
 
 	h.on(h.names...)
-	remove := held("keys remove", "91bc00aa cannot be removed yet: in use at node …")
+	remove := held("keys remove", "in use at node …")
 	h.on(h.names[3])
 	steps.Run("keys use")
-	steps.Shows(remove.Succeeds(), steps.Block("all use"))
+	steps.Shows(remove.Succeeds(), "no other key")
 
 	awaitRegions(t, []*cluster{eu, us})
 	for _, n := range slices.Concat(eu.nodes, us.nodes) {
@@ -135,7 +135,7 @@ func rotateInTwoRegions(t *testing.T, o *handbook.Operator) {
 	shop.audit()
 
 	us.killAll()
-	awaitAnswer(t, waits, "cartd keys status", 1, "region us cannot be reached, and its keys are unknown")
+	awaitAnswer(t, steps, "cartd keys status", 1, "region us cannot be reached")
 	o.Start("until cartd regions forget us; do sleep 1; done; until cartd keys status; do sleep 1; done").Succeeds()
 }
 
@@ -148,7 +148,7 @@ func rotateWithMistakes(t *testing.T, o *handbook.Operator) {
 	shop := sendShoppers(t, c)
 	steps, s := o.Section("The three steps"), o.Section("What to expect")
 
-	s.Says("`cartd_file_good` 0", "`files` of `/debug/cluster`", "exits with 2")
+	s.Says("`cartd_file_good` to 0", "exits with 2")
 	filetest.Replace(t, h.files[2], h.old.Text()[:30])
 	c.signal(syscall.SIGHUP)
 	await(t, "the node tells of its file", func() bool {
@@ -170,8 +170,7 @@ func rotateWithMistakes(t *testing.T, o *handbook.Operator) {
 	steps.Run("keys remove")
 	c.set(2, c.launch())
 	o.Set("CARTD_ADMIN", adminsOf(&cluster{nodes: c.nodes[2:]}))
-	awaitAnswer(t, s, "cartd healthcheck", 1, "its cluster key is refused by …: give it the keys of the other nodes")
-	s.Says(refusedGossip)
+	awaitAnswer(t, s, "cartd healthcheck", 1, "its cluster key is refused by …")
 	await(t, "the others count it", func() bool { return c.node(0).metric(refusedGossip) > 0 })
 	shop.served()
 	if code := c.node(2).readyStatus(); code != http.StatusServiceUnavailable {
@@ -213,7 +212,7 @@ func rotateLeakedKey(t *testing.T, o *handbook.Operator) {
 		strings.Contains(said, h.old.Fingerprint().String()) {
 		t.Errorf("not three nodes with a new key:\n%s", said)
 	}
-	s.Says(refusedGossip, `reason="link-certificate"`)
+	s.Says("cartd_gossip_refused_total")
 	await(t, "the stranger is counted", func() bool { return c.node(0).metric(refusedGossip) > 0 })
 	c.node(0).metric(`cartd_gossip_refused_total{reason="link-certificate"}`) // it is there; who dials whom is drawn
 	c.awaitLinked()

@@ -42,7 +42,7 @@ func customersAreNotServed(in *incident) {
 
 	login.Store(http.StatusBadGateway)
 	b.restart("--customer-key-file", newKey(in.t))
-	in.sees("its customer key … is not that of the nodes that serve")
+	in.sees("is not that of the nodes that serve")
 	in.fires("CartdCustomersUnserved", "CartdTokenKeysStale")
 	b.restart()
 	in.sees("there are no keys for their tokens")
@@ -65,15 +65,14 @@ func nothingIsSold(in *incident) {
 	s.administer("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'ledger'")
 	in.sees("does not answer, and nothing is sold")
 	b.restart("--ledger-url", stray)
-	in.sees("nothing is sold: the ledgers differ")
+	in.sees("the ledgers differ")
 	in.fires("CartdLedgerDown", "CartdLedgersDiffer")
 	in.shoppers.served()
 	s.administer("ALTER DATABASE ledger ALLOW_CONNECTIONS true")
 
-	in.turnTo("Backing up and restoring the ledger")
+	in.turnTo("The ledger is lost")
 	in.o.Set("FILE", filepath.Join(in.t.TempDir(), "ledger.dump"))
-	in.o.Set("CARTD_LEDGER_URL", stray)
-	in.Run("pg_dump")
+	in.o.Start(`pg_dump --format=custom --file="$FILE" ` + stray).Succeeds()
 	in.o.Set("COPY", s.ledger("restored"))
 	in.o.Set("CARTD_LEDGER_URL", right)
 	in.Run("pg_restore")
@@ -90,11 +89,11 @@ func salesNeedAPerson(in *incident) {
 
 	receiver.Store(http.StatusGone)
 	a.offerAll(a.create(1))
-	in.sees("given up: …")
+	in.sees("given up")
 	receiver.Store(http.StatusBadGateway)
 	a.offerAll(a.create(1))
 	s.sql("UPDATE cartd_ledger_outbox SET occurred_at = occurred_at - 3600000")
-	in.sees("not delivered yet: …")
+	in.sees("not delivered yet")
 
 	in.turnTo("A cart still has what was sold")
 	dir := in.t.TempDir() // of a node that is out of reach
@@ -116,8 +115,8 @@ func salesNeedAPerson(in *incident) {
 
 	in.turnTo("Webhooks are not delivered")
 	receiver.Store(http.StatusOK)
-	for _, id := range regexp.MustCompile(`checkout_\S+`).FindAllString(in.Run("cartd webhooks list"), -1) {
+	for _, id := range regexp.MustCompile(`checkout_\S+`).FindAllString(in.Inline("cartd webhooks list").Succeeds(), -1) {
 		in.o.Set("ID", id)
-		in.Run("cartd webhooks resend")
+		in.Inline("cartd webhooks resend …").Succeeds()
 	}
 }

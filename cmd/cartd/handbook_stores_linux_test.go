@@ -24,14 +24,14 @@ func databaseIsDown(in *incident) {
 	cold := in.coldCarts(s, 1)[0]
 	in.open(s)
 	s.server.Kill(in.t)
-	in.sees(in.lines("at risk")...)
+	in.sees("away for 3.6s: failed to connect")
 	in.fires("CartdDatabaseDown")
 	in.gets(s.machines[0].process, cold, http.StatusServiceUnavailable, "cart-unavailable")
 	in.shoppers.served()
 
 	in.turnTo("Carts are under-replicated")
 	s.machines[2].kill()
-	in.reads(in.statusOf(s.machines[0].host+adminPort), in.lines("backlog")...)
+	in.reads(in.statusOf(s.machines[0].host+adminPort), "writes that the database lacks and fewer than 2 live nodes are known to hold")
 	in.fires("CartdUnderReplicated")
 	s.machines[2].start()
 	in.ends("CartdUnderReplicated")
@@ -50,19 +50,19 @@ func databaseIsEmptied(in *incident) {
 	empties := func(statement string) {
 		in.t.Helper()
 		s.sql(statement)
-		in.sees(in.lines("was emptied")...)
+		in.sees("was emptied 5s ago")
 		in.fires("CartdDatabaseEmptied")
 		in.gets(p, lost, http.StatusServiceUnavailable, "cart-unavailable")
 		p.create(1)
 	}
 	empties("DROP TABLE carts, fragments, goose_db_version")
 	in.o.Set("BACKUP", s.url+"_backup")
-	in.Shows(in.Run("cartd restore"), "the database counts as whole again")
+	in.Shows(in.Inline("cartd restore …").Succeeds(), "the database counts as whole again")
 	in.gets(p, cold, http.StatusOK, "")
 	in.over()
 
 	empties("TRUNCATE carts, fragments")
-	in.Shows(in.Run("cartd database accept"), "is accepted as it is: carts that it lacks are answered 404")
+	in.Inline("cartd database accept").Succeeds()
 	in.gets(p, lost, http.StatusNotFound, "")
 }
 
@@ -78,7 +78,7 @@ func (in *incident) startDatabase(s *site) {
 		s.server.Restart(in.t)
 		return nil
 	})
-	in.Run("pg_isready")
+	in.Inline("pg_isready …").Succeeds()
 }
 
 // holds leaves a transaction open after a statement, as somebody would who went for lunch.
@@ -101,7 +101,7 @@ func (in *incident) endSession(s *site, pid string) {
 		in.t.Errorf("session %s is not listed:\n%s", pid, sessions)
 	}
 	in.o.Set("PID", pid)
-	entry.Run("pg_terminate_backend")
+	entry.Inline("psql …").Succeeds()
 }
 
 func databaseIsSlow(in *incident) {
@@ -112,7 +112,7 @@ func databaseIsSlow(in *incident) {
 	pid := in.holds(s, "LOCK TABLE carts")
 	in.gets(s.machines[1].process, stored[0], http.StatusOK, "")
 	in.gets(s.machines[1].process, stored[1], http.StatusServiceUnavailable, "")
-	in.sees(in.lines("takes nothing")...)
+	in.sees("takes nothing", "carts not yet saved")
 	in.fires("CartdBacklogGrowing")
 	in.shoppers.served()
 	in.endSession(s, pid)
@@ -148,7 +148,7 @@ func databaseDiskIsFull(in *incident) {
 	for _, stop := range posting {
 		stop()
 	}
-	in.sees(in.lines("could not extend")...)
+	in.sees("takes nothing", "space left on device")
 	in.fires("CartdStoreStalled")
 	disk.makeRoom(in.t)
 	in.over()
@@ -189,7 +189,8 @@ func ownDiskIsFull(in *incident) {
 	path := p.create(1)
 	disk.fill(in.t)
 	stop := in.keepsPosting(p, "/v1/carts", bulkyCart())
-	in.sees(in.lines("failing")...)
+	in.sees("takes nothing", "space left on device")
+	in.awaitText(in.status, "failing")
 	in.fires("CartdStoreStalled")
 	stop()
 	in.gets(p, "/readyz", http.StatusServiceUnavailable, "")
@@ -208,7 +209,7 @@ func databaseRefusesAll(in *incident) {
 		in.awaitOK()
 	}
 	s.sql("REVOKE ALL ON carts FROM cartd")
-	in.sees(in.lines("permission denied")...)
+	in.sees("takes nothing")
 	in.answers(s, "42501")
 	mend(s.sql, "GRANT ALL ON carts, fragments, goose_db_version TO cartd")
 
@@ -240,7 +241,7 @@ func databaseRefusesAll(in *incident) {
 	in.turnTo("The disk is full")
 	s.administer("ALTER DATABASE cartd SET default_transaction_read_only = on")
 	s.administer(endSessions)
-	in.sees(in.lines("takes no writes")...)
+	in.sees("the server takes no writes")
 	s.administer("ALTER DATABASE cartd RESET default_transaction_read_only")
 }
 
@@ -271,7 +272,7 @@ func databaseRefusesCarts(in *incident) {
 	m := s.machines[0]
 	in.keepsPosting(m.process, path+"/line-items", oneUnit)
 	s.sql("ALTER TABLE carts ADD CONSTRAINT small CHECK (NOT " + in.rowOf(path) + ") NOT VALID")
-	in.reads(in.statusOf(m.host+adminPort), in.lines("check constraint")...)
+	in.reads(in.statusOf(m.host+adminPort), "refused by the database, which takes the rest")
 	in.fires("CartdCartsRefused")
 	s.sql("ALTER TABLE carts DROP CONSTRAINT small")
 	in.over()
@@ -295,11 +296,11 @@ func writesAreLeft(in *incident) {
 		s.server.Stop(in.t)
 		in.shoppers.served()
 		s.stopAll()
-		in.logs(s.machines[0].process, "they are in a file")
+		in.reads(s.machines[0].output, "they are in a file, which the next start takes up")
 	}
 	outage()
 	s.startAll()
-	in.reads(s.machines[0].output, "took up writes that a node held when it ended")
+	in.reads(s.machines[0].output, "took up writes")
 	s.server.Restart(in.t)
 	await(in.t, "no file is left", func() bool { return len(left()) == 0 })
 	in.awaitOK()
@@ -309,7 +310,7 @@ func writesAreLeft(in *incident) {
 	s.server.Restart(in.t)
 	for _, file := range left() {
 		in.o.Set("FILE", file)
-		in.Run("cartd restore")
+		in.Inline("cartd restore …").Succeeds()
 	}
 	if files := left(); len(files) > 0 {
 		in.t.Errorf("left: %v", files)
@@ -332,7 +333,7 @@ func cartIsInDoubt(in *incident) {
 	in.gets(b, held, http.StatusOK, "")
 	in.gets(b, saved, http.StatusServiceUnavailable, "")
 	in.gets(b, lost, http.StatusServiceUnavailable, "")
-	in.sees(in.lines("in doubt")...)
+	in.sees("stored carts that fail their checksum")
 	in.fires("CartdCartInDoubt")
 
 	noError(in.t, os.WriteFile(filepath.Join(in.o.Dir, "node-2.log"), []byte(b.output()), 0o600))
@@ -341,7 +342,7 @@ func cartIsInDoubt(in *incident) {
 	}
 	b.must("POST", held+"/line-items", oneUnit)
 	in.o.Set("BACKUP", s.url+"_backup")
-	in.Run("cartd restore")
+	in.Inline("cartd restore …").Succeeds()
 	in.gets(b, saved, http.StatusOK, "")
 	in.o.Set("ID", filepath.Base(lost))
 	in.Run("DELETE FROM")

@@ -1,4 +1,4 @@
-# A region of three nodes on a PostgreSQL that is there already. docs/operations.md says under "On Kubernetes" what to make
+# A region of three nodes on a PostgreSQL that is there already. docs/deployment.md says under "Kubernetes" what to make
 # first, two Secrets and an image, and how to apply this.
 apiVersion: apps/v1
 kind: StatefulSet

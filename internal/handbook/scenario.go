@@ -4,6 +4,7 @@ package handbook
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -102,11 +103,15 @@ func (s Section) Start(part string) *Job {
 	return s.o.Start(b.text)
 }
 
-// Inline starts a command that the section has in its text, between backticks.
+// Inline starts a command that the section has in its text, between backticks. A "…" at the end stands for the rest of it.
 func (s Section) Inline(command string) *Job {
 	s.o.tb.Helper()
-	s.Says("`" + command + "`")
-	return s.o.Start(command)
+	pattern := strings.ReplaceAll(regexp.QuoteMeta(command), "…", "[^`]*")
+	found := regexp.MustCompile("`(" + pattern + ")`").FindStringSubmatch(oneLine(s.o.page.text[s.heading]))
+	if found == nil {
+		s.o.tb.Fatalf("%s, %q has no command %q", s.o.page.path, s.heading, command)
+	}
+	return s.o.Start(found[1])
 }
 
 func (s Section) find(part string, commands bool) block {
