@@ -22,8 +22,11 @@ func (e Event) observed(d Dot) bool {
 // events.
 func (e Event) begin(s *State) (*Delta, Dot) {
 	dot := s.VV.Next(e.Replica)
-	ends := VV{dot, {dot.Replica, dot.Seq - 1}}
-	d := &Delta{}
+	begun := &struct { // one allocation
+		delta Delta
+		ends  [2]Dot
+	}{ends: [2]Dot{dot, {dot.Replica, dot.Seq - 1}}}
+	d, ends := &begun.delta, begun.ends[:]
 	d.VV = ends[:1:1]
 	if dot.Seq > 1 {
 		d.Base = ends[1:]
@@ -250,6 +253,9 @@ func (e Event) Forget(s *State, d *Delta, before Timestamp) {
 
 // ForgetWhere is Forget for the operations of which old holds for all records.
 func (e Event) ForgetWhere(s *State, d *Delta, old func(Operation) bool) {
+	if !slices.ContainsFunc(s.Operations, func(o Operation) bool { return o.Spent && old(o) }) {
+		return
+	}
 	var forgotten, cancelled Dots
 	for o := s.Operations; len(o) > 0; {
 		group := o[:o.aliases()]

@@ -102,6 +102,9 @@ func (m *merger) mergeLines(z []*Line) []*Line {
 			continue
 		}
 		switch c := strings.Compare(a[0].Key, b[0].Key); {
+		case c < 0 && m.aAsIs():
+			n, _ := findLine(a, b[0].Key)
+			z, a = append(z, a[:n]...), a[n:]
 		case c < 0:
 			z, a = append(z, m.keepLine(a[0], m.bKills, m.keepA)), a[1:]
 		case c > 0:

@@ -73,12 +73,13 @@ func (o Operations) aliases() int {
 // and the smallest dot is that under the context.
 func (o Operations) muted(observed func(Dot) bool) Dots {
 	var muted Dots
-	for len(o) > 0 {
-		group := o[:o.aliases()]
-		o = o[len(group):]
-		if len(group) == 1 {
+	for len(o) > 1 {
+		if o[0].ID != o[1].ID {
+			o = o[1:]
 			continue
 		}
+		group := o[:o.aliases()]
+		o = o[len(group):]
 		counted := slices.ContainsFunc(group, func(a Operation) bool { return a.Spent })
 		for _, a := range group {
 			if a.Spent || !observed(a.Dot) {

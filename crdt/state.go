@@ -59,15 +59,15 @@ func (s *State) weightLike(like *State) Weight {
 	if len(before) > 0 {
 		w = like.Weight()
 	}
-	for _, l := range s.Lines {
-		switch {
-		case len(before) > 0 && l == before[0]:
-			before = before[1:]
-			continue
-		case len(before) > 0 && l.Key == before[0].Key: // no line ever goes
+	for lines := s.Lines; len(lines) > 0; lines = lines[1:] {
+		n := sharedLines(lines, before)
+		if lines, before = lines[n:], before[n:]; len(lines) == 0 {
+			break
+		}
+		if len(before) > 0 && lines[0].Key == before[0].Key { // no line ever goes
 			w, before = w.minus(before[0].weight()), before[1:]
 		}
-		w = w.plus(l.weight())
+		w = w.plus(lines[0].weight())
 	}
 	return w
 }
@@ -112,7 +112,7 @@ func (s *State) derive(like *State) {
 	} else {
 		s.muted = s.Operations.muted(func(Dot) bool { return true })
 	}
-	if slices.EqualFunc(s.Lines, like.Lines, samePlace) {
+	if samePlaces(s.Lines, like.Lines) {
 		s.order = like.order
 	} else {
 		s.order = s.orderLike(like)
@@ -120,30 +120,40 @@ func (s *State) derive(like *State) {
 	s.weight = s.weightLike(like)
 }
 
-func samePlace(a, b *Line) bool { return a == b || a.First == b.First && a.Key == b.Key }
+// samePlaces reports whether a and b are the same lines, shown in the same order.
+func samePlaces(a, b []*Line) bool {
+	if len(a) != len(b) {
+		return false
+	}
+	for i := sharedLines(a, b); i < len(a); i += 1 + sharedLines(a[i+1:], b[i+1:]) {
+		if a[i].First != b[i].First || a[i].Key != b[i].Key {
+			return false
+		}
+	}
+	return true
+}
 
 // orderLike sorts the lines, beginning with the order that they had in like: a line that is new is
 // most often the last, and nothing remains to be done.
 func (s *State) orderLike(like *State) []int32 {
 	moved := make([]int32, len(like.Lines)) // index in like -> index here
-	order := make([]int32, 0, len(s.Lines))
-	added := make([]int32, 0, 1)
+	order := make([]int32, len(like.order), len(s.Lines))
+	unsure := max(len(order)-1, 0) // from where on order may be wrong
 	k := 0
 	for i, l := range s.Lines {
-		for k < len(like.Lines) && like.Lines[k].Key < l.Key {
-			k++
+		if k == len(like.Lines) || l != like.Lines[k] && l.Key != like.Lines[k].Key { // no line ever goes
+			order = append(order, int32(i))
+			continue
 		}
-		if k < len(like.Lines) && like.Lines[k].Key == l.Key {
-			moved[k] = int32(i)
-			k++
-		} else {
-			added = append(added, int32(i))
+		if l != like.Lines[k] && l.First != like.Lines[k].First {
+			unsure = 0
 		}
+		moved[k] = int32(i)
+		k++
 	}
-	for _, i := range like.order {
-		order = append(order, moved[i])
+	for at, i := range like.order {
+		order[at] = moved[i]
 	}
-	order = append(order, added...)
 	compare := func(i, k int32) int {
 		a, b := s.Lines[i], s.Lines[k]
 		if c := cmp.Compare(a.First, b.First); c != 0 {
@@ -151,7 +161,7 @@ func (s *State) orderLike(like *State) []int32 {
 		}
 		return cmp.Compare(i, k)
 	}
-	if !slices.IsSortedFunc(order, compare) {
+	if !slices.IsSortedFunc(order[unsure:], compare) {
 		slices.SortFunc(order, compare)
 	}
 	return order
