@@ -76,14 +76,14 @@ func (s *Service) write(ctx context.Context, q *Request, edit editing) (Result, 
 			return err
 		}
 		ch = s.push(r, made.Delta, from, made.State, q.Durability)
-		if result.State = ch.state; ch.state.Erased { // by a peer, while it was made
+		if result.Before, result.State = from, ch.state; ch.state.Erased { // by a peer, while it was made
 			ch = nil
 			return ErrNotFound
 		}
 		return nil
 	})
 	switch {
-	case errors.Is(err, &Error{Reason: NotDurable}):
+	case err != nil && errors.Is(err, &Error{Reason: NotDurable}):
 		return Result{}, err
 	case ch != nil:
 		if err := s.awaitSafe(ctx, r, ch, q.Durability); err != nil {
@@ -103,6 +103,7 @@ func (s *Service) write(ctx context.Context, q *Request, edit editing) (Result, 
 		return Result{}, ErrNotFound
 	}
 	result.State, result.Reached = s.shown(r.durable, q.Access), reached
+	result.Before = result.State
 	return result, nil
 }
 

@@ -32,38 +32,6 @@ func (s *Service) shown(state *State, a Access) *State {
 	return s.moment().Show(state)
 }
 
-// Rendering is what a caller makes of a state to show it. It is kept with the cart and may be handed out to many.
-type Rendering interface {
-	Size() int // in memory, in bytes
-}
-
-// Render is Read for who wants the rendering of the state, not the state: it calls render only where the cart has changed
-// since, or was not asked for in a while.
-func (s *Service) Render(ctx context.Context, id ID, a Access, c *Context, render func(ID, *State) Rendering) (Rendering, error) {
-	r, err := s.read(ctx, id, a, c)
-	if err != nil {
-		blank, err := s.blank(ctx, id, a, s.hide(ctx, id, a, c, err))
-		if err != nil {
-			return nil, err
-		}
-		return render(id, blank), nil
-	}
-	defer r.mu.Unlock()
-	state := s.shown(r.durable, a)
-	summarized := s.summarizes(state)
-	if r.rendering != nil && r.summarized == summarized && state == r.durable {
-		return r.rendering, nil
-	}
-	r.mu.Unlock() // a large cart takes a while
-	rendering := render(id, state)
-	r.mu.Lock()
-	if r.durable == state && r.phase != evicted {
-		r.rendering, r.summarized = rendering, summarized
-		s.resized(r)
-	}
-	return rendering, nil
-}
-
 // read returns the resident cart, locked, whose durable state the caller may have.
 func (s *Service) read(ctx context.Context, id ID, a Access, c *Context) (*resident, error) {
 	r, err := s.acquireSeen(ctx, id, a, c)

@@ -25,6 +25,7 @@ func (q *Request) commands() rules.Request {
 // Result is the answer to a request.
 type Result struct {
 	State    *State // durable, and after all steps
+	Before   *State // that the steps found; nil where they made the cart
 	Steps    []StepResult
 	Replayed bool // every step had been executed before
 	Reached  Reached

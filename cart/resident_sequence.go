@@ -11,12 +11,13 @@ import (
 // sequence is the states that a resident cart goes through.
 type sequence struct {
 	// latest is what commands observe: everything that this residence knows. durable is what
-	// readers see: the newest state in this residence's sequence whose events are all safe. Both
-	// are nil while the cart is packed, and durable is nil before the first event is safe.
+	// readers see: the newest state in this residence's sequence whose events are all safe, and nil
+	// before the first one is.
 	latest, durable *State
 	unsafe          []*change   // the changes between durable and latest, oldest first
 	outbound        *crdt.Delta // the durable changes that other regions are to be sent
 	overtaken       bool        // durable has changes that are safe, and lacks others before them that are not
+	display         display
 }
 
 // change is a step in the sequence of a residence, on its way to being safe.
@@ -25,6 +26,7 @@ type change struct {
 	state    *State        // that it led to
 	delta    *crdt.Delta   // the step to it; nil where it is the whole cart
 	events   extent        // what its delta reaches up to
+	alone    [1]*change    // room for the list of unsafe changes, which is most often this one
 	author   bool          // this node made it
 	holders  []uint64      // other nodes that have it
 	safe     bool          // so many have it, or the store
@@ -45,6 +47,9 @@ func (r *resident) push(c *change) {
 	if c.safe && len(r.unsafe) == 0 {
 		r.show(c)
 	} else {
+		if r.unsafe == nil {
+			r.unsafe = c.alone[:0]
+		}
 		r.unsafe = append(r.unsafe, c)
 		r.overtake()
 	}
@@ -73,6 +78,7 @@ func (r *resident) reveal(state *State) {
 		for _, guest := range rules.Guests(r.durable, time.Time{}) { // who erased it may not have known of all
 			r.service.rejoinAfter(guest, rejoinDelay)
 		}
+		r.display.tally = nil
 	}
 	r.service.noticeMerged(r.id, state)
 	r.durable = state

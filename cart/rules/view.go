@@ -24,13 +24,22 @@ type View struct {
 	TotalQuantity int64
 	Subtotal      int64 // of the lines that have a price, in minor units
 	Warnings      []string
+	LineCount     int   // lines in the cart
+	MaxQuantity   int64 // on one of them
 
-	state *State
+	// Partial says that Lines has only those that a change has touched, and Removed those that it took out of the cart.
+	Partial bool
+	Removed []LineID
+
+	state    *State
+	overflow bool   // Subtotal leaves out a line
+	checksum uint64 // of all lines, where the view is partial
 }
 
 // LineView is a line that is in the cart.
 type LineView struct {
 	ID          LineID
+	Position    int // among all lines of the cart, from 0; only in a partial view
 	SKU         string
 	Quantity    int64
 	UnitPrice   int64 // minor units; see HasPrice
@@ -44,38 +53,59 @@ type LineView struct {
 
 // Read fills v with the cart of id at the state s, as limits would have it.
 func (v *View) Read(id ID, s *State, limits Limits) {
-	*v = View{ID: id, Currency: CurrencyOf(s), Lines: v.Lines[:0], Codes: v.Codes[:0], Warnings: v.Warnings[:0], state: s}
-	overflow := false
+	v.begin(id, s)
 	for l := range s.Ordered() {
-		q := s.Quantity(l)
-		if q <= 0 {
-			continue
+		if q := s.Quantity(l); q > 0 {
+			line := lineViewOf(l, q)
+			v.Lines = append(v.Lines, line)
+			v.count(&line.ID, q, line.UnitPrice, limits)
 		}
-		line := LineView{ID: lineIDOf(l.Key), Quantity: q, line: l}
-		line.SKU, line.options = splitKey(l.Key)
-		if line.UnitPrice, line.HasPrice = priceOf(l.Registers); line.HasPrice {
-			line.Subtotal, line.HasSubtotal = multiply(q, line.UnitPrice)
-			sum, ok := add(v.Subtotal, line.Subtotal)
-			if line.HasSubtotal && ok {
-				v.Subtotal = sum
-			} else {
-				overflow = true
-			}
-		}
-		if q > limits.Quantity {
-			v.Warnings = append(v.Warnings, "the line "+line.ID.String()+" holds more than "+strconv.FormatInt(limits.Quantity, 10)+" units")
-		}
-		v.Lines = append(v.Lines, line)
-		v.TotalQuantity, _ = add(v.TotalQuantity, q)
 	}
-	v.Codes = codesOf(v.Codes, s)
-	if len(v.Lines) > limits.Lines {
+	v.end(limits)
+}
+
+func lineViewOf(l *crdt.Line, quantity int64) LineView {
+	line := LineView{ID: lineIDOf(l.Key), Quantity: quantity, line: l}
+	line.SKU, line.options = splitKey(l.Key)
+	if price, ok := priceOf(l.Registers); ok {
+		line.UnitPrice, line.HasPrice = price, true
+		line.Subtotal, line.HasSubtotal = multiply(quantity, price)
+	}
+	return line
+}
+
+// begin fills v with what there is to a cart beside its lines.
+func (v *View) begin(id ID, s *State) {
+	v.Reset()
+	v.ID, v.Currency, v.Codes, v.state = id, CurrencyOf(s), codesOf(v.Codes, s), s
+}
+
+// count adds a line to the totals. Its price is 0 where it has none.
+func (v *View) count(id *LineID, quantity, price int64, limits Limits) {
+	v.LineCount++
+	v.MaxQuantity = max(v.MaxQuantity, quantity)
+	v.TotalQuantity, _ = add(v.TotalQuantity, quantity)
+	amount, fits := multiply(quantity, price)
+	if fits {
+		v.Subtotal, fits = add(v.Subtotal, amount)
+	}
+	if !fits {
+		v.overflow = true
+	}
+	if quantity > limits.Quantity {
+		v.Warnings = append(v.Warnings, "the line "+id.String()+" holds more than "+strconv.FormatInt(limits.Quantity, 10)+" units")
+	}
+}
+
+// end adds the warnings about the whole cart, once all lines are counted.
+func (v *View) end(limits Limits) {
+	if v.LineCount > limits.Lines {
 		v.Warnings = append(v.Warnings, "the cart has more than "+strconv.Itoa(limits.Lines)+" lines")
 	}
 	if len(v.Codes) > MaxCodes {
 		v.Warnings = append(v.Warnings, "the cart has more than "+strconv.Itoa(MaxCodes)+" discount codes")
 	}
-	if overflow {
+	if v.overflow {
 		v.Warnings = append(v.Warnings, "the subtotal leaves out lines whose amount is too large")
 	}
 }
@@ -84,7 +114,7 @@ func (v *View) Read(id ID, s *State, limits Limits) {
 func (v *View) Reset() {
 	clear(v.Lines)
 	clear(v.Codes)
-	*v = View{Lines: v.Lines[:0], Codes: v.Codes[:0], Warnings: v.Warnings[:0]}
+	*v = View{Lines: v.Lines[:0], Codes: v.Codes[:0], Warnings: v.Warnings[:0], Removed: v.Removed[:0]}
 }
 
 // multiply returns a·b of factors that are not negative, and whether it fits.
@@ -154,6 +184,9 @@ func metadataOf(registers crdt.Registers) iter.Seq2[string, string] {
 // shown is a checksum of the terms of all lines. In a customer's cart their order has no part in it, since a merge changes that. A
 // guest's has the same context in every release.
 func (v *View) shown() (sum uint64) {
+	if v.Partial {
+		return v.checksum
+	}
 	_, anyOrder := v.Customer()
 	var inOrder xxhash.Digest
 	inOrder.Reset()
@@ -167,8 +200,10 @@ func (v *View) shown() (sum uint64) {
 	return sum + inOrder.Sum64()
 }
 
+const termsSize = 32 // bytes
+
 // terms returns what a shopper decides by: which line it is, its quantity and its price.
-func (l *LineView) terms() (b [32]byte) {
+func (l *LineView) terms() (b [termsSize]byte) {
 	price := int64(-1)
 	if l.HasPrice {
 		price = l.UnitPrice

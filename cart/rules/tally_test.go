@@ -1,0 +1,74 @@
+package rules
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"cartd/crdt"
+)
+
+// Between any two states of a cart, the changed lines make the one view of the other, and all else is as in a whole view.
+// Two replicas share keys and have clocks apart, so that lines are muted and move.
+func TestTallyAgreesWithView(t *testing.T) {
+	limits := Limits{Lines: 3, Quantity: 4} // for warnings
+	rapid.Check(t, func(rt *rapid.T) {
+		now := newClock().now
+		authors := []author{{t, 1, now.Add(time.Hour)}, {t, 2, now.Add(time.Minute)}}
+		first := author{t, 3, now}.create(Token{})
+		if rapid.Bool().Draw(rt, "a customer's") {
+			event := crdt.Event{Replica: 3, At: first.Lifetime.Updated + 1}
+			d := event.Touch(first)
+			event.Write(d, registerCustomer, "ada", false)
+			first = after(first, d)
+		}
+		for i := range rapid.SampledFrom([]int{0, 2, MaxOperations + 9}).Draw(rt, "lines") {
+			first = author{t, 3, now}.apply(first, addN(fmt.Sprint(i), 1))
+		}
+		latest, states := []*State{first, first}, []*State{first}
+		var tally Tally
+		for range 20 {
+			who, sku := rapid.IntRange(0, 1).Draw(rt, "who"), rapid.SampledFrom([]string{"1", "50", "5A", "B"}).Draw(rt, "sku")
+			priced := Add{Line: bySKU(sku), Quantity: 1, Details: Details{UnitPrice: &Money{int64(7 + who), "EUR"}}}
+			commands := []Command{addN(sku, 2), nil, priced, setN(sku, 5), takeOff(sku, 1), remove(sku), Clear{}, PutCode{sku}}
+			if i := rapid.IntRange(0, len(commands)-1).Draw(rt, "command"); commands[i] == nil {
+				latest[who] = crdt.Join(latest[who], latest[1-who])
+			} else {
+				q := Request{Key: rapid.SampledFrom([]string{fmt.Sprint(sku, i), ""}).Draw(rt, "key"), Steps: stepsOf(commands[i : i+1])}
+				if made, err := authors[who].editor().Apply(t.Context(), latest[who], q); err == nil { // else the key was reused
+					latest[who] = made.State
+				}
+			}
+			states = append(states, latest[who])
+			checkChange(rt, &tally, states[rapid.IntRange(0, len(states)-1).Draw(rt, "before")], latest[who], limits)
+		}
+	})
+}
+
+func checkChange(t *rapid.T, tally *Tally, before, after *State, limits Limits) {
+	var was, want, got View
+	was.Read(ID{}, before, limits)
+	want.Read(ID{}, after, limits)
+	seen, _ := ParseContext(ID{}, string(was.AppendContext(nil)))
+	if !tally.Shows(seen, before) || tally.Shows(seen, after) != slices.Equal(before.VV, after.VV) {
+		t.Fatalf("the context of %v is taken for that of %v, or not for its own", before.VV, after.VV)
+	}
+	tally.ReadChange(&got, ID{}, before, after, limits)
+	lines := slices.DeleteFunc(was.Lines, func(l LineView) bool {
+		return slices.Contains(got.Removed, l.ID) || slices.ContainsFunc(got.Lines, func(c LineView) bool { return c.ID == l.ID })
+	})
+	for _, l := range got.Lines {
+		lines = slices.Insert(lines, l.Position, l)
+	}
+	if !slices.EqualFunc(lines, want.Lines, func(a, b LineView) bool { return a.terms() == b.terms() }) || got.shown() != want.shown() {
+		t.Fatalf("from %s to %s: %+v", linesOf(before), linesOf(after), got)
+	}
+	got.Lines, got.Removed, got.Partial, got.checksum = want.Lines, nil, false, 0
+	if !reflect.DeepEqual(got, want) {
+		t.Fatalf("%+v, not %+v", got, want)
+	}
+}
