@@ -3,17 +3,21 @@ package api
 import (
 	"bytes"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync"
 
 	"cartd/cart"
+	"cartd/internal/accept"
 )
 
 // scratch is what answering a request needs and the next one can use again.
 type scratch struct {
-	view cart.View
-	text []byte
-	body []byte // of the answer
+	parser parser
+	view   cart.View
+	unseen bool // the view leaves out lines that the client may never have seen, so it gets no context
+	text   []byte
+	body   []byte // of the answer
 }
 
 var scratches = sync.Pool{New: func() any { return new(scratch) }}
@@ -24,6 +28,7 @@ const maxKept = 1 << 20
 func (c *scratch) release() {
 	if cap(c.body) <= maxKept {
 		c.view.Reset() // it would keep the cart in memory
+		c.parser, c.unseen = parser{pointer: c.parser.pointer[:0]}, false
 		scratches.Put(c)
 	}
 }
@@ -31,13 +36,15 @@ func (c *scratch) release() {
 // rendering is a cart as it is sent.
 type rendering struct {
 	body                 []byte
-	context, tag, length []string // values of headers
+	context, tag, length []string      // values of headers
+	compressed           func() []byte // returns the body so, where it is long
 }
 
 // rendering returns what the body of c, which shows the view, is sent as. It is valid as long as that body is.
 func (c *scratch) rendering(service *cart.Service) rendering {
 	c.body = append(c.body, '\n')
-	z := rendering{body: c.body}
+	var z rendering
+	z.setBody(c.body)
 	b := service.AppendContext(c.text[:0], &c.view)
 	context := len(b)
 	b = appendETag(b, c.view.Version(), variantOf(service, &c.view))
@@ -46,26 +53,37 @@ func (c *scratch) rendering(service *cart.Service) rendering {
 	c.text = b
 	text := string(b)
 	values := []string{text[:context], text[context:tag], text[tag:]}
-	if context > 0 {
+	if context > 0 && !c.unseen {
 		z.context = values[:1:1]
 	}
 	z.tag, z.length = values[1:2:2], values[2:3:3]
 	return z
 }
 
-// render makes the answer to all who read a cart for as long as it stays as it is.
+func (z *rendering) setBody(body []byte) {
+	if z.body = body; len(body) >= longAnswer {
+		z.compressed = sync.OnceValue(func() []byte { return compress(body) })
+	}
+}
+
+// render makes the answer to all who read or follow a cart for as long as it stays as it is.
 func (s *Server) render(id cart.ID, state *cart.State) cart.Rendering {
 	c := scratches.Get().(*scratch)
 	defer c.release()
 	c.view.Read(id, state, s.service.Limits())
 	c.body = appendCart(c.body[:0], &c.view, nil)
 	z := c.rendering(s.service)
-	z.body = bytes.Clone(z.body)
+	z.setBody(bytes.Clone(z.body))
 	return &z
 }
 
 // Size implements cart.Rendering.
-func (z *rendering) Size() int { return 256 + cap(z.body) }
+func (z *rendering) Size() int {
+	if z.compressed != nil { // which may be made later, and at worst be as long
+		return 256 + 2*cap(z.body)
+	}
+	return 256 + cap(z.body)
+}
 
 // Header values that are always the same. A client may keep a cart to ask whether it is still true, and
 // nobody else may; an answer with a token is kept by no one.
@@ -75,6 +93,8 @@ var (
 	onPeers      = [...][]string{1: {"peers=1"}, 2: {"peers=2"}, 3: {"peers=3"}, 4: {"peers=4"}}
 	cacheControl = []string{"private, no-cache"}
 	noStore      = []string{"no-store"}
+	byEncoding   = []string{"Accept-Encoding"}
+	inGzip       = []string{"gzip"}
 )
 
 // durabilityHeader says what holds a write, or is nil where there was none.
@@ -99,25 +119,56 @@ func (z *rendering) identify(h http.Header) {
 }
 
 // write sends the answer to a write, which reached that durability, or to a read, which reached none.
-func (z *rendering) write(w http.ResponseWriter, status int, reached cart.Reached) {
+func (z *rendering) write(w http.ResponseWriter, r *http.Request, status int, reached cart.Reached) {
 	h := w.Header()
 	z.identify(h)
-	h["Content-Length"], h["Content-Type"] = z.length, contentType
 	if held := durabilityHeader(reached); held != nil {
 		h["Cart-Durability"] = held
 	}
 	if status == http.StatusCreated {
 		h["Cache-Control"] = noStore
 	}
+	z.send(w, r, status)
+}
+
+// writeNotModified tells a reader that it has this rendering.
+func (z *rendering) writeNotModified(w http.ResponseWriter) {
+	if z.identify(w.Header()); z.compressed != nil {
+		vary(w.Header(), byEncoding)
+	}
+	w.WriteHeader(http.StatusNotModified)
+}
+
+// send sends the body, compressed where it is long and the client accepts that. What was just created never is: a cart comes
+// with its token, and limitWrites charges a checkout by the length of its answer.
+func (z *rendering) send(w http.ResponseWriter, r *http.Request, status int) {
+	h, body, length := w.Header(), z.body, z.length
+	if z.compressed != nil && status != http.StatusCreated {
+		if vary(h, byEncoding); accept.Gzip(r.Header) {
+			body = z.compressed()
+			h["Content-Encoding"], length = inGzip, lengthOf(body)
+		}
+	}
+	h["Content-Length"], h["Content-Type"] = length, contentType
 	w.WriteHeader(status)
-	w.Write(z.body) // the client may be gone; there is nobody to tell
+	w.Write(body) // the client may be gone; there is nobody to tell
+}
+
+func lengthOf(body []byte) []string { return []string{strconv.Itoa(len(body))} }
+
+// vary adds to the headers of a request that its answer depends on.
+func vary(h http.Header, names []string) {
+	if others := h["Vary"]; others != nil {
+		names = slices.Concat(others, names)
+	}
+	h["Vary"] = names
 }
 
 // writeJSON sends an answer that is no version of a cart, and that nobody is to keep.
-func writeJSON(w http.ResponseWriter, status int, body []byte) {
+func writeJSON(w http.ResponseWriter, r *http.Request, status int, body []byte) {
 	body = append(body, '\n')
-	h := w.Header()
-	h["Content-Type"], h["Cache-Control"], h["Content-Length"] = contentType, noStore, []string{strconv.Itoa(len(body))}
-	w.WriteHeader(status)
-	w.Write(body) // the client may be gone; there is nobody to tell
+	z := rendering{length: lengthOf(body)}
+	z.setBody(body)
+	w.Header()["Cache-Control"] = noStore
+	z.send(w, r, status)
 }

@@ -14,6 +14,12 @@ import (
 // pricing is whether a caller's prices, titles and images are taken.
 type pricing bool
 
+// only returns the steps of a body that is one command.
+func (p *parser) only(c cart.Command) []cart.Step {
+	p.step[0].Command = c
+	return p.step[:]
+}
+
 func (p *parser) money() *cart.Money {
 	m := &cart.Money{}
 	var amount, currency bool

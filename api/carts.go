@@ -37,7 +37,7 @@ func (s *Server) CreateCart(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Location", "/v1/carts/"+id.String())
 	c.body = appendCart(c.body[:0], &c.view, &token)
 	z := c.rendering(s.service)
-	z.write(w, http.StatusCreated, result.Reached)
+	z.write(w, r, http.StatusCreated, result.Reached)
 }
 
 // GetCart reads a cart.
@@ -54,11 +54,10 @@ func (s *Server) GetCart(w http.ResponseWriter, r *http.Request, cartID CartID) 
 	}
 	z := shown.(*rendering)
 	if matches(r.Header["If-None-Match"], z.tag[0]) {
-		z.identify(w.Header())
-		w.WriteHeader(http.StatusNotModified)
+		z.writeNotModified(w)
 		return
 	}
-	z.write(w, http.StatusOK, cart.Reached{})
+	z.write(w, r, http.StatusOK, cart.Reached{})
 }
 
 // EraseCart deletes a cart for good.
@@ -72,7 +71,7 @@ func (s *Server) EraseCart(w http.ResponseWriter, r *http.Request, cartID CartID
 		if s.checkouts != nil { // which erases the cart, too
 			erase = s.checkouts.Erase
 		}
-		reached, err = erase(ctx, q)
+		reached, err = erase(ctx, &q)
 	}
 	if err != nil {
 		s.fail(w, r, err)
@@ -85,14 +84,14 @@ func (s *Server) EraseCart(w http.ResponseWriter, r *http.Request, cartID CartID
 // UpdateCart changes note, e-mail address or metadata.
 func (s *Server) UpdateCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	s.changeByBody(w, r, cartID, func(p *parser) []cart.Step {
-		return []cart.Step{{Command: p.cartPatch()}}
+		return p.only(p.cartPatch())
 	})
 }
 
 // AddLineItem adds units of a product.
 func (s *Server) AddLineItem(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	s.changeByBody(w, r, cartID, func(p *parser) []cart.Step {
-		return []cart.Step{{Command: p.lineItem(callerOf(w).pricing())}}
+		return p.only(p.lineItem(callerOf(w).pricing()))
 	})
 }
 
@@ -138,7 +137,7 @@ func (s *Server) ApplyOperations(w http.ResponseWriter, r *http.Request, cartID 
 	}
 	c.body = appendResults(c.body[:0], &c.view, operations, result.Steps)
 	z := c.rendering(s.service)
-	z.write(w, http.StatusOK, result.Reached)
+	z.write(w, r, http.StatusOK, result.Reached)
 }
 
 // lineOf names the line of a path. Text that is not an id names no line that there could be.

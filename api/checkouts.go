@@ -26,7 +26,7 @@ func (s *Server) OpenCheckout(w http.ResponseWriter, r *http.Request, cartID Car
 	if opened.Created {
 		status = http.StatusCreated
 	}
-	writeJSON(w, status, CheckoutJSON(opened.Checkout))
+	writeJSON(w, r, status, CheckoutJSON(opened.Checkout))
 }
 
 func (s *Server) open(w http.ResponseWriter, r *http.Request, cartID CartID) (opened checkout.Opened, err error) {
@@ -104,5 +104,5 @@ func (s *Server) answerCheckout(w http.ResponseWriter, r *http.Request, checkout
 		s.fail(w, r, err)
 		return
 	}
-	writeJSON(w, http.StatusOK, CheckoutJSON(c))
+	writeJSON(w, r, http.StatusOK, CheckoutJSON(c))
 }

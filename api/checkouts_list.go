@@ -29,7 +29,7 @@ func (s *Server) ListCheckouts(w http.ResponseWriter, r *http.Request) {
 	}
 	b := appendList([]byte(`{"checkouts":`), page, appendCheckout)
 	b = appendNonEmpty(append(b, `,"next_cursor":`...), cursorOf(q))
-	writeJSON(w, http.StatusOK, append(b, '}'))
+	writeJSON(w, r, http.StatusOK, append(b, '}'))
 }
 
 func checkoutQueryOf(r *http.Request) (checkout.Query, error) {

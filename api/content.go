@@ -15,8 +15,14 @@ import (
 // maxBody bounds the body of a request, in bytes.
 const maxBody = 64 << 10
 
-// parse prepares to read the body of a request, which has come: await is in front. An empty one is of no type.
+// parse prepares to read the body of a request.
 func parse(r *http.Request) (*parser, error) {
+	data, err := contentOf(r)
+	return &parser{data: data}, err
+}
+
+// contentOf returns the body of a request, which has come: await is in front. An empty one is of no type.
+func contentOf(r *http.Request) ([]byte, error) {
 	kind, _, err := single(r, "Content-Type")
 	if err != nil {
 		return nil, err
@@ -28,7 +34,7 @@ func parse(r *http.Request) (*parser, error) {
 	a, _ := r.Body.(*arrival)
 	switch {
 	case r.ContentLength == 0, a != nil && a.Len() == 0 && a.err == nil:
-		return &parser{}, nil
+		return nil, nil
 	case kind != contentType[0] && !isJSON(kind, r.Method):
 		return nil, &problem{kind: unsupportedMediaType, detail: "the Content-Type has to be application/json"}
 	case encoding != "" && encoding != "identity":
@@ -42,7 +48,7 @@ func parse(r *http.Request) (*parser, error) {
 	case a.err != nil:
 		return nil, &problem{kind: malformedRequest, detail: "the body ended early"}
 	}
-	return &parser{data: bytes.TrimPrefix(a.Bytes(), []byte("\ufeff"))}, nil
+	return bytes.TrimPrefix(a.Bytes(), []byte("\ufeff")), nil
 }
 
 // isJSON reports whether a media type says that a body is in JSON, and in UTF-8.

@@ -48,14 +48,18 @@ func (s *Server) MergeCart(w http.ResponseWriter, r *http.Request) {
 	}
 	c := scratches.Get().(*scratch)
 	defer c.release()
-	c.view.Read(result.Cart, result.State, s.service.Limits())
+	seen := contextFor(r, result.Cart)
+	if seen == nil || q.DryRun { // she comes from the guest's cart, or is to keep hers as it is
+		result.Before = nil
+	}
+	s.show(c, w, r, result.Cart, result.Before, result.State, seen)
 	c.body = appendMerged(c.body[:0], &c.view, q.Guest, result.Lines)
 	if q.DryRun { // no node will ever have this state, so it has no context
-		writeJSON(w, http.StatusOK, c.body)
+		writeJSON(w, r, http.StatusOK, c.body)
 		return
 	}
 	z := c.rendering(s.service)
-	z.write(w, http.StatusOK, result.Reached)
+	z.write(w, r, http.StatusOK, result.Reached)
 }
 
 // merge returns no less of her cart than the client has seen. Which cart that is, only the guest's currency tells.

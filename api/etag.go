@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"iter"
-	"slices"
 	"strings"
 
 	"cartd/cart"
@@ -88,8 +87,7 @@ func ownWarnings(service *cart.Service, v *cart.View) []string {
 		return nil
 	}
 	differs := func(n, limit, usual int64) bool { return limit != usual && n > min(limit, usual) }
-	own := differs(int64(len(v.Lines)), int64(limits.Lines), int64(usual.Lines)) ||
-		slices.ContainsFunc(v.Lines, func(l cart.LineView) bool { return differs(l.Quantity, limits.Quantity, usual.Quantity) })
+	own := differs(int64(v.LineCount), int64(limits.Lines), int64(usual.Lines)) || differs(v.MaxQuantity, limits.Quantity, usual.Quantity)
 	if !own || !service.AllKnow(rules.WireRules) {
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"strings"
 	"time"
 
 	"cartd/cart"
@@ -89,9 +90,9 @@ func (s *Server) FollowCart(w http.ResponseWriter, r *http.Request, cartID CartI
 }
 
 // following reads a request for events, and the id of the last one that its client has got.
-func (s *Server) following(w http.ResponseWriter, r *http.Request, cartID string) (q *cart.Request, last string, err error) {
+func (s *Server) following(w http.ResponseWriter, r *http.Request, cartID string) (q cart.Request, last string, err error) {
 	if q, err = s.request(w, r, cartID); err != nil {
-		return nil, "", err
+		return q, "", err
 	}
 	if ticket, err := cart.ParseTicket(q.Cart, r.URL.Query().Get("ticket")); err == nil {
 		q.Access.Ticket = &ticket
@@ -122,17 +123,18 @@ func (s *Server) newStream(w http.ResponseWriter) *stream {
 
 // cart sends an event with the cart, unless the last one that the client has got was the same.
 func (t *stream) cart(event string, id cart.ID, state *cart.State, last string) (open bool) {
-	c := scratches.Get().(*scratch)
-	defer c.release()
-	c.view.Read(id, state, t.server.service.Limits())
-	c.text = t.server.service.AppendContext(c.text[:0], &c.view)
-	if last != "" && string(c.text) == last {
+	z := t.server.service.RenderState(id, state, t.server.render).(*rendering)
+	seen := strings.Join(z.context, "")
+	if last != "" && seen == last {
 		return true
 	}
+	c := scratches.Get().(*scratch)
+	defer c.release()
 	c.body = append(append(c.body[:0], "event: "...), event...)
-	c.body = append(append(c.body, "\nid: "...), c.text...)
-	c.body = appendCart(append(c.body, "\ndata: "...), &c.view, nil)
-	return t.write(append(c.body, "\n\n"...))
+	c.body = append(append(c.body, "\nid: "...), seen...)
+	c.body = append(append(c.body, "\ndata: "...), z.body...) // which ends its line
+	c.body = append(c.body, '\n')
+	return t.write(c.body)
 }
 
 // end sends the last event, if there is one for what has ended the stream. Else the client comes back, and is told why if it still is so.
@@ -205,5 +207,5 @@ func (s *Server) CreateTicket(w http.ResponseWriter, r *http.Request, cartID Car
 	}
 	b := append(append(make([]byte, 0, 128), `{"ticket":"`...), ticket.String()...)
 	b = appendTime(append(b, `","expires_at":`...), ticket.Expires())
-	writeJSON(w, http.StatusCreated, append(b, '}'))
+	writeJSON(w, r, http.StatusCreated, append(b, '}'))
 }

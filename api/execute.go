@@ -2,6 +2,7 @@ package api
 
 import (
 	"net/http"
+	"slices"
 
 	"cartd/cart"
 )
@@ -14,7 +15,7 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, cartID string, s
 	var result cart.Result
 	if err == nil {
 		q.Steps = []cart.Step{step}
-		result, err = s.execute(c, w, r, q)
+		result, err = s.execute(c, w, r, &q)
 	}
 	if err != nil {
 		s.fail(w, r, err)
@@ -22,7 +23,7 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, cartID string, s
 	}
 	c.body = appendCart(c.body[:0], &c.view, nil)
 	z := c.rendering(s.service)
-	z.write(w, http.StatusOK, result.Reached)
+	z.write(w, r, http.StatusOK, result.Reached)
 }
 
 // changeByBody applies the commands that read finds in the body, and answers with the cart.
@@ -36,14 +37,16 @@ func (s *Server) changeByBody(w http.ResponseWriter, r *http.Request, cartID str
 	}
 	c.body = appendCart(c.body[:0], &c.view, nil)
 	z := c.rendering(s.service)
-	z.write(w, http.StatusOK, result.Reached)
+	z.write(w, r, http.StatusOK, result.Reached)
 }
 
 func (s *Server) executeBody(c *scratch, w http.ResponseWriter, r *http.Request, cartID string, read func(*parser) []cart.Step) (cart.Result, error) {
-	p, err := parse(r)
+	content, err := contentOf(r)
 	if err != nil {
 		return cart.Result{}, err
 	}
+	p := &c.parser
+	p.data = content
 	steps := read(p)
 	if err := p.verdict(steps, s.service.Limits()); err != nil {
 		return cart.Result{}, err
@@ -53,7 +56,7 @@ func (s *Server) executeBody(c *scratch, w http.ResponseWriter, r *http.Request,
 		return cart.Result{}, err
 	}
 	q.Steps = steps
-	result, err := s.execute(c, w, r, q)
+	result, err := s.execute(c, w, r, &q)
 	return result, p.layout.explain(err)
 }
 
@@ -68,6 +71,9 @@ func (s *Server) execute(c *scratch, w http.ResponseWriter, r *http.Request, q *
 	if result.Replayed {
 		w.Header().Set("Idempotent-Replayed", "true")
 	}
-	c.view.Read(q.Cart, result.State, s.service.Limits())
+	if q.Context == nil && slices.ContainsFunc(result.Steps, func(step cart.StepResult) bool { return step.Replayed }) {
+		result.Before = nil // the client asks what they changed the first time
+	}
+	s.show(c, w, r, q.Cart, result.Before, result.State, q.Context)
 	return result, nil
 }

@@ -43,8 +43,8 @@ func crossOrigin(origins []string) func(http.Handler) http.Handler {
 		AllowedMethods: []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"},
 		AllowedHeaders: []string{"*"}, // monitoring adds its own, and a browser that may not send one sends nothing
 		ExposedHeaders: []string{
-			"Cart-Context", "Cart-Durability", "ETag", "Idempotent-Replayed", "Location", "RateLimit", "RateLimit-Policy",
-			"Retry-After", "X-Request-Id",
+			"Cart-Context", "Cart-Durability", "ETag", "Idempotent-Replayed", "Location", "Preference-Applied", "RateLimit",
+			"RateLimit-Policy", "Retry-After", "X-Request-Id",
 		},
 		MaxAge: 2 * 60 * 60, // seconds; Chromium keeps it for no longer
 	})

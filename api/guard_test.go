@@ -354,6 +354,7 @@ func TestCrossOrigin(t *testing.T) {
 		}
 		for _, name := range []string{
 			"Cart-Context", "Etag", "Location", "Ratelimit", "Ratelimit-Policy", "Retry-After", "X-Request-Id", "Cart-Durability", "Idempotent-Replayed",
+			"Preference-Applied",
 		} {
 			if !strings.Contains(h.Get("Access-Control-Expose-Headers"), name) {
 				t.Errorf("%s is not exposed: %v", name, h)

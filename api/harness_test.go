@@ -108,6 +108,9 @@ func (s *shop) send(r *http.Request) answer {
 	w := httptest.NewRecorder()
 	s.handler.ServeHTTP(w, r)
 	a := answer{t: s.t, status: w.Code, header: w.Header(), body: w.Body.Bytes()}
+	if a.header.Get("Content-Encoding") == "gzip" {
+		a.body = gunzip(s.t, a.body)
+	}
 	s.hold(r, a)
 	return a
 }

@@ -37,7 +37,7 @@ func appendCartFields(b []byte, v *cart.View, token *cart.Token, stage cart.Stag
 		if i > 0 {
 			b = append(b, ',')
 		}
-		b = appendLine(b, &v.Lines[i], v.Currency)
+		b = appendLine(b, &v.Lines[i], v.Currency, v.Partial)
 	}
 	b = append(b, `],"discount_codes":`...)
 	b = appendStrings(b, v.Codes)
@@ -57,6 +57,9 @@ func appendCartFields(b []byte, v *cart.View, token *cart.Token, stage cart.Stag
 	b = appendTime(b, v.UpdatedAt())
 	b = append(b, `,"expires_at":`...)
 	b = appendTime(b, v.ExpiresAt())
+	if v.Partial {
+		b = appendList(append(b, `,"removed_line_item_ids":`...), v.Removed, func(b []byte, id cart.LineID) []byte { return appendID(b, id) })
+	}
 	if len(v.Warnings) > 0 {
 		b = append(b, `,"warnings":`...)
 		b = appendStrings(b, v.Warnings)
@@ -64,7 +67,7 @@ func appendCartFields(b []byte, v *cart.View, token *cart.Token, stage cart.Stag
 	return b
 }
 
-func appendLine(b []byte, l *cart.LineView, currency string) []byte {
+func appendLine(b []byte, l *cart.LineView, currency string, withPosition bool) []byte {
 	b = append(b, `{"id":"`...)
 	b, _ = l.ID.AppendText(b)
 	b = append(b, `","sku":`...)
@@ -83,6 +86,9 @@ func appendLine(b []byte, l *cart.LineView, currency string) []byte {
 	b = appendAmount(b, l.Subtotal, l.HasSubtotal, currency)
 	b = append(b, `,"metadata":`...)
 	b = appendPairs(b, l.Metadata())
+	if withPosition {
+		b = strconv.AppendInt(append(b, `,"position":`...), int64(l.Position), 10)
+	}
 	return append(b, '}')
 }
 

@@ -275,7 +275,7 @@ func requestID(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id := r.Header["X-Request-Id"]
 		if len(id) != 1 || !visible(id[0], 128) {
-			id = []string{process + strconv.FormatUint(requests.Add(1), 10)}
+			id = []string{string(strconv.AppendUint(append(make([]byte, 0, 40), process...), requests.Add(1), 10))}
 		}
 		w.Header()["X-Request-Id"] = id
 		next.ServeHTTP(w, r)

@@ -33,7 +33,7 @@ func (s *Server) ListCarts(w http.ResponseWriter, r *http.Request) {
 	}
 	b := appendList([]byte(`{"carts":`), page.Carts, s.appendFound)
 	b = appendNonEmpty(append(b, `,"next_cursor":`...), page.Next)
-	writeJSON(w, http.StatusOK, append(b, '}'))
+	writeJSON(w, r, http.StatusOK, append(b, '}'))
 }
 
 func searchOf(r *http.Request) (cart.Search, error) {
@@ -65,7 +65,7 @@ func (s *Server) ExplainCart(w http.ResponseWriter, r *http.Request, cartID Cart
 	}
 	b := s.appendListed([]byte(`{"cart":`), cart.Listed{ID: q.Cart, State: state})
 	b = appendList(append(b, `,"line_items":`...), rules.Explain(state), appendExplainedLine)
-	writeJSON(w, http.StatusOK, append(b, '}'))
+	writeJSON(w, r, http.StatusOK, append(b, '}'))
 }
 
 // ExportCustomer answers with all that is known of a customer.
@@ -93,7 +93,7 @@ func (s *Server) ExportCustomer(w http.ResponseWriter, r *http.Request, customer
 	}
 	b = appendList(append(b, `,"removed_line_items":`...), removed, appendRemoved)
 	b = appendList(append(b, `,"checkouts":`...), checkouts, appendCheckout)
-	writeJSON(w, http.StatusOK, append(b, '}'))
+	writeJSON(w, r, http.StatusOK, append(b, '}'))
 }
 
 func appendRemoved(b []byte, l cart.LineView) []byte {

@@ -69,7 +69,7 @@ type Cart struct {
 	// ID 128 bits in base64url, which nobody can guess.
 	ID string `json:"id"`
 
-	// LineItems In the order in which they were first added.
+	// LineItems In the order in which they were first added. A minimal answer has only those that changed.
 	LineItems []LineItem `json:"line_items"`
 
 	// MergedInto The customer's cart that it went into. Only where it is `merged`.
@@ -78,6 +78,9 @@ type Cart struct {
 	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
 	Metadata Metadata `json:"metadata"`
 	Note     *string  `json:"note"`
+
+	// RemovedLineItemIDs The lines that the change took out of the cart. In every minimal answer, and in no other.
+	RemovedLineItemIDs []string `json:"removed_line_item_ids,omitempty"`
 
 	// State Only the back office is shown carts that are not `active`.
 	State CartState `json:"state"`
@@ -209,7 +212,7 @@ type CreatedCart struct {
 	// ID 128 bits in base64url, which nobody can guess.
 	ID string `json:"id"`
 
-	// LineItems In the order in which they were first added.
+	// LineItems In the order in which they were first added. A minimal answer has only those that changed.
 	LineItems []LineItem `json:"line_items"`
 
 	// MergedInto The customer's cart that it went into. Only where it is `merged`.
@@ -218,6 +221,9 @@ type CreatedCart struct {
 	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
 	Metadata Metadata `json:"metadata"`
 	Note     *string  `json:"note"`
+
+	// RemovedLineItemIDs The lines that the change took out of the cart. In every minimal answer, and in no other.
+	RemovedLineItemIDs []string `json:"removed_line_item_ids,omitempty"`
 
 	// State Only the back office is shown carts that are not `active`.
 	State CartState `json:"state"`
@@ -324,6 +330,9 @@ type LineItem struct {
 	// Example: {"size":"M"}
 	Options LineItemOptions `json:"options"`
 
+	// Position Its index among all lines of the cart. Only in a minimal answer.
+	Position *int `json:"position,omitempty"`
+
 	// Quantity Units. Above the shop's limit only where concurrent writes summed up or it was lowered, which `warnings` tells.
 	//
 	// Example: 2
@@ -422,7 +431,7 @@ type MergedCart struct {
 	// ID 128 bits in base64url, which nobody can guess.
 	ID string `json:"id"`
 
-	// LineItems In the order in which they were first added.
+	// LineItems In the order in which they were first added. A minimal answer has only those that changed.
 	LineItems   []LineItem  `json:"line_items"`
 	MergeReport MergeReport `json:"merge_report"`
 
@@ -432,6 +441,9 @@ type MergedCart struct {
 	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
 	Metadata Metadata `json:"metadata"`
 	Note     *string  `json:"note"`
+
+	// RemovedLineItemIDs The lines that the change took out of the cart. In every minimal answer, and in no other.
+	RemovedLineItemIDs []string `json:"removed_line_item_ids,omitempty"`
 
 	// State Only the back office is shown carts that are not `active`.
 	State CartState `json:"state"`

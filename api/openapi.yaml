@@ -42,6 +42,19 @@ info:
     it counts once. After 503 and 429 wait for as many seconds as `Retry-After` says. A write that is answered with 2xx is
     durable.
 
+    ## Long carts
+
+    With `Prefer: return=minimal` the answer to a change leaves out the lines that stayed as they were. All else, the totals
+    too, is of the whole cart. Such an answer has `Preference-Applied` and `removed_line_item_ids`. To bring a copy of the cart up
+    to date, take out the lines that were removed or are in `line_items`, then put each of `line_items` in at its `position`.
+
+    Send the `Cart-Context` of that copy. Where the cart has changed since, by others or by an earlier try of the same request,
+    the answer is the whole cart. So is that of a node of an earlier release. A request without `Cart-Context` gets none with an
+    answer that leaves lines out, since a removal or a checkout under it would take what was never shown.
+
+    Answers of 8 KiB or more with the status 200 come in gzip where `Accept-Encoding` names it, under the same `ETag`; events do
+    not. Only the lines are compressed, those of each cart by themselves, so the length tells nothing of what the other fields say.
+
     ## Rates
 
     Callers without an API key, customers too, may make so many requests a second from one address, by default 20, and 40 at
@@ -270,6 +283,7 @@ paths:
         - $ref: '#/components/parameters/IfMatch'
         - $ref: '#/components/parameters/IfNoneMatch'
         - $ref: '#/components/parameters/CartDurability'
+        - $ref: '#/components/parameters/Prefer'
         - $ref: '#/components/parameters/RequestID'
       requestBody:
         required: true
@@ -350,6 +364,7 @@ paths:
         - $ref: '#/components/parameters/IfMatch'
         - $ref: '#/components/parameters/IfNoneMatch'
         - $ref: '#/components/parameters/CartDurability'
+        - $ref: '#/components/parameters/Prefer'
         - $ref: '#/components/parameters/RequestID'
       requestBody:
         required: true
@@ -383,6 +398,7 @@ paths:
         - $ref: '#/components/parameters/IfMatch'
         - $ref: '#/components/parameters/IfNoneMatch'
         - $ref: '#/components/parameters/CartDurability'
+        - $ref: '#/components/parameters/Prefer'
         - $ref: '#/components/parameters/RequestID'
       responses:
         '200': {$ref: '#/components/responses/Cart'}
@@ -414,6 +430,7 @@ paths:
         - $ref: '#/components/parameters/IfMatch'
         - $ref: '#/components/parameters/IfNoneMatch'
         - $ref: '#/components/parameters/CartDurability'
+        - $ref: '#/components/parameters/Prefer'
         - $ref: '#/components/parameters/RequestID'
       requestBody:
         required: true
@@ -450,6 +467,7 @@ paths:
         - $ref: '#/components/parameters/IfMatch'
         - $ref: '#/components/parameters/IfNoneMatch'
         - $ref: '#/components/parameters/CartDurability'
+        - $ref: '#/components/parameters/Prefer'
         - $ref: '#/components/parameters/RequestID'
       responses:
         '200': {$ref: '#/components/responses/Cart'}
@@ -481,6 +499,7 @@ paths:
         - $ref: '#/components/parameters/IfMatch'
         - $ref: '#/components/parameters/IfNoneMatch'
         - $ref: '#/components/parameters/CartDurability'
+        - $ref: '#/components/parameters/Prefer'
         - $ref: '#/components/parameters/RequestID'
       responses:
         '200': {$ref: '#/components/responses/Cart'}
@@ -505,6 +524,7 @@ paths:
         - $ref: '#/components/parameters/IfMatch'
         - $ref: '#/components/parameters/IfNoneMatch'
         - $ref: '#/components/parameters/CartDurability'
+        - $ref: '#/components/parameters/Prefer'
         - $ref: '#/components/parameters/RequestID'
       responses:
         '200': {$ref: '#/components/responses/Cart'}
@@ -536,6 +556,7 @@ paths:
         - $ref: '#/components/parameters/IfMatch'
         - $ref: '#/components/parameters/IfNoneMatch'
         - $ref: '#/components/parameters/CartDurability'
+        - $ref: '#/components/parameters/Prefer'
         - $ref: '#/components/parameters/RequestID'
       requestBody:
         required: true
@@ -551,6 +572,7 @@ paths:
             ETag: {$ref: '#/components/headers/ETag'}
             Cart-Durability: {$ref: '#/components/headers/CartDurability'}
             Idempotent-Replayed: {$ref: '#/components/headers/IdempotentReplayed'}
+            Preference-Applied: {$ref: '#/components/headers/PreferenceApplied'}
             RateLimit: {$ref: '#/components/headers/RateLimit'}
             RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
             X-Request-Id: {$ref: '#/components/headers/RequestID'}
@@ -951,7 +973,7 @@ paths:
         that would be three times as large as one may is refused, with 422 `size-limit`.
 
         A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
-        `Cart-Context` of either cart is heeded, and any other is ignored.
+        `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
       security:
         - Customer: []
         - {APIKey: [], CartCustomer: []}
@@ -961,6 +983,7 @@ paths:
           description: With `true` the answer shows what would become of her cart, and nothing changes.
           schema: {type: boolean, default: false}
         - $ref: '#/components/parameters/CartDurability'
+        - $ref: '#/components/parameters/Prefer'
         - $ref: '#/components/parameters/RequestID'
       requestBody:
         required: true
@@ -974,6 +997,7 @@ paths:
             Cart-Context: {$ref: '#/components/headers/CartContext'}
             ETag: {description: The version of her cart., schema: {type: string}}
             Cart-Durability: {description: What held the merge when it was answered., schema: {type: string}}
+            Preference-Applied: {$ref: '#/components/headers/PreferenceApplied'}
             RateLimit: {$ref: '#/components/headers/RateLimit'}
             RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
             X-Request-Id: {$ref: '#/components/headers/RequestID'}
@@ -1245,6 +1269,11 @@ components:
         and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
         `--durability` counts.
       schema: {type: string, pattern: '^(default|database|(database; ?)?regions=([1-9]|[1-5][0-9]|6[0-4]|all))$', example: default}
+    Prefer:
+      name: Prefer
+      in: header
+      description: With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored.
+      schema: {type: string}
     RequestID:
       name: X-Request-Id
       in: header
@@ -1283,6 +1312,9 @@ components:
         follows: `peers=2; regions=2`.
       required: true
       schema: {type: string, pattern: '^(database|peers=[1-9][0-9]*)(; regions=[1-9][0-9]*)?$'}
+    PreferenceApplied:
+      description: The answer has the changed lines alone. Absent where it has the whole cart.
+      schema: {type: string, enum: [return=minimal]}
     RetryAfter:
       description: Seconds to wait before the next attempt.
       required: true
@@ -1311,6 +1343,7 @@ components:
         ETag: {$ref: '#/components/headers/ETag'}
         Cart-Durability: {$ref: '#/components/headers/CartDurability'}
         Idempotent-Replayed: {$ref: '#/components/headers/IdempotentReplayed'}
+        Preference-Applied: {$ref: '#/components/headers/PreferenceApplied'}
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
         X-Request-Id: {$ref: '#/components/headers/RequestID'}
@@ -1749,6 +1782,10 @@ components:
         unit_price: {$ref: '#/components/schemas/LineMoney'}
         subtotal: {$ref: '#/components/schemas/LineMoney'}
         metadata: {$ref: '#/components/schemas/Metadata'}
+        position:
+          description: Its index among all lines of the cart. Only in a minimal answer.
+          type: integer
+          minimum: 0
 
     CartState:
       description: Only the back office is shown carts that are not `active`.
@@ -1792,9 +1829,14 @@ components:
           pattern: '^[A-Z]{3}$'
           example: EUR
         line_items:
-          description: In the order in which they were first added.
+          description: In the order in which they were first added. A minimal answer has only those that changed.
           type: array
           items: {$ref: '#/components/schemas/LineItem'}
+        removed_line_item_ids:
+          description: The lines that the change took out of the cart. In every minimal answer, and in no other.
+          type: array
+          items: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
+          x-go-name: RemovedLineItemIDs
         discount_codes:
           description: At most 50, sorted by bytes.
           type: array

@@ -12,6 +12,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"cartd/cart"
 	"cartd/cart/rules"
 )
 
@@ -26,6 +27,7 @@ type parser struct {
 	err     error  // why it has stopped
 	faults  faults
 	layout  layout
+	step    [1]cart.Step // room for the steps of most bodies
 }
 
 // malformed refuses the text as such.
@@ -148,7 +150,7 @@ func (p *parser) object(member func(name string)) bool {
 			p.malformed("a name is expected")
 			break
 		}
-		name := p.text()
+		name := p.name()
 		if !p.expect(':') {
 			break
 		}
@@ -160,6 +162,18 @@ func (p *parser) object(member func(name string)) bool {
 		p.within(name, func() { member(name) })
 	}
 	return p.err == nil
+}
+
+// name is text for the name of a member. It makes no copy of those that most bodies have.
+func (p *parser) name() string {
+	rest := p.data[p.pos+1:]
+	for _, name := range lineItemFields {
+		if len(rest) > len(name) && rest[len(name)] == '"' && string(rest[:len(name)]) == name {
+			p.pos += len(name) + len(`""`)
+			return name
+		}
+	}
+	return p.text()
 }
 
 // fields reads an object that may have the members of these names, and in which null is as if absent.

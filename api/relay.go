@@ -121,11 +121,11 @@ func (s *Server) relay(w http.ResponseWriter, r *http.Request) *relay {
 		y.header.Set("Cart-Durability", s.durability.String())
 	}
 	if hasBody(r) {
-		p, err := parse(r)
+		content, err := contentOf(r)
 		if y.err = err; err != nil {
 			return y
 		}
-		y.body = bytes.Clone(p.data) // a transport may read it later
+		y.body = bytes.Clone(content) // a transport may read it later
 		y.header["Content-Type"] = contentType
 	}
 	if y.keyed = len(y.header["Idempotency-Key"]) == 0; y.keyed {
@@ -301,7 +301,11 @@ func (y *relay) head(response *http.Response) {
 	}
 	h := y.w.Header()
 	for name, values := range response.Header {
-		h[name] = values
+		if name == "Vary" { // this node may have named the origin
+			vary(h, values)
+		} else {
+			h[name] = values
+		}
 	}
 	y.w.WriteHeader(response.StatusCode)
 }

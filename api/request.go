@@ -8,11 +8,11 @@ import (
 )
 
 // request reads what the headers of a request say about a cart.
-func (s *Server) request(w http.ResponseWriter, r *http.Request, cartID string) (*cart.Request, error) {
+func (s *Server) request(w http.ResponseWriter, r *http.Request, cartID string) (cart.Request, error) {
 	id, _ := cart.ParseID(cartID) // a malformed one is the zero ID, which no cart has: it takes the way of an unknown one
-	q := &cart.Request{Cart: id, Access: callerOf(w).access()}
+	q := cart.Request{Cart: id, Access: callerOf(w).access()}
 	if _, _, err := single(r, "Cart-Token"); err != nil {
-		return nil, err
+		return q, err
 	}
 	seen, ok, err := single(r, "Cart-Context")
 	if ok && err == nil {
@@ -29,7 +29,7 @@ func (s *Server) request(w http.ResponseWriter, r *http.Request, cartID string) 
 		}
 	}
 	if err != nil {
-		return nil, err
+		return q, err
 	}
 	q.IfMatch = versions(r.Header["If-Match"])
 	for tag := range entityTags(r.Header["If-None-Match"]) {

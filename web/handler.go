@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"cartd/internal/accept"
 )
 
 // Options tell the page where it is.
@@ -97,25 +99,12 @@ func (c *content) serve(w http.ResponseWriter, r *http.Request) {
 	header.Set("Content-Type", c.contentType)
 	header.Set("X-Content-Type-Options", "nosniff")
 	header.Set("Vary", "Accept-Encoding")
-	if acceptsGzip(r.Header.Values("Accept-Encoding")) {
+	if accept.Gzip(r.Header) {
 		text = c.zipped
 		header.Set("Content-Encoding", "gzip")
 	}
 	header.Set("Content-Length", strconv.Itoa(len(text))) // which ServeContent leaves out of what is compressed
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(text))
-}
-
-// acceptsGzip reports whether some value names gzip, with a weight that is not 0.
-func acceptsGzip(values []string) bool {
-	for value := range strings.SplitSeq(strings.Join(values, ","), ",") {
-		name, parameter, _ := strings.Cut(value, ";")
-		if strings.EqualFold(strings.TrimSpace(name), "gzip") {
-			weight, weighted := strings.CutPrefix(strings.TrimSpace(parameter), "q=")
-			q, err := strconv.ParseFloat(weight, 64)
-			return !weighted || err == nil && q > 0
-		}
-	}
-	return false
 }
 
 // methodNotAllowed answers as the API does.

@@ -145,17 +145,6 @@ func TestAssetsAreServed(t *testing.T) {
 	}
 }
 
-func TestAcceptsGzip(t *testing.T) {
-	for value, want := range map[string]bool{
-		"": false, "gzip": true, "GZIP": true, "br, gzip": true, "gzip; q=1.0, br": true, "gzip;q=0.001": true,
-		"gzip;q=0": false, "gzip; q=0.000": false, "gzip;q=x": false, "identity": false, "xgzip": false,
-	} {
-		if acceptsGzip([]string{value}) != want {
-			t.Errorf("%q: %t", value, !want)
-		}
-	}
-}
-
 // TestImportsResolve checks what a module names against the files that are served.
 func TestImportsResolve(t *testing.T) {
 	imported := regexp.MustCompile(`\b(?:(?:import|export)[\s\w$,{}*]*\bfrom|import\s*\(?)\s*["']([^"'\n]+)["']`)

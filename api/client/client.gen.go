@@ -76,7 +76,7 @@ type Cart struct {
 	// ID 128 bits in base64url, which nobody can guess.
 	ID string `json:"id"`
 
-	// LineItems In the order in which they were first added.
+	// LineItems In the order in which they were first added. A minimal answer has only those that changed.
 	LineItems []LineItem `json:"line_items"`
 
 	// MergedInto The customer's cart that it went into. Only where it is `merged`.
@@ -85,6 +85,9 @@ type Cart struct {
 	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
 	Metadata Metadata `json:"metadata"`
 	Note     *string  `json:"note"`
+
+	// RemovedLineItemIDs The lines that the change took out of the cart. In every minimal answer, and in no other.
+	RemovedLineItemIDs []string `json:"removed_line_item_ids,omitempty"`
 
 	// State Only the back office is shown carts that are not `active`.
 	State CartState `json:"state"`
@@ -216,7 +219,7 @@ type CreatedCart struct {
 	// ID 128 bits in base64url, which nobody can guess.
 	ID string `json:"id"`
 
-	// LineItems In the order in which they were first added.
+	// LineItems In the order in which they were first added. A minimal answer has only those that changed.
 	LineItems []LineItem `json:"line_items"`
 
 	// MergedInto The customer's cart that it went into. Only where it is `merged`.
@@ -225,6 +228,9 @@ type CreatedCart struct {
 	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
 	Metadata Metadata `json:"metadata"`
 	Note     *string  `json:"note"`
+
+	// RemovedLineItemIDs The lines that the change took out of the cart. In every minimal answer, and in no other.
+	RemovedLineItemIDs []string `json:"removed_line_item_ids,omitempty"`
 
 	// State Only the back office is shown carts that are not `active`.
 	State CartState `json:"state"`
@@ -331,6 +337,9 @@ type LineItem struct {
 	// Example: {"size":"M"}
 	Options LineItemOptions `json:"options"`
 
+	// Position Its index among all lines of the cart. Only in a minimal answer.
+	Position *int `json:"position,omitempty"`
+
 	// Quantity Units. Above the shop's limit only where concurrent writes summed up or it was lowered, which `warnings` tells.
 	//
 	// Example: 2
@@ -429,7 +438,7 @@ type MergedCart struct {
 	// ID 128 bits in base64url, which nobody can guess.
 	ID string `json:"id"`
 
-	// LineItems In the order in which they were first added.
+	// LineItems In the order in which they were first added. A minimal answer has only those that changed.
 	LineItems   []LineItem  `json:"line_items"`
 	MergeReport MergeReport `json:"merge_report"`
 
@@ -439,6 +448,9 @@ type MergedCart struct {
 	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
 	Metadata Metadata `json:"metadata"`
 	Note     *string  `json:"note"`
+
+	// RemovedLineItemIDs The lines that the change took out of the cart. In every minimal answer, and in no other.
+	RemovedLineItemIDs []string `json:"removed_line_item_ids,omitempty"`
 
 	// State Only the back office is shown carts that are not `active`.
 	State CartState `json:"state"`
@@ -1090,7 +1102,7 @@ type ClientInterface interface {
 	// that would be three times as large as one may is refused, with 422 `size-limit`.
 	//
 	// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
-	// `Cart-Context` of either cart is heeded, and any other is ignored.
+	// `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
 	//
 	// Takes any type of body and a specified content type.
 	//
@@ -1105,7 +1117,7 @@ type ClientInterface interface {
 	// that would be three times as large as one may is refused, with 422 `size-limit`.
 	//
 	// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
-	// `Cart-Context` of either cart is heeded, and any other is ignored.
+	// `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -1725,7 +1737,7 @@ func (c *Client) GetMyCart(ctx context.Context, params *GetMyCartParams, reqEdit
 // that would be three times as large as one may is refused, with 422 `size-limit`.
 //
 // A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
-// `Cart-Context` of either cart is heeded, and any other is ignored.
+// `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
 //
 // Takes any type of body and a specified content type.
 //
@@ -1750,7 +1762,7 @@ func (c *Client) MergeCartWithBody(ctx context.Context, params *MergeCartParams,
 // that would be three times as large as one may is refused, with 422 `size-limit`.
 //
 // A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
-// `Cart-Context` of either cart is heeded, and any other is ignored.
+// `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -3305,7 +3317,7 @@ type ClientWithResponsesInterface interface {
 	// that would be three times as large as one may is refused, with 422 `size-limit`.
 	//
 	// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
-	// `Cart-Context` of either cart is heeded, and any other is ignored.
+	// `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -3320,7 +3332,7 @@ type ClientWithResponsesInterface interface {
 	// that would be three times as large as one may is refused, with 422 `size-limit`.
 	//
 	// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
-	// `Cart-Context` of either cart is heeded, and any other is ignored.
+	// `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -4448,7 +4460,7 @@ func (c *ClientWithResponses) GetMyCartWithResponse(ctx context.Context, params 
 // that would be three times as large as one may is refused, with 422 `size-limit`.
 //
 // A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
-// `Cart-Context` of either cart is heeded, and any other is ignored.
+// `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -4469,7 +4481,7 @@ func (c *ClientWithResponses) MergeCartWithBodyWithResponse(ctx context.Context,
 // that would be three times as large as one may is refused, with 422 `size-limit`.
 //
 // A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
-// `Cart-Context` of either cart is heeded, and any other is ignored.
+// `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //

@@ -12,7 +12,7 @@
 //	if errors.As(err, &problem) && problem.Type == "/problems/line-limit" {
 //
 // [Header] sets any other header of one request, such as If-Match or Cart-Durability. [Null] deletes a field in a patch.
-// [Session.Follow] yields the cart whenever it changes.
+// [Session.Follow] yields the cart whenever it changes. With [Minimal] and [Cart.Update] a long cart is not sent again with each change.
 //
 // To log a customer in, set Session.JWT, and call [Session.Merge] or GetMyCart. OpenCheckout offers what the session was shown last.
 // Where the cart no longer has that, the [Problem] comes with the present Cart: show it before opening again.

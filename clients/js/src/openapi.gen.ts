@@ -437,7 +437,7 @@ export interface paths {
          *     that would be three times as large as one may is refused, with 422 `size-limit`.
          *
          *     A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
-         *     `Cart-Context` of either cart is heeded, and any other is ignored.
+         *     `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
          */
         post: operations["MergeCart"];
         delete?: never;
@@ -609,6 +609,8 @@ export interface components {
             unit_price: components["schemas"]["LineMoney"];
             subtotal: components["schemas"]["LineMoney"];
             metadata: components["schemas"]["Metadata"];
+            /** @description Its index among all lines of the cart. Only in a minimal answer. */
+            position?: number;
         };
         /**
          * @description Only the back office is shown carts that are not `active`.
@@ -628,8 +630,10 @@ export interface components {
              * @example EUR
              */
             currency: string;
-            /** @description In the order in which they were first added. */
+            /** @description In the order in which they were first added. A minimal answer has only those that changed. */
             line_items: components["schemas"]["LineItem"][];
+            /** @description The lines that the change took out of the cart. In every minimal answer, and in no other. */
+            removed_line_item_ids?: string[];
             /** @description At most 50, sorted by bytes. */
             discount_codes: string[];
             note: string | null;
@@ -1071,6 +1075,7 @@ export interface components {
                 ETag: components["headers"]["ETag"];
                 "Cart-Durability": components["headers"]["CartDurability"];
                 "Idempotent-Replayed": components["headers"]["IdempotentReplayed"];
+                "Preference-Applied": components["headers"]["PreferenceApplied"];
                 RateLimit: components["headers"]["RateLimit"];
                 "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
                 "X-Request-Id": components["headers"]["RequestID"];
@@ -1560,6 +1565,8 @@ export interface components {
          *     `--durability` counts.
          */
         CartDurability: string;
+        /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
+        Prefer: string;
         /**
          * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
          *     the server makes one up.
@@ -1593,6 +1600,8 @@ export interface components {
          *     follows: `peers=2; regions=2`.
          */
         CartDurability: string;
+        /** @description The answer has the changed lines alone. Absent where it has the whole cart. */
+        PreferenceApplied: "return=minimal";
         /** @description Seconds to wait before the next attempt. */
         RetryAfter: number;
         /** @description How many requests are left (`r`), and in how many seconds there are more (`t`). Absent where no rate is limited. */
@@ -1904,6 +1913,8 @@ export interface operations {
                  *     `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
+                /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
+                Prefer?: components["parameters"]["Prefer"];
                 /**
                  * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
                  *     the server makes one up.
@@ -1994,6 +2005,8 @@ export interface operations {
                  *     `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
+                /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
+                Prefer?: components["parameters"]["Prefer"];
                 /**
                  * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
                  *     the server makes one up.
@@ -2077,6 +2090,8 @@ export interface operations {
                  *     `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
+                /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
+                Prefer?: components["parameters"]["Prefer"];
                 /**
                  * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
                  *     the server makes one up.
@@ -2144,6 +2159,8 @@ export interface operations {
                  *     `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
+                /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
+                Prefer?: components["parameters"]["Prefer"];
                 /**
                  * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
                  *     the server makes one up.
@@ -2213,6 +2230,8 @@ export interface operations {
                  *     `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
+                /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
+                Prefer?: components["parameters"]["Prefer"];
                 /**
                  * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
                  *     the server makes one up.
@@ -2300,6 +2319,8 @@ export interface operations {
                  *     `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
+                /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
+                Prefer?: components["parameters"]["Prefer"];
                 /**
                  * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
                  *     the server makes one up.
@@ -2372,6 +2393,8 @@ export interface operations {
                  *     `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
+                /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
+                Prefer?: components["parameters"]["Prefer"];
                 /**
                  * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
                  *     the server makes one up.
@@ -2444,6 +2467,8 @@ export interface operations {
                  *     `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
+                /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
+                Prefer?: components["parameters"]["Prefer"];
                 /**
                  * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
                  *     the server makes one up.
@@ -2484,6 +2509,7 @@ export interface operations {
                     ETag: components["headers"]["ETag"];
                     "Cart-Durability": components["headers"]["CartDurability"];
                     "Idempotent-Replayed": components["headers"]["IdempotentReplayed"];
+                    "Preference-Applied": components["headers"]["PreferenceApplied"];
                     RateLimit: components["headers"]["RateLimit"];
                     "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
                     "X-Request-Id": components["headers"]["RequestID"];
@@ -2988,6 +3014,8 @@ export interface operations {
                  *     `--durability` counts.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
+                /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
+                Prefer?: components["parameters"]["Prefer"];
                 /**
                  * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
                  *     the server makes one up.
@@ -3011,6 +3039,7 @@ export interface operations {
                     ETag?: string;
                     /** @description What held the merge when it was answered. */
                     "Cart-Durability"?: string;
+                    "Preference-Applied": components["headers"]["PreferenceApplied"];
                     RateLimit: components["headers"]["RateLimit"];
                     "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
                     "X-Request-Id": components["headers"]["RequestID"];

@@ -1,0 +1,90 @@
+package api
+
+import (
+	"bytes"
+	"compress/gzip"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+func gunzip(t testing.TB, zipped []byte) (body []byte) {
+	t.Helper()
+	r, err := gzip.NewReader(bytes.NewReader(zipped))
+	if err == nil {
+		body, err = io.ReadAll(r)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return body
+}
+
+func TestLongAnswersAreCompressed(t *testing.T) {
+	const origin = "https://shop.example"
+	owner := open(t, dev)
+	long := `{"currency":"EUR","line_items":[{"sku":"A"}`
+	for i := range 80 {
+		long += fmt.Sprintf(`,{"sku":"%d"}`, i)
+	}
+	accepts := []string{"Accept-Encoding", "br, gzip", "Origin", origin}
+	made := owner.do("POST", "/v1/carts", long+"]}", accepts...).want(http.StatusCreated)
+	path := made.header.Get("Location")
+	wantEncoding := func(a answer, encoding string, vary ...string) {
+		t.Helper()
+		if a.header.Get("Content-Encoding") != encoding || !slices.Equal(a.header["Vary"], vary) {
+			t.Errorf("not %q by %v: %v", encoding, vary, a.header)
+		}
+	}
+	wantEncoding(made, "")
+	wantEncoding(owner.do("GET", owner.create(threeLines).path, "", accepts...), "")
+	wantEncoding(owner.do("GET", path+"/explanation", "", accepts...), "gzip", "Accept-Encoding")
+	for _, s := range []*shop{owner, open(t).before(&ownerOf{Handler: owner.handler})} {
+		s = s.with(func(o *Options) { o.Guard.Origins = []string{origin} })
+		plain, zipped := s.do("GET", path, ""), s.do("GET", path, "", accepts...)
+		wantEncoding(plain, "", "Origin", "Accept-Encoding")
+		wantEncoding(zipped, "gzip", "Origin", "Accept-Encoding")
+		length, _ := strconv.Atoi(zipped.header.Get("Content-Length"))
+		if !bytes.Equal(zipped.body, plain.body) || length == 0 || length > len(plain.body)/4 {
+			t.Errorf("%d bytes for %d: %s", length, len(plain.body), zipped.body)
+		}
+		tag := zipped.header.Get("ETag")
+		wantEncoding(s.do("GET", path, "", append(accepts, "If-None-Match", tag)...).want(http.StatusNotModified), "", "Origin", "Accept-Encoding")
+		wantEncoding(s.do("PATCH", path, `{"note":"x"}`, append(accepts, "If-Match", tag)...).wantUnits(81), "gzip", "Origin", "Accept-Encoding")
+	}
+}
+
+// A line that guesses right makes an answer no shorter, be it the address of its cart or the line of another.
+func TestLengthTellsNoSecret(t *testing.T) {
+	const guess, other = "ada.lovelace@analytical.example", "mary.somerville@physics.example"
+	s := open(t, dev)
+	shown := func(sku string) []byte {
+		c := s.create(`{"currency":"EUR","line_items":[{"sku":"` + sku + `"},{"sku":"` + strings.Repeat("A", 100) + `"}]}`)
+		return s.do("PATCH", c.path, `{"email":"`+other+`"}`).want(http.StatusOK).body
+	}
+	wrong := shown(guess)
+	right := bytes.ReplaceAll(wrong, []byte(other), []byte(guess))
+	if a, b := len(compress(right)), len(compress(wrong)); a != b {
+		t.Errorf("%d bytes for the right address, %d for a wrong one", a, b)
+	}
+	saved := func(next []byte) int { return len(compress(slices.Concat(wrong, next))) - len(compress(next)) }
+	if a, b := saved(shown(guess)), saved(shown(other)); a != b {
+		t.Errorf("%d bytes before the same line, %d before another", a, b)
+	}
+}
+
+func TestCompressLosesNothing(t *testing.T) {
+	text := bytes.Repeat([]byte("longer than a block "), 4000)
+	for _, body := range [][]byte{
+		nil, text, slices.Concat(beforeLines, afterLines), slices.Concat(afterLines, beforeLines, text),
+		bytes.Repeat(slices.Concat(text, beforeLines, text, afterLines), 2),
+	} {
+		if got := gunzip(t, compress(body)); !bytes.Equal(got, body) {
+			t.Errorf("%d bytes for the %d of %.50q", len(got), len(body), body)
+		}
+	}
+}

@@ -1,0 +1,154 @@
+package api
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"cartd/api/client"
+	"cartd/cart/rules"
+)
+
+// keeper is a client that keeps its cart by minimal answers.
+type keeper struct {
+	*shop
+	path        string
+	credentials []string
+	cart        client.Cart
+	context     string
+}
+
+func keep(s *shop, path string, credentials ...string) *keeper {
+	a := s.do("GET", path, "", credentials...).want(http.StatusOK)
+	k := &keeper{shop: s, path: path, credentials: credentials, context: a.header.Get("Cart-Context")}
+	a.decode(&k.cart)
+	return k
+}
+
+func (k *keeper) ask(method, path, body string, headers ...string) answer {
+	k.t.Helper()
+	headers = slices.Concat(k.credentials, headers, []string{"Prefer", "return=minimal", "Cart-Context", k.context})
+	return k.do(method, path, body, headers...).want(http.StatusOK)
+}
+
+// take updates the cart by an answer, and returns "whole", or how many lines came and went.
+func (k *keeper) take(a answer) string {
+	var batch struct{ Cart json.RawMessage }
+	if a.decode(&batch); batch.Cart != nil {
+		a.body = batch.Cart
+	}
+	var shown client.Cart
+	a.decode(&shown)
+	k.cart.Update(&shown)
+	k.context = a.header.Get("Cart-Context")
+	if a.header.Get("Preference-Applied") == "" {
+		return "whole"
+	}
+	return fmt.Sprintf("+%d -%d", len(shown.LineItems), len(shown.RemovedLineItemIDs))
+}
+
+// change wants an answer of some kind, after which the keeper has just what a read shows.
+func (k *keeper) change(want, method, path, body string, headers ...string) {
+	k.t.Helper()
+	a := k.ask(method, path, body, headers...)
+	if got := k.take(a); got != want || !slices.Contains(a.header["Vary"], "Prefer") {
+		k.t.Errorf("%s %s: %s, not %s: %v %s", method, body, got, want, a.header, a.body)
+	}
+	if read := keep(k.shop, k.path, k.credentials...); !reflect.DeepEqual(k.cart, read.cart) || k.context != read.context {
+		k.t.Errorf("%s %s: kept %+v under %s, not %+v under %s", method, body, k.cart, k.context, read.cart, read.context)
+	}
+	k.do("GET", k.path, "", append([]string{"If-None-Match", a.header.Get("ETag")}, k.credentials...)...).want(http.StatusNotModified)
+}
+
+const threeLines = `{"currency":"EUR","line_items":[{"sku":"C"},{"sku":"B"},{"sku":"A"}]}`
+
+func TestMinimalAnswers(t *testing.T) {
+	owner := open(t, dev)
+	for _, s := range []*shop{owner, open(t).before(&ownerOf{Handler: owner.handler})} {
+		c := owner.create(threeLines)
+		k, lines := keep(s, c.path), c.path+lineItemsPath
+		k.change("+1 -0", "POST", lines, `{"sku":"B","unit_price":{"amount":5,"currency":"EUR"}}`)
+		k.change("+1 -0", "POST", lines, `{"sku":"0"}`)
+		k.change("+1 -0", "PATCH", lines+"/"+c.LineItems[0].ID, `{"metadata":{"gift":"yes"}}`)
+		k.change("+0 -1", "DELETE", lines+"/"+c.LineItems[1].ID, "")
+		k.change("+2 -1", "POST", c.path+"/operations", `{"operations":[{"type":"add","sku":"1"},{"type":"add","sku":"B"},{"type":"remove","sku":"C"}]}`)
+		k.change("+0 -0", "PATCH", c.path, `{"note":"Ring twice"}`)
+		k.change("+0 -0", "PUT", c.path+"/discount-codes/X", "")
+		k.change("+0 -0", "DELETE", c.path+"/discount-codes/NONE", "")
+
+		owner.do("POST", lines, `{"sku":"another's"}`).want(http.StatusOK)
+		k.change("whole", "POST", lines, `{"sku":"A"}`)
+		owner.do("DELETE", lines+"/"+c.LineItems[1].ID, "").want(http.StatusOK)
+		k.change("whole", "DELETE", c.path+"/discount-codes/NONE", "")
+
+		k.ask("POST", lines, `{"sku":"A"}`, "Idempotency-Key", "lost")
+		k.change("whole", "POST", lines, `{"sku":"A"}`, "Idempotency-Key", "lost")
+		k.change("+0 -0", "POST", lines, `{"sku":"A"}`, "Idempotency-Key", "lost")
+		k.change("+0 -4", "DELETE", lines, "")
+	}
+}
+
+func TestMinimalAnswerWithoutContext(t *testing.T) {
+	s := open(t, dev)
+	c := s.create(threeLines)
+	for _, lines := range []int{1, 3} { // and its replay
+		a := s.do("POST", c.path+lineItemsPath, `{"sku":"A"}`, "Prefer", "return=minimal", "Idempotency-Key", "k").wantUnits(4)
+		if len(a.cart().LineItems) != lines || (a.header.Get("Cart-Context") != "") != (lines == 3) {
+			t.Errorf("%v %s", a.header, a.body)
+		}
+	}
+}
+
+func TestMinimalAnswersToACustomer(t *testing.T) {
+	m := openMall(t)
+	ada := m.speakingFor("ada")
+	k := keep(m.shop, cartsPath+m.do("GET", myCart, "", ada...).cart().ID, ada...)
+	lines := k.path + lineItemsPath
+	k.change("whole", "POST", lines, `{"sku":"A"}`)
+	k.change("+1 -0", "POST", lines, `{"sku":"Z"}`)
+	k.change("+3 -0", "POST", mergeRoute, m.create(threeLines).merging())
+	m.do("POST", k.path+"/checkout", "", append([]string{"Cart-Context", k.context}, ada...)...).want(http.StatusCreated).shows(`"total_quantity":5`)
+
+	m.pass(rules.CustomerTimeToLive + time.Hour)
+	k.change("+1 -3", "POST", lines, `{"sku":"A"}`)
+	m.pass(rules.CustomerTimeToLive + time.Hour)
+	k.change("whole", "DELETE", k.path+"/discount-codes/NONE", "") // the same events, shown empty
+	k.change("whole", "POST", lines, `{"sku":"B"}`)
+}
+
+// Whoever else writes meanwhile, the lines that a client keeps come to the total that it was told.
+func TestMinimalAnswersAmongWriters(t *testing.T) {
+	s := open(t, dev).with(func(o *Options) { o.Timeout = time.Minute })
+	c := s.create(threeLines)
+	var writers sync.WaitGroup
+	for who := range 3 {
+		k := keep(s, c.path)
+		writers.Go(func() {
+			for i := range 5 << who {
+				k.take(k.ask("POST", c.path+lineItemsPath, fmt.Sprintf(`{"sku":"%d-%d"}`, who, i)))
+				if int64(len(k.cart.LineItems)) != k.cart.TotalQuantity {
+					t.Errorf("%d of %d lines are kept", len(k.cart.LineItems), k.cart.TotalQuantity)
+				}
+			}
+		})
+	}
+	writers.Wait()
+}
+
+func TestPrefersMinimal(t *testing.T) {
+	for headers, want := range map[string]bool{
+		"return=minimal": true, `wait=5, Return = "minimal"; x=1`: true, "respond-async\nreturn=minimal": true,
+		"": false, "return": false, "return=representation, return=minimal": false, "x; return=minimal": false,
+		`x="\",return=minimal,"`: false, `x="\`: false,
+	} {
+		if prefersMinimal(strings.Split(headers, "\n")) != want {
+			t.Errorf("%q: %t", headers, !want)
+		}
+	}
+}
