@@ -1,0 +1,100 @@
+//go:build linux
+
+package main
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"cartd/internal/loadgen"
+)
+
+// BenchmarkLongCarts compares the processor time of adds to carts of 1,000 lines with that of the same adds to carts of five, at
+// a node on SQLite, as make bench-long prints it. Each round has carts of its own, since adds make them heavier.
+func BenchmarkLongCarts(b *testing.B) {
+	if *benchRounds == 0 {
+		b.Skip("takes minutes: make bench-long")
+	}
+	const carts = 100 // of each length
+	var z results
+	for _, way := range []wayToAdd{
+		{name: "minimal", what: "minimal answers", reach: 1.5, minimal: true},
+		{name: "keyed", what: "minimal answers and an Idempotency-Key", reach: 1.5, minimal: true, keyed: true},
+		{name: "whole", what: "whole answers"},
+		{name: "gzip", what: "whole answers in gzip", gzip: true},
+	} {
+		b.Run(way.name, func(b *testing.B) {
+			dir := b.TempDir()
+			short, long := copies(b, dir, 5, carts**benchRounds), copies(b, dir, 1000, carts**benchRounds)
+			p := start(b, dir)
+			a := aim{what: "add to 1,000 lines against one to five, " + way.what + ": processor time", unit: "×", reach: way.reach}
+			var least []float64
+			for round := range *benchRounds {
+				µs := way.measure(b, p, short[round*carts:][:carts], 5)
+				least, a.measured = append(least, µs), append(a.measured, way.measure(b, p, long[round*carts:][:carts], 1000)/µs)
+			}
+			a.least = fmt.Sprintf("%.0f µs with five", spreadOf(least).middle)
+			z.aims = append(z.aims, a)
+		})
+	}
+	z.print()
+}
+
+// wayToAdd is what clients send with their adds, beside the context of their last answer.
+type wayToAdd struct {
+	name, what           string
+	reach                float64
+	minimal, keyed, gzip bool
+}
+
+// measure returns the processor time of an add, in µs. Each cart has one client, who adds to five lines that are spread over it,
+// as often in a long cart as in a short one.
+func (w wayToAdd) measure(b *testing.B, p *process, carts []string, lines int) float64 {
+	const connections = 25 // a divisor of the carts, so each stays with one
+	l := &load{tb: b, targets: targetsOf(p)}
+	contexts := make([]string, len(carts))
+	l.each(connections, len(carts), func(c *loadgen.Client, i int) error {
+		a, err := readCart(c, carts[i], 0)
+		contexts[i] = strings.Clone(a.Header.Get("Cart-Context"))
+		return err
+	})
+	n := int(*benchDuration / (100 * time.Microsecond))
+	if !w.minimal {
+		n /= 5
+	}
+	before := cpuOf(b, p.cmd.Process.Pid)
+	l.each(connections, n, func(c *loadgen.Client, i int) (err error) {
+		cart, line := i%len(carts), (2*(i/len(carts)%5)+1)*lines/10
+		contexts[cart], err = w.add(c, carts[cart], contexts[cart], line)
+		return err
+	})
+	return (cpuOf(b, p.cmd.Process.Pid) - before) * 1e6 / float64(n)
+}
+
+// add adds a unit to a line, and returns the next context.
+func (w wayToAdd) add(c *loadgen.Client, cart, seen string, line int) (string, error) {
+	header := append([]loadgen.Field{{Name: "Cart-Context", Value: seen}}, ofJSON...)
+	if w.minimal {
+		header = append(header, loadgen.Field{Name: "Prefer", Value: "return=minimal"})
+	}
+	if w.keyed {
+		header = append(header, loadgen.Field{Name: "Idempotency-Key", Value: rand.Text()})
+	}
+	if w.gzip {
+		header = append(header, loadgen.Field{Name: "Accept-Encoding", Value: "gzip"})
+	}
+	a, err := c.Do(loadgen.Request{Method: "POST", Path: cartPath + cart + addPath, Header: header, Body: fmt.Sprintf(`{"sku":"SKU-%04d"}`, line)})
+	switch {
+	case err != nil:
+		return "", err
+	case a.Status != 200:
+		return "", fmt.Errorf("add: %d %s", a.Status, a.Body)
+	case w.minimal && a.Header.Get("Preference-Applied") == "":
+		return "", errors.New("the answer is not minimal")
+	}
+	return strings.Clone(a.Header.Get("Cart-Context")), nil
+}
