@@ -1,9 +1,10 @@
-// `cartd-client/shop`: the cart of `cartd-client`, with login and checkout.
+// `cartd-client/shop`: the cart of `cartd-client`, with login, checkout, and minimal answers for long carts.
 import { checkouts, type Checkouts } from './checkout.js';
 import type { CartClient } from './client.js';
 import { Login, type Credentials, type ShopOptions } from './login.js';
+import { minimal } from './minimal.js';
 import { openCart as open } from './open.js';
-import { defaultName, defaultStore } from './store.js';
+import { defaultName, defaultStore, inTurn, load } from './store.js';
 import type { MergeReport } from './types.js';
 
 export type * from './index.js';
@@ -21,6 +22,6 @@ export interface ShopClient extends CartClient, Checkouts {
 export async function openCart(options: ShopOptions): Promise<ShopClient> {
   const { url, currency, key, store = defaultStore(), name = defaultName(url, key, currency) } = options;
   const login = new Login({ ...options, store, name });
-  const client = await open({ ...options, store, name, fetch: login.fetch });
+  const client = await open({ ...options, store, name, fetch: minimal(login.fetch, () => inTurn(() => load(store, name))) });
   return Object.assign(client, checkouts(client, login.ask), { logIn: login.attach(client) });
 }

@@ -113,3 +113,29 @@ test('a checkout has what was shown, or is refused', async (t) => {
   await assert.rejects(cart.checkout(), refusedAs('checkout-conflict'));
   await until(() => cart.current.total_quantity === 0);
 });
+
+test('a long cart is kept by its changed lines, and whole where others wrote or the header is refused', async (t) => {
+  let shown;
+  let refusing = false;
+  const spy = async (url, init) => {
+    if (refusing && init.headers.Prefer) throw new TypeError('Failed to fetch');
+    const response = await fetch(url, init);
+    shown = (await response.clone().json()).cart?.line_items.length ?? shown;
+    return response;
+  };
+  const cart = await openCart({ url: cartd.url, currency: 'EUR', name: 'long', fetch: spy });
+  t.after(cart.close);
+  const expect = async (change, lines) => {
+    assert.deepEqual(await change, await (await cartd.ask(cart.key)).json());
+    assert.equal(shown, lines);
+  };
+  await Promise.all(Array.from({ length: 70 }, (_, i) => cart.add({ sku: `S${i}` })));
+  await expect(cart.set({ sku: 'S7' }, 3), 1);
+  await expect(cart.remove({ sku: 'S3' }), 0);
+  await expect(cart.add({ sku: 'S3' }), 1);
+  await cartd.add(cart.key, 'TEE', 1);
+  await expect(cart.add({ sku: 'S4' }), 71);
+  await expect(cart.add({ sku: 'MUG' }), 1);
+  refusing = true;
+  await expect(cart.add({ sku: 'S5' }), 72);
+});
