@@ -16,6 +16,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	pgtest.RaiseParallelism()
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
 		if err := pgtest.Close(); err != nil {
 			fmt.Fprintln(os.Stderr, err)

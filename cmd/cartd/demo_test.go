@@ -265,6 +265,7 @@ func TestDemoKeepsCarts(t *testing.T) {
 
 // TestDemoIsForThisMachine: no other name leads to it, and no other site changes anything.
 func TestDemoIsForThisMachine(t *testing.T) {
+	t.Parallel()
 	d := startDemonstration(t, "--regions", "eu", "--no-load")
 	for _, test := range []struct {
 		host, origin, method string

@@ -161,6 +161,7 @@ func neverRead(dialer *net.Dialer, address string) (net.Conn, error) {
 }
 
 func TestUnreadRefusalsEnd(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("it waits for a timeout")
 	}

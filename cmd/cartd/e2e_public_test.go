@@ -98,6 +98,7 @@ func TestHTTPS(t *testing.T) {
 
 // Who is slow to say what he wants is cut off.
 func TestSlowHeaders(t *testing.T) {
+	t.Parallel()
 	n := startPublic(t)
 	for what, request := range map[string]string{
 		"a header that does not end": "GET / HTTP/1.1\r\nHost: cartd\r\nX: ",

@@ -63,6 +63,7 @@ func repeat(work func() bool) (stop func() int) {
 // stopped, or killed, and another takes its place, each only when the one before is ready. When the database is back,
 // nothing is lost.
 func TestRestartsDuringAnOutage(t *testing.T) {
+	t.Parallel()
 	build(t)
 	for _, test := range []struct {
 		name    string

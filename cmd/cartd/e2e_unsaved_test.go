@@ -25,6 +25,7 @@ import (
 // TestAllStopWithoutDatabase: the database is away, and all nodes are told to stop. Some are given no time. What they
 // acknowledged is there when others start in their place, with the database or without.
 func TestAllStopWithoutDatabase(t *testing.T) {
+	t.Parallel()
 	build(t)
 	for name, patience := range map[string]bool{"in peace": true, "in a hurry": false} {
 		t.Run(name, func(t *testing.T) {

@@ -6,14 +6,12 @@ import (
 	"crypto/tls"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync"
 	"syscall"
@@ -33,10 +31,7 @@ var binaries struct {
 }
 
 func TestMain(m *testing.M) {
-	flag.Parse()
-	if p := flag.Lookup("test.parallel"); p.Value.String() == p.DefValue && runtime.GOMAXPROCS(0) < 4 {
-		_ = p.Value.Set("4") // the tests wait for processes more than they work
-	}
+	pgtest.RaiseParallelism()
 	lookUp()
 	binaries.dir, binaries.err = os.MkdirTemp("", "cartd-test")
 	code := m.Run()

@@ -43,7 +43,7 @@ type Options struct {
 	Dir string
 	// Log is the file that the server's output is added to; none: one in Dir.
 	Log string
-	// Data is a folder that Init made, whose content the server starts with; none: it is made anew.
+	// Data is a folder that Init made, whose content the server starts with; none: an empty database.
 	Data string
 	// Namespace is the network namespace to run in, by the name that ip-netns(8) gave it; none: that of
 	// the test. It needs Linux and root.
@@ -149,7 +149,7 @@ func place(o Options) (s *Server, err error) {
 func (s *Server) fill() error {
 	data := s.data()
 	if s.options.Data == "" {
-		if err := s.init(data); err != nil {
+		if err := s.unpackTemplate(); err != nil {
 			return err
 		}
 	} else if out, err := exec.Command("cp", "-a", s.options.Data, data).CombinedOutput(); err != nil {
