@@ -33,7 +33,7 @@ const (
 )
 
 // Versions that this code understands. MaxWire grows with each change that adds a route, a field, a kind of frame or a form of
-// contexts: see [Core.Wire], and docs/upgrades.md for what each has brought.
+// contexts: see [Core.Wire], and docs/deployment.md#mixed-releases for what each has brought.
 const (
 	MinWire = 1
 	MaxWire = 3

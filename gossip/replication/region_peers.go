@@ -15,10 +15,9 @@ const remoteGiveUp = 3 * time.Second
 // crosses. Sessions of repair with it are about the slots that this node leads here, and it there: whose first live
 // owners they are. What they bring goes to the other owners, too.
 type remote struct {
-	region    *region // nil of a peer with a link
-	leads     slotSet // slots that it leads
-	inFlight  int     // bytes of the states that are on their way, of which it has not said that they came
-	routineAt time.Time
+	region   *region // nil of a peer with a link
+	leads    slotSet // slots that it leads
+	inFlight int     // bytes of the states that are on their way, of which it has not said that they came
 }
 
 // applyRoster finds out which processes a region has, and which of them lead which slots. The mutex is held.

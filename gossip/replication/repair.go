@@ -53,6 +53,7 @@ type repair struct {
 	needsSync bool
 	compare   bool      // a session is wanted, since the link came up
 	repairAt  time.Time // not before then
+	routineAt time.Time // routineEvery after this node opened the last one
 
 	session  *session  // that this node opened; or nil
 	serving  uint64    // the session of the peer that began after needsSync was set last; or 0
@@ -155,7 +156,8 @@ func (c *Core) startRepairs(now time.Time) {
 	if anyway {
 		c.routineAt = now.Add(routineEvery)
 	}
-	c.openSession(idle[c.o.Rand.IntN(len(idle))], now)
+	// In turn, which bounds how long a difference lasts that nobody knows of.
+	c.openSession(slices.MinFunc(idle, func(a, b *peer) int { return a.routineAt.Compare(b.routineAt) }), now)
 }
 
 // wantsSession reports whether there is a reason for a session with the peer. The mutex is held.

@@ -295,6 +295,32 @@ func TestWhatNobodyToldOfIsFoundInTime(t *testing.T) {
 	s.expectEqual(3)
 }
 
+func TestRoutineSessionsTakePeersInTurn(t *testing.T) {
+	const peers = 2
+	s := connected(t, 1+peers)
+	a := s.actors[0]
+	load := func(d time.Duration) { // no link is idle
+		const step = repairEvery / 2
+		for range d / step {
+			for _, from := range s.actors {
+				from.change(cartID(0))
+			}
+			s.run(step)
+		}
+	}
+	load(routineEvery)
+	for range 8 {
+		before := make(map[*actor]uint64)
+		for _, b := range s.actors[1:] {
+			before[b] = a.link(b).Counters.Repairs
+		}
+		load(peers * routineEvery)
+		for b, sessions := range before {
+			expect(t, "sessions with a peer in a turn", a.link(b).Counters.Repairs-sessions, 1)
+		}
+	}
+}
+
 func TestRepairGoesOnUnderLoad(t *testing.T) {
 	s := connected(t, 2)
 	a, b := s.actors[0], s.actors[1]
