@@ -124,7 +124,7 @@ func (s *Service) joinOne(r *resident, d *crdt.Delta, safe bool, sender uint64) 
 		return errForged
 	}
 	c := &change{state: state, delta: d, events: extentOf(&d.State), safe: safe}
-	if sender != 0 {
+	if sender != 0 && !safe {
 		c.holders = []uint64{sender}
 	}
 	r.push(c)
