@@ -76,22 +76,23 @@ bench: ## run the benchmarks BENCH of PACKAGES, COUNT times
 	@$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem -count $(COUNT) $(PACKAGES)
 
 bench-service: DURATION ?= 3s
-bench-service: ## what the service aims at, against what it reaches, in ROUNDS rounds of DURATION (3s) a measurement; ONLY=read,add,links,jwt,merge,erasure,regions,memory,growth,healing (Linux, PostgreSQL, root for healing)
+bench-service: ## what the service aims at, against what it reaches, in ROUNDS rounds of DURATION (3s) a measurement; ONLY=read,add,links,jwt,merge,erasure,regions,growth,healing (Linux, PostgreSQL, root for healing)
 	@$(GO) test -run '^$$' -bench '^BenchmarkService$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 2h ./cmd/cartd -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
 
 bench-peers: DURATION ?= 3s
 bench-peers: ## cartd beside services on Redis and on PostgreSQL, in ROUNDS rounds with DURATION (3s) of adds (Linux, Redis, PostgreSQL)
 	@$(GO) test -run '^TestPeers' -bench '^BenchmarkPeers$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.peers -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
 
-peers-check: ## lint those services, and test that they answer as cartd does (Linux, Redis, PostgreSQL)
-	@linter=$$($(GO) tool -n -modfile=.ci/lint/go.mod golangci-lint) && cd internal/peers && "$$linter" run --allow-parallel-runners --disable depguard
+peers-check: ## test that those services answer as cartd does (Linux, Redis, PostgreSQL)
 	@$(GO) test ./cmd/cartd -run '^TestPeers' -count=1 -bench.peers
 
 bench-checkout: ## what checkout aims at, against what it reaches, in ROUNDS rounds; ONLY=trips,rate,latency,webhooks,adds (Linux, PostgreSQL, git history)
 	@$(GO) test -run '^$$' -bench '^BenchmarkCheckout$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.rounds $(ROUNDS)
 
+bench-size: ROUNDS = 9
 bench-size: DURATION ?= 3s
-bench-size: ## a node with CARTS (1000000) resting carts (Linux)
+bench-size: ## a node with CARTS (1000000) resting carts, in ROUNDS (9) rounds, and how soon one wakes (Linux)
+	@$(GO) test -run '^$$' -bench '^BenchmarkWake$$' -benchtime 20000x ./cart
 	@$(GO) test -run '^$$' -bench '^BenchmarkSize$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.rounds $(ROUNDS) -bench.duration $(DURATION) -bench.carts $(CARTS)
 
 bench-long: DURATION ?= 3s

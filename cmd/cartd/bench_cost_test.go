@@ -35,11 +35,10 @@ func (s system) cpu(tb testing.TB) (nodes, stores float64) {
 }
 
 // measureCost sends the system requests for so long. The machine is faster in one second than in the next, so the handler gets
-// some before each. What the system does meanwhile counts, and so does what it saves afterwards.
-func (s system) measureCost(l *load, least *process, do call, long time.Duration) cost {
+// some before each. What the system does meanwhile counts, until finish returns.
+func (s system) measureCost(l *load, least *process, do call, long time.Duration, finish func()) cost {
 	tb := l.tb
 	h := &load{tb: tb, targets: targetsOf(least), carts: l.carts}
-	settle(s.nodes)
 	nodesBefore, storesBefore := s.cpu(tb)
 	leastBefore := cpuOf(tb, least.cmd.Process.Pid)
 	var took time.Duration
@@ -51,7 +50,7 @@ func (s system) measureCost(l *load, least *process, do call, long time.Duration
 		z := l.closed(do, time.Second)
 		answered, took, own = answered+z.answered, took+z.took, own+ownCPU(tb)-before
 	}
-	settle(s.nodes)
+	finish()
 	nodes, stores := s.cpu(tb)
 	perCall := 1e6 / float64(answered) // µs a request, of a second
 	return cost{

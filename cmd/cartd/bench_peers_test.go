@@ -16,6 +16,9 @@ type contender struct {
 	reads, adds []turn
 }
 
+// settle ends a turn: what cartd saves later counts against it, and does not disturb the next contender.
+func (c *contender) settle() { settle(c.nodes) }
+
 func startContenders(b *testing.B, all ...setup) (contenders []*contender) {
 	for _, s := range all {
 		c := &contender{setup: s, system: s.start(b)}
@@ -25,7 +28,7 @@ func startContenders(b *testing.B, all ...setup) (contenders []*contender) {
 		contenders = append(contenders, c)
 	}
 	for _, c := range contenders {
-		settle(c.nodes)
+		c.settle()
 	}
 	return contenders
 }
@@ -42,7 +45,7 @@ func BenchmarkPeers(b *testing.B) {
 		for _, c := range all {
 			measure := func(do call, long time.Duration) (t turn) {
 				t.at[calm] = c.load.open(do, benchRate, *benchDuration/2)
-				t.cost = c.measureCost(c.load, least, do, long)
+				t.cost = c.measureCost(c.load, least, do, long, c.settle)
 				return t
 			}
 			c.load.use()
@@ -76,7 +79,7 @@ func measureLinks(b *testing.B, z *results) {
 	all := startContenders(b, threeHandlers, linkedHandlers)
 	for range *benchRounds {
 		for _, c := range all {
-			c.adds = append(c.adds, turn{cost: c.measureCost(c.load, least, addToCart, *benchDuration)})
+			c.adds = append(c.adds, turn{cost: c.measureCost(c.load, least, addToCart, *benchDuration, c.settle)})
 		}
 	}
 	for _, c := range all {

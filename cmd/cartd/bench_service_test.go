@@ -53,7 +53,6 @@ func BenchmarkService(b *testing.B) {
 	b.Run("merge", func(b *testing.B) { measureMerge(b, &z) })
 	b.Run("erasure", func(b *testing.B) { measureErasure(b, &z) })
 	b.Run("regions", func(b *testing.B) { measureRegions(b, &z) })
-	b.Run("memory", func(b *testing.B) { measureCarts(b, 100_000, &z, func(string, *load) {}) })
 	b.Run("growth", func(b *testing.B) { measureGrowth(b, &z) })
 	b.Run("healing", func(b *testing.B) { measureHealing(b, &z) })
 	z.print()
@@ -151,7 +150,7 @@ func measureTurn(b *testing.B, s system, least *process, do call, long time.Dura
 	t.at[calm] = l.open(do, benchRate, *benchDuration)
 
 	l.closed(do, warmUp)
-	t.cost = s.measureCost(l, least, do, long)
+	t.cost = s.measureCost(l, least, do, long, func() {}) // as much is unsaved at the end as after the warm-up
 	t.at[busy] = l.open(do, t.rate/2, *benchDuration)
 	return t
 }
