@@ -173,9 +173,9 @@ generate: ## write the generated code anew
 	@$(GO) generate ./...
 
 generate-check: ## fail when the generated code was out of date
-	@before=$$($(SOURCES) | LC_ALL=C sort | xargs cksum); \
+	@before=$$($(SOURCES) | LC_ALL=C sort | xargs cksum docs/configuration.md); \
 	$(GO) generate ./... || exit 1; \
-	after=$$($(SOURCES) | LC_ALL=C sort | xargs cksum); \
+	after=$$($(SOURCES) | LC_ALL=C sort | xargs cksum docs/configuration.md); \
 	if [ "$$before" != "$$after" ]; then \
 		echo 'generated code was out of date; it has been written anew: review and commit it' >&2; exit 1; \
 	fi
