@@ -10,6 +10,10 @@ const (
 	tick       = time.Second
 	idleTicks  = 10
 	purgeTicks = 3600
+	// While more than a crowd of carts are awake, as when a crawler reads each once, they rest after crowdedTicks: they would
+	// take gigabytes, and each collection seconds.
+	crowd        = 50_000
+	crowdedTicks = 2
 	// refusedTicks is how often what the store refuses is offered to it again.
 	refusedTicks = 10
 )
@@ -36,6 +40,7 @@ func (s *Service) janitor() {
 		}
 		s.reassure()
 		s.renew()
+		s.thinOut(crowd)
 		s.makeRoom() // carts grow where they are, and when they wake
 		s.restIdle(int(now%idleTicks)*perTick, perTick)
 		if now%refusedTicks == 0 {
@@ -56,8 +61,38 @@ const (
 	janitorPause = time.Millisecond
 )
 
-// restIdle tends the carts of some shards that are awake, and compacts those that rest.
+// restIdle puts the carts of some shards to rest that were not used for idleTicks, and refreshes those that the store has more of,
+// or may have.
 func (s *Service) restIdle(first, n int) {
+	s.tend(first, n, func(r *resident) {
+		if r.behind() || r.freshness == unread {
+			s.refresh(r)
+		}
+		s.restAfter(r, idleTicks)
+	})
+}
+
+// thinOut puts carts to rest early, until no more than so many are awake.
+func (s *Service) thinOut(most int64) {
+	if s.awake.Load() <= most {
+		return
+	}
+	s.tend(0, shards, func(r *resident) {
+		if s.awake.Load() > most {
+			s.restAfter(r, crowdedTicks)
+		}
+	})
+}
+
+// restAfter puts a cart to rest if it can, and was not used for so many ticks. r.mu is locked.
+func (s *Service) restAfter(r *resident, ticks int64) {
+	if s.tick.Load()-r.used >= ticks && r.clean() && !r.behind() {
+		s.shard(r.id).rest(r)
+	}
+}
+
+// tend visits the carts of some shards that are awake and can be locked at once, and compacts those that rest.
+func (s *Service) tend(first, n int, visit func(*resident)) {
 	began := s.elapsed()
 	pace := func() {
 		if s.elapsed()-began > int64(janitorWork) {
@@ -66,28 +101,18 @@ func (s *Service) restIdle(first, n int) {
 		}
 	}
 	for i := first; i < first+n && i < shards; i++ {
-		sh := &s.shards[i]
-		for _, r := range sh.residents() {
-			s.tend(r)
+		for _, r := range s.shards[i].residents() {
+			if !r.mu.TryLock() {
+				continue
+			}
+			if r.phase != evicted {
+				visit(r)
+			}
+			r.mu.Unlock()
 			pace()
 		}
-		for sh.compact() {
+		for s.shards[i].compact() {
 			pace()
 		}
-	}
-}
-
-// tend refreshes a cart that the store has more of, or may have, and puts one to rest that was not used for idleTicks.
-func (s *Service) tend(r *resident) {
-	if !r.mu.TryLock() {
-		return
-	}
-	defer r.mu.Unlock()
-	switch {
-	case r.phase == evicted:
-	case r.behind() || r.freshness == unread:
-		s.refresh(r)
-	case r.clean() && s.tick.Load()-r.used >= idleTicks:
-		s.shard(r.id).rest(r)
 	}
 }

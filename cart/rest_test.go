@@ -72,6 +72,25 @@ func TestRestingCartsAreEvictedFirstAndInOrder(t *testing.T) {
 	checkMemory(t, s)
 }
 
+func TestACrowdRestsEarly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := start(t, Options{})
+		used := create(t, s)
+		for range 9 {
+			create(t, s)
+		}
+		synctest.Wait()
+		s.tick.Add(crowdedTicks)
+		used.read()
+		for _, most := range []int{10, 4, 0} {
+			if s.thinOut(int64(most)); len(residentsOf(s)) != max(most, 1) || rests(s, used.id) {
+				t.Errorf("%d are awake for at most %d; the one in use rests: %v", len(residentsOf(s)), most, rests(s, used.id))
+			}
+		}
+		checkMemory(t, s)
+	})
+}
+
 func TestARestingCartThatCannotBeReadIsLoadedAgain(t *testing.T) {
 	s := start(t, Options{})
 	c := create(t, s, addN("A", 1))

@@ -93,6 +93,7 @@ type Service struct {
 	budget    int64
 	memory    atomic.Int64 // estimate of what resident carts take
 	residents atomic.Int64
+	awake     atomic.Int64 // those of them that do not rest
 	evictions atomic.Int64
 	evicting  sync.Mutex
 	hand      int    // the shard that is searched next; guarded by evicting

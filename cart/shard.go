@@ -97,6 +97,7 @@ func (sh *shard) owns(id ID) bool {
 // attach makes a cart one of those that are awake. The shard is locked.
 func (sh *shard) attach(r *resident, visitor bool) {
 	sh.carts[r.id] = r
+	sh.service.awake.Add(1)
 	sh.most = max(sh.most, len(sh.carts))
 	if visitor {
 		sh.visitors[r.id] = r
@@ -111,6 +112,7 @@ func (sh *shard) detach(r *resident) {
 	}
 	delete(sh.carts, r.id)
 	delete(sh.visitors, r.id)
+	sh.service.awake.Add(-1)
 	sh.service.memory.Add(-r.size)
 }
 
