@@ -48,11 +48,33 @@ func (t *Tally) ReadChange(v *View, id ID, before, after *State, limits Limits) 
 		}
 	}
 	slices.SortFunc(v.Lines, func(a, b LineView) int { return a.Position - b.Position })
-	for terms := t.terms; len(terms) >= termsSize; terms = terms[termsSize:] {
-		quantity, price := int64(binary.LittleEndian.Uint64(terms[16:])), int64(binary.LittleEndian.Uint64(terms[24:]))
-		v.count((*LineID)(terms), quantity, max(price, 0), limits)
+	if !t.sumUp(v, limits) {
+		for terms := range slices.Chunk(t.terms, termsSize) {
+			quantity, price := amountsIn(terms)
+			v.count((*LineID)(terms), quantity, price, limits)
+		}
 	}
 	v.end(limits)
+}
+
+// sumUp is View.count for all lines at once. It does nothing where one may need a warning.
+func (t *Tally) sumUp(v *View, limits Limits) (done bool) {
+	var units, subtotal, most, dearest int64
+	for terms := t.terms; len(terms) >= termsSize; terms = terms[termsSize:] {
+		quantity, price := amountsIn(terms)
+		units, subtotal, most, dearest = units+quantity, subtotal+quantity*price, max(most, quantity), max(dearest, price)
+	}
+	_, unitsFit := multiply(most, int64(len(t.lines)))
+	if _, fits := multiply(units, dearest); !unitsFit || !fits || most > limits.Quantity {
+		return false
+	}
+	v.LineCount, v.TotalQuantity, v.Subtotal, v.MaxQuantity = len(t.lines), units, subtotal, most
+	return true
+}
+
+// amountsIn reads what LineView.terms wrote. The price is 0 where there is none.
+func amountsIn(terms []byte) (quantity, price int64) {
+	return int64(binary.LittleEndian.Uint64(terms[16:])), max(int64(binary.LittleEndian.Uint64(terms[24:])), 0)
 }
 
 func present(s *State, l *crdt.Line) bool { return l != nil && s.Quantity(l) > 0 }

@@ -15,7 +15,7 @@ import (
 // Between any two states of a cart, the changed lines make the one view of the other, and all else is as in a whole view.
 // Two replicas share keys and have clocks apart, so that lines are muted and move.
 func TestTallyAgreesWithView(t *testing.T) {
-	limits := Limits{Lines: 3, Quantity: 4} // for warnings
+	limits := Limits{Lines: 3, Quantity: 4} // for warnings, as is the second one's price
 	rapid.Check(t, func(rt *rapid.T) {
 		now := newClock().now
 		authors := []author{{t, 1, now.Add(time.Hour)}, {t, 2, now.Add(time.Minute)}}
@@ -33,7 +33,7 @@ func TestTallyAgreesWithView(t *testing.T) {
 		var tally Tally
 		for range 20 {
 			who, sku := rapid.IntRange(0, 1).Draw(rt, "who"), rapid.SampledFrom([]string{"1", "50", "5A", "B"}).Draw(rt, "sku")
-			priced := Add{Line: bySKU(sku), Quantity: 1, Details: Details{UnitPrice: &Money{int64(7 + who), "EUR"}}}
+			priced := Add{Line: bySKU(sku), Quantity: 1, Details: Details{UnitPrice: &Money{7 << (59 * who), "EUR"}}}
 			commands := []Command{addN(sku, 2), nil, priced, setN(sku, 5), takeOff(sku, 1), remove(sku), Clear{}, PutCode{sku}}
 			if i := rapid.IntRange(0, len(commands)-1).Draw(rt, "command"); commands[i] == nil {
 				latest[who] = crdt.Join(latest[who], latest[1-who])
