@@ -970,7 +970,7 @@ paths:
         Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
         repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
         for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
-        that would be three times as large as one may is refused, with 422 `size-limit`.
+        that would be over twice as large as one may is refused, with 422 `size-limit`.
 
         A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
         `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.

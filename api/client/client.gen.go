@@ -1099,7 +1099,7 @@ type ClientInterface interface {
 	// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
 	// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
 	// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
-	// that would be three times as large as one may is refused, with 422 `size-limit`.
+	// that would be over twice as large as one may is refused, with 422 `size-limit`.
 	//
 	// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
 	// `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
@@ -1114,7 +1114,7 @@ type ClientInterface interface {
 	// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
 	// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
 	// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
-	// that would be three times as large as one may is refused, with 422 `size-limit`.
+	// that would be over twice as large as one may is refused, with 422 `size-limit`.
 	//
 	// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
 	// `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
@@ -1734,7 +1734,7 @@ func (c *Client) GetMyCart(ctx context.Context, params *GetMyCartParams, reqEdit
 // Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
 // repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
 // for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
-// that would be three times as large as one may is refused, with 422 `size-limit`.
+// that would be over twice as large as one may is refused, with 422 `size-limit`.
 //
 // A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
 // `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
@@ -1759,7 +1759,7 @@ func (c *Client) MergeCartWithBody(ctx context.Context, params *MergeCartParams,
 // Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
 // repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
 // for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
-// that would be three times as large as one may is refused, with 422 `size-limit`.
+// that would be over twice as large as one may is refused, with 422 `size-limit`.
 //
 // A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
 // `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
@@ -3314,7 +3314,7 @@ type ClientWithResponsesInterface interface {
 	// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
 	// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
 	// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
-	// that would be three times as large as one may is refused, with 422 `size-limit`.
+	// that would be over twice as large as one may is refused, with 422 `size-limit`.
 	//
 	// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
 	// `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
@@ -3329,7 +3329,7 @@ type ClientWithResponsesInterface interface {
 	// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
 	// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
 	// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
-	// that would be three times as large as one may is refused, with 422 `size-limit`.
+	// that would be over twice as large as one may is refused, with 422 `size-limit`.
 	//
 	// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
 	// `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
@@ -4457,7 +4457,7 @@ func (c *ClientWithResponses) GetMyCartWithResponse(ctx context.Context, params 
 // Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
 // repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
 // for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
-// that would be three times as large as one may is refused, with 422 `size-limit`.
+// that would be over twice as large as one may is refused, with 422 `size-limit`.
 //
 // A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
 // `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
@@ -4478,7 +4478,7 @@ func (c *ClientWithResponses) MergeCartWithBodyWithResponse(ctx context.Context,
 // Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
 // repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
 // for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
-// that would be three times as large as one may is refused, with 422 `size-limit`.
+// that would be over twice as large as one may is refused, with 422 `size-limit`.
 //
 // A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
 // `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
