@@ -62,9 +62,16 @@ func (s system) measureCost(l *load, least *process, do call, long time.Duration
 
 // settle returns when the nodes have saved what they acknowledged, and have nothing left to do behind that.
 func settle(nodes []*process) {
+	seldom := time.Tick(250 * time.Millisecond) // to answer costs a node processor time
 	for _, n := range nodes {
 		if n.admin != "http://" { // the handler has none
-			await(n.t, "a node has saved everything", func() bool { z := n.status(); return z.Carts.Unsaved+z.Store.Pending == 0 })
+			await(n.t, "a node has saved everything", func() bool {
+				if z := n.status(); z.Carts.Unsaved+z.Store.Pending > 0 {
+					<-seldom
+					return false
+				}
+				return true
+			})
 		}
 	}
 }

@@ -245,5 +245,5 @@ func floodOutcome(answer loadgen.Response, err error) loadgen.Outcome {
 	return loadgen.Outcome{Problem: strconv.Itoa(answer.Status)}
 }
 
-// unreadPerNetwork is how much of its answers one network may leave unread, by docs/operations.md.
+// unreadPerNetwork is how much of its answers one network may leave unread, by docs/deployment.md.
 const unreadPerNetwork = 32 << 20
