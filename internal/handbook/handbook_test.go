@@ -63,6 +63,9 @@ func TestShell(t *testing.T) {
 		if said := o.Section("Restart").Start("systemctl").Exits(1); said != "systemctl: start+cartd\n" {
 			t.Errorf("the stand-in said %q", said)
 		}
+		if said := o.Section("Restart").Inline("echo …").Succeeds(); said != "all is well\n" {
+			t.Errorf("the command in the text said %q", said)
+		}
 		o.Section("Hosts").Start("ssh").Exits(255)
 		o.Host("one", "ZONE=a b")
 		if said := o.Section("Hosts").Run("ssh"); said != "hello\nhost-one a b\n" {

@@ -76,9 +76,9 @@ type Member struct {
 // Region is another region. Only a bridge has links with it.
 type Region struct {
 	Region    string    `json:"region"`
-	Reachable bool      `json:"reachable"` // from this node, whoever the way goes by
-	Since     time.Time `json:"since"`     // that is so, or not
-	Via       string    `json:"via,omitempty"`
+	Reachable bool      `json:"reachable"`          // from this node, whoever the way goes by
+	Since     time.Time `json:"since"`              // that is so, or not
+	Via       string    `json:"via,omitempty"`      // the peer that the way goes by
 	RoundTrip float64   `json:"round_trip_seconds"` // by the fastest link of this node; 0 where it has none
 	Bridges   []Link    `json:"bridges"`
 
