@@ -129,9 +129,6 @@ func prose(t *testing.T) string {
 
 // TestRunbookNumbers: each duration and size on the pages is that of the code.
 func TestRunbookNumbers(t *testing.T) {
-	if testing.Short() {
-		t.Skip("type-checks packages, and has nothing concurrent")
-	}
 	text, code := prose(t), newSources(t)
 	checked := slices.Clone(noFigures)
 	for _, f := range figures(t) {
