@@ -231,9 +231,8 @@ func judge(t *testing.T, n nemesis, z row) {
 }
 
 // build builds the program from its sources.
-func build(ctx context.Context, sources, binary string, options ...string) error {
-	args := append([]string{"build", "-C", sources, "-o", binary}, options...)
-	if out, err := exec.CommandContext(ctx, "go", append(args, "./cmd/cartd")...).CombinedOutput(); err != nil {
+func build(ctx context.Context, sources, binary string) error {
+	if out, err := exec.CommandContext(ctx, "go", "build", "-C", sources, "-o", binary, "./cmd/cartd").CombinedOutput(); err != nil {
 		return fmt.Errorf("go build: %w\n%s", err, out)
 	}
 	return nil

@@ -10,7 +10,7 @@ import (
 
 // With so many carts and the least memory that a node takes, most carts are not in it.
 const (
-	manyCarts   = 2000
+	manyCarts   = 2500
 	leastMemory = "1MiB"
 )
 
