@@ -16,6 +16,11 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"cartd/internal/cartload/display"
+	"cartd/internal/cartload/meter"
+	"cartd/internal/cartload/result"
+	"cartd/internal/cartload/shop"
 )
 
 func calibrateCommand() *cobra.Command {
@@ -35,8 +40,8 @@ that, and at 1,000 requests a second. What a run against cartd measures beyond t
 			}
 			var f loadFlags
 			f.flags(pflag.NewFlagSet("", pflag.ContinueOnError)) // the defaults
-			f.connections = connections
-			if _, err := f.check(); err != nil {
+			f.options.Connections = connections
+			if _, err := f.check(cmd.ErrOrStderr()); err != nil {
 				return err
 			}
 			if err := calibrate(cmd.Context(), f, duration, cmd.OutOrStdout(), cmd.ErrOrStderr()); err != nil {
@@ -56,26 +61,26 @@ func calibrate(ctx context.Context, f loadFlags, d time.Duration, stdout, stderr
 		return err
 	}
 	defer server.stop()
-	f.targets, f.servers = []string{server.url}, []int{server.command.Process.Pid}
-	shop, err := f.check()
+	f.server.targets, f.server.pids = []string{server.url}, []int{server.command.Process.Pid}
+	e, err := f.check(stderr)
 	if err != nil {
 		return err
 	}
-	g, err := f.generator(ctx, shop, stderr)
+	g, err := shop.Open(ctx, f.options, e)
 	if err != nil {
 		return err
 	}
-	defer g.close()
+	defer g.Close()
 
-	most, err := g.load(ctx, g.steady(0, d), true, "as fast as it can")
+	most, err := g.Run(ctx, meter.Load{Schedule: f.steady(0, d), Closed: true, Title: "as fast as it can"})
 	if err != nil {
 		return err
 	}
-	half, err := g.load(ctx, g.steady(most.Rate/2, d), false, "half of that")
+	half, err := g.Run(ctx, meter.Load{Schedule: f.steady(most.Rate/2, d), Title: "half of that"})
 	if err != nil {
 		return err
 	}
-	slow, err := g.load(ctx, g.steady(1000, d), false, "1,000 a second")
+	slow, err := g.Run(ctx, meter.Load{Schedule: f.steady(1000, d), Title: "1,000 a second"})
 	if err != nil {
 		return err
 	}
@@ -84,15 +89,15 @@ func calibrate(ctx context.Context, f loadFlags, d time.Duration, stdout, stderr
 	fmt.Fprintln(t, "\tanswered a second\tCPU µs a request\tp50 ms\tp99 ms\tsent late by, p99\t")
 	for _, row := range []struct {
 		name string
-		*result
+		*result.Result
 	}{{"as fast as it can", most}, {"half of that", half}, {"1,000 a second", slow}} {
-		fmt.Fprintf(t, "%s\t%s\t%.0f\t%.2f\t%.2f\t%.2f\t\n", row.name, thousands(int64(row.Rate)), row.Processes.generator(), row.All.P50, row.All.P99, row.Lag.P99)
+		fmt.Fprintf(t, "%s\t%s\t%.0f\t%.2f\t%.2f\t%.2f\t\n", row.name, display.Thousands(int64(row.Rate)), row.Processes.Generator(), row.All.P50, row.All.P99, row.Lag.P99)
 	}
 	if err := t.Flush(); err != nil {
 		return err
 	}
-	if failed := half.Requests + slow.Requests + most.Requests - half.Answered - slow.Answered - most.Answered; failed > 0 {
-		return fmt.Errorf("%s requests failed, of a server that does nothing", thousands(failed))
+	if failed := most.Failed() + half.Failed() + slow.Failed(); failed > 0 {
+		return fmt.Errorf("%s requests failed, of a server that does nothing", display.Thousands(failed))
 	}
 	_, err = fmt.Fprintf(stdout, "\nThe least latency that can be told here is %.2f ms, and %.2f ms at the 99th percentile.\n", slow.All.P50, slow.All.P99)
 	return err

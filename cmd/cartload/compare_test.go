@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"os"
@@ -11,13 +12,19 @@ import (
 	"testing"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
+
+	"cartd/internal/cartload/result"
+	"cartd/internal/cartload/usage"
 )
 
 // writeResult writes the result of a run of so many seconds, whose latencies are around a mean, and returns its path.
-func writeResult(t *testing.T, seed uint64, seconds int, ms float64, change func(*result)) string {
+func writeResult(t *testing.T, seed uint64, seconds int, ms float64, change func(*result.Result)) string {
 	t.Helper()
 	random := rand.New(rand.NewPCG(seed, 0))
-	r := &result{Stages: []string{"100:100:1m"}, Arrivals: "constant", Answered: int64(100 * seconds), Processes: usages{{PerRequest: 30}, {PerRequest: 200 * ms}}}
+	r := &result.Result{
+		Stages: []string{fmt.Sprintf("100:100:%ds", seconds)}, Seconds: float64(seconds), Requests: int64(100 * seconds),
+		Arrivals: "constant", Answered: int64(100 * seconds), Processes: usage.Processes{{PerRequest: 30}, {PerRequest: 200 * ms}},
+	}
 	for i := range seconds {
 		h := hdrhistogram.New(1, 1e9, 3)
 		for range 100 {
@@ -27,7 +34,7 @@ func writeResult(t *testing.T, seed uint64, seconds int, ms float64, change func
 		if err != nil {
 			t.Fatal(err)
 		}
-		r.Timeline = append(r.Timeline, second{Until: float64(i + 1), Took: 1, Answered: 100, Latency: summarize(h), Histogram: string(encoded)})
+		r.Timeline = append(r.Timeline, result.Second{Until: float64(i + 1), Took: 1, Answered: 100, Latency: result.Summarize(h), Histogram: string(encoded)})
 	}
 	if change != nil {
 		change(r)
@@ -59,7 +66,7 @@ func TestCompareResults(t *testing.T) {
 func TestWhatCannotBeCompared(t *testing.T) {
 	a := writeResult(t, 1, 3, 10, nil)
 	var out bytes.Buffer
-	if code := run(t.Context(), []string{"compare", a, writeResult(t, 1, 3, 10, func(r *result) { r.Connections = 7 })}, &out, &out); code != exitOK || !strings.Contains(out.String(), "not the same") {
+	if code := run(t.Context(), []string{"compare", a, writeResult(t, 1, 3, 10, func(r *result.Result) { r.Connections = 7 })}, &out, &out); code != exitOK || !strings.Contains(out.String(), "not the same") {
 		t.Errorf("exit code %d: %s", code, &out)
 	}
 	garbage := filepath.Join(t.TempDir(), "garbage.json")
@@ -69,12 +76,22 @@ func TestWhatCannotBeCompared(t *testing.T) {
 	for _, test := range []struct{ b, want string }{
 		{garbage, "is no result of a run"},
 		{garbage + "x", "no such file"},
-		{writeResult(t, 1, 3, 10, func(r *result) { r.Closed = true }), "open and the other one closed"},
-		{writeResult(t, 1, 3, 10, func(r *result) { r.Timeline[1].Histogram = "AAAA" }), "second 2"},
+		{writeResult(t, 1, 3, 10, func(r *result.Result) { r.Closed = true }), "open and the other one closed"},
+		{writeResult(t, 1, 3, 10, func(r *result.Result) { r.Timeline[1].Histogram = "AAAA" }), "second 2"},
 	} {
 		var stderr bytes.Buffer
 		if code := run(t.Context(), []string{"compare", a, test.b}, io.Discard, &stderr); code != exitFailed || !strings.Contains(stderr.String(), test.want) {
 			t.Errorf("exit code %d: %s", code, &stderr)
+		}
+	}
+}
+
+func TestSidesByName(t *testing.T) {
+	for names, want := range map[string]int{
+		"a b": 1, "1 2 3 4": 2, "a b c d": 2, "a b c": 0, "v1-1.json v1-2.json v1-10.json v2-1.json": 3, "v1/1.json v2/1.json v2/2.json": 1,
+	} {
+		if got := firstNew(strings.Fields(names)); got != want {
+			t.Errorf("%s: %d", names, got)
 		}
 	}
 }

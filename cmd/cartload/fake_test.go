@@ -186,12 +186,12 @@ func (c *fakeCart) line(sku string) *fakeLine {
 func (c *fakeCart) context() string { return fmt.Sprintf("%s@%d", c.id, c.version) }
 
 func (c *fakeCart) api() *api.Cart {
-	cart := &api.Cart{ID: c.id, Currency: currency, LineItems: []api.LineItem{}, Subtotal: api.Money{Currency: currency}}
+	cart := &api.Cart{ID: c.id, Currency: "GBP", LineItems: []api.LineItem{}, Subtotal: api.Money{Currency: "GBP"}}
 	for _, l := range c.lines {
 		if l.quantity == 0 {
 			continue
 		}
-		subtotal := api.Money{Amount: int64(l.quantity) * l.price.Amount, Currency: currency}
+		subtotal := api.Money{Amount: int64(l.quantity) * l.price.Amount, Currency: "GBP"}
 		cart.LineItems = append(cart.LineItems, api.LineItem{
 			SKU: l.sku, Quantity: l.quantity, Title: l.title, UnitPrice: l.price, Subtotal: &subtotal,
 		})

@@ -1,24 +1,11 @@
 // Command cartload puts load on cartd and verifies what cartd kept of it.
 //
-// cartload run goes this way: every shopper gets a cart (generator.go, shop.go); then requests fall due at the times of a
-// schedule, and each is one that a shopper makes, drawn by its number (package loadgen sends and measures them; engine.go);
-// once a second what was measured is collected (meter.go) and logged (log.go); the result tells all of it, with what generator
-// and servers needed (result.go, processes.go).
-//
-// cartload find-max makes such loads at one rate after the other, as long as conditions hold (findmax.go, condition.go);
-// cartload calibrate sends them to a process that has the same cart for everybody (calibrate.go). cartload compare and
-// cartload report read results that were written as JSON (compare.go; html.go, chart.go).
-//
-// cartload verify has clients write to carts and keep a ledger, and compares that with the carts in the end (verify.go); the
-// clients, their ledger and its audit are those of package workload. How soon writes are seen elsewhere is in lag.go.
-//
-// cartload replay goes this way: the files are read once to find bad rows (dataset.go); then each
-// invoice becomes a cart, whose rows are sent in order through a client that repeats a command until
-// it is acknowledged or refused (replay.go, client.go); then every cart is read back and compared with
-// what its rows alone say it must hold (model.go, report.go). Both are loads as those of cartload run, with the same result.
+// This package has the command line: a file for each command, and flags*.go for what they share. The work is done by the packages
+// in internal/cartload, whose doc.go walks through them.
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,7 +16,6 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"cartd/internal/program"
 )
@@ -50,6 +36,14 @@ type exit struct {
 
 func (e *exit) Error() string { return e.err.Error() }
 func (e *exit) Unwrap() error { return e.err }
+
+// broken returns the error for what does not hold, and nil if that is nothing.
+func broken(what string) error {
+	if what == "" {
+		return nil
+	}
+	return &exit{exitWrong, errors.New(what)}
+}
 
 func main() {
 	cobra.EnableCommandSorting = false // the first ones are those that most want
@@ -72,22 +66,30 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 
 It needs a server: 'cartd serve --dev' starts one where it looks for it, at http://127.0.0.1:8080. Others are named with --target.
 
+Without a command, flags and URLs are those of cartload run. Numbers may end in k or m, as 10k.
+
 Every flag can also be set as CARTLOAD_<FLAG>, as in CARTLOAD_RATE=1k.`,
-		Example: `  cartload run --rate 1k --duration 1m --json before.json
+		Example: `  cartload --rate 1k
+  cartload run http://10.0.0.7:8080 --against http://10.0.0.8:8080 --fail-if 'p99>+10%'
   cartload find-max --slo 'p99<20ms,err<0.1%'
   cartload verify --target http://10.0.0.7:8080 --target http://10.0.0.8:8080`,
-		Args:              cobra.NoArgs,
-		SilenceErrors:     true,
-		SilenceUsage:      true,
-		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return flagsFromEnv(cmd.Flags()) },
-		RunE:              func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Args:          cobra.NoArgs,
+		SilenceErrors: true,
+		SilenceUsage:  true,
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
+			return cmp.Or(flagsFromEnv(cmd.Flags()), checkLists(cmd.Flags()))
+		},
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages", fmt.Sprintf(".FlagUsagesWrapped %d", helpWidth)))
-	root.AddCommand(runCommand(), findMaxCommand(), verifyCommand(), replayCommand(), compareCommand(), reportCommand(), calibrateCommand(), idleCommand())
+	root.AddCommand(runCommand(), findMaxCommand(), verifyCommand(), replayCommand(), compareCommand(), mergeCommand(), reportCommand(), calibrateCommand(), idleCommand())
 	program.AddCommands(root, root.Args)
+	for _, cmd := range root.Commands() {
+		cmd.Flags().VisitAll(takeUnits)
+	}
+	root.SetArgs(withCommand(root, args))
 
 	err := root.ExecuteContext(ctx)
 	if err == nil {
@@ -100,22 +102,3 @@ Every flag can also be set as CARTLOAD_<FLAG>, as in CARTLOAD_RATE=1k.`,
 	}
 	return exitUsage
 }
-
-// flagsFromEnv sets each flag that the command line leaves out from CARTLOAD_<NAME>, if that is
-// there: --retry-for from CARTLOAD_RETRY_FOR.
-func flagsFromEnv(flags *pflag.FlagSet) (err error) {
-	flags.VisitAll(func(f *pflag.Flag) {
-		name := "CARTLOAD_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
-		value := os.Getenv(name)
-		if value == "" || f.Changed || f.Name == "help" || f.Name == "version" || err != nil {
-			return
-		}
-		if bad := flags.Set(f.Name, value); bad != nil {
-			err = fmt.Errorf("%s=%q: %w", name, value, bad)
-		}
-	})
-	return err
-}
-
-// version names the build in logs and reports.
-func version() string { return program.ThisBuild().Short() }

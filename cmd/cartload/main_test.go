@@ -4,7 +4,10 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -12,10 +15,31 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if len(os.Args) == 2 && os.Args[1] == idleCommandName { // what calibrate starts is this program
+	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") { // calibrate and some tests start this program with a command
 		main()
 	}
 	goleak.VerifyTestMain(m)
+}
+
+// wantRun runs cartload, and wants an exit code and a match of each pattern in what it prints.
+func wantRun(t *testing.T, args []string, code int, patterns ...string) {
+	t.Helper()
+	var out bytes.Buffer
+	if got := run(t.Context(), args, &out, &out); got != code {
+		t.Fatalf("%q: exit code %d, want %d: %s", args, got, code, &out)
+	}
+	for _, pattern := range patterns {
+		if !regexp.MustCompile(pattern).Match(out.Bytes()) {
+			t.Errorf("%q: no %q in %s", args, pattern, &out)
+		}
+	}
+}
+
+// serve serves until the test ends, and returns the base URL.
+func serve(t *testing.T, h http.Handler) string {
+	s := httptest.NewServer(h)
+	t.Cleanup(s.Close)
+	return s.URL
 }
 
 func TestUsage(t *testing.T) {
@@ -43,7 +67,7 @@ func TestUsage(t *testing.T) {
 		{"retry-for", []string{"replay", "--retry-for", "-1s", file}, nil, "--retry-for -1s"},
 		{"retry-for without unit", []string{"replay", "--retry-for", "10", file}, nil, "invalid argument"},
 		{"timeout", []string{"replay", "--timeout", "0", file}, nil, "--timeout 0s"},
-		{"files", []string{"run", file}, nil, "unknown command"},
+		{"files", []string{"run", file}, nil, "is not a URL"},
 		{"rate", []string{"run", "--rate", "fast"}, nil, `--rate: "fast" is no rate`},
 		{"no rate", []string{"run", "--rate", "0"}, nil, "--rate is 0"},
 		{"stages", []string{"run", "--stages", "1:2"}, nil, "--stages: stage \"1:2\""},
@@ -75,6 +99,17 @@ func TestUsage(t *testing.T) {
 		{"calibrate connections", []string{"calibrate", "-c", "0"}, nil, "--connections 0"},
 		{"header", []string{"run", "-H", "Authorization: a\r\nb"}, nil, "--header"},
 		{"shoppers", []string{"run", "--shoppers", "lazy"}, nil, `--shoppers "lazy"`},
+		{"semicolon in a mix", []string{"--mix", "add=1;browse=2"}, nil, "a comma, not a semicolon: 'add=1,browse=2'"},
+		{"semicolon between conditions", []string{"find-max", "--slo", "p99<1s;err<1%"}, nil, "a comma"},
+		{"semicolon between targets", []string{"http://a;http://b"}, nil, "a comma"},
+		{"a part of a request", []string{"-n", "1.5"}, nil, "no whole number"},
+		{"too many carts", []string{"--carts", "2m"}, nil, "--carts 2000000 is not between 1 and 1000000"},
+		{"a value apart from its switch", []string{"run", "--prices", "false"}, nil, "--prices=false"},
+		{"fail-if alone", []string{"run", "--fail-if", "p99>+1%"}, nil, "with --against"},
+		{"against", []string{"run", "--against", "b"}, nil, `--against "b"`},
+		{"ca-file", []string{"run", "--ca-file", file}, nil, "no certificate"},
+		{"one file for two", []string{"run", "--csv", file, "--log", file}, nil, "two outputs"},
+		{"no sides", []string{"compare", "a", "b", "c"}, nil, "old results and new ones"},
 		{"env", []string{"replay", file}, map[string]string{"CARTLOAD_CONCURRENCY": "many"}, "CARTLOAD_CONCURRENCY"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -148,5 +183,25 @@ func TestFlagsFromEnvironment(t *testing.T) {
 	code := run(context.Background(), []string{"replay", "--concurrency", "3", writeFile(t, oneInvoice)}, &stdout, &stderr)
 	if code != exitOK || !strings.Contains(stdout.String(), "over 3 connections") {
 		t.Errorf("exit code %d: %s%s", code, &stdout, &stderr)
+	}
+}
+
+// TestNoServer: who has not started one is told so at once, whatever the command.
+func TestNoServer(t *testing.T) {
+	gone := httptest.NewServer(nil)
+	gone.Close()
+	file := writeFile(t, oneInvoice)
+	for _, command := range [][]string{{"run"}, {"find-max"}, {"verify"}, {"replay", file}} {
+		var out bytes.Buffer
+		code := run(t.Context(), append(command, "--target", gone.URL), &out, &out)
+		if code != exitFailed || !strings.Contains(out.String(), "start one with 'cartd serve --dev'") || strings.Count(out.String(), "\n") != 1 {
+			t.Errorf("%s: exit code %d: %s", command[0], code, &out)
+		}
+	}
+	other := httptest.NewServer(http.NotFoundHandler())
+	defer other.Close()
+	var out bytes.Buffer
+	if code := run(t.Context(), []string{"run", "--target", other.URL}, &out, &out); code != exitFailed || !strings.Contains(out.String(), "is it where cartd serves its API?") {
+		t.Errorf("exit code %d: %s", code, &out)
 	}
 }

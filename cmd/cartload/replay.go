@@ -4,356 +4,145 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
-	"math"
+	"io"
 	"slices"
-	"strconv"
-	"sync"
-	"sync/atomic"
+	"strings"
 	"time"
 
-	"cartd/api"
+	"github.com/spf13/cobra"
+
+	"cartd/internal/cartload/meter"
+	"cartd/internal/cartload/replay"
+	"cartd/internal/cartload/result"
 	"cartd/internal/loadgen"
 )
 
-// replay sends files to cartd as carts and reads them back. Its counters may be read while it runs.
-type replay struct {
-	client   *client
-	regions  []region
-	converge time.Duration // that other regions have to show what one has
-	files    []string
-	size     size
-	rate     float64 // of requests, a second; 0: as fast as answers come
-
-	stop     context.CancelCauseFunc
-	carts    atomic.Int64 // replayed to their last row
-	givenUp  atomic.Int64 // carts with a command that was not acknowledged
-	readBack atomic.Int64 // reads compared
-	sent     time.Time    // when the last answer came
-
-	mu         sync.Mutex // guards what follows
-	invoices   func() (invoice, error, bool)
-	done       []replayed
-	late       int           // reads in other regions that had to be repeated
-	lag        time.Duration // from the last answer until the last of those was as it is to be
-	failures   []string      // what was refused or not acknowledged, in words
-	mismatches []mismatch
+// replayFlags is what the command line says of a replay.
+type replayFlags struct {
+	replay.Options
+	server   serverFlags
+	out      outputFlags
+	format   string
+	rateText string
+	asserts  []string
+	logs     []string
 }
 
-// size is what the files hold.
-type size struct {
-	carts, operations int
-	skipped           skips
-	countries         []string // each once, in the order in which they appear
-}
+func replayCommand() *cobra.Command {
+	var f replayFlags
+	cmd := &cobra.Command{
+		Use:   "replay [flags] [URL…] FILE…",
+		Short: "Send a real shop's invoices as carts, read them back and compare",
+		Long: `Sends a shop's invoices as carts, reads every cart back and compares it with what the file says.
 
-// replayed is a cart that was sent to its last row, and what it must show.
-type replayed struct {
-	invoice invoice // without its rows
-	region  *region // that it entered at
-	handle  *cartHandle
-	want    *expected
-}
+The format online-retail is CSV with the columns of the UCI data set "Online Retail". An invoice is a
+cart in GBP; its rows are sent in order: a positive quantity as an add with price and title, a negative
+one as a decrement. A server that was started without --dev takes prices from back ends alone: give an API key
+of scope storefront, as -H 'Authorization: Bearer KEY'.
 
-// mismatch is one way in which a cart is not what its file says.
-type mismatch struct {
-	File    string `json:"file"`
-	Invoice string `json:"invoice"`
-	Cart    string `json:"cart"`
-	Region  string `json:"region,omitempty"` // of the target
-	Target  string `json:"target"`
-	What    string `json:"what"`
-}
+Files may be UTF-8, UTF-16 or Windows-1252, with commas, semicolons or tabs, and a decimal point or comma.
+Rows that no cart can hold are skipped and counted: adjustments of bad debt, negative prices, prices below
+a penny, and quantities of 0 or beyond 9,999 either way.
 
-func (m mismatch) String() string {
-	at := m.Target
-	if m.Region != "" {
-		at = m.Region + ", " + at
-	}
-	return fmt.Sprintf("%s invoice %s, cart %s at %s: %s", m.File, m.Invoice, m.Cart, at, m.What)
-}
+Where targets are given with their regions, as eu=http://…, each country's invoices enter at one of
+these: the countries are dealt out to the regions in the order in which both appear. Every cart is read
+back from all targets of all regions. Those of the region that it entered at must show it at once, the
+others within --converge of the last answer.
 
-// measure reads the files without sending anything, so that a bad row in the last one does not leave
-// half a replay behind.
-func measure(ctx context.Context, files []string) (size, error) {
-	s := size{skipped: skips{}}
-	for _, path := range files {
-		for inv, err := range openInvoices(path, s.skipped) {
-			if err != nil {
-				return s, err
-			}
-			if ctx.Err() != nil {
-				return s, context.Cause(ctx)
-			}
-			s.carts++
-			s.operations += len(inv.rows)
-			if !slices.Contains(s.countries, inv.country) {
-				s.countries = append(s.countries, inv.country)
-			}
-		}
-	}
-	return s, nil
-}
+Requests are repeated until they are acknowledged, and latencies are until then. Without --rate each cart
+sends its next row when it has the answer to the one before.
 
-// forever is longer than any replay.
-const forever = time.Duration(math.MaxInt64 / 4)
-
-// run sends every invoice and then compares every cart that was sent whole, with so many workers. The error is nil also where
-// commands were refused or carts differ: the result tells.
-func (r *replay) run(ctx context.Context, e engine, workers int) (*result, error) {
-	ctx, r.stop = context.WithCancelCause(ctx)
-	defer r.stop(nil)
-	result, err := r.send(ctx, e, workers)
-	if result == nil {
-		return nil, err
-	}
-	var reading latency
-	if err == nil {
-		reading, err = r.verify(ctx, e, workers)
-	}
-	if err != nil {
-		result.Stopped = err.Error()
-	}
-	result.Replay = r.report()
-	result.Replay.Reading = reading
-	return result, err
-}
-
-// send makes carts of all invoices.
-func (r *replay) send(ctx context.Context, e engine, workers int) (*result, error) {
-	var done func()
-	r.invoices, done = iter.Pull2(r.all())
-	defer done()
-	for range workers {
-		c := &cashier{replay: r}
-		e.workers = append(e.workers, func(uint64) loadgen.Outcome { return c.do(ctx) })
-	}
-	e.patience = forever
-	m := newMeter(0, "sending")
-	m.unit = "carts"
-	m.course = func() (int64, int64) { return r.carts.Load() + r.givenUp.Load(), int64(r.size.carts) }
-	stage := loadgen.Stage{From: r.rate, To: r.rate, For: forever}
-	result, err := e.load(ctx, m, loadgen.Schedule{Stages: []loadgen.Stage{stage}}, r.rate == 0)
-	r.sent = time.Now()
-	if result == nil {
-		return nil, err
-	}
-	result.Carts = int(r.carts.Load())
-	if r.rate > 0 {
-		stage.For = m.took.Round(time.Millisecond)
-		result.Stages = []string{stage.String()}
-	}
-	return result, err
-}
-
-// verify reads every cart back from every target and compares it, and returns how long that took for each.
-func (r *replay) verify(ctx context.Context, e engine, workers int) (latency, error) {
-	for range workers {
-		e.workers = append(e.workers, func(n uint64) loadgen.Outcome { return r.check(ctx, n) })
-	}
-	e.servers, e.logs = nil, nil
-	m := newMeter(0, "reading back")
-	m.unit = "carts"
-	m.course = func() (int64, int64) { return r.readBack.Load(), r.carts.Load() * int64(len(e.targets)) }
-	result, err := e.load(ctx, m, loadgen.Schedule{Stages: []loadgen.Stage{{For: forever}}}, true)
-	if result == nil {
-		return latency{}, err
-	}
-	return result.All, err
-}
-
-// all returns the invoices of all files.
-func (r *replay) all() iter.Seq2[invoice, error] {
-	return func(yield func(invoice, error) bool) {
-		for _, path := range r.files {
-			for inv, err := range openInvoices(path, skips{}) { // measure has counted them
-				if !yield(inv, err) {
-					return
+Exit codes: 0 all carts are as the file says; 1 the run did not come to its end; 2 usage; 3 a cart
+differs, a request was refused or not acknowledged, or an --assert does not hold.`,
+		Example: `  cartload replay --target eu=http://10.0.0.7:8080 --target us=http://10.1.0.7:8080 2011-*.csv`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			var targets []string
+			for _, arg := range args {
+				if strings.Contains(arg, "://") {
+					targets = append(targets, arg)
+				} else {
+					f.Files = append(f.Files, arg)
 				}
 			}
-		}
-	}
-}
-
-// next returns the next invoice, and false where there is none, or none can be read, which ends the run.
-func (r *replay) next() (invoice, bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	inv, err, ok := r.invoices()
-	if err != nil {
-		r.stop(err)
-	}
-	return inv, ok && err == nil
-}
-
-// cashier makes a cart of one invoice after the other, a request at a time. A row that is refused changes nothing and the next
-// one follows; after one that was not acknowledged nobody knows what the cart holds, so it is given up.
-type cashier struct {
-	*replay
-	invoice invoice
-	row     int         // that comes next
-	cart    *cartHandle // of the invoice; nil: there is none yet
-}
-
-func (c *cashier) do(ctx context.Context) loadgen.Outcome {
-	if c.cart == nil {
-		inv, ok := c.next()
-		if !ok {
-			return loadgen.Outcome{End: true}
-		}
-		c.invoice, c.row = inv, 0
-		cart, err := c.client.create(ctx, c.enters(inv.country).targets)
-		if err != nil {
-			return c.failed(visitCreate, err)
-		}
-		c.cart = cart
-		return loadgen.Outcome{Kind: visitCreate}
-	}
-	row := c.invoice.rows[c.row]
-	c.row++
-	kind := visitAdd
-	if row.quantity < 0 {
-		kind = visitDecrement
-	}
-	outcome := loadgen.Outcome{Kind: kind}
-	if err := sendRow(ctx, c.cart, row); err != nil {
-		outcome = c.failed(kind, err)
-	}
-	if c.cart != nil && c.row == len(c.invoice.rows) {
-		c.finish()
-	}
-	return outcome
-}
-
-// failed notes what became of a request. With that a cart may end, and the run with what is not about that cart.
-func (c *cashier) failed(kind int, err error) loadgen.Outcome {
-	outcome, ofOneRequest := outcomeOf(kind, err)
-	if !ofOneRequest {
-		c.stop(err)
-		c.cart = nil
-		return outcome
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	at := c.invoice.rows[max(0, c.row-1)]
-	c.failures = append(c.failures, fmt.Sprintf("%s:%d invoice %s: %v", c.invoice.file, at.line, c.invoice.number, err))
-	var refused *refusal
-	if kind == visitCreate || !errors.As(err, &refused) {
-		c.givenUp.Add(1)
-		c.cart = nil
-	}
-	return outcome
-}
-
-// finish keeps a cart that was sent whole, to be read back.
-func (c *cashier) finish() {
-	inv := c.invoice
-	c.carts.Add(1)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.done = append(c.done, replayed{
-		invoice: invoice{file: inv.file, number: inv.number, country: inv.country},
-		region:  c.enters(inv.country),
-		handle:  c.cart,
-		want:    expect(inv.rows),
-	})
-	c.cart = nil
-}
-
-// outcomeOf returns what a request came to, and whether err is about that request alone, so that others may do better.
-func outcomeOf(kind int, err error) (o loadgen.Outcome, ofOneRequest bool) {
-	var refused *refusal
-	var lost *unacknowledged
-	switch {
-	case errors.Is(err, errNoAnswer):
-	case errors.As(err, &refused):
-		return loadgen.Outcome{Kind: kind, Problem: refused.problem}, true
-	case errors.As(err, &lost):
-		return loadgen.Outcome{Kind: kind, Problem: "not acknowledged", Late: true}, true
-	}
-	return loadgen.Outcome{End: true}, false
-}
-
-// enters returns the region that takes the invoices of a country.
-func (r *replay) enters(country string) *region {
-	return &r.regions[max(0, slices.Index(r.size.countries, country))%len(r.regions)]
-}
-
-// sendRow sends one row. Its line number is its key: keys count per cart.
-func sendRow(ctx context.Context, h *cartHandle, r row) error {
-	key := "row-" + strconv.Itoa(r.line)
-	if r.quantity < 0 {
-		return h.decrement(ctx, key, r.sku, int(-r.quantity))
-	}
-	quantity := int(r.quantity)
-	item := api.LineItemAdd{
-		SKU:       r.sku,
-		Quantity:  &quantity,
-		UnitPrice: &api.Money{Amount: r.price, Currency: currency},
-	}
-	if r.title != "" {
-		item.Title = &r.title
-	}
-	return h.add(ctx, key, item)
-}
-
-// check reads a cart from a target, and compares it: n counts the carts, and for each the targets of all regions.
-func (r *replay) check(ctx context.Context, n uint64) loadgen.Outcome {
-	targets := uint64(len(r.client.targets))
-	if n >= uint64(len(r.done))*targets {
-		return loadgen.Outcome{End: true}
-	}
-	c, target := r.done[n/targets], r.client.targets[n%targets]
-	at := &r.regions[slices.IndexFunc(r.regions, func(z region) bool { return slices.Contains(z.targets, target) })]
-	handle := *c.handle // others read the same cart
-	c.handle = &handle
-	if at != c.region {
-		r.awaitCart(ctx, c, target)
-	}
-	shown, err := c.handle.read(ctx, target)
-	outcome := loadgen.Outcome{Kind: visitBrowse}
-	var wrong []string
-	if err == nil {
-		wrong = c.want.compare(shown)
-	} else {
-		var ofOneRequest bool
-		if outcome, ofOneRequest = outcomeOf(visitBrowse, err); !ofOneRequest {
-			r.stop(err)
-			return outcome
-		}
-		wrong = []string{err.Error()} // a cart that cannot be read is a mismatch
-	}
-	r.readBack.Add(1)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, what := range wrong {
-		r.mismatches = append(r.mismatches, mismatch{
-			File: c.invoice.file, Invoice: c.invoice.number, Cart: c.handle.id, Region: at.name, Target: target, What: what,
-		})
-	}
-	return outcome
-}
-
-// glanceEvery is the pause between two looks for a cart that has not arrived in another region.
-const glanceEvery = 20 * time.Millisecond
-
-// awaitCart returns when a target of another region than the cart's shows it as it is to be, or when the time for that
-// is over.
-func (r *replay) awaitCart(ctx context.Context, c replayed, target string) {
-	for first := true; ; first = false {
-		shown := c.handle.glance(ctx, target)
-		lag := time.Since(r.sent)
-		switch {
-		case shown != nil && len(c.want.compare(shown)) == 0:
-			if !first {
-				r.mu.Lock()
-				defer r.mu.Unlock()
-				r.late++
-				r.lag = max(r.lag, lag)
+			if len(f.Files) == 0 {
+				return errors.New("replay wants at least one file")
 			}
-			return
-		case lag >= r.converge || sleep(ctx, glanceEvery) != nil:
-			return
+			return targetArgs(cmd, targets)
+		},
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			conditions, err := f.check()
+			if err != nil {
+				return err
+			}
+			e, err := f.server.engine(cmd.ErrOrStderr())
+			if err != nil {
+				return err
+			}
+			if err := f.out.check(f.logs...); err != nil {
+				return err
+			}
+			return f.replay(cmd.Context(), e, conditions, cmd.OutOrStdout())
+		},
+	}
+	flags := cmd.Flags()
+	flags.SortFlags = false
+	f.server.flags(flags, "requests hop from one to the next, of one region")
+	f.server.usageFlags(flags)
+	flags.StringVar(&f.format, "format", "online-retail", "`format` of the files: online-retail")
+	flags.IntVar(&f.Concurrency, "concurrency", 8, "carts that are sent at a time, 1 to 10000, over all targets together; each has one request at a time")
+	flags.DurationVar(&f.RetryFor, "retry-for", time.Minute, "how long a request is retried; 0: not at all")
+	flags.DurationVar(&f.Timeout, "timeout", 10*time.Second, "how long one attempt may take")
+	flags.BoolVar(&f.Context, "context", true, "echo Cart-Context, so that each request sees what those before did, whichever target it goes to")
+	flags.BoolVar(&f.FollowReady, "follow-ready", false, "ask each target for /readyz, ten times a second, and send requests only where it says yes")
+	flags.DurationVar(&f.Converge, "converge", 10*time.Second, "how long after the last answer a cart may be missing or older in other regions than its own")
+	flags.StringVar(&f.rateText, "rate", "", "`requests` a second, as 200 or 1.5k, over all carts; without it as fast as answers come")
+	flags.StringArrayVar(&f.asserts, "assert", nil, "`condition` that the result has to hold: "+result.ConditionHelp+"; may be repeated")
+	flags.StringArrayVar(&f.logs, "log", nil, logHelp)
+	f.out.flags(flags)
+	return cmd
+}
+
+// check refuses flags that make no sense, and returns the conditions.
+func (f *replayFlags) check() (conditions []result.Condition, err error) {
+	switch {
+	case f.format != "online-retail":
+		return nil, fmt.Errorf("--format %q is unknown: it is online-retail", f.format)
+	case f.Concurrency < 1 || f.Concurrency > 10_000:
+		return nil, fmt.Errorf("--concurrency %d is not between 1 and 10000", f.Concurrency)
+	case f.RetryFor < 0:
+		return nil, fmt.Errorf("--retry-for %s is negative", f.RetryFor)
+	case f.Timeout <= 0:
+		return nil, fmt.Errorf("--timeout %s is not above 0", f.Timeout)
+	case f.Converge < 0:
+		return nil, fmt.Errorf("--converge %s is negative", f.Converge)
+	}
+	if f.rateText != "" {
+		if f.Rate, err = loadgen.ParseRate(f.rateText); err != nil || f.Rate == 0 {
+			return nil, fmt.Errorf("--rate %q is no rate above 0, as 200 or 1.5k", f.rateText)
 		}
 	}
+	if slices.Contains(f.Files, f.out.csv) {
+		return nil, fmt.Errorf("--csv %s would overwrite a file that is replayed", f.out.csv)
+	}
+	if conditions, err = parseAsserts(f.asserts, false, nil); err != nil {
+		return nil, err
+	}
+	return conditions, meter.CheckLogs(f.logs)
+}
+
+// replay runs a replay to its end, prints the result, and returns an error if the exit code is not 0.
+func (f *replayFlags) replay(ctx context.Context, e meter.Engine, conditions []result.Condition, stdout io.Writer) error {
+	invoices, err := replay.New(ctx, f.Options)
+	if err == nil {
+		err = e.Prepare(ctx)
+	}
+	if err == nil {
+		e.Logs, err = meter.OpenLogs(f.logs)
+	}
+	if err != nil {
+		return &exit{exitFailed, err}
+	}
+	r, err := invoices.Run(ctx, e)
+	r.Judge(conditions)
+	return f.out.tell(r, errors.Join(err, e.Logs.Close()), stdout)
 }

@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,6 +19,8 @@ import (
 	"time"
 
 	"cartd/api"
+	"cartd/internal/cartload/display"
+	"cartd/internal/cartload/result"
 )
 
 // manyInvoices is a file of n invoices with three rows each.
@@ -32,8 +35,8 @@ func manyInvoices(n int) string {
 
 // replayResult is what a test looks at.
 type replayResult struct {
-	report
-	result result
+	result.Replay
+	result result.Result
 }
 
 // replayFile runs cartload replay on a file and returns the result besides what it printed.
@@ -50,7 +53,7 @@ func replayFile(ctx context.Context, t *testing.T, content string, args ...strin
 	if err := json.Unmarshal(b, &rep.result); err != nil {
 		t.Fatal(err)
 	}
-	rep.report = *rep.result.Replay
+	rep.Replay = *rep.result.Replay
 	return code, rep, stdout.String() + stderr.String()
 }
 
@@ -187,7 +190,7 @@ func TestLostAnswersAreReplayed(t *testing.T) {
 		return false
 	}
 	code, rep, printed := replayFile(t.Context(), t, manyInvoices(10), "--target", url)
-	if code != exitOK || rep.Mismatches != 0 || sum(rep.Retries) == 0 || rep.Replayed == 0 {
+	if code != exitOK || rep.Mismatches != 0 || display.Sum(rep.Retries) == 0 || rep.Replayed == 0 {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
 	if created := int64(len(fake.carts)); rep.Abandoned != created-rep.Carts {
@@ -239,7 +242,7 @@ func TestNobodyThereStopsTheRun(t *testing.T) {
 	dead := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	defer dead.Close()
 	code, rep, printed := replayFile(t.Context(), t, manyInvoices(3), "--target", dead.URL, "--retry-for", "0s")
-	if code != exitFailed || rep.result.Stopped == "" || !strings.Contains(printed, errNoAnswer.Error()) {
+	if code != exitFailed || rep.result.Stopped == "" || !strings.Contains(printed, "no target answers") {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
 	// One of two is no reason to stop.
@@ -283,7 +286,7 @@ func TestOnlyTheFirstMismatchesAreTold(t *testing.T) {
 	fake, url := startFake(t)
 	fake.show = func(c *api.Cart) { c.TotalQuantity++ }
 	code, rep, printed := replayFile(t.Context(), t, manyInvoices(30), "--target", url)
-	if code != exitWrong || rep.Mismatches != 30 || len(rep.FirstMismatches) != shownAtMost {
+	if code != exitWrong || rep.Mismatches != 30 || len(rep.FirstMismatches) != 20 {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
 	if !strings.Contains(printed, "the first 20 of 30") {
@@ -360,5 +363,23 @@ func TestReplayAtARate(t *testing.T) {
 	}
 	if code := run(t.Context(), []string{"compare", path, path}, &out, &out); code != exitOK {
 		t.Errorf("exit code %d: %s", code, &out)
+	}
+}
+
+func TestReplaySkipsWhatNoCartHolds(t *testing.T) {
+	_, url := startFake(t)
+	code, rep, printed := replayFile(t.Context(), t, header+`1,A,TEE,9999,,1,,
+A2,B,Adjust bad debt,1,,700.06,,
+A3,B,Adjust bad debt,1,,-700.06,,
+1,A,TEE,-1,,1,,
+1,A,TEE,0,,1,,
+1,A,TEE,1,,-1,,
+1,P,PADS,1,,0.001,,
+4,A,TEE,10000,,1,,
+C5,A,TEE,-10000,,1,,
+`, "--target", url)
+	want := map[string]int64{"adjustment": 2, "no units": 1, "negative price": 1, "price below a penny": 1, "too many units": 2}
+	if code != exitOK || rep.Carts != 1 || rep.Operations != 2 || !reflect.DeepEqual(rep.RowsSkipped, want) || !strings.Contains(printed, "rows skipped") {
+		t.Errorf("exit code %d, skipped %v: %s", code, rep.RowsSkipped, printed)
 	}
 }

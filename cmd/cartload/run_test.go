@@ -16,10 +16,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"cartd/api"
+	"cartd/internal/cartload/display"
+	"cartd/internal/cartload/faulty"
+	"cartd/internal/cartload/result"
 )
 
 // counter is a shop that remembers what was asked of it, and answers as it is told.
@@ -82,7 +83,7 @@ func (c *counter) kinds() map[string]int {
 }
 
 // runLoad runs cartload run, and returns the result that it wrote.
-func runLoad(ctx context.Context, t *testing.T, args ...string) (code int, r result, printed string) {
+func runLoad(ctx context.Context, t *testing.T, args ...string) (code int, r result.Result, printed string) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "result.json")
 	var out bytes.Buffer
@@ -99,7 +100,7 @@ func TestRun(t *testing.T) {
 	shop, url := startCounter(t)
 	code, r, printed := runLoad(t.Context(), t, "--target", url, "--rate", "1k", "--duration", "1s", "--carts", "50", "--cart-writes", "20",
 		"--mix", "browse=4,add=3,set=1,remove=1,clear=1", "--seed", "5", "--header", "Authorization: Bearer key", "--warm-up", "100ms")
-	if code != exitOK || r.Requests != 1000 || r.Answered != 1000 || r.Dropped+sum(r.Problems) != 0 || r.Seed != 5 {
+	if code != exitOK || r.Requests != 1000 || r.Answered != 1000 || r.Dropped+display.Sum(r.Problems) != 0 || r.Seed != 5 {
 		t.Fatalf("exit code %d: %s", code, printed)
 	}
 	kinds := shop.kinds()
@@ -155,25 +156,6 @@ func TestSameSeedSameRequests(t *testing.T) {
 	}
 	if slices.Equal(all[0], all[2]) {
 		t.Error("the same requests under another seed")
-	}
-}
-
-// TestPlan: what numbers that follow each other draw is as if they did not.
-func TestPlan(t *testing.T) {
-	o := shopOptions{carts: 10, leastLines: 1, mostLines: 1, cartWrites: 1, products: 10, mix: []float64{2, 1, 1, 0, 0}, weights: []float64{1}, seed: 3}
-	s := newShop(o, []region{{targets: []string{"http://a"}}}).senders(1, time.Second)[0]
-	const n = 200_000
-	var both [3][10]float64 // by kind and shopper
-	for i := range uint64(n) {
-		v := s.plan(i)
-		both[v.kind][v.shopper]++
-	}
-	for kind, shoppers := range both {
-		for shopper, got := range shoppers {
-			if want := n / 10 * []float64{0.5, 0.25, 0.25}[kind]; math.Abs(got-want) > 5*math.Sqrt(want) {
-				t.Errorf("shopper %d does %s %v times, not %v", shopper, visitNames[kind], got, want)
-			}
-		}
 	}
 }
 
@@ -308,24 +290,42 @@ func TestClosedRun(t *testing.T) {
 	}
 }
 
-func TestMeter(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := newMeter(20*time.Second, "")
-		stop := m.start()
-		var lines bytes.Buffer
-		stopProgress := showProgress(m, &lines)
-		time.Sleep(11 * time.Second)
-		stopProgress()
-		stop()
-		want := "5 of 20 s, 0/s, p50 0.00 ms, p99 0.00 ms, 0 failed\n10 of 20 s, 0/s, p50 0.00 ms, p99 0.00 ms, 0 failed\n"
-		if lines.String() != want {
-			t.Errorf("got %q", &lines)
+func TestAssert(t *testing.T) {
+	_, url := startCounter(t)
+	args := []string{"--target", url, "--carts", "5", "--duration", "100ms", "--assert", "err<1%"}
+	if code, r, printed := runLoad(t.Context(), t, args...); code != exitOK || len(r.Verdicts) != 1 || !r.Verdicts[0].Held {
+		t.Errorf("exit code %d: %s", code, printed)
+	}
+	code, r, printed := runLoad(t.Context(), t, append(args, "--assert", "max<1us,rate>0")...)
+	if code != exitWrong || len(r.Verdicts) != 3 || r.Verdicts[1].Held || !strings.Contains(printed, "cartload: max<1us: it was ") {
+		t.Errorf("exit code %d: %s", code, printed)
+	}
+}
+
+func TestRounds(t *testing.T) {
+	good, bad := serve(t, new(faulty.Server)), serve(t, &faulty.Server{Fault: faulty.Every(2, faulty.Fault{Refuse: true})})
+	path := filepath.Join(t.TempDir(), "rounds.json")
+	wantRun(t, []string{good, "--against", bad, "--rounds", "3", "--closed", "-n", "100", "--carts", "50", "--json", path, "--fail-if", "err>+1%"},
+		exitWrong, `(?s)1 of 3, old.*1 of 3, new.*2 of 3, new.*2 of 3, old`, `failed, % +0.00 +50.00 .* differs`)
+	wantRun(t, []string{"compare", path, "--fail-if", "err>+60%"}, exitOK, "new: "+bad)
+	wantRun(t, []string{"compare", path, "--fail-if", "p99>+10%"}, exitFailed, "too little data: it takes 1,000 requests")
+	wantRun(t, []string{"report", path}, exitOK)
+}
+
+func TestResultsOfTwoGenerators(t *testing.T) {
+	good, bad := serve(t, new(faulty.Server)), serve(t, &faulty.Server{Fault: faulty.Every(1, faulty.Fault{Refuse: true})})
+	t.Chdir(t.TempDir())
+	args := []string{"eu=" + good, "us=" + bad, "--closed", "-n", "40", "--carts", "5"}
+	wantRun(t, append(args, "--weights", "eu=1", "--json", "a.json", "--mix", "add=1"), exitOK)
+	wantRun(t, append(args, "--weights", "us=1", "--json", "b.json", "--mix", "set=1", "--cart-lines", "2", "-H", "Cart-Durability: database"), exitOK)
+	wantRun(t, []string{"compare", "a.json", "b.json"}, exitOK, `mix: add=100 \| set=100`, `cart-lines: 5 \| 2`, `durability-asked: default \| database`)
+	wantRun(t, []string{"merge", "a.json", "a.json"}, exitFailed, "twice")
+	wantRun(t, []string{"merge", ".", "--csv", "all.csv", "--json", "all.json", "--assert", "err<1%"}, exitWrong, "it was 50%", "differ in mix")
+	wantRun(t, []string{"report", "all.json"}, exitOK)
+	table, err := os.ReadFile("all.csv")
+	for _, row := range []string{"kind,add,40,0,", "target," + bad + ",40,40,", "region,eu,40,0,", "total,all,80,40,", "outcome,errors,40,40,"} {
+		if !bytes.Contains(table, []byte("\n"+row)) {
+			t.Errorf("no %s in %s, %v", row, table, err)
 		}
-		m.last.Store(&second{Failed: 3, Problems: map[string]int64{"timeout": 1, "503 not-durable": 2}})
-		var drawn bytes.Buffer
-		(&progress{job: m, w: &drawn, terminal: true}).redraw()
-		if got := drawn.String(); strings.Count(got, "\n") != 2 || !strings.HasSuffix(got, "failed: 503 not-durable 2, timeout 1\r\x1b[2A") {
-			t.Errorf("got %q", got)
-		}
-	})
+	}
 }

@@ -1,194 +1,154 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
-	"os"
-	"strings"
-	"text/tabwriter"
 	"time"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"cartd/internal/cartload/progress"
+	"cartd/internal/cartload/result"
+	"cartd/internal/cartload/verify"
 	"cartd/internal/workload"
 )
 
-// witnesses are clients at work that keep a ledger.
-type witnesses struct {
-	*workload.Run
-	lags  *lags // nil: there is one target
-	flags *verifyFlags
-	began time.Time
+// verifyFlags is what the command line says of a verification.
+type verifyFlags struct {
+	verify.Options
+	server  serverFlags
+	out     outputFlags
+	asserts []string
+	ledger  string
 }
 
-func (f *verifyFlags) start(ctx context.Context) (*witnesses, error) {
-	regions, err := parseTargets(f.targets)
-	if err != nil {
-		return nil, err
+func verifyCommand() *cobra.Command {
+	var f verifyFlags
+	cmd := &cobra.Command{
+		Use:   "verify [flags] [URL…]",
+		Short: "Write to carts and prove that nothing was lost, came back or counts twice",
+		Long: `Has clients write to carts that they share, with a ledger of all that they were told, and then compares that with the carts.
+This is about what is right, not about what is fast: for latencies there is cartload run, which can do this beside (--verify).
+
+Clients add, set, remove, clear and read, each at the targets of one region, and repeat what is not answered at another target
+under the same Idempotency-Key. Each answer is compared with what its client had seen and written before: it may not go back. In
+the end all targets have to show the same of each cart within --converge, and that has to be what the ledger says.
+
+With several targets it tells the convergence lag: how long after a write was acknowledged, and after it was sent, the events of
+its cart show it at another target, of another region where there are several.
+
+Servers may be killed, started again and cut off meanwhile, as long as they are all there in the end.
+
+Exit codes: 0 all that was acknowledged is there, once; 1 the verification did not come to its end; 2 usage; 3 it is not, or an
+--assert does not hold.`,
+		Example: `  cartload verify --duration 1m --target http://10.0.0.7:8080 --target http://10.0.0.8:8080 --follow-ready
+  cartload verify --target eu=http://10.0.0.7:8080 --target us=http://10.1.0.7:8080`,
+		Args: targetArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := f.check(); err != nil {
+				return err
+			}
+			conditions, err := parseAsserts(f.asserts, true, f.server.targets)
+			if err != nil {
+				return err
+			}
+			for _, c := range conditions {
+				if !c.Lag {
+					return fmt.Errorf("--assert: %q: a verification measures the convergence lag alone: %s", c.Text, result.LagHelp)
+				}
+			}
+			return f.verify(cmd.Context(), conditions, cmd.OutOrStdout(), cmd.ErrOrStderr())
+		},
 	}
-	o := workload.Options{
-		Carts: f.carts, Clients: f.clients, Rest: f.rest, Seed: cmp.Or(f.seed, rand.Uint64()),
-		FollowReady: f.followReady, Timeout: f.timeout, Patience: f.retryFor, Header: f.header,
-	}
-	for _, r := range regions {
-		for _, target := range r.targets {
-			o.Nodes = append(o.Nodes, workload.Node{Name: target, Region: r.name, API: func() string { return target }})
-		}
-	}
-	if err := checkListening(ctx, allTargets(regions)); err != nil {
-		return nil, err
-	}
-	w := &witnesses{flags: f, began: time.Now()}
-	if len(o.Nodes) > 1 {
-		w.lags = newLags(len(regions))
-		o.Follow = &workload.Follow{Carts: followed, Within: f.converge, Sighted: w.lags.add}
-	}
-	w.Run, err = workload.Start(ctx, o)
-	return w, err
+	f.flags(cmd.Flags())
+	return cmd
 }
 
-// await returns when the clients have written for long enough, or when ctx ends.
-func (w *witnesses) await(ctx context.Context) {
-	over := time.After(w.flags.duration)
-	ticker := time.NewTicker(10 * time.Millisecond)
-	defer ticker.Stop()
-	for w.flags.writes == 0 || w.Totals().Acknowledged < w.flags.writes {
-		select {
-		case <-ticker.C:
-		case <-over:
-			return
-		case <-ctx.Done():
-			return
-		}
-	}
+func (f *verifyFlags) flags(flags *pflag.FlagSet) {
+	flags.SortFlags = false
+	f.server.flags(flags, "all have to show the same in the end")
+	flags.DurationVarP(&f.Duration, "duration", "d", 30*time.Second, "how long clients write")
+	flags.Int64VarP(&f.Writes, "writes", "n", 0, "end before --duration, as soon as so many writes are acknowledged; 0: do not")
+	flags.IntVar(&f.Clients, "clients", 16, "clients, 1 to 10000, over all targets together; each makes one request at a time")
+	flags.IntVar(&f.Carts, "carts", 24, "carts in use at a time, 1 to 10000; one in six belongs to one client, and all write to the others")
+	flags.DurationVar(&f.Rest, "rest", 0, "how long a client pauses between two operations, on average")
+	flags.DurationVar(&f.Timeout, "timeout", workload.DefaultTimeout, "how long one attempt may take")
+	flags.DurationVar(&f.RetryFor, "retry-for", workload.DefaultPatience, "how long a request is repeated; then it counts as wrong")
+	flags.BoolVar(&f.FollowReady, "follow-ready", false, "ask each target for /readyz, ten times a second, and send requests only where it says yes")
+	flags.DurationVar(&f.Converge, "converge", 10*time.Second, "how long after the last answer all targets have to show the same")
+	flags.Uint64Var(&f.Seed, "seed", 0, "`number` that the random choices of clients follow from; when they make them, time decides; 0: a new one")
+	flags.StringArrayVar(&f.asserts, "assert", nil, "`condition` that the convergence lag has to hold: "+result.LagHelp+"; may be repeated")
+	flags.StringVar(&f.ledger, "ledger", "", "write all writes to this `file`, a JSON object a line: when each was begun and what became of it")
+	f.out.flags(flags)
 }
 
-func (w *witnesses) position() (done, all int64) {
-	if w.flags.writes > 0 {
-		return w.Totals().Acknowledged, w.flags.writes
-	}
-	return int64(min(time.Since(w.began), w.flags.duration).Seconds()), int64(w.flags.duration.Seconds())
+// besideLoad returns the options of a verification that goes on while others make the load: it makes some 100 operations a second.
+func besideLoad(seed uint64) verify.Options {
+	var f verifyFlags
+	f.flags(pflag.NewFlagSet("", pflag.ContinueOnError)) // the defaults
+	f.Seed = seed
+	f.Clients, f.Carts, f.Rest = 8, 12, 80*time.Millisecond
+	return f.Options
 }
 
-func (w *witnesses) text() string {
-	t := w.Totals()
-	return fmt.Sprintf("%s writes acknowledged, %s reads, %s attempts repeated, %s answers wrong",
-		thousands(t.Acknowledged), thousands(t.Reads), thousands(sum(t.Retries)), thousands(t.Wrong+t.Sessions))
+// check refuses flags that make no sense.
+func (f *verifyFlags) check() error {
+	switch {
+	case f.Duration <= 0:
+		return fmt.Errorf("--duration %s is not above 0", f.Duration)
+	case f.Writes < 0:
+		return fmt.Errorf("--writes %d is negative", f.Writes)
+	case f.Clients < 1 || f.Clients > 10_000:
+		return fmt.Errorf("--clients %d is not between 1 and 10000", f.Clients)
+	case f.Carts < 1 || f.Carts > 10_000:
+		return fmt.Errorf("--carts %d is not between 1 and 10000", f.Carts)
+	case f.Rest < 0:
+		return fmt.Errorf("--rest %s is negative", f.Rest)
+	case f.Timeout <= 0:
+		return fmt.Errorf("--timeout %s is not above 0", f.Timeout)
+	case f.RetryFor <= 0:
+		return fmt.Errorf("--retry-for %s is not above 0", f.RetryFor)
+	case f.Converge <= 0:
+		return fmt.Errorf("--converge %s is not above 0", f.Converge)
+	}
+	return nil
 }
 
-func (w *witnesses) details() []string {
-	if w.lags == nil {
-		return nil
-	}
-	return []string{"  " + w.lags.text()}
-}
-
-// audit stops the clients, and compares what all targets show with the ledger.
-func (w *witnesses) audit(ctx context.Context) (*verification, error) {
-	w.Finish()
-	if ctx.Err() != nil {
-		return nil, context.Cause(ctx)
-	}
-	auditing, cancel := context.WithTimeout(ctx, w.flags.converge)
-	defer cancel()
-	v := w.Audit(auditing)
-	if ctx.Err() != nil {
-		return nil, context.Cause(ctx)
-	}
-	t := w.Totals()
-	z := &verification{
-		Acknowledged: t.Acknowledged, ByPeers: t.ByPeers, Unknown: t.Unknown, Reads: t.Reads, Carts: t.Created, Retries: t.Retries,
-		Lost: v.Lost, Resurfaced: v.Resurfaced, Doubled: v.Doubled, Sessions: v.Sessions, Wrong: v.Wrong, Unequal: v.Unequal,
-		Converged: v.Converged.Seconds(), Findings: first(v.Findings), findings: len(v.Findings),
-	}
-	if w.lags != nil {
-		z.Lag = w.lags.sum()
-	}
-	return z, nil
-}
-
-func (w *witnesses) writeLedger(path string) error {
-	file, err := os.Create(path)
+// verify runs a verification to its end, prints the outcome, and returns an error where the exit code is not 0.
+func (f *verifyFlags) verify(ctx context.Context, conditions []result.Condition, stdout, stderr io.Writer) error {
+	e, err := f.server.engine(stderr)
 	if err != nil {
 		return err
 	}
-	return errors.Join(w.WriteLedger(file), file.Close())
-}
-
-// verification is what became of what clients were told.
-type verification struct {
-	Acknowledged int64            `json:"acknowledged"` // writes
-	ByPeers      int64            `json:"by_peers"`     // of these, by nodes and not the database
-	Unknown      int64            `json:"unknown"`      // writes that were not answered, and may have happened
-	Reads        int64            `json:"reads"`
-	Carts        int64            `json:"carts"`
-	Retries      map[string]int64 `json:"retries"` // by reason
-
-	Lost       int      `json:"lost"`
-	Resurfaced int      `json:"resurfaced"`
-	Doubled    int      `json:"doubled"`
-	Sessions   int      `json:"went_back"` // answers behind what their client had read or written
-	Wrong      int      `json:"wrong"`     // answers that may never be, and requests that nobody took in time
-	Unequal    int      `json:"unequal"`   // carts that were not the same at all targets in time
-	Converged  float64  `json:"converged_seconds"`
-	Findings   []string `json:"findings"`
-
-	Lag *convergence `json:"convergence_lag,omitempty"` // none with one target
-
-	findings int // of which Findings are the first
-}
-
-// wrong says in one line what does not hold, or nothing.
-func (v *verification) wrong() string {
-	var parts []string
-	for _, part := range []struct {
-		n    int
-		what string
-	}{
-		{v.Lost, "writes lost"},
-		{v.Resurfaced, "removals undone"},
-		{v.Doubled, "writes counted twice"},
-		{v.Sessions, "answers that went back"},
-		{v.Wrong, "answers wrong"},
-		{v.Unequal, "carts not the same everywhere"},
-	} {
-		if part.n > 0 {
-			parts = append(parts, fmt.Sprintf("%s: %d", part.what, part.n))
-		}
-	}
-	return strings.Join(parts, ", ")
-}
-
-func (v *verification) print(w io.Writer) error {
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	line := func(name string, n int64, note string) {
-		fmt.Fprintln(t, strings.TrimRight(name+"\t"+thousands(n)+"\t"+note, "\t"))
-	}
-	line("writes acknowledged", v.Acknowledged, fmt.Sprintf("%s by peers, %s by databases; to %s carts", thousands(v.ByPeers), thousands(v.Acknowledged-v.ByPeers), thousands(v.Carts)))
-	line("of unknown outcome", v.Unknown, "")
-	line("reads", v.Reads, "")
-	line("attempts repeated", sum(v.Retries), breakdown(v.Retries))
-	line("lost", int64(v.Lost), "")
-	line("removed and back", int64(v.Resurfaced), "")
-	line("counted twice", int64(v.Doubled), "")
-	line("answers that went back", int64(v.Sessions), "behind what their client had read or written")
-	line("wrong answers", int64(v.Wrong), "")
-	line("carts that differ", int64(v.Unequal), fmt.Sprintf("%.2f s after the last answer", v.Converged))
-	if v.Lag == nil {
-		fmt.Fprintln(t, "convergence lag\tnothing to measure: it takes two targets")
-	}
-	if err := t.Flush(); err != nil {
+	if err := f.out.check(f.ledger); err != nil {
 		return err
 	}
-	if v.Lag != nil {
-		if err := v.Lag.print(w); err != nil {
-			return err
-		}
+	if err := e.Servers.Check(ctx); err != nil {
+		return &exit{exitFailed, err}
 	}
-	if v.Retries["rate-limited"] > 0 {
-		fmt.Fprintln(w, "\n429: "+rateLimitHint)
+	w, err := verify.Start(ctx, e.Servers, f.Options)
+	if err != nil {
+		return &exit{exitFailed, err}
 	}
-	return some(w, "findings", v.Findings, v.findings)
+	defer w.Stop()
+	stop := progress.Show(w, stderr)
+	w.Await(ctx)
+	stop()
+	v, err := w.Audit(ctx)
+	if err != nil {
+		return &exit{exitFailed, err}
+	}
+	err = errors.Join(v.Print(stdout), f.out.write(v))
+	if f.ledger != "" {
+		err = errors.Join(err, w.WriteLedger(f.ledger))
+	}
+	if err != nil {
+		return &exit{exitFailed, err}
+	}
+	r := result.Result{Verification: v}
+	r.Judge(conditions)
+	return broken(r.Broken())
 }

@@ -19,28 +19,31 @@ import (
 	"cartd/api"
 	"cartd/cart"
 	"cartd/cart/sqlite"
+	"cartd/internal/cartload/result"
 )
 
 // startCartd serves carts as cartd does, behind a handler that may spoil them, and returns the base URL.
 func startCartd(t *testing.T, spoil func(next http.Handler) http.Handler) string {
+	return serve(t, spoil(api.New(api.Options{Service: startService(t), Dev: true})))
+}
+
+func startService(t *testing.T) *cart.Service {
 	store, err := sqlite.Open(t.Context(), t.TempDir(), sqlite.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	service := cart.New(cart.Options{Store: store})
-	s := httptest.NewServer(spoil(api.New(api.Options{Service: service, Dev: true})))
 	t.Cleanup(func() {
-		s.Close()
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
 		if err := service.Close(ctx); err != nil {
 			t.Error(err)
 		}
 	})
-	return s.URL
+	return service
 }
 
-func verify(t *testing.T, args ...string) (code int, v verification, printed string) {
+func runVerify(t *testing.T, args ...string) (code int, v result.Verification, printed string) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "verification.json")
 	var out bytes.Buffer
@@ -121,13 +124,16 @@ func (f *forgetful) note(path string, body []byte) {
 }
 
 func TestVerifyCatchesOneInTenThousand(t *testing.T) {
+	if testing.Short() {
+		t.Skip("TestVerifyLedger and TestRunVerifies run the same code")
+	}
 	const writes = 10_000
 	var f *forgetful
 	url := startCartd(t, func(next http.Handler) http.Handler {
 		f = &forgetful{Handler: next, after: writes / 2, units: make(map[string]int)}
 		return f
 	})
-	code, v, printed := verify(t, "--target", url, "--writes", fmt.Sprint(writes), "--duration", "10m", "--clients", "64", "--carts", "300")
+	code, v, printed := runVerify(t, "--target", url, "--writes", fmt.Sprint(writes), "--duration", "10m", "--clients", "64", "--carts", "300")
 	if code != exitWrong || v.Acknowledged < writes || v.Lost != 1 || v.Doubled != 1 || v.Resurfaced != 1 || v.Sessions+v.Wrong+v.Unequal != 0 {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
@@ -139,7 +145,7 @@ func TestVerifyCatchesOneInTenThousand(t *testing.T) {
 func TestVerifyLedger(t *testing.T) {
 	url := startCartd(t, func(next http.Handler) http.Handler { return next })
 	path := filepath.Join(t.TempDir(), "ledger.ndjson")
-	code, v, printed := verify(t, "--target", url, "--writes", "100", "--ledger", path)
+	code, v, printed := runVerify(t, "--target", url, "--writes", "100", "--ledger", path)
 	if code != exitOK || v.Acknowledged < 100 {
 		t.Fatalf("exit code %d: %s", code, printed)
 	}
@@ -168,14 +174,14 @@ func twice(url string) []string {
 
 func TestConvergenceLag(t *testing.T) {
 	url := startCartd(t, func(next http.Handler) http.Handler { return next })
-	code, v, printed := verify(t, append(twice(url), "--writes", "500", "--assert", "lag.p99<1h")...)
+	code, v, printed := runVerify(t, append(twice(url), "--writes", "500", "--assert", "lag.p99<1h")...)
 	if code != exitOK || v.Lag == nil || v.Lag.FromAnswer.Count == 0 || v.Lag.Unseen != 0 || v.Lag.FromSend.Max == 0 || !strings.Contains(printed, "in another region") {
 		t.Errorf("exit code %d, %+v: %s", code, v.Lag, printed)
 	}
-	if code, _, printed = verify(t, append(twice(url), "--writes", "500", "--assert", "lag.max<1ns")...); code != exitWrong || !strings.Contains(printed, "cartload: lag.max<1ns: it was ") {
+	if code, _, printed = runVerify(t, append(twice(url), "--writes", "500", "--assert", "lag.max<1ns")...); code != exitWrong || !strings.Contains(printed, "cartload: lag.max<1ns: it was ") {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
-	if code, v, printed = verify(t, "--target", url, "--writes", "50"); code != exitOK || v.Lag != nil || !strings.Contains(printed, "nothing to measure") {
+	if code, v, printed = runVerify(t, "--target", url, "--writes", "50"); code != exitOK || v.Lag != nil || !strings.Contains(printed, "nothing to measure") {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
 
@@ -208,7 +214,7 @@ func TestRunVerifies(t *testing.T) {
 			})
 		})
 		code, r, printed := runLoad(t.Context(), t, "--target", url, "--verify", "--duration", "500ms", "--carts", "10")
-		if r.Verification == nil || r.Verification.Acknowledged == 0 || (code == exitWrong) != loses || (r.Verification.wrong() != "") != loses {
+		if r.Verification == nil || r.Verification.Acknowledged == 0 || (code == exitWrong) != loses || (r.Verification.Broken() != "") != loses {
 			t.Errorf("loses %t, exit code %d: %s", loses, code, printed)
 		}
 	}

@@ -5,13 +5,14 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
-	"errors"
+	"crypto/x509"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/url"
 	"strconv"
+	"syscall"
 	"time"
 )
 
@@ -26,6 +27,10 @@ const (
 type Client struct {
 	// Dial makes the connections; nil is that of net.Dialer.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Roots are the authorities that TLS trusts; nil are those of the system.
+	Roots *x509.CertPool
+	// HTTP2 is spoken instead of HTTP/1.1; without TLS by prior knowledge.
+	HTTP2 bool
 
 	timeout       time.Duration
 	address, host string
@@ -33,7 +38,9 @@ type Client struct {
 	tls           *tls.Config
 
 	conn   net.Conn
-	used   time.Time // when the connection had its last answer
+	socket syscall.RawConn  // below conn, if it has one
+	h2     *http.ClientConn // instead of conn
+	used   time.Time        // when the connection had its last answer
 	reader *bufio.Reader
 	out    []byte
 	body   bytes.Buffer
@@ -70,23 +77,20 @@ type Response struct {
 	Body   []byte // until the next request
 }
 
-// errClosed is a connection on which no answer began.
-var errClosed = errors.New("the connection was closed")
-
-// Do sends a request. Where the server has closed the connection since its last answer, it is sent again over another one,
-// so it has to be one that may be repeated.
+// Do sends a request, once: if the connection breaks, that is the error. A connection that the server has closed since its last
+// answer is replaced before anything is sent.
 func (c *Client) Do(q Request) (Response, error) {
 	deadline := time.Now().Add(c.timeout)
-	if c.conn != nil && time.Since(c.used) > maxRest {
+	if time.Since(c.used) > maxRest || c.socket != nil && hungUp(c.socket) {
 		c.Close()
 	}
-	if c.conn != nil {
-		if a, err := c.exchange(q, deadline); !errors.Is(err, errClosed) {
-			return a, err
-		}
+	if c.HTTP2 {
+		return c.exchangeHTTP2(q, deadline)
 	}
-	if err := c.connect(deadline); err != nil {
-		return Response{}, err
+	if c.conn == nil {
+		if err := c.connect(deadline); err != nil {
+			return Response{}, err
+		}
 	}
 	return c.exchange(q, deadline)
 }
@@ -95,8 +99,11 @@ func (c *Client) Do(q Request) (Response, error) {
 func (c *Client) Close() {
 	if c.conn != nil {
 		_ = c.conn.Close() // nothing is under way
-		c.conn = nil
 	}
+	if c.h2 != nil {
+		_ = c.h2.Close()
+	}
+	c.conn, c.socket, c.h2 = nil, nil, nil
 }
 
 func (c *Client) connect(deadline time.Time) error {
@@ -110,7 +117,11 @@ func (c *Client) connect(deadline time.Time) error {
 	if err != nil {
 		return err
 	}
+	if s, ok := conn.(syscall.Conn); ok {
+		c.socket, _ = s.SyscallConn() // an open connection has one
+	}
 	if c.tls != nil {
+		c.tls.RootCAs = c.Roots
 		secure := tls.Client(conn, c.tls)
 		if err := secure.HandshakeContext(ctx); err != nil {
 			_ = conn.Close() // the handshake says more
@@ -137,10 +148,7 @@ func (c *Client) exchange(q Request, deadline time.Time) (a Response, err error)
 	}
 	c.write(q)
 	if _, err := c.conn.Write(c.out); err != nil {
-		return a, unanswered(err)
-	}
-	if _, err := c.reader.Peek(1); err != nil {
-		return a, unanswered(err)
+		return a, err
 	}
 	response, err := http.ReadResponse(c.reader, nil)       //nolint:bodyclose // it would read what we do not want
 	for err == nil && response.StatusCode < http.StatusOK { // the answer is still to come
@@ -149,6 +157,13 @@ func (c *Client) exchange(q Request, deadline time.Time) (a Response, err error)
 	if err != nil {
 		return a, err
 	}
+	a, err = c.read(response)
+	keep = err == nil && !response.Close
+	return a, err
+}
+
+// read reads an answer to its end.
+func (c *Client) read(response *http.Response) (a Response, err error) {
 	c.body.Reset()
 	n, err := c.body.ReadFrom(io.LimitReader(response.Body, maxAnswer+1))
 	switch {
@@ -157,21 +172,7 @@ func (c *Client) exchange(q Request, deadline time.Time) (a Response, err error)
 	case n > maxAnswer:
 		return a, fmt.Errorf("an answer is longer than %d bytes", maxAnswer)
 	}
-	keep = !response.Close
 	return Response{response.StatusCode, response.Header, c.body.Bytes()}, nil
-}
-
-// unanswered is the error of a connection that ended before an answer began, unless that is for the time it took.
-func unanswered(err error) error {
-	if isTimeout(err) {
-		return err
-	}
-	return fmt.Errorf("%w: %w", errClosed, err)
-}
-
-func isTimeout(err error) bool {
-	var network net.Error
-	return errors.As(err, &network) && network.Timeout()
 }
 
 // write makes the text of a request.

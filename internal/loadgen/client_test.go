@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -81,8 +82,8 @@ func TestClient(t *testing.T) {
 		server, connections := echo(t, secure)
 		c := testClient(t, server.URL+"/base")
 		if secure {
-			c.tls.RootCAs = x509.NewCertPool()
-			c.tls.RootCAs.AddCert(server.Certificate())
+			c.Roots = x509.NewCertPool()
+			c.Roots.AddCert(server.Certificate())
 		}
 		for _, test := range []struct {
 			path, want  string
@@ -112,6 +113,9 @@ func TestClient(t *testing.T) {
 		// A connection that the server has closed is none that failed.
 		for range 3 {
 			server.CloseClientConnections()
+			for deadline := time.Now().Add(time.Minute); c.socket != nil && !hungUp(c.socket) && time.Now().Before(deadline); {
+				runtime.Gosched() // until the news has arrived
+			}
 			if a, err := c.Do(Request{Method: "GET", Path: "/"}); err != nil || a.Status != 200 {
 				t.Errorf("after the server closed the connection: %v", err)
 			}
@@ -193,4 +197,9 @@ func BenchmarkClient(b *testing.B) {
 			}
 		})
 	})
+}
+
+func isTimeout(err error) bool {
+	var network net.Error
+	return errors.As(err, &network) && network.Timeout()
 }

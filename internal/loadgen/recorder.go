@@ -10,139 +10,162 @@ import (
 // Outcome is what became of a request.
 type Outcome struct {
 	Kind    int    // of the request
+	Target  int    // that it went to, counted from 0
 	Problem string // what went wrong, in few words; empty where nothing did
-	Late    bool   // there was no answer in time
 	End     bool   // there was nothing left to request: this counts nowhere, and the worker is not called again
 }
 
-// Tally is what was measured of requests. Latencies are in microseconds, to three digits. They are those of requests that
-// were answered well or not in time: a refusal that is fast makes no server fast, and a timeout is an answer that was too slow.
+// Tally is what was measured of requests. Latencies are in microseconds, to three digits, and count from when a request was due.
+// Requests that failed are in them, since somebody waited for these too.
 type Tally struct {
-	Kinds    []*hdrhistogram.Histogram // by kind, from when a request was due until it was answered
-	FromSend *hdrhistogram.Histogram   // of all, from when it was sent
-	Lag      *hdrhistogram.Histogram   // from when it was due until it was sent or dropped, whatever its answer
-	Answered int64                     // well
-	Problems map[string]int64          // by what went wrong, without those that were dropped
-	Dropped  *hdrhistogram.Histogram   // how long those waited that were not sent, as no worker was free in time
+	Kinds     []*hdrhistogram.Histogram // of those that were sent, by kind
+	Targets   []*hdrhistogram.Histogram // the same by target, up to the last one that had a request
+	Successes *hdrhistogram.Histogram
+	Failures  *hdrhistogram.Histogram // with those that were dropped
+	FromSend  *hdrhistogram.Histogram // from the sending instead
+	Queued    *hdrhistogram.Histogram // how long requests waited for a free worker
+	Lag       *hdrhistogram.Histogram // how late the generator itself was with them
+
+	Answered                     int64            // well
+	Dropped                      int64            // not sent, as no worker was free in time
+	Problems                     map[string]int64 // by what went wrong, without those that were dropped
+	FailedByKind, FailedByTarget map[int]int64
+
+	// DueUntil is the last moment at which a request fell due, or still waited for a worker.
+	DueUntil time.Time
 }
 
-// longest is the greatest latency that is told from greater ones, in microseconds.
-const longest = int64(time.Hour / time.Microsecond)
+// Longest is the greatest latency that is told from greater ones, in microseconds.
+const Longest = int64(time.Hour / time.Microsecond)
 
-func newHistogram() *hdrhistogram.Histogram { return hdrhistogram.New(1, longest, 3) }
+// NewHistogram returns an empty histogram of latencies in microseconds.
+func NewHistogram() *hdrhistogram.Histogram { return hdrhistogram.New(1, Longest, 3) }
+
+// Record enters a latency into a histogram of [NewHistogram].
+func Record(h *hdrhistogram.Histogram, d time.Duration) {
+	_ = h.RecordValue(min(max(1, d.Microseconds()), Longest)) // it is in range
+}
 
 func newTally(kinds int) *Tally {
-	t := &Tally{FromSend: newHistogram(), Lag: newHistogram(), Dropped: newHistogram(), Problems: make(map[string]int64)}
+	t := &Tally{
+		Successes: NewHistogram(), Failures: NewHistogram(), FromSend: NewHistogram(), Queued: NewHistogram(), Lag: NewHistogram(),
+		Problems: make(map[string]int64), FailedByKind: make(map[int]int64), FailedByTarget: make(map[int]int64),
+	}
 	for range kinds {
-		t.Kinds = append(t.Kinds, newHistogram())
+		t.Kinds = append(t.Kinds, NewHistogram())
 	}
 	return t
+}
+
+// Target returns the latencies of a target, also of one that had no request.
+func (t *Tally) Target(i int) *hdrhistogram.Histogram {
+	for len(t.Targets) <= i {
+		t.Targets = append(t.Targets, NewHistogram())
+	}
+	return t.Targets[i]
 }
 
 // Add adds what was measured of other requests of the same kinds.
 func (t *Tally) Add(u *Tally) {
 	for i, h := range u.Kinds {
 		t.Kinds[i].Merge(h)
+		t.FailedByKind[i] += u.FailedByKind[i]
 	}
+	for i, h := range u.Targets {
+		t.Target(i).Merge(h)
+		t.FailedByTarget[i] += u.FailedByTarget[i]
+	}
+	t.Successes.Merge(u.Successes)
+	t.Failures.Merge(u.Failures)
 	t.FromSend.Merge(u.FromSend)
+	t.Queued.Merge(u.Queued)
 	t.Lag.Merge(u.Lag)
-	t.Dropped.Merge(u.Dropped)
 	t.Answered += u.Answered
+	t.Dropped += u.Dropped
 	for problem, n := range u.Problems {
 		t.Problems[problem] += n
 	}
+	t.DueUntil = later(t.DueUntil, u.DueUntil)
 }
 
-// All returns the latencies of all kinds, from when requests were due; those that were dropped have the time that they waited.
+// All returns the latencies of all requests; those that were dropped have the time that they waited.
 func (t *Tally) All() *hdrhistogram.Histogram {
-	all := newHistogram()
-	all.Merge(t.Dropped)
-	for _, h := range t.Kinds {
-		all.Merge(h)
-	}
+	all := NewHistogram()
+	all.Merge(t.Successes)
+	all.Merge(t.Failures)
 	return all
 }
 
 // Failed returns how many requests went wrong or were dropped.
-func (t *Tally) Failed() int64 {
-	n := t.Dropped.TotalCount()
-	for _, problems := range t.Problems {
-		n += problems
-	}
-	return n
-}
+func (t *Tally) Failed() int64 { return t.Failures.TotalCount() }
 
 // Requests returns how many requests fell due.
 func (t *Tally) Requests() int64 { return t.Answered + t.Failed() }
 
-func record(h *hdrhistogram.Histogram, d time.Duration) {
-	_ = h.RecordValue(min(max(1, d.Microseconds()), longest)) // it is in range
+// wait is the time before a request was sent or dropped.
+type wait struct {
+	due, over time.Time
+	queued    time.Duration // the part of it in which no worker was free
 }
 
-// shards is between how many tallies workers are spread, so that they seldom wait for each other.
-const shards = 8
+func (t *Tally) waited(w wait) {
+	Record(t.Queued, w.queued)
+	Record(t.Lag, w.over.Sub(w.due)-w.queued)
+	t.DueUntil = later(t.DueUntil, w.due.Add(w.queued))
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}
 
 // Recorder keeps what workers measure until somebody takes it.
 type Recorder struct {
-	kinds  int
-	shards [shards]struct {
-		sync.Mutex
-		*Tally
-	}
+	kinds int
+
+	mu    sync.Mutex
+	tally *Tally
 }
 
 // NewRecorder returns a recorder of requests of so many kinds.
-func NewRecorder(kinds int) *Recorder {
-	r := &Recorder{kinds: kinds}
-	for i := range r.shards {
-		r.shards[i].Tally = newTally(kinds)
-	}
-	return r
-}
+func NewRecorder(kinds int) *Recorder { return &Recorder{kinds: kinds, tally: newTally(kinds)} }
 
 // Take returns what was measured since the last call.
 func (r *Recorder) Take() *Tally {
-	all := newTally(r.kinds)
-	for i := range r.shards {
-		s := &r.shards[i]
-		s.Lock()
-		all.Add(s.Tally)
-		s.reset()
-		s.Unlock()
-	}
-	return all
+	t := newTally(r.kinds)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	t, r.tally = r.tally, t
+	return t
 }
 
-func (t *Tally) reset() {
-	for _, h := range append([]*hdrhistogram.Histogram{t.FromSend, t.Lag, t.Dropped}, t.Kinds...) {
-		h.Reset()
-	}
-	t.Answered = 0
-	clear(t.Problems)
-}
-
-// keep enters a request that was answered, or was not in time.
-func (r *Recorder) keep(worker int, o Outcome, due, sent, answered time.Time) {
-	s := &r.shards[worker%shards]
-	s.Lock()
-	defer s.Unlock()
-	record(s.Lag, sent.Sub(due))
-	if o.Problem == "" || o.Late {
-		record(s.Kinds[o.Kind], answered.Sub(due))
-		record(s.FromSend, answered.Sub(sent))
-	}
+// keep enters a request that was sent.
+func (r *Recorder) keep(o Outcome, w wait, settled time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	t, latency := r.tally, settled.Sub(w.due)
+	t.waited(w)
+	Record(t.Kinds[o.Kind], latency)
+	Record(t.Target(o.Target), latency)
+	Record(t.FromSend, settled.Sub(w.over))
 	if o.Problem == "" {
-		s.Answered++
-	} else {
-		s.Problems[o.Problem]++
+		Record(t.Successes, latency)
+		t.Answered++
+		return
 	}
+	Record(t.Failures, latency)
+	t.Problems[o.Problem]++
+	t.FailedByKind[o.Kind]++
+	t.FailedByTarget[o.Target]++
 }
 
-// drop enters a request that was not sent after it had waited for so long.
-func (r *Recorder) drop(worker int, waited time.Duration) {
-	s := &r.shards[worker%shards]
-	s.Lock()
-	defer s.Unlock()
-	record(s.Dropped, waited)
-	record(s.Lag, waited)
+// drop enters a request that was not sent.
+func (r *Recorder) drop(w wait) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.tally.waited(w)
+	Record(r.tally.Failures, w.over.Sub(w.due))
+	r.tally.Dropped++
 }

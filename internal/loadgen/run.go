@@ -14,8 +14,9 @@ type Worker func(n uint64) Outcome
 
 // arrival is a request that is due.
 type arrival struct {
-	n   uint64
-	due time.Time
+	n       uint64
+	due     time.Time
+	noticed time.Time // later than due if the generator overslept, which is no fault of busy workers
 }
 
 // errEnd is why a load ends whose workers have nothing left to request.
@@ -29,25 +30,27 @@ func Open(ctx context.Context, workers []Worker, arrivals iter.Seq[time.Duration
 		return err
 	}
 	defer alarm.close()
-	return open(ctx, workers, arrivals, patience, r, alarm.sleep)
+	return OpenWith(ctx, workers, arrivals, patience, r, alarm.sleep)
 }
 
 // fine is the time before a request is due that an alarm keeps, and not a timer of the runtime.
 const fine = 5 * time.Millisecond
 
-func open(ctx context.Context, workers []Worker, arrivals iter.Seq[time.Duration], patience time.Duration, r *Recorder, sleep func(time.Duration)) error {
+// OpenWith is [Open] with another way to sleep than by a timer of the kernel, which knows nothing of simulated time.
+func OpenWith(ctx context.Context, workers []Worker, arrivals iter.Seq[time.Duration], patience time.Duration, r *Recorder, sleep func(time.Duration)) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	due := make(chan arrival)
 	var working sync.WaitGroup
 	var left atomic.Int64 // workers
 	left.Store(int64(len(workers)))
-	for i, work := range workers {
+	for _, work := range workers {
 		working.Go(func() {
+			var free time.Time // since when this worker is
 			for a := range due {
-				sent := time.Now()
-				if waited := sent.Sub(a.due); waited > patience {
-					r.drop(i, waited)
+				w := wait{due: a.due, over: time.Now(), queued: max(0, free.Sub(a.noticed))}
+				if w.over.Sub(a.due) > patience {
+					r.drop(w)
 					continue
 				}
 				o := work(a.n)
@@ -57,7 +60,8 @@ func open(ctx context.Context, workers []Worker, arrivals iter.Seq[time.Duration
 					}
 					return
 				}
-				r.keep(i, o, a.due, sent, time.Now())
+				free = time.Now()
+				r.keep(o, w, free)
 			}
 		})
 	}
@@ -70,19 +74,23 @@ func open(ctx context.Context, workers []Worker, arrivals iter.Seq[time.Duration
 		return nil
 	}
 	began := time.Now()
+	woke := began
 	var n uint64
 	for at := range arrivals {
-		a := arrival{n, began.Add(at)}
+		a := arrival{n: n, due: began.Add(at)}
 		n++
 		if left := time.Until(a.due); left > 2*fine {
 			pause(ctx, left-fine)
+			woke = time.Now()
 		}
 		if ctx.Err() != nil {
 			return ended()
 		}
 		if left := time.Until(a.due); left > 0 {
 			sleep(left)
+			woke = time.Now()
 		}
+		a.noticed = later(a.due, woke)
 		select {
 		case due <- a:
 		case <-ctx.Done():
@@ -97,7 +105,7 @@ func Closed(ctx context.Context, workers []Worker, d time.Duration, r *Recorder)
 	var working sync.WaitGroup
 	var n atomic.Uint64
 	end := time.Now().Add(d)
-	for i, work := range workers {
+	for _, work := range workers {
 		working.Go(func() {
 			for now := time.Now(); now.Before(end) && ctx.Err() == nil; {
 				o := work(n.Add(1) - 1)
@@ -106,7 +114,7 @@ func Closed(ctx context.Context, workers []Worker, d time.Duration, r *Recorder)
 				}
 				sent := now
 				now = time.Now()
-				r.keep(i, o, sent, sent, now)
+				r.keep(o, wait{due: sent, over: sent}, now)
 			}
 		})
 	}

@@ -54,7 +54,7 @@ func (p *pipes) dial(context.Context, string, string) (net.Conn, error) {
 func get(c *Client) Outcome {
 	switch a, err := c.Do(Request{Method: "GET", Path: "/"}); {
 	case err != nil:
-		return Outcome{Problem: "no answer", Late: isTimeout(err)}
+		return Outcome{Problem: "no answer"}
 	case a.Status != http.StatusOK:
 		return Outcome{Problem: http.StatusText(a.Status)}
 	}
@@ -101,7 +101,7 @@ func TestStallsAreSeen(t *testing.T) {
 				time.Sleep(500 * time.Millisecond)
 			}
 		}, func(workers []Worker, r *Recorder) {
-			if err := open(t.Context(), workers, even(100, 10*time.Second).Arrivals(), time.Minute, r, time.Sleep); err != nil {
+			if err := OpenWith(t.Context(), workers, even(100, 10*time.Second).Arrivals(), time.Minute, r, time.Sleep); err != nil {
 				t.Error(err)
 			}
 		})
@@ -115,8 +115,8 @@ func TestStallsAreSeen(t *testing.T) {
 		if p99, most := got.FromSend.ValueAtPercentile(99), got.FromSend.Max(); p99 > 2000 || most < 500_000 {
 			t.Errorf("from the sending: p99 %d µs, the longest %d µs", p99, most)
 		}
-		if lag := got.Lag.ValueAtPercentile(99); lag < 400_000 {
-			t.Errorf("p99 of the lag: %d µs", lag)
+		if queued := got.Queued.ValueAtPercentile(99); queued < 400_000 || got.Lag.Max() > 1 {
+			t.Errorf("p99 of the wait for a worker %d µs, late by up to %d µs", queued, got.Lag.Max())
 		}
 	})
 }
@@ -126,7 +126,7 @@ func TestDrops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		got := load(t, 2, func(http.ResponseWriter, *http.Request) { time.Sleep(100 * time.Millisecond) }, func(workers []Worker, r *Recorder) {
-			if err := open(t.Context(), workers, even(100, 10*time.Second).Arrivals(), 500*time.Millisecond, r, time.Sleep); err != nil {
+			if err := OpenWith(t.Context(), workers, even(100, 10*time.Second).Arrivals(), 500*time.Millisecond, r, time.Sleep); err != nil {
 				t.Error(err)
 			}
 		})
@@ -142,7 +142,7 @@ func TestDrops(t *testing.T) {
 	})
 }
 
-// TestFailuresAndLatency: a refusal at once makes no server fast, and one that does not answer is slow.
+// TestFailuresAndLatency: all requests have their latency, and successes have theirs apart.
 func TestFailuresAndLatency(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var n atomic.Int64
@@ -156,15 +156,15 @@ func TestFailuresAndLatency(t *testing.T) {
 				time.Sleep(10 * time.Millisecond)
 			}
 		}, func(workers []Worker, r *Recorder) {
-			if err := open(t.Context(), workers, even(10, 10*time.Second).Arrivals(), time.Minute, r, time.Sleep); err != nil {
+			if err := OpenWith(t.Context(), workers, even(10, 10*time.Second).Arrivals(), time.Minute, r, time.Sleep); err != nil {
 				t.Error(err)
 			}
 		})
 		if got.Answered != 40 || got.Problems["no answer"] != 10 || got.Problems["Service Unavailable"] != 50 {
 			t.Errorf("%d answered, %v", got.Answered, got.Problems)
 		}
-		if all := got.All(); all.TotalCount() != 50 || all.Min() < 9990 || all.ValueAtPercentile(90) < 990_000 {
-			t.Errorf("%d latencies from %d µs, p90 %d µs", all.TotalCount(), all.Min(), all.ValueAtPercentile(90))
+		if all := got.All(); all.TotalCount() != 100 || got.Successes.Min() < 9990 || all.ValueAtPercentile(95) < 990_000 {
+			t.Errorf("%d latencies from %d µs, p95 %d µs", all.TotalCount(), got.Successes.Min(), all.ValueAtPercentile(95))
 		}
 	})
 }
@@ -186,7 +186,7 @@ func TestClosed(t *testing.T) {
 func TestNothingLeft(t *testing.T) {
 	for name, run := range map[string]func(context.Context, []Worker, *Recorder) error{
 		"open": func(ctx context.Context, workers []Worker, r *Recorder) error {
-			return open(ctx, workers, even(100, 1000*time.Hour).Arrivals(), time.Minute, r, time.Sleep)
+			return OpenWith(ctx, workers, even(100, 1000*time.Hour).Arrivals(), time.Minute, r, time.Sleep)
 		},
 		"closed": func(ctx context.Context, workers []Worker, r *Recorder) error {
 			return Closed(ctx, workers, 1000*time.Hour, r)
@@ -227,7 +227,7 @@ func TestInterrupted(t *testing.T) {
 		began := time.Now()
 		time.AfterFunc(10*time.Second, func() { cancel(stop) })
 		got := load(t, 1, func(http.ResponseWriter, *http.Request) {}, func(workers []Worker, r *Recorder) {
-			if err := open(ctx, workers, even(0.01, time.Hour).Arrivals(), time.Minute, r, time.Sleep); !errors.Is(err, stop) {
+			if err := OpenWith(ctx, workers, even(0.01, time.Hour).Arrivals(), time.Minute, r, time.Sleep); !errors.Is(err, stop) {
 				t.Error(err)
 			}
 		})
@@ -252,4 +252,19 @@ func TestSleep(t *testing.T) {
 			t.Errorf("%v instead of %v", took, d)
 		}
 	}
+}
+
+// TestOversleeping: the backlog of a generator that was held up is not blamed on the server.
+func TestOversleeping(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, extra := NewRecorder(1), time.Second
+		work := func(uint64) Outcome { time.Sleep(100 * time.Microsecond); return Outcome{} }
+		err := OpenWith(t.Context(), []Worker{work}, even(100, 2*time.Second).Arrivals(), time.Minute, r, func(d time.Duration) {
+			time.Sleep(d + extra)
+			extra = 0
+		})
+		if got := r.Take(); err != nil || got.Lag.ValueAtPercentile(90) < 750_000 || got.Queued.Max() > 11_000 {
+			t.Errorf("p90 of the lag %d µs, queued for up to %d µs, %v", got.Lag.ValueAtPercentile(90), got.Queued.Max(), err)
+		}
+	})
 }

@@ -44,12 +44,24 @@ func ParseStages(text string) (stages []Stage, err error) {
 	return stages, nil
 }
 
-// ParseRate reads requests a second: 200, 0.5, 1.5k.
+// ParseNumber reads a number that may end in k for thousands or m for millions: 200, 1.5k, 2M.
+func ParseNumber(text string) (float64, error) {
+	text = strings.ToLower(strings.TrimSpace(text))
+	// By an exponent, since 1.001 × 1000 is not 1001 in floating point.
+	if number, ok := strings.CutSuffix(text, "k"); ok {
+		text = number + "e3"
+	} else if number, ok := strings.CutSuffix(text, "m"); ok {
+		text = number + "e6"
+	}
+	return strconv.ParseFloat(text, 64)
+}
+
+// ParseRate reads requests a second, or in the time after a slash: 200, 0.5, 1.5k, 1k/s, 600/m.
 func ParseRate(text string) (float64, error) {
-	number, thousands := strings.CutSuffix(text, "k")
-	rate, err := strconv.ParseFloat(number, 64)
-	if thousands {
-		rate *= 1000
+	number, unit, per := strings.Cut(text, "/")
+	rate, err := ParseNumber(number)
+	if per {
+		rate /= map[string]float64{"s": 1, "m": 60, "min": 60, "h": 3600}[unit] // any other unit puts it out of range
 	}
 	if err != nil || !(rate >= 0 && rate <= MaxRate) { // which NaN is not
 		return 0, fmt.Errorf("%q is no rate from 0 to %d a second, as 200 or 1.5k", text, MaxRate)
@@ -75,6 +87,7 @@ type Schedule struct {
 	Stages  []Stage
 	Poisson bool   // at random times that do not know of each other, as those of many users; else evenly
 	Seed    uint64 // of these times
+	Count   int64  // of requests, after which it ends; 0: with its stages
 }
 
 // Duration returns how long all stages take.
@@ -96,9 +109,10 @@ func (s Schedule) Arrivals() iter.Seq[time.Duration] {
 			next = gap()
 		}
 		var began time.Duration
+		var n int64
 		for _, stage := range s.Stages {
 			for ; next < stage.expected(); next += gap() {
-				if !yield(began + stage.at(next)) {
+				if n++; !yield(began+stage.at(next)) || n == s.Count {
 					return
 				}
 			}
@@ -106,4 +120,45 @@ func (s Schedule) Arrivals() iter.Seq[time.Duration] {
 			began += stage.For
 		}
 	}
+}
+
+// First returns the schedule of the first n requests. It ends when the next one would be due.
+func (s Schedule) First(n int64) Schedule {
+	left := s.Duration()
+	var before int64
+	for at := range s.Arrivals() {
+		if before == n {
+			left = at
+			break
+		}
+		before++
+	}
+	first := Schedule{Poisson: s.Poisson, Seed: s.Seed, Count: n}
+	for _, stage := range s.Stages {
+		if left <= 0 {
+			break
+		}
+		if left < stage.For {
+			stage.To = stage.From + (stage.To-stage.From)*left.Seconds()/stage.For.Seconds()
+			stage.For = left
+		}
+		first.Stages = append(first.Stages, stage)
+		left -= stage.For
+	}
+	return first
+}
+
+// Most returns how many requests fall due at most. Random arrivals exceed that once in a billion times.
+func (s Schedule) Most() float64 {
+	if s.Count > 0 {
+		return float64(s.Count)
+	}
+	var n float64
+	for _, stage := range s.Stages {
+		n += stage.expected()
+	}
+	if s.Poisson {
+		n += 6*math.Sqrt(n) + 6
+	}
+	return math.Ceil(n)
 }

@@ -71,3 +71,28 @@ func TestPoisson(t *testing.T) {
 		t.Error("the same sequence under another seed")
 	}
 }
+
+func TestParseRate(t *testing.T) {
+	for text, want := range map[string]float64{"1.001k": 1001, "2K": 2000, "1m": 1e6, "1k/s": 1000, "600/m": 10, "36k/h": 10} {
+		if got, err := ParseRate(text); err != nil || got != want {
+			t.Errorf("%s: %v, %v", text, got, err)
+		}
+	}
+	for _, text := range []string{"k", "1/", "1/day", "0/day", "1kk", "1,5k"} {
+		if got, err := ParseRate(text); err == nil {
+			t.Errorf("%s: %v", text, got)
+		}
+	}
+}
+
+func TestFirst(t *testing.T) {
+	for _, poisson := range []bool{false, true} {
+		whole := Schedule{Stages: []Stage{{0, 70, time.Second}, {70, 70, time.Hour}}, Poisson: poisson}
+		for n := range 100 {
+			first := whole.First(int64(n + 1))
+			if got := slices.Collect(first.Arrivals()); len(got) != n+1 || first.Duration() <= got[n] || first.Duration() > got[n]+time.Second {
+				t.Fatalf("the first %d: %d in %v", n+1, len(got), first.Duration())
+			}
+		}
+	}
+}

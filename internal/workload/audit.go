@@ -28,6 +28,8 @@ type Verdict struct {
 	Converged  time.Duration // from the call of Audit until all were the same, or the context ended
 	Last       string        // what nodes showed of the cart that was the same last, while it was not
 	Findings   []string      // one sentence each, at most 50
+
+	MissingUnits, ExtraUnits int64 // at least, of the writes that were lost and doubled
 }
 
 // OK reports whether everything that was promised held.
@@ -168,6 +170,8 @@ func (c *cart) compare(lines []api.LineItem, r risks, v *Verdict) {
 		v.Lost += j.lost
 		v.Resurfaced += j.resurfaced
 		v.Doubled += j.doubled
+		v.MissingUnits += j.missing
+		v.ExtraUnits += j.extra
 		v.AtRiskLost += j.atRiskLost
 		if j.why != "" {
 			v.find("cart %s: %s: %s", c.id, sku, j.why)

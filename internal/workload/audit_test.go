@@ -337,7 +337,7 @@ func TestJudge(t *testing.T) {
 			if (got.why != "") != (got.lost+got.resurfaced+got.doubled > 0) {
 				t.Errorf("%s, %d units: %+v: a reason for what is wrong, and for nothing else", test.name, units, got)
 			}
-			if got.why = ""; got != want {
+			if got.why, got.missing, got.extra = "", 0, 0; got != want {
 				t.Errorf("%s, %d units: %+v, not %+v", test.name, units, got, want)
 			}
 		}

@@ -106,7 +106,11 @@ func (z *client) act(v *view) {
 	if v.cart.owner >= 0 {
 		shared = once // lines that are cleared
 	}
-	switch n := z.random.IntN(20); {
+	n := z.random.IntN(20)
+	if overwrites := n >= 9 && n <= 16; overwrites && z.options.ReadFirst && !z.read(v) {
+		return
+	}
+	switch {
 	case n < 6:
 		z.add(v, shared())
 	case n < 9:

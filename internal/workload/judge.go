@@ -8,7 +8,8 @@ import (
 // judgement is what is wrong with a line: numbers of writes, the fewest that explain what is there.
 type judgement struct {
 	lost, resurfaced, doubled int
-	atRiskLost                int // which is not wrong
+	atRiskLost                int   // which is not wrong
+	missing, extra            int64 // units that were lost, and that were counted twice
 	why                       string
 }
 
@@ -62,16 +63,19 @@ func (l *counter) judge(units int64, r risks) judgement {
 	if r.proven(maybe, l.during) == sure {
 		floor = max(floor, l.most)
 	}
-	why := fmt.Sprintf("%d units: %d are acknowledged, of %v any may be there", units, least, possible)
+	why := fmt.Sprintf("%d units are there, %d were acknowledged", units, least)
+	if len(possible) > 0 {
+		why += fmt.Sprintf(", and any of %v may have been added", possible)
+	}
 	switch {
 	case units == total:
 		return judgement{}
 	case units > total:
-		return judgement{doubled: fewest(append(certain, possible...), units-total), why: why}
+		return judgement{doubled: fewest(append(certain, possible...), units-total), extra: units - total, why: fmt.Sprintf("%d too many: %s", units-total, why)}
 	case units < least:
-		return judgement{lost: fewest(certain, least-units), why: why}
+		return judgement{lost: fewest(certain, least-units), missing: least - units, why: fmt.Sprintf("%d missing: %s", least-units, why)}
 	case units < floor:
-		return judgement{lost: 1, why: fmt.Sprintf("%s, and somebody was shown %d", why, l.most)}
+		return judgement{lost: 1, missing: floor - units, why: fmt.Sprintf("%d missing: %s, and somebody was shown %d", floor-units, why, l.most)}
 	}
 	missing, ok := choose(possible, cost, units-least)
 	if !ok {
@@ -137,7 +141,7 @@ func (l *once) shown(before sight, units int64, during span) (sight, *contradict
 	case units == 0 && before.units == 0:
 		return before, nil
 	case units == 0 && len(l.removals) == 0:
-		return before, behind("it was there, and nobody has removed it")
+		return before, behind("its %d units were there, and nobody has removed them", l.units)
 	case units == 0:
 		l.gone = during
 		return sight{units: l.units, gone: true}, nil
@@ -148,6 +152,11 @@ func (l *once) shown(before sight, units int64, during span) (sight, *contradict
 	}
 	l.seen = during
 	return sight{units: units}, nil
+}
+
+// removed reports whether a removal was acknowledged.
+func (l *once) removed() bool {
+	return slices.ContainsFunc(l.removals, func(w *write) bool { return w.outcome == acknowledged })
 }
 
 // missing compares that a removal found nothing to remove with what was asked for: in vain after another one only.
@@ -169,19 +178,19 @@ func (l *once) judge(units int64, r risks) judgement {
 	case units == 0 && removed > not:
 		return judgement{}
 	case units == 0 && added == sure:
-		return judgement{lost: 1, why: fmt.Sprintf("the %d units are missing, and nobody has removed them", l.units)}
+		return judgement{lost: 1, missing: l.units, why: fmt.Sprintf("the %d units are missing, and nobody has removed them", l.units)}
 	case units == 0 && added == risky:
 		return judgement{atRiskLost: 1}
 	case units == 0:
 		return judgement{}
 	case units > l.units:
-		return judgement{doubled: 1, why: fmt.Sprintf("%d units of a line that %d were added to, once", units, l.units)}
+		return judgement{doubled: 1, extra: units - l.units, why: fmt.Sprintf("%d units of a line that %d were added to, once", units, l.units)}
 	case units < l.units:
-		return judgement{lost: 1, why: fmt.Sprintf("%d of %d units that were added at once", units, l.units)}
+		return judgement{lost: 1, missing: l.units - units, why: fmt.Sprintf("%d of %d units that were added at once", units, l.units)}
 	case removed == sure:
 		return judgement{resurfaced: 1, why: fmt.Sprintf("the %d units were removed, and are back", units)}
 	case added == not:
-		return judgement{doubled: 1, why: fmt.Sprintf("%d units of an add that was refused", units)}
+		return judgement{doubled: 1, extra: units, why: fmt.Sprintf("%d units of an add that was refused", units)}
 	case removed == risky:
 		return judgement{atRiskLost: 1}
 	}
@@ -268,6 +277,6 @@ func (l *register) undone(i int, units int64) judgement {
 	case a.units == 0:
 		return judgement{resurfaced: 1, why: fmt.Sprintf("the %d units were removed, and are back", units)}
 	default:
-		return judgement{lost: 1, why: fmt.Sprintf("%d units, and %d were assigned last", units, a.units)}
+		return judgement{lost: 1, missing: a.units - units, why: fmt.Sprintf("%d units, and %d were assigned last", units, a.units)}
 	}
 }

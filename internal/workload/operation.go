@@ -153,16 +153,18 @@ func (z *client) nothing(v *view, w *write, a answer) {
 	}
 }
 
-// read reads a cart.
-func (z *client) read(v *view) {
+// read reads a cart, and reports whether it was shown.
+func (z *client) read(v *view) bool {
 	q := request{operation: z.operations.Add(1), kind: "read", method: http.MethodGet}
 	switch a, _, e := z.repeat(v.request(q), false); e {
 	case answered:
 		z.counted(func(t *Totals) { t.Reads++ })
 		z.shown(v, a)
+		return true
 	case forgotten:
 		z.forget(v)
 	}
+	return false
 }
 
 // request completes a request about the cart.
@@ -211,6 +213,9 @@ func (z *client) shown(v *view, a answer) {
 		}
 	}
 	for _, l := range a.cart.LineItems {
+		if line, ok := v.cart.lines[l.SKU].(*once); ok && z.options.ReadFirst && line.removed() {
+			continue // a second removal would cover up that the first was undone
+		}
 		if strings.HasPrefix(l.SKU, oncePrefix) && v.sights[l.SKU].there() {
 			v.removable = append(v.removable, l)
 		}

@@ -65,7 +65,10 @@ func newHTTPClient(o Options) *http.Client {
 		dial = new(net.Dialer).DialContext
 	}
 	return &http.Client{
-		Transport: &http.Transport{DialContext: dial, TLSClientConfig: o.TLS, MaxIdleConnsPerHost: max(o.Clients, auditors), DisableCompression: true},
+		Transport: &http.Transport{
+			DialContext: dial, TLSClientConfig: o.TLS, Protocols: o.Protocols,
+			MaxIdleConnsPerHost: max(o.Clients, auditors), DisableCompression: true,
+		},
 		// A redirect that is followed would be another request.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}

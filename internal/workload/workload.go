@@ -66,6 +66,10 @@ type Options struct {
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// TLS of connections to nodes whose URLs ask for it; nil is what is usual.
 	TLS *tls.Config
+	// Protocols that are spoken; nil is HTTP/1.1.
+	Protocols *http.Protocols
+	// ReadFirst has clients read a cart before they overwrite or remove anything, so that no write covers up a lost one.
+	ReadFirst bool
 	// Timeout of one attempt; 0 is DefaultTimeout.
 	Timeout time.Duration
 	// Patience is how long an operation is repeated, waiting for a ready node included. Then it is given up, which

@@ -1,0 +1,160 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"cartd/internal/cartload/result"
+	"cartd/internal/loadgen"
+)
+
+// flagsFromEnv sets each flag that the command line leaves out from CARTLOAD_<NAME>, if that is
+// there: --retry-for from CARTLOAD_RETRY_FOR.
+func flagsFromEnv(flags *pflag.FlagSet) (err error) {
+	flags.VisitAll(func(f *pflag.Flag) {
+		name := "CARTLOAD_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
+		value := os.Getenv(name)
+		if value == "" || f.Changed || f.Name == "help" || f.Name == "version" || err != nil {
+			return
+		}
+		if bad := flags.Set(f.Name, value); bad != nil {
+			err = fmt.Errorf("%s=%q: %w", name, value, bad)
+		}
+	})
+	return err
+}
+
+// withCommand puts run before arguments that name no command, but begin with a target or a flag.
+func withCommand(root *cobra.Command, args []string) []string {
+	if cmd, _, _ := root.Find(args); cmd != root || len(args) == 0 {
+		return args
+	}
+	name, _, _ := strings.Cut(args[0], "=")
+	if isTarget(args[0]) || strings.HasPrefix(name, "-") && !slices.Contains([]string{"-h", "--help", "--version"}, name) {
+		return append([]string{"run"}, args...)
+	}
+	return args
+}
+
+var hostAndPort = regexp.MustCompile(`^[^/=]+:\d+/?$`)
+
+func isTarget(arg string) bool { return strings.Contains(arg, "://") || hostAndPort.MatchString(arg) }
+
+// targetArgs takes the arguments of a command for values of --target.
+func targetArgs(cmd *cobra.Command, args []string) error {
+	for _, arg := range args {
+		switch {
+		case arg == "true" || arg == "false":
+			return fmt.Errorf("%q belongs to its flag with an equals sign, as --prices=false", arg)
+		case !isTarget(arg):
+			return fmt.Errorf("%q is not a URL like http://127.0.0.1:8080", arg)
+		}
+		if err := cmd.Flags().Set("target", withScheme(arg)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func withScheme(target string) string {
+	if hostAndPort.MatchString(target) {
+		return "http://" + target
+	}
+	return target
+}
+
+// A URL may have a semicolon of its own, but no host and port after it.
+var semicolonInList = regexp.MustCompile(`^[^/]*;|;.*:|/s;`)
+
+// checkLists refuses lists that were typed with semicolons.
+func checkLists(flags *pflag.FlagSet) error {
+	for _, name := range []string{"target", "against", "admin", "against-admin", "mix", "weights", "stages", "assert", "slo", "fail-if"} {
+		f := flags.Lookup(name)
+		if f == nil {
+			continue
+		}
+		values := []string{f.Value.String()}
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			values = list.GetSlice()
+		}
+		for _, v := range values {
+			if semicolonInList.MatchString(v) {
+				return fmt.Errorf("--%s takes a comma, not a semicolon: '%s'", name, strings.ReplaceAll(v, ";", ","))
+			}
+		}
+	}
+	return nil
+}
+
+// countValue is a whole number that may be written with k or m, as 10k.
+type countValue struct{ pflag.Value }
+
+func (v countValue) Set(text string) error {
+	if v.Value.Set(text) == nil {
+		return nil
+	}
+	if n, err := loadgen.ParseNumber(text); err != nil || v.Value.Set(strconv.FormatFloat(n, 'f', -1, 64)) != nil {
+		return errors.New("it is no whole number, as 500, 10k or 1m")
+	}
+	return nil
+}
+
+// durationValue says how to write a duration that it cannot read.
+type durationValue struct{ pflag.Value }
+
+func (v durationValue) Set(text string) error {
+	if v.Value.Set(text) != nil {
+		return errors.New("a duration has a unit, as 500ms, 30s or 2m")
+	}
+	return nil
+}
+
+// takeUnits has a flag read its value as people write it.
+func takeUnits(f *pflag.Flag) {
+	switch f.Value.Type() {
+	case "int", "int64":
+		f.Value = countValue{f.Value}
+	case "duration":
+		f.Value = durationValue{f.Value}
+		if f.DefValue == "0s" {
+			f.DefValue = "0" // which the help leaves out, whatever the type
+		}
+	}
+}
+
+// parseAsserts reads the conditions of --assert.
+func parseAsserts(texts []string, verified bool, targets []string) ([]result.Condition, error) {
+	if len(texts) == 0 {
+		return nil, nil
+	}
+	conditions, err := result.ParseConditions(strings.Join(texts, ","))
+	if err == nil {
+		err = checkLag(conditions, verified, targets)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("--assert: %w", err)
+	}
+	return conditions, nil
+}
+
+// checkLag refuses conditions of the convergence lag where a command does not measure that.
+func checkLag(conditions []result.Condition, verified bool, targets []string) error {
+	for _, c := range conditions {
+		switch {
+		case !c.Lag:
+		case !verified:
+			return fmt.Errorf("%q: the convergence lag is measured by cartload verify, and by cartload run with --verify", c.Text)
+		case len(targets) < 2:
+			return fmt.Errorf("%q: there is no convergence lag with one --target", c.Text)
+		}
+	}
+	return nil
+}

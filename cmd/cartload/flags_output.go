@@ -1,0 +1,86 @@
+package main
+
+import (
+	"bytes"
+	"encoding/csv"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/pflag"
+
+	"cartd/internal/cartload/result"
+)
+
+const logHelp = "log each second to this `file` as it ends: .ndjson, .csv, or .hlog (HdrHistogram); may be repeated"
+
+// outputFlags name the files that a command writes its result to.
+type outputFlags struct{ json, csv string }
+
+func (f *outputFlags) flags(flags *pflag.FlagSet) {
+	flags.StringVarP(&f.json, "json", "o", "", "write the whole result to this `file`, too, as JSON")
+	flags.StringVar(&f.csv, "csv", "", "write the table of the result to this `file`, too, as CSV")
+}
+
+// check finds out before a run whether these files, and some more, can be written after it. It changes none of them.
+func (f *outputFlags) check(more ...string) error {
+	named := make(map[string]bool)
+	for _, path := range append([]string{f.json, f.csv}, more...) {
+		// The reader of a pipe would take a trial for the end.
+		if info, err := os.Stat(path); path == "" || err == nil && !info.Mode().IsRegular() && !info.IsDir() {
+			continue
+		}
+		if named[filepath.Clean(path)] {
+			return fmt.Errorf("%s is named for two outputs", path)
+		}
+		named[filepath.Clean(path)] = true
+		if err := tryWriting(path); err != nil {
+			return &exit{exitFailed, fmt.Errorf("the result cannot be written: %w", err)}
+		}
+	}
+	return nil
+}
+
+func tryWriting(path string) error {
+	_, missing := os.Lstat(path)
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o666)
+	if err != nil {
+		return err
+	}
+	if err := file.Close(); err != nil || missing == nil {
+		return err
+	}
+	return os.Remove(path)
+}
+
+// write writes the files that are named.
+func (f *outputFlags) write(v interface{ Records() [][]string }) (err error) {
+	if f.json != "" {
+		err = writeJSON(f.json, v)
+	}
+	if f.csv != "" {
+		var b bytes.Buffer
+		err = errors.Join(err, csv.NewWriter(&b).WriteAll(v.Records()), os.WriteFile(f.csv, b.Bytes(), 0o666))
+	}
+	return err
+}
+
+func writeJSON(path string, v any) error {
+	b, err := json.MarshalIndent(v, "", "  ")
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(path, append(b, '\n'), 0o666)
+}
+
+// tell prints a result and writes its files. It returns an error if the exit code is not 0: that with which the load ended, or what
+// does not hold.
+func (f *outputFlags) tell(r *result.Result, ended error, w io.Writer) error {
+	if err := errors.Join(ended, r.Print(w), f.write(r)); err != nil {
+		return &exit{exitFailed, err}
+	}
+	return broken(r.Broken())
+}

@@ -1,0 +1,72 @@
+package main
+
+import (
+	"crypto/x509"
+	"fmt"
+	"io"
+
+	"github.com/spf13/pflag"
+
+	"cartd/internal/cartload/endpoint"
+	"cartd/internal/cartload/meter"
+	"cartd/internal/cartload/usage"
+)
+
+const headerHelp = "`header` of every request, as 'Authorization: Bearer KEY', or @FILE with one a line, which keeps a key " +
+	"out of the list of processes; may be repeated"
+
+// serverFlags is what the command line says of the servers, and the way to them.
+type serverFlags struct {
+	targets []string
+	headers []string
+	http2   bool
+	caFile  string
+	admins  []string
+	pids    []int
+}
+
+// flags adds those that every command with targets has. several says what it does with several.
+func (f *serverFlags) flags(flags *pflag.FlagSet, several string) {
+	flags.StringSliceVar(&f.targets, "target", []string{"http://127.0.0.1:8080"}, "base `[REGION=]URL` of cartd; may be repeated: "+several)
+	flags.StringArrayVarP(&f.headers, "header", "H", nil, headerHelp)
+	flags.BoolVar(&f.http2, "http2", false, "speak HTTP/2 instead of HTTP/1.1; cartd does so over TLS")
+	flags.StringVar(&f.caFile, "ca-file", "", "`file` of certificates in PEM that TLS trusts beside those of the system")
+}
+
+// usageFlags adds those of the commands that tell what servers needed.
+func (f *serverFlags) usageFlags(flags *pflag.FlagSet) {
+	flags.StringSliceVar(&f.admins, "admin", nil, "`URL` of a node's --admin-listen, whose /metrics tell its version, CPU time and memory; may be repeated")
+	flags.IntSliceVar(&f.pids, "server-pid", nil, "`pid` of a process whose CPU time and memory are told; may be repeated; without it and --admin those that listen at the targets, if they are on this machine (Linux)")
+}
+
+// engine refuses flags that make no sense, and returns an engine without workers. Call it once: a file may be a pipe.
+func (f *serverFlags) engine(stderr io.Writer) (e meter.Engine, err error) {
+	e.Stderr, e.Servers.HTTP2 = stderr, f.http2
+	if e.Servers.Regions, err = endpoint.ParseTargets("--target", f.targets); err != nil {
+		return e, err
+	}
+	if e.Servers.Fields, err = endpoint.ParseHeaders(f.headers); err != nil {
+		return e, err
+	}
+	if f.caFile != "" {
+		if e.Servers.Roots, err = endpoint.ReadRoots(f.caFile); err != nil {
+			return e, fmt.Errorf("--ca-file: %w", err)
+		}
+	}
+	e.Watched, err = parseAdmins("--admin", f.admins, e.Servers.Roots)
+	for _, pid := range f.pids {
+		e.Watched = append(e.Watched, usage.Local(pid))
+	}
+	return e, err
+}
+
+func parseAdmins(flag string, admins []string, roots *x509.CertPool) (sources []usage.Source, err error) {
+	for _, admin := range admins {
+		s, err := usage.Remote(admin, roots)
+		if err != nil {
+			return nil, fmt.Errorf("%s %w", flag, err)
+		}
+		sources = append(sources, s)
+	}
+	return sources, nil
+}

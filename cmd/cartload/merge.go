@@ -1,0 +1,51 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"cartd/internal/cartload/result"
+)
+
+func mergeCommand() *cobra.Command {
+	var out outputFlags
+	var asserts []string
+	cmd := &cobra.Command{
+		Use:   "merge [flags] RESULT.json…",
+		Short: "Add up the results of generators that ran side by side",
+		Long: `Adds up results that several generators have written with --json, as if one had made the whole load.
+
+Counts and histograms are added, so percentiles are those of all requests. Seconds are matched by the generators' clocks. A server
+that several of them have watched counts once.
+
+Exit codes: 0 the results were added up; 1 they cannot be; 2 usage; 3 an --assert does not hold.`,
+		Example: `  cartload merge eu.json us.json --json all.json`,
+		Args:    cobra.MinimumNArgs(1),
+		RunE: func(cmd *cobra.Command, paths []string) error {
+			conditions, err := parseAsserts(asserts, false, nil)
+			if err != nil {
+				return err
+			}
+			if err := out.check(); err != nil {
+				return err
+			}
+			runs, err := result.ReadRuns(paths)
+			if err != nil {
+				return &exit{exitFailed, err}
+			}
+			total, warnings, err := result.Merge(runs)
+			if err != nil {
+				return &exit{exitFailed, err}
+			}
+			for _, warning := range warnings {
+				fmt.Fprintln(cmd.ErrOrStderr(), "cartload: warning: "+warning)
+			}
+			total.Judge(conditions)
+			return out.tell(total, nil, cmd.OutOrStdout())
+		},
+	}
+	cmd.Flags().StringArrayVar(&asserts, "assert", nil, "`condition` that the sum has to hold: "+result.ConditionHelp+"; may be repeated")
+	out.flags(cmd.Flags())
+	return cmd
+}

@@ -1,0 +1,118 @@
+package main
+
+import (
+	"flag"
+	"fmt"
+	"math"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"cartd/internal/cartload/compare"
+	"cartd/internal/cartload/faulty"
+	"cartd/internal/cartload/result"
+)
+
+// These tests measure in real time, over sockets, with cartload as a process of its own. They want a quiet machine.
+var realTime = flag.Bool("real", false, "run the tests in real time, which take 5 minutes")
+
+func inRealTime(t *testing.T) {
+	if !*realTime {
+		t.Skip("it needs -real")
+	}
+}
+
+// runProcess runs cartload run as a process, and returns the results that it wrote.
+func runProcess(t *testing.T, args ...string) result.Rounds {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "result.json")
+	args = append([]string{"run", "--json", path, "--carts", "20", "--cart-writes", "2000", "-c", "32"}, args...)
+	if out, err := exec.CommandContext(t.Context(), os.Args[0], args...).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	z, err := result.Read(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return z
+}
+
+func TestRealFaults(t *testing.T) {
+	inRealTime(t)
+	for name, test := range map[string]struct {
+		fault func(int64) faulty.Fault
+		right func(*result.Result) bool
+	}{
+		"drops": {faulty.Every(100, faulty.Fault{Drop: true}), func(r *result.Result) bool { return r.Failed() == 12 }},
+		"errors": {
+			faulty.Every(20, faulty.Fault{Delay: time.Second, Refuse: true}),
+			func(r *result.Result) bool { return r.All.P99 >= 1000 && r.Failures.Count == 60 },
+		},
+		"tail": {faulty.Between(1197, 1200, faulty.Fault{Delay: 3750 * time.Millisecond}), func(r *result.Result) bool { return r.Rate == 300 }},
+		"stall": {
+			faulty.Between(300, 300, faulty.Fault{Stall: 2 * time.Second}),
+			func(r *result.Result) bool { return r.Queued.P99 > 1700 && r.Lag.P99 < 100 },
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := &faulty.Server{Fault: test.fault}
+			r := runProcess(t, serve(t, s), "--rate", "300", "--duration", "4s").Runs[0]
+			if err := r.Print(t.Output()); err != nil || !test.right(r) || s.Requests() != 1200 {
+				t.Errorf("%d requests arrived, %v", s.Requests(), err)
+			}
+		})
+	}
+}
+
+func TestRealRateBesideWrk(t *testing.T) {
+	inRealTime(t)
+	if _, err := exec.LookPath("wrk"); err != nil {
+		t.Skip(err)
+	}
+	url := serve(t, &faulty.Server{Fault: faulty.Every(1, faulty.Fault{Delay: 10 * time.Millisecond})})
+	ours := runProcess(t, url, "--closed", "--duration", "5s", "--mix", "browse=1").Runs[0].Rate
+	out, err := exec.CommandContext(t.Context(), "wrk", "-c32", "-d5s", url+"/v1/carts/0").Output()
+	_, rate, _ := strings.Cut(string(out), "Requests/sec:")
+	var theirs float64
+	if _, unread := fmt.Sscan(rate, &theirs); err != nil || unread != nil || math.Abs(ours/theirs-1) > 0.05 {
+		t.Errorf("%v: %s", err, out)
+	}
+	t.Logf("cartload %.0f a second, wrk %.0f", ours, theirs)
+}
+
+func TestRealEqualRuns(t *testing.T) {
+	inRealTime(t)
+	url := serve(t, &faulty.Server{Fault: faulty.Every(1, faulty.Fault{Delay: 2 * time.Millisecond})})
+	for _, shape := range []struct{ rounds, duration string }{{"1", "1s"}, {"1", "3s"}, {"1", "10s"}, {"5", "1s"}} {
+		var differ atomic.Int64
+		var pairs errgroup.Group
+		pairs.SetLimit(15)
+		for range 100 {
+			pairs.Go(func() error {
+				t.Run(shape.rounds+"x"+shape.duration, func(t *testing.T) {
+					z := runProcess(t, url, "--against", url, "--rounds", shape.rounds, "--duration", shape.duration)
+					c, err := compare.Runs(z.Runs, z.Against, nil)
+					if err != nil {
+						t.Fatal(err)
+					}
+					if slices.ContainsFunc(c.Changes, compare.Change.Differs) {
+						differ.Add(1)
+					}
+				})
+				return nil
+			})
+		}
+		_ = pairs.Wait() // they tell the test themselves
+		t.Logf("%+v: %d of 100 pairs differ", shape, differ.Load())
+		if differ.Load() > 12 {
+			t.Fail()
+		}
+	}
+}

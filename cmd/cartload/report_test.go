@@ -1,0 +1,49 @@
+package main
+
+import (
+	"bytes"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"cartd/internal/cartload/result"
+)
+
+func TestReport(t *testing.T) {
+	path := writeResult(t, 1, 90, 10, func(r *result.Result) {
+		r.Targets = []string{`http://a/"><script>`}
+		r.Timeline[3] = result.Second{Until: 4, Took: 1, Failed: 100, Histogram: r.Timeline[3].Histogram} // nothing was answered
+	})
+	var out bytes.Buffer
+	if code := run(t.Context(), []string{"report", path}, &out, &out); code != exitOK || out.Len() > 0 {
+		t.Fatalf("exit code %d: %s", code, &out)
+	}
+	content, err := os.ReadFile(strings.TrimSuffix(path, ".json") + ".html")
+	if err != nil {
+		t.Fatal(err)
+	}
+	page := string(content)
+	for _, want := range []string{"<h1>100 a second for 1m30s, 0 connections, 0 carts</h1>", "<pre>requests", ">10 ms</text>", ">99.9 %</text>", ">1m20s</text>"} {
+		if !strings.Contains(page, want) {
+			t.Errorf("no %s", want)
+		}
+	}
+	lines := regexp.MustCompile(`points="([^"]*)"`).FindAllStringSubmatch(page, -1)
+	if len(lines) != 7 {
+		t.Fatalf("%d lines", len(lines))
+	}
+	for i, want := range []int{89, 89, 89, 89, 90, 90} {
+		if n := len(strings.Fields(lines[i][1])); n != want {
+			t.Errorf("line %d has %d points", i, n)
+		}
+	}
+	for _, never := range []string{"<script", "<link", "src=", "@import", "url(", "NaN", "Inf", "ZgotmplZ"} {
+		if strings.Contains(page, never) {
+			t.Errorf("there is %s", never)
+		}
+	}
+	if code := run(t.Context(), []string{"report", "-o", t.TempDir(), path}, &out, &out); code != exitFailed {
+		t.Errorf("exit code %d for a file that cannot be written", code)
+	}
+}

@@ -1,0 +1,111 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"cartd/internal/cartload/compare"
+	"cartd/internal/cartload/endpoint"
+	"cartd/internal/cartload/meter"
+	"cartd/internal/cartload/result"
+	"cartd/internal/cartload/shop"
+)
+
+// roundFlags is what the command line says of a load that is made several times.
+type roundFlags struct {
+	rounds                 int
+	against, againstAdmins []string
+	failIf                 []string
+}
+
+func (f *roundFlags) flags(flags *pflag.FlagSet) {
+	flags.IntVar(&f.rounds, "rounds", 0, "how often the load is made, up to 1000; without it once, or 5 times with --against")
+	flags.StringSliceVar(&f.against, "against", nil, "base `[REGION=]URL` of the new servers, which get the load by turns with the targets; may be repeated")
+	flags.StringSliceVar(&f.againstAdmins, "against-admin", nil, "`URL` like that of --admin, for a node of --against; may be repeated")
+	flags.StringArrayVar(&f.failIf, "fail-if", nil, "with --against: "+failIfHelp)
+}
+
+// checkRounds refuses flags that make no sense, and adds the second side.
+func (p *plan) checkRounds() (err error) {
+	switch {
+	case p.rounds < 0 || p.rounds > 1000:
+		return fmt.Errorf("--rounds %d is not between 1 and 1000", p.rounds)
+	case len(p.against) == 0 && len(p.failIf)+len(p.againstAdmins) > 0:
+		return errors.New("--fail-if and --against-admin go with --against; for a limit on one run there is --assert")
+	case len(p.against) == 0:
+		return nil
+	}
+	p.rounds = cmp.Or(p.rounds, 5)
+	if p.thresholds, err = compare.ParseThresholds(p.failIf); err != nil {
+		return fmt.Errorf("--fail-if: %w", err)
+	}
+	for i, target := range p.against {
+		p.against[i] = withScheme(target)
+	}
+	other := p.sides[0]
+	if other.Servers.Regions, err = endpoint.ParseTargets("--against", p.against); err != nil {
+		return err
+	}
+	if len(other.Servers.Regions) != len(p.sides[0].Servers.Regions) {
+		return errors.New("--against needs as many regions as --target, so that both get the same load")
+	}
+	other.Watched, err = parseAdmins("--against-admin", p.againstAdmins, other.Servers.Roots)
+	p.sides = append(p.sides, other)
+	return err
+}
+
+// takeTurns makes the rounds. Each begins with the side that ended the one before, so that a drift favours neither.
+func (p *plan) takeTurns(ctx context.Context, sides []*shop.Generator, files *meter.Logs, stdout io.Writer) (z result.Rounds, err error) {
+	for round := range p.rounds {
+		for turn := range sides {
+			side := (round + turn) % len(sides)
+			p.load.Title = fmt.Sprintf("round %d of %d", round+1, p.rounds)
+			if len(sides) > 1 {
+				p.load.Title += []string{", old", ", new"}[side]
+			}
+			r, err := p.once(ctx, sides[side], files)
+			if err != nil {
+				return z, err
+			}
+			if side == 0 {
+				z.Runs = append(z.Runs, r)
+			} else {
+				z.Against = append(z.Against, r)
+			}
+			fmt.Fprintf(stdout, "%s: %s\n", p.load.Title, r.Brief())
+			if p.earlyStop && r.Broken() != "" {
+				return z, nil
+			}
+		}
+	}
+	return z, nil
+}
+
+// tellRounds writes the files and compares the sides. It returns an error if the exit code is not 0.
+func (p *plan) tellRounds(z result.Rounds, ended error, stdout io.Writer) error {
+	if len(z.Runs) > 0 {
+		ended = errors.Join(ended, p.out.write(z))
+	}
+	var compared error
+	if len(z.Against) > 0 {
+		fmt.Fprintln(stdout)
+		nameSides(stdout, p.server.targets, p.against)
+		compared = tellComparison(z, p.thresholds, stdout)
+	}
+	if ended != nil {
+		return &exit{exitFailed, ended}
+	}
+	for _, r := range slices.Concat(z.Runs, z.Against) {
+		if wrong := r.Broken(); wrong != "" {
+			return broken(strings.Join(r.Targets, ", ") + ": " + wrong)
+		}
+	}
+	return compared
+}

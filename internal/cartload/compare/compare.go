@@ -1,0 +1,81 @@
+// Package compare tells whether runs differ by more than chance. Each side is cut into samples (sample.go), whose scatter in each
+// metric (metric.go) gives Welch's interval (welch.go). A threshold turns that into a ruling (threshold.go).
+package compare
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"cartd/internal/cartload/display"
+	"cartd/internal/cartload/result"
+)
+
+// risk is how often equal runs may seem to differ in any metric at all.
+const risk = 0.05
+
+// Comparison is what differs between old runs and new ones.
+type Comparison struct {
+	Warnings []string // in what they were not the same experiment
+	Changes  []Change
+
+	before, after side
+}
+
+// Change is what became of a metric.
+type Change struct {
+	metric
+	Old, New  float64
+	Low, High float64 // between which New − Old truly is
+	Lacks     string  // what it would take to tell that; empty if there is enough data
+}
+
+// Differs reports whether the change is more than chance.
+func (c Change) Differs() bool { return c.Lacks == "" && (c.Low > 0 || c.High < 0) }
+
+// Runs compares by the usual metrics, and by those of thresholds. Each side has a run at least.
+func Runs(before, after []*result.Result, thresholds []Threshold) (*Comparison, error) {
+	all := slices.Concat(before, after)
+	if slices.ContainsFunc(all, func(r *result.Result) bool { return r.Closed != all[0].Closed }) {
+		return nil, result.ErrOpenAndClosed
+	}
+	c := &Comparison{Warnings: result.Differences(all), before: newSide(before), after: newSide(after)}
+	if loads := result.Distinct(all, (*result.Result).Load); len(loads) > 1 {
+		c.Warnings = append(c.Warnings, "load: "+strings.Join(loads, " | "))
+	}
+	for _, why := range result.Distinct(all, func(r *result.Result) string { return r.Stopped }) {
+		if why != "" {
+			c.Warnings = append(c.Warnings, "a run stopped early: "+why)
+		}
+	}
+	metrics := []metric{rateMetric, errorMetric, percentileMetric(50), percentileMetric(90), percentileMetric(99), percentileMetric(99.9), cpuMetric}
+	for _, t := range thresholds {
+		if !slices.ContainsFunc(metrics, func(m metric) bool { return m.name == t.name }) {
+			metrics = slices.Insert(metrics, len(metrics)-1, t.metric)
+		}
+	}
+	for _, m := range metrics {
+		c.Changes = append(c.Changes, c.changeOf(m, 1-risk/float64(len(metrics)))) // Bonferroni: they share the risk
+	}
+	return c, nil
+}
+
+func (c *Comparison) changeOf(m metric, confidence float64) Change {
+	before, a := m.estimate(c.before)
+	after, b := m.estimate(c.after)
+	z := Change{metric: m, Old: before, New: after}
+	switch few := min(a.samples, b.samples) < leastSamples; {
+	case few && m.name == cpuMetric.name:
+		z.Lacks = fmt.Sprintf("%d runs a side whose servers are on this machine or given with --admin", leastSamples)
+	case few:
+		z.Lacks = fmt.Sprintf("%d runs or %[1]d seconds a side", leastSamples)
+	case min(c.before.requests(), c.after.requests()) < m.needs:
+		z.Lacks = display.Thousands(int64(m.needs)) + " requests a side"
+	default:
+		if z.Low, z.High = welch(a, b, confidence); m.byFactor {
+			z.Low, z.High = before*math.Expm1(z.Low), before*math.Expm1(z.High)
+		}
+	}
+	return z
+}

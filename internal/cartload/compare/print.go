@@ -1,0 +1,63 @@
+package compare
+
+import (
+	"fmt"
+	"math"
+	"strings"
+
+	"cartd/internal/cartload/display"
+)
+
+// String returns the warnings, the table, and what more data would tell.
+func (c *Comparison) String() string {
+	var b strings.Builder
+	if len(c.Warnings) > 0 {
+		fmt.Fprintf(&b, "warning: what was measured is not the same\n  %s\n\n", strings.Join(c.Warnings, "\n  "))
+	}
+	t := display.Table{{"", "old", "new", "difference", "95 % confidence", ""}}
+	var lacks []string
+	lacking := make(map[string][]string) // the metrics for each of these
+	for _, z := range c.Changes {
+		if math.IsNaN(z.Old + z.New) {
+			continue
+		}
+		interval, said := z.amount(z.Low)+" to "+z.amount(z.High), "may be chance"
+		switch {
+		case z.Lacks != "":
+			interval, said = "", "too little data"
+			if lacking[z.Lacks] == nil {
+				lacks = append(lacks, z.Lacks)
+			}
+			lacking[z.Lacks] = append(lacking[z.Lacks], z.name)
+		case z.Differs():
+			said = "differs"
+		}
+		t.Add(z.label, fmt.Sprintf("%.2f", z.Old), fmt.Sprintf("%.2f", z.New), z.amount(z.New-z.Old), interval, said)
+	}
+	if z := (Change{Old: c.before.generatorCPU(), New: c.after.generatorCPU()}); z.Old > 0 && z.New > 0 {
+		t.Add("CPU of the generator", fmt.Sprintf("%.1f", z.Old), fmt.Sprintf("%.1f", z.New), z.amount(z.New-z.Old))
+	}
+	b.WriteString(t.Right() + "\n")
+	for _, what := range lacks {
+		fmt.Fprintf(&b, "For %s it takes %s.\n", strings.Join(lacking[what], ", "), what)
+	}
+	if min(len(c.before.runs), len(c.after.runs)) < leastSamples {
+		b.WriteString("With fewer than 3 runs a side the intervals are rough. For better ones: cartload run OLD --against NEW\n")
+	}
+	return b.String()
+}
+
+// amount writes a difference in percent of the old value; that of a share, or from nothing, as it is.
+func (c Change) amount(difference float64) string {
+	if c.Old == 0 || c.name == errorMetric.name {
+		return fmt.Sprintf("%+.2f", difference)
+	}
+	return fmt.Sprintf("%+.1f %%", 100*difference/c.Old)
+}
+
+func (s side) generatorCPU() (mean float64) {
+	for _, r := range s.runs {
+		mean += r.processes.Generator() / float64(len(s.runs))
+	}
+	return mean
+}

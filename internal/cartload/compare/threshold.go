@@ -1,0 +1,92 @@
+package compare
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// ThresholdHelp is for those who write thresholds.
+const ThresholdHelp = "p99>+10% or p99>+2ms (any percentile), rate<-5%, cpu>+10%, err>+0.1% (of all requests)"
+
+// Threshold is a change that is too much, as p99>+10%.
+type Threshold struct {
+	metric
+	text      string
+	direction float64 // 1 for a rise, -1 for a fall
+	limit     float64 // not negative
+	relative  bool    // the limit is in percent of the old value, and not in the unit of the metric
+}
+
+var thresholdSyntax = regexp.MustCompile(`^(rate|err|cpu|p(\d\d?(?:\.\d{1,6})?))(>=?\+?|<=?-)(\d+(?:\.\d+)?)(%|[µum]?s)$`)
+
+// ParseThresholds reads thresholds, of which each text may have several with commas between them.
+func ParseThresholds(texts []string) (all []Threshold, err error) {
+	for _, text := range texts {
+		for part := range strings.SplitSeq(strings.ReplaceAll(text, " ", ""), ",") {
+			t, ok := parseThreshold(part)
+			if !ok {
+				return nil, fmt.Errorf("%q is not a change like %s", part, ThresholdHelp)
+			}
+			all = append(all, t)
+		}
+	}
+	return all, nil
+}
+
+func parseThreshold(text string) (Threshold, bool) {
+	m := thresholdSyntax.FindStringSubmatch(text)
+	if m == nil {
+		return Threshold{}, false
+	}
+	name, percent, sign, number, unit := m[1], m[2], m[3], m[4], m[5]
+	t := Threshold{text: text, direction: 1, relative: unit == "%" && name != errorMetric.name}
+	if sign[0] == '<' {
+		t.direction = -1
+	}
+	t.metric = map[string]metric{"rate": rateMetric, "err": errorMetric, "cpu": cpuMetric}[name]
+	if p, err := strconv.ParseFloat(percent, 64); err == nil {
+		t.metric = percentileMetric(p)
+	}
+	if unit == "%" {
+		limit, err := strconv.ParseFloat(number, 64)
+		t.limit = limit
+		return t, err == nil
+	}
+	d, err := time.ParseDuration(number + unit)
+	t.limit = d.Seconds() * 1000
+	return t, err == nil && percent != "" && strings.ContainsAny(sign, "+-") // p99>20ms would be taken for a ceiling
+}
+
+// Ruling is what a comparison says to a threshold. A graver one is greater.
+type Ruling int
+
+// The rulings.
+const (
+	Passed    Ruling = iota
+	Undecided        // there is too little data
+	Exceeded         // the change is beyond the threshold, and more than chance
+)
+
+// Judge rules on a threshold that the comparison was made with, and says why.
+func (c *Comparison) Judge(t Threshold) (Ruling, string) {
+	z := c.Changes[slices.IndexFunc(c.Changes, func(z Change) bool { return z.name == t.name })]
+	limit := t.limit
+	if t.relative {
+		limit *= z.Old / 100
+	}
+	beyond := func(difference float64) bool { return difference*t.direction > limit }
+	was := fmt.Sprintf("it went from %.2f to %.2f (%s)", z.Old, z.New, z.amount(z.New-z.Old))
+	switch {
+	case z.Lacks != "":
+		return Undecided, t.text + ": too little data: it takes " + z.Lacks
+	case beyond(z.New-z.Old) && z.Differs():
+		return Exceeded, t.text + ": " + was
+	case beyond(z.Low) || beyond(z.High):
+		return Passed, t.text + " is neither shown nor ruled out: " + was + "; more rounds would tell"
+	}
+	return Passed, t.text + " is ruled out: " + was
+}

@@ -1,0 +1,72 @@
+package endpoint
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"golang.org/x/net/http/httpguts"
+
+	"cartd/internal/loadgen"
+	"cartd/internal/textfile"
+)
+
+// maxHeadersFile is the bytes of a file of headers at most.
+const maxHeadersFile = 64 << 10
+
+// ParseHeaders reads the values of --header.
+func ParseHeaders(texts []string) (fields []loadgen.Field, err error) {
+	for _, text := range texts {
+		if name, ok := strings.CutPrefix(text, "@"); ok {
+			inFile, err := readHeaders(name)
+			if err != nil {
+				return nil, fmt.Errorf("--header %s: %w", text, err)
+			}
+			fields = append(fields, inFile...)
+			continue
+		}
+		field, ok := parseField(text)
+		if !ok {
+			return nil, fmt.Errorf("--header %q is not NAME: VALUE", text)
+		}
+		fields = append(fields, field)
+	}
+	return fields, nil
+}
+
+func parseField(text string) (f loadgen.Field, ok bool) {
+	name, value, _ := strings.Cut(text, ":")
+	f = loadgen.Field{Name: name, Value: strings.TrimSpace(value)}
+	return f, httpguts.ValidHeaderFieldName(f.Name) && httpguts.ValidHeaderFieldValue(f.Value)
+}
+
+// readHeaders reads a file of headers. Its errors show nothing of what is in it.
+func readHeaders(name string) (fields []loadgen.Field, err error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	saved, err := io.ReadAll(io.LimitReader(f, maxHeadersFile+1))
+	if err := errors.Join(err, f.Close()); err != nil {
+		return nil, err
+	}
+	if len(saved) > maxHeadersFile {
+		return nil, fmt.Errorf("it has more than %d bytes", maxHeadersFile)
+	}
+	for i, line := range strings.Split(string(textfile.Decode(saved)), "\n") {
+		if line = strings.TrimSpace(line); line == "" {
+			continue
+		}
+		field, ok := parseField(line)
+		if !ok || !strings.Contains(line, ":") {
+			return nil, fmt.Errorf("line %d is not NAME: VALUE, as in Authorization: Bearer KEY", i+1)
+		}
+		fields = append(fields, field)
+	}
+	if len(fields) == 0 {
+		return nil, errors.New("it is empty")
+	}
+	return fields, nil
+}

@@ -1,0 +1,58 @@
+package meter
+
+import (
+	"math"
+
+	"cartd/internal/loadgen"
+)
+
+// FindMax returns the greatest rate that holds, to a precision, and 0 where not even one a second does. It has to hold so many
+// times again; one that fails has to fail twice.
+func FindMax(from, precision float64, confirmations int, hold func(rate float64) (bool, error)) (float64, error) {
+	holds := func(rate float64) (bool, error) {
+		held, err := hold(rate)
+		if held || err != nil {
+			return held, err
+		}
+		return hold(rate)
+	}
+	good, bad := 0.0, math.Inf(1)
+	for rate := from; ; {
+		held, err := holds(rate)
+		if err != nil {
+			return 0, err
+		}
+		if held {
+			good = rate
+		} else {
+			bad = rate
+		}
+		switch {
+		case good == 0 && bad <= 1, good == loadgen.MaxRate:
+			return good, nil
+		case good == 0:
+			rate = max(1, bad/2)
+		case math.IsInf(bad, 1):
+			rate = min(loadgen.MaxRate, good*2)
+		case bad > good*(1+precision):
+			rate = math.Sqrt(good * bad)
+		default:
+			confirmed, err := again(good, confirmations, holds)
+			if confirmed || err != nil {
+				return good, err
+			}
+			bad, good = good, 0
+			rate = max(1, bad/(1+precision))
+		}
+	}
+}
+
+// again reports whether a rate holds so many times more.
+func again(rate float64, times int, holds func(float64) (bool, error)) (bool, error) {
+	for range times {
+		if held, err := holds(rate); !held || err != nil {
+			return false, err
+		}
+	}
+	return true, nil
+}

@@ -1,0 +1,72 @@
+package meter
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/HdrHistogram/hdrhistogram-go"
+
+	"cartd/internal/cartload/display"
+	"cartd/internal/cartload/result"
+	"cartd/internal/loadgen"
+	"cartd/internal/workload"
+)
+
+// Lags keeps how long writes take until they are seen elsewhere. It may be used by any number of goroutines.
+type Lags struct {
+	place string // region or target: what the writes have to get to another one of
+
+	mu               sync.Mutex
+	fromAnswer       *hdrhistogram.Histogram
+	fromSend         *hdrhistogram.Histogram
+	fromAnswerLately *hdrhistogram.Histogram // since the last take
+	unseen           int64
+}
+
+// NewLags returns those of targets in so many regions.
+func NewLags(regions int) *Lags {
+	place := "target"
+	if regions > 1 {
+		place = "region"
+	}
+	return &Lags{place: place, fromAnswer: loadgen.NewHistogram(), fromSend: loadgen.NewHistogram(), fromAnswerLately: loadgen.NewHistogram()}
+}
+
+// Add enters a write. One that was not seen counts with the time that it was awaited for, as it took no less.
+func (l *Lags) Add(s workload.Sighting) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	seen := s.Shown
+	if seen.IsZero() {
+		l.unseen++
+		seen = time.Now()
+	}
+	loadgen.Record(l.fromAnswer, seen.Sub(s.Acknowledged))
+	loadgen.Record(l.fromAnswerLately, seen.Sub(s.Acknowledged))
+	loadgen.Record(l.fromSend, seen.Sub(s.Sent))
+}
+
+// take returns the lags since the last call, from the answers.
+func (l *Lags) take() *hdrhistogram.Histogram {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	h := l.fromAnswerLately
+	l.fromAnswerLately = loadgen.NewHistogram()
+	return h
+}
+
+// Text says in words how they are so far.
+func (l *Lags) Text() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	z := result.Summarize(l.fromAnswer)
+	return fmt.Sprintf("convergence lag: p50 %.2f ms, p99 %.2f ms, max %.2f ms, of %s writes so far", z.P50, z.P99, z.Max, display.Thousands(z.Count))
+}
+
+// Sum returns all that were entered.
+func (l *Lags) Sum() *result.Convergence {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return &result.Convergence{Place: l.place, FromAnswer: result.NewDistribution(l.fromAnswer), FromSend: result.NewDistribution(l.fromSend), Unseen: l.unseen}
+}

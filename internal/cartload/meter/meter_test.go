@@ -1,0 +1,32 @@
+package meter
+
+import (
+	"bytes"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartd/internal/cartload/progress"
+	"cartd/internal/cartload/result"
+	"cartd/internal/loadgen"
+)
+
+func TestMeter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMeter(Load{Schedule: loadgen.Schedule{Stages: []loadgen.Stage{{For: 20 * time.Second}}}})
+		stop := m.start()
+		var lines bytes.Buffer
+		stopProgress := progress.Show(m, &lines)
+		time.Sleep(11 * time.Second)
+		stopProgress()
+		stop()
+		want := "5 of 20 s, 0/s, p50 0.00 ms, p99 0.00 ms, 0 failed\n10 of 20 s, 0/s, p50 0.00 ms, p99 0.00 ms, 0 failed\n"
+		if lines.String() != want {
+			t.Errorf("got %q", &lines)
+		}
+		m.last.Store(&result.Second{Failed: 3, Problems: map[string]int64{"timeout": 1, "503 not-durable": 2}})
+		if got := m.Details(); len(got) != 2 || got[1] != "  failed: 503 not-durable 2, timeout 1" {
+			t.Errorf("got %q", got)
+		}
+	})
+}

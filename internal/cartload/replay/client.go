@@ -1,0 +1,260 @@
+package replay
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"cartd/internal/workload"
+)
+
+const (
+	// maxAnswer caps what is read of one answer, in bytes: a cart of 1,000 lines stays far below.
+	maxAnswer = 8 << 20
+	// maxContextRefusals is how often in a row a request is refused for its Cart-Context before it
+	// goes without.
+	maxContextRefusals = 3
+)
+
+// client sends requests to cartd, each until it is acknowledged or refused or its time is up, and
+// counts what happened on the way. It may be used by any number of goroutines.
+type client struct {
+	http     *http.Client
+	targets  []string      // base URLs without a slash at the end
+	timeout  time.Duration // of one attempt
+	retryFor time.Duration // of one request, from its first attempt to the start of its last one
+	backoff  backoff
+	context  bool                     // echo Cart-Context
+	header   http.Header              // of every request, beside its own
+	ready    func(target string) bool // whether a target is; or nil, and all are taken for it
+	stats    *stats
+
+	hops    atomic.Uint64
+	answers atomic.Int64 // of any status
+}
+
+func newClient(transport http.RoundTripper, targets []string, timeout, retryFor time.Duration, echo bool) *client {
+	return &client{
+		http: &http.Client{
+			Transport: transport,
+			// A redirect followed would turn a POST into a GET.
+			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		},
+		targets:  targets,
+		timeout:  timeout,
+		retryFor: retryFor,
+		backoff:  backoff{first: 25 * time.Millisecond, longest: 2 * time.Second},
+		context:  echo,
+		stats:    newStats(),
+	}
+}
+
+// backoff spaces the attempts of a request: the delay doubles from first to longest, and half of it
+// is drawn, so that clients that failed together do not come back together.
+type backoff struct{ first, longest time.Duration }
+
+func (b backoff) delay(attempt int) time.Duration {
+	d := b.longest
+	if attempt < 32 && b.first<<attempt < b.longest {
+		d = b.first << attempt
+	}
+	return d/2 + rand.N(d/2+1)
+}
+
+// refusal is an answer that no retry would change.
+type refusal struct {
+	kind    string // of the request
+	problem string // the name of the problem type, or "status 418" where the answer is no problem
+	detail  string
+}
+
+func (e *refusal) Error() string {
+	s := fmt.Sprintf("%s refused: %s", e.kind, e.problem)
+	if e.detail != "" {
+		s += ": " + e.detail
+	}
+	return s
+}
+
+// unacknowledged is the end of a request's time. Whether it took effect is unknown.
+type unacknowledged struct {
+	kind     string
+	attempts int
+	last     string // why the last attempt was not the last word
+}
+
+func (e *unacknowledged) Error() string {
+	return fmt.Sprintf("%s not acknowledged after %d attempts: %s", e.kind, e.attempts, e.last)
+}
+
+// errNoAnswer ends a run: while a request was retried nobody was answered, not even by an error, so
+// going on would take that long for each cart.
+var errNoAnswer = errors.New("no target answers")
+
+// request is one command or read, whatever the number of attempts.
+type request struct {
+	kind   string // create, add, decrement or read
+	method string
+	path   string
+	body   any    // to be sent as JSON, or nil
+	key    string // Idempotency-Key, or empty
+	target string // base URL, or empty to hop between those of the cart
+	answer any    // what to decode an answer into, or nil
+}
+
+// do sends a request until it is acknowledged, which is nil, or refused, or retryFor is over, or ctx
+// is done.
+func (c *client) do(ctx context.Context, h *cartHandle, r request) error {
+	var body []byte
+	if r.body != nil {
+		var err error
+		if body, err = json.Marshal(r.body); err != nil {
+			return err
+		}
+	}
+	echo, contextRefusals := h.context, 0
+	answers := c.answers.Load()
+	started := time.Now()
+	for attempt := 1; ; attempt++ {
+		targets := h.targets
+		if r.target != "" {
+			targets = []string{r.target}
+		}
+		target := c.target(ctx, targets, c.retryFor-time.Since(started))
+		h.asked = slices.Index(c.targets, target)
+		a := c.attempt(ctx, h, r, target, echo, body)
+		if ctx.Err() != nil && !a.settled() {
+			return context.Cause(ctx)
+		}
+		if a.settled() {
+			if a.refused != nil {
+				c.stats.refuse(a.refused.problem)
+				return a.refused
+			}
+			if r.key != "" {
+				c.stats.operations.Add(1)
+			}
+			if a.replayed {
+				c.stats.replayed.Add(1)
+			}
+			if c.context {
+				h.context = a.context
+			}
+			return nil
+		}
+
+		if r.kind == "create" && a.mayHaveHappened {
+			c.stats.abandonedCarts.Add(1)
+		}
+		if a.again == contextUnavailable && echo != "" {
+			if contextRefusals++; contextRefusals == maxContextRefusals {
+				echo = ""
+				c.stats.droppedContexts.Add(1)
+			}
+		}
+		left := c.retryFor - time.Since(started)
+		if left <= 0 || a.retryAfter > left {
+			c.stats.unacknowledged.Add(1)
+			err := &unacknowledged{kind: r.kind, attempts: attempt, last: a.again + ": " + a.detail}
+			if c.answers.Load() == answers {
+				return fmt.Errorf("%w: %w", errNoAnswer, err)
+			}
+			return err
+		}
+		c.stats.retry(a.again)
+		if err := sleep(ctx, min(left, max(c.backoff.delay(attempt-1), a.retryAfter))); err != nil {
+			return err
+		}
+	}
+}
+
+// followReadiness has requests go only to targets whose /readyz says yes, as a load balancer would, until the function that it
+// returns is called.
+func (c *client) followReadiness(ctx context.Context) (stop func()) {
+	var nodes []workload.Node
+	for _, target := range c.targets {
+		nodes = append(nodes, workload.Node{API: func() string { return target }})
+	}
+	balancer := workload.NewBalancer(nodes)
+	c.ready = func(target string) bool { return balancer.Ready(slices.Index(c.targets, target)) }
+	ctx, cancel := context.WithCancel(ctx)
+	var polling sync.WaitGroup
+	polling.Go(func() { balancer.Poll(ctx, c.http) })
+	return func() {
+		cancel()
+		polling.Wait()
+	}
+}
+
+// askAgain is after what time it is looked again whether a target is ready.
+const askAgain = 10 * time.Millisecond
+
+// target returns where an attempt goes: to the next one of the targets that are ready. It waits until one is, as long as the
+// request has time, and then takes any.
+func (c *client) target(ctx context.Context, targets []string, patience time.Duration) string {
+	if c.ready != nil {
+		over := time.Now().Add(patience)
+		up := targets
+		for {
+			up = slices.DeleteFunc(slices.Clone(targets), func(target string) bool { return !c.ready(target) })
+			if len(up) > 0 || time.Now().After(over) || sleep(ctx, askAgain) != nil {
+				break
+			}
+		}
+		if len(up) > 0 {
+			targets = up
+		}
+	}
+	if len(targets) == 1 {
+		return targets[0]
+	}
+	return targets[(c.hops.Add(1)-1)%uint64(len(targets))]
+}
+
+// sleep waits for d, or for the end of ctx, whose cause it returns then.
+func sleep(ctx context.Context, d time.Duration) error {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-t.C:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// stats is what clients count. It may be used by any number of goroutines.
+type stats struct {
+	operations      atomic.Int64 // acknowledged adds and decrements
+	replayed        atomic.Int64 // acknowledged as executed by an earlier attempt
+	unacknowledged  atomic.Int64
+	abandonedCarts  atomic.Int64
+	droppedContexts atomic.Int64
+
+	mu       sync.Mutex       // guards what follows
+	retries  map[string]int64 // by reason
+	refusals map[string]int64 // by problem
+}
+
+func newStats() *stats {
+	return &stats{retries: map[string]int64{}, refusals: map[string]int64{}}
+}
+
+func (s *stats) retry(reason string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.retries[reason]++
+}
+
+func (s *stats) refuse(problem string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.refusals[problem]++
+}

@@ -1,0 +1,84 @@
+package replay
+
+import (
+	"bufio"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// columns is what the header of a file of invoices says: where each value is in a row, from 0.
+type columns struct {
+	number, sku, title, quantity, price, country int
+
+	count     int
+	separator rune
+	spaced    bool // a space follows it, and is no part of a title
+}
+
+// reader returns what splits the lines of r.
+func (c columns) reader(r io.Reader) *csv.Reader {
+	in := csv.NewReader(r)
+	in.Comma, in.TrimLeadingSpace = c.separator, c.spaced
+	return in
+}
+
+// headerWithin is the lines among which the header is looked for: a title or "sep=;" may stand above it.
+const headerWithin = 20
+
+// readHeader reads up to the end of the header. It returns the line of that, or of the error.
+func readHeader(r *bufio.Reader) (columns, int, error) {
+	var fewest []string // faults of the line that is most like a header
+	at := 1
+	for line := 1; line <= headerWithin; line++ {
+		b, err := r.ReadSlice('\n')
+		text := strings.TrimRight(string(b), "\r\n")
+		switch {
+		case err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, bufio.ErrBufferFull):
+			return columns{}, line, err
+		case line == 1 && len(b) == 0:
+			return columns{}, line, errors.New("the file is empty")
+		case strings.HasPrefix(text, "PK\x03\x04"):
+			return columns{}, line, errors.New("this is a workbook (.xlsx) or a ZIP archive: save the sheet as CSV")
+		case strings.Contains(text, "\r"):
+			return columns{}, line, errors.New(`lines end with CR alone: save the file as "CSV UTF-8"`)
+		}
+		for _, separator := range ",;\t|" {
+			c, faults := parseHeader(text, separator)
+			if len(faults) == 0 {
+				return c, line, nil
+			}
+			if fewest == nil || len(faults) < len(fewest) {
+				fewest, at = faults, line
+			}
+		}
+	}
+	return columns{}, at, fmt.Errorf("the header is not that of online-retail: it has %s", strings.Join(fewest, ", "))
+}
+
+// parseHeader finds the columns by their letters, in any case and order. Second names are those of "Online Retail II".
+func parseHeader(line string, separator rune) (c columns, faults []string) {
+	c.separator, c.spaced = separator, separator != '\t' && strings.Contains(line, string(separator)+" ")
+	headings, _ := c.reader(strings.NewReader(line)).Read() // what is not CSV lacks the columns
+	find := func(names ...string) int {
+		named := func(heading string) bool {
+			words := strings.FieldsFunc(heading, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+			return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, strings.Join(words, "")) })
+		}
+		i := slices.IndexFunc(headings, named)
+		if i < 0 {
+			faults = append(faults, "no "+names[0])
+		} else if slices.ContainsFunc(headings[i+1:], named) {
+			faults = append(faults, names[0]+" twice")
+		}
+		return i
+	}
+	c.number, c.sku, c.title = find("InvoiceNo", "Invoice"), find("StockCode"), find("Description")
+	c.quantity, c.price, c.country = find("Quantity"), find("UnitPrice", "Price"), find("Country")
+	c.count = len(headings)
+	return c, faults
+}

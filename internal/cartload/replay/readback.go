@@ -1,0 +1,86 @@
+package replay
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"cartd/internal/cartload/endpoint"
+	"cartd/internal/cartload/meter"
+	"cartd/internal/cartload/result"
+	"cartd/internal/loadgen"
+)
+
+// verify reads every cart back from every target and compares it, and returns how long that took for each.
+func (r *Replay) verify(ctx context.Context, e meter.Engine) (result.Latency, error) {
+	for range r.Concurrency {
+		e.Workers = append(e.Workers, func(n uint64) loadgen.Outcome { return r.check(ctx, n) })
+	}
+	e.Watched, e.Logs = nil, nil
+	read, err := e.Run(ctx, meter.Load{
+		Schedule: loadgen.Schedule{Stages: []loadgen.Stage{{For: meter.Forever}}}, Closed: true, Title: "reading back",
+		Carts: func() (int64, int64) { return r.readBack.Load(), r.carts.Load() * int64(len(r.client.targets)) },
+	})
+	return read.All.Latency, err
+}
+
+// check reads a cart from a target, and compares it: n counts the carts, and for each the targets of all regions.
+func (r *Replay) check(ctx context.Context, n uint64) loadgen.Outcome {
+	targets := uint64(len(r.client.targets))
+	if n >= uint64(len(r.done))*targets {
+		return loadgen.Outcome{End: true}
+	}
+	c, target := r.done[n/targets], r.client.targets[n%targets]
+	at := &r.regions[slices.IndexFunc(r.regions, func(z endpoint.Region) bool { return slices.Contains(z.Targets, target) })]
+	handle := *c.handle // others read the same cart
+	c.handle = &handle
+	if at != c.region {
+		r.awaitCart(ctx, c, target)
+	}
+	shown, err := c.handle.read(ctx, target)
+	outcome := loadgen.Outcome{Kind: result.Browse}
+	var wrong []string
+	if err == nil {
+		wrong = c.want.compare(shown)
+	} else {
+		var ofOneRequest bool
+		if outcome, ofOneRequest = outcomeOf(result.Browse, err); !ofOneRequest {
+			r.stop(err)
+			return outcome
+		}
+		wrong = []string{err.Error()} // a cart that cannot be read is a mismatch
+	}
+	r.readBack.Add(1)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, what := range wrong {
+		r.mismatches = append(r.mismatches, result.Mismatch{
+			File: c.invoice.file, Invoice: c.invoice.number, Cart: c.handle.id, Region: at.Name, Target: target, What: what,
+		})
+	}
+	return outcome
+}
+
+// glanceEvery is the pause between two looks for a cart that has not arrived in another region.
+const glanceEvery = 20 * time.Millisecond
+
+// awaitCart returns when a target of another region than the cart's shows it as it is to be, or when the time for that
+// is over.
+func (r *Replay) awaitCart(ctx context.Context, c replayed, target string) {
+	for first := true; ; first = false {
+		shown := c.handle.glance(ctx, target)
+		lag := time.Since(r.sent)
+		switch {
+		case shown != nil && len(c.want.compare(shown)) == 0:
+			if !first {
+				r.mu.Lock()
+				defer r.mu.Unlock()
+				r.late++
+				r.lag = max(r.lag, lag)
+			}
+			return
+		case lag >= r.Converge || sleep(ctx, glanceEvery) != nil:
+			return
+		}
+	}
+}

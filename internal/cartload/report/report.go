@@ -1,0 +1,150 @@
+// Package report draws results as one HTML page that needs nothing beside itself.
+package report
+
+import (
+	"bytes"
+	_ "embed" // for the page
+	"html/template"
+	"math"
+	"strings"
+
+	"github.com/HdrHistogram/hdrhistogram-go"
+
+	"cartd/internal/cartload/result"
+)
+
+//go:embed report.html
+var reportPage string
+
+var reportTemplate = template.Must(template.New("report").Parse(reportPage))
+
+// HTML returns a page of results.
+func HTML(runs []*result.Result) ([]byte, error) {
+	var parts []map[string]any
+	for _, r := range runs {
+		var tables strings.Builder
+		if err := r.Print(&tables); err != nil {
+			return nil, err
+		}
+		parts = append(parts, map[string]any{
+			"Load": r.Load(), "Started": r.Started.Format("2 January 2006, 15:04:05 MST"), "Targets": strings.Join(r.Targets, ", "),
+			"Charts": chartsOf(r), "Tables": tables.String(), "Setup": r.Setup,
+		})
+	}
+	var page bytes.Buffer
+	err := reportTemplate.Execute(&page, parts)
+	return page.Bytes(), err
+}
+
+// chartsOf draws what there is.
+func chartsOf(r *result.Result) []chart {
+	curves := []curve{{"all, " + r.Since(), blue, r.All.Values()}}
+	if r.Failures.Count > 0 && r.Successes.Count > 0 {
+		curves = append(curves, curve{"answered", green, r.Successes.Values()}, curve{"errors", red, r.Failures.Values()})
+	}
+	charts := []chart{
+		overTime(r, "Latency over time, "+r.Since(), func(s result.Second) result.Latency { return s.Latency }),
+		answers(r),
+		byPercentile("Latency by percentile", curves...),
+	}
+	if r.Verification != nil && r.Verification.Lag != nil && r.Verification.Lag.FromAnswer.Count > 0 {
+		lag := r.Verification.Lag
+		charts = append(charts,
+			overTime(r, "Convergence lag over time, until writes were seen "+lag.Where(), func(s result.Second) result.Latency {
+				if s.Convergence == nil {
+					return result.Latency{}
+				}
+				return *s.Convergence
+			}),
+			byPercentile("Convergence lag by percentile",
+				curve{"from the acknowledgement of a write", blue, lag.FromAnswer.Values()}, curve{"from its sending", green, lag.FromSend.Values()}),
+		)
+	}
+	return charts
+}
+
+// overTime draws some latencies of each second.
+func overTime(r *result.Result, title string, of func(result.Second) result.Latency) chart {
+	c := chart{Title: title}
+	lines := []struct {
+		name  string
+		color int
+		of    func(result.Latency) float64
+	}{
+		{"p50", blue, func(l result.Latency) float64 { return l.P50 }},
+		{"p90", green, func(l result.Latency) float64 { return l.P90 }},
+		{"p99", orange, func(l result.Latency) float64 { return l.P99 }},
+		{"max", red, func(l result.Latency) float64 { return l.Max }},
+	}
+	least, most := math.Inf(1), 0.001
+	for _, s := range r.Timeline {
+		if l := of(s); l.Count > 0 {
+			least, most = min(least, l.P50), max(most, l.Max)
+		}
+	}
+	var x, y scale
+	x, c.X = linear(r.Seconds, chartWidth, seconds)
+	y, c.Y = logarithmic(max(0.001, min(least, most)), most, chartHeight, milliseconds)
+	for _, line := range lines {
+		var points []point
+		for _, s := range r.Timeline {
+			if l := of(s); l.Count > 0 {
+				points = append(points, point{s.Until, line.of(l)})
+			}
+		}
+		c.draw(line.name, line.color, x, y, points)
+	}
+	return c
+}
+
+// answers draws how many requests were answered in each second, and how many failed.
+func answers(r *result.Result) chart {
+	c := chart{Title: "Requests a second"}
+	var answered, failed []point
+	most := 1.0
+	for _, s := range r.Timeline {
+		if s.Took < 0.5 { // the rest of a load, of which a rate tells little
+			continue
+		}
+		answered = append(answered, point{s.Until, float64(s.Answered) / s.Took})
+		failed = append(failed, point{s.Until, float64(s.Failed) / s.Took})
+		most = max(most, float64(s.Answered)/s.Took, float64(s.Failed)/s.Took)
+	}
+	var x, y scale
+	x, c.X = linear(r.Seconds, chartWidth, seconds)
+	y, c.Y = linear(most, chartHeight, plain)
+	c.draw("answered", blue, x, y, answered)
+	c.draw("failed", red, x, y, failed)
+	return c
+}
+
+// curve is latencies that are drawn by percentile.
+type curve struct {
+	name  string
+	color int
+	all   *hdrhistogram.Histogram
+}
+
+// byPercentile draws which latency how many did not exceed. Each nine has as much room.
+func byPercentile(title string, curves ...curve) chart {
+	c := chart{Title: title}
+	nines, least, most := 1.0, math.Inf(1), 0.0
+	for _, z := range curves {
+		nines = max(nines, math.Log10(float64(z.all.TotalCount())))
+		least, most = min(least, float64(z.all.Min())/1000), max(most, float64(z.all.Max())/1000)
+	}
+	x := scale{to: nines, length: chartWidth}
+	y, ticks := logarithmic(max(0.001, least, most/10_000), most, chartHeight, milliseconds)
+	c.Y = ticks
+	for n := 0.0; n <= nines; n++ {
+		c.X = append(c.X, tick{x.at(n), plain(100-100*math.Pow(10, -n)) + " %"})
+	}
+	for _, z := range curves {
+		var points []point
+		for n := 0.0; n <= nines; n += nines / 200 {
+			points = append(points, point{n, result.Percentile(z.all, 100-100*math.Pow(10, -n))})
+		}
+		c.draw(z.name, z.color, x, y, points)
+	}
+	return c
+}

@@ -1,0 +1,132 @@
+package result
+
+import (
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/HdrHistogram/hdrhistogram-go"
+
+	"cartd/internal/loadgen"
+	"cartd/internal/textfile"
+)
+
+// Rounds are the results of a load that was made several times.
+type Rounds struct {
+	Runs    []*Result `json:"rounds"`
+	Against []*Result `json:"against,omitempty"` // of other targets, by turns with the first
+}
+
+// Records returns the tables of all runs for a CSV file, with its header.
+func (z Rounds) Records() [][]string {
+	records := [][]string{append([]string{"targets", "round"}, new(Result).Records()[0]...)}
+	for _, side := range [][]*Result{z.Runs, z.Against} {
+		for i, r := range side {
+			for _, record := range r.Records()[1:] {
+				records = append(records, append([]string{strings.Join(r.Targets, " "), strconv.Itoa(i + 1)}, record...))
+			}
+		}
+	}
+	return records
+}
+
+// Read reads what --json has written. A single result is one round.
+func Read(path string) (Rounds, error) {
+	content, err := textfile.ReadFile(path)
+	if err != nil {
+		return Rounds{}, err
+	}
+	var file struct {
+		Result
+		Rounds
+	}
+	if err := json.Unmarshal(content, &file); err != nil {
+		return Rounds{}, fmt.Errorf("%s is not what --json writes: %w", path, err)
+	}
+	if len(file.Runs) == 0 {
+		file.Runs = []*Result{&file.Result}
+	}
+	for _, r := range slices.Concat(file.Runs, file.Against) {
+		if r == nil || r.Requests <= 0 || r.Seconds <= 0 || len(r.Timeline) == 0 {
+			return Rounds{}, fmt.Errorf("%s is no result of a run in which requests were made", path)
+		}
+		if err := r.check(); err != nil {
+			return Rounds{}, fmt.Errorf("%s: %w", path, err)
+		}
+		r.upgrade()
+	}
+	return file.Rounds, nil
+}
+
+// check refuses a result that is damaged.
+func (r *Result) check() error {
+	for i, s := range r.Timeline {
+		if _, err := hdrhistogram.Decode([]byte(s.Histogram)); err != nil {
+			return fmt.Errorf("second %d: %w", i+1, err)
+		}
+	}
+	rows := r.rows()
+	if r.Verification != nil && r.Verification.Lag != nil {
+		rows = append(rows, r.Verification.Lag.rows()...)
+	}
+	for _, z := range rows {
+		if _, err := hdrhistogram.Decode([]byte(z.Histogram)); err != nil && z.Histogram != "" {
+			return fmt.Errorf("latencies %q: %w", z.name, err)
+		}
+	}
+	return nil
+}
+
+// upgrade works out what the first release did not write.
+func (r *Result) upgrade() {
+	if r.All.Histogram == "" {
+		all := loadgen.NewHistogram()
+		for _, s := range r.Timeline {
+			all.Merge(s.Values())
+		}
+		r.All = NewDistribution(all)
+	}
+	if r.DueSeconds <= 0 {
+		r.DueSeconds = r.Seconds
+		if stages := r.stages(); stages != nil && r.Stopped == "" {
+			// Its send lag has the wait for a connection, which is all that could have kept requests due for longer.
+			planned := loadgen.Schedule{Stages: stages}.Duration().Seconds()
+			r.DueSeconds = max(planned, min(r.Seconds, planned+r.Lag.Max/1000))
+		}
+		r.Rate = float64(r.Answered) / r.DueSeconds
+	}
+}
+
+// ReadRuns reads the runs of files, and of the JSON files in folders.
+func ReadRuns(paths []string) (runs []*Result, err error) {
+	for _, path := range paths {
+		files := []string{path}
+		if names, _ := fs.Glob(os.DirFS(path), "*.json"); len(names) > 0 { // the pattern is good
+			files = nil
+			for _, name := range names {
+				files = append(files, filepath.Join(path, name))
+			}
+		}
+		for _, file := range files {
+			z, err := Read(file)
+			if err != nil {
+				return nil, err
+			}
+			if len(z.Against) > 0 {
+				return nil, fmt.Errorf("%s has both sides of a comparison: give it to cartload compare alone", file)
+			}
+			for _, r := range z.Runs {
+				if slices.ContainsFunc(runs, func(z *Result) bool { return z.Started.Equal(r.Started) && z.All == r.All }) {
+					return nil, fmt.Errorf("the run in %s is given twice", file)
+				}
+				runs = append(runs, r)
+			}
+		}
+	}
+	return runs, nil
+}

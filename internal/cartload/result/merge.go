@@ -1,0 +1,159 @@
+package result
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"cartd/internal/cartload/usage"
+	"cartd/internal/loadgen"
+)
+
+// Merge adds up the results of generators that ran side by side. Their seconds are matched by their clocks, to the nearest one.
+// The warnings say what to know before trusting the sum.
+func Merge(runs []*Result) (total *Result, warnings []string, err error) {
+	runs = slices.SortedFunc(slices.Values(runs), func(a, b *Result) int { return a.Started.Compare(b.Started) })
+	first := runs[0]
+	total = &Result{
+		Started: first.Started, Closed: first.Closed, Arrivals: first.Arrivals, Stages: jointStages(runs), Setup: jointSetup(runs),
+		Problems: map[string]int64{}, Latency: Groups{}, ByTarget: Groups{}, ByRegion: Groups{},
+	}
+	for _, d := range Differences(runs) {
+		if !strings.HasPrefix(d, "machine:") { // generators are meant to be on several
+			warnings = append(warnings, "the runs differ in "+d)
+		}
+	}
+	detailed := !slices.ContainsFunc(runs, func(r *Result) bool { return r.FromSend.Histogram == "" })
+	if !detailed {
+		warnings = append(warnings, "an earlier cartload kept no histograms by kind, so the sum has the latencies of all requests only")
+	}
+	if slices.ContainsFunc(runs, func(r *Result) bool { return r.Verification != nil || r.Replay != nil || r.Verdicts != nil }) {
+		warnings = append(warnings, "what was asserted, verified or read back is not in the sum: see each result")
+	}
+	for _, r := range runs {
+		if r.Closed != first.Closed {
+			return nil, nil, ErrOpenAndClosed
+		}
+		late := r.Started.Sub(first.Started).Round(time.Second)
+		if !r.beganWith(first) {
+			warnings = append(warnings, fmt.Sprintf("a run began %v after the first, by its clock: the rate is over the time in which any of them ran", late))
+		}
+		total.addTimeline(r, min(late.Seconds(), math.Ceil(total.DueSeconds)))
+		total.addCounts(r)
+		if detailed {
+			total.addLatencies(r)
+		}
+	}
+	total.Rate = float64(total.Answered) / total.DueSeconds
+	total.Processes = jointProcesses(runs)
+	total.Processes.Divide(total.Answered)
+	return total, warnings, nil
+}
+
+// ErrOpenAndClosed refuses to compare or add up such loads.
+var ErrOpenAndClosed = errors.New("one load was open and the other one closed: their latencies are not the same thing")
+
+func (r *Result) addCounts(z *Result) {
+	r.Generators += max(1, z.Generators)
+	r.Connections += z.Connections
+	r.Carts += z.Carts
+	r.Requests += z.Requests
+	r.Answered += z.Answered
+	r.Dropped += z.Dropped
+	r.All = r.All.plus(z.All)
+	r.Stopped = cmp.Or(r.Stopped, z.Stopped)
+	r.Targets = slices.Compact(slices.Sorted(slices.Values(append(r.Targets, z.Targets...))))
+	for problem, n := range z.Problems {
+		r.Problems[problem] += n
+	}
+}
+
+func (r *Result) addLatencies(z *Result) {
+	r.Successes, r.Failures = r.Successes.plus(z.Successes), r.Failures.plus(z.Failures)
+	r.FromSend, r.Queued, r.Lag = r.FromSend.plus(z.FromSend), r.Queued.plus(z.Queued), r.Lag.plus(z.Lag)
+	for _, pair := range [][2]Groups{{r.Latency, z.Latency}, {r.ByTarget, z.ByTarget}, {r.ByRegion, z.ByRegion}} {
+		for name, g := range pair[1] {
+			pair[0].Add(name, g)
+		}
+	}
+}
+
+// addTimeline adds the seconds of a run that began so many whole seconds later.
+func (r *Result) addTimeline(z *Result, late float64) {
+	r.Seconds, r.DueSeconds = max(r.Seconds, late+z.Seconds), max(r.DueSeconds, late+z.DueSeconds)
+	for _, s := range z.Timeline {
+		began := late + math.Round(s.Until-s.Took)
+		i, found := slices.BinarySearchFunc(r.Timeline, began, func(s Second, began float64) int {
+			return cmp.Compare(math.Round(s.Until-s.Took), began)
+		})
+		if !found {
+			r.Timeline = slices.Insert(r.Timeline, i, Second{Problems: map[string]int64{}})
+		}
+		to := &r.Timeline[i]
+		to.Took = max(to.Took, s.Took)
+		to.Until = began + to.Took
+		to.Answered += s.Answered
+		to.Failed += s.Failed
+		for problem, n := range s.Problems {
+			to.Problems[problem] += n
+		}
+		both := Distribution{Histogram: to.Histogram}.plus(Distribution{Histogram: s.Histogram})
+		to.Latency, to.Histogram = both.Latency, both.Histogram
+	}
+}
+
+// jointStages adds up the rates of runs that began together and whose stages are equally long. Others have no stages in common.
+func jointStages(runs []*Result) (texts []string) {
+	joint := runs[0].stages()
+	for _, r := range runs[1:] {
+		stages := r.stages()
+		if !r.beganWith(runs[0]) || !slices.EqualFunc(joint, stages, func(a, b loadgen.Stage) bool { return a.For == b.For }) {
+			return nil
+		}
+		for i, s := range stages {
+			joint[i].From += s.From
+			joint[i].To += s.To
+		}
+	}
+	for _, s := range joint {
+		texts = append(texts, s.String())
+	}
+	return texts
+}
+
+// beganWith reports whether a run was no more than a tenth of its time behind an earlier one.
+func (r *Result) beganWith(first *Result) bool {
+	return r.Started.Sub(first.Started).Round(time.Second).Seconds() <= r.DueSeconds/10
+}
+
+// jointProcesses adds up the generators. A server that several of them have watched counts once.
+func jointProcesses(runs []*Result) usage.Processes {
+	all := usage.Processes{{Name: "cartload"}}
+	places := make(map[string]int) // in all
+	for _, r := range runs {
+		for i, p := range r.Processes {
+			key := p.Label()
+			if p.PID != 0 {
+				key += r.Setup["machine"]
+			}
+			switch place, seen := places[key]; {
+			case i == 0:
+				all[0].CPUSeconds += p.CPUSeconds
+				all[0].Memory += p.Memory
+				all[0].Unknown = cmp.Or(all[0].Unknown, p.Unknown)
+			case !seen:
+				places[key] = len(all)
+				all = append(all, p)
+			case !r.beganWith(runs[0]):
+				all[place] = usage.Process{PID: p.PID, Name: p.Name, Unknown: "the generators watched it at different times"}
+			case p.CPUSeconds > all[place].CPUSeconds:
+				all[place] = p
+			}
+		}
+	}
+	return all
+}

@@ -1,0 +1,180 @@
+package result
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+
+	"cartd/internal/cartload/display"
+	"cartd/internal/cartload/endpoint"
+)
+
+// Print writes the result as tables.
+func (r *Result) Print(w io.Writer) error {
+	var b bytes.Buffer
+	if r.Stopped != "" {
+		fmt.Fprintf(&b, "stopped early: %s\n", r.Stopped)
+	}
+	r.printTotals(&b)
+	fmt.Fprintln(&b, "\nlatency in ms, "+r.Since())
+	printLatencies(&b, slices.DeleteFunc(r.rows(), r.repeats), r.Failed() > 0)
+	printAdvice(&b, display.Breakdown(r.Problems))
+	if r.Verification != nil {
+		b.WriteString("\nverified beside the load\n")
+		r.Verification.write(&b)
+	}
+	if r.Replay != nil {
+		b.WriteString("\nreplayed\n")
+		r.Replay.write(&b)
+	}
+	_, err := b.WriteTo(w)
+	return err
+}
+
+// Brief returns the result in one line.
+func (r *Result) Brief() string {
+	text := fmt.Sprintf("%.1f answered a second, p50 %.2f ms, p99 %.2f ms, %s failed", r.Rate, r.All.P50, r.All.P99, display.Thousands(r.Failed()))
+	if len(r.Problems) > 0 {
+		text += " (" + display.Breakdown(r.Problems) + ")"
+	}
+	return text
+}
+
+func (r *Result) printTotals(b *bytes.Buffer) {
+	var t display.Table
+	how := fmt.Sprintf("in %.1f s over %d connections, %s carts", r.DueSeconds, r.Connections, display.Thousands(int64(r.Carts)))
+	if r.Seed > 0 {
+		how += fmt.Sprintf(", seed %d", r.Seed)
+	}
+	rate := fmt.Sprintf("%.1f a second", r.Rate)
+	if tail := r.Seconds - r.DueSeconds; tail >= 0.1 {
+		rate += fmt.Sprintf("; the last request ended %.1f s later", tail)
+	}
+	t.Add("requests", display.Thousands(r.Requests), how)
+	t.Add("answered", display.Thousands(r.Answered), rate)
+	t.Add("failed", display.Thousands(display.Sum(r.Problems)), display.Breakdown(r.Problems))
+	t.Add("dropped", display.Thousands(r.Dropped), map[bool]string{true: "no connection was free in time: more of them, or less load"}[r.Dropped > 0])
+	for i, p := range r.Processes {
+		name := "generator"
+		if i > 0 {
+			name = p.Label()
+		}
+		if p.Unknown != "" {
+			t.Add(name, "unknown", p.Unknown)
+			continue
+		}
+		t.Add(name, fmt.Sprintf("%.0f µs", p.PerRequest), fmt.Sprintf("CPU a request, %.2f of a core; %d MB", p.CPUSeconds/r.Seconds, p.Memory>>20))
+	}
+	for _, v := range r.Verdicts {
+		t.Add(v.Condition, v.Measured, map[bool]string{true: "holds", false: "does not hold"}[v.Held])
+	}
+	b.WriteString(t.Left())
+}
+
+// latencyRow is a line of the table of latencies.
+type latencyRow struct {
+	by, name string
+	Group
+}
+
+// phase is what rows are by that are no group of requests, but a part of the time of each.
+const phase = "phase"
+
+func (r *Result) rows() (rows []latencyRow) {
+	for _, name := range KindNames {
+		if g, ok := r.Latency[name]; ok {
+			rows = append(rows, latencyRow{"kind", name, g})
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.ByTarget)) {
+		rows = append(rows, latencyRow{"target", name, r.ByTarget[name]})
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.ByRegion)) {
+		rows = append(rows, latencyRow{"region", name, r.ByRegion[name]})
+	}
+	measured := func(by, name string, d Distribution, failed int64) {
+		if d.Count > 0 {
+			rows = append(rows, latencyRow{by, name, Group{d, failed}})
+		}
+	}
+	measured("total", "all", r.All, r.Failed())
+	measured("outcome", "answered", r.Successes, 0)
+	measured("outcome", "errors", r.Failures, r.Failed())
+	if !r.Closed {
+		measured(phase, "from the sending", r.FromSend, 0)
+		measured(phase, "waited for a connection", r.Queued, 0)
+		measured(phase, "sent late by", r.Lag, 0)
+	}
+	return rows
+}
+
+// repeats reports whether a row says no more than that of all requests.
+func (r *Result) repeats(z latencyRow) bool {
+	return z.by == "target" && len(r.ByTarget) == 1 || z.by == "region" && len(r.ByRegion) == 1 || z.by == "outcome" && r.Failed() == 0
+}
+
+func printLatencies(b *bytes.Buffer, rows []latencyRow, withFailures bool) {
+	t := display.Table{{"", "count", "p50", "p90", "p99", "p99.9", "max"}}
+	if withFailures {
+		t[0] = append(t[0], "failed")
+	}
+	for _, z := range rows {
+		cells := append([]string{z.name, display.Thousands(z.Count)}, z.cells(2)...)
+		if withFailures && z.by != phase {
+			cells = append(cells, display.Thousands(z.Failed))
+		}
+		t.Add(cells...)
+	}
+	b.WriteString(t.Right())
+}
+
+func (l Latency) cells(decimals int) (cells []string) {
+	for _, ms := range []float64{l.P50, l.P90, l.P99, l.P999, l.Max} {
+		cells = append(cells, strconv.FormatFloat(ms, 'f', decimals, 64))
+	}
+	return cells
+}
+
+// Records returns the table of latencies for a CSV file, with its header.
+func (r *Result) Records() [][]string {
+	records := [][]string{{"by", "name", "count", "failed", "answered_per_second", "p50_ms", "p90_ms", "p99_ms", "p999_ms", "max_ms"}}
+	for _, z := range r.rows() {
+		var failed, rate string
+		if z.by != phase {
+			failed, rate = fmt.Sprint(z.Failed), fmt.Sprintf("%.3f", float64(z.Count-z.Failed)/r.DueSeconds)
+		}
+		records = append(records, append([]string{z.by, z.name, fmt.Sprint(z.Count), failed, rate}, z.cells(3)...))
+	}
+	return records
+}
+
+func printAdvice(b *bytes.Buffer, refusals string) {
+	if text := endpoint.Advice(refusals); text != "" {
+		fmt.Fprintln(b, "\nrefused: "+text)
+	}
+}
+
+// shownAtMost is how many mismatches, and how many failures, a report tells in words.
+const shownAtMost = 20
+
+// First returns the part of s that a report shows: never nil, for JSON.
+func First[T any](s []T) []T {
+	return append([]T{}, s[:min(len(s), shownAtMost)]...)
+}
+
+// some prints the first of all things of a kind, one a line.
+func some[T any](b *bytes.Buffer, title string, shown []T, all int) {
+	if len(shown) == 0 {
+		return
+	}
+	if len(shown) < all {
+		title += fmt.Sprintf(", the first %d of %s", len(shown), display.Thousands(int64(all)))
+	}
+	fmt.Fprintf(b, "\n%s:\n", title)
+	for _, s := range shown {
+		fmt.Fprintf(b, "  %v\n", s)
+	}
+}

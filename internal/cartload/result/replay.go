@@ -1,0 +1,116 @@
+package result
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+
+	"cartd/internal/cartload/display"
+)
+
+// Replay is what became of the files of a replay.
+type Replay struct {
+	Files   []string `json:"files"`
+	Regions []Entry  `json:"regions,omitempty"` // where more than one is named
+
+	Carts          int64            `json:"carts"` // replayed to the last row
+	CartsInFiles   int              `json:"carts_in_files"`
+	CartsGivenUp   int64            `json:"carts_given_up"`
+	Lines          int              `json:"lines"`         // that these carts must show
+	Operations     int64            `json:"operations"`    // acknowledged adds and decrements
+	RowsInFiles    int              `json:"rows_in_files"` // without those skipped
+	RowsSkipped    map[string]int64 `json:"rows_skipped,omitempty"`
+	Retries        map[string]int64 `json:"retries"`  // by reason
+	Refusals       map[string]int64 `json:"refusals"` // by problem
+	Unacknowledged int64            `json:"unacknowledged"`
+	Replayed       int64            `json:"replayed"` // answered as executed by an earlier attempt
+	Abandoned      int64            `json:"abandoned_carts_at_most"`
+	Dropped        int64            `json:"contexts_dropped"` // requests that went on without Cart-Context
+
+	Failures        int        `json:"failures"` // commands refused or not acknowledged
+	FirstFailures   []string   `json:"first_failures"`
+	CartsReadBack   int64      `json:"carts_read_back"`
+	Reading         Latency    `json:"latency_read_back"` // until a cart was as it is to be, or its time was over
+	Late            int        `json:"late_reads"`        // in other regions, repeated until they were right
+	LateSeconds     float64    `json:"late_seconds"`      // from the last answer to the last of these
+	Mismatches      int        `json:"mismatches"`
+	FirstMismatches []Mismatch `json:"first_mismatches"`
+}
+
+// Entry is what entered at a region.
+type Entry struct {
+	Region    string   `json:"region"`
+	Countries []string `json:"countries"`
+	Carts     int      `json:"carts"` // replayed to the last row
+}
+
+// Broken says in one line what makes the run fail that went to its end, or nothing.
+func (rep *Replay) Broken() string {
+	var parts []string
+	part := func(n int64, one, many string) {
+		switch {
+		case n == 1:
+			parts = append(parts, "1 "+one)
+		case n > 1:
+			parts = append(parts, display.Thousands(n)+" "+many)
+		}
+	}
+	part(int64(rep.Mismatches), "mismatch", "mismatches")
+	part(display.Sum(rep.Refusals), "request refused", "requests refused")
+	part(rep.Unacknowledged, "request not acknowledged", "requests not acknowledged")
+	return strings.Join(parts, ", ")
+}
+
+func (rep *Replay) write(b *bytes.Buffer) {
+	var t display.Table
+	of := func(n int64, all int) string { return display.Thousands(n) + " of " + display.Thousands(int64(all)) }
+
+	t.Add("carts", of(rep.Carts, rep.CartsInFiles), givenUp(rep.CartsGivenUp))
+	t.Add("lines", display.Thousands(int64(rep.Lines)), "")
+	t.Add("operations", of(rep.Operations, rep.RowsInFiles), "")
+	if len(rep.RowsSkipped) > 0 {
+		t.Add("rows skipped", display.Thousands(display.Sum(rep.RowsSkipped)), display.Breakdown(rep.RowsSkipped))
+	}
+	t.Add("retries", display.Thousands(display.Sum(rep.Retries)), display.Breakdown(rep.Retries))
+	t.Add("replayed answers", display.Thousands(rep.Replayed), "")
+	t.Add("abandoned carts", display.Thousands(rep.Abandoned), "at most")
+	t.Add("contexts dropped", display.Thousands(rep.Dropped), "")
+	t.Add("refusals", display.Thousands(display.Sum(rep.Refusals)), display.Breakdown(rep.Refusals))
+	t.Add("unacknowledged", display.Thousands(rep.Unacknowledged), "")
+	for _, e := range rep.Regions {
+		t.Add("entered at "+e.Region, display.Thousands(int64(e.Carts))+" carts", "of "+strings.Join(e.Countries, ", "))
+	}
+	if rep.Late > 0 {
+		t.Add("late in other regions", display.Thousands(int64(rep.Late)), fmt.Sprintf("of the reads, until %.2f s after the last answer", rep.LateSeconds))
+	}
+	t.Add("mismatches", display.Thousands(int64(rep.Mismatches)), fmt.Sprintf("in %s carts read back, p50 %.2f ms, p99 %.2f ms", display.Thousands(rep.CartsReadBack), rep.Reading.P50, rep.Reading.P99))
+	b.WriteString(t.Left())
+	some(b, "refused or not acknowledged", rep.FirstFailures, rep.Failures)
+	some(b, "mismatches", rep.FirstMismatches, rep.Mismatches)
+	printAdvice(b, fmt.Sprint(rep.Retries, rep.FirstFailures))
+}
+
+func givenUp(n int64) string {
+	if n == 0 {
+		return ""
+	}
+	return display.Thousands(n) + " given up"
+}
+
+// Mismatch is one way in which a cart is not what its file says.
+type Mismatch struct {
+	File    string `json:"file"`
+	Invoice string `json:"invoice"`
+	Cart    string `json:"cart"`
+	Region  string `json:"region,omitempty"` // of the target
+	Target  string `json:"target"`
+	What    string `json:"what"`
+}
+
+func (m Mismatch) String() string {
+	at := m.Target
+	if m.Region != "" {
+		at = m.Region + ", " + at
+	}
+	return fmt.Sprintf("%s invoice %s, cart %s at %s: %s", m.File, m.Invoice, m.Cart, at, m.What)
+}

@@ -1,0 +1,138 @@
+package result
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"strings"
+
+	"cartd/internal/cartload/display"
+)
+
+// Verification is what became of what clients were told.
+type Verification struct {
+	Acknowledged int64            `json:"acknowledged"` // writes
+	ByPeers      int64            `json:"by_peers"`     // of these, by nodes and not the database
+	Unknown      int64            `json:"unknown"`      // writes that were not answered, and may have happened
+	Reads        int64            `json:"reads"`
+	Carts        int64            `json:"carts"`
+	Retries      map[string]int64 `json:"retries"` // by reason
+
+	Lost       int      `json:"lost"`
+	Resurfaced int      `json:"resurfaced"`
+	Doubled    int      `json:"doubled"`
+	Sessions   int      `json:"went_back"` // answers behind what their client had read or written
+	Wrong      int      `json:"wrong"`     // answers that may never be, and requests that nobody took in time
+	Unequal    int      `json:"unequal"`   // carts that were not the same at all targets in time
+	Converged  float64  `json:"converged_seconds"`
+	Findings   []string `json:"findings"`
+
+	MissingUnits int64 `json:"missing_units"` // of the writes that were lost
+	ExtraUnits   int64 `json:"extra_units"`   // of those that count twice
+
+	Lag *Convergence `json:"convergence_lag,omitempty"` // none with one target
+
+	AllFindings int `json:"-"` // of which Findings are the first
+}
+
+// Broken says in one line what does not hold, or nothing.
+func (v *Verification) Broken() string {
+	var parts []string
+	for _, part := range []struct {
+		n    int
+		what string
+	}{
+		{v.Lost, "writes lost"},
+		{v.Resurfaced, "removals undone"},
+		{v.Doubled, "writes counted twice"},
+		{v.Sessions, "answers that went back"},
+		{v.Wrong, "answers wrong"},
+		{v.Unequal, "carts not the same everywhere"},
+	} {
+		if part.n > 0 {
+			parts = append(parts, fmt.Sprintf("%s: %d", part.what, part.n))
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+// Print writes the verification as tables.
+func (v *Verification) Print(w io.Writer) error {
+	var b bytes.Buffer
+	v.write(&b)
+	_, err := b.WriteTo(w)
+	return err
+}
+
+func (v *Verification) write(b *bytes.Buffer) {
+	var t display.Table
+	line := func(name string, n int64, note string) { t.Add(name, display.Thousands(n), note) }
+	units := func(what string, n int64) string {
+		if n == 0 {
+			return ""
+		}
+		return "at least; units " + what + ": " + display.Thousands(n)
+	}
+	line("writes acknowledged", v.Acknowledged, fmt.Sprintf("%s by peers, %s by databases; to %s carts", display.Thousands(v.ByPeers), display.Thousands(v.Acknowledged-v.ByPeers), display.Thousands(v.Carts)))
+	line("of unknown outcome", v.Unknown, "")
+	line("reads", v.Reads, "")
+	line("attempts repeated", display.Sum(v.Retries), display.Breakdown(v.Retries))
+	line("lost", int64(v.Lost), units("missing", v.MissingUnits))
+	line("removed and back", int64(v.Resurfaced), "")
+	line("counted twice", int64(v.Doubled), units("too many", v.ExtraUnits))
+	line("answers that went back", int64(v.Sessions), "behind what their client had read or written")
+	line("wrong answers", int64(v.Wrong), "")
+	line("carts that differ", int64(v.Unequal), fmt.Sprintf("%.2f s after the last answer", v.Converged))
+	if v.Lag == nil {
+		t.Add("convergence lag", "-", "nothing to measure: it takes two targets")
+	}
+	b.WriteString(t.Left())
+	if v.Lag != nil {
+		v.Lag.write(b)
+	}
+	some(b, "findings", v.Findings, v.AllFindings)
+	printAdvice(b, fmt.Sprint(v.Retries, v.Findings))
+}
+
+// Records returns the counts for a CSV file, with its header.
+func (v *Verification) Records() [][]string {
+	var values []string
+	for _, n := range []any{v.Acknowledged, v.Unknown, v.Reads, v.Lost, v.MissingUnits, v.Resurfaced, v.Doubled, v.ExtraUnits, v.Sessions, v.Wrong, v.Unequal} {
+		values = append(values, fmt.Sprint(n))
+	}
+	return [][]string{
+		{"acknowledged", "unknown", "reads", "lost", "missing_units", "resurfaced", "doubled", "extra_units", "went_back", "wrong", "unequal"},
+		values,
+	}
+}
+
+// Convergence is how long writes took until the events of their carts showed them elsewhere.
+type Convergence struct {
+	Place      string       `json:"place"` // which was another one: region; or target, where all are of one region
+	FromAnswer Distribution `json:"from_acknowledgement"`
+	FromSend   Distribution `json:"from_sending"`
+	Unseen     int64        `json:"unseen"` // within --converge of the last write to their cart; the others have how long they were awaited
+}
+
+// Where says where writes had to be seen.
+func (c *Convergence) Where() string {
+	if c.Place == "region" {
+		return "in another region"
+	}
+	return "at another target"
+}
+
+func (c *Convergence) write(b *bytes.Buffer) {
+	fmt.Fprintln(b, "\nconvergence lag in ms, until the events of a cart show a write "+c.Where())
+	printLatencies(b, c.rows(), false)
+	if c.Unseen > 0 {
+		fmt.Fprintf(b, "%s of these were not shown in time, and count with the time until they were given up\n", display.Thousands(c.Unseen))
+	}
+}
+
+func (c *Convergence) rows() []latencyRow {
+	return []latencyRow{
+		{phase, "from its acknowledgement", Group{Distribution: c.FromAnswer}},
+		{phase, "from its sending", Group{Distribution: c.FromSend}},
+	}
+}

@@ -1,0 +1,82 @@
+package shop
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"strconv"
+
+	"cartd/internal/cartload/meter"
+	"cartd/internal/cartload/progress"
+	"cartd/internal/cartload/result"
+)
+
+// Generator makes one load after the other on a shop.
+type Generator struct {
+	meter.Engine
+	shop    *shop
+	senders []*sender
+}
+
+// Open gives every shopper a cart at the servers of an engine, and the engine its workers. Close the generator after use.
+func Open(ctx context.Context, o Options, e meter.Engine) (*Generator, error) {
+	if err := e.Prepare(ctx); err != nil {
+		return nil, err
+	}
+	s := newShop(o, e.Servers)
+	g := &Generator{Engine: e, shop: s, senders: s.senders(o.Connections, o.Timeout)}
+	g.Patience = o.Timeout
+	for _, z := range g.senders {
+		g.Workers = append(g.Workers, z.do)
+	}
+	first := &opening{shop: s}
+	stopProgress := progress.Show(first, e.Stderr)
+	defer stopProgress()
+	if err := first.run(ctx, g.senders); err != nil {
+		g.Close()
+		return nil, err
+	}
+	return g, nil
+}
+
+// Close closes the connections.
+func (g *Generator) Close() {
+	for _, z := range g.senders {
+		z.close()
+	}
+}
+
+// Run makes a load and returns what was measured, also if ctx ended it, which is the error.
+func (g *Generator) Run(ctx context.Context, l meter.Load) (*result.Result, error) {
+	s := g.shop
+	r, err := g.Engine.Run(ctx, l)
+	s.first += 1 << 40 // more than a load can have
+	r.Carts, r.Seed = s.Carts, s.Seed
+	lines := strconv.Itoa(s.LeastLines)
+	if s.MostLines > s.LeastLines {
+		lines += "-" + strconv.Itoa(s.MostLines)
+	}
+	maps.Copy(r.Setup, result.Setup{
+		"mix": shares(s.Mix, result.KindNames), "cart-lines": lines, "cart-writes": fmt.Sprint(s.CartWrites), "cart-skew": fmt.Sprint(s.CartSkew),
+		"products": fmt.Sprint(s.Products), "product-skew": fmt.Sprint(s.ProductSkew), "prices": fmt.Sprint(s.Prices),
+		"shoppers": map[bool]string{false: "sticky", true: "roaming"}[s.Roaming], "timeout": s.Timeout.String(),
+		"durability": g.durability(),
+	})
+	if len(s.regions) > 1 {
+		r.Setup["weights"] = shares(s.Weights, s.servers.RegionNames())
+	}
+	return r, err
+}
+
+// durability returns the Cart-Durability that most writes were answered with so far.
+func (g *Generator) durability() string {
+	writes, most := make(map[string]int64), "unknown"
+	for _, z := range g.senders {
+		for held, n := range z.held {
+			if writes[held] += n; writes[held] > writes[most] {
+				most = held
+			}
+		}
+	}
+	return most
+}

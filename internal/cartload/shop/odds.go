@@ -1,0 +1,76 @@
+package shop
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"sort"
+	"strings"
+
+	"cartd/internal/loadgen"
+)
+
+// odds draws numbers from 0 on that are not equally likely. Each is the sum of the weights up to its own.
+type odds []float64
+
+func newOdds(weights []float64) odds {
+	o := slices.Clone(weights)
+	for i := range o[1:] {
+		o[i+1] += o[i]
+	}
+	return o
+}
+
+// zipf returns the odds of n things of which the k-th is drawn in proportion to 1/k^skew: with 0 all are equally likely, and
+// with 1 the first one is drawn twice as often as the second.
+func zipf(n int, skew float64) odds {
+	weights := make([]float64, n)
+	for i := range weights {
+		weights[i] = math.Pow(float64(i+1), -skew)
+	}
+	return newOdds(weights)
+}
+
+func (o odds) draw(random *rand.Rand) int {
+	x := random.Float64() * o[len(o)-1]
+	return sort.Search(len(o), func(i int) bool { return o[i] > x })
+}
+
+// ParseWeights reads weights like browse=3,add=1 as one for each name; those that are left out are 0.
+func ParseWeights(text string, names []string) ([]float64, error) {
+	weights := make([]float64, len(names))
+	named := make([]bool, len(names))
+	var all float64
+	for part := range strings.SplitSeq(text, ",") {
+		name, number, _ := strings.Cut(part, "=")
+		i := slices.Index(names, strings.TrimSpace(name))
+		weight, err := loadgen.ParseNumber(number)
+		switch {
+		case i < 0:
+			return nil, fmt.Errorf("%q is not one of %s", name, strings.Join(names, ", "))
+		case named[i]:
+			return nil, fmt.Errorf("%q is there twice", name)
+		case err != nil || !(weight >= 0 && weight <= 1e9): // which NaN is not
+			return nil, fmt.Errorf("%q is not NAME=WEIGHT, as %s=3", part, name)
+		}
+		weights[i], named[i] = weight, true
+		all += weight
+	}
+	if all == 0 {
+		return nil, fmt.Errorf("%q has no weight above 0", text)
+	}
+	return weights, nil
+}
+
+// shares writes weights in percent, so that those that mean the same look the same.
+func shares(weights []float64, names []string) string {
+	all := newOdds(weights)[len(weights)-1]
+	var parts []string
+	for i, weight := range weights {
+		if weight > 0 {
+			parts = append(parts, fmt.Sprintf("%s=%.4g", names[i], 100*weight/all))
+		}
+	}
+	return strings.Join(parts, ",")
+}

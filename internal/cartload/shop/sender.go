@@ -1,0 +1,185 @@
+package shop
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"cartd/api"
+	"cartd/internal/cartload/endpoint"
+	"cartd/internal/cartload/result"
+	"cartd/internal/loadgen"
+)
+
+// visit is what a shopper does in one request.
+type visit struct {
+	kind            int
+	shopper, target int
+	product, units  int
+}
+
+// sender makes requests for whoever's turn it is, over connections of its own.
+type sender struct {
+	*shop
+	clients []*loadgen.Client // by target
+	source  *rand.PCG
+	random  *rand.Rand
+	header  []loadgen.Field
+	held    map[string]int64 // writes by the Cart-Durability of their answers
+}
+
+// senders returns n senders. Close their clients after use.
+func (s *shop) senders(n int, timeout time.Duration) []*sender {
+	all := make([]*sender, n)
+	for i := range all {
+		source := rand.NewPCG(0, 0)
+		all[i] = &sender{shop: s, source: source, random: rand.New(source), held: make(map[string]int64)}
+		for _, target := range s.targets {
+			all[i].clients = append(all[i].clients, s.servers.Client(target, timeout))
+		}
+	}
+	return all
+}
+
+func (s *sender) close() {
+	for _, c := range s.clients {
+		c.Close()
+	}
+}
+
+// plan returns what request n is.
+func (s *sender) plan(n uint64) visit {
+	s.source.Seed(s.Seed, s.first+n)
+	v := visit{kind: s.visits.draw(s.random), shopper: s.visitors.draw(s.random)}
+	z := &s.shoppers[v.shopper]
+	v.product, v.units = z.products[s.random.IntN(len(z.products))], 1+s.random.IntN(3)
+	v.target = z.target
+	if s.Roaming {
+		v.target = s.place(s.random)
+	}
+	return v
+}
+
+// do makes request n.
+func (s *sender) do(n uint64) loadgen.Outcome {
+	v := s.plan(n)
+	z := &s.shoppers[v.shopper]
+	cart := z.cart.Load()
+	if v.kind != result.Browse && cart.writes.Add(1) > int64(s.CartWrites) {
+		outcome, _ := s.create(z, v.target)
+		return outcome
+	}
+	q := loadgen.Request{Method: http.MethodPost, Path: cart.path}
+	switch v.kind {
+	case result.Browse:
+		q.Method = http.MethodGet
+	case result.Add:
+		q.Path += "/line-items"
+		q.Body = "{" + s.line(v.product, v.units) + "}"
+	case result.Set:
+		q.Path += "/operations"
+		q.Body = `{"operations":[{"type":"set",` + s.line(v.product, v.units) + `}]}`
+	case result.Remove:
+		q.Path += "/operations"
+		q.Body = `{"operations":[{"type":"remove","sku":"` + sku(v.product) + `"}]}`
+	case result.Clear:
+		q.Method = http.MethodDelete
+		q.Path += "/line-items"
+	}
+	s.begin(q.Body)
+	s.add("Cart-Token", cart.token)
+	s.add("Cart-Context", *cart.context.Load())
+	if v.kind != result.Browse {
+		s.add("Idempotency-Key", strconv.FormatUint(s.first+n, 10))
+	}
+	q.Header = s.header
+	a, outcome, _ := s.send(v.kind, v.target, q)
+	if context := a.Header.Get("Cart-Context"); context != "" && outcome.Problem == "" {
+		cart.context.Store(&context)
+	}
+	return outcome
+}
+
+// begin begins the header of a request.
+func (s *sender) begin(body string) {
+	s.header = append(s.header[:0], s.servers.Fields...)
+	if body != "" {
+		s.add("Content-Type", "application/json")
+	}
+}
+
+func (s *sender) add(name, value string) {
+	if value != "" {
+		s.header = append(s.header, loadgen.Field{Name: name, Value: value})
+	}
+}
+
+// send sends a request once, and tells what became of it, and more of that where it went wrong.
+func (s *sender) send(kind, target int, q loadgen.Request) (a loadgen.Response, o loadgen.Outcome, detail string) {
+	o.Kind, o.Target = kind, target
+	a, err := s.clients[target].Do(q)
+	if err != nil {
+		o.Problem = endpoint.Unanswered(err)
+		return a, o, err.Error()
+	}
+	if a.Status >= 200 && a.Status <= 299 {
+		if held := a.Header.Get("Cart-Durability"); held != "" {
+			s.held[held]++
+		}
+		return a, o, ""
+	}
+	name, detail := endpoint.ProblemOf(a.Header, a.Body)
+	if kind == result.Remove && name == "line-item-not-found" {
+		return a, o, "" // the shopper has removed it before
+	}
+	o.Problem = strings.TrimSpace(strconv.Itoa(a.Status) + " " + name)
+	return a, o, detail
+}
+
+// create gives a shopper a new cart with a unit of each of its products.
+func (s *sender) create(z *shopper, target int) (loadgen.Outcome, error) {
+	lines := make([]string, len(z.products))
+	for i, p := range z.products {
+		lines[i] = "{" + s.line(p, 1) + "}"
+	}
+	q := loadgen.Request{
+		Method: http.MethodPost, Path: "/v1/carts",
+		Body: `{"currency":"` + currency + `","line_items":[` + strings.Join(lines, ",") + `]}`,
+	}
+	s.begin(q.Body)
+	q.Header = s.header
+	a, outcome, detail := s.send(result.Create, target, q)
+	if outcome.Problem != "" {
+		return outcome, refusedCart(s.targets[target], outcome.Problem, detail)
+	}
+	var created api.CreatedCart
+	if err := json.Unmarshal(a.Body, &created); err != nil || created.ID == "" {
+		outcome.Problem = "malformed answer"
+		return outcome, fmt.Errorf("%s created a cart without an id: is it cartd?", s.targets[target])
+	}
+	cart := &basket{path: "/v1/carts/" + url.PathEscape(created.ID), token: created.Token}
+	context := a.Header.Get("Cart-Context")
+	cart.context.Store(&context)
+	z.cart.Store(cart)
+	return outcome, nil
+}
+
+// refusedCart says why a target made no cart, and what to do.
+func refusedCart(target, problem, detail string) error {
+	if problem == "404" {
+		return fmt.Errorf("%s has no carts: is it where cartd serves its API?", target)
+	}
+	err := endpoint.Advise(fmt.Errorf("%s refuses a cart: %s", target, strings.TrimRight(problem+": "+detail, ".: ")))
+	if problem == "connection" && strings.HasPrefix(target, "http:") {
+		return fmt.Errorf("%w; if it serves TLS, use https://", err)
+	}
+	if endpoint.RefusesPrices(detail) {
+		return fmt.Errorf("%w, or leave them out with --prices=false", err)
+	}
+	return err
+}

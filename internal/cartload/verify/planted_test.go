@@ -1,0 +1,41 @@
+package verify
+
+import (
+	"flag"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartd/internal/cartload/faulty"
+)
+
+var trials = flag.Int("trials", 3, "how often each kind of damage is planted")
+
+// TestPlantedDamageIsFound: one write is damaged, at another point in each trial, while clients go on writing over it.
+func TestPlantedDamageIsFound(t *testing.T) {
+	for name, damage := range map[string]faulty.Damage{"intact": faulty.Intact, "lost": faulty.Lost, "doubled": faulty.Doubled, "undone": faulty.Undone} {
+		for trial := range *trials {
+			synctest.Test(t, func(t *testing.T) {
+				s := &faulty.Server{Damage: damage, After: int64(trial % 100), Fault: faulty.Every(37, faulty.Fault{Refuse: true})}
+				w, err := Start(t.Context(), s.InMemory(t), Options{
+					Duration: time.Hour, Writes: 150, Clients: 3, Carts: 6, Rest: 10 * time.Millisecond, Converge: time.Second, Seed: uint64(trial + 1),
+				})
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer w.Stop()
+				w.Await(t.Context())
+				v, err := w.Audit(t.Context())
+				if err != nil {
+					t.Fatal(err)
+				}
+				if (v.Broken() != "") != (damage != faulty.Intact) {
+					t.Errorf("%s, trial %d, %d units: %+v", name, trial, s.Damaged(), v)
+				}
+				if units := v.MissingUnits + v.ExtraUnits; v.Lost+v.Doubled > 0 && units != int64(s.Damaged()) {
+					t.Errorf("%s, trial %d: %d units told of %d: %q", name, trial, units, s.Damaged(), v.Findings)
+				}
+			})
+		}
+	}
+}

@@ -1,0 +1,145 @@
+// Package verify has clients write to carts and keep a ledger, and compares that with the carts in the end. The clients, their
+// ledger and its audit are those of package workload.
+package verify
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"time"
+
+	"cartd/internal/cartload/display"
+	"cartd/internal/cartload/endpoint"
+	"cartd/internal/cartload/meter"
+	"cartd/internal/cartload/result"
+	"cartd/internal/workload"
+)
+
+// followed is how many carts a verification follows by their events at a time.
+const followed = 8
+
+// Options say who writes, and for how long.
+type Options struct {
+	Duration    time.Duration
+	Writes      int64 // acknowledged ones after which it ends before its time; or 0
+	Clients     int
+	Carts       int
+	Rest        time.Duration // of a client between two operations, on average
+	Timeout     time.Duration // of an attempt
+	RetryFor    time.Duration
+	FollowReady bool
+	Converge    time.Duration // that targets have to show the same
+	Seed        uint64        // 0: a new one
+}
+
+// Witnesses are clients at work that keep a ledger.
+type Witnesses struct {
+	Lags *meter.Lags // nil: there is one target
+
+	clients *workload.Run
+	options Options
+	began   time.Time
+}
+
+// Start sets clients to work. Stop them after use.
+func Start(ctx context.Context, at endpoint.Servers, v Options) (w *Witnesses, err error) {
+	t := at.Transport(v.Clients)
+	o := workload.Options{
+		Carts: v.Carts, Clients: v.Clients, Rest: v.Rest, Seed: cmp.Or(v.Seed, rand.Uint64()), ReadFirst: true,
+		FollowReady: v.FollowReady, Timeout: v.Timeout, Patience: v.RetryFor,
+		Header: at.Header(), Dial: at.Dial, TLS: t.TLSClientConfig, Protocols: t.Protocols,
+	}
+	for _, r := range at.Regions {
+		for _, target := range r.Targets {
+			o.Nodes = append(o.Nodes, workload.Node{Name: target, Region: r.Name, API: func() string { return target }})
+		}
+	}
+	w = &Witnesses{options: v, began: time.Now()}
+	if len(o.Nodes) > 1 {
+		w.Lags = meter.NewLags(len(at.Regions))
+		o.Follow = &workload.Follow{Carts: followed, Within: v.Converge, Sighted: w.Lags.Add}
+	}
+	if w.clients, err = workload.Start(ctx, o); err != nil {
+		return nil, endpoint.Advise(err)
+	}
+	return w, nil
+}
+
+// Stop returns when the clients have ended. It may be called again.
+func (w *Witnesses) Stop() { w.clients.Stop() }
+
+// Await returns when the clients have written for long enough, or when ctx ends.
+func (w *Witnesses) Await(ctx context.Context) {
+	over := time.After(w.options.Duration)
+	ticker := time.NewTicker(10 * time.Millisecond)
+	defer ticker.Stop()
+	for w.options.Writes == 0 || w.clients.Totals().Acknowledged < w.options.Writes {
+		select {
+		case <-ticker.C:
+		case <-over:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// Position says how far they are.
+func (w *Witnesses) Position() (done, all int64) {
+	if w.options.Writes > 0 {
+		return w.clients.Totals().Acknowledged, w.options.Writes
+	}
+	return int64(min(time.Since(w.began), w.options.Duration).Seconds()), int64(w.options.Duration.Seconds())
+}
+
+// Text says what they have done so far.
+func (w *Witnesses) Text() string {
+	t := w.clients.Totals()
+	return fmt.Sprintf("%s writes acknowledged, %s reads, %s attempts repeated, %s answers wrong",
+		display.Thousands(t.Acknowledged), display.Thousands(t.Reads), display.Thousands(display.Sum(t.Retries)), display.Thousands(t.Wrong+t.Sessions))
+}
+
+// Details says how the convergence lag is so far.
+func (w *Witnesses) Details() []string {
+	if w.Lags == nil {
+		return nil
+	}
+	return []string{"  " + w.Lags.Text()}
+}
+
+// Audit stops the clients, and compares what all targets show with the ledger.
+func (w *Witnesses) Audit(ctx context.Context) (*result.Verification, error) {
+	w.clients.Finish()
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	auditing, cancel := context.WithTimeout(ctx, w.options.Converge)
+	defer cancel()
+	v := w.clients.Audit(auditing)
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	t := w.clients.Totals()
+	z := &result.Verification{
+		Acknowledged: t.Acknowledged, ByPeers: t.ByPeers, Unknown: t.Unknown, Reads: t.Reads, Carts: t.Created, Retries: t.Retries,
+		Lost: v.Lost, Resurfaced: v.Resurfaced, Doubled: v.Doubled, Sessions: v.Sessions, Wrong: v.Wrong, Unequal: v.Unequal,
+		Converged: v.Converged.Seconds(), Findings: result.First(v.Findings), AllFindings: len(v.Findings),
+		MissingUnits: v.MissingUnits, ExtraUnits: v.ExtraUnits,
+	}
+	if w.Lags != nil {
+		z.Lag = w.Lags.Sum()
+	}
+	return z, nil
+}
+
+// WriteLedger writes all writes to a file.
+func (w *Witnesses) WriteLedger(path string) error {
+	file, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(w.clients.WriteLedger(file), file.Close())
+}
