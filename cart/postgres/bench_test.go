@@ -285,6 +285,7 @@ func BenchmarkList(b *testing.B) {
 		}
 		commit(b, s, hourly...)
 	}
+	server, known := serverProcessor(b, s)
 	var longest time.Duration
 	for i := 0; b.Loop(); i++ {
 		begin := time.Now()
@@ -295,6 +296,9 @@ func BenchmarkList(b *testing.B) {
 			}
 		}
 		longest = max(longest, time.Since(begin))
+	}
+	if after, _ := serverProcessor(b, s); known {
+		b.ReportMetric((after-server).Seconds()*1000/float64(b.N), "server-ms/page")
 	}
 	b.ReportMetric(longest.Seconds()*1000, "max-ms")
 	b.ReportMetric(indexed.Seconds(), "index-s")
