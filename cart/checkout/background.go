@@ -23,7 +23,10 @@ type chore struct {
 // Run does the work in the background until ctx ends. While there is none, that is one read of the ledger each second.
 func (s *Service) Run(ctx context.Context) {
 	chores := []chore{
-		{"poll", pollPause, s.poll}, {"mark", markPause, s.mark}, {"erase", pollPause, s.tellErasures}, {"purge", purgePause, s.purge},
+		{"poll", pollPause, s.poll},
+		{"mark", markPause, s.mark},
+		{"erase", pollPause, s.tellErasures},
+		{"purge", purgePause, s.purge},
 		reviewing(s, "review erased carts", s.reviewErased), reviewing(s, "review expired carts", s.reviewExpired),
 	}
 	if s.abandonedAfter > 0 {
