@@ -4,98 +4,119 @@ package main
 
 import (
 	"bytes"
+	"database/sql"
+	"flag"
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
-	"sync"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
+
 	"cartd/cart"
-	"cartd/cart/sqlite"
+	"cartd/crdt"
 	"cartd/internal/loadgen"
 )
 
-// BenchmarkSize measures what many carts and long ones cost a node on SQLite, as make bench-size prints it.
+var benchResting = flag.Int("bench.carts", 1_000_000, "carts at the larger node of BenchmarkSize")
+
+// BenchmarkSize compares a node on SQLite that has many carts at rest with one that has few, as make bench-size prints it.
 func BenchmarkSize(b *testing.B) {
 	if *benchRounds == 0 {
 		b.Skip("takes minutes: make bench-size")
 	}
+	b.Setenv("GODEBUG", os.Getenv("GODEBUG")+",gctrace=1")
+	few, many := startFilled(b, benchCarts), startFilled(b, *benchResting)
+	many.settle()
 	var z results
-	b.Run("carts", func(b *testing.B) {
-		p, ready := measureCarts(b, 1_000_000, &z, func(when string, l *load) {
-			p99 := func(name string, do call) {
-				p99 := msAt(l.open(do, benchRate, *benchDuration).latencies, 99)
-				z.aims = append(z.aims, aim{what: "p99 of " + name + " at 1,000/s, " + when, unit: " ms", measured: []float64{p99}})
-			}
-			p99("a read", readCart)
-			p99("an add", addToCart)
-		})
-		pause := p.metric(`go_gc_duration_seconds{quantile="1"}`) * 1000
+	byTurns := func(what string, most float64, milliseconds func(*filled) float64) {
+		var ofFew, ofMany, ratios []float64
+		for range *benchRounds {
+			x, y := milliseconds(few), milliseconds(many)
+			ofFew, ofMany, ratios = append(ofFew, x), append(ofMany, y), append(ratios, y/x)
+		}
 		z.aims = append(z.aims,
-			aim{what: "memory of the process", unit: " MiB", measured: []float64{float64(p.memory("VmRSS") >> 20)}},
-			aim{what: "longest pause for garbage collection", unit: " ms", measured: []float64{pause}},
-			aim{what: "from the start until the node is ready", unit: " s", reach: 2, measured: []float64{ready.Seconds()}})
-	})
-	b.Run("lines", func(b *testing.B) { measureLines(b, 1000, &z) })
+			aim{what: fmt.Sprintf("%s, %d carts", what, benchCarts), unit: " ms", measured: ofFew},
+			aim{what: fmt.Sprintf("%s, %d carts", what, *benchResting), unit: " ms", measured: ofMany},
+			aim{what: what + ", many against few", unit: "×", reach: most, measured: ratios})
+	}
+	p99 := func(do call) func(*filled) float64 {
+		return func(n *filled) float64 { return msAt(n.shoppers.open(do, benchRate, *benchDuration).latencies, 99) }
+	}
+	byTurns("a garbage collection", 1, (*filled).collect)
+	byTurns("p99 of a read at 1,000/s", 1.3, p99(readCart))
+	byTurns("p99 of an add at 1,000/s", 1.3, p99(addToCart))
+	if resident := many.status().Carts.Resident; resident != int64(*benchResting) {
+		b.Errorf("%d carts are resident", resident)
+	}
+	more := float64(many.memory("VmRSS") - few.memory("VmRSS"))
+	z.aims = append(z.aims,
+		aim{what: "memory of the process after that", unit: " MiB", reach: 6 << 10, measured: []float64{float64(many.memory("VmRSS") >> 20)}},
+		aim{what: "its peak", unit: " MiB", measured: []float64{float64(many.memory("VmHWM") >> 20)}},
+		aim{what: "memory for each cart more", unit: " B", measured: []float64{more / float64(*benchResting-benchCarts)}},
+		aim{what: "from the start until the node is ready", unit: " s", reach: 2, measured: []float64{many.ready.Seconds()}})
 	z.print()
 }
 
-// measureCarts measures what a node needs in memory for so many carts of five lines. It calls observe while the node loads them,
-// with some that it has, and with all when they are at rest. ready is how long it took to start.
-func measureCarts(b *testing.B, carts int, z *results, observe func(when string, l *load)) (p *process, ready time.Duration) {
-	dir := b.TempDir()
-	all := &load{tb: b, carts: copies(b, dir, 5, carts)}
-	began := time.Now()
-	p = start(b, dir, "--memory", "1TiB")
-	await(b, "the node is ready", func() bool { return p.readyStatus() == http.StatusOK })
-	ready = time.Since(began)
-	heap := p.heap()
-	all.targets = targetsOf(p)
+// filled is a node that has all of its carts in memory.
+type filled struct {
+	*process
 
-	var loading sync.WaitGroup
-	loading.Go(func() {
-		all.each(4, carts, func(c *loadgen.Client, i int) error {
-			_, err := readCart(c, all.carts[i], 0)
-			return err
-		})
-	})
-	observe("while others are loaded", &load{tb: b, targets: all.targets, carts: all.carts[:benchCarts]})
-	loading.Wait()
-	<-time.After(20 * time.Second) // carts at rest are packed
-	steady(func() int64 { return p.status().Carts.MemoryBytes })
-	each := float64(p.heap()-heap) / float64(carts)
-	z.aims = append(z.aims, aim{what: fmt.Sprintf("memory of a resident five-line cart, of %d", carts), unit: " B", reach: 1024, measured: []float64{each}})
-	observe("when all are resident", all)
-	return p, ready
+	shoppers *load
+	ready    time.Duration // after its start
 }
 
-// measureLines compares adds to carts of many lines with adds to carts of five: processor time.
-func measureLines(b *testing.B, lines int, z *results) {
+func startFilled(b *testing.B, carts int) *filled {
 	dir := b.TempDir()
-	const carts = 100
-	var all [2]*load
-	for i, lines := range []int{5, lines} {
-		all[i] = &load{tb: b, carts: copies(b, dir, lines, carts)}
+	ids := copies(b, dir, 5, carts)
+	began := time.Now()
+	n := &filled{process: start(b, dir, "--memory", "1TiB")}
+	await(b, "the node is ready", func() bool { return n.readyStatus() == http.StatusOK })
+	n.ready = time.Since(began)
+	n.shoppers = &load{tb: b, targets: targetsOf(n.process)}
+	n.shoppers.each(16, carts, func(c *loadgen.Client, i int) error {
+		_, err := readCart(c, ids[i], 0)
+		return err
+	})
+	// All ids would keep the benchmark's own collector busy. Of so many, hardly any is asked for twice.
+	for i := 0; i < carts; i += max(1, carts/500_000) {
+		n.shoppers.carts = append(n.shoppers.carts, strings.Clone(ids[i]))
 	}
-	p := start(b, dir)
-	var µs [2][]float64 // an add
-	for range *benchRounds {
-		for i, l := range all {
-			l.targets = targetsOf(p)
-			before := cpuOf(b, p.cmd.Process.Pid)
-			o := l.closed(addToCart, *benchDuration)
-			µs[i] = append(µs[i], (cpuOf(b, p.cmd.Process.Pid)-before)*1e6/float64(o.answered))
+	return n
+}
+
+// settle waits until the carts rest.
+func (n *filled) settle() {
+	<-time.After(20 * time.Second)
+	steady(func() int64 { return n.status().Carts.MemoryBytes })
+}
+
+var forcedCollection = regexp.MustCompile(`(?m)^gc \d+ .*%: (\S+) ms clock.*\(forced\)$`)
+
+// collect has the node collect its garbage, and returns how many milliseconds that took by the runtime's trace.
+func (n *filled) collect() (milliseconds float64) {
+	logged := len(n.output())
+	n.page("/debug/pprof/heap?gc=1")
+	var line []string
+	await(n.t, "the collection is traced", func() bool {
+		line = forcedCollection.FindStringSubmatch(n.output()[logged:])
+		return line != nil
+	})
+	for phase := range strings.SplitSeq(line[1], "+") {
+		took, err := strconv.ParseFloat(phase, 64)
+		if err != nil {
+			n.t.Fatal(err)
 		}
+		milliseconds += took
 	}
-	a := aim{what: fmt.Sprintf("add to a cart of %d lines, against one of five: processor time", lines), unit: "×", least: fmt.Sprintf("%.0f µs", spreadOf(µs[0]).middle)}
-	for round := range µs[0] {
-		a.measured = append(a.measured, µs[1][round]/µs[0][round])
-	}
-	z.aims = append(z.aims, a)
+	return milliseconds
 }
 
 // copies puts n carts of so many lines into a store, and returns their ids. The first is made by a node, each line with a title of
@@ -113,43 +134,42 @@ func copies(b *testing.B, dir string, lines, n int) (ids []string) {
 	}
 	p.terminate()
 
-	s, err := sqlite.Open(b.Context(), dir, sqlite.Options{})
-	if err != nil {
-		b.Fatal(err)
+	original, err := cart.ParseID(path)
+	noError(b, err)
+	all := make([]cart.ID, n)
+	for i := range all {
+		all[i] = cart.NewID()
 	}
-	id, err := cart.ParseID(path)
-	if err != nil {
-		b.Fatal(err)
-	}
-	state, err := s.Load(b.Context(), id)
-	if err != nil {
-		b.Fatal(err)
-	}
-	changes := make([]cart.Change, n)
-	for i := range changes {
-		changes[i] = cart.Change{ID: cart.NewID(), State: state}
-	}
-	// In the order in which they are stored, which is what takes the time.
-	slices.SortFunc(changes, func(a, b cart.Change) int { return bytes.Compare(a.ID[:], b.ID[:]) })
-	for chunk := range slices.Chunk(changes, 1000) {
-		if err := s.Commit(b.Context(), chunk); err != nil {
-			b.Fatal(err)
-		}
-	}
-	for _, c := range changes {
-		ids = append(ids, c.ID.String())
-	}
-	if err := s.Close(); err != nil {
-		b.Fatal(err)
+	slices.SortFunc(all, func(a, b cart.ID) int { return bytes.Compare(a[:], b[:]) })
+	copyRow(b, dir, original, all)
+	for _, id := range all {
+		ids = append(ids, id.String())
 	}
 	return ids
 }
 
-// heap returns the bytes of the heap that are in use.
-func (p *process) heap() int64 {
-	p.t.Helper()
-	p.page("/debug/pprof/heap?gc=1")
-	return int64(p.metric("go_memstats_heap_alloc_bytes"))
+// copyRow stores a cart under other ids as well. It goes past the store, whose journal and syncs would take several times as long.
+func copyRow(b *testing.B, dir string, original cart.ID, ids []cart.ID) {
+	db, err := sql.Open("sqlite", "file:"+filepath.Join(dir, "cartd.db")+"?_pragma=journal_mode(off)")
+	noError(b, err)
+	defer db.Close()
+	var encoded []byte
+	noError(b, db.QueryRow("SELECT state FROM carts WHERE id = ?", original[:]).Scan(&encoded))
+	state, err := crdt.DecodeState(encoded)
+	noError(b, err)
+	tx, err := db.Begin()
+	noError(b, err)
+	const alike = "revision, state, expires_at, expires_hour, kind, updated_at"
+	_, err = tx.Exec("CREATE TEMP TABLE original AS SELECT "+alike+" FROM carts WHERE id = ?", original[:])
+	noError(b, err)
+	insert, err := tx.Prepare("INSERT INTO carts (id, checksum, labelled, version, " + alike + ") SELECT ?1, ?2, ?2, ?3, " + alike + " FROM original")
+	noError(b, err)
+	defer insert.Close()
+	for _, id := range ids {
+		_, err := insert.Exec(id[:], int64(xxhash.Sum64(slices.Concat(id[:], encoded))), int64(cart.VersionHash(id, state)))
+		noError(b, err)
+	}
+	noError(b, tx.Commit())
 }
 
 // metric returns a value of /metrics, by its name and labels.
