@@ -6,7 +6,7 @@ import (
 
 // Estimates of memory, in bytes. TestEstimatesOfMemory compares them with what is measured.
 const (
-	sizeResident = 274 // and its place in the shard
+	sizeResident = 290 // and its place in the shard
 	sizeState    = 336
 	sizeDot      = 16 // of the version vector
 	sizeLine     = 100
@@ -18,7 +18,7 @@ const (
 
 // measure estimates the memory of the residence. r.mu is locked.
 func (r *resident) measure() int64 {
-	size := sizeResident + sizeOfState(r.latest)
+	size := sizeResident + sizeOfState(r.latest) + r.display.size(r.latest)
 	if r.rendering != nil {
 		size += int64(r.rendering.Size())
 	}
