@@ -11,8 +11,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"cartd/internal/pgtest"
 )
 
 var (
@@ -72,16 +70,6 @@ const (
 	oneNode
 	threeNodes
 )
-
-// database makes an empty database.
-func database(b *testing.B, server *pgtest.Server) (url string) {
-	b.Helper()
-	name := fmt.Sprint("bench", time.Now().UnixNano())
-	if err := pgtest.Exec(server.URL, "CREATE DATABASE "+name); err != nil {
-		b.Fatal(err)
-	}
-	return strings.Replace(server.URL, "/postgres?", "/"+name+"?", 1)
-}
 
 // turn is what was measured of a setup in a round.
 type turn struct {
