@@ -43,7 +43,7 @@ func TestLongAnswersAreCompressed(t *testing.T) {
 	wantEncoding(made, "")
 	wantEncoding(owner.do("GET", owner.create(threeLines).path, "", accepts...), "")
 	wantEncoding(owner.do("GET", path+"/explanation", "", accepts...), "gzip", "Accept-Encoding")
-	for _, s := range []*shop{owner, open(t).before(&ownerOf{Handler: owner.handler})} {
+	for _, s := range []*shop{owner, open(t, unhurried).before(&ownerOf{Handler: owner.handler})} {
 		s = s.with(func(o *Options) { o.Guard.Origins = []string{origin} })
 		plain, zipped := s.do("GET", path, ""), s.do("GET", path, "", accepts...)
 		wantEncoding(plain, "", "Origin", "Accept-Encoding")

@@ -69,8 +69,8 @@ func (k *keeper) change(want, method, path, body string, headers ...string) {
 const threeLines = `{"currency":"EUR","line_items":[{"sku":"C"},{"sku":"B"},{"sku":"A"}]}`
 
 func TestMinimalAnswers(t *testing.T) {
-	owner := open(t, dev)
-	for _, s := range []*shop{owner, open(t).before(&ownerOf{Handler: owner.handler})} {
+	owner := open(t, dev, unhurried)
+	for _, s := range []*shop{owner, open(t, unhurried).before(&ownerOf{Handler: owner.handler})} {
 		c := owner.create(threeLines)
 		k, lines := keep(s, c.path), c.path+lineItemsPath
 		k.change("+1 -0", "POST", lines, `{"sku":"B","unit_price":{"amount":5,"currency":"EUR"}}`)
@@ -94,8 +94,24 @@ func TestMinimalAnswers(t *testing.T) {
 	}
 }
 
+// An owner of the first release heeds no preference, and one that is tried second finds the change made.
+func TestOwnersThatAnswerWhole(t *testing.T) {
+	s := open(t, dev, unhurried)
+	owner := &ownerOf{Handler: s.handler}
+	old := roundTrip(func(r *http.Request) (*http.Response, error) {
+		r.Header.Del("Prefer")
+		return owner.RoundTrip(r)
+	})
+	for _, tried := range []owners{{old}, {mute(owner), owner}} {
+		k := keep(open(t, unhurried).before(tried...), s.create(threeLines).path)
+		if got := k.take(k.ask("POST", k.path+lineItemsPath, `{"sku":"D"}`).wantUnits(4)); got != "whole" || len(k.cart.LineItems) != 4 {
+			t.Errorf("%s: %+v", got, k.cart)
+		}
+	}
+}
+
 func TestMinimalAnswerWithoutContext(t *testing.T) {
-	s := open(t, dev)
+	s := open(t, dev, unhurried)
 	c := s.create(threeLines)
 	for _, lines := range []int{1, 3} { // and its replay
 		a := s.do("POST", c.path+lineItemsPath, `{"sku":"A"}`, "Prefer", "return=minimal", "Idempotency-Key", "k").wantUnits(4)
@@ -124,7 +140,7 @@ func TestMinimalAnswersToACustomer(t *testing.T) {
 
 // Whoever else writes meanwhile, the lines that a client keeps come to the total that it was told.
 func TestMinimalAnswersAmongWriters(t *testing.T) {
-	s := open(t, dev).with(func(o *Options) { o.Timeout = time.Minute })
+	s := open(t, dev, unhurried)
 	c := s.create(threeLines)
 	var writers sync.WaitGroup
 	for who := range 3 {
