@@ -20,22 +20,25 @@ func BenchmarkLongCarts(b *testing.B) {
 		b.Skip("takes minutes: make bench-long")
 	}
 	const carts = 100 // of each length
-	var z results
-	for _, way := range []wayToAdd{
+	ways := []wayToAdd{
 		{name: "minimal", what: "minimal answers", reach: 1.5, minimal: true},
 		{name: "keyed", what: "minimal answers and an Idempotency-Key", reach: 1.5, minimal: true, keyed: true},
 		{name: "whole", what: "whole answers"},
 		{name: "gzip", what: "whole answers in gzip", gzip: true},
-	} {
+	}
+	dir, all := b.TempDir(), len(ways)*carts*(*benchRounds)
+	short, long := copies(b, dir, 5, all), copies(b, dir, 1000, all)
+	var z results
+	for _, way := range ways {
 		b.Run(way.name, func(b *testing.B) {
-			dir := b.TempDir()
-			short, long := copies(b, dir, 5, carts**benchRounds), copies(b, dir, 1000, carts**benchRounds)
 			p := start(b, dir)
+			defer p.terminate()
 			a := aim{what: "add to 1,000 lines against one to five, " + way.what + ": processor time", unit: "×", reach: way.reach}
 			var least []float64
-			for round := range *benchRounds {
-				µs := way.measure(b, p, short[round*carts:][:carts], 5)
-				least, a.measured = append(least, µs), append(a.measured, way.measure(b, p, long[round*carts:][:carts], 1000)/µs)
+			for range *benchRounds {
+				µs := way.measure(b, p, short[:carts], 5)
+				least, a.measured = append(least, µs), append(a.measured, way.measure(b, p, long[:carts], 1000)/µs)
+				short, long = short[carts:], long[carts:]
 			}
 			a.least = fmt.Sprintf("%.0f µs with five", spreadOf(least).middle)
 			z.aims = append(z.aims, a)
