@@ -223,8 +223,10 @@ linters:
             - cartd/cart$
             - cartd/cart/checkout$
             - cartd/cart/rules$
+            - cartd/internal/accept$
             - github.com/go-chi/chi/v5
             - github.com/go-chi/cors
+            - github.com/klauspost/compress/flate
             - github.com/oapi-codegen/runtime
             - github.com/prometheus/client_golang
             - go.opentelemetry.io/otel
@@ -510,6 +512,40 @@ linters:
             - cartd/gossip/replication$
             - cartd/internal/keyfile$
             - cartd/internal/status$
+        cartload:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/cartload/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/api$
+            - cartd/cart/rules$
+            - cartd/internal/cartload
+            - cartd/internal/loadgen$
+            - cartd/internal/program$
+            - cartd/internal/textfile$
+            - cartd/internal/workload$
+            - github.com/HdrHistogram/hdrhistogram-go
+            - github.com/prometheus/procfs
+            - golang.org/x/net/http/httpguts
+            - golang.org/x/sync/errgroup
+            - golang.org/x/term
+        manual:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/manual/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/internal/program$
+        accept:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/accept/**
+            - "!$test"
+          allow:
+            - $gostd
         elsewhere:
           list-mode: strict
           files:
@@ -533,6 +569,9 @@ linters:
             - "!${config-path}/internal/webhook/**"
             - "!${config-path}/internal/node/customerkey/**"
             - "!${config-path}/internal/offheap/**"
+            - "!${config-path}/internal/cartload/**"
+            - "!${config-path}/internal/manual/**"
+            - "!${config-path}/internal/accept/**"
             - "!${config-path}/internal/pack/**"
             - "!${config-path}/internal/pgtest/**"
             - "!${config-path}/internal/program/**"
@@ -559,7 +598,9 @@ linters:
             - github.com/cespare/xxhash/v2
             - github.com/getkin/kin-openapi
             - github.com/golang-jwt/jwt/v5
+            - github.com/HdrHistogram/hdrhistogram-go
             - github.com/MicahParks/jwkset
+            - github.com/prometheus/procfs
             - github.com/standard-webhooks/standard-webhooks
             - github.com/go-chi/chi/v5
             - github.com/jackc/pgx/v5
@@ -614,7 +655,7 @@ linters:
         source: \.(Close|Kill|Wait)\(\)$|os\.Remove(All)?\(
         linters: [errcheck]
       # The responses of a fake transport, which nobody has sent.
-      - path: ^cmd/cartload/client_test\.go$
+      - path: ^internal/cartload/replay/client_test\.go$
         linters: [bodyclose]
       # The error is in the interface, for those commands that can fail.
       - path: ^cart/rules/command\.go$

@@ -2,7 +2,7 @@ package history
 
 import "testing"
 
-// TestSentence has the README's table "Concurrent operations" first: the line holds 2 units that all have seen.
+// TestSentence has the table "Quantities" of docs/merge-rules.md first: the line holds 2 units that all have seen.
 func TestSentence(t *testing.T) {
 	for _, c := range []struct {
 		name, script string
