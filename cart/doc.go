@@ -37,6 +37,7 @@
 //     memory, and lets nothing of it go before the store has it ([Service.Deliver]).
 //   - After 20 ms without enough of them the change goes to the database, whose commit makes it safe as well.
 //     After 450 ms without either the caller is told [NotDurable]; the change stays, and may become safe.
+//     While enough peers are linked that takes 2 s.
 //   - The database gets what is safe later: from the first owner of a cart after a pause of 250 ms to 5 s, from
 //     the next ones where that did not, from all at once when a holder is lost. Who saved a cart tells the
 //     others so ([Service.Mark]).

@@ -12,7 +12,8 @@ const (
 	// else it would be more to do for all, the busier they are.
 	spreadAfter = 250 * time.Millisecond
 	// giveUpAfter is when a write is refused that neither peers nor database have acknowledged: while enough
-	// peers are there, which may be slow, as late as giveUpOnPeers.
+	// peers are there, which may be slow, as late as giveUpOnPeers. Packet loss can stall the links and the connection
+	// to the database at once for longer than giveUpAfter (make chaos NEMESIS=loss).
 	giveUpAfter   = 450 * time.Millisecond
 	giveUpOnPeers = 2 * time.Second
 	// reassureAfter is when the peers get the whole cart, because of a write that is still not known to be
