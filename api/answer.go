@@ -15,7 +15,6 @@ import (
 type scratch struct {
 	parser parser
 	view   cart.View
-	unseen bool // the view leaves out lines that the client may never have seen, so it gets no context
 	text   []byte
 	body   []byte // of the answer
 }
@@ -28,7 +27,7 @@ const maxKept = 1 << 20
 func (c *scratch) release() {
 	if cap(c.body) <= maxKept {
 		c.view.Reset() // it would keep the cart in memory
-		c.parser, c.unseen = parser{pointer: c.parser.pointer[:0]}, false
+		c.parser = parser{pointer: c.parser.pointer[:0]}
 		scratches.Put(c)
 	}
 }
@@ -53,7 +52,7 @@ func (c *scratch) rendering(service *cart.Service) rendering {
 	c.text = b
 	text := string(b)
 	values := []string{text[:context], text[context:tag], text[tag:]}
-	if context > 0 && !c.unseen {
+	if context > 0 {
 		z.context = values[:1:1]
 	}
 	z.tag, z.length = values[1:2:2], values[2:3:3]

@@ -49,8 +49,8 @@ info:
     to date, take out the lines that were removed or are in `line_items`, then put each of `line_items` in at its `position`.
 
     Send the `Cart-Context` of that copy. Where the cart has changed since, by others or by an earlier try of the same request,
-    the answer is the whole cart. So is that of a node of an earlier release. A request without `Cart-Context` gets none with an
-    answer that leaves lines out, since a removal or a checkout under it would take what was never shown.
+    the answer is the whole cart. So is that of a node of an earlier release. Without `Cart-Context` nothing is checked: the answer
+    suits a badge or a total, but cannot update a copy, and its context and `ETag` stand for the whole cart.
 
     Answers of 8 KiB or more with the status 200 come in gzip where `Accept-Encoding` names it, under the same `ETag`; events do
     not. Only the lines are compressed, those of each cart by themselves, so the length tells nothing of what the other fields say.

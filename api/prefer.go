@@ -23,7 +23,6 @@ func (s *Server) show(c *scratch, w http.ResponseWriter, r *http.Request, id car
 	vary(h, byPreference)
 	if s.service.ReadChange(&c.view, id, before, after, seen); c.view.Partial {
 		h["Preference-Applied"] = returnMinimal
-		c.unseen = seen == nil && len(c.view.Lines) < c.view.LineCount
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"reflect"
 	"slices"
 	"strings"
@@ -115,8 +116,29 @@ func TestMinimalAnswerWithoutContext(t *testing.T) {
 	c := s.create(threeLines)
 	for _, lines := range []int{1, 3} { // and its replay
 		a := s.do("POST", c.path+lineItemsPath, `{"sku":"A"}`, "Prefer", "return=minimal", "Idempotency-Key", "k").wantUnits(4)
-		if len(a.cart().LineItems) != lines || (a.header.Get("Cart-Context") != "") != (lines == 3) {
+		if len(a.cart().LineItems) != lines || a.header.Get("Cart-Context") != keep(s, c.path).context {
 			t.Errorf("%v %s", a.header, a.body)
+		}
+	}
+}
+
+func TestASessionWithoutContextGetsTheWholeCart(t *testing.T) {
+	s := open(t, dev, unhurried)
+	c := s.create(threeLines)
+	server := httptest.NewServer(s.handler)
+	defer server.Close()
+	var session client.Session
+	for _, want := range []string{"", "return=minimal"} {
+		r, err := http.NewRequestWithContext(t.Context(), "PUT", server.URL+c.path+"/discount-codes/X", nil)
+		if err != nil || client.Minimal(t.Context(), r) != nil {
+			t.Fatal(err)
+		}
+		a, err := session.Do(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if a.Body.Close(); a.Header.Get("Preference-Applied") != want {
+			t.Errorf("not %q: %v", want, a.Header)
 		}
 	}
 }

@@ -49,6 +49,9 @@ func (s *Session) Do(r *http.Request) (*http.Response, error) {
 	if !creates(r) && !s.looksAhead(r) {
 		set(r.Header, "Cart-Token", s.Token)
 		set(r.Header, "Cart-Context", s.Context)
+		if r.Header.Get("Cart-Context") == "" {
+			r.Header.Del("Prefer") // no node could tell whether the changed lines are all that the copy lacks
+		}
 		if r.Method != http.MethodGet {
 			set(r.Header, "Idempotency-Key", rand.Text())
 		}

@@ -116,7 +116,7 @@ func TestManifests(t *testing.T) {
 	if err := errors.Join(limit.Set(cartd.Resources.Limits.Memory+"B"), collect.Set(given["GOMEMLIMIT"])); err != nil {
 		t.Fatal(err)
 	}
-	if limit < 9*c.memory/4 || collect > limit*9/10 || collect < 9*c.memory/4 { // docs/performance.md, "Memory"
+	if collect+c.memory > limit*9/10 || collect < 3*c.memory/2 { // docs/performance.md, "Memory"
 		t.Errorf("a limit of %s and a GOMEMLIMIT of %s for %s of carts", limit, collect, c.memory)
 	}
 }

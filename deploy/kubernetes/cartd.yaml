@@ -73,8 +73,8 @@ spec:
                 secretKeyRef: {name: cartd-ledger, key: url, optional: true}
             - name: CARTD_DATA_DIR # of what the database lacks when the node stops
               value: /var/lib/cartd
-            - name: GOMEMLIMIT # nine tenths of the limit below
-              value: 2764MiB
+            - name: GOMEMLIMIT # nine tenths of the limit below, less --memory: Go does not count resting carts
+              value: 1740MiB
           ports:
             - {name: api, containerPort: 8080}
             - {name: admin, containerPort: 8081}
