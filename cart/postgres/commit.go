@@ -22,7 +22,7 @@ const (
 	// the database is taken back to an earlier state. A row that is not there was purged, or never written:
 	// its first revision is a random number, and the tag of no row.
 	upsert = `INSERT INTO carts (id, revision, state, checksum, version, expires_at, expires_hour)
-		SELECT id, revision, state, checksum, version, expires_at, expires_hour
+		SELECT id, revision, state, checksum, version, expires_at, coalesce(expires_hour, ` + lastHour + `)
 		FROM unnest($1::BYTEA[], $2::BIGINT[], $3::BYTEA[], $4::BIGINT[], $5::BIGINT[], $6::BIGINT[], $7::BIGINT[])
 			AS w (id, revision, state, checksum, version, expires_at, expires_hour)
 		` + setSnapshot + ifUnchanged

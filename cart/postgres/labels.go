@@ -16,8 +16,9 @@ import (
 const (
 	// lacksLabel holds for these rows. It is the condition of an index, so it must not name a column that every write changes.
 	// Instead a labelled row has an expires_hour that is one too early, which a purge does not mind, and a copy of it. Whoever
-	// writes without a label puts the true hour there.
+	// writes without a label puts the true hour there, or lastHour for a cart that has none.
 	lacksLabel = "labelled_hour IS DISTINCT FROM coalesce(expires_hour, 0)"
+	lastHour   = "2147483647"
 
 	// selectUnlabelled has an order so that the planner takes the index, in which rows lie as they do in the table.
 	selectUnlabelled = "SELECT id, state, checksum, CAST(0 AS BIGINT) FROM carts WHERE " + lacksLabel + " ORDER BY kind LIMIT (SELECT $1::BIGINT)"

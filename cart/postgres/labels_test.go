@@ -74,15 +74,19 @@ func TestRowsOfTheFirstRelease(t *testing.T) {
 	wantListed(t, s, rules.GuestCart, 1)
 }
 
-// TestRewriteWithinTheHour: a write without a label is noticed although the cart expires in the same hour as before.
+// TestRewriteWithinTheHour: a write without a label is noticed although the cart expires in the same hour as before, or, being a
+// customer's, in none.
 func TestRewriteWithinTheHour(t *testing.T) {
 	t.Parallel()
-	s, b := open(t, pgtest.New(t), Options{}), newBasket()
-	commit(t, s, b.addAt(t, time.Minute))
-	for i := range 2 { // after a commit has labelled it, and after the background has
-		s.labels.Store(false)
-		commit(t, s, b.addAt(t, time.Duration(2+i)*time.Minute))
+	url := pgtest.New(t)
+	s, guest, hers := open(t, url, Options{}), newBasket(), newBasket()
+	rewrite(t, url, hers)
+	for i := range 3 { // with a label, then without after that, and after the background has given one
+		s.labels.Store(i == 0)
+		after := time.Duration(1+i) * time.Minute
+		commit(t, s, guest.addAt(t, after), hers.addAt(t, after))
 		wantListed(t, s, rules.GuestCart, 1)
+		wantListed(t, s, rules.CustomerCart, 1)
 		if err := s.labelAll(background); err != nil {
 			t.Fatal(err)
 		}
