@@ -101,6 +101,7 @@ func figures(t *testing.T) []figure {
 		{"and retries every {2 s}", "internal/identity", "keylessEvery"},
 		{"caches up to {32 MiB}", "internal/identity", "cacheBytes"},
 		{"checkouts wait for {1 s}", "cart/checkout", "answerWait"},
+		{"retains up to {64 MiB}", "cart/checkout/sqlledger", "maxRetained"},
 		{"node counts for {30 s}", "gossip/replication", "replaceAfter"},
 		{"that takes over {a second}", "api", "late"},
 		{"most one warning {a minute}", "internal/node/tracing", "spansLost"},
