@@ -546,6 +546,14 @@ linters:
             - "!$test"
           allow:
             - $gostd
+        web:
+          list-mode: strict
+          files:
+            - ${config-path}/web/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/internal/accept$
         elsewhere:
           list-mode: strict
           files:
@@ -572,6 +580,7 @@ linters:
             - "!${config-path}/internal/cartload/**"
             - "!${config-path}/internal/manual/**"
             - "!${config-path}/internal/accept/**"
+            - "!${config-path}/web/**"
             - "!${config-path}/internal/pack/**"
             - "!${config-path}/internal/pgtest/**"
             - "!${config-path}/internal/program/**"
