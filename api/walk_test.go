@@ -307,7 +307,7 @@ func (w *walk) checkAnswer(c call) {
 	w.hold(c.request, a)
 	response := c.operation.Responses.Status(a.status)
 	for name := range a.header {
-		if response != nil && !slices.Contains([]string{"Content-Type", "Content-Length", "Cache-Control", "X-Accel-Buffering"}, name) &&
+		if response != nil && !slices.Contains([]string{"Content-Type", "Content-Length", "Cache-Control", "Vary", "X-Accel-Buffering"}, name) &&
 			!slices.ContainsFunc(sortedKeys(response.Value.Headers), func(listed string) bool { return strings.EqualFold(listed, name) }) {
 			w.t.Errorf("the document lacks the header %s: %s", name, c)
 		}

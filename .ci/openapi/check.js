@@ -21,7 +21,7 @@ for (const { ruleId, location, message } of await redocly.lint({ ref: file, conf
 
 const { components } = redocly.parseYaml(readFileSync(file, "utf8"));
 const ajv = new Ajv({ validateFormats: false, strictTypes: true });
-ajv.addVocabulary(["components", "discriminator", "example", "x-go-type", "x-go-type-skip-optional-pointer"]);
+ajv.addVocabulary(["components", "discriminator", "example", "x-go-name", "x-go-type", "x-go-type-skip-optional-pointer"]);
 ajv.addSchema({ components }, "document");
 for (const name of Object.keys(components.schemas)) {
   try {
