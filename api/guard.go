@@ -38,16 +38,29 @@ const arriving = 4
 
 // crossOrigin answers preflights, and tells browsers what pages of the origins may read.
 func crossOrigin(origins []string) func(http.Handler) http.Handler {
-	return cors.Handler(cors.Options{
-		AllowedOrigins: origins,
-		AllowedMethods: []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"},
-		AllowedHeaders: []string{"*"}, // monitoring adds its own, and a browser that may not send one sends nothing
-		ExposedHeaders: []string{
-			"Cart-Context", "Cart-Durability", "ETag", "Idempotent-Replayed", "Location", "Preference-Applied", "RateLimit",
-			"RateLimit-Policy", "Retry-After", "X-Request-Id",
-		},
-		MaxAge: 2 * 60 * 60, // seconds; Chromium keeps it for no longer
-	})
+	exposing := func(more ...string) func(http.Handler) http.Handler {
+		return cors.Handler(cors.Options{
+			AllowedOrigins: origins,
+			AllowedMethods: []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"},
+			AllowedHeaders: []string{"*"}, // monitoring adds its own, and a browser that may not send one sends nothing
+			ExposedHeaders: append([]string{
+				"Cart-Context", "Cart-Durability", "ETag", "Idempotent-Replayed", "Location", "RateLimit", "RateLimit-Policy",
+				"Retry-After", "X-Request-Id",
+			}, more...),
+			MaxAge: 2 * 60 * 60, // seconds; Chromium keeps it for no longer
+		})
+	}
+	// A request without a preference gets the headers of the first release.
+	return func(next http.Handler) http.Handler {
+		plain, preferring := exposing()(next), exposing("Preference-Applied")(next)
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Header["Prefer"] != nil {
+				preferring.ServeHTTP(w, r)
+				return
+			}
+			plain.ServeHTTP(w, r)
+		})
+	}
 }
 
 // bounded counts the requests that are being answered, and refuses those beyond most, where that is not 0.
