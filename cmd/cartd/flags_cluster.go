@@ -55,7 +55,7 @@ func (c *clusterConfig) flags(f *pflag.FlagSet) {
 	f.StringSliceVar(&c.Join, "join", nil, "gossip addresses of other nodes, host:port; may be repeated")
 	f.StringVar(&c.GossipListen, "gossip-listen", "127.0.0.1:7946", "address for membership gossip within the region, TCP and UDP")
 	f.StringVar(&c.LinkListen, "link-listen", "127.0.0.1:7947", "address for replication and forwarded requests, TCP")
-	f.StringVar(&c.WANListen, wanListenFlag, "", "address for membership gossip between regions, TCP and UDP; needs --region (default: no other regions)")
+	f.StringVar(&c.WANListen, wanListenFlag, "", "address for membership gossip between regions, TCP and UDP; needs --region (default none: the region keeps to itself)")
 	f.StringSliceVar(&c.JoinWAN, "join-wan", nil, "--wan-listen addresses of nodes in other regions, host:port; may be repeated; needed on one node, best set on all")
 	f.StringVar(&c.AdvertiseHost, "advertise-host", "", "host that other nodes reach this one at (default: that of --gossip-listen and --link-listen, or the first private address)")
 	f.StringVar(&c.AdvertiseWAN, "advertise-wan-host", "", "host that nodes of other regions reach this one at (default: that of --advertise-host)")

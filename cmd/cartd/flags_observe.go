@@ -21,7 +21,7 @@ var logged = map[string]api.Logged{"none": api.LogNothing, "errors": api.LogFail
 
 func (c *observeConfig) flags(f *pflag.FlagSet) {
 	f.StringVar(&c.logRequests, "log-requests", "errors", "which requests to log: none, errors (answered with 5xx, or after more than a second) or all")
-	f.StringVar(&c.otlpEndpoint, "otlp-endpoint", "", "send traces to this OpenTelemetry collector, such as http://127.0.0.1:4318")
+	f.StringVar(&c.otlpEndpoint, "otlp-endpoint", "", "send traces to this OpenTelemetry collector, such as http://127.0.0.1:4318 (default none: nothing is traced)")
 }
 
 func (c *observeConfig) check() error {
