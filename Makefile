@@ -28,7 +28,7 @@ help: ## list the targets
 	@printf '\nVariables: PACKAGES=%s BENCH=%s COUNT=%s FUZZTIME=%s SEEDS=%s ROUNDS=%s\n' '$(PACKAGES)' '$(BENCH)' '$(COUNT)' '$(FUZZTIME)' '$(SEEDS)' '$(ROUNDS)'
 
 # As docs/performance.md has it for a node, under "Processors".
-bench-service bench-peers bench-checkout bench-size bench-long bench-flood: export GODEBUG := schedtrace=2147483647
+bench-service bench-peers bench-checkout bench-size bench-long bench-flood bench-regions: export GODEBUG := schedtrace=2147483647
 
 build: ## build bin/cartd and bin/cartload, static programs
 	@mkdir -p bin
@@ -76,7 +76,7 @@ bench: ## run the benchmarks BENCH of PACKAGES, COUNT times
 	@$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem -count $(COUNT) $(PACKAGES)
 
 bench-service: DURATION ?= 3s
-bench-service: ## what the service aims at, against what it reaches, in ROUNDS rounds of DURATION (3s) a measurement; ONLY=read,add,links,jwt,merge,erasure,regions,growth,healing (Linux, PostgreSQL, root for healing)
+bench-service: ## what the service aims at, against what it reaches, in ROUNDS rounds of DURATION (3s) a measurement; ONLY=read,add,limits,jwt,merge,erasure,regions,growth,healing (Linux, PostgreSQL, root for healing)
 	@$(GO) test -run '^$$' -bench '^BenchmarkService$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 2h ./cmd/cartd -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
 
 bench-peers: DURATION ?= 3s
@@ -107,8 +107,8 @@ bench-flood: ## what shoppers notice while others flood the node, never read, or
 bench-narrow: ## a third region joins two with 10,000 carts over 2 Mbit/s and 100 ms (PostgreSQL)
 	@$(GO) test -run '^$$' -bench '^BenchmarkNarrowWay$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.rounds 1
 
-bench-regions: ## adds with Cart-Durability: regions=2, at 200/s and 40 ms one way (PostgreSQL)
-	@$(GO) test -run '^$$' -bench '^BenchmarkTwoRegions$$' -benchtime 1x ./cmd/cartd -bench.rounds 1
+bench-regions: ## adds with Cart-Durability: regions=2, at 200/s and 40 ms one way, in ROUNDS rounds of 15 s (Linux, PostgreSQL)
+	@$(GO) test -run '^$$' -bench '^BenchmarkTwoRegions$$' -benchtime 1x ./cmd/cartd -bench.rounds $(ROUNDS)
 
 bench-old: ROUNDS = 1000
 bench-old: ## a cart that lived through 2,000 restarts against a fresh one, ROUNDS (1000, at most 2000) requests of each kind by turns (PostgreSQL, nginx)

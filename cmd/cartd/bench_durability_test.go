@@ -1,8 +1,12 @@
+//go:build linux
+
 package main
 
 import (
+	"crypto/rand"
 	"fmt"
 	"net/url"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -16,8 +20,9 @@ import (
 // three nodes of a region that is 40 ms from the other.
 func BenchmarkTwoRegions(b *testing.B) {
 	if *benchRounds == 0 {
-		b.Skip("takes half a minute: make bench-regions")
+		b.Skip("takes a minute: make bench-regions")
 	}
+	spareCollections() // this process is the way, too
 	const far = "127.0.0.2" // where the nodes of one region find those of the other
 	var way lateness
 	regions := startRegions(b, 3, []regionOn{{"eu", pgtest.New(b)}, {"us", pgtest.New(b)}}, "--wan-listen", far+":0", "--advertise-wan-host", far)
@@ -37,17 +42,23 @@ func BenchmarkTwoRegions(b *testing.B) {
 		workers[i] = func(n uint64) loadgen.Outcome { return addInTwoRegions(client, carts[n%uint64(len(carts))], n) }
 	}
 	schedule := loadgen.Schedule{Stages: []loadgen.Stage{{From: 200, To: 200, For: 15 * time.Second}}, Poisson: true}
-	recorder := loadgen.NewRecorder(1)
-	way.take() // what came before
-	err := loadgen.Open(b.Context(), workers, schedule.Arrivals(), 5*time.Second, recorder)
-	tally := recorder.Take()
-	if err != nil || tally.Failed() > 0 {
-		b.Fatalf("%d of %d adds failed: %v, %v", tally.Failed(), tally.Requests(), tally.Problems, err)
+	median := aim{what: "add with regions=2: median", unit: " ms"}
+	p99 := aim{what: "p99", unit: " ms", reach: 90}
+	late := aim{what: "the way late itself, p99", unit: " ms"}
+	for range *benchRounds {
+		recorder := loadgen.NewRecorder(1)
+		runtime.GC() // not when answers are waited for
+		way.take()   // what came before
+		err := loadgen.Open(b.Context(), workers, schedule.Arrivals(), 5*time.Second, recorder)
+		tally := recorder.Take()
+		if err != nil || tally.Failed() > 0 {
+			b.Fatalf("%d of %d adds failed: %v, %v", tally.Failed(), tally.Requests(), tally.Problems, err)
+		}
+		median.measured = append(median.measured, msAt(tally.All(), 50))
+		p99.measured = append(p99.measured, msAt(tally.All(), 99))
+		late.measured = append(late.measured, ms(slices.Sorted(slices.Values(way.take())), 99))
 	}
-	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(float64(tally.All().ValueAtQuantile(50))/1000, "ms-median")
-	b.ReportMetric(float64(tally.All().ValueAtQuantile(99))/1000, "ms-p99")
-	b.ReportMetric(ms(slices.Sorted(slices.Values(way.take())), 99), "ms-p99-way-late-itself")
+	(&results{aims: []aim{median, p99, late}}).print()
 }
 
 func addInTwoRegions(client *loadgen.Client, cart string, n uint64) loadgen.Outcome {
@@ -55,7 +66,7 @@ func addInTwoRegions(client *loadgen.Client, cart string, n uint64) loadgen.Outc
 		Method: "POST", Path: cart + "/line-items", Body: fmt.Sprintf(`{"sku":"SKU-%d","quantity":1}`, n%7),
 		Header: []loadgen.Field{
 			{Name: "Content-Type", Value: "application/json"},
-			{Name: "Idempotency-Key", Value: fmt.Sprint("add-", n)},
+			{Name: "Idempotency-Key", Value: rand.Text()},
 			{Name: "Cart-Durability", Value: "regions=2"},
 		},
 	})

@@ -14,7 +14,7 @@ import (
 
 const (
 	growthCarts = 300 // for each node of a region
-	growthRate  = 50  // adds a second, for each node
+	growthRate  = 20  // adds a second, for each node: 24 of them share the processors
 )
 
 // measureGrowth measures what a node needs in a region of 3 and of 24 nodes, with as many carts and adds for each node. The

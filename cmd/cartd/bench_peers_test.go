@@ -73,15 +73,18 @@ func peerCells(name string, rounds []turn) []string {
 	}
 }
 
-// measureLinks enters what three nodes cannot do without: being three processes, and exchanging frames.
-func measureLinks(b *testing.B, z *results) {
+// measureLimits enters what cartd cannot do without: sending its answers, being three processes, and exchanging frames.
+func measureLimits(b *testing.B, z *results) {
 	least := startHandler(b)
-	all := startContenders(b, threeHandlers, linkedHandlers)
+	all := startContenders(b, dressedHandler, threeHandlers, linkedHandlers)
+	dressed := all[0]
 	for range *benchRounds {
+		dressed.reads = append(dressed.reads, turn{cost: dressed.measureCost(dressed.load, least, readCart, *benchDuration, dressed.settle)})
 		for _, c := range all {
 			c.adds = append(c.adds, turn{cost: c.measureCost(c.load, least, addToCart, *benchDuration, c.settle)})
 		}
 	}
+	z.aims = append(z.aims, cpuAim("read, "+dressed.name, dressed.reads, 0))
 	for _, c := range all {
 		z.aims = append(z.aims, cpuAim("add, "+c.name, c.adds, 0))
 	}

@@ -46,7 +46,7 @@ func BenchmarkService(b *testing.B) {
 		t.p99(&z, "p99 at 1,000/s, three nodes", threeNodes, calm, 0.7)
 		t.p99(&z, "p99 at half of the maximum rate, three nodes", threeNodes, busy, 5)
 	})
-	b.Run("links", func(b *testing.B) { measureLinks(b, &z) })
+	b.Run("limits", func(b *testing.B) { measureLimits(b, &z) })
 	b.Run("jwt", func(b *testing.B) { measureJWT(b, &z) })
 	b.Run("merge", func(b *testing.B) { measureMerge(b, &z) })
 	b.Run("erasure", func(b *testing.B) { measureErasure(b, &z) })

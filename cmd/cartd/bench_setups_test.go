@@ -23,6 +23,7 @@ type setup struct {
 
 var (
 	bareHandler    = setup{"handler", "nothing", func(tb testing.TB) system { return serving(startHandler(tb)) }}
+	dressedHandler = setup{"handler with cartd's headers, length and timeouts", "nothing", func(tb testing.TB) system { return serving(startPeer(tb, "dressed")) }}
 	threeHandlers  = setup{"three handlers", "nothing", startThreeHandlers}
 	linkedHandlers = setup{"three handlers with links", "nothing", startLinkedHandlers}
 	onRedis        = setup{"Redis, `appendfsync always`", survivesCrash, func(tb testing.TB) system { return startOnRedis(tb, 0) }}

@@ -10,8 +10,8 @@ import (
 )
 
 // newHandler returns the least that a cart service on net/http does: it routes a request, parses an add, calls added, and sends
-// a prepared cart of five lines, some 700 bytes.
-func newHandler(added func()) (http.Handler, error) {
+// a prepared cart of five lines: some 700 bytes, or padded to a greater size.
+func newHandler(size int, added func()) (http.Handler, error) {
 	c := cart{ID: rand.Text(), Currency: "EUR"}
 	for i := range int64(5) {
 		c.Lines = append(c.Lines, line{fmt.Sprintf("SKU-%04d", i), 2, new("A title of 24 characters"), &money{Amount: 1000 + i}})
@@ -20,6 +20,7 @@ func newHandler(added func()) (http.Handler, error) {
 	if err != nil {
 		return nil, err
 	}
+	prepared = fmt.Appendf(nil, "%-*s", size, prepared)
 	r := chi.NewRouter()
 	r.Post("/v1/carts", func(w http.ResponseWriter, _ *http.Request) { send(w, http.StatusCreated, prepared) })
 	r.Get("/v1/carts/{id}", func(w http.ResponseWriter, _ *http.Request) { send(w, http.StatusOK, prepared) })

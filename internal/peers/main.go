@@ -2,6 +2,7 @@
 // it and add to it. It is a module of its own, so that cartd does not depend on its libraries.
 //
 //	peers handler                    parses a request and sends a prepared answer
+//	peers dressed                    the handler, with the headers, the length and the timeouts of cartd's answers
 //	peers linked LISTEN [PEER...]    the handler, but an add waits until a peer has acknowledged 90 bytes
 //	peers redis SOCKET REPLICAS      a hash a cart; a write waits for so many replicas
 //	peers postgres URL               a row a line
@@ -32,7 +33,7 @@ func fail(err error) {
 }
 
 func serve(args []string) error {
-	h, err := choose(context.Background(), args)
+	server, err := newServer(context.Background(), args)
 	if err != nil {
 		return err
 	}
@@ -41,19 +42,27 @@ func serve(args []string) error {
 		return err
 	}
 	slog.Info("serving", "listen", l.Addr().String())
-	return http.Serve(l, h)
+	return server.Serve(l)
+}
+
+func newServer(ctx context.Context, args []string) (*http.Server, error) {
+	if len(args) == 1 && args[0] == "dressed" {
+		return newDressed()
+	}
+	h, err := choose(ctx, args)
+	return &http.Server{Handler: h}, err
 }
 
 func choose(ctx context.Context, args []string) (http.Handler, error) {
 	switch {
 	case len(args) == 1 && args[0] == "handler":
-		return newHandler(func() {})
+		return newHandler(0, func() {})
 	case len(args) >= 2 && args[0] == "linked":
 		m, err := joinMesh(args[1], args[2:])
 		if err != nil {
 			return nil, err
 		}
-		return newHandler(m.replicate)
+		return newHandler(0, m.replicate)
 	case len(args) == 3 && args[0] == "redis":
 		replicas, err := strconv.Atoi(args[2])
 		if err != nil {
@@ -65,5 +74,5 @@ func choose(ctx context.Context, args []string) (http.Handler, error) {
 		s, err := openPostgres(ctx, args[1])
 		return newService(s), err
 	}
-	return nil, errors.New("usage: peers handler | linked LISTEN [PEER...] | redis SOCKET REPLICAS | postgres URL")
+	return nil, errors.New("usage: peers handler | dressed | linked LISTEN [PEER...] | redis SOCKET REPLICAS | postgres URL")
 }
