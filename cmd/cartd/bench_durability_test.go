@@ -23,6 +23,7 @@ func BenchmarkTwoRegions(b *testing.B) {
 		b.Skip("takes a minute: make bench-regions")
 	}
 	spareCollections() // this process is the way, too
+
 	const far = "127.0.0.2" // where the nodes of one region find those of the other
 	var way lateness
 	regions := startRegions(b, 3, []regionOn{{"eu", pgtest.New(b)}, {"us", pgtest.New(b)}}, "--wan-listen", far+":0", "--advertise-wan-host", far)
