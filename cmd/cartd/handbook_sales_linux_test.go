@@ -85,7 +85,7 @@ func salesNeedAPerson(in *incident) {
 	url, receiver := in.service("")
 	s := in.site(2, "--webhook-url", url, "--webhook-secret-file", filetest.New(in.t, "whsec_"+keygen(in.t)), "--drain-time", "0s")
 	in.open(s)
-	a := s.machines[0]
+	a, b := s.machines[0], s.machines[1]
 
 	receiver.Store(http.StatusGone)
 	a.offerAll(a.create(1))
@@ -108,9 +108,11 @@ func salesNeedAPerson(in *incident) {
 	id := "decode(translate('" + sale + "', '-_', '+/') || '==', 'base64')"
 	noError(in.t, pgtest.Exec(s.root, "UPDATE cartd_ledger_checkouts SET state = 'open', completed_at = NULL WHERE id = "+id+
 		"; UPDATE cartd_ledger_sold SET checkout = decode(md5('another'), 'hex') WHERE checkout = "+id))
-	in.reads(a.output, "something was sold again while the ledger had lost its sale")
+	// Both nodes retain the sale, and only the first to insert it again finds the conflict.
+	in.reads(func() string { return a.output() + b.output() }, "something was sold again while the ledger had lost its sale")
 	in.fires("CartdWebhooksUnsent", "CartdWebhooksGivenUp", "CartdCartsUncleared", "CartdSoldTwice")
 	a.restart()
+	b.restart()
 	start(in.t, dir, "--ledger-url", s.url)
 
 	in.turnTo("Webhooks are not delivered")
