@@ -49,12 +49,17 @@ func tally(own claim, others []replication.Announcement) (_ claim, rivals []clai
 	return all[0], all[1:]
 }
 
+// compare orders keys by their right to serve.
+func (c claim) compare(rival claim) int {
+	return cmp.Or(cmp.Compare(c.standing, rival.standing), cmp.Compare(c.nodes, rival.nodes), cmp.Compare(c.fingerprint, rival.fingerprint))
+}
+
 // yields returns why a key may not serve beside another, or nil. Of two, one at least yields.
 func (c claim) yields(rival claim) error {
 	switch {
 	case c.standing == used && rival.standing == used:
 		return fmt.Errorf("the customer keys differ, and both have made carts: %s here, %s at %s", c.fingerprint, rival.fingerprint, rival.holder)
-	case cmp.Or(cmp.Compare(c.standing, rival.standing), cmp.Compare(c.nodes, rival.nodes), cmp.Compare(c.fingerprint, rival.fingerprint)) < 0:
+	case c.compare(rival) < 0:
 		return fmt.Errorf("its customer key %s is not that of the nodes that serve: %s at %s", c.fingerprint, rival.fingerprint, rival.holder)
 	}
 	return nil

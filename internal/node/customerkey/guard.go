@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -113,8 +114,8 @@ func (g *Guard) review() error {
 }
 
 func (g *Guard) judge(own claim) error {
-	for _, rival := range g.rivals {
-		if err := own.yields(rival); err != nil {
+	if len(g.rivals) > 0 { // the strongest is named: an operator will fetch that key
+		if err := own.yields(slices.MaxFunc(g.rivals, claim.compare)); err != nil {
 			return err
 		}
 	}

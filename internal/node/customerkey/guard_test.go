@@ -91,6 +91,21 @@ func TestWhoServes(t *testing.T) {
 	}
 }
 
+func TestRefusalNamesTheKeyThatServes(t *testing.T) {
+	for _, keys := range [][3]byte{{1, 2, 3}, {1, 3, 2}, {2, 1, 3}, {2, 3, 1}, {3, 1, 2}, {3, 2, 1}} {
+		first, a, b := start(keys[0]), start(keys[1]), start(keys[2])
+		meet(first)
+		if got := meet(a, b, first); got != "--+" { // the strangers hear of each other first
+			t.Errorf("keys %v: %s", keys, got)
+		}
+		for _, stranger := range []*node{a, b} {
+			if why := stranger.Status().Refusal; !strings.Contains(why, first.fingerprint) {
+				t.Errorf("keys %v: %s serves, but a stranger says: %s", keys, first.fingerprint, why)
+			}
+		}
+	}
+}
+
 // store has a cart of each of some keys, one a page.
 type store []byte
 
