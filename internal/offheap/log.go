@@ -21,7 +21,7 @@ type record []byte
 const headerSize = 1 + len(Key{}) + 4
 
 // Overhead is about how many bytes an entry takes beside its value.
-const Overhead = headerSize + cellSize*8/5
+const Overhead = headerSize + cellSize*7/5
 
 func (r record) live() bool    { return r[0] != 0 }
 func (r record) key() Key      { return Key(r[1:]) }

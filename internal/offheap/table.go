@@ -85,10 +85,10 @@ func (t *Table) Clear() {
 	*t = Table{}
 }
 
-// resize leaves the table half full.
+// resize leaves the table two thirds full. Less would take fewer resizes, but a table's cells are all touched, and so resident.
 func (t *Table) resize() {
 	old := *t
-	t.cells = allocate(2 * t.len * cellSize)
+	t.cells = allocate((3*t.len + 1) / 2 * cellSize)
 	for key, value := range old.All() {
 		t.cell(t.probe(&key)).set(key, value)
 	}

@@ -63,3 +63,14 @@ func TestTableIsAMap(t *testing.T) {
 		})
 	})
 }
+
+func TestGrowingTableIsTwoThirdsFull(t *testing.T) {
+	var table Table
+	defer table.Clear()
+	for n := range 100_000 {
+		table.Set(keyOf(n), 0)
+		if table.capacity() > table.Len()*3/2+1 {
+			t.Fatalf("%d cells for %d keys", table.capacity(), table.Len())
+		}
+	}
+}
