@@ -107,8 +107,9 @@ bench-flood: ## what shoppers notice while others flood the node, never read, or
 bench-narrow: ## a third region joins two with 10,000 carts over 2 Mbit/s and 100 ms (PostgreSQL)
 	@$(GO) test -run '^$$' -bench '^BenchmarkNarrowWay$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.rounds 1
 
-bench-regions: ## adds with Cart-Durability: regions=2, at 200/s and 40 ms one way, in ROUNDS rounds of 15 s (Linux, PostgreSQL)
-	@$(GO) test -run '^$$' -bench '^BenchmarkTwoRegions$$' -benchtime 1x ./cmd/cartd -bench.rounds $(ROUNDS)
+bench-regions: DURATION ?= 15s
+bench-regions: ## adds with Cart-Durability: regions=2, at 200/s and 40 ms one way, in ROUNDS rounds of DURATION (15s) (Linux, PostgreSQL)
+	@$(GO) test -run '^$$' -bench '^BenchmarkTwoRegions$$' -benchtime 1x ./cmd/cartd -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
 
 bench-old: ROUNDS = 1000
 bench-old: ## a cart that lived through 2,000 restarts against a fresh one, ROUNDS (1000, at most 2000) requests of each kind by turns (PostgreSQL, nginx)

@@ -42,7 +42,7 @@ func BenchmarkTwoRegions(b *testing.B) {
 		b.Cleanup(client.Close)
 		workers[i] = func(n uint64) loadgen.Outcome { return addInTwoRegions(client, carts[n%uint64(len(carts))], n) }
 	}
-	schedule := loadgen.Schedule{Stages: []loadgen.Stage{{From: 200, To: 200, For: 15 * time.Second}}, Poisson: true}
+	schedule := loadgen.Schedule{Stages: []loadgen.Stage{{From: 200, To: 200, For: *benchDuration}}, Poisson: true}
 	median := aim{what: "add with regions=2: median", unit: " ms"}
 	p99 := aim{what: "p99", unit: " ms", reach: 90}
 	late := aim{what: "the way late itself, p99", unit: " ms"}
