@@ -16,8 +16,9 @@ const installTimeout = 3 * time.Minute
 // the packages of the tests. Where it cannot, it skips the test.
 func install(t *testing.T) (chromium string) {
 	t.Helper()
+	browser := browser()
 	var missing []string
-	for program, in := range map[string]string{"chromium": "chromium", "node": "nodejs", "npm": "npm"} {
+	for program, in := range map[string]string{browser: browser, "node": "nodejs", "npm": "npm"} {
 		if _, err := exec.LookPath(program); err != nil {
 			missing = append(missing, in)
 		}
@@ -33,11 +34,23 @@ func install(t *testing.T) (chromium string) {
 	}
 	shell(t, "cd .. && { npm ls --silent >/dev/null ||"+
 		" npm ci --ignore-scripts --no-audit --no-fund --fetch-retries=1 --fetch-timeout=10000; }")
-	chromium, err := exec.LookPath("chromium")
+	chromium, err := exec.LookPath(browser)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return chromium
+}
+
+// browser names the program, and Debian's package, to test with. The headless shell takes half the time, as it makes no window
+// for a page; the whole Chromium serves where only that is installed.
+func browser() string {
+	const light, whole = "chromium-headless-shell", "chromium"
+	for _, program := range []string{light, whole} {
+		if _, err := exec.LookPath(program); err == nil {
+			return program
+		}
+	}
+	return light
 }
 
 // shell runs a command, and skips the test where it fails.
