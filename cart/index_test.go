@@ -17,9 +17,13 @@ import (
 func TestIndexesOfEqualCartsAreEqual(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
+	rounds := 60
+	if testing.Short() {
+		rounds = 10
+	}
 	synctest.Test(t, func(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		for range 60 {
+		for range rounds {
 			const carts = 4
 			var foreigners [carts]foreign
 			for i := range foreigners {

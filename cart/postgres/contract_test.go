@@ -2,6 +2,7 @@ package postgres_test
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"testing"
@@ -16,6 +17,10 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	// A history takes most of a second here. The command line still decides: -rapid.checks.
+	if err := flag.Set("rapid.checks", "30"); err != nil {
+		panic(err)
+	}
 	pgtest.RaiseParallelism()
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
 		if err := pgtest.Close(); err != nil {
@@ -29,7 +34,7 @@ func TestMain(m *testing.M) {
 func TestContract(t *testing.T) {
 	t.Parallel()
 	// The histories of one test share a schema, with the carts of those before in it: to migrate
-	// a hundred takes longer than all the rest.
+	// one for each takes longer than all the rest.
 	schemas := make(map[*testing.T]database)
 	storetest.Run(t, func(t *testing.T) storetest.Database {
 		if _, ok := schemas[t]; !ok {

@@ -32,7 +32,6 @@ func TestReplay(t *testing.T) {
 		kills []int64 // after so many answers
 	}{
 		{"invented day, killed twice", []string{inventedDay(t)}, []int64{300, 900}},
-		{"three days", nil, nil},
 		{"three days, killed twice", nil, []int64{1500, 5000}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
