@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // shared is the server of the test binary.
@@ -97,7 +98,8 @@ func Count(url, table string) (rows int, err error) {
 	return rows, errors.Join(err, conn.Close(ctx))
 }
 
-// Exec executes a statement on a connection of its own.
+// Exec executes a statement on a connection of its own. One that locks several tables, as TRUNCATE does, can end in a deadlock
+// with nodes at work; it is then rolled back, and tried again.
 func Exec(url, statement string, args ...any) error {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -105,6 +107,11 @@ func Exec(url, statement string, args ...any) error {
 	if err != nil {
 		return err
 	}
-	_, err = conn.Exec(ctx, statement, args...)
-	return errors.Join(err, conn.Close(ctx))
+	const deadlockDetected = "40P01"
+	for {
+		_, err = conn.Exec(ctx, statement, args...)
+		if refusal, ok := errors.AsType[*pgconn.PgError](err); !ok || refusal.Code != deadlockDetected {
+			return errors.Join(err, conn.Close(ctx))
+		}
+	}
 }
