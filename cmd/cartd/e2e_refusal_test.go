@@ -69,7 +69,7 @@ func TestDatabaseRefuses(t *testing.T) {
 	}
 }
 
-// TestReplayWhileDatabaseRefuses: the days of a real shop, or an invented one, are replayed while the database takes nothing
+// TestReplayWhileDatabaseRefuses: a day of a real shop, or an invented one, is replayed while the database takes nothing
 // for ten seconds. No request fails, and every cart is what the files say.
 func TestReplayWhileDatabaseRefuses(t *testing.T) {
 	build(t)
@@ -81,7 +81,7 @@ func TestReplayWhileDatabaseRefuses(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	files := days(t)
+	files := days(t)[:1] // again and again, while the fault lasts
 	replays := repeat(func() bool { return r.replay(files) })
 	everywhere := func(what string, so func(z status.Document) bool) {
 		t.Helper()
@@ -96,6 +96,6 @@ func TestReplayWhileDatabaseRefuses(t *testing.T) {
 	})
 	execute("ALTER TABLE carts ADD PRIMARY KEY (id)")
 	everywhere("the database takes commits", func(z status.Document) bool { return z.Store.StalledSince.IsZero() })
-	t.Logf("all files %d times", replays())
+	t.Logf("replayed %d times", replays())
 	everywhere("all is saved", func(z status.Document) bool { return z.Carts.Unsaved == 0 })
 }

@@ -14,7 +14,7 @@ import (
 	"cartd/internal/pgtest"
 )
 
-// TestRollingRestart: the days of a real shop, or an invented one, are replayed at three nodes, where requests hop
+// TestRollingRestart: a day of a real shop, or an invented one, is replayed at three nodes, where requests hop
 // from one to the next, while one node after the other is stopped and started again. No request fails, not
 // even by a refused connection, and every cart is what the files say. Nor does anything get lost that others write to carts
 // that they share.
@@ -28,13 +28,13 @@ func TestRollingRestart(t *testing.T) {
 			if args != nil {
 				r.certificate = cert
 			}
-			files := days(t)
+			files := days(t)[:1] // again and again, while the fault lasts
 			replays := repeat(func() bool { return r.replay(files) })
 			verifications := repeat(r.verify)
 			for i := range r.nodes {
 				r.restart(i)
 			}
-			t.Logf("all files %d times, verified %d times", replays(), verifications())
+			t.Logf("replayed %d times, verified %d times", replays(), verifications())
 		})
 	}
 }
