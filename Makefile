@@ -152,13 +152,13 @@ ledger-faults: ## kill a node at every statement of a sale and while it sends we
 handbook: ## do what the pages for operators say, as printed, with shoppers at work; ONLY=Backup/dump (bash, PostgreSQL)
 	@$(GO) test ./cmd/cartd -run '^TestHandbook$(ONLY)' -count=1 -v -parallel 12 -timeout 30m -handbook
 
-compat: ## compile a program that uses every name that the release exported, with its type (git history)
+compat: ## compile a program that uses every name that a release exported, with its type (git history)
 	@$(GO) test ./internal/released -count=1 -v -compat
 
-released: ## hold this build to the data and answers of the release in SHARED_DIR; .ci/accepted.txt has what may differ (git history, Python, PostgreSQL)
+released: ## hold this build to the data and answers of both releases in SHARED_DIR; .ci/accepted.txt has what may differ (git history, Python, PostgreSQL)
 	@SHARED_DIR='$(SHARED_DIR)' .ci/released
 
-upgrade: ## upgrade regions from the release and to a planted future one, and use an old cart; ONLY=Rolling or OldCart (git history, PostgreSQL, nginx)
+upgrade: ## upgrade regions from each release and to a planted future one, and use an old cart; ONLY=Rolling or OldCart (git history, PostgreSQL, nginx)
 	@$(GO) test ./cmd/cartd -run '^TestUpgrade$(ONLY)' -count=1 -v -timeout 30m -upgrade
 
 lint: ## run the linters of .golangci.yml

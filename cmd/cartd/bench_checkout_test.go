@@ -281,7 +281,7 @@ func measureWebhooks(b *testing.B, z *results) {
 func compareAdds(b *testing.B, z *results) {
 	today, _ := build(b)
 	var loads [2]load
-	for i, program := range []string{released.Program(b), today} {
+	for i, program := range []string{released.First.Program(b), today} {
 		p := launchCommand(b, exec.Command(program, append(listening(), "--database-url", pgtest.New(b))...))
 		loads[i] = load{tb: b, targets: targetsOf(p)}
 		loads[i].prepare(10_000)

@@ -135,7 +135,7 @@ func TestUpgradeOldCart(t *testing.T) {
 
 	// Of two nodes at least one owns the cart. A released one answers with a context that is too long for nginx, as it always did.
 	for i := range 2 {
-		c.install(i, released.Program(t))
+		c.install(i, released.First.Program(t))
 		c.waitsFor([]int{0, 1}[:i+1]...)
 		c.nginx = behindNginx(t, c.nodes[i+1:])
 		for range c.nodes[i+1:] {
@@ -154,6 +154,14 @@ func TestUpgradeOldCart(t *testing.T) {
 		c.install(i, todaysProgram(t))
 	}
 	c.waitsFor()
+	c.everywhere(c.old, time.Now().Add(time.Minute))
+	c.nginx = behindNginx(t, c.nodes)
+	light()
+
+	// The second release reads the checkpoints that this build wrote, and accepts contexts that name them.
+	for i := range 2 {
+		c.install(i, released.Second.Program(t))
+	}
 	c.everywhere(c.old, time.Now().Add(time.Minute))
 	c.nginx = behindNginx(t, c.nodes)
 	light()

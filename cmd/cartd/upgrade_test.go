@@ -17,6 +17,7 @@ import (
 
 	"cartd/cart"
 	"cartd/crdt"
+	"cartd/gossip"
 	"cartd/internal/pgtest"
 	"cartd/internal/released"
 )
@@ -39,9 +40,9 @@ func todaysProgram(t testing.TB) string {
 // mixedRegion is three nodes of any releases on a database. Two own each cart, and the third passes its requests on.
 type mixedRegion struct{ *cluster }
 
-func newMixedRegion(t testing.TB, url, program string) mixedRegion {
+func newMixedRegion(t testing.TB, url, program string, args ...string) mixedRegion {
 	t.Helper()
-	r := mixedRegion{&cluster{t: t, url: url, key: newKey(t), args: []string{"--replicas", "2", "--drain-time", "200ms"}}}
+	r := mixedRegion{&cluster{t: t, url: url, key: newKey(t), args: append([]string{"--replicas", "2", "--drain-time", "200ms"}, args...)}}
 	for range 3 {
 		r.nodes = append(r.nodes, r.launchProgram(program, freeAddress(t)))
 	}
@@ -130,24 +131,42 @@ func (p *process) insist(method, path, body string, headers ...string) (a answer
 
 const oneTee = `{"sku":"TEE-RED"}`
 
+// customerSupport says when login and checkout must work during an upgrade.
+type customerSupport int
+
+const (
+	afterUpgrade customerSupport = iota + 1 // once no old node is left
+	throughout                              // on old and new nodes, at every step
+)
+
 // TestUpgradeRolling: three nodes are upgraded one by one, one is put back and upgraded again, and shoppers write all along.
 func TestUpgradeRolling(t *testing.T) {
 	needUpgrades(t)
 	t.Parallel()
+	first, second := released.First, released.Second
 	for _, test := range []struct {
 		name            string
 		from, to        func(testing.TB) string
-		customers       bool // come with it
-		route, encoding bool // of the future are tried
+		sameWire        bool // both speak the same protocol version, so no node is outdated
+		customers       customerSupport
+		route, encoding bool // try the future release's new route and new encoding
 	}{
-		{"released to today", released.Program, todaysProgram, true, false, false},
-		{"released to future", released.Program, futureProgram, false, true, false}, // it replaces what it cannot decode
-		{"today to future", todaysProgram, futureProgram, false, true, true},
+		{name: "released to today", from: first.Program, to: todaysProgram, customers: afterUpgrade},
+		// The first release overwrites a row that it cannot decode, so it never meets the new encoding.
+		{name: "released to future", from: first.Program, to: futureProgram, route: true},
+		{name: "second release to today", from: second.Program, to: todaysProgram, sameWire: second.MaxWire == gossip.MaxWire, customers: throughout},
+		{name: "second release to future", from: second.Program, to: futureProgram, route: true, encoding: true},
+		{name: "today to future", from: todaysProgram, to: futureProgram, route: true, encoding: true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			from, to := test.from(t), test.to(t)
-			r := newMixedRegion(t, pgtest.New(t), from)
+			customerKey := []string{"--customer-key-file", newKey(t)}
+			var common []string
+			if test.customers == throughout {
+				common = customerKey
+			}
+			r := newMixedRegion(t, pgtest.New(t), from, common...)
 			s := sendShoppers(t, r.cluster)
 			var wrapped, encoded, refused []string
 			if test.route {
@@ -155,17 +174,26 @@ func TestUpgradeRolling(t *testing.T) {
 			}
 			newcomer := r.newcomer()
 			args := map[string][]string{from: r.args, to: r.args}
-			if test.customers {
-				args[to] = append([]string{"--customer-key-file", newKey(t)}, r.args...)
+			switch test.customers {
+			case afterUpgrade:
+				args[to] = slices.Concat(customerKey, r.args)
+			case throughout:
+				newcomer.try(nil) // the old release creates the customer's cart and the first sales
 			}
 			step := func(i int, program string, outdated ...int) {
 				t.Helper()
+				if test.sameWire {
+					outdated = nil
+				}
 				r.args = args[program]
 				r.install(i, program)
 				r.waitsFor(outdated...)
 				r.wrap(wrapped, outdated)
-				if test.customers {
+				switch test.customers {
+				case afterUpgrade:
 					newcomer.try(outdated)
+				case throughout:
+					newcomer.try(nil)
 				}
 				s.served()
 				if !test.encoding {

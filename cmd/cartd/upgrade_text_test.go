@@ -14,7 +14,7 @@ import (
 func TestUpgradeKeepsNewText(t *testing.T) {
 	needUpgrades(t)
 	t.Parallel()
-	old := released.Program(t)
+	old := released.First.Program(t)
 	r := newMixedRegion(t, pgtest.New(t), old)
 	r.install(0, todaysProgram(t))
 	text := "\u200fשלום\r\n\tIda\u0085"

@@ -28,7 +28,14 @@ func TestCompat(t *testing.T) {
 	if !*compat {
 		t.Skip("make compat runs it")
 	}
-	packages := importable(t, Sources(t))
+	for _, release := range All {
+		t.Run(release.Commit, func(t *testing.T) { checkExports(t, release) })
+	}
+}
+
+// checkExports compiles a program that uses every name that the release exported against the current packages.
+func checkExports(t *testing.T, release Release) {
+	packages := importable(t, release.Sources(t))
 	source := writeCaller(packages, mayGrow...)
 	source = strings.ReplaceAll(source, `"cartd/`, `"`+output(t, ".", "go", "list", "-m")+"/") // make module renames it
 	file := filepath.Join(t.TempDir(), "main.go")
@@ -36,7 +43,7 @@ func TestCompat(t *testing.T) {
 		t.Fatal(err)
 	}
 	output(t, ".", "go", "build", "-gcflags=-e", "-o", os.DevNull, file)
-	t.Logf("%d lines use %d packages of %s", strings.Count(source, "\n"), len(packages), Commit)
+	t.Logf("%d lines use %d packages of %s", strings.Count(source, "\n"), len(packages), release.Commit)
 }
 
 // importable returns the packages of a module that others can import.

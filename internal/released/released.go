@@ -1,5 +1,4 @@
-// Package released gives tests the last release of cartd, from the history of the repository. Its own tests hold today's
-// packages to what that release exported: make compat.
+// Package released builds the releases of cartd from the Git history, for tests that check compatibility with them.
 package released
 
 import (
@@ -11,33 +10,45 @@ import (
 	"testing"
 )
 
-// Commit is the one that was released.
-const Commit = "835a449"
+// Release is a released commit.
+type Release struct {
+	Commit  string
+	MaxWire int // the newest version of the replication protocol that it speaks
+}
 
-// Sources returns a folder with the released sources, or skips the test where the history lacks them.
-func Sources(tb testing.TB) string {
+var (
+	// First has guests' carts only.
+	First = Release{Commit: "835a449", MaxWire: 1}
+	// Second adds customers, checkout and webhooks.
+	Second = Release{Commit: "93647b8", MaxWire: 3}
+	// All lists the releases, oldest first.
+	All = []Release{First, Second}
+)
+
+// Sources returns a directory with the release's sources. It fails the test if the Git history lacks the commit.
+func (r Release) Sources(tb testing.TB) string {
 	tb.Helper()
-	return cached(tb, "src", func(dir string) {
-		if out, err := exec.Command("git", "cat-file", "-e", Commit+"^{commit}").CombinedOutput(); err != nil {
-			tb.Skipf("there is no history with the released commit %s (git fetch --unshallow): %v %s", Commit, err, out)
+	return r.cached(tb, "src", func(dir string) {
+		if out, err := exec.Command("git", "cat-file", "-e", r.Commit+"^{commit}").CombinedOutput(); err != nil {
+			tb.Fatalf("the Git history lacks the released commit %s; run git fetch --unshallow: %v %s", r.Commit, err, out)
 		}
 		root := output(tb, ".", "git", "rev-parse", "--show-toplevel")
-		output(tb, root, "git", "archive", "--prefix", "src/", "--output", filepath.Join(dir, "src.tar"), Commit)
+		output(tb, root, "git", "archive", "--prefix", "src/", "--output", filepath.Join(dir, "src.tar"), r.Commit)
 		output(tb, dir, "tar", "-xf", "src.tar")
 	})
 }
 
-// Program returns the path of the released cartd, or skips the test where it cannot be built for want of history.
-func Program(tb testing.TB) string {
+// Program returns the path of the release's cartd binary.
+func (r Release) Program(tb testing.TB) string {
 	tb.Helper()
-	return cached(tb, "cartd", func(dir string) {
-		output(tb, Sources(tb), "go", "build", "-buildvcs=false", "-o", dir, "./cmd/cartd")
+	return r.cached(tb, "cartd", func(dir string) {
+		output(tb, r.Sources(tb), "go", "build", "-buildvcs=false", "-o", dir, "./cmd/cartd")
 	})
 }
 
-// cached returns the path of a name in the cache, which make released uses, too. Where it is missing, create makes it in a
-// folder aside, so that nobody finds half of it.
-func cached(tb testing.TB, name string, create func(dir string)) string {
+// cached returns the path of name in the cache that make released also uses. If the entry is missing, create builds it in a
+// temporary directory, so that a concurrent test never sees a partial entry.
+func (r Release) cached(tb testing.TB, name string, create func(dir string)) string {
 	tb.Helper()
 	cache := os.Getenv("RELEASED_BIN")
 	if cache == "" {
@@ -47,7 +58,7 @@ func cached(tb testing.TB, name string, create func(dir string)) string {
 		}
 		cache = filepath.Join(user, "cartd-released")
 	}
-	path := filepath.Join(cache, Commit, name)
+	path := filepath.Join(cache, r.Commit, name)
 	if _, err := os.Stat(path); err == nil {
 		return path
 	}
