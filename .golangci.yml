@@ -33,7 +33,7 @@ linters:
             - "!$test"
           allow:
             - $gostd
-            - cartd/internal/pack$
+            - cartd/internal/base/pack$
             - github.com/vmihailenco/msgpack/v5
         crdt-test:
           list-mode: strict
@@ -41,7 +41,7 @@ linters:
             - ${config-path}/crdt/**_test.go
           allow:
             - $gostd
-            - cartd/internal/pack$
+            - cartd/internal/base/pack$
             - cartd/crdt
             - github.com/vmihailenco/msgpack/v5
             - go.uber.org/goleak
@@ -54,8 +54,8 @@ linters:
           allow:
             - $gostd
             - cartd/cart/rules$
-            - cartd/internal/offheap$
-            - cartd/internal/slots$
+            - cartd/internal/base/offheap$
+            - cartd/internal/base/slots$
             - cartd/crdt$
             - github.com/cespare/xxhash/v2
             - go.opentelemetry.io/otel/attribute
@@ -147,14 +147,14 @@ linters:
         pgtest:
           list-mode: strict
           files:
-            - ${config-path}/internal/pgtest/**
+            - ${config-path}/internal/testutil/pgtest/**
           allow:
             - $gostd
             - github.com/jackc/pgx/v5
         loadgen:
           list-mode: strict
           files:
-            - ${config-path}/internal/loadgen/**
+            - ${config-path}/internal/cartload/driver/**
             - "!$test"
           allow:
             - $gostd
@@ -163,7 +163,7 @@ linters:
         offheap:
           list-mode: strict
           files:
-            - ${config-path}/internal/offheap/**
+            - ${config-path}/internal/base/offheap/**
             - "!$test"
           allow:
             - $gostd
@@ -172,7 +172,7 @@ linters:
         pack:
           list-mode: strict
           files:
-            - ${config-path}/internal/pack/**
+            - ${config-path}/internal/base/pack/**
             - "!$test"
           allow:
             - $gostd
@@ -180,7 +180,7 @@ linters:
         program:
           list-mode: strict
           files:
-            - ${config-path}/internal/program/**
+            - ${config-path}/internal/base/program/**
             - "!$test"
           allow:
             - $gostd
@@ -189,7 +189,7 @@ linters:
         textfile:
           list-mode: strict
           files:
-            - ${config-path}/internal/textfile/**
+            - ${config-path}/internal/base/textfile/**
             - "!$test"
           allow:
             - $gostd
@@ -197,17 +197,17 @@ linters:
         products:
           list-mode: strict
           files:
-            - ${config-path}/internal/products/**
+            - ${config-path}/internal/catalog/**
             - "!$test"
           allow:
             - $gostd
             - cartd/cart/rules$
-            - cartd/internal/textfile$
+            - cartd/internal/base/textfile$
             - golang.org/x/text
         workload:
           list-mode: strict
           files:
-            - ${config-path}/internal/workload/**
+            - ${config-path}/internal/cartload/checker/**
             - "!$test"
           allow:
             - $gostd
@@ -223,7 +223,7 @@ linters:
             - cartd/cart$
             - cartd/cart/checkout$
             - cartd/cart/rules$
-            - cartd/internal/accept$
+            - cartd/internal/base/accept$
             - github.com/go-chi/chi/v5
             - github.com/go-chi/cors
             - github.com/klauspost/compress/flate
@@ -249,8 +249,8 @@ linters:
             - "!$test"
           allow:
             - $gostd
-            - cartd/internal/pack$
-            - cartd/internal/slots$
+            - cartd/internal/base/pack$
+            - cartd/internal/base/slots$
             - cartd/gossip
             - github.com/hashicorp/memberlist
             - github.com/vmihailenco/msgpack/v5
@@ -261,18 +261,18 @@ linters:
             - "!$test"
           allow:
             - $gostd
-            - cartd/internal/pack$
-            - cartd/internal/slots$
+            - cartd/internal/base/pack$
+            - cartd/internal/base/slots$
         gossip-test:
           list-mode: strict
           files:
             - ${config-path}/gossip/**_test.go
           allow:
             - $gostd
-            - cartd/internal/pack$
-            - cartd/internal/slots$
+            - cartd/internal/base/pack$
+            - cartd/internal/base/slots$
             - cartd/gossip
-            - cartd/internal/handbook$
+            - cartd/internal/testutil/handbook$
             - github.com/hashicorp/memberlist
             - github.com/vmihailenco/msgpack/v5
             - go.uber.org/goleak
@@ -296,17 +296,17 @@ linters:
             - cartd/cart/sqlite$
             - cartd/gossip$
             - cartd/gossip/replication$
-            - cartd/internal/fileutil$
-            - cartd/internal/identity$
+            - cartd/internal/base/fileutil$
+            - cartd/internal/jwtauth$
             - cartd/internal/keyfile$
-            - cartd/internal/loopback$
+            - cartd/internal/base/loopback$
             - cartd/internal/node/customerkey$
             - cartd/internal/node/edge$
             - cartd/internal/node/metrics$
             - cartd/internal/node/reload$
             - cartd/internal/node/tracing$
-            - cartd/internal/program$
-            - cartd/internal/status$
+            - cartd/internal/base/program$
+            - cartd/internal/ops/status$
             - cartd/internal/webhook$
             - cartd/web$
             - github.com/coreos/go-systemd/v22/daemon
@@ -316,7 +316,7 @@ linters:
         status:
           list-mode: strict
           files:
-            - ${config-path}/internal/status/**
+            - ${config-path}/internal/ops/status/**
             - "!$test"
           allow:
             - $gostd
@@ -332,8 +332,8 @@ linters:
             - $gostd
             - cartd/cart$
             - cartd/internal/node/edge$
-            - cartd/internal/program$
-            - cartd/internal/status$
+            - cartd/internal/base/program$
+            - cartd/internal/ops/status$
             - github.com/prometheus/client_golang
         tracing:
           list-mode: strict
@@ -342,7 +342,7 @@ linters:
             - "!$test"
           allow:
             - $gostd
-            - cartd/internal/program$
+            - cartd/internal/base/program$
             - github.com/go-logr/logr
             - go.opentelemetry.io/otel
         reload:
@@ -355,11 +355,11 @@ linters:
             - cartd/api$
             - cartd/cart$
             - cartd/gossip$
-            - cartd/internal/fileutil$
-            - cartd/internal/identity$
+            - cartd/internal/base/fileutil$
+            - cartd/internal/jwtauth$
             - cartd/internal/keyfile$
-            - cartd/internal/products$
-            - cartd/internal/status$
+            - cartd/internal/catalog$
+            - cartd/internal/ops/status$
             - cartd/internal/webhook$
         keyfile:
           list-mode: strict
@@ -371,23 +371,23 @@ linters:
             - cartd/api$
             - cartd/cart/rules$
             - cartd/gossip$
-            - cartd/internal/fileutil$
-            - cartd/internal/identity$
-            - cartd/internal/textfile$
+            - cartd/internal/base/fileutil$
+            - cartd/internal/jwtauth$
+            - cartd/internal/base/textfile$
             - cartd/internal/webhook$
         rotation:
           list-mode: strict
           files:
-            - ${config-path}/internal/rotation/**
+            - ${config-path}/internal/ops/rotation/**
             - "!$test"
           allow:
             - $gostd
             - cartd/gossip$
-            - cartd/internal/status$
+            - cartd/internal/ops/status$
         restore:
           list-mode: strict
           files:
-            - ${config-path}/internal/restore/**
+            - ${config-path}/internal/ops/restore/**
             - "!$test"
           allow:
             - $gostd
@@ -419,7 +419,7 @@ linters:
             - cartd/internal/demo
             - cartd/internal/keyfile$
             - cartd/internal/node$
-            - cartd/internal/workload$
+            - cartd/internal/cartload/checker$
             - cartd/web$
         demo-history:
           list-mode: strict
@@ -440,7 +440,7 @@ linters:
           allow:
             - $gostd
             - github.com/HdrHistogram/hdrhistogram-go
-            - cartd/internal/workload$
+            - cartd/internal/cartload/checker$
         demo-network:
           list-mode: strict
           files:
@@ -480,13 +480,13 @@ linters:
         identity:
           list-mode: strict
           files:
-            - ${config-path}/internal/identity/**
+            - ${config-path}/internal/jwtauth/**
             - "!$test"
           allow:
             - $gostd
             - cartd/cart/rules$
-            - cartd/internal/loopback$
-            - cartd/internal/textfile$
+            - cartd/internal/base/loopback$
+            - cartd/internal/base/textfile$
             - github.com/MicahParks/jwkset
             - github.com/MicahParks/keyfunc/v3
             - github.com/golang-jwt/jwt/v5
@@ -511,7 +511,7 @@ linters:
             - cartd/cart/rules$
             - cartd/gossip/replication$
             - cartd/internal/keyfile$
-            - cartd/internal/status$
+            - cartd/internal/ops/status$
         cartload:
           list-mode: strict
           files:
@@ -522,10 +522,10 @@ linters:
             - cartd/api$
             - cartd/cart/rules$
             - cartd/internal/cartload
-            - cartd/internal/loadgen$
-            - cartd/internal/program$
-            - cartd/internal/textfile$
-            - cartd/internal/workload$
+            - cartd/internal/cartload/driver$
+            - cartd/internal/base/program$
+            - cartd/internal/base/textfile$
+            - cartd/internal/cartload/checker$
             - github.com/HdrHistogram/hdrhistogram-go
             - github.com/prometheus/procfs
             - golang.org/x/net/http/httpguts
@@ -534,15 +534,15 @@ linters:
         manual:
           list-mode: strict
           files:
-            - ${config-path}/internal/manual/**
+            - ${config-path}/test/docs/**
             - "!$test"
           allow:
             - $gostd
-            - cartd/internal/program$
+            - cartd/internal/base/program$
         accept:
           list-mode: strict
           files:
-            - ${config-path}/internal/accept/**
+            - ${config-path}/internal/base/accept/**
             - "!$test"
           allow:
             - $gostd
@@ -553,7 +553,7 @@ linters:
             - "!$test"
           allow:
             - $gostd
-            - cartd/internal/accept$
+            - cartd/internal/base/accept$
         elsewhere:
           list-mode: strict
           files:
@@ -564,29 +564,29 @@ linters:
             - "!${config-path}/api/**"
             - "!${config-path}/gossip/**"
             - "!${config-path}/internal/demo/**"
-            - "!${config-path}/internal/loadgen/**"
+            - "!${config-path}/internal/cartload/driver/**"
             - "!${config-path}/internal/node/*.go"
-            - "!${config-path}/internal/status/**"
+            - "!${config-path}/internal/ops/status/**"
             - "!${config-path}/internal/node/metrics/**"
             - "!${config-path}/internal/node/tracing/**"
             - "!${config-path}/internal/node/reload/**"
             - "!${config-path}/internal/keyfile/**"
-            - "!${config-path}/internal/rotation/**"
-            - "!${config-path}/internal/restore/**"
-            - "!${config-path}/internal/identity/**"
+            - "!${config-path}/internal/ops/rotation/**"
+            - "!${config-path}/internal/ops/restore/**"
+            - "!${config-path}/internal/jwtauth/**"
             - "!${config-path}/internal/webhook/**"
             - "!${config-path}/internal/node/customerkey/**"
-            - "!${config-path}/internal/offheap/**"
+            - "!${config-path}/internal/base/offheap/**"
             - "!${config-path}/internal/cartload/**"
-            - "!${config-path}/internal/manual/**"
-            - "!${config-path}/internal/accept/**"
+            - "!${config-path}/test/docs/**"
+            - "!${config-path}/internal/base/accept/**"
             - "!${config-path}/web/**"
-            - "!${config-path}/internal/pack/**"
-            - "!${config-path}/internal/pgtest/**"
-            - "!${config-path}/internal/program/**"
-            - "!${config-path}/internal/products/**"
-            - "!${config-path}/internal/textfile/**"
-            - "!${config-path}/internal/workload/**"
+            - "!${config-path}/internal/base/pack/**"
+            - "!${config-path}/internal/testutil/pgtest/**"
+            - "!${config-path}/internal/base/program/**"
+            - "!${config-path}/internal/catalog/**"
+            - "!${config-path}/internal/base/textfile/**"
+            - "!${config-path}/internal/cartload/checker/**"
             - "!${config-path}/cmd/**"
           allow:
             - $gostd

@@ -127,17 +127,17 @@ soak: ## three nodes, 200 shoppers and a restart every minute, with lifetimes of
 	@$(GO) test ./cmd/cartd -run '^TestSoak$$' -count=1 -v -timeout 0 -soak.time $(DURATION) $(if $(STORE),-soak.store $(STORE)) $(if $(LEAK),-soak.leak)
 
 sim: ## simulate a region under SEEDS seeds, or under one, with its trace: SEED=17
-	@$(if $(SEED),SEED='$(SEED)',SEEDS='$(SEEDS)') $(GO) test ./internal/sim -run '^TestSimulation$$' -count=1 -v -timeout 2h
+	@$(if $(SEED),SEED='$(SEED)',SEEDS='$(SEEDS)') $(GO) test ./test/sim -run '^TestSimulation$$' -count=1 -v -timeout 2h
 
 chaos: DURATION ?= 15s
 chaos: ## regions of hosts under one fault after another, or NEMESIS=kill,loss, for DURATION (15s) each; CARTD= tries another build, or the sources in a folder (Linux, root)
-	@$(GO) test ./internal/chaos -run '^TestChaos$$' -count=1 -v -timeout 1h \
+	@$(GO) test ./test/chaos -run '^TestChaos$$' -count=1 -v -timeout 1h \
 		-chaos.nemesis '$(or $(NEMESIS),all)' -chaos.duration $(DURATION) $(if $(SEED),-chaos.seed $(SEED)) \
 		$(if $(CARTD),-chaos.cartd $(abspath $(CARTD)))
 
 chaos-region: ROUNDS = 20
 chaos-region: ## a region is destroyed while shoppers write with regions=2, ROUNDS (20) times (Linux, root)
-	@$(GO) test ./internal/chaos -run '^TestRegionDestroyed$$' -count=1 -v -timeout 1h -chaos.destructions $(ROUNDS) $(if $(SEED),-chaos.seed $(SEED))
+	@$(GO) test ./test/chaos -run '^TestRegionDestroyed$$' -count=1 -v -timeout 1h -chaos.destructions $(ROUNDS) $(if $(SEED),-chaos.seed $(SEED))
 
 logins: ROUNDS = 10
 logins: ## customers log in and are erased in regions that are cut off, and the merging node is killed at ROUNDS (10) moments (Linux, PostgreSQL)
@@ -153,7 +153,7 @@ handbook: ## do what the pages for operators say, as printed, with shoppers at w
 	@$(GO) test ./cmd/cartd -run '^TestHandbook$(ONLY)' -count=1 -v -parallel 12 -timeout 30m -handbook
 
 compat: ## compile a program that uses every name that a release exported, with its type (git history)
-	@$(GO) test ./internal/released -count=1 -v -compat
+	@$(GO) test ./internal/testutil/released -count=1 -v -compat
 
 released: ## hold this build to the data and answers of both releases in SHARED_DIR; .ci/accepted.txt has what may differ (git history, Python, PostgreSQL)
 	@SHARED_DIR='$(SHARED_DIR)' .ci/released

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"cartd/cart"
-	"cartd/internal/accept"
+	"cartd/internal/base/accept"
 )
 
 // scratch is what answering a request needs and the next one can use again.

@@ -19,7 +19,7 @@ import (
 	ledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/rules"
-	"cartd/internal/identity"
+	"cartd/internal/jwtauth"
 )
 
 const myCart = myCartRoute + "?currency=EUR"
@@ -29,7 +29,7 @@ type mall struct {
 	*shop
 	storefront, admin, spare []string // the headers of API keys
 	revokeSpare              func()
-	verifier                 *identity.Verifier
+	verifier                 *jwtauth.Verifier
 	ledger                   checkout.Ledger
 	passed                   atomic.Int64 // time that was skipped
 }
@@ -41,7 +41,7 @@ func openMall(t testing.TB, configure ...func(*Options, *cart.Options)) *mall {
 	m.revokeSpare = func() {
 		exchange(must(ParseKeys(KeyLine(keys[0], Storefront, "") + "\n" + KeyLine(keys[1], Admin, ""))))
 	}
-	m.verifier = identity.New(identity.Options{Issuer: "login", Audience: "cartd"})
+	m.verifier = jwtauth.New(jwtauth.Options{Issuer: "login", Audience: "cartd"})
 	m.trust(edJWK, rsaJWK("rsa"))
 	sales := must(ledger.Open(t.Context(), t.TempDir(), sqlledger.Options{}))
 	t.Cleanup(func() { _ = sales.Close() })
@@ -62,7 +62,7 @@ func (m *mall) pass(d time.Duration) { m.passed.Add(int64(d)) }
 
 // trust replaces the keys that tokens may be signed with.
 func (m *mall) trust(keys ...object) {
-	m.verifier.SetKeys(must(identity.ParseKeySet(must(json.Marshal(object{"keys": keys})))))
+	m.verifier.SetKeys(must(jwtauth.ParseKeySet(must(json.Marshal(object{"keys": keys})))))
 }
 
 // with returns another node, which has the same carts.

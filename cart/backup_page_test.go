@@ -3,7 +3,7 @@ package cart
 import (
 	"testing"
 
-	"cartd/internal/handbook"
+	"cartd/internal/testutil/handbook"
 )
 
 // TestTimesOfBackupPage: the times that docs/backup.md promises are those of the code.

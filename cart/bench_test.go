@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"cartd/crdt"
-	"cartd/internal/offheap"
+	"cartd/internal/base/offheap"
 )
 
 // nullStore takes everything at once and has nothing.

@@ -7,7 +7,7 @@ import (
 	"encoding/binary"
 
 	"cartd/crdt"
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 // Create makes a cart and returns its id, the token that opens it, and its durable state after

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"cartd/crdt"
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 const (

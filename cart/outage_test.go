@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 // unsavedOf returns the versions of what a Service says that the store lacks.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"cartd/crdt"
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 // Digests returns a digest of each slot: of two nodes, equal slots have equal digests.

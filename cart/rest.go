@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"cartd/crdt"
-	"cartd/internal/offheap"
+	"cartd/internal/base/offheap"
 )
 
 // A clean cart that nobody uses rests: all that is left of it is a string of bytes outside of the heap. It is still resident, and

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 func rests(s *Service, id ID) bool {

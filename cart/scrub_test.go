@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"cartd/internal/handbook"
+	"cartd/internal/testutil/handbook"
 )
 
 // scrubbed is a store that tells when it is scrubbed, and answers as it is told.

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"cartd/crdt"
-	"cartd/internal/offheap"
+	"cartd/internal/base/offheap"
 )
 
 // shard is a part of the carts. Who has its lock only tries for that of a resident; who has a

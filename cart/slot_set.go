@@ -3,7 +3,7 @@ package cart
 import (
 	"iter"
 
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 // slotsPerShard is how many slots the carts of a shard are in: a shard is the first eight bits of the id,

@@ -5,7 +5,7 @@ import (
 	"math"
 	"sync"
 
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 // This file is for a region with more nodes than a cart has owners. A node indexes the slots that it owns

@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 // slotsWhere returns the slots for which in holds.

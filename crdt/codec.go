@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"cartd/internal/pack"
+	"cartd/internal/base/pack"
 
 	"github.com/vmihailenco/msgpack/v5"
 )

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"unsafe"
 
-	"cartd/internal/pack"
+	"cartd/internal/base/pack"
 
 	"github.com/vmihailenco/msgpack/v5"
 	"github.com/vmihailenco/msgpack/v5/msgpcode"

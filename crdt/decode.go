@@ -3,7 +3,7 @@ package crdt
 import (
 	"slices"
 
-	"cartd/internal/pack"
+	"cartd/internal/base/pack"
 
 	"github.com/vmihailenco/msgpack/v5"
 )

@@ -3,7 +3,7 @@ package gossip
 import (
 	"testing"
 
-	"cartd/internal/handbook"
+	"cartd/internal/testutil/handbook"
 )
 
 // TestTimesOfRotationPage: the times that docs/rotation.md promises are those of the code.

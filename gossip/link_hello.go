@@ -7,7 +7,7 @@ import (
 	"io"
 
 	"cartd/gossip/replication"
-	"cartd/internal/pack"
+	"cartd/internal/base/pack"
 )
 
 // hello is what each side of a link says first, as a frame of its own.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"cartd/gossip/replication"
-	"cartd/internal/pack"
+	"cartd/internal/base/pack"
 
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"cartd/gossip/replication"
-	"cartd/internal/pack"
+	"cartd/internal/base/pack"
 )
 
 // The bytes that a field of a member has at most, so that the metadata of a member fit into the 512

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"cartd/gossip/replication"
-	"cartd/internal/pack"
+	"cartd/internal/base/pack"
 )
 
 // testMember returns a member that is as large as one can be.

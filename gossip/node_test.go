@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"cartd/gossip/replication"
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 
 	"github.com/hashicorp/memberlist"
 )

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"cartd/gossip/replication"
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 // Types that have moved to package replication, where they are documented.

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"cartd/internal/accept"
+	"cartd/internal/base/accept"
 )
 
 // Options tell the page where it is.

@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"cartd/cart"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // prompt is a Replicator whose peers hold everything at once.

@@ -20,7 +20,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/crdt"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // processor returns the processor time that this process has used, in user and kernel mode. The

@@ -13,7 +13,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/postgres"
 	"cartd/cart/storetest"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 func TestMain(m *testing.M) {

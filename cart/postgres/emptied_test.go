@@ -9,7 +9,7 @@ import (
 
 	"cartd/cart"
 	"cartd/crdt"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // living returns the first change of a cart that has not expired.

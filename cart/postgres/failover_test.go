@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"cartd/cart"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // wantNoWrites checks that a server that takes no writes is called that.

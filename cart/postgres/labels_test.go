@@ -12,7 +12,7 @@ import (
 	"cartd/cart/internal/stored"
 	"cartd/cart/rules"
 	"cartd/crdt"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // beforeLabels takes a table back to the first release.

@@ -11,7 +11,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/internal/stored"
 	"cartd/crdt"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // future is in an encoding of a later release.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"cartd/cart"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 var discard = slog.New(slog.DiscardHandler)

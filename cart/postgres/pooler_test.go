@@ -10,7 +10,7 @@ import (
 
 	"cartd/cart"
 	"cartd/crdt"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // poolers are PgBouncers that work as they are.

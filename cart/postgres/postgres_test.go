@@ -17,7 +17,7 @@ import (
 
 	"cartd/cart"
 	"cartd/crdt"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 var background = context.Background()

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"cartd/cart"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 func TestReplication(t *testing.T) {

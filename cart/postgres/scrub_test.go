@@ -8,7 +8,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/crdt"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // TestScrub: nothing of an erased cart stays in a fragment that came at the same time, nor in a damaged row, whether the

@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"cartd/cart"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // someCarts returns a change each of so many carts.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"cartd/cart"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // TestAfterAStall: a server that took so long that it was given one cart at a time gets what has piled up by few statements

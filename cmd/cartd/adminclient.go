@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 const (

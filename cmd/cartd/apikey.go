@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartd/api"
-	"cartd/internal/program"
+	"cartd/internal/base/program"
 )
 
 func apikeyCommand() *cobra.Command {

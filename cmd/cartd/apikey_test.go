@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/internal/filetest"
+	"cartd/internal/testutil/filetest"
 )
 
 // apikey runs cartd apikey.

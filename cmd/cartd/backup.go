@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartd/internal/restore"
+	"cartd/internal/ops/restore"
 )
 
 func backupCommand(environ []string) *cobra.Command {

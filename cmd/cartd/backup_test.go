@@ -18,7 +18,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/sqlite"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // cartd runs a command and returns its exit code and what it printed.

@@ -19,9 +19,9 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"cartd/internal/loadgen"
-	"cartd/internal/pgtest"
-	"cartd/internal/released"
+	"cartd/internal/cartload/driver"
+	"cartd/internal/testutil/pgtest"
+	"cartd/internal/testutil/released"
 )
 
 // BenchmarkCheckout measures one node whose carts and ledger are in PostgreSQL, with carts of five lines.
@@ -135,36 +135,36 @@ func newTill(b *testing.B, args ...string) *till {
 // stock makes the carts that are sold next.
 func (t *till) stock(n int) {
 	t.carts, t.contexts, t.checkouts = make([]string, n), make([]string, n), make([]string, n)
-	t.each(16, n, func(c *loadgen.Client, i int) error {
+	t.each(16, n, func(c *driver.Client, i int) error {
 		a, err := post(c, "/v1/carts", newCart)
 		t.carts[i], t.contexts[i] = cartID(a.Body), a.Header.Get("Cart-Context")
 		return failureOf(a, err)
 	})
 }
 
-func failureOf(a loadgen.Response, err error) error {
+func failureOf(a driver.Response, err error) error {
 	if err == nil && a.Status/100 != 2 {
 		return fmt.Errorf("%d %s", a.Status, a.Body)
 	}
 	return err
 }
 
-func (t *till) offer(c *loadgen.Client, i int) error {
-	a, err := c.Do(loadgen.Request{Method: "POST", Path: cartPath + t.carts[i] + "/checkout", Header: []loadgen.Field{
+func (t *till) offer(c *driver.Client, i int) error {
+	a, err := c.Do(driver.Request{Method: "POST", Path: cartPath + t.carts[i] + "/checkout", Header: []driver.Field{
 		{Name: "Cart-Context", Value: t.contexts[i]}, {Name: "Idempotency-Key", Value: rand.Text()},
 	}})
 	t.checkouts[i] = cartID(a.Body)
 	return failureOf(a, err)
 }
 
-func (t *till) complete(c *loadgen.Client, i int) error {
+func (t *till) complete(c *driver.Client, i int) error {
 	return failureOf(post(c, completion(t.checkouts[i]), fmt.Sprintf(`{"order_id":"order-%06d"}`, i)))
 }
 
 // sellAll returns the sales a second.
 func (t *till) sellAll() float64 {
 	began := time.Now()
-	t.each(16, len(t.carts), func(c *loadgen.Client, i int) error { return errors.Join(t.offer(c, i), t.complete(c, i)) })
+	t.each(16, len(t.carts), func(c *driver.Client, i int) error { return errors.Join(t.offer(c, i), t.complete(c, i)) })
 	return float64(len(t.carts)) / time.Since(began).Seconds()
 }
 
@@ -213,12 +213,12 @@ func measureSaleLatency(b *testing.B, z *results) {
 		{what: "completing at 50/s, p99", unit: " ms", reach: 30},
 	}
 	const sales = rate*seconds + 1
-	var workers []loadgen.Worker
+	var workers []driver.Worker
 	for i := range 16 {
 		c := t.dial(i)
 		defer c.Close()
-		workers = append(workers, func(n uint64) loadgen.Outcome {
-			o, request, cart := loadgen.Outcome{Kind: int(n % 2)}, t.complete, int(n/2)
+		workers = append(workers, func(n uint64) driver.Outcome {
+			o, request, cart := driver.Outcome{Kind: int(n % 2)}, t.complete, int(n/2)
 			if o.Kind == 0 {
 				request, cart = t.offer, cart+sales
 			}
@@ -231,9 +231,9 @@ func measureSaleLatency(b *testing.B, z *results) {
 	for range *benchRounds {
 		t.stock(2 * sales)
 		t.each(16, sales, t.offer)
-		r := loadgen.NewRecorder(2)
-		s := loadgen.Schedule{Stages: []loadgen.Stage{{From: 2 * rate, To: 2 * rate, For: seconds * time.Second}}}
-		err := loadgen.Open(b.Context(), workers, s.Arrivals(), math.MaxInt64, r)
+		r := driver.NewRecorder(2)
+		s := driver.Schedule{Stages: []driver.Stage{{From: 2 * rate, To: 2 * rate, For: seconds * time.Second}}}
+		err := driver.Open(b.Context(), workers, s.Arrivals(), math.MaxInt64, r)
 		tally := r.Take()
 		if err != nil || tally.Failed() > 0 {
 			b.Fatal(err, tally.Problems)

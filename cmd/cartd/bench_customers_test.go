@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"cartd/internal/loadgen"
-	"cartd/internal/pgtest"
+	"cartd/internal/cartload/driver"
+	"cartd/internal/testutil/pgtest"
 )
 
 const benchCustomers = 2000
@@ -32,8 +32,8 @@ var fiveAdds = strings.NewReplacer(`"currency":"EUR","line_items"`, `"operations
 
 func newClientele(b *testing.B, m *merchant, size int, node *process) *clientele {
 	c := &clientele{load{tb: b, targets: targetsOf(node)}, node, make([]string, size), make([]heldCart, size), make([]heldCart, size)}
-	c.each(16, size, func(client *loadgen.Client, i int) (err error) {
-		do := func(r loadgen.Request) (z answer) {
+	c.each(16, size, func(client *driver.Client, i int) (err error) {
+		do := func(r driver.Request) (z answer) {
 			body, failure := served(client, r)
 			err = cmp.Or(err, failure, json.Unmarshal(body, &z.cart))
 			return z
@@ -50,13 +50,13 @@ func newClientele(b *testing.B, m *merchant, size int, node *process) *clientele
 
 // cost makes a request for each customer, so many times, and returns the µs of processor that the node takes for one, until
 // it is saved.
-func (c *clientele) cost(times int, request func(customer int) loadgen.Request) float64 {
+func (c *clientele) cost(times int, request func(customer int) driver.Request) float64 {
 	used := func() float64 {
 		settle([]*process{c.node})
 		return cpuOf(c.tb, c.node.cmd.Process.Pid)
 	}
 	before, n := used(), times*len(c.own)
-	c.each(32, n, func(client *loadgen.Client, i int) error {
+	c.each(32, n, func(client *driver.Client, i int) error {
 		_, err := served(client, request(i%len(c.own)))
 		return err
 	})
@@ -65,10 +65,10 @@ func (c *clientele) cost(times int, request func(customer int) loadgen.Request) 
 
 // read is the cost of reading carts, which are unpacked then.
 func (c *clientele) read(times int, carts []heldCart) float64 {
-	return c.cost(times, func(i int) loadgen.Request { return requestAs(carts[i].as, "GET", carts[i].path(), "") })
+	return c.cost(times, func(i int) driver.Request { return requestAs(carts[i].as, "GET", carts[i].path(), "") })
 }
 
-func served(client *loadgen.Client, r loadgen.Request) (body []byte, err error) {
+func served(client *driver.Client, r driver.Request) (body []byte, err error) {
 	a, err := client.Do(r)
 	if err == nil && a.Status >= http.StatusMultipleChoices {
 		err = fmt.Errorf("%s %s: %s", r.Method, r.Path, a.Body)
@@ -76,10 +76,10 @@ func served(client *loadgen.Client, r loadgen.Request) (body []byte, err error) 
 	return a.Body, err
 }
 
-func requestAs(as []string, method, path, body string) loadgen.Request {
-	r := loadgen.Request{Method: method, Path: path, Body: body}
+func requestAs(as []string, method, path, body string) driver.Request {
+	r := driver.Request{Method: method, Path: path, Body: body}
 	for header := range slices.Chunk(as, 2) {
-		r.Header = append(r.Header, loadgen.Field{Name: header[0], Value: header[1]})
+		r.Header = append(r.Header, driver.Field{Name: header[0], Value: header[1]})
 	}
 	if body != "" {
 		r.Header = append(r.Header, ofJSON...)
@@ -123,11 +123,11 @@ func measureMerge(b *testing.B, z *results) {
 		c := newClientele(b, m, 2*benchCustomers, node)
 		c.read(1, c.own)
 		c.read(1, c.guests)
-		merged = append(merged, c.cost(1, func(i int) loadgen.Request { return requestAs(c.own[i].as, "POST", mergePath, c.guests[i].merging()) }))
+		merged = append(merged, c.cost(1, func(i int) driver.Request { return requestAs(c.own[i].as, "POST", mergePath, c.guests[i].merging()) }))
 
 		c = newClientele(b, m, 2*benchCustomers, node)
 		c.read(1, c.guests)
-		add := func(i int) loadgen.Request {
+		add := func(i int) driver.Request {
 			return requestAs(m.backEnd, "POST", c.guests[i].path()+addPath, adds[i%len(adds)])
 		}
 		single, ofMany = append(single, c.cost(1, add)), append(ofMany, c.cost(10, add))

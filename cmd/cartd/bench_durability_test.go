@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"cartd/internal/loadgen"
-	"cartd/internal/pgtest"
+	"cartd/internal/cartload/driver"
+	"cartd/internal/testutil/pgtest"
 )
 
 // BenchmarkTwoRegions measures adds with Cart-Durability: regions=2, from when they are due: 200 a second to 100 carts, at all
@@ -36,21 +36,21 @@ func BenchmarkTwoRegions(b *testing.B) {
 	for i := range carts {
 		carts[i] = eu[i%len(eu)].create(1)
 	}
-	workers := make([]loadgen.Worker, 60)
+	workers := make([]driver.Worker, 60)
 	for i := range workers {
-		client := loadgen.NewClient(&url.URL{Scheme: "http", Host: strings.TrimPrefix(eu[i%len(eu)].api, "http://")}, 5*time.Second)
+		client := driver.NewClient(&url.URL{Scheme: "http", Host: strings.TrimPrefix(eu[i%len(eu)].api, "http://")}, 5*time.Second)
 		b.Cleanup(client.Close)
-		workers[i] = func(n uint64) loadgen.Outcome { return addInTwoRegions(client, carts[n%uint64(len(carts))], n) }
+		workers[i] = func(n uint64) driver.Outcome { return addInTwoRegions(client, carts[n%uint64(len(carts))], n) }
 	}
-	schedule := loadgen.Schedule{Stages: []loadgen.Stage{{From: 200, To: 200, For: *benchDuration}}, Poisson: true}
+	schedule := driver.Schedule{Stages: []driver.Stage{{From: 200, To: 200, For: *benchDuration}}, Poisson: true}
 	median := aim{what: "add with regions=2: median", unit: " ms"}
 	p99 := aim{what: "p99", unit: " ms", reach: 90}
 	late := aim{what: "the way late itself, p99", unit: " ms"}
 	for range *benchRounds {
-		recorder := loadgen.NewRecorder(1)
+		recorder := driver.NewRecorder(1)
 		runtime.GC() // not when answers are waited for
 		way.take()   // what came before
-		err := loadgen.Open(b.Context(), workers, schedule.Arrivals(), 5*time.Second, recorder)
+		err := driver.Open(b.Context(), workers, schedule.Arrivals(), 5*time.Second, recorder)
 		tally := recorder.Take()
 		if err != nil || tally.Failed() > 0 {
 			b.Fatalf("%d of %d adds failed: %v, %v", tally.Failed(), tally.Requests(), tally.Problems, err)
@@ -62,20 +62,20 @@ func BenchmarkTwoRegions(b *testing.B) {
 	(&results{aims: []aim{median, p99, late}}).print()
 }
 
-func addInTwoRegions(client *loadgen.Client, cart string, n uint64) loadgen.Outcome {
-	a, err := client.Do(loadgen.Request{
+func addInTwoRegions(client *driver.Client, cart string, n uint64) driver.Outcome {
+	a, err := client.Do(driver.Request{
 		Method: "POST", Path: cart + "/line-items", Body: fmt.Sprintf(`{"sku":"SKU-%d","quantity":1}`, n%7),
-		Header: []loadgen.Field{
+		Header: []driver.Field{
 			{Name: "Content-Type", Value: "application/json"},
 			{Name: "Idempotency-Key", Value: rand.Text()},
 			{Name: "Cart-Durability", Value: "regions=2"},
 		},
 	})
 	if err != nil {
-		return loadgen.Outcome{Problem: err.Error()}
+		return driver.Outcome{Problem: err.Error()}
 	}
 	if reached := a.Header.Get("Cart-Durability"); !strings.HasSuffix(reached, "; regions=2") {
-		return loadgen.Outcome{Problem: fmt.Sprintf("%d, %q", a.Status, reached)}
+		return driver.Outcome{Problem: fmt.Sprintf("%d, %q", a.Status, reached)}
 	}
-	return loadgen.Outcome{}
+	return driver.Outcome{}
 }

@@ -22,8 +22,8 @@ import (
 
 	"cartd/api"
 	"cartd/cart"
-	"cartd/internal/filetest"
-	"cartd/internal/loadgen"
+	"cartd/internal/cartload/driver"
+	"cartd/internal/testutil/filetest"
 )
 
 // BenchmarkFlood tells what shoppers notice of clients that go to the limits of a node and beyond. Quiet and flooded times
@@ -43,7 +43,7 @@ func floodOfRequests(b *testing.B) {
 	p := launchCommand(b, exec.Command(cartd, "serve", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--data-dir", b.TempDir(),
 		"--rate-limit", strconv.Itoa(limit), "--rate-burst", strconv.Itoa(2*limit)))
 	shopper, flood := newCaller(b, p.api, "127.0.0.2", 1), newCaller(b, p.api, "127.0.0.3", 10)
-	refused := besideFlood(b, shopper, 0.9*limit, func(r *loadgen.Recorder) { flood.keep(10*limit, r) }).Kinds[tooMany]
+	refused := besideFlood(b, shopper, 0.9*limit, func(r *driver.Recorder) { flood.keep(10*limit, r) }).Kinds[tooMany]
 	b.ReportMetric(msAt(refused, 99), "refused-p99-ms")
 }
 
@@ -61,21 +61,21 @@ func floodOfUnreadAndCarts(b *testing.B) {
 	for i := range each {
 		each[i] = newCaller(b, p.api, fmt.Sprint("127.0.1.", i+1), 1)
 	}
-	shoppers := &caller{tb: b, workers: []loadgen.Worker{func(n uint64) loadgen.Outcome { return each[int(n)%len(each)].workers[0](n) }}}
+	shoppers := &caller{tb: b, workers: []driver.Worker{func(n uint64) driver.Outcome { return each[int(n)%len(each)].workers[0](n) }}}
 	client := clientAt(b, p.api, "127.0.2.1")
-	hoarder := &caller{tb: b, workers: []loadgen.Worker{func(uint64) loadgen.Outcome { return floodOutcome(post(client, "/v1/carts", body)) }}}
+	hoarder := &caller{tb: b, workers: []driver.Worker{func(uint64) driver.Outcome { return floodOutcome(post(client, "/v1/carts", body)) }}}
 	var held []net.Conn
-	deaf := &caller{tb: b, workers: []loadgen.Worker{func(uint64) loadgen.Outcome {
+	deaf := &caller{tb: b, workers: []driver.Worker{func(uint64) driver.Outcome {
 		conn, err := neverRead(dialerAt("127.0.3.1"), strings.TrimPrefix(p.api, "https://"))
 		if err != nil {
-			return loadgen.Outcome{Problem: err.Error()}
+			return driver.Outcome{Problem: err.Error()}
 		}
 		held = append(held, conn)
-		return loadgen.Outcome{}
+		return driver.Outcome{}
 	}}}
 
 	before, unread := p.memory("VmRSS"), 0.0
-	besideFlood(b, shoppers, 0.9*defaultRate*float64(len(each)), func(r *loadgen.Recorder) {
+	besideFlood(b, shoppers, 0.9*defaultRate*float64(len(each)), func(r *driver.Recorder) {
 		var other sync.WaitGroup
 		other.Go(func() { hoarder.keep(defaultRate, r) })
 		deaf.keep(10, r)
@@ -122,11 +122,11 @@ func heavyCart() string {
 }
 
 // besideFlood reports the latencies of shoppers without and with a flood, and returns what became of that.
-func besideFlood(b *testing.B, shoppers *caller, rate float64, flood func(*loadgen.Recorder)) *loadgen.Tally {
-	alone, beside, beyond := loadgen.NewRecorder(2), loadgen.NewRecorder(2), loadgen.NewRecorder(2)
+func besideFlood(b *testing.B, shoppers *caller, rate float64, flood func(*driver.Recorder)) *driver.Tally {
+	alone, beside, beyond := driver.NewRecorder(2), driver.NewRecorder(2), driver.NewRecorder(2)
 	// A disk that still writes the program out would spoil the first quiet time, and flatter the ratio.
 	syscall.Sync()
-	shoppers.keep(rate, loadgen.NewRecorder(2))
+	shoppers.keep(rate, driver.NewRecorder(2))
 	for b.Loop() {
 		for range *benchRounds {
 			shoppers.keep(rate, alone)
@@ -143,7 +143,7 @@ func besideFlood(b *testing.B, shoppers *caller, rate float64, flood func(*loadg
 	if flooding.Kinds[tooMany].TotalCount() == 0 {
 		b.Error("nothing of the flood was refused")
 	}
-	for _, t := range []*loadgen.Tally{quiet, flooded, flooding} {
+	for _, t := range []*driver.Tally{quiet, flooded, flooding} {
 		if t.Failed() > 0 {
 			b.Errorf("%d requests failed: %v", t.Failed(), t.Problems)
 		}
@@ -171,8 +171,8 @@ const (
 type caller struct {
 	tb      testing.TB
 	path    string
-	header  []loadgen.Field
-	workers []loadgen.Worker
+	header  []driver.Field
+	workers []driver.Worker
 }
 
 func dialerAt(address string) *net.Dialer {
@@ -180,9 +180,9 @@ func dialerAt(address string) *net.Dialer {
 }
 
 // clientAt returns a client that comes from an address, and takes any certificate.
-func clientAt(tb testing.TB, target, address string) *loadgen.Client {
+func clientAt(tb testing.TB, target, address string) *driver.Client {
 	scheme, host, _ := strings.Cut(target, "://")
-	client := loadgen.NewClient(&url.URL{Scheme: "http", Host: host}, time.Minute)
+	client := driver.NewClient(&url.URL{Scheme: "http", Host: host}, time.Minute)
 	client.Dial = dialerAt(address).DialContext
 	if scheme == "https" {
 		client.Dial = (&tls.Dialer{NetDialer: dialerAt(address), Config: &tls.Config{InsecureSkipVerify: true}}).DialContext
@@ -199,12 +199,12 @@ func newCaller(tb testing.TB, target, address string, connections int) *caller {
 		if c.path == "" {
 			c.create(client)
 		}
-		c.workers = append(c.workers, func(n uint64) loadgen.Outcome { return c.call(client, n) })
+		c.workers = append(c.workers, func(n uint64) driver.Outcome { return c.call(client, n) })
 	}
 	return c
 }
 
-func (c *caller) create(client *loadgen.Client) {
+func (c *caller) create(client *driver.Client) {
 	c.tb.Helper()
 	answer, err := post(client, "/v1/carts", `{"currency":"EUR","line_items":[{"sku":"TEE-RED"}]}`)
 	var created api.CreatedCart
@@ -212,37 +212,37 @@ func (c *caller) create(client *loadgen.Client) {
 		c.tb.Fatalf("create: %v, %d %s", err, answer.Status, answer.Body)
 	}
 	c.path = cartPath + created.ID
-	c.header = []loadgen.Field{ofJSON[0], {Name: "Cart-Token", Value: created.Token}}
+	c.header = []driver.Field{ofJSON[0], {Name: "Cart-Token", Value: created.Token}}
 }
 
 // keep has the workers send at a constant rate.
-func (c *caller) keep(rate float64, r *loadgen.Recorder) {
-	load := loadgen.Schedule{Stages: []loadgen.Stage{{From: rate, To: rate, For: *benchDuration}}}
-	if err := loadgen.Open(c.tb.Context(), c.workers, load.Arrivals(), math.MaxInt64, r); err != nil {
+func (c *caller) keep(rate float64, r *driver.Recorder) {
+	load := driver.Schedule{Stages: []driver.Stage{{From: rate, To: rate, For: *benchDuration}}}
+	if err := driver.Open(c.tb.Context(), c.workers, load.Arrivals(), math.MaxInt64, r); err != nil {
 		c.tb.Error(err)
 	}
 }
 
 // call reads and adds by turns.
-func (c *caller) call(client *loadgen.Client, n uint64) loadgen.Outcome {
-	request := loadgen.Request{Method: "GET", Path: c.path, Header: c.header}
+func (c *caller) call(client *driver.Client, n uint64) driver.Outcome {
+	request := driver.Request{Method: "GET", Path: c.path, Header: c.header}
 	if n%2 == 0 {
 		body := fmt.Sprintf(`{"sku":"TEE-%d"}`, n/2%11) // one line takes only 2,000 adds
-		request = loadgen.Request{Method: "POST", Path: c.path + addPath, Header: c.header, Body: body}
+		request = driver.Request{Method: "POST", Path: c.path + addPath, Header: c.header, Body: body}
 	}
 	return floodOutcome(client.Do(request))
 }
 
-func floodOutcome(answer loadgen.Response, err error) loadgen.Outcome {
+func floodOutcome(answer driver.Response, err error) driver.Outcome {
 	switch {
 	case err != nil:
-		return loadgen.Outcome{Problem: err.Error()}
+		return driver.Outcome{Problem: err.Error()}
 	case answer.Status == http.StatusOK, answer.Status == http.StatusCreated:
-		return loadgen.Outcome{Kind: heeded}
+		return driver.Outcome{Kind: heeded}
 	case answer.Status == http.StatusTooManyRequests:
-		return loadgen.Outcome{Kind: tooMany}
+		return driver.Outcome{Kind: tooMany}
 	}
-	return loadgen.Outcome{Problem: strconv.Itoa(answer.Status)}
+	return driver.Outcome{Problem: strconv.Itoa(answer.Status)}
 }
 
 // unreadPerNetwork is how much of its answers one network may leave unread, by docs/deployment.md.

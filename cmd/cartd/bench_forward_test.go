@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"cartd/gossip"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // BenchmarkForward compares a request at an owner of its cart with one at a node that passes it on: processor time

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"cartd/gossip"
-	"cartd/internal/loadgen"
+	"cartd/internal/cartload/driver"
 )
 
 const (
@@ -112,7 +112,7 @@ func (g *growth) settle() {
 func (g *growth) create(carts int) {
 	g.tb.Helper()
 	g.carts = make([]string, carts)
-	g.each(1, carts, func(c *loadgen.Client, i int) error {
+	g.each(1, carts, func(c *driver.Client, i int) error {
 		id, err := createCart(c)
 		g.carts[i] = id
 		return err

@@ -17,7 +17,7 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
-	"cartd/internal/loadgen"
+	"cartd/internal/cartload/driver"
 )
 
 // load is what sends requests to nodes.
@@ -27,19 +27,19 @@ type load struct {
 	carts   []string // ids
 }
 
-func (l *load) dial(i int) *loadgen.Client {
-	return loadgen.NewClient(&url.URL{Scheme: "http", Host: l.targets[i%len(l.targets)]}, time.Minute)
+func (l *load) dial(i int) *driver.Client {
+	return driver.NewClient(&url.URL{Scheme: "http", Host: l.targets[i%len(l.targets)]}, time.Minute)
 }
 
-var ofJSON = []loadgen.Field{{Name: "Content-Type", Value: "application/json"}}
+var ofJSON = []driver.Field{{Name: "Content-Type", Value: "application/json"}}
 
 // post sends a body in JSON.
-func post(c *loadgen.Client, path, body string) (loadgen.Response, error) {
-	return c.Do(loadgen.Request{Method: "POST", Path: path, Header: ofJSON, Body: body})
+func post(c *driver.Client, path, body string) (driver.Response, error) {
+	return c.Do(driver.Request{Method: "POST", Path: path, Header: ofJSON, Body: body})
 }
 
-func get(c *loadgen.Client, path string) (loadgen.Response, error) {
-	return c.Do(loadgen.Request{Method: "GET", Path: path})
+func get(c *driver.Client, path string) (driver.Response, error) {
+	return c.Do(driver.Request{Method: "GET", Path: path})
 }
 
 const (
@@ -61,7 +61,7 @@ var adds = func() (z []string) {
 func (l *load) prepare(carts int) {
 	l.tb.Helper()
 	l.carts = make([]string, carts)
-	l.each(16, carts, func(c *loadgen.Client, i int) error {
+	l.each(16, carts, func(c *driver.Client, i int) error {
 		id, err := createCart(c)
 		l.carts[i] = id
 		return err
@@ -72,7 +72,7 @@ func (l *load) prepare(carts int) {
 // use has each node read all carts, which then has them unpacked in memory.
 func (l *load) use() {
 	l.tb.Helper()
-	l.each(16, len(l.carts)*len(l.targets), func(c *loadgen.Client, i int) error {
+	l.each(16, len(l.carts)*len(l.targets), func(c *driver.Client, i int) error {
 		a, err := readCart(c, l.carts[i/len(l.targets)], 0)
 		if err == nil && a.Status != 200 {
 			err = fmt.Errorf("read: %d %s", a.Status, a.Body)
@@ -91,7 +91,7 @@ var newCart = func() string {
 }()
 
 // createCart creates a cart of five lines and returns its id.
-func createCart(c *loadgen.Client) (id string, err error) {
+func createCart(c *driver.Client) (id string, err error) {
 	a, err := post(c, "/v1/carts", newCart)
 	if err == nil && a.Status != 201 {
 		err = fmt.Errorf("create: %d %s", a.Status, a.Body)
@@ -107,7 +107,7 @@ func cartID(created []byte) string {
 }
 
 // each calls f for 0 to n-1, over so many connections with every node by turns: number i with node i, and so on.
-func (l *load) each(connections, n int, f func(c *loadgen.Client, i int) error) {
+func (l *load) each(connections, n int, f func(c *driver.Client, i int) error) {
 	l.tb.Helper()
 	workers := connections * len(l.targets)
 	var working sync.WaitGroup
@@ -128,21 +128,21 @@ func (l *load) each(connections, n int, f func(c *loadgen.Client, i int) error) 
 }
 
 // call is a request that is measured, for a line of a cart of five.
-type call func(c *loadgen.Client, cart string, line int) (loadgen.Response, error)
+type call func(c *driver.Client, cart string, line int) (driver.Response, error)
 
-func readCart(c *loadgen.Client, cart string, _ int) (loadgen.Response, error) {
+func readCart(c *driver.Client, cart string, _ int) (driver.Response, error) {
 	return get(c, cartPath+cart)
 }
 
-func addToCart(c *loadgen.Client, cart string, line int) (loadgen.Response, error) {
+func addToCart(c *driver.Client, cart string, line int) (driver.Response, error) {
 	return post(c, cartPath+cart+addPath, adds[line])
 }
 
 // addOnce is addToCart as a shop sends it, with a key under which a retry counts once. What a node passes on without one gets
 // one.
-func addOnce(c *loadgen.Client, cart string, line int) (loadgen.Response, error) {
-	key := loadgen.Field{Name: "Idempotency-Key", Value: crand.Text()}
-	return c.Do(loadgen.Request{Method: "POST", Path: cartPath + cart + addPath, Header: append([]loadgen.Field{key}, ofJSON...), Body: adds[line]})
+func addOnce(c *driver.Client, cart string, line int) (driver.Response, error) {
+	key := driver.Field{Name: "Idempotency-Key", Value: crand.Text()}
+	return c.Do(driver.Request{Method: "POST", Path: cartPath + cart + addPath, Header: append([]driver.Field{key}, ofJSON...), Body: adds[line]})
 }
 
 // What acknowledged a write.
@@ -161,29 +161,29 @@ type outcome struct {
 }
 
 // run has so many connections send requests for random carts, and tells what became of that.
-func (l *load) run(do call, connections int, work func([]loadgen.Worker, *loadgen.Recorder) error) *outcome {
+func (l *load) run(do call, connections int, work func([]driver.Worker, *driver.Recorder) error) *outcome {
 	l.tb.Helper()
-	var workers []loadgen.Worker
+	var workers []driver.Worker
 	for i := range connections {
 		c := l.dial(i)
 		defer c.Close()
 		if _, err := readCart(c, l.carts[0], 0); err != nil { // a connection takes longer than a request
 			l.tb.Fatal(err)
 		}
-		workers = append(workers, func(uint64) loadgen.Outcome {
+		workers = append(workers, func(uint64) driver.Outcome {
 			a, err := do(c, l.carts[rand.IntN(len(l.carts))], rand.IntN(len(adds)))
 			switch {
 			case err != nil:
-				return loadgen.Outcome{Problem: err.Error()}
+				return driver.Outcome{Problem: err.Error()}
 			case a.Status != 200:
-				return loadgen.Outcome{Problem: fmt.Sprintf("%d %s", a.Status, a.Body)}
+				return driver.Outcome{Problem: fmt.Sprintf("%d %s", a.Status, a.Body)}
 			case strings.HasPrefix(a.Header.Get("Cart-Durability"), "peers="):
-				return loadgen.Outcome{Kind: byPeers}
+				return driver.Outcome{Kind: byPeers}
 			}
-			return loadgen.Outcome{Kind: byDatabase}
+			return driver.Outcome{Kind: byDatabase}
 		})
 	}
-	r := loadgen.NewRecorder(acknowledgers)
+	r := driver.NewRecorder(acknowledgers)
 	runtime.GC() // not when answers are waited for
 	began := time.Now()
 	if err := work(workers, r); err != nil {
@@ -199,16 +199,16 @@ func (l *load) run(do call, connections int, work func([]loadgen.Worker, *loadge
 // closed sends requests as fast as answers come, over 32 connections.
 func (l *load) closed(do call, d time.Duration) *outcome {
 	l.tb.Helper()
-	return l.run(do, 32, func(workers []loadgen.Worker, r *loadgen.Recorder) error {
-		return loadgen.Closed(l.tb.Context(), workers, d, r)
+	return l.run(do, 32, func(workers []driver.Worker, r *driver.Recorder) error {
+		return driver.Closed(l.tb.Context(), workers, d, r)
 	})
 }
 
 // open sends requests at a constant rate, whatever the answers do: there are as many connections as it takes.
 func (l *load) open(do call, rate float64, d time.Duration) *outcome {
 	l.tb.Helper()
-	return l.run(do, 128, func(workers []loadgen.Worker, r *loadgen.Recorder) error {
-		s := loadgen.Schedule{Stages: []loadgen.Stage{{From: rate, To: rate, For: d}}}
-		return loadgen.Open(l.tb.Context(), workers, s.Arrivals(), math.MaxInt64, r)
+	return l.run(do, 128, func(workers []driver.Worker, r *driver.Recorder) error {
+		s := driver.Schedule{Stages: []driver.Stage{{From: rate, To: rate, For: d}}}
+		return driver.Open(l.tb.Context(), workers, s.Arrivals(), math.MaxInt64, r)
 	})
 }

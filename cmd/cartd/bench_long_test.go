@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/internal/loadgen"
+	"cartd/internal/cartload/driver"
 )
 
 // BenchmarkLongCarts compares the processor time of adds to carts of 1,000 lines with that of the same adds to carts of five, at
@@ -60,7 +60,7 @@ func (w wayToAdd) measure(b *testing.B, p *process, carts []string, lines int) f
 	const connections = 25 // a divisor of the carts, so each stays with one
 	l := &load{tb: b, targets: targetsOf(p)}
 	contexts := make([]string, len(carts))
-	l.each(connections, len(carts), func(c *loadgen.Client, i int) error {
+	l.each(connections, len(carts), func(c *driver.Client, i int) error {
 		a, err := readCart(c, carts[i], 0)
 		contexts[i] = strings.Clone(a.Header.Get("Cart-Context"))
 		return err
@@ -70,7 +70,7 @@ func (w wayToAdd) measure(b *testing.B, p *process, carts []string, lines int) f
 		n /= 5
 	}
 	before := cpuOf(b, p.cmd.Process.Pid)
-	l.each(connections, n, func(c *loadgen.Client, i int) (err error) {
+	l.each(connections, n, func(c *driver.Client, i int) (err error) {
 		cart, line := i%len(carts), (2*(i/len(carts)%5)+1)*lines/10
 		contexts[cart], err = w.add(c, carts[cart], contexts[cart], line)
 		return err
@@ -79,18 +79,18 @@ func (w wayToAdd) measure(b *testing.B, p *process, carts []string, lines int) f
 }
 
 // add adds a unit to a line, and returns the next context.
-func (w wayToAdd) add(c *loadgen.Client, cart, seen string, line int) (string, error) {
-	header := append([]loadgen.Field{{Name: "Cart-Context", Value: seen}}, ofJSON...)
+func (w wayToAdd) add(c *driver.Client, cart, seen string, line int) (string, error) {
+	header := append([]driver.Field{{Name: "Cart-Context", Value: seen}}, ofJSON...)
 	if w.minimal {
-		header = append(header, loadgen.Field{Name: "Prefer", Value: "return=minimal"})
+		header = append(header, driver.Field{Name: "Prefer", Value: "return=minimal"})
 	}
 	if w.keyed {
-		header = append(header, loadgen.Field{Name: "Idempotency-Key", Value: rand.Text()})
+		header = append(header, driver.Field{Name: "Idempotency-Key", Value: rand.Text()})
 	}
 	if w.gzip {
-		header = append(header, loadgen.Field{Name: "Accept-Encoding", Value: "gzip"})
+		header = append(header, driver.Field{Name: "Accept-Encoding", Value: "gzip"})
 	}
-	a, err := c.Do(loadgen.Request{Method: "POST", Path: cartPath + cart + addPath, Header: header, Body: fmt.Sprintf(`{"sku":"SKU-%04d"}`, line)})
+	a, err := c.Do(driver.Request{Method: "POST", Path: cartPath + cart + addPath, Header: header, Body: fmt.Sprintf(`{"sku":"SKU-%04d"}`, line)})
 	switch {
 	case err != nil:
 		return "", err

@@ -16,7 +16,7 @@ import (
 	"cartd/gossip"
 	"cartd/internal/demo/network"
 	"cartd/internal/node"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 const narrowRate = 250_000 // bytes a second

@@ -12,10 +12,10 @@ import (
 	"testing"
 
 	"cartd/api"
-	"cartd/internal/loadgen"
+	"cartd/internal/cartload/driver"
 )
 
-var checkPeers = flag.Bool("bench.peers", false, "test the services in internal/peers, which need Redis")
+var checkPeers = flag.Bool("bench.peers", false, "test the services in test/bench/baselines, which need Redis")
 
 func needPeers(t *testing.T) {
 	if !*checkPeers {
@@ -60,7 +60,7 @@ func shopAt(t *testing.T, p *process, unknown string) (answers []string) {
 		ask("POST", cartPath+id+addPath, add)
 	}
 	l := &load{tb: t, targets: targetsOf(p)}
-	l.each(16, 200, func(c *loadgen.Client, i int) error {
+	l.each(16, 200, func(c *driver.Client, i int) error {
 		_, err := addToCart(c, id, i%len(adds))
 		return err
 	})

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"cartd/internal/loadgen"
-	"cartd/internal/pgtest"
+	"cartd/internal/cartload/driver"
+	"cartd/internal/testutil/pgtest"
 )
 
 const (
@@ -104,7 +104,7 @@ func (p *probe) run(end time.Time) error {
 	here, there := p.load.dial(p.i), p.other.dial(p.i)
 	defer here.Close()
 	defer there.Close()
-	loadgen.Sleep(time.Duration(p.i) * probeInterval) // so that they take turns
+	driver.Sleep(time.Duration(p.i) * probeInterval) // so that they take turns
 	a, err := post(here, "/v1/carts", `{"currency":"EUR"}`)
 	if err != nil || a.Status != 201 {
 		return fmt.Errorf("create: %d %s: %w", a.Status, a.Body, err)
@@ -121,7 +121,7 @@ func (p *probe) run(end time.Time) error {
 			return fmt.Errorf("add: %d %s: %w", a.Status, a.Body, err)
 		}
 		done := time.Now()
-		loadgen.Sleep(oneWay - 5*time.Millisecond) // it cannot be there yet, and looking takes what the nodes need
+		driver.Sleep(oneWay - 5*time.Millisecond) // it cannot be there yet, and looking takes what the nodes need
 		if err := p.await(there, id, units, done.Add(probeTimeout)); err != nil {
 			return err
 		}
@@ -133,7 +133,7 @@ func (p *probe) run(end time.Time) error {
 }
 
 // await returns when the other region shows so many units.
-func (p *probe) await(there *loadgen.Client, id string, units int, deadline time.Time) error {
+func (p *probe) await(there *driver.Client, id string, units int, deadline time.Time) error {
 	want := []byte(`"total_quantity":` + strconv.Itoa(units) + ",")
 	for time.Now().Before(deadline) {
 		a, err := get(there, cartPath+id)
@@ -143,7 +143,7 @@ func (p *probe) await(there *loadgen.Client, id string, units int, deadline time
 		if a.Status == 200 && bytes.Contains(a.Body, want) {
 			return nil
 		}
-		loadgen.Sleep(probePause)
+		driver.Sleep(probePause)
 	}
 	return fmt.Errorf("the other region does not show %d units of %s within %v", units, id, probeTimeout)
 }
@@ -256,7 +256,7 @@ func (d *delayed) pipe(to, from net.Conn) {
 	}()
 	for c := range way {
 		for left := time.Until(c.due); left > 0; left = time.Until(c.due) {
-			loadgen.Sleep(left)
+			driver.Sleep(left)
 		}
 		d.late.add(time.Since(c.due))
 		if _, err := to.Write(c.b); err != nil {

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"testing"
 
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // setup is something that the benchmarks send requests to.
@@ -69,13 +69,13 @@ func startThreeNodes(tb testing.TB) system {
 
 var buildPeers = sync.OnceValues(func() (string, error) {
 	path := filepath.Join(binaries.dir, "peers")
-	if out, err := exec.Command("go", "build", "-C", "../../internal/peers", "-o", path).CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-C", "../../test/bench/baselines", "-o", path).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build: %w\n%s", err, out)
 	}
 	return path, nil
 })
 
-// startPeer starts one of the services in internal/peers.
+// startPeer starts one of the services in test/bench/baselines.
 func startPeer(tb testing.TB, args ...string) *process {
 	tb.Helper()
 	path, err := buildPeers()

@@ -22,7 +22,7 @@ import (
 
 	"cartd/cart"
 	"cartd/crdt"
-	"cartd/internal/loadgen"
+	"cartd/internal/cartload/driver"
 )
 
 var benchResting = flag.Int("bench.carts", 1_000_000, "carts at the larger node of BenchmarkSize")
@@ -81,7 +81,7 @@ func startFilled(b *testing.B, carts int) *filled {
 	await(b, "the node is ready", func() bool { return n.readyStatus() == http.StatusOK })
 	n.ready = time.Since(began)
 	n.shoppers = &load{tb: b, targets: targetsOf(n.process)}
-	n.shoppers.each(16, carts, func(c *loadgen.Client, i int) error {
+	n.shoppers.each(16, carts, func(c *driver.Client, i int) error {
 		_, err := readCart(c, ids[i], 0)
 		return err
 	})

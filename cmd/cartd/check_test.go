@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartd/internal/filetest"
+	"cartd/internal/testutil/filetest"
 )
 
 func TestCheckRefusesWhatServeDoes(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"cartd/cart/spill"
 	"cartd/crdt"
 	"cartd/internal/node"
-	"cartd/internal/pgtest"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
+	"cartd/internal/testutil/pgtest"
 )
 
 // findsThat reports whether a node has a finding with these words.

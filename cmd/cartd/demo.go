@@ -16,8 +16,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"cartd/internal/base/program"
 	"cartd/internal/demo"
-	"cartd/internal/program"
 	"cartd/web"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"cartd/internal/base/loopback"
 	"cartd/internal/demo"
-	"cartd/internal/loopback"
 )
 
 // demoConfig is the settings of a demonstration.

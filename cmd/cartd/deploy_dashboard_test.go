@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"cartd/internal/node/metrics"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // panelQuery is what a panel or a variable of deploy/grafana/cartd.json asks Prometheus, and how it names the results.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"cartd/api"
-	"cartd/internal/filetest"
+	"cartd/internal/testutil/filetest"
 )
 
 // supervised is a node, and the socket at which the test plays systemd.

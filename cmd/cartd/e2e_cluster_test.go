@@ -17,9 +17,9 @@ import (
 	"time"
 
 	"cartd/gossip"
-	"cartd/internal/pgtest"
-	"cartd/internal/status"
-	"cartd/internal/workload"
+	"cartd/internal/cartload/checker"
+	"cartd/internal/ops/status"
+	"cartd/internal/testutil/pgtest"
 )
 
 var clusterSeed = flag.Uint64("cluster.seed", 0, "seed of the clients of TestCluster; 0 draws one")
@@ -174,12 +174,12 @@ func same(a, b answer) bool {
 }
 
 // startWorkload sends clients to the nodes, wherever these are.
-func startWorkload(c *cluster, o workload.Options) *workload.Run {
+func startWorkload(c *cluster, o checker.Options) *checker.Run {
 	c.t.Helper()
 	for i := range c.nodes {
-		o.Nodes = append(o.Nodes, workload.Node{Name: fmt.Sprint("node ", i), API: func() string { return c.node(i).api }})
+		o.Nodes = append(o.Nodes, checker.Node{Name: fmt.Sprint("node ", i), API: func() string { return c.node(i).api }})
 	}
-	r, err := workload.Start(c.t.Context(), o)
+	r, err := checker.Start(c.t.Context(), o)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -200,7 +200,7 @@ func TestCluster(t *testing.T) {
 	t.Logf("-cluster.seed=%d", seed)
 	server := pgtest.Start(t)
 	c := newCluster(t, 3, server.URL)
-	r := startWorkload(c, workload.Options{Carts: 36, Clients: 12, Rest: 12 * time.Millisecond, Seed: seed})
+	r := startWorkload(c, checker.Options{Carts: 36, Clients: 12, Rest: 12 * time.Millisecond, Seed: seed})
 	// more returns when so many more operations were acknowledged and reads answered, and so much time is over.
 	more := func(what string, operations, reads int64, least time.Duration) {
 		t.Helper()
@@ -255,7 +255,7 @@ func TestCluster(t *testing.T) {
 		t.Error(verdict)
 	}
 	if n := totals.Retries["timeout"]; n > 0 {
-		t.Errorf("%d requests had no answer for %v", n, workload.DefaultTimeout)
+		t.Errorf("%d requests had no answer for %v", n, checker.DefaultTimeout)
 	}
 	last := make(map[string]answer)
 	for _, path := range r.Carts() {

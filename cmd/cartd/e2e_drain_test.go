@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"cartd/internal/filetest"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // TestDrain: a node that is told to stop says that it is not ready, and goes on taking connections and requests

@@ -22,8 +22,8 @@ import (
 	"cartd/cart"
 	"cartd/crdt"
 	"cartd/internal/node"
-	"cartd/internal/pgtest"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
+	"cartd/internal/testutil/pgtest"
 )
 
 // minuteHand is a cart.Scheduler on which waits of minutes pass as the test says. Those of seconds or hours take their time.

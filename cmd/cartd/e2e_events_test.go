@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"cartd/api"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // eventSource follows a cart as a browser's EventSource does: it comes back when a stream ends.

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"cartd/internal/filetest"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // person is a customer whose name is in all that she writes, so that it can be searched for.

@@ -13,8 +13,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"cartd/internal/pgtest"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
+	"cartd/internal/testutil/pgtest"
 )
 
 // roles returns the first owner of a cart, and the nodes that do not own it.

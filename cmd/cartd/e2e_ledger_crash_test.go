@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/internal/filetest"
+	"cartd/internal/testutil/filetest"
 )
 
 // crashPoints is added to the packages that run the ledger's transactions. A file names a method of the ledger, and the point in its

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // TestLedgerGone has the ledger hang, and then crash, while shoppers add and buy.

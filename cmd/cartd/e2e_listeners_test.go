@@ -18,8 +18,8 @@ import (
 	"golang.org/x/net/http2/hpack"
 
 	"cartd/gossip"
-	"cartd/internal/filetest"
 	"cartd/internal/node"
+	"cartd/internal/testutil/filetest"
 )
 
 // visit gets a URL over a connection of its own, uncompressed. Headers, Host too, are names and values in turn.

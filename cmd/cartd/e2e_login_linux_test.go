@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"cartd/gossip"
-	"cartd/internal/loadgen"
-	"cartd/internal/pgtest"
+	"cartd/internal/cartload/driver"
+	"cartd/internal/testutil/pgtest"
 )
 
 var loginKills = flag.Int("logins.kills", 2, "at how many moments the node is killed that merges carts")
@@ -206,7 +206,7 @@ func TestLogins(t *testing.T) {
 	for _, v := range travellers {
 		victim := w.eu.machines[0]
 		outcomes := w.mergeAtOnce(v, func() {
-			loadgen.Sleep(moment) // any moment has to do
+			driver.Sleep(moment) // any moment has to do
 			victim.kill()
 		})
 		t.Logf("killed after %v: %q", moment, outcomes)

@@ -19,7 +19,7 @@ import (
 	"cartd/crdt"
 	"cartd/internal/keyfile"
 	"cartd/internal/node"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // newerEncoding is one of a later release.

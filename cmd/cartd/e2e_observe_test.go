@@ -16,10 +16,10 @@ import (
 	"go.uber.org/goleak"
 	"google.golang.org/protobuf/proto"
 
-	"cartd/internal/filetest"
 	"cartd/internal/node"
 	"cartd/internal/node/metrics"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // fakeCollector takes spans by OTLP over HTTP.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // The data is in PostgreSQL: a node that is killed and one that is started find it there. Without

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/internal/filetest"
+	"cartd/internal/testutil/filetest"
 )
 
 func TestHTTPS(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"cartd/internal/pgtest"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
+	"cartd/internal/testutil/pgtest"
 )
 
 // TestDatabaseRefuses: a right is taken away while shoppers write. The region goes on, says what the database answers, and

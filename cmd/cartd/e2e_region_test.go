@@ -14,8 +14,8 @@ import (
 
 	"cartd/internal/node"
 	"cartd/internal/node/metrics"
-	"cartd/internal/pgtest"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
+	"cartd/internal/testutil/pgtest"
 )
 
 // TestRegion: two nodes take each other's carts, and tell operators of it.

@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"cartd/gossip"
+	"cartd/internal/cartload/checker"
 	"cartd/internal/node"
-	"cartd/internal/pgtest"
-	"cartd/internal/status"
-	"cartd/internal/workload"
+	"cartd/internal/ops/status"
+	"cartd/internal/testutil/pgtest"
 )
 
 // regionOn is a region, and the database that it is on.
@@ -123,9 +123,9 @@ func TestRegionIsLost(t *testing.T) {
 			all.set(len(kept.nodes)+i, to.node(i))
 		}
 	}
-	r := startWorkload(all, workload.Options{
+	r := startWorkload(all, checker.Options{
 		Carts: 36, Clients: 8, Rest: 12 * time.Millisecond, Seed: seed,
-		Observe: func(a workload.Attempt) {
+		Observe: func(a checker.Attempt) {
 			if down.Load() && a.Node < len(kept.nodes) && a.Problem == "not-durable" {
 				refusedWrites.Add(1)
 			}
@@ -153,7 +153,7 @@ func TestRegionIsLost(t *testing.T) {
 		}
 		killed := time.Now()
 		lost.killAll()
-		r.AtRisk(workload.Risk{From: killed.Add(-flushWindow), To: time.Now()}) // so many nodes failed at once
+		r.AtRisk(checker.Risk{From: killed.Add(-flushWindow), To: time.Now()}) // so many nodes failed at once
 		down.Store(true)
 		await(t, "the other region notices", func() bool { return !kept.node(0).status().Regions[0].Reachable })
 		more("a region is lost", 400, 80)

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"cartd/gossip"
-	"cartd/internal/filetest"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // TestRollingRestart: a day of a real shop, or an invented one, is replayed at three nodes, where requests hop

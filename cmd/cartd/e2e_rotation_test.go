@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"cartd/gossip"
-	"cartd/internal/filetest"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // TestKeyRotation: three processes change their key by their files, as an operator does it, and acknowledge

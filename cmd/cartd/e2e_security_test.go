@@ -25,11 +25,11 @@ import (
 	"cartd/api"
 	"cartd/cart"
 	"cartd/gossip"
-	"cartd/internal/filetest"
-	"cartd/internal/fileutil"
+	"cartd/internal/base/fileutil"
 	"cartd/internal/node"
-	"cartd/internal/pgtest"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // guestCart is a cart as its shopper knows it.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"testing"
 
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // files is a region of nodes that keep a file each.

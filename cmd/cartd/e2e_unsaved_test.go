@@ -19,7 +19,7 @@ import (
 	"cartd/crdt"
 	"cartd/internal/keyfile"
 	"cartd/internal/node"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // TestAllStopWithoutDatabase: the database is away, and all nodes are told to stop. Some are given no time. What they

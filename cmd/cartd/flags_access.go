@@ -7,7 +7,7 @@ import (
 
 	"cartd/api"
 	"cartd/internal/keyfile"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 // accessConfig is who may do what, and for what price.

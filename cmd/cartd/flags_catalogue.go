@@ -9,7 +9,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/internal/node/reload"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 const (

@@ -9,10 +9,10 @@ import (
 
 	"cartd/cart/postgres"
 	"cartd/cart/rules"
+	"cartd/internal/base/loopback"
 	"cartd/internal/keyfile"
-	"cartd/internal/loopback"
 	"cartd/internal/node"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/internal/filetest"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // offerAll asks for a checkout of what is in a cart, at a node with --dev.

@@ -14,7 +14,7 @@ import (
 	"cartd/gossip"
 	"cartd/internal/keyfile"
 	"cartd/internal/node"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 // clusterConfig is the flags that make a node one of a region.

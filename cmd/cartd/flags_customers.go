@@ -8,11 +8,11 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"cartd/internal/base/loopback"
 	"cartd/internal/keyfile"
-	"cartd/internal/loopback"
 	"cartd/internal/node"
 	"cartd/internal/node/reload"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 const (

@@ -14,8 +14,8 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"cartd/internal/filetest"
 	"cartd/internal/keyfile"
+	"cartd/internal/testutil/filetest"
 )
 
 const ownCart = "/v1/me/cart?currency=EUR"

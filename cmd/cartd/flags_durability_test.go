@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 func TestDefaultDurability(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"cartd/internal/program"
+	"cartd/internal/base/program"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"

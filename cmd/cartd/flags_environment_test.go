@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/internal/program"
+	"cartd/internal/base/program"
 )
 
 // TestServicesOfKubernetes: where Services are named after cartd, each command goes on to what it is to do.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"cartd/internal/base/textfile"
 	"cartd/internal/keyfile"
-	"cartd/internal/textfile"
 )
 
 // officeConfig says which node a command of the back office asks, and with what key.

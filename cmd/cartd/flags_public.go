@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartd/api"
-	"cartd/internal/loopback"
+	"cartd/internal/base/loopback"
 	"cartd/internal/node"
 	"cartd/internal/node/reload"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 // publicConfig is the flags of what stands between the HTTP API and callers from anywhere.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/internal/filetest"
+	"cartd/internal/testutil/filetest"
 )
 
 func TestPublicSettings(t *testing.T) {

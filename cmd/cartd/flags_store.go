@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartd/cart/postgres"
-	"cartd/internal/restore"
+	"cartd/internal/ops/restore"
 )
 
 const (

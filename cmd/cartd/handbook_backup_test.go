@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"cartd/cart"
-	"cartd/internal/handbook"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/handbook"
+	"cartd/internal/testutil/pgtest"
 )
 
 func TestHandbookBackup(t *testing.T) {
@@ -24,7 +24,7 @@ func TestHandbookBackup(t *testing.T) {
 		handbook.Scenario{Name: "empty", Run: fillAnEmptyDatabase},
 	)
 	page := readPage(t, "backup.md")
-	page.Says(t, "Restoring a data directory", "progress every "+handbook.Period(newSources(t).duration("internal/restore", "reportRestoring")))
+	page.Says(t, "Restoring a data directory", "progress every "+handbook.Period(newSources(t).duration("internal/ops/restore", "reportRestoring")))
 	page.Says(t, "Restoring a data directory", "more than "+handbook.Duration(cart.TimeToPurge)+" ago")
 }
 

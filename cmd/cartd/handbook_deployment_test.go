@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/internal/handbook"
+	"cartd/internal/testutil/handbook"
 )
 
 func TestHandbookDeployment(t *testing.T) {

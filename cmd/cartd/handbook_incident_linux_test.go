@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"cartd/internal/handbook"
-	"cartd/internal/pgtest"
-	"cartd/internal/workload"
+	"cartd/internal/cartload/checker"
+	"cartd/internal/testutil/handbook"
+	"cartd/internal/testutil/pgtest"
 )
 
 // incident is what a scenario of the runbook has: an operator with an entry open, Prometheus, and shoppers.
@@ -98,13 +98,13 @@ func (in *incident) begin(regions ...*cluster) {
 // slowShoppers make a fifth of the load of sendShoppers: a dozen drills run at once.
 func (in *incident) slowShoppers(regions []*cluster) shoppers {
 	in.t.Helper()
-	o := workload.Options{Carts: 6, Clients: 2, Rest: 200 * time.Millisecond, Seed: *clusterSeed, FollowReady: true, Patience: 5 * time.Minute}
+	o := checker.Options{Carts: 6, Clients: 2, Rest: 200 * time.Millisecond, Seed: *clusterSeed, FollowReady: true, Patience: 5 * time.Minute}
 	for r, c := range regions {
 		for _, n := range c.nodes { // which come back at their addresses
-			o.Nodes = append(o.Nodes, workload.Node{Name: n.api, Region: fmt.Sprint(r), API: func() string { return n.api }})
+			o.Nodes = append(o.Nodes, checker.Node{Name: n.api, Region: fmt.Sprint(r), API: func() string { return n.api }})
 		}
 	}
-	run, err := workload.Start(in.t.Context(), o)
+	run, err := checker.Start(in.t.Context(), o)
 	noError(in.t, err)
 	in.t.Cleanup(run.Stop)
 	return shoppers{run, in.t}

@@ -16,9 +16,9 @@ import (
 	"syscall"
 	"testing"
 
-	"cartd/internal/filetest"
-	"cartd/internal/pgtest"
-	"cartd/internal/wallclock"
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
+	"cartd/internal/testutil/wallclock"
 )
 
 // Each machine has addresses of its own on the loopback, and these ports there: a node comes back where it was.

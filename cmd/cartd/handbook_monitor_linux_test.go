@@ -14,7 +14,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"cartd/internal/filetest"
+	"cartd/internal/testutil/filetest"
 )
 
 // monitor has the real alerting rules judge real scrapes. So that nobody waits for "for: 15m", the scrapes at both ends

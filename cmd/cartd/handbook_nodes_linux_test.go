@@ -17,9 +17,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"cartd/api"
-	"cartd/internal/filetest"
 	"cartd/internal/node/metrics"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // The drills of what befalls the nodes of one region.

@@ -35,7 +35,7 @@ func figures(t *testing.T) []figure {
 	return []figure{
 		{"risk` (exit code {3}", here, "exitAtRisk"},
 		{"`failing` (exit code {4}", here, "exitFailing"},
-		{"owns, out of {4096}", "internal/slots", "Count"},
+		{"owns, out of {4096}", "internal/base/slots", "Count"},
 		{"write; up to {5 s}", "cart", "maxPause"},
 		{"is gone` for {a minute}", "gossip/replication", "forgetAfter"},
 		{"for at most {10 s}", "internal/node", "joinTimeout"},
@@ -64,7 +64,7 @@ func figures(t *testing.T) []figure {
 		{"purge waits for {a day}", "cart", "patience"},
 		{"at most every {10 s}", "gossip", "quiet"},
 		{"node reloads within {2 s}", "internal/node/reload", "Every + settled"},
-		{"is normal for {a minute}", "internal/status", "CatchUp"},
+		{"is normal for {a minute}", "internal/ops/status", "CatchUp"},
 		{"of …` after {3 minutes}", "gossip", "splitAfter"},
 		{"still counts for {30 s}", "gossip/replication", "replaceAfter"},
 		{"keep trying for {48 hours}", "cart/rules", "RetryWindow"},
@@ -96,10 +96,10 @@ func figures(t *testing.T) []figure {
 		{"exceed {32 MiB}", "internal/node", "maxUnreadPerNetwork"},
 		{"per network or {256 MiB}", "internal/node", "maxUnread"},
 		{"file is reread {every second}", "internal/node/reload", "Every"},
-		{"loopback) is fetched {every hour}", "internal/identity", "fetchEvery"},
-		{"at most once {a minute}", "internal/identity", "refetchEvery"},
-		{"and retries every {2 s}", "internal/identity", "keylessEvery"},
-		{"caches up to {32 MiB}", "internal/identity", "cacheBytes"},
+		{"loopback) is fetched {every hour}", "internal/jwtauth", "fetchEvery"},
+		{"at most once {a minute}", "internal/jwtauth", "refetchEvery"},
+		{"and retries every {2 s}", "internal/jwtauth", "keylessEvery"},
+		{"caches up to {32 MiB}", "internal/jwtauth", "cacheBytes"},
 		{"checkouts wait for {1 s}", "cart/checkout", "answerWait"},
 		{"retains up to {64 MiB}", "cart/checkout/sqlledger", "maxRetained"},
 		{"node counts for {30 s}", "gossip/replication", "replaceAfter"},
@@ -161,7 +161,7 @@ func TestRunbookNumbers(t *testing.T) {
 func TestRunbookRareMessages(t *testing.T) {
 	text, code := prose(t)+readFile(t, "docs/security.md"), newSources(t)
 	for folder, messages := range map[string][]string{
-		"internal/status": {
+		"internal/ops/status": {
 			"is reached by way of … alone", "none of its nodes is heard of", "nodes that say they are of …",
 			"no node of another region answers", "not heard of since the start", "wait until another region is heard of",
 			"not all upgraded when last heard of", "what is new waits for …", "cannot be opened",

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/internal/handbook"
+	"cartd/internal/testutil/handbook"
 )
 
 // drill provokes the situation of some entries of the runbook, and ends it as they say.

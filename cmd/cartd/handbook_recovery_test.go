@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"cartd/cart"
-	"cartd/internal/handbook"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/handbook"
+	"cartd/internal/testutil/pgtest"
 )
 
 // recovery is a region with shoppers, on a PostgreSQL that the operator runs, as its user. Its servers listen on sockets in the

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"cartd/internal/status"
-	"cartd/internal/wallclock"
+	"cartd/internal/ops/status"
+	"cartd/internal/testutil/wallclock"
 )
 
 // The drills that take more than one region.

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"cartd/gossip"
-	"cartd/internal/filetest"
-	"cartd/internal/handbook"
 	"cartd/internal/node/reload"
-	"cartd/internal/pgtest"
-	"cartd/internal/rotation"
+	"cartd/internal/ops/rotation"
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/handbook"
+	"cartd/internal/testutil/pgtest"
 )
 
 func TestHandbookRotation(t *testing.T) {

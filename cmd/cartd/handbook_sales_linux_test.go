@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"cartd/internal/filetest"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // The drills of customers, the ledger and webhooks.

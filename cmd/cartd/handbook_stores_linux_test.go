@@ -12,9 +12,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"cartd/cart"
-	"cartd/internal/filetest"
 	"cartd/internal/node"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // The drills of what befalls a database or a disk.

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"cartd/internal/handbook"
-	"cartd/internal/pgtest"
-	"cartd/internal/workload"
+	"cartd/internal/cartload/checker"
+	"cartd/internal/testutil/handbook"
+	"cartd/internal/testutil/pgtest"
 )
 
 var followHandbook = flag.Bool("handbook", false, "do what the pages for operators say, on processes: make handbook")
@@ -58,7 +58,7 @@ func adminsOf(regions ...*cluster) string {
 
 // shoppers are at work while an operator is.
 type shoppers struct {
-	*workload.Run
+	*checker.Run
 	t *testing.T
 }
 
@@ -66,7 +66,7 @@ type shoppers struct {
 // They outwait an outage.
 func sendShoppers(t *testing.T, regions ...*cluster) shoppers {
 	t.Helper()
-	o := workload.Options{
+	o := checker.Options{
 		Carts: 12, Clients: 4, Rest: 80 * time.Millisecond, Seed: *clusterSeed, FollowReady: true, Patience: 3 * time.Minute,
 	}
 	if o.Seed == 0 {
@@ -75,12 +75,12 @@ func sendShoppers(t *testing.T, regions ...*cluster) shoppers {
 	t.Logf("-cluster.seed=%d", o.Seed)
 	for r, c := range regions {
 		for i := range c.nodes {
-			o.Nodes = append(o.Nodes, workload.Node{
+			o.Nodes = append(o.Nodes, checker.Node{
 				Name: fmt.Sprintf("node %d of region %d", i, r), Region: fmt.Sprint(r), API: func() string { return c.node(i).api },
 			})
 		}
 	}
-	run, err := workload.Start(t.Context(), o)
+	run, err := checker.Start(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}

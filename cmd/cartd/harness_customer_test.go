@@ -12,7 +12,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"cartd/internal/filetest"
+	"cartd/internal/testutil/filetest"
 )
 
 const (

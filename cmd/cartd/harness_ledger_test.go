@@ -15,8 +15,8 @@ import (
 
 	standard "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
-	"cartd/internal/filetest"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
 )
 
 var ledgerFull = flag.Bool("ledger.full", false, "crash at every statement of a sale, keep the ledger away for 30 s, and wait out a lease")

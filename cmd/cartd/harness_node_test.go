@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartd/internal/node"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 // parsed returns the settings that arguments of serve make.

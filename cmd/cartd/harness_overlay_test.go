@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/internal/filetest"
+	"cartd/internal/testutil/filetest"
 )
 
 // overlay builds a cartd from edited sources, so that the product needs no switch for what only tests want.

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"cartd/api"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // The tests of this file's kind run the real binaries, which are built once.

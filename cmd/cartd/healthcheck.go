@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 // healthConfig says what healthcheck asks.

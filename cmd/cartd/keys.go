@@ -7,10 +7,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartd/gossip"
-	"cartd/internal/fileutil"
+	"cartd/internal/base/fileutil"
+	"cartd/internal/base/program"
 	"cartd/internal/keyfile"
-	"cartd/internal/program"
-	"cartd/internal/rotation"
+	"cartd/internal/ops/rotation"
 )
 
 func keysCommand(environ []string) *cobra.Command {

@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"cartd/gossip"
-	"cartd/internal/filetest"
 	"cartd/internal/keyfile"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
+	"cartd/internal/testutil/filetest"
 )
 
 // cli runs a command of cartd.

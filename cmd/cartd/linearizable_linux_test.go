@@ -18,7 +18,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"cartd/gossip"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 var linearCheckouts = flag.Int64("checkouts", 40, "how many checkouts TestCheckoutsAreLinearizable opens at least")

@@ -20,7 +20,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartd/internal/program"
+	"cartd/internal/base/program"
 )
 
 func main() {

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"cartd/api"
-	"cartd/internal/filetest"
+	"cartd/internal/testutil/filetest"
 )
 
 // officeDesk is a node, and somebody who runs commands against it.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartd/internal/products"
+	"cartd/internal/catalog"
 )
 
 func productsCommand(environ []string) *cobra.Command {
@@ -70,7 +70,7 @@ func productsCheckCommand(environ []string) *cobra.Command {
 	return cmd
 }
 
-func printProducts(to io.Writer, z *products.Report) error {
+func printProducts(to io.Writer, z *catalog.Report) error {
 	w := tabwriter.NewWriter(to, 0, 0, 2, ' ', 0)
 	if z.Products+z.NotSold > 0 {
 		fmt.Fprintf(w, "%s (%s, %s)\nproducts: %d", z.File, z.Format, z.Encoding, z.Products)

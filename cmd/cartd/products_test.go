@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"cartd/cart"
-	"cartd/internal/filetest"
+	"cartd/internal/catalog"
 	"cartd/internal/node/reload"
-	"cartd/internal/products"
+	"cartd/internal/testutil/filetest"
 )
 
 func TestCatalogueMayShrink(t *testing.T) {
@@ -51,7 +51,7 @@ func TestProductsCommandLine(t *testing.T) {
 			t.Errorf("%q: exit code %d: %s%s", c.args, code, stdout, stderr)
 		}
 	}
-	var z products.Report
+	var z catalog.Report
 	code, stdout, _ := cli(t, "", "products", "check", "--json", bare)
 	if err := json.Unmarshal([]byte(stdout), &z); err != nil || code != 1 || len(z.Faults) != 1 || z.Faults[0].Column != "price" {
 		t.Errorf("exit code %d: %s%v", code, stdout, err)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 func regionsCommand(environ []string) *cobra.Command {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // awaitStatus returns when cartd status says something.

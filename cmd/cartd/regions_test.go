@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 func TestForgetRegion(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartd/internal/fileutil"
-	"cartd/internal/restore"
+	"cartd/internal/base/fileutil"
+	"cartd/internal/ops/restore"
 )
 
 func restoreCommand(environ []string) *cobra.Command {

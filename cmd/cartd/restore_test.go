@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/internal/filetest"
 	"cartd/internal/keyfile"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
 )
 
 func restoreWith(t *testing.T, args ...string) string {

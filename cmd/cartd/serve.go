@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartd/internal/node"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 func serveCommand(environ []string) *cobra.Command {

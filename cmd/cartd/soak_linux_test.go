@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"cartd/gossip"
-	"cartd/internal/filetest"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
 )
 
 var (

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 // Exit codes of status, beside 0 where all is fine and 1 where no node answers.

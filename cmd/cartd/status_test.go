@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/internal/pgtest"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
+	"cartd/internal/testutil/pgtest"
 )
 
 // ask runs a command for operators.

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartd/cart/rules"
-	"cartd/internal/identity"
+	"cartd/internal/jwtauth"
 	"cartd/internal/keyfile"
 )
 
@@ -51,10 +51,10 @@ func (c *customersConfig) sign(customer string, ttl time.Duration) (string, erro
 	}
 	secret, err := keyfile.ReadSecret(c.secretFile)
 	if err == nil {
-		_, err = identity.SecretKey(secret)
+		_, err = jwtauth.SecretKey(secret)
 	}
 	if err != nil {
 		return "", fmt.Errorf("--%s: %w", jwtSecretFlag, err)
 	}
-	return identity.Sign(secret, c.Tokens.Issuer, c.Tokens.Audience, customer, ttl)
+	return jwtauth.Sign(secret, c.Tokens.Issuer, c.Tokens.Audience, customer, ttl)
 }

@@ -9,8 +9,8 @@ import (
 	"cartd/cart"
 	"cartd/cart/postgres"
 	"cartd/cart/rules"
-	"cartd/internal/pgtest"
-	"cartd/internal/released"
+	"cartd/internal/testutil/pgtest"
+	"cartd/internal/testutil/released"
 )
 
 const (

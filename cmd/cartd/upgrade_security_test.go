@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"cartd/internal/pgtest"
-	"cartd/internal/released"
+	"cartd/internal/testutil/pgtest"
+	"cartd/internal/testutil/released"
 )
 
 var withoutDev = []string{"--dev=false", "--rate-limit", "0"}

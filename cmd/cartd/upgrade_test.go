@@ -18,8 +18,8 @@ import (
 	"cartd/cart"
 	"cartd/crdt"
 	"cartd/gossip"
-	"cartd/internal/pgtest"
-	"cartd/internal/released"
+	"cartd/internal/testutil/pgtest"
+	"cartd/internal/testutil/released"
 )
 
 var tryUpgrades = flag.Bool("upgrade", false, "run other releases beside this one, and old carts: make upgrade")

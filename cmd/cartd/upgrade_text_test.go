@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/internal/pgtest"
-	"cartd/internal/released"
+	"cartd/internal/testutil/pgtest"
+	"cartd/internal/testutil/released"
 )
 
 // One new node among two of the release, which own a third of the carts without it.

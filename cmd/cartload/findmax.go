@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartd/internal/cartload/display"
+	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/meter"
 	"cartd/internal/cartload/result"
 	"cartd/internal/cartload/shop"
-	"cartd/internal/loadgen"
 )
 
 // findMaxFlags is what the command line says of a search.
@@ -52,7 +52,7 @@ Exit codes: 0 a rate was found; 1 the search did not come to its end; 2 usage; 3
 			if err != nil {
 				return fmt.Errorf("--slo: %w", err)
 			}
-			from, err := loadgen.ParseRate(f.from)
+			from, err := driver.ParseRate(f.from)
 			switch {
 			case err != nil:
 				return fmt.Errorf("--from: %w", err)

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/result"
-	"cartd/internal/loadgen"
 )
 
 // flagsFromEnv sets each flag that the command line leaves out from CARTLOAD_<NAME>, if that is
@@ -101,7 +101,7 @@ func (v countValue) Set(text string) error {
 	if v.Value.Set(text) == nil {
 		return nil
 	}
-	if n, err := loadgen.ParseNumber(text); err != nil || v.Value.Set(strconv.FormatFloat(n, 'f', -1, 64)) != nil {
+	if n, err := driver.ParseNumber(text); err != nil || v.Value.Set(strconv.FormatFloat(n, 'f', -1, 64)) != nil {
 		return errors.New("it is no whole number, as 500, 10k or 1m")
 	}
 	return nil

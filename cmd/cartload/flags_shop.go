@@ -12,10 +12,10 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/meter"
 	"cartd/internal/cartload/result"
 	"cartd/internal/cartload/shop"
-	"cartd/internal/loadgen"
 )
 
 // loadFlags is what the command line says of the shop, its shoppers, and the way to them.
@@ -107,11 +107,11 @@ func (f *loadFlags) checkShop(regions []string) (err error) {
 }
 
 // schedule returns when the requests of stages fall due.
-func (f *loadFlags) schedule(stages ...loadgen.Stage) loadgen.Schedule {
-	return loadgen.Schedule{Stages: stages, Poisson: f.arrivals == "poisson", Seed: f.options.Seed}
+func (f *loadFlags) schedule(stages ...driver.Stage) driver.Schedule {
+	return driver.Schedule{Stages: stages, Poisson: f.arrivals == "poisson", Seed: f.options.Seed}
 }
 
 // steady is the schedule of one rate.
-func (f *loadFlags) steady(rate float64, d time.Duration) loadgen.Schedule {
-	return f.schedule(loadgen.Stage{From: rate, To: rate, For: d})
+func (f *loadFlags) steady(rate float64, d time.Duration) driver.Schedule {
+	return f.schedule(driver.Stage{From: rate, To: rate, For: d})
 }

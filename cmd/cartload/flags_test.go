@@ -13,11 +13,11 @@ import (
 	"testing"
 
 	"cartd/api"
-	"cartd/internal/cartload/faulty"
+	"cartd/internal/testutil/fakecart"
 )
 
 func TestShortForms(t *testing.T) {
-	url := serve(t, new(faulty.Server))
+	url := serve(t, new(fakecart.Server))
 	t.Setenv("CARTLOAD_CARTS", "5")
 	for _, args := range [][]string{
 		{"--rate", "2k/s", "--target", url}, {url, "--closed"}, {"run", strings.TrimPrefix(url, "http://"), "--rate", "2k", "--arrivals", "poisson"},
@@ -38,7 +38,7 @@ func TestFilesAreTriedFirst(t *testing.T) {
 }
 
 func TestTLSAndHTTP2(t *testing.T) {
-	carts := new(faulty.Server)
+	carts := new(fakecart.Server)
 	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Protocol") != r.Proto {
 			t.Errorf("%s with %v", r.Proto, r.Header)

@@ -17,7 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartd/internal/program"
+	"cartd/internal/base/program"
 )
 
 // Exit codes.

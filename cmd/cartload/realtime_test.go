@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"cartd/internal/cartload/compare"
-	"cartd/internal/cartload/faulty"
 	"cartd/internal/cartload/result"
+	"cartd/internal/testutil/fakecart"
 )
 
 // These tests measure in real time, over sockets, with cartload as a process of its own. They want a quiet machine.
@@ -47,22 +47,22 @@ func runProcess(t *testing.T, args ...string) result.Rounds {
 func TestRealFaults(t *testing.T) {
 	inRealTime(t)
 	for name, test := range map[string]struct {
-		fault func(int64) faulty.Fault
+		fault func(int64) fakecart.Fault
 		right func(*result.Result) bool
 	}{
-		"drops": {faulty.Every(100, faulty.Fault{Drop: true}), func(r *result.Result) bool { return r.Failed() == 12 }},
+		"drops": {fakecart.Every(100, fakecart.Fault{Drop: true}), func(r *result.Result) bool { return r.Failed() == 12 }},
 		"errors": {
-			faulty.Every(20, faulty.Fault{Delay: time.Second, Refuse: true}),
+			fakecart.Every(20, fakecart.Fault{Delay: time.Second, Refuse: true}),
 			func(r *result.Result) bool { return r.All.P99 >= 1000 && r.Failures.Count == 60 },
 		},
-		"tail": {faulty.Between(1197, 1200, faulty.Fault{Delay: 3750 * time.Millisecond}), func(r *result.Result) bool { return r.Rate == 300 }},
+		"tail": {fakecart.Between(1197, 1200, fakecart.Fault{Delay: 3750 * time.Millisecond}), func(r *result.Result) bool { return r.Rate == 300 }},
 		"stall": {
-			faulty.Between(300, 300, faulty.Fault{Stall: 2 * time.Second}),
+			fakecart.Between(300, 300, fakecart.Fault{Stall: 2 * time.Second}),
 			func(r *result.Result) bool { return r.Queued.P99 > 1700 && r.Lag.P99 < 100 },
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := &faulty.Server{Fault: test.fault}
+			s := &fakecart.Server{Fault: test.fault}
 			r := runProcess(t, serve(t, s), "--rate", "300", "--duration", "4s").Runs[0]
 			if err := r.Print(t.Output()); err != nil || !test.right(r) || s.Requests() != 1200 {
 				t.Errorf("%d requests arrived, %v", s.Requests(), err)
@@ -76,7 +76,7 @@ func TestRealRateBesideWrk(t *testing.T) {
 	if _, err := exec.LookPath("wrk"); err != nil {
 		t.Skip(err)
 	}
-	url := serve(t, &faulty.Server{Fault: faulty.Every(1, faulty.Fault{Delay: 10 * time.Millisecond})})
+	url := serve(t, &fakecart.Server{Fault: fakecart.Every(1, fakecart.Fault{Delay: 10 * time.Millisecond})})
 	ours := runProcess(t, url, "--closed", "--duration", "5s", "--mix", "browse=1").Runs[0].Rate
 	out, err := exec.CommandContext(t.Context(), "wrk", "-c32", "-d5s", url+"/v1/carts/0").Output()
 	_, rate, _ := strings.Cut(string(out), "Requests/sec:")
@@ -89,7 +89,7 @@ func TestRealRateBesideWrk(t *testing.T) {
 
 func TestRealEqualRuns(t *testing.T) {
 	inRealTime(t)
-	url := serve(t, &faulty.Server{Fault: faulty.Every(1, faulty.Fault{Delay: 2 * time.Millisecond})})
+	url := serve(t, &fakecart.Server{Fault: fakecart.Every(1, fakecart.Fault{Delay: 2 * time.Millisecond})})
 	for _, shape := range []struct{ rounds, duration string }{{"1", "1s"}, {"1", "3s"}, {"1", "10s"}, {"5", "1s"}} {
 		var differ atomic.Int64
 		var pairs errgroup.Group

@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/meter"
 	"cartd/internal/cartload/replay"
 	"cartd/internal/cartload/result"
-	"cartd/internal/loadgen"
 )
 
 // replayFlags is what the command line says of a replay.
@@ -117,7 +117,7 @@ func (f *replayFlags) check() (conditions []result.Condition, err error) {
 		return nil, fmt.Errorf("--converge %s is negative", f.Converge)
 	}
 	if f.rateText != "" {
-		if f.Rate, err = loadgen.ParseRate(f.rateText); err != nil || f.Rate == 0 {
+		if f.Rate, err = driver.ParseRate(f.rateText); err != nil || f.Rate == 0 {
 			return nil, fmt.Errorf("--rate %q is no rate above 0, as 200 or 1.5k", f.rateText)
 		}
 	}

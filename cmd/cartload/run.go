@@ -12,11 +12,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartd/internal/cartload/compare"
+	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/meter"
 	"cartd/internal/cartload/result"
 	"cartd/internal/cartload/shop"
 	"cartd/internal/cartload/verify"
-	"cartd/internal/loadgen"
 )
 
 // runFlags is what the command line says of a run.
@@ -101,8 +101,8 @@ Exit codes: 0 the run came to its end, also where requests failed; 1 it did not,
 const maxRequests = 100_000_000
 
 // rates returns the stages of the load; of a closed one only their duration counts.
-func (f *runFlags) rates() ([]loadgen.Stage, error) {
-	rate, err := loadgen.ParseRate(f.rate)
+func (f *runFlags) rates() ([]driver.Stage, error) {
+	rate, err := driver.ParseRate(f.rate)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("--rate: %w", err)
@@ -117,9 +117,9 @@ func (f *runFlags) rates() ([]loadgen.Stage, error) {
 	case f.closed && f.stages != "":
 		return nil, errors.New("--closed has no rate, and so no --stages")
 	case f.stages == "":
-		return []loadgen.Stage{{From: rate, To: rate, For: f.duration}}, nil
+		return []driver.Stage{{From: rate, To: rate, For: f.duration}}, nil
 	}
-	stages, err := loadgen.ParseStages(f.stages)
+	stages, err := driver.ParseStages(f.stages)
 	if err != nil {
 		return nil, fmt.Errorf("--stages: %w", err)
 	}

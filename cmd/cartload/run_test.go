@@ -19,8 +19,8 @@ import (
 
 	"cartd/api"
 	"cartd/internal/cartload/display"
-	"cartd/internal/cartload/faulty"
 	"cartd/internal/cartload/result"
+	"cartd/internal/testutil/fakecart"
 )
 
 // counter is a shop that remembers what was asked of it, and answers as it is told.
@@ -303,7 +303,7 @@ func TestAssert(t *testing.T) {
 }
 
 func TestRounds(t *testing.T) {
-	good, bad := serve(t, new(faulty.Server)), serve(t, &faulty.Server{Fault: faulty.Every(2, faulty.Fault{Refuse: true})})
+	good, bad := serve(t, new(fakecart.Server)), serve(t, &fakecart.Server{Fault: fakecart.Every(2, fakecart.Fault{Refuse: true})})
 	path := filepath.Join(t.TempDir(), "rounds.json")
 	wantRun(t, []string{good, "--against", bad, "--rounds", "3", "--closed", "-n", "100", "--carts", "50", "--json", path, "--fail-if", "err>+1%"},
 		exitWrong, `(?s)1 of 3, old.*1 of 3, new.*2 of 3, new.*2 of 3, old`, `failed, % +0.00 +50.00 .* differs`)
@@ -313,7 +313,7 @@ func TestRounds(t *testing.T) {
 }
 
 func TestResultsOfTwoGenerators(t *testing.T) {
-	good, bad := serve(t, new(faulty.Server)), serve(t, &faulty.Server{Fault: faulty.Every(1, faulty.Fault{Refuse: true})})
+	good, bad := serve(t, new(fakecart.Server)), serve(t, &fakecart.Server{Fault: fakecart.Every(1, fakecart.Fault{Refuse: true})})
 	t.Chdir(t.TempDir())
 	args := []string{"eu=" + good, "us=" + bad, "--closed", "-n", "40", "--carts", "5"}
 	wantRun(t, append(args, "--weights", "eu=1", "--json", "a.json", "--mix", "add=1"), exitOK)

@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"cartd/internal/cartload/checker"
 	"cartd/internal/cartload/progress"
 	"cartd/internal/cartload/result"
 	"cartd/internal/cartload/verify"
-	"cartd/internal/workload"
 )
 
 // verifyFlags is what the command line says of a verification.
@@ -75,8 +75,8 @@ func (f *verifyFlags) flags(flags *pflag.FlagSet) {
 	flags.IntVar(&f.Clients, "clients", 16, "clients, 1 to 10000, over all targets together; each makes one request at a time")
 	flags.IntVar(&f.Carts, "carts", 24, "carts in use at a time, 1 to 10000; one in six belongs to one client, and all write to the others")
 	flags.DurationVar(&f.Rest, "rest", 0, "how long a client pauses between two operations, on average")
-	flags.DurationVar(&f.Timeout, "timeout", workload.DefaultTimeout, "how long one attempt may take")
-	flags.DurationVar(&f.RetryFor, "retry-for", workload.DefaultPatience, "how long a request is repeated; then it counts as wrong")
+	flags.DurationVar(&f.Timeout, "timeout", checker.DefaultTimeout, "how long one attempt may take")
+	flags.DurationVar(&f.RetryFor, "retry-for", checker.DefaultPatience, "how long a request is repeated; then it counts as wrong")
 	flags.BoolVar(&f.FollowReady, "follow-ready", false, "ask each target for /readyz, ten times a second, and send requests only where it says yes")
 	flags.DurationVar(&f.Converge, "converge", 10*time.Second, "how long after the last answer all targets have to show the same")
 	flags.Uint64Var(&f.Seed, "seed", 0, "`number` that the random choices of clients follow from; when they make them, time decides; 0: a new one")

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"cartd/internal/pack"
+	"cartd/internal/base/pack"
 )
 
 // Announcements travel in adverts. A process tells its peers its own; a bridge tells other regions those of its whole region,

@@ -1,6 +1,6 @@
 package replication
 
-import "cartd/internal/pack"
+import "cartd/internal/base/pack"
 
 // envelope addresses an item to a remote region: to one process there, or to the owners of a cart.
 type envelope struct {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 // dropEnvelope counts an item that is dropped. The mutex is held.

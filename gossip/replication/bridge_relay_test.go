@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 
 	"pgregory.net/rapid"
 )

@@ -3,7 +3,7 @@ package replication
 import (
 	"context"
 
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 // Slots is the number of slots that carts are in.

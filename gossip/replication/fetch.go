@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 // How long the answers to a fetch are waited for.

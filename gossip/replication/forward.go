@@ -1,6 +1,6 @@
 package replication
 
-import "cartd/internal/slots"
+import "cartd/internal/base/slots"
 
 // maxTries is how many owners a request is passed on to, one after the other.
 const maxTries = 3

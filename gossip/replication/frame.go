@@ -3,7 +3,7 @@ package replication
 import (
 	"errors"
 
-	"cartd/internal/pack"
+	"cartd/internal/base/pack"
 )
 
 // Bounds of what travels on a link.

@@ -1,7 +1,7 @@
 package replication
 
 import (
-	"cartd/internal/pack"
+	"cartd/internal/base/pack"
 )
 
 // kind says what an item is.

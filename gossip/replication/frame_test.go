@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/internal/pack"
-	"cartd/internal/slots"
+	"cartd/internal/base/pack"
+	"cartd/internal/base/slots"
 
 	"pgregory.net/rapid"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 
 	"pgregory.net/rapid"
 )

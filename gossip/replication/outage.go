@@ -3,7 +3,7 @@ package replication
 import (
 	"context"
 
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 // During an outage of the database a node cannot index the slots that it gains, so it can neither compare them with others

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 // replaceAfter is how long a site keeps its slots after its process was lost without a word, so that one that

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 // errDown is the answer to a frame for which there is no link.

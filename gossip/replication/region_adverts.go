@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"cartd/internal/pack"
+	"cartd/internal/base/pack"
 )
 
 // Bounds of what is told of regions.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 // A region that is new, or was built again, is filled by repair, which takes as long as there are carts. Meanwhile a cart that

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 // outcome is what a shopper is told of a cart that the store does not have.

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 const listingSize = 24 // bytes for a cart in a listing: id, version

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"time"
 
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 // session is one that this node opened.

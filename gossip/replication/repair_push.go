@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 // maxPushes bounds the carts that wait to be pushed to a peer: more than a round of a session can be about.

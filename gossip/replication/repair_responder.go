@@ -3,7 +3,7 @@ package replication
 import (
 	"context"
 
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 // answerRoot answers the opening of a session. Of two that are opened from both sides, the one of the

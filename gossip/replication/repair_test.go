@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 
 	"pgregory.net/rapid"
 )

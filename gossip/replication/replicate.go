@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 // Replicate sends a change of a cart on its way to the peers that own it. Where so few of these are live that

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"cartd/internal/slots"
+	"cartd/internal/base/slots"
 )
 
 // scene is a few Cores whose links are queues in memory and whose clock is a number. It does what Node

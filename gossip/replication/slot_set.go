@@ -5,7 +5,7 @@ import (
 	"iter"
 	"math/bits"
 
-	"cartd/internal/pack"
+	"cartd/internal/base/pack"
 )
 
 const (

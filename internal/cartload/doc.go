@@ -1,16 +1,17 @@
-// Package cartload has no code: the packages below it do the work of the command cartload.
+// Package cartload has no code: the packages below it implement the cartload command.
 //
-// Three of them make requests:
+// Three packages generate requests:
 //
 //   - shop: shoppers who browse and change their carts, for run, find-max and calibrate.
 //   - replay: a real shop's invoices as carts, which are read back and compared.
-//   - verify: the clients of package workload, their ledger and its audit.
+//   - verify: runs package checker, whose clients record a history of their writes and then audit it.
 //
-// Package endpoint says where the servers are and how to talk to them. Package meter gives the workers of shop or replay to package
-// loadgen, collects what that measures once a second, adds what the processes needed (usage), and returns a result.
+// Package endpoint describes the servers and how to reach them. Package driver schedules requests and records their latencies.
+// Package meter runs the workers of shop or replay on the driver, collects the measurements once a second, adds the processes'
+// resource use (usage), and returns a result.
 //
-// Package result is what all of them hand on: its file, its tables, the conditions that it has to hold, and the sum of several.
-// Packages compare and report read results and nothing else.
+// Package result defines that result: its file format, its tables, its pass conditions, and how several are merged.
+// Packages compare and report only read results. Packages progress and display write to terminals.
 //
-// Packages progress and display write for terminals. Package faulty is the server with planted faults that tests all these numbers.
+// The tests check these measurements against [cartd/internal/testutil/fakecart], a server with planted faults.
 package cartload

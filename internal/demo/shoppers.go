@@ -5,15 +5,15 @@ import (
 	"net"
 	"net/http"
 
+	"cartd/internal/cartload/checker"
 	"cartd/internal/demo/load"
-	"cartd/internal/workload"
 )
 
 // startLoad sends shoppers to all nodes.
 func (c *Cluster) startLoad() (*load.Load, error) {
-	var nodes []workload.Node
+	var nodes []checker.Node
 	for _, n := range c.nodes {
-		nodes = append(nodes, workload.Node{Name: n.name, Region: n.region, API: n.url})
+		nodes = append(nodes, checker.Node{Name: n.name, Region: n.region, API: n.url})
 	}
 	return load.Start(c.run, load.Options{
 		Nodes: nodes, Rate: c.options.Rate, Reads: c.options.Reads, Seed: c.options.Seed,

@@ -13,7 +13,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/gossip"
-	"cartd/internal/fileutil"
+	"cartd/internal/base/fileutil"
 )
 
 // OwnCustomerKey returns the file in which a node that is alone keeps the customer key that it made.

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"cartd/gossip"
-	"cartd/internal/fileutil"
+	"cartd/internal/base/fileutil"
 )
 
 // File is a file of keys that is edited. Its comments stay, and it becomes UTF-8 without a mark, which every

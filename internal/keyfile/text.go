@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"cartd/internal/textfile"
+	"cartd/internal/base/textfile"
 )
 
 var errNotKeys = errors.New("not a file of keys")

@@ -7,16 +7,16 @@ import (
 	"os"
 	"strings"
 
-	"cartd/internal/identity"
+	"cartd/internal/jwtauth"
 )
 
-// ReadKeySet reads a JWK Set, as [identity.ParseKeySet] does.
-func ReadKeySet(name string) (*identity.KeySet, error) {
-	text, err := readText(name, identity.MaxKeySet)
+// ReadKeySet reads a JWK Set, as [jwtauth.ParseKeySet] does.
+func ReadKeySet(name string) (*jwtauth.KeySet, error) {
+	text, err := readText(name, jwtauth.MaxKeySet)
 	if err != nil {
 		return nil, err
 	}
-	keys, err := identity.ParseKeySet([]byte(strings.ReplaceAll(text, "\u00a0", " "))) // as web pages indent
+	keys, err := jwtauth.ParseKeySet([]byte(strings.ReplaceAll(text, "\u00a0", " "))) // as web pages indent
 	if err != nil {
 		err = fmt.Errorf("%s: %w", name, err)
 	}
@@ -38,10 +38,10 @@ func ReadSecret(name string) ([]byte, error) {
 }
 
 // ReadSecretKey reads the secret that tokens are signed with.
-func ReadSecretKey(name string) (*identity.KeySet, error) {
+func ReadSecretKey(name string) (*jwtauth.KeySet, error) {
 	secret, err := ReadSecret(name)
 	if err != nil {
 		return nil, err
 	}
-	return identity.SecretKey(secret)
+	return jwtauth.SecretKey(secret)
 }

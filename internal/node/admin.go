@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"cartd/gossip/replication"
-	"cartd/internal/loopback"
+	"cartd/internal/base/loopback"
 )
 
 // serveOperators starts the listener for operators.

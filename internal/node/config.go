@@ -7,8 +7,8 @@ import (
 	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/gossip"
-	"cartd/internal/identity"
-	"cartd/internal/loopback"
+	"cartd/internal/base/loopback"
+	"cartd/internal/jwtauth"
 	"cartd/internal/node/reload"
 	"cartd/internal/webhook"
 )
@@ -49,7 +49,7 @@ type Config struct {
 type Customers struct {
 	Key *rules.CustomerKey // nil: a node that is alone makes its own
 
-	Tokens   identity.Options
+	Tokens   jwtauth.Options
 	KeysFrom reload.TokenKeySource // that their keys were read from, if any
 	KeysURL  string                // that they are fetched from instead
 }

@@ -11,11 +11,11 @@ import (
 	"cartd/api"
 	"cartd/cart"
 	"cartd/cart/rules"
-	"cartd/internal/identity"
+	"cartd/internal/jwtauth"
 	"cartd/internal/keyfile"
 	"cartd/internal/node/customerkey"
 	"cartd/internal/node/reload"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 // firstLook bounds how long a start waits for what it can also find out later.
@@ -27,8 +27,8 @@ var errNoCustomerKey = errors.New("this node has no --customer-key-file")
 type customers struct {
 	guard    *customerkey.Guard // nil where there is no key
 	keyless  error              // why
-	verifier *identity.Verifier // nil where no token is taken
-	remote   *identity.Remote   // nil where its keys are not fetched
+	verifier *jwtauth.Verifier  // nil where no token is taken
+	remote   *jwtauth.Remote    // nil where its keys are not fetched
 }
 
 func (c *customers) key() (*rules.CustomerKey, error) {
@@ -96,7 +96,7 @@ func (n *Node) verifyTokens(o *api.Options) {
 	if !c.TakesTokens() {
 		return
 	}
-	v := identity.New(c.Tokens)
+	v := jwtauth.New(c.Tokens)
 	n.customers.verifier = v
 	if c.KeysURL != "" {
 		n.customers.remote = v.Follow(c.KeysURL, n.log)
@@ -106,7 +106,7 @@ func (n *Node) verifyTokens(o *api.Options) {
 	}
 	o.Verify = func(ctx context.Context, token string) (string, time.Time, error) {
 		customer, until, err := v.Verify(ctx, token)
-		if errors.Is(err, identity.ErrNoKeys) {
+		if errors.Is(err, jwtauth.ErrNoKeys) {
 			err = api.ErrNoKeys
 		}
 		return customer, until, err

@@ -11,7 +11,7 @@ import (
 	"sync"
 
 	"cartd/gossip"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 // A node says in the Host of what it passes on whether it has --dev. Unlike a header, that is nothing that a client could have

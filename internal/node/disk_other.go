@@ -2,7 +2,7 @@
 
 package node
 
-import "cartd/internal/status"
+import "cartd/internal/ops/status"
 
 // diskOf returns nil: how much room there is, is not known on this system.
 func diskOf(string) *status.Disk { return nil }

@@ -5,7 +5,7 @@ package node
 import (
 	"syscall"
 
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 // diskOf returns how much room there is in a directory, or nil where that is not known.

@@ -2,7 +2,7 @@ package node
 
 import (
 	"cartd/internal/node/reload"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 // watchAPIKeys has the node follow the file of API keys, where there is one.

@@ -7,8 +7,8 @@ import (
 	"time"
 	"weak"
 
-	"cartd/internal/filetest"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
+	"cartd/internal/testutil/filetest"
 )
 
 // TestCatalogueOfNode: a node tells of a file that it has not taken, stays ready, and keeps no catalogue that is replaced.

@@ -13,7 +13,7 @@ import (
 	"cartd/api"
 	"cartd/cart"
 	"cartd/gossip"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 // Bounds on the connections to one owner. A request waits for one when all are in use. All may stay for a while when

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"cartd/cart/postgres"
-	"cartd/internal/fileutil"
+	"cartd/internal/base/fileutil"
 )
 
 // What this file has watches the database, whether anybody writes or not. A node with a data directory keeps there what it

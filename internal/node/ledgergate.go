@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"cartd/gossip"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 // ledgerTopic is under which nodes announce the ids of their ledgers.

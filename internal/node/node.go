@@ -18,7 +18,7 @@ import (
 	"cartd/gossip"
 	"cartd/internal/node/metrics"
 	"cartd/internal/node/reload"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 // Node is one running cartd: the store, the service on it, in a cluster the connection with the other nodes,

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"cartd/gossip"
-	"cartd/internal/filetest"
 	"cartd/internal/node/reload"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
 )
 
 func TestMain(m *testing.M) {

@@ -8,11 +8,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"cartd/api"
-	"cartd/internal/fileutil"
-	"cartd/internal/loopback"
+	"cartd/internal/base/fileutil"
+	"cartd/internal/base/loopback"
 	"cartd/internal/node/edge"
 	"cartd/internal/node/metrics"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 	"cartd/web"
 )
 

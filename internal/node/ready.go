@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 // checks returns what each check says, and whether the node is ready. A check that says something else than

@@ -12,7 +12,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/sqlledger"
 	"cartd/internal/node/reload"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 	"cartd/internal/webhook"
 )
 

@@ -10,7 +10,7 @@ import (
 	"cartd/cart/postgres"
 	"cartd/gossip"
 	"cartd/internal/node/reload"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 // startService starts the service on the store and, in a cluster, what connects it with the other nodes.

@@ -8,8 +8,8 @@ import (
 	"cartd/cart/postgres"
 	"cartd/cart/sqlite"
 	"cartd/gossip"
-	"cartd/internal/program"
-	"cartd/internal/status"
+	"cartd/internal/base/program"
+	"cartd/internal/ops/status"
 )
 
 // Status reads the node.

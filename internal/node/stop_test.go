@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"testing"
 
-	"cartd/internal/filetest"
+	"cartd/internal/testutil/filetest"
 )
 
 // TestStopKeepsConnections: from when a node is told to stop until its listeners close, connections come about as before, and

@@ -9,7 +9,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 // How often the state of a node is looked at for systemd: until it is ready for the first time, and after that.

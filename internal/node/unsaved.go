@@ -16,8 +16,8 @@ import (
 	"cartd/cart"
 	"cartd/cart/spill"
 	"cartd/gossip"
-	"cartd/internal/fileutil"
-	"cartd/internal/status"
+	"cartd/internal/base/fileutil"
+	"cartd/internal/ops/status"
 )
 
 // What this file has is for nodes that stop while their database is away: perhaps all of them, and none takes anything

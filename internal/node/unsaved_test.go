@@ -13,8 +13,8 @@ import (
 	"cartd/cart"
 	"cartd/cart/spill"
 	"cartd/crdt"
-	"cartd/internal/filetest"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // TestErasedLeavesUnsavedFile: a file that stays, because the database is away, loses the erased cart and keeps the other.

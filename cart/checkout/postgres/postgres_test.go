@@ -17,7 +17,7 @@ import (
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/postgres"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 // The contract on a plain server runs with the tests of package sqlledger.

@@ -16,7 +16,7 @@ import (
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/sqlite"
-	"cartd/internal/filetest"
+	"cartd/internal/testutil/filetest"
 )
 
 // The contract runs with the tests of package sqlledger.

@@ -13,7 +13,7 @@ import (
 	"cartd/cart/checkout/postgres"
 	"cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
-	"cartd/internal/pgtest"
+	"cartd/internal/testutil/pgtest"
 )
 
 func TestMain(m *testing.M) {

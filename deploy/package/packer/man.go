@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra/doc"
 )
 
-// outline is what the command __outline of a program prints; see internal/program.
+// outline is what the command __outline of a program prints; see internal/base/program.
 type outline struct {
 	Use, Short, Long, Example string
 	Flags                     []struct{ Name, Shorthand, Type, Default, Usage string }

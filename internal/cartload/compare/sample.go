@@ -3,9 +3,9 @@ package compare
 import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 
+	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/result"
 	"cartd/internal/cartload/usage"
-	"cartd/internal/loadgen"
 )
 
 // sample is what a run, or a stretch of one, comes to.
@@ -58,7 +58,7 @@ func stretches(r *result.Result) []sample {
 	whole := int(max(1, min(r.DueSeconds, float64(len(r.Timeline)))))
 	all := make([]sample, min(whole, mostStretches))
 	for i := range all {
-		all[i].latency = loadgen.NewHistogram()
+		all[i].latency = driver.NewHistogram()
 	}
 	for i, s := range r.Timeline {
 		z := &all[min(i, whole-1)*len(all)/whole]

@@ -9,15 +9,15 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
-	"cartd/internal/loadgen"
-	"cartd/internal/textfile"
+	"cartd/internal/base/textfile"
+	"cartd/internal/cartload/driver"
 )
 
 // maxHeadersFile is the bytes of a file of headers at most.
 const maxHeadersFile = 64 << 10
 
 // ParseHeaders reads the values of --header.
-func ParseHeaders(texts []string) (fields []loadgen.Field, err error) {
+func ParseHeaders(texts []string) (fields []driver.Field, err error) {
 	for _, text := range texts {
 		if name, ok := strings.CutPrefix(text, "@"); ok {
 			inFile, err := readHeaders(name)
@@ -36,14 +36,14 @@ func ParseHeaders(texts []string) (fields []loadgen.Field, err error) {
 	return fields, nil
 }
 
-func parseField(text string) (f loadgen.Field, ok bool) {
+func parseField(text string) (f driver.Field, ok bool) {
 	name, value, _ := strings.Cut(text, ":")
-	f = loadgen.Field{Name: name, Value: strings.TrimSpace(value)}
+	f = driver.Field{Name: name, Value: strings.TrimSpace(value)}
 	return f, httpguts.ValidHeaderFieldName(f.Name) && httpguts.ValidHeaderFieldValue(f.Value)
 }
 
 // readHeaders reads a file of headers. Its errors show nothing of what is in it.
-func readHeaders(name string) (fields []loadgen.Field, err error) {
+func readHeaders(name string) (fields []driver.Field, err error) {
 	f, err := os.Open(name)
 	if err != nil {
 		return nil, err

@@ -15,15 +15,15 @@ import (
 	"strings"
 	"time"
 
-	"cartd/internal/loadgen"
-	"cartd/internal/textfile"
+	"cartd/internal/base/textfile"
+	"cartd/internal/cartload/driver"
 )
 
 // Servers says where cartd is, and how to talk to it.
 type Servers struct {
 	Regions []Region
-	Fields  []loadgen.Field // of the header of every request
-	Roots   *x509.CertPool  // that TLS trusts; nil: those of the system
+	Fields  []driver.Field // of the header of every request
+	Roots   *x509.CertPool // that TLS trusts; nil: those of the system
 	HTTP2   bool
 	// Dial makes the connections; nil is that of net.Dialer.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
@@ -47,9 +47,9 @@ func (s Servers) Header() http.Header {
 }
 
 // Client returns a client with one connection to a target. Close it after use.
-func (s Servers) Client(target string, timeout time.Duration) *loadgen.Client {
+func (s Servers) Client(target string, timeout time.Duration) *driver.Client {
 	base, _ := url.Parse(target) // which was parsed before
-	c := loadgen.NewClient(base, timeout)
+	c := driver.NewClient(base, timeout)
 	c.Dial, c.Roots, c.HTTP2 = s.Dial, s.Roots, s.HTTP2
 	return c
 }
@@ -62,7 +62,7 @@ func (s Servers) Transport(workers int) *http.Transport {
 		DisableCompression:  true, // what is measured is cartd
 	}
 	if s.HTTP2 {
-		t.Protocols = loadgen.OnlyHTTP2()
+		t.Protocols = driver.OnlyHTTP2()
 	}
 	return t
 }
@@ -120,7 +120,7 @@ func (s Servers) greet(target string) error {
 	}
 	c := s.Client(target, reachTimeout)
 	defer c.Close()
-	if _, err := c.Do(loadgen.Request{Method: http.MethodGet, Path: "/readyz"}); err != nil {
+	if _, err := c.Do(driver.Request{Method: http.MethodGet, Path: "/readyz"}); err != nil {
 		return fmt.Errorf("%s does not answer in HTTP/2, which cartd speaks over TLS only: use https://, or leave out --http2 (%w)", target, err)
 	}
 	return nil

@@ -13,18 +13,18 @@ import (
 	"strings"
 	"time"
 
+	"cartd/internal/base/program"
+	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/endpoint"
 	"cartd/internal/cartload/progress"
 	"cartd/internal/cartload/result"
 	"cartd/internal/cartload/usage"
-	"cartd/internal/loadgen"
-	"cartd/internal/program"
 )
 
 // Engine has workers make requests, and measures them and what the processes needed.
 type Engine struct {
 	Servers  endpoint.Servers
-	Workers  []loadgen.Worker
+	Workers  []driver.Worker
 	Patience time.Duration       // after which a request is dropped that no worker was free for
 	Watched  []usage.Source      // the processes of the servers
 	Lags     *Lags               // of the verification beside the load; or nil
@@ -35,7 +35,7 @@ type Engine struct {
 
 // Load says when requests are made.
 type Load struct {
-	Schedule loadgen.Schedule // of a closed load only the duration and the count matter
+	Schedule driver.Schedule // of a closed load only the duration and the count matter
 	Closed   bool
 	While    []result.Condition // it stops as soon as one of these can no longer hold
 
@@ -92,22 +92,22 @@ func (e *Engine) Run(ctx context.Context, l Load) (*result.Result, error) {
 	return r, err
 }
 
-func (e *Engine) send(ctx context.Context, l Load, r *loadgen.Recorder) error {
+func (e *Engine) send(ctx context.Context, l Load, r *driver.Recorder) error {
 	switch {
 	case l.Closed:
-		return loadgen.Closed(ctx, upTo(l.Schedule.Count, e.Workers), l.Schedule.Duration(), r)
+		return driver.Closed(ctx, upTo(l.Schedule.Count, e.Workers), l.Schedule.Duration(), r)
 	case e.Sleep != nil:
-		return loadgen.OpenWith(ctx, e.Workers, l.Schedule.Arrivals(), e.Patience, r, e.Sleep)
+		return driver.OpenWith(ctx, e.Workers, l.Schedule.Arrivals(), e.Patience, r, e.Sleep)
 	}
-	return loadgen.Open(ctx, e.Workers, l.Schedule.Arrivals(), e.Patience, r)
+	return driver.Open(ctx, e.Workers, l.Schedule.Arrivals(), e.Patience, r)
 }
 
 // upTo returns workers that make so many requests together; 0 is any number.
-func upTo(count int64, workers []loadgen.Worker) (limited []loadgen.Worker) {
+func upTo(count int64, workers []driver.Worker) (limited []driver.Worker) {
 	for _, work := range workers {
-		limited = append(limited, func(n uint64) loadgen.Outcome {
+		limited = append(limited, func(n uint64) driver.Outcome {
 			if count > 0 && n >= uint64(count) {
-				return loadgen.Outcome{End: true}
+				return driver.Outcome{End: true}
 			}
 			return work(n)
 		})

@@ -3,7 +3,7 @@ package meter
 import (
 	"math"
 
-	"cartd/internal/loadgen"
+	"cartd/internal/cartload/driver"
 )
 
 // FindMax returns the greatest rate that holds, to a precision, and 0 where not even one a second does. It has to hold so many
@@ -28,12 +28,12 @@ func FindMax(from, precision float64, confirmations int, hold func(rate float64)
 			bad = rate
 		}
 		switch {
-		case good == 0 && bad <= 1, good == loadgen.MaxRate:
+		case good == 0 && bad <= 1, good == driver.MaxRate:
 			return good, nil
 		case good == 0:
 			rate = max(1, bad/2)
 		case math.IsInf(bad, 1):
-			rate = min(loadgen.MaxRate, good*2)
+			rate = min(driver.MaxRate, good*2)
 		case bad > good*(1+precision):
 			rate = math.Sqrt(good * bad)
 		default:

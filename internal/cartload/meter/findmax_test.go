@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"cartd/internal/loadgen"
+	"cartd/internal/cartload/driver"
 )
 
 func TestFindMax(t *testing.T) {
@@ -19,7 +19,7 @@ func TestFindMax(t *testing.T) {
 		{"a neighbour in the way", 100, 7300, 3, 6900, 7300},
 		{"at once", 100, 101, 0, 95, 101},
 		{"none", 100, 0, 0, 0, 0},
-		{"no end", 100, 1e12, 0, loadgen.MaxRate, loadgen.MaxRate},
+		{"no end", 100, 1e12, 0, driver.MaxRate, driver.MaxRate},
 	} {
 		probes := 0
 		got, err := FindMax(test.from, 0.05, 2, func(rate float64) (bool, error) {

@@ -7,10 +7,10 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
+	"cartd/internal/cartload/checker"
 	"cartd/internal/cartload/display"
+	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/result"
-	"cartd/internal/loadgen"
-	"cartd/internal/workload"
 )
 
 // Lags keeps how long writes take until they are seen elsewhere. It may be used by any number of goroutines.
@@ -30,11 +30,11 @@ func NewLags(regions int) *Lags {
 	if regions > 1 {
 		place = "region"
 	}
-	return &Lags{place: place, fromAnswer: loadgen.NewHistogram(), fromSend: loadgen.NewHistogram(), fromAnswerLately: loadgen.NewHistogram()}
+	return &Lags{place: place, fromAnswer: driver.NewHistogram(), fromSend: driver.NewHistogram(), fromAnswerLately: driver.NewHistogram()}
 }
 
 // Add enters a write. One that was not seen counts with the time that it was awaited for, as it took no less.
-func (l *Lags) Add(s workload.Sighting) {
+func (l *Lags) Add(s checker.Sighting) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	seen := s.Shown
@@ -42,9 +42,9 @@ func (l *Lags) Add(s workload.Sighting) {
 		l.unseen++
 		seen = time.Now()
 	}
-	loadgen.Record(l.fromAnswer, seen.Sub(s.Acknowledged))
-	loadgen.Record(l.fromAnswerLately, seen.Sub(s.Acknowledged))
-	loadgen.Record(l.fromSend, seen.Sub(s.Sent))
+	driver.Record(l.fromAnswer, seen.Sub(s.Acknowledged))
+	driver.Record(l.fromAnswerLately, seen.Sub(s.Acknowledged))
+	driver.Record(l.fromSend, seen.Sub(s.Sent))
 }
 
 // take returns the lags since the last call, from the answers.
@@ -52,7 +52,7 @@ func (l *Lags) take() *hdrhistogram.Histogram {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	h := l.fromAnswerLately
-	l.fromAnswerLately = loadgen.NewHistogram()
+	l.fromAnswerLately = driver.NewHistogram()
 	return h
 }
 

@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"time"
 
-	"cartd/internal/loadgen"
-	"cartd/internal/program"
+	"cartd/internal/base/program"
+	"cartd/internal/cartload/driver"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
@@ -95,7 +95,7 @@ func hdrLog(w io.Writer, began time.Time) func(Interval) error {
 
 // inNanoseconds returns latencies in the unit that tools for HdrHistogram logs expect.
 func inNanoseconds(h *hdrhistogram.Histogram) *hdrhistogram.Histogram {
-	scaled := hdrhistogram.New(1, loadgen.Longest*2000, 3)
+	scaled := hdrhistogram.New(1, driver.Longest*2000, 3)
 	for _, b := range h.Distribution() {
 		if b.Count > 0 {
 			_ = scaled.RecordValues(b.To*1000, b.Count) // it is in range

@@ -11,14 +11,14 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 
 	"cartd/internal/cartload/display"
+	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/result"
-	"cartd/internal/loadgen"
 )
 
 // meter collects what is measured of a load, once a second.
 type meter struct {
 	Load
-	recorder *loadgen.Recorder
+	recorder *driver.Recorder
 	lags     *Lags       // of the verification beside the load; or nil
 	logs     *Logs       // or nil
 	giveUp   func(error) // stops the load
@@ -26,14 +26,14 @@ type meter struct {
 	began    time.Time
 	took     time.Duration
 
-	total   *loadgen.Tally
+	total   *driver.Tally
 	seconds []result.Second
 	settled atomic.Int64 // requests
 	last    atomic.Pointer[result.Second]
 }
 
 func newMeter(l Load) *meter {
-	m := &meter{recorder: loadgen.NewRecorder(result.Kinds), Load: l, began: time.Now()}
+	m := &meter{recorder: driver.NewRecorder(result.Kinds), Load: l, began: time.Now()}
 	m.total = m.recorder.Take()
 	m.last.Store(new(result.Second))
 	return m

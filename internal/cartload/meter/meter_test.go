@@ -6,14 +6,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/progress"
 	"cartd/internal/cartload/result"
-	"cartd/internal/loadgen"
 )
 
 func TestMeter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMeter(Load{Schedule: loadgen.Schedule{Stages: []loadgen.Stage{{For: 20 * time.Second}}}})
+		m := newMeter(Load{Schedule: driver.Schedule{Stages: []driver.Stage{{For: 20 * time.Second}}}})
 		stop := m.start()
 		var lines bytes.Buffer
 		stopProgress := progress.Show(m, &lines)

@@ -8,9 +8,9 @@ import (
 	"strconv"
 
 	"cartd/api"
+	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/endpoint"
 	"cartd/internal/cartload/result"
-	"cartd/internal/loadgen"
 )
 
 // cashier makes a cart of one invoice after the other, a request at a time. A row that is refused changes nothing and the next
@@ -22,11 +22,11 @@ type cashier struct {
 	cart    *cartHandle // of the invoice; nil: there is none yet
 }
 
-func (c *cashier) do(ctx context.Context) loadgen.Outcome {
+func (c *cashier) do(ctx context.Context) driver.Outcome {
 	if c.cart == nil {
 		inv, ok := c.next()
 		if !ok {
-			return loadgen.Outcome{End: true}
+			return driver.Outcome{End: true}
 		}
 		c.invoice, c.row = inv, 0
 		cart, err := c.client.create(ctx, c.enters(inv.country).Targets)
@@ -47,8 +47,8 @@ func (c *cashier) do(ctx context.Context) loadgen.Outcome {
 }
 
 // settle returns the outcome of a request, which counts for the target of its last attempt.
-func (c *cashier) settle(kind int, err error) loadgen.Outcome {
-	outcome, target := loadgen.Outcome{Kind: kind}, c.cart.asked
+func (c *cashier) settle(kind int, err error) driver.Outcome {
+	outcome, target := driver.Outcome{Kind: kind}, c.cart.asked
 	if err != nil {
 		outcome = c.failed(kind, err)
 	}
@@ -57,7 +57,7 @@ func (c *cashier) settle(kind int, err error) loadgen.Outcome {
 }
 
 // failed notes what became of a request. With that a cart may end, and the run with what is not about that cart.
-func (c *cashier) failed(kind int, err error) loadgen.Outcome {
+func (c *cashier) failed(kind int, err error) driver.Outcome {
 	outcome, ofOneRequest := outcomeOf(kind, err)
 	if !ofOneRequest {
 		c.stop(err)
@@ -92,17 +92,17 @@ func (c *cashier) finish() {
 }
 
 // outcomeOf returns what a request came to, and whether err is about that request alone, so that others may do better.
-func outcomeOf(kind int, err error) (o loadgen.Outcome, ofOneRequest bool) {
+func outcomeOf(kind int, err error) (o driver.Outcome, ofOneRequest bool) {
 	var refused *refusal
 	var lost *unacknowledged
 	switch {
 	case errors.Is(err, errNoAnswer):
 	case errors.As(err, &refused):
-		return loadgen.Outcome{Kind: kind, Problem: refused.problem}, true
+		return driver.Outcome{Kind: kind, Problem: refused.problem}, true
 	case errors.As(err, &lost):
-		return loadgen.Outcome{Kind: kind, Problem: "not acknowledged"}, true
+		return driver.Outcome{Kind: kind, Problem: "not acknowledged"}, true
 	}
-	return loadgen.Outcome{End: true}, false
+	return driver.Outcome{End: true}, false
 }
 
 // enters returns the region that takes the invoices of a country.

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"cartd/internal/workload"
+	"cartd/internal/cartload/checker"
 )
 
 const (
@@ -178,11 +178,11 @@ func (c *client) do(ctx context.Context, h *cartHandle, r request) error {
 // followReadiness has requests go only to targets whose /readyz says yes, as a load balancer would, until the function that it
 // returns is called.
 func (c *client) followReadiness(ctx context.Context) (stop func()) {
-	var nodes []workload.Node
+	var nodes []checker.Node
 	for _, target := range c.targets {
-		nodes = append(nodes, workload.Node{API: func() string { return target }})
+		nodes = append(nodes, checker.Node{API: func() string { return target }})
 	}
-	balancer := workload.NewBalancer(nodes)
+	balancer := checker.NewBalancer(nodes)
 	c.ready = func(target string) bool { return balancer.Ready(slices.Index(c.targets, target)) }
 	ctx, cancel := context.WithCancel(ctx)
 	var polling sync.WaitGroup

@@ -16,7 +16,7 @@ import (
 	"unicode/utf8"
 
 	"cartd/cart/rules"
-	"cartd/internal/textfile"
+	"cartd/internal/base/textfile"
 )
 
 // invoice is what a file says about one cart: the rows of one invoice number, in the file's order.

@@ -5,30 +5,30 @@ import (
 	"slices"
 	"time"
 
+	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/endpoint"
 	"cartd/internal/cartload/meter"
 	"cartd/internal/cartload/result"
-	"cartd/internal/loadgen"
 )
 
 // verify reads every cart back from every target and compares it, and returns how long that took for each.
 func (r *Replay) verify(ctx context.Context, e meter.Engine) (result.Latency, error) {
 	for range r.Concurrency {
-		e.Workers = append(e.Workers, func(n uint64) loadgen.Outcome { return r.check(ctx, n) })
+		e.Workers = append(e.Workers, func(n uint64) driver.Outcome { return r.check(ctx, n) })
 	}
 	e.Watched, e.Logs = nil, nil
 	read, err := e.Run(ctx, meter.Load{
-		Schedule: loadgen.Schedule{Stages: []loadgen.Stage{{For: meter.Forever}}}, Closed: true, Title: "reading back",
+		Schedule: driver.Schedule{Stages: []driver.Stage{{For: meter.Forever}}}, Closed: true, Title: "reading back",
 		Carts: func() (int64, int64) { return r.readBack.Load(), r.carts.Load() * int64(len(r.client.targets)) },
 	})
 	return read.All.Latency, err
 }
 
 // check reads a cart from a target, and compares it: n counts the carts, and for each the targets of all regions.
-func (r *Replay) check(ctx context.Context, n uint64) loadgen.Outcome {
+func (r *Replay) check(ctx context.Context, n uint64) driver.Outcome {
 	targets := uint64(len(r.client.targets))
 	if n >= uint64(len(r.done))*targets {
-		return loadgen.Outcome{End: true}
+		return driver.Outcome{End: true}
 	}
 	c, target := r.done[n/targets], r.client.targets[n%targets]
 	at := &r.regions[slices.IndexFunc(r.regions, func(z endpoint.Region) bool { return slices.Contains(z.Targets, target) })]
@@ -38,7 +38,7 @@ func (r *Replay) check(ctx context.Context, n uint64) loadgen.Outcome {
 		r.awaitCart(ctx, c, target)
 	}
 	shown, err := c.handle.read(ctx, target)
-	outcome := loadgen.Outcome{Kind: result.Browse}
+	outcome := driver.Outcome{Kind: result.Browse}
 	var wrong []string
 	if err == nil {
 		wrong = c.want.compare(shown)

@@ -13,10 +13,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/endpoint"
 	"cartd/internal/cartload/meter"
 	"cartd/internal/cartload/result"
-	"cartd/internal/loadgen"
 )
 
 // Options say what is replayed, and how.
@@ -133,12 +133,12 @@ func (r *Replay) send(ctx context.Context, e meter.Engine) (*result.Result, erro
 	defer done()
 	for range r.Concurrency {
 		c := &cashier{Replay: r}
-		e.Workers = append(e.Workers, func(uint64) loadgen.Outcome { return c.do(ctx) })
+		e.Workers = append(e.Workers, func(uint64) driver.Outcome { return c.do(ctx) })
 	}
 	e.Patience = meter.Forever
-	stage := loadgen.Stage{From: r.Rate, To: r.Rate, For: meter.Forever}
+	stage := driver.Stage{From: r.Rate, To: r.Rate, For: meter.Forever}
 	sent, err := e.Run(ctx, meter.Load{
-		Schedule: loadgen.Schedule{Stages: []loadgen.Stage{stage}}, Closed: r.Rate == 0, Title: "sending",
+		Schedule: driver.Schedule{Stages: []driver.Stage{stage}}, Closed: r.Rate == 0, Title: "sending",
 		Carts: func() (int64, int64) { return r.carts.Load() + r.givenUp.Load(), int64(r.size.carts) },
 	})
 	r.sent = time.Now()

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"cartd/internal/loadgen"
+	"cartd/internal/cartload/driver"
 )
 
 // Examples for those who write conditions.
@@ -58,7 +58,7 @@ func ParseConditions(text string) (all []Condition, err error) {
 			}
 			c.limit /= 100
 		case "rate":
-			if c.limit, err = loadgen.ParseRate(limit); err != nil {
+			if c.limit, err = driver.ParseRate(limit); err != nil {
 				return nil, fmt.Errorf("%q: %w", part, err)
 			}
 		}
@@ -131,7 +131,7 @@ func (r *Result) Judge(conditions []Condition) {
 
 // Lost reports whether a load will break the condition even if all its other requests are answered well and at once. It has most
 // requests at most, which may be infinite, and they are due over so many seconds at least.
-func (c Condition) Lost(soFar *loadgen.Tally, most, seconds float64) bool {
+func (c Condition) Lost(soFar *driver.Tally, most, seconds float64) bool {
 	if isCeiling := c.sign[0] == '<'; c.Lag || isCeiling == (c.what == "rate") {
 		return false // the rest of the load can always make up for these
 	}

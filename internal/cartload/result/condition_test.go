@@ -5,13 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"cartd/internal/loadgen"
+	"cartd/internal/cartload/driver"
 )
 
 func TestConditions(t *testing.T) {
 	// 1 to 1,000 ms, and one in 1,000 failed.
 	r := &Result{Requests: 1001, Answered: 1000, Rate: 500}
-	h := loadgen.NewHistogram()
+	h := driver.NewHistogram()
 	for i := range int64(1000) {
 		_ = h.RecordValue((i + 1) * 1000)
 	}
@@ -31,8 +31,8 @@ func TestConditions(t *testing.T) {
 			t.Errorf("%s holds for no requests", text)
 		}
 	}
-	lag := loadgen.NewHistogram()
-	loadgen.Record(lag, 50*time.Millisecond)
+	lag := driver.NewHistogram()
+	driver.Record(lag, 50*time.Millisecond)
 	r.Verification = &Verification{Lag: &Convergence{FromAnswer: NewDistribution(lag)}}
 	for text, want := range map[string]bool{"lag.p99<51ms": true, "lag.p99<50ms": false, "lag.max<=60ms": true, "max<60ms": false} {
 		all, err := ParseConditions(text)

@@ -12,8 +12,8 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
-	"cartd/internal/loadgen"
-	"cartd/internal/textfile"
+	"cartd/internal/base/textfile"
+	"cartd/internal/cartload/driver"
 )
 
 // Rounds are the results of a load that was made several times.
@@ -85,7 +85,7 @@ func (r *Result) check() error {
 // upgrade works out what the first release did not write.
 func (r *Result) upgrade() {
 	if r.All.Histogram == "" {
-		all := loadgen.NewHistogram()
+		all := driver.NewHistogram()
 		for _, s := range r.Timeline {
 			all.Merge(s.Values())
 		}
@@ -95,7 +95,7 @@ func (r *Result) upgrade() {
 		r.DueSeconds = r.Seconds
 		if stages := r.stages(); stages != nil && r.Stopped == "" {
 			// Its send lag has the wait for a connection, which is all that could have kept requests due for longer.
-			planned := loadgen.Schedule{Stages: stages}.Duration().Seconds()
+			planned := driver.Schedule{Stages: stages}.Duration().Seconds()
 			r.DueSeconds = max(planned, min(r.Seconds, planned+r.Lag.Max/1000))
 		}
 		r.Rate = float64(r.Answered) / r.DueSeconds

@@ -3,7 +3,7 @@ package result
 import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 
-	"cartd/internal/loadgen"
+	"cartd/internal/cartload/driver"
 )
 
 // Latency is what is told of latencies, in milliseconds.
@@ -42,7 +42,7 @@ func NewDistribution(h *hdrhistogram.Histogram) Distribution {
 
 // Values returns the histogram, which is empty if none was kept.
 func (d Distribution) Values() *hdrhistogram.Histogram {
-	h := loadgen.NewHistogram()
+	h := driver.NewHistogram()
 	if kept, err := hdrhistogram.Decode([]byte(d.Histogram)); err == nil {
 		h.Merge(kept)
 	}

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/usage"
-	"cartd/internal/loadgen"
 )
 
 // Merge adds up the results of generators that ran side by side. Their seconds are matched by their clocks, to the nearest one.
@@ -111,7 +111,7 @@ func jointStages(runs []*Result) (texts []string) {
 	joint := runs[0].stages()
 	for _, r := range runs[1:] {
 		stages := r.stages()
-		if !r.beganWith(runs[0]) || !slices.EqualFunc(joint, stages, func(a, b loadgen.Stage) bool { return a.For == b.For }) {
+		if !r.beganWith(runs[0]) || !slices.EqualFunc(joint, stages, func(a, b driver.Stage) bool { return a.For == b.For }) {
 			return nil
 		}
 		for i, s := range stages {

@@ -10,8 +10,8 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 
 	"cartd/internal/cartload/display"
+	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/usage"
-	"cartd/internal/loadgen"
 )
 
 // Kinds of requests. A cart that had all its writes makes the next one a create.
@@ -145,7 +145,7 @@ func (r *Result) Since() string {
 	return s
 }
 
-func (r *Result) stages() []loadgen.Stage {
-	stages, _ := loadgen.ParseStages(strings.Join(r.Stages, ",")) // what String made; a closed load has none
+func (r *Result) stages() []driver.Stage {
+	stages, _ := driver.ParseStages(strings.Join(r.Stages, ",")) // what String made; a closed load has none
 	return stages
 }

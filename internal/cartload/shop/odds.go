@@ -8,7 +8,7 @@ import (
 	"sort"
 	"strings"
 
-	"cartd/internal/loadgen"
+	"cartd/internal/cartload/driver"
 )
 
 // odds draws numbers from 0 on that are not equally likely. Each is the sum of the weights up to its own.
@@ -45,7 +45,7 @@ func ParseWeights(text string, names []string) ([]float64, error) {
 	for part := range strings.SplitSeq(text, ",") {
 		name, number, _ := strings.Cut(part, "=")
 		i := slices.Index(names, strings.TrimSpace(name))
-		weight, err := loadgen.ParseNumber(number)
+		weight, err := driver.ParseNumber(number)
 		switch {
 		case i < 0:
 			return nil, fmt.Errorf("%q is not one of %s", name, strings.Join(names, ", "))

@@ -8,19 +8,19 @@ import (
 	"testing/synctest"
 	"time"
 
-	"cartd/internal/cartload/faulty"
+	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/meter"
 	"cartd/internal/cartload/result"
 	"cartd/internal/cartload/usage"
-	"cartd/internal/loadgen"
+	"cartd/internal/testutil/fakecart"
 )
 
 func steady(rate float64, d time.Duration) meter.Load {
-	return meter.Load{Schedule: loadgen.Schedule{Stages: []loadgen.Stage{{From: rate, To: rate, For: d}}}}
+	return meter.Load{Schedule: driver.Schedule{Stages: []driver.Stage{{From: rate, To: rate, For: d}}}}
 }
 
 // measure makes a load over 32 connections in simulated time.
-func measure(t *testing.T, s *faulty.Server, l meter.Load, http2 bool) (r *result.Result) {
+func measure(t *testing.T, s *fakecart.Server, l meter.Load, http2 bool) (r *result.Result) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		e := meter.Engine{Servers: s.InMemory(t), Stderr: io.Discard, Sleep: time.Sleep}
@@ -53,7 +53,7 @@ func near[N int64 | float64](t *testing.T, what string, got, want N) {
 
 func TestEachDroppedConnectionIsAFailure(t *testing.T) {
 	for http2, arrivals := range map[bool]int64{false: 500, true: 501} { // one finds out whether HTTP/2 is spoken
-		s := &faulty.Server{Fault: faulty.Every(100, faulty.Fault{Drop: true}), CreateFault: faulty.Every(3, faulty.Fault{Drop: true})}
+		s := &fakecart.Server{Fault: fakecart.Every(100, fakecart.Fault{Drop: true}), CreateFault: fakecart.Every(3, fakecart.Fault{Drop: true})}
 		r := measure(t, s, steady(500, time.Second), http2)
 		if r.Problems["connection"] != 5 || r.Answered != 495 || s.Requests() != arrivals {
 			t.Errorf("HTTP/2 %t: %v, and %d requests arrived", http2, r.Problems, s.Requests())
@@ -62,7 +62,7 @@ func TestEachDroppedConnectionIsAFailure(t *testing.T) {
 }
 
 func TestSlowErrorsAreInThePercentiles(t *testing.T) {
-	s := &faulty.Server{Fault: faulty.Every(20, faulty.Fault{Delay: time.Second, Refuse: true})}
+	s := &fakecart.Server{Fault: fakecart.Every(20, fakecart.Fault{Delay: time.Second, Refuse: true})}
 	r := measure(t, s, steady(200, 2*time.Second), false)
 	near(t, "p99", r.All.P99, 1000)
 	near(t, "errors", r.Failures.Count, 20)
@@ -76,21 +76,21 @@ func TestRateIsOverTheTimeInWhichRequestsWereDue(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the other tests run the same goroutines")
 	}
-	tail := faulty.Between(1197, 1200, faulty.Fault{Delay: 3750 * time.Millisecond})
-	if r := measure(t, &faulty.Server{Fault: tail}, steady(300, 4*time.Second), false); r.Rate != 300 {
+	tail := fakecart.Between(1197, 1200, fakecart.Fault{Delay: 3750 * time.Millisecond})
+	if r := measure(t, &fakecart.Server{Fault: tail}, steady(300, 4*time.Second), false); r.Rate != 300 {
 		t.Errorf("with a slow tail: %v", r.Rate)
 	}
-	tooSlow := faulty.Every(1, faulty.Fault{Delay: 100 * time.Millisecond})
-	near(t, "with a backlog", measure(t, &faulty.Server{Fault: tooSlow}, steady(1000, 2*time.Second), false).Rate, 320)
+	tooSlow := fakecart.Every(1, fakecart.Fault{Delay: 100 * time.Millisecond})
+	near(t, "with a backlog", measure(t, &fakecart.Server{Fault: tooSlow}, steady(1000, 2*time.Second), false).Rate, 320)
 
 	closed := steady(0, 200*time.Millisecond)
 	closed.Closed = true
-	healthy := faulty.Every(1, faulty.Fault{Delay: 10 * time.Millisecond})
-	near(t, "closed", measure(t, &faulty.Server{Fault: healthy}, closed, false).Rate, 3200)
+	healthy := fakecart.Every(1, fakecart.Fault{Delay: 10 * time.Millisecond})
+	near(t, "closed", measure(t, &fakecart.Server{Fault: healthy}, closed, false).Rate, 3200)
 }
 
 func TestStallsAreNotBlamedOnTheGenerator(t *testing.T) {
-	r := measure(t, &faulty.Server{Fault: faulty.Between(100, 100, faulty.Fault{Stall: time.Second})}, steady(320, 2*time.Second), false)
+	r := measure(t, &fakecart.Server{Fault: fakecart.Between(100, 100, fakecart.Fault{Stall: time.Second})}, steady(320, 2*time.Second), false)
 	near(t, "the longest latency", r.All.Max, 1000)
 	near(t, "the longest wait for a connection", r.Queued.Max, 900)
 	near(t, "sent late by", r.Lag.Max, 0.001)
@@ -111,7 +111,7 @@ func TestEarlyStop(t *testing.T) {
 		}
 		l := steady(50, 4*time.Second)
 		l.While = conditions
-		r := measure(t, &faulty.Server{Fault: faulty.Between(1, 25, faulty.Fault{Delay: time.Second / 2, Refuse: true})}, l, false)
+		r := measure(t, &fakecart.Server{Fault: fakecart.Between(1, 25, fakecart.Fault{Delay: time.Second / 2, Refuse: true})}, l, false)
 		if r.Judge(conditions); r.Verdicts[0].Held != holds || (r.Stopped == "") != holds || (r.Requests > 51) != holds {
 			t.Errorf("%s: %+v after %d requests", text, r.Verdicts, r.Requests)
 		}
@@ -122,8 +122,8 @@ func TestMergedPercentilesAreThoseOfAllRequests(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the other tests run the same goroutines")
 	}
-	fast := measure(t, &faulty.Server{Fault: faulty.Every(1, faulty.Fault{Delay: time.Millisecond})}, steady(95, 2*time.Second), false)
-	slow := measure(t, &faulty.Server{Fault: faulty.Every(1, faulty.Fault{Delay: time.Second, Refuse: true})}, steady(5, 2*time.Second), false)
+	fast := measure(t, &fakecart.Server{Fault: fakecart.Every(1, fakecart.Fault{Delay: time.Millisecond})}, steady(95, 2*time.Second), false)
+	slow := measure(t, &fakecart.Server{Fault: fakecart.Every(1, fakecart.Fault{Delay: time.Second, Refuse: true})}, steady(5, 2*time.Second), false)
 	node := usage.Process{Name: "node:8081", CPUSeconds: 0.19}
 	fast.Processes, slow.Processes = append(fast.Processes, node), append(slow.Processes, node)
 	sum, warnings, err := result.Merge([]*result.Result{fast, slow})

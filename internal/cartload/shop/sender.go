@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"cartd/api"
+	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/endpoint"
 	"cartd/internal/cartload/result"
-	"cartd/internal/loadgen"
 )
 
 // visit is what a shopper does in one request.
@@ -26,10 +26,10 @@ type visit struct {
 // sender makes requests for whoever's turn it is, over connections of its own.
 type sender struct {
 	*shop
-	clients []*loadgen.Client // by target
+	clients []*driver.Client // by target
 	source  *rand.PCG
 	random  *rand.Rand
-	header  []loadgen.Field
+	header  []driver.Field
 	held    map[string]int64 // writes by the Cart-Durability of their answers
 }
 
@@ -66,7 +66,7 @@ func (s *sender) plan(n uint64) visit {
 }
 
 // do makes request n.
-func (s *sender) do(n uint64) loadgen.Outcome {
+func (s *sender) do(n uint64) driver.Outcome {
 	v := s.plan(n)
 	z := &s.shoppers[v.shopper]
 	cart := z.cart.Load()
@@ -74,7 +74,7 @@ func (s *sender) do(n uint64) loadgen.Outcome {
 		outcome, _ := s.create(z, v.target)
 		return outcome
 	}
-	q := loadgen.Request{Method: http.MethodPost, Path: cart.path}
+	q := driver.Request{Method: http.MethodPost, Path: cart.path}
 	switch v.kind {
 	case result.Browse:
 		q.Method = http.MethodGet
@@ -115,12 +115,12 @@ func (s *sender) begin(body string) {
 
 func (s *sender) add(name, value string) {
 	if value != "" {
-		s.header = append(s.header, loadgen.Field{Name: name, Value: value})
+		s.header = append(s.header, driver.Field{Name: name, Value: value})
 	}
 }
 
 // send sends a request once, and tells what became of it, and more of that where it went wrong.
-func (s *sender) send(kind, target int, q loadgen.Request) (a loadgen.Response, o loadgen.Outcome, detail string) {
+func (s *sender) send(kind, target int, q driver.Request) (a driver.Response, o driver.Outcome, detail string) {
 	o.Kind, o.Target = kind, target
 	a, err := s.clients[target].Do(q)
 	if err != nil {
@@ -142,12 +142,12 @@ func (s *sender) send(kind, target int, q loadgen.Request) (a loadgen.Response, 
 }
 
 // create gives a shopper a new cart with a unit of each of its products.
-func (s *sender) create(z *shopper, target int) (loadgen.Outcome, error) {
+func (s *sender) create(z *shopper, target int) (driver.Outcome, error) {
 	lines := make([]string, len(z.products))
 	for i, p := range z.products {
 		lines[i] = "{" + s.line(p, 1) + "}"
 	}
-	q := loadgen.Request{
+	q := driver.Request{
 		Method: http.MethodPost, Path: "/v1/carts",
 		Body: `{"currency":"` + currency + `","line_items":[` + strings.Join(lines, ",") + `]}`,
 	}

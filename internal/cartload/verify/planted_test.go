@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"cartd/internal/cartload/faulty"
+	"cartd/internal/testutil/fakecart"
 )
 
 var trials = flag.Int("trials", 3, "how often each kind of damage is planted")
@@ -16,10 +16,10 @@ func TestPlantedDamageIsFound(t *testing.T) {
 	if testing.Short() {
 		*trials = 1
 	}
-	for name, damage := range map[string]faulty.Damage{"intact": faulty.Intact, "lost": faulty.Lost, "doubled": faulty.Doubled, "undone": faulty.Undone} {
+	for name, damage := range map[string]fakecart.Damage{"intact": fakecart.Intact, "lost": fakecart.Lost, "doubled": fakecart.Doubled, "undone": fakecart.Undone} {
 		for trial := range *trials {
 			synctest.Test(t, func(t *testing.T) {
-				s := &faulty.Server{Damage: damage, After: int64(trial % 100), Fault: faulty.Every(37, faulty.Fault{Refuse: true})}
+				s := &fakecart.Server{Damage: damage, After: int64(trial % 100), Fault: fakecart.Every(37, fakecart.Fault{Refuse: true})}
 				w, err := Start(t.Context(), s.InMemory(t), Options{
 					Duration: time.Hour, Writes: 150, Clients: 3, Carts: 6, Rest: 10 * time.Millisecond, Converge: time.Second, Seed: uint64(trial + 1),
 				})
@@ -32,7 +32,7 @@ func TestPlantedDamageIsFound(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if (v.Broken() != "") != (damage != faulty.Intact) {
+				if (v.Broken() != "") != (damage != fakecart.Intact) {
 					t.Errorf("%s, trial %d, %d units: %+v", name, trial, s.Damaged(), v)
 				}
 				if units := v.MissingUnits + v.ExtraUnits; v.Lost+v.Doubled > 0 && units != int64(s.Damaged()) {

@@ -1,5 +1,5 @@
 // Package verify has clients write to carts and keep a ledger, and compares that with the carts in the end. The clients, their
-// ledger and its audit are those of package workload.
+// ledger and its audit are those of package checker.
 package verify
 
 import (
@@ -11,11 +11,11 @@ import (
 	"os"
 	"time"
 
+	"cartd/internal/cartload/checker"
 	"cartd/internal/cartload/display"
 	"cartd/internal/cartload/endpoint"
 	"cartd/internal/cartload/meter"
 	"cartd/internal/cartload/result"
-	"cartd/internal/workload"
 )
 
 // followed is how many carts a verification follows by their events at a time.
@@ -39,7 +39,7 @@ type Options struct {
 type Witnesses struct {
 	Lags *meter.Lags // nil: there is one target
 
-	clients *workload.Run
+	clients *checker.Run
 	options Options
 	began   time.Time
 }
@@ -47,22 +47,22 @@ type Witnesses struct {
 // Start sets clients to work. Stop them after use.
 func Start(ctx context.Context, at endpoint.Servers, v Options) (w *Witnesses, err error) {
 	t := at.Transport(v.Clients)
-	o := workload.Options{
+	o := checker.Options{
 		Carts: v.Carts, Clients: v.Clients, Rest: v.Rest, Seed: cmp.Or(v.Seed, rand.Uint64()), ReadFirst: true,
 		FollowReady: v.FollowReady, Timeout: v.Timeout, Patience: v.RetryFor,
 		Header: at.Header(), Dial: at.Dial, TLS: t.TLSClientConfig, Protocols: t.Protocols,
 	}
 	for _, r := range at.Regions {
 		for _, target := range r.Targets {
-			o.Nodes = append(o.Nodes, workload.Node{Name: target, Region: r.Name, API: func() string { return target }})
+			o.Nodes = append(o.Nodes, checker.Node{Name: target, Region: r.Name, API: func() string { return target }})
 		}
 	}
 	w = &Witnesses{options: v, began: time.Now()}
 	if len(o.Nodes) > 1 {
 		w.Lags = meter.NewLags(len(at.Regions))
-		o.Follow = &workload.Follow{Carts: followed, Within: v.Converge, Sighted: w.Lags.Add}
+		o.Follow = &checker.Follow{Carts: followed, Within: v.Converge, Sighted: w.Lags.Add}
 	}
-	if w.clients, err = workload.Start(ctx, o); err != nil {
+	if w.clients, err = checker.Start(ctx, o); err != nil {
 		return nil, endpoint.Advise(err)
 	}
 	return w, nil

@@ -1,7 +1,7 @@
 // Package load sends shoppers to the regions of a demonstration as long as that runs, and counts all the while whether
 // what they were told is in their carts is there.
 //
-// Package workload does more to carts, and judges the whole ledger of a run at its end. Here runs last for hours, in the
+// Package checker does more to carts, and judges the whole ledger of a run at its end. Here runs last for hours, in the
 // memory of their first minute, and a person watches: so shoppers only add, the ledger of a cart is one number, and carts
 // are judged while they are used.
 //
@@ -9,7 +9,7 @@
 //
 // Requests fall due at random times, at the rate that is wanted; whoever is late counts the time since then, too. Each is
 // made by the next one of a number of shoppers: it reads its cart, or adds to it. They go to the nodes of their region, and
-// to those of others while it has none that is ready ([workload.Balancer]). What is not answered they send again, to another
+// to those of others while it has none that is ready ([checker.Balancer]). What is not answered they send again, to another
 // node and under the same Idempotency-Key, for some seconds. After some adds they leave, and begin a new cart.
 //
 // # Acknowledged and found

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/internal/workload"
+	"cartd/internal/cartload/checker"
 )
 
 // lag is how long a write takes to another region.
@@ -81,7 +81,7 @@ func (w *world) start(rate float64) *Load {
 	for _, region := range w.regions {
 		for i := range 2 {
 			name := fmt.Sprintf("%s-%d", region, i+1)
-			o.Nodes = append(o.Nodes, workload.Node{Name: name, Region: region, API: func() string { return "http://" + name }})
+			o.Nodes = append(o.Nodes, checker.Node{Name: name, Region: region, API: func() string { return "http://" + name }})
 		}
 	}
 	l, err := Start(w.t.Context(), o)

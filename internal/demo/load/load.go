@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"cartd/internal/workload"
+	"cartd/internal/cartload/checker"
 )
 
 const (
@@ -27,10 +27,10 @@ const (
 
 // Options say what the shoppers do, and where.
 type Options struct {
-	Nodes []workload.Node // of all regions
-	Rate  float64         // requests per second in all, see Change
-	Reads float64         // the share of these that only read
-	Seed  uint64          // of what the shoppers draw; when they do it, time decides
+	Nodes []checker.Node // of all regions
+	Rate  float64        // requests per second in all, see Change
+	Reads float64        // the share of these that only read
+	Seed  uint64         // of what the shoppers draw; when they do it, time decides
 	Dial  func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Severed reports whether what one region writes cannot get to another one at present, or not for long enough, since
 	// links are cut. The load gives it 10 s from then on.
@@ -65,7 +65,7 @@ type State struct {
 type Load struct {
 	options  Options
 	client   *http.Client
-	balancer *workload.Balancer
+	balancer *checker.Balancer
 	regions  []string
 	shoppers []*shopper
 	idle     chan *shopper
@@ -98,7 +98,7 @@ func Start(ctx context.Context, o Options) (*Load, error) {
 	l := &Load{
 		options:  o,
 		client:   &http.Client{Transport: &http.Transport{DialContext: o.Dial, MaxIdleConnsPerHost: shoppers, DisableCompression: true}},
-		balancer: workload.NewBalancer(o.Nodes),
+		balancer: checker.NewBalancer(o.Nodes),
 		idle:     make(chan *shopper, shoppers),
 		requests: newWindow(recent, now), converged: newWindow(sampled, now),
 		changed: make(chan struct{}),

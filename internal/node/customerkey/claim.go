@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"cartd/gossip/replication"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 // topic is under which nodes announce their keys.

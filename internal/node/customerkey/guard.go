@@ -13,7 +13,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/gossip/replication"
 	"cartd/internal/keyfile"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 const reviewEvery = 100 * time.Millisecond

@@ -1,6 +1,6 @@
 package metrics
 
-import "cartd/internal/status"
+import "cartd/internal/ops/status"
 
 func (e emitter) customers(c *status.Customers) {
 	if c == nil {

@@ -4,8 +4,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"cartd/internal/program"
-	"cartd/internal/status"
+	"cartd/internal/base/program"
+	"cartd/internal/ops/status"
 )
 
 // NewRegistry returns the metrics of what read reads, and those of the process.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"cartd/cart"
-	"cartd/internal/products"
-	"cartd/internal/status"
+	"cartd/internal/catalog"
+	"cartd/internal/ops/status"
 )
 
 const (
@@ -43,8 +43,8 @@ func (c CatalogueSource) Flag() string {
 }
 
 // Read reads the file once.
-func (c CatalogueSource) Read() (*products.Report, error) {
-	return products.ReadFile(c.File, products.Options{MinorUnits: c.MinorUnits, Currency: c.Currency, Now: time.Now()})
+func (c CatalogueSource) Read() (*catalog.Report, error) {
+	return catalog.ReadFile(c.File, catalog.Options{MinorUnits: c.MinorUnits, Currency: c.Currency, Now: time.Now()})
 }
 
 // Catalogue makes what is sold what a file says, and keeps it so.
@@ -59,7 +59,7 @@ func Catalogue(c CatalogueSource, sold *atomic.Pointer[cart.Catalogue], log *slo
 // catalogueFile is a file of what a shop sells. It may be large, so it is read again only when it has changed.
 type catalogueFile struct {
 	CatalogueSource
-	read func() (*products.Report, error)
+	read func() (*catalog.Report, error)
 	sold *atomic.Pointer[cart.Catalogue]
 	log  *slog.Logger
 
@@ -73,7 +73,7 @@ type catalogueFile struct {
 // catalogueVersion is what a file had at one time.
 type catalogueVersion struct {
 	info   fs.FileInfo
-	report *products.Report
+	report *catalog.Report
 }
 
 // load is that of a Watch.
@@ -111,7 +111,7 @@ func (f *catalogueFile) next() (*catalogueVersion, error) {
 		return nil, nil
 	case f.pending == nil:
 		f.tried = true
-		var report *products.Report
+		var report *catalog.Report
 		if report, err = f.read(); err == nil {
 			f.pending = &catalogueVersion{info, report}
 		}
@@ -132,7 +132,7 @@ func writtenWithin(info fs.FileInfo, d time.Duration) bool {
 }
 
 // use sells what was read, unless it has faults or looks like a part of an export.
-func (f *catalogueFile) use(z *products.Report) error {
+func (f *catalogueFile) use(z *catalog.Report) error {
 	if err := z.Err(); err != nil {
 		return err
 	}

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"cartd/cart"
-	"cartd/internal/filetest"
-	"cartd/internal/products"
+	"cartd/internal/catalog"
+	"cartd/internal/testutil/filetest"
 )
 
 // TestCatalogueFile: a catalogue is read when it has changed, but not while somebody writes it, and is taken if it is whole.
@@ -70,7 +70,7 @@ func TestCatalogueIsReadWhileItSettles(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				reads := 0
 				f := &catalogueFile{CatalogueSource: source, sold: new(atomic.Pointer[cart.Catalogue]), log: slog.New(slog.DiscardHandler)}
-				f.read = func() (*products.Report, error) {
+				f.read = func() (*catalog.Report, error) {
 					reads++
 					defer time.Sleep(c.reading)
 					return source.Read()

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"cartd/internal/filetest"
+	"cartd/internal/testutil/filetest"
 )
 
 func TestCertificateAsSaved(t *testing.T) {

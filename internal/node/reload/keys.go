@@ -10,7 +10,7 @@ import (
 	"cartd/api"
 	"cartd/gossip"
 	"cartd/internal/keyfile"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 	"cartd/internal/webhook"
 )
 

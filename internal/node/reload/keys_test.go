@@ -13,9 +13,9 @@ import (
 
 	"cartd/api"
 	"cartd/gossip"
-	"cartd/internal/filetest"
 	"cartd/internal/keyfile"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
+	"cartd/internal/testutil/filetest"
 )
 
 // TestKeyWatch: a node gets the keys of its file, and keeps them while that is no good.

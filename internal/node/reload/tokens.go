@@ -3,9 +3,9 @@ package reload
 import (
 	"log/slog"
 
-	"cartd/internal/identity"
+	"cartd/internal/jwtauth"
 	"cartd/internal/keyfile"
-	"cartd/internal/status"
+	"cartd/internal/ops/status"
 )
 
 // TokenKeySource is a file with the keys of customers' tokens.
@@ -23,7 +23,7 @@ func (s TokenKeySource) Flag() string {
 }
 
 // Read reads the file once.
-func (s TokenKeySource) Read() (*identity.KeySet, error) {
+func (s TokenKeySource) Read() (*jwtauth.KeySet, error) {
 	if s.Secret {
 		return keyfile.ReadSecretKey(s.File)
 	}
@@ -31,7 +31,7 @@ func (s TokenKeySource) Read() (*identity.KeySet, error) {
 }
 
 // TokenKeys keeps the keys of a verifier those of a file.
-func TokenKeys(s TokenKeySource, v *identity.Verifier, log *slog.Logger) *Watch {
+func TokenKeys(s TokenKeySource, v *jwtauth.Verifier, log *slog.Logger) *Watch {
 	return &Watch{file: s.File, secret: s.Secret, log: log, load: func() (any, error) {
 		keys, err := s.Read()
 		if keys != nil && err != nil {

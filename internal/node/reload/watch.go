@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"cartd/internal/fileutil"
-	"cartd/internal/status"
+	"cartd/internal/base/fileutil"
+	"cartd/internal/ops/status"
 )
 
 // Every is how often a node looks whether its files have changed. Not every change of a file can be noticed

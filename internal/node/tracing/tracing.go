@@ -14,7 +14,7 @@ import (
 	semconv "go.opentelemetry.io/otel/semconv/v1.43.0"
 	"go.opentelemetry.io/otel/trace"
 
-	"cartd/internal/program"
+	"cartd/internal/base/program"
 )
 
 // spansLost is how often at most a node tells that a collector takes none.

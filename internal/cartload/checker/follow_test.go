@@ -1,0 +1,112 @@
+package checker
+
+import (
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// sightings are what a run that follows carts has told.
+type sightings struct {
+	sync.Mutex
+	all []Sighting
+}
+
+func (s *sightings) follow(carts int, within time.Duration) *Follow {
+	return &Follow{Carts: carts, Within: within, Sighted: func(z Sighting) {
+		s.Lock()
+		defer s.Unlock()
+		s.all = append(s.all, z)
+	}}
+}
+
+func (s *sightings) count() int {
+	s.Lock()
+	defer s.Unlock()
+	return len(s.all)
+}
+
+// TestFollow: streams that break go on after the last event, and what is written meanwhile is seen all the same.
+func TestFollow(t *testing.T) {
+	t.Parallel()
+	for _, regions := range []int{1, 2, 3} {
+		f := newFakeRegion(t, 4)
+		var resumed atomic.Int64
+		f.end = func(q *http.Request, events int) bool {
+			if events == 0 && q.Header.Get("Last-Event-ID") != "" {
+				resumed.Add(1)
+			}
+			return events == 10
+		}
+		var s sightings
+		o := f.options(seed(t))
+		for i := range o.Nodes {
+			o.Nodes[i].Region = string(rune('a' + i%regions))
+		}
+		o.Follow = s.follow(3, 10*time.Second)
+		r := start(t, o)
+		await(t, "writes were seen", func() bool { return s.count() > 60 })
+		if v := audit(t, r); !v.OK() {
+			t.Error(v)
+		}
+		if resumed.Load() == 0 {
+			t.Error("no stream was resumed")
+		}
+		for _, z := range s.all {
+			from, at := o.Nodes[z.From].Region, o.Nodes[z.At].Region
+			if z.From == z.At || regions > 1 && from == at {
+				t.Fatalf("of %d regions, %+v was followed where it was written", regions, z)
+			}
+			if z.Shown.IsZero() || z.Shown.Before(z.Sent) || !z.Acknowledged.After(z.Sent) {
+				t.Fatalf("%+v", z)
+			}
+		}
+	}
+}
+
+// TestFollowInVain: what no event shows is told of when its time is over.
+func TestFollowInVain(t *testing.T) {
+	t.Parallel()
+	f := newFakeRegion(t, 2)
+	var blind atomic.Bool
+	f.end = func(q *http.Request, _ int) bool {
+		if blind.Load() {
+			<-q.Context().Done()
+		}
+		return false
+	}
+	var s sightings
+	o := f.options(seed(t))
+	o.Follow = s.follow(3, time.Second/2)
+	r := start(t, o)
+	await(t, "writes were seen", func() bool { return s.count() > 10 })
+	blind.Store(true)
+	began := r.Totals().Acknowledged
+	await(t, "more was written", func() bool { return r.Totals().Acknowledged > began+500 })
+	if v := audit(t, r); !v.OK() {
+		t.Error(v)
+	}
+	never := 0
+	for _, z := range s.all {
+		if z.Shown.IsZero() {
+			never++
+		}
+	}
+	if never == 0 || never == len(s.all) {
+		t.Errorf("%d of %d writes were never seen", never, len(s.all))
+	}
+}
+
+func TestOneNodeFollowsNothing(t *testing.T) {
+	t.Parallel()
+	f := newFakeRegion(t, 1)
+	f.end = func(*http.Request, int) bool {
+		t.Error("a stream was opened")
+		return true
+	}
+	o := f.options(seed(t))
+	o.Follow = new(sightings).follow(3, time.Second)
+	work(t, start(t, o), 100)
+}

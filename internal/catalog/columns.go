@@ -1,0 +1,115 @@
+package catalog
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// field is what a column means.
+type field int
+
+const (
+	none field = iota
+	sku
+	title
+	price
+	netPrice
+	currency
+	image
+	variantImage
+	salePrice
+	saleFrom
+	saleUntil
+	salePeriod
+	status
+	published
+	archived
+	option1
+	option2
+	option3
+	handle    // Shopify: what the rows of a product share
+	id        // WooCommerce: the number of a row,
+	kind      // whether it has variations,
+	parentRef // and whose variation it is
+	fields    // how many there are
+)
+
+// names are the folded headings of each field. Of those that a file has, the first counts.
+var names = [fields][]string{
+	sku:          {"sku", "variantsku", "reference", "id"},
+	title:        {"title", "name", "itemname", "productname"},
+	price:        {"price", "variantprice", "regularprice", "unitprice", "pricetaxincluded", "pricetaxincl"},
+	netPrice:     {"pricetaxexcluded", "pricetaxexcl"},
+	currency:     {"currency", "currencycode"},
+	image:        {"imageurl", "imagelink", "imagesrc", "productimageurl", "images", "image1", "image", "baseimage"},
+	variantImage: {"variantimage", "variantimageurl"},
+	salePrice:    {"saleprice", "onlinesaleprice", "specialprice"},
+	saleFrom:     {"salefrom", "salestart", "salestartdate", "datesalepricestarts", "specialpricefromdate"},
+	saleUntil:    {"saleuntil", "saleend", "saleenddate", "datesalepriceends", "specialpricetodate"},
+	salePeriod:   {"salepriceeffectivedate"},
+	status:       {"status"},
+	published:    {"published", "publishedononlinestore", "active", "active01", "productonline"},
+	archived:     {"archived"},
+	option1:      {"option1value", "variationname"},
+	option2:      {"option2value"},
+	option3:      {"option3value"},
+	handle:       {"handle", "urlhandle"},
+	id:           {"id"},
+	kind:         {"type"},
+	parentRef:    {"parent"},
+}
+
+// layout is where a file has what.
+type layout struct {
+	system   system
+	columns  [fields]int
+	headings [fields]string // as they are written; empty: there is no such column
+	unit     string         // the currency in the heading of the prices, or its sign
+	found    int            // fields
+	twice    field          // one whose heading is there twice, or none
+}
+
+func (l *layout) has(f field) bool { return l.headings[f] != "" }
+func (l *layout) usable() bool     { return l.has(sku) && l.has(price) }
+
+// withUnit is a heading such as "Price (EUR)".
+var withUnit = regexp.MustCompile(`(?i)^(.*price)[ _(\[]+(?:in )?([^ )\]]+)[)\]]?$`)
+
+func layoutOf(headings []string) (l layout) {
+	folded, units := make([]string, len(headings)), make([]string, len(headings))
+	for i, heading := range headings {
+		if m := withUnit.FindStringSubmatch(heading); m != nil && currenciesOf(m[2]) != nil {
+			heading, units[i] = m[1], m[2]
+		}
+		folded[i] = fold(strings.TrimPrefix(heading, "g:"))
+	}
+	for f := range fields {
+		for _, name := range names[f] {
+			if i := slices.Index(folded, name); i >= 0 {
+				l.columns[f], l.headings[f] = i, headings[i]
+				l.found++
+				if f < handle && slices.Contains(folded[i+1:], name) {
+					l.twice = f
+				}
+				break
+			}
+		}
+	}
+	if l.has(price) {
+		l.unit = units[l.columns[price]]
+	}
+	l.system = systemOf(folded)
+	return l
+}
+
+// fold leaves of a word its letters, in lower case, and its digits.
+func fold(word string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsLetter(r) || unicode.IsDigit(r) {
+			return unicode.ToLower(r)
+		}
+		return -1
+	}, word)
+}

@@ -1,0 +1,84 @@
+package catalog
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"cartd/cart/rules"
+)
+
+// symbols has the currencies that a sign, in upper case, may stand for.
+var symbols = map[string][]string{
+	"€": {"EUR"}, "£": {"GBP"}, "₹": {"INR"}, "₩": {"KRW"}, "₪": {"ILS"}, "₺": {"TRY"}, "₽": {"RUB"}, "₴": {"UAH"},
+	"₫": {"VND"}, "฿": {"THB"}, "₱": {"PHP"}, "₦": {"NGN"}, "円": {"JPY"}, "ZŁ": {"PLN"}, "KČ": {"CZK"}, "FT": {"HUF"},
+	"LEI": {"RON"}, "RP": {"IDR"}, "RM": {"MYR"}, "R$": {"BRL"}, "US$": {"USD"}, "CA$": {"CAD"}, "A$": {"AUD"},
+	"AU$": {"AUD"}, "NZ$": {"NZD"}, "HK$": {"HKD"}, "S$": {"SGD"}, "MX$": {"MXN"}, "NT$": {"TWD"},
+	"¥": {"JPY", "CNY"}, "￥": {"JPY", "CNY"}, "KR": {"SEK", "NOK", "DKK", "ISK"}, "FR": {"CHF", "XAF", "XOF", "XPF"},
+	"RS": {"INR", "PKR", "LKR", "NPR", "MUR"}, "C$": {"CAD", "NIO"},
+	"$": strings.Fields("USD CAD AUD NZD MXN SGD HKD TWD ARS CLP COP UYU DOP BBD BMD BND BSD BZD FJD GYD JMD KYD LRD NAD SBD SRD TTD XCD"),
+}
+
+// currenciesOf returns the currencies that a code or a sign may stand for.
+func currenciesOf(unit string) []string {
+	unit = strings.ToUpper(strings.TrimSuffix(unit, "."))
+	if all, ok := symbols[unit]; ok {
+		return all
+	}
+	if _, ok := rules.Decimals(unit); ok {
+		return []string{unit}
+	}
+	return nil
+}
+
+// readCurrency returns the one currency that the row's column, the unit beside the price in f and the heading agree on.
+// Where they leave it open, it is fallback.
+func (r *reader) readCurrency(f field, unit, fallback string) (code string, ok bool) {
+	var possible []string
+	for _, said := range [...]struct {
+		in   field
+		unit string
+	}{{currency, r.cell(currency)}, {f, unit}, {f, r.layout.unit}} {
+		if said.unit == "" {
+			continue
+		}
+		these := currenciesOf(said.unit)
+		if these == nil {
+			r.fault(said.in, "%q is not a currency code of ISO 4217: write one such as EUR", shortened(said.unit))
+			return "", false
+		}
+		if possible != nil {
+			these = slices.DeleteFunc(slices.Clone(these), func(c string) bool { return !slices.Contains(possible, c) })
+		}
+		if len(these) == 0 {
+			r.fault(said.in, "the price is said to be in %s and in %s: write one currency", possible[0], said.unit)
+			return "", false
+		}
+		possible = these
+	}
+	if len(possible) == 1 {
+		return possible[0], true
+	}
+	if possible == nil && fallback != "" || slices.Contains(possible, fallback) {
+		return fallback, true
+	}
+	likely := ""
+	if possible != nil {
+		likely = possible[0]
+	}
+	r.fault(f, `the currency is not clear: write its code in a column "currency", or give it as in --products-currency %s`, cmp.Or(likely, "EUR"))
+	return "", false
+}
+
+func decimalsOf(code string) int {
+	n, _ := rules.Decimals(code)
+	return n
+}
+
+// show writes money as 38.00 EUR.
+func show(m rules.Money) string {
+	n := decimalsOf(m.Currency)
+	digits := fmt.Sprintf("%0*d", n+1, m.Amount)
+	return strings.TrimSuffix(digits[:len(digits)-n]+"."+digits[len(digits)-n:], ".") + " " + m.Currency
+}

@@ -1,0 +1,81 @@
+package catalog
+
+import (
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"strings"
+)
+
+// feedElements are those of an item that count.
+var feedElements = []string{"id", "title", "price", "sale_price", "sale_price_effective_date", "image_link"}
+
+// readFeed reads a Google Merchant feed in RSS or Atom.
+func (r *reader) readFeed(text io.Reader) error {
+	r.layout = layoutOf(feedElements)
+	d := xml.NewDecoder(text)
+	d.Entity, d.CharsetReader = xml.HTMLEntity, decoded
+	err := r.readItems(d)
+	switch {
+	case errors.As(err, new(*fs.PathError)):
+		return err
+	case err != nil:
+		r.line, _ = d.InputPos()
+		r.fault(none, "the feed is malformed or cut off (%q): export or upload it again", shortened(err.Error()))
+	case r.line == 0:
+		r.fault(none, "this is XML or HTML with no products, as <item> or <entry>: export a Google Merchant feed, or CSV")
+	}
+	return nil
+}
+
+// decoded accepts the encodings that textfile has turned into UTF-8 already.
+func decoded(charset string, text io.Reader) (io.Reader, error) {
+	if c := fold(charset); strings.HasPrefix(c, "utf") || slices.Contains([]string{"usascii", "iso88591", "latin1", "windows1252"}, c) {
+		return text, nil
+	}
+	return nil, fmt.Errorf("use UTF-8, not %s", charset)
+}
+
+func (r *reader) readItems(d *xml.Decoder) error {
+	for !r.full {
+		token, err := d.Token()
+		if errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return err
+		}
+		if e, ok := token.(xml.StartElement); ok && (e.Name.Local == "item" || e.Name.Local == "entry") {
+			r.line, _ = d.InputPos()
+			if err := r.readItem(d, e.Name.Space); err != nil {
+				return err
+			}
+			r.take()
+		}
+	}
+	return nil
+}
+
+// readItem takes the children of an item for the cells of a row. What is deeper does not count: shipping has a price, too.
+// Google's elements go before those of the same name in space, that of RSS or Atom.
+func (r *reader) readItem(d *xml.Decoder, space string) error {
+	clear(r.cells[:])
+	for {
+		token, err := d.Token()
+		switch e := token.(type) {
+		case xml.EndElement:
+			return nil
+		case xml.StartElement:
+			if f := slices.Index(r.layout.headings[:], e.Name.Local); f > 0 && (r.cells[f] == "" || e.Name.Space != space) {
+				err = d.DecodeElement(&r.cells[f], &e)
+			} else {
+				err = d.Skip()
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+}

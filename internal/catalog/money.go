@@ -1,0 +1,179 @@
+package catalog
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"cartd/cart/rules"
+)
+
+// signs is a set of decimal signs.
+type signs uint8
+
+const (
+	point signs = 1 << iota
+	comma
+)
+
+const notAPrice = "this is not a price: write one that is not negative, such as 38.00 or 1.299,00 EUR"
+
+// readMoney reads the price in a field. Its currency is fallback where nothing names one.
+func (r *reader) readMoney(f field, fallback string) (m rules.Money, ok bool) {
+	if r.MinorUnits {
+		amount, err := strconv.ParseInt(r.cell(f), 10, 64)
+		if err != nil || amount < 0 || amount > rules.MaxPrice {
+			r.fault(f, "this is not a whole number of minor units from 0 to %d: write 2500 for 25.00, or give the file to --products, "+
+				"which reads money as people write it", int64(rules.MaxPrice))
+			return m, false
+		}
+		code, ok := r.readCurrency(f, "", fallback)
+		return rules.Money{Amount: amount, Currency: code}, ok
+	}
+	number, unit, ok := splitMoney(r.cell(f))
+	if !ok {
+		r.fault(f, notAPrice)
+		return m, false
+	}
+	if m.Currency, ok = r.readCurrency(f, unit, fallback); !ok {
+		return m, false
+	}
+	decimals := decimalsOf(m.Currency)
+	d, ok := r.readNumber(f, number, decimals)
+	if !ok {
+		return m, false
+	}
+	if len(d.fraction) > decimals {
+		r.fault(f, "this is read with %d decimals, and %s has %d: round it, or write thousands without a separator", len(d.fraction), m.Currency, decimals)
+		return m, false
+	}
+	var err error
+	m.Amount, err = strconv.ParseInt("0"+d.whole+d.fraction+strings.Repeat("0", decimals-len(d.fraction)), 10, 64)
+	if err != nil || m.Amount > rules.MaxPrice {
+		r.fault(f, "the price is too high: write at most %s", show(rules.Money{Amount: rules.MaxPrice, Currency: m.Currency}))
+		return m, false
+	}
+	return m, true
+}
+
+// readNumber reads a number by the only decimal sign that it can have, else by that of its column.
+func (r *reader) readNumber(f field, number string, decimals int) (d decimal, ok bool) {
+	byPoint, pointFits := parseDecimal(number, ".")
+	byComma, commaFits := parseDecimal(number, ",")
+	switch {
+	case !pointFits && !commaFits:
+		return r.readScientific(f, number, decimals)
+	case !commaFits:
+		r.shows(f, point)
+		return byPoint, true
+	case !pointFits:
+		r.shows(f, comma)
+		return byComma, true
+	case byPoint == byComma:
+		return byPoint, true
+	}
+	small, large := byPoint, byComma
+	if strings.Contains(number, ",") {
+		small, large = large, small
+	}
+	r.relied = true
+	switch shown := cmp.Or(r.signs[f], r.signs[price]); {
+	case shown == point:
+		return byPoint, true
+	case shown == comma:
+		return byComma, true
+	case decimals == 0: // nobody writes yen with three decimals
+		return large, true
+	}
+	r.fault(f, "this is ambiguous, %s or the decimal %s.%s, and the other prices do not tell which: write %[1]s, or with two or four decimals",
+		large.whole, small.whole, cmp.Or(small.fraction, "0"))
+	return d, false
+}
+
+var withExponent = regexp.MustCompile(`^(\d)(?:[.,](\d+))?[Ee]([+-]\d\d?)$`)
+
+// readScientific reads a number such as 1.29900E+03, if its digits reach down to the minor unit: spreadsheets write 1299 as
+// 1.30E+03, too.
+func (r *reader) readScientific(f field, number string, decimals int) (d decimal, ok bool) {
+	m := withExponent.FindStringSubmatch(number)
+	if m == nil {
+		r.fault(f, notAPrice)
+		return d, false
+	}
+	exponent, _ := strconv.Atoi(m[3])
+	places := len(m[2]) - exponent
+	if places < decimals {
+		r.fault(f, "a spreadsheet has written this price with an exponent, and may have rounded it: format the column as a number, and export again")
+		return d, false
+	}
+	digits := strings.Repeat("0", max(0, -exponent)) + m[1] + m[2]
+	whole := len(digits) - places
+	return decimal{digits[:whole], strings.TrimRight(digits[whole:], "0")}, true
+}
+
+// shows notes that a column has a decimal sign.
+func (r *reader) shows(f field, sign signs) {
+	r.revised = r.revised || r.relied && r.signs[f]&sign == 0
+	r.signs[f] |= sign
+}
+
+func isDigit(r rune) bool  { return '0' <= r && r <= '9' }
+func notDigit(r rune) bool { return !isDigit(r) }
+
+// splitMoney parts a number from the currency before or after it.
+func splitMoney(text string) (number, unit string, ok bool) {
+	from, to := strings.IndexFunc(text, isDigit), strings.LastIndexFunc(text, isDigit)+1
+	if from < 0 {
+		return "", "", false
+	}
+	// $.50 has a decimal sign, Fr.50 has none.
+	if from > 0 && (text[from-1] == ',' || text[from-1] == '.' && !abbreviated(text[:from-1])) {
+		from--
+	}
+	before, after := trim(text[:from]), text[to:]
+	for _, noCents := range [...]string{",-", ".-", ",–", ".–"} {
+		after = strings.TrimPrefix(after, noCents)
+	}
+	unit = cmp.Or(trim(after), before)
+	if before != "" && before != unit { // as in $38 USD
+		ok = slices.Contains(currenciesOf(before), strings.ToUpper(unit))
+	} else {
+		ok = unit == "" || currenciesOf(unit) != nil
+	}
+	return text[from:to], unit, ok
+}
+
+// abbreviated reports whether a point after text would be that of an abbreviation.
+func abbreviated(text string) bool { return strings.TrimRightFunc(text, unicode.IsLetter) != text }
+
+// decimal is the digits of a number, without zeros at the end of its fraction.
+type decimal struct{ whole, fraction string }
+
+// parseDecimal reads a number with a decimal sign. Before that, one other sign may group the digits: by three, or as
+// India does, in 1,23,456.
+func parseDecimal(number, sign string) (d decimal, ok bool) {
+	whole, fraction, _ := strings.Cut(number, sign)
+	if strings.ContainsFunc(fraction, notDigit) {
+		return d, false
+	}
+	if i := strings.IndexFunc(whole, notDigit); i >= 0 {
+		separator, size := utf8.DecodeRuneInString(whole[i:])
+		if i == 0 || i > 3 || whole[0] == '0' || !strings.ContainsRune(".,'’ \u00a0\u202f\u2009", separator) {
+			return d, false
+		}
+		between := whole[i : i+size]
+		for rest, more := whole[i+size:], true; more; {
+			var group string
+			group, rest, more = strings.Cut(rest, between)
+			if strings.ContainsFunc(group, notDigit) || len(group) != 3 && !(len(group) == 2 && more && separator == ',') {
+				return d, false
+			}
+		}
+		whole = strings.ReplaceAll(whole, between, "")
+	}
+	return decimal{whole, strings.TrimRight(fraction, "0")}, true
+}

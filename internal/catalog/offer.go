@@ -1,0 +1,107 @@
+package catalog
+
+import (
+	"errors"
+	"strings"
+
+	"cartd/cart/rules"
+)
+
+// cell returns what the present row has for a field.
+func (r *reader) cell(f field) string { return trim(r.cells[f]) }
+
+// offer enters a product at the prices of the present row.
+func (r *reader) offer(code, name, picture string) {
+	if code = r.readSKU(code); code == "" {
+		r.lacks(sku, "a SKU")
+		return
+	}
+	if r.cell(price) == "" {
+		r.lacks(price, "a price")
+		return
+	}
+	if r.prices++; r.prices == MaxPrices+1 {
+		r.full = true
+		r.fault(none, "the file has more than %d prices: leave out what is not sold", MaxPrices)
+	}
+	if r.full || r.counting {
+		return
+	}
+	regular, ok := r.readMoney(price, r.Currency)
+	if !ok || r.repeats(code, regular) {
+		return
+	}
+	d := rules.Details{UnitPrice: &regular}
+	if name = r.readTitle(name); name != "" {
+		d.Title = &name
+	}
+	if picture = r.readImage(picture); picture != "" {
+		d.ImageURL = &picture
+	}
+	if err := r.sold.PutOnSale(code, d, r.readSale(regular)); err != nil {
+		r.refused(err)
+		return
+	}
+	r.report.Currencies[regular.Currency]++
+	if regular.Amount > r.dearest.Amount && decimalsOf(regular.Currency) > 0 {
+		r.dearest = regular
+	}
+	if len(r.report.Samples) < maxSamples {
+		seen, _ := r.sold.Find(code, regular.Currency, r.Now)
+		m := *seen.UnitPrice
+		r.report.Samples = append(r.report.Samples, Sample{rules.CanonicalSKU(code), name, show(m), m.Amount, m.Currency, picture})
+	}
+}
+
+// lacks tells of a row without something that an offer needs. Shop systems allow that, and export it.
+func (r *reader) lacks(f field, what string) {
+	if s := r.layout.system; s == spreadsheet || s == google {
+		r.fault(f, "a product needs %s: write one, or remove the row", what)
+		return
+	}
+	r.report.NotSold++
+	r.warn(f, "%q is not sold: give it %s in %s", shortened(r.cell(title)), what, r.layout.system)
+}
+
+// repeats reports whether a row is left out because an earlier one has the same product and currency.
+func (r *reader) repeats(code string, m rules.Money) bool {
+	earlier, _ := r.sold.Find(code, m.Currency, r.Now)
+	if earlier != nil {
+		r.doubt(sku, "the SKU has a price in %s already, %s: remove one of the rows, or give it a SKU of its own", m.Currency, show(*earlier.UnitPrice))
+	}
+	return earlier != nil && !r.MinorUnits // there two spellings stay two offers
+}
+
+// refused tells what the catalogue has against a row.
+func (r *reader) refused(err error) {
+	e, ok := errors.AsType[*rules.Error](err)
+	switch {
+	case !ok:
+		r.fault(none, "%v", err)
+	case e.Pointer == "/image_url":
+		r.fault(r.imageField(), "%s: write one such as https://shop.example/mug.png, or nothing", e.Detail)
+	case e.Pointer == "/title":
+		r.fault(title, "%s: write up to %d bytes of text, and save the file as UTF-8", e.Detail, rules.MaxTitle)
+	default:
+		r.fault(sku, "%s: write a SKU of its own, of up to %d visible characters", e.Detail, rules.MaxSKU)
+	}
+}
+
+func (r *reader) imageField() field {
+	if r.cell(variantImage) != "" {
+		return variantImage
+	}
+	return image
+}
+
+func (r *reader) readImage(url string) string {
+	switch {
+	case strings.HasPrefix(url, "//"):
+		return "https:" + url
+	case strings.HasPrefix(url, "/"):
+		r.fault(r.imageField(), "this is a relative path, as Magento exports it, not a URL: put the address of the shop's pictures "+
+			"before it, such as https://shop.example/media/catalog/product, or remove the column")
+		return ""
+	}
+	return url
+}

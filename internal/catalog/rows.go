@@ -1,0 +1,113 @@
+package catalog
+
+import (
+	"bufio"
+	"bytes"
+	"io"
+)
+
+// rows splits text into the rows and cells of RFC 4180, and of what people make of it: any line ends, blanks around
+// quotes, and quotes within a cell that is not quoted. encoding/csv takes the last only with LazyQuotes, and then
+// swallows all rows after a quote that is not closed without a word.
+type rows struct {
+	*bufio.Scanner
+	separator byte
+	lines     int // that have been passed
+
+	// Of the present row, until the next Scan:
+	cells     [][]byte
+	row, line int
+	ended     bool // by the end of a line, not of the file
+	unclosed  bool // a cell begins with a quote that has no match
+}
+
+// maxCells is more than any spreadsheet has columns.
+const maxCells = 1 << 15
+
+func newRows(text io.Reader, separator byte) *rows {
+	s := &rows{Scanner: bufio.NewScanner(text), separator: separator}
+	s.Buffer(make([]byte, headSize), maxRow)
+	s.Split(s.split)
+	return s
+}
+
+func (s *rows) split(data []byte, atEOF bool) (advance int, row []byte, err error) {
+	if len(data) == 0 {
+		return 0, nil, nil
+	}
+	s.cells, s.unclosed = s.cells[:0], false
+	end := s.cell(data, atEOF)
+	for end < len(data) && data[end] == s.separator {
+		if len(s.cells) == maxCells {
+			return 0, nil, bufio.ErrTooLong
+		}
+		end += 1 + s.cell(data[end+1:], atEOF)
+	}
+	if end+1 >= len(data) && !atEOF { // the row may go on, or LF may follow CR
+		return 0, nil, nil
+	}
+	s.row, s.line, s.ended = s.row+1, s.lines+1, end < len(data)
+	s.lines += 1 + bytes.Count(data[:end], []byte("\n"))
+	if bytes.HasPrefix(data[end:], []byte("\r\n")) {
+		return end + 2, data[:end], nil
+	}
+	return min(end+1, len(data)), data[:end], nil
+}
+
+// cell takes the cell that data begins with, and returns where it ends.
+func (s *rows) cell(data []byte, atEOF bool) (end int) {
+	if quoted := skipBlanks(data); len(quoted) > 0 && quoted[0] == '"' {
+		text, rest, closed := unquote(quoted[1:])
+		switch rest = skipBlanks(rest); {
+		case !closed && !atEOF:
+			return len(data)
+		case closed && (len(rest) == 0 || s.ends(rest[0])):
+			s.cells = append(s.cells, text)
+			return len(data) - len(rest)
+		case !closed || bytes.ContainsAny(text, "\r\n"):
+			s.unclosed = true
+		}
+	}
+	for end < len(data) && !s.ends(data[end]) {
+		end++
+	}
+	s.cells = append(s.cells, data[:end])
+	return end
+}
+
+func (s *rows) ends(b byte) bool { return b == s.separator || b == '\n' || b == '\r' }
+
+func skipBlanks(data []byte) []byte {
+	for len(data) > 0 && data[0] == ' ' {
+		data = data[1:]
+	}
+	return data
+}
+
+// unquote cuts data at the first quote that is not doubled.
+func unquote(data []byte) (text, rest []byte, closed bool) {
+	for from := 0; ; {
+		i := bytes.IndexByte(data[from:], '"')
+		if i < 0 {
+			return nil, nil, false
+		}
+		text, rest = data[:from+i], data[from+i+1:]
+		switch {
+		case len(rest) > 0 && rest[0] == '"':
+			from += i + 2
+		case from > 0:
+			return bytes.ReplaceAll(text, []byte(`""`), []byte(`"`)), rest, true
+		default:
+			return text, rest, true
+		}
+	}
+}
+
+// filled returns how many cells the row has up to the last one that is not blank.
+func (s *rows) filled() int {
+	n := len(s.cells)
+	for n > 0 && len(bytes.TrimFunc(s.cells[n-1], unseen)) == 0 {
+		n--
+	}
+	return n
+}

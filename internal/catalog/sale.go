@@ -1,0 +1,80 @@
+package catalog
+
+import (
+	"strings"
+	"time"
+
+	"cartd/cart/rules"
+)
+
+// readSale returns the sale of the present row, or nil.
+func (r *reader) readSale(regular rules.Money) *rules.Sale {
+	if r.cell(salePrice) == "" {
+		return nil
+	}
+	m, ok := r.readMoney(salePrice, regular.Currency)
+	switch {
+	case !ok:
+		return nil
+	case m.Currency != regular.Currency:
+		r.fault(salePrice, "the regular price is in %s: write this one in %[1]s, too", regular.Currency)
+		return nil
+	case m.Amount > regular.Amount:
+		r.warn(salePrice, "this is more than the regular price, %s, and does not count: write less, or nothing", show(regular))
+		return nil
+	case m.Amount == 0 && r.layout.system != wooCommerce: // which gives it away itself
+		r.warn(salePrice, "0 is taken for no sale: write nothing, or 0 as the regular price of what is free")
+		return nil
+	}
+	first, last := saleFrom, saleUntil
+	from, until := r.cell(first), r.cell(last)
+	if period := r.cell(salePeriod); period != "" {
+		if strings.Count(period, "/") != 1 {
+			r.fault(salePeriod, "this is not a period: write one such as 2026-11-27T00:00+01:00/2026-11-30T23:59+01:00")
+			return nil
+		}
+		first, last = salePeriod, salePeriod
+		from, until, _ = strings.Cut(period, "/")
+	}
+	sale := &rules.Sale{Amount: m.Amount}
+	sale.From, _ = r.readDate(first, trim(from))
+	_, sale.Until = r.readDate(last, trim(until))
+	if !sale.Until.IsZero() && !sale.From.Before(sale.Until) {
+		r.warn(last, "the sale ends before it begins, and does not count: write a later end")
+	}
+	return sale
+}
+
+// clocks are the ways to write a time of day, and for how long each holds.
+var clocks = []struct {
+	layout string
+	lasts  time.Duration
+}{
+	{"", 24 * time.Hour},
+	{" 15:04:05", time.Second},
+	{" 15:04", time.Minute},
+	{" 15:04Z0700", time.Minute},
+	{" 15:04Z07:00", time.Minute},
+	{" 15:04:05Z0700", time.Second},
+	{" 15:04:05Z07:00", time.Second},
+}
+
+// readDate returns the beginning and the end of the day, minute or second that text names; zero for no text. Without
+// an offset it is in UTC, so that all nodes agree.
+func (r *reader) readDate(f field, text string) (begins, ends time.Time) {
+	if text == "" {
+		return begins, ends
+	}
+	const dayFirst, monthFirst = "2/1/2006", "1/2/2006" // taken only where the other gives no other day
+	text = strings.Replace(text, "T", " ", 1)
+	for _, day := range [...]string{"2006-1-2", "2006/1/2", "2.1.2006", "2 Jan 2006", dayFirst, monthFirst} {
+		for _, c := range clocks {
+			t, err := time.Parse(day+c.layout, text)
+			if err == nil && (day != dayFirst && day != monthFirst || t.Day() > 12 || t.Day() == int(t.Month())) {
+				return t, t.Add(c.lasts)
+			}
+		}
+	}
+	r.fault(f, "this is not a date whose day and month are certain: write one such as 2026-11-30 or 2026-11-30T23:59+01:00")
+	return begins, ends
+}

@@ -1,0 +1,149 @@
+package catalog
+
+import (
+	"cmp"
+	"html"
+	"slices"
+	"strings"
+)
+
+// system is whose export a file is.
+type system string
+
+const (
+	spreadsheet system = "table"
+	google      system = "Google Merchant"
+	shopify     system = "Shopify"
+	wooCommerce system = "WooCommerce"
+	etsy        system = "Etsy"
+	square      system = "Square"
+)
+
+func systemOf(folded []string) system {
+	has := func(heading string) bool { return slices.Contains(folded, heading) }
+	switch {
+	case has("handle") || has("urlhandle"):
+		return shopify
+	case has("regularprice"):
+		return wooCommerce
+	case has("currencycode") && has("image1"):
+		return etsy
+	case has("itemname") && (has("variationname") || has("token")):
+		return square
+	case has("id") && has("imagelink"):
+		return google
+	}
+	return spreadsheet
+}
+
+// parent is what a product passes on to its variants.
+type parent struct {
+	title, image string
+	withdrawn    bool
+}
+
+// take enters what the present row sells.
+func (r *reader) take() {
+	p := parent{title: r.cells[title], image: r.cell(image), withdrawn: r.withdrawn()}
+	skus := []string{r.cells[sku]}
+	switch r.layout.system {
+	case shopify: // only the first row of a product has its title and status
+		if name := r.cell(handle); name != "" && r.cell(title) != "" {
+			r.bequeath(name, p)
+		} else {
+			of := r.parentOf(name)
+			p = parent{cmp.Or(r.cell(title), of.title), cmp.Or(of.image, p.image), p.withdrawn || of.withdrawn}
+		}
+		if r.cell(sku) == "" && r.cell(price) == "" { // one more picture
+			return
+		}
+	case wooCommerce:
+		p.image = firstURL(p.image)
+		switch what := strings.ToLower(r.cell(kind)); {
+		case strings.Contains(what, "variable"):
+			r.bequeath(cleanSKU(r.cells[sku]), p)
+			r.bequeath("id:"+r.cell(id), p)
+			return
+		case strings.Contains(what, "grouped"):
+			return
+		case strings.Contains(what, "external"): // another shop sells it
+			p.withdrawn = true
+		}
+		of := r.parentOf(cleanSKU(r.cells[parentRef]))
+		p = parent{cmp.Or(p.title, of.title), cmp.Or(p.image, of.image), p.withdrawn || of.withdrawn}
+	case etsy:
+		p.title = html.UnescapeString(p.title)
+		if skus = strings.Split(strings.Trim(skus[0], ", "), ","); len(skus) > 1 {
+			r.warn(sku, "all these variations get the one price that Etsy exports: give those that cost more rows of their own")
+		}
+	case square:
+		if strings.EqualFold(r.cell(price), "variable") {
+			r.lacks(price, "a fixed price")
+			return
+		}
+	}
+	if p.withdrawn {
+		r.report.NotSold++
+		return
+	}
+	for _, code := range skus {
+		r.offer(code, r.withOptions(p.title), cmp.Or(r.cell(variantImage), p.image))
+	}
+}
+
+func (r *reader) bequeath(name string, p parent) {
+	r.parents[name] = p
+	r.revised = r.revised || r.missed[name]
+	delete(r.missed, name)
+}
+
+func (r *reader) parentOf(name string) parent {
+	if name == "" {
+		return parent{}
+	}
+	p, known := r.parents[name]
+	if !known {
+		r.missed[name] = true
+	}
+	return p
+}
+
+// withOptions tells a variant from the others of its product.
+func (r *reader) withOptions(name string) string {
+	between := " - "
+	for f := option1; f <= option3 && name != ""; f++ {
+		if o := r.cell(f); o != "" && o != "Default Title" && !(o == "Regular" && r.layout.system == square) {
+			name, between = name+between+o, " / "
+		}
+	}
+	return name
+}
+
+// withdrawn reports whether the row says that its product is not sold.
+func (r *reader) withdrawn() bool {
+	for f := status; f <= archived; f++ {
+		switch strings.ToLower(strings.TrimPrefix(r.cell(f), "'")) {
+		case "", "active", "publish", "published", "enabled", "unlisted":
+		case "draft", "archived", "inactive", "disabled", "private", "pending", "unpublished", "discontinued", "trash", "-1", "2":
+			return true
+		case "1", "true", "yes", "y", "wahr", "vrai", "verdadero": // spreadsheets translate TRUE and FALSE
+			if f == archived {
+				return true
+			}
+		case "0", "false", "no", "n", "falsch", "faux", "falso":
+			if f != archived {
+				return true
+			}
+		default:
+			r.warn(f, "this is no known status, and does not keep the product from being sold: write active, draft or archived, or rename the column")
+		}
+	}
+	return false
+}
+
+// firstURL returns the first of URLs with commas between them. A URL may have commas, too.
+func firstURL(list string) string {
+	list, _, _ = strings.Cut(list, ", ")
+	list, _, _ = strings.Cut(list, ",http")
+	return list
+}

@@ -1,0 +1,135 @@
+package catalog
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"io"
+	"regexp"
+	"strings"
+)
+
+// header is the row that names the columns.
+type header struct {
+	layout
+	separator byte
+	row, line int
+	text      string
+	all       []string // headings
+	named     int      // columns up to the last one with a heading
+}
+
+var separatorLine = regexp.MustCompile(`(?i)^"?sep=([[:punct:]\t])`)
+
+// findHeader returns the first row that has headings for SKU and price, by whatever separator; else the one that comes
+// closest.
+func findHeader(head []byte) (best header) {
+	separators := []byte(",;\t|")
+	if m := separatorLine.FindSubmatch(head); m != nil {
+		separators = append([]byte{m[1][0]}, separators...)
+	}
+	for _, separator := range separators {
+		for s := newRows(bytes.NewReader(head), separator); s.Scan() && !(best.usable() && s.line >= best.line); {
+			h := header{separator: separator, row: s.row, line: s.line, text: s.Text(), named: s.filled()}
+			for _, cell := range s.cells {
+				h.all = append(h.all, trim(string(cell)))
+			}
+			h.layout = layoutOf(h.all)
+			if h.usable() || !best.usable() && (best.named == 0 || h.found > best.found) {
+				best = h
+			}
+		}
+	}
+	return best
+}
+
+// readTable reads text with separators, which begins with head.
+func (r *reader) readTable(text io.Reader, head []byte) error {
+	h := findHeader(head)
+	r.layout, r.row, r.line = h.layout, h.row, h.line
+	if !r.checkHeader(&h) {
+		return nil
+	}
+	s := newRows(text, h.separator)
+	for !r.full && s.Scan() {
+		if s.row <= h.row || s.filled() == 0 {
+			continue
+		}
+		r.row, r.line = s.row, s.line
+		for f := range fields {
+			if i := h.columns[f]; !h.has(f) || i >= len(s.cells) {
+				r.cells[f] = ""
+			} else if r.cells[f] != string(s.cells[i]) { // many are as in the row before
+				r.cells[f] = string(s.cells[i])
+			}
+		}
+		if r.checkShape(s, &h) {
+			r.take()
+		}
+	}
+	if errors.Is(s.Err(), bufio.ErrTooLong) {
+		r.row, r.line = s.row+1, s.lines+1
+		r.fault(none, "it has more than %d MiB or %d cells: look for a quote that is not closed", maxRow>>20, maxCells)
+		return nil
+	}
+	return s.Err()
+}
+
+func (r *reader) checkHeader(h *header) bool {
+	const like = "the header has to name the columns, as in sku,title,price,currency,image_url"
+	switch {
+	case !h.has(price) && h.has(netPrice):
+		r.fault(none, `the column %q has net prices, as PrestaShop exports them, and cartd adds no tax: add a column "price" with what `+
+			"shoppers pay, tax included, or export a Google Merchant feed", h.headings[netPrice])
+	case !h.has(sku):
+		r.fault(none, `there is no column "sku" in %q: %s`, shortened(h.text), like)
+	case !h.has(price):
+		r.fault(none, `there is no column "price" in %q: %s`, shortened(h.text), like)
+	case h.twice != none:
+		r.fault(none, "the column %q is there twice: remove or rename the one that does not count", h.headings[h.twice])
+	default:
+		if !h.has(title) {
+			r.warn(none, `there is no column "title" in %q, so products have no titles: name one so`, shortened(h.text))
+		}
+		return true
+	}
+	return false
+}
+
+// checkShape reports whether the cells of a row are under their headings.
+func (r *reader) checkShape(s *rows, h *header) bool {
+	switch n := len(s.cells); {
+	case s.unclosed:
+		r.fault(none, "a quote is not closed in %q: close it, or upload the file again if it was cut off", shortened(s.Text()))
+	case !s.ended && n < h.named:
+		r.fault(none, "the file is cut off within its last line, %q, after %d of %d cells: upload it again", shortened(s.Text()), n, h.named)
+	case n <= max(h.columns[sku], h.columns[price], h.columns[currency]):
+		r.fault(none, "%q has %d of the header's %d cells: complete the row, or remove it", shortened(s.Text()), n, h.named)
+	case splitsPrice(s, h, price) || splitsPrice(s, h, salePrice):
+		r.fault(none, `a comma seems to split a price in %q: put it in quotes, as in "38,50"`, shortened(s.Text()))
+	case s.filled() > len(h.all):
+		r.fault(none, "%q has %d cells, the header %d: put a cell that has a %q in quotes", shortened(s.Text()), n, len(h.all), h.separator)
+	default:
+		if t := r.cells[title]; strings.Contains(t, "\n") && strings.Count(t, string(rune(h.separator))) >= h.named-1 {
+			r.warn(title, "the title seems to have other rows in it: look for a quote that is not closed")
+		}
+		if !s.ended {
+			r.warn(none, "the last line has no line end, so the upload may be incomplete: see that %q is the last product, and whole",
+				shortened(r.cells[sku]))
+		}
+		return true
+	}
+	return false
+}
+
+// restOfPrice is what follows the comma in a price.
+var restOfPrice = regexp.MustCompile(`^\d{1,3}(\.\d+)?\D*$`)
+
+// splitsPrice reports whether a row seems to have a price with a comma and without quotes. Its surplus cell may be empty.
+func splitsPrice(s *rows, h *header, f field) bool {
+	next := h.columns[f] + 1
+	return h.has(f) && h.separator == ',' && next < len(s.cells) && (len(s.cells) > len(h.all) || h.all[next] == "") &&
+		len(s.cells[next-1]) > 0 && restOfPrice.Match(s.cells[next]) && !hasCents.Match(s.cells[next-1])
+}
+
+var hasCents = regexp.MustCompile(`[.,]\d\d?$`)

@@ -1,0 +1,100 @@
+package catalog
+
+import (
+	"regexp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"cartd/cart/rules"
+
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/unicode/norm"
+)
+
+// unseen reports whether a character is blank or invisible.
+func unseen(r rune) bool {
+	return unicode.IsSpace(r) || r > unicode.MaxASCII && unicode.Is(unicode.Cf, r)
+}
+
+func trim(text string) string { return rules.Trim(text) }
+
+// unfit reports whether no SKU can have a character.
+func unfit(r rune) bool {
+	return unicode.IsControl(r) || r > unicode.MaxASCII && unicode.Is(unicode.Bidi_Control, r)
+}
+
+// What spreadsheets leave of a cell that they took for a number or a formula.
+var (
+	scientific   = regexp.MustCompile(`^\d([.,]\d+)?[Ee]\+\d+$|^\d[.,]\d+E\d\d$`)
+	formulaError = regexp.MustCompile(`^#(\p{Lu}+[?!]|DIV/0!|N/A|NV|##+)$`)
+)
+
+// cleanSKU is the canonical SKU, without the apostrophe by which exports mark text.
+func cleanSKU(written string) string { return strings.TrimPrefix(rules.CanonicalSKU(written), "'") }
+
+func (r *reader) readSKU(written string) string {
+	const asText = "format the column as text, enter or import the SKUs anew, and export again"
+	code := cleanSKU(written)
+	switch {
+	case len(code) > 1 && strings.IndexByte(".,Ee", code[1]) >= 0 && scientific.MatchString(code):
+		r.doubt(sku, "a spreadsheet has made a number of this SKU, and lost digits: "+asText)
+	case strings.HasPrefix(code, "#") && formulaError.MatchString(code):
+		r.doubt(sku, "a spreadsheet has put an error in the place of this SKU: "+asText)
+	case r.cell(title) == "" && (strings.EqualFold(code, "total") || strings.EqualFold(code, "sum")):
+		r.doubt(sku, "this looks like a row of totals: remove it, or give the product a title")
+	case ungarbled(code) != code:
+		r.warn(sku, "the SKU looks garbled by a wrong encoding: write %q, and open and save the file as UTF-8", shortened(ungarbled(code)))
+	}
+	if r.MinorUnits && strings.TrimSpace(written) != "" && !strings.ContainsFunc(written, unfit) {
+		return written
+	}
+	return code
+}
+
+// readTitle returns a title as one line.
+func (r *reader) readTitle(name string) string {
+	switch meant := ungarbled(name); {
+	case !utf8.ValidString(name):
+		return name // for the catalogue to refuse
+	case meant != name:
+		name = meant
+		r.warn(title, "the title was garbled by a wrong encoding, and is read as %q: open and save the file as UTF-8", shortened(name))
+	case strings.Contains(name, "\ufffd") || strings.Contains(name, "Ã") && garbledLetter.MatchString(name):
+		r.warn(title, "the title was garbled by a wrong encoding: write it anew, and save the file as UTF-8")
+	case strings.HasPrefix(name, "#") && formulaError.MatchString(name):
+		r.warn(title, "a spreadsheet has put an error in the place of this title: format the column as text, and write it anew")
+	}
+	if strings.ContainsFunc(name, unicode.IsControl) {
+		return strings.Join(strings.Fields(name), " ")
+	}
+	if r.MinorUnits {
+		return name
+	}
+	return norm.NFC.String(strings.TrimSpace(name))
+}
+
+var garbledLetter = regexp.MustCompile(`Ã[¡-¿]`)
+
+// ungarbled returns what text was before its UTF-8 was read as Windows-1252, or text where it was not. It needs one of
+// the letters that this typically makes: „Spaß“ ends in what would be UTF-8, too.
+func ungarbled(text string) string {
+	if !strings.ContainsFunc(text, func(r rune) bool { return r > unicode.MaxASCII && strings.ContainsRune("ÃÂÐÎâãð", r) }) {
+		return text
+	}
+	var saved []byte
+	for _, r := range text {
+		b, ok := charmap.Windows1252.EncodeRune(r)
+		switch {
+		case r <= unicode.MaxLatin1:
+			b = byte(r)
+		case !ok:
+			return text
+		}
+		saved = append(saved, b)
+	}
+	if !utf8.Valid(saved) || strings.ContainsFunc(string(saved), func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) }) {
+		return text
+	}
+	return string(saved)
+}

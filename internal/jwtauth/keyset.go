@@ -1,0 +1,139 @@
+package jwtauth
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rsa"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/MicahParks/jwkset"
+	"github.com/MicahParks/keyfunc/v3"
+	"github.com/golang-jwt/jwt/v5"
+)
+
+const (
+	// MaxKeySet is the bytes of a JWK Set at most.
+	MaxKeySet = 1 << 20
+
+	minSecret  = 32   // bytes [RFC 7518, 3.2]
+	minRSABits = 2048 // [RFC 7518, 3.3]
+)
+
+// KeySet is the keys that tokens may be signed with, each for one algorithm.
+type KeySet struct {
+	find   jwt.Keyfunc
+	names  []string
+	digest [sha256.Size]byte
+}
+
+// Names returns the algorithm and the id of each key, for logs.
+func (k *KeySet) Names() []string { return k.names }
+
+// SecretKey returns the set that takes tokens signed with HS256 and a secret.
+func SecretKey(secret []byte) (*KeySet, error) {
+	if len(secret) < minSecret {
+		return nil, fmt.Errorf("the secret has %d bytes, fewer than %d", len(secret), minSecret)
+	}
+	find := func(t *jwt.Token) (any, error) {
+		if t.Method != jwt.SigningMethodHS256 {
+			return nil, errors.New("its algorithm is not HS256")
+		}
+		return secret, nil
+	}
+	return &KeySet{find: find, names: []string{"HS256"}, digest: sha256.Sum256(secret)}, nil
+}
+
+// ParseKeySet reads a JWK Set, or a single JWK. Keys for other uses and algorithms are passed over, as RFC 7517 asks. If that
+// leaves none, the empty set is returned with the error: the keys that were there before are withdrawn.
+func ParseKeySet(text []byte) (*KeySet, error) {
+	listed, err := listKeys(text)
+	if err != nil {
+		return nil, err
+	}
+	set, storage, digest := new(KeySet), jwkset.NewMemoryStorage(), sha256.New()
+	var passedOver []string
+	for i, raw := range listed {
+		key, err := parseKey(raw)
+		if err != nil {
+			passedOver = append(passedOver, fmt.Sprintf("; key %d: %v", i+1, err))
+			continue
+		}
+		m := key.Marshal()
+		if err := errors.Join(storage.KeyWrite(context.Background(), key), json.NewEncoder(digest).Encode(m)); err != nil {
+			return nil, err
+		}
+		set.names = append(set.names, strings.TrimSpace(m.ALG.String()+" "+m.KID))
+	}
+	finder, err := keyfunc.New(keyfunc.Options{Storage: storage})
+	if err != nil {
+		return nil, err
+	}
+	set.find, set.digest = finder.Keyfunc, [sha256.Size]byte(digest.Sum(nil))
+	if len(set.names) == 0 {
+		return set, fmt.Errorf("it has no key for RS256, PS256, ES256 or EdDSA%.500s", strings.Join(passedOver, ""))
+	}
+	return set, nil
+}
+
+func listKeys(text []byte) ([]json.RawMessage, error) {
+	const notASet = `not a JWK Set like {"keys":[…]}`
+	var document struct {
+		Keys []json.RawMessage `json:"keys"`
+		Type string            `json:"kty"`
+		URI  string            `json:"jwks_uri"`
+	}
+	switch err := json.Unmarshal(text, &document); {
+	case err != nil && bytes.Contains(text, []byte("-----BEGIN")):
+		return nil, errors.New("PEM, " + notASet)
+	case err != nil:
+		return nil, fmt.Errorf("%s: %w", notASet, err)
+	case document.Keys != nil:
+		return document.Keys, nil
+	case document.Type != "":
+		return []json.RawMessage{text}, nil
+	case document.URI != "":
+		return nil, fmt.Errorf("the configuration of an OpenID provider, whose keys are at %.200q", document.URI)
+	}
+	return nil, errors.New(notASet)
+}
+
+// parseKey returns the public part of a key for signatures, bound to one algorithm.
+func parseKey(raw json.RawMessage) (jwkset.JWK, error) {
+	var m jwkset.JWKMarshal
+	if err := json.Unmarshal(raw, &m); err != nil {
+		return jwkset.JWK{}, err
+	}
+	signs := slices.Contains(m.KEYOPS, jwkset.KeyOpsVerify) || slices.Contains(m.KEYOPS, jwkset.KeyOpsSign)
+	if m.USE != "" && m.USE != jwkset.UseSig || len(m.KEYOPS) > 0 && !signs {
+		return jwkset.JWK{}, errors.New("it is not for signatures")
+	}
+	algorithms := algorithmsOf(m)
+	if len(algorithms) == 0 || m.ALG != "" && !slices.Contains(algorithms, m.ALG) {
+		return jwkset.JWK{}, fmt.Errorf("kty %q, crv %q, alg %q", m.KTY, m.CRV, m.ALG)
+	}
+	public := jwkset.JWKMarshal{KTY: m.KTY, KID: m.KID, ALG: cmp.Or(m.ALG, algorithms[0]), CRV: m.CRV, X: m.X, Y: m.Y, N: m.N, E: m.E}
+	key, err := jwkset.NewJWKFromMarshal(public, jwkset.JWKMarshalOptions{}, jwkset.JWKValidateOptions{})
+	if k, ok := key.Key().(*rsa.PublicKey); ok && k.N.BitLen() < minRSABits {
+		err = fmt.Errorf("it has %d bits, fewer than %d", k.N.BitLen(), minRSABits)
+	}
+	return key, err
+}
+
+// algorithmsOf returns those that a key may be for. One that names none is for the first.
+func algorithmsOf(m jwkset.JWKMarshal) []jwkset.ALG {
+	switch {
+	case m.KTY == jwkset.KtyRSA:
+		return []jwkset.ALG{jwkset.AlgRS256, jwkset.AlgPS256}
+	case m.KTY == jwkset.KtyEC && m.CRV == jwkset.CrvP256:
+		return []jwkset.ALG{jwkset.AlgES256}
+	case m.KTY == jwkset.KtyOKP && m.CRV == jwkset.CrvEd25519:
+		return []jwkset.ALG{jwkset.AlgEdDSA}
+	}
+	return nil
+}

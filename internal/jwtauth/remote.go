@@ -1,0 +1,156 @@
+package jwtauth
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"sync"
+	"time"
+
+	"cartd/internal/base/loopback"
+	"cartd/internal/base/textfile"
+)
+
+const (
+	fetchEvery   = time.Hour
+	refetchEvery = time.Minute     // at most, for tokens of unknown keys; and after a failure
+	keylessEvery = 2 * time.Second // while no customer can be served
+	fetchTimeout = 10 * time.Second
+	fetchWait    = time.Second // of a request, for a fetch that is under way
+	maxRedirects = 5
+)
+
+// Remote keeps the keys of a verifier those at a URL. While that does not answer, the last ones stay good.
+type Remote struct {
+	url      string
+	client   *http.Client
+	verifier *Verifier
+	log      *slog.Logger
+	wanted   chan struct{} // wakes Run
+
+	mu      sync.Mutex
+	fetched chan struct{} // closed after the fetch that is due or under way; nil where there is none
+	asked   time.Time     // when a token last caused a fetch
+	err     error         // of the last fetch
+}
+
+// Follow has the verifier take its keys from a URL while [Remote.Run] runs. It is called before the first token is verified.
+func (v *Verifier) Follow(url string, log *slog.Logger) *Remote {
+	client := &http.Client{
+		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true},
+		Timeout:   fetchTimeout, CheckRedirect: checkRedirect,
+	}
+	v.remote = &Remote{url: url, client: client, verifier: v, log: log, wanted: make(chan struct{}, 1), fetched: make(chan struct{})}
+	return v.remote
+}
+
+func checkRedirect(next *http.Request, via []*http.Request) error {
+	switch {
+	case len(via) > maxRedirects:
+		return errors.New("too many redirects")
+	case via[len(via)-1].URL.Scheme == "https" && next.URL.Scheme != "https", loopback.CheckURL(next.URL.String()) != nil:
+		return errors.New("it redirects to what is not https")
+	}
+	return nil
+}
+
+// Run fetches the keys at once, and then whenever that is due, until ctx is done.
+func (r *Remote) Run(ctx context.Context) {
+	for {
+		keys, err := r.fetch(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		r.take(keys, err)
+		pause := fetchEvery
+		if r.verifier.Keys() == 0 {
+			pause = keylessEvery
+		} else if err != nil {
+			pause = refetchEvery
+		}
+		select {
+		case <-time.After(pause):
+		case <-r.wanted:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (r *Remote) fetch(ctx context.Context) (*KeySet, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, r.url, nil)
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set("Accept", "application/json, application/jwk-set+json")
+	response, err := r.client.Do(request)
+	if err != nil {
+		if failure, ok := errors.AsType[*url.Error](err); ok {
+			err = failure.Err // the URL may hold a secret
+		}
+		return nil, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("it answers %d", response.StatusCode)
+	}
+	body, err := io.ReadAll(io.LimitReader(response.Body, MaxKeySet+1))
+	switch {
+	case err != nil:
+		return nil, err
+	case len(body) > MaxKeySet:
+		return nil, fmt.Errorf("it answers more than %d bytes", MaxKeySet)
+	}
+	return ParseKeySet(textfile.Decode(body))
+}
+
+// take puts to use what a fetch brought, and lets those go on who wait for it.
+func (r *Remote) take(keys *KeySet, err error) {
+	changed := keys != nil && r.verifier.SetKeys(keys)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case err != nil && (changed || r.err == nil):
+		r.log.Error("the keys of customers' tokens cannot be fetched", "error", err, "keys_in_use", r.verifier.Keys())
+	case err == nil && (changed || r.err != nil):
+		r.log.Info("the keys of customers' tokens were fetched", "keys", keys.Names())
+	}
+	r.err = err
+	if r.fetched != nil {
+		close(r.fetched)
+		r.fetched = nil
+	}
+}
+
+// refresh waits a moment for newer keys. Anybody can send a token with an unknown key, so that causes few fetches.
+func (r *Remote) refresh(ctx context.Context) {
+	r.mu.Lock()
+	if r.fetched == nil && r.verifier.Keys() > 0 && time.Since(r.asked) >= refetchEvery {
+		r.fetched, r.asked = make(chan struct{}), time.Now()
+		select {
+		case r.wanted <- struct{}{}:
+		default:
+		}
+	}
+	fetched := r.fetched
+	r.mu.Unlock()
+	if fetched == nil {
+		return
+	}
+	select {
+	case <-fetched:
+	case <-time.After(fetchWait):
+	case <-ctx.Done():
+	}
+}
+
+// Err returns why the last fetch failed, or nil.
+func (r *Remote) Err() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.err
+}

@@ -1,0 +1,126 @@
+package jwtauth
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/MicahParks/jwkset"
+	"github.com/golang-jwt/jwt/v5"
+
+	"cartd/cart/rules"
+)
+
+const (
+	maxToken = 8 << 10     // bytes
+	leeway   = time.Minute // by which the issuer's clock may be off
+)
+
+// ErrNoKeys says that no keys could be read so far, so that a token is neither good nor bad.
+var ErrNoKeys = errors.New("the keys of customers' tokens could not be read yet")
+
+// Options say which tokens are good.
+type Options struct {
+	Issuer   string
+	Audience string
+	Keys     *KeySet // nil: they come later
+}
+
+// Verifier checks tokens. It is safe for concurrent use.
+type Verifier struct {
+	parser  *jwt.Parser
+	current atomic.Pointer[trust]
+	remote  *Remote // nil where the keys are given
+}
+
+// trust is keys, and the tokens that they were found to have signed. Both are replaced as one, so no token outlives its key.
+type trust struct {
+	keys    *KeySet
+	checked cache
+}
+
+// New returns a verifier.
+func New(o Options) *Verifier {
+	v := &Verifier{parser: jwt.NewParser(
+		jwt.WithValidMethods([]string{"RS256", "PS256", "ES256", "EdDSA", "HS256"}), jwt.WithStrictDecoding(),
+		jwt.WithIssuer(o.Issuer), jwt.WithAudience(o.Audience), jwt.WithExpirationRequired(), jwt.WithLeeway(leeway),
+	)}
+	if o.Keys != nil {
+		v.SetKeys(o.Keys)
+	}
+	return v
+}
+
+// SetKeys replaces the keys, and reports whether they differ from those before.
+func (v *Verifier) SetKeys(keys *KeySet) bool {
+	if t := v.current.Load(); t != nil && t.keys.digest == keys.digest {
+		return false
+	}
+	v.current.Store(&trust{keys: keys})
+	return true
+}
+
+// Keys returns how many there are.
+func (v *Verifier) Keys() int {
+	if t := v.current.Load(); t != nil {
+		return len(t.keys.names)
+	}
+	return 0
+}
+
+// Verify returns whose a token is, and until when it is good. Any error but [ErrNoKeys] means that it is no good.
+func (v *Verifier) Verify(ctx context.Context, token string) (customer string, until time.Time, err error) {
+	if len(token) > maxToken {
+		return "", time.Time{}, fmt.Errorf("token has more than %d bytes", maxToken)
+	}
+	g, err := v.verify(token)
+	if v.remote != nil && (errors.Is(err, ErrNoKeys) || errors.Is(err, jwkset.ErrKeyNotFound)) {
+		v.remote.refresh(ctx)
+		g, err = v.verify(token)
+	}
+	return g.customer, g.until, err
+}
+
+func (v *Verifier) verify(token string) (grant, error) {
+	t := v.current.Load()
+	if t == nil {
+		return grant{}, ErrNoKeys
+	}
+	now := time.Now()
+	if g, ok := t.checked.get(token, now); ok {
+		return g, nil
+	}
+	g, err := v.parse(token, t.keys)
+	if err == nil {
+		t.checked.put(token, g, now)
+	}
+	return g, err
+}
+
+func (v *Verifier) parse(token string, keys *KeySet) (grant, error) {
+	parsed, err := v.parser.Parse(token, keys.find) // into a map: a struct would take "SUB" for "sub"
+	if err != nil {
+		return grant{}, err
+	}
+	if _, ok := parsed.Header["crit"]; ok {
+		return grant{}, errors.New("token depends on an extension") // [RFC 7515, 4.1.11]
+	}
+	customer, err := parsed.Claims.GetSubject()
+	if err != nil || rules.CheckCustomer(customer) != nil {
+		return grant{}, jwt.ErrTokenInvalidSubject
+	}
+	expires, err := parsed.Claims.GetExpirationTime()
+	if err != nil {
+		return grant{}, err
+	}
+	return grant{customer, expires.Add(leeway)}, nil
+}
+
+// Sign makes a token that is good for the [SecretKey] of a secret.
+func Sign(secret []byte, issuer, audience, customer string, ttl time.Duration) (string, error) {
+	now := time.Now()
+	claims := jwt.MapClaims{"iss": issuer, "aud": audience, "sub": customer, "iat": now.Unix(), "exp": now.Add(ttl).Unix()}
+	return jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secret)
+}

@@ -1,0 +1,187 @@
+package jwtauth
+
+import (
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/ed25519"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/MicahParks/jwkset"
+	"github.com/golang-jwt/jwt/v5"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+var rsaKey = sync.OnceValue(func() *rsa.PrivateKey { return must(rsa.GenerateKey(rand.Reader, 2048)) })
+
+// signer is a key of an issuer.
+type signer struct {
+	id, alg string
+	key     any
+}
+
+func edSigner(id string) signer {
+	return signer{id, "EdDSA", ed25519.NewKeyFromSeed(fmt.Appendf(nil, "%32s", id))}
+}
+
+// token returns a good one of anna's, but for the changes. A claim that is nil is left out.
+func (s signer) token(changes jwt.MapClaims) string {
+	claims := jwt.MapClaims{"iss": "login", "aud": "carts", "sub": "anna", "exp": time.Now().Add(24 * time.Hour).Unix()}
+	maps.Copy(claims, changes)
+	maps.DeleteFunc(claims, func(_ string, v any) bool { return v == nil })
+	t := jwt.NewWithClaims(jwt.GetSigningMethod(s.alg), claims)
+	if s.id != "" {
+		t.Header["kid"] = s.id
+	}
+	return must(t.SignedString(s.key))
+}
+
+func (s signer) jwk() string {
+	o := jwkset.JWKOptions{Metadata: jwkset.JWKMetadataOptions{KID: s.id, ALG: jwkset.ALG(s.alg)}}
+	return string(must(json.Marshal(must(jwkset.NewJWKFromKey(s.key.(crypto.Signer).Public(), o)).Marshal())))
+}
+
+func setOf(keys ...string) []byte { return []byte(`{"keys":[` + strings.Join(keys, ",") + `]}`) }
+
+func verifierOf(keys *KeySet) *Verifier {
+	return New(Options{Issuer: "login", Audience: "carts", Keys: keys})
+}
+
+func expect(t *testing.T, v *Verifier, what, token string, good bool) {
+	t.Helper()
+	if customer, _, err := v.Verify(t.Context(), token); (err == nil) != good || (customer == "anna") != good || errors.Is(err, ErrNoKeys) {
+		t.Errorf("%s: %q, %v", what, customer, err)
+	}
+}
+
+func TestVerify(t *testing.T) {
+	rs, ps, ed := signer{"rs", "RS256", rsaKey()}, signer{"ps", "PS256", rsaKey()}, edSigner("ed")
+	es := signer{"es", "ES256", must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))}
+	v := verifierOf(must(ParseKeySet(setOf(rs.jwk(), ps.jwk(), es.jwk(), ed.jwk(), signer{"any", "", rsaKey()}.jwk(), `{"kty":"AKP"}`))))
+	public := must(x509.MarshalPKIXPublicKey(rsaKey().Public()))
+	for what, token := range map[string]string{
+		"RS256": rs.token(nil), "PS256": ps.token(nil), "ES256": es.token(nil), "EdDSA": ed.token(nil),
+		"no kid":            signer{"", "EdDSA", ed.key}.token(nil),
+		"a key without alg": signer{"any", "RS256", rsaKey()}.token(nil),
+		"two audiences":     ed.token(jwt.MapClaims{"aud": []string{"mail", "carts"}}),
+		"a clock ahead":     ed.token(jwt.MapClaims{"nbf": time.Now().Unix() + 50}),
+	} {
+		expect(t, v, what, token, true)
+	}
+	for what, token := range map[string]string{
+		"empty": "", "malformed": "a.b.c",
+		"none":                   signer{"rs", "none", jwt.UnsafeAllowNoneSignatureType}.token(nil),
+		"HS256 with public key":  signer{"rs", "HS256", public}.token(nil),
+		"the same without a kid": signer{"", "HS256", public}.token(nil),
+		"another algorithm":      signer{"rs", "PS256", rsaKey()}.token(nil),
+		"a second algorithm":     signer{"any", "PS256", rsaKey()}.token(nil),
+		"unknown key":            edSigner("other").token(nil),
+		"another's kid":          signer{"ed", "EdDSA", edSigner("other").key}.token(nil),
+	} {
+		expect(t, v, what, token, false)
+	}
+	for _, claims := range []jwt.MapClaims{
+		{"iss": nil},
+		{"iss": "other"},
+		{"aud": nil},
+		{"aud": "mail"},
+		{"exp": nil},
+		{"exp": 1},
+		{"exp": "never"},
+		{"sub": nil, "SUB": "anna"},
+		{"sub": ""},
+		{"sub": 7},
+		{"sub": "a\x00b"},
+		{"sub": strings.Repeat("a", 256)},
+		{"nbf": time.Now().Unix() + 3600},
+		{"more": strings.Repeat("a", maxToken)},
+	} {
+		expect(t, v, fmt.Sprintf("%.20v", claims), ed.token(claims), false)
+	}
+}
+
+func TestRememberedTokenExpires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		secret := []byte(strings.Repeat("s", minSecret))
+		v, token := verifierOf(must(SecretKey(secret))), must(Sign(secret, "login", "carts", "anna", time.Hour))
+		time.Sleep(time.Hour + leeway - time.Second)
+		expect(t, v, "within the leeway", token, true)
+		time.Sleep(time.Second)
+		expect(t, v, "after it", token, false)
+	})
+}
+
+func TestRememberedTokenGoesWithItsKey(t *testing.T) {
+	old, fresh := edSigner("old"), edSigner("fresh")
+	v, token := verifierOf(must(ParseKeySet(setOf(old.jwk())))), old.token(nil)
+	if n := testing.AllocsPerRun(10, func() { _, _, _ = v.Verify(t.Context(), token) }); n > 0 {
+		t.Errorf("a token that was checked before takes %v allocations", n)
+	}
+	if v.SetKeys(must(ParseKeySet([]byte(old.jwk())))) {
+		t.Error("the same key counts as a change")
+	}
+	expect(t, v, "before", token, true)
+	v.SetKeys(must(ParseKeySet(setOf(signer{old.id, old.alg, fresh.key}.jwk()))))
+	expect(t, v, "another key has its kid", token, false)
+}
+
+func TestCacheIsBounded(t *testing.T) {
+	var c cache
+	now, long := time.Now(), strings.Repeat("t", maxToken)
+	const most = cacheBytes / maxToken
+	for i := range most + 500 {
+		c.put(fmt.Sprint(i, long), grant{"anna", now.Add(time.Hour)}, now)
+	}
+	if len(c.grants) > most || len(c.grants) < most*9/10 {
+		t.Errorf("%d tokens are kept, and there is room for %d", len(c.grants), most)
+	}
+	for i := range most {
+		c.put(fmt.Sprint(i), grant{"anna", now.Add(3 * time.Hour)}, now.Add(2*time.Hour))
+	}
+	if c.bytes > cacheBytes/2 {
+		t.Errorf("expired tokens stay: %d bytes", c.bytes)
+	}
+}
+
+func TestKeySetsThatAreRefused(t *testing.T) {
+	for text, want := range map[string]string{
+		``: "not a JWK Set", `{}`: "not a JWK Set", `{"keys":[]}`: "no key",
+		`-----BEGIN PUBLIC KEY-----`:                "PEM",
+		`{"jwks_uri":"https://login.example/keys"}`: "login.example/keys",
+		`{"kty":"oct","k":"AAAA"}`:                  `kty "oct"`,
+		`{"kty":"RSA","n":"_____w","e":"AQAB"}`:     "32 bits",
+		`{"use":"enc",` + edSigner("a").jwk()[1:]:   "not for signatures",
+		signer{"a", "RS512", rsaKey()}.jwk():        `alg "RS512"`,
+	} {
+		if _, err := ParseKeySet([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%.50s: %v, want %s", text, err, want)
+		}
+	}
+}
+
+func BenchmarkRememberedToken(b *testing.B) {
+	s := signer{"rs", "RS256", rsaKey()}
+	v, token := verifierOf(must(ParseKeySet(setOf(s.jwk())))), s.token(nil)
+	for b.Loop() {
+		if _, _, err := v.Verify(b.Context(), token); err != nil {
+			b.Fatal(err)
+		}
+	}
+}

@@ -1,8 +1,0 @@
-//go:build !unix
-
-package loadgen
-
-import "syscall"
-
-// hungUp cannot tell here, so the next request finds out, and fails.
-func hungUp(syscall.RawConn) bool { return false }

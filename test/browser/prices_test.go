@@ -1,0 +1,39 @@
+package browser
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+
+	"cartd/cart/rules"
+)
+
+// TestPrices holds the page to the decimals of every currency that a cart can be in.
+func TestPrices(t *testing.T) {
+	if _, err := exec.LookPath("node"); err != nil {
+		t.Skip("not installed: nodejs")
+	}
+	readSources(t)
+	const amount = "1234567"
+	var currencies, want []string
+	for i := range rune(26 * 26 * 26) {
+		code := string([]rune{'A' + i/26/26, 'A' + i/26%26, 'A' + i%26})
+		if digits, ok := rules.Decimals(code); ok {
+			point := len(amount) - digits
+			currencies = append(currencies, code)
+			want = append(want, strings.TrimSuffix(amount[:point]+"."+amount[point:], "."))
+		}
+	}
+	const script = `import { money } from '../static/lib/format.js';
+		for (const code of process.argv.slice(1)) console.log(money(` + amount + `, code).match(/\d[\d.,]*/)[0].replaceAll(',', ''));`
+	out, err := exec.CommandContext(t.Context(), "node", append([]string{"--input-type=module", "--eval", script}, currencies...)...).CombinedOutput()
+	shown := strings.Fields(string(out))
+	if err != nil || len(shown) == 0 || len(shown) != len(want) {
+		t.Fatalf("node: %v\n%s", err, out)
+	}
+	for i, code := range currencies {
+		if shown[i] != want[i] {
+			t.Errorf("%s minor units of %s are shown as %s, want %s", amount, code, shown[i], want[i])
+		}
+	}
+}

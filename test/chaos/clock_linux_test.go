@@ -1,0 +1,94 @@
+package chaos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"cartd/internal/testutil/wallclock"
+)
+
+// buildClocked builds cartd with a clock that can be set.
+func buildClocked(ctx context.Context, sources, dir string) (binary string, err error) {
+	if sources == "" {
+		return "", fmt.Errorf("%w in a program that is built: -chaos.cartd has to name the folder of its sources", wallclock.ErrUnsupported)
+	}
+	binary = filepath.Join(dir, "cartd-clocked")
+	return binary, wallclock.Build(ctx, filepath.Join(sources, "cmd", "cartd"), binary)
+}
+
+// useClocks has the cluster run a program whose clocks can be set, or skips the test where there is none.
+func (c *cluster) useClocks(p *prepared) {
+	c.t.Helper()
+	cartd, err := p.clocked()
+	if errors.Is(err, wallclock.ErrUnsupported) {
+		c.t.Skip(err)
+	} else if err != nil {
+		c.t.Fatal(err)
+	}
+	c.cartd = cartd
+}
+
+// clock returns the file that says how far the clock of the node is ahead. It is made with the node.
+func (n *node) clock() string { return filepath.Join(n.region.cluster.dir, n.name+".clock") }
+
+// setClock has the clock of the node be so far ahead, in whole seconds, from now on.
+func (n *node) setClock(ahead time.Duration) {
+	n.t.Helper()
+	if err := wallclock.Set(n.clock(), ahead); err != nil {
+		n.t.Fatal(err)
+	}
+}
+
+// isAhead checks that the clock of the node is that far ahead: that there is a fault.
+func (n *node) isAhead(want time.Duration) {
+	n.t.Helper()
+	if is := time.Until(n.status().Time); (is - want).Abs() > patience {
+		n.t.Errorf("the clock of %s is %v ahead, not %v: there is no fault", n.name, is, want)
+	}
+}
+
+// fiveWeeks and some days are how long a cart is kept that nobody writes to.
+const fiveWeeks = 40 * 24 * time.Hour
+
+// clockAhead: a node is started with a clock that is weeks ahead, which is set right after half of the time. Then it leaps
+// an hour ahead, again and again.
+func clockAhead(c *cluster) {
+	v := c.victim()
+	v.leave()
+	v.terminate()
+	before := v.region.stored()
+	v.setClock(fiveWeeks)
+	v.start()
+	c.pass(c.duration / 2)
+	v.isAhead(fiveWeeks)
+	if after := v.region.stored(); after < before || before == 0 {
+		c.t.Errorf("the database had %d carts, and has %d", before, after)
+	}
+	v.setClock(0)
+	v.back()
+	for time.Since(c.broken) < c.duration {
+		v.leave()
+		v.setClock(time.Hour)
+		c.pass(200 * time.Millisecond)
+		v.setClock(0)
+		v.back()
+		c.pass(time.Second)
+	}
+}
+
+// clockBack: the clocks of all nodes are an hour ahead, and are set right at the same time.
+func clockBack(c *cluster) {
+	for _, n := range c.nodes {
+		n.isAhead(time.Hour)
+	}
+	for _, n := range c.nodes {
+		n.setClock(0)
+	}
+	c.rest()
+	for _, n := range c.nodes {
+		n.isAhead(0)
+	}
+}

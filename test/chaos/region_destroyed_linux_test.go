@@ -1,0 +1,94 @@
+package chaos
+
+import (
+	"cmp"
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"cartd/internal/cartload/checker"
+)
+
+var chaosDestructions = flag.Int("chaos.destructions", 0, "how often TestRegionDestroyed destroys one; it is skipped without")
+
+// All hosts and the database of a region are destroyed at once, while every other write asks for two regions. The region that is
+// left has all of these, and shows every cart.
+//
+// Between namespaces a write crosses too fast to be caught on its way. So in every other run the line goes dead a moment before
+// the hosts do, and writes without the header have to be lost.
+func TestRegionDestroyed(t *testing.T) {
+	if *chaosDestructions == 0 {
+		t.Skip("it is asked for: make chaos-region")
+	}
+	p, seed := prepare(t), cmp.Or(*chaosSeed, rand.Uint64())
+	t.Logf("SEED=%d", seed)
+	for run := 0; run < *chaosDestructions && p.ctx.Err() == nil; run++ {
+		t.Run(fmt.Sprint(run), func(t *testing.T) {
+			destroyRegion(newCluster(t, p, nemesis{name: "region-destroyed", regions: 2}, seed+uint64(run), 0), run%2 == 0)
+		})
+	}
+}
+
+func destroyRegion(c *cluster, lineFirst bool) {
+	t, doomed := c.t, c.victims()
+	survivors := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n.region == doomed })
+	var writes, confirmed atomic.Int64
+	var auditing atomic.Bool
+	o := checker.Options{
+		Carts: 12, Clients: clients, Rest: 5 * pause, Seed: c.seed, FollowReady: true, Timeout: long,
+		Durability: func(int) string { return []string{"", "regions=2"}[writes.Add(1)%2] },
+		Observe: func(a checker.Attempt) {
+			if c.nodes[a.Node].region == doomed && strings.HasSuffix(a.Durability, "regions=2") {
+				confirmed.Add(1)
+			}
+		},
+	}
+	for i, n := range c.nodes {
+		o.Nodes = append(o.Nodes, checker.Node{Name: n.name, Region: n.region.name, API: func() string {
+			if auditing.Load() {
+				return survivors[i%size].url(apiPort, "")
+			}
+			return n.url(apiPort, "")
+		}})
+	}
+	shopping, cutOff := context.WithCancel(c.ctx)
+	defer cutOff()
+	var err error
+	if c.shoppers, err = checker.Start(shopping, o); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.shoppers.Stop)
+	c.await("the region has acknowledged writes with regions=2", func() bool { return confirmed.Load() >= 50 })
+
+	c.broken = time.Now()
+	if lineFirst {
+		for _, to := range survivors {
+			for _, from := range doomed.nodes {
+				to.drop(from.host)
+			}
+		}
+		c.pass(5 * pause)
+	}
+	doomed.kill(checker.Risk{From: c.broken.Add(-crossWindow), Database: true})
+	doomed.server.Kill(t)
+	cutOff() // there are no two regions any more
+	c.shoppers.Stop()
+
+	auditing.Store(true)
+	ctx, cancel := context.WithTimeout(c.ctx, patience)
+	defer cancel()
+	v := c.shoppers.Audit(ctx)
+	t.Logf("%d writes acknowledged, %d by %s with regions=2: %v", c.shoppers.Totals().Acknowledged, confirmed.Load(), doomed.name, v)
+	if !v.OK() {
+		t.Error(strings.Join(v.Findings, "\n"))
+	}
+	if lineFirst && v.AtRiskLost == 0 {
+		t.Error("no write without the header was lost: there was no fault")
+	}
+}

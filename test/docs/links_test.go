@@ -1,0 +1,145 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+// TestLinks checks the links of all Markdown files, and the pages and headings that any file mentions: in comments, messages,
+// alerts or the OpenAPI file. Links to other sites are not followed.
+func TestLinks(t *testing.T) {
+	for _, link := range deadLinks(t, os.DirFS(repository)) {
+		t.Error("dead link:", link)
+	}
+}
+
+func TestDeadLinksAreFound(t *testing.T) {
+	for _, test := range []struct{ file, text, dead string }{
+		{"README.md", "[a](docs/a.md#run-cartd---dev) [b](docs/a.md#twice-1) [c](docs) [d](https://example.com/docs/b.md)", ""},
+		{"README.md", "`f[a](b)`\n```go\nf[a](b)\n```", ""},
+		{"README.md", "![two\nlines](a.png \"title\")", "a.png"},
+		{"README.md", "[a]: gone", "gone"},
+		{"README.md", "[a](docs/a.md#comment)", "docs/a.md#comment"},
+		{"docs/b.md", "# Here\n[a](#here) [b](#twice)", "docs/b.md#twice"},
+		{"docs/b.md", "[a](../docs/a.md) [b](../a.md)", "a.md"},
+		{"alerts.yml", "runbook_url: docs/a.md#gone", "docs/a.md#gone"},
+		{"cmd/main.go", `errors.New("see docs/b.md.")`, "docs/b.md"},
+		{"cmd/main.go", `// docs/a.md#twice, SECURITY.md`, "SECURITY.md"},
+		{"cmd/main.go", `// docs/a.md, "Twice"; docs/a.md says under "Not here"`, "docs/a.md#not-here"},
+		{"compose.yaml", `# see "Not here" in docs/a.md`, "docs/a.md#not-here"},
+	} {
+		got := deadLinks(t, fstest.MapFS{
+			"docs/a.md": {Data: []byte("# Run `cartd --dev`\n## Twice\n## Twice\n```sh\n# comment\n```\n")},
+			test.file:   {Data: []byte(test.text)},
+		})
+		if strings.TrimPrefix(strings.Join(got, "\n"), test.file+": ") != test.dead {
+			t.Errorf("%q: found %q, want %q", test.text, got, test.dead)
+		}
+	}
+}
+
+// pageName is how a page is named from the root of the repository.
+const pageName = `(?:docs/[\w-]+|README|CONTRIBUTING|CHANGELOG|SECURITY)\.md`
+
+var (
+	skipped     = regexp.MustCompile(`(^|/)(node_modules|vendor|testdata|dist|cartd-data)$|^(\.git|bin|test/docs)$`)
+	codeBlock   = regexp.MustCompile("(?ms)^ *```.*?^ *```")
+	codeSpan    = regexp.MustCompile("`[^`]*`")
+	heading     = regexp.MustCompile(`(?m)^#+ (.*)`)
+	punctuation = regexp.MustCompile(`[^\pL\pN_ -]`)
+	link        = regexp.MustCompile(`(?m)(?:\]\(|^\[[^\]]+\]: +)([^)\s]+)`)
+	mention     = regexp.MustCompile(`(?:"([^"]+)" in |^|[^\w/])(?:\.\./)*(` + pageName + `)(?:#([\w-]+)|(?:,|[\w ,]* under) "([^"]+)")?`)
+)
+
+func deadLinks(t *testing.T, files fs.FS) (dead []string) {
+	t.Helper()
+	err := fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && skipped.MatchString(name):
+			return fs.SkipDir
+		case !entry.Type().IsRegular():
+			return nil
+		}
+		text, err := fs.ReadFile(files, name)
+		if err != nil || bytes.IndexByte(text, 0) >= 0 {
+			return err
+		}
+		for _, target := range slices.Concat(links(name, string(text)), mentions(string(text))) {
+			if !exists(files, target) {
+				dead = append(dead, name+": "+target)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	slices.Sort(dead)
+	return slices.Compact(dead)
+}
+
+// links returns what a Markdown file links to, from the root of the repository.
+func links(name, text string) (targets []string) {
+	if path.Ext(name) != ".md" {
+		return nil
+	}
+	prose := codeSpan.ReplaceAllString(codeBlock.ReplaceAllString(text, ""), "")
+	for _, m := range link.FindAllStringSubmatch(prose, -1) {
+		switch target := m[1]; {
+		case strings.HasPrefix(target, "#"):
+			targets = append(targets, name+target)
+		case !strings.Contains(target, ":"):
+			targets = append(targets, path.Join(path.Dir(name), target))
+		}
+	}
+	return targets
+}
+
+// mentions returns the pages that a text names, each with its anchor or the heading that is quoted beside it.
+func mentions(text string) (targets []string) {
+	for line := range strings.Lines(text) {
+		if !strings.Contains(line, ".md") {
+			continue
+		}
+		for _, m := range mention.FindAllStringSubmatch(line, -1) {
+			targets = append(targets, strings.TrimSuffix(m[2]+"#"+m[3]+slug(m[1]+m[4]), "#"))
+		}
+	}
+	return targets
+}
+
+func exists(files fs.FS, target string) bool {
+	name, anchor, _ := strings.Cut(target, "#")
+	if anchor == "" {
+		_, err := fs.Stat(files, name)
+		return err == nil
+	}
+	text, err := fs.ReadFile(files, name)
+	return err == nil && slices.Contains(anchors(string(text)), anchor)
+}
+
+// anchors returns those that GitHub gives the headings of a page.
+func anchors(text string) (all []string) {
+	for _, m := range heading.FindAllStringSubmatch(codeBlock.ReplaceAllString(text, ""), -1) {
+		anchor := slug(m[1])
+		for n := 1; slices.Contains(all, anchor); n++ {
+			anchor = fmt.Sprint(slug(m[1]), "-", n)
+		}
+		all = append(all, anchor)
+	}
+	return all
+}
+
+func slug(title string) string {
+	return strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(title), ""), " ", "-")
+}

@@ -1,0 +1,106 @@
+package sim
+
+import (
+	"io"
+	"os"
+	"runtime/debug"
+	"strconv"
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+)
+
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(1000) // the heap is small, and nearly all of it garbage
+	goleak.VerifyTestMain(m)
+}
+
+// number returns the value of an environment variable that is a number.
+func number(t *testing.T, name string, otherwise uint64) uint64 {
+	text, found := os.LookupEnv(name)
+	if !found {
+		return otherwise
+	}
+	n, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		t.Fatalf("%s: %v", name, err)
+	}
+	return n
+}
+
+func TestSimulation(t *testing.T) {
+	if sum, complete := simulate(t, 200, func(*world) {}); complete {
+		sum.wantAll(t)
+	}
+}
+
+// That a process is replaced while another is still alone with a write is too rare to count on among any 200 seeds.
+func TestSomeRunHasAReplacement(t *testing.T) {
+	t.Setenv("FAULT", "restart all")
+	t.Setenv("REGIONS", "1")
+	const first = 24 // those before it have none
+	for seed := uint64(first); seed < first+1000; seed++ {
+		w := newWorld(t, seed, nil)
+		if failure := w.run(); failure != "" {
+			t.Fatalf("seed %d: %s", seed, failure)
+		}
+		if w.count["replaced"] > 0 {
+			return
+		}
+	}
+	t.Error("no run had one")
+}
+
+// simulate runs SEEDS seeds from FIRST on, until FAILURES of them have failed, or just SEED. It returns what happened in them, and
+// whether that should be some of everything.
+func simulate(t *testing.T, usual uint64, prepare func(*world)) (sum counts, complete bool) {
+	first, seeds, most := number(t, "FIRST", 1), number(t, "SEEDS", usual), number(t, "FAILURES", 3)
+	if testing.Short() {
+		seeds = min(seeds, usual/10)
+	}
+	var out io.Writer
+	if seed := number(t, "SEED", 0); seed > 0 {
+		first, seeds = seed, 1
+		if testing.Verbose() {
+			out = os.Stdout
+		}
+	}
+	sum = counts{}
+	var slowest time.Duration
+	began := time.Now()
+	failed := uint64(0)
+	for seed := first; seed < first+seeds && failed < most; seed++ {
+		w := newWorld(t, seed, out)
+		prepare(w)
+		failure := w.run()
+		sum.add(w.count)
+		slowest = max(slowest, w.slowest)
+		if failure == "" {
+			continue
+		}
+		failed++
+		if out == nil {
+			t.Log("the end of the trace:\n" + w.log.String())
+		}
+		t.Errorf("seed %d: %s\nreplay: SEED=%d go test ./test/sim -run %s -count=1 -v", seed, failure, seed, t.Name())
+	}
+	t.Logf("%d seeds in %v, replicas equal after %v at most: %v", seeds, time.Since(began).Round(time.Millisecond), slowest, sum)
+	return sum, seeds >= usual && failed == 0 && number(t, "REGIONS", 0) == 0 && number(t, "FILES", 0) == 0
+}
+
+// TestOneSeedOneTrace runs seeds twice.
+func TestOneSeedOneTrace(t *testing.T) {
+	for seed := uint64(1); seed <= 5; seed++ {
+		var traces [2]uint64
+		for i := range traces {
+			w := newWorld(t, seed, nil)
+			w.run()
+			w.trace("%d steps, %d", w.steps, w.rand.Uint64())
+			traces[i] = w.log.hash.Sum64()
+		}
+		if traces[0] != traces[1] {
+			t.Errorf("seed %d has two traces", seed)
+		}
+	}
+}
