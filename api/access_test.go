@@ -140,9 +140,6 @@ func TestWhoMay(t *testing.T) {
 		return m.before(&ownerOf{Handler: owner.handler})
 	}
 	nodes := map[string]*shop{"the owner": m.shop, "another node": another(false), "a node whose owner has Dev": another(true)}
-	if testing.Short() {
-		nodes = map[string]*shop{"the owner": m.shop}
-	}
 	missing, notFound := routes(), make(map[string]bool)
 	for table, newScene := range map[string]func() scene{whoMay: m.guestScene, whoMayHers: m.herScene} {
 		rows, c := strings.Split(strings.TrimSpace(table), "\n"), newScene()

@@ -46,9 +46,6 @@ type exhaustive struct{ *testing.M }
 
 func (m exhaustive) Run() int {
 	code := m.M.Run()
-	if testing.Short() {
-		return code
-	}
 	for _, name := range []string{"run", "skip", "list", "fuzz"} {
 		if flag.Lookup("test."+name).Value.String() != "" {
 			return code
@@ -214,9 +211,6 @@ func (s *shop) lists(method, path string, status int) bool {
 
 // A cart that remembers as many keys as it may takes no command under another one, unless it is a removal.
 func TestTooManyKeys(t *testing.T) {
-	if testing.Short() {
-		t.Skip("5,000 writes")
-	}
 	s := open(t, dev, func(o *Options, _ *cart.Options) { o.Timeout = time.Minute }) // for a busy machine
 	c := s.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`)
 	id, _ := cart.ParseID(c.ID)

@@ -18,6 +18,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/internal/testutil"
 )
 
 // wantUnits fails the test unless the answer is a cart of so many units.
@@ -248,7 +249,7 @@ func TestPagesMaySendWhoTheCustomerIs(t *testing.T) {
 }
 
 func TestReadOfACustomerAllocatesNoMore(t *testing.T) {
-	if testing.Short() {
+	if testutil.Race {
 		t.Skip("pools lose what they hold under the race detector")
 	}
 	m := openMall(t)

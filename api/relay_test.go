@@ -464,9 +464,6 @@ func TestRelayedWriteWithoutRoomForKeys(t *testing.T) {
 
 // Requests without a key use up none of a cart's, wherever they are sent; and who gave none is never told of keys.
 func TestKeylessWritesUseUpNoKeys(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes long, one step after the other")
-	}
 	s := open(t, dev, func(o *Options, _ *cart.Options) { o.Timeout = time.Minute })
 	owner := &ownerOf{Handler: s.handler}
 	c := s.create(`{"currency":"EUR"}`)

@@ -46,9 +46,6 @@ func TestWalk(t *testing.T) {
 	})
 	trials := trialsOf(t, doc)
 	w.Shuffle(len(trials), func(i, j int) { trials[i], trials[j] = trials[j], trials[i] })
-	if testing.Short() {
-		trials = trials[:100]
-	}
 	t.Logf("SEED=%d, %d trials", seed, len(trials))
 
 	var undecided []trial

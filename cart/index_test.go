@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
 // Two nodes that get the same deltas and states of a few carts in different orders, with evictions, loads,
@@ -17,10 +18,7 @@ import (
 func TestIndexesOfEqualCartsAreEqual(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
-	rounds := 60
-	if testing.Short() {
-		rounds = 10
-	}
+	rounds := testutil.Size(10, 60)
 	synctest.Test(t, func(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		for range rounds {

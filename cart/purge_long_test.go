@@ -32,9 +32,6 @@ func (s *slowPurge) Purge(ctx context.Context, _ crdt.Timestamp) (int, error) {
 
 // A purge of so many carts that it takes several times what one may goes on an hour later, and not a day later.
 func TestALongPurgeGoesOn(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes long, one step after the other")
-	}
 	synctest.Test(t, func(t *testing.T) {
 		store := &slowPurge{fakeStore: newFakeStore(), carts: 20_000, expired: 10_000}
 		start(t, Options{Store: store})

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/internal/testutil"
 )
 
 // timed is a store with a clock of its own.
@@ -14,9 +16,7 @@ func (timed) Time(context.Context) (time.Time, error) { return time.Now(), nil }
 
 // A node whose clock is weeks ahead deletes no cart: not at its start, nor later, as long as a clock says that it is wrong.
 func TestAWrongClockPurgesNothing(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes long, one step after the other")
-	}
+	testutil.SkipUnlessLong(t)
 	for name, test := range map[string]struct {
 		store    func(*fakeStore) Store
 		peers    func(*fakeReplicator)

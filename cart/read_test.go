@@ -39,9 +39,6 @@ func aged(t *testing.T, residences int) *State {
 }
 
 func TestOldCartTakesLittleMemory(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes long, one step after the other")
-	}
 	if more := sizeOfState(aged(t, 2001)) - sizeOfState(aged(t, 1)); more > 64<<10 {
 		t.Errorf("%d bytes more after 2,000 residences", more)
 	}

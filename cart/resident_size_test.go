@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"cartd/internal/testutil"
 )
 
 // What the Service accounts for is what the memory budget means: it has to be near the truth.
 func TestEstimatesOfMemory(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes long, one step after the other")
-	}
+	testutil.SkipUnlessLong(t)
 	each := func(n int, request func(i, k int) Request) func(i int) []Request {
 		return func(i int) (requests []Request) {
 			for k := range n {

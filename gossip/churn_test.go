@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/internal/testutil"
 )
 
 // Whatever was cut, killed and started, nodes that can reach each other are one region soon after.
@@ -20,10 +22,7 @@ func TestChurn(t *testing.T) {
 		}
 	}
 	t.Logf("SEED=%d", seed)
-	longestPause := 60 // seconds
-	if testing.Short() {
-		longestPause = 15
-	}
+	longestPause := testutil.Size(15, 60) // seconds
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) })
 		r := rand.New(rand.NewPCG(seed, 0))

@@ -12,12 +12,3 @@ func TestMain(m *testing.M) {
 		goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode"),
 	)
 }
-
-// mostlyIdle skips under -short a test whose nodes tick for minutes of their clock. That is slow with the race detector, and
-// shows it nothing that other tests do not.
-func mostlyIdle(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("nodes idle for minutes")
-	}
-}

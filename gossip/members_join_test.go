@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"cartd/gossip/replication"
+	"cartd/internal/testutil"
 )
 
 // A region whose seeds name nobody any more is told so, and is found again after it was stopped in order.
 func TestRegionWithStaleSeedsIsRestarted(t *testing.T) {
-	mostlyIdle(t)
+	testutil.SkipUnlessLong(t)
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for a probe that is under way
 		network := newMemoryNetwork()
@@ -68,7 +69,7 @@ func TestNodesWithARemovedKeyAreTold(t *testing.T) {
 
 // Bridges that see both regions of one name need not wait until these have noticed.
 func TestNameThatIsTakenTwice(t *testing.T) {
-	mostlyIdle(t)
+	testutil.SkipUnlessLong(t)
 	synctest.Test(t, func(t *testing.T) {
 		network := newMemoryNetwork()
 		us := bridges(startRegions(t, network, "eu", "us")[1])

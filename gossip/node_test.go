@@ -17,10 +17,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/memberlist"
+
 	"cartd/gossip/replication"
 	"cartd/internal/base/slots"
-
-	"github.com/hashicorp/memberlist"
+	"cartd/internal/testutil"
 )
 
 // words are carts that are sets of words. A payload is words, a line each.
@@ -449,7 +450,7 @@ func TestSplitHeals(t *testing.T) {
 
 // Nothing but the rejoin loop makes them whole.
 func TestSplitLastsWithoutRejoin(t *testing.T) {
-	mostlyIdle(t)
+	testutil.SkipUnlessLong(t)
 	synctest.Test(t, func(t *testing.T) {
 		network := newMemoryNetwork()
 		nodes := startMemory(t, network)

@@ -11,9 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"cartd/gossip/replication"
-
 	"github.com/hashicorp/memberlist"
+
+	"cartd/gossip/replication"
+	"cartd/internal/testutil"
 )
 
 // takeRequests answers every connection for requests of a node with what comes over it, until the test ends.
@@ -198,9 +199,7 @@ func TestRemovedKeyEndsRequestConnections(t *testing.T) {
 
 // A peer has so many connections and no more; that does nothing to those of another.
 func TestRequestConnectionsAreBounded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("hundreds of handshakes")
-	}
+	testutil.SkipUnlessLong(t)
 	a := start(t, Options{})
 	b := start(t, Options{Join: []string{a.addr()}})
 	c := start(t, Options{Join: []string{a.addr()}})

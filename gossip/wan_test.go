@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartd/gossip/replication"
+	"cartd/internal/testutil"
 )
 
 // What these tests expect of package replication.
@@ -165,7 +166,7 @@ func TestOneNodeJoinsForItsRegion(t *testing.T) {
 
 // Two regions of one name, each of which would ignore the other one, are told of. A node that died is not.
 func TestSplitRegionIsReported(t *testing.T) {
-	mostlyIdle(t)
+	testutil.SkipUnlessLong(t)
 	synctest.Test(t, func(t *testing.T) {
 		network := newMemoryNetwork()
 		regions := startRegions(t, network, "eu", "us")

@@ -14,6 +14,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
 // The model tries every order of a few writes, a login, openings, completions, clearings and deliveries in two regions, with the
@@ -33,7 +34,7 @@ func TestModel(t *testing.T) {
 	all := []string{"1 ask 2 1", "2 asrk 2 0"}
 	if *model != "" {
 		all = []string{*model}
-	} else if testing.Short() {
+	} else if testutil.Race {
 		all = []string{"2 k 1 0"}
 	}
 	for _, text := range all {

@@ -11,6 +11,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/internal/testutil"
 )
 
 // In the simulation one person shops in several tabs and both regions, as a guest and logged in. Meanwhile the regions are cut off,
@@ -18,7 +19,7 @@ import (
 //
 //	go test ./cart/checkout -run Simulation -seeds 5000
 //	go test ./cart/checkout -run 'Simulation/^17$' -seeds 17
-var seeds = flag.Uint64("seeds", 100, "how many runs TestSimulation makes")
+var seeds = flag.Uint64("seeds", testutil.Size[uint64](20, 100), "how many runs TestSimulation makes")
 
 // units is a set of adds and sets. Each has a quantity of its own, a power of two, so a total tells which of them count: the
 // checks need to know nothing of dots and keys.
@@ -42,9 +43,6 @@ type simulation struct {
 
 func TestSimulation(t *testing.T) {
 	n, outcomes := *seeds, map[string]int{}
-	if testing.Short() {
-		n = 5
-	}
 	for seed := uint64(1); seed <= n && !t.Failed(); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { simulate(t, seed, outcomes) })
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"cartd/cart"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -73,9 +74,7 @@ func (w *weigher) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndDat
 // TestBacklogOfLargeCarts: many large carts that wait after an outage are saved by statements that the server carries out
 // in time.
 func TestBacklogOfLargeCarts(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it writes 120 MB")
-	}
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	const carts, lines = 600, 200
 	var w weigher

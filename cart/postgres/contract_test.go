@@ -2,7 +2,6 @@ package postgres_test
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"os"
 	"testing"
@@ -13,15 +12,14 @@ import (
 	"cartd/cart"
 	"cartd/cart/postgres"
 	"cartd/cart/storetest"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
 
 func TestMain(m *testing.M) {
-	// A history takes most of a second here. The command line still decides: -rapid.checks.
-	if err := flag.Set("rapid.checks", "30"); err != nil {
-		panic(err)
-	}
+	testutil.LimitChecks(10) // a history takes most of a second
 	pgtest.RaiseParallelism()
+	pgtest.AnnounceSkip("cart/postgres")
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
 		if err := pgtest.Close(); err != nil {
 			fmt.Fprintln(os.Stderr, err)
@@ -46,9 +44,7 @@ func TestContract(t *testing.T) {
 
 // TestContractPooled: a connection pooler that gives each transaction another session changes nothing.
 func TestContractPooled(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it is long, and TestContract has most of it")
-	}
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	server := pgtest.Start(t)
 	bouncer := server.Bouncer(t, "pool_mode=transaction")

@@ -78,9 +78,6 @@ func TestSummariesAreExact(t *testing.T) {
 }
 
 func TestOldCartStaysLight(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes long, one step after the other")
-	}
 	young := aged(fresh(t), 1, DefaultContextSize)
 	c, s := stocked(t, shop{}, young), young
 	for residences := range 2000 {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
 // The texts of a cart are bounded as a whole, and what makes them shorter is taken.
@@ -105,9 +106,6 @@ func TestReplicasOfACart(t *testing.T) {
 }
 
 func TestLimits(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes long, one step after the other")
-	}
 	small := shop{Limits: Limits{Lines: 2, Quantity: 10}}
 	t.Run("quantity", func(t *testing.T) {
 		c := create(t, small, addN("A", 9))
@@ -145,6 +143,7 @@ func TestLimits(t *testing.T) {
 		c.want("L0-0=1")
 	})
 	t.Run("texts ever", func(t *testing.T) { // likewise
+		testutil.SkipUnlessLong(t)
 		c := create(t, small)
 		url := "https://shop.example/" + strings.Repeat("x", 2000)
 		for i := range 400 {
@@ -153,6 +152,7 @@ func TestLimits(t *testing.T) {
 		}
 	})
 	t.Run("metadata", func(t *testing.T) {
+		testutil.SkipUnlessLong(t)
 		c := create(t, shop{}, addN("A", 1))
 		edits := func(from, to int, value *string) (p MetadataPatch) {
 			for i := from; i < to; i++ {

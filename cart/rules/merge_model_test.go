@@ -15,6 +15,7 @@ import (
 	"pgregory.net/rapid"
 
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
 // A guest's and a customer's cart, each in two regions, are edited by the real rules. An oracle that knows only who had seen
@@ -308,6 +309,7 @@ var mergeWrites = flag.Int("merge-writes", 2, "how many writes TestMergeInEveryO
 
 // Some writes to either cart, two merges and any deliveries, in either region.
 func TestMergeInEveryOrder(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	visited := map[[sha256.Size]byte]bool{}
 	var visit func(l login, writes, merges int)
 	visit = func(l login, writes, merges int) {

@@ -234,9 +234,6 @@ func TestRequestKeyBesideStepKeys(t *testing.T) {
 // Beside a node of the first release, a cart remembers so many keys and ids together; commands without one go on,
 // and once it may forget, so do those with one.
 func TestRecordLimit(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes long, one step after the other")
-	}
 	for _, unkeyedFirst := range []bool{false, true} {
 		clock := newClock()
 		s := shop{Now: clock.Now, Wire: func() uint64 { return 1 }}

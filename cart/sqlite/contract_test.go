@@ -12,9 +12,13 @@ import (
 	"cartd/cart"
 	"cartd/cart/sqlite"
 	"cartd/cart/storetest"
+	"cartd/internal/testutil"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testutil.LimitChecks(20)
+	goleak.VerifyTestMain(m)
+}
 
 func TestContract(t *testing.T) {
 	t.Parallel()

@@ -4,6 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+
+	"cartd/internal/testutil"
+
 	command "os/exec"
 	"path/filepath"
 	"strings"
@@ -97,6 +100,8 @@ func (f unsynced) Sync() error { return f.why }
 // ext4 makes a file system of its own, in a file, or skips the test.
 func ext4(t *testing.T) (dir, device string) {
 	t.Helper()
+	testutil.SkipUnlessLong(t)
+	mke2fs := testutil.Tool(t, "mke2fs")
 	image := filepath.Join(t.TempDir(), "image")
 	dir = t.TempDir()
 	f, err := os.Create(image)
@@ -107,7 +112,7 @@ func ext4(t *testing.T) (dir, device string) {
 		t.Fatal(err)
 	}
 	for _, line := range [][]string{
-		{"mke2fs", "-q", "-t", "ext4", image},
+		{mke2fs, "-q", "-t", "ext4", image},
 		{"mount", "-o", "loop,errors=remount-ro", image, dir},
 	} {
 		if said, err := command.Command(line[0], line[1:]...).CombinedOutput(); err != nil {

@@ -16,6 +16,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
 // shop is carts whose lines are nothing but their number, over and over, so that any piece of one is found.
@@ -174,7 +175,7 @@ func TestScrub(t *testing.T) {
 func TestScrubSlack(t *testing.T) {
 	t.Parallel()
 	for setting, carts := range map[string]int{"on": 1000, "off": 300} {
-		if testing.Short() {
+		if !testutil.FullSize() {
 			carts = 60
 		}
 		t.Run(setting, func(t *testing.T) {

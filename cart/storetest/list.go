@@ -12,6 +12,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
 var kinds = []rules.Kind{rules.GuestCart, rules.CustomerCart, rules.MergedCart}
@@ -124,10 +125,7 @@ func list(t *testing.T, db Database) {
 // listBesideWriters goes through 10,000 carts while every tenth keeps changing. Each of the others comes exactly once.
 func listBesideWriters(t *testing.T, db Database) {
 	s := openLister(t, db)
-	carts := 10_000
-	if testing.Short() {
-		carts = 1000
-	}
+	carts := testutil.Size(1000, 10_000)
 	var busy []*author
 	var changes []cart.Change
 	seen := make(map[cart.ID]int)

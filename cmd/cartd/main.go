@@ -1,94 +1,17 @@
-// Command cartd keeps shopping carts and serves them over HTTP.
-//
-// Each command has a file of its name, and the flags that commands share are in flags*.go. What serve runs is package
-// internal/node. Tests named e2e_, deploy_, handbook_, upgrade_ and bench_ try the program as a whole, with harness_*_test.go.
-//
-// Exit codes: 0 after a clean stop, 1 after a failure while running, 2 for settings that it was
-// started with and cannot follow. Those of status are 0, 3 and 4 for a region that is ok, at risk or
-// failing, and 1 where no node answers.
+// Command cartd keeps shopping carts and serves them over HTTP. Package [cartd/internal/cli] implements its commands.
 package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 
-	"github.com/spf13/cobra"
-
-	"cartd/internal/base/program"
+	"cartd/internal/cli"
 )
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
-	os.Exit(run(ctx, os.Args[1:], os.Environ(), os.Stdout, os.Stderr))
+	os.Exit(cli.Run(ctx, os.Args[1:], os.Environ(), os.Stdout, os.Stderr))
 }
-
-// run executes the command line and returns the exit code.
-func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) int {
-	root := &cobra.Command{
-		Use:           "cartd",
-		Short:         "A replicated shopping-cart service",
-		SilenceUsage:  true,
-		SilenceErrors: true,
-		Args:          usageArgs(cobra.NoArgs),
-		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	root.SetFlagErrorFunc(flagError)
-	root.AddCommand(serveCommand(environ), checkCommand(environ), demoCommand(), membersCommand(environ), statusCommand(environ),
-		healthcheckCommand(environ), backupCommand(environ), restoreCommand(environ), migrateCommand(environ), databaseCommand(environ),
-		keygenCommand(), keysCommand(environ), regionsCommand(environ), apikeyCommand(), webhooksCommand(environ), tokenCommand(environ), productsCommand(environ),
-		cartsCommand(environ), customersCommand(environ))
-	program.AddCommands(root, root.Args)
-	root.SetArgs(args)
-	root.SetOut(stdout)
-	root.SetErr(stderr)
-	err := root.ExecuteContext(ctx)
-	if err == nil {
-		return 0
-	}
-	var verdict exitCode
-	if errors.As(err, &verdict) {
-		return int(verdict)
-	}
-	fmt.Fprintln(stderr, "cartd:", err)
-	if errors.As(err, new(usageError)) {
-		return 2
-	}
-	return 1
-}
-
-// exitCode ends the process without a word: what there is to say, the command has said.
-type exitCode int
-
-func (e exitCode) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
-
-// usageError is an error in the settings.
-type usageError struct{ error }
-
-func (e usageError) Unwrap() error { return e.error }
-
-// usageArgs makes the errors of a check of arguments usage errors. What is refused where there are commands was to be one.
-func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
-	return func(cmd *cobra.Command, args []string) error {
-		err := check(cmd, args)
-		if err == nil {
-			return nil
-		}
-		var known []string
-		for _, c := range cmd.Commands() {
-			if !c.Hidden {
-				known = append(known, c.Name())
-			}
-		}
-		return usageError{fmt.Errorf("%w%s", err, didYouMean("", strings.Join(args, " "), known))}
-	}
-}
-
-// version names the build in logs and reports.
-func version() string { return program.ThisBuild().Short() }

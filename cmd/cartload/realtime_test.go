@@ -74,7 +74,7 @@ func TestRealFaults(t *testing.T) {
 func TestRealRateBesideWrk(t *testing.T) {
 	inRealTime(t)
 	if _, err := exec.LookPath("wrk"); err != nil {
-		t.Skip(err)
+		t.Fatalf("%v; make test-deps installs it", err)
 	}
 	url := serve(t, &fakecart.Server{Fault: fakecart.Every(1, fakecart.Fault{Delay: 10 * time.Millisecond})})
 	ours := runProcess(t, url, "--closed", "--duration", "5s", "--mix", "browse=1").Runs[0].Rate

@@ -20,6 +20,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/sqlite"
 	"cartd/internal/cartload/result"
+	"cartd/internal/testutil"
 )
 
 // startCartd serves carts as cartd does, behind a handler that may spoil them, and returns the base URL.
@@ -124,9 +125,7 @@ func (f *forgetful) note(path string, body []byte) {
 }
 
 func TestVerifyCatchesOneInTenThousand(t *testing.T) {
-	if testing.Short() {
-		t.Skip("TestVerifyLedger and TestRunVerifies run the same code")
-	}
+	testutil.SkipUnlessLong(t)
 	const writes = 10_000
 	var f *forgetful
 	url := startCartd(t, func(next http.Handler) http.Handler {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"cartd/internal/testutil"
 )
 
 const megabit = 125_000 // bytes
@@ -135,9 +137,7 @@ func (j *joining) write(a *actor, id [16]byte) time.Duration {
 
 // A region is filled in twice the time that the bytes need, and changes cross within a second meanwhile.
 func TestJoinOverNarrowWay(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes long, one step after the other")
-	}
+	testutil.SkipUnlessLong(t)
 	for name, o := range map[string]joinSetup{
 		"a third region":       {regions: "eu us", nodes: 3, rate: 2 * megabit, carts: 10_000, large: 10, wire: MaxWire, joining: true},
 		"which opens sessions": {regions: "eu us", nodes: 2, rate: 2 * megabit, carts: 10_000, large: 10, wire: MaxWire, opens: true, joining: true},

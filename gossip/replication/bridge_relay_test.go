@@ -9,9 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"cartd/internal/base/slots"
-
 	"pgregory.net/rapid"
+
+	"cartd/internal/base/slots"
+	"cartd/internal/testutil"
 )
 
 // connectedRegions returns a scene of regions of n nodes each, whose bridges are linked, in sync.
@@ -683,9 +684,7 @@ func TestMalformedEnvelopes(t *testing.T) {
 
 // What a node remembers of other regions is bounded.
 func TestMemoryOfRegionsIsBounded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes long, one step after the other")
-	}
+	testutil.SkipUnlessLong(t)
 	s := connectedRegions(t, 3, "eu us")
 	a := s.plain()
 	bridge := s.bridges()[0]
@@ -717,9 +716,7 @@ type faultyRegions struct {
 
 // Whatever was lost between regions and within them, they become equal.
 func TestRegionsUnderFaults(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes long, in one thread")
-	}
+	testutil.SkipUnlessLong(t)
 	rapid.Check(t, func(r *rapid.T) {
 		names := rapid.SampledFrom([]string{"eu us", "eu us ap"}).Draw(r, "regions")
 		limit := rapid.SampledFrom([]int{0, 20 << 10}).Draw(r, "outbox")

@@ -130,9 +130,6 @@ func (w *world) after(d time.Duration) []sqlledger.Event {
 }
 
 func TestReceiverIsBackAfterAnHour(t *testing.T) {
-	if testing.Short() {
-		t.Skip("polls thousands of times")
-	}
 	inWorld(t, func(w http.ResponseWriter, r *http.Request, try int) {
 		w.Header().Set("Connection", "close")
 		switch try {
@@ -163,9 +160,6 @@ func TestReceiverIsBackAfterAnHour(t *testing.T) {
 }
 
 func TestGivingUp(t *testing.T) {
-	if testing.Short() {
-		t.Skip("polls thousands of times")
-	}
 	inWorld(t, func(w http.ResponseWriter, _ *http.Request, try int) {
 		if try > 10 {
 			w.WriteHeader(http.StatusGone)

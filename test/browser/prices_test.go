@@ -1,3 +1,5 @@
+//go:build e2e
+
 package browser
 
 import (
@@ -6,13 +8,12 @@ import (
 	"testing"
 
 	"cartd/cart/rules"
+	"cartd/internal/testutil"
 )
 
 // TestPrices holds the page to the decimals of every currency that a cart can be in.
 func TestPrices(t *testing.T) {
-	if _, err := exec.LookPath("node"); err != nil {
-		t.Skip("not installed: nodejs")
-	}
+	testutil.Tool(t, "node")
 	readSources(t)
 	const amount = "1234567"
 	var currencies, want []string
@@ -24,7 +25,7 @@ func TestPrices(t *testing.T) {
 			want = append(want, strings.TrimSuffix(amount[:point]+"."+amount[point:], "."))
 		}
 	}
-	const script = `import { money } from '../static/lib/format.js';
+	const script = `import { money } from '../../web/static/lib/format.js';
 		for (const code of process.argv.slice(1)) console.log(money(` + amount + `, code).match(/\d[\d.,]*/)[0].replaceAll(',', ''));`
 	out, err := exec.CommandContext(t.Context(), "node", append([]string{"--input-type=module", "--eval", script}, currencies...)...).CombinedOutput()
 	shown := strings.Fields(string(out))

@@ -17,6 +17,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -72,7 +73,7 @@ func TestChaos(t *testing.T) {
 		}
 		t.Run(n.name, func(t *testing.T) {
 			if _, err := exec.LookPath(n.needs); n.needs != "" && err != nil {
-				t.Skipf("%s is not installed", n.needs)
+				t.Fatalf("%s is not installed; make test-deps installs it", n.needs)
 			}
 			rows = append(rows, try(newCluster(t, p, n, seed, *chaosDuration), n))
 		})
@@ -80,15 +81,15 @@ func TestChaos(t *testing.T) {
 	fmt.Printf("\n%d carts, %d nodes a region, %d clients, faults of %v, SEED=%d\n\n%s\n", carts, size, clients, *chaosDuration, seed, table(rows))
 }
 
-// prepare makes what all clusters share, and skips the test where something is missing.
+// prepare sets up the files that all clusters share. The run was requested explicitly, so a missing tool fails it.
 func prepare(t *testing.T) *prepared {
 	t.Helper()
 	if os.Geteuid() != 0 {
-		t.Skip("hosts are network namespaces, which only root can make")
+		t.Fatal("chaos tests need root, to create network namespaces")
 	}
 	for program, from := range map[string]string{"ip": "iproute2", "iptables": "iptables", "nsenter": "util-linux"} {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Skipf("%s is not installed: %s", from, err)
+			t.Fatalf("%s is not installed; make test-deps installs it: %v", from, err)
 		}
 	}
 	if err := removeStale(); err != nil {
@@ -110,7 +111,7 @@ func prepare(t *testing.T) *prepared {
 	var built, made error
 	sources := *chaosCartd
 	if info, err := os.Stat(sources); sources == "" {
-		sources = filepath.Join("..", "..")
+		sources = testutil.Path()
 	} else if err != nil {
 		t.Fatal(err)
 	} else if !info.IsDir() {
@@ -125,9 +126,6 @@ func prepare(t *testing.T) *prepared {
 	// With segments of 1 MiB the log needs a new file soon, and so finds out that the disk is full.
 	both.Go(func() { made = pgtest.Init(p.data, "--wal-segsize=1") })
 	both.Wait()
-	if errors.Is(made, pgtest.ErrNoBinaries) {
-		t.Skip(made)
-	}
 	if err := errors.Join(built, made); err != nil {
 		t.Fatal(err)
 	}
@@ -232,7 +230,7 @@ func judge(t *testing.T, n nemesis, z row) {
 
 // build builds the program from its sources.
 func build(ctx context.Context, sources, binary string) error {
-	if out, err := exec.CommandContext(ctx, "go", "build", "-C", sources, "-o", binary, "./cmd/cartd").CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(ctx, "go", "build", "-C", sources, "-buildvcs=false", "-o", binary, "./cmd/cartd").CombinedOutput(); err != nil {
 		return fmt.Errorf("go build: %w\n%s", err, out)
 	}
 	return nil

@@ -3,27 +3,28 @@ package chaos
 import (
 	"context"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"time"
 
 	"cartd/internal/testutil/wallclock"
 )
 
+var errNoSources = errors.New("the clock of a prebuilt program cannot be set: -chaos.cartd must name the directory of its sources")
+
 // buildClocked builds cartd with a clock that can be set.
 func buildClocked(ctx context.Context, sources, dir string) (binary string, err error) {
 	if sources == "" {
-		return "", fmt.Errorf("%w in a program that is built: -chaos.cartd has to name the folder of its sources", wallclock.ErrUnsupported)
+		return "", errNoSources
 	}
 	binary = filepath.Join(dir, "cartd-clocked")
 	return binary, wallclock.Build(ctx, filepath.Join(sources, "cmd", "cartd"), binary)
 }
 
-// useClocks has the cluster run a program whose clocks can be set, or skips the test where there is none.
+// useClocks makes the cluster run a program whose clock can be set. It skips the test if a prebuilt program is being tested.
 func (c *cluster) useClocks(p *prepared) {
 	c.t.Helper()
 	cartd, err := p.clocked()
-	if errors.Is(err, wallclock.ErrUnsupported) {
+	if errors.Is(err, errNoSources) {
 		c.t.Skip(err)
 	} else if err != nil {
 		c.t.Fatal(err)

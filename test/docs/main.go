@@ -1,5 +1,5 @@
-// Command manual writes the command reference at the end of docs/configuration.md, from the help of cartd and cartload.
-// Its tests check the links and the length of all pages.
+// Command docs writes the command reference at the end of docs/configuration.md, from the help of cartd and cartload.
+// Its tests check the links of all pages.
 package main
 
 //go:generate go run .
@@ -23,7 +23,7 @@ const (
 
 func main() {
 	if err := generate(context.Background()); err != nil {
-		fmt.Fprintln(os.Stderr, "manual:", err)
+		fmt.Fprintln(os.Stderr, "docs:", err)
 		os.Exit(1)
 	}
 }

@@ -1,5 +1,5 @@
-// Package mutation checks the checkers of package sim: it runs the simulation with one bug after the other in the
-// sources, and each has to be caught by the checker that is there for it.
+// Package mutation tests the checkers of the two simulations, in test/sim and cart/checkout. It plants one bug after another
+// in the sources, and requires the intended checker to catch each. The default tier only checks that the bugs still apply.
 //
-// When a change has made it slow, pin the seeds anew: go test ./test/mutation -pin
+// If a change makes the search for a failing seed slow, record new seeds: go test -tags release ./test/mutation -pin
 package mutation

@@ -16,6 +16,8 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/internal/testutil"
+
 	store "cartd/cart/postgres"
 	"cartd/internal/testutil/pgtest"
 )
@@ -37,12 +39,10 @@ var (
 
 func startServer(t *testing.T, settings ...string) *pgtest.Server {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts a server of its own")
-	}
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	if err := makeTemplate(); errors.Is(err, pgtest.ErrNoBinaries) {
-		t.Skip(err)
+		testutil.Missing(t, err)
 	} else if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 
 	"cartd/internal/cartload/result"
+	"cartd/internal/testutil"
 )
 
 var pairs = flag.Int("pairs", 10, "how many pairs of equal runs of each shape are compared")
@@ -42,9 +43,7 @@ func simulate(random *rand.Rand, runs, seconds int, ms float64) (all []*result.R
 }
 
 func TestEqualRunsSeldomDiffer(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it only computes")
-	}
+	testutil.SkipUnlessLong(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, shape := range []struct{ runs, seconds int }{{1, 1}, {1, 3}, {1, 6}, {1, 30}, {2, 2}, {3, 1}, {5, 1}} {
 		differ := 0

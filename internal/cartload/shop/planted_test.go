@@ -73,9 +73,6 @@ func TestSlowErrorsAreInThePercentiles(t *testing.T) {
 }
 
 func TestRateIsOverTheTimeInWhichRequestsWereDue(t *testing.T) {
-	if testing.Short() {
-		t.Skip("the other tests run the same goroutines")
-	}
 	tail := fakecart.Between(1197, 1200, fakecart.Fault{Delay: 3750 * time.Millisecond})
 	if r := measure(t, &fakecart.Server{Fault: tail}, steady(300, 4*time.Second), false); r.Rate != 300 {
 		t.Errorf("with a slow tail: %v", r.Rate)
@@ -102,9 +99,6 @@ func TestEarlyStop(t *testing.T) {
 		"err<12%": false, "err<=12.5%": true, "p90<100ms": false, "p85<100ms": true, "max<400ms": false, "max<600ms": true,
 		"rate>44": false, "rate>43": true, "rate<44": true,
 	} {
-		if testing.Short() && text != "err<12%" {
-			continue
-		}
 		conditions, err := result.ParseConditions(text)
 		if err != nil {
 			t.Fatal(err)
@@ -119,9 +113,6 @@ func TestEarlyStop(t *testing.T) {
 }
 
 func TestMergedPercentilesAreThoseOfAllRequests(t *testing.T) {
-	if testing.Short() {
-		t.Skip("the other tests run the same goroutines")
-	}
 	fast := measure(t, &fakecart.Server{Fault: fakecart.Every(1, fakecart.Fault{Delay: time.Millisecond})}, steady(95, 2*time.Second), false)
 	slow := measure(t, &fakecart.Server{Fault: fakecart.Every(1, fakecart.Fault{Delay: time.Second, Refuse: true})}, steady(5, 2*time.Second), false)
 	node := usage.Process{Name: "node:8081", CPUSeconds: 0.19}

@@ -13,9 +13,6 @@ var trials = flag.Int("trials", 3, "how often each kind of damage is planted")
 
 // TestPlantedDamageIsFound: one write is damaged, at another point in each trial, while clients go on writing over it.
 func TestPlantedDamageIsFound(t *testing.T) {
-	if testing.Short() {
-		*trials = 1
-	}
 	for name, damage := range map[string]fakecart.Damage{"intact": fakecart.Intact, "lost": fakecart.Lost, "doubled": fakecart.Doubled, "undone": fakecart.Undone} {
 		for trial := range *trials {
 			synctest.Test(t, func(t *testing.T) {

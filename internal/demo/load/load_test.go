@@ -32,9 +32,6 @@ func allFound(v Verdict) bool { return v.Acknowledged == v.Found && v.Unseen == 
 
 // TestLong: what shoppers were told is found, and nothing piles up.
 func TestLong(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes long, and the others run the same goroutines")
-	}
 	run(t, func(t *testing.T, w *world, l *Load) {
 		rate := 200.0
 		if err := l.Change(Change{Rate: &rate}); err != nil {
@@ -151,9 +148,6 @@ func TestTwice(t *testing.T) {
 
 // TestSevered: what is written on one side of a cut need not be found on the other one, until it has healed.
 func TestSevered(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes long, and the others run the same goroutines")
-	}
 	run(t, func(t *testing.T, w *world, l *Load) {
 		before := l.State()
 		for _, region := range []string{"us", "eu"} {

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"cartd/internal/testutil"
 )
 
 // Bouncer is a PgBouncer in front of a server, on a port of the loopback.
@@ -22,15 +24,10 @@ type Bouncer struct {
 }
 
 // Bouncer starts a PgBouncer in front of the server, as its user, with settings like "pool_mode=transaction" beside
-// the defaults. Without one installed the test is skipped.
+// the defaults.
 func (s *Server) Bouncer(tb testing.TB, settings ...string) *Bouncer {
 	tb.Helper()
-	path, err := exec.LookPath("pgbouncer")
-	if err != nil {
-		if path, err = exec.LookPath("/usr/sbin/pgbouncer"); err != nil {
-			tb.Skip("no PgBouncer here: install the package pgbouncer")
-		}
-	}
+	path := testutil.Tool(tb, "pgbouncer")
 	free, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		tb.Fatal(err)

@@ -5,17 +5,19 @@ import (
 	"net/url"
 	"os"
 	"testing"
+
+	"cartd/internal/testutil"
 )
 
 // Dir returns the directory of the server, which has its data in "data", and where Run runs programs.
 func (s *Server) Dir() string { return s.dir }
 
-// Programs returns the folder of psql, pg_ctl and the like, or skips the test.
+// Programs returns the folder of psql, pg_ctl and the like, or calls [testutil.Missing].
 func Programs(tb testing.TB) string {
 	tb.Helper()
 	dir, err := binaries()
 	if err != nil {
-		tb.Skip(err)
+		testutil.Missing(tb, err)
 	}
 	return dir
 }

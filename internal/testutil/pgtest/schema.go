@@ -12,6 +12,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"cartd/internal/testutil"
 )
 
 // shared is the server of the test binary.
@@ -37,7 +39,7 @@ func New(tb TB) string {
 	tb.Helper()
 	server, err := serverURL()
 	if errors.Is(err, ErrNoBinaries) {
-		tb.Skip(err)
+		testutil.Missing(tb, err)
 	}
 	if err != nil {
 		tb.Fatal(err)

@@ -15,10 +15,12 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"cartd/internal/testutil"
 )
 
 // ErrNoBinaries says that there is nothing to start a server from.
-var ErrNoBinaries = errors.New("no PostgreSQL here: install the package postgresql, or set DATABASE_URL")
+var ErrNoBinaries = errors.New("PostgreSQL is not installed, and DATABASE_URL is not set")
 
 // patience bounds every wait for a server.
 const patience = 60 * time.Second
@@ -64,12 +66,13 @@ func Start(tb testing.TB, settings ...string) *Server {
 	return StartWith(tb, Options{Settings: settings})
 }
 
-// StartWith starts a server for a test.
+// StartWith starts a server for a test. A server of its own makes a test too slow for the default tier, which skips it.
 func StartWith(tb testing.TB, o Options) *Server {
 	tb.Helper()
+	testutil.SkipUnlessLong(tb)
 	s, err := create(o)
 	if errors.Is(err, ErrNoBinaries) {
-		tb.Skip(err)
+		testutil.Missing(tb, err)
 	}
 	if err != nil {
 		tb.Fatal(err)

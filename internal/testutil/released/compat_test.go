@@ -1,7 +1,6 @@
 package released
 
 import (
-	"flag"
 	"go/ast"
 	"go/importer"
 	"go/parser"
@@ -12,9 +11,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-)
 
-var compat = flag.Bool("compat", false, "compile a program that uses all that the release exported: make compat")
+	"cartd/internal/testutil"
+)
 
 // mayGrow are the interfaces that cartd alone implements.
 var mayGrow = []string{
@@ -25,9 +24,7 @@ var mayGrow = []string{
 }
 
 func TestCompat(t *testing.T) {
-	if !*compat {
-		t.Skip("make compat runs it")
-	}
+	testutil.SkipUnlessRelease(t)
 	for _, release := range All {
 		t.Run(release.Commit, func(t *testing.T) { checkExports(t, release) })
 	}

@@ -21,9 +21,6 @@ import (
 // Variable names the file in the environment of the process. It must be there at the start.
 const Variable = "WALL_CLOCK"
 
-// ErrUnsupported says that no program can be had whose clock can be set.
-var ErrUnsupported = errors.New("no clock can be set")
-
 // addition is a further file of the main package.
 //
 //go:embed testdata/ahead.go
@@ -76,7 +73,7 @@ func compileTime(ctx context.Context, dir, overlay string) (string, error) {
 		return "", err
 	}
 	if len(readsClock.FindAll(source, -1)) != 1 {
-		return "", fmt.Errorf("%w: this toolchain has another time.Now than those known here", ErrUnsupported)
+		return "", errors.New("wallclock: cannot patch time.Now in this version of Go")
 	}
 	source = readsClock.ReplaceAll(source, []byte("$0; $1 += ahead()"))
 	source = append(source, "\n//go:linkname ahead\nfunc ahead() int64\n"...)
@@ -99,6 +96,9 @@ func runGo(ctx context.Context, dir string, args ...string) (string, error) {
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Dir, cmd.Stderr = dir, &stderr
+	// Without -trimpath, an overlaid file of the standard library is recorded under its real path instead of $GOROOT. That changes
+	// the export data of package time, and the linker reports a fingerprint mismatch. Disabling cgo shares the cache with make build.
+	cmd.Env = append(os.Environ(), "GOFLAGS=-trimpath -buildvcs=false", "CGO_ENABLED=0")
 	out, err := cmd.Output()
 	if err != nil {
 		return "", fmt.Errorf("go %s: %w\n%s", args[0], err, &stderr)

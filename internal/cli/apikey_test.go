@@ -1,0 +1,24 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestAPIKeyCommand(t *testing.T) {
+	for scopes, ends := range map[string]string{"storefront": " storefront shop\n", "admin": " admin shop\n", "storefront,admin": " admin,storefront shop\n"} {
+		if key, line := apikey(t, "--scope", scopes, "--name", "shop"); !strings.HasSuffix(line, ends) {
+			t.Errorf("%s: %s %q", scopes, key, line)
+		}
+	}
+	for args, says := range map[string]string{
+		"":                          "--scope is needed",
+		"--scope root":              `"root" is not a scope`,
+		"--scope admin --name über": "--name",
+		"--scope admin FILE":        "unknown command",
+	} {
+		if code, stdout, stderr := runWithInput(t, "", append([]string{"apikey"}, strings.Fields(args)...)...); code != 2 || stdout != "" || !strings.Contains(stderr, says) {
+			t.Errorf("%q: exit code %d: %s%s", args, code, stdout, stderr)
+		}
+	}
+}

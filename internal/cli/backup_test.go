@@ -1,0 +1,82 @@
+package cli
+
+import (
+	"bytes"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"cartd/cart/sqlite"
+)
+
+// TestBackupSettings: what cannot be backed up or restored is refused in one line that shows no password.
+func TestBackupSettings(t *testing.T) {
+	const url = "postgres://cartd:sesame@127.0.0.1:1/db"
+	dir := t.TempDir()
+	text := filepath.Join(dir, "text")
+	if err := os.WriteFile(text, bytes.Repeat([]byte("no database "), 1000), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	empty := filepath.Join(dir, "empty")
+	if err := os.WriteFile(empty, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	dump := filepath.Join(dir, "dump")
+	if err := os.WriteFile(dump, []byte("PGDMP\x01\x0e\x00 and what is in it"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	into := filepath.Join(dir, "data")
+	nothing, temporary := mustBackUpNothing(t), t.TempDir()
+	t.Setenv("TMPDIR", temporary)
+	for name, test := range map[string]struct {
+		args, environ []string
+		code          int
+		says          string
+	}{
+		"backup to nowhere":      {[]string{"backup"}, nil, 2, "accepts 1 arg"},
+		"backup of PostgreSQL":   {[]string{"backup", "--database-url", url, "x"}, nil, 2, "pg_dump"},
+		"backup of the variable": {[]string{"backup", "x"}, []string{"CARTD_DATABASE_URL=" + url}, 2, "pg_dump"},
+		"backup of nothing":      {[]string{"backup", "--data-dir", dir, filepath.Join(dir, "x")}, nil, 1, "there is no store"},
+		"backup of the flag":     {[]string{"backup", "--data-dir", dir, filepath.Join(dir, "x")}, []string{"CARTD_DATABASE_URL=" + url}, 1, "there is no store"},
+		"restore of nothing":     {[]string{"restore"}, nil, 2, "accepts 1 arg"},
+		"restore into two":       {[]string{"restore", "--data-dir", into, "--database-url", url, text}, nil, 2, "contradict"},
+		"restore of no file":     {[]string{"restore", "--data-dir", into, filepath.Join(dir, "none")}, nil, 1, "no such file"},
+		"restore of a text":      {[]string{"restore", "--data-dir", into, text}, nil, 1, "not a database"},
+		"restore of no tables":   {[]string{"restore", "--data-dir", into, empty}, nil, 1, "or empty"},
+		"restore of a dump":      {[]string{"restore", "--data-dir", into, dump}, nil, 1, "pg_restore"},
+		"restore of itself":      {[]string{"restore", "--database-url", url, "postgresql://other@127.0.0.1:1/db?sslmode=disable"}, nil, 2, "both what to restore and where to"},
+		"restore of a stranger":  {[]string{"restore", "--data-dir", into, "mysql://cartd:sesame@127.0.0.1/db"}, nil, 2, "neither a file nor a URL"},
+		"restore of a directory": {[]string{"restore", "--data-dir", into, dir}, nil, 1, "directory"},
+		"restore of no URL":      {[]string{"restore", "--data-dir", into, "postgres://cartd:sesame@127.0.0.1:x/db"}, nil, 2, "not a URL"},
+		"restore of nobody":      {[]string{"restore", "--data-dir", into, url}, nil, 1, "what to restore"},
+		"restore into nobody":    {[]string{"restore", "--database-url", url, nothing}, nil, 1, "postgres: open"},
+	} {
+		var out bytes.Buffer
+		code := Run(t.Context(), test.args, test.environ, &out, &out)
+		if code != test.code || !strings.Contains(out.String(), test.says) || strings.Contains(out.String(), "sesame") {
+			t.Errorf("%s: exit code %d: %s", name, code, &out)
+		}
+	}
+	if _, err := os.Stat(into); err == nil {
+		t.Error("a store was made for nothing")
+	}
+	if left, err := os.ReadDir(temporary); len(left) > 0 || err != nil {
+		t.Errorf("of what was refused %v is left, %v", left, err)
+	}
+}
+
+// mustBackUpNothing returns a backup of a store without carts.
+func mustBackUpNothing(t *testing.T) (file string) {
+	t.Helper()
+	dir := t.TempDir()
+	store, err := sqlite.Open(t.Context(), dir, sqlite.Options{Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := store.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return mustBackUp(t, dir)
+}

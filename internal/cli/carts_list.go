@@ -1,0 +1,153 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"cartd/api"
+	"cartd/cart/rules"
+)
+
+const cartsPerPage = 100
+
+// cartListing is which carts are listed, and how.
+type cartListing struct {
+	query url.Values
+	limit uint // 0: all
+	json  bool
+}
+
+func cartsListCommand(environ []string) *cobra.Command {
+	l := &cartListing{query: make(url.Values)}
+	cmd := officeCommand(environ, &cobra.Command{
+		Use:   "list",
+		Short: "List carts, the longest untouched first",
+		Long: "List the carts of the node's region, the longest untouched first. One that is written meanwhile may come twice.\n\n" +
+			"A time is like 2026-03-01T12:00:00Z, a day in UTC like 2026-03-01, or so long ago: 90m, 48h.",
+		Example: "  cartd carts list --state active --updated-before 24h\n  cartd carts list --customer-id 4711 --json",
+		Args:    usageArgs(cobra.NoArgs),
+	}, l.print)
+	f := cmd.Flags()
+	filter := func(name, usage string, parse func(string) (string, error)) {
+		f.Func(name, usage, func(text string) error {
+			value, err := parse(text)
+			l.query.Set(strings.ReplaceAll(name, "-", "_"), value)
+			return err
+		})
+	}
+	filter("customer-id", "only the carts of the customer with this `id`", func(id string) (string, error) { return id, checkCustomerID(id) })
+	filter("state", "only those in this `state`: "+cartStates, parseCartState)
+	filter("updated-before", "only those last written before this `time`", parseMoment)
+	filter("updated-after", "only those last written after this `time`", parseMoment)
+	f.UintVar(&l.limit, "limit", 0, "stop after this many carts; 0 for all")
+	f.BoolVar(&l.json, "json", false, "print each cart in full, as a line of JSON")
+	return cmd
+}
+
+const cartStates = "active, merged or expired"
+
+func parseCartState(text string) (string, error) {
+	switch api.CartState(text) {
+	case api.CartStateActive, api.CartStateMerged, api.CartStateExpired:
+		return text, nil
+	}
+	return "", errors.New("not " + cartStates)
+}
+
+// parseMoment returns a time, a day or an age as the API takes it.
+func parseMoment(text string) (string, error) {
+	if age, err := time.ParseDuration(text); err == nil && age >= 0 {
+		return time.Now().Add(-age).UTC().Format(time.RFC3339Nano), nil
+	}
+	for _, layout := range []string{time.RFC3339, time.DateTime, time.DateOnly} {
+		if at, err := time.Parse(layout, text); err == nil {
+			return at.UTC().Format(time.RFC3339Nano), nil
+		}
+	}
+	return "", errors.New("not like 2026-03-01T12:00:00Z, 2026-03-01 or 48h")
+}
+
+// carts yields the carts of all pages. An error comes last.
+func (l *cartListing) carts(ctx context.Context, c *officeClient) iter.Seq2[json.RawMessage, error] {
+	return func(yield func(json.RawMessage, error) bool) {
+		l.query.Set("limit", strconv.Itoa(cartsPerPage))
+		for more := true; more; {
+			var page struct {
+				Carts      []json.RawMessage
+				NextCursor string `json:"next_cursor"`
+			}
+			if err := c.get(ctx, "/v1/carts?"+l.query.Encode(), &page); err != nil {
+				yield(nil, err)
+				return
+			}
+			for _, cart := range page.Carts {
+				if !yield(cart, nil) {
+					return
+				}
+			}
+			l.query.Set("cursor", page.NextCursor)
+			more = page.NextCursor != ""
+		}
+	}
+}
+
+func (l *cartListing) print(cmd *cobra.Command, c *officeClient, _ []string) error {
+	var printed uint
+	for cart, err := range l.carts(cmd.Context(), c) {
+		switch {
+		case err != nil && printed > 0:
+			err = fmt.Errorf("the list is incomplete: %w", err)
+		case err != nil:
+		case l.json:
+			err = printJSON(cmd.OutOrStdout(), cart, "")
+		default:
+			err = printCartRow(cmd.OutOrStdout(), cart, printed == 0)
+		}
+		if printed++; err != nil || printed == l.limit {
+			return err
+		}
+	}
+	if printed == 0 {
+		fmt.Fprintln(cmd.ErrOrStderr(), "no carts")
+	}
+	return nil
+}
+
+// printCartRow has columns of fixed widths, so that a long list is printed as it comes.
+func printCartRow(w io.Writer, encoded json.RawMessage, first bool) error {
+	const row = "%-22s  %-7s  %-19s  %5v  %5v  %14s  %s\n"
+	var c api.Cart
+	if err := json.Unmarshal(encoded, &c); err != nil {
+		return err
+	}
+	if first {
+		fmt.Fprintf(w, row, "CART", "STATE", "UPDATED (UTC)", "LINES", "UNITS", "SUBTOTAL", "CUSTOMER")
+	}
+	who := "-"
+	if c.CustomerID != nil {
+		who = *c.CustomerID
+	}
+	if c.Email != nil {
+		who += " <" + *c.Email + ">"
+	}
+	_, err := fmt.Fprintf(w, row, c.ID, c.State, c.UpdatedAt.UTC().Format(time.DateTime), len(c.LineItems), c.TotalQuantity, inMajorUnits(c.Subtotal), printable(who))
+	return err
+}
+
+// inMajorUnits writes 1250 cents as 12.50 EUR.
+func inMajorUnits(m api.Money) string {
+	decimals, _ := rules.Decimals(m.Currency)
+	digits := fmt.Sprintf("%0*d", decimals+1, m.Amount)
+	point := len(digits) - decimals
+	return strings.TrimSuffix(digits[:point]+"."+digits[point:], ".") + " " + m.Currency
+}

@@ -1,0 +1,140 @@
+package cli
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"cartd/api"
+	"cartd/cart/rules"
+)
+
+func cartsShowCommand(environ []string) *cobra.Command {
+	var asJSON bool
+	cmd := officeCommand(environ, &cobra.Command{
+		Use:   "show ID",
+		Short: "Show why each quantity of a cart is what it is",
+		Long: "Show each line of a cart with the adds and sets that make its quantity: what a retry or a later set keeps from\n" +
+			"counting, and which guest's cart they came from.",
+	}, func(cmd *cobra.Command, c *officeClient, args []string) error {
+		var explanation json.RawMessage
+		if err := c.get(cmd.Context(), "/v1/carts/"+args[0]+"/explanation", &explanation); err != nil {
+			return err
+		}
+		if asJSON {
+			return printJSON(cmd.OutOrStdout(), explanation, "  ")
+		}
+		return printExplanation(cmd.OutOrStdout(), explanation)
+	})
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	return takingCartID(cmd)
+}
+
+// takingCartID has a command take the id of a cart. One in 64 begins with a dash, and would be taken for a flag.
+func takingCartID(cmd *cobra.Command) *cobra.Command {
+	run := cmd.RunE
+	cmd.DisableFlagParsing = true
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		var ids, rest []string
+		for _, arg := range args {
+			if _, err := rules.ParseID(arg); err == nil && arg[0] == '-' {
+				ids = append(ids, arg)
+			} else {
+				rest = append(rest, arg)
+			}
+		}
+		f := cmd.Flags()
+		if err := f.Parse(rest); err != nil {
+			return flagError(cmd, err)
+		}
+		if f.Changed("help") {
+			return cmd.Help()
+		}
+		if ids = append(ids, f.Args()...); len(ids) != 1 {
+			return usageError{errors.New("the id of one cart is needed")}
+		}
+		if _, err := rules.ParseID(ids[0]); err != nil {
+			return usageError{fmt.Errorf("%q is not the id of a cart, as cartd carts list shows them", ids[0])}
+		}
+		return run(cmd, ids)
+	}
+	return cmd
+}
+
+func printExplanation(to io.Writer, encoded json.RawMessage) error {
+	var z api.Explanation
+	if err := json.Unmarshal(encoded, &z); err != nil {
+		return err
+	}
+	w := tabwriter.NewWriter(to, 0, 0, 2, ' ', 0)
+	printCartFacts(w, &z.Cart)
+	details := make(map[string]string) // of the lines that come to something
+	for _, line := range z.Cart.LineItems {
+		details[line.ID] = lineDetails(line)
+	}
+	for _, line := range z.LineItems {
+		fmt.Fprintf(w, "\n%d × %s\n  %s\n", line.Quantity, printable(line.SKU+details[line.ID]), printable(line.Sentence))
+		for _, e := range line.Entries {
+			remarks := []string{"counts"}
+			if e.WhyNot != nil {
+				remarks[0] = "does not count: " + printable(*e.WhyNot)
+			}
+			if e.FromCart != nil {
+				remarks = append(remarks, "from the guest's cart "+*e.FromCart)
+			}
+			at := "-"
+			if e.At != nil {
+				at = inUTC(*e.At)
+			}
+			fmt.Fprintf(w, "    %s %d\t%s\t%s\n", e.Kind, e.Quantity, at, strings.Join(remarks, "; "))
+		}
+	}
+	return w.Flush()
+}
+
+func printCartFacts(w io.Writer, c *api.Cart) {
+	for _, fact := range []struct {
+		name  string
+		value *string
+	}{
+		{"cart", &c.ID},
+		{"state", new(string(c.State))},
+		{"customer", c.CustomerID},
+		{"e-mail", c.Email},
+		{"note", c.Note},
+		{"codes", new(strings.Join(c.DiscountCodes, ", "))},
+		{"units", new(fmt.Sprint(c.TotalQuantity))},
+		{"subtotal", new(inMajorUnits(c.Subtotal))},
+		{"updated", new(inUTC(c.UpdatedAt))},
+		{"expires", new(inUTC(c.ExpiresAt))},
+		{"warnings", new(strings.Join(c.Warnings, "; "))},
+	} {
+		if fact.value != nil && *fact.value != "" {
+			fmt.Fprintf(w, "%s\t%s\n", fact.name, printable(*fact.value))
+		}
+	}
+}
+
+// lineDetails is what follows the SKU of a line.
+func lineDetails(line api.LineItem) (text string) {
+	for _, name := range slices.Sorted(maps.Keys(line.Options)) {
+		text += " " + name + "=" + line.Options[name]
+	}
+	if line.Title != nil {
+		text += "  " + *line.Title
+	}
+	if line.UnitPrice != nil {
+		text += "  at " + inMajorUnits(*line.UnitPrice)
+	}
+	return text
+}
+
+func inUTC(t time.Time) string { return t.UTC().Format(time.DateTime + " MST") }

@@ -1,0 +1,84 @@
+// Package cli implements the commands and flags of cartd.
+//
+// Each command is in a file of its name, and flags that commands share are in flags*.go. The serve command runs package
+// [cartd/internal/node].
+//
+// The exit code is 0 after a clean stop, 1 after a failure at run time, and 2 for invalid settings. The status command exits
+// with 0, 3 or 4 for a region that is ok, at risk or failing, and with 1 if no node responds.
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"cartd/internal/base/program"
+)
+
+// Run executes the command line and returns the exit code.
+func Run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) int {
+	root := &cobra.Command{
+		Use:           "cartd",
+		Short:         "A replicated shopping-cart service",
+		SilenceUsage:  true,
+		SilenceErrors: true,
+		Args:          usageArgs(cobra.NoArgs),
+		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	root.SetFlagErrorFunc(flagError)
+	root.AddCommand(serveCommand(environ), checkCommand(environ), demoCommand(), membersCommand(environ), statusCommand(environ),
+		healthcheckCommand(environ), backupCommand(environ), restoreCommand(environ), migrateCommand(environ), databaseCommand(environ),
+		keygenCommand(), keysCommand(environ), regionsCommand(environ), apikeyCommand(), webhooksCommand(environ), tokenCommand(environ), productsCommand(environ),
+		cartsCommand(environ), customersCommand(environ))
+	program.AddCommands(root, root.Args)
+	root.SetArgs(args)
+	root.SetOut(stdout)
+	root.SetErr(stderr)
+	err := root.ExecuteContext(ctx)
+	if err == nil {
+		return 0
+	}
+	var verdict exitCode
+	if errors.As(err, &verdict) {
+		return int(verdict)
+	}
+	fmt.Fprintln(stderr, "cartd:", err)
+	if errors.As(err, new(usageError)) {
+		return 2
+	}
+	return 1
+}
+
+// exitCode ends the process without a word: what there is to say, the command has said.
+type exitCode int
+
+func (e exitCode) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
+
+// usageError is an error in the settings.
+type usageError struct{ error }
+
+func (e usageError) Unwrap() error { return e.error }
+
+// usageArgs makes the errors of a check of arguments usage errors. What is refused where there are commands was to be one.
+func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		err := check(cmd, args)
+		if err == nil {
+			return nil
+		}
+		var known []string
+		for _, c := range cmd.Commands() {
+			if !c.Hidden {
+				known = append(known, c.Name())
+			}
+		}
+		return usageError{fmt.Errorf("%w%s", err, didYouMean("", strings.Join(args, " "), known))}
+	}
+}
+
+// version names the build in logs and reports.
+func version() string { return program.ThisBuild().Short() }

@@ -1,0 +1,22 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestVersionFlag(t *testing.T) {
+	_, want, _ := cartd(t, "version")
+	if code, got, _ := cartd(t, "--version"); code != 0 || got != want || !strings.HasPrefix(got, "cartd "+version()) {
+		t.Errorf("exit code %d: %q, and the command says %q", code, got, want)
+	}
+	if code, _, said := cartd(t, "--verzion"); code != 2 || !strings.Contains(said, "did you mean --version?") {
+		t.Errorf("exit code %d: %s", code, said)
+	}
+}
+
+func TestHelpNamesCompletion(t *testing.T) {
+	if _, help, _ := cartd(t); !strings.Contains(help, "\n  completion ") || strings.Contains(help, "__") {
+		t.Error(help)
+	}
+}

@@ -1,0 +1,62 @@
+package cli
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+
+	"github.com/spf13/cobra"
+
+	"cartd/cart/rules"
+)
+
+func customersCommand(environ []string) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "customers",
+		Short: "Export or erase what is known of a customer",
+		Args:  usageArgs(cobra.NoArgs),
+		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	const whatID = "ID is the sub of her tokens, or what the back end sends as Cart-Customer. Put -- before one that begins with a dash."
+	oneCustomer := usageArgs(cobra.MatchAll(cobra.ExactArgs(1), func(_ *cobra.Command, args []string) error { return checkCustomerID(args[0]) }))
+	cmd.AddCommand(officeCommand(environ, &cobra.Command{
+		Use:   "export ID",
+		Short: "Print all that is known of a customer, as JSON",
+		Long:  "Print a customer's carts, the guests' carts that went into them, and her checkouts, as JSON.\n\n" + whatID,
+		Args:  oneCustomer,
+	}, exportCustomer), officeCommand(environ, &cobra.Command{
+		Use:   "erase ID",
+		Short: "Erase a customer in all regions, for good",
+		Long: "Erase a customer's carts, the guests' carts that went into them, and what her checkouts say of her. It cannot be\n" +
+			"undone. A region that is cut off follows when it is reached. After exit code 1, run it again.\n\n" + whatID,
+		Args: oneCustomer,
+	}, eraseCustomer))
+	return cmd
+}
+
+func checkCustomerID(id string) error {
+	if refusal, ok := errors.AsType[*rules.Error](rules.CheckCustomer(id)); ok {
+		return errors.New(refusal.Detail)
+	}
+	return nil
+}
+
+func customerPath(id string) string { return "/v1/customers/" + url.PathEscape(id) }
+
+func exportCustomer(cmd *cobra.Command, c *officeClient, args []string) error {
+	var known json.RawMessage
+	if err := c.get(cmd.Context(), customerPath(args[0]), &known); err != nil {
+		return err
+	}
+	return printJSON(cmd.OutOrStdout(), known, "  ")
+}
+
+func eraseCustomer(cmd *cobra.Command, c *officeClient, args []string) error {
+	if _, err := c.call(cmd.Context(), http.MethodDelete, customerPath(args[0]), http.StatusNoContent); err != nil {
+		return fmt.Errorf("the erasure is not confirmed: %w", err)
+	}
+	_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is erased\n", printable(args[0]))
+	return err
+}

@@ -1,0 +1,158 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"cartd/internal/base/program"
+	"cartd/internal/demo"
+	"cartd/web"
+)
+
+// The background load: requests per second in all, and the share of them that only read.
+const (
+	demoRate  = 20
+	demoReads = 0.7
+)
+
+func demoCommand() *cobra.Command {
+	var c demoConfig
+	cmd := &cobra.Command{
+		Use:   "demo",
+		Short: "Run several regions on this machine, with a page that shows them",
+		Long: "Run several regions of nodes in this process, with the latencies that there are between continents, and a page that\n" +
+			"shows their carts and lets you cut, slow down and kill what is in it. Nothing is kept, unless --data-dir says where.",
+		Args: usageArgs(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := c.check(cmd.Flags().Changed); err != nil {
+				return usageError{err}
+			}
+			return runDemo(cmd, c)
+		},
+	}
+	c.flags(cmd.Flags())
+	cmd.Flags().VisitAll(program.NoVariable)
+	return cmd
+}
+
+// demoAuditTime is how long the carts of the load are looked at in the end, at most. After a partition they may take 5 s.
+const demoAuditTime = 6 * time.Second
+
+// runDemo runs a demonstration until the context of the command ends.
+func runDemo(cmd *cobra.Command, c demoConfig) (err error) {
+	began := time.Now()
+	listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", c.port))
+	if errors.Is(err, syscall.EADDRINUSE) {
+		return fmt.Errorf("port %d is in use: give another one as --port, or any that is free by --port 0", c.port)
+	}
+	if err != nil {
+		return err
+	}
+	defer func() { _ = listener.Close() }() // the server has, if it came to that
+	if c.dataDir == "" {
+		if c.dataDir, err = os.MkdirTemp("", "cartd-demo-"); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, os.RemoveAll(c.dataDir)) }()
+	}
+	file, err := openDemoLog(c.dataDir)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, file.Close()) }()
+	log := slog.New(slog.NewTextHandler(file, nil))
+	cluster, err := startDemo(cmd.Context(), c, log)
+	switch {
+	case err != nil && cmd.Context().Err() != nil:
+		return nil // it was told to end
+	case err != nil:
+		return err
+	}
+	server := serveDemo(listener, c.hosts.Only(cluster.Handler(web.Options{Demo: true, Prices: true})), log)
+	if cluster.Ready(cmd.Context()) == nil {
+		url := "http://" + listener.Addr().String()
+		demoBanner(cmd.OutOrStdout(), c, url, file.Name(), time.Since(began))
+		if c.open {
+			if err := openBrowser(url); err != nil {
+				fmt.Fprintln(cmd.ErrOrStderr(), "cartd: no browser can be opened:", err)
+			}
+		}
+	}
+	<-cmd.Context().Done()
+	err = server.stop()
+	audit, cancel := context.WithTimeout(context.Background(), demoAuditTime)
+	defer cancel()
+	if v := cluster.Audit(audit); v.Acknowledged > 0 {
+		fmt.Fprintf(cmd.OutOrStdout(), "  %s\n", v)
+	}
+	return errors.Join(err, cluster.Stop())
+}
+
+// openDemoLog opens the file that nodes log to: what they have to say of each fault would bury all else on a terminal.
+func openDemoLog(dir string) (*os.File, error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, err
+	}
+	return os.OpenFile(filepath.Join(dir, "demo.log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+}
+
+func startDemo(ctx context.Context, c demoConfig, log *slog.Logger) (*demo.Cluster, error) {
+	o := demo.Options{
+		Regions: c.regions, Nodes: c.nodes, Latency: c.latency, Loss: c.loss, Seed: c.seed, DataDir: c.dataDir,
+		Rate: demoRate, Reads: demoReads, Log: log,
+	}
+	if c.noLoad {
+		o.Rate = 0
+	}
+	return demo.Start(ctx, o)
+}
+
+// demoServer serves the page.
+type demoServer struct {
+	http.Server
+	end  context.CancelFunc // of streams
+	done chan error
+}
+
+func serveDemo(l net.Listener, page http.Handler, log *slog.Logger) *demoServer {
+	running, end := context.WithCancel(context.Background())
+	s := &demoServer{end: end, done: make(chan error, 1)}
+	s.Handler = page
+	s.ReadHeaderTimeout, s.IdleTimeout, s.MaxHeaderBytes = 5*time.Second, 2*time.Minute, 32<<10
+	s.ErrorLog = slog.NewLogLogger(log.Handler(), slog.LevelWarn)
+	s.BaseContext = func(net.Listener) context.Context { return running }
+	go func() { s.done <- s.Serve(l) }()
+	return s
+}
+
+// stop ends all requests.
+func (s *demoServer) stop() error {
+	s.end()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	err := s.Shutdown(ctx)
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = s.Close()
+	}
+	if served := <-s.done; !errors.Is(served, http.ErrServerClosed) {
+		err = errors.Join(err, served)
+	}
+	return err
+}
+
+func demoBanner(w io.Writer, c demoConfig, url, log string, took time.Duration) {
+	fmt.Fprintf(w, "\n  cartd demo   %s\n\n  %s: %d nodes each, ready in %.1f s; they log to %s\n  Ctrl-C ends it.\n\n",
+		url, strings.Join(demoRegionNames(c.regions), ", "), c.nodes, took.Seconds(), log)
+}

@@ -1,0 +1,45 @@
+package cli
+
+import (
+	"bytes"
+	"net"
+	"strings"
+	"testing"
+)
+
+func TestDemoRefuses(t *testing.T) {
+	for _, test := range []struct{ args, says string }{
+		{"--regions 0", "--regions is 0, not 1 to 6"},
+		{"--regions 7", "--regions is 7"},
+		{"--regions eu,mars", `"mars"`},
+		{"--regions eu,eu", "--regions has eu twice"},
+		{"--regions=", "--regions"},
+		{"--nodes-per-region 0", "--nodes-per-region is 0, not 1 to 5"},
+		{"--nodes-per-region 1 --regions us", "two nodes"},
+		{"--latency -1s", "--latency is -1s"},
+		{"--latency 2s", "--latency is 2s, not 0 to 1s"},
+		{"--loss 1", "--loss is 1, not 0 to 0.5"},
+		{"--loss NaN", "--loss is NaN"},
+		{"--port 65536", "--port is 65536"},
+		{"--data-dir=", "--data-dir must not be empty"},
+		{"--rate 7", "unknown flag"},
+		{"now", "unknown command"},
+	} {
+		var out bytes.Buffer
+		code := Run(t.Context(), append([]string{"demo"}, strings.Fields(test.args)...), nil, &out, &out)
+		if said := out.String(); code != 2 || !strings.Contains(said, test.says) || strings.Count(said, "\n") != 1 {
+			t.Errorf("%s: exit code %d: %s", test.args, code, said)
+		}
+	}
+
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	_, port, _ := net.SplitHostPort(taken.Addr().String())
+	var out bytes.Buffer
+	if code := Run(t.Context(), []string{"demo", "--port", port}, nil, &out, &out); code != 1 || !strings.Contains(out.String(), "--port 0") {
+		t.Errorf("a port that is taken: exit code %d: %s", code, &out)
+	}
+}

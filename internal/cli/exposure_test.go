@@ -1,0 +1,82 @@
+package cli
+
+import (
+	"net"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"cartd/cart/spill"
+)
+
+// askingServer stands in for a PostgreSQL without TLS that asks for a password in some way, and takes none.
+func askingServer(t *testing.T, question pgproto3.BackendMessage) (url string) {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	ask := func(conn net.Conn) { // what fails here, the client notices
+		defer conn.Close()
+		b := pgproto3.NewBackend(conn, conn)
+		first, _ := b.ReceiveStartupMessage()
+		if _, ok := first.(*pgproto3.StartupMessage); !ok {
+			_, _ = conn.Write([]byte("N"))
+			return
+		}
+		b.Send(question)
+		_ = b.Flush()
+		_, _ = b.Receive()
+		b.Send(&pgproto3.ErrorResponse{Severity: "FATAL", Code: "28P01"})
+		_ = b.Flush()
+	}
+	var serving sync.WaitGroup
+	serving.Go(func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			ask(conn)
+		}
+	})
+	t.Cleanup(func() {
+		l.Close()
+		serving.Wait()
+	})
+	return "postgres://cartd:sesame@" + l.Addr().String() + "/cartd"
+}
+
+// TestExposedDatabase: each command that connects says once that sslmode protects nothing, and that the password went out.
+func TestExposedDatabase(t *testing.T) {
+	t.Parallel()
+	plain := askingServer(t, new(pgproto3.AuthenticationCleartextPassword))
+	scram := askingServer(t, &pgproto3.AuthenticationSASL{AuthMechanisms: []string{"SCRAM-SHA-256"}})
+	unsaved := filepath.Join(t.TempDir(), "unsaved")
+	if _, err := spill.Write(unsaved, slices.Values([]spill.Change{{Payload: []byte{1}}})); err != nil {
+		t.Fatal(err)
+	}
+	for url, want := range map[string][2]int{
+		plain:                                 {1, 1},
+		plain + "?sslmode=disable":            {0, 1},
+		plain + "?sslmode=verify-full":        {0, 0},
+		plain + "?require_auth=scram-sha-256": {1, 0},
+		scram:                                 {1, 0},
+	} {
+		for _, args := range [][]string{
+			append(listening(), "--database-url", url),
+			{"migrate", "--database-url", url},
+			{"database", "accept", "--database-url", url},
+			{"restore", "--database-url", url, unsaved},
+			{"restore", "--data-dir", t.TempDir(), url},
+		} {
+			var said logs
+			code := Run(t.Context(), args, nil, &said, &said)
+			log := said.String()
+			got := [2]int{strings.Count(log, `"WARN","msg":"sslmode does not protect`), strings.Count(log, `"ERROR","msg":"the password of the database`)}
+			if code != 1 || got != want || strings.Contains(log, "sesame") {
+				t.Errorf("%q: exit code %d, and %v warnings, not %v:\n%s", args, code, got, want, log)
+			}
+		}
+	}
+}

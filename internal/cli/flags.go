@@ -1,0 +1,177 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"cartd/cart"
+	"cartd/internal/node"
+)
+
+// config is the flags of serve and check.
+type config struct {
+	listen      string
+	adminListen string
+	dataDir     string
+	hasDataDir  bool   // it was given, and may be used beside a database
+	databaseURL string // holds a password: never to be shown
+	fsync       fsyncConfig
+	dev         bool
+	maxLines    int
+	maxQuantity int64
+	memory      byteSize
+	access      accessConfig
+	customers   customersConfig
+	checkout    checkoutConfig
+	durability  durabilityConfig
+	public      publicConfig
+	cluster     clusterConfig
+	observe     observeConfig
+}
+
+// flags declares the flag of each setting.
+func (c *config) flags(f *pflag.FlagSet) {
+	defaults := node.Defaults()
+	c.memory = byteSize(defaults.Memory)
+	f.StringVar(&c.listen, "listen", "127.0.0.1:8080", "address of the HTTP API")
+	f.StringVar(&c.adminListen, "admin-listen", "127.0.0.1:8081", "address for operators: /livez, /readyz, /metrics, /debug/cluster, /debug/pprof/")
+	f.StringVar(&c.dataDir, dataDirFlag, defaultDataDir, dataDirUsage)
+	f.StringVar(&c.databaseURL, databaseURLFlag, "", databaseURLUsage)
+	c.fsync.flags(f)
+	f.BoolVar(&c.dev, "dev", false, "for development: let any caller open any cart and set prices, without rate limits")
+	f.IntVar(&c.maxLines, "max-lines", defaults.Limits.Lines, "maximum lines per cart, 1 to 10000")
+	f.Int64Var(&c.maxQuantity, "max-quantity", defaults.Limits.Quantity, "maximum units per line, 1 to 1000000")
+	f.Var(&c.memory, "memory", "memory budget for carts, such as 512MiB; the least recently used are evicted; the process needs more")
+	c.public.flags(f)
+	c.access.flags(f)
+	c.customers.flags(f)
+	c.checkout.flags(f)
+	c.durability.flags(f)
+	c.cluster.flags(f)
+	c.observe.flags(f)
+}
+
+// load completes the flags of a command from the environment, and checks the result.
+func (c *config) load(cmd *cobra.Command, environ []string) error {
+	if err := fromEnvironment(cmd, environ); err != nil {
+		return usageError{err}
+	}
+	if err := c.check(cmd.Flags().Changed); err != nil {
+		return usageError{err}
+	}
+	return nil
+}
+
+// node returns what a node is started with, once the flags are checked.
+func (c *config) node() node.Config {
+	p := &c.public
+	return node.Config{
+		Listen:         c.listen,
+		AdminListen:    c.adminListen,
+		DataDir:        c.dataDir,
+		HasDataDir:     c.hasDataDir,
+		DatabaseURL:    c.databaseURL,
+		FsyncElsewhere: c.fsync.elsewhere,
+		Limits:         cart.Limits{Lines: c.maxLines, Quantity: c.maxQuantity},
+		Memory:         int64(c.memory),
+		Dev:            c.dev,
+		APIKeysFile:    c.access.keysFile,
+		APIKeys:        c.access.keys,
+		Catalogue:      c.access.catalogue.source(),
+		Customers:      c.customers.Customers,
+		Checkout:       c.checkout.Checkout,
+		Durability:     c.durability.level,
+		DatabaseLag:    c.durability.lag,
+		Public:         node.Public{Guard: c.guard(), Certificate: p.certificate, MaxConnections: p.maxConnections, DevHosts: p.devHosts},
+		Cluster:        c.cluster.Cluster,
+		Logged:         logged[c.observe.logRequests],
+		OTLPEndpoint:   c.observe.otlpEndpoint,
+	}
+}
+
+// check refuses settings that are out of range or contradict each other. given tells of a flag
+// whether it was set, by itself or by its variable.
+func (c *config) check(given func(flag string) bool) error {
+	if err := c.public.check(given, c.dev); err != nil {
+		return err
+	}
+	if err := c.cluster.check(given); err != nil {
+		return err
+	}
+	if err := c.checkListeners(); err != nil {
+		return err
+	}
+	if err := c.observe.check(); err != nil {
+		return err
+	}
+	if err := c.access.check(); err != nil {
+		return err
+	}
+	if err := cmp.Or(c.customers.check(), c.checkout.check(given), c.durability.check(c.cluster.Cluster)); err != nil {
+		return err
+	}
+	c.hasDataDir = given(dataDirFlag)
+	switch n := c.node(); {
+	case n.Customers.TakesTokens() && !n.HasCustomerKey():
+		return errNoCustomerKey
+	case n.Checkout.WebhookURL != "" && !n.HasLedger():
+		return errNoLedger
+	case c.dataDir == "":
+		return errNoDataDir
+	case c.maxLines < 1 || c.maxLines > 10_000:
+		return fmt.Errorf("--max-lines is %d, not 1 to 10000", c.maxLines)
+	case c.maxQuantity < 1 || c.maxQuantity > 1_000_000:
+		return fmt.Errorf("--max-quantity is %d, not 1 to 1000000", c.maxQuantity)
+	case c.memory < 1<<20:
+		return fmt.Errorf("--memory is %s, less than 1MiB", c.memory)
+	}
+	if err := c.fsync.check(given); err != nil {
+		return err
+	}
+	if given(databaseURLFlag) {
+		return checkDatabaseURL(c.databaseURL)
+	}
+	return nil
+}
+
+// checkListeners refuses addresses that nothing can listen on, and one address for two listeners.
+func (c *config) checkListeners() error {
+	type listener struct{ flag, address string }
+	all := []listener{{"--listen", c.listen}, {"--admin-listen", c.adminListen}}
+	if c.cluster.Keys != nil {
+		all = append(all, listener{"--gossip-listen", c.cluster.GossipListen}, listener{"--link-listen", c.cluster.LinkListen})
+		if c.cluster.WANListen != "" {
+			all = append(all, listener{"--" + wanListenFlag, c.cluster.WANListen})
+		}
+	}
+	for i, l := range all {
+		if _, err := net.ResolveTCPAddr("tcp", l.address); err != nil || l.address == "" {
+			return fmt.Errorf("%s is %q, not an address like 127.0.0.1:8080", l.flag, l.address)
+		}
+		for _, other := range all[:i] {
+			if l.address == other.address && !strings.HasSuffix(l.address, ":0") {
+				return fmt.Errorf("%s and %s are both %s", other.flag, l.flag, l.address)
+			}
+		}
+	}
+	return nil
+}
+
+// ParseServeFlags returns the configuration that "cartd serve" would start a node with, given its arguments and environment.
+func ParseServeFlags(args, environ []string) (node.Config, error) {
+	var c config
+	cmd := &cobra.Command{Use: "serve"}
+	c.flags(cmd.Flags())
+	if err := cmd.ParseFlags(args); err != nil {
+		return node.Config{}, err
+	}
+	if err := c.load(cmd, environ); err != nil {
+		return node.Config{}, err
+	}
+	return c.node(), nil
+}

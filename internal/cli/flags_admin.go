@@ -1,0 +1,46 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+
+	"github.com/spf13/pflag"
+)
+
+// adminConfig says which nodes a command for operators asks.
+type adminConfig struct {
+	addresses []string // of the operators' listeners
+	json      bool     // show what they say as it is
+}
+
+func (c *adminConfig) addressFlag(f *pflag.FlagSet) {
+	f.StringSliceVar(&c.addresses, "admin", []string{"127.0.0.1:8081"},
+		"--admin-listen addresses of the nodes to ask, host:port; may be repeated")
+}
+
+func (c *adminConfig) flags(f *pflag.FlagSet) {
+	c.addressFlag(f)
+	f.BoolVar(&c.json, "json", false, "print each node's /debug/cluster response")
+}
+
+func (c *adminConfig) check() error {
+	if len(c.addresses) == 0 {
+		return errors.New("--admin must not be empty")
+	}
+	for _, address := range c.addresses {
+		host, port, err := net.SplitHostPort(address)
+		if n, _ := strconv.ParseUint(port, 10, 16); err != nil || !isHost(host) || n == 0 {
+			return fmt.Errorf("--admin is %q, not the address of a node's operators' listener like 127.0.0.1:8081", address)
+		}
+	}
+	asked := make(map[string]bool)
+	c.addresses = slices.DeleteFunc(c.addresses, func(address string) bool {
+		again := asked[address]
+		asked[address] = true
+		return again
+	})
+	return nil
+}

@@ -1,0 +1,57 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"cartd/cart/rules"
+	"cartd/internal/node/reload"
+	"cartd/internal/ops/status"
+)
+
+const (
+	productsFlag = status.ProductsFile
+	catalogFlag  = status.CatalogFile
+	currencyFlag = "products-currency"
+	shrinkFlag   = "products-shrink-ok"
+)
+
+// catalogueConfig is the flags of where a node finds what the shop sells.
+type catalogueConfig struct {
+	products, catalog string // files, of which one at most is given
+	currency          string
+	shrinkOK          bool
+}
+
+func (c *catalogueConfig) flags(f *pflag.FlagSet) {
+	f.StringVar(&c.products, productsFlag, "", "price list exported from a shop system or spreadsheet, with prices such as 38.00; reloaded on change")
+	f.StringVar(&c.catalog, catalogFlag, "", "like --"+productsFlag+", with prices in minor units: sku,title,price,currency,image_url")
+	f.BoolVar(&c.shrinkOK, shrinkFlag, false, "reload --"+productsFlag+" even if it has lost more than half of its products")
+	c.currencyFlag(f)
+}
+
+func (c *catalogueConfig) currencyFlag(f *pflag.FlagSet) {
+	f.StringVar(&c.currency, currencyFlag, "", "currency of prices for which the products file names none, such as EUR")
+}
+
+func (c *catalogueConfig) check() error {
+	c.currency = strings.ToUpper(strings.TrimSpace(c.currency))
+	switch _, known := rules.Decimals(c.currency); {
+	case c.products != "" && c.catalog != "":
+		return fmt.Errorf("--%s and --%s both say what is sold: give one of them", productsFlag, catalogFlag)
+	case c.currency != "" && !known:
+		return fmt.Errorf("--%s is %q, not a currency code of ISO 4217 such as EUR", currencyFlag, c.currency)
+	case c.file() == "" && (c.currency != "" || c.shrinkOK):
+		return fmt.Errorf("--%s and --%s need --%s", currencyFlag, shrinkFlag, productsFlag)
+	}
+	return nil
+}
+
+func (c *catalogueConfig) file() string { return cmp.Or(c.products, c.catalog) }
+
+func (c *catalogueConfig) source() reload.CatalogueSource {
+	return reload.CatalogueSource{File: c.file(), MinorUnits: c.catalog != "", Currency: c.currency, ShrinkOK: c.shrinkOK || c.catalog != ""}
+}

@@ -1,0 +1,73 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"cartd/cart/postgres"
+	"cartd/cart/rules"
+	"cartd/internal/base/loopback"
+	"cartd/internal/keyfile"
+	"cartd/internal/node"
+	"cartd/internal/ops/status"
+)
+
+const (
+	ledgerURLFlag     = "ledger-url"
+	webhookURLFlag    = "webhook-url"
+	webhookSecretFlag = status.WebhookSecretFile
+
+	// maxCheckoutTTL keeps an offer, with its week of grace, within the 8 days for which a merged cart's sales count as hers.
+	maxCheckoutTTL = 24 * time.Hour
+)
+
+var errNoLedger = errors.New("--" + webhookURLFlag + " needs --" + ledgerURLFlag + ": these nodes have no database in common")
+
+// checkoutConfig is where sales are decided, and who is told of them.
+type checkoutConfig struct{ node.Checkout }
+
+func (c *checkoutConfig) flags(f *pflag.FlagSet) {
+	defaults := node.Defaults().Checkout
+	f.StringVar(&c.LedgerURL, ledgerURLFlag, "", "PostgreSQL database that records sales, shared by all regions "+
+		"(default: --database-url unless --wan-listen is set, or ledger.db in a single node's --data-dir; otherwise no checkout)")
+	f.DurationVar(&c.TTL, "checkout-ttl", defaults.TTL, "how long a checkout stays open, up to 24h")
+	f.StringVar(&c.WebhookURL, webhookURLFlag, "", "https or loopback URL that receives webhooks; the same on all nodes")
+	f.StringVar(&c.WebhookSecretFile, webhookSecretFlag, "", "file with one or two webhook signing secrets; reloaded on change")
+	f.DurationVar(&c.AbandonedAfter, "abandoned-after", defaults.AbandonedAfter, "time without a write after which a cart is reported as abandoned; 0 for never")
+}
+
+// check reads the secrets and refuses what is out of range.
+func (c *checkoutConfig) check(given func(flag string) bool) (err error) {
+	if given(ledgerURLFlag) { // an empty one must not lead to another ledger
+		if err := checkLedgerURL(c.LedgerURL); err != nil {
+			return err
+		}
+	}
+	switch {
+	case c.TTL <= 0 || c.TTL > maxCheckoutTTL:
+		return fmt.Errorf("--checkout-ttl is %v, not more than 0 and up to %v", c.TTL, maxCheckoutTTL)
+	case c.AbandonedAfter < 0 || c.AbandonedAfter >= rules.TimeToLive && given("abandoned-after"):
+		return fmt.Errorf("--abandoned-after is %v, not 0 or less than the %v that a cart lives", c.AbandonedAfter, rules.TimeToLive)
+	case c.WebhookURL == "" && c.WebhookSecretFile == "":
+		return nil
+	case c.WebhookURL == "" || c.WebhookSecretFile == "":
+		return fmt.Errorf("--%s and --%s need each other", webhookURLFlag, webhookSecretFlag)
+	}
+	if err := loopback.CheckURL(c.WebhookURL); err != nil {
+		return fmt.Errorf("--%s is %w", webhookURLFlag, err)
+	}
+	if c.WebhookSecrets, err = keyfile.ReadWebhookSecrets(c.WebhookSecretFile); err != nil {
+		return fmt.Errorf("--%s: %w; whsec_ before what \"cartd keygen\" prints is a secret", webhookSecretFlag, err)
+	}
+	return nil
+}
+
+func checkLedgerURL(url string) error {
+	if err := postgres.CheckURL(url); err != nil {
+		return fmt.Errorf("--%s is %w", ledgerURLFlag, err) // which does not tell the password
+	}
+	return nil
+}

@@ -1,0 +1,77 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"cartd/internal/base/loopback"
+	"cartd/internal/keyfile"
+	"cartd/internal/node"
+	"cartd/internal/node/reload"
+	"cartd/internal/ops/status"
+)
+
+const (
+	customerKeyFlag = "customer-key-file"
+	jwksFlag        = status.JWKSFile
+	jwtSecretFlag   = status.JWTSecretFile
+)
+
+var errNoCustomerKey = errors.New("customers need --" + customerKeyFlag + ", unless the node is alone and has a --data-dir: " +
+	"make one key for all nodes with \"cartd keygen\", and never change it")
+
+// customersConfig is how customers and their carts are known.
+type customersConfig struct {
+	node.Customers
+	keyFile    string
+	jwks       string
+	secretFile string
+}
+
+func (c *customersConfig) flags(f *pflag.FlagSet) {
+	f.StringVar(&c.keyFile, customerKeyFlag, "", "file with the key that derives customers' cart ids, from cartd keygen; "+
+		"the same on all nodes, and never changed (default: a single node creates one in --data-dir)")
+	f.StringVar(&c.jwks, jwksFlag, "", "file or https URL of the JWK Set that verifies customers' tokens; a file is reloaded on change, a URL hourly")
+	c.signingFlags(f)
+}
+
+// signingFlags declares those that cartd token has, too.
+func (c *customersConfig) signingFlags(f *pflag.FlagSet) {
+	f.StringVar(&c.secretFile, jwtSecretFlag, "", "for development: file with the secret of customers' tokens (HS256), 32 bytes or more")
+	f.StringVar(&c.Tokens.Issuer, "jwt-issuer", "", "issuer (iss) of customers' tokens")
+	f.StringVar(&c.Tokens.Audience, "jwt-audience", "", "audience (aud) of customers' tokens")
+}
+
+// check reads the files.
+func (c *customersConfig) check() (err error) {
+	if c.keyFile != "" {
+		if c.Key, err = keyfile.ReadCustomerKey(c.keyFile); err != nil {
+			return fmt.Errorf("--%s: %w; \"cartd keygen\" makes a key", customerKeyFlag, err)
+		}
+	}
+	source := reload.TokenKeySource{File: cmp.Or(c.jwks, c.secretFile), Secret: c.secretFile != ""}
+	switch {
+	case c.jwks != "" && c.secretFile != "":
+		return fmt.Errorf("--%s and --%s contradict each other: tokens are checked with one of them", jwksFlag, jwtSecretFlag)
+	case source.File == "" && c.Tokens.Issuer == "" && c.Tokens.Audience == "":
+	case source.File == "":
+		return fmt.Errorf("--jwt-issuer and --jwt-audience need --%s or --%s", jwksFlag, jwtSecretFlag)
+	case c.Tokens.Issuer == "" || c.Tokens.Audience == "":
+		return fmt.Errorf("--%s needs --jwt-issuer and --jwt-audience: a token for another service is not to open carts", source.Flag())
+	case strings.Contains(c.jwks, "://"):
+		if err := loopback.CheckURL(c.jwks); err != nil {
+			return fmt.Errorf("--%s is %w", jwksFlag, err)
+		}
+		c.KeysURL = c.jwks
+	default:
+		if c.Tokens.Keys, err = source.Read(); err != nil {
+			return fmt.Errorf("--%s: %w", source.Flag(), err)
+		}
+		c.KeysFrom = source
+	}
+	return nil
+}

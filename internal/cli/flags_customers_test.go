@@ -1,0 +1,31 @@
+package cli
+
+import (
+	"reflect"
+	"testing"
+
+	"cartd/internal/keyfile"
+	"cartd/internal/testutil/filetest"
+)
+
+func TestSecretsAsPeopleSaveThem(t *testing.T) {
+	jwks, _ := newLogin(t)
+	for text, read := range map[string]func(string) (any, error){
+		"# für alle\n" + keygen(t):                  func(file string) (any, error) { return keyfile.ReadCustomerKey(file) },
+		"whsec_" + keygen(t) + "whsec_" + keygen(t): func(file string) (any, error) { return keyfile.ReadWebhookSecrets(file) },
+		jwks: func(file string) (any, error) {
+			keys, err := keyfile.ReadKeySet(file)
+			if err != nil {
+				return nil, err
+			}
+			return keys.Names(), nil
+		},
+	} {
+		want, _ := read(filetest.New(t, text))
+		for way, saved := range filetest.WaysToSave(text) {
+			if got, err := read(filetest.New(t, saved)); err != nil || !reflect.DeepEqual(got, want) {
+				t.Errorf("%.6s, %s: %v", text, way, err)
+			}
+		}
+	}
+}

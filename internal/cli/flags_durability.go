@@ -1,0 +1,36 @@
+package cli
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"cartd/cart"
+	"cartd/internal/node"
+)
+
+// durabilityConfig is what a write is to outlive.
+type durabilityConfig struct {
+	text  string
+	level cart.Durability
+	lag   time.Duration
+}
+
+func (c *durabilityConfig) flags(f *pflag.FlagSet) {
+	f.StringVar(&c.text, "durability", "default", "durability of requests without a Cart-Durability header: default, database, regions=2 or regions=all")
+	f.DurationVar(&c.lag, "database-lag", node.Defaults().DatabaseLag,
+		"how long saved writes are kept, to save them again after a failover to a lagging standby; 0 disables")
+}
+
+func (c *durabilityConfig) check(cluster node.Cluster) (err error) {
+	switch c.level, err = cart.ParseDurability(c.text); {
+	case err != nil:
+		return fmt.Errorf("--durability is %q, not default, database, regions=N or regions=all", c.text)
+	case c.level.Regions() > 1 && cluster.WANListen == "":
+		return fmt.Errorf("--durability %s is for one of several regions: give --%s", c.text, wanListenFlag)
+	case c.lag < 0:
+		return fmt.Errorf("--database-lag is %v, less than 0", c.lag)
+	}
+	return nil
+}

@@ -1,0 +1,39 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+
+	"github.com/spf13/pflag"
+
+	"cartd/api"
+)
+
+// observeConfig says what there is to see of requests, beside metrics.
+type observeConfig struct {
+	logRequests  string
+	otlpEndpoint string
+}
+
+// logged has the values of --log-requests.
+var logged = map[string]api.Logged{"none": api.LogNothing, "errors": api.LogFailures, "all": api.LogAll}
+
+func (c *observeConfig) flags(f *pflag.FlagSet) {
+	f.StringVar(&c.logRequests, "log-requests", "errors", "which requests to log: none, errors (answered with 5xx, or after more than a second) or all")
+	f.StringVar(&c.otlpEndpoint, "otlp-endpoint", "", "send traces to this OpenTelemetry collector, such as http://127.0.0.1:4318 (default none: nothing is traced)")
+}
+
+func (c *observeConfig) check() error {
+	if _, ok := logged[c.logRequests]; !ok {
+		return fmt.Errorf("--log-requests is %q, not none, errors or all", c.logRequests)
+	}
+	if c.otlpEndpoint == "" {
+		return nil
+	}
+	u, err := url.Parse(c.otlpEndpoint)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
+		return errors.New("--otlp-endpoint is not the URL of a collector like http://127.0.0.1:4318; what a collector is to be shown goes into OTEL_EXPORTER_OTLP_HEADERS")
+	}
+	return nil
+}

@@ -1,0 +1,89 @@
+package cli
+
+import (
+	"net/http/httptest"
+	"testing"
+
+	"cartd/api"
+)
+
+// TestOrigins: what a browser sends for a page is let in, however the page's origin was written in the settings.
+func TestOrigins(t *testing.T) {
+	for _, test := range []struct {
+		setting string
+		sent    string // by a browser that shows such a page; nothing where there can be none
+	}{
+		{"https://shop.example", "https://shop.example"},
+		{"https://shop.example:443", "https://shop.example"},
+		{"http://shop.example:80", "http://shop.example"},
+		{"http://shop.example:443", "http://shop.example:443"},
+		{"https://shop.example:08443", "https://shop.example:8443"},
+		{"https://shop.example:", "https://shop.example"},
+		{"https://shop.example/", "https://shop.example"},
+		{"https://shop.example:443/", "https://shop.example"},
+		{" https://shop.example", "https://shop.example"}, // after a comma
+		{"HTTPS://Shop.Example", "https://shop.example"},
+		{"https://my_shop.example", "https://my_shop.example"},
+		{"https://r3---shop.example", "https://r3---shop.example"},
+		{"https://shop.example.", "https://shop.example."},
+		{"https://bücher.example", "https://xn--bcher-kva.example"},
+		{"https://BÜCHER.example:443/", "https://xn--bcher-kva.example"},
+		{"https://b%C3%BCcher.example", "https://xn--bcher-kva.example"},
+		{"https://XN--BCHER-KVA.example", "https://xn--bcher-kva.example"},
+		{"https://straße.example", "https://xn--strae-oqa.example"},
+		{"https://日本語。example", "https://xn--wgv71a119e.example"},
+		{"https://*.bücher.example", "https://www.xn--bcher-kva.example"},
+		{"https://*.Shop.example:443/", "https://a.b.shop.example"},
+		{"https://*.shop.example:8443", "https://www.shop.example:8443"},
+		{"http://localhost:3000", "http://localhost:3000"},
+		{"http://10.0.0.7:80", "http://10.0.0.7"},
+		{"http://[::1]:80", "http://[::1]"},
+		{"http://[2001:DB8:0:0:0:0:0:1]:8080", "http://[2001:db8::1]:8080"},
+		{"http://[::ffff:10.0.0.7]", "http://[::ffff:a00:7]"},
+		{"*", "https://any.example"},
+
+		{"https://shop.example/cart", ""},
+		{"https://shop.example//", ""},
+		{"https://shop.example?", ""},
+		{"https://shop.example/#", ""},
+		{"https://user@shop.example", ""},
+		{"https://shop.example:65536", ""},
+		{"https://shop.example:x", ""},
+		{"https://shop*.example", ""},
+		{"https://*", ""},
+		{"https://*.", ""},
+		{"https://*.*.example", ""},
+		{"https://", ""},
+		{"https://:443", ""},
+		{"https://shop.example https://other.example", ""},
+		{"https://shop／cart", ""}, // which is a / for browsers
+		{"https://xn--a.example", ""},
+		{"http://10.0.0.256", ""},
+		{"http://127.1", ""},
+		{"http://0x7f000001", ""},
+		{"http://*.10.0.0.7", ""},
+		{"http://*.[::1]", ""},
+		{"http://[fe80::1%25eth0]", ""},
+		{"ftp://shop.example", ""},
+		{"shop.example", ""},
+		{"null", ""},
+		{"", ""},
+	} {
+		if test.sent == "" {
+			if origin, err := originOf(test.setting); err == nil {
+				t.Errorf("%q is taken for %s", test.setting, origin)
+			}
+			continue
+		}
+		c := parsed(t, "--cors-origin", test.setting)
+		node := api.New(api.Options{Guard: c.guard()})
+		r := httptest.NewRequest("OPTIONS", "/v1/carts", nil)
+		r.Header.Set("Origin", test.sent)
+		r.Header.Set("Access-Control-Request-Method", "POST")
+		w := httptest.NewRecorder()
+		node.ServeHTTP(w, r)
+		if got := w.Header().Get("Access-Control-Allow-Origin"); got != test.sent && got != "*" {
+			t.Errorf("%q: pages of %s are refused", test.setting, test.sent)
+		}
+	}
+}

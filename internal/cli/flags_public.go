@@ -1,0 +1,185 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"net/netip"
+
+	"github.com/spf13/pflag"
+
+	"cartd/api"
+	"cartd/internal/base/loopback"
+	"cartd/internal/node"
+	"cartd/internal/node/reload"
+	"cartd/internal/ops/status"
+)
+
+// publicConfig is the flags of what stands between the HTTP API and callers from anywhere.
+type publicConfig struct {
+	tlsCert, tlsKey string
+	certificate     *reload.Certificate // nil without them
+
+	rateLimit, rateBurst int // requests of an address: a second, and at once
+	clientStreams        int
+	dailyCarts           int
+	dailyBytes           byteSize
+	devHosts             loopback.Hosts
+	trustedProxies       []string
+	proxies              []netip.Prefix // the same
+	corsOrigins          []string
+
+	maxInFlight, maxStreams, maxConnections int
+}
+
+const (
+	tlsCertFlag   = status.CertificateFile
+	rateLimitFlag = "rate-limit"
+	rateBurstFlag = "rate-burst"
+
+	clientStreamsFlag = "client-streams"
+	dailyCartsFlag    = "daily-carts"
+	dailyBytesFlag    = "daily-bytes"
+)
+
+// What one address may have by default. A higher --rate-limit says that addresses stand for more shoppers, so the others grow with it.
+const (
+	defaultRate          = 20
+	defaultClientStreams = 400
+	defaultDailyCarts    = 50_000
+	defaultDailyBytes    = 256 << 20
+	defaultPageBytes     = 16 << 20
+)
+
+// Bounds of settings. For each request of a burst there is a text in memory.
+const (
+	maxRate  = 1_000_000
+	maxBurst = 100_000
+)
+
+func (c *publicConfig) flags(f *pflag.FlagSet) {
+	f.StringVar(&c.tlsCert, tlsCertFlag, "", "PEM file with the certificate chain; enables HTTPS on --listen; reloaded on change")
+	f.StringVar(&c.tlsKey, "tls-key", "", "PEM file with the private key of --tls-cert")
+	f.IntVar(&c.rateLimit, rateLimitFlag, defaultRate, "requests per second per client address without an API key; 0 disables all per-address limits")
+	f.IntVar(&c.rateBurst, rateBurstFlag, 40, "burst size of --rate-limit")
+	f.IntVar(&c.clientStreams, clientStreamsFlag, defaultClientStreams, "open event streams per client address without an API key; the default grows with --rate-limit")
+	f.IntVar(&c.dailyCarts, dailyCartsFlag, defaultDailyCarts, "new carts per day per client address without an API key; 0 for no limit; the default grows with --rate-limit")
+	c.dailyBytes = defaultDailyBytes
+	f.Var(&c.dailyBytes, dailyBytesFlag, "bytes written per day per client address without an API key; 0 for no limit; the default grows with --rate-limit")
+	devHostFlag(f, &c.devHosts, "loopback listeners accept (--admin-listen, and --listen with --dev)")
+	f.StringSliceVar(&c.trustedProxies, "trusted-proxy", nil, "proxies whose X-Forwarded-For is trusted, such as 10.0.0.0/8; needed behind a load balancer; may be repeated")
+	f.StringSliceVar(&c.corsOrigins, "cors-origin", nil, "origin allowed to call the API, such as https://shop.example, https://*.shop.example or *; may be repeated")
+	defaults := node.Defaults().Public
+	f.IntVar(&c.maxInFlight, "max-in-flight", defaults.Guard.InFlight, "maximum concurrent requests, beyond which clients get 503; four times as many may still be uploading")
+	f.IntVar(&c.maxStreams, "max-streams", defaults.Guard.Streams, "maximum open event streams, beyond which clients get 503")
+	f.IntVar(&c.maxConnections, "max-connections", defaults.MaxConnections, "maximum client connections, beyond which a new one replaces an idle one")
+}
+
+func devHostFlag(f *pflag.FlagSet, hosts *loopback.Hosts, where string) {
+	f.StringSliceVar((*[]string)(hosts), "dev-host", nil, "host name besides localhost that "+where+", such as shop.test; may be repeated")
+}
+
+// check reads the certificate and refuses what is out of range.
+func (c *publicConfig) check(given func(flag string) bool, dev bool) (err error) {
+	switch {
+	case dev && given(rateLimitFlag) && c.rateLimit != 0:
+		return fmt.Errorf("--dev and --%s contradict each other: in development no rate is limited", rateLimitFlag)
+	case c.rateLimit < 0 || c.rateLimit > maxRate:
+		return fmt.Errorf("--%s is %d, not 0 to %d", rateLimitFlag, c.rateLimit, maxRate)
+	case c.rateBurst < 1 || c.rateBurst > maxBurst:
+		return fmt.Errorf("--%s is %d, not 1 to %d", rateBurstFlag, c.rateBurst, maxBurst)
+	case c.maxInFlight < 1:
+		return fmt.Errorf("--max-in-flight is %d, not 1 or more", c.maxInFlight)
+	case c.maxStreams < 1:
+		return fmt.Errorf("--max-streams is %d, not 1 or more", c.maxStreams)
+	case c.maxConnections <= c.maxStreams:
+		return fmt.Errorf("--max-connections is %d, not more than --max-streams (%d): streams could take all", c.maxConnections, c.maxStreams)
+	case (c.tlsCert == "") != (c.tlsKey == ""):
+		return errors.New("--tls-cert and --tls-key go together: a certificate is of use with its key alone")
+	}
+	if err := c.checkQuotas(given, dev); err != nil {
+		return err
+	}
+	if err := c.devHosts.Check(); err != nil {
+		return fmt.Errorf("--dev-host is %w", err)
+	}
+	for _, text := range c.trustedProxies {
+		p, err := parsePrefix(text)
+		if err != nil {
+			return fmt.Errorf("--trusted-proxy is %q, not addresses like 10.0.0.0/8: %w", text, err)
+		}
+		c.proxies = append(c.proxies, p)
+	}
+	for i, text := range c.corsOrigins {
+		if c.corsOrigins[i], err = originOf(text); err != nil {
+			return fmt.Errorf("--cors-origin is %q, %w", text, err)
+		}
+	}
+	if c.tlsCert == "" {
+		return nil
+	}
+	c.certificate, err = reload.ReadCertificate(c.tlsCert, c.tlsKey)
+	return err
+}
+
+// checkQuotas refuses limits of an address that are out of range or would not be kept, and settles those that were not given.
+func (c *publicConfig) checkQuotas(given func(flag string) bool, dev bool) error {
+	wanted := given(clientStreamsFlag) || given(dailyCartsFlag) && c.dailyCarts != 0 || given(dailyBytesFlag) && c.dailyBytes != 0
+	switch {
+	case c.clientStreams < 1:
+		return fmt.Errorf("--%s is %d, not 1 or more", clientStreamsFlag, c.clientStreams)
+	case c.dailyCarts < 0:
+		return fmt.Errorf("--%s is %d, not 0 or more", dailyCartsFlag, c.dailyCarts)
+	case c.dailyBytes != 0 && c.dailyBytes < 1<<20:
+		return fmt.Errorf("--%s is %s, not 0 or at least 1MiB", dailyBytesFlag, c.dailyBytes)
+	case wanted && (dev || c.rateLimit == 0):
+		return fmt.Errorf("--%s, --%s and --%s contradict --dev and --%s 0, with which no address is limited",
+			clientStreamsFlag, dailyCartsFlag, dailyBytesFlag, rateLimitFlag)
+	}
+	if !given(clientStreamsFlag) {
+		c.clientStreams = max(c.scaled(defaultClientStreams), c.rateBurst) // which was the limit in the first release
+	}
+	if !given(dailyCartsFlag) {
+		c.dailyCarts = c.scaled(defaultDailyCarts)
+	}
+	if !given(dailyBytesFlag) {
+		c.dailyBytes = byteSize(c.scaled(defaultDailyBytes))
+	}
+	return nil
+}
+
+// scaled returns a default, raised by as much as --rate-limit was.
+func (c *publicConfig) scaled(n int64) int {
+	return int(min(n*int64(max(c.rateLimit, defaultRate))/defaultRate, math.MaxInt))
+}
+
+// parsePrefix reads a range of addresses, or one.
+func parsePrefix(text string) (netip.Prefix, error) {
+	if a, err := netip.ParseAddr(text); err == nil {
+		return netip.PrefixFrom(a, a.BitLen()), nil
+	}
+	p, err := netip.ParsePrefix(text)
+	if err == nil && p.Bits() == 0 {
+		err = errors.New("that is everybody, and each could say to be another")
+	}
+	return p.Masked(), err
+}
+
+// scheme returns what URLs of the API begin with.
+func (c *publicConfig) scheme() string {
+	if c.certificate != nil {
+		return "https://"
+	}
+	return "http://"
+}
+
+// guard returns what stands in front of the API.
+func (c *config) guard() api.Guard {
+	p := &c.public
+	g := api.Guard{Origins: p.corsOrigins, Proxies: p.proxies, InFlight: p.maxInFlight, Streams: p.maxStreams}
+	if !c.dev && p.rateLimit > 0 {
+		g.Rate, g.Burst, g.ClientStreams = p.rateLimit, p.rateBurst, p.clientStreams
+		g.DailyCarts, g.DailyBytes, g.PageBytes = p.dailyCarts, int(min(p.dailyBytes, math.MaxInt)), p.scaled(defaultPageBytes)
+	}
+	return g
+}

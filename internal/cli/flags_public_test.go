@@ -1,0 +1,77 @@
+package cli
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"cartd/internal/testutil/filetest"
+)
+
+func TestPublicSettings(t *testing.T) {
+	dir := t.TempDir()
+	cert, key := filetest.WriteCertificate(t, dir, "one")
+	_, otherKey := filetest.WriteCertificate(t, dir, "other")
+	for _, test := range []struct {
+		args string
+		says string
+	}{
+		{"--rate-limit -1", "--rate-limit is -1"},
+		{"--rate-limit 5 --dev", "contradict"},
+		{"--rate-burst 0", "--rate-burst is 0"},
+		{"--client-streams 0", "--client-streams is 0"},
+		{"--daily-carts -1", "--daily-carts is -1"},
+		{"--daily-bytes 256", "--daily-bytes is 256B"},
+		{"--daily-carts 5 --dev", "contradict"},
+		{"--daily-bytes 1GiB --rate-limit 0", "contradict"},
+		{"--dev-host http://shop.test", `--dev-host is "http://shop.test"`},
+		{"--trusted-proxy 10.0.0.0/33", `--trusted-proxy is "10.0.0.0/33"`},
+		{"--trusted-proxy balancer", `--trusted-proxy is "balancer"`},
+		{"--trusted-proxy 10.0.0.1,0.0.0.0/0", `--trusted-proxy is "0.0.0.0/0"`},
+		{"--cors-origin shop.example", `--cors-origin is "shop.example"`},
+		{"--cors-origin https://shop.example/cart", `--cors-origin is "https://shop.example/cart"`},
+		{"--cors-origin https://shop*.example", "--cors-origin"},
+		{"--cors-origin https://*", "--cors-origin"},
+		{"--cors-origin null", "--cors-origin"},
+		{"--max-in-flight 0", "--max-in-flight is 0"},
+		{"--max-streams 0", "--max-streams is 0"},
+		{"--max-connections 10000", "--max-connections is 10000"},
+		{"--tls-cert " + cert, "--tls-cert and --tls-key go together"},
+		{"--tls-key " + key, "--tls-cert and --tls-key go together"},
+		{"--tls-key none --tls-cert " + cert, "--tls-cert and --tls-key: open none"},
+		{"--tls-cert " + cert + " --tls-key " + otherKey, "--tls-cert and --tls-key: tls: private key does not match"},
+	} {
+		var out bytes.Buffer
+		code := Run(t.Context(), append([]string{"serve"}, strings.Fields(test.args)...), nil, &out, &out)
+		if said := out.String(); code != 2 || !strings.Contains(said, test.says) || strings.Count(said, "\n") != 1 {
+			t.Errorf("%s: exit code %d: %s", test.args, code, said)
+		}
+	}
+	c := parsed(t, strings.Fields("--trusted-proxy 10.1.2.3/8 --trusted-proxy ::1 --cors-origin https://shop.example:8443,https://*.shop.example --cors-origin *")...)
+	g := c.guard()
+	if len(g.Proxies) != 2 || g.Proxies[0].String() != "10.0.0.0/8" || g.Proxies[1].String() != "::1/128" || len(g.Origins) != 3 || g.Rate != 20 || g.Burst != 40 {
+		t.Errorf("%+v", g)
+	}
+	if c := parsed(t, "--dev"); c.guard().Rate != 0 {
+		t.Error("a rate is limited in development")
+	}
+}
+
+func TestLimitsOfAnAddress(t *testing.T) {
+	for args, want := range map[string][4]int{ // streams, carts, MiB of writes, MiB of pages
+		"":                      {400, 50_000, 256, 16},
+		"--rate-limit 1":        {400, 50_000, 256, 16},
+		"--rate-limit 40":       {800, 100_000, 512, 32},
+		"--rate-burst 1000":     {1000, 50_000, 256, 16},
+		"--rate-limit 0":        {},
+		"--dev --daily-carts 0": {},
+
+		"--rate-limit 40 --client-streams 5 --daily-carts 0 --daily-bytes 2MiB": {5, 0, 2, 32},
+	} {
+		c := parsed(t, strings.Fields(args)...)
+		g := c.guard()
+		if got := [4]int{g.ClientStreams, g.DailyCarts, g.DailyBytes >> 20, g.PageBytes >> 20}; got != want {
+			t.Errorf("%q: %v, not %v", args, got, want)
+		}
+	}
+}

@@ -1,0 +1,45 @@
+package cli
+
+import (
+	"errors"
+	"math"
+	"strconv"
+	"strings"
+)
+
+// byteSize is a number of bytes, written with or without a unit.
+type byteSize int64
+
+// Set reads 1073741824, 1GiB or 1.5GiB.
+func (b *byteSize) Set(text string) error {
+	for _, unit := range units {
+		number, ok := strings.CutSuffix(text, unit.suffix)
+		if !ok {
+			continue
+		}
+		n, err := strconv.ParseFloat(number, 64)
+		if bytes := n * float64(unit.size); err == nil && bytes >= 0 && bytes < math.MaxInt64 {
+			*b = byteSize(bytes)
+			return nil
+		}
+		break
+	}
+	return errors.New("a size is a number of bytes, or one with KiB, MiB, GiB or TiB")
+}
+
+func (b byteSize) String() string {
+	for _, unit := range units {
+		if n := int64(b); n > 0 && n%unit.size == 0 {
+			return strconv.FormatInt(n/unit.size, 10) + unit.suffix
+		}
+	}
+	return "0B"
+}
+
+// Type names the kind of value in the help text.
+func (b *byteSize) Type() string { return "size" }
+
+var units = []struct {
+	suffix string
+	size   int64
+}{{"TiB", 1 << 40}, {"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}, {"B", 1}, {"", 1}}

@@ -1,0 +1,87 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/pflag"
+
+	"cartd/cart/postgres"
+	"cartd/internal/ops/restore"
+)
+
+const (
+	dataDirFlag    = "data-dir"
+	defaultDataDir = "./cartd-data"
+
+	databaseURLFlag  = "database-url"
+	databaseURLUsage = "keep carts in this PostgreSQL database, not in --data-dir: postgres://user:password@host:5432/database"
+	dataDirUsage     = "directory of the SQLite store, created if missing; with --database-url, it keeps unsaved writes when the node stops"
+)
+
+var (
+	errTwoStores = errors.New("--database-url and --data-dir contradict each other: carts are kept in one of them")
+	errNoDataDir = errors.New("--data-dir must not be empty")
+)
+
+// storeConfig is the settings of where carts are kept.
+type storeConfig struct {
+	dataDir     string
+	databaseURL string // holds a password: never to be shown
+	fsync       fsyncConfig
+
+	ledgerURL       string
+	customerKeyFile string
+}
+
+func (p *storeConfig) flags(f *pflag.FlagSet) {
+	f.StringVar(&p.dataDir, dataDirFlag, defaultDataDir, "directory of the store")
+	f.StringVar(&p.databaseURL, databaseURLFlag, "", "the PostgreSQL database: postgres://user:password@host:5432/database")
+}
+
+// check refuses settings that name no store, or two.
+func (p *storeConfig) check(given func(flag string) bool) error {
+	if err := p.fsync.check(given); err != nil {
+		return err
+	}
+	switch {
+	case given(databaseURLFlag) && given(dataDirFlag):
+		return errTwoStores
+	case given(databaseURLFlag):
+		return checkDatabaseURL(p.databaseURL)
+	case p.dataDir == "":
+		return errNoDataDir
+	}
+	return nil
+}
+
+func (p *storeConfig) target() restore.Target {
+	return restore.Target{
+		DataDir: p.dataDir, DatabaseURL: p.databaseURL, FsyncElsewhere: p.fsync.elsewhere,
+		LedgerURL: p.ledgerURL, CustomerKeyFile: p.customerKeyFile,
+	}
+}
+
+func checkDatabaseURL(url string) error {
+	if err := postgres.CheckURL(url); err != nil {
+		return fmt.Errorf("--database-url is %w", err) // which does not tell the password
+	}
+	return nil
+}
+
+const fsyncElsewhereFlag = "database-fsync-elsewhere"
+
+// fsyncConfig says who sees to it that a database keeps what it committed.
+type fsyncConfig struct{ elsewhere bool }
+
+func (c *fsyncConfig) flags(f *pflag.FlagSet) {
+	f.BoolVar(&c.elsewhere, fsyncElsewhereFlag, false,
+		"accept a PostgreSQL server with fsync=off because its storage makes commits durable, as in some managed services")
+}
+
+func (c *fsyncConfig) check(given func(flag string) bool) error {
+	if c.elsewhere && !given(databaseURLFlag) && !given(ledgerURLFlag) {
+		return errors.New("--" + fsyncElsewhereFlag + " needs --" + databaseURLFlag + " or --" + ledgerURLFlag)
+	}
+	return nil
+}

@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	pgledger "cartd/cart/checkout/postgres"
+	"cartd/cart/postgres"
+)
+
+func migrateCommand(environ []string) *cobra.Command {
+	var url, ledgerURL string
+	cmd := &cobra.Command{
+		Use:   "migrate",
+		Short: "Bring the schema of a PostgreSQL database up to date",
+		Long: "Bring the schema of a PostgreSQL database up to date. A node does so too when it starts; this is for a\n" +
+			"database whose schema the node's user may not change. The tables of the ledger go into --ledger-url, or else\n" +
+			"beside the carts.",
+		Args: usageArgs(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := fromEnvironment(cmd, environ); err != nil {
+				return usageError{err}
+			}
+			if url == "" && ledgerURL == "" {
+				return usageError{errors.New("migrate needs --database-url or --ledger-url; the schema of --data-dir is brought up to date by serve")}
+			}
+			if err := checkDatabaseURL(url); url != "" && err != nil {
+				return usageError{err}
+			}
+			if err := checkLedgerURL(cmp.Or(ledgerURL, url)); err != nil {
+				return usageError{err}
+			}
+			return migrate(cmd, url, ledgerURL)
+		},
+	}
+	cmd.Flags().StringVar(&url, databaseURLFlag, "", "the database: postgres://user:password@host:5432/database")
+	cmd.Flags().StringVar(&ledgerURL, ledgerURLFlag, "", "the ledger's database (default: --database-url)")
+	return cmd
+}
+
+func migrate(cmd *cobra.Command, url, ledgerURL string) error {
+	log := newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout()))
+	if url != "" {
+		m, err := postgres.Migrate(cmd.Context(), url, postgres.Options{Logger: log})
+		if err != nil {
+			return err
+		}
+		if err := reportMigration(cmd.OutOrStdout(), url, "the schema", m); err != nil {
+			return err
+		}
+	}
+	m, err := pgledger.Migrate(cmd.Context(), cmp.Or(ledgerURL, url), log)
+	if err != nil || ledgerURL == "" { // one line for each database that was named
+		return err
+	}
+	return reportMigration(cmd.OutOrStdout(), ledgerURL, "the schema of the ledger", m)
+}
+
+func reportMigration(w io.Writer, url, schema string, m postgres.Migration) error {
+	address, err := postgres.Address(url)
+	if err != nil {
+		return err
+	}
+	if m.From == m.To {
+		_, err = fmt.Fprintf(w, "%s: %s is up to date, at version %d\n", address, schema, m.To)
+	} else {
+		_, err = fmt.Fprintf(w, "%s: %s went from version %d to %d\n", address, schema, m.From, m.To)
+	}
+	return err
+}

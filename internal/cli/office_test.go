@@ -1,0 +1,53 @@
+package cli
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"cartd/api"
+)
+
+func TestOfficeTellsOfAnIncompleteList(t *testing.T) {
+	var refused atomic.Int32
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !r.URL.Query().Has("cursor") {
+			fmt.Fprint(w, `{"carts":[{"id":"first"}],"next_cursor":"more"}`)
+			return
+		}
+		refused.Add(1)
+		w.Header().Set("Retry-After", "0")
+		http.Error(w, `{"type":"/problems/cart-unavailable","detail":"The store is away."}`, http.StatusServiceUnavailable)
+	}))
+	defer node.Close()
+	code, listed, said := cartd(t, "carts", "list", "--url", node.URL)
+	if code != 1 || !strings.Contains(listed, "first") || !strings.Contains(said, "incomplete: The store is away") || refused.Load() != officeAttempts {
+		t.Errorf("exit code %d after %d attempts: %s%s", code, refused.Load(), listed, said)
+	}
+}
+
+func TestOfficeKeepsTextText(t *testing.T) {
+	const text, want = "<é\x1b[2J\u009b\u202e\u2028\n\t🙂", `<é\u001b[2J\u009b\u202e\u2028\n\t🙂`
+	if got := printable(text); got != want {
+		t.Errorf("%q", got)
+	}
+	encoded, _ := json.Marshal(text) // any string can be
+	var out strings.Builder
+	var back string
+	if err := errors.Join(printJSON(&out, encoded, " "), json.Unmarshal([]byte(out.String()), &back)); err != nil || back != text || strings.ContainsAny(out.String(), "\u009b\u202e") {
+		t.Errorf("%q: %v", &out, err)
+	}
+}
+
+func TestOfficeMoney(t *testing.T) {
+	for currency, want := range map[string]string{"EUR": "0.05 EUR", "JPY": "5 JPY", "KWD": "0.005 KWD"} {
+		if got := inMajorUnits(api.Money{Amount: 5, Currency: currency}); got != want {
+			t.Errorf("%s, not %s", got, want)
+		}
+	}
+}

@@ -1,0 +1,97 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"unicode"
+
+	"github.com/spf13/cobra"
+
+	"cartd/internal/catalog"
+)
+
+func productsCommand(environ []string) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "products",
+		Short: "Check a file of products",
+		Args:  usageArgs(cobra.NoArgs),
+		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(productsCheckCommand(environ))
+	return cmd
+}
+
+func productsCheckCommand(environ []string) *cobra.Command {
+	var c catalogueConfig
+	var minorUnits, asJSON bool
+	cmd := &cobra.Command{
+		Use:   "check FILE",
+		Short: "Check and summarise a file for --" + productsFlag,
+		Long: "Read a file as --" + productsFlag + " does, without a node: how many products it has, in which currencies, the first five as a\n" +
+			"shopper sees them, warnings and faults. Exit code 1 if it has faults: a node would not take it.",
+		Args: usageArgs(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := fromEnvironment(cmd, environ); err != nil {
+				return usageError{err}
+			}
+			if minorUnits {
+				c.catalog = args[0]
+			} else {
+				c.products = args[0]
+			}
+			if err := c.check(); err != nil {
+				return usageError{err}
+			}
+			z, err := c.source().Read()
+			if err != nil {
+				return err
+			}
+			if asJSON {
+				e := json.NewEncoder(cmd.OutOrStdout())
+				e.SetIndent("", "  ")
+				err = e.Encode(z)
+			} else {
+				err = printProducts(cmd.OutOrStdout(), z)
+			}
+			if err == nil && len(z.Faults) > 0 {
+				return exitCode(1)
+			}
+			return err
+		},
+	}
+	c.currencyFlag(cmd.Flags())
+	cmd.Flags().BoolVar(&minorUnits, "minor-units", false, "read prices in minor units, as --"+catalogFlag+" does")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	return cmd
+}
+
+func printProducts(to io.Writer, z *catalog.Report) error {
+	w := tabwriter.NewWriter(to, 0, 0, 2, ' ', 0)
+	if z.Products+z.NotSold > 0 {
+		fmt.Fprintf(w, "%s (%s, %s)\nproducts: %d", z.File, z.Format, z.Encoding, z.Products)
+		for _, currency := range slices.Sorted(maps.Keys(z.Currencies)) {
+			fmt.Fprintf(w, ", %d in %s", z.Currencies[currency], currency)
+		}
+		fmt.Fprintf(w, "; not sold: %d\n", z.NotSold)
+	}
+	for _, s := range z.Samples {
+		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", s.SKU, withoutMarks(s.Title), s.Price, s.ImageURL)
+	}
+	for _, line := range z.WarningLines() {
+		fmt.Fprintln(w, "warning:", line)
+	}
+	for _, line := range z.FaultLines() {
+		fmt.Fprintln(w, "fault:", line)
+	}
+	return w.Flush()
+}
+
+// withoutMarks leaves out the direction marks of a text, which would turn around the rest of a terminal's line.
+func withoutMarks(text string) string {
+	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return unicode.Is(unicode.Bidi_Control, r) }), "")
+}

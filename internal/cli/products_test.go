@@ -1,0 +1,59 @@
+package cli
+
+import (
+	"encoding/json"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"cartd/cart"
+	"cartd/internal/catalog"
+	"cartd/internal/node/reload"
+	"cartd/internal/testutil/filetest"
+)
+
+func TestCatalogueMayShrink(t *testing.T) {
+	for _, flags := range []catalogueConfig{{products: filetest.New(t, filetest.Products("ABC")), shrinkOK: true}, {catalog: filetest.New(t, filetest.Products("ABC"))}} {
+		c := flags.source()
+		var sold atomic.Pointer[cart.Catalogue]
+		logged := new(logs)
+		w, err := reload.Catalogue(c, &sold, slog.New(slog.NewTextHandler(logged, nil)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		filetest.ReplaceAged(t, c.File, filetest.Products("A"), time.Hour)
+		if w.Reload(); sold.Load().Len() != 1 || !strings.Contains(logged.String(), "less than half") {
+			t.Errorf("%+v: %d prices\n%s", c, sold.Load().Len(), logged)
+		}
+	}
+}
+
+func TestProductsCommandLine(t *testing.T) {
+	const example = "../../examples/products.csv"
+	bare := filetest.New(t, "sku,title,price\nA,a,7\n")
+	for _, c := range []struct {
+		args []string
+		code int
+		says string
+	}{
+		{[]string{"products", "check", example}, 0, "products: 4, 4 in EUR, 1 in USD; not sold: 1"},
+		{[]string{"products", "check", bare}, 1, "fault: " + bare + `: row 2, column "price", value "7"`},
+		{[]string{"products", "check", bare, "--products-currency", "usd"}, 0, "7.00 USD"},
+		{[]string{"products", "check", bare, "--products-currency", "USD", "--minor-units"}, 0, "0.07 USD"},
+		{[]string{"products", "check", bare, "--products-currency", "Euro"}, 2, "ISO 4217"},
+		{[]string{"serve", "--products", bare}, 2, "--products: " + bare + ": row 2"},
+		{[]string{"serve", "--products", bare, "--catalog", bare}, 2, "give one of them"},
+		{[]string{"serve", "--products-shrink-ok"}, 2, "need --products"},
+	} {
+		if code, stdout, stderr := runWithInput(t, "", c.args...); code != c.code || !strings.Contains(stdout+stderr, c.says) {
+			t.Errorf("%q: exit code %d: %s%s", c.args, code, stdout, stderr)
+		}
+	}
+	var z catalog.Report
+	code, stdout, _ := runWithInput(t, "", "products", "check", "--json", bare)
+	if err := json.Unmarshal([]byte(stdout), &z); err != nil || code != 1 || len(z.Faults) != 1 || z.Faults[0].Column != "price" {
+		t.Errorf("exit code %d: %s%v", code, stdout, err)
+	}
+}

@@ -1,0 +1,94 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"cartd/internal/ops/status"
+)
+
+func regionsCommand(environ []string) *cobra.Command {
+	var c adminConfig
+	forget := &cobra.Command{
+		Use:   "forget NAME",
+		Short: "Forget a region that is permanently lost",
+		Long: "Tell the nodes that a region which cannot be reached will not come back: status and alerts stop telling of it, and\n" +
+			"nothing waits for it. One node is enough; it tells the others, of all regions. No cart is deleted, and a region\n" +
+			"that comes back all the same is known again.\n\n" +
+			"Exit code 1: the region can be reached, or is not known, or no node answers.",
+		Args: usageArgs(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := fromEnvironment(cmd, environ); err != nil {
+				return usageError{err}
+			}
+			if err := c.check(); err != nil {
+				return usageError{err}
+			}
+			if err := forgetRegion(cmd.Context(), c.ask(cmd.Context()), args[0]); err != nil {
+				return err
+			}
+			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is forgotten; it is known again as soon as it is reached\n", args[0])
+			return err
+		},
+	}
+	c.addressFlag(forget.Flags())
+	cmd := &cobra.Command{
+		Use:   "regions",
+		Short: "Tell the nodes about other regions",
+		Args:  usageArgs(cobra.NoArgs),
+		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(forget)
+	return cmd
+}
+
+// forgetRegion has the nodes that know a region forget it, unless one of them reaches it. Those that do not answer are no
+// obstacle: they may be the lost ones.
+func forgetRegion(ctx context.Context, readings []status.Reading, name string) error {
+	up := status.Answers(readings)
+	if len(up) == 0 {
+		return status.Failures(readings)
+	}
+	var names, knowing []string
+	for _, r := range up {
+		known := slices.Clone(r.Status.ForgottenRegions)
+		for _, other := range r.Status.Regions {
+			if other.Region == name && other.Reachable {
+				return fmt.Errorf("%s can be reached from %s: stop its nodes first", name, r.Address)
+			}
+			known = append(known, other.Region)
+		}
+		if names = append(names, known...); slices.Contains(known, name) {
+			knowing = append(knowing, r.Address)
+		}
+	}
+	if len(knowing) == 0 {
+		return fmt.Errorf("no region %s is known beside that of the nodes%s", name, didYouMean("", name, names))
+	}
+	var errs []error
+	for _, address := range knowing {
+		if err := forgetAt(ctx, address, name); err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", address, err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func forgetAt(ctx context.Context, address, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
+	defer cancel()
+	code, body, err := callAdmin(ctx, http.MethodDelete, address, "/regions/"+name)
+	switch {
+	case err != nil, code == http.StatusNoContent:
+		return err
+	case code == http.StatusNotFound:
+		return errors.New("its version cannot forget a region: it does when it is upgraded")
+	}
+	return fmt.Errorf("%d %q", code, strings.TrimSpace(string(body)))
+}

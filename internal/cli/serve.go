@@ -1,0 +1,116 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"cartd/internal/node"
+	"cartd/internal/ops/status"
+)
+
+func serveCommand(environ []string) *cobra.Command {
+	var c config
+	cmd := &cobra.Command{
+		Use:   "serve",
+		Short: "Run a node",
+		Long: "Run a node, which keeps its carts in an SQLite file, or in a PostgreSQL database with --database-url.\n\n" +
+			"With a cluster key it is one of the nodes of a region: each of them takes any write to any cart, and a write\n" +
+			"is acknowledged when enough of them hold it. They find each other by --join.\n\n" +
+			"Each flag can be given as a variable too: --data-dir as CARTD_DATA_DIR. A flag goes before its variable.",
+		Args: usageArgs(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := c.load(cmd, environ); err != nil {
+				return err
+			}
+			return serve(cmd, c, environ)
+		},
+	}
+	c.flags(cmd.Flags())
+	return cmd
+}
+
+// garbage returns how much more memory than it does by itself the garbage collector is to let fill up before it runs. It runs
+// when the heap has doubled, which for few carts is all the time, and takes a tenth of a second of the processors from
+// requests. To have it wait longer, the heap gets something that counts, and takes no memory since nobody touches it. With
+// GOGC or GOMEMLIMIT the operator says when it runs.
+//
+// It is 128 MiB at most: a larger budget is for carts at rest, which make no collection longer.
+func garbage(memory byteSize, environ []string) byteSize {
+	if slices.ContainsFunc(environ, func(s string) bool { return strings.HasPrefix(s, "GOGC=") || strings.HasPrefix(s, "GOMEMLIMIT=") }) {
+		return 0
+	}
+	return min(memory/8, 128<<20)
+}
+
+func serve(cmd *cobra.Command, c config, environ []string) error {
+	terminal := isTerminal(cmd.OutOrStdout())
+	log := newLogger(cmd.ErrOrStderr(), terminal)
+	hangup := make(chan os.Signal, 1) // nobody reads it: SIGHUP ends no node, and one that follows files reads them again
+	signal.Notify(hangup, syscall.SIGHUP)
+	defer signal.Stop(hangup)
+	ballast := make([]byte, garbage(c.memory, environ))
+	defer runtime.KeepAlive(ballast)
+	n, err := node.Start(cmd.Context(), c.node(), log)
+	switch {
+	case errors.Is(err, node.ErrInterrupted):
+		log.Info("stopped", "reason", err)
+		return nil
+	case errors.As(err, new(node.ConfigError)):
+		return usageError{err}
+	case err != nil:
+		return err
+	}
+	if terminal {
+		banner(cmd.OutOrStdout(), c, n)
+	} else {
+		log.Info("serving", append([]any{
+			"version", version(), "listen", n.Addr().String(), "tls", c.public.certificate != nil, "admin_listen", n.AdminAddr().String(), "store", n.StoredIn(),
+		}, clusterAttrs(n)...)...)
+	}
+	defer n.NotifySystemd()()
+	if err := n.Wait(cmd.Context()); err != nil {
+		log.Error("stopping", "error", err)
+		_ = n.Stop() // what it finds is the same failure
+		return err
+	}
+	log.Info("stopping", "reason", "signal")
+	if err := n.Stop(); err != nil {
+		return fmt.Errorf("stopped, but not cleanly: %w", err)
+	}
+	log.Info("stopped")
+	return nil
+}
+
+// clusterAttrs tells where in a cluster the node is, as the attributes of a log line.
+func clusterAttrs(n *node.Node) []any {
+	if n.Region() == nil {
+		return nil
+	}
+	s := n.Region().Status()
+	place := []any{
+		"region", s.Self.Region, "zone", s.Self.Zone, "start_id", status.StartID(s.Self.Start),
+		"gossip", s.Self.GossipAddr, "link", s.Self.LinkAddr,
+	}
+	if s.WANAddr != "" {
+		place = append(place, "wan", s.WANAddr)
+	}
+	return place
+}
+
+func banner(w io.Writer, c config, n *node.Node) {
+	fmt.Fprintf(w, "cartd %s\n  API       %s%s   (the contract: /openapi.yaml)\n  operators http://%s/readyz\n  carts in  %s, up to %s of them in memory\n",
+		version(), c.public.scheme(), n.Addr(), n.AdminAddr(), n.StoredIn(), c.memory)
+	if n.Region() != nil {
+		self := n.Region().Status().Self
+		fmt.Fprintf(w, "  region    %s, as %s; links at %s\n", self.Region, self.Name, self.LinkAddr)
+	}
+}

@@ -1,0 +1,60 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"cartd/cart/rules"
+	"cartd/internal/jwtauth"
+	"cartd/internal/keyfile"
+)
+
+func tokenCommand(environ []string) *cobra.Command {
+	var (
+		c        customersConfig
+		customer string
+		ttl      time.Duration
+	)
+	cmd := &cobra.Command{
+		Use:   "token --sub ID",
+		Short: "Print a customer's token, for development",
+		Long: "Print a token for \"Authorization: Bearer\" that is good at nodes with the same --jwt-secret-file, --jwt-issuer and\n" +
+			"--jwt-audience. In production the shop's login makes the tokens, and nodes check them with --jwks.",
+		Args: usageArgs(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := fromEnvironment(cmd, environ); err != nil {
+				return usageError{err}
+			}
+			token, err := c.sign(customer, ttl)
+			if err != nil {
+				return usageError{err}
+			}
+			_, err = fmt.Fprintln(cmd.OutOrStdout(), token)
+			return err
+		},
+	}
+	c.signingFlags(cmd.Flags())
+	cmd.Flags().StringVar(&customer, "sub", "", "id of the customer, 1 to 255 bytes")
+	cmd.Flags().DurationVar(&ttl, "ttl", time.Hour, "lifetime of the token; below -1m gives an expired one")
+	return cmd
+}
+
+func (c *customersConfig) sign(customer string, ttl time.Duration) (string, error) {
+	if c.secretFile == "" || c.Tokens.Issuer == "" || c.Tokens.Audience == "" {
+		return "", errors.New("token needs --jwt-secret-file, --jwt-issuer and --jwt-audience, as the nodes have them")
+	}
+	if rules.CheckCustomer(customer) != nil {
+		return "", fmt.Errorf("--sub is %q, not 1 to %d bytes of text", customer, rules.MaxCustomer)
+	}
+	secret, err := keyfile.ReadSecret(c.secretFile)
+	if err == nil {
+		_, err = jwtauth.SecretKey(secret)
+	}
+	if err != nil {
+		return "", fmt.Errorf("--%s: %w", jwtSecretFlag, err)
+	}
+	return jwtauth.Sign(secret, c.Tokens.Issuer, c.Tokens.Audience, customer, ttl)
+}

@@ -1,0 +1,161 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"cartd/cart/checkout/postgres"
+	"cartd/cart/checkout/sqlite"
+	"cartd/cart/checkout/sqlledger"
+)
+
+func webhooksCommand(environ []string) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "webhooks",
+		Short: "Show the webhooks that were not delivered, and send them again",
+		Args:  usageArgs(cobra.NoArgs),
+		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	list := onLedger(environ, true, listWebhooks, &cobra.Command{
+		Use:   "list",
+		Short: "List pending and failed webhooks, oldest first",
+		Args:  usageArgs(cobra.NoArgs),
+	})
+	list.Flags().Bool("json", false, "print a JSON object for each, one a line")
+	cmd.AddCommand(list, onLedger(environ, false, resendWebhooks, &cobra.Command{
+		Use:   "resend ID…",
+		Short: "Send webhooks again now, with ten new attempts",
+		Long: "Have the nodes send webhooks now, under the same ids and with ten new tries. Beside those that list shows, it\n" +
+			"takes checkout_opened_ID and checkout_completed_ID for the ID of any checkout, also after their delivery.",
+		Args: usageArgs(cobra.MinimumNArgs(1)),
+	}))
+	return cmd
+}
+
+// onLedger has a command work on the ledger that serve would use with the same settings.
+func onLedger(environ []string, readOnly bool, work func(*cobra.Command, *sqlledger.Ledger, []string) error, cmd *cobra.Command) *cobra.Command {
+	var p ledgerPlace
+	p.flags(cmd.Flags())
+	cmd.Flags().StringVar(&p.ledgerURL, ledgerURLFlag, "", "the ledger's database, if it is not the carts' store")
+	if !readOnly {
+		p.fsync.flags(cmd.Flags())
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		err := fromEnvironment(cmd, environ)
+		if err == nil {
+			err = p.check(cmd.Flags().Changed)
+		}
+		if err != nil {
+			return usageError{err}
+		}
+		l, err := p.open(cmd.Context(), readOnly)
+		if err != nil {
+			return err
+		}
+		return errors.Join(work(cmd, l, args), l.Close())
+	}
+	return cmd
+}
+
+// ledgerPlace is the settings that lead to a ledger.
+type ledgerPlace struct {
+	storeConfig
+	ledgerURL string
+}
+
+func (p *ledgerPlace) check(given func(flag string) bool) error {
+	switch {
+	case given(ledgerURLFlag):
+		return checkLedgerURL(p.ledgerURL)
+	case given(databaseURLFlag):
+		return checkDatabaseURL(p.databaseURL)
+	}
+	return p.storeConfig.check(given)
+}
+
+// open makes no ledger where there is none.
+func (p *ledgerPlace) open(ctx context.Context, readOnly bool) (*sqlledger.Ledger, error) {
+	url := cmp.Or(p.ledgerURL, p.databaseURL)
+	if url == "" {
+		return sqlite.OpenExisting(ctx, p.dataDir)
+	}
+	l, err := postgres.Open(ctx, url, postgres.Options{ReadOnly: true})
+	if err != nil || readOnly {
+		return l, err
+	}
+	if err := l.Close(); err != nil {
+		return nil, err
+	}
+	return postgres.Open(ctx, url, postgres.Options{FsyncElsewhere: p.fsync.elsewhere})
+}
+
+func listWebhooks(cmd *cobra.Command, l *sqlledger.Ledger, _ []string) error {
+	events, err := l.Undelivered(cmd.Context())
+	if err != nil {
+		return err
+	}
+	if asJSON, _ := cmd.Flags().GetBool("json"); asJSON { // the flag is there
+		return printWebhooksAsJSON(cmd.OutOrStdout(), events)
+	}
+	if len(events) == 0 {
+		_, err := fmt.Fprintln(cmd.OutOrStdout(), "no webhook waits, and none was given up")
+		return err
+	}
+	w := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "ID\tOCCURRED\tTRIES\tNEXT TRY\tLAST FAILURE")
+	for _, e := range events {
+		next := "given up"
+		if !e.Due.IsZero() {
+			next = e.Due.Format(time.RFC3339)
+		}
+		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\n", e.ID, e.At.Format(time.RFC3339), e.Tries, next, cmp.Or(e.Failure, "-"))
+	}
+	return w.Flush()
+}
+
+func printWebhooksAsJSON(w io.Writer, events []sqlledger.Event) error {
+	type line struct {
+		ID          string    `json:"id"`
+		Type        string    `json:"type"`
+		CartID      string    `json:"cart_id"`
+		Timestamp   time.Time `json:"timestamp"`
+		Tries       int       `json:"tries"`
+		GivenUp     bool      `json:"given_up"`
+		NextTry     time.Time `json:"next_try,omitzero"`
+		LastFailure string    `json:"last_failure,omitempty"`
+	}
+	out := json.NewEncoder(w)
+	for _, e := range events {
+		if err := out.Encode(line{e.ID, string(e.Type), e.Cart.String(), e.At, e.Tries, e.Due.IsZero(), e.Due, e.Failure}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func resendWebhooks(cmd *cobra.Command, l *sqlledger.Ledger, ids []string) error {
+	var unknown []string
+	for _, id := range ids {
+		switch err := l.Resend(cmd.Context(), id, time.Now()); {
+		case errors.Is(err, sqlledger.ErrNoEvent):
+			unknown = append(unknown, id)
+		case err != nil:
+			return fmt.Errorf("%s: %w", id, err)
+		default:
+			fmt.Fprintln(cmd.OutOrStdout(), id, "is due: a node with --webhook-url sends it")
+		}
+	}
+	if len(unknown) > 0 {
+		return fmt.Errorf("%w: %s", sqlledger.ErrNoEvent, strings.Join(unknown, ", "))
+	}
+	return nil
+}

@@ -1,0 +1,5 @@
+//go:build release
+
+package testutil
+
+const release = true

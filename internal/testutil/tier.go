@@ -1,0 +1,49 @@
+package testutil
+
+import (
+	"flag"
+	"strconv"
+	"testing"
+)
+
+// Long reports whether a tier other than the default one is running.
+func Long() bool { return e2e || release }
+
+// FullSize reports whether tests should run all their repetitions. The race detector gets every scenario of the running tier
+// but the small sizes, because it slows tests down about tenfold.
+func FullSize() bool { return Long() && !Race }
+
+// Size returns full if [FullSize] is true, and small otherwise.
+func Size[T any](small, full T) T {
+	if FullSize() {
+		return full
+	}
+	return small
+}
+
+// SkipUnlessLong skips a slow test in the default tier.
+func SkipUnlessLong(tb testing.TB) {
+	tb.Helper()
+	if !Long() {
+		tb.Skip("slow: runs with -tags e2e (make e2e)")
+	}
+}
+
+// SkipUnlessRelease skips a test outside the release tier.
+func SkipUnlessRelease(tb testing.TB) {
+	tb.Helper()
+	if !release {
+		tb.Skip("runs with -tags release (make release-check)")
+	}
+}
+
+// LimitChecks lowers the number of cases per property test to small unless [FullSize] is true. Call it in TestMain before the
+// flags are parsed, so that -rapid.checks still takes precedence.
+func LimitChecks(small int) {
+	if FullSize() {
+		return
+	}
+	if err := flag.Set("rapid.checks", strconv.Itoa(small)); err != nil {
+		panic(err)
+	}
+}

@@ -1,0 +1,300 @@
+//go:build release && linux
+
+package bench
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"net"
+	"net/http"
+	"net/url"
+	"os/exec"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"cartd/internal/cartload/driver"
+	"cartd/internal/testutil/pgtest"
+	"cartd/internal/testutil/released"
+	"cartd/test/internal/harness"
+)
+
+// BenchmarkCheckout measures one node whose carts and ledger are in PostgreSQL, with carts of five lines.
+func BenchmarkCheckout(b *testing.B) {
+	if *benchRounds == 0 {
+		b.Skip("takes minutes: make bench-checkout")
+	}
+	var z results
+	b.Run("trips", func(b *testing.B) {
+		opening, completing := ledgerRoundTrips(b)
+		z.aims = append(z.aims,
+			aim{what: "round trips to the ledger, opening", reach: 2, measured: []float64{float64(opening)}},
+			aim{what: "round trips to the ledger, completing", reach: 2, measured: []float64{float64(completing)}})
+	})
+	b.Run("rate", func(b *testing.B) { measureSales(b, &z) })
+	b.Run("latency", func(b *testing.B) { measureSaleLatency(b, &z) })
+	b.Run("webhooks", func(b *testing.B) { measureWebhooks(b, &z) })
+	b.Run("adds", func(b *testing.B) { compareAdds(b, &z) })
+	z.print()
+}
+
+func TestLedgerRoundTrips(t *testing.T) {
+	t.Parallel()
+	harness.Build(t)
+	if opening, completing := ledgerRoundTrips(t); opening != 2 || completing != 2 {
+		t.Errorf("opening takes %d round trips, and completing %d", opening, completing)
+	}
+}
+
+// ledgerRoundTrips counts on the wire. It takes the least of some sales: the work in the background is counted too.
+func ledgerRoundTrips(t testing.TB) (opening, completing int64) {
+	var trips atomic.Int64
+	p := harness.Start(t, t.TempDir(), "--ledger-url", countRoundTrips(t, pgtest.New(t), &trips))
+	opening, completing = math.MaxInt64, math.MaxInt64
+	for range 20 {
+		u := harness.PurchaseOf(harness.Expect(t, http.StatusCreated, p, "POST", "/v1/carts", newCart))
+		trips.Store(0)
+		id := harness.Expect(t, http.StatusCreated, p, "POST", u.Path()+"/checkout", "", u.Opening...).Cart.ID
+		opening = min(opening, trips.Swap(0))
+		harness.Expect(t, http.StatusOK, p, "POST", harness.CompletionPath(id), "{}")
+		completing = min(completing, trips.Load())
+	}
+	return opening, completing
+}
+
+// countRoundTrips returns the URL of a relay to a database, which counts each time that a client sends after it has received.
+func countRoundTrips(t testing.TB, database string, trips *atomic.Int64) string {
+	config, errConfig := pgconn.ParseConfig(database)
+	relayed, errURL := url.Parse(database)
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err := errors.Join(errConfig, errURL, err); err != nil {
+		t.Fatal(err)
+	}
+	var relays sync.WaitGroup
+	t.Cleanup(func() {
+		_ = listener.Close()
+		relays.Wait()
+	})
+	pass := func(to, from net.Conn, passing onWrite) {
+		relays.Go(func() {
+			_, _ = io.Copy(to, io.TeeReader(from, passing)) // until either has gone
+			_ = to.Close()
+		})
+	}
+	relays.Go(func() {
+		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
+			network, address := pgconn.NetworkAddress(config.Host, config.Port)
+			server, err := net.Dial(network, address)
+			if err != nil {
+				t.Error(errors.Join(err, client.Close()))
+				return
+			}
+			var asked atomic.Bool
+			pass(client, server, func() { asked.Store(false) })
+			pass(server, client, func() {
+				if !asked.Swap(true) {
+					trips.Add(1)
+				}
+			})
+		}
+	})
+	query := relayed.Query()
+	query.Del("host")
+	query.Del("port")
+	relayed.Host, relayed.RawQuery = listener.Addr().String(), query.Encode()
+	return relayed.String()
+}
+
+type onWrite func()
+
+func (f onWrite) Write(b []byte) (int, error) {
+	f()
+	return len(b), nil
+}
+
+// till sells carts at a node.
+type till struct {
+	load
+	node                *harness.Process
+	database            string
+	contexts, checkouts []string // by cart
+}
+
+func newTill(b *testing.B, args ...string) *till {
+	database := pgtest.New(b)
+	p := harness.StartOn(b, append(args, "--database-url", database)...)
+	p.Pay(p.NewPurchase()) // the ledger is there
+	return &till{load: load{tb: b, targets: targetsOf(p)}, node: p, database: database}
+}
+
+// stock makes the carts that are sold next.
+func (t *till) stock(n int) {
+	t.carts, t.contexts, t.checkouts = make([]string, n), make([]string, n), make([]string, n)
+	t.each(16, n, func(c *driver.Client, i int) error {
+		a, err := post(c, "/v1/carts", newCart)
+		t.carts[i], t.contexts[i] = cartID(a.Body), a.Header.Get("Cart-Context")
+		return failureOf(a, err)
+	})
+}
+
+func failureOf(a driver.Response, err error) error {
+	if err == nil && a.Status/100 != 2 {
+		return fmt.Errorf("%d %s", a.Status, a.Body)
+	}
+	return err
+}
+
+func (t *till) offer(c *driver.Client, i int) error {
+	a, err := c.Do(driver.Request{Method: "POST", Path: cartPath + t.carts[i] + "/checkout", Header: []driver.Field{
+		{Name: "Cart-Context", Value: t.contexts[i]}, {Name: "Idempotency-Key", Value: rand.Text()},
+	}})
+	t.checkouts[i] = cartID(a.Body)
+	return failureOf(a, err)
+}
+
+func (t *till) complete(c *driver.Client, i int) error {
+	return failureOf(post(c, harness.CompletionPath(t.checkouts[i]), fmt.Sprintf(`{"order_id":"order-%06d"}`, i)))
+}
+
+// sellAll returns the sales a second.
+func (t *till) sellAll() float64 {
+	began := time.Now()
+	t.each(16, len(t.carts), func(c *driver.Client, i int) error { return errors.Join(t.offer(c, i), t.complete(c, i)) })
+	return float64(len(t.carts)) / time.Since(began).Seconds()
+}
+
+// atLeast enters a rate as the time that so many take, which is to be a second at most.
+func (z *results) atLeast(n float64, what string, rates []float64) {
+	a := aim{what: fmt.Sprintf("%v %s, at %s", n, what, harness.SpreadOf(rates).Text("/s")), unit: " s", reach: 1}
+	for _, rate := range rates {
+		a.measured = append(a.measured, n/rate)
+	}
+	z.aims = append(z.aims, a)
+}
+
+func measureSales(b *testing.B, z *results) {
+	const perRound = 2000
+	t := newTill(b)
+	var rates, costs []float64
+	for range *benchRounds {
+		t.stock(perRound)
+		before := cpuOf(b, t.node.Cmd.Process.Pid)
+		rates = append(rates, t.sellAll())
+		costs = append(costs, (cpuOf(b, t.node.Cmd.Process.Pid)-before)*1000/perRound)
+	}
+	z.atLeast(300, "checkouts opened and completed", rates)
+	var size float64
+	conn := harness.ConnectTo(b, t.database)
+	err := conn.QueryRow(b.Context(), `SELECT sum(pg_total_relation_size(tablename::text))::float8 FROM pg_tables
+		WHERE schemaname = current_schema() AND tablename LIKE 'cartd_ledger%'`).Scan(&size)
+	if err := errors.Join(err, conn.Close(b.Context())); err != nil {
+		b.Fatal(err)
+	}
+	z.aims = append(z.aims, aim{what: "processor time of the node for a sale", unit: " ms", measured: costs},
+		aim{what: "ledger a sale, with indexes and dead rows", unit: " KiB", reach: 3, measured: []float64{size / 1024 / float64(perRound*len(rates))}})
+}
+
+// measureSaleLatency has openings and completions take turns, beside a receiver of webhooks that hangs.
+func measureSaleLatency(b *testing.B, z *results) {
+	const rate, seconds = 50, 6
+	t := newTill(b, harness.ReceiveWebhooks(b, func(r *http.Request, _ []byte) int {
+		<-r.Context().Done()
+		return http.StatusGatewayTimeout
+	})...)
+	aims := []aim{
+		{what: "opening at 50/s, median", unit: " ms", reach: 5},
+		{what: "opening at 50/s, p99", unit: " ms", reach: 30},
+		{what: "completing at 50/s, median", unit: " ms", reach: 5},
+		{what: "completing at 50/s, p99", unit: " ms", reach: 30},
+	}
+	const sales = rate*seconds + 1
+	var workers []driver.Worker
+	for i := range 16 {
+		c := t.dial(i)
+		defer c.Close()
+		workers = append(workers, func(n uint64) driver.Outcome {
+			o, request, cart := driver.Outcome{Kind: int(n % 2)}, t.complete, int(n/2)
+			if o.Kind == 0 {
+				request, cart = t.offer, cart+sales
+			}
+			if err := request(c, cart); err != nil {
+				o.Problem = err.Error()
+			}
+			return o
+		})
+	}
+	for range *benchRounds {
+		t.stock(2 * sales)
+		t.each(16, sales, t.offer)
+		r := driver.NewRecorder(2)
+		s := driver.Schedule{Stages: []driver.Stage{{From: 2 * rate, To: 2 * rate, For: seconds * time.Second}}}
+		err := driver.Open(b.Context(), workers, s.Arrivals(), math.MaxInt64, r)
+		tally := r.Take()
+		if err != nil || tally.Failed() > 0 {
+			b.Fatal(err, tally.Problems)
+		}
+		for i := range aims {
+			aims[i].measured = append(aims[i].measured, msAt(tally.Kinds[i/2], []float64{50, 99}[i%2]))
+		}
+	}
+	z.aims = append(z.aims, aims...)
+}
+
+// measureWebhooks has a backlog grow that the receiver refuses, and makes all of it due at once.
+func measureWebhooks(b *testing.B, z *results) {
+	var taking atomic.Bool
+	t := newTill(b, harness.ReceiveWebhooks(b, func(*http.Request, []byte) int {
+		if taking.Load() {
+			return http.StatusNoContent
+		}
+		return http.StatusGone
+	})...)
+	conn := harness.ConnectTo(b, t.database)
+	defer conn.Close(b.Context()) //nolint:errcheck // nothing is under way
+	drained := func() (done bool) {
+		return conn.QueryRow(b.Context(), "SELECT count(due_at) = 0 FROM cartd_ledger_outbox").Scan(&done) == nil && done
+	}
+	var rates []float64
+	for range *benchRounds {
+		taking.Store(false)
+		t.stock(1500)
+		t.sellAll()
+		harness.Await(b, "all are given up", drained)
+		taking.Store(true)
+		due, err := conn.Exec(b.Context(), "UPDATE cartd_ledger_outbox SET due_at = occurred_at")
+		if err != nil {
+			b.Fatal(err)
+		}
+		began := time.Now()
+		harness.Await(b, "all are delivered", drained)
+		rates = append(rates, float64(due.RowsAffected())/time.Since(began).Seconds())
+	}
+	z.atLeast(500, "webhooks to the loopback", rates)
+}
+
+// compareAdds has the first release, which has no checkout, and this one add by turns.
+func compareAdds(b *testing.B, z *results) {
+	today, _ := harness.Build(b)
+	var loads [2]load
+	for i, program := range []string{released.First.Program(b), today} {
+		p := harness.LaunchCommand(b, exec.Command(program, append(harness.ServeArgs(), "--database-url", pgtest.New(b))...))
+		loads[i] = load{tb: b, targets: targetsOf(p)}
+		loads[i].prepare(10_000)
+	}
+	a := aim{what: "adds a second, as a multiple of the first release's, in 20 paired rounds", unit: "×"}
+	for round := range 20 {
+		var rates [2]float64
+		for _, i := range []int{round % 2, 1 - round%2} {
+			o := loads[i].closed(addToCart, *benchDuration/3)
+			rates[i] = float64(o.answered) / o.took.Seconds()
+		}
+		a.measured = append(a.measured, rates[1]/rates[0])
+	}
+	z.aims = append(z.aims, a)
+}

@@ -1,0 +1,82 @@
+//go:build release && linux
+
+package bench
+
+import (
+	"crypto/rand"
+	"fmt"
+	"net/url"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"cartd/internal/cartload/driver"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+// BenchmarkTwoRegions measures adds with Cart-Durability: regions=2, from when they are due: 200 a second to 100 carts, at all
+// three nodes of a region that is 40 ms from the other.
+func BenchmarkTwoRegions(b *testing.B) {
+	if *benchRounds == 0 {
+		b.Skip("takes a minute: make bench-regions")
+	}
+	spareCollections() // this process is the way, too
+
+	const far = "127.0.0.2" // where the nodes of one region find those of the other
+	var way lateness
+	regions := harness.StartRegions(b, 3, []harness.RegionOn{{Name: "eu", Database: pgtest.New(b)}, {Name: "us", Database: pgtest.New(b)}}, "--wan-listen", far+":0", "--advertise-wan-host", far)
+	eu := regions[0].Nodes
+	for _, n := range slices.Concat(eu, regions[1].Nodes) {
+		(&delayed{b, far, oneWay, &way}).open(portOf(b, n.Status().Node.LinkAddress))
+	}
+	harness.AwaitRegions(b, regions)
+	carts := make([]string, 100)
+	for i := range carts {
+		carts[i] = eu[i%len(eu)].Create(1)
+	}
+	workers := make([]driver.Worker, 60)
+	for i := range workers {
+		client := driver.NewClient(&url.URL{Scheme: "http", Host: strings.TrimPrefix(eu[i%len(eu)].API, "http://")}, 5*time.Second)
+		b.Cleanup(client.Close)
+		workers[i] = func(n uint64) driver.Outcome { return addInTwoRegions(client, carts[n%uint64(len(carts))], n) }
+	}
+	schedule := driver.Schedule{Stages: []driver.Stage{{From: 200, To: 200, For: *benchDuration}}, Poisson: true}
+	median := aim{what: "add with regions=2: median", unit: " ms"}
+	p99 := aim{what: "p99", unit: " ms", reach: 90}
+	late := aim{what: "the way late itself, p99", unit: " ms"}
+	for range *benchRounds {
+		recorder := driver.NewRecorder(1)
+		runtime.GC() // not when answers are waited for
+		way.take()   // what came before
+		err := driver.Open(b.Context(), workers, schedule.Arrivals(), 5*time.Second, recorder)
+		tally := recorder.Take()
+		if err != nil || tally.Failed() > 0 {
+			b.Fatalf("%d of %d adds failed: %v, %v", tally.Failed(), tally.Requests(), tally.Problems, err)
+		}
+		median.measured = append(median.measured, msAt(tally.All(), 50))
+		p99.measured = append(p99.measured, msAt(tally.All(), 99))
+		late.measured = append(late.measured, harness.Milliseconds(slices.Sorted(slices.Values(way.take())), 99))
+	}
+	(&results{aims: []aim{median, p99, late}}).print()
+}
+
+func addInTwoRegions(client *driver.Client, cart string, n uint64) driver.Outcome {
+	a, err := client.Do(driver.Request{
+		Method: "POST", Path: cart + "/line-items", Body: fmt.Sprintf(`{"sku":"SKU-%d","quantity":1}`, n%7),
+		Header: []driver.Field{
+			{Name: "Content-Type", Value: "application/json"},
+			{Name: "Idempotency-Key", Value: rand.Text()},
+			{Name: "Cart-Durability", Value: "regions=2"},
+		},
+	})
+	if err != nil {
+		return driver.Outcome{Problem: err.Error()}
+	}
+	if reached := a.Header.Get("Cart-Durability"); !strings.HasSuffix(reached, "; regions=2") {
+		return driver.Outcome{Problem: fmt.Sprintf("%d, %q", a.Status, reached)}
+	}
+	return driver.Outcome{}
+}

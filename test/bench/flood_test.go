@@ -1,0 +1,253 @@
+//go:build release && linux
+
+package bench
+
+import (
+	"crypto/tls"
+	"encoding/json"
+	"fmt"
+	"math"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"cartd/api"
+	"cartd/cart"
+	"cartd/internal/cartload/driver"
+	"cartd/internal/testutil/filetest"
+	"cartd/test/internal/harness"
+)
+
+// addressRate is the default of --rate-limit, in requests per second.
+const addressRate = 20
+
+// BenchmarkFlood tells what shoppers notice of clients that go to the limits of a node and beyond. Quiet and flooded times
+// take turns. make bench-flood runs it.
+func BenchmarkFlood(b *testing.B) {
+	if *benchRounds == 0 {
+		b.Skip("-bench.rounds is not given")
+	}
+	b.Run("requests", floodOfRequests)
+	b.Run("unread-and-carts", floodOfUnreadAndCarts)
+}
+
+// floodOfRequests has one address send ten times as many requests as it may.
+func floodOfRequests(b *testing.B) {
+	const limit = 100 // a second: five times the default, for as many more latencies
+	cartd, _ := harness.Build(b)
+	p := harness.LaunchCommand(b, exec.Command(cartd, "serve", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--data-dir", b.TempDir(),
+		"--rate-limit", strconv.Itoa(limit), "--rate-burst", strconv.Itoa(2*limit)))
+	shopper, flood := newCaller(b, p.API, "127.0.0.2", 1), newCaller(b, p.API, "127.0.0.3", 10)
+	refused := besideFlood(b, shopper, 0.9*limit, func(r *driver.Recorder) { flood.keep(10*limit, r) }).Kinds[tooMany]
+	b.ReportMetric(msAt(refused, 99), "refused-p99-ms")
+}
+
+// floodOfUnreadAndCarts has one client send 1,000 requests a second whose answers it never reads, and another one make carts
+// of 50 KB as fast as it may. The node has its defaults, but for a daily limit that is reached near the end.
+func floodOfUnreadAndCarts(b *testing.B) {
+	body, dir := heavyCart(), b.TempDir()
+	daily := max(int64(float64(*benchRounds*addressRate*len(body))*benchDuration.Seconds()), 1<<20)
+	cartd, _ := harness.Build(b)
+	cert, key := filetest.WriteCertificate(b, b.TempDir(), "flood")
+	p := harness.LaunchCommand(b, exec.Command(cartd, "serve", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--data-dir", dir,
+		"--tls-cert", cert, "--tls-key", key, "--daily-bytes", fmt.Sprint(daily)))
+
+	var each [5]*caller
+	for i := range each {
+		each[i] = newCaller(b, p.API, fmt.Sprint("127.0.1.", i+1), 1)
+	}
+	shoppers := &caller{tb: b, workers: []driver.Worker{func(n uint64) driver.Outcome { return each[int(n)%len(each)].workers[0](n) }}}
+	client := clientAt(b, p.API, "127.0.2.1")
+	hoarder := &caller{tb: b, workers: []driver.Worker{func(uint64) driver.Outcome { return floodOutcome(post(client, "/v1/carts", body)) }}}
+	var held []net.Conn
+	deaf := &caller{tb: b, workers: []driver.Worker{func(uint64) driver.Outcome {
+		conn, err := harness.NeverRead(dialerAt("127.0.3.1"), strings.TrimPrefix(p.API, "https://"))
+		if err != nil {
+			return driver.Outcome{Problem: err.Error()}
+		}
+		held = append(held, conn)
+		return driver.Outcome{}
+	}}}
+
+	before, unread := p.Memory("VmRSS"), 0.0
+	besideFlood(b, shoppers, 0.9*addressRate*float64(len(each)), func(r *driver.Recorder) {
+		var other sync.WaitGroup
+		other.Go(func() { hoarder.keep(addressRate, r) })
+		deaf.keep(10, r)
+		other.Wait()
+		unread = max(unread, p.Metric("cartd_http_unread_bytes"))
+		for _, conn := range held { // so that the quiet time is quiet
+			conn.Close()
+		}
+		held = nil
+		harness.Await(b, "no answer waits", func() bool { return p.Metric("cartd_http_unread_bytes") == 0 })
+	})
+	grown := p.Memory("VmHWM") - before
+	if code := p.Terminate(); code != 0 {
+		b.Fatalf("exit code %d:\n%s", code, p.Output())
+	}
+	store, err := os.Stat(filepath.Join(dir, "cartd.db"))
+	if err != nil {
+		b.Fatal(err)
+	}
+	for what, size := range map[string]struct{ is, most int64 }{
+		"unread": {int64(unread), unreadPerNetwork},
+		// The heap doubles between two collections, and has an eighth of --memory to spare.
+		"memory": {grown, 2 * (unreadPerNetwork + daily + (1<<30)/8)},
+		"disk":   {store.Size(), daily + 1<<20}, // with the shoppers' carts
+	} {
+		b.ReportMetric(float64(size.is)/(1<<20), what+"-MiB")
+		b.ReportMetric(float64(size.most)/(1<<20), what+"-bound-MiB")
+		if size.is > size.most {
+			b.Errorf("%s: %d bytes, more than %d", what, size.is, size.most)
+		}
+	}
+}
+
+// heavyCart returns a new cart of five lines whose metadata are full.
+func heavyCart() string {
+	var fields, lines []string
+	for i := range cart.MaxMetadata {
+		fields = append(fields, fmt.Sprintf(`"name-%d":%q`, i, strings.Repeat("x", cart.MaxMetadataValue)))
+	}
+	for i := range 5 {
+		lines = append(lines, fmt.Sprintf(`{"sku":"SKU-%d","metadata":{%s}}`, i, strings.Join(fields, ",")))
+	}
+	return `{"currency":"EUR","line_items":[` + strings.Join(lines, ",") + `]}`
+}
+
+// besideFlood reports the latencies of shoppers without and with a flood, and returns what became of that.
+func besideFlood(b *testing.B, shoppers *caller, rate float64, flood func(*driver.Recorder)) *driver.Tally {
+	alone, beside, beyond := driver.NewRecorder(2), driver.NewRecorder(2), driver.NewRecorder(2)
+	// A disk that still writes the program out would spoil the first quiet time, and flatter the ratio.
+	syscall.Sync()
+	shoppers.keep(rate, driver.NewRecorder(2))
+	for b.Loop() {
+		for range *benchRounds {
+			shoppers.keep(rate, alone)
+			var other sync.WaitGroup
+			other.Go(func() { flood(beyond) })
+			shoppers.keep(rate, beside)
+			other.Wait()
+		}
+	}
+	quiet, flooded, flooding := alone.Take(), beside.Take(), beyond.Take()
+	if n := quiet.Kinds[tooMany].TotalCount() + flooded.Kinds[tooMany].TotalCount(); n > 0 {
+		b.Errorf("%d requests within the limit were refused", n)
+	}
+	if flooding.Kinds[tooMany].TotalCount() == 0 {
+		b.Error("nothing of the flood was refused")
+	}
+	for _, t := range []*driver.Tally{quiet, flooded, flooding} {
+		if t.Failed() > 0 {
+			b.Errorf("%d requests failed: %v", t.Failed(), t.Problems)
+		}
+	}
+	for _, percent := range []float64{50, 99} {
+		b.ReportMetric(msAt(quiet.Kinds[heeded], percent), fmt.Sprintf("quiet-p%v-ms", percent))
+		b.ReportMetric(msAt(flooded.Kinds[heeded], percent), fmt.Sprintf("flooded-p%v-ms", percent))
+	}
+	ratio := msAt(flooded.Kinds[heeded], 99) / msAt(quiet.Kinds[heeded], 99)
+	if ratio > 2 {
+		b.Logf("MISSED: the shoppers' p99 is %.1f times the usual, and the aim is twice at most", ratio)
+	}
+	b.ReportMetric(ratio, "p99-ratio")
+	b.ReportMetric(0, "ns/op")
+	return flooding
+}
+
+// The kinds of answers that are measured.
+const (
+	heeded  = iota
+	tooMany // 429
+)
+
+// caller is a client at an address of its own, with a cart, and some connections.
+type caller struct {
+	tb      testing.TB
+	path    string
+	header  []driver.Field
+	workers []driver.Worker
+}
+
+func dialerAt(address string) *net.Dialer {
+	return &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(address)}}
+}
+
+// clientAt returns a client that comes from an address, and takes any certificate.
+func clientAt(tb testing.TB, target, address string) *driver.Client {
+	scheme, host, _ := strings.Cut(target, "://")
+	client := driver.NewClient(&url.URL{Scheme: "http", Host: host}, time.Minute)
+	client.Dial = dialerAt(address).DialContext
+	if scheme == "https" {
+		client.Dial = (&tls.Dialer{NetDialer: dialerAt(address), Config: &tls.Config{InsecureSkipVerify: true}}).DialContext
+	}
+	tb.Cleanup(client.Close)
+	return client
+}
+
+func newCaller(tb testing.TB, target, address string, connections int) *caller {
+	tb.Helper()
+	c := &caller{tb: tb}
+	for range connections {
+		client := clientAt(tb, target, address)
+		if c.path == "" {
+			c.create(client)
+		}
+		c.workers = append(c.workers, func(n uint64) driver.Outcome { return c.call(client, n) })
+	}
+	return c
+}
+
+func (c *caller) create(client *driver.Client) {
+	c.tb.Helper()
+	answer, err := post(client, "/v1/carts", `{"currency":"EUR","line_items":[{"sku":"TEE-RED"}]}`)
+	var created api.CreatedCart
+	if err != nil || json.Unmarshal(answer.Body, &created) != nil || answer.Status != http.StatusCreated {
+		c.tb.Fatalf("create: %v, %d %s", err, answer.Status, answer.Body)
+	}
+	c.path = cartPath + created.ID
+	c.header = []driver.Field{ofJSON[0], {Name: "Cart-Token", Value: created.Token}}
+}
+
+// keep has the workers send at a constant rate.
+func (c *caller) keep(rate float64, r *driver.Recorder) {
+	load := driver.Schedule{Stages: []driver.Stage{{From: rate, To: rate, For: *benchDuration}}}
+	if err := driver.Open(c.tb.Context(), c.workers, load.Arrivals(), math.MaxInt64, r); err != nil {
+		c.tb.Error(err)
+	}
+}
+
+// call reads and adds by turns.
+func (c *caller) call(client *driver.Client, n uint64) driver.Outcome {
+	request := driver.Request{Method: "GET", Path: c.path, Header: c.header}
+	if n%2 == 0 {
+		body := fmt.Sprintf(`{"sku":"TEE-%d"}`, n/2%11) // one line takes only 2,000 adds
+		request = driver.Request{Method: "POST", Path: c.path + addPath, Header: c.header, Body: body}
+	}
+	return floodOutcome(client.Do(request))
+}
+
+func floodOutcome(answer driver.Response, err error) driver.Outcome {
+	switch {
+	case err != nil:
+		return driver.Outcome{Problem: err.Error()}
+	case answer.Status == http.StatusOK, answer.Status == http.StatusCreated:
+		return driver.Outcome{Kind: heeded}
+	case answer.Status == http.StatusTooManyRequests:
+		return driver.Outcome{Kind: tooMany}
+	}
+	return driver.Outcome{Problem: strconv.Itoa(answer.Status)}
+}
+
+// unreadPerNetwork is how much of its answers one network may leave unread, by docs/deployment.md.
+const unreadPerNetwork = 32 << 20

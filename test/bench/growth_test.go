@@ -1,0 +1,168 @@
+//go:build release && linux
+
+package bench
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"cartd/gossip"
+	"cartd/internal/cartload/driver"
+	"cartd/test/internal/harness"
+)
+
+const (
+	growthCarts = 300 // for each node of a region
+	growthRate  = 20  // adds a second, for each node: 24 of them share the processors
+)
+
+// measureGrowth measures what a node needs in a region of 3 and of 24 nodes, with as many carts and adds for each node. The
+// nodes are in this process, on files of their own, with real links.
+func measureGrowth(b *testing.B, z *results) {
+	details := harness.Grid{{"nodes", "memory for carts, KB", "sent for an add: items", "frames", "bytes", "at rest, in a second: frames", "bytes"}}
+	var memory, sent []float64
+	for _, size := range []int{3, 24} {
+		b.Run(fmt.Sprint(size), func(b *testing.B) {
+			g := startGrowth(b, size)
+			idle := g.traffic(func() float64 {
+				<-time.After(*benchDuration)
+				return benchDuration.Seconds() * float64(size)
+			})
+			g.create(size * growthCarts)
+			<-time.After(10 * time.Second) // carts at rest are packed
+			steady(g.resident)
+			memory = append(memory, float64(g.resident())/float64(size))
+			adds := func() float64 { return float64(g.open(addOnce, float64(size*growthRate), *benchDuration).answered) }
+			adds() // until nodes have the connections with each other by which they pass requests on
+			busy := g.traffic(adds)
+			sent = append(sent, busy.bytes)
+			cells := []string{fmt.Sprint(size)}
+			for _, value := range []float64{memory[len(memory)-1] / 1024, busy.items, busy.frames, busy.bytes, idle.frames, idle.bytes} {
+				cells = append(cells, fmt.Sprintf("%.1f", value))
+			}
+			details = append(details, cells)
+		})
+	}
+	flat := func(what string, values []float64) {
+		a := aim{what: what + ", 24 nodes against 3", unit: "×", reach: 1.1}
+		if len(values) == 2 {
+			a.measured = []float64{values[1] / values[0]}
+		}
+		z.aims = append(z.aims, a)
+	}
+	flat("memory for as many carts", memory)
+	flat("traffic for an add", sent)
+	z.details = append(z.details, details)
+}
+
+// growth is a region whose nodes are in this process.
+type growth struct {
+	load
+	key   string
+	nodes []*harness.Member
+}
+
+func startGrowth(b *testing.B, size int) *growth {
+	b.Helper()
+	g := &growth{load: load{tb: b}, key: gossip.GenerateKey().Text()}
+	for range size {
+		g.join()
+	}
+	g.awaitActive()
+	return g
+}
+
+// join starts a node.
+func (g *growth) join() *harness.Member {
+	g.tb.Helper()
+	n := harness.StartMember(g.tb, strings.TrimSpace(g.key), g.nodes, "--data-dir", g.tb.TempDir(), "--drain-time", "0s")
+	g.nodes = append(g.nodes, n)
+	g.targets = append(g.targets, strings.TrimPrefix(n.Process.API, "http://"))
+	return n
+}
+
+// awaitActive returns when all nodes know each other.
+func (g *growth) awaitActive() {
+	g.tb.Helper()
+	for _, n := range g.nodes {
+		n.WantReady()
+		harness.Await(g.tb, "all nodes are active and linked", func() bool { return n.AllActive(len(g.nodes))() && n.Debug().Linked == len(g.nodes)-1 })
+	}
+	g.settle()
+}
+
+// settle returns when nothing is on its way between the nodes, and each keeps the slots that it owns and no other.
+func (g *growth) settle() {
+	g.tb.Helper()
+	for _, n := range g.nodes {
+		harness.Await(g.tb, "the region is at rest", func() bool {
+			s := n.Region().Status().Core
+			z := n.Debug()
+			rest := s.Placement.Sites == len(g.nodes) && s.Placement.Held == 0 && z.Carts.Unsaved == 0 && z.Carts.Indexed
+			for _, l := range s.Links {
+				rest = rest && l.BacklogItems == 0 && l.OwedStates == 0 && !l.NeedsSync
+			}
+			return rest
+		})
+	}
+}
+
+// create creates carts at all nodes by turns. No node but their owners has them.
+func (g *growth) create(carts int) {
+	g.tb.Helper()
+	g.carts = make([]string, carts)
+	g.each(1, carts, func(c *driver.Client, i int) error {
+		id, err := createCart(c)
+		g.carts[i] = id
+		return err
+	})
+	g.settle()
+}
+
+// steady returns when a number has been the same for 3 s, or after 20 s.
+func steady(read func() int64) {
+	last, since, end := read(), time.Now(), time.Now().Add(20*time.Second)
+	for time.Since(since) < 3*time.Second && time.Now().Before(end) {
+		<-time.After(300 * time.Millisecond)
+		if now := read(); now != last {
+			last, since = now, time.Now()
+		}
+	}
+}
+
+// resident returns the bytes that the carts in memory need, as the nodes reckon.
+func (g *growth) resident() (bytes int64) {
+	for _, n := range g.nodes {
+		bytes += n.Debug().Carts.MemoryBytes
+	}
+	return bytes
+}
+
+// traffic is what nodes send to their peers.
+type traffic struct{ items, frames, bytes float64 }
+
+// traffic returns that of all nodes while something is done, for each time that it tells.
+func (g *growth) traffic(do func() (times float64)) traffic {
+	before := g.counters()
+	times := do()
+	after := g.counters()
+	per := func(n uint64) float64 { return float64(n) / times }
+	return traffic{
+		items:  per(after.ItemsSent - before.ItemsSent),
+		frames: per(after.FramesSent - before.FramesSent),
+		bytes:  per(after.BytesSent - before.BytesSent),
+	}
+}
+
+// counters returns those of all nodes, added up.
+func (g *growth) counters() (z gossip.Counters) {
+	for _, n := range g.nodes {
+		c := n.Region().Status().Core.Counters
+		z.ItemsSent += c.ItemsSent
+		z.FramesSent += c.FramesSent
+		z.BytesSent += c.BytesSent
+	}
+	return z
+}

@@ -1,0 +1,214 @@
+//go:build release && linux
+
+package bench
+
+import (
+	crand "crypto/rand"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"net/url"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/HdrHistogram/hdrhistogram-go"
+
+	"cartd/internal/cartload/driver"
+)
+
+// load is what sends requests to nodes.
+type load struct {
+	tb      testing.TB
+	targets []string // host:port
+	carts   []string // ids
+}
+
+func (l *load) dial(i int) *driver.Client {
+	return driver.NewClient(&url.URL{Scheme: "http", Host: l.targets[i%len(l.targets)]}, time.Minute)
+}
+
+var ofJSON = []driver.Field{{Name: "Content-Type", Value: "application/json"}}
+
+// post sends a body in JSON.
+func post(c *driver.Client, path, body string) (driver.Response, error) {
+	return c.Do(driver.Request{Method: "POST", Path: path, Header: ofJSON, Body: body})
+}
+
+func get(c *driver.Client, path string) (driver.Response, error) {
+	return c.Do(driver.Request{Method: "GET", Path: path})
+}
+
+const (
+	cartPath = "/v1/carts/"
+	addPath  = "/line-items"
+)
+
+// skus are those of the lines that every cart has.
+var skus = []string{"SKU-0000", "SKU-0001", "SKU-0002", "SKU-0003", "SKU-0004"}
+
+var adds = func() (z []string) {
+	for _, sku := range skus {
+		z = append(z, fmt.Sprintf(`{"sku":%q,"quantity":1}`, sku))
+	}
+	return z
+}()
+
+// prepare creates so many carts of five lines, and has each node load them.
+func (l *load) prepare(carts int) {
+	l.tb.Helper()
+	l.carts = make([]string, carts)
+	l.each(16, carts, func(c *driver.Client, i int) error {
+		id, err := createCart(c)
+		l.carts[i] = id
+		return err
+	})
+	l.use()
+}
+
+// use has each node read all carts, which then has them unpacked in memory.
+func (l *load) use() {
+	l.tb.Helper()
+	l.each(16, len(l.carts)*len(l.targets), func(c *driver.Client, i int) error {
+		a, err := readCart(c, l.carts[i/len(l.targets)], 0)
+		if err == nil && a.Status != 200 {
+			err = fmt.Errorf("read: %d %s", a.Status, a.Body)
+		}
+		return err
+	})
+}
+
+// newCart is the request for a cart of five lines.
+var newCart = func() string {
+	var lines []string
+	for i, sku := range skus {
+		lines = append(lines, fmt.Sprintf(`{"sku":%q,"quantity":2,"title":"A title of 24 characters","unit_price":{"amount":%d,"currency":"EUR"}}`, sku, 1000+i))
+	}
+	return `{"currency":"EUR","line_items":[` + strings.Join(lines, ",") + `]}`
+}()
+
+// createCart creates a cart of five lines and returns its id.
+func createCart(c *driver.Client) (id string, err error) {
+	a, err := post(c, "/v1/carts", newCart)
+	if err == nil && a.Status != 201 {
+		err = fmt.Errorf("create: %d %s", a.Status, a.Body)
+	}
+	return cartID(a.Body), err
+}
+
+// cartID returns the id in the answer to the creation of a cart.
+func cartID(created []byte) string {
+	_, id, _ := strings.Cut(string(created), `"id":"`) // that of the cart comes before those of its lines
+	id, _, _ = strings.Cut(id, `"`)
+	return id
+}
+
+// each calls f for 0 to n-1, over so many connections with every node by turns: number i with node i, and so on.
+func (l *load) each(connections, n int, f func(c *driver.Client, i int) error) {
+	l.tb.Helper()
+	workers := connections * len(l.targets)
+	var working sync.WaitGroup
+	errs := make([]error, workers)
+	for k := range workers {
+		working.Go(func() {
+			c := l.dial(k)
+			defer c.Close()
+			for i := k; i < n && errs[k] == nil; i += workers {
+				errs[k] = f(c, i)
+			}
+		})
+	}
+	working.Wait()
+	if err := errors.Join(errs...); err != nil {
+		l.tb.Fatal(err)
+	}
+}
+
+// call is a request that is measured, for a line of a cart of five.
+type call func(c *driver.Client, cart string, line int) (driver.Response, error)
+
+func readCart(c *driver.Client, cart string, _ int) (driver.Response, error) {
+	return get(c, cartPath+cart)
+}
+
+func addToCart(c *driver.Client, cart string, line int) (driver.Response, error) {
+	return post(c, cartPath+cart+addPath, adds[line])
+}
+
+// addOnce is addToCart as a shop sends it, with a key under which a retry counts once. What a node passes on without one gets
+// one.
+func addOnce(c *driver.Client, cart string, line int) (driver.Response, error) {
+	key := driver.Field{Name: "Idempotency-Key", Value: crand.Text()}
+	return c.Do(driver.Request{Method: "POST", Path: cartPath + cart + addPath, Header: append([]driver.Field{key}, ofJSON...), Body: adds[line]})
+}
+
+// What acknowledged a write.
+const (
+	byDatabase = iota // and what is a read
+	byPeers
+	acknowledgers
+)
+
+// outcome is what became of requests.
+type outcome struct {
+	took              time.Duration
+	answered, byPeers int64
+	latencies         *hdrhistogram.Histogram // from when a request was due, in microseconds
+	late              *hdrhistogram.Histogram // from when it was due until it was sent
+}
+
+// run has so many connections send requests for random carts, and tells what became of that.
+func (l *load) run(do call, connections int, work func([]driver.Worker, *driver.Recorder) error) *outcome {
+	l.tb.Helper()
+	var workers []driver.Worker
+	for i := range connections {
+		c := l.dial(i)
+		defer c.Close()
+		if _, err := readCart(c, l.carts[0], 0); err != nil { // a connection takes longer than a request
+			l.tb.Fatal(err)
+		}
+		workers = append(workers, func(uint64) driver.Outcome {
+			a, err := do(c, l.carts[rand.IntN(len(l.carts))], rand.IntN(len(adds)))
+			switch {
+			case err != nil:
+				return driver.Outcome{Problem: err.Error()}
+			case a.Status != 200:
+				return driver.Outcome{Problem: fmt.Sprintf("%d %s", a.Status, a.Body)}
+			case strings.HasPrefix(a.Header.Get("Cart-Durability"), "peers="):
+				return driver.Outcome{Kind: byPeers}
+			}
+			return driver.Outcome{Kind: byDatabase}
+		})
+	}
+	r := driver.NewRecorder(acknowledgers)
+	runtime.GC() // not when answers are waited for
+	began := time.Now()
+	if err := work(workers, r); err != nil {
+		l.tb.Fatal(err)
+	}
+	t := r.Take()
+	if t.Failed() > 0 {
+		l.tb.Errorf("%d of %d requests failed: %v", t.Failed(), t.Requests(), t.Problems)
+	}
+	return &outcome{took: time.Since(began), answered: t.Answered, byPeers: t.Kinds[byPeers].TotalCount(), latencies: t.All(), late: t.Lag}
+}
+
+// closed sends requests as fast as answers come, over 32 connections.
+func (l *load) closed(do call, d time.Duration) *outcome {
+	l.tb.Helper()
+	return l.run(do, 32, func(workers []driver.Worker, r *driver.Recorder) error {
+		return driver.Closed(l.tb.Context(), workers, d, r)
+	})
+}
+
+// open sends requests at a constant rate, whatever the answers do: there are as many connections as it takes.
+func (l *load) open(do call, rate float64, d time.Duration) *outcome {
+	l.tb.Helper()
+	return l.run(do, 128, func(workers []driver.Worker, r *driver.Recorder) error {
+		s := driver.Schedule{Stages: []driver.Stage{{From: rate, To: rate, For: d}}}
+		return driver.Open(l.tb.Context(), workers, s.Arrivals(), math.MaxInt64, r)
+	})
+}

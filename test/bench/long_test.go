@@ -1,0 +1,104 @@
+//go:build release && linux
+
+package bench
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"cartd/internal/cartload/driver"
+	"cartd/test/internal/harness"
+)
+
+// BenchmarkLongCarts compares the processor time of adds to carts of 1,000 lines with that of the same adds to carts of five, at
+// a node on SQLite, as make bench-long prints it. Each round has carts of its own, since adds make them heavier.
+func BenchmarkLongCarts(b *testing.B) {
+	if *benchRounds == 0 {
+		b.Skip("takes minutes: make bench-long")
+	}
+	const carts = 100 // of each length
+	ways := []wayToAdd{
+		{name: "minimal", what: "minimal answers", reach: 1.5, minimal: true},
+		{name: "keyed", what: "minimal answers and an Idempotency-Key", reach: 1.5, minimal: true, keyed: true},
+		{name: "whole", what: "whole answers"},
+		{name: "gzip", what: "whole answers in gzip", gzip: true},
+	}
+	dir, all := b.TempDir(), len(ways)*carts*(*benchRounds)
+	short, long := copies(b, dir, 5, all), copies(b, dir, 1000, all)
+	var z results
+	for _, way := range ways {
+		b.Run(way.name, func(b *testing.B) {
+			p := harness.Start(b, dir)
+			defer p.Terminate()
+			a := aim{what: "add to 1,000 lines against one to five, " + way.what + ": processor time", unit: "×", reach: way.reach}
+			var least []float64
+			for range *benchRounds {
+				µs := way.measure(b, p, short[:carts], 5)
+				least, a.measured = append(least, µs), append(a.measured, way.measure(b, p, long[:carts], 1000)/µs)
+				short, long = short[carts:], long[carts:]
+			}
+			a.least = fmt.Sprintf("%.0f µs with five", harness.SpreadOf(least).Middle)
+			z.aims = append(z.aims, a)
+		})
+	}
+	z.print()
+}
+
+// wayToAdd is what clients send with their adds, beside the context of their last answer.
+type wayToAdd struct {
+	name, what           string
+	reach                float64
+	minimal, keyed, gzip bool
+}
+
+// measure returns the processor time of an add, in µs. Each cart has one client, who adds to five lines that are spread over it,
+// as often in a long cart as in a short one.
+func (w wayToAdd) measure(b *testing.B, p *harness.Process, carts []string, lines int) float64 {
+	const connections = 25 // a divisor of the carts, so each stays with one
+	l := &load{tb: b, targets: targetsOf(p)}
+	contexts := make([]string, len(carts))
+	l.each(connections, len(carts), func(c *driver.Client, i int) error {
+		a, err := readCart(c, carts[i], 0)
+		contexts[i] = strings.Clone(a.Header.Get("Cart-Context"))
+		return err
+	})
+	n := int(*benchDuration / (100 * time.Microsecond))
+	if !w.minimal {
+		n /= 5
+	}
+	before := cpuOf(b, p.Cmd.Process.Pid)
+	l.each(connections, n, func(c *driver.Client, i int) (err error) {
+		cart, line := i%len(carts), (2*(i/len(carts)%5)+1)*lines/10
+		contexts[cart], err = w.add(c, carts[cart], contexts[cart], line)
+		return err
+	})
+	return (cpuOf(b, p.Cmd.Process.Pid) - before) * 1e6 / float64(n)
+}
+
+// add adds a unit to a line, and returns the next context.
+func (w wayToAdd) add(c *driver.Client, cart, seen string, line int) (string, error) {
+	header := append([]driver.Field{{Name: "Cart-Context", Value: seen}}, ofJSON...)
+	if w.minimal {
+		header = append(header, driver.Field{Name: "Prefer", Value: "return=minimal"})
+	}
+	if w.keyed {
+		header = append(header, driver.Field{Name: "Idempotency-Key", Value: rand.Text()})
+	}
+	if w.gzip {
+		header = append(header, driver.Field{Name: "Accept-Encoding", Value: "gzip"})
+	}
+	a, err := c.Do(driver.Request{Method: "POST", Path: cartPath + cart + addPath, Header: header, Body: fmt.Sprintf(`{"sku":"SKU-%04d"}`, line)})
+	switch {
+	case err != nil:
+		return "", err
+	case a.Status != 200:
+		return "", fmt.Errorf("add: %d %s", a.Status, a.Body)
+	case w.minimal && a.Header.Get("Preference-Applied") == "":
+		return "", errors.New("the answer is not minimal")
+	}
+	return strings.Clone(a.Header.Get("Cart-Context")), nil
+}

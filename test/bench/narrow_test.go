@@ -1,0 +1,182 @@
+//go:build release && linux
+
+package bench
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"cartd/cart"
+	"cartd/gossip"
+	"cartd/internal/demo/network"
+	"cartd/internal/node"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+const narrowRate = 250_000 // bytes a second
+
+// BenchmarkNarrowWay has a third region join two with 10,000 carts, 10 of them of 1 MB. All its links share one way of
+// 2 Mbit/s, with a round trip of 100 ms.
+func BenchmarkNarrowWay(b *testing.B) {
+	if *benchRounds == 0 {
+		b.Skip("takes minutes: make bench-narrow")
+	}
+	w := &narrowWorld{b: b, network: network.New(1), key: strings.TrimSpace(gossip.GenerateKey().Text())}
+	b.Cleanup(w.network.Close)
+	eu, us := w.region("eu"), w.region("us")
+	for _, m := range slices.Concat(eu, us) {
+		m.WantReady()
+	}
+	for n := range 10_000 {
+		stockCart(eu[0], n < 10)
+	}
+	harness.Await(b, "us has all carts", func() bool { return *eu[0].Service().Digests() == *us[0].Service().Digests() })
+	ids, bytes := cartsOf(eu[0]), 0
+	for id := range ids {
+		state, err := eu[0].Service().Durable(b.Context(), id)
+		if err != nil {
+			b.Fatal(err)
+		}
+		bytes += len(state)
+	}
+	need := time.Duration(bytes) * time.Second / narrowRate
+
+	w.narrow()
+	ap := w.region("ap")
+	began := time.Now()
+	for _, m := range ap {
+		m.WantReady()
+	}
+	var crossings []time.Duration
+	for n := 0; slices.ContainsFunc(ap, func(m *harness.Member) bool { return len(m.Region().Core().Filling()) > 0 }); n++ {
+		if time.Since(began) > 4*need {
+			b.Fatalf("%d carts after %v\n%s", len(cartsOf(ap[0])), time.Since(began), ap[0].Logs)
+		}
+		crossings = append(crossings, crossingTime(eu[n%2], ap[0]), crossingTime(us[n%2], ap[1]), crossingTime(ap[n%2], eu[0]))
+	}
+	took, has := time.Since(began), cartsOf(ap[0])
+	for id := range ids {
+		if !has[id] {
+			b.Fatalf("ap is filled, and lacks %x", id)
+		}
+	}
+	slices.Sort(crossings)
+	b.Logf("%d carts of %d bytes need %v and took %v; %d new ones crossed meanwhile; links that were lost: %d", len(ids), bytes,
+		need.Round(time.Second), took.Round(time.Second), len(crossings), strings.Count(ap[0].Logs.String()+ap[1].Logs.String(), "link down"))
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(took.Seconds()/need.Seconds(), "took/needed")
+	b.ReportMetric(float64(crossings[len(crossings)/2].Milliseconds()), "ms-median-crossing")
+	b.ReportMetric(float64(slices.Max(crossings).Milliseconds()), "ms-slowest-crossing")
+}
+
+// narrowWorld is regions of two nodes and a PostgreSQL each.
+type narrowWorld struct {
+	b       *testing.B
+	network *network.Network
+	key     string
+	regions byte
+}
+
+// region starts one.
+func (w *narrowWorld) region(name string) (nodes []*harness.Member) {
+	w.regions++
+	url := pgtest.Start(w.b).URL
+	for i := range byte(2) {
+		addr := netip.AddrFrom4([4]byte{127, 1, w.regions, i + 1})
+		args := strings.Fields(fmt.Sprintf("--dev --listen 127.0.0.1:0 --admin-listen 127.0.0.1:0 --drain-time 0 "+
+			"--gossip-listen %[1]s:7946 --link-listen %[1]s:7947 --wan-listen %[1]s:7948", addr))
+		if i > 0 {
+			args = append(args, "--join", addr.Prev().String()+":7946")
+		}
+		if w.regions > 1 {
+			args = append(args, "--join-wan", "127.1.1.1:7948")
+		}
+		c := harness.ServeConfig(w.b, append(args, "--region", name, "--cluster-key", w.key, "--database-url", url)...)
+		host := w.network.Host(fmt.Sprint(name, i), addr)
+		w.b.Cleanup(host.Kill)
+		c.Hooks.Network = openHost{host}
+		m := &harness.Member{Logs: new(harness.LogBuffer), Key: w.key}
+		n, err := node.Start(w.b.Context(), c, slog.New(slog.NewJSONHandler(m.Logs, nil)))
+		if err != nil {
+			w.b.Fatal(err)
+		}
+		m.Node, m.Process = n, harness.Process{T: w.b, API: "http://" + n.Addr().String(), Admin: "http://" + n.AdminAddr().String()}
+		w.b.Cleanup(m.Halt)
+		nodes = append(nodes, m)
+	}
+	return nodes
+}
+
+// openHost is a host whose ports for clients are those of the loopback.
+type openHost struct{ *network.Host }
+
+func (h openHost) Listen(ctx context.Context, addr string) (net.Listener, error) {
+	if addr == "127.0.0.1:0" {
+		return gossip.Internet{}.Listen(ctx, addr)
+	}
+	return h.Host.Listen(ctx, addr)
+}
+
+// narrow lays the way to ap and back.
+func (w *narrowWorld) narrow() {
+	there, back := &network.Bottleneck{Rate: narrowRate}, &network.Bottleneck{Rate: narrowRate}
+	for _, old := range []string{"eu0", "eu1", "us0", "us1"} {
+		for _, joiner := range []string{"ap0", "ap1"} {
+			w.network.Change(old, joiner, func(l *network.Link) { l.Delay, l.Through = 50*time.Millisecond, there })
+			w.network.Change(joiner, old, func(l *network.Link) { l.Delay, l.Through = 50*time.Millisecond, back })
+		}
+	}
+}
+
+// stockCart makes a cart of one line, or of 1 MB.
+func stockCart(m *harness.Member, large bool) {
+	path := m.Create(1)
+	for batch := 0; large && batch < 20; batch++ {
+		adds := make([]string, 20)
+		for i := range adds {
+			adds[i] = fmt.Sprintf(`{"type":"add","sku":"SKU-%d-%d","title":"%s","image_url":"https://shop.example/%s"}`,
+				batch, i, strings.Repeat("t", 450), strings.Repeat("i", 2000))
+		}
+		if a := m.Must("POST", path+"/operations", `{"operations":[`+strings.Join(adds, ",")+`]}`); a.Status != http.StatusOK {
+			m.Process.T.Fatalf("add: %d %s", a.Status, a.Body)
+		}
+	}
+}
+
+// cartsOf returns the ids of the carts that a node has.
+func cartsOf(m *harness.Member) map[[16]byte]bool {
+	ids := map[[16]byte]bool{}
+	for slot := range gossip.Slots {
+		m.Service().EachVersion([16]byte{byte(slot >> 4), byte(slot << 4)}, func(id [16]byte, _ uint64) bool {
+			ids[id] = true
+			return true
+		})
+	}
+	return ids
+}
+
+// crossingTime makes a cart at a node, and returns when another one had it, without asking for it.
+func crossingTime(from, to *harness.Member) time.Duration {
+	id, err := cart.ParseID(strings.TrimPrefix(from.Create(1), "/v1/carts/"))
+	if err != nil {
+		from.Process.T.Fatal(err)
+	}
+	began := time.Now()
+	harness.Await(from.Process.T, "a new cart has crossed", func() (has bool) {
+		to.Service().EachVersion(id, func(first [16]byte, _ uint64) bool {
+			has = first == id
+			return false
+		})
+		return has
+	})
+	return time.Since(began)
+}

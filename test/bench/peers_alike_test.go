@@ -1,0 +1,111 @@
+//go:build release && linux
+
+package bench
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"cartd/api"
+	"cartd/internal/cartload/driver"
+	"cartd/internal/testutil"
+	"cartd/test/internal/harness"
+)
+
+func needPeers(t *testing.T) {
+	testutil.Tool(t, "redis-server")
+}
+
+// gist returns the status of an answer and what all services show of a cart, but its id.
+func gist(t *testing.T, a harness.Response) string {
+	t.Helper()
+	if a.Status >= http.StatusBadRequest {
+		return fmt.Sprint(a.Status)
+	}
+	c := a.Cart
+	shown := []any{a.Status, a.Header.Get("Content-Type"), c.Currency, c.TotalQuantity, c.Subtotal}
+	slices.SortFunc(c.LineItems, func(a, b api.LineItem) int { return strings.Compare(a.SKU, b.SKU) })
+	for _, l := range c.LineItems {
+		shown = append(shown, l.SKU, l.Quantity, l.Title, l.UnitPrice)
+	}
+	text, err := json.Marshal(shown)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// shopAt sends the requests of the benchmarks, and others that a service could be faster for getting wrong. It returns the gist of
+// each answer.
+func shopAt(t *testing.T, p *harness.Process, unknown string) (answers []string) {
+	ask := func(method, path, body string) string {
+		a := p.Must(method, path, body)
+		answers = append(answers, fmt.Sprintf("%s %s: %s", method, body, gist(t, a)))
+		return a.Cart.ID
+	}
+	id, empty := ask("POST", "/v1/carts", newCart), ask("POST", "/v1/carts", `{"currency":"USD"}`)
+	for _, add := range slices.Concat(adds, []string{
+		`{"sku":"NEW"}`,
+		`{"sku":"NEW","quantity":3,"title":"\"New\"","unit_price":{"amount":7,"currency":"EUR"}}`,
+		`{"sku":"NEW","quantity":-1}`,
+		`{"sku":`,
+	}) {
+		ask("POST", cartPath+id+addPath, add)
+	}
+	l := &load{tb: t, targets: targetsOf(p)}
+	l.each(16, 200, func(c *driver.Client, i int) error {
+		_, err := addToCart(c, id, i%len(adds))
+		return err
+	})
+	ask("GET", cartPath+id, "")
+	ask("GET", cartPath+empty, "")
+	ask("POST", unknown+addPath, adds[0])
+	ask("GET", unknown, "")
+	return answers
+}
+
+func TestPeersAnswerAlike(t *testing.T) {
+	needPeers(t)
+	unknown := harness.Start(t, t.TempDir()).Create(1) // a cart of another shop
+	want := shopAt(t, harness.Start(t, t.TempDir()), unknown)
+	for _, s := range []setup{onRedis, onRedisReplica, onPostgres} {
+		for i, got := range shopAt(t, s.start(t).nodes[0], unknown) {
+			if got != want[i] {
+				t.Errorf("%s:\n%s\ncartd:\n%s", s.name, got, want[i])
+			}
+		}
+	}
+}
+
+func TestPeersHandlersShowTheSameCart(t *testing.T) {
+	needPeers(t)
+	node := harness.Start(t, t.TempDir())
+	path := cartPath + node.Must("POST", "/v1/carts", newCart).Cart.ID
+	want := gist(t, node.Must("GET", path, ""))
+	for _, p := range append(startLinkedHandlers(t).nodes, startHandler(t)) {
+		for _, a := range []harness.Response{p.Must("GET", path, ""), p.Must("POST", path+addPath, adds[0])} {
+			if got := gist(t, a); got != want {
+				t.Errorf("handler:\n%s\ncartd:\n%s", got, want)
+			}
+		}
+		if a := p.Must("POST", path+addPath, `{"sku":`); a.Status != http.StatusBadRequest {
+			t.Errorf("an add that does not parse: %d", a.Status)
+		}
+	}
+}
+
+func TestPeersWaitForTheReplica(t *testing.T) {
+	needPeers(t)
+	s := onRedisReplica.start(t)
+	path := s.nodes[0].Create(1)
+	s.stores[1].Kill(t)
+	c := (&load{tb: t, targets: targetsOf(s.nodes...)}).dial(0)
+	defer c.Close()
+	if a, err := post(c, path+addPath, adds[0]); err != nil || !strings.Contains(string(a.Body), "0 of 1 replicas") {
+		t.Errorf("an add without the replica: %d %s, %v", a.Status, a.Body, err)
+	}
+}

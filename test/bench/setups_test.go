@@ -1,0 +1,153 @@
+//go:build release && linux
+
+package bench
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+// setup is something that the benchmarks send requests to.
+type setup struct {
+	name     string
+	survives string // what an acknowledged add does
+	start    func(testing.TB) system
+}
+
+var (
+	bareHandler    = setup{"handler", "nothing", func(tb testing.TB) system { return serving(startHandler(tb)) }}
+	dressedHandler = setup{"handler with cartd's headers, length and timeouts", "nothing", func(tb testing.TB) system { return serving(startPeer(tb, "dressed")) }}
+	threeHandlers  = setup{"three handlers", "nothing", startThreeHandlers}
+	linkedHandlers = setup{"three handlers with links", "nothing", startLinkedHandlers}
+	onRedis        = setup{"Redis, `appendfsync always`", survivesCrash, func(tb testing.TB) system { return startOnRedis(tb, 0) }}
+	onRedisReplica = setup{"the same with a replica, `WAIT 1`", survivesCrash + "; a lost machine, after a failover", func(tb testing.TB) system { return startOnRedis(tb, 1) }}
+	onPostgres     = setup{"PostgreSQL, a row a line", survivesCrash, startOnPostgres}
+	cartdAlone     = setup{"cartd, one node on SQLite", survivesCrash, func(tb testing.TB) system { return serving(harness.Start(tb, tb.TempDir())) }}
+	cartdRegion    = setup{"cartd, three nodes on PostgreSQL", "a lost machine, without a failover; a power cut of all only once it is saved, within 5 s", startThreeNodes}
+)
+
+const survivesCrash = "a crash or a power cut"
+
+// system is the processes of a setup.
+type system struct {
+	nodes  []*harness.Process // they answer requests
+	stores []storeServer
+}
+
+// storeServer is a PostgreSQL or a Redis.
+type storeServer interface {
+	Pid() int
+	Kill(testing.TB)
+}
+
+func serving(nodes ...*harness.Process) system { return system{nodes: nodes} }
+
+func (s system) kill(tb testing.TB) {
+	for _, n := range s.nodes {
+		n.Kill()
+	}
+	for _, store := range s.stores {
+		store.Kill(tb)
+	}
+}
+
+func startThreeNodes(tb testing.TB) system {
+	server := pgtest.Start(tb)
+	s := system{stores: []storeServer{server}}
+	for _, n := range harness.NewCluster(tb, 3, server.URL).Nodes {
+		s.nodes = append(s.nodes, n.Process)
+	}
+	return s
+}
+
+var buildPeers = sync.OnceValues(func() (string, error) {
+	path := filepath.Join(harness.Dir(), "peers")
+	if out, err := exec.Command("go", "build", "-C", "baselines", "-o", path).CombinedOutput(); err != nil {
+		return "", fmt.Errorf("go build: %w\n%s", err, out)
+	}
+	return path, nil
+})
+
+// startPeer starts one of the services in test/bench/baselines.
+func startPeer(tb testing.TB, args ...string) *harness.Process {
+	tb.Helper()
+	path, err := buildPeers()
+	if err != nil {
+		tb.Fatal(err)
+	}
+	p := harness.LaunchCommand(tb, exec.Command(path, args...))
+	if p.API == "" {
+		tb.Fatalf("peers %v did not start:\n%s", args, p.Output())
+	}
+	return p
+}
+
+// startHandler starts the baseline: a process that parses requests and sends a prepared answer.
+func startHandler(tb testing.TB) *harness.Process { return startPeer(tb, "handler") }
+
+func startThreeHandlers(tb testing.TB) system {
+	return serving(startHandler(tb), startHandler(tb), startHandler(tb))
+}
+
+func startLinkedHandlers(tb testing.TB) system {
+	a, b, c := harness.FreeAddress(tb), harness.FreeAddress(tb), harness.FreeAddress(tb)
+	return serving(startPeer(tb, "linked", a), startPeer(tb, "linked", b, a), startPeer(tb, "linked", c, a, b))
+}
+
+func startOnPostgres(tb testing.TB) system {
+	// All rows are in memory, which the planner is told. More connections share more commits, and switch more often.
+	server := pgtest.Start(tb, "random_page_cost=1.1", "plan_cache_mode=force_generic_plan")
+	return system{[]*harness.Process{startPeer(tb, "postgres", server.URL+"&pool_max_conns=8")}, []storeServer{server}}
+}
+
+func startOnRedis(tb testing.TB, replicas int) system {
+	port := portOf(tb, harness.FreeAddress(tb))
+	primary := startRedis(tb, "--port", port, "--repl-diskless-sync-delay", "0")
+	s := system{stores: []storeServer{primary}}
+	for range replicas {
+		s.stores = append(s.stores, startRedis(tb, "--port", "0", "--replicaof", "127.0.0.1", port))
+	}
+	harness.Await(tb, "the replicas follow", func() bool { return strings.Count(primary.info(), "state=online") == replicas })
+	s.nodes = []*harness.Process{startPeer(tb, "redis", primary.socket, strconv.Itoa(replicas))}
+	return s
+}
+
+type redisServer struct {
+	cmd    *exec.Cmd
+	socket string
+}
+
+// startRedis starts a Redis that syncs each write before it answers, and takes no snapshots beside that.
+func startRedis(tb testing.TB, args ...string) redisServer {
+	tb.Helper()
+	dir := tb.TempDir()
+	r := redisServer{socket: filepath.Join(dir, "socket")}
+	r.cmd = exec.Command("redis-server", append(args,
+		"--bind", "127.0.0.1", "--unixsocket", r.socket, "--dir", dir, "--appendonly", "yes", "--appendfsync", "always", "--save", "")...)
+	if err := r.cmd.Start(); err != nil {
+		tb.Fatalf("%v: install the package redis-server", err)
+	}
+	tb.Cleanup(func() { r.Kill(tb) })
+	harness.Await(tb, "Redis answers", func() bool { return strings.Contains(r.info(), "\nloading:0") })
+	return r
+}
+
+func (r redisServer) info() string {
+	out, _ := exec.Command("redis-cli", "-s", r.socket, "info").Output() // empty until it listens
+	return string(out)
+}
+
+func (r redisServer) Pid() int { return r.cmd.Process.Pid }
+
+func (r redisServer) Kill(testing.TB) {
+	r.cmd.Process.Kill()
+	r.cmd.Wait()
+}

@@ -1,0 +1,173 @@
+//go:build release && linux
+
+package bench
+
+import (
+	"bytes"
+	"database/sql"
+	"flag"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"cartd/cart"
+	"cartd/crdt"
+	"cartd/internal/cartload/driver"
+	"cartd/test/internal/harness"
+)
+
+var benchResting = flag.Int("bench.carts", 1_000_000, "carts at the larger node of BenchmarkSize")
+
+// BenchmarkSize compares a node on SQLite that has many carts at rest with one that has few, as make bench-size prints it.
+func BenchmarkSize(b *testing.B) {
+	if *benchRounds == 0 {
+		b.Skip("takes minutes: make bench-size")
+	}
+	b.Setenv("GODEBUG", os.Getenv("GODEBUG")+",gctrace=1")
+	few, many := startFilled(b, benchCarts), startFilled(b, *benchResting)
+	many.settle()
+	var z results
+	byTurns := func(what string, most float64, milliseconds func(*filled) float64) {
+		var ofFew, ofMany, ratios []float64
+		for range *benchRounds {
+			x, y := milliseconds(few), milliseconds(many)
+			ofFew, ofMany, ratios = append(ofFew, x), append(ofMany, y), append(ratios, y/x)
+		}
+		z.aims = append(z.aims,
+			aim{what: fmt.Sprintf("%s, %d carts", what, benchCarts), unit: " ms", measured: ofFew},
+			aim{what: fmt.Sprintf("%s, %d carts", what, *benchResting), unit: " ms", measured: ofMany},
+			aim{what: what + ", many against few", unit: "×", reach: most, measured: ratios})
+	}
+	p99 := func(do call) func(*filled) float64 {
+		return func(n *filled) float64 { return msAt(n.shoppers.open(do, benchRate, *benchDuration).latencies, 99) }
+	}
+	byTurns("a garbage collection", 1, (*filled).collect)
+	byTurns("p99 of a read at 1,000/s", 1.3, p99(readCart))
+	byTurns("p99 of an add at 1,000/s", 1.3, p99(addToCart))
+	if resident := many.Status().Carts.Resident; resident != int64(*benchResting) {
+		b.Errorf("%d carts are resident", resident)
+	}
+	more := float64(many.Memory("VmRSS") - few.Memory("VmRSS"))
+	z.aims = append(z.aims,
+		aim{what: "memory of the process after that", unit: " MiB", reach: 6 << 10, measured: []float64{float64(many.Memory("VmRSS") >> 20)}},
+		aim{what: "its peak", unit: " MiB", measured: []float64{float64(many.Memory("VmHWM") >> 20)}},
+		aim{what: "memory for each cart more", unit: " B", measured: []float64{more / float64(*benchResting-benchCarts)}},
+		aim{what: "from the start until the node is ready", unit: " s", reach: 2, measured: []float64{many.ready.Seconds()}})
+	z.print()
+}
+
+// filled is a node that has all of its carts in memory.
+type filled struct {
+	*harness.Process
+
+	shoppers *load
+	ready    time.Duration // after its start
+}
+
+func startFilled(b *testing.B, carts int) *filled {
+	dir := b.TempDir()
+	ids := copies(b, dir, 5, carts)
+	began := time.Now()
+	n := &filled{Process: harness.Start(b, dir, "--memory", "1TiB")}
+	harness.Await(b, "the node is ready", func() bool { return n.ReadyStatus() == http.StatusOK })
+	n.ready = time.Since(began)
+	n.shoppers = &load{tb: b, targets: targetsOf(n.Process)}
+	n.shoppers.each(16, carts, func(c *driver.Client, i int) error {
+		_, err := readCart(c, ids[i], 0)
+		return err
+	})
+	// All ids would keep the benchmark's own collector busy. Of so many, hardly any is asked for twice.
+	for i := 0; i < carts; i += max(1, carts/500_000) {
+		n.shoppers.carts = append(n.shoppers.carts, strings.Clone(ids[i]))
+	}
+	return n
+}
+
+// settle waits until the carts rest.
+func (n *filled) settle() {
+	<-time.After(20 * time.Second)
+	steady(func() int64 { return n.Status().Carts.MemoryBytes })
+}
+
+var forcedCollection = regexp.MustCompile(`(?m)^gc \d+ .*%: (\S+) ms clock.*\(forced\)$`)
+
+// collect has the node collect its garbage, and returns how many milliseconds that took by the runtime's trace.
+func (n *filled) collect() (milliseconds float64) {
+	logged := len(n.Output())
+	n.Page("/debug/pprof/heap?gc=1")
+	var line []string
+	harness.Await(n.T, "the collection is traced", func() bool {
+		line = forcedCollection.FindStringSubmatch(n.Output()[logged:])
+		return line != nil
+	})
+	for phase := range strings.SplitSeq(line[1], "+") {
+		took, err := strconv.ParseFloat(phase, 64)
+		if err != nil {
+			n.T.Fatal(err)
+		}
+		milliseconds += took
+	}
+	return milliseconds
+}
+
+// copies puts n carts of so many lines into a store, and returns their ids. The first is made by a node, each line with a title of
+// 24 bytes, a price and an operation id.
+func copies(b *testing.B, dir string, lines, n int) (ids []string) {
+	b.Helper()
+	p := harness.Start(b, dir)
+	path := p.Must("POST", "/v1/carts", `{"currency":"EUR"}`).Cart.ID
+	for i := range lines {
+		a := p.Must("POST", cartPath+path+addPath, fmt.Sprintf(`{"sku":"SKU-%04d","quantity":2,"title":"A title of 24 characters","unit_price":{"amount":%d,"currency":"EUR"}}`, i, 1000+i),
+			"Idempotency-Key", fmt.Sprint("add-", i))
+		if a.Status != http.StatusOK {
+			b.Fatalf("%d %s", a.Status, a.Body)
+		}
+	}
+	p.Terminate()
+
+	original, err := cart.ParseID(path)
+	harness.NoError(b, err)
+	all := make([]cart.ID, n)
+	for i := range all {
+		all[i] = cart.NewID()
+	}
+	slices.SortFunc(all, func(a, b cart.ID) int { return bytes.Compare(a[:], b[:]) })
+	copyRow(b, dir, original, all)
+	for _, id := range all {
+		ids = append(ids, id.String())
+	}
+	return ids
+}
+
+// copyRow stores a cart under other ids as well. It goes past the store, whose journal and syncs would take several times as long.
+func copyRow(b *testing.B, dir string, original cart.ID, ids []cart.ID) {
+	db, err := sql.Open("sqlite", "file:"+filepath.Join(dir, "cartd.db")+"?_pragma=journal_mode(off)")
+	harness.NoError(b, err)
+	defer db.Close()
+	var encoded []byte
+	harness.NoError(b, db.QueryRow("SELECT state FROM carts WHERE id = ?", original[:]).Scan(&encoded))
+	state, err := crdt.DecodeState(encoded)
+	harness.NoError(b, err)
+	tx, err := db.Begin()
+	harness.NoError(b, err)
+	const alike = "revision, state, expires_at, expires_hour, kind, updated_at"
+	_, err = tx.Exec("CREATE TEMP TABLE original AS SELECT "+alike+" FROM carts WHERE id = ?", original[:])
+	harness.NoError(b, err)
+	insert, err := tx.Prepare("INSERT INTO carts (id, checksum, labelled, version, " + alike + ") SELECT ?1, ?2, ?2, ?3, " + alike + " FROM original")
+	harness.NoError(b, err)
+	defer insert.Close()
+	for _, id := range ids {
+		_, err := insert.Exec(id[:], int64(xxhash.Sum64(slices.Concat(id[:], encoded))), int64(cart.VersionHash(id, state)))
+		harness.NoError(b, err)
+	}
+	harness.NoError(b, tx.Commit())
+}

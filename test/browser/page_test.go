@@ -1,0 +1,143 @@
+//go:build e2e
+
+package browser
+
+import (
+	"bytes"
+	"context"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"cartd/internal/testutil"
+	"cartd/test/internal/harness"
+)
+
+func TestPage(t *testing.T) {
+	cartd, _ := harness.Build(t)
+	chromium := findChromium(t)
+	readSources(t)
+	sold := filepath.Join(t.TempDir(), "catalogue.csv")
+	if err := os.WriteFile(sold, []byte("sku,title,price,currency,image_url\nTEAPOT,Teapot,3900,EUR,\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	serve := []string{"serve", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--data-dir"}
+	for _, server := range []struct {
+		name string // of the file with its tests
+		args []string
+	}{
+		{"serve", slices.Concat(serve, []string{t.TempDir(), "--catalog", sold})},
+		{"dev", slices.Concat(serve, []string{t.TempDir(), "--dev"})},
+		{"demo", []string{"demo", "--port", "0", "--seed", "7"}},
+		{"shop", []string{"demo", "--port", "0", "--seed", "7", "--no-load"}},
+	} {
+		t.Run(server.name, func(t *testing.T) {
+			url := start(t, cartd, server.args...)
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+			defer cancel()
+			tests := exec.CommandContext(ctx, "node", "--test", "--test-reporter=spec", server.name+".test.js")
+			tests.Env = append(os.Environ(), "CARTD_URL="+url, "CHROMIUM="+chromium)
+			tests.WaitDelay = time.Second
+			out, err := tests.CombinedOutput()
+			t.Logf("%s", out)
+			if err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+// readSources looks at every file that the tests depend on: `go test` then knows that a result is outdated, though it
+// sees neither what node reads nor what is in the binary.
+func readSources(t *testing.T) {
+	t.Helper()
+	root := os.DirFS(testutil.Path())
+	err := fs.WalkDir(root, ".", func(path string, entry fs.DirEntry, err error) error {
+		if entry != nil && entry.IsDir() && (entry.Name() == "node_modules" || len(entry.Name()) > 1 && entry.Name()[0] == '.') {
+			return fs.SkipDir
+		}
+		switch filepath.Ext(path) {
+		case ".go", ".js", ".css", ".html", ".sql", ".yaml":
+			_, err = fs.Stat(root, path)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// output collects what a process prints, and looks for the first address in it.
+type output struct {
+	mu      sync.Mutex
+	text    bytes.Buffer
+	address chan string
+}
+
+var printed = regexp.MustCompile(`(?:"listen":"|http://)(127\.0\.0\.1:\d+)\b`)
+
+func (o *output) Write(p []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.text.Write(p)
+	if found := printed.FindSubmatch(o.text.Bytes()); found != nil && o.address != nil {
+		o.address <- string(found[1])
+		o.address = nil
+	}
+	return len(p), nil
+}
+
+func (o *output) String() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.text.String()
+}
+
+// start runs cartd until the end of the test, and returns the URL that it serves.
+func start(t *testing.T, cartd string, args ...string) string {
+	t.Helper()
+	address := make(chan string, 1)
+	out := &output{address: address}
+	cmd := exec.Command(cartd, args...)
+	cmd.Stdout, cmd.Stderr = out, out
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	var failure error
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		failure = cmd.Wait()
+	}()
+	select {
+	case at := <-address:
+		t.Cleanup(func() {
+			_ = cmd.Process.Signal(syscall.SIGTERM) // an error means that it has ended
+			select {
+			case <-ended:
+				if failure != nil {
+					t.Errorf("cartd %s: %v\n%s", args[0], failure, out)
+				}
+			case <-time.After(time.Minute):
+				t.Errorf("cartd %s does not end:\n%s", args[0], out)
+				_ = cmd.Process.Kill()
+				<-ended
+			}
+		})
+		return "http://" + at
+	case <-ended:
+		t.Fatalf("cartd %s: %v\n%s", args[0], failure, out)
+	case <-time.After(time.Minute):
+		_ = cmd.Process.Kill()
+		<-ended
+		t.Fatalf("cartd %s does not serve:\n%s", args[0], out)
+	}
+	return ""
+}

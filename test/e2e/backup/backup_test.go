@@ -1,0 +1,255 @@
+//go:build e2e
+
+package backup
+
+import (
+	"bytes"
+	"database/sql"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"cartd/cart"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+// mustBackUp backs up a data directory to a new file.
+func mustBackUp(t *testing.T, dir string) (file string) {
+	t.Helper()
+	file = filepath.Join(t.TempDir(), "cartd.backup")
+	if code, stdout, stderr := harness.Cartd(t, "backup", "--data-dir", dir, file); code != 0 || !strings.HasPrefix(stdout, file+": ") {
+		t.Fatalf("backup: exit code %d, %s%s", code, stdout, stderr)
+	}
+	return file
+}
+
+const addTee = `{"sku":"TEE-RED","quantity":1}`
+
+// A backup that is made while carts are written has all that was acknowledged before, and what is restored of
+// the last one is what the node shows, byte for byte.
+func TestBackupUnderLoad(t *testing.T) {
+	harness.Build(t)
+	t.Parallel()
+	dir := t.TempDir()
+	p := harness.Start(t, dir)
+	const clients = 4
+	var paths []string
+	for range 5 * clients {
+		paths = append(paths, p.Create(1))
+	}
+	for range 3 {
+		var wg sync.WaitGroup
+		stop := make(chan struct{})
+		for i := range clients {
+			wg.Go(func() {
+				for n := 0; ; n++ {
+					select {
+					case <-stop:
+						return
+					default:
+					}
+					if a, err := p.Call("POST", paths[(i+n*clients)%len(paths)]+"/line-items", addTee); err != nil || a.Status >= 300 {
+						t.Errorf("%d %s %v", a.Status, a.Body, err)
+						return
+					}
+				}
+			})
+		}
+		before := make([]int64, len(paths))
+		for i, path := range paths {
+			before[i] = p.MustDo("GET", path, "").Cart.TotalQuantity
+		}
+		file := mustBackUp(t, dir)
+		close(stop)
+		wg.Wait()
+		into := t.TempDir()
+		harness.MustRestore(t, harness.RestoreCounts{Changed: len(paths)}, "--data-dir", into, file)
+		restored := harness.Start(t, into)
+		for i, path := range paths {
+			got, now := restored.MustDo("GET", path, "").Cart.TotalQuantity, p.MustDo("GET", path, "").Cart.TotalQuantity
+			if got < before[i] || got > now {
+				t.Errorf("%d units are restored; %d were there when the backup began, and %d later", got, before[i], now)
+			}
+		}
+		restored.Kill()
+	}
+	want := p.Shown(paths)
+	file := mustBackUp(t, dir)
+	if code := p.Terminate(); code != 0 {
+		t.Errorf("exit code %d:\n%s", code, p.Output())
+	}
+	into := t.TempDir()
+	harness.MustRestore(t, harness.RestoreCounts{Changed: len(paths)}, "--data-dir", into, file)
+	harness.Start(t, into).WantShown(want)
+	harness.MustRestore(t, harness.RestoreCounts{Unchanged: len(paths)}, "--data-dir", dir, mustBackUp(t, dir)) // of a node that is stopped
+}
+
+// What an older backup has is joined with what the store has: nothing newer is lost, what was removed stays
+// removed, and what was erased stays erased. Into an empty store it brings what was, and a second time
+// nothing. A cart that is damaged is told of and left out.
+func TestRestore(t *testing.T) {
+	harness.Build(t)
+	t.Parallel()
+	dir := t.TempDir()
+	p := harness.Start(t, dir)
+	kept, removed, erased := p.Create(1), p.Create(2), p.Create(3)
+	old := []string{kept, removed, erased}
+	then := p.Shown(old)
+	file := mustBackUp(t, dir)
+	p.MustDo("POST", kept+"/line-items", addTee)
+	p.RemoveLines(removed)
+	p.MustDo("DELETE", erased, "")
+	young := p.Create(4)
+	now := p.Shown(append(old, young))
+	if now[erased] != "404" {
+		t.Fatalf("an erased cart is %s", now[erased])
+	}
+
+	if code, _, stderr := harness.Cartd(t, "restore", "--data-dir", dir, file); code != 1 || !strings.Contains(stderr, "a node is running") {
+		t.Errorf("into a store that is in use: exit code %d, %s", code, stderr)
+	}
+	newer := mustBackUp(t, dir)
+	p.Terminate()
+	harness.MustRestore(t, harness.RestoreCounts{Unchanged: 3, Erased: 1}, "--data-dir", dir, file)
+	p = harness.Start(t, dir)
+	p.WantShown(now)
+	p.Terminate()
+
+	into := t.TempDir()
+	harness.MustRestore(t, harness.RestoreCounts{Changed: 3}, "--data-dir", into, file)
+	harness.MustRestore(t, harness.RestoreCounts{Unchanged: 3}, "--data-dir", into, file)
+	p = harness.Start(t, into)
+	p.WantShown(then)
+	p.Terminate()
+	harness.MustRestore(t, harness.RestoreCounts{Changed: 4, Erased: 1}, "--data-dir", into, newer)
+	p = harness.Start(t, into)
+	p.WantShown(now)
+	p.Terminate()
+
+	damage(t, file, harness.RestoreCounts{Changed: 3}, kept)
+	before, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	into = t.TempDir()
+	harness.MustRestore(t, harness.RestoreCounts{Changed: 2, Damaged: 1}, "--data-dir", into, file)
+	p = harness.Start(t, into)
+	if got := p.Shown([]string{kept})[kept]; got != "404" {
+		t.Errorf("the cart that is damaged in the backup is %s", got)
+	}
+	p.WantShown(map[string]string{removed: then[removed], erased: then[erased]})
+	if after, err := os.ReadFile(file); err != nil || !bytes.Equal(before, after) {
+		t.Errorf("the backup was changed, %v", err)
+	}
+}
+
+// damage changes a byte of carts in a store or a backup, which has so much. The journal has them otherwise.
+func damage(t *testing.T, file string, has harness.RestoreCounts, paths ...string) {
+	t.Helper()
+	// Opened as a store once, the backup has snapshots of all carts.
+	dir := t.TempDir()
+	harness.MustRestore(t, has, "--data-dir", dir, file)
+	if err := os.Rename(filepath.Join(dir, "cartd.db"), file); err != nil {
+		t.Fatal(err)
+	}
+	db, err := sql.Open("sqlite", file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	for _, path := range paths {
+		id, err := cart.ParseID(filepath.Base(path))
+		if err == nil {
+			_, err = db.Exec("UPDATE carts SET checksum = checksum + 1 WHERE id = ?", id[:])
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// A cart that is damaged in the store is replaced by that of a backup.
+func TestRestoreOfADamagedCart(t *testing.T) {
+	harness.Build(t)
+	t.Parallel()
+	dir := t.TempDir()
+	p := harness.Start(t, dir)
+	paths := []string{p.Create(1), p.Create(2), p.Create(3)}
+	erased := p.Create(4)
+	want := p.Shown(paths)
+	want[erased] = "404"
+	file := mustBackUp(t, dir)
+	p.MustDo("DELETE", erased, "")
+	p.Terminate()
+	damaged := filepath.Join(dir, "cartd.db")
+	damage(t, damaged, harness.RestoreCounts{Changed: 4, Erased: 1}, paths[0], erased)
+	if code, stdout, stderr := harness.Cartd(t, "backup", "--data-dir", dir, filepath.Join(t.TempDir(), "b")); code != 0 || !strings.Contains(stderr, filepath.Base(paths[0])) {
+		t.Errorf("backup of a store with a damaged cart: exit code %d, %s%s", code, stdout, stderr)
+	}
+	harness.MustRestore(t, harness.RestoreCounts{Changed: 2, Unchanged: 2, Erased: 1}, "--data-dir", dir, file)
+	harness.Start(t, dir).WantShown(want)
+}
+
+// A shop moves from a file to PostgreSQL, and back.
+func TestRestoreIntoPostgres(t *testing.T) {
+	harness.Build(t)
+	t.Parallel()
+	dir, url := t.TempDir(), pgtest.New(t)
+	p := harness.Start(t, dir)
+	paths := []string{p.Create(1), p.Create(2), p.Create(3)}
+	p.RemoveLines(paths[1])
+	p.MustDo("DELETE", paths[2], "")
+	want := p.Shown(paths)
+	p.Terminate()
+	file := mustBackUp(t, dir)
+	harness.MustRestore(t, harness.RestoreCounts{Changed: 3, Erased: 1}, "--database-url", url, file)
+	harness.MustRestore(t, harness.RestoreCounts{Unchanged: 3, Erased: 1}, "--database-url", url, file)
+	harness.StartOn(t, "--database-url", url).WantShown(want)
+	back := t.TempDir()
+	harness.MustRestore(t, harness.RestoreCounts{Changed: 3, Erased: 1}, "--data-dir", back, url)
+	harness.Start(t, back).WantShown(want)
+}
+
+// A dump that is restored into a second database is joined into the first one while nodes run there: nothing
+// newer is lost, and what the database lost since, it gets back.
+func TestRestoreOfADump(t *testing.T) {
+	harness.Build(t)
+	t.Parallel()
+	server := pgtest.Start(t)
+	p := harness.StartOn(t, "--database-url", server.URL)
+	kept, removed, erased, lost := p.Create(1), p.Create(2), p.Create(3), p.Create(4)
+	then := p.Shown([]string{kept, removed, erased, lost})
+	server.Run(t, "pg_dump", "-h", server.Dir(), "-U", "cartd", "--format=custom", "--file=cartd.dump", "postgres")
+	p.MustDo("POST", kept+"/line-items", addTee)
+	p.RemoveLines(removed)
+	p.MustDo("DELETE", erased, "")
+	now := p.Shown([]string{kept, removed, erased, lost})
+	p.Kill()
+	id, err := cart.ParseID(filepath.Base(lost))
+	if err == nil {
+		err = pgtest.Exec(server.URL, "DELETE FROM carts WHERE id = $1", id[:])
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	second := server.Database(t, "restored")
+	server.Run(t, "pg_restore", "-h", server.Dir(), "-U", "cartd", "--dbname=restored", "--no-owner", "cartd.dump")
+	p = harness.StartOn(t, "--database-url", server.URL)
+	p.WantShown(map[string]string{kept: now[kept], lost: "404"})
+	harness.MustRestore(t, harness.RestoreCounts{Changed: 1, Unchanged: 3, Erased: 1}, "--database-url", server.URL, second)
+	p.WantShown(now)
+	harness.MustRestore(t, harness.RestoreCounts{Unchanged: 4, Erased: 1}, "--database-url", server.URL, second)
+	harness.StartOn(t, "--database-url", second).WantShown(then)
+
+	third := server.Database(t, "nothing")
+	if code, _, stderr := harness.Cartd(t, "restore", "--database-url", server.URL, third); code != 1 || !strings.Contains(stderr, "of something else, or empty") {
+		t.Errorf("of a database that is not cartd's: exit code %d, %s", code, stderr)
+	}
+	if err := pgtest.Exec(third, "CREATE TABLE goose_db_version ()"); err != nil {
+		t.Errorf("what was only to be read was changed: %v", err)
+	}
+}

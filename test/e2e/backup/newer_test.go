@@ -1,0 +1,133 @@
+//go:build e2e
+
+package backup
+
+import (
+	"database/sql"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"cartd/cart"
+	"cartd/cart/spill"
+	"cartd/crdt"
+	"cartd/internal/keyfile"
+	"cartd/internal/node"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+// newerEncoding is one of a later release.
+var newerEncoding = []byte("\x02what a later release knows")
+
+// makeNewer gives the row of a cart that encoding, and returns its id.
+func makeNewer(t *testing.T, driver, database, path string) string {
+	t.Helper()
+	id, err := cart.ParseID(filepath.Base(path))
+	if err != nil {
+		t.Fatal(err)
+	}
+	db, err := sql.Open(driver, database)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	checksum := int64(xxhash.Sum64(slices.Concat(id[:], newerEncoding)))
+	if _, err := db.Exec("UPDATE carts SET state = $1, checksum = $2 WHERE id = $3", newerEncoding, checksum, id[:]); err != nil {
+		t.Fatal(err)
+	}
+	return id.String()
+}
+
+// wantNewer checks what clients and operators are told of the one cart that is newer.
+func wantNewer(p *harness.Process, path string) {
+	p.T.Helper()
+	if a := p.Must("GET", path, ""); a.Status != http.StatusServiceUnavailable || !strings.Contains(a.Problem.Detail, "newer release") {
+		p.T.Errorf("%d %s", a.Status, a.Body)
+	}
+	if s := p.Status().Store; s.Newer != 1 || s.Damaged != 0 || !strings.Contains(string(p.Page("/metrics")), "cartd_store_newer_carts 1") {
+		p.T.Errorf("in the metrics, or here, it is not counted as newer: %+v", s)
+	}
+	harness.Await(p.T, "it is logged", func() bool { return strings.Contains(p.Output(), "a stored cart is newer than this program") })
+}
+
+// wantToldNewer runs a command that has to name a cart as newer, and returns its output.
+func wantToldNewer(t *testing.T, id string, exit int, args ...string) string {
+	t.Helper()
+	code, stdout, stderr := harness.Cartd(t, args...)
+	if code != exit || !strings.Contains(stderr, id) || !strings.Contains(stderr, "newer than") || strings.Contains(stderr, "damaged") {
+		t.Errorf("%v: exit code %d, %s%s", args, code, stdout, stderr)
+	}
+	return stdout
+}
+
+func TestNewerRowOfACartInMemory(t *testing.T) {
+	harness.Build(t)
+	t.Parallel()
+	url := pgtest.New(t)
+	p := harness.StartOn(t, "--database-url", url)
+	path := p.Create(1)
+	makeNewer(t, "pgx", url, path)
+	p.MustDo("POST", path+"/line-items", addTee)
+	wantNewer(p, path)
+	if n := harness.Query(t, url, "SELECT count(*)::TEXT FROM carts JOIN fragments USING (id) WHERE state = $1", newerEncoding); n != "1" {
+		t.Errorf("%s fragments beside the newer row", n)
+	}
+}
+
+func TestNewerInBackupAndRestore(t *testing.T) {
+	harness.Build(t)
+	t.Parallel()
+	dir, file := t.TempDir(), filepath.Join(t.TempDir(), "copy")
+	p := harness.Start(t, dir)
+	path := p.Create(1)
+	p.Create(2)
+	p.Terminate()
+	older := mustBackUp(t, dir)
+	id := makeNewer(t, "sqlite", filepath.Join(dir, "cartd.db"), path)
+	wantToldNewer(t, id, 1, "restore", "--data-dir", dir, older)
+	wantToldNewer(t, id, 0, "backup", "--data-dir", dir, file)
+	if said := wantToldNewer(t, id, 1, "restore", "--data-dir", t.TempDir(), file); !strings.Contains(said, " 1 changed") {
+		t.Errorf("the other cart is not restored: %s", said)
+	}
+	wantNewer(harness.Start(t, dir), path)
+}
+
+// Files of unsaved writes stay where they are newer, also those that were not finished.
+func TestNewerUnsavedFiles(t *testing.T) {
+	harness.Build(t)
+	t.Parallel()
+	dir, key := t.TempDir(), harness.NewKey(t)
+	keys, err := keyfile.ReadKeyring(key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	name := filepath.Join(dir, fmt.Sprint(node.UnsavedPrefix, "local-", keys.Fingerprints()[0], "-"))
+	byChange, byHead, old := spill.Part(name+"0-1.7"), spill.Part(name+"1-1.7"), time.Now().Add(-time.Hour)
+	changes := []spill.Change{
+		{ID: cart.NewID(), Payload: newerEncoding},
+		{ID: cart.NewID(), Payload: crdt.AppendDelta(nil, &crdt.Delta{State: crdt.State{Erased: true}})},
+	}
+	_, err = spill.Write(byChange, slices.Values(changes))
+	err = errors.Join(err, os.WriteFile(byHead, []byte("cartd unsaved 2\n"), 0o600), os.Chtimes(byChange, old, old), os.Chtimes(byHead, old, old))
+	if err != nil {
+		t.Fatal(err)
+	}
+	id := changes[0].ID.String()
+	if said := wantToldNewer(t, id, 1, "restore", "--data-dir", t.TempDir(), byChange); !strings.Contains(said, "1 changes") {
+		t.Errorf("the other change is not restored: %s", said)
+	}
+	n := harness.NewClusterWith(t, key, 1, pgtest.New(t), "--data-dir", dir).Node(0)
+	n.Terminate()
+	if left, err := filepath.Glob(spill.Part(name + "*")); err != nil || len(left) != 2 || !strings.Contains(n.Output(), id) {
+		t.Errorf("left: %v, %v; the log: %s", left, err, n.Output())
+	}
+}

@@ -1,0 +1,293 @@
+//go:build e2e
+
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/spill"
+	"cartd/cart/sqlite"
+	"cartd/crdt"
+	"cartd/internal/keyfile"
+	"cartd/internal/node"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+// TestAllStopWithoutDatabase: the database is away, and all nodes are told to stop. Some are given no time. What they
+// acknowledged is there when others start in their place, with the database or without.
+func TestAllStopWithoutDatabase(t *testing.T) {
+	t.Parallel()
+	harness.Build(t)
+	for name, patience := range map[string]bool{"in peace": true, "in a hurry": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			server := pgtest.Start(t)
+			drain := "100ms"
+			if !patience {
+				drain = "1m"
+			}
+			c := harness.NewCluster(t, 3, server.URL, "--data-dir", dir, "--drain-time", drain, "--flush-time", "1s")
+			units := make(map[string]int64)
+			add := func(path string) {
+				t.Helper()
+				a := c.Node(len(units)%3).Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`)
+				if a.Status != http.StatusOK {
+					t.Fatalf("%d %s", a.Status, a.Body)
+				}
+				units[path]++
+			}
+			old := c.Node(0).Create(1)
+			units[old] = 1
+			harness.Await(t, "it is saved, and in memory everywhere", func() bool {
+				for _, n := range c.Nodes {
+					if n.Must("GET", old, "").Status != http.StatusOK || n.Status().Carts.Unsaved > 0 {
+						return false
+					}
+				}
+				return true
+			})
+			server.Kill(t)
+			add(old)
+			for i := range 20 {
+				path := c.Node(i % 3).Create(1)
+				units[path] = 1
+				add(path)
+			}
+
+			for _, n := range c.Nodes {
+				if err := n.Cmd.Process.Signal(syscall.SIGTERM); err != nil {
+					t.Fatal(err)
+				}
+			}
+			harness.Await(t, "all have written a file", func() bool {
+				for _, n := range c.Nodes {
+					found, err := filepath.Glob(filepath.Join(dir, node.UnsavedPrefix+"*"+n.StartID+"-?"))
+					if err != nil || len(found) == 0 {
+						return false
+					}
+				}
+				return true
+			})
+			for _, n := range c.Nodes {
+				if !patience {
+					n.Kill()
+				} else if code := n.ExitCode(); code != 0 {
+					t.Errorf("exit code %d\n%s", code, n.Output())
+				}
+			}
+
+			next := harness.NewClusterWith(t, c.Key, 3, server.URL, c.Args...)
+			wants := func(n *harness.ClusterNode, path string) bool {
+				a := n.Must("GET", path, "")
+				return a.Status == http.StatusOK && a.Cart.TotalQuantity == units[path]
+			}
+			for path := range units {
+				if path != old { // of which it is not known what the database has
+					harness.Await(t, "a cart that the database lacks is there", func() bool { return wants(next.Node(0), path) })
+				}
+			}
+			server.Restart(t)
+			for _, n := range next.Nodes {
+				for path := range units {
+					harness.Await(t, "all is there", func() bool { return wants(n, path) })
+				}
+			}
+			harness.Await(t, "no file is left", func() bool {
+				left, err := unsavedIn(dir)
+				return err == nil && len(left) == 0
+			})
+			for _, n := range next.Nodes {
+				n.Kill()
+			}
+			fresh := harness.StartOn(t, "--database-url", server.URL)
+			for path, want := range units {
+				if a := fresh.Must("GET", path, ""); a.Status != http.StatusOK || a.Cart.TotalQuantity != want {
+					t.Errorf("the database has %d %s, not %d units", a.Status, a.Body, want)
+				}
+			}
+		})
+	}
+}
+
+// TestRestoreUnsaved: what a node left in a file can be joined into any store.
+func TestRestoreUnsaved(t *testing.T) {
+	harness.Build(t)
+	t.Parallel()
+	dir, into := t.TempDir(), t.TempDir()
+	p := harness.Start(t, dir)
+	paths := []string{p.Create(1), p.Create(2)}
+	harness.MustRestore(t, harness.RestoreCounts{Changed: 2}, "--data-dir", into, mustBackUp(t, dir)) // as they were
+	for _, path := range paths {
+		p.MustDo("POST", path+"/line-items", addTee)
+	}
+	now := p.Shown(paths)
+	p.Terminate()
+	store, err := sqlite.Open(t.Context(), dir, sqlite.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var changes []spill.Change
+	for _, path := range paths {
+		id, err := cart.ParseID(filepath.Base(path))
+		if err != nil {
+			t.Fatal(err)
+		}
+		state, err := store.Load(t.Context(), id)
+		if err != nil {
+			t.Fatal(err)
+		}
+		changes = append(changes, spill.Change{ID: id, Payload: crdt.AppendDelta(nil, &crdt.Delta{State: *state})})
+	}
+	if err := store.Close(); err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(t.TempDir(), node.UnsavedPrefix+"local")
+	if _, err := spill.Write(file, slices.Values(changes)); err != nil {
+		t.Fatal(err)
+	}
+	code, stdout, stderr := harness.Cartd(t, "restore", "--data-dir", into, file)
+	if code != 0 || !strings.Contains(stdout, "2 changes") {
+		t.Fatalf("exit code %d: %s%s", code, stdout, stderr)
+	}
+	p = harness.Start(t, into)
+	p.WantShown(now)
+	p.Terminate()
+
+	info, err := os.Stat(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Truncate(file, info.Size()-1); err != nil {
+		t.Fatal(err)
+	}
+	if code, _, stderr := harness.Cartd(t, "restore", "--data-dir", into, file); code != 1 || !strings.Contains(stderr, "damaged") {
+		t.Errorf("a file that is cut off: exit code %d: %s", code, stderr)
+	}
+}
+
+// TestTakeUp: a node takes up the files of its region, also one that was not finished, and leaves others alone.
+func TestTakeUp(t *testing.T) {
+	harness.Build(t)
+	t.Parallel()
+	dir := t.TempDir()
+	server := pgtest.Start(t)
+	key := harness.NewKey(t)
+	keys, err := keyfile.ReadKeyring(key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "whole")
+	s := cart.New(cart.Options{Store: nowhere{}})
+	var changes []spill.Change
+	var tokens []cart.Token
+	for range 5 {
+		id, token, _, err := s.Create(t.Context(), cart.Access{}, "EUR", nil, cart.Default)
+		if err != nil {
+			t.Fatal(err)
+		}
+		state, err := s.Read(t.Context(), id, cart.Access{Token: &token}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		tokens = append(tokens, token)
+		changes = append(changes, spill.Change{ID: id, Payload: crdt.AppendDelta(nil, &crdt.Delta{State: *state})})
+	}
+	if err := s.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	put := func(name string, cut int64, old bool, changes ...spill.Change) {
+		t.Helper()
+		if _, err := spill.Write(path, slices.Values(changes)); err != nil {
+			t.Fatal(err)
+		}
+		info, err := os.Stat(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		name = filepath.Join(dir, name)
+		if err := errors.Join(os.Truncate(path, info.Size()-cut), os.Rename(path, name)); err != nil {
+			t.Fatal(err)
+		}
+		if old {
+			if err := os.Chtimes(name, time.Time{}, time.Now().Add(-time.Hour)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	of := func(region string) string {
+		return fmt.Sprint(node.UnsavedPrefix, region, "-", keys.Fingerprints()[0], "-")
+	}
+	put(of("local")+"0-1", 4, false, changes[0]) // its end is missing: it stays
+	put(of("local")+"1-1", 0, false, changes[1])
+	put(spill.Part(of("local")+"2-1.7"), 4, true, changes[2])
+	put(of("elsewhere")+"3-1", 0, false, changes[3])
+	put(spill.Part(of("local")+"4-1.7"), 4, false, changes[4]) // somebody may be at it still
+	c := harness.NewClusterWith(t, key, 1, server.URL, "--data-dir", dir)
+	shown := func(i int) int {
+		return c.Node(0).Must("GET", "/v1/carts/"+changes[i].ID.String(), "", "Cart-Token", tokens[i].String()).Status
+	}
+	for i, want := range []int{http.StatusOK, http.StatusOK, http.StatusOK, http.StatusNotFound, http.StatusNotFound} {
+		if got := shown(i); got != want {
+			t.Errorf("cart %d: %d, not %d", i, got, want)
+		}
+	}
+	harness.Await(t, "nobody was", func() bool { return shown(4) == http.StatusOK })
+	harness.Await(t, "what was taken up is saved, and the others are left", func() bool {
+		left, err := unsavedIn(dir)
+		return err == nil && len(left) == 2
+	})
+	damaged, err := filepath.Glob(filepath.Join(dir, of("local")+"*"))
+	if err != nil || len(damaged) != 1 || shown(3) != http.StatusNotFound {
+		t.Errorf("%v, %v", damaged, err)
+	}
+}
+
+// TestStopLeavesNothing: a node that is told to stop just after a write, with a database that works, leaves no file. One whose
+// folder takes no second file keeps the first.
+func TestStopLeavesNothing(t *testing.T) {
+	harness.Build(t)
+	t.Parallel()
+	dir := t.TempDir()
+	c := harness.NewCluster(t, 1, pgtest.Start(t).URL, "--data-dir", dir, "--drain-time", "100ms")
+	c.Node(0).Create(1)
+	if code := c.Node(0).Terminate(); code != 0 {
+		t.Errorf("exit code %d", code)
+	}
+	if left, err := unsavedIn(dir); err != nil || len(left) > 0 {
+		t.Errorf("%v is left, %v", left, err)
+	}
+}
+
+// nowhere is a store that keeps nothing.
+type nowhere struct{ cart.Store }
+
+func (nowhere) Commit(context.Context, []cart.Change) error { return nil }
+
+func (nowhere) Purge(context.Context, crdt.Timestamp) (int, error) { return 0, nil }
+
+func (nowhere) Load(context.Context, cart.ID) (*crdt.State, error) { return nil, cart.ErrNotFound }
+
+func (nowhere) Close() error { return nil }
+
+func (nowhere) Expired(context.Context, crdt.Timestamp) (expired, all int, err error) {
+	return 0, 0, nil
+}
+
+// unsavedIn returns all that is in a data directory, but what the database is known by.
+func unsavedIn(dir string) ([]os.DirEntry, error) {
+	all, err := os.ReadDir(dir)
+	return slices.DeleteFunc(all, func(e os.DirEntry) bool { return strings.Contains(e.Name(), "cartd-database.json") }), err
+}

@@ -1,0 +1,36 @@
+//go:build e2e
+
+package checkout
+
+import (
+	"flag"
+	"slices"
+	"testing"
+
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+var ledgerFull = flag.Bool("ledger.full", false, "crash at every statement of a sale, keep the ledger away for 30 s, and wait out a lease")
+
+// cartdWebhooks runs that command and returns what it printed.
+func cartdWebhooks(t testing.TB, where []string, args ...string) string {
+	t.Helper()
+	code, stdout, stderr := harness.CartdWithInput(t, "", slices.Concat([]string{"webhooks"}, args, where)...)
+	if code != 0 {
+		t.Fatalf("webhooks %v: exit code %d: %s", args, code, stderr)
+	}
+	return stdout
+}
+
+// onBothLedgers runs a test with the arguments for SQLite, and with those for PostgreSQL.
+func onBothLedgers(t *testing.T, test func(t *testing.T, where []string)) {
+	t.Run("SQLite", func(t *testing.T) {
+		t.Parallel()
+		test(t, []string{"--data-dir", t.TempDir()})
+	})
+	t.Run("PostgreSQL", func(t *testing.T) {
+		t.Parallel()
+		test(t, []string{"--database-url", pgtest.New(t)})
+	})
+}

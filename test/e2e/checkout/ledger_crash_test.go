@@ -1,0 +1,121 @@
+//go:build e2e
+
+package checkout
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"cartd/internal/testutil/filetest"
+	"cartd/test/internal/harness"
+	"cartd/test/internal/variant"
+)
+
+// TestCheckoutCrashes kills a node within each transaction of a sale. The cart is cleared between the last two.
+func TestCheckoutCrashes(t *testing.T) {
+	t.Parallel()
+	harness.Build(t)
+	program := filepath.Join(t.TempDir(), "cartd")
+	variant.Crashing(t).Build("cmd/cartd", program)
+	onBothLedgers(t, func(t *testing.T, where []string) {
+		c := crashingNode{t: t, program: program, plan: filetest.New(t, ""), where: where}
+		c.hooks = harness.ReceiveWebhooks(t, func(*http.Request, []byte) int { return http.StatusGone }) // so all events stay in the outbox
+		c.restart()
+		stride := 5
+		if *ledgerFull {
+			stride = 1
+		}
+		for _, step := range []saleStep{
+			{"Survey", "", ""},
+			{"Insert", "", "open"},
+			{"Get", "open", "open"},
+			{"Sell", "open", "completed"},
+			{"MarkCleared", "completed", "completed"},
+		} {
+			for point, committed := 0, false; !committed; point += stride {
+				committed = c.try(step, point)
+			}
+		}
+		t.Logf("%d crashes; the cart was right %v after a restart at the latest", c.crashes, c.slowest.Round(time.Millisecond))
+	})
+}
+
+// saleStep is a method of the ledger, with the state of the checkout before and after its commit.
+type saleStep struct{ method, before, after string }
+
+type crashingNode struct {
+	*harness.Process
+	t             *testing.T
+	program, plan string
+	where, hooks  []string
+	crashes       int
+	slowest       time.Duration
+}
+
+func (c *crashingNode) arm(plan string) {
+	if err := os.WriteFile(c.plan, []byte(plan), 0o600); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *crashingNode) restart() {
+	c.arm("")
+	cmd := exec.Command(c.program, slices.Concat(harness.ServeArgs(), c.where, c.hooks)...)
+	cmd.Env = []string{"CRASH_PLAN=" + c.plan}
+	if c.Process = harness.LaunchCommand(c.t, cmd); c.API == "" {
+		c.t.Fatalf("cartd did not start:\n%s", c.Output())
+	}
+}
+
+// try crashes a sale of two units, of a cart that has a third, and reports whether that was after the commit.
+func (c *crashingNode) try(step saleStep, point int) (committed bool) {
+	u := c.NewPurchase()
+	harness.Expect(c.t, http.StatusOK, c.Process, "POST", u.Path()+"/line-items", `{"sku":"TEE-RED"}`)
+	committed = c.crash(u, step, point)
+	began := time.Now()
+	c.restart()
+	state := step.before
+	if committed {
+		state = step.after
+	}
+	what := fmt.Sprintf("after a crash at point %d of %s", point, step.method)
+	c.want(u, state, what)
+	c.crashes, c.slowest = c.crashes+1, max(c.slowest, time.Since(began))
+	c.Pay(u)
+	c.want(u, "completed", what+", and a retry")
+	return committed
+}
+
+func (c *crashingNode) crash(u harness.Purchase, step saleStep, point int) (committed bool) {
+	// What comes before the step is done unarmed: the work in the background calls some of the same methods.
+	path, body, headers := u.Path()+"/checkout", "", u.Opening
+	if step.before != "" {
+		path, body, headers = harness.CompletionPath(harness.Expect(c.t, http.StatusCreated, c.Process, "POST", path, body, headers...).Cart.ID), "{}", nil
+	}
+	if step.before == "completed" {
+		harness.Expect(c.t, http.StatusOK, c.Process, "POST", path, body)
+	}
+	c.arm(fmt.Sprint(step.method, " ", point))
+	harness.Await(c.t, "the node crashes in "+step.method, func() bool {
+		_, _ = c.Call("POST", path, body, headers...) // no answer is expected
+		return c.Ended()
+	})
+	return strings.Contains(c.Output(), "crash after the commit")
+}
+
+// want checks that checkout, outbox and cart agree.
+func (c *crashingNode) want(u harness.Purchase, state, when string) {
+	want := map[string]struct{ events, units int }{"": {0, 3}, "open": {1, 3}, "completed": {2, 1}}[state]
+	got, events := c.CheckoutStates(u), strings.Count(cartdWebhooks(c.t, c.where, "list", "--json"), u.Cart)
+	if got != state || events != want.events {
+		c.t.Fatalf("%s: the checkouts are %q with %d events, not %q with %d", when, got, events, state, want.events)
+	}
+	c.AwaitUnits(u, want.units)
+}

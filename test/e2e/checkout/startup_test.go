@@ -1,0 +1,126 @@
+//go:build e2e
+
+package checkout
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+func TestLoneNodeSellsAndTells(t *testing.T) {
+	t.Parallel()
+	var told harness.LogBuffer
+	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(&told, r.Body) }))
+	defer receiver.Close()
+	p := harness.Start(t, t.TempDir(), "--webhook-url", receiver.URL, "--webhook-secret-file", filetest.New(t, "whsec_"+harness.Keygen(t)),
+		"--checkout-ttl", "1s", "--abandoned-after", "1s")
+	p.SellAll(p.Create(1))
+	p.OfferAll(p.AddToOwn("anna", 1))
+	for _, event := range []string{"checkout.opened", "checkout.completed", "checkout.expired", "cart.abandoned"} {
+		harness.Await(t, event, func() bool { return strings.Contains(told.String(), event) })
+	}
+}
+
+func TestLedgerAtTheStart(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Start(t, "fsync=off")
+	if p := harness.Launch(t, t.TempDir(), "--ledger-url", db.URL); p.ExitCode() != 1 || !strings.Contains(p.Output(), "fsync=off") {
+		t.Errorf("with fsync=off: %s", p.Output())
+	}
+	db.Stop(t)
+	p := harness.Start(t, t.TempDir(), "--ledger-url", db.URL, "--database-fsync-elsewhere")
+	p.AwaitCheck("ledger", "connect")
+	p.WantNoSale()
+	db.Restart(t)
+	p.SellAll(p.Create(1))
+}
+
+// A shop of the first release whose role may make no tables runs on, and sells once the owner has made them.
+func TestRoleThatMayMakeNoLedger(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Start(t)
+	asOwner := func(statements string) {
+		t.Helper()
+		if code, _, stderr := harness.Cartd(t, "migrate", "--database-url", db.URL); code != 0 {
+			t.Fatal(stderr)
+		}
+		if err := pgtest.Exec(db.URL, statements+"GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO shop"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	asOwner(`CREATE ROLE shop LOGIN; REVOKE CREATE ON SCHEMA public FROM PUBLIC;
+		DO $$ BEGIN EXECUTE (SELECT 'DROP TABLE ' || string_agg(tablename, ', ') FROM pg_tables WHERE tablename LIKE 'cartd_ledger%'); END $$;`)
+	p := harness.Start(t, t.TempDir(), "--database-url", db.URL+"&user=shop")
+	p.AwaitCheck("ledger", "cartd migrate")
+	p.WantNoSale()
+	p.AddToOwn("anna", 1)
+	p.MustDo("GET", "/v1/customers/anna", "")
+	p.MustDo("DELETE", "/v1/customers/anna", "")
+	if code, stdout, _ := harness.Cartd(t, "status", "--admin", strings.TrimPrefix(p.Admin, "http://")); code != 0 {
+		t.Errorf("a rolling upgrade would wait for ever:\n%s", stdout)
+	}
+	asOwner("")
+	p.SellAll(p.Create(1))
+}
+
+func TestLedgersAreCompared(t *testing.T) {
+	t.Parallel()
+	key, url := strings.TrimSpace(harness.Keygen(t)), pgtest.New(t)
+	first := harness.StartMember(t, key, nil, "--database-url", url, "--drain-time", "0s")
+	first.SellAll(first.Create(1))
+	other := harness.StartMember(t, key, []*harness.Member{first}, "--database-url", url, "--drain-time", "0s", "--ledger-url", pgtest.New(t))
+	for _, m := range []*harness.Member{first, other} {
+		m.AwaitCheck("ledger", "the ledgers differ")
+		if m.WantNoSale(); !strings.Contains(m.Logs.String(), "the ledgers differ") {
+			t.Errorf("the log does not say why:\n%s", m.Logs)
+		}
+	}
+	other.Halt()
+	first.SellAll(first.Create(1))
+}
+
+func TestDamagedLedgerStopsNoCarts(t *testing.T) {
+	t.Parallel()
+	for name, damage := range map[string]func([]byte) []byte{
+		"no database": func([]byte) []byte { return bytes.Repeat([]byte("rubbish "), 1024) },
+		"cut short":   func(b []byte) []byte { return b[:len(b)/2] },
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			p := harness.Start(t, dir)
+			p.SellAll(p.AddToOwn("anna", 1))
+			p.Terminate()
+			file := filepath.Join(dir, "ledger.db")
+			whole, err := os.ReadFile(file)
+			if err = errors.Join(err, os.WriteFile(file, damage(whole), 0o600)); err != nil {
+				t.Fatal(err)
+			}
+
+			p = harness.Start(t, dir)
+			p.WantNoSale()
+			p.AddToOwn("anna", 1)
+			p.AwaitCheck("ledger", file)
+			p.AwaitStatus(t, "cannot be opened, and nothing is sold: "+file)
+			if a := p.Must("DELETE", "/v1/customers/anna", ""); a.Status != http.StatusServiceUnavailable {
+				t.Errorf("an erasure that cannot reach her checkouts gets %d %s", a.Status, a.Body)
+			}
+			if code := p.Terminate(); code != 0 || !strings.Contains(p.Output(), "the ledger cannot be opened") {
+				t.Errorf("exit code %d, after\n%s", code, p.Output())
+			}
+			if left, err := os.ReadFile(file); err != nil || !bytes.Equal(left, damage(whole)) {
+				t.Errorf("the file was not left alone: %v", err)
+			}
+		})
+	}
+}

@@ -1,0 +1,80 @@
+//go:build e2e
+
+package checkout
+
+import (
+	"bytes"
+	"encoding/json"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"cartd/test/internal/harness"
+)
+
+func TestWebhooksOutliveTheirSender(t *testing.T) {
+	t.Parallel()
+	harness.Build(t)
+	onBothLedgers(t, func(t *testing.T, where []string) {
+		for _, args := range [][]string{{"webhooks", "resend", "x"}, {"webhooks", "list"}} {
+			if code, _, stderr := harness.CartdWithInput(t, "", append(args, where...)...); code != 1 || !strings.Contains(stderr, "there is no ledger") {
+				t.Errorf("%v before the first start: exit code %d: %s", args, code, stderr)
+			}
+		}
+		var status, hanging atomic.Int32 // 0: it hangs
+		var taken sync.Map
+		args := append(harness.ReceiveWebhooks(t, func(r *http.Request, body []byte) int {
+			answer := int(status.Load())
+			switch answer {
+			case 0:
+				hanging.Add(1)
+				<-r.Context().Done()
+				return http.StatusGatewayTimeout
+			case http.StatusNoContent:
+				taken.Store(r.Header.Get("Webhook-Id"), body)
+			}
+			return answer
+		}), where...)
+
+		p := harness.StartOn(t, args...)
+		first := p.Pay(p.NewPurchase())
+		harness.Await(t, "the receiver hangs", func() bool { return hanging.Load() >= 2 })
+		second := p.Pay(p.NewPurchase())
+		harness.Await(t, "all are under way", func() bool { return hanging.Load() >= 4 })
+		p.Kill()
+
+		ids := []string{"checkout_opened_" + first, "checkout_completed_" + first, "checkout_opened_" + second, "checkout_completed_" + second}
+		resend := append([]string{"resend"}, ids...)
+		if list := cartdWebhooks(t, where, "list"); strings.Count(list, "checkout_") != len(ids) {
+			t.Errorf("after the kill:\n%s", list)
+		}
+		if !*ledgerFull {
+			cartdWebhooks(t, where, resend...) // ends the leases
+		}
+		status.Store(http.StatusGone)
+		p = harness.StartOn(t, args...)
+		harness.Await(t, "all are sent again, and given up", func() bool { return strings.Count(cartdWebhooks(t, where, "list"), "given up  status 410") == len(ids) })
+		status.Store(http.StatusNoContent)
+		cartdWebhooks(t, where, resend...)
+		harness.Await(t, "all are delivered", func() bool { return cartdWebhooks(t, where, "list", "--json") == "" })
+
+		var last struct {
+			Type string
+			Data json.RawMessage
+		}
+		for _, id := range ids {
+			if body, ok := taken.Load(id); !ok || json.Unmarshal(body.([]byte), &last) != nil {
+				t.Fatalf("%s: %s", id, body)
+			}
+		}
+		want := bytes.TrimSpace(harness.Expect(t, http.StatusOK, p, "GET", "/v1/checkouts/"+second, "").Body)
+		if last.Type != "checkout.completed" || !bytes.Equal(last.Data, want) {
+			t.Errorf("%s with\n%s, not\n%s", last.Type, last.Data, want)
+		}
+		if code, _, stderr := harness.CartdWithInput(t, "", append([]string{"webhooks", "resend", "x"}, where...)...); code != 1 || !strings.Contains(stderr, "no such event: x") {
+			t.Errorf("an unknown id: exit code %d: %s", code, stderr)
+		}
+	})
+}

@@ -1,0 +1,216 @@
+//go:build e2e
+
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"cartd/internal/cartload/checker"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+// TestCluster: clients go from node to node while one is killed and replaced, the database is killed and
+// started again, and a node is stopped and replaced. No write that was acknowledged is lost, none is counted
+// twice, and in the end all nodes show the same, and so does one that has it from the database alone.
+func TestCluster(t *testing.T) {
+	harness.Build(t)
+	t.Parallel()
+	seed := *harness.ClusterSeed
+	if seed == 0 {
+		seed = rand.Uint64()
+	}
+	t.Logf("-cluster.seed=%d", seed)
+	server := pgtest.Start(t)
+	c := harness.NewCluster(t, 3, server.URL)
+	r := harness.StartWorkload(c, checker.Options{Carts: 36, Clients: 12, Rest: 12 * time.Millisecond, Seed: seed})
+	// more returns when so many more operations were acknowledged and reads answered, and so much time is over.
+	more := func(what string, operations, reads int64, least time.Duration) {
+		t.Helper()
+		began, before := time.Now(), r.Totals()
+		harness.Await(t, what, func() bool {
+			z := r.Totals()
+			return z.Acknowledged >= before.Acknowledged+operations && z.Reads >= before.Reads+reads && time.Since(began) >= least
+		})
+		z := r.Totals()
+		t.Logf("%s: %d in %.1f s; so far %v", what, z.Acknowledged-before.Acknowledged, time.Since(began).Seconds(), z)
+	}
+
+	more("writes and reads at three nodes", 500, 100, 0)
+	c.Node(1).Kill()
+	more("at two, one was killed", 500, 100, 0)
+	c.Replace(1)
+	more("one was replaced", 500, 100, 0)
+
+	server.Kill(t)
+	before := r.Totals().ByPeers
+	more("the database was killed", 500, 100, 3*time.Second)
+	c.Node(0).Kill()
+	more("and one of the three nodes", 500, 100, 0)
+	c.Replace(0)
+	more("the node was replaced", 300, 60, 0)
+	if n := r.Totals().ByPeers - before; n < 500 {
+		t.Errorf("without the database nodes took %d writes", n)
+	}
+	if z := c.Node(1).Status(); z.Store.Reachable {
+		t.Errorf("a node does not tell that the database is away: %+v", z.Store)
+	}
+	server.Restart(t)
+	more("the database is back", 500, 100, 0)
+
+	stopped := c.Node(2)
+	if code := stopped.Terminate(); code != 0 {
+		t.Errorf("exit code %d:\n%s", code, stopped.Output())
+	}
+	more("at two, one was stopped", 300, 60, 0)
+	c.Replace(2)
+	more("and replaced", 300, 60, 0)
+
+	r.Stop()
+	within, cancel := context.WithTimeout(t.Context(), time.Minute) // how long it took is logged
+	defer cancel()
+	verdict, totals := r.Audit(within), r.Totals()
+	t.Logf("%v; in all: %v", verdict, totals)
+	for _, finding := range verdict.Findings {
+		t.Error(finding)
+	}
+	if !verdict.OK() {
+		t.Error(verdict)
+	}
+	if n := totals.Retries["timeout"]; n > 0 {
+		t.Errorf("%d requests had no answer for %v", n, checker.DefaultTimeout)
+	}
+	last := make(map[string]harness.Response)
+	for _, path := range r.Carts() {
+		last[path] = c.Node(0).Must("GET", path, "")
+	}
+
+	// All are stopped at once, so none can count on another one to save what the database lacks.
+	for _, n := range c.Nodes {
+		if err := n.Cmd.Process.Signal(syscall.SIGTERM); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for i, n := range c.Nodes {
+		if code := n.ExitCode(); code != 0 {
+			t.Errorf("node %d stopped with %d:\n%s", i, code, n.Output())
+		}
+	}
+	fresh := harness.StartOn(t, "--database-url", server.URL)
+	for path, a := range last {
+		if got := fresh.Must("GET", path, ""); !harness.SameCart(got, a) {
+			t.Errorf("the database has %d %s %s, not %s %s", got.Status, got.Header.Get("ETag"), got.Body, a.Header.Get("ETag"), a.Body)
+		}
+	}
+	if t.Failed() {
+		for i := range c.Nodes {
+			t.Logf("node %d:\n%s", i, c.Node(i).Output())
+		}
+	}
+}
+
+// TestClusterNotDurable: what neither enough nodes nor the database hold is refused in time and not shown, and
+// its retry counts once.
+func TestClusterNotDurable(t *testing.T) {
+	harness.Build(t)
+	t.Parallel()
+	server := pgtest.Start(t)
+	c := harness.NewCluster(t, 3, server.URL)
+	path := c.Node(0).Create(1)
+	units := int64(1)
+	add := func(i int, key string, headers ...string) (harness.Response, time.Duration) {
+		t.Helper()
+		began := time.Now()
+		a := c.Node(i).Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`, append(headers, "Idempotency-Key", key)...)
+		return a, time.Since(began)
+	}
+	refused := func(what string, a harness.Response, took, most time.Duration) {
+		t.Helper()
+		if a.Status != http.StatusServiceUnavailable || a.Problem.Type != "/problems/not-durable" || a.Header.Get("Retry-After") == "" {
+			t.Errorf("%s: %d %v %s, not 503 not-durable with Retry-After", what, a.Status, a.Header, a.Body)
+		}
+		if took > most {
+			t.Errorf("%s: refused after %v", what, took)
+		}
+		t.Logf("%s: refused after %v: %s", what, took.Round(time.Millisecond), a.Problem.Detail)
+	}
+	// counted repeats refused writes, at whichever node, when the database is back.
+	counted := func(keys []string) {
+		t.Helper()
+		for _, key := range keys {
+			for i := range c.Nodes {
+				harness.Await(t, "the retry is acknowledged", func() bool {
+					a, _ := add(i, key, "Cart-Durability", "database")
+					return a.Status == http.StatusOK && a.Header.Get("Cart-Durability") == "database"
+				})
+			}
+		}
+		units += int64(len(keys))
+		if a := c.Everywhere(path, time.Now().Add(5*time.Second)); a.Cart.TotalQuantity != units {
+			t.Errorf("%d units, not %d: %s", a.Cart.TotalQuantity, units, a.Body)
+		}
+	}
+
+	for i := range c.Nodes { // which all have it in memory then
+		harness.Await(t, "the node has the cart", func() bool { return c.Node(i).Must("GET", path, "").Cart.TotalQuantity == 1 })
+	}
+	const (
+		inTime = 4 * time.Second // the deadline of a request is 2 s
+		atOnce = 2 * time.Second // 500 ms, when the machine is not busy
+	)
+	gone, back := func() { server.Kill(t) }, func() { server.Restart(t) }
+	hangs, goesOn := func() { server.Pause(t) }, func() { server.Resume(t) }
+
+	for _, test := range []struct {
+		what        string
+		fails, back func()
+	}{{"gone", gone, back}, {"hanging", hangs, goesOn}} {
+		var keys []string
+		for i := range c.Nodes {
+			harness.Await(t, "the node has the database", func() bool { return c.Node(i).Status().Store.Reachable })
+		}
+		test.fails()
+		for i := range c.Nodes {
+			keys = append(keys, fmt.Sprint("database-", test.what, i))
+			a, took := add(i, keys[i], "Cart-Durability", "database")
+			refused("the database asked for, "+test.what, a, took, inTime)
+		}
+		for i := range c.Nodes {
+			if a, took := add(i, fmt.Sprint("peers-", test.what, i)); a.Status != http.StatusOK || !strings.HasPrefix(a.Header.Get("Cart-Durability"), "peers=") {
+				t.Errorf("the database not asked for: %d %s after %v", a.Status, a.Body, took)
+			}
+			units++
+		}
+		test.back()
+		counted(keys)
+	}
+
+	c.Node(1).Kill()
+	c.Node(2).Kill()
+	c.Nodes = c.Nodes[:1]
+	for _, test := range []struct {
+		what        string
+		fails, back func()
+	}{{"hanging", hangs, goesOn}, {"gone", gone, back}} {
+		var keys []string
+		harness.Await(t, "the node has the database", func() bool { return c.Node(0).ReadyStatus() == http.StatusOK })
+		test.fails()
+		for i := range 3 {
+			keys = append(keys, fmt.Sprint("nobody-", test.what, i))
+			a, took := add(0, keys[i])
+			refused("one node of three, the database "+test.what, a, took, atOnce)
+			if a := c.Node(0).Must("GET", path, ""); a.Status != http.StatusOK || a.Cart.TotalQuantity != units {
+				t.Errorf("%d %s: it shows what is not durable", a.Status, a.Body)
+			}
+		}
+		test.back()
+		counted(keys)
+	}
+}

@@ -1,0 +1,102 @@
+//go:build e2e
+
+package cluster
+
+import (
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"cartd/cart"
+	"cartd/cart/spill"
+	"cartd/crdt"
+	"cartd/internal/node"
+	"cartd/internal/ops/status"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+// findsThat reports whether a node has a finding with these words.
+func findsThat(p *harness.Process, words string) bool {
+	z := p.Status()
+	return slices.ContainsFunc(status.Judge(&z), func(f status.Finding) bool { return strings.Contains(f.Says, words) })
+}
+
+// A node that is alone, and to which nobody writes, tells what became of its database.
+func TestDatabaseIsWatched(t *testing.T) {
+	t.Parallel()
+	harness.Build(t)
+	server, dir := pgtest.Start(t), t.TempDir()
+	url, backup := server.Database(t, "shop"), server.Database(t, "backup")
+	execute := func(url, statement string) {
+		t.Helper()
+		if err := pgtest.Exec(url, statement); err != nil {
+			t.Fatal(err)
+		}
+	}
+	command := func(says string, args ...string) {
+		t.Helper()
+		if code, stdout, stderr := harness.Cartd(t, append(args, "--database-url", url)...); code != 0 || !strings.Contains(stdout, says) {
+			t.Fatalf("%v: exit code %d, %s%s", args, code, stdout, stderr)
+		}
+	}
+	p := harness.StartOn(t, "--database-url", url, "--data-dir", dir)
+	want := func(path string, status int) {
+		t.Helper()
+		a := p.Must("GET", path, "")
+		if found := findsThat(p, "was emptied"); a.Status != status || found != (status == http.StatusServiceUnavailable) {
+			t.Fatalf("got %d %s, want %d; found emptied: %v", a.Status, a.Body, status, found)
+		}
+	}
+	path, unknown := p.Create(1), "/v1/carts/"+cart.NewID().String()
+	p.Terminate()
+	harness.MustRestore(t, harness.RestoreCounts{Changed: 1}, "--database-url", backup, url)
+	execute(url, "DROP TABLE carts, fragments, goose_db_version")
+
+	p = harness.StartOn(t, "--database-url", url, "--data-dir", dir)
+	want(path, http.StatusServiceUnavailable)
+	p.Create(1)
+	p.Terminate()
+	p = harness.StartOn(t, "--database-url", url)
+	unsaved := filepath.Join(dir, node.UnsavedPrefix+"file")
+	erasure := spill.Change{ID: cart.NewID(), Payload: crdt.AppendDelta(nil, &crdt.Delta{State: crdt.State{Erased: true}})}
+	if _, err := spill.Write(unsaved, slices.Values([]spill.Change{erasure})); err != nil {
+		t.Fatal(err)
+	}
+	command("is joined", "restore", unsaved)
+	want(path, http.StatusServiceUnavailable)
+	command("counts as whole again", "restore", backup)
+	want(unknown, http.StatusNotFound)
+	want(path, http.StatusOK)
+
+	execute(url, "TRUNCATE carts")
+	harness.Await(t, "it is noticed without a request", func() bool { return findsThat(p, "was emptied") })
+	command("accepted as it is", "database", "accept")
+	want(unknown, http.StatusNotFound)
+
+	execute(server.URL, "ALTER DATABASE shop ALLOW_CONNECTIONS false")
+	execute(server.URL, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'shop'")
+	harness.Await(t, "it is away", func() bool { return findsThat(p, "away for") && findsThat(p, "not currently accepting connections") })
+	execute(server.URL, "ALTER DATABASE shop ALLOW_CONNECTIONS true")
+	harness.Await(t, "it is back", func() bool { return p.Status().Store.Reachable })
+}
+
+func TestNodeThatIsBackEndsUnderReplication(t *testing.T) {
+	t.Parallel()
+	harness.Build(t)
+	server := pgtest.Start(t)
+	c := harness.NewCluster(t, 3, server.URL)
+	server.Stop(t)
+	p := c.Node(0)
+	p.Create(1)
+	c.Node(2).Kill()
+	harness.Await(t, "the cart is under-replicated", func() bool { return findsThat(p.Process, "live nodes are known to hold") })
+	c.Replace(2)
+	for i := range 3 {
+		harness.Await(t, "the loss is made good", func() bool {
+			return !findsThat(c.Node(i).Process, "live nodes are known to hold") && !findsThat(c.Node(i).Process, "needs sync")
+		})
+	}
+}

@@ -1,0 +1,175 @@
+//go:build e2e
+
+package cluster
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"golang.org/x/net/dns/dnsmessage"
+
+	"cartd/internal/node"
+	"cartd/test/internal/harness"
+)
+
+// headless is a DNS server that knows one name, as Kubernetes has it for a headless Service: with the addresses of those pods
+// that are ready, or of all.
+type headless struct {
+	name    string
+	conn    net.PacketConn
+	mu      sync.Mutex
+	all     bool // publishNotReadyAddresses
+	pods    map[netip.Addr]*harness.Member
+	lookups int
+}
+
+// nameServer is the DNS server that this process asks; nil: those of the machine.
+var nameServer atomic.Pointer[string]
+
+// lookUp has names looked up there. It is set before any node runs: what one began may go on for a moment after it ended.
+func lookUp() {
+	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+		if at := nameServer.Load(); at != nil {
+			network, address = "udp", *at
+		}
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}}
+}
+
+// startHeadless has this process look names up at a headless Service until the test ends.
+func startHeadless(t *testing.T, name string) *headless {
+	t.Helper()
+	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := &headless{name: name, conn: conn, pods: make(map[netip.Addr]*harness.Member)}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		h.serve()
+	}()
+	at := conn.LocalAddr().String()
+	nameServer.Store(&at)
+	t.Cleanup(func() {
+		nameServer.Store(nil)
+		conn.Close()
+		<-done
+	})
+	return h
+}
+
+// serve answers until the connection is closed.
+func (h *headless) serve() {
+	b := make([]byte, 512)
+	for {
+		n, from, err := h.conn.ReadFrom(b)
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		var q dnsmessage.Message
+		if err != nil || q.Unpack(b[:n]) != nil || len(q.Questions) != 1 {
+			continue
+		}
+		if answer, err := h.answer(q).Pack(); err == nil {
+			_, _ = h.conn.WriteTo(answer, from) // who asked may be gone
+		}
+	}
+}
+
+func (h *headless) answer(q dnsmessage.Message) *dnsmessage.Message {
+	asked := q.Questions[0]
+	a := &dnsmessage.Message{Header: dnsmessage.Header{ID: q.ID, Response: true, RecursionAvailable: true}, Questions: q.Questions}
+	var listed []netip.Addr
+	if label, _, _ := strings.Cut(asked.Name.String(), "."); label == h.name {
+		listed = h.listed(asked.Type)
+	}
+	if len(listed) == 0 {
+		a.RCode = dnsmessage.RCodeNameError
+	}
+	for _, addr := range listed {
+		if asked.Type == dnsmessage.TypeA {
+			a.Answers = append(a.Answers, dnsmessage.Resource{
+				Header: dnsmessage.ResourceHeader{Name: asked.Name, Type: asked.Type, Class: asked.Class},
+				Body:   &dnsmessage.AResource{A: addr.As4()},
+			})
+		}
+	}
+	return a
+}
+
+// listed returns the addresses of the pods that the Service lists.
+func (h *headless) listed(asked dnsmessage.Type) (listed []netip.Addr) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if asked == dnsmessage.TypeA {
+		h.lookups++
+	}
+	for addr, pod := range h.pods {
+		if h.all || pod.Ready() {
+			listed = append(listed, addr)
+		}
+	}
+	return listed
+}
+
+func (h *headless) looked() int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.lookups
+}
+
+// TestDiscovery: nodes that join the name of a headless Service find each other where it lists them before they are ready.
+// Where it does not, and a node alone cannot hold a write, each waits for the others.
+func TestDiscovery(t *testing.T) {
+	const name = "cartd-nodes." // with a dot at the end, that it is looked up once each time, and not in other domains
+	_, port, err := net.SplitHostPort(harness.FreeAddress(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	service := startHeadless(t, strings.TrimSuffix(name, "."))
+	var pods []*harness.Member
+	for _, host := range []string{"127.0.1.1", "127.0.1.2", "127.0.1.3"} { // Linux has all of 127.0.0.0/8
+		l, err := net.Listen("tcp", net.JoinHostPort(host, port))
+		if err != nil {
+			t.Skipf("no address for each node on this machine: %v", err)
+		}
+		l.Close()
+		key := strings.TrimSpace(harness.Keygen(t))
+		if len(pods) > 0 {
+			key = pods[0].Key
+		}
+		m := &harness.Member{Logs: new(harness.LogBuffer), Key: key}
+		c := harness.ServeConfig(t, "--dev", "--data-dir", t.TempDir(), "--cluster-key", key, "--join", net.JoinHostPort(name, port),
+			"--listen", host+":0", "--admin-listen", host+":0", "--gossip-listen", net.JoinHostPort(host, port), "--link-listen", host+":0")
+		if m.Node, err = node.Start(t.Context(), c, slog.New(slog.NewJSONHandler(m.Logs, nil))); err != nil {
+			t.Fatal(err)
+		}
+		m.Process = harness.Process{T: t, API: "http://" + m.Addr().String(), Admin: "http://" + m.AdminAddr().String()}
+		t.Cleanup(m.Halt)
+		pods = append(pods, m)
+		service.mu.Lock()
+		service.pods[netip.MustParseAddr(host)] = m
+		service.mu.Unlock()
+	}
+	harness.Await(t, "each node has looked for others twice", func() bool { return service.looked() >= 2*len(pods) })
+	for _, m := range pods {
+		if m.ReadyStatus() == http.StatusOK || m.Region().Core().Peers() > 0 {
+			t.Errorf("a node found others that no name leads to: %s", m.Get("/readyz"))
+		}
+	}
+	service.mu.Lock()
+	service.all = true
+	service.mu.Unlock()
+	for _, m := range pods {
+		harness.Await(t, "all nodes are linked and ready", func() bool { return m.Region().Core().Peers() == len(pods)-1 && m.ReadyStatus() == http.StatusOK })
+	}
+}

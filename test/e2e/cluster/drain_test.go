@@ -1,0 +1,91 @@
+//go:build e2e
+
+package cluster
+
+import (
+	"net"
+	"net/http"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+// TestDrain: a node that is told to stop says that it is not ready, and goes on taking connections and requests
+// until balancers have noticed. Connections end with an answer, not under a request.
+func TestDrain(t *testing.T) {
+	harness.Build(t)
+	cert, key := filetest.WriteCertificate(t, t.TempDir(), "one")
+	for name, args := range map[string][]string{"HTTP": nil, "HTTPS": {"--tls-cert", cert, "--tls-key", key}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			testDrain(t, args...)
+		})
+	}
+}
+
+func testDrain(t *testing.T, args ...string) {
+	c := harness.NewCluster(t, 2, pgtest.Start(t).URL, args...)
+	leaver, other := c.Node(0), c.Node(1)
+	path := leaver.Create(1)
+	if err := leaver.Cmd.Process.Signal(syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	ready := func() int { return leaver.Must("GET", "/readyz", "").Status }
+	harness.Await(t, "the public listener says that the node is not ready", func() bool { return ready() == http.StatusServiceUnavailable })
+	if got := leaver.ReadyStatus(); got != http.StatusServiceUnavailable {
+		t.Errorf("the operators' listener says %d", got)
+	}
+	harness.Await(t, "the other node knows", func() bool {
+		z := other.Status()
+		return len(z.Members) == 1 && z.Members[0].State == "draining" && z.Linked == 0
+	})
+	units, began := int64(1), time.Now()
+	elsewhere := func(key string) (a harness.Response) {
+		harness.Await(t, "the other node has a write saved", func() bool { // which a busy database may not do in time
+			a = other.Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`, "Idempotency-Key", key)
+			return a.Status == http.StatusOK
+		})
+		units++
+		return a
+	}
+	for !leaver.Ended() {
+		var a harness.Response
+		var err error
+		key := "leaver-" + strconv.FormatInt(units, 10)
+		harness.Await(t, "the leaver has a write saved", func() bool { // by the database, which may be busy
+			a, err = leaver.Call("POST", path+"/line-items", `{"sku":"TEE-RED"}`, "Idempotency-Key", key)
+			return err != nil || a.Status != http.StatusServiceUnavailable
+		})
+		if err != nil { // the listener is closed, maybe after the write was refused, which may take effect
+			elsewhere(key)
+			break
+		}
+		units++
+		if a.Status != http.StatusOK || a.Header.Get("Cart-Durability") == "" || !a.Closes && len(args) == 0 { // HTTP/2 says it apart
+			t.Fatalf("%d %v %s", a.Status, a.Header, a.Body)
+		}
+		if a = elsewhere(strconv.FormatInt(units, 10)); a.Header.Get("Cart-Durability") != "database" {
+			t.Fatalf("the other node counts on the one that leaves: %d %v %s", a.Status, a.Header, a.Body)
+		}
+	}
+	t.Logf("%d requests in %v", units, time.Since(began))
+	if units < 10 {
+		t.Errorf("it took %d requests while it drained", units)
+	}
+	if code := leaver.ExitCode(); code != 0 {
+		t.Errorf("exit code %d:\n%s", code, leaver.Output())
+	}
+	if conn, err := net.Dial("tcp", leaver.API[strings.LastIndexByte(leaver.API, '/')+1:]); err == nil {
+		conn.Close()
+		t.Error("it still takes connections")
+	}
+	if got := other.Must("GET", path, "").Cart.TotalQuantity; got != units {
+		t.Errorf("%d units, not %d", got, units)
+	}
+}

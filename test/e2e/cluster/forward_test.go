@@ -1,0 +1,232 @@
+//go:build e2e
+
+package cluster
+
+import (
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+// TestForward: of four nodes two own a cart, and every request works at every node, whatever its headers say.
+func TestForward(t *testing.T) {
+	harness.Build(t)
+	t.Parallel()
+	c := harness.NewCluster(t, 4, pgtest.Start(t).URL, "--replicas", "2")
+	c.Placed()
+	for i, n := range c.Nodes {
+		path, units := n.Create(1), int64(1)
+		line := ""
+		for j, at := range c.Nodes {
+			a := at.Must("GET", path, "")
+			if a.Status != http.StatusOK || a.Cart.TotalQuantity != units {
+				t.Fatalf("a cart of node %d at node %d: %d %s", i, j, a.Status, a.Body)
+			}
+			line = a.Cart.LineItems[0].ID
+			for _, w := range [][3]string{
+				{"POST", "/line-items", `{"sku":"TEE-RED"}`},
+				{"POST", "/operations", `{"operations":[{"type":"add","sku":"TEE-RED"}]}`},
+				{"PATCH", "/line-items/" + line, `{"quantity_delta":1}`},
+				{"PATCH", "", `{"note":"a note"}`},
+				{"PUT", "/discount-codes/10%25%20OFF", ``},
+				{"DELETE", "/discount-codes/10%25%20OFF", ``},
+			} {
+				a := at.Must(w[0], path+w[1], w[2], "X-Request-Id", "mine", "Cart-Context", a.Header.Get("Cart-Context"))
+				if a.Status != http.StatusOK || a.Header.Get("X-Request-Id") != "mine" || a.Header.Get("Cart-Context") == "" || a.Header.Get("ETag") == "" ||
+					a.Header.Get("Cart-Durability") == "" || a.Header.Get("Idempotent-Replayed") != "" || a.Closes {
+					t.Errorf("%s %s of node %d at node %d: %d %v %s", w[0], w[1], i, j, a.Status, a.Header, a.Body)
+				}
+				if w[0] != "PUT" && w[1] != "" && w[0] != "DELETE" {
+					units++
+				}
+			}
+			if a := at.Must("HEAD", path, ""); a.Status != http.StatusOK || a.Header.Get("ETag") == "" || len(a.Body) > 0 {
+				t.Errorf("HEAD at node %d: %d %v %s", j, a.Status, a.Header, a.Body)
+			}
+			if a := at.Must("GET", path, "", "If-None-Match", c.Nodes[0].Must("GET", path, "").Header.Get("ETag")); a.Status != http.StatusNotModified {
+				t.Errorf("If-None-Match at node %d: %d %s", j, a.Status, a.Body)
+			}
+			if a := at.Must("POST", path+"/line-items", `{"sku":"`+strings.Repeat("x", 64<<10)+`"}`); a.Status != http.StatusRequestEntityTooLarge {
+				t.Errorf("a long body at node %d: %d %s", j, a.Status, a.Body)
+			}
+		}
+		if a := c.Everywhere(path, time.Now().Add(10*time.Second)); a.Cart.TotalQuantity != units {
+			t.Errorf("%d units, not %d", a.Cart.TotalQuantity, units)
+		}
+	}
+
+	// No header keeps a request from being passed on, and none has it passed on twice.
+	path := c.Node(0).Create(1)
+	first, strangers := c.Roles(path)
+	total := func() (forwarded uint64, forOthers int64) {
+		for _, n := range c.Nodes {
+			z := n.Status().Forwards
+			forwarded, forOthers = forwarded+z.Forwarded, forOthers+z.ForOthers
+		}
+		return forwarded, forOthers
+	}
+	forged := []string{
+		"Forwarded", "for=" + first.Gossip, "X-Forwarded-For", "127.0.0.1", "Via", "1.1 cartd", "Max-Forwards", "0", "Cart-Forwarded", "1",
+		"Connection", "Cart-Forwarded, X-Request-Id", "Host", first.StartID,
+	}
+	for _, n := range c.Nodes {
+		forwardedBefore, forOthersBefore := total()
+		want := map[bool]int64{true: 1}[slices.Contains(strangers, n)]
+		n.Must("GET", path, "", forged...)
+		forwarded, forOthers := total()
+		if int64(forwarded-forwardedBefore) != want || forOthers-forOthersBefore != want {
+			t.Errorf("%d passed on, %d answered for others, not %d", forwarded-forwardedBefore, forOthers-forOthersBefore, want)
+		}
+	}
+	for _, n := range c.Nodes {
+		if z := n.Status().Forwards; z.Unheeded != 0 || z.TakenOver != 0 {
+			t.Errorf("%+v", z)
+		}
+	}
+}
+
+// TestForwardToNobody: the first owner of a cart hangs, and then dies under a stream of writes at a node that does
+// not own the cart. Every write is acknowledged and counts once.
+func TestForwardToNobody(t *testing.T) {
+	harness.Build(t)
+	t.Parallel()
+	c := harness.NewCluster(t, 4, pgtest.Start(t).URL, "--replicas", "2")
+	c.Placed()
+	path, units := c.Node(0).Create(1), atomic.Int64{}
+	units.Store(1)
+	first, strangers := c.Roles(path)
+	add := func(n *harness.ClusterNode) {
+		t.Helper()
+		a := n.Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`)
+		if a.Status != http.StatusOK {
+			t.Errorf("%d %v %s", a.Status, a.Header, a.Body)
+		}
+		units.Add(1)
+	}
+	for _, n := range strangers { // which have connections to it then
+		add(n)
+	}
+
+	if err := first.Cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	for _, n := range strangers {
+		began := time.Now()
+		add(n)
+		t.Logf("while the first owner hangs: %v", time.Since(began).Round(time.Millisecond))
+	}
+	failed := func() (tries uint64) {
+		for _, n := range strangers {
+			tries += n.Status().Forwards.Unheeded
+		}
+		return tries
+	}
+	if n := failed(); n == 0 {
+		t.Error("no try failed")
+	}
+	if err := first.Cmd.Process.Signal(syscall.SIGCONT); err != nil {
+		t.Fatal(err)
+	}
+	if a := c.Everywhere(path, time.Now().Add(10*time.Second)); a.Cart.TotalQuantity != units.Load() {
+		t.Errorf("it hung: %d units, not %d", a.Cart.TotalQuantity, units.Load())
+	}
+	for _, n := range c.Nodes {
+		harness.Await(t, "all are linked again", func() bool { return n.Status().Linked == len(c.Nodes)-1 })
+	}
+
+	var writing sync.WaitGroup
+	stop := make(chan struct{})
+	for _, n := range append(strangers, strangers...) {
+		writing.Go(func() {
+			for {
+				select {
+				case <-stop:
+					return
+				default:
+					add(n)
+				}
+			}
+		})
+	}
+	more := func() {
+		t.Helper()
+		before := units.Load()
+		harness.Await(t, "writes are acknowledged", func() bool { return units.Load() > before+200 })
+	}
+	more()
+	before := failed()
+	first.Kill()
+	more()
+	close(stop)
+	writing.Wait()
+	t.Logf("%d tries failed when it died", failed()-before)
+	c.Nodes = slices.DeleteFunc(c.Nodes, func(n *harness.ClusterNode) bool { return n == first })
+	if a := c.Everywhere(path, time.Now().Add(10*time.Second)); a.Cart.TotalQuantity != units.Load() {
+		t.Errorf("it died: %d units, not %d", a.Cart.TotalQuantity, units.Load())
+	}
+}
+
+// TestForwardEnds: nodes that passed requests on leave nothing behind when they stop.
+func TestForwardEnds(t *testing.T) {
+	url := pgtest.New(t)
+	ignore := goleak.IgnoreCurrent()
+	key := strings.TrimSpace(harness.Keygen(t))
+	var nodes []*harness.Member
+	for range 3 {
+		nodes = append(nodes, harness.StartMember(t, key, nodes, "--database-url", url, "--replicas", "2", "--drain-time", "0s"))
+	}
+	for _, n := range nodes {
+		n.WantReady()
+		harness.Await(t, "all nodes are active", n.AllActive(3))
+	}
+	forwarded := func() (all uint64) {
+		for _, n := range nodes {
+			all += n.Debug().Forwards.Forwarded
+		}
+		return all
+	}
+	path := nodes[0].Create(1)
+	harness.Await(t, "requests are passed on", func() bool {
+		for _, n := range nodes {
+			n.Add(path)
+		}
+		return forwarded() > 10
+	})
+	page := nodes[0].Get("/metrics")
+	for _, line := range []string{`cartd_requests_forwarded_total{by="owner"} `, "cartd_forward_tries_unheeded_total 0", "cartd_requests_for_others_total "} {
+		if !strings.Contains(page, "\n"+line) {
+			t.Errorf("no %q in the metrics:\n%s", line, page)
+		}
+	}
+	var streams []io.Reader
+	for _, n := range nodes {
+		response, err := http.Get(n.API + path + "/events")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer response.Body.Close()
+		streams = append(streams, response.Body)
+	}
+	for _, n := range nodes {
+		n.Halt()
+	}
+	for _, stream := range streams {
+		events, err := io.ReadAll(stream)
+		if err != nil || !strings.Contains(string(events), "\nevent: cart.snapshot\n") {
+			t.Errorf("a stream ends with %v after %q", err, events)
+		}
+	}
+	http.DefaultClient.CloseIdleConnections()
+	goleak.VerifyNone(t, ignore, goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode"))
+}

@@ -1,0 +1,15 @@
+//go:build e2e
+
+// Package cluster tests the nodes of one region: forwarding, restarts, key changes and database outages.
+package cluster
+
+import (
+	"testing"
+
+	"cartd/test/internal/harness"
+)
+
+func TestMain(m *testing.M) {
+	lookUp()
+	harness.Main(m)
+}

@@ -1,0 +1,238 @@
+//go:build e2e
+
+package cluster
+
+import (
+	"encoding/json"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"cartd/gossip"
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+// TestRollingRestart: the days of a real shop, or an invented one, are replayed at three nodes, where requests hop
+// from one to the next, while one node after the other is stopped and started again. No request fails, not
+// even by a refused connection, and every cart is what the files say. Nor does anything get lost that others write to carts
+// that they share.
+func TestRollingRestart(t *testing.T) {
+	harness.Build(t)
+	cert, key := filetest.WriteCertificate(t, t.TempDir(), "one")
+	for name, args := range map[string][]string{"HTTP": nil, "HTTPS": {"--tls-cert", cert, "--tls-key", key}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newRolling(t, args...)
+			if args != nil {
+				r.certificate = cert
+			}
+			files := harness.Days(t) // again and again, while the fault lasts
+			replays := harness.Repeat(func() bool { return r.replay(files) })
+			verifications := harness.Repeat(r.verify)
+			for i := range r.nodes {
+				r.restart(i)
+			}
+			t.Logf("replayed %d times, verified %d times", replays(), verifications())
+		})
+	}
+}
+
+// TestRestartsDuringAnOutage: while the database is away writes are acknowledged, and then one node after the other is
+// stopped, or killed, and another takes its place, each only when the one before is ready. When the database is back,
+// nothing is lost.
+func TestRestartsDuringAnOutage(t *testing.T) {
+	t.Parallel()
+	harness.Build(t)
+	for _, test := range []struct {
+		name    string
+		restart func(*rolling, int)
+	}{{"stopped", (*rolling).restart}, {"killed", (*rolling).replace}} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			r := newRolling(t)
+			units := make(map[string]int64)
+			for i := range 60 {
+				units[r.nodes[i%3].Create(1)] = 1
+			}
+			harness.Await(t, "all is saved", func() bool {
+				for _, n := range r.nodes {
+					if n.Status().Carts.Unsaved > 0 {
+						return false
+					}
+				}
+				return true
+			})
+			r.database.Kill(t)
+			harness.Await(t, "the nodes know", func() bool {
+				for _, n := range r.nodes {
+					if n.Status().Store.Reachable {
+						return false
+					}
+				}
+				return true
+			})
+			i := 0
+			for path := range units {
+				if i++; i <= 20 { // what they build on, only the database has in the end
+					r.add(i%3, path)
+					units[path]++
+				}
+			}
+			for i := range 20 {
+				units[r.nodes[i%3].Create(1)] = 1
+			}
+			for i := range r.nodes {
+				test.restart(r, i)
+			}
+			path := r.nodes[0].Create(1) // with newcomers alone
+			r.add(1, path)
+			units[path] = 2
+			r.database.Restart(t)
+			for i := range r.nodes {
+				for path, want := range units {
+					harness.Await(t, "the node shows what was acknowledged", func() bool {
+						a := r.nodes[i].Must("GET", path, "")
+						return a.Status == http.StatusOK && a.Cart.TotalQuantity == want
+					})
+				}
+			}
+			for i := range r.nodes {
+				r.end(i)
+			}
+			fresh := harness.StartOn(t, "--database-url", r.database.URL)
+			for path, want := range units {
+				if a := fresh.Must("GET", path, ""); a.Status != http.StatusOK || a.Cart.TotalQuantity != want {
+					t.Errorf("the database has %d %s, not %d units", a.Status, a.Body, want)
+				}
+			}
+		})
+	}
+}
+
+// add adds a unit to a cart, at a node.
+func (r *rolling) add(i int, path string) {
+	r.t.Helper()
+	if a := r.nodes[i].Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`); a.Status != http.StatusOK {
+		r.t.Fatalf("add: %d %s", a.Status, a.Body)
+	}
+}
+
+// rolling is three nodes on a database, each with addresses of its own that it keeps over a restart.
+type rolling struct {
+	t           *testing.T
+	database    *pgtest.Server
+	args        [][]string
+	apis        []string
+	nodes       []*harness.Process
+	certificate string // the file of the one that clients take, where there is one
+}
+
+func newRolling(t *testing.T, args ...string) *rolling {
+	r := &rolling{t: t, database: pgtest.Start(t)}
+	key := filepath.Join(t.TempDir(), "key")
+	if err := os.WriteFile(key, []byte(gossip.GenerateKey().Text()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const size = 3
+	var gossipAt []string
+	for range size {
+		gossipAt = append(gossipAt, harness.FreeAddress(t))
+	}
+	for i := range size {
+		r.args = append(r.args, append([]string{
+			"serve", "--dev", "--database-url", r.database.URL, "--cluster-key-file", key, "--join", strings.Join(gossipAt, ","),
+			"--listen", harness.FreeAddress(t), "--admin-listen", harness.FreeAddress(t), "--gossip-listen", gossipAt[i], "--link-listen", harness.FreeAddress(t),
+		}, args...))
+		r.nodes = append(r.nodes, r.launch(i))
+		r.apis = append(r.apis, r.nodes[i].API)
+	}
+	for _, n := range r.nodes {
+		harness.Await(t, "all nodes are ready", func() bool { return n.ReadyStatus() == http.StatusOK })
+	}
+	return r
+}
+
+func (r *rolling) launch(i int) *harness.Process {
+	r.t.Helper()
+	cartd, _ := harness.Build(r.t)
+	p := harness.LaunchCommand(r.t, exec.Command(cartd, r.args[i]...))
+	if p.API == "" {
+		r.t.Fatalf("cartd did not start:\n%s", p.Output())
+	}
+	return p
+}
+
+// verify has clients write for some seconds at all nodes that are ready, and reports whether all was well.
+func (r *rolling) verify() bool {
+	_, err := r.load("verify", "--duration", "5s", "--clients", "4", "--rest", "10ms")
+	return err == nil
+}
+
+// load has cartload send requests to all nodes that are ready. An error is one of the test.
+func (r *rolling) load(command string, args ...string) (out []byte, err error) {
+	_, cartload := harness.Build(r.t)
+	cmd := exec.CommandContext(r.t.Context(), cartload, append([]string{command, "--follow-ready", "--target", strings.Join(r.apis, ",")}, args...)...)
+	cmd.Env = append(os.Environ(), "SSL_CERT_FILE="+r.certificate)
+	if out, err = cmd.CombinedOutput(); err != nil {
+		r.t.Errorf("cartload: %v\n%s", err, out)
+	}
+	return out, err
+}
+
+// replay replays files at all nodes that are ready, and reports whether all was well.
+func (r *rolling) replay(files []string) bool {
+	resultFile := filepath.Join(r.t.TempDir(), "result.json")
+	out, err := r.load("replay", append([]string{"--concurrency", "1", "--json", resultFile}, files...)...)
+	if err != nil {
+		return false
+	}
+	var result struct {
+		Replay struct {
+			Retries    map[string]int
+			Mismatches int
+			Operations int
+		}
+	}
+	content, err := os.ReadFile(resultFile)
+	if err == nil {
+		err = json.Unmarshal(content, &result)
+	}
+	if z := result.Replay; err != nil || len(z.Retries) > 0 || z.Mismatches > 0 || z.Operations == 0 {
+		r.t.Errorf("%v %+v\n%s", err, z, out)
+		return false
+	}
+	return true
+}
+
+// restart stops a node and starts it again. It returns when the node is ready.
+func (r *rolling) restart(i int) {
+	r.t.Helper()
+	r.end(i)
+	r.start(i)
+}
+
+// replace kills a node and starts it again. It returns when the node is ready.
+func (r *rolling) replace(i int) {
+	r.t.Helper()
+	r.nodes[i].Kill()
+	r.start(i)
+}
+
+// end stops a node in good order.
+func (r *rolling) end(i int) {
+	r.t.Helper()
+	if code := r.nodes[i].Terminate(); code != 0 {
+		r.t.Errorf("exit code %d:\n%s", code, r.nodes[i].Output())
+	}
+}
+
+func (r *rolling) start(i int) {
+	r.t.Helper()
+	r.nodes[i] = r.launch(i)
+	harness.Await(r.t, "the node is ready", func() bool { return r.nodes[i].ReadyStatus() == http.StatusOK })
+}

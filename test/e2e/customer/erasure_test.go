@@ -1,0 +1,247 @@
+//go:build e2e
+
+package customer
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"cartd/cart"
+	"cartd/crdt"
+	"cartd/internal/node"
+	"cartd/internal/ops/status"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+// minuteHand is a cart.Scheduler on which waits of minutes pass as the test says. Those of seconds or hours take their time.
+type minuteHand struct {
+	mu     sync.Mutex
+	now    time.Duration
+	alarms map[chan struct{}]time.Duration
+}
+
+func (*minuteHand) Go(f func()) { go f() }
+
+func (*minuteHand) Yield() { runtime.Gosched() }
+
+func (*minuteHand) Wait(a, b, c <-chan struct{}) {
+	select {
+	case <-a:
+	case <-b:
+	case <-c:
+	}
+}
+
+func (*minuteHand) WithTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, d)
+}
+
+func (h *minuteHand) After(d time.Duration) (<-chan struct{}, func()) {
+	if d < time.Minute || d >= time.Hour {
+		ctx, cancel := context.WithTimeout(context.Background(), d)
+		return ctx.Done(), cancel
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	done := make(chan struct{})
+	h.alarms[done] = h.now + d
+	return done, func() {}
+}
+
+// advance lets time pass, and returns how many still wait.
+func (h *minuteHand) advance(d time.Duration) (waiting int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.now += d
+	for done, at := range h.alarms {
+		if at <= h.now {
+			close(done)
+			delete(h.alarms, done)
+		}
+	}
+	return len(h.alarms)
+}
+
+// forgetful is a region with two owners a cart, whose minutes pass as the test says.
+type forgetful struct {
+	t        *testing.T
+	key, url string // no URL: each node has files
+	clock    minuteHand
+	logs     harness.LogBuffer
+	nodes    []*harness.Member
+	dirs     []string
+	stores   []cart.Store
+}
+
+// growTo starts nodes until there are so many.
+func (f *forgetful) growTo(size int) {
+	const free = "127.0.0.1:0"
+	for len(f.nodes) < size {
+		args := append(harness.ServeArgs()[1:], "--gossip-listen", free, "--link-listen", free, "--cluster-key-file", f.key, "--replicas", "2",
+			"--data-dir", f.t.TempDir(), "--log-requests", "all", "--drain-time", "0s", "--flush-time", "1s")
+		if f.url != "" {
+			args = append(args, "--database-url", f.url)
+		}
+		for _, m := range f.nodes {
+			args = append(args, "--join", m.Region().Status().Self.GossipAddr)
+		}
+		c := harness.ServeConfig(f.t, args...)
+		c.Hooks.Scheduler = &f.clock
+		c.Hooks.Store = func(s cart.Store) cart.Store {
+			f.dirs, f.stores = append(f.dirs, c.DataDir), append(f.stores, s)
+			return s
+		}
+		n, err := node.Start(f.t.Context(), c, slog.New(slog.NewJSONHandler(&f.logs, &slog.HandlerOptions{Level: slog.LevelDebug})))
+		if err != nil {
+			f.t.Fatal(err)
+		}
+		f.nodes = append(f.nodes, &harness.Member{Node: n, Process: harness.Process{T: f.t, API: "http://" + n.Addr().String()}})
+	}
+	f.await("the slots are with their owners", func(z *status.Document) bool { return z.Ready && z.Slots.Sites == size && z.Slots.Held == 0 })
+}
+
+func (f *forgetful) await(what string, holds func(*status.Document) bool) {
+	f.t.Helper()
+	for _, m := range f.nodes {
+		harness.Await(f.t, what, func() bool { return holds(m.Node.Status()) })
+	}
+}
+
+// pass lets time pass. A minute is long enough for all that is under way.
+func (f *forgetful) pass(d time.Duration) {
+	for range d / time.Minute {
+		f.await("all is sent and saved", func(z *status.Document) bool {
+			return z.Carts.Unsaved == 0 && !slices.ContainsFunc(z.Links, func(l status.Link) bool { return !l.Up || l.BacklogItems > 0 })
+		})
+		f.clock.advance(time.Minute)
+		harness.Await(f.t, "all nodes wait again", func() bool { return f.clock.advance(0) == len(f.nodes) })
+	}
+}
+
+// ask repeats a request at one of the nodes while that answers 503, as on a busy machine.
+func (f *forgetful) ask(node int, method, path, body string) (a harness.Response) {
+	key := rand.Text()
+	harness.Await(f.t, "a request is taken", func() bool {
+		a = f.nodes[node%len(f.nodes)].Must(method, path, body, "Idempotency-Key", key)
+		return a.Status != http.StatusServiceUnavailable
+	})
+	return a
+}
+
+func shopperAddress(i int) string { return fmt.Sprintf("shopper%03d@example.com", i) }
+
+// search returns where each address is: in which files, tables or logs.
+func (f *forgetful) search() map[string][]string {
+	places := map[string]string{"the log": f.logs.String()}
+	for _, dir := range f.dirs {
+		files, _ := filepath.Glob(filepath.Join(dir, "*")) // the pattern is well-formed
+		for _, file := range files {
+			b, err := os.ReadFile(file)
+			if err != nil && !errors.Is(err, os.ErrNotExist) {
+				f.t.Fatal(err)
+			}
+			places[file] = string(b)
+		}
+	}
+	if f.url != "" {
+		places["the tables"] = f.tables()
+	}
+	found := make(map[string][]string)
+	for place, content := range places {
+		for _, address := range regexp.MustCompile(`shopper\d+@example\.com`).FindAllString(content, -1) {
+			found[address] = append(found[address], place)
+		}
+	}
+	return found
+}
+
+func (f *forgetful) tables() string {
+	ctx := f.t.Context()
+	conn, err := pgx.Connect(ctx, f.url)
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	var all []byte
+	err = conn.QueryRow(ctx, "SELECT string_agg(state, '') FROM (SELECT state FROM carts UNION ALL SELECT delta FROM fragments) AS a").Scan(&all)
+	if err = errors.Join(err, conn.Close(ctx)); err != nil {
+		f.t.Fatal(err)
+	}
+	return string(all)
+}
+
+// standIn gives all stores a change of a cart that builds on one which they lack, as a node has it that stood in for an owner.
+func (f *forgetful) standIn(id, address string) {
+	parsedID, err := cart.ParseID(id)
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	e := crdt.Event{Replica: 7, At: crdt.TimestampAt(time.Now())}
+	lost := e.Add(new(crdt.State), address, 1)
+	for _, s := range f.stores {
+		if err := s.Commit(f.t.Context(), []cart.Change{{ID: parsedID, Delta: e.Add(&lost.State, address, 1)}}); err != nil {
+			f.t.Fatal(err)
+		}
+	}
+}
+
+// TestErasedIsGone: an hour after 60 of 120 carts were erased in a region of five, no file, table or log has one of them.
+// The first two nodes once owned them all.
+func TestErasedIsGone(t *testing.T) {
+	t.Parallel()
+	t.Run("files", func(t *testing.T) { testErasedIsGone(t, "") })
+	t.Run("database", func(t *testing.T) { testErasedIsGone(t, pgtest.New(t)) })
+}
+
+func testErasedIsGone(t *testing.T, url string) {
+	t.Parallel()
+	f := &forgetful{t: t, key: harness.NewKey(t), url: url}
+	f.clock.alarms = make(map[chan struct{}]time.Duration)
+	defer func() { harness.StopAll(f.nodes) }()
+	f.growTo(2)
+	ids := make([]string, 120)
+	for i := range ids {
+		ids[i] = f.ask(i, "POST", "/v1/carts", `{"currency":"EUR"}`).Cart.ID // one that is repeated may leave another cart
+		if a := f.ask(i, "PATCH", "/v1/carts/"+ids[i], fmt.Sprintf(`{"email":%q}`, shopperAddress(i))); a.Status != http.StatusOK {
+			t.Fatalf("%d %s", a.Status, a.Body)
+		}
+	}
+	f.growTo(5)
+	for i := range 10 {
+		f.standIn(ids[i], shopperAddress(i))
+	}
+	f.pass(time.Minute)
+	if found := f.search(); len(found) != len(ids) {
+		t.Fatalf("%d addresses are found before any is erased", len(found))
+	}
+	for i := 0; i < len(ids); i += 2 {
+		f.ask(i, "DELETE", "/v1/carts/"+ids[i], "")
+	}
+	f.pass(time.Hour)
+
+	found := f.search()
+	for i, id := range ids {
+		address, kept := shopperAddress(i), i%2 == 1
+		if places := found[address]; (places != nil) != kept || slices.Contains(places, "the log") {
+			t.Errorf("%s, kept: %t, is in %q", address, kept, places)
+		}
+		if a := f.ask(i, "GET", "/v1/carts/"+id, ""); strings.Contains(string(a.Body), address) != kept {
+			t.Errorf("%s, kept: %t, is answered %d %s", address, kept, a.Status, a.Body)
+		}
+	}
+}

@@ -1,0 +1,295 @@
+//go:build e2e
+
+package node
+
+import (
+	"bufio"
+	"database/sql"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+
+	"cartd/internal/testutil"
+
+	_ "modernc.org/sqlite"
+
+	"cartd/cart"
+	"cartd/test/internal/harness"
+)
+
+// A failed fsync may have dropped what it was to write: nothing is acknowledged after it, the
+// process ends and says why, and whoever was told that a write is safe finds it after the restart.
+func TestFailedFsync(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	p := harness.Start(t, dir)
+	before := p.Create(3)
+	tamper(p, "fsync,fdatasync", "error=EIO")
+
+	a, err := p.Call("POST", before+"/line-items", `{"sku":"TEE-RED","quantity":1}`)
+	if err == nil && (a.Status != http.StatusServiceUnavailable || a.Problem.Type != "/problems/not-durable") {
+		t.Errorf("a write whose fsync failed got %d %s, not 503 not-durable", a.Status, a.Body)
+	}
+	if code := p.ExitCode(); code != 1 {
+		t.Errorf("exit code %d, not 1", code)
+	}
+	if out := p.Output(); !strings.Contains(out, "cartd: the store failed") {
+		t.Errorf("the last words do not tell what happened:\n%s", out)
+	}
+
+	p = harness.Start(t, dir)
+	if a := p.Must("GET", before, ""); a.Status != http.StatusOK || a.Cart.TotalQuantity < 3 {
+		t.Errorf("after the restart the acknowledged write is %d %s", a.Status, a.Body)
+	}
+}
+
+// A used-up quota fails writes, and nothing else, as a full disk does: when there is room again so do writes.
+func TestUsedUpQuota(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	p := harness.Start(t, dir)
+	before := p.Create(3)
+	restore := tamper(p, "pwrite64", "error=EDQUOT")
+	if a := p.Must("POST", before+"/line-items", `{"sku":"TEE-RED","quantity":1}`, "Idempotency-Key", "more"); a.Status != http.StatusServiceUnavailable || a.Problem.Type != "/problems/not-durable" {
+		t.Errorf("a write beyond the quota got %d %s, not 503 not-durable", a.Status, a.Body)
+	}
+	harness.Await(t, "the node is not ready", func() bool { return p.ReadyStatus() == http.StatusServiceUnavailable })
+	if a := p.Must("GET", before, ""); a.Status != http.StatusOK || a.Cart.TotalQuantity != 3 {
+		t.Errorf("a read got %d %s", a.Status, a.Body)
+	}
+
+	restore()
+	harness.Await(t, "the node is ready again", func() bool { return p.ReadyStatus() == http.StatusOK })
+	if a := p.Must("POST", before+"/line-items", `{"sku":"TEE-RED","quantity":1}`, "Idempotency-Key", "more"); a.Status != http.StatusOK || a.Cart.TotalQuantity != 4 {
+		t.Errorf("the retry got %d %s", a.Status, a.Body)
+	}
+	if code := p.Terminate(); code != 0 {
+		t.Errorf("exit code %d:\n%s", code, p.Output())
+	}
+}
+
+// tamper has strace inject something into system calls of the process, until restore is called. It skips the test where
+// that cannot be done.
+func tamper(p *harness.Process, calls, what string) (restore func()) {
+	t := p.T
+	t.Helper()
+	strace := testutil.Tool(t, "strace")
+	inject := exec.Command(strace, "-f", "-p", strconv.Itoa(p.Cmd.Process.Pid), "-e", "trace="+calls, "-e", "inject="+calls+":"+what)
+	stderr, err := inject.StderrPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := inject.Start(); err != nil {
+		t.Fatal(err)
+	}
+	attached := make(chan struct{})
+	ended := make(chan struct{})
+	var said strings.Builder
+	go func() {
+		defer close(ended)
+		lines := bufio.NewScanner(stderr)
+		for first := true; lines.Scan(); first = false {
+			if first && strings.Contains(lines.Text(), "attached") {
+				close(attached)
+			}
+			said.WriteString(lines.Text() + "\n")
+		}
+	}()
+	restore = sync.OnceFunc(func() {
+		_ = inject.Process.Signal(syscall.SIGTERM) // it lets go of the process; an error means that it has ended
+		<-ended
+		_ = inject.Wait()
+	})
+	t.Cleanup(restore)
+	select {
+	case <-attached:
+	case <-ended:
+		t.Skipf("strace cannot attach here: %s", said.String())
+	}
+	return restore
+}
+
+// A full disk fails writes, and nothing else: reads go on, what was acknowledged stays, and when
+// there is room again so do writes, by themselves.
+func TestFullDisk(t *testing.T) {
+	t.Parallel()
+	harness.Build(t)
+	dir := t.TempDir()
+	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=2m"); err != nil {
+		t.Skipf("a small file system cannot be mounted here: %v", err)
+	}
+	t.Cleanup(func() {
+		if err := syscall.Unmount(dir, 0); err != nil {
+			t.Errorf("unmount: %v", err)
+		}
+	})
+	// The filler leaves some room, and gives back what it takes to have snapshots beside the journal.
+	filler := filepath.Join(dir, "filler")
+	if err := os.WriteFile(filler, make([]byte, 3<<19), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	data := filepath.Join(dir, "data")
+	p := harness.Start(t, data)
+
+	note := strings.Repeat("x", 1500)
+	quantities := make(map[string]int64)
+	var refused harness.Response
+	var refusedPath string
+	for i := 0; refused.Status == 0; i++ {
+		if i == 5000 {
+			t.Fatal("2 MB of disk took 5000 carts")
+		}
+		a := p.Must("POST", "/v1/carts", `{"currency":"EUR","line_items":[{"sku":"TEE-RED","quantity":2}]}`)
+		if a.Status != http.StatusCreated {
+			refused = a
+			break
+		}
+		path := "/v1/carts/" + a.Cart.ID
+		quantities[path] = 2
+		a = p.Must("PATCH", path, fmt.Sprintf(`{"note":%q}`, note), "Idempotency-Key", "note")
+		if a.Status != http.StatusOK {
+			refused, refusedPath = a, path
+		}
+	}
+	if refused.Status != http.StatusServiceUnavailable || refused.Problem.Type != "/problems/not-durable" || refused.Header.Get("Retry-After") == "" {
+		t.Errorf("without room a write got %d %s, not 503 not-durable with Retry-After", refused.Status, refused.Body)
+	}
+	harness.Await(t, "the node is not ready", func() bool { return p.ReadyStatus() == http.StatusServiceUnavailable })
+	for path, quantity := range quantities {
+		if a := p.Must("GET", path, ""); a.Status != http.StatusOK || a.Cart.TotalQuantity != quantity {
+			t.Fatalf("without room a read got %d %s", a.Status, a.Body)
+		}
+	}
+
+	if err := os.Remove(filler); err != nil {
+		t.Fatal(err)
+	}
+	harness.Await(t, "the node is ready again", func() bool { return p.ReadyStatus() == http.StatusOK })
+	if refusedPath != "" {
+		if a := p.Must("PATCH", refusedPath, fmt.Sprintf(`{"note":%q}`, note), "Idempotency-Key", "note"); a.Status != http.StatusOK || a.Header.Get("Idempotent-Replayed") != "true" {
+			t.Errorf("the retry of the write that waited for room got %d, replayed %q", a.Status, a.Header.Get("Idempotent-Replayed"))
+		}
+	}
+	quantities[p.Create(5)] = 5
+	if code := p.Terminate(); code != 0 {
+		t.Errorf("exit code %d:\n%s", code, p.Output())
+	}
+
+	p = harness.Start(t, data)
+	for path, quantity := range quantities {
+		if a := p.Must("GET", path, ""); a.Status != http.StatusOK || a.Cart.TotalQuantity != quantity {
+			t.Fatalf("after the restart a read got %d %s", a.Status, a.Body)
+		}
+	}
+	p.Kill()
+}
+
+// A cart whose stored row is damaged is refused, whole, and no other is.
+func TestDamagedSnapshot(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	p := harness.Start(t, dir)
+	damaged, sound := p.Create(3), p.Create(4)
+	if code := p.Terminate(); code != 0 {
+		t.Fatalf("exit code %d:\n%s", code, p.Output())
+	}
+
+	db, err := sql.Open("sqlite", filepath.Join(dir, "cartd.db"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	id, err := cart.ParseID(filepath.Base(damaged))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var state []byte
+	if err := db.QueryRow(`SELECT state FROM carts WHERE id = ?`, id[:]).Scan(&state); err != nil {
+		t.Fatalf("the cart has no snapshot after a clean stop: %v", err)
+	}
+	state[len(state)/2] ^= 0x10
+	if _, err := db.Exec(`UPDATE carts SET state = ? WHERE id = ?`, state, id[:]); err != nil {
+		t.Fatal(err)
+	}
+	if err := db.Close(); err != nil {
+		t.Fatal(err)
+	}
+
+	p = harness.Start(t, dir)
+	for _, request := range [][3]string{{"GET", damaged, ""}, {"POST", damaged + "/line-items", `{"sku":"X"}`}, {"DELETE", damaged, ""}} {
+		a := p.Must(request[0], request[1], request[2])
+		if a.Status != http.StatusServiceUnavailable || a.Problem.Type != "/problems/cart-unavailable" || a.Header.Get("Retry-After") == "" {
+			t.Errorf("%s of the damaged cart got %d %s, not 503 cart-unavailable", request[0], a.Status, a.Body)
+		}
+	}
+	if a := p.Must("GET", sound, ""); a.Status != http.StatusOK || a.Cart.TotalQuantity != 4 {
+		t.Errorf("the other cart got %d %s", a.Status, a.Body)
+	}
+	if !strings.Contains(p.Output(), "damaged") {
+		t.Errorf("the damage is not in the logs:\n%s", p.Output())
+	}
+}
+
+// A stop under load: requests in flight are answered, nothing that was acknowledged is lost, and
+// the process ends with 0.
+func TestStopUnderLoad(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	p := harness.Start(t, dir)
+	const clients = 8
+	type ledger struct {
+		path  string
+		acked int64
+	}
+	results := make(chan ledger, clients)
+	started := make(chan struct{}, clients)
+	for range clients {
+		l := ledger{path: p.Create(1), acked: 1}
+		go func() {
+			defer func() { results <- l }()
+			for i := 0; ; i++ {
+				a, err := p.Call("POST", l.path+"/line-items", `{"sku":"TEE-RED"}`)
+				if err != nil || a.Status != http.StatusOK {
+					return
+				}
+				if l.acked++; i == 20 {
+					started <- struct{}{}
+				}
+			}
+		}()
+	}
+	for range clients {
+		<-started
+	}
+	if code := p.Terminate(); code != 0 {
+		t.Errorf("exit code %d:\n%s", code, p.Output())
+	}
+	p2 := harness.Start(t, dir)
+	for range clients {
+		l := <-results
+		// One more than was acknowledged may be there: its answer went down with the connection.
+		if a := p2.Must("GET", l.path, ""); a.Cart.TotalQuantity < l.acked || a.Cart.TotalQuantity > l.acked+1 {
+			t.Errorf("%d units acknowledged, %d found", l.acked, a.Cart.TotalQuantity)
+		}
+	}
+}
+
+// A second process on the data directory of a running one is refused.
+func TestDataDirectoryInUse(t *testing.T) {
+	dir := t.TempDir()
+	harness.Start(t, dir)
+	p := harness.Launch(t, dir)
+	if code := p.ExitCode(); code != 1 || p.API != "" {
+		t.Errorf("exit code %d", code)
+	}
+	if out := p.Output(); strings.Count(out, "\n") != 1 || !strings.Contains(out, "in use") {
+		t.Errorf("not one clear line:\n%s", out)
+	}
+}

@@ -1,0 +1,92 @@
+//go:build e2e
+
+package node
+
+import (
+	"crypto/rand"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"cartd/test/internal/harness"
+)
+
+// supervised is a node, and the socket at which the test plays systemd.
+type supervised struct {
+	*harness.Process
+	socket net.PacketConn
+	heard  []string
+}
+
+func supervise(t *testing.T, args ...string) *supervised {
+	t.Helper()
+	program, _ := harness.Build(t)
+	name := "@cartd-test-" + rand.Text()
+	socket, err := net.ListenPacket("unixgram", name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = socket.Close() })
+	cmd := exec.Command(program, slices.Concat(harness.ServeArgs(), []string{"--data-dir", t.TempDir()}, args)...)
+	cmd.Env = []string{"NOTIFY_SOCKET=" + name, "WATCHDOG_USEC=150000", "WATCHDOG_PID="}
+	return &supervised{Process: harness.LaunchCommand(t, cmd), socket: socket}
+}
+
+// expect waits for messages that begin so, in this order. Others may come in between.
+func (s *supervised) expect(prefixes ...string) {
+	s.T.Helper()
+	_ = s.socket.SetReadDeadline(time.Now().Add(time.Minute))
+	for buffer := make([]byte, 4096); len(prefixes) > 0; {
+		n, _, err := s.socket.ReadFrom(buffer)
+		if err != nil {
+			s.T.Fatalf("no %s after %q: %v\n%s", prefixes[0], slices.Compact(s.heard), err, s.Output())
+		}
+		s.heard = append(s.heard, string(buffer[:n]))
+		if strings.HasPrefix(string(buffer[:n]), prefixes[0]) {
+			prefixes = prefixes[1:]
+		}
+	}
+}
+
+func (s *supervised) send(signal os.Signal) {
+	s.T.Helper()
+	if err := s.Cmd.Process.Signal(signal); err != nil {
+		s.T.Fatal(err)
+	}
+}
+
+func TestSystemdIsNotified(t *testing.T) {
+	t.Parallel()
+	s := supervise(t)
+	s.expect("READY=1")
+	if status := s.ReadyStatus(); status != http.StatusOK {
+		t.Errorf("/readyz says %d", status)
+	}
+	s.send(syscall.SIGHUP) // a reload
+	s.expect("WATCHDOG=1", "WATCHDOG=1")
+	s.send(syscall.SIGTERM)
+	s.expect("STOPPING=1")
+	_ = s.socket.Close()
+	if code := s.ExitCode(); code != 0 {
+		t.Errorf("exit code %d:\n%s", code, s.Output())
+	}
+}
+
+// A node without its database and without other nodes is not ready, but alive, until the end of its stop.
+func TestSystemdWaitsForANode(t *testing.T) {
+	t.Parallel()
+	s := supervise(t, "--cluster-key-file", harness.NewKey(t), "--gossip-listen", "127.0.0.1:0", "--link-listen", "127.0.0.1:0",
+		"--database-url", "postgres:///cartd?host="+t.TempDir(), "--drain-time", "1m", "--flush-time", "10m")
+	s.expect("STATUS=not ready: ", "WATCHDOG=1", "WATCHDOG=1")
+	s.send(syscall.SIGTERM)
+	s.expect("STOPPING=1", "EXTEND_TIMEOUT_USEC=710000000", "WATCHDOG=1", "WATCHDOG=1")
+	if slices.Contains(s.heard, "READY=1") {
+		t.Errorf("it said %q", s.heard)
+	}
+}

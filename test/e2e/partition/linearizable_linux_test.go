@@ -1,0 +1,310 @@
+//go:build e2e
+
+package partition
+
+import (
+	"context"
+	cryptorand "crypto/rand"
+	"flag"
+	"fmt"
+	"math/bits"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/anishathalye/porcupine"
+
+	"cartd/gossip"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+var linearCheckouts = flag.Int64("checkouts", 40, "how many checkouts TestCheckoutsAreLinearizable opens at least")
+
+// TestCheckoutsAreLinearizable: buyers with three tabs each add, set, remove, log in, and open, complete and cancel checkouts at
+// all nodes of two regions, while nodes are killed and the regions are cut off from each other.
+func TestCheckoutsAreLinearizable(t *testing.T) {
+	harness.Build(t)
+	t.Parallel()
+	m := newMarket(t)
+	var closing atomic.Bool
+	var shopping sync.WaitGroup
+	served := make([][]*buyer, min(5+*linearCheckouts/100, 16))
+	for i := range served {
+		shopping.Go(func() {
+			for !closing.Load() && !t.Failed() {
+				served[i] = append(served[i], m.serveBuyer())
+			}
+		})
+	}
+	t.Cleanup(shopping.Wait)
+	kills := m.disturb(*linearCheckouts)
+	closing.Store(true)
+	shopping.Wait()
+
+	outcomes := map[string]int{}
+	for _, b := range slices.Concat(served...) {
+		if t.Failed() {
+			return
+		}
+		if !porcupine.CheckOperations(salesModel(b.offers), b.history) {
+			t.Fatalf("not linearizable: %+v\n%+v", b.offers, b.history)
+		}
+		b.checkCart()
+		for _, o := range b.history {
+			call := o.Input.(saleCall)
+			outcomes[call.verb+": "+call.outcome]++
+		}
+	}
+	t.Logf("%d checkouts, %d kills and partitions: %v", m.opened.Load(), kills, outcomes)
+	if outcomes["complete: completed"] == 0 {
+		t.Error("nothing was sold")
+	}
+}
+
+// market is two regions of three nodes.
+type market struct {
+	*continents
+	began  time.Time
+	opened atomic.Int64
+}
+
+func newMarket(t *testing.T) *market {
+	w, key := &continents{Merchant: harness.NewMerchant(t), ledger: pgtest.New(t)}, gossip.GenerateKey().Text()
+	w.eu = harness.NewSite(t, key, 3, w.Args("--ledger-url", w.ledger, "--region", "eu")...)
+	w.us = harness.NewSite(t, key, 3, w.Args("--ledger-url", w.ledger, "--region", "us", "--join-wan", w.eu.Machines[0].Outside+harness.WANPort)...)
+	w.eu.URL, w.us.URL = pgtest.New(t), pgtest.New(t)
+	w.start()
+	return &market{continents: w, began: time.Now()}
+}
+
+// disturb brings on one fault after another until so many checkouts are opened, and returns in how many rounds.
+func (m *market) disturb(checkouts int64) (rounds int) {
+	goOn := func() {
+		for enough := m.opened.Load() + min(checkouts/4, 250); m.opened.Load() < enough && !m.T.Failed(); {
+			before := m.opened.Load()
+			harness.Await(m.T, "a checkout is opened", func() bool { return m.opened.Load() > before || m.T.Failed() })
+		}
+	}
+	for ; m.opened.Load() < checkouts && !m.T.Failed(); rounds++ {
+		victim := anyOf(m.machines())
+		for _, step := range []func(){m.cut, victim.Kill, m.heal, func() { victim.Start() }} {
+			goOn()
+			step()
+		}
+		victim.Site.AwaitLinked()
+	}
+	return rounds
+}
+
+func anyOf[T any](all []T) T { return all[rand.IntN(len(all))] }
+
+func (m *market) anySite() *harness.Site { return anyOf([]*harness.Site{m.eu, m.us}) }
+
+// request is sent to a node of a region, and then under the same key to any node, until one knows the cart and can tell.
+func (m *market) request(in *harness.Site, method, path, body string, headers ...string) harness.Response {
+	ctx, cancel := context.WithTimeout(m.T.Context(), 2*time.Minute)
+	defer cancel()
+	headers = append([]string{"Idempotency-Key", cryptorand.Text()}, headers...)
+	for pace := time.Tick(50 * time.Millisecond); ; in = m.anySite() {
+		a, err := in.Node(rand.IntN(3)).Call(method, path, body, headers...)
+		if err == nil && a.Status != http.StatusServiceUnavailable && outcome(a) != "cart-not-found" {
+			return a
+		}
+		if <-pace; ctx.Err() != nil || m.T.Failed() {
+			m.T.Errorf("%s %s: %s, %v", method, path, a.Body, err)
+			return a
+		}
+	}
+}
+
+// outcome returns the name of a problem, or else the state of the cart or checkout.
+func outcome(a harness.Response) string {
+	return strings.TrimPrefix(a.Problem.Type, "/problems/") + string(a.Cart.State)
+}
+
+// A buyer's adds and sets each have a quantity of their own, a power of two, so quantities tell which of them count. A unitSet has
+// a bit for each.
+const (
+	buyersSKUs   = "ABC"
+	unitsOfALine = 13 // together within the limit of a line
+)
+
+func units(a harness.Response) (u unitSet) {
+	for sku, quantity := range a.Quantities() {
+		u |= unitSet(quantity) << (unitsOfALine * strings.Index(buyersSKUs, sku))
+	}
+	return u
+}
+
+func lineUnits(line int) unitSet { return (1<<unitsOfALine - 1) << (unitsOfALine * line) }
+
+// buyer is a person, and what her tabs were told.
+type buyer struct {
+	*market
+	asGuest, own harness.HeldCart
+	loggedIn     atomic.Bool
+	writes       atomic.Int32
+
+	ofGuest, sets, acknowledged, maybeRemoved, gone atomic.Uint64 // of units
+
+	mu      sync.Mutex
+	offers  []saleOffer
+	history []porcupine.Operation
+}
+
+func (m *market) serveBuyer() *buyer {
+	b := &buyer{market: m, own: harness.HeldCart{As: m.Login(cryptorand.Text(), time.Hour)}}
+	b.asGuest = harness.HeldByGuest(m.request(m.anySite(), "POST", "/v1/carts", `{"currency":"EUR"}`))
+	b.own.ID = m.request(m.anySite(), "GET", "/v1/me/cart?currency=EUR", "", b.own.As...).Cart.ID
+	var tabs sync.WaitGroup
+	for range 3 {
+		tabs.Go(func() {
+			for i := 0; i < maxOffers/3 && !m.T.Failed(); i++ {
+				b.act(m.anySite())
+			}
+		})
+	}
+	tabs.Wait()
+	b.logIn(m.anySite())
+	return b
+}
+
+// got reports whether an answer has the first of some outcomes, and fails the test where it has none of them.
+func (b *buyer) got(a harness.Response, outcomes ...string) bool {
+	b.T.Helper()
+	if !slices.Contains(outcomes, outcome(a)) {
+		b.T.Errorf("none of %v: %d %s", outcomes, a.Status, a.Body)
+	}
+	return outcome(a) == outcomes[0]
+}
+
+func (b *buyer) act(in *harness.Site) {
+	c := b.asGuest
+	if b.loggedIn.Load() || rand.IntN(5) == 0 {
+		c = b.own
+	}
+	switch n := rand.IntN(30); {
+	case n == 0:
+		b.logIn(in)
+	case n < 9:
+		b.close(in, anyOf([]string{"complete", "complete", "complete", "cancel"}))
+	default:
+		saw := b.request(in, "GET", c.Path(), "", c.As...)
+		if b.got(saw, "active", "cart-merged") && n < 26 {
+			saw = b.write(in, c, saw)
+		}
+		if units(saw) != 0 && n > 12 {
+			b.open(in, c, saw)
+		}
+	}
+}
+
+func (b *buyer) logIn(in *harness.Site) {
+	b.loggedIn.Store(b.got(b.request(in, "POST", harness.MergePath, b.asGuest.Merging(), b.own.As...), "active"))
+}
+
+func having(c harness.HeldCart, saw harness.Response) []string {
+	return append([]string{"Cart-Context", saw.Header.Get("Cart-Context")}, c.As...)
+}
+
+// write adds, sets or removes, and returns what the tab sees then.
+func (b *buyer) write(in *harness.Site, c harness.HeldCart, saw harness.Response) harness.Response {
+	n := int(b.writes.Add(1)) - 1
+	line, unit, quantity := n/unitsOfALine, unitSet(1)<<n, 1<<(n%unitsOfALine)
+	if line >= len(buyersSKUs) {
+		return saw
+	}
+	verb, headers, removes := "add", c.As, unitSet(0)
+	if kind := rand.IntN(8); kind < 3 {
+		if verb, headers, removes = "set", having(c, saw), units(saw)&lineUnits(line); kind == 0 {
+			unit, quantity = 0, 0
+		}
+		b.sets.Or(unit)
+		b.maybeRemoved.Or(removes)
+	}
+	if c.ID == b.asGuest.ID {
+		b.ofGuest.Or(unit)
+	}
+	body := fmt.Sprintf(`{"operations":[{"type":%q,"sku":"%c","quantity":%d,"operation_id":"00000000-0000-4000-8000-%012d"}]}`,
+		verb, buyersSKUs[line], quantity, n)
+	for _, in := range anyOf([][]*harness.Site{{in}, {in}, {b.anySite(), in}}) { // as if an answer had been lost
+		if b.got(b.request(in, "POST", c.Path()+"/operations", body, headers...), "", "cart-merged") {
+			b.acknowledged.Or(unit)
+			b.gone.Or(removes)
+		}
+	}
+	return b.request(in, "GET", c.Path(), "", c.As...)
+}
+
+func (b *buyer) open(in *harness.Site, c harness.HeldCart, saw harness.Response) {
+	called := time.Since(b.began)
+	a := b.request(in, "POST", c.Path()+"/checkout", "", having(c, saw)...)
+	if b.got(a, "open", "completed", "cancelled", "checkout-conflict", "cart-merged"); a.Cart.ID == "" {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.offerOf(a.Cart.ID) < 0 {
+		b.offers = append(b.offers, saleOffer{id: a.Cart.ID, units: units(saw), hers: c.ID == b.own.ID, guests: units(saw)&b.ofGuest.Load() != 0})
+		b.opened.Add(1)
+	}
+	b.record(saleCall{verb: "open", offer: b.offerOf(a.Cart.ID)}, called, a, units(saw))
+}
+
+// close completes or cancels one of her last checkouts.
+func (b *buyer) close(in *harness.Site, verb string) {
+	b.mu.Lock()
+	offers := b.offers
+	b.mu.Unlock()
+	if len(offers) == 0 {
+		return
+	}
+	o, called := anyOf(offers[max(0, len(offers)-3):]), time.Since(b.began)
+	a := b.request(in, "POST", "/v1/checkouts/"+o.id+"/"+verb, "", b.BackEnd...)
+	if b.got(a, "completed", "cancelled", "checkout-conflict", "checkout-closed") {
+		b.gone.Or(o.units)
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.record(saleCall{verb: verb, offer: b.offerOf(o.id)}, called, a, o.units)
+}
+
+// offerOf returns the number of a checkout, or -1. b.mu is locked.
+func (b *buyer) offerOf(id string) int {
+	return slices.IndexFunc(b.offers, func(o saleOffer) bool { return o.id == id })
+}
+
+// record adds an answer to the history. b.mu is locked.
+func (b *buyer) record(call saleCall, called time.Duration, a harness.Response, shown unitSet) {
+	if a.Cart.ID != "" && units(a) != shown {
+		b.T.Errorf("the context showed %b: %s", shown, a.Body)
+	}
+	if call.outcome, call.soldBy = outcome(a), -1; a.Problem.SoldBy != nil {
+		call.soldBy = b.offerOf(*a.Problem.SoldBy)
+	}
+	b.history = append(b.history, porcupine.Operation{Input: call, Call: int64(called), Return: int64(time.Since(b.began))})
+}
+
+// checkCart returns when all nodes show her cart alike, with what nobody bought or removed and nothing that somebody did.
+func (b *buyer) checkCart() {
+	gone := b.gone.Load()
+	kept := b.acknowledged.Load() &^ (gone | b.maybeRemoved.Load())
+	for line := range buyersSKUs {
+		if sets := b.sets.Load() & lineUnits(line); bits.OnesCount64(sets) > 1 { // one may have lost to another
+			kept &^= sets
+		}
+	}
+	b.all(func(p *harness.Process) error {
+		a, first := p.Must("GET", b.own.Path(), "", b.own.As...), b.eu.Node(0).Must("GET", b.own.Path(), "", b.own.As...)
+		if !harness.SameCart(a, first) || kept&^units(a) != 0 || gone&units(a) != 0 {
+			return fmt.Errorf("%s lacks %b and still has %b: %s\nthe first node: %s", p.API, kept&^units(a), gone&units(a), a.Body, first.Body)
+		}
+		return nil
+	})
+}

@@ -1,0 +1,97 @@
+//go:build e2e
+
+package partition
+
+import (
+	"testing"
+
+	"github.com/anishathalye/porcupine"
+)
+
+type (
+	unitSet  = uint64 // of one person's adds and sets
+	offerSet = uint64 // of her checkouts
+)
+
+const maxOffers = 64
+
+// saleOffer is a checkout, as it was opened.
+type saleOffer struct {
+	id           string
+	units        unitSet
+	hers, guests bool // it is of her own cart; it has something of the one that she had as a guest
+}
+
+// saleCall is a request about an offer, and its answer.
+type saleCall struct {
+	verb    string
+	offer   int
+	outcome string
+	soldBy  int
+}
+
+// sales is what one place that decides everything would know.
+type sales struct {
+	opened, completed, cancelled offerSet
+	before                       [maxOffers]offerSet // what was completed when each was opened
+	sold                         unitSet
+}
+
+// salesModel specifies one person's checkouts, one request at a time.
+func salesModel(offers []saleOffer) porcupine.Model {
+	return porcupine.Model{
+		Init: func() any { return sales{} },
+		Step: func(state, call, _ any) (bool, any) {
+			s := state.(sales)
+			legal := s.step(offers, call.(saleCall))
+			return legal, s
+		},
+	}
+}
+
+func (s *sales) step(offers []saleOffer, c saleCall) (legal bool) {
+	o, this, since := offers[c.offer], offerSet(1)<<c.offer, s.completed&^s.before[c.offer]
+	switch {
+	case s.opened&this == 0:
+		s.opened, s.before[c.offer] = s.opened|this, s.completed
+		return c.verb == "open" && o.units&s.sold == 0
+	case s.completed&this != 0:
+		return c.outcome == map[string]string{"open": "completed", "complete": "completed", "cancel": "checkout-closed"}[c.verb]
+	case s.cancelled&this != 0:
+		return c.outcome == map[string]string{"open": "cancelled", "complete": "checkout-closed", "cancel": "cancelled"}[c.verb]
+	case c.verb == "open":
+		return c.outcome == "open"
+	case c.verb == "cancel":
+		s.cancelled |= this
+		return c.outcome == "cancelled"
+	case c.outcome == "checkout-conflict":
+		return c.soldBy >= 0 && since>>c.soldBy&1 != 0
+	}
+	for i, rival := range offers {
+		if since>>i&1 != 0 && (rival.hers && o.hers || rival.guests && o.guests) {
+			return false
+		}
+	}
+	s.completed, s.sold = s.completed|this, s.sold|o.units
+	return c.outcome == "completed"
+}
+
+func TestSalesModelRefuses(t *testing.T) {
+	offers := []saleOffer{{units: 1, hers: true}, {units: 2, hers: true}, {units: 3, hers: true}}
+	open := func(i int) saleCall { return saleCall{verb: "open", offer: i, outcome: "open"} }
+	sell := func(i int) saleCall { return saleCall{verb: "complete", offer: i, outcome: "completed"} }
+	for name, calls := range map[string][]saleCall{
+		"two tabs, two orders":      {open(0), open(1), sell(0), sell(1)},
+		"an offer of what was sold": {open(0), sell(0), open(2)},
+		"a conflict without a race": {open(0), sell(0), open(1), {"complete", 1, "checkout-conflict", 0}},
+		"cancelled, and sold":       {open(0), {verb: "cancel", outcome: "cancelled"}, sell(0)},
+	} {
+		var history []porcupine.Operation
+		for i, c := range calls {
+			history = append(history, porcupine.Operation{Input: c, Call: int64(2 * i), Return: int64(2*i + 1)})
+			if legal := porcupine.CheckOperations(salesModel(offers), history); legal != (i < len(calls)-1) {
+				t.Errorf("%s, up to call %d: legal is %v", name, i, legal)
+			}
+		}
+	}
+}

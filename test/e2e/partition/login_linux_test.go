@@ -1,0 +1,286 @@
+//go:build e2e
+
+package partition
+
+import (
+	"bytes"
+	"crypto/rand"
+	"flag"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"cartd/gossip"
+	"cartd/internal/cartload/driver"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+var loginKills = flag.Int("logins.kills", 2, "at how many moments the node is killed that merges carts")
+
+// continents is a shop in two regions that can be cut off from each other. Two nodes of each own a cart, and eu has three.
+type continents struct {
+	*harness.Merchant
+	eu, us *harness.Site
+	ledger string // its URL
+}
+
+// newContinents starts the regions on their databases; the nodes of one that has none have a file each.
+func newContinents(t *testing.T, euDatabase, usDatabase string, args ...string) *continents {
+	t.Helper()
+	w := &continents{Merchant: harness.NewMerchant(t), ledger: pgtest.New(t)}
+	key := gossip.GenerateKey().Text()
+	args = append(args, "--replicas", "2", "--drain-time", "0s", "--ledger-url", w.ledger)
+	w.eu = harness.NewSite(t, key, 3, w.Args(append(args, "--region", "eu")...)...)
+	w.us = harness.NewSite(t, key, 2, w.Args(append(args, "--region", "us", "--join-wan", w.eu.Machines[1].Outside+harness.WANPort)...)...)
+	w.eu.URL, w.us.URL = euDatabase, usDatabase
+	w.start()
+	t.Cleanup(func() {
+		for i, m := range w.machines() {
+			if t.Failed() {
+				t.Logf("node %d:\n%s", i, m.Output())
+			}
+		}
+	})
+	return w
+}
+
+func (w *continents) machines() []*harness.Machine {
+	return slices.Concat(w.eu.Machines, w.us.Machines)
+}
+
+func (w *continents) start() {
+	w.T.Helper()
+	for _, m := range w.machines() {
+		m.Start()
+	}
+	w.eu.AwaitLinked()
+	w.us.AwaitLinked()
+	harness.AwaitRegions(w.T, []*harness.Cluster{w.eu.Cluster, w.us.Cluster})
+}
+
+func (w *continents) cut() { harness.Between((*harness.Route).Cut, w.eu, w.us) }
+
+func (w *continents) heal() { harness.Between((*harness.Route).Mend, w.eu, w.us) }
+
+// all returns when a check holds at each node.
+func (w *continents) all(check func(*harness.Process) error) {
+	w.T.Helper()
+	for _, m := range w.machines() {
+		harness.Eventually(w.T, func() error { return check(m.Process) })
+	}
+}
+
+// show returns when all nodes show a cart alike, with these quantities.
+func (w *continents) show(c harness.HeldCart, want harness.Quantities) {
+	w.T.Helper()
+	w.all(func(p *harness.Process) error {
+		a, first := p.Must("GET", c.Path(), "", c.As...), w.eu.Node(0).Must("GET", c.Path(), "", c.As...)
+		if !harness.SameCart(a, first) || !maps.Equal(a.Quantities(), want) {
+			return fmt.Errorf("not %v at both:\n%s: %s\nthe first node: %s", want, p.API, a.Body, first.Body)
+		}
+		return nil
+	})
+}
+
+// refuse returns when all nodes answer for a cart with a problem.
+func (w *continents) refuse(c harness.HeldCart, problem string) {
+	w.T.Helper()
+	w.all(func(p *harness.Process) error {
+		if a := p.Must("GET", c.Path(), "", c.As...); a.Problem.Type != "/problems/"+problem {
+			return fmt.Errorf("%s: %s, not %s", p.API, a.Body, problem)
+		}
+		return nil
+	})
+}
+
+// traveller is a customer who shops in both regions.
+type traveller struct {
+	own              harness.HeldCart
+	both, inEU, inUS harness.HeldCart // her carts as a guest, by the regions that know them
+}
+
+// travellerHas is what she has in the end. Of the tees, three are her own, and each guest's cart has set some.
+var travellerHas = harness.Quantities{"TEE": 3 + 5 + 10 + 20, "MUG": 2, "BAG": 1}
+
+// travel has customers shop before and after the regions are cut off.
+func (w *continents) travel(customers int) []traveller {
+	w.T.Helper()
+	eu, us := w.eu.Node(1), w.us.Node(0)
+	all := make([]traveller, customers)
+	for i := range all {
+		v := &all[i]
+		v.own, v.both = us.CartOf(w.Login(rand.Text(), time.Hour), "EUR"), eu.Guest("EUR")
+		us.Operate(v.own, "set", "TEE", 2)
+		us.Operate(v.own, "add", "CAP", 1)
+		eu.Operate(v.both, "set", "TEE", 5)
+		eu.Operate(v.both, "add", "PEN", 1)
+	}
+	for _, v := range all {
+		w.show(v.own, harness.Quantities{"TEE": 2, "CAP": 1})
+		w.show(v.both, harness.Quantities{"TEE": 5, "PEN": 1})
+	}
+	w.cut()
+	for i := range all {
+		v := &all[i]
+		v.inEU, v.inUS = eu.Guest("EUR"), us.Guest("EUR")
+		eu.Operate(v.inEU, "set", "TEE", 10)
+		us.Operate(v.inUS, "set", "TEE", 20)
+		eu.Operate(v.own, "remove", "CAP", 0)
+		us.Operate(v.own, "add", "TEE", 1)
+		us.Operate(v.both, "remove", "PEN", 0)
+		for _, n := range []*harness.ClusterNode{eu, us} {
+			n.Operate(v.both, "add", "MUG", 1)
+			n.Operate(v.both, "add", "BAG", 1, "Idempotency-Key", "retried-abroad")
+		}
+	}
+	return all
+}
+
+// mergeAtOnce merges a traveller's carts at the first node of each region, while something else happens. It returns how far
+// each had come. She repeats a merge only if she has no answer and still finds her guest's cart.
+func (w *continents) mergeAtOnce(v traveller, meanwhile func()) (outcomes []string) {
+	w.T.Helper()
+	merges := []struct {
+		in    *harness.Site
+		guest harness.HeldCart
+	}{{w.eu, v.both}, {w.us, v.both}, {w.eu, v.inEU}, {w.us, v.inUS}}
+	answers := make([]harness.Response, len(merges))
+	var merging sync.WaitGroup
+	for i, m := range merges {
+		merging.Go(func() { answers[i], _ = m.in.Node(0).Call("POST", harness.MergePath, m.guest.Merging(), v.own.As...) }) // the node may die
+	}
+	meanwhile()
+	merging.Wait()
+	for i, m := range merges {
+		outcome := "answered"
+		switch a, other := answers[i], m.in.Node(1); {
+		case a.Status == http.StatusOK:
+		case a.Status != 0 && a.Status != http.StatusServiceUnavailable:
+			w.T.Fatalf("a merge: %s", a.Body)
+		case other.Must("GET", m.guest.Path(), "", m.guest.As...).Status == http.StatusGone:
+			outcome = "done without an answer"
+		case bytes.Contains(other.Merge(m.guest, v.own).Body, []byte(`"came"`)):
+			outcome = "not begun"
+		default:
+			outcome = "half done"
+		}
+		outcomes = append(outcomes, outcome)
+	}
+	return outcomes
+}
+
+// reunite heals the cut. Then each traveller has one cart.
+func (w *continents) reunite(travellers []traveller) {
+	w.T.Helper()
+	w.heal()
+	began := time.Now()
+	for _, v := range travellers {
+		w.show(v.own, travellerHas)
+	}
+	w.T.Logf("all nodes show the right lines %v after the heal", time.Since(began).Round(time.Millisecond))
+	for _, v := range travellers {
+		for _, guest := range []harness.HeldCart{v.both, v.inEU, v.inUS} {
+			w.refuse(guest, "cart-merged")
+		}
+	}
+}
+
+// TestLogins has all its scenes in one pair of regions, which take longer to start than a scene does.
+func TestLogins(t *testing.T) {
+	harness.Build(t)
+	t.Parallel()
+	w := newContinents(t, pgtest.Start(t).URL, pgtest.Start(t).URL)
+
+	t.Log("each node merges, whichever of the carts it owns")
+	w.mergeAnywhere()
+
+	t.Log("both regions merge at once")
+	travellers := w.travel(1)
+	began := time.Now()
+	w.mergeAtOnce(travellers[0], func() {})
+	moment := time.Since(began)
+	w.reunite(travellers)
+
+	t.Log("the merging node is killed")
+	travellers = w.travel(*loginKills)
+	for _, v := range travellers {
+		victim := w.eu.Machines[0]
+		outcomes := w.mergeAtOnce(v, func() {
+			driver.Sleep(moment) // any moment has to do
+			victim.Kill()
+		})
+		t.Logf("killed after %v: %q", moment, outcomes)
+		if slices.Contains(outcomes, "not begun") { // the moments close in on the middle of a merge
+			moment = moment * 3 / 2
+		} else {
+			moment = moment * 3 / 4
+		}
+		victim.Start()
+		w.eu.AwaitLinked()
+	}
+	w.reunite(travellers)
+
+	t.Log("late writes arrive")
+	w.writeLate(w.heal)
+
+	t.Log("late writes arrive after a crash of all nodes")
+	w.writeLate(func() {
+		w.eu.KillAll()
+		w.us.KillAll()
+		w.heal()
+		w.start()
+	})
+}
+
+// mergeAnywhere makes guests' carts at each node, which owns them, and merges them at each. One node does not own her cart.
+func (w *continents) mergeAnywhere() {
+	w.T.Helper()
+	own := w.eu.Node(0).CartOf(w.Login(rand.Text(), time.Hour), "EUR")
+	want := make(harness.Quantities)
+	for _, maker := range w.eu.Nodes {
+		for _, merger := range w.eu.Nodes {
+			guest, key := maker.Guest("EUR"), rand.Text()
+			merger.Operate(guest, "add", key, 2, "Idempotency-Key", key)
+			want[key] = 2
+			merged := merger.Merge(guest, own)
+			retried := maker.Operate(own, "add", key, 2, "Idempotency-Key", key, "Cart-Context", merged.Header.Get("Cart-Context"))
+			if merged.Quantities()[key] != 2 || retried.Quantities()[key] != 2 {
+				w.T.Errorf("not two of %s after the merge, and after the guest's add was repeated:\n%s\n%s", key, merged.Body, retried.Body)
+			}
+		}
+	}
+	w.show(own, want)
+}
+
+// writeLate changes guests' carts in one region that the other has merged. That reaches the customer, although nobody asks
+// for those carts again.
+func (w *continents) writeLate(heal func()) {
+	w.T.Helper()
+	saved := []string{"Cart-Durability", "database"} // nothing else outlives all nodes
+	us := w.us.Node(0)
+	own := us.CartOf(w.Login(rand.Text(), time.Hour), "EUR")
+	var guests []harness.HeldCart
+	for _, n := range w.eu.Nodes {
+		guest := n.Guest("EUR")
+		n.Operate(guest, "add", "PEN", 1)
+		guests = append(guests, guest)
+	}
+	for _, guest := range guests {
+		w.show(guest, harness.Quantities{"PEN": 1})
+	}
+	w.cut()
+	for _, guest := range guests {
+		w.eu.Node(0).Merge(guest, own, saved...)
+		us.Operate(guest, "remove", "PEN", 0, saved...)
+		us.Operate(guest, "add", "MUG", 1, saved...)
+	}
+	heal()
+	began := time.Now()
+	w.show(own, harness.Quantities{"MUG": len(guests)})
+	w.T.Logf("all nodes show them %v after the heal", time.Since(began).Round(time.Millisecond))
+}

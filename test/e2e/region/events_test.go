@@ -1,0 +1,247 @@
+//go:build e2e
+
+package region
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"cartd/api"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+// eventSource follows a cart as a browser's EventSource does: it comes back when a stream ends.
+type eventSource struct {
+	connects atomic.Int64 // streams that it has had
+
+	mu       sync.Mutex
+	cart     api.Cart // of the last event
+	last     string   // its id
+	expired  bool
+	refusals []int // statuses other than 200, after which a browser would give up
+	units    []int64
+}
+
+// follow follows a cart at a node, or at whichever node is then at its place, until the test ends.
+func follow(t testing.TB, node func() *harness.ClusterNode, path string) *eventSource {
+	t.Helper()
+	e := new(eventSource)
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() {
+		for ctx.Err() == nil {
+			retry := e.connect(ctx, node().API+path+"/events")
+			select {
+			case <-time.After(retry):
+			case <-ctx.Done():
+			}
+		}
+	})
+	t.Cleanup(func() {
+		cancel()
+		running.Wait()
+	})
+	return e
+}
+
+// connect reads a stream to its end, and returns when to come back.
+func (e *eventSource) connect(ctx context.Context, url string) (retry time.Duration) {
+	retry = time.Second
+	r, err := http.NewRequestWithContext(ctx, "GET", url, nil)
+	if err != nil {
+		return retry
+	}
+	e.mu.Lock()
+	if e.last != "" {
+		r.Header.Set("Last-Event-ID", e.last)
+	}
+	e.mu.Unlock()
+	response, err := http.DefaultClient.Do(r)
+	if err != nil {
+		return retry
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		e.refusals = append(e.refusals, response.StatusCode)
+		return retry
+	}
+	e.connects.Add(1)
+	event := make(map[string]string)
+	lines := bufio.NewScanner(response.Body)
+	lines.Buffer(nil, 4<<20)
+	for lines.Scan() {
+		if name, value, ok := strings.Cut(lines.Text(), ": "); ok {
+			event[name] = value
+			continue
+		}
+		if lines.Text() == "" {
+			if ms, err := strconv.Atoi(event["retry"]); err == nil {
+				retry = time.Duration(ms) * time.Millisecond
+			}
+			e.take(event)
+			clear(event)
+		}
+	}
+	return retry
+}
+
+func (e *eventSource) take(event map[string]string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	switch event["event"] {
+	case "cart.snapshot", "cart.updated":
+		if json.Unmarshal([]byte(event["data"]), &e.cart) == nil {
+			e.last = event["id"]
+			e.units = append(e.units, e.cart.TotalQuantity)
+		}
+	case "cart.expired":
+		e.expired = true
+	}
+}
+
+// shows returns whether the last event had so many units.
+func (e *eventSource) shows(units int64) func() bool {
+	return func() bool {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		return e.cart.TotalQuantity == units
+	}
+}
+
+// TestEventsFromAnyNode: of four nodes two own a cart, and each of them tells who follows it of what is written at any
+// other one. When an owner hangs, dies or stops, its followers come back and are told of what they missed.
+func TestEventsFromAnyNode(t *testing.T) {
+	harness.Build(t)
+	t.Parallel()
+	c := harness.NewCluster(t, 4, pgtest.Start(t).URL, "--replicas", "2")
+	c.Placed()
+	path, units := c.Node(0).Create(1), int64(1)
+	var sources []*eventSource
+	for i := range c.Nodes {
+		sources = append(sources, follow(t, func() *harness.ClusterNode { return c.Node(i) }, path))
+	}
+	began := time.Now()
+	told := func(what string) {
+		t.Helper()
+		for i, e := range sources {
+			harness.Await(t, "who follows the cart at node "+strconv.Itoa(i)+" is told: "+what, e.shows(units))
+		}
+		t.Logf("%.1f s: %s", time.Since(began).Seconds(), what)
+	}
+	add := func(n *harness.ClusterNode) {
+		t.Helper()
+		if a := n.Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`); a.Status != http.StatusOK {
+			t.Fatalf("%d %s", a.Status, a.Body)
+		}
+		units++
+	}
+	told("the cart")
+	for _, n := range c.Nodes {
+		add(n)
+		told("a write")
+	}
+	for i, e := range sources {
+		if n := e.connects.Load(); n != 1 {
+			t.Errorf("who follows at node %d has connected %d times", i, n)
+		}
+	}
+
+	first, strangers := c.Roles(path)
+	if err := first.Cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	add(strangers[0])
+	for i, e := range sources {
+		if c.Node(i) != first {
+			harness.Await(t, "an owner hangs, and others tell", e.shows(units))
+		}
+	}
+	t.Logf("%.1f s: an owner hung", time.Since(began).Seconds())
+	if err := first.Cmd.Process.Signal(syscall.SIGCONT); err != nil {
+		t.Fatal(err)
+	}
+	told("it goes on")
+
+	for i := range c.Nodes {
+		if c.Node(i) == first {
+			first.Kill()
+			add(strangers[0])
+			c.Replace(i)
+		}
+	}
+	told("an owner was killed and replaced")
+
+	_, strangers = c.Roles(path)
+	for i := range c.Nodes {
+		if n := c.Node(i); !slices.Contains(strangers, n) {
+			if code := n.Terminate(); code != 0 {
+				t.Errorf("exit code %d:\n%s", code, n.Output())
+			}
+			add(strangers[0])
+			c.Replace(i)
+			break
+		}
+	}
+	told("an owner was stopped and replaced")
+}
+
+// TestEventsFromOtherRegions: who follows a cart in one region is told of what is written in another, and after the two
+// were cut off from each other, of what was written meanwhile.
+func TestEventsFromOtherRegions(t *testing.T) {
+	harness.Build(t)
+	t.Parallel()
+	regions := harness.StartRegions(t, 2, []harness.RegionOn{{Name: "eu", Database: pgtest.New(t)}, {Name: "us", Database: pgtest.New(t)}})
+	harness.AwaitRegions(t, regions)
+	path, units := regions[0].Node(0).Create(1), int64(1)
+	var sources []*eventSource
+	for _, r := range regions {
+		for i := range r.Nodes {
+			harness.Await(t, "the cart is in both regions", func() bool { return r.Node(i).Must("GET", path, "").Status == http.StatusOK })
+			sources = append(sources, follow(t, func() *harness.ClusterNode { return r.Node(i) }, path))
+		}
+	}
+	told := func(sources []*eventSource) {
+		t.Helper()
+		for i, e := range sources {
+			harness.Await(t, "follower "+strconv.Itoa(i)+" is told of a write", e.shows(units))
+		}
+	}
+	add := func(n *harness.ClusterNode) {
+		t.Helper()
+		if a := n.Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`); a.Status != http.StatusOK {
+			t.Fatalf("%d %s", a.Status, a.Body)
+		}
+		units++
+	}
+	for _, r := range regions {
+		for i := range r.Nodes {
+			add(r.Node(i))
+			told(sources)
+		}
+	}
+	eu, us := regions[0], regions[1]
+	freeze(us)
+	harness.Await(t, "the region is cut off", func() bool { return !eu.Node(0).Reaches(1) })
+	add(eu.Node(0))
+	told(sources[:2])
+	thaw(us)
+	told(sources)
+	for i, e := range sources {
+		if n := e.connects.Load(); n != 1 {
+			t.Errorf("follower %d has connected %d times", i, n)
+		}
+	}
+}

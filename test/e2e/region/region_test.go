@@ -1,0 +1,265 @@
+//go:build e2e
+
+package region
+
+import (
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"cartd/internal/node"
+	"cartd/internal/node/metrics"
+	"cartd/internal/ops/status"
+	"cartd/internal/testutil"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+// TestRegion: two nodes take each other's carts, and tell operators of it.
+func TestRegion(t *testing.T) {
+	t.Parallel()
+	t.Run("database", func(t *testing.T) { testRegion(t, true, "--database-url", pgtest.New(t)) })
+	t.Run("files", func(t *testing.T) { testRegion(t, false) })
+}
+
+func testRegion(t *testing.T, shared bool, args ...string) {
+	where := func() []string {
+		if shared {
+			return args
+		}
+		return []string{"--data-dir", t.TempDir()}
+	}
+	key := strings.TrimSpace(harness.Keygen(t))
+	a := harness.StartMember(t, key, nil, append(where(), "--zone", "one")...)
+	b := harness.StartMember(t, key, []*harness.Member{a}, append(where(), "--zone", "two")...)
+	if !shared && !strings.Contains(a.Logs.String(), "can die with it") {
+		t.Error("the log does not tell what a file of one's own means")
+	}
+	harness.Await(t, "the nodes are linked", func() bool { return a.Debug().Linked == 1 && b.Debug().Linked == 1 })
+	a.WantReady()
+	b.WantReady()
+
+	path := a.Create(1)
+	units := int64(1)
+	// A write that both hold says so. A busy machine may be too slow for that, and goes to the database.
+	harness.Await(t, "both nodes hold a write", func() bool { units++; return a.Add(path) == "peers=2" })
+	want := "peers=2"
+	if shared {
+		want = "database"
+	}
+	if got := b.Add(path, "Cart-Durability", "database"); got != want {
+		t.Errorf("reached %q, not %q", got, want)
+	}
+	units++
+	seen := a.Must("GET", path, "").Header.Get("Cart-Context")
+	if got := b.Must("GET", path, "", "Cart-Context", seen); got.Status != http.StatusOK {
+		t.Errorf("%d %s", got.Status, got.Body)
+	}
+	harness.Await(t, "both nodes show all units", func() bool {
+		return a.Must("GET", path, "").Cart.TotalQuantity == units && b.Must("GET", path, "").Cart.TotalQuantity == units
+	})
+
+	for _, m := range []*harness.Member{a, b} {
+		other := a
+		if m == a {
+			other = b
+		}
+		z := m.Debug()
+		if z.Node == nil || len(z.Members) != 1 || len(z.Links) != 1 || z.Carts == nil || z.Store == nil {
+			t.Fatalf("incomplete: %s", m.Get("/debug/cluster"))
+		}
+		self := status.StartID(other.Region().Status().Self.Start)
+		if z.Members[0].StartID != self || z.Members[0].Region != "local" || z.Members[0].LinkAddress == "" ||
+			z.Links[0].StartID != self || !z.Links[0].Up || z.Links[0].Peer != z.Members[0].Name ||
+			z.Needed != 1 || !z.Ready || z.Carts.Resident != 1 || !z.Carts.Indexed || !z.Store.Reachable {
+			t.Errorf("it does not tell of the other node: %s", m.Get("/debug/cluster"))
+		}
+		if said := m.Logs.String(); !strings.Contains(said, `"peer":"`+z.Links[0].Peer) {
+			t.Errorf("the log does not name the peer:\n%s", said)
+		}
+		page := m.Get("/metrics")
+		for _, line := range []string{
+			"cartd_members 2", `cartd_link_up{peer="` + z.Links[0].Peer + `"} 1`, "cartd_peers_linked 1", "cartd_carts_resident 1",
+			`cartd_gossip_refused_total{reason="link-plaintext"} 0`, `cartd_payloads_refused_total{reason="malformed"} 0`,
+			"cartd_store_reachable 1", "cartd_ready 1", "go_goroutines ", "process_cpu_seconds_total ",
+		} {
+			if !strings.Contains(page, "\n"+line) {
+				t.Errorf("no %q in the metrics:\n%s", line, page)
+			}
+		}
+		problems, err := testutil.GatherAndLint(metrics.NewRegistry(m.Node.Status))
+		if err != nil || len(problems) > 0 {
+			t.Errorf("metrics: %v %v", problems, err)
+		}
+	}
+
+	// A node that is left alone takes writes only where there is a database.
+	b.Halt()
+	harness.Await(t, "the other node has gone", func() bool { return a.Debug().Linked == 0 })
+	if !shared {
+		harness.Await(t, "the node is not ready", func() bool { return a.ReadyStatus() == http.StatusServiceUnavailable })
+		if got := a.Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`); got.Status != http.StatusServiceUnavailable {
+			t.Errorf("%d %s", got.Status, got.Body)
+		}
+		return
+	}
+	a.WantReady()
+	if got := a.Add(path); got != "database" {
+		t.Errorf("reached %q alone", got)
+	}
+}
+
+// TestRegionWithoutDatabase: nodes that start while the database is away take writes, and save them when it
+// is back.
+func TestRegionWithoutDatabase(t *testing.T) {
+	t.Parallel()
+	server := pgtest.Start(t)
+	server.Stop(t)
+	key := strings.TrimSpace(harness.Keygen(t))
+	a := harness.StartMember(t, key, nil, "--database-url", server.URL)
+	if code := a.ReadyStatus(); code != http.StatusServiceUnavailable {
+		t.Errorf("a node with neither peers nor a database is ready: %d", code)
+	}
+	b := harness.StartMember(t, key, []*harness.Member{a}, "--database-url", server.URL, "--flush-time", "3s")
+	a.WantReady()
+	b.WantReady()
+	path := a.Create(1)
+	if got := a.Add(path); got != "peers=2" {
+		t.Errorf("reached %q", got)
+	}
+	units := int64(2)
+	if z := a.Debug(); z.Store.Reachable || z.Carts.Unsaved == 0 || z.Checks["store"] == "ok" {
+		t.Errorf("it does not tell of the database: %+v %+v %v", z.Store, z.Carts, z.Checks)
+	}
+	server.Restart(t)
+	harness.Await(t, "the database has everything", func() bool { z := a.Debug(); return z.Store.Reachable && z.Carts.Unsaved == 0 })
+	if got := b.Add(path, "Cart-Durability", "database"); got != "database" {
+		t.Errorf("reached %q", got)
+	}
+	units++
+	harness.Await(t, "both nodes show all units", func() bool {
+		return a.Must("GET", path, "").Cart.TotalQuantity == units && b.Must("GET", path, "").Cart.TotalQuantity == units
+	})
+
+	// A node that stops without the database leaves what that lacks in a file, where too few others are there to hold it.
+	server.Stop(t)
+	if got := b.Add(path); got != "peers=2" {
+		t.Errorf("reached %q", got)
+	}
+	units++
+	if err := b.Stop(); err != nil || !strings.Contains(b.Logs.String(), "too few other nodes hold them: they are in a file") {
+		t.Errorf("stop: %v", err)
+	}
+	left, _ := filepath.Glob(filepath.Join(os.TempDir(), node.UnsavedPrefix+"*-"+b.Node.Status().Node.StartID+"-*")) //nolint:usetesting // where the node has put it
+	if len(left) != 1 || os.Remove(left[0]) != nil {
+		t.Errorf("it has left %q", left)
+	}
+	server.Restart(t)
+	harness.Await(t, "the database has everything", func() bool { z := a.Debug(); return z.Store.Reachable && z.Carts.Unsaved == 0 })
+	if got := a.Must("GET", path, ""); got.Cart.TotalQuantity != units {
+		t.Errorf("%d units, not %d", got.Cart.TotalQuantity, units)
+	}
+}
+
+// TestRegions: bridges of two regions are linked, and operators see which region can be reached.
+func TestRegions(t *testing.T) {
+	t.Parallel()
+	key := strings.TrimSpace(harness.Keygen(t))
+	startIn := func(region string, others []*harness.Member, joinWAN ...*harness.Member) *harness.Member {
+		args := []string{"--data-dir", t.TempDir(), "--region", region, "--wan-listen", "127.0.0.1:0"}
+		for _, m := range joinWAN {
+			args = append(args, "--join-wan", m.Region().Status().WANAddr)
+		}
+		return harness.StartMember(t, key, others, args...)
+	}
+	a := startIn("eu", nil)
+	b := startIn("eu", []*harness.Member{a}, a)
+	c := startIn("us", nil, b)
+	reached := func(m *harness.Member, region string, bridges int) bool {
+		z := m.Debug()
+		return z.Node.Bridge && len(z.Regions) == 1 && z.Regions[0].Region == region && z.Regions[0].Reachable &&
+			len(z.Regions[0].Bridges) == bridges && !slices.ContainsFunc(z.Regions[0].Bridges, func(l status.Link) bool { return !l.Up })
+	}
+	harness.Await(t, "the regions reach each other", func() bool {
+		return reached(a, "us", 1) && reached(b, "us", 1) && reached(c, "eu", 2)
+	})
+
+	if z := a.Debug(); len(z.WANMembers) != 2 || len(z.Members) != 1 || len(z.Links) != 1 || z.Linked != 1 || z.WANAddress != a.Region().Status().WANAddr {
+		t.Errorf("%s", a.Get("/debug/cluster"))
+	}
+	if z := c.Debug(); len(z.Members) != 0 || len(z.Links) != 0 || z.Linked != 0 || !z.Regions[0].Bridges[0].Up || z.Regions[0].Bridges[0].Key == "" {
+		t.Errorf("%s", c.Get("/debug/cluster"))
+	}
+	page := c.Get("/metrics")
+	for _, line := range []string{"cartd_wan_members 3", "cartd_bridge 1", `cartd_region_reachable{region="eu"} 1`, "cartd_members 1", `cartd_region_links{region="eu"} 2`} {
+		if !strings.Contains(page, "\n"+line) {
+			t.Errorf("no %q in the metrics:\n%s", line, page)
+		}
+	}
+	problems, err := testutil.GatherAndLint(metrics.NewRegistry(c.Node.Status))
+	if err != nil || len(problems) > 0 {
+		t.Errorf("metrics: %v %v", problems, err)
+	}
+	harness.Await(t, "status shows the ways between the regions", func() bool {
+		_, said, _ := harness.Cartd(t, "status", "--admin", a.AdminAddr().String()+","+b.AdminAddr().String()+","+c.AdminAddr().String())
+		return strings.Contains(said, "\neu      us     reached ") && strings.Contains(said, "\nus      eu     reached ")
+	})
+
+	b.Halt()
+	harness.Await(t, "one bridge is left", func() bool { return reached(c, "eu", 1) })
+	a.Halt()
+	harness.Await(t, "the region is out of reach", func() bool { return strings.Contains(c.Get("/metrics"), `cartd_region_reachable{region="eu"} 0`) })
+	if _, said, _ := harness.Cartd(t, "status", "--admin", c.AdminAddr().String()); !strings.Contains(said, "eu cannot be reached for ") {
+		t.Errorf("%s", said)
+	}
+}
+
+// TestPortInUse: the error names the flag of the port.
+func TestPortInUse(t *testing.T) {
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	key := strings.TrimSpace(harness.Keygen(t))
+	ports := []string{"--listen", "--admin-listen", "--gossip-listen", "--link-listen", "--wan-listen"}
+	for _, flag := range ports {
+		args := []string{"--data-dir", t.TempDir(), "--cluster-key", key, "--region", "eu"}
+		for _, f := range ports {
+			if f == flag {
+				args = append(args, f, taken.Addr().String())
+			} else {
+				args = append(args, f, "127.0.0.1:0")
+			}
+		}
+		_, err := node.Start(t.Context(), harness.ServeConfig(t, args...), slog.New(slog.DiscardHandler))
+		if err == nil || !strings.HasPrefix(err.Error(), flag+": ") || !strings.Contains(err.Error(), "in use") {
+			t.Errorf("%s: %v", flag, err)
+		}
+	}
+}
+
+// A node that is alone tells operators of its carts and its store, and of no cluster.
+func TestStatusAlone(t *testing.T) {
+	t.Parallel()
+	n, err := node.Start(t.Context(), harness.ServeConfig(t, "--data-dir", t.TempDir(), "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"),
+		slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := &harness.Member{Node: n, Process: harness.Process{T: t, Admin: "http://" + n.AdminAddr().String()}, Logs: new(harness.LogBuffer), Key: "none"}
+	defer m.Halt()
+	if z := m.Debug(); z.Node != nil || len(z.Members)+len(z.Links) > 0 || z.Carts == nil || z.Store.Kind != "sqlite" || !z.Ready || len(z.Checks) != 2 {
+		t.Errorf("%s", m.Get("/debug/cluster"))
+	}
+	if page := m.Get("/metrics"); strings.Contains(page, "cartd_members") || !strings.Contains(page, "\ncartd_carts_resident 0\n") {
+		t.Errorf("%s", page)
+	}
+}

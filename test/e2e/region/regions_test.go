@@ -1,0 +1,321 @@
+//go:build e2e
+
+package region
+
+import (
+	"context"
+	"log/slog"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"os/exec"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"cartd/gossip"
+	"cartd/internal/cartload/checker"
+	"cartd/internal/node"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+// restart starts processes in the place of those that were killed.
+func restart(c *harness.Cluster) {
+	c.T.Helper()
+	for i := range c.Nodes {
+		c.Set(i, c.Launch())
+	}
+}
+
+// freeze holds the processes of a region until thaw.
+func freeze(c *harness.Cluster) { c.Signal(syscall.SIGSTOP) }
+
+func thaw(c *harness.Cluster) { c.Signal(syscall.SIGCONT) }
+
+// seen returns what a node shows of carts: their contexts, by path.
+func seen(c *harness.Cluster, i int, paths []string) map[string]string {
+	c.T.Helper()
+	contexts := make(map[string]string)
+	for _, path := range paths {
+		a := c.Node(i).Must("GET", path, "")
+		if a.Status != http.StatusOK {
+			c.T.Fatalf("%s: %d %s", path, a.Status, a.Body)
+		}
+		contexts[path] = a.Header.Get("Cart-Context")
+	}
+	return contexts
+}
+
+// TestRegionIsLost: clients go from node to node of two regions, while all nodes of one are killed and come back: once
+// with their database, and once with an empty one, when the clients have gone elsewhere. The other region goes on taking
+// writes. Before a node that came back is ready it has what was written meanwhile. Nothing is lost, nothing counts twice,
+// and in the end all show the same, and so does a node that has it from the database that was empty.
+func TestRegionIsLost(t *testing.T) {
+	harness.Build(t)
+	t.Parallel()
+	seed := *harness.ClusterSeed
+	if seed == 0 {
+		seed = rand.Uint64()
+	}
+	t.Logf("-cluster.seed=%d", seed)
+	us := pgtest.New(t)
+	regions := harness.StartRegions(t, 2, []harness.RegionOn{{Name: "eu", Database: pgtest.New(t)}, {Name: "us", Database: us}})
+	harness.AwaitRegions(t, regions)
+	kept, lost := regions[0], regions[1]
+
+	var down atomic.Bool // the nodes of the region that is lost
+	var refusedWrites atomic.Int64
+	all := &harness.Cluster{T: t, Nodes: append(append([]*harness.ClusterNode(nil), kept.Nodes...), lost.Nodes...)}
+	// direct sends those who ask the region that is lost to the nodes of a region.
+	direct := func(to *harness.Cluster) {
+		for i := range lost.Nodes {
+			all.Set(len(kept.Nodes)+i, to.Node(i))
+		}
+	}
+	r := harness.StartWorkload(all, checker.Options{
+		Carts: 36, Clients: 8, Rest: 12 * time.Millisecond, Seed: seed,
+		Observe: func(a checker.Attempt) {
+			if down.Load() && a.Node < len(kept.Nodes) && a.Problem == "not-durable" {
+				refusedWrites.Add(1)
+			}
+		},
+	})
+	more := func(what string, operations, reads int64) {
+		t.Helper()
+		began, before := time.Now(), r.Totals()
+		harness.Await(t, what, func() bool {
+			z := r.Totals()
+			return z.Acknowledged >= before.Acknowledged+operations && z.Reads >= before.Reads+reads
+		})
+		z := r.Totals()
+		t.Logf("%s: %d in %.1f s; so far %v", what, z.Acknowledged-before.Acknowledged, time.Since(began).Seconds(), z)
+	}
+
+	more("writes and reads in two regions", 500, 100)
+	for _, back := range []struct {
+		what  string
+		empty bool
+	}{{"with its database", false}, {"with an empty database", true}} {
+		if back.empty { // no promise covers what its database alone has
+			direct(kept)
+			more("the clients are elsewhere", 200, 40)
+		}
+		killed := time.Now()
+		lost.KillAll()
+		r.AtRisk(checker.Risk{From: killed.Add(-flushWindow), To: time.Now()}) // so many nodes failed at once
+		down.Store(true)
+		harness.Await(t, "the other region notices", func() bool { return !kept.Node(0).Status().Regions[0].Reachable })
+		more("a region is lost", 400, 80)
+		if n := refusedWrites.Load(); n > 0 {
+			t.Errorf("%d writes were refused where a region was left", n)
+		}
+		down.Store(false)
+		if back.empty {
+			empty(t, us)
+		}
+
+		before := seen(kept, 0, r.Carts())
+		began := time.Now()
+		restart(lost)
+		for i := range lost.Nodes {
+			harness.Await(t, "a node is ready that came back "+back.what, func() bool { return lost.Node(i).ReadyStatus() == http.StatusOK })
+		}
+		t.Logf("ready after %.1f s %s", time.Since(began).Seconds(), back.what)
+		freeze(kept) // so that nothing is fetched from there any more
+		for path, context := range before {
+			for i := range lost.Nodes {
+				if a := lost.Node(i).Must("GET", path, "", "Cart-Context", context); a.Status != http.StatusOK {
+					t.Errorf("node %d is ready %s, and of %s lacks what was written before: %d %s", i, back.what, path, a.Status, a.Body)
+				}
+			}
+		}
+		thaw(kept)
+		direct(lost)
+		more("it is back "+back.what, 400, 80)
+	}
+
+	r.Stop()
+	within, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	verdict, totals := r.Audit(within), r.Totals()
+	t.Logf("%v; in all: %v", verdict, totals)
+	for _, finding := range verdict.Findings {
+		t.Error(finding)
+	}
+	if !verdict.OK() {
+		t.Error(verdict)
+	}
+	last := make(map[string]harness.Response)
+	for _, path := range r.Carts() {
+		last[path] = lost.Node(0).Must("GET", path, "")
+	}
+	for _, c := range []*harness.Cluster{kept, lost} {
+		c.Signal(syscall.SIGTERM)
+		for i := range c.Nodes {
+			if code := c.Node(i).ExitCode(); code != 0 {
+				t.Errorf("a node stopped with %d:\n%s", code, c.Node(i).Output())
+			}
+		}
+	}
+	fresh := harness.StartOn(t, "--database-url", us)
+	for path, a := range last {
+		if got := fresh.Must("GET", path, ""); !harness.SameCart(got, a) {
+			t.Errorf("the database that was empty has %d %s %s, not %s %s", got.Status, got.Header.Get("ETag"), got.Body, a.Header.Get("ETag"), a.Body)
+		}
+	}
+	if t.Failed() {
+		for i := range all.Nodes {
+			t.Logf("node %d:\n%s", i, all.Node(i).Output())
+		}
+	}
+}
+
+// flushWindow is how long a database may lack what nodes hold.
+const flushWindow = 5 * time.Second
+
+// empty drops the schema that a URL names, and makes it again.
+func empty(t testing.TB, database string) {
+	t.Helper()
+	u, err := url.Parse(database)
+	if err != nil {
+		t.Fatal(err)
+	}
+	schema := u.Query().Get("search_path")
+	for _, statement := range []string{"DROP SCHEMA " + schema + " CASCADE", "CREATE SCHEMA " + schema} {
+		if err := pgtest.Exec(database, statement); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// TestHoldersAbroad: a region whose database is away, and of whose nodes one is left, takes writes all the same: another
+// region holds them. When its database is back, that has them.
+func TestHoldersAbroad(t *testing.T) {
+	harness.Build(t)
+	t.Parallel()
+	server := pgtest.Start(t)
+	regions := harness.StartRegions(t, 2, []harness.RegionOn{{Name: "eu", Database: server.URL}, {Name: "us", Database: pgtest.New(t)}})
+	harness.AwaitRegions(t, regions)
+	eu, us := regions[0], regions[1]
+	left := eu.Node(0)
+	path := left.Create(1)
+	units := int64(1)
+
+	server.Kill(t)
+	eu.Node(1).Kill()
+	harness.Await(t, "the node notices", func() bool { z := left.Status(); return z.Linked == 0 && !z.Store.Reachable })
+	if code := left.ReadyStatus(); code != http.StatusOK {
+		t.Errorf("%d: a node is not ready whose writes another region holds", code)
+	}
+	for range 10 {
+		a := left.Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`)
+		if a.Status != http.StatusOK || !strings.HasPrefix(a.Header.Get("Cart-Durability"), "peers=") {
+			t.Fatalf("%d %v %s\n%s", a.Status, a.Header, a.Body, left.Output())
+		}
+		if units++; a.Cart.TotalQuantity != units {
+			t.Errorf("%d units, not %d", a.Cart.TotalQuantity, units)
+		}
+		if a := left.Must("GET", path, ""); a.Cart.TotalQuantity != units {
+			t.Errorf("%d units are shown, not %d", a.Cart.TotalQuantity, units)
+		}
+	}
+	if a := left.Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`, "Cart-Durability", "database"); a.Status != http.StatusServiceUnavailable {
+		t.Errorf("without the database it answers %d %s", a.Status, a.Body)
+	}
+	for i := range us.Nodes {
+		harness.Await(t, "the other region shows it", func() bool { return us.Node(i).Must("GET", path, "").Cart.TotalQuantity == units })
+	}
+
+	server.Restart(t)
+	harness.Await(t, "the database has everything", func() bool { z := left.Status(); return z.Store.Reachable && z.Carts.Unsaved == 0 })
+	shown := left.Must("GET", path, "")
+	us.KillAll()
+	left.Kill()
+	fresh := harness.StartOn(t, "--database-url", server.URL)
+	if got := fresh.Must("GET", path, ""); !harness.SameCart(got, shown) {
+		t.Errorf("the database has %d %s, not %s", got.Status, got.Body, shown.Body)
+	}
+}
+
+// deaf is a node that takes nothing from other regions.
+type deaf struct{ gossip.Carts }
+
+func (deaf) Arrive(string, bool, [16]byte, []byte) (held, lacks bool) { return false, false }
+
+// TestRegionTakesNothing: a region that is reached, and refuses what it is sent, is at risk.
+func TestRegionTakesNothing(t *testing.T) {
+	t.Parallel()
+	key := strings.TrimSpace(harness.Keygen(t))
+	eu := harness.StartMember(t, key, nil, "--database-url", pgtest.New(t), "--region", "eu", "--wan-listen", "127.0.0.1:0")
+	const free = "127.0.0.1:0"
+	c := harness.ServeConfig(t, "--database-url", pgtest.New(t), "--region", "us", "--wan-listen", free, "--join-wan", eu.Debug().WANAddress, "--cluster-key", key,
+		"--listen", free, "--admin-listen", free, "--gossip-listen", free, "--link-listen", free)
+	c.Hooks.Carts = func(carts gossip.Carts) gossip.Carts { return deaf{carts} }
+	us, err := node.Start(t.Context(), c, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() {
+		if err := us.Stop(); err != nil {
+			t.Error(err)
+		}
+	}()
+	eu.WantReady()
+	harness.Await(t, "the region is reached", func() bool { z := eu.Debug(); return len(z.Regions) == 1 && z.Regions[0].Reachable })
+	eu.Create(1)
+	harness.Await(t, "the node tells that the other region takes nothing", func() bool {
+		code, said, _ := harness.Cartd(t, "status", "--admin", eu.AdminAddr().String())
+		return code == harness.StatusAtRisk && strings.Contains(said, "\n  sync       us is not in sync for ")
+	})
+}
+
+// TestNoRegionToReach: a node that no other region answers starts all the same, and says that it knows none.
+func TestNoRegionToReach(t *testing.T) {
+	t.Parallel()
+	key := strings.TrimSpace(harness.Keygen(t))
+	m := harness.StartMember(t, key, nil, "--database-url", pgtest.New(t), "--region", "eu", "--wan-listen", "127.0.0.1:0", "--join-wan", "127.0.0.1:1")
+	if z := m.Debug(); z.Ready || z.Checks["joining"] == "ok" {
+		t.Errorf("it waits for no other region: %v", z.Checks)
+	}
+	m.WantReady()
+	if _, said, _ := harness.Cartd(t, "status", "--admin", m.AdminAddr().String()); !strings.Contains(said, "no other one is known") {
+		t.Errorf("%s", said)
+	}
+}
+
+// TestReplayRegions: the days of a real shop, or an invented one, are replayed over three regions, each country's invoices
+// at one of them. Every node of every region then shows every cart as the files say.
+func TestReplayRegions(t *testing.T) {
+	_, cartload := harness.Build(t)
+	t.Parallel()
+	places := []harness.RegionOn{{Name: "eu", Database: pgtest.New(t)}, {Name: "us", Database: pgtest.New(t)}, {Name: "ap", Database: pgtest.New(t)}}
+	regions := harness.StartRegions(t, 2, places)
+	harness.AwaitRegions(t, regions)
+	var targets []string
+	for i, r := range regions {
+		for _, n := range r.Nodes {
+			targets = append(targets, places[i].Name+"="+n.API)
+		}
+	}
+	said, err := exec.CommandContext(t.Context(), cartload,
+		append([]string{"replay", "--target", strings.Join(targets, ",")}, harness.Days(t)...)...).CombinedOutput()
+	t.Logf("\n%s", said)
+	if err != nil {
+		t.Errorf("cartload: %v", err)
+	}
+	for _, p := range places {
+		if !strings.Contains(string(said), "entered at "+p.Name) {
+			t.Errorf("nothing entered at %s", p.Name)
+		}
+	}
+	if t.Failed() {
+		for i, r := range regions {
+			for _, n := range r.Nodes {
+				t.Logf("a node of %s:\n%s", places[i].Name, n.Output())
+			}
+		}
+	}
+}

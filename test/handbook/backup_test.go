@@ -1,0 +1,117 @@
+package handbook
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"cartd/cart"
+	"cartd/internal/testutil/handbook"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+func TestHandbookBackup(t *testing.T) {
+	followPage(t, "backup.md",
+		handbook.Scenario{Name: "file", Run: restoreAFile, Sections: []string{"Restoring a data directory", "Testing a backup"}},
+		handbook.Scenario{Name: "archive", Run: recoverFromTheArchive, Sections: []string{
+			"Backing up PostgreSQL", "From a second server", "From the archive",
+		}},
+		handbook.Scenario{Name: "dump", Run: recoverFromADump, Sections: []string{"From a dump beside it", "From a dump"}},
+		handbook.Scenario{Name: "empty", Run: fillAnEmptyDatabase},
+	)
+	page := readPage(t, "backup.md")
+	page.Says(t, "Restoring a data directory", "progress every "+handbook.Period(newSources(t).duration("internal/ops/restore", "reportRestoring")))
+	page.Says(t, "Restoring a data directory", "more than "+handbook.Duration(cart.TimeToPurge)+" ago")
+}
+
+// loneService starts a node on DATA_DIR that systemctl stops and starts. It has a user of its own where the test is root, who
+// owns the directory above, as in /var/lib.
+func loneService(t *testing.T, o *handbook.Operator) *harness.Cluster {
+	dir := filepath.Join(o.Dir, "cartd")
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	o.Set("DATA_DIR", dir)
+	user, c := pgtest.User(t, dir), &harness.Cluster{T: t, Nodes: make([]*harness.ClusterNode, 1)}
+	o.StandIn("systemctl", func(args ...string) error {
+		switch strings.Join(args, " ") {
+		case "stop cartd":
+			if c.Node(0).Ended() || c.Node(0).Terminate() == 0 {
+				return nil
+			}
+		case "start cartd":
+			cmd := exec.Command(filepath.Join(harness.Dir(), "cartd"), append(harness.ServeArgs(), "--data-dir", dir)...)
+			cmd.SysProcAttr = &syscall.SysProcAttr{Credential: user}
+			if c.Set(0, &harness.ClusterNode{Process: harness.LaunchCommand(t, cmd)}); c.Node(0).API != "" {
+				return nil
+			}
+		}
+		return fmt.Errorf("%v failed: %s", args, c.Node(0).Output())
+	})
+	o.Start("systemctl start cartd").Succeeds()
+	return c
+}
+
+// rehearse looks a cart up in a backup, in a shell that has the settings of a region.
+func rehearse(t *testing.T, o *handbook.Operator, backup, path string) {
+	o.Set("FILE", backup)
+	o.Set("ID", filepath.Base(path))
+	o.Set("PORT", strings.TrimPrefix(harness.FreeAddress(t), "127.0.0.1:"))
+	o.Set("CARTD_CLUSTER_KEY_FILE", "of-the-shop") // there is none: a node that went by it would not start
+	if said := o.Section("Testing a backup").Run("curl"); !strings.Contains(said, " 0 damaged") || !strings.Contains(said, `"sku":"TEE-RED"`) {
+		t.Errorf("the rehearsal does not show the cart:\n%s", said)
+	}
+}
+
+// A node is backed up and restored, then its store is ruined, and at last it moves to PostgreSQL and back.
+func restoreAFile(t *testing.T, o *handbook.Operator) {
+	c := loneService(t, o)
+	shop := harness.SendShoppers(t, c)
+	removed, erased := c.Node(0).Create(1), c.Node(0).Create(2)
+	backup, back := o.Section("Backing up a data directory"), o.Section("Restoring a data directory")
+
+	o.Set("FILE", "first.db")
+	backup.Inline("cartd backup …").Succeeds()
+	backup.Says("An existing file is refused", "0 with a good copy, 1 without one, 2 with `--database-url`")
+	backup.Inline("cartd backup …").Exits(1)
+	o.Set("CARTD_DATABASE_URL", pgtest.New(t))
+	o.Start(`cartd backup --database-url "$CARTD_DATABASE_URL" other.db`).Exits(2)
+
+	c.Node(0).RemoveLines(removed)
+	c.Node(0).MustDo("DELETE", erased, "")
+	want := c.Node(0).Shown([]string{removed, erased})
+	shop.Served()
+	back.Run("a store in use")
+	c.Node(0).WantShown(want)
+	o.Section("Erased carts").Says(fmt.Sprint("harmless and returns ", c.Node(0).Must("DELETE", erased, "").Status))
+	rehearse(t, o, "first.db", removed)
+	shop.Served()
+
+	c.Node(0).Terminate() // so that the backup has all that the auditor knows of
+	o.Set("FILE", "second.db")
+	backup.Inline("cartd backup …").Succeeds()
+	o.Start(`head -c 8192 /dev/urandom > "$DATA_DIR/cartd.db"; ! systemctl start cartd`).Succeeds()
+	back.Run(".damaged")
+	shop.Served()
+
+	moving, url := o.Section("Moving to PostgreSQL"), pgtest.New(t)
+	o.Set("FILE", "third.db")
+	o.Set("CARTD_DATABASE_URL", url)
+	c.Node(0).Terminate()
+	backup.Inline("cartd backup …").Succeeds()
+	moving.Inline("cartd restore --database-url …").Succeeds()
+	c.Set(0, &harness.ClusterNode{Process: harness.StartOn(t, "--database-url", url)})
+	c.Node(0).WantShown(want)
+	shop.Served()
+	c.Node(0).Terminate()
+	moving.Inline(`cartd restore --data-dir "$DATA_DIR" "$CARTD_DATABASE_URL"`).Succeeds()
+	o.Start("systemctl start cartd").Succeeds()
+	c.Node(0).WantShown(want)
+	shop.Served()
+	shop.StopAndAudit()
+}

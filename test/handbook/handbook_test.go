@@ -1,0 +1,48 @@
+package handbook
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"cartd/internal/testutil"
+	"cartd/internal/testutil/handbook"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+// readPage reads a page of docs.
+func readPage(t *testing.T, name string) *handbook.Page {
+	t.Helper()
+	return handbook.Read(t, testutil.Path("docs", name))
+}
+
+// followPage checks that the scenarios leave out no commands of a page and, in the release tier, runs them side by side.
+func followPage(t *testing.T, name string, scenarios ...handbook.Scenario) {
+	t.Helper()
+	t.Parallel()
+	page := readPage(t, name)
+	page.Covered(t, scenarios...)
+	for _, s := range scenarios {
+		t.Run(s.Name, func(t *testing.T) {
+			testutil.SkipUnlessRelease(t)
+			t.Parallel()
+			harness.Build(t)
+			if err := os.Chmod(harness.Dir(), 0o755); err != nil { // other users run cartd, too
+				t.Fatal(err)
+			}
+			page.Follow(t, s, harness.Dir(), pgtest.Programs(t))
+		})
+	}
+}
+
+// adminsOf returns the value of CARTD_ADMIN that names the present nodes of some regions.
+func adminsOf(regions ...*harness.Cluster) string {
+	var all []string
+	for _, c := range regions {
+		for i := range c.Nodes {
+			all = append(all, strings.TrimPrefix(c.Node(i).Admin, "http://"))
+		}
+	}
+	return strings.Join(all, ",")
+}

@@ -1,0 +1,21 @@
+package handbook
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"cartd/internal/ops/status"
+)
+
+// nodesSay starts an operators' listener that shows a status.
+func nodesSay(t *testing.T, z *status.Document) (address string) {
+	t.Helper()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(z)
+	}))
+	t.Cleanup(server.Close)
+	return strings.TrimPrefix(server.URL, "http://")
+}

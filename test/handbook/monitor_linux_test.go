@@ -1,0 +1,190 @@
+package handbook
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"cartd/internal/testutil"
+	"cartd/internal/testutil/filetest"
+	"cartd/test/internal/harness"
+)
+
+// monitor has the real alerting rules judge real scrapes. So that nobody waits for "for: 15m", the scrapes at both ends
+// of a few seconds are played in a loop, as a phase: gauges have their two values by turns, and counters grow as they did.
+type monitor struct {
+	t       *testing.T
+	targets []string // base URLs of operators' listeners
+	alerts  []alert
+	history []phase
+	ended   map[string]bool // of each alert that has fired
+}
+
+const (
+	scrapeWindow = 2 * time.Second
+	phaseStep    = 30 * time.Second
+	phaseSteps   = 34 // longer than any rule waits
+	// evaluateEvery is an odd number of steps, so that the rules see both values of a gauge.
+	evaluateEvery = 3 * phaseStep
+)
+
+// scrape has the value of each series.
+type scrape map[string]float64
+
+type phase [2]scrape
+
+func newMonitor(t *testing.T) *monitor {
+	t.Helper()
+	testutil.Tool(t, "promtool")
+	return &monitor{t: t, alerts: readAlerts(t), ended: make(map[string]bool)}
+}
+
+// fires returns when the alerts fire together.
+func (m *monitor) fires(alerts ...string) {
+	m.t.Helper()
+	m.until(len(alerts), func(a string) bool { return slices.Contains(alerts, a) })
+	for _, a := range alerts {
+		m.ended[a] = false
+	}
+}
+
+// ends returns when an alert does not fire any more, whatever others do.
+func (m *monitor) ends(alert string) {
+	m.t.Helper()
+	m.until(0, func(a string) bool { return a == alert })
+}
+
+// silent returns when no alert fires. Those on latency and room count only once they were provoked: a busy machine fires them, too.
+func (m *monitor) silent() {
+	m.t.Helper()
+	m.until(0, func(a string) bool {
+		_, provoked := m.ended[a]
+		return provoked || a != "CartdRequestsSlow" && a != "CartdDatabaseSlow" && a != "CartdDiskFilling"
+	})
+	for a := range m.ended {
+		m.ended[a] = true
+	}
+}
+
+// until adds the first phase to the history at whose end so many alerts fire of those that count.
+func (m *monitor) until(want int, counts func(alert string) bool) {
+	m.t.Helper()
+	rules := slices.DeleteFunc(slices.Clone(m.alerts), func(a alert) bool { return !counts(a.Alert) })
+	harness.Eventually(m.t, func() error {
+		first := m.scrape()
+		<-time.After(scrapeWindow) // what is measured
+		history := append(m.history, phase{first, m.scrape()})
+		firing := m.query(history, `count by (alertname) (ALERTS{alertstate="firing"})`, "alertname", rules...)
+		if len(firing) != want {
+			return fmt.Errorf("%d alerts should fire, and %v do", want, firing)
+		}
+		m.t.Logf("firing: %v", firing)
+		m.history = history
+		return nil
+	})
+}
+
+var sampleLine = regexp.MustCompile(`(?m)^(cartd_\w+)(?:\{(.*)\})? (\S+)$`)
+
+func (m *monitor) scrape() scrape {
+	m.t.Helper()
+	all := make(scrape)
+	for _, target := range m.targets {
+		labels := fmt.Sprintf(`job="cartd",instance=%q`, target)
+		page, err := fetchPage(target + "/metrics")
+		all["up{"+labels+"}"] = 0
+		if err == nil {
+			all["up{"+labels+"}"] = 1
+		}
+		for _, sample := range sampleLine.FindAllStringSubmatch(page, -1) {
+			all[sample[1]+"{"+labels+","+sample[2]+"}"], err = strconv.ParseFloat(sample[3], 64)
+			harness.NoError(m.t, err)
+		}
+	}
+	return all
+}
+
+func fetchPage(url string) (string, error) {
+	response, err := http.Get(url)
+	if err != nil {
+		return "", err
+	}
+	defer response.Body.Close()
+	page, err := io.ReadAll(response.Body)
+	return string(page), err
+}
+
+var counterSeries = regexp.MustCompile(`^\w+_(total|count|bucket)\{`)
+
+// stretch returns the values of a series, as promtool reads them.
+func stretch(history []phase, series string) string {
+	var values strings.Builder
+	total := 0.0
+	for _, p := range history {
+		first := p[0][series]
+		switch last, found := p[1][series]; {
+		case !found:
+			fmt.Fprintf(&values, "stale _x%d ", phaseSteps-1)
+		case counterSeries.MatchString(series):
+			fmt.Fprintf(&values, "%.0f+%.0fx%d ", total, last-first, phaseSteps-1)
+			total += phaseSteps * (last - first)
+		default:
+			values.WriteString(strings.Repeat(fmt.Sprintf("%f %f ", first, last), phaseSteps/2))
+		}
+	}
+	return strings.TrimSpace(values.String())
+}
+
+// query returns a label of each result of an expression at the end of a history. promtool is told to expect none, and
+// lists what it got. It is given only the rules and series that matter, since it takes much of a drill's processor time.
+func (m *monitor) query(history []phase, expr, label string, alerts ...alert) (values []string) {
+	m.t.Helper()
+	type object = map[string]any
+	metrics := metricName.FindAllString(expr, -1)
+	for _, a := range alerts {
+		metrics = append(metrics, metricName.FindAllString(a.Expr, -1)...)
+	}
+	all := make(map[string]bool)
+	for _, p := range history {
+		for series, last := range p[1] {
+			name, _, _ := strings.Cut(series, "{")
+			if slices.Contains(metrics, name) && (last != p[0][series] || !counterSeries.MatchString(series)) { // no counter at rest
+				all[series] = true
+			}
+		}
+	}
+	var input []object
+	for series := range all {
+		input = append(input, object{"series": series, "values": stretch(history, series)})
+	}
+	rules, err := yaml.Marshal(object{"groups": []object{{"name": "cartd", "rules": alerts}}})
+	harness.NoError(m.t, err)
+	end := time.Duration(len(history)*phaseSteps-1) * phaseStep
+	test, err := yaml.Marshal(object{
+		"rule_files": []string{filetest.New(m.t, string(rules))}, "evaluation_interval": evaluateEvery,
+		"tests": []object{{
+			"interval": phaseStep, "input_series": input,
+			"promql_expr_test": []object{{"expr": expr, "eval_time": end}},
+		}},
+	})
+	harness.NoError(m.t, err)
+	file := filetest.New(m.t, string(test))
+	out, err := exec.Command("env", "GOGC=800", "promtool", "test", "rules", file).CombinedOutput()
+	_, got, listed := strings.Cut(string(out), "got:")
+	if err != nil && !listed {
+		m.t.Fatalf("promtool: %v\n%s", err, out)
+	}
+	for _, match := range regexp.MustCompile(label+`="(.*?)"`).FindAllStringSubmatch(got, -1) {
+		values = append(values, match[1])
+	}
+	return values
+}

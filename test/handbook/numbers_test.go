@@ -1,0 +1,274 @@
+package handbook
+
+import (
+	"fmt"
+	"go/ast"
+	"go/constant"
+	"go/importer"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"cartd/internal/testutil"
+	"cartd/test/internal/harness"
+)
+
+// figure is a number that a page gives, and where it is from.
+type figure struct {
+	phrase string // with the number between braces
+	folder string // of a package
+	expr   string // of its constants
+}
+
+// figures returns those of the pages that prose reads.
+func figures(t *testing.T) []figure {
+	t.Helper()
+	const here = "internal/cli"
+	defaults := harness.ServeConfig(t)
+	return []figure{
+		{"risk` (exit code {3}", here, "exitAtRisk"},
+		{"`failing` (exit code {4}", here, "exitFailing"},
+		{"owns, out of {4096}", "internal/base/slots", "Count"},
+		{"write; up to {5 s}", "cart", "maxPause"},
+		{"is gone` for {a minute}", "gossip/replication", "forgetAfter"},
+		{"for at most {10 s}", "internal/node", "joinTimeout"},
+		{"waits up to {5 s}", "internal/node", "meetAbroadTimeout"},
+		{"It joins within {15 s}", "gossip", "rejoinEvery"},
+		{"once, the last {5 s}", "cart", "maxPause"},
+		{"a write within {450 ms}", "cart", "giveUpAfter"},
+		{"(or {2 s}", "cart", "giveUpOnPeers"},
+		{"time out after {2 s}", "cart/postgres", "statementTimeout"},
+		{"its peers after {100 ms}", "cart", "slowAfter"},
+		{"returns 503 after {2 s}", "cart", "loadWait"},
+		{"They retry {every second}", "cart", "longestRest"},
+		{"single carts every {10 s}", "cart", "refusedTicks * tick"},
+		{"after {2 s}", "cart/postgres", "emptyFor"},
+		{"a shop's first {37 days}", "cart/rules", "TimeToLive + TimeToPurge"},
+		{"and resume within {a second}", "cart", "longestRest"},
+		{"are rechecked every {30 s}", "cart/postgres", "recheckEvery"},
+		{"is replaced after {30 s}", "gossip/replication", "replaceAfter"},
+		{"is dropped after {3 s}", "gossip/replication", "deadAfter"},
+		{"A backlog above {64 MiB}", "gossip/replication", "defaultMaxOutbox"},
+		{"node that is {a minute}", "gossip/replication", "maxSkew"},
+		{"the limit is {a day}", "gossip/replication", "farOff"},
+		{"off, or for {an hour}", "cart", "purgeTicks * tick"},
+		{"of more than {5 minutes}", "cart", "maxStep"},
+		{"one cart in {10}", "cart", "usualShare"},
+		{"purge waits for {a day}", "cart", "patience"},
+		{"at most every {10 s}", "gossip", "quiet"},
+		{"node reloads within {2 s}", "internal/node/reload", "Every + settled"},
+		{"is normal for {a minute}", "internal/ops/status", "CatchUp"},
+		{"of …` after {3 minutes}", "gossip", "splitAfter"},
+		{"still counts for {30 s}", "gossip/replication", "replaceAfter"},
+		{"keep trying for {48 hours}", "cart/rules", "RetryWindow"},
+		{"`--tolerate` peers (default {1}", here, fmt.Sprint(defaults.Cluster.Tolerate)},
+		{"are resolved every {15 s}", "gossip", "rejoinEvery"},
+		{"are tried for {24 h}", "gossip", "lostFor"},
+		{"waits up to {250 ms}", "cart", "contextWait"},
+		{"and look again {every second}", "cart", "longestRest"},
+		{"for `--database-lag` (default {1 minute}", here, fmt.Sprint(int64(defaults.DatabaseLag))},
+		{"`--memory` (at least {32 MiB}", "cart", "minRetained"},
+		{"node waits another {10 s}", "cart", "standbyPatience"},
+		{"of up to {24 KiB}", "cart/rules", "maxContext"},
+		{"for more than {15 s}", "api", "heartbeat"},
+		{"which is after {2 minutes}", "internal/node", "idleTimeout"},
+		{"| Rate of {20}", here, fmt.Sprint(defaults.Public.Guard.Rate)},
+		{"second, burst of {40}", here, fmt.Sprint(defaults.Public.Guard.Burst)},
+		{"| `streams` | {400}", here, "defaultClientStreams"},
+		{"| `carts` | {50}", here, "defaultDailyCarts / 1000"},
+		{"| `bytes` | {256 MiB}", here, "defaultDailyBytes"},
+		{"| `pages` | {16 MiB}", here, "defaultPageBytes"},
+		{"and `/openapi.yaml` in {10 s}", "api", "pagePeriod"},
+		{"counting at least {16 KiB}", "api", "leastPage"},
+		{"Slow clients get {5 s}", "internal/node", "readHeaderTimeout"},
+		{"to send headers, {10 s}", "internal/node", "readTimeout"},
+		{"the body and {30 s}", "internal/node", "writeTimeout"},
+		{"of up to {4 KiB}", "internal/node/edge", "smallAnswer"},
+		{"stays unread for {2 s}", "internal/node/edge", "smallTimeout"},
+		{"waiting longer than {100 ms}", "internal/node/edge", "2 * sweepEvery"},
+		{"exceed {32 MiB}", "internal/node", "maxUnreadPerNetwork"},
+		{"per network or {256 MiB}", "internal/node", "maxUnread"},
+		{"file is reread {every second}", "internal/node/reload", "Every"},
+		{"loopback) is fetched {every hour}", "internal/jwtauth", "fetchEvery"},
+		{"at most once {a minute}", "internal/jwtauth", "refetchEvery"},
+		{"and retries every {2 s}", "internal/jwtauth", "keylessEvery"},
+		{"caches up to {32 MiB}", "internal/jwtauth", "cacheBytes"},
+		{"checkouts wait for {1 s}", "cart/checkout", "answerWait"},
+		{"retains up to {64 MiB}", "cart/checkout/sqlledger", "maxRetained"},
+		{"node counts for {30 s}", "gossip/replication", "replaceAfter"},
+		{"that takes over {a second}", "api", "late"},
+		{"most one warning {a minute}", "internal/node/tracing", "spansLost"},
+	}
+}
+
+// noFigures look like figures, and are advice, margins, or those of other programs.
+var noFigures = []string{"PgBouncer waits 15 s", "clears after an hour", "plus 50 s"}
+
+var (
+	quantity    = regexp.MustCompile(`\b(\d+|an?|each|every|first) (ms|s|second|minute|h|hour|day|KiB|MiB)s?\b`)
+	fencedBlock = regexp.MustCompile("(?s)```.*?```")
+	unitOf      = map[string]time.Duration{
+		"": 1, "KiB": 1 << 10, "MiB": 1 << 20, "ms": time.Millisecond, "s": time.Second, "second": time.Second,
+		"minute": time.Minute, "minutes": time.Minute, "h": time.Hour, "hour": time.Hour, "hours": time.Hour,
+		"day": 24 * time.Hour, "days": 24 * time.Hour,
+	}
+)
+
+// prose returns the pages on running cartd without their blocks, in one line.
+func prose(t *testing.T) string {
+	t.Helper()
+	pages := testutil.ReadFile(t, operations) + testutil.ReadFile(t, "docs/deployment.md") + testutil.ReadFile(t, "docs/observability.md")
+	return strings.Join(strings.Fields(fencedBlock.ReplaceAllString(pages, "")), " ")
+}
+
+// TestRunbookNumbers: each duration and size on the pages is that of the code.
+func TestRunbookNumbers(t *testing.T) {
+	text, code := prose(t), newSources(t)
+	checked := slices.Clone(noFigures)
+	for _, f := range figures(t) {
+		before, rest, _ := strings.Cut(f.phrase, "{")
+		number, after, _ := strings.Cut(rest, "}")
+		checked = append(checked, before+number+after)
+		count, unit, _ := strings.Cut(number, " ")
+		n, err := strconv.ParseInt(count, 10, 64)
+		if err != nil { // a, each, …
+			n = 1
+		}
+		if is := code.constant(f.folder, f.expr); is != n*int64(unitOf[unit]) {
+			t.Errorf("%q: %s is %d in %s", f.phrase, f.expr, is, f.folder)
+		}
+	}
+	for _, phrase := range checked {
+		if !strings.Contains(text, phrase) {
+			t.Errorf("no page says %q", phrase)
+		}
+		text = strings.Replace(text, phrase, "…", 1)
+	}
+	for _, at := range quantity.FindAllStringIndex(text, -1) {
+		t.Errorf("no figure for %q", text[max(0, at[0]-40):at[1]])
+	}
+}
+
+// TestRunbookRareMessages: the code has those messages of the page that no drill waits for. They take minutes or days to
+// come, pass too soon, or are provoked by the tests of their packages.
+func TestRunbookRareMessages(t *testing.T) {
+	text, code := prose(t)+testutil.ReadFile(t, "docs/security.md"), newSources(t)
+	for folder, messages := range map[string][]string{
+		"internal/ops/status": {
+			"is reached by way of … alone", "none of its nodes is heard of", "nodes that say they are of …",
+			"no node of another region answers", "not heard of since the start", "wait until another region is heard of",
+			"not all upgraded when last heard of", "what is new waits for …", "cannot be opened",
+			"the keys from before stay good", "until the owner of the database runs cartd migrate",
+		},
+		"internal/node/customerkey": {"both have made carts", "is not the one that made the customers' carts"},
+		"gossip":                    {"link-identity", "link-wire", "gossip-label"},
+		"cart":                      {"the store has no room", "unusually many carts have expired", "await durability"},
+		"cart/postgres": {
+			"sslmode does not protect the connection to the database", "the password of the database is sent in plain text",
+			"its tables are missing", "… connection pooler …", "this role may not add",
+		},
+		"cart/sqlite": {"batch … cannot be read", "in the table journal: …"},
+		"api":         {"rate-limited", "overloaded", "unmatched", "has reached a daily limit"},
+	} {
+		literals := code.literals(folder)
+		for _, message := range messages {
+			if !strings.Contains(text, "`"+message+"`") {
+				t.Errorf("no page prints %q", message)
+			}
+			for part := range strings.SplitSeq(message, "…") {
+				if !strings.Contains(literals, strings.TrimSpace(part)) {
+					t.Errorf("%s does not say %q", folder, part)
+				}
+			}
+		}
+	}
+}
+
+// sources reads what the packages of this module do not export.
+type sources struct {
+	t        *testing.T
+	set      *token.FileSet
+	standard types.Importer
+	packages map[string]*types.Package
+}
+
+func newSources(t *testing.T) *sources {
+	// importer.Default finds nothing in a test that was built with -trimpath.
+	compiled := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
+		file, err := exec.Command("go", "list", "-export", "-f", "{{.Export}}", path).Output()
+		if err != nil {
+			return nil, err
+		}
+		return os.Open(strings.TrimSpace(string(file)))
+	})
+	return &sources{t, token.NewFileSet(), compiled, make(map[string]*types.Package)}
+}
+
+// Import gives the package time, which is all that the constants need.
+func (s *sources) Import(path string) (*types.Package, error) {
+	if path != "time" {
+		return nil, fmt.Errorf("%s is left out", path)
+	}
+	return s.standard.Import(path)
+}
+
+func (s *sources) parse(folder string) (all []*ast.File) {
+	s.t.Helper()
+	paths, _ := filepath.Glob(testutil.Path(folder, "*.go")) // the pattern is well-formed
+	for _, path := range paths {
+		if strings.HasSuffix(path, "_test.go") {
+			continue
+		}
+		f, err := parser.ParseFile(s.set, path, nil, parser.SkipObjectResolution)
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		all = append(all, f)
+	}
+	return all
+}
+
+// constant evaluates an expression in a package.
+func (s *sources) constant(folder, expr string) int64 {
+	s.t.Helper()
+	if s.packages[folder] == nil {
+		lenient := types.Config{Importer: s, IgnoreFuncBodies: true, Error: func(error) {}}
+		s.packages[folder], _ = lenient.Check(folder, s.set, s.parse(folder), nil) // the other imports are missed
+	}
+	result, err := types.Eval(s.set, s.packages[folder], token.NoPos, expr)
+	if err != nil || result.Value == nil {
+		s.t.Errorf("%s is no constant of %s: %v", expr, folder, err)
+		return 0
+	}
+	n, _ := constant.Int64Val(result.Value)
+	return n
+}
+
+func (s *sources) duration(folder, expr string) time.Duration {
+	s.t.Helper()
+	return time.Duration(s.constant(folder, expr))
+}
+
+// literals returns those of a package, one a line.
+func (s *sources) literals(folder string) string {
+	s.t.Helper()
+	var all strings.Builder
+	for _, f := range s.parse(folder) {
+		for n := range ast.Preorder(f) {
+			if literal, ok := n.(*ast.BasicLit); ok {
+				fmt.Fprintln(&all, literal.Value)
+			}
+		}
+	}
+	return all.String()
+}

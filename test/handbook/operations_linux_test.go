@@ -1,0 +1,103 @@
+package handbook
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"cartd/internal/testutil"
+	"cartd/internal/testutil/handbook"
+	"cartd/test/internal/harness"
+)
+
+// drill provokes the situation of some entries of the runbook, and ends it as they say.
+type drill struct {
+	name     string
+	run      func(*incident)
+	sections []string // the first is open at the start
+	alerts   []string // that have to fire, and to end
+}
+
+var drills = []drill{
+	{"region-lags", regionLags, []string{"A region lags"}, []string{"CartdRegionLag", "CartdRegionNeedsSync"}},
+	{"region-lost", regionIsLostForGood, []string{"A region is lost for good"}, []string{"CartdRegionUnreachable"}},
+	{"region-filled", regionIsFilled, []string{"A region is being filled"}, []string{"CartdRegionUnfilled"}},
+	{"name-twice", nameIsTakenTwice, []string{"Two regions have one name"}, []string{"CartdRegionDivided"}},
+	{"crossings-dropped", crossingsAreDropped, []string{"A region lags"}, []string{"CartdCrossingsDropped"}},
+	{"memory", peerLacksMemory, []string{"A peer lags"}, []string{"CartdNeedsSync", "CartdChangesRefused"}},
+	{
+		"clock", clockIsOff,
+		[]string{"A clock is off", "A node does not become ready"},
+		[]string{"CartdClockSkew", "CartdRegionClock", "CartdNotReady"},
+	},
+	{"region-cut", regionIsCutOff, []string{"A region cannot be reached"}, []string{"CartdRegionUnreachable"}},
+	{"in-doubt", cartIsInDoubt, []string{"A cart is in doubt"}, []string{"CartdCartInDoubt"}},
+	{"customers", customersAreNotServed, []string{"Customers are not served"}, []string{"CartdCustomersUnserved", "CartdTokenKeysStale"}},
+	{"ledger", nothingIsSold, []string{"Nothing is sold", "The ledger is lost"}, []string{"CartdLedgerDown", "CartdLedgersDiffer"}},
+	{
+		"sales", salesNeedAPerson,
+		[]string{"Webhooks are not delivered", "A cart still has what was sold", "Something was sold twice"},
+		[]string{"CartdWebhooksUnsent", "CartdWebhooksGivenUp", "CartdCartsUncleared", "CartdSoldTwice"},
+	},
+	{"refuses-all", databaseRefusesAll, []string{"The database refuses"}, nil},
+	{"refuses-carts", databaseRefusesCarts, []string{"The database refuses"}, []string{"CartdCartsRefused"}},
+	{"disk-full", databaseDiskIsFull, []string{"The disk is full"}, []string{"CartdStoreStalled"}},
+	{"room", roomRunsOut, []string{"Room is running out"}, []string{"CartdDiskFilling", "CartdStoreGrowing"}},
+	{"disk-full-alone", ownDiskIsFull, []string{"The disk is full"}, []string{"CartdStoreStalled"}},
+	{
+		"database-slow", databaseIsSlow,
+		[]string{"The database is slow", "Requests are slow"},
+		[]string{"CartdDatabaseSlow", "CartdBacklogGrowing", "CartdRequestsSlow"},
+	},
+	{
+		"database-down", databaseIsDown,
+		[]string{"The database is down", "Carts are under-replicated"},
+		[]string{"CartdDatabaseDown", "CartdUnderReplicated"},
+	},
+	{"database-emptied", databaseIsEmptied, []string{"The database was emptied"}, []string{"CartdDatabaseEmptied"}},
+	{"writes-refused", writesAreRefused, []string{"Writes are refused", "Requests fail"}, []string{"CartdWritesRefused", "CartdRequestsFail"}},
+	{"left-in-a-file", writesAreLeft, []string{"Writes are left in a file"}, nil},
+	{"no-metrics", noMetricsCome, []string{"No metrics come", "Reading `cartd status`"}, []string{"CartdNoNodes", "CartdNodeUnreachable"}},
+	{"node-lost", nodeIsLost, []string{"A node is lost"}, []string{"CartdNodeLost", "CartdTooFewHolders"}},
+	{"slots", slotsLackOwners, []string{"Slots lack owners", "Slots are held for long"}, []string{"CartdSlotsUnderReplicated", "CartdSlotsHeld"}},
+	{"peer-lags", peerLags, []string{"A peer lags"}, []string{"CartdReplicationLag"}},
+	{"peer-ports", peerPortsRefuse, []string{"The peer ports refuse something"}, []string{"CartdPeerPortRefusals", "CartdPeerIdentity"}},
+	{"file", fileIsNoGood, []string{"A file is no good"}, []string{"CartdFile"}},
+	{"rolling-restart", restartOneByOne, []string{"Rolling restart and upgrade"}, nil},
+	{"no-start", regionDoesNotStart, []string{"A region does not start"}, nil},
+	{"panic", handlerPanics, []string{"Requests fail"}, []string{"CartdPanics"}},
+}
+
+// TestHandbookOperations: what the runbook says is seen, what it says to do ends the alerts, and nothing is lost.
+func TestHandbookOperations(t *testing.T) {
+	var scenarios []handbook.Scenario
+	for _, d := range drills {
+		scenarios = append(scenarios, handbook.Scenario{Name: d.name, Sections: d.sections, Run: d.follow})
+	}
+	followPage(t, "operations.md", scenarios...)
+}
+
+func (d drill) follow(t *testing.T, o *handbook.Operator) {
+	in := &incident{Section: o.Section(d.sections[0]), monitor: newMonitor(t), t: t, o: o, key: harness.Keygen(t)}
+	d.run(in)
+	in.over()
+	in.shoppers.StopAndAudit()
+	for _, a := range d.alerts {
+		if !in.ended[a] {
+			t.Errorf("%s was not seen to fire and end", a)
+		}
+	}
+}
+
+// TestAlertsAreDrilled: each alert is provoked by a drill of the entry that it leads to.
+func TestAlertsAreDrilled(t *testing.T) {
+	entries := headings(testutil.ReadFile(t, operations))
+	for _, a := range readAlerts(t) {
+		_, anchor, _ := strings.Cut(a.Annotations.Runbook, "#")
+		if !slices.ContainsFunc(drills, func(d drill) bool {
+			return slices.Contains(d.alerts, a.Alert) && slices.Contains(d.sections, entries[anchor])
+		}) {
+			t.Errorf("no drill of %q provokes %s", entries[anchor], a.Alert)
+		}
+	}
+}

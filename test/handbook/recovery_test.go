@@ -1,0 +1,265 @@
+package handbook
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"cartd/cart"
+	"cartd/internal/testutil/handbook"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+// recovery is a region with shoppers, on a PostgreSQL that the operator runs, as its user. Its servers listen on sockets in the
+// operator's folder alone, so the ports of the page are free.
+type recovery struct {
+	t      *testing.T
+	o      *handbook.Operator
+	url    string
+	region *harness.Cluster
+	shop   harness.Shoppers
+	want   map[string]string // what is to be shown in the end of carts that shoppers do not touch
+}
+
+func newRecovery(t *testing.T, o *handbook.Operator) *recovery {
+	r := &recovery{t: t, o: o, url: "postgres://cartd@/cartd?port=5432&host=" + url.QueryEscape(o.Dir), want: make(map[string]string)}
+	o.User = pgtest.User(t, o.Dir)
+	o.Set("CARTD_DATABASE_URL", r.url)
+	for _, name := range []string{"PGDATA", "ARCHIVE", "BASE", "FILE"} {
+		o.Set(name, filepath.Join(o.Dir, strings.ToLower(name)))
+	}
+	t.Cleanup(func() {
+		said, _ := o.Start(`for d in "$PGDATA" "$PGDATA.second"; do pg_ctl stop -m immediate -D "$d" || true; done; tail -n 40 *.log`).Wait()
+		if t.Failed() {
+			t.Log(said)
+		}
+	})
+	r.newServer()
+	r.do(`createdb --owner=cartd cartd; mkdir "$ARCHIVE"`)
+	r.region = harness.NewCluster(t, 2, r.url)
+	o.Set("CARTD_ADMIN", adminsOf(r.region))
+	r.shop = harness.SendShoppers(t, r.region)
+	return r
+}
+
+// do does something that is not on the page.
+func (r *recovery) do(script string) string {
+	r.t.Helper()
+	return strings.TrimSpace(r.o.Start(script).Succeeds())
+}
+
+func (r *recovery) newServer() {
+	r.do(`initdb -A trust -E UTF8 --no-locale --no-sync --wal-segsize=1
+		printf '%s\n' "listen_addresses = ''" "unix_socket_directories = '$PGHOST'" >> "$PGDATA/postgresql.conf"
+		pg_ctl start -l "$PGDATA.log"
+		createuser cartd`)
+}
+
+func (r *recovery) loseMachine() { r.do(`pg_ctl stop -m immediate; rm -r "$PGDATA"`) }
+
+func (r *recovery) now() string { return harness.Query(r.t, r.url, "SELECT now()::text") }
+
+// coldCart returns a new cart that the database alone has.
+func (r *recovery) coldCart() string {
+	p := harness.StartOn(r.t, "--database-url", r.url)
+	defer p.Kill()
+	path := p.Create(3)
+	maps.Copy(r.want, p.Shown([]string{path}))
+	return path
+}
+
+// restingCart makes a cart that the nodes have in memory and take for saved. No later write will save it again.
+func (r *recovery) restingCart() {
+	n := r.region.Node(0)
+	path := n.Create(1)
+	harness.Await(r.t, "the cart is saved", func() bool { return r.has(5432, path) })
+	maps.Copy(r.want, n.Shown([]string{path}))
+}
+
+func (r *recovery) erase(path string) {
+	harness.Await(r.t, "the cart is erased", func() bool { return r.region.Node(0).Must("DELETE", path, "").Status != http.StatusServiceUnavailable })
+	r.want[path] = "404"
+}
+
+// row is the end of a statement about the row of a cart.
+func (r *recovery) row(path string) string {
+	id, err := cart.ParseID(filepath.Base(path))
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return fmt.Sprintf(`FROM carts WHERE id = '\x%x'`, id[:])
+}
+
+// has reports whether the server on a port has a cart.
+func (r *recovery) has(port int, path string) bool {
+	return harness.Query(r.t, strings.Replace(r.url, "5432", fmt.Sprint(port), 1), "SELECT count(*)::text "+r.row(path)) == "1"
+}
+
+func (r *recovery) deleteByHand(path string) {
+	harness.Query(r.t, r.url, "DELETE "+r.row(path)+" RETURNING ''")
+}
+
+// unavailable checks that all nodes answer for a cart as the page says they do while it is missing.
+func (r *recovery) unavailable(path string) {
+	r.t.Helper()
+	for _, n := range r.region.Nodes {
+		a := n.Must("GET", path, "")
+		r.o.Section("The database is lost").Says(fmt.Sprintf("answer %d `%s`", a.Status, filepath.Base(a.Problem.Type)))
+	}
+}
+
+// finish checks that the database has all carts as soon as the page says so. Then it kills the nodes and has new ones audited,
+// which know the database alone.
+func (r *recovery) finish() {
+	done := r.o.Section("The database is lost")
+	done.Inline("until cartd status…").Succeeds()
+	for path, shown := range r.want {
+		if shown != "404" && !r.has(5432, path) {
+			r.t.Errorf("it is said to be done, and the database lacks %s", path)
+		}
+	}
+	z := r.region.Node(0).Status()
+	z.Store.Recovering = true // as it was, for too short a time to be sure to see it
+	done.Shows(r.o.Start("cartd status --admin "+nodesSay(r.t, &z)).Exits(harness.StatusAtRisk), "at risk", "is being given what it lacks")
+
+	r.shop.Stop()
+	for _, n := range r.region.Nodes { // the last writes of the shoppers, which SIGKILL would not wait for
+		harness.Await(r.t, "nothing is unsaved", func() bool { return n.Status().Carts.Unsaved == 0 })
+	}
+	r.region.KillAll()
+	for i, n := range harness.NewCluster(r.t, len(r.region.Nodes), r.url).Nodes {
+		r.region.Set(i, n)
+		n.WantShown(r.want)
+	}
+	r.shop.StopAndAudit()
+}
+
+// A row is deleted and fetched from a second server. Later the database crashes and is recovered at the fourth try, and later
+// still its machine is lost. All is done with one base backup.
+func recoverFromTheArchive(t *testing.T, o *handbook.Operator) {
+	r := newRecovery(t, o)
+	prepare, second, lost := o.Section("Backing up PostgreSQL"), o.Section("From a second server"), o.Section("From the archive")
+	prepare.Run("archive_mode")
+	prepare.Inline("pg_basebackup …").Succeeds()
+
+	deleted := r.coldCart()
+	o.Set("UNTIL", r.now())
+	r.deleteByHand(deleted)
+	second.Run("archive_mode = off")
+	second.Inline("cartd restore …").Succeeds()
+	rehearse(t, o, "postgres:///cartd?port=5433", deleted)
+	second.Inline("pg_ctl stop …").Succeeds()
+	if !r.has(5432, deleted) {
+		t.Error("the deleted cart is not back")
+	}
+	if archived := r.do(`ls "$ARCHIVE"`); strings.Contains(archived, ".history") {
+		t.Errorf("the second server has archived:\n%s", archived)
+	}
+
+	later := r.coldCart() // at the end of the log, which is not archived
+	r.do("pg_ctl stop -m immediate")
+	r.unavailable(later)
+	lost.Run("ls -t")
+	lost.Run("recovery.signal")
+	if r.has(5433, later) {
+		t.Error("the recovery went beyond UNTIL")
+	}
+	lost.Inline("if pg_ctl status…").Succeeds()
+	o.Set("UNTIL", "2200-01-01 00:00:00+00")
+	if said, code := lost.Start("recovery.signal").Wait(); code == 0 {
+		t.Errorf("a recovery to a time that the log does not reach succeeded:\n%s", said)
+	}
+	o.Set("UNTIL", "")
+	for range 2 { // both give the archive the same last piece of the old timeline
+		lost.Inline("if pg_ctl status…").Succeeds()
+		lost.Run("recovery.signal")
+	}
+	if !r.has(5433, later) {
+		t.Error("the recovery lacks what was written after the second server and the first try had branched off")
+	}
+	r.unavailable(later)
+	lost.Inline("pg_ctl stop …").Succeeds()
+	o.Section("The database is lost").Inline("until cartd status…").Succeeds()
+	lost.Inline(`rm -rf "$PGDATA.lost" "$PGDATA.timeline"`).Succeeds()
+
+	last := r.coldCart()
+	r.do(`log=$(psql -XAtc 'SELECT pg_walfile_name(pg_switch_wal())' postgres); until [ -e "$ARCHIVE/$log" ]; do sleep 0.1; done`)
+	r.erase(deleted)
+	r.restingCart()
+	r.loseMachine()
+	r.shop.Served()
+	lost.Run("ls -t")
+	lost.Run("recovery.signal")
+	if !r.has(5433, last) {
+		t.Error("the second recovery lacks what was archived after the first")
+	}
+	lost.Inline("pg_ctl stop …").Succeeds()
+	r.finish()
+}
+
+// A row is deleted and fetched from a dump. Later the machine is lost, and a new server gets the same dump.
+func recoverFromADump(t *testing.T, o *handbook.Operator) {
+	r := newRecovery(t, o)
+	deleted, cold := r.coldCart(), r.coldCart()
+	o.Section("Backing up PostgreSQL").Inline("pg_dump …").Succeeds()
+	r.deleteByHand(deleted)
+	o.Section("From a dump beside it").Run("pg_restore")
+	r.region.Node(1).WantShown(map[string]string{deleted: r.want[deleted]})
+
+	r.erase(deleted)
+	r.restingCart()
+	alone := harness.StartOn(t, "--database-url", r.url)
+	gone := alone.Create(1) // after the dump, and in no node's memory
+	seen := alone.MustDo("GET", gone, "").Header.Get("Cart-Context")
+	alone.Kill()
+	r.loseMachine()
+	r.newServer()
+	r.shop.Served()
+	r.unavailable(cold)
+	restore := o.Section("From a dump").Start("RENAME")
+	harness.Await(t, "the cart is back", func() bool {
+		a := r.region.Node(0).Must("GET", cold, "")
+		if a.Status == http.StatusNotFound {
+			t.Fatal("a cart of the dump is 404")
+		}
+		return a.Status == http.StatusOK
+	})
+	restore.Succeeds()
+	r.want[gone] = "404"
+	r.finish()
+	a := r.region.Node(0).Must("GET", gone, "", "Cart-Context", seen)
+	o.Section("When the database goes back in time").Says(fmt.Sprintf("gets %d `%s`", a.Status, filepath.Base(a.Problem.Type)))
+}
+
+// The database is replaced by an empty one, twice: once there is a dump, and once there is none.
+func fillAnEmptyDatabase(t *testing.T, o *handbook.Operator) {
+	r := newRecovery(t, o)
+	entry := readPage(t, "operations.md")
+	entry.Says(t, "The database was emptied", "was emptied", "`cartd database accept`")
+	replace := func(cold string) {
+		r.do("dropdb --force cartd; createdb --owner=cartd cartd")
+		r.do(`until [[ $(cartd status) == *"was emptied"* ]]; do sleep 0.25; done`)
+		r.unavailable(cold)
+		r.restingCart()
+		r.shop.Served()
+	}
+
+	cold := r.coldCart()
+	o.Section("Backing up PostgreSQL").Inline("pg_dump …").Succeeds()
+	replace(cold)
+	o.Section("From a dump beside it").Run("pg_restore")
+	o.Section("The database is lost").Inline("until cartd status…").Succeeds()
+	r.region.Node(0).WantShown(r.want)
+
+	cold = r.coldCart()
+	replace(cold)
+	r.do("cartd database accept")
+	r.want[cold] = "404"
+	r.region.Node(0).WantShown(r.want)
+	r.finish()
+}

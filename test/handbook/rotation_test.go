@@ -1,0 +1,223 @@
+package handbook
+
+import (
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"cartd/gossip"
+	"cartd/internal/node/reload"
+	"cartd/internal/ops/rotation"
+	"cartd/internal/ops/status"
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/handbook"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+func TestHandbookRotation(t *testing.T) {
+	followPage(t, "rotation.md",
+		handbook.Scenario{Name: "regions", Sections: []string{"The three steps"}, Run: rotateInTwoRegions},
+		handbook.Scenario{Name: "mistakes", Run: rotateWithMistakes},
+		handbook.Scenario{Name: "leak", Sections: []string{"A leaked key"}, Run: rotateLeakedKey},
+	)
+	page := readPage(t, "rotation.md")
+	page.Says(t, "Rotating keys", fmt.Sprintf("up to %d keys", gossip.MaxKeys), "the file every "+handbook.Period(reload.Every))
+	page.Says(t, "What to expect", fmt.Sprintf("more than %d", gossip.MaxKeys))
+	page.Says(t, "A leaked key", "closed within "+handbook.Duration(2*reload.Every), fmt.Sprintf("sleep %d", 3*reload.Every/time.Second))
+}
+
+// keyHosts are hosts with a node and a file of keys each.
+type keyHosts struct {
+	t     *testing.T
+	o     *handbook.Operator
+	old   gossip.Key
+	names []string
+	files []string
+}
+
+func newKeyHosts(t *testing.T, o *handbook.Operator) *keyHosts {
+	h := &keyHosts{t: t, o: o, old: gossip.GenerateKey()}
+	filetest.Replace(t, filepath.Join(o.Dir, "cluster.keys"), h.old.Text())
+	o.Set("KEYS", "cluster.keys")
+	s := o.Section("Rotating keys")
+	list := s.Inline(`cartd keys list "$KEYS"`).Succeeds()
+	s.Shows(list, "in use")
+	o.Set("OLD", strings.Fields(list)[0])
+	return h
+}
+
+// region starts nodes on so many more hosts.
+func (h *keyHosts) region(size int, args ...string) *harness.Cluster {
+	c := &harness.Cluster{T: h.t, URL: pgtest.New(h.t), Args: args}
+	for range size {
+		name := fmt.Sprint("node-", len(h.names))
+		c.Key = filepath.Join(h.o.Host(name), "cluster.keys")
+		filetest.Replace(h.t, c.Key, h.old.Text())
+		c.Nodes, h.names, h.files = append(c.Nodes, c.Launch()), append(h.names, name), append(h.files, c.Key)
+	}
+	c.AwaitLinked()
+	h.on(h.names...)
+	return c
+}
+
+// on has the blocks that follow go to some hosts.
+func (h *keyHosts) on(names ...string) { h.o.Set("NODES", strings.Join(names, " ")) }
+
+// add takes the first step, and returns the fingerprint that it prints.
+func (h *keyHosts) add() string {
+	s := h.o.Section("The three steps")
+	said := s.Run("keys add")
+	s.Shows(said, "has 3f2a7c15 now")
+	fresh := strings.Fields(said)[2]
+	h.o.Set("NEW", fresh)
+	return fresh
+}
+
+// awaitAnswer repeats a command of a section until it exits with a code and prints a message of that section.
+func awaitAnswer(t *testing.T, s handbook.Section, command string, code int, message string) (said string) {
+	t.Helper()
+	s.Says(message)
+	defer func() { t.Logf("%s:\n%s", command, said) }()
+	pace := time.Tick(250 * time.Millisecond)
+	harness.Await(t, command+" says "+message, func() bool {
+		<-pace
+		var got int
+		said, got = s.Inline(command).Wait()
+		return got == code && handbook.Has(said, message)
+	})
+	return said
+}
+
+// The operator asks one region, and forgets the other one at each step.
+func rotateInTwoRegions(t *testing.T, o *handbook.Operator) {
+	h := newKeyHosts(t, o)
+	eu := h.region(3, "--region", "eu", "--wan-listen", "127.0.0.1:0")
+	us := h.region(1, "--region", "us", "--wan-listen", "127.0.0.1:0", "--join-wan", eu.Node(0).WAN)
+	harness.AwaitRegions(t, []*harness.Cluster{eu, us})
+	o.Set("CARTD_ADMIN", adminsOf(eu))
+	shop := harness.SendShoppers(t, eu, us)
+	steps := o.Section("The three steps")
+	held := func(step, message string) *handbook.Job {
+		steps.Says(message)
+		before, job := filetest.Content(t, h.files[0]), steps.Start(step)
+		harness.Await(t, "the step waits for us", func() bool { return handbook.Has(job.Output(), message+"us/") })
+		if job.Ended() || filetest.Content(t, h.files[0]) != before {
+			t.Fatalf("%s did not wait:\n%s", step, job.Output())
+		}
+		return job
+	}
+
+	h.on(h.names[:3]...)
+	fresh := h.add()
+	awaitAnswer(t, steps, "cartd keys status", 1, "missing at node …")
+	use := held("keys use", "missing at node …")
+	filetest.Replace(t, h.files[3], filetest.Content(t, h.files[0]))
+	use.Succeeds()
+
+	h.on(h.names...)
+	remove := held("keys remove", "in use at node …")
+	h.on(h.names[3])
+	steps.Run("keys use")
+	steps.Shows(remove.Succeeds(), "no other key")
+
+	harness.AwaitRegions(t, []*harness.Cluster{eu, us})
+	for _, n := range slices.Concat(eu.Nodes, us.Nodes) {
+		z := n.Status()
+		if keys := slices.Compact(append(rotation.LinkKeys(&z), z.Node.Keys...)); !slices.Equal(keys, []string{fresh}) {
+			t.Errorf("a node and its links have the keys %v, not %s alone", keys, fresh)
+		}
+	}
+	shop.Served()
+	shop.StopAndAudit()
+
+	us.KillAll()
+	awaitAnswer(t, steps, "cartd keys status", 1, "region us cannot be reached")
+	o.Start("until cartd regions forget us; do sleep 1; done; until cartd keys status; do sleep 1; done").Succeeds()
+}
+
+const refusedGossip = `cartd_gossip_refused_total{reason="gossip-key"}`
+
+// A file is spoilt, a node is down while the key changes, and a key is used too early.
+func rotateWithMistakes(t *testing.T, o *handbook.Operator) {
+	h := newKeyHosts(t, o)
+	c := h.region(3)
+	shop := harness.SendShoppers(t, c)
+	steps, s := o.Section("The three steps"), o.Section("What to expect")
+
+	s.Says("`cartd_file_good` to 0", "exits with 2")
+	filetest.Replace(t, h.files[2], h.old.Text()[:30])
+	c.Signal(syscall.SIGHUP)
+	harness.Await(t, "the node tells of its file", func() bool {
+		n := c.Node(2)
+		return strings.Contains(n.Status().Files[status.ClusterKeysFile].LastError, "line 1") && strings.Contains(n.Output(), "line 1") &&
+			n.Metric(`cartd_file_good{flag="cluster-key-file"}`) == 0
+	})
+	c.AwaitLinked()
+	if code := harness.Launch(t, t.TempDir(), "--cluster-key-file", h.files[2]).ExitCode(); code != 2 {
+		t.Errorf("a node that starts with that file exits with %d", code)
+	}
+	filetest.Replace(t, h.files[2], h.old.Text())
+
+	c.Node(2).Terminate()
+	o.Set("CARTD_ADMIN", adminsOf(&harness.Cluster{Nodes: c.Nodes[:2]}))
+	h.on(h.names[:2]...)
+	h.add()
+	steps.Run("keys use")
+	steps.Run("keys remove")
+	c.Set(2, c.Launch())
+	o.Set("CARTD_ADMIN", adminsOf(&harness.Cluster{Nodes: c.Nodes[2:]}))
+	awaitAnswer(t, s, "cartd healthcheck", 1, "its cluster key is refused by …")
+	harness.Await(t, "the others count it", func() bool { return c.Node(0).Metric(refusedGossip) > 0 })
+	shop.Served()
+	if code := c.Node(2).ReadyStatus(); code != http.StatusServiceUnavailable {
+		t.Errorf("/readyz of a node with a removed key is %d", code)
+	}
+	keys := filetest.Content(t, h.files[0])
+	filetest.Replace(t, h.files[2], keys)
+	c.AwaitLinked()
+
+	early := gossip.GenerateKey().Text() + "\n"
+	filetest.Replace(t, h.files[2], early+keys)
+	harness.Await(t, "the node is taken for dead", func() bool { return len(c.Node(0).Status().Members) == 1 })
+	for _, file := range h.files[:2] {
+		filetest.Replace(t, file, keys+early)
+	}
+	harness.Await(t, "it is found again", func() bool { return len(c.Node(0).Status().Members) == 2 })
+	c.AwaitLinked()
+	shop.Served()
+	shop.StopAndAudit()
+}
+
+// A fourth node has the key, and takes no step. CARTD_ADMIN is exported on all hosts, beside a misspelt variable.
+func rotateLeakedKey(t *testing.T, o *handbook.Operator) {
+	h := newKeyHosts(t, o)
+	c := h.region(3)
+	o.Set("CARTD_ADMIN", adminsOf(c))
+	for _, name := range h.names {
+		o.Host(name, "CARTD_ADMIN="+adminsOf(c), "CARTD_AMDIN=")
+	}
+	c.Key = filetest.New(t, h.old.Text())
+	stranger := c.Launch()
+	harness.Await(t, "the stranger is linked", func() bool { return stranger.Status().Linked == 3 })
+	shop := harness.SendShoppers(t, c)
+
+	s := o.Section("A leaked key")
+	s.Run("--force")
+	harness.Await(t, "the stranger has no link", func() bool { return stranger.Status().Linked == 0 })
+	if said := awaitAnswer(t, s, "cartd keys status", 0, "there is no other key"); strings.Count(said, "127.0.0.1:") != 3 ||
+		strings.Contains(said, h.old.Fingerprint().String()) {
+		t.Errorf("not three nodes with a new key:\n%s", said)
+	}
+	s.Says("cartd_gossip_refused_total")
+	harness.Await(t, "the stranger is counted", func() bool { return c.Node(0).Metric(refusedGossip) > 0 })
+	c.Node(0).Metric(`cartd_gossip_refused_total{reason="link-certificate"}`) // it is there; who dials whom is drawn
+	c.AwaitLinked()
+	shop.Served()
+	shop.StopAndAudit()
+}

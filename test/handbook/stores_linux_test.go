@@ -1,0 +1,351 @@
+package handbook
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"cartd/cart"
+	"cartd/internal/node"
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+// The drills of what befalls a database or a disk.
+
+func databaseIsDown(in *incident) {
+	s := in.site(3)
+	cold := in.coldCarts(s, 1)[0]
+	in.open(s)
+	s.Server.Kill(in.t)
+	in.sees("away for 3.6s: failed to connect")
+	in.fires("CartdDatabaseDown")
+	in.gets(s.Machines[0].Process, cold, http.StatusServiceUnavailable, "cart-unavailable")
+	in.shoppers.Served()
+
+	in.turnTo("Carts are under-replicated")
+	s.Machines[2].Kill()
+	in.reads(in.statusOf(s.Machines[0].Host+harness.AdminPort), "writes that the database lacks and fewer than 2 live nodes are known to hold")
+	in.fires("CartdUnderReplicated")
+	s.Machines[2].Start()
+	in.ends("CartdUnderReplicated")
+
+	in.startDatabase(s)
+	in.gets(s.Machines[0].Process, cold, http.StatusOK, "")
+}
+
+func databaseIsEmptied(in *incident) {
+	s := in.site(3)
+	cold := in.coldCarts(s, 1)[0]
+	s.Administer("CREATE DATABASE cartd_backup TEMPLATE cartd")
+	lost := in.coldCarts(s, 1)[0]
+	in.open(s)
+	p := s.Machines[0].Process
+	empties := func(statement string) {
+		in.t.Helper()
+		s.SQL(statement)
+		in.sees("was emptied 5s ago")
+		in.fires("CartdDatabaseEmptied")
+		in.gets(p, lost, http.StatusServiceUnavailable, "cart-unavailable")
+		p.Create(1)
+	}
+	empties("DROP TABLE carts, fragments, goose_db_version")
+	in.o.Set("BACKUP", s.URL+"_backup")
+	in.Shows(in.Inline("cartd restore …").Succeeds(), "the database counts as whole again")
+	in.gets(p, cold, http.StatusOK, "")
+	in.over()
+
+	empties("TRUNCATE carts, fragments")
+	in.Inline("cartd database accept").Succeeds()
+	in.gets(p, lost, http.StatusNotFound, "")
+}
+
+// startDatabase follows "The database is down".
+func (in *incident) startDatabase(s *harness.Site) {
+	in.t.Helper()
+	in.turnTo("The database is down")
+	in.o.StandIn("systemctl", func(args ...string) error {
+		if !slices.Equal(args, []string{"restart", "postgresql"}) {
+			return fmt.Errorf("unknown command %q", args)
+		}
+		s.Server.Stop(in.t)
+		s.Server.Restart(in.t)
+		return nil
+	})
+	in.Inline("pg_isready …").Succeeds()
+}
+
+// holds leaves a transaction open after a statement, as somebody would who went for lunch.
+func (in *incident) holds(s *harness.Site, statement string) (pid string) {
+	in.t.Helper()
+	conn, err := pgx.Connect(in.t.Context(), s.Root)
+	harness.NoError(in.t, err)
+	in.t.Cleanup(func() { _ = conn.Close(context.Background()) })
+	_, err = conn.Exec(in.t.Context(), "BEGIN; "+statement)
+	harness.NoError(in.t, err)
+	return fmt.Sprint(conn.PgConn().PID())
+}
+
+// endSession follows "The database is slow".
+func (in *incident) endSession(s *harness.Site, pid string) {
+	in.t.Helper()
+	entry := in.o.Section("The database is slow")
+	in.o.Set("CARTD_DATABASE_URL", s.Root)
+	if sessions := entry.Run("pg_stat_activity"); !slices.Contains(strings.Fields(sessions), pid) {
+		in.t.Errorf("session %s is not listed:\n%s", pid, sessions)
+	}
+	in.o.Set("PID", pid)
+	entry.Inline("psql …").Succeeds()
+}
+
+func databaseIsSlow(in *incident) {
+	s := in.site(3)
+	stored := in.coldCarts(s, 2)
+	in.open(s)
+	in.gets(s.Machines[0].Process, stored[0], http.StatusOK, "")
+	pid := in.holds(s, "LOCK TABLE carts")
+	in.gets(s.Machines[1].Process, stored[0], http.StatusOK, "")
+	in.gets(s.Machines[1].Process, stored[1], http.StatusServiceUnavailable, "")
+	in.sees("takes nothing", "carts not yet saved")
+	in.fires("CartdBacklogGrowing")
+	in.shoppers.Served()
+	in.endSession(s, pid)
+	in.over()
+
+	// A trigger stands for a slow disk.
+	s.SQL(`CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(1.05); RETURN NULL; END';
+		CREATE TRIGGER slow BEFORE INSERT ON carts EXECUTE FUNCTION slow()`)
+	p := s.Machines[0].Process
+	in.keepsPosting(p, p.Create(1)+"/line-items", oneUnit, "Cart-Durability", "database")
+	in.fires("CartdDatabaseSlow", "CartdRequestsSlow")
+	in.turnTo("Requests are slow")
+	in.reads(p.Output, "request", "seconds")
+	if slow := in.query(in.history, in.Block("histogram_quantile")+" > 1", "route"); !slices.Contains(slow, "/v1/carts/{cart_id}/line-items") {
+		in.t.Errorf("the slow routes are %v", slow)
+	}
+	s.SQL("CREATE OR REPLACE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END'")
+}
+
+func databaseDiskIsFull(in *incident) {
+	disk, log := mountDisk(in.t, in.o.Dir, "128m"), filepath.Join(in.o.Dir, "postgres.log")
+	s := harness.NewSite(in.t, in.key, 3)
+	// By default it tries a recovery first, which now and then finds room.
+	s.Install(pgtest.Options{Dir: disk.path("pg"), Log: log, Settings: []string{"restart_after_crash=off"}})
+	in.open(s)
+
+	disk.fill(in.t)
+	var posting []func()
+	for _, m := range s.Machines {
+		posting = append(posting, in.keepsPosting(m.Process, "/v1/carts", bulkyCart()))
+	}
+	in.awaitText(in.status, "at 3 of 3 nodes: takes nothing")
+	for _, stop := range posting {
+		stop()
+	}
+	in.sees("takes nothing", "space left on device")
+	in.fires("CartdStoreStalled")
+	disk.makeRoom(in.t)
+	in.over()
+
+	// Now its log needs a new file. A full disk may not let anybody log in.
+	conn, err := pgx.Connect(in.t.Context(), s.Root)
+	harness.NoError(in.t, err)
+	defer func() { _ = conn.Close(in.t.Context()) }()
+	harness.Eventually(in.t, func() error {
+		if disk.fill(in.t); s.Server.Ended() {
+			return nil
+		}
+		_, err := conn.Exec(in.t.Context(), "SELECT pg_switch_wal(), txid_current()")
+		return fmt.Errorf("PostgreSQL goes on: %w", err)
+	})
+	in.Shows(filetest.Content(in.t, log), "PANIC")
+	disk.makeRoom(in.t)
+	in.sees("away")
+	in.fires("CartdDatabaseDown") // room alone does not help
+	in.startDatabase(s)
+}
+
+func roomRunsOut(in *incident) {
+	disk := mountDisk(in.t, in.o.Dir, "64m")
+	in.alone(disk.path("cartd"))
+	harness.NoError(in.t, os.WriteFile(disk.path("ballast"), make([]byte, 58<<20), 0o600))
+	// A hole at the end of the journal stands for many carts. The node may cut it off.
+	in.keepsOn(func() { _ = os.Truncate(disk.path("cartd/cartd.journal-1"), 1<<30) })
+	in.fires("CartdDiskFilling", "CartdStoreGrowing")
+	in.awaitOK()
+	in.shoppers.Served()
+	disk.makeRoom(in.t)
+}
+
+func ownDiskIsFull(in *incident) {
+	disk := mountDisk(in.t, in.o.Dir, "64m")
+	p := in.alone(disk.path("cartd"))
+	path := p.Create(1)
+	disk.fill(in.t)
+	stop := in.keepsPosting(p, "/v1/carts", bulkyCart())
+	in.sees("takes nothing", "space left on device")
+	in.awaitText(in.status, "failing")
+	in.fires("CartdStoreStalled")
+	stop()
+	in.gets(p, "/readyz", http.StatusServiceUnavailable, "")
+	in.gets(p, path, http.StatusOK, "")
+	disk.makeRoom(in.t)
+}
+
+func databaseRefusesAll(in *incident) {
+	s := in.region()
+	const endSessions = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'cartd'"
+	mend := func(do func(string), statement string) {
+		in.t.Helper()
+		in.shoppers.Served()
+		in.Says("`" + statement + "`")
+		do(statement)
+		in.awaitOK()
+	}
+	s.SQL("REVOKE ALL ON carts FROM cartd")
+	in.sees("takes nothing")
+	in.answers(s, "42501")
+	mend(s.SQL, "GRANT ALL ON carts, fragments, goose_db_version TO cartd")
+
+	s.SQL("ALTER TABLE carts DROP CONSTRAINT carts_pkey")
+	in.answers(s, "42P10")
+	s.SQL("ALTER TABLE carts ADD PRIMARY KEY (id)")
+	in.awaitOK()
+
+	s.Administer("ALTER ROLE cartd NOLOGIN")
+	s.Administer(endSessions)
+	in.answers(s, "28000")
+	mend(s.Administer, "ALTER ROLE cartd LOGIN")
+
+	s.Administer("ALTER DATABASE cartd ALLOW_CONNECTIONS false")
+	s.Administer(endSessions)
+	in.answers(s, "55000")
+	in.sees("away")
+	s.Administer("ALTER DATABASE cartd RENAME TO other")
+	in.answers(s, "3D000")
+	s.Administer("ALTER DATABASE other RENAME TO cartd")
+	mend(s.Administer, "ALTER DATABASE cartd ALLOW_CONNECTIONS true")
+
+	s.Administer("ALTER ROLE cartd PASSWORD 'other'")
+	s.Administer(endSessions)
+	in.answers(s, "28P01")
+	s.Administer("ALTER ROLE cartd PASSWORD 'secret'")
+	in.awaitOK()
+
+	in.turnTo("The disk is full")
+	s.Administer("ALTER DATABASE cartd SET default_transaction_read_only = on")
+	s.Administer(endSessions)
+	in.sees("the server takes no writes")
+	s.Administer("ALTER DATABASE cartd RESET default_transaction_read_only")
+}
+
+// answers returns when /readyz tells of an SQLSTATE that the entry names.
+func (in *incident) answers(s *harness.Site, state string) {
+	in.t.Helper()
+	in.Says("`" + state + "`")
+	harness.Eventually(in.t, func() error {
+		if said := s.Machines[0].Status().Checks["store"]; !strings.Contains(said, "SQLSTATE "+state) {
+			return fmt.Errorf("the store says %q, not %s", said, state)
+		}
+		return nil
+	})
+}
+
+// rowOf returns the condition that selects the row of a cart.
+func (in *incident) rowOf(path string) string {
+	in.t.Helper()
+	id, err := cart.ParseID(filepath.Base(path))
+	harness.NoError(in.t, err)
+	return fmt.Sprintf(`id = '\x%x'`, id[:])
+}
+
+func databaseRefusesCarts(in *incident) {
+	s := in.site(3)
+	path := in.coldCarts(s, 1)[0]
+	in.open(s)
+	m := s.Machines[0]
+	in.keepsPosting(m.Process, path+"/line-items", oneUnit)
+	s.SQL("ALTER TABLE carts ADD CONSTRAINT small CHECK (NOT " + in.rowOf(path) + ") NOT VALID")
+	in.reads(in.statusOf(m.Host+harness.AdminPort), "refused by the database, which takes the rest")
+	in.fires("CartdCartsRefused")
+	s.SQL("ALTER TABLE carts DROP CONSTRAINT small")
+	in.over()
+
+	pid := in.holds(s, "SELECT FROM carts WHERE "+in.rowOf(path)+" FOR UPDATE")
+	in.sees("another transaction keeps its row locked")
+	in.endSession(s, pid)
+}
+
+func writesAreLeft(in *incident) {
+	s := in.region("--flush-time", "1s")
+	left := func() (all []string) {
+		for _, m := range s.Machines {
+			found, err := filepath.Glob(filepath.Join(m.Dir, node.UnsavedPrefix+"*"))
+			harness.NoError(in.t, err)
+			all = append(all, found...)
+		}
+		return all
+	}
+	outage := func() {
+		s.Server.Stop(in.t)
+		in.shoppers.Served()
+		s.StopAll()
+		in.reads(s.Machines[0].Output, "they are in a file, which the next start takes up")
+	}
+	outage()
+	s.StartAll()
+	in.reads(s.Machines[0].Output, "took up writes")
+	s.Server.Restart(in.t)
+	harness.Await(in.t, "no file is left", func() bool { return len(left()) == 0 })
+	in.awaitOK()
+
+	// This time no node starts where the files are.
+	outage()
+	s.Server.Restart(in.t)
+	for _, file := range left() {
+		in.o.Set("FILE", file)
+		in.Inline("cartd restore …").Succeeds()
+	}
+	if files := left(); len(files) > 0 {
+		in.t.Errorf("left: %v", files)
+	}
+	s.StartAll()
+}
+
+func cartIsInDoubt(in *incident) {
+	s := in.site(3)
+	saved := in.coldCarts(s, 1)[0]
+	s.Administer("CREATE DATABASE cartd_backup TEMPLATE cartd")
+	later := in.coldCarts(s, 2)
+	held, lost := later[0], later[1]
+	in.open(s)
+	a, b := s.Machines[0].Process, s.Machines[1].Process
+	in.gets(a, held, http.StatusOK, "")
+	for _, path := range []string{saved, held, lost} {
+		s.SQL("UPDATE carts SET checksum = checksum # 1 WHERE " + in.rowOf(path))
+	}
+	in.gets(b, held, http.StatusOK, "")
+	in.gets(b, saved, http.StatusServiceUnavailable, "")
+	in.gets(b, lost, http.StatusServiceUnavailable, "")
+	in.sees("stored carts that fail their checksum")
+	in.fires("CartdCartInDoubt")
+
+	harness.NoError(in.t, os.WriteFile(filepath.Join(in.o.Dir, "node-2.log"), []byte(b.Output()), 0o600))
+	if named := in.Inline(`grep '"a stored cart is damaged"' node-*.log`).Succeeds(); !strings.Contains(named, `"cart":"`+filepath.Base(lost)) {
+		in.t.Errorf("%s is not named:\n%s", lost, named)
+	}
+	b.Must("POST", held+"/line-items", oneUnit)
+	in.o.Set("BACKUP", s.URL+"_backup")
+	in.Inline("cartd restore …").Succeeds()
+	in.gets(b, saved, http.StatusOK, "")
+	in.o.Set("ID", filepath.Base(lost))
+	in.Run("DELETE FROM")
+	in.gets(b, lost, http.StatusNotFound, "")
+}

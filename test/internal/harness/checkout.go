@@ -1,0 +1,116 @@
+package harness
+
+import (
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	standard "github.com/standard-webhooks/standard-webhooks/libraries/go"
+
+	"cartd/internal/testutil/filetest"
+)
+
+// Purchase is a cart on its way through checkout.
+type Purchase struct {
+	Cart    string   // its id
+	Opening []string // headers
+}
+
+func PurchaseOf(created Response) Purchase {
+	return Purchase{created.Cart.ID, []string{"Cart-Context", created.Header.Get("Cart-Context"), "Idempotency-Key", rand.Text()}}
+}
+
+const TwoTees = `{"currency":"EUR","line_items":[{"sku":"TEE-RED","quantity":2}]}`
+
+func (p *Process) NewPurchase() Purchase {
+	p.T.Helper()
+	return PurchaseOf(Expect(p.T, http.StatusCreated, p, "POST", "/v1/carts", TwoTees))
+}
+
+func (u Purchase) Path() string { return "/v1/carts/" + u.Cart }
+
+func CompletionPath(checkoutID string) string { return "/v1/checkouts/" + checkoutID + "/complete" }
+
+// Pay opens and completes a checkout, or repeats that, and returns its id.
+func (p *Process) Pay(u Purchase) string {
+	p.T.Helper()
+	id := Expect(p.T, http.StatusCreated, p, "POST", u.Path()+"/checkout", "", u.Opening...).Cart.ID
+	Expect(p.T, http.StatusOK, p, "POST", CompletionPath(id), "{}")
+	return id
+}
+
+// CheckoutStates returns those of the checkouts of a cart, with blanks between.
+func (p *Process) CheckoutStates(u Purchase) string {
+	p.T.Helper()
+	var page struct{ Checkouts []struct{ State string } }
+	if err := json.Unmarshal(Expect(p.T, http.StatusOK, p, "GET", "/v1/checkouts?cart_id="+u.Cart, "").Body, &page); err != nil {
+		p.T.Fatal(err)
+	}
+	var states []string
+	for _, c := range page.Checkouts {
+		states = append(states, c.State)
+	}
+	return strings.Join(states, " ")
+}
+
+func (p *Process) AwaitUnits(u Purchase, want int) {
+	p.T.Helper()
+	Await(p.T, fmt.Sprintf("cart %s has %d units", u.Cart, want), func() bool {
+		return Expect(p.T, http.StatusOK, p, "GET", u.Path(), "").Cart.TotalQuantity == int64(want)
+	})
+}
+
+// ReceiveWebhooks starts a receiver that checks signatures with the specification's own library, and answers with the status that
+// take returns. It returns the arguments of nodes that send there.
+func ReceiveWebhooks(t testing.TB, take func(r *http.Request, body []byte) int) []string {
+	t.Helper()
+	secret := "whsec_" + base64.StdEncoding.EncodeToString([]byte(rand.Text()))
+	verifier, err := standard.NewWebhook(secret)
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			return // the sender was killed
+		}
+		if err := verifier.Verify(body, r.Header); err != nil {
+			t.Errorf("%v: %s", err, body)
+		}
+		w.WriteHeader(take(r, body))
+	}))
+	t.Cleanup(server.Close)
+	return []string{"--webhook-url", server.URL, "--webhook-secret-file", filetest.New(t, secret)}
+}
+
+// OfferAll asks for a checkout of what is in a cart, at a node with --dev.
+func (p *Process) OfferAll(path string) Response {
+	p.T.Helper()
+	return p.Must("POST", path+"/checkout", "", "Cart-Context", p.Must("GET", path, "").Header.Get("Cart-Context"))
+}
+
+// SellAll sells what is in a cart as soon as the node can, and returns the path of the checkout.
+func (p *Process) SellAll(path string) (checkout string) {
+	p.T.Helper()
+	Await(p.T, "a checkout is completed", func() bool {
+		if a := p.OfferAll(path); a.Status < 300 {
+			checkout = "/v1/checkouts/" + a.Cart.ID
+		}
+		return checkout != "" && p.Must("POST", checkout+"/complete", "{}").Status == http.StatusOK
+	})
+	return checkout
+}
+
+// WantNoSale checks that carts are served, and checkouts are not.
+func (p *Process) WantNoSale() {
+	p.T.Helper()
+	if a := p.OfferAll(p.Create(1)); a.Problem.Type != "/problems/checkout-unavailable" || strings.Contains(string(a.Body), "127.0.0.1") {
+		p.T.Errorf("a checkout gets %d %s", a.Status, a.Body)
+	}
+}

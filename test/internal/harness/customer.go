@@ -1,0 +1,190 @@
+package harness
+
+import (
+	"crypto/ed25519"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"cartd/internal/testutil/filetest"
+)
+
+const (
+	merchantIssuer   = "https://login.shop.example"
+	merchantAudience = "carts"
+	MergePath        = "/v1/me/cart/merge"
+)
+
+// Merchant is what a shop has beside its nodes: a login, a back end and a back office.
+type Merchant struct {
+	T                          testing.TB
+	Signer                     ed25519.PrivateKey
+	BackEnd, Office            []string // headers
+	JWKS, APIKeys, customerKey string   // files for the nodes
+	OfficeKey                  string   // the file for the commands
+}
+
+func NewMerchant(t testing.TB) *Merchant {
+	t.Helper()
+	_, private, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	storefront, storefrontLine := APIKey(t, "--scope", "storefront")
+	admin, adminLine := APIKey(t, "--scope", "admin")
+	return &Merchant{
+		T: t, Signer: private, BackEnd: asBearer(storefront), Office: asBearer(admin),
+		JWKS:    filetest.New(t, JWKS(private)),
+		APIKeys: filetest.New(t, storefrontLine+adminLine), customerKey: NewKey(t), OfficeKey: filetest.New(t, admin+"\n"+adminLine),
+	}
+}
+
+// JWKS returns the set of the public halves of keys, whose ids count from 1.
+func JWKS(keys ...ed25519.PrivateKey) string {
+	var set []string
+	for i, key := range keys {
+		public := base64.RawURLEncoding.EncodeToString(key.Public().(ed25519.PublicKey))
+		set = append(set, fmt.Sprintf(`{"kty":"OKP","crv":"Ed25519","alg":"EdDSA","kid":"%d","x":%q}`, i+1, public))
+	}
+	return `{"keys":[` + strings.Join(set, ",") + `]}`
+}
+
+func CustomerPath(id string) string { return "/v1/customers/" + url.PathEscape(id) }
+
+func asBearer(token string) []string { return []string{"Authorization", "Bearer " + token} }
+
+// Args returns the arguments of its nodes, which trust nobody, and further ones.
+func (m *Merchant) Args(more ...string) []string {
+	return append([]string{
+		"--dev=false", "--rate-limit", "0", "--api-keys-file", m.APIKeys, "--customer-key-file", m.customerKey,
+		"--jwks", m.JWKS, "--jwt-issuer", merchantIssuer, "--jwt-audience", merchantAudience,
+	}, more...)
+}
+
+// Login returns the headers of a customer, which are good for so long.
+func (m *Merchant) Login(customer string, long time.Duration) []string {
+	token := jwt.NewWithClaims(jwt.SigningMethodEdDSA, jwt.MapClaims{
+		"iss": merchantIssuer, "aud": merchantAudience, "sub": customer, "exp": time.Now().Add(long).Unix(),
+	})
+	token.Header["kid"] = "1"
+	signed, err := token.SignedString(m.Signer)
+	if err != nil {
+		m.T.Error(err)
+	}
+	return asBearer(signed)
+}
+
+// HeldCart is a cart, and the headers that open it.
+type HeldCart struct {
+	ID string
+	As []string
+}
+
+// HeldByGuest returns the cart that an answer has created.
+func HeldByGuest(a Response) HeldCart {
+	return HeldCart{a.Cart.ID, []string{"Cart-Token", a.Cart.Token}}
+}
+
+func (c HeldCart) Path() string { return "/v1/carts/" + c.ID }
+
+// Merging returns the body of the request that merges a guest's cart.
+func (c HeldCart) Merging() string { return fmt.Sprintf(`{"cart_id":%q,"token":%q}`, c.ID, c.As[1]) }
+
+// The requests below are repeated while they are answered with 503.
+
+func (p *Process) Guest(currency string) HeldCart {
+	p.T.Helper()
+	return HeldByGuest(Expect(p.T, http.StatusCreated, p, "POST", "/v1/carts", fmt.Sprintf(`{"currency":%q}`, currency)))
+}
+
+func (p *Process) CartOf(customer []string, currency string) HeldCart {
+	p.T.Helper()
+	return HeldCart{Expect(p.T, http.StatusOK, p, "GET", "/v1/me/cart?currency="+currency, "", customer...).Cart.ID, customer}
+}
+
+// Operate executes an add, a set, a decrement or, without a quantity, a remove.
+func (p *Process) Operate(c HeldCart, kind, sku string, quantity int, headers ...string) Response {
+	p.T.Helper()
+	operation := fmt.Sprintf(`"type":%q,"sku":%q`, kind, sku)
+	if quantity != 0 {
+		operation += fmt.Sprintf(`,"quantity":%d`, quantity)
+	}
+	a := Expect(p.T, http.StatusOK, p, "POST", c.Path()+"/operations", `{"operations":[{`+operation+`}]}`, append(headers, c.As...)...)
+	if err := json.Unmarshal(a.Body, &struct{ Cart any }{&a.Cart}); err != nil {
+		p.T.Fatal(err)
+	}
+	return a
+}
+
+func (p *Process) Merge(guest, into HeldCart, headers ...string) Response {
+	p.T.Helper()
+	return Expect(p.T, http.StatusOK, p, "POST", MergePath, guest.Merging(), append(headers, into.As...)...)
+}
+
+// Offer opens a checkout of what the node shows of a cart, and returns its path.
+func (p *Process) Offer(c HeldCart) string {
+	p.T.Helper()
+	seen := Expect(p.T, http.StatusOK, p, "GET", c.Path(), "", c.As...).Header.Get("Cart-Context")
+	return Expect(p.T, http.StatusCreated, p, "POST", c.Path()+"/checkout", "", append(c.As, "Cart-Context", seen)...).Header.Get("Location")
+}
+
+// Quantities is the quantities of a cart.
+type Quantities map[string]int
+
+func (a Response) Quantities() Quantities {
+	z := make(Quantities)
+	for _, line := range a.Cart.LineItems {
+		z[line.SKU] += line.Quantity
+	}
+	return z
+}
+
+const OwnCart = "/v1/me/cart?currency=EUR"
+
+func TokenFlags(flag, value string) []string {
+	return []string{flag, value, "--jwt-issuer", "login", "--jwt-audience", "carts"}
+}
+
+// NewLogin returns a JWK Set, and the Authorization of a customer that it is good for.
+func NewLogin(t *testing.T) (jwks, authorization string) {
+	t.Helper()
+	public, private, _ := ed25519.GenerateKey(nil)
+	claims := jwt.MapClaims{"iss": "login", "aud": "carts", "sub": "anna", "exp": time.Now().Add(time.Hour).Unix()}
+	token, err := jwt.NewWithClaims(jwt.SigningMethodEdDSA, claims).SignedString(private)
+	if err != nil {
+		t.Fatal(err)
+	}
+	key := fmt.Sprintf(`{"kty":"OKP","crv":"Ed25519","x":%q}`, base64.RawURLEncoding.EncodeToString(public))
+	return "{\"keys\":[\n" + key + "\n]}\n", "Bearer " + token
+}
+
+// AsCustomer sends a request of a customer's to a node with --dev, and wants a status.
+func (p *Process) AsCustomer(customer string, status int, method, path, body string) Response {
+	p.T.Helper()
+	a := p.Must(method, path, body, "Cart-Customer", customer)
+	if a.Status != status {
+		p.T.Fatalf("%s %s: %d %s, want %d", method, path, a.Status, a.Body, status)
+	}
+	return a
+}
+
+// AddToOwn adds units to a customer's cart, and returns its path.
+func (p *Process) AddToOwn(customer string, units int) string {
+	p.T.Helper()
+	path := "/v1/carts/" + p.AsCustomer(customer, 200, "GET", OwnCart, "").Cart.ID
+	p.AsCustomer(customer, 200, "POST", path+"/line-items", fmt.Sprintf(`{"sku":"TEE-RED","quantity":%d}`, units))
+	return path
+}
+
+// AwaitOwn returns when a customer who asks for her cart gets a status.
+func (p *Process) AwaitOwn(status int, headers ...string) {
+	p.T.Helper()
+	Await(p.T, fmt.Sprint("a customer gets ", status), func() bool { return p.Must("GET", OwnCart, "", headers...).Status == status })
+}

@@ -1,0 +1,129 @@
+package harness
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"cartd/internal/ops/status"
+)
+
+// ReadyStatus returns the status of /readyz, or 0 where nobody answers.
+func (p *Process) ReadyStatus() int {
+	response, err := http.Get(p.Admin + "/readyz")
+	if err != nil {
+		return 0
+	}
+	response.Body.Close()
+	return response.StatusCode
+}
+
+// Metric returns a value of /metrics, by its name and labels.
+func (p *Process) Metric(name string) float64 {
+	p.T.Helper()
+	line := regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(name) + ` (.*)$`).FindSubmatch(p.Page("/metrics"))
+	if line == nil {
+		p.T.Fatalf("there is no metric %s", name)
+	}
+	value, err := strconv.ParseFloat(string(line[1]), 64)
+	if err != nil {
+		p.T.Fatal(err)
+	}
+	return value
+}
+
+// Page returns what the operators' listener answers.
+func (p *Process) Page(path string) []byte {
+	p.T.Helper()
+	response, err := http.Get(p.Admin + path)
+	if err != nil {
+		p.T.Fatal(err)
+	}
+	defer response.Body.Close()
+	content, err := io.ReadAll(response.Body)
+	if err != nil {
+		p.T.Fatal(err)
+	}
+	return content
+}
+
+// Status reads /debug/cluster.
+func (n *Process) Status() (z status.Document) {
+	n.T.Helper()
+	response, err := http.Get(n.Admin + "/debug/cluster")
+	if err != nil {
+		n.T.Fatalf("%v\n%s", err, n.Output())
+	}
+	defer response.Body.Close()
+	if err := json.NewDecoder(response.Body).Decode(&z); err != nil {
+		n.T.Fatal(err)
+	}
+	return z
+}
+
+func AwaitPlaced(t *testing.T, members ...*Member) {
+	t.Helper()
+	for _, m := range members {
+		Await(t, "the slots are placed", func() bool {
+			z := m.Debug()
+			return z.Ready && z.Linked == len(members)-1 && z.Slots.Sites == len(members) &&
+				!slices.ContainsFunc(z.Members, func(o status.Member) bool { return o.State != "active" })
+		})
+	}
+}
+
+// Memory returns a field of the memory of the process, in bytes: VmRSS, what it has, or VmHWM, the most that it has had.
+func (p *Process) Memory(field string) int64 {
+	p.T.Helper()
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.Cmd.Process.Pid))
+	if err != nil {
+		p.T.Fatal(err)
+	}
+	_, value, _ := strings.Cut(string(status), field+":")
+	value, _, _ = strings.Cut(strings.TrimSpace(value), " kB")
+	kib, err := strconv.ParseInt(value, 10, 64)
+	if err != nil {
+		p.T.Fatal(err)
+	}
+	return kib << 10
+}
+
+// AwaitCheck returns when a node is ready, and a check of /readyz says something.
+func (p *Process) AwaitCheck(name, says string) {
+	p.T.Helper()
+	Await(p.T, "/readyz says "+says, func() bool {
+		response, err := http.Get(p.Admin + "/readyz")
+		if err != nil {
+			return false
+		}
+		defer response.Body.Close()
+		var z struct{ Checks map[string]string }
+		return json.NewDecoder(response.Body).Decode(&z) == nil && response.StatusCode == http.StatusOK && strings.Contains(z.Checks[name], says)
+	})
+}
+
+func (p *Process) awaitReady(want bool) {
+	p.T.Helper()
+	Eventually(p.T, func() error {
+		if (p.ReadyStatus() == http.StatusOK) != want {
+			return fmt.Errorf("ready is not %v: %v", want, p.Status().Checks)
+		}
+		return nil
+	})
+}
+
+// AwaitStatus returns when cartd status says something.
+func (p *Process) AwaitStatus(t *testing.T, says string) {
+	t.Helper()
+	Await(t, "cartd status says "+says, func() bool {
+		_, stdout, _ := Cartd(t, "status", "--admin", strings.TrimPrefix(p.Admin, "http://"))
+		return strings.Contains(strings.Join(strings.Fields(stdout), " "), says)
+	})
+}

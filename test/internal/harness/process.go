@@ -1,0 +1,164 @@
+package harness
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// Exit codes of "cartd status".
+const (
+	StatusAtRisk  = 3
+	StatusFailing = 4
+)
+
+// Process is a running cartd.
+type Process struct {
+	T     testing.TB
+	Cmd   *exec.Cmd
+	API   string // base URLs
+	Admin string
+
+	mu   sync.Mutex
+	logs bytes.Buffer
+	done chan struct{} // closed when it has ended and its logs are read
+}
+
+// Environment is what child processes get: nothing of the settings that the tests run under.
+func Environment() []string {
+	environ := []string{"TMPDIR=" + Dir()} // of what nodes leave there that nobody starts again
+	for _, e := range os.Environ() {
+		if !strings.HasPrefix(e, "CARTD_") && !strings.HasPrefix(e, "TMPDIR=") && !strings.HasPrefix(e, "NOTIFY_SOCKET=") {
+			environ = append(environ, e)
+		}
+	}
+	return environ
+}
+
+// Start starts cartd on a data directory and waits until it serves. Listening addresses are free
+// ones unless args say otherwise.
+func Start(t testing.TB, dir string, args ...string) *Process {
+	t.Helper()
+	p := Launch(t, dir, args...)
+	if p.API == "" {
+		t.Fatalf("cartd did not start:\n%s", p.Output())
+	}
+	return p
+}
+
+// Launch starts cartd and returns when it serves or has ended.
+func Launch(t testing.TB, dir string, args ...string) *Process {
+	t.Helper()
+	cartd, _ := Build(t)
+	return LaunchCommand(t, exec.Command(cartd, append(append(ServeArgs(), "--data-dir", dir), args...)...))
+}
+
+// ServeArgs returns the arguments of every node that a test starts.
+func ServeArgs() []string {
+	return []string{"serve", "--dev", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}
+}
+
+func LaunchCommand(t testing.TB, cmd *exec.Cmd) *Process {
+	t.Helper()
+	p := &Process{T: t, Cmd: cmd, done: make(chan struct{})}
+	p.Cmd.Env = append(Environment(), p.Cmd.Env...)
+	stderr, err := p.Cmd.StderrPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := p.Cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	serving := make(chan [2]string, 1)
+	go func() {
+		defer close(p.done)
+		lines := bufio.NewScanner(stderr)
+		lines.Buffer(nil, 1<<20)
+		for lines.Scan() {
+			p.mu.Lock()
+			p.logs.Write(append(lines.Bytes(), '\n'))
+			p.mu.Unlock()
+			var entry struct {
+				Msg         string
+				Listen      string
+				TLS         bool
+				AdminListen string `json:"admin_listen"`
+			}
+			if json.Unmarshal(lines.Bytes(), &entry) == nil && entry.Msg == "serving" {
+				scheme := "http://"
+				if entry.TLS {
+					scheme = "https://"
+				}
+				serving <- [2]string{scheme + entry.Listen, "http://" + entry.AdminListen}
+			}
+		}
+		_ = p.Cmd.Wait() // the exit code is read from ProcessState
+	}()
+	t.Cleanup(p.Kill)
+	select {
+	case at := <-serving:
+		p.API, p.Admin = at[0], at[1]
+	case <-p.done:
+	case <-time.After(30 * time.Second):
+		t.Fatalf("cartd neither serves nor ends:\n%s", p.Output())
+	}
+	return p
+}
+
+func (p *Process) Output() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.logs.String()
+}
+
+func (p *Process) Kill() {
+	_ = p.Cmd.Process.Kill() // an error means that it has ended
+	<-p.done
+}
+
+func (p *Process) Ended() bool {
+	select {
+	case <-p.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// ExitCode waits until the process has ended.
+func (p *Process) ExitCode() int {
+	p.T.Helper()
+	select {
+	case <-p.done:
+		return p.Cmd.ProcessState.ExitCode()
+	case <-time.After(30 * time.Second):
+		p.T.Fatalf("cartd does not end:\n%s", p.Output())
+		return -1
+	}
+}
+
+func (p *Process) Terminate() int {
+	p.T.Helper()
+	if err := p.Cmd.Process.Signal(syscall.SIGTERM); err != nil {
+		p.T.Fatal(err)
+	}
+	return p.ExitCode()
+}
+
+// StartOn starts cartd with the store that args say.
+func StartOn(t testing.TB, args ...string) *Process {
+	t.Helper()
+	cartd, _ := Build(t)
+	p := LaunchCommand(t, exec.Command(cartd, append(ServeArgs(), args...)...))
+	if p.API == "" {
+		t.Fatalf("cartd did not start:\n%s", p.Output())
+	}
+	return p
+}

@@ -1,0 +1,41 @@
+package harness
+
+import (
+	"slices"
+	"testing"
+
+	"cartd/internal/ops/status"
+)
+
+// RegionOn is a region, and the database that it is on.
+type RegionOn struct{ Name, Database string }
+
+// StartRegions starts regions of so many nodes each, with further arguments.
+func StartRegions(t testing.TB, size int, places []RegionOn, more ...string) (regions []*Cluster) {
+	t.Helper()
+	key := NewKey(t)
+	for _, p := range places {
+		args := append([]string{"--region", p.Name, "--wan-listen", "127.0.0.1:0"}, more...)
+		for _, r := range regions {
+			args = append(args, "--join-wan", r.Node(0).WAN)
+		}
+		regions = append(regions, NewClusterWith(t, key, size, p.Database, args...))
+	}
+	return regions
+}
+
+// AwaitRegions returns when each node reaches all other regions, and is in sync with them.
+func AwaitRegions(t testing.TB, regions []*Cluster) {
+	t.Helper()
+	for _, r := range regions {
+		for i := range r.Nodes {
+			Await(t, "a node reaches the other regions", func() bool { return r.Node(i).Reaches(len(regions) - 1) })
+		}
+	}
+}
+
+// Reaches reports whether a node reaches so many other regions, and is in sync with them.
+func (n *ClusterNode) Reaches(regions int) bool {
+	all := n.Status().Regions
+	return len(all) == regions && !slices.ContainsFunc(all, func(r status.Region) bool { return !r.Reachable || r.NeedSync > 0 })
+}

@@ -1,0 +1,112 @@
+package harness
+
+import (
+	"context"
+	"net"
+	"sync"
+	"testing"
+	"time"
+
+	"golang.org/x/time/rate"
+)
+
+// Route is a part of the network, which can be cut or made narrow. Nodes advertise its addresses in the place of their own.
+type Route struct {
+	t       *testing.T
+	width   *rate.Limiter // of all its connections together
+	running sync.WaitGroup
+
+	mu   sync.Mutex
+	open context.Context // until it is cut
+	end  context.CancelFunc
+}
+
+// routeChunk is how many bytes a route passes on at a time.
+const routeChunk = 2 << 10
+
+func NewRoute(t *testing.T) *Route {
+	r := &Route{t: t, width: rate.NewLimiter(rate.Inf, routeChunk)}
+	r.open, r.end = context.WithCancel(t.Context())
+	t.Cleanup(r.running.Wait)
+	return r
+}
+
+// Cut ends all connections, and lets nothing through.
+func (r *Route) Cut() { r.end() }
+
+func (r *Route) Narrow(bytesPerSecond rate.Limit) { r.width.SetLimit(bytesPerSecond) }
+
+// Mend takes back cut and narrow.
+func (r *Route) Mend() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.width.SetLimit(rate.Inf)
+	if r.open.Err() != nil {
+		r.open, r.end = context.WithCancel(r.t.Context())
+	}
+}
+
+func (r *Route) untilCut() context.Context {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.open
+}
+
+// Lead passes on what comes to one address to another one, TCP and UDP, until the test ends.
+func (r *Route) Lead(from, to string) {
+	r.t.Helper()
+	tcp, err := net.Listen("tcp", from)
+	NoError(r.t, err)
+	context.AfterFunc(r.t.Context(), func() { _ = tcp.Close() })
+	udp, err := net.ListenPacket("udp", from)
+	NoError(r.t, err)
+	context.AfterFunc(r.t.Context(), func() { _ = udp.Close() })
+	target, err := net.ResolveUDPAddr("udp", to)
+	NoError(r.t, err)
+	r.running.Go(func() {
+		for {
+			conn, err := tcp.Accept()
+			if err != nil {
+				return
+			}
+			r.running.Go(func() { r.relay(conn, to) })
+		}
+	})
+	r.running.Go(func() { // one way will do: memberlist answers to the advertised address
+		for packet := make([]byte, 64<<10); ; {
+			n, _, err := udp.ReadFrom(packet)
+			if err != nil {
+				return
+			}
+			if r.untilCut().Err() == nil {
+				_, _ = udp.WriteTo(packet[:n], target) // datagrams may be lost
+			}
+		}
+	})
+}
+
+func (r *Route) relay(near net.Conn, to string) {
+	defer near.Close()
+	ctx, cancel := context.WithCancel(r.untilCut())
+	defer cancel()
+	far, err := (&net.Dialer{Timeout: time.Minute}).DialContext(ctx, "tcp", to)
+	if err != nil {
+		return
+	}
+	defer far.Close()
+	pass := func(from, to net.Conn) {
+		defer cancel()
+		for chunk := make([]byte, routeChunk); ; {
+			n, err := from.Read(chunk)
+			if err != nil || r.width.WaitN(ctx, n) != nil {
+				return
+			}
+			if _, err := to.Write(chunk[:n]); err != nil {
+				return
+			}
+		}
+	}
+	r.running.Go(func() { pass(near, far) })
+	r.running.Go(func() { pass(far, near) })
+	<-ctx.Done()
+}

@@ -1,0 +1,214 @@
+package harness
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net/netip"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
+	"cartd/internal/testutil/wallclock"
+)
+
+// Each machine has addresses of its own on the loopback, and these ports there: a node comes back where it was.
+const (
+	APIPort    = ":18180"
+	AdminPort  = ":18181"
+	gossipPort = ":17146"
+	LinkPort   = ":17147"
+	WANPort    = ":17148"
+)
+
+var (
+	firstHost = 1<<16 + rand.Uint32N(250<<16) // so that two runs hardly meet
+	hostsMade atomic.Uint32
+)
+
+func NewHost() string {
+	n := firstHost + hostsMade.Add(1)
+	return netip.AddrFrom4([4]byte{127, byte(n >> 16), byte(n >> 8), byte(n)}).String()
+}
+
+// Site is the machines of a region, and their database.
+type Site struct {
+	*Cluster
+	Machines []*Machine
+	Server   *pgtest.Server
+	Root     string // the URL of the database for a superuser
+	Program  string
+	WAN      *Route // to the ports of --wan-listen
+	Bridges  *Route // from other regions to the link ports
+}
+
+// Machine is where a node runs.
+type Machine struct {
+	*Process
+	Site            *Site
+	Host            string // that it listens at
+	inside, Outside string // the hosts that its region and other regions reach it at
+	Dir, Key, Clock string
+	Links           *Route // from its region to its link port
+}
+
+// NewSite makes machines, whose nodes are yet to be started.
+func NewSite(t *testing.T, key string, size int, args ...string) *Site {
+	t.Helper()
+	s := &Site{Cluster: &Cluster{T: t, Args: args, Nodes: make([]*ClusterNode, size)}, WAN: NewRoute(t), Bridges: NewRoute(t)}
+	s.Program, _ = Build(t)
+	for range size {
+		m := &Machine{
+			Site: s, Host: NewHost(), inside: NewHost(), Outside: NewHost(), Links: NewRoute(t),
+			Dir: t.TempDir(), Key: filetest.New(t, key), Clock: filepath.Join(t.TempDir(), "clock"),
+		}
+		NoError(t, wallclock.Set(m.Clock, 0))
+		NewRoute(t).Lead(m.inside+gossipPort, m.Host+gossipPort)
+		m.Links.Lead(m.inside+LinkPort, m.Host+LinkPort)
+		s.WAN.Lead(m.Outside+WANPort, m.Host+WANPort)
+		s.Bridges.Lead(m.Outside+LinkPort, m.Host+LinkPort)
+		s.Machines = append(s.Machines, m)
+	}
+	return s
+}
+
+// blankServer returns files that servers start with: a copy costs less than initdb.
+var blankServer = sync.OnceValues(func() (string, error) {
+	dir := filepath.Join(Dir(), "postgres")
+	return dir, pgtest.Init(dir)
+})
+
+// Install starts PostgreSQL with the names of the page: the database cartd is that of the role cartd, which is no superuser.
+func (s *Site) Install(o pgtest.Options) {
+	s.T.Helper()
+	data, err := blankServer()
+	NoError(s.T, err)
+	o.Data, o.Address = data, NewHost()
+	if o.Dir == "" && hasRoom(inMemory) { // a dozen servers that sync hold each other up on one disk
+		o.Dir = filepath.Join(inMemory, "cartd-pg-"+o.Address)
+	}
+	s.Server = pgtest.StartWith(s.T, o)
+	s.URL, s.Root = "postgres://cartd:secret@"+o.Address+"/cartd", "postgres://root@"+o.Address+"/cartd"
+	NoError(s.T, pgtest.Exec(s.Server.URL, "CREATE ROLE root SUPERUSER LOGIN"))
+	s.Administer("ALTER ROLE cartd RENAME TO postgres; CREATE ROLE cartd LOGIN PASSWORD 'secret'")
+	hba := filepath.Join(s.Server.Dir(), "data", "pg_hba.conf")
+	NoError(s.T, os.WriteFile(hba, []byte("host all cartd samenet password\n"+filetest.Content(s.T, hba)), 0o600))
+	s.Administer("SELECT pg_reload_conf()")
+	s.Administer("CREATE DATABASE cartd OWNER cartd")
+}
+
+const inMemory = "/dev/shm"
+
+func hasRoom(dir string) bool {
+	var fs syscall.Statfs_t
+	return syscall.Statfs(dir, &fs) == nil && fs.Bavail*uint64(fs.Bsize) > 1<<30
+}
+
+// SQL has the superuser execute statements in the database of the nodes.
+func (s *Site) SQL(statements string) {
+	s.T.Helper()
+	NoError(s.T, pgtest.Exec(s.Root, statements))
+}
+
+// Administer is sql from outside of that database.
+func (s *Site) Administer(statements string) {
+	s.T.Helper()
+	NoError(s.T, pgtest.Exec(strings.TrimSuffix(s.Root, "cartd")+"postgres", statements))
+}
+
+// StartAll starts all nodes, and returns when they are ready.
+func (s *Site) StartAll() {
+	s.T.Helper()
+	for _, m := range s.Machines {
+		m.Start()
+	}
+	for _, m := range s.Machines {
+		m.awaitReady(true)
+	}
+}
+
+// StopAll tells all nodes to stop at once.
+func (s *Site) StopAll() {
+	s.T.Helper()
+	s.Signal(syscall.SIGTERM)
+	for _, m := range s.Machines {
+		m.EndsWell()
+	}
+}
+
+// Dialled returns the machine whose links with its region all go by its own route: the smaller start id dials.
+func (s *Site) Dialled() *Machine {
+	return slices.MaxFunc(s.Machines, func(a, b *Machine) int {
+		return strings.Compare(a.Status().Node.StartID, b.Status().Node.StartID)
+	})
+}
+
+// Start starts the node, with further arguments, and returns when it serves.
+func (m *Machine) Start(more ...string) {
+	m.Site.T.Helper()
+	if m.Launch(more...); m.API == "" {
+		m.T.Fatalf("cartd did not start:\n%s", m.Output())
+	}
+}
+
+// Launch is start where the node may end instead.
+func (m *Machine) Launch(more ...string) {
+	s := m.Site
+	s.T.Helper()
+	i := slices.Index(s.Machines, m)
+	args := []string{
+		wallclock.Variable + "=" + m.Clock,
+		"GOMAXPROCS=1", // dozens run at once
+		s.Program, "serve", "--dev", "--data-dir", m.Dir, "--cluster-key-file", m.Key,
+		"--listen", m.Host + APIPort, "--admin-listen", m.Host + AdminPort, "--zone", fmt.Sprint("rack-", i+1),
+		"--gossip-listen", m.Host + gossipPort, "--link-listen", m.Host + LinkPort, "--advertise-host", m.inside,
+	}
+	if s.URL != "" {
+		args = append(args, "--database-url", s.URL)
+	}
+	if slices.Contains(s.Args, "--region") {
+		args = append(args, "--wan-listen", m.Host+WANPort, "--advertise-wan-host", m.Outside)
+	}
+	for _, other := range s.Machines {
+		if other != m {
+			args = append(args, "--join", other.inside+gossipPort)
+		}
+	}
+	m.Process = LaunchCommand(s.T, exec.Command("env", slices.Concat(args, s.Args, more)...))
+	s.Set(i, &ClusterNode{Process: m.Process})
+}
+
+// Restart stops the node in order, and starts it again.
+func (m *Machine) Restart(more ...string) {
+	m.T.Helper()
+	m.Stop()
+	m.Start(more...)
+}
+
+func (m *Machine) Stop() {
+	m.T.Helper()
+	NoError(m.T, m.Cmd.Process.Signal(syscall.SIGTERM))
+	m.EndsWell()
+}
+
+func (m *Machine) EndsWell() {
+	m.T.Helper()
+	if code := m.ExitCode(); code != 0 {
+		m.T.Fatalf("exit code %d:\n%s", code, m.Output())
+	}
+}
+
+// Between does something to all routes between regions.
+func Between(do func(*Route), regions ...*Site) {
+	for _, s := range regions {
+		do(s.WAN)
+		do(s.Bridges)
+	}
+}

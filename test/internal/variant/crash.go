@@ -1,0 +1,52 @@
+package variant
+
+import (
+	"testing"
+
+	"cartd/internal/testutil/overlay"
+)
+
+// crashPoints is added to the packages that run the ledger's transactions. A file names a method of the ledger, and the point in its
+// transaction at which the process is killed: after so many statements, or after the commit if there are fewer.
+const crashPoints = `
+func crashPoint() int {
+	plan, _ := crashos.ReadFile(crashos.Getenv("CRASH_PLAN"))
+	method, point, _ := strings.Cut(string(plan), " ")
+	n, err := crashconv.Atoi(point)
+	if err != nil || !strings.Contains(string(crashdebug.Stack()), "(*Ledger)."+method+"(") {
+		return -1
+	}
+	return n
+}
+
+func crash(now bool, when string) {
+	if now {
+		println("crash", when)
+		self, _ := crashos.FindProcess(crashos.Getpid())
+		self.Kill()
+		select {}
+	}
+}
+`
+
+// Crashing returns a cartd that kills itself inside a ledger transaction, at the point named in the file $CRASH_PLAN.
+func Crashing(tb testing.TB) *overlay.Overlay {
+	tb.Helper()
+	const sqlite, postgres = "cart/checkout/sqlite/database.go", "cart/postgres/sidecar.go"
+	o := overlay.New(tb)
+	for _, file := range []string{sqlite, postgres} {
+		o.InsertAfter(file, "import (", `crashos "os"; crashconv "strconv"; crashdebug "runtime/debug"`)
+		o.InsertAfter(file, "", crashPoints)
+	}
+	const atEnd = `; point := crashPoint(); defer crash(point >= 0, "after the commit")`
+	o.InsertAfter(sqlite, "queries := make([]query, len(t))", atEnd)
+	o.InsertAfter(sqlite, "func(tx *sql.Tx) (err error) {", `defer crash(point == len(t), "before the commit")`)
+	o.InsertAfter(sqlite, "for i, q := range queries {", `crash(point == i, "before a statement")`)
+	o.InsertAfter(postgres, `b.Queue("COMMIT")`, atEnd+`
+		if 0 <= point && point < b.Len() {
+			b.QueuedQueries = b.QueuedQueries[:point]
+			conn.SendBatch(ctx, &b).Close()
+			crash(true, "before a statement")
+		}`)
+	return o
+}

@@ -1,0 +1,55 @@
+package variant
+
+import (
+	"reflect"
+	"strconv"
+	"testing"
+
+	"cartd/gossip"
+	"cartd/internal/testutil/overlay"
+)
+
+// The additions of the future release.
+const (
+	FutureRoute    = "/gift-wrap" // of a cart: PUT writes the register
+	FutureRegister = "gift-wrap"
+	FutureValue    = "red paper"
+	// FutureNote makes a cart's encoding use a new flag. That deliberately breaks the rule to wait until all nodes are upgraded.
+	FutureNote = "from the future"
+)
+
+// futureEdits are arguments of [overlay.Overlay.InsertAfter].
+var futureEdits = []struct{ file, after, add string }{
+	{"gossip/replication/member.go", "\tMaxWire = ", "1 + "},
+	{"crdt/codec.go", "\tflagForgotten\n", "flagFuture\n"},
+	{"crdt/codec.go", "\tw.uint(wireVersion)\n", `if note, _ := d.Registers.Get("n"); note == "` + FutureNote + `" { flags |= flagFuture };`},
+	{"cart/rules/command.go", "", `
+		type Wrap struct{ Update }
+
+		func (Wrap) apply(e *edit, _ string, _ bool) (*crdt.Delta, error) {
+			d := e.event.Touch(e.state)
+			e.event.Write(d, "` + FutureRegister + `", "` + FutureValue + `", false)
+			return d, nil
+		}`},
+	{"cart/released.go", "", "type Wrap = rules.Wrap"},
+	{"api/routes.go", "import (\n", strconv.Quote(reflect.TypeFor[gossip.Options]().PkgPath()) + ";"}, // make module changes the path
+	{"api/routes.go", "direct, streams := s.guards(o)\n", `
+		mux.With(direct...).Put(cartRoute+"` + FutureRoute + `", func(w http.ResponseWriter, r *http.Request) {
+			s.change(w, r, cartIDOf(r), cart.Step{Command: cart.Wrap{}})
+		});`},
+	{"api/routes.go", "", `
+		func init() {
+			asks := func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "` + FutureRoute + `") }
+			additions = append(additions, addition{wire: gossip.MaxWire, asks: asks})
+		}`},
+}
+
+// Future returns a simulated later release, with a higher protocol version, a new route, a new register and a new encoding.
+func Future(tb testing.TB) *overlay.Overlay {
+	tb.Helper()
+	o := overlay.New(tb)
+	for _, e := range futureEdits {
+		o.InsertAfter(e.file, e.after, e.add)
+	}
+	return o
+}

@@ -1,0 +1,63 @@
+package mutation
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+
+	"cartd/internal/testutil"
+	"cartd/internal/testutil/overlay"
+)
+
+// checkoutFaults are statements to insert before an anchor, each with the check of the checkout simulation that must catch it.
+var checkoutFaults = []struct{ name, file, before, statement, foundBy string }{
+	{"keys without operation ids", "cart/rules/claim.go", "return func(d crdt.Dot) []SaleKey", "clear(records)", "sold-twice"},
+	{"keys without the number of sales", "cart/checkout/close.go", "var soldBy ID", "sale.Turns = nil", "sold-both"},
+	{"keys without that of guests' carts", "cart/checkout/open.go", "slices.SortFunc(carts,", "carts = []cart.ID{id}", "sold-both"},
+	{
+		"a cart cleared of more than was seen", "cart/rules/claim.go", "d := event.Cancel(s, live)",
+		"live = event.Clear(s).Cancelled", "vanished",
+	},
+	{ // the outbox is up to the ledger, so this is planted in that of the simulation
+		"an outbox written after the commit", "cart/checkout/harness_ledger_test.go", "l.change(r, checkout.Completed)",
+		`defer func(before []event) { l.outbox = before }(l.outbox)
+		afterwards = func() { l.outbox = append(l.outbox, event{s.ID, checkout.Completed}) }`, "outbox",
+	},
+}
+
+// plantCheckoutFaults returns the sources with every fault planted. The variable FAULT selects the active one.
+func plantCheckoutFaults(t *testing.T) *overlay.Overlay {
+	o := overlay.New(t)
+	const importOS = `import (planted "os"`
+	for _, f := range checkoutFaults {
+		if source := o.Source(f.file); !strings.Contains(source, importOS) {
+			o.Set(f.file, strings.Replace(source, "import (", importOS, 1))
+		}
+		o.InsertBefore(f.file, f.before, fmt.Sprintf("if planted.Getenv(\"FAULT\") == %q { %s }\n", f.name, f.statement))
+	}
+	o.InsertBefore("cart/checkout/harness_ledger_test.go", `r, err := l.withRow(ctx, "Sell"`,
+		`var afterwards func(); defer func() { if afterwards != nil { l.send(ctx, "", afterwards) } }();`)
+	return o
+}
+
+// TestFaultsFitTheSources fails without building anything if the code that a fault is planted in has changed.
+func TestFaultsFitTheSources(t *testing.T) { plantCheckoutFaults(t) }
+
+func TestPlantedFaults(t *testing.T) {
+	testutil.SkipUnlessRelease(t)
+	binary := plantCheckoutFaults(t).BuildTest("cart/checkout")
+	for _, f := range checkoutFaults {
+		run := exec.Command(binary, "-test.run=^TestSimulation$", "-seeds=3000")
+		run.Env = append(os.Environ(), "FAULT="+f.name)
+		out, err := run.CombinedOutput()
+		found := regexp.MustCompile(`FAIL: TestSimulation/(\d+) .*\n.*: (` + f.foundBy + `: .*)`).FindSubmatch(out)
+		if err == nil || found == nil {
+			t.Errorf("%s: not found by %s:\n%s", f.name, f.foundBy, out)
+			continue
+		}
+		t.Logf("%s: seed %s: %s", f.name, found[1], found[2])
+	}
+}

@@ -1,0 +1,97 @@
+package mutation
+
+import (
+	"encoding/json"
+	"flag"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"cartd/internal/testutil"
+)
+
+// seedsFile has the seed that caught each bug last, where the search begins. A change of cart or gossip may give a seed
+// another course; the search then takes longer, until the seeds are pinned anew.
+const seedsFile = "testdata/seeds.json"
+
+var pin = flag.Bool("pin", false, "write the seeds that catch the bugs to "+seedsFile)
+
+// TestPlantedBugs checks that the checkers check something: with any of these bugs in the sources, some
+// seed fails, and by the checker that is there for it.
+func TestPlantedBugs(t *testing.T) {
+	testutil.SkipUnlessRelease(t)
+	binary, seeds := plantAll(t).BuildTest("test/sim"), readSeeds(t)
+	var mu sync.Mutex // for seeds
+	if *pin {
+		t.Cleanup(func() { writeSeeds(t, seeds) })
+	}
+	run := func(bugs []bug, s simulation) {
+		for _, b := range bugs {
+			first := max(1, seeds[b.name])
+			t.Run(strings.ReplaceAll(b.name, " ", "-"), func(t *testing.T) {
+				t.Parallel()
+				seed := s.catch(t, &b, first)
+				mu.Lock()
+				defer mu.Unlock()
+				seeds[b.name] = seed
+			})
+		}
+	}
+	run(bugs, simulation{binary, "TestSimulation", "1"})
+	run(bugsBetweenRegions, simulation{binary, "TestSimulation", "2"})
+	run(bugsOfCustomers, simulation{binary, "TestCustomers", "2"})
+}
+
+func readSeeds(t *testing.T) (seeds map[string]int) {
+	text, err := os.ReadFile(seedsFile)
+	if err == nil {
+		err = json.Unmarshal(text, &seeds)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return seeds
+}
+
+func writeSeeds(t *testing.T, seeds map[string]int) {
+	text, err := json.MarshalIndent(seeds, "", "\t")
+	if err == nil {
+		err = os.WriteFile(seedsFile, append(text, '\n'), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// simulation is a way to run package sim.
+type simulation struct{ binary, test, regions string }
+
+var verdict = regexp.MustCompile(`seed (\d+): ([a-z-]+): .*`)
+
+// catch returns the first seed that fails with a bug. The rarest bugs show in fewer than one of a hundred.
+func (s simulation) catch(t *testing.T, b *bug, first int) (seed int) {
+	run := exec.Command(s.binary, "-test.run=^"+s.test+"$")
+	run.Dir = t.TempDir()
+	run.Env = append(os.Environ(), "PLANTED="+b.name, "FAULT="+b.often, "REGIONS="+s.regions, "FIRST="+strconv.Itoa(first), "SEEDS=1000", "FAILURES=1")
+	out, err := run.CombinedOutput()
+	if err == nil {
+		t.Fatal("no seed fails")
+	}
+	found := verdict.FindStringSubmatch(string(out))
+	switch {
+	case found == nil:
+		t.Fatalf("%v: %s", err, out)
+	case !slices.Contains(b.by, found[2]):
+		t.Fatalf("caught by another checker than any of %v: %s", b.by, found[0])
+	}
+	t.Log(found[0])
+	if seed, _ = strconv.Atoi(found[1]); seed != first { // it is digits
+		t.Logf("the search began at %d: -pin spares it", first)
+	}
+	return seed
+}

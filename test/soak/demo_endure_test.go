@@ -1,0 +1,82 @@
+//go:build release
+
+package soak
+
+import (
+	"encoding/json"
+	"flag"
+	"net/http"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"cartd/internal/demo"
+	"cartd/test/internal/harness"
+)
+
+var demoTime = flag.Duration("demo.time", time.Minute, "how long TestDemoEndures runs the demo")
+
+// TestDemoEndures: with its shoppers at work the demo holds on to nothing, however long it runs, and in the end all that
+// was acknowledged is found.
+func TestDemoEndures(t *testing.T) {
+	t.Parallel()
+	cartd, _ := harness.Build(t)
+	cmd := exec.Command(cartd, "demo", "--port", "0", "--seed", "1")
+	out := new(harness.LogBuffer)
+	cmd.Env, cmd.Stdout, cmd.Stderr = harness.Environment(), out, out
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = cmd.Process.Kill() // an error means that it has ended
+		_ = cmd.Wait()
+	})
+	var url string
+	harness.Await(t, "the demo is ready", func() bool {
+		url = regexp.MustCompile(`http://\S+`).FindString(out.String())
+		return url != ""
+	})
+	state := func() (s demo.State) {
+		t.Helper()
+		response, err := http.Get(url + "/demo/state")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer response.Body.Close()
+		if err := json.NewDecoder(response.Body).Decode(&s); err != nil {
+			t.Fatal(err)
+		}
+		return s
+	}
+
+	// The least of each quarter: what comes and goes is not in it, and what stays is. The first one fills what is bounded.
+	var least [4]demo.ProcessState
+	const samples = 10
+	for i := range least {
+		least[i] = state().Process
+		for range samples {
+			<-time.After(*demoTime / time.Duration(len(least)*samples))
+			s := state()
+			least[i].Goroutines = min(least[i].Goroutines, s.Process.Goroutines)
+			least[i].LiveHeap = min(least[i].LiveHeap, s.Process.LiveHeap)
+		}
+		t.Logf("after %v: %+v, %+v", *demoTime*time.Duration(i+1)/time.Duration(len(least)), least[i], state().Load)
+	}
+	if before, after := least[1], least[3]; after.Goroutines > before.Goroutines+before.Goroutines/4 || after.LiveHeap > before.LiveHeap+before.LiveHeap/2 {
+		t.Errorf("it grew from %+v to %+v", before, after)
+	}
+	l := state().Load
+	if l.Acknowledged == 0 || l.Found != l.Acknowledged {
+		t.Errorf("%d units were acknowledged, and %d are found", l.Acknowledged, l.Found)
+	}
+	if err := cmd.Process.Signal(os.Interrupt); err != nil {
+		t.Fatal(err)
+	}
+	if err := cmd.Wait(); err != nil || !strings.Contains(out.String(), "acknowledged = found") {
+		t.Errorf("%v: %s", err, out)
+	}
+	t.Log(out)
+}

@@ -1,0 +1,12 @@
+//go:build release
+
+// Package soak runs nodes and the demo for a long time, and checks that nothing grows.
+package soak
+
+import (
+	"testing"
+
+	"cartd/test/internal/harness"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }

@@ -1,0 +1,165 @@
+//go:build release
+
+package soak
+
+import (
+	"context"
+	crand "crypto/rand"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"cartd/test/internal/harness"
+)
+
+const (
+	soakSKUs = "ABCDEFGHIJKL"
+	// A shopper thinks for a second and up to so much longer.
+	soakThought = 8 * time.Second
+	// soakPatience is how long a request is repeated: no longer than it is known as a retry.
+	soakPatience = 30 * time.Second
+)
+
+// shop makes one visit after the other. Their kinds come in turn, so that all minutes are alike.
+func (s *soak) shop(ctx context.Context, shopper int) {
+	for n := shopper; ctx.Err() == nil; n++ {
+		v := &soakVisit{soak: s, ctx: ctx, at: shopper % 3, client: &http.Client{Transport: harness.InsecureClient.Transport.(*http.Transport).Clone()}}
+		v.run(n%4, fmt.Sprintf("customer-%d-%d", shopper, n/4))
+		if v.err != nil && ctx.Err() == nil {
+			s.t.Errorf("shopper %d: %v", shopper, v.err)
+			n += 4 // as another customer, for nobody knows what this one has
+		}
+		s.visits.Add(1)
+	}
+}
+
+// soakVisit is a browser, from when it comes to the shop until it is closed. After an error it does nothing.
+type soakVisit struct {
+	*soak
+	ctx    context.Context
+	client *http.Client
+	at     int // the node
+	cart   harness.HeldCart
+	seen   string // its context
+	err    error
+}
+
+func (v *soakVisit) run(kind int, customer string) {
+	defer v.client.CloseIdleConnections()
+	v.cart = harness.HeldByGuest(v.click("POST", "/v1/carts", `{"currency":"EUR"}`))
+	defer v.watch()()
+	for range 3 {
+		v.click("POST", v.cart.Path()+"/line-items", fmt.Sprintf(`{"sku":"%c"}`, soakSKUs[rand.IntN(len(soakSKUs))]))
+	}
+	v.click("PATCH", v.cart.Path(), fmt.Sprintf(`{"email":"%s@example.com"}`, customer))
+	v.wantUnits(3)
+	switch kind {
+	case 0: // she abandons the cart
+	case 1:
+		v.checkOut() // and never pays
+	case 2:
+		v.logIn(customer)
+		v.complete(v.checkOut())
+	case 3: // she is back, and leaves her cart to expire
+		v.logIn(customer)
+		v.request("POST", v.checkOut()+"/cancel", "", v.cart.As...)
+		v.wantUnits(3)
+	}
+}
+
+func (v *soakVisit) wantUnits(n int64) {
+	if a := v.click("GET", v.cart.Path(), ""); v.err == nil && a.Cart.TotalQuantity != n {
+		v.err = fmt.Errorf("not %d units: %s", n, a.Body)
+	}
+}
+
+func (v *soakVisit) logIn(customer string) {
+	as := v.merchant.Login(customer, time.Minute)
+	a := v.request("POST", harness.MergePath, fmt.Sprintf(`{"cart_id":%q,"token":%q,"cart_context":%q}`, v.cart.ID, v.cart.As[1], v.seen), as...)
+	v.cart, v.seen = harness.HeldCart{ID: a.Cart.ID, As: as}, a.Header.Get("Cart-Context")
+	v.wantUnits(3)
+}
+
+func (v *soakVisit) checkOut() (path string) {
+	return "/v1/checkouts/" + v.click("POST", v.cart.Path()+"/checkout", "").Cart.ID
+}
+
+func (v *soakVisit) complete(checkout string) {
+	if v.request("POST", checkout+"/complete", "{}", v.merchant.BackEnd...); v.err == nil {
+		v.sales.Add(1)
+	}
+}
+
+// watch keeps a stream of the cart's events open, until it ends or is stopped.
+func (v *soakVisit) watch() (stop func()) {
+	ctx, cancel := context.WithCancel(v.ctx)
+	r := v.newRequest(ctx, "GET", v.cart.Path()+"/events", "", v.cart.As)
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		if response, err := v.client.Do(r); err == nil { // its node may be the one that is restarted
+			_, _ = io.Copy(io.Discard, response.Body)
+			response.Body.Close()
+		}
+	})
+	return func() {
+		cancel()
+		reading.Wait()
+	}
+}
+
+// click thinks, and makes a request about the cart as it was seen last.
+func (v *soakVisit) click(method, path, body string) harness.Response {
+	v.pause(time.Second + rand.N(soakThought))
+	a := v.request(method, path, body, append(v.cart.As, "Cart-Context", v.seen)...)
+	if seen := a.Header.Get("Cart-Context"); seen != "" {
+		v.seen = seen
+	}
+	return a
+}
+
+// request goes on to the next node where one does not serve it.
+func (v *soakVisit) request(method, path, body string, headers ...string) harness.Response {
+	ctx, cancel := context.WithTimeout(v.ctx, soakPatience)
+	defer cancel()
+	headers = append(headers, "Idempotency-Key", crand.Text())
+	var refused []byte
+	for ; v.err == nil; v.at = (v.at + 1) % 3 {
+		a, err := harness.Send(v.client, v.newRequest(ctx, method, path, body, headers))
+		switch {
+		case ctx.Err() != nil:
+			v.err = fmt.Errorf("%s %s is not served: %s", method, path, refused)
+		case err != nil, a.Header.Get("Retry-After") != "":
+			refused = fmt.Appendf(nil, "%v %s", err, a.Body)
+			v.pause(time.Second)
+		case a.Status >= http.StatusMultipleChoices:
+			v.err = fmt.Errorf("%s %s: %s", method, path, a.Body)
+		default:
+			return a
+		}
+	}
+	return harness.Response{}
+}
+
+func (v *soakVisit) newRequest(ctx context.Context, method, path, body string, headers []string) *http.Request {
+	r, _ := http.NewRequestWithContext(ctx, method, v.Node(v.at).API+path, strings.NewReader(body)) // all are well-formed
+	if body != "" {
+		r.Header.Set("Content-Type", "application/json")
+	}
+	for i := 0; i < len(headers); i += 2 {
+		if headers[i+1] != "" {
+			r.Header.Set(headers[i], headers[i+1])
+		}
+	}
+	return r
+}
+
+func (v *soakVisit) pause(d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-v.ctx.Done():
+	}
+}

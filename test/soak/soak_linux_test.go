@@ -1,0 +1,198 @@
+//go:build release
+
+package soak
+
+import (
+	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"encoding/base64"
+	"flag"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"cartd/gossip"
+	"cartd/internal/testutil/filetest"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+	"cartd/test/internal/variant"
+)
+
+var (
+	soakTime  = flag.Duration("soak.time", 0, "how long TestSoak runs, which is skipped without")
+	soakStore = flag.String("soak.store", "postgres", "where its carts are: postgres, or sqlite for a file at each node")
+	soakLeak  = flag.Bool("soak.leak", false, "plant leaks, which it has to fail for")
+)
+
+const (
+	soakShoppers = 200
+	// soakWarmUp is when the first of everything has been deleted, so that as much goes as comes.
+	soakWarmUp       = 5 * time.Minute
+	samplesPerMinute = 6
+	// restarted is always the same node: the others have to live long to show a leak.
+	restarted       = 2
+	bytesPerRestart = 32 // that a cart may grow by
+)
+
+func soakProgram(t *testing.T) string {
+	t.Helper()
+	program := filepath.Join(t.TempDir(), "cartd")
+	variant.Soak(t, *soakLeak).Build("cmd/cartd", program)
+	return program
+}
+
+// soak is a region in which years pass in an hour.
+type soak struct {
+	*harness.Cluster
+	t                    *testing.T
+	merchant             *harness.Merchant
+	program, database    string
+	dirs                 [3]string
+	products, secrets    string // files
+	certificates         string // a folder
+	settings             []string
+	visits, sales, hooks atomic.Int64
+}
+
+func newSoak(t *testing.T) *soak {
+	t.Helper()
+	server := pgtest.Start(t, "autovacuum=on", "autovacuum_naptime=5s")
+	s := &soak{
+		Cluster: &harness.Cluster{T: t, Key: harness.NewKey(t)}, t: t, merchant: harness.NewMerchant(t), program: soakProgram(t), database: server.URL,
+		products: filetest.New(t, ""), secrets: filetest.New(t, ""), certificates: t.TempDir(),
+	}
+	t.Setenv("GOGC", fmt.Sprint(soakGOGC))      // so that nodes keep no ballast, beside which a leak would look small
+	t.Setenv("GODEBUG", "memprofilerate=32768") // their heaps are small
+	t.Setenv("GOMAXPROCS", "1")                 // on a busy machine, threads that collect garbage wait for each other
+	if *soakStore == "postgres" {
+		s.URL = server.URL
+	}
+	receiver := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { s.hooks.Add(1) }))
+	t.Cleanup(receiver.Close)
+	s.changeFiles()
+	s.settings = s.merchant.Args("--catalog", s.products, "--rate-limit", "10000", "--rate-burst", "10000",
+		"--tls-cert", filepath.Join(s.certificates, "shop.crt"), "--tls-key", filepath.Join(s.certificates, "shop.key"),
+		"--ledger-url", server.URL, "--checkout-ttl", "1m", "--abandoned-after", "30s", "--webhook-url", receiver.URL, "--webhook-secret-file", s.secrets)
+	for i := range s.dirs {
+		s.dirs[i] = t.TempDir()
+		s.Nodes = append(s.Nodes, s.start(i, harness.FreeAddress(t)))
+	}
+	s.AwaitLinked()
+	return s
+}
+
+func (s *soak) start(i int, gossipAt string) *harness.ClusterNode {
+	s.Args = slices.Concat(s.settings, []string{"--data-dir", s.dirs[i]})
+	return s.LaunchProgram(s.program, gossipAt)
+}
+
+func (s *soak) restart(kill bool) {
+	n := s.Node(restarted)
+	if kill {
+		n.Kill()
+	} else if code := n.Terminate(); code != 0 {
+		s.t.Errorf("exit code %d:\n%s", code, n.Output())
+	}
+	s.Set(restarted, s.start(restarted, n.Gossip))
+	s.AwaitLinked()
+}
+
+// changeFiles changes each file that nodes read again. What is in use stays good.
+func (s *soak) changeFiles() {
+	after := func(lines int, path, last string) {
+		kept := strings.Split(filetest.Content(s.t, path), "\n")[:lines]
+		filetest.Replace(s.t, path, strings.Join(append(kept, last), "\n"))
+	}
+	_, line := harness.APIKey(s.t, "--scope", "admin")
+	after(2, s.merchant.APIKeys, line)
+	after(1, s.Key, gossip.GenerateKey().Text())
+	_, spare, err := ed25519.GenerateKey(nil)
+	harness.NoError(s.t, err)
+	filetest.Replace(s.t, s.merchant.JWKS, harness.JWKS(s.merchant.Signer, spare))
+	filetest.Replace(s.t, s.products, filetest.Products(soakSKUs)+rand.Text()+",,900,EUR,\n")
+	filetest.Replace(s.t, s.secrets, "whsec_"+base64.StdEncoding.EncodeToString([]byte(rand.Text())))
+	filetest.WriteCertificate(s.t, s.certificates, "shop")
+}
+
+// TestSoak: carts are born, merged, sold and purged, files change, and a node is stopped or killed every minute. In the last
+// minutes the region takes as much of everything as in the first ones after soakWarmUp.
+func TestSoak(t *testing.T) {
+	warmUp, minutes := int(soakWarmUp/time.Minute), int(*soakTime/time.Minute)
+	switch {
+	case *soakTime == 0:
+		t.Skip("takes half an hour: make soak")
+	case minutes < warmUp+3:
+		t.Fatalf("it takes %d minutes to tell anything", warmUp+3)
+	case *soakStore != "postgres" && *soakStore != "sqlite":
+		t.Fatalf("the store is %q, not postgres or sqlite", *soakStore)
+	}
+	s := newSoak(t)
+	ctx, sendHome := context.WithCancel(t.Context())
+	var shopping sync.WaitGroup
+	defer shopping.Wait()
+	defer sendHome()
+	for i := range soakShoppers {
+		shopping.Go(func() { s.shop(ctx, i) })
+	}
+
+	evidence, err := os.MkdirTemp("", "cartd-soak") //nolint:usetesting // it outlives a test that fails
+	harness.NoError(t, err)
+	t.Logf("profiles and logs are in %s, and stay there after a failure", evidence)
+	lasting := s.Node(restarted).Guest("EUR")
+	var samples []gauges
+	var sizes []int // of the lasting cart
+	ticker := time.NewTicker(time.Minute / samplesPerMinute)
+	defer ticker.Stop()
+	for minute := 1; minute <= minutes; minute++ {
+		s.changeFiles()
+		s.restart(minute%2 == 0)
+		for i := range samplesPerMinute {
+			<-ticker.C
+			s.Node(i%3).Operate(lasting, "set", soakSKUs[:1], 1+i, "Cart-Durability", "database")
+			samples = append(samples, s.measure())
+		}
+		sizes = append(sizes, s.storedSize(lasting))
+		s.keepEvidence(evidence, minute)
+		t.Logf("minute %d: %d visits, %d sales, %d webhooks; the lasting cart has %d bytes; %v",
+			minute, s.visits.Load(), s.sales.Load(), s.hooks.Load(), sizes[minute-1], medians(samples[len(samples)-samplesPerMinute:]))
+	}
+
+	window := min(5, (minutes-warmUp)/3) * samplesPerMinute
+	wantLevel(t, medians(samples[warmUp*samplesPerMinute:][:window]), medians(samples[len(samples)-window:]))
+	grown := (sizes[minutes-1] - sizes[0]) / (minutes - 1)
+	if t.Logf("the lasting cart grew by %d bytes a restart", grown); grown > bytesPerRestart {
+		t.Errorf("that is more than %d", bytesPerRestart)
+	}
+	if s.sales.Load() == 0 || s.hooks.Load() < s.sales.Load() {
+		t.Errorf("%d webhooks for %d sales", s.hooks.Load(), s.sales.Load())
+	}
+	for name, file := range s.Node(0).Status().Files {
+		if file.Changes == 0 || file.LastError != "" {
+			t.Errorf("--%s was not read again: %+v", name, file)
+		}
+	}
+	if !t.Failed() {
+		harness.NoError(t, os.RemoveAll(evidence))
+	}
+}
+
+// keepEvidence writes down what tells where a leak is: go tool pprof -base heap-10 heap-30.
+func (s *soak) keepEvidence(dir string, minute int) {
+	n := s.Node(0)
+	for name, content := range map[string][]byte{
+		fmt.Sprint("heap-", minute):       n.Page("/debug/pprof/heap"),
+		fmt.Sprint("goroutines-", minute): n.Page("/debug/pprof/goroutine?debug=1"),
+		"log":                             []byte(n.Output()),
+	} {
+		harness.NoError(s.t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
+	}
+}

@@ -1,0 +1,204 @@
+//go:build release
+
+package upgrade
+
+import (
+	"errors"
+	"net/http"
+	"testing"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/postgres"
+	"cartd/cart/rules"
+	"cartd/internal/testutil/pgtest"
+	"cartd/internal/testutil/released"
+	"cartd/test/internal/harness"
+)
+
+const (
+	oldCartRestarts = 2000
+	// heldSince is the restart from which a client has kept its context: 7 KiB, of the 8 that nginx takes in a request.
+	heldSince = 600
+)
+
+// oldCart is a cart that got a unit after each of many restarts, and a fresh one with as many, in a region behind nginx.
+type oldCart struct {
+	mixedRegion
+	nginx      *harness.Process
+	old, fresh string // paths
+	line       string // the path of their line, below these
+	held       string // a context in the released form
+}
+
+func newOldCart(t testing.TB) *oldCart {
+	t.Helper()
+	harness.NeedNginx(t)
+	url := pgtest.New(t)
+	c := new(oldCart)
+	c.old, c.held = ageCart(t, url)
+	c.mixedRegion = newMixedRegion(t, url, todaysProgram(t))
+	c.waitsFor()
+	c.nginx = behindNginx(t, c.Nodes)
+	c.fresh = c.nginx.Create(oldCartRestarts)
+	c.line = "/line-items/" + c.nginx.Insist("GET", c.old, "").Cart.LineItems[0].ID
+	return c
+}
+
+// behindNginx returns a client that reaches nodes in turn, through an nginx with its default buffers.
+func behindNginx(t testing.TB, nodes []*harness.ClusterNode) *harness.Process {
+	t.Helper()
+	var apis []string
+	for _, n := range nodes {
+		apis = append(apis, n.API)
+	}
+	return &harness.Process{T: t, API: "http://" + harness.StartBalancer(t, apis).Address}
+}
+
+// keptOpen is a store that outlives its services.
+type keptOpen struct{ cart.Store }
+
+func (keptOpen) Close() error { return nil }
+
+// ageCart has one service after the other load a cart from a database and add a unit.
+func ageCart(t testing.TB, url string) (path, held string) {
+	t.Helper()
+	ctx := t.Context()
+	store, err := postgres.Open(ctx, url, postgres.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	q := cart.Request{Access: cart.Access{Trusted: true}}
+	tee := cart.LineRef{SKU: "TEE-RED"}
+	var z cart.Result
+	for restarts := range oldCartRestarts + 1 {
+		q.Steps = []cart.Step{{Command: cart.Add{Line: tee, Quantity: 1}}}
+		if restarts == heldSince { // a line takes only 2,000 adds in a row
+			q.Steps[0].Command = cart.Set{Line: tee, Quantity: heldSince}
+		}
+		s := cart.New(cart.Options{Store: keptOpen{store}, Shared: true})
+		if restarts == 0 {
+			q.Cart, _, z, err = s.Create(ctx, q.Access, "EUR", nil, cart.Database)
+		} else {
+			z, err = s.Execute(ctx, &q)
+		}
+		if err := errors.Join(err, s.Close(ctx)); err != nil {
+			t.Fatal(err)
+		}
+		if restarts == heldSince {
+			var v cart.View
+			v.Read(q.Cart, z.State, cart.DefaultLimits)
+			held = string(v.AppendContext(nil))
+		}
+	}
+	if n := len(z.State.VV); n <= oldCartRestarts {
+		t.Fatalf("only %d replica ids have written", n)
+	}
+	return "/v1/carts/" + q.Cart.String(), held
+}
+
+func TestUpgradeOldCart(t *testing.T) {
+	t.Parallel()
+	c := newOldCart(t)
+	units, seen := int64(oldCartRestarts), c.held
+	ask := func(at *harness.Process, method, path, body string, more int64) (context string) {
+		t.Helper()
+		a := at.Insist(method, c.old+path, body, "Cart-Context", seen)
+		if units += more; a.Cart.TotalQuantity != units {
+			t.Fatalf("%s %s: %d units, not %d", method, path, a.Cart.TotalQuantity, units)
+		}
+		return a.Header.Get("Cart-Context")
+	}
+	light := func() {
+		t.Helper()
+		for range c.Nodes {
+			seen = ask(c.nginx, "POST", "/line-items", harness.OneTee, 1)
+			if read := ask(c.nginx, "GET", "", "", 0); min(len(seen), len(read)) == 0 || max(len(seen), len(read)) >= 1<<10 {
+				t.Fatalf("contexts of %d and %d bytes", len(seen), len(read))
+			}
+			c.nginx.Insist("POST", c.fresh+"/line-items", harness.OneTee)
+		}
+		more := len(c.Row(c.old)) - len(c.Row(c.fresh))
+		t.Logf("a context of %d bytes; %d bytes more are stored than of a fresh cart", len(seen), more)
+		if more > 64<<10 {
+			t.Error("that is more than 64 KiB")
+		}
+	}
+	light()
+
+	// A removal takes what its context has seen, in either form.
+	c.Everywhere(c.old, time.Now().Add(time.Minute))
+	seen = c.held
+	seen = ask(c.nginx, "DELETE", c.line, "", -heldSince)
+	ask(c.nginx, "POST", "/line-items", harness.OneTee, 1)
+	c.Everywhere(c.old, time.Now().Add(time.Minute))
+	seen = ask(c.nginx, "DELETE", c.line, "", 1-units)
+
+	// Of two nodes at least one owns the cart. A released one answers with a context that is too long for nginx, as it always did.
+	for i := range 2 {
+		c.install(i, released.First.Program(t))
+		c.waitsFor([]int{0, 1}[:i+1]...)
+		c.nginx = behindNginx(t, c.Nodes[i+1:])
+		for range c.Nodes[i+1:] {
+			c.Everywhere(c.old, time.Now().Add(time.Minute))
+			if context := ask(c.nginx, "POST", "/line-items", harness.OneTee, 1); rules.NamesCheckpoints(context) {
+				t.Errorf("a context that the released node would refuse: %s", context)
+			}
+			if a := c.nginx.Insist("GET", c.old, ""); rules.NamesCheckpoints(a.Header.Get("Cart-Context")) {
+				t.Errorf("a context that the released node would refuse: %v", a.Header)
+			}
+		}
+		c.Node(i).Insist("POST", c.old+"/line-items", harness.OneTee, "Cart-Context", c.held)
+		units++
+	}
+	for i := range 2 {
+		c.install(i, todaysProgram(t))
+	}
+	c.waitsFor()
+	c.Everywhere(c.old, time.Now().Add(time.Minute))
+	c.nginx = behindNginx(t, c.Nodes)
+	light()
+
+	// The second release reads the checkpoints that this build wrote, and accepts contexts that name them.
+	for i := range 2 {
+		c.install(i, released.Second.Program(t))
+	}
+	c.Everywhere(c.old, time.Now().Add(time.Minute))
+	c.nginx = behindNginx(t, c.Nodes)
+	light()
+}
+
+// BenchmarkOldCart asks for the old cart and the fresh one by turns, each time with the context of its last answer.
+// The aim is an old/fresh of at most 2.
+func BenchmarkOldCart(b *testing.B) {
+	c := newOldCart(b)
+	paths := [2]string{c.old, c.fresh}
+	var seen [2]string
+	for i, path := range paths {
+		seen[i] = c.nginx.Insist("GET", path, "").Header.Get("Cart-Context")
+	}
+	for _, kind := range []struct{ name, method, path, body string }{
+		{"read", "GET", "", ""},
+		{"add", "POST", "/line-items", `{"sku":"MUG"}`},
+		{"set", "PATCH", c.line, `{"quantity":3}`},
+	} {
+		b.Run(kind.name, func(b *testing.B) {
+			var took [2]time.Duration
+			for b.Loop() {
+				for i, path := range paths {
+					began := time.Now()
+					a, err := c.nginx.Call(kind.method, path+kind.path, kind.body, "Cart-Context", seen[i])
+					took[i] += time.Since(began)
+					if seen[i] = a.Header.Get("Cart-Context"); err != nil || a.Status != http.StatusOK || seen[i] == "" {
+						b.Fatalf("%v %d %v %s", err, a.Status, a.Header, a.Body)
+					}
+				}
+			}
+			b.ReportMetric(0, "ns/op")
+			b.ReportMetric(float64(took[0].Microseconds())/float64(b.N), "µs/old")
+			b.ReportMetric(float64(took[1].Microseconds())/float64(b.N), "µs/fresh")
+			b.ReportMetric(float64(took[0])/float64(took[1]), "old/fresh")
+		})
+	}
+}

@@ -1,0 +1,96 @@
+//go:build release
+
+package upgrade
+
+import (
+	"net/http"
+	"slices"
+	"testing"
+	"time"
+
+	"cartd/internal/testutil/pgtest"
+	"cartd/internal/testutil/released"
+	"cartd/test/internal/harness"
+)
+
+var withoutDev = []string{"--dev=false", "--rate-limit", "0"}
+
+// oddRegion starts two nodes of one program, and a last one of another with other arguments.
+func oddRegion(t *testing.T, program string, args []string, oddProgram string, oddArgs []string) mixedRegion {
+	t.Helper()
+	common := []string{"--replicas", "2", "--drain-time", "0s"}
+	r := mixedRegion{&harness.Cluster{T: t, URL: pgtest.New(t), Key: harness.NewKey(t)}}
+	for i := range 3 {
+		if i == 2 {
+			program, args = oddProgram, oddArgs
+		}
+		r.Args = slices.Concat(common, args)
+		r.Nodes = append(r.Nodes, r.LaunchProgram(program, harness.FreeAddress(t)))
+	}
+	r.AwaitLinked()
+	r.Placed()
+	return r
+}
+
+func (r mixedRegion) processes() (all []*harness.Process) {
+	for _, n := range r.Nodes {
+		all = append(all, n.Process)
+	}
+	return all
+}
+
+// TestUpgradeTickets: both releases take each other's tickets, and a backup opens nothing once the released node is gone.
+func TestUpgradeTickets(t *testing.T) {
+	t.Parallel()
+	r := oddRegion(t, todaysProgram(t), withoutDev, released.First.Program(t), withoutDev)
+	r.expectTickets(t, http.StatusOK)
+	r.install(2, todaysProgram(t))
+	r.Placed()
+	r.waitsFor()
+	r.expectTickets(t, http.StatusNotFound)
+}
+
+// TestUpgradeTicketsOfSecondRelease checks that both releases accept each other's tickets and reject one derived from a backup.
+func TestUpgradeTicketsOfSecondRelease(t *testing.T) {
+	t.Parallel()
+	oddRegion(t, todaysProgram(t), withoutDev, released.Second.Program(t), withoutDev).expectTickets(t, http.StatusNotFound)
+}
+
+// expectTickets checks that every node accepts every node's tickets, and responds with fromBackup to one derived from a backup.
+func (r mixedRegion) expectTickets(t *testing.T, fromBackup int) {
+	t.Helper()
+	all := r.processes()
+	for _, owner := range all {
+		c := harness.NewGuestCart(t, owner)
+		for _, maker := range all {
+			c.ExpectTicket(t, http.StatusOK, c.Ticket(t, maker), all...)
+		}
+		c.ExpectTicket(t, fromBackup, c.TicketFromBackup(t, time.Minute), all...)
+	}
+	c := harness.NewGuestCart(t, all[0])
+	c.ExpectTicket(t, http.StatusNotFound, c.TicketFromBackup(t, time.Hour), all[0])
+}
+
+// TestUpgradeDev: an owner with --dev trusts the clients of another release only where that has it too.
+func TestUpgradeDev(t *testing.T) {
+	t.Parallel()
+	old, second, today := released.First.Program(t), released.Second.Program(t), todaysProgram(t)
+	for _, test := range []struct {
+		name, others, owner string
+		args                []string
+		expect              func(harness.GuestCart, testing.TB, ...*harness.Process)
+	}{
+		{"released owner", today, old, withoutDev, harness.GuestCart.ExpectClosed},
+		{"today's owner", old, today, withoutDev, harness.GuestCart.ExpectClosed},
+		{"all have it", old, today, nil, harness.GuestCart.ExpectOpen},
+		{"owner of the second release", today, second, withoutDev, harness.GuestCart.ExpectClosed},
+		{"today's owner beside the second release", second, today, withoutDev, harness.GuestCart.ExpectClosed},
+		{"all have it with the second release", second, today, nil, harness.GuestCart.ExpectOpen},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			all := oddRegion(t, test.others, test.args, test.owner, nil).processes()
+			test.expect(harness.NewGuestCart(t, all[2]), t, all[:2]...)
+		})
+	}
+}

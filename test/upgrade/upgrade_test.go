@@ -1,0 +1,288 @@
+//go:build release
+
+package upgrade
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"cartd/crdt"
+	"cartd/gossip"
+	"cartd/internal/cli"
+	"cartd/internal/testutil/pgtest"
+	"cartd/internal/testutil/released"
+	"cartd/test/internal/harness"
+	"cartd/test/internal/variant"
+)
+
+func todaysProgram(t testing.TB) string {
+	t.Helper()
+	cartd, _ := harness.Build(t)
+	return cartd
+}
+
+// mixedRegion is three nodes of any releases on a database. Two own each cart, and the third passes its requests on.
+type mixedRegion struct{ *harness.Cluster }
+
+func newMixedRegion(t testing.TB, url, program string, args ...string) mixedRegion {
+	t.Helper()
+	r := mixedRegion{&harness.Cluster{T: t, URL: url, Key: harness.NewKey(t), Args: append([]string{"--replicas", "2", "--drain-time", "200ms"}, args...)}}
+	for range 3 {
+		r.Nodes = append(r.Nodes, r.LaunchProgram(program, harness.FreeAddress(t)))
+	}
+	t.Cleanup(func() {
+		for i, n := range r.Nodes {
+			if t.Failed() {
+				t.Logf("node %d, %s:\n%s", i, n.Cmd.Path, n.Output())
+			}
+		}
+	})
+	r.AwaitLinked()
+	return r
+}
+
+// stop ends a node in good order. It has taken nothing for damaged.
+func (r mixedRegion) stop(i int) {
+	r.T.Helper()
+	n := r.Node(i)
+	if code := n.Terminate(); code != 0 || strings.Contains(n.Output(), "damaged") {
+		r.T.Errorf("exit code %d:\n%s", code, n.Output())
+	}
+}
+
+// install restarts a node as a program.
+func (r mixedRegion) install(i int, program string) {
+	r.T.Helper()
+	r.stop(i)
+	r.Set(i, r.LaunchProgram(program, r.Node(i).Gossip))
+	r.AwaitLinked()
+}
+
+// waitsFor returns when the status of all other nodes names these as outdated, and no more.
+func (r mixedRegion) waitsFor(outdated ...int) {
+	r.T.Helper()
+	var names []string
+	for _, i := range outdated {
+		names = append(names, r.Node(i).Gossip)
+	}
+	slices.Sort(names)
+	for i, n := range r.Nodes {
+		if slices.Contains(outdated, i) {
+			continue
+		}
+		harness.Await(r.T, fmt.Sprintf("the status of node %d waits for %v", i, names), func() bool {
+			var out bytes.Buffer
+			cli.Run(r.T.Context(), []string{"status", "--admin", strings.TrimPrefix(n.Admin, "http://")}, nil, &out, &out)
+			told := n.Status().Outdated
+			return slices.Equal(slices.Sorted(slices.Values(told)), names) &&
+				strings.Contains(out.String(), "what is new waits for "+strings.Join(told, ", ")) == (len(names) > 0)
+		})
+	}
+}
+
+// customerSupport says when login and checkout must work during an upgrade.
+type customerSupport int
+
+const (
+	afterUpgrade customerSupport = iota + 1 // once no old node is left
+	throughout                              // on old and new nodes, at every step
+)
+
+// TestUpgradeRolling: three nodes are upgraded one by one, one is put back and upgraded again, and shoppers write all along.
+func TestUpgradeRolling(t *testing.T) {
+	t.Parallel()
+	first, second := released.First, released.Second
+	for _, test := range []struct {
+		name            string
+		from, to        func(testing.TB) string
+		sameWire        bool // both speak the same protocol version, so no node is outdated
+		customers       customerSupport
+		route, encoding bool // try the future release's new route and new encoding
+	}{
+		{name: "released to today", from: first.Program, to: todaysProgram, customers: afterUpgrade},
+		// The first release overwrites a row that it cannot decode, so it never meets the new encoding.
+		{name: "released to future", from: first.Program, to: futureProgram, route: true},
+		{name: "second release to today", from: second.Program, to: todaysProgram, sameWire: second.MaxWire == gossip.MaxWire, customers: throughout},
+		{name: "second release to future", from: second.Program, to: futureProgram, route: true, encoding: true},
+		{name: "today to future", from: todaysProgram, to: futureProgram, route: true, encoding: true},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			from, to := test.from(t), test.to(t)
+			customerKey := []string{"--customer-key-file", harness.NewKey(t)}
+			var common []string
+			if test.customers == throughout {
+				common = customerKey
+			}
+			r := newMixedRegion(t, pgtest.New(t), from, common...)
+			s := harness.SendShoppers(t, r.Cluster)
+			var wrapped, encoded, refused []string
+			if test.route {
+				wrapped = r.createCarts()
+			}
+			newcomer := r.newcomer()
+			args := map[string][]string{from: r.Args, to: r.Args}
+			switch test.customers {
+			case afterUpgrade:
+				args[to] = slices.Concat(customerKey, r.Args)
+			case throughout:
+				newcomer.try(nil) // the old release creates the customer's cart and the first sales
+			}
+			step := func(i int, program string, outdated ...int) {
+				t.Helper()
+				if test.sameWire {
+					outdated = nil
+				}
+				r.Args = args[program]
+				r.install(i, program)
+				r.waitsFor(outdated...)
+				r.wrap(wrapped, outdated)
+				switch test.customers {
+				case afterUpgrade:
+					newcomer.try(outdated)
+				case throughout:
+					newcomer.try(nil)
+				}
+				s.Served()
+				if !test.encoding {
+					r.wantNothingRefused()
+				}
+			}
+			step(0, to, 1, 2)
+			step(1, to, 2)
+			r.wantRegister(wrapped, "")
+			step(2, to)
+			step(0, from, 0)
+			r.wantRegister(wrapped, variant.FutureValue)
+			if test.encoding {
+				encoded, refused = r.meetEncoding()
+			}
+			step(0, to)
+			s.StopAndAudit()
+			r.wantEncodingKept(encoded, refused)
+			r.wantSaved(to, slices.Concat(s.Carts(), wrapped, encoded))
+		})
+	}
+}
+
+// wantNothingRefused fails where a node has not taken a change from another one.
+func (r mixedRegion) wantNothingRefused() {
+	r.T.Helper()
+	for i, n := range r.Nodes {
+		for reason, count := range n.Status().Refused.Payloads {
+			if count > 0 {
+				r.T.Errorf("node %d has refused %d payloads: %s", i, count, reason)
+			}
+		}
+	}
+}
+
+// createCarts returns carts of one unit, of which each node has made some, and so owns them.
+func (r mixedRegion) createCarts() (paths []string) {
+	r.T.Helper()
+	for i := range 6 {
+		paths = append(paths, r.Node(i%3).Create(1))
+	}
+	return paths
+}
+
+// wrap asks the nodes that know the future route for it, which is open only where none is outdated.
+func (r mixedRegion) wrap(paths []string, outdated []int) {
+	r.T.Helper()
+	for i, n := range r.Nodes {
+		for _, path := range paths {
+			if len(outdated) == 0 {
+				n.Insist("PUT", path+variant.FutureRoute, "")
+			} else if !slices.Contains(outdated, i) {
+				a := n.Must("PUT", path+variant.FutureRoute, "")
+				if a.Status != http.StatusServiceUnavailable || a.Problem.Type != "/problems/upgrade-pending" || a.Header.Get("Retry-After") == "" {
+					r.T.Fatalf("node %d, while %v are outdated: %d %v %s", i, outdated, a.Status, a.Header, a.Body)
+				}
+			}
+		}
+	}
+}
+
+// wantRegister has each node write carts: none shows the future register, and the database keeps its value.
+func (r mixedRegion) wantRegister(paths []string, want string) {
+	r.T.Helper()
+	for _, path := range paths {
+		for i, n := range r.Nodes {
+			a := n.Insist("POST", path+"/line-items", harness.OneTee)
+			state, err := crdt.DecodeState(r.Row(path))
+			if err != nil {
+				r.T.Fatal(err)
+			}
+			if got, _ := state.Registers.Get(variant.FutureRegister); got != want || bytes.Contains(a.Body, []byte(variant.FutureValue)) {
+				r.T.Errorf("node %d saved %q for %q, and shows %s", i, got, want, a.Body)
+			}
+		}
+	}
+}
+
+// meetEncoding has node 0, which is outdated, add to carts that it has in memory and whose rows it can no longer decode.
+// It may refuse that, but not replace them.
+func (r mixedRegion) meetEncoding() (paths, refused []string) {
+	r.T.Helper()
+	newer := func(path string) bool {
+		_, err := crdt.DecodeState(r.Row(path))
+		return err != nil
+	}
+	for range 3 {
+		path := r.Node(0).Create(1)
+		r.Node(0).Insist("PATCH", path, `{"note":"of today"}`)
+		for _, n := range r.Nodes[1:] { // one is its other owner
+			if !newer(path) {
+				n.Must("PATCH", path, `{"note":"`+variant.FutureNote+`"}`, "Cart-Durability", "database")
+			}
+		}
+		harness.Await(r.T, "the row has the future encoding", func() bool { return newer(path) })
+		a := r.Node(0).Must("POST", path+"/line-items", harness.OneTee, "Idempotency-Key", "outdated", "Cart-Durability", "database")
+		r.T.Logf("an add to a newer cart: %d %s", a.Status, a.Problem.Type)
+		if a.Status != http.StatusOK && a.Status != http.StatusServiceUnavailable || !newer(path) {
+			r.T.Errorf("%d %s, and the row is %q", a.Status, a.Body, r.Row(path))
+		}
+		paths = append(paths, path)
+		if a.Status != http.StatusOK {
+			refused = append(refused, path)
+		}
+	}
+	return paths, refused
+}
+
+// wantEncodingKept repeats the adds that meetEncoding was refused. Then each cart has its add, once, and its note.
+func (r mixedRegion) wantEncodingKept(paths, refused []string) {
+	r.T.Helper()
+	for _, path := range refused {
+		r.Node(0).Insist("POST", path+"/line-items", harness.OneTee, "Idempotency-Key", "outdated")
+	}
+	for _, path := range paths {
+		if a := r.Everywhere(path, time.Now().Add(time.Minute)); a.Cart.TotalQuantity != 2 || !bytes.Contains(a.Body, []byte(variant.FutureNote)) {
+			r.T.Errorf("not two units and the note: %s", a.Body)
+		}
+	}
+}
+
+// wantSaved stops the region. A program that has only its database shows carts as all nodes did.
+func (r mixedRegion) wantSaved(program string, paths []string) {
+	r.T.Helper()
+	shown := make(map[string]harness.Response)
+	for _, path := range paths {
+		shown[path] = r.Everywhere(path, time.Now().Add(time.Minute))
+	}
+	for i := range r.Nodes {
+		r.stop(i)
+	}
+	alone := harness.LaunchCommand(r.T, exec.Command(program, append(harness.ServeArgs(), "--database-url", r.URL)...))
+	for path, want := range shown {
+		if got := alone.Insist("GET", path, ""); !harness.SameCart(got, want) {
+			r.T.Errorf("the database has %s, not %s", got.Body, want.Body)
+		}
+	}
+}
