@@ -4,6 +4,7 @@ version: "2"
 run:
   modules-download-mode: readonly
   relative-path-mode: gomod
+  build-tags: [e2e, release]
 
 linters:
   default: standard
@@ -22,10 +23,24 @@ linters:
     - usetesting
 
   settings:
-    # Imports run one way: crdt, cart, then the adapters, then cmd. A list allows what it names and
-    # nothing else; a folder without a list of its own may import the standard library only.
+    # Imports run one way: internal/base, crdt, cart, the adapters, internal/node, internal/cli, cmd. A strict rule allows only
+    # what it lists. A file must satisfy every rule that matches it.
     depguard:
       rules:
+        # Leaf packages import nothing of cartd.
+        base:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/base/**
+            - ${config-path}/migrations/**
+            - "!$test"
+          allow:
+            - $gostd
+            - github.com/cespare/xxhash/v2
+            - github.com/spf13
+            - github.com/vmihailenco/msgpack/v5
+            - golang.org/x/sys/unix
+            - golang.org/x/text
         crdt:
           list-mode: strict
           files:
@@ -35,32 +50,6 @@ linters:
             - $gostd
             - cartd/internal/base/pack$
             - github.com/vmihailenco/msgpack/v5
-        crdt-test:
-          list-mode: strict
-          files:
-            - ${config-path}/crdt/**_test.go
-          allow:
-            - $gostd
-            - cartd/internal/base/pack$
-            - cartd/crdt
-            - github.com/vmihailenco/msgpack/v5
-            - go.uber.org/goleak
-            - pgregory.net/rapid
-        cart:
-          list-mode: strict
-          files:
-            - ${config-path}/cart/*.go
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/cart/rules$
-            - cartd/internal/base/offheap$
-            - cartd/internal/base/slots$
-            - cartd/crdt$
-            - github.com/cespare/xxhash/v2
-            - go.opentelemetry.io/otel/attribute
-            - go.opentelemetry.io/otel/codes
-            - go.opentelemetry.io/otel/trace
         rules:
           list-mode: strict
           files:
@@ -71,7 +60,16 @@ linters:
             - cartd/crdt$
             - github.com/cespare/xxhash/v2
             - golang.org/x/text
-        # What is pure reaches neither files nor the network.
+        replication:
+          list-mode: strict
+          files:
+            - ${config-path}/gossip/replication/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/internal/base/pack$
+            - cartd/internal/base/slots$
+        # Pure packages reach neither files nor the network.
         pure:
           list-mode: lax
           files:
@@ -85,370 +83,21 @@ linters:
             - pkg: net/http
             - pkg: os
             - pkg: syscall
-        storetest:
+        cart:
           list-mode: strict
           files:
-            - ${config-path}/cart/storetest/**
+            - ${config-path}/cart/*.go
+            - "!$test"
           allow:
             - $gostd
-            - cartd/cart$
             - cartd/cart/rules$
             - cartd/crdt$
-            - go.uber.org/goleak
-            - pgregory.net/rapid
-        sqlite:
-          list-mode: strict
-          files:
-            - ${config-path}/cart/sqlite/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/cart$
-            - cartd/cart/internal
-            - cartd/cart/rules$
-            - cartd/crdt$
-            - cartd/migrations$
-            - github.com/cespare/xxhash/v2
-            - github.com/pressly/goose/v3
-            - modernc.org/sqlite
-        spill:
-          list-mode: strict
-          files:
-            - ${config-path}/cart/spill/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/cart$
-            - cartd/cart/internal
-        stored:
-          list-mode: strict
-          files:
-            - ${config-path}/cart/internal/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/cart$
-            - cartd/cart/rules$
-            - cartd/crdt$
-            - github.com/cespare/xxhash/v2
-        postgres:
-          list-mode: strict
-          files:
-            - ${config-path}/cart/postgres/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/cart$
-            - cartd/cart/internal
-            - cartd/crdt$
-            - cartd/migrations$
-            - github.com/jackc/pgx/v5
-            - github.com/pressly/goose/v3
-        pgtest:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/testutil/pgtest/**
-          allow:
-            - $gostd
-            - github.com/jackc/pgx/v5
-        loadgen:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/cartload/driver/**
-            - "!$test"
-          allow:
-            - $gostd
-            - github.com/HdrHistogram/hdrhistogram-go
-            - golang.org/x/sys/unix
-        offheap:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/base/offheap/**
-            - "!$test"
-          allow:
-            - $gostd
-            - github.com/cespare/xxhash/v2
-            - golang.org/x/sys/unix
-        pack:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/base/pack/**
-            - "!$test"
-          allow:
-            - $gostd
-            - github.com/vmihailenco/msgpack/v5
-        program:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/base/program/**
-            - "!$test"
-          allow:
-            - $gostd
-            - github.com/spf13/cobra
-            - github.com/spf13/pflag
-        textfile:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/base/textfile/**
-            - "!$test"
-          allow:
-            - $gostd
-            - golang.org/x/text
-        products:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/catalog/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/cart/rules$
-            - cartd/internal/base/textfile$
-            - golang.org/x/text
-        workload:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/cartload/checker/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/api$
-        api:
-          list-mode: strict
-          files:
-            - ${config-path}/api/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/api
-            - cartd/cart$
-            - cartd/cart/checkout$
-            - cartd/cart/rules$
-            - cartd/internal/base/accept$
-            - github.com/go-chi/chi/v5
-            - github.com/go-chi/cors
-            - github.com/klauspost/compress/flate
-            - github.com/oapi-codegen/runtime
-            - github.com/prometheus/client_golang
-            - go.opentelemetry.io/otel
-            - go.yaml.in/yaml/v3
-            - golang.org/x/time/rate
-        # What its users import brings nothing of the server along.
-        client:
-          list-mode: strict
-          files:
-            - ${config-path}/api/client/**
-            - "!$test"
-          allow:
-            - $gostd
-            - github.com/oapi-codegen/runtime
-            - go.yaml.in/yaml/v3
-        gossip:
-          list-mode: strict
-          files:
-            - ${config-path}/gossip/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/internal/base/pack$
+            - cartd/internal/base/offheap$
             - cartd/internal/base/slots$
-            - cartd/gossip
-            - github.com/hashicorp/memberlist
-            - github.com/vmihailenco/msgpack/v5
-        replication:
-          list-mode: strict
-          files:
-            - ${config-path}/gossip/replication/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/internal/base/pack$
-            - cartd/internal/base/slots$
-        gossip-test:
-          list-mode: strict
-          files:
-            - ${config-path}/gossip/**_test.go
-          allow:
-            - $gostd
-            - cartd/internal/base/pack$
-            - cartd/internal/base/slots$
-            - cartd/gossip
-            - cartd/internal/testutil/handbook$
-            - github.com/hashicorp/memberlist
-            - github.com/vmihailenco/msgpack/v5
-            - go.uber.org/goleak
-            - pgregory.net/rapid
-        node:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/node/*.go
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/api$
-            - cartd/cart$
-            - cartd/cart/checkout$
-            - cartd/cart/checkout/postgres$
-            - cartd/cart/checkout/sqlite$
-            - cartd/cart/checkout/sqlledger$
-            - cartd/cart/postgres$
-            - cartd/cart/rules$
-            - cartd/cart/spill$
-            - cartd/cart/sqlite$
-            - cartd/gossip$
-            - cartd/gossip/replication$
-            - cartd/internal/base/fileutil$
-            - cartd/internal/jwtauth$
-            - cartd/internal/keyfile$
-            - cartd/internal/base/loopback$
-            - cartd/internal/node/customerkey$
-            - cartd/internal/node/edge$
-            - cartd/internal/node/metrics$
-            - cartd/internal/node/reload$
-            - cartd/internal/node/tracing$
-            - cartd/internal/base/program$
-            - cartd/internal/ops/status$
-            - cartd/internal/webhook$
-            - cartd/web$
-            - github.com/coreos/go-systemd/v22/daemon
-            - github.com/exaring/otelpgx
-            - github.com/prometheus/client_golang
-            - go.opentelemetry.io/otel
-        status:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/ops/status/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/cart$
-            - cartd/gossip$
-            - cartd/gossip/replication$
-        metrics:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/node/metrics/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/cart$
-            - cartd/internal/node/edge$
-            - cartd/internal/base/program$
-            - cartd/internal/ops/status$
-            - github.com/prometheus/client_golang
-        tracing:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/node/tracing/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/internal/base/program$
-            - github.com/go-logr/logr
-            - go.opentelemetry.io/otel
-        reload:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/node/reload/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/api$
-            - cartd/cart$
-            - cartd/gossip$
-            - cartd/internal/base/fileutil$
-            - cartd/internal/jwtauth$
-            - cartd/internal/keyfile$
-            - cartd/internal/catalog$
-            - cartd/internal/ops/status$
-            - cartd/internal/webhook$
-        keyfile:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/keyfile/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/api$
-            - cartd/cart/rules$
-            - cartd/gossip$
-            - cartd/internal/base/fileutil$
-            - cartd/internal/jwtauth$
-            - cartd/internal/base/textfile$
-            - cartd/internal/webhook$
-        rotation:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/ops/rotation/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/gossip$
-            - cartd/internal/ops/status$
-        restore:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/ops/restore/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/cart$
-            - cartd/cart/checkout$
-            - cartd/cart/checkout/postgres$
-            - cartd/cart/checkout/sqlite$
-            - cartd/cart/checkout/sqlledger$
-            - cartd/cart/postgres$
-            - cartd/cart/rules$
-            - cartd/cart/spill$
-            - cartd/cart/sqlite$
-            - cartd/crdt$
-            - cartd/internal/keyfile$
-        demo:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/demo/*.go
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/cart$
-            - cartd/cart/checkout$
-            - cartd/cart/checkout/sqlite$
-            - cartd/cart/checkout/sqlledger$
-            - cartd/cart/rules$
-            - cartd/gossip$
-            - cartd/gossip/replication$
-            - cartd/internal/demo
-            - cartd/internal/keyfile$
-            - cartd/internal/node$
-            - cartd/internal/cartload/checker$
-            - cartd/web$
-        demo-history:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/demo/history/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/cart/rules$
-            - cartd/cart$
-            - cartd/crdt$
-            - cartd/gossip/replication$
-        demo-load:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/demo/load/**
-            - "!$test"
-          allow:
-            - $gostd
-            - github.com/HdrHistogram/hdrhistogram-go
-            - cartd/internal/cartload/checker$
-        demo-network:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/demo/network/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/gossip$
+            - github.com/cespare/xxhash/v2
+            - go.opentelemetry.io/otel/attribute
+            - go.opentelemetry.io/otel/codes
+            - go.opentelemetry.io/otel/trace
         checkout:
           list-mode: strict
           files:
@@ -459,6 +108,25 @@ linters:
             - cartd/cart$
             - cartd/cart/rules$
             - github.com/vmihailenco/msgpack/v5
+        stores:
+          list-mode: strict
+          files:
+            - ${config-path}/cart/internal/**
+            - ${config-path}/cart/postgres/**
+            - ${config-path}/cart/spill/**
+            - ${config-path}/cart/sqlite/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/cart$
+            - cartd/cart/internal
+            - cartd/cart/rules$
+            - cartd/crdt$
+            - cartd/migrations$
+            - github.com/cespare/xxhash/v2
+            - github.com/jackc/pgx/v5
+            - github.com/pressly/goose/v3
+            - modernc.org/sqlite
         ledgers:
           list-mode: strict
           files:
@@ -466,86 +134,51 @@ linters:
             - "!$test"
           allow:
             - $gostd
-            - cartd/cart$
-            - cartd/cart/checkout$
-            - cartd/cart/checkout/sqlledger$
-            - cartd/cart/postgres$
-            - cartd/cart/rules$
-            - cartd/cart/sqlite$
+            - cartd/cart
             - cartd/migrations$
             - github.com/jackc/pgx/v5
             - github.com/pressly/goose/v3
             - github.com/vmihailenco/msgpack/v5
             - modernc.org/sqlite
-        identity:
+        # Payloads are opaque to gossip, so it imports neither cart nor crdt.
+        gossip:
           list-mode: strict
           files:
-            - ${config-path}/internal/jwtauth/**
+            - ${config-path}/gossip/**
             - "!$test"
           allow:
             - $gostd
-            - cartd/cart/rules$
-            - cartd/internal/base/loopback$
-            - cartd/internal/base/textfile$
-            - github.com/MicahParks/jwkset
-            - github.com/MicahParks/keyfunc/v3
-            - github.com/golang-jwt/jwt/v5
-        webhook:
+            - cartd/gossip
+            - cartd/internal/base
+            - github.com/hashicorp/memberlist
+            - github.com/vmihailenco/msgpack/v5
+        api:
           list-mode: strict
           files:
-            - ${config-path}/internal/webhook/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/cart/checkout$
-            - cartd/cart/checkout/sqlledger$
-            - golang.org/x/time/rate
-        customerkey:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/node/customerkey/**
+            - ${config-path}/api/*.go
             - "!$test"
           allow:
             - $gostd
             - cartd/cart$
+            - cartd/cart/checkout$
             - cartd/cart/rules$
-            - cartd/gossip/replication$
-            - cartd/internal/keyfile$
-            - cartd/internal/ops/status$
-        cartload:
+            - cartd/internal/base
+            - github.com/go-chi
+            - github.com/klauspost/compress/flate
+            - github.com/oapi-codegen/runtime
+            - github.com/prometheus/client_golang
+            - go.opentelemetry.io/otel
+            - golang.org/x/time/rate
+        # Programs that use the client do not link the server.
+        client:
           list-mode: strict
           files:
-            - ${config-path}/internal/cartload/**
+            - ${config-path}/api/client/**
             - "!$test"
           allow:
             - $gostd
-            - cartd/api$
-            - cartd/cart/rules$
-            - cartd/internal/cartload
-            - cartd/internal/cartload/driver$
-            - cartd/internal/base/program$
-            - cartd/internal/base/textfile$
-            - cartd/internal/cartload/checker$
-            - github.com/HdrHistogram/hdrhistogram-go
-            - github.com/prometheus/procfs
-            - golang.org/x/net/http/httpguts
-            - golang.org/x/sync/errgroup
-            - golang.org/x/term
-        manual:
-          list-mode: strict
-          files:
-            - ${config-path}/test/docs/**
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/internal/base/program$
-        accept:
-          list-mode: strict
-          files:
-            - ${config-path}/internal/base/accept/**
-            - "!$test"
-          allow:
-            - $gostd
+            - github.com/oapi-codegen/runtime
+            - go.yaml.in/yaml/v3
         web:
           list-mode: strict
           files:
@@ -553,73 +186,156 @@ linters:
             - "!$test"
           allow:
             - $gostd
-            - cartd/internal/base/accept$
-        elsewhere:
+            - cartd/internal/base
+        adapters:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/catalog/**
+            - ${config-path}/internal/jwtauth/**
+            - ${config-path}/internal/webhook/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/cart/checkout$
+            - cartd/cart/checkout/sqlledger$
+            - cartd/cart/rules$
+            - cartd/internal/base
+            - github.com/MicahParks
+            - github.com/golang-jwt/jwt/v5
+            - golang.org/x/text
+            - golang.org/x/time/rate
+        below-node:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/keyfile/**
+            - ${config-path}/internal/ops/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/api$
+            - cartd/cart
+            - cartd/crdt$
+            - cartd/gossip
+            - cartd/internal/base
+            - cartd/internal/jwtauth$
+            - cartd/internal/keyfile$
+            - cartd/internal/ops
+            - cartd/internal/webhook$
+        node:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/node/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/api$
+            - cartd/cart
+            - cartd/gossip
+            - cartd/internal/base
+            - cartd/internal/catalog$
+            - cartd/internal/jwtauth$
+            - cartd/internal/keyfile$
+            - cartd/internal/node/
+            - cartd/internal/ops/status$
+            - cartd/internal/webhook$
+            - cartd/web$
+            - github.com/coreos/go-systemd/v22/daemon
+            - github.com/exaring/otelpgx
+            - github.com/go-logr/logr
+            - github.com/prometheus/client_golang
+            - go.opentelemetry.io/otel
+        # The load tool knows cartd only through its HTTP API.
+        cartload:
+          list-mode: strict
+          files:
+            - ${config-path}/cmd/cartload/**
+            - ${config-path}/internal/cartload/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/api$
+            - cartd/cart/rules$
+            - cartd/internal/base
+            - cartd/internal/cartload
+            - github.com/HdrHistogram/hdrhistogram-go
+            - github.com/prometheus/procfs
+            - github.com/spf13
+            - golang.org/x
+        demo:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/demo/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/cart
+            - cartd/crdt$
+            - cartd/gossip
+            - cartd/internal/cartload/checker$
+            - cartd/internal/demo
+            - cartd/internal/keyfile$
+            - cartd/internal/node$
+            - cartd/web$
+            - github.com/HdrHistogram/hdrhistogram-go
+        # Code that ships imports no test support.
+        shipped:
+          list-mode: lax
+          files:
+            - $all
+            - "!${config-path}/internal/testutil/**"
+            - "!${config-path}/test/**"
+            - "!${config-path}/cart/storetest/**"
+            - "!${config-path}/cart/checkout/ledgertest/**"
+            - "!$test"
+          deny:
+            - pkg: cartd/cart/checkout/ledgertest
+            - pkg: cartd/cart/storetest
+            - pkg: cartd/internal/testutil
+            - pkg: cartd/test
+            - pkg: testing
+        # A new top-level package may import only the standard library until it has a rule.
+        unlisted:
           list-mode: strict
           files:
             - $all
-            - "!$test"
-            - "!${config-path}/crdt/**"
-            - "!${config-path}/cart/**"
+            - "!${config-path}/internal/testutil/**"
+            - "!${config-path}/test/**"
+            - "!${config-path}/cart/storetest/**"
+            - "!${config-path}/cart/checkout/ledgertest/**"
             - "!${config-path}/api/**"
-            - "!${config-path}/gossip/**"
-            - "!${config-path}/internal/demo/**"
-            - "!${config-path}/internal/cartload/driver/**"
-            - "!${config-path}/internal/node/*.go"
-            - "!${config-path}/internal/ops/status/**"
-            - "!${config-path}/internal/node/metrics/**"
-            - "!${config-path}/internal/node/tracing/**"
-            - "!${config-path}/internal/node/reload/**"
-            - "!${config-path}/internal/keyfile/**"
-            - "!${config-path}/internal/ops/rotation/**"
-            - "!${config-path}/internal/ops/restore/**"
-            - "!${config-path}/internal/jwtauth/**"
-            - "!${config-path}/internal/webhook/**"
-            - "!${config-path}/internal/node/customerkey/**"
-            - "!${config-path}/internal/base/offheap/**"
-            - "!${config-path}/internal/cartload/**"
-            - "!${config-path}/test/docs/**"
-            - "!${config-path}/internal/base/accept/**"
-            - "!${config-path}/web/**"
-            - "!${config-path}/internal/base/pack/**"
-            - "!${config-path}/internal/testutil/pgtest/**"
-            - "!${config-path}/internal/base/program/**"
-            - "!${config-path}/internal/catalog/**"
-            - "!${config-path}/internal/base/textfile/**"
-            - "!${config-path}/internal/cartload/checker/**"
+            - "!${config-path}/cart/**"
             - "!${config-path}/cmd/**"
+            - "!${config-path}/crdt/**"
+            - "!${config-path}/gossip/**"
+            - "!${config-path}/web/**"
+            - "!${config-path}/internal/base/**"
+            - "!${config-path}/internal/cartload/**"
+            - "!${config-path}/internal/catalog/**"
+            - "!${config-path}/internal/cli/**"
+            - "!${config-path}/internal/demo/**"
+            - "!${config-path}/internal/jwtauth/**"
+            - "!${config-path}/internal/keyfile/**"
+            - "!${config-path}/internal/node/**"
+            - "!${config-path}/internal/ops/**"
+            - "!${config-path}/internal/webhook/**"
+            - "!$test"
           allow:
             - $gostd
-        # Tests may start the whole of cartd, but not bring libraries of their own choice.
-        test:
+        # The core is tested without the layers above it.
+        core-tests:
           list-mode: strict
           files:
-            - $test
-            - "!${config-path}/crdt/**"
-            - "!${config-path}/cart/storetest/**"
-            - "!${config-path}/gossip/**"
-            - "!${config-path}/cmd/**"
+            - ${config-path}/crdt/**_test.go
+            - ${config-path}/gossip/**_test.go
           allow:
             - $gostd
-            - golang.org/x/net/http2
-            - cartd
-            - go/ # of the standard library, which go.… hides from $gostd
-            - github.com/cespare/xxhash/v2
-            - github.com/getkin/kin-openapi
-            - github.com/golang-jwt/jwt/v5
-            - github.com/HdrHistogram/hdrhistogram-go
-            - github.com/MicahParks/jwkset
-            - github.com/prometheus/procfs
-            - github.com/standard-webhooks/standard-webhooks
-            - github.com/go-chi/chi/v5
-            - github.com/jackc/pgx/v5
-            - github.com/pressly/goose/v3
-            - github.com/prometheus/client_golang
+            - cartd/crdt
+            - cartd/gossip
+            - cartd/internal/base
+            - cartd/internal/testutil
+            - github.com/hashicorp/memberlist
             - github.com/vmihailenco/msgpack/v5
-            - go.opentelemetry.io/otel
             - go.uber.org/goleak
-            - golang.org/x/text
-            - modernc.org/sqlite
             - pgregory.net/rapid
     errcheck:
       exclude-functions:
@@ -656,11 +372,11 @@ linters:
     generated: strict
     rules:
       # A command line has nowhere to report that its terminal is gone.
-      - path: ^(cmd|internal/(status|restore))/
+      - path: ^(cmd|internal/(cli|ops))/
         source: fmt\.Fprint
         linters: [errcheck]
       # A test that tears down what it started has nothing to do about it.
-      - path: _test\.go$
+      - path: (_test\.go$|^test/internal/)
         source: \.(Close|Kill|Wait)\(\)$|os\.Remove(All)?\(
         linters: [errcheck]
       # The responses of a fake transport, which nobody has sent.

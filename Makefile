@@ -1,4 +1,4 @@
-# Everything a developer runs, as a target. `make` alone lists them.
+# `make` lists the targets. docs/testing.md explains the test tiers.
 
 BENCH    ?= .
 COUNT    ?= 1
@@ -19,156 +19,52 @@ GO      := go
 LINTER  := $(GO) tool -modfile=.ci/lint/go.mod golangci-lint
 comma   := ,
 SOURCES := find . -name '*.go' -not -path './.git/*' -not -path '*/node_modules/*' -type f
+export TOOLS ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/cartd-tools
+
+# The slow tiers run programs that the test cache cannot see, so they disable it.
+E2E     := $(GO) test -tags e2e -count=1
+RELEASE := $(GO) test -tags release -count=1
+
+# The release tier, in the order that CI runs it.
+RELEASE_CHECKS := chaos-short handbook released upgrade compat mutation endure-short peers-check deploy-check inputs module-check package-check
 
 .DEFAULT_GOAL := help
-.PHONY: help build module module-check dist run test race fuzz fuzz-smoke bench peers-check bench-service bench-peers bench-checkout bench-size bench-long bench-flood bench-narrow bench-regions bench-old streams endure soak sim chaos chaos-region logins linearizable ledger-faults handbook compat released upgrade lint fmt fmt-check generate generate-check vendor web-check openapi-check client-types client-check check clean
+.PHONY: $(shell awk -F: '/^[a-z0-9-]+:/ { print $$1 }' $(firstword $(MAKEFILE_LIST)))
 
-help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
+help:
+	@awk -F ':.*## ' '/^##@ / { printf "%s%s\n", gap, substr($$0, 5); gap = "\n" } /^[a-z0-9-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 	@printf '\nVariables: PACKAGES=%s BENCH=%s COUNT=%s FUZZTIME=%s SEEDS=%s ROUNDS=%s\n' '$(PACKAGES)' '$(BENCH)' '$(COUNT)' '$(FUZZTIME)' '$(SEEDS)' '$(ROUNDS)'
 
-# As docs/performance.md has it for a node, under "Processors".
-bench-service bench-peers bench-checkout bench-size bench-long bench-flood bench-regions: export GODEBUG := schedtrace=2147483647
+%/node_modules/.package-lock.json: %/package-lock.json
+	@cd $* && npm ci --ignore-scripts --no-audit --no-fund && touch node_modules/.package-lock.json
 
-build: ## build bin/cartd and bin/cartload, static programs
-	@mkdir -p bin
-	@CGO_ENABLED=0 $(GO) build -trimpath -o bin/ ./cmd/cartd ./cmd/cartload
-
-module: ## tag HEAD as a release that go install finds: MODULE=example.com/shop/cartd VERSION=v0.1.0
-	@deploy/package/module '$(MODULE)' '$(VERSION)'
-
-module-check: ## release a copy of the sources, install cartd from there, and import its packages
-	@$(GO) test -C deploy/package -count=1 .
-
-dist: ## write archives, packages and an image for ARCHS to DIST: VERSION=v0.1.0, and SIGN_KEY=FILE to sign their sums (Linux)
-	@deploy/package/dist '$(VERSION)' '$(DIST)' $(ARCHS)
+##@ Everyday
 
 run: ## run a node in development mode on 127.0.0.1:8080
 	@$(GO) run ./cmd/cartd serve --dev
 
-test: ## run the tests of PACKAGES
+test: ## run the default tier: fast tests that need only Go
 	@$(GO) test $(PACKAGES)
 
-race: ## run the tests of PACKAGES under the race detector, but those of other processes (needs a C compiler)
-	@CGO_ENABLED=1 $(GO) test -race -short $(PACKAGES)
+check: fmt-check lint generate-check test ## run what every change must pass: format, linters, generated code, default tier
 
-fuzz: ## run every fuzz target of PACKAGES for FUZZTIME each
-	@list=$$($(GO) test -list '^Fuzz' $(PACKAGES)) || { printf '%s\n' "$$list"; exit 1; }; \
-	printf '%s\n' "$$list" | \
-	awk '/^Fuzz/ { name[++n] = $$1 } /^ok/ { for (i = 1; i <= n; i++) print $$2, name[i]; n = 0 }' | \
-	while read -r package target; do \
-		echo "$$package $$target"; \
-		$(GO) test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) "$$package" </dev/null || exit 1; \
-	done
+test-deps: ## install the tools of the slow tiers (Debian; uses sudo unless you are root)
+	@.ci/deps
+	@$(MAKE) --no-print-directory $(foreach dir,test/browser web clients/js .ci/openapi,$(dir)/node_modules/.package-lock.json)
 
-# A count, not a time: a target that the clock stops in the middle of an input is reported as failed.
-fuzz-smoke: ## run every fuzz target on 2,000 mutations of its seeds, unguided, which spares compiling everything once more
-	@work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; \
-	for package in $$($(SOURCES) | xargs grep -l '^func Fuzz' | xargs -n 1 dirname | sort -u); do \
-		$(GO) test -c -o "$$work/test" "$$package" || exit 1; \
-		for target in $$("$$work/test" -test.list '^Fuzz'); do \
-			echo "$$package $$target"; \
-			(cd "$$package" && "$$work/test" -test.run '^$$' -test.fuzz "^$$target\$$" -test.fuzztime 2000x -test.fuzzcachedir "$$work") || exit 1; \
-		done; \
-	done
+e2e: ## run the end-to-end tier: full test sizes, real processes, PostgreSQL failover, browsers
+	@$(E2E) $(PACKAGES)
 
-bench: ## run the benchmarks BENCH of PACKAGES, COUNT times
-	@$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem -count $(COUNT) $(PACKAGES)
-
-bench-service: DURATION ?= 3s
-bench-service: ## what the service aims at, against what it reaches, in ROUNDS rounds of DURATION (3s) a measurement; ONLY=read,add,limits,jwt,merge,erasure,regions,growth,healing (Linux, PostgreSQL, root for healing)
-	@$(GO) test -run '^$$' -bench '^BenchmarkService$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 2h ./cmd/cartd -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
-
-bench-peers: DURATION ?= 3s
-bench-peers: ## cartd beside services on Redis and on PostgreSQL, in ROUNDS rounds with DURATION (3s) of adds (Linux, Redis, PostgreSQL)
-	@$(GO) test -run '^TestPeers' -bench '^BenchmarkPeers$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.peers -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
-
-peers-check: ## test that those services answer as cartd does (Linux, Redis, PostgreSQL)
-	@$(GO) test ./cmd/cartd -run '^TestPeers' -count=1 -bench.peers
-
-bench-checkout: ## what checkout aims at, against what it reaches, in ROUNDS rounds; ONLY=trips,rate,latency,webhooks,adds (Linux, PostgreSQL, git history)
-	@$(GO) test -run '^$$' -bench '^BenchmarkCheckout$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.rounds $(ROUNDS)
-
-bench-size: ROUNDS = 9
-bench-size: DURATION ?= 3s
-bench-size: ## a node with CARTS (1000000) resting carts, in ROUNDS (9) rounds, and how soon one wakes (Linux)
-	@$(GO) test -run '^$$' -bench '^BenchmarkWake$$' -benchtime 20000x ./cart
-	@$(GO) test -run '^$$' -bench '^BenchmarkSize$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.rounds $(ROUNDS) -bench.duration $(DURATION) -bench.carts $(CARTS)
-
-bench-long: DURATION ?= 3s
-bench-long: ## adds to carts of 1,000 lines against adds to carts of five (Linux)
-	@$(GO) test -run '^$$' -bench '^BenchmarkLongCarts$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
-
-bench-flood: ROUNDS = 12
-bench-flood: DURATION ?= 2s
-bench-flood: ## what shoppers notice while others flood the node, never read, or make carts, in ROUNDS (12) rounds of DURATION (2s) without and with them (Linux)
-	@$(GO) test -run '^$$' -bench '^BenchmarkFlood$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
-
-bench-narrow: ## a third region joins two with 10,000 carts over 2 Mbit/s and 100 ms (PostgreSQL)
-	@$(GO) test -run '^$$' -bench '^BenchmarkNarrowWay$$' -benchtime 1x -timeout 1h ./cmd/cartd -bench.rounds 1
-
-bench-regions: DURATION ?= 15s
-bench-regions: ## adds with Cart-Durability: regions=2, at 200/s and 40 ms one way, in ROUNDS rounds of DURATION (15s) (Linux, PostgreSQL)
-	@$(GO) test -run '^$$' -bench '^BenchmarkTwoRegions$$' -benchtime 1x ./cmd/cartd -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
-
-bench-old: ROUNDS = 1000
-bench-old: ## a cart that lived through 2,000 restarts against a fresh one, ROUNDS (1000, at most 2000) requests of each kind by turns (PostgreSQL, nginx)
-	@$(GO) test -run '^$$' -bench '^BenchmarkOldCart$$' -benchtime $(ROUNDS)x -timeout 1h ./cmd/cartd -upgrade
-
-streams: ## memory of a node with 10,000 idle streams of events, and with 5,000 slow connections (Linux)
-	@$(GO) test ./cmd/cartd -run '^Test(IdleStreams|SlowConnections)$$' -count=1 -v
-
-endure: DURATION ?= 1h
-endure: ## run the demo with its load for DURATION (1h): it may not grow, and all that was acknowledged has to be found
-	@$(GO) test ./cmd/cartd -run '^TestDemoEndures$$' -count=1 -v -timeout 24h -demo.time $(DURATION)
-
-soak: DURATION ?= 30m
-soak: ## three nodes, 200 shoppers and a restart every minute, with lifetimes of minutes, for DURATION (30m): nothing may grow; STORE=sqlite; LEAK=1 plants one (Linux, PostgreSQL)
-	@$(GO) test ./cmd/cartd -run '^TestSoak$$' -count=1 -v -timeout 0 -soak.time $(DURATION) $(if $(STORE),-soak.store $(STORE)) $(if $(LEAK),-soak.leak)
-
-sim: ## simulate a region under SEEDS seeds, or under one, with its trace: SEED=17
-	@$(if $(SEED),SEED='$(SEED)',SEEDS='$(SEEDS)') $(GO) test ./test/sim -run '^TestSimulation$$' -count=1 -v -timeout 2h
-
-chaos: DURATION ?= 15s
-chaos: ## regions of hosts under one fault after another, or NEMESIS=kill,loss, for DURATION (15s) each; CARTD= tries another build, or the sources in a folder (Linux, root)
-	@$(GO) test ./test/chaos -run '^TestChaos$$' -count=1 -v -timeout 1h \
-		-chaos.nemesis '$(or $(NEMESIS),all)' -chaos.duration $(DURATION) $(if $(SEED),-chaos.seed $(SEED)) \
-		$(if $(CARTD),-chaos.cartd $(abspath $(CARTD)))
-
-chaos-region: ROUNDS = 20
-chaos-region: ## a region is destroyed while shoppers write with regions=2, ROUNDS (20) times (Linux, root)
-	@$(GO) test ./test/chaos -run '^TestRegionDestroyed$$' -count=1 -v -timeout 1h -chaos.destructions $(ROUNDS) $(if $(SEED),-chaos.seed $(SEED))
-
-logins: ROUNDS = 10
-logins: ## customers log in and are erased in regions that are cut off, and the merging node is killed at ROUNDS (10) moments (Linux, PostgreSQL)
-	@$(GO) test ./cmd/cartd -run '^TestLogins' -count=1 -v -logins.kills $(ROUNDS)
-
-linearizable: ## 10,000 checkouts at six nodes under kills and partitions (Linux, PostgreSQL)
-	@$(GO) test ./cmd/cartd -run Linearizable -count=1 -v -timeout 1h -checkouts 10000
-
-ledger-faults: ## kill a node at every statement of a sale and while it sends webhooks, and keep the ledger away for 30 s (Linux, PostgreSQL)
-	@$(GO) test ./cmd/cartd -run '^Test(CheckoutCrashes|LedgerGone|WebhooksOutliveTheirSender)$$' -count=1 -v -ledger.full
-
-handbook: ## do what the pages for operators say, as printed, with shoppers at work; ONLY=Backup/dump (bash, PostgreSQL)
-	@$(GO) test ./cmd/cartd -run '^TestHandbook$(ONLY)' -count=1 -v -parallel 12 -timeout 30m -handbook
-
-compat: ## compile a program that uses every name that a release exported, with its type (git history)
-	@$(GO) test ./internal/testutil/released -count=1 -v -compat
-
-released: ## hold this build to the data and answers of both releases in SHARED_DIR; .ci/accepted.txt has what may differ (git history, Python, PostgreSQL)
-	@SHARED_DIR='$(SHARED_DIR)' .ci/released
-
-upgrade: ## upgrade regions from each release and to a planted future one, and use an old cart; ONLY=Rolling or OldCart (git history, PostgreSQL, nginx)
-	@$(GO) test ./cmd/cartd -run '^TestUpgrade$(ONLY)' -count=1 -v -timeout 30m -upgrade
-
-lint: ## run the linters of .golangci.yml
-	@$(LINTER) run ./...
+##@ Source code
 
 fmt: ## format the sources (gofumpt, goimports)
 	@$(LINTER) fmt ./...
 
 fmt-check: ## fail when a source is not formatted, and show the difference
 	@$(LINTER) fmt --diff ./...
+
+lint: ## run the linters of .golangci.yml
+	@$(LINTER) run ./...
 
 generate: ## write the generated code anew
 	@$(GO) generate ./...
@@ -181,9 +77,6 @@ generate-check: ## fail when the generated code was out of date
 		echo 'generated code was out of date; it has been written anew: review and commit it' >&2; exit 1; \
 	fi
 
-web/node_modules/.package-lock.json: web/package-lock.json
-	@cd web && npm ci --ignore-scripts --no-audit --no-fund && touch node_modules/.package-lock.json
-
 vendor: web/node_modules/.package-lock.json ## copy the libraries of the pages to where they are served from, as pinned in web/package.json (npm)
 	@cd web && node vendor.js
 
@@ -195,22 +88,187 @@ web-check: web/node_modules/.package-lock.json ## check the types of the web UI,
 		echo 'the vendored libraries were not what `make vendor` writes; they are now: review and commit them' >&2; exit 1; \
 	fi
 
-.ci/openapi/node_modules/.package-lock.json: .ci/openapi/package-lock.json
-	@cd .ci/openapi && npm ci --ignore-scripts --no-audit --no-fund && touch node_modules/.package-lock.json
-
-openapi-check: .ci/openapi/node_modules/.package-lock.json ## lint api/openapi.yaml with Redocly, and compile its schemas with Ajv (npm)
-	@node .ci/openapi/check.js api/openapi.yaml
-
-clients/js/node_modules/.package-lock.json: clients/js/package-lock.json
-	@cd clients/js && npm ci --ignore-scripts --no-audit --no-fund && touch node_modules/.package-lock.json
-
 client-types: clients/js/node_modules/.package-lock.json ## write the types of the client for pages anew, from api/openapi.yaml (npm)
 	@cd clients/js && npm run --silent generate
 
 client-check: clients/js/node_modules/.package-lock.json ## check the client for pages: types, size, its package, and its queue against a real cartd (npm, Chromium)
 	@cd clients/js && npm run --silent check
 
-check: fmt-check lint generate-check test ## all that a change must pass: format, lint, generated code, tests
+openapi-check: .ci/openapi/node_modules/.package-lock.json ## lint api/openapi.yaml with Redocly, and compile its schemas with Ajv (npm)
+	@node .ci/openapi/check.js api/openapi.yaml
+
+workflow-check: ## check the GitHub Actions workflow (actionlint)
+	@PATH="$$PATH:$$TOOLS/bin" actionlint .github/workflows/*.yml
+
+##@ Races, fuzzing and simulation
+
+# The pure packages and the simulations start no goroutines of their own, so they are left out unless PACKAGES names them.
+# SQLite is translated C whose memory the detector cannot see, so it is not instrumented.
+RACE_PACKAGES = $(if $(filter ./...,$(PACKAGES)),$(shell $(GO) list -tags e2e ./... | grep -Ev '/(crdt|cart/rules|gossip/replication|test/(sim|mutation|browser)|internal/(base/pack|base/textfile|catalog))$$'),$(PACKAGES))
+RACE_FLAGS := -race -tags e2e $(foreach package,sqlite/lib libc memory,-gcflags=modernc.org/$(package)=-race=false)
+
+race: ## run the default and end-to-end tests that stay in one process under the race detector (C compiler)
+	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test $(RACE_FLAGS) -vet=off -timeout 20m $(RACE_PACKAGES)
+
+# CI compiles ahead of time, while other tests wait for their processes.
+race-build:
+	@CGO_ENABLED=1 $(GO) list $(RACE_FLAGS) -export -test -f '{{""}}' $(RACE_PACKAGES)
+
+fuzz: ## run every fuzz target of PACKAGES for FUZZTIME, guided by coverage
+	@work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; \
+	dirs=$$($(GO) list -f '{{.Dir}}' $(PACKAGES)) || exit 1; \
+	for dir in $$dirs; do \
+		grep -qs '^func Fuzz' "$$dir"/*_test.go || continue; \
+		$(GO) test -c -vet=off -fuzz . -o "$$work/test" "$$dir" || exit 1; \
+		corpus=$$($(GO) env GOCACHE)/fuzz/$$($(GO) list "$$dir"); \
+		for target in $$("$$work/test" -test.list '^Fuzz'); do \
+			echo "$${dir#$(CURDIR)/} $$target"; \
+			(cd "$$dir" && "$$work/test" -test.run '^$$' -test.fuzz "^$$target\$$" -test.fuzztime $(FUZZTIME) -test.fuzzcachedir "$$corpus") || exit 1; \
+		done; \
+	done
+
+# A count, not a duration: a target that the deadline interrupts in the middle of an input is reported as failed.
+fuzz-smoke: FUZZTIME = 2000x
+fuzz-smoke: fuzz ## the same with 2,000 inputs per target
+
+sim: ## simulate a region under SEEDS seeds, or under one, with its trace: SEED=17
+	@$(if $(SEED),SEED='$(SEED)',SEEDS='$(SEEDS)') $(GO) test ./test/sim -run '^TestSimulation$$' -count=1 -v -timeout 2h
+
+##@ Release tier (Linux, root, Git history, make test-deps)
+
+release-check: ## run the whole tier, with the short versions of the long runs
+	@$(MAKE) --no-print-directory --keep-going -j1 $(RELEASE_CHECKS)
+
+release-checks:
+	@echo $(RELEASE_CHECKS)
+
+chaos-short: ## run every chaos fault for 4 s, and destroy one region
+	@$(RELEASE) ./internal/testutil/wallclock
+	@$(MAKE) --no-print-directory --keep-going -j1 chaos chaos-region DURATION=4s ROUNDS=1
+
+handbook: ## run the commands of the operators' pages as printed, under load; ONLY=Backup/dump
+	@$(RELEASE) ./test/handbook -run '^TestHandbook$(ONLY)' -v -parallel 12 -timeout 30m
+
+released: ## check the stored data and responses of both releases, with the scripts in SHARED_DIR
+	@SHARED_DIR='$(SHARED_DIR)' .ci/released
+
+upgrade: ## upgrade regions from each release and to a simulated future one; ONLY=Rolling or OldCart
+	@$(RELEASE) ./test/upgrade -run '^TestUpgrade$(ONLY)' -v -timeout 30m
+
+compat: ## compile a program that uses every Go name that a release exported
+	@$(RELEASE) ./internal/testutil/released -v
+
+mutation: ## plant bugs in the sources, and require the simulations to catch each
+	@$(RELEASE) ./test/mutation -timeout 30m
+
+endure-short: ## run the demo under load for a minute
+	@$(MAKE) --no-print-directory endure DURATION=1m
+
+peers-check: ## test the benchmarks' baseline services and the ledger's round trips
+	@$(RELEASE) ./test/bench
+
+deploy-check: ## check the alerts, the dashboard and the Kubernetes manifests with the tools that read them
+	@$(RELEASE) ./test/deploy
+
+inputs: ## try the requests and product files of real shops in SHARED_DIR
+	@SHARED_DIR='$(SHARED_DIR)' .ci/inputs
+
+module-check: ## release a copy of the sources, install cartd from there, and import its packages
+	@$(GO) test -C deploy/package -count=1 .
+
+package-check: ## build and install the packages, and run the README, API guide and install page as printed
+	@work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; \
+	deploy/package/dist v0.1.0 "$$work/dist" "$$($(GO) env GOHOSTARCH)" && deploy/package/check "$$work/dist" && .ci/readme "$$work/dist"
+
+##@ Long runs at full size
+
+chaos: DURATION ?= 15s
+chaos: ## regions of hosts under one fault after another, or NEMESIS=kill,loss, for DURATION (15s) each; CARTD= tries another build, or the sources in a folder (Linux, root)
+	@$(RELEASE) ./test/chaos -run '^TestChaos$$' -v -timeout 1h \
+		-chaos.nemesis '$(or $(NEMESIS),all)' -chaos.duration $(DURATION) $(if $(SEED),-chaos.seed $(SEED)) \
+		$(if $(CARTD),-chaos.cartd $(abspath $(CARTD)))
+
+chaos-region: ROUNDS = 20
+chaos-region: ## a region is destroyed while shoppers write with regions=2, ROUNDS (20) times (Linux, root)
+	@$(RELEASE) ./test/chaos -run '^TestRegionDestroyed$$' -v -timeout 1h -chaos.destructions $(ROUNDS) $(if $(SEED),-chaos.seed $(SEED))
+
+logins: ROUNDS = 10
+logins: ## customers log in and are erased in regions that are cut off, and the merging node is killed at ROUNDS (10) moments (Linux, PostgreSQL)
+	@$(E2E) ./test/e2e/partition -run '^TestLogins' -v -logins.kills $(ROUNDS)
+
+linearizable: ## 10,000 checkouts at six nodes under kills and partitions (Linux, PostgreSQL)
+	@$(E2E) ./test/e2e/partition -run Linearizable -v -timeout 1h -checkouts 10000
+
+ledger-faults: ## kill a node at every statement of a sale and while it sends webhooks, and keep the ledger away for 30 s (Linux, PostgreSQL)
+	@$(E2E) ./test/e2e/checkout -run '^Test(CheckoutCrashes|LedgerGone|WebhooksOutliveTheirSender)$$' -v -ledger.full
+
+soak: DURATION ?= 30m
+soak: ## three nodes, 200 shoppers and a restart every minute, with lifetimes of minutes, for DURATION (30m): nothing may grow; STORE=sqlite; LEAK=1 plants one (Linux, PostgreSQL)
+	@$(RELEASE) ./test/soak -run '^TestSoak$$' -v -timeout 0 -soak.time $(DURATION) $(if $(STORE),-soak.store $(STORE)) $(if $(LEAK),-soak.leak)
+
+endure: DURATION ?= 1h
+endure: ## run the demo with its load for DURATION (1h): it may not grow, and all that was acknowledged has to be found
+	@$(RELEASE) ./test/soak -run '^TestDemoEndures$$' -v -timeout 24h -demo.time $(DURATION)
+
+##@ Benchmarks
+
+# The setting that docs/performance.md recommends for a node, under "Processors".
+bench-service bench-peers bench-checkout bench-size bench-long bench-flood bench-regions: export GODEBUG := schedtrace=2147483647
+
+bench: ## run the benchmarks BENCH of PACKAGES, COUNT times
+	@$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem -count $(COUNT) $(PACKAGES)
+
+bench-service: DURATION ?= 3s
+bench-service: ## what the service aims at, against what it reaches, in ROUNDS rounds of DURATION (3s) a measurement; ONLY=read,add,limits,jwt,merge,erasure,regions,growth,healing (Linux, PostgreSQL, root for healing)
+	@$(RELEASE) -run '^$$' -bench '^BenchmarkService$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 2h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
+
+bench-peers: DURATION ?= 3s
+bench-peers: ## cartd beside services on Redis and on PostgreSQL, in ROUNDS rounds with DURATION (3s) of adds (Linux, Redis, PostgreSQL)
+	@$(RELEASE) -run '^TestPeers' -bench '^BenchmarkPeers$$' -benchtime 1x -timeout 1h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
+
+bench-checkout: ## what checkout aims at, against what it reaches, in ROUNDS rounds; ONLY=trips,rate,latency,webhooks,adds (Linux, PostgreSQL, git history)
+	@$(RELEASE) -run '^$$' -bench '^BenchmarkCheckout$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 1h ./test/bench -bench.rounds $(ROUNDS)
+
+bench-size: ROUNDS = 9
+bench-size: DURATION ?= 3s
+bench-size: ## a node with CARTS (1000000) resting carts, in ROUNDS (9) rounds, and how soon one wakes (Linux)
+	@$(GO) test -run '^$$' -bench '^BenchmarkWake$$' -benchtime 20000x ./cart
+	@$(RELEASE) -run '^$$' -bench '^BenchmarkSize$$' -benchtime 1x -timeout 1h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION) -bench.carts $(CARTS)
+
+bench-long: DURATION ?= 3s
+bench-long: ## adds to carts of 1,000 lines against adds to carts of five (Linux)
+	@$(RELEASE) -run '^$$' -bench '^BenchmarkLongCarts$$' -benchtime 1x -timeout 1h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
+
+bench-flood: ROUNDS = 12
+bench-flood: DURATION ?= 2s
+bench-flood: ## what shoppers notice while others flood the node, never read, or make carts, in ROUNDS (12) rounds of DURATION (2s) without and with them (Linux)
+	@$(RELEASE) -run '^$$' -bench '^BenchmarkFlood$$' -benchtime 1x -timeout 1h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
+
+bench-narrow: ## a third region joins two with 10,000 carts over 2 Mbit/s and 100 ms (PostgreSQL)
+	@$(RELEASE) -run '^$$' -bench '^BenchmarkNarrowWay$$' -benchtime 1x -timeout 1h ./test/bench -bench.rounds 1
+
+bench-regions: DURATION ?= 15s
+bench-regions: ## adds with Cart-Durability: regions=2, at 200/s and 40 ms one way, in ROUNDS rounds of DURATION (15s) (Linux, PostgreSQL)
+	@$(RELEASE) -run '^$$' -bench '^BenchmarkTwoRegions$$' -benchtime 1x ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
+
+bench-old: ROUNDS = 1000
+bench-old: ## a cart that lived through 2,000 restarts against a fresh one, ROUNDS (1000, at most 2000) requests of each kind by turns (PostgreSQL, nginx)
+	@$(RELEASE) -run '^$$' -bench '^BenchmarkOldCart$$' -benchtime $(ROUNDS)x -timeout 1h ./test/upgrade
+
+streams: ## memory of a node with 10,000 idle streams of events, and with 5,000 slow connections (Linux)
+	@$(E2E) ./test/e2e/node -run '^Test(IdleStreams|SlowConnections)$$' -v
+
+##@ Building and packaging
+
+build: ## build bin/cartd and bin/cartload, static programs
+	@mkdir -p bin
+	@CGO_ENABLED=0 $(GO) build -trimpath -o bin/ ./cmd/cartd ./cmd/cartload
+
+module: ## tag HEAD as a release that go install finds: MODULE=example.com/shop/cartd VERSION=v0.1.0
+	@deploy/package/module '$(MODULE)' '$(VERSION)'
+
+dist: ## write archives, packages and an image for ARCHS to DIST: VERSION=v0.1.0, and SIGN_KEY=FILE to sign their sums (Linux)
+	@deploy/package/dist '$(VERSION)' '$(DIST)' $(ARCHS)
 
 clean: ## remove what the other targets built
 	@rm -rf bin dist

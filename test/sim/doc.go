@@ -81,10 +81,11 @@
 //
 // # Running it
 //
-//	go test ./test/sim                       200 seeds; package mutation checks the checkers
-//	SEEDS=1000 go test ./test/sim -run TestSimulation -count=1 -v
-//	SEED=17 go test ./test/sim -run TestSimulation -count=1 -v     one seed, with its whole trace
-//	REGIONS=2 …                                  several regions, at least so many, in each run; 1 is one alone
-//	FILES=1 …                                                          one region, whose nodes keep a file each
-//	FAULT='restart all' …                        that fault often; the names are those of faults, resize, large carts, start off and purge
+// The default tier runs 10 seeds and the end-to-end tier 200. Package mutation tests the checkers. Variables select other runs:
+//
+//	SEEDS=1000           that many seeds
+//	SEED=17              one seed; with -v, its whole trace
+//	REGIONS=2            at least that many regions in each run; 1 is a single region
+//	FILES=1              one region whose nodes each keep a file
+//	FAULT='restart all'  that fault often: one of faults, or resize, large carts, start off or purge
 package sim

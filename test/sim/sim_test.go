@@ -57,7 +57,7 @@ func TestSomeRunHasAReplacement(t *testing.T) {
 // simulate runs SEEDS seeds from FIRST on, until FAILURES of them have failed, or just SEED. It returns what happened in them, and
 // whether that should be some of everything.
 func simulate(t *testing.T, usual uint64, prepare func(*world)) (sum counts, complete bool) {
-	first, seeds, most := number(t, "FIRST", 1), number(t, "SEEDS", testutil.Size(usual/20, usual)), number(t, "FAILURES", 3)
+	first, seeds, most := number(t, "FIRST", 1), number(t, "SEEDS", testutil.Size(max(usual/20, 3), usual)), number(t, "FAILURES", 3)
 	var out io.Writer
 	if seed := number(t, "SEED", 0); seed > 0 {
 		first, seeds = seed, 1

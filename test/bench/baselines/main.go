@@ -1,4 +1,4 @@
-// Peers is what the benchmarks of cmd/cartd compare cartd with: small services that take the same requests to create a cart, read
+// Peers provides the baselines of the benchmarks in test/bench: small services that take the same requests to create a cart, read
 // it and add to it. It is a module of its own, so that cartd does not depend on its libraries.
 //
 //	peers handler                    parses a request and sends a prepared answer

@@ -31,6 +31,7 @@ func NewGuestCart(t testing.TB, at *Process) GuestCart {
 	return GuestCart{a.Cart, "/v1/carts/" + a.Cart.ID, a.Header.Get("Cart-Context")}
 }
 
+// Ticket returns a ticket for the cart's event stream, issued by the given node.
 func (c GuestCart) Ticket(t testing.TB, at *Process) string {
 	t.Helper()
 	var made api.Ticket
@@ -55,6 +56,7 @@ func (c GuestCart) TicketFromBackup(t testing.TB, lasts time.Duration) string {
 	return base64.RawURLEncoding.EncodeToString(mac.Sum(end))
 }
 
+// ExpectTicket requires each node to respond to the ticket with the given status.
 func (c GuestCart) ExpectTicket(t testing.TB, status int, ticket string, nodes ...*Process) {
 	t.Helper()
 	for _, at := range nodes {
@@ -62,6 +64,7 @@ func (c GuestCart) ExpectTicket(t testing.TB, status int, ticket string, nodes .
 	}
 }
 
+// GiftLine is a line with a price, which only a trusted caller may add.
 const GiftLine = `{"sku":"MUG","unit_price":{"amount":0,"currency":"EUR"}}`
 
 // ExpectClosed fails the test unless the cart opens for its token alone, and takes no price from that.

@@ -21,6 +21,7 @@ type Balancer struct {
 	process *exec.Cmd
 }
 
+// NeedNginx ends the test if nginx is not installed.
 func NeedNginx(t testing.TB) {
 	t.Helper()
 	testutil.Tool(t, "nginx")

@@ -22,19 +22,24 @@ type Purchase struct {
 	Opening []string // headers
 }
 
+// PurchaseOf returns the purchase of a cart, given the response that created the cart.
 func PurchaseOf(created Response) Purchase {
 	return Purchase{created.Cart.ID, []string{"Cart-Context", created.Header.Get("Cart-Context"), "Idempotency-Key", rand.Text()}}
 }
 
+// TwoTees is the body of a request that creates a cart with two units.
 const TwoTees = `{"currency":"EUR","line_items":[{"sku":"TEE-RED","quantity":2}]}`
 
+// NewPurchase creates a cart with two units.
 func (p *Process) NewPurchase() Purchase {
 	p.T.Helper()
 	return PurchaseOf(Expect(p.T, http.StatusCreated, p, "POST", "/v1/carts", TwoTees))
 }
 
+// Path returns the URL path of the cart.
 func (u Purchase) Path() string { return "/v1/carts/" + u.Cart }
 
+// CompletionPath returns the URL path that completes a checkout.
 func CompletionPath(checkoutID string) string { return "/v1/checkouts/" + checkoutID + "/complete" }
 
 // Pay opens and completes a checkout, or repeats that, and returns its id.
@@ -59,6 +64,7 @@ func (p *Process) CheckoutStates(u Purchase) string {
 	return strings.Join(states, " ")
 }
 
+// AwaitUnits waits until the cart has the given total quantity.
 func (p *Process) AwaitUnits(u Purchase, want int) {
 	p.T.Helper()
 	Await(p.T, fmt.Sprintf("cart %s has %d units", u.Cart, want), func() bool {

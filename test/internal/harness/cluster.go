@@ -28,9 +28,10 @@ type Cluster struct {
 	Nodes []*ClusterNode // one that died stays until it is replaced
 }
 
+// ClusterNode is a process in a [Cluster].
 type ClusterNode struct {
 	*Process
-	Gossip, WAN, StartID string // wan: none where it has no such address
+	Gossip, WAN, StartID string // WAN is empty without --wan-listen
 }
 
 // NewCluster starts so many nodes, with further arguments. They are ready then.
@@ -39,7 +40,7 @@ func NewCluster(t testing.TB, size int, url string, args ...string) *Cluster {
 	return NewClusterWith(t, NewKey(t), size, url, args...)
 }
 
-// NewClusterWith is newCluster for one of several regions, which have one key.
+// NewClusterWith is like [NewCluster], for one of several regions that share a key.
 func NewClusterWith(t testing.TB, key string, size int, url string, args ...string) *Cluster {
 	t.Helper()
 	c := &Cluster{T: t, URL: url, Key: key, Args: args}
@@ -66,7 +67,7 @@ func (c *Cluster) Launch() *ClusterNode {
 	return c.LaunchProgram(cartd, "127.0.0.1:0")
 }
 
-// LaunchProgram is launch for any build of cartd, at an address for gossip.
+// LaunchProgram starts a node from any build of cartd, at the given gossip address.
 func (c *Cluster) LaunchProgram(cartd, gossipAt string) *ClusterNode {
 	c.T.Helper()
 	where := []string{"--database-url", c.URL}
@@ -98,12 +99,14 @@ func (c *Cluster) Replace(i int) {
 	c.Set(i, n)
 }
 
+// Set replaces node i. It is safe to call while shoppers use the cluster.
 func (c *Cluster) Set(i int, n *ClusterNode) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.Nodes[i] = n
 }
 
+// Node returns the current node i.
 func (c *Cluster) Node(i int) *ClusterNode {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -180,6 +183,7 @@ func (c *Cluster) KillAll() {
 	}
 }
 
+// Signal sends a signal to all nodes.
 func (c *Cluster) Signal(s syscall.Signal) {
 	c.T.Helper()
 	for i := range c.Nodes {

@@ -19,8 +19,10 @@ import (
 const (
 	merchantIssuer   = "https://login.shop.example"
 	merchantAudience = "carts"
-	MergePath        = "/v1/me/cart/merge"
 )
+
+// MergePath is the URL path that merges a guest's cart at login.
+const MergePath = "/v1/me/cart/merge"
 
 // Merchant is what a shop has beside its nodes: a login, a back end and a back office.
 type Merchant struct {
@@ -31,6 +33,7 @@ type Merchant struct {
 	OfficeKey                  string   // the file for the commands
 }
 
+// NewMerchant generates a merchant's keys and writes its files.
 func NewMerchant(t testing.TB) *Merchant {
 	t.Helper()
 	_, private, err := ed25519.GenerateKey(nil)
@@ -56,6 +59,7 @@ func JWKS(keys ...ed25519.PrivateKey) string {
 	return `{"keys":[` + strings.Join(set, ",") + `]}`
 }
 
+// CustomerPath returns the URL path of a customer in the back-office API.
 func CustomerPath(id string) string { return "/v1/customers/" + url.PathEscape(id) }
 
 func asBearer(token string) []string { return []string{"Authorization", "Bearer " + token} }
@@ -92,6 +96,7 @@ func HeldByGuest(a Response) HeldCart {
 	return HeldCart{a.Cart.ID, []string{"Cart-Token", a.Cart.Token}}
 }
 
+// Path returns the URL path of the cart.
 func (c HeldCart) Path() string { return "/v1/carts/" + c.ID }
 
 // Merging returns the body of the request that merges a guest's cart.
@@ -99,11 +104,13 @@ func (c HeldCart) Merging() string { return fmt.Sprintf(`{"cart_id":%q,"token":%
 
 // The requests below are repeated while they are answered with 503.
 
+// Guest creates a guest's cart.
 func (p *Process) Guest(currency string) HeldCart {
 	p.T.Helper()
 	return HeldByGuest(Expect(p.T, http.StatusCreated, p, "POST", "/v1/carts", fmt.Sprintf(`{"currency":%q}`, currency)))
 }
 
+// CartOf returns the cart of the customer that the headers identify.
 func (p *Process) CartOf(customer []string, currency string) HeldCart {
 	p.T.Helper()
 	return HeldCart{Expect(p.T, http.StatusOK, p, "GET", "/v1/me/cart?currency="+currency, "", customer...).Cart.ID, customer}
@@ -123,6 +130,7 @@ func (p *Process) Operate(c HeldCart, kind, sku string, quantity int, headers ..
 	return a
 }
 
+// Merge merges a guest's cart into a customer's.
 func (p *Process) Merge(guest, into HeldCart, headers ...string) Response {
 	p.T.Helper()
 	return Expect(p.T, http.StatusOK, p, "POST", MergePath, guest.Merging(), append(headers, into.As...)...)
@@ -138,6 +146,7 @@ func (p *Process) Offer(c HeldCart) string {
 // Quantities is the quantities of a cart.
 type Quantities map[string]int
 
+// Quantities returns the quantities of the cart in the response.
 func (a Response) Quantities() Quantities {
 	z := make(Quantities)
 	for _, line := range a.Cart.LineItems {
@@ -146,8 +155,10 @@ func (a Response) Quantities() Quantities {
 	return z
 }
 
+// OwnCart is the URL path of the calling customer's cart.
 const OwnCart = "/v1/me/cart?currency=EUR"
 
+// TokenFlags returns the flags of a node that accepts the tokens of [NewLogin], given the flag that supplies the keys.
 func TokenFlags(flag, value string) []string {
 	return []string{flag, value, "--jwt-issuer", "login", "--jwt-audience", "carts"}
 }

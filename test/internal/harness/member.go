@@ -117,6 +117,7 @@ func (m *Member) Add(path string, headers ...string) (reached string) {
 	return reached
 }
 
+// WantReady waits until the node is ready.
 func (m *Member) WantReady() {
 	m.Process.T.Helper()
 	Await(m.Process.T, "the node is ready", func() bool { return m.ReadyStatus() == http.StatusOK })

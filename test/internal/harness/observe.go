@@ -68,6 +68,7 @@ func (n *Process) Status() (z status.Document) {
 	return z
 }
 
+// AwaitPlaced waits until the members have settled the ownership of all slots.
 func AwaitPlaced(t *testing.T, members ...*Member) {
 	t.Helper()
 	for _, m := range members {

@@ -65,6 +65,7 @@ func ServeArgs() []string {
 	return []string{"serve", "--dev", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}
 }
 
+// LaunchCommand starts cmd and returns when it serves or has exited. The process is killed at the end of the test.
 func LaunchCommand(t testing.TB, cmd *exec.Cmd) *Process {
 	t.Helper()
 	p := &Process{T: t, Cmd: cmd, done: make(chan struct{})}
@@ -112,17 +113,20 @@ func LaunchCommand(t testing.TB, cmd *exec.Cmd) *Process {
 	return p
 }
 
+// Output returns the process's log so far.
 func (p *Process) Output() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.logs.String()
 }
 
+// Kill kills the process and waits for it to exit.
 func (p *Process) Kill() {
 	_ = p.Cmd.Process.Kill() // an error means that it has ended
 	<-p.done
 }
 
+// Ended reports whether the process has exited.
 func (p *Process) Ended() bool {
 	select {
 	case <-p.done:
@@ -144,6 +148,7 @@ func (p *Process) ExitCode() int {
 	}
 }
 
+// Terminate sends SIGTERM and returns the exit code.
 func (p *Process) Terminate() int {
 	p.T.Helper()
 	if err := p.Cmd.Process.Signal(syscall.SIGTERM); err != nil {

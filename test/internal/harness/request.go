@@ -74,7 +74,7 @@ func Send(client *http.Client, r *http.Request) (Response, error) {
 	return a, err
 }
 
-// Must is call where nothing may go wrong on the way.
+// Must is like Call, but ends the test if the request gets no response.
 func (p *Process) Must(method, path, body string, headers ...string) Response {
 	p.T.Helper()
 	a, err := p.Call(method, path, body, headers...)
@@ -122,6 +122,7 @@ func (p *Process) WantShown(want map[string]string) {
 	}
 }
 
+// MustDo sends a request and requires a 2xx response.
 func (p *Process) MustDo(method, path, body string) Response {
 	p.T.Helper()
 	a := p.Must(method, path, body)
@@ -203,6 +204,7 @@ func (p *Process) Insist(method, path, body string, headers ...string) (a Respon
 	return a
 }
 
+// OneTee is the body of a request that adds one unit.
 const OneTee = `{"sku":"TEE-RED"}`
 
 // Visit gets a URL over a connection of its own, uncompressed. Headers, Host too, are names and values in turn.

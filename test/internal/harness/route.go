@@ -24,6 +24,7 @@ type Route struct {
 // routeChunk is how many bytes a route passes on at a time.
 const routeChunk = 2 << 10
 
+// NewRoute returns an open route, which ends with the test.
 func NewRoute(t *testing.T) *Route {
 	r := &Route{t: t, width: rate.NewLimiter(rate.Inf, routeChunk)}
 	r.open, r.end = context.WithCancel(t.Context())
@@ -34,6 +35,7 @@ func NewRoute(t *testing.T) *Route {
 // Cut ends all connections, and lets nothing through.
 func (r *Route) Cut() { r.end() }
 
+// Narrow limits the route's bandwidth.
 func (r *Route) Narrow(bytesPerSecond rate.Limit) { r.width.SetLimit(bytesPerSecond) }
 
 // Mend takes back cut and narrow.

@@ -12,6 +12,7 @@ import (
 	"cartd/internal/cartload/checker"
 )
 
+// ClusterSeed replays the requests of a failed run.
 var ClusterSeed = flag.Uint64("cluster.seed", 0, "seed of the clients of TestCluster; 0 draws one")
 
 // StartWorkload sends clients to the nodes, wherever these are.

@@ -33,6 +33,7 @@ var (
 	hostsMade atomic.Uint32
 )
 
+// NewHost returns an unused loopback IP address.
 func NewHost() string {
 	n := firstHost + hostsMade.Add(1)
 	return netip.AddrFrom4([4]byte{127, byte(n >> 16), byte(n >> 8), byte(n)}).String()
@@ -117,7 +118,7 @@ func (s *Site) SQL(statements string) {
 	NoError(s.T, pgtest.Exec(s.Root, statements))
 }
 
-// Administer is sql from outside of that database.
+// Administer is like SQL, but connects to another database than the nodes'.
 func (s *Site) Administer(statements string) {
 	s.T.Helper()
 	NoError(s.T, pgtest.Exec(strings.TrimSuffix(s.Root, "cartd")+"postgres", statements))
@@ -158,7 +159,7 @@ func (m *Machine) Start(more ...string) {
 	}
 }
 
-// Launch is start where the node may end instead.
+// Launch is like Start, but allows the node to exit instead of serving.
 func (m *Machine) Launch(more ...string) {
 	s := m.Site
 	s.T.Helper()
@@ -192,12 +193,14 @@ func (m *Machine) Restart(more ...string) {
 	m.Start(more...)
 }
 
+// Stop sends SIGTERM and requires a clean exit.
 func (m *Machine) Stop() {
 	m.T.Helper()
 	NoError(m.T, m.Cmd.Process.Signal(syscall.SIGTERM))
 	m.EndsWell()
 }
 
+// EndsWell waits for the node to exit, and requires exit code 0.
 func (m *Machine) EndsWell() {
 	m.T.Helper()
 	if code := m.ExitCode(); code != 0 {

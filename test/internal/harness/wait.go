@@ -40,6 +40,7 @@ func Repeat(work func() bool) (stop func() int) {
 	}
 }
 
+// NoError ends the test if err is not nil.
 func NoError(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
@@ -47,7 +48,7 @@ func NoError(t testing.TB, err error) {
 	}
 }
 
-// Eventually is await for checks that cost more, and tell what is wrong.
+// Eventually is like [Await] for expensive checks: it polls less often, and reports the last error.
 func Eventually(t testing.TB, check func() error) {
 	t.Helper()
 	ticker := time.NewTicker(500 * time.Millisecond)

@@ -1,0 +1,56 @@
+# Runs the same Make targets as .ci/run, as parallel jobs. See docs/testing.md.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  # As a newcomer runs it: an ordinary user, and nothing installed but Go.
+  default:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: make test
+
+  checks:
+    name: ${{ matrix.name }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init --shm-size 2g # the tests create network namespaces and mount file systems
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - name: sources
+            targets: fmt-check lint generate-check web-check client-check openapi-check workflow-check
+          - name: end to end
+            targets: e2e
+          - name: races and fuzzing
+            targets: race fuzz-smoke
+          - name: release
+            targets: release-check
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the compatibility checks build the released commits
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: make test-deps
+      - run: make --keep-going ${{ matrix.targets }}
