@@ -4,14 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
-
-	"cartd/internal/testutil"
-
-	command "os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+
+	"cartd/internal/testutil"
+
+	command "os/exec"
 
 	"cartd/cart"
 )

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"testing"
 )
 
@@ -38,9 +39,14 @@ func (r Release) Sources(tb testing.TB) string {
 	})
 }
 
+// building keeps parallel tests from building the same release side by side.
+var building sync.Mutex
+
 // Program returns the path of the release's cartd binary.
 func (r Release) Program(tb testing.TB) string {
 	tb.Helper()
+	building.Lock()
+	defer building.Unlock()
 	return r.cached(tb, "cartd", func(dir string) {
 		output(tb, r.Sources(tb), "go", "build", "-buildvcs=false", "-o", dir, "./cmd/cartd")
 	})

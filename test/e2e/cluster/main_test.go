@@ -1,6 +1,6 @@
 //go:build e2e
 
-// Package cluster tests the nodes of one region: forwarding, restarts, key changes and database outages.
+// Package cluster tests the nodes of one region: forwarding, draining, key changes and database outages.
 package cluster
 
 import (

@@ -12,12 +12,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/prometheus/client_golang/prometheus/testutil"
+	promtest "github.com/prometheus/client_golang/prometheus/testutil"
 
 	"cartd/internal/node"
 	"cartd/internal/node/metrics"
 	"cartd/internal/ops/status"
-	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
 )
@@ -94,7 +93,7 @@ func testRegion(t *testing.T, shared bool, args ...string) {
 				t.Errorf("no %q in the metrics:\n%s", line, page)
 			}
 		}
-		problems, err := testutil.GatherAndLint(metrics.NewRegistry(m.Node.Status))
+		problems, err := promtest.GatherAndLint(metrics.NewRegistry(m.Node.Status))
 		if err != nil || len(problems) > 0 {
 			t.Errorf("metrics: %v %v", problems, err)
 		}
@@ -203,7 +202,7 @@ func TestRegions(t *testing.T) {
 			t.Errorf("no %q in the metrics:\n%s", line, page)
 		}
 	}
-	problems, err := testutil.GatherAndLint(metrics.NewRegistry(c.Node.Status))
+	problems, err := promtest.GatherAndLint(metrics.NewRegistry(c.Node.Status))
 	if err != nil || len(problems) > 0 {
 		t.Errorf("metrics: %v %v", problems, err)
 	}

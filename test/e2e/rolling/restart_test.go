@@ -1,6 +1,6 @@
 //go:build e2e
 
-package cluster
+package rolling
 
 import (
 	"encoding/json"

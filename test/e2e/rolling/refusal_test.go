@@ -1,0 +1,43 @@
+//go:build e2e
+
+package rolling
+
+import (
+	"testing"
+	"time"
+
+	"cartd/internal/ops/status"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+// TestReplayWhileDatabaseRefuses: the days of a real shop, or an invented one, are replayed while the database takes nothing
+// for ten seconds. No request fails, and every cart is what the files say.
+func TestReplayWhileDatabaseRefuses(t *testing.T) {
+	harness.Build(t)
+	t.Parallel()
+	r := newRolling(t)
+	execute := func(statement string) {
+		t.Helper()
+		if err := pgtest.Exec(r.database.URL, statement); err != nil {
+			t.Fatal(err)
+		}
+	}
+	files := harness.Days(t) // again and again, while the fault lasts
+	replays := harness.Repeat(func() bool { return r.replay(files) })
+	everywhere := func(what string, so func(z status.Document) bool) {
+		t.Helper()
+		for _, n := range r.nodes {
+			harness.Await(t, what, func() bool { return so(n.Status()) })
+		}
+	}
+	everywhere("the database has some carts", func(z status.Document) bool { return z.Store.Commits > 0 })
+	execute("ALTER TABLE carts DROP CONSTRAINT carts_pkey")
+	everywhere("the database has refused everything for ten seconds", func(z status.Document) bool {
+		return !z.Store.StalledSince.IsZero() && z.Time.Sub(z.Store.StalledSince) > 10*time.Second
+	})
+	execute("ALTER TABLE carts ADD PRIMARY KEY (id)")
+	everywhere("the database takes commits", func(z status.Document) bool { return z.Store.StalledSince.IsZero() })
+	t.Logf("replayed %d times", replays())
+	everywhere("all is saved", func(z status.Document) bool { return z.Carts.Unsaved == 0 })
+}
