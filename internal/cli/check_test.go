@@ -10,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"cartd/internal/testutil/filetest"
 )
 
@@ -99,17 +97,11 @@ func TestCheckTouchesNothing(t *testing.T) {
 	}
 }
 
-// checked returns the settings that flags and variables make, which cartd check has to take.
-func checked(t *testing.T, args, environ []string) (c config) {
+// checked requires "cartd check" to accept the arguments and variables.
+func checked(t *testing.T, args, environ []string) {
 	t.Helper()
 	var out strings.Builder
 	if code := Run(t.Context(), append([]string{"check"}, args...), environ, &out, &out); code != 0 {
 		t.Fatalf("cartd check %s: exit code %d: %s", args, code, &out)
 	}
-	cmd := new(cobra.Command)
-	c.flags(cmd.Flags())
-	if err := cmp.Or(cmd.ParseFlags(args), c.load(cmd, environ)); err != nil {
-		t.Fatal(err)
-	}
-	return c
 }

@@ -199,7 +199,7 @@ func (in *incident) rollingRestart(s *harness.Site) {
 		// A request without its body keeps the node stopping until that was seen.
 		slow, err := net.Dial("tcp", m.Host+harness.APIPort)
 		harness.NoError(in.t, err)
-		fmt.Fprint(slow, "POST /v1/carts HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n")
+		_, _ = fmt.Fprint(slow, "POST /v1/carts HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n")
 		harness.NoError(in.t, m.Cmd.Process.Signal(syscall.SIGTERM))
 		in.sees("the node is not ready: stopping")
 		slow.Close()

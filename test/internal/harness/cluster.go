@@ -194,20 +194,20 @@ func (c *Cluster) Signal(s syscall.Signal) {
 }
 
 // Row returns the encoded state that the database has of a cart.
-func (r *Cluster) Row(path string) (state []byte) {
-	r.T.Helper()
+func (c *Cluster) Row(path string) (state []byte) {
+	c.T.Helper()
 	id, err := cart.ParseID(strings.TrimPrefix(path, "/v1/carts/"))
 	if err != nil {
-		r.T.Fatal(err)
+		c.T.Fatal(err)
 	}
-	ctx := r.T.Context()
-	conn, err := pgx.Connect(ctx, r.URL)
+	ctx := c.T.Context()
+	conn, err := pgx.Connect(ctx, c.URL)
 	if err != nil {
-		r.T.Fatal(err)
+		c.T.Fatal(err)
 	}
 	err = conn.QueryRow(ctx, "SELECT state FROM carts WHERE id = $1", id[:]).Scan(&state)
 	if err := errors.Join(err, conn.Close(ctx)); err != nil {
-		r.T.Fatal(err)
+		c.T.Fatal(err)
 	}
 	return state
 }

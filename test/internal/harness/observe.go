@@ -55,15 +55,15 @@ func (p *Process) Page(path string) []byte {
 }
 
 // Status reads /debug/cluster.
-func (n *Process) Status() (z status.Document) {
-	n.T.Helper()
-	response, err := http.Get(n.Admin + "/debug/cluster")
+func (p *Process) Status() (z status.Document) {
+	p.T.Helper()
+	response, err := http.Get(p.Admin + "/debug/cluster")
 	if err != nil {
-		n.T.Fatalf("%v\n%s", err, n.Output())
+		p.T.Fatalf("%v\n%s", err, p.Output())
 	}
 	defer response.Body.Close()
 	if err := json.NewDecoder(response.Body).Decode(&z); err != nil {
-		n.T.Fatal(err)
+		p.T.Fatal(err)
 	}
 	return z
 }
