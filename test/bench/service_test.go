@@ -203,7 +203,7 @@ func targetsOf(nodes ...*harness.Process) (targets []string) {
 func measureHealing(b *testing.B, z *results) {
 	a := aim{what: "all nodes are equal after a partition of regions", unit: " s", reach: 5}
 	defer func() { z.aims = append(z.aims, a) }()
-	out, err := exec.Command("go", "test", testutil.Path("test", "chaos"), "-run", "^TestChaos$", "-count", "1", "-v", "-chaos.nemesis", "regions-cut").CombinedOutput()
+	out, err := exec.Command("go", "test", "-tags", "release", testutil.Path("test", "chaos"), "-run", "^TestChaos$", "-count", "1", "-v", "-chaos.nemesis", "regions-cut").CombinedOutput()
 	if err != nil {
 		b.Errorf("%v\n%s", err, out)
 	}

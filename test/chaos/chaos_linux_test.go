@@ -84,6 +84,9 @@ func TestChaos(t *testing.T) {
 // prepare sets up the files that all clusters share. The run was requested explicitly, so a missing tool fails it.
 func prepare(t *testing.T) *prepared {
 	t.Helper()
+	if !testutil.Long() {
+		t.Fatal("chaos tests need -tags release; use make chaos")
+	}
 	if os.Geteuid() != 0 {
 		t.Fatal("chaos tests need root, to create network namespaces")
 	}

@@ -5,7 +5,8 @@
 // # The way of a run
 //
 // Each nemesis has a cluster of its own: a bridge and network namespaces on it, four of a region, for a database and
-// three nodes. Regions are cut off from each other by rules for packets between their hosts. The shoppers of [cartd/internal/cartload/checker] are in the root namespace, on the bridge's own address, and send requests
+// three nodes. Regions are cut off from each other by rules for packets between their hosts. The shoppers of
+// [cartd/internal/cartload/checker] are in the root namespace, on the bridge's own address, and send requests
 // to nodes that say they are ready, as a load balancer would. Of two regions each has half of the shoppers, who work on
 // the same carts and stay in their region while it has a ready node: who goes back and forth while the regions are cut
 // off is told to come back, as her own writes go before an answer. They work for a while; the nemesis does its work for

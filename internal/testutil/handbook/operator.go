@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"cartd/internal/testutil"
 )
 
 // patience bounds the wait for a job.
@@ -35,6 +37,7 @@ type Operator struct {
 
 func newOperator(tb testing.TB, p *Page, programs []string) *Operator {
 	tb.Helper()
+	testutil.Tool(tb, "bash")
 	o := &Operator{tb: tb, page: p, ran: make(map[block]bool), standIns: make(map[string]func(...string) error)}
 	var err error
 	o.root, err = os.MkdirTemp("", "handbook") //nolint:usetesting // other users enter it, and paths of sockets must be short

@@ -69,7 +69,9 @@ func Start(tb testing.TB, settings ...string) *Server {
 // StartWith starts a server for a test. A server of its own makes a test too slow for the default tier, which skips it.
 func StartWith(tb testing.TB, o Options) *Server {
 	tb.Helper()
-	testutil.SkipUnlessLong(tb)
+	if _, benchmark := tb.(*testing.B); !benchmark {
+		testutil.SkipUnlessLong(tb)
+	}
 	s, err := create(o)
 	if errors.Is(err, ErrNoBinaries) {
 		testutil.Missing(tb, err)
