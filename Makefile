@@ -21,9 +21,12 @@ comma   := ,
 SOURCES := find . -name '*.go' -not -path './.git/*' -not -path '*/node_modules/*' -type f
 export TOOLS ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/cartd-tools
 
-# The slow tiers run programs that the test cache cannot see, so they disable it.
-E2E     := $(GO) test -tags e2e -count=1
-RELEASE := $(GO) test -tags release -count=1
+# The slow tiers run programs that the test cache cannot see, so they disable it. make lint vets their code.
+E2E     := $(GO) test -tags e2e -count=1 -vet=off
+RELEASE := $(GO) test -tags release -count=1 -vet=off
+
+# go test starts packages in the order given. Starting these first keeps both cores busy until the end.
+SLOWEST := ./test/browser ./test/sim ./test/e2e/...
 
 # The release tier, in the order that CI runs it.
 RELEASE_CHECKS := chaos-short handbook released upgrade compat mutation endure-short peers-check deploy-check inputs module-check package-check
@@ -53,7 +56,7 @@ test-deps: ## install the tools of the slow tiers (Debian; uses sudo unless you 
 	@$(MAKE) --no-print-directory $(foreach dir,test/browser web clients/js .ci/openapi,$(dir)/node_modules/.package-lock.json)
 
 e2e: ## run the end-to-end tier: full test sizes, real processes, PostgreSQL failover, browsers
-	@$(E2E) $(PACKAGES)
+	@$(E2E) $(if $(filter ./...,$(PACKAGES)),$(SLOWEST)) $(PACKAGES)
 
 ##@ Source code
 
@@ -102,10 +105,12 @@ workflow-check: ## check the GitHub Actions workflow (actionlint)
 
 ##@ Races, fuzzing and simulation
 
-# The pure packages and the simulations start no goroutines of their own, so they are left out unless PACKAGES names them.
-# SQLite is translated C whose memory the detector cannot see, so it is not instrumented.
-RACE_PACKAGES = $(if $(filter ./...,$(PACKAGES)),$(shell $(GO) list -tags e2e ./... | grep -Ev '/(crdt|cart/rules|gossip/replication|test/(sim|mutation|browser)|internal/(base/pack|base/textfile|catalog))$$'),$(PACKAGES))
-RACE_FLAGS := -race -tags e2e $(foreach package,sqlite/lib libc memory,-gcflags=modernc.org/$(package)=-race=false)
+# Left out unless PACKAGES names them: packages that start no goroutines, and those that only test other processes.
+SEQUENTIAL := crdt|cart/rules|gossip/replication|internal/(base/(pack|textfile)|cartload/compare|catalog)|test/(sim|docs|mutation|internal/.*)
+PROCESSES  := test/(browser|chaos|handbook|smoke|e2e/(partition|rolling))
+RACE_PACKAGES = $(if $(filter ./...,$(PACKAGES)),$(shell $(GO) list -tags e2e ./... | grep -Ev '/($(SEQUENTIAL)|$(PROCESSES))$$'),$(PACKAGES))
+# SQLite is translated C whose memory the detector cannot see, so it is not instrumented. Omitting DWARF shortens the build.
+RACE_FLAGS := -race -tags e2e -gcflags=all=-dwarf=false $(foreach package,sqlite/lib libc memory,'-gcflags=modernc.org/$(package)=-dwarf=false -race=false')
 
 race: ## run the default and end-to-end tests that stay in one process under the race detector (C compiler)
 	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test $(RACE_FLAGS) -vet=off -timeout 20m $(RACE_PACKAGES)
@@ -114,12 +119,13 @@ race: ## run the default and end-to-end tests that stay in one process under the
 race-build:
 	@CGO_ENABLED=1 $(GO) list $(RACE_FLAGS) -export -test -f '{{""}}' $(RACE_PACKAGES)
 
+INSTRUMENT = -fuzz .
 fuzz: ## run every fuzz target of PACKAGES for FUZZTIME, guided by coverage
 	@work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; \
 	dirs=$$($(GO) list -f '{{.Dir}}' $(PACKAGES)) || exit 1; \
 	for dir in $$dirs; do \
 		grep -qs '^func Fuzz' "$$dir"/*_test.go || continue; \
-		$(GO) test -c -vet=off -fuzz . -o "$$work/test" "$$dir" || exit 1; \
+		$(GO) test -c -vet=off $(INSTRUMENT) -o "$$work/test" "$$dir" || exit 1; \
 		corpus=$$($(GO) env GOCACHE)/fuzz/$$($(GO) list "$$dir"); \
 		for target in $$("$$work/test" -test.list '^Fuzz'); do \
 			echo "$${dir#$(CURDIR)/} $$target"; \
@@ -128,8 +134,10 @@ fuzz: ## run every fuzz target of PACKAGES for FUZZTIME, guided by coverage
 	done
 
 # A count, not a duration: a target that the deadline interrupts in the middle of an input is reported as failed.
+# Instrumenting only this module avoids compiling all dependencies again.
 fuzz-smoke: FUZZTIME = 2000x
-fuzz-smoke: fuzz ## the same with 2,000 inputs per target
+fuzz-smoke: INSTRUMENT = -gcflags=./...=-d=libfuzzer
+fuzz-smoke: fuzz ## the same with 2,000 inputs per target, guided by the coverage of cartd's own code
 
 sim: ## simulate a region under SEEDS seeds, or under one, with its trace: SEED=17
 	@$(if $(SEED),SEED='$(SEED)',SEEDS='$(SEEDS)') $(GO) test ./test/sim -run '^TestSimulation$$' -count=1 -v -timeout 2h

@@ -31,6 +31,9 @@ func TestAWrongClockPurgesNothing(t *testing.T) {
 		"nobody knows":                {func(f *fakeStore) Store { return f }, nil, patience + 3*time.Hour, false},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if testutil.Race && test.lasts >= patience/2 {
+				t.Skip("takes minutes under the race detector, which sees the same day of janitor ticks in TestALongPurgeGoesOn")
+			}
 			synctest.Test(t, func(t *testing.T) {
 				store := newFakeStore()
 				c := create(t, start(t, Options{Store: store}), addN("A", 1))
