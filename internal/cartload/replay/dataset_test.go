@@ -1,12 +1,13 @@
 package replay
 
 import (
-	"cmp"
 	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
+
+	"cartd/internal/testutil"
 )
 
 func TestReadInvoices(t *testing.T) {
@@ -177,7 +178,7 @@ func FuzzReadInvoices(f *testing.F) {
 
 // The days of the fixtures, as far as they are there.
 func TestRealDays(t *testing.T) {
-	dir := filepath.Join(cmp.Or(os.Getenv("SHARED_DIR"), "../../../../shared"), "data", "online-retail")
+	dir := filepath.Join(testutil.SharedDir(), "data", "online-retail")
 	if _, err := os.Stat(dir); err != nil {
 		t.Skipf("no data: %v; SHARED_DIR names the folder that holds data/online-retail", err)
 	}

@@ -92,7 +92,7 @@ func TestCluster(t *testing.T) {
 		last[path] = c.Node(0).Must("GET", path, "")
 	}
 
-	// All are stopped at once, so none can count on another one to save what the database lacks.
+	// Stop all nodes at once, so that none can rely on a peer to flush its unsaved changes.
 	for _, n := range c.Nodes {
 		if err := n.Cmd.Process.Signal(syscall.SIGTERM); err != nil {
 			t.Fatal(err)

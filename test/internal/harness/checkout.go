@@ -16,7 +16,7 @@ import (
 	"cartd/internal/testutil/filetest"
 )
 
-// Purchase is a cart on its way through checkout.
+// Purchase is a cart together with the headers that open its checkout.
 type Purchase struct {
 	Cart    string   // its id
 	Opening []string // headers
