@@ -125,7 +125,10 @@ func list(t *testing.T, db Database) {
 // listBesideWriters goes through 10,000 carts while every tenth keeps changing. Each of the others comes exactly once.
 func listBesideWriters(t *testing.T, db Database) {
 	s := openLister(t, db)
-	carts := testutil.Size(1000, 10_000)
+	carts := 10_000 // not testutil.Size: other modules run this suite without cartd's build tags
+	if testing.Short() || testutil.Race {
+		carts = 1000
+	}
 	var busy []*author
 	var changes []cart.Change
 	seen := make(map[cart.ID]int)
