@@ -2040,6 +2040,10 @@ components:
         created_at: {type: string, format: date-time}
         expires_at: {description: From when on it is `expired` if it is still open., type: string, format: date-time}
         completed_at: {type: string, format: date-time, nullable: true}
+        sold_by:
+          description: The id of the completed checkout that makes this one impossible to complete. Absent otherwise.
+          type: string
+          pattern: '^[A-Za-z0-9_-]{22}$'
 
     CheckoutCompletion:
       type: object

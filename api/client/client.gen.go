@@ -174,7 +174,10 @@ type Checkout struct {
 	Note     *string  `json:"note"`
 
 	// OrderID What the shop named when it completed the checkout.
-	OrderID       *string       `json:"order_id"`
+	OrderID *string `json:"order_id"`
+
+	// SoldBy The id of the completed checkout that makes this one impossible to complete. Absent otherwise.
+	SoldBy        *string       `json:"sold_by,omitempty"`
 	State         CheckoutState `json:"state"`
 	Subtotal      Money         `json:"subtotal"`
 	TotalQuantity int64         `json:"total_quantity"`

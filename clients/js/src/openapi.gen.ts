@@ -799,6 +799,8 @@ export interface components {
             expires_at: string;
             /** Format: date-time */
             completed_at: string | null;
+            /** @description The id of the completed checkout that makes this one impossible to complete. Absent otherwise. */
+            sold_by?: string;
         };
         CheckoutCompletion: {
             /** @description The shop's own name for the order, 1 to 255 bytes. */
