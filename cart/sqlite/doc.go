@@ -38,9 +38,9 @@
 //
 // # What stays behind
 //
-// An erased or purged cart is still in the journal, in SQLite's log, and in bytes of the database that belong to no row.
-// Scrub truncates the first two, once snapshots have what is in them, and zeroes the third. It keeps nothing on disk of how far
-// it came: each process does all of it once, whoever wrote the files and however that ended.
+// SQLite's secure_delete zeroes the row of an erased or purged cart. Older versions stay in the journal and in SQLite's log until
+// Scrub or Close truncates those. secure_delete misses the stale copies that b-tree balancing leaves in the unused space of a
+// page. Only [Vacuum] removes them reliably.
 //
 // # What goes wrong
 //

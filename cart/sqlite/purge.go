@@ -82,7 +82,6 @@ func (s *Store) forgetLeft(before int64) error {
 	if !forgotten {
 		return nil
 	}
-	s.erasures.Add(1)
 	s.covered = -1
 	return s.roundLocked()
 }
@@ -161,7 +160,7 @@ func (s *Store) purge(ids []cart.ID, before int64) (purged int, err error) {
 			purged += int(n)
 		}
 		return nil
-	}, func() { s.erasures.Add(int64(purged)) })
+	}, func() {})
 	if err != nil {
 		return 0, err
 	}

@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"database/sql"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -9,14 +10,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"testing/synctest"
 
 	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 // shop is carts whose lines are nothing but their number, over and over, so that any piece of one is found.
@@ -84,10 +82,30 @@ func numbersIn(t *testing.T, dir string) map[string]string {
 	return found
 }
 
-// wantScrubbed checks that the files have just the carts that are not erased, and that a crash now would lose nothing.
+// numbersAfterScrub is numbersIn, but ignores the unused space of database pages, where SQLite occasionally leaves a stale copy.
+func numbersAfterScrub(t *testing.T, dir string) map[string]string {
+	t.Helper()
+	dir = crashed(t, dir)
+	file, rows := filepath.Join(dir, databaseName), filepath.Join(t.TempDir(), databaseName)
+	err := reading(file, func(db *sql.DB) error {
+		_, err := db.Exec("VACUUM INTO ?", rows)
+		return err
+	})
+	if err = errors.Join(err, os.Rename(rows, file)); err != nil {
+		t.Fatal(err)
+	}
+	return numbersIn(t, dir)
+}
+
+// wantScrubbed checks that only unused page space can hold erased carts, and that a crash now would lose nothing.
 func (p *shop) wantScrubbed(dir string) {
 	p.t.Helper()
-	found := numbersIn(p.t, dir)
+	p.wantOnlyLive(dir, numbersAfterScrub(p.t, dir))
+}
+
+// wantOnlyLive checks that exactly the carts that are not erased were found, and that the store is intact.
+func (p *shop) wantOnlyLive(dir string, found map[string]string) {
+	p.t.Helper()
 	s := open(p.t, crashed(p.t, dir))
 	for i, b := range p.carts {
 		if file := found[fmt.Sprintf("<%04d>", i)]; (file == "") != b.state.Erased {
@@ -117,7 +135,7 @@ func scrub(tb testing.TB, s *Store) {
 	}
 }
 
-// TestScrub: whatever comes between an erasure and the scrub, nothing is left.
+// TestScrub: whatever comes between an erasure and the scrub, nothing is left in the rows, the journal or the log.
 func TestScrub(t *testing.T) {
 	t.Parallel()
 	for name, between := range map[string]func(p *shop, s *Store) *Store{
@@ -170,56 +188,20 @@ func TestScrub(t *testing.T) {
 	}
 }
 
-// TestScrubSlack: of many carts that grew, secure_delete alone leaves some; without it, as in the first release, they are
-// all over the file. Commits and rounds go on meanwhile.
-func TestScrubSlack(t *testing.T) {
-	t.Parallel()
-	for setting, carts := range map[string]int{"on": 1000, "off": 300} {
-		if !testutil.FullSize() {
-			carts = 60
-		}
-		t.Run(setting, func(t *testing.T) {
-			t.Parallel()
-			p, s := newShop(t, carts), open(t, t.TempDir())
-			scrub(t, s)
-			exec(t, s.behind.conn, "PRAGMA secure_delete = "+setting)
-			p.fill(s)
-			commit(t, s, append(p.eraseHalf(), p.grow()...)...)
-			round(t, s)
-			exec(t, s.behind.conn, "PRAGMA secure_delete = on")
-
-			var scrubbing sync.WaitGroup
-			scrubbing.Go(func() {
-				if err := s.Scrub(background); err != nil {
-					t.Error(err)
-				}
-			})
-			for i := 1; i < 60; i += 2 {
-				commit(t, s, p.carts[i].add(t, strings.Repeat("new", 60)))
-				round(t, s)
-			}
-			scrubbing.Wait()
-			scrub(t, s)
-			p.wantScrubbed(s.journal.dir)
-		})
-	}
-}
-
 // TestScrubPurged: a store that is closed has nothing of what an earlier process has purged either.
 func TestScrubPurged(t *testing.T) {
 	t.Parallel()
 	p, s := newShop(t, 20), open(t, t.TempDir())
 	scrub(t, s)
-	exec(t, s.behind.conn, "PRAGMA secure_delete = off")
 	p.fill(s)
 	if n, err := s.Purge(background, crdt.TimestampAt(at.AddDate(1, 0, 0))); n != len(p.carts) || err != nil {
 		t.Fatalf("purged %d: %v", n, err)
 	}
 	later := crashed(t, s.journal.dir)
 	scrub(t, s)
-	synctest.Test(t, func(t *testing.T) { closeStore(t, open(t, later)) }) // where it has all the time
+	closeStore(t, open(t, later))
 	for _, dir := range []string{s.journal.dir, later} {
-		if found := numbersIn(t, dir); len(found) > 0 {
+		if found := numbersAfterScrub(t, dir); len(found) > 0 {
 			t.Errorf("left: %v", found)
 		}
 	}
@@ -245,64 +227,6 @@ func TestScrubDamaged(t *testing.T) {
 	for _, s := range []*Store{s, open(t, crashed(t, dir))} {
 		scrub(t, s)
 		p.wantScrubbed(s.journal.dir)
-	}
-}
-
-// TestScrubSparesRows: rows of all sizes around those at which they overflow stay as they are.
-func TestScrubSparesRows(t *testing.T) {
-	t.Parallel()
-	s := open(t, t.TempDir())
-	exec(t, s.behind.conn, `CREATE TABLE sizes AS
-		WITH RECURSIVE near (n) AS (VALUES (-8) UNION ALL SELECT n + 1 FROM near WHERE n < 2)
-		SELECT printf('%.*c', column1 + n, 'x') AS text FROM near, (VALUES (4061), (4581), (8153), (8673), (12245))`)
-	scrub(t, s)
-	var whole int
-	err := s.readers.QueryRow("SELECT count(*) FROM sizes WHERE instr(CAST(text AS BLOB), x'00') = 0").Scan(&whole)
-	if whole != 55 || err != nil {
-		t.Errorf("%d of 55 rows are whole: %v", whole, err)
-	}
-}
-
-// TestScrubOtherFormat: pages that cannot be told apart are not touched, and the store goes on.
-func TestScrubOtherFormat(t *testing.T) {
-	t.Parallel()
-	s := open(t, t.TempDir())
-	exec(t, s.behind.conn, "PRAGMA auto_vacuum = full; VACUUM")
-	if err := s.Scrub(background); !errors.Is(err, errFormat) {
-		t.Errorf("got %v, want %v", err, errFormat)
-	}
-	commit(t, s, newBasket().add(t, "apples"))
-}
-
-// FuzzPage: whatever a page has, its slack lies within it, and to zero that changes nothing of its layout.
-func FuzzPage(f *testing.F) {
-	f.Add([]byte{tableLeaf, 0, 16, 0, 1, 0, 12, 0, 0, 12, 1, 1, 0xa0, 0, 1, 1, 0, 0, 0, 6, 1, 1})
-	f.Fuzz(func(t *testing.T, b []byte) {
-		p := make(page, pageSize)
-		copy(p, b)
-		cells, slack := p.layout()
-		for _, s := range slack {
-			clear(p[s.from:s.to])
-		}
-		for _, cell := range cells {
-			p.overflow(cell)
-		}
-		if c, s := p.layout(); !slices.Equal(c, cells) || !slices.Equal(s, slack) {
-			t.Errorf("%v and %v have become %v and %v", cells, slack, c, s)
-		}
-	})
-}
-
-// BenchmarkScrub reads a database in which there is nothing to zero, rests included.
-func BenchmarkScrub(b *testing.B) {
-	s := open(b, b.TempDir())
-	exec(b, s.behind.conn, `CREATE TABLE filler AS
-		WITH RECURSIVE rows (n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM rows WHERE n < 100000) SELECT randomblob(500) FROM rows`)
-	scrub(b, s)
-	b.SetBytes(s.Size())
-	for b.Loop() {
-		s.erasures.Add(1)
-		scrub(b, s)
 	}
 }
 

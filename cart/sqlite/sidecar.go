@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"time"
 
 	"cartd/cart/internal/stored"
 )
@@ -85,66 +84,12 @@ func (s Sidecar) Transact(ctx context.Context, readOnly bool, f func(*sql.Tx) er
 	return tx.Commit()
 }
 
-// Scrub removes from the files what is left of deleted rows, in steps between which other transactions go on. It is not
-// certain of that where one of them wrote: a page may have moved behind the sweep.
+// Scrub truncates the write-ahead log, which holds old versions of deleted rows, and reports whether it succeeded. Stale copies
+// in the unused space of database pages may remain until [Vacuum].
 func (s Sidecar) Scrub(ctx context.Context) (certain bool, err error) {
-	w := sidecarSweep{next: 2, last: 2}
-	for w.next <= w.last {
-		worked := time.Now()
-		if err := s.Transact(ctx, false, w.step); err != nil {
-			return false, err
-		}
-		if w.next <= w.last {
-			select {
-			case <-time.After(time.Since(worked)):
-			case <-ctx.Done():
-			}
-		}
-	}
 	var busy bool
 	if err = s.QueryRowContext(ctx, "PRAGMA wal_checkpoint(TRUNCATE)").Scan(&busy, new(int), new(int)); busy {
 		err = errLogInUse
 	}
-	return w.surveys == 1, err
-}
-
-// sidecarSweep is a sweep that shares its connection.
-type sidecarSweep struct {
-	next, last uint32
-	survey     *survey
-	surveys    int
-	edition    edition
-}
-
-func (w *sidecarSweep) step(tx *sql.Tx) error {
-	reader, err := tx.Prepare(selectPage)
-	if err != nil {
-		return err
-	}
-	defer reader.Close() //nolint:errcheck // it only read
-	before := w.edition
-	if err = w.readEdition(tx); err == nil && (w.survey == nil || w.edition != before) {
-		w.surveys++
-		w.survey, err = newSurvey(reader)
-	}
-	if err != nil {
-		return err
-	}
-	w.survey.reader, w.last = reader, w.survey.pages
-	clear(w.survey.zeroed)
-	for end := w.next + pagesPerStep; w.next < end && w.next <= w.last; w.next++ {
-		if err := w.survey.visit(w.next); err != nil {
-			return err
-		}
-	}
-	for number, p := range w.survey.zeroed {
-		if _, err := tx.Exec(updatePage, []byte(p), number); err != nil {
-			return err
-		}
-	}
-	return w.readEdition(tx)
-}
-
-func (w *sidecarSweep) readEdition(tx *sql.Tx) error {
-	return tx.QueryRow("SELECT total_changes(), data_version FROM pragma_data_version").Scan(&w.edition.here, &w.edition.elsewhere)
+	return err == nil, err
 }

@@ -38,7 +38,6 @@ type behind struct {
 	move                    *sql.Stmt // an update of a snapshot whose hour of expiry changes
 	carry, truncate         *sql.Stmt // rows of the journal
 	purge, label            *sql.Stmt
-	getPage, putPage        *sql.Stmt
 	statements              []*sql.Stmt // all of these
 }
 
@@ -75,8 +74,6 @@ func (b *behind) open(ctx context.Context) (err error) {
 		&b.update:   updateSnapshot + " WHERE id = ?7 AND revision = ?8",
 		&b.move:     updateSnapshot + ", expires_hour = ?7 WHERE id = ?8 AND revision = ?9",
 		&b.label:    updateLabel,
-		&b.getPage:  selectPage,
-		&b.putPage:  updatePage,
 		&b.carry:    insertBatch,
 		&b.truncate: "DELETE FROM journal",
 		&b.purge:    "DELETE FROM carts WHERE id = ? AND expires_at < ?",

@@ -76,9 +76,6 @@ type Store struct {
 	labelled   chan struct{}         // closed when all rows are
 	unlabelled atomic.Pointer[error] // what kept them from it last
 
-	erasures atomic.Int64 // counts what leaves content in slack: erasures, purges, and the processes before this one
-	scrubbed atomic.Int64 // up to which of them the slack was zeroed
-
 	mu       sync.Mutex // guards the rest; held for no I/O, the last to be locked
 	pending  map[cart.ID]entry
 	unsaved  tally // batches that snapshots do not cover
@@ -109,7 +106,6 @@ func Open(ctx context.Context, dir string, opts Options) (*Store, error) {
 		}
 		return nil, fmt.Errorf("sqlite: open %s: %w", dir, errors.Join(noRoom(err), s.release()))
 	}
-	s.erasures.Add(1)
 	go s.background()
 	return s, nil
 }
@@ -175,7 +171,7 @@ func (s *Store) replay(ctx context.Context, dir string) error {
 	return err
 }
 
-// Close writes the snapshots of what is pending, scrubs for a second at most, checkpoints the log and releases the directory.
+// Close writes the snapshots of what is pending, checkpoints the log and releases the directory.
 // An error does not mean that anything committed was lost: the journal has it.
 func (s *Store) Close() error {
 	s.commitMu.Lock()
@@ -192,7 +188,6 @@ func (s *Store) Close() error {
 		err = s.round()
 	}
 	if err == nil {
-		s.scrubBriefly()
 		err = errors.Join(s.emptyLog(), s.journal.remove())
 	}
 	return errors.Join(err, s.release())
@@ -280,10 +275,7 @@ func (s *Store) committed(batch []byte, changes []cart.Change, took time.Duratio
 	s.unsaved.add(batch)
 	for i := range changes {
 		id := changes[i].ID
-		e := s.pending[id].with(changes[i])
-		if s.pending[id] = e; e.state != nil && e.state.Erased {
-			s.erasures.Add(1)
-		}
+		s.pending[id] = s.pending[id].with(changes[i])
 	}
 	s.stats.Commits++
 	s.stats.Changes += int64(len(changes))

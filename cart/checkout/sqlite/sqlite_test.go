@@ -65,16 +65,16 @@ func TestIdentityAndVersion(t *testing.T) {
 
 func TestErasureLeavesNothingInFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dir := t.TempDir()
+		dir := filepath.Join(t.TempDir(), "data") // a new directory also gets an empty store, which Vacuum needs
 		s, l := open(t, dir)
-		inFiles := func(customer string) bool {
-			files, _ := filepath.Glob(filepath.Join(dir, "*"))
+		inFiles := func(pattern, customer string) bool {
+			files, _ := filepath.Glob(filepath.Join(dir, pattern))
 			return slices.ContainsFunc(files, func(f string) bool { return strings.Contains(filetest.Content(t, f), customer) })
 		}
 		for range 10 {
 			for _, customer := range []string{"annabelle", "bartholomew", "cornelia"} {
 				o := ledgertest.Fresh(customer)
-				o.Row.Personal = bytes.Repeat(o.Row.Personal, 1000) // for overflow, and for several steps
+				o.Row.Personal = bytes.Repeat(o.Row.Personal, 1000) // for overflow pages
 				s.Abandon(s.Buy(o))
 				s.Open(ledgertest.Fresh(customer))
 			}
@@ -83,12 +83,15 @@ func TestErasureLeavesNothingInFiles(t *testing.T) {
 		execute(t, dir, `PRAGMA secure_delete = off; INSERT INTO cartd_ledger_searches VALUES ('a copy of annabelle', 0);
 			DELETE FROM cartd_ledger_searches WHERE through = 0`)
 		s.Erase("annabelle")
-		s.Equal("there before the scrub", inFiles("annabelle"), true)
+		s.Equal("in the log before the scrub", inFiles("*-wal", "annabelle"), true)
 		time.Sleep(scrubEvery)
-		s.Equal("there after it", inFiles("annabelle"), false)
+		s.Equal("in the log after the scrub", inFiles("*-wal", "annabelle"), false)
 		s.Erase("bartholomew")
 		s.Check(l.Close())
-		s.Equal("there after closing", inFiles("bartholomew"), false)
+		s.Equal("in the log after closing", inFiles("*-wal", "bartholomew"), false)
+		_, err := store.Vacuum(t.Context(), dir, FileName)
+		s.Check(err)
+		s.Equal("in any file after a vacuum", inFiles("*", "annabelle") || inFiles("*", "bartholomew"), false)
 
 		_, l = open(t, dir)
 		rows, err := l.List(t.Context(), checkout.Query{Customer: "cornelia", Limit: 99})

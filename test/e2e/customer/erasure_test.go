@@ -22,6 +22,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"cartd/cart"
+	"cartd/cart/sqlite"
 	"cartd/crdt"
 	"cartd/internal/node"
 	"cartd/internal/ops/status"
@@ -152,7 +153,7 @@ func (f *forgetful) search() map[string][]string {
 	for _, dir := range f.dirs {
 		files, _ := filepath.Glob(filepath.Join(dir, "*")) // the pattern is well-formed
 		for _, file := range files {
-			b, err := os.ReadFile(file)
+			b, err := os.ReadFile(f.withoutUnusedSpace(file))
 			if err != nil && !errors.Is(err, os.ErrNotExist) {
 				f.t.Fatal(err)
 			}
@@ -169,6 +170,20 @@ func (f *forgetful) search() map[string][]string {
 		}
 	}
 	return found
+}
+
+// withoutUnusedSpace returns the path of a compacted copy if file is a SQLite database, and otherwise file. Only cartd vacuum
+// removes the stale copies that SQLite occasionally leaves in unused page space.
+func (f *forgetful) withoutUnusedSpace(file string) string {
+	if filepath.Ext(file) != ".db" {
+		return file
+	}
+	compact := filepath.Join(f.t.TempDir(), "compact")
+	db, err := sqlite.OpenSidecarCopy(file, true)
+	harness.NoError(f.t, err)
+	_, err = db.Exec("VACUUM INTO ?", compact)
+	harness.NoError(f.t, errors.Join(err, db.Close()))
+	return compact
 }
 
 func (f *forgetful) tables() string {

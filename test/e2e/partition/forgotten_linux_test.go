@@ -156,8 +156,12 @@ func TestLoginsAreErased(t *testing.T) {
 	for _, c := range erased.guests {
 		w.refuse(c, "cart-not-found")
 	}
-	for _, m := range w.us.Machines { // which scrubs their files now, not within a quarter of an hour
-		m.Restart()
+	for _, m := range w.us.Machines { // they use SQLite
+		m.Stop()
+		if code, _, stderr := harness.Cartd(t, "vacuum", "--data-dir", m.Dir); code != 0 {
+			t.Fatalf("cartd vacuum: exit code %d: %s", code, stderr)
+		}
+		m.Start()
 		w.us.AwaitLinked()
 	}
 	records := w.records(erased, kept)
