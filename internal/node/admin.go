@@ -24,13 +24,30 @@ func (n *Node) serveOperators(ctx context.Context) error {
 	}
 	asked, end := context.WithCancel(context.Background())
 	n.admin = &http.Server{
-		Handler: n.config.Public.local(admin, n.config.AdminListen, notForPages(n.adminHandler())), MaxHeaderBytes: maxHeaderBytes,
+		Handler: n.guardHost(admin, notForPages(n.adminHandler())), MaxHeaderBytes: maxHeaderBytes,
 		BaseContext: func(net.Listener) context.Context { return asked },
 	}
 	n.admin.RegisterOnShutdown(end) // no stop waits for a profile
 	n.serve(admin, n.admin)
 	n.adminAddr = admin.Addr()
 	return nil
+}
+
+// guardHost protects a loopback listener from DNS rebinding. Unless --dev is set, it exempts the health checks and metrics,
+// because a proxy on this machine may pass them on with the original Host.
+func (n *Node) guardHost(l net.Listener, next http.Handler) http.Handler {
+	guarded := n.config.Public.local(l, n.config.AdminListen, next)
+	if n.config.Dev {
+		return guarded
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/livez", "/readyz", "/metrics":
+			next.ServeHTTP(w, r)
+		default:
+			guarded.ServeHTTP(w, r)
+		}
+	})
 }
 
 func (n *Node) adminHandler() http.Handler {

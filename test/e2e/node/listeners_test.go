@@ -37,8 +37,15 @@ func TestLoopbackListenersRefuseOtherHosts(t *testing.T) {
 	}{
 		{dev.Addr(), "/", "Host localhost:8080", 200},
 		{dev.Addr(), "/v1/carts/x", "Host rebound.example", 421},
+		{dev.AdminAddr(), "/metrics", "Host rebound.example", 421},
 		{public.Addr(), "/", "Host shop.example", 200}, // behind a proxy on the same machine
 		{public.AdminAddr(), "/debug/cluster", "Host rebound.example", 421},
+		{public.AdminAddr(), "/debug/pprof/", "Host rebound.example", 421},
+		{public.AdminAddr(), "/metrics/../debug/cluster", "Host rebound.example", 421},
+		{public.AdminAddr(), "/regions/eu", "Host rebound.example", 421},
+		{public.AdminAddr(), "/livez", "Host cartd-1.shop.example:9443", 200}, // behind a proxy that keeps Host
+		{public.AdminAddr(), "/readyz", "Host cartd-1.shop.example:9443", 200},
+		{public.AdminAddr(), "/metrics", "Host cartd-1.shop.example:9443", 200},
 		{public.AdminAddr(), "/metrics", "Origin https://other.example", 403},
 		{public.AdminAddr(), "/metrics", "Sec-Fetch-Site cross-site Sec-Fetch-Mode no-cors", 403},
 		{public.AdminAddr(), "/metrics", "Sec-Fetch-Site same-site Sec-Fetch-Mode navigate", 200},
