@@ -67,6 +67,7 @@ linters:
             - "!$test"
           allow:
             - $gostd
+            - cartd/internal/base/dualjson$
             - cartd/internal/base/pack$
             - cartd/internal/base/slots$
         # Pure packages reach neither files nor the network.

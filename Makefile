@@ -163,7 +163,7 @@ released: ## check the stored data and responses of both releases, with the scri
 upgrade: ## upgrade regions from each release and to a simulated future one; ONLY=Rolling or OldCart
 	@$(RELEASE) ./test/upgrade -run '^TestUpgrade$(ONLY)' -v -timeout 30m
 
-compat: ## compile a program that uses every Go name that a release exported
+compat: ## compile a program that uses every Go name that a release exported, and compare the JSON tags
 	@$(RELEASE) ./internal/testutil/released -v
 
 mutation: ## plant bugs in the sources, and require the simulations to catch each

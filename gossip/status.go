@@ -10,29 +10,29 @@ import (
 
 // NodeStatus is what there is to see of a node.
 type NodeStatus struct {
-	Self        replication.Member
-	Members     []replication.Member // the others of the region, as far as memberlist takes them for alive
-	WANAddr     string               // host:port of the memberlist of all regions; empty without
-	WAN         []replication.Member // the others there, with their addresses there
-	Strays      []string             // names of those there that say they are of this region, and have not been in it for 3 minutes
-	StaleSeeds  bool                 // no node of another region answers at the addresses of JoinWAN
-	Connections []ConnectionStatus   // by start id of the peer
-	Refused     map[string]uint64    // what came from the network and was refused, by reason
-	RefusedAt   time.Time            // the last of it
-	Core        replication.Status
+	Self        replication.Member   `json:"self"`
+	Members     []replication.Member `json:"members"`             // the others of the region, as far as memberlist takes them for alive
+	WANAddr     string               `json:"wan_addr,omitempty"`  // host:port of the memberlist of all regions; empty without
+	WAN         []replication.Member `json:"wan,omitempty"`       // the others there, with their addresses there
+	Strays      []string             `json:"strays,omitempty"`    // names of those there that say they are of this region, and have not been in it for 3 minutes
+	StaleSeeds  bool                 `json:"stale_seeds"`         // no node of another region answers at the addresses of JoinWAN
+	Connections []ConnectionStatus   `json:"connections"`         // by start id of the peer
+	Refused     map[string]uint64    `json:"refused"`             // what came from the network and was refused, by reason
+	RefusedAt   time.Time            `json:"refused_at,omitzero"` // the last of it
+	Core        replication.Status   `json:"core"`
 }
 
 // ConnectionStatus is the connection with a peer, up or not.
 type ConnectionStatus struct {
-	Peer     string // its name
-	Start    uint64
-	Up       bool
-	Since    time.Time // when it came up
-	Wire     uint64    // the version of the frames
-	Key      string    // fingerprint of the key that the peer proved itself with
-	Dialled  bool      // this process dials, and not the peer
-	Failures uint64    // in dialling, since the last connection that was steady
-	Error    string
+	Peer     string    `json:"peer"` // its name
+	Start    uint64    `json:"start,string"`
+	Up       bool      `json:"up"`
+	Since    time.Time `json:"since,omitzero"` // when it came up
+	Wire     uint64    `json:"wire,omitempty"` // the version of the frames
+	Key      string    `json:"key,omitempty"`  // fingerprint of the key that the peer proved itself with
+	Dialled  bool      `json:"dialled"`        // this process dials, and not the peer
+	Failures uint64    `json:"failures"`       // in dialling, since the last connection that was steady
+	Error    string    `json:"error,omitempty"`
 }
 
 // Status returns what there is to see.

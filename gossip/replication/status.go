@@ -7,61 +7,61 @@ import (
 
 // Status is what there is to see of a Core.
 type Status struct {
-	Links     []LinkStatus   // with peers of the region, by start id of the peer
-	Bridge    bool           // this node talks to other regions
-	Regions   []RegionStatus // the others
-	Counters  Counters       // of all peers since the start, those that were forgotten included
-	Placement PlacementStatus
+	Links     []LinkStatus    `json:"links"`    // with peers of the region, by start id of the peer
+	Bridge    bool            `json:"bridge"`   // this node talks to other regions
+	Regions   []RegionStatus  `json:"regions"`  // the others
+	Counters  Counters        `json:"counters"` // of all peers since the start, those that were forgotten included
+	Placement PlacementStatus `json:"placement"`
 
 	// RefusedCrossings are items from peers about regions that are not known, or that these may not tell of.
-	RefusedCrossings uint64
+	RefusedCrossings uint64 `json:"refused_crossings"`
 	// Forgotten are the names of regions that nobody misses any more; Regions has none of them.
-	Forgotten []string
+	Forgotten []string `json:"forgotten"`
 	// Outdated are the names of peers that know an earlier version than this node.
-	Outdated []string
+	Outdated []string `json:"outdated"`
 }
 
 // PlacementStatus is what there is to see of the slots, as this node knows them, and of the requests for carts that
 // it does not own.
 type PlacementStatus struct {
-	Sites int // that own slots
-	Own   int // slots that this node owns
-	Held  int // slots that it does not own, and keeps until their owners have what it has of them
-	Short int // slots with no more live owners than nodes may fail at once: their writes need others
+	Sites int `json:"sites"` // that own slots
+	Own   int `json:"own"`   // slots that this node owns
+	Held  int `json:"held"`  // slots that it does not own, and keeps until their owners have what it has of them
+	Short int `json:"short"` // slots with no more live owners than nodes may fail at once: their writes need others
 
-	Gained uint64 // slots that it came to own since its start
-	Lost   uint64 // slots that it ceased to own
+	Gained uint64 `json:"gained"` // slots that it came to own since its start
+	Lost   uint64 `json:"lost"`   // slots that it ceased to own
 
-	Forwarded uint64 // requests that an owner answered
-	TakenOver uint64 // requests that no owner answered, so that this node did
-	Unheeded  uint64 // times that an owner was asked and did not answer
+	Forwarded uint64 `json:"forwarded"`  // requests that an owner answered
+	TakenOver uint64 `json:"taken_over"` // requests that no owner answered, so that this node did
+	Unheeded  uint64 `json:"unheeded"`   // times that an owner was asked and did not answer
 }
 
 // LinkStatus is what there is to see of a peer and of the link with it.
 type LinkStatus struct {
-	Peer   string // its name
-	Start  uint64
-	Region string
-	Zone   string
+	Peer   string `json:"peer"` // its name
+	Start  uint64 `json:"start,string"`
+	Region string `json:"region,omitempty"`
+	Zone   string `json:"zone,omitempty"`
 
-	Up        bool
-	Draining  bool // the peer is about to leave: what it holds does not count
-	NeedsSync bool
-	Repairing bool // a session of repair that this node opened is going on
+	Up        bool `json:"up"`
+	Draining  bool `json:"draining"` // the peer is about to leave: what it holds does not count
+	NeedsSync bool `json:"needs_sync"`
+	Repairing bool `json:"repairing"` // a session of repair that this node opened is going on
 
-	RoundTrip   time.Duration
-	ClockOffset time.Duration // of the peer's clock from this node's
+	RoundTrip   time.Duration `json:"round_trip_ns"`
+	ClockOffset time.Duration `json:"clock_offset_ns"` // of the peer's clock from this node's
 
-	BacklogItems  int // that wait to be sent, or to be acknowledged
-	BacklogBytes  int
-	UnackedFrames int
-	UnackedBytes  int
-	OwedStates    int // whole carts that the peer is to get
+	BacklogItems  int `json:"backlog_items"` // that wait to be sent, or to be acknowledged
+	BacklogBytes  int `json:"backlog_bytes"`
+	UnackedFrames int `json:"unacked_frames"`
+	UnackedBytes  int `json:"unacked_bytes"`
+	OwedStates    int `json:"owed_states"` // whole carts that the peer is to get
 
-	Lag time.Duration // age of the oldest item of the backlog; 0 if there is none
+	Lag time.Duration `json:"lag_ns"` // age of the oldest item of the backlog; 0 if there is none
 
-	LastError string
-	Counters  Counters
+	LastError string   `json:"last_error,omitempty"`
+	Counters  Counters `json:"counters"`
 }
 
 // Counters count what happened on links.
@@ -172,26 +172,26 @@ func (p *peer) status(now, wall time.Time) LinkStatus {
 
 // RegionStatus is what there is to see of another region.
 type RegionStatus struct {
-	Region    string
-	Reachable bool          // there is a route to it from this node
-	Since     time.Time     // that is so, or not
-	Via       string        // the peer that the route goes by: a bridge there, or one of this region
-	RoundTrip time.Duration // of the fastest link with it; of a bridge
-	Bridges   []LinkStatus  // by start id; a node that is no bridge has no link with them
+	Region    string        `json:"region"`
+	Reachable bool          `json:"reachable"`     // there is a route to it from this node
+	Since     time.Time     `json:"since"`         // that is so, or not
+	Via       string        `json:"via,omitempty"` // the peer that the route goes by: a bridge there, or one of this region
+	RoundTrip time.Duration `json:"round_trip_ns"` // of the fastest link with it; of a bridge
+	Bridges   []LinkStatus  `json:"bridges"`       // by start id; a node that is no bridge has no link with them
 
-	Sites      int // that own slots there, as its bridge told last
-	Processes  int // that run there
-	NeedSync   int // of these, those that may lack, or have, what this node has, or lacks
-	Repairing  int // of these, those that this node is being compared with
-	OwedStates int // whole carts that they are to get
+	Sites      int `json:"sites"`       // that own slots there, as its bridge told last
+	Processes  int `json:"processes"`   // that run there
+	NeedSync   int `json:"need_sync"`   // of these, those that may lack, or have, what this node has, or lacks
+	Repairing  int `json:"repairing"`   // of these, those that this node is being compared with
+	OwedStates int `json:"owed_states"` // whole carts that they are to get
 
-	Unfilled int  // slots that were never compared with it
-	Divided  bool // its bridges tell of different processes: it is cut in two, or two regions have its name
+	Unfilled int  `json:"unfilled"` // slots that were never compared with it
+	Divided  bool `json:"divided"`  // its bridges tell of different processes: it is cut in two, or two regions have its name
 
-	Wire uint64 // the greatest version that all its members know
+	Wire uint64 `json:"wire"` // the greatest version that all its members know
 
-	Crossings Crossings
-	Repairs   Counters // of the processes there, since the start
+	Crossings Crossings `json:"crossings"`
+	Repairs   Counters  `json:"repairs"` // of the processes there, since the start
 }
 
 // regionStatus returns what there is to see of the other regions, by name. The mutex is held.

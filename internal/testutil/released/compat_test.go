@@ -25,22 +25,34 @@ var mayGrow = []string{
 
 func TestCompat(t *testing.T) {
 	testutil.SkipUnlessRelease(t)
+	module := output(t, ".", "go", "list", "-m") // make module renames it
+	current := make(map[string]*types.Package)
+	for _, p := range importable(t, testutil.Path()) {
+		current["cartd"+strings.TrimPrefix(p.Path(), module)] = p
+	}
 	for _, release := range All {
-		t.Run(release.Commit, func(t *testing.T) { checkExports(t, release) })
+		t.Run(release.Commit, func(t *testing.T) {
+			packages := importable(t, release.Sources(t))
+			checkExports(t, packages, module)
+			for _, p := range packages {
+				for _, change := range changedTags(p, current[p.Path()]) {
+					t.Error(change)
+				}
+			}
+		})
 	}
 }
 
-// checkExports compiles a program that uses every name that the release exported against the current packages.
-func checkExports(t *testing.T, release Release) {
-	packages := importable(t, release.Sources(t))
+// checkExports compiles a program that uses every name that a release's packages exported against the current module.
+func checkExports(t *testing.T, packages []*types.Package, module string) {
 	source := writeCaller(packages, mayGrow...)
-	source = strings.ReplaceAll(source, `"cartd/`, `"`+output(t, ".", "go", "list", "-m")+"/") // make module renames it
+	source = strings.ReplaceAll(source, `"cartd/`, `"`+module+"/")
 	file := filepath.Join(t.TempDir(), "main.go")
 	if err := os.WriteFile(file, []byte(source), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	output(t, ".", "go", "build", "-gcflags=-e", "-o", os.DevNull, file)
-	t.Logf("%d lines use %d packages of %s", strings.Count(source, "\n"), len(packages), release.Commit)
+	t.Logf("%d lines use %d packages", strings.Count(source, "\n"), len(packages))
 }
 
 // importable returns the packages of a module that others can import.

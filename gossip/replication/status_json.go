@@ -1,0 +1,53 @@
+package replication
+
+import "cartd/internal/base/dualjson"
+
+// The first release encoded the status types by their tags, and the second had no tags. These methods serve the programs of both.
+
+// MarshalJSON writes each field under both its tag and its Go name.
+func (s Status) MarshalJSON() ([]byte, error) {
+	type fields Status
+	return dualjson.Marshal(fields(s))
+}
+
+// UnmarshalJSON reads each field by its tag or its Go name.
+func (s *Status) UnmarshalJSON(data []byte) error {
+	type fields Status
+	return dualjson.Unmarshal(data, (*fields)(s))
+}
+
+// MarshalJSON writes each field under both its tag and its Go name.
+func (s PlacementStatus) MarshalJSON() ([]byte, error) {
+	type fields PlacementStatus
+	return dualjson.Marshal(fields(s))
+}
+
+// UnmarshalJSON reads each field by its tag or its Go name.
+func (s *PlacementStatus) UnmarshalJSON(data []byte) error {
+	type fields PlacementStatus
+	return dualjson.Unmarshal(data, (*fields)(s))
+}
+
+// MarshalJSON writes each field under both its tag and its Go name.
+func (s LinkStatus) MarshalJSON() ([]byte, error) {
+	type fields LinkStatus
+	return dualjson.Marshal(fields(s))
+}
+
+// UnmarshalJSON reads each field by its tag or its Go name.
+func (s *LinkStatus) UnmarshalJSON(data []byte) error {
+	type fields LinkStatus
+	return dualjson.Unmarshal(data, (*fields)(s))
+}
+
+// MarshalJSON writes each field under both its tag and its Go name.
+func (s RegionStatus) MarshalJSON() ([]byte, error) {
+	type fields RegionStatus
+	return dualjson.Marshal(fields(s))
+}
+
+// UnmarshalJSON reads each field by its tag or its Go name.
+func (s *RegionStatus) UnmarshalJSON(data []byte) error {
+	type fields RegionStatus
+	return dualjson.Unmarshal(data, (*fields)(s))
+}

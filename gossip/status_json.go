@@ -1,0 +1,29 @@
+package gossip
+
+import "cartd/internal/base/dualjson"
+
+// The first release encoded the status types by their tags, and the second had no tags. These methods serve the programs of both.
+
+// MarshalJSON writes each field under both its tag and its Go name.
+func (s NodeStatus) MarshalJSON() ([]byte, error) {
+	type fields NodeStatus
+	return dualjson.Marshal(fields(s))
+}
+
+// UnmarshalJSON reads each field by its tag or its Go name.
+func (s *NodeStatus) UnmarshalJSON(data []byte) error {
+	type fields NodeStatus
+	return dualjson.Unmarshal(data, (*fields)(s))
+}
+
+// MarshalJSON writes each field under both its tag and its Go name.
+func (s ConnectionStatus) MarshalJSON() ([]byte, error) {
+	type fields ConnectionStatus
+	return dualjson.Marshal(fields(s))
+}
+
+// UnmarshalJSON reads each field by its tag or its Go name.
+func (s *ConnectionStatus) UnmarshalJSON(data []byte) error {
+	type fields ConnectionStatus
+	return dualjson.Unmarshal(data, (*fields)(s))
+}
