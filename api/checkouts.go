@@ -7,6 +7,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/rules"
 )
 
 var errNoLedger = &cart.Error{Reason: checkout.Unavailable, Detail: "there is no ledger: several regions need --ledger-url"}
@@ -44,7 +45,13 @@ func (s *Server) open(w http.ResponseWriter, r *http.Request, cartID CartID) (op
 	defer cancel()
 	opened, err = s.checkouts.Open(ctx, checkout.OpenRequest{Cart: q.Cart, Access: q.Access, Context: q.Context, IfMatch: q.IfMatch, Key: q.Key})
 	if conflict, ok := errors.AsType[*checkout.ConflictError](err); ok && conflict.Cart != nil {
-		err = s.withCart(problemOf(err), q.Cart, conflict.Cart)
+		p := problemOf(err)
+		if withdrawn, ok := errors.AsType[*rules.NotForSaleError](err); ok {
+			p.members = appendList(append(p.members, `,"not_for_sale":`...), withdrawn.Lines, func(b []byte, l rules.LineView) []byte {
+				return appendID(b, l.ID)
+			})
+		}
+		err = s.withCart(p, q.Cart, conflict.Cart)
 	}
 	return opened, err
 }

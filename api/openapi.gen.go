@@ -593,6 +593,9 @@ type Problem struct {
 	// MergedInto With `cart-merged`, the customer's cart that it went into.
 	MergedInto *string `json:"merged_into,omitempty"`
 
+	// NotForSale With `checkout-conflict` at an opening, the ids of the lines of `cart` that are no longer sold. Remove them and open again.
+	NotForSale []string `json:"not_for_sale,omitempty"`
+
 	// SoldBy With `checkout-conflict` at a completion, the checkout that came first.
 	SoldBy *string `json:"sold_by,omitempty"`
 

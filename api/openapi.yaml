@@ -26,7 +26,8 @@ info:
 
     A line keeps its price while its quantity changes, by `PATCH` or by `set`; an add takes all that the catalogue says now.
     Less is always allowed. Without a key, more is allowed only while the product is sold, and not where the back end has
-    given the line a price of its own.
+    given the line a price of its own. With `--legacy-pricing`, shoppers may raise such a line, and `set` takes the
+    catalogue's price. Opening a checkout brings catalogue prices up to date.
 
     ## What a client has seen
 
@@ -722,8 +723,12 @@ paths:
         Makes an offer of exactly what `Cart-Context` showed, with the note and the email as they are now. Without that header the
         answer is 428, and where it showed no line 422. The request has no body.
 
-        The cart stays as it is. What was added since is no part of the offer. Where something was removed or sold since, or costs
-        something else, the answer is 409 with the present cart: show that, and open again under its context.
+        Lines added since are not part of the offer. If something was removed or sold since, or its price has changed, the
+        response is 409 with the current cart: show it, and open again with its context.
+
+        The offer is compared with the catalogue, unless the node runs with `--keep-prices`. An outdated price is a 409, and the
+        returned cart has been repriced. A product that is no longer sold is a 409 with `not_for_sale`. Lines priced by a back end
+        are exempt. A successful opening does not reprice the cart.
 
         An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout. With another `Cart-Context` it still
         returns the first offer: use a new key for each cart that is shown.
@@ -1453,8 +1458,9 @@ components:
             instance: /v1/checkouts/p3Xk0mJ1RZ6uYw8dTq2LbA
     CheckoutConflict:
       description: |
-        `checkout-conflict` at an opening: the cart no longer has what the context showed. `cart` is what it has now, and
-        `Cart-Context` is of that. At a completion: the checkout `sold_by` came first.
+        `checkout-conflict` at an opening: the cart no longer has what the context showed, a price was outdated, or the lines in
+        `not_for_sale` are no longer sold. `cart` is the current cart with up-to-date prices, and `Cart-Context` is its context.
+        At a completion: the checkout `sold_by` came first.
 
         `checkout-closed`: it was cancelled, or expired more than 7 days ago, and is to be completed; or it was completed, and is to be
         cancelled or to get another `order_id`.
@@ -2452,6 +2458,11 @@ components:
           type: string
           pattern: '^[A-Za-z0-9_-]{22}$'
         cart: {$ref: '#/components/schemas/Cart'}
+        not_for_sale:
+          description: With `checkout-conflict` at an opening, the ids of the lines of `cart` that are no longer sold. Remove them and open again.
+          type: array
+          minItems: 1
+          items: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
         errors:
           description: |
             The parts of the body that were refused. `validation-failed` always has it, with each wrong value, up to 20. Any

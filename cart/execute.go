@@ -117,7 +117,7 @@ func (s *Service) author(r *resident, a Access, edit editing) (rules.Outcome, er
 
 func (s *Service) editor(replica crdt.ReplicaID, a Access) rules.Editor {
 	return rules.Editor{
-		Replica: replica, Limits: s.limits, Catalogue: s.catalogue(), Trusted: a.Trusted,
+		Replica: replica, Limits: s.limits, Catalogue: s.catalogue(), Trusted: a.Trusted, LegacyPricing: s.legacyPricing,
 		Clock: s.now, Now: s.moment(), ContextSize: s.contextSize, Wire: s.wire,
 	}
 }

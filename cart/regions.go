@@ -107,7 +107,8 @@ func (s *Service) Arrive(region string, durable bool, id [16]byte, payload []byt
 	if d == nil {
 		return false, false
 	}
-	if updated := d.Lifetime.Updated; updated != 0 {
+	// An event that sets no expiry, such as a repricing, is backdated and says nothing about the lag.
+	if updated := d.Lifetime.Updated; updated != 0 && d.Lifetime.Expires != 0 {
 		s.lags.of(region).observe(max(0, s.now().Sub(updated.Time())), s.elapsed())
 	}
 	return s.take(0, id, d, payload, durable)

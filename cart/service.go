@@ -29,6 +29,11 @@ type Options struct {
 	// Catalogue returns what the shop sells at present. Who adds a product gets its price, title and image from there,
 	// as far as he does not say them himself. Where it is nil, nobody knows.
 	Catalogue func() *Catalogue
+	// KeepPrices opens checkouts at the prices that the cart has, without consulting the catalog.
+	KeepPrices bool
+	// LegacyPricing selects the price rules of the first release; see [rules.Editor].
+	LegacyPricing bool
+
 	Now       func() time.Time     // what the clock on the wall says; time.Now where nil
 	Elapsed   func() time.Duration // how long it is since some moment, whatever becomes of Now; the monotonic clock where nil
 	Logger    *slog.Logger
@@ -60,6 +65,9 @@ type Service struct {
 	passed     func() time.Duration
 	log        *slog.Logger
 	scheduler  Scheduler
+
+	keepPrices    bool
+	legacyPricing bool
 
 	wire          func() uint64
 	contextSize   int
@@ -128,6 +136,9 @@ func New(o Options) *Service {
 		log:        o.Logger,
 		scheduler:  o.Scheduler,
 		budget:     cmp.Or(o.Memory, 1<<30),
+
+		keepPrices:    o.KeepPrices,
+		legacyPricing: o.LegacyPricing,
 
 		wire:          o.Wire,
 		contextSize:   cmp.Or(o.ContextSize, rules.DefaultContextSize),

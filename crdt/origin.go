@@ -31,11 +31,19 @@ func (s *State) Origin(r ReplicaID) string {
 	return origin
 }
 
-// Adopter returns the replica that noted the origin of another, or r itself if that is one of the state's own.
-func (s *State) Adopter(r ReplicaID) ReplicaID {
+// Adoption returns the stamp of the event that noted the origin of a replica, or false for one of the state's own.
+func (s *State) Adoption(r ReplicaID) (Stamp, bool) {
 	name := originName(r)
 	if note := s.Registers.Find(string(name[:])); note != nil {
-		return note.Stamp.Dot.Replica
+		return note.Stamp, true
+	}
+	return Stamp{}, false
+}
+
+// Adopter returns the replica that noted the origin of another, or r itself if that is one of the state's own.
+func (s *State) Adopter(r ReplicaID) ReplicaID {
+	if adoption, ok := s.Adoption(r); ok {
+		return adoption.Dot.Replica
 	}
 	return r
 }

@@ -600,6 +600,9 @@ type Problem struct {
 	// MergedInto With `cart-merged`, the customer's cart that it went into.
 	MergedInto *string `json:"merged_into,omitempty"`
 
+	// NotForSale With `checkout-conflict` at an opening, the ids of the lines of `cart` that are no longer sold. Remove them and open again.
+	NotForSale []string `json:"not_for_sale,omitempty"`
+
 	// SoldBy With `checkout-conflict` at a completion, the checkout that came first.
 	SoldBy *string `json:"sold_by,omitempty"`
 
@@ -898,8 +901,12 @@ type ClientInterface interface {
 	// Makes an offer of exactly what `Cart-Context` showed, with the note and the email as they are now. Without that header the
 	// answer is 428, and where it showed no line 422. The request has no body.
 	//
-	// The cart stays as it is. What was added since is no part of the offer. Where something was removed or sold since, or costs
-	// something else, the answer is 409 with the present cart: show that, and open again under its context.
+	// Lines added since are not part of the offer. If something was removed or sold since, or its price has changed, the
+	// response is 409 with the current cart: show it, and open again with its context.
+	//
+	// The offer is compared with the catalogue, unless the node runs with `--keep-prices`. An outdated price is a 409, and the
+	// returned cart has been repriced. A product that is no longer sold is a 409 with `not_for_sale`. Lines priced by a back end
+	// are exempt. A successful opening does not reprice the cart.
 	//
 	// An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout. With another `Cart-Context` it still
 	// returns the first offer: use a new key for each cart that is shown.
@@ -1313,8 +1320,12 @@ func (c *Client) UpdateCart(ctx context.Context, cartID CartID, body UpdateCartJ
 // Makes an offer of exactly what `Cart-Context` showed, with the note and the email as they are now. Without that header the
 // answer is 428, and where it showed no line 422. The request has no body.
 //
-// The cart stays as it is. What was added since is no part of the offer. Where something was removed or sold since, or costs
-// something else, the answer is 409 with the present cart: show that, and open again under its context.
+// Lines added since are not part of the offer. If something was removed or sold since, or its price has changed, the
+// response is 409 with the current cart: show it, and open again with its context.
+//
+// The offer is compared with the catalogue, unless the node runs with `--keep-prices`. An outdated price is a 409, and the
+// returned cart has been repriced. A product that is no longer sold is a 409 with `not_for_sale`. Lines priced by a back end
+// are exempt. A successful opening does not reprice the cart.
 //
 // An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout. With another `Cart-Context` it still
 // returns the first offer: use a new key for each cart that is shown.
@@ -3085,8 +3096,12 @@ type ClientWithResponsesInterface interface {
 	// Makes an offer of exactly what `Cart-Context` showed, with the note and the email as they are now. Without that header the
 	// answer is 428, and where it showed no line 422. The request has no body.
 	//
-	// The cart stays as it is. What was added since is no part of the offer. Where something was removed or sold since, or costs
-	// something else, the answer is 409 with the present cart: show that, and open again under its context.
+	// Lines added since are not part of the offer. If something was removed or sold since, or its price has changed, the
+	// response is 409 with the current cart: show it, and open again with its context.
+	//
+	// The offer is compared with the catalogue, unless the node runs with `--keep-prices`. An outdated price is a 409, and the
+	// returned cart has been repriced. A product that is no longer sold is a 409 with `not_for_sale`. Lines priced by a back end
+	// are exempt. A successful opening does not reprice the cart.
 	//
 	// An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout. With another `Cart-Context` it still
 	// returns the first offer: use a new key for each cart that is shown.
@@ -4096,8 +4111,12 @@ func (c *ClientWithResponses) UpdateCartWithResponse(ctx context.Context, cartID
 // Makes an offer of exactly what `Cart-Context` showed, with the note and the email as they are now. Without that header the
 // answer is 428, and where it showed no line 422. The request has no body.
 //
-// The cart stays as it is. What was added since is no part of the offer. Where something was removed or sold since, or costs
-// something else, the answer is 409 with the present cart: show that, and open again under its context.
+// Lines added since are not part of the offer. If something was removed or sold since, or its price has changed, the
+// response is 409 with the current cart: show it, and open again with its context.
+//
+// The offer is compared with the catalogue, unless the node runs with `--keep-prices`. An outdated price is a 409, and the
+// returned cart has been repriced. A product that is no longer sold is a 409 with `not_for_sale`. Lines priced by a back end
+// are exempt. A successful opening does not reprice the cart.
 //
 // An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout. With another `Cart-Context` it still
 // returns the first offer: use a new key for each cart that is shown.

@@ -15,5 +15,6 @@
 // [Session.Follow] yields the cart whenever it changes. With [Minimal] and [Cart.Update] a long cart is not sent again with each change.
 //
 // To log a customer in, set Session.JWT, and call [Session.Merge] or GetMyCart. OpenCheckout offers what the session was shown last.
-// Where the cart no longer has that, the [Problem] comes with the present Cart: show it before opening again.
+// If the cart or its prices have changed, the [Problem] has the current Cart: show it before opening again. Remove any lines in
+// Problem.NotForSale first.
 package client

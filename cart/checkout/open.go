@@ -3,6 +3,7 @@ package checkout
 import (
 	"bytes"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -26,10 +27,18 @@ type Opened struct {
 	Replayed bool // the key was known
 }
 
-// Open opens a checkout, or returns the one that is open for the same offer. It changes the cart only where that still has
-// something that was sold.
+// Open opens a checkout, or returns the one that is open for the same offer. It changes the cart only to remove sold units, or
+// to update outdated prices before it returns a [ConflictError].
 func (s *Service) Open(ctx context.Context, q OpenRequest) (_ Opened, err error) {
 	defer s.counts.answered(&err)
+	opened, err := s.openOffer(ctx, q)
+	if conflict, ok := errors.AsType[*ConflictError](err); ok {
+		err = s.reprice(ctx, q, conflict)
+	}
+	return opened, err
+}
+
+func (s *Service) openOffer(ctx context.Context, q OpenRequest) (Opened, error) {
 	if q.Context == nil {
 		return Opened{}, &cart.Error{Reason: cart.MalformedContext, Detail: "a checkout needs the Cart-Context of what the shopper saw"}
 	}
@@ -38,17 +47,21 @@ func (s *Service) Open(ctx context.Context, q OpenRequest) (_ Opened, err error)
 		key = hashOf(q.Cart, q.Key)
 	}
 	for {
-		c, carts, err := s.draft(ctx, q)
+		c, state, err := s.draft(ctx, q)
 		if err != nil {
 			return s.replay(ctx, key, err)
 		}
-		found, err := s.survey(ctx, Inquiry{Key: key, Keys: c.claim.Keys, Carts: carts, Now: c.CreatedAt})
+		found, err := s.survey(ctx, Inquiry{Key: key, Keys: c.claim.Keys, Carts: s.sources(q.Cart, state, c.CreatedAt), Now: c.CreatedAt})
 		switch {
 		case err != nil:
 			return Opened{}, err
 		case found.Earlier != nil:
 			return s.opened(*found.Earlier)
 		case len(found.Sales) == 0:
+			// Only now, so that a known key is replayed and a conflict shows no sold units.
+			if err := s.checkPrices(state, &c.Offer); err != nil {
+				return Opened{}, err
+			}
 			c.turns = found.Turns
 			return s.insert(ctx, c, key)
 		}
@@ -59,8 +72,8 @@ func (s *Service) Open(ctx context.Context, q OpenRequest) (_ Opened, err error)
 	}
 }
 
-// draft returns the checkout that a request asks for, without its turns, and the carts that it needs a turn of.
-func (s *Service) draft(ctx context.Context, q OpenRequest) (*Checkout, []cart.ID, error) {
+// draft returns the checkout that a request asks for, without its turns, and the state that it was made from.
+func (s *Service) draft(ctx context.Context, q OpenRequest) (*Checkout, *cart.State, error) {
 	state, err := s.carts.Read(ctx, q.Cart, q.Access, q.Context)
 	if err != nil {
 		return nil, nil, err
@@ -78,7 +91,7 @@ func (s *Service) draft(ctx context.Context, q OpenRequest) (*Checkout, []cart.I
 	now := s.now()
 	head := Head{ID: ID(rules.NewID()), Cart: q.Cart, State: Open, CreatedAt: now, ExpiresAt: now.Add(s.ttl).Truncate(time.Millisecond)}
 	head.Customer, _ = rules.CustomerOf(state)
-	return &Checkout{Head: head, Offer: offer, claim: claim}, s.sources(q.Cart, state, now), nil
+	return &Checkout{Head: head, Offer: offer, claim: claim}, state, nil
 }
 
 // sources returns a cart, and the guests' carts in it that may still have a checkout which can be completed, sorted.

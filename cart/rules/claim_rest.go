@@ -60,7 +60,7 @@ func decrementsOfSold(s *State, times eventTimes, sold, rest crdt.Counter) (dots
 		}
 		sameCart := origins[s.Origin(e.Dot.Replica)]
 		counted := func(add crdt.Entry) bool {
-			return times.before(add.Dot, e.Dot) || !sameCart && !times.before(e.Dot, add.Dot)
+			return !separateCarts(s, times, e.Dot, add.Dot) && (times.before(add.Dot, e.Dot) || !sameCart && !times.before(e.Dot, add.Dot))
 		}
 		if !slices.ContainsFunc(adds, counted) {
 			dots, units = append(dots, e.Dot), units+e.N
@@ -69,9 +69,22 @@ func decrementsOfSold(s *State, times eventTimes, sold, rest crdt.Counter) (dots
 	return dots
 }
 
+// separateCarts reports whether a decrement is known to have been made in a cart that did not have an add. A guest's cart never has
+// the entries of another cart, and a customer's cart has a guest's entries only after the login.
+func separateCarts(s *State, times eventTimes, decrement, add crdt.Dot) bool {
+	switch origin := s.Origin(decrement.Replica); {
+	case origin == s.Origin(add.Replica):
+		return false
+	case origin != "":
+		return true
+	}
+	login, _ := s.Adoption(add.Replica)
+	return eventTimes{decrement: times[decrement], login.Dot: login.At}.before(decrement, login.Dot)
+}
+
 // usesUpDiscount reports whether a sale ends the price of a line: a back end's own that is below the catalogue's, or a gift. Else
 // a shopper could set the quantity during each payment, and buy at that price for ever. It ends also where nothing is left, for a
-// set may be on its way. It stays where the rest is adds alone, which only a back end can make to such a line.
+// set may be on its way. It stays where the rest is adds alone, which by default only a back end can make to such a line.
 func (e *edit) usesUpDiscount(sold Claim, l *crdt.Line, rest crdt.Counter) bool {
 	if !pricedByBackEnd(l.Registers) || !sold.Terms.Has(l.Registers.Find(registerPrice).Stamp.Dot) {
 		return false

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -120,4 +121,44 @@ func TestSaleTakesDecrementsOfWhatItSold(t *testing.T) {
 			})
 		}
 	}
+}
+
+// A decrement made before the login cannot have counted the other cart's units, so it must not hide them after the sale.
+func TestSaleKeepsUnitsOfTheOtherCart(t *testing.T) {
+	for _, paying := range []string{"guest", "customer"} {
+		for _, keyed := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s pays, keyed %v", paying, keyed), func(t *testing.T) {
+				guest, customer, _ := beforeLogin(t)
+				do := func(c *client, key string, command Command) {
+					if !keyed {
+						key = ""
+					}
+					c.keyed(key, command)
+				}
+				payer, other := guest, customer
+				if paying == "customer" {
+					payer, other = customer, guest
+				}
+				do(other, "unsold", addN("A", 1))
+				do(payer, "sold", addN("A", 3))
+				claim := payer.offered(payer.contextOf(payer.state), 3)
+				do(payer, "less", takeOff("A", 1))
+				customer.merge(guest)
+				customer.want("A=3")
+				customer.sell(claim)
+				customer.want("A=1")
+			})
+		}
+	}
+}
+
+func TestSaleKeepsADecrementMadeAfterTheLogin(t *testing.T) {
+	guest, customer, _ := beforeLogin(t)
+	guest.keyed("unsold", addN("A", 2))
+	customer.keyed("sold", addN("A", 3))
+	claim := customer.offered(customer.contextOf(customer.state), 3)
+	customer.merge(guest)
+	customer.keyed("less", takeOff("A", 1))
+	customer.sell(claim)
+	customer.want("A=1")
 }

@@ -123,7 +123,7 @@ func (c Set) apply(e *edit, key string, present bool) (*crdt.Delta, error) {
 		return nil, errLineNotFound
 	}
 	d := e.event.Assign(e.state, key, c.Quantity)
-	return d, e.stock(d, key, c.Details, present, false)
+	return d, e.stock(d, key, c.Details, present, e.LegacyPricing && !c.Line.Required)
 }
 
 func (c Decrement) apply(e *edit, key string, present bool) (*crdt.Delta, error) {

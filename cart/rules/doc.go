@@ -10,5 +10,5 @@
 //   - [View.Read] shows that state, and [View.AppendContext] tells what its reader has seen: the [Context] of the next request.
 //
 // [Editor.Merge] joins a guest's cart into a customer's. [OfferOf] copies what a context showed, and [Editor.ClearSale] takes it
-// out of the cart once it is sold.
+// out of the cart once it is sold. [Catalogue.CheckOffer] finds outdated prices in an offer, and [Editor.Reprice] updates them.
 package rules

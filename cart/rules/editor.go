@@ -14,6 +14,10 @@ type Editor struct {
 	Catalogue *Catalogue // nil: anything may be added
 	Trusted   bool       // a back end: it may add what the catalogue does not have
 
+	// LegacyPricing restores two rules of the first release: shoppers may raise a line priced by a back end, and a set takes the
+	// catalog's price unless its line is [LineRef.Required].
+	LegacyPricing bool
+
 	Clock func() time.Time // dates the events
 	Now   Moment           // judges what is old
 

@@ -19,6 +19,8 @@ type shop struct {
 	Catalogue func() *Catalogue
 	Now       func() time.Time
 	Wire      func() uint64
+
+	LegacyPricing bool
 }
 
 // client has one cart, of which it keeps the state itself.
@@ -57,7 +59,7 @@ func (c *client) editor() Editor {
 	if c.shop.Catalogue != nil {
 		e.Catalogue = c.shop.Catalogue()
 	}
-	e.Now.Time = e.Clock()
+	e.Now.Time, e.LegacyPricing = e.Clock(), c.shop.LegacyPricing
 	return e
 }
 
@@ -271,4 +273,14 @@ func remove(sku string) Remove { return Remove{bySKU(sku)} }
 
 func takeOff(sku string, n int64) Decrement {
 	return Decrement{Line: bySKU(sku), Quantity: n}
+}
+
+// selling returns a catalog with the given prices in EUR.
+func selling(t testing.TB, prices map[string]int64) func() *Catalogue {
+	products := make(map[string][]Details)
+	for sku, amount := range prices {
+		products[sku] = []Details{{UnitPrice: &Money{amount, "EUR"}}}
+	}
+	c := catalogueOf(t, products)
+	return func() *Catalogue { return c }
 }

@@ -59,7 +59,7 @@ func (by Editor) join(s *State, guestID ID, guest *State, at crdt.Timestamp) Out
 	if Holds(s, guest) {
 		return Outcome{State: s}
 	}
-	m := merger{hers: s, guest: guest, event: crdt.Event{Replica: by.Replica, At: at}}
+	m := merger{by: by, hers: s, guest: guest, event: crdt.Event{Replica: by.Replica, At: at}}
 	brought := m.brought()
 	joined := crdt.Join(s, brought)
 	d := m.event.Cancel(joined, m.debts(brought))
@@ -79,6 +79,7 @@ func (by Editor) join(s *State, guestID ID, guest *State, at crdt.Timestamp) Out
 
 // merger is one join of a guest's cart into a customer's.
 type merger struct {
+	by          Editor
 	hers, guest *State
 	event       crdt.Event
 }
@@ -128,9 +129,12 @@ func (m *merger) survives(key string, e crdt.Entry) bool {
 	return !m.hers.VV.Has(e.Dot) || l != nil && l.Counter.Has(e.Dot)
 }
 
-// adds reports whether a line of the guest's has units that her cart has not seen.
-func (m *merger) adds(l *crdt.Line) bool {
-	return m.guest.Quantity(l) > 0 && slices.ContainsFunc(l.Counter, func(e crdt.Entry) bool { return e.N > 0 && !m.hers.VV.Has(e.Dot) })
+// adds reports whether a line of the guest's has units that the customer's cart has not seen.
+func (m *merger) adds(l *crdt.Line) bool { return hasUnseenUnits(m.guest, l, m.hers) }
+
+// hasUnseenUnits reports whether the line l of s has units that another cart has not seen.
+func hasUnseenUnits(s *State, l *crdt.Line, other *State) bool {
+	return s.Quantity(l) > 0 && slices.ContainsFunc(l.Counter, func(e crdt.Entry) bool { return e.N > 0 && !other.VV.Has(e.Dot) })
 }
 
 // debts returns the entries of the lines that concurrent decrements have left below zero in one cart: they would swallow
@@ -155,25 +159,50 @@ func (m *merger) settleDetails(d *crdt.Delta, l *crdt.Line) {
 		for _, r := range hers.Registers {
 			m.prefer(d, l, r)
 		}
-	case undercuts(hers, m.hers, l):
-		m.prefer(d, l, *hers.Registers.Find(registerPrice))
-	case undercuts(l, m.guest, hers):
-		m.prefer(d, hers, *l.Registers.Find(registerPrice))
+	default:
+		m.settlePrice(d, hers, l)
 	}
 }
 
-// undercuts reports whether the price of a line of s must not spread to the units of another, which it had not seen. Of a back
-// end's own price and everybody's the higher one counts, and a gift makes nothing else free: no shopper gets a discount by logging in.
-func undercuts(l *crdt.Line, s *State, other *crdt.Line) bool {
-	price, priced := priceOf(l.Registers)
-	if !priced || pricedByBackEnd(l.Registers) == pricedByBackEnd(other.Registers) {
+// settlePrice corrects the price of a line that has units in both carts, if the later write would be wrong.
+func (m *merger) settlePrice(d *crdt.Delta, customer, guest *crdt.Line) {
+	switch inCustomer, inGuest := pricedByBackEnd(customer.Registers), pricedByBackEnd(guest.Registers); {
+	case !inCustomer && !inGuest:
+		// The later write need not be the current price: an add does not rewrite an unchanged price, and a repricing is backdated.
+		a, _ := customer.Registers.Get(registerPrice)
+		if b, _ := guest.Registers.Get(registerPrice); a != b {
+			m.takeCatalogPrice(d, customer, guest)
+		}
+	case m.by.LegacyPricing: // shoppers may raise such a line anyway
+	case !inGuest:
+		m.dropBackEndPrice(d, customer, guest)
+	case !inCustomer && hasUnseenUnits(m.hers, customer, m.guest):
+		m.dropBackEndPrice(d, guest, customer)
+	}
+}
+
+// dropBackEndPrice keeps a back end's price from spreading to a shopper's units. The merged line gets the catalog's price, or else
+// the price of the shopper's line, which may be none.
+func (m *merger) dropBackEndPrice(d *crdt.Delta, backEnd, shopper *crdt.Line) {
+	if !m.takeCatalogPrice(d, backEnd, shopper) {
+		m.prefer(d, shopper, *backEnd.Registers.Find(registerPrice))
+	}
+}
+
+// takeCatalogPrice writes the catalog's price one tick after the prices of both lines. It reports whether the catalog has one.
+func (m *merger) takeCatalogPrice(d *crdt.Delta, a, b *crdt.Line) bool {
+	e := &edit{Editor: m.by, state: m.hers, event: crdt.Event{Replica: m.event.Replica}}
+	product := e.offer(a.Key)
+	if product == nil {
 		return false
 	}
-	rival, priced := priceOf(other.Registers)
-	if !priced {
-		return price == 0
+	for _, l := range []*crdt.Line{a, b} {
+		if price := l.Registers.Find(registerPrice); price != nil {
+			e.event.At = max(e.event.At, price.Stamp.At+1)
+		}
 	}
-	return price < rival && !s.VV.Has(other.Registers.Find(registerPrice).Stamp.Dot)
+	e.writePrice(d, a.Key, product.UnitPrice.Amount)
+	return true
 }
 
 // prefer has the event d write what a line says right after a rival write that would win, so that later ones still do.

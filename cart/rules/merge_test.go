@@ -54,15 +54,17 @@ func TestMergeOfDetails(t *testing.T) {
 		shop func(first, second *client)
 		want string // price, title, whether it is a back end's
 	}{
-		"both have it: the later":      {func(a, b *client) { a.do(titled); b.do(at(5)) }, "5 old false"},
-		"one has removed it since":     {func(a, b *client) { a.do(at(5)); b.do(titled, remove("A")) }, "5  false"},
-		"one had removed it before":    {func(a, b *client) { a.do(titled, remove("A")); b.do(addN("A", 1)) }, "0  false"},
-		"a back end's stays its own":   {func(a, b *client) { a.backEnd(at(1)); b.do(titled, remove("A")) }, "1  true"},
-		"a back end's was removed":     {func(a, b *client) { a.do(at(5)); b.backEnd(at(1), remove("A")) }, "5  false"},
-		"a discount does not spread":   {func(a, b *client) { a.do(at(5)); b.backEnd(at(1)) }, "5  false"},
-		"a surcharge is not dodged":    {func(a, b *client) { a.backEnd(at(9)); b.do(at(5)) }, "9  true"},
-		"a gift makes nothing free":    {func(a, b *client) { a.backEnd(at(0)); b.do(addN("A", 99)) }, "0  false"},
-		"a surcharge is the later one": {func(a, b *client) { a.do(at(5)); b.backEnd(at(9)) }, "9  true"},
+		"both have it: the later":     {func(a, b *client) { a.do(titled); b.do(at(5)) }, "5 old false"},
+		"one has removed it since":    {func(a, b *client) { a.do(at(5)); b.do(titled, remove("A")) }, "5  false"},
+		"one had removed it before":   {func(a, b *client) { a.do(titled, remove("A")); b.do(addN("A", 1)) }, "0  false"},
+		"a back end's stays its own":  {func(a, b *client) { a.backEnd(at(1)); b.do(titled, remove("A")) }, "1  true"},
+		"a back end's was removed":    {func(a, b *client) { a.do(at(5)); b.backEnd(at(1), remove("A")) }, "5  false"},
+		"a discount does not spread":  {func(a, b *client) { a.do(at(5)); b.backEnd(at(1)) }, "5  false"},
+		"a surcharge does not spread": {func(a, b *client) { a.backEnd(at(9)); b.do(at(5)) }, "5  false"},
+		"a gift makes nothing free":   {func(a, b *client) { a.backEnd(at(0)); b.do(addN("A", 99)) }, "0  false"},
+		"nor does a later surcharge":  {func(a, b *client) { a.do(at(5)); b.backEnd(at(9)) }, "5  false"},
+		"unpriced units get no price": {func(a, b *client) { a.backEnd(at(1)); b.do(addN("A", 499)) }, "0  false"},
+		"two back ends: the later":    {func(a, b *client) { a.backEnd(at(9)); b.backEnd(at(8)) }, "8  true"},
 	} {
 		for _, guestFirst := range []bool{true, false} {
 			guest, hers, _ := beforeLogin(t)
@@ -78,6 +80,74 @@ func TestMergeOfDetails(t *testing.T) {
 			if got := fmt.Sprintf("%d %s %v", price, title, pricedByBackEnd(r)); got != test.want {
 				t.Errorf("%s, the guest first: %v: got %q, want %q", name, guestFirst, got, test.want)
 			}
+		}
+	}
+}
+
+func TestLateGuestUnitsEndABackEndPrice(t *testing.T) {
+	guest, customer, _ := beforeLogin(t)
+	guest.do(addAt("A", 1, 5))
+	customer.merge(guest)
+	customer.backEnd(addAt("A", 1, 1))
+	guest.do(addN("A", 499))
+	customer.state = after(customer.state, customer.editor().Rejoin(customer.state, guest.id, guest.state))
+	customer.want("A=501")
+	customer.wantPrice("A", 5)
+}
+
+func TestLateBackEndPriceCoversUnitsThatItSaw(t *testing.T) {
+	guest, customer, _ := beforeLogin(t)
+	guest.do(addAt("A", 2, 5))
+	customer.merge(guest)
+	guest.backEnd(addAt("A", 1, 1))
+	customer.state = after(customer.state, customer.editor().Rejoin(customer.state, guest.id, guest.state))
+	customer.want("A=3")
+	customer.wantPrice("A", 1)
+}
+
+func TestMergeTakesTheCurrentCatalogPrice(t *testing.T) {
+	for name, test := range map[string]struct {
+		shop func(first, second *client, setPrice func(int64))
+		want int64
+	}{
+		"an add at an unchanged price after a sale": {func(a, b *client, setPrice func(int64)) {
+			a.do(addN("A", 1))
+			setPrice(700)
+			b.do(addN("A", 1))
+			setPrice(1400)
+			a.do(addN("A", 20))
+		}, 1400},
+		"both prices are outdated": {func(a, b *client, setPrice func(int64)) {
+			a.do(addN("A", 1))
+			setPrice(700)
+			b.do(addN("A", 1))
+			setPrice(1500)
+		}, 1500},
+		"a back end's price is above an ended sale's": {func(a, b *client, setPrice func(int64)) {
+			setPrice(700)
+			a.do(addN("A", 499))
+			setPrice(1400)
+			b.backEnd(addAt("A", 1, 800))
+		}, 1400},
+	} {
+		for _, guestFirst := range []bool{true, false} {
+			t.Run(fmt.Sprintf("%s, guest first %v", name, guestFirst), func(t *testing.T) {
+				guest, customer, _ := beforeLogin(t)
+				setPrice := func(amount int64) {
+					guest.shop.Catalogue = selling(t, map[string]int64{"A": amount})
+					customer.shop.Catalogue = guest.shop.Catalogue
+				}
+				if setPrice(1400); guestFirst {
+					test.shop(guest, customer, setPrice)
+				} else {
+					test.shop(customer, guest, setPrice)
+				}
+				customer.merge(guest)
+				customer.wantPrice("A", test.want)
+				if pricedByBackEnd(customer.state.Line("A").Registers) {
+					t.Error("the price is still marked as a back end's")
+				}
+			})
 		}
 	}
 }

@@ -72,7 +72,7 @@ func pricedByBackEnd(line crdt.Registers) bool {
 // reports whether there is one. Under a context, d may cancel just what holds a quantity down: the later of two sets, or a decrement.
 func (e *edit) observeUncovered(c Command, d *crdt.Delta) (found bool) {
 	_, decrements := c.(Decrement)
-	if e.Trusted || !e.event.Narrowed || len(d.Cancelled) == 0 || !decrements && !removes(c) {
+	if e.Trusted || e.LegacyPricing || !e.event.Narrowed || len(d.Cancelled) == 0 || !decrements && !removes(c) {
 		return false
 	}
 	var left *State
@@ -105,7 +105,10 @@ func (e *edit) checkSold(before *State, line LineRef, key string) error {
 		return nil
 	}
 	if had > 0 && pricedByBackEnd(before.Line(key).Registers) {
-		return invalid("/quantity", "the shop gave this line a price of its own: only the shop can add to it")
+		if e.LegacyPricing {
+			return nil
+		}
+		return invalid("/quantity", "the shop set this line's price, so only the shop can raise its quantity, unless cartd runs with --legacy-pricing")
 	}
 	if e.Catalogue == nil {
 		return nil

@@ -83,6 +83,8 @@ func (c *config) node() node.Config {
 		APIKeysFile:    c.access.keysFile,
 		APIKeys:        c.access.keys,
 		Catalogue:      c.access.catalogue.source(),
+		KeepPrices:     c.access.catalogue.keepPrices,
+		LegacyPricing:  c.access.catalogue.legacyPricing,
 		Customers:      c.customers.Customers,
 		Checkout:       c.checkout.Checkout,
 		Durability:     c.durability.level,

@@ -24,12 +24,16 @@ type catalogueConfig struct {
 	products, catalog string // files, of which one at most is given
 	currency          string
 	shrinkOK          bool
+	keepPrices        bool
+	legacyPricing     bool
 }
 
 func (c *catalogueConfig) flags(f *pflag.FlagSet) {
 	f.StringVar(&c.products, productsFlag, "", "price list exported from a shop system or spreadsheet, with prices such as 38.00; reloaded on change")
 	f.StringVar(&c.catalog, catalogFlag, "", "like --"+productsFlag+", with prices in minor units: sku,title,price,currency,image_url")
 	f.BoolVar(&c.shrinkOK, shrinkFlag, false, "reload --"+productsFlag+" even if it has lost more than half of its products")
+	f.BoolVar(&c.keepPrices, "keep-prices", false, "open checkouts at the prices in the cart, even if the products file has changed them or no longer sells a product")
+	f.BoolVar(&c.legacyPricing, "legacy-pricing", false, "use the first release's price rules: shoppers may raise a line priced by a back end, and a set operation takes the catalog's price")
 	c.currencyFlag(f)
 }
 

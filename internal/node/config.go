@@ -34,6 +34,9 @@ type Config struct {
 	APIKeys     *api.Keys // as read from that file; nil: nobody has one
 	Catalogue   reload.CatalogueSource
 
+	KeepPrices    bool // checkouts do not consult the catalog
+	LegacyPricing bool // the price rules of the first release apply
+
 	Customers Customers
 	Checkout  Checkout
 	Public    Public

@@ -18,6 +18,7 @@ import (
 func (n *Node) startService(ctx context.Context) error {
 	c := n.config
 	o := cart.Options{Store: n.store, Limits: c.Limits, Catalogue: n.catalogue.Load, Memory: c.Memory, Logger: n.log}
+	o.KeepPrices, o.LegacyPricing = c.KeepPrices, c.LegacyPricing
 	if c.DatabaseURL != "" {
 		o.DatabaseLag = c.DatabaseLag
 	}

@@ -293,8 +293,12 @@ export interface paths {
          * @description Makes an offer of exactly what `Cart-Context` showed, with the note and the email as they are now. Without that header the
          *     answer is 428, and where it showed no line 422. The request has no body.
          *
-         *     The cart stays as it is. What was added since is no part of the offer. Where something was removed or sold since, or costs
-         *     something else, the answer is 409 with the present cart: show that, and open again under its context.
+         *     Lines added since are not part of the offer. If something was removed or sold since, or its price has changed, the
+         *     response is 409 with the current cart: show it, and open again with its context.
+         *
+         *     The offer is compared with the catalogue, unless the node runs with `--keep-prices`. An outdated price is a 409, and the
+         *     returned cart has been repriced. A product that is no longer sold is a 409 with `not_for_sale`. Lines priced by a back end
+         *     are exempt. A successful opening does not reprice the cart.
          *
          *     An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout. With another `Cart-Context` it still
          *     returns the first offer: use a new key for each cart that is shown.
@@ -1049,6 +1053,8 @@ export interface components {
             /** @description With `checkout-conflict` at a completion, the checkout that came first. */
             sold_by?: string;
             cart?: components["schemas"]["Cart"];
+            /** @description With `checkout-conflict` at an opening, the ids of the lines of `cart` that are no longer sold. Remove them and open again. */
+            not_for_sale?: string[];
             /**
              * @description The parts of the body that were refused. `validation-failed` always has it, with each wrong value, up to 20. Any
              *     other problem has it where one value, or one element of `operations` or `line_items`, is the cause:
@@ -1227,8 +1233,9 @@ export interface components {
             };
         };
         /**
-         * @description `checkout-conflict` at an opening: the cart no longer has what the context showed. `cart` is what it has now, and
-         *     `Cart-Context` is of that. At a completion: the checkout `sold_by` came first.
+         * @description `checkout-conflict` at an opening: the cart no longer has what the context showed, a price was outdated, or the lines in
+         *     `not_for_sale` are no longer sold. `cart` is the current cart with up-to-date prices, and `Cart-Context` is its context.
+         *     At a completion: the checkout `sold_by` came first.
          *
          *     `checkout-closed`: it was cancelled, or expired more than 7 days ago, and is to be completed; or it was completed, and is to be
          *     cancelled or to get another `order_id`.

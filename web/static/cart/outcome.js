@@ -19,6 +19,8 @@ function wordsFor(/** @type {Result} */ outcome) {
       return [`This is order ${outcome.order.number} already`, `It was bought ${placeOf(outcome.order) ? `in ${placeOf(outcome.order)} first` : 'before'}, and is not sold again.`];
     case 'changed':
       return ['Not sold: the cart had changed', 'Look at it once more before you buy.'];
+    case 'withdrawn':
+      return ['No longer for sale', html`Remove ${inWords(outcome.lines.map(lineOf))} from the cart to continue.`];
     case 'unavailable':
       return ['Not sold from here', 'The ledger, which knows what is sold already, was out of reach. The cart still takes changes.'];
     case 'unconfirmed':

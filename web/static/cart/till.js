@@ -10,6 +10,7 @@ import { newKey, read, send } from '../lib/api.js';
  * @typedef {Checkout & { number: number }} Order numbered among those of its cart
  * @typedef {{ is: 'ordered' | 'ordered already', order: Order }
  *   | { is: 'changed' | 'unavailable' }
+ *   | { is: 'withdrawn', lines: Checkout['line_items'] }
  *   | { is: 'unconfirmed', again: () => void }
  *   | { is: 'refused', detail: string }} Outcome
  */
@@ -64,9 +65,10 @@ export class Till {
   }
 
   /** @returns {Promise<Outcome>} */
-  async #whyNot(/** @type {Problem} */ { type, detail }, /** @type {CurrentCart} */ { id = '', updated_at = '' }) {
+  async #whyNot(/** @type {Problem} */ { type, detail, cart, not_for_sale }, /** @type {CurrentCart} */ { id = '', updated_at = '' }) {
     if (type === '/problems/checkout-unavailable') return { is: 'unavailable' };
     if (type !== '/problems/checkout-conflict') return { is: 'refused', detail };
+    if (cart && not_for_sale) return { is: 'withdrawn', lines: cart.line_items.filter((line) => not_for_sale.includes(line.id)) };
     const order = (await this.#orders(id).catch(() => [])).at(-1);
     return order && Date.parse(order.completed_at ?? '') > Date.parse(updated_at) ? { is: 'ordered already', order } : { is: 'changed' };
   }
