@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"cartd/internal/testutil"
+	"cartd/internal/testutil/filetest"
 	"cartd/test/internal/harness"
 )
 
@@ -24,10 +25,8 @@ func TestPage(t *testing.T) {
 	cartd, _ := harness.Build(t)
 	chromium := findChromium(t)
 	readSources(t)
-	sold := filepath.Join(t.TempDir(), "catalogue.csv")
-	if err := os.WriteFile(sold, []byte("sku,title,price,currency,image_url\nTEAPOT,Teapot,3900,EUR,\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	const catalog = "sku,title,price,currency,image_url\nTEAPOT,Teapot,3900,EUR,\n"
+	sold, changing := filetest.New(t, catalog), filetest.New(t, catalog)
 	serve := []string{"serve", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--data-dir"}
 	for _, server := range []struct {
 		name string // of the file with its tests
@@ -35,6 +34,7 @@ func TestPage(t *testing.T) {
 	}{
 		{"serve", slices.Concat(serve, []string{t.TempDir(), "--catalog", sold})},
 		{"dev", slices.Concat(serve, []string{t.TempDir(), "--dev"})},
+		{"prices", slices.Concat(serve, []string{t.TempDir(), "--dev", "--catalog", changing})},
 		{"demo", []string{"demo", "--port", "0", "--seed", "7"}},
 		{"shop", []string{"demo", "--port", "0", "--seed", "7", "--no-load"}},
 	} {
@@ -43,7 +43,7 @@ func TestPage(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 			defer cancel()
 			tests := exec.CommandContext(ctx, "node", "--test", "--test-reporter=spec", server.name+".test.js")
-			tests.Env = append(os.Environ(), "CARTD_URL="+url, "CHROMIUM="+chromium)
+			tests.Env = append(os.Environ(), "CARTD_URL="+url, "CHROMIUM="+chromium, "CATALOG="+changing)
 			tests.WaitDelay = time.Second
 			out, err := tests.CombinedOutput()
 			t.Logf("%s", out)
