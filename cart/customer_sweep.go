@@ -14,25 +14,31 @@ import (
 
 const sweepPage = 200
 
-// sweep empties the carts that are due at a time that is surely past. It is a part of a purge.
-func (s *Service) sweep(ctx context.Context, now time.Time) (swept int, err error) {
+// sweep empties the carts that are due at now minus gap, a time that is surely past. It is a part of a purge.
+func (s *Service) sweep(ctx context.Context, now time.Time, gap time.Duration) (swept int, err error) {
 	store, ok := s.store.(Lister)
 	if !ok || !s.AllKnow(rules.WireCustomers) {
 		return 0, nil
 	}
-	due := now.Add(-rules.TimeToSweep)
+	now = now.Add(-rules.TimeToSweep)
+	due := now.Add(-gap)
 	q := Query{Kind: rules.CustomerCart, UpdatedBefore: due.Add(-rules.CustomerTimeToLive), Limit: sweepPage}
 	for s.caughtUp() {
 		var page []Listed
 		if page, q.After, err = store.List(ctx, q); err != nil {
 			return swept, err
 		}
+		// Carts of other owners count here too, so that the timers of all nodes agree: a new node may continue any of them.
+		if oldest := slices.IndexFunc(page, func(c Listed) bool { return unswept(c.State, due) }); oldest >= 0 {
+			var may bool
+			if gap, may = s.maySweep(page[oldest].State, due, gap); !may {
+				break
+			}
+			due = now.Add(-gap)
+		}
 		page = slices.DeleteFunc(page, func(c Listed) bool {
 			return !unswept(c.State, due) || s.lazy() && s.replicator.Rank(c.ID) > 0
 		})
-		if len(page) > 0 && !s.maySweep(page[0].State, due) {
-			break
-		}
 		errs := make([]error, len(page)) // one that fails holds up no other
 		s.sideBySide(len(page), func(i int) { errs[i] = s.sweepCart(ctx, page[i].ID, due) })
 		errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil })
@@ -40,7 +46,7 @@ func (s *Service) sweep(ctx context.Context, now time.Time) (swept int, err erro
 			s.log.Warn("customers' carts that expired are emptied later", "carts", len(errs), "error", errs[0])
 		}
 		if q.After == nil {
-			s.purges.overdue = 0
+			s.purges.stop(&s.purges.overdue)
 			break
 		}
 	}
@@ -61,15 +67,12 @@ func (s *Service) caughtUp() bool {
 }
 
 // maySweep is mayPurge for customers' carts, by the oldest: if it should have been emptied long ago, a clock may have leapt.
-func (s *Service) maySweep(oldest *State, due time.Time) bool {
+func (s *Service) maySweep(oldest *State, due time.Time, gap time.Duration) (time.Duration, bool) {
 	if !unswept(oldest, due.Add(-patience)) {
-		return true
+		return gap, true
 	}
-	if s.purges.overdue == 0 {
-		s.purges.overdue = s.elapsed()
-		s.log.Warn("customers' carts have expired longer ago than is usual: they are emptied in a day, unless a clock is found to be wrong")
-	}
-	return s.elapsed()-s.purges.overdue >= int64(patience)
+	return s.await(&s.purges.overdue, gap,
+		"customers' carts have expired longer ago than is usual: they are emptied in a day, unless a clock is found to be wrong")
 }
 
 func (s *Service) sweepCart(ctx context.Context, id ID, due time.Time) error {

@@ -1,6 +1,7 @@
 package cart
 
 import (
+	"context"
 	"time"
 )
 
@@ -27,6 +28,13 @@ func (s *Service) janitor() {
 	if store, ok := s.store.(Lister); ok {
 		s.background(func() { s.reviewing(store) })
 	}
+	timers, keepsTimers := s.store.(PurgeTimerStore)
+	syncTimers := func() { s.syncTimers(s.running, timers, timersTimeout) }
+	if keepsTimers {
+		s.nextRound()
+		s.background(syncTimers)
+		defer s.syncTimers(context.WithoutCancel(s.running), timers, lastTimersTimeout)
+	}
 	for {
 		over, stop := s.scheduler.After(tick)
 		s.scheduler.Wait(over, s.running.Done(), nil)
@@ -49,7 +57,10 @@ func (s *Service) janitor() {
 		if now%searchTicks == 0 {
 			s.background(s.searchIncomplete)
 		}
-		if now%purgeTicks == 0 { // not at the start, when the clock may still have to be set
+		if keepsTimers && now%saveTimersTicks == 0 {
+			s.background(syncTimers)
+		}
+		if (now-s.purges.phase.Load())%purgeTicks == 0 {
 			s.background(s.purge)
 		}
 	}

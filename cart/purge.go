@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -18,13 +19,6 @@ const (
 	patience   = 24 * time.Hour
 )
 
-// purges is what was found when carts were to be purged last.
-type purges struct {
-	lead    int64 // that the clock of this node had over the time that passes
-	many    int64 // since when too many have expired, in elapsed nanoseconds; 0 while they have not
-	overdue int64 // likewise, since when customers' carts are found that should have been emptied long ago
-}
-
 // timekeeper is a store with a clock of its own.
 type timekeeper interface {
 	// Time returns what the clock of the store says.
@@ -36,52 +30,67 @@ func (s *Service) purge() {
 	ctx, cancel := s.scheduler.WithTimeout(s.running, time.Minute)
 	defer cancel()
 	now, err := s.agreedTime(ctx)
+	if s.running.Err() != nil { // leave the timers to the next process
+		return
+	}
+	p := &s.purges
+	gap := s.nextRound()
 	if err != nil {
-		s.purges.many, s.purges.overdue = 0, 0
+		p.stop(&p.many, &p.overdue)
 		s.log.Warn("no expired carts are purged for now", "error", err)
 		return
 	}
-	before := crdt.TimestampAt(now.Add(-TimeToPurge))
+	cutoff := func() crdt.Timestamp { return crdt.TimestampAt(now.Add(-gap).Add(-TimeToPurge)) }
 	var expired, all int
 	if counter, ok := s.store.(ExpiryCounter); ok {
-		expired, all, err = counter.Expired(ctx, before)
-	}
-	if err == nil && !s.mayPurge(expired, all) {
-		return
+		expired, all, err = counter.Expired(ctx, cutoff())
 	}
 	n := 0
 	if err == nil {
-		n, err = s.store.Purge(ctx, before)
+		var may bool
+		if gap, may = s.mayPurge(expired, all, gap); !may {
+			return
+		}
+		n, err = s.store.Purge(ctx, cutoff())
 	}
 	if err != nil {
 		s.log.Error("purge of expired carts", "error", err)
 	} else if n > 0 {
 		s.log.Info("purged expired carts", "carts", n)
 	}
+	if err == nil && gap > maxStep { // carts that became due in the gap need a wait of their own
+		p.stop(&p.many)
+	}
 	if !s.shared {
 		s.purged.Store(true)
 		s.gains.tell()
 	}
-	s.forgetMerged(before)
-	if n, err = s.sweep(ctx, now); err != nil {
+	s.forgetMerged(cutoff())
+	if n, err = s.sweep(ctx, now, gap); err != nil {
 		s.log.Warn("customers' carts that expired are emptied later", "error", err)
 	} else if n > 0 {
 		s.log.Info("emptied customers' carts that expired", "carts", n)
 	}
 }
 
-// mayPurge reports whether so many expired carts may be purged now, of so many that are stored.
-func (s *Service) mayPurge(expired, all int) bool {
-	now := s.elapsed()
-	switch {
-	case expired*usualShare <= all:
-		s.purges.many = 0
-		return true
-	case s.purges.many == 0:
-		s.purges.many = now
-		s.log.Warn("unusually many carts have expired: they are purged in a day, unless a clock is found to be wrong", "expired", expired, "all", all)
+// nextRound restarts the round's timer, and returns the gap of the round that has ended.
+func (s *Service) nextRound() (gap time.Duration) {
+	p := &s.purges
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	gap, p.round = p.round.gap, purgeTimer{running: true, since: s.elapsed()}
+	return gap
+}
+
+// mayPurge reports whether that many expired carts may be purged now, and returns the gap to subtract from the current time.
+// After the wait its timer keeps running, so a purge that needs several rounds waits only once.
+func (s *Service) mayPurge(expired, all int, gap time.Duration) (time.Duration, bool) {
+	if expired*usualShare <= all {
+		s.purges.stop(&s.purges.many)
+		return gap, true
 	}
-	return now-s.purges.many >= int64(patience) // and so does what one purge leaves to the next
+	return s.await(&s.purges.many, gap,
+		"unusually many carts have expired: they are purged in a day, unless a clock is found to be wrong", "expired", expired, "all", all)
 }
 
 var errClock = errors.New("cart: the clock may be wrong")
@@ -90,18 +99,17 @@ var errClock = errors.New("cart: the clock may be wrong")
 // has one. It returns an error where they do not agree, or this one was set since the last call.
 func (s *Service) agreedTime(ctx context.Context) (time.Time, error) {
 	r, now := s.readClock()
-	step := time.Duration(r.lead - s.purges.lead)
-	s.purges.lead = r.lead
-	switch {
-	case r.off != 0:
-		return now, fmt.Errorf("%w: the other ones say that it is %v off", errClock, r.off.Abs().Round(time.Second))
-	case step.Abs() > maxStep:
-		return now, fmt.Errorf("%w: it was set by %v", errClock, step.Round(time.Second))
+	p := &s.purges
+	p.mu.Lock()
+	err := r.suspect(p.lead)
+	if p.lead = r.lead; err != nil { // in one step, so that saveTimers cannot store them as valid
+		p.round, p.many, p.overdue = purgeTimer{}, purgeTimer{}, purgeTimer{}
+	}
+	p.mu.Unlock()
+	if err != nil {
+		return now, err
 	}
 	now = now.Add(r.doubt)
-	for _, p := range r.slow { // what was written then is older than it seems; renew may have missed some
-		now = earlier(now, p.From.Time().Add(TimeToLive+TimeToPurge))
-	}
 	if store, ok := s.store.(timekeeper); ok {
 		there, err := store.Time(ctx)
 		if err != nil {
@@ -109,11 +117,59 @@ func (s *Service) agreedTime(ctx context.Context) (time.Time, error) {
 		}
 		now = earlier(now, there)
 	}
-	return now, nil
+	return s.spareMisdated(ctx, now, r.slow), nil
 }
 
 // maxStep is by how much a clock may be set in an hour without being doubted.
 const maxStep = 5 * time.Minute
+
+// suspect returns an error if other nodes disagree with the clock, or if it was stepped since it had the given lead.
+func (r *reading) suspect(lead int64) error {
+	switch step := time.Duration(r.lead - lead); {
+	case r.off != 0:
+		return fmt.Errorf("%w: the other ones say that it is %v off", errClock, r.off.Abs().Round(time.Second))
+	case step.Abs() > maxStep:
+		return fmt.Errorf("%w: it was set by %v", errClock, step.Round(time.Second))
+	}
+	return nil
+}
+
+// spareMisdated returns now, or an earlier time if a purge at now would delete carts that only look old because they were written
+// while the clock was behind. renew rewrites such carts, but only if they are in memory.
+func (s *Service) spareMisdated(ctx context.Context, now time.Time, periods []rules.SlowPeriod) time.Time {
+	limit := now
+	for _, p := range periods {
+		uncorrected := now.Add(-p.Behind)
+		safe := p.From.Time().Add(TimeToLive + TimeToPurge)
+		if uncorrected.After(safe) {
+			safe = uncorrected
+		}
+		if safe.Before(limit) && s.mayStoreMisdated(ctx, p, uncorrected) {
+			limit = safe
+		}
+	}
+	if limit.Before(now) {
+		s.log.Info("the purge is held back for carts that were written while the clock was behind", "by", now.Sub(limit).Round(time.Second))
+	}
+	return limit
+}
+
+// mayStoreMisdated reports whether the store may have a cart that was last written in p, and is not due by the uncorrected clock.
+func (s *Service) mayStoreMisdated(ctx context.Context, p rules.SlowPeriod, uncorrected time.Time) bool {
+	due := uncorrected.Add(-TimeToPurge)
+	store, ok := s.store.(Lister)
+	if !ok {
+		return !p.To.Time().Add(TimeToLive).Before(due)
+	}
+	q := Query{UpdatedAfter: p.From.Time().Add(-time.Millisecond), UpdatedBefore: p.To.Time().Add(time.Millisecond), NewestFirst: true, Limit: 1}
+	for _, q.Kind = range []rules.Kind{rules.GuestCart, rules.CustomerCart, rules.MergedCart} {
+		newest, _, err := store.List(ctx, q)
+		if err != nil || len(newest) > 0 && !newest[0].State.Lifetime.Expires.Time().Before(due) {
+			return true
+		}
+	}
+	return false
+}
 
 func earlier(a, b time.Time) time.Time {
 	if a.Before(b) {

@@ -70,6 +70,7 @@ func Run(t *testing.T, create func(t *testing.T) Database) {
 		{"Purge", purge},
 		{"PurgePages", purgePages},
 		{"PurgeOfWhatIsLeft", purgeOfWhatIsLeft},
+		{"PurgeTimers", purgeTimers},
 		{"Versions", versions},
 		{"List", list},
 		{"ListBesideWriters", listBesideWriters},

@@ -1,0 +1,165 @@
+package cart
+
+import (
+	"context"
+	"encoding/json"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// This file keeps the purge's timers in the store, so that restarts do not postpone the purge forever.
+//
+// The timers are safeguards against a wrong wall clock, so they count uptime on the monotonic clock. A new process continues
+// from the stored count. It cannot tell downtime from a clock that jumped while no process ran, so it records that interval as
+// the timer's gap. When the timer ends, the purge subtracts the gap from the current time. A cart is thus deleted only by a time
+// that some process has watched for the timer's whole duration.
+//
+// Nodes that share a store each run their own timers and overwrite the stored ones. Any node's timers are valid for a new node.
+
+const (
+	saveTimersTicks   = 60
+	timersTimeout     = 10 * time.Second
+	lastTimersTimeout = 500 * time.Millisecond // in Close
+	// settleTicks is the shortest time from startup to a purge, so that the node has joined its region.
+	settleTicks = max(1, purgeTicks/120)
+)
+
+// PurgeTimerStore is a [Store] that keeps the purge's timers across restarts. With other stores, a process must run for an hour
+// before its first purge, and for another day before an unusually large one.
+type PurgeTimerStore interface {
+	// PurgeTimers returns the value that any node last passed to PutPurgeTimers, or nil.
+	PurgeTimers(ctx context.Context) ([]byte, error)
+	// PutPurgeTimers durably replaces the stored value, which is small and opaque to the store.
+	PutPurgeTimers(ctx context.Context, timers []byte) error
+}
+
+// purges is the state of the purge between rounds.
+type purges struct {
+	phase  atomic.Int64 // a round is due at this tick, modulo purgeTicks
+	syncMu sync.Mutex   // held by syncTimers, and guards the next two
+	loaded bool         // the stored timers were read
+	failed bool         // the last sync failed
+
+	mu      sync.Mutex // guards the rest; never held during I/O
+	lead    int64      // of the wall clock over elapsed time, at the last round
+	round   purgeTimer // since the last round, or since startup
+	many    purgeTimer // since unusually many carts were found expired
+	overdue purgeTimer // since customers' carts were found long overdue for the sweep
+}
+
+// purgeTimer measures uptime across processes. The zero value is stopped.
+type purgeTimer struct {
+	running bool
+	since   int64         // in elapsed nanoseconds; may precede this process
+	gap     time.Duration // how far the wall clock has advanced since then while no process watched it
+}
+
+// storedTimer is the stored form of a running purgeTimer.
+type storedTimer struct {
+	Ran  time.Duration `json:"ran_ns"`
+	Time time.Time     `json:"time"` // the wall clock when it was saved, minus the gap
+}
+
+// byName returns the timers by their stored names.
+func (p *purges) byName() map[string]*purgeTimer {
+	return map[string]*purgeTimer{"round": &p.round, "many": &p.many, "overdue": &p.overdue}
+}
+
+// await starts t with the given gap unless it is running. It reports whether t has run for patience, and returns the larger of
+// the two gaps. If it starts t, it logs the warning.
+func (s *Service) await(t *purgeTimer, gap time.Duration, warning string, args ...any) (_ time.Duration, over bool) {
+	s.purges.mu.Lock()
+	was, now := *t, s.elapsed()
+	if !was.running {
+		*t = purgeTimer{running: true, since: now, gap: gap}
+	}
+	s.purges.mu.Unlock()
+	if !was.running {
+		s.log.Warn(warning, args...)
+		return gap, false
+	}
+	return max(gap, was.gap), now-was.since >= int64(patience)
+}
+
+func (p *purges) stop(timers ...*purgeTimer) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, t := range timers {
+		*t = purgeTimer{}
+	}
+}
+
+// syncTimers loads the stored timers if that has not succeeded yet, and otherwise saves the current ones. It does nothing while
+// another call is in progress.
+func (s *Service) syncTimers(ctx context.Context, store PurgeTimerStore, timeout time.Duration) {
+	p := &s.purges
+	if !p.syncMu.TryLock() {
+		return
+	}
+	defer p.syncMu.Unlock()
+	ctx, cancel := s.scheduler.WithTimeout(ctx, timeout)
+	defer cancel()
+	var err error
+	if p.loaded {
+		err = s.saveTimers(ctx, store)
+	} else {
+		err = s.loadTimers(ctx, store)
+		p.loaded = err == nil
+	}
+	if err != nil && !p.failed && s.running.Err() == nil {
+		s.log.Warn("cannot keep the purge's timers in the store; a restart may delay the purge", "error", err)
+	}
+	p.failed = err != nil
+}
+
+func (s *Service) saveTimers(ctx context.Context, store PurgeTimerStore) error {
+	r, wall := s.readClock()
+	p, stored := &s.purges, make(map[string]storedTimer)
+	p.mu.Lock()
+	if r.suspect(p.lead) == nil { // otherwise the next process starts over, as the next round would
+		for name, t := range p.byName() {
+			if t.running {
+				stored[name] = storedTimer{Ran: min(time.Duration(s.elapsed()-t.since), patience), Time: wall.Add(-t.gap).UTC()}
+			}
+		}
+	}
+	p.mu.Unlock()
+	encoded, err := json.Marshal(stored)
+	if err != nil {
+		return err
+	}
+	return store.PutPurgeTimers(ctx, encoded)
+}
+
+func (s *Service) loadTimers(ctx context.Context, store PurgeTimerStore) error {
+	encoded, err := store.PurgeTimers(ctx)
+	if err != nil || encoded == nil {
+		return err
+	}
+	var stored map[string]storedTimer
+	if err := json.Unmarshal(encoded, &stored); err != nil {
+		s.log.Warn("the purge's stored timers are damaged; starting them over", "error", err)
+		return nil
+	}
+	p := &s.purges
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	ticks := s.tick.Load()
+	if ticks >= purgeTicks { // a round has run, so this process has better timers
+		return nil
+	}
+	now, _, wall := s.lead()
+	for name, t := range p.byName() {
+		saved, ok := stored[name]
+		gap := wall.Sub(saved.Time)
+		if !ok || saved.Ran < 0 || gap < -maxStep { // a clock that went back was or is wrong
+			continue
+		}
+		*t = purgeTimer{running: true, since: now - int64(min(saved.Ran, patience)), gap: max(gap, 0)}
+		if t == &p.round {
+			p.phase.Store(ticks + max(purgeTicks-int64(saved.Ran/tick), settleTicks))
+		}
+	}
+	return nil
+}

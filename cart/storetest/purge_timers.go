@@ -1,0 +1,33 @@
+package storetest
+
+import (
+	"testing"
+	"time"
+
+	"cartd/cart"
+	"cartd/crdt"
+)
+
+// purgeTimers checks that the last timers saved survive a purge and a crash, and are not counted as a cart.
+func purgeTimers(t *testing.T, db Database) {
+	s := open(t, db)
+	store, ok := s.(cart.PurgeTimerStore)
+	if !ok {
+		t.Skip("the store is no cart.PurgeTimerStore")
+	}
+	if timers, err := store.PurgeTimers(t.Context()); timers != nil || err != nil {
+		t.Fatalf("a new store has the timers %q, %v", timers, err)
+	}
+	for _, timers := range []string{"first", "second"} {
+		if err := store.PutPurgeTimers(t.Context(), []byte(timers)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if n, err := s.Purge(t.Context(), crdt.TimestampAt(time.Now().AddDate(100, 0, 0))); n != 0 || err != nil {
+		t.Fatalf("Purge = %d, %v", n, err)
+	}
+	db.Crash(t)
+	if timers, err := open(t, db).(cart.PurgeTimerStore).PurgeTimers(t.Context()); string(timers) != "second" || err != nil {
+		t.Errorf("after a crash the timers are %q, %v", timers, err)
+	}
+}
