@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"cartd/cart"
 )
@@ -47,7 +48,10 @@ func (s *Store) Inspect(ctx context.Context) error {
 	return nil
 }
 
-var errJustCame = errors.New("postgres: the cart has just been stored")
+var (
+	errJustCame = errors.New("postgres: the cart has just been stored")
+	errForeign  = errors.New("postgres: this node last used another database")
+)
 
 // RuleOut returns nil where a cart that Load did not find cannot have been lost with all others, and else cart.ErrEmptied, or
 // why that is not known.
@@ -58,6 +62,8 @@ func (s *Store) RuleOut(ctx context.Context, id cart.ID) error {
 		return fmt.Errorf("postgres: inspect: %w", err)
 	case !is.Emptied.IsZero():
 		return cart.ErrEmptied
+	case is.foreign && !s.opts.Replicated: // a node of a region also serves its peers' requests, which must not fail for this
+		return errForeign
 	case slices.ContainsFunc(v.found, func(r Landmark) bool { return slices.Equal(r.ID, id[:]) }):
 		return errJustCame // perhaps by a restore that has ended since
 	}
@@ -85,9 +91,29 @@ func (s *Store) inspect(ctx context.Context, ids ...[]byte) (v *survey, is *Land
 	if v, err = s.survey(ctx, was, ids); err != nil {
 		return nil, nil, err
 	}
-	is = v.judge(was)
+	return v, s.adopt(was, v), nil
+}
+
+// inspectFirst compares the database with [Options.Landmarks] before the first commit. Afterwards an empty replacement would
+// have carts, and look like an unrelated database. If it fails, the next inspection makes the comparison.
+func (s *Store) inspectFirst(ctx context.Context) {
+	was := s.opts.Landmarks
+	if was == nil {
+		return
+	}
+	ctx, cancel := s.patience(ctx)
+	defer cancel()
+	if v, err := s.surveyOn(ctx, s.readers, was, nil); err == nil {
+		s.adopt(was, v)
+	}
+}
+
+// adopt replaces the landmarks from before a survey with those that follow from it, and returns the new ones.
+func (s *Store) adopt(was *Landmarks, v *survey) *Landmarks {
+	is := v.judge(was)
 	switch {
 	case !s.landmarks.CompareAndSwap(was, is), is.Emptied.IsZero() == was.Emptied.IsZero():
+	case is.foreign:
 	case is.Emptied.IsZero():
 		s.log.Info("the database counts as whole again")
 	default:
@@ -97,7 +123,7 @@ func (s *Store) inspect(ctx context.Context, ids ...[]byte) (v *survey, is *Land
 		s.known = memory{} // so that rows are written anew with revisions that owe nothing to those before
 		s.mu.Unlock()
 	}
-	return v, is, nil
+	return is
 }
 
 // judge returns the landmarks that follow those from before the survey.
@@ -107,12 +133,16 @@ func (v *survey) judge(was *Landmarks) *Landmarks {
 	case !note.Emptied.IsZero() && !note.standIn(v):
 		is = note
 	case note.Accepted != "" && note.Accepted != was.Accepted:
+	case v.first && was.lostIn(v) && !was.mayPrecede(v):
+		is = *was
+		is.Emptied, is.foreign = time.Time{}, true
+		return &is
 	case was.lostIn(v):
 		if is = *was; is.Emptied.IsZero() {
 			is.Emptied = v.now
 		}
 	}
-	is.Incarnation, is.Accepted = v.Incarnation, note.Accepted
+	is.Incarnation, is.Database, is.Accepted, is.foreign = v.Incarnation, v.Database, note.Accepted, false
 	return &is
 }
 

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"encoding/json"
 	"errors"
 	"path/filepath"
 	"strings"
@@ -114,5 +115,97 @@ func TestCopyIsNotEmptied(t *testing.T) {
 		wantEmptied(t, true, s, open(t, url, Options{}))
 		bringBack()
 		wantEmptied(t, false, s, open(t, url, Options{}))
+	}
+}
+
+// landmarksOf stores a cart at url, and returns the landmarks as a node would read them from its file.
+func landmarksOf(t *testing.T, url string) (kept *Landmarks) {
+	t.Helper()
+	s := open(t, url, Options{})
+	commit(t, s, living(t))
+	wantEmptied(t, false, s)
+	encoded, err := json.Marshal(s.Landmarks())
+	if err = errors.Join(err, json.Unmarshal(encoded, &kept), s.Close()); err != nil {
+		t.Fatal(err)
+	}
+	return kept
+}
+
+// Landmarks of another database affect only the store that was opened with them.
+func TestForeignLandmarks(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		liveIsNewer, liveIsEmpty bool
+		edit                     func(*Landmarks)
+	}{
+		"older database":           {},
+		"newer database":           {liveIsNewer: true},
+		"older database, no carts": {liveIsEmpty: true},
+		"file of an older release": {liveIsNewer: true, edit: func(l *Landmarks) { l.Database = "" }},
+		"the other was emptied":    {edit: func(l *Landmarks) { l.Emptied = time.Now() }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			url := pgtest.New(t)
+			if !test.liveIsNewer {
+				open(t, url, Options{})
+			}
+			kept, live := landmarksOf(t, pgtest.New(t)), open(t, url, Options{})
+			if test.edit != nil {
+				test.edit(kept)
+			}
+			if !test.liveIsEmpty {
+				commit(t, live, living(t))
+			}
+			newcomer := open(t, url, Options{Landmarks: kept, Replicated: true})
+			wantEmptied(t, false, newcomer, live, newcomer)
+			if !newcomer.Landmarks().Foreign() || live.Landmarks().Foreign() {
+				t.Errorf("foreign: the newcomer %t, the other %t", newcomer.Landmarks().Foreign(), live.Landmarks().Foreign())
+			}
+			if err := open(t, url, Options{Landmarks: kept}).RuleOut(background, cart.NewID()); !errors.Is(err, errForeign) {
+				t.Errorf("a standalone store: got %v, want %v", err, errForeign)
+			}
+			if _, err := live.Accept(background); err != nil {
+				t.Fatal(err)
+			}
+			if wantEmptied(t, false, newcomer); newcomer.Landmarks().Foreign() {
+				t.Error("still foreign after the database was accepted")
+			}
+		})
+	}
+}
+
+// A database that was emptied while no node ran is detected, even if a cart is saved before the first call of Inspect.
+func TestEmptiedWhileAllWereDown(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		statement    string // "": a new database replaces the old one
+		olderRelease bool
+	}{
+		"truncated":                {statement: "TRUNCATE carts, fragments"},
+		"truncated, older release": {statement: "TRUNCATE carts, fragments", olderRelease: true},
+		"dropped":                  {statement: "DROP TABLE carts, fragments, goose_db_version"},
+		"replaced":                 {},
+		"replaced, older release":  {olderRelease: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			url := pgtest.New(t)
+			kept := landmarksOf(t, url)
+			if test.olderRelease {
+				kept.Database = ""
+			}
+			if test.statement == "" {
+				url = pgtest.New(t)
+			} else {
+				execute(t, url, test.statement)
+				commit(t, open(t, url, Options{}), living(t)) // a node without a data directory starts first
+			}
+			first := open(t, url, Options{Landmarks: kept, Replicated: true})
+			commit(t, first, living(t))
+			second := open(t, url, Options{Landmarks: kept, Replicated: true})
+			wantEmptied(t, true, first, second, open(t, url, Options{}))
+			if first.Landmarks().Foreign() || second.Landmarks().Foreign() {
+				t.Error("the landmarks count as foreign")
+			}
+		})
 	}
 }

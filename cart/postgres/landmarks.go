@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -18,10 +19,17 @@ type Landmarks struct {
 	Rows        []Landmark `json:"rows,omitempty"`
 	Made        int64      `json:"made,omitempty"`        // when its tables were, in microseconds of Unix time; 0 if it does not tell
 	Incarnation int64      `json:"incarnation,omitempty"` // that it was in
+	Database    string     `json:"database,omitempty"`    // system identifier, database name and schema; empty if unknown
 
 	Emptied  time.Time `json:"emptied,omitzero"`   // when it was found emptied, by its clock: then the above are from before
 	Accepted string    `json:"accepted,omitempty"` // drawn when it was last accepted as it is
+
+	foreign bool
 }
+
+// Foreign reports whether these are the [Options.Landmarks] and belong to another database than the store's. That lasts until
+// the database is accepted or found emptied.
+func (l *Landmarks) Foreign() bool { return l.foreign }
 
 // Landmark is a row of a cart. First revisions are random, so one that a node wrote anew is not taken for it.
 type Landmark struct {
@@ -40,7 +48,7 @@ func (l Landmark) same(o Landmark) bool {
 // Like reports whether both tell the same, but for writes to the rows.
 func (l *Landmarks) Like(o *Landmarks) bool {
 	return l.Made == o.Made && l.Incarnation == o.Incarnation && l.Emptied.Equal(o.Emptied) && l.Accepted == o.Accepted &&
-		slices.EqualFunc(l.Rows, o.Rows, Landmark.same)
+		l.Database == o.Database && slices.EqualFunc(l.Rows, o.Rows, Landmark.same)
 }
 
 // standIn reports whether one of the rows is still there.
@@ -56,12 +64,22 @@ func (l *Landmarks) lostIn(v *survey) bool {
 	return lasting && !copied && !l.standIn(v)
 }
 
+// mayPrecede reports whether the landmarks may be from before the surveyed database was emptied: it has the same tables or the
+// same identity, or it is a replacement that is newer and has no carts yet.
+func (l *Landmarks) mayPrecede(v *survey) bool {
+	sameTables := l.Made != 0 && l.Made == v.Made
+	sameDatabase := l.Database != "" && l.Database == v.Database
+	replacement := len(v.Rows) == 0 && (v.Made == 0 || v.Made > l.Made)
+	return sameTables || sameDatabase || replacement
+}
+
 // survey is a database at one point in time.
 type survey struct {
 	Landmarks
 	now   time.Time
 	found []Landmark // of the rows that were looked for
 	note  []byte     // nil where there is none
+	first bool       // the known landmarks are from an earlier process, and have not been matched to this database
 }
 
 // selectSurvey takes the first and the last rows for a sample: ids are random.
@@ -73,19 +91,31 @@ const selectSurvey = `SELECT 'found', id, revision, coalesce(expires_at, 0) FROM
 
 // survey looks for the rows that are known, and those of some more ids.
 func (s *Store) survey(ctx context.Context, known *Landmarks, ids [][]byte) (v *survey, err error) {
+	err = s.read(ctx, func(ctx context.Context, c querier) (err error) {
+		v, err = s.surveyOn(ctx, c, known, ids)
+		return err
+	})
+	return v, err
+}
+
+// surveyOn is survey without the breaker and retries.
+func (s *Store) surveyOn(ctx context.Context, c querier, known *Landmarks, ids [][]byte) (*survey, error) {
 	for _, r := range known.Rows {
 		ids = append(ids, r.ID)
 	}
-	err = s.read(ctx, func(ctx context.Context, c querier) (err error) {
-		if v, err = readSurvey(ctx, c, ids); err != nil {
-			return err
-		}
-		v.Made, v.Incarnation = known.Made, s.incarnation.Load()
-		if v.Incarnation != known.Incarnation || !known.standIn(v) {
-			v.Made, err = readMade(ctx, c)
-		}
-		return err
-	})
+	v, err := readSurvey(ctx, c, ids)
+	if err != nil {
+		return nil, err
+	}
+	v.first = known == s.opts.Landmarks || known.foreign
+	v.Made, v.Database, v.Incarnation = known.Made, known.Database, s.incarnation.Load()
+	moved := v.first || v.Incarnation != known.Incarnation
+	if moved {
+		v.Database, err = readIdentity(ctx, c)
+	}
+	if err == nil && (moved || !known.standIn(v)) {
+		v.Made, err = readMade(ctx, c)
+	}
 	return v, err
 }
 
@@ -125,4 +155,17 @@ func readMade(ctx context.Context, c querier) (made int64, err error) {
 		return 0, nil
 	}
 	return made, err
+}
+
+// readIdentity returns the value for [Landmarks.Database]. It is empty if the server lacks the function or denies access to it.
+func readIdentity(ctx context.Context, c querier) (identity string, err error) {
+	rows, err := c.Query(ctx, "SELECT concat_ws('/', system_identifier, current_database(), current_schema()) FROM pg_control_system()")
+	if err == nil {
+		identity, err = pgx.CollectExactlyOneRow(rows, pgx.RowTo[string])
+	}
+	// Class 42 is "syntax error or access rule violation", and 0A is "feature not supported".
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && (strings.HasPrefix(e.Code, "42") || strings.HasPrefix(e.Code, "0A")) {
+		return "", nil
+	}
+	return identity, err
 }

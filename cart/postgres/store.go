@@ -173,6 +173,7 @@ func (s *Store) setUp(ctx context.Context) error {
 	s.setUpLabels(ctx)
 	s.readers.Reset() // they were identified when there may have been no tables
 	s.incarnation.Store(0)
+	s.inspectFirst(ctx)
 	s.isSetUp = true
 	return nil
 }

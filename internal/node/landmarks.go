@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"cartd/cart/postgres"
@@ -27,14 +28,20 @@ const (
 
 // watchDatabase inspects the database until ctx is done, and once more then: its first carts may just have come.
 func (n *Node) watchDatabase(ctx context.Context, db *postgres.Store, c *Config) {
-	kept, keptAt := db.Landmarks(), time.Now()
+	var kept postgres.Landmarks
+	var keptAt time.Time
+	var warn sync.Once
 	inspect := func(ctx context.Context) {
 		_ = db.Inspect(ctx) // the store tells why it cannot be read, or written to
 		seen := db.Landmarks()
-		if !c.HasDataDir || seen.Like(kept) && time.Since(keptAt) < landmarksAge {
+		if seen.Foreign() { // the file stays as it is, so that a restart does not hide the mistake
+			warn.Do(func() { n.log.Error("the node is not ready", "reason", n.foreignLandmarks()) })
 			return
 		}
-		kept, keptAt = seen, time.Now()
+		if !c.HasDataDir || seen.Like(&kept) && time.Since(keptAt) < landmarksAge {
+			return
+		}
+		kept, keptAt = *seen, time.Now()
 		if err := replaceJSON(c.DataDir, landmarksName, seen); err != nil {
 			n.log.Warn("what the database is known by cannot be kept for the next start", "error", err)
 		}
@@ -51,6 +58,15 @@ func (n *Node) watchDatabase(ctx context.Context, db *postgres.Store, c *Config)
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), inspectEvery/2)
 	defer cancel()
 	inspect(last)
+}
+
+// foreignLandmarks returns a message for the operator if the data directory was last used with another database, or "".
+func (n *Node) foreignLandmarks() string {
+	if db, ok := n.store.(*postgres.Store); !ok || !db.Landmarks().Foreign() {
+		return ""
+	}
+	return filepath.Join(n.config.DataDir, landmarksName) +
+		" belongs to another database: check --database-url, and if it is right, delete the file and restart the node"
 }
 
 // keptLandmarks returns what the database was known by when a node ran here last.

@@ -13,12 +13,14 @@ func (n *Node) checks() (checks map[string]string, ready bool) {
 	checks = map[string]string{"serving": "ok", "store": "ok"}
 	ready = true
 	fail := func(check, why string) { checks[check], ready = why, false }
-	if n.running.Err() != nil {
-		fail("serving", "stopping")
-	}
 	if !n.serving.Load() {
 		fail("serving", "starting")
 		return checks, ready
+	}
+	if n.running.Err() != nil {
+		fail("serving", "stopping")
+	} else if why := n.foreignLandmarks(); why != "" {
+		fail("serving", why)
 	}
 	if flag := n.config.Catalogue.Flag(); n.files[flag] != nil {
 		if why := n.files[flag].Status().Summary(); why != "" {

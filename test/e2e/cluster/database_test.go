@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -98,5 +99,33 @@ func TestNodeThatIsBackEndsUnderReplication(t *testing.T) {
 		harness.Await(t, "the loss is made good", func() bool {
 			return !findsThat(c.Node(i).Process, "live nodes are known to hold") && !findsThat(c.Node(i).Process, "needs sync")
 		})
+	}
+}
+
+// A node whose data directory was used with another database is unready and names the file. Other nodes are unaffected.
+func TestForeignDataDirectory(t *testing.T) {
+	t.Parallel()
+	harness.Build(t)
+	url, dir := pgtest.New(t), t.TempDir()
+	p := harness.StartOn(t, "--database-url", pgtest.New(t), "--data-dir", dir)
+	p.Create(1)
+	p.Terminate()
+	live := harness.StartOn(t, "--database-url", url)
+	live.Create(1)
+
+	file := filepath.Join(dir, "cartd-database.json")
+	for range 2 { // a restart does not hide it
+		p = harness.StartOn(t, "--database-url", url, "--data-dir", dir)
+		if ready := p.ReadyStatus(); ready != http.StatusServiceUnavailable || !findsThat(p, file) {
+			t.Errorf("/readyz returns %d; checks: %v", ready, p.Status().Checks)
+		}
+		p.Terminate()
+		if a := live.Must("GET", "/v1/carts/"+cart.NewID().String(), ""); a.Status != http.StatusNotFound {
+			t.Fatalf("an unknown cart at the other node: %d %s", a.Status, a.Body)
+		}
+	}
+	harness.NoError(t, os.Remove(file))
+	if p = harness.StartOn(t, "--database-url", url, "--data-dir", dir); p.ReadyStatus() != http.StatusOK {
+		t.Errorf("not ready without the file: %v", p.Status().Checks)
 	}
 }
