@@ -71,8 +71,9 @@ func (s *Service) maySweep(oldest *State, due time.Time, gap time.Duration) (tim
 	if !unswept(oldest, due.Add(-patience)) {
 		return gap, true
 	}
-	return s.await(&s.purges.overdue, gap,
-		"customers' carts have expired longer ago than is usual: they are emptied in a day, unless a clock is found to be wrong")
+	return s.await(&s.purges.overdue, gap, func() {
+		s.log.Warn("customers' carts have expired longer ago than is usual: they are emptied in a day, unless a clock is found to be wrong")
+	})
 }
 
 func (s *Service) sweepCart(ctx context.Context, id ID, due time.Time) error {

@@ -89,8 +89,9 @@ func (s *Service) mayPurge(expired, all int, gap time.Duration) (time.Duration, 
 		s.purges.stop(&s.purges.many)
 		return gap, true
 	}
-	return s.await(&s.purges.many, gap,
-		"unusually many carts have expired: they are purged in a day, unless a clock is found to be wrong", "expired", expired, "all", all)
+	return s.await(&s.purges.many, gap, func() {
+		s.log.Warn("unusually many carts have expired: they are purged in a day, unless a clock is found to be wrong", "expired", expired, "all", all)
+	})
 }
 
 var errClock = errors.New("cart: the clock may be wrong")

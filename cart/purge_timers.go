@@ -67,8 +67,8 @@ func (p *purges) byName() map[string]*purgeTimer {
 }
 
 // await starts t with the given gap unless it is running. It reports whether t has run for patience, and returns the larger of
-// the two gaps. If it starts t, it logs the warning.
-func (s *Service) await(t *purgeTimer, gap time.Duration, warning string, args ...any) (_ time.Duration, over bool) {
+// the two gaps. If it starts t, it calls warn.
+func (s *Service) await(t *purgeTimer, gap time.Duration, warn func()) (_ time.Duration, over bool) {
 	s.purges.mu.Lock()
 	was, now := *t, s.elapsed()
 	if !was.running {
@@ -76,7 +76,7 @@ func (s *Service) await(t *purgeTimer, gap time.Duration, warning string, args .
 	}
 	s.purges.mu.Unlock()
 	if !was.running {
-		s.log.Warn(warning, args...)
+		warn()
 		return gap, false
 	}
 	return max(gap, was.gap), now-was.since >= int64(patience)
