@@ -40,7 +40,6 @@ type retention struct {
 	limit int64         // in bytes
 
 	present  atomic.Int32 // the period; 0 without a lag
-	standby  atomic.Int32 // the last one in which the database had a standby
 	resaved  atomic.Int64 // the incarnation of the store that has all that is retained
 	counters struct{ carts, bytes, dropped, resaved atomic.Int64 }
 }

@@ -2,6 +2,7 @@ package cart
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -37,32 +38,36 @@ const (
 	handoverWait   = 5 * time.Second
 )
 
-func (s *Service) noteStandby() {
-	if store, ok := s.store.(replicated); ok {
-		if z, err := store.Replication(s.running); err == nil && z.Standbys {
-			s.retention.standby.Store(int32(s.retention.now()))
-		}
-	}
-}
-
-// relinquish sees to it that what was saved lately can do without this node: the standbys have it, or other nodes. Where the
-// database may have lost it already it counts as unsaved again, and relinquish reports that.
+// relinquish makes sure that the standbys or other nodes have the retained writes. It hands them over even if the database
+// lists no standby, because a standby that reads the archive or has lost its connection is not listed. If that fails and the
+// database may already have lost the writes, relinquish marks them as unsaved and returns true.
 func (s *Service) relinquish(ctx context.Context) (unsaved bool) {
 	t := &s.retention
-	exposed := t.recent(period(t.standby.Load()))
 	switch {
-	case t.lag == 0, !exposed && s.incarnation() == t.resaved.Load():
-		return false
-	case s.awaitStandbys(ctx, standbyMoment), s.handOver(ctx), s.awaitStandbys(ctx, min(t.lag, standbyPatience)):
+	case t.lag == 0, s.awaitStandbys(ctx, standbyMoment), s.handOver(ctx), s.awaitStandbys(ctx, min(t.lag, standbyPatience)):
 		return false
 	case !s.mayHaveGoneBack(t.resaved.Load()):
-		s.log.Warn("the node stops, and no standby or other node is known to have what it saved lately")
+		level := slog.LevelInfo // routine for the last node of a database without standbys
+		if s.replicator != nil && s.replicator.Peers() > 0 || s.hasStandbys() {
+			level = slog.LevelWarn
+		}
+		s.log.Log(ctx, level, "dropping retained writes: no standby or other node is known to have them; a failover within --database-lag may lose them")
 		return false
 	}
 	for i := range s.shards {
 		s.shards[i].resave()
 	}
 	return true
+}
+
+// hasStandbys reports whether the database lists a standby.
+func (s *Service) hasStandbys() bool {
+	store, ok := s.store.(replicated)
+	if !ok {
+		return false
+	}
+	z, err := store.Replication(s.running)
+	return err == nil && z.Standbys
 }
 
 // awaitStandbys reports whether all standbys have within a while what the database has now, and that has lost nothing.

@@ -37,7 +37,6 @@ func (s *Service) retaining() {
 			t.resaved.Store(incarnation)
 		}
 		away = false
-		s.noteStandby()
 		if passed += seedProbe; passed < t.lag/periodsPerLag {
 			continue
 		}

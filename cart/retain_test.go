@@ -15,6 +15,7 @@ import (
 type lagging struct {
 	restartable
 	abreast atomic.Bool
+	unseen  bool // the standby is not connected to the primary and has no slot
 }
 
 func newLagging() *lagging {
@@ -24,6 +25,9 @@ func newLagging() *lagging {
 }
 
 func (db *lagging) Replication(ctx context.Context) (Replication, error) {
+	if db.unseen {
+		return Replication{Written: 2}, ctx.Err()
+	}
 	z := Replication{Standbys: true, Written: 2, Copied: 1}
 	if db.abreast.Load() {
 		z.Copied = z.Written
@@ -222,4 +226,56 @@ func TestRetainedByTheLastNode(t *testing.T) {
 			t.Errorf("it leaves %q", got)
 		}
 	})
+}
+
+// The primary does not list a standby that reads the archive, follows another standby or has lost its connection.
+func TestRetainedIsHandedOverWithoutAVisibleStandby(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newLagging()
+		db.unseen = true
+		heir := db.node(t, newFakeReplicator())
+		s := start(t, Options{Store: db, Shared: true, DatabaseLag: time.Minute, Replicator: heirs{newFakeReplicator(), heir, time.Now()}})
+		synctest.Wait()
+		x := savedByAnother(t, s, db)
+		if err := s.Flush(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		s.stop()
+		time.Sleep(5 * time.Second)
+		db.failOver()
+		time.Sleep(3 * time.Second)
+		db.want(t, x.id, "A=2")
+	})
+}
+
+func TestLastNodeLogsThatItDropsRetainedWrites(t *testing.T) {
+	for name, test := range map[string]struct {
+		unseen bool
+		idle   time.Duration // between the last write and the stop
+		takes  time.Duration
+		level  string
+	}{
+		"lagging standby":    {false, 0, standbyMoment + standbyPatience, "level=WARN"},
+		"no visible standby": {true, 0, 0, "level=INFO"},
+		"nothing retained":   {true, 2 * time.Minute, 0, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var log bytes.Buffer
+				db := newLagging()
+				db.unseen = test.unseen
+				s := start(t, Options{Store: db, DatabaseLag: time.Minute, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+				synctest.Wait()
+				create(t, s, addN("A", 1))
+				time.Sleep(test.idle)
+				began := time.Now()
+				if err := s.Flush(t.Context()); err != nil || time.Since(began).Truncate(time.Second) != test.takes {
+					t.Errorf("Flush took %v, want %v; error: %v", time.Since(began), test.takes, err)
+				}
+				if got := log.String(); !strings.Contains(got, test.level) || strings.Contains(got, "dropping retained writes") != (test.level != "") {
+					t.Errorf("got the log %q, want %q", got, test.level)
+				}
+			})
+		})
+	}
 }
