@@ -9,7 +9,6 @@ import (
 )
 
 const (
-	seedBatch = 4096
 	// seedOver is how many carts of other nodes' slots are rather read than left out: a query more takes as long, and
 	// longer over a network.
 	seedOver  = 64
@@ -30,6 +29,7 @@ const (
 // other nodes write to the store, of all again and again. A file of its own it reads again after each purge.
 func (s *Service) seeding() {
 	var incarnation int64
+	pager := new(versionPager)
 	rest := 0 // probes, before all are read again
 	for s.running.Err() == nil {
 		gained := s.gains.wait()
@@ -38,7 +38,8 @@ func (s *Service) seeding() {
 			incarnation = s.incarnation()
 		}
 		c := comparison{service: s, stored: make(map[ID]uint64)}
-		away := s.seed(all, &c)
+		// A failed query is repeated, so it voids the pass only if the store may have gone back meanwhile.
+		void := s.seed(all, pager, &c) && (incarnation == 0 || incarnation != s.incarnation())
 		first := incarnation == 0 // it was not read from before
 		if first {
 			incarnation = s.incarnation()
@@ -46,14 +47,14 @@ func (s *Service) seeding() {
 		if all {
 			rest = int(seedAgain / seedProbe)
 		}
-		if (all || first) && !away {
+		if (all || first) && !void {
 			s.compared(incarnation, c.differed)
 		}
 		s.followRecovery()
 		switch {
 		case !s.shared:
 			s.scheduler.Wait(gained, s.running.Done(), nil)
-		case away: // some of it was read before that
+		case void:
 			rest = 0
 			s.pause(seedRetry)
 		default:
@@ -91,8 +92,8 @@ func (s *Service) storeAway() bool {
 }
 
 // seed reads the versions of what is stored in the slots that this node owns, all of them or those that it has not
-// read since it does, and compares them with the index. It reports whether the store was away in the middle of it.
-func (s *Service) seed(all bool, c *comparison) (away bool) {
+// read since it does, and compares them with the index. It retries failed queries, and reports whether there were any.
+func (s *Service) seed(all bool, pager *versionPager, c *comparison) (failed bool) {
 	wanted := s.toRead(all)
 	read, carts := 0, 0 // slots, and what was in them
 	after := ID{}
@@ -108,36 +109,36 @@ func (s *Service) seed(all bool, c *comparison) (away bool) {
 		if first > from {
 			after = lastOf(first - 1)
 		}
-		page, err := s.store.Versions(s.running, after, lastOf(last), seedBatch)
+		page, full, err := pager.read(s.running, s, after, lastOf(last))
 		if s.running.Err() != nil {
-			return away
+			return failed
 		}
 		if err != nil {
-			if !away {
+			if !failed {
 				s.log.Warn("reading the versions of the stored carts", "error", err)
 			}
-			away = true
+			failed = true
 			if !s.pause(seedRetry) {
-				return away
+				return failed
 			}
 			continue
 		}
 		for _, v := range page {
 			if !c.upTo(int(v.ID[0])) {
-				return away
+				return failed
 			}
 			if wanted.has(slots.Of(v.ID)) {
 				c.stored[v.ID] = v.Version
 			}
 		}
-		if after, from = lastOf(last), last+1; len(page) == seedBatch {
-			after = page[seedBatch-1].ID
+		if after, from = lastOf(last), last+1; full {
+			after = page[len(page)-1].ID
 			from = slots.Of(after) // which may have more
 		}
 		read, carts = read+slots.Of(after)-first+1, carts+len(page)
 	}
 	c.upTo(shards)
-	return away
+	return failed
 }
 
 // toRead returns the slots that are to be read now, of which the shards know it.

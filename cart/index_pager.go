@@ -1,0 +1,38 @@
+package cart
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	maxVersionPage = 4096 // rows
+	maxPageShrinks = 8    // so a page has at least 16 rows
+
+	// fastPage is well below the database's statement timeout, so a page that took less time can be doubled.
+	fastPage = 250 * time.Millisecond
+)
+
+// versionPager reads stored versions in pages that the store can return in time. Each row may cost a random disk read, so
+// a size that suits a warm cache can exceed the statement timeout with a cold one. The zero value is ready to use.
+type versionPager struct {
+	shrinks atomic.Int32 // how often maxVersionPage is halved
+}
+
+// read returns the next page of [Store.Versions]. If the page is full, more versions may follow. An error halves the size
+// of later pages, and a fast, full page doubles it.
+func (p *versionPager) read(ctx context.Context, s *Service, after, last ID) (page []StoredVersion, full bool, err error) {
+	shrinks, began := p.shrinks.Load(), s.elapsed()
+	limit := maxVersionPage >> shrinks
+	page, err = s.store.Versions(ctx, after, last, limit)
+	if err != nil {
+		p.shrinks.Store(min(shrinks+1, maxPageShrinks))
+		return nil, false, err
+	}
+	full = len(page) == limit
+	if full && s.elapsed()-began < int64(fastPage) {
+		p.shrinks.Store(max(shrinks-1, 0))
+	}
+	return page, full, nil
+}
