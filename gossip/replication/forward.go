@@ -13,7 +13,7 @@ type forwards struct {
 }
 
 // Forward finds out who is to answer a request for a cart. Where that is this node, as it is for a request that
-// another node has passed on, here is true. Otherwise Forward calls try with one live owner after the other, the
+// another node has passed on, here is true. Otherwise Forward calls try with one active owner after the other, the
 // best first and three at most, until one has answered. Where none has, this node answers for them, and keeps
 // what it has of the cart until they have it. A node whose clock is off is not asked, and asks others itself even for what
 // it owns: it would take carts for expired, and makes no events.
@@ -36,8 +36,12 @@ func (c *Core) Forward(id [16]byte, forwarded bool, try func(owner Member) (answ
 	return true
 }
 
-// answering returns the peers that may answer for a slot, the best first: owners that stay, and after them, where this
-// node's clock is off, others that do. Or it reports that this node is an owner, and needs none.
+// serves reports whether requests may be forwarded to the peer. A process that restarts after a crash owns its slots at
+// once, but until it is active it may not know the other regions, and would reject requests that a ready node accepts.
+func (p *peer) serves() bool { return p.stays() && p.who.State != Joining }
+
+// answering returns the peers that may answer for a slot, the best first: owners that serve requests, followed by other such
+// peers if this node's clock is off. Or it reports that this node is an owner, and needs none.
 func (c *Core) answering(slot int) (owners []Member, own bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -46,13 +50,13 @@ func (c *Core) answering(slot int) (owners []Member, own bool) {
 		return nil, true
 	}
 	for _, i := range at.of(slot) {
-		if p := at.sites[i].peer; p != nil && p.stays() && !t.offAt(p) {
+		if p := at.sites[i].peer; p != nil && p.serves() && !t.offAt(p) {
 			owners = append(owners, p.who)
 		}
 	}
 	if t.off() {
 		for _, s := range c.spares(slot) {
-			if !t.offAt(s.peer) {
+			if s.peer.serves() && !t.offAt(s.peer) {
 				owners = append(owners, s.peer.who)
 			}
 		}

@@ -149,3 +149,40 @@ func TestAnOwnerThatHangs(t *testing.T) {
 	expect(t, "the owner has it", hung.carts.carts[id][author.start], uint64(1))
 	s.expectNothingHeld()
 }
+
+// A process that restarts after a crash owns its slots at once, but cannot serve them until it is active.
+func TestForwardSkipsJoiningOwners(t *testing.T) {
+	s := connected(t, 5, two)
+	id := cartID(1)
+	a, first, second := s.stranger(id), s.actors[s.owners(id)[0]], s.actors[s.owners(id)[1]]
+	restart := func(crashed *actor) *actor {
+		s.end(crashed)
+		m := memberOf(uint64(len(s.actors) + 1))
+		m.GossipAddr, m.State = crashed.self.GossipAddr, Joining
+		next := s.add(m)
+		s.meet()
+		s.connect()
+		return next
+	}
+	asked := func() (names []string) {
+		a.Forward(id, false, func(owner Member) bool {
+			names = append(names, owner.Name)
+			return false
+		})
+		return names
+	}
+	first = restart(first)
+	expect(t, "the first owner is joining", asked(), []string{second.name})
+	restart(second)
+	expect(t, "both owners are joining", asked(), []string(nil))
+	s.turn(first, Active)
+	expect(t, "the first owner is active", asked(), []string{first.name})
+
+	a.ahead = time.Hour // with a wrong clock it asks other nodes too
+	s.turn(s.actor(a.spares(slots.Of(id))[0].peer.start), Joining)
+	for _, name := range asked() {
+		if i := slices.IndexFunc(s.actors, func(b *actor) bool { return b.name == name }); s.actors[i].self.State == Joining {
+			t.Errorf("asked %s, which is joining", name)
+		}
+	}
+}
