@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -172,6 +173,53 @@ func TestUnknownDurability(t *testing.T) {
 	}
 	if a := s.do("GET", c.path, ""); a.header.Get("ETag") == "" || len(a.cart().LineItems) != 1 || a.cart().Note != nil {
 		t.Errorf("a refused write changed the cart: %s", a.body)
+	}
+}
+
+// shrunken is the replicator of a cluster in which no other region can be reached.
+type shrunken struct {
+	replicator
+	remaining, forgotten int
+}
+
+func (r *shrunken) RegionCounts() (remaining, forgotten int) { return r.remaining, r.forgotten }
+
+func TestDefaultDurabilityFallsBackToRemainingRegions(t *testing.T) {
+	const rejected = ""
+	for _, test := range []struct {
+		configured           cart.Durability
+		remaining, forgotten int
+		forwarded, reached   string
+	}{
+		{cart.InRegions(2), 1, 1, "regions=1", "peers=2; regions=1"},
+		{cart.Database | cart.InRegions(3), 1, 2, "database; regions=1", "database; regions=1"},
+		{cart.InRegions(2), 1, 0, "regions=2", rejected}, // no other region was heard of yet
+		{cart.InRegions(2), 2, 0, "regions=2", rejected},
+		{cart.InRegions(2), 3, 1, "regions=2", rejected},
+		{cart.InRegions(3), 2, 1, "regions=2", rejected},
+		{cart.InRegions(3), 1, 1, "regions=2", rejected},
+	} {
+		t.Run(fmt.Sprintf("%v, %d remain, %d forgotten", test.configured, test.remaining, test.forgotten), func(t *testing.T) {
+			region := &shrunken{remaining: test.remaining, forgotten: test.forgotten}
+			region.peers.Store(1)
+			s := open(t, dev, func(o *Options, c *cart.Options) {
+				o.Durability, c.Shared, c.Replicator = test.configured, true, region
+			})
+			path := "/v1/carts/" + s.do("POST", "/v1/carts", `{"currency":"EUR"}`, "Cart-Durability", "default").cart().ID + lineItemsPath
+			owner := &ownerOf{Handler: s.handler}
+			for _, at := range []*shop{s, s.with(func(o *Options) { o.Forwarder = owners{owner} })} {
+				a := at.do("POST", path, `{"sku":"A"}`)
+				if test.reached == rejected {
+					a.wantProblem(http.StatusServiceUnavailable, "not-durable", "")
+				} else if got := a.want(http.StatusOK).header.Get("Cart-Durability"); got != test.reached {
+					t.Errorf("Cart-Durability is %q, want %q", got, test.reached)
+				}
+				at.do("POST", path, `{"sku":"A"}`, "Cart-Durability", "regions=2").wantProblem(http.StatusServiceUnavailable, "not-durable", "")
+			}
+			if got := owner.seen[0].Header.Get("Cart-Durability"); got != test.forwarded {
+				t.Errorf("the owner was asked for %q, want %q", got, test.forwarded)
+			}
+		})
 	}
 }
 

@@ -118,7 +118,7 @@ func (s *Server) relay(w http.ResponseWriter, r *http.Request) *relay {
 		return y
 	}
 	if len(y.header["Cart-Durability"]) == 0 && s.durability != cart.Default { // an owner may have another default
-		y.header.Set("Cart-Durability", s.durability.String())
+		y.header.Set("Cart-Durability", s.service.EffectiveDurability(s.durability).String())
 	}
 	if hasBody(r) {
 		content, err := contentOf(r)

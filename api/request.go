@@ -57,7 +57,7 @@ func single(r *http.Request, name string) (value string, ok bool, err error) {
 func (s *Server) durabilityOf(r *http.Request) (cart.Durability, error) {
 	value, ok, err := single(r, "Cart-Durability")
 	if !ok {
-		return s.durability, err
+		return s.service.EffectiveDurability(s.durability), err
 	}
 	want, err := cart.ParseDurability(value)
 	if err != nil {

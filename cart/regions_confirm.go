@@ -25,6 +25,24 @@ type confirmer interface {
 	CrossAndConfirm(id [16]byte, state []byte, held func(region string))
 }
 
+// EffectiveDurability returns the durability for requests that name none, given the configured default. If too few regions
+// remain for it, each forgotten region lowers the number by one. A region that is only unreachable, or that was never
+// heard of, lowers nothing: that takes an operator's decision.
+func (s *Service) EffectiveDurability(configured Durability) Durability {
+	need := configured.Regions()
+	if need <= 1 {
+		return configured
+	}
+	counter, ok := s.replicator.(interface {
+		RegionCounts() (remaining, forgotten int)
+	})
+	if !ok {
+		return configured
+	}
+	remaining, forgotten := counter.RegionCounts()
+	return configured&Database | InRegions(min(need, max(remaining, need-forgotten)))
+}
+
 // awaitRegions waits until as many regions as are wanted hold a state that is durable here, and returns how many do: 0 where
 // want names none. r.mu is locked on the way in and out, but not while it waits.
 func (s *Service) awaitRegions(ctx context.Context, r *resident, state *State, want Durability) (regions int, enough bool) {

@@ -8,7 +8,7 @@ import "time"
 // For what operators are told it may have two more. CoveredPeers() int returns how many peers were given all that the database
 // lacks, and ReachesAll() bool reports whether every other region can be asked. With Offer(peer uint64, id [16]byte, delta []byte),
 // which sends to one peer, an erasure also reaches former owners. With Regions() int and CrossAndConfirm, a write can wait for
-// other regions.
+// other regions. RegionCounts() (remaining, forgotten int) enables [Service.EffectiveDurability].
 type Replicator interface {
 	// Replicate sends a delta, which must not be changed afterwards, to the other owners of a cart. It
 	// calls held for each of them that has acknowledged it, with the start id of that process.

@@ -71,7 +71,9 @@ type Core struct {
 
 	announced map[string]string // by this process, by topic
 	recalled  []RegionRecord    // nil where no earlier process has heard of another region
-	informed  bool              // it has heard all of its peers once
+
+	recalledForgotten []string // regions that an earlier process had forgotten
+	informed          bool     // it has heard all of its peers once
 
 	agreed        reading     // of this node's clock, when another one agreed with it last, or at the start
 	databaseClock reading     // of the database's clock

@@ -94,11 +94,11 @@ func (c *Core) ReachesAll() bool {
 func (c *Core) missesRegions() bool { return c.o.ExpectsRegions && len(c.regions) == 0 }
 
 // Regions returns how many there are that are not forgotten, this one included. Where others are expected, that is at least 2
-// before any was heard of.
+// before any was heard of, unless an earlier process had forgotten all of them.
 func (c *Core) Regions() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.missesRegions() {
+	if c.missesRegions() && (c.recalled == nil || len(c.recalled) > 0) {
 		return 2
 	}
 	return 1 + len(c.regions) - len(c.forgottenRegions())

@@ -3,7 +3,7 @@ package replication
 import "slices"
 
 // A region that cannot be reached counts as it was, and a process that starts learns that from its peers. Where all of them start
-// at once, records from before take their place: for versions and announcements, and for nothing that concerns carts.
+// at once, records from before take their place: for versions, announcements and the default durability.
 
 // RegionRecord is what another region told last. It can be kept as JSON where announcements are text.
 type RegionRecord struct {
@@ -29,6 +29,47 @@ func (c *Core) Recall(records []RegionRecord) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.recalled = records
+}
+
+// Forgotten returns the sorted names of the forgotten regions, including recalled ones that this process has not heard of.
+func (c *Core) Forgotten() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.allForgotten()
+}
+
+// RecallForgotten takes the [Core.Forgotten] of an earlier process of this region. The names affect only [Core.RegionCounts],
+// and each only until this process hears of that region.
+func (c *Core) RecallForgotten(names []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.recalledForgotten = names[:min(len(names), maxRegions)]
+}
+
+// RegionCounts returns how many regions remain, including this one, and how many are forgotten. Both include recalled
+// regions, so a restart during a partition does not make an unreachable region look forgotten.
+func (c *Core) RegionCounts() (remaining, forgotten int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	remaining = 1 + len(c.regions) - len(c.forgottenRegions())
+	for _, r := range c.recalled {
+		if c.region(regionHash(r.Region)) == nil {
+			remaining++
+		}
+	}
+	return remaining, len(c.allForgotten())
+}
+
+// allForgotten implements Forgotten. The mutex is held.
+func (c *Core) allForgotten() []string {
+	names := c.forgottenRegions()
+	for _, name := range c.recalledForgotten {
+		if c.region(regionHash(name)) == nil {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // AwaitsRegions reports whether there are other regions, of which this node neither knows nor recalls anything.

@@ -48,3 +48,37 @@ func TestForgottenRegionIsNotAwaitedAfterARestart(t *testing.T) {
 	s.actors[0].Recall(eu.Records())
 	expect(t, "it waits", s.actors[0].AwaitsRegions(), false)
 }
+
+func TestRegionCounts(t *testing.T) {
+	expectCounts := func(when string, a *actor, remaining, forgotten int) {
+		t.Helper()
+		r, f := a.RegionCounts()
+		expect(t, "remaining and forgotten "+when, [2]int{r, f}, [2]int{remaining, forgotten})
+	}
+	restarted := func(before *actor) (*scene, *actor) {
+		s := connected(t, 0, expectRegions)
+		s.start("eu", 1)
+		s.actors[0].Recall(before.Records())
+		s.actors[0].RecallForgotten(before.Forgotten())
+		return s, s.actors[0]
+	}
+	before := connectedRegions(t, 1, "eu us ap")
+	eu := before.in("eu")[0]
+	before.destroy("us")
+	before.destroy("ap")
+	before.run(2 * forgetAfter)
+	expectCounts("while two are unreachable", eu, 3, 0)
+	expect(t, "forgetting us", eu.Forget("us"), nil)
+	expectCounts("after us is forgotten", eu, 2, 1)
+	_, next := restarted(eu)
+	expectCounts("after a restart", next, 2, 1)
+
+	expect(t, "forgetting ap", eu.Forget("ap"), nil)
+	s, next := restarted(eu)
+	expectCounts("after both are forgotten", next, 1, 2)
+	expect(t, "all regions", next.Regions(), 1)
+	s.start("us", 1)
+	s.run(time.Second)
+	expectCounts("after us is back", next, 2, 1)
+	expect(t, "forgotten", next.Forgotten(), []string{"ap"})
+}

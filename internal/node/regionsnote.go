@@ -28,6 +28,8 @@ const (
 type regionsNote struct {
 	Region string                     `json:"region"` // whose it is: another may begin with a copy of the database
 	Others []replication.RegionRecord `json:"others"`
+
+	Forgotten []string `json:"forgotten,omitempty"` // keeps the fallback of --durability across a restart of all nodes
 }
 
 // noteStore is the region's database, or a noteDir.
@@ -76,7 +78,7 @@ func (k *noteKeeper) keep(ctx context.Context) error {
 	if others == nil {
 		return nil
 	}
-	note, err := json.Marshal(regionsNote{k.region, others})
+	note, err := json.Marshal(regionsNote{k.region, others, k.core.Forgotten()})
 	if err != nil || bytes.Equal(note, k.written) && time.Since(k.writtenAt) < regionsNoteAge {
 		return err
 	}
@@ -100,6 +102,7 @@ func (k *noteKeeper) recall(ctx context.Context) error {
 		k.log.Warn("the note on other regions is damaged, and counts as none", "error", err)
 	} else if note.Region == k.region {
 		k.core.Recall(note.Others)
+		k.core.RecallForgotten(note.Forgotten)
 	}
 	return nil
 }

@@ -43,12 +43,27 @@ func (n *Node) Status() *status.Document {
 		z.Wire = n.region.Wire()
 		z.Abroad, z.WANSeeds = n.region.Core().Abroad(), len(n.config.Cluster.JoinWAN)
 		z.AwaitsRegions, z.RecalledRegions = n.region.Core().AwaitsRegions(), n.region.Core().Recalled()
+		z.Durability = n.durabilityStatus()
 		z.Forwards.ForOthers = n.forwards.forOthers.Load()
 		offset, bad := n.region.Core().ClockSkew()
 		z.Clock = status.Clock{Offset: offset.Seconds(), Bad: bad}
 		n.tracker.AddDurations(z)
 	}
 	return z
+}
+
+// durabilityStatus describes --durability, or returns nil if it names no regions.
+func (n *Node) durabilityStatus() *status.Durability {
+	configured := n.config.Durability
+	if configured.Regions() == 0 {
+		return nil
+	}
+	effective := n.service.EffectiveDurability(configured)
+	regions := effective.Regions()
+	if regions < 0 {
+		regions = n.region.Core().Regions()
+	}
+	return &status.Durability{Configured: configured.String(), Effective: effective.String(), Regions: regions}
 }
 
 // track has the node look at its own status until ctx is done.

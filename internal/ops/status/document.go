@@ -45,6 +45,8 @@ type Document struct {
 	RecalledRegions  []string `json:"recalled_regions,omitempty"`  // not heard of since the start, that count as they were before it
 	AwaitsRegions    bool     `json:"awaits_regions,omitempty"`    // none is known or recalled, so nothing new is used
 
+	Durability *Durability `json:"durability,omitempty"` // nil unless --durability names regions
+
 	Streams int64           `json:"streams"`         // of events, that clients have open here
 	Files   map[string]File `json:"files,omitempty"` // that are read again when they change, by their flags
 
@@ -53,6 +55,13 @@ type Document struct {
 
 	Customers *Customers `json:"customers,omitempty"` // nothing without a customer key
 	Checkout  *Checkout  `json:"checkout,omitempty"`  // nothing without a ledger
+}
+
+// Durability is the durability of writes that name none.
+type Durability struct {
+	Configured string `json:"configured"` // --durability
+	Effective  string `json:"effective"`  // lower if regions were forgotten
+	Regions    int    `json:"regions"`    // that must hold such a write, including this one
 }
 
 // Member is a process of the region.

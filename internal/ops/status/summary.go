@@ -37,9 +37,12 @@ func WriteSummary(w io.Writer, up, all []Reading) (l Level) {
 			fmt.Fprintf(w, "at risk: writes are taken, and held by %s, but not everything is well:\n", held)
 		}
 	case Failing:
-		if slices.ContainsFunc(groups, func(g group) bool { return g.Level == Failing && g.About != "clock" }) {
+		switch {
+		case slices.ContainsFunc(groups, func(g group) bool { return g.Level == Failing && g.About != "clock" && g.About != "durability" }):
 			fmt.Fprintf(w, "failing: writes are refused with 503, for they cannot be held by %s:\n", held)
-		} else {
+		case slices.ContainsFunc(groups, func(g group) bool { return g.Level == Failing && g.About == "durability" }):
+			fmt.Fprintln(w, "failing: writes get 503, because too few regions can be reached:")
+		default:
 			fmt.Fprintln(w, "failing: writes are refused with 503, for a clock is off:")
 		}
 	}

@@ -70,6 +70,7 @@ func Judge(z *Document) []Finding {
 	all.links(z)
 	all.slots(z)
 	all.pool(z)
+	all.durability(z)
 	all.regions(z)
 	all.filling(z)
 	all.clock(z)

@@ -52,6 +52,19 @@ func TestJudge(t *testing.T) {
 			"a name taken twice", func(z *Document) { regions(z).Divided = true }, AtRisk,
 			"region: two groups of nodes say they are us: it is cut in two, or two regions have one name",
 		},
+		{"enough regions", func(z *Document) { regions(z); z.Durability = &Durability{"regions=2", "regions=2", 2} }, OK, ""},
+		{
+			"too few regions", func(z *Document) { cutOff(regions(z)); z.Durability = &Durability{"regions=2", "regions=2", 2} }, Failing,
+			"durability: --durability regions=2 needs 2 regions, and this node reaches 1; if us is lost for good, run cartd regions forget us",
+		},
+		{
+			"too few regions are known", func(z *Document) { regions(z); z.Durability = &Durability{"regions=3", "regions=3", 3} }, Failing,
+			"durability: --durability regions=3 needs 3 regions, and this node reaches 2; connect another region, or restart with a lower --durability",
+		},
+		{
+			"the durability falls back", func(z *Document) { z.Durability = &Durability{"regions=2", "regions=1", 1} }, OK,
+			"durability: --durability regions=2 falls back to regions=1 because a region is forgotten; requests that ask for more get 503",
+		},
 		{"files of their own", func(z *Document) { z.Store.Kind = "sqlite" }, OK, ""},
 		{
 			"files of their own, and the others are lost", func(z *Document) { z.Store.Kind = "sqlite"; lose(z, 2) }, Failing,

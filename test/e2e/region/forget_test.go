@@ -1,0 +1,75 @@
+//go:build e2e
+
+package region
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+func TestDefaultDurabilityAfterARegionIsForgotten(t *testing.T) {
+	t.Parallel()
+	key, url := strings.TrimSpace(harness.Keygen(t)), pgtest.New(t)
+	common := []string{"--wan-listen", "127.0.0.1:0", "--drain-time", "0s", "--durability", "regions=2", "--replicas", "2"}
+	us := harness.StartMember(t, key, nil, slices.Concat(common, []string{"--region", "us", "--database-url", pgtest.New(t)})...)
+	joinsUS := []string{"--join-wan", us.Debug().WANAddress}
+	var eu []*harness.Member
+	start := func(args ...string) {
+		m := harness.StartMember(t, key, eu, slices.Concat(common, []string{"--region", "eu", "--database-url", url}, args)...)
+		m.WantReady()
+		eu = append(eu, m)
+	}
+	for range 3 { // one of them forwards the writes
+		start(joinsUS...)
+	}
+	path := eu[0].Create(1)
+	wantReached := func(regions string) {
+		t.Helper()
+		for _, m := range eu {
+			if got := m.Add(path); !strings.HasSuffix(got, "; regions="+regions) {
+				t.Errorf("Cart-Durability is %q, want regions=%s", got, regions)
+			}
+		}
+	}
+	wantRejected := func(headers ...string) {
+		t.Helper()
+		for _, m := range eu {
+			a := m.Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`, headers...)
+			if a.Status != http.StatusServiceUnavailable || a.Problem.Type != "/problems/not-durable" {
+				t.Errorf("got %d %s, want 503 not-durable", a.Status, a.Body)
+			}
+		}
+	}
+	wantReached("2")
+
+	us.Halt()
+	eu[0].AwaitStatus(t, "--durability regions=2 needs 2 regions, and this node reaches 1; if us is lost for good, run cartd regions forget us")
+	wantRejected()
+
+	harness.Await(t, "us is forgotten", func() bool {
+		code, _, _ := harness.Cartd(t, "regions", "forget", "us", "--admin", strings.TrimPrefix(eu[0].Admin, "http://"))
+		return code == 0
+	})
+	wantReached("1")
+	wantRejected("Cart-Durability", "regions=2")
+	eu[0].AwaitStatus(t, "--durability regions=2 falls back to regions=1")
+
+	for _, args := range [][]string{joinsUS, nil} { // only the database remembers that us was forgotten
+		for _, m := range eu {
+			m.Halt()
+		}
+		eu = nil
+		start(args...)
+		wantReached("1")
+		wantRejected("Cart-Durability", "regions=2")
+	}
+
+	harness.StartMember(t, key, nil, slices.Concat(common,
+		[]string{"--region", "us", "--database-url", pgtest.New(t), "--join-wan", eu[0].Debug().WANAddress})...)
+	harness.Await(t, "writes wait for us again", func() bool { return strings.HasSuffix(eu[0].Add(path), "; regions=2") })
+}
