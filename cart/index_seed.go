@@ -38,8 +38,7 @@ func (s *Service) seeding() {
 			incarnation = s.incarnation()
 		}
 		c := comparison{service: s, stored: make(map[ID]uint64)}
-		// A failed query is repeated, so it voids the pass only if the store may have gone back meanwhile.
-		void := s.seed(all, pager, &c) && (incarnation == 0 || incarnation != s.incarnation())
+		void := s.seed(all, incarnation, pager, &c)
 		first := incarnation == 0 // it was not read from before
 		if first {
 			incarnation = s.incarnation()
@@ -56,7 +55,6 @@ func (s *Service) seeding() {
 			s.scheduler.Wait(gained, s.running.Done(), nil)
 		case void:
 			rest = 0
-			s.pause(seedRetry)
 		default:
 			over, stop := s.scheduler.After(seedProbe)
 			s.scheduler.Wait(over, gained, s.running.Done())
@@ -92,8 +90,10 @@ func (s *Service) storeAway() bool {
 }
 
 // seed reads the versions of what is stored in the slots that this node owns, all of them or those that it has not
-// read since it does, and compares them with the index. It retries failed queries, and reports whether there were any.
-func (s *Service) seed(all bool, pager *versionPager, c *comparison) (failed bool) {
+// read since it does, and compares them with the index. Failed queries are retried. They void the pass only if the
+// store may have gone back meanwhile: its incarnation is unknown, or has changed, which ends the pass early.
+func (s *Service) seed(all bool, incarnation int64, pager *versionPager, c *comparison) (void bool) {
+	failed := false
 	wanted := s.toRead(all)
 	read, carts := 0, 0 // slots, and what was in them
 	after := ID{}
@@ -110,8 +110,8 @@ func (s *Service) seed(all bool, pager *versionPager, c *comparison) (failed boo
 			after = lastOf(first - 1)
 		}
 		page, full, err := pager.read(s.running, s, after, lastOf(last))
-		if s.running.Err() != nil {
-			return failed
+		if s.running.Err() != nil || failed && incarnation != 0 && incarnation != s.incarnation() {
+			return true
 		}
 		if err != nil {
 			if !failed {
@@ -119,13 +119,13 @@ func (s *Service) seed(all bool, pager *versionPager, c *comparison) (failed boo
 			}
 			failed = true
 			if !s.pause(seedRetry) {
-				return failed
+				return true
 			}
 			continue
 		}
 		for _, v := range page {
 			if !c.upTo(int(v.ID[0])) {
-				return failed
+				return true
 			}
 			if wanted.has(slots.Of(v.ID)) {
 				c.stored[v.ID] = v.Version
@@ -138,7 +138,7 @@ func (s *Service) seed(all bool, pager *versionPager, c *comparison) (failed boo
 		read, carts = read+slots.Of(after)-first+1, carts+len(page)
 	}
 	c.upTo(shards)
-	return failed
+	return failed && incarnation == 0
 }
 
 // toRead returns the slots that are to be read now, of which the shards know it.

@@ -113,3 +113,19 @@ func TestFailoverVoidsAPass(t *testing.T) {
 		}
 	})
 }
+
+// A pass that begins during an outage belongs to the old server. Finishing it would double the time to recover.
+func TestVoidPassEndsEarly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, db := startOnSlowDisk(t)
+		db.setAway(true)
+		time.Sleep(10 * time.Second)
+		db.perRow.Store(int64(10 * time.Millisecond)) // 42 s for a pass
+		db.incarnation.Add(1)
+		db.setAway(false)
+		time.Sleep(50 * time.Second)
+		if s.Stats().Recovering {
+			t.Error("still recovering after the time for one pass")
+		}
+	})
+}
