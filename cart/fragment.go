@@ -42,8 +42,12 @@ const (
 	maxMerged = 16 << 10 // bytes
 )
 
-// size estimates the memory of a fragment.
+// size estimates the memory of a fragment that counts against the budget. A retained fragment has its own limit, and must
+// not make the node reject the load that borrows it, or changes from peers meanwhile.
 func (g *fragment) size() int64 {
+	if g.savedIn != 0 {
+		return 0
+	}
 	return int64(sizeFragment + sizeDot*(len(g.base)+len(g.end.vv)) + cap(g.encoded))
 }
 

@@ -204,7 +204,6 @@ func (sh *shard) reinstate(id ID) {
 				f.since = s.elapsed() // should the store turn out to lack it
 			}
 			f.deltas = append(f.deltas, part)
-			s.memory.Add(part.size())
 		}
 	}
 }

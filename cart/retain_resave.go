@@ -131,7 +131,10 @@ func (sh *shard) unsaveRetained() (ids []ID) {
 			continue
 		}
 		for i := range f.deltas {
-			f.deltas[i].saved, f.deltas[i].savedIn = false, 0
+			g := &f.deltas[i]
+			before := g.size()
+			g.saved, g.savedIn = false, 0
+			sh.service.memory.Add(g.size() - before)
 		}
 		f.lack()
 		ids = append(ids, id)

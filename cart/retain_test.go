@@ -279,3 +279,22 @@ func TestLastNodeLogsThatItDropsRetainedWrites(t *testing.T) {
 		})
 	}
 }
+
+// Retained writes have their own memory limit. A load that joins them must not be rejected for their size.
+func TestRetainedWritesDoNotBlockALoad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newLagging()
+		o := peered(db, newFakeReplicator())
+		o.DatabaseLag, o.Memory = time.Minute, 4000
+		s := start(t, o)
+		synctest.Wait()
+		x := newForeign(t, time.Now(), 50)
+		for i, d := range x.deltas {
+			deliver(t, s, x.id, payload(d))
+			db.put(x.id, x.states[i])
+			s.Mark(1, x.id, watermark{stored: extentOf(x.states[i])}.encode())
+		}
+		x.client(t, s).want(linesOf(x.states[50]))
+		checkMemory(t, s)
+	})
+}
