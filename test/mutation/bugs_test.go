@@ -133,6 +133,18 @@ var bugs = []bug{
 		"go back",
 	},
 	{
+		"hand over retained writes only if a standby is listed", "cart",
+		"case t.lag == 0, s.awaitStandbys(", "case t.lag == 0, !s.hasStandbys(), s.awaitStandbys(",
+		[]string{"came-back"},
+		"fail over",
+	},
+	{
+		"retain writes for a quarter of the lag", "cart",
+		"t.now()-saved < generations", "t.now()-saved < generations/4",
+		[]string{"came-back"},
+		"fail over",
+	},
+	{
 		"pass on what was passed on", "gossip",
 		"if own || forwarded {", "if own {",
 		[]string{"forward"},
@@ -252,6 +264,18 @@ var bugsBetweenRegions = []bug{
 		"if it.m == 0 || k.held == nil", "if k.held == nil",
 		[]string{"dirty-read", "lost-write"},
 		"",
+	},
+	{
+		"have regions confirm an older state than the write's", "cart",
+		"remote.CrossAndConfirm(r.id, recalled(state), held)", "remote.CrossAndConfirm(r.id, recalled(r.oldest), held)",
+		[]string{"regions"},
+		"regions=2",
+	},
+	{
+		"count two owners in one region as two regions", "cart",
+		"if !slices.Contains(others, region) {", "if !slices.Contains(others, region) || true {",
+		[]string{"regions"},
+		"regions=2",
 	},
 	{
 		"compare regions for a reason only", "gossip",

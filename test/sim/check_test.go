@@ -26,6 +26,7 @@ type debt struct {
 	database *database
 	subject  *subject
 	what     extent
+	retained bool // a failover lost it, and it may be in no cart in memory
 }
 
 // subject is a cart, as the simulation knows it.
@@ -40,6 +41,8 @@ type subject struct {
 	acked   crdt.VV // of these, the events of writes that were acknowledged
 	erasing bool    // somebody asked for it
 	erased  bool    // that was acknowledged
+
+	confirmed []confirmation
 }
 
 // authored takes the delta that a request made on a node.
@@ -251,6 +254,11 @@ func (c *checker) answered(n *node, q *request, state *crdt.State, replayed bool
 // held checks that enough live processes hold something of a cart, of whatever region, or the database of one.
 func (c *checker) held(s *subject, what extent, name string) {
 	w := c.world
+	retained := c.retained(s) // the came-back checker answers for this
+	if retained.covers(what) {
+		return
+	}
+	what.events = what.events.less(retained.events)
 	need := max(1, w.plan.tolerate+1-len(w.exposed))
 	missing, lacking := c.heldBy(s, what, need, w.live(), w.databases())
 	switch {
@@ -381,6 +389,7 @@ func (c *checker) look() {
 	for _, s := range c.subjects {
 		shown, _ := s.model.eventsOf(nil, s.shown)
 		c.held(s, extent{shown, s.erased}, "what was shown of "+s.label)
+		c.stillConfirmed(s)
 		for _, n := range c.world.live() {
 			memory := n.memory(s.id)
 			c.state(s.id, memory.latest, n.name()+"'s memory")

@@ -168,6 +168,7 @@ func (w *world) execute(ctx context.Context, n *node, q *request, a *answer) {
 		steps[i].Command = c.cart()
 	}
 	var result cart.Result
+	losses := w.losses()
 	switch q.kind {
 	case toCreate:
 		w.freshID()
@@ -176,7 +177,7 @@ func (w *world) execute(ctx context.Context, n *node, q *request, a *answer) {
 	case toRead:
 		a.state, a.err = n.service.Read(ctx, q.subject.id, access, q.context)
 	case toErase:
-		_, a.err = n.service.Erase(ctx, &cart.Request{Cart: q.subject.id, Access: access, Context: q.context, Durability: q.want})
+		result.Reached, a.err = n.service.Erase(ctx, &cart.Request{Cart: q.subject.id, Access: access, Context: q.context, Durability: q.want})
 	case toWrite:
 		result, a.err = n.service.Execute(ctx, &cart.Request{
 			Cart: q.subject.id, Access: access, Context: q.context, IfMatch: q.ifMatch, Key: q.key,
@@ -201,17 +202,19 @@ func (w *world) execute(ctx context.Context, n *node, q *request, a *answer) {
 		w.trace("%s %s acknowledged: erased", n.name(), q.session)
 		s.erased = true
 		w.check.held(s, extent{erased: true}, "what "+n.name()+" acknowledged of "+s.label)
+		w.check.confirmed(n, q, extent{erased: true}, result.Reached, losses)
 		return
 	}
 	w.trace("%s %s acknowledged: %v", n.name(), q.session, w.vector(a.state))
 	if q.kind == toCreate {
 		s.token = a.token
 	}
-	if q.want == cart.Database && !result.Reached.Database {
+	if q.want&cart.Database != 0 && !result.Reached.Database {
 		w.fail("lost-write", "%s acknowledged a write that was to be in the database: %+v", n.name(), result.Reached)
 	}
 	a.context = n.contextOf(s, a.state)
 	w.check.answered(n, q, a.state, a.replayed)
+	w.check.confirmed(n, q, q.written(a.state), result.Reached, losses)
 	if q.made.Seq == 0 {
 		return
 	}
@@ -219,7 +222,7 @@ func (w *world) execute(ctx context.Context, n *node, q *request, a *answer) {
 	if len(w.regions) > 1 && n.region().heldRemotely(s, made) {
 		w.count["held remotely"]++
 	}
-	if q.want == cart.Database {
+	if q.want&cart.Database != 0 {
 		stored, err := n.region().database.holds(s)
 		if err == nil && !stored.erased && !made.within(stored.events) && !w.check.owes(n.region().database, s) {
 			w.fail("lost-write", "%s acknowledged a write as stored, which the database does not have", n.name())
@@ -257,7 +260,7 @@ func (s *session) shop() {
 		case n < 330:
 			s.try(&request{kind: toRead})
 		case n < 330+w.plan.erasures:
-			s.try(&request{kind: toErase})
+			s.try(&request{kind: toErase, want: w.drawRegionsWanted()})
 		default:
 			s.write()
 		}
@@ -267,7 +270,7 @@ func (s *session) shop() {
 // create makes the cart of the session, unless another one has made it.
 func (s *session) create() {
 	w := s.world
-	q := &request{kind: toCreate, session: s.name}
+	q := &request{kind: toCreate, session: s.name, want: w.drawRegionsWanted()}
 	if w.rand.IntN(2) == 0 {
 		q.steps = []command{{add, w.line(), 1 + w.rand.Int64N(5)}}
 		for w.plan.large && len(q.steps) < 100 {
@@ -298,6 +301,7 @@ func (s *session) write() {
 	if w.rand.IntN(12) == 0 && w.plan.shared {
 		q.want = cart.Database
 	}
+	q.want |= w.drawRegionsWanted()
 	if w.rand.IntN(30) == 0 {
 		q.ifMatch = []uint64{cart.Version(&cart.State{VV: s.seen})}
 	}

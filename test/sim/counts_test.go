@@ -18,6 +18,7 @@ var kinds = []string{
 	"outages", "restarts of all", "newcomers in an outage", "hangs", "unsure", "loads", "stale", "gaps", "commits", "gone back",
 	"regions cut off", "regions cut one way", "stranded", "regions lost", "databases wiped", "elections", "remote links",
 	"crossings", "relayed", "crossings dropped", "repairs between regions", "held remotely",
+	"writes confirmed by regions", "failovers", "carts lost in failovers", "carts only retained", "rolling restarts",
 	"leaps", "wrong starts", "clocks set back", "clocks set ahead", "drifts", "purges",
 	"links", "frames", "lost", "duplicated", "reordered",
 }

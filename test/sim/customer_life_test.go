@@ -28,7 +28,7 @@ func TestCustomers(t *testing.T) {
 
 // directCustomers is the way of such a run.
 func (w *world) directCustomers() {
-	w.plan.clocks = false
+	w.plan.clocks, w.plan.lag = false, 0
 	for _, r := range w.regions {
 		r.database.stale = 0
 		w.bootRegion(r)

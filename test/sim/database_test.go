@@ -24,6 +24,10 @@ type database struct {
 	changed time.Duration // when it went down, or came up
 	unsure  float64       // share of commits that are made and whose answer is lost
 	stale   float64       // share of loads that are answered by what was there a while ago
+
+	standby     standby
+	written     time.Duration // when the last commit was made
+	incarnation int64         // counts the servers, from 1
 }
 
 // row is what is committed of a cart at one time.
@@ -34,7 +38,7 @@ type row struct {
 }
 
 func newDatabase(w *world, name string) *database {
-	return &database{world: w, name: name, rows: make(map[cart.ID][]row), latency: time.Millisecond}
+	return &database{world: w, name: name, rows: make(map[cart.ID][]row), latency: time.Millisecond, incarnation: 1}
 }
 
 // last returns what is committed of a cart.
@@ -86,6 +90,7 @@ func (d *database) join(changes []cart.Change) {
 			})
 		}
 		d.rows[c.ID] = append(d.rows[c.ID], row{d.world.now, state, left})
+		d.written = d.world.now
 		d.world.check.state(c.ID, state, d.name)
 	}
 }
@@ -93,7 +98,8 @@ func (d *database) join(changes []cart.Change) {
 // store is a database as a process sees it: as a cart.Store.
 type store struct {
 	*database
-	node *node
+	node      *node
+	connected int64 // the incarnation that last answered
 }
 
 const (
@@ -113,6 +119,7 @@ func (s *store) ask(began time.Duration) error {
 	if s.node.dead {
 		return errGone
 	}
+	incarnation := s.incarnation
 	d := s.latency/4 + time.Duration(w.rand.Int64N(int64(s.latency)))
 	if w.rand.IntN(200) == 0 {
 		d *= 50
@@ -126,9 +133,10 @@ func (s *store) ask(began time.Duration) error {
 		return errGone
 	case w.now >= began+timeout:
 		return fmt.Errorf("%w: %w", cart.ErrNoRoom, errTimeout)
-	case s.down:
+	case s.down, s.incarnation != incarnation: // a failover breaks the connection
 		return fmt.Errorf("%w: the database is down", cart.ErrNoRoom)
 	}
+	s.connected = incarnation
 	return nil
 }
 
@@ -179,7 +187,7 @@ func (s *store) Commit(_ context.Context, changes []cart.Change) error {
 	w.count["commits"]++
 	began := w.now
 	changes = slices.Clone(changes) // what is made later is made of these
-	sent := !s.down
+	sent, incarnation := !s.down, s.incarnation
 	err := s.ask(began)
 	if err == nil {
 		s.join(changes)
@@ -190,7 +198,11 @@ func (s *store) Commit(_ context.Context, changes []cart.Change) error {
 		if s.node.dead { // a database does not go on for long when its client is gone
 			late = soonAfterDeath
 		}
-		w.after(time.Duration(w.rand.Int64N(int64(late))), func() { s.join(changes) })
+		w.after(time.Duration(w.rand.Int64N(int64(late))), func() {
+			if s.incarnation == incarnation { // else it went to the former primary
+				s.join(changes)
+			}
+		})
 	}
 	if err == nil {
 		if err = s.ask(began); err != nil {

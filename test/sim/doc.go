@@ -17,6 +17,9 @@
 //   - Where there are several regions, they are also cut off from each other, in one direction or in both; the database of
 //     one is down while its nodes do not reach each other, so that others hold what its bridges take; and all nodes of one
 //     die at once, and the database is wiped or not, when nothing that was shown depends on them.
+//   - In a third of the runs with several regions, most writes ask for regions=2 or regions=all.
+//   - In a fifth of the runs with a shared database, it has a standby that lags by up to --database-lag, and that the primary
+//     may not list. The standby is promoted under load and again after the last write, sometimes after a rolling restart.
 //   - In a quarter of the runs clocks are wrong: that of one machine leaps by up to two months for some seconds, or is off when
 //     its process starts; those of a whole region are ahead by hours and set back, or behind by weeks and set ahead, or drift,
 //     for good where there is another region. In some of these an hour goes by after all that, until the stores purge.
@@ -59,7 +62,8 @@
 //   - placement: a healed region agrees on the owners of each slot, in different zones where there are any.
 //   - convergence: the owners of a cart, in all regions, are equal in time, and each database has what they have.
 //   - purged: no store deletes what a shopper has seen: no run lasts as long as a cart lives.
-//   - came-back: what a database has lost, by going back in time, it gets again.
+//   - came-back: what a database has lost, by going back in time or in a failover, it gets again.
+//   - regions: a write acknowledged with regions=N, and all that it builds on, is held in N regions from then on.
 //   - recovery: a region that lost everything has what the others had stored before a node of it is active, if it
 //     reaches them.
 //   - left-over: who does not own a cart keeps nothing of it for ever.
@@ -71,6 +75,8 @@
 // What the simulation may do to the nodes is bounded by the promise: no more processes die than are
 // tolerated, until what they held is held elsewhere again, or those that took their places are active and say that
 // they have it. A region is lost when all that was shown is held by so many nodes elsewhere, or in a database that stays.
+// A failover loses no commit from before the last crash in its region, or from before a node logged that it dropped its
+// retained writes. A crash may cost a confirmed write one of its regions, since a receipt comes from a single process.
 //
 // # Customers
 //
@@ -87,5 +93,5 @@
 //	SEED=17              one seed; with -v, its whole trace
 //	REGIONS=2            at least that many regions in each run; 1 is a single region
 //	FILES=1              one region whose nodes each keep a file
-//	FAULT='restart all'  that fault often: one of faults, or resize, large carts, start off or purge
+//	FAULT='restart all'  that fault often: one of faults, or resize, large carts, start off, purge, fail over or regions=2
 package sim

@@ -52,6 +52,9 @@ func (w *world) disturb() {
 	if w.plan.clocks {
 		all = slices.Concat(all, faultsOfClocks)
 	}
+	if w.plan.lag > 0 {
+		all = slices.Concat(all, faultsOfStandbys)
+	}
 	often := slices.IndexFunc(all, func(f fault) bool { return f.name == w.often })
 	if often >= 0 && w.rand.IntN(2) == 0 {
 		w.fault(all[often].run)
@@ -326,14 +329,24 @@ func (w *world) drainOne() {
 	}
 }
 
-// stop stops a process in good order.
+// stop stops a process in good order, sometimes while a database goes down.
 func (w *world) stop(n *node) {
-	n.leaving = true
-	n.announce(replication.Draining)
+	n.beginStop()
 	if w.rand.IntN(3) == 0 {
 		w.start(nil, "fault", w.outage)
 	}
-	w.sleep(300*time.Millisecond, n.gone)
+	n.finishStop()
+}
+
+// beginStop announces that the process is about to leave.
+func (n *node) beginStop() {
+	n.leaving = true
+	n.announce(replication.Draining)
+}
+
+// finishStop serves requests for another moment, and drains.
+func (n *node) finishStop() {
+	n.world.sleep(300*time.Millisecond, n.gone)
 	n.closed = true
 	if !n.dead {
 		n.drain()
@@ -433,7 +446,7 @@ func (w *world) goBack() {
 			continue
 		}
 		d.rows[s.id] = rows[:kept:kept]
-		w.check.owed = append(w.check.owed, debt{d, s, was})
+		w.check.owed = append(w.check.owed, debt{database: d, subject: s, what: was})
 		w.count["gone back"]++
 		w.trace("%s goes back to %v with %s", d.name, to, s.label)
 	}

@@ -144,12 +144,16 @@ func (w *world) boot(m *machine) {
 	if m.file == nil {
 		kept = server{n.store}
 	}
+	if w.plan.lag > 0 {
+		kept = primary{server{n.store}}
+	}
 	if w.customers != nil {
 		kept = listing{n.store}
 	}
 	n.service = cart.New(cart.Options{
 		Store: kept, Shared: m.file == nil, Replicator: replicator{n.core, n}, Placed: true, Tolerate: w.plan.tolerate,
 		Memory: w.plan.memory, Now: m.wall, Elapsed: n.uptime, Scheduler: threads{&w.scheduler, n},
+		DatabaseLag: w.plan.lag, Logger: slog.New(dropWatcher{slog.DiscardHandler, n}),
 		Wire: n.core.Wire, ContextSize: w.plan.contextSize, CustomerKey: func() (*rules.CustomerKey, error) { return &customerKey, nil },
 	})
 	c.Service = n.service
@@ -161,8 +165,8 @@ func (w *world) boot(m *machine) {
 		n.wan, n.term = newPool(n, true, m.region.joinAll), replication.NewTerm(true, n.elapsed())
 	}
 	n.tick()
-	if db, ok := kept.(server); ok {
-		w.start(n, n.name()+" witness", func() { n.witness(db) })
+	if m.file == nil && w.customers == nil {
+		w.start(n, n.name()+" witness", func() { n.witness(server{n.store}) })
 	}
 	for _, l := range n.pools() {
 		l.joinOthers()
@@ -285,6 +289,8 @@ func (n *node) crash() {
 	w.count["crashes"]++
 	n.exit()
 	w.exposed = append(w.exposed, n)
+	n.region().database.catchUp()
+	w.check.excuseLosses()
 	if n.machine.file != nil && w.rand.IntN(2) == 0 {
 		n.machine.file = newDatabase(w, n.machine.file.name)
 		w.trace("%s takes its file with it", n.name())

@@ -128,12 +128,12 @@ func (c *checker) leftOver() string {
 	return ""
 }
 
-// strays tells which node does not find the first owner of a cart, or "".
+// strays tells which node does not find the first owner of a cart that has finished joining, or "".
 func (c *checker) strays() (why string) {
 	for _, s := range c.subjects {
 		for _, n := range c.world.live() {
 			n.core.Forward(s.id, false, func(owner replication.Member) bool {
-				if p := c.world.processAt(owner.LinkAddr); p == nil || p.core.Rank(s.id) != 0 {
+				if p := c.world.processAt(owner.LinkAddr); p == nil || p != n.firstActiveOwner(s.id) {
 					why = fmt.Sprintf("%s takes %s for the first owner of %s", n.name(), owner.Name, s.label)
 				}
 				return true
@@ -141,4 +141,14 @@ func (c *checker) strays() (why string) {
 		}
 	}
 	return why
+}
+
+// firstActiveOwner returns the best-ranked owner of a cart that this process does not believe to be joining, or nil.
+func (n *node) firstActiveOwner(id cart.ID) (first *node) {
+	for _, p := range n.region().owners(id) {
+		if n.lan.heard[p.member.Start].state != replication.Joining && (first == nil || p.core.Rank(id) < first.core.Rank(id)) {
+			first = p
+		}
+	}
+	return first
 }

@@ -242,11 +242,12 @@ func (w *world) loseRegion() {
 		w.count["databases wiped"]++
 		w.trace("%s is wiped", r.database.name)
 		r.database.rows = make(map[cart.ID][]row)
+		w.check.excuseLosses()
 		r.bereft, r.bereftAt = nil, w.now
 		w.toOthers(r, func(other *region) {
 			for _, s := range w.check.subjects {
 				if stored, err := other.database.holds(s); err == nil {
-					r.bereft = append(r.bereft, debt{other.database, s, stored})
+					r.bereft = append(r.bereft, debt{database: other.database, subject: s, what: stored})
 				}
 			}
 		})

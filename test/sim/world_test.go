@@ -75,6 +75,9 @@ type plan struct {
 	clocks       bool // are wrong now and then
 	large        bool // carts are: of tens of kilobytes
 	contextSize  int  // so small, in half of the runs, that carts are old after a few residences
+
+	lag      time.Duration // --database-lag; 0 if the databases have no standbys
+	confirms bool          // writes ask for regions=2 or regions=all
 }
 
 // newWorld draws a plan.
@@ -142,6 +145,10 @@ func newWorld(t *testing.T, seed uint64, out io.Writer) *world {
 			r.machines = append(r.machines, m)
 			w.machines = append(w.machines, m)
 		}
+	}
+	p.confirms = len(w.regions) > 1 && (seed%3 == 0 || w.often == oftenConfirm)
+	if p.shared && (seed%5 == 2 || w.often == oftenFailover) {
+		w.drawStandbys()
 	}
 	w.introduce()
 	w.trace("seed %d: %+v", seed, *p)
@@ -255,6 +262,9 @@ func (w *world) direct() {
 	close(w.closing)
 	for _, done := range shoppers {
 		w.wait(done, nil, nil)
+	}
+	if w.plan.lag > 0 {
+		w.lastFailover()
 	}
 	w.converge()
 	if w.plan.clocks && (w.often == "purge" || w.rand.IntN(6) == 0) {
