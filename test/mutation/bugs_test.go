@@ -188,7 +188,7 @@ var bugs = []bug{
 	},
 	{
 		"purge by the clock of this node alone", "cart",
-		"now, err := s.agreedTime(ctx)", "now, err := s.now(), error(nil)\ns.purges.many = 1 // for a day",
+		"now, err := s.agreedTime(ctx)", "now, err := s.now(), error(nil)\ns.purges.many = purgeTimer{running: true, since: 1} // for a day",
 		[]string{"purged"},
 		"purge",
 	},
