@@ -2,7 +2,6 @@ package api
 
 import (
 	"bytes"
-	"errors"
 	"io"
 	"mime"
 	"net/http"
@@ -33,7 +32,7 @@ func contentOf(r *http.Request) ([]byte, error) {
 	}
 	a, _ := r.Body.(*arrival)
 	switch {
-	case r.ContentLength == 0, a != nil && a.Len() == 0 && a.err == nil:
+	case r.ContentLength == 0, a != nil && a.Len() == 0:
 		return nil, nil
 	case kind != contentType[0] && !isJSON(kind, r.Method):
 		return nil, &problem{kind: unsupportedMediaType, detail: "the Content-Type has to be application/json"}
@@ -45,8 +44,6 @@ func contentOf(r *http.Request) ([]byte, error) {
 			detail: "the body may have " + strconv.Itoa(maxBody) + " bytes",
 			header: http.Header{"Connection": {"close"}}, // rather than that all of it is read
 		}
-	case a.err != nil:
-		return nil, &problem{kind: malformedRequest, detail: "the body ended early"}
 	}
 	return bytes.TrimPrefix(a.Bytes(), []byte("\ufeff")), nil
 }
@@ -63,14 +60,15 @@ func isJSON(mediaType, method string) bool {
 type arrival struct {
 	bytes.Buffer
 	from io.LimitedReader
-	err  error // why there is no more, if that was not its end
 }
 
 var arrivals = sync.Pool{New: func() any { return new(arrival) }}
 
-// await has next called when the body is there: who sends it slowly holds up nobody else. The body is an arrival then, unless
-// there is none, or too much.
-func await(next http.Handler) http.Handler {
+// await reads the body before it calls next, so that a slow client occupies no slot of --max-in-flight. An incomplete body is
+// rejected here for the same reason: thousands of slow requests can time out at the same moment.
+//
+// next gets the body as an arrival, unless it is absent or declared too large.
+func (s *Server) await(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.ContentLength == 0 || r.ContentLength > maxBody { // the latter is refused unread
 			next.ServeHTTP(w, r)
@@ -84,18 +82,13 @@ func await(next http.Handler) http.Handler {
 			arrivals.Put(a)
 		}()
 		a.from = io.LimitedReader{R: body, N: maxBody + 1} // one too many is refused, too
-		_, a.err = a.ReadFrom(&a.from)
+		if _, err := a.ReadFrom(&a.from); err != nil {
+			s.fail(w, r, &problem{kind: malformedRequest, detail: "the body ended early"})
+			return
+		}
 		r.Body = a
 		next.ServeHTTP(w, r)
 	})
-}
-
-func (a *arrival) Read(b []byte) (int, error) {
-	n, err := a.Buffer.Read(b)
-	if errors.Is(err, io.EOF) && a.err != nil {
-		err = a.err
-	}
-	return n, err
 }
 
 // Close does nothing: the connection's own body is the server's to close.

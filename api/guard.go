@@ -88,7 +88,7 @@ func (s *Server) guards(o Options) (direct, streams chi.Middlewares) {
 		streams = append(streams, s.limitRate(g, l, refusals.requests, followers))
 	}
 	there, answered := new(atomic.Int64), new(atomic.Int64)
-	direct = append(direct, s.bounded(there, arriving*g.InFlight, "requests"), await, s.bounded(answered, g.InFlight, "requests"))
+	direct = append(direct, s.bounded(there, arriving*g.InFlight, "requests"), s.await, s.bounded(answered, g.InFlight, "requests"))
 	if o.Streams == nil {
 		o.Streams = new(atomic.Int64)
 	}

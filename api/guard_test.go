@@ -368,3 +368,14 @@ func TestCrossOrigin(t *testing.T) {
 	}
 	owner.do("OPTIONS", c.path, "").wantProblem(http.StatusMethodNotAllowed, "method-not-allowed", "")
 }
+
+// Slow requests time out together. If their rejection took a slot each, other clients would get 503.
+func TestIncompleteBodyTakesNoSlot(t *testing.T) {
+	server := &Server{log: slog.New(slog.DiscardHandler)}
+	s := open(t, guarded(Guard{}))
+	s.handler = requestID(server.await(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		t.Error("an incomplete request reached the handler")
+	})))
+	r := httptest.NewRequest("POST", "/v1/carts", iotest.ErrReader(io.ErrUnexpectedEOF))
+	s.send(r).wantProblem(http.StatusBadRequest, "malformed-request", "")
+}
