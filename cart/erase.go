@@ -55,7 +55,7 @@ func (s *Service) erase(ctx context.Context, q *Request) (Reached, error) {
 		// This may be the retry of an erasure that was not as durable as is wanted. The wait tells that there was such a cart, so it
 		// is only for who may know: see hide.
 		mayKnow := q.Access.Trusted && q.Access.Customer == "" || q.Access.Token != nil && !q.Context.Empty() && s.replicator != nil
-		if !r.latest.Erased || !mayKnow || q.Durability == Default && !q.Access.inspects {
+		if !r.latest.Erased || !mayKnow || q.Durability == Default && !q.Access.inspects && s.replicator != nil {
 			return Reached{}, err
 		}
 		if reached, ok := s.awaitLatest(ctx, r, q.Durability); ok {

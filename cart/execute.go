@@ -185,7 +185,7 @@ func (r *resident) reached(c *change) Reached {
 
 // reachedBy tells how safe a durable state is that so many peers and regions are known to hold. r.mu is locked.
 func (r *resident) reachedBy(state *State, peers, regions int) Reached {
-	if r.service.acknowledges() && r.stored.covers(state) {
+	if r.service.acknowledges() && r.storedDurably(state) {
 		return Reached{Database: true, Regions: regions}
 	}
 	return Reached{Holders: 1 + max(peers, r.service.tolerate), Regions: regions}

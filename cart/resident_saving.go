@@ -16,6 +16,9 @@ type saving struct {
 	oldestAt int64       // in elapsed nanoseconds
 	write    trace.Span  // the first write that is traced and that the store lacks, or nil
 
+	committed  extent // saved by this node's own commits
+	confirming bool   // commit the cart even if it is not dirty; see confirmStored
+
 	queued   urgency
 	listed   bool   // the flusher will look at it
 	rejected bool   // the store refuses what is in it
@@ -40,7 +43,7 @@ func (r *resident) take(batch []Change) []Change {
 	defer r.mu.Unlock()
 	terms := r.queued
 	r.queued = notQueued
-	if !r.dirty() {
+	if !r.dirty() && !r.confirming {
 		return batch
 	}
 	if r.service.lazy() && terms != required && len(r.unsafe) == 0 {
@@ -81,6 +84,7 @@ func (r *resident) saved() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.stored = r.stored.join(extentOf(r.taken))
+	r.committed, r.confirming = extentOf(r.taken), false
 	r.taken, r.savedIn = nil, r.service.retention.now()
 	r.accepted()
 	if r.unjoined { // now they may be
@@ -105,7 +109,8 @@ func (r *resident) accepted() {
 func (r *resident) settle(since int64) {
 	if r.service.acknowledges() {
 		for _, c := range r.unsafe {
-			c.safe = c.safe || r.stored.covers(c.state)
+			// Only the author acknowledges a change to a client.
+			c.safe = c.safe || r.stored.covers(c.state) && (!c.author || r.confirmStored(c.state))
 		}
 		r.advance()
 	}

@@ -118,8 +118,8 @@ func (s *Service) awaitSafe(ctx context.Context, r *resident, c *change, want Du
 	}
 	c.regions = uint8(regions)
 	if want.database() {
-		r.await(ctx, s.committer.stall(), func() bool { return r.rejected || r.stored.covers(c.state) })
-		if !r.stored.covers(c.state) {
+		r.await(ctx, s.committer.stall(), func() bool { return r.rejected || r.confirmStored(c.state) })
+		if !r.storedDurably(c.state) {
 			return errNotDurable
 		}
 	}
@@ -145,10 +145,11 @@ func (s *Service) awaitLatest(ctx context.Context, r *resident, want Durability)
 	if want.database() && s.replicator != nil && r.dirty() {
 		s.save(r, required)
 	}
+	needsStore := want.database() || s.replicator == nil
 	durable := func() bool {
-		return r.durable != nil && extentOf(r.durable).covers(target) && (!want.database() || r.stored.covers(target))
+		return r.durable != nil && extentOf(r.durable).covers(target) && (!needsStore || r.confirmStored(target))
 	}
-	refused := func() bool { return r.rejected && (want.database() || s.replicator == nil) }
+	refused := func() bool { return r.rejected && needsStore }
 	r.await(ctx, stall, func() bool { return durable() || refused() })
 	if !durable() {
 		return Reached{}, false

@@ -40,7 +40,7 @@ const (
 
 	setSnapshot = `ON CONFLICT (id) DO UPDATE SET revision = carts.revision + 1, state = excluded.state,
 		checksum = excluded.checksum, version = excluded.version, expires_at = excluded.expires_at, expires_hour = excluded.expires_hour`
-	ifUnchanged = " WHERE carts.revision # carts.checksum = excluded.revision RETURNING id, revision"
+	ifUnchanged = " WHERE carts.revision # carts.checksum = excluded.revision RETURNING id, revision, " + isSynchronous
 
 	// insertFragments replaces a damaged fragment by a whole one of the same name.
 	insertFragments = `INSERT INTO fragments (id, checksum, delta, expires_at)
@@ -190,7 +190,11 @@ func (s *Store) commit(ctx context.Context, all []*pending) error {
 	reconnected, locking := false, false
 	for range attemptsPerCommit {
 		labels := s.labels.Load()
-		left, err := s.attempt(ctx, all, locking)
+		var left []*pending
+		err := s.writers.cancelledWaits.guard(func() (err error) {
+			left, err = s.attempt(ctx, all, locking)
+			return err
+		})
 		switch {
 		case labels && lacksColumn(err): // a table of the first release has taken the place of the one before
 			lost = err
@@ -269,12 +273,17 @@ func (s *Store) run(ctx context.Context, c conn, all []*pending, done func() err
 	if err != nil {
 		return nil, err
 	}
-	lost := make(map[cart.ID]bool)
+	if left, err = confirmRows(ctx, c, plan.unchanged); err != nil {
+		return nil, err
+	}
 	for _, w := range plan.writes {
 		if _, ok := written[w.p.id]; !ok {
-			w.p.read, lost[w.p.id] = true, true
 			left = append(left, w.p)
 		}
+	}
+	lost := make(map[cart.ID]bool)
+	for _, p := range left {
+		p.read, lost[p.id] = true, true
 	}
 	settled := slices.DeleteFunc(plan.settled, func(f settled) bool { return lost[f.id] })
 	if err := s.deleteFragments(ctx, c, settled); err != nil {
@@ -360,9 +369,11 @@ func (s *Store) write(ctx context.Context, c conn, writes []write) (written map[
 	for rows.Next() {
 		var b []byte
 		var revision int64
-		if err := rows.Scan(&b, &revision); err != nil {
+		var synchronous bool
+		if err := rows.Scan(&b, &revision, &synchronous); err != nil {
 			return nil, err
 		}
+		s.writers.synchronous.Store(synchronous)
 		var id cart.ID
 		copy(id[:], b)
 		written[id] = revision

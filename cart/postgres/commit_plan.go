@@ -37,6 +37,7 @@ type plan struct {
 	writes    []write
 	fragments []unsettled
 	settled   []settled
+	unchanged []unchangedRow
 }
 
 // plan decides what has to be written, from what is remembered of the rows or from the rows.
@@ -63,12 +64,15 @@ func (s *Store) plan(ctx context.Context, c conn, all []*pending) (*plan, error)
 	if len(unknown) == 0 {
 		return z, nil
 	}
-	rows, err := readRows(ctx, c, ids)
+	rows, err := s.readRows(ctx, c, ids)
 	if err != nil {
 		return nil, err
 	}
 	for _, p := range unknown {
 		s.join(z, p, rows[p.id])
+	}
+	if !s.Synchronous() {
+		z.unchanged = nil // a row that can be read is durable
 	}
 	slices.SortFunc(z.writes, func(a, b write) int { return bytes.Compare(a.p.id[:], b.p.id[:]) })
 	return z, nil
@@ -145,10 +149,14 @@ func (z *plan) joinInto(p *pending, r row) {
 			z.fragments = append(z.fragments, unsettled{p.id, d})
 		}
 	}
-	if state == nil || r.state != nil && stored.Descends(r.state, state) {
-		return // nothing to write, or it is written
+	if state == nil {
+		return
 	}
 	before := tagOf(r.revision, r.checksum)
+	if r.state != nil && stored.Descends(r.state, state) {
+		z.unchanged = append(z.unchanged, unchangedRow{p, before})
+		return
+	}
 	if r.revision == 0 {
 		before = firstRevision()
 	}

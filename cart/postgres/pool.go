@@ -26,13 +26,21 @@ type pool struct {
 	pooled   atomic.Bool       // the last connection was made to a pooler
 	started  atomic.Int64      // when the server behind the pooler was, in microseconds of Unix time
 	refusal  atomic.Pointer[refusal]
+
+	synchronous    atomic.Bool // commits wait for a standby, as last seen
+	cancelledWaits cancelledWaits
 }
 
-// newPool returns a pool of at most so many connections, which are made when they are needed, and used
-// where check returns nil.
+// newPool returns a pool of at most conns connections, which are opened on demand. A connection is used only if check
+// returns nil.
 func newPool(config *pgxpool.Config, opts Options, conns int, writes bool, check func(context.Context, *pgx.Conn) error) (*pool, error) {
 	config = config.Copy()
 	config.MaxConns, config.MinConns, config.MinIdleConns = int32(conns), 0, 0
+	return newSizedPool(config, opts, writes, check)
+}
+
+// newSizedPool is like newPool, but takes the size from config, which it modifies.
+func newSizedPool(config *pgxpool.Config, opts Options, writes bool, check func(context.Context, *pgx.Conn) error) (*pool, error) {
 	config.PingTimeout = opts.ConnectTimeout
 	c := config.ConnConfig
 	c.ConnectTimeout = opts.ConnectTimeout
@@ -43,6 +51,7 @@ func newPool(config *pgxpool.Config, opts Options, conns int, writes bool, check
 		settings: opts.settings(c, opts.StatementTimeout),
 		given:    c.DefaultQueryExecMode,
 	}
+	c.OnNotice = p.cancelledWaits.onNotice
 	config.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
 		if r := p.refusal.Load(); r != nil && time.Since(r.at) < askAgain {
 			return r
@@ -207,7 +216,8 @@ func (o Options) settings(c *pgx.ConnConfig, most time.Duration) settings {
 	setDefault(c.RuntimeParams, timeout, strconv.FormatInt(most.Milliseconds(), 10))
 	s := settings{[]string{timeout}, []string{c.RuntimeParams[timeout]}}
 	delete(c.RuntimeParams, timeout)
-	if o.ReadOnly { // the server refuses writes: the first is for later transactions, the second for this one
+	s.names, s.values = append(s.names, "client_min_messages"), append(s.values, "warning") // for cancelledWaits
+	if o.ReadOnly {                                                                         // the server refuses writes: the first is for later transactions, the second for this one
 		s.names = append(s.names, "default_transaction_read_only", "transaction_read_only")
 		s.values = append(s.values, "on", "on")
 	}

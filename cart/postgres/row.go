@@ -12,8 +12,8 @@ import (
 
 // selectRows reads snapshots and fragments in one statement and so from one point in time: a
 // fragment that moves into a snapshot meanwhile is seen in one of them.
-const selectRows = `SELECT id, revision, state, checksum FROM carts WHERE id = ANY($1)
-	UNION ALL SELECT id, CAST(0 AS BIGINT), delta, checksum FROM fragments WHERE id = ANY($1)`
+const selectRows = `SELECT id, revision, state, checksum, ` + isSynchronous + ` FROM carts WHERE id = ANY($1)
+	UNION ALL SELECT id, CAST(0 AS BIGINT), delta, checksum, ` + isSynchronous + ` FROM fragments WHERE id = ANY($1)`
 
 // row is what the database has of a cart.
 type row struct {
@@ -34,7 +34,7 @@ type fragment struct {
 // rowsOf is readRows on a connection for loads.
 func (s *Store) rowsOf(ctx context.Context, ids ...cart.ID) (rows map[cart.ID]row, err error) {
 	err = s.read(ctx, func(ctx context.Context, c querier) (err error) {
-		rows, err = readRows(ctx, c, bytesOf(ids))
+		rows, err = s.readRows(ctx, c, bytesOf(ids))
 		return err
 	})
 	return rows, err
@@ -50,7 +50,7 @@ func bytesOf(ids []cart.ID) [][]byte {
 
 // readRows reads what the database has of the given carts. Carts that it has nothing of are not in
 // the result.
-func readRows(ctx context.Context, c querier, ids [][]byte) (map[cart.ID]row, error) {
+func (s *Store) readRows(ctx context.Context, c querier, ids [][]byte) (map[cart.ID]row, error) {
 	rows, err := c.Query(ctx, selectRows, ids)
 	if err != nil {
 		return nil, err
@@ -60,9 +60,11 @@ func readRows(ctx context.Context, c querier, ids [][]byte) (map[cart.ID]row, er
 	for rows.Next() {
 		var idBytes, encoded []byte
 		var revision, checksum int64
-		if err := rows.Scan(&idBytes, &revision, &encoded, &checksum); err != nil {
+		var synchronous bool
+		if err := rows.Scan(&idBytes, &revision, &encoded, &checksum, &synchronous); err != nil {
 			return nil, err
 		}
+		s.writers.synchronous.Store(synchronous)
 		var id cart.ID
 		copy(id[:], idBytes)
 		r := all[id]

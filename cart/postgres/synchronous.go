@@ -1,0 +1,86 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"cartd/cart"
+)
+
+// With a synchronous standby, PostgreSQL commits locally and then waits for the standby. A cancel request or a restart ends
+// that wait and makes the commit visible, although a failover would lose it. So a row that can be read is not known to be
+// durable. To confirm it, a later transaction locks a row: that writes WAL, and its commit waits until the standby has all
+// earlier WAL too.
+
+// isSynchronous is the SQL condition that commits wait for a standby. Cluster managers change it at run time.
+const isSynchronous = "coalesce(current_setting('synchronous_standby_names', TRUE), '') <> ''"
+
+var errUnconfirmed = errors.New("the wait for the synchronous standby was cancelled; the commit may be on the primary only")
+
+// cancelledWaits counts the commits of a pool that stopped waiting for the standby. PostgreSQL reports them as successful,
+// with only a warning.
+type cancelledWaits struct{ count atomic.Int64 }
+
+func (w *cancelledWaits) onNotice(_ *pgconn.PgConn, n *pgconn.Notice) {
+	if n.Routine == "SyncRepWaitForLSN" { // the message itself may be translated
+		w.count.Add(1)
+	}
+}
+
+// guard runs f, and fails if any wait was cancelled meanwhile. That may be another caller's wait, which only costs a retry.
+func (w *cancelledWaits) guard(f func() error) error {
+	before := w.count.Load()
+	err := f()
+	if err == nil && w.count.Load() != before {
+		return errUnconfirmed
+	}
+	return err
+}
+
+// Synchronous implements [cart.SynchronousStore].
+func (s *Store) Synchronous() bool { return s.writers.synchronous.Load() }
+
+// unchangedRow is a row that already has the changes of a commit.
+type unchangedRow struct {
+	p   *pending
+	tag int64
+}
+
+const lockUnchanged = `SELECT id FROM carts WHERE id = ANY($1) AND (id, revision # checksum) IN
+	(SELECT id, tag FROM unnest($1::BYTEA[], $2::BIGINT[]) AS w (id, tag)) ORDER BY id FOR KEY SHARE`
+
+// confirmRows makes a commit wait for the standby even though it does not write the rows. It returns the carts whose rows
+// differ from those that were read, because of another writer or a failover.
+func confirmRows(ctx context.Context, c querier, unchanged []unchangedRow) (changed []*pending, err error) {
+	if len(unchanged) == 0 {
+		return nil, nil
+	}
+	ids, tags := make([][]byte, len(unchanged)), make([]int64, len(unchanged))
+	for i, u := range unchanged {
+		ids[i], tags[i] = u.p.id[:], u.tag
+	}
+	rows, err := c.Query(ctx, lockUnchanged, ids, tags)
+	if err != nil {
+		return nil, err
+	}
+	locked := make(map[cart.ID]bool, len(unchanged))
+	var id []byte
+	if _, err := pgx.ForEachRow(rows, []any{&id}, func() error { locked[cart.ID(id)] = true; return nil }); err != nil {
+		return nil, err
+	}
+	for _, u := range slices.DeleteFunc(unchanged, func(u unchangedRow) bool { return locked[u.p.id] }) {
+		changed = append(changed, u.p)
+	}
+	return changed, nil
+}
+
+// QueueConfirmation adds a statement to a transaction of [Sidecar.Transact], so that its success proves the durability of
+// everything that the transaction has read. The table must have a row. Without a synchronous standby nothing is written.
+func QueueConfirmation(b *pgx.Batch, table string) {
+	b.Queue("SELECT 1 FROM " + pgx.Identifier{table}.Sanitize() + " WHERE " + isSynchronous + " LIMIT 1 FOR KEY SHARE")
+}
