@@ -27,6 +27,9 @@ func appendCheckout(b []byte, c *checkout.Checkout) []byte {
 	b = strconv.AppendInt(append(b, `,"total_quantity":`...), c.TotalQuantity, 10)
 	b = appendMoney(append(b, `,"subtotal":`...), c.Subtotal, c.Currency)
 	b = appendNonEmpty(append(b, `,"order_id":`...), c.OrderID)
+	if c.SoldBy != (checkout.ID{}) {
+		b = appendID(append(b, `,"sold_by":`...), c.SoldBy)
+	}
 	b = appendTime(append(b, `,"created_at":`...), c.CreatedAt)
 	b = appendTime(append(b, `,"expires_at":`...), c.ExpiresAt)
 	b = appendTimeOrNull(append(b, `,"completed_at":`...), c.CompletedAt)

@@ -71,6 +71,7 @@ func TestBadCheckouts(t *testing.T) {
 	second.seen = m.do("POST", c.path+lineItemsPath, `{"sku":"B"}`, c.holder...).header.Get("Cart-Context")
 	second = m.offered(second)
 	complete(second).want(200)
+	m.send(c.request("GET "+checkoutRoute, c.holder...)).want(200).shows(`"sold_by":"` + second.checkout)
 	complete(c).shows(`"sold_by":"`+second.checkout).wantProblem(409, "checkout-conflict", "")
 	opening("Cart-Context", m.do("GET", c.path, "", c.holder...).wantUnits(0).header.Get("Cart-Context")).wantProblem(422, "validation-failed", "")
 
@@ -137,12 +138,15 @@ func TestCheckoutsCountAsDailyBytes(t *testing.T) {
 func TestDeleteReachesTheLedger(t *testing.T) {
 	m := openMall(t)
 	guest, her := m.guestScene(), m.herScene()
-	for _, c := range []scene{guest, her} {
+	for _, c := range []*scene{&guest, &her} {
+		c.seen = m.do("PATCH", c.path, `{"email":"a@shop.example"}`, c.holder...).want(200).header.Get("Cart-Context")
+		*c = m.offered(*c)
 		m.do("DELETE", c.path, "", c.holder...).want(204)
 	}
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
 	m.options.Checkouts.Run(stopped) // which tells the ledger before it returns
-	m.send(guest.request("GET "+checkoutRoute, m.storefront...)).wantProblem(404, "checkout-not-found", "")
-	m.send(her.request("GET "+checkoutRoute, m.storefront...)).want(200)
+	m.send(guest.request("GET "+checkoutRoute, m.storefront...)).want(200).shows(`"email":null`)
+	m.send(guest.request("POST "+completeRoute, m.storefront...)).want(200)
+	m.send(her.request("GET "+checkoutRoute, m.storefront...)).want(200).shows(`"email":"a@shop.example"`)
 }

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"cartd/cart/checkout"
 )
 
 // deadline bounds how long a write may wait. A client that goes away does not end it: its write is
@@ -13,7 +15,26 @@ func (s *Server) deadline(r *http.Request) (context.Context, context.CancelFunc)
 	if deadline, ok := r.Context().Deadline(); ok { // owners were tried before
 		return context.WithDeadline(context.WithoutCancel(r.Context()), deadline)
 	}
+	if timeout := s.timeoutOf(r); timeout != s.timeout {
+		return context.WithTimeout(context.WithoutCancel(r.Context()), timeout)
+	}
 	return writing{s.ending.after(s.timeout), r.Context()}, func() {}
+}
+
+// timeoutOf returns how long a request may wait. The usual timeout allows for two calls to a ledger with the default timeout.
+func (s *Server) timeoutOf(r *http.Request) time.Duration {
+	if s.checkouts == nil || s.checkouts.Timeout() <= checkout.DefaultTimeout || !usesLedger(r) {
+		return s.timeout
+	}
+	return s.timeout + 2*(s.checkouts.Timeout()-checkout.DefaultTimeout)
+}
+
+func usesLedger(r *http.Request) bool {
+	switch r.Pattern {
+	case openRoute, checkoutsRoute, checkoutRoute, completeRoute, cancelRoute, customerRoute:
+		return true
+	}
+	return false
 }
 
 // writing is the context of a write: it ends as one of many, and has the values of its request.

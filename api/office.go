@@ -12,7 +12,7 @@ import (
 
 // officeDeadline bounds a request of the back office. It is about many carts, so it has more time than a write.
 func (s *Server) officeDeadline(r *http.Request) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.WithoutCancel(r.Context()), 3*s.timeout)
+	return context.WithTimeout(context.WithoutCancel(r.Context()), 3*s.timeoutOf(r))
 }
 
 // ListCarts answers with a page of carts.

@@ -862,7 +862,7 @@ type ClientInterface interface {
 	// The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
 	// show the cart and take changes until the erasure reaches them; such changes are erased with it.
 	//
-	// Soon after the answer its completed checkouts lose email, note and metadata, and its other ones are deleted.
+	// Soon after the response, its checkouts lose their email, note and metadata. An open checkout can still be completed.
 	//
 	// A customer's cart is emptied instead, and stays hers, with its checkouts. Only the back office erases a customer.
 	//
@@ -1241,7 +1241,7 @@ func (c *Client) CreateCart(ctx context.Context, body CreateCartJSONRequestBody,
 // The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
 // show the cart and take changes until the erasure reaches them; such changes are erased with it.
 //
-// Soon after the answer its completed checkouts lose email, note and metadata, and its other ones are deleted.
+// Soon after the response, its checkouts lose their email, note and metadata. An open checkout can still be completed.
 //
 // A customer's cart is emptied instead, and stays hers, with its checkouts. Only the back office erases a customer.
 //
@@ -3053,7 +3053,7 @@ type ClientWithResponsesInterface interface {
 	// The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
 	// show the cart and take changes until the erasure reaches them; such changes are erased with it.
 	//
-	// Soon after the answer its completed checkouts lose email, note and metadata, and its other ones are deleted.
+	// Soon after the response, its checkouts lose their email, note and metadata. An open checkout can still be completed.
 	//
 	// A customer's cart is emptied instead, and stays hers, with its checkouts. Only the back office erases a customer.
 	//
@@ -4044,7 +4044,7 @@ func (c *ClientWithResponses) CreateCartWithResponse(ctx context.Context, body C
 // The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
 // show the cart and take changes until the erasure reaches them; such changes are erased with it.
 //
-// Soon after the answer its completed checkouts lose email, note and metadata, and its other ones are deleted.
+// Soon after the response, its checkouts lose their email, note and metadata. An open checkout can still be completed.
 //
 // A customer's cart is emptied instead, and stays hers, with its checkouts. Only the back office erases a customer.
 //

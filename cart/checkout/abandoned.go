@@ -2,6 +2,7 @@ package checkout
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"cartd/cart"
@@ -11,6 +12,24 @@ import (
 // storedAfter is when a write is taken to be in the store. Carts that were written since are searched again.
 const storedAfter = 5 * time.Minute
 
+// abandonedSearch is this node's progress in the search for abandoned carts. Only searchAbandoned uses it.
+//
+// An idle cart with an open checkout is deferred until that checkout ends. The progress in the ledger stays before the oldest
+// deferred cart, so that a restart finds it again.
+type abandonedSearch struct {
+	through  time.Time // all carts last written before then were reported, skipped or deferred
+	deferred []idleCart
+}
+
+// idleCart is a cart that qualifies for a reminder.
+type idleCart struct {
+	id      cart.ID
+	updated time.Time
+	sources []cart.ID // the cart, and the guest carts in it that may have a checkout
+
+	state *cart.State // nil while it is deferred
+}
+
 // searchAbandoned goes through the carts that have become idle since the region's last search, however long ago that was. The ledger
 // takes each once, whichever nodes and regions find it.
 func (s *Service) searchAbandoned(ctx context.Context) error {
@@ -19,13 +38,20 @@ func (s *Service) searchAbandoned(ctx context.Context) error {
 	}
 	now := s.surelyNow()
 	q := cart.Search{Stage: cart.StageActive, UpdatedBefore: now.Add(-s.abandonedAfter), Local: true}
-	err := s.ask(ctx, answerWait, func(ctx context.Context) error {
+	err := s.ask(ctx, s.timeout, func(ctx context.Context) error {
 		through, err := s.ledger.Searched(ctx, s.region)
-		if !through.IsZero() {
-			q.UpdatedAfter = through.Add(-time.Millisecond)
+		if through.After(s.search.through) || len(s.search.deferred) == 0 {
+			s.search.through = through
 		}
 		return err
 	})
+	if err != nil {
+		return err
+	}
+	if !s.search.through.IsZero() {
+		q.UpdatedAfter = s.search.through.Add(-time.Millisecond)
+	}
+	err = s.resumeDeferred(ctx, q.UpdatedBefore, now)
 	for more := q.UpdatedAfter.Before(q.UpdatedBefore); more && err == nil; more = q.Cursor != "" {
 		q.Cursor, err = s.searchPage(ctx, q, now)
 	}
@@ -39,44 +65,145 @@ func (s *Service) searchPage(ctx context.Context, q cart.Search, now time.Time) 
 	if err != nil || len(page.Carts) == 0 {
 		return page.Next, err
 	}
-	search := Search{Region: s.region, Through: q.UpdatedBefore, Now: now}
+	through := q.UpdatedBefore
 	if page.Next != "" {
-		search.Through = page.Carts[len(page.Carts)-1].State.Lifetime.Updated.Time()
+		through = page.Carts[len(page.Carts)-1].State.Lifetime.Updated.Time()
 	}
-	if stored := now.Add(-storedAfter); stored.Before(search.Through) {
-		search.Through = stored
+	if stored := now.Add(-storedAfter); stored.Before(through) {
+		through = stored
 	}
+	var idle []idleCart
 	for _, found := range page.Carts {
-		if v := s.abandoned(ctx, found, q.UpdatedBefore); v != nil {
-			customer, _ := v.Customer()
-			search.Found = append(search.Found, AbandonedCart{Cart: v.ID, Customer: customer, UpdatedAt: v.UpdatedAt(), Body: s.cartJSON(v)})
+		if !s.qualifies(found.ID, found.State, q.UpdatedBefore) {
+			continue
+		}
+		// The store may lack the last seconds. If nothing newer can be read, its state has to do.
+		state, err := s.carts.Read(ctx, found.ID, trusted, nil)
+		if err != nil {
+			state = found.State
+		}
+		if !gone(err) && s.qualifies(found.ID, state, q.UpdatedBefore) {
+			idle = append(idle, s.idleCart(found.ID, state, now))
 		}
 	}
-	return page.Next, s.ask(ctx, batchWait, func(ctx context.Context) error {
+	paying, idle, err := s.splitPaying(ctx, idle, now)
+	if err != nil {
+		return "", err
+	}
+	s.search.postpone(paying)
+	return page.Next, s.report(ctx, idle, through, now)
+}
+
+// resumeDeferred reports the deferred carts whose checkouts have ended without a sale.
+func (s *Service) resumeDeferred(ctx context.Context, before, now time.Time) error {
+	for some := range slices.Chunk(slices.Clone(s.search.deferred), batch) {
+		_, ended, err := s.splitPaying(ctx, some, now)
+		if err != nil {
+			return err
+		}
+		var idle []idleCart
+		for _, c := range ended {
+			state, err := s.carts.Read(ctx, c.id, trusted, nil)
+			if err != nil && !gone(err) {
+				continue // it stays deferred
+			}
+			s.search.remove(c.id)
+			if err == nil && s.qualifies(c.id, state, before) {
+				idle = append(idle, s.idleCart(c.id, state, now))
+			}
+		}
+		if len(ended) == 0 {
+			continue
+		}
+		if err := s.report(ctx, idle, s.search.through, now); err != nil {
+			s.search.postpone(idle)
+			return err
+		}
+	}
+	return nil
+}
+
+func gone(err error) bool {
+	return refused(err, cart.NotFound, cart.Expired, rules.Merged, rules.CustomerErased)
+}
+
+func (s *Service) view(id cart.ID, state *cart.State) *cart.View {
+	v := new(cart.View)
+	v.Read(id, state, s.carts.Limits())
+	return v
+}
+
+// qualifies reports whether a cart has lines and an email or a customer, and was last written before the given time.
+func (s *Service) qualifies(id cart.ID, state *cart.State, before time.Time) bool {
+	v := s.view(id, state)
+	_, email := v.Email()
+	_, customer := v.Customer()
+	return len(v.Lines) > 0 && (email || customer) && v.UpdatedAt().Before(before)
+}
+
+func (s *Service) idleCart(id cart.ID, state *cart.State, now time.Time) idleCart {
+	return idleCart{id: id, updated: state.Lifetime.Updated.Time(), sources: s.sources(id, state, now), state: state}
+}
+
+// splitPaying separates the carts that have an open checkout from the others.
+func (s *Service) splitPaying(ctx context.Context, carts []idleCart, now time.Time) (paying, others []idleCart, err error) {
+	inspector, ok := s.ledger.(Inspector)
+	if !ok || len(carts) == 0 {
+		return nil, carts, nil
+	}
+	var ids, open []cart.ID
+	for _, c := range carts {
+		ids = append(ids, c.sources...)
+	}
+	err = s.ask(ctx, batchWait, func(ctx context.Context) (err error) {
+		open, err = inspector.BeingPaid(ctx, ids, now)
+		return err
+	})
+	for _, c := range carts {
+		if slices.ContainsFunc(c.sources, func(id cart.ID) bool { return slices.Contains(open, id) }) {
+			paying = append(paying, c)
+		} else {
+			others = append(others, c)
+		}
+	}
+	return paying, others, err
+}
+
+func (a *abandonedSearch) postpone(carts []idleCart) {
+	for _, c := range carts {
+		a.remove(c.id)
+		c.state = nil
+		a.deferred = append(a.deferred, c)
+	}
+}
+
+func (a *abandonedSearch) remove(id cart.ID) {
+	a.deferred = slices.DeleteFunc(a.deferred, func(c idleCart) bool { return c.id == id })
+}
+
+// report records carts as abandoned, and advances the search to through.
+func (s *Service) report(ctx context.Context, carts []idleCart, through, now time.Time) error {
+	carts, err := s.clearSold(ctx, carts, now)
+	if err != nil {
+		return err
+	}
+	search := Search{Region: s.region, Through: through, Now: now}
+	for _, c := range s.search.deferred {
+		if c.updated.Before(search.Through) {
+			search.Through = c.updated
+		}
+	}
+	for _, c := range carts {
+		v := s.view(c.id, c.state)
+		customer, _ := v.Customer()
+		search.Found = append(search.Found, AbandonedCart{Cart: c.id, Customer: customer, UpdatedAt: v.UpdatedAt(), Body: s.cartJSON(v)})
+	}
+	return s.ask(ctx, batchWait, func(ctx context.Context) error {
 		n, err := s.ledger.Abandon(ctx, search)
 		if err == nil {
 			s.counts.abandoned.Add(int64(n))
+			s.search.through = through
 		}
 		return err
 	})
-}
-
-// abandoned returns the view of a cart that has lines, somebody to remind of them, and no write since a time; or else nil.
-func (s *Service) abandoned(ctx context.Context, stored cart.Found, since time.Time) *cart.View {
-	var v cart.View
-	qualifies := func(state *cart.State) bool {
-		v.Read(stored.ID, state, s.carts.Limits())
-		_, email := v.Email()
-		_, customer := v.Customer()
-		return len(v.Lines) > 0 && (email || customer) && v.UpdatedAt().Before(since)
-	}
-	if !qualifies(stored.State) {
-		return nil
-	}
-	// The store may lack the last seconds. Where nothing newer can be read, it has to do.
-	state, err := s.carts.Read(ctx, stored.ID, trusted, nil)
-	if err == nil && !qualifies(state) || refused(err, cart.NotFound, cart.Expired, rules.Merged, rules.CustomerErased) {
-		return nil
-	}
-	return &v
 }

@@ -1,6 +1,7 @@
 package checkout_test
 
 import (
+	"maps"
 	"testing"
 	"time"
 
@@ -51,4 +52,58 @@ func TestAbandonedCarts(t *testing.T) {
 
 	r.do(ada, add("C", 1))
 	after(day, 2, ada)
+}
+
+func remindingWorld(t *testing.T) *world {
+	return newWorld(t, 1, checkout.Options{AbandonedAfter: time.Hour, CartJSON: func(*cart.View) []byte { return nil }})
+}
+
+func TestOpenCheckoutDefersTheReminder(t *testing.T) {
+	for name, restart := range map[string]bool{"running": false, "restarted": true} {
+		t.Run(name, func(t *testing.T) {
+			w := remindingWorld(t)
+			r := w.eu
+			left, bought, idle := r.guest(add("A", 1), giveEmail), r.guest(add("A", 1), giveEmail), r.guest(add("A", 1), giveEmail)
+			w.skip(50 * time.Minute)
+			r.open(left)
+			paying := r.open(bought)
+			reminders := func(d time.Duration, want [3]int) {
+				t.Helper()
+				w.skip(d)
+				w.sleep(2 * time.Minute)
+				told := func(h holder) int { return w.ledger.told(h.cart, "abandoned") }
+				equal(t, "reminders", [3]int{told(left), told(bought), told(idle)}, want)
+			}
+			reminders(20*time.Minute, [3]int{0, 0, 1})
+			r.guest(add("A", 1), giveEmail) // the search moves on
+			must(r.complete(paying))
+			if restart {
+				r.kill()
+				w.sleep(5 * time.Second)
+				r.boot()
+			}
+			reminders(20*time.Minute, [3]int{0, 0, 1})
+			reminders(20*time.Minute, [3]int{1, 0, 1}) // the checkout has expired
+		})
+	}
+}
+
+func TestRestoredCartIsClearedInsteadOfReported(t *testing.T) {
+	w := remindingWorld(t)
+	r := w.eu
+	h := r.guest(add("A", 1), giveEmail)
+	w.sleep(10 * time.Second)
+	backup := maps.Clone(r.database)
+	must(r.complete(r.open(h)))
+	w.sleep(10 * time.Second)
+	r.kill()
+	w.sleep(5 * time.Second)
+	r.database = backup
+	r.boot()
+	r.shows(h, "A=1")
+
+	w.skip(time.Hour)
+	w.sleep(2 * time.Minute)
+	equal(t, "reminders", w.ledger.told(h.cart, "abandoned"), 0)
+	r.shows(h, "")
 }

@@ -88,7 +88,7 @@ func (s *Service) poll(ctx context.Context) error {
 func (s *Service) due(ctx context.Context, now time.Time) (all Due, err error) {
 	for after := (ID{}); ; after = all.Uncleared[len(all.Uncleared)-1] {
 		var part Due
-		err := s.ask(ctx, answerWait, func(ctx context.Context) (err error) {
+		err := s.ask(ctx, s.timeout, func(ctx context.Context) (err error) {
 			part, err = s.ledger.Due(ctx, now, after, batch)
 			return err
 		})
@@ -102,7 +102,7 @@ func (s *Service) due(ctx context.Context, now time.Time) (all Due, err error) {
 // expire lets a batch of checkouts expire, and reports whether there may be more.
 func (s *Service) expire(ctx context.Context, now time.Time) (more bool, err error) {
 	var n int
-	err = s.ask(ctx, answerWait, func(ctx context.Context) error {
+	err = s.ask(ctx, 2*s.timeout, func(ctx context.Context) error { // it takes several round trips
 		n, err = s.ledger.Expire(ctx, now, batch)
 		return err
 	})

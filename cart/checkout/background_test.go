@@ -98,7 +98,7 @@ func TestExpiry(t *testing.T) {
 	w.skip(time.Hour)
 	equal(t, "before the ledger says so", must(r.Get(r.ctx, late, h.access)).State, checkout.Expired)
 	w.route = prompt
-	w.sleep(3 * time.Second)
+	w.sleep(4 * time.Second) // the lost call times out, and the next poll repeats it
 	equal(t, "events", w.ledger.told(late, checkout.Expired), 1)
 	r.shows(h, "A=1")
 	w.skip(checkout.LatePayment - time.Minute)

@@ -58,6 +58,7 @@ type Head struct {
 type Checkout struct {
 	Head
 	rules.Offer
+	SoldBy ID // of an open or expired checkout that can no longer be completed: the checkout that came first
 
 	claim rules.Claim
 	turns []Turn

@@ -64,7 +64,7 @@ func (c *cleared) take() (ids []ID) {
 // mark tells the ledger which carts were cleared. After an error they are cleared once more.
 func (s *Service) mark(ctx context.Context) error {
 	for ids := range slices.Chunk(s.cleared.take(), batch) {
-		if err := s.ask(ctx, answerWait, func(ctx context.Context) error { return s.ledger.MarkCleared(ctx, ids) }); err != nil {
+		if err := s.ask(ctx, s.timeout, func(ctx context.Context) error { return s.ledger.MarkCleared(ctx, ids) }); err != nil {
 			return err
 		}
 	}

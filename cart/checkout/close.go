@@ -30,6 +30,7 @@ func (s *Service) Complete(ctx context.Context, id ID, a cart.Access, orderID st
 	if err := s.selling(); err != nil {
 		return nil, err
 	}
+	ctx = WithPriority(ctx, PriorityCompletion)
 	c, err := s.get(ctx, id, a)
 	if err == nil && !c.State.final() {
 		c.Head, err = s.sell(ctx, c, orderID)
@@ -53,7 +54,7 @@ func (s *Service) sell(ctx context.Context, c *Checkout, orderID string) (head H
 		return Head{}, errTooLate
 	}
 	var soldBy ID
-	err = s.ask(ctx, answerWait, func(ctx context.Context) error {
+	err = s.ask(ctx, s.timeout, func(ctx context.Context) error {
 		head, soldBy, err = s.ledger.Sell(ctx, sale)
 		return err
 	})
@@ -86,7 +87,7 @@ func (s *Service) Cancel(ctx context.Context, id ID, a cart.Access) (_ *Checkout
 }
 
 func (s *Service) cancel(ctx context.Context, id ID) (head Head, err error) {
-	err = s.ask(ctx, answerWait, func(ctx context.Context) error {
+	err = s.ask(ctx, s.timeout, func(ctx context.Context) error {
 		head, err = s.ledger.Cancel(ctx, id, s.now())
 		return err
 	})

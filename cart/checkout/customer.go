@@ -79,5 +79,5 @@ func (s *Service) EraseCart(ctx context.Context, id cart.ID) error {
 }
 
 func (s *Service) erase(ctx context.Context, customer string, carts []cart.ID) error {
-	return s.ask(ctx, answerWait, func(ctx context.Context) error { return s.ledger.Erase(ctx, customer, carts, s.now()) })
+	return s.ask(ctx, s.timeout, func(ctx context.Context) error { return s.ledger.Erase(ctx, customer, carts, s.now()) })
 }

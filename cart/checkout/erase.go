@@ -43,7 +43,7 @@ func (s *Service) tellErasures(ctx context.Context) error {
 
 // tellLastErasures is the last try of a node that stops.
 func (s *Service) tellLastErasures(ctx context.Context) {
-	ctx, cancel := s.scheduler.WithTimeout(context.WithoutCancel(ctx), answerWait)
+	ctx, cancel := s.scheduler.WithTimeout(context.WithoutCancel(ctx), s.timeout)
 	defer cancel()
 	if s.tellErasures(ctx) != nil {
 		for _, id := range s.erasures.waiting() {

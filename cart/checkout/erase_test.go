@@ -34,7 +34,7 @@ func TestErasureOfAGuestsCart(t *testing.T) {
 	w.sleep(time.Minute)
 
 	equal(t, "the e-mail of the sale", must(r.Get(r.ctx, sold, backEnd)).Email, nil)
-	equal(t, "the unpaid one", reason(r.complete(unpaid)), checkout.NotFound)
+	equal(t, "the e-mail of the checkout that was being paid", must(r.complete(unpaid)).Email, nil)
 	equal(t, "erasures in the ledger", len(w.ledger.erased), 1)
 	for _, id := range kept {
 		must(r.complete(id))
@@ -45,7 +45,7 @@ func TestErasureThatWasLeftIsRepeated(t *testing.T) {
 	var log strings.Builder
 	w := newWorld(t, 1, checkout.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	r := w.eu
-	h := r.guest(add("A", 1))
+	h := r.guest(add("A", 1), giveEmail)
 	id := r.open(h)
 	w.route = only("Erase", trip{there: never})
 	equal(t, "erasing", r.erase(h.cart, h.access), "")
@@ -55,10 +55,10 @@ func TestErasureThatWasLeftIsRepeated(t *testing.T) {
 
 	w.route = prompt
 	r.boot()
-	must(r.Get(r.ctx, id, backEnd))
+	equal(t, "the checkout has an e-mail", must(r.Get(r.ctx, id, backEnd)).Email != nil, true)
 	equal(t, "repeating it", r.erase(h.cart, backEnd), cart.NotFound)
 	w.sleep(2 * time.Second)
-	equal(t, "the checkout", reason(r.Get(r.ctx, id, backEnd)), checkout.NotFound)
+	equal(t, "its e-mail afterwards", must(r.Get(r.ctx, id, backEnd)).Email, nil)
 }
 
 func TestErasureOutlivesACrash(t *testing.T) {

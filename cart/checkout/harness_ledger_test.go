@@ -268,6 +268,30 @@ func (l ledger) Abandon(ctx context.Context, s checkout.Search) (int, error) {
 	})
 }
 
+func (l ledger) SoldBy(ctx context.Context, rows []checkout.Row) (map[checkout.ID]checkout.ID, error) {
+	return transact(ctx, l, "SoldBy", func() (map[checkout.ID]checkout.ID, error) {
+		rivals := map[checkout.ID]checkout.ID{}
+		for _, r := range rows {
+			sale := must(r.Sale())
+			if by := cmp.Or(takenBy(l.keys, sale.Keys), takenBy(l.turns, sale.Turns)); by != (checkout.ID{}) && by != r.ID {
+				rivals[r.ID] = by
+			}
+		}
+		return rivals, nil
+	})
+}
+
+func (l ledger) BeingPaid(ctx context.Context, carts []cart.ID, now time.Time) ([]cart.ID, error) {
+	return transact(ctx, l, "BeingPaid", func() (paying []cart.ID, _ error) {
+		for _, r := range l.rows {
+			if slices.Contains(carts, r.Cart) && r.State == checkout.Open && !r.overdue(now) {
+				paying = append(paying, r.Cart)
+			}
+		}
+		return paying, nil
+	})
+}
+
 func (l ledger) Known(ctx context.Context, carts []cart.ID) ([]cart.ID, error) {
 	return transact(ctx, l, "Known", func() ([]cart.ID, error) {
 		return slices.DeleteFunc(slices.Clone(carts), func(id cart.ID) bool {
@@ -290,10 +314,10 @@ func (l ledger) Erase(ctx context.Context, customer string, carts []cart.ID, _ t
 	hers := func(r row) bool { return customer != "" && r.Customer == customer || slices.Contains(carts, r.Cart) }
 	return l.send(ctx, "Erase", func() {
 		l.erased = append(l.erased, carts...)
-		l.rows = slices.DeleteFunc(l.rows, func(r row) bool { return hers(r) && r.State != checkout.Completed })
+		l.rows = slices.DeleteFunc(l.rows, func(r row) bool { return hers(r) && r.State != checkout.Completed && customer+r.Customer != "" })
 		for i, r := range l.rows {
 			if hers(r) {
-				l.rows[i].Customer, l.rows[i].Personal = "", nil
+				l.rows[i].Customer, l.rows[i].Personal, l.rows[i].digest = "", nil, checkout.Hash{}
 			}
 		}
 	})

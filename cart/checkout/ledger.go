@@ -12,6 +12,7 @@ import (
 // Ledger is the one place where sales are decided. Each method is one transaction, and returns when its context ends.
 //
 // [ErrNotFound] and [ErrErased] are answers. Any other error is none: the transaction may have been committed, or still may be.
+// A checkout, a sale or an absence that a method returns is as durable as a commit.
 //
 // Where webhooks are wanted, the transaction that inserts a row, changes its state or notes an abandoned cart also writes that
 // event into an outbox. One that changes nothing writes none.
@@ -61,9 +62,10 @@ type Ledger interface {
 	// Attribute makes the checkouts and events of guests' carts a customer's, unless they are somebody's or the cart is erased.
 	Attribute(ctx context.Context, customer string, guests []cart.ID) error
 
-	// Erase takes out what is known of a customer, unless that is empty, and of carts. Their completed checkouts lose Customer,
-	// Personal and digest. Their other ones are deleted, with their events, as are the events of their abandoned carts. The ids
-	// of the carts are kept, for a region that is cut off may still have them.
+	// Erase removes the personal data of a customer, unless that is empty, and of carts. Their checkouts lose Customer, Personal
+	// and digest, and the events of their abandoned carts are deleted. A customer's uncompleted checkouts are deleted with their
+	// events; those of a deleted guest cart can still be completed. The ids of the carts are kept, because a disconnected region
+	// may still have them.
 	Erase(ctx context.Context, customer string, carts []cart.ID, now time.Time) error
 
 	// Purge deletes idempotency keys that are older than [KeyWindow], and all else that is older than [Retention]: up to limit
@@ -71,6 +73,19 @@ type Ledger interface {
 	// numbers would begin anew beside an offer that is open.
 	Purge(ctx context.Context, now time.Time, limit int) (more bool, err error)
 }
+
+// Inspector is implemented by a Ledger that can report the prospects of open checkouts. Without it, [Checkout.SoldBy] is never
+// set, and an open checkout does not delay the report of an abandoned cart.
+type Inspector interface {
+	// SoldBy returns, for each of the uncompleted rows that can no longer be completed, the completed checkout that prevents it.
+	SoldBy(ctx context.Context, rows []Row) (map[ID]ID, error)
+
+	// BeingPaid returns those of the carts that have an open checkout that has not expired by now.
+	BeingPaid(ctx context.Context, carts []cart.ID, now time.Time) ([]cart.ID, error)
+}
+
+// ErrIncomplete is returned instead of ErrNotFound by a ledger that may have lost checkouts.
+var ErrIncomplete = errors.New("checkout: the ledger is missing checkouts")
 
 // ErrErased is how a ledger refuses a checkout of a cart that was erased.
 var ErrErased = errors.New("checkout: the cart was erased")

@@ -35,6 +35,9 @@ func (s *Service) Open(ctx context.Context, q OpenRequest) (_ Opened, err error)
 	if conflict, ok := errors.AsType[*ConflictError](err); ok {
 		err = s.reprice(ctx, q, conflict)
 	}
+	if err == nil && opened.Replayed { // a key can name a checkout that another sale has overtaken since
+		err = s.findRivals(ctx, opened.Checkout)
+	}
 	return opened, err
 }
 
@@ -124,7 +127,7 @@ func (s *Service) survey(ctx context.Context, q Inquiry) (found Findings, err er
 	if err := s.selling(); err != nil {
 		return found, err
 	}
-	err = s.ask(ctx, answerWait, func(ctx context.Context) error {
+	err = s.ask(ctx, s.timeout, func(ctx context.Context) error {
 		found, err = s.ledger.Survey(ctx, q)
 		return err
 	})
@@ -148,7 +151,7 @@ func (s *Service) clearOf(ctx context.Context, id cart.ID, sales []Row) error {
 func (s *Service) insert(ctx context.Context, c *Checkout, key Hash) (Opened, error) {
 	o := Opening{Row: c.Row(), Digest: c.digest(), Key: key}
 	var in Inserted
-	err := s.ask(ctx, answerWait, func(ctx context.Context) (err error) {
+	err := s.ask(ctx, s.timeout, func(ctx context.Context) (err error) {
 		in, err = s.ledger.Insert(ctx, o)
 		return err
 	})

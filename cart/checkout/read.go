@@ -11,11 +11,39 @@ import (
 // Get returns a checkout to who has its cart, or the one that this was merged into.
 func (s *Service) Get(ctx context.Context, id ID, a cart.Access) (_ *Checkout, err error) {
 	defer s.counts.answered(&err)
-	return s.get(ctx, id, a)
+	c, err := s.get(ctx, id, a)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.findRivals(ctx, c); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// findRivals sets SoldBy of the checkouts that can no longer be completed.
+func (s *Service) findRivals(ctx context.Context, checkouts ...*Checkout) error {
+	var undecided []Row
+	for _, c := range checkouts {
+		if !c.State.final() {
+			undecided = append(undecided, c.Row())
+		}
+	}
+	inspector, ok := s.ledger.(Inspector)
+	if !ok || len(undecided) == 0 {
+		return nil
+	}
+	return s.ask(ctx, s.timeout, func(ctx context.Context) error {
+		soldBy, err := inspector.SoldBy(ctx, undecided)
+		for _, c := range checkouts {
+			c.SoldBy = soldBy[c.ID]
+		}
+		return err
+	})
 }
 
 func (s *Service) get(ctx context.Context, id ID, a cart.Access) (*Checkout, error) {
-	row, err := s.row(ctx, id, answerWait)
+	row, err := s.row(ctx, id, s.timeout)
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +91,7 @@ func (s *Service) lookUp(ctx context.Context, id ID, outcome error) (Row, bool) 
 	if !refused(outcome, Unavailable) {
 		return Row{}, false
 	}
-	row, err := s.row(ctx, id, lookupWait)
+	row, err := s.row(ctx, id, s.timeout/4)
 	return row, err == nil
 }
 
@@ -97,7 +125,7 @@ func (s *Service) List(ctx context.Context, q Query) (page []*Checkout, next *Po
 	}
 	q.Limit = limit + 1
 	var rows []Row
-	err = s.ask(ctx, answerWait, func(ctx context.Context) error {
+	err = s.ask(ctx, s.timeout, func(ctx context.Context) error {
 		rows, err = s.ledger.List(ctx, q)
 		return err
 	})
@@ -114,6 +142,9 @@ func (s *Service) List(ctx context.Context, q Query) (page []*Checkout, next *Po
 			return nil, nil, err
 		}
 		page = append(page, c)
+	}
+	if err := s.findRivals(WithPriority(ctx, PriorityReport), page...); err != nil {
+		return nil, nil, err
 	}
 	return page, next, nil
 }

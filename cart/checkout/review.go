@@ -74,7 +74,7 @@ func (s *Service) reviewExpired(ctx context.Context, after *cart.Position) (*car
 // known is [Ledger.Known] for any number of carts.
 func (s *Service) known(ctx context.Context, carts []cart.ID) (all []cart.ID, err error) {
 	for some := range slices.Chunk(carts, batch) {
-		err := s.ask(ctx, answerWait, func(ctx context.Context) error {
+		err := s.ask(ctx, s.timeout, func(ctx context.Context) error {
 			found, err := s.ledger.Known(ctx, some)
 			all = append(all, found...)
 			return err

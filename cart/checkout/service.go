@@ -36,6 +36,8 @@ type Options struct {
 	Carts  Carts
 	Ledger Ledger
 	TTL    time.Duration // DefaultTTL where zero
+	// Timeout is how long a request waits for each call to the ledger; DefaultTimeout if zero.
+	Timeout time.Duration
 	// Gate returns why nothing may be opened or completed at present, or nil. Clients are told its text.
 	Gate   func() error
 	Logger *slog.Logger
@@ -51,6 +53,7 @@ type Service struct {
 	carts     Carts
 	ledger    Ledger
 	ttl       time.Duration
+	timeout   time.Duration
 	gate      func() error
 	log       *slog.Logger
 	scheduler cart.Scheduler
@@ -62,24 +65,27 @@ type Service struct {
 	cleared   cleared
 	uncleared map[ID]*uncleared // only poll uses it
 	erasures  erasures
+	search    abandonedSearch
 	counts    counts
 }
 
 // New returns a Service. It does not ask the ledger, which may be away.
 func New(o Options) *Service {
 	return &Service{
-		carts: o.Carts, ledger: o.Ledger, ttl: cmp.Or(o.TTL, DefaultTTL), gate: o.Gate,
+		carts: o.Carts, ledger: o.Ledger, ttl: cmp.Or(o.TTL, DefaultTTL), timeout: cmp.Or(o.Timeout, DefaultTimeout), gate: o.Gate,
 		log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), scheduler: o.Carts.Scheduler(),
 		abandonedAfter: o.AbandonedAfter, cartJSON: o.CartJSON, region: o.Region,
 	}
 }
 
-// How long the ledger is waited for.
-const (
-	answerWait = time.Second            // for a request
-	lookupWait = 250 * time.Millisecond // to say what became of a commit that had no answer
-	batchWait  = 10 * time.Second       // for a batch of work in the background
-)
+// DefaultTimeout is the default of [Options.Timeout].
+const DefaultTimeout = time.Second
+
+// batchWait is the timeout for a batch of background work.
+const batchWait = 10 * time.Second
+
+// Timeout returns how long a request waits for each call to the ledger.
+func (s *Service) Timeout() time.Duration { return s.timeout }
 
 var trusted = cart.Access{Trusted: true}
 
@@ -102,6 +108,8 @@ func (s *Service) ask(ctx context.Context, wait time.Duration, call func(context
 		return ErrNotFound
 	case errors.Is(err, ErrErased):
 		return cart.ErrNotFound
+	case errors.Is(err, ErrIncomplete):
+		return &cart.Error{Reason: Unavailable, Detail: "the ledger may be missing this checkout until it is restored; retry later", Err: err}
 	default:
 		return &cart.Error{Reason: Unavailable, Detail: "the ledger does not answer; the request may still take effect: repeat it", Err: err}
 	}

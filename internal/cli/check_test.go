@@ -50,6 +50,8 @@ func TestCheckRefusesWhatServeDoes(t *testing.T) {
 		{args: "--jwt-issuer a --jwt-audience b --jwks http://127.0.0.1:1 --cluster-key-file " + newKey(t), says: "need --customer-key-file"},
 		{args: "--ledger-url=", says: "--ledger-url"},
 		{args: "--checkout-ttl 0", says: "--checkout-ttl"},
+		{args: "--ledger-timeout 0", says: "--ledger-timeout"},
+		{args: "--ledger-timeout 1m", says: "--ledger-timeout"},
 		{args: "--abandoned-after -1h", says: "--abandoned-after"},
 		{args: "--webhook-url http://127.0.0.1:1", says: "need each other"},
 		{args: "--webhook-url ftp://127.0.0.1:1 --webhook-secret-file junk", says: "--webhook-url is"},

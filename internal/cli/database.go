@@ -3,14 +3,20 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"log/slog"
+	"time"
 
 	"github.com/spf13/cobra"
+
+	"cartd/cart/checkout/postgres"
+	"cartd/cart/checkout/sqlite"
+	"cartd/cart/checkout/sqlledger"
 )
 
 func databaseCommand(environ []string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "database",
-		Short: "Manage the nodes' PostgreSQL database",
+		Short: "Manage the nodes' database and ledger",
 		Args:  usageArgs(cobra.NoArgs),
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -22,31 +28,49 @@ func acceptCommand(environ []string) *cobra.Command {
 	var p storeConfig
 	cmd := &cobra.Command{
 		Use:   "accept",
-		Short: "Accept an emptied database without restoring it",
-		Long: "Nodes whose database was emptied answer 503 for carts that none of them has, until cartd restore has ended.\n" +
-			"This says that no restore comes: they answer 404 from then on, and storefronts forget those carts. It is\n" +
-			"noted in the database, for all nodes, whether they run or not.",
+		Short: "Accept an emptied database or an incomplete ledger without restoring it",
+		Long: "After a database or a ledger has lost data, nodes return 503 for unknown carts or checkouts until cartd restore\n" +
+			"has finished. This command says that there will be no restore. Nodes then return 404, so storefronts forget those\n" +
+			"carts, and shops release the payments of those checkouts. It applies to all nodes, whether they run or not.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := fromEnvironment(cmd, environ); err != nil {
 				return usageError{err}
 			}
-			if p.databaseURL == "" {
-				return usageError{errors.New("database accept needs --database-url")}
-			}
-			if err := checkDatabaseURL(p.databaseURL); err != nil {
+			if err := checkAccept(p); err != nil {
 				return usageError{err}
 			}
-			return acceptDatabase(cmd, p)
+			log := newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout()))
+			if p.databaseURL != "" {
+				if err := acceptDatabase(cmd, p, log); err != nil {
+					return err
+				}
+			}
+			return acceptLedger(cmd, p, log)
 		},
 	}
 	cmd.Flags().StringVar(&p.databaseURL, databaseURLFlag, "", "the database: postgres://user:password@host:5432/database")
+	cmd.Flags().StringVar(&p.ledgerURL, ledgerURLFlag, "", "the ledger's database, if it is not the carts' store")
+	cmd.Flags().StringVar(&p.dataDir, dataDirFlag, "", "the directory of ledger.db, if there is no database")
 	p.fsync.flags(cmd.Flags())
 	return cmd
 }
 
-func acceptDatabase(cmd *cobra.Command, p storeConfig) (err error) {
-	db, name, err := p.target().OpenDatabase(cmd.Context(), newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout())))
+func checkAccept(p storeConfig) (err error) {
+	if p.databaseURL == "" && p.ledgerURL == "" && p.dataDir == "" {
+		return errors.New("database accept needs --database-url, --ledger-url or --data-dir")
+	}
+	if p.databaseURL != "" {
+		err = checkDatabaseURL(p.databaseURL)
+	}
+	if err == nil && p.ledgerURL != "" {
+		err = checkLedgerURL(p.ledgerURL)
+	}
+	return err
+}
+
+func acceptDatabase(cmd *cobra.Command, p storeConfig, log *slog.Logger) (err error) {
+	db, name, err := p.target().OpenDatabase(cmd.Context(), log)
 	if err != nil {
 		return err
 	}
@@ -60,5 +84,29 @@ func acceptDatabase(cmd *cobra.Command, p storeConfig) (err error) {
 		says = "is accepted as it is: carts that it lacks are answered 404"
 	}
 	_, err = fmt.Fprintln(cmd.OutOrStdout(), name, says)
+	return err
+}
+
+func acceptLedger(cmd *cobra.Command, p storeConfig, log *slog.Logger) (err error) {
+	var l *sqlledger.Ledger
+	if p.databaseURL == "" && p.ledgerURL == "" {
+		l, err = sqlite.OpenExisting(cmd.Context(), p.dataDir)
+	} else {
+		l, err = p.target().OpenLedger(cmd.Context(), log) // an emptied database may have no ledger yet
+	}
+	if errors.Is(err, postgres.ErrNotMigrated) && p.ledgerURL == "" {
+		return nil // the shop does not use checkout
+	} else if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, l.Close()) }()
+	incomplete, err := l.Accept(cmd.Context(), time.Now())
+	switch {
+	case err != nil:
+	case incomplete:
+		_, err = fmt.Fprintln(cmd.OutOrStdout(), "the ledger is accepted as it is: missing checkouts are answered 404")
+	case p.databaseURL == "":
+		_, err = fmt.Fprintln(cmd.OutOrStdout(), "the ledger is not known to be incomplete, and is accepted as it is")
+	}
 	return err
 }

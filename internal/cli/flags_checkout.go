@@ -22,6 +22,8 @@ const (
 
 	// maxCheckoutTTL keeps an offer, with its week of grace, within the 8 days for which a merged cart's sales count as hers.
 	maxCheckoutTTL = 24 * time.Hour
+	// maxLedgerTimeout keeps a request with several calls to the ledger within the server's write timeout.
+	maxLedgerTimeout = 10 * time.Second
 )
 
 var errNoLedger = errors.New("--" + webhookURLFlag + " needs --" + ledgerURLFlag + ": these nodes have no database in common")
@@ -33,6 +35,7 @@ func (c *checkoutConfig) flags(f *pflag.FlagSet) {
 	defaults := node.Defaults().Checkout
 	f.StringVar(&c.LedgerURL, ledgerURLFlag, "", "PostgreSQL database that records sales, shared by all regions "+
 		"(default: --database-url unless --wan-listen is set, or ledger.db in a single node's --data-dir; otherwise no checkout)")
+	f.DurationVar(&c.LedgerTimeout, "ledger-timeout", defaults.LedgerTimeout, "how long a request waits for each call to the ledger, up to 10s")
 	f.DurationVar(&c.TTL, "checkout-ttl", defaults.TTL, "how long a checkout stays open, up to 24h")
 	f.StringVar(&c.WebhookURL, webhookURLFlag, "", "https or loopback URL that receives webhooks; the same on all nodes")
 	f.StringVar(&c.WebhookSecretFile, webhookSecretFlag, "", "file with one or two webhook signing secrets; reloaded on change")
@@ -49,6 +52,8 @@ func (c *checkoutConfig) check(given func(flag string) bool) (err error) {
 	switch {
 	case c.TTL <= 0 || c.TTL > maxCheckoutTTL:
 		return fmt.Errorf("--checkout-ttl is %v, not more than 0 and up to %v", c.TTL, maxCheckoutTTL)
+	case c.LedgerTimeout <= 0 || c.LedgerTimeout > maxLedgerTimeout:
+		return fmt.Errorf("--ledger-timeout is %v; it must be positive and at most %v", c.LedgerTimeout, maxLedgerTimeout)
 	case c.AbandonedAfter < 0 || c.AbandonedAfter >= rules.TimeToLive && given("abandoned-after"):
 		return fmt.Errorf("--abandoned-after is %v, not 0 or less than the %v that a cart lives", c.AbandonedAfter, rules.TimeToLive)
 	case c.WebhookURL == "" && c.WebhookSecretFile == "":

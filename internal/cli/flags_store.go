@@ -31,6 +31,7 @@ type storeConfig struct {
 	fsync       fsyncConfig
 
 	ledgerURL       string
+	ledgerOnly      bool
 	customerKeyFile string
 }
 
@@ -58,7 +59,7 @@ func (p *storeConfig) check(given func(flag string) bool) error {
 func (p *storeConfig) target() restore.Target {
 	return restore.Target{
 		DataDir: p.dataDir, DatabaseURL: p.databaseURL, FsyncElsewhere: p.fsync.elsewhere,
-		LedgerURL: p.ledgerURL, CustomerKeyFile: p.customerKeyFile,
+		LedgerURL: p.ledgerURL, LedgerOnly: p.ledgerOnly, CustomerKeyFile: p.customerKeyFile,
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -21,7 +20,7 @@ import (
 func webhooksCommand(environ []string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "webhooks",
-		Short: "Show the webhooks that were not delivered, and send them again",
+		Short: "List, resend or discard undelivered webhooks",
 		Args:  usageArgs(cobra.NoArgs),
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -31,13 +30,7 @@ func webhooksCommand(environ []string) *cobra.Command {
 		Args:  usageArgs(cobra.NoArgs),
 	})
 	list.Flags().Bool("json", false, "print a JSON object for each, one a line")
-	cmd.AddCommand(list, onLedger(environ, false, resendWebhooks, &cobra.Command{
-		Use:   "resend ID…",
-		Short: "Send webhooks again now, with ten new attempts",
-		Long: "Have the nodes send webhooks now, under the same ids and with ten new tries. Beside those that list shows, it\n" +
-			"takes checkout_opened_ID and checkout_completed_ID for the ID of any checkout, also after their delivery.",
-		Args: usageArgs(cobra.MinimumNArgs(1)),
-	}))
+	cmd.AddCommand(list, resendCommand(environ), discardCommand(environ))
 	return cmd
 }
 
@@ -138,24 +131,6 @@ func printWebhooksAsJSON(w io.Writer, events []sqlledger.Event) error {
 		if err := out.Encode(line{e.ID, string(e.Type), e.Cart.String(), e.At, e.Tries, e.Due.IsZero(), e.Due, e.Failure}); err != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-func resendWebhooks(cmd *cobra.Command, l *sqlledger.Ledger, ids []string) error {
-	var unknown []string
-	for _, id := range ids {
-		switch err := l.Resend(cmd.Context(), id, time.Now()); {
-		case errors.Is(err, sqlledger.ErrNoEvent):
-			unknown = append(unknown, id)
-		case err != nil:
-			return fmt.Errorf("%s: %w", id, err)
-		default:
-			fmt.Fprintln(cmd.OutOrStdout(), id, "is due: a node with --webhook-url sends it")
-		}
-	}
-	if len(unknown) > 0 {
-		return fmt.Errorf("%w: %s", sqlledger.ErrNoEvent, strings.Join(unknown, ", "))
 	}
 	return nil
 }

@@ -62,8 +62,9 @@ func (c Customers) TakesTokens() bool { return c.Tokens.Keys != nil || c.KeysURL
 
 // Checkout is where sales are decided, and who is told of them.
 type Checkout struct {
-	LedgerURL string        // holds a password: never to be shown. Empty: see [Config.HasLedger]
-	TTL       time.Duration // of an open checkout
+	LedgerURL     string        // holds a password: never to be shown. Empty: see [Config.HasLedger]
+	TTL           time.Duration // of an open checkout
+	LedgerTimeout time.Duration // for each call to the ledger
 
 	WebhookURL        string // empty: nobody is told
 	WebhookSecrets    webhook.Secrets
@@ -109,7 +110,7 @@ func Defaults() Config {
 		Logged:  api.LogFailures,
 
 		DatabaseLag: time.Minute,
-		Checkout:    Checkout{TTL: time.Hour, AbandonedAfter: 24 * time.Hour},
+		Checkout:    Checkout{TTL: time.Hour, LedgerTimeout: time.Second, AbandonedAfter: 24 * time.Hour},
 	}
 }
 

@@ -26,7 +26,7 @@ func (n *Node) openLedger(ctx context.Context) (err error) {
 	if c.Hooks.Ledger != nil || !c.HasLedger() {
 		return nil
 	}
-	o := sqlledger.Options{Logger: n.log, Webhooks: c.Checkout.WebhookURL != ""}
+	o := sqlledger.Options{Logger: n.log, Webhooks: c.Checkout.WebhookURL != "", Audited: true}
 	if url := cmp.Or(c.Checkout.LedgerURL, c.DatabaseURL); url != "" {
 		s.ledger, s.at, err = n.connectLedger(ctx, url, o)
 	} else {
@@ -63,6 +63,7 @@ func (n *Node) connectLedger(ctx context.Context, url string, common sqlledger.O
 		return nil, "", err
 	}
 	o := pgledger.Options{Options: common, Lazy: true, FsyncElsewhere: n.config.FsyncElsewhere, Lag: n.config.DatabaseLag}
+	o.Timeout = n.config.Checkout.LedgerTimeout
 	if n.tracer != nil {
 		o.Tracer = otelpgx.NewTracer(otelpgx.WithTracerProvider(n.tracer))
 	}

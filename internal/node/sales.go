@@ -29,6 +29,7 @@ type sales struct {
 	at        string            // where it is, without a password
 	unopened  error             // why its file could not be opened
 	gate      ledgerGate
+	auditor   ledgerAuditor
 	counts    atomic.Pointer[sqlledger.Stats] // as the ledger last told them
 	webhooks  *webhook.Sender                 // nil where none are sent
 }
@@ -44,6 +45,10 @@ func (n *Node) prepareSales(ctx context.Context, o *cart.Options) {
 	if s.ledger != nil {
 		s.gate.region, s.gate.log = n.region, n.log
 		s.identify(ctx)
+		s.auditor = ledgerAuditor{ledger: s.ledger, memory: n.ledgerMemory(), gate: s.gate.pass, lag: n.config.DatabaseLag, log: n.log}
+		briefly, cancel := context.WithTimeout(ctx, firstLook)
+		defer cancel()
+		s.auditor.recall(briefly) // otherwise the first requests for unknown checkouts get 503
 	}
 }
 
@@ -63,6 +68,7 @@ func (n *Node) startSales() *checkout.Service {
 	}
 	o := checkout.Options{
 		Carts: n.service, Ledger: c.Hooks.Ledger, TTL: c.Checkout.TTL, Region: c.Cluster.Region, CartJSON: api.CartJSON, Logger: n.log,
+		Timeout: c.Checkout.LedgerTimeout,
 	}
 	if n.region != nil && c.DatabaseURL == "" { // each node searches its own file for abandoned carts
 		o.Region += "/" + status.ShortName(n.region.Status().Self.Name)
@@ -85,6 +91,7 @@ func (n *Node) watchLedger() {
 	s := &n.sales
 	n.background(func(ctx context.Context) { every(ctx, identifyLedgerEvery, func() { s.identify(ctx) }) })
 	n.background(func(ctx context.Context) { every(ctx, countLedgerEvery, func() { s.count(ctx) }) })
+	n.background(s.auditor.run)
 	if n.region != nil {
 		n.background(s.gate.follow)
 	}
@@ -116,7 +123,7 @@ func (n *Node) sendWebhooks() {
 	}
 	n.sales.webhooks = webhook.NewSender(webhook.Options{
 		URL: c.WebhookURL, Secrets: func() webhook.Secrets { return *secrets.Load() },
-		Outbox: n.sales.ledger, Render: api.CheckoutJSON, Logger: n.log,
+		Outbox: n.sales.ledger, Render: api.CheckoutJSON, Logger: n.log, Timeout: 2 * c.LedgerTimeout,
 	})
 	n.background(n.sales.webhooks.Run)
 }
@@ -137,6 +144,7 @@ func (n *Node) checkoutStatus() *status.Checkout {
 		Unavailable: c.Unavailable, Abandoned: c.Abandoned, Uncleared: c.Uncleared, NeverCleared: c.NeverCleared,
 	}
 	s.gate.fill(z)
+	z.Incomplete = s.auditor.loss()
 	if l := s.counts.Load(); l != nil {
 		z.Retained, z.Reinstated, z.SoldTwice = l.Retained, l.Reinstated, l.SoldTwice
 		z.Webhooks = status.Webhooks{Unsent: l.Unsent, OldestUnsent: l.OldestUnsent, GivenUp: l.GivenUp}

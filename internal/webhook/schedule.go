@@ -24,6 +24,12 @@ type refusal struct {
 
 func (r refusal) Error() string { return "status " + strconv.Itoa(r.status) }
 
+// unwanted reports whether the receiver has rejected an event for good.
+func unwanted(failure error) bool {
+	answer, _ := errors.AsType[refusal](failure)
+	return answer.status == http.StatusGone
+}
+
 // pause returns how long the receiver wants to be left alone.
 func (r refusal) pause(now time.Time) time.Duration {
 	if at, err := http.ParseTime(r.retryAfter); err == nil {
@@ -36,7 +42,7 @@ func (r refusal) pause(now time.Time) time.Duration {
 // nextTry returns when an event is due that has failed so many times, or the zero time to give it up.
 func nextTry(tries int, failure error, now time.Time) time.Time {
 	answer, _ := errors.AsType[refusal](failure)
-	if tries > len(pauses) || answer.status == http.StatusGone {
+	if tries > len(pauses) {
 		return time.Time{}
 	}
 	return now.Add(max(pauses[tries-1], answer.pause(now)))

@@ -18,7 +18,9 @@ import (
 )
 
 const (
-	maxInFlight   = 64
+	maxInFlight = 64
+	// maxAbandoned leaves room for the events of checkouts while a slow receiver works through abandoned carts.
+	maxAbandoned  = 48
 	pollEvery     = 500 * time.Millisecond
 	outboxTimeout = 2 * time.Second
 	// lease outlasts a try, with time to note its outcome.
@@ -29,17 +31,18 @@ const (
 
 // Outbox has the events that are to be sent. See [sqlledger.Ledger] for its methods.
 type Outbox interface {
-	Lease(ctx context.Context, now, until time.Time, limit int) ([]sqlledger.Event, error)
+	LeaseLimited(ctx context.Context, now, until time.Time, limit, maxAbandoned int) ([]sqlledger.Event, error)
 	Settle(ctx context.Context, outcomes []sqlledger.Outcome) error
 }
 
-// Options say what a Sender sends, and where to. All but Logger are needed.
+// Options say what a Sender sends, and where to. Logger and Timeout are optional.
 type Options struct {
 	URL     string
 	Secrets func() Secrets // asked for each try
 	Outbox  Outbox
 	Render  func(*checkout.Checkout) []byte // as JSON
 	Logger  *slog.Logger
+	Timeout time.Duration // for a call to the outbox; at least 2 s
 }
 
 // Stats count the tries of a Sender. GivenUp are those of Failed that were the last of their event.
@@ -51,18 +54,20 @@ type Sender struct {
 	client    *http.Client
 	pollEvery time.Duration
 
-	delivered, failed, givenUp atomic.Int64
-	logFailure, logOutbox      rate.Sometimes
+	delivered, failed, givenUp        atomic.Int64
+	logFailure, logDropped, logOutbox rate.Sometimes
 }
 
 // NewSender returns a sender that does nothing until Run.
 func NewSender(opts Options) *Sender {
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
+	opts.Timeout = max(opts.Timeout, outboxTimeout)
 	return &Sender{
 		opts:       opts,
 		client:     newClient(),
 		pollEvery:  pollEvery,
 		logFailure: rate.Sometimes{Interval: time.Minute},
+		logDropped: rate.Sometimes{Interval: time.Minute},
 		logOutbox:  rate.Sometimes{Interval: time.Minute},
 	}
 }
@@ -75,7 +80,7 @@ func (s *Sender) Run(ctx context.Context) {
 	defer s.client.CloseIdleConnections()
 	poll := time.NewTicker(s.pollEvery)
 	defer poll.Stop()
-	w := window{Sender: s, ended: make(chan sqlledger.Outcome, maxInFlight), backlog: true}
+	w := window{Sender: s, abandoned: make(map[string]bool), ended: make(chan sqlledger.Outcome, maxInFlight), backlog: true}
 	for ctx.Err() == nil {
 		err := w.settle(ctx)
 		if err == nil {
@@ -100,6 +105,7 @@ func (s *Sender) Run(ctx context.Context) {
 type window struct {
 	*Sender
 	leased    int
+	abandoned map[string]bool // the ids of the leased events of abandoned carts
 	tries     sync.WaitGroup
 	ended     chan sqlledger.Outcome
 	unsettled []sqlledger.Outcome
@@ -112,15 +118,18 @@ func (w *window) fill(ctx context.Context) error {
 	if room == 0 || !w.backlog {
 		return nil
 	}
-	asking, cancel := context.WithTimeout(ctx, outboxTimeout)
+	asking, cancel := context.WithTimeout(ctx, w.opts.Timeout)
 	defer cancel()
 	now := time.Now()
-	events, err := w.opts.Outbox.Lease(asking, now, now.Add(lease), room)
+	events, err := w.opts.Outbox.LeaseLimited(asking, now, now.Add(lease), room, maxAbandoned-len(w.abandoned))
 	w.leased += len(events)
-	w.backlog = len(events) == room
 	for _, e := range events {
+		if e.Type == sqlledger.Abandoned {
+			w.abandoned[e.ID] = true
+		}
 		w.tries.Go(func() { w.ended <- w.try(ctx, e) })
 	}
+	w.backlog = err == nil && (len(events) == room || len(w.abandoned) == maxAbandoned)
 	return err
 }
 
@@ -132,12 +141,15 @@ func (w *window) settle(ctx context.Context) error {
 	if len(w.unsettled) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, outboxTimeout)
+	ctx, cancel := context.WithTimeout(ctx, w.opts.Timeout)
 	defer cancel()
 	if err := w.opts.Outbox.Settle(ctx, w.unsettled); err != nil {
 		return err
 	}
 	w.leased -= len(w.unsettled)
+	for _, o := range w.unsettled {
+		delete(w.abandoned, o.ID)
+	}
 	w.unsettled = nil
 	return nil
 }
@@ -149,6 +161,10 @@ func (s *Sender) try(ctx context.Context, e sqlledger.Event) sqlledger.Outcome {
 	case err == nil:
 		s.delivered.Add(1)
 		o.Delivered = true
+	case unwanted(err):
+		s.failed.Add(1)
+		o.Delivered = true
+		s.logDropped.Do(func() { s.opts.Logger.Info("dropping a webhook that the receiver rejected with 410", "id", e.ID) })
 	case ctx.Err() != nil && !errors.As(err, new(refusal)): // not the receiver's fault
 		o.Due = time.Now()
 	default:

@@ -65,8 +65,8 @@ func (w *world) Close() error { close(w.conns); return nil }
 
 func (*world) Addr() net.Addr { return new(net.TCPAddr) }
 
-func (w *world) Lease(ctx context.Context, now, until time.Time, limit int) ([]sqlledger.Event, error) {
-	return w.ledger.Lease(ctx, now, until, limit)
+func (w *world) LeaseLimited(ctx context.Context, now, until time.Time, limit, maxAbandoned int) ([]sqlledger.Event, error) {
+	return w.ledger.LeaseLimited(ctx, now, until, limit, maxAbandoned)
 }
 
 func (w *world) Settle(ctx context.Context, outcomes []sqlledger.Outcome) error {
@@ -86,12 +86,15 @@ func (w *world) receive(r *http.Request) int {
 		w.Check(verifier.Verify(body, r.Header))
 	}
 	var message struct {
-		Type, Data string
-		Timestamp  time.Time
+		Type      string
+		Data      any
+		Timestamp time.Time
 	}
 	w.Check(json.Unmarshal(body, &message))
 	id := r.Header.Get("Webhook-Id")
-	w.Equal("id", id, strings.Replace(message.Type, ".", "_", 1)+"_"+message.Data)
+	if message.Type != string(sqlledger.Abandoned) {
+		w.Equal("id", id, fmt.Sprint(strings.Replace(message.Type, ".", "_", 1), "_", message.Data))
+	}
 	w.Equal("request", r.Method+" "+r.URL.Path, "POST /token")
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -180,8 +183,8 @@ func TestGivingUp(t *testing.T) {
 		w.Equal("pauses", minutes, []float64{2, 5, 30, 2 * 60, 5 * 60, 10 * 60, 14 * 60, 20 * 60, 24 * 60})
 
 		w.Check(w.ledger.Resend(w.Context(), e.ID, time.Now()))
-		w.Equal("after 410", w.after(time.Hour)[0].Progress, sqlledger.Progress{Tries: 1, Failure: "status 410"})
-		w.Equal("counts", s.Stats(), Stats{Failed: 11, GivenUp: 2})
+		w.Equal("undelivered after a 410", len(w.after(time.Hour)), 0)
+		w.Equal("counts", s.Stats(), Stats{Failed: 11, GivenUp: 1})
 	})
 }
 
@@ -202,6 +205,24 @@ func TestHangingDelaysNothingElse(t *testing.T) {
 		w.Equal("tries that a stop has cost", w.after(0)[0].Tries, 0)
 		w.start()
 		w.Equal("undelivered when another has taken over", len(w.after(0)), 0)
+	})
+}
+
+func TestAbandonedCartsDelayNoSale(t *testing.T) {
+	inWorld(t, func(_ http.ResponseWriter, r *http.Request, _ int) {
+		if strings.HasPrefix(r.Header.Get("Webhook-Id"), "cart_abandoned") {
+			time.Sleep(10 * time.Second)
+		}
+	}, func(w *world) {
+		const backlog = 2 * maxInFlight
+		for range backlog {
+			w.Abandon(ledgertest.Fresh("ann"))
+		}
+		w.start()
+		w.after(2 * time.Second)
+		w.Buy(ledgertest.Fresh(""))
+		w.Equal("undelivered just after the sale", len(w.after(2*time.Second)), backlog)
+		w.Equal("undelivered in the end", len(w.after(30*time.Second)), 0)
 	})
 }
 

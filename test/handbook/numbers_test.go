@@ -103,7 +103,7 @@ func figures(t *testing.T) []figure {
 		{"at most once {a minute}", "internal/jwtauth", "refetchEvery"},
 		{"and retries every {2 s}", "internal/jwtauth", "keylessEvery"},
 		{"caches up to {32 MiB}", "internal/jwtauth", "cacheBytes"},
-		{"checkouts wait for {1 s}", "cart/checkout", "answerWait"},
+		{"checkouts wait for {1 s}", "cart/checkout", "DefaultTimeout"},
 		{"retains up to {64 MiB}", "cart/checkout/sqlledger", "maxRetained"},
 		{"node counts for {30 s}", "gossip/replication", "replaceAfter"},
 		{"that takes over {a second}", "api", "late"},

@@ -1,6 +1,11 @@
 // Package postgres keeps the checkout ledger in a PostgreSQL database, which may be that of a region's carts. It connects as
 // package cart/postgres does, also through a pooler. Each transaction is one round trip.
 //
+// # A synchronous standby
+//
+// A commit whose wait for the standby was interrupted is visible on the primary, but a failover loses it. So a read whose
+// result goes to a client also locks a row, which makes its own commit wait for the standby.
+//
 // # A database that is away
 //
 // The database is looked at twice a second. While that fails, so does every method, at once. An empty database gets the

@@ -129,7 +129,8 @@ func TestLossOnTheSameServer(t *testing.T) {
 	execute(t, server.URL, "DROP SCHEMA public CASCADE; CREATE SCHEMA public")
 	n.await("an empty database has the sale", func() bool { return n.stats().Reinstated == 2 })
 	n.Refuse(sold.Rival(), sold)
-	n.Equal("what was let go", n.Get(forgotten), checkout.Row{})
+	_, err = n.l.Get(t.Context(), forgotten.Row.ID)
+	n.Equal("error for a sale that was no longer retained", err, checkout.ErrIncomplete)
 	if id, err := n.l.ID(t.Context()); err != nil || id == before {
 		t.Errorf("the id of the new ledger: %q, %v", id, err)
 	}

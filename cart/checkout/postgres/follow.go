@@ -7,8 +7,8 @@ import (
 	"cartd/cart/checkout/sqlledger"
 )
 
-// overlap is how long a transaction may take from its start, which dates its rows, to its commit. The service gives up
-// on it much earlier, and retains the checkout when it reads it later.
+// overlap is how long a transaction may take from its start, which dates its rows, to its commit. A slower one is
+// retained only by the processes that report it to a client.
 const overlap = 3 * time.Second
 
 // selectDecided lists the checkouts that became final and the carts that were erased, the oldest first.

@@ -19,6 +19,8 @@ import (
 // ErrNotMigrated says that the user may not make the ledger's tables, or may not use them.
 var ErrNotMigrated = errors.New("the database's user may not make or use the tables of the ledger: run cartd migrate as one who may, and grant the rights")
 
+const minStatementTimeout = 2 * time.Second
+
 // Options tune a ledger. The zero Options are the defaults.
 type Options struct {
 	sqlledger.Options
@@ -30,6 +32,8 @@ type Options struct {
 	FsyncElsewhere bool
 	// Lag is how far a standby may be behind when it is promoted. Default: not at all.
 	Lag time.Duration
+	// Timeout is how long callers wait for a transaction. Statements may run that long, but at least 2 s.
+	Timeout time.Duration
 	// Tracer is told of statements and connections. Default: none.
 	Tracer pgx.QueryTracer
 }
@@ -40,11 +44,12 @@ func Open(ctx context.Context, url string, opts Options) (*sqlledger.Ledger, err
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
 	db, err := store.NewSidecar(url, store.Options{
 		Logger: opts.Logger, ReadOnly: opts.ReadOnly, FsyncElsewhere: opts.FsyncElsewhere, Tracer: opts.Tracer,
+		StatementTimeout: max(opts.Timeout, minStatementTimeout),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("ledger: %w", err)
 	}
-	w := &watched{db: db, opts: opts, retained: sqlledger.Retain(opts.Lag, opts.Logger)}
+	w := &watched{db: db, opts: opts, retained: sqlledger.Retain(opts.Lag, opts.Logger), runner: newRunner(db.MaxConns())}
 	w.state.Store(new(state))
 	found, err := w.firstLook(ctx)
 	if err != nil && !errors.Is(err, errSettling) && (!opts.Lazy || db.Misconfigured(err) || ctx.Err() != nil) {
@@ -81,7 +86,22 @@ func Migrate(ctx context.Context, url string, log *slog.Logger) (store.Migration
 	if err != nil {
 		return m, fmt.Errorf("ledger: migrate: %w", err)
 	}
+	if err := createOptionalIndex(ctx, db); err != nil && log != nil {
+		log.Warn("cannot create an optional index of the ledger; a backlog of webhooks will cost more", "error", err)
+	}
 	return m, nil
+}
+
+// createOptionalIndex checks first, because CREATE INDEX locks the table and needs its owner even if the index exists.
+func createOptionalIndex(ctx context.Context, db *store.Sidecar) error {
+	var missing bool
+	err := db.Transact(ctx, "", func(b *pgx.Batch) {
+		b.Queue("SELECT to_regclass($1) IS NULL", sqlledger.OptionalIndex).QueryRow(func(row pgx.Row) error { return row.Scan(&missing) })
+	})
+	if err != nil || !missing {
+		return err
+	}
+	return db.Transact(ctx, "", func(b *pgx.Batch) { b.Queue(sqlledger.CreateOptionalIndex) })
 }
 
 func migrate(ctx context.Context, db *store.Sidecar) (store.Migration, error) {

@@ -170,3 +170,28 @@ func TestBesideTheTablesOfAShop(t *testing.T) {
 	}
 	open(t, server.URL, Options{}).Buy(ledgertest.Fresh(""))
 }
+
+// With TLS and a password, connecting to a server on another continent takes more than 2 s.
+func TestSlowConnect(t *testing.T) {
+	server := startServer(t)
+	open(t, server.URL, Options{})
+	execute(t, server.URL, "ALTER SYSTEM SET pre_auth_delay = 3")
+	execute(t, server.URL, "SELECT pg_reload_conf()")
+	n := open(t, server.URL, Options{})
+	n.Buy(ledgertest.Fresh(""))
+	if l, err := Open(t.Context(), server.URL+"&connect_timeout=1", Options{}); err == nil {
+		t.Error("connect_timeout is ignored", l.Close())
+	}
+}
+
+func TestTruncatedLedgerGetsANewID(t *testing.T) {
+	server := startServer(t)
+	n := open(t, server.URL, Options{})
+	o := ledgertest.Fresh("")
+	n.Open(o)
+	execute(t, server.URL, truncate+", cartd_ledger")
+	n.await("the loss is reported", func() bool {
+		_, err := n.l.Get(t.Context(), o.Row.ID)
+		return errors.Is(err, checkout.ErrIncomplete)
+	})
+}

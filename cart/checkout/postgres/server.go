@@ -67,7 +67,10 @@ func (s server) ID() (string, error) { return s.id, nil }
 
 func (server) Close() error { return nil }
 
-func (s server) Run(ctx context.Context, t sqlledger.Transaction) error {
+func (s server) Run(ctx context.Context, t sqlledger.Transaction) error { return s.run(ctx, t, false) }
+
+// run runs a transaction. With confirm, it succeeds only if everything that it has read is durable.
+func (s server) run(ctx context.Context, t sqlledger.Transaction, confirm bool) error {
 	var level pgx.TxIsoLevel
 	if t.ReadOnly() {
 		level = pgx.RepeatableRead
@@ -81,6 +84,9 @@ func (s server) Run(ctx context.Context, t sqlledger.Transaction) error {
 				statement.Rows, err = pgx.CollectRows(rows, pgx.CollectableRow.Values)
 				return err
 			})
+		}
+		if confirm {
+			store.QueueConfirmation(b, "cartd_ledger")
 		}
 	})
 	switch codeOf(err) {

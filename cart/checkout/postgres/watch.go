@@ -31,6 +31,7 @@ type watched struct {
 	db       *store.Sidecar
 	opts     Options
 	retained *sqlledger.Retained
+	runner   *runner
 	state    atomic.Pointer[state]
 	stop     context.CancelFunc
 	running  sync.WaitGroup
@@ -55,11 +56,21 @@ func (w *watched) ID() (string, error) {
 }
 
 func (w *watched) Run(ctx context.Context, t sqlledger.Transaction) error {
+	return w.run(ctx, t, false)
+}
+
+// RunConfirmed implements [sqlledger.Confirmer]. A ledger that is only read, perhaps from a standby, reports to no client.
+func (w *watched) RunConfirmed(ctx context.Context, t sqlledger.Transaction) error {
+	return w.run(ctx, t, !w.opts.ReadOnly)
+}
+
+func (w *watched) run(ctx context.Context, t sqlledger.Transaction, confirm bool) error {
 	s := w.state.Load()
 	if s.err != nil {
 		return s.err
 	}
-	if err := s.Run(ctx, t); err != nil {
+	err := w.runner.run(ctx, t, func(ctx context.Context, t sqlledger.Transaction) error { return s.run(ctx, t, confirm) })
+	if err != nil {
 		return fmt.Errorf("ledger: %w", err)
 	}
 	return nil
@@ -68,6 +79,7 @@ func (w *watched) Run(ctx context.Context, t sqlledger.Transaction) error {
 func (w *watched) Close() error {
 	w.stop()
 	w.running.Wait()
+	w.runner.close()
 	w.db.Close()
 	return nil
 }
@@ -120,7 +132,7 @@ func (w *watched) look(ctx context.Context) (s server, err error) {
 	if err == nil {
 		s, err = w.catchUp(ctx)
 	}
-	if unsupported(err) { // it may be another database
+	if unsupported(err) || errors.Is(err, pgx.ErrNoRows) { // it may be another database, or truncated
 		w.isSetUp = false
 	}
 	if codeOf(err) == permissionDenied {
@@ -128,6 +140,9 @@ func (w *watched) look(ctx context.Context) (s server, err error) {
 	}
 	return s, err
 }
+
+// restoreID gives a new id to a ledger whose tables were truncated.
+const restoreID = "INSERT INTO cartd_ledger (id) SELECT replace(gen_random_uuid()::TEXT, '-', '') WHERE NOT EXISTS (SELECT 1 FROM cartd_ledger)"
 
 // setUp brings the schema up to date, and finds out what the server can tell.
 func (w *watched) setUp(ctx context.Context) error {
@@ -153,6 +168,12 @@ func (w *watched) setUp(ctx context.Context) error {
 	}
 	if _, err := migrate(ctx, w.db); err != nil {
 		return err
+	}
+	if !w.opts.ReadOnly {
+		_ = createOptionalIndex(ctx, w.db) // only the owner may, and the ledger works without it
+		if err := w.db.Transact(ctx, pgx.Serializable, func(b *pgx.Batch) { b.Queue(restoreID) }); err != nil {
+			return err
+		}
 	}
 	if synchronous == "off" && !w.hadTables && !w.opts.ReadOnly {
 		w.opts.Logger.Warn("the ledger's database runs with synchronous_commit=off: a crash of its server loses the last sales")

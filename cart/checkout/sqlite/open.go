@@ -29,7 +29,7 @@ func Open(ctx context.Context, dir string, opts sqlledger.Options) (*sqlledger.L
 	}
 	var running context.Context
 	running, d.stop = context.WithCancel(context.Background())
-	d.running.Go(func() { keepScrubbed(running, d.db, cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))) })
+	d.running.Go(func() { d.keepScrubbed(running, cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))) })
 	return sqlledger.New(d, opts, nil), nil
 }
 
@@ -62,8 +62,13 @@ func openFile(ctx context.Context, file string) (*database, error) {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	d := newDatabase(db)
-	if err := d.setUp(ctx); err != nil && !diskRefuses(err) {
-		return nil, fmt.Errorf("%s: %w", file, errors.Join(err, db.Close()))
+	reports, err := store.OpenSidecarCopy(file, true) // connects on first use
+	if err == nil {
+		d.reports = newConnection(reports)
+		err = d.setUp(ctx)
+	}
+	if err != nil && !diskRefuses(err) {
+		return nil, fmt.Errorf("%s: %w", file, errors.Join(err, d.Close()))
 	}
 	return d, nil
 }
@@ -73,7 +78,8 @@ func (d *database) setUp(ctx context.Context) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.id == "" {
-		if d.err = migrate(ctx, d.db); d.err == nil {
+		if d.err = migrate(ctx, d.db.Sidecar); d.err == nil {
+			_, _ = d.db.ExecContext(ctx, sqlledger.CreateOptionalIndex) // fails for a backup, which is read-only
 			d.err = d.db.QueryRowContext(ctx, "SELECT id FROM cartd_ledger").Scan(&d.id)
 		}
 	}

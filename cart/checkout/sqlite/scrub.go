@@ -15,24 +15,34 @@ const (
 )
 
 // keepScrubbed scrubs until ctx ends, and once more then.
-func keepScrubbed(ctx context.Context, db store.Sidecar, log *slog.Logger) {
+func (d *database) keepScrubbed(ctx context.Context, log *slog.Logger) {
 	for wait := scrubSoon; ; {
 		select {
 		case <-time.After(wait):
 			wait = scrubEvery
-			if err := scrub(ctx, db); err != nil && ctx.Err() == nil {
+			if err := d.scrub(ctx); err != nil && ctx.Err() == nil {
 				log.Warn("what is left of erased checkouts could not be removed from the ledger's file", "error", err)
 				wait = scrubSoon
 			}
 		case <-ctx.Done():
 			closing, cancel := context.WithTimeout(context.Background(), scrubAtClose)
 			defer cancel()
-			if err := scrub(closing, db); err != nil {
+			if err := d.scrub(closing); err != nil {
 				log.Info("the next start looks for what is left of erased checkouts", "reason", err)
 			}
 			return
 		}
 	}
+}
+
+// scrub waits for a list to end first. Otherwise the checkpoint would wait for it, and block sales meanwhile.
+func (d *database) scrub(ctx context.Context) error {
+	leave, err := d.reports.queue.Enter(ctx)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	return scrub(ctx, d.db.Sidecar)
 }
 
 // scrub removes the traces of the erasures that the schema's triggers have counted.

@@ -3,6 +3,7 @@ package sqlledger
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"cartd/cart/checkout"
@@ -14,68 +15,58 @@ const (
 	undecided    = "id = @id AND state IN ('open', 'expired')"
 	ifUndecided  = "WHERE EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE " + undecided + ")"
 
+	insertTurn      = "INSERT INTO cartd_ledger_turns (cart, turn, checkout, sold_at) "
 	insertUncleared = "INSERT INTO cartd_ledger_uncleared (id, sold_at) SELECT @id, @now "
 )
 
 // Sell completes a checkout, unless another one has sold any of it.
 func (l *Ledger) Sell(ctx context.Context, s checkout.Sale) (checkout.Head, checkout.ID, error) {
+	for ctx.Err() == nil {
+		row, err := l.sell(ctx, s)
+		if !errors.Is(err, ErrDuplicate) {
+			return row.Head, checkout.ID{}, err
+		}
+		var t Transaction
+		taken := t.addTaken(s)
+		if row, err = l.runAndGet(ctx, t, s.ID); err != nil || row.State == checkout.Completed || row.State == checkout.Cancelled {
+			return row.Head, checkout.ID{}, err
+		}
+		rival, turns := taken().rival(s, row.CreatedAt)
+		if rival != (checkout.ID{}) {
+			return row.Head, rival, nil
+		}
+		if slices.Equal(turns, s.Turns) { // the rival was purged meanwhile, so a retry succeeds
+			return row.Head, checkout.ID{}, ErrDuplicate
+		}
+		s.Turns = turns
+	}
+	return checkout.Head{}, checkout.ID{}, ctx.Err()
+}
+
+// sell returns ErrDuplicate if an entry or a turn is taken.
+func (l *Ledger) sell(ctx context.Context, s checkout.Sale) (checkout.Row, error) {
 	args := Args{"id": s.ID[:], "order": s.OrderID, "now": millis(s.Now)}
 	var t Transaction
 	t.add(args, lockCheckout)
-	t.addClaims(s, ifUndecided, "")
+	for _, turn := range s.Turns {
+		t.add(turnArgs(s, turn), insertTurn+"SELECT @cart, @turn, @id, @now "+ifUndecided)
+	}
+	t.addEntries(s, ifUndecided, "")
 	t.add(args, insertUncleared+ifUndecided+" ON CONFLICT DO NOTHING")
 	l.addEvent(&t, args, Completed, undecided)
 	t.add(args, `UPDATE cartd_ledger_checkouts SET state = 'completed', digest = NULL, order_id = nullif(@order, ''), completed_at = @now,
 		decided_at = CURRENT_TIMESTAMP WHERE `+undecided)
-	row, err := l.runAndGet(ctx, t, s.ID)
-	if errors.Is(err, ErrDuplicate) {
-		return l.soldBy(ctx, s)
-	}
-	return row.Head, checkout.ID{}, err
+	return l.runAndGet(ctx, t, s.ID)
 }
 
-// soldBy finds out which checkout came before a sale that was refused.
-func (l *Ledger) soldBy(ctx context.Context, s checkout.Sale) (checkout.Head, checkout.ID, error) {
-	rivals := rivalsOf(s)
-	row, err := l.runAndGet(ctx, rivals, s.ID)
-	if err != nil || row.State == checkout.Completed || row.State == checkout.Cancelled {
-		return row.Head, checkout.ID{}, err
-	}
-	first, found := rivals.firstID()
-	if !found {
-		err = ErrDuplicate // and was purged since: the next try will do
-	}
-	return row.Head, first, err
+func turnArgs(s checkout.Sale, turn checkout.Turn) Args {
+	return Args{"id": s.ID[:], "now": millis(s.Now), "cart": turn.Cart[:], "turn": turn.Number}
 }
 
-// addClaims takes the turns and the entries of a sale.
-func (t *Transaction) addClaims(s checkout.Sale, where, onConflict string) {
-	for _, turn := range s.Turns {
-		t.add(Args{"id": s.ID[:], "now": millis(s.Now), "cart": turn.Cart[:], "turn": turn.Number},
-			"INSERT INTO cartd_ledger_turns (cart, turn, checkout, sold_at) SELECT @cart, @turn, @id, @now "+where+onConflict)
-	}
+// addEntries takes the entries of a sale.
+func (t *Transaction) addEntries(s checkout.Sale, where, onConflict string) {
 	t.add(Args{"id": s.ID[:], "now": millis(s.Now), "entries": list(s.Keys)},
 		"INSERT INTO cartd_ledger_sold (entry, checkout, sold_at) SELECT value, @id, @now FROM @entries "+where+" ORDER BY value"+onConflict)
-}
-
-// rivalsOf returns statements that look for other checkouts with an entry or a turn of a sale.
-func rivalsOf(s checkout.Sale) (t Transaction) {
-	t.add(Args{"id": s.ID[:], "entries": list(s.Keys)}, "SELECT DISTINCT checkout FROM cartd_ledger_sold WHERE entry IN @entries AND checkout <> @id")
-	for _, turn := range s.Turns {
-		t.add(Args{"id": s.ID[:], "cart": turn.Cart[:], "turn": turn.Number},
-			"SELECT checkout FROM cartd_ledger_turns WHERE cart = @cart AND turn = @turn AND checkout <> @id")
-	}
-	return t
-}
-
-// firstID returns the first checkout that any of the statements found.
-func (t Transaction) firstID() (id checkout.ID, found bool) {
-	for _, s := range t {
-		if len(s.Rows) > 0 {
-			return asID(s.Rows[0][0]), true
-		}
-	}
-	return id, false
 }
 
 // Cancel cancels a checkout that is open or expired.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,6 +19,13 @@ type Database interface {
 	// ID returns the id of the ledger without a round trip, or why it cannot be used at present.
 	ID() (string, error)
 	Close() error
+}
+
+// Confirmer is a Database in which a commit can be read before it is durable.
+type Confirmer interface {
+	// RunConfirmed is like Run, but succeeds only if everything that t has read is durable. Run already guarantees that for a
+	// transaction that writes or locks a row.
+	RunConfirmed(ctx context.Context, t Transaction) error
 }
 
 var (
@@ -48,6 +56,15 @@ func (t *Transaction) add(args Args, statements ...string) (last *Statement) {
 		*t = append(*t, last)
 	}
 	return last
+}
+
+// Clone returns a copy that shares no statements, argument maps or results with t.
+func (t Transaction) Clone() Transaction {
+	c := make(Transaction, len(t))
+	for i, s := range t {
+		c[i] = &Statement{SQL: s.SQL, Args: maps.Clone(s.Args)}
+	}
+	return c
 }
 
 // ReadOnly reports whether no statement writes.

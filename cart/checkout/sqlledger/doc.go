@@ -12,5 +12,5 @@
 // tables were small, and then reads all of them.
 //
 // What a ledger has lost comes back by a join that can be repeated: from a backup ([Ledger.Join]), or from what a node
-// retains of the latest sales ([Retained]).
+// retains of the latest sales ([Retained]). [Ledger.Audit] notices a loss that needs a backup.
 package sqlledger

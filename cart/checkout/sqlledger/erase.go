@@ -8,23 +8,28 @@ import (
 )
 
 const (
-	ofErased       = "cart IN (SELECT cart FROM cartd_ledger_carts WHERE cart IN @carts AND erased)"
-	erasedIDs      = "SELECT id FROM cartd_ledger_checkouts WHERE " + ofErased
-	unsoldOfErased = erasedIDs + " AND state <> 'completed'"
+	ofErased  = "cart IN (SELECT cart FROM cartd_ledger_carts WHERE cart IN @carts AND erased)"
+	erasedIDs = "SELECT id FROM cartd_ledger_checkouts WHERE " + ofErased
 )
 
-// forget leaves only the sales of those of @carts that are marked as erased, and nothing personal in them.
-var forget = []string{
-	erasedIDs + " ORDER BY id FOR UPDATE",
-	"DELETE FROM cartd_ledger_outbox WHERE " + ofErased + " AND subject NOT IN (" + erasedIDs + " AND state = 'completed')",
-	"DELETE FROM cartd_ledger_offers WHERE id IN (" + unsoldOfErased + ")",
-	"DELETE FROM cartd_ledger_checkouts WHERE id IN (" + unsoldOfErased + ")",
-	"UPDATE cartd_ledger_offers SET personal = NULL WHERE personal IS NOT NULL AND id IN (" + erasedIDs + ")",
-	"UPDATE cartd_ledger_checkouts SET customer = NULL WHERE customer IS NOT NULL AND " + ofErased,
+// addForget removes personal data from the checkouts and events of those carts that are marked as erased.
+//
+// A customer's uncompleted checkouts are deleted; with deleteUnsold, so are those of guests. Otherwise a guest's checkout
+// stays, because deleting a cart must not lose an order that is being paid.
+func (t *Transaction) addForget(carts [][]byte, deleteUnsold bool) {
+	const unsold = erasedIDs + " AND state <> 'completed' AND (@all OR customer IS NOT NULL)"
+	t.add(Args{"carts": carts, "all": deleteUnsold},
+		erasedIDs+" ORDER BY id FOR UPDATE",
+		"DELETE FROM cartd_ledger_offers WHERE id IN ("+unsold+")",
+		"DELETE FROM cartd_ledger_checkouts WHERE id IN ("+unsold+")",
+		"DELETE FROM cartd_ledger_outbox WHERE "+ofErased+" AND subject NOT IN ("+erasedIDs+")",
+		"UPDATE cartd_ledger_offers SET personal = NULL WHERE personal IS NOT NULL AND id IN ("+erasedIDs+")",
+		// The digest is a hash of personal data too.
+		"UPDATE cartd_ledger_checkouts SET customer = NULL, digest = NULL WHERE (customer IS NOT NULL OR digest IS NOT NULL) AND "+ofErased)
 }
 
-// Erase takes out what is known of a customer and of carts. All carts that the ledger knows as hers count as erased from then on,
-// so that neither a restore nor a failover brings her back.
+// Erase removes the personal data of a customer, unless that is empty, and of carts. All of the customer's carts in the ledger
+// are marked as erased, so that neither a restore nor a failover brings the data back.
 func (l *Ledger) Erase(ctx context.Context, customer string, carts []cart.ID, now time.Time) error {
 	if l.neverMade() {
 		return nil
@@ -42,8 +47,8 @@ func (l *Ledger) Erase(ctx context.Context, customer string, carts []cart.ID, no
 	t.add(args, `INSERT INTO cartd_ledger_carts (cart, touched_at, erased, erased_at)
 		SELECT DISTINCT value, @now, TRUE, CURRENT_TIMESTAMP FROM @carts WHERE TRUE ORDER BY value
 		ON CONFLICT (cart) DO UPDATE SET erased = TRUE, erased_at = CURRENT_TIMESTAMP, `+touch)
-	t.add(args, forget...)
-	if err := l.db.Run(ctx, t); err != nil {
+	t.addForget(list(carts), customer != "")
+	if err := l.runConfirmed(ctx, t); err != nil {
 		return err
 	}
 	l.retained.addErasures(carts...)

@@ -21,6 +21,9 @@ const (
 	Abandoned EventType = "cart.abandoned"
 )
 
+// EventTypes returns all types of events.
+func EventTypes() []EventType { return []EventType{Opened, Completed, Cancelled, Expired, Abandoned} }
+
 // stateAfter is the state in which an event leaves its checkout.
 var stateAfter = map[EventType]checkout.State{
 	Opened: checkout.Open, Completed: checkout.Completed, Cancelled: checkout.Cancelled, Expired: checkout.Expired,

@@ -3,7 +3,10 @@ package sqlledger
 import (
 	"bytes"
 	"context"
+	"errors"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"cartd/cart"
@@ -16,19 +19,38 @@ const clearAgain = time.Hour
 // Joined tells what a join did.
 type Joined struct {
 	Checkouts int           // that the ledger lacked, or had in an earlier state
-	SoldTwice []checkout.ID // sales among them of which another checkout has sold something too; both stay completed
+	SoldTwice []checkout.ID // sales among them with an entry that another checkout has sold too; both stay completed
 }
 
 // Join adds all that another ledger has. A checkout gets the later of its states (open, expired, cancelled, completed), and what
 // either has erased is erased. The id stays. It can be repeated, and nodes may use both ledgers meanwhile.
+//
+// Afterwards the checkouts of the other ledger no longer count as missing; see [Ledger.Audit].
 func (l *Ledger) Join(ctx context.Context, from *Ledger) (Joined, error) {
+	return l.JoinWithProgress(ctx, from, func(JoinProgress) {})
+}
+
+// JoinProgress counts the rows that a join has processed.
+type JoinProgress struct{ Checkouts, OtherRows int }
+
+// JoinWithProgress is like Join, and calls report after each transaction.
+func (l *Ledger) JoinWithProgress(ctx context.Context, from *Ledger, report func(JoinProgress)) (Joined, error) {
+	restored, err := l.marksAfterJoin(ctx, from)
+	if err != nil {
+		return Joined{}, err
+	}
 	last, err := from.run(ctx, nil, "SELECT max(sold_at) FROM cartd_ledger_sold")
 	if err != nil {
 		return Joined{}, err
 	}
 	// Events come with the outbox alone: those that it lacks were delivered.
-	j := join{into: New(l.db, Options{}, nil), clearAfter: asTime(last[0][0]).Add(-clearAgain)}
-	if err := l.copy(ctx, from, cartsCopy); err != nil { // erasures first
+	j := join{into: New(l.db, Options{}, nil), clearAfter: asTime(first(last)).Add(-clearAgain)}
+	var progress JoinProgress
+	copied := func(rows int) {
+		progress.OtherRows += rows
+		report(progress)
+	}
+	if err := l.copy(ctx, from, cartsCopy, copied); err != nil { // erasures first
 		return Joined{}, err
 	}
 	checkouts := table{"cartd_ledger_checkouts", []string{"id"}, rowColumns + ", digest"}
@@ -37,14 +59,44 @@ func (l *Ledger) Join(ctx context.Context, from *Ledger) (Joined, error) {
 		for i, r := range page {
 			openings[i] = checkout.Opening{Row: asRow(r), Digest: asID(r[len(r)-1])}
 		}
-		return j.add(ctx, openings)
+		err := j.add(ctx, openings)
+		progress.Checkouts += len(page)
+		report(progress)
+		return err
 	})
 	for _, c := range otherCopies {
 		if err == nil {
-			err = l.copy(ctx, from, c)
+			err = l.copy(ctx, from, c, copied)
 		}
 	}
+	if err == nil {
+		err = l.db.Run(ctx, restored)
+	}
 	return j.Joined, err
+}
+
+// marksAfterJoin returns the transaction that ends a join. It is prepared first, because the join may miss checkouts that
+// the source gets while it runs.
+func (l *Ledger) marksAfterJoin(ctx context.Context, from *Ledger) (t Transaction, err error) {
+	var read [2]Transaction
+	source, target := read[0].addComparison(Fingerprint{}), read[1].addComparison(Fingerprint{})
+	if err := errors.Join(from.db.Run(ctx, read[0]), l.db.Run(ctx, read[1])); err != nil {
+		return nil, err
+	}
+	// The mark of the loss may be later than now, if a node's clock is ahead of this one.
+	t.addMark(markRestored+source.ledgerID(), max(millis(time.Now()), asMarks(target.marks.Rows)[markMissing+source.ledgerID()]))
+	inherited := asMarks(source.marks.Rows)
+	for _, name := range slices.Sorted(maps.Keys(inherited)) {
+		if name == markMerged || strings.HasPrefix(name, markRestored) {
+			t.addMark(name, inherited[name])
+		}
+	}
+	for ledger, through := range inherited.missing() {
+		if ledger != target.ledgerID() {
+			t.addMark(markMissing+ledger, through)
+		}
+	}
+	return t, nil
 }
 
 // join puts checkouts into a ledger.
@@ -60,7 +112,7 @@ func (j *join) add(ctx context.Context, checkouts []checkout.Opening) error {
 	slices.SortFunc(checkouts, func(a, b checkout.Opening) int { return bytes.Compare(a.Row.Cart[:], b.Row.Cart[:]) })
 	var t Transaction
 	var carts []cart.ID
-	changed, rivals := make([]*Statement, len(checkouts)), make([]Transaction, len(checkouts))
+	changed, rivals := make([]*Statement, len(checkouts)), make([]*Statement, len(checkouts))
 	for i, c := range checkouts {
 		carts = append(carts, c.Row.Cart)
 		changed[i] = j.addCheckout(&t, c)
@@ -69,12 +121,11 @@ func (j *join) add(ctx context.Context, checkouts []checkout.Opening) error {
 			if err != nil {
 				return err
 			}
-			t.addClaims(sale, "WHERE TRUE", " ON CONFLICT DO NOTHING")
-			rivals[i] = rivalsOf(sale)
-			t = append(t, rivals[i]...)
+			rivals[i] = t.addJoinedSale(sale)
 		}
 	}
-	t.add(Args{"carts": list(carts)}, forget...)
+	t.addForget(list(carts), false)
+	t.addMark(markMerged, millis(time.Now()))
 	if err := j.into.db.Run(ctx, t); err != nil {
 		return err
 	}
@@ -83,16 +134,28 @@ func (j *join) add(ctx context.Context, checkouts []checkout.Opening) error {
 			continue
 		}
 		j.Checkouts++
-		if _, found := rivals[i].firstID(); found {
+		if rivals[i] != nil && len(rivals[i].Rows) > 0 {
 			j.SoldTwice = append(j.SoldTwice, c.Row.ID)
 		}
 	}
 	return nil
 }
 
+// addJoinedSale takes the entries and turns of a sale from another ledger. If a different sale has the same turn, this one
+// gets the cart's next turn instead. The returned statement finds other checkouts that sold any of the entries.
+func (t *Transaction) addJoinedSale(s checkout.Sale) (rivals *Statement) {
+	const ofCart = " FROM cartd_ledger_turns WHERE cart = @cart"
+	for _, turn := range s.Turns {
+		t.add(turnArgs(s, turn), insertTurn+"SELECT @cart, CASE WHEN EXISTS (SELECT 1"+ofCart+" AND turn = @turn) THEN (SELECT max(turn) + 1"+ofCart+
+			") ELSE @turn END, @id, @now WHERE NOT EXISTS (SELECT 1"+ofCart+" AND checkout = @id) ON CONFLICT DO NOTHING")
+	}
+	t.addEntries(s, "WHERE TRUE", " ON CONFLICT DO NOTHING")
+	return t.add(Args{"id": s.ID[:], "entries": list(s.Keys)}, "SELECT checkout FROM cartd_ledger_sold WHERE entry IN @entries AND checkout <> @id LIMIT 1")
+}
+
 // addCheckout returns a statement that has a row if the checkout is news.
 func (j *join) addCheckout(t *Transaction, c checkout.Opening) (changed *Statement) {
-	const wanted = "WHERE @state = 'completed' OR NOT EXISTS (" + selectErased + ")"
+	const wanted = "WHERE @state = 'completed' OR @customer = '' OR NOT EXISTS (" + selectErased + ")" // as in addForget
 	rank := func(state string) string {
 		return "CASE " + state + " WHEN 'open' THEN 0 WHEN 'expired' THEN 1 WHEN 'cancelled' THEN 2 ELSE 3 END"
 	}

@@ -39,7 +39,7 @@ var otherCopies = []tableCopy{
 		insertUncleared + "FROM cartd_ledger_checkouts WHERE id = @id AND state = 'completed' ON CONFLICT DO NOTHING",
 	},
 	{
-		table{"cartd_ledger_searches", []string{"region"}, "region, through"},
+		table{"(SELECT * FROM cartd_ledger_searches WHERE region NOT LIKE '" + markPrefix + "%') AS searches", []string{"region"}, "region, through"},
 		func(r []any) Args { return Args{"region": r[0], "through": r[1]} },
 		advanceSearch,
 	},
@@ -60,8 +60,9 @@ var otherCopies = []tableCopy{
 }
 
 // copy joins a table of another ledger, and carries out the erasures of the carts that it names.
-func (l *Ledger) copy(ctx context.Context, from *Ledger, c tableCopy) error {
+func (l *Ledger) copy(ctx context.Context, from *Ledger, c tableCopy, read func(rows int)) error {
 	return from.scan(ctx, c.table, func(page [][]any) error {
+		defer read(len(page))
 		var t Transaction
 		var carts [][]byte
 		for _, r := range page {
@@ -72,7 +73,7 @@ func (l *Ledger) copy(ctx context.Context, from *Ledger, c tableCopy) error {
 			}
 		}
 		if len(carts) > 0 {
-			t.add(Args{"carts": carts}, forget...)
+			t.addForget(carts, false)
 		}
 		return l.db.Run(ctx, t)
 	})

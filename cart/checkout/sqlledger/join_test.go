@@ -3,6 +3,7 @@ package sqlledger_test
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
@@ -69,4 +70,55 @@ func TestJoinForgetsNothing(t *testing.T) {
 		into.Equal("her open checkout", into.Get(unpaid), checkout.Row{})
 		into.Equal("its events are back", slices.ContainsFunc(into.undelivered(), func(e sqlledger.Event) bool { return e.Cart == unpaid.Row.Cart }), false)
 	})
+}
+
+// Each ledger numbers the sales of a cart from 0, so returning customers have the same turns in both.
+func TestJoinOfLedgersWithReturningCustomers(t *testing.T) {
+	onBoth(t, func(t *testing.T, one, other func(*testing.T) shop) {
+		for name, intoOld := range map[string]bool{"into the interim ledger": false, "into the old ledger": true} {
+			t.Run(name, func(t *testing.T) {
+				old, interim := one(t), other(t)
+				ada, bob := ledgertest.NewCart(), ledgertest.NewCart()
+				offer := func(turn checkout.Turn) ledgertest.Offer { return ledgertest.NewOffer("", turn, ledgertest.NewID()) }
+				old.Buy(earlier(offer(ada), time.Hour))
+				old.Buy(earlier(offer(bob), time.Hour))
+				beaten := earlier(offer(ada), time.Minute)
+				interim.Open(beaten)
+				today := interim.Buy(offer(ada))
+				paying, secondTab := offer(bob), offer(bob)
+				interim.Open(paying)
+				interim.Open(secondTab)
+
+				into, from := interim, old
+				if intoOld {
+					into, from = old, interim
+				}
+				for range 2 {
+					into.Equal("sold twice", into.join(from).SoldTwice, []checkout.ID(nil))
+				}
+				into.Equal("rivals", into.soldBy(beaten, paying), map[checkout.ID]checkout.ID{beaten.Row.ID: today.Row.ID})
+				head, _ := into.Sell(paying)
+				into.Equal("state of the paid checkout", head.State, checkout.Completed)
+				into.Refuse(secondTab, paying)
+				into.Refuse(beaten, today)
+			})
+		}
+	})
+}
+
+// Without a join, a taken turn is a conflict whatever the clocks say.
+func TestTurnsIgnoreClocks(t *testing.T) {
+	s, turn := onSQLite(t), ledgertest.NewCart()
+	sold := s.Buy(earlier(ledgertest.NewOffer("", turn, ledgertest.NewID()), time.Minute))
+	s.Refuse(ledgertest.NewOffer("", turn, ledgertest.NewID()), sold)
+}
+
+func TestJoinReportsProgress(t *testing.T) {
+	into, from := onSQLite(t), onSQLite(t)
+	from.Buy(ledgertest.Fresh(""))
+	from.Open(ledgertest.Fresh(""))
+	var last sqlledger.JoinProgress
+	_, err := into.l.JoinWithProgress(t.Context(), from.l, func(p sqlledger.JoinProgress) { last = p })
+	into.Check(err)
+	into.Equal("checkouts, and whether other rows were counted", []any{last.Checkouts, last.OtherRows > 0}, []any{2, true})
 }

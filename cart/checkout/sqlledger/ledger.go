@@ -17,6 +17,8 @@ type Options struct {
 	Logger *slog.Logger
 	// Webhooks has events written into the outbox.
 	Webhooks bool
+	// Audited makes the ledger return [checkout.ErrIncomplete] for unknown checkouts until [Ledger.Expect] is called.
+	Audited bool
 }
 
 // Ledger is a checkout.Ledger, which tells what its methods promise. They may be called from any goroutine.
@@ -24,13 +26,17 @@ type Ledger struct {
 	db       Database
 	webhooks bool
 	retained *Retained
+	expected expectation
 }
 
-var _ checkout.Ledger = (*Ledger)(nil)
+var (
+	_ checkout.Ledger    = (*Ledger)(nil)
+	_ checkout.Inspector = (*Ledger)(nil)
+)
 
 // New returns the ledger in a database. It adds its sales, cancellations and erasures to retained, unless that is nil.
 func New(db Database, opts Options, retained *Retained) *Ledger {
-	return &Ledger{db, opts.Webhooks, cmp.Or(retained, new(Retained))}
+	return &Ledger{db: db, webhooks: opts.Webhooks, retained: cmp.Or(retained, new(Retained)), expected: expectation{pending: opts.Audited}}
 }
 
 // ID returns what tells this ledger from others, or why it cannot be used at present. It asks nobody.
@@ -56,14 +62,26 @@ func (l *Ledger) run(ctx context.Context, args Args, statements ...string) ([][]
 	return last.Rows, nil
 }
 
-// runAndGet runs a transaction that ends by reading a checkout.
+// runConfirmed runs a transaction that may write nothing, but whose result is reported to a client or changes a cart.
+func (l *Ledger) runConfirmed(ctx context.Context, t Transaction) error {
+	if db, ok := l.db.(Confirmer); ok {
+		return db.RunConfirmed(ctx, t)
+	}
+	return l.db.Run(ctx, t)
+}
+
+// runAndGet runs a transaction that ends by reading a checkout. If t writes, it must lock that checkout.
 func (l *Ledger) runAndGet(ctx context.Context, t Transaction, id checkout.ID) (checkout.Row, error) {
 	found := t.add(Args{"id": id[:]}, selectRow)
-	if err := l.db.Run(ctx, t); err != nil {
+	run := l.db.Run
+	if t.ReadOnly() {
+		run = l.runConfirmed
+	}
+	if err := run(ctx, t); err != nil {
 		return checkout.Row{}, err
 	}
 	if len(found.Rows) == 0 {
-		return checkout.Row{}, checkout.ErrNotFound
+		return checkout.Row{}, l.explainAbsence(ctx, id)
 	}
 	row := asRow(found.Rows[0])
 	l.retained.addCheckout(row) // also after a mere read: that is how a completion without an answer is acknowledged
@@ -90,16 +108,21 @@ func (l *Ledger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, er
 	}
 	if q.State != "" {
 		where += " AND state = @state"
-		if q.State != checkout.Completed {
-			where += " AND state <> 'completed'" // names the partial index
+		// This selects the partial index by state, which is far less selective than that of a cart or a customer.
+		if q.State != checkout.Completed && q.Cart == (cart.ID{}) && q.Customer == "" {
+			where += " AND state <> 'completed'"
 		}
 	}
 	if q.After != nil {
 		args["created"], args["id"] = q.After.Created, q.After.ID[:]
 		where += " AND (created_at, id) > (@created, @id)"
 	}
-	rows, err := l.run(ctx, args, selectRows+where+" ORDER BY created_at, id LIMIT @limit")
-	return asRows(rows), err
+	var t Transaction
+	found := t.add(args, selectRows+where+" ORDER BY created_at, id LIMIT @limit")
+	if err := l.runConfirmed(checkout.WithPriority(ctx, checkout.PriorityReport), t); err != nil {
+		return nil, err
+	}
+	return asRows(found.Rows), nil
 }
 
 // Stats tell what waits in a ledger, and what this process did about failovers.
@@ -116,7 +139,7 @@ type Stats struct {
 // Stats counts. What is about this process is returned with an error too.
 func (l *Ledger) Stats(ctx context.Context) (Stats, error) {
 	z := l.retained.stats()
-	rows, err := l.run(ctx, nil, `SELECT * FROM
+	rows, err := l.run(checkout.WithPriority(ctx, checkout.PriorityReport), nil, `SELECT * FROM
 		(SELECT count(*), min(occurred_at) FROM cartd_ledger_outbox WHERE due_at IS NOT NULL) AS unsent,
 		(SELECT count(*) FROM cartd_ledger_outbox WHERE due_at IS NULL) AS given_up,
 		(SELECT count(*), min(sold_at) FROM cartd_ledger_uncleared) AS uncleared`)

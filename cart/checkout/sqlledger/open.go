@@ -31,24 +31,29 @@ func (l *Ledger) Survey(ctx context.Context, q checkout.Inquiry) (checkout.Findi
 	earlier := t.addReplay(q.Key, args)
 	turns := t.add(args, "SELECT value, (SELECT max(turn) + 1 FROM cartd_ledger_turns WHERE cart = value) FROM @carts")
 	sales := t.add(args, "SELECT DISTINCT (SELECT checkout FROM cartd_ledger_sold WHERE entry = value) FROM @entries")
-	if err := l.db.Run(ctx, t); err != nil {
+	if err := l.db.Run(checkout.WithPriority(ctx, checkout.PriorityOpening), t); err != nil {
 		return checkout.Findings{}, err
 	}
 	next := make(map[cart.ID]int64)
 	for _, r := range turns.Rows {
 		next[asID(r[0])] = as[int64](r[1])
 	}
-	f := checkout.Findings{Earlier: asReplay(earlier.Rows)}
+	var f checkout.Findings
 	for _, id := range q.Carts {
 		f.Turns = append(f.Turns, checkout.Turn{Cart: id, Number: next[id]})
 	}
 	sold := slices.DeleteFunc(sales.Rows, func(r []any) bool { return r[0] == nil })
-	if len(sold) == 0 {
-		return f, nil
+	if len(sold) == 0 && len(earlier.Rows) == 0 {
+		return f, nil // the commit of the opening confirms the turns
 	}
-	rows, err := l.run(ctx, Args{"ids": list(asIDs[checkout.ID](sold))}, selectRows+"WHERE id IN @ids") // a sale is final
-	f.Sales = asRows(rows)
-	return f, err
+	t = nil
+	earlier = t.addReplay(q.Key, args)
+	sales = t.add(Args{"ids": list(asIDs[checkout.ID](sold))}, selectRows+"WHERE id IN @ids AND state = 'completed'")
+	if err := l.runConfirmed(ctx, t); err != nil {
+		return checkout.Findings{}, err
+	}
+	f.Earlier, f.Sales = asReplay(earlier.Rows), asRows(sales.Rows)
+	return f, nil
 }
 
 // addReplay looks for the opening that a key names.
@@ -100,5 +105,6 @@ func (l *Ledger) Insert(ctx context.Context, o checkout.Opening) (checkout.Inser
 		return checkout.Inserted{}, checkout.ErrErased
 	}
 	row := asRow(found.Rows[0])
+	l.noteOpening(now)
 	return checkout.Inserted{Row: row, Created: row.ID == o.Row.ID}, nil
 }

@@ -1,6 +1,7 @@
 package sqlledger
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -22,11 +23,35 @@ func (l *Ledger) addEvent(t *Transaction, args Args, kind EventType, which strin
 	}
 }
 
-// Lease returns up to limit events that are due, the most overdue ones, and keeps them from others until a time.
+// ofCheckouts selects the events that are sent first.
+const ofCheckouts = "type <> '" + string(Abandoned) + "'"
+
+// OptionalIndex lets a lease find the events of checkouts without reading a backlog of abandoned carts. It is no migration,
+// because older releases reject a newer schema, and the ledger works without it.
+const (
+	OptionalIndex       = "cartd_ledger_outbox_checkouts"
+	CreateOptionalIndex = "CREATE INDEX IF NOT EXISTS " + OptionalIndex + " ON cartd_ledger_outbox (due_at ASC) WHERE " + ofCheckouts
+)
+
+// Lease returns up to limit events that are due, and keeps them from other senders until a time. Events of checkouts come
+// before those of abandoned carts; within each kind, the most overdue come first.
 func (l *Ledger) Lease(ctx context.Context, now, until time.Time, limit int) ([]Event, error) {
-	leased, err := l.run(ctx, Args{"now": millis(now), "until": millis(until), "limit": int64(limit)},
-		`WITH due AS (SELECT subject, type FROM cartd_ledger_outbox WHERE due_at <= @now ORDER BY due_at LIMIT @limit FOR UPDATE SKIP LOCKED)
-		UPDATE cartd_ledger_outbox SET due_at = @until WHERE (subject, type) IN (SELECT subject, type FROM due) RETURNING `+eventColumns+", body")
+	return l.LeaseLimited(ctx, now, until, limit, limit)
+}
+
+// LeaseLimited is like Lease, but returns at most maxAbandoned events of abandoned carts.
+func (l *Ledger) LeaseLimited(ctx context.Context, now, until time.Time, limit, maxAbandoned int) ([]Event, error) {
+	const (
+		due     = "SELECT subject, type FROM cartd_ledger_outbox WHERE due_at <= @now AND "
+		overdue = " ORDER BY due_at LIMIT "
+	)
+	leased, err := l.run(ctx, Args{"now": millis(now), "until": millis(until), "limit": int64(limit), "abandoned": int64(maxAbandoned)},
+		"WITH checkouts AS MATERIALIZED ("+due+ofCheckouts+overdue+"@limit FOR UPDATE SKIP LOCKED), "+
+			"abandoned AS MATERIALIZED ("+due+"NOT ("+ofCheckouts+")"+overdue+`(SELECT
+				CASE WHEN @limit - count(*) < @abandoned THEN @limit - count(*) ELSE @abandoned END FROM checkouts) FOR UPDATE SKIP LOCKED)
+		UPDATE cartd_ledger_outbox SET due_at = @until
+		WHERE (subject, type) IN (SELECT subject, type FROM (SELECT * FROM checkouts UNION ALL SELECT * FROM abandoned) AS due)
+		RETURNING `+eventColumns+", body")
 	if len(leased) == 0 {
 		return nil, err
 	}
@@ -53,8 +78,8 @@ func (l *Ledger) Lease(ctx context.Context, now, until time.Time, limit int) ([]
 type Outcome struct {
 	ID        string
 	Lease     time.Time // its Due when it was leased
-	Delivered bool
-	Progress  // from now on, if it was not
+	Delivered bool      // or rejected for good: the event is deleted
+	Progress            // from now on, if it was not
 }
 
 // Settle deletes the events that were delivered, and notes the progress of the others unless their lease has passed to somebody else.
@@ -113,4 +138,53 @@ func (l *Ledger) Resend(ctx context.Context, id string, now time.Time) error {
 		return ErrNoEvent
 	}
 	return err
+}
+
+// Discard deletes an undelivered event. It returns ErrNoEvent if there is none with that id.
+func (l *Ledger) Discard(ctx context.Context, id string) error {
+	args, err := eventArgs(id)
+	if err != nil {
+		return err
+	}
+	rows, err := l.run(ctx, args, "DELETE FROM cartd_ledger_outbox"+thisEvent+" RETURNING subject")
+	if err == nil && len(rows) == 0 {
+		return ErrNoEvent
+	}
+	return err
+}
+
+// EventFilter selects undelivered events. The zero EventFilter selects all.
+type EventFilter struct {
+	Type    EventType // empty: any
+	GivenUp bool      // only events that are no longer retried
+}
+
+// ResendAll is Resend for the events that f selects. It returns their number.
+func (l *Ledger) ResendAll(ctx context.Context, f EventFilter, now time.Time) (int, error) {
+	return l.changeEvents(ctx, f, now, "UPDATE cartd_ledger_outbox SET due_at = @now, tries = 0")
+}
+
+// DiscardAll is Discard for the events that f selects. It returns their number.
+func (l *Ledger) DiscardAll(ctx context.Context, f EventFilter) (int, error) {
+	return l.changeEvents(ctx, f, time.Time{}, "DELETE FROM cartd_ledger_outbox")
+}
+
+// changeEvents applies a statement to each selected event, in short transactions so that sales go on.
+func (l *Ledger) changeEvents(ctx context.Context, f EventFilter, now time.Time, statement string) (changed int, err error) {
+	err = l.scan(ctx, outboxTable.with(eventColumns), func(page [][]any) error {
+		var t Transaction
+		for _, r := range page {
+			if e := asEvent(r); cmp.Or(f.Type, e.Type) == e.Type && (!f.GivenUp || e.Due.IsZero()) {
+				t.add(Args{"subject": r[0], "type": r[1], "now": millis(now)}, statement+thisEvent+" RETURNING subject")
+			}
+		}
+		if err := l.db.Run(ctx, t); err != nil {
+			return err
+		}
+		for _, s := range t {
+			changed += len(s.Rows)
+		}
+		return nil
+	})
+	return changed, err
 }

@@ -44,7 +44,8 @@ func TestEvents(t *testing.T) {
 	onBoth(t, func(t *testing.T, open, _ func(*testing.T) shop) {
 		s := open(t)
 		sold, cancelled, left := s.Buy(ledgertest.Fresh("ann")), ledgertest.Fresh("ann"), ledgertest.Fresh("ann")
-		s.Refuse(ledgertest.NewOffer("bob", ledgertest.NewCart(), sold.Sale.Keys...), sold)
+		s.Refuse(ledgertest.NewOffer("ann", ledgertest.NewCart(), sold.Sale.Keys...), sold)
+		s.Open(ledgertest.Fresh("bob"))
 		s.Open(cancelled)
 		repeat := func() {
 			s.Sell(sold)
@@ -60,6 +61,7 @@ func TestEvents(t *testing.T) {
 			"checkout.cancelled ann cancelled order=false email=true",
 			"checkout.completed ann completed order=true email=true",
 			"checkout.expired bob expired order=false email=true",
+			"checkout.opened ann open order=false email=true",
 			"checkout.opened ann open order=false email=true",
 			"checkout.opened ann open order=false email=true",
 			"checkout.opened bob open order=false email=true",
@@ -115,5 +117,48 @@ func TestLeases(t *testing.T) {
 		for _, unknown := range []string{"", "x", "checkout_completed_" + o.Row.ID.String()} {
 			s.Equal("resending "+unknown, s.l.Resend(t.Context(), unknown, now), sqlledger.ErrNoEvent)
 		}
+	})
+}
+
+func TestCheckoutEventsAreLeasedFirst(t *testing.T) {
+	onBoth(t, func(t *testing.T, open, _ func(*testing.T) shop) {
+		s := open(t)
+		for range 5 {
+			s.Abandon(earlier(ledgertest.Fresh("ann"), time.Hour))
+		}
+		s.Buy(ledgertest.Fresh(""))
+		lease := func(limit, maxAbandoned int) map[bool]int {
+			now := time.Now().Add(time.Minute)
+			events, err := s.l.LeaseLimited(t.Context(), now, now.Add(time.Hour), limit, maxAbandoned)
+			s.Check(err)
+			abandoned := map[bool]int{}
+			for _, e := range events {
+				abandoned[e.Type == sqlledger.Abandoned]++
+			}
+			return abandoned
+		}
+		s.Equal("first lease", lease(3, 3), map[bool]int{false: 2, true: 1})
+		s.Equal("without room for abandoned carts", lease(3, 0), map[bool]int{})
+		s.Equal("with some room", lease(3, 2), map[bool]int{true: 2})
+	})
+}
+
+func TestResendAndDiscardAll(t *testing.T) {
+	onBoth(t, func(t *testing.T, open, _ func(*testing.T) shop) {
+		s, now := open(t), time.Now().Add(time.Minute)
+		s.Abandon(s.Buy(ledgertest.Fresh("ann")))
+		events, err := s.l.Lease(t.Context(), now, now.Add(time.Hour), 2)
+		s.Check(err)
+		for _, e := range events { // give up the two of the checkout
+			s.Check(s.l.Settle(t.Context(), []sqlledger.Outcome{{ID: e.ID, Lease: e.Due}}))
+		}
+		count := func(n int, err error) int { s.Check(err); return n }
+		s.Equal("discarded", count(s.l.DiscardAll(t.Context(), sqlledger.EventFilter{Type: sqlledger.Abandoned, GivenUp: true})), 0)
+		s.Equal("resent", count(s.l.ResendAll(t.Context(), sqlledger.EventFilter{GivenUp: true}, now)), 2)
+		s.Equal("still given up", count(s.l.ResendAll(t.Context(), sqlledger.EventFilter{GivenUp: true}, now)), 0)
+		s.Check(s.l.Discard(t.Context(), events[0].ID))
+		s.Equal("discarding it again", s.l.Discard(t.Context(), events[0].ID), sqlledger.ErrNoEvent)
+		s.Equal("discarded", count(s.l.DiscardAll(t.Context(), sqlledger.EventFilter{})), 2)
+		s.Equal("left", len(s.undelivered()), 0)
 	})
 }

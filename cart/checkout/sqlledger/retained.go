@@ -198,12 +198,13 @@ func (l *Ledger) lacks(ctx context.Context, deeds []*deed) (lost []*deed, erased
 		}
 		for _, d := range some {
 			state, found := has[d.Subject]
+			final := state == checkout.Completed || state == checkout.Cancelled
 			_, cartErased := has[Subject{ID: d.row.Cart, Erased: true}]
 			switch {
 			case d.Erased && !found:
 				erased = append(erased, d.ID)
 			case d.row.State == checkout.Completed && state != checkout.Completed,
-				d.row.State == checkout.Cancelled && !found && !cartErased:
+				d.row.State == checkout.Cancelled && !final && (found || !cartErased):
 				lost = append(lost, d)
 			}
 		}
@@ -211,7 +212,7 @@ func (l *Ledger) lacks(ctx context.Context, deeds []*deed) (lost []*deed, erased
 	return lost, erased, nil
 }
 
-// states returns those checkouts of some deeds that are final, and, without a state, those of their carts that are erased.
+// states returns the states of the checkouts of some deeds, and an empty state for each of their carts that is erased.
 func (l *Ledger) states(ctx context.Context, deeds []*deed) (map[Subject]checkout.State, error) {
 	var ids, carts [][]byte
 	for _, d := range deeds {
@@ -221,7 +222,7 @@ func (l *Ledger) states(ctx context.Context, deeds []*deed) (map[Subject]checkou
 			ids, carts = append(ids, d.ID[:]), append(carts, d.row.Cart[:])
 		}
 	}
-	rows, err := l.run(ctx, Args{"ids": ids, "carts": carts}, "SELECT id, FALSE, state FROM cartd_ledger_checkouts WHERE id IN @ids AND "+decided+
+	rows, err := l.run(ctx, Args{"ids": ids, "carts": carts}, "SELECT id, FALSE, state FROM cartd_ledger_checkouts WHERE id IN @ids"+
 		" UNION ALL SELECT cart, TRUE, '' FROM cartd_ledger_carts WHERE cart IN @carts AND erased")
 	has := make(map[Subject]checkout.State)
 	for _, r := range rows {

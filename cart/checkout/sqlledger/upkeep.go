@@ -9,14 +9,14 @@ import (
 	"cartd/cart/checkout"
 )
 
-const selectOverdue = "SELECT id FROM cartd_ledger_checkouts WHERE state = 'open' AND expires_at <= @now ORDER BY expires_at LIMIT "
+const whereOverdue = "WHERE state = 'open' AND expires_at <= @now ORDER BY expires_at LIMIT "
 
 // Due tells what there is to do.
 func (l *Ledger) Due(ctx context.Context, now time.Time, after checkout.ID, limit int) (checkout.Due, error) {
 	args := Args{"now": millis(now), "after": after[:], "limit": int64(limit)}
 	var t Transaction
 	uncleared := t.add(args, "SELECT id FROM cartd_ledger_uncleared WHERE id > @after ORDER BY id LIMIT @limit")
-	overdue := t.add(args, selectOverdue+"1")
+	overdue := t.add(args, "SELECT id FROM cartd_ledger_checkouts "+whereOverdue+"1")
 	if err := l.db.Run(ctx, t); err != nil {
 		return checkout.Due{}, err
 	}
@@ -33,21 +33,37 @@ func (l *Ledger) MarkCleared(ctx context.Context, ids []checkout.ID) error {
 
 const lockCheckouts = "SELECT id FROM cartd_ledger_checkouts WHERE id IN @ids ORDER BY id FOR UPDATE"
 
-// Expire lets checkouts expire whose time is over.
+// Expire marks overdue checkouts as expired. It writes no event for a checkout that another sale has made impossible to
+// complete, because that shopper has bought.
 func (l *Ledger) Expire(ctx context.Context, now time.Time, limit int) (int, error) {
 	args := Args{"now": millis(now), "limit": int64(limit)}
-	overdue, err := l.run(ctx, args, selectOverdue+"@limit")
+	overdue, err := l.run(ctx, args, selectRows+whereOverdue+"@limit")
 	if len(overdue) == 0 {
 		return 0, err
 	}
-	args["ids"] = list(asIDs[checkout.ID](overdue))
+	ids := asIDs[checkout.ID](overdue)
+	soldBy, err := l.SoldBy(ctx, asRows(overdue))
+	if err != nil {
+		return 0, err
+	}
+	payable := slices.DeleteFunc(slices.Clone(ids), func(id checkout.ID) bool { return soldBy[id] != checkout.ID{} })
+	args["ids"], args["payable"] = list(ids), list(payable)
 	var t Transaction
 	t.add(args, lockCheckouts)
-	expired := l.addChange(&t, args, checkout.Expired, "id IN @ids AND state = 'open'")
+	l.addEvent(&t, args, Expired, "id IN @payable AND state = 'open'")
+	expired := t.add(args, "UPDATE cartd_ledger_checkouts SET state = 'expired', digest = NULL WHERE id IN @ids AND state = 'open' RETURNING id")
 	if err := l.db.Run(ctx, t); err != nil {
 		return 0, err
 	}
 	return len(expired.Rows), nil
+}
+
+// ClearAgain has the nodes clear the carts of the sales that took any of the entries. A restore calls it with the entries of
+// restored carts, which may be older than these sales. It returns how many sales it queued.
+func (l *Ledger) ClearAgain(ctx context.Context, entries []checkout.Key) (int, error) {
+	rows, err := l.run(ctx, Args{"entries": list(entries)}, `INSERT INTO cartd_ledger_uncleared (id, sold_at)
+		SELECT checkout, max(sold_at) FROM cartd_ledger_sold WHERE entry IN @entries GROUP BY checkout ON CONFLICT DO NOTHING RETURNING id`)
+	return len(rows), err
 }
 
 // purges say which rows have had their time, checkouts apart.

@@ -26,6 +26,14 @@ func asTime(value any) time.Time {
 	return time.UnixMilli(as[int64](value)).UTC()
 }
 
+// first returns the first value of a result, or nil.
+func first(rows [][]any) any {
+	if len(rows) == 0 {
+		return nil
+	}
+	return rows[0][0]
+}
+
 // asIDs returns the first column of a result.
 func asIDs[T ~[16]byte](rows [][]any) (ids []T) {
 	for _, r := range rows {

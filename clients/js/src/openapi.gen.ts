@@ -58,7 +58,7 @@ export interface paths {
          *     The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
          *     show the cart and take changes until the erasure reaches them; such changes are erased with it.
          *
-         *     Soon after the answer its completed checkouts lose email, note and metadata, and its other ones are deleted.
+         *     Soon after the response, its checkouts lose their email, note and metadata. An open checkout can still be completed.
          *
          *     A customer's cart is emptied instead, and stays hers, with its checkouts. Only the back office erases a customer.
          */
@@ -1491,7 +1491,8 @@ export interface components {
          *     seen what the client has. `cart-unavailable`: the cart cannot be loaded now. `overloaded`: the node answers as
          *     many requests as it may already, and did not heed this one. `upgrade-pending`: the request asks for something
          *     that not all nodes know yet, and changed nothing. `customers-unavailable`: the node lacks the keys that it needs for
-         *     customers. `checkout-unavailable`: there is no ledger, or it did not answer in time; send the request again.
+         *     customers. `checkout-unavailable`: there is no ledger, it did not answer in time, or it may have lost the checkout
+         *     and awaits a restore; send the request again.
          */
         Unavailable: {
             headers: {

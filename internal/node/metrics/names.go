@@ -66,6 +66,7 @@ var (
 	mTokenKeysStale  = describe("token_keys_stale", "Whether the last fetch of --jwks failed.")
 
 	mLedgerReachable  = describe("ledger_reachable", "Whether the ledger answers.")
+	mLedgerIncomplete = describe("ledger_incomplete", "Whether the ledger is missing checkouts, so that unknown checkouts get 503.")
 	mLedgersDiffer    = describe("ledgers_differ", "Whether another node has another ledger, so that nothing is sold.")
 	mCheckouts        = describe("checkouts_total", "Checkouts that this node opened, completed, cancelled or let expire.", "event")
 	mCheckoutsRefused = describe("checkouts_refused_total", "Requests for checkouts that were refused, by reason.", "reason")

@@ -19,6 +19,7 @@ func (e emitter) checkout(c *status.Checkout) {
 	}
 	e.gauge(mLedgerReachable, truth(c.LastError == ""))
 	e.gauge(mLedgersDiffer, truth(c.Refusal != ""))
+	e.gauge(mLedgerIncomplete, truth(c.Incomplete != ""))
 	e.counter(mCheckouts, float64(c.Opened), "opened")
 	e.counter(mCheckouts, float64(c.Completed), "completed")
 	e.counter(mCheckouts, float64(c.Cancelled), "cancelled")

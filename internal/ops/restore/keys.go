@@ -76,7 +76,7 @@ func (r *restoration) chooseKey(ctx context.Context) (*rules.CustomerKey, error)
 		return k.backup, nil
 	}
 	key := k.backup
-	err := r.eachCustomerCart(ctx, func(c cart.Listed) error {
+	err := r.eachCartOfKind(ctx, rules.CustomerCart, func(c cart.Listed) error {
 		if made(k.store, c.ID, c.State) {
 			key = k.store
 		}

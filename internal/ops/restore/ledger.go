@@ -8,40 +8,125 @@ import (
 	"io"
 	"log/slog"
 	"slices"
+	"strings"
+	"time"
 
+	"cartd/cart"
 	"cartd/cart/checkout"
 	pgledger "cartd/cart/checkout/postgres"
 	fileledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/cart/rules"
 )
 
-// joinLedger joins the checkouts of a backup into the ledger of the store. Where there are none, that is not touched.
-func (r *restoration) joinLedger(ctx context.Context, from string, into Target, out io.Writer) (err error) {
+// restoreLedger joins the ledger of a backup, if it has one, into the target's. Then it has sold lines cleared from the carts.
+func (r *restoration) restoreLedger(ctx context.Context, from string, into Target, out io.Writer) (err error) {
 	source, err := openBackedUpLedger(ctx, from)
-	if errors.Is(err, sqlledger.ErrNone) {
-		return nil
+	if errors.Is(err, sqlledger.ErrNone) && !into.LedgerOnly {
+		return r.joinLedger(ctx, nil, into, out)
 	} else if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, source.Close()) }()
-	if first, err := source.List(ctx, checkout.Query{Limit: 1}); len(first) == 0 {
-		return err
+	return r.joinLedger(ctx, source, into, out)
+}
+
+// joinLedger accepts a nil source. It creates no ledger unless there are checkouts to restore, because the shop may sell
+// nothing, and its role may lack the rights.
+func (r *restoration) joinLedger(ctx context.Context, source *sqlledger.Ledger, into Target, out io.Writer) (err error) {
+	needed := into.LedgerOnly
+	if source != nil && !needed {
+		if needed, err = hasCheckouts(ctx, source, ""); err != nil {
+			return err
+		}
 	}
-	target, err := into.openLedger(ctx, r.log)
+	if !needed {
+		if exists, err := into.hasLedger(ctx); err != nil || !exists {
+			return err
+		}
+	}
+	target, err := into.OpenLedger(ctx, r.log)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, target.Close()) }()
-	joined, err := target.Join(ctx, source)
-	if err != nil {
+	if source != nil {
+		if err := r.joinCheckouts(ctx, source, target, needed, out); err != nil {
+			return err
+		}
+	}
+	if err := r.clearSold(ctx, target, out); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "%9d checkouts are joined into the ledger\n", joined.Checkouts)
-	for _, id := range joined.SoldTwice {
+	audit, err := target.Audit(ctx, time.Now(), 0)
+	if len(audit.Missing) > 0 {
+		fmt.Fprintf(out, "the ledger is still missing checkouts of ledger %s: restore that one, or run cartd database accept\n",
+			strings.Join(audit.Missing, ", "))
+	}
+	return err
+}
+
+func hasCheckouts(ctx context.Context, l *sqlledger.Ledger, state checkout.State) (bool, error) {
+	first, err := l.List(ctx, checkout.Query{State: state, Limit: 1})
+	return len(first) > 0, err
+}
+
+func (r *restoration) joinCheckouts(ctx context.Context, source, target *sqlledger.Ledger, report bool, out io.Writer) error {
+	logged := time.Now()
+	joined, err := target.JoinWithProgress(ctx, source, func(p sqlledger.JoinProgress) {
+		if time.Since(logged) > reportRestoring {
+			logged = time.Now()
+			r.log.Info("restoring the ledger", "checkouts", p.Checkouts, "other_rows", p.OtherRows)
+		}
+	})
+	for _, id := range joined.SoldTwice { // also after an error: a second run finds these sales present
 		r.soldTwice++
 		r.log.Error("a sale of the backup has units that the ledger has sold again", "checkout", id.String())
 	}
-	return nil
+	if err == nil && report {
+		fmt.Fprintf(out, "%9d checkouts are joined into the ledger\n", joined.Checkouts)
+	}
+	return err
+}
+
+// clearSold queues the sales whose entries are still in stored carts, because the carts may be older than the ledger. The
+// nodes then clear those carts.
+func (r *restoration) clearSold(ctx context.Context, ledger *sqlledger.Ledger, out io.Writer) error {
+	if r.into == nil {
+		return nil
+	}
+	if sold, err := hasCheckouts(ctx, ledger, checkout.Completed); !sold {
+		return err
+	}
+	const keysPerQuery = 2000
+	var keys []checkout.Key
+	carts, sales, logged := 0, 0, time.Now()
+	flush := func() error {
+		n, err := ledger.ClearAgain(ctx, keys)
+		keys, sales = nil, sales+n
+		if time.Since(logged) > reportRestoring {
+			logged = time.Now()
+			r.log.Info("looking for sold lines", "carts", carts, "sales", sales)
+		}
+		return err
+	}
+	for _, kind := range []rules.Kind{rules.GuestCart, rules.CustomerCart} {
+		err := r.eachCartOfKind(ctx, kind, func(c cart.Listed) error {
+			carts++
+			if keys = append(keys, rules.SaleKeys(c.State)...); len(keys) < keysPerQuery {
+				return nil
+			}
+			return flush()
+		})
+		if err != nil {
+			return err
+		}
+	}
+	err := flush()
+	if sales > 0 {
+		fmt.Fprintf(out, "%9d sales are newer than their carts: the nodes will clear the sold lines\n", sales)
+	}
+	return err
 }
 
 // eraseInLedger takes out of it whose the forgotten carts were.
@@ -49,7 +134,7 @@ func (r *restoration) eraseInLedger(ctx context.Context, into Target) (err error
 	if len(r.forgotten) == 0 {
 		return nil
 	}
-	target, err := into.openLedger(ctx, r.log)
+	target, err := into.OpenLedger(ctx, r.log)
 	if err != nil {
 		return err
 	}
@@ -62,17 +147,41 @@ func (r *restoration) eraseInLedger(ctx context.Context, into Target) (err error
 	return nil
 }
 
+// ledgerTimeout bounds a transaction of a restore, which is larger than that of a sale.
+const ledgerTimeout = 30 * time.Second
+
 func openBackedUpLedger(ctx context.Context, from string) (*sqlledger.Ledger, error) {
 	if isDatabaseURL(from) {
-		return pgledger.Open(ctx, from, pgledger.Options{ReadOnly: true})
+		return pgledger.Open(ctx, from, pgledger.Options{ReadOnly: true, Timeout: ledgerTimeout})
 	}
 	return fileledger.OpenBackup(ctx, from)
 }
 
-func (t Target) openLedger(ctx context.Context, log *slog.Logger) (*sqlledger.Ledger, error) {
+// ledgerURL is empty for a ledger in the data directory.
+func (t Target) ledgerURL() string { return cmp.Or(t.LedgerURL, t.DatabaseURL) }
+
+// OpenLedger opens the target's ledger, and creates it if it is missing.
+func (t Target) OpenLedger(ctx context.Context, log *slog.Logger) (*sqlledger.Ledger, error) {
 	o := sqlledger.Options{Logger: log}
-	if url := cmp.Or(t.LedgerURL, t.DatabaseURL); url != "" {
-		return pgledger.Open(ctx, url, pgledger.Options{Options: o, FsyncElsewhere: t.FsyncElsewhere})
+	if url := t.ledgerURL(); url != "" {
+		return pgledger.Open(ctx, url, pgledger.Options{Options: o, FsyncElsewhere: t.FsyncElsewhere, Timeout: ledgerTimeout})
 	}
 	return fileledger.Open(ctx, t.DataDir, o)
+}
+
+// hasLedger reports whether the target has a ledger that this role may use.
+func (t Target) hasLedger(ctx context.Context) (bool, error) {
+	var l *sqlledger.Ledger
+	var err error
+	if url := t.ledgerURL(); url != "" {
+		l, err = pgledger.Open(ctx, url, pgledger.Options{ReadOnly: true})
+	} else {
+		l, err = fileledger.OpenExisting(ctx, t.DataDir)
+	}
+	if errors.Is(err, sqlledger.ErrNone) || errors.Is(err, pgledger.ErrNotMigrated) {
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	return true, l.Close()
 }

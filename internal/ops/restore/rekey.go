@@ -13,7 +13,7 @@ import (
 
 // rekey joins the customers' carts that another key made into those of a key, and returns how many there were.
 func (r *restoration) rekey(ctx context.Context, key *rules.CustomerKey) (moved int, err error) {
-	err = r.eachCustomerCart(ctx, func(c cart.Listed) error {
+	err = r.eachCartOfKind(ctx, rules.CustomerCart, func(c cart.Listed) error {
 		if made(key, c.ID, c.State) {
 			return nil
 		}

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,10 +13,13 @@ import (
 	"cartd/cart/spill"
 )
 
-// Run joins a backup, a database or a file of unsaved writes into a store, and reports to out what became of the carts.
+// Run joins a backup, a database, a ledger or a file of unsaved writes into a store, and reports to out what became of the carts.
 func Run(ctx context.Context, from string, into Target, out io.Writer, log *slog.Logger) (err error) {
 	if spill.Is(from) {
 		return restoreUnsaved(ctx, from, into, out, log)
+	}
+	if into.LedgerOnly || into.hasOnlyLedger(ctx, from) {
+		return restoreLedgerOnly(ctx, from, into, out, log)
 	}
 	source, name, err := openBackup(ctx, from, log)
 	if err != nil {
@@ -36,7 +40,7 @@ func Run(ctx context.Context, from string, into Target, out io.Writer, log *slog
 		return fmt.Errorf("after %d carts: %w; what was joined stays, and the same restore can be run again", r.read, err)
 	}
 	r.report(out, name, targetName, time.Since(begin).Round(time.Millisecond))
-	if err := errors.Join(r.joinLedger(ctx, from, into, out), r.eraseInLedger(ctx, into)); err != nil {
+	if err := errors.Join(r.restoreLedger(ctx, from, into, out), r.eraseInLedger(ctx, into)); err != nil {
 		return fmt.Errorf("the ledger: %w; the same restore can be run again", err)
 	}
 	if err := r.settleKey(ctx, out); err != nil {
@@ -48,10 +52,15 @@ func Run(ctx context.Context, from string, into Target, out io.Writer, log *slog
 	if db, ok := target.(*postgres.Store); ok {
 		err = acceptRestored(ctx, db, out)
 	}
-	if err == nil && r.soldTwice > 0 {
-		return fmt.Errorf("all is restored, but the units of %d sales were sold twice: look at the orders of the checkouts named above", r.soldTwice)
+	return cmp.Or(err, r.doubleSales())
+}
+
+// doubleSales returns an error if the joined ledgers have sold the same units.
+func (r *restoration) doubleSales() error {
+	if r.soldTwice == 0 {
+		return nil
 	}
-	return err
+	return fmt.Errorf("all is restored, but the units of %d sales were sold twice: look at the orders of the checkouts named above", r.soldTwice)
 }
 
 // restoreUnsaved joins a file into a store that a node left of what its own lacked.

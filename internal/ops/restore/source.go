@@ -19,23 +19,27 @@ func (t Target) CheckSource(from string) error {
 		if scheme, _, ok := strings.Cut(from, "://"); ok {
 			return fmt.Errorf("what to restore is %s://…, neither a file nor a URL like postgres://user:password@host:5432/database", scheme)
 		}
+		if t.isOwnLedgerFile(from) {
+			return fmt.Errorf("%s is both what to restore and where to", from)
+		}
 		return nil
 	}
 	if err := postgres.CheckURL(from); err != nil {
 		return fmt.Errorf("what to restore is %w", err)
 	}
-	if t.DatabaseURL == "" {
-		return nil
+	// The carts can be moved out of a database that keeps the ledger, and the ledger out of one that keeps the carts.
+	if sameDatabase(from, t.ledgerURL()) && (t.LedgerOnly || sameDatabase(from, t.DatabaseURL)) {
+		source, _ := postgres.Address(from)
+		return fmt.Errorf("%s is both what to restore and where to", source)
 	}
-	source, err := postgres.Address(from)
-	if err != nil {
-		return err
-	}
-	target, err := postgres.Address(t.DatabaseURL)
-	if err == nil && source == target {
-		err = fmt.Errorf("%s is both what to restore and where to", source)
-	}
-	return err
+	return nil
+}
+
+// sameDatabase reports whether two URLs have the same hosts and database name.
+func sameDatabase(a, b string) bool {
+	one, errA := postgres.Address(a)
+	other, errB := postgres.Address(b)
+	return errA == nil && errB == nil && one == other
 }
 
 func isDatabaseURL(text string) bool {

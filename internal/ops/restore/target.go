@@ -19,6 +19,7 @@ type Target struct {
 	FsyncElsewhere bool   // a server that runs with fsync=off is taken
 
 	LedgerURL       string // empty: the ledger is where the carts are
+	LedgerOnly      bool   // ignore the carts of the source
 	CustomerKeyFile string // empty: that of the data directory, or none
 }
 

@@ -27,24 +27,24 @@ func eachCart(ctx context.Context, store cart.Store, visit func(cart.ID) error) 
 	}
 }
 
-// eachCustomerCart calls visit with each customer's cart of the store. One that has no index of them yet is read in full.
-func (r *restoration) eachCustomerCart(ctx context.Context, visit func(cart.Listed) error) error {
+// eachCartOfKind calls visit with each of the target's carts of a kind. A store that has no index of them yet is read in full.
+func (r *restoration) eachCartOfKind(ctx context.Context, kind rules.Kind, visit func(cart.Listed) error) error {
 	if lister, ok := r.into.(cart.Lister); ok {
-		if err := eachListed(ctx, lister, visit); !errors.Is(err, cart.ErrUnlisted) {
+		if err := eachListed(ctx, lister, kind, visit); !errors.Is(err, cart.ErrUnlisted) {
 			return err
 		}
 	}
 	return eachCart(ctx, r.into, func(id cart.ID) error {
 		state, err := r.stored(ctx, id)
-		if err != nil || rules.KindOf(state) != rules.CustomerCart {
+		if err != nil || rules.KindOf(state) != kind {
 			return err
 		}
 		return visit(cart.Listed{ID: id, State: state})
 	})
 }
 
-func eachListed(ctx context.Context, store cart.Lister, visit func(cart.Listed) error) error {
-	for q := (cart.Query{Kind: rules.CustomerCart, Limit: cartsPerCommit}); ; {
+func eachListed(ctx context.Context, store cart.Lister, kind rules.Kind, visit func(cart.Listed) error) error {
+	for q := (cart.Query{Kind: kind, Limit: cartsPerCommit}); ; {
 		page, next, err := store.List(ctx, q)
 		if err != nil {
 			return err

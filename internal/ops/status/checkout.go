@@ -18,6 +18,7 @@ type Checkout struct {
 	NotSetUp   bool   `json:"not_set_up,omitempty"` // nobody asked for it, and the node may not make its tables
 	Refusal    string `json:"refusal,omitempty"`    // another node has another ledger
 	Uncompared bool   `json:"uncompared,omitempty"` // not all nodes have told theirs yet
+	Incomplete string `json:"incomplete,omitempty"` // why unknown checkouts get 503
 
 	// At this node, since the start.
 	Opened       int64 `json:"opened"`
@@ -78,6 +79,9 @@ func (all *findings) checkout(z *Document) {
 	case c.LastError == "", z.Store != nil && z.Store.At == c.At && !z.takes(): // that is told of the database
 	default:
 		all.add(AtRisk, "ledger", "does not answer, and nothing is sold: %s", c.LastError)
+	}
+	if c.Incomplete != "" {
+		all.add(AtRisk, "ledger", "is incomplete: %s; unknown checkouts get 503 until cartd restore or cartd database accept", c.Incomplete)
 	}
 	// No restart makes the rest worse, so it must not hold one up.
 	if c.SoldTwice > 0 {

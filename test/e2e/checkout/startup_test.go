@@ -124,3 +124,14 @@ func TestDamagedLedgerStopsNoCarts(t *testing.T) {
 		})
 	}
 }
+
+func TestLedgerTimeout(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Start(t).URL
+	p := harness.Start(t, t.TempDir(), "--ledger-url", url, "--ledger-timeout", "10s")
+	paid := openCheckout(p)
+	// Longer than both the default timeout of the ledger and that of a request.
+	harness.NoError(t, pgtest.Exec(url, `CREATE FUNCTION slow() RETURNS TRIGGER AS 'BEGIN PERFORM pg_sleep(2.5); RETURN NEW; END' LANGUAGE plpgsql;
+		CREATE TRIGGER slow BEFORE INSERT ON cartd_ledger_uncleared FOR EACH ROW EXECUTE FUNCTION slow()`))
+	p.MustDo("POST", paid+"/complete", "{}")
+}

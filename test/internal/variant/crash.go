@@ -11,9 +11,9 @@ import (
 const crashPoints = `
 func crashPoint() int {
 	plan, _ := crashos.ReadFile(crashos.Getenv("CRASH_PLAN"))
-	method, point, _ := strings.Cut(string(plan), " ")
+	method, point, _ := crashstrings.Cut(string(plan), " ")
 	n, err := crashconv.Atoi(point)
-	if err != nil || !strings.Contains(string(crashdebug.Stack()), "(*Ledger)."+method+"(") {
+	if err != nil || !crashstrings.Contains(string(crashdebug.Stack()), "(*Ledger)."+method+"(") {
 		return -1
 	}
 	return n
@@ -29,20 +29,24 @@ func crash(now bool, when string) {
 }
 `
 
+// crashPointKey carries the point to the goroutine that runs a PostgreSQL transaction.
+const crashPointKey = `"crash point"`
+
 // Crashing returns a cartd that kills itself inside a ledger transaction, at the point named in the file $CRASH_PLAN.
 func Crashing(tb testing.TB) *overlay.Overlay {
 	tb.Helper()
-	const sqlite, postgres = "cart/checkout/sqlite/database.go", "cart/postgres/sidecar.go"
+	const sqlite, runner, postgres = "cart/checkout/sqlite/connection.go", "cart/checkout/postgres/run.go", "cart/postgres/sidecar.go"
 	o := overlay.New(tb)
-	for _, file := range []string{sqlite, postgres} {
-		o.InsertAfter(file, "import (", `crashos "os"; crashconv "strconv"; crashdebug "runtime/debug"`)
+	for _, file := range []string{sqlite, runner, postgres} {
+		o.InsertAfter(file, "import (", `crashos "os"; crashconv "strconv"; crashstrings "strings"; crashdebug "runtime/debug"`)
 		o.InsertAfter(file, "", crashPoints)
 	}
-	const atEnd = `; point := crashPoint(); defer crash(point >= 0, "after the commit")`
-	o.InsertAfter(sqlite, "queries := make([]query, len(t))", atEnd)
+	const atEnd = `; defer crash(point >= 0, "after the commit")`
+	o.InsertAfter(sqlite, "queries := make([]query, len(t))", "; point := crashPoint()"+atEnd)
 	o.InsertAfter(sqlite, "func(tx *sql.Tx) (err error) {", `defer crash(point == len(t), "before the commit")`)
 	o.InsertAfter(sqlite, "for i, q := range queries {", `crash(point == i, "before a statement")`)
-	o.InsertAfter(postgres, `b.Queue("COMMIT")`, atEnd+`
+	o.InsertAfter(runner, "private := t.Clone()", "; ctx = context.WithValue(ctx, "+crashPointKey+", crashPoint())")
+	o.InsertAfter(postgres, `b.Queue("COMMIT")`, "; point, planned := ctx.Value("+crashPointKey+").(int); if !planned { point = -1 }"+atEnd+`
 		if 0 <= point && point < b.Len() {
 			b.QueuedQueries = b.QueuedQueries[:point]
 			conn.SendBatch(ctx, &b).Close()

@@ -1,0 +1,27 @@
+package checkout
+
+import "context"
+
+// Priority orders the calls that wait for a busy ledger. Greater values go first.
+type Priority int
+
+// Work that has begun goes before new work, so that an overloaded ledger still finishes sales.
+const (
+	PriorityReport     Priority = iota - 2 // lists and statistics, which must never delay a sale
+	PriorityOpening                        // the first call of an opening
+	PriorityNormal                         // the default
+	PriorityCompletion                     // the shopper has paid
+)
+
+type priorityKey struct{}
+
+// WithPriority returns a context whose ledger calls have priority p.
+func WithPriority(ctx context.Context, p Priority) context.Context {
+	return context.WithValue(ctx, priorityKey{}, p)
+}
+
+// PriorityOf returns the priority that [WithPriority] set, or PriorityNormal.
+func PriorityOf(ctx context.Context) Priority {
+	p, _ := ctx.Value(priorityKey{}).(Priority)
+	return p
+}

@@ -1,0 +1,95 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql"
+	"sync"
+
+	"cartd/cart/checkout/internal/admission"
+	"cartd/cart/checkout/sqlledger"
+	store "cartd/cart/sqlite"
+)
+
+// connection runs one transaction at a time.
+type connection struct {
+	store.Sidecar
+	queue    *admission.Queue
+	prepared sync.Map // by their SQL; they are closed with the connection
+}
+
+func newConnection(db store.Sidecar) *connection {
+	return &connection{Sidecar: db, queue: admission.New(1)}
+}
+
+func (c *connection) run(ctx context.Context, t sqlledger.Transaction) error {
+	leave, err := c.queue.Enter(ctx)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	queries := make([]query, len(t))
+	for i, s := range t { // before the transaction occupies the connection
+		if queries[i], err = c.prepare(ctx, s); err != nil {
+			return err
+		}
+	}
+	return c.Transact(ctx, t.ReadOnly(), func(tx *sql.Tx) (err error) {
+		for i, q := range queries {
+			if t[i].Rows, err = q.run(tx); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+type query struct {
+	statement *sql.Stmt
+	args      []any
+}
+
+func (c *connection) prepare(ctx context.Context, s *sqlledger.Statement) (q query, err error) {
+	var text string
+	text, q.args = dialect.Translate(s)
+	for i, arg := range q.args {
+		if list, ok := arg.([][]byte); ok {
+			q.args[i] = jsonList(list)
+		}
+	}
+	known, _ := c.prepared.Load(text)
+	if q.statement, _ = known.(*sql.Stmt); q.statement != nil {
+		return q, nil
+	}
+	if q.statement, err = c.PrepareContext(ctx, text); err == nil {
+		c.prepared.Store(text, q.statement)
+	}
+	return q, err
+}
+
+func (q query) run(tx *sql.Tx) ([][]any, error) {
+	return collect(tx.Stmt(q.statement).Query(q.args...)) //nolint:sqlclosecheck // the transaction closes it
+}
+
+// collect reads the result of a query.
+func collect(rows *sql.Rows, err error) ([][]any, error) {
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	columns, err := rows.Columns()
+	if err != nil {
+		return nil, err
+	}
+	var all [][]any
+	for into := make([]any, len(columns)); rows.Next(); {
+		row := make([]any, len(columns))
+		for i := range row {
+			into[i] = &row[i]
+		}
+		if err := rows.Scan(into...); err != nil {
+			return nil, err
+		}
+		all = append(all, row)
+	}
+	return all, rows.Err()
+}

@@ -1,0 +1,79 @@
+package sqlite
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"cartd/cart/checkout"
+	"cartd/cart/checkout/ledgertest"
+	"cartd/cart/checkout/sqlledger"
+)
+
+// planner records the query plans of the statements that it runs.
+type planner struct {
+	*database
+	plans *strings.Builder
+}
+
+func (p planner) Run(ctx context.Context, t sqlledger.Transaction) error {
+	for _, s := range t {
+		explain := &sqlledger.Statement{SQL: "EXPLAIN QUERY PLAN " + s.SQL, Args: s.Args}
+		if err := p.database.Run(ctx, sqlledger.Transaction{explain}); err != nil {
+			return err
+		}
+		fmt.Fprintln(p.plans, explain.Rows)
+	}
+	return p.database.Run(ctx, t)
+}
+
+func openDatabase(t *testing.T) *database {
+	t.Helper()
+	d, err := openFile(t.Context(), filepath.Join(t.TempDir(), FileName))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = d.Close() })
+	return d
+}
+
+func TestQueriesUseTheSelectiveIndex(t *testing.T) {
+	p := planner{openDatabase(t), new(strings.Builder)}
+	l, o := sqlledger.New(p, sqlledger.Options{}, nil), ledgertest.Fresh("ann")
+	list := func(q checkout.Query) error { _, err := l.List(t.Context(), q); return err }
+	for index, query := range map[string]func() error{
+		"cartd_ledger_checkouts_cart":     func() error { return list(checkout.Query{Cart: o.Row.Cart, State: checkout.Expired, Limit: 1}) },
+		"cartd_ledger_checkouts_customer": func() error { return list(checkout.Query{Customer: "ann", State: checkout.Expired, Limit: 1}) },
+		"cartd_ledger_checkouts_unsold":   func() error { return list(checkout.Query{State: checkout.Expired, Limit: 1}) },
+		sqlledger.OptionalIndex:           func() error { _, err := l.Lease(t.Context(), o.Sale.Now, o.Sale.Now, 1); return err },
+	} {
+		p.plans.Reset()
+		if err := query(); err != nil || !strings.Contains(p.plans.String(), index) {
+			t.Errorf("%s is not used (%v): %s", index, err, p.plans)
+		}
+	}
+}
+
+func TestListsAndSalesDoNotShareAConnection(t *testing.T) {
+	d := openDatabase(t)
+	l := sqlledger.New(d, sqlledger.Options{}, nil)
+	s := ledgertest.Shop{TB: t, Ledger: l}
+	occupy := func(c *connection) (release func()) {
+		tx, err := c.BeginTx(t.Context(), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.Check(tx.QueryRowContext(t.Context(), "SELECT count(*) FROM cartd_ledger_checkouts").Scan(new(int)))
+		return func() { s.Check(tx.Rollback()) }
+	}
+	release := occupy(d.reports)
+	s.Buy(ledgertest.Fresh(""))
+	release()
+
+	defer occupy(d.db)()
+	rows, err := l.List(t.Context(), checkout.Query{Limit: 9})
+	s.Check(err)
+	s.Equal("listed", len(rows), 1)
+}

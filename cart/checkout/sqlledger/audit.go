@@ -1,0 +1,172 @@
+package sqlledger
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"cartd/cart/checkout"
+)
+
+// Fingerprint identifies a ledger and the extent of its content. A node keeps it outside the ledger, as JSON, to notice that
+// the ledger was emptied, replaced, or restored from an old copy.
+type Fingerprint struct {
+	ID string `json:"id"`
+	// Latest is the time of the last opening or sale, in Unix milliseconds. It is 0 if there is no checkout to lose.
+	Latest  int64   `json:"latest"`
+	Witness Witness `json:"witness,omitzero"`
+}
+
+// Witness is a checkout that the ledger must still have. It is old enough for an ordinary failover not to lose it.
+type Witness struct {
+	Checkout [16]byte `json:"checkout"`
+	Cart     [16]byte `json:"cart"`
+	Created  int64    `json:"created"` // Unix milliseconds
+}
+
+// Audit is the result of comparing a ledger with the expected fingerprint.
+type Audit struct {
+	Found   Fingerprint
+	Missing []string // ids of the ledgers whose checkouts are missing, sorted; it may include this ledger's own
+}
+
+// expectation is the fingerprint of the ledger that this process last used.
+type expectation struct {
+	mu          sync.Mutex
+	pending     bool // Options.Audited is set, and Expect has not been called
+	fingerprint Fingerprint
+}
+
+// Expect sets the fingerprint that the ledger is compared with. The zero Fingerprint matches any ledger.
+func (l *Ledger) Expect(f Fingerprint) {
+	e := &l.expected
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if f.ID == e.fingerprint.ID {
+		f.Latest = max(f.Latest, e.fingerprint.Latest)
+	}
+	e.fingerprint, e.pending = f, false
+}
+
+// Expected returns the fingerprint that the ledger is compared with.
+func (l *Ledger) Expected() Fingerprint {
+	f, _ := l.expected.get()
+	return f
+}
+
+func (e *expectation) get() (_ Fingerprint, pending bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.fingerprint, e.pending
+}
+
+// noteOpening advances the expected fingerprint at once, because the ledger may be lost before the next audit.
+func (l *Ledger) noteOpening(at time.Time) {
+	id, err := l.db.ID()
+	e := &l.expected
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if f := &e.fingerprint; err == nil && cmp.Or(f.ID, id) == id {
+		f.ID, f.Latest = id, max(f.Latest, millis(at))
+	}
+}
+
+// comparison holds the statements that compare a ledger with a fingerprint.
+type comparison struct {
+	expected           Fingerprint
+	id, marks, witness *Statement
+}
+
+func (t *Transaction) addComparison(f Fingerprint) comparison {
+	return comparison{
+		expected: f,
+		id:       t.add(nil, "SELECT id FROM cartd_ledger"),
+		marks:    t.add(nil, selectMarks),
+		// An erasure may have deleted the witness.
+		witness: t.add(Args{"id": f.Witness.Checkout[:], "cart": f.Witness.Cart[:]},
+			"SELECT id FROM cartd_ledger_checkouts WHERE id = @id UNION ALL "+selectErased),
+	}
+}
+
+func (c comparison) ledgerID() string { return as[string](first(c.id.Rows)) }
+
+// missing returns the unresolved losses, and reports whether the comparison found one that is not marked yet.
+func (c comparison) missing(now time.Time) (_ map[string]int64, unmarked bool) {
+	m, f := asMarks(c.marks.Rows), c.expected
+	missing := m.missing()
+	// An old witness may have been purged. The margin is generous, because clocks can differ.
+	wentBack := f.Witness.Created > millis(now.Add(-checkout.Retention/2)) && len(c.witness.Rows) == 0
+	if unmarked = (f.ID != c.ledgerID() || wentBack) && !m.resolved(f.ID, f.Latest) && missing[f.ID] < f.Latest; unmarked {
+		missing[f.ID] = f.Latest
+	}
+	return missing, unmarked
+}
+
+// Audit compares the ledger with the expected fingerprint. It records a loss in the ledger, so that all nodes report
+// [checkout.ErrIncomplete] until [Ledger.Join] or [Ledger.Accept]. lag is how much a failover may lose without an alarm.
+func (l *Ledger) Audit(ctx context.Context, now time.Time, lag time.Duration) (Audit, error) {
+	var t Transaction
+	c := t.addComparison(l.Expected())
+	opened := t.add(nil, "SELECT max(created_at) FROM cartd_ledger_checkouts")
+	sold := t.add(nil, "SELECT max(sold_at) FROM cartd_ledger_sold")
+	witness := t.add(Args{"before": millis(now.Add(-lag))},
+		"SELECT id, cart, created_at FROM cartd_ledger_checkouts WHERE created_at < @before ORDER BY created_at DESC LIMIT 1")
+	if err := l.db.Run(ctx, t); err != nil {
+		return Audit{}, err
+	}
+	missing, unmarked := c.missing(now)
+	if unmarked {
+		t = nil
+		t.addMark(markMissing+c.expected.ID, c.expected.Latest)
+		if err := l.db.Run(ctx, t); err != nil {
+			return Audit{}, err
+		}
+	}
+	latest := max(as[int64](first(opened.Rows)), as[int64](first(sold.Rows)))
+	found := Fingerprint{ID: c.ledgerID(), Latest: min(latest, millis(now))} // another node's clock may have been ahead
+	for _, r := range witness.Rows {
+		found.Witness = Witness{Checkout: asID(r[0]), Cart: asID(r[1]), Created: as[int64](r[2])}
+	}
+	return Audit{Found: found, Missing: slices.Sorted(maps.Keys(missing))}, nil
+}
+
+// Accept records that the checkouts lost so far will not be restored, including losses that no node has noticed yet. It reports
+// whether any were marked as missing.
+func (l *Ledger) Accept(ctx context.Context, now time.Time) (wasIncomplete bool, err error) {
+	rows, err := l.run(ctx, nil, selectMarks)
+	if err != nil {
+		return false, err
+	}
+	missing, through := asMarks(rows).missing(), millis(now)
+	for _, at := range missing { // a node's clock may be ahead of this one
+		through = max(through, at)
+	}
+	var t Transaction
+	t.addMark(markAccepted, through)
+	return len(missing) > 0, l.db.Run(ctx, t)
+}
+
+var errJustRestored = errors.New("the checkout has just been restored")
+
+// explainAbsence returns the error for a checkout that was not found: ErrNotFound only if it cannot have been lost. It looks
+// for the checkout again in the snapshot of the comparison, because a restore may have ended meanwhile.
+func (l *Ledger) explainAbsence(ctx context.Context, id checkout.ID) error {
+	expected, pending := l.expected.get()
+	var t Transaction
+	c := t.addComparison(expected)
+	found := t.add(Args{"id": id[:]}, selectRow)
+	if err := l.runConfirmed(ctx, t); err != nil {
+		return err
+	}
+	if len(found.Rows) > 0 {
+		return errJustRestored
+	}
+	if missing, _ := c.missing(time.Now()); pending || len(missing) > 0 {
+		return checkout.ErrIncomplete
+	}
+	return checkout.ErrNotFound
+}

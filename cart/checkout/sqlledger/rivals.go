@@ -1,0 +1,113 @@
+package sqlledger
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"cartd/cart"
+	"cartd/cart/checkout"
+)
+
+// taken holds the entries and turns that completed checkouts have taken.
+type taken struct {
+	entries map[checkout.Key]checkout.ID
+	turns   map[cart.ID][]takenTurn // in the order of their numbers
+	merged  int64                   // see markMerged
+}
+
+type takenTurn struct {
+	number, soldAt int64
+	by             checkout.ID
+}
+
+// addTaken adds statements that read everything that could conflict with the sales. Call result after they have run.
+func (t *Transaction) addTaken(sales ...checkout.Sale) (result func() taken) {
+	var keys []checkout.Key
+	var carts []cart.ID
+	for _, s := range sales {
+		keys = append(keys, s.Keys...)
+		for _, turn := range s.Turns {
+			carts = append(carts, turn.Cart)
+		}
+	}
+	args := Args{"entries": list(keys), "carts": list(carts)}
+	entries := t.add(args, "SELECT entry, checkout FROM cartd_ledger_sold WHERE entry IN @entries")
+	turns := t.add(args, "SELECT cart, turn, sold_at, checkout FROM cartd_ledger_turns WHERE cart IN @carts ORDER BY cart, turn")
+	marks := t.add(nil, selectMarks)
+	return func() taken {
+		z := taken{make(map[checkout.Key]checkout.ID), make(map[cart.ID][]takenTurn), asMarks(marks.Rows)[markMerged]}
+		for _, r := range entries.Rows {
+			z.entries[asID(r[0])] = asID(r[1])
+		}
+		for _, r := range turns.Rows {
+			z.turns[asID(r[0])] = append(z.turns[asID(r[0])], takenTurn{as[int64](r[1]), as[int64](r[2]), asID(r[3])})
+		}
+		return z
+	}
+}
+
+// rival returns the completed checkout that prevents the sale of a checkout opened at the given time. If there is none, it
+// returns the zero ID and the turns that the sale can take.
+//
+// Each ledger numbers turns by itself. After two ledgers were merged, the turn of a checkout may belong to a sale from before
+// its opening, which is no rival. Only in that case do times decide, because the clocks of nodes differ.
+func (z taken) rival(s checkout.Sale, opened time.Time) (checkout.ID, []checkout.Turn) {
+	for _, key := range s.Keys {
+		if by, ok := z.entries[key]; ok && by != s.ID {
+			return by, nil
+		}
+	}
+	free := slices.Clone(s.Turns)
+	for i, turn := range s.Turns {
+		sales := z.turns[turn.Cart]
+		holder := slices.IndexFunc(sales, func(t takenTurn) bool { return t.number == turn.Number && t.by != s.ID })
+		if holder < 0 {
+			continue
+		}
+		if millis(opened) > z.merged {
+			return sales[holder].by, nil
+		}
+		if later := slices.IndexFunc(sales, func(t takenTurn) bool { return t.soldAt >= millis(opened) }); later >= 0 {
+			return sales[later].by, nil
+		}
+		free[i].Number = sales[len(sales)-1].number + 1
+	}
+	return checkout.ID{}, free
+}
+
+// SoldBy implements [checkout.Inspector].
+func (l *Ledger) SoldBy(ctx context.Context, rows []checkout.Row) (map[checkout.ID]checkout.ID, error) {
+	sales := make([]checkout.Sale, len(rows))
+	for i, row := range rows {
+		sales[i], _ = row.Sale() // a row that cannot be decoded has no known rival
+	}
+	var t Transaction
+	result := t.addTaken(sales...)
+	if err := l.db.Run(ctx, t); err != nil {
+		return nil, err
+	}
+	find := func() map[checkout.ID]checkout.ID {
+		z, rivals := result(), make(map[checkout.ID]checkout.ID)
+		for i, row := range rows {
+			if by, _ := z.rival(sales[i], row.CreatedAt); by != (checkout.ID{}) {
+				rivals[row.ID] = by
+			}
+		}
+		return rivals
+	}
+	if len(find()) > 0 { // rare, and reports a sale
+		if err := l.runConfirmed(ctx, t); err != nil {
+			return nil, err
+		}
+	}
+	return find(), nil
+}
+
+// BeingPaid implements [checkout.Inspector].
+func (l *Ledger) BeingPaid(ctx context.Context, carts []cart.ID, now time.Time) ([]cart.ID, error) {
+	// coalesce hides the state from the planner, which might prefer the index of all open checkouts to that of carts.
+	rows, err := l.run(ctx, Args{"carts": list(carts), "now": millis(now)},
+		"SELECT DISTINCT cart FROM cartd_ledger_checkouts WHERE cart IN @carts AND coalesce(state, '') = 'open' AND expires_at > @now")
+	return asIDs[cart.ID](rows), err
+}

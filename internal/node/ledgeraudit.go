@@ -1,0 +1,120 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"cartd/cart/checkout/sqlledger"
+)
+
+const (
+	auditLedgerEvery = time.Second
+	// witnessSlack is added to --database-lag for the time that a failover takes to be noticed.
+	witnessSlack = 10 * time.Second
+	// A fingerprint that has only advanced is saved at this interval. An unchanged one is saved again more rarely, in case the
+	// database has lost it.
+	saveFingerprintEvery   = 10 * time.Second
+	resaveFingerprintEvery = time.Minute
+)
+
+// ledgerAuditor notices that the ledger was emptied, replaced or rolled back, also across restarts. Until the operator restores
+// or accepts it, unknown checkouts get 503, because a 404 tells the shop to release the payment.
+type ledgerAuditor struct {
+	ledger *sqlledger.Ledger
+	memory ledgerMemory
+	gate   func() error // nil result: this node may sell with the ledger
+	lag    time.Duration
+	log    *slog.Logger
+
+	missing atomic.Pointer[[]string] // as of the last audit
+
+	// Only run uses these.
+	recalled bool
+	saved    sqlledger.Fingerprint
+	savedAt  time.Time
+	failing  bool // the last save
+}
+
+// run audits the ledger until ctx is done, and then saves its last fingerprint.
+func (a *ledgerAuditor) run(ctx context.Context) {
+	every(ctx, auditLedgerEvery, func() {
+		a.audit(ctx)
+		a.save(ctx, saveFingerprintEvery)
+	})
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), auditLedgerEvery/2)
+	defer cancel()
+	a.save(last, 0)
+}
+
+// recall loads the saved fingerprint, unless that was done. It reports whether it is loaded.
+func (a *ledgerAuditor) recall(ctx context.Context) bool {
+	if !a.recalled {
+		f, err := a.memory.load(ctx)
+		if err != nil {
+			return false // the status of the store shows the cause
+		}
+		if f.ID == "" {
+			f = a.ledger.Expected() // a checkout may have been opened already
+		}
+		a.ledger.Expect(f)
+		a.recalled, a.saved = true, f
+	}
+	return true
+}
+
+func (a *ledgerAuditor) audit(ctx context.Context) {
+	if !a.recall(ctx) {
+		return
+	}
+	result, err := a.ledger.Audit(ctx, time.Now(), a.lag+witnessSlack)
+	if err != nil {
+		return // the status of the ledger shows the cause
+	}
+	// Another ledger replaces the expected one only when it has something to lose. So a wrong --ledger-url that is corrected
+	// before any checkout leaves no trace.
+	if found := result.Found; found.Latest > 0 && (found.ID == a.ledger.Expected().ID || a.gate() == nil) {
+		a.ledger.Expect(found)
+	}
+	was := a.loss()
+	a.missing.Store(&result.Missing)
+	switch is := a.loss(); {
+	case is == was:
+	case is == "":
+		a.log.Info("the ledger is complete again")
+	default:
+		a.log.Error("the ledger is incomplete; unknown checkouts get 503 until cartd restore or cartd database accept", "cause", is)
+	}
+}
+
+// save saves the expected fingerprint if it names another ledger, or has advanced and was not saved within the interval.
+func (a *ledgerAuditor) save(ctx context.Context, interval time.Duration) {
+	f, age := a.ledger.Expected(), time.Since(a.savedAt)
+	due := f.ID != a.saved.ID || f != a.saved && age >= interval || age >= resaveFingerprintEvery
+	if !a.recalled || f.ID == "" || !due {
+		return
+	}
+	err := a.memory.save(ctx, f)
+	if err == nil {
+		a.saved, a.savedAt = f, time.Now()
+	} else if !a.failing && ctx.Err() == nil {
+		a.log.Warn("cannot save the ledger's fingerprint; retrying", "error", err)
+	}
+	a.failing = err != nil
+}
+
+// loss describes which checkouts are missing, or returns "".
+func (a *ledgerAuditor) loss() string {
+	missing := a.missing.Load()
+	if missing == nil || len(*missing) == 0 {
+		return ""
+	}
+	ids := make([]string, len(*missing))
+	for i, id := range *missing {
+		ids[i] = fmt.Sprintf("%.8s", id)
+	}
+	return "it was emptied, replaced or rolled back, and is missing checkouts of ledger " + strings.Join(ids, ", ")
+}

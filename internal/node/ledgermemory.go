@@ -1,0 +1,99 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"cartd/cart/checkout/sqlledger"
+)
+
+const (
+	ledgerNoteName = "cartd-ledger.json"
+	maxLedgerNote  = 4 << 10 // bytes
+)
+
+// ledgerNoteStore is a database of carts.
+type ledgerNoteStore interface {
+	LedgerNote(ctx context.Context) ([]byte, error)
+	PutLedgerNote(ctx context.Context, note []byte) error
+}
+
+// ledgerMemory keeps the fingerprint of the ledger in the database of the carts and in the data directory, if the node has
+// them. The file survives when one database holds both carts and ledger, and is emptied.
+type ledgerMemory struct {
+	db  ledgerNoteStore // nil if there is none
+	dir string          // empty if there is none
+	log *slog.Logger
+}
+
+func (n *Node) ledgerMemory() ledgerMemory {
+	m := ledgerMemory{log: n.log}
+	m.db, _ = n.store.(ledgerNoteStore)
+	if n.config.usesDataDir() {
+		m.dir = n.config.DataDir
+	}
+	return m
+}
+
+// load returns the saved fingerprint, or the zero value. If the two copies name different ledgers, the database wins, because
+// the data directory may come from another installation.
+func (m ledgerMemory) load(ctx context.Context) (sqlledger.Fingerprint, error) {
+	var shared sqlledger.Fingerprint
+	if m.db != nil {
+		note, err := m.db.LedgerNote(ctx)
+		if err != nil {
+			return shared, err
+		}
+		shared = m.decode(note, nil)
+	}
+	if local := m.decode(m.readFile()); shared.ID == "" || local.ID == shared.ID && local.Latest > shared.Latest {
+		return local, nil
+	}
+	return shared, nil
+}
+
+func (m ledgerMemory) readFile() ([]byte, error) {
+	if m.dir == "" {
+		return nil, nil
+	}
+	f, err := os.Open(filepath.Join(m.dir, ledgerNoteName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	note, err := io.ReadAll(io.LimitReader(f, maxLedgerNote))
+	return note, errors.Join(err, f.Close())
+}
+
+// decode returns the zero value for a note that is absent or unreadable.
+func (m ledgerMemory) decode(note []byte, err error) (f sqlledger.Fingerprint) {
+	if err == nil && note != nil {
+		err = json.Unmarshal(note, &f)
+	}
+	if err != nil {
+		m.log.Warn("cannot read a saved fingerprint of the ledger; ignoring it", "error", err)
+		return sqlledger.Fingerprint{}
+	}
+	return f
+}
+
+func (m ledgerMemory) save(ctx context.Context, f sqlledger.Fingerprint) error {
+	note, err := json.Marshal(f)
+	if err != nil {
+		return err
+	}
+	if m.dir != "" {
+		err = replaceJSON(m.dir, ledgerNoteName, json.RawMessage(note))
+	}
+	if m.db != nil {
+		err = errors.Join(err, m.db.PutLedgerNote(ctx, note))
+	}
+	return err
+}

@@ -1,0 +1,150 @@
+//go:build e2e
+
+package checkout
+
+import (
+	"errors"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"cartd/cart/sqlite"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+const unknownCheckout = "/v1/checkouts/AAAAAAAAAAAAAAAAAAAAAA"
+
+func mustCartd(t *testing.T, args ...string) string {
+	t.Helper()
+	code, stdout, stderr := harness.Cartd(t, args...)
+	if code != 0 {
+		t.Fatalf("%v: exit code %d: %s%s", args, code, stdout, stderr)
+	}
+	return stdout
+}
+
+// openCheckout opens a checkout of a new cart as soon as the node can, and returns its path.
+func openCheckout(p *harness.Process) (path string) {
+	cart := p.Create(1)
+	harness.Await(p.T, "a checkout opens", func() bool {
+		path = p.OfferAll(cart).Header.Get("Location")
+		return path != ""
+	})
+	return path
+}
+
+func awaitStatusCode(p *harness.Process, method, path, body string, want int) {
+	p.T.Helper()
+	harness.Await(p.T, method+" "+path+" gets "+http.StatusText(want), func() bool { return p.Must(method, path, body).Status == want })
+}
+
+// wantIncomplete checks that a paid checkout never gets 404 while the node notices the loss.
+func wantIncomplete(t *testing.T, p *harness.Process, paid string) {
+	t.Helper()
+	harness.Await(t, "status shows the loss", func() bool {
+		incomplete := p.Status().Checkout.Incomplete != ""
+		if a := p.Must("POST", paid+"/complete", "{}"); a.Status != http.StatusServiceUnavailable {
+			t.Fatalf("a lost checkout gets %d %s", a.Status, a.Body)
+		}
+		return incomplete
+	})
+	p.AwaitStatus(t, "is incomplete")
+}
+
+func TestEmptiedLedger(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Start(t).URL
+	p := harness.StartOn(t, "--database-url", url)
+	paid := openCheckout(p)
+	awaitStatusCode(p, "GET", unknownCheckout, "", http.StatusNotFound)
+	harness.NoError(t, pgtest.Exec(url, "DROP SCHEMA public CASCADE; CREATE SCHEMA public"))
+	wantIncomplete(t, p, paid)
+	p.SellAll(p.Create(1))
+
+	p.Terminate()
+	p = harness.StartOn(t, "--database-url", url)
+	wantIncomplete(t, p, paid)
+	mustCartd(t, "database", "accept", "--database-url", url)
+	awaitStatusCode(p, "GET", paid, "", http.StatusNotFound)
+}
+
+func TestMovingTheLedger(t *testing.T) {
+	t.Parallel()
+	onBothLedgers(t, func(t *testing.T, where []string) {
+		source := where[1]
+		if where[0] == "--data-dir" {
+			source = filepath.Join(source, "ledger.db")
+		}
+		moved := slices.Concat(where, []string{"--ledger-url", pgtest.Start(t).URL})
+		p := harness.StartOn(t, where...)
+		paid := openCheckout(p)
+		p.Terminate()
+
+		p = harness.StartOn(t, moved...)
+		wantIncomplete(t, p, paid)
+		if out := mustCartd(t, slices.Concat([]string{"restore", source}, moved)...); !strings.Contains(out, " 1 checkouts are joined") {
+			t.Errorf("restore prints %q", out)
+		}
+		p.MustDo("POST", paid+"/complete", "{}")
+		awaitStatusCode(p, "GET", unknownCheckout, "", http.StatusNotFound)
+		if code, _, stderr := harness.Cartd(t, slices.Concat([]string{"restore", source}, where)...); code != 2 {
+			t.Errorf("restoring a ledger into itself: exit code %d: %s", code, stderr)
+		}
+	})
+}
+
+func TestLostLedgerFileIsAccepted(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	p := harness.Start(t, dir)
+	paid := openCheckout(p)
+	p.Terminate()
+	harness.NoError(t, os.Remove(filepath.Join(dir, "ledger.db")))
+	p = harness.Start(t, dir)
+	wantIncomplete(t, p, paid)
+	mustCartd(t, "database", "accept", "--data-dir", dir)
+	awaitStatusCode(p, "GET", paid, "", http.StatusNotFound)
+}
+
+// The store is damaged and comes back from last night's backup. The ledger is intact.
+func TestOldCartsWithAnIntactLedger(t *testing.T) {
+	t.Parallel()
+	for name, order := range map[string][]int{"carts first": {0, 1}, "ledger first": {1, 0}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			old, dir, backup := t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "backup.db")
+			p := harness.Start(t, old)
+			bought, unsold := p.Create(2), p.Create(3)
+			mustCartd(t, "backup", "--data-dir", old, backup)
+			sale, paid := p.SellAll(bought), openCheckout(p)
+			harness.Await(t, "the sale is marked as cleared", func() bool { return query(t, old, "SELECT count(*) FROM cartd_ledger_uncleared") == 0 })
+			// A restore clears the sales of a ledger's last hour anyway.
+			query(t, old, "UPDATE cartd_ledger_checkouts SET completed_at = completed_at - 7200000 RETURNING 1")
+			p.Kill() // the write-ahead log stays beside the ledger
+
+			for _, i := range order {
+				mustCartd(t, "restore", "--data-dir", dir, []string{backup, filepath.Join(old, "ledger.db")}[i])
+			}
+			p = harness.Start(t, dir)
+			harness.Await(t, "the sold lines are cleared", func() bool { return p.MustDo("GET", bought, "").Cart.TotalQuantity == 0 })
+			if got := p.MustDo("GET", unsold, "").Cart.TotalQuantity; got != 3 {
+				t.Errorf("an unsold cart has %d units", got)
+			}
+			p.MustDo("GET", sale, "")
+			p.MustDo("POST", paid+"/complete", "{}")
+		})
+	}
+}
+
+// query runs a statement on the ledger of a data directory, and returns its first value.
+func query(t *testing.T, dir, statement string) (n int) {
+	t.Helper()
+	db, err := sqlite.OpenSidecar(filepath.Join(dir, "ledger.db"))
+	harness.NoError(t, err)
+	harness.NoError(t, errors.Join(db.QueryRowContext(t.Context(), statement).Scan(&n), db.Close()))
+	return n
+}
