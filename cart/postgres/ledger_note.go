@@ -10,8 +10,8 @@ import (
 
 // The ledger note is a row of fragments with an id that no cart has, like the other notes.
 const (
-	selectLedgerNote = "SELECT delta FROM fragments WHERE id = '' AND checksum = 10"
-	putLedgerNote    = `INSERT INTO fragments (id, checksum, delta) VALUES ('', 10, $1)
+	selectLedgerNote = "SELECT delta FROM fragments WHERE id = '' AND checksum = 2"
+	putLedgerNote    = `INSERT INTO fragments (id, checksum, delta) VALUES ('', 2, $1)
 		ON CONFLICT (id, checksum) DO UPDATE SET delta = excluded.delta WHERE fragments.delta <> excluded.delta`
 )
 
