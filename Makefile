@@ -29,7 +29,7 @@ RELEASE := $(GO) test -tags release -count=1 -vet=off
 SLOWEST := ./test/browser ./test/sim ./test/e2e/...
 
 # The release tier, in the order that CI runs it.
-RELEASE_CHECKS := chaos-short handbook released upgrade compat mutation endure-short peers-check deploy-check inputs module-check package-check
+RELEASE_CHECKS := chaos-short handbook released upgrade patroni compat mutation endure-short peers-check deploy-check inputs module-check package-check
 
 .DEFAULT_GOAL := help
 .PHONY: $(shell awk -F: '/^[a-z0-9-]+:/ { print $$1 }' $(firstword $(MAKEFILE_LIST)))
@@ -162,6 +162,9 @@ released: ## check the stored data and responses of both releases, with the scri
 
 upgrade: ## upgrade regions from each release and to a simulated future one; ONLY=Rolling or OldCart
 	@$(RELEASE) ./test/upgrade -run '^TestUpgrade$(ONLY)' -v -timeout 30m
+
+patroni: ## sell through the failovers of a synchronous Patroni cluster, COUNT times; CARTD= tries another binary
+	@$(RELEASE) ./test/patroni -v -count $(COUNT) -timeout $$(($(COUNT) * 15))m $(if $(CARTD),-patroni.cartd $(abspath $(CARTD)))
 
 compat: ## compile a program that uses every Go name that a release exported, and compare the JSON tags
 	@$(RELEASE) ./internal/testutil/released -v

@@ -13,7 +13,7 @@ import (
 // Pause has the server hang until Resume: it is there, and does nothing. It returns the ids of its processes.
 func (s *Server) Pause(tb testing.TB) []int {
 	tb.Helper()
-	pids, err := s.processes()
+	pids, err := processes(s.Pid())
 	if s.paused = pids; err == nil {
 		err = signalAll(pids, syscall.SIGSTOP)
 	}
@@ -37,10 +37,12 @@ func (s *Server) resume() error {
 	return signalAll(pids, syscall.SIGCONT)
 }
 
-// killAll kills all processes of the server. Those of connections would outlive the first one for a while,
+func (s *Server) killAll() error { return KillPostmaster(s.Pid()) }
+
+// KillPostmaster kills a server's first process and all its children. Backends would otherwise outlive it for a while,
 // and go on to commit.
-func (s *Server) killAll() error {
-	pids, err := s.processes()
+func KillPostmaster(pid int) error {
+	pids, err := processes(pid)
 	return errors.Join(err, signalAll(pids, syscall.SIGKILL))
 }
 
@@ -53,10 +55,10 @@ func signalAll(pids []int, signal syscall.Signal) (err error) {
 	return err
 }
 
-// processes returns the ids of the server's processes. It stops the first one, so that it starts no more.
-func (s *Server) processes() ([]int, error) {
-	pids := []int{s.Pid()}
-	if err := syscall.Kill(s.Pid(), syscall.SIGSTOP); err != nil {
+// processes returns the ids of a server's processes. It stops the first one, so that it starts no more.
+func processes(postmaster int) ([]int, error) {
+	pids := []int{postmaster}
+	if err := syscall.Kill(postmaster, syscall.SIGSTOP); err != nil {
 		return pids, err
 	}
 	all, err := filepath.Glob("/proc/[0-9]*/stat")
@@ -67,7 +69,7 @@ func (s *Server) processes() ([]int, error) {
 		}
 		// After the name, which is in parentheses: the state, and the id of the process that started it.
 		fields := bytes.Fields(b[bytes.LastIndexByte(b, ')')+1:])
-		if parent, err := strconv.Atoi(string(fields[1])); err != nil || parent != s.Pid() {
+		if parent, err := strconv.Atoi(string(fields[1])); err != nil || parent != postmaster {
 			continue
 		}
 		pid, err := strconv.Atoi(filepath.Base(filepath.Dir(path)))

@@ -87,6 +87,16 @@ func StartWith(tb testing.TB, o Options) *Server {
 	return s
 }
 
+// BinDir returns the directory of initdb and postgres, for tests in which another program starts the server.
+func BinDir(tb testing.TB) string {
+	tb.Helper()
+	dir, err := binaries()
+	if err != nil {
+		testutil.Missing(tb, err)
+	}
+	return dir
+}
+
 // binaries returns the folder of initdb and postgres.
 func binaries() (string, error) {
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // the pattern is well-formed

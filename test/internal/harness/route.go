@@ -38,6 +38,10 @@ func (r *Route) Cut() { r.end() }
 // Narrow limits the route's bandwidth.
 func (r *Route) Narrow(bytesPerSecond rate.Limit) { r.width.SetLimit(bytesPerSecond) }
 
+// Stall stops forwarding within one chunk but keeps TCP connections open, like a network that drops all packets. Stalled
+// connections never resume: call Cut before Mend.
+func (r *Route) Stall() { r.Narrow(0) }
+
 // Mend takes back cut and narrow.
 func (r *Route) Mend() {
 	r.mu.Lock()
