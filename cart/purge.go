@@ -51,6 +51,7 @@ func (s *Service) purge() {
 		if gap, may = s.mayPurge(expired, all, gap); !may {
 			return
 		}
+		p.asOf.Store(new(now.Add(-gap)))
 		n, err = s.store.Purge(ctx, cutoff())
 	}
 	if err != nil {
@@ -71,6 +72,15 @@ func (s *Service) purge() {
 	} else if n > 0 {
 		s.log.Info("emptied customers' carts that expired", "carts", n)
 	}
+}
+
+// PurgedAsOf returns the time that the last purge took for the present, after all its checks against wrong clocks. It reports
+// false if this process has not purged yet.
+func (s *Service) PurgedAsOf() (time.Time, bool) {
+	if asOf := s.purges.asOf.Load(); asOf != nil {
+		return *asOf, true
+	}
+	return time.Time{}, false
 }
 
 // nextRound restarts the round's timer, and returns the gap of the round that has ended.

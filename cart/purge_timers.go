@@ -36,10 +36,11 @@ type PurgeTimerStore interface {
 
 // purges is the state of the purge between rounds.
 type purges struct {
-	phase  atomic.Int64 // a round is due at this tick, modulo purgeTicks
-	syncMu sync.Mutex   // held by syncTimers, and guards the next two
-	loaded bool         // the stored timers were read
-	failed bool         // the last sync failed
+	phase  atomic.Int64              // a round is due at this tick, modulo purgeTicks
+	asOf   atomic.Pointer[time.Time] // see PurgedAsOf
+	syncMu sync.Mutex                // held by syncTimers, and guards the next two
+	loaded bool                      // the stored timers were read
+	failed bool                      // the last sync failed
 
 	mu      sync.Mutex // guards the rest; never held during I/O
 	lead    int64      // of the wall clock over elapsed time, at the last round

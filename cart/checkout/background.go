@@ -27,6 +27,7 @@ func (s *Service) Run(ctx context.Context) {
 		{"mark", markPause, s.mark},
 		{"erase", pollPause, s.tellErasures},
 		{"purge", purgePause, s.purge},
+		s.firstPurge(),
 		reviewing(s, "review erased carts", s.reviewErased), reviewing(s, "review expired carts", s.reviewExpired),
 	}
 	if s.abandonedAfter > 0 {
@@ -111,18 +112,4 @@ func (s *Service) expire(ctx context.Context, now time.Time) (more bool, err err
 	}
 	s.counts.expired.Add(int64(n))
 	return n == batch, nil
-}
-
-func (s *Service) purge(ctx context.Context) (err error) {
-	now := s.surelyNow()
-	if slow := s.carts.Moment().Slow; len(slow) > 0 { // a clock that is set ahead makes no sale older
-		now = now.Add(-slow[0].Behind)
-	}
-	for more := true; more && err == nil; {
-		err = s.ask(ctx, batchWait, func(ctx context.Context) error {
-			more, err = s.ledger.Purge(ctx, now, batch)
-			return err
-		})
-	}
-	return err
 }

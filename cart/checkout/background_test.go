@@ -116,3 +116,17 @@ func TestPurgeIgnoresAClockThatLeapt(t *testing.T) {
 	w.sleep(time.Second)
 	equal(t, "purged as of", w.ledger.purged.Sub(epoch).Round(time.Minute), time.Hour)
 }
+
+func TestShortLivedNodesPurge(t *testing.T) {
+	w := newShop(t)
+	w.us.kill()
+	for range 4 {
+		w.sleep(5 * time.Second)
+		w.skip(20 * time.Minute)
+		w.sleep(2 * time.Minute)
+		w.eu.kill()
+		w.sleep(5 * time.Second)
+		w.eu.boot()
+	}
+	equal(t, "the ledger was purged", w.ledger.purged.After(epoch), true)
+}

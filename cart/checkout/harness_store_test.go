@@ -104,3 +104,16 @@ func (noPeers) Synced() bool                               { return true }
 func (n noPeers) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool)) {
 	n.after(0, func() { answer(nil, true) })
 }
+
+// timedStore is a store that keeps the purge's timers across restarts.
+type timedStore struct {
+	store
+	timers *[]byte
+}
+
+func (s timedStore) PurgeTimers(context.Context) ([]byte, error) { return *s.timers, nil }
+
+func (s timedStore) PutPurgeTimers(_ context.Context, timers []byte) error {
+	*s.timers = timers
+	return nil
+}

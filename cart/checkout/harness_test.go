@@ -50,9 +50,10 @@ func only(method string, t trip) func(string) trip {
 
 type region struct {
 	*process
-	w        *world
-	options  checkout.Options
-	database database
+	w           *world
+	options     checkout.Options
+	database    database
+	purgeTimers []byte
 }
 
 // process is one life of a region's node.
@@ -95,7 +96,7 @@ func (r *region) boot() {
 	w, p := r.w, new(process)
 	p.ctx, p.kill = context.WithCancel(context.Background())
 	p.carts = cart.New(cart.Options{
-		Store: store{r.database, p.ctx}, Shared: true, Replicator: noPeers{w.scheduler}, Limits: limits, Scheduler: w.scheduler,
+		Store: timedStore{store{r.database, p.ctx}, &r.purgeTimers}, Shared: true, Replicator: noPeers{w.scheduler}, Limits: limits, Scheduler: w.scheduler,
 		Now: func() time.Time { return w.now().Add(w.ahead) }, Elapsed: func() time.Duration { return w.elapsed },
 		CustomerKey: func() (*rules.CustomerKey, error) { return customerKey, nil },
 		GuestErased: func(ctx context.Context, id cart.ID) error { return p.EraseCart(ctx, id) },

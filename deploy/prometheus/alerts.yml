@@ -403,6 +403,16 @@ groups:
           description: "No checkout is opened or completed until all have the same --ledger-url. Carts go on."
           runbook_url: docs/operations.md#nothing-is-sold
 
+      - alert: CartdLedgerIncomplete
+        expr: cartd_ledger_incomplete == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The ledger of {{ $labels.instance }} is missing checkouts"
+          description: "It was emptied, replaced or rolled back. Unknown checkouts get 503 until it is restored or accepted."
+          runbook_url: docs/operations.md#the-ledger-is-lost
+
       - alert: CartdSoldTwice
         expr: cartd_checkouts_sold_twice > 0
         labels:

@@ -8,9 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"cartd/cart"
 	"cartd/cart/checkout/postgres"
 	"cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/internal/ops/restore"
 )
 
 func databaseCommand(environ []string) *cobra.Command {
@@ -31,7 +33,8 @@ func acceptCommand(environ []string) *cobra.Command {
 		Short: "Accept an emptied database or an incomplete ledger without restoring it",
 		Long: "After a database or a ledger has lost data, nodes return 503 for unknown carts or checkouts until cartd restore\n" +
 			"has finished. This command says that there will be no restore. Nodes then return 404, so storefronts forget those\n" +
-			"carts, and shops release the payments of those checkouts. It applies to all nodes, whether they run or not.",
+			"carts, and shops release the payments of those checkouts. It applies to all nodes, whether they run or not.\n\n" +
+			"If the carts of --database-url are older than the ledger, it also has the nodes clear the lines sold since.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := fromEnvironment(cmd, environ); err != nil {
@@ -42,11 +45,9 @@ func acceptCommand(environ []string) *cobra.Command {
 			}
 			log := newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout()))
 			if p.databaseURL != "" {
-				if err := acceptDatabase(cmd, p, log); err != nil {
-					return err
-				}
+				return acceptDatabase(cmd, p, log)
 			}
-			return acceptLedger(cmd, p, log)
+			return acceptLedger(cmd, p, nil, log)
 		},
 	}
 	cmd.Flags().StringVar(&p.databaseURL, databaseURLFlag, "", "the database: postgres://user:password@host:5432/database")
@@ -83,11 +84,12 @@ func acceptDatabase(cmd *cobra.Command, p storeConfig, log *slog.Logger) (err er
 	if emptied {
 		says = "is accepted as it is: carts that it lacks are answered 404"
 	}
-	_, err = fmt.Fprintln(cmd.OutOrStdout(), name, says)
-	return err
+	fmt.Fprintln(cmd.OutOrStdout(), name, says)
+	return acceptLedger(cmd, p, db, log)
 }
 
-func acceptLedger(cmd *cobra.Command, p storeConfig, log *slog.Logger) (err error) {
+// acceptLedger accepts the ledger, and has sold lines cleared from carts, which may be nil.
+func acceptLedger(cmd *cobra.Command, p storeConfig, carts cart.Store, log *slog.Logger) (err error) {
 	var l *sqlledger.Ledger
 	if p.databaseURL == "" && p.ledgerURL == "" {
 		l, err = sqlite.OpenExisting(cmd.Context(), p.dataDir)
@@ -103,10 +105,11 @@ func acceptLedger(cmd *cobra.Command, p storeConfig, log *slog.Logger) (err erro
 	incomplete, err := l.Accept(cmd.Context(), time.Now())
 	switch {
 	case err != nil:
+		return err
 	case incomplete:
-		_, err = fmt.Fprintln(cmd.OutOrStdout(), "the ledger is accepted as it is: missing checkouts are answered 404")
+		fmt.Fprintln(cmd.OutOrStdout(), "the ledger is accepted as it is: missing checkouts are answered 404")
 	case p.databaseURL == "":
-		_, err = fmt.Fprintln(cmd.OutOrStdout(), "the ledger is not known to be incomplete, and is accepted as it is")
+		fmt.Fprintln(cmd.OutOrStdout(), "the ledger is not known to be incomplete, and is accepted as it is")
 	}
-	return err
+	return restore.ClearSold(cmd.Context(), carts, l, cmd.OutOrStdout(), log)
 }

@@ -253,7 +253,7 @@ func measureWebhooks(b *testing.B, z *results) {
 		if taking.Load() {
 			return http.StatusNoContent
 		}
-		return http.StatusGone
+		return http.StatusBadGateway
 	})...)
 	conn := harness.ConnectTo(b, t.database)
 	defer conn.Close(b.Context()) //nolint:errcheck // nothing is under way
@@ -265,7 +265,9 @@ func measureWebhooks(b *testing.B, z *results) {
 		taking.Store(false)
 		t.stock(1500)
 		t.sellAll()
-		harness.Await(b, "all are given up", drained)
+		harness.Await(b, "all have failed twice, and wait for minutes", func() (done bool) {
+			return conn.QueryRow(b.Context(), "SELECT min(tries) >= 2 FROM cartd_ledger_outbox").Scan(&done) == nil && done
+		})
 		taking.Store(true)
 		due, err := conn.Exec(b.Context(), "UPDATE cartd_ledger_outbox SET due_at = occurred_at")
 		if err != nil {

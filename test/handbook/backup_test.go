@@ -2,6 +2,7 @@ package handbook
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -23,6 +24,8 @@ func TestHandbookBackup(t *testing.T) {
 		}},
 		handbook.Scenario{Name: "dump", Run: recoverFromADump, Sections: []string{"From a dump beside it", "From a dump"}},
 		handbook.Scenario{Name: "empty", Run: fillAnEmptyDatabase},
+		handbook.Scenario{Name: "ledger-file", Run: salvageTheLedger},
+		handbook.Scenario{Name: "ledger-moved", Run: moveTheLedger, Sections: []string{"Moving the ledger"}},
 	)
 	page := readPage(t, "backup.md")
 	page.Says(t, "Restoring a data directory", "progress every "+handbook.Period(newSources(t).duration("internal/ops/restore", "reportRestoring")))
@@ -102,16 +105,21 @@ func restoreAFile(t *testing.T, o *handbook.Operator) {
 	moving, url := o.Section("Moving to PostgreSQL"), pgtest.New(t)
 	o.Set("FILE", "third.db")
 	o.Set("CARTD_DATABASE_URL", url)
+	paying := openCheckout(c.Node(0).Process)
 	c.Node(0).Terminate()
 	backup.Inline("cartd backup …").Succeeds()
 	moving.Inline("cartd restore --database-url …").Succeeds()
 	c.Set(0, &harness.ClusterNode{Process: harness.StartOn(t, "--database-url", url)})
 	c.Node(0).WantShown(want)
+	awaitCompletion(c.Node(0).Process, paying, http.StatusOK)
 	shop.Served()
 	c.Node(0).Terminate()
 	moving.Inline(`cartd restore --data-dir "$DATA_DIR" "$CARTD_DATABASE_URL"`).Succeeds()
 	o.Start("systemctl start cartd").Succeeds()
 	c.Node(0).WantShown(want)
+	if sale := c.Node(0).MustDo("GET", paying, ""); !strings.Contains(string(sale.Body), `"state":"completed"`) {
+		t.Errorf("the sale has not moved back: %s", sale.Body)
+	}
 	shop.Served()
 	shop.StopAndAudit()
 }

@@ -33,7 +33,11 @@ var drills = []drill{
 	{"region-cut", regionIsCutOff, []string{"A region cannot be reached"}, []string{"CartdRegionUnreachable"}},
 	{"in-doubt", cartIsInDoubt, []string{"A cart is in doubt"}, []string{"CartdCartInDoubt"}},
 	{"customers", customersAreNotServed, []string{"Customers are not served"}, []string{"CartdCustomersUnserved", "CartdTokenKeysStale"}},
-	{"ledger", nothingIsSold, []string{"Nothing is sold", "The ledger is lost"}, []string{"CartdLedgerDown", "CartdLedgersDiffer"}},
+	{
+		"ledger", nothingIsSold,
+		[]string{"Nothing is sold", "The ledger is lost"},
+		[]string{"CartdLedgerDown", "CartdLedgersDiffer", "CartdLedgerIncomplete"},
+	},
 	{
 		"sales", salesNeedAPerson,
 		[]string{"Webhooks are not delivered", "A cart still has what was sold", "Something was sold twice"},

@@ -27,6 +27,15 @@ type recovery struct {
 }
 
 func newRecovery(t *testing.T, o *handbook.Operator) *recovery {
+	r := newDatabase(t, o)
+	r.region = harness.NewCluster(t, 2, r.url)
+	o.Set("CARTD_ADMIN", adminsOf(r.region))
+	r.shop = harness.SendShoppers(t, r.region)
+	return r
+}
+
+// newDatabase returns a recovery without nodes or shoppers.
+func newDatabase(t *testing.T, o *handbook.Operator) *recovery {
 	r := &recovery{t: t, o: o, url: "postgres://cartd@/cartd?port=5432&host=" + url.QueryEscape(o.Dir), want: make(map[string]string)}
 	o.User = pgtest.User(t, o.Dir)
 	o.Set("CARTD_DATABASE_URL", r.url)
@@ -41,9 +50,6 @@ func newRecovery(t *testing.T, o *handbook.Operator) *recovery {
 	})
 	r.newServer()
 	r.do(`createdb --owner=cartd cartd; mkdir "$ARCHIVE"`)
-	r.region = harness.NewCluster(t, 2, r.url)
-	o.Set("CARTD_ADMIN", adminsOf(r.region))
-	r.shop = harness.SendShoppers(t, r.region)
 	return r
 }
 
@@ -147,11 +153,13 @@ func recoverFromTheArchive(t *testing.T, o *handbook.Operator) {
 	prepare.Run("archive_mode")
 	prepare.Inline("pg_basebackup …").Succeeds()
 
-	deleted := r.coldCart()
+	deleted, paying := r.coldCart(), openCheckout(r.region.Node(0).Process)
 	o.Set("UNTIL", r.now())
 	r.deleteByHand(deleted)
+	r.deleteCheckouts()
 	second.Run("archive_mode = off")
 	second.Inline("cartd restore …").Succeeds()
+	awaitCompletion(r.region.Node(0).Process, paying, http.StatusOK)
 	rehearse(t, o, "postgres:///cartd?port=5433", deleted)
 	second.Inline("pg_ctl stop …").Succeeds()
 	if !r.has(5432, deleted) {
@@ -187,7 +195,7 @@ func recoverFromTheArchive(t *testing.T, o *handbook.Operator) {
 	o.Section("The database is lost").Inline("until cartd status…").Succeeds()
 	lost.Inline(`rm -rf "$PGDATA.lost" "$PGDATA.timeline"`).Succeeds()
 
-	last := r.coldCart()
+	last, paying := r.coldCart(), openCheckout(r.region.Node(0).Process)
 	r.do(`log=$(psql -XAtc 'SELECT pg_walfile_name(pg_switch_wal())' postgres); until [ -e "$ARCHIVE/$log" ]; do sleep 0.1; done`)
 	r.erase(deleted)
 	r.restingCart()
@@ -199,16 +207,20 @@ func recoverFromTheArchive(t *testing.T, o *handbook.Operator) {
 		t.Error("the second recovery lacks what was archived after the first")
 	}
 	lost.Inline("pg_ctl stop …").Succeeds()
+	awaitCompletion(r.region.Node(0).Process, paying, http.StatusOK)
 	r.finish()
 }
 
 // A row is deleted and fetched from a dump. Later the machine is lost, and a new server gets the same dump.
 func recoverFromADump(t *testing.T, o *handbook.Operator) {
 	r := newRecovery(t, o)
-	deleted, cold := r.coldCart(), r.coldCart()
+	deleted, cold, paying := r.coldCart(), r.coldCart(), openCheckout(r.region.Node(0).Process)
 	o.Section("Backing up PostgreSQL").Inline("pg_dump …").Succeeds()
 	r.deleteByHand(deleted)
+	r.deleteCheckouts()
 	o.Section("From a dump beside it").Run("pg_restore")
+	r.region.Node(0).MustDo("GET", paying, "")
+	lostCheckout := r.oldCheckout()
 	r.region.Node(1).WantShown(map[string]string{deleted: r.want[deleted]})
 
 	r.erase(deleted)
@@ -231,6 +243,13 @@ func recoverFromADump(t *testing.T, o *handbook.Operator) {
 	})
 	restore.Succeeds()
 	r.want[gone] = "404"
+	finishing, n := o.Section("The database is lost"), r.region.Node(0).Process
+	finishing.Says("`is incomplete`")
+	n.AwaitStatus(t, "is incomplete")
+	awaitCompletion(n, paying, http.StatusOK)
+	awaitCompletion(n, lostCheckout, http.StatusServiceUnavailable)
+	finishing.Inline("cartd database accept").Succeeds()
+	awaitCompletion(n, lostCheckout, http.StatusNotFound)
 	r.finish()
 	a := r.region.Node(0).Must("GET", gone, "", "Cart-Context", seen)
 	o.Section("When the database goes back in time").Says(fmt.Sprintf("gets %d `%s`", a.Status, filepath.Base(a.Problem.Type)))
@@ -249,16 +268,21 @@ func fillAnEmptyDatabase(t *testing.T, o *handbook.Operator) {
 		r.shop.Served()
 	}
 
-	cold := r.coldCart()
+	n := r.region.Node(0).Process
+	cold, paying := r.coldCart(), openCheckout(n)
 	o.Section("Backing up PostgreSQL").Inline("pg_dump …").Succeeds()
 	replace(cold)
+	n.AwaitStatus(t, "is incomplete")
+	awaitCompletion(n, paying, http.StatusServiceUnavailable)
 	o.Section("From a dump beside it").Run("pg_restore")
+	awaitCompletion(n, paying, http.StatusOK)
 	o.Section("The database is lost").Inline("until cartd status…").Succeeds()
 	r.region.Node(0).WantShown(r.want)
 
-	cold = r.coldCart()
+	cold, paying = r.coldCart(), openCheckout(n)
 	replace(cold)
 	r.do("cartd database accept")
+	awaitCompletion(n, paying, http.StatusNotFound)
 	r.want[cold] = "404"
 	r.region.Node(0).WantShown(r.want)
 	r.finish()

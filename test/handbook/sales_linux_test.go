@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"sync/atomic"
 
@@ -71,7 +70,10 @@ func nothingIsSold(in *incident) {
 	in.shoppers.Served()
 	s.Administer("ALTER DATABASE ledger ALLOW_CONNECTIONS true")
 
-	in.turnTo("The ledger is lost")
+	in.turnTo("The ledger is lost") // the nodes remember the stray ledger, which has a sale
+	in.sees("is incomplete")
+	in.fires("CartdLedgerIncomplete")
+	in.gets(a.Process, sale, http.StatusServiceUnavailable, "checkout-unavailable")
 	in.o.Set("FILE", filepath.Join(in.t.TempDir(), "ledger.dump"))
 	in.o.Start(`pg_dump --format=custom --file="$FILE" ` + stray).Succeeds()
 	in.o.Set("COPY", ledger(s, "restored"))
@@ -88,10 +90,10 @@ func salesNeedAPerson(in *incident) {
 	in.open(s)
 	a, b := s.Machines[0], s.Machines[1]
 
-	receiver.Store(http.StatusGone)
-	a.OfferAll(a.Create(1))
-	in.sees("given up")
 	receiver.Store(http.StatusBadGateway)
+	a.OfferAll(a.Create(1))
+	s.SQL("UPDATE cartd_ledger_outbox SET tries = 9, due_at = occurred_at") // the next attempt is the last
+	in.sees("given up")
 	a.OfferAll(a.Create(1))
 	s.SQL("UPDATE cartd_ledger_outbox SET occurred_at = occurred_at - 3600000")
 	in.sees("not delivered yet")
@@ -118,8 +120,11 @@ func salesNeedAPerson(in *incident) {
 
 	in.turnTo("Webhooks are not delivered")
 	receiver.Store(http.StatusOK)
-	for _, id := range regexp.MustCompile(`checkout_\S+`).FindAllString(in.Inline("cartd webhooks list").Succeeds(), -1) {
-		in.o.Set("ID", id)
-		in.Inline("cartd webhooks resend …").Succeeds()
+	if list := in.Inline("cartd webhooks list").Succeeds(); !strings.Contains(list, "status 502") {
+		in.t.Errorf("the list does not show the error:\n%s", list)
 	}
+	if said := in.Inline("cartd webhooks discard …").Succeeds(); !strings.Contains(said, "discarded: 1\n") {
+		in.t.Errorf("one webhook was given up, but discard prints %q", said)
+	}
+	in.Inline("cartd webhooks resend --all").Succeeds()
 }

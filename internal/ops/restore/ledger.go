@@ -89,8 +89,12 @@ func (r *restoration) joinCheckouts(ctx context.Context, source, target *sqlledg
 	return err
 }
 
-// clearSold queues the sales whose entries are still in stored carts, because the carts may be older than the ledger. The
+// ClearSold queues the sales whose entries are still in stored carts, because the carts may be older than the ledger. The
 // nodes then clear those carts.
+func ClearSold(ctx context.Context, carts cart.Store, ledger *sqlledger.Ledger, out io.Writer, log *slog.Logger) error {
+	return (&restoration{into: carts, log: log}).clearSold(ctx, ledger, out)
+}
+
 func (r *restoration) clearSold(ctx context.Context, ledger *sqlledger.Ledger, out io.Writer) error {
 	if r.into == nil {
 		return nil

@@ -26,7 +26,7 @@ func TestCheckoutCrashes(t *testing.T) {
 	variant.Crashing(t).Build("cmd/cartd", program)
 	onBothLedgers(t, func(t *testing.T, where []string) {
 		c := crashingNode{t: t, program: program, plan: filetest.New(t, ""), where: where}
-		c.hooks = harness.ReceiveWebhooks(t, func(*http.Request, []byte) int { return http.StatusGone }) // so all events stay in the outbox
+		c.hooks = harness.ReceiveWebhooks(t, func(*http.Request, []byte) int { return http.StatusBadGateway }) // so all events stay in the outbox
 		c.restart()
 		stride := 5
 		if *ledgerFull {

@@ -63,6 +63,7 @@ func TestEmptiedLedger(t *testing.T) {
 	awaitStatusCode(p, "GET", unknownCheckout, "", http.StatusNotFound)
 	harness.NoError(t, pgtest.Exec(url, "DROP SCHEMA public CASCADE; CREATE SCHEMA public"))
 	wantIncomplete(t, p, paid)
+	awaitStatusCode(p, "POST", "/v1/carts", harness.TwoTees, http.StatusCreated)
 	p.SellAll(p.Create(1))
 
 	p.Terminate()

@@ -22,6 +22,9 @@ func TestNoAcknowledgementWithoutTheSynchronousStandby(t *testing.T) {
 	cart, paid := first.Create(1), first.OfferAll(first.Create(1)).Header.Get("Location")
 	second := harness.Start(t, t.TempDir(), "--database-url", primary.URL)
 
+	revisions := func() string { return harness.Query(t, primary.URL, "SELECT sum(revision)::TEXT FROM carts") }
+	before := revisions()
+
 	standby.Stop(t)
 	harness.NoError(t, pgtest.Exec(primary.URL, "ALTER SYSTEM SET synchronous_standby_names = '*'"))
 	harness.NoError(t, pgtest.Exec(primary.URL, "SELECT pg_reload_conf()"))
@@ -41,9 +44,9 @@ func TestNoAcknowledgementWithoutTheSynchronousStandby(t *testing.T) {
 		}
 	}
 	wantUnavailable(first)
-	harness.Await(t, "the sale and the write are visible on the primary", func() bool {
+	harness.Await(t, "the write is visible on the primary", func() bool {
 		harness.NoError(t, pgtest.Exec(primary.URL, "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"))
-		return harness.Query(t, primary.URL, "SELECT count(*)::TEXT FROM cartd_ledger_checkouts WHERE state = 'completed'") == "2"
+		return revisions() != before
 	})
 	wantUnavailable(first)
 	wantUnavailable(second)

@@ -53,11 +53,16 @@ func TestWebhooksOutliveTheirSender(t *testing.T) {
 		if !*ledgerFull {
 			cartdWebhooks(t, where, resend...) // ends the leases
 		}
-		status.Store(http.StatusGone)
+		status.Store(http.StatusBadGateway)
 		p = harness.StartOn(t, args...)
-		harness.Await(t, "all are sent again, and given up", func() bool { return strings.Count(cartdWebhooks(t, where, "list"), "given up  status 410") == len(ids) })
+		harness.Await(t, "all are sent again, and fail", func() bool { return strings.Count(cartdWebhooks(t, where, "list"), "status 502") == len(ids) })
+		cartdWebhooks(t, where, "discard", ids[0])
+		if said := cartdWebhooks(t, where, "discard", "--all", "--type", "checkout.opened"); said != "webhooks discarded: 1\n" {
+			t.Errorf("discard --all prints %q", said)
+		}
 		status.Store(http.StatusNoContent)
-		cartdWebhooks(t, where, resend...)
+		cartdWebhooks(t, where, "resend", ids[0], ids[2])
+		cartdWebhooks(t, where, "resend", "--all")
 		harness.Await(t, "all are delivered", func() bool { return cartdWebhooks(t, where, "list", "--json") == "" })
 
 		var last struct {
@@ -72,6 +77,11 @@ func TestWebhooksOutliveTheirSender(t *testing.T) {
 		want := bytes.TrimSpace(harness.Expect(t, http.StatusOK, p, "GET", "/v1/checkouts/"+second, "").Body)
 		if last.Type != "checkout.completed" || !bytes.Equal(last.Data, want) {
 			t.Errorf("%s with\n%s, not\n%s", last.Type, last.Data, want)
+		}
+		for _, args := range []string{"discard", "discard --all x", "discard --given-up x", "resend --all --type nonsense"} {
+			if code, _, stderr := harness.CartdWithInput(t, "", append(strings.Fields("webhooks "+args), where...)...); code != 2 {
+				t.Errorf("%s: exit code %d: %s", args, code, stderr)
+			}
 		}
 		if code, _, stderr := harness.CartdWithInput(t, "", append([]string{"webhooks", "resend", "x"}, where...)...); code != 1 || !strings.Contains(stderr, "no such event: x") {
 			t.Errorf("an unknown id: exit code %d: %s", code, stderr)

@@ -1,0 +1,56 @@
+package checkout
+
+import (
+	"context"
+	"time"
+)
+
+// firstPurgePause is how often a new process checks whether the carts were purged.
+const firstPurgePause = 10 * time.Second
+
+// purger is implemented by [cart.Service], whose purge timers survive restarts.
+type purger interface {
+	PurgedAsOf() (time.Time, bool)
+}
+
+// firstPurge returns a chore that purges once, after the carts were purged. Without it, nodes that restart within purgePause
+// would keep checkouts forever.
+func (s *Service) firstPurge() chore {
+	carts, pending := s.carts.(purger)
+	return chore{"first purge", firstPurgePause, func(ctx context.Context) error {
+		if !pending {
+			return nil
+		}
+		asOf, ok := carts.PurgedAsOf()
+		if !ok {
+			return nil
+		}
+		if now := s.purgeTime(); now.Before(asOf) {
+			asOf = now
+		}
+		err := s.purgeAsOf(ctx, asOf)
+		pending = err != nil
+		return err
+	}}
+}
+
+func (s *Service) purge(ctx context.Context) error { return s.purgeAsOf(ctx, s.purgeTime()) }
+
+// purgeTime returns the present time without the clock's forward steps, which make no sale older.
+func (s *Service) purgeTime() time.Time {
+	now := s.surelyNow()
+	if slow := s.carts.Moment().Slow; len(slow) > 0 {
+		now = now.Add(-slow[0].Behind)
+	}
+	return now
+}
+
+func (s *Service) purgeAsOf(ctx context.Context, now time.Time) (err error) {
+	for more := true; more && err == nil; {
+		err = s.ask(ctx, batchWait, func(ctx context.Context) error {
+			more, err = s.ledger.Purge(ctx, now, batch)
+			return err
+		})
+	}
+	return err
+}

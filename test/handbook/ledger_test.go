@@ -1,0 +1,110 @@
+package handbook
+
+import (
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"cartd/cart/checkout"
+	"cartd/internal/testutil/handbook"
+	"cartd/test/internal/harness"
+)
+
+// openCheckout opens a checkout of a new cart as soon as the node can, and returns its path.
+func openCheckout(p *harness.Process) (path string) {
+	cart := p.Create(1)
+	harness.Await(p.T, "a checkout opens", func() bool {
+		path = p.OfferAll(cart).Header.Get("Location")
+		return path != ""
+	})
+	return path
+}
+
+// awaitCompletion completes a checkout until it gets the wanted status. Before that, only 503 is acceptable.
+func awaitCompletion(p *harness.Process, path string, want int) {
+	p.T.Helper()
+	harness.Await(p.T, fmt.Sprint("completing a checkout gets ", want), func() bool {
+		a := p.Must("POST", path+"/complete", "{}")
+		if a.Status != want && a.Status != http.StatusServiceUnavailable {
+			p.T.Fatalf("completing a checkout gets %d, want %d: %s", a.Status, want, a.Body)
+		}
+		return a.Status == want
+	})
+}
+
+func awaitEmpty(p *harness.Process, cart string) {
+	p.T.Helper()
+	harness.Await(p.T, "the sold lines are cleared", func() bool {
+		a := p.Must("GET", cart, "")
+		return a.Status == http.StatusOK && a.Cart.TotalQuantity == 0
+	})
+}
+
+func (r *recovery) deleteCheckouts() {
+	harness.Query(r.t, r.url, "DELETE FROM cartd_ledger_checkouts RETURNING ''")
+}
+
+// oldCheckout returns a checkout that is older than --database-lag, once the nodes have noticed it.
+func (r *recovery) oldCheckout() string {
+	path := openCheckout(r.region.Node(0).Process)
+	id, err := checkout.ParseID(filepath.Base(path))
+	harness.NoError(r.t, err)
+	created := harness.Query(r.t, r.url, "UPDATE cartd_ledger_checkouts SET created_at = created_at - 600000 WHERE id = $1 RETURNING created_at::text", id[:])
+	harness.Await(r.t, "the checkout is in the ledger's fingerprint", func() bool {
+		return harness.Query(r.t, r.url, "SELECT count(*)::text FROM fragments WHERE id = '' AND position($1::bytea IN delta) > 0", []byte(created)) == "1"
+	})
+	return path
+}
+
+// The store is ruined after a backup, and the ledger beside it is intact.
+func salvageTheLedger(t *testing.T, o *handbook.Operator) {
+	c := loneService(t, o)
+	bought := c.Node(0).Create(2)
+	o.Set("FILE", "night.db")
+	o.Section("Backing up a data directory").Inline("cartd backup …").Succeeds()
+	sale, paying := c.Node(0).SellAll(bought), openCheckout(c.Node(0).Process)
+	c.Node(0).Terminate()
+	o.Start(`head -c 8192 /dev/urandom > "$DATA_DIR/cartd.db"`).Succeeds()
+
+	o.Section("Restoring a data directory").Run(".damaged")
+	c.Node(0).MustDo("GET", sale, "")
+	awaitCompletion(c.Node(0).Process, paying, http.StatusOK)
+	awaitEmpty(c.Node(0).Process, bought)
+}
+
+// The ledger gets a database of its own. Later the carts go back to an older dump, and the ledger does not.
+func moveTheLedger(t *testing.T, o *handbook.Operator) {
+	r := newDatabase(t, o)
+	r.do("createdb --owner=cartd ledger")
+	ledger := strings.Replace(r.url, "/cartd?", "/ledger?", 1)
+	o.Set("CARTD_LEDGER_URL", ledger)
+	o.Set("OLD", r.url)
+	p := harness.StartOn(t, "--database-url", r.url)
+	early := openCheckout(p)
+	moving := o.Section("Moving the ledger")
+	moving.Run("--ledger-only")
+	late := openCheckout(p)
+	p.Terminate()
+
+	start := func() { p = harness.StartOn(t, "--database-url", r.url, "--ledger-url", ledger) }
+	start()
+	awaitCompletion(p, early, http.StatusOK)
+	awaitCompletion(p, late, http.StatusServiceUnavailable)
+	moving.Run("--ledger-only")
+	awaitCompletion(p, late, http.StatusOK)
+
+	bought := p.Create(2)
+	o.Section("Backing up PostgreSQL").Inline("pg_dump …").Succeeds()
+	p.SellAll(bought)
+	harness.Await(t, "the sale is marked as cleared", func() bool {
+		return harness.Query(t, ledger, "SELECT count(*)::text FROM cartd_ledger_uncleared") == "0"
+	})
+	p.Terminate()
+	r.do("dropdb --force cartd")
+	o.Section("From a dump").Run("RENAME")
+	o.Section("The database is lost").Inline("cartd database accept").Succeeds()
+	start()
+	awaitEmpty(p, bought)
+}
