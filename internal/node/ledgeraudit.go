@@ -116,5 +116,5 @@ func (a *ledgerAuditor) loss() string {
 	for i, id := range *missing {
 		ids[i] = fmt.Sprintf("%.8s", id)
 	}
-	return "it was emptied, replaced or rolled back, and is missing checkouts of ledger " + strings.Join(ids, ", ")
+	return "emptied, replaced or rolled back (ledger " + strings.Join(ids, ", ") + ")"
 }

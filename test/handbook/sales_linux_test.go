@@ -54,11 +54,11 @@ func customersAreNotServed(in *incident) {
 func nothingIsSold(in *incident) {
 	s := in.site(2, "--drain-time", "0s")
 	right, stray := ledger(s, "ledger"), ledger(s, "stray")
+	s.Args = append(s.Args, "--ledger-url", right)
+	in.open(s)
 	elsewhere := harness.Start(in.t, in.t.TempDir(), "--database-url", s.URL, "--ledger-url", stray)
 	sale := elsewhere.SellAll(elsewhere.Create(1))
 	elsewhere.Terminate()
-	s.Args = append(s.Args, "--ledger-url", right)
-	in.open(s)
 	a, b := s.Machines[0], s.Machines[1]
 
 	s.Administer("ALTER DATABASE ledger ALLOW_CONNECTIONS false")
@@ -70,7 +70,8 @@ func nothingIsSold(in *incident) {
 	in.shoppers.Served()
 	s.Administer("ALTER DATABASE ledger ALLOW_CONNECTIONS true")
 
-	in.turnTo("The ledger is lost") // the nodes remember the stray ledger, which has a sale
+	in.turnTo("The ledger is lost")
+	b.Restart() // and reads in the database of carts that the stray ledger was used last
 	in.sees("is incomplete")
 	in.fires("CartdLedgerIncomplete")
 	in.gets(a.Process, sale, http.StatusServiceUnavailable, "checkout-unavailable")
@@ -79,7 +80,6 @@ func nothingIsSold(in *incident) {
 	in.o.Set("COPY", ledger(s, "restored"))
 	in.o.Set("CARTD_LEDGER_URL", right)
 	in.Run("pg_restore")
-	b.Restart()
 	a.SellAll(a.Create(1))
 	a.MustDo("GET", sale, "")
 }

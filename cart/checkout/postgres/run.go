@@ -29,10 +29,11 @@ type runner struct {
 	running sync.WaitGroup
 }
 
-// newRunner leaves one connection of the pool to the health check, which must not fail because of load.
+// newRunner returns a runner for a pool of the given size. The health check does not use the runner, so under load it gets
+// the next free connection.
 func newRunner(conns int) *runner {
 	return &runner{
-		slots: admission.New(max(conns-1, 1)), reports: admission.New(maxReports),
+		slots: admission.New(conns), reports: admission.New(maxReports),
 		cancels: make(map[*context.CancelFunc]struct{}),
 	}
 }

@@ -81,7 +81,7 @@ func (all *findings) checkout(z *Document) {
 		all.add(AtRisk, "ledger", "does not answer, and nothing is sold: %s", c.LastError)
 	}
 	if c.Incomplete != "" {
-		all.add(AtRisk, "ledger", "is incomplete: %s; unknown checkouts get 503 until cartd restore or cartd database accept", c.Incomplete)
+		all.add(AtRisk, "ledger", "is incomplete: %s; run cartd restore or cartd database accept", c.Incomplete)
 	}
 	// No restart makes the rest worse, so it must not hold one up.
 	if c.SoldTwice > 0 {
