@@ -8,7 +8,7 @@ import (
 
 const (
 	maxVersionPage = 4096 // rows
-	maxPageShrinks = 8    // so a page has at least 16 rows
+	maxPageShrinks = 8    // down to 1/256 of the largest size
 
 	// fastPage is well below the database's statement timeout, so a page that took less time can be doubled.
 	fastPage = 250 * time.Millisecond
@@ -17,14 +17,14 @@ const (
 // versionPager reads stored versions in pages that the store can return in time. Each row may cost a random disk read, so
 // a size that suits a warm cache can exceed the statement timeout with a cold one. The zero value is ready to use.
 type versionPager struct {
-	shrinks atomic.Int32 // how often maxVersionPage is halved
+	shrinks atomic.Int32 // how often the largest page size is halved
 }
 
 // read returns the next page of [Store.Versions]. If the page is full, more versions may follow. An error halves the size
 // of later pages, and a fast, full page doubles it.
-func (p *versionPager) read(ctx context.Context, s *Service, after, last ID) (page []StoredVersion, full bool, err error) {
+func (p *versionPager) read(ctx context.Context, s *Service, after, last ID, most int) (page []StoredVersion, full bool, err error) {
 	shrinks, began := p.shrinks.Load(), s.elapsed()
-	limit := maxVersionPage >> shrinks
+	limit := most >> shrinks
 	page, err = s.store.Versions(ctx, after, last, limit)
 	if err != nil {
 		p.shrinks.Store(min(shrinks+1, maxPageShrinks))

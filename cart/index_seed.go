@@ -109,7 +109,7 @@ func (s *Service) seed(all bool, incarnation int64, pager *versionPager, c *comp
 		if first > from {
 			after = lastOf(first - 1)
 		}
-		page, full, err := pager.read(s.running, s, after, lastOf(last))
+		page, full, err := pager.read(s.running, s, after, lastOf(last), maxVersionPage)
 		if s.running.Err() != nil || failed && incarnation != 0 && incarnation != s.incarnation() {
 			return true
 		}

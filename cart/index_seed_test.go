@@ -129,3 +129,26 @@ func TestVoidPassEndsEarly(t *testing.T) {
 		}
 	})
 }
+
+func TestStoredErasuresOnASlowDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, db := startOnSlowDisk(t)
+		want := ID{0xff, 0xff}
+		db.put(want, &State{Erased: true})
+		db.perRow.Store(int64(5 * time.Millisecond))
+		var found []ID
+		for after, failures := (ID{}), 0; failures < 10; {
+			erased, next, err := s.StoredErasures(t.Context(), after)
+			if err != nil {
+				failures++
+				continue
+			}
+			if found, after = append(found, erased...), next; next == (ID{}) {
+				break
+			}
+		}
+		if len(found) != 1 || found[0] != want {
+			t.Errorf("found %v, want %v", found, want)
+		}
+	})
+}

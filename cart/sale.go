@@ -72,15 +72,15 @@ func (s *Service) ErasedCarts(ctx context.Context, customer string) ([]ID, error
 
 // StoredErasures returns the erased ones among the next carts of the store, and after which to go on: the zero ID at the end.
 func (s *Service) StoredErasures(ctx context.Context, after ID) (erased []ID, next ID, err error) {
-	const limit = 1024
-	page, err := s.store.Versions(ctx, after, LastID, limit)
+	const most = 1024
+	page, full, err := s.erasurePager.read(ctx, s, after, LastID, most)
 	for _, v := range page {
 		if v.Version == erasedVersion(v.ID) {
 			erased = append(erased, v.ID)
 		}
 	}
-	if len(page) == limit {
-		next = page[limit-1].ID
+	if full {
+		next = page[len(page)-1].ID
 	}
 	return erased, next, err
 }

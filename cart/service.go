@@ -115,6 +115,8 @@ type Service struct {
 	running context.Context // until Close
 	stop    context.CancelFunc
 
+	erasurePager versionPager // for StoredErasures
+
 	activities struct { // what runs in the background, the committer apart
 		sync.Mutex
 		n    int
