@@ -99,7 +99,7 @@ func (d *database) addMember(name, etcd string) *member {
 	path := filepath.Join(d.dir, name+".yml")
 	harness.NoError(t, os.WriteFile(path, []byte(config), 0o600))
 	harness.NoError(t, os.Chmod(path, 0o644)) // Patroni may run as another user
-	t.Cleanup(func() { d.kill(m) })
+	t.Cleanup(func() { d.kill(m, d.quitPostmaster) })
 	d.start(m)
 	return m
 }
@@ -128,8 +128,8 @@ func (d *database) start(m *member) {
 	m.patroni = d.run(m.name, "patroni", m.name+".yml")
 }
 
-// kill simulates the loss of a member's host. Patroni dies first, so it neither restarts PostgreSQL nor releases the leader key.
-func (d *database) kill(m *member) {
+// kill ends a member. Patroni dies first, so it neither restarts PostgreSQL nor releases the leader key.
+func (d *database) kill(m *member, endPostmaster func(pid int) error) {
 	if m.patroni == nil {
 		return
 	}
@@ -143,10 +143,22 @@ func (d *database) kill(m *member) {
 	// The pid is negative during single-user recovery, which ran in Patroni's process group.
 	line, _, _ := strings.Cut(string(lock), "\n")
 	if pid, _ := strconv.Atoi(line); pid > 0 {
-		if err := pgtest.KillPostmaster(pid); !errors.Is(err, syscall.ESRCH) {
+		if err := endPostmaster(pid); !errors.Is(err, syscall.ESRCH) {
 			harness.NoError(d.t, err)
 		}
 	}
+}
+
+// quitPostmaster shuts a server down immediately. Unlike SIGKILL, that releases its shared memory.
+func (d *database) quitPostmaster(pid int) error {
+	if err := syscall.Kill(pid, syscall.SIGQUIT); err != nil {
+		return err
+	}
+	harness.Await(d.t, "PostgreSQL has exited", func() bool {
+		_, err := os.Readlink(fmt.Sprintf("/proc/%d/cwd", pid)) // also fails for a zombie
+		return err != nil
+	})
+	return nil
 }
 
 // url lists both servers, so that cartd finds the primary by itself.
@@ -172,7 +184,7 @@ func (d *database) switchOver() {
 // losePrimary kills the primary and waits until Patroni has promoted the standby. It then restarts the dead member, because
 // strict mode commits nothing without a standby.
 func (d *database) losePrimary() {
-	d.kill(d.primary)
+	d.kill(d.primary, pgtest.KillPostmaster)
 	d.primary.replication.Cut() // discards the WAL that a stalled route holds
 	d.primary.replication.Mend()
 	d.primary, d.standby = d.standby, d.primary
