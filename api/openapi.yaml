@@ -1272,7 +1272,7 @@ components:
         `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
         builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
         and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-        `--durability` counts.
+        `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
       schema: {type: string, pattern: '^(default|database|(database; ?)?regions=([1-9]|[1-5][0-9]|6[0-4]|all))$', example: default}
     Prefer:
       name: Prefer

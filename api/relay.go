@@ -105,7 +105,7 @@ type relay struct {
 // relay reads a request. One that changes something gets a key where it has none: so it counts once, however many
 // owners it is tried at.
 func (s *Server) relay(w http.ResponseWriter, r *http.Request) *relay {
-	y := &relay{server: s, w: w, in: r, header: r.Header.Clone(), deadline: time.Now().Add(s.timeout)}
+	y := &relay{server: s, w: w, in: r, header: r.Header.Clone(), deadline: time.Now().Add(s.timeoutOf(r))}
 	endToEnd(y.header)
 	plain(y.header)
 	if !callerOf(w).trusted() { // owners believe the trace that a node tells of
@@ -166,7 +166,7 @@ func (y *relay) request(r *http.Request) *http.Request {
 // patience returns how long an owner may take for its answer. One that waits for a database or for other regions may take
 // long where nothing is wrong with the owner; for others there is time to try three.
 func (y *relay) patience() time.Duration {
-	most := y.server.timeout / 4
+	most := y.server.timeoutOf(y.in) / 4
 	asksLedger := slices.Contains([]string{openRoute, completeRoute, cancelRoute, customerRoute}, y.in.Pattern)
 	if want := y.header.Get("Cart-Durability"); want != "" && want != "default" || asksLedger {
 		most *= 3
@@ -282,7 +282,7 @@ func (y *relay) ownFault(problem string) bool {
 	case string(rules.CustomersUnavailable):
 		return true
 	case string(checkout.Unavailable): // unless it has waited for the ledger, as any other would
-		return time.Until(y.deadline) > y.server.timeout*3/4
+		return time.Until(y.deadline) > y.server.timeoutOf(y.in)*3/4
 	}
 	return false
 }

@@ -104,6 +104,7 @@ func figures(t *testing.T) []figure {
 		{"and retries every {2 s}", "internal/jwtauth", "keylessEvery"},
 		{"caches up to {32 MiB}", "internal/jwtauth", "cacheBytes"},
 		{"checkouts wait for {1 s}", "cart/checkout", "DefaultTimeout"},
+		{"`connect_timeout` in the URL | {5 s}", "cart/postgres", "sidecarConnectTimeout"},
 		{"retains up to {64 MiB}", "cart/checkout/sqlledger", "maxRetained"},
 		{"node counts for {30 s}", "gossip/replication", "replaceAfter"},
 		{"that takes over {a second}", "api", "late"},

@@ -1572,7 +1572,7 @@ export interface components {
          *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
          *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
          *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-         *     `--durability` counts.
+         *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
          */
         CartDurability: string;
         /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
@@ -1688,7 +1688,7 @@ export interface operations {
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
                  *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts.
+                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -1844,7 +1844,7 @@ export interface operations {
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
                  *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts.
+                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
@@ -1920,7 +1920,7 @@ export interface operations {
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
                  *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts.
+                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
@@ -2012,7 +2012,7 @@ export interface operations {
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
                  *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts.
+                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
@@ -2097,7 +2097,7 @@ export interface operations {
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
                  *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts.
+                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
@@ -2166,7 +2166,7 @@ export interface operations {
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
                  *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts.
+                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
@@ -2237,7 +2237,7 @@ export interface operations {
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
                  *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts.
+                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
@@ -2326,7 +2326,7 @@ export interface operations {
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
                  *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts.
+                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
@@ -2400,7 +2400,7 @@ export interface operations {
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
                  *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts.
+                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
@@ -2474,7 +2474,7 @@ export interface operations {
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
                  *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts.
+                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
@@ -3021,7 +3021,7 @@ export interface operations {
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
                  *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts.
+                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
@@ -3123,7 +3123,7 @@ export interface operations {
                  *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
                  *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
                  *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts.
+                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
