@@ -267,7 +267,8 @@ func (w *world) direct() {
 		w.lastFailover()
 	}
 	w.converge()
-	if w.plan.clocks && (w.often == "purge" || w.rand.IntN(6) == 0) {
+	// An idle hour is slow to simulate with a standby, since nodes then poll the database and expire retained writes.
+	if w.plan.clocks && (w.often == "purge" || w.rand.IntN(6) == 0 && w.plan.lag == 0) {
 		w.purges()
 	}
 	w.lookAtAll()
