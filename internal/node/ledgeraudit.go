@@ -81,9 +81,9 @@ func (a *ledgerAuditor) audit(ctx context.Context) {
 	}
 	was := a.loss()
 	a.missing.Store(&result.Missing)
-	switch is := a.loss(); {
-	case is == was:
-	case is == "":
+	switch is := a.loss(); is {
+	case was:
+	case "":
 		a.log.Info("the ledger is complete again")
 	default:
 		a.log.Error("the ledger is incomplete; unknown checkouts get 503 until cartd restore or cartd database accept", "cause", is)

@@ -40,8 +40,9 @@ func TestReportsLeaveConnectionsForSales(t *testing.T) {
 		defer r.close()
 		ctx, cancel := context.WithCancel(checkout.WithPriority(t.Context(), checkout.PriorityReport))
 		defer cancel()
+		hang := func(ctx context.Context, _ sqlledger.Transaction) error { <-ctx.Done(); return nil }
 		for range 20 {
-			go r.run(ctx, nil, func(ctx context.Context, _ sqlledger.Transaction) error { <-ctx.Done(); return nil })
+			go func() { _ = r.run(ctx, nil, hang) }()
 		}
 		synctest.Wait()
 		if err := r.run(t.Context(), nil, func(context.Context, sqlledger.Transaction) error { return nil }); err != nil {

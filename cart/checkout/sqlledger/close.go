@@ -79,12 +79,12 @@ func (l *Ledger) Cancel(ctx context.Context, id checkout.ID, now time.Time) (che
 	return row.Head, err
 }
 
-// addChange cancels checkouts that are locked, or lets them expire. The statement that it returns has a row for each.
-func (l *Ledger) addChange(t *Transaction, args Args, to checkout.State, which string) *Statement {
+// addChange cancels checkouts that are locked, or lets them expire.
+func (l *Ledger) addChange(t *Transaction, args Args, to checkout.State, which string) {
 	l.addEvent(t, args, EventType("checkout."+to), which)
 	set := "state = '" + string(to) + "', digest = NULL"
 	if to == checkout.Cancelled {
 		set += ", decided_at = CURRENT_TIMESTAMP"
 	}
-	return t.add(args, "UPDATE cartd_ledger_checkouts SET "+set+" WHERE "+which+" RETURNING id")
+	t.add(args, "UPDATE cartd_ledger_checkouts SET "+set+" WHERE "+which)
 }
