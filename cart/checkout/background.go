@@ -102,14 +102,19 @@ func (s *Service) due(ctx context.Context, now time.Time) (all Due, err error) {
 
 // expire lets a batch of checkouts expire, and reports whether there may be more.
 func (s *Service) expire(ctx context.Context, now time.Time) (more bool, err error) {
-	var n int
+	halvings := s.expiryHalvings.Load()
+	n, limit := 0, max(batch>>halvings, 1)
 	err = s.ask(ctx, 2*s.timeout, func(ctx context.Context) error { // it takes several round trips
-		n, err = s.ledger.Expire(ctx, now, batch)
+		n, err = s.ledger.Expire(ctx, now, limit)
 		return err
 	})
-	if err != nil {
+	if err != nil { // large offers or a slow link may need a smaller batch
+		if limit > 1 {
+			s.expiryHalvings.Store(halvings + 1)
+		}
 		return false, err
 	}
+	s.expiryHalvings.Store(max(halvings-1, 0))
 	s.counts.expired.Add(int64(n))
-	return n == batch, nil
+	return n == limit, nil
 }

@@ -1,6 +1,7 @@
 package checkout_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -129,4 +130,31 @@ func TestShortLivedNodesPurge(t *testing.T) {
 		w.eu.boot()
 	}
 	equal(t, "the ledger was purged", w.ledger.purged.After(epoch), true)
+}
+
+// slowExpiry is a ledger that can expire only a few checkouts in time.
+type slowExpiry struct{ checkout.Ledger }
+
+func (l slowExpiry) Expire(ctx context.Context, now time.Time, limit int) (int, error) {
+	if limit > 10 {
+		return 0, context.DeadlineExceeded
+	}
+	return l.Ledger.Expire(ctx, now, limit)
+}
+
+func TestExpiryShrinksItsBatch(t *testing.T) {
+	w := newShop(t)
+	r := w.eu
+	r.options.Ledger = slowExpiry{r.options.Ledger}
+	s, failures := checkout.New(r.options), 0
+	for reason(listOpen(r.ctx, s)) != "" {
+		if failures++; failures > 10 {
+			t.Fatal("the batch does not shrink")
+		}
+	}
+}
+
+func listOpen(ctx context.Context, s *checkout.Service) ([]*checkout.Checkout, error) {
+	page, _, err := s.List(ctx, checkout.Query{State: checkout.Open})
+	return page, err
 }

@@ -84,7 +84,7 @@ type Inspector interface {
 	BeingPaid(ctx context.Context, carts []cart.ID, now time.Time) ([]cart.ID, error)
 }
 
-// ErrIncomplete is returned instead of ErrNotFound by a ledger that may have lost checkouts.
+// ErrIncomplete is returned by a ledger that may have lost a checkout, or the latest change to it.
 var ErrIncomplete = errors.New("checkout: the ledger is missing checkouts")
 
 // ErrErased is how a ledger refuses a checkout of a cart that was erased.

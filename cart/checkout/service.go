@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"cartd/cart"
@@ -67,6 +68,8 @@ type Service struct {
 	erasures  erasures
 	search    abandonedSearch
 	counts    counts
+
+	expiryHalvings atomic.Int32 // of the batch, after failures
 }
 
 // New returns a Service. It does not ask the ledger, which may be away.
@@ -109,7 +112,7 @@ func (s *Service) ask(ctx context.Context, wait time.Duration, call func(context
 	case errors.Is(err, ErrErased):
 		return cart.ErrNotFound
 	case errors.Is(err, ErrIncomplete):
-		return &cart.Error{Reason: Unavailable, Detail: "the ledger may be missing this checkout until it is restored; retry later", Err: err}
+		return &cart.Error{Reason: Unavailable, Detail: "the ledger has lost data that may concern this checkout, and awaits a restore; retry later", Err: err}
 	default:
 		return &cart.Error{Reason: Unavailable, Detail: "the ledger does not answer; the request may still take effect: repeat it", Err: err}
 	}

@@ -34,9 +34,11 @@ func acceptCommand(environ []string) *cobra.Command {
 		Long: "After a database or a ledger has lost data, nodes return 503 for unknown carts or checkouts until cartd restore\n" +
 			"has finished. This command says that there will be no restore. Nodes then return 404, so storefronts forget those\n" +
 			"carts, and shops release the payments of those checkouts. It applies to all nodes, whether they run or not.\n\n" +
+			"With --database-url, a separate ledger is accepted only if --ledger-url is on the command line.\n" +
 			"If the carts of --database-url are older than the ledger, it also has the nodes clear the lines sold since.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			named := cmd.Flags().Changed(ledgerURLFlag)
 			if err := fromEnvironment(cmd, environ); err != nil {
 				return usageError{err}
 			}
@@ -44,10 +46,11 @@ func acceptCommand(environ []string) *cobra.Command {
 				return usageError{err}
 			}
 			log := newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout()))
-			if p.databaseURL != "" {
-				return acceptDatabase(cmd, p, log)
+			if p.databaseURL == "" {
+				return acceptLedger(cmd, p, nil, true, log)
 			}
-			return acceptLedger(cmd, p, nil, log)
+			// Accepting lost carts must not also give up on the checkouts of a separate ledger, just because its variable is set.
+			return acceptDatabase(cmd, p, named || !p.target().HasSeparateLedger(), log)
 		},
 	}
 	cmd.Flags().StringVar(&p.databaseURL, databaseURLFlag, "", "the database: postgres://user:password@host:5432/database")
@@ -70,7 +73,7 @@ func checkAccept(p storeConfig) (err error) {
 	return err
 }
 
-func acceptDatabase(cmd *cobra.Command, p storeConfig, log *slog.Logger) (err error) {
+func acceptDatabase(cmd *cobra.Command, p storeConfig, withLedger bool, log *slog.Logger) (err error) {
 	db, name, err := p.target().OpenDatabase(cmd.Context(), log)
 	if err != nil {
 		return err
@@ -85,11 +88,11 @@ func acceptDatabase(cmd *cobra.Command, p storeConfig, log *slog.Logger) (err er
 		says = "is accepted as it is: carts that it lacks are answered 404"
 	}
 	fmt.Fprintln(cmd.OutOrStdout(), name, says)
-	return acceptLedger(cmd, p, db, log)
+	return acceptLedger(cmd, p, db, withLedger, log)
 }
 
-// acceptLedger accepts the ledger, and has sold lines cleared from carts, which may be nil.
-func acceptLedger(cmd *cobra.Command, p storeConfig, carts cart.Store, log *slog.Logger) (err error) {
+// acceptLedger accepts the ledger if accept is set, and has sold lines cleared from carts, which may be nil.
+func acceptLedger(cmd *cobra.Command, p storeConfig, carts cart.Store, accept bool, log *slog.Logger) (err error) {
 	var l *sqlledger.Ledger
 	if p.databaseURL == "" && p.ledgerURL == "" {
 		l, err = sqlite.OpenExisting(cmd.Context(), p.dataDir)
@@ -102,14 +105,16 @@ func acceptLedger(cmd *cobra.Command, p storeConfig, carts cart.Store, log *slog
 		return err
 	}
 	defer func() { err = errors.Join(err, l.Close()) }()
-	incomplete, err := l.Accept(cmd.Context(), time.Now())
-	switch {
-	case err != nil:
-		return err
-	case incomplete:
-		fmt.Fprintln(cmd.OutOrStdout(), "the ledger is accepted as it is: missing checkouts are answered 404")
-	case p.databaseURL == "":
-		fmt.Fprintln(cmd.OutOrStdout(), "the ledger is not known to be incomplete, and is accepted as it is")
+	if accept {
+		incomplete, err := l.Accept(cmd.Context(), time.Now())
+		switch {
+		case err != nil:
+			return err
+		case incomplete:
+			fmt.Fprintln(cmd.OutOrStdout(), "the ledger is accepted as it is: missing checkouts are answered 404")
+		default:
+			fmt.Fprintln(cmd.OutOrStdout(), "the ledger is not known to be incomplete, and is accepted as it is")
+		}
 	}
 	return restore.ClearSold(cmd.Context(), carts, l, cmd.OutOrStdout(), log)
 }

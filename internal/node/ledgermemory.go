@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 
 	"cartd/cart/checkout/sqlledger"
+	"cartd/cart/postgres"
 )
 
 const (
@@ -22,6 +23,8 @@ const (
 type ledgerNoteStore interface {
 	LedgerNote(ctx context.Context) ([]byte, error)
 	PutLedgerNote(ctx context.Context, note []byte) error
+	Inspect(ctx context.Context) error
+	Landmarks() *postgres.Landmarks
 }
 
 // ledgerMemory keeps the fingerprint of the ledger in the database of the carts and in the data directory, if the node has
@@ -52,10 +55,26 @@ func (m ledgerMemory) load(ctx context.Context) (sqlledger.Fingerprint, error) {
 		}
 		shared = m.decode(note, nil)
 	}
-	if local := m.decode(m.readFile()); shared.ID == "" || local.ID == shared.ID && local.Latest > shared.Latest {
+	switch local := m.decode(m.readFile()); {
+	case local.ID == "":
+	case shared.ID == "" && m.db != nil:
+		return m.unlessForeign(ctx, local)
+	case shared.ID == "", local.ID == shared.ID && local.Latest > shared.Latest:
 		return local, nil
 	}
 	return shared, nil
+}
+
+// unlessForeign returns f, or deletes the file if the data directory was last used with another database. Otherwise that file
+// would mark the live ledger as incomplete for all nodes.
+func (m ledgerMemory) unlessForeign(ctx context.Context, f sqlledger.Fingerprint) (sqlledger.Fingerprint, error) {
+	if err := m.db.Inspect(ctx); err != nil {
+		return sqlledger.Fingerprint{}, err
+	}
+	if m.db.Landmarks().Foreign() {
+		return sqlledger.Fingerprint{}, os.Remove(filepath.Join(m.dir, ledgerNoteName))
+	}
+	return f, nil
 }
 
 func (m ledgerMemory) readFile() ([]byte, error) {

@@ -90,9 +90,12 @@ func moveTheLedger(t *testing.T, o *handbook.Operator) {
 
 	start := func() { p = harness.StartOn(t, "--database-url", r.url, "--ledger-url", ledger) }
 	start()
-	awaitCompletion(p, early, http.StatusOK)
+	p.AwaitStatus(t, "is incomplete")
+	o.Start("cartd database accept").Succeeds() // the carts only
+	awaitCompletion(p, early, http.StatusServiceUnavailable)
 	awaitCompletion(p, late, http.StatusServiceUnavailable)
 	moving.Run("--ledger-only")
+	awaitCompletion(p, early, http.StatusOK)
 	awaitCompletion(p, late, http.StatusOK)
 
 	bought := p.Create(2)

@@ -246,9 +246,10 @@ func recoverFromADump(t *testing.T, o *handbook.Operator) {
 	finishing, n := o.Section("The database is lost"), r.region.Node(0).Process
 	finishing.Says("`is incomplete`")
 	n.AwaitStatus(t, "is incomplete")
-	awaitCompletion(n, paying, http.StatusOK)
+	awaitCompletion(n, paying, http.StatusServiceUnavailable)
 	awaitCompletion(n, lostCheckout, http.StatusServiceUnavailable)
 	finishing.Inline("cartd database accept").Succeeds()
+	awaitCompletion(n, paying, http.StatusOK)
 	awaitCompletion(n, lostCheckout, http.StatusNotFound)
 	r.finish()
 	a := r.region.Node(0).Must("GET", gone, "", "Cart-Context", seen)

@@ -9,6 +9,7 @@ import (
 
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
+	"cartd/cart/checkout/sqlledger"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -66,6 +67,9 @@ func TestNothingIsReportedThatTheStandbyLacks(t *testing.T) {
 			if err := c.call(); answered(err) {
 				t.Errorf("%s %s: got %v without the standby", c.name, when, err)
 			}
+		}
+		if audit, err := n.l.Audit(ctx, now.Add(time.Hour), 0); err != nil || audit.Found.Witness != (sqlledger.Witness{}) {
+			t.Errorf("an unconfirmed checkout is taken as the witness: %+v, %v", audit, err)
 		}
 		primary.Kill(t)
 		primary.Restart(t)

@@ -20,8 +20,10 @@ func (l *Ledger) Searched(ctx context.Context, region string) (time.Time, error)
 	return asTime(rows[0][0]), nil
 }
 
-const advanceSearch = `INSERT INTO cartd_ledger_searches (region, through) VALUES (@region, @through)
-	ON CONFLICT (region) DO UPDATE SET through = @through WHERE cartd_ledger_searches.through < @through`
+const (
+	advanceSearch = "INSERT INTO cartd_ledger_searches (region, through) VALUES (@region, @through) " + keepLater
+	keepLater     = "ON CONFLICT (region) DO UPDATE SET through = @through WHERE cartd_ledger_searches.through < @through"
+)
 
 // Abandon notes carts as abandoned.
 func (l *Ledger) Abandon(ctx context.Context, s checkout.Search) (noted int, err error) {

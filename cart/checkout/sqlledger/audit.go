@@ -16,7 +16,7 @@ import (
 // the ledger was emptied, replaced, or restored from an old copy.
 type Fingerprint struct {
 	ID string `json:"id"`
-	// Latest is the time of the last opening or sale, in Unix milliseconds. It is 0 if there is no checkout to lose.
+	// Latest is the time of the last opening, sale or cancellation, in Unix milliseconds. It is 0 if there is no checkout to lose.
 	Latest  int64   `json:"latest"`
 	Witness Witness `json:"witness,omitzero"`
 }
@@ -32,6 +32,13 @@ type Witness struct {
 type Audit struct {
 	Found   Fingerprint
 	Missing []string // ids of the ledgers whose checkouts are missing, sorted; it may include this ledger's own
+}
+
+func asWitness(rows [][]any) (w Witness) {
+	for _, r := range rows {
+		w = Witness{Checkout: asID(r[0]), Cart: asID(r[1]), Created: as[int64](r[2])}
+	}
+	return w
 }
 
 // expectation is the fingerprint of the ledger that this process last used.
@@ -64,8 +71,8 @@ func (e *expectation) get() (_ Fingerprint, pending bool) {
 	return e.fingerprint, e.pending
 }
 
-// noteOpening advances the expected fingerprint at once, because the ledger may be lost before the next audit.
-func (l *Ledger) noteOpening(at time.Time) {
+// noteChange advances the expected fingerprint at once, because the ledger may be lost before the next audit.
+func (l *Ledger) noteChange(at time.Time) {
 	id, err := l.db.ID()
 	e := &l.expected
 	e.mu.Lock()
@@ -99,7 +106,8 @@ func (c comparison) missing(now time.Time) (_ map[string]int64, unmarked bool) {
 	m, f := asMarks(c.marks.Rows), c.expected
 	missing := m.missing()
 	// An old witness may have been purged. The margin is generous, because clocks can differ.
-	wentBack := f.Witness.Created > millis(now.Add(-checkout.Retention/2)) && len(c.witness.Rows) == 0
+	wentBack := f.Witness.Created > millis(now.Add(-checkout.Retention/2)) && len(c.witness.Rows) == 0 &&
+		!m.resolved(f.ID, f.Witness.Created)
 	if unmarked = (f.ID != c.ledgerID() || wentBack) && !m.resolved(f.ID, f.Latest) && missing[f.ID] < f.Latest; unmarked {
 		missing[f.ID] = f.Latest
 	}
@@ -128,8 +136,11 @@ func (l *Ledger) Audit(ctx context.Context, now time.Time, lag time.Duration) (A
 	}
 	latest := max(as[int64](first(opened.Rows)), as[int64](first(sold.Rows)))
 	found := Fingerprint{ID: c.ledgerID(), Latest: min(latest, millis(now))} // another node's clock may have been ahead
-	for _, r := range witness.Rows {
-		found.Witness = Witness{Checkout: asID(r[0]), Cart: asID(r[1]), Created: as[int64](r[2])}
+	// Only a durable checkout is a witness: a failover may drop one whose opening was never acknowledged.
+	if asWitness(witness.Rows) == c.expected.Witness || l.runConfirmed(ctx, Transaction{witness}) == nil {
+		found.Witness = asWitness(witness.Rows)
+	} else if found.ID == c.expected.ID {
+		found.Witness = c.expected.Witness
 	}
 	return Audit{Found: found, Missing: slices.Sorted(maps.Keys(missing))}, nil
 }
@@ -150,23 +161,37 @@ func (l *Ledger) Accept(ctx context.Context, now time.Time) (wasIncomplete bool,
 	return len(missing) > 0, l.db.Run(ctx, t)
 }
 
-var errJustRestored = errors.New("the checkout has just been restored")
-
-// explainAbsence returns the error for a checkout that was not found: ErrNotFound only if it cannot have been lost. It looks
-// for the checkout again in the snapshot of the comparison, because a restore may have ended meanwhile.
-func (l *Ledger) explainAbsence(ctx context.Context, id checkout.ID) error {
+// Get returns a checkout. While checkouts are missing, it returns [checkout.ErrIncomplete] for an unknown one, and for an
+// undecided one from before the loss, which may have been completed or cancelled in the missing part.
+func (l *Ledger) Get(ctx context.Context, id checkout.ID) (checkout.Row, error) {
 	expected, pending := l.expected.get()
 	var t Transaction
-	c := t.addComparison(expected)
+	c := t.addComparison(expected) // in the same snapshot, because a restore may end at any moment
 	found := t.add(Args{"id": id[:]}, selectRow)
 	if err := l.runConfirmed(ctx, t); err != nil {
-		return err
+		return checkout.Row{}, err
 	}
-	if len(found.Rows) > 0 {
-		return errJustRestored
+	missing, _ := c.missing(time.Now())
+	if len(found.Rows) == 0 {
+		if pending || len(missing) > 0 {
+			return checkout.Row{}, checkout.ErrIncomplete
+		}
+		return checkout.Row{}, checkout.ErrNotFound
 	}
-	if missing, _ := c.missing(time.Now()); pending || len(missing) > 0 {
-		return checkout.ErrIncomplete
+	row := asRow(found.Rows[0])
+	for _, through := range missing {
+		if millis(row.CreatedAt) <= through && (row.State == checkout.Open || row.State == checkout.Expired) {
+			return checkout.Row{}, checkout.ErrIncomplete
+		}
 	}
-	return checkout.ErrNotFound
+	l.retained.addCheckout(row) // a read may be how a completion without a response is acknowledged
+	return row, nil
+}
+
+var errJustRestored = errors.New("the checkout has just been restored")
+
+// explainAbsence returns the error for a checkout that a write did not find.
+func (l *Ledger) explainAbsence(ctx context.Context, id checkout.ID) error {
+	_, err := l.Get(ctx, id)
+	return cmp.Or(err, errJustRestored)
 }

@@ -107,3 +107,42 @@ func TestAbsenceNeedsTheSavedFingerprint(t *testing.T) {
 	l.Expect(sqlledger.Fingerprint{})
 	s.wantForUnknown(checkout.ErrNotFound)
 }
+
+// The copy of a ledger has two rival checkouts as open. One of them was then completed or cancelled in the original.
+func TestStaleCheckoutsOfAnIncompleteLedger(t *testing.T) {
+	for name, decide := range map[string]func(shop, ledgertest.Offer){
+		"completed": func(s shop, o ledgertest.Offer) { s.Sell(o) },
+		"cancelled": func(s shop, o ledgertest.Offer) { s.Cancel(o) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			old, moved := onSQLite(t), onSQLite(t)
+			sold, first := old.Buy(earlier(ledgertest.Fresh(""), time.Hour)), earlier(ledgertest.Fresh(""), time.Minute)
+			old.Open(first)
+			moved.join(old)
+			first.Sale.Now = time.Now().Add(time.Minute)
+			decide(old, first)
+
+			moved.l.Expect(old.l.Expected())
+			moved.audit()
+			_, err := moved.l.Get(t.Context(), first.Row.ID)
+			moved.Equal("error for the stale checkout", err, checkout.ErrIncomplete)
+			moved.Equal("an earlier sale", moved.Get(sold).State, checkout.Completed)
+			later := earlier(ledgertest.Fresh(""), -2*time.Minute)
+			moved.Open(later)
+			moved.Equal("a checkout opened after the loss", moved.Get(later).State, checkout.Open)
+
+			moved.join(old)
+			moved.Equal("after the second copy", moved.Get(first).State, checkout.State(name))
+		})
+	}
+}
+
+func TestOpeningDoesNotUndoAnAcceptance(t *testing.T) {
+	s := onSQLite(t)
+	fingerprint, created := s.audit().Found, time.Now().Add(-time.Hour).UnixMilli()
+	fingerprint.Latest, fingerprint.Witness = created, sqlledger.Witness{Checkout: ledgertest.NewID(), Created: created}
+	s.l.Expect(fingerprint)
+	s.accept()
+	s.Open(earlier(ledgertest.Fresh(""), -time.Minute))
+	s.wantForUnknown(checkout.ErrNotFound)
+}

@@ -56,7 +56,16 @@ func (l *Ledger) sell(ctx context.Context, s checkout.Sale) (checkout.Row, error
 	l.addEvent(&t, args, Completed, undecided)
 	t.add(args, `UPDATE cartd_ledger_checkouts SET state = 'completed', digest = NULL, order_id = nullif(@order, ''), completed_at = @now,
 		decided_at = CURRENT_TIMESTAMP WHERE `+undecided)
-	return l.runAndGet(ctx, t, s.ID)
+	return l.decide(ctx, t, s.ID, s.Now)
+}
+
+// decide runs a transaction that completes or cancels a checkout.
+func (l *Ledger) decide(ctx context.Context, t Transaction, id checkout.ID, now time.Time) (checkout.Row, error) {
+	row, err := l.runAndGet(ctx, t, id)
+	if err == nil {
+		l.noteChange(now)
+	}
+	return row, err
 }
 
 func turnArgs(s checkout.Sale, turn checkout.Turn) Args {
@@ -75,7 +84,7 @@ func (l *Ledger) Cancel(ctx context.Context, id checkout.ID, now time.Time) (che
 	var t Transaction
 	t.add(args, lockCheckout)
 	l.addChange(&t, args, checkout.Cancelled, undecided)
-	row, err := l.runAndGet(ctx, t, id)
+	row, err := l.decide(ctx, t, id, now)
 	return row.Head, err
 }
 

@@ -111,6 +111,7 @@ type join struct {
 func (j *join) add(ctx context.Context, checkouts []checkout.Opening) error {
 	slices.SortFunc(checkouts, func(a, b checkout.Opening) int { return bytes.Compare(a.Row.Cart[:], b.Row.Cart[:]) })
 	var t Transaction
+	t.addMergedMark(checkouts)
 	var carts []cart.ID
 	changed, rivals := make([]*Statement, len(checkouts)), make([]*Statement, len(checkouts))
 	for i, c := range checkouts {
@@ -125,7 +126,6 @@ func (j *join) add(ctx context.Context, checkouts []checkout.Opening) error {
 		}
 	}
 	t.addForget(list(carts), false)
-	t.addMark(markMerged, millis(time.Now()))
 	if err := j.into.db.Run(ctx, t); err != nil {
 		return err
 	}
@@ -139,6 +139,19 @@ func (j *join) add(ctx context.Context, checkouts []checkout.Opening) error {
 		}
 	}
 	return nil
+}
+
+// addMergedMark sets markMerged, unless the ledger already has all the checkouts and the sales among them.
+func (t *Transaction) addMergedMark(checkouts []checkout.Opening) {
+	var all, unsold []checkout.ID
+	for _, c := range checkouts {
+		if all = append(all, c.Row.ID); c.Row.State != checkout.Completed {
+			unsold = append(unsold, c.Row.ID)
+		}
+	}
+	t.add(Args{"region": markMerged, "through": millis(time.Now()), "all": list(all), "unsold": list(unsold), "count": int64(len(all))},
+		`INSERT INTO cartd_ledger_searches (region, through) SELECT @region, @through
+		WHERE (SELECT count(*) FROM cartd_ledger_checkouts WHERE id IN @all AND (state = 'completed' OR id IN @unsold)) < @count `+keepLater)
 }
 
 // addJoinedSale takes the entries and turns of a sale from another ledger. If a different sale has the same turn, this one

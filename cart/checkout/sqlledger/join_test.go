@@ -106,11 +106,15 @@ func TestJoinOfLedgersWithReturningCustomers(t *testing.T) {
 	})
 }
 
-// Without a join, a taken turn is a conflict whatever the clocks say.
+// Unless a join has added checkouts, a taken turn is a conflict whatever the clocks say.
 func TestTurnsIgnoreClocks(t *testing.T) {
 	s, turn := onSQLite(t), ledgertest.NewCart()
 	sold := s.Buy(earlier(ledgertest.NewOffer("", turn, ledgertest.NewID()), time.Minute))
-	s.Refuse(ledgertest.NewOffer("", turn, ledgertest.NewID()), sold)
+	backup, second := onSQLite(t), ledgertest.NewOffer("", turn, ledgertest.NewID())
+	s.Open(second)
+	backup.Buy(sold)
+	s.join(backup) // adds nothing
+	s.Refuse(second, sold)
 }
 
 func TestJoinReportsProgress(t *testing.T) {

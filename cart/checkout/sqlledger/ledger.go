@@ -84,13 +84,8 @@ func (l *Ledger) runAndGet(ctx context.Context, t Transaction, id checkout.ID) (
 		return checkout.Row{}, l.explainAbsence(ctx, id)
 	}
 	row := asRow(found.Rows[0])
-	l.retained.addCheckout(row) // also after a mere read: that is how a completion without an answer is acknowledged
+	l.retained.addCheckout(row)
 	return row, nil
-}
-
-// Get returns a checkout.
-func (l *Ledger) Get(ctx context.Context, id checkout.ID) (checkout.Row, error) {
-	return l.runAndGet(ctx, nil, id)
 }
 
 // List returns the checkouts that a query asks for.

@@ -105,6 +105,6 @@ func (l *Ledger) Insert(ctx context.Context, o checkout.Opening) (checkout.Inser
 		return checkout.Inserted{}, checkout.ErrErased
 	}
 	row := asRow(found.Rows[0])
-	l.noteOpening(now)
+	l.noteChange(now)
 	return checkout.Inserted{Row: row, Created: row.ID == o.Row.ID}, nil
 }

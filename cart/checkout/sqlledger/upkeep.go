@@ -37,12 +37,13 @@ const lockCheckouts = "SELECT id FROM cartd_ledger_checkouts WHERE id IN @ids OR
 // complete, because that shopper has bought.
 func (l *Ledger) Expire(ctx context.Context, now time.Time, limit int) (int, error) {
 	args := Args{"now": millis(now), "limit": int64(limit)}
-	overdue, err := l.run(ctx, args, selectRows+whereOverdue+"@limit")
+	reading := checkout.WithPriority(ctx, checkout.PriorityReport) // offers can be large
+	overdue, err := l.run(reading, args, selectRows+whereOverdue+"@limit")
 	if len(overdue) == 0 {
 		return 0, err
 	}
 	ids := asIDs[checkout.ID](overdue)
-	soldBy, err := l.SoldBy(ctx, asRows(overdue))
+	soldBy, err := l.SoldBy(reading, asRows(overdue))
 	if err != nil {
 		return 0, err
 	}

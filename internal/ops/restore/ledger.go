@@ -41,8 +41,12 @@ func (r *restoration) joinLedger(ctx context.Context, source *sqlledger.Ledger, 
 		}
 	}
 	if !needed {
-		if exists, err := into.hasLedger(ctx); err != nil || !exists {
-			return err
+		exists, err := into.hasLedger(ctx)
+		if err != nil { // the carts are restored all the same
+			r.log.Warn("cannot open the ledger, so sold lines are not cleared from the restored carts", "error", err)
+		}
+		if !exists {
+			return nil
 		}
 	}
 	target, err := into.OpenLedger(ctx, r.log)
@@ -163,6 +167,11 @@ func openBackedUpLedger(ctx context.Context, from string) (*sqlledger.Ledger, er
 
 // ledgerURL is empty for a ledger in the data directory.
 func (t Target) ledgerURL() string { return cmp.Or(t.LedgerURL, t.DatabaseURL) }
+
+// HasSeparateLedger reports whether the ledger is in a database other than that of the carts.
+func (t Target) HasSeparateLedger() bool {
+	return t.LedgerURL != "" && !sameDatabase(t.LedgerURL, t.DatabaseURL)
+}
 
 // OpenLedger opens the target's ledger, and creates it if it is missing.
 func (t Target) OpenLedger(ctx context.Context, log *slog.Logger) (*sqlledger.Ledger, error) {

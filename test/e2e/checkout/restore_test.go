@@ -149,3 +149,18 @@ func query(t *testing.T, dir, statement string) (n int) {
 	harness.NoError(t, errors.Join(db.QueryRowContext(t.Context(), statement).Scan(&n), db.Close()))
 	return n
 }
+
+func TestForeignDataDirectoryLeavesTheLedgerComplete(t *testing.T) {
+	t.Parallel()
+	server, dir := pgtest.Start(t), t.TempDir()
+	live := harness.StartOn(t, "--database-url", server.URL)
+	live.Create(1)
+	staging := harness.Start(t, dir, "--database-url", server.Database(t, "staging"))
+	openCheckout(staging)
+	staging.Terminate()
+
+	foreign := harness.Start(t, dir, "--database-url", server.URL)
+	for _, p := range []*harness.Process{foreign, live} {
+		awaitStatusCode(p, "GET", unknownCheckout, "", http.StatusNotFound)
+	}
+}
