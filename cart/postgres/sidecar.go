@@ -76,10 +76,9 @@ func (*Sidecar) Misconfigured(err error) bool { return err != nil && !mayBeSetUp
 func (s *Sidecar) Transact(ctx context.Context, level pgx.TxIsoLevel, queue func(*pgx.Batch)) error {
 	waiting, cancel := context.WithTimeout(ctx, time.Duration(len(hosts(s.config)))*s.opts.ConnectTimeout+s.timeout())
 	defer cancel()
-	attempt := func() error { return s.transact(waiting, level, queue) }
-	err := s.pool.cancelledWaits.guard(attempt)
+	err := s.transact(waiting, level, queue)
 	for conflicts(err) {
-		err = s.pool.cancelledWaits.guard(attempt)
+		err = s.transact(waiting, level, queue)
 	}
 	if gone(err) || becameReadOnly(err) || silent(err) && ctx.Err() == nil {
 		s.pool.Reset() // the other connections are no better
@@ -113,7 +112,7 @@ func (s *Sidecar) transact(ctx context.Context, level pgx.TxIsoLevel, queue func
 	if conn.Conn().PgConn().TxStatus() == 'E' && !becameReadOnly(err) {
 		_, _ = conn.Exec(ctx, "ROLLBACK") // if it fails, the pool drops the connection
 	}
-	return explain(err)
+	return cmp.Or(explain(err), takeCancelledWait(conn.Conn().PgConn()))
 }
 
 // checkPooled reads which server a pooler has led to.

@@ -26,13 +26,27 @@ var errUnconfirmed = errors.New("the wait for the synchronous standby was cancel
 // with only a warning.
 type cancelledWaits struct{ count atomic.Int64 }
 
-func (w *cancelledWaits) onNotice(_ *pgconn.PgConn, n *pgconn.Notice) {
+func (w *cancelledWaits) onNotice(c *pgconn.PgConn, n *pgconn.Notice) {
 	if n.Routine == "SyncRepWaitForLSN" { // the message itself may be translated
 		w.count.Add(1)
+		c.CustomData()[waitCancelled] = true
 	}
 }
 
-// guard runs f, and fails if any wait was cancelled meanwhile. That may be another caller's wait, which only costs a retry.
+// waitCancelled is the key that marks a connection on which a wait was cancelled.
+const waitCancelled = "cartd: wait cancelled"
+
+// takeCancelledWait returns an error if a wait was cancelled on c since the last call.
+func takeCancelledWait(c *pgconn.PgConn) error {
+	if c.CustomData()[waitCancelled] == nil {
+		return nil
+	}
+	delete(c.CustomData(), waitCancelled)
+	return errUnconfirmed
+}
+
+// guard runs f, which may use any connection, and fails if a wait was cancelled meanwhile. If that was another caller's wait, it
+// only costs a retry.
 func (w *cancelledWaits) guard(f func() error) error {
 	before := w.count.Load()
 	err := f()
