@@ -70,7 +70,8 @@ func serverURL() (string, error) {
 	shared.mu.Lock()
 	defer shared.mu.Unlock()
 	if shared.server == nil && shared.err == nil {
-		shared.server, shared.err = create(Options{})
+		// Parallel tests may each run several nodes, and a node uses up to 15 connections.
+		shared.server, shared.err = create(Options{Settings: []string{"max_connections=400"}})
 	}
 	if shared.err != nil {
 		return "", shared.err
