@@ -2,6 +2,7 @@ package cart
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -34,9 +35,18 @@ func (s *slowPurge) Purge(ctx context.Context, _ crdt.Timestamp) (int, error) {
 func TestALongPurgeGoesOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &slowPurge{fakeStore: newFakeStore(), carts: 20_000, expired: 10_000}
-		start(t, Options{Store: store})
-		time.Sleep(patience + 12*time.Hour)
-		synctest.Wait()
+		// The rounds are called directly, because a day of the janitor's ticks takes minutes under the race detector.
+		var passed atomic.Int64
+		began := time.Now()
+		elapsed := func() time.Duration { return time.Duration(passed.Load()) }
+		s := New(Options{Store: store, Elapsed: elapsed, Now: func() time.Time { return began.Add(elapsed()) }})
+		for range (patience + 12*time.Hour) / time.Hour {
+			passed.Add(int64(time.Hour))
+			s.purge()
+		}
+		if err := s.Close(t.Context()); err != nil {
+			t.Fatal(err)
+		}
 		if store.expired > 0 {
 			t.Errorf("%d expired carts are left", store.expired)
 		}

@@ -32,7 +32,7 @@ func TestAWrongClockPurgesNothing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if testutil.Race && test.lasts >= patience/2 {
-				t.Skip("takes minutes under the race detector, which sees the same day of janitor ticks in TestALongPurgeGoesOn")
+				t.Skip("takes minutes under the race detector, which sees the same rounds in TestLargePurgeWithDailyRestarts")
 			}
 			synctest.Test(t, func(t *testing.T) {
 				store := newFakeStore()
