@@ -73,8 +73,11 @@ func (s *Service) EraseCustomer(ctx context.Context, customer string, want cart.
 	return reached, s.erase(ctx, customer, erased)
 }
 
-// EraseCart takes out of the ledger what is personal of a cart that is being erased.
+// EraseCart removes from the ledger the personal data and the uncompleted checkouts of a cart that is erased with its customer.
 func (s *Service) EraseCart(ctx context.Context, id cart.ID) error {
+	if l, ok := s.ledger.(GuestEraser); ok {
+		return s.ask(ctx, s.timeout, func(ctx context.Context) error { return l.EraseGuests(ctx, []cart.ID{id}, s.now()) })
+	}
 	return s.erase(ctx, "", []cart.ID{id})
 }
 

@@ -84,6 +84,12 @@ type Inspector interface {
 	BeingPaid(ctx context.Context, carts []cart.ID, now time.Time) ([]cart.ID, error)
 }
 
+// GuestEraser is implemented by a Ledger whose Erase keeps the uncompleted checkouts of guest carts.
+type GuestEraser interface {
+	// EraseGuests is like Erase for guest carts that were merged into an erased customer's, so it deletes those checkouts too.
+	EraseGuests(ctx context.Context, carts []cart.ID, now time.Time) error
+}
+
 // ErrIncomplete is returned by a ledger that may have lost a checkout, or the latest change to it.
 var ErrIncomplete = errors.New("checkout: the ledger is missing checkouts")
 

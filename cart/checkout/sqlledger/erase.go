@@ -42,12 +42,24 @@ func (l *Ledger) Erase(ctx context.Context, customer string, carts []cart.ID, no
 		}
 		carts = append(asIDs[cart.ID](hers), carts...)
 	}
+	return l.erase(ctx, carts, now, customer != "")
+}
+
+// EraseGuests implements [checkout.GuestEraser].
+func (l *Ledger) EraseGuests(ctx context.Context, carts []cart.ID, now time.Time) error {
+	if l.neverMade() {
+		return nil
+	}
+	return l.erase(ctx, carts, now, true)
+}
+
+func (l *Ledger) erase(ctx context.Context, carts []cart.ID, now time.Time, deleteUnsold bool) error {
 	args := Args{"carts": list(carts), "now": millis(now)}
 	var t Transaction
 	t.add(args, `INSERT INTO cartd_ledger_carts (cart, touched_at, erased, erased_at)
 		SELECT DISTINCT value, @now, TRUE, CURRENT_TIMESTAMP FROM @carts WHERE TRUE ORDER BY value
 		ON CONFLICT (cart) DO UPDATE SET erased = TRUE, erased_at = CURRENT_TIMESTAMP, `+touch)
-	t.addForget(list(carts), customer != "")
+	t.addForget(list(carts), deleteUnsold)
 	if err := l.runConfirmed(ctx, t); err != nil {
 		return err
 	}

@@ -2,7 +2,9 @@ package sqlledger_test
 
 import (
 	"testing"
+	"time"
 
+	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
@@ -35,4 +37,9 @@ func TestErasureOfACustomerDeletesTheCheckoutsOfMergedCarts(t *testing.T) {
 	s.Open(asGuest)
 	s.Erase("ann", asGuest.Row.Cart)
 	s.Equal("checkout", s.Get(asGuest), checkout.Row{})
+
+	mergedLate := ledgertest.Fresh("") // in a region that was cut off
+	s.Open(mergedLate)
+	s.Check(s.l.EraseGuests(t.Context(), []cart.ID{mergedLate.Row.Cart}, time.Now()))
+	s.Equal("checkout of a cart that was erased later", s.Get(mergedLate), checkout.Row{})
 }

@@ -30,8 +30,9 @@ type Ledger struct {
 }
 
 var (
-	_ checkout.Ledger    = (*Ledger)(nil)
-	_ checkout.Inspector = (*Ledger)(nil)
+	_ checkout.Ledger      = (*Ledger)(nil)
+	_ checkout.Inspector   = (*Ledger)(nil)
+	_ checkout.GuestEraser = (*Ledger)(nil)
 )
 
 // New returns the ledger in a database. It adds its sales, cancellations and erasures to retained, unless that is nil.

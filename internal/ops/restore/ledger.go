@@ -148,7 +148,7 @@ func (r *restoration) eraseInLedger(ctx context.Context, into Target) (err error
 	}
 	defer func() { err = errors.Join(err, target.Close()) }()
 	for carts := range slices.Chunk(r.forgotten, cartsPerCommit) {
-		if err := target.Erase(ctx, "", carts, r.now); err != nil {
+		if err := target.EraseGuests(ctx, carts, r.now); err != nil {
 			return err
 		}
 	}
