@@ -433,7 +433,8 @@ func TestRelayedWriteWithoutRoomForKeys(t *testing.T) {
 		r.Header = headers
 		r.Header.Set("Content-Type", "application/json")
 		w := httptest.NewRecorder()
-		through(s, o...).handler.ServeHTTP(w, r)
+		// No owner hangs here, so the timeout only has to outlast a slow disk.
+		New(Options{Service: s.service, Forwarder: owners(o), Timeout: 20 * time.Second}).ServeHTTP(w, r)
 		return w
 	}
 	if w := do(http.Header{}, full, never); w.Code != http.StatusOK {
