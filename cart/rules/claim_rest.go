@@ -83,8 +83,8 @@ func separateCarts(s *State, times eventTimes, decrement, add crdt.Dot) bool {
 }
 
 // usesUpDiscount reports whether a sale ends the price of a line: a back end's own that is below the catalogue's, or a gift. Else
-// a shopper could set the quantity during each payment, and buy at that price for ever. It ends also where nothing is left, for a
-// set may be on its way. It stays where the rest is adds alone, which by default only a back end can make to such a line.
+// a shopper could set the quantity during each payment, and buy at that price for ever. The price also ends if the line is empty,
+// because a set may be in flight. It stays if only adds remain, which by default only a back end can make to such a line.
 func (e *edit) usesUpDiscount(sold Claim, l *crdt.Line, rest crdt.Counter) bool {
 	if !pricedByBackEnd(l.Registers) || !sold.Terms.Has(l.Registers.Find(registerPrice).Stamp.Dot) {
 		return false
