@@ -122,8 +122,8 @@ func (l *losses) last(alive func(holder uint64) bool) (last loss) {
 
 // madeGood reports whether another process has taken the place of a lost one, and was given what the database lacks.
 func (s *Service) madeGood(lost loss) bool {
-	peers, ok := s.replicator.(interface{ CoveredPeers() int })
-	return ok && peers.CoveredPeers() >= lost.peers
+	peers := s.replicatorCaps.coverage
+	return peers != nil && peers.CoveredPeers() >= lost.peers
 }
 
 // underReplicated returns how many carts have a write that the database lacks and that, as far as this node knows,

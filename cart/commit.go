@@ -80,10 +80,10 @@ const (
 	longestRest = time.Second
 )
 
-func newCommitter(store Store, scheduler Scheduler, elapsed func() int64) *committer {
+func newCommitter(db Store, scheduler Scheduler, elapsed func() int64) *committer {
 	running, stop := context.WithCancel(context.Background())
 	return &committer{
-		store:     store,
+		store:     db,
 		scheduler: scheduler,
 		elapsed:   elapsed,
 		running:   running,
@@ -294,7 +294,7 @@ func takeSome(batch []unsaved, changes []Change) (taken, left []unsaved, all []C
 			taken = append(taken, u)
 		}
 		for _, c := range changes[n:] {
-			size += c.size()
+			size += sizeOfChange(&c)
 		}
 	}
 	return taken, nil, changes

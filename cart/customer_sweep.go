@@ -16,8 +16,8 @@ const sweepPage = 200
 
 // sweep empties the carts that are due at now minus gap, a time that is surely past. It is a part of a purge.
 func (s *Service) sweep(ctx context.Context, now time.Time, gap time.Duration) (swept int, err error) {
-	store, ok := s.store.(Lister)
-	if !ok || !s.AllKnow(rules.WireCustomers) {
+	lister := s.storeCaps.lister
+	if lister == nil || !s.AllKnow(rules.WireCustomers) {
 		return 0, nil
 	}
 	now = now.Add(-rules.TimeToSweep)
@@ -25,7 +25,7 @@ func (s *Service) sweep(ctx context.Context, now time.Time, gap time.Duration) (
 	q := Query{Kind: rules.CustomerCart, UpdatedBefore: due.Add(-rules.CustomerTimeToLive), Limit: sweepPage}
 	for s.caughtUp() {
 		var page []Listed
-		if page, q.After, err = store.List(ctx, q); err != nil {
+		if page, q.After, err = lister.List(ctx, q); err != nil {
 			return swept, err
 		}
 		// Carts of other owners count here too, so that the timers of all nodes agree: a new node may continue any of them.
@@ -60,7 +60,7 @@ func unswept(state *State, expiredBefore time.Time) bool {
 
 // caughtUp reports whether no region can have a write that this node has not heard of, but those of the last moments.
 func (s *Service) caughtUp() bool {
-	if regions, ok := s.replicator.(interface{ CaughtUp() bool }); ok {
+	if regions := s.replicatorCaps.catchUp; regions != nil {
 		return regions.CaughtUp()
 	}
 	return s.replicator == nil || s.expectsNothing()

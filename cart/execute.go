@@ -129,7 +129,7 @@ var errNotDurable = &Error{Reason: NotDurable, Detail: "the write is not safe ye
 // changed.
 func (s *Service) writable(want Durability) error {
 	err := s.Ready()
-	if err == nil && want.database() {
+	if err == nil && want.NeedsDatabase() {
 		err = s.committer.unavailable()
 	}
 	if err != nil {
@@ -141,7 +141,7 @@ func (s *Service) writable(want Durability) error {
 // writable refuses a write to a cart that the store refuses too, where the store would have to hold it. r.mu is locked.
 func (r *resident) writable(want Durability) error {
 	s := r.service
-	if r.rejected && (want.database() || !s.reachable() && !s.regionsReachable()) {
+	if r.rejected && (want.NeedsDatabase() || !s.reachable() && !s.regionsReachable()) {
 		return &Error{Reason: NotDurable, Detail: "the store refuses what is in this cart: nothing was changed"}
 	}
 	return s.writable(want)
@@ -164,7 +164,7 @@ func (s *Service) push(r *resident, d *crdt.Delta, made, state *State, want Dura
 	r.push(c)
 	s.changed(r, from, d)
 	if s.replicator != nil {
-		if want.database() {
+		if want.NeedsDatabase() {
 			s.save(r, required)
 		} else if s.shared && !s.reachable() {
 			s.save(r, tentative)

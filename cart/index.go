@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -96,10 +97,10 @@ func stepHash(id ID, from, to crdt.VV) (sum uint64) {
 		case i < len(from) && from[i] == to[k]:
 			i++
 		case i < len(from) && from[i].Replica == to[k].Replica:
-			sum ^= vectorHash(id, from[i:i+1]) ^ vectorHash(id, to[k:k+1])
+			sum ^= store.VectorHash(id, from[i:i+1]) ^ store.VectorHash(id, to[k:k+1])
 			i++
 		default:
-			sum ^= vectorHash(id, to[k:k+1])
+			sum ^= store.VectorHash(id, to[k:k+1])
 		}
 	}
 	return sum
@@ -112,9 +113,9 @@ func spanHash(id ID, d *crdt.Delta) (sum uint64) {
 		if base == e.Seq {
 			continue
 		}
-		sum ^= vectorHash(id, d.VV[i:i+1])
+		sum ^= store.VectorHash(id, d.VV[i:i+1])
 		if base > 0 {
-			sum ^= vectorHash(id, crdt.VV{{Replica: e.Replica, Seq: base}})
+			sum ^= store.VectorHash(id, crdt.VV{{Replica: e.Replica, Seq: base}})
 		}
 	}
 	return sum

@@ -35,13 +35,13 @@ func (s *Service) seeding() {
 		gained := s.gains.wait()
 		all := s.purged.Swap(false) || rest == 0
 		if all {
-			incarnation = s.incarnation()
+			incarnation = s.storeCaps.Incarnation()
 		}
 		c := comparison{service: s, stored: make(map[ID]uint64)}
 		void := s.seed(all, incarnation, pager, &c)
 		first := incarnation == 0 // it was not read from before
 		if first {
-			incarnation = s.incarnation()
+			incarnation = s.storeCaps.Incarnation()
 		}
 		if all {
 			rest = int(seedAgain / seedProbe)
@@ -69,18 +69,10 @@ func (s *Service) seeding() {
 	}
 }
 
-// incarnation is what the store says that changes when it may have been taken back, or 0.
-func (s *Service) incarnation() int64 {
-	if store, ok := s.store.(interface{ Incarnation() int64 }); ok {
-		return store.Incarnation()
-	}
-	return 0
-}
-
 // mayHaveGoneBack reports whether the store is away, or not in the incarnation that it was in: it may be at an earlier
 // state.
 func (s *Service) mayHaveGoneBack(incarnation int64) bool {
-	return s.storeAway() || s.incarnation() != incarnation
+	return s.storeAway() || s.storeCaps.Incarnation() != incarnation
 }
 
 // storeAway asks the store whether it is there, which also brings its incarnation up to date.
@@ -110,7 +102,7 @@ func (s *Service) seed(all bool, incarnation int64, pager *versionPager, c *comp
 			after = lastOf(first - 1)
 		}
 		page, full, err := pager.read(s.running, s, after, lastOf(last), maxVersionPage)
-		if s.running.Err() != nil || failed && incarnation != 0 && incarnation != s.incarnation() {
+		if s.running.Err() != nil || failed && incarnation != 0 && incarnation != s.storeCaps.Incarnation() {
 			return true
 		}
 		if err != nil {

@@ -22,13 +22,14 @@ const (
 // janitor puts carts to rest that are not in use, purges those that expired long ago, and has the store scrubbed.
 func (s *Service) janitor() {
 	const perTick = (shards + idleTicks - 1) / idleTicks
-	if store, ok := s.store.(Scrubber); ok {
-		s.background(func() { s.scrubbing(store) })
+	if scrubber := s.storeCaps.scrubber; scrubber != nil {
+		s.background(func() { s.scrubbing(scrubber) })
 	}
-	if store, ok := s.store.(Lister); ok {
-		s.background(func() { s.reviewing(store) })
+	if lister := s.storeCaps.lister; lister != nil {
+		s.background(func() { s.reviewing(lister) })
 	}
-	timers, keepsTimers := s.store.(PurgeTimerStore)
+	timers := s.storeCaps.purgeTimers
+	keepsTimers := timers != nil
 	syncTimers := func() { s.syncTimers(s.running, timers, timersTimeout) }
 	if keepsTimers {
 		s.nextRound()

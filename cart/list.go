@@ -103,27 +103,27 @@ func (s *Service) List(ctx context.Context, q Search) (page Page, err error) {
 
 // find returns the carts of a page, and one more where there is another page.
 func (s *Service) find(ctx context.Context, f *filter) ([]Listed, error) {
-	store, lists := s.store.(Lister)
+	lister := s.storeCaps.lister
 	switch {
 	case f.Customer != "":
 		carts, err := s.CartsOf(ctx, f.Customer)
 		return f.first(slices.DeleteFunc(carts, f.rejects)), err
-	case !lists:
+	case lister == nil:
 		return nil, &Error{Reason: Unavailable, Detail: "the store lists no carts", Err: ErrUnlisted}
 	case f.Local || s.replicator == nil:
-		return f.read(ctx, store)
+		return f.read(ctx, lister)
 	}
 	if err := s.storesAll(); err != nil {
 		return nil, err
 	}
-	carts, err := f.read(ctx, store)
+	carts, err := f.read(ctx, lister)
 	if err != nil || !s.mayBeStale(f, carts) {
 		return carts, err
 	}
 	if err := s.awaitStored(ctx); err != nil {
 		return nil, err
 	}
-	return f.read(ctx, store)
+	return f.read(ctx, lister)
 }
 
 // filter is a search at a moment, from a position on.
@@ -150,12 +150,12 @@ func (f *filter) first(carts []Listed) []Listed {
 }
 
 // read merges the lists of all kinds.
-func (f *filter) read(ctx context.Context, store Lister) (all []Listed, err error) {
+func (f *filter) read(ctx context.Context, lister Lister) (all []Listed, err error) {
 	for _, kind := range kindsAt[f.Stage] {
 		q := f.query(kind)
 		for enough, more := len(all)+q.Limit, true; more && len(all) < enough; more = q.After != nil {
 			var carts []Listed
-			if carts, q.After, err = store.List(ctx, q); err != nil {
+			if carts, q.After, err = lister.List(ctx, q); err != nil {
 				return nil, unlisted(err)
 			}
 			all = append(all, slices.DeleteFunc(carts, f.rejects)...)

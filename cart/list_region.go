@@ -15,7 +15,7 @@ const listWait = 1500 * time.Millisecond
 // storesAll returns why a list of this node's store would lack carts, or nil.
 func (s *Service) storesAll() error {
 	switch {
-	case s.emptied():
+	case s.storeCaps.Emptied():
 		return &Error{Reason: Unavailable, Detail: "the database is being restored", Err: ErrEmptied}
 	case s.shared:
 	case !s.ownsAll():

@@ -162,7 +162,7 @@ func (s *Service) fetch(ctx context.Context, sh *shard, id ID, ask bool) (*resid
 // mayHaveLost reports whether this region may have had a cart that the store does not find.
 func (s *Service) mayHaveLost(id ID) bool {
 	sh := s.shard(id)
-	return sh.keeps(id) || sh.indexes(id) || s.emptied()
+	return sh.keeps(id) || sh.indexes(id) || s.storeCaps.Emptied()
 }
 
 // missing returns the refusal of a cart for which the store has an error, and that no peer gave, if they were asked.

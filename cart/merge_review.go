@@ -20,11 +20,11 @@ const (
 )
 
 // reviewing reviews the merged carts of a store until the Service is closed.
-func (s *Service) reviewing(store Lister) {
+func (s *Service) reviewing(lister Lister) {
 	for s.running.Err() == nil {
 		gained := s.gains.wait()
 		if s.placed.Load() {
-			s.review(store, gained)
+			s.review(lister, gained)
 		}
 		over, stop := s.scheduler.After(reviewEvery)
 		s.scheduler.Wait(over, gained, s.running.Done())
@@ -33,13 +33,13 @@ func (s *Service) reviewing(store Lister) {
 }
 
 // review goes through all merged carts, unless it has become outdated before.
-func (s *Service) review(store Lister, outdated <-chan struct{}) {
+func (s *Service) review(lister Lister, outdated <-chan struct{}) {
 	q := Query{Kind: rules.MergedCart, NewestFirst: true, Limit: reviewPage}
 	for wait := reviewPause; s.pause(wait) && !isClosed(outdated); {
 		if wait = rejoinTurn; s.rejoins.len() > reviewBacklog {
 			continue
 		}
-		next, err := s.reviewPage(store, q)
+		next, err := s.reviewPage(lister, q)
 		if err != nil { // the store tells of its faults
 			continue
 		}
@@ -49,10 +49,10 @@ func (s *Service) review(store Lister, outdated <-chan struct{}) {
 	}
 }
 
-func (s *Service) reviewPage(store Lister, q Query) (*Position, error) {
+func (s *Service) reviewPage(lister Lister, q Query) (*Position, error) {
 	ctx, cancel := s.scheduler.WithTimeout(s.running, time.Minute)
 	defer cancel()
-	page, next, err := store.List(ctx, q)
+	page, next, err := lister.List(ctx, q)
 	for _, guest := range page {
 		sh := s.shard(guest.ID)
 		if !sh.owns(guest.ID) {

@@ -28,7 +28,7 @@ func (s *Service) Recall(id [16]byte) (payload []byte, known bool) {
 		if !safe {
 			whole = new(State)
 		}
-		return recalled(whole), safe || sh.keeps(id) || sh.retains(id) || s.emptied()
+		return recalled(whole), safe || sh.keeps(id) || sh.retains(id) || s.storeCaps.Emptied()
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

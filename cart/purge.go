@@ -19,12 +19,6 @@ const (
 	patience   = 24 * time.Hour
 )
 
-// timekeeper is a store with a clock of its own.
-type timekeeper interface {
-	// Time returns what the clock of the store says.
-	Time(ctx context.Context) (time.Time, error)
-}
-
 // purge deletes the carts that expired long ago. One call is made at a time.
 func (s *Service) purge() {
 	ctx, cancel := s.scheduler.WithTimeout(s.running, time.Minute)
@@ -42,7 +36,7 @@ func (s *Service) purge() {
 	}
 	cutoff := func() crdt.Timestamp { return crdt.TimestampAt(now.Add(-gap).Add(-TimeToPurge)) }
 	var expired, all int
-	if counter, ok := s.store.(ExpiryCounter); ok {
+	if counter := s.storeCaps.expiry; counter != nil {
 		expired, all, err = counter.Expired(ctx, cutoff())
 	}
 	n := 0
@@ -121,8 +115,8 @@ func (s *Service) agreedTime(ctx context.Context) (time.Time, error) {
 		return now, err
 	}
 	now = now.Add(r.doubt)
-	if store, ok := s.store.(timekeeper); ok {
-		there, err := store.Time(ctx)
+	if timekeeper := s.storeCaps.timekeeper; timekeeper != nil {
+		there, err := timekeeper.Time(ctx)
 		if err != nil {
 			return now, err
 		}
@@ -168,13 +162,13 @@ func (s *Service) spareMisdated(ctx context.Context, now time.Time, periods []ru
 // mayStoreMisdated reports whether the store may have a cart that was last written in p, and is not due by the uncorrected clock.
 func (s *Service) mayStoreMisdated(ctx context.Context, p rules.SlowPeriod, uncorrected time.Time) bool {
 	due := uncorrected.Add(-TimeToPurge)
-	store, ok := s.store.(Lister)
-	if !ok {
+	lister := s.storeCaps.lister
+	if lister == nil {
 		return !p.To.Time().Add(TimeToLive).Before(due)
 	}
 	q := Query{UpdatedAfter: p.From.Time().Add(-time.Millisecond), UpdatedBefore: p.To.Time().Add(time.Millisecond), NewestFirst: true, Limit: 1}
 	for _, q.Kind = range []rules.Kind{rules.GuestCart, rules.CustomerCart, rules.MergedCart} {
-		newest, _, err := store.List(ctx, q)
+		newest, _, err := lister.List(ctx, q)
 		if err != nil || len(newest) > 0 && !newest[0].State.Lifetime.Expires.Time().Before(due) {
 			return true
 		}

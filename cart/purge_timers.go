@@ -25,15 +25,6 @@ const (
 	settleTicks = max(1, purgeTicks/120)
 )
 
-// PurgeTimerStore is a [Store] that keeps the purge's timers across restarts. With other stores, a process must run for an hour
-// before its first purge, and for another day before an unusually large one.
-type PurgeTimerStore interface {
-	// PurgeTimers returns the value that any node last passed to PutPurgeTimers, or nil.
-	PurgeTimers(ctx context.Context) ([]byte, error)
-	// PutPurgeTimers durably replaces the stored value, which is small and opaque to the store.
-	PutPurgeTimers(ctx context.Context, timers []byte) error
-}
-
 // purges is the state of the purge between rounds.
 type purges struct {
 	phase  atomic.Int64              // a round is due at this tick, modulo purgeTicks
@@ -93,7 +84,7 @@ func (p *purges) stop(timers ...*purgeTimer) {
 
 // syncTimers loads the stored timers if that has not succeeded yet, and otherwise saves the current ones. It does nothing while
 // another call is in progress.
-func (s *Service) syncTimers(ctx context.Context, store PurgeTimerStore, timeout time.Duration) {
+func (s *Service) syncTimers(ctx context.Context, timers PurgeTimerStore, timeout time.Duration) {
 	p := &s.purges
 	if !p.syncMu.TryLock() {
 		return
@@ -103,9 +94,9 @@ func (s *Service) syncTimers(ctx context.Context, store PurgeTimerStore, timeout
 	defer cancel()
 	var err error
 	if p.loaded {
-		err = s.saveTimers(ctx, store)
+		err = s.saveTimers(ctx, timers)
 	} else {
-		err = s.loadTimers(ctx, store)
+		err = s.loadTimers(ctx, timers)
 		p.loaded = err == nil
 	}
 	if err != nil && !p.failed && s.running.Err() == nil {
@@ -114,7 +105,7 @@ func (s *Service) syncTimers(ctx context.Context, store PurgeTimerStore, timeout
 	p.failed = err != nil
 }
 
-func (s *Service) saveTimers(ctx context.Context, store PurgeTimerStore) error {
+func (s *Service) saveTimers(ctx context.Context, timers PurgeTimerStore) error {
 	r, wall := s.readClock()
 	p, stored := &s.purges, make(map[string]storedTimer)
 	p.mu.Lock()
@@ -130,11 +121,11 @@ func (s *Service) saveTimers(ctx context.Context, store PurgeTimerStore) error {
 	if err != nil {
 		return err
 	}
-	return store.PutPurgeTimers(ctx, encoded)
+	return timers.PutPurgeTimers(ctx, encoded)
 }
 
-func (s *Service) loadTimers(ctx context.Context, store PurgeTimerStore) error {
-	encoded, err := store.PurgeTimers(ctx)
+func (s *Service) loadTimers(ctx context.Context, timers PurgeTimerStore) error {
+	encoded, err := timers.PurgeTimers(ctx)
 	if err != nil || encoded == nil {
 		return err
 	}

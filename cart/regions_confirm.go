@@ -15,16 +15,6 @@ const (
 	confirmWait  = 600 * time.Millisecond
 )
 
-// confirmer is a Replicator that tells regions apart. With any other there is one region.
-type confirmer interface {
-	// Regions returns how many there are, this one and those that cannot be reached included.
-	Regions() int
-
-	// CrossAndConfirm sends a whole, durable cart to its owners in the other regions, and calls held with the region of each
-	// that has it.
-	CrossAndConfirm(id [16]byte, state []byte, held func(region string))
-}
-
 // EffectiveDurability returns the durability for requests that name none, given the configured default. If too few regions
 // remain for it, each forgotten region lowers the number by one. A region that is only unreachable, or that was never
 // heard of, lowers nothing: that takes an operator's decision.
@@ -33,10 +23,8 @@ func (s *Service) EffectiveDurability(configured Durability) Durability {
 	if need <= 1 {
 		return configured
 	}
-	counter, ok := s.replicator.(interface {
-		RegionCounts() (remaining, forgotten int)
-	})
-	if !ok {
+	counter := s.replicatorCaps.regions
+	if counter == nil {
 		return configured
 	}
 	remaining, forgotten := counter.RegionCounts()
@@ -50,8 +38,8 @@ func (s *Service) awaitRegions(ctx context.Context, r *resident, state *State, w
 	if need == 0 {
 		return 0, true
 	}
-	remote, ok := s.replicator.(confirmer)
-	if ok {
+	remote := s.replicatorCaps.confirmer
+	if remote != nil {
 		all = remote.Regions()
 	}
 	if need < 0 {

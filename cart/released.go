@@ -1,6 +1,10 @@
 package cart
 
-import "cartd/cart/rules"
+import (
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
+)
 
 // The types of package rules, under the names that they were released with.
 //
@@ -111,3 +115,50 @@ func ParseContext(cart ID, text string) (*Context, error) { return rules.ParseCo
 
 // Version is [rules.Version].
 func Version(s *State) uint64 { return rules.Version(s) }
+
+// Types that have moved to package store, where they are documented.
+//
+//nolint:revive // each is documented under its new name
+type (
+	Store            = store.Store
+	Change           = store.Change
+	ExpiryCounter    = store.ExpiryCounter
+	Scrubber         = store.Scrubber
+	Lister           = store.Lister
+	Query            = store.Query
+	Position         = store.Position
+	Listed           = store.Listed
+	RefusedError     = store.RefusedError
+	StoredVersion    = store.StoredVersion
+	Replication      = store.Replication
+	Durability       = store.Durability
+	Reached          = store.Reached
+	PurgeTimerStore  = store.PurgeTimerStore
+	SynchronousStore = store.SynchronousStore
+)
+
+// Constants that have moved to package store.
+const (
+	Default    = store.Default
+	Database   = store.Database
+	AllRegions = store.AllRegions
+)
+
+// Errors that have moved to package store.
+var (
+	ErrDamaged    = store.ErrDamaged
+	ErrIncomplete = store.ErrIncomplete
+	ErrNewer      = store.ErrNewer
+	ErrEmptied    = store.ErrEmptied
+	ErrUnlisted   = store.ErrUnlisted
+	ErrNoRoom     = store.ErrUnavailable
+)
+
+// InRegions is [store.InRegions].
+func InRegions(n int) Durability { return store.InRegions(n) }
+
+// ParseDurability is [store.ParseDurability].
+func ParseDurability(s string) (Durability, error) { return store.ParseDurability(s) }
+
+// VersionHash is [store.VersionHash].
+func VersionHash(id ID, s *crdt.State) uint64 { return store.VersionHash(id, s) }

@@ -56,3 +56,57 @@ type Replicator interface {
 	// nodes of this region have a part of it at most, those of others are asked, too.
 	Fetch(id [16]byte, lacking bool, answer func(payloads [][]byte, complete bool))
 }
+
+// FullReplicator is a [Replicator] with every optional capability. An implementation should assert that it satisfies
+// this interface, so that renaming a method fails to compile. The interface grows when a capability is added.
+type FullReplicator interface {
+	Replicator
+	CoverageReporter
+	CatchUpReporter
+	ReachReporter
+	Offerer
+	RegionConfirmer
+	RegionCounter
+}
+
+// CoverageReporter is a [Replicator] that knows when a lost holder has been replaced. Without it, the changes that the
+// holder may have had count as under-replicated until they are saved.
+type CoverageReporter interface {
+	// CoveredPeers returns how many peers have received all of this node's unsaved changes.
+	CoveredPeers() int
+}
+
+// CatchUpReporter is a [Replicator] that tracks anti-entropy with remote regions. The service empties expired customer
+// carts only while it is caught up.
+type CatchUpReporter interface {
+	// CaughtUp reports whether this node has received the writes of all regions, apart from the most recent ones.
+	CaughtUp() bool
+}
+
+// ReachReporter is a [Replicator] that knows which regions are reachable. The service declares an incomplete cart
+// damaged only if it could ask all of them.
+type ReachReporter interface {
+	// ReachesAll reports whether every remote region is reachable.
+	ReachesAll() bool
+}
+
+// Offerer is a [Replicator] that can address a single peer. It lets a tombstone reach the former owners of a cart.
+type Offerer interface {
+	// Offer sends a delta to the peer with the given start id.
+	Offer(peer uint64, id [16]byte, delta []byte)
+}
+
+// RegionConfirmer is a [Replicator] that lets a write wait for remote regions. Without it there is only one region.
+type RegionConfirmer interface {
+	// Regions returns the number of known regions, including this one and those that are unreachable.
+	Regions() int
+	// CrossAndConfirm sends a cart's whole durable state to its owners in the remote regions. It calls held with the
+	// region of each owner that confirms it.
+	CrossAndConfirm(id [16]byte, state []byte, held func(region string))
+}
+
+// RegionCounter is a [Replicator] that knows of forgotten regions. It enables [Service.EffectiveDurability].
+type RegionCounter interface {
+	// RegionCounts returns how many regions remain, including this one, and how many an operator has forgotten.
+	RegionCounts() (remaining, forgotten int)
+}

@@ -50,7 +50,7 @@ func (r *resident) take(batch []Change) []Change {
 		r.service.list(r) // its peers have come round
 		return batch
 	}
-	c := Change{ID: r.id, Delta: r.unsaved, State: r.latest, New: !r.stored.any(), write: r.write}
+	c := Change{ID: r.id, Delta: r.unsaved, State: r.latest, New: !r.stored.any(), Span: r.write}
 	r.unsaved, r.taken, r.write = nil, r.latest, nil
 	if r.service.lazy() {
 		r.takenAt = r.service.elapsed()

@@ -1,6 +1,7 @@
 package cart
 
 import (
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -44,4 +45,12 @@ func (s *Service) resized(r *resident) {
 	size := r.measure()
 	s.memory.Add(size - r.size)
 	r.size = size
+}
+
+// sizeOfChange estimates how many bytes a store has to write for c.
+func sizeOfChange(c *store.Change) int64 {
+	if c.Delta != nil {
+		return sizeOfState(&c.Delta.State)
+	}
+	return sizeOfState(c.State)
 }

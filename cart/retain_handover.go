@@ -13,18 +13,6 @@ import (
 // This file is for a node that stops within the lag. Nodes that started after a change was saved know nothing of it, so a rolling
 // restart would leave it to the database alone.
 
-// Replication is how far the standbys of a database are. Positions are those in its log.
-type Replication struct {
-	Standbys bool  // it has some
-	Written  int64 // by the database
-	Copied   int64 // by all of them; 0 where that is not known
-}
-
-// replicated is a store that tells of its standbys.
-type replicated interface {
-	Replication(ctx context.Context) (Replication, error)
-}
-
 const (
 	// How long a stop waits for the standbys: before it hands over to other nodes, and where there are none.
 	standbyMoment   = time.Second
@@ -62,24 +50,24 @@ func (s *Service) relinquish(ctx context.Context) (unsaved bool) {
 
 // hasStandbys reports whether the database lists a standby.
 func (s *Service) hasStandbys() bool {
-	store, ok := s.store.(replicated)
-	if !ok {
+	standbys := s.storeCaps.standbys
+	if standbys == nil {
 		return false
 	}
-	z, err := store.Replication(s.running)
+	z, err := standbys.Replication(s.running)
 	return err == nil && z.Standbys
 }
 
 // awaitStandbys reports whether all standbys have within a while what the database has now, and that has lost nothing.
 func (s *Service) awaitStandbys(ctx context.Context, most time.Duration) bool {
-	store, ok := s.store.(replicated)
-	if !ok {
+	standbys := s.storeCaps.standbys
+	if standbys == nil {
 		return false
 	}
 	ctx, cancel := s.scheduler.WithTimeout(ctx, most)
 	defer cancel()
-	z, err := store.Replication(ctx)
-	for goal := z.Written; err == nil && z.Copied > 0 && s.incarnation() == s.retention.resaved.Load(); z, err = store.Replication(ctx) {
+	z, err := standbys.Replication(ctx)
+	for goal := z.Written; err == nil && z.Copied > 0 && s.storeCaps.Incarnation() == s.retention.resaved.Load(); z, err = standbys.Replication(ctx) {
 		if z.Copied >= goal {
 			return true
 		}

@@ -32,7 +32,7 @@ func (s *Service) retaining() {
 			away = true
 			continue
 		}
-		if incarnation := s.incarnation(); incarnation != t.resaved.Load() || away && incarnation == 0 {
+		if incarnation := s.storeCaps.Incarnation(); incarnation != t.resaved.Load() || away && incarnation == 0 {
 			s.resave()
 			t.resaved.Store(incarnation)
 		}

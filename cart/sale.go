@@ -87,12 +87,12 @@ func (s *Service) StoredErasures(ctx context.Context, after ID) (erased []ID, ne
 
 // ExpiredCustomers returns a page of the customers' carts in the store that have expired, as a [Lister] does.
 func (s *Service) ExpiredCustomers(ctx context.Context, after *Position) (carts []Listed, next *Position, err error) {
-	store, ok := s.store.(Lister)
-	if !ok { // then none is ever deleted
+	lister := s.storeCaps.lister
+	if lister == nil { // then none is ever deleted
 		return nil, nil, nil
 	}
 	now := s.moment()
-	return store.List(ctx, Query{Kind: rules.CustomerCart, UpdatedBefore: now.Add(now.Doubt - rules.CustomerTimeToLive), After: after, Limit: sweepPage})
+	return lister.List(ctx, Query{Kind: rules.CustomerCart, UpdatedBefore: now.Add(now.Doubt - rules.CustomerTimeToLive), After: after, Limit: sweepPage})
 }
 
 // Moment returns the present time, corrected by what other nodes say of this one's clock.

@@ -23,9 +23,9 @@ const (
 )
 
 // scrubbing scrubs a store until the Service is closed.
-func (s *Service) scrubbing(store Scrubber) {
+func (s *Service) scrubbing(scrubber Scrubber) {
 	for failing, wait := false, scrubSoon; s.pause(wait); {
-		err := errors.Join(s.inquireAll(), store.Scrub(s.running))
+		err := errors.Join(s.inquireAll(), scrubber.Scrub(s.running))
 		switch {
 		case s.running.Err() != nil:
 		case err != nil && !failing:
@@ -44,8 +44,8 @@ func (s *Service) inquireAll() error {
 	if s.replicator == nil || s.shared || s.ownsAll() {
 		return nil
 	}
-	if store, ok := s.store.(interface{ Incomplete() []ID }); ok {
-		for _, id := range store.Incomplete() {
+	if lister := s.storeCaps.incomplete; lister != nil {
+		for _, id := range lister.Incomplete() {
 			s.inquire(id)
 		}
 	}
@@ -86,14 +86,9 @@ func (s *Service) inquire(id ID) {
 // asks reports whether a watermark is such a question.
 func (m watermark) asks() bool { return !m.stored.any() && !m.durable.any() }
 
-// offerer is a Replicator that can send a delta to one peer.
-type offerer interface {
-	Offer(peer uint64, id [16]byte, delta []byte)
-}
-
 // tellErased answers a peer that has asked.
 func (s *Service) tellErased(peer uint64, id ID) {
-	if r, ok := s.replicator.(offerer); ok && s.shard(id).isErased(id) {
+	if r := s.replicatorCaps.offerer; r != nil && s.shard(id).isErased(id) {
 		r.Offer(peer, id, erasure())
 	}
 }

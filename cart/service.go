@@ -66,6 +66,9 @@ type Service struct {
 	log        *slog.Logger
 	scheduler  Scheduler
 
+	storeCaps      storeCapabilities
+	replicatorCaps replicatorCapabilities
+
 	keepPrices    bool
 	legacyPricing bool
 
@@ -138,6 +141,9 @@ func New(o Options) *Service {
 		log:        o.Logger,
 		scheduler:  o.Scheduler,
 		budget:     cmp.Or(o.Memory, 1<<30),
+
+		storeCaps:      resolveStore(o.Store),
+		replicatorCaps: resolveReplicator(o.Replicator),
 
 		keepPrices:    o.KeepPrices,
 		legacyPricing: o.LegacyPricing,

@@ -71,7 +71,7 @@ func (s *Service) Stats() Stats {
 		z.StalledSince, z.StalledBy = s.now().Add(-time.Duration(s.elapsed()-since)), why
 	}
 	if refusal := s.committer.refuses(); len(refusal.Carts) > 0 {
-		z.RefusedCarts, z.RefusedBy = len(refusal.Carts), refusal.example()
+		z.RefusedCarts, z.RefusedBy = len(refusal.Carts), refusal.Example()
 	}
 	return z
 }

@@ -83,6 +83,6 @@ func (s *Service) searchIncomplete() {
 
 // expectsNothing reports whether all have been heard that could bring what this node lacks.
 func (s *Service) expectsNothing() bool {
-	regions, ok := s.replicator.(interface{ ReachesAll() bool })
-	return s.reachable() && s.replicator.Synced() && !s.emptied() && (!ok || regions.ReachesAll())
+	regions := s.replicatorCaps.reach
+	return s.reachable() && s.replicator.Synced() && !s.storeCaps.Emptied() && (regions == nil || regions.ReachesAll())
 }

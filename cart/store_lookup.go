@@ -58,29 +58,12 @@ func (s *Service) firstAnswer(l *lookup, id ID) (stored *State, peers []*State, 
 	return stored, peers, err
 }
 
-// emptiable is a store that notices when it has lost all carts.
-type emptiable interface {
-	// Emptied reports whether it has, as far as is known without asking.
-	Emptied() bool
-	// RuleOut returns nil where a cart that Load did not find cannot have been lost so.
-	RuleOut(ctx context.Context, id ID) error
-}
-
-func (s *Service) emptied() bool {
-	store, ok := s.store.(emptiable)
-	return ok && store.Emptied()
-}
-
 // ruleOut returns ErrNotFound for a cart that nobody has, unless the store may have lost it: a client that is told that there is
 // none forgets it for good.
 func (s *Service) ruleOut(ctx context.Context, id ID) error {
-	store, ok := s.store.(emptiable)
-	if !ok {
-		return ErrNotFound
-	}
 	ctx, cancel := s.scheduler.WithTimeout(ctx, loadTimeout)
 	defer cancel()
-	switch err := store.RuleOut(ctx, id); {
+	switch err := s.storeCaps.RuleOut(ctx, id); {
 	case err == nil:
 		return ErrNotFound
 	case errors.Is(err, ErrEmptied):

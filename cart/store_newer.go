@@ -7,6 +7,5 @@ var errNewerCart = &Error{Reason: Unavailable, Detail: "the cart was stored by a
 
 // isNewer reports whether the store has found a cart in memory to be newer. Of an erased one no part is missing. r.mu is locked.
 func (r *resident) isNewer() bool {
-	store, ok := r.service.store.(interface{ Newer(id ID) bool })
-	return ok && !r.latest.Erased && store.Newer(r.id)
+	return !r.latest.Erased && r.service.storeCaps.Newer(r.id)
 }

@@ -38,6 +38,6 @@ func (s *Service) followRecovery() {
 }
 
 func (s *Service) recovering() bool {
-	outdated := func(incarnation int64) bool { return incarnation != 0 && incarnation != s.incarnation() }
+	outdated := func(incarnation int64) bool { return incarnation != 0 && incarnation != s.storeCaps.Incarnation() }
 	return outdated(s.recovery.whole.Load()) || outdated(s.retention.resaved.Load())
 }

@@ -47,7 +47,7 @@ func startCommit(ctx context.Context, changes []Change) (context.Context, trace.
 	var first trace.Span
 	var others []trace.Link
 	for i := range changes {
-		switch write := changes[i].write; {
+		switch write := changes[i].Span; {
 		case write == nil:
 		case first == nil:
 			first = write

@@ -103,7 +103,7 @@ var errContextUnavailable = &Error{Reason: ContextUnavailable, Detail: "this nod
 func (s *Service) awaitSafe(ctx context.Context, r *resident, c *change, want Durability) error {
 	defer r.endWait(r.startWait(ctx), c)
 	var stalled <-chan struct{} // the hedger gives up where there are peers
-	if s.replicator == nil || want.database() {
+	if s.replicator == nil || want.NeedsDatabase() {
 		stalled = s.committer.stall()
 	}
 	r.mu.Unlock()
@@ -117,7 +117,7 @@ func (s *Service) awaitSafe(ctx context.Context, r *resident, c *change, want Du
 		return errTooFewRegions
 	}
 	c.regions = uint8(regions)
-	if want.database() {
+	if want.NeedsDatabase() {
 		r.await(ctx, s.committer.stall(), func() bool { return r.rejected || r.confirmStored(c.state) })
 		if !r.storedDurably(c.state) {
 			return errNotDurable
@@ -137,15 +137,15 @@ func (s *Service) awaitDurable(ctx context.Context, r *resident, want Durability
 func (s *Service) awaitLatest(ctx context.Context, r *resident, want Durability) (Reached, bool) {
 	target := r.latest
 	stall := s.committer.stall()
-	if s.replicator != nil && !want.database() { // the store may take longer, as for a write
+	if s.replicator != nil && !want.NeedsDatabase() { // the store may take longer, as for a write
 		over, stop := s.scheduler.After(giveUpAfter)
 		defer stop()
 		stall = over
 	}
-	if want.database() && s.replicator != nil && r.dirty() {
+	if want.NeedsDatabase() && s.replicator != nil && r.dirty() {
 		s.save(r, required)
 	}
-	needsStore := want.database() || s.replicator == nil
+	needsStore := want.NeedsDatabase() || s.replicator == nil
 	durable := func() bool {
 		return r.durable != nil && extentOf(r.durable).covers(target) && (!needsStore || r.confirmStored(target))
 	}

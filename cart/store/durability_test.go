@@ -1,4 +1,4 @@
-package cart
+package store
 
 import "testing"
 

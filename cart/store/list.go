@@ -1,12 +1,14 @@
-package cart
+package store
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/crdt"
 )
 
 // Lister is a [Store] that lists carts by their last write. Without one there is no list for the back office, no customer's cart is
@@ -33,7 +35,7 @@ type Query struct {
 // Position is a place in a list of carts.
 type Position struct {
 	Updated int64 // in milliseconds of Unix time
-	ID      ID
+	ID      rules.ID
 }
 
 // Compare orders positions by time, and then by id.
@@ -41,13 +43,13 @@ func (p Position) Compare(o Position) int {
 	if p.Updated != o.Updated {
 		return cmp.Compare(p.Updated, o.Updated)
 	}
-	return compareIDs(p.ID, o.ID)
+	return bytes.Compare(p.ID[:], o.ID[:])
 }
 
 // Listed is a cart in a list.
 type Listed struct {
-	ID    ID
-	State *State
+	ID    rules.ID
+	State *crdt.State
 }
 
 // Position returns where it is.

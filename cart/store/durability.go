@@ -1,4 +1,4 @@
-package cart
+package store
 
 import (
 	"fmt"
@@ -28,7 +28,7 @@ func InRegions(n int) Durability { return Durability(n << 1) }
 func (d Durability) Regions() int { return int(d >> 1) }
 
 // database reports whether d asks for a commit in this region.
-func (d Durability) database() bool { return d&Database != 0 }
+func (d Durability) NeedsDatabase() bool { return d&Database != 0 }
 
 var errDurability = fmt.Errorf(`a durability is default, database, regions=N (1 to %d, or all), or "database; regions=N"`, maxNamedRegions)
 
@@ -61,7 +61,7 @@ func (d Durability) String() string {
 		return "default"
 	case d == Database:
 		return "database"
-	case d.database():
+	case d.NeedsDatabase():
 		return "database; " + (d &^ Database).String()
 	case d == AllRegions:
 		return "regions=all"

@@ -1,13 +1,14 @@
-package cart
+package store
 
 import (
 	"testing"
 
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
 func TestVersionHash(t *testing.T) {
-	id := ID{1, 2, 3}
+	id := rules.ID{1, 2, 3}
 	one := &crdt.State{VV: crdt.VV{{Replica: 7, Seq: 1}}}
 	two := &crdt.State{VV: crdt.VV{{Replica: 7, Seq: 2}}}
 	both := &crdt.State{VV: crdt.VV{{Replica: 7, Seq: 2}, {Replica: 9, Seq: 1}}}
@@ -15,7 +16,7 @@ func TestVersionHash(t *testing.T) {
 	seen := map[uint64]bool{}
 	for _, s := range []*crdt.State{one, two, both, erased} {
 		seen[VersionHash(id, s)] = true
-		seen[VersionHash(ID{3, 2, 1}, s)] = true
+		seen[VersionHash(rules.ID{3, 2, 1}, s)] = true
 	}
 	if len(seen) != 8 {
 		t.Errorf("%d versions of 8", len(seen))
@@ -24,7 +25,7 @@ func TestVersionHash(t *testing.T) {
 		t.Error("carts that are erased differ")
 	}
 	// An entry more costs one hash, whatever the others are.
-	if got := vectorHash(id, two.VV) ^ vectorHash(id, crdt.VV{{Replica: 9, Seq: 1}}); got != VersionHash(id, both) {
+	if got := VectorHash(id, two.VV) ^ VectorHash(id, crdt.VV{{Replica: 9, Seq: 1}}); got != VersionHash(id, both) {
 		t.Errorf("got %x, want %x", got, VersionHash(id, both))
 	}
 	// Nodes compare them, so what they are never changes.
@@ -42,6 +43,6 @@ func TestVersionHash(t *testing.T) {
 func BenchmarkVersionHash(b *testing.B) {
 	s := &crdt.State{VV: crdt.VV{{Replica: 7, Seq: 12}, {Replica: 8, Seq: 3}, {Replica: 9, Seq: 1}}}
 	for b.Loop() {
-		VersionHash(ID{1, 2, 3}, s)
+		VersionHash(rules.ID{1, 2, 3}, s)
 	}
 }
