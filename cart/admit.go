@@ -6,11 +6,13 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
 )
 
 // Access is what a caller shows to be let at a cart.
 type Access struct {
-	Token   *Token
+	Token   *rules.Token
 	Ticket  *Ticket // opens the cart to Follow alone
 	Trusted bool    // may have any cart, whatever the token, and add what no catalogue has
 	// Customer opens her carts, also one that there is not yet. Who is Trusted and names one may have no others.
@@ -24,7 +26,7 @@ type Access struct {
 var ownAccess = Access{Trusted: true, inspects: true}
 
 // opens reports whether what a caller shows is good for a cart.
-func (s *Service) opens(a Access, state *State, now time.Time) bool {
+func (s *Service) opens(a Access, state *crdt.State, now time.Time) bool {
 	if a.Customer != "" {
 		if customer, _ := rules.CustomerOf(state); customer == a.Customer {
 			return true
@@ -37,7 +39,7 @@ func (s *Service) opens(a Access, state *State, now time.Time) bool {
 }
 
 // admits refuses a cart that is not the caller's, and only tells whose it is that it is merged or has expired.
-func (s *Service) admits(state *State, a Access) error {
+func (s *Service) admits(state *crdt.State, a Access) error {
 	now, kind := s.moment(), rules.KindOf(state)
 	switch opens := s.opens(a, state, now.Time); { // for an erased one, too: see hide
 	case state.Erased && (a.Token != nil || a.Customer != ""): // nothing is left to tell whose it was
@@ -58,8 +60,8 @@ func (s *Service) admits(state *State, a Access) error {
 	return nil
 }
 
-func errExpired(state *State) error {
-	return &Error{Reason: Expired, Detail: "the cart expired at " + state.Lifetime.Expires.Time().Format(time.RFC3339)}
+func errExpired(state *crdt.State) error {
+	return &rules.Error{Reason: rules.Expired, Detail: "the cart expired at " + state.Lifetime.Expires.Time().Format(time.RFC3339)}
 }
 
 // admitsWrite is admits for who is about to observe the latest state, but that the cart was erased
@@ -71,10 +73,10 @@ func (s *Service) admitsWrite(ctx context.Context, r *resident, a Access) error 
 	if err := s.admits(r.durable, a); err != nil {
 		return err
 	}
-	if !s.awaitDurable(ctx, r, Default) {
+	if !s.awaitDurable(ctx, r, store.Default) {
 		return errNotDurable
 	}
-	return ErrNotFound
+	return rules.ErrNotFound
 }
 
 // These are the refusals of a cart that is in memory. Callers get what hide makes of them.
@@ -85,14 +87,14 @@ var (
 
 // mergedError is one of them, too.
 type mergedError struct {
-	into  ID
+	into  rules.ID
 	opens bool // what the caller shows is good for the guest's cart
 }
 
 func (mergedError) Error() string { return "cart: it was merged" }
 
 // disclose returns what a caller may know of a cart that is merged or erased, or else the refusal as it is.
-func (s *Service) disclose(ctx context.Context, id ID, a Access, refusal error) error {
+func (s *Service) disclose(ctx context.Context, id rules.ID, a Access, refusal error) error {
 	merged, isMerged := errors.AsType[mergedError](refusal)
 	if isMerged {
 		id = merged.into
@@ -100,7 +102,7 @@ func (s *Service) disclose(ctx context.Context, id ID, a Access, refusal error) 
 	hers := false
 	if a.Customer != "" && (isMerged || errors.Is(refusal, errGone)) {
 		_, err := s.currencyOf(ctx, a.Customer, id)
-		if hers = err == nil; !hers && !errors.Is(err, ErrNotFound) {
+		if hers = err == nil; !hers && !errors.Is(err, rules.ErrNotFound) {
 			return err
 		}
 	}
@@ -112,7 +114,7 @@ func (s *Service) disclose(ctx context.Context, id ID, a Access, refusal error) 
 	case hers, merged.opens && a.Customer == "":
 		return errMergedInto(merged.into)
 	case merged.opens:
-		return errMergedInto(ID{})
+		return errMergedInto(rules.ID{})
 	}
 	return errHidden
 }
@@ -123,20 +125,20 @@ func (s *Service) disclose(ctx context.Context, id ID, a Access, refusal error) 
 //
 // In a region, who has seen a cart that is not here is asked to come back for it. Who may have had one that is gone is told so
 // instead.
-func (s *Service) hide(ctx context.Context, id ID, a Access, c *Context, err error) error {
+func (s *Service) hide(ctx context.Context, id rules.ID, a Access, c *rules.Context, err error) error {
 	err = s.disclose(ctx, id, a, err)
 	switch gone := errors.Is(err, errGone); {
 	case gone && c != nil && s.replicator != nil:
-		return ErrNotFound
+		return rules.ErrNotFound
 	case !gone && !errors.Is(err, errHidden):
 		return err
 	}
-	absent := NewID()
+	absent := rules.NewID()
 	copy(absent[:], id[:2]) // the same nodes are asked
 	r, err := s.awaitCart(ctx, absent, a, c)
 	if err == nil {
 		r.mu.Unlock()
-		err = ErrNotFound
+		err = rules.ErrNotFound
 	}
 	return err
 }

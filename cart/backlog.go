@@ -4,6 +4,8 @@ import (
 	"math"
 	"sync"
 	"time"
+
+	"cartd/cart/rules"
 )
 
 // This file tells operators of what the store lacks: how much, since when, and how much of it might be
@@ -72,13 +74,13 @@ func (a *ages) upTo(since int64) (b backlog) {
 }
 
 // tellRefused logs, once, that the store refuses a cart; known says that this was told.
-func (s *Service) tellRefused(id ID, known bool, why error) {
+func (s *Service) tellRefused(id rules.ID, known bool, why error) {
 	if !known {
 		s.log.Error("the store refuses a cart, which stays in memory and is offered to it again", "cart", id.String(), "error", why)
 	}
 }
 
-func (s *Service) tellTaken(id ID) {
+func (s *Service) tellTaken(id rules.ID) {
 	s.log.Info("the store takes a cart that it refused before", "cart", id.String())
 }
 

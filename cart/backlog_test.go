@@ -7,6 +7,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // wantBacklog checks what operators are told: how many carts are unsaved, since when, and how many of them too
@@ -23,7 +26,7 @@ func wantBacklog(t *testing.T, s *Service, unsaved int, oldest time.Duration, un
 
 // full makes commits fail for want of room until release is called.
 func (f *fakeStore) full(why string) (release func()) {
-	f.hookCommit(func(context.Context, []Change) error { return fmt.Errorf("%w: %s", ErrNoRoom, why) })
+	f.hookCommit(func(context.Context, []store.Change) error { return fmt.Errorf("%w: %s", store.ErrUnavailable, why) })
 	return func() { f.hookCommit(nil) }
 }
 
@@ -31,9 +34,9 @@ func (f *fakeStore) full(why string) (release func()) {
 // would have looked at it later, and where the news comes before the write.
 func TestBacklogIsWhatTheDatabaseLacks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
+		db, peers := newFakeStore(), newFakeReplicator()
 		peers.rank = 2
-		s := start(t, peered(store, peers))
+		s := start(t, peered(db, peers))
 		wantBacklog(t, s, 0, 0, 0)
 		c := written(t, s, peers)
 		x := newForeign(t, time.Now(), 3)
@@ -61,9 +64,9 @@ func TestBacklogIsWhatTheDatabaseLacks(t *testing.T) {
 // much comes later; and it is told since when and why.
 func TestBacklogDuringAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(store, peers))
-		release := store.full("the disk is full")
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(db, peers))
+		release := db.full("the disk is full")
 		c := written(t, s, peers)
 		x := newForeign(t, time.Now(), 3)
 		deliver(t, s, x.id, payload(x.deltas[0]))
@@ -75,7 +78,7 @@ func TestBacklogDuringAnOutage(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		wantBacklog(t, s, 2, time.Minute, 0)
 		z := s.Stats()
-		if since := time.Since(z.StalledSince); since < 59*time.Second || since > time.Minute || !errors.Is(z.StalledBy, ErrNoRoom) {
+		if since := time.Since(z.StalledSince); since < 59*time.Second || since > time.Minute || !errors.Is(z.StalledBy, store.ErrUnavailable) {
 			t.Errorf("stalled since %v by %v", since, z.StalledBy)
 		}
 		checkLists(t, s)
@@ -102,16 +105,16 @@ func TestBacklogDuringAnOutage(t *testing.T) {
 // A write that nobody acknowledged is one of an under-replicated cart from when it is refused until somebody does.
 func TestARefusedWriteIsUnderReplicated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(db, peers))
 		c := written(t, s, peers)
-		release := store.full("away")
+		release := db.full("away")
 		add, again := c.begin("", addN("A", 1)), c.begin("", addN("A", 1))
 		wantBacklog(t, s, 1, 0, 0)
 		time.Sleep(giveUpOnPeers + time.Second)
 		synctest.Wait()
 		for _, answers := range []<-chan answer{add, again} {
-			if a := <-answers; !errors.Is(a.err, &Error{Reason: NotDurable}) {
+			if a := <-answers; !errors.Is(a.err, &rules.Error{Reason: rules.NotDurable}) {
 				t.Errorf("%+v", a)
 			}
 		}
@@ -129,11 +132,11 @@ func TestARefusedWriteIsUnderReplicated(t *testing.T) {
 // A node that is alone tells of what waits for its store.
 func TestBacklogOfANodeAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, Options{Store: store})
+		db := newFakeStore()
+		s := start(t, Options{Store: db})
 		c := create(t, s)
 		wantBacklog(t, s, 0, 0, 0)
-		entered, release := store.blockCommits()
+		entered, release := db.blockCommits()
 		add := c.begin("", addN("A", 1))
 		<-entered
 		time.Sleep(time.Second)
@@ -167,9 +170,9 @@ func TestLatencies(t *testing.T) {
 // A cart that becomes resident lacks since when its fragments did.
 func TestReadingDoesNotRejuvenate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(store, peers))
-		defer store.full("away")()
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(db, peers))
+		defer db.full("away")()
 		x := newForeign(t, time.Now(), 1)
 		deliver(t, s, x.id, payload(x.deltas[0]), payload(x.deltas[1]))
 		time.Sleep(6 * time.Second)

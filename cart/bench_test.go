@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/base/offheap"
 )
@@ -14,10 +16,10 @@ import (
 // nullStore takes everything at once and has nothing.
 type nullStore struct{}
 
-func (nullStore) Load(context.Context, ID) (*State, error)           { return nil, ErrNotFound }
-func (nullStore) Commit(context.Context, []Change) error             { return nil }
-func (nullStore) Purge(context.Context, crdt.Timestamp) (int, error) { return 0, nil }
-func (nullStore) Close() error                                       { return nil }
+func (nullStore) Load(context.Context, rules.ID) (*crdt.State, error) { return nil, rules.ErrNotFound }
+func (nullStore) Commit(context.Context, []store.Change) error        { return nil }
+func (nullStore) Purge(context.Context, crdt.Timestamp) (int, error)  { return 0, nil }
+func (nullStore) Close() error                                        { return nil }
 
 func (nullStore) Expired(context.Context, crdt.Timestamp) (expired, all int, err error) {
 	return 0, 0, nil
@@ -25,12 +27,12 @@ func (nullStore) Expired(context.Context, crdt.Timestamp) (expired, all int, err
 
 // fiveLines are the steps that fill a cart with five lines, with prices and titles of 24 bytes, each
 // under a key of its own. The text of cart i is its own, as if it came from a request.
-func fiveLines(i int) []Step {
-	var steps []Step
+func fiveLines(i int) []rules.Step {
+	var steps []rules.Step
 	for k := range 5 {
 		title := fmt.Sprintf("The title of product %03d", k)
-		steps = append(steps, Step{Key: fmt.Sprint(i, k), Command: Add{Line: bySKU(fmt.Sprintf("SKU-%04d", k)), Quantity: 2, Details: Details{
-			UnitPrice: &Money{Amount: int64(1000 + i%100), Currency: "EUR"}, Title: &title,
+		steps = append(steps, rules.Step{Key: fmt.Sprint(i, k), Command: rules.Add{Line: bySKU(fmt.Sprintf("SKU-%04d", k)), Quantity: 2, Details: rules.Details{
+			UnitPrice: &rules.Money{Amount: int64(1000 + i%100), Currency: "EUR"}, Title: &title,
 		}}})
 	}
 	return steps
@@ -41,7 +43,7 @@ func fill(b testing.TB, n int) []*client {
 	s := start(b, Options{Store: nullStore{}, Memory: 1 << 40})
 	clients := make([]*client, n)
 	for i := range clients {
-		id, token, _, err := s.Create(b.Context(), Access{}, "EUR", fiveLines(i), Default)
+		id, token, _, err := s.Create(b.Context(), Access{}, "EUR", fiveLines(i), store.Default)
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -55,7 +57,7 @@ func fill(b testing.TB, n int) []*client {
 func BenchmarkAdd(b *testing.B) {
 	const carts = 10_000
 	add := func(b *testing.B, c *client, i int) {
-		q := Request{Cart: c.id, Access: c.access(), Steps: []Step{{Command: addN("SKU-0002", 1)}}}
+		q := Request{Cart: c.id, Access: c.access(), Steps: []rules.Step{{Command: addN("SKU-0002", 1)}}}
 		if i/carts%50 == 49 { // entries do not pile up for ever
 			q.Steps[0].Command = setN("SKU-0002", 1)
 		}
@@ -92,10 +94,10 @@ func BenchmarkAddToLines(b *testing.B) {
 			const carts = 100
 			clients := fill(b, carts)
 			for _, c := range clients {
-				for from := 5; from < lines; from += MaxOperations {
-					var steps []Step
-					for k := from; k < min(lines, from+MaxOperations); k++ {
-						steps = append(steps, Step{Command: addN(fmt.Sprintf("SKU-%04d", k), 1)})
+				for from := 5; from < lines; from += rules.MaxOperations {
+					var steps []rules.Step
+					for k := from; k < min(lines, from+rules.MaxOperations); k++ {
+						steps = append(steps, rules.Step{Command: addN(fmt.Sprintf("SKU-%04d", k), 1)})
 					}
 					if _, err := c.s.Execute(b.Context(), &Request{Cart: c.id, Access: c.access(), Steps: steps}); err != nil {
 						b.Fatal(err)
@@ -104,7 +106,7 @@ func BenchmarkAddToLines(b *testing.B) {
 			}
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
-				q := Request{Cart: clients[i%carts].id, Access: clients[i%carts].access(), Steps: []Step{{Command: addN("SKU-0002", 1)}}}
+				q := Request{Cart: clients[i%carts].id, Access: clients[i%carts].access(), Steps: []rules.Step{{Command: addN("SKU-0002", 1)}}}
 				if i/carts%50 == 49 {
 					q.Steps[0].Command = setN("SKU-0002", 1)
 				}
@@ -133,11 +135,11 @@ func BenchmarkRead(b *testing.B) {
 func BenchmarkView(b *testing.B) {
 	clients := fill(b, 1)
 	state := clients[0].read()
-	var v View
+	var v rules.View
 	b.Run("read", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			v.Read(clients[0].id, state, DefaultLimits)
+			v.Read(clients[0].id, state, rules.DefaultLimits)
 		}
 	})
 	b.Run("context", func(b *testing.B) {
@@ -151,7 +153,7 @@ func BenchmarkView(b *testing.B) {
 		text := string(v.AppendContext(nil))
 		b.ReportAllocs()
 		for b.Loop() {
-			if _, err := ParseContext(v.ID, text); err != nil {
+			if _, err := rules.ParseContext(v.ID, text); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -181,7 +183,7 @@ func measureCarts(t testing.TB, n int, requests func(i int) []Request) (written,
 		return measured{float64(memoryInUse()-empty) / float64(n), float64(s.Stats().Memory) / float64(n)}
 	}
 	for i := range clients {
-		id, token, _, err := s.Create(t.Context(), Access{}, "EUR", nil, Default)
+		id, token, _, err := s.Create(t.Context(), Access{}, "EUR", nil, store.Default)
 		if err != nil {
 			t.Fatal(err)
 		}

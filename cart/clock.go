@@ -102,7 +102,7 @@ func (s *Service) moment() rules.Moment {
 // undatable refuses an event that this node would give a wrong time, before anything is changed.
 func (s *Service) undatable() error {
 	if r, _ := s.readClock(); r.off != 0 {
-		return &Error{Reason: NotDurable, Detail: fmt.Sprintf("the clock of this node is off by %v, as the other ones say: nothing was changed", r.off.Abs().Round(time.Second))}
+		return &rules.Error{Reason: rules.NotDurable, Detail: fmt.Sprintf("the clock of this node is off by %v, as the other ones say: nothing was changed", r.off.Abs().Round(time.Second))}
 	}
 	return nil
 }

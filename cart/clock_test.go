@@ -6,6 +6,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // What is to happen after a while, or within one, does so whatever becomes of the clock on the wall.
@@ -14,8 +17,8 @@ func TestTimePassesWhileClocksAreSet(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var clock setClock
-				store, peers := newFakeStore(), newFakeReplicator()
-				o := peered(store, peers)
+				db, peers := newFakeStore(), newFakeReplicator()
+				o := peered(db, peers)
 				o.Now = clock.Now
 				s := start(t, o)
 				c := create(t, s)
@@ -24,7 +27,7 @@ func TestTimePassesWhileClocksAreSet(t *testing.T) {
 				time.Sleep(time.Second)
 				ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 				defer cancel()
-				if _, err := c.tryContext(ctx, Request{Steps: stepsOf([]Command{addN("A", 1)})}); err != nil {
+				if _, err := c.tryContext(ctx, Request{Steps: stepsOf([]rules.Command{addN("A", 1)})}); err != nil {
 					t.Error("the database would have taken it:", err)
 				}
 				busy := create(t, s)
@@ -38,7 +41,7 @@ func TestTimePassesWhileClocksAreSet(t *testing.T) {
 				if n := len(s.flusher.young); n > 0 {
 					t.Errorf("%d changes that have long been safe are still in memory", n)
 				}
-				if stored := linesOf(store.state(busy.id)); stored != "B=300" {
+				if stored := linesOf(db.state(busy.id)); stored != "B=300" {
 					t.Errorf("the store has %q", stored)
 				}
 				if z := s.Stats(); z.Unsaved > 0 || z.OldestUnsaved > 0 {
@@ -52,33 +55,33 @@ func TestTimePassesWhileClocksAreSet(t *testing.T) {
 // A node whose clock the others say is off makes no events, and takes no cart for expired that is not: until it is right, or
 // they say so no more.
 func TestANodeWhoseClockIsOff(t *testing.T) {
-	for name, ahead := range map[string]time.Duration{"an hour ahead": time.Hour, "weeks ahead": 5 * TimeToLive, "weeks behind": -5 * TimeToLive} {
+	for name, ahead := range map[string]time.Duration{"an hour ahead": time.Hour, "weeks ahead": 5 * rules.TimeToLive, "weeks behind": -5 * rules.TimeToLive} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				store, peers := newFakeStore(), newFakeReplicator()
-				c := create(t, start(t, peered(store, newFakeReplicator())), addN("A", 1))
+				db, peers := newFakeStore(), newFakeReplicator()
+				c := create(t, start(t, peered(db, newFakeReplicator())), addN("A", 1))
 				var clock setClock
 				clock.set(ahead)
-				o := peered(store, peers)
+				o := peered(db, peers)
 				o.Now, peers.skew = clock.Now, clock.skew
 				s := start(t, o)
 				d := c.at(s)
 				refused := func(err error) {
 					t.Helper()
-					if wantReason(t, err, NotDurable); err != nil && !strings.Contains(err.Error(), "nothing was changed") {
+					if wantReason(t, err, rules.NotDurable); err != nil && !strings.Contains(err.Error(), "nothing was changed") {
 						t.Error(err)
 					}
 				}
 				d.want("A=1")
-				_, err := d.try(Request{Steps: stepsOf([]Command{addN("A", 1)})})
+				_, err := d.try(Request{Steps: stepsOf([]rules.Command{addN("A", 1)})})
 				refused(err)
-				_, _, _, err = s.Create(t.Context(), Access{}, "EUR", nil, Default)
+				_, _, _, err = s.Create(t.Context(), Access{}, "EUR", nil, store.Default)
 				refused(err)
 				d.want("A=1")
 				clock.set(0)
 				d.do(addN("A", 1))
 				clock.set(ahead) // it leaps again, and takes a write in the same moment
-				_, err = d.try(Request{Steps: stepsOf([]Command{addN("A", 1)})})
+				_, err = d.try(Request{Steps: stepsOf([]rules.Command{addN("A", 1)})})
 				refused(err)
 				clock.set(0)
 				d.want("A=2")
@@ -91,12 +94,12 @@ func TestANodeWhoseClockIsOff(t *testing.T) {
 func TestAClockThatWasAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var clock setClock
-		store, peers := newFakeStore(), newFakeReplicator()
-		o := peered(store, peers)
+		db, peers := newFakeStore(), newFakeReplicator()
+		o := peered(db, peers)
 		o.Now = clock.Now
-		s, other := start(t, o), start(t, peered(store, newFakeReplicator()))
+		s, other := start(t, o), start(t, peered(db, newFakeReplicator()))
 		c := create(t, s)
-		for _, ahead := range []time.Duration{time.Hour, TimeToLive - time.Hour} {
+		for _, ahead := range []time.Duration{time.Hour, rules.TimeToLive - time.Hour} {
 			clock.set(ahead)
 			c.do(addN("A", 1)) // nobody had noticed yet; the database has it
 			clock.set(0)
@@ -120,10 +123,10 @@ func TestAClockThatWasBehind(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				store := newFakeStore()
+				db := newFakeStore()
 				var clock setClock
 				clock.set(-60 * 24 * time.Hour)
-				s := start(t, Options{Store: store, Now: clock.Now})
+				s := start(t, Options{Store: db, Now: clock.Now})
 				var carts []*client
 				for _, step := range steps {
 					time.Sleep(2 * time.Second)
@@ -137,7 +140,7 @@ func TestAClockThatWasBehind(t *testing.T) {
 				synctest.Wait()
 				for _, c := range carts {
 					c.want("A=1")
-					if left := time.Until(store.state(c.id).Lifetime.Expires.Time()); left < TimeToLive-time.Minute {
+					if left := time.Until(db.state(c.id).Lifetime.Expires.Time()); left < rules.TimeToLive-time.Minute {
 						t.Errorf("it is stored with %v to live", left)
 					}
 				}
@@ -149,11 +152,11 @@ func TestAClockThatWasBehind(t *testing.T) {
 // Of two nodes whose clocks differ one goes on, and it may be the one whose clock is wrong: no cart expires by it alone.
 func TestAClockInDoubt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		c := create(t, start(t, Options{Store: store}), addN("A", 1))
+		db, peers := newFakeStore(), newFakeReplicator()
+		c := create(t, start(t, Options{Store: db}), addN("A", 1))
 		var clock setClock
-		clock.set(5 * TimeToLive)
-		o := peered(store, peers)
+		clock.set(5 * rules.TimeToLive)
+		o := peered(db, peers)
 		o.Now = clock.Now
 		peers.skew = func() (time.Duration, bool) {
 			ahead, _ := clock.skew()
@@ -184,11 +187,11 @@ func TestALeapForgetsNothing(t *testing.T) {
 // A clock that was days behind lets no cart forget what was executed then, also where the cart was written to before.
 func TestAClockThatWasBehindForgetsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		c := create(t, start(t, Options{Store: store}), addN("B", 1))
+		db := newFakeStore()
+		c := create(t, start(t, Options{Store: db}), addN("B", 1))
 		var clock setClock
 		clock.set(-60 * 24 * time.Hour)
-		c = c.at(start(t, Options{Store: store, Now: clock.Now}))
+		c = c.at(start(t, Options{Store: db, Now: clock.Now}))
 		c.keyed("k", addN("A", 1))
 		c.do(remove("A"))
 		clock.set(0)

@@ -9,12 +9,13 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
 // hang makes commits hang until the test is over.
 func (f *fakeStore) hang() {
-	f.hookCommit(func(ctx context.Context, _ []Change) error { <-ctx.Done(); return ctx.Err() })
+	f.hookCommit(func(ctx context.Context, _ []store.Change) error { <-ctx.Done(); return ctx.Err() })
 }
 
 // closing closes a Service whose store hangs.
@@ -27,39 +28,39 @@ func closing(t *testing.T, s *Service) {
 // A write that neither peers nor the database take is refused within half a second, or at once where that is
 // known, and within two seconds where peers are there that do not answer, or whatever is asked.
 func TestRefusalsComeInTime(t *testing.T) {
-	full := func(f *fakeStore) { f.failCommits(ErrNoRoom) }
+	full := func(f *fakeStore) { f.failCommits(store.ErrUnavailable) }
 	for _, c := range []struct {
 		name   string
 		peers  int
 		shared bool
 		store  func(*fakeStore)
-		want   Durability
+		want   store.Durability
 		within time.Duration
 	}{
-		{"peers that do not answer, a database that hangs", 2, true, (*fakeStore).hang, Default, 2 * time.Second},
-		{"peers that do not answer, a database without room", 2, true, full, Default, 2 * time.Second},
-		{"peers that do not answer, files", 2, false, func(*fakeStore) {}, Default, 2 * time.Second},
-		{"no peers, a database that hangs", 0, true, (*fakeStore).hang, Default, 500 * time.Millisecond},
-		{"no peers, files", 0, false, func(*fakeStore) {}, Default, 0},
-		{"the database wanted, which hangs", 2, true, (*fakeStore).hang, Database, 2 * time.Second},
-		{"the database wanted, which has no room", 2, true, full, Database, 500 * time.Millisecond},
+		{"peers that do not answer, a database that hangs", 2, true, (*fakeStore).hang, store.Default, 2 * time.Second},
+		{"peers that do not answer, a database without room", 2, true, full, store.Default, 2 * time.Second},
+		{"peers that do not answer, files", 2, false, func(*fakeStore) {}, store.Default, 2 * time.Second},
+		{"no peers, a database that hangs", 0, true, (*fakeStore).hang, store.Default, 500 * time.Millisecond},
+		{"no peers, files", 0, false, func(*fakeStore) {}, store.Default, 0},
+		{"the database wanted, which hangs", 2, true, (*fakeStore).hang, store.Database, 2 * time.Second},
+		{"the database wanted, which has no room", 2, true, full, store.Database, 500 * time.Millisecond},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				store, peers := newFakeStore(), newFakeReplicator()
+				db, peers := newFakeStore(), newFakeReplicator()
 				x := newForeign(t, time.Now(), 1)
-				store.put(x.id, x.states[1])
-				s := New(Options{Store: store, Shared: c.shared, Replicator: peers})
+				db.put(x.id, x.states[1])
+				s := New(Options{Store: db, Shared: c.shared, Replicator: peers})
 				defer closing(t, s)
 				x.client(t, s).want("A=1")
-				c.store(store)
+				c.store(db)
 				peers.setPeers(c.peers)
 				for range 2 { // the second time the node knows
 					ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 					began := time.Now()
-					_, err := x.client(t, s).tryContext(ctx, Request{Durability: c.want, Steps: stepsOf([]Command{addN("A", 1)})})
+					_, err := x.client(t, s).tryContext(ctx, Request{Durability: c.want, Steps: stepsOf([]rules.Command{addN("A", 1)})})
 					cancel()
-					wantReason(t, err, NotDurable)
+					wantReason(t, err, rules.NotDurable)
 					if took := time.Since(began); took > c.within {
 						t.Errorf("refused after %v", took)
 					}
@@ -74,66 +75,66 @@ func TestRefusalsComeInTime(t *testing.T) {
 // What is asked of the database is answered when the database has it, be it done, repeated or refused.
 func TestDatabaseDurability(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(db, peers))
 		c := create(t, s)
-		entered, release := store.blockCommits()
-		ask := func(want Durability) <-chan answer {
+		entered, release := db.blockCommits()
+		ask := func(want store.Durability) <-chan answer {
 			answers := make(chan answer, 1)
 			go func() {
-				r, err := c.try(Request{Key: "k", Durability: want, Steps: stepsOf([]Command{addN("A", 1)})})
+				r, err := c.try(Request{Key: "k", Durability: want, Steps: stepsOf([]rules.Command{addN("A", 1)})})
 				answers <- answer{r, err}
 			}()
 			synctest.Wait()
 			return answers
 		}
-		first := ask(Default)
+		first := ask(store.Default)
 		peers.acknowledge(1)
-		if r := wantAnswer(t, first, "A=1"); r.Reached != (Reached{Holders: 2}) {
+		if r := wantAnswer(t, first, "A=1"); r.Reached != (store.Reached{Holders: 2}) {
 			t.Errorf("%+v", r.Reached)
 		}
-		replay := ask(Database)
+		replay := ask(store.Database)
 		<-entered
 		wantPending(t, replay)
 		release()
-		if r := wantAnswer(t, replay, "A=1"); r.Reached != (Reached{Database: true}) || !r.Replayed {
+		if r := wantAnswer(t, replay, "A=1"); r.Reached != (store.Reached{Database: true}) || !r.Replayed {
 			t.Errorf("%+v", r)
 		}
 		began := time.Now()
-		if r := wantAnswer(t, ask(Database), "A=1"); r.Reached != (Reached{Database: true}) || time.Since(began) != 0 {
+		if r := wantAnswer(t, ask(store.Database), "A=1"); r.Reached != (store.Reached{Database: true}) || time.Since(began) != 0 {
 			t.Errorf("%+v after %v", r.Reached, time.Since(began))
 		}
-		store.failCommits(ErrNoRoom)
-		s.committer.setNoRoom(ErrNoRoom)
-		version := Version(c.read())
-		_, err := c.try(Request{Durability: Database, Steps: stepsOf([]Command{addN("A", 1)})})
-		wantReason(t, err, NotDurable)
-		if Version(c.read()) != version || len(peers.sent) != 2 {
+		db.failCommits(store.ErrUnavailable)
+		s.committer.setNoRoom(store.ErrUnavailable)
+		version := rules.Version(c.read())
+		_, err := c.try(Request{Durability: store.Database, Steps: stepsOf([]rules.Command{addN("A", 1)})})
+		wantReason(t, err, rules.NotDurable)
+		if rules.Version(c.read()) != version || len(peers.sent) != 2 {
 			t.Error("a write that was refused up front was made")
 		}
 		s.committer.setNoRoom(nil)
-		store.failCommits(nil)
+		db.failCommits(nil)
 	})
 }
 
 // The commit to a file of the node's own acknowledges nothing.
 func TestOwnFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, Options{Store: store, Replicator: peers})
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, Options{Store: db, Replicator: peers})
 		x := newForeign(t, time.Now(), 1)
-		store.put(x.id, x.states[1])
+		db.put(x.id, x.states[1])
 		c := x.client(t, s)
 		write := c.begin("k", addN("A", 1))
 		time.Sleep(100 * time.Millisecond)
 		synctest.Wait()
-		if linesOf(store.state(c.id)) != "A=2" {
+		if linesOf(db.state(c.id)) != "A=2" {
 			t.Error("it is not in the file")
 		}
 		wantPending(t, write)
 		c.want("A=1")
 		peers.acknowledge(0)
-		if r := wantAnswer(t, write, "A=2"); r.Reached != (Reached{Holders: 2}) {
+		if r := wantAnswer(t, write, "A=2"); r.Reached != (store.Reached{Holders: 2}) {
 			t.Errorf("%+v", r.Reached)
 		}
 		// The marks of a peer tell of its own file.
@@ -147,16 +148,16 @@ func TestOwnFile(t *testing.T) {
 // A write whose acknowledgements were all lost is sent again, and safe then.
 func TestWritesAreSentAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, Options{Store: store, Replicator: peers})
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, Options{Store: db, Replicator: peers})
 		x := newForeign(t, time.Now(), 1)
-		store.put(x.id, x.states[1])
+		db.put(x.id, x.states[1])
 		c := x.client(t, s)
 		for range 2 {
 			write := c.begin("", addN("A", 1))
 			time.Sleep(giveUpAfter + 2*flushTick)
 			synctest.Wait()
-			wantReason(t, (<-write).err, NotDurable)
+			wantReason(t, (<-write).err, rules.NotDurable)
 		}
 		c.want("A=1")
 		time.Sleep(reassureAfter + 3*flushTick)
@@ -178,8 +179,8 @@ func TestWritesAreSentAgain(t *testing.T) {
 // While an author works, what a peer sends is joined; both have their effect, and the author's what it saw.
 func TestPeerWritesWhileAuthorWorks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(db, peers))
 		x := newForeign(t, time.Now(), 2)
 		deliver(t, s, x.id, payload(x.deltas[0]), payload(x.deltas[1]))
 		c := x.client(t, s)
@@ -190,7 +191,7 @@ func TestPeerWritesWhileAuthorWorks(t *testing.T) {
 		letGo()
 		c.want("A=1") // what came meanwhile is concurrent to the clearing
 		letGo = c.occupy0("late", addN("B", 1))
-		deliver(t, s, x.id, payload(&crdt.Delta{State: State{Erased: true}}))
+		deliver(t, s, x.id, payload(&crdt.Delta{State: crdt.State{Erased: true}}))
 		letGo()
 		if _, err := s.Read(t.Context(), c.id, c.access(), nil); !isNotFound(err) {
 			t.Error(err)
@@ -200,11 +201,11 @@ func TestPeerWritesWhileAuthorWorks(t *testing.T) {
 }
 
 // occupy0 keeps the turn for a request that is refused in the end, as the cart is gone.
-func (c *client) occupy0(key string, command Command) (release func()) {
+func (c *client) occupy0(key string, command rules.Command) (release func()) {
 	h := &hog{Context: c.t.Context(), working: make(chan struct{}), finish: make(chan struct{})}
 	done := make(chan error)
 	go func() {
-		_, err := c.tryContext(h, Request{Key: key, Steps: []Step{{Command: Clear{}}, {Command: command}}})
+		_, err := c.tryContext(h, Request{Key: key, Steps: []rules.Step{{Command: rules.Clear{}}, {Command: command}}})
 		done <- err
 	}()
 	<-h.working
@@ -219,13 +220,13 @@ func (c *client) occupy0(key string, command Command) (release func()) {
 // Payloads that no node sends are refused and counted, and leave the cart as it was.
 func TestRefusedPayloads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(db, peers))
 		c := create(t, s, addN("A", 1))
 		before := crdt.AppendState(nil, c.read())
 		own := s.shard(c.id).get(c.id).replica
 		now := time.Now()
-		step := func(a author, s *State) []byte { d, _ := a.step(s, addN("A", 1)); return payload(d) }
+		step := func(a author, s *crdt.State) []byte { d, _ := a.step(s, addN("A", 1)); return payload(d) }
 		long := c.read()
 		for _, p := range []struct {
 			payload []byte
@@ -234,7 +235,7 @@ func TestRefusedPayloads(t *testing.T) {
 			{[]byte("x"), Refused{Malformed: 1}},
 			{step(author{t, own, now}, long), Refused{Malformed: 1}},
 			{step(author{t, 5, now.Add(maxAhead + time.Second)}, long), Refused{TooNew: 1}},
-			{step(author{t, 5, now.Add(-TimeToLive - TimeToPurge - time.Hour)}, new(State)), Refused{Expired: 1}},
+			{step(author{t, 5, now.Add(-rules.TimeToLive - rules.TimeToPurge - time.Hour)}, new(crdt.State)), Refused{Expired: 1}},
 		} {
 			was := s.Stats().Refused
 			held, lacks := s.Deliver(9, c.id, p.payload)
@@ -268,30 +269,30 @@ func TestRefusedPayloads(t *testing.T) {
 // when that is in what it tells of.
 func TestMarksOfWhatIsDurable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		o := peered(store, peers)
+		db, peers := newFakeStore(), newFakeReplicator()
+		o := peered(db, peers)
 		o.Tolerate = 2
 		s := start(t, o)
-		store.hang()
+		db.hang()
 		x := newForeign(t, time.Now(), 2)
 		deliver(t, s, x.id, payload(x.deltas[0]), payload(x.deltas[1]))
 		c := x.client(t, s)
 		_, err := s.Read(t.Context(), x.id, c.access(), nil)
-		wantReason(t, err, Unavailable)
+		wantReason(t, err, rules.Unavailable)
 		s.Mark(9, x.id, watermark{durable: extentOf(x.states[1])}.encode())
 		c.want("A=1")
 		deliver(t, s, x.id, payload(x.deltas[2]))
 		c.want("A=1")
 		s.Mark(9, x.id, watermark{durable: extentOf(x.states[1])}.encode())
 		c.want("A=1")
-		deliver(t, s, x.id, payload(&crdt.Delta{State: State{Erased: true}}))
+		deliver(t, s, x.id, payload(&crdt.Delta{State: crdt.State{Erased: true}}))
 		s.Mark(9, x.id, watermark{durable: extentOf(x.states[2])}.encode())
 		c.want("A=2")
 		s.Mark(9, x.id, watermark{durable: extent{erased: true}}.encode())
 		if _, err := s.Read(t.Context(), x.id, c.access(), nil); !isNotFound(err) {
 			t.Error(err)
 		}
-		store.failCommits(nil)
+		db.failCommits(nil)
 		s.committer.fail(errors.New("enough"))
 	})
 }
@@ -299,13 +300,13 @@ func TestMarksOfWhatIsDurable(t *testing.T) {
 // That the database has a change may be known before the change comes: it is safe then.
 func TestAMarkComesBeforeTheChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
+		db, peers := newFakeStore(), newFakeReplicator()
 		peers.setPeers(0)
-		o := peered(store, peers)
+		o := peered(db, peers)
 		o.Tolerate = 2
 		s := start(t, o)
 		x := newForeign(t, time.Now(), 2)
-		store.put(x.id, x.states[1])
+		db.put(x.id, x.states[1])
 		x.client(t, s).want(linesOf(x.states[1]))
 		s.Mark(9, x.id, watermark{stored: extentOf(x.states[2])}.encode())
 		deliver(t, s, x.id, payload(x.deltas[2]))
@@ -318,7 +319,7 @@ func TestHoldersAreCountedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		peers := &mortal{fakeReplicator: newFakeReplicator()}
 		s := start(t, Options{Replicator: peers, Tolerate: 2})
-		r := &resident{id: NewID(), replica: 5, service: s, sequence: sequence{latest: new(State)}}
+		r := &resident{id: rules.NewID(), replica: 5, service: s, sequence: sequence{latest: new(crdt.State)}}
 		c := &change{state: r.latest}
 		r.push(c)
 		r.heldBy(c, 1)
@@ -345,28 +346,28 @@ func (m *mortal) Alive(holder uint64) bool { return holder != m.gone }
 // A node that is behind what a client has seen, or a peer has saved, catches up from the store.
 func TestANodeCatchesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(db, peers))
 		x := newForeign(t, time.Now(), 3)
-		store.put(x.id, x.states[0])
+		db.put(x.id, x.states[0])
 		c := x.client(t, s)
 		c.want("")
 		synctest.Wait()
-		store.put(x.id, x.states[1]) // by a node that this one never hears of
+		db.put(x.id, x.states[1]) // by a node that this one never hears of
 		c.want("")
 		began := time.Now()
 		state, err := s.Read(t.Context(), x.id, c.access(), c.contextOf(x.states[1]))
 		if err != nil || linesOf(state) != "A=1" || time.Since(began) != refreshAfter {
 			t.Errorf("%v after %v", err, time.Since(began))
 		}
-		store.put(x.id, x.states[3])
+		db.put(x.id, x.states[3])
 		s.Mark(9, x.id, watermark{stored: extentOf(x.states[3])}.encode())
 		c.want("A=1")
 		time.Sleep(idleTicks * tick)
 		synctest.Wait()
 		c.want("A=3")
 		_, err = s.Read(t.Context(), x.id, c.access(), rules.ContextOf(crdt.VV{{Replica: 1, Seq: 1}}))
-		wantReason(t, err, ContextUnavailable)
+		wantReason(t, err, rules.ContextUnavailable)
 		checkIndex(t, s)
 	})
 }
@@ -374,29 +375,29 @@ func TestANodeCatchesUp(t *testing.T) {
 // Who has seen a cart is not told that it does not exist.
 func TestUnknownCartsWithContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(db, peers))
 		x := newForeign(t, time.Now(), 1)
 		c := x.client(t, s)
 		_, err := s.Read(t.Context(), x.id, c.access(), c.contextOf(x.states[1]))
-		wantReason(t, err, ContextUnavailable)
+		wantReason(t, err, rules.ContextUnavailable)
 		if _, err := s.Read(t.Context(), x.id, c.access(), nil); !isNotFound(err) {
 			t.Error(err)
 		}
 		for _, answer := range []struct {
 			payload  []byte
 			complete bool
-		}{{nil, false}, {whole(new(State)), true}} {
-			peers.fetch = func(ID) ([][]byte, bool) {
+		}{{nil, false}, {whole(new(crdt.State)), true}} {
+			peers.fetch = func(rules.ID) ([][]byte, bool) {
 				if answer.payload == nil {
 					return nil, answer.complete
 				}
 				return [][]byte{answer.payload}, answer.complete
 			}
 			_, err = s.Read(t.Context(), x.id, c.access(), nil)
-			wantReason(t, err, Unavailable)
+			wantReason(t, err, rules.Unavailable)
 		}
-		peers.fetch = func(ID) ([][]byte, bool) { return [][]byte{whole(x.states[1])}, false }
+		peers.fetch = func(rules.ID) ([][]byte, bool) { return [][]byte{whole(x.states[1])}, false }
 		c.want("A=1")
 	})
 }
@@ -404,16 +405,16 @@ func TestUnknownCartsWithContext(t *testing.T) {
 // A cart that the database of this region has lost is got from another one.
 func TestLostCartIsFetchedAbroad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
+		db, peers := newFakeStore(), newFakeReplicator()
 		x := newForeign(t, time.Now(), 3)
-		store.put(x.id, x.states[2])
-		s := start(t, peered(store, peers))
+		db.put(x.id, x.states[2])
+		s := start(t, peered(db, peers))
 		time.Sleep(10 * time.Second) // until it is in the index
-		store.goBack(x.id, nil)
+		db.goBack(x.id, nil)
 		peers.elsewhere = [][]byte{whole(x.states[3])}
 		x.client(t, s).want("A=3")
 		time.Sleep(10 * time.Second)
-		if state := store.state(x.id); state == nil || !extentOf(state).covers(x.states[3]) {
+		if state := db.state(x.id); state == nil || !extentOf(state).covers(x.states[3]) {
 			t.Errorf("stored is %v", state)
 		}
 	})
@@ -422,17 +423,17 @@ func TestLostCartIsFetchedAbroad(t *testing.T) {
 // A cart of which this region has a part alone, since its database lost the rest, is got from another one.
 func TestPartIsFetchedAbroad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(db, peers))
 		x := newForeign(t, time.Now(), 3)
 		deliver(t, s, x.id, payload(x.deltas[2]))
 		c := x.client(t, s)
 		_, err := s.Read(t.Context(), x.id, c.access(), nil)
-		wantReason(t, err, Unavailable)
+		wantReason(t, err, rules.Unavailable)
 		peers.elsewhere = [][]byte{whole(x.states[3])}
 		c.want("A=3")
 		time.Sleep(10 * time.Second)
-		if state := store.state(x.id); state == nil || !extentOf(state).covers(x.states[3]) {
+		if state := db.state(x.id); state == nil || !extentOf(state).covers(x.states[3]) {
 			t.Errorf("stored is %v", state)
 		}
 	})
@@ -445,11 +446,11 @@ func FuzzPeer(f *testing.F) {
 	f.Add(byte(1), whole(x.states[3]))
 	f.Add(byte(2), watermark{base: x.states[1].VV, stored: extentOf(x.states[2]), durable: extentOf(x.states[1])}.encode())
 	f.Add(byte(3), crdt.AppendState(nil, x.states[2]))
-	f.Add(byte(0), payload(&crdt.Delta{State: State{Erased: true}}))
+	f.Add(byte(0), payload(&crdt.Delta{State: crdt.State{Erased: true}}))
 	f.Fuzz(func(t *testing.T, what byte, b []byte) {
 		synctest.Test(t, func(t *testing.T) {
-			store, peers := newFakeStore(), newFakeReplicator()
-			o := peered(store, peers)
+			db, peers := newFakeStore(), newFakeReplicator()
+			o := peered(db, peers)
 			o.Shared = what&4 != 0
 			s := start(t, o)
 			deliver(t, s, x.id, whole(x.states[1]))
@@ -475,7 +476,7 @@ func FuzzPeer(f *testing.F) {
 				t.Fatal(err)
 			}
 			synctest.Wait()
-			if stored := store.state(x.id); stored == nil || !stored.Erased && !stored.VV.Descends(x.states[1].VV) {
+			if stored := db.state(x.id); stored == nil || !stored.Erased && !stored.VV.Descends(x.states[1].VV) {
 				t.Error("the cart lost what was held")
 			}
 			checkMemory(t, s)
@@ -487,14 +488,14 @@ func FuzzPeer(f *testing.F) {
 // memory.
 func TestWhatOnlyTheDatabaseHas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(db, peers))
 		used, idle := written(t, s, peers), written(t, s, peers)
 		time.Sleep(3 * idleTicks * tick)
 		used.want("A=2")
 		other := author{t, 77, time.Now()}
 		for _, c := range []*client{used, idle} {
-			store.put(c.id, other.apply(store.state(c.id), addN("B", 1)))
+			db.put(c.id, other.apply(db.state(c.id), addN("B", 1)))
 		}
 		used.want("A=2")
 		time.Sleep(seedAgain + tick)
@@ -508,8 +509,8 @@ func TestWhatOnlyTheDatabaseHas(t *testing.T) {
 // A payload that comes again changes nothing, and is counted.
 func TestRepeatedPayload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(db, peers))
 		x := newForeign(t, time.Now(), 1)
 		deliver(t, s, x.id, payload(x.deltas[0]), payload(x.deltas[0]))
 		if n := s.Stats().Repeated; n != 1 {
@@ -528,8 +529,8 @@ func TestRepeatedPayload(t *testing.T) {
 // so many of them have it as are enough.
 func TestAFileAloneMakesNothingSafe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := New(Options{Store: store, Replicator: peers})
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := New(Options{Store: db, Replicator: peers})
 		x := newForeign(t, time.Now(), 0)
 		deliver(t, s, x.id, payload(x.deltas[0]))
 		c := x.client(t, s)
@@ -540,11 +541,11 @@ func TestAFileAloneMakesNothingSafe(t *testing.T) {
 
 		peers = newFakeReplicator()
 		peers.setPeers(0)
-		c.s = start(t, Options{Store: store, Replicator: peers})
-		if _, err := c.try(Request{Key: "key", Steps: stepsOf([]Command{addN("A", 1)})}); !errors.Is(err, &Error{Reason: NotDurable}) {
+		c.s = start(t, Options{Store: db, Replicator: peers})
+		if _, err := c.try(Request{Key: "key", Steps: stepsOf([]rules.Command{addN("A", 1)})}); !errors.Is(err, &rules.Error{Reason: rules.NotDurable}) {
 			t.Errorf("what only a file has is replayed: %v", err)
 		}
-		if _, err := c.s.Read(t.Context(), c.id, Access{Token: &c.token}, nil); !errors.Is(err, &Error{Reason: Unavailable}) {
+		if _, err := c.s.Read(t.Context(), c.id, Access{Token: &c.token}, nil); !errors.Is(err, &rules.Error{Reason: rules.Unavailable}) {
 			t.Errorf("what only a file has is shown: %v", err)
 		}
 		peers.setPeers(2)

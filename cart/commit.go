@@ -7,14 +7,17 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // unsaved is what the store lacks something of: a resident cart, or the fragments of one that is not.
 type unsaved interface {
 	// cart returns whose it is.
-	cart() ID
+	cart() rules.ID
 	// take appends what the store lacks, at the time that the batch is made. It may be nothing by then.
-	take(batch []Change) []Change
+	take(batch []store.Change) []store.Change
 	// saved tells that the store has what was taken last.
 	saved()
 	// refused tells that the store refuses it, and why. It reports whether the committer is to keep it apart: it is not where
@@ -31,7 +34,7 @@ type refusal struct {
 // committer groups what is unsaved into commits: a batch is whatever waits when the previous commit is
 // done, and comes in the next moment.
 type committer struct {
-	store     Store
+	store     store.Store
 	scheduler Scheduler
 	elapsed   func() int64
 
@@ -80,7 +83,7 @@ const (
 	longestRest = time.Second
 )
 
-func newCommitter(db Store, scheduler Scheduler, elapsed func() int64) *committer {
+func newCommitter(db store.Store, scheduler Scheduler, elapsed func() int64) *committer {
 	running, stop := context.WithCancel(context.Background())
 	return &committer{
 		store:     db,
@@ -152,14 +155,14 @@ func (c *committer) drained() bool {
 }
 
 // refuses tells which carts the store refuses at present.
-func (c *committer) refuses() RefusedError {
+func (c *committer) refuses() store.RefusedError {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	carts := make(map[ID]error)
+	carts := make(map[rules.ID]error)
 	for _, r := range slices.Concat(c.offered, c.apart) {
 		carts[r.cart()] = r.why
 	}
-	return RefusedError{carts}
+	return store.RefusedError{carts}
 }
 
 // offerAgain has what the store refused offered to it once more.
@@ -229,7 +232,7 @@ func (c *committer) gather() {
 func (c *committer) run() {
 	defer close(c.done)
 	var batch []unsaved
-	var changes []Change
+	var changes []store.Change
 	for {
 		c.gather()
 		c.mu.Lock()
@@ -282,7 +285,7 @@ func (c *committer) run() {
 
 // takeSome fills changes from the first of a batch. It returns those that had something, in the place of the first, and
 // the others.
-func takeSome(batch []unsaved, changes []Change) (taken, left []unsaved, all []Change) {
+func takeSome(batch []unsaved, changes []store.Change) (taken, left []unsaved, all []store.Change) {
 	taken = batch[:0]
 	size := int64(0)
 	for i, u := range batch {
@@ -301,7 +304,7 @@ func takeSome(batch []unsaved, changes []Change) (taken, left []unsaved, all []C
 }
 
 // settle tells what was taken whether it is saved, and keeps apart what the store refuses.
-func (c *committer) settle(taken []unsaved, refused map[ID]error) {
+func (c *committer) settle(taken []unsaved, refused map[rules.ID]error) {
 	for _, u := range taken {
 		why := refused[u.cart()]
 		if why == nil {
@@ -322,7 +325,7 @@ func (c *committer) settle(taken []unsaved, refused map[ID]error) {
 
 // commit commits a batch, however long the store has no room for it. It returns why the store refuses which carts of it,
 // and whether the rest is saved.
-func (c *committer) commit(changes []Change) (refused map[ID]error, ok bool) {
+func (c *committer) commit(changes []store.Change) (refused map[rules.ID]error, ok bool) {
 	for rest := retryNoRoom; ; rest = min(2*rest, longestRest) {
 		began := c.elapsed()
 		c.began.Store(began)
@@ -332,7 +335,7 @@ func (c *committer) commit(changes []Change) (refused map[ID]error, ok bool) {
 		ended := c.elapsed()
 		c.began.Store(0)
 		c.busy.Add(ended - began)
-		var refusal RefusedError
+		var refusal store.RefusedError
 		switch {
 		case err == nil, errors.As(err, &refusal):
 			c.commits.Add(1)
@@ -340,7 +343,7 @@ func (c *committer) commit(changes []Change) (refused map[ID]error, ok bool) {
 			c.latencies.observe(time.Duration(ended - began))
 			c.setNoRoom(nil)
 			return refusal.Carts, true
-		case !errors.Is(err, ErrNoRoom):
+		case !errors.Is(err, store.ErrUnavailable):
 			c.fail(err)
 			return nil, false
 		}

@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -15,11 +17,11 @@ import (
 func TestACommitterThatFailedStaysSo(t *testing.T) {
 	c := newCommitter(newFakeStore(), runtimeScheduler{}, func() int64 { return 0 })
 	first, second := errors.New("first"), errors.New("second")
-	c.setNoRoom(ErrNoRoom)
+	c.setNoRoom(store.ErrUnavailable)
 	c.fail(first)
 	c.fail(second)
 	c.setNoRoom(nil)
-	c.setNoRoom(ErrNoRoom)
+	c.setNoRoom(store.ErrUnavailable)
 	select {
 	case <-c.stall():
 	default:
@@ -76,40 +78,42 @@ func TestCommitsGather(t *testing.T) {
 
 // laden is a cart that is to be saved, with a note of some length.
 type laden struct {
-	id    ID
-	state *State
+	id    rules.ID
+	state *crdt.State
 	saves int
 }
 
-func (l *laden) cart() ID                     { return l.id }
-func (l *laden) take(batch []Change) []Change { return append(batch, Change{ID: l.id, State: l.state}) }
-func (l *laden) saved()                       { l.saves++ }
-func (l *laden) refused(error) bool           { return true }
+func (l *laden) cart() rules.ID { return l.id }
+func (l *laden) take(batch []store.Change) []store.Change {
+	return append(batch, store.Change{ID: l.id, State: l.state})
+}
+func (l *laden) saved()             { l.saves++ }
+func (l *laden) refused(error) bool { return true }
 
 // However many carts wait, and however large they are, a commit is as large as a store can take, and what one has saved
 // is in no later one.
 func TestCommitsAreBounded(t *testing.T) {
 	const bytes = 1 << 20
 	note := strings.Repeat("x", bytes)
-	store := newFakeStore()
+	db := newFakeStore()
 	var commits, carts int
-	store.hookCommit(func(_ context.Context, changes []Change) error {
+	db.hookCommit(func(_ context.Context, changes []store.Change) error {
 		commits++
 		if len(changes) > maxBatch || len(changes) > maxBatchBytes/bytes+1 {
 			t.Errorf("a commit has %d large carts", len(changes))
 		}
 		if commits == 3 {
-			return ErrNoRoom
+			return store.ErrUnavailable
 		}
 		carts += len(changes)
 		return nil
 	})
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		c := newCommitter(store, runtimeScheduler{}, func() int64 { return int64(time.Since(began)) })
+		c := newCommitter(db, runtimeScheduler{}, func() int64 { return int64(time.Since(began)) })
 		all := make([]*laden, 50)
 		for i := range all {
-			all[i] = &laden{id: NewID(), state: &State{Registers: crdt.Registers{{Name: "note", Value: note}}}}
+			all[i] = &laden{id: rules.NewID(), state: &crdt.State{Registers: crdt.Registers{{Name: "note", Value: note}}}}
 			c.enqueue(all[i])
 		}
 		go c.run()

@@ -6,16 +6,18 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/base/slots"
 )
 
 // Create makes a cart and returns its id, the token that opens it, and its durable state after
 // the steps, which are those of who has the access.
-func (s *Service) Create(ctx context.Context, a Access, currency string, steps []Step, want Durability) (ID, Token, Result, error) {
-	fail := func(err error) (ID, Token, Result, error) {
-		s.answered(Reached{}, err)
-		return ID{}, Token{}, Result{}, err
+func (s *Service) Create(ctx context.Context, a Access, currency string, steps []rules.Step, want store.Durability) (rules.ID, rules.Token, Result, error) {
+	fail := func(err error) (rules.ID, rules.Token, Result, error) {
+		s.answered(store.Reached{}, err)
+		return rules.ID{}, rules.Token{}, Result{}, err
 	}
 	if err := s.limits.CheckNewCart(currency, steps); err != nil {
 		return fail(err)
@@ -23,8 +25,8 @@ func (s *Service) Create(ctx context.Context, a Access, currency string, steps [
 	if err := cmp.Or(s.undatable(), s.writable(want)); err != nil {
 		return fail(err)
 	}
-	id, token := s.newID(), NewToken()
-	r := &resident{id: id, replica: newReplicaID(), service: s, sequence: sequence{latest: new(State)}}
+	id, token := s.newID(), rules.NewToken()
+	r := &resident{id: id, replica: newReplicaID(), service: s, sequence: sequence{latest: new(crdt.State)}}
 	made, err := s.editor(r.replica, a).Create(ctx, currency, token, steps)
 	if err != nil {
 		return fail(err)
@@ -43,8 +45,8 @@ func (s *Service) Create(ctx context.Context, a Access, currency string, steps [
 }
 
 // newID draws the id of a cart of which this node is the first owner, if it is that of any.
-func (s *Service) newID() ID {
-	id := NewID()
+func (s *Service) newID() rules.ID {
+	id := rules.NewID()
 	if s.replicator != nil {
 		if slot := s.replicator.Home(); slot >= 0 {
 			return slots.Into(id, slot)

@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -14,7 +15,7 @@ import (
 type beginning struct {
 	replica crdt.ReplicaID
 	delta   *crdt.Delta
-	want    Durability
+	want    store.Durability
 	change  *change // set by the load that has pushed it
 }
 
@@ -22,11 +23,11 @@ var errNoTrace = errors.New("cart: neither the store nor any node that answered 
 
 // mayBegin reports whether a load has failed so that a customer's cart counts as not made yet. That need not be sure, or one node
 // that hangs would stop all first logins: two beginnings join, and no client forgets her id.
-func mayBegin(err error) bool { return errors.Is(err, ErrNotFound) || errors.Is(err, errNoTrace) }
+func mayBegin(err error) bool { return errors.Is(err, rules.ErrNotFound) || errors.Is(err, errNoTrace) }
 
 // begin makes a cart by its first change, and waits until that is durable. Where there is such a cart it does nothing, and the
 // result has no state.
-func (s *Service) begin(ctx context.Context, id ID, first *beginning) (Result, error) {
+func (s *Service) begin(ctx context.Context, id rules.ID, first *beginning) (Result, error) {
 	if err := s.writable(first.want); err != nil {
 		return Result{}, err
 	}
@@ -43,8 +44,8 @@ func (s *Service) begin(ctx context.Context, id ID, first *beginning) (Result, e
 }
 
 // admitNew makes a cart resident that there was not, and pushes its first change.
-func (s *Service) admitNew(sh *shard, id ID, first *beginning) (*resident, error) {
-	r := &resident{id: id, replica: first.replica, service: s, sequence: sequence{latest: new(State)}}
+func (s *Service) admitNew(sh *shard, id rules.ID, first *beginning) (*resident, error) {
+	r := &resident{id: id, replica: first.replica, service: s, sequence: sequence{latest: new(crdt.State)}}
 	r.read = s.tick.Load() + 1
 	if err := s.admit(sh, r); err != nil {
 		return nil, err
@@ -74,14 +75,14 @@ func (s *Service) writeOrBegin(ctx context.Context, q *Request, edit editing) (R
 	return result, s.hide(ctx, q.Cart, q.Access, q.Context, err)
 }
 
-func (s *Service) writeFirst(ctx context.Context, q *Request, blank *State, edit editing) (Result, error) {
+func (s *Service) writeFirst(ctx context.Context, q *Request, blank *crdt.State, edit editing) (Result, error) {
 	by := s.editor(newReplicaID(), q.Access)
 	made, err := edit(by, blank)
 	if err := cmp.Or(err, s.undatable()); err != nil {
 		return Result{}, err
 	}
 	if made.Delta == nil {
-		return Result{State: blank, Steps: made.Steps, Reached: Reached{Database: s.acknowledges(), Holders: 1 + s.tolerate}}, nil
+		return Result{State: blank, Steps: made.Steps, Reached: store.Reached{Database: s.acknowledges(), Holders: 1 + s.tolerate}}, nil
 	}
 	result, err := s.begin(ctx, q.Cart, &beginning{replica: by.Replica, delta: made.Delta, want: q.Durability})
 	result.Steps = made.Steps
@@ -89,7 +90,7 @@ func (s *Service) writeFirst(ctx context.Context, q *Request, blank *State, edit
 }
 
 // touch writes to a cart and changes nothing.
-func (s *Service) touch(ctx context.Context, id ID, a Access) error {
-	_, err := s.execute(ctx, &Request{Cart: id, Access: a, Steps: []Step{{Command: rules.Touch{}}}})
+func (s *Service) touch(ctx context.Context, id rules.ID, a Access) error {
+	_, err := s.execute(ctx, &Request{Cart: id, Access: a, Steps: []rules.Step{{Command: rules.Touch{}}}})
 	return err
 }

@@ -8,20 +8,21 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
 // EraseCustomer erases a customer's carts for good, and the guests' that went into them. It leaves a marker in every currency, for a
 // region that is cut off may have a cart in any. After an error it is to be called again.
-func (s *Service) EraseCustomer(ctx context.Context, customer string, want Durability) (Reached, error) {
+func (s *Service) EraseCustomer(ctx context.Context, customer string, want store.Durability) (store.Reached, error) {
 	key, err := s.keyFor(customer)
 	if err != nil {
-		return Reached{}, err
+		return store.Reached{}, err
 	}
 	for number := 0; ; number++ {
 		erasures, err := s.eraseAll(ctx, cartsOfNumber(key, customer, number), want)
 		if err != nil {
-			return Reached{}, err
+			return store.Reached{}, err
 		}
 		more, err := s.mayHaveReturned(ctx, customer, cartsOfNumber(key, customer, number+1), erasures)
 		if err != nil || !more || number == rules.MaxErasures {
@@ -31,7 +32,7 @@ func (s *Service) EraseCustomer(ctx context.Context, customer string, want Durab
 	}
 }
 
-func cartsOfNumber(key *rules.CustomerKey, customer string, number int) (ids []ID) {
+func cartsOfNumber(key *rules.CustomerKey, customer string, number int) (ids []rules.ID) {
 	for _, currency := range rules.Currencies() {
 		ids = append(ids, key.CartID(customer, currency, number))
 	}
@@ -40,13 +41,13 @@ func cartsOfNumber(key *rules.CustomerKey, customer string, number int) (ids []I
 
 // erasedCart is how safe the erasure of one cart is, and whether it had been made before.
 type erasedCart struct {
-	Reached
+	store.Reached
 	repeated bool
 }
 
 // mayHaveReturned reports whether a customer may have one of some carts that follow erased ones. A mere retry uses up no number.
-func (s *Service) mayHaveReturned(ctx context.Context, customer string, next []ID, erasures []erasedCart) (bool, error) {
-	var possible []ID
+func (s *Service) mayHaveReturned(ctx context.Context, customer string, next []rules.ID, erasures []erasedCart) (bool, error) {
+	var possible []rules.ID
 	for i, e := range erasures {
 		if e.repeated {
 			possible = append(possible, next[i])
@@ -55,14 +56,14 @@ func (s *Service) mayHaveReturned(ctx context.Context, customer string, next []I
 	if len(possible) == len(next) && !s.caughtUp() {
 		return true, nil
 	}
-	found, err := collect(s, possible, func(id ID) (bool, error) {
+	found, err := collect(s, possible, func(id rules.ID) (bool, error) {
 		state, err := s.peekFor(ctx, customer, id)
 		return state != nil, err
 	})
 	return slices.Contains(found, true), err
 }
 
-func (s *Service) eraseAll(ctx context.Context, ids []ID, want Durability) ([]erasedCart, error) {
+func (s *Service) eraseAll(ctx context.Context, ids []rules.ID, want store.Durability) ([]erasedCart, error) {
 	together := width
 	if want.Regions() != 0 { // each waits for a round trip
 		together = len(ids)
@@ -73,8 +74,8 @@ func (s *Service) eraseAll(ctx context.Context, ids []ID, want Durability) ([]er
 }
 
 // eraseOrMark erases a customer's cart, also one that there is not.
-func (s *Service) eraseOrMark(ctx context.Context, id ID, want Durability) (erasedCart, error) {
-	marked, err := s.begin(ctx, id, &beginning{replica: newReplicaID(), delta: &crdt.Delta{State: State{Erased: true}}, want: want})
+func (s *Service) eraseOrMark(ctx context.Context, id rules.ID, want store.Durability) (erasedCart, error) {
+	marked, err := s.begin(ctx, id, &beginning{replica: newReplicaID(), delta: &crdt.Delta{State: crdt.State{Erased: true}}, want: want})
 	if err != nil || marked.State != nil {
 		return erasedCart{Reached: marked.Reached}, err
 	}
@@ -83,30 +84,30 @@ func (s *Service) eraseOrMark(ctx context.Context, id ID, want Durability) (eras
 		return erasedCart{}, cmp.Or[error](err, errNotSafe)
 	}
 	// These first: nothing names them afterwards.
-	if _, err := collect(s, rules.Guests(state, time.Time{}), func(guest ID) (Reached, error) { return s.eraseGuest(ctx, guest, want) }); err != nil {
+	if _, err := collect(s, rules.Guests(state, time.Time{}), func(guest rules.ID) (store.Reached, error) { return s.eraseGuest(ctx, guest, want) }); err != nil {
 		return erasedCart{}, err
 	}
 	reached, err := s.eraseAny(ctx, id, want)
 	return erasedCart{reached, state.Erased}, err
 }
 
-func (s *Service) eraseGuest(ctx context.Context, id ID, want Durability) (Reached, error) {
+func (s *Service) eraseGuest(ctx context.Context, id rules.ID, want store.Durability) (store.Reached, error) {
 	state, err := s.peek(ctx, id)
 	if state == nil { // as for most logins of years
-		return Reached{}, err
+		return store.Reached{}, err
 	}
 	if s.guestErased != nil && !state.Erased {
 		if err := s.guestErased(ctx, id); err != nil {
-			return Reached{}, err
+			return store.Reached{}, err
 		}
 	}
 	return s.eraseAny(ctx, id, want)
 }
 
 // eraseAny erases a cart of any kind, if there is one.
-func (s *Service) eraseAny(ctx context.Context, id ID, want Durability) (Reached, error) {
+func (s *Service) eraseAny(ctx context.Context, id rules.ID, want store.Durability) (store.Reached, error) {
 	reached, err := s.erase(ctx, &Request{Cart: id, Access: ownAccess, Durability: want})
-	if errors.Is(err, errGone) || errors.Is(err, ErrNotFound) {
+	if errors.Is(err, errGone) || errors.Is(err, rules.ErrNotFound) {
 		return reached, nil
 	}
 	if err == nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -22,21 +23,21 @@ func (s *Service) sweep(ctx context.Context, now time.Time, gap time.Duration) (
 	}
 	now = now.Add(-rules.TimeToSweep)
 	due := now.Add(-gap)
-	q := Query{Kind: rules.CustomerCart, UpdatedBefore: due.Add(-rules.CustomerTimeToLive), Limit: sweepPage}
+	q := store.Query{Kind: rules.CustomerCart, UpdatedBefore: due.Add(-rules.CustomerTimeToLive), Limit: sweepPage}
 	for s.caughtUp() {
-		var page []Listed
+		var page []store.Listed
 		if page, q.After, err = lister.List(ctx, q); err != nil {
 			return swept, err
 		}
 		// Carts of other owners count here too, so that the timers of all nodes agree: a new node may continue any of them.
-		if oldest := slices.IndexFunc(page, func(c Listed) bool { return unswept(c.State, due) }); oldest >= 0 {
+		if oldest := slices.IndexFunc(page, func(c store.Listed) bool { return unswept(c.State, due) }); oldest >= 0 {
 			var may bool
 			if gap, may = s.maySweep(page[oldest].State, due, gap); !may {
 				break
 			}
 			due = now.Add(-gap)
 		}
-		page = slices.DeleteFunc(page, func(c Listed) bool {
+		page = slices.DeleteFunc(page, func(c store.Listed) bool {
 			return !unswept(c.State, due) || s.lazy() && s.replicator.Rank(c.ID) > 0
 		})
 		errs := make([]error, len(page)) // one that fails holds up no other
@@ -53,7 +54,7 @@ func (s *Service) sweep(ctx context.Context, now time.Time, gap time.Duration) (
 	return swept, nil
 }
 
-func unswept(state *State, expiredBefore time.Time) bool {
+func unswept(state *crdt.State, expiredBefore time.Time) bool {
 	_, swept := rules.PurgeTime(state)
 	return !swept && state.Lifetime.Expires < crdt.TimestampAt(expiredBefore)
 }
@@ -67,7 +68,7 @@ func (s *Service) caughtUp() bool {
 }
 
 // maySweep is mayPurge for customers' carts, by the oldest: if it should have been emptied long ago, a clock may have leapt.
-func (s *Service) maySweep(oldest *State, due time.Time, gap time.Duration) (time.Duration, bool) {
+func (s *Service) maySweep(oldest *crdt.State, due time.Time, gap time.Duration) (time.Duration, bool) {
 	if !unswept(oldest, due.Add(-patience)) {
 		return gap, true
 	}
@@ -76,14 +77,14 @@ func (s *Service) maySweep(oldest *State, due time.Time, gap time.Duration) (tim
 	})
 }
 
-func (s *Service) sweepCart(ctx context.Context, id ID, due time.Time) error {
-	_, _, err := s.amend(ctx, id, Default, func(by rules.Editor, state *State) (*crdt.Delta, error) {
+func (s *Service) sweepCart(ctx context.Context, id rules.ID, due time.Time) error {
+	_, _, err := s.amend(ctx, id, store.Default, func(by rules.Editor, state *crdt.State) (*crdt.Delta, error) {
 		if !unswept(state, due) { // the store was behind
 			return nil, nil
 		}
 		return by.Sweep(state), nil
 	})
-	if errors.Is(err, ErrNotFound) {
+	if errors.Is(err, rules.ErrNotFound) {
 		return nil
 	}
 	return err

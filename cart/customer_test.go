@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -18,12 +19,12 @@ var ann = Access{Customer: "ann"}
 // onePage is a store that lists all carts of a kind at once, and purges none.
 type onePage struct{ *fakeStore }
 
-func (f onePage) List(_ context.Context, q Query) (carts []Listed, _ *Position, _ error) {
+func (f onePage) List(_ context.Context, q store.Query) (carts []store.Listed, _ *store.Position, _ error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for id, state := range f.carts {
 		if rules.KindOf(state) == q.Kind {
-			carts = append(carts, Listed{id, state})
+			carts = append(carts, store.Listed{id, state})
 		}
 	}
 	return carts, nil, nil
@@ -33,20 +34,20 @@ func (onePage) Purge(context.Context, crdt.Timestamp) (int, error)        { retu
 func (onePage) Expired(context.Context, crdt.Timestamp) (int, int, error) { return 0, 1, nil }
 
 // serveAnn starts a Service with customers, and returns the id of Ann's cart.
-func serveAnn(t *testing.T, store *fakeStore, o Options) (*Service, ID) {
+func serveAnn(t *testing.T, db *fakeStore, o Options) (*Service, rules.ID) {
 	t.Helper()
-	o.Store, o.CustomerKey = onePage{store}, func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil }
+	o.Store, o.CustomerKey = onePage{db}, func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil }
 	return start(t, o), new(rules.CustomerKey).CartID("ann", "EUR", 0)
 }
 
-func annDoes(t *testing.T, s *Service, id ID, commands ...Command) {
+func annDoes(t *testing.T, s *Service, id rules.ID, commands ...rules.Command) {
 	t.Helper()
 	if _, err := s.Execute(t.Context(), &Request{Cart: id, Access: ann, Steps: stepsOf(commands)}); err != nil {
 		t.Error(err)
 	}
 }
 
-func annSees(t *testing.T, s *Service, id ID, lines string) {
+func annSees(t *testing.T, s *Service, id rules.ID, lines string) {
 	t.Helper()
 	if state, err := s.Read(t.Context(), id, ann, nil); err != nil {
 		t.Fatal(err)
@@ -63,17 +64,17 @@ func annLogsIn(t *testing.T, s *Service, guest *client) {
 }
 
 func TestTheFirstWriteMakesHerCart(t *testing.T) {
-	store := newFakeStore()
-	s, id := serveAnn(t, store, Options{})
+	db := newFakeStore()
+	s, id := serveAnn(t, db, Options{})
 	annSees(t, s, id, "")
-	annDoes(t, s, id, Clear{})
+	annDoes(t, s, id, rules.Clear{})
 	guest := create(t, s, addN("B", 1))
 	preview, err := s.Merge(t.Context(), MergeRequest{Customer: "ann", Guest: guest.id, Token: &guest.token, DryRun: true})
 	if err != nil || linesOf(preview.State) != "B=1" {
 		t.Fatalf("a dry run: %+v, %v", preview, err)
 	}
-	_, err = s.Execute(t.Context(), &Request{Cart: id, Access: Access{Customer: "bob", Trusted: true}, Steps: stepsOf([]Command{addN("A", 1)})})
-	if guest.want("B=1"); !isNotFound(err) || store.state(id) != nil || s.UsedCustomerKey() {
+	_, err = s.Execute(t.Context(), &Request{Cart: id, Access: Access{Customer: "bob", Trusted: true}, Steps: stepsOf([]rules.Command{addN("A", 1)})})
+	if guest.want("B=1"); !isNotFound(err) || db.state(id) != nil || s.UsedCustomerKey() {
 		t.Fatalf("the cart was made: %v", err)
 	}
 	var writers sync.WaitGroup
@@ -90,13 +91,13 @@ func TestTheFirstWriteMakesHerCart(t *testing.T) {
 
 func TestFirstLoginWhileANodeHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		peers.fetch = func(ID) ([][]byte, bool) { return nil, false }
-		s, id := serveAnn(t, store, peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		peers.fetch = func(rules.ID) ([][]byte, bool) { return nil, false }
+		s, id := serveAnn(t, db, peered(db, peers))
 		annSees(t, s, id, "")
 		annLogsIn(t, s, create(t, s, addN("A", 1)))
 		annSees(t, s, id, "A=1")
-		if _, err := s.EraseCustomer(t.Context(), "ann", Default); err != nil {
+		if _, err := s.EraseCustomer(t.Context(), "ann", store.Default); err != nil {
 			t.Error(err)
 		}
 	})
@@ -104,16 +105,16 @@ func TestFirstLoginWhileANodeHangs(t *testing.T) {
 
 func TestMergeAtANodeThatOwnsNeitherCart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
+		db, peers := newFakeStore(), newFakeReplicator()
 		peers.setPeers(0)
-		o := peered(store, peers)
+		o := peered(db, peers)
 		o.Placed = true
-		s, id := serveAnn(t, store, o)
+		s, id := serveAnn(t, db, o)
 		annDoes(t, s, id, addN("A", 1))
 		guest := create(t, s)
 		guest.want("")
-		store.put(id, author{t, 7, time.Now()}.apply(store.state(id), addN("A", 2)))
-		store.put(guest.id, author{t, 8, time.Now()}.apply(store.state(guest.id), addN("A", 4)))
+		db.put(id, author{t, 7, time.Now()}.apply(db.state(id), addN("A", 2)))
+		db.put(guest.id, author{t, 8, time.Now()}.apply(db.state(guest.id), addN("A", 4)))
 		annLogsIn(t, s, guest)
 		annSees(t, s, id, "A=7")
 	})
@@ -125,14 +126,14 @@ func TestWhoIsToldOfAMerge(t *testing.T) {
 	annLogsIn(t, s, guest)
 	for name, test := range map[string]struct {
 		access Access
-		reason Reason
-		into   ID
+		reason rules.Reason
+		into   rules.ID
 	}{
 		"the token":               {guest.access(), rules.Merged, id},
 		"she":                     {ann, rules.Merged, id},
-		"another, with the token": {Access{Customer: "bob", Token: &guest.token}, rules.Merged, ID{}},
-		"another":                 {Access{Customer: "bob"}, NotFound, ID{}},
-		"nobody":                  {Access{}, NotFound, ID{}},
+		"another, with the token": {Access{Customer: "bob", Token: &guest.token}, rules.Merged, rules.ID{}},
+		"another":                 {Access{Customer: "bob"}, rules.NotFound, rules.ID{}},
+		"nobody":                  {Access{}, rules.NotFound, rules.ID{}},
 	} {
 		if _, err := s.Read(t.Context(), guest.id, test.access, nil); refusalOf(t, err, test.reason).MergedInto != test.into {
 			t.Errorf("%s is told %#v", name, err)
@@ -143,33 +144,33 @@ func TestWhoIsToldOfAMerge(t *testing.T) {
 // What a crash has left undone of a merged cart is found in the store.
 func TestMergedCartsAreReviewedAtTheStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s, id := serveAnn(t, store, Options{})
+		db := newFakeStore()
+		s, id := serveAnn(t, db, Options{})
 		guest := create(t, s, addN("A", 1))
 		annLogsIn(t, s, guest)
 		time.Sleep(time.Second)
-		store.put(guest.id, author{t, 7, time.Now()}.apply(store.state(guest.id), remove("A"), addN("B", 2)))
-		s, _ = serveAnn(t, store, Options{})
+		db.put(guest.id, author{t, 7, time.Now()}.apply(db.state(guest.id), remove("A"), addN("B", 2)))
+		s, _ = serveAnn(t, db, Options{})
 		time.Sleep(time.Second)
 		annSees(t, s, id, "B=2")
 
 		var calls atomic.Int64
-		store.put(id, &State{Erased: true})
-		serveAnn(t, store, Options{GuestErased: func(context.Context, ID) error {
+		db.put(id, &crdt.State{Erased: true})
+		serveAnn(t, db, Options{GuestErased: func(context.Context, rules.ID) error {
 			if calls.Add(1) == 1 {
 				return errors.New("away")
 			}
 			return nil
 		}})
-		if time.Sleep(5 * time.Second); !store.state(guest.id).Erased || calls.Load() != 2 {
-			t.Errorf("the guest's cart is %+v after %d calls", store.state(guest.id), calls.Load())
+		if time.Sleep(5 * time.Second); !db.state(guest.id).Erased || calls.Load() != 2 {
+			t.Errorf("the guest's cart is %+v after %d calls", db.state(guest.id), calls.Load())
 		}
 	})
 }
 
 func TestSheRegistersAgainAfterAnErasure(t *testing.T) {
-	store := newFakeStore()
-	s, id := serveAnn(t, store, Options{})
+	db := newFakeStore()
+	s, id := serveAnn(t, db, Options{})
 	for number := range 3 {
 		guest := create(t, s, addN("A", 1))
 		annLogsIn(t, s, guest)
@@ -178,7 +179,7 @@ func TestSheRegistersAgainAfterAnErasure(t *testing.T) {
 			t.Fatalf("she has %v: %v", carts, err)
 		}
 		for range 2 { // a retry uses up no number
-			if reached, err := s.EraseCustomer(t.Context(), "ann", Default); err != nil || !reached.Database || !store.state(guest.id).Erased {
+			if reached, err := s.EraseCustomer(t.Context(), "ann", store.Default); err != nil || !reached.Database || !db.state(guest.id).Erased {
 				t.Fatalf("the erasure has reached %v: %v", reached, err)
 			}
 		}
@@ -229,14 +230,14 @@ func TestWhenHerCartIsSwept(t *testing.T) {
 		"the clock may leap":  {[]time.Duration{2 * due, patience / 2}, false},
 		"nobody has objected": {[]time.Duration{2 * due, patience}, true},
 	} {
-		now, store := newClock(), newFakeStore()
-		s, id := serveAnn(t, store, Options{Now: now.Now, Elapsed: now.elapsed})
+		now, db := newClock(), newFakeStore()
+		s, id := serveAnn(t, db, Options{Now: now.Now, Elapsed: now.elapsed})
 		annDoes(t, s, id, addN("A", 1))
 		for _, after := range test.purges {
 			now.advance(after)
 			s.purge()
 		}
-		if _, swept := rules.PurgeTime(store.state(id)); swept != test.swept {
+		if _, swept := rules.PurgeTime(db.state(id)); swept != test.swept {
 			t.Errorf("%s: swept: %v", name, swept)
 		}
 	}

@@ -8,6 +8,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // answer is what a call in the background returned.
@@ -17,7 +20,7 @@ type answer struct {
 }
 
 // begin executes commands in the background, within a bubble, until they wait.
-func (c *client) begin(key string, commands ...Command) <-chan answer {
+func (c *client) begin(key string, commands ...rules.Command) <-chan answer {
 	answers := make(chan answer, 1)
 	go func() {
 		r, err := c.try(Request{Key: key, Steps: stepsOf(commands)})
@@ -56,9 +59,9 @@ func wantAnswer(t *testing.T, answers <-chan answer, lines string) Result {
 
 func TestNoDirtyReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		c := create(t, start(t, Options{Store: store}), addN("A", 1))
-		_, release := store.blockCommits()
+		db := newFakeStore()
+		c := create(t, start(t, Options{Store: db}), addN("A", 1))
+		_, release := db.blockCommits()
 		defer release()
 		first := c.begin("", addN("A", 1))
 		c.want("A=1")
@@ -76,13 +79,13 @@ func TestNoDirtyReads(t *testing.T) {
 
 func TestACartThatIsNotDurableIsNotFound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, Options{Store: store})
-		_, release := store.blockCommits()
+		db := newFakeStore()
+		s := start(t, Options{Store: db})
+		_, release := db.blockCommits()
 		defer release()
-		created := make(chan ID)
+		created := make(chan rules.ID)
 		go func() {
-			id, _, _, err := s.Create(t.Context(), Access{}, "EUR", nil, Default)
+			id, _, _, err := s.Create(t.Context(), Access{}, "EUR", nil, store.Default)
 			if err != nil {
 				t.Error(err)
 			}
@@ -106,13 +109,13 @@ func TestACartThatIsNotDurableIsNotFound(t *testing.T) {
 // A refusal tells of what it saw. If that can still be lost, it waits.
 func TestRefusalsAndReplaysTellOfDurableStates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		c := create(t, start(t, Options{Store: store, Limits: Limits{Lines: 9, Quantity: 2}}), addN("A", 1))
-		_, release := store.blockCommits()
+		db := newFakeStore()
+		c := create(t, start(t, Options{Store: db, Limits: rules.Limits{Lines: 9, Quantity: 2}}), addN("A", 1))
+		_, release := db.blockCommits()
 		defer release()
 		removed := c.begin("k", remove("A"))
 		retried := c.begin("k", remove("A"))
-		gone := c.begin("", Remove{Line: LineRef{SKU: "A", Required: true}})
+		gone := c.begin("", rules.Remove{Line: rules.LineRef{SKU: "A", Required: true}})
 		nothing := c.begin("", remove("A"))
 		wantPending(t, removed)
 		wantPending(t, retried)
@@ -123,16 +126,16 @@ func TestRefusalsAndReplaysTellOfDurableStates(t *testing.T) {
 		wantAnswer(t, removed, "")
 		wantReplayed(t, wantAnswer(t, retried, ""), true)
 		wantAnswer(t, nothing, "")
-		wantReason(t, (<-gone).err, LineNotFound)
+		wantReason(t, (<-gone).err, rules.LineNotFound)
 	})
 }
 
 func TestAnErasureIsToldOnceItIsDurable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		c := create(t, start(t, Options{Store: store}), addN("A", 1))
+		db := newFakeStore()
+		c := create(t, start(t, Options{Store: db}), addN("A", 1))
 		replay := c.keyed("k", addN("A", 1))
-		_, release := store.blockCommits()
+		_, release := db.blockCommits()
 		defer release()
 		errs := make(chan error, 10)
 		for range 2 { // the second is the retry of one that lost patience
@@ -168,9 +171,9 @@ func TestAnErasureIsToldOnceItIsDurable(t *testing.T) {
 // A replay that waits while the cart is erased does not show what is left of it.
 func TestReplayOfAnErasedCart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		c := create(t, start(t, Options{Store: store}))
-		_, release := store.blockCommits()
+		db := newFakeStore()
+		c := create(t, start(t, Options{Store: db}))
+		_, release := db.blockCommits()
 		defer release()
 		c.begin("k", addN("A", 1))
 		retried := c.begin("k", addN("A", 1))
@@ -191,10 +194,10 @@ func TestReplayOfAnErasedCart(t *testing.T) {
 
 func TestWhatWaitsIsOneCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, Options{Store: store})
+		db := newFakeStore()
+		s := start(t, Options{Store: db})
 		a, b := create(t, s), create(t, s)
-		entered, release := store.blockCommits()
+		entered, release := db.blockCommits()
 		defer release()
 		a.begin("", addN("A", 1))
 		for range 5 {
@@ -202,14 +205,14 @@ func TestWhatWaitsIsOneCommit(t *testing.T) {
 			b.begin("", addN("B", 1))
 		}
 		sizes := make(chan int, 10)
-		store.hookCommit(func(_ context.Context, changes []Change) error {
+		db.hookCommit(func(_ context.Context, changes []store.Change) error {
 			sizes <- len(changes)
 			return nil
 		})
 		if len(entered) != 1 {
 			t.Fatalf("%d commits at a time", len(entered))
 		}
-		releaseKeepingHook(store, release, func(_ context.Context, changes []Change) error {
+		releaseKeepingHook(db, release, func(_ context.Context, changes []store.Change) error {
 			sizes <- len(changes)
 			return nil
 		})
@@ -223,16 +226,16 @@ func TestWhatWaitsIsOneCommit(t *testing.T) {
 }
 
 // releaseKeepingHook lets a blocked commit go on; the next ones get hook.
-func releaseKeepingHook(store *fakeStore, release func(), hook func(context.Context, []Change) error) {
+func releaseKeepingHook(db *fakeStore, release func(), hook func(context.Context, []store.Change) error) {
 	release()
-	store.hookCommit(hook)
+	db.hookCommit(hook)
 }
 
 func TestAcknowledgementsOfHolders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		c := create(t, start(t, Options{Store: store, Shared: true, Replicator: peers})) // change 0: by the commit
-		_, release := store.blockCommits()
+		db, peers := newFakeStore(), newFakeReplicator()
+		c := create(t, start(t, Options{Store: db, Shared: true, Replicator: peers})) // change 0: by the commit
+		_, release := db.blockCommits()
 		defer release()
 
 		// One that holders have is answered before the commit.
@@ -258,7 +261,7 @@ func TestAcknowledgementsOfHolders(t *testing.T) {
 			t.Error("the cart is clean before the commit")
 		}
 		release()
-		if a := <-fourth; a.err != nil || a.result.Reached != (Reached{Database: true}) { // the hedge
+		if a := <-fourth; a.err != nil || a.result.Reached != (store.Reached{Database: true}) { // the hedge
 			t.Errorf("%+v, %v", a.result.Reached, a.err)
 		}
 		peers.acknowledge(0) // late
@@ -275,49 +278,49 @@ func TestAcknowledgementsOfHolders(t *testing.T) {
 
 func TestNoRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, Options{Store: store})
+		db := newFakeStore()
+		s := start(t, Options{Store: db})
 		c, other := create(t, s, addN("A", 1)), create(t, s)
 		c.keyed("before", addN("A", 1))
-		_, release := store.blockCommits()
+		_, release := db.blockCommits()
 		waiting, too := c.begin("k", addN("A", 1)), other.begin("k", addN("B", 1))
 		began := time.Now()
-		full := fmt.Errorf("disk: %w", ErrNoRoom)
-		releaseKeepingHook(store, release, func(context.Context, []Change) error { return full })
+		full := fmt.Errorf("disk: %w", store.ErrUnavailable)
+		releaseKeepingHook(db, release, func(context.Context, []store.Change) error { return full })
 		// The first commit was let through; the second one finds no room.
 		wantAnswer(t, waiting, "A=3")
-		wantReason(t, (<-too).err, NotDurable)
+		wantReason(t, (<-too).err, rules.NotDurable)
 		if time.Since(began) != 0 {
 			t.Errorf("told after %v", time.Since(began))
 		}
 
-		if !errors.Is(s.Ready(), ErrNoRoom) {
+		if !errors.Is(s.Ready(), store.ErrUnavailable) {
 			t.Errorf("Ready: %v", s.Ready())
 		}
-		version := Version(s.shard(c.id).get(c.id).latest)
-		_, err := c.try(Request{Key: "l", Steps: stepsOf([]Command{addN("A", 1)})})
-		if e := refusalOf(t, err, NotDurable); !errors.Is(e, ErrNoRoom) {
+		version := rules.Version(s.shard(c.id).get(c.id).latest)
+		_, err := c.try(Request{Key: "l", Steps: stepsOf([]rules.Command{addN("A", 1)})})
+		if e := refusalOf(t, err, rules.NotDurable); !errors.Is(e, store.ErrUnavailable) {
 			t.Errorf("refused up front: %v", err)
 		}
-		if Version(s.shard(c.id).get(c.id).latest) != version {
+		if rules.Version(s.shard(c.id).get(c.id).latest) != version {
 			t.Error("a write that was refused up front changed the cart")
 		}
-		if _, _, _, err := s.Create(t.Context(), Access{}, "EUR", nil, Default); !errors.Is(err, ErrNoRoom) {
+		if _, _, _, err := s.Create(t.Context(), Access{}, "EUR", nil, store.Default); !errors.Is(err, store.ErrUnavailable) {
 			t.Errorf("Create: %v", err)
 		}
-		if _, err := s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access()}); !errors.Is(err, ErrNoRoom) {
+		if _, err := s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access()}); !errors.Is(err, store.ErrUnavailable) {
 			t.Errorf("Erase: %v", err)
 		}
 		c.want("A=3")
 		other.want("")
 		// A replay of what is durable needs no room; of what is not it has to wait.
 		wantReplayed(t, c.keyed("before", addN("A", 1)), true)
-		_, err = other.try(Request{Key: "k", Steps: stepsOf([]Command{addN("B", 1)})})
-		wantReason(t, err, NotDurable)
+		_, err = other.try(Request{Key: "k", Steps: stepsOf([]rules.Command{addN("B", 1)})})
+		wantReason(t, err, rules.NotDurable)
 
 		time.Sleep(10 * time.Second)
 		other.want("")
-		store.failCommits(nil)
+		db.failCommits(nil)
 		time.Sleep(longestRest)
 		synctest.Wait()
 		other.want("B=1")
@@ -334,37 +337,37 @@ func TestNoRoom(t *testing.T) {
 
 func TestFatalErrorOfTheStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, Options{Store: store})
+		db := newFakeStore()
+		s := start(t, Options{Store: db})
 		c := create(t, s, addN("A", 1))
-		_, release := store.blockCommits()
+		_, release := db.blockCommits()
 		written, lost := c.begin("k", addN("A", 1)), c.begin("", addN("A", 1))
 		replayed := c.begin("k", addN("A", 1))
 		broken := errors.New("input/output error")
 		commits := 0
-		releaseKeepingHook(store, release, func(context.Context, []Change) error { commits++; return broken })
+		releaseKeepingHook(db, release, func(context.Context, []store.Change) error { commits++; return broken })
 		wantAnswer(t, written, "A=2")
-		wantReason(t, (<-lost).err, NotDurable)
+		wantReason(t, (<-lost).err, rules.NotDurable)
 		<-replayed // its event is durable, what else it saw is not: either answer is true
 		<-s.Failed()
 		if !errors.Is(s.Err(), broken) || !errors.Is(s.Ready(), broken) {
 			t.Errorf("Err: %v, Ready: %v", s.Err(), s.Ready())
 		}
 
-		store.failCommits(nil) // too late
-		_, err := c.try(Request{Key: "l", Steps: stepsOf([]Command{addN("A", 1)})})
-		if e := refusalOf(t, err, NotDurable); !errors.Is(e, broken) {
+		db.failCommits(nil) // too late
+		_, err := c.try(Request{Key: "l", Steps: stepsOf([]rules.Command{addN("A", 1)})})
+		if e := refusalOf(t, err, rules.NotDurable); !errors.Is(e, broken) {
 			t.Error(err)
 		}
-		_, err = c.try(Request{Key: "k", Steps: stepsOf([]Command{addN("A", 1)})})
-		wantReason(t, err, NotDurable)
-		if _, _, _, err := s.Create(t.Context(), Access{}, "EUR", nil, Default); !errors.Is(err, broken) {
+		_, err = c.try(Request{Key: "k", Steps: stepsOf([]rules.Command{addN("A", 1)})})
+		wantReason(t, err, rules.NotDurable)
+		if _, _, _, err := s.Create(t.Context(), Access{}, "EUR", nil, store.Default); !errors.Is(err, broken) {
 			t.Errorf("Create: %v", err)
 		}
 		time.Sleep(time.Minute)
 		c.want("A=2")
-		if commits != 1 || linesOf(store.state(c.id)) != "A=2" {
-			t.Errorf("%d commits after the error, the store has %q", commits-1, linesOf(store.state(c.id)))
+		if commits != 1 || linesOf(db.state(c.id)) != "A=2" {
+			t.Errorf("%d commits after the error, the store has %q", commits-1, linesOf(db.state(c.id)))
 		}
 		if err := s.committer.close(t.Context()); !errors.Is(err, broken) {
 			t.Errorf("close: %v", err)
@@ -374,16 +377,16 @@ func TestFatalErrorOfTheStore(t *testing.T) {
 
 func TestCallerGivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		c := create(t, start(t, Options{Store: store}))
-		_, release := store.blockCommits()
+		db := newFakeStore()
+		c := create(t, start(t, Options{Store: db}))
+		_, release := db.blockCommits()
 		defer release()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		q := Request{Key: "k", Steps: stepsOf([]Command{addN("A", 1)})}
+		q := Request{Key: "k", Steps: stepsOf([]rules.Command{addN("A", 1)})}
 		for range 2 { // the write, then its replay
 			_, err := c.tryContext(ctx, q)
-			wantReason(t, err, NotDurable)
+			wantReason(t, err, rules.NotDurable)
 		}
 		c.want("")
 		release()
@@ -396,11 +399,11 @@ func TestCallerGivesUp(t *testing.T) {
 
 func TestManyReadersCauseOneLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		c := create(t, start(t, Options{Store: store}), addN("A", 1))
-		c = c.at(start(t, Options{Store: store}))
+		db := newFakeStore()
+		c := create(t, start(t, Options{Store: db}), addN("A", 1))
+		c = c.at(start(t, Options{Store: db}))
 		gate := make(chan struct{})
-		store.hookLoad(func(context.Context, ID) error { <-gate; return nil })
+		db.hookLoad(func(context.Context, rules.ID) error { <-gate; return nil })
 		// The first leaves before the load is done: the others still get it.
 		ctx, cancel := context.WithCancel(t.Context())
 		first := make(chan error)
@@ -415,12 +418,12 @@ func TestManyReadersCauseOneLoad(t *testing.T) {
 		}
 		synctest.Wait()
 		cancel()
-		if e := refusalOf(t, <-first, Unavailable); !errors.Is(e, context.Canceled) {
+		if e := refusalOf(t, <-first, rules.Unavailable); !errors.Is(e, context.Canceled) {
 			t.Error(e)
 		}
 		close(gate)
 		readers.Wait()
-		if n := store.loadsOf(c.id); n != 1 {
+		if n := db.loadsOf(c.id); n != 1 {
 			t.Errorf("%d loads", n)
 		}
 	})
@@ -428,50 +431,50 @@ func TestManyReadersCauseOneLoad(t *testing.T) {
 
 func TestErrorsOfLoads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		c := create(t, start(t, Options{Store: store}), addN("A", 1))
+		db := newFakeStore()
+		c := create(t, start(t, Options{Store: db}), addN("A", 1))
 		other := create(t, c.s, addN("B", 1))
-		s := start(t, Options{Store: store})
+		s := start(t, Options{Store: db})
 		c, other = c.at(s), other.at(s)
 		busy := errors.New("busy")
-		for _, cause := range []error{busy, fmt.Errorf("snapshot: %w", ErrDamaged), fmt.Errorf("snapshot: %w", ErrNoRoom)} {
-			store.hookLoad(func(_ context.Context, id ID) error {
+		for _, cause := range []error{busy, fmt.Errorf("snapshot: %w", store.ErrDamaged), fmt.Errorf("snapshot: %w", store.ErrUnavailable)} {
+			db.hookLoad(func(_ context.Context, id rules.ID) error {
 				if id == c.id {
 					return cause
 				}
 				return nil
 			})
 			_, err := s.Read(t.Context(), c.id, c.access(), nil)
-			if e := refusalOf(t, err, Unavailable); !errors.Is(e, cause) {
+			if e := refusalOf(t, err, rules.Unavailable); !errors.Is(e, cause) {
 				t.Error(e)
 			}
-			_, err = c.try(Request{Steps: stepsOf([]Command{addN("A", 1)})})
-			wantReason(t, err, Unavailable)
+			_, err = c.try(Request{Steps: stepsOf([]rules.Command{addN("A", 1)})})
+			wantReason(t, err, rules.Unavailable)
 			other.do(addN("B", 1))
 		}
-		store.hookLoad(nil)
+		db.hookLoad(nil)
 		c.want("A=1")
 
 		// A load has an end of its own.
-		s = start(t, Options{Store: store})
-		store.hookLoad(func(ctx context.Context, _ ID) error { <-ctx.Done(); return ctx.Err() })
+		s = start(t, Options{Store: db})
+		db.hookLoad(func(ctx context.Context, _ rules.ID) error { <-ctx.Done(); return ctx.Err() })
 		began := time.Now()
 		_, err := s.Read(t.Context(), c.id, c.access(), nil)
-		wantReason(t, err, Unavailable)
+		wantReason(t, err, rules.Unavailable)
 		if waited := time.Since(began); waited != loadTimeout {
 			t.Errorf("waited %v", waited)
 		}
-		store.hookLoad(nil)
+		db.hookLoad(nil)
 		c.at(s).want("A=1")
 
 		// What is not there is asked for again, too.
-		id := NewID()
+		id := rules.NewID()
 		for range 2 {
 			if _, err := s.Read(t.Context(), id, Access{Trusted: true}, nil); !isNotFound(err) {
 				t.Error(err)
 			}
 		}
-		store.put(id, store.state(c.id))
+		db.put(id, db.state(c.id))
 		if _, err := s.Read(t.Context(), id, Access{Trusted: true}, nil); err != nil {
 			t.Error(err)
 		}
@@ -481,14 +484,14 @@ func TestErrorsOfLoads(t *testing.T) {
 // Who waits for a load gives up in time, whatever it is that holds the load up.
 func TestWaitForALoadEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		c := create(t, start(t, Options{Store: store}), addN("A", 1))
-		c = c.at(start(t, Options{Store: store}))
+		db := newFakeStore()
+		c := create(t, start(t, Options{Store: db}), addN("A", 1))
+		c = c.at(start(t, Options{Store: db}))
 		gate := make(chan struct{})
-		store.hookLoad(func(context.Context, ID) error { <-gate; return nil })
+		db.hookLoad(func(context.Context, rules.ID) error { <-gate; return nil })
 		began := time.Now()
 		_, err := c.s.Read(t.Context(), c.id, c.access(), nil)
-		wantReason(t, err, Unavailable)
+		wantReason(t, err, rules.Unavailable)
 		if took := time.Since(began); took != loadWait {
 			t.Errorf("it gave up after %v", took)
 		}

@@ -6,16 +6,17 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
 // Erase deletes a cart for good: what is known of it anywhere goes when it learns of this. A customer's cart is
 // cleared instead: see [Service.EraseCustomer].
-func (s *Service) Erase(ctx context.Context, q *Request) (Reached, error) {
+func (s *Service) Erase(ctx context.Context, q *Request) (store.Reached, error) {
 	reached, err := s.erase(ctx, q)
-	if errors.Is(err, errCustomers) || q.Access.Customer != "" && (errors.Is(err, ErrNotFound) || errors.Is(err, errHidden)) {
+	if errors.Is(err, errCustomers) || q.Access.Customer != "" && (errors.Is(err, rules.ErrNotFound) || errors.Is(err, errHidden)) {
 		clearing := *q
-		clearing.Steps = []Step{{Command: rules.Reset{}}}
+		clearing.Steps = []rules.Step{{Command: rules.Reset{}}}
 		result, err := s.Execute(ctx, &clearing)
 		return result.Reached, err
 	}
@@ -34,7 +35,7 @@ const peersWait = 100 * time.Millisecond
 
 // awaitPeers gives the other owners time to learn of an erasure, which no context can tell them of. Links keep their order:
 // who has answered a question has taken what was sent before it.
-func (s *Service) awaitPeers(ctx context.Context, id ID) {
+func (s *Service) awaitPeers(ctx context.Context, id rules.ID) {
 	if s.replicator == nil {
 		return
 	}
@@ -45,34 +46,34 @@ func (s *Service) awaitPeers(ctx context.Context, id ID) {
 	s.scheduler.Wait(answered, over, ctx.Done())
 }
 
-func (s *Service) erase(ctx context.Context, q *Request) (Reached, error) {
+func (s *Service) erase(ctx context.Context, q *Request) (store.Reached, error) {
 	r, err := s.acquireSeen(ctx, q.Cart, q.Access, q.Context)
 	if err != nil {
-		return Reached{}, err
+		return store.Reached{}, err
 	}
 	defer r.mu.Unlock()
-	if err := s.admitsWrite(ctx, r, q.Access); err != nil && !errors.Is(err, &Error{Reason: Expired}) {
+	if err := s.admitsWrite(ctx, r, q.Access); err != nil && !errors.Is(err, &rules.Error{Reason: rules.Expired}) {
 		// This may be the retry of an erasure that was not as durable as is wanted. The wait tells that there was such a cart, so it
 		// is only for who may know: see hide.
 		mayKnow := q.Access.Trusted && q.Access.Customer == "" || q.Access.Token != nil && !q.Context.Empty() && s.replicator != nil
-		if !r.latest.Erased || !mayKnow || q.Durability == Default && !q.Access.inspects && s.replicator != nil {
-			return Reached{}, err
+		if !r.latest.Erased || !mayKnow || q.Durability == store.Default && !q.Access.inspects && s.replicator != nil {
+			return store.Reached{}, err
 		}
 		if reached, ok := s.awaitLatest(ctx, r, q.Durability); ok {
 			return reached, err
 		}
-		return Reached{}, errNotDurable
+		return store.Reached{}, errNotDurable
 	}
 	if !q.Access.inspects && rules.KindOf(r.latest) == rules.CustomerCart {
-		return Reached{}, errCustomers
+		return store.Reached{}, errCustomers
 	}
-	if err := s.awaitContext(ctx, r, q.Context, func() *State { return r.latest }); err != nil {
-		return Reached{}, err
+	if err := s.awaitContext(ctx, r, q.Context, func() *crdt.State { return r.latest }); err != nil {
+		return store.Reached{}, err
 	}
 	var c *change
 	err = r.inTurn(ctx, func() error {
 		if r.latest.Erased {
-			return ErrNotFound
+			return rules.ErrNotFound
 		}
 		if err := rules.Unmet(r.latest, q.commands()); err != nil {
 			return err
@@ -83,20 +84,20 @@ func (s *Service) erase(ctx context.Context, q *Request) (Reached, error) {
 		if r.rejected { // the store may take that of it
 			s.committer.offerAgain()
 		}
-		erased := State{Erased: true}
+		erased := crdt.State{Erased: true}
 		c = s.push(r, &crdt.Delta{State: erased}, r.latest, &erased, q.Durability)
 		return nil
 	})
 	switch {
-	case errors.Is(err, &Error{Reason: NotDurable}):
-		return Reached{}, err
+	case errors.Is(err, &rules.Error{Reason: rules.NotDurable}):
+		return store.Reached{}, err
 	case c != nil:
 		if err := s.awaitSafe(ctx, r, c, q.Durability); err != nil {
-			return Reached{}, err
+			return store.Reached{}, err
 		}
 		return r.reached(c), nil
 	case !s.awaitDurable(ctx, r, q.Durability): // what the refusal tells of
-		return Reached{}, errNotDurable
+		return store.Reached{}, errNotDurable
 	}
-	return Reached{}, err
+	return store.Reached{}, err
 }

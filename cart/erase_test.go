@@ -31,7 +31,7 @@ func TestErasureWaitsForPeers(t *testing.T) {
 				t.Fatal(err)
 			}
 			_, err := c.s.Read(t.Context(), c.id, c.access(), seen)
-			wantReason(t, err, NotFound)
+			wantReason(t, err, rules.NotFound)
 			if took := time.Since(began); took != min(lag, peersWait) {
 				t.Errorf("%v with a peer that lags by %v", took, lag)
 			}

@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -21,29 +22,31 @@ func (s *Service) execute(ctx context.Context, q *Request) (Result, error) {
 	if err := s.limits.CheckBatch(q.Steps); err != nil {
 		return Result{}, err
 	}
-	return s.writeOrBegin(ctx, q, func(by rules.Editor, from *State) (rules.Outcome, error) { return by.Apply(ctx, from, q.commands()) })
+	return s.writeOrBegin(ctx, q, func(by rules.Editor, from *crdt.State) (rules.Outcome, error) {
+		return by.Apply(ctx, from, q.commands())
+	})
 }
 
 // amend makes an event of the Service's own in any cart that is not erased. edit returns nil where
 // there is nothing to do.
-func (s *Service) amend(ctx context.Context, id ID, want Durability,
-	edit func(rules.Editor, *State) (*crdt.Delta, error),
-) (*State, Reached, error) {
+func (s *Service) amend(ctx context.Context, id rules.ID, want store.Durability,
+	edit func(rules.Editor, *crdt.State) (*crdt.Delta, error),
+) (*crdt.State, store.Reached, error) {
 	q := Request{Cart: id, Access: ownAccess, Durability: want}
-	result, err := s.write(ctx, &q, func(by rules.Editor, from *State) (made rules.Outcome, err error) {
+	result, err := s.write(ctx, &q, func(by rules.Editor, from *crdt.State) (made rules.Outcome, err error) {
 		if made.Delta, err = edit(by, from); err == nil && made.Delta != nil {
 			made.State, err = from.Apply(made.Delta)
 		}
 		return made, err
 	})
 	if errors.Is(err, errGone) {
-		err = ErrNotFound
+		err = rules.ErrNotFound
 	}
 	return result.State, result.Reached, err
 }
 
 // editing makes the next state of a cart.
-type editing func(by rules.Editor, from *State) (rules.Outcome, error)
+type editing func(by rules.Editor, from *crdt.State) (rules.Outcome, error)
 
 // write has the cart of a request edited in its turn, and returns once that is durable, or was refused.
 func (s *Service) write(ctx context.Context, q *Request, edit editing) (Result, error) {
@@ -55,7 +58,7 @@ func (s *Service) write(ctx context.Context, q *Request, edit editing) (Result, 
 	if err := s.admitsWrite(ctx, r, q.Access); err != nil {
 		return Result{}, err
 	}
-	if err := s.awaitContext(ctx, r, q.Context, func() *State { return r.latest }); err != nil {
+	if err := s.awaitContext(ctx, r, q.Context, func() *crdt.State { return r.latest }); err != nil {
 		return Result{}, err
 	}
 	if r.latest.Erased { // while it waited
@@ -66,7 +69,7 @@ func (s *Service) write(ctx context.Context, q *Request, edit editing) (Result, 
 	err = r.inTurn(ctx, func() error {
 		from := r.latest
 		if from.Erased {
-			return ErrNotFound
+			return rules.ErrNotFound
 		}
 		made, err := s.author(r, q.Access, edit)
 		if result.Steps, result.Replayed = made.Steps, made.Replayed; err != nil || made.Delta == nil {
@@ -78,12 +81,12 @@ func (s *Service) write(ctx context.Context, q *Request, edit editing) (Result, 
 		ch = s.push(r, made.Delta, from, made.State, q.Durability)
 		if result.Before, result.State = from, ch.state; ch.state.Erased { // by a peer, while it was made
 			ch = nil
-			return ErrNotFound
+			return rules.ErrNotFound
 		}
 		return nil
 	})
 	switch {
-	case err != nil && errors.Is(err, &Error{Reason: NotDurable}):
+	case err != nil && errors.Is(err, &rules.Error{Reason: rules.NotDurable}):
 		return Result{}, err
 	case ch != nil:
 		if err := s.awaitSafe(ctx, r, ch, q.Durability); err != nil {
@@ -100,7 +103,7 @@ func (s *Service) write(ctx context.Context, q *Request, edit editing) (Result, 
 	case err != nil:
 		return Result{}, err
 	case r.durable.Erased:
-		return Result{}, ErrNotFound
+		return Result{}, rules.ErrNotFound
 	}
 	result.State, result.Reached = s.shown(r.durable, q.Access), reached
 	result.Before = result.State
@@ -122,34 +125,34 @@ func (s *Service) editor(replica crdt.ReplicaID, a Access) rules.Editor {
 	}
 }
 
-var errNotDurable = &Error{Reason: NotDurable, Detail: "the write is not safe yet and may still take effect: " +
+var errNotDurable = &rules.Error{Reason: rules.NotDurable, Detail: "the write is not safe yet and may still take effect: " +
 	"repeat it under the same Idempotency-Key"}
 
 // writable refuses a write that neither peers nor the store would take as is wanted, before anything is
 // changed.
-func (s *Service) writable(want Durability) error {
+func (s *Service) writable(want store.Durability) error {
 	err := s.Ready()
 	if err == nil && want.NeedsDatabase() {
 		err = s.committer.unavailable()
 	}
 	if err != nil {
-		return &Error{Reason: NotDurable, Detail: "the store takes no writes at present: nothing was changed", Err: err}
+		return &rules.Error{Reason: rules.NotDurable, Detail: "the store takes no writes at present: nothing was changed", Err: err}
 	}
 	return nil
 }
 
 // writable refuses a write to a cart that the store refuses too, where the store would have to hold it. r.mu is locked.
-func (r *resident) writable(want Durability) error {
+func (r *resident) writable(want store.Durability) error {
 	s := r.service
 	if r.rejected && (want.NeedsDatabase() || !s.reachable() && !s.regionsReachable()) {
-		return &Error{Reason: NotDurable, Detail: "the store refuses what is in this cart: nothing was changed"}
+		return &rules.Error{Reason: rules.NotDurable, Detail: "the store refuses what is in this cart: nothing was changed"}
 	}
 	return s.writable(want)
 }
 
 // push makes a delta the next change of a residence and sends it on its way. It led from a state to another
 // when it was made; what peers sent meanwhile is concurrent to it. r.mu is locked.
-func (s *Service) push(r *resident, d *crdt.Delta, made, state *State, want Durability) *change {
+func (s *Service) push(r *resident, d *crdt.Delta, made, state *crdt.State, want store.Durability) *change {
 	from := r.latest
 	if from != made {
 		var err error
@@ -179,14 +182,14 @@ func (s *Service) push(r *resident, d *crdt.Delta, made, state *State, want Dura
 }
 
 // reached tells how safe a change is. r.mu is locked.
-func (r *resident) reached(c *change) Reached {
+func (r *resident) reached(c *change) store.Reached {
 	return r.reachedBy(c.state, len(c.holders), int(c.regions))
 }
 
 // reachedBy tells how safe a durable state is that so many peers and regions are known to hold. r.mu is locked.
-func (r *resident) reachedBy(state *State, peers, regions int) Reached {
+func (r *resident) reachedBy(state *crdt.State, peers, regions int) store.Reached {
 	if r.service.acknowledges() && r.storedDurably(state) {
-		return Reached{Database: true, Regions: regions}
+		return store.Reached{Database: true, Regions: regions}
 	}
-	return Reached{Holders: 1 + max(peers, r.service.tolerate), Regions: regions}
+	return store.Reached{Holders: 1 + max(peers, r.service.tolerate), Regions: regions}
 }

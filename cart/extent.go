@@ -10,9 +10,9 @@ type extent struct {
 	erased bool
 }
 
-func extentOf(s *State) extent { return extent{s.VV, s.Erased} }
+func extentOf(s *crdt.State) extent { return extent{s.VV, s.Erased} }
 
-func (e extent) covers(s *State) bool { return e.includes(extentOf(s)) }
+func (e extent) covers(s *crdt.State) bool { return e.includes(extentOf(s)) }
 
 func (e extent) includes(o extent) bool { return e.erased || !o.erased && e.vv.Descends(o.vv) }
 
@@ -36,7 +36,7 @@ func spanOf(d *crdt.Delta) span { return span{d.Base, extentOf(&d.State)} }
 
 // bare returns a delta with these events and nothing else.
 func (s span) bare() *crdt.Delta {
-	return &crdt.Delta{State: State{VV: s.end.vv, Erased: s.end.erased}, Base: s.base}
+	return &crdt.Delta{State: crdt.State{VV: s.end.vv, Erased: s.end.erased}, Base: s.base}
 }
 
 // merge returns the span of the merge of two deltas.
@@ -50,6 +50,6 @@ func (s span) mergeable(o span) bool {
 }
 
 // joins reports whether a delta can be joined to a state.
-func joins(state *State, d span) bool {
+func joins(state *crdt.State, d span) bool {
 	return state.Erased || d.end.erased || state.VV.Descends(d.base)
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -18,25 +19,25 @@ import (
 // so they may block; an error that one returns becomes the operation's, and nothing happens.
 type fakeStore struct {
 	mu     sync.Mutex
-	carts  map[ID]*State
-	apart  map[ID][]*crdt.Delta // that cannot be joined yet
-	loads  map[ID]int           // finished or not
+	carts  map[rules.ID]*crdt.State
+	apart  map[rules.ID][]*crdt.Delta // that cannot be joined yet
+	loads  map[rules.ID]int           // finished or not
 	purges []crdt.Timestamp
 	closed bool
 	away   bool // no versions are told
 	rows   int  // versions that were told
 
-	refuses map[ID]error // carts, for what is in them
+	refuses map[rules.ID]error // carts, for what is in them
 
-	onLoad   func(context.Context, ID) error
-	onCommit func(context.Context, []Change) error
+	onLoad   func(context.Context, rules.ID) error
+	onCommit func(context.Context, []store.Change) error
 }
 
 func newFakeStore() *fakeStore {
-	return &fakeStore{carts: make(map[ID]*State), apart: make(map[ID][]*crdt.Delta), loads: make(map[ID]int)}
+	return &fakeStore{carts: make(map[rules.ID]*crdt.State), apart: make(map[rules.ID][]*crdt.Delta), loads: make(map[rules.ID]int)}
 }
 
-func (f *fakeStore) Load(ctx context.Context, id ID) (*State, error) {
+func (f *fakeStore) Load(ctx context.Context, id rules.ID) (*crdt.State, error) {
 	f.mu.Lock()
 	f.loads[id]++
 	hook := f.onLoad
@@ -50,13 +51,13 @@ func (f *fakeStore) Load(ctx context.Context, id ID) (*State, error) {
 	s := f.carts[id]
 	f.mu.Unlock()
 	if s == nil {
-		return nil, ErrNotFound
+		return nil, rules.ErrNotFound
 	}
 	// A store returns a state of its own, made from bytes.
 	return crdt.DecodeState(crdt.AppendState(nil, s))
 }
 
-func (f *fakeStore) Commit(ctx context.Context, changes []Change) error {
+func (f *fakeStore) Commit(ctx context.Context, changes []store.Change) error {
 	f.mu.Lock()
 	hook := f.onCommit
 	f.mu.Unlock()
@@ -67,7 +68,7 @@ func (f *fakeStore) Commit(ctx context.Context, changes []Change) error {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	refusal := RefusedError{make(map[ID]error)}
+	refusal := store.RefusedError{make(map[rules.ID]error)}
 	for _, c := range changes {
 		if why := f.refuses[c.ID]; why != nil {
 			refusal.Carts[c.ID] = why
@@ -75,7 +76,7 @@ func (f *fakeStore) Commit(ctx context.Context, changes []Change) error {
 		}
 		s := f.carts[c.ID]
 		if s == nil {
-			s = new(State)
+			s = new(crdt.State)
 		}
 		if c.Delta == nil {
 			s = crdt.Join(s, c.State)
@@ -104,11 +105,11 @@ func (f *fakeStore) Commit(ctx context.Context, changes []Change) error {
 }
 
 // refuse makes the store refuse a cart, whatever comes of it; nil ends that.
-func (f *fakeStore) refuse(id ID, why error) {
+func (f *fakeStore) refuse(id rules.ID, why error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.refuses == nil {
-		f.refuses = make(map[ID]error)
+		f.refuses = make(map[rules.ID]error)
 	}
 	f.refuses[id] = why
 }
@@ -145,13 +146,13 @@ func (f *fakeStore) Close() error {
 	return nil
 }
 
-func (f *fakeStore) hookLoad(hook func(context.Context, ID) error) {
+func (f *fakeStore) hookLoad(hook func(context.Context, rules.ID) error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.onLoad = hook
 }
 
-func (f *fakeStore) hookCommit(hook func(context.Context, []Change) error) {
+func (f *fakeStore) hookCommit(hook func(context.Context, []store.Change) error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.onCommit = hook
@@ -161,7 +162,7 @@ func (f *fakeStore) hookCommit(hook func(context.Context, []Change) error) {
 // out of entered for each commit that begins to wait.
 func (f *fakeStore) blockCommits() (entered <-chan struct{}, release func()) {
 	in, gate := make(chan struct{}, 100), make(chan struct{})
-	f.hookCommit(func(ctx context.Context, _ []Change) error {
+	f.hookCommit(func(ctx context.Context, _ []store.Change) error {
 		in <- struct{}{}
 		select {
 		case <-gate:
@@ -182,16 +183,16 @@ func (f *fakeStore) failCommits(err error) {
 		f.hookCommit(nil)
 		return
 	}
-	f.hookCommit(func(context.Context, []Change) error { return err })
+	f.hookCommit(func(context.Context, []store.Change) error { return err })
 }
 
-func (f *fakeStore) state(id ID) *State {
+func (f *fakeStore) state(id rules.ID) *crdt.State {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.carts[id]
 }
 
-func (f *fakeStore) put(id ID, s *State) {
+func (f *fakeStore) put(id rules.ID, s *crdt.State) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.carts[id] = s
@@ -207,7 +208,7 @@ func (f *fakeStore) allLoads() (n int) {
 	return n
 }
 
-func (f *fakeStore) loadsOf(id ID) int {
+func (f *fakeStore) loadsOf(id rules.ID) int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.loads[id]
@@ -227,7 +228,7 @@ type fakeReplicator struct {
 	marks      []watermark
 	crossed    []crossed
 	abroad     int // processes of other regions
-	fetch      func(id ID) (payloads [][]byte, complete bool)
+	fetch      func(id rules.ID) (payloads [][]byte, complete bool)
 	elsewhere  [][]byte      // what other regions answer to a fetch, where this one is lacking something
 	came       chan struct{} // a value for each delta
 }
@@ -238,7 +239,7 @@ type crossed struct {
 }
 
 type sent struct {
-	id    ID
+	id    rules.ID
 	delta []byte
 	held  func(holder uint64)
 }
@@ -416,14 +417,14 @@ func start(t testing.TB, o Options) *Service {
 type client struct {
 	t     testing.TB
 	s     *Service
-	id    ID
-	token Token
+	id    rules.ID
+	token rules.Token
 }
 
 // create makes a cart in EUR.
-func create(t testing.TB, s *Service, commands ...Command) *client {
+func create(t testing.TB, s *Service, commands ...rules.Command) *client {
 	t.Helper()
-	id, token, _, err := s.Create(t.Context(), Access{}, "EUR", stepsOf(commands), Default)
+	id, token, _, err := s.Create(t.Context(), Access{}, "EUR", stepsOf(commands), store.Default)
 	if err != nil {
 		t.Fatalf("Create: %v", err)
 	}
@@ -433,10 +434,10 @@ func create(t testing.TB, s *Service, commands ...Command) *client {
 // at returns the client as it talks to another Service.
 func (c *client) at(s *Service) *client { return &client{c.t, s, c.id, c.token} }
 
-func stepsOf(commands []Command) []Step {
-	var steps []Step
+func stepsOf(commands []rules.Command) []rules.Step {
+	var steps []rules.Step
 	for _, command := range commands {
-		steps = append(steps, Step{Command: command})
+		steps = append(steps, rules.Step{Command: command})
 	}
 	return steps
 }
@@ -454,13 +455,13 @@ func (c *client) tryContext(ctx context.Context, q Request) (Result, error) {
 func (c *client) access() Access { return Access{Token: &c.token} }
 
 // do executes commands that must succeed.
-func (c *client) do(commands ...Command) Result {
+func (c *client) do(commands ...rules.Command) Result {
 	c.t.Helper()
 	return c.request(Request{Steps: stepsOf(commands)})
 }
 
 // keyed executes commands, which must succeed, under a key of the request.
-func (c *client) keyed(key string, commands ...Command) Result {
+func (c *client) keyed(key string, commands ...rules.Command) Result {
 	c.t.Helper()
 	return c.request(Request{Key: key, Steps: stepsOf(commands)})
 }
@@ -475,19 +476,19 @@ func (c *client) request(q Request) Result {
 }
 
 // refused executes commands that must be refused for the reason.
-func (c *client) refused(reason Reason, commands ...Command) {
+func (c *client) refused(reason rules.Reason, commands ...rules.Command) {
 	c.t.Helper()
 	_ = c.refusal(reason, commands...)
 }
 
 // refusal is refused, and returns the Error.
-func (c *client) refusal(reason Reason, commands ...Command) *Error {
+func (c *client) refusal(reason rules.Reason, commands ...rules.Command) *rules.Error {
 	c.t.Helper()
 	_, err := c.try(Request{Steps: stepsOf(commands)})
 	return refusalOf(c.t, err, reason)
 }
 
-func (c *client) read() *State {
+func (c *client) read() *crdt.State {
 	c.t.Helper()
 	s, err := c.s.Read(c.t.Context(), c.id, c.access(), nil)
 	if err != nil {
@@ -505,11 +506,11 @@ func (c *client) want(lines string) {
 }
 
 // contextOf returns the context of a client that was shown s.
-func (c *client) contextOf(s *State) *Context {
+func (c *client) contextOf(s *crdt.State) *rules.Context {
 	c.t.Helper()
-	var v View
-	v.Read(c.id, s, DefaultLimits)
-	x, err := ParseContext(c.id, string(v.AppendContext(nil)))
+	var v rules.View
+	v.Read(c.id, s, rules.DefaultLimits)
+	x, err := rules.ParseContext(c.id, string(v.AppendContext(nil)))
 	if err != nil {
 		c.t.Fatalf("ParseContext: %v", err)
 	}
@@ -517,15 +518,15 @@ func (c *client) contextOf(s *State) *Context {
 }
 
 // wantReason checks that err is an Error of the reason.
-func wantReason(t testing.TB, err error, reason Reason) {
+func wantReason(t testing.TB, err error, reason rules.Reason) {
 	t.Helper()
 	_ = refusalOf(t, err, reason)
 }
 
 // refusalOf is wantReason, and returns the Error.
-func refusalOf(t testing.TB, err error, reason Reason) *Error {
+func refusalOf(t testing.TB, err error, reason rules.Reason) *rules.Error {
 	t.Helper()
-	var e *Error
+	var e *rules.Error
 	if !errors.As(err, &e) || e.Reason != reason {
 		t.Fatalf("the error is %v, want one of reason %s", err, reason)
 	}
@@ -534,13 +535,13 @@ func refusalOf(t testing.TB, err error, reason Reason) *Error {
 
 // isNotFound reports whether err is the one answer for all carts that a caller may not know of.
 func isNotFound(err error) bool {
-	return err == ErrNotFound //nolint:errorlint // the very value, so that nothing tells the carts apart
+	return err == rules.ErrNotFound //nolint:errorlint // the very value, so that nothing tells the carts apart
 }
 
 // linesOf renders the lines of s, in the order of display: "A=2 B(size:M)=1".
-func linesOf(s *State) string {
-	var v View
-	v.Read(ID{}, s, DefaultLimits)
+func linesOf(s *crdt.State) string {
+	var v rules.View
+	v.Read(rules.ID{}, s, rules.DefaultLimits)
 	text := ""
 	for i := range v.Lines {
 		l := &v.Lines[i]
@@ -557,29 +558,31 @@ func linesOf(s *State) string {
 }
 
 // quantityOf returns the quantity of the line of key; 0 where it is absent.
-func quantityOf(s *State, key string) int64 { return crdt.Event{}.Quantity(s, key) }
+func quantityOf(s *crdt.State, key string) int64 { return crdt.Event{}.Quantity(s, key) }
 
-func viewOf(s *State) *View {
-	v := new(View)
-	v.Read(ID{1}, s, DefaultLimits)
+func viewOf(s *crdt.State) *rules.View {
+	v := new(rules.View)
+	v.Read(rules.ID{1}, s, rules.DefaultLimits)
 	return v
 }
 
-func lineID(key string) LineID {
-	id, _ := LineOf(key)
+func lineID(key string) rules.LineID {
+	id, _ := rules.LineOf(key)
 	return id
 }
 
-func bySKU(sku string, options ...Pair) LineRef { return LineRef{SKU: sku, Options: options} }
+func bySKU(sku string, options ...rules.Pair) rules.LineRef {
+	return rules.LineRef{SKU: sku, Options: options}
+}
 
 // byID names the same line by its id.
-func byID(sku string) LineRef { return LineRef{ID: lineID(sku)} }
+func byID(sku string) rules.LineRef { return rules.LineRef{ID: lineID(sku)} }
 
-func addN(sku string, n int64) Add { return Add{Line: bySKU(sku), Quantity: n} }
-func setN(sku string, n int64) Set { return Set{Line: bySKU(sku), Quantity: n} }
-func remove(sku string) Remove     { return Remove{Line: bySKU(sku)} }
-func takeOff(sku string, n int64) Decrement {
-	return Decrement{Line: bySKU(sku), Quantity: n}
+func addN(sku string, n int64) rules.Add { return rules.Add{Line: bySKU(sku), Quantity: n} }
+func setN(sku string, n int64) rules.Set { return rules.Set{Line: bySKU(sku), Quantity: n} }
+func remove(sku string) rules.Remove     { return rules.Remove{Line: bySKU(sku)} }
+func takeOff(sku string, n int64) rules.Decrement {
+	return rules.Decrement{Line: bySKU(sku), Quantity: n}
 }
 
 // author makes states as another node would, without limits.
@@ -590,10 +593,10 @@ type author struct {
 }
 
 func (a author) editor() rules.Editor {
-	return rules.Editor{Replica: a.replica, Limits: Limits{Lines: 1 << 30, Quantity: 1 << 60}, Now: rules.Moment{Time: a.now}, Clock: func() time.Time { return a.now }}
+	return rules.Editor{Replica: a.replica, Limits: rules.Limits{Lines: 1 << 30, Quantity: 1 << 60}, Now: rules.Moment{Time: a.now}, Clock: func() time.Time { return a.now }}
 }
 
-func (a author) must(o rules.Outcome, err error) *State {
+func (a author) must(o rules.Outcome, err error) *crdt.State {
 	a.t.Helper()
 	if err != nil {
 		a.t.Fatal(err)
@@ -602,19 +605,19 @@ func (a author) must(o rules.Outcome, err error) *State {
 }
 
 // create returns the state of a new cart in EUR.
-func (a author) create(token Token) *State {
+func (a author) create(token rules.Token) *crdt.State {
 	return a.must(a.editor().Create(context.Background(), "EUR", token, nil))
 }
 
 // apply returns s after the commands.
-func (a author) apply(s *State, commands ...Command) *State {
+func (a author) apply(s *crdt.State, commands ...rules.Command) *crdt.State {
 	return a.must(a.editor().Apply(context.Background(), s, rules.Request{Steps: stepsOf(commands)}))
 }
 
 // stocked returns the client of a cart that is stored in some state.
-func stocked(t testing.TB, o Options, state *State) *client {
-	store := newFakeStore()
-	store.put(ID{1}, state)
-	o.Store = store
-	return &client{t: t, s: start(t, o), id: ID{1}}
+func stocked(t testing.TB, o Options, state *crdt.State) *client {
+	db := newFakeStore()
+	db.put(rules.ID{1}, state)
+	o.Store = db
+	return &client{t: t, s: start(t, o), id: rules.ID{1}}
 }

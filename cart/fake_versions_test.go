@@ -4,24 +4,29 @@ import (
 	"bytes"
 	"context"
 	"slices"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
-func (f *fakeStore) Versions(_ context.Context, after, last ID, limit int) ([]StoredVersion, error) {
+func (f *fakeStore) Versions(_ context.Context, after, last rules.ID, limit int) ([]store.StoredVersion, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.away {
-		return nil, ErrNoRoom
+		return nil, store.ErrUnavailable
 	}
-	var all []StoredVersion
+	var all []store.StoredVersion
 	for id, s := range f.carts {
 		if bytes.Compare(id[:], after[:]) > 0 && bytes.Compare(id[:], last[:]) <= 0 {
-			all = append(all, StoredVersion{id, VersionHash(id, s)})
+			all = append(all, store.StoredVersion{id, store.VersionHash(id, s)})
 		}
 	}
-	slices.SortFunc(all, func(a, b StoredVersion) int { return bytes.Compare(a.ID[:], b.ID[:]) })
+	slices.SortFunc(all, func(a, b store.StoredVersion) int { return bytes.Compare(a.ID[:], b.ID[:]) })
 	all = all[:min(limit, len(all))]
 	f.rows += len(all)
 	return all, nil
 }
 
-func (nullStore) Versions(context.Context, ID, ID, int) ([]StoredVersion, error) { return nil, nil }
+func (nullStore) Versions(context.Context, rules.ID, rules.ID, int) ([]store.StoredVersion, error) {
+	return nil, nil
+}

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"cartd/cart/rules"
 )
 
 // How long the database may lack what enough nodes hold: between minPause, when it has little to do, and
@@ -54,7 +56,7 @@ type flusher struct {
 type dueCart struct {
 	at     int64 // in elapsed nanoseconds
 	number uint64
-	id     ID
+	id     rules.ID
 	since  int64 // when the store began to lack something
 }
 
@@ -83,7 +85,7 @@ func (s *Service) list(r *resident) {
 }
 
 // due tells when this node saves what the store lacks of a cart since a time.
-func (s *Service) due(id ID, since int64) dueCart {
+func (s *Service) due(id rules.ID, since int64) dueCart {
 	rank := int64(s.replicator.Rank(id))
 	f := &s.flusher
 	f.mu.Lock()

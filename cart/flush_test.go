@@ -8,6 +8,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // written makes a cart with one acknowledged add, of which the database has nothing.
@@ -28,22 +31,22 @@ func written(t *testing.T, s *Service, peers *fakeReplicator) *client {
 func TestOwnersSaveInTurn(t *testing.T) {
 	for rank, want := range []time.Duration{250 * time.Millisecond, time.Second, 1750 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
-			store, peers := newFakeStore(), newFakeReplicator()
+			db, peers := newFakeStore(), newFakeReplicator()
 			peers.rank = rank
-			s := start(t, peered(store, peers))
+			s := start(t, peered(db, peers))
 			c, other := written(t, s, peers), written(t, s, peers)
 			time.Sleep(want - flushTick)
 			synctest.Wait()
-			if store.state(c.id) != nil {
+			if db.state(c.id) != nil {
 				t.Errorf("owner %d saved before %v", rank, want)
 			}
 			s.Mark(9, other.id, watermark{stored: extentOf(other.read())}.encode())
 			time.Sleep(3 * flushTick)
 			synctest.Wait()
-			if got := store.state(c.id); got == nil || linesOf(got) != "A=2" {
+			if got := db.state(c.id); got == nil || linesOf(got) != "A=2" {
 				t.Errorf("owner %d did not save within %v", rank, want)
 			}
-			if store.state(other.id) != nil {
+			if db.state(other.id) != nil {
 				t.Error("what a peer saved was saved again")
 			}
 			if r := s.shard(other.id).get(other.id); !r.clean() {
@@ -59,10 +62,10 @@ func TestOwnersSaveInTurn(t *testing.T) {
 // Carts that are due soon after each other are saved at once, to share a commit.
 func TestCartsShareACommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
+		db, peers := newFakeStore(), newFakeReplicator()
 		var times sync.Map
-		store.hookCommit(func(context.Context, []Change) error { times.Store(time.Now(), true); return nil })
-		s := start(t, peered(store, peers))
+		db.hookCommit(func(context.Context, []store.Change) error { times.Store(time.Now(), true); return nil })
+		s := start(t, peered(db, peers))
 		for range 10 {
 			written(t, s, peers)
 			time.Sleep(gather / 10)
@@ -81,8 +84,8 @@ func TestCartsShareACommit(t *testing.T) {
 // A watermark that has less than the cart, or begins beyond what is known to be stored, leaves it dirty.
 func TestMarksThatSayLess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(db, peers))
 		c := written(t, s, peers)
 		r := s.shard(c.id).get(c.id)
 		state := c.read()
@@ -105,10 +108,10 @@ func TestMarksThatSayLess(t *testing.T) {
 // What changes while a commit has it is not taken for saved.
 func TestChangesDuringACommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(db, peers))
 		c := written(t, s, peers)
-		entered, release := store.blockCommits()
+		entered, release := db.blockCommits()
 		<-entered
 		add := c.begin("", addN("A", 1))
 		peers.acknowledge(1)
@@ -116,13 +119,13 @@ func TestChangesDuringACommit(t *testing.T) {
 		release()
 		synctest.Wait()
 		r := s.shard(c.id).get(c.id)
-		if got := linesOf(store.state(c.id)); got != "A=2" || !r.dirty() {
+		if got := linesOf(db.state(c.id)); got != "A=2" || !r.dirty() {
 			t.Errorf("the store has %q, dirty %v", got, r.dirty())
 		}
 		checkLists(t, s)
 		time.Sleep(minPause + 2*flushTick)
 		synctest.Wait()
-		if got := linesOf(store.state(c.id)); got != "A=3" || r.dirty() {
+		if got := linesOf(db.state(c.id)); got != "A=3" || r.dirty() {
 			t.Errorf("the store has %q, dirty %v", got, r.dirty())
 		}
 	})
@@ -132,15 +135,15 @@ func TestChangesDuringACommit(t *testing.T) {
 // other.
 func TestALostHolderMakesHaste(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(db, peers))
 		s.flusher.pause = maxPause
 		peers.rank = 1
 		c := written(t, s, peers)
 		x := newForeign(t, time.Now(), 1)
 		deliver(t, s, x.id, payload(x.deltas[0]))
 		busy := written(t, s, peers)
-		entered, release := store.blockCommits()
+		entered, release := db.blockCommits()
 		r := s.shard(busy.id).get(busy.id)
 		r.mu.Lock()
 		s.save(r, required)
@@ -155,12 +158,12 @@ func TestALostHolderMakesHaste(t *testing.T) {
 		checkLists(t, s)
 		time.Sleep(afterLoss - flushTick)
 		synctest.Wait()
-		if store.state(c.id) != nil {
+		if db.state(c.id) != nil {
 			t.Error("the second owner saved before its time")
 		}
 		time.Sleep(3 * flushTick)
 		synctest.Wait()
-		if store.state(c.id) == nil || store.state(x.id) == nil || linesOf(store.state(busy.id)) != "A=3" {
+		if db.state(c.id) == nil || db.state(x.id) == nil || linesOf(db.state(busy.id)) != "A=3" {
 			t.Error("what a lost holder had is not saved")
 		}
 	})
@@ -169,13 +172,13 @@ func TestALostHolderMakesHaste(t *testing.T) {
 // Flush returns when the store has everything, whatever is on its way.
 func TestFlush(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
+		db, peers := newFakeStore(), newFakeReplicator()
 		peers.rank = 2
-		s := start(t, peered(store, peers))
+		s := start(t, peered(db, peers))
 		c, other := written(t, s, peers), written(t, s, peers)
 		x := newForeign(t, time.Now(), 1)
 		deliver(t, s, x.id, payload(x.deltas[0]))
-		entered, release := store.blockCommits()
+		entered, release := db.blockCommits()
 		var done atomic.Bool
 		go func() {
 			if err := s.Flush(t.Context()); err != nil {
@@ -195,7 +198,7 @@ func TestFlush(t *testing.T) {
 		release()
 		time.Sleep(5 * flushTick) // a commit, what came during it, and a look at both
 		synctest.Wait()
-		if !done.Load() || linesOf(store.state(c.id)) != "A=3" || store.state(other.id) == nil || store.state(x.id) == nil {
+		if !done.Load() || linesOf(db.state(c.id)) != "A=3" || db.state(other.id) == nil || db.state(x.id) == nil {
 			t.Error("Flush returned, but not everything is stored")
 		}
 		wantUnlisted(t, s)
@@ -205,10 +208,10 @@ func TestFlush(t *testing.T) {
 // What a store does not take, Flush leaves to so many other nodes that none needs this one.
 func TestFlushLeaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(db, peers))
 		written(t, s, peers)
-		entered, release := store.blockCommits()
+		entered, release := db.blockCommits()
 		flushed := make(chan error, 1)
 		go func() { flushed <- s.Flush(t.Context()) }()
 		<-entered
@@ -274,8 +277,8 @@ func TestPause(t *testing.T) {
 // Changes that are safe are not kept in memory for long, and a database that commits other carts is waited for.
 func TestChangesAreLetGo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(db, peers))
 		c := written(t, s, peers)
 		time.Sleep(hedgeAfter + 2*flushTick)
 		synctest.Wait()
@@ -283,7 +286,7 @@ func TestChangesAreLetGo(t *testing.T) {
 		if len(f.young)+len(f.old)+len(f.waiting)+len(f.unsure) > 0 {
 			t.Error("a change that is safe is still watched")
 		}
-		entered, release := store.blockCommits()
+		entered, release := db.blockCommits()
 		peers.setPeers(0)
 		late := c.begin("", addN("A", 1))
 		<-entered
@@ -293,7 +296,7 @@ func TestChangesAreLetGo(t *testing.T) {
 		wantPending(t, late)
 		began := time.Now()
 		a := <-late
-		wantReason(t, a.err, NotDurable)
+		wantReason(t, a.err, rules.NotDurable)
 		if took := time.Since(began); took > giveUpAfter+2*flushTick {
 			t.Errorf("given up %v after the last commit", took)
 		}
@@ -306,13 +309,13 @@ func TestChangesAreLetGo(t *testing.T) {
 // A cart that was damaged is read again when it is saved, but not while the Service closes.
 func TestCloseSavesWhatWasDamaged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := New(peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := New(peered(db, peers))
 		x := newForeign(t, time.Now(), 1)
-		store.hookLoad(func(context.Context, ID) error { return ErrDamaged })
-		peers.fetch = func(ID) ([][]byte, bool) { return [][]byte{whole(x.states[1])}, true }
+		db.hookLoad(func(context.Context, rules.ID) error { return store.ErrDamaged })
+		peers.fetch = func(rules.ID) ([][]byte, bool) { return [][]byte{whole(x.states[1])}, true }
 		x.client(t, s).want(linesOf(x.states[1]))
-		entered, release := store.blockCommits()
+		entered, release := db.blockCommits()
 		<-entered
 		closed := make(chan error, 1)
 		go func() { closed <- s.Close(t.Context()) }()
@@ -329,12 +332,12 @@ func TestCloseSavesWhatWasDamaged(t *testing.T) {
 func TestAnOwnerThatHangs(t *testing.T) {
 	for _, shared := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			store, peers := newFakeStore(), newFakeReplicator()
-			o := peered(store, peers)
+			db, peers := newFakeStore(), newFakeReplicator()
+			o := peered(db, peers)
 			o.Shared = shared
 			s := start(t, o)
 			if shared {
-				store.failCommits(ErrNoRoom)
+				db.failCommits(store.ErrUnavailable)
 				time.Sleep(time.Second) // since a commit succeeded, or the start
 			}
 			x := newForeign(t, time.Now(), 2)
@@ -353,7 +356,7 @@ func TestAnOwnerThatHangs(t *testing.T) {
 			if a := <-answer; a.err != nil || a.result.Reached.Holders != 2 {
 				t.Errorf("shared %t: %+v", shared, a)
 			}
-			store.failCommits(nil)
+			db.failCommits(nil)
 		})
 	}
 }

@@ -23,7 +23,7 @@ func (n *news) tell() {
 }
 
 // tell tells those who follow a cart that there may be a newer state of it.
-func (sh *shard) tell(id ID) {
+func (sh *shard) tell(id rules.ID) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	sh.followed[id].tell()
@@ -32,12 +32,12 @@ func (sh *shard) tell(id ID) {
 // Follower hands out the durable states of a cart, each newer than the one before. It is for one goroutine.
 type Follower struct {
 	service  *Service
-	id       ID
-	seen     crdt.VV       // of the last state
-	lifetime crdt.Lifetime // likewise
-	dormant  bool          // likewise: a customer's that is shown empty
-	access   Access        // by which the next one is read
-	ahead    *Context      // what the client has seen, until a state includes it
+	id       rules.ID
+	seen     crdt.VV        // of the last state
+	lifetime crdt.Lifetime  // likewise
+	dormant  bool           // likewise: a customer's that is shown empty
+	access   Access         // by which the next one is read
+	ahead    *rules.Context // what the client has seen, until a state includes it
 	news     *news
 	next     <-chan struct{} // closed when there may be something that was not there when the cart was last read
 	told     bool            // this node is told of all changes, or was then
@@ -46,7 +46,7 @@ type Follower struct {
 
 // Follow returns the durable state of a cart, as [Service.Read] does, and a Follower for those that come after it,
 // which is to be closed.
-func (s *Service) Follow(ctx context.Context, id ID, a Access, c *Context) (*Follower, *State, error) {
+func (s *Service) Follow(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*Follower, *crdt.State, error) {
 	f := s.newFollower(id)
 	a.follows = true
 	state, err := s.Read(ctx, id, a, c)
@@ -65,7 +65,7 @@ func (s *Service) Follow(ctx context.Context, id ID, a Access, c *Context) (*Fol
 //
 // A cart that is not here at all cannot be told from one that is not the caller's. The Follower of either ends at once, for as
 // long as the caller's ticket lasts.
-func (s *Service) Resume(ctx context.Context, id ID, a Access, c *Context) (*Follower, *State, error) {
+func (s *Service) Resume(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*Follower, *crdt.State, error) {
 	f, state, err := s.Follow(ctx, id, a, c)
 	if s.replicator == nil || !errors.Is(err, errContextUnavailable) {
 		return f, state, err
@@ -83,7 +83,7 @@ func (s *Service) Resume(ctx context.Context, id ID, a Access, c *Context) (*Fol
 }
 
 // newFollower returns one that is told of news from now on, whether there is such a cart or not.
-func (s *Service) newFollower(id ID) *Follower {
+func (s *Service) newFollower(id rules.ID) *Follower {
 	sh := s.shard(id)
 	sh.mu.Lock()
 	n := sh.followed[id]
@@ -119,19 +119,19 @@ func (f *Follower) listen() {
 	f.next, f.told = f.news.next, sh.own.has(f.id)
 }
 
-func (f *Follower) note(s *State) {
+func (f *Follower) note(s *crdt.State) {
 	f.seen, f.lifetime, f.dormant = s.VV, s.Lifetime, rules.StandsIn(s)
 }
 
 // overdue reports whether the cart has expired since, unless it was written to.
 func (f *Follower) overdue() bool { return !f.dormant && f.service.moment().Expired(f.lifetime) }
 
-var errElsewhere = &Error{Reason: Unavailable, Detail: "other nodes are told of the changes of the cart"}
+var errElsewhere = &rules.Error{Reason: rules.Unavailable, Detail: "other nodes are told of the changes of the cart"}
 
 // Next waits for a state that is newer than the last one, and returns nil when ctx is done before. An [Error] ends the
 // following: the cart has expired, which is noticed when Next is called, or was merged or erased, or this node is not told of its
 // changes any more.
-func (f *Follower) Next(ctx context.Context) (*State, error) {
+func (f *Follower) Next(ctx context.Context) (*crdt.State, error) {
 	s := f.service
 	for {
 		if !f.told {

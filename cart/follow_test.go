@@ -5,6 +5,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/cart/rules"
+	"cartd/crdt"
 )
 
 // following is who follows a cart.
@@ -28,7 +31,7 @@ func (c *client) follow(t *testing.T, lines string) following {
 }
 
 // next returns what comes within a second.
-func (f following) next() (*State, error) {
+func (f following) next() (*crdt.State, error) {
 	ctx, cancel := context.WithTimeout(f.t.Context(), time.Second)
 	defer cancel()
 	return f.f.Next(ctx)
@@ -56,7 +59,7 @@ func (f following) wantNothing() {
 }
 
 // wantEnd fails the test unless the following ends for a reason.
-func (f following) wantEnd(reason Reason) {
+func (f following) wantEnd(reason rules.Reason) {
 	f.t.Helper()
 	_, err := f.next()
 	wantReason(f.t, err, reason)
@@ -89,9 +92,9 @@ func TestFollow(t *testing.T) {
 		if _, err := s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access()}); err != nil {
 			t.Fatal(err)
 		}
-		f.wantEnd(NotFound)
+		f.wantEnd(rules.NotFound)
 		_, _, err := s.Follow(t.Context(), c.id, c.access(), nil)
-		wantReason(t, err, NotFound)
+		wantReason(t, err, rules.NotFound)
 	})
 }
 
@@ -101,13 +104,13 @@ func TestFollowersOfAnExpiredCart(t *testing.T) {
 		now := newClock()
 		c := create(t, start(t, Options{Now: now.Now, Elapsed: now.elapsed}), addN("A", 1))
 		f := c.follow(t, "A=1")
-		now.advance(TimeToLive - time.Hour)
+		now.advance(rules.TimeToLive - time.Hour)
 		c.do(addN("A", 1))
 		f.want("A=2")
-		now.advance(TimeToLive - time.Hour)
+		now.advance(rules.TimeToLive - time.Hour)
 		f.wantNothing()
 		now.advance(2 * time.Hour)
-		f.wantEnd(Expired)
+		f.wantEnd(rules.Expired)
 	})
 }
 
@@ -157,14 +160,14 @@ func TestFollowersOfASlotThatIsLost(t *testing.T) {
 		f.wantNothing()
 		began := time.Now()
 		time.AfterFunc(time.Second/2, func() { s.Keep(noSlots, allSlots) })
-		f.wantEnd(Unavailable)
+		f.wantEnd(rules.Unavailable)
 		if waited := time.Since(began); waited != time.Second/2 {
 			t.Errorf("it ends after %v", waited)
 		}
 		store.put(x.id, x.states[2])
 		time.Sleep(3 * tick)
 		f = c.follow(t, "A=2") // as it is now, and no more
-		f.wantEnd(Unavailable)
+		f.wantEnd(rules.Unavailable)
 	})
 }
 

@@ -5,13 +5,15 @@ import (
 	"errors"
 	"slices"
 
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
 // fragments are deltas of a cart that is not resident, or that it cannot be joined with yet. They count as
 // held: nothing of them is let go before the store has it. Guarded by the shard's lock.
 type fragments struct {
-	id       ID
+	id       rules.ID
 	shard    *shard
 	deltas   []fragment
 	taken    []*crdt.Delta // what the committer is saving
@@ -137,7 +139,7 @@ func (f *fragments) release() {
 }
 
 // fragmentsFor returns the fragments of a cart, for who adds one. The shard is locked.
-func (sh *shard) fragmentsFor(id ID) *fragments {
+func (sh *shard) fragmentsFor(id rules.ID) *fragments {
 	f := sh.fragments[id]
 	if f == nil {
 		f = &fragments{id: id, shard: sh}
@@ -148,7 +150,7 @@ func (sh *shard) fragmentsFor(id ID) *fragments {
 }
 
 // keep holds a delta, which a payload is the encoding of, as a fragment. Its sender is a peer, or 0. The shard is locked.
-func (sh *shard) keep(id ID, d *crdt.Delta, payload []byte, safe bool, sender uint64) {
+func (sh *shard) keep(id rules.ID, d *crdt.Delta, payload []byte, safe bool, sender uint64) {
 	s := sh.service
 	f := sh.fragmentsFor(id)
 	if f.covers(d) {
@@ -166,7 +168,7 @@ func (sh *shard) keep(id ID, d *crdt.Delta, payload []byte, safe bool, sender ui
 	switch {
 	case sh.holds(id): // whose version is that of its state
 	case d.Erased:
-		sh.setVersion(id, VersionHash(id, &d.State))
+		sh.setVersion(id, store.VersionHash(id, &d.State))
 	default:
 		// What came before and has been saved since must not be taken out again: then nodes would be equal
 		// to those that never had it.
@@ -195,7 +197,7 @@ func (f *fragments) applyWatermark(m watermark) {
 }
 
 // loaded ends a load of a cart, and lets go what was kept for it. The shard is locked.
-func (sh *shard) loaded(id ID) {
+func (sh *shard) loaded(id rules.ID) {
 	delete(sh.loads, id)
 	if f := sh.fragments[id]; f != nil {
 		f.release()
@@ -204,7 +206,7 @@ func (sh *shard) loaded(id ID) {
 
 // takeFragments hands over the fragments of a cart that can be joined to a state of it, and since when the store lacks
 // some of them. The shard is locked.
-func (sh *shard) takeFragments(id ID, state *State) (fit []fragment, since int64) {
+func (sh *shard) takeFragments(id rules.ID, state *crdt.State) (fit []fragment, since int64) {
 	f := sh.fragments[id]
 	if f == nil {
 		return nil, 0
@@ -248,14 +250,14 @@ func (s *Service) joinFragments(r *resident) {
 var errPart = errors.New("cart: this node has a part of the cart, and cannot reach the rest")
 
 // keeps reports whether the shard has fragments of a cart.
-func (sh *shard) keeps(id ID) bool {
+func (sh *shard) keeps(id rules.ID) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	return sh.fragments[id] != nil
 }
 
 // keepsBeyond reports whether the shard has fragments of a cart that an extent does not include.
-func (sh *shard) keepsBeyond(id ID, e extent) bool {
+func (sh *shard) keepsBeyond(id rules.ID, e extent) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	f := sh.fragments[id]
@@ -264,14 +266,14 @@ func (sh *shard) keepsBeyond(id ID, e extent) bool {
 
 // beginning returns what the fragments of a cart make of it, if they begin with its first event and leave no
 // gap: where the store has nothing of it, they are the whole cart. Else it returns nil.
-func (sh *shard) beginning(id ID) (whole *State, safe bool) {
+func (sh *shard) beginning(id rules.ID) (whole *crdt.State, safe bool) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	f := sh.fragments[id]
 	if f == nil {
 		return nil, false
 	}
-	whole, gap := f.joinTo(new(State))
+	whole, gap := f.joinTo(new(crdt.State))
 	if gap || !whole.Erased && whole.Lifetime.Created == 0 {
 		return nil, false
 	}
@@ -279,7 +281,7 @@ func (sh *shard) beginning(id ID) (whole *State, safe bool) {
 }
 
 // keepsGap reports whether some of the fragments of a cart cannot be joined with what is stored of it.
-func (sh *shard) keepsGap(id ID, stored *State) bool {
+func (sh *shard) keepsGap(id rules.ID, stored *crdt.State) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	f := sh.fragments[id]
@@ -308,7 +310,7 @@ func (s *Service) keepsGaps() bool {
 }
 
 // joinTo joins the fragments that can be joined to a state, and tells whether others are left.
-func (f *fragments) joinTo(s *State) (state *State, gap bool) {
+func (f *fragments) joinTo(s *crdt.State) (state *crdt.State, gap bool) {
 	left := slices.Clone(f.deltas)
 	for n := -1; n != len(left); {
 		n = len(left)

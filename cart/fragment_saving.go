@@ -2,6 +2,9 @@ package cart
 
 import (
 	"slices"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // stored reports whether the store has all of them that it is to have.
@@ -36,7 +39,7 @@ func (f *fragments) list() {
 }
 
 // flush has the committer take the fragments of a cart, if it has any.
-func (sh *shard) flush(id ID) {
+func (sh *shard) flush(id rules.ID) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	f := sh.fragments[id]
@@ -50,7 +53,7 @@ func (sh *shard) flush(id ID) {
 	}
 }
 
-func (f *fragments) cart() ID { return f.id }
+func (f *fragments) cart() rules.ID { return f.id }
 
 // refused keeps what was taken as it was before.
 func (f *fragments) refused(why error) (apart bool) {
@@ -66,7 +69,7 @@ func (f *fragments) refused(why error) (apart bool) {
 	return apart
 }
 
-func (f *fragments) take(batch []Change) []Change {
+func (f *fragments) take(batch []store.Change) []store.Change {
 	f.shard.mu.Lock()
 	defer f.shard.mu.Unlock()
 	f.queued = false
@@ -80,7 +83,7 @@ func (f *fragments) take(batch []Change) []Change {
 		g.taken = true
 		d := g.delta()
 		f.taken = append(f.taken, d)
-		batch = append(batch, Change{ID: f.id, Delta: d})
+		batch = append(batch, store.Change{ID: f.id, Delta: d})
 	}
 	return batch
 }

@@ -10,11 +10,12 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
 // step returns the delta from s to the state after the commands, and that state.
-func (a author) step(s *State, commands ...Command) (*crdt.Delta, *State) {
+func (a author) step(s *crdt.State, commands ...rules.Command) (*crdt.Delta, *crdt.State) {
 	a.t.Helper()
 	o, err := a.editor().Apply(context.Background(), s, rules.Request{Steps: stepsOf(commands)})
 	return o.Delta, a.must(o, err)
@@ -24,10 +25,10 @@ func (a author) step(s *State, commands ...Command) (*crdt.Delta, *State) {
 func payload(d *crdt.Delta) []byte { return crdt.AppendDelta(nil, d) }
 
 // whole encodes a state as a peer would send it.
-func whole(s *State) []byte { return payload(&crdt.Delta{State: *s}) }
+func whole(s *crdt.State) []byte { return payload(&crdt.Delta{State: *s}) }
 
 // deliver hands a Service what must be held.
-func deliver(t testing.TB, s *Service, id ID, payloads ...[]byte) {
+func deliver(t testing.TB, s *Service, id rules.ID, payloads ...[]byte) {
 	t.Helper()
 	for _, p := range payloads {
 		if held, lacks := s.Deliver(9, id, p); !held || lacks {
@@ -37,7 +38,7 @@ func deliver(t testing.TB, s *Service, id ID, payloads ...[]byte) {
 }
 
 // fragmentsOf returns how many fragments there are of a cart.
-func fragmentsOf(s *Service, id ID) int {
+func fragmentsOf(s *Service, id rules.ID) int {
 	sh := s.shard(id)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -49,16 +50,16 @@ func fragmentsOf(s *Service, id ID) int {
 
 // foreign is a cart that another node made: its id and token, and its states and deltas step by step.
 type foreign struct {
-	id     ID
-	token  Token
-	states []*State
+	id     rules.ID
+	token  rules.Token
+	states []*crdt.State
 	deltas []*crdt.Delta // the i-th leads to the i-th state
 }
 
 // newForeign makes a cart of n adds of A.
 func newForeign(t testing.TB, now time.Time, n int) foreign {
 	a := author{t, 77, now}
-	f := foreign{id: NewID(), token: NewToken()}
+	f := foreign{id: rules.NewID(), token: rules.NewToken()}
 	s := a.create(f.token)
 	f.states, f.deltas = append(f.states, s), append(f.deltas, &crdt.Delta{State: *s})
 	for range n {
@@ -72,15 +73,15 @@ func newForeign(t testing.TB, now time.Time, n int) foreign {
 func (f foreign) client(t testing.TB, s *Service) *client { return &client{t, s, f.id, f.token} }
 
 // peered returns the options of a node of a region with a database.
-func peered(store Store, peers *fakeReplicator) Options {
-	return Options{Store: store, Shared: true, Replicator: peers}
+func peered(db store.Store, peers *fakeReplicator) Options {
+	return Options{Store: db, Shared: true, Replicator: peers}
 }
 
 // What comes of a cart that nobody uses is held, merged where it touches, saved when it is due, and gone then.
 func TestFragments(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(db, peers))
 		x := newForeign(t, time.Now(), 5)
 		for _, i := range []int{0, 1, 3, 4, 4, 1, 3} { // 2 is missing
 			deliver(t, s, x.id, payload(x.deltas[i]))
@@ -92,7 +93,7 @@ func TestFragments(t *testing.T) {
 		checkLists(t, s)
 		time.Sleep(minPause - flushTick)
 		synctest.Wait()
-		if store.state(x.id) != nil {
+		if db.state(x.id) != nil {
 			t.Error("saved before it was due")
 		}
 		time.Sleep(3 * flushTick)
@@ -129,8 +130,8 @@ func TestFragmentsInAnyOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		for range 100 {
-			store, peers := newFakeStore(), newFakeReplicator()
-			s := New(peered(store, peers))
+			db, peers := newFakeStore(), newFakeReplicator()
+			s := New(peered(db, peers))
 			x := newForeign(t, time.Now(), 6)
 			b := author{t, 88, time.Now()} // who removes what 77 added, and adds
 			last := x.states[6]
@@ -177,7 +178,7 @@ func TestFragmentsInAnyOrder(t *testing.T) {
 			}
 			synctest.Wait()
 			want := crdt.AppendState(nil, last)
-			if got := store.state(x.id); got == nil || !bytes.Equal(crdt.AppendState(nil, got), want) {
+			if got := db.state(x.id); got == nil || !bytes.Equal(crdt.AppendState(nil, got), want) {
 				t.Errorf("stored is %s, want %s", dumpOf(got), dumpOf(last))
 			}
 			got, err := s.Read(t.Context(), x.id, Access{Trusted: true}, nil)
@@ -198,13 +199,13 @@ func TestFragmentsInAnyOrder(t *testing.T) {
 // What comes while the committer saves is not let go with what it saves, nor kept with it for ever.
 func TestFragmentsThatComeDuringACommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(db, peers))
 		x := newForeign(t, time.Now(), 50)
 		deliver(t, s, x.id, payload(x.deltas[0]))
 		size := s.Stats().Memory
 		for i := range 50 { // one more during each commit
-			entered, release := store.blockCommits()
+			entered, release := db.blockCommits()
 			<-entered
 			deliver(t, s, x.id, payload(x.deltas[i+1]))
 			checkLists(t, s)
@@ -217,8 +218,8 @@ func TestFragmentsThatComeDuringACommit(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		synctest.Wait()
-		if fragmentsOf(s, x.id) != 0 || linesOf(store.state(x.id)) != "A=50" {
-			t.Errorf("%d fragments are left, the store has %q", fragmentsOf(s, x.id), linesOf(store.state(x.id)))
+		if fragmentsOf(s, x.id) != 0 || linesOf(db.state(x.id)) != "A=50" {
+			t.Errorf("%d fragments are left, the store has %q", fragmentsOf(s, x.id), linesOf(db.state(x.id)))
 		}
 	})
 }
@@ -228,12 +229,12 @@ func TestFragmentsThatAreSavedDuringALoad(t *testing.T) {
 	for _, how := range []string{"saved", "marked"} {
 		t.Run(how, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				store, peers := newFakeStore(), newFakeReplicator()
-				s := start(t, peered(store, peers))
+				db, peers := newFakeStore(), newFakeReplicator()
+				s := start(t, peered(db, peers))
 				x := newForeign(t, time.Now(), 2)
 				deliver(t, s, x.id, payload(x.deltas[0]), payload(x.deltas[1]), payload(x.deltas[2]))
 				gate := make(chan struct{})
-				store.hookLoad(func(context.Context, ID) error { <-gate; return ErrNotFound }) // as it was when it was asked
+				db.hookLoad(func(context.Context, rules.ID) error { <-gate; return rules.ErrNotFound }) // as it was when it was asked
 				read := make(chan error, 1)
 				go func() {
 					state, err := s.Read(t.Context(), x.id, Access{Token: &x.token}, nil)
@@ -265,12 +266,12 @@ func TestFragmentsThatAreSavedDuringALoad(t *testing.T) {
 // What was kept for a load that failed goes with it.
 func TestFragmentsOfALoadThatFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(db, peers))
 		x := newForeign(t, time.Now(), 3)
 		deliver(t, s, x.id, payload(x.deltas[2])) // not the beginning
 		gate := make(chan struct{})
-		store.hookLoad(func(context.Context, ID) error { <-gate; return errors.New("away") })
+		db.hookLoad(func(context.Context, rules.ID) error { <-gate; return errors.New("away") })
 		read := make(chan error, 1)
 		go func() { _, err := s.Read(t.Context(), x.id, Access{Trusted: true}, nil); read <- err }()
 		synctest.Wait()
@@ -282,7 +283,7 @@ func TestFragmentsOfALoadThatFails(t *testing.T) {
 			t.Errorf("%d fragments while the cart is loaded", fragmentsOf(s, x.id))
 		}
 		close(gate)
-		wantReason(t, <-read, Unavailable)
+		wantReason(t, <-read, rules.Unavailable)
 		if fragmentsOf(s, x.id) != 0 || s.Stats().Memory != 0 {
 			t.Errorf("%d fragments of %d bytes", fragmentsOf(s, x.id), s.Stats().Memory)
 		}
@@ -307,8 +308,8 @@ func TestMarksOfFragments(t *testing.T) {
 			{"of another's events", watermark{stored: extent{vv: crdt.VV{{Replica: 78, Seq: 99}}}}, 2},
 			{"of what is durable", watermark{durable: extentOf(x.states[6])}, 2},
 		} {
-			store, peers := newFakeStore(), newFakeReplicator()
-			s := New(peered(store, peers))
+			db, peers := newFakeStore(), newFakeReplicator()
+			s := New(peered(db, peers))
 			deliver(t, s, x.id, payload(crdt.Merge(crdt.Merge(x.deltas[0], x.deltas[1]), x.deltas[2])))
 			deliver(t, s, x.id, payload(crdt.Merge(x.deltas[5], x.deltas[6])))
 			s.Mark(9, x.id, c.mark.encode())
@@ -326,18 +327,18 @@ func TestMarksOfFragments(t *testing.T) {
 
 // Fragments that are the whole cart serve it, to peers too, though the database has nothing of it or is away.
 func TestFragmentsThatAreTheCart(t *testing.T) {
-	for _, cause := range []error{ErrNotFound, errors.New("away")} {
+	for _, cause := range []error{rules.ErrNotFound, errors.New("away")} {
 		synctest.Test(t, func(t *testing.T) {
-			store, peers := newFakeStore(), newFakeReplicator()
-			s := start(t, peered(store, peers))
-			store.hookLoad(func(context.Context, ID) error { return cause })
+			db, peers := newFakeStore(), newFakeReplicator()
+			s := start(t, peered(db, peers))
+			db.hookLoad(func(context.Context, rules.ID) error { return cause })
 			x := newForeign(t, time.Now(), 2)
 			deliver(t, s, x.id, payload(x.deltas[1]))
-			if p, known := s.Recall(x.id); !known || !bytes.Equal(p, whole(new(State))) {
+			if p, known := s.Recall(x.id); !known || !bytes.Equal(p, whole(new(crdt.State))) {
 				t.Errorf("a part is told as %x, %v", p, known)
 			}
 			_, err := s.Read(t.Context(), x.id, Access{Trusted: true}, nil)
-			wantReason(t, err, Unavailable)
+			wantReason(t, err, rules.Unavailable)
 			deliver(t, s, x.id, payload(x.deltas[0]))
 			if p, known := s.Recall(x.id); !known || !bytes.Equal(p, whole(x.states[1])) {
 				t.Errorf("the cart is told as %x, %v", p, known)
@@ -376,8 +377,8 @@ func TestFragmentsAreMergedInBounds(t *testing.T) {
 // What comes is not held up by what lacks its base, in memory nor in the store.
 func TestAGapHoldsUpNothingElse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, peered(store, newFakeReplicator()))
+		db := newFakeStore()
+		s := start(t, peered(db, newFakeReplicator()))
 		x := newForeign(t, time.Now(), 2)
 		b := author{t, 5, time.Now()}
 		_, lost := b.step(x.states[0], addN("B", 1))
@@ -389,7 +390,7 @@ func TestAGapHoldsUpNothingElse(t *testing.T) {
 		if err := s.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if got := store.state(x.id); got == nil || linesOf(got) != "A=1 C=1" {
+		if got := db.state(x.id); got == nil || linesOf(got) != "A=1 C=1" {
 			t.Errorf("stored is %s", dumpOf(got))
 		}
 	})

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -18,21 +19,21 @@ func wantReplayed(t *testing.T, r Result, replayed bool) {
 
 func TestRetryCountsOnce(t *testing.T) {
 	c := create(t, start(t, Options{}))
-	wantReplayed(t, c.keyed("k", addN("A", 2), PutCode{Code: "X"}), false)
+	wantReplayed(t, c.keyed("k", addN("A", 2), rules.PutCode{Code: "X"}), false)
 	c.do(addN("A", 1))
-	r := c.keyed("k", addN("A", 2), PutCode{Code: "X"})
+	r := c.keyed("k", addN("A", 2), rules.PutCode{Code: "X"})
 	wantReplayed(t, r, true)
 	if got := linesOf(r.State); got != "A=3" {
 		t.Fatalf("the replay shows %q, not the current cart", got)
 	}
-	if got := r.Steps[0]; got != (StepResult{Line: lineID("A"), Quantity: 3, Replayed: true}) {
+	if got := r.Steps[0]; got != (rules.StepResult{Line: lineID("A"), Quantity: 3, Replayed: true}) {
 		t.Errorf("the result of the step is %+v", got)
 	}
 	c.want("A=3")
 
 	// Nor does it count again once the line is gone.
 	c.do(remove("A"))
-	wantReplayed(t, c.keyed("k", addN("A", 2), PutCode{Code: "X"}), true)
+	wantReplayed(t, c.keyed("k", addN("A", 2), rules.PutCode{Code: "X"}), true)
 	c.want("")
 }
 
@@ -49,27 +50,27 @@ func TestUnknownKeysAreNotReplays(t *testing.T) {
 }
 
 func TestEveryCommandIsReplayed(t *testing.T) {
-	for _, command := range []Command{
+	for _, command := range []rules.Command{
 		addN("A", 1), setN("A", 3), setN("A", 0), takeOff("A", 1), takeOff("A", 9), remove("A"),
-		Clear{},
+		rules.Clear{},
 		takeOff("none", 1), remove("none"), setN("none", 0),
-		RemoveCode{Code: "none"},
-		Remove{Line: byID("none")},
-		PutCode{Code: "Y"},
-		RemoveCode{Code: "X"},
-		Update{Note: new(new("n"))},
-		Update{},
-		Update{Metadata: MetadataPatch{DropAll: true}},
-		Describe{Line: bySKU("A"), Details: Details{Title: new("t")}},
-		Describe{Line: bySKU("A")},
+		rules.RemoveCode{Code: "none"},
+		rules.Remove{Line: byID("none")},
+		rules.PutCode{Code: "Y"},
+		rules.RemoveCode{Code: "X"},
+		rules.Update{Note: new(new("n"))},
+		rules.Update{},
+		rules.Update{Metadata: rules.MetadataPatch{DropAll: true}},
+		rules.Describe{Line: bySKU("A"), Details: rules.Details{Title: new("t")}},
+		rules.Describe{Line: bySKU("A")},
 	} {
 		t.Run(fmt.Sprintf("%T %+v", command, command), func(t *testing.T) {
-			c := create(t, start(t, Options{}), addN("A", 5), PutCode{Code: "X"})
+			c := create(t, start(t, Options{}), addN("A", 5), rules.PutCode{Code: "X"})
 			first := c.keyed("k", command)
 			wantReplayed(t, first, false)
 			second := c.keyed("k", command)
 			wantReplayed(t, second, true)
-			if Version(first.State) != Version(second.State) {
+			if rules.Version(first.State) != rules.Version(second.State) {
 				t.Error("the replay made an event")
 			}
 		})
@@ -79,71 +80,73 @@ func TestEveryCommandIsReplayed(t *testing.T) {
 func TestKeyOfAnotherBody(t *testing.T) {
 	c := create(t, start(t, Options{}))
 	c.keyed("k", addN("A", 1), addN("B", 1))
-	for name, commands := range map[string][]Command{
+	for name, commands := range map[string][]rules.Command{
 		"another quantity": {addN("A", 2), addN("B", 1)},
 		"another line":     {addN("C", 1), addN("B", 1)},
 		"another command":  {setN("A", 1), addN("B", 1)},
 		"fewer":            {addN("A", 1)},
 		"more":             {addN("A", 1), addN("B", 1), addN("C", 1)},
 		"another order":    {addN("B", 1), addN("A", 1)},
-		"a detail":         {Add{Line: bySKU("A"), Quantity: 1, Details: Details{Title: new("")}}, addN("B", 1)},
-		"an option":        {Add{Line: bySKU("A", Pair{Name: "x", Value: ""}), Quantity: 1}, addN("B", 1)},
+		"a detail":         {rules.Add{Line: bySKU("A"), Quantity: 1, Details: rules.Details{Title: new("")}}, addN("B", 1)},
+		"an option":        {rules.Add{Line: bySKU("A", rules.Pair{Name: "x", Value: ""}), Quantity: 1}, addN("B", 1)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := c.try(Request{Key: "k", Steps: stepsOf(commands)})
-			wantReason(t, err, OperationReused)
+			wantReason(t, err, rules.OperationReused)
 		})
 	}
 	// The same body, spelt in another way.
-	wantReplayed(t, c.keyed("k", Add{Line: LineRef{SKU: "A", Options: []Pair{}}, Quantity: 1}, addN("B", 1)), true)
+	wantReplayed(t, c.keyed("k", rules.Add{Line: rules.LineRef{SKU: "A", Options: []rules.Pair{}}, Quantity: 1}, addN("B", 1)), true)
 	// A key is one of its cart, and a step's is not a request's.
 	other := create(t, c.s)
 	wantReplayed(t, other.keyed("k", addN("A", 9)), false)
-	r := c.request(Request{Steps: []Step{{Command: addN("A", 9), Key: "k"}}})
+	r := c.request(Request{Steps: []rules.Step{{Command: addN("A", 9), Key: "k"}}})
 	wantReplayed(t, r, false)
 	c.want("A=10 B=1")
 }
 
 func TestOrderOfOptionsIsNotAnotherBody(t *testing.T) {
 	c := create(t, start(t, Options{}))
-	x, y := Pair{Name: "x", Value: "1"}, Pair{Name: "y", Value: "2"}
-	metadata := func(edits ...MetadataEdit) Details { return Details{Metadata: MetadataPatch{Edits: edits}} }
-	m, n := MetadataEdit{Name: "m", Value: new("1")}, MetadataEdit{Name: "n", Value: nil}
-	c.keyed("k", Add{Line: bySKU("A", x, y), Quantity: 1, Details: metadata(m, n)})
-	wantReplayed(t, c.keyed("k", Add{Line: bySKU("A", y, x), Quantity: 1, Details: metadata(n, m)}), true)
+	x, y := rules.Pair{Name: "x", Value: "1"}, rules.Pair{Name: "y", Value: "2"}
+	metadata := func(edits ...rules.MetadataEdit) rules.Details {
+		return rules.Details{Metadata: rules.MetadataPatch{Edits: edits}}
+	}
+	m, n := rules.MetadataEdit{Name: "m", Value: new("1")}, rules.MetadataEdit{Name: "n", Value: nil}
+	c.keyed("k", rules.Add{Line: bySKU("A", x, y), Quantity: 1, Details: metadata(m, n)})
+	wantReplayed(t, c.keyed("k", rules.Add{Line: bySKU("A", y, x), Quantity: 1, Details: metadata(n, m)}), true)
 }
 
 func TestKeysOfSteps(t *testing.T) {
 	c := create(t, start(t, Options{}))
-	step := func(key string, command Command) Step { return Step{Command: command, Key: key} }
+	step := func(key string, command rules.Command) rules.Step { return rules.Step{Command: command, Key: key} }
 	one, two, three := step("1", addN("A", 1)), step("2", addN("A", 2)), step("3", takeOff("A", 3))
 
-	wantReplayed(t, c.request(Request{Steps: []Step{one, two}}), false)
-	r := c.request(Request{Steps: []Step{two, three}})
+	wantReplayed(t, c.request(Request{Steps: []rules.Step{one, two}}), false)
+	r := c.request(Request{Steps: []rules.Step{two, three}})
 	wantReplayed(t, r, false)
 	if !r.Steps[0].Replayed || r.Steps[1].Replayed || r.Steps[0].Quantity != 3 || r.Steps[1].Quantity != 0 {
 		t.Errorf("the results of the steps are %+v", r.Steps)
 	}
 	c.want("")
-	wantReplayed(t, c.request(Request{Steps: []Step{one, two, three}}), true)
+	wantReplayed(t, c.request(Request{Steps: []rules.Step{one, two, three}}), true)
 	c.want("")
 
-	_, err := c.try(Request{Steps: []Step{one, step("3", addN("A", 3))}})
-	wantReason(t, err, OperationReused)
-	var at *StepError
+	_, err := c.try(Request{Steps: []rules.Step{one, step("3", addN("A", 3))}})
+	wantReason(t, err, rules.OperationReused)
+	var at *rules.StepError
 	if !errors.As(err, &at) || at.Step != 1 {
 		t.Errorf("the error is not of step 1: %v", err)
 	}
 	// With steps that have no key it is no replay, but those that have one count once.
-	r = c.request(Request{Steps: []Step{one, {Command: addN("B", 1)}}})
+	r = c.request(Request{Steps: []rules.Step{one, {Command: addN("B", 1)}}})
 	wantReplayed(t, r, false)
 	c.want("B=1")
 }
 
 func TestKeyTwiceInOneBatch(t *testing.T) {
 	c := create(t, start(t, Options{}))
-	step := Step{Command: addN("A", 1), Key: "k"}
-	r := c.request(Request{Steps: []Step{step, step}})
+	step := rules.Step{Command: addN("A", 1), Key: "k"}
+	r := c.request(Request{Steps: []rules.Step{step, step}})
 	if r.Steps[0].Replayed || !r.Steps[1].Replayed {
 		t.Errorf("the results of the steps are %+v", r.Steps)
 	}
@@ -151,16 +154,16 @@ func TestKeyTwiceInOneBatch(t *testing.T) {
 	if n := len(c.read().Operations); n != 1 {
 		t.Errorf("%d records", n)
 	}
-	wantReplayed(t, c.request(Request{Steps: []Step{step, step}}), true)
+	wantReplayed(t, c.request(Request{Steps: []rules.Step{step, step}}), true)
 	c.want("A=1")
-	_, err := c.try(Request{Steps: []Step{{Command: addN("B", 1), Key: "l"}, {Command: addN("B", 2), Key: "l"}}})
-	wantReason(t, err, OperationReused)
+	_, err := c.try(Request{Steps: []rules.Step{{Command: addN("B", 1), Key: "l"}, {Command: addN("B", 2), Key: "l"}}})
+	wantReason(t, err, rules.OperationReused)
 	c.want("A=1")
 }
 
 // A retry may arrive after the cart has changed: what found nothing finds nothing.
 func TestRetryOfWhatDidNothing(t *testing.T) {
-	for _, command := range []Command{takeOff("A", 1), remove("A"), setN("A", 0), Clear{}} {
+	for _, command := range []rules.Command{takeOff("A", 1), remove("A"), setN("A", 0), rules.Clear{}} {
 		c := create(t, start(t, Options{}))
 		wantReplayed(t, c.keyed("k", command), false)
 		c.do(addN("A", 2))
@@ -168,9 +171,9 @@ func TestRetryOfWhatDidNothing(t *testing.T) {
 		c.want("A=2")
 	}
 	c := create(t, start(t, Options{}))
-	c.keyed("k", RemoveCode{Code: "X"})
-	c.do(PutCode{Code: "X"})
-	c.keyed("k", RemoveCode{Code: "X"})
+	c.keyed("k", rules.RemoveCode{Code: "X"})
+	c.do(rules.PutCode{Code: "X"})
+	c.keyed("k", rules.RemoveCode{Code: "X"})
 	if !c.read().Members.Has("X") {
 		t.Error("the retry removed the code")
 	}
@@ -178,18 +181,18 @@ func TestRetryOfWhatDidNothing(t *testing.T) {
 
 func TestRetryUnderAnIfMatch(t *testing.T) {
 	c := create(t, start(t, Options{}))
-	match := []uint64{Version(c.read())}
-	q := Request{Key: "k", IfMatch: match, Steps: stepsOf([]Command{addN("A", 1)})}
+	match := []uint64{rules.Version(c.read())}
+	q := Request{Key: "k", IfMatch: match, Steps: stepsOf([]rules.Command{addN("A", 1)})}
 	wantReplayed(t, c.request(q), false)
 	wantReplayed(t, c.request(q), true)
 	c.want("A=1")
 
 	q.Key = "another"
 	_, err := c.try(q)
-	wantReason(t, err, PreconditionFailed)
+	wantReason(t, err, rules.PreconditionFailed)
 	_, err = c.try(Request{IfMatch: []uint64{}, Steps: q.Steps})
-	wantReason(t, err, PreconditionFailed)
-	q.IfMatch = append(match, Version(c.read()))
+	wantReason(t, err, rules.PreconditionFailed)
+	q.IfMatch = append(match, rules.Version(c.read()))
 	c.request(q)
 	c.want("A=2")
 }
@@ -200,7 +203,7 @@ func TestRecordsAreForgotten(t *testing.T) {
 	c.keyed("live", addN("L", 1))
 	c.keyed("spent", addN("S", 1))
 	c.keyed("removal", remove("S"))
-	now.advance(RetryWindow - time.Minute)
+	now.advance(rules.RetryWindow - time.Minute)
 	c.do(addN("X", 1))
 	if n := len(c.read().Operations); n != 3 {
 		t.Fatalf("%d records before 48 h are over", n)

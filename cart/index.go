@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 
+	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
 )
@@ -17,14 +18,14 @@ import (
 // differ that need not, and repair, which loads the cart, sets it right.
 
 // version returns the version of a cart, or 0 if it is not in the index. The shard is locked.
-func (sh *shard) version(id ID) uint64 {
+func (sh *shard) version(id rules.ID) uint64 {
 	version, _ := sh.slot(id).versions.Get(id)
 	return sh.present(id, version)
 }
 
 // present returns the version of a cart of which versions has another one as long as the cart is awake. The shard is
 // locked.
-func (sh *shard) present(id ID, version uint64) uint64 {
+func (sh *shard) present(id rules.ID, version uint64) uint64 {
 	if r := sh.carts[id]; r != nil {
 		version ^= r.shifted
 	}
@@ -32,12 +33,12 @@ func (sh *shard) present(id ID, version uint64) uint64 {
 }
 
 // setVersion notes the version of a cart. The shard is locked.
-func (sh *shard) setVersion(id ID, version uint64) {
+func (sh *shard) setVersion(id rules.ID, version uint64) {
 	sh.shiftVersion(id, sh.version(id)^version)
 }
 
 // shiftVersion notes a difference between the version of a cart and the one before. The shard is locked.
-func (sh *shard) shiftVersion(id ID, difference uint64) {
+func (sh *shard) shiftVersion(id rules.ID, difference uint64) {
 	if sh.service.replicator == nil {
 		return // a node that is alone compares nothing
 	}
@@ -48,14 +49,14 @@ func (sh *shard) shiftVersion(id ID, difference uint64) {
 }
 
 // unindex takes a cart out of the index. The shard is locked.
-func (sh *shard) unindex(id ID) {
+func (sh *shard) unindex(id rules.ID) {
 	sh.digests[slotInShard(id)] ^= sh.version(id)
 	sh.slot(id).versions.Delete(id)
 	delete(sh.doubtful, id)
 }
 
 // indexes reports whether a cart is in the index, which it is while it is stored, as far as this node knows.
-func (sh *shard) indexes(id ID) bool {
+func (sh *shard) indexes(id rules.ID) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	_, known := sh.slot(id).versions.Get(id)
@@ -63,7 +64,7 @@ func (sh *shard) indexes(id ID) bool {
 }
 
 // forgetVersion takes a cart out of the index that is not stored, if nothing is known of it here.
-func (sh *shard) forgetVersion(id ID) {
+func (sh *shard) forgetVersion(id rules.ID) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	if !sh.inMemory(id) {
@@ -72,7 +73,7 @@ func (sh *shard) forgetVersion(id ID) {
 }
 
 // reindex notes that a resident cart has moved from one state to another. r.mu is locked.
-func (s *Service) reindex(r *resident, from, to *State) {
+func (s *Service) reindex(r *resident, from, to *crdt.State) {
 	if s.replicator == nil {
 		return
 	}
@@ -81,7 +82,7 @@ func (s *Service) reindex(r *resident, from, to *State) {
 	defer sh.mu.Unlock()
 	sh.touch(r.id)
 	if from == nil || from.Erased || to.Erased {
-		sh.setVersion(r.id, VersionHash(r.id, to))
+		sh.setVersion(r.id, store.VersionHash(r.id, to))
 		return
 	}
 	difference := stepHash(r.id, from.VV, to.VV)
@@ -91,7 +92,7 @@ func (s *Service) reindex(r *resident, from, to *State) {
 
 // stepHash is the difference between the versions of two vectors, of which the second descends from the
 // first.
-func stepHash(id ID, from, to crdt.VV) (sum uint64) {
+func stepHash(id rules.ID, from, to crdt.VV) (sum uint64) {
 	for i, k := 0, 0; k < len(to); k++ {
 		switch {
 		case i < len(from) && from[i] == to[k]:
@@ -107,7 +108,7 @@ func stepHash(id ID, from, to crdt.VV) (sum uint64) {
 }
 
 // spanHash is the difference that a delta makes to the version of a cart that had just its base.
-func spanHash(id ID, d *crdt.Delta) (sum uint64) {
+func spanHash(id rules.ID, d *crdt.Delta) (sum uint64) {
 	for i, e := range d.VV {
 		base := d.Base.Get(e.Replica)
 		if base == e.Seq {
@@ -122,22 +123,22 @@ func spanHash(id ID, d *crdt.Delta) (sum uint64) {
 }
 
 // versionsFrom returns what the index has of the slot of from, sorted by id and beginning at from.
-func (sh *shard) versionsFrom(from ID) (z []StoredVersion) {
+func (sh *shard) versionsFrom(from rules.ID) (z []store.StoredVersion) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	for id, version := range sh.versionsIn(slotBit(from)) {
 		if bytes.Compare(id[:], from[:]) >= 0 {
-			z = append(z, StoredVersion{id, version})
+			z = append(z, store.StoredVersion{id, version})
 		}
 	}
-	slices.SortFunc(z, func(a, b StoredVersion) int { return bytes.Compare(a.ID[:], b.ID[:]) })
+	slices.SortFunc(z, func(a, b store.StoredVersion) int { return bytes.Compare(a.ID[:], b.ID[:]) })
 	return z
 }
 
 // versionsIn yields what the index has of some slots. Meanwhile versions may change, but no cart enter or leave the index. The
 // shard is locked.
-func (sh *shard) versionsIn(some shardSlots) iter.Seq2[ID, uint64] {
-	return func(yield func(ID, uint64) bool) {
+func (sh *shard) versionsIn(some shardSlots) iter.Seq2[rules.ID, uint64] {
+	return func(yield func(rules.ID, uint64) bool) {
 		for i := range some.all() {
 			for id, version := range sh.slots[i].versions.All() {
 				if !yield(id, sh.present(id, version)) {

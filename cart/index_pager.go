@@ -4,6 +4,9 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 const (
@@ -22,7 +25,7 @@ type versionPager struct {
 
 // read returns the next page of [Store.Versions]. If the page is full, more versions may follow. An error halves the size
 // of later pages, and a fast, full page doubles it.
-func (p *versionPager) read(ctx context.Context, s *Service, after, last ID, most int) (page []StoredVersion, full bool, err error) {
+func (p *versionPager) read(ctx context.Context, s *Service, after, last rules.ID, most int) (page []store.StoredVersion, full bool, err error) {
 	shrinks, began := p.shrinks.Load(), s.elapsed()
 	limit := most >> shrinks
 	page, err = s.store.Versions(ctx, after, last, limit)

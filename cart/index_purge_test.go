@@ -4,21 +4,24 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // A node with a file of its own has no other reason to read its versions again.
 func TestPurgedCartsLeaveTheIndex(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		old := newForeign(t, time.Now().Add(-TimeToLive-TimeToPurge-time.Hour), 1)
-		store.put(old.id, old.states[1])
-		s := start(t, Options{Store: struct{ Store }{store}, Replicator: newFakeReplicator()})
+		db := newFakeStore()
+		old := newForeign(t, time.Now().Add(-rules.TimeToLive-rules.TimeToPurge-time.Hour), 1)
+		db.put(old.id, old.states[1])
+		s := start(t, Options{Store: struct{ store.Store }{db}, Replicator: newFakeReplicator()})
 		synctest.Wait()
 		for range 2 { // a cart that is missed once may have been saved while the file was read
 			s.purge()
 			synctest.Wait()
 		}
-		if stored, indexed := store.state(old.id) != nil, s.shard(old.id).indexes(old.id); stored || indexed {
+		if stored, indexed := db.state(old.id) != nil, s.shard(old.id).indexes(old.id); stored || indexed {
 			t.Errorf("stored: %v, in the index: %v", stored, indexed)
 		}
 	})

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/base/slots"
 )
@@ -37,7 +39,7 @@ func (s *Service) seeding() {
 		if all {
 			incarnation = s.storeCaps.Incarnation()
 		}
-		c := comparison{service: s, stored: make(map[ID]uint64)}
+		c := comparison{service: s, stored: make(map[rules.ID]uint64)}
 		void := s.seed(all, incarnation, pager, &c)
 		first := incarnation == 0 // it was not read from before
 		if first {
@@ -77,7 +79,7 @@ func (s *Service) mayHaveGoneBack(incarnation int64) bool {
 
 // storeAway asks the store whether it is there, which also brings its incarnation up to date.
 func (s *Service) storeAway() bool {
-	_, err := s.store.Versions(s.running, LastID, LastID, 1)
+	_, err := s.store.Versions(s.running, rules.LastID, rules.LastID, 1)
 	return err != nil
 }
 
@@ -88,7 +90,7 @@ func (s *Service) seed(all bool, incarnation int64, pager *versionPager, c *comp
 	failed := false
 	wanted := s.toRead(all)
 	read, carts := 0, 0 // slots, and what was in them
-	after := ID{}
+	after := rules.ID{}
 	for from := 0; ; {
 		gap := slots.Count // until it is known how many carts a slot has
 		if read > 0 {
@@ -151,7 +153,7 @@ func (s *Service) toRead(all bool) (wanted slotSet) {
 type comparison struct {
 	service  *Service
 	next     int // the shard that stored is of
-	stored   map[ID]uint64
+	stored   map[rules.ID]uint64
 	looked   int         // at so many carts that differed
 	differed []*resident // those of them that may still have to be read
 }
@@ -187,7 +189,7 @@ func (c *comparison) catchUp(d difference) bool {
 
 // difference is a cart in memory of which the store has another version, or nothing.
 type difference struct {
-	id       ID
+	id       rules.ID
 	resident *resident // once it is awake
 	first    bool      // it is stored, and its slot was not read before
 }
@@ -195,7 +197,7 @@ type difference struct {
 // compare sets right what the index says of carts that are not in memory, and returns those that are and of
 // which the store has another version, or nothing. Other nodes write to a shared store, and it may be taken
 // back to an earlier state. It is about the slots that were read and are still own.
-func (sh *shard) compare(stored map[ID]uint64, shared bool) (differ []difference) {
+func (sh *shard) compare(stored map[rules.ID]uint64, shared bool) (differ []difference) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	read := sh.reading
@@ -210,8 +212,8 @@ func (sh *shard) compare(stored map[ID]uint64, shared bool) (differ []difference
 			sh.setVersion(id, version)
 		}
 	}
-	doubtful := make(map[ID]uint64)
-	var gone []ID
+	doubtful := make(map[rules.ID]uint64)
+	var gone []rules.ID
 	for id, version := range sh.versionsIn(allOfShard) {
 		is, found := stored[id]
 		was, again := sh.doubtful[id]
@@ -227,8 +229,8 @@ func (sh *shard) compare(stored map[ID]uint64, shared bool) (differ []difference
 		case !shared && found: // a peer's came before it was read: what both make, a load tells
 			sh.setVersion(id, is)
 		case sh.fragments[id] != nil || sh.loads[id] != nil: // it may be on its way to the store
-		case version == VersionHash(id, &State{Erased: true}):
-			erased := &crdt.Delta{State: State{Erased: true}}
+		case version == store.VersionHash(id, &crdt.State{Erased: true}):
+			erased := &crdt.Delta{State: crdt.State{Erased: true}}
 			sh.keep(id, erased, crdt.AppendDelta(nil, erased), true, 0)
 		case !again || was != version:
 			doubtful[id] = version // but it may have come to the store while that was read
@@ -246,7 +248,7 @@ func (sh *shard) compare(stored map[ID]uint64, shared bool) (differ []difference
 }
 
 // doubt returns the resident cart of id, or nil, and keeps it awake until catchUp has looked after it.
-func (sh *shard) doubt(id ID) *resident {
+func (sh *shard) doubt(id rules.ID) *resident {
 	r := sh.lock(id)
 	if r != nil {
 		r.differs = true

@@ -6,6 +6,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
 )
 
 // slowDisk is a database that takes time for each row of Versions and has a statement timeout.
@@ -18,17 +22,17 @@ type slowDisk struct {
 	limit    atomic.Int64 // of the last page
 }
 
-func (db *slowDisk) Versions(ctx context.Context, after, last ID, limit int) ([]StoredVersion, error) {
+func (db *slowDisk) Versions(ctx context.Context, after, last rules.ID, limit int) ([]store.StoredVersion, error) {
 	const timeout = 2 * time.Second
 	page, err := db.fakeStore.Versions(ctx, after, last, limit)
-	if after == LastID { // the availability probe
+	if after == rules.LastID { // the availability probe
 		return page, err
 	}
 	db.limit.Store(int64(limit))
 	takes := time.Duration(int64(len(page)) * db.perRow.Load())
 	if n, every := db.pages.Add(1), db.every.Load(); takes > timeout || every > 0 && n%every == 0 {
 		db.timeouts.Add(1)
-		takes, page, err = timeout, nil, ErrNoRoom
+		takes, page, err = timeout, nil, store.ErrUnavailable
 	}
 	select {
 	case <-time.After(takes):
@@ -43,7 +47,7 @@ func startOnSlowDisk(t *testing.T) (*Service, *slowDisk) {
 	db.incarnation.Store(1)
 	state := newForeign(t, time.Now(), 1).states[1]
 	for range maxVersionPage + 100 {
-		db.put(NewID(), state)
+		db.put(rules.NewID(), state)
 	}
 	s := start(t, peered(db, newFakeReplicator()))
 	time.Sleep(seedProbe)
@@ -92,7 +96,7 @@ func TestFailoverVoidsAPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, db := startOnSlowDisk(t)
 		x := newForeign(t, time.Now(), 1)
-		x.id = ID{0, 1} // on the first page
+		x.id = rules.ID{0, 1} // on the first page
 		deliver(t, s, x.id, whole(x.states[1]))
 		if _, err := s.Read(t.Context(), x.id, Access{Trusted: true}, nil); err != nil || s.Flush(t.Context()) != nil {
 			t.Fatal(err)
@@ -133,17 +137,17 @@ func TestVoidPassEndsEarly(t *testing.T) {
 func TestStoredErasuresOnASlowDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, db := startOnSlowDisk(t)
-		want := ID{0xff, 0xff}
-		db.put(want, &State{Erased: true})
+		want := rules.ID{0xff, 0xff}
+		db.put(want, &crdt.State{Erased: true})
 		db.perRow.Store(int64(5 * time.Millisecond))
-		var found []ID
-		for after, failures := (ID{}), 0; failures < 10; {
+		var found []rules.ID
+		for after, failures := (rules.ID{}), 0; failures < 10; {
 			erased, next, err := s.StoredErasures(t.Context(), after)
 			if err != nil {
 				failures++
 				continue
 			}
-			if found, after = append(found, erased...), next; next == (ID{}) {
+			if found, after = append(found, erased...), next; next == (rules.ID{}) {
 				break
 			}
 		}

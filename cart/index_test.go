@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/testutil"
 )
@@ -27,11 +29,11 @@ func TestIndexesOfEqualCartsAreEqual(t *testing.T) {
 			for i := range foreigners {
 				foreigners[i] = newForeign(t, time.Now(), 5)
 			}
-			store := newFakeStore()
+			db := newFakeStore()
 			if random.IntN(2) == 0 {
-				store.put(foreigners[0].id, foreigners[0].states[random.IntN(6)])
+				db.put(foreigners[0].id, foreigners[0].states[random.IntN(6)])
 			}
-			nodes := []*Service{New(peered(store, newFakeReplicator())), New(peered(store, newFakeReplicator()))}
+			nodes := []*Service{New(peered(db, newFakeReplicator())), New(peered(db, newFakeReplicator()))}
 			for _, s := range nodes {
 				scatter(t, random, s, foreigners[:])
 			}
@@ -55,7 +57,7 @@ func TestIndexesOfEqualCartsAreEqual(t *testing.T) {
 			for _, s := range nodes {
 				for i := range foreigners {
 					x := &foreigners[i]
-					want := VersionHash(x.id, x.states[5])
+					want := store.VersionHash(x.id, x.states[5])
 					s.EachVersion(x.id, func(id [16]byte, version uint64) bool {
 						if id == x.id && version != want {
 							t.Error("the index has another version than the cart")
@@ -68,7 +70,7 @@ func TestIndexesOfEqualCartsAreEqual(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			third := New(peered(store, newFakeReplicator()))
+			third := New(peered(db, newFakeReplicator()))
 			synctest.Wait()
 			if !third.Indexed() || *third.Digests() != *nodes[0].Digests() {
 				t.Error("a node that starts has other digests than those before")
@@ -125,17 +127,17 @@ func scatter(t *testing.T, random *rand.Rand, s *Service, foreigners []foreign) 
 // What a node's own file has of a cart, others are told of, also where one of them sent less of it before that was read.
 func TestAFileHasMoreThanAPeerSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
+		db := newFakeStore()
 		x := newForeign(t, time.Now(), 3)
-		store.put(x.id, x.states[3])
-		store.setAway(true)
-		s := start(t, Options{Store: store, Replicator: newFakeReplicator()})
+		db.put(x.id, x.states[3])
+		db.setAway(true)
+		s := start(t, Options{Store: db, Replicator: newFakeReplicator()})
 		deliver(t, s, x.id, whole(x.states[1]))
 		synctest.Wait() // that is saved
-		store.setAway(false)
+		db.setAway(false)
 		time.Sleep(2 * seedRetry)
 		s.EachVersion(x.id, func(id [16]byte, version uint64) bool {
-			if want := VersionHash(x.id, x.states[3]); id == x.id && version != want {
+			if want := store.VersionHash(x.id, x.states[3]); id == x.id && version != want {
 				t.Errorf("the index has %x, the file %x", version, want)
 			}
 			return true
@@ -145,15 +147,15 @@ func TestAFileHasMoreThanAPeerSent(t *testing.T) {
 
 // The steps and the spans of a history change the version as the states do.
 func TestVersionsOfSteps(t *testing.T) {
-	id := NewID()
+	id := rules.NewID()
 	x := newForeign(t, time.Now(), 4)
 	b := author{t, 3, time.Now()}
 	d, last := b.step(x.states[4], remove("A"), addN("B", 1))
 	states, deltas := append(x.states, last), append(x.deltas, d)
 	for i := range states {
 		for k := i; k < len(states); k++ {
-			got := VersionHash(id, states[i]) ^ stepHash(id, states[i].VV, states[k].VV)
-			if got != VersionHash(id, states[k]) {
+			got := store.VersionHash(id, states[i]) ^ stepHash(id, states[i].VV, states[k].VV)
+			if got != store.VersionHash(id, states[k]) {
 				t.Errorf("the step from %d to %d", i, k)
 			}
 			if k == i {
@@ -163,7 +165,7 @@ func TestVersionsOfSteps(t *testing.T) {
 			for _, d := range deltas[i+2 : k+1] {
 				m = crdt.Merge(m, d)
 			}
-			if VersionHash(id, states[i])^spanHash(id, m) != VersionHash(id, states[k]) {
+			if store.VersionHash(id, states[i])^spanHash(id, m) != store.VersionHash(id, states[k]) {
 				t.Errorf("the span from %d to %d", i, k)
 			}
 		}
@@ -173,8 +175,8 @@ func TestVersionsOfSteps(t *testing.T) {
 // A cart that is not there any more leaves the index when somebody compares it, be it in memory or not.
 func TestCartsThatArePurgedLeaveTheIndex(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		o, clock := peered(store, newFakeReplicator()), newClock()
+		db := newFakeStore()
+		o, clock := peered(db, newFakeReplicator()), newClock()
 		o.Now, o.Elapsed = clock.Now, clock.elapsed
 		s := start(t, o)
 		now := clock.Now()
@@ -185,14 +187,14 @@ func TestCartsThatArePurgedLeaveTheIndex(t *testing.T) {
 			t.Fatal(err)
 		}
 		x.client(t, s).want("A=1")
-		clock.advance(TimeToLive + TimeToPurge + time.Second)
+		clock.advance(rules.TimeToLive + rules.TimeToPurge + time.Second)
 		s.purge() // finds that all have expired
 		clock.advance(patience)
 		s.purge()
-		if len(store.carts) > 0 || *s.Digests() == [shards * slotsPerShard]uint64{} {
-			t.Fatalf("%d carts are stored", len(store.carts))
+		if len(db.carts) > 0 || *s.Digests() == [shards * slotsPerShard]uint64{} {
+			t.Fatalf("%d carts are stored", len(db.carts))
 		}
-		for _, id := range []ID{x.id, y.id} {
+		for _, id := range []rules.ID{x.id, y.id} {
 			if p, _, err := s.State(t.Context(), id); p != nil || err != nil {
 				t.Errorf("a cart that was purged is told of: %v", err)
 			}
@@ -205,7 +207,7 @@ func TestCartsThatArePurgedLeaveTheIndex(t *testing.T) {
 }
 
 // goBack has a store go back to an earlier state of a cart, or to nothing of it where that is nil.
-func (f *fakeStore) goBack(id ID, s *State) {
+func (f *fakeStore) goBack(id rules.ID, s *crdt.State) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.carts[id] = s; s == nil {
@@ -225,8 +227,8 @@ func (f *fakeStore) setAway(away bool) {
 // the index forgets what nobody can show any more.
 func TestADatabaseThatWentBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, peered(store, newFakeReplicator()))
+		db := newFakeStore()
+		s := start(t, peered(db, newFakeReplicator()))
 		const carts = 3
 		var used, resting, evicted, erased, gone [carts]foreign
 		for _, kind := range []*[carts]foreign{&used, &resting, &evicted, &erased, &gone} {
@@ -238,7 +240,7 @@ func TestADatabaseThatWentBack(t *testing.T) {
 					x.client(t, s).want(linesOf(x.states[4]))
 				}
 				if kind == &erased || kind == &gone {
-					deliver(t, s, x.id, whole(&State{Erased: true}))
+					deliver(t, s, x.id, whole(&crdt.State{Erased: true}))
 				}
 			}
 		}
@@ -264,9 +266,9 @@ func TestADatabaseThatWentBack(t *testing.T) {
 		for i, n := range [carts]int{3, 1, 0} {
 			for _, x := range []foreign{used[i], resting[i], evicted[i], erased[i], gone[i]} {
 				if n > 0 {
-					store.goBack(x.id, x.states[n])
+					db.goBack(x.id, x.states[n])
 				} else {
-					store.goBack(x.id, nil)
+					db.goBack(x.id, nil)
 				}
 			}
 		}
@@ -274,18 +276,18 @@ func TestADatabaseThatWentBack(t *testing.T) {
 		synctest.Wait()
 		for i, n := range [carts]int{3, 1, 0} {
 			for _, x := range []foreign{used[i], resting[i]} {
-				if got := store.state(x.id); got == nil || VersionHash(x.id, got) != VersionHash(x.id, x.states[4]) {
+				if got := db.state(x.id); got == nil || store.VersionHash(x.id, got) != store.VersionHash(x.id, x.states[4]) {
 					t.Errorf("a cart in memory was not saved again: %v", got)
 				}
 			}
 			for _, x := range []foreign{erased[i], gone[i]} {
-				if got := store.state(x.id); got == nil || !got.Erased {
+				if got := db.state(x.id); got == nil || !got.Erased {
 					t.Errorf("a cart is not erased any more: %v", got)
 				}
 			}
 			x := evicted[i]
 			version, known := s.shard(x.id).slot(x.id).versions.Get(x.id)
-			if known != (n > 0) || known && version != VersionHash(x.id, x.states[n]) {
+			if known != (n > 0) || known && version != store.VersionHash(x.id, x.states[n]) {
 				t.Errorf("the index tells of what is nowhere: %x", version)
 			}
 		}
@@ -298,8 +300,8 @@ func TestADatabaseThatWentBack(t *testing.T) {
 // What every node deletes is not saved again when the database has deleted it.
 func TestWhatIsPurgedIsNotSavedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		o, clock := peered(store, newFakeReplicator()), newClock()
+		db := newFakeStore()
+		o, clock := peered(db, newFakeReplicator()), newClock()
 		o.Now, o.Elapsed = clock.Now, clock.elapsed
 		s := start(t, o)
 		x := newForeign(t, clock.Now(), 1)
@@ -308,14 +310,14 @@ func TestWhatIsPurgedIsNotSavedAgain(t *testing.T) {
 		if err := s.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		clock.advance(TimeToLive + TimeToPurge + time.Second)
+		clock.advance(rules.TimeToLive + rules.TimeToPurge + time.Second)
 		s.purge() // finds that all have expired
 		clock.advance(patience)
 		s.purge()
 		time.Sleep(seedAgain + 10*time.Second)
 		synctest.Wait()
-		if len(store.carts) > 0 || s.Stats().Resident > 0 || *s.Digests() != [shards * slotsPerShard]uint64{} {
-			t.Errorf("%d carts are stored, %d resident", len(store.carts), s.Stats().Resident)
+		if len(db.carts) > 0 || s.Stats().Resident > 0 || *s.Digests() != [shards * slotsPerShard]uint64{} {
+			t.Errorf("%d carts are stored, %d resident", len(db.carts), s.Stats().Resident)
 		}
 	})
 }
@@ -323,21 +325,21 @@ func TestWhatIsPurgedIsNotSavedAgain(t *testing.T) {
 // A database that was away is compared at once when it is back: it may be at an earlier state.
 func TestADatabaseThatWasAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, peered(store, newFakeReplicator()))
+		db := newFakeStore()
+		s := start(t, peered(db, newFakeReplicator()))
 		x := newForeign(t, time.Now(), 4)
 		deliver(t, s, x.id, whole(x.states[4]))
 		x.client(t, s).want(linesOf(x.states[4]))
 		if err := s.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		store.setAway(true)
+		db.setAway(true)
 		time.Sleep(2 * seedProbe)
-		store.goBack(x.id, x.states[1])
-		store.setAway(false)
+		db.goBack(x.id, x.states[1])
+		db.setAway(false)
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
-		if got := store.state(x.id); VersionHash(x.id, got) != VersionHash(x.id, x.states[4]) {
+		if got := db.state(x.id); store.VersionHash(x.id, got) != store.VersionHash(x.id, x.states[4]) {
 			t.Errorf("a cart in memory was not saved again: %v", got)
 		}
 	})
@@ -354,10 +356,10 @@ func (r *restartable) Incarnation() int64 { return r.incarnation.Load() }
 // A store that says that it may have gone back is compared at once, and otherwise within a minute.
 func TestAnotherIncarnationIsComparedAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := &restartable{fakeStore: newFakeStore()}
-		store.incarnation.Store(1)
-		o := peered(store.fakeStore, newFakeReplicator())
-		o.Store = store
+		db := &restartable{fakeStore: newFakeStore()}
+		db.incarnation.Store(1)
+		o := peered(db.fakeStore, newFakeReplicator())
+		o.Store = db
 		s := start(t, o)
 		x := newForeign(t, time.Now(), 1)
 		deliver(t, s, x.id, whole(x.states[1]))
@@ -367,10 +369,10 @@ func TestAnotherIncarnationIsComparedAtOnce(t *testing.T) {
 			if err := s.Flush(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			store.goBack(x.id, nil)
-			store.incarnation.Store(incarnation)
+			db.goBack(x.id, nil)
+			db.incarnation.Store(incarnation)
 			began := time.Now()
-			for store.state(x.id) == nil && time.Since(began) < 2*seedAgain {
+			for db.state(x.id) == nil && time.Since(began) < 2*seedAgain {
 				time.Sleep(flushTick)
 			}
 			if took := time.Since(began); took < least || took > most {
@@ -387,16 +389,16 @@ func TestAnotherIncarnationIsComparedAtOnce(t *testing.T) {
 // the database has builds on what it has lost.
 func TestADirtyCartOfADatabaseThatWentBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
+		db, peers := newFakeStore(), newFakeReplicator()
 		peers.rank = 2
-		s := start(t, peered(store, peers))
+		s := start(t, peered(db, peers))
 		x := newForeign(t, time.Now(), 3)
 		deliver(t, s, x.id, whole(x.states[2]))
 		x.client(t, s).want(linesOf(x.states[2]))
 		if err := s.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		store.goBack(x.id, x.states[1])
+		db.goBack(x.id, x.states[1])
 		time.Sleep(seedAgain - time.Second)
 		deliver(t, s, x.id, whole(x.states[3]))
 		time.Sleep(time.Second + 100*time.Millisecond)
@@ -406,7 +408,7 @@ func TestADirtyCartOfADatabaseThatWentBack(t *testing.T) {
 		if err := s.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if got := store.state(x.id); VersionHash(x.id, got) != VersionHash(x.id, x.states[3]) {
+		if got := db.state(x.id); store.VersionHash(x.id, got) != store.VersionHash(x.id, x.states[3]) {
 			t.Errorf("the database has %s of %s", linesOf(got), linesOf(x.states[3]))
 		}
 	})
@@ -415,8 +417,8 @@ func TestADirtyCartOfADatabaseThatWentBack(t *testing.T) {
 // A cart that the store has another version of is not evicted before the store has said what it has.
 func TestACartInDoubtStays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		o := peered(store, peers)
+		db, peers := newFakeStore(), newFakeReplicator()
+		o := peered(db, peers)
 		s := start(t, o)
 		x := newForeign(t, time.Now(), 2)
 		deliver(t, s, x.id, whole(x.states[2]))
@@ -424,18 +426,18 @@ func TestACartInDoubtStays(t *testing.T) {
 		if err := s.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		store.goBack(x.id, x.states[1])
-		store.hookLoad(func(context.Context, ID) error { return context.DeadlineExceeded })
+		db.goBack(x.id, x.states[1])
+		db.hookLoad(func(context.Context, rules.ID) error { return context.DeadlineExceeded })
 		time.Sleep(2*seedAgain + 10*time.Second)
 		for range 3 {
 			s.evictOne(s.shard(x.id))
 		}
-		store.hookLoad(nil)
+		db.hookLoad(nil)
 		time.Sleep(2 * idleTicks * tick)
 		if err := s.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if got := store.state(x.id); VersionHash(x.id, got) != VersionHash(x.id, x.states[2]) {
+		if got := db.state(x.id); store.VersionHash(x.id, got) != store.VersionHash(x.id, x.states[2]) {
 			t.Errorf("the database has %s of %s", linesOf(got), linesOf(x.states[2]))
 		}
 		checkMemory(t, s)

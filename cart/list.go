@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
 )
 
 // Stage is where in its life a cart is.
@@ -30,9 +32,9 @@ var kindsAt = map[Stage][]rules.Kind{
 }
 
 // StageOf returns the stage that a cart is at now.
-func (s *Service) StageOf(state *State) Stage { return stageOf(state, s.moment()) }
+func (s *Service) StageOf(state *crdt.State) Stage { return stageOf(state, s.moment()) }
 
-func stageOf(state *State, now rules.Moment) Stage {
+func stageOf(state *crdt.State, now rules.Moment) Stage {
 	switch {
 	case rules.KindOf(state) == rules.MergedCart:
 		return StageMerged
@@ -60,8 +62,8 @@ type Search struct {
 
 // Found is a cart in a page, as it is stored.
 type Found struct {
-	ID    ID
-	State *State
+	ID    rules.ID
+	State *crdt.State
 	Stage Stage
 }
 
@@ -76,9 +78,9 @@ type Page struct {
 func (s *Service) List(ctx context.Context, q Search) (page Page, err error) {
 	switch q.Limit = cmp.Or(q.Limit, defaultPage); {
 	case q.Limit < 1 || q.Limit > MaxPage:
-		return page, &Error{Reason: Invalid, Detail: fmt.Sprintf("a page has 1 to %d carts", MaxPage)}
+		return page, &rules.Error{Reason: rules.Invalid, Detail: fmt.Sprintf("a page has 1 to %d carts", MaxPage)}
 	case kindsAt[q.Stage] == nil:
-		return page, &Error{Reason: Invalid, Detail: "the state of a cart is active, merged or expired"}
+		return page, &rules.Error{Reason: rules.Invalid, Detail: "the state of a cart is active, merged or expired"}
 	}
 	f := filter{Search: q, now: s.moment()}
 	cursors, err := s.cursorsOf(q)
@@ -102,14 +104,14 @@ func (s *Service) List(ctx context.Context, q Search) (page Page, err error) {
 }
 
 // find returns the carts of a page, and one more where there is another page.
-func (s *Service) find(ctx context.Context, f *filter) ([]Listed, error) {
+func (s *Service) find(ctx context.Context, f *filter) ([]store.Listed, error) {
 	lister := s.storeCaps.lister
 	switch {
 	case f.Customer != "":
 		carts, err := s.CartsOf(ctx, f.Customer)
 		return f.first(slices.DeleteFunc(carts, f.rejects)), err
 	case lister == nil:
-		return nil, &Error{Reason: Unavailable, Detail: "the store lists no carts", Err: ErrUnlisted}
+		return nil, &rules.Error{Reason: rules.Unavailable, Detail: "the store lists no carts", Err: store.ErrUnlisted}
 	case f.Local || s.replicator == nil:
 		return f.read(ctx, lister)
 	}
@@ -130,10 +132,10 @@ func (s *Service) find(ctx context.Context, f *filter) ([]Listed, error) {
 type filter struct {
 	Search
 	now   rules.Moment
-	after *Position
+	after *store.Position
 }
 
-func (f *filter) rejects(c Listed) bool {
+func (f *filter) rejects(c store.Listed) bool {
 	updated := c.State.Lifetime.Updated.Time()
 	return c.State.Lifetime.Created == 0 || // a part, whose beginning is still with other nodes
 		f.now.Purged(c.State) ||
@@ -144,17 +146,17 @@ func (f *filter) rejects(c Listed) bool {
 }
 
 // first puts carts in order, and returns those of the page and one more.
-func (f *filter) first(carts []Listed) []Listed {
-	slices.SortFunc(carts, func(a, b Listed) int { return a.Position().Compare(b.Position()) })
+func (f *filter) first(carts []store.Listed) []store.Listed {
+	slices.SortFunc(carts, func(a, b store.Listed) int { return a.Position().Compare(b.Position()) })
 	return carts[:min(len(carts), f.Limit+1)]
 }
 
 // read merges the lists of all kinds.
-func (f *filter) read(ctx context.Context, lister Lister) (all []Listed, err error) {
+func (f *filter) read(ctx context.Context, lister store.Lister) (all []store.Listed, err error) {
 	for _, kind := range kindsAt[f.Stage] {
 		q := f.query(kind)
 		for enough, more := len(all)+q.Limit, true; more && len(all) < enough; more = q.After != nil {
-			var carts []Listed
+			var carts []store.Listed
 			if carts, q.After, err = lister.List(ctx, q); err != nil {
 				return nil, unlisted(err)
 			}
@@ -165,19 +167,19 @@ func (f *filter) read(ctx context.Context, lister Lister) (all []Listed, err err
 }
 
 func unlisted(err error) error {
-	if errors.Is(err, ErrUnlisted) {
-		return &Error{Reason: Unavailable, Detail: err.Error(), Err: ErrUnlisted}
+	if errors.Is(err, store.ErrUnlisted) {
+		return &rules.Error{Reason: rules.Unavailable, Detail: err.Error(), Err: store.ErrUnlisted}
 	}
-	return &Error{Reason: Unavailable, Detail: "the list of carts cannot be read", Err: err}
+	return &rules.Error{Reason: rules.Unavailable, Detail: "the list of carts cannot be read", Err: err}
 }
 
 // query returns what to ask a store for. A cart expires a fixed time after its last write, so a stage is a span of time too, and
 // no page has to go through the carts of another one.
-func (f *filter) query(kind rules.Kind) Query {
+func (f *filter) query(kind rules.Kind) store.Query {
 	const rounding = 2 * time.Millisecond
-	q := Query{Kind: kind, UpdatedAfter: f.UpdatedAfter, UpdatedBefore: f.UpdatedBefore, After: f.after, Limit: f.Limit + 1}
-	expiring := f.now.Add(f.now.Doubt - TimeToLive)
-	oldest := expiring.Add(-TimeToPurge)
+	q := store.Query{Kind: kind, UpdatedAfter: f.UpdatedAfter, UpdatedBefore: f.UpdatedBefore, After: f.after, Limit: f.Limit + 1}
+	expiring := f.now.Add(f.now.Doubt - rules.TimeToLive)
+	oldest := expiring.Add(-rules.TimeToPurge)
 	if kind == rules.CustomerCart {
 		expiring, oldest = f.now.Add(f.now.Doubt-rules.CustomerTimeToLive), time.Time{}
 	}

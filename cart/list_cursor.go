@@ -6,6 +6,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // ErrCursor says that a cursor is none that a page of the same search had.
@@ -13,7 +16,7 @@ var ErrCursor = errors.New("cart: the cursor is malformed, or of another search"
 
 // A cursor is a position, and a checksum of that and of its search. Any node takes it.
 const (
-	positionSize = 8 + len(ID{})
+	positionSize = 8 + len(rules.ID{})
 	cursorSize   = positionSize + 9
 )
 
@@ -21,7 +24,7 @@ const (
 type cursors struct{ search string }
 
 func (s *Service) cursorsOf(q Search) (cursors, error) {
-	var customer ID // cursors end up in logs, so not even a guess of her id can be checked against one
+	var customer rules.ID // cursors end up in logs, so not even a guess of her id can be checked against one
 	if q.Customer != "" {
 		key, err := s.keyFor(q.Customer)
 		if err != nil {
@@ -32,14 +35,14 @@ func (s *Service) cursorsOf(q Search) (cursors, error) {
 	return cursors{fmt.Sprintln(customer, q.Stage, q.UpdatedAfter.UTC(), q.UpdatedBefore.UTC())}, nil
 }
 
-func (c cursors) at(p Position) string {
+func (c cursors) at(p store.Position) string {
 	b := append(binary.BigEndian.AppendUint64(nil, uint64(p.Updated)), p.ID[:]...)
 	sum := sha256.Sum256(append([]byte(c.search), b...))
 	return base64.RawURLEncoding.EncodeToString(append(b, sum[:cursorSize-positionSize]...))
 }
 
 // parse returns nil for no cursor.
-func (c cursors) parse(text string) (*Position, error) {
+func (c cursors) parse(text string) (*store.Position, error) {
 	if text == "" {
 		return nil, nil
 	}
@@ -48,7 +51,7 @@ func (c cursors) parse(text string) (*Position, error) {
 	}
 	var b [cursorSize]byte
 	_, err := base64.RawURLEncoding.Decode(b[:], []byte(text))
-	p := Position{int64(binary.BigEndian.Uint64(b[:])), ID(b[8:positionSize])}
+	p := store.Position{int64(binary.BigEndian.Uint64(b[:])), rules.ID(b[8:positionSize])}
 	if err != nil || c.at(p) != text {
 		return nil, ErrCursor
 	}

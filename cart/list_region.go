@@ -5,6 +5,9 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // This file is for lists in a region, where a write is acknowledged before a store has it.
@@ -16,19 +19,19 @@ const listWait = 1500 * time.Millisecond
 func (s *Service) storesAll() error {
 	switch {
 	case s.storeCaps.Emptied():
-		return &Error{Reason: Unavailable, Detail: "the database is being restored", Err: ErrEmptied}
+		return &rules.Error{Reason: rules.Unavailable, Detail: "the database is being restored", Err: store.ErrEmptied}
 	case s.shared:
 	case !s.ownsAll():
-		return &Error{Reason: Unavailable, Err: ErrUnlisted, Detail: "the file of this node has only a part of the carts: " +
+		return &rules.Error{Reason: rules.Unavailable, Err: store.ErrUnlisted, Detail: "the file of this node has only a part of the carts: " +
 			"a list of all needs a database for the region, or as many replicas as there are nodes"}
 	case !s.replicator.Synced():
-		return &Error{Reason: Unavailable, Detail: "this node is still getting carts from the others"}
+		return &rules.Error{Reason: rules.Unavailable, Detail: "this node is still getting carts from the others"}
 	}
 	return nil
 }
 
 // mayBeStale reports whether writes that are on their way to the store could belong in a page, or change one of its carts.
-func (s *Service) mayBeStale(f *filter, carts []Listed) bool {
+func (s *Service) mayBeStale(f *filter, carts []store.Listed) bool {
 	end := f.UpdatedBefore
 	if len(carts) > f.Limit {
 		end = carts[f.Limit].State.Lifetime.Updated.Time()
@@ -38,7 +41,7 @@ func (s *Service) mayBeStale(f *filter, carts []Listed) bool {
 		recent += time.Duration(s.elapsed() - b.since)
 	}
 	return f.Stage != StageExpired && (end.IsZero() || f.now.Sub(end) < recent) ||
-		slices.ContainsFunc(carts, func(c Listed) bool { return !s.Saved(c.ID) })
+		slices.ContainsFunc(carts, func(c store.Listed) bool { return !s.Saved(c.ID) })
 }
 
 // awaitStored has the store given what this node holds. Other nodes cannot be told to do so: where they own carts that this one
@@ -56,7 +59,7 @@ func (s *Service) awaitStored(ctx context.Context) error {
 			return nil
 		}
 		if waited > listWait || ctx.Err() != nil || !s.pause(flushTick) {
-			return &Error{Reason: Unavailable, Detail: "the store lacks the latest writes", Err: ctx.Err()}
+			return &rules.Error{Reason: rules.Unavailable, Detail: "the store lacks the latest writes", Err: ctx.Err()}
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // pagedStore is a Lister that counts the carts that it returns.
@@ -17,17 +18,17 @@ type pagedStore struct {
 	returned int
 }
 
-func (f *pagedStore) List(_ context.Context, q Query) (carts []Listed, next *Position, _ error) {
+func (f *pagedStore) List(_ context.Context, q store.Query) (carts []store.Listed, next *store.Position, _ error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for id, state := range f.carts {
-		c, at := Listed{id, state}, state.Lifetime.Updated.Time()
+		c, at := store.Listed{id, state}, state.Lifetime.Updated.Time()
 		if !state.Erased && rules.KindOf(state) == q.Kind && at.After(q.UpdatedAfter) &&
 			(q.UpdatedBefore.IsZero() || at.Before(q.UpdatedBefore)) && (q.After == nil || q.After.Compare(c.Position()) < 0) {
 			carts = append(carts, c)
 		}
 	}
-	slices.SortFunc(carts, func(a, b Listed) int { return a.Position().Compare(b.Position()) })
+	slices.SortFunc(carts, func(a, b store.Listed) int { return a.Position().Compare(b.Position()) })
 	if len(carts) > q.Limit {
 		carts, next = carts[:q.Limit], new(carts[q.Limit-1].Position())
 	}
@@ -36,10 +37,10 @@ func (f *pagedStore) List(_ context.Context, q Query) (carts []Listed, next *Pos
 }
 
 // wantFound follows the cursors of a search, a cart at a time and all at once.
-func wantFound(t *testing.T, s *Service, q Search, want ...ID) {
+func wantFound(t *testing.T, s *Service, q Search, want ...rules.ID) {
 	t.Helper()
 	for _, q.Limit = range []int{1, 0} {
-		var got []ID
+		var got []rules.ID
 		for more := true; more; more = q.Cursor != "" {
 			page, err := s.List(t.Context(), q)
 			if err != nil || len(page.Carts) == 0 && len(want) > 0 {
@@ -59,8 +60,8 @@ func wantFound(t *testing.T, s *Service, q Search, want ...ID) {
 func TestList(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const day = 24 * time.Hour
-		store, clock, key := &pagedStore{fakeStore: newFakeStore()}, newClock(), new(rules.CustomerKey)
-		s := start(t, Options{Store: store, Now: clock.Now, Elapsed: clock.elapsed, CustomerKey: func() (*rules.CustomerKey, error) { return key, nil }})
+		db, clock, key := &pagedStore{fakeStore: newFakeStore()}, newClock(), new(rules.CustomerKey)
+		s := start(t, Options{Store: db, Now: clock.Now, Elapsed: clock.elapsed, CustomerKey: func() (*rules.CustomerKey, error) { return key, nil }})
 		dormant, hers := key.CartID("ann", "USD", 0), key.CartID("ann", "EUR", 0)
 		annDoes(t, s, dormant, addN("A", 1))
 		for range 20 { // gone, though no purge has deleted them
@@ -75,11 +76,11 @@ func TestList(t *testing.T) {
 		if _, err := s.Merge(t.Context(), MergeRequest{Customer: "ann", Guest: merged.id, Token: &merged.token}); err != nil {
 			t.Fatal(err)
 		}
-		clock.advance(TimeToLive - day)
+		clock.advance(rules.TimeToLive - day)
 		annDoes(t, s, hers, addN("C", 1))
 
-		if wantFound(t, s, Search{Stage: StageActive}, active, hers); store.returned >= 20 {
-			t.Errorf("%d carts were read to find two", store.returned)
+		if wantFound(t, s, Search{Stage: StageActive}, active, hers); db.returned >= 20 {
+			t.Errorf("%d carts were read to find two", db.returned)
 		}
 		wantFound(t, s, Search{}, dormant, expired, active, merged.id, hers)
 		wantFound(t, s, Search{Stage: StageExpired}, dormant, expired)
@@ -105,17 +106,17 @@ func TestList(t *testing.T) {
 		}
 		for _, q := range []Search{{Limit: -1}, {Limit: MaxPage + 1}, {Stage: "sold"}} {
 			_, err := s.List(t.Context(), q)
-			wantReason(t, err, Invalid)
+			wantReason(t, err, rules.Invalid)
 		}
 	})
 }
 
 func TestListHasWhatOnlyNodesHold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := &pagedStore{fakeStore: newFakeStore()}
-		s := start(t, peered(store, newFakeReplicator()))
+		db := &pagedStore{fakeStore: newFakeStore()}
+		s := start(t, peered(db, newFakeReplicator()))
 		old, fresh := newForeign(t, time.Now().Add(-time.Hour), 0), newForeign(t, time.Now(), 1)
-		store.put(old.id, old.states[0])
+		db.put(old.id, old.states[0])
 		deliver(t, s, fresh.id, payload(fresh.deltas[0]))
 		wantFound(t, s, Search{Local: true}, old.id)
 		wantFound(t, s, Search{}, old.id, fresh.id)
@@ -123,22 +124,22 @@ func TestListHasWhatOnlyNodesHold(t *testing.T) {
 		deliver(t, s, old.id, erasure())
 		wantFound(t, s, Search{UpdatedBefore: time.Now().Add(-time.Minute)})
 
-		store.failCommits(ErrNoRoom)
+		db.failCommits(store.ErrUnavailable)
 		deliver(t, s, fresh.id, payload(fresh.deltas[1]))
 		_, err := s.List(t.Context(), Search{})
-		wantReason(t, err, Unavailable)
+		wantReason(t, err, rules.Unavailable)
 	})
 }
 
 func TestListOfAFileWithSomeCarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, x := &pagedStore{fakeStore: newFakeStore()}, newForeign(t, time.Now(), 0)
-		store.put(x.id, x.states[0])
-		s := start(t, Options{Store: store, Replicator: newFakeReplicator()})
+		db, x := &pagedStore{fakeStore: newFakeStore()}, newForeign(t, time.Now(), 0)
+		db.put(x.id, x.states[0])
+		s := start(t, Options{Store: db, Replicator: newFakeReplicator()})
 		wantFound(t, s, Search{}, x.id)
 		some := slotsWhere(func(slot int) bool { return slot > 0 })
 		s.Keep(some, some)
-		if _, err := s.List(t.Context(), Search{}); !errors.Is(err, ErrUnlisted) {
+		if _, err := s.List(t.Context(), Search{}); !errors.Is(err, store.ErrUnlisted) {
 			t.Errorf("got %v", err)
 		}
 		wantFound(t, s, Search{Local: true}, x.id)

@@ -7,6 +7,8 @@ import (
 
 	"go.opentelemetry.io/otel/trace"
 
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -21,7 +23,7 @@ type load struct {
 // acquire returns the resident cart of id, awake and locked. It loads the cart where it is not
 // resident; many that want it at once cause one load. ask has the peers asked where the store does not
 // have it, cannot tell, or may not have all that they have, and has a visitor updated.
-func (s *Service) acquire(ctx context.Context, id ID, ask bool) (*resident, error) {
+func (s *Service) acquire(ctx context.Context, id rules.ID, ask bool) (*resident, error) {
 	sh := s.shard(id)
 	for {
 		r, visitor := sh.find(id)
@@ -50,7 +52,7 @@ func (s *Service) acquire(ctx context.Context, id ID, ask bool) (*resident, erro
 
 // load returns the resident cart of id, once it is, or gives up after loadWait. The load is nobody's:
 // it goes on when the request that asked for it first ends. A cart that there is not is made by first, unless that is nil.
-func (s *Service) load(ctx context.Context, sh *shard, id ID, ask bool, first *beginning) (*resident, error) {
+func (s *Service) load(ctx context.Context, sh *shard, id rules.ID, ask bool, first *beginning) (*resident, error) {
 	over, stop := s.scheduler.After(loadWait)
 	defer stop()
 	for {
@@ -80,7 +82,7 @@ func (s *Service) load(ctx context.Context, sh *shard, id ID, ask bool, first *b
 		case !isClosed(l.done) && first != nil:
 			return nil, errNotDurable
 		case !isClosed(l.done):
-			return nil, &Error{Reason: Unavailable, Detail: "the cart was not loaded in time", Err: ctx.Err()}
+			return nil, &rules.Error{Reason: rules.Unavailable, Detail: "the cart was not loaded in time", Err: ctx.Err()}
 		case l.err != nil && ask && !l.asks:
 			continue // the peers may have it
 		case first != nil && mayBegin(l.err):
@@ -91,22 +93,22 @@ func (s *Service) load(ctx context.Context, sh *shard, id ID, ask bool, first *b
 }
 
 // fetch makes a cart resident that is in the store, or with a peer.
-func (s *Service) fetch(ctx context.Context, sh *shard, id ID, ask bool) (*resident, error) {
+func (s *Service) fetch(ctx context.Context, sh *shard, id rules.ID, ask bool) (*resident, error) {
 	l := s.lookUp(ctx, id, ask)
 	stored, states, err := s.firstAnswer(l, id)
 	slow := errors.Is(err, errSlow)
 	if freshnessAfter(err) == current { // by itself, what is retained may be out of date
 		sh.lendRetained(id)
 	}
-	var part *State
+	var part *crdt.State
 	if err == nil && !stored.Erased && stored.Lifetime.Created == 0 {
 		// What a peer held of the cart was saved, and its beginning was not yet.
 		part, stored, err = stored, nil, errPart
 	}
-	absent, incomplete := errors.Is(err, ErrNotFound), errors.Is(err, ErrIncomplete) && s.replicator != nil
-	r := &resident{id: id, replica: newReplicaID(), service: s, sequence: sequence{latest: new(State)}}
+	absent, incomplete := errors.Is(err, rules.ErrNotFound), errors.Is(err, store.ErrIncomplete) && s.replicator != nil
+	r := &resident{id: id, replica: newReplicaID(), service: s, sequence: sequence{latest: new(crdt.State)}}
 	began, doubtful := false, false
-	r.unjoined = part != nil || errors.Is(err, ErrDamaged)
+	r.unjoined = part != nil || errors.Is(err, store.ErrDamaged)
 	if part == nil {
 		r.freshness = freshnessAfter(err)
 	}
@@ -160,52 +162,52 @@ func (s *Service) fetch(ctx context.Context, sh *shard, id ID, ask bool) (*resid
 }
 
 // mayHaveLost reports whether this region may have had a cart that the store does not find.
-func (s *Service) mayHaveLost(id ID) bool {
+func (s *Service) mayHaveLost(id rules.ID) bool {
 	sh := s.shard(id)
 	return sh.keeps(id) || sh.indexes(id) || s.storeCaps.Emptied()
 }
 
 // missing returns the refusal of a cart for which the store has an error, and that no peer gave, if they were asked.
-func (s *Service) missing(ctx context.Context, id ID, err error, asked, allAnswered bool) error {
-	switch absent := errors.Is(err, ErrNotFound); {
+func (s *Service) missing(ctx context.Context, id rules.ID, err error, asked, allAnswered bool) error {
+	switch absent := errors.Is(err, rules.ErrNotFound); {
 	case absent && !allAnswered:
-		refusal := &Error{Reason: Unavailable, Detail: "nodes that may have the cart did not answer, or cannot tell"}
+		refusal := &rules.Error{Reason: rules.Unavailable, Detail: "nodes that may have the cart did not answer, or cannot tell"}
 		if (s.shared || s.shard(id).owns(id)) && !s.mayHaveLost(id) {
 			refusal.Err = errNoTrace
 		}
 		return refusal
 	case absent && s.shard(id).keeps(id), errors.Is(err, errPart):
-		return &Error{Reason: Unavailable, Detail: "the cart cannot be put together", Err: errPart}
+		return &rules.Error{Reason: rules.Unavailable, Detail: "the cart cannot be put together", Err: errPart}
 	case absent && !asked && s.replicator != nil: // for repair, which brings what the store has lost
-		return ErrNotFound
+		return rules.ErrNotFound
 	case absent:
 		return s.ruleOut(ctx, id)
-	case errors.Is(err, ErrIncomplete) && s.replicator != nil:
+	case errors.Is(err, store.ErrIncomplete) && s.replicator != nil:
 		s.incomplete.add(id, 0)
 		if asked && allAnswered {
 			err = fmt.Errorf("%w, and %w", err, errNowhere)
 		}
-		return &Error{Reason: Unavailable, Detail: "the cart cannot be put together", Err: err}
-	case errors.Is(err, ErrNewer):
+		return &rules.Error{Reason: rules.Unavailable, Detail: "the cart cannot be put together", Err: err}
+	case errors.Is(err, store.ErrNewer):
 		return errNewerCart
-	case errors.Is(err, ErrDamaged):
-		return &Error{Reason: Unavailable, Detail: "what is stored of the cart is damaged", Err: err}
+	case errors.Is(err, store.ErrDamaged):
+		return &rules.Error{Reason: rules.Unavailable, Detail: "what is stored of the cart is damaged", Err: err}
 	}
-	return &Error{Reason: Unavailable, Detail: "the cart cannot be loaded", Err: err}
+	return &rules.Error{Reason: rules.Unavailable, Detail: "the cart cannot be loaded", Err: err}
 }
 
 // admit makes a cart resident, if there is room for it, and locks it before anybody can evict it. It is
 // joined with the fragments that came before it.
 func (s *Service) admit(sh *shard, r *resident) error {
 	if !s.makeRoom() {
-		return &Error{Reason: ServiceOverCapacity, Detail: "the node holds as many unsaved carts as its memory allows"}
+		return &rules.Error{Reason: rules.ServiceOverCapacity, Detail: "the node holds as many unsaved carts as its memory allows"}
 	}
 	r.mu.Lock()
 	r.used = s.tick.Load()
 	s.residents.Add(1)
 	sh.mu.Lock()
 	sh.attach(r, !sh.own.has(r.id))
-	indexed, version := sh.version(r.id), VersionHash(r.id, r.latest)
+	indexed, version := sh.version(r.id), store.VersionHash(r.id, r.latest)
 	stale := indexed != 0 && indexed != version && sh.fragments[r.id] == nil
 	sh.setVersion(r.id, version)
 	sh.followed[r.id].tell() // it may be newer than what was here before

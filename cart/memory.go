@@ -1,5 +1,7 @@
 package cart
 
+import "cartd/cart/rules"
+
 // evictionSample is how many carts of a shard are looked at to find one that was not used for
 // long: the choice is nearly that of a full LRU. [Redis, "Key eviction"]
 const evictionSample = 8
@@ -50,7 +52,7 @@ func (s *Service) evictOne(sh *shard) bool {
 // evictResting evicts the least recently used of the carts that have rested longest in their slots. The shard is locked.
 func (sh *shard) evictResting() bool {
 	var victim restingCart
-	var victimID ID
+	var victimID rules.ID
 	for i := range sh.slots {
 		if id, c, ok := sh.slots[i].resting.Oldest(); ok && (victim == nil || restingCart(c).used() < victim.used()) {
 			victim, victimID = c, id

@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -46,7 +48,7 @@ func checkMemory(t testing.TB, s *Service) {
 				residents++
 				memory += restingCart(c).size()
 				if sh.carts[id] != nil || !sh.kept().has(id) {
-					t.Errorf("%v rests, and is awake as well or of a slot that is not kept", ID(id))
+					t.Errorf("%v rests, and is awake as well or of a slot that is not kept", rules.ID(id))
 				}
 			}
 		}
@@ -81,9 +83,9 @@ func (c *client) sizeOf() int64 {
 }
 
 func TestEviction(t *testing.T) {
-	store := newFakeStore()
-	size := create(t, start(t, Options{Store: store}), addN("A", 1)).sizeOf()
-	s := start(t, Options{Store: store, Memory: 10 * size})
+	db := newFakeStore()
+	size := create(t, start(t, Options{Store: db}), addN("A", 1)).sizeOf()
+	s := start(t, Options{Store: db, Memory: 10 * size})
 	var clients []*client
 	for range 100 {
 		clients = append(clients, create(t, s, addN("A", 1)))
@@ -112,8 +114,8 @@ func TestEviction(t *testing.T) {
 
 // Reading alone makes no entry in the version vector.
 func TestReloadedCartHasAFreshReplica(t *testing.T) {
-	store := newFakeStore()
-	s := start(t, Options{Store: store, Memory: 1})
+	db := newFakeStore()
+	s := start(t, Options{Store: db, Memory: 1})
 	c := create(t, s, addN("A", 1))
 	other := create(t, s)
 	for range 5 {
@@ -138,7 +140,7 @@ func TestEvictionTakesTheLeastRecentlyUsed(t *testing.T) {
 	sh := &s.shards[0]
 	var residents []*resident
 	for i := range evictionSample {
-		r := &resident{id: ID{0, byte(i)}, sequence: sequence{latest: new(State), durable: new(State)}}
+		r := &resident{id: rules.ID{0, byte(i)}, sequence: sequence{latest: new(crdt.State), durable: new(crdt.State)}}
 		if err := s.admit(sh, r); err != nil {
 			t.Fatal(err)
 		}
@@ -164,16 +166,16 @@ func TestEvictionTakesTheLeastRecentlyUsed(t *testing.T) {
 
 func TestDirtyCartsAreNotEvicted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		size := create(t, start(t, Options{Store: store})).sizeOf()
-		s := start(t, Options{Store: store, Memory: 5 * size})
+		db := newFakeStore()
+		size := create(t, start(t, Options{Store: db})).sizeOf()
+		s := start(t, Options{Store: db, Memory: 5 * size})
 		absent, clean := create(t, s), create(t, s)
-		_, release := store.blockCommits()
+		_, release := db.blockCommits()
 		defer release()
 		answers := make(chan error, 100)
 		for range 20 {
 			go func() {
-				_, _, _, err := s.Create(t.Context(), Access{}, "EUR", nil, Default)
+				_, _, _, err := s.Create(t.Context(), Access{}, "EUR", nil, store.Default)
 				answers <- err
 			}()
 			synctest.Wait()
@@ -182,13 +184,13 @@ func TestDirtyCartsAreNotEvicted(t *testing.T) {
 			t.Fatalf("%d carts are resident in a budget of 5", n)
 		}
 		for len(answers) > 0 {
-			wantReason(t, <-answers, ServiceOverCapacity)
+			wantReason(t, <-answers, rules.ServiceOverCapacity)
 		}
 		for _, c := range []*client{absent, clean} { // both are gone
 			_, err := s.Read(t.Context(), c.id, c.access(), nil)
-			wantReason(t, err, ServiceOverCapacity)
-			_, err = c.try(Request{Steps: stepsOf([]Command{addN("A", 1)})})
-			wantReason(t, err, ServiceOverCapacity)
+			wantReason(t, err, rules.ServiceOverCapacity)
+			_, err = c.try(Request{Steps: stepsOf([]rules.Command{addN("A", 1)})})
+			wantReason(t, err, rules.ServiceOverCapacity)
 		}
 		checkMemory(t, s)
 		release()
@@ -234,11 +236,11 @@ func TestARequestKeepsTheCartItWaitsFor(t *testing.T) {
 
 func TestIdleCartsRest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, Options{Store: store})
+		db := newFakeStore()
+		s := start(t, Options{Store: db})
 		resting := func(c *client) bool { return rests(s, c.id) }
 		idle, used, erased := create(t, s), create(t, s), create(t, s)
-		idle.keyed("k", Add{Line: bySKU("A", Pair{Name: "size", Value: "M"}), Quantity: 2, Details: Details{UnitPrice: &Money{Amount: 100, Currency: "EUR"}, Title: new("t")}}, PutCode{Code: "X"})
+		idle.keyed("k", rules.Add{Line: bySKU("A", rules.Pair{Name: "size", Value: "M"}), Quantity: 2, Details: rules.Details{UnitPrice: &rules.Money{Amount: 100, Currency: "EUR"}, Title: new("t")}}, rules.PutCode{Code: "X"})
 		if _, err := s.Erase(t.Context(), &Request{Cart: erased.id, Access: erased.access()}); err != nil {
 			t.Fatal(err)
 		}
@@ -264,14 +266,14 @@ func TestIdleCartsRest(t *testing.T) {
 			t.Errorf("accounted for %d bytes", got)
 		}
 		checkMemory(t, s)
-		wantReplayed(t, idle.keyed("k", Add{Line: bySKU("A", Pair{Name: "size", Value: "M"}), Quantity: 2, Details: Details{UnitPrice: &Money{Amount: 100, Currency: "EUR"}, Title: new("t")}}, PutCode{Code: "X"}), true)
+		wantReplayed(t, idle.keyed("k", rules.Add{Line: bySKU("A", rules.Pair{Name: "size", Value: "M"}), Quantity: 2, Details: rules.Details{UnitPrice: &rules.Money{Amount: 100, Currency: "EUR"}, Title: new("t")}}, rules.PutCode{Code: "X"}), true)
 		if n := len(idle.do(addN("A", 1)).State.VV); n != 1 {
 			t.Errorf("%d entries in the version vector: resting is not a new residence", n)
 		}
 		if _, err := s.Erase(t.Context(), &Request{Cart: erased.id, Access: erased.access()}); !isNotFound(err) {
 			t.Error(err)
 		}
-		if store.loadsOf(idle.id) != 0 {
+		if db.loadsOf(idle.id) != 0 {
 			t.Error("a resting cart was loaded")
 		}
 	})
@@ -279,10 +281,10 @@ func TestIdleCartsRest(t *testing.T) {
 
 func TestDirtyCartsDoNotRest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, Options{Store: store})
+		db := newFakeStore()
+		s := start(t, Options{Store: db})
 		c := create(t, s)
-		_, release := store.blockCommits()
+		_, release := db.blockCommits()
 		defer release()
 		pending := c.begin("", addN("A", 1))
 		time.Sleep(3 * idleTicks * tick)
@@ -308,8 +310,8 @@ func TestTheJanitorKeepsTheBudget(t *testing.T) {
 			clients = append(clients, create(t, s))
 		}
 		for _, c := range clients {
-			c.do(Add{Line: bySKU("A"), Quantity: 1, Details: Details{ImageURL: new("https://x.test/" + string(bytes.Repeat([]byte("x"), 2000)))}})
-			var commands []Command
+			c.do(rules.Add{Line: bySKU("A"), Quantity: 1, Details: rules.Details{ImageURL: new("https://x.test/" + string(bytes.Repeat([]byte("x"), 2000)))}})
+			var commands []rules.Command
 			for range 100 {
 				commands = append(commands, addN("A", 1))
 			}
@@ -329,11 +331,11 @@ func TestTheJanitorKeepsTheBudget(t *testing.T) {
 // What holders have is safe, but only what the store has may leave the memory: all of it.
 func TestCartsThatOnlyHoldersHaveStay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, Options{Store: store, Shared: true, Replicator: peers, Memory: 1})
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, Options{Store: db, Shared: true, Replicator: peers, Memory: 1})
 		c := create(t, s)
 		gates := make(chan struct{})
-		store.hookCommit(func(context.Context, []Change) error { <-gates; return nil })
+		db.hookCommit(func(context.Context, []store.Change) error { <-gates; return nil })
 		first, second := c.begin("", addN("A", 1)), c.begin("", addN("A", 1))
 		synctest.Wait()
 		peers.acknowledge(1)
@@ -358,8 +360,8 @@ func TestCartsThatOnlyHoldersHaveStay(t *testing.T) {
 
 // Carts are evicted as fast as they are admitted.
 func TestEvictionWhileCartsAreAdmitted(t *testing.T) {
-	store := newFakeStore()
-	s := start(t, Options{Store: store})
+	db := newFakeStore()
+	s := start(t, Options{Store: db})
 	done := make(chan struct{})
 	evicted := make(chan struct{})
 	go func() {
@@ -387,7 +389,7 @@ func TestEvictionWhileCartsAreAdmitted(t *testing.T) {
 	<-evicted
 	checkMemory(t, s)
 	for _, c := range clients {
-		if got, want := linesOf(c.read()), linesOf(store.state(c.id)); got != want {
+		if got, want := linesOf(c.read()), linesOf(db.state(c.id)); got != want {
 			t.Fatalf("the cart shows %q, the store has %q", got, want)
 		}
 	}
@@ -405,7 +407,7 @@ func TestRendering(t *testing.T) {
 		s := start(t, Options{})
 		c := create(t, s, addN("A", 1))
 		made := 0
-		render := func(id ID, state *State) Rendering {
+		render := func(id rules.ID, state *crdt.State) Rendering {
 			if id != c.id {
 				t.Errorf("the cart %v", id)
 			}

@@ -6,26 +6,27 @@ import (
 	"errors"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
 // MergeRequest asks for a guest's cart to go into that of a customer in the same currency.
 type MergeRequest struct {
 	Customer   string
-	Guest      ID
-	Token      *Token   // of the guest's cart
-	Context    *Context // what the client has seen of it, or nil
-	DryRun     bool     // tell what would be, and change nothing
-	Durability Durability
+	Guest      rules.ID
+	Token      *rules.Token   // of the guest's cart
+	Context    *rules.Context // what the client has seen of it, or nil
+	DryRun     bool           // tell what would be, and change nothing
+	Durability store.Durability
 }
 
 // MergeResult is the customer's cart after a merge. That of a dry run has events that there are not: nobody may get its context.
 type MergeResult struct {
-	Cart    ID
-	Before  *State // as the merge found it
-	State   *State
+	Cart    rules.ID
+	Before  *crdt.State // as the merge found it
+	State   *crdt.State
 	Lines   []rules.MergedLine
-	Reached Reached
+	Reached store.Reached
 }
 
 // Merge joins a guest's cart into a customer's, and then marks it as merged. It may be repeated, anywhere, with the same outcome.
@@ -35,8 +36,8 @@ func (s *Service) Merge(ctx context.Context, q MergeRequest) (MergeResult, error
 		return MergeResult{}, err
 	}
 	result := MergeResult{Cart: into}
-	written, err := s.writeOrBegin(ctx, &Request{Cart: into, Access: Access{Customer: q.Customer}, Durability: q.Durability & Database},
-		func(by rules.Editor, hers *State) (rules.Outcome, error) {
+	written, err := s.writeOrBegin(ctx, &Request{Cart: into, Access: Access{Customer: q.Customer}, Durability: q.Durability & store.Database},
+		func(by rules.Editor, hers *crdt.State) (rules.Outcome, error) {
 			made, err := by.Merge(hers, q.Guest, guest)
 			if err != nil {
 				return made, err
@@ -61,7 +62,7 @@ func (s *Service) Merge(ctx context.Context, q MergeRequest) (MergeResult, error
 }
 
 // mergeable returns the guest's cart of a merge and the id of the customer's, or why there is to be none.
-func (s *Service) mergeable(ctx context.Context, q *MergeRequest) (guest *State, into ID, err error) {
+func (s *Service) mergeable(ctx context.Context, q *MergeRequest) (guest *crdt.State, into rules.ID, err error) {
 	if _, err = s.keyFor(q.Customer); err != nil {
 		return nil, into, err
 	}
@@ -69,13 +70,13 @@ func (s *Service) mergeable(ctx context.Context, q *MergeRequest) (guest *State,
 		return nil, into, err
 	}
 	if rules.KindOf(guest) == rules.CustomerCart {
-		return nil, into, &Error{Reason: Invalid, Pointer: "/cart_id", Detail: "only a guest's cart can be merged"}
+		return nil, into, &rules.Error{Reason: rules.Invalid, Pointer: "/cart_id", Detail: "only a guest's cart can be merged"}
 	}
 	if into, err = s.CustomerCart(ctx, q.Customer, rules.CurrencyOf(guest)); err != nil {
 		return nil, into, err
 	}
 	if went, merged := rules.MergedInto(guest); merged && went != into {
-		return nil, into, errMergedInto(ID{})
+		return nil, into, errMergedInto(rules.ID{})
 	}
 	if s.moment().Expired(guest.Lifetime) {
 		return nil, into, errExpired(guest)
@@ -88,7 +89,7 @@ func (s *Service) finishMerge(ctx context.Context, q *MergeRequest, result *Merg
 	if q.Durability.Regions() == 0 {
 		return s.markMerged(ctx, q.Guest, result.Cart, q.Durability)
 	}
-	nothing := func(rules.Editor, *State) (*crdt.Delta, error) { return nil, nil }
+	nothing := func(rules.Editor, *crdt.State) (*crdt.Delta, error) { return nil, nil }
 	var joined, marked error
 	s.sideBySide(2, func(i int) {
 		if i == 0 {
@@ -100,16 +101,16 @@ func (s *Service) finishMerge(ctx context.Context, q *MergeRequest, result *Merg
 	return cmp.Or(joined, marked)
 }
 
-func (s *Service) markMerged(ctx context.Context, guest, into ID, want Durability) error {
-	_, _, err := s.amend(ctx, guest, want, func(by rules.Editor, state *State) (*crdt.Delta, error) {
+func (s *Service) markMerged(ctx context.Context, guest, into rules.ID, want store.Durability) error {
+	_, _, err := s.amend(ctx, guest, want, func(by rules.Editor, state *crdt.State) (*crdt.Delta, error) {
 		return by.MarkMerged(state, into), nil
 	})
-	if err == nil || errors.Is(err, ErrNotFound) { // it was erased meanwhile
+	if err == nil || errors.Is(err, rules.ErrNotFound) { // it was erased meanwhile
 		return nil
 	}
-	return &Error{Reason: NotDurable, Detail: "the carts are merged, but the guest's is not closed yet: repeat the request", Err: err}
+	return &rules.Error{Reason: rules.NotDurable, Detail: "the carts are merged, but the guest's is not closed yet: repeat the request", Err: err}
 }
 
-func errMergedInto(into ID) error {
-	return &Error{Reason: rules.Merged, Detail: "the cart went into a customer's at her login", MergedInto: into}
+func errMergedInto(into rules.ID) error {
+	return &rules.Error{Reason: rules.Merged, Detail: "the cart went into a customer's at her login", MergedInto: into}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -24,24 +25,24 @@ const (
 type rejoins struct {
 	mu      sync.Mutex
 	queue   []rejoin
-	queued  map[ID]bool
+	queued  map[rules.ID]bool
 	running bool
 }
 
 type rejoin struct {
-	guest ID
+	guest rules.ID
 	since int64         // in elapsed nanoseconds
 	wait  time.Duration // from then, for the first owner
 }
 
 // noticeMerged has a cart looked at if it is a merged one. Any lock may be held.
-func (s *Service) noticeMerged(id ID, state *State) {
+func (s *Service) noticeMerged(id rules.ID, state *crdt.State) {
 	if _, merged := rules.MergedInto(state); merged {
 		s.rejoinAfter(id, rejoinDelay)
 	}
 }
 
-func (s *Service) rejoinAfter(guest ID, wait time.Duration) {
+func (s *Service) rejoinAfter(guest rules.ID, wait time.Duration) {
 	q := &s.rejoins
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -49,7 +50,7 @@ func (s *Service) rejoinAfter(guest ID, wait time.Duration) {
 		return
 	}
 	if !q.running {
-		q.running, q.queued = true, make(map[ID]bool)
+		q.running, q.queued = true, make(map[rules.ID]bool)
 		s.background(s.rejoining)
 	}
 	q.queue, q.queued[guest] = append(q.queue, rejoin{guest, s.elapsed(), wait}), true
@@ -65,7 +66,7 @@ func (q *rejoins) take(waiting []rejoin) []rejoin {
 }
 
 // release has the next change of a cart queue it again.
-func (q *rejoins) release(guest ID) {
+func (q *rejoins) release(guest rules.ID) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	delete(q.queued, guest)
@@ -91,7 +92,7 @@ func (s *Service) rejoining() {
 			return true
 		})
 		s.sideBySide(len(due), func(i int) {
-			if err := s.rejoin(due[i].guest); errors.Is(err, ErrNotFound) {
+			if err := s.rejoin(due[i].guest); errors.Is(err, rules.ErrNotFound) {
 				s.rejoinAfter(due[i].guest, min(2*due[i].wait, rejoinBackoff))
 			} else if err != nil {
 				s.rejoinAfter(due[i].guest, rejoinTurn)
@@ -102,7 +103,7 @@ func (s *Service) rejoining() {
 
 // rejoin brings a customer's cart what it lacks of a merged one, or erases that where hers is erased. It returns ErrNotFound
 // where there is none of hers.
-func (s *Service) rejoin(id ID) error {
+func (s *Service) rejoin(id rules.ID) error {
 	ctx, cancel := s.scheduler.WithTimeout(s.running, 2*loadWait)
 	defer cancel()
 	guest, err := s.takeMerged(ctx, id)
@@ -114,24 +115,24 @@ func (s *Service) rejoin(id ID) error {
 	case err != nil:
 		return err
 	case hers == nil:
-		return ErrNotFound
+		return rules.ErrNotFound
 	case hers.Erased:
-		_, err := s.eraseGuest(ctx, id, Default)
+		_, err := s.eraseGuest(ctx, id, store.Default)
 		return err
 	case rules.Holds(hers, guest):
 		return nil
 	}
-	_, _, err = s.amend(ctx, into, Default, func(by rules.Editor, hers *State) (*crdt.Delta, error) {
+	_, _, err = s.amend(ctx, into, store.Default, func(by rules.Editor, hers *crdt.State) (*crdt.Delta, error) {
 		return by.Rejoin(hers, id, guest), nil
 	})
 	return err
 }
 
 // takeMerged takes a cart out of the queue, and returns its durable state if that is merged.
-func (s *Service) takeMerged(ctx context.Context, id ID) (*State, error) {
+func (s *Service) takeMerged(ctx context.Context, id rules.ID) (*crdt.State, error) {
 	r, err := s.acquire(ctx, id, true)
 	s.rejoins.release(id) // after the load, which would queue it again, and before the next change
-	if errors.Is(err, ErrNotFound) {
+	if errors.Is(err, rules.ErrNotFound) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err

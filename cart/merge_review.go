@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -20,7 +21,7 @@ const (
 )
 
 // reviewing reviews the merged carts of a store until the Service is closed.
-func (s *Service) reviewing(lister Lister) {
+func (s *Service) reviewing(lister store.Lister) {
 	for s.running.Err() == nil {
 		gained := s.gains.wait()
 		if s.placed.Load() {
@@ -33,8 +34,8 @@ func (s *Service) reviewing(lister Lister) {
 }
 
 // review goes through all merged carts, unless it has become outdated before.
-func (s *Service) review(lister Lister, outdated <-chan struct{}) {
-	q := Query{Kind: rules.MergedCart, NewestFirst: true, Limit: reviewPage}
+func (s *Service) review(lister store.Lister, outdated <-chan struct{}) {
+	q := store.Query{Kind: rules.MergedCart, NewestFirst: true, Limit: reviewPage}
 	for wait := reviewPause; s.pause(wait) && !isClosed(outdated); {
 		if wait = rejoinTurn; s.rejoins.len() > reviewBacklog {
 			continue
@@ -49,7 +50,7 @@ func (s *Service) review(lister Lister, outdated <-chan struct{}) {
 	}
 }
 
-func (s *Service) reviewPage(lister Lister, q Query) (*Position, error) {
+func (s *Service) reviewPage(lister store.Lister, q store.Query) (*store.Position, error) {
 	ctx, cancel := s.scheduler.WithTimeout(s.running, time.Minute)
 	defer cancel()
 	page, next, err := lister.List(ctx, q)
@@ -69,14 +70,14 @@ func (s *Service) reviewPage(lister Lister, q Query) (*Position, error) {
 }
 
 // noteMerged remembers that a cart is merged: a change that comes for it while it is not in memory does not tell.
-func (sh *shard) noteMerged(id ID, state *State) {
+func (sh *shard) noteMerged(id rules.ID, state *crdt.State) {
 	if sh.service.replicator == nil {
 		return
 	}
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	if sh.merged == nil {
-		sh.merged = make(map[ID]crdt.Timestamp)
+		sh.merged = make(map[rules.ID]crdt.Timestamp)
 	}
 	sh.merged[id] = state.Lifetime.Expires
 }
@@ -86,7 +87,7 @@ func (s *Service) forgetMerged(expiredBefore crdt.Timestamp) {
 	for i := range s.shards {
 		sh := &s.shards[i]
 		sh.mu.Lock()
-		maps.DeleteFunc(sh.merged, func(_ ID, expires crdt.Timestamp) bool { return expires < expiredBefore })
+		maps.DeleteFunc(sh.merged, func(_ rules.ID, expires crdt.Timestamp) bool { return expires < expiredBefore })
 		sh.mu.Unlock()
 	}
 }

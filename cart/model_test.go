@@ -10,6 +10,10 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
 )
 
 // model is what one client believes of its cart.
@@ -25,13 +29,13 @@ func (m *model) clone() *model {
 	return &model{maps.Clone(m.quantity), slices.Clone(m.ever), maps.Clone(m.title), maps.Clone(m.codes), m.note}
 }
 
-var modelLimits = Limits{Lines: 4, Quantity: 20}
+var modelLimits = rules.Limits{Lines: 4, Quantity: 20}
 
 // put gives a line a quantity, or tells why it is refused.
-func (m *model) put(sku string, n int64) Reason {
+func (m *model) put(sku string, n int64) rules.Reason {
 	held := m.quantity[sku]
 	if n > modelLimits.Quantity {
-		return QuantityExceeded
+		return rules.QuantityExceeded
 	}
 	if held == 0 {
 		delete(m.title, sku)
@@ -43,36 +47,36 @@ func (m *model) put(sku string, n int64) Reason {
 		delete(m.quantity, sku)
 	}
 	if held == 0 && len(m.quantity) > modelLimits.Lines {
-		return TooManyLines
+		return rules.TooManyLines
 	}
 	return ""
 }
 
-func (m *model) apply(c Command) Reason {
+func (m *model) apply(c rules.Command) rules.Reason {
 	switch c := c.(type) {
-	case Add:
+	case rules.Add:
 		if reason := m.put(c.Line.SKU, m.quantity[c.Line.SKU]+c.Quantity); reason != "" {
 			return reason
 		}
 		if c.Title != nil {
 			m.title[c.Line.SKU] = *c.Title
 		}
-	case Set:
+	case rules.Set:
 		return m.put(c.Line.SKU, c.Quantity)
-	case Decrement:
+	case rules.Decrement:
 		return m.put(c.Line.SKU, m.quantity[c.Line.SKU]-c.Quantity)
-	case Remove:
+	case rules.Remove:
 		if c.Line.Required && m.quantity[c.Line.SKU] == 0 {
-			return LineNotFound
+			return rules.LineNotFound
 		}
 		return m.put(c.Line.SKU, 0)
-	case Clear:
+	case rules.Clear:
 		clear(m.quantity)
-	case PutCode:
+	case rules.PutCode:
 		m.codes[c.Code] = true
-	case RemoveCode:
+	case rules.RemoveCode:
 		delete(m.codes, c.Code)
-	case Update:
+	case rules.Update:
 		m.note = *c.Note
 	}
 	return ""
@@ -93,9 +97,9 @@ func (m *model) String() string {
 }
 
 // shownAs renders a state as model.String does.
-func shownAs(s *State) string {
-	var v View
-	v.Read(ID{}, s, modelLimits)
+func shownAs(s *crdt.State) string {
+	var v rules.View
+	v.Read(rules.ID{}, s, modelLimits)
 	text := ""
 	for i := range v.Lines {
 		title, _ := v.Lines[i].Title()
@@ -115,9 +119,9 @@ type machine struct {
 	nodes [2]*Service
 	at    int // the node that the client talks to
 
-	id    ID
-	token Token
-	seen  *Context
+	id    rules.ID
+	token rules.Token
+	seen  *rules.Context
 	model *model
 	past  []pastRequest // under keys
 	keys  int
@@ -126,7 +130,7 @@ type machine struct {
 type pastRequest struct {
 	key   string
 	at    time.Time
-	steps []Step
+	steps []rules.Step
 }
 
 func (m *machine) start(i int) {
@@ -139,8 +143,8 @@ func (m *machine) stop(t *rapid.T, i int) {
 	}
 }
 
-func commands() *rapid.Generator[Command] {
-	return rapid.Custom(func(t *rapid.T) Command {
+func commands() *rapid.Generator[rules.Command] {
+	return rapid.Custom(func(t *rapid.T) rules.Command {
 		sku := rapid.SampledFrom([]string{"A", "B", "C", "D", "E", "F"}).Draw(t, "sku")
 		n := rapid.Int64Range(1, 9).Draw(t, "n")
 		switch rapid.SampledFrom([]string{"add", "add", "set", "take off", "take off", "remove", "required", "clear", "code", "no code", "note"}).Draw(t, "command") {
@@ -157,18 +161,18 @@ func commands() *rapid.Generator[Command] {
 		case "remove":
 			return remove(sku)
 		case "required":
-			return Remove{Line: LineRef{SKU: sku, Required: true}}
+			return rules.Remove{Line: rules.LineRef{SKU: sku, Required: true}}
 		case "clear":
-			return Clear{}
+			return rules.Clear{}
 		case "code":
-			return PutCode{Code: sku}
+			return rules.PutCode{Code: sku}
 		case "no code":
-			return RemoveCode{Code: sku}
+			return rules.RemoveCode{Code: sku}
 		default:
 			if n > 6 {
-				return Update{Note: new((*string)(nil))}
+				return rules.Update{Note: new((*string)(nil))}
 			}
-			return Update{Note: new(new(fmt.Sprint(n)))}
+			return rules.Update{Note: new(new(fmt.Sprint(n)))}
 		}
 	})
 }
@@ -180,10 +184,10 @@ func (m *machine) execute(q *Request, d time.Duration) (Result, error) {
 	return m.nodes[m.at].Execute(ctx, q)
 }
 
-func (m *machine) saw(t *rapid.T, s *State) {
-	var v View
+func (m *machine) saw(t *rapid.T, s *crdt.State) {
+	var v rules.View
 	v.Read(m.id, s, modelLimits)
-	x, err := ParseContext(m.id, string(v.AppendContext(nil)))
+	x, err := rules.ParseContext(m.id, string(v.AppendContext(nil)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -194,7 +198,7 @@ func (m *machine) saw(t *rapid.T, s *State) {
 }
 
 // context draws what the client sends of what it has seen.
-func (m *machine) context(t *rapid.T) *Context {
+func (m *machine) context(t *rapid.T) *rules.Context {
 	if rapid.Bool().Draw(t, "context") {
 		return m.seen
 	}
@@ -215,7 +219,7 @@ func (m *machine) write(t *rapid.T) {
 		}
 	}
 	next := m.model.clone()
-	var reason Reason
+	var reason rules.Reason
 	var at int
 	for i, c := range drawn {
 		if reason = next.apply(c); reason != "" {
@@ -229,8 +233,8 @@ func (m *machine) write(t *rapid.T) {
 	}
 	r, err := m.execute(q, time.Minute)
 	if reason != "" {
-		var step *StepError
-		if !errors.Is(err, &Error{Reason: reason}) || !errors.As(err, &step) || step.Step != at {
+		var step *rules.StepError
+		if !errors.Is(err, &rules.Error{Reason: reason}) || !errors.As(err, &step) || step.Step != at {
 			t.Fatalf("the error is %v, want %s at step %d", err, reason, at)
 		}
 		return
@@ -240,7 +244,7 @@ func (m *machine) write(t *rapid.T) {
 	}
 	m.model = next
 	m.saw(t, r.State)
-	keyed := past.key != "" || !slices.ContainsFunc(past.steps, func(s Step) bool { return s.Key == "" })
+	keyed := past.key != "" || !slices.ContainsFunc(past.steps, func(s rules.Step) bool { return s.Key == "" })
 	if r.Replayed {
 		t.Fatal("a new request was replayed")
 	}
@@ -254,12 +258,12 @@ func (m *machine) version(t *rapid.T) uint64 {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Version(s)
+	return rules.Version(s)
 }
 
 // drawPast draws a request whose retry is still known as one.
 func (m *machine) drawPast(t *rapid.T) pastRequest {
-	m.past = slices.DeleteFunc(m.past, func(p pastRequest) bool { return m.now.Now().Sub(p.at) > RetryWindow })
+	m.past = slices.DeleteFunc(m.past, func(p pastRequest) bool { return m.now.Now().Sub(p.at) > rules.RetryWindow })
 	if len(m.past) == 0 {
 		t.Skip("nothing to repeat")
 	}
@@ -285,9 +289,9 @@ func (m *machine) retry(t *rapid.T) {
 func (m *machine) reuse(t *rapid.T) {
 	p := m.drawPast(t)
 	steps := slices.Clone(p.steps)
-	steps[0].Command = Describe{Line: bySKU("A"), Details: Details{Title: new("another")}}
+	steps[0].Command = rules.Describe{Line: bySKU("A"), Details: rules.Details{Title: new("another")}}
 	_, err := m.execute(&Request{Key: p.key, Steps: steps}, time.Minute)
-	if !errors.Is(err, &Error{Reason: OperationReused}) {
+	if !errors.Is(err, &rules.Error{Reason: rules.OperationReused}) {
 		t.Fatalf("a key for another body: %v", err)
 	}
 }
@@ -326,7 +330,7 @@ func TestServiceAgainstAModel(t *testing.T) {
 			m.start(i)
 			defer func() { m.stop(t, i) }()
 		}
-		id, token, r, err := m.nodes[0].Create(context.Background(), Access{}, "EUR", nil, Default)
+		id, token, r, err := m.nodes[0].Create(context.Background(), Access{}, "EUR", nil, store.Default)
 		if err != nil {
 			t.Fatal(err)
 		}

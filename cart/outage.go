@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"context"
 	"slices"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // This file is for a database that cannot be read. A node that starts then does not know what is stored, and
@@ -25,10 +28,12 @@ func (s *Service) EachUnsaved(from [16]byte, yield func(id [16]byte, version uin
 
 // unsavedFrom returns the versions of the carts of the slot of from of which the store lacks something, sorted by id
 // and beginning at from.
-func (sh *shard) unsavedFrom(from ID) (z []StoredVersion) {
-	maybe := make(map[ID]*resident) // nil where there are fragments that the store lacks
-	versions := make(map[ID]uint64)
-	wanted := func(id ID) bool { return slotInShard(id) == slotInShard(from) && bytes.Compare(id[:], from[:]) >= 0 }
+func (sh *shard) unsavedFrom(from rules.ID) (z []store.StoredVersion) {
+	maybe := make(map[rules.ID]*resident) // nil where there are fragments that the store lacks
+	versions := make(map[rules.ID]uint64)
+	wanted := func(id rules.ID) bool {
+		return slotInShard(id) == slotInShard(from) && bytes.Compare(id[:], from[:]) >= 0
+	}
 	sh.mu.Lock()
 	for id, r := range sh.carts {
 		if wanted(id) {
@@ -43,10 +48,10 @@ func (sh *shard) unsavedFrom(from ID) (z []StoredVersion) {
 	sh.mu.Unlock()
 	for id, r := range maybe {
 		if r == nil || r.isDirty() {
-			z = append(z, StoredVersion{id, versions[id]})
+			z = append(z, store.StoredVersion{id, versions[id]})
 		}
 	}
-	slices.SortFunc(z, func(a, b StoredVersion) int { return bytes.Compare(a.ID[:], b.ID[:]) })
+	slices.SortFunc(z, func(a, b store.StoredVersion) int { return bytes.Compare(a.ID[:], b.ID[:]) })
 	return z
 }
 
@@ -71,7 +76,7 @@ func (s *Service) Unsaved(ctx context.Context, id [16]byte) (payloads [][]byte, 
 }
 
 // parts returns the cart of id if it is awake, and those of its fragments that the store lacks.
-func (sh *shard) parts(id ID) (r *resident, parts []fragment) {
+func (sh *shard) parts(id rules.ID) (r *resident, parts []fragment) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	if f := sh.fragments[id]; f != nil {

@@ -8,14 +8,17 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
 	"cartd/internal/base/slots"
 )
 
 // unsavedOf returns the versions of what a Service says that the store lacks.
-func unsavedOf(s *Service) map[ID]uint64 {
-	versions := make(map[ID]uint64)
+func unsavedOf(s *Service) map[rules.ID]uint64 {
+	versions := make(map[rules.ID]uint64)
 	for slot := range slots.Count {
-		var from ID
+		var from rules.ID
 		from[0], from[1] = byte(slot>>4), byte(slot<<4)
 		s.EachUnsaved(from, func(id [16]byte, version uint64) bool {
 			versions[id] = version
@@ -28,25 +31,25 @@ func unsavedOf(s *Service) map[ID]uint64 {
 // While nothing can be loaded, a node gives another one what the store lacks, and that saves it.
 func TestUnsavedIsGivenWithoutALoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, peered(store, newFakeReplicator()))
-		clean, part, resident, erased := newForeign(t, time.Now(), 3), newForeign(t, time.Now(), 3), newForeign(t, time.Now(), 3), NewID()
+		db := newFakeStore()
+		s := start(t, peered(db, newFakeReplicator()))
+		clean, part, resident, erased := newForeign(t, time.Now(), 3), newForeign(t, time.Now(), 3), newForeign(t, time.Now(), 3), rules.NewID()
 		deliver(t, s, clean.id, whole(clean.states[3]))
 		deliver(t, s, part.id, whole(part.states[2]))
 		if err := s.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		clean.client(t, s).want("A=3")
-		store.failCommits(ErrNoRoom)
+		db.failCommits(store.ErrUnavailable)
 		deliver(t, s, resident.id, whole(resident.states[3]))
 		resident.client(t, s).want("A=3")
 		deliver(t, s, part.id, payload(part.deltas[3])) // what it builds on is in the store alone
-		deliver(t, s, erased, whole(&State{Erased: true}))
+		deliver(t, s, erased, whole(&crdt.State{Erased: true}))
 		away := errors.New("the database is away")
-		store.hookLoad(func(context.Context, ID) error { return away })
+		db.hookLoad(func(context.Context, rules.ID) error { return away })
 
 		unsaved := unsavedOf(s)
-		for _, id := range []ID{part.id, resident.id, erased} {
+		for _, id := range []rules.ID{part.id, resident.id, erased} {
 			if _, found := unsaved[id]; !found {
 				t.Errorf("%v is not among what the store lacks", id)
 			}
@@ -54,7 +57,7 @@ func TestUnsavedIsGivenWithoutALoad(t *testing.T) {
 		if len(unsaved) != 3 {
 			t.Errorf("%d carts, not 3", len(unsaved))
 		}
-		newcomer := start(t, peered(store, newFakeReplicator()))
+		newcomer := start(t, peered(db, newFakeReplicator()))
 		for id := range maps.Keys(unsaved) {
 			payloads, err := s.Unsaved(t.Context(), id)
 			if err != nil {
@@ -67,13 +70,13 @@ func TestUnsavedIsGivenWithoutALoad(t *testing.T) {
 			t.Errorf("the newcomer has %v, not %v", given, unsaved)
 		}
 
-		store.failCommits(nil)
-		store.hookLoad(nil)
+		db.failCommits(nil)
+		db.hookLoad(nil)
 		if err := newcomer.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		for id, want := range map[ID]*State{part.id: part.states[3], resident.id: resident.states[3], erased: {Erased: true}} {
-			if is := store.state(id); is == nil || !extentOf(is).includes(extentOf(want)) {
+		for id, want := range map[rules.ID]*crdt.State{part.id: part.states[3], resident.id: resident.states[3], erased: {Erased: true}} {
+			if is := db.state(id); is == nil || !extentOf(is).includes(extentOf(want)) {
 				t.Errorf("the store has %v of %v", is, id)
 			}
 		}
@@ -88,11 +91,11 @@ func TestUnsavedIsGivenWithoutALoad(t *testing.T) {
 // joined with it.
 func TestUnsavedVersionBesideFragments(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, peered(store, newFakeReplicator()))
+		db := newFakeStore()
+		s := start(t, peered(db, newFakeReplicator()))
 		x := newForeign(t, time.Now(), 3)
-		store.put(x.id, x.states[1])
-		store.failCommits(ErrNoRoom)
+		db.put(x.id, x.states[1])
+		db.failCommits(store.ErrUnavailable)
 		deliver(t, s, x.id, payload(x.deltas[3])) // which needs the second one
 		x.client(t, s).want("A=1")
 		deliver(t, s, x.id, whole((author{t, 78, time.Now()}).apply(x.states[1], addN("B", 1))))
@@ -101,11 +104,11 @@ func TestUnsavedVersionBesideFragments(t *testing.T) {
 		}
 		r := s.shard(x.id).get(x.id)
 		r.mu.Lock()
-		want := VersionHash(x.id, r.latest)
+		want := store.VersionHash(x.id, r.latest)
 		r.mu.Unlock()
 		if got := unsavedOf(s)[x.id]; got != want {
 			t.Errorf("the version is %x, not %x", got, want)
 		}
-		store.failCommits(nil)
+		db.failCommits(nil)
 	})
 }

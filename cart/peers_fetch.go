@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -26,7 +27,7 @@ func (s *Service) Recall(id [16]byte) (payload []byte, known bool) {
 	default:
 		whole, safe := sh.beginning(id)
 		if !safe {
-			whole = new(State)
+			whole = new(crdt.State)
 		}
 		return recalled(whole), safe || sh.keeps(id) || sh.retains(id) || s.storeCaps.Emptied()
 	}
@@ -46,7 +47,7 @@ func (s *Service) Reload(id [16]byte) (load func(context.Context) (payload []byt
 		defer cancel()
 		r, err := s.acquire(ctx, id, false)
 		if err != nil {
-			return recalled(nil), !errors.Is(err, ErrNotFound)
+			return recalled(nil), !errors.Is(err, rules.ErrNotFound)
 		}
 		defer r.mu.Unlock()
 		return recalled(r.durable), true
@@ -54,7 +55,7 @@ func (s *Service) Reload(id [16]byte) (load func(context.Context) (payload []byt
 }
 
 // isWithout reports whether there surely is nothing of a cart: not in the file either, by the index.
-func (sh *shard) isWithout(id ID) bool {
+func (sh *shard) isWithout(id rules.ID) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	_, indexed := sh.slot(id).versions.Get(id)
@@ -62,16 +63,16 @@ func (sh *shard) isWithout(id ID) bool {
 }
 
 // recalled returns a state as a payload; nil is the empty one.
-func recalled(s *State) []byte {
+func recalled(s *crdt.State) []byte {
 	if s == nil {
-		s = new(State)
+		s = new(crdt.State)
 	}
 	return crdt.AppendDelta(nil, &crdt.Delta{State: *s})
 }
 
 // ask returns what the peers have in memory of a cart, and whether that is all. Other regions are asked as well where
 // this one is lacking something of it.
-func (s *Service) ask(id ID, lacking bool) (states []*State, complete bool) {
+func (s *Service) ask(id rules.ID, lacking bool) (states []*crdt.State, complete bool) {
 	var answer struct {
 		payloads [][]byte
 		complete bool
@@ -97,7 +98,7 @@ func (s *Service) ask(id ID, lacking bool) (states []*State, complete bool) {
 		case s.moment().Purged(&d.State):
 			s.refused.expired.Add(1)
 		default:
-			if state, err := new(State).Apply(d); err == nil {
+			if state, err := new(crdt.State).Apply(d); err == nil {
 				states = append(states, state)
 			}
 		}

@@ -6,30 +6,33 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // What other nodes send and ask is dealt with in the goroutine that reads their link: it waits for no disk, whatever hangs.
 func TestPeersDoNotWaitForADisk(t *testing.T) {
 	for _, shared := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			store := newFakeStore()
-			_, release := store.blockCommits()
+			db := newFakeStore()
+			_, release := db.blockCommits()
 			defer release()
-			o := peered(store, newFakeReplicator())
+			o := peered(db, newFakeReplicator())
 			o.Shared = shared
 			s := start(t, o)
-			hang := func(ctx context.Context, _ ID) error {
+			hang := func(ctx context.Context, _ rules.ID) error {
 				<-ctx.Done()
 				return ctx.Err()
 			}
 			x, y, z := newForeign(t, time.Now(), 3), newForeign(t, time.Now(), 3), newForeign(t, time.Now(), 3)
 			deliver(t, s, z.id, whole(z.states[1]))
 			z.client(t, s).begin("", addN("A", 1)) // which is being committed
-			store.hookLoad(hang)
+			db.hookLoad(hang)
 			go func() { _, _ = s.Read(t.Context(), x.id, Access{Trusted: true}, nil) }() // is being loaded
 			synctest.Wait()
 			began := time.Now()
-			for _, id := range []ID{NewID(), x.id, y.id, z.id} {
+			for _, id := range []rules.ID{rules.NewID(), x.id, y.id, z.id} {
 				s.Recall(id)
 				s.Reload(id)
 				s.Mark(9, id, watermark{stored: extentOf(x.states[0])}.encode())
@@ -49,20 +52,20 @@ func TestPeersDoNotWaitForADisk(t *testing.T) {
 // A cart that is in a file of this node's own is found there, and where the index tells that there is none, nobody looks.
 func TestReload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, x := newFakeStore(), newForeign(t, time.Now(), 3)
-		if err := store.Commit(t.Context(), []Change{{ID: x.id, State: x.states[2], New: true}}); err != nil {
+		db, x := newFakeStore(), newForeign(t, time.Now(), 3)
+		if err := db.Commit(t.Context(), []store.Change{{ID: x.id, State: x.states[2], New: true}}); err != nil {
 			t.Fatal(err)
 		}
 		peers := newFakeReplicator()
-		o := peered(store, peers)
+		o := peered(db, peers)
 		o.Shared = false
 		s := New(o)
-		if s.Reload(NewID()) == nil {
+		if s.Reload(rules.NewID()) == nil {
 			t.Error("nobody looks for a cart before the file was read")
 		}
 		s.Keep(allSlots, noSlots)
 		synctest.Wait()
-		if s.Reload(NewID()) != nil {
+		if s.Reload(rules.NewID()) != nil {
 			t.Error("it looks for a cart that is not there")
 		}
 		if _, known := s.Recall(x.id); known {

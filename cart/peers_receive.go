@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -53,7 +54,7 @@ func (s *Service) admissible(payload []byte) *crdt.Delta {
 
 // take joins a delta from elsewhere, where it is durable or not, or keeps its payload as a fragment. Its sender is a peer,
 // or 0.
-func (s *Service) take(peer uint64, id ID, d *crdt.Delta, payload []byte, durable bool) (held, lacks bool) {
+func (s *Service) take(peer uint64, id rules.ID, d *crdt.Delta, payload []byte, durable bool) (held, lacks bool) {
 	// Its sender holds it, and this node does now.
 	safe := durable || s.tolerate <= 1
 	s.trusted(id) // while the sender is there

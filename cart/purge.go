@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -34,7 +35,7 @@ func (s *Service) purge() {
 		s.log.Warn("no expired carts are purged for now", "error", err)
 		return
 	}
-	cutoff := func() crdt.Timestamp { return crdt.TimestampAt(now.Add(-gap).Add(-TimeToPurge)) }
+	cutoff := func() crdt.Timestamp { return crdt.TimestampAt(now.Add(-gap).Add(-rules.TimeToPurge)) }
 	var expired, all int
 	if counter := s.storeCaps.expiry; counter != nil {
 		expired, all, err = counter.Expired(ctx, cutoff())
@@ -145,7 +146,7 @@ func (s *Service) spareMisdated(ctx context.Context, now time.Time, periods []ru
 	limit := now
 	for _, p := range periods {
 		uncorrected := now.Add(-p.Behind)
-		safe := p.From.Time().Add(TimeToLive + TimeToPurge)
+		safe := p.From.Time().Add(rules.TimeToLive + rules.TimeToPurge)
 		if uncorrected.After(safe) {
 			safe = uncorrected
 		}
@@ -161,12 +162,12 @@ func (s *Service) spareMisdated(ctx context.Context, now time.Time, periods []ru
 
 // mayStoreMisdated reports whether the store may have a cart that was last written in p, and is not due by the uncorrected clock.
 func (s *Service) mayStoreMisdated(ctx context.Context, p rules.SlowPeriod, uncorrected time.Time) bool {
-	due := uncorrected.Add(-TimeToPurge)
+	due := uncorrected.Add(-rules.TimeToPurge)
 	lister := s.storeCaps.lister
 	if lister == nil {
-		return !p.To.Time().Add(TimeToLive).Before(due)
+		return !p.To.Time().Add(rules.TimeToLive).Before(due)
 	}
-	q := Query{UpdatedAfter: p.From.Time().Add(-time.Millisecond), UpdatedBefore: p.To.Time().Add(time.Millisecond), NewestFirst: true, Limit: 1}
+	q := store.Query{UpdatedAfter: p.From.Time().Add(-time.Millisecond), UpdatedBefore: p.To.Time().Add(time.Millisecond), NewestFirst: true, Limit: 1}
 	for _, q.Kind = range []rules.Kind{rules.GuestCart, rules.CustomerCart, rules.MergedCart} {
 		newest, _, err := lister.List(ctx, q)
 		if err != nil || len(newest) > 0 && !newest[0].State.Lifetime.Expires.Time().Before(due) {

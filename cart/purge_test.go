@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/internal/testutil"
 )
 
@@ -18,28 +20,28 @@ func (timed) Time(context.Context) (time.Time, error) { return time.Now(), nil }
 func TestAWrongClockPurgesNothing(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	for name, test := range map[string]struct {
-		store    func(*fakeStore) Store
+		store    func(*fakeStore) store.Store
 		peers    func(*fakeReplicator)
 		lasts    time.Duration // until the clock is set right
 		survives bool
 	}{
-		"set right within the hour":   {func(f *fakeStore) Store { return f }, nil, 10 * time.Minute, true},
-		"the database knows better":   {func(f *fakeStore) Store { return timed{f} }, nil, purgeTicks * tick * 3 / 2, true},
-		"the other nodes know better": {func(f *fakeStore) Store { return f }, func(f *fakeReplicator) { f.skew = func() (time.Duration, bool) { return -time.Hour, true } }, purgeTicks * tick * 3 / 2, true},
-		"somebody reads the log":      {func(f *fakeStore) Store { return f }, nil, patience / 2, true},
-		"the store cannot count":      {func(f *fakeStore) Store { return struct{ Store }{f} }, nil, patience / 2, false},
-		"nobody knows":                {func(f *fakeStore) Store { return f }, nil, patience + 3*time.Hour, false},
+		"set right within the hour":   {func(f *fakeStore) store.Store { return f }, nil, 10 * time.Minute, true},
+		"the database knows better":   {func(f *fakeStore) store.Store { return timed{f} }, nil, purgeTicks * tick * 3 / 2, true},
+		"the other nodes know better": {func(f *fakeStore) store.Store { return f }, func(f *fakeReplicator) { f.skew = func() (time.Duration, bool) { return -time.Hour, true } }, purgeTicks * tick * 3 / 2, true},
+		"somebody reads the log":      {func(f *fakeStore) store.Store { return f }, nil, patience / 2, true},
+		"the store cannot count":      {func(f *fakeStore) store.Store { return struct{ store.Store }{f} }, nil, patience / 2, false},
+		"nobody knows":                {func(f *fakeStore) store.Store { return f }, nil, patience + 3*time.Hour, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if testutil.Race && test.lasts >= patience/2 {
 				t.Skip("takes minutes under the race detector, which sees the same rounds in TestLargePurgeWithDailyRestarts")
 			}
 			synctest.Test(t, func(t *testing.T) {
-				store := newFakeStore()
-				c := create(t, start(t, Options{Store: store}), addN("A", 1))
+				db := newFakeStore()
+				c := create(t, start(t, Options{Store: db}), addN("A", 1))
 				var clock setClock
-				clock.set(TimeToLive + TimeToPurge + 24*time.Hour)
-				o := Options{Store: test.store(store), Now: clock.Now}
+				clock.set(rules.TimeToLive + rules.TimeToPurge + 24*time.Hour)
+				o := Options{Store: test.store(db), Now: clock.Now}
 				if test.peers != nil {
 					peers := newFakeReplicator()
 					test.peers(peers)
@@ -50,7 +52,7 @@ func TestAWrongClockPurgesNothing(t *testing.T) {
 				clock.set(0)
 				time.Sleep(purgeTicks * tick)
 				synctest.Wait()
-				if survived := store.state(c.id) != nil; survived != test.survives {
+				if survived := db.state(c.id) != nil; survived != test.survives {
 					t.Errorf("the cart is there: %v", survived)
 				}
 			})

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"cartd/cart/store"
 )
 
 // This file keeps the purge's timers in the store, so that restarts do not postpone the purge forever.
@@ -84,7 +86,7 @@ func (p *purges) stop(timers ...*purgeTimer) {
 
 // syncTimers loads the stored timers if that has not succeeded yet, and otherwise saves the current ones. It does nothing while
 // another call is in progress.
-func (s *Service) syncTimers(ctx context.Context, timers PurgeTimerStore, timeout time.Duration) {
+func (s *Service) syncTimers(ctx context.Context, timers store.PurgeTimerStore, timeout time.Duration) {
 	p := &s.purges
 	if !p.syncMu.TryLock() {
 		return
@@ -105,7 +107,7 @@ func (s *Service) syncTimers(ctx context.Context, timers PurgeTimerStore, timeou
 	p.failed = err != nil
 }
 
-func (s *Service) saveTimers(ctx context.Context, timers PurgeTimerStore) error {
+func (s *Service) saveTimers(ctx context.Context, timers store.PurgeTimerStore) error {
 	r, wall := s.readClock()
 	p, stored := &s.purges, make(map[string]storedTimer)
 	p.mu.Lock()
@@ -124,7 +126,7 @@ func (s *Service) saveTimers(ctx context.Context, timers PurgeTimerStore) error 
 	return timers.PutPurgeTimers(ctx, encoded)
 }
 
-func (s *Service) loadTimers(ctx context.Context, timers PurgeTimerStore) error {
+func (s *Service) loadTimers(ctx context.Context, timers store.PurgeTimerStore) error {
 	encoded, err := timers.PurgeTimers(ctx)
 	if err != nil || encoded == nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -45,13 +46,13 @@ func (f *timerStore) PutPurgeTimers(_ context.Context, timers []byte) error {
 	return nil
 }
 
-func (f *timerStore) List(ctx context.Context, q Query) ([]Listed, *Position, error) {
+func (f *timerStore) List(ctx context.Context, q store.Query) ([]store.Listed, *store.Position, error) {
 	carts, _, err := onePage{f.fakeStore}.List(ctx, q)
-	carts = slices.DeleteFunc(carts, func(c Listed) bool {
+	carts = slices.DeleteFunc(carts, func(c store.Listed) bool {
 		at := c.State.Lifetime.Updated.Time()
 		return !at.After(q.UpdatedAfter) || !at.Before(q.UpdatedBefore)
 	})
-	slices.SortFunc(carts, func(a, b Listed) int { return a.Position().Compare(b.Position()) })
+	slices.SortFunc(carts, func(a, b store.Listed) int { return a.Position().Compare(b.Position()) })
 	if q.NewestFirst {
 		slices.Reverse(carts)
 	}
@@ -70,7 +71,7 @@ func newRestarts(t *testing.T) *restarts {
 }
 
 // add stores n carts that were last written age ago, and returns one of them.
-func (r *restarts) add(n int, age time.Duration) (id ID) {
+func (r *restarts) add(n int, age time.Duration) (id rules.ID) {
 	for range n {
 		c := newForeign(r.t, time.Now().Add(-age), 1)
 		r.store.put(c.id, c.states[1])
@@ -113,14 +114,14 @@ func (r *restarts) skim(d time.Duration) {
 // jump moves the clock while no Service runs.
 func (r *restarts) jump(d time.Duration) { r.clock.ahead.Add(int64(d)) }
 
-func (r *restarts) wantStored(id ID, want bool, when string) {
+func (r *restarts) wantStored(id rules.ID, want bool, when string) {
 	r.t.Helper()
 	if stored := r.store.state(id) != nil; stored != want {
 		r.t.Fatalf("%s: the cart is stored: %t, want %t", when, stored, want)
 	}
 }
 
-const dueAge = TimeToLive + TimeToPurge + 3*day
+const dueAge = rules.TimeToLive + rules.TimeToPurge + 3*day
 
 func TestPurgeWithShortLivedProcesses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -161,7 +162,7 @@ func TestLargePurgeWithDailyRestarts(t *testing.T) {
 	for _, downtime := range []time.Duration{0, 3 * day} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newRestarts(t)
-			due, dueLater := r.add(20, dueAge), r.add(20, TimeToLive+TimeToPurge-2*day)
+			due, dueLater := r.add(20, dueAge), r.add(20, rules.TimeToLive+rules.TimeToPurge-2*day)
 			live := r.add(60, 0)
 			r.skim(day)
 			r.wantStored(due, true, "after a day")
@@ -180,7 +181,7 @@ func TestLargePurgeWithDailyRestarts(t *testing.T) {
 func TestSweepWithDailyRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRestarts(t)
-		var ids []ID
+		var ids []rules.ID
 		for _, c := range []struct {
 			customer string
 			age      time.Duration
@@ -188,14 +189,14 @@ func TestSweepWithDailyRestarts(t *testing.T) {
 			r.clock.set(-c.age)
 			id := new(rules.CustomerKey).CartID(c.customer, "EUR", 0)
 			r.run(func(s *Service) {
-				if _, err := s.Execute(t.Context(), &Request{Cart: id, Access: Access{Customer: c.customer}, Steps: stepsOf([]Command{addN("A", 1)})}); err != nil {
+				if _, err := s.Execute(t.Context(), &Request{Cart: id, Access: Access{Customer: c.customer}, Steps: stepsOf([]rules.Command{addN("A", 1)})}); err != nil {
 					t.Fatal(err)
 				}
 			})
 			ids = append(ids, id)
 		}
 		r.store.keepsAll = true
-		wantSwept := func(id ID, want bool, when string) {
+		wantSwept := func(id rules.ID, want bool, when string) {
 			t.Helper()
 			if _, swept := rules.PurgeTime(r.store.state(id)); swept != want {
 				t.Fatalf("%s: swept: %t, want %t", when, swept, want)
@@ -215,7 +216,7 @@ func TestStoredTimersDoNotTrustANewClock(t *testing.T) {
 	t.Run("few carts", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			r := newRestarts(t)
-			due, live := r.add(1, dueAge), r.add(1, TimeToLive-day)
+			due, live := r.add(1, dueAge), r.add(1, rules.TimeToLive-day)
 			r.add(98, 0)
 			r.serve(55 * time.Minute)
 			r.jump(10 * day)
@@ -275,7 +276,7 @@ func TestPurgeAfterAForwardStep(t *testing.T) {
 				r := newRestarts(t)
 				due := r.add(1, dueAge)
 				r.add(99, -365*day) // these outlive the test
-				var evicted ID
+				var evicted rules.ID
 				if misdated {
 					evicted = r.add(1, 365*day) // not in memory, so renew misses it
 				}
@@ -292,9 +293,9 @@ func TestPurgeAfterAForwardStep(t *testing.T) {
 				s.purge() // detects the step
 				purgeAt(time.Hour)
 				r.wantStored(due, misdated, "an hour after the step")
-				purgeAt(TimeToLive + TimeToPurge - time.Hour)
+				purgeAt(rules.TimeToLive + rules.TimeToPurge - time.Hour)
 				r.wantStored(evicted, misdated, "just before the misdated cart is due")
-				purgeAt(TimeToLive + TimeToPurge + time.Hour)
+				purgeAt(rules.TimeToLive + rules.TimeToPurge + time.Hour)
 				r.wantStored(evicted, false, "when the misdated cart is due")
 				r.wantStored(due, false, "when the misdated cart is due")
 			})

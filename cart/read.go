@@ -4,11 +4,12 @@ import (
 	"context"
 
 	"cartd/cart/rules"
+	"cartd/crdt"
 )
 
 // Read returns the durable state of a cart, which includes what c tells of. It waits for a load of the cart
 // and for the context, both of which have bounds of their own.
-func (s *Service) Read(ctx context.Context, id ID, a Access, c *Context) (*State, error) {
+func (s *Service) Read(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*crdt.State, error) {
 	r, err := s.read(ctx, id, a, c)
 	if err != nil {
 		return s.blank(ctx, id, a, s.hide(ctx, id, a, c, err))
@@ -18,14 +19,14 @@ func (s *Service) Read(ctx context.Context, id ID, a Access, c *Context) (*State
 }
 
 // Inspect is Read, but returns a cart that is merged or has expired as it is kept.
-func (s *Service) Inspect(ctx context.Context, id ID, a Access, c *Context) (*State, error) {
+func (s *Service) Inspect(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*crdt.State, error) {
 	a.inspects = true
 	s.outdate(id)
 	return s.Read(ctx, id, a, c)
 }
 
 // shown returns what a caller sees of a cart.
-func (s *Service) shown(state *State, a Access) *State {
+func (s *Service) shown(state *crdt.State, a Access) *crdt.State {
 	if _, ok := rules.CustomerOf(state); !ok || a.inspects {
 		return state
 	}
@@ -33,7 +34,7 @@ func (s *Service) shown(state *State, a Access) *State {
 }
 
 // read returns the resident cart, locked, whose durable state the caller may have.
-func (s *Service) read(ctx context.Context, id ID, a Access, c *Context) (*resident, error) {
+func (s *Service) read(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*resident, error) {
 	r, err := s.acquireSeen(ctx, id, a, c)
 	if err != nil {
 		return nil, err
@@ -45,15 +46,15 @@ func (s *Service) read(ctx context.Context, id ID, a Access, c *Context) (*resid
 	return r, nil
 }
 
-var errNotSafe = &Error{Reason: Unavailable, Detail: "the cart is not safe yet, as far as this node knows"}
+var errNotSafe = &rules.Error{Reason: rules.Unavailable, Detail: "the cart is not safe yet, as far as this node knows"}
 
 // readable waits until there is a durable state that includes what c tells of, and returns why the caller cannot have it, or
 // nil. r.mu is locked on the way in and out, but not while it waits.
-func (s *Service) readable(ctx context.Context, r *resident, a Access, c *Context) error {
-	durable := func() *State { return r.durable }
+func (s *Service) readable(ctx context.Context, r *resident, a Access, c *rules.Context) error {
+	durable := func() *crdt.State { return r.durable }
 	if r.durable == nil {
 		if c.Empty() && (len(r.unsafe) == 0 || r.unsafe[0].author) {
-			return ErrNotFound // not created yet, as far as anybody was told
+			return rules.ErrNotFound // not created yet, as far as anybody was told
 		}
 		if s.awaitContext(ctx, r, nil, durable) != nil {
 			return errNotSafe
@@ -66,17 +67,17 @@ func (s *Service) readable(ctx context.Context, r *resident, a Access, c *Contex
 		return err
 	}
 	if r.durable.Erased {
-		return ErrNotFound
+		return rules.ErrNotFound
 	}
 	return nil
 }
 
 // AppendContext appends the context of a client that was shown v, in a form that all nodes read.
-func (s *Service) AppendContext(b []byte, v *View) []byte {
+func (s *Service) AppendContext(b []byte, v *rules.View) []byte {
 	return v.AppendShortContext(b, s.contextSize, s.summarizes(v.State()))
 }
 
 // summarizes reports whether the context of a state may name checkpoints at present.
-func (s *Service) summarizes(state *State) bool {
+func (s *Service) summarizes(state *crdt.State) bool {
 	return rules.HasCheckpoints(state) && s.AllKnow(rules.WireCheckpoints)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/crdt"
 )
 
 type headerRendering string
@@ -19,7 +20,7 @@ func TestCheckpointsAreNamedWhenAllKnowThem(t *testing.T) {
 	c := stocked(t, Options{Wire: wire.Load}, aged(t, 100))
 	for _, known := range []uint64{1, rules.WireCheckpoints, 1} {
 		wire.Store(known)
-		z, err := c.s.Render(t.Context(), c.id, c.access(), nil, func(_ ID, s *State) Rendering { return headerRendering(c.s.AppendContext(nil, viewOf(s))) })
+		z, err := c.s.Render(t.Context(), c.id, c.access(), nil, func(_ rules.ID, s *crdt.State) Rendering { return headerRendering(c.s.AppendContext(nil, viewOf(s))) })
 		if header := fmt.Sprint(z); err != nil || header == "" || rules.NamesCheckpoints(header) != (known == rules.WireCheckpoints) {
 			t.Errorf("where all know %d: %q, %v", known, header, err)
 		}
@@ -27,13 +28,13 @@ func TestCheckpointsAreNamedWhenAllKnowThem(t *testing.T) {
 }
 
 // aged returns a cart after so many residences have written it.
-func aged(t *testing.T, residences int) *State {
-	s := author{t, 1, time.Now()}.create(Token{})
+func aged(t *testing.T, residences int) *crdt.State {
+	s := author{t, 1, time.Now()}.create(rules.Token{})
 	for range residences {
 		a := author{t, newReplicaID(), time.Now()}
 		e := a.editor()
 		e.ContextSize = rules.DefaultContextSize
-		s = a.must(e.Apply(t.Context(), s, rules.Request{Steps: []Step{{Command: setN("A", 1)}}}))
+		s = a.must(e.Apply(t.Context(), s, rules.Request{Steps: []rules.Step{{Command: setN("A", 1)}}}))
 	}
 	return s
 }

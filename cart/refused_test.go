@@ -7,6 +7,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 var errNotThisOne = errors.New("not this one")
@@ -14,27 +17,27 @@ var errNotThisOne = errors.New("not this one")
 // What the store refuses of one cart holds up no other, is told to who writes it, and is saved when the store takes it.
 func TestARefusedCartOfANodeThatIsAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, Options{Store: store})
+		db := newFakeStore()
+		s := start(t, Options{Store: db})
 		c, other := create(t, s, addN("A", 1)), create(t, s)
-		store.refuse(c.id, errNotThisOne)
-		_, release := store.blockCommits()
+		db.refuse(c.id, errNotThisOne)
+		_, release := db.blockCommits()
 		first := other.begin("", addN("B", 1))
 		lost, also := c.begin("k", addN("A", 1)), other.begin("", addN("B", 1)) // of one batch
 		release()
 		wantAnswer(t, first, "B=1")
 		wantAnswer(t, also, "B=2")
-		wantReason(t, (<-lost).err, NotDurable)
+		wantReason(t, (<-lost).err, rules.NotDurable)
 		c.want("A=1")
 		other.do(addN("B", 1))
 		if z := s.Stats(); z.RefusedCarts != 1 || !errors.Is(z.RefusedBy, errNotThisOne) || z.Unsaved != 1 || z.StalledBy != nil || s.Ready() != nil {
 			t.Errorf("got %+v", z)
 		}
-		if e := c.refusal(NotDurable, addN("C", 1)); !strings.Contains(e.Detail, "nothing was changed") {
+		if e := c.refusal(rules.NotDurable, addN("C", 1)); !strings.Contains(e.Detail, "nothing was changed") {
 			t.Error(e.Detail)
 		}
 		time.Sleep(time.Minute)
-		store.refuse(c.id, nil)
+		db.refuse(c.id, nil)
 		time.Sleep(refusedTicks * tick)
 		synctest.Wait()
 		c.want("A=2")
@@ -50,14 +53,14 @@ func TestARefusedCartOfANodeThatIsAlone(t *testing.T) {
 // What the store refuses of a cart may be gone when that is erased.
 func TestARefusedCartIsErased(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, Options{Store: store})
+		db := newFakeStore()
+		s := start(t, Options{Store: db})
 		c := create(t, s, addN("A", 1))
-		store.refuse(c.id, errNotThisOne)
-		c.refused(NotDurable, addN("A", 1))
-		store.refuse(c.id, nil)
-		if _, err := s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access()}); err != nil || !store.state(c.id).Erased {
-			t.Errorf("%v, %+v", err, store.state(c.id))
+		db.refuse(c.id, errNotThisOne)
+		c.refused(rules.NotDurable, addN("A", 1))
+		db.refuse(c.id, nil)
+		if _, err := s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access()}); err != nil || !db.state(c.id).Erased {
+			t.Errorf("%v, %+v", err, db.state(c.id))
 		}
 	})
 }
@@ -65,11 +68,11 @@ func TestARefusedCartIsErased(t *testing.T) {
 // A cart that is written to while the store refuses it is kept apart once.
 func TestARefusedCartIsApartOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, Options{Store: store})
+		db := newFakeStore()
+		s := start(t, Options{Store: db})
 		c := create(t, s, addN("A", 1))
-		store.refuse(c.id, errNotThisOne)
-		_, release := store.blockCommits()
+		db.refuse(c.id, errNotThisOne)
+		_, release := db.blockCommits()
 		first, second := c.begin("", addN("A", 1)), c.begin("", addN("A", 1))
 		release()
 		<-first
@@ -85,10 +88,10 @@ func TestARefusedCartIsApartOnce(t *testing.T) {
 // In a region the nodes hold what the database refuses, whether they have the cart in memory or a part of it.
 func TestARefusedCartOfARegion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s, other := start(t, peered(store, peers)), start(t, peered(store, newFakeReplicator()))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s, other := start(t, peered(db, peers)), start(t, peered(db, newFakeReplicator()))
 		c := create(t, s, addN("A", 1))
-		store.refuse(c.id, errNotThisOne)
+		db.refuse(c.id, errNotThisOne)
 		w := c.begin("", addN("A", 1))
 		peers.acknowledge(len(peers.sent) - 1)
 		wantAnswer(t, w, "A=2")
@@ -102,8 +105,8 @@ func TestARefusedCartOfARegion(t *testing.T) {
 				t.Errorf("got %+v", z)
 			}
 		}
-		_, err := c.try(Request{Durability: Database, Steps: stepsOf([]Command{addN("A", 1)})})
-		wantReason(t, err, NotDurable)
+		_, err := c.try(Request{Durability: store.Database, Steps: stepsOf([]rules.Command{addN("A", 1)})})
+		wantReason(t, err, rules.NotDurable)
 		w = c.begin("", addN("A", 1))
 		peers.acknowledge(len(peers.sent) - 1)
 		wantAnswer(t, w, "A=3")
@@ -111,8 +114,8 @@ func TestARefusedCartOfARegion(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		began := time.Now()
-		_, err = c.tryContext(ctx, Request{Steps: stepsOf([]Command{addN("A", 1)})})
-		wantReason(t, err, NotDurable)
+		_, err = c.tryContext(ctx, Request{Steps: stepsOf([]rules.Command{addN("A", 1)})})
+		wantReason(t, err, rules.NotDurable)
 		if waited := time.Since(began); waited > giveUpOnPeers+flushTick {
 			t.Errorf("it took %v", waited)
 		}
@@ -126,10 +129,10 @@ func TestARefusedCartOfARegion(t *testing.T) {
 		if err := s.Flush(t.Context()); !errors.Is(err, ErrLeft) {
 			t.Errorf("others have it: %v", err)
 		}
-		store.refuse(c.id, nil)
+		db.refuse(c.id, nil)
 		time.Sleep(2 * refusedTicks * tick)
 		synctest.Wait()
-		if got := linesOf(store.state(c.id)); got != "A=4" {
+		if got := linesOf(db.state(c.id)); got != "A=4" {
 			t.Errorf("the database has %q", got)
 		}
 		if err := s.Flush(t.Context()); err != nil {
@@ -143,12 +146,12 @@ func TestARefusedCartOfARegion(t *testing.T) {
 
 // A node that stops says so when it takes along what the store refuses.
 func TestCloseWithARefusedCart(t *testing.T) {
-	store := newFakeStore()
-	s := New(Options{Store: store})
+	db := newFakeStore()
+	s := New(Options{Store: db})
 	c := create(t, s, addN("A", 1))
-	store.refuse(c.id, errNotThisOne)
-	c.refused(NotDurable, addN("A", 1))
-	var refusal RefusedError
+	db.refuse(c.id, errNotThisOne)
+	c.refused(rules.NotDurable, addN("A", 1))
+	var refusal store.RefusedError
 	if err := s.Close(t.Context()); !errors.As(err, &refusal) || !errors.Is(refusal.Carts[c.id], errNotThisOne) {
 		t.Errorf("got %v", err)
 	}
@@ -157,10 +160,10 @@ func TestCloseWithARefusedCart(t *testing.T) {
 // A cart that the database refused, and that another node has saved since, is one like any other.
 func TestARefusedCartThatAnotherNodeSaved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(db, peers))
 		c := create(t, s, addN("A", 1))
-		store.refuse(c.id, errNotThisOne)
+		db.refuse(c.id, errNotThisOne)
 		w := c.begin("", addN("A", 1))
 		peers.acknowledge(len(peers.sent) - 1)
 		wantAnswer(t, w, "A=2")
@@ -168,18 +171,18 @@ func TestARefusedCartThatAnotherNodeSaved(t *testing.T) {
 		if n := s.Stats().RefusedCarts; n != 1 {
 			t.Fatalf("%d carts are refused", n)
 		}
-		store.refuse(c.id, nil)
+		db.refuse(c.id, nil)
 		r := s.shard(c.id).get(c.id)
 		r.mu.Lock()
 		saved := r.latest
 		r.mu.Unlock()
-		store.put(c.id, saved)
+		db.put(c.id, saved)
 		s.Mark(1, c.id, watermark{stored: extentOf(saved)}.encode())
 		synctest.Wait()
 		if n := s.Stats().RefusedCarts; n != 0 {
 			t.Errorf("%d carts are refused", n)
 		}
-		if _, err := c.try(Request{Durability: Database, Steps: stepsOf([]Command{addN("A", 1)})}); err != nil {
+		if _, err := c.try(Request{Durability: store.Database, Steps: stepsOf([]rules.Command{addN("A", 1)})}); err != nil {
 			t.Error(err)
 		}
 		peers.setPeers(0)
@@ -190,12 +193,12 @@ func TestARefusedCartThatAnotherNodeSaved(t *testing.T) {
 // Where the store refuses every cart that it refused before, it goes on to take others.
 func TestManyRefusedCarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, Options{Store: store})
+		db := newFakeStore()
+		s := start(t, Options{Store: db})
 		for range 50 {
 			c := create(t, s, addN("A", 1))
-			store.refuse(c.id, errNotThisOne)
-			c.refused(NotDurable, addN("A", 1))
+			db.refuse(c.id, errNotThisOne)
+			c.refused(rules.NotDurable, addN("A", 1))
 		}
 		other := create(t, s)
 		for range 5 {

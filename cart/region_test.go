@@ -14,6 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -50,7 +52,7 @@ type nodeStore struct {
 	dead *atomic.Bool
 }
 
-func (n nodeStore) Commit(ctx context.Context, changes []Change) error {
+func (n nodeStore) Commit(ctx context.Context, changes []store.Change) error {
 	if n.dead.Load() {
 		return errors.New("the node is dead")
 	}
@@ -68,19 +70,19 @@ func newRegion(t *testing.T, seed uint64, o Options) *region {
 
 // join adds a node.
 func (g *region) join() {
-	store := g.store
-	if store == nil {
-		store = newFakeStore()
+	db := g.store
+	if db == nil {
+		db = newFakeStore()
 	}
-	g.joinWith(store).synced.Store(true)
+	g.joinWith(db).synced.Store(true)
 }
 
 // joinWith adds a node on a store, which is not compared with the others yet.
-func (g *region) joinWith(store *fakeStore) *node {
+func (g *region) joinWith(db *fakeStore) *node {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	n := &node{region: g, start: uint64(len(g.nodes) + 1)}
-	n.store = &nodeStore{store, &n.dead}
+	n.store = &nodeStore{db, &n.dead}
 	o := g.options
 	o.Replicator, o.Store, o.Shared = n, n.store, g.store != nil
 	n.s = New(o)
@@ -277,8 +279,8 @@ func (g *region) repair(a, b *node) {
 		if ours[slot] == theirs[slot] || !known.has(slot) || !knownThere.has(slot) {
 			continue
 		}
-		from := ID{byte(slot >> 4), byte(slot << 4)}
-		differ := make(map[ID]int)
+		from := rules.ID{byte(slot >> 4), byte(slot << 4)}
+		differ := make(map[rules.ID]int)
 		for i, n := range []*node{a, b} {
 			n.s.EachVersion(from, func(id [16]byte, version uint64) bool {
 				differ[id] ^= int(version) + i<<62
@@ -356,7 +358,7 @@ func (g *region) settle() {
 // checkIndex checks that the index has the versions of what is resident.
 func checkIndex(t testing.TB, s *Service) {
 	t.Helper()
-	var ids []ID
+	var ids []rules.ID
 	for i := range s.shards {
 		ids = append(ids, s.shards[i].residentIDs(func(restingCart) bool { return true })...)
 	}
@@ -368,7 +370,7 @@ func checkIndex(t testing.TB, s *Service) {
 		r.mu.Lock()
 		sh := s.shard(r.id)
 		sh.mu.Lock()
-		if r.phase != evicted && sh.version(r.id) != VersionHash(r.id, r.latest) {
+		if r.phase != evicted && sh.version(r.id) != store.VersionHash(r.id, r.latest) {
 			t.Errorf("the index has another version of %v than there is", r.id)
 		}
 		sh.mu.Unlock()
@@ -395,7 +397,7 @@ func checkIndex(t testing.TB, s *Service) {
 func checkLists(t testing.TB, s *Service) {
 	t.Helper()
 	synctest.Wait()
-	due := func(id ID) bool {
+	due := func(id rules.ID) bool {
 		f := &s.flusher
 		f.mu.Lock()
 		defer f.mu.Unlock()
@@ -528,12 +530,12 @@ func testRegion(t *testing.T, seed uint64, shared, moving bool, o Options) {
 			living := g.living()
 			n := living[g.draw(len(living))]
 			err := call(n)
-			var e *Error
+			var e *rules.Error
 			switch {
 			case n.dead.Load():
 			case err == nil:
 				return
-			case errors.As(err, &e) && slices.Contains([]Reason{NotDurable, ServiceOverCapacity, Unavailable, ContextUnavailable}, e.Reason):
+			case errors.As(err, &e) && slices.Contains([]rules.Reason{rules.NotDurable, rules.ServiceOverCapacity, rules.Unavailable, rules.ContextUnavailable}, e.Reason):
 			default:
 				t.Errorf("refused: %v", err)
 				return
@@ -551,23 +553,23 @@ func testRegion(t *testing.T, seed uint64, shared, moving bool, o Options) {
 		working.Go(func() {
 			random := rand.New(rand.NewPCG(seed, uint64(w)+2))
 			mine := fmt.Sprint("W", w)
-			var seen [carts]*Context
+			var seen [carts]*rules.Context
 			var own, last [carts]int64
 			for i := range rounds {
 				k := random.IntN(carts)
 				c := clients[k]
-				execute := func(key string, command Command, want Durability) {
+				execute := func(key string, command rules.Command, want store.Durability) {
 					until(func(n *node) error {
 						ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 						defer cancel()
 						began := time.Now()
-						r, err := c.at(n.s).tryContext(ctx, Request{Key: key, Context: seen[k], Durability: want, Steps: stepsOf([]Command{command})})
+						r, err := c.at(n.s).tryContext(ctx, Request{Key: key, Context: seen[k], Durability: want, Steps: stepsOf([]rules.Command{command})})
 						if took := time.Since(began); took > 2500*time.Millisecond {
 							t.Errorf("a write took %v: %v", took, err)
 						}
 						if err == nil && !n.dead.Load() {
 							seen[k] = c.contextOf(r.State)
-							if want == Database && shared && !r.Reached.Database {
+							if want == store.Database && shared && !r.Reached.Database {
 								t.Errorf("reached %+v, not the database", r.Reached)
 							}
 						}
@@ -577,12 +579,12 @@ func testRegion(t *testing.T, seed uint64, shared, moving bool, o Options) {
 				key := fmt.Sprintf("%d-%d", w, i)
 				switch action := random.IntN(10); {
 				case action < 4:
-					execute(key, addN("A", 1), cmp.Or(Durability(random.IntN(20)/19), Default))
+					execute(key, addN("A", 1), cmp.Or(store.Durability(random.IntN(20)/19), store.Default))
 					own[k]++
 					acknowledged[k].Add(1)
 				case action < 6:
 					last[k] = random.Int64N(50) + 1
-					execute(key, setN(mine, last[k]), Default)
+					execute(key, setN(mine, last[k]), store.Default)
 				default:
 					until(func(n *node) error {
 						state, err := n.s.Read(t.Context(), c.id, c.access(), seen[k])
@@ -639,13 +641,13 @@ func (g *region) mishaps(done chan struct{}, shared, moving bool) {
 				continue
 			}
 			if g.draw(2) == 0 {
-				g.store.failCommits(ErrNoRoom)
+				g.store.failCommits(store.ErrUnavailable)
 			} else {
 				_, release := g.store.blockCommits()
 				defer release()
 				time.AfterFunc(time.Second, release)
 			}
-			g.store.hookLoad(func(context.Context, ID) error { return errors.New("the database is away") })
+			g.store.hookLoad(func(context.Context, rules.ID) error { return errors.New("the database is away") })
 			time.Sleep(time.Second)
 			g.store.failCommits(nil)
 			g.store.hookLoad(nil)
@@ -694,7 +696,7 @@ func (g *region) checkCarts(clients []*client, acknowledged []atomic.Int64) {
 }
 
 // dumpOf renders the lines of a state with their entries.
-func dumpOf(s *State) string {
+func dumpOf(s *crdt.State) string {
 	if s == nil {
 		return "nothing"
 	}

@@ -4,6 +4,10 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
 )
 
 // A write that is to outlive its region waits until others confirm it. They get the whole cart for that. A delta would not do:
@@ -18,7 +22,7 @@ const (
 // EffectiveDurability returns the durability for requests that name none, given the configured default. If too few regions
 // remain for it, each forgotten region lowers the number by one. A region that is only unreachable, or that was never
 // heard of, lowers nothing: that takes an operator's decision.
-func (s *Service) EffectiveDurability(configured Durability) Durability {
+func (s *Service) EffectiveDurability(configured store.Durability) store.Durability {
 	need := configured.Regions()
 	if need <= 1 {
 		return configured
@@ -28,12 +32,12 @@ func (s *Service) EffectiveDurability(configured Durability) Durability {
 		return configured
 	}
 	remaining, forgotten := counter.RegionCounts()
-	return configured&Database | InRegions(min(need, max(remaining, need-forgotten)))
+	return configured&store.Database | store.InRegions(min(need, max(remaining, need-forgotten)))
 }
 
 // awaitRegions waits until as many regions as are wanted hold a state that is durable here, and returns how many do: 0 where
 // want names none. r.mu is locked on the way in and out, but not while it waits.
-func (s *Service) awaitRegions(ctx context.Context, r *resident, state *State, want Durability) (regions int, enough bool) {
+func (s *Service) awaitRegions(ctx context.Context, r *resident, state *crdt.State, want store.Durability) (regions int, enough bool) {
 	need, all := want.Regions(), 1
 	if need == 0 {
 		return 0, true
@@ -72,5 +76,5 @@ func (s *Service) awaitRegions(ctx context.Context, r *resident, state *State, w
 	return 1 + len(others), enough
 }
 
-var errTooFewRegions = &Error{Reason: NotDurable, Detail: "the write has taken effect, but fewer regions hold it than were asked for: " +
+var errTooFewRegions = &rules.Error{Reason: rules.NotDurable, Detail: "the write has taken effect, but fewer regions hold it than were asked for: " +
 	"repeat it under the same Idempotency-Key"}

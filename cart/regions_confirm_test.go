@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // farRegion is another region, of one node.
@@ -61,21 +62,21 @@ func (w *world) cutOff(cut bool) {
 	w.ap.cut.Store(cut)
 }
 
-func addWith(key string, want Durability) Request {
-	return Request{Key: key, Durability: want, Steps: stepsOf([]Command{addN("A", 1)})}
+func addWith(key string, want store.Durability) Request {
+	return Request{Key: key, Durability: want, Steps: stepsOf([]rules.Command{addN("A", 1)})}
 }
 
 func TestWritesWaitForRegionsSideBySide(t *testing.T) {
 	for _, test := range []struct {
-		want    Durability
+		want    store.Durability
 		takes   time.Duration
 		reached string
 	}{
-		{Default, 0, "peers=2"},
-		{InRegions(1), 0, "peers=2; regions=1"},
-		{InRegions(2), 80 * time.Millisecond, "peers=2; regions=2"},
-		{Database | InRegions(2), 80 * time.Millisecond, "database; regions=2"},
-		{Database | AllRegions, 200 * time.Millisecond, "database; regions=3"},
+		{store.Default, 0, "peers=2"},
+		{store.InRegions(1), 0, "peers=2; regions=1"},
+		{store.InRegions(2), 80 * time.Millisecond, "peers=2; regions=2"},
+		{store.Database | store.InRegions(2), 80 * time.Millisecond, "database; regions=2"},
+		{store.Database | store.AllRegions, 200 * time.Millisecond, "database; regions=3"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := create(t, newWorld(t, Options{}).eu)
@@ -114,7 +115,7 @@ func TestOtherRegionHoldsAllThatAWriteBuildsOn(t *testing.T) {
 				c.do(setN("B", 0), setN("C", 5))
 				time.Sleep(2 * outboundDelay)
 				w.cutOff(false)
-				wantTakes(t, w.us.roundTrip, func() { c.request(addWith("", InRegions(2))) })
+				wantTakes(t, w.us.roundTrip, func() { c.request(addWith("", store.InRegions(2))) })
 				c.at(w.us.Service).want(linesOf(c.read()))
 			})
 		})
@@ -127,7 +128,7 @@ func TestConfirmedWritesLeaveNothingToRepair(t *testing.T) {
 		c := create(t, w.eu)
 		for range 10 {
 			c.do(setN("A", 2))
-			c.request(addWith("", InRegions(2)))
+			c.request(addWith("", store.InRegions(2)))
 			if *w.eu.Digests() != *w.us.Digests() {
 				t.Fatal("the digests differ")
 			}
@@ -141,21 +142,21 @@ func TestWriteStaysWhenRegionsAreOutOfReach(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, Options{})
 		c := create(t, w.eu)
-		refused := func(want Durability, after time.Duration) {
+		refused := func(want store.Durability, after time.Duration) {
 			t.Helper()
 			wantTakes(t, after, func() {
 				_, err := c.try(addWith("k", want))
-				wantReason(t, err, NotDurable)
+				wantReason(t, err, rules.NotDurable)
 			})
 			c.want("A=1")
 		}
 		w.ap.cut.Store(true)
-		refused(AllRegions, confirmTries*confirmWait)
-		refused(AllRegions, confirmTries*confirmWait) // its retry
-		refused(InRegions(4), 0)
+		refused(store.AllRegions, confirmTries*confirmWait)
+		refused(store.AllRegions, confirmTries*confirmWait) // its retry
+		refused(store.InRegions(4), 0)
 
 		time.AfterFunc(confirmWait/2, func() { w.cutOff(false) })
-		if r := c.request(addWith("k", AllRegions)); !r.Replayed || r.Reached.Regions != 3 {
+		if r := c.request(addWith("k", store.AllRegions)); !r.Replayed || r.Reached.Regions != 3 {
 			t.Errorf("%+v", r)
 		}
 		c.at(w.ap.Service).want("A=1")
@@ -164,36 +165,36 @@ func TestWriteStaysWhenRegionsAreOutOfReach(t *testing.T) {
 
 func TestNodeThatIsAloneIsOneRegion(t *testing.T) {
 	c := create(t, start(t, Options{Store: newFakeStore()}))
-	if r := c.request(addWith("", AllRegions)); r.Reached != (Reached{Database: true, Regions: 1}) {
+	if r := c.request(addWith("", store.AllRegions)); r.Reached != (store.Reached{Database: true, Regions: 1}) {
 		t.Errorf("reached %v", r.Reached)
 	}
-	_, err := c.try(addWith("", InRegions(2)))
-	wantReason(t, err, NotDurable)
+	_, err := c.try(addWith("", store.InRegions(2)))
+	wantReason(t, err, rules.NotDurable)
 }
 
 func TestCreationAndErasureWaitForRegions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, trusted := newWorld(t, Options{}), Access{Trusted: true}
 		for _, cut := range []bool{false, true} {
-			id, _, r, err := w.eu.Create(t.Context(), trusted, "EUR", nil, InRegions(2))
+			id, _, r, err := w.eu.Create(t.Context(), trusted, "EUR", nil, store.InRegions(2))
 			if _, there := w.us.Read(t.Context(), id, trusted, nil); err != nil || there != nil || r.Reached.Regions != 2 {
 				t.Fatalf("a new cart reached %v: %v, %v", r.Reached, err, there)
 			}
 			w.cutOff(cut)
-			q := &Request{Cart: id, Access: trusted, Durability: InRegions(2)}
+			q := &Request{Cart: id, Access: trusted, Durability: store.InRegions(2)}
 			reached, err := w.eu.Erase(t.Context(), q)
 			if cut { // a retry is not told that the cart is gone before it is so there
-				wantReason(t, err, NotDurable)
+				wantReason(t, err, rules.NotDurable)
 				_, err = w.eu.Erase(t.Context(), q)
-				wantReason(t, err, NotDurable)
+				wantReason(t, err, rules.NotDurable)
 				w.cutOff(false)
 				_, err = w.eu.Erase(t.Context(), q)
-				wantReason(t, err, NotFound)
+				wantReason(t, err, rules.NotFound)
 			} else if err != nil || reached.Regions != 2 {
 				t.Errorf("an erasure reached %v: %v", reached, err)
 			}
 			_, err = w.us.Read(t.Context(), id, trusted, nil)
-			wantReason(t, err, NotFound)
+			wantReason(t, err, rules.NotFound)
 		}
 	})
 }
@@ -204,7 +205,7 @@ func TestMergeAndErasureOfACustomerWaitForRegions(t *testing.T) {
 		w.setAbroad(0) // nothing crosses but what is to be confirmed
 		guest := create(t, w.eu, addN("A", 1))
 		wantTakes(t, w.us.roundTrip, func() {
-			r, err := w.eu.Merge(t.Context(), MergeRequest{Customer: "ann", Guest: guest.id, Token: &guest.token, Durability: InRegions(2)})
+			r, err := w.eu.Merge(t.Context(), MergeRequest{Customer: "ann", Guest: guest.id, Token: &guest.token, Durability: store.InRegions(2)})
 			if err != nil || r.Reached.Regions != 2 {
 				t.Fatalf("a merge reached %v: %v", r.Reached, err)
 			}
@@ -214,10 +215,10 @@ func TestMergeAndErasureOfACustomerWaitForRegions(t *testing.T) {
 		})
 		guest.at(w.us.Service).refused(rules.Merged, addN("A", 1))
 		wantTakes(t, 2*w.us.roundTrip, func() { // the guest's cart, then hers
-			if reached, err := w.eu.EraseCustomer(t.Context(), "ann", InRegions(2)); err != nil || reached.Regions != 2 {
+			if reached, err := w.eu.EraseCustomer(t.Context(), "ann", store.InRegions(2)); err != nil || reached.Regions != 2 {
 				t.Errorf("an erasure reached %v: %v", reached, err)
 			}
 		})
-		guest.at(w.us.Service).refused(NotFound, addN("A", 1))
+		guest.at(w.us.Service).refused(rules.NotFound, addN("A", 1))
 	})
 }

@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -19,7 +21,7 @@ func (f *fakeReplicator) take() []crossed {
 }
 
 // joined returns what payloads make of a state.
-func joined(t *testing.T, s *State, payloads ...[]byte) *State {
+func joined(t *testing.T, s *crdt.State, payloads ...[]byte) *crdt.State {
 	t.Helper()
 	for _, p := range payloads {
 		d, err := crdt.DecodeDelta(p)
@@ -37,8 +39,8 @@ func joined(t *testing.T, s *State, payloads ...[]byte) *State {
 // nothing goes where there is no other region.
 func TestDurableChangesCross(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(db, peers))
 		c := written(t, s, peers)
 		before := c.read()
 		time.Sleep(time.Second)
@@ -62,7 +64,7 @@ func TestDurableChangesCross(t *testing.T) {
 			t.Fatalf("%+v", taken)
 		}
 		after := c.read()
-		if got := joined(t, before, taken[0].delta); VersionHash(c.id, got) != VersionHash(c.id, after) {
+		if got := joined(t, before, taken[0].delta); store.VersionHash(c.id, got) != store.VersionHash(c.id, after) {
 			t.Errorf("the other regions have %s of %s", linesOf(got), linesOf(after))
 		}
 		if size, state := len(taken[0].delta), len(recalled(after)); size >= state {
@@ -79,21 +81,21 @@ func TestOtherRegionsHold(t *testing.T) {
 		store  func(*fakeStore)
 		within time.Duration // until they are asked
 	}{
-		"no peers, no room":     {0, func(f *fakeStore) { f.failCommits(ErrNoRoom) }, 0},
+		"no peers, no room":     {0, func(f *fakeStore) { f.failCommits(store.ErrUnavailable) }, 0},
 		"no peers, a hang":      {0, (*fakeStore).hang, giveUpAfter + 2*flushTick},
-		"silent peers, no room": {2, func(f *fakeStore) { f.failCommits(ErrNoRoom) }, hedgeAfter + 2*flushTick},
+		"silent peers, no room": {2, func(f *fakeStore) { f.failCommits(store.ErrUnavailable) }, hedgeAfter + 2*flushTick},
 		"silent peers, a hang":  {2, (*fakeStore).hang, giveUpAfter + 2*flushTick},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				store, peers := newFakeStore(), newFakeReplicator()
-				s := New(peered(store, peers))
+				db, peers := newFakeStore(), newFakeReplicator()
+				s := New(peered(db, peers))
 				defer closing(t, s)
 				x := newForeign(t, time.Now(), 1)
-				store.put(x.id, x.states[1])
+				db.put(x.id, x.states[1])
 				client := x.client(t, s)
 				client.want("A=1")
-				c.store(store)
+				c.store(db)
 				_ = client.begin("", addN("A", 1)) // the node learns what its database does
 				time.Sleep(3 * time.Second)
 				peers.setPeers(c.peers)
@@ -112,13 +114,13 @@ func TestOtherRegionsHold(t *testing.T) {
 				}
 				asked[0].held(77)
 				wantAnswer(t, add, "A=3")
-				if got := joined(t, new(State), asked[0].delta); linesOf(got) != "A=3" {
+				if got := joined(t, new(crdt.State), asked[0].delta); linesOf(got) != "A=3" {
 					t.Errorf("the other region holds %s", linesOf(got))
 				}
 
 				late := client.begin("", addN("A", 1)) // which nobody holds
 				time.Sleep(giveUpOnPeers + time.Second)
-				if a := <-late; !errors.Is(a.err, &Error{Reason: NotDurable}) {
+				if a := <-late; !errors.Is(a.err, &rules.Error{Reason: rules.NotDurable}) {
 					t.Errorf("%+v", a)
 				}
 			})
@@ -130,18 +132,18 @@ func TestOtherRegionsHold(t *testing.T) {
 // retries of the write are answered.
 func TestOtherRegionsAreAskedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := New(peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := New(peered(db, peers))
 		defer closing(t, s)
 		x := newForeign(t, time.Now(), 1)
-		store.put(x.id, x.states[1])
+		db.put(x.id, x.states[1])
 		client := x.client(t, s)
 		client.want("A=1")
-		store.failCommits(ErrNoRoom)
+		db.failCommits(store.ErrUnavailable)
 		peers.setPeers(0)
 		peers.setAbroad(1)
 		add := client.begin("a key", addN("A", 1))
-		if a := <-add; !errors.Is(a.err, &Error{Reason: NotDurable}) {
+		if a := <-add; !errors.Is(a.err, &rules.Error{Reason: rules.NotDurable}) {
 			t.Fatalf("%+v", a)
 		}
 		if asked := peers.take(); len(asked) != 1 {
@@ -161,8 +163,8 @@ func TestOtherRegionsAreAskedAgain(t *testing.T) {
 // two nodes are too few.
 func TestArrivals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		o := peered(store, peers)
+		db, peers := newFakeStore(), newFakeReplicator()
+		o := peered(db, peers)
 		o.Tolerate = 2
 		s := start(t, o)
 		peers.setAbroad(2)
@@ -191,17 +193,17 @@ func TestArrivals(t *testing.T) {
 		if err := s.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if got := store.state(x.id); linesOf(got) != "A=3" {
+		if got := db.state(x.id); linesOf(got) != "A=3" {
 			t.Errorf("the database has %s", linesOf(got))
 		}
 		if lag := s.Stats().Abroad["far"]; lag.Count != 5 {
 			t.Errorf("%+v", lag)
 		}
 		payload, err := s.Durable(t.Context(), x.id)
-		if err != nil || linesOf(joined(t, new(State), payload)) != "A=3" {
+		if err != nil || linesOf(joined(t, new(crdt.State), payload)) != "A=3" {
 			t.Errorf("what is durable: %v", err)
 		}
-		if payload, err := s.Durable(t.Context(), NewID()); payload != nil || err != nil {
+		if payload, err := s.Durable(t.Context(), rules.NewID()); payload != nil || err != nil {
 			t.Errorf("no cart: %x, %v", payload, err)
 		}
 	})
@@ -211,19 +213,19 @@ func TestArrivals(t *testing.T) {
 // shown without that.
 func TestAPartFromAbroadIsNotShown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		o := peered(store, newFakeReplicator())
+		db := newFakeStore()
+		o := peered(db, newFakeReplicator())
 		o.Tolerate = 2
 		s := start(t, o)
-		defer store.full("no room")() // else it would be durable soon
+		defer db.full("no room")() // else it would be durable soon
 		x := newForeign(t, time.Now(), 1)
 		d, state := author{t, 78, time.Now()}.step(x.states[0], addN("B", 1))
 		if held, _ := s.Arrive("us", true, x.id, payload(d)); !held {
 			t.Fatal("not held")
 		}
 		deliver(t, s, x.id, whole(state))
-		read := func() (*State, error) { return s.Read(t.Context(), x.id, Access{Trusted: true}, nil) }
-		if shown, err := read(); !errors.Is(err, &Error{Reason: Unavailable}) {
+		read := func() (*crdt.State, error) { return s.Read(t.Context(), x.id, Access{Trusted: true}, nil) }
+		if shown, err := read(); !errors.Is(err, &rules.Error{Reason: rules.Unavailable}) {
 			t.Errorf("%s is shown, %v", linesOf(shown), err)
 		}
 		s.Mark(9, x.id, watermark{durable: extentOf(state)}.encode())

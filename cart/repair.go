@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/base/slots"
 )
@@ -33,15 +35,15 @@ func (s *Service) EachVersion(from [16]byte, yield func(id [16]byte, version uin
 
 // acquireForRepair returns the resident cart of id, locked, loaded from the store where it has to be, or nil where
 // there is no such cart, or only a part of it that nothing can be done with. It sets right what the index says.
-func (s *Service) acquireForRepair(ctx context.Context, id ID) (*resident, error) {
+func (s *Service) acquireForRepair(ctx context.Context, id rules.ID) (*resident, error) {
 	r, err := s.acquire(ctx, id, false)
 	switch {
-	case errors.Is(err, ErrNotFound):
+	case errors.Is(err, rules.ErrNotFound):
 		s.shard(id).forgetVersion(id)
 		return nil, nil
-	case errors.Is(err, errPart), errors.Is(err, ErrDamaged): // a whole state makes it a cart again
+	case errors.Is(err, errPart), errors.Is(err, store.ErrDamaged): // a whole state makes it a cart again
 		return nil, nil
-	case errors.Is(err, ErrNewer): // what peers have is kept beside it, and repair goes on
+	case errors.Is(err, store.ErrNewer): // what peers have is kept beside it, and repair goes on
 		return nil, nil
 	case err != nil:
 		return nil, err
@@ -73,7 +75,7 @@ func (s *Service) Vector(ctx context.Context, id [16]byte) (vector []byte, known
 		return nil, false, err
 	}
 	defer r.mu.Unlock()
-	return crdt.AppendState(nil, &State{VV: r.latest.VV, Erased: r.latest.Erased}), true, nil
+	return crdt.AppendState(nil, &crdt.State{VV: r.latest.VV, Erased: r.latest.Erased}), true, nil
 }
 
 // Compare tells whether this node has something of a cart that a version vector lacks, and the other way

@@ -4,10 +4,11 @@ import (
 	"context"
 
 	"cartd/cart/rules"
+	"cartd/crdt"
 )
 
 // checkoutCatalog returns the catalog that checkouts are compared with, or nil if there is none.
-func (s *Service) checkoutCatalog() *Catalogue {
+func (s *Service) checkoutCatalog() *rules.Catalogue {
 	if s.keepPrices {
 		return nil
 	}
@@ -15,19 +16,19 @@ func (s *Service) checkoutCatalog() *Catalogue {
 }
 
 // CheckPrices compares an offer made from state with the current catalog.
-func (s *Service) CheckPrices(state *State, offer *rules.Offer) rules.PriceCheck {
+func (s *Service) CheckPrices(state *crdt.State, offer *rules.Offer) rules.PriceCheck {
 	return s.checkoutCatalog().CheckOffer(state, offer, s.moment().Time)
 }
 
 // Reprice updates the outdated prices of a cart that the caller has read as state. It returns the resulting durable state, and the
 // lines that disagreed with the catalog beforehand. If state has no outdated price, it writes nothing and returns state.
-func (s *Service) Reprice(ctx context.Context, id ID, a Access, state *State) (*State, rules.PriceCheck, error) {
+func (s *Service) Reprice(ctx context.Context, id rules.ID, a Access, state *crdt.State) (*crdt.State, rules.PriceCheck, error) {
 	catalog := s.checkoutCatalog()
 	check := catalog.CheckCart(state, s.moment().Time)
 	if len(check.Outdated) == 0 {
 		return state, check, nil
 	}
-	result, err := s.write(ctx, &Request{Cart: id, Access: a}, func(by rules.Editor, from *State) (made rules.Outcome, err error) {
+	result, err := s.write(ctx, &Request{Cart: id, Access: a}, func(by rules.Editor, from *crdt.State) (made rules.Outcome, err error) {
 		by.Catalogue = catalog // the file may have been reloaded since
 		check = catalog.CheckCart(by.Now.Show(from), by.Now.Time)
 		if made.Delta = by.Reprice(from); made.Delta != nil {

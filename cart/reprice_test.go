@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/cart/rules"
 )
 
 // A repricing has the date of the cart's last change, which may be weeks ago.
@@ -13,8 +15,8 @@ func TestRepricingIsNotReportedAsRegionLag(t *testing.T) {
 		x := newForeign(t, time.Now().Add(-24*time.Hour), 1)
 		deliver(t, s, x.id, whole(x.states[1]))
 		by := author{t, 78, time.Now()}.editor()
-		by.Catalogue = new(Catalogue)
-		if err := by.Catalogue.Put("A", Details{UnitPrice: &Money{Amount: 100, Currency: "EUR"}}); err != nil {
+		by.Catalogue = new(rules.Catalogue)
+		if err := by.Catalogue.Put("A", rules.Details{UnitPrice: &rules.Money{Amount: 100, Currency: "EUR"}}); err != nil {
 			t.Fatal(err)
 		}
 		if held, _ := s.Arrive("us", true, x.id, payload(by.Reprice(x.states[1]))); !held {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -21,7 +22,7 @@ type resident struct {
 	saving
 	syncing
 
-	id      ID
+	id      rules.ID
 	replica crdt.ReplicaID
 	service *Service
 	shifted uint64 // the difference between its version and the one that the shard has, whose lock guards it

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -88,7 +90,7 @@ func (s *Service) refreshFromPeers(r *resident) {
 }
 
 // joinState joins a whole state from elsewhere into a resident cart. r.mu is locked.
-func (s *Service) joinState(r *resident, state *State, safe bool) {
+func (s *Service) joinState(r *resident, state *crdt.State, safe bool) {
 	if err := s.join(r, &crdt.Delta{State: *state}, safe, 0); err != nil {
 		s.log.Error("a cart cannot be joined with what is stored of it", "cart", r.id.String(), "error", err)
 	}
@@ -96,7 +98,7 @@ func (s *Service) joinState(r *resident, state *State, safe bool) {
 
 // freshnessAfter tells whether it is known what the store has, after a load that failed or did not.
 func freshnessAfter(err error) freshness {
-	if err == nil || errors.Is(err, ErrNotFound) || errors.Is(err, ErrDamaged) || errors.Is(err, ErrNewer) {
+	if err == nil || errors.Is(err, rules.ErrNotFound) || errors.Is(err, store.ErrDamaged) || errors.Is(err, store.ErrNewer) {
 		return current
 	}
 	return unread
@@ -133,14 +135,14 @@ func (s *Service) update(ctx context.Context, r *resident) error {
 			delete(sh.visitors, r.id)
 		}
 	case !sh.kept().has(r.id):
-		return &Error{Reason: Unavailable, Detail: "the cart is other nodes', and what it is now cannot be read", Err: ctx.Err()}
+		return &rules.Error{Reason: rules.Unavailable, Detail: "the cart is other nodes', and what it is now cannot be read", Err: ctx.Err()}
 	}
 	return nil
 }
 
 // outdate has a visitor updated by the next request, however lately it was. That is for requests about several carts, which no
 // one owner can answer.
-func (s *Service) outdate(id ID) {
+func (s *Service) outdate(id rules.ID) {
 	if r, visitor := s.shard(id).find(id); visitor {
 		r.mu.Lock()
 		defer r.mu.Unlock()

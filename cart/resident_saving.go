@@ -3,6 +3,8 @@ package cart
 import (
 	"go.opentelemetry.io/otel/trace"
 
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -10,9 +12,9 @@ import (
 type saving struct {
 	stored   extent      // what the store is known to have; the cart is dirty where that is not all
 	unsaved  *crdt.Delta // the changes since the last take, for a store that wants deltas
-	taken    *State      // what the committer is saving
+	taken    *crdt.State // what the committer is saving
 	takenAt  int64       // since when
-	oldest   *State      // the first state that the store did not have, and since when
+	oldest   *crdt.State // the first state that the store did not have, and since when
 	oldestAt int64       // in elapsed nanoseconds
 	write    trace.Span  // the first write that is traced and that the store lacks, or nil
 
@@ -38,7 +40,7 @@ const (
 func (r *resident) dirty() bool { return !r.stored.covers(r.latest) }
 
 // take gives the committer what the store lacks.
-func (r *resident) take(batch []Change) []Change {
+func (r *resident) take(batch []store.Change) []store.Change {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	terms := r.queued
@@ -50,7 +52,7 @@ func (r *resident) take(batch []Change) []Change {
 		r.service.list(r) // its peers have come round
 		return batch
 	}
-	c := Change{ID: r.id, Delta: r.unsaved, State: r.latest, New: !r.stored.any(), Span: r.write}
+	c := store.Change{ID: r.id, Delta: r.unsaved, State: r.latest, New: !r.stored.any(), Span: r.write}
 	r.unsaved, r.taken, r.write = nil, r.latest, nil
 	if r.service.lazy() {
 		r.takenAt = r.service.elapsed()
@@ -58,7 +60,7 @@ func (r *resident) take(batch []Change) []Change {
 	return append(batch, c)
 }
 
-func (r *resident) cart() ID { return r.id }
+func (r *resident) cart() rules.ID { return r.id }
 
 // refused tells that the store refuses what was taken, and lets go who waits for that.
 func (r *resident) refused(why error) (apart bool) {
@@ -166,7 +168,7 @@ func (s *Service) save(r *resident, terms urgency) {
 
 // changed accounts for the step of a residence from a state to its latest by a delta, and has it saved in
 // time. r.mu is locked.
-func (s *Service) changed(r *resident, from *State, d *crdt.Delta) {
+func (s *Service) changed(r *resident, from *crdt.State, d *crdt.Delta) {
 	s.resized(r)
 	s.reindex(r, from, r.latest)
 	if !s.shared {

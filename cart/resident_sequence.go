@@ -13,7 +13,7 @@ type sequence struct {
 	// latest is what commands observe: everything that this residence knows. durable is what
 	// readers see: the newest state in this residence's sequence whose events are all safe, and nil
 	// before the first one is.
-	latest, durable *State
+	latest, durable *crdt.State
 	unsafe          []*change   // the changes between durable and latest, oldest first
 	outbound        *crdt.Delta // the durable changes that other regions are to be sent
 	overtaken       bool        // durable has changes that are safe, and lacks others before them that are not
@@ -23,7 +23,7 @@ type sequence struct {
 // change is a step in the sequence of a residence, on its way to being safe.
 type change struct {
 	resident *resident
-	state    *State        // that it led to
+	state    *crdt.State   // that it led to
 	delta    *crdt.Delta   // the step to it; nil where it is the whole cart
 	events   extent        // what its delta reaches up to
 	alone    [1]*change    // room for the list of unsafe changes, which is most often this one
@@ -73,7 +73,7 @@ func (r *resident) show(c *change) {
 }
 
 // reveal has readers see a state. r.mu is locked.
-func (r *resident) reveal(state *State) {
+func (r *resident) reveal(state *crdt.State) {
 	if state.Erased && r.durable != nil {
 		for _, guest := range rules.Guests(r.durable, time.Time{}) { // who erased it may not have known of all
 			r.service.rejoinAfter(guest, rejoinDelay)

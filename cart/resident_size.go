@@ -26,7 +26,7 @@ func (r *resident) measure() int64 {
 	return size
 }
 
-func sizeOfState(s *State) int64 {
+func sizeOfState(s *crdt.State) int64 {
 	w := s.Weight()
 	size := sizeState + sizeDot*len(s.VV) + sizeRecord*len(s.Operations) + sizeOfRegisters(s.Registers) +
 		sizeLine*len(s.Lines) + sizeEntry*w.Entries + sizeRegister*w.Registers + w.Text

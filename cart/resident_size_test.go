@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"cartd/cart/rules"
 	"cartd/internal/testutil"
 )
 
@@ -19,7 +20,7 @@ func TestEstimatesOfMemory(t *testing.T) {
 			return requests
 		}
 	}
-	one := func(c Command) Request { return Request{Steps: []Step{{Command: c}}} }
+	one := func(c rules.Command) Request { return Request{Steps: []rules.Step{{Command: c}}} }
 	long := func(n, i int) *string { return new(strings.Repeat("x", n-8) + fmt.Sprintf("%08d", i)) }
 	for _, tc := range []struct {
 		name     string
@@ -30,18 +31,18 @@ func TestEstimatesOfMemory(t *testing.T) {
 		{"five lines", 2000, func(i int) []Request { return []Request{{Steps: fiveLines(i)}} }},
 		{"many adds", 500, each(100, func(int, int) Request { return one(addN("A", 1)) })},
 		{"many keyed adds", 200, each(100, func(_, k int) Request {
-			return Request{Key: fmt.Sprint(k), Steps: []Step{{Command: addN("A", 1)}}}
+			return Request{Key: fmt.Sprint(k), Steps: []rules.Step{{Command: addN("A", 1)}}}
 		})},
 		{"long details", 200, each(10, func(i, k int) Request {
-			return one(Add{Line: bySKU(fmt.Sprint(*long(100, i), k), Pair{Name: "size", Value: "M"}), Quantity: 1, Details: Details{ImageURL: new("https://x.test/" + *long(2000, i))}})
+			return one(rules.Add{Line: bySKU(fmt.Sprint(*long(100, i), k), rules.Pair{Name: "size", Value: "M"}), Quantity: 1, Details: rules.Details{ImageURL: new("https://x.test/" + *long(2000, i))}})
 		})},
 		{"metadata", 200, each(20, func(i, k int) Request {
-			return one(Update{Note: new(long(1000, i)), Metadata: MetadataPatch{Edits: []MetadataEdit{{Name: fmt.Sprint(*long(40, i), k), Value: long(200, k)}}}})
+			return one(rules.Update{Note: new(long(1000, i)), Metadata: rules.MetadataPatch{Edits: []rules.MetadataEdit{{Name: fmt.Sprint(*long(40, i), k), Value: long(200, k)}}}})
 		})},
 		{"metadata of a line", 200, each(20, func(i, k int) Request {
-			return one(Add{Line: bySKU("A"), Quantity: 1, Details: Details{Metadata: MetadataPatch{Edits: []MetadataEdit{{Name: fmt.Sprint("k", k), Value: long(100, i)}}}}})
+			return one(rules.Add{Line: bySKU("A"), Quantity: 1, Details: rules.Details{Metadata: rules.MetadataPatch{Edits: []rules.MetadataEdit{{Name: fmt.Sprint("k", k), Value: long(100, i)}}}}})
 		})},
-		{"codes", 200, each(40, func(i, k int) Request { return one(PutCode{Code: fmt.Sprint(*long(40, i), k)}) })},
+		{"codes", 200, each(40, func(i, k int) Request { return one(rules.PutCode{Code: fmt.Sprint(*long(40, i), k)}) })},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			written, resting, woken := measureCarts(t, tc.carts, tc.requests)

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/cart/rules"
 )
 
 // hog is the context of an author that takes long: it does not say whether it has ended until it is let finish.
@@ -30,7 +32,7 @@ func (c *client) occupy() (release func()) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if _, err := c.tryContext(h, Request{Key: "hog", Steps: []Step{{Command: Clear{}}}}); err != nil {
+		if _, err := c.tryContext(h, Request{Key: "hog", Steps: []rules.Step{{Command: rules.Clear{}}}}); err != nil {
 			c.t.Errorf("the author that took long: %v", err)
 		}
 	}()
@@ -60,8 +62,8 @@ func TestAuthorHoldsUpNobodyElse(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		began := time.Now()
-		_, err := c.tryContext(ctx, Request{Steps: stepsOf([]Command{addN("A", 100)})})
-		wantReason(t, err, NotDurable)
+		_, err := c.tryContext(ctx, Request{Steps: stepsOf([]rules.Command{addN("A", 100)})})
+		wantReason(t, err, rules.NotDurable)
 		if took := time.Since(began); took != 2*time.Second {
 			t.Errorf("it gave up after %v", took)
 		}
@@ -80,7 +82,7 @@ func TestTurns(t *testing.T) {
 		for i := range maxAuthors {
 			waiting = append(waiting, c.begin("", setN("A", int64(i+1))))
 		}
-		c.refused(NotDurable, addN("A", 1))
+		c.refused(rules.NotDurable, addN("A", 1))
 		letGo()
 		for _, w := range waiting {
 			synctest.Wait()

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"cartd/cart/rules"
 	"cartd/crdt"
 	"cartd/internal/base/offheap"
 )
@@ -16,13 +17,13 @@ type restingCart []byte
 
 const restingHeader = 21
 
-func (c restingCart) replica() crdt.ReplicaID { return crdt.ReplicaID(binary.LittleEndian.Uint64(c)) }
-func (c restingCart) used() int64             { return int64(binary.LittleEndian.Uint32(c[8:])) }
-func (c restingCart) savedIn() period         { return period(binary.LittleEndian.Uint32(c[12:])) }
-func (c restingCart) tenure() uint32          { return binary.LittleEndian.Uint32(c[16:]) }
-func (c restingCart) unjoined() bool          { return c[20] != 0 }
-func (c restingCart) state() (*State, error)  { return crdt.DecodeState(c[restingHeader:]) }
-func (c restingCart) size() int64             { return int64(offheap.Overhead + len(c)) }
+func (c restingCart) replica() crdt.ReplicaID     { return crdt.ReplicaID(binary.LittleEndian.Uint64(c)) }
+func (c restingCart) used() int64                 { return int64(binary.LittleEndian.Uint32(c[8:])) }
+func (c restingCart) savedIn() period             { return period(binary.LittleEndian.Uint32(c[12:])) }
+func (c restingCart) tenure() uint32              { return binary.LittleEndian.Uint32(c[16:]) }
+func (c restingCart) unjoined() bool              { return c[20] != 0 }
+func (c restingCart) state() (*crdt.State, error) { return crdt.DecodeState(c[restingHeader:]) }
+func (c restingCart) size() int64                 { return int64(offheap.Overhead + len(c)) }
 
 // note fills the header in. The tenure is the last of its slot in which the cart was told of all changes. r.mu is locked.
 func (c restingCart) note(r *resident, tenure uint32) {
@@ -55,14 +56,14 @@ func (sh *shard) rest(r *resident) {
 }
 
 // resting returns a cart that rests, or nil. The shard is locked, and the bytes are good until it is not.
-func (sh *shard) resting(id ID) restingCart {
+func (sh *shard) resting(id rules.ID) restingCart {
 	c, _ := sh.slot(id).resting.Get(id)
 	return c
 }
 
 // wake returns the resident cart of id, or nil, and wakes it if it rests. The shard is locked on the way in and out, but not
 // while the cart is decoded, which takes a while for a large one.
-func (sh *shard) wake(id ID) *resident {
+func (sh *shard) wake(id rules.ID) *resident {
 	for {
 		if r := sh.carts[id]; r != nil {
 			return r
@@ -87,7 +88,7 @@ func (sh *shard) wake(id ID) *resident {
 }
 
 // peek returns the resident cart of id to be looked at, or nil. Of one that rests it returns a copy.
-func (sh *shard) peek(id ID) *resident {
+func (sh *shard) peek(id rules.ID) *resident {
 	sh.mu.Lock()
 	r, c := sh.carts[id], slices.Clone(sh.resting(id))
 	sh.mu.Unlock()
@@ -100,7 +101,7 @@ func (sh *shard) peek(id ID) *resident {
 }
 
 // residentOf returns the residence of a cart that rests, without its state.
-func (sh *shard) residentOf(id ID, c restingCart) *resident {
+func (sh *shard) residentOf(id rules.ID, c restingCart) *resident {
 	r := &resident{id: id, replica: c.replica(), service: sh.service, used: c.used(), size: c.size()}
 	r.savedIn, r.unjoined = c.savedIn(), c.unjoined()
 	return r
@@ -111,7 +112,7 @@ func (r *resident) decode(c restingCart) bool {
 	state, err := c.state()
 	if err != nil {
 		r.service.log.Error("a cart in memory cannot be read", "cart", r.id.String(), "error", err)
-		r.latest, r.savedIn = new(State), 0
+		r.latest, r.savedIn = new(crdt.State), 0
 		return false
 	}
 	r.latest, r.durable, r.stored = state, state, extentOf(state)
@@ -119,7 +120,7 @@ func (r *resident) decode(c restingCart) bool {
 }
 
 // removeResting makes a cart that rests not resident. The shard is locked.
-func (sh *shard) removeResting(id ID, c restingCart) {
+func (sh *shard) removeResting(id rules.ID, c restingCart) {
 	if sh.service.retention.recent(c.savedIn()) {
 		if r := sh.residentOf(id, c); r.decode(slices.Clone(c)) {
 			sh.retainResident(r)

@@ -7,10 +7,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/rules"
+	"cartd/crdt"
 	"cartd/internal/base/slots"
 )
 
-func rests(s *Service, id ID) bool {
+func rests(s *Service, id rules.ID) bool {
 	sh := s.shard(id)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -23,7 +25,7 @@ func restAll(s *Service) {
 }
 
 // putToRest makes a state a resting cart.
-func putToRest(tb testing.TB, s *Service, id ID, state *State) {
+func putToRest(tb testing.TB, s *Service, id rules.ID, state *crdt.State) {
 	r := &resident{id: id, replica: newReplicaID(), service: s, sequence: sequence{latest: state, durable: state}}
 	r.stored = extentOf(state)
 	if err := s.admit(s.shard(id), r); err != nil {
@@ -45,7 +47,7 @@ func TestRestingCartsAreNoObjectsOnTheHeap(t *testing.T) {
 	const carts = 10_000
 	before := objects()
 	for range carts {
-		putToRest(t, s, slots.Into(NewID(), 0), state)
+		putToRest(t, s, slots.Into(rules.NewID(), 0), state)
 	}
 	if more := objects() - before; more > carts/10 || s.Stats().Resident != 1+carts {
 		t.Errorf("%d objects for %d carts", more, s.Stats().Resident)
@@ -56,10 +58,10 @@ func TestRestingCartsAreNoObjectsOnTheHeap(t *testing.T) {
 func TestRestingCartsAreEvictedFirstAndInOrder(t *testing.T) {
 	s := start(t, Options{})
 	state := create(t, start(t, Options{})).read()
-	var ids []ID
+	var ids []rules.ID
 	for i := range 40 {
 		s.tick.Add(1)
-		ids = append(ids, slots.Into(NewID(), i*7%slotsPerShard))
+		ids = append(ids, slots.Into(rules.NewID(), i*7%slotsPerShard))
 		putToRest(t, s, ids[i], state)
 	}
 	sh := &s.shards[0]
@@ -139,9 +141,9 @@ func TestARestingCartCatchesUpAfterItsSlotWasAway(t *testing.T) {
 func BenchmarkWake(b *testing.B) {
 	s := start(b, Options{Store: nullStore{}, Memory: 1 << 40})
 	state := create(b, s).request(Request{Steps: fiveLines(0)}).State
-	ids := make([]ID, max(b.N, 1_000_000))
+	ids := make([]rules.ID, max(b.N, 1_000_000))
 	for i := range ids {
-		ids[i] = NewID()
+		ids[i] = rules.NewID()
 		putToRest(b, s, ids[i], state)
 	}
 	rand.Shuffle(len(ids), func(i, k int) { ids[i], ids[k] = ids[k], ids[i] })

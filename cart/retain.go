@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -57,11 +58,11 @@ func (t *retention) read() Retained {
 // generation is what a shard retains of one period: for each cart runs of changes, encoded as in a fragment.
 type generation struct {
 	saved period
-	carts map[ID][][]byte
+	carts map[rules.ID][][]byte
 }
 
 // retain keeps a fragment that the store has. The shard is locked.
-func (sh *shard) retain(id ID, f *fragment) {
+func (sh *shard) retain(id rules.ID, f *fragment) {
 	t := &sh.service.retention
 	if f.end.erased {
 		sh.forgetRetained(id)
@@ -73,7 +74,7 @@ func (sh *shard) retain(id ID, f *fragment) {
 	g := &sh.retained[saved%generations]
 	if g.saved != saved {
 		t.empty(g)
-		*g = generation{saved, make(map[ID][][]byte)}
+		*g = generation{saved, make(map[rules.ID][][]byte)}
 	}
 	runs := g.carts[id]
 	if runs == nil {
@@ -127,12 +128,12 @@ func (r *resident) recentState() *crdt.Delta {
 }
 
 // recentIDs returns the ids of the resident carts that may have been saved lately.
-func (sh *shard) recentIDs() []ID {
+func (sh *shard) recentIDs() []rules.ID {
 	return sh.residentIDs(func(c restingCart) bool { return sh.service.retention.recent(c.savedIn()) })
 }
 
 // remove takes a cart out of a generation, and returns its runs.
-func (t *retention) remove(g *generation, id ID) (runs [][]byte) {
+func (t *retention) remove(g *generation, id rules.ID) (runs [][]byte) {
 	if runs = g.carts[id]; runs == nil {
 		return nil
 	}
@@ -154,7 +155,7 @@ func (t *retention) empty(g *generation) {
 }
 
 // forgetRetained lets go the content of a cart that was erased. The shard is locked.
-func (sh *shard) forgetRetained(id ID) {
+func (sh *shard) forgetRetained(id rules.ID) {
 	for i := range sh.retained {
 		sh.service.retention.remove(&sh.retained[i], id)
 	}
@@ -173,7 +174,7 @@ func (sh *shard) expireRetained() {
 }
 
 // retains reports whether the shard retains something of a cart.
-func (sh *shard) retains(id ID) bool {
+func (sh *shard) retains(id rules.ID) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	for i := range sh.retained {
@@ -185,14 +186,14 @@ func (sh *shard) retains(id ID) bool {
 }
 
 // lendRetained has what is retained of a cart joined by the load that is under way. What that leaves is retained again.
-func (sh *shard) lendRetained(id ID) {
+func (sh *shard) lendRetained(id rules.ID) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	sh.reinstate(id)
 }
 
 // reinstate makes saved fragments of what is retained of a cart. The index has counted them before. The shard is locked.
-func (sh *shard) reinstate(id ID) {
+func (sh *shard) reinstate(id rules.ID) {
 	s := sh.service
 	for i := range sh.retained {
 		g := &sh.retained[i]

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -101,7 +103,7 @@ func (s *Service) handOver(ctx context.Context) bool {
 
 // parcel is a payload that is being handed over.
 type parcel struct {
-	id      ID
+	id      rules.ID
 	payload []byte
 	held    atomic.Bool
 }
@@ -128,7 +130,7 @@ func (s *Service) sendParcels(ctx context.Context, open []*parcel) (left int) {
 }
 
 // savedLately returns that of the shard as deltas, the older ones of a cart first.
-func (sh *shard) savedLately() (all []Change) {
+func (sh *shard) savedLately() (all []store.Change) {
 	for _, id := range sh.recentIDs() {
 		r := sh.peek(id)
 		if r == nil {
@@ -136,7 +138,7 @@ func (sh *shard) savedLately() (all []Change) {
 		}
 		r.mu.Lock()
 		if d := r.recentState(); d != nil {
-			all = append(all, Change{ID: r.id, Delta: d})
+			all = append(all, store.Change{ID: r.id, Delta: d})
 		}
 		r.mu.Unlock()
 	}
@@ -146,7 +148,7 @@ func (sh *shard) savedLately() (all []Change) {
 	for i := range period(generations) {
 		for id, runs := range sh.retained[(oldest+i)%generations].carts {
 			for _, run := range runs {
-				all = append(all, Change{ID: id, Delta: (&fragment{encoded: run}).delta()})
+				all = append(all, store.Change{ID: id, Delta: (&fragment{encoded: run}).delta()})
 			}
 		}
 	}

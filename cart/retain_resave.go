@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -98,7 +99,7 @@ func (sh *shard) resave() (carts int) {
 }
 
 // resaveResident has all of a cart saved, and reports whether it was saved lately: else it does nothing.
-func (sh *shard) resaveResident(id ID) bool {
+func (sh *shard) resaveResident(id rules.ID) bool {
 	r := sh.lock(id)
 	if r == nil {
 		return false
@@ -118,7 +119,7 @@ func (sh *shard) resaveResident(id ID) bool {
 }
 
 // unsaveRetained turns all that is retained into fragments that the store lacks, and returns of which carts.
-func (sh *shard) unsaveRetained() (ids []ID) {
+func (sh *shard) unsaveRetained() (ids []rules.ID) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	for i := range sh.retained {

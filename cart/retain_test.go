@@ -9,6 +9,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
 )
 
 // lagging is a database whose standby has nothing, unless it is abreast.
@@ -24,11 +28,11 @@ func newLagging() *lagging {
 	return db
 }
 
-func (db *lagging) Replication(ctx context.Context) (Replication, error) {
+func (db *lagging) Replication(ctx context.Context) (store.Replication, error) {
 	if db.unseen {
-		return Replication{Written: 2}, ctx.Err()
+		return store.Replication{Written: 2}, ctx.Err()
 	}
-	z := Replication{Standbys: true, Written: 2, Copied: 1}
+	z := store.Replication{Standbys: true, Written: 2, Copied: 1}
 	if db.abreast.Load() {
 		z.Copied = z.Written
 	}
@@ -52,14 +56,14 @@ func (db *lagging) node(t *testing.T, peers *fakeReplicator) *Service {
 	return start(t, o)
 }
 
-func (db *lagging) want(t *testing.T, id ID, lines string) {
+func (db *lagging) want(t *testing.T, id rules.ID, lines string) {
 	t.Helper()
 	if got := db.state(id); got == nil || linesOf(got) != lines {
 		t.Fatalf("the database has %v, want %s", got, lines)
 	}
 }
 
-func pushOut(t *testing.T, s *Service, id ID) {
+func pushOut(t *testing.T, s *Service, id rules.ID) {
 	t.Helper()
 	synctest.Wait()
 	for sh := s.shard(id); sh.get(id) != nil; {
@@ -216,13 +220,13 @@ func TestRetainedByTheLastNode(t *testing.T) {
 		x := savedByAnother(t, s, db)
 		peers.setPeers(0)
 		db.setAway(true)
-		db.failCommits(ErrNoRoom)
+		db.failCommits(store.ErrUnavailable)
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		defer cancel()
 		if err := s.Flush(ctx); err == nil {
 			t.Error("the node takes all for saved")
 		}
-		if got := linesOf(joined(t, new(State), s.shard(x.id).lacking(x.id)...)); got != "A=2" {
+		if got := linesOf(joined(t, new(crdt.State), s.shard(x.id).lacking(x.id)...)); got != "A=2" {
 			t.Errorf("it leaves %q", got)
 		}
 	})

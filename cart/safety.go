@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -15,7 +16,7 @@ import (
 // not sound when a process opens it, and becomes so when the node has been compared with enough others.
 
 // trusted reports whether what the store has of a cart is safe, where the cart is not in memory.
-func (s *Service) trusted(id ID) bool {
+func (s *Service) trusted(id rules.ID) bool {
 	if s.acknowledges() {
 		return true
 	}
@@ -27,7 +28,7 @@ func (s *Service) trusted(id ID) bool {
 	return sh.isSound(id)
 }
 
-func (sh *shard) isSound(id ID) bool {
+func (sh *shard) isSound(id rules.ID) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	return sh.sound.has(id)
@@ -70,7 +71,7 @@ func (s *Service) enough(holders []uint64, author bool) bool {
 // unsure is what the last tick of the janitor found that is not known to be safe.
 type unsure struct {
 	peers int
-	carts []ID // with fragments, by id
+	carts []rules.ID // with fragments, by id
 }
 
 // reassure finds out whether what other nodes made is safe, where they have not told that it is: they may be gone. It
@@ -86,7 +87,7 @@ func (s *Service) reassure() {
 	if s.unsure.peers != was.peers {
 		s.flusher.resendUnsure()
 	} else {
-		carts = slices.DeleteFunc(carts, func(id ID) bool {
+		carts = slices.DeleteFunc(carts, func(id rules.ID) bool {
 			_, found := slices.BinarySearchFunc(was.carts, id, compareIDs)
 			return !found
 		})
@@ -96,10 +97,10 @@ func (s *Service) reassure() {
 	}
 }
 
-func compareIDs(a, b ID) int { return bytes.Compare(a[:], b[:]) }
+func compareIDs(a, b rules.ID) int { return bytes.Compare(a[:], b[:]) }
 
 // unsureFragments returns the carts that are not in memory, and of which fragments are not known to be safe.
-func (s *Service) unsureFragments() (ids []ID) {
+func (s *Service) unsureFragments() (ids []rules.ID) {
 	if s.tolerate == 1 {
 		return nil // who sent them has them, too
 	}
@@ -118,7 +119,7 @@ func (s *Service) unsureFragments() (ids []ID) {
 }
 
 // admitUnsure makes carts resident: the others are asked then whether they have them, too.
-func (s *Service) admitUnsure(ids []ID) {
+func (s *Service) admitUnsure(ids []rules.ID) {
 	for i, id := range ids {
 		if i%catchUps == catchUps-1 && !s.pause(catchUpPause) {
 			return

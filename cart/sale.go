@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -12,7 +13,7 @@ import (
 
 // ClearSale takes what was sold out of a cart, and out of the one that it was merged into. It does not wait for entries that have
 // not arrived here: then it is not done, and has to be called again, at any node.
-func (s *Service) ClearSale(ctx context.Context, id ID, sold rules.Claim) (done bool, err error) {
+func (s *Service) ClearSale(ctx context.Context, id rules.ID, sold rules.Claim) (done bool, err error) {
 	state, done, err := s.clearSale(ctx, id, sold)
 	if state == nil {
 		return done, err
@@ -25,12 +26,12 @@ func (s *Service) ClearSale(ctx context.Context, id ID, sold rules.Claim) (done 
 }
 
 // clearSale clears one cart, and returns it if it is there.
-func (s *Service) clearSale(ctx context.Context, id ID, sold rules.Claim) (state *State, done bool, err error) {
-	state, _, err = s.amend(ctx, id, Default, func(by rules.Editor, state *State) (*crdt.Delta, error) {
+func (s *Service) clearSale(ctx context.Context, id rules.ID, sold rules.Claim) (state *crdt.State, done bool, err error) {
+	state, _, err = s.amend(ctx, id, store.Default, func(by rules.Editor, state *crdt.State) (*crdt.Delta, error) {
 		done = sold.Context().SeenBy(state)
 		return by.ClearSale(state, sold), nil
 	})
-	if errors.Is(err, ErrNotFound) {
+	if errors.Is(err, rules.ErrNotFound) {
 		gone, err := s.peek(ctx, id)
 		return nil, gone != nil && (gone.Erased || s.moment().Purged(gone)), err
 	}
@@ -38,9 +39,9 @@ func (s *Service) clearSale(ctx context.Context, id ID, sold rules.Claim) (state
 }
 
 // Erased reports whether this node has a cart as erased, be that durable or not. It asks no peer.
-func (s *Service) Erased(ctx context.Context, id ID) (bool, error) {
+func (s *Service) Erased(ctx context.Context, id rules.ID) (bool, error) {
 	r, err := s.acquire(ctx, id, false)
-	if errors.Is(err, ErrNotFound) {
+	if errors.Is(err, rules.ErrNotFound) {
 		return false, nil
 	} else if err != nil {
 		return false, err
@@ -50,7 +51,7 @@ func (s *Service) Erased(ctx context.Context, id ID) (bool, error) {
 }
 
 // ErasedCarts returns the ids that the erasures of a customer have marked.
-func (s *Service) ErasedCarts(ctx context.Context, customer string) ([]ID, error) {
+func (s *Service) ErasedCarts(ctx context.Context, customer string) ([]rules.ID, error) {
 	key, err := s.keyFor(customer)
 	if err != nil {
 		return nil, err
@@ -61,7 +62,7 @@ func (s *Service) ErasedCarts(ctx context.Context, customer string) ([]ID, error
 	if err != nil {
 		return nil, err
 	}
-	var ids []ID
+	var ids []rules.ID
 	for number := 0; key.CartID(customer, currencies[0], number) != present.ID; number++ {
 		for _, currency := range currencies {
 			ids = append(ids, key.CartID(customer, currency, number))
@@ -71,9 +72,9 @@ func (s *Service) ErasedCarts(ctx context.Context, customer string) ([]ID, error
 }
 
 // StoredErasures returns the erased ones among the next carts of the store, and after which to go on: the zero ID at the end.
-func (s *Service) StoredErasures(ctx context.Context, after ID) (erased []ID, next ID, err error) {
+func (s *Service) StoredErasures(ctx context.Context, after rules.ID) (erased []rules.ID, next rules.ID, err error) {
 	const most = 1024
-	page, full, err := s.erasurePager.read(ctx, s, after, LastID, most)
+	page, full, err := s.erasurePager.read(ctx, s, after, rules.LastID, most)
 	for _, v := range page {
 		if v.Version == erasedVersion(v.ID) {
 			erased = append(erased, v.ID)
@@ -86,13 +87,13 @@ func (s *Service) StoredErasures(ctx context.Context, after ID) (erased []ID, ne
 }
 
 // ExpiredCustomers returns a page of the customers' carts in the store that have expired, as a [Lister] does.
-func (s *Service) ExpiredCustomers(ctx context.Context, after *Position) (carts []Listed, next *Position, err error) {
+func (s *Service) ExpiredCustomers(ctx context.Context, after *store.Position) (carts []store.Listed, next *store.Position, err error) {
 	lister := s.storeCaps.lister
 	if lister == nil { // then none is ever deleted
 		return nil, nil, nil
 	}
 	now := s.moment()
-	return lister.List(ctx, Query{Kind: rules.CustomerCart, UpdatedBefore: now.Add(now.Doubt - rules.CustomerTimeToLive), After: after, Limit: sweepPage})
+	return lister.List(ctx, store.Query{Kind: rules.CustomerCart, UpdatedBefore: now.Add(now.Doubt - rules.CustomerTimeToLive), After: after, Limit: sweepPage})
 }
 
 // Moment returns the present time, corrected by what other nodes say of this one's clock.

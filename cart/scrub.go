@@ -4,6 +4,8 @@ import (
 	"errors"
 	"time"
 
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -23,7 +25,7 @@ const (
 )
 
 // scrubbing scrubs a store until the Service is closed.
-func (s *Service) scrubbing(scrubber Scrubber) {
+func (s *Service) scrubbing(scrubber store.Scrubber) {
 	for failing, wait := false, scrubSoon; s.pause(wait); {
 		err := errors.Join(s.inquireAll(), scrubber.Scrub(s.running))
 		switch {
@@ -49,8 +51,8 @@ func (s *Service) inquireAll() error {
 			s.inquire(id)
 		}
 	}
-	for after := (ID{}); ; {
-		page, err := s.store.Versions(s.running, after, LastID, inquiries)
+	for after := (rules.ID{}); ; {
+		page, err := s.store.Versions(s.running, after, rules.LastID, inquiries)
 		if err != nil {
 			return err
 		}
@@ -77,7 +79,7 @@ func (s *Service) ownsAll() bool {
 }
 
 // inquire asks the owners of a cart for its erasure. An owner gets that without asking.
-func (s *Service) inquire(id ID) {
+func (s *Service) inquire(id rules.ID) {
 	if s.replicator != nil && !s.shard(id).owns(id) {
 		s.replicator.Mark(id, watermark{}.encode())
 	}
@@ -87,7 +89,7 @@ func (s *Service) inquire(id ID) {
 func (m watermark) asks() bool { return !m.stored.any() && !m.durable.any() }
 
 // tellErased answers a peer that has asked.
-func (s *Service) tellErased(peer uint64, id ID) {
+func (s *Service) tellErased(peer uint64, id rules.ID) {
 	if r := s.replicatorCaps.offerer; r != nil && s.shard(id).isErased(id) {
 		r.Offer(peer, id, erasure())
 	}
@@ -104,12 +106,12 @@ func (s *Service) Erasure(id [16]byte) (payload []byte) {
 }
 
 // isErased reports whether the index says so of a cart.
-func (sh *shard) isErased(id ID) bool {
+func (sh *shard) isErased(id rules.ID) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	return sh.version(id) == erasedVersion(id)
 }
 
-func erasedVersion(id ID) uint64 { return VersionHash(id, &State{Erased: true}) }
+func erasedVersion(id rules.ID) uint64 { return store.VersionHash(id, &crdt.State{Erased: true}) }
 
-func erasure() []byte { return crdt.AppendDelta(nil, &crdt.Delta{State: State{Erased: true}}) }
+func erasure() []byte { return crdt.AppendDelta(nil, &crdt.Delta{State: crdt.State{Erased: true}}) }

@@ -10,12 +10,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/store"
 	"cartd/internal/testutil/handbook"
 )
 
 // scrubbed is a store that tells when it is scrubbed, and answers as it is told.
 type scrubbed struct {
-	Store
+	store.Store
 	answers chan error
 }
 
@@ -28,11 +29,11 @@ func TestScrubbing(t *testing.T) {
 	handbook.Read(t, "../docs/backup.md").Says(t, "When the content is gone", "a minute after its start", "every 15 minutes", "again each minute", warning)
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
-		store, began := scrubbed{answers: make(chan error)}, time.Now()
-		s := New(Options{Store: store, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		db, began := scrubbed{answers: make(chan error)}, time.Now()
+		s := New(Options{Store: db, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		var minutes []float64
-		for _, answer := range []error{ErrNoRoom, ErrNoRoom, nil, nil} {
-			store.answers <- answer
+		for _, answer := range []error{store.ErrUnavailable, store.ErrUnavailable, nil, nil} {
+			db.answers <- answer
 			minutes = append(minutes, time.Since(began).Minutes())
 		}
 		if err := s.Close(t.Context()); err != nil {

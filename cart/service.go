@@ -10,25 +10,26 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // Options configure a Service. Only Store is required.
 type Options struct {
-	Store Store
+	Store store.Store
 	// Shared says that other nodes write to the store too, and that it outlives each of them. Where there
 	// is a Replicator, only the commit to such a store acknowledges a write.
 	Shared     bool
-	Replicator Replicator // nil where the node is alone
-	Placed     bool       // it owns the slots that Keep tells of, and before that none; else all, before that
-	Tolerate   int        // how many nodes may fail at once, where there is a Replicator; 1 where zero
-	Limits     Limits     // DefaultLimits where zero
-	Memory     int64      // budget for carts in bytes; 1 GiB where zero
+	Replicator Replicator   // nil where the node is alone
+	Placed     bool         // it owns the slots that Keep tells of, and before that none; else all, before that
+	Tolerate   int          // how many nodes may fail at once, where there is a Replicator; 1 where zero
+	Limits     rules.Limits // DefaultLimits where zero
+	Memory     int64        // budget for carts in bytes; 1 GiB where zero
 	// DatabaseLag is how far the store may go back when it fails over. What was saved is retained for so long, within a quarter
 	// of Memory or 32 MiB beside that, and is saved again then. Zero: not at all.
 	DatabaseLag time.Duration
 	// Catalogue returns what the shop sells at present. Who adds a product gets its price, title and image from there,
 	// as far as he does not say them himself. Where it is nil, nobody knows.
-	Catalogue func() *Catalogue
+	Catalogue func() *rules.Catalogue
 	// KeepPrices opens checkouts at the prices that the cart has, without consulting the catalog.
 	KeepPrices bool
 	// LegacyPricing selects the price rules of the first release; see [rules.Editor].
@@ -50,17 +51,17 @@ type Options struct {
 	// a customer. Where it is nil there are only guests.
 	CustomerKey func() (*rules.CustomerKey, error)
 	// GuestErased is called before a merged cart is erased because its customer is, for what others keep of it. After an error it is called again.
-	GuestErased func(ctx context.Context, guest ID) error
+	GuestErased func(ctx context.Context, guest rules.ID) error
 }
 
 // Service keeps the carts of one node. Its methods may be called from many goroutines.
 type Service struct {
-	store      Store
+	store      store.Store
 	shared     bool
 	replicator Replicator
 	tolerate   int
-	limits     Limits
-	catalogue  func() *Catalogue
+	limits     rules.Limits
+	catalogue  func() *rules.Catalogue
 	now        func() time.Time
 	passed     func() time.Duration
 	log        *slog.Logger
@@ -78,7 +79,7 @@ type Service struct {
 
 	customers   func() (*rules.CustomerKey, error)
 	usedKey     atomic.Bool
-	guestErased func(context.Context, ID) error
+	guestErased func(context.Context, rules.ID) error
 	rejoins     rejoins
 
 	shards        [shards]shard
@@ -134,7 +135,7 @@ func New(o Options) *Service {
 		shared:     o.Shared,
 		replicator: o.Replicator,
 		tolerate:   cmp.Or(o.Tolerate, 1),
-		limits:     cmp.Or(o.Limits, DefaultLimits),
+		limits:     cmp.Or(o.Limits, rules.DefaultLimits),
 		catalogue:  o.Catalogue,
 		now:        o.Now,
 		passed:     o.Elapsed,
@@ -165,7 +166,7 @@ func New(o Options) *Service {
 		s.scheduler = runtimeScheduler{}
 	}
 	if s.catalogue == nil {
-		s.catalogue = func() *Catalogue { return nil }
+		s.catalogue = func() *rules.Catalogue { return nil }
 	}
 	if s.passed == nil {
 		start := time.Now()
@@ -181,10 +182,10 @@ func New(o Options) *Service {
 		if !o.Placed || o.Replicator == nil {
 			sh.own = allOfShard
 		}
-		sh.carts, sh.loads, sh.fragments = make(map[ID]*resident), make(map[ID]*load), make(map[ID]*fragments)
-		sh.followed = make(map[ID]*news)
+		sh.carts, sh.loads, sh.fragments = make(map[rules.ID]*resident), make(map[rules.ID]*load), make(map[rules.ID]*fragments)
+		sh.followed = make(map[rules.ID]*news)
 		if s.replicator != nil {
-			sh.visitors = make(map[ID]*resident)
+			sh.visitors = make(map[rules.ID]*resident)
 		}
 	}
 	s.committer = newCommitter(s.store, s.scheduler, s.elapsed)
@@ -272,7 +273,7 @@ var errAlone = errors.New("cart: too few nodes are there to hold a write")
 func (s *Service) Stalled() error { return s.committer.unavailable() }
 
 // Limits returns the limits that commands have to keep.
-func (s *Service) Limits() Limits { return s.limits }
+func (s *Service) Limits() rules.Limits { return s.limits }
 
 // AllKnow reports whether all nodes of all regions know a version: see [Options.Wire].
 func (s *Service) AllKnow(wire uint64) bool { return s.wire == nil || s.wire() >= wire }

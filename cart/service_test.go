@@ -11,13 +11,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
 func TestLifeOfACart(t *testing.T) {
-	store := newFakeStore()
-	s := start(t, Options{Store: store})
-	id, token, r, err := s.Create(t.Context(), Access{}, "EUR", stepsOf([]Command{addN("A", 2), addN("B", 1)}), Default)
+	db := newFakeStore()
+	s := start(t, Options{Store: db})
+	id, token, r, err := s.Create(t.Context(), Access{}, "EUR", stepsOf([]rules.Command{addN("A", 2), addN("B", 1)}), store.Default)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,23 +31,23 @@ func TestLifeOfACart(t *testing.T) {
 	if n := len(c.do(addN("A", 1)).State.VV); n != 1 {
 		t.Errorf("one residence has %d entries in the version vector", n)
 	}
-	stored := store.state(id)
-	if Version(stored) != Version(c.read()) {
+	stored := db.state(id)
+	if rules.Version(stored) != rules.Version(c.read()) {
 		t.Error("the store has another cart than the service")
 	}
 	if hash := sha256.Sum256(token[:]); !slices.ContainsFunc(stored.Registers, func(r crdt.Register) bool { return r.Value == string(hash[:]) }) {
 		t.Error("the hash of the token is not stored")
 	}
 
-	_, err = c.try(Request{Steps: stepsOf([]Command{remove("A"), addN("C", 0)})})
-	wantReason(t, err, Invalid)
-	if _, err := s.Erase(t.Context(), &Request{Cart: id, Access: c.access(), IfMatch: []uint64{1}}); !errors.Is(err, &Error{Reason: PreconditionFailed}) {
+	_, err = c.try(Request{Steps: stepsOf([]rules.Command{remove("A"), addN("C", 0)})})
+	wantReason(t, err, rules.Invalid)
+	if _, err := s.Erase(t.Context(), &Request{Cart: id, Access: c.access(), IfMatch: []uint64{1}}); !errors.Is(err, &rules.Error{Reason: rules.PreconditionFailed}) {
 		t.Errorf("Erase of another version: %v", err)
 	}
-	if _, err := s.Erase(t.Context(), &Request{Cart: id, Access: c.access(), IfMatch: []uint64{1, Version(c.read())}}); err != nil {
+	if _, err := s.Erase(t.Context(), &Request{Cart: id, Access: c.access(), IfMatch: []uint64{1, rules.Version(c.read())}}); err != nil {
 		t.Fatal(err)
 	}
-	if !store.state(id).Erased {
+	if !db.state(id).Erased {
 		t.Error("the cart is not erased in the store")
 	}
 	if _, err := c.try(Request{}); !isNotFound(err) {
@@ -55,22 +57,22 @@ func TestLifeOfACart(t *testing.T) {
 
 // Another's cart, an erased and an unknown one cannot be told apart.
 func TestWhoMay(t *testing.T) {
-	store := newFakeStore()
-	s := start(t, Options{Store: store})
+	db := newFakeStore()
+	s := start(t, Options{Store: db})
 	c, other, erased := create(t, s, addN("A", 1)), create(t, s), create(t, s)
 	if _, err := s.Erase(t.Context(), &Request{Cart: erased.id, Access: erased.access()}); err != nil {
 		t.Fatal(err)
 	}
-	reloaded := start(t, Options{Store: store})
+	reloaded := start(t, Options{Store: db})
 	for name, tc := range map[string]struct {
-		id     ID
+		id     rules.ID
 		access Access
 	}{
 		"no token":                {c.id, Access{}},
 		"another cart's token":    {c.id, other.access()},
-		"a token nearly right":    {c.id, Access{Token: &Token{1}}},
-		"an unknown cart":         {NewID(), c.access()},
-		"an unknown cart trusted": {NewID(), Access{Trusted: true}},
+		"a token nearly right":    {c.id, Access{Token: &rules.Token{1}}},
+		"an unknown cart":         {rules.NewID(), c.access()},
+		"an unknown cart trusted": {rules.NewID(), Access{Trusted: true}},
 		"erased":                  {erased.id, erased.access()},
 		"erased trusted":          {erased.id, Access{Trusted: true}},
 		"erased without a token":  {erased.id, Access{}},
@@ -79,7 +81,7 @@ func TestWhoMay(t *testing.T) {
 			if _, err := s.Read(t.Context(), tc.id, tc.access, nil); !isNotFound(err) {
 				t.Errorf("Read, %s: %v", name, err)
 			}
-			q := &Request{Cart: tc.id, Access: tc.access, Steps: stepsOf([]Command{addN("A", 1)})}
+			q := &Request{Cart: tc.id, Access: tc.access, Steps: stepsOf([]rules.Command{addN("A", 1)})}
 			if _, err := s.Execute(t.Context(), q); !isNotFound(err) {
 				t.Errorf("Execute, %s: %v", name, err)
 			}
@@ -92,7 +94,7 @@ func TestWhoMay(t *testing.T) {
 		t.Error(err)
 	}
 	// Whether a command is refused is nobody's business but the cart's holder's.
-	q := &Request{Cart: c.id, Steps: stepsOf([]Command{Remove{Line: LineRef{SKU: "none", Required: true}}})}
+	q := &Request{Cart: c.id, Steps: stepsOf([]rules.Command{rules.Remove{Line: rules.LineRef{SKU: "none", Required: true}}})}
 	if _, err := s.Execute(t.Context(), q); !isNotFound(err) {
 		t.Error(err)
 	}
@@ -105,34 +107,34 @@ func TestRefusalsTakeOneWay(t *testing.T) { synctest.Test(t, refusalsTakeOneWay)
 
 func refusalsTakeOneWay(t *testing.T) {
 	for _, region := range []bool{false, true} {
-		store := newFakeStore()
-		before := start(t, Options{Store: store})
+		db := newFakeStore()
+		before := start(t, Options{Store: db})
 		c, other, erased := create(t, before, addN("A", 1)), create(t, before), create(t, before)
 		seen := c.contextOf(c.read())
 		if _, err := before.Erase(t.Context(), &Request{Cart: erased.id, Access: erased.access()}); err != nil {
 			t.Fatal(err)
 		}
 		var asked atomic.Int64
-		o := Options{Store: store}
+		o := Options{Store: db}
 		want := int64(0) // times that the other nodes are asked
 		if region {
 			want = 1
 			peers := newFakeReplicator()
-			peers.fetch = func(ID) ([][]byte, bool) {
+			peers.fetch = func(rules.ID) ([][]byte, bool) {
 				asked.Add(1)
 				return nil, true
 			}
 			o.Replicator, o.Shared = peers, true
 		}
 		s := start(t, o)
-		steps := stepsOf([]Command{addN("A", 1)})
+		steps := stepsOf([]rules.Command{addN("A", 1)})
 		ticket := Ticket{cart: c.id}
 		for name, q := range map[string]*Request{
 			"another's": {Cart: c.id, Access: other.access(), Steps: steps},
 			"no token":  {Cart: c.id, Steps: steps},
 			"a ticket":  {Cart: c.id, Access: Access{Ticket: &ticket}, Steps: steps},
 			"erased":    {Cart: erased.id, Access: erased.access(), Steps: steps},
-			"unknown":   {Cart: NewID(), Access: c.access(), Steps: steps},
+			"unknown":   {Cart: rules.NewID(), Access: c.access(), Steps: steps},
 			"malformed": {Access: c.access(), Steps: steps},
 		} {
 			for what, refused := range map[string]func() error{
@@ -143,25 +145,25 @@ func refusalsTakeOneWay(t *testing.T) {
 				"Erase":   func() error { _, err := s.Erase(t.Context(), q); return err },
 			} {
 				_ = refused() // now it is in memory, if there is one
-				loads, fetches := store.allLoads(), asked.Load()
+				loads, fetches := db.allLoads(), asked.Load()
 				if err := refused(); !isNotFound(err) {
 					t.Errorf("%s of %s, in a region %t: %v", what, name, region, err)
 				}
-				loads, fetches = store.allLoads()-loads, asked.Load()-fetches
+				loads, fetches = db.allLoads()-loads, asked.Load()-fetches
 				if loads != 1 || fetches != want {
 					t.Errorf("%s of %s, in a region %t: the store was asked %d times, and the peers %d times", what, name, region, loads, fetches)
 				}
 				if what == "Read" { // in a region an unknown cart may be with nodes that cannot be asked
-					reason := NotFound
+					reason := rules.NotFound
 					if region && name != "erased" {
-						reason = ContextUnavailable
+						reason = rules.ContextUnavailable
 					}
 					_, err := s.Read(t.Context(), q.Cart, q.Access, seen)
 					wantReason(t, err, reason)
 				}
-				store.hookLoad(func(context.Context, ID) error { return errors.New("away") })
-				wantReason(t, refused(), Unavailable)
-				store.hookLoad(nil)
+				db.hookLoad(func(context.Context, rules.ID) error { return errors.New("away") })
+				wantReason(t, refused(), rules.Unavailable)
+				db.hookLoad(nil)
 			}
 		}
 	}
@@ -169,22 +171,22 @@ func refusalsTakeOneWay(t *testing.T) {
 
 func TestExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, now := newFakeStore(), newClock()
-		s := start(t, Options{Store: store, Now: now.Now, Elapsed: now.elapsed})
+		db, now := newFakeStore(), newClock()
+		s := start(t, Options{Store: db, Now: now.Now, Elapsed: now.elapsed})
 		c, old, young := create(t, s, addN("A", 1)), create(t, s), create(t, s)
 		erased := create(t, s)
 		if _, err := s.Erase(t.Context(), &Request{Cart: erased.id, Access: erased.access()}); err != nil {
 			t.Fatal(err)
 		}
-		now.advance(TimeToLive)
+		now.advance(rules.TimeToLive)
 		c.want("A=1")
 		now.advance(time.Millisecond)
 		mine, theirs := c.access(), Access{}
-		add := stepsOf([]Command{addN("A", 1)})
+		add := stepsOf([]rules.Command{addN("A", 1)})
 		_, err := s.Read(t.Context(), c.id, mine, nil)
-		wantReason(t, err, Expired)
+		wantReason(t, err, rules.Expired)
 		_, err = s.Execute(t.Context(), &Request{Cart: c.id, Access: mine, Steps: add})
-		wantReason(t, err, Expired)
+		wantReason(t, err, rules.Expired)
 		if _, err := s.Read(t.Context(), c.id, theirs, nil); !isNotFound(err) {
 			t.Error(err)
 		}
@@ -198,7 +200,7 @@ func TestExpiry(t *testing.T) {
 			t.Errorf("who may can erase an expired cart: %v", err)
 		}
 
-		now.advance(TimeToPurge)
+		now.advance(rules.TimeToPurge)
 		for _, a := range []Access{mine, theirs, {Trusted: true}} {
 			if _, err := s.Read(t.Context(), c.id, a, nil); !isNotFound(err) {
 				t.Error(err)
@@ -207,19 +209,19 @@ func TestExpiry(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		if store.state(old.id) == nil {
+		if db.state(old.id) == nil {
 			t.Error("purged before the janitor came")
 		}
 		time.Sleep(purgeTicks*tick + 2*tick)
-		if store.state(old.id) == nil {
+		if db.state(old.id) == nil {
 			t.Error("nobody was told that all carts have expired")
 		}
 		now.advance(patience)
 		time.Sleep(purgeTicks * tick)
-		if store.state(c.id) != nil || store.state(old.id) != nil {
+		if db.state(c.id) != nil || db.state(old.id) != nil {
 			t.Error("not purged after another hour")
 		}
-		if store.state(erased.id) == nil || store.state(young.id) == nil {
+		if db.state(erased.id) == nil || db.state(young.id) == nil {
 			t.Error("the marker of an erased cart was purged")
 		}
 	})
@@ -230,20 +232,20 @@ func TestAWriteProlongsTheLife(t *testing.T) {
 	now := newClock()
 	c := create(t, start(t, Options{Now: now.Now, Elapsed: now.elapsed}))
 	for range 3 {
-		now.advance(TimeToLive - time.Hour)
+		now.advance(rules.TimeToLive - time.Hour)
 		c.read()
 		c.do(addN("A", 1))
 	}
-	now.advance(TimeToLive - time.Hour)
+	now.advance(rules.TimeToLive - time.Hour)
 	c.want("A=3")
 	now.advance(2 * time.Hour)
 	_, err := c.s.Read(t.Context(), c.id, c.access(), nil)
-	wantReason(t, err, Expired)
+	wantReason(t, err, rules.Expired)
 }
 
 func TestServicesDefaults(t *testing.T) {
 	s := start(t, Options{})
-	if s.Limits() != DefaultLimits || s.Ready() != nil || s.Err() != nil || s.budget != 1<<30 {
+	if s.Limits() != rules.DefaultLimits || s.Ready() != nil || s.Err() != nil || s.budget != 1<<30 {
 		t.Errorf("limits %+v, ready %v, err %v, budget %d", s.Limits(), s.Ready(), s.Err(), s.budget)
 	}
 	select {
@@ -254,24 +256,24 @@ func TestServicesDefaults(t *testing.T) {
 }
 
 func TestCloseClosesTheStore(t *testing.T) {
-	store := newFakeStore()
-	s := New(Options{Store: store})
-	if err := s.Close(t.Context()); err != nil || !store.closed {
-		t.Errorf("Close: %v, closed %v", err, store.closed)
+	db := newFakeStore()
+	s := New(Options{Store: db})
+	if err := s.Close(t.Context()); err != nil || !db.closed {
+		t.Errorf("Close: %v, closed %v", err, db.closed)
 	}
 }
 
 func TestCloseFlushes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := New(Options{Store: store})
+		db := newFakeStore()
+		s := New(Options{Store: db})
 		c := create(t, s)
-		entered, release := store.blockCommits()
+		entered, release := db.blockCommits()
 		ctx, cancel := context.WithCancel(t.Context())
 		gone := make(chan error)
 		for range 10 {
 			go func() {
-				_, err := c.tryContext(ctx, Request{Steps: stepsOf([]Command{addN("A", 1)})})
+				_, err := c.tryContext(ctx, Request{Steps: stepsOf([]rules.Command{addN("A", 1)})})
 				gone <- err
 			}()
 		}
@@ -279,7 +281,7 @@ func TestCloseFlushes(t *testing.T) {
 		synctest.Wait()
 		cancel() // the callers leave, what they wrote is still on its way
 		for range 10 {
-			wantReason(t, <-gone, NotDurable)
+			wantReason(t, <-gone, rules.NotDurable)
 		}
 		go func() {
 			time.Sleep(time.Second)
@@ -288,7 +290,7 @@ func TestCloseFlushes(t *testing.T) {
 		if err := s.Close(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if got := linesOf(store.state(c.id)); got != "A=10" {
+		if got := linesOf(db.state(c.id)); got != "A=10" {
 			t.Errorf("the store has %q", got)
 		}
 	})
@@ -296,26 +298,26 @@ func TestCloseFlushes(t *testing.T) {
 
 // A store that hangs, or has no room, does not keep Close longer than its context allows.
 func TestCloseGivesUp(t *testing.T) {
-	for name, commit := range map[string]func(context.Context, []Change) error{
-		"hangs":   func(ctx context.Context, _ []Change) error { <-ctx.Done(); return ctx.Err() },
-		"no room": func(context.Context, []Change) error { return ErrNoRoom },
+	for name, commit := range map[string]func(context.Context, []store.Change) error{
+		"hangs":   func(ctx context.Context, _ []store.Change) error { <-ctx.Done(); return ctx.Err() },
+		"no room": func(context.Context, []store.Change) error { return store.ErrUnavailable },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				store := newFakeStore()
-				s := New(Options{Store: store})
+				db := newFakeStore()
+				s := New(Options{Store: db})
 				c := create(t, s)
-				store.hookCommit(commit)
+				db.hookCommit(commit)
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 				defer cancel()
-				_, err := c.tryContext(ctx, Request{Steps: stepsOf([]Command{addN("A", 1)})})
-				wantReason(t, err, NotDurable)
+				_, err := c.tryContext(ctx, Request{Steps: stepsOf([]rules.Command{addN("A", 1)})})
+				wantReason(t, err, rules.NotDurable)
 				ctx, cancel = context.WithTimeout(t.Context(), time.Second)
 				defer cancel()
 				if err := s.Close(ctx); !errors.Is(err, context.DeadlineExceeded) {
 					t.Errorf("Close: %v", err)
 				}
-				if !store.closed {
+				if !db.closed {
 					t.Error("the store was not closed")
 				}
 			})
@@ -326,20 +328,20 @@ func TestCloseGivesUp(t *testing.T) {
 // A load that nobody waits for any more ends before the store is closed.
 func TestCloseEndsLoads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := New(Options{Store: store})
+		db := newFakeStore()
+		s := New(Options{Store: db})
 		ended := make(chan bool, 1)
-		store.hookLoad(func(ctx context.Context, _ ID) error {
+		db.hookLoad(func(ctx context.Context, _ rules.ID) error {
 			<-ctx.Done()
-			store.mu.Lock()
-			defer store.mu.Unlock()
-			ended <- store.closed
+			db.mu.Lock()
+			defer db.mu.Unlock()
+			ended <- db.closed
 			return ctx.Err()
 		})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
-		_, err := s.Read(ctx, NewID(), Access{Trusted: true}, nil)
-		wantReason(t, err, Unavailable)
+		_, err := s.Read(ctx, rules.NewID(), Access{Trusted: true}, nil)
+		wantReason(t, err, rules.Unavailable)
 		began := time.Now()
 		if err := s.Close(t.Context()); err != nil {
 			t.Fatal(err)
@@ -352,17 +354,17 @@ func TestCloseEndsLoads(t *testing.T) {
 
 // A new cart takes as many lines as a cart may have.
 func TestCreateLines(t *testing.T) {
-	s := start(t, Options{Limits: Limits{Lines: 300, Quantity: 9}})
-	steps := make([]Step, 301)
+	s := start(t, Options{Limits: rules.Limits{Lines: 300, Quantity: 9}})
+	steps := make([]rules.Step, 301)
 	for i := range steps {
 		steps[i].Command = addN(fmt.Sprintf("SKU-%d", i), 1)
 	}
-	if _, _, _, err := s.Create(t.Context(), Access{}, "EUR", steps, Default); err == nil {
+	if _, _, _, err := s.Create(t.Context(), Access{}, "EUR", steps, store.Default); err == nil {
 		t.Error("301 lines of 300 were taken")
 	} else {
-		wantReason(t, err, TooManyLines)
+		wantReason(t, err, rules.TooManyLines)
 	}
-	_, _, r, err := s.Create(t.Context(), Access{}, "EUR", steps[:300], Default)
+	_, _, r, err := s.Create(t.Context(), Access{}, "EUR", steps[:300], store.Default)
 	if err != nil || len(viewOf(r.State).Lines) != 300 {
 		t.Errorf("%v, %d lines", err, len(viewOf(r.State).Lines))
 	}
@@ -375,12 +377,12 @@ func TestEraseConditions(t *testing.T) {
 	a := author{t, 99, time.Now()}
 	ahead := c.contextOf(a.apply(c.read(), addN("A", 1)))
 	_, err := s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access(), Context: ahead})
-	wantReason(t, err, ContextUnavailable)
+	wantReason(t, err, rules.ContextUnavailable)
 	_, err = s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access(), IfAbsent: true})
-	wantReason(t, err, PreconditionFailed)
-	was := Version(c.read())
+	wantReason(t, err, rules.PreconditionFailed)
+	was := rules.Version(c.read())
 	c.do(addN("A", 1))
 	_, err = s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access(), IfMatch: []uint64{was}})
-	wantReason(t, err, PreconditionFailed)
+	wantReason(t, err, rules.PreconditionFailed)
 	c.want("A=1")
 }

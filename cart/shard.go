@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"cartd/cart/rules"
 	"cartd/crdt"
 	"cartd/internal/base/offheap"
 )
@@ -15,25 +16,25 @@ type shard struct {
 	service *Service
 
 	mu        sync.Mutex
-	carts     map[ID]*resident  // those that are awake
-	most      int               // that carts has had since it was made
-	loads     map[ID]*load      // under way
-	fragments map[ID]*fragments // of carts that are not resident, and what a resident one still lacks the base of
-	doubtful  map[ID]uint64     // of those that are not in memory, and differed from what was stored when that was last read
+	carts     map[rules.ID]*resident  // those that are awake
+	most      int                     // that carts has had since it was made
+	loads     map[rules.ID]*load      // under way
+	fragments map[rules.ID]*fragments // of carts that are not resident, and what a resident one still lacks the base of
+	doubtful  map[rules.ID]uint64     // of those that are not in memory, and differed from what was stored when that was last read
 	slots     [slotsPerShard]slot
 	digests   [slotsPerShard]uint64
 	retained  [generations]generation
 
-	own      shardSlots       // of which this node gets all changes
-	handover shardSlots       // that it keeps beside these, until their owners have them
-	recent   [2]shardSlots    // others, for which something came since the last tick, and since the one before
-	reading  shardSlots       // own ones that are being read from the store
-	seeded   shardSlots       // own ones of which versions tells of all that is stored
-	sound    shardSlots       // own ones of which the store has nothing that is not safe, but what is in memory
-	visitors map[ID]*resident // those of carts that were not told of all changes
+	own      shardSlots             // of which this node gets all changes
+	handover shardSlots             // that it keeps beside these, until their owners have them
+	recent   [2]shardSlots          // others, for which something came since the last tick, and since the one before
+	reading  shardSlots             // own ones that are being read from the store
+	seeded   shardSlots             // own ones of which versions tells of all that is stored
+	sound    shardSlots             // own ones of which the store has nothing that is not safe, but what is in memory
+	visitors map[rules.ID]*resident // those of carts that were not told of all changes
 
-	followed map[ID]*news          // carts that somebody follows
-	merged   map[ID]crdt.Timestamp // guests' carts that went into customers', and when they expire
+	followed map[rules.ID]*news          // carts that somebody follows
+	merged   map[rules.ID]crdt.Timestamp // guests' carts that went into customers', and when they expire
 }
 
 // slot is what a shard has of a slot outside of the heap. Each is small enough to be copied while requests wait.
@@ -45,25 +46,25 @@ type slot struct {
 
 const shards = 256
 
-func (s *Service) shard(id ID) *shard { return &s.shards[id[0]] }
+func (s *Service) shard(id rules.ID) *shard { return &s.shards[id[0]] }
 
-func (sh *shard) slot(id ID) *slot { return &sh.slots[slotInShard(id)] }
+func (sh *shard) slot(id rules.ID) *slot { return &sh.slots[slotInShard(id)] }
 
 // holds reports whether a cart is resident, awake or not. The shard is locked.
-func (sh *shard) holds(id ID) bool { return sh.carts[id] != nil || sh.resting(id) != nil }
+func (sh *shard) holds(id rules.ID) bool { return sh.carts[id] != nil || sh.resting(id) != nil }
 
 // inMemory reports whether a cart is resident or has fragments. The shard is locked.
-func (sh *shard) inMemory(id ID) bool { return sh.holds(id) || sh.fragments[id] != nil }
+func (sh *shard) inMemory(id rules.ID) bool { return sh.holds(id) || sh.fragments[id] != nil }
 
 // awake returns the resident cart of id unless it rests, or nil.
-func (sh *shard) awake(id ID) *resident {
+func (sh *shard) awake(id rules.ID) *resident {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	return sh.carts[id]
 }
 
 // lock wakes the resident cart of id and returns it locked, or nil.
-func (sh *shard) lock(id ID) *resident {
+func (sh *shard) lock(id rules.ID) *resident {
 	for r := sh.get(id); r != nil; r = sh.get(id) {
 		r.mu.Lock()
 		if r.phase != evicted {
@@ -74,13 +75,13 @@ func (sh *shard) lock(id ID) *resident {
 	return nil
 }
 
-func (sh *shard) get(id ID) *resident {
+func (sh *shard) get(id rules.ID) *resident {
 	r, _ := sh.find(id)
 	return r
 }
 
 // find wakes the resident cart of id and returns it, or nil, and whether it is a visitor.
-func (sh *shard) find(id ID) (r *resident, visitor bool) {
+func (sh *shard) find(id rules.ID) (r *resident, visitor bool) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	r = sh.wake(id)
@@ -88,7 +89,7 @@ func (sh *shard) find(id ID) (r *resident, visitor bool) {
 }
 
 // owns reports whether this node owns a cart.
-func (sh *shard) owns(id ID) bool {
+func (sh *shard) owns(id rules.ID) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	return sh.own.has(id)
@@ -132,7 +133,7 @@ func (sh *shard) residents() []*resident {
 }
 
 // residentIDs returns the ids of the carts that are awake, and of some that rest.
-func (sh *shard) residentIDs(wanted func(restingCart) bool) []ID {
+func (sh *shard) residentIDs(wanted func(restingCart) bool) []rules.ID {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	ids := slices.Collect(maps.Keys(sh.carts))

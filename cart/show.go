@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"cartd/cart/rules"
+	"cartd/crdt"
 )
 
 // Rendering is what a caller makes of a state to show it. It is kept with the cart and may be handed out to many.
@@ -21,7 +22,7 @@ type display struct {
 
 // Render is Read for who wants the rendering of the state, not the state: it calls render only where the cart has changed
 // since, or was not asked for in a while.
-func (s *Service) Render(ctx context.Context, id ID, a Access, c *Context, render func(ID, *State) Rendering) (Rendering, error) {
+func (s *Service) Render(ctx context.Context, id rules.ID, a Access, c *rules.Context, render func(rules.ID, *crdt.State) Rendering) (Rendering, error) {
 	r, err := s.read(ctx, id, a, c)
 	if err != nil {
 		blank, err := s.blank(ctx, id, a, s.hide(ctx, id, a, c, err))
@@ -40,7 +41,7 @@ func (s *Service) Render(ctx context.Context, id ID, a Access, c *Context, rende
 }
 
 // RenderState is Render for a state that the caller has been handed.
-func (s *Service) RenderState(id ID, state *State, render func(ID, *State) Rendering) Rendering {
+func (s *Service) RenderState(id rules.ID, state *crdt.State, render func(rules.ID, *crdt.State) Rendering) Rendering {
 	if r := s.shard(id).get(id); r != nil {
 		return r.render(state, render)
 	}
@@ -48,7 +49,7 @@ func (s *Service) RenderState(id ID, state *State, render func(ID, *State) Rende
 }
 
 // renderingOf returns the rendering that is kept of a state, or nil. r.mu is locked.
-func (r *resident) renderingOf(state *State) Rendering {
+func (r *resident) renderingOf(state *crdt.State) Rendering {
 	if state != r.durable || r.summarized != r.service.summarizes(state) {
 		return nil
 	}
@@ -56,7 +57,7 @@ func (r *resident) renderingOf(state *State) Rendering {
 }
 
 // render returns the rendering of a state. Of many who ask for the durable one at once, the first makes it.
-func (r *resident) render(state *State, render func(ID, *State) Rendering) Rendering {
+func (r *resident) render(state *crdt.State, render func(rules.ID, *crdt.State) Rendering) Rendering {
 	r.display.mu.Lock()
 	defer r.display.mu.Unlock()
 	r.mu.Lock()
@@ -77,14 +78,14 @@ func (r *resident) render(state *State, render func(ID, *State) Rendering) Rende
 
 // ReadChange fills v with a cart after a change, without the lines that are as they were before it. A client that tells what
 // it has seen, and has not seen just that earlier state, could not make up the rest: then v has all lines, as where before is nil.
-func (s *Service) ReadChange(v *View, id ID, before, after *State, seen *Context) {
+func (s *Service) ReadChange(v *rules.View, id rules.ID, before, after *crdt.State, seen *rules.Context) {
 	r := s.shard(id).get(id)
 	if r == nil || before == nil || !r.readChange(v, before, after, seen) {
 		v.Read(id, after, s.limits)
 	}
 }
 
-func (r *resident) readChange(v *View, before, after *State, seen *Context) bool {
+func (r *resident) readChange(v *rules.View, before, after *crdt.State, seen *rules.Context) bool {
 	r.display.mu.Lock()
 	defer r.display.mu.Unlock()
 	tally := r.keepTally()
@@ -109,7 +110,7 @@ func (r *resident) keepTally() *rules.Tally {
 }
 
 // size estimates the memory that is kept for a cart in some state, in bytes. The cart's lock is held.
-func (d *display) size(state *State) int64 {
+func (d *display) size(state *crdt.State) int64 {
 	if d.tally == nil {
 		return 0
 	}

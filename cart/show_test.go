@@ -5,6 +5,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"cartd/cart/rules"
+	"cartd/crdt"
 )
 
 func TestOneRenderingForAll(t *testing.T) {
@@ -14,7 +17,7 @@ func TestOneRenderingForAll(t *testing.T) {
 		t.Fatal(err)
 	}
 	var made atomic.Int64
-	render := func(ID, *State) Rendering {
+	render := func(rules.ID, *crdt.State) Rendering {
 		made.Add(1)
 		runtime.Gosched() // others come meanwhile
 		return headerRendering("")

@@ -3,6 +3,7 @@ package cart
 import (
 	"iter"
 
+	"cartd/cart/rules"
 	"cartd/internal/base/slots"
 )
 
@@ -10,19 +11,19 @@ import (
 // a slot the first twelve.
 const slotsPerShard = slots.Count / shards
 
-func slotInShard(id ID) int { return slots.Of(id) % slotsPerShard }
+func slotInShard(id rules.ID) int { return slots.Of(id) % slotsPerShard }
 
-func slotBit(id ID) shardSlots { return 1 << slotInShard(id) }
+func slotBit(id rules.ID) shardSlots { return 1 << slotInShard(id) }
 
 // lastOf returns the greatest id of a slot.
-func lastOf(slot int) ID { return slots.Into(LastID, slot) }
+func lastOf(slot int) rules.ID { return slots.Into(rules.LastID, slot) }
 
 // shardSlots is a set of slots of a shard, a bit each.
 type shardSlots uint16
 
 const allOfShard = ^shardSlots(0)
 
-func (z shardSlots) has(id ID) bool { return z&slotBit(id) != 0 }
+func (z shardSlots) has(id rules.ID) bool { return z&slotBit(id) != 0 }
 
 // all yields the numbers of the slots within their shard.
 func (z shardSlots) all() iter.Seq[int] {

@@ -5,6 +5,7 @@ import (
 	"math"
 	"sync"
 
+	"cartd/cart/rules"
 	"cartd/internal/base/slots"
 )
 
@@ -123,7 +124,7 @@ func (sh *shard) assign(own, handover shardSlots) (gained bool) {
 }
 
 // touch notes that something came for a cart that others own. The shard is locked.
-func (sh *shard) touch(id ID) { sh.recent[0] |= slotBit(id) &^ sh.own }
+func (sh *shard) touch(id rules.ID) { sh.recent[0] |= slotBit(id) &^ sh.own }
 
 // age lets a tick of the janitor pass for the slots that are not own.
 func (sh *shard) age(now int64) {
@@ -168,7 +169,7 @@ func (sh *shard) evictVisitors(since int64) {
 }
 
 // lapse takes a cart out of the index that has left memory, if its slot is not kept. The shard is locked.
-func (sh *shard) lapse(id ID) {
+func (sh *shard) lapse(id rules.ID) {
 	if !sh.kept().has(id) && !sh.inMemory(id) {
 		sh.unindex(id)
 	}

@@ -13,6 +13,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
 	"cartd/internal/base/slots"
 )
 
@@ -61,8 +64,8 @@ func TestSlotsThatAreLostAndGained(t *testing.T) {
 	for _, shared := range []bool{true, false} {
 		t.Run(fmt.Sprint("shared ", shared), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				store := newFakeStore()
-				o := peered(store, newFakeReplicator())
+				db := newFakeStore()
+				o := peered(db, newFakeReplicator())
 				o.Shared = shared
 				s := start(t, o)
 				bring := func(even bool) {
@@ -97,15 +100,15 @@ func TestSlotsThatAreLostAndGained(t *testing.T) {
 				}
 				checkMemory(t, s)
 				checkIndex(t, s)
-				if len(store.carts) != 80 {
-					t.Errorf("%d carts are stored", len(store.carts))
+				if len(db.carts) != 80 {
+					t.Errorf("%d carts are stored", len(db.carts))
 				}
 
 				late := newForeignIn(t, false, time.Now(), 1)
-				store.put(late.id, late.states[1])
+				db.put(late.id, late.states[1])
 				s.Keep(allSlots, noSlots)
 				synctest.Wait()
-				ofBoth[slots.Of(late.id)] ^= VersionHash(late.id, late.states[1])
+				ofBoth[slots.Of(late.id)] ^= store.VersionHash(late.id, late.states[1])
 				if *s.Digests() != ofBoth || s.Seeded() != allSlots || !s.Indexed() {
 					t.Error("the slots that were gained are not indexed")
 				}
@@ -152,14 +155,14 @@ func TestSlotsAreLostInTheMiddle(t *testing.T) {
 		}},
 		{"the store is away", "A=2", func(w *world) func() {
 			w.x.client(w.t, w.s).want("A=1")
-			w.store.failCommits(ErrNoRoom)
+			w.store.failCommits(store.ErrUnavailable)
 			deliver(w.t, w.s, w.x.id, payload(w.x.deltas[2]))
 			time.Sleep(time.Minute)
 			return func() { w.store.failCommits(nil) }
 		}},
 		{"a cart is loaded", "A=1", func(w *world) func() {
 			gate := make(chan struct{})
-			w.store.hookLoad(func(context.Context, ID) error { <-gate; return nil })
+			w.store.hookLoad(func(context.Context, rules.ID) error { <-gate; return nil })
 			done := make(chan struct{})
 			go func() { defer close(done); w.x.client(w.t, w.s).want("A=1") }()
 			synctest.Wait()
@@ -167,7 +170,7 @@ func TestSlotsAreLostInTheMiddle(t *testing.T) {
 		}},
 		{"a cart is loaded, and a fragment waits for it", "A=2", func(w *world) func() {
 			gate := make(chan struct{})
-			w.store.hookLoad(func(context.Context, ID) error { <-gate; return nil })
+			w.store.hookLoad(func(context.Context, rules.ID) error { <-gate; return nil })
 			done := make(chan struct{})
 			go func() { defer close(done); w.x.client(w.t, w.s).want("A=2") }()
 			synctest.Wait()
@@ -209,9 +212,9 @@ func TestSlotsAreLostInTheMiddle(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				store, peers := newFakeStore(), newFakeReplicator()
-				w := &world{t, store, peers, start(t, peered(store, peers)), newForeign(t, time.Now(), 2)}
-				store.put(w.x.id, w.x.states[1])
+				db, peers := newFakeStore(), newFakeReplicator()
+				w := &world{t, db, peers, start(t, peered(db, peers)), newForeign(t, time.Now(), 2)}
+				db.put(w.x.id, w.x.states[1])
 				synctest.Wait()
 				end := tc.begin(w)
 				w.s.Keep(noSlots, noSlots)
@@ -221,7 +224,7 @@ func TestSlotsAreLostInTheMiddle(t *testing.T) {
 				check()
 				time.Sleep(20 * time.Second)
 				synctest.Wait()
-				if got := linesOf(store.state(w.x.id)); got != tc.lines {
+				if got := linesOf(db.state(w.x.id)); got != tc.lines {
 					t.Errorf("stored is %q, want %q", got, tc.lines)
 				}
 				wantNothingLeft(t, w.s)
@@ -233,16 +236,16 @@ func TestSlotsAreLostInTheMiddle(t *testing.T) {
 // What comes for a slot that is not kept stays in the index for a while, until it is told that the slot is held.
 func TestWhatComesForAnotherSlotStays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		o := peered(store, newFakeReplicator())
+		db := newFakeStore()
+		o := peered(db, newFakeReplicator())
 		o.Shared, o.Placed = false, true
 		s := start(t, o)
 		x := newForeign(t, time.Now(), 1)
-		want := VersionHash(x.id, x.states[1])
+		want := store.VersionHash(x.id, x.states[1])
 		for _, held := range [][slots.Count / 64]uint64{allSlots, noSlots} {
 			deliver(t, s, x.id, whole(x.states[1]))
 			synctest.Wait()
-			if s.Stats().Memory != 0 || store.state(x.id) == nil {
+			if s.Stats().Memory != 0 || db.state(x.id) == nil {
 				t.Error("the fragment was not saved")
 			}
 			s.Keep(noSlots, noSlots) // by who does not know of it yet
@@ -266,30 +269,30 @@ func TestWhatComesForAnotherSlotStays(t *testing.T) {
 // held. It leaves memory when it is not used any more.
 func TestVisitors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		o := peered(store, peers)
+		db, peers := newFakeStore(), newFakeReplicator()
+		o := peered(db, peers)
 		o.Placed = true
 		s := start(t, o)
 		x := newForeign(t, time.Now(), 5)
 		c := x.client(t, s)
-		peersHave := func(state *State) {
+		peersHave := func(state *crdt.State) {
 			peers.mu.Lock()
 			defer peers.mu.Unlock()
-			peers.fetch = func(ID) ([][]byte, bool) {
+			peers.fetch = func(rules.ID) ([][]byte, bool) {
 				if state == nil {
 					return nil, false
 				}
 				return [][]byte{whole(state)}, true
 			}
 		}
-		store.put(x.id, x.states[1])
+		db.put(x.id, x.states[1])
 		peersHave(x.states[2])
 		c.want("A=2") // which only they have
-		loads := store.loadsOf(x.id)
+		loads := db.loadsOf(x.id)
 		for range 100 {
 			c.want("A=2")
 		}
-		if store.loadsOf(x.id) != loads {
+		if db.loadsOf(x.id) != loads {
 			t.Error("it was read anew for each request")
 		}
 		r := s.shard(x.id).get(x.id)
@@ -302,14 +305,14 @@ func TestVisitors(t *testing.T) {
 				t.Error("it has left memory")
 			}
 		}
-		store.put(x.id, x.states[3])
+		db.put(x.id, x.states[3])
 		inUse()
 		c.want("A=3")
 		peersHave(x.states[4])
 		inUse()
 		c.want("A=4")
 
-		store.hookLoad(func(context.Context, ID) error { return errors.New("the database is away") })
+		db.hookLoad(func(context.Context, rules.ID) error { return errors.New("the database is away") })
 		inUse()
 		c.want("A=4") // as the peers say
 		peersHave(nil)
@@ -318,8 +321,8 @@ func TestVisitors(t *testing.T) {
 		c.want("A=4") // nobody says anything
 		s.Keep(noSlots, noSlots)
 		_, err := s.Read(t.Context(), x.id, c.access(), nil)
-		wantReason(t, err, Unavailable)
-		store.hookLoad(nil)
+		wantReason(t, err, rules.Unavailable)
+		db.hookLoad(nil)
 		time.Sleep(3 * idleTicks * tick)
 		wantNothingLeft(t, s)
 	})
@@ -328,22 +331,22 @@ func TestVisitors(t *testing.T) {
 // A cart that was resident when its slot was gained is read anew once: it was not told of what came before.
 func TestAVisitorThatIsOwnedNow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, peered(store, newFakeReplicator()))
+		db := newFakeStore()
+		s := start(t, peered(db, newFakeReplicator()))
 		x := newForeign(t, time.Now(), 3)
 		c := x.client(t, s)
-		store.put(x.id, x.states[1])
+		db.put(x.id, x.states[1])
 		c.want("A=1")
 		s.Keep(noSlots, allSlots)
-		store.put(x.id, x.states[2])
+		db.put(x.id, x.states[2])
 		time.Sleep(3 * tick)
-		store.setAway(true) // nor does it read of what is stored
+		db.setAway(true) // nor does it read of what is stored
 		s.Keep(allSlots, noSlots)
 		c.want("A=2")
-		loads := store.loadsOf(x.id)
+		loads := db.loadsOf(x.id)
 		time.Sleep(3 * tick)
 		c.want("A=2")
-		if store.loadsOf(x.id) != loads {
+		if db.loadsOf(x.id) != loads {
 			t.Error("it was read anew though it is owned")
 		}
 	})
@@ -353,9 +356,9 @@ func TestAVisitorThatIsOwnedNow(t *testing.T) {
 // each of them writes under another replica id.
 func TestVisitorsStayWhileTheyAreWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
+		db, peers := newFakeStore(), newFakeReplicator()
 		peers.setPeers(0)
-		o := peered(store, peers)
+		o := peered(db, peers)
 		o.Placed = true
 		s := start(t, o)
 		c := create(t, s)
@@ -374,30 +377,30 @@ func TestVisitorsStayWhileTheyAreWritten(t *testing.T) {
 // Before it is told which slots it owns, a node that is to be told reads nothing; then it reads those.
 func TestPlaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
+		db := newFakeStore()
 		var want [slots.Count]uint64
 		for i := range 60 {
 			x := newForeignIn(t, i%3 == 0, time.Now(), 1)
-			store.put(x.id, x.states[1])
+			db.put(x.id, x.states[1])
 			if i%3 == 0 {
-				want[slots.Of(x.id)] ^= VersionHash(x.id, x.states[1])
+				want[slots.Of(x.id)] ^= store.VersionHash(x.id, x.states[1])
 			}
 		}
-		o := peered(store, newFakeReplicator())
+		o := peered(db, newFakeReplicator())
 		o.Placed = true
 		s := start(t, o)
 		time.Sleep(2*seedAgain + seedAgain/4)
-		if s.Indexed() || s.Seeded() != noSlots || *s.Digests() != [slots.Count]uint64{} || store.told() > 0 {
-			t.Errorf("%d versions were read before it was known of what", store.told())
+		if s.Indexed() || s.Seeded() != noSlots || *s.Digests() != [slots.Count]uint64{} || db.told() > 0 {
+			t.Errorf("%d versions were read before it was known of what", db.told())
 		}
 		s.Keep(evenSlots, noSlots)
 		synctest.Wait()
 		if !s.Indexed() || s.Seeded() != evenSlots || *s.Digests() != want {
 			t.Error("the slots are not indexed")
 		}
-		rows := store.told()
+		rows := db.told()
 		time.Sleep(seedAgain / 2)
-		if store.told() != rows {
+		if db.told() != rows {
 			t.Error("they were read again before it was time")
 		}
 	})
@@ -426,24 +429,24 @@ func TestPlacedNowhere(t *testing.T) {
 // Slots that are gained while others are read, or lost and gained again, are read after that.
 func TestSlotsAreGainedWhileOthersAreRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := &gatedStore{fakeStore: newFakeStore(), gate: make(chan struct{})}
+		db := &gatedStore{fakeStore: newFakeStore(), gate: make(chan struct{})}
 		x := newForeignIn(t, true, time.Now(), 1)
 		y := newForeignIn(t, false, time.Now(), 1)
-		store.put(y.id, y.states[1])
-		o := peered(store.fakeStore, newFakeReplicator())
-		o.Store, o.Placed = store, true
+		db.put(y.id, y.states[1])
+		o := peered(db.fakeStore, newFakeReplicator())
+		o.Store, o.Placed = db, true
 		s := start(t, o)
 		s.Keep(evenSlots, noSlots)
 		synctest.Wait() // it has asked
 		s.Keep(noSlots, noSlots)
-		store.put(x.id, x.states[1])
+		db.put(x.id, x.states[1])
 		s.Keep(allSlots, noSlots)
-		store.gate <- struct{}{}
+		db.gate <- struct{}{}
 		synctest.Wait()
 		if s.Seeded() != noSlots {
 			t.Error("slots are taken for read that were lost meanwhile")
 		}
-		close(store.gate)
+		close(db.gate)
 		synctest.Wait()
 		d := s.Digests()
 		if s.Seeded() != allSlots || d[slots.Of(x.id)] == 0 || d[slots.Of(y.id)] == 0 {
@@ -458,7 +461,7 @@ type gatedStore struct {
 	gate chan struct{}
 }
 
-func (g *gatedStore) Versions(ctx context.Context, after, last ID, limit int) ([]StoredVersion, error) {
+func (g *gatedStore) Versions(ctx context.Context, after, last rules.ID, limit int) ([]store.StoredVersion, error) {
 	page, err := g.fakeStore.Versions(ctx, after, last, limit)
 	select {
 	case <-g.gate:
@@ -470,8 +473,8 @@ func (g *gatedStore) Versions(ctx context.Context, after, last ID, limit int) ([
 // What a store lost that was taken back, this node saves again of what it owns, and of nothing else.
 func TestADatabaseThatWentBackInSomeSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, peered(store, newFakeReplicator()))
+		db := newFakeStore()
+		s := start(t, peered(db, newFakeReplicator()))
 		own, other := newForeignIn(t, true, time.Now(), 2), newForeignIn(t, false, time.Now(), 2)
 		for _, x := range []foreign{own, other} {
 			deliver(t, s, x.id, whole(x.states[2]))
@@ -482,17 +485,17 @@ func TestADatabaseThatWentBackInSomeSlots(t *testing.T) {
 		}
 		s.Keep(evenSlots, slotsWhere(func(slot int) bool { return slot%2 == 1 }))
 		for _, x := range []foreign{own, other} {
-			store.goBack(x.id, x.states[1])
+			db.goBack(x.id, x.states[1])
 		}
-		store.setAway(true)
+		db.setAway(true)
 		time.Sleep(2 * seedProbe)
-		store.setAway(false)
+		db.setAway(false)
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
-		if got := linesOf(store.state(own.id)); got != "A=2" {
+		if got := linesOf(db.state(own.id)); got != "A=2" {
 			t.Errorf("what it owns is %q", got)
 		}
-		if got := linesOf(store.state(other.id)); got != "A=1" {
+		if got := linesOf(db.state(other.id)); got != "A=1" {
 			t.Errorf("what it holds is %q", got)
 		}
 	})
@@ -549,20 +552,20 @@ func TestReadingStrewnSlots(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(tc.carts), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				store := new(sortedStore)
+				db := new(sortedStore)
 				random := rand.New(rand.NewPCG(1, 2))
 				own := slotSet(slotsWhere(func(int) bool { return random.IntN(8) == 0 }))
 				var want [slots.Count]uint64
-				var versions []StoredVersion
+				var versions []store.StoredVersion
 				for i := range tc.carts {
-					v := StoredVersion{NewID(), uint64(i + 1)}
+					v := store.StoredVersion{rules.NewID(), uint64(i + 1)}
 					versions = append(versions, v)
 					if own.has(slots.Of(v.ID)) {
 						want[slots.Of(v.ID)] ^= v.Version
 					}
 				}
-				store.add(versions)
-				o := peered(store, newFakeReplicator())
+				db.add(versions)
+				o := peered(db, newFakeReplicator())
 				o.Placed = true
 				s := start(t, o)
 				synctest.Wait()
@@ -571,8 +574,8 @@ func TestReadingStrewnSlots(t *testing.T) {
 				if *s.Digests() != want || s.Seeded() != own {
 					t.Error("the slots are not indexed")
 				}
-				if store.pages > tc.pages || store.rows > tc.rows {
-					t.Errorf("%d versions were read in %d pages", store.rows, store.pages)
+				if db.pages > tc.pages || db.rows > tc.rows {
+					t.Errorf("%d versions were read in %d pages", db.rows, db.pages)
 				}
 			})
 		})
@@ -584,7 +587,7 @@ func TestACartIsMadeAtHome(t *testing.T) {
 	peers := newFakeReplicator()
 	peers.setPeers(0)
 	s := start(t, peered(newFakeStore(), peers))
-	ids := make(map[ID]bool)
+	ids := make(map[rules.ID]bool)
 	for _, home := range []int{0, 1, 15, 16, 2748, slots.Count - 1} {
 		peers.home = home
 		for range 20 {
@@ -615,9 +618,9 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 		carts   = 8
 		rounds  = 120
 	)
-	store := newFakeStore()
+	db := newFakeStore()
 	peers := &promptPeers{fakeReplicator: newFakeReplicator()}
-	o := Options{Store: store, Shared: shared, Replicator: peers, Memory: 40_000}
+	o := Options{Store: db, Shared: shared, Replicator: peers, Memory: 40_000}
 	s := start(t, o)
 	var clients []*client
 	var foreigners []foreign
@@ -626,9 +629,9 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 		foreigners = append(foreigners, newForeign(t, time.Now(), rounds))
 	}
 	var commits atomic.Int64
-	store.hookCommit(func(context.Context, []Change) error {
+	db.hookCommit(func(context.Context, []store.Change) error {
 		if commits.Add(1)%20 == 0 {
-			return ErrNoRoom
+			return store.ErrUnavailable
 		}
 		return nil
 	})
@@ -649,12 +652,12 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 					key := fmt.Sprintf("%d-%d", w, i)
 					for {
 						ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-						_, err := c.tryContext(ctx, Request{Key: key, Steps: stepsOf([]Command{addN("A", 1)})})
+						_, err := c.tryContext(ctx, Request{Key: key, Steps: stepsOf([]rules.Command{addN("A", 1)})})
 						cancel()
 						if err == nil {
 							break
 						}
-						if !errors.Is(err, &Error{Reason: NotDurable}) && !errors.Is(err, &Error{Reason: ServiceOverCapacity}) {
+						if !errors.Is(err, &rules.Error{Reason: rules.NotDurable}) && !errors.Is(err, &rules.Error{Reason: rules.ServiceOverCapacity}) {
 							t.Errorf("refused: %v", err)
 							return
 						}
@@ -692,7 +695,7 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 		})
 	}
 	working.Wait()
-	store.hookCommit(nil)
+	db.hookCommit(nil)
 	s.Keep(noSlots, noSlots)
 	if err := s.Flush(t.Context()); err != nil {
 		t.Error(err)
@@ -701,12 +704,12 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 	synctest.Wait()
 	wantNothingLeft(t, s)
 	for k := range carts {
-		if got, want := quantityOf(store.state(clients[k].id), "A"), acknowledged[k].Load(); got != want {
+		if got, want := quantityOf(db.state(clients[k].id), "A"), acknowledged[k].Load(); got != want {
 			t.Errorf("the cart %d has %d units, %d adds were acknowledged", k, got, want)
 		}
 		if n := held[k].upTo; n > 0 {
 			x := foreigners[k]
-			stored := store.state(x.id)
+			stored := db.state(x.id)
 			if stored == nil || !stored.VV.Descends(x.states[n-1].VV) {
 				t.Errorf("of %d changes of a peer not all are stored", n)
 			}
@@ -714,7 +717,7 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 	}
 	s.Keep(allSlots, noSlots)
 	synctest.Wait()
-	again := start(t, Options{Store: store, Shared: shared, Replicator: newFakeReplicator()})
+	again := start(t, Options{Store: db, Shared: shared, Replicator: newFakeReplicator()})
 	synctest.Wait()
 	if *s.Digests() != *again.Digests() {
 		t.Error("what is indexed is not what is stored")
@@ -733,18 +736,18 @@ func (*promptPeers) Mark([16]byte, []byte)                             {}
 // sortedStore has versions, and no carts.
 type sortedStore struct {
 	nullStore
-	all         []StoredVersion
+	all         []store.StoredVersion
 	pages, rows int // that were told
 }
 
-func (z *sortedStore) add(versions []StoredVersion) {
+func (z *sortedStore) add(versions []store.StoredVersion) {
 	z.all = append(z.all, versions...)
-	slices.SortFunc(z.all, func(a, b StoredVersion) int { return bytes.Compare(a.ID[:], b.ID[:]) })
+	slices.SortFunc(z.all, func(a, b store.StoredVersion) int { return bytes.Compare(a.ID[:], b.ID[:]) })
 }
 
-func (z *sortedStore) Versions(_ context.Context, after, last ID, limit int) ([]StoredVersion, error) {
-	upTo := func(id ID) int {
-		n, found := slices.BinarySearchFunc(z.all, id, func(v StoredVersion, id ID) int { return bytes.Compare(v.ID[:], id[:]) })
+func (z *sortedStore) Versions(_ context.Context, after, last rules.ID, limit int) ([]store.StoredVersion, error) {
+	upTo := func(id rules.ID) int {
+		n, found := slices.BinarySearchFunc(z.all, id, func(v store.StoredVersion, id rules.ID) int { return bytes.Compare(v.ID[:], id[:]) })
 		if found {
 			n++
 		}

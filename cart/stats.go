@@ -3,6 +3,9 @@ package cart
 import (
 	"errors"
 	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // Stats is a reading of a Service.
@@ -85,13 +88,13 @@ func (s *Service) unsaved() backlog {
 }
 
 // answered counts the answer to a write.
-func (s *Service) answered(reached Reached, err error) {
+func (s *Service) answered(reached store.Reached, err error) {
 	switch {
 	case err == nil && reached.Database:
 		s.answers.database.Add(1)
 	case err == nil:
 		s.answers.peers.Add(1)
-	case errors.Is(err, &Error{Reason: NotDurable}):
+	case errors.Is(err, &rules.Error{Reason: rules.NotDurable}):
 		s.answers.notDurable.Add(1)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"sync"
+
+	"cartd/cart/rules"
 )
 
 // This file is for carts of which the store has changes, and not the beginning. In a region that is usual for a
@@ -20,26 +22,26 @@ type incomplete struct {
 	searching sync.Mutex
 
 	mu       sync.Mutex
-	searches map[ID]int // that all have answered, in vain
+	searches map[rules.ID]int // that all have answered, in vain
 }
 
-func (c *incomplete) add(id ID, searches int) (total int) {
+func (c *incomplete) add(id rules.ID, searches int) (total int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.searches == nil {
-		c.searches = make(map[ID]int)
+		c.searches = make(map[rules.ID]int)
 	}
 	c.searches[id] += searches
 	return c.searches[id]
 }
 
-func (c *incomplete) remove(id ID) {
+func (c *incomplete) remove(id rules.ID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.searches, id)
 }
 
-func (c *incomplete) all() []ID {
+func (c *incomplete) all() []rules.ID {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.SortedFunc(maps.Keys(c.searches), compareIDs)
@@ -73,7 +75,7 @@ func (s *Service) searchIncomplete() {
 		case err == nil:
 			r.mu.Unlock()
 			s.incomplete.remove(id)
-		case errors.Is(err, ErrNotFound):
+		case errors.Is(err, rules.ErrNotFound):
 			s.incomplete.remove(id)
 		case errors.Is(err, errNowhere) && s.expectsNothing() && s.incomplete.add(id, 1) == inVain:
 			s.log.Error("a stored cart is damaged", "cart", id.String(), "error", err)

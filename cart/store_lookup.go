@@ -4,6 +4,10 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
 )
 
 // This file asks the store for a cart, which may be slow to answer, or have lost all it had.
@@ -16,12 +20,12 @@ var errSlow = errors.New("cart: the store has not answered yet")
 // lookup is a question to the store for a cart.
 type lookup struct {
 	done  chan struct{} // closed when the rest is set
-	state *State
+	state *crdt.State
 	err   error
 }
 
 // lookUp asks the store for a cart, and waits for the answer: where peers may stand in for a database, for slowAfter at most.
-func (s *Service) lookUp(ctx context.Context, id ID, peers bool) *lookup {
+func (s *Service) lookUp(ctx context.Context, id rules.ID, peers bool) *lookup {
 	l := &lookup{done: make(chan struct{})}
 	load := func() {
 		ctx, cancel := s.scheduler.WithTimeout(ctx, loadTimeout)
@@ -41,13 +45,13 @@ func (s *Service) lookUp(ctx context.Context, id ID, peers bool) *lookup {
 }
 
 // answer waits for what the store says.
-func (s *Service) answer(l *lookup) (*State, error) {
+func (s *Service) answer(l *lookup) (*crdt.State, error) {
 	s.scheduler.Wait(l.done, nil, nil)
 	return l.state, l.err
 }
 
 // firstAnswer returns what the store says, or errSlow with what the peers have, where that makes a cart and comes first.
-func (s *Service) firstAnswer(l *lookup, id ID) (stored *State, peers []*State, err error) {
+func (s *Service) firstAnswer(l *lookup, id rules.ID) (stored *crdt.State, peers []*crdt.State, err error) {
 	if !isClosed(l.done) {
 		peers, _ = s.ask(id, false)
 		if whole, _ := s.shard(id).beginning(id); (len(peers) > 0 || whole != nil) && !isClosed(l.done) {
@@ -60,15 +64,15 @@ func (s *Service) firstAnswer(l *lookup, id ID) (stored *State, peers []*State, 
 
 // ruleOut returns ErrNotFound for a cart that nobody has, unless the store may have lost it: a client that is told that there is
 // none forgets it for good.
-func (s *Service) ruleOut(ctx context.Context, id ID) error {
+func (s *Service) ruleOut(ctx context.Context, id rules.ID) error {
 	ctx, cancel := s.scheduler.WithTimeout(ctx, loadTimeout)
 	defer cancel()
 	switch err := s.storeCaps.RuleOut(ctx, id); {
 	case err == nil:
-		return ErrNotFound
-	case errors.Is(err, ErrEmptied):
-		return &Error{Reason: Unavailable, Detail: "the database is being restored, and the cart may come with that", Err: err}
+		return rules.ErrNotFound
+	case errors.Is(err, store.ErrEmptied):
+		return &rules.Error{Reason: rules.Unavailable, Detail: "the database is being restored, and the cart may come with that", Err: err}
 	default:
-		return &Error{Reason: Unavailable, Detail: "the cart cannot be loaded", Err: err}
+		return &rules.Error{Reason: rules.Unavailable, Detail: "the cart cannot be loaded", Err: err}
 	}
 }

@@ -7,6 +7,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
 )
 
 // wantTakes checks how long something takes, in the time of a bubble.
@@ -20,10 +24,10 @@ func wantTakes(t *testing.T, want time.Duration, f func()) {
 }
 
 // give has the peers answer with a state of one cart.
-func (f *fakeReplicator) give(of ID, state *State) {
+func (f *fakeReplicator) give(of rules.ID, state *crdt.State) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.fetch = func(id ID) ([][]byte, bool) {
+	f.fetch = func(id rules.ID) ([][]byte, bool) {
 		if id != of {
 			return nil, true
 		}
@@ -33,19 +37,19 @@ func (f *fakeReplicator) give(of ID, state *State) {
 
 func TestPeersStandInForASlowDatabase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(store, peers))
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, peered(db, peers))
 		synctest.Wait()
 		x, cold := newForeign(t, time.Now(), 3), newForeign(t, time.Now(), 1)
-		store.put(x.id, x.states[2])
-		store.put(cold.id, cold.states[1])
-		store.hookLoad(func(context.Context, ID) error { time.Sleep(time.Second); return nil })
+		db.put(x.id, x.states[2])
+		db.put(cold.id, cold.states[1])
+		db.hookLoad(func(context.Context, rules.ID) error { time.Sleep(time.Second); return nil })
 		peers.give(x.id, x.states[1])
 		c := x.client(t, s)
 		wantTakes(t, slowAfter, func() { c.want("A=1") })
 		wantTakes(t, time.Second, func() { cold.client(t, s).want("A=1") })
 		c.want("A=2") // the late answer counts
-		if n := store.loadsOf(x.id); n != 1 {
+		if n := db.loadsOf(x.id); n != 1 {
 			t.Errorf("%d loads", n)
 		}
 		peers.give(x.id, x.states[3])
@@ -65,7 +69,7 @@ func TestCartOnItsWayIsWaitedFor(t *testing.T) {
 			_, err := s.Read(t.Context(), x.id, a, c.contextOf(x.states[1]))
 			return err
 		}
-		wantTakes(t, contextWait, func() { wantReason(t, read(c.access()), ContextUnavailable) })
+		wantTakes(t, contextWait, func() { wantReason(t, read(c.access()), rules.ContextUnavailable) })
 		time.AfterFunc(20*time.Millisecond, func() { deliver(t, s, x.id, payload(x.deltas[1])) })
 		time.AfterFunc(40*time.Millisecond, func() { deliver(t, s, x.id, payload(x.deltas[0])) })
 		wantTakes(t, 40*time.Millisecond, func() {
@@ -73,7 +77,7 @@ func TestCartOnItsWayIsWaitedFor(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		wantTakes(t, contextWait, func() { wantReason(t, read(Access{}), ContextUnavailable) })
+		wantTakes(t, contextWait, func() { wantReason(t, read(Access{}), rules.ContextUnavailable) })
 	})
 }
 
@@ -81,8 +85,8 @@ func TestTokenWithoutContextWaitsToo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, peered(newFakeStore(), newFakeReplicator()))
 		x := newForeign(t, time.Now(), 1)
-		guess := func(id ID) {
-			if _, err := s.Read(t.Context(), id, Access{Token: new(NewToken())}, nil); !isNotFound(err) {
+		guess := func(id rules.ID) {
+			if _, err := s.Read(t.Context(), id, Access{Token: new(rules.NewToken())}, nil); !isNotFound(err) {
 				t.Error(err)
 			}
 		}
@@ -93,10 +97,10 @@ func TestTokenWithoutContextWaitsToo(t *testing.T) {
 
 		var strangers sync.WaitGroup
 		for range maxAwaiting {
-			strangers.Go(func() { guess(NewID()) })
+			strangers.Go(func() { guess(rules.NewID()) })
 		}
 		synctest.Wait()
-		wantTakes(t, 0, func() { guess(NewID()); guess(x.id) })
+		wantTakes(t, 0, func() { guess(rules.NewID()); guess(x.id) })
 		strangers.Wait()
 	})
 }
@@ -111,20 +115,20 @@ type watchedStore struct {
 func (w *watchedStore) Incarnation() int64 { return 1 + w.restarts.Load() }
 func (w *watchedStore) Emptied() bool      { return w.emptied.Load() }
 
-func (w *watchedStore) RuleOut(context.Context, ID) error {
+func (w *watchedStore) RuleOut(context.Context, rules.ID) error {
 	if w.Emptied() {
-		return ErrEmptied
+		return store.ErrEmptied
 	}
 	return nil
 }
 
 func TestEmptiedStoreRulesNothingOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := &watchedStore{fakeStore: newFakeStore()}, newFakeReplicator()
-		s := start(t, Options{Store: store, Shared: true, Replicator: peers})
-		store.emptied.Store(true)
+		db, peers := &watchedStore{fakeStore: newFakeStore()}, newFakeReplicator()
+		s := start(t, Options{Store: db, Shared: true, Replicator: peers})
+		db.emptied.Store(true)
 		x := newForeign(t, time.Now(), 1)
-		x.client(t, s).refused(Unavailable, addN("A", 1))
+		x.client(t, s).refused(rules.Unavailable, addN("A", 1))
 		if _, more := s.Recall(x.id); !more {
 			t.Error("peers are told that there is no such cart")
 		}
@@ -138,8 +142,8 @@ func TestEmptiedStoreRulesNothingOut(t *testing.T) {
 
 func TestRecoveryEndsWhenAllIsSaved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := &watchedStore{fakeStore: newFakeStore()}, newFakeReplicator()
-		s := start(t, Options{Store: store, Shared: true, Replicator: peers})
+		db, peers := &watchedStore{fakeStore: newFakeStore()}, newFakeReplicator()
+		s := start(t, Options{Store: db, Shared: true, Replicator: peers})
 		want := func(after time.Duration, recovering bool) {
 			t.Helper()
 			time.Sleep(after)
@@ -150,14 +154,14 @@ func TestRecoveryEndsWhenAllIsSaved(t *testing.T) {
 		want(0, false)
 		c := written(t, s, peers)
 		want(10*time.Second, false)
-		store.goBack(c.id, nil)
-		release := store.full("not yet")
-		store.restarts.Add(1)
+		db.goBack(c.id, nil)
+		release := db.full("not yet")
+		db.restarts.Add(1)
 		want(0, true)
 		want(2*seedAgain, true)
 		release()
 		want(10*time.Second, false)
-		if store.state(c.id) == nil {
+		if db.state(c.id) == nil {
 			t.Error("the cart is not saved")
 		}
 	})
@@ -166,17 +170,17 @@ func TestRecoveryEndsWhenAllIsSaved(t *testing.T) {
 // A node that owns no slots yet has read nothing, and its store has not told which incarnation it is in.
 func TestRecoveryInTheFirstMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := &watchedStore{fakeStore: newFakeStore()}, newFakeReplicator()
-		store.restarts.Store(-1)
-		s := start(t, Options{Store: store, Shared: true, Replicator: peers, Placed: true})
+		db, peers := &watchedStore{fakeStore: newFakeStore()}, newFakeReplicator()
+		db.restarts.Store(-1)
+		s := start(t, Options{Store: db, Shared: true, Replicator: peers, Placed: true})
 		synctest.Wait()
-		store.restarts.Add(1)
+		db.restarts.Add(1)
 		s.Keep(slotsWhere(func(int) bool { return true }), noSlots)
 		time.Sleep(10 * time.Second)
 		if s.Stats().Recovering {
 			t.Error("a start is taken for a recovery")
 		}
-		if store.restarts.Add(1); !s.Stats().Recovering {
+		if db.restarts.Add(1); !s.Stats().Recovering {
 			t.Error("another database is taken to have everything")
 		}
 	})
@@ -184,9 +188,9 @@ func TestRecoveryInTheFirstMinute(t *testing.T) {
 
 func TestIncompleteCartIsDamagedOnlyWhereNobodyHasIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, peers := newFakeStore(), newFakeReplicator()
-		store.hookLoad(func(context.Context, ID) error { return ErrIncomplete })
-		s := start(t, Options{Store: store, Replicator: peers})
+		db, peers := newFakeStore(), newFakeReplicator()
+		db.hookLoad(func(context.Context, rules.ID) error { return store.ErrIncomplete })
+		s := start(t, Options{Store: db, Replicator: peers})
 		wantDamaged := func(want int) {
 			t.Helper()
 			time.Sleep((inVain + 1) * searchTicks * tick)
@@ -199,7 +203,7 @@ func TestIncompleteCartIsDamagedOnlyWhereNobodyHasIt(t *testing.T) {
 		abroad.client(t, s).want("A=1")
 		peers.elsewhere = nil
 		peers.setPeers(0)
-		x.client(t, s).refused(Unavailable, addN("A", 1))
+		x.client(t, s).refused(rules.Unavailable, addN("A", 1))
 		wantDamaged(0)
 		peers.setPeers(2)
 		wantDamaged(1)

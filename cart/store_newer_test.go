@@ -7,6 +7,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
 )
 
 // outgrownStore has carts that are all newer from some time on, which it finds out by a load.
@@ -15,12 +19,12 @@ type outgrownStore struct {
 	newer, found atomic.Bool
 }
 
-func (o *outgrownStore) Newer(ID) bool { return o.found.Load() }
+func (o *outgrownStore) Newer(rules.ID) bool { return o.found.Load() }
 
-func (o *outgrownStore) Load(ctx context.Context, id ID) (*State, error) {
+func (o *outgrownStore) Load(ctx context.Context, id rules.ID) (*crdt.State, error) {
 	if o.newer.Load() {
 		o.found.Store(true)
-		return nil, ErrNewer
+		return nil, store.ErrNewer
 	}
 	return o.fakeStore.Load(ctx, id)
 }
@@ -30,11 +34,11 @@ func TestNewerCart(t *testing.T) {
 	for _, rest := range []string{"nowhere", "with a peer", "in memory"} {
 		t.Run(rest, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				store, peers := &outgrownStore{fakeStore: newFakeStore()}, newFakeReplicator()
+				db, peers := &outgrownStore{fakeStore: newFakeStore()}, newFakeReplicator()
 				x := newForeign(t, time.Now(), 2)
-				store.put(x.id, x.states[1])
-				o := peered(store.fakeStore, peers)
-				o.Store = store
+				db.put(x.id, x.states[1])
+				o := peered(db.fakeStore, peers)
+				o.Store = db
 				s := start(t, o)
 				synctest.Wait()
 				c := x.client(t, s)
@@ -44,13 +48,13 @@ func TestNewerCart(t *testing.T) {
 				case "in memory":
 					c.want("A=1")
 				}
-				store.newer.Store(true)
-				for _, seen := range []*Context{c.contextOf(x.states[2]), nil} {
-					if _, err := s.Read(t.Context(), x.id, c.access(), seen); !errors.Is(err, ErrNewer) {
-						t.Errorf("got %v, want %v", err, ErrNewer)
+				db.newer.Store(true)
+				for _, seen := range []*rules.Context{c.contextOf(x.states[2]), nil} {
+					if _, err := s.Read(t.Context(), x.id, c.access(), seen); !errors.Is(err, store.ErrNewer) {
+						t.Errorf("got %v, want %v", err, store.ErrNewer)
 					}
 				}
-				if got := c.refusal(Unavailable, addN("B", 1)); got.Detail != errNewerCart.Detail {
+				if got := c.refusal(rules.Unavailable, addN("B", 1)); got.Detail != errNewerCart.Detail {
 					t.Errorf("a write: %v", got)
 				}
 				if _, _, err := s.Vector(t.Context(), x.id); err != nil {
@@ -59,7 +63,7 @@ func TestNewerCart(t *testing.T) {
 				deliver(t, s, x.id, payload(x.deltas[2]))
 				time.Sleep(30 * time.Second)
 				synctest.Wait()
-				if !extentOf(store.state(x.id)).covers(x.states[2]) {
+				if !extentOf(db.state(x.id)).covers(x.states[2]) {
 					t.Error("what a peer sent is not saved")
 				}
 				if sh := s.shard(x.id); sh.get(x.id) != nil && !s.evictOne(sh) {

@@ -11,6 +11,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // Many clients, few carts, a budget that holds less than all of them, a store that has no room now
@@ -25,17 +28,17 @@ func TestStress(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		size := create(t, start(t, Options{Store: store}), addN("A", 1)).sizeOf()
-		s := start(t, Options{Store: store, Memory: 3 * size})
+		db := newFakeStore()
+		size := create(t, start(t, Options{Store: db}), addN("A", 1)).sizeOf()
+		s := start(t, Options{Store: db, Memory: 3 * size})
 		var clients []*client
 		for range carts {
 			clients = append(clients, create(t, s))
 		}
 		var commits atomic.Int64
-		store.hookCommit(func(context.Context, []Change) error {
+		db.hookCommit(func(context.Context, []store.Change) error {
 			if commits.Add(1)%40 == 0 {
-				return ErrNoRoom
+				return store.ErrUnavailable
 			}
 			return nil
 		})
@@ -48,7 +51,7 @@ func TestStress(t *testing.T) {
 					return
 				}
 				again := slices.ContainsFunc(
-					[]error{&Error{Reason: NotDurable}, &Error{Reason: ServiceOverCapacity}, context.DeadlineExceeded},
+					[]error{&rules.Error{Reason: rules.NotDurable}, &rules.Error{Reason: rules.ServiceOverCapacity}, context.DeadlineExceeded},
 					func(target error) bool { return errors.Is(err, target) })
 				if !again {
 					t.Errorf("refused: %v", err)
@@ -63,7 +66,7 @@ func TestStress(t *testing.T) {
 		for w := range workers {
 			working.Go(func() {
 				random := rand.New(rand.NewPCG(seed, uint64(w)))
-				var seen [carts]*Context
+				var seen [carts]*rules.Context
 				mine := fmt.Sprint("W", w)
 				var own [carts]int64 // adds that this worker was told of
 				for i := range rounds {
@@ -75,7 +78,7 @@ func TestStress(t *testing.T) {
 						until(func() error {
 							ctx, cancel := context.WithTimeout(ctx, time.Duration(random.IntN(400))*time.Millisecond)
 							defer cancel()
-							r, err := c.tryContext(ctx, Request{Key: key, Context: seen[n], Steps: stepsOf([]Command{addN("A", 1)})})
+							r, err := c.tryContext(ctx, Request{Key: key, Context: seen[n], Steps: stepsOf([]rules.Command{addN("A", 1)})})
 							if err == nil {
 								seen[n] = c.contextOf(r.State)
 							}
@@ -86,7 +89,7 @@ func TestStress(t *testing.T) {
 					case action < 6:
 						q := random.Int64N(50) + 1
 						until(func() error {
-							_, err := c.try(Request{Steps: stepsOf([]Command{setN(mine, q)})})
+							_, err := c.try(Request{Steps: stepsOf([]rules.Command{setN(mine, q)})})
 							return err
 						})
 						last[w][n] = q
@@ -112,14 +115,14 @@ func TestStress(t *testing.T) {
 			})
 		}
 		working.Wait()
-		store.hookCommit(nil)
+		db.hookCommit(nil)
 		time.Sleep(2 * longestRest)
 		synctest.Wait()
 		checkMemory(t, s)
 		if s.Stats().Evicted == 0 {
 			t.Error("nothing was evicted")
 		}
-		again := start(t, Options{Store: store})
+		again := start(t, Options{Store: db})
 		for n, c := range clients {
 			for _, c := range []*client{c, c.at(again)} {
 				state := c.read()

@@ -9,6 +9,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // regionsOfOneCart are the regions in which every node holds every cart.
@@ -62,8 +65,8 @@ func TestCartsOfADeadNode(t *testing.T) {
 					}
 					time.Sleep(time.Second)
 					if o.away {
-						g.store.failCommits(ErrNoRoom)
-						g.store.hookLoad(func(context.Context, ID) error { return errors.New("the database is away") })
+						g.store.failCommits(store.ErrUnavailable)
+						g.store.hookLoad(func(context.Context, rules.ID) error { return errors.New("the database is away") })
 						defer g.store.failCommits(nil)
 					}
 					var clients []*client
@@ -152,15 +155,15 @@ func TestRefusedWriteHidesNothing(t *testing.T) {
 	for _, shared := range []bool{false, true} {
 		t.Run(fmt.Sprint("shared ", shared), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				store, peers := newFakeStore(), newFakeReplicator()
-				s := start(t, Options{Store: store, Shared: shared, Replicator: peers})
+				db, peers := newFakeStore(), newFakeReplicator()
+				s := start(t, Options{Store: db, Shared: shared, Replicator: peers})
 				x := newForeign(t, time.Now(), 3)
-				store.put(x.id, x.states[1])
+				db.put(x.id, x.states[1])
 				c := x.client(t, s)
 				c.want("A=1")
 				if shared {
-					store.failCommits(ErrNoRoom)
-					defer store.failCommits(nil)
+					db.failCommits(store.ErrUnavailable)
+					defer db.failCommits(nil)
 				}
 				write := c.begin("", addN("B", 1))
 				time.Sleep(time.Millisecond)
@@ -170,7 +173,7 @@ func TestRefusedWriteHidesNothing(t *testing.T) {
 				peers.setPeers(0)
 				s.Lost(9)
 				time.Sleep(readableIn)
-				wantReason(t, (<-write).err, NotDurable)
+				wantReason(t, (<-write).err, rules.NotDurable)
 				c.want("A=2")
 				if held, _ := s.Deliver(9, x.id, payload(x.deltas[3])); !held {
 					t.Fatal("what came later is not held")

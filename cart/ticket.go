@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/crdt"
 )
 
 // TicketTime is for how long a ticket opens a cart to a new follower.
@@ -24,7 +25,7 @@ const wireTicketSecrets = 2
 
 // Ticket lets its bearer follow one cart, for where a token cannot be sent or would be seen: in an URL.
 type Ticket struct {
-	cart    ID
+	cart    rules.ID
 	expires uint32 // in seconds of Unix time
 	mac     [sha256.Size]byte
 }
@@ -35,7 +36,7 @@ var ticketText = base64.RawURLEncoding.Strict()
 
 // Ticket returns a ticket for a cart to who may read it. It makes a customer's cart that there is not yet, for
 // a ticket does not tell whose that would be.
-func (s *Service) Ticket(ctx context.Context, id ID, a Access, c *Context) (t Ticket, err error) {
+func (s *Service) Ticket(ctx context.Context, id rules.ID, a Access, c *rules.Context) (t Ticket, err error) {
 	state, err := s.Read(ctx, id, a, c)
 	if err == nil && len(state.VV) == 0 {
 		err = s.touch(ctx, id, a)
@@ -49,13 +50,13 @@ func (s *Service) Ticket(ctx context.Context, id ID, a Access, c *Context) (t Ti
 }
 
 // ParseTicket reads the text form of a ticket for a cart.
-func ParseTicket(id ID, text string) (Ticket, error) {
+func ParseTicket(id rules.ID, text string) (Ticket, error) {
 	var raw [ticketSize]byte
 	if len(text) != ticketText.EncodedLen(ticketSize) {
-		return Ticket{}, ErrMalformedID
+		return Ticket{}, rules.ErrMalformedID
 	}
 	if n, err := ticketText.Decode(raw[:], []byte(text)); err != nil || n != ticketSize {
-		return Ticket{}, ErrMalformedID
+		return Ticket{}, rules.ErrMalformedID
 	}
 	return Ticket{cart: id, expires: binary.BigEndian.Uint32(raw[:]), mac: [sha256.Size]byte(raw[4:])}, nil
 }
@@ -80,7 +81,7 @@ func (t Ticket) sign(key []byte) (mac [sha256.Size]byte) {
 
 // ticketKeys returns the keys that tickets for a cart are taken under; they are made with the first. Nodes of the first
 // release know only the hash of the cart's token, which every backup has: that counts for as long as one of them is there.
-func (s *Service) ticketKeys(state *State) [][]byte {
+func (s *Service) ticketKeys(state *crdt.State) [][]byte {
 	hash, ok := rules.TokenHash(state)
 	var secrets [][]byte
 	if s.ticketSecrets != nil {

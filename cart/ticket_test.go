@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/cart/rules"
 )
 
 // A ticket opens one cart to who follows it, at any node that has the cart, for a minute, and opens nothing else.
@@ -21,14 +23,14 @@ func TestTicket(t *testing.T) {
 		if got := made.Expires(); got.Before(time.Now().Add(TicketTime-time.Second)) || got.After(time.Now().Add(TicketTime)) {
 			t.Errorf("it ends at %v", got)
 		}
-		opens := func(s *Service, id ID, text string) bool {
+		opens := func(s *Service, id rules.ID, text string) bool {
 			ticket, err := ParseTicket(id, text)
 			if err != nil {
 				return false
 			}
 			f, _, err := s.Follow(t.Context(), id, Access{Ticket: &ticket}, nil)
 			if err != nil {
-				wantReason(t, err, NotFound)
+				wantReason(t, err, rules.NotFound)
 				return false
 			}
 			f.Close()
@@ -55,13 +57,13 @@ func TestTicket(t *testing.T) {
 
 		a := Access{Ticket: &made}
 		_, err = s.Read(t.Context(), c.id, a, nil)
-		wantReason(t, err, NotFound)
-		_, err = s.Execute(t.Context(), &Request{Cart: c.id, Access: a, Steps: stepsOf([]Command{addN("A", 1)})})
-		wantReason(t, err, NotFound)
+		wantReason(t, err, rules.NotFound)
+		_, err = s.Execute(t.Context(), &Request{Cart: c.id, Access: a, Steps: stepsOf([]rules.Command{addN("A", 1)})})
+		wantReason(t, err, rules.NotFound)
 		_, err = s.Erase(t.Context(), &Request{Cart: c.id, Access: a})
-		wantReason(t, err, NotFound)
+		wantReason(t, err, rules.NotFound)
 		_, err = s.Ticket(t.Context(), c.id, a, nil) // or it would never end
-		wantReason(t, err, NotFound)
+		wantReason(t, err, rules.NotFound)
 
 		f, _, err := s.Follow(t.Context(), c.id, a, nil)
 		if err != nil {
@@ -81,7 +83,7 @@ func TestTicket(t *testing.T) {
 func FuzzTicket(f *testing.F) {
 	f.Add(Ticket{expires: 1}.String())
 	f.Fuzz(func(t *testing.T, text string) {
-		if ticket, err := ParseTicket(ID{}, text); err == nil && ticket.String() != text {
+		if ticket, err := ParseTicket(rules.ID{}, text); err == nil && ticket.String() != text {
 			t.Errorf("%q is read as %q", text, ticket)
 		}
 	})

@@ -6,6 +6,8 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
 	"go.opentelemetry.io/otel/trace"
+
+	"cartd/cart/store"
 )
 
 // startSpan begins a span below that of a request, which came in the context of the request, by the means of who made that. So
@@ -43,7 +45,7 @@ func (r *resident) endWait(span trace.Span, c *change) {
 }
 
 // startCommit begins the span of a commit, below that of the first write in it that is traced. It has links to the others.
-func startCommit(ctx context.Context, changes []Change) (context.Context, trace.Span) {
+func startCommit(ctx context.Context, changes []store.Change) (context.Context, trace.Span) {
 	var first trace.Span
 	var others []trace.Link
 	for i := range changes {

@@ -7,6 +7,8 @@ import (
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 	"go.opentelemetry.io/otel/trace"
+
+	"cartd/cart/rules"
 )
 
 // TestTraces: the commit of two writes is in the trace of the first, and has a link to the other. What nobody traces
@@ -24,7 +26,7 @@ func TestTraces(t *testing.T) {
 			go func() {
 				ctx, span := tracer.Start(t.Context(), "request")
 				defer span.End()
-				if _, err := c.tryContext(ctx, Request{Steps: stepsOf([]Command{addN("A", 1)})}); err != nil {
+				if _, err := c.tryContext(ctx, Request{Steps: stepsOf([]rules.Command{addN("A", 1)})}); err != nil {
 					t.Error(err)
 				}
 			}()

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -32,7 +34,7 @@ func (s *Service) EachLacking(yield func(id [16]byte, payload []byte) bool) {
 }
 
 // lacking returns what the store lacks of a cart, as payloads, or more.
-func (sh *shard) lacking(id ID) (payloads [][]byte) {
+func (sh *shard) lacking(id rules.ID) (payloads [][]byte) {
 	r, parts := sh.parts(id)
 	if r != nil {
 		r.mu.Lock()
@@ -56,7 +58,7 @@ func (sh *shard) lacking(id ID) (payloads [][]byte) {
 func (s *Service) TakeUp(id [16]byte, payload []byte) error {
 	d, err := crdt.DecodeDelta(payload)
 	if err != nil {
-		return fmt.Errorf("%w: %v: a change cannot be decoded: %w", ErrNewer, ID(id), err)
+		return fmt.Errorf("%w: %v: a change cannot be decoded: %w", store.ErrNewer, rules.ID(id), err)
 	}
 	if _, lacks := s.take(0, id, d, payload, true); lacks {
 		sh := s.shard(id)

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -16,7 +17,7 @@ func TestTakeUpWithAWrongClock(t *testing.T) {
 		c := create(t, start(t, Options{Store: newFakeStore()}), addN("A", 1))
 		payload := crdt.AppendDelta(nil, &crdt.Delta{State: *c.read()})
 		var clock setClock
-		clock.set(TimeToLive + TimeToPurge + 24*time.Hour)
+		clock.set(rules.TimeToLive + rules.TimeToPurge + 24*time.Hour)
 		o := peered(store, newFakeReplicator())
 		o.Now = clock.Now
 		s := start(t, o)

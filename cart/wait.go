@@ -4,6 +4,10 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
 )
 
 const (
@@ -22,13 +26,13 @@ const maxAwaiting = 128
 
 // awaitCart is acquire, but where a client has a token or a context of a cart that is not here, it waits for it: it may be on
 // its way from another region. A customer waits for one that another node is just making.
-func (s *Service) awaitCart(ctx context.Context, id ID, a Access, c *Context) (*resident, error) {
+func (s *Service) awaitCart(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*resident, error) {
 	expected := !c.Empty() || a.Token != nil
 	if !expected && a.Customer == "" && !a.inspects || s.replicator == nil {
 		return s.acquire(ctx, id, true)
 	}
 	if s.shard(id).get(id) != nil {
-		if r, err := s.acquire(ctx, id, true); !errors.Is(err, ErrNotFound) {
+		if r, err := s.acquire(ctx, id, true); !errors.Is(err, rules.ErrNotFound) {
 			return r, err
 		}
 	}
@@ -39,12 +43,12 @@ func (s *Service) awaitCart(ctx context.Context, id ID, a Access, c *Context) (*
 	for {
 		r, err := s.acquire(ctx, id, true)
 		switch {
-		case !expected && (errors.Is(err, ErrNotFound) || a.Customer != "" && mayBegin(err)):
-			return nil, ErrNotFound
-		case errors.Is(err, ErrNotFound) && c.Empty():
-		case errors.Is(err, ErrNotFound):
+		case !expected && (errors.Is(err, rules.ErrNotFound) || a.Customer != "" && mayBegin(err)):
+			return nil, rules.ErrNotFound
+		case errors.Is(err, rules.ErrNotFound) && c.Empty():
+		case errors.Is(err, rules.ErrNotFound):
 			err = errContextUnavailable // it is somewhere else, maybe with nodes that this one never met
-		case !errors.Is(err, &Error{Reason: Unavailable}), errors.Is(err, ErrNewer):
+		case !errors.Is(err, &rules.Error{Reason: rules.Unavailable}), errors.Is(err, store.ErrNewer):
 			return r, err
 		}
 		crowded := s.awaiting.Add(1) > maxAwaiting
@@ -60,20 +64,20 @@ func (s *Service) awaitCart(ctx context.Context, id ID, a Access, c *Context) (*
 }
 
 // acquireSeen is acquire for a client that has seen the cart, or not where c is nil.
-func (s *Service) acquireSeen(ctx context.Context, id ID, a Access, c *Context) (*resident, error) {
+func (s *Service) acquireSeen(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*resident, error) {
 	r, err := s.awaitCart(ctx, id, a, c)
 	if err == nil && r.isNewer() {
 		r.mu.Unlock()
 		r, err = nil, errNewerCart
 	}
 	if err != nil {
-		s.opens(a, new(State), s.moment().Time)
+		s.opens(a, new(crdt.State), s.moment().Time)
 	}
 	return r, err
 }
 
 // awaitContext waits until the state that at returns includes what the client has seen.
-func (s *Service) awaitContext(ctx context.Context, r *resident, c *Context, at func() *State) error {
+func (s *Service) awaitContext(ctx context.Context, r *resident, c *rules.Context, at func() *crdt.State) error {
 	ready := func() bool { state := at(); return state != nil && (state.Erased || c.SeenBy(state)) }
 	if ready() {
 		return nil
@@ -96,11 +100,11 @@ func (s *Service) awaitContext(ctx context.Context, r *resident, c *Context, at 
 	return errContextUnavailable
 }
 
-var errContextUnavailable = &Error{Reason: ContextUnavailable, Detail: "this node has not seen what Cart-Context tells of; another one may have"}
+var errContextUnavailable = &rules.Error{Reason: rules.ContextUnavailable, Detail: "this node has not seen what Cart-Context tells of; another one may have"}
 
 // awaitSafe waits until a change that was pushed is durable, and as durable as is wanted. r.mu is locked on
 // the way in and out, but not while it waits.
-func (s *Service) awaitSafe(ctx context.Context, r *resident, c *change, want Durability) error {
+func (s *Service) awaitSafe(ctx context.Context, r *resident, c *change, want store.Durability) error {
 	defer r.endWait(r.startWait(ctx), c)
 	var stalled <-chan struct{} // the hedger gives up where there are peers
 	if s.replicator == nil || want.NeedsDatabase() {
@@ -128,13 +132,13 @@ func (s *Service) awaitSafe(ctx context.Context, r *resident, c *change, want Du
 
 // awaitDurable waits until the latest state of a residence is durable, and as durable as is wanted, or one
 // that came after it. r.mu is locked on the way in and out, but not while it waits.
-func (s *Service) awaitDurable(ctx context.Context, r *resident, want Durability) bool {
+func (s *Service) awaitDurable(ctx context.Context, r *resident, want store.Durability) bool {
 	_, durable := s.awaitLatest(ctx, r, want)
 	return durable
 }
 
 // awaitLatest is awaitDurable, and also tells what that state has reached.
-func (s *Service) awaitLatest(ctx context.Context, r *resident, want Durability) (Reached, bool) {
+func (s *Service) awaitLatest(ctx context.Context, r *resident, want store.Durability) (store.Reached, bool) {
 	target := r.latest
 	stall := s.committer.stall()
 	if s.replicator != nil && !want.NeedsDatabase() { // the store may take longer, as for a write
@@ -152,7 +156,7 @@ func (s *Service) awaitLatest(ctx context.Context, r *resident, want Durability)
 	refused := func() bool { return r.rejected && needsStore }
 	r.await(ctx, stall, func() bool { return durable() || refused() })
 	if !durable() {
-		return Reached{}, false
+		return store.Reached{}, false
 	}
 	regions, enough := s.awaitRegions(ctx, r, target, want)
 	return r.reachedBy(target, 0, regions), enough

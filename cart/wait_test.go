@@ -7,10 +7,11 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/crdt"
 )
 
 // ahead returns a context with one event more than the cart has.
-func ahead(c *client) *Context {
+func ahead(c *client) *rules.Context {
 	vv := c.read().VV
 	return rules.ContextOf(vv.With(vv.Next(vv[0].Replica)))
 }
@@ -23,12 +24,12 @@ func TestContextAhead(t *testing.T) {
 			for _, call := range []func() error{
 				func() error { _, err := c.s.Read(t.Context(), c.id, c.access(), x); return err },
 				func() error {
-					_, err := c.try(Request{Context: x, Steps: stepsOf([]Command{addN("A", 1)})})
+					_, err := c.try(Request{Context: x, Steps: stepsOf([]rules.Command{addN("A", 1)})})
 					return err
 				},
 			} {
 				began := time.Now()
-				wantReason(t, call(), ContextUnavailable)
+				wantReason(t, call(), rules.ContextUnavailable)
 				if waited := time.Since(began); waited != 250*time.Millisecond {
 					t.Errorf("waited %v", waited)
 				}
@@ -50,7 +51,7 @@ func TestContextAhead(t *testing.T) {
 				answers <- err
 			}()
 			go func() {
-				_, err := c.try(Request{Context: x, Steps: stepsOf([]Command{PutCode{Code: "X"}})})
+				_, err := c.try(Request{Context: x, Steps: stepsOf([]rules.Command{rules.PutCode{Code: "X"}})})
 				answers <- err
 			}()
 			time.Sleep(100 * time.Millisecond)
@@ -75,7 +76,7 @@ func TestContextAhead(t *testing.T) {
 				answers <- err
 			}()
 			go func() {
-				_, err := c.try(Request{Context: x, Steps: stepsOf([]Command{addN("A", 1)})})
+				_, err := c.try(Request{Context: x, Steps: stepsOf([]rules.Command{addN("A", 1)})})
 				answers <- err
 			}()
 			synctest.Wait()
@@ -99,8 +100,8 @@ func TestContextAhead(t *testing.T) {
 			defer release()
 			c.begin("", addN("A", 1))
 			_, err := c.s.Read(t.Context(), c.id, c.access(), x)
-			wantReason(t, err, ContextUnavailable)
-			answer := make(chan *State)
+			wantReason(t, err, rules.ContextUnavailable)
+			answer := make(chan *crdt.State)
 			go func() {
 				s, _ := c.s.Read(t.Context(), c.id, c.access(), x)
 				answer <- s

@@ -20,8 +20,8 @@ var errWatermark = errors.New("cart: malformed mark")
 func (m watermark) encode() []byte {
 	b := make([]byte, 0, 64)
 	for _, d := range [...]crdt.Delta{
-		{State: State{VV: m.stored.vv, Erased: m.stored.erased}, Base: m.base},
-		{State: State{VV: m.durable.vv, Erased: m.durable.erased}},
+		{State: crdt.State{VV: m.stored.vv, Erased: m.stored.erased}, Base: m.base},
+		{State: crdt.State{VV: m.durable.vv, Erased: m.durable.erased}},
 	} {
 		at := len(b)
 		b = crdt.AppendDelta(append(b, 0, 0, 0, 0), &d)
