@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"cartd/cart/internal/clock"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -40,7 +41,7 @@ func (s *Service) opens(a Access, state *crdt.State, now time.Time) bool {
 
 // admits refuses a cart that is not the caller's, and only tells whose it is that it is merged or has expired.
 func (s *Service) admits(state *crdt.State, a Access) error {
-	now, kind := s.moment(), rules.KindOf(state)
+	now, kind := s.clock.Moment(), rules.KindOf(state)
 	switch opens := s.opens(a, state, now.Time); { // for an erased one, too: see hide
 	case state.Erased && (a.Token != nil || a.Customer != ""): // nothing is left to tell whose it was
 		return errGone
@@ -55,13 +56,9 @@ func (s *Service) admits(state *crdt.State, a Access) error {
 	case state.Erased, kind != rules.CustomerCart && now.Purged(state):
 		return errGone
 	case kind == rules.GuestCart && !a.inspects && now.Expired(state.Lifetime):
-		return errExpired(state)
+		return clock.ExpiredError(state.Lifetime)
 	}
 	return nil
-}
-
-func errExpired(state *crdt.State) error {
-	return &rules.Error{Reason: rules.Expired, Detail: "the cart expired at " + state.Lifetime.Expires.Time().Format(time.RFC3339)}
 }
 
 // admitsWrite is admits for who is about to observe the latest state, but that the cart was erased

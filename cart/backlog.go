@@ -8,9 +8,6 @@ import (
 	"cartd/cart/rules"
 )
 
-// This file tells operators of what the store lacks: how much, since when, and how much of it might be
-// lost with one node.
-
 // backlog is how many carts wait to be saved, and since when the first of them does.
 type backlog struct {
 	carts int
@@ -144,7 +141,7 @@ func (s *Service) underReplicated() int {
 		if !s.reachable() {
 			doubtful = math.MaxInt64
 		}
-		doubtful = min(doubtful, s.elapsed()-int64(giveUpAfter))
+		doubtful = min(doubtful, s.clock.Elapsed()-int64(giveUpAfter))
 	}
 	carts := make(map[*resident]bool)
 	for _, h := range s.flusher.overdue() {

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 )
@@ -139,7 +140,7 @@ func (c *committer) stall() <-chan struct{} {
 
 // unavailable reports why nothing can be committed at present, or nil.
 func (c *committer) unavailable() error {
-	if isClosed(c.failed) {
+	if sched.Closed(c.failed) {
 		return c.err
 	}
 	c.mu.Lock()
@@ -184,7 +185,7 @@ func (c *committer) close(ctx context.Context) error {
 	c.wake()
 	c.mu.Unlock()
 	c.scheduler.Wait(c.done, ctx.Done(), nil)
-	if !isClosed(c.done) {
+	if !sched.Closed(c.done) {
 		c.fail(ctx.Err())
 		c.scheduler.Wait(c.done, nil, nil)
 	}
@@ -254,7 +255,7 @@ func (c *committer) run() {
 			idle := c.idle
 			c.mu.Unlock()
 			c.scheduler.Wait(idle, c.failed, nil)
-			if isClosed(c.failed) {
+			if sched.Closed(c.failed) {
 				return
 			}
 			continue
@@ -351,7 +352,7 @@ func (c *committer) commit(changes []store.Change) (refused map[rules.ID]error, 
 		over, stop := c.scheduler.After(rest)
 		c.scheduler.Wait(over, c.failed, nil)
 		stop()
-		if isClosed(c.failed) {
+		if sched.Closed(c.failed) {
 			return nil, false
 		}
 	}

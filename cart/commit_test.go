@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -15,7 +16,7 @@ import (
 
 // A store that failed is not asked again, whatever an earlier commit still says.
 func TestACommitterThatFailedStaysSo(t *testing.T) {
-	c := newCommitter(newFakeStore(), runtimeScheduler{}, func() int64 { return 0 })
+	c := newCommitter(newFakeStore(), sched.Runtime{}, func() int64 { return 0 })
 	first, second := errors.New("first"), errors.New("second")
 	c.setNoRoom(store.ErrUnavailable)
 	c.fail(first)
@@ -34,7 +35,7 @@ func TestACommitterThatFailedStaysSo(t *testing.T) {
 
 // yielding is a scheduler under which others run whenever it is asked to let them.
 type yielding struct {
-	runtimeScheduler
+	sched.Runtime
 	others func()
 }
 
@@ -110,7 +111,7 @@ func TestCommitsAreBounded(t *testing.T) {
 	})
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		c := newCommitter(db, runtimeScheduler{}, func() int64 { return int64(time.Since(began)) })
+		c := newCommitter(db, sched.Runtime{}, func() int64 { return int64(time.Since(began)) })
 		all := make([]*laden, 50)
 		for i := range all {
 			all[i] = &laden{id: rules.NewID(), state: &crdt.State{Registers: crdt.Registers{{Name: "note", Value: note}}}}

@@ -22,7 +22,7 @@ func (s *Service) Create(ctx context.Context, a Access, currency string, steps [
 	if err := s.limits.CheckNewCart(currency, steps); err != nil {
 		return fail(err)
 	}
-	if err := cmp.Or(s.undatable(), s.writable(want)); err != nil {
+	if err := cmp.Or(s.clock.CheckWritable(), s.writable(want)); err != nil {
 		return fail(err)
 	}
 	id, token := s.newID(), rules.NewToken()

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -120,7 +121,7 @@ func (s *Service) blank(ctx context.Context, id rules.ID, a Access, refusal erro
 	if err != nil {
 		return nil, err
 	}
-	return rules.Blank(a.Customer, currency, s.moment().Time), nil
+	return rules.Blank(a.Customer, currency, s.clock.Moment().Time), nil
 }
 
 // CartsOf returns a customer's carts in all currencies as they are kept, and after them the guests' carts that went into these.
@@ -129,7 +130,7 @@ func (s *Service) CartsOf(ctx context.Context, customer string) ([]store.Listed,
 	if err != nil {
 		return nil, err
 	}
-	hers, err := collect(s, rules.Currencies(), func(currency string) (store.Listed, error) { return s.presentCart(ctx, key, customer, currency) })
+	hers, err := sched.Map(s.scheduler, sched.FanOut, rules.Currencies(), func(currency string) (store.Listed, error) { return s.presentCart(ctx, key, customer, currency) })
 	if err != nil {
 		return nil, err
 	}
@@ -138,7 +139,7 @@ func (s *Service) CartsOf(ctx context.Context, customer string) ([]store.Listed,
 	for _, c := range hers {
 		ids = append(ids, rules.Guests(c.State, time.Time{})...)
 	}
-	guests, err := collect(s, ids, func(id rules.ID) (store.Listed, error) {
+	guests, err := sched.Map(s.scheduler, sched.FanOut, ids, func(id rules.ID) (store.Listed, error) {
 		state, err := s.peek(ctx, id)
 		return store.Listed{id, state}, err
 	})
@@ -149,7 +150,7 @@ func (s *Service) CartsOf(ctx context.Context, customer string) ([]store.Listed,
 }
 
 func (s *Service) existing(carts []store.Listed) []store.Listed {
-	now := s.moment()
+	now := s.clock.Moment()
 	return slices.DeleteFunc(carts, func(c store.Listed) bool { return c.State == nil || c.State.Erased || now.Purged(c.State) })
 }
 

@@ -78,7 +78,7 @@ func (s *Service) writeOrBegin(ctx context.Context, q *Request, edit editing) (R
 func (s *Service) writeFirst(ctx context.Context, q *Request, blank *crdt.State, edit editing) (Result, error) {
 	by := s.editor(newReplicaID(), q.Access)
 	made, err := edit(by, blank)
-	if err := cmp.Or(err, s.undatable()); err != nil {
+	if err := cmp.Or(err, s.clock.CheckWritable()); err != nil {
 		return Result{}, err
 	}
 	if made.Delta == nil {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -56,7 +57,7 @@ func (s *Service) mayHaveReturned(ctx context.Context, customer string, next []r
 	if len(possible) == len(next) && !s.caughtUp() {
 		return true, nil
 	}
-	found, err := collect(s, possible, func(id rules.ID) (bool, error) {
+	found, err := sched.Map(s.scheduler, sched.FanOut, possible, func(id rules.ID) (bool, error) {
 		state, err := s.peekFor(ctx, customer, id)
 		return state != nil, err
 	})
@@ -64,12 +65,12 @@ func (s *Service) mayHaveReturned(ctx context.Context, customer string, next []r
 }
 
 func (s *Service) eraseAll(ctx context.Context, ids []rules.ID, want store.Durability) ([]erasedCart, error) {
-	together := width
+	together := sched.FanOut
 	if want.Regions() != 0 { // each waits for a round trip
 		together = len(ids)
 	}
 	erasures, errs := make([]erasedCart, len(ids)), make([]error, len(ids))
-	s.atATime(together, len(ids), func(i int) { erasures[i], errs[i] = s.eraseOrMark(ctx, ids[i], want) })
+	sched.ForEach(s.scheduler, together, len(ids), func(i int) { erasures[i], errs[i] = s.eraseOrMark(ctx, ids[i], want) })
 	return erasures, cmp.Or(errs...)
 }
 
@@ -84,7 +85,7 @@ func (s *Service) eraseOrMark(ctx context.Context, id rules.ID, want store.Durab
 		return erasedCart{}, cmp.Or[error](err, errNotSafe)
 	}
 	// These first: nothing names them afterwards.
-	if _, err := collect(s, rules.Guests(state, time.Time{}), func(guest rules.ID) (store.Reached, error) { return s.eraseGuest(ctx, guest, want) }); err != nil {
+	if _, err := sched.Map(s.scheduler, sched.FanOut, rules.Guests(state, time.Time{}), func(guest rules.ID) (store.Reached, error) { return s.eraseGuest(ctx, guest, want) }); err != nil {
 		return erasedCart{}, err
 	}
 	reached, err := s.eraseAny(ctx, id, want)

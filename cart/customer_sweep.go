@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -41,7 +42,7 @@ func (s *Service) sweep(ctx context.Context, now time.Time, gap time.Duration) (
 			return !unswept(c.State, due) || s.lazy() && s.replicator.Rank(c.ID) > 0
 		})
 		errs := make([]error, len(page)) // one that fails holds up no other
-		s.sideBySide(len(page), func(i int) { errs[i] = s.sweepCart(ctx, page[i].ID, due) })
+		sched.ForEach(s.scheduler, sched.FanOut, len(page), func(i int) { errs[i] = s.sweepCart(ctx, page[i].ID, due) })
 		errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil })
 		if swept += len(page) - len(errs); len(errs) > 0 {
 			s.log.Warn("customers' carts that expired are emptied later", "carts", len(errs), "error", errs[0])

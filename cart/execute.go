@@ -75,7 +75,7 @@ func (s *Service) write(ctx context.Context, q *Request, edit editing) (Result, 
 		if result.Steps, result.Replayed = made.Steps, made.Replayed; err != nil || made.Delta == nil {
 			return err
 		}
-		if err := cmp.Or(s.undatable(), r.writable(q.Durability)); err != nil {
+		if err := cmp.Or(s.clock.CheckWritable(), r.writable(q.Durability)); err != nil {
 			return err
 		}
 		ch = s.push(r, made.Delta, from, made.State, q.Durability)
@@ -121,7 +121,7 @@ func (s *Service) author(r *resident, a Access, edit editing) (rules.Outcome, er
 func (s *Service) editor(replica crdt.ReplicaID, a Access) rules.Editor {
 	return rules.Editor{
 		Replica: replica, Limits: s.limits, Catalogue: s.catalogue(), Trusted: a.Trusted, LegacyPricing: s.legacyPricing,
-		Clock: s.now, Now: s.moment(), ContextSize: s.contextSize, Wire: s.wire,
+		Clock: s.clock.Wall, Now: s.clock.Moment(), ContextSize: s.contextSize, Wire: s.wire,
 	}
 }
 

@@ -362,24 +362,24 @@ func (f *fakeReplicator) acknowledge(i int) {
 	held(1)
 }
 
-// clock is a clock that stands still until it is moved.
-type clock struct {
+// manualClock is a clock that stands still until it is moved.
+type manualClock struct {
 	mu  sync.Mutex
 	now time.Time
 }
 
-func newClock() *clock { return &clock{now: time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)} }
+func newClock() *manualClock { return &manualClock{now: time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)} }
 
-func (c *clock) Now() time.Time {
+func (c *manualClock) Now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.now
 }
 
 // elapsed is what Options.Elapsed is to be where the clock shows time that passes, and is not set.
-func (c *clock) elapsed() time.Duration { return c.Now().Sub(newClock().now) }
+func (c *manualClock) elapsed() time.Duration { return c.Now().Sub(newClock().now) }
 
-func (c *clock) advance(d time.Duration) {
+func (c *manualClock) advance(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.now = c.now.Add(d)

@@ -174,16 +174,13 @@ func (f *flusher) relaxed(now int64) bool {
 func (s *Service) flushing() {
 	for {
 		rest, roused := s.flusher.rest()
-		over, stop := s.scheduler.After(rest)
-		s.scheduler.Wait(over, roused, s.running.Done())
-		stop()
-		if s.running.Err() != nil {
+		if !s.tasks.SleepUnless(roused, rest) {
 			return
 		}
 		if !s.vouched.Load() {
 			s.vouch()
 		}
-		now := s.elapsed()
+		now := s.clock.Elapsed()
 		s.hedge(now)
 		s.adapt(now)
 		if s.flusher.isDue(now) {
@@ -245,7 +242,7 @@ func (s *Service) adapt(now int64) {
 
 // hurry has everything saved at once, first by the first owners.
 func (s *Service) hurry() {
-	now := s.elapsed()
+	now := s.clock.Elapsed()
 	f := &s.flusher
 	f.mu.Lock()
 	f.hurried = now
@@ -283,7 +280,7 @@ func (s *Service) Flush(ctx context.Context) error {
 
 // flushAll waits until the store has everything, or other nodes do if it may be left to them.
 func (s *Service) flushAll(ctx context.Context, mayLeave bool) error {
-	began := s.elapsed()
+	began := s.clock.Elapsed()
 	for s.replicator != nil {
 		s.flushDue(1<<63 - 1)
 		idle, before := s.flusher.idle()
@@ -298,7 +295,7 @@ func (s *Service) flushAll(ctx context.Context, mayLeave bool) error {
 		if err := ctx.Err(); err != nil {
 			return errors.Join(err, s.Err())
 		}
-		waited := s.elapsed() - max(began, s.committer.succeeded.Load())
+		waited := s.clock.Elapsed() - max(began, s.committer.succeeded.Load())
 		if mayLeave && waited > int64(giveUpAfter) && s.replicator.HandedOver() && !s.keepsGaps() {
 			return ErrLeft
 		}
@@ -310,7 +307,7 @@ func (s *Service) flushAll(ctx context.Context, mayLeave bool) error {
 // is saved at once.
 func (s *Service) Lost(holder uint64) {
 	if s.lazy() {
-		s.losses.add(holder, loss{s.elapsed(), max(s.tolerate, s.replicator.Peers()+1)}, s.backlog.all())
+		s.losses.add(holder, loss{s.clock.Elapsed(), max(s.tolerate, s.replicator.Peers()+1)}, s.backlog.all())
 		s.hurry()
 	}
 }

@@ -290,7 +290,7 @@ func TestChangesAreLetGo(t *testing.T) {
 		peers.setPeers(0)
 		late := c.begin("", addN("A", 1))
 		<-entered
-		s.committer.succeeded.Store(s.elapsed() + int64(giveUpAfter)) // as if for others
+		s.committer.succeeded.Store(s.clock.Elapsed() + int64(giveUpAfter)) // as if for others
 		time.Sleep(giveUpAfter + 2*flushTick)
 		synctest.Wait()
 		wantPending(t, late)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/crdt"
 )
@@ -74,7 +75,7 @@ func (s *Service) Resume(ctx context.Context, id rules.ID, a Access, c *rules.Co
 		f.ahead, f.unread = c, true
 		return f, nil, nil
 	}
-	if a.Ticket == nil || !a.Ticket.current(s.moment().Time) {
+	if a.Ticket == nil || !a.Ticket.current(s.clock.Moment().Time) {
 		return nil, nil, err
 	}
 	f = s.newFollower(id)
@@ -124,7 +125,7 @@ func (f *Follower) note(s *crdt.State) {
 }
 
 // overdue reports whether the cart has expired since, unless it was written to.
-func (f *Follower) overdue() bool { return !f.dormant && f.service.moment().Expired(f.lifetime) }
+func (f *Follower) overdue() bool { return !f.dormant && f.service.clock.Moment().Expired(f.lifetime) }
 
 var errElsewhere = &rules.Error{Reason: rules.Unavailable, Detail: "other nodes are told of the changes of the cart"}
 
@@ -139,7 +140,7 @@ func (f *Follower) Next(ctx context.Context) (*crdt.State, error) {
 		}
 		if !f.unread && !f.overdue() {
 			s.scheduler.Wait(f.next, ctx.Done(), nil)
-			if !isClosed(f.next) {
+			if !sched.Closed(f.next) {
 				return nil, nil
 			}
 		}

@@ -19,7 +19,7 @@ func (f *fragments) lacks(g fragment) bool {
 // lack notes that the store lacks something of them.
 func (f *fragments) lack() {
 	if s := f.shard.service; s.lazy() && !f.lacked {
-		f.lacked, f.since = true, s.elapsed()
+		f.lacked, f.since = true, s.clock.Elapsed()
 		s.backlog.add(f.since)
 	}
 }
@@ -73,7 +73,7 @@ func (f *fragments) take(batch []store.Change) []store.Change {
 	f.shard.mu.Lock()
 	defer f.shard.mu.Unlock()
 	f.queued = false
-	f.takenAt = f.shard.service.elapsed()
+	f.takenAt = f.shard.service.clock.Elapsed()
 	f.taken = f.taken[:0]
 	for i := range f.deltas {
 		g := &f.deltas[i]

@@ -34,7 +34,7 @@ func (s *Service) watch(c *change) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.rouse()
-	f.young = append(f.young, hedge{s.elapsed(), c})
+	f.young = append(f.young, hedge{s.clock.Elapsed(), c})
 }
 
 // hedge sends changes that are late elsewhere, gives up those that are too late, and sends the peers

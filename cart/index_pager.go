@@ -26,7 +26,7 @@ type versionPager struct {
 // read returns the next page of [Store.Versions]. If the page is full, more versions may follow. An error halves the size
 // of later pages, and a fast, full page doubles it.
 func (p *versionPager) read(ctx context.Context, s *Service, after, last rules.ID, most int) (page []store.StoredVersion, full bool, err error) {
-	shrinks, began := p.shrinks.Load(), s.elapsed()
+	shrinks, began := p.shrinks.Load(), s.clock.Elapsed()
 	limit := most >> shrinks
 	page, err = s.store.Versions(ctx, after, last, limit)
 	if err != nil {
@@ -34,7 +34,7 @@ func (p *versionPager) read(ctx context.Context, s *Service, after, last rules.I
 		return nil, false, err
 	}
 	full = len(page) == limit
-	if full && s.elapsed()-began < int64(fastPage) {
+	if full && s.clock.Elapsed()-began < int64(fastPage) {
 		p.shrinks.Store(max(shrinks-1, 0))
 	}
 	return page, full, nil

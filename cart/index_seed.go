@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -33,8 +34,8 @@ func (s *Service) seeding() {
 	var incarnation int64
 	pager := new(versionPager)
 	rest := 0 // probes, before all are read again
-	for s.running.Err() == nil {
-		gained := s.gains.wait()
+	for !s.tasks.Stopping() {
+		gained := s.gains.Next()
 		all := s.purged.Swap(false) || rest == 0
 		if all {
 			incarnation = s.storeCaps.Incarnation()
@@ -54,14 +55,14 @@ func (s *Service) seeding() {
 		s.followRecovery()
 		switch {
 		case !s.shared:
-			s.scheduler.Wait(gained, s.running.Done(), nil)
+			s.scheduler.Wait(gained, s.tasks.Context().Done(), nil)
 		case void:
 			rest = 0
 		default:
 			over, stop := s.scheduler.After(seedProbe)
-			s.scheduler.Wait(over, gained, s.running.Done())
+			s.scheduler.Wait(over, gained, s.tasks.Context().Done())
 			stop()
-			if !isClosed(over) {
+			if !sched.Closed(over) {
 				continue
 			}
 			if rest--; s.mayHaveGoneBack(incarnation) {
@@ -79,7 +80,7 @@ func (s *Service) mayHaveGoneBack(incarnation int64) bool {
 
 // storeAway asks the store whether it is there, which also brings its incarnation up to date.
 func (s *Service) storeAway() bool {
-	_, err := s.store.Versions(s.running, rules.LastID, rules.LastID, 1)
+	_, err := s.store.Versions(s.tasks.Context(), rules.LastID, rules.LastID, 1)
 	return err != nil
 }
 
@@ -103,8 +104,8 @@ func (s *Service) seed(all bool, incarnation int64, pager *versionPager, c *comp
 		if first > from {
 			after = lastOf(first - 1)
 		}
-		page, full, err := pager.read(s.running, s, after, lastOf(last), maxVersionPage)
-		if s.running.Err() != nil || failed && incarnation != 0 && incarnation != s.storeCaps.Incarnation() {
+		page, full, err := pager.read(s.tasks.Context(), s, after, lastOf(last), maxVersionPage)
+		if s.tasks.Stopping() || failed && incarnation != 0 && incarnation != s.storeCaps.Incarnation() {
 			return true
 		}
 		if err != nil {
@@ -112,7 +113,7 @@ func (s *Service) seed(all bool, incarnation int64, pager *versionPager, c *comp
 				s.log.Warn("reading the versions of the stored carts", "error", err)
 			}
 			failed = true
-			if !s.pause(seedRetry) {
+			if !s.tasks.Sleep(seedRetry) {
 				return true
 			}
 			continue
@@ -184,7 +185,7 @@ func (c *comparison) catchUp(d difference) bool {
 		return true
 	}
 	c.differed = slices.DeleteFunc(c.differed, (*resident).isCurrent) // or all would stay on the heap
-	return c.service.pause(catchUpPause)
+	return c.service.tasks.Sleep(catchUpPause)
 }
 
 // difference is a cart in memory of which the store has another version, or nothing.
@@ -269,7 +270,7 @@ func (s *Service) catchUp(r *resident, first bool) {
 		if s.shared {
 			r.stored = extent{} // it may have less than it had: all of the cart is saved, whatever others save of it
 		}
-	case s.moment().Purged(r.latest): // from the store as well
+	case s.clock.Moment().Purged(r.latest): // from the store as well
 		s.drop(r)
 	default:
 		s.refresh(r)

@@ -23,26 +23,20 @@ const (
 func (s *Service) janitor() {
 	const perTick = (shards + idleTicks - 1) / idleTicks
 	if scrubber := s.storeCaps.scrubber; scrubber != nil {
-		s.background(func() { s.scrubbing(scrubber) })
+		s.tasks.Go(func() { s.scrubbing(scrubber) })
 	}
 	if lister := s.storeCaps.lister; lister != nil {
-		s.background(func() { s.reviewing(lister) })
+		s.tasks.Go(func() { s.reviewing(lister) })
 	}
 	timers := s.storeCaps.purgeTimers
 	keepsTimers := timers != nil
-	syncTimers := func() { s.syncTimers(s.running, timers, timersTimeout) }
+	syncTimers := func() { s.syncTimers(s.tasks.Context(), timers, timersTimeout) }
 	if keepsTimers {
 		s.nextRound()
-		s.background(syncTimers)
-		defer s.syncTimers(context.WithoutCancel(s.running), timers, lastTimersTimeout)
+		s.tasks.Go(syncTimers)
+		defer s.syncTimers(context.WithoutCancel(s.tasks.Context()), timers, lastTimersTimeout)
 	}
-	for {
-		over, stop := s.scheduler.After(tick)
-		s.scheduler.Wait(over, s.running.Done(), nil)
-		stop()
-		if s.running.Err() != nil {
-			return
-		}
+	for s.tasks.Sleep(tick) {
 		now := s.tick.Add(1)
 		for i := range s.shards {
 			s.shards[i].age(now)
@@ -56,13 +50,13 @@ func (s *Service) janitor() {
 			s.committer.offerAgain()
 		}
 		if now%searchTicks == 0 {
-			s.background(s.searchIncomplete)
+			s.tasks.Go(s.searchIncomplete)
 		}
 		if keepsTimers && now%saveTimersTicks == 0 {
-			s.background(syncTimers)
+			s.tasks.Go(syncTimers)
 		}
 		if (now-s.purges.phase.Load())%purgeTicks == 0 {
-			s.background(s.purge)
+			s.tasks.Go(s.purge)
 		}
 	}
 }
@@ -105,11 +99,11 @@ func (s *Service) restAfter(r *resident, ticks int64) {
 
 // tend visits the carts of some shards that are awake and can be locked at once, and compacts those that rest.
 func (s *Service) tend(first, n int, visit func(*resident)) {
-	began := s.elapsed()
+	began := s.clock.Elapsed()
 	pace := func() {
-		if s.elapsed()-began > int64(janitorWork) {
-			s.pause(janitorPause)
-			began = s.elapsed()
+		if s.clock.Elapsed()-began > int64(janitorWork) {
+			s.tasks.Sleep(janitorPause)
+			began = s.clock.Elapsed()
 		}
 	}
 	for i := first; i < first+n && i < shards; i++ {

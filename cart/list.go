@@ -32,7 +32,7 @@ var kindsAt = map[Stage][]rules.Kind{
 }
 
 // StageOf returns the stage that a cart is at now.
-func (s *Service) StageOf(state *crdt.State) Stage { return stageOf(state, s.moment()) }
+func (s *Service) StageOf(state *crdt.State) Stage { return stageOf(state, s.clock.Moment()) }
 
 func stageOf(state *crdt.State, now rules.Moment) Stage {
 	switch {
@@ -82,7 +82,7 @@ func (s *Service) List(ctx context.Context, q Search) (page Page, err error) {
 	case kindsAt[q.Stage] == nil:
 		return page, &rules.Error{Reason: rules.Invalid, Detail: "the state of a cart is active, merged or expired"}
 	}
-	f := filter{Search: q, now: s.moment()}
+	f := filter{Search: q, now: s.clock.Moment()}
 	cursors, err := s.cursorsOf(q)
 	if err != nil {
 		return page, err

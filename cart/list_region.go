@@ -38,7 +38,7 @@ func (s *Service) mayBeStale(f *filter, carts []store.Listed) bool {
 	}
 	recent := maxPause
 	if b := s.unsaved(); b.carts > 0 {
-		recent += time.Duration(s.elapsed() - b.since)
+		recent += time.Duration(s.clock.Elapsed() - b.since)
 	}
 	return f.Stage != StageExpired && (end.IsZero() || f.now.Sub(end) < recent) ||
 		slices.ContainsFunc(carts, func(c store.Listed) bool { return !s.Saved(c.ID) })
@@ -47,18 +47,18 @@ func (s *Service) mayBeStale(f *filter, carts []store.Listed) bool {
 // awaitStored has the store given what this node holds. Other nodes cannot be told to do so: where they own carts that this one
 // does not, they get the time that they take unless they are busy.
 func (s *Service) awaitStored(ctx context.Context) error {
-	begin := s.elapsed()
+	begin := s.clock.Elapsed()
 	var least time.Duration
 	if !s.ownsAll() {
 		least = 2 * minPause
 	}
 	for {
 		s.flushDue(math.MaxInt64) // each time: a cart that was being saved is not due before that is done
-		waited := time.Duration(s.elapsed() - begin)
+		waited := time.Duration(s.clock.Elapsed() - begin)
 		if waited >= least && s.storedUpTo(begin) {
 			return nil
 		}
-		if waited > listWait || ctx.Err() != nil || !s.pause(flushTick) {
+		if waited > listWait || ctx.Err() != nil || !s.tasks.Sleep(flushTick) {
 			return &rules.Error{Reason: rules.Unavailable, Detail: "the store lacks the latest writes", Err: ctx.Err()}
 		}
 	}

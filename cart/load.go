@@ -7,6 +7,7 @@ import (
 
 	"go.opentelemetry.io/otel/trace"
 
+	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -65,8 +66,8 @@ func (s *Service) load(ctx context.Context, sh *shard, id rules.ID, ask bool, fi
 		if l == nil {
 			l = &load{asks: ask, done: make(chan struct{})}
 			sh.loads[id] = l
-			s.background(func() {
-				l.resident, l.err = s.fetch(trace.ContextWithSpan(s.running, trace.SpanFromContext(ctx)), sh, id, ask)
+			s.tasks.Go(func() {
+				l.resident, l.err = s.fetch(trace.ContextWithSpan(s.tasks.Context(), trace.SpanFromContext(ctx)), sh, id, ask)
 				if first != nil && mayBegin(l.err) {
 					l.resident, l.err = s.admitNew(sh, id, first)
 				}
@@ -79,9 +80,9 @@ func (s *Service) load(ctx context.Context, sh *shard, id rules.ID, ask bool, fi
 		sh.mu.Unlock()
 		s.scheduler.Wait(l.done, over, ctx.Done())
 		switch {
-		case !isClosed(l.done) && first != nil:
+		case !sched.Closed(l.done) && first != nil:
 			return nil, errNotDurable
-		case !isClosed(l.done):
+		case !sched.Closed(l.done):
 			return nil, &rules.Error{Reason: rules.Unavailable, Detail: "the cart was not loaded in time", Err: ctx.Err()}
 		case l.err != nil && ask && !l.asks:
 			continue // the peers may have it

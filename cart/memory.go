@@ -29,7 +29,7 @@ func (s *Service) makeRoom() bool {
 			misses = 0
 		} else if misses++; misses == shards {
 			s.barren = now
-			if s.lazy() && s.flusher.relaxed(s.elapsed()) {
+			if s.lazy() && s.flusher.relaxed(s.clock.Elapsed()) {
 				s.hurry() // what is saved can be evicted
 			}
 			return false

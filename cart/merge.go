@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 
+	"cartd/cart/internal/clock"
+	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -78,8 +80,8 @@ func (s *Service) mergeable(ctx context.Context, q *MergeRequest) (guest *crdt.S
 	if went, merged := rules.MergedInto(guest); merged && went != into {
 		return nil, into, errMergedInto(rules.ID{})
 	}
-	if s.moment().Expired(guest.Lifetime) {
-		return nil, into, errExpired(guest)
+	if s.clock.Moment().Expired(guest.Lifetime) {
+		return nil, into, clock.ExpiredError(guest.Lifetime)
 	}
 	return guest, into, nil
 }
@@ -91,7 +93,7 @@ func (s *Service) finishMerge(ctx context.Context, q *MergeRequest, result *Merg
 	}
 	nothing := func(rules.Editor, *crdt.State) (*crdt.Delta, error) { return nil, nil }
 	var joined, marked error
-	s.sideBySide(2, func(i int) {
+	sched.ForEach(s.scheduler, sched.FanOut, 2, func(i int) {
 		if i == 0 {
 			_, result.Reached, joined = s.amend(ctx, result.Cart, q.Durability, nothing)
 		} else {

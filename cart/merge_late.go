@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -46,14 +47,14 @@ func (s *Service) rejoinAfter(guest rules.ID, wait time.Duration) {
 	q := &s.rejoins
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.queued[guest] || s.running.Err() != nil {
+	if q.queued[guest] || s.tasks.Stopping() {
 		return
 	}
 	if !q.running {
 		q.running, q.queued = true, make(map[rules.ID]bool)
-		s.background(s.rejoining)
+		s.tasks.Go(s.rejoining)
 	}
-	q.queue, q.queued[guest] = append(q.queue, rejoin{guest, s.elapsed(), wait}), true
+	q.queue, q.queued[guest] = append(q.queue, rejoin{guest, s.clock.Elapsed(), wait}), true
 }
 
 // take appends the queue to what is waiting. If that is nothing, its caller has ended.
@@ -80,9 +81,9 @@ func (q *rejoins) len() int {
 
 // rejoining works until the queue is empty.
 func (s *Service) rejoining() {
-	for waiting := s.rejoins.take(nil); len(waiting) > 0 && s.pause(rejoinDelay); waiting = s.rejoins.take(waiting) {
+	for waiting := s.rejoins.take(nil); len(waiting) > 0 && s.tasks.Sleep(rejoinDelay); waiting = s.rejoins.take(waiting) {
 		var due []rejoin
-		now := s.elapsed()
+		now := s.clock.Elapsed()
 		waiting = slices.DeleteFunc(waiting, func(j rejoin) bool {
 			late := time.Duration(now-j.since) - j.wait
 			if late < 0 || s.replicator != nil && late < time.Duration(s.replicator.Rank(j.guest))*rejoinTurn {
@@ -91,7 +92,7 @@ func (s *Service) rejoining() {
 			due = append(due, j)
 			return true
 		})
-		s.sideBySide(len(due), func(i int) {
+		sched.ForEach(s.scheduler, sched.FanOut, len(due), func(i int) {
 			if err := s.rejoin(due[i].guest); errors.Is(err, rules.ErrNotFound) {
 				s.rejoinAfter(due[i].guest, min(2*due[i].wait, rejoinBackoff))
 			} else if err != nil {
@@ -104,7 +105,7 @@ func (s *Service) rejoining() {
 // rejoin brings a customer's cart what it lacks of a merged one, or erases that where hers is erased. It returns ErrNotFound
 // where there is none of hers.
 func (s *Service) rejoin(id rules.ID) error {
-	ctx, cancel := s.scheduler.WithTimeout(s.running, 2*loadWait)
+	ctx, cancel := s.scheduler.WithTimeout(s.tasks.Context(), 2*loadWait)
 	defer cancel()
 	guest, err := s.takeMerged(ctx, id)
 	if guest == nil {
@@ -138,7 +139,7 @@ func (s *Service) takeMerged(ctx context.Context, id rules.ID) (*crdt.State, err
 		return nil, err
 	}
 	defer r.mu.Unlock()
-	if r.durable == nil || rules.KindOf(r.durable) != rules.MergedCart || s.moment().Purged(r.durable) {
+	if r.durable == nil || rules.KindOf(r.durable) != rules.MergedCart || s.clock.Moment().Purged(r.durable) {
 		return nil, nil
 	}
 	s.shard(id).noteMerged(id, r.durable)

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"time"
 
+	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -22,21 +23,19 @@ const (
 
 // reviewing reviews the merged carts of a store until the Service is closed.
 func (s *Service) reviewing(lister store.Lister) {
-	for s.running.Err() == nil {
-		gained := s.gains.wait()
+	for !s.tasks.Stopping() {
+		gained := s.gains.Next()
 		if s.placed.Load() {
 			s.review(lister, gained)
 		}
-		over, stop := s.scheduler.After(reviewEvery)
-		s.scheduler.Wait(over, gained, s.running.Done())
-		stop()
+		s.tasks.SleepUnless(gained, reviewEvery)
 	}
 }
 
 // review goes through all merged carts, unless it has become outdated before.
 func (s *Service) review(lister store.Lister, outdated <-chan struct{}) {
 	q := store.Query{Kind: rules.MergedCart, NewestFirst: true, Limit: reviewPage}
-	for wait := reviewPause; s.pause(wait) && !isClosed(outdated); {
+	for wait := reviewPause; s.tasks.Sleep(wait) && !sched.Closed(outdated); {
 		if wait = rejoinTurn; s.rejoins.len() > reviewBacklog {
 			continue
 		}
@@ -51,7 +50,7 @@ func (s *Service) review(lister store.Lister, outdated <-chan struct{}) {
 }
 
 func (s *Service) reviewPage(lister store.Lister, q store.Query) (*store.Position, error) {
-	ctx, cancel := s.scheduler.WithTimeout(s.running, time.Minute)
+	ctx, cancel := s.scheduler.WithTimeout(s.tasks.Context(), time.Minute)
 	defer cancel()
 	page, next, err := lister.List(ctx, q)
 	for _, guest := range page {

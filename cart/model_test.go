@@ -115,7 +115,7 @@ func shownAs(s *crdt.State) string {
 // machine is a client, two nodes with one store, and what the client should see.
 type machine struct {
 	store *fakeStore
-	now   *clock
+	now   *manualClock
 	nodes [2]*Service
 	at    int // the node that the client talks to
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/crdt"
 )
@@ -82,8 +83,8 @@ func (s *Service) ask(id rules.ID, lacking bool) (states []*crdt.State, complete
 		answer.payloads, answer.complete = payloads, complete
 		close(answered)
 	})
-	s.scheduler.Wait(answered, s.running.Done(), nil)
-	if !isClosed(answered) {
+	s.scheduler.Wait(answered, s.tasks.Context().Done(), nil)
+	if !sched.Closed(answered) {
 		return nil, false
 	}
 	for _, p := range answer.payloads {
@@ -93,9 +94,9 @@ func (s *Service) ask(id rules.ID, lacking bool) (states []*crdt.State, complete
 			s.refused.malformed.Add(1)
 		case !extentOf(&d.State).any():
 			answer.complete = false
-		case d.Newest() > crdt.TimestampAt(s.now().Add(maxAhead)):
+		case d.Newest() > crdt.TimestampAt(s.clock.Wall().Add(maxAhead)):
 			s.refused.tooNew.Add(1)
-		case s.moment().Purged(&d.State):
+		case s.clock.Moment().Purged(&d.State):
 			s.refused.expired.Add(1)
 		default:
 			if state, err := new(crdt.State).Apply(d); err == nil {

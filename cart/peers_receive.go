@@ -40,9 +40,9 @@ func (s *Service) admissible(payload []byte) *crdt.Delta {
 	switch {
 	case err != nil:
 		s.refused.malformed.Add(1)
-	case d.Newest() > crdt.TimestampAt(s.now().Add(maxAhead)):
+	case d.Newest() > crdt.TimestampAt(s.clock.Wall().Add(maxAhead)):
 		s.refused.tooNew.Add(1)
-	case s.moment().Purged(&d.State):
+	case s.clock.Moment().Purged(&d.State):
 		s.refused.expired.Add(1)
 	case !s.makeRoom() && s.memory.Load() > s.budget+s.budget/8:
 		s.refused.overMemory.Add(1)

@@ -2,10 +2,9 @@ package cart
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
+	"cartd/cart/internal/clock"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -22,10 +21,10 @@ const (
 
 // purge deletes the carts that expired long ago. One call is made at a time.
 func (s *Service) purge() {
-	ctx, cancel := s.scheduler.WithTimeout(s.running, time.Minute)
+	ctx, cancel := s.scheduler.WithTimeout(s.tasks.Context(), time.Minute)
 	defer cancel()
 	now, err := s.agreedTime(ctx)
-	if s.running.Err() != nil { // leave the timers to the next process
+	if s.tasks.Stopping() { // leave the timers to the next process
 		return
 	}
 	p := &s.purges
@@ -54,12 +53,12 @@ func (s *Service) purge() {
 	} else if n > 0 {
 		s.log.Info("purged expired carts", "carts", n)
 	}
-	if err == nil && gap > maxStep { // carts that became due in the gap need a wait of their own
+	if err == nil && gap > clock.MaxStep { // carts that became due in the gap need a wait of their own
 		p.stop(&p.many)
 	}
 	if !s.shared {
 		s.purged.Store(true)
-		s.gains.tell()
+		s.gains.Notify()
 	}
 	s.forgetMerged(cutoff())
 	if n, err = s.sweep(ctx, now, gap); err != nil {
@@ -83,7 +82,7 @@ func (s *Service) nextRound() (gap time.Duration) {
 	p := &s.purges
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	gap, p.round = p.round.gap, purgeTimer{running: true, since: s.elapsed()}
+	gap, p.round = p.round.gap, purgeTimer{running: true, since: s.clock.Elapsed()}
 	return gap
 }
 
@@ -99,23 +98,21 @@ func (s *Service) mayPurge(expired, all int, gap time.Duration) (time.Duration, 
 	})
 }
 
-var errClock = errors.New("cart: the clock may be wrong")
-
 // agreedTime returns a time that is surely past: by the clocks of this node, of most of the others, and of the store where it
 // has one. It returns an error where they do not agree, or this one was set since the last call.
 func (s *Service) agreedTime(ctx context.Context) (time.Time, error) {
-	r, now := s.readClock()
+	r, now := s.clock.Read()
 	p := &s.purges
 	p.mu.Lock()
-	err := r.suspect(p.lead)
-	if p.lead = r.lead; err != nil { // in one step, so that saveTimers cannot store them as valid
+	err := r.Suspect(p.lead)
+	if p.lead = r.Lead; err != nil { // in one step, so that saveTimers cannot store them as valid
 		p.round, p.many, p.overdue = purgeTimer{}, purgeTimer{}, purgeTimer{}
 	}
 	p.mu.Unlock()
 	if err != nil {
 		return now, err
 	}
-	now = now.Add(r.doubt)
+	now = now.Add(r.Doubt)
 	if timekeeper := s.storeCaps.timekeeper; timekeeper != nil {
 		there, err := timekeeper.Time(ctx)
 		if err != nil {
@@ -123,21 +120,7 @@ func (s *Service) agreedTime(ctx context.Context) (time.Time, error) {
 		}
 		now = earlier(now, there)
 	}
-	return s.spareMisdated(ctx, now, r.slow), nil
-}
-
-// maxStep is by how much a clock may be set in an hour without being doubted.
-const maxStep = 5 * time.Minute
-
-// suspect returns an error if other nodes disagree with the clock, or if it was stepped since it had the given lead.
-func (r *reading) suspect(lead int64) error {
-	switch step := time.Duration(r.lead - lead); {
-	case r.off != 0:
-		return fmt.Errorf("%w: the other ones say that it is %v off", errClock, r.off.Abs().Round(time.Second))
-	case step.Abs() > maxStep:
-		return fmt.Errorf("%w: it was set by %v", errClock, step.Round(time.Second))
-	}
-	return nil
+	return s.spareMisdated(ctx, now, r.Slow), nil
 }
 
 // spareMisdated returns now, or an earlier time if a purge at now would delete carts that only look old because they were written

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"cartd/cart/internal/clock"
 	"cartd/cart/store"
 )
 
@@ -64,7 +65,7 @@ func (p *purges) byName() map[string]*purgeTimer {
 // the two gaps. If it starts t, it calls warn.
 func (s *Service) await(t *purgeTimer, gap time.Duration, warn func()) (_ time.Duration, over bool) {
 	s.purges.mu.Lock()
-	was, now := *t, s.elapsed()
+	was, now := *t, s.clock.Elapsed()
 	if !was.running {
 		*t = purgeTimer{running: true, since: now, gap: gap}
 	}
@@ -101,20 +102,20 @@ func (s *Service) syncTimers(ctx context.Context, timers store.PurgeTimerStore, 
 		err = s.loadTimers(ctx, timers)
 		p.loaded = err == nil
 	}
-	if err != nil && !p.failed && s.running.Err() == nil {
+	if err != nil && !p.failed && !s.tasks.Stopping() {
 		s.log.Warn("cannot keep the purge's timers in the store; a restart may delay the purge", "error", err)
 	}
 	p.failed = err != nil
 }
 
 func (s *Service) saveTimers(ctx context.Context, timers store.PurgeTimerStore) error {
-	r, wall := s.readClock()
+	r, wall := s.clock.Read()
 	p, stored := &s.purges, make(map[string]storedTimer)
 	p.mu.Lock()
-	if r.suspect(p.lead) == nil { // otherwise the next process starts over, as the next round would
+	if r.Suspect(p.lead) == nil { // otherwise the next process starts over, as the next round would
 		for name, t := range p.byName() {
 			if t.running {
-				stored[name] = storedTimer{Ran: min(time.Duration(s.elapsed()-t.since), patience), Time: wall.Add(-t.gap).UTC()}
+				stored[name] = storedTimer{Ran: min(time.Duration(s.clock.Elapsed()-t.since), patience), Time: wall.Add(-t.gap).UTC()}
 			}
 		}
 	}
@@ -143,11 +144,11 @@ func (s *Service) loadTimers(ctx context.Context, timers store.PurgeTimerStore) 
 	if ticks >= purgeTicks { // a round has run, so this process has better timers
 		return nil
 	}
-	now, _, wall := s.lead()
+	now, wall := s.clock.Elapsed(), s.clock.Wall()
 	for name, t := range p.byName() {
 		saved, ok := stored[name]
 		gap := wall.Sub(saved.Time)
-		if !ok || saved.Ran < 0 || gap < -maxStep { // a clock that went back was or is wrong
+		if !ok || saved.Ran < 0 || gap < -clock.MaxStep { // a clock that went back was or is wrong
 			continue
 		}
 		*t = purgeTimer{running: true, since: now - int64(min(saved.Ran, patience)), gap: max(gap, 0)}

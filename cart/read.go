@@ -30,7 +30,7 @@ func (s *Service) shown(state *crdt.State, a Access) *crdt.State {
 	if _, ok := rules.CustomerOf(state); !ok || a.inspects {
 		return state
 	}
-	return s.moment().Show(state)
+	return s.clock.Moment().Show(state)
 }
 
 // read returns the resident cart, locked, whose durable state the caller may have.

@@ -44,7 +44,7 @@ func (r *resident) sendToRegions(c *change) {
 	case r.outbound == nil:
 		r.outbound = c.delta
 		if s.outboundCarts.add(r) {
-			s.background(s.sendOutbound)
+			s.tasks.Go(s.sendOutbound)
 		}
 	case r.outbound.Adjoins(c.delta):
 		r.outbound = crdt.Merge(r.outbound, c.delta)
@@ -58,10 +58,7 @@ const outboundDelay = 2 * time.Millisecond
 
 // sendOutbound sends what has become durable, and does so in the next moment, to the other regions.
 func (s *Service) sendOutbound() {
-	over, stop := s.scheduler.After(outboundDelay)
-	defer stop()
-	s.scheduler.Wait(over, s.running.Done(), nil)
-	if s.running.Err() != nil {
+	if !s.tasks.Sleep(outboundDelay) {
 		return
 	}
 	for _, r := range s.outboundCarts.take() {
@@ -109,7 +106,7 @@ func (s *Service) Arrive(region string, durable bool, id [16]byte, payload []byt
 	}
 	// An event that sets no expiry, such as a repricing, is backdated and says nothing about the lag.
 	if updated := d.Lifetime.Updated; updated != 0 && d.Lifetime.Expires != 0 {
-		s.lags.of(region).observe(max(0, s.now().Sub(updated.Time())), s.elapsed())
+		s.lags.of(region).observe(max(0, s.clock.Wall().Sub(updated.Time())), s.clock.Elapsed())
 	}
 	return s.take(0, id, d, payload, durable)
 }

@@ -47,7 +47,7 @@ func (s *Service) acquireForRepair(ctx context.Context, id rules.ID) (*resident,
 		return nil, nil
 	case err != nil:
 		return nil, err
-	case s.moment().Purged(r.latest):
+	case s.clock.Moment().Purged(r.latest):
 		s.drop(r)
 		r.mu.Unlock()
 		return nil, nil

@@ -17,14 +17,14 @@ func (s *Service) checkoutCatalog() *rules.Catalogue {
 
 // CheckPrices compares an offer made from state with the current catalog.
 func (s *Service) CheckPrices(state *crdt.State, offer *rules.Offer) rules.PriceCheck {
-	return s.checkoutCatalog().CheckOffer(state, offer, s.moment().Time)
+	return s.checkoutCatalog().CheckOffer(state, offer, s.clock.Moment().Time)
 }
 
 // Reprice updates the outdated prices of a cart that the caller has read as state. It returns the resulting durable state, and the
 // lines that disagreed with the catalog beforehand. If state has no outdated price, it writes nothing and returns state.
 func (s *Service) Reprice(ctx context.Context, id rules.ID, a Access, state *crdt.State) (*crdt.State, rules.PriceCheck, error) {
 	catalog := s.checkoutCatalog()
-	check := catalog.CheckCart(state, s.moment().Time)
+	check := catalog.CheckCart(state, s.clock.Moment().Time)
 	if len(check.Outdated) == 0 {
 		return state, check, nil
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/crdt"
 )
@@ -64,7 +65,7 @@ func (r *resident) await(ctx context.Context, giveUp <-chan struct{}, ready func
 		moved := r.moved
 		r.mu.Unlock()
 		r.service.scheduler.Wait(moved, giveUp, ctx.Done())
-		over = isClosed(giveUp) || ctx.Err() != nil
+		over = sched.Closed(giveUp) || ctx.Err() != nil
 		r.mu.Lock()
 	}
 	return true

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -40,7 +41,7 @@ func (s *Service) refresh(r *resident) { s.refreshBy(r, nil) }
 
 // refreshBy is refresh where the store has been asked already, unless l is nil.
 func (s *Service) refreshBy(r *resident, l *lookup) {
-	if s.replicator == nil || r.freshness == refreshing || s.running.Err() != nil {
+	if s.replicator == nil || r.freshness == refreshing || s.tasks.Stopping() {
 		return
 	}
 	r.freshness = refreshing // and so it stays resident
@@ -48,9 +49,9 @@ func (s *Service) refreshBy(r *resident, l *lookup) {
 	if l != nil {
 		was = extent{} // nothing was known to be stored then
 	}
-	s.background(func() {
+	s.tasks.Go(func() {
 		if l == nil {
-			if l = s.lookUp(s.running, r.id, true); !isClosed(l.done) {
+			if l = s.lookUp(s.tasks.Context(), r.id, true); !sched.Closed(l.done) {
 				s.refreshFromPeers(r)
 			}
 		}
@@ -73,7 +74,7 @@ func (s *Service) refreshBy(r *resident, l *lookup) {
 		for _, state := range states {
 			s.joinState(r, state, true)
 		}
-		r.settle(s.elapsed())
+		r.settle(s.clock.Elapsed())
 	})
 }
 

@@ -55,7 +55,7 @@ func (r *resident) take(batch []store.Change) []store.Change {
 	c := store.Change{ID: r.id, Delta: r.unsaved, State: r.latest, New: !r.stored.any(), Span: r.write}
 	r.unsaved, r.taken, r.write = nil, r.latest, nil
 	if r.service.lazy() {
-		r.takenAt = r.service.elapsed()
+		r.takenAt = r.service.clock.Elapsed()
 	}
 	return append(batch, c)
 }
@@ -186,11 +186,11 @@ func (s *Service) changed(r *resident, from *crdt.State, d *crdt.Delta) {
 		return
 	}
 	if !r.dirty() { // a watermark said so before the change came
-		r.settle(s.elapsed())
+		r.settle(s.clock.Elapsed())
 		return
 	}
 	if r.oldest == nil {
-		r.lack(s.elapsed())
+		r.lack(s.clock.Elapsed())
 	}
 	s.list(r)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 )
 
@@ -34,7 +35,7 @@ func (r *resident) takeTurn(ctx context.Context) error {
 	r.mu.Unlock()
 	r.service.scheduler.Wait(turn, ctx.Done(), nil)
 	r.mu.Lock()
-	if isClosed(turn) {
+	if sched.Closed(turn) {
 		return nil
 	}
 	i := slices.Index(r.authors, turn)

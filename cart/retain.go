@@ -202,7 +202,7 @@ func (sh *shard) reinstate(id rules.ID) {
 			part.span = spanOf(part.delta())
 			f := sh.fragmentsFor(id)
 			if !f.lacked {
-				f.since = s.elapsed() // should the store turn out to lack it
+				f.since = s.clock.Elapsed() // should the store turn out to lack it
 			}
 			f.deltas = append(f.deltas, part)
 		}

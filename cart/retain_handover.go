@@ -56,7 +56,7 @@ func (s *Service) hasStandbys() bool {
 	if standbys == nil {
 		return false
 	}
-	z, err := standbys.Replication(s.running)
+	z, err := standbys.Replication(s.tasks.Context())
 	return err == nil && z.Standbys
 }
 
@@ -73,7 +73,7 @@ func (s *Service) awaitStandbys(ctx context.Context, most time.Duration) bool {
 		if z.Copied >= goal {
 			return true
 		}
-		if !s.pause(standbyPoll) {
+		if !s.tasks.Sleep(standbyPoll) {
 			break
 		}
 	}
@@ -111,19 +111,19 @@ type parcel struct {
 // sendParcels returns how many of them no other node takes.
 func (s *Service) sendParcels(ctx context.Context, open []*parcel) (left int) {
 	var sent int64
-	for heard := s.elapsed(); len(open) > 0 && s.replicator != nil && s.replicator.Peers() > 0; {
-		if now := s.elapsed(); sent == 0 || now-max(sent, heard) >= int64(handoverAgain) {
+	for heard := s.clock.Elapsed(); len(open) > 0 && s.replicator != nil && s.replicator.Peers() > 0; {
+		if now := s.clock.Elapsed(); sent == 0 || now-max(sent, heard) >= int64(handoverAgain) {
 			sent = now
 			for _, p := range open {
 				s.replicator.Replicate(p.id, p.payload, func(uint64) { p.held.Store(true) })
 			}
 		}
-		if ctx.Err() != nil || s.elapsed()-heard > int64(handoverWait) || !s.pause(flushTick) {
+		if ctx.Err() != nil || s.clock.Elapsed()-heard > int64(handoverWait) || !s.tasks.Sleep(flushTick) {
 			break
 		}
 		before := len(open)
 		if open = slices.DeleteFunc(open, func(p *parcel) bool { return p.held.Load() }); len(open) < before {
-			heard = s.elapsed()
+			heard = s.clock.Elapsed()
 		}
 	}
 	return len(open)

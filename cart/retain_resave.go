@@ -19,7 +19,7 @@ func (s *Service) startRetaining(lag time.Duration) {
 	t := &s.retention
 	t.lag, t.limit = lag, max(s.budget/retainedShare, minRetained)
 	t.present.Store(1)
-	s.background(s.retaining)
+	s.tasks.Go(s.retaining)
 }
 
 // retaining watches the database until Close. Time in which that is away does not count: no standby catches up then.
@@ -28,7 +28,7 @@ func (s *Service) retaining() {
 	var passed time.Duration // of the period
 	var dropped int64        // before it
 	away, dropping := false, false
-	for running := true; running; running = s.pause(seedProbe) {
+	for running := true; running; running = s.tasks.Sleep(seedProbe) {
 		if s.storeAway() {
 			away = true
 			continue
@@ -61,8 +61,8 @@ func (s *Service) resave() {
 	for i := range s.shards {
 		n := s.shards[i].resave()
 		carts += n
-		for begin := s.elapsed(); n > 0 && s.crowded() && s.elapsed()-begin < mostPerShard; {
-			if !s.pause(flushTick) {
+		for begin := s.clock.Elapsed(); n > 0 && s.crowded() && s.clock.Elapsed()-begin < mostPerShard; {
+			if !s.tasks.Sleep(flushTick) {
 				return
 			}
 		}
@@ -71,7 +71,7 @@ func (s *Service) resave() {
 		return
 	}
 	s.log.Info("the database may have gone back: what was saved lately is saved again", "carts", carts)
-	for end := s.elapsed(); !s.storedUpTo(end) && s.pause(minPause); {
+	for end := s.clock.Elapsed(); !s.storedUpTo(end) && s.tasks.Sleep(minPause); {
 		s.flushDue(math.MaxInt64)
 	}
 }
@@ -114,7 +114,7 @@ func (sh *shard) resaveResident(id rules.ID) bool {
 		r.unsaved = &crdt.Delta{State: *r.latest}
 	}
 	s.save(r, required)
-	r.settle(s.elapsed())
+	r.settle(s.clock.Elapsed())
 	return true
 }
 

@@ -202,7 +202,7 @@ func TestRetainedIsHandedOver(t *testing.T) {
 				t.Fatalf("standby abreast: %t; handed over: %t, %v", abreast, !heir.Saved(held.id), err)
 			}
 		}
-		s.stop()
+		s.tasks.Stop()
 		time.Sleep(5 * time.Second)
 		pushOut(t, heir, loaded.id)
 		db.failOver()
@@ -244,7 +244,7 @@ func TestRetainedIsHandedOverWithoutAVisibleStandby(t *testing.T) {
 		if err := s.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		s.stop()
+		s.tasks.Stop()
 		time.Sleep(5 * time.Second)
 		db.failOver()
 		time.Sleep(3 * time.Second)

@@ -93,7 +93,7 @@ func (s *Service) reassure() {
 		})
 	}
 	if len(carts) > 0 {
-		s.background(func() { s.admitUnsure(carts) })
+		s.tasks.Go(func() { s.admitUnsure(carts) })
 	}
 }
 
@@ -121,11 +121,11 @@ func (s *Service) unsureFragments() (ids []rules.ID) {
 // admitUnsure makes carts resident: the others are asked then whether they have them, too.
 func (s *Service) admitUnsure(ids []rules.ID) {
 	for i, id := range ids {
-		if i%catchUps == catchUps-1 && !s.pause(catchUpPause) {
+		if i%catchUps == catchUps-1 && !s.tasks.Sleep(catchUpPause) {
 			return
 		}
-		s.background(func() {
-			if r, err := s.acquire(s.running, id, false); err == nil { // else nobody can be shown it either
+		s.tasks.Go(func() {
+			if r, err := s.acquire(s.tasks.Context(), id, false); err == nil { // else nobody can be shown it either
 				r.mu.Unlock()
 			}
 		})
@@ -179,5 +179,5 @@ func (s *Service) reachable() bool { return s.replicator != nil && s.replicator.
 
 // saves reports whether the store makes writes safe, and has done so just now.
 func (s *Service) saves() bool {
-	return s.shared && s.committer.unavailable() == nil && s.elapsed()-s.committer.succeeded.Load() < int64(giveUpAfter)
+	return s.shared && s.committer.unavailable() == nil && s.clock.Elapsed()-s.committer.succeeded.Load() < int64(giveUpAfter)
 }

@@ -33,7 +33,7 @@ func (s *Service) clearSale(ctx context.Context, id rules.ID, sold rules.Claim) 
 	})
 	if errors.Is(err, rules.ErrNotFound) {
 		gone, err := s.peek(ctx, id)
-		return nil, gone != nil && (gone.Erased || s.moment().Purged(gone)), err
+		return nil, gone != nil && (gone.Erased || s.clock.Moment().Purged(gone)), err
 	}
 	return state, done && err == nil, err
 }
@@ -92,12 +92,12 @@ func (s *Service) ExpiredCustomers(ctx context.Context, after *store.Position) (
 	if lister == nil { // then none is ever deleted
 		return nil, nil, nil
 	}
-	now := s.moment()
+	now := s.clock.Moment()
 	return lister.List(ctx, store.Query{Kind: rules.CustomerCart, UpdatedBefore: now.Add(now.Doubt - rules.CustomerTimeToLive), After: after, Limit: sweepPage})
 }
 
 // Moment returns the present time, corrected by what other nodes say of this one's clock.
-func (s *Service) Moment() rules.Moment { return s.moment() }
+func (s *Service) Moment() rules.Moment { return s.clock.Moment() }
 
 // Scheduler returns the one that the Service runs on.
 func (s *Service) Scheduler() Scheduler { return s.scheduler }

@@ -26,10 +26,10 @@ const (
 
 // scrubbing scrubs a store until the Service is closed.
 func (s *Service) scrubbing(scrubber store.Scrubber) {
-	for failing, wait := false, scrubSoon; s.pause(wait); {
-		err := errors.Join(s.inquireAll(), scrubber.Scrub(s.running))
+	for failing, wait := false, scrubSoon; s.tasks.Sleep(wait); {
+		err := errors.Join(s.inquireAll(), scrubber.Scrub(s.tasks.Context()))
 		switch {
-		case s.running.Err() != nil:
+		case s.tasks.Stopping():
 		case err != nil && !failing:
 			s.log.Warn("what is left of erased carts stays in the store for now", "error", err)
 		case err == nil && failing:
@@ -52,7 +52,7 @@ func (s *Service) inquireAll() error {
 		}
 	}
 	for after := (rules.ID{}); ; {
-		page, err := s.store.Versions(s.running, after, rules.LastID, inquiries)
+		page, err := s.store.Versions(s.tasks.Context(), after, rules.LastID, inquiries)
 		if err != nil {
 			return err
 		}
@@ -61,7 +61,7 @@ func (s *Service) inquireAll() error {
 				s.inquire(v.ID)
 			}
 		}
-		if !s.pause(inquiryPause) || len(page) < inquiries {
+		if !s.tasks.Sleep(inquiryPause) || len(page) < inquiries {
 			return nil
 		}
 	}

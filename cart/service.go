@@ -9,9 +9,15 @@ import (
 	"sync/atomic"
 	"time"
 
+	"cartd/cart/internal/clock"
+	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 )
+
+// Scheduler starts and blocks all goroutines of a [Service]. It has the methods Go, Yield, Wait, After and WithTimeout.
+// The default uses the Go runtime; a deterministic simulation supplies its own.
+type Scheduler = sched.Scheduler
 
 // Options configure a Service. Only Store is required.
 type Options struct {
@@ -62,8 +68,6 @@ type Service struct {
 	tolerate   int
 	limits     rules.Limits
 	catalogue  func() *rules.Catalogue
-	now        func() time.Time
-	passed     func() time.Duration
 	log        *slog.Logger
 	scheduler  Scheduler
 
@@ -95,7 +99,7 @@ type Service struct {
 	asked         atomic.Int64 // times that other regions were asked to hold a cart
 	placed        atomic.Bool  // it is known which slots are own
 	vouched       atomic.Bool  // they were sound since this node gained some last
-	gains         gains
+	gains         sched.Signal
 	awaiting      atomic.Int64 // requests that wait for a cart that is not here
 	hedges        atomic.Int64
 	answers       struct{ peers, database, notDurable atomic.Int64 } // to writes
@@ -111,21 +115,16 @@ type Service struct {
 	hand      int    // the shard that is searched next; guarded by evicting
 	barren    search // the last that found nothing to evict; guarded by evicting
 
-	clock   wallClock
+	clock   *clock.Clock
+	renewed int
 	tick    atomic.Int64
 	purges  purges
-	purged  atomic.Bool     // this node's own file was, since the index was compared with it
-	unsure  unsure          // at the last one
-	running context.Context // until Close
-	stop    context.CancelFunc
+	purged  atomic.Bool // this node's own file was, since the index was compared with it
+	unsure  unsure      // at the last one
+	tasks   *sched.Group
 
 	erasurePager versionPager // for StoredErasures
 
-	activities struct { // what runs in the background, the committer apart
-		sync.Mutex
-		n    int
-		over chan struct{} // closed when none is left; nil before Close
-	}
 }
 
 // New returns a Service that runs until Close.
@@ -137,8 +136,6 @@ func New(o Options) *Service {
 		tolerate:   cmp.Or(o.Tolerate, 1),
 		limits:     cmp.Or(o.Limits, rules.DefaultLimits),
 		catalogue:  o.Catalogue,
-		now:        o.Now,
-		passed:     o.Elapsed,
 		log:        o.Logger,
 		scheduler:  o.Scheduler,
 		budget:     cmp.Or(o.Memory, 1<<30),
@@ -155,26 +152,22 @@ func New(o Options) *Service {
 		customers:     o.CustomerKey,
 		guestErased:   o.GuestErased,
 	}
-	s.running, s.stop = context.WithCancel(context.Background())
-	if s.now == nil {
-		s.now = time.Now
-	}
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
 	if s.scheduler == nil {
-		s.scheduler = runtimeScheduler{}
+		s.scheduler = sched.Runtime{}
 	}
+	s.tasks = sched.NewGroup(s.scheduler)
 	if s.catalogue == nil {
 		s.catalogue = func() *rules.Catalogue { return nil }
 	}
-	if s.passed == nil {
-		start := time.Now()
-		s.passed = func() time.Duration { return time.Since(start) }
+	var skew clock.SkewFunc
+	if o.Replicator != nil {
+		skew = o.Replicator.ClockSkew
 	}
-	began := newReading(s.now(), s.elapsed())
-	s.clock.last.Store(began)
-	s.purges.lead = began.lead
+	s.clock = clock.New(o.Now, o.Elapsed, skew)
+	s.purges.lead = s.clock.Lead()
 	s.placed.Store(!o.Placed)
 	for i := range s.shards {
 		sh := &s.shards[i]
@@ -188,51 +181,22 @@ func New(o Options) *Service {
 			sh.visitors = make(map[rules.ID]*resident)
 		}
 	}
-	s.committer = newCommitter(s.store, s.scheduler, s.elapsed)
+	s.committer = newCommitter(s.store, s.scheduler, s.clock.Elapsed)
 	s.scheduler.Go(s.committer.run)
 	s.startRetaining(o.DatabaseLag)
-	s.background(s.janitor)
+	s.tasks.Go(s.janitor)
 	if s.replicator != nil {
 		s.flusher.pause = minPause
-		s.background(s.flushing)
-		s.background(s.seeding)
+		s.tasks.Go(s.flushing)
+		s.tasks.Go(s.seeding)
 	}
 	return s
-}
-
-// elapsed returns the time that has passed, in nanoseconds, for all that is to happen after a while or within one: the clock
-// on the wall may be set at any moment. 0 was long ago.
-func (s *Service) elapsed() int64 { return int64(s.passed() + 24*time.Hour) }
-
-// background runs f beside the rest; Close waits for it.
-func (s *Service) background(f func()) {
-	a := &s.activities
-	a.Lock()
-	a.n++
-	a.Unlock()
-	s.scheduler.Go(func() {
-		f()
-		a.Lock()
-		defer a.Unlock()
-		if a.n--; a.n == 0 && a.over != nil && !isClosed(a.over) {
-			close(a.over)
-		}
-	})
 }
 
 // Close commits what was accepted and releases the store. Of what a database lacks and enough nodes hold
 // it writes nothing: that is what Flush is for. No other method may be running or be called afterwards.
 func (s *Service) Close(ctx context.Context) error {
-	s.stop()
-	a := &s.activities
-	a.Lock()
-	over := make(chan struct{})
-	if a.n == 0 {
-		close(over)
-	}
-	a.over = over
-	a.Unlock()
-	s.scheduler.Wait(over, nil, nil)
+	s.tasks.Stop()
 	err := errors.Join(s.committer.close(ctx), s.store.Close())
 	for i := range s.shards {
 		s.shards[i].close()
@@ -277,11 +241,3 @@ func (s *Service) Limits() rules.Limits { return s.limits }
 
 // AllKnow reports whether all nodes of all regions know a version: see [Options.Wire].
 func (s *Service) AllKnow(wire uint64) bool { return s.wire == nil || s.wire() >= wire }
-
-// pause waits, and reports whether the Service still runs then.
-func (s *Service) pause(d time.Duration) bool {
-	over, stop := s.scheduler.After(d)
-	s.scheduler.Wait(over, s.running.Done(), nil)
-	stop()
-	return s.running.Err() == nil
-}

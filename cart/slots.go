@@ -3,7 +3,6 @@ package cart
 import (
 	"maps"
 	"math"
-	"sync"
 
 	"cartd/cart/rules"
 	"cartd/internal/base/slots"
@@ -33,32 +32,7 @@ func (s *Service) Keep(own, handover [slots.Count / 64]uint64) {
 	s.placed.Store(true)
 	if gained {
 		s.vouched.Store(false)
-		s.gains.tell()
-	}
-}
-
-// gains tells when there are slots to be read from the store, as when this node has gained some.
-type gains struct {
-	mu   sync.Mutex
-	next chan struct{} // nil where nobody waits
-}
-
-// wait returns a channel that is closed when that is so.
-func (g *gains) wait() <-chan struct{} {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.next == nil {
-		g.next = make(chan struct{})
-	}
-	return g.next
-}
-
-func (g *gains) tell() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.next != nil {
-		close(g.next)
-		g.next = nil
+		s.gains.Notify()
 	}
 }
 

@@ -53,7 +53,7 @@ func (s *Service) Stats() Stats {
 		},
 		Repeated:    s.repeated.Load(),
 		AskedAbroad: s.asked.Load(),
-		Abroad:      s.lags.read(s.elapsed()),
+		Abroad:      s.lags.read(s.clock.Elapsed()),
 
 		AckedByPeers:    s.answers.peers.Load(),
 		AckedByDatabase: s.answers.database.Load(),
@@ -68,10 +68,10 @@ func (s *Service) Stats() Stats {
 	unsaved := s.unsaved()
 	z.Unsaved = unsaved.carts
 	if unsaved.carts > 0 {
-		z.OldestUnsaved = time.Duration(max(0, s.elapsed()-unsaved.since))
+		z.OldestUnsaved = time.Duration(max(0, s.clock.Elapsed()-unsaved.since))
 	}
 	if since, why := s.committer.stalledSince(); why != nil {
-		z.StalledSince, z.StalledBy = s.now().Add(-time.Duration(s.elapsed()-since)), why
+		z.StalledSince, z.StalledBy = s.clock.Wall().Add(-time.Duration(s.clock.Elapsed()-since)), why
 	}
 	if refusal := s.committer.refuses(); len(refusal.Carts) > 0 {
 		z.RefusedCarts, z.RefusedBy = len(refusal.Carts), refusal.Example()

@@ -67,10 +67,10 @@ func (s *Service) searchIncomplete() {
 	}
 	defer s.incomplete.searching.Unlock()
 	for i, id := range s.incomplete.all() {
-		if i%catchUps == catchUps-1 && !s.pause(catchUpPause) {
+		if i%catchUps == catchUps-1 && !s.tasks.Sleep(catchUpPause) {
 			return
 		}
-		r, err := s.acquire(s.running, id, true)
+		r, err := s.acquire(s.tasks.Context(), id, true)
 		switch {
 		case err == nil:
 			r.mu.Unlock()

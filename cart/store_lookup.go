@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -37,7 +38,7 @@ func (s *Service) lookUp(ctx context.Context, id rules.ID, peers bool) *lookup {
 		load()
 		return l
 	}
-	s.background(load)
+	s.tasks.Go(load)
 	slow, stop := s.scheduler.After(slowAfter)
 	defer stop()
 	s.scheduler.Wait(l.done, slow, nil)
@@ -52,9 +53,9 @@ func (s *Service) answer(l *lookup) (*crdt.State, error) {
 
 // firstAnswer returns what the store says, or errSlow with what the peers have, where that makes a cart and comes first.
 func (s *Service) firstAnswer(l *lookup, id rules.ID) (stored *crdt.State, peers []*crdt.State, err error) {
-	if !isClosed(l.done) {
+	if !sched.Closed(l.done) {
 		peers, _ = s.ask(id, false)
-		if whole, _ := s.shard(id).beginning(id); (len(peers) > 0 || whole != nil) && !isClosed(l.done) {
+		if whole, _ := s.shard(id).beginning(id); (len(peers) > 0 || whole != nil) && !sched.Closed(l.done) {
 			return nil, peers, errSlow
 		}
 	}

@@ -19,7 +19,7 @@ type recovery struct {
 func (s *Service) compared(incarnation int64, differed []*resident) {
 	c := &s.recovery
 	if !c.whole.CompareAndSwap(0, incarnation) && incarnation != c.compared {
-		c.reading, c.read = differed, s.elapsed()
+		c.reading, c.read = differed, s.clock.Elapsed()
 	}
 	c.compared = incarnation
 }
@@ -29,7 +29,7 @@ func (s *Service) followRecovery() {
 	c := &s.recovery
 	if len(c.reading) > 0 {
 		c.reading = slices.DeleteFunc(c.reading, (*resident).isCurrent)
-		c.read = s.elapsed()
+		c.read = s.clock.Elapsed()
 	}
 	if len(c.reading) == 0 && s.backlog.upTo(c.read).carts == 0 {
 		c.reading = nil

@@ -44,7 +44,7 @@ func (s *Service) Ticket(ctx context.Context, id rules.ID, a Access, c *rules.Co
 	if err != nil {
 		return Ticket{}, err
 	}
-	t = Ticket{cart: id, expires: uint32(s.moment().Add(TicketTime).Unix())}
+	t = Ticket{cart: id, expires: uint32(s.clock.Moment().Add(TicketTime).Unix())}
 	t.mac = t.sign(s.ticketKeys(state)[0])
 	return t, nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -56,7 +57,7 @@ func (s *Service) awaitCart(ctx context.Context, id rules.ID, a Access, c *rules
 			s.scheduler.Wait(f.next, over, ctx.Done())
 		}
 		s.awaiting.Add(-1)
-		if crowded || isClosed(over) || ctx.Err() != nil {
+		if crowded || sched.Closed(over) || ctx.Err() != nil {
 			return nil, err
 		}
 		f.listen()
@@ -71,7 +72,7 @@ func (s *Service) acquireSeen(ctx context.Context, id rules.ID, a Access, c *rul
 		r, err = nil, errNewerCart
 	}
 	if err != nil {
-		s.opens(a, new(crdt.State), s.moment().Time)
+		s.opens(a, new(crdt.State), s.clock.Moment().Time)
 	}
 	return r, err
 }

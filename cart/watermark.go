@@ -79,7 +79,7 @@ func (r *resident) applyWatermark(m watermark) {
 		r.stored = r.stored.join(m.stored)
 	}
 	r.confirm(m.durable)
-	r.settle(r.service.elapsed())
+	r.settle(r.service.clock.Elapsed())
 }
 
 // Mark takes what a peer knows of the safety of a cart, or answers its question whether that was erased.

@@ -1,0 +1,63 @@
+package clock
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"cartd/cart/rules"
+	"cartd/crdt"
+)
+
+// Reading is an immutable assessment of the wall clock.
+type Reading struct {
+	// Lead is the wall clock minus elapsed time, in nanoseconds. It changes when the wall clock is stepped.
+	Lead int64
+	// Offset is how far the correct time is ahead of the wall clock, according to a majority of the nodes. It is zero
+	// unless they outvote this node.
+	Offset time.Duration
+	// Doubt is the offset that other nodes report when the vote is tied. It is never positive, so that no cart expires
+	// on a guess.
+	Doubt time.Duration
+	// Slow lists the periods in which the wall clock is now known to have been at least a day behind.
+	Slow []rules.SlowPeriod
+	// Steps counts the forward steps of a day or more.
+	Steps int
+
+	at    int64          // when the reading was taken, in elapsed nanoseconds
+	since crdt.Timestamp // the wall clock at startup, or after its last large step
+}
+
+// afterStep returns r's history after the wall clock was stepped by step and now shows wall.
+func (r *Reading) afterStep(step time.Duration, wall time.Time) Reading {
+	next := Reading{since: r.since, Slow: r.Slow, Steps: r.Steps}
+	if step.Abs() < largeStep {
+		return next
+	}
+	next.since, next.Slow = crdt.TimestampAt(wall), nil
+	for _, p := range r.Slow {
+		if p.Behind += step; p.Behind >= largeStep {
+			next.Slow = append(next.Slow, p)
+		}
+	}
+	if step > 0 {
+		end := crdt.TimestampAt(wall.Add(time.Millisecond - step))
+		next.Slow = append(next.Slow, rules.SlowPeriod{From: r.since, To: end, Behind: step})
+		next.Steps++
+	}
+	return next
+}
+
+var errSuspect = errors.New("cart: the clock may be wrong")
+
+// Suspect returns an error if other nodes outvote the wall clock, or if it was stepped by more than [MaxStep] since it
+// had the given lead.
+func (r *Reading) Suspect(lead int64) error {
+	switch step := time.Duration(r.Lead - lead); {
+	case r.Offset != 0:
+		return fmt.Errorf("%w: the other ones say that it is %v off", errSuspect, r.Offset.Abs().Round(time.Second))
+	case step.Abs() > MaxStep:
+		return fmt.Errorf("%w: it was set by %v", errSuspect, step.Round(time.Second))
+	}
+	return nil
+}
