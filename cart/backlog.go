@@ -5,22 +5,9 @@ import (
 	"sync"
 	"time"
 
+	"cartd/cart/internal/commit"
 	"cartd/cart/rules"
 )
-
-// backlog is how many carts wait to be saved, and since when the first of them does.
-type backlog struct {
-	carts int
-	since int64 // in elapsed nanoseconds
-}
-
-func (b backlog) join(o backlog) backlog {
-	if b.carts == 0 || o.carts > 0 && o.since < b.since {
-		b.since = o.since
-	}
-	b.carts += o.carts
-	return b
-}
 
 // ages counts the carts of which the store lacks something, by when it began to.
 type ages struct {
@@ -56,15 +43,15 @@ func (a *ages) move(from, to int64) {
 }
 
 // all returns what is counted.
-func (a *ages) all() backlog { return a.upTo(math.MaxInt64) }
+func (a *ages) all() commit.Backlog { return a.upTo(math.MaxInt64) }
 
 // upTo returns what is counted of which the store lacks something since a time, or longer.
-func (a *ages) upTo(since int64) (b backlog) {
+func (a *ages) upTo(since int64) (b commit.Backlog) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for step, carts := range a.carts {
 		if step <= since/ageStep {
-			b = b.join(backlog{carts, step * ageStep})
+			b = b.Add(commit.Backlog{Carts: carts, Since: step * ageStep})
 		}
 	}
 	return b
@@ -93,11 +80,11 @@ type loss struct {
 }
 
 // add notes a loss, and forgets those that nothing is left of that the store lacks.
-func (l *losses) add(holder uint64, lost loss, left backlog) {
+func (l *losses) add(holder uint64, lost loss, left commit.Backlog) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for h, earlier := range l.of {
-		if left.carts == 0 || earlier.at < left.since {
+		if left.Carts == 0 || earlier.at < left.Since {
 			delete(l.of, h)
 		}
 	}
@@ -152,7 +139,7 @@ func (s *Service) underReplicated() int {
 		}
 		r.mu.Unlock()
 	}
-	return len(carts) + s.backlog.upTo(doubtful).carts
+	return len(carts) + s.backlog.upTo(doubtful).Carts
 }
 
 // overdue returns the changes that were not safe in time when they were looked at last.

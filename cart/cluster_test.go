@@ -105,14 +105,14 @@ func TestDatabaseDurability(t *testing.T) {
 			t.Errorf("%+v after %v", r.Reached, time.Since(began))
 		}
 		db.failCommits(store.ErrUnavailable)
-		s.committer.setNoRoom(store.ErrUnavailable)
-		version := rules.Version(c.read())
-		_, err := c.try(Request{Durability: store.Database, Steps: stepsOf([]rules.Command{addN("A", 1)})})
+		_, err := c.try(Request{Durability: store.Database, Steps: stepsOf([]rules.Command{addN("A", 1)})}) // stalls the committer
 		wantReason(t, err, rules.NotDurable)
-		if rules.Version(c.read()) != version || len(peers.sent) != 2 {
+		version := rules.Version(c.read())
+		_, err = c.try(Request{Durability: store.Database, Steps: stepsOf([]rules.Command{addN("A", 1)})})
+		wantReason(t, err, rules.NotDurable)
+		if rules.Version(c.read()) != version || len(peers.sent) != 3 {
 			t.Error("a write that was refused up front was made")
 		}
-		s.committer.setNoRoom(nil)
 		db.failCommits(nil)
 	})
 }
@@ -293,7 +293,7 @@ func TestMarksOfWhatIsDurable(t *testing.T) {
 			t.Error(err)
 		}
 		db.failCommits(nil)
-		s.committer.fail(errors.New("enough"))
+		s.committer.Fail(errors.New("enough"))
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/internal/commit"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 )
@@ -321,7 +322,7 @@ func TestNoRoom(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		other.want("")
 		db.failCommits(nil)
-		time.Sleep(longestRest)
+		time.Sleep(commit.MaxRetryDelay)
 		synctest.Wait()
 		other.want("B=1")
 		if s.Ready() != nil || s.Err() != nil {
@@ -369,7 +370,7 @@ func TestFatalErrorOfTheStore(t *testing.T) {
 		if commits != 1 || linesOf(db.state(c.id)) != "A=2" {
 			t.Errorf("%d commits after the error, the store has %q", commits-1, linesOf(db.state(c.id)))
 		}
-		if err := s.committer.close(t.Context()); !errors.Is(err, broken) {
+		if err := s.committer.Close(t.Context()); !errors.Is(err, broken) {
 			t.Errorf("close: %v", err)
 		}
 	})

@@ -82,7 +82,7 @@ func (s *Service) erase(ctx context.Context, q *Request) (store.Reached, error) 
 			return err
 		}
 		if r.rejected { // the store may take that of it
-			s.committer.offerAgain()
+			s.committer.RetryQuarantined()
 		}
 		erased := crdt.State{Erased: true}
 		c = s.push(r, &crdt.Delta{State: erased}, r.latest, &erased, q.Durability)

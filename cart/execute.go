@@ -133,7 +133,7 @@ var errNotDurable = &rules.Error{Reason: rules.NotDurable, Detail: "the write is
 func (s *Service) writable(want store.Durability) error {
 	err := s.Ready()
 	if err == nil && want.NeedsDatabase() {
-		err = s.committer.unavailable()
+		err = s.committer.Unavailable()
 	}
 	if err != nil {
 		return &rules.Error{Reason: rules.NotDurable, Detail: "the store takes no writes at present: nothing was changed", Err: err}

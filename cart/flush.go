@@ -182,7 +182,7 @@ func (s *Service) flushing() {
 		}
 		now := s.clock.Elapsed()
 		s.hedge(now)
-		s.adapt(now)
+		s.adapt(now, s.committer.Busy(now))
 		if s.flusher.isDue(now) {
 			s.flushDue(now + int64(gather))
 		}
@@ -219,16 +219,12 @@ func (s *Service) flushResident(r *resident, d dueCart, now int64) {
 }
 
 // adapt makes the pause longer or shorter.
-func (s *Service) adapt(now int64) {
+func (s *Service) adapt(now, busy int64) {
 	f := &s.flusher
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if now-f.judged < int64(minPause) {
 		return
-	}
-	busy := s.committer.busy.Load()
-	if began := s.committer.began.Load(); began > 0 {
-		busy += now - began // a long commit counts while it goes on
 	}
 	share := float64(busy-f.busy) / float64(now-f.judged)
 	f.judged, f.busy = now, busy
@@ -284,7 +280,7 @@ func (s *Service) flushAll(ctx context.Context, mayLeave bool) error {
 	for s.replicator != nil {
 		s.flushDue(1<<63 - 1)
 		idle, before := s.flusher.idle()
-		if idle && s.committer.drained() {
+		if idle && s.committer.Drained() {
 			if _, after := s.flusher.idle(); after == before {
 				break // nothing was on its way from one to the other
 			}
@@ -295,7 +291,7 @@ func (s *Service) flushAll(ctx context.Context, mayLeave bool) error {
 		if err := ctx.Err(); err != nil {
 			return errors.Join(err, s.Err())
 		}
-		waited := s.clock.Elapsed() - max(began, s.committer.succeeded.Load())
+		waited := s.clock.Elapsed() - max(began, s.counters.lastCommit.Load())
 		if mayLeave && waited > int64(giveUpAfter) && s.replicator.HandedOver() && !s.keepsGaps() {
 			return ErrLeft
 		}

@@ -233,7 +233,7 @@ func TestFlushLeaves(t *testing.T) {
 // wantUnlisted checks that the flusher has no carts.
 func wantUnlisted(t *testing.T, s *Service) {
 	t.Helper()
-	if idle, _ := s.flusher.idle(); !idle || !s.committer.drained() {
+	if idle, _ := s.flusher.idle(); !idle || !s.committer.Drained() {
 		t.Error("something is listed or queued")
 	}
 }
@@ -245,10 +245,9 @@ func TestPause(t *testing.T) {
 		step := func(share float64) time.Duration {
 			f := &s.flusher
 			f.mu.Lock()
-			now := f.judged + int64(minPause)
-			s.committer.busy.Store(f.busy + int64(share*float64(minPause)))
+			now, busy := f.judged+int64(minPause), f.busy+int64(share*float64(minPause))
 			f.mu.Unlock()
-			s.adapt(now)
+			s.adapt(now, busy)
 			return s.Stats().FlushPause
 		}
 		if got := step(0); got != minPause {
@@ -290,7 +289,7 @@ func TestChangesAreLetGo(t *testing.T) {
 		peers.setPeers(0)
 		late := c.begin("", addN("A", 1))
 		<-entered
-		s.committer.succeeded.Store(s.clock.Elapsed() + int64(giveUpAfter)) // as if for others
+		s.counters.lastCommit.Store(s.clock.Elapsed() + int64(giveUpAfter)) // as if for others
 		time.Sleep(giveUpAfter + 2*flushTick)
 		synctest.Wait()
 		wantPending(t, late)

@@ -154,7 +154,7 @@ func (sh *shard) keep(id rules.ID, d *crdt.Delta, payload []byte, safe bool, sen
 	s := sh.service
 	f := sh.fragmentsFor(id)
 	if f.covers(d) {
-		s.repeated.Add(1)
+		s.counters.duplicates.Add(1)
 		return
 	}
 	f.add(payload, spanOf(d), safe, sender)

@@ -34,7 +34,7 @@ func (f *fragments) list() {
 		s.flusher.add(s.due(f.id, max(f.since, f.takenAt)))
 	default:
 		f.queued = true
-		s.committer.enqueue(f)
+		s.committer.Enqueue(f)
 	}
 }
 
@@ -49,14 +49,14 @@ func (sh *shard) flush(id rules.ID) {
 	f.listed = false
 	if !f.queued {
 		f.queued = true
-		sh.service.committer.enqueue(f)
+		sh.service.committer.Enqueue(f)
 	}
 }
 
-func (f *fragments) cart() rules.ID { return f.id }
+func (f *fragments) CartID() rules.ID { return f.id }
 
 // refused keeps what was taken as it was before.
-func (f *fragments) refused(why error) (apart bool) {
+func (f *fragments) Rejected(why error) (apart bool) {
 	f.shard.mu.Lock()
 	defer f.shard.mu.Unlock()
 	f.shard.service.tellRefused(f.id, f.rejected, why)
@@ -69,7 +69,7 @@ func (f *fragments) refused(why error) (apart bool) {
 	return apart
 }
 
-func (f *fragments) take(batch []store.Change) []store.Change {
+func (f *fragments) Take(batch []store.Change) []store.Change {
 	f.shard.mu.Lock()
 	defer f.shard.mu.Unlock()
 	f.queued = false
@@ -89,7 +89,7 @@ func (f *fragments) take(batch []store.Change) []store.Change {
 }
 
 // saved lets go what was taken, unless the cart is being loaded.
-func (f *fragments) saved() {
+func (f *fragments) Saved() {
 	sh := f.shard
 	s := sh.service
 	sh.mu.Lock()

@@ -106,7 +106,7 @@ func (c *change) hedge() bool {
 		return false
 	}
 	if c.author && s.shared {
-		s.hedges.Add(1)
+		s.counters.hedges.Add(1)
 		s.save(r, tentative)
 	}
 	if c.author && !c.safe && !s.saves() {
@@ -145,7 +145,7 @@ func (c *change) giveUp(made, now int64) (unsafe, again bool) {
 	r := c.resident
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	commits := r.service.shared && !r.rejected && now-r.service.committer.succeeded.Load() < int64(giveUpAfter)
+	commits := r.service.shared && !r.rejected && now-r.service.counters.lastCommit.Load() < int64(giveUpAfter)
 	if !c.durable && c.author && !commits {
 		c.askRegions()
 	}

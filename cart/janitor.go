@@ -47,7 +47,7 @@ func (s *Service) janitor() {
 		s.makeRoom() // carts grow where they are, and when they wake
 		s.restIdle(int(now%idleTicks)*perTick, perTick)
 		if now%refusedTicks == 0 {
-			s.committer.offerAgain()
+			s.committer.RetryQuarantined()
 		}
 		if now%searchTicks == 0 {
 			s.tasks.Go(s.searchIncomplete)

@@ -37,8 +37,8 @@ func (s *Service) mayBeStale(f *filter, carts []store.Listed) bool {
 		end = carts[f.Limit].State.Lifetime.Updated.Time()
 	}
 	recent := maxPause
-	if b := s.unsaved(); b.carts > 0 {
-		recent += time.Duration(s.clock.Elapsed() - b.since)
+	if b := s.unsaved(); b.Carts > 0 {
+		recent += time.Duration(s.clock.Elapsed() - b.Since)
 	}
 	return f.Stage != StageExpired && (end.IsZero() || f.now.Sub(end) < recent) ||
 		slices.ContainsFunc(carts, func(c store.Listed) bool { return !s.Saved(c.ID) })
@@ -66,9 +66,9 @@ func (s *Service) awaitStored(ctx context.Context) error {
 
 // storedUpTo reports whether the store has what this node held at a time, but for the carts that it refuses.
 func (s *Service) storedUpTo(at int64) bool {
-	b := s.committer.backlog()
+	b := s.committer.Backlog()
 	if s.lazy() {
 		b = s.backlog.upTo(at)
 	}
-	return b.since > at || b.carts <= len(s.committer.refuses().Carts)
+	return b.Since > at || b.Carts <= len(s.committer.Rejections().Carts)
 }

@@ -18,7 +18,7 @@ func (s *Service) makeRoom() bool {
 	}
 	s.evicting.Lock()
 	defer s.evicting.Unlock()
-	now := search{s.tick.Load() + 1, s.committer.commits.Load()}
+	now := search{s.tick.Load() + 1, s.counters.commits.Load()}
 	if s.barren == now && s.memory.Load() > s.budget {
 		return false // to look at all carts again for each request would cost more than it brings
 	}
@@ -45,7 +45,7 @@ func (s *Service) evictOne(sh *shard) bool {
 	if !sh.evictResting() && !sh.evictAwake() {
 		return false
 	}
-	s.evictions.Add(1)
+	s.counters.evictions.Add(1)
 	return true
 }
 

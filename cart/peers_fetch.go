@@ -91,13 +91,13 @@ func (s *Service) ask(id rules.ID, lacking bool) (states []*crdt.State, complete
 		d, err := crdt.DecodeDelta(p)
 		switch {
 		case err != nil || len(d.Base) > 0:
-			s.refused.malformed.Add(1)
+			s.counters.rejected.malformed.Add(1)
 		case !extentOf(&d.State).any():
 			answer.complete = false
 		case d.Newest() > crdt.TimestampAt(s.clock.Wall().Add(maxAhead)):
-			s.refused.tooNew.Add(1)
+			s.counters.rejected.tooNew.Add(1)
 		case s.clock.Moment().Purged(&d.State):
-			s.refused.expired.Add(1)
+			s.counters.rejected.expired.Add(1)
 		default:
 			if state, err := new(crdt.State).Apply(d); err == nil {
 				states = append(states, state)

@@ -39,13 +39,13 @@ func (s *Service) admissible(payload []byte) *crdt.Delta {
 	d, err := crdt.DecodeDelta(payload)
 	switch {
 	case err != nil:
-		s.refused.malformed.Add(1)
+		s.counters.rejected.malformed.Add(1)
 	case d.Newest() > crdt.TimestampAt(s.clock.Wall().Add(maxAhead)):
-		s.refused.tooNew.Add(1)
+		s.counters.rejected.tooNew.Add(1)
 	case s.clock.Moment().Purged(&d.State):
-		s.refused.expired.Add(1)
+		s.counters.rejected.expired.Add(1)
 	case !s.makeRoom() && s.memory.Load() > s.budget+s.budget/8:
-		s.refused.overMemory.Add(1)
+		s.counters.rejected.overMemory.Add(1)
 	default:
 		return d
 	}
@@ -86,7 +86,7 @@ func (s *Service) take(peer uint64, id rules.ID, d *crdt.Delta, payload []byte, 
 		case errors.Is(err, crdt.ErrGap):
 			return false, true
 		case errors.Is(err, errForged):
-			s.refused.malformed.Add(1)
+			s.counters.rejected.malformed.Add(1)
 			return false, false
 		case err != nil:
 			s.log.Error("a change cannot be joined with its cart", "cart", id.String(), "error", err)
@@ -119,7 +119,7 @@ func (s *Service) joinOne(r *resident, d *crdt.Delta, safe bool, sender uint64) 
 	case err != nil:
 		return err
 	case state == from:
-		s.repeated.Add(1)
+		s.counters.duplicates.Add(1)
 		return nil
 	case len(state.VV) > crdt.MaxReplicas: // nobody could decode it
 		return errForged

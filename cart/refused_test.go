@@ -79,7 +79,7 @@ func TestARefusedCartIsApartOnce(t *testing.T) {
 		<-second
 		time.Sleep(10 * refusedTicks * tick)
 		synctest.Wait()
-		if n := len(s.committer.apart); n != 1 {
+		if n := s.committer.Backlog().Carts; n != 1 {
 			t.Errorf("%d times", n)
 		}
 	})

@@ -439,7 +439,7 @@ func checkLists(t testing.TB, s *Service) {
 		}
 		sh.mu.Unlock()
 	}
-	if n := s.backlog.all().carts; n != lacked {
+	if n := s.backlog.all().Carts; n != lacked {
 		t.Errorf("%d carts are counted in the backlog, not %d", n, lacked)
 	}
 }
@@ -468,7 +468,7 @@ func wantNothingUnsaved(t testing.TB, s *Service) {
 	if len(f.due)+len(f.young)+len(f.old)+len(f.waiting)+len(f.unsure)+f.looking > 0 {
 		t.Errorf("the flusher has %d, %d, %d, %d, %d", len(f.due), len(f.young), len(f.old), len(f.waiting), len(f.unsure))
 	}
-	if n := s.backlog.all().carts; n > 0 {
+	if n := s.backlog.all().Carts; n > 0 {
 		t.Errorf("%d carts are counted in the backlog", n)
 	}
 }

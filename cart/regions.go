@@ -88,7 +88,7 @@ func (c *change) askRegions() {
 	for _, other := range r.unsafe {
 		other.asked = true
 	}
-	s.asked.Add(1)
+	s.counters.remoteHolds.Add(1)
 	s.replicator.Cross(r.id, payload, false, held)
 }
 

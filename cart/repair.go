@@ -84,7 +84,7 @@ func (s *Service) Vector(ctx context.Context, id [16]byte) (vector []byte, known
 func (s *Service) Compare(ctx context.Context, id [16]byte, vector []byte) (ahead, behind bool, err error) {
 	other, err := crdt.DecodeState(vector)
 	if err != nil {
-		s.refused.malformed.Add(1)
+		s.counters.rejected.malformed.Add(1)
 		return false, false, err
 	}
 	r, err := s.acquireForRepair(ctx, id)

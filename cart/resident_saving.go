@@ -40,7 +40,7 @@ const (
 func (r *resident) dirty() bool { return !r.stored.covers(r.latest) }
 
 // take gives the committer what the store lacks.
-func (r *resident) take(batch []store.Change) []store.Change {
+func (r *resident) Take(batch []store.Change) []store.Change {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	terms := r.queued
@@ -60,10 +60,10 @@ func (r *resident) take(batch []store.Change) []store.Change {
 	return append(batch, c)
 }
 
-func (r *resident) cart() rules.ID { return r.id }
+func (r *resident) CartID() rules.ID { return r.id }
 
 // refused tells that the store refuses what was taken, and lets go who waits for that.
-func (r *resident) refused(why error) (apart bool) {
+func (r *resident) Rejected(why error) (apart bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.service.tellRefused(r.id, r.rejected, why)
@@ -82,7 +82,7 @@ func (r *resident) refused(why error) (apart bool) {
 }
 
 // saved tells that the store has what was taken.
-func (r *resident) saved() {
+func (r *resident) Saved() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.stored = r.stored.join(extentOf(r.taken))
@@ -103,7 +103,7 @@ func (r *resident) accepted() {
 	if r.rejected {
 		r.rejected = false
 		r.service.tellTaken(r.id)
-		r.service.committer.offerAgain()
+		r.service.committer.RetryQuarantined()
 	}
 }
 
@@ -161,7 +161,7 @@ func (r *resident) lackNothing() {
 // save has the committer take what the store lacks of a cart. r.mu is locked.
 func (s *Service) save(r *resident, terms urgency) {
 	if r.queued == notQueued {
-		s.committer.enqueue(r)
+		s.committer.Enqueue(r)
 	}
 	r.queued = max(r.queued, terms)
 }

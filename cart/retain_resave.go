@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"cartd/cart/internal/commit"
 	"cartd/cart/rules"
 	"cartd/crdt"
 )
@@ -76,7 +77,9 @@ func (s *Service) resave() {
 	}
 }
 
-func (s *Service) crowded() bool { return s.committer.backlog().carts >= maxBatch || !s.makeRoom() }
+func (s *Service) crowded() bool {
+	return s.committer.Backlog().Carts >= commit.MaxBatch || !s.makeRoom()
+}
 
 // resave has the store given what was saved lately of the shard, and returns of how many carts.
 func (sh *shard) resave() (carts int) {

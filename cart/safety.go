@@ -179,5 +179,5 @@ func (s *Service) reachable() bool { return s.replicator != nil && s.replicator.
 
 // saves reports whether the store makes writes safe, and has done so just now.
 func (s *Service) saves() bool {
-	return s.shared && s.committer.unavailable() == nil && s.clock.Elapsed()-s.committer.succeeded.Load() < int64(giveUpAfter)
+	return s.shared && s.committer.Unavailable() == nil && s.clock.Elapsed()-s.counters.lastCommit.Load() < int64(giveUpAfter)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartd/cart/internal/clock"
+	"cartd/cart/internal/commit"
 	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
@@ -87,7 +88,8 @@ type Service struct {
 	rejoins     rejoins
 
 	shards        [shards]shard
-	committer     *committer
+	committer     *commit.Committer
+	counters      counters
 	flusher       flusher
 	backlog       ages // of the carts of which a store that nodes share lacks something
 	losses        losses
@@ -96,21 +98,15 @@ type Service struct {
 	incomplete    incomplete
 	outboundCarts outboundCarts
 	lags          lags
-	asked         atomic.Int64 // times that other regions were asked to hold a cart
-	placed        atomic.Bool  // it is known which slots are own
-	vouched       atomic.Bool  // they were sound since this node gained some last
+	placed        atomic.Bool // it is known which slots are own
+	vouched       atomic.Bool // they were sound since this node gained some last
 	gains         sched.Signal
 	awaiting      atomic.Int64 // requests that wait for a cart that is not here
-	hedges        atomic.Int64
-	answers       struct{ peers, database, notDurable atomic.Int64 } // to writes
-	refused       struct{ malformed, tooNew, overMemory, expired atomic.Int64 }
-	repeated      atomic.Int64
 
 	budget    int64
 	memory    atomic.Int64 // estimate of what resident carts take
 	residents atomic.Int64
 	awake     atomic.Int64 // those of them that do not rest
-	evictions atomic.Int64
 	evicting  sync.Mutex
 	hand      int    // the shard that is searched next; guarded by evicting
 	barren    search // the last that found nothing to evict; guarded by evicting
@@ -181,8 +177,10 @@ func New(o Options) *Service {
 			sh.visitors = make(map[rules.ID]*resident)
 		}
 	}
-	s.committer = newCommitter(s.store, s.scheduler, s.clock.Elapsed)
-	s.scheduler.Go(s.committer.run)
+	s.committer = commit.New(commit.Options{
+		Store: s.store, Scheduler: s.scheduler, Elapsed: s.clock.Elapsed, Size: sizeOfChange, OnCommit: s.counters.countCommit,
+	})
+	s.scheduler.Go(s.committer.Run)
 	s.startRetaining(o.DatabaseLag)
 	s.tasks.Go(s.janitor)
 	if s.replicator != nil {
@@ -197,7 +195,7 @@ func New(o Options) *Service {
 // it writes nothing: that is what Flush is for. No other method may be running or be called afterwards.
 func (s *Service) Close(ctx context.Context) error {
 	s.tasks.Stop()
-	err := errors.Join(s.committer.close(ctx), s.store.Close())
+	err := errors.Join(s.committer.Close(ctx), s.store.Close())
 	for i := range s.shards {
 		s.shards[i].close()
 	}
@@ -206,17 +204,10 @@ func (s *Service) Close(ctx context.Context) error {
 
 // Failed returns a channel that is closed when the store failed for good: from then on nothing is
 // acknowledged, and the process has to be started again. Err then tells why.
-func (s *Service) Failed() <-chan struct{} { return s.committer.failed }
+func (s *Service) Failed() <-chan struct{} { return s.committer.Failed() }
 
 // Err returns why Failed is closed.
-func (s *Service) Err() error {
-	select {
-	case <-s.committer.failed:
-		return s.committer.err
-	default:
-		return nil
-	}
-}
+func (s *Service) Err() error { return s.committer.Err() }
 
 // Ready returns why the service cannot acknowledge writes at present, or nil.
 func (s *Service) Ready() error {
@@ -228,13 +219,13 @@ func (s *Service) Ready() error {
 	case !s.acknowledges():
 		return errAlone
 	}
-	return s.committer.unavailable()
+	return s.committer.Unavailable()
 }
 
 var errAlone = errors.New("cart: too few nodes are there to hold a write")
 
 // Stalled returns why the store takes no commit at present, or nil. The node may be ready all the same.
-func (s *Service) Stalled() error { return s.committer.unavailable() }
+func (s *Service) Stalled() error { return s.committer.Unavailable() }
 
 // Limits returns the limits that commands have to keep.
 func (s *Service) Limits() rules.Limits { return s.limits }

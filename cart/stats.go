@@ -2,8 +2,10 @@ package cart
 
 import (
 	"errors"
+	"sync/atomic"
 	"time"
 
+	"cartd/cart/internal/commit"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 )
@@ -43,58 +45,78 @@ func (s *Service) Stats() Stats {
 	z := Stats{
 		Resident: s.residents.Load(),
 		Memory:   s.memory.Load(),
-		Evicted:  s.evictions.Load(),
-		Hedges:   s.hedges.Load(),
+		Evicted:  s.counters.evictions.Load(),
+		Hedges:   s.counters.hedges.Load(),
 		Refused: Refused{
-			Malformed:  s.refused.malformed.Load(),
-			TooNew:     s.refused.tooNew.Load(),
-			OverMemory: s.refused.overMemory.Load(),
-			Expired:    s.refused.expired.Load(),
+			Malformed:  s.counters.rejected.malformed.Load(),
+			TooNew:     s.counters.rejected.tooNew.Load(),
+			OverMemory: s.counters.rejected.overMemory.Load(),
+			Expired:    s.counters.rejected.expired.Load(),
 		},
-		Repeated:    s.repeated.Load(),
-		AskedAbroad: s.asked.Load(),
+		Repeated:    s.counters.duplicates.Load(),
+		AskedAbroad: s.counters.remoteHolds.Load(),
 		Abroad:      s.lags.read(s.clock.Elapsed()),
 
-		AckedByPeers:    s.answers.peers.Load(),
-		AckedByDatabase: s.answers.database.Load(),
-		NotDurable:      s.answers.notDurable.Load(),
+		AckedByPeers:    s.counters.writes.peers.Load(),
+		AckedByDatabase: s.counters.writes.database.Load(),
+		NotDurable:      s.counters.writes.notDurable.Load(),
 		FlushPause:      s.flusher.pauses(),
-		Commits:         s.committer.latencies.read(),
+		Commits:         s.counters.commitLatency.read(),
 		Retained:        s.retention.read(),
 		Recovering:      s.recovering(),
 		Incomplete:      s.incomplete.damaged(),
 		UnderReplicated: s.underReplicated(),
 	}
 	unsaved := s.unsaved()
-	z.Unsaved = unsaved.carts
-	if unsaved.carts > 0 {
-		z.OldestUnsaved = time.Duration(max(0, s.clock.Elapsed()-unsaved.since))
+	z.Unsaved = unsaved.Carts
+	if unsaved.Carts > 0 {
+		z.OldestUnsaved = time.Duration(max(0, s.clock.Elapsed()-unsaved.Since))
 	}
-	if since, why := s.committer.stalledSince(); why != nil {
+	if since, why := s.committer.StalledSince(); why != nil {
 		z.StalledSince, z.StalledBy = s.clock.Wall().Add(-time.Duration(s.clock.Elapsed()-since)), why
 	}
-	if refusal := s.committer.refuses(); len(refusal.Carts) > 0 {
+	if refusal := s.committer.Rejections(); len(refusal.Carts) > 0 {
 		z.RefusedCarts, z.RefusedBy = len(refusal.Carts), refusal.Example()
 	}
 	return z
 }
 
 // unsaved returns what the store lacks.
-func (s *Service) unsaved() backlog {
+func (s *Service) unsaved() commit.Backlog {
 	if s.lazy() {
 		return s.backlog.all()
 	}
-	return s.committer.backlog()
+	return s.committer.Backlog()
 }
 
 // answered counts the answer to a write.
 func (s *Service) answered(reached store.Reached, err error) {
 	switch {
 	case err == nil && reached.Database:
-		s.answers.database.Add(1)
+		s.counters.writes.database.Add(1)
 	case err == nil:
-		s.answers.peers.Add(1)
+		s.counters.writes.peers.Add(1)
 	case errors.Is(err, &rules.Error{Reason: rules.NotDurable}):
-		s.answers.notDurable.Add(1)
+		s.counters.writes.notDurable.Add(1)
 	}
+}
+
+// counters are the cumulative figures behind [Stats].
+type counters struct {
+	writes      struct{ peers, database, notDurable atomic.Int64 }            // by outcome
+	rejected    struct{ malformed, tooNew, overMemory, expired atomic.Int64 } // payloads from peers, by reason
+	duplicates  atomic.Int64                                                  // payloads that contained nothing new
+	hedges      atomic.Int64
+	remoteHolds atomic.Int64 // requests to remote regions to hold a cart
+	evictions   atomic.Int64
+
+	commits       atomic.Int64
+	commitLatency latencies
+	lastCommit    atomic.Int64 // when the latest successful commit ended, in elapsed nanoseconds
+}
+
+func (c *counters) countCommit(start, end int64) {
+	c.commits.Add(1)
+	c.lastCommit.Store(end)
+	c.commitLatency.observe(time.Duration(end - start))
 }

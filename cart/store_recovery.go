@@ -31,7 +31,7 @@ func (s *Service) followRecovery() {
 		c.reading = slices.DeleteFunc(c.reading, (*resident).isCurrent)
 		c.read = s.clock.Elapsed()
 	}
-	if len(c.reading) == 0 && s.backlog.upTo(c.read).carts == 0 {
+	if len(c.reading) == 0 && s.backlog.upTo(c.read).Carts == 0 {
 		c.reading = nil
 		c.whole.Store(c.compared)
 	}

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/internal/commit"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 )
@@ -116,7 +117,7 @@ func TestStress(t *testing.T) {
 		}
 		working.Wait()
 		db.hookCommit(nil)
-		time.Sleep(2 * longestRest)
+		time.Sleep(2 * commit.MaxRetryDelay)
 		synctest.Wait()
 		checkMemory(t, s)
 		if s.Stats().Evicted == 0 {

@@ -6,15 +6,7 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
 	"go.opentelemetry.io/otel/trace"
-
-	"cartd/cart/store"
 )
-
-// startSpan begins a span below that of a request, which came in the context of the request, by the means of who made that. So
-// nothing is to be set up, and what is not traced costs nothing.
-func startSpan(ctx context.Context, parent trace.Span, name string, o ...trace.SpanStartOption) (context.Context, trace.Span) {
-	return parent.TracerProvider().Tracer("cartd/cart").Start(trace.ContextWithSpan(ctx, parent), name, o...)
-}
 
 // startWait begins the span in which a write waits until it is durable. The commit that brings it to the store comes below
 // it, maybe after it. r.mu is locked.
@@ -23,7 +15,7 @@ func (r *resident) startWait(ctx context.Context) trace.Span {
 	if !span.IsRecording() {
 		return span
 	}
-	_, span = startSpan(ctx, span, "await durability")
+	_, span = span.TracerProvider().Tracer("cartd/cart").Start(ctx, "await durability")
 	if r.write == nil {
 		r.write = span
 	}
@@ -42,23 +34,4 @@ func (r *resident) endWait(span trace.Span, c *change) {
 		span.SetStatus(codes.Error, errNotDurable.Detail)
 	}
 	span.End()
-}
-
-// startCommit begins the span of a commit, below that of the first write in it that is traced. It has links to the others.
-func startCommit(ctx context.Context, changes []store.Change) (context.Context, trace.Span) {
-	var first trace.Span
-	var others []trace.Link
-	for i := range changes {
-		switch write := changes[i].Span; {
-		case write == nil:
-		case first == nil:
-			first = write
-		default:
-			others = append(others, trace.Link{SpanContext: write.SpanContext()})
-		}
-	}
-	if first == nil {
-		return ctx, trace.SpanFromContext(ctx) // none
-	}
-	return startSpan(ctx, first, "commit", trace.WithLinks(others...), trace.WithAttributes(attribute.Int("cartd.changes", len(changes))))
 }

@@ -109,7 +109,7 @@ func (s *Service) awaitSafe(ctx context.Context, r *resident, c *change, want st
 	defer r.endWait(r.startWait(ctx), c)
 	var stalled <-chan struct{} // the hedger gives up where there are peers
 	if s.replicator == nil || want.NeedsDatabase() {
-		stalled = s.committer.stall()
+		stalled = s.committer.Stalled()
 	}
 	r.mu.Unlock()
 	s.scheduler.Wait(c.done, stalled, ctx.Done())
@@ -123,7 +123,7 @@ func (s *Service) awaitSafe(ctx context.Context, r *resident, c *change, want st
 	}
 	c.regions = uint8(regions)
 	if want.NeedsDatabase() {
-		r.await(ctx, s.committer.stall(), func() bool { return r.rejected || r.confirmStored(c.state) })
+		r.await(ctx, s.committer.Stalled(), func() bool { return r.rejected || r.confirmStored(c.state) })
 		if !r.storedDurably(c.state) {
 			return errNotDurable
 		}
@@ -141,7 +141,7 @@ func (s *Service) awaitDurable(ctx context.Context, r *resident, want store.Dura
 // awaitLatest is awaitDurable, and also tells what that state has reached.
 func (s *Service) awaitLatest(ctx context.Context, r *resident, want store.Durability) (store.Reached, bool) {
 	target := r.latest
-	stall := s.committer.stall()
+	stall := s.committer.Stalled()
 	if s.replicator != nil && !want.NeedsDatabase() { // the store may take longer, as for a write
 		over, stop := s.scheduler.After(giveUpAfter)
 		defer stop()

@@ -86,7 +86,7 @@ func (r *resident) applyWatermark(m watermark) {
 func (s *Service) Mark(peer uint64, id [16]byte, encoded []byte) {
 	m, err := decodeWatermark(encoded)
 	if err != nil {
-		s.refused.malformed.Add(1)
+		s.counters.rejected.malformed.Add(1)
 		return
 	}
 	if m.asks() {
