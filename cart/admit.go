@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"cartd/cart/internal/clock"
+	"cartd/cart/internal/customer"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -51,7 +52,7 @@ func (s *Service) admits(state *crdt.State, a Access) error {
 	case !opens:
 		return errHidden
 	case kind == rules.CustomerCart && a.Customer != "":
-		_, err := s.customerKey()
+		_, err := s.customers.Key()
 		return err
 	case state.Erased, kind != rules.CustomerCart && now.Purged(state):
 		return errGone
@@ -98,20 +99,20 @@ func (s *Service) disclose(ctx context.Context, id rules.ID, a Access, refusal e
 	}
 	hers := false
 	if a.Customer != "" && (isMerged || errors.Is(refusal, errGone)) {
-		_, err := s.currencyOf(ctx, a.Customer, id)
+		_, err := s.customers.CurrencyOf(ctx, a.Customer, id)
 		if hers = err == nil; !hers && !errors.Is(err, rules.ErrNotFound) {
 			return err
 		}
 	}
 	switch {
 	case !isMerged && hers:
-		return errCustomerErased
+		return customer.ErrErased
 	case !isMerged:
 		return refusal
 	case hers, merged.opens && a.Customer == "":
-		return errMergedInto(merged.into)
+		return customer.MergedError(merged.into)
 	case merged.opens:
-		return errMergedInto(rules.ID{})
+		return customer.MergedError(rules.ID{})
 	}
 	return errHidden
 }

@@ -1,81 +1,173 @@
 package cart
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"slices"
-	"time"
+	"maps"
 
-	"cartd/cart/internal/sched"
+	"cartd/cart/internal/customer"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
 )
 
-var (
-	errNoCustomers    = &rules.Error{Reason: rules.CustomersUnavailable, Detail: "this node has no key for customers' carts"}
-	errUpgradePending = &rules.Error{Reason: rules.UpgradePending, Detail: "not all nodes know customers yet: nothing was changed"}
-	errCustomerErased = &rules.Error{Reason: rules.CustomerErased, Detail: "the customer was erased, and this cart with her"}
-)
-
-// customerKey returns the key of customers' carts, or why this node serves none.
-func (s *Service) customerKey() (*rules.CustomerKey, error) {
-	if s.customers == nil {
-		return nil, errNoCustomers
-	}
-	switch key, err := s.customers(); {
-	case err != nil:
-		return nil, &rules.Error{Reason: rules.CustomersUnavailable, Detail: "this node serves no customers at present", Err: err}
-	case key == nil:
-		return nil, errNoCustomers
-	default:
-		return key, nil
-	}
+// CustomerCart returns the id of a customer's current cart in a currency, whether or not the cart exists yet.
+func (s *Service) CustomerCart(ctx context.Context, customer, currency string) (rules.ID, error) {
+	return s.customers.CartID(ctx, customer, currency)
 }
 
-// keyFor is customerKey for who is about to derive the ids of a customer's carts.
-func (s *Service) keyFor(customer string) (*rules.CustomerKey, error) {
-	if err := rules.CheckCustomer(customer); err != nil {
+// LikelyCart is like [Service.CustomerCart], but does no I/O. Its result is outdated if the customer has ever been
+// erased, so use it only to choose a node to forward a request to.
+func (s *Service) LikelyCart(customer, currency string) (rules.ID, error) {
+	return s.customers.FirstCartID(customer, currency)
+}
+
+// SeenCart returns the customer's erased cart that the encoded context seen belongs to. If the context belongs to no
+// earlier cart, it returns current.
+func (s *Service) SeenCart(customer, currency string, current rules.ID, seen string) rules.ID {
+	return s.customers.SeenCartID(customer, currency, current, seen)
+}
+
+// CartsOf returns a customer's carts in all currencies, followed by the guest carts that were merged into them. The
+// states are as stored, so they include expired lines.
+func (s *Service) CartsOf(ctx context.Context, customer string) ([]store.Listed, error) {
+	return s.customers.Carts(ctx, customer)
+}
+
+// MergeRequest asks to merge a guest cart into a customer's cart of the same currency.
+type MergeRequest struct {
+	Customer   string
+	Guest      rules.ID
+	Token      *rules.Token   // the guest cart's token
+	Context    *rules.Context // the version of the guest cart that the client has seen, or nil
+	DryRun     bool           // compute the result without changing anything
+	Durability store.Durability
+}
+
+// MergeResult describes the customer's cart after a merge. After a dry run, State contains events that were never
+// written, so its context must not be sent to a client.
+type MergeResult struct {
+	Cart    rules.ID
+	Before  *crdt.State // the customer's cart before the merge
+	State   *crdt.State
+	Lines   []rules.MergedLine
+	Reached store.Reached
+}
+
+// Merge joins a guest cart into a customer's cart, and then marks the guest cart as merged. It is idempotent, even if it
+// is repeated at another node.
+func (s *Service) Merge(ctx context.Context, q MergeRequest) (MergeResult, error) {
+	result, err := s.customers.Merge(ctx, customer.MergeRequest(q))
+	if !q.DryRun {
+		s.answered(result.Reached, err)
+	}
+	return MergeResult(result), err
+}
+
+// EraseCustomer permanently erases a customer's carts and the guest carts that were merged into them. It leaves a
+// tombstone in every currency, because a partitioned region may have a cart in any of them. After an error, call it
+// again.
+func (s *Service) EraseCustomer(ctx context.Context, customer string, want store.Durability) (store.Reached, error) {
+	return s.customers.Erase(ctx, customer, want)
+}
+
+// ErasedCarts returns the ids under which a customer's erasures have left tombstones.
+func (s *Service) ErasedCarts(ctx context.Context, customer string) ([]rules.ID, error) {
+	return s.customers.ErasedCartIDs(ctx, customer)
+}
+
+// ExpiredCustomers returns a page of the stored customer carts that have expired, like [store.Lister].
+func (s *Service) ExpiredCustomers(ctx context.Context, after *store.Position) (carts []store.Listed, next *store.Position, err error) {
+	return s.customers.Expired(ctx, after)
+}
+
+// UsedCustomerKey reports whether this process has created a cart or a tombstone with [Options.CustomerKey].
+func (s *Service) UsedCustomerKey() bool { return s.customers.KeyUsed() }
+
+// customerCarts adapts a Service to [customer.Carts], where its methods are documented.
+type customerCarts struct{ s *Service }
+
+func (c customerCarts) Peek(ctx context.Context, customer string, id rules.ID) (*crdt.State, error) {
+	return c.s.peek(ctx, customer, id)
+}
+
+func (c customerCarts) Inspect(ctx context.Context, id rules.ID, customer string, token *rules.Token, seen *rules.Context) (*crdt.State, error) {
+	return c.s.Inspect(ctx, id, Access{Customer: customer, Token: token}, seen)
+}
+
+func (c customerCarts) Amend(ctx context.Context, id rules.ID, want store.Durability, amend customer.Amendment) (*crdt.State, store.Reached, error) {
+	return c.s.amend(ctx, id, want, amend)
+}
+
+func (c customerCarts) WriteAs(ctx context.Context, customer string, id rules.ID, want store.Durability, edit customer.Edit) (*crdt.State, store.Reached, error) {
+	result, err := c.s.writeOrBegin(ctx, &Request{Cart: id, Access: Access{Customer: customer}, Durability: want}, edit)
+	return result.State, result.Reached, err
+}
+
+func (c customerCarts) CreateTombstone(ctx context.Context, id rules.ID, want store.Durability) (bool, store.Reached, error) {
+	result, err := c.s.begin(ctx, id, &beginning{replica: newReplicaID(), delta: &crdt.Delta{State: crdt.State{Erased: true}}, want: want})
+	return result.State != nil, result.Reached, err
+}
+
+func (c customerCarts) Erase(ctx context.Context, id rules.ID, want store.Durability) (store.Reached, error) {
+	reached, err := c.s.erase(ctx, &Request{Cart: id, Access: ownAccess, Durability: want})
+	if errors.Is(err, errGone) || errors.Is(err, rules.ErrNotFound) {
+		return reached, nil
+	}
+	if err == nil {
+		c.s.awaitPeers(ctx, id)
+	}
+	return reached, err
+}
+
+func (c customerCarts) LoadMerged(ctx context.Context, id rules.ID, loaded func()) (*crdt.State, error) {
+	r, err := c.s.acquire(ctx, id, true)
+	loaded()
+	if errors.Is(err, rules.ErrNotFound) {
+		return nil, nil
+	} else if err != nil {
 		return nil, err
 	}
-	if !s.AllKnow(rules.WireCustomers) {
-		return nil, errUpgradePending
+	defer r.mu.Unlock()
+	if r.durable == nil || rules.KindOf(r.durable) != rules.MergedCart || c.s.clock.Moment().Purged(r.durable) {
+		return nil, nil
 	}
-	return s.customerKey()
+	c.s.shard(id).noteMerged(id, r.durable)
+	return r.durable, nil
 }
 
-// UsedCustomerKey reports whether this process has made a cart or the marker of an erasure with [Options.CustomerKey].
-func (s *Service) UsedCustomerKey() bool { return s.usedKey.Load() }
-
-// CustomerCart returns the id of a customer's cart in a currency, whether there is one yet or not.
-func (s *Service) CustomerCart(ctx context.Context, customer, currency string) (rules.ID, error) {
-	key, err := s.keyFor(customer)
-	if err := cmp.Or(rules.CheckCurrency(currency), err); err != nil {
-		return rules.ID{}, err
+func (c customerCarts) WatchMerged(id rules.ID, state *crdt.State) (owned bool) {
+	sh := c.s.shard(id)
+	if !sh.owns(id) {
+		return false
 	}
-	present, err := s.presentCart(ctx, key, customer, currency)
-	return present.ID, err
+	sh.noteMerged(id, state)
+	return true
 }
 
-// presentCart returns the first of a customer's carts in a currency that is not erased. It has no state where there is none yet.
-func (s *Service) presentCart(ctx context.Context, key *rules.CustomerKey, customer, currency string) (store.Listed, error) {
-	for number := range rules.MaxErasures + 1 {
-		id := key.CartID(customer, currency, number)
-		if state, err := s.peekFor(ctx, customer, id); state == nil || !state.Erased {
-			return store.Listed{id, state}, err
-		}
+func (c customerCarts) HasFragments(id rules.ID) bool { return c.s.shard(id).keeps(id) }
+
+func (c customerCarts) Rank(id rules.ID) int {
+	if c.s.replicator == nil {
+		return 0
 	}
-	return store.Listed{}, errCustomerErased
+	return c.s.replicator.Rank(id)
 }
 
-// peek returns the durable state of a cart, whatever it is, or nil where there is none.
-func (s *Service) peek(ctx context.Context, id rules.ID) (*crdt.State, error) {
-	return s.peekFor(ctx, "", id)
+func (c customerCarts) CaughtUp() bool {
+	if regions := c.s.replicatorCaps.catchUp; regions != nil {
+		return regions.CaughtUp()
+	}
+	return c.s.replicator == nil || c.s.expectsNothing()
+}
+
+func (c customerCarts) SlotsGained() (next <-chan struct{}, placed bool) {
+	next = c.s.gains.Next()
+	return next, c.s.placed.Load()
 }
 
 // peekFor is peek where the id may be one of a customer's: see mayBegin.
-func (s *Service) peekFor(ctx context.Context, customer string, id rules.ID) (*crdt.State, error) {
+func (s *Service) peek(ctx context.Context, customer string, id rules.ID) (*crdt.State, error) {
 	s.outdate(id)
 	r, err := s.awaitCart(ctx, id, Access{Customer: customer, inspects: true}, nil)
 	if errors.Is(err, rules.ErrNotFound) {
@@ -90,91 +182,38 @@ func (s *Service) peekFor(ctx context.Context, customer string, id rules.ID) (*c
 	return r.durable, nil
 }
 
-// currencyOf returns in which currency an id is that of a customer's cart, or ErrNotFound where it is not hers. The cart is not asked:
-// there may be none yet, or none any more.
-func (s *Service) currencyOf(ctx context.Context, customer string, id rules.ID) (string, error) {
-	key, err := s.keyFor(customer)
-	if err != nil {
-		return "", err
-	}
-	for number := range rules.MaxErasures + 1 {
-		if currency, ok := key.Currency(id, customer, number); ok {
-			return currency, nil
-		}
-		// An erasure marks all currencies. One number more is tried than this one tells of: markers arrive in any order.
-		if number > 0 {
-			if state, err := s.peekFor(ctx, customer, key.CartID(customer, "EUR", number-1)); state == nil || !state.Erased {
-				return "", cmp.Or[error](err, rules.ErrNotFound)
-			}
-		}
-	}
-	return "", rules.ErrNotFound
-}
-
 // blank returns what stands for a cart that was refused only because the caller, a customer, has not written to it yet. Else it
 // returns the refusal.
 func (s *Service) blank(ctx context.Context, id rules.ID, a Access, refusal error) (*crdt.State, error) {
 	if a.Customer == "" || !errors.Is(refusal, rules.ErrNotFound) {
 		return nil, refusal
 	}
-	currency, err := s.currencyOf(ctx, a.Customer, id)
+	currency, err := s.customers.CurrencyOf(ctx, a.Customer, id)
 	if err != nil {
 		return nil, err
 	}
 	return rules.Blank(a.Customer, currency, s.clock.Moment().Time), nil
 }
 
-// CartsOf returns a customer's carts in all currencies as they are kept, and after them the guests' carts that went into these.
-func (s *Service) CartsOf(ctx context.Context, customer string) ([]store.Listed, error) {
-	key, err := s.keyFor(customer)
-	if err != nil {
-		return nil, err
+// noteMerged remembers that a cart is merged: a change that comes for it while it is not in memory does not tell.
+func (sh *shard) noteMerged(id rules.ID, state *crdt.State) {
+	if sh.service.replicator == nil {
+		return
 	}
-	hers, err := sched.Map(s.scheduler, sched.FanOut, rules.Currencies(), func(currency string) (store.Listed, error) { return s.presentCart(ctx, key, customer, currency) })
-	if err != nil {
-		return nil, err
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	if sh.merged == nil {
+		sh.merged = make(map[rules.ID]crdt.Timestamp)
 	}
-	hers = s.existing(hers)
-	var ids []rules.ID
-	for _, c := range hers {
-		ids = append(ids, rules.Guests(c.State, time.Time{})...)
-	}
-	guests, err := sched.Map(s.scheduler, sched.FanOut, ids, func(id rules.ID) (store.Listed, error) {
-		state, err := s.peek(ctx, id)
-		return store.Listed{id, state}, err
-	})
-	if err != nil {
-		return nil, err
-	}
-	return append(hers, s.existing(guests)...), nil
+	sh.merged[id] = state.Lifetime.Expires
 }
 
-func (s *Service) existing(carts []store.Listed) []store.Listed {
-	now := s.clock.Moment()
-	return slices.DeleteFunc(carts, func(c store.Listed) bool { return c.State == nil || c.State.Erased || now.Purged(c.State) })
-}
-
-// LikelyCart is [Service.CustomerCart] without asking the store or other nodes, for who looks for an owner to pass a request on to.
-// It is right unless the customer was erased before.
-func (s *Service) LikelyCart(customer, currency string) (rules.ID, error) {
-	key, err := s.keyFor(customer)
-	if err != nil {
-		return rules.ID{}, err
+// forgetMerged forgets the merged carts that are purged.
+func (s *Service) forgetMerged(expiredBefore crdt.Timestamp) {
+	for i := range s.shards {
+		sh := &s.shards[i]
+		sh.mu.Lock()
+		maps.DeleteFunc(sh.merged, func(_ rules.ID, expires crdt.Timestamp) bool { return expires < expiredBefore })
+		sh.mu.Unlock()
 	}
-	return key.CartID(customer, currency, 0), nil
-}
-
-// SeenCart returns the earlier cart of a customer that the text of a context is of, or else her present one.
-func (s *Service) SeenCart(customer, currency string, present rules.ID, seen string) rules.ID {
-	key, err := s.customerKey()
-	for number := 0; err == nil && number < rules.MaxErasures; number++ {
-		id := key.CartID(customer, currency, number)
-		if id == present {
-			break
-		}
-		if _, err := rules.ParseContext(id, seen); err == nil {
-			return id
-		}
-	}
-	return present
 }

@@ -52,7 +52,7 @@ func (s *Service) admitNew(sh *shard, id rules.ID, first *beginning) (*resident,
 	}
 	defer r.mu.Unlock()
 	if !r.latest.Erased { // by what has just come
-		s.usedKey.Store(true)
+		s.customers.NoteKeyUsed()
 		first.change = s.push(r, first.delta, nil, nil, first.want)
 	}
 	return r, nil

@@ -162,9 +162,9 @@ func (sh *shard) keep(id rules.ID, d *crdt.Delta, payload []byte, safe bool, sen
 	sh.touch(id)
 	sh.followed[id].tell()
 	if sh.merged[id] != 0 {
-		s.rejoinAfter(id, rejoinDelay)
+		s.customers.Changed(id)
 	}
-	s.noticeMerged(id, &d.State)
+	s.customers.Observe(id, &d.State)
 	switch {
 	case sh.holds(id): // whose version is that of its state
 	case d.Erased:

@@ -25,8 +25,8 @@ func (s *Service) janitor() {
 	if scrubber := s.storeCaps.scrubber; scrubber != nil {
 		s.tasks.Go(func() { s.scrubbing(scrubber) })
 	}
-	if lister := s.storeCaps.lister; lister != nil {
-		s.tasks.Go(func() { s.reviewing(lister) })
+	if s.storeCaps.lister != nil {
+		s.tasks.Go(s.customers.Review)
 	}
 	timers := s.storeCaps.purgeTimers
 	keepsTimers := timers != nil

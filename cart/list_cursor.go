@@ -26,7 +26,7 @@ type cursors struct{ search string }
 func (s *Service) cursorsOf(q Search) (cursors, error) {
 	var customer rules.ID // cursors end up in logs, so not even a guess of her id can be checked against one
 	if q.Customer != "" {
-		key, err := s.keyFor(q.Customer)
+		key, err := s.customers.KeyFor(q.Customer)
 		if err != nil {
 			return cursors{}, err
 		}

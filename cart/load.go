@@ -224,6 +224,6 @@ func (s *Service) admit(sh *shard, r *resident) error {
 		s.changed(r, nil, &crdt.Delta{State: *r.latest})
 	}
 	s.joinFragments(r)
-	s.noticeMerged(r.id, r.latest)
+	s.customers.Observe(r.id, r.latest)
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"cartd/cart/internal/clock"
+	"cartd/cart/internal/customer"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -61,7 +62,12 @@ func (s *Service) purge() {
 		s.gains.Notify()
 	}
 	s.forgetMerged(cutoff())
-	if n, err = s.sweep(ctx, now, gap); err != nil {
+	guard := customer.Safeguard{
+		Delay: patience,
+		Await: func(gap time.Duration, warn func()) (time.Duration, bool) { return s.await(&p.overdue, gap, warn) },
+		Reset: func() { p.stop(&p.overdue) },
+	}
+	if n, err = s.customers.Sweep(ctx, now, gap, guard); err != nil {
 		s.log.Warn("customers' carts that expired are emptied later", "error", err)
 	} else if n > 0 {
 		s.log.Info("emptied customers' carts that expired", "carts", n)

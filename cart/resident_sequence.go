@@ -76,11 +76,11 @@ func (r *resident) show(c *change) {
 func (r *resident) reveal(state *crdt.State) {
 	if state.Erased && r.durable != nil {
 		for _, guest := range rules.Guests(r.durable, time.Time{}) { // who erased it may not have known of all
-			r.service.rejoinAfter(guest, rejoinDelay)
+			r.service.customers.Changed(guest)
 		}
 		r.display.tally = nil
 	}
-	r.service.noticeMerged(r.id, state)
+	r.service.customers.Observe(r.id, state)
 	r.durable = state
 	if r.rendering != nil {
 		r.rendering = nil

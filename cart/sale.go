@@ -32,7 +32,7 @@ func (s *Service) clearSale(ctx context.Context, id rules.ID, sold rules.Claim) 
 		return by.ClearSale(state, sold), nil
 	})
 	if errors.Is(err, rules.ErrNotFound) {
-		gone, err := s.peek(ctx, id)
+		gone, err := s.peek(ctx, "", id)
 		return nil, gone != nil && (gone.Erased || s.clock.Moment().Purged(gone)), err
 	}
 	return state, done && err == nil, err
@@ -50,27 +50,6 @@ func (s *Service) Erased(ctx context.Context, id rules.ID) (bool, error) {
 	return r.latest.Erased, nil
 }
 
-// ErasedCarts returns the ids that the erasures of a customer have marked.
-func (s *Service) ErasedCarts(ctx context.Context, customer string) ([]rules.ID, error) {
-	key, err := s.keyFor(customer)
-	if err != nil {
-		return nil, err
-	}
-	// An erasure that has succeeded has marked all currencies, so one tells for all.
-	currencies := rules.Currencies()
-	present, err := s.presentCart(ctx, key, customer, currencies[0])
-	if err != nil {
-		return nil, err
-	}
-	var ids []rules.ID
-	for number := 0; key.CartID(customer, currencies[0], number) != present.ID; number++ {
-		for _, currency := range currencies {
-			ids = append(ids, key.CartID(customer, currency, number))
-		}
-	}
-	return ids, nil
-}
-
 // StoredErasures returns the erased ones among the next carts of the store, and after which to go on: the zero ID at the end.
 func (s *Service) StoredErasures(ctx context.Context, after rules.ID) (erased []rules.ID, next rules.ID, err error) {
 	const most = 1024
@@ -84,16 +63,6 @@ func (s *Service) StoredErasures(ctx context.Context, after rules.ID) (erased []
 		next = page[len(page)-1].ID
 	}
 	return erased, next, err
-}
-
-// ExpiredCustomers returns a page of the customers' carts in the store that have expired, as a [Lister] does.
-func (s *Service) ExpiredCustomers(ctx context.Context, after *store.Position) (carts []store.Listed, next *store.Position, err error) {
-	lister := s.storeCaps.lister
-	if lister == nil { // then none is ever deleted
-		return nil, nil, nil
-	}
-	now := s.clock.Moment()
-	return lister.List(ctx, store.Query{Kind: rules.CustomerCart, UpdatedBefore: now.Add(now.Doubt - rules.CustomerTimeToLive), After: after, Limit: sweepPage})
 }
 
 // Moment returns the present time, corrected by what other nodes say of this one's clock.

@@ -11,6 +11,7 @@ import (
 
 	"cartd/cart/internal/clock"
 	"cartd/cart/internal/commit"
+	"cartd/cart/internal/customer"
 	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
@@ -82,10 +83,7 @@ type Service struct {
 	contextSize   int
 	ticketSecrets func() [][]byte
 
-	customers   func() (*rules.CustomerKey, error)
-	usedKey     atomic.Bool
-	guestErased func(context.Context, rules.ID) error
-	rejoins     rejoins
+	customers *customer.Manager
 
 	shards        [shards]shard
 	committer     *commit.Committer
@@ -145,8 +143,6 @@ func New(o Options) *Service {
 		wire:          o.Wire,
 		contextSize:   cmp.Or(o.ContextSize, rules.DefaultContextSize),
 		ticketSecrets: o.TicketSecrets,
-		customers:     o.CustomerKey,
-		guestErased:   o.GuestErased,
 	}
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
@@ -177,6 +173,11 @@ func New(o Options) *Service {
 			sh.visitors = make(map[rules.ID]*resident)
 		}
 	}
+	s.customers = customer.New(customer.Options{
+		Carts: customerCarts{s}, Store: s.store, Lister: s.storeCaps.lister, SharedStore: s.shared,
+		Clock: s.clock, Tasks: s.tasks, Logger: s.log, Timeout: 2 * loadWait,
+		AllKnow: s.AllKnow, Key: o.CustomerKey, GuestErased: o.GuestErased,
+	})
 	s.committer = commit.New(commit.Options{
 		Store: s.store, Scheduler: s.scheduler, Elapsed: s.clock.Elapsed, Size: sizeOfChange, OnCommit: s.counters.countCommit,
 	})

@@ -1,0 +1,134 @@
+package customer
+
+import (
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"cartd/cart/internal/sched"
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
+)
+
+// Every node that sees a merged cart change checks whether the customer cart includes the change. The first owner does
+// so after repairDelay. The others follow one by one, and usually find nothing left to do.
+const (
+	repairDelay      = 100 * time.Millisecond // lets changes to the customer cart arrive first
+	repairStagger    = time.Second            // between successive owners, and after a failure
+	maxRepairBackoff = time.Minute            // while the customer cart has not reached this region
+)
+
+// repairQueue holds the merged carts that may have late writes.
+type repairQueue struct {
+	mu      sync.Mutex // a leaf lock: callers may hold any of the service's locks
+	added   []repair   // not yet taken by the worker
+	queued  map[rules.ID]bool
+	running bool // there is a worker
+}
+
+type repair struct {
+	guest rules.ID
+	since int64         // when it was queued, in elapsed nanoseconds
+	delay time.Duration // for the first owner
+}
+
+// Observe schedules a check for late writes if state marks the cart as merged. It does not block, and the caller may
+// hold any lock.
+func (m *Manager) Observe(id rules.ID, state *crdt.State) {
+	if _, merged := rules.MergedInto(state); merged {
+		m.Changed(id)
+	}
+}
+
+// Changed is like Observe, for a cart that is known to be merged.
+func (m *Manager) Changed(guest rules.ID) { m.schedule(guest, repairDelay) }
+
+// schedule queues a guest cart unless it is queued already, and starts the worker if necessary.
+func (m *Manager) schedule(guest rules.ID, delay time.Duration) {
+	q := &m.repairs
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.queued[guest] || m.o.Tasks.Stopping() {
+		return
+	}
+	if !q.running {
+		q.running, q.queued = true, make(map[rules.ID]bool)
+		m.o.Tasks.Go(m.runRepairs)
+	}
+	q.added, q.queued[guest] = append(q.added, repair{guest, m.o.Clock.Elapsed(), delay}), true
+}
+
+// take appends the newly queued carts to waiting. If the result is empty, the worker must return.
+func (q *repairQueue) take(waiting []repair) []repair {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	waiting, q.added = append(waiting, q.added...), nil
+	q.running = len(waiting) > 0
+	return waiting
+}
+
+// release allows a guest cart to be queued again.
+func (q *repairQueue) release(guest rules.ID) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	delete(q.queued, guest)
+}
+
+func (q *repairQueue) len() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.queued)
+}
+
+// runRepairs repairs queued carts as they become due, until the queue is empty.
+func (m *Manager) runRepairs() {
+	for waiting := m.repairs.take(nil); len(waiting) > 0 && m.o.Tasks.Sleep(repairDelay); waiting = m.repairs.take(waiting) {
+		var due []repair
+		now := m.o.Clock.Elapsed()
+		waiting = slices.DeleteFunc(waiting, func(r repair) bool {
+			overdue := time.Duration(now-r.since) - r.delay
+			if overdue < 0 || overdue < time.Duration(m.o.Carts.Rank(r.guest))*repairStagger {
+				return false
+			}
+			due = append(due, r)
+			return true
+		})
+		sched.ForEach(m.scheduler(), sched.FanOut, len(due), func(i int) {
+			if err := m.repair(due[i].guest); errors.Is(err, rules.ErrNotFound) {
+				m.schedule(due[i].guest, min(2*due[i].delay, maxRepairBackoff))
+			} else if err != nil {
+				m.schedule(due[i].guest, repairStagger)
+			}
+		})
+	}
+}
+
+// repair joins the late writes of a merged cart into its customer cart. If that cart is erased, it erases the merged
+// cart instead. It returns [rules.ErrNotFound] if the customer cart has not reached this region.
+func (m *Manager) repair(id rules.ID) error {
+	ctx, cancel := m.scheduler().WithTimeout(m.o.Tasks.Context(), m.o.Timeout)
+	defer cancel()
+	// The cart is released after the load, which would queue it again, and before its next change, which must.
+	guest, err := m.o.Carts.LoadMerged(ctx, id, func() { m.repairs.release(id) })
+	if guest == nil {
+		return err
+	}
+	into, _ := rules.MergedInto(guest)
+	switch target, err := m.o.Carts.Peek(ctx, "", into); {
+	case err != nil:
+		return err
+	case target == nil:
+		return rules.ErrNotFound
+	case target.Erased:
+		_, err := m.eraseGuest(ctx, id, store.Default)
+		return err
+	case rules.Holds(target, guest):
+		return nil
+	}
+	_, _, err = m.o.Carts.Amend(ctx, into, store.Default, func(by rules.Editor, target *crdt.State) (*crdt.Delta, error) {
+		return by.Rejoin(target, id, guest), nil
+	})
+	return err
+}

@@ -1,0 +1,131 @@
+package customer
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"cartd/cart/internal/clock"
+	"cartd/cart/internal/sched"
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
+)
+
+// Edit computes the next state of a cart.
+type Edit = func(by rules.Editor, from *crdt.State) (rules.Outcome, error)
+
+// Amendment computes a delta for a cart. It returns nil if there is nothing to change.
+type Amendment = func(by rules.Editor, from *crdt.State) (*crdt.Delta, error)
+
+// Carts is the part of the cart service that a [Manager] uses. Methods that write return once the write is durable.
+type Carts interface {
+	// Peek returns the durable state of any cart, or nil if it does not exist. If id may be a cart of customer that was
+	// never created, passing the customer lets Peek return nil even while a node does not respond.
+	Peek(ctx context.Context, customer string, id rules.ID) (*crdt.State, error)
+	// Inspect returns the durable state of a cart that the customer or the token may access, even if it is merged or
+	// expired. The state includes seen.
+	Inspect(ctx context.Context, id rules.ID, customer string, token *rules.Token, seen *rules.Context) (*crdt.State, error)
+	// Amend changes any cart that is not erased, without an access check. Otherwise it returns [rules.ErrNotFound].
+	Amend(ctx context.Context, id rules.ID, want store.Durability, amend Amendment) (*crdt.State, store.Reached, error)
+	// WriteAs edits a customer's cart on that customer's behalf, and creates it if necessary.
+	WriteAs(ctx context.Context, customer string, id rules.ID, want store.Durability, edit Edit) (*crdt.State, store.Reached, error)
+	// CreateTombstone stores a tombstone under id if no such cart exists, and reports whether it did.
+	CreateTombstone(ctx context.Context, id rules.ID, want store.Durability) (created bool, _ store.Reached, _ error)
+	// Erase replaces a cart of any kind with a tombstone. It succeeds if the cart is missing or already erased.
+	Erase(ctx context.Context, id rules.ID, want store.Durability) (store.Reached, error)
+
+	// LoadMerged returns the durable state of a merged cart, or nil if the cart is missing or not merged. It calls loaded
+	// exactly once, after the load and before the cart can change again.
+	LoadMerged(ctx context.Context, id rules.ID, loaded func()) (*crdt.State, error)
+	// WatchMerged makes the service call [Manager.Changed] for a merged cart even while the cart is not in memory. It
+	// does nothing and returns false if this node does not own the cart.
+	WatchMerged(id rules.ID, state *crdt.State) (owned bool)
+	// HasFragments reports whether this node holds changes to a cart that it has not joined into the cart yet.
+	HasFragments(id rules.ID) bool
+
+	// Rank returns this node's position among the owners of a cart. It is 0 for the first owner or a standalone node.
+	Rank(id rules.ID) int
+	// CaughtUp reports whether this node has received the writes of all regions, apart from the most recent ones.
+	CaughtUp() bool
+	// SlotsGained returns a channel that is closed when this node next gains slots, and whether it knows its slots yet.
+	SlotsGained() (next <-chan struct{}, placed bool)
+}
+
+// Loader reads single carts from the store, bypassing the service's memory.
+type Loader interface {
+	Load(ctx context.Context, id rules.ID) (*crdt.State, error)
+}
+
+// Options configure a [Manager].
+type Options struct {
+	Carts       Carts
+	Store       Loader
+	Lister      store.Lister // nil if the store cannot list carts; nothing is reviewed or swept then
+	SharedStore bool         // other nodes use the same store
+	Clock       *clock.Clock
+	Tasks       *sched.Group
+	Logger      *slog.Logger
+	// Timeout limits the repair of one merged cart.
+	Timeout time.Duration
+	// AllKnow reports whether every node of every region supports a wire version.
+	AllKnow func(wire uint64) bool
+	// Key returns the key for deriving cart ids. If it is nil, there are only guests.
+	Key func() (*rules.CustomerKey, error)
+	// GuestErased, if not nil, is called before a merged cart is erased with its customer. An error postpones the
+	// erasure.
+	GuestErased func(ctx context.Context, guest rules.ID) error
+}
+
+// Manager manages the carts of customers. It is safe for concurrent use.
+type Manager struct {
+	o       Options
+	keyUsed atomic.Bool
+	repairs repairQueue
+}
+
+// New returns a Manager. Its background work runs in o.Tasks, and stops with that group.
+func New(o Options) *Manager { return &Manager{o: o} }
+
+// ErrErased is the error for a cart that was erased with its customer.
+var ErrErased = &rules.Error{Reason: rules.CustomerErased, Detail: "the customer was erased, and this cart with her"}
+
+var (
+	errNoKey          = &rules.Error{Reason: rules.CustomersUnavailable, Detail: "this node has no key for customers' carts"}
+	errUpgradePending = &rules.Error{Reason: rules.UpgradePending, Detail: "not all nodes know customers yet: nothing was changed"}
+)
+
+// Key returns the key for deriving cart ids, or the reason that this node serves no customers.
+func (m *Manager) Key() (*rules.CustomerKey, error) {
+	if m.o.Key == nil {
+		return nil, errNoKey
+	}
+	switch key, err := m.o.Key(); {
+	case err != nil:
+		return nil, &rules.Error{Reason: rules.CustomersUnavailable, Detail: "this node serves no customers at present", Err: err}
+	case key == nil:
+		return nil, errNoKey
+	default:
+		return key, nil
+	}
+}
+
+// KeyFor is like Key, but also checks that the customer id is valid and that all nodes support customers.
+func (m *Manager) KeyFor(customer string) (*rules.CustomerKey, error) {
+	if err := rules.CheckCustomer(customer); err != nil {
+		return nil, err
+	}
+	if !m.o.AllKnow(rules.WireCustomers) {
+		return nil, errUpgradePending
+	}
+	return m.Key()
+}
+
+// NoteKeyUsed records that this process has created a cart or a tombstone under a derived id.
+func (m *Manager) NoteKeyUsed() { m.keyUsed.Store(true) }
+
+// KeyUsed reports whether NoteKeyUsed has been called.
+func (m *Manager) KeyUsed() bool { return m.keyUsed.Load() }
+
+func (m *Manager) scheduler() sched.Scheduler { return m.o.Tasks.Scheduler() }

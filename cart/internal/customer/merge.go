@@ -1,0 +1,120 @@
+package customer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"cartd/cart/internal/clock"
+	"cartd/cart/internal/sched"
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
+)
+
+// MergeRequest has the fields of cart.MergeRequest, where they are documented.
+type MergeRequest struct {
+	Customer   string
+	Guest      rules.ID
+	Token      *rules.Token
+	Context    *rules.Context
+	DryRun     bool
+	Durability store.Durability
+}
+
+// MergeResult has the fields of cart.MergeResult, where they are documented.
+type MergeResult struct {
+	Cart    rules.ID
+	Before  *crdt.State
+	State   *crdt.State
+	Lines   []rules.MergedLine
+	Reached store.Reached
+}
+
+// Merge joins a guest cart into the customer's cart, and then marks the guest cart as merged. It is idempotent, even if
+// it is repeated at another node.
+func (m *Manager) Merge(ctx context.Context, q MergeRequest) (MergeResult, error) {
+	guest, into, err := m.checkMerge(ctx, &q)
+	if err != nil {
+		return MergeResult{}, err
+	}
+	result := MergeResult{Cart: into}
+	local := q.Durability & store.Database // finishMerge waits for the other regions
+	written, reached, err := m.o.Carts.WriteAs(ctx, q.Customer, into, local, func(by rules.Editor, from *crdt.State) (rules.Outcome, error) {
+		outcome, err := by.Merge(from, q.Guest, guest)
+		if err != nil {
+			return outcome, err
+		}
+		result.Before, result.State = from, by.Now.Show(outcome.State)
+		result.Lines = rules.ReportMerge(by.Now.Show(from), result.State)
+		if q.DryRun {
+			return rules.Outcome{State: from}, nil
+		}
+		return outcome, nil
+	})
+	if err == nil && !q.DryRun {
+		result.State, result.Reached = written, reached
+		err = m.finishMerge(ctx, &q, &result)
+	}
+	if err != nil {
+		return MergeResult{}, err
+	}
+	return result, nil
+}
+
+// checkMerge returns the guest cart and the id of the customer cart, or the reason that they cannot be merged.
+func (m *Manager) checkMerge(ctx context.Context, q *MergeRequest) (guest *crdt.State, into rules.ID, err error) {
+	if _, err = m.KeyFor(q.Customer); err != nil {
+		return nil, into, err
+	}
+	if guest, err = m.o.Carts.Inspect(ctx, q.Guest, q.Customer, q.Token, q.Context); err != nil {
+		return nil, into, err
+	}
+	if rules.KindOf(guest) == rules.CustomerCart {
+		return nil, into, &rules.Error{Reason: rules.Invalid, Pointer: "/cart_id", Detail: "only a guest's cart can be merged"}
+	}
+	if into, err = m.CartID(ctx, q.Customer, rules.CurrencyOf(guest)); err != nil {
+		return nil, into, err
+	}
+	if target, merged := rules.MergedInto(guest); merged && target != into {
+		return nil, into, MergedError(rules.ID{})
+	}
+	if m.o.Clock.Moment().Expired(guest.Lifetime) {
+		return nil, into, clock.ExpiredError(guest.Lifetime)
+	}
+	return guest, into, nil
+}
+
+// finishMerge marks the guest cart after the join has become durable in this region. If other regions must confirm the
+// merge, it waits for both carts concurrently, which takes only one round trip.
+func (m *Manager) finishMerge(ctx context.Context, q *MergeRequest, result *MergeResult) error {
+	if q.Durability.Regions() == 0 {
+		return m.markMerged(ctx, q.Guest, result.Cart, q.Durability)
+	}
+	noChange := func(rules.Editor, *crdt.State) (*crdt.Delta, error) { return nil, nil }
+	var joinErr, markErr error
+	sched.ForEach(m.scheduler(), 2, 2, func(i int) {
+		if i == 0 {
+			_, result.Reached, joinErr = m.o.Carts.Amend(ctx, result.Cart, q.Durability, noChange)
+		} else {
+			markErr = m.markMerged(ctx, q.Guest, result.Cart, q.Durability)
+		}
+	})
+	return cmp.Or(joinErr, markErr)
+}
+
+func (m *Manager) markMerged(ctx context.Context, guest, into rules.ID, want store.Durability) error {
+	_, _, err := m.o.Carts.Amend(ctx, guest, want, func(by rules.Editor, from *crdt.State) (*crdt.Delta, error) {
+		return by.MarkMerged(from, into), nil
+	})
+	if err == nil || errors.Is(err, rules.ErrNotFound) { // the guest cart was erased meanwhile
+		return nil
+	}
+	return &rules.Error{Reason: rules.NotDurable, Detail: "the carts are merged, but the guest's is not closed yet: repeat the request", Err: err}
+}
+
+// MergedError returns the error for a request to a merged guest cart. Pass the zero id if the caller may not learn
+// which cart it was merged into.
+func MergedError(into rules.ID) error {
+	return &rules.Error{Reason: rules.Merged, Detail: "the cart went into a customer's at her login", MergedInto: into}
+}

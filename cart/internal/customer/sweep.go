@@ -1,0 +1,99 @@
+package customer
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"cartd/cart/internal/sched"
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
+)
+
+const sweepPageSize = 200
+
+// Safeguard delays a sweep that may be caused by a clock that jumped ahead.
+type Safeguard struct {
+	// Delay is both how overdue a cart must be to raise the suspicion, and how long the sweep then waits.
+	Delay time.Duration
+	// Await starts the wait unless it is running, and calls warn if it starts it. It reports whether the wait is over,
+	// and returns the gap that applies from then on.
+	Await func(gap time.Duration, warn func()) (_ time.Duration, over bool)
+	// Reset cancels the wait. It is called when a sweep has reached the last cart.
+	Reset func()
+}
+
+// Sweep empties the expired customer carts that are due, so that a later purge can delete them. It takes now minus gap
+// as the current time, where gap is the time during which no process watched the clock. It stops early unless this node
+// is caught up with all regions, because a write that it has not seen would extend a cart's life.
+func (m *Manager) Sweep(ctx context.Context, now time.Time, gap time.Duration, guard Safeguard) (swept int, err error) {
+	if m.o.Lister == nil || !m.o.AllKnow(rules.WireCustomers) {
+		return 0, nil
+	}
+	now = now.Add(-rules.TimeToSweep)
+	due := now.Add(-gap)
+	q := store.Query{Kind: rules.CustomerCart, UpdatedBefore: due.Add(-rules.CustomerTimeToLive), Limit: sweepPageSize}
+	for m.o.Carts.CaughtUp() {
+		var page []store.Listed
+		if page, q.After, err = m.o.Lister.List(ctx, q); err != nil {
+			return swept, err
+		}
+		// Carts of other owners count here too, so that the timers of all nodes agree: a new node may continue any of them.
+		oldest := slices.IndexFunc(page, func(c store.Listed) bool { return needsSweep(c.State, due) })
+		if oldest >= 0 && needsSweep(page[oldest].State, due.Add(-guard.Delay)) {
+			var over bool
+			if gap, over = guard.Await(gap, m.warnOverdue); !over {
+				break
+			}
+			due = now.Add(-gap)
+		}
+		page = slices.DeleteFunc(page, func(c store.Listed) bool {
+			return !needsSweep(c.State, due) || m.o.SharedStore && m.o.Carts.Rank(c.ID) > 0
+		})
+		swept += m.sweepPage(ctx, page, due)
+		if q.After == nil {
+			guard.Reset()
+			break
+		}
+	}
+	return swept, nil
+}
+
+func (m *Manager) warnOverdue() {
+	m.o.Logger.Warn("customers' carts have expired longer ago than is usual: they are emptied in a day, unless a clock is found to be wrong")
+}
+
+func needsSweep(state *crdt.State, expiredBefore time.Time) bool {
+	_, swept := rules.PurgeTime(state)
+	return !swept && state.Lifetime.Expires < crdt.TimestampAt(expiredBefore)
+}
+
+// sweepPage empties the carts of page and returns how many succeeded. Failures are left to the next sweep.
+func (m *Manager) sweepPage(ctx context.Context, page []store.Listed, due time.Time) (swept int) {
+	errs := make([]error, len(page))
+	sched.ForEach(m.scheduler(), sched.FanOut, len(page), func(i int) {
+		_, _, errs[i] = m.o.Carts.Amend(ctx, page[i].ID, store.Default, func(by rules.Editor, state *crdt.State) (*crdt.Delta, error) {
+			if !needsSweep(state, due) { // the stored copy was out of date
+				return nil, nil
+			}
+			return by.Sweep(state), nil
+		})
+	})
+	errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil || errors.Is(err, rules.ErrNotFound) })
+	if len(errs) > 0 {
+		m.o.Logger.Warn("customers' carts that expired are emptied later", "carts", len(errs), "error", errs[0])
+	}
+	return len(page) - len(errs)
+}
+
+// Expired returns a page of the stored customer carts that have expired, like [store.Lister].
+func (m *Manager) Expired(ctx context.Context, after *store.Position) (carts []store.Listed, next *store.Position, err error) {
+	if m.o.Lister == nil { // such a store never purges customer carts
+		return nil, nil, nil
+	}
+	now := m.o.Clock.Moment()
+	before := now.Add(now.Doubt - rules.CustomerTimeToLive)
+	return m.o.Lister.List(ctx, store.Query{Kind: rules.CustomerCart, UpdatedBefore: before, After: after, Limit: sweepPageSize})
+}
