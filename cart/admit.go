@@ -126,14 +126,14 @@ func (s *Service) disclose(ctx context.Context, id rules.ID, a Access, refusal e
 func (s *Service) hide(ctx context.Context, id rules.ID, a Access, c *rules.Context, err error) error {
 	err = s.disclose(ctx, id, a, err)
 	switch gone := errors.Is(err, errGone); {
-	case gone && c != nil && s.replicator != nil:
+	case gone && c != nil && s.mode.clustered():
 		return rules.ErrNotFound
 	case !gone && !errors.Is(err, errHidden):
 		return err
 	}
 	absent := rules.NewID()
 	copy(absent[:], id[:2]) // the same nodes are asked
-	r, err := s.awaitCart(ctx, absent, a, c)
+	r, err := s.loader.awaitCart(ctx, absent, a, c)
 	if err == nil {
 		r.mu.Unlock()
 		err = rules.ErrNotFound

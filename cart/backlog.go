@@ -107,8 +107,8 @@ func (l *losses) last(alive func(holder uint64) bool) (last loss) {
 }
 
 // madeGood reports whether another process has taken the place of a lost one, and was given what the database lacks.
-func (s *Service) madeGood(lost loss) bool {
-	peers := s.replicatorCaps.coverage
+func (f *flusher) madeGood(lost loss) bool {
+	peers := f.service.replicatorCaps.coverage
 	return peers != nil && peers.CoveredPeers() >= lost.peers
 }
 
@@ -116,13 +116,14 @@ func (s *Service) madeGood(lost loss) bool {
 // too few live nodes hold: for longer than it takes to acknowledge or refuse a write. That is so of all that the
 // database lacks while too few nodes are there, of what a lost node may have held until it is replaced, and of writes
 // that were refused because nobody acknowledged them.
-func (s *Service) underReplicated() int {
-	if s.replicator == nil {
+func (f *flusher) underReplicated() int {
+	s := f.service
+	if !s.mode.clustered() {
 		return 0
 	}
 	doubtful := int64(math.MinInt64) // what the database lacks since then, or longer
-	if s.lazy() {
-		if lost := s.losses.last(s.replicator.Alive); !s.madeGood(lost) {
+	if s.mode.defersSaves() {
+		if lost := f.losses.last(s.replicator.Alive); !f.madeGood(lost) {
 			doubtful = lost.at
 		}
 		if !s.reachable() {
@@ -131,7 +132,7 @@ func (s *Service) underReplicated() int {
 		doubtful = min(doubtful, s.clock.Elapsed()-int64(giveUpAfter))
 	}
 	carts := make(map[*resident]bool)
-	for _, h := range s.flusher.overdue() {
+	for _, h := range f.overdue() {
 		r := h.c.resident
 		r.mu.Lock()
 		if !h.c.durable && (r.oldest == nil || r.oldestAt/ageStep > doubtful/ageStep) {
@@ -139,7 +140,7 @@ func (s *Service) underReplicated() int {
 		}
 		r.mu.Unlock()
 	}
-	return len(carts) + s.backlog.upTo(doubtful).Carts
+	return len(carts) + f.backlog.upTo(doubtful).Carts
 }
 
 // overdue returns the changes that were not safe in time when they were looked at last.

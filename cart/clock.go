@@ -8,12 +8,13 @@ import (
 
 // renew writes to the carts that were last written to while the clock was days behind, so that they live for as long as they
 // would have. It is called once a tick.
-func (s *Service) renew() {
+func (j *janitor) renew() {
+	s := j.service
 	r, _ := s.clock.Read()
-	if r.Steps == s.renewed || r.Offset != 0 {
+	if r.Steps == j.renewed || r.Offset != 0 {
 		return
 	}
-	s.renewed = r.Steps
+	j.renewed = r.Steps
 	s.tasks.Go(func() {
 		for i := range s.shards {
 			for _, id := range s.shards[i].residentIDs(func(restingCart) bool { return true }) {

@@ -31,7 +31,7 @@ func (s *Service) Create(ctx context.Context, a Access, currency string, steps [
 	if err != nil {
 		return fail(err)
 	}
-	if err := s.admit(s.shard(id), r); err != nil {
+	if err := s.loader.admit(s.shard(id), r); err != nil {
 		return fail(err)
 	}
 	defer r.mu.Unlock()
@@ -47,7 +47,7 @@ func (s *Service) Create(ctx context.Context, a Access, currency string, steps [
 // newID draws the id of a cart of which this node is the first owner, if it is that of any.
 func (s *Service) newID() rules.ID {
 	id := rules.NewID()
-	if s.replicator != nil {
+	if s.mode.clustered() {
 		if slot := s.replicator.Home(); slot >= 0 {
 			return slots.Into(id, slot)
 		}

@@ -121,7 +121,7 @@ func (c customerCarts) Erase(ctx context.Context, id rules.ID, want store.Durabi
 }
 
 func (c customerCarts) LoadMerged(ctx context.Context, id rules.ID, loaded func()) (*crdt.State, error) {
-	r, err := c.s.acquire(ctx, id, true)
+	r, err := c.s.loader.acquire(ctx, id, true)
 	loaded()
 	if errors.Is(err, rules.ErrNotFound) {
 		return nil, nil
@@ -148,7 +148,7 @@ func (c customerCarts) WatchMerged(id rules.ID, state *crdt.State) (owned bool) 
 func (c customerCarts) HasFragments(id rules.ID) bool { return c.s.shard(id).keeps(id) }
 
 func (c customerCarts) Rank(id rules.ID) int {
-	if c.s.replicator == nil {
+	if !c.s.mode.clustered() {
 		return 0
 	}
 	return c.s.replicator.Rank(id)
@@ -158,18 +158,18 @@ func (c customerCarts) CaughtUp() bool {
 	if regions := c.s.replicatorCaps.catchUp; regions != nil {
 		return regions.CaughtUp()
 	}
-	return c.s.replicator == nil || c.s.expectsNothing()
+	return !c.s.mode.clustered() || c.s.expectsNothing()
 }
 
 func (c customerCarts) SlotsGained() (next <-chan struct{}, placed bool) {
-	next = c.s.gains.Next()
-	return next, c.s.placed.Load()
+	next = c.s.ownership.gains.Next()
+	return next, c.s.ownership.placed.Load()
 }
 
 // peekFor is peek where the id may be one of a customer's: see mayBegin.
 func (s *Service) peek(ctx context.Context, customer string, id rules.ID) (*crdt.State, error) {
-	s.outdate(id)
-	r, err := s.awaitCart(ctx, id, Access{Customer: customer, inspects: true}, nil)
+	s.loader.outdate(id)
+	r, err := s.loader.awaitCart(ctx, id, Access{Customer: customer, inspects: true}, nil)
 	if errors.Is(err, rules.ErrNotFound) {
 		return nil, nil
 	} else if err != nil {
@@ -197,7 +197,7 @@ func (s *Service) blank(ctx context.Context, id rules.ID, a Access, refusal erro
 
 // noteMerged remembers that a cart is merged: a change that comes for it while it is not in memory does not tell.
 func (sh *shard) noteMerged(id rules.ID, state *crdt.State) {
-	if sh.service.replicator == nil {
+	if !sh.service.mode.clustered() {
 		return
 	}
 	sh.mu.Lock()
@@ -209,9 +209,9 @@ func (sh *shard) noteMerged(id rules.ID, state *crdt.State) {
 }
 
 // forgetMerged forgets the merged carts that are purged.
-func (s *Service) forgetMerged(expiredBefore crdt.Timestamp) {
-	for i := range s.shards {
-		sh := &s.shards[i]
+func (p *purger) forgetMerged(expiredBefore crdt.Timestamp) {
+	for i := range p.service.shards {
+		sh := &p.service.shards[i]
 		sh.mu.Lock()
 		maps.DeleteFunc(sh.merged, func(_ rules.ID, expires crdt.Timestamp) bool { return expires < expiredBefore })
 		sh.mu.Unlock()

@@ -31,7 +31,7 @@ func (s *Service) begin(ctx context.Context, id rules.ID, first *beginning) (Res
 	if err := s.writable(first.want); err != nil {
 		return Result{}, err
 	}
-	r, err := s.load(ctx, s.shard(id), id, s.replicator != nil, first)
+	r, err := s.loader.load(ctx, s.shard(id), id, s.mode.clustered(), first)
 	if err != nil || first.change == nil {
 		return Result{}, err
 	}
@@ -44,10 +44,11 @@ func (s *Service) begin(ctx context.Context, id rules.ID, first *beginning) (Res
 }
 
 // admitNew makes a cart resident that there was not, and pushes its first change.
-func (s *Service) admitNew(sh *shard, id rules.ID, first *beginning) (*resident, error) {
+func (l *loader) admitNew(sh *shard, id rules.ID, first *beginning) (*resident, error) {
+	s := l.service
 	r := &resident{id: id, replica: first.replica, service: s, sequence: sequence{latest: new(crdt.State)}}
-	r.read = s.tick.Load() + 1
-	if err := s.admit(sh, r); err != nil {
+	r.read = s.janitor.tick.Load() + 1
+	if err := l.admit(sh, r); err != nil {
 		return nil, err
 	}
 	defer r.mu.Unlock()
@@ -82,7 +83,7 @@ func (s *Service) writeFirst(ctx context.Context, q *Request, blank *crdt.State,
 		return Result{}, err
 	}
 	if made.Delta == nil {
-		return Result{State: blank, Steps: made.Steps, Reached: store.Reached{Database: s.acknowledges(), Holders: 1 + s.tolerate}}, nil
+		return Result{State: blank, Steps: made.Steps, Reached: store.Reached{Database: s.mode.commitIsSafe(), Holders: 1 + s.tolerate}}, nil
 	}
 	result, err := s.begin(ctx, q.Cart, &beginning{replica: by.Replica, delta: made.Delta, want: q.Durability})
 	result.Steps = made.Steps

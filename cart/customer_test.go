@@ -235,7 +235,7 @@ func TestWhenHerCartIsSwept(t *testing.T) {
 		annDoes(t, s, id, addN("A", 1))
 		for _, after := range test.purges {
 			now.advance(after)
-			s.purge()
+			s.purger.purge()
 		}
 		if _, swept := rules.PurgeTime(db.state(id)); swept != test.swept {
 			t.Errorf("%s: swept: %v", name, swept)

@@ -36,7 +36,7 @@ const peersWait = 100 * time.Millisecond
 // awaitPeers gives the other owners time to learn of an erasure, which no context can tell them of. Links keep their order:
 // who has answered a question has taken what was sent before it.
 func (s *Service) awaitPeers(ctx context.Context, id rules.ID) {
-	if s.replicator == nil {
+	if !s.mode.clustered() {
 		return
 	}
 	over, stop := s.scheduler.After(peersWait)
@@ -47,7 +47,7 @@ func (s *Service) awaitPeers(ctx context.Context, id rules.ID) {
 }
 
 func (s *Service) erase(ctx context.Context, q *Request) (store.Reached, error) {
-	r, err := s.acquireSeen(ctx, q.Cart, q.Access, q.Context)
+	r, err := s.loader.acquireSeen(ctx, q.Cart, q.Access, q.Context)
 	if err != nil {
 		return store.Reached{}, err
 	}
@@ -55,8 +55,8 @@ func (s *Service) erase(ctx context.Context, q *Request) (store.Reached, error) 
 	if err := s.admitsWrite(ctx, r, q.Access); err != nil && !errors.Is(err, &rules.Error{Reason: rules.Expired}) {
 		// This may be the retry of an erasure that was not as durable as is wanted. The wait tells that there was such a cart, so it
 		// is only for who may know: see hide.
-		mayKnow := q.Access.Trusted && q.Access.Customer == "" || q.Access.Token != nil && !q.Context.Empty() && s.replicator != nil
-		if !r.latest.Erased || !mayKnow || q.Durability == store.Default && !q.Access.inspects && s.replicator != nil {
+		mayKnow := q.Access.Trusted && q.Access.Customer == "" || q.Access.Token != nil && !q.Context.Empty() && s.mode.clustered()
+		if !r.latest.Erased || !mayKnow || q.Durability == store.Default && !q.Access.inspects && s.mode.clustered() {
 			return store.Reached{}, err
 		}
 		if reached, ok := s.awaitLatest(ctx, r, q.Durability); ok {

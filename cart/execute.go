@@ -50,7 +50,7 @@ type editing func(by rules.Editor, from *crdt.State) (rules.Outcome, error)
 
 // write has the cart of a request edited in its turn, and returns once that is durable, or was refused.
 func (s *Service) write(ctx context.Context, q *Request, edit editing) (Result, error) {
-	r, err := s.acquireSeen(ctx, q.Cart, q.Access, q.Context)
+	r, err := s.loader.acquireSeen(ctx, q.Cart, q.Access, q.Context)
 	if err != nil {
 		return Result{}, err
 	}
@@ -120,7 +120,7 @@ func (s *Service) author(r *resident, a Access, edit editing) (rules.Outcome, er
 
 func (s *Service) editor(replica crdt.ReplicaID, a Access) rules.Editor {
 	return rules.Editor{
-		Replica: replica, Limits: s.limits, Catalogue: s.catalogue(), Trusted: a.Trusted, LegacyPricing: s.legacyPricing,
+		Replica: replica, Limits: s.limits, Catalogue: s.pricing.catalogue(), Trusted: a.Trusted, LegacyPricing: s.pricing.legacyPricing,
 		Clock: s.clock.Wall, Now: s.clock.Moment(), ContextSize: s.contextSize, Wire: s.wire,
 	}
 }
@@ -166,13 +166,13 @@ func (s *Service) push(r *resident, d *crdt.Delta, made, state *crdt.State, want
 	}
 	r.push(c)
 	s.changed(r, from, d)
-	if s.replicator != nil {
+	if s.mode.clustered() {
 		if want.NeedsDatabase() {
 			s.save(r, required)
-		} else if s.shared && !s.reachable() {
+		} else if s.mode.sharesStore() && !s.reachable() {
 			s.save(r, tentative)
 		}
-		s.watch(c)
+		s.flusher.watch(c)
 		if !s.reachable() && !s.saves() {
 			c.askRegions()
 		}
@@ -188,7 +188,7 @@ func (r *resident) reached(c *change) store.Reached {
 
 // reachedBy tells how safe a durable state is that so many peers and regions are known to hold. r.mu is locked.
 func (r *resident) reachedBy(state *crdt.State, peers, regions int) store.Reached {
-	if r.service.acknowledges() && r.storedDurably(state) {
+	if r.service.mode.commitIsSafe() && r.storedDurably(state) {
 		return store.Reached{Database: true, Regions: regions}
 	}
 	return store.Reached{Holders: 1 + max(peers, r.service.tolerate), Regions: regions}

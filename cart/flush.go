@@ -36,8 +36,12 @@ const (
 
 // flusher decides when the database, which the nodes of a region share, gets what they hold.
 type flusher struct {
+	service *Service
+	backlog ages
+	losses  losses
+
 	mu      sync.Mutex
-	due     dueHeap
+	queue   dueHeap
 	looking int    // entries that were taken off due and are being looked at
 	listed  uint64 // entries so far
 	hurried int64  // what the store lacks since then or longer is urgent
@@ -77,17 +81,16 @@ func (h *dueHeap) Pop() any {
 }
 
 // list has the flusher look at a cart when it is due. r.mu is locked.
-func (s *Service) list(r *resident) {
-	if s.lazy() && !r.listed && r.queued == notQueued && r.taken == nil {
+func (f *flusher) list(r *resident) {
+	if f.service.mode.defersSaves() && !r.listed && r.queued == notQueued && r.taken == nil {
 		r.listed = true
-		s.flusher.add(s.due(r.id, r.oldestAt))
+		f.add(f.due(r.id, r.oldestAt))
 	}
 }
 
 // due tells when this node saves what the store lacks of a cart since a time.
-func (s *Service) due(id rules.ID, since int64) dueCart {
-	rank := int64(s.replicator.Rank(id))
-	f := &s.flusher
+func (f *flusher) due(id rules.ID, since int64) dueCart {
+	rank := int64(f.service.replicator.Rank(id))
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	at := since + int64(f.pause)*(rank+1) + int64(nextOwner)*rank
@@ -103,14 +106,14 @@ func (f *flusher) add(d dueCart) {
 	f.rouse()
 	f.listed++
 	d.number = f.listed
-	heap.Push(&f.due, d)
+	heap.Push(&f.queue, d)
 }
 
 // rest returns how long it takes until there may be something to do, and a channel that is closed when there is before that.
 func (f *flusher) rest() (d time.Duration, roused <-chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(f.due)+len(f.young)+len(f.late)+len(f.old)+len(f.unsure)+len(f.waiting) > 0 {
+	if len(f.queue)+len(f.young)+len(f.late)+len(f.old)+len(f.unsure)+len(f.waiting) > 0 {
 		return flushTick, nil
 	}
 	f.resting = make(chan struct{})
@@ -129,18 +132,18 @@ func (f *flusher) rouse() {
 func (f *flusher) isDue(now int64) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return len(f.due) > 0 && f.due[0].at <= now
+	return len(f.queue) > 0 && f.queue[0].at <= now
 }
 
 // next takes a cart that is due off the list, for who calls looked when that is done.
 func (f *flusher) next(now int64) (d dueCart, ok bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(f.due) == 0 || f.due[0].at > now {
+	if len(f.queue) == 0 || f.queue[0].at > now {
 		return d, false
 	}
 	f.looking++
-	return heap.Pop(&f.due).(dueCart), true
+	return heap.Pop(&f.queue).(dueCart), true
 }
 
 func (f *flusher) looked() {
@@ -160,7 +163,7 @@ func (f *flusher) pauses() time.Duration {
 func (f *flusher) idle() (idle bool, listed uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return len(f.due) == 0 && f.looking == 0, f.listed
+	return len(f.queue) == 0 && f.looking == 0, f.listed
 }
 
 // relaxed reports whether the last hurry was some time ago.
@@ -171,56 +174,56 @@ func (f *flusher) relaxed(now int64) bool {
 }
 
 // flushing flushes and hedges until Close.
-func (s *Service) flushing() {
+func (f *flusher) flushing() {
+	s := f.service
 	for {
-		rest, roused := s.flusher.rest()
+		rest, roused := f.rest()
 		if !s.tasks.SleepUnless(roused, rest) {
 			return
 		}
-		if !s.vouched.Load() {
+		if !s.ownership.vouched.Load() {
 			s.vouch()
 		}
 		now := s.clock.Elapsed()
-		s.hedge(now)
-		s.adapt(now, s.committer.Busy(now))
-		if s.flusher.isDue(now) {
-			s.flushDue(now + int64(gather))
+		f.hedge(now)
+		f.adapt(now, s.committer.Busy(now))
+		if f.isDue(now) {
+			f.flushDue(now + int64(gather))
 		}
 	}
 }
 
 // flushDue saves what is due by now.
-func (s *Service) flushDue(now int64) {
+func (f *flusher) flushDue(now int64) {
 	for {
-		d, ok := s.flusher.next(now)
+		d, ok := f.next(now)
 		if !ok {
 			return
 		}
-		sh := s.shard(d.id)
+		sh := f.service.shard(d.id)
 		if r := sh.awake(d.id); r != nil {
-			s.flushResident(r, d, now)
+			f.flushResident(r, d, now)
 		}
 		sh.flush(d.id)
-		s.flusher.looked()
+		f.looked()
 	}
 }
 
-func (s *Service) flushResident(r *resident, d dueCart, now int64) {
+func (f *flusher) flushResident(r *resident, d dueCart, now int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.listed = false
 	switch {
 	case r.phase == evicted || !r.dirty():
-	case r.oldestAt > d.since && s.due(r.id, r.oldestAt).at > now:
-		s.list(r) // what was unsaved then has been saved by somebody
+	case r.oldestAt > d.since && f.due(r.id, r.oldestAt).at > now:
+		f.list(r) // what was unsaved then has been saved by somebody
 	default:
-		s.save(r, required)
+		f.service.save(r, required)
 	}
 }
 
 // adapt makes the pause longer or shorter.
-func (s *Service) adapt(now, busy int64) {
-	f := &s.flusher
+func (f *flusher) adapt(now, busy int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if now-f.judged < int64(minPause) {
@@ -237,23 +240,22 @@ func (s *Service) adapt(now, busy int64) {
 }
 
 // hurry has everything saved at once, first by the first owners.
-func (s *Service) hurry() {
-	now := s.clock.Elapsed()
-	f := &s.flusher
+func (f *flusher) hurry() {
+	now := f.service.clock.Elapsed()
 	f.mu.Lock()
 	f.hurried = now
-	due := f.due
-	f.due = nil
+	due := f.queue
+	f.queue = nil
 	f.looking++ // at so many that writes must not wait for it
 	f.mu.Unlock()
 	for i := range due {
 		d := &due[i]
-		d.at = min(d.at, now+int64(s.replicator.Rank(d.id))*int64(afterLoss))
+		d.at = min(d.at, now+int64(f.service.replicator.Rank(d.id))*int64(afterLoss))
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.due = append(due, f.due...)
-	heap.Init(&f.due)
+	f.queue = append(due, f.queue...)
+	heap.Init(&f.queue)
 	f.looking--
 	f.rouse() // who looked meanwhile saw none of them
 }
@@ -267,21 +269,22 @@ var ErrLeft = errors.New("cart: the store lacks writes, which are left to the ot
 //
 // It is for a node that stops: what was saved within [Options.DatabaseLag] goes to other nodes, unless the standbys have it.
 func (s *Service) Flush(ctx context.Context) error {
-	err := s.flushAll(ctx, true)
-	if s.relinquish(ctx) {
-		err = s.flushAll(ctx, false)
+	err := s.flusher.flushAll(ctx, true)
+	if s.retention.relinquish(ctx) {
+		err = s.flusher.flushAll(ctx, false)
 	}
 	return err
 }
 
 // flushAll waits until the store has everything, or other nodes do if it may be left to them.
-func (s *Service) flushAll(ctx context.Context, mayLeave bool) error {
+func (f *flusher) flushAll(ctx context.Context, mayLeave bool) error {
+	s := f.service
 	began := s.clock.Elapsed()
-	for s.replicator != nil {
-		s.flushDue(1<<63 - 1)
-		idle, before := s.flusher.idle()
+	for s.mode.clustered() {
+		f.flushDue(1<<63 - 1)
+		idle, before := f.idle()
 		if idle && s.committer.Drained() {
-			if _, after := s.flusher.idle(); after == before {
+			if _, after := f.idle(); after == before {
 				break // nothing was on its way from one to the other
 			}
 		}
@@ -302,8 +305,8 @@ func (s *Service) flushAll(ctx context.Context, mayLeave bool) error {
 // Lost tells that a peer went away, and with it what it held, or that it is about to: what the database lacks
 // is saved at once.
 func (s *Service) Lost(holder uint64) {
-	if s.lazy() {
-		s.losses.add(holder, loss{s.clock.Elapsed(), max(s.tolerate, s.replicator.Peers()+1)}, s.backlog.all())
-		s.hurry()
+	if s.mode.defersSaves() {
+		s.flusher.losses.add(holder, loss{s.clock.Elapsed(), max(s.tolerate, s.replicator.Peers()+1)}, s.flusher.backlog.all())
+		s.flusher.hurry()
 	}
 }

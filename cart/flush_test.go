@@ -247,7 +247,7 @@ func TestPause(t *testing.T) {
 			f.mu.Lock()
 			now, busy := f.judged+int64(minPause), f.busy+int64(share*float64(minPause))
 			f.mu.Unlock()
-			s.adapt(now, busy)
+			s.flusher.adapt(now, busy)
 			return s.Stats().FlushPause
 		}
 		if got := step(0); got != minPause {

@@ -68,7 +68,7 @@ func (s *Service) Follow(ctx context.Context, id rules.ID, a Access, c *rules.Co
 // long as the caller's ticket lasts.
 func (s *Service) Resume(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*Follower, *crdt.State, error) {
 	f, state, err := s.Follow(ctx, id, a, c)
-	if s.replicator == nil || !errors.Is(err, errContextUnavailable) {
+	if !s.mode.clustered() || !errors.Is(err, errContextUnavailable) {
 		return f, state, err
 	}
 	if f, _, refusal := s.Follow(ctx, id, a, nil); refusal == nil {

@@ -135,7 +135,7 @@ func TestFollowersKeepNothingInMemory(t *testing.T) {
 		f.want("A=2")
 
 		time.Sleep(3 * idleTicks * tick) // it is saved
-		if !s.evictOne(s.shard(x.id)) {
+		if !s.memory.evictOne(s.shard(x.id)) {
 			t.Fatal("the cart cannot be evicted")
 		}
 		f.wantNothing()

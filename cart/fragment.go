@@ -97,10 +97,10 @@ func (f *fragments) add(encoded []byte, events span, safe bool, sender uint64) {
 		i = len(f.deltas)
 		f.deltas = append(f.deltas, fragment{safe: safe, sender: sender})
 	} else {
-		s.memory.Add(-f.deltas[i].size())
+		s.memory.used.Add(-f.deltas[i].size())
 	}
 	f.deltas[i].append(encoded, events)
-	s.memory.Add(f.deltas[i].size())
+	s.memory.used.Add(f.deltas[i].size())
 }
 
 // remove lets go the fragments for which gone is true, and the rest of f with the last of them.
@@ -109,7 +109,7 @@ func (f *fragments) remove(gone func(g *fragment) bool) {
 	kept := f.deltas[:0]
 	for i := range f.deltas {
 		if g := &f.deltas[i]; gone(g) {
-			s.memory.Add(-g.size())
+			s.memory.used.Add(-g.size())
 		} else {
 			kept = append(kept, *g)
 		}
@@ -118,12 +118,12 @@ func (f *fragments) remove(gone func(g *fragment) bool) {
 	f.deltas = kept
 	if f.lacked && f.stored() {
 		f.lacked = false
-		s.backlog.remove(f.since)
+		s.flusher.backlog.remove(f.since)
 	}
 	if len(kept) == 0 && f.shard.fragments[f.id] == f {
 		delete(f.shard.fragments, f.id)
 		f.shard.lapse(f.id)
-		s.memory.Add(-sizeFragments)
+		s.memory.used.Add(-sizeFragments)
 	}
 }
 
@@ -143,7 +143,7 @@ func (sh *shard) fragmentsFor(id rules.ID) *fragments {
 	f := sh.fragments[id]
 	if f == nil {
 		f = &fragments{id: id, shard: sh}
-		sh.service.memory.Add(sizeFragments)
+		sh.service.memory.used.Add(sizeFragments)
 		sh.fragments[id] = f
 	}
 	return f
@@ -186,7 +186,7 @@ func (f *fragments) applyWatermark(m watermark) {
 		g := &f.deltas[i]
 		g.safe = g.safe || m.durable.any() && m.durable.includes(g.end)
 	}
-	if s.shared && m.stored.any() {
+	if s.mode.sharesStore() && m.stored.any() {
 		for i := range f.deltas {
 			g := &f.deltas[i]
 			g.saved = g.saved || m.stored.erased || g.bare().Within(m.base, m.stored.vv)

@@ -13,14 +13,14 @@ func (f *fragments) stored() bool { return !slices.ContainsFunc(f.deltas, f.lack
 // lacks reports whether the store is to have a fragment and does not: a file of this node's own gets nothing that is not
 // safe of carts that are not in memory, for it could not tell it apart.
 func (f *fragments) lacks(g fragment) bool {
-	return !g.saved && (g.safe || f.shard.service.acknowledges())
+	return !g.saved && (g.safe || f.shard.service.mode.commitIsSafe())
 }
 
 // lack notes that the store lacks something of them.
 func (f *fragments) lack() {
-	if s := f.shard.service; s.lazy() && !f.lacked {
+	if s := f.shard.service; s.mode.defersSaves() && !f.lacked {
 		f.lacked, f.since = true, s.clock.Elapsed()
-		s.backlog.add(f.since)
+		s.flusher.backlog.add(f.since)
 	}
 }
 
@@ -29,9 +29,9 @@ func (f *fragments) list() {
 	s := f.shard.service
 	switch {
 	case f.queued || f.listed || f.stored():
-	case s.lazy():
+	case s.mode.defersSaves():
 		f.listed = true
-		s.flusher.add(s.due(f.id, max(f.since, f.takenAt)))
+		s.flusher.add(s.flusher.due(f.id, max(f.since, f.takenAt)))
 	default:
 		f.queued = true
 		s.committer.Enqueue(f)
@@ -103,7 +103,7 @@ func (f *fragments) Saved() {
 	}
 	f.release()
 	if f.lacked { // by what came since
-		s.backlog.move(f.since, f.takenAt)
+		s.flusher.backlog.move(f.since, f.takenAt)
 		f.since = f.takenAt
 	}
 	f.list()
@@ -114,7 +114,7 @@ func (f *fragments) Saved() {
 		if r != nil { // it became resident in the meantime
 			r.applyWatermark(m)
 		}
-		if s.lazy() {
+		if s.mode.defersSaves() {
 			s.replicator.Mark(f.id, m.encode())
 		}
 	}

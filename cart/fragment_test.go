@@ -164,7 +164,7 @@ func TestFragmentsInAnyOrder(t *testing.T) {
 					time.Sleep(time.Duration(random.IntN(400)) * time.Millisecond)
 					synctest.Wait()
 				case 2:
-					s.evictOne(s.shard(x.id))
+					s.memory.evictOne(s.shard(x.id))
 				}
 				checkMemory(t, s)
 				checkLists(t, s)

@@ -29,18 +29,16 @@ type hedge struct {
 
 // watch has something done for a change that is not safe in time: one that this node made goes to the
 // database, and is given up if that does not help.
-func (s *Service) watch(c *change) {
-	f := &s.flusher
+func (f *flusher) watch(c *change) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.rouse()
-	f.young = append(f.young, hedge{s.clock.Elapsed(), c})
+	f.young = append(f.young, hedge{f.service.clock.Elapsed(), c})
 }
 
 // hedge sends changes that are late elsewhere, gives up those that are too late, and sends the peers
 // again what is still not safe.
-func (s *Service) hedge(now int64) {
-	f := &s.flusher
+func (f *flusher) hedge(now int64) {
 	f.mu.Lock()
 	young := cut(&f.young, now-int64(hedgeAfter))
 	hanging := cut(&f.late, now-int64(spreadAfter))
@@ -105,7 +103,7 @@ func (c *change) hedge() bool {
 	if c.durable {
 		return false
 	}
-	if c.author && s.shared {
+	if c.author && s.mode.sharesStore() {
 		s.counters.hedges.Add(1)
 		s.save(r, tentative)
 	}
@@ -145,7 +143,7 @@ func (c *change) giveUp(made, now int64) (unsafe, again bool) {
 	r := c.resident
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	commits := r.service.shared && !r.rejected && now-r.service.counters.lastCommit.Load() < int64(giveUpAfter)
+	commits := r.service.mode.sharesStore() && !r.rejected && now-r.service.counters.lastCommit.Load() < int64(giveUpAfter)
 	if !c.durable && c.author && !commits {
 		c.askRegions()
 	}

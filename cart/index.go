@@ -39,7 +39,7 @@ func (sh *shard) setVersion(id rules.ID, version uint64) {
 
 // shiftVersion notes a difference between the version of a cart and the one before. The shard is locked.
 func (sh *shard) shiftVersion(id rules.ID, difference uint64) {
-	if sh.service.replicator == nil {
+	if !sh.service.mode.clustered() {
 		return // a node that is alone compares nothing
 	}
 	sh.digests[slotInShard(id)] ^= difference
@@ -74,7 +74,7 @@ func (sh *shard) forgetVersion(id rules.ID) {
 
 // reindex notes that a resident cart has moved from one state to another. r.mu is locked.
 func (s *Service) reindex(r *resident, from, to *crdt.State) {
-	if s.replicator == nil {
+	if !s.mode.clustered() {
 		return
 	}
 	sh := s.shard(r.id)

@@ -18,7 +18,7 @@ func TestPurgedCartsLeaveTheIndex(t *testing.T) {
 		s := start(t, Options{Store: struct{ store.Store }{db}, Replicator: newFakeReplicator()})
 		synctest.Wait()
 		for range 2 { // a cart that is missed once may have been saved while the file was read
-			s.purge()
+			s.purger.purge()
 			synctest.Wait()
 		}
 		if stored, indexed := db.state(old.id) != nil, s.shard(old.id).indexes(old.id); stored || indexed {

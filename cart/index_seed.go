@@ -2,6 +2,7 @@ package cart
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"cartd/cart/internal/sched"
@@ -28,20 +29,29 @@ const (
 	catchUpPause = 50 * time.Millisecond
 )
 
+// indexer fills the version index from the store, and keeps comparing the two to detect changes that bypassed this node.
+type indexer struct {
+	service      *Service
+	recovery     recovery
+	purged       atomic.Bool  // the local store was purged since the last full comparison
+	erasurePager versionPager // for [Service.StoredErasures]
+}
+
 // seeding reads the versions of what is stored in the slots that this node owns: of those that it gains, and, where
 // other nodes write to the store, of all again and again. A file of its own it reads again after each purge.
-func (s *Service) seeding() {
+func (x *indexer) seeding() {
+	s := x.service
 	var incarnation int64
 	pager := new(versionPager)
 	rest := 0 // probes, before all are read again
 	for !s.tasks.Stopping() {
-		gained := s.gains.Next()
-		all := s.purged.Swap(false) || rest == 0
+		gained := s.ownership.gains.Next()
+		all := x.purged.Swap(false) || rest == 0
 		if all {
 			incarnation = s.storeCaps.Incarnation()
 		}
 		c := comparison{service: s, stored: make(map[rules.ID]uint64)}
-		void := s.seed(all, incarnation, pager, &c)
+		void := x.seed(all, incarnation, pager, &c)
 		first := incarnation == 0 // it was not read from before
 		if first {
 			incarnation = s.storeCaps.Incarnation()
@@ -50,11 +60,11 @@ func (s *Service) seeding() {
 			rest = int(seedAgain / seedProbe)
 		}
 		if (all || first) && !void {
-			s.compared(incarnation, c.differed)
+			x.compared(incarnation, c.differed)
 		}
-		s.followRecovery()
+		x.followRecovery()
 		switch {
-		case !s.shared:
+		case !s.mode.sharesStore():
 			s.scheduler.Wait(gained, s.tasks.Context().Done(), nil)
 		case void:
 			rest = 0
@@ -87,9 +97,10 @@ func (s *Service) storeAway() bool {
 // seed reads the versions of what is stored in the slots that this node owns, all of them or those that it has not
 // read since it does, and compares them with the index. Failed queries are retried. They void the pass only if the
 // store may have gone back meanwhile: its incarnation is unknown, or has changed, which ends the pass early.
-func (s *Service) seed(all bool, incarnation int64, pager *versionPager, c *comparison) (void bool) {
+func (x *indexer) seed(all bool, incarnation int64, pager *versionPager, c *comparison) (void bool) {
+	s := x.service
 	failed := false
-	wanted := s.toRead(all)
+	wanted := x.toRead(all)
 	read, carts := 0, 0 // slots, and what was in them
 	after := rules.ID{}
 	for from := 0; ; {
@@ -137,9 +148,9 @@ func (s *Service) seed(all bool, incarnation int64, pager *versionPager, c *comp
 }
 
 // toRead returns the slots that are to be read now, of which the shards know it.
-func (s *Service) toRead(all bool) (wanted slotSet) {
-	for i := range s.shards {
-		sh := &s.shards[i]
+func (x *indexer) toRead(all bool) (wanted slotSet) {
+	for i := range x.service.shards {
+		sh := &x.service.shards[i]
 		sh.mu.Lock()
 		if sh.reading = sh.own; !all {
 			sh.reading &^= sh.seeded
@@ -163,7 +174,7 @@ type comparison struct {
 func (c *comparison) upTo(shard int) bool {
 	for ; c.next < shard; c.next++ {
 		sh := &c.service.shards[c.next]
-		differ := sh.compare(c.stored, c.service.shared)
+		differ := sh.compare(c.stored, c.service.mode.sharesStore())
 		for i := range differ {
 			differ[i].resident = sh.doubt(differ[i].id)
 		}
@@ -179,7 +190,7 @@ func (c *comparison) upTo(shard int) bool {
 
 // catchUp looks after a cart that differs, and returns false when the Service is closed meanwhile.
 func (c *comparison) catchUp(d difference) bool {
-	c.service.catchUp(d.resident, d.first)
+	c.service.indexer.catchUp(d.resident, d.first)
 	c.differed = append(c.differed, d.resident)
 	if c.looked++; c.looked%catchUps != 0 {
 		return true
@@ -261,18 +272,19 @@ func (sh *shard) doubt(id rules.ID) *resident {
 // catchUp has a cart joined with what is stored of it, which nobody else may have: it was committed by a node
 // that has died since. Or it is the store that lacks what it once had. A cart that is dirty differs from what
 // is stored anyway, but at first, when it came from a peer.
-func (s *Service) catchUp(r *resident, first bool) {
+func (x *indexer) catchUp(r *resident, first bool) {
+	s := x.service
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.differs = false
 	switch {
 	case !first && r.dirty():
-		if s.shared {
+		if s.mode.sharesStore() {
 			r.stored = extent{} // it may have less than it had: all of the cart is saved, whatever others save of it
 		}
 	case s.clock.Moment().Purged(r.latest): // from the store as well
 		s.drop(r)
 	default:
-		s.refresh(r)
+		s.loader.refresh(r)
 	}
 }

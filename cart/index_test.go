@@ -110,12 +110,12 @@ func scatter(t *testing.T, random *rand.Rand, s *Service, foreigners []foreign) 
 		case 0:
 			_, _ = s.Read(t.Context(), p.x.id, Access{Trusted: true}, nil)
 		case 1:
-			s.evictOne(s.shard(p.x.id))
+			s.memory.evictOne(s.shard(p.x.id))
 		case 2:
 			time.Sleep(time.Duration(random.IntN(600)) * time.Millisecond)
 		case 3:
-			s.tick.Add(idleTicks)
-			s.restIdle(0, shards)
+			s.janitor.tick.Add(idleTicks)
+			s.janitor.restIdle(0, shards)
 		}
 		checkIndex(t, s)
 	}
@@ -188,9 +188,9 @@ func TestCartsThatArePurgedLeaveTheIndex(t *testing.T) {
 		}
 		x.client(t, s).want("A=1")
 		clock.advance(rules.TimeToLive + rules.TimeToPurge + time.Second)
-		s.purge() // finds that all have expired
+		s.purger.purge() // finds that all have expired
 		clock.advance(patience)
-		s.purge()
+		s.purger.purge()
 		if len(db.carts) > 0 || *s.Digests() == [shards * slotsPerShard]uint64{} {
 			t.Fatalf("%d carts are stored", len(db.carts))
 		}
@@ -249,7 +249,7 @@ func TestADatabaseThatWentBack(t *testing.T) {
 		}
 		for i := range gone {
 			for sh := s.shard(gone[i].id); sh.get(gone[i].id) != nil; {
-				s.evictOne(sh)
+				s.memory.evictOne(sh)
 			}
 		}
 		for i := range resting { // that may have been evicted with the others
@@ -311,9 +311,9 @@ func TestWhatIsPurgedIsNotSavedAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		clock.advance(rules.TimeToLive + rules.TimeToPurge + time.Second)
-		s.purge() // finds that all have expired
+		s.purger.purge() // finds that all have expired
 		clock.advance(patience)
-		s.purge()
+		s.purger.purge()
 		time.Sleep(seedAgain + 10*time.Second)
 		synctest.Wait()
 		if len(db.carts) > 0 || s.Stats().Resident > 0 || *s.Digests() != [shards * slotsPerShard]uint64{} {
@@ -430,7 +430,7 @@ func TestACartInDoubtStays(t *testing.T) {
 		db.hookLoad(func(context.Context, rules.ID) error { return context.DeadlineExceeded })
 		time.Sleep(2*seedAgain + 10*time.Second)
 		for range 3 {
-			s.evictOne(s.shard(x.id))
+			s.memory.evictOne(s.shard(x.id))
 		}
 		db.hookLoad(nil)
 		time.Sleep(2 * idleTicks * tick)

@@ -2,6 +2,7 @@ package cart
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 )
 
@@ -19,44 +20,55 @@ const (
 	refusedTicks = 10
 )
 
+// janitor runs the periodic maintenance of a Service. Its ticks are also the coarse clock by which carts age.
+type janitor struct {
+	service *Service
+	tick    atomic.Int64
+
+	// Only the janitor's loop uses these.
+	unsure  unsure
+	renewed int // the [clock.Reading.Steps] that carts were last renewed for
+}
+
 // janitor puts carts to rest that are not in use, purges those that expired long ago, and has the store scrubbed.
-func (s *Service) janitor() {
+func (j *janitor) runJanitor() {
+	s := j.service
 	const perTick = (shards + idleTicks - 1) / idleTicks
 	if scrubber := s.storeCaps.scrubber; scrubber != nil {
-		s.tasks.Go(func() { s.scrubbing(scrubber) })
+		s.tasks.Go(func() { j.scrubbing(scrubber) })
 	}
 	if s.storeCaps.lister != nil {
 		s.tasks.Go(s.customers.Review)
 	}
 	timers := s.storeCaps.purgeTimers
 	keepsTimers := timers != nil
-	syncTimers := func() { s.syncTimers(s.tasks.Context(), timers, timersTimeout) }
+	syncTimers := func() { s.purger.syncTimers(s.tasks.Context(), timers, timersTimeout) }
 	if keepsTimers {
-		s.nextRound()
+		s.purger.nextRound()
 		s.tasks.Go(syncTimers)
-		defer s.syncTimers(context.WithoutCancel(s.tasks.Context()), timers, lastTimersTimeout)
+		defer s.purger.syncTimers(context.WithoutCancel(s.tasks.Context()), timers, lastTimersTimeout)
 	}
 	for s.tasks.Sleep(tick) {
-		now := s.tick.Add(1)
+		now := j.tick.Add(1)
 		for i := range s.shards {
 			s.shards[i].age(now)
 		}
-		s.reassure()
-		s.renew()
-		s.thinOut(crowd)
-		s.makeRoom() // carts grow where they are, and when they wake
-		s.restIdle(int(now%idleTicks)*perTick, perTick)
+		j.reassure()
+		j.renew()
+		j.thinOut(crowd)
+		s.memory.makeRoom() // carts grow where they are, and when they wake
+		j.restIdle(int(now%idleTicks)*perTick, perTick)
 		if now%refusedTicks == 0 {
 			s.committer.RetryQuarantined()
 		}
 		if now%searchTicks == 0 {
-			s.tasks.Go(s.searchIncomplete)
+			s.tasks.Go(s.loader.searchIncomplete)
 		}
 		if keepsTimers && now%saveTimersTicks == 0 {
 			s.tasks.Go(syncTimers)
 		}
-		if (now-s.purges.phase.Load())%purgeTicks == 0 {
-			s.tasks.Go(s.purge)
+		if (now-s.purger.phase.Load())%purgeTicks == 0 {
+			s.tasks.Go(s.purger.purge)
 		}
 	}
 }
@@ -69,36 +81,37 @@ const (
 
 // restIdle puts the carts of some shards to rest that were not used for idleTicks, and refreshes those that the store has more of,
 // or may have.
-func (s *Service) restIdle(first, n int) {
-	s.tend(first, n, func(r *resident) {
+func (j *janitor) restIdle(first, n int) {
+	j.tend(first, n, func(r *resident) {
 		if r.behind() || r.freshness == unread {
-			s.refresh(r)
+			j.service.loader.refresh(r)
 		}
-		s.restAfter(r, idleTicks)
+		j.restAfter(r, idleTicks)
 	})
 }
 
 // thinOut puts carts to rest early, until no more than so many are awake.
-func (s *Service) thinOut(most int64) {
-	if s.awake.Load() <= most {
+func (j *janitor) thinOut(most int64) {
+	if j.service.memory.awake.Load() <= most {
 		return
 	}
-	s.tend(0, shards, func(r *resident) {
-		if s.awake.Load() > most {
-			s.restAfter(r, crowdedTicks)
+	j.tend(0, shards, func(r *resident) {
+		if j.service.memory.awake.Load() > most {
+			j.restAfter(r, crowdedTicks)
 		}
 	})
 }
 
 // restAfter puts a cart to rest if it can, and was not used for so many ticks. r.mu is locked.
-func (s *Service) restAfter(r *resident, ticks int64) {
-	if s.tick.Load()-r.used >= ticks && r.clean() && !r.behind() {
-		s.shard(r.id).rest(r)
+func (j *janitor) restAfter(r *resident, ticks int64) {
+	if j.tick.Load()-r.used >= ticks && r.clean() && !r.behind() {
+		j.service.shard(r.id).rest(r)
 	}
 }
 
 // tend visits the carts of some shards that are awake and can be locked at once, and compacts those that rest.
-func (s *Service) tend(first, n int, visit func(*resident)) {
+func (j *janitor) tend(first, n int, visit func(*resident)) {
+	s := j.service
 	began := s.clock.Elapsed()
 	pace := func() {
 		if s.clock.Elapsed()-began > int64(janitorWork) {

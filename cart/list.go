@@ -112,7 +112,7 @@ func (s *Service) find(ctx context.Context, f *filter) ([]store.Listed, error) {
 		return f.first(slices.DeleteFunc(carts, f.rejects)), err
 	case lister == nil:
 		return nil, &rules.Error{Reason: rules.Unavailable, Detail: "the store lists no carts", Err: store.ErrUnlisted}
-	case f.Local || s.replicator == nil:
+	case f.Local || !s.mode.clustered():
 		return f.read(ctx, lister)
 	}
 	if err := s.storesAll(); err != nil {

@@ -20,7 +20,7 @@ func (s *Service) storesAll() error {
 	switch {
 	case s.storeCaps.Emptied():
 		return &rules.Error{Reason: rules.Unavailable, Detail: "the database is being restored", Err: store.ErrEmptied}
-	case s.shared:
+	case s.mode.sharesStore():
 	case !s.ownsAll():
 		return &rules.Error{Reason: rules.Unavailable, Err: store.ErrUnlisted, Detail: "the file of this node has only a part of the carts: " +
 			"a list of all needs a database for the region, or as many replicas as there are nodes"}
@@ -53,7 +53,7 @@ func (s *Service) awaitStored(ctx context.Context) error {
 		least = 2 * minPause
 	}
 	for {
-		s.flushDue(math.MaxInt64) // each time: a cart that was being saved is not due before that is done
+		s.flusher.flushDue(math.MaxInt64) // each time: a cart that was being saved is not due before that is done
 		waited := time.Duration(s.clock.Elapsed() - begin)
 		if waited >= least && s.storedUpTo(begin) {
 			return nil
@@ -67,8 +67,8 @@ func (s *Service) awaitStored(ctx context.Context) error {
 // storedUpTo reports whether the store has what this node held at a time, but for the carts that it refuses.
 func (s *Service) storedUpTo(at int64) bool {
 	b := s.committer.Backlog()
-	if s.lazy() {
-		b = s.backlog.upTo(at)
+	if s.mode.defersSaves() {
+		b = s.flusher.backlog.upTo(at)
 	}
 	return b.Since > at || b.Carts <= len(s.committer.Rejections().Carts)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"go.opentelemetry.io/otel/trace"
 
@@ -12,6 +13,13 @@ import (
 	"cartd/cart/store"
 	"cartd/crdt"
 )
+
+// loader brings carts into memory from the store and from peers, and refreshes resident carts that may be out of date.
+type loader struct {
+	service    *Service
+	incomplete incomplete
+	awaiting   atomic.Int64 // requests that are waiting for an unknown cart
+}
 
 // load is a cart on its way into memory, for all who want it.
 type load struct {
@@ -24,13 +32,14 @@ type load struct {
 // acquire returns the resident cart of id, awake and locked. It loads the cart where it is not
 // resident; many that want it at once cause one load. ask has the peers asked where the store does not
 // have it, cannot tell, or may not have all that they have, and has a visitor updated.
-func (s *Service) acquire(ctx context.Context, id rules.ID, ask bool) (*resident, error) {
+func (l *loader) acquire(ctx context.Context, id rules.ID, ask bool) (*resident, error) {
+	s := l.service
 	sh := s.shard(id)
 	for {
 		r, visitor := sh.find(id)
 		if r == nil {
 			var err error
-			if r, err = s.load(ctx, sh, id, ask && s.replicator != nil, nil); err != nil {
+			if r, err = l.load(ctx, sh, id, ask && s.mode.clustered(), nil); err != nil {
 				return nil, err
 			}
 			_, visitor = sh.find(id)
@@ -40,9 +49,9 @@ func (s *Service) acquire(ctx context.Context, id rules.ID, ask bool) (*resident
 			r.mu.Unlock()
 			continue
 		}
-		r.used = s.tick.Load()
+		r.used = s.janitor.tick.Load()
 		if ask && visitor {
-			if err := s.update(ctx, r); err != nil {
+			if err := l.update(ctx, r); err != nil {
 				r.mu.Unlock()
 				return nil, err
 			}
@@ -53,7 +62,8 @@ func (s *Service) acquire(ctx context.Context, id rules.ID, ask bool) (*resident
 
 // load returns the resident cart of id, once it is, or gives up after loadWait. The load is nobody's:
 // it goes on when the request that asked for it first ends. A cart that there is not is made by first, unless that is nil.
-func (s *Service) load(ctx context.Context, sh *shard, id rules.ID, ask bool, first *beginning) (*resident, error) {
+func (l *loader) load(ctx context.Context, sh *shard, id rules.ID, ask bool, first *beginning) (*resident, error) {
+	s := l.service
 	over, stop := s.scheduler.After(loadWait)
 	defer stop()
 	for {
@@ -62,129 +72,166 @@ func (s *Service) load(ctx context.Context, sh *shard, id rules.ID, ask bool, fi
 			sh.mu.Unlock()
 			return r, nil
 		}
-		l := sh.loads[id]
-		if l == nil {
-			l = &load{asks: ask, done: make(chan struct{})}
-			sh.loads[id] = l
+		pending := sh.loads[id]
+		if pending == nil {
+			pending = &load{asks: ask, done: make(chan struct{})}
+			sh.loads[id] = pending
 			s.tasks.Go(func() {
-				l.resident, l.err = s.fetch(trace.ContextWithSpan(s.tasks.Context(), trace.SpanFromContext(ctx)), sh, id, ask)
-				if first != nil && mayBegin(l.err) {
-					l.resident, l.err = s.admitNew(sh, id, first)
+				pending.resident, pending.err = l.fetch(trace.ContextWithSpan(s.tasks.Context(), trace.SpanFromContext(ctx)), sh, id, ask)
+				if first != nil && mayBegin(pending.err) {
+					pending.resident, pending.err = l.admitNew(sh, id, first)
 				}
 				sh.mu.Lock()
 				sh.loaded(id)
 				sh.mu.Unlock()
-				close(l.done)
+				close(pending.done)
 			})
 		}
 		sh.mu.Unlock()
-		s.scheduler.Wait(l.done, over, ctx.Done())
+		s.scheduler.Wait(pending.done, over, ctx.Done())
 		switch {
-		case !sched.Closed(l.done) && first != nil:
+		case !sched.Closed(pending.done) && first != nil:
 			return nil, errNotDurable
-		case !sched.Closed(l.done):
+		case !sched.Closed(pending.done):
 			return nil, &rules.Error{Reason: rules.Unavailable, Detail: "the cart was not loaded in time", Err: ctx.Err()}
-		case l.err != nil && ask && !l.asks:
+		case pending.err != nil && ask && !pending.asks:
 			continue // the peers may have it
-		case first != nil && mayBegin(l.err):
+		case first != nil && mayBegin(pending.err):
 			continue // it was the load of another request
 		}
-		return l.resident, l.err
+		return pending.resident, pending.err
 	}
 }
 
-// fetch makes a cart resident that is in the store, or with a peer.
-func (s *Service) fetch(ctx context.Context, sh *shard, id rules.ID, ask bool) (*resident, error) {
-	l := s.lookUp(ctx, id, ask)
-	stored, states, err := s.firstAnswer(l, id)
-	slow := errors.Is(err, errSlow)
-	if freshnessAfter(err) == current { // by itself, what is retained may be out of date
+// fetch reads a cart from the store and makes it resident. If askPeers is set and the store's copy may be missing or
+// out of date, it joins the copies of other nodes as well.
+func (l *loader) fetch(ctx context.Context, sh *shard, id rules.ID, askPeers bool) (*resident, error) {
+	s := l.service
+	f := l.readStore(ctx, sh, id, askPeers)
+	r := &resident{id: id, replica: newReplicaID(), service: s, sequence: sequence{latest: new(crdt.State)}}
+	owned := sh.owns(id)
+	trusted := s.trusted(id)
+	if f.err != nil {
+		whole, _ := sh.beginning(id)
+		f.inFragments = whole != nil
+	}
+	if askPeers {
+		l.consultPeers(&f, sh, id, owned)
+	}
+	f.build(r, trusted)
+	if f.err != nil && r.durable == nil && !f.inFragments {
+		return nil, l.missing(ctx, id, f.err, askPeers, f.allResponded)
+	}
+	if askPeers {
+		r.read = s.janitor.tick.Load() + 1
+	}
+	if err := l.admit(sh, r); err != nil {
+		return nil, err
+	}
+	if errors.Is(f.err, errSlow) {
+		l.refreshBy(r, f.lookup)
+	}
+	r.mu.Unlock()
+	return r, nil
+}
+
+// found collects the results of a load.
+type found struct {
+	lookup       *lookup
+	stored       *crdt.State   // nil unless err is nil
+	err          error         // from the store, or errSlow or errPart
+	partial      *crdt.State   // the stored state, if it lacks the cart's first event
+	inFragments  bool          // the store has no usable state, but this node's fragments add up to the whole cart
+	peers        []*crdt.State // durable states from other nodes
+	allResponded bool          // no node that was asked failed to give a definite response
+}
+
+// readStore reads the stored state of a cart. If the store is slow and askPeers is set, it may return the peers' states
+// instead.
+func (l *loader) readStore(ctx context.Context, sh *shard, id rules.ID, askPeers bool) found {
+	f := found{lookup: l.lookUp(ctx, id, askPeers), allResponded: true}
+	f.stored, f.peers, f.err = l.firstAnswer(f.lookup, id)
+	if freshnessAfter(f.err) == current { // without the stored state, retained changes may be out of date
 		sh.lendRetained(id)
 	}
-	var part *crdt.State
-	if err == nil && !stored.Erased && stored.Lifetime.Created == 0 {
-		// What a peer held of the cart was saved, and its beginning was not yet.
-		part, stored, err = stored, nil, errPart
+	if f.err == nil && !f.stored.Erased && f.stored.Lifetime.Created == 0 {
+		// A peer saved later changes before any node saved the first one.
+		f.partial, f.stored, f.err = f.stored, nil, errPart
 	}
-	absent, incomplete := errors.Is(err, rules.ErrNotFound), errors.Is(err, store.ErrIncomplete) && s.replicator != nil
-	r := &resident{id: id, replica: newReplicaID(), service: s, sequence: sequence{latest: new(crdt.State)}}
-	began, doubtful := false, false
-	r.unjoined = part != nil || errors.Is(err, store.ErrDamaged)
-	if part == nil {
-		r.freshness = freshnessAfter(err)
+	return f
+}
+
+// consultPeers asks other nodes for a cart, unless the store's result is conclusive. It turns to remote regions only if
+// this region appears to have lost all or part of the cart.
+func (l *loader) consultPeers(f *found, sh *shard, id rules.ID, owned bool) {
+	absent := errors.Is(f.err, rules.ErrNotFound)
+	switch {
+	case f.err == nil && owned && l.service.replicator.Synced() && !sh.keepsGap(id, f.stored):
+		return
+	case errors.Is(f.err, errSlow), absent && f.inFragments:
+		return
 	}
-	own := sh.owns(id)
-	trusted := s.trusted(id)
-	if err == nil {
-		r.latest, r.stored = stored, extentOf(stored)
+	f.peers, f.allResponded = l.ask(id, false)
+	if len(f.peers) > 0 || f.inFragments {
+		return
+	}
+	if f.partial != nil || errors.Is(f.err, store.ErrIncomplete) || absent && l.mayHaveLost(id) {
+		f.peers, f.allResponded = l.ask(id, true)
+	}
+}
+
+// build sets the states of the new, unpublished resident r. If the store is not trusted, its state becomes visible only
+// as far as peers confirm it.
+func (f *found) build(r *resident, trusted bool) {
+	r.unjoined = f.partial != nil || errors.Is(f.err, store.ErrDamaged)
+	if f.partial == nil {
+		r.freshness = freshnessAfter(f.err)
+	}
+	if f.err == nil {
+		r.latest, r.stored = f.stored, extentOf(f.stored)
 		if trusted {
-			r.durable = stored
-		}
-		doubtful = ask && (!own || !s.replicator.Synced() || sh.keepsGap(id, stored))
-	} else {
-		whole, _ := sh.beginning(id)
-		began = whole != nil
-		doubtful = ask && !slow && !(began && absent)
-	}
-	complete := true
-	if doubtful {
-		states, complete = s.ask(id, false)
-		if len(states) == 0 && !began && (part != nil || incomplete || absent && s.mayHaveLost(id)) {
-			states, complete = s.ask(id, true)
+			r.durable = f.stored
 		}
 	}
-	for _, state := range states {
+	for _, state := range f.peers {
 		r.latest = crdt.Join(r.latest, state)
 		if r.durable != nil {
 			state = crdt.Join(r.durable, state)
 		}
 		r.durable = state
 	}
-	if part != nil && (r.durable != nil || began) {
-		r.latest, r.stored = crdt.Join(r.latest, part), extentOf(part)
+	if f.partial != nil && (r.durable != nil || f.inFragments) {
+		r.latest, r.stored = crdt.Join(r.latest, f.partial), extentOf(f.partial)
 	}
 	if r.durable != nil && (trusted || extentOf(r.durable).covers(r.latest)) {
 		r.durable = r.latest
 	}
-	if err != nil && r.durable == nil && !began {
-		return nil, s.missing(ctx, id, err, ask, complete)
-	}
-	if ask {
-		r.read = s.tick.Load() + 1
-	}
-	if err := s.admit(sh, r); err != nil {
-		return nil, err
-	}
-	if slow {
-		s.refreshBy(r, l)
-	}
-	r.mu.Unlock()
-	return r, nil
 }
 
 // mayHaveLost reports whether this region may have had a cart that the store does not find.
-func (s *Service) mayHaveLost(id rules.ID) bool {
-	sh := s.shard(id)
-	return sh.keeps(id) || sh.indexes(id) || s.storeCaps.Emptied()
+func (l *loader) mayHaveLost(id rules.ID) bool {
+	sh := l.service.shard(id)
+	return sh.keeps(id) || sh.indexes(id) || l.service.storeCaps.Emptied()
 }
 
 // missing returns the refusal of a cart for which the store has an error, and that no peer gave, if they were asked.
-func (s *Service) missing(ctx context.Context, id rules.ID, err error, asked, allAnswered bool) error {
+func (l *loader) missing(ctx context.Context, id rules.ID, err error, asked, allAnswered bool) error {
+	s := l.service
 	switch absent := errors.Is(err, rules.ErrNotFound); {
 	case absent && !allAnswered:
 		refusal := &rules.Error{Reason: rules.Unavailable, Detail: "nodes that may have the cart did not answer, or cannot tell"}
-		if (s.shared || s.shard(id).owns(id)) && !s.mayHaveLost(id) {
+		if (s.mode.sharesStore() || s.shard(id).owns(id)) && !l.mayHaveLost(id) {
 			refusal.Err = errNoTrace
 		}
 		return refusal
 	case absent && s.shard(id).keeps(id), errors.Is(err, errPart):
 		return &rules.Error{Reason: rules.Unavailable, Detail: "the cart cannot be put together", Err: errPart}
-	case absent && !asked && s.replicator != nil: // for repair, which brings what the store has lost
+	case absent && !asked && s.mode.clustered(): // for repair, which brings what the store has lost
 		return rules.ErrNotFound
 	case absent:
-		return s.ruleOut(ctx, id)
-	case errors.Is(err, store.ErrIncomplete) && s.replicator != nil:
-		s.incomplete.add(id, 0)
+		return l.ruleOut(ctx, id)
+	case errors.Is(err, store.ErrIncomplete) && s.mode.clustered():
+		l.incomplete.add(id, 0)
 		if asked && allAnswered {
 			err = fmt.Errorf("%w, and %w", err, errNowhere)
 		}
@@ -199,13 +246,14 @@ func (s *Service) missing(ctx context.Context, id rules.ID, err error, asked, al
 
 // admit makes a cart resident, if there is room for it, and locks it before anybody can evict it. It is
 // joined with the fragments that came before it.
-func (s *Service) admit(sh *shard, r *resident) error {
-	if !s.makeRoom() {
+func (l *loader) admit(sh *shard, r *resident) error {
+	s := l.service
+	if !s.memory.makeRoom() {
 		return &rules.Error{Reason: rules.ServiceOverCapacity, Detail: "the node holds as many unsaved carts as its memory allows"}
 	}
 	r.mu.Lock()
-	r.used = s.tick.Load()
-	s.residents.Add(1)
+	r.used = s.janitor.tick.Load()
+	s.memory.residents.Add(1)
 	sh.mu.Lock()
 	sh.attach(r, !sh.own.has(r.id))
 	indexed, version := sh.version(r.id), store.VersionHash(r.id, r.latest)
@@ -214,10 +262,10 @@ func (s *Service) admit(sh *shard, r *resident) error {
 	sh.followed[r.id].tell() // it may be newer than what was here before
 	sh.mu.Unlock()
 	if stale { // the store has said that it has another version
-		s.refresh(r)
+		l.refresh(r)
 	}
-	s.resized(r)
-	if !s.acknowledges() && r.durable != r.latest && extentOf(r.latest).any() {
+	s.memory.resized(r)
+	if !s.mode.commitIsSafe() && r.durable != r.latest && extentOf(r.latest).any() {
 		r.conceal()
 	}
 	if r.durable != nil && r.dirty() { // what a peer had and the store did not

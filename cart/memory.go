@@ -1,6 +1,11 @@
 package cart
 
-import "cartd/cart/rules"
+import (
+	"sync"
+	"sync/atomic"
+
+	"cartd/cart/rules"
+)
 
 // evictionSample is how many carts of a shard are looked at to find one that was not used for
 // long: the choice is nearly that of a full LRU. [Redis, "Key eviction"]
@@ -10,27 +15,41 @@ const evictionSample = 8
 // neither a tick of the janitor, counted from 1, nor a commit.
 type search struct{ tick, commits int64 }
 
+// memory accounts for the carts in memory, and evicts clean ones to stay within the budget.
+type memory struct {
+	service   *Service
+	budget    int64        // in bytes
+	used      atomic.Int64 // estimated bytes of resident carts and fragments
+	residents atomic.Int64
+	awake     atomic.Int64 // resident carts that are not idle
+
+	mu     sync.Mutex // held while evicting; guards the fields below
+	hand   int        // the shard to search next
+	barren search     // the last search that found nothing to evict
+}
+
 // makeRoom evicts clean carts until the budget is kept. It reports whether it could: dirty carts
 // stay.
-func (s *Service) makeRoom() bool {
-	if s.memory.Load() <= s.budget {
+func (m *memory) makeRoom() bool {
+	s := m.service
+	if m.used.Load() <= m.budget {
 		return true
 	}
-	s.evicting.Lock()
-	defer s.evicting.Unlock()
-	now := search{s.tick.Load() + 1, s.counters.commits.Load()}
-	if s.barren == now && s.memory.Load() > s.budget {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now := search{s.janitor.tick.Load() + 1, s.counters.commits.Load()}
+	if m.barren == now && m.used.Load() > m.budget {
 		return false // to look at all carts again for each request would cost more than it brings
 	}
-	for misses := 0; s.memory.Load() > s.budget; {
-		sh := &s.shards[s.hand]
-		s.hand = (s.hand + 1) % shards
-		if s.evictOne(sh) {
+	for misses := 0; m.used.Load() > m.budget; {
+		sh := &s.shards[m.hand]
+		m.hand = (m.hand + 1) % shards
+		if m.evictOne(sh) {
 			misses = 0
 		} else if misses++; misses == shards {
-			s.barren = now
-			if s.lazy() && s.flusher.relaxed(s.clock.Elapsed()) {
-				s.hurry() // what is saved can be evicted
+			m.barren = now
+			if s.mode.defersSaves() && s.flusher.relaxed(s.clock.Elapsed()) {
+				s.flusher.hurry() // what is saved can be evicted
 			}
 			return false
 		}
@@ -39,13 +58,13 @@ func (s *Service) makeRoom() bool {
 }
 
 // evictOne evicts a cart of the shard, if there is a clean one.
-func (s *Service) evictOne(sh *shard) bool {
+func (m *memory) evictOne(sh *shard) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	if !sh.evictResting() && !sh.evictAwake() {
 		return false
 	}
-	s.counters.evictions.Add(1)
+	m.service.counters.evictions.Add(1)
 	return true
 }
 

@@ -141,7 +141,7 @@ func TestEvictionTakesTheLeastRecentlyUsed(t *testing.T) {
 	var residents []*resident
 	for i := range evictionSample {
 		r := &resident{id: rules.ID{0, byte(i)}, sequence: sequence{latest: new(crdt.State), durable: new(crdt.State)}}
-		if err := s.admit(sh, r); err != nil {
+		if err := s.loader.admit(sh, r); err != nil {
 			t.Fatal(err)
 		}
 		r.used = int64((i * 5) % evictionSample)
@@ -149,7 +149,7 @@ func TestEvictionTakesTheLeastRecentlyUsed(t *testing.T) {
 		residents = append(residents, r)
 	}
 	for want := range evictionSample {
-		if !s.evictOne(sh) {
+		if !s.memory.evictOne(sh) {
 			t.Fatal("nothing was evicted")
 		}
 		for _, r := range residents {
@@ -158,7 +158,7 @@ func TestEvictionTakesTheLeastRecentlyUsed(t *testing.T) {
 			}
 		}
 	}
-	if s.evictOne(sh) {
+	if s.memory.evictOne(sh) {
 		t.Error("something was evicted from an empty shard")
 	}
 	checkMemory(t, s)
@@ -219,15 +219,15 @@ func TestARequestKeepsTheCartItWaitsFor(t *testing.T) {
 		synctest.Wait()
 		r := s.shard(c.id).get(c.id)
 		r.used = -100
-		s.restIdle(0, shards)
-		if s.makeRoom() || r.phase == evicted {
+		s.janitor.restIdle(0, shards)
+		if s.memory.makeRoom() || r.phase == evicted {
 			t.Fatal("a cart that a request waits for was evicted or rests")
 		}
 		c.do(addN("A", 1))
 		if err := <-answers; err != nil {
 			t.Fatal(err)
 		}
-		if !s.makeRoom() || r.phase != evicted {
+		if !s.memory.makeRoom() || r.phase != evicted {
 			t.Fatal("a cart that nobody waits for stays")
 		}
 		checkMemory(t, s)
@@ -372,9 +372,9 @@ func TestEvictionWhileCartsAreAdmitted(t *testing.T) {
 				return
 			default:
 				for i := range s.shards {
-					s.evictOne(&s.shards[i])
+					s.memory.evictOne(&s.shards[i])
 				}
-				s.restIdle(0, shards)
+				s.janitor.restIdle(0, shards)
 			}
 		}
 	}()

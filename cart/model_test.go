@@ -307,7 +307,7 @@ func (m *machine) read(t *rapid.T) {
 // forget drops what a node keeps in memory: the other node has written since.
 func (m *machine) forget(t *rapid.T, i int) {
 	for k := range m.nodes[i].shards {
-		for m.nodes[i].evictOne(&m.nodes[i].shards[k]) {
+		for m.nodes[i].memory.evictOne(&m.nodes[i].shards[k]) {
 			continue
 		}
 	}
@@ -346,8 +346,8 @@ func TestServiceAgainstAModel(t *testing.T) {
 			"evict":  func(t *rapid.T) { m.forget(t, m.at) },
 			"pack": func(*rapid.T) {
 				s := m.nodes[m.at]
-				s.tick.Add(idleTicks)
-				s.restIdle(0, shards)
+				s.janitor.tick.Add(idleTicks)
+				s.janitor.restIdle(0, shards)
 			},
 			"restart": func(t *rapid.T) {
 				m.stop(t, m.at)

@@ -15,7 +15,7 @@ import (
 // EachUnsaved is [Service.EachVersion] for the carts of which the store lacks something. A store that nodes do not
 // share can go with its node: there it is for all.
 func (s *Service) EachUnsaved(from [16]byte, yield func(id [16]byte, version uint64) bool) {
-	if !s.shared {
+	if !s.mode.sharesStore() {
 		s.EachVersion(from, yield)
 		return
 	}
@@ -65,7 +65,7 @@ func (r *resident) isDirty() bool {
 // Unsaved returns what this node has of a cart and the store lacks, as payloads, or more. It loads nothing, but from a
 // store that nodes do not share.
 func (s *Service) Unsaved(ctx context.Context, id [16]byte) (payloads [][]byte, err error) {
-	if !s.shared {
+	if !s.mode.sharesStore() {
 		payload, _, err := s.State(ctx, id)
 		if payload != nil {
 			payloads = [][]byte{payload}

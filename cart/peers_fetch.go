@@ -23,7 +23,7 @@ func (s *Service) Recall(id [16]byte) (payload []byte, known bool) {
 	r := sh.peek(id)
 	switch {
 	case r != nil:
-	case !s.shared:
+	case !s.mode.sharesStore():
 		return nil, false // what is in memory may need what is in the file
 	default:
 		whole, safe := sh.beginning(id)
@@ -40,13 +40,13 @@ func (s *Service) Recall(id [16]byte) (payload []byte, known bool) {
 // Reload returns what Recall does of a cart that is not in memory, from a file of this node's own. That may take long, so it
 // is done by the function that Reload returns: nil where there is no such file, or no such cart in it.
 func (s *Service) Reload(id [16]byte) (load func(context.Context) (payload []byte, known bool)) {
-	if s.shared || s.shard(id).isWithout(id) {
+	if s.mode.sharesStore() || s.shard(id).isWithout(id) {
 		return nil
 	}
 	return func(ctx context.Context) (payload []byte, known bool) {
 		ctx, cancel := s.scheduler.WithTimeout(ctx, recallWait)
 		defer cancel()
-		r, err := s.acquire(ctx, id, false)
+		r, err := s.loader.acquire(ctx, id, false)
 		if err != nil {
 			return recalled(nil), !errors.Is(err, rules.ErrNotFound)
 		}
@@ -73,7 +73,8 @@ func recalled(s *crdt.State) []byte {
 
 // ask returns what the peers have in memory of a cart, and whether that is all. Other regions are asked as well where
 // this one is lacking something of it.
-func (s *Service) ask(id rules.ID, lacking bool) (states []*crdt.State, complete bool) {
+func (l *loader) ask(id rules.ID, lacking bool) (states []*crdt.State, complete bool) {
+	s := l.service
 	var answer struct {
 		payloads [][]byte
 		complete bool

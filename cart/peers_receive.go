@@ -44,7 +44,7 @@ func (s *Service) admissible(payload []byte) *crdt.Delta {
 		s.counters.rejected.tooNew.Add(1)
 	case s.clock.Moment().Purged(&d.State):
 		s.counters.rejected.expired.Add(1)
-	case !s.makeRoom() && s.memory.Load() > s.budget+s.budget/8:
+	case !s.memory.makeRoom() && s.memory.used.Load() > s.memory.budget+s.memory.budget/8:
 		s.counters.rejected.overMemory.Add(1)
 	default:
 		return d
@@ -129,12 +129,12 @@ func (s *Service) joinOne(r *resident, d *crdt.Delta, safe bool, sender uint64) 
 		c.holders = []uint64{sender}
 	}
 	r.push(c)
-	if !s.shared && len(d.Base) == 0 { // maybe a state, which may not reach to what the store has
+	if !s.mode.sharesStore() && len(d.Base) == 0 { // maybe a state, which may not reach to what the store has
 		d = &crdt.Delta{State: *state}
 	}
 	s.changed(r, from, d)
 	if !safe {
-		s.watch(c)
+		s.flusher.watch(c)
 	}
 	return nil
 }

@@ -21,15 +21,15 @@ const (
 )
 
 // purge deletes the carts that expired long ago. One call is made at a time.
-func (s *Service) purge() {
+func (p *purger) purge() {
+	s := p.service
 	ctx, cancel := s.scheduler.WithTimeout(s.tasks.Context(), time.Minute)
 	defer cancel()
-	now, err := s.agreedTime(ctx)
+	now, err := p.agreedTime(ctx)
 	if s.tasks.Stopping() { // leave the timers to the next process
 		return
 	}
-	p := &s.purges
-	gap := s.nextRound()
+	gap := p.nextRound()
 	if err != nil {
 		p.stop(&p.many, &p.overdue)
 		s.log.Warn("no expired carts are purged for now", "error", err)
@@ -43,7 +43,7 @@ func (s *Service) purge() {
 	n := 0
 	if err == nil {
 		var may bool
-		if gap, may = s.mayPurge(expired, all, gap); !may {
+		if gap, may = p.mayPurge(expired, all, gap); !may {
 			return
 		}
 		p.asOf.Store(new(now.Add(-gap)))
@@ -57,14 +57,14 @@ func (s *Service) purge() {
 	if err == nil && gap > clock.MaxStep { // carts that became due in the gap need a wait of their own
 		p.stop(&p.many)
 	}
-	if !s.shared {
-		s.purged.Store(true)
-		s.gains.Notify()
+	if !s.mode.sharesStore() {
+		s.indexer.purged.Store(true)
+		s.ownership.gains.Notify()
 	}
-	s.forgetMerged(cutoff())
+	p.forgetMerged(cutoff())
 	guard := customer.Safeguard{
 		Delay: patience,
-		Await: func(gap time.Duration, warn func()) (time.Duration, bool) { return s.await(&p.overdue, gap, warn) },
+		Await: func(gap time.Duration, warn func()) (time.Duration, bool) { return p.await(&p.overdue, gap, warn) },
 		Reset: func() { p.stop(&p.overdue) },
 	}
 	if n, err = s.customers.Sweep(ctx, now, gap, guard); err != nil {
@@ -77,38 +77,36 @@ func (s *Service) purge() {
 // PurgedAsOf returns the time that the last purge took for the present, after all its checks against wrong clocks. It reports
 // false if this process has not purged yet.
 func (s *Service) PurgedAsOf() (time.Time, bool) {
-	if asOf := s.purges.asOf.Load(); asOf != nil {
+	if asOf := s.purger.asOf.Load(); asOf != nil {
 		return *asOf, true
 	}
 	return time.Time{}, false
 }
 
 // nextRound restarts the round's timer, and returns the gap of the round that has ended.
-func (s *Service) nextRound() (gap time.Duration) {
-	p := &s.purges
+func (p *purger) nextRound() (gap time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	gap, p.round = p.round.gap, purgeTimer{running: true, since: s.clock.Elapsed()}
+	gap, p.round = p.round.gap, purgeTimer{running: true, since: p.service.clock.Elapsed()}
 	return gap
 }
 
 // mayPurge reports whether that many expired carts may be purged now, and returns the gap to subtract from the current time.
 // After the wait its timer keeps running, so a purge that needs several rounds waits only once.
-func (s *Service) mayPurge(expired, all int, gap time.Duration) (time.Duration, bool) {
+func (p *purger) mayPurge(expired, all int, gap time.Duration) (time.Duration, bool) {
 	if expired*usualShare <= all {
-		s.purges.stop(&s.purges.many)
+		p.stop(&p.many)
 		return gap, true
 	}
-	return s.await(&s.purges.many, gap, func() {
-		s.log.Warn("unusually many carts have expired: they are purged in a day, unless a clock is found to be wrong", "expired", expired, "all", all)
+	return p.await(&p.many, gap, func() {
+		p.service.log.Warn("unusually many carts have expired: they are purged in a day, unless a clock is found to be wrong", "expired", expired, "all", all)
 	})
 }
 
 // agreedTime returns a time that is surely past: by the clocks of this node, of most of the others, and of the store where it
 // has one. It returns an error where they do not agree, or this one was set since the last call.
-func (s *Service) agreedTime(ctx context.Context) (time.Time, error) {
-	r, now := s.clock.Read()
-	p := &s.purges
+func (p *purger) agreedTime(ctx context.Context) (time.Time, error) {
+	r, now := p.service.clock.Read()
 	p.mu.Lock()
 	err := r.Suspect(p.lead)
 	if p.lead = r.Lead; err != nil { // in one step, so that saveTimers cannot store them as valid
@@ -119,44 +117,44 @@ func (s *Service) agreedTime(ctx context.Context) (time.Time, error) {
 		return now, err
 	}
 	now = now.Add(r.Doubt)
-	if timekeeper := s.storeCaps.timekeeper; timekeeper != nil {
+	if timekeeper := p.service.storeCaps.timekeeper; timekeeper != nil {
 		there, err := timekeeper.Time(ctx)
 		if err != nil {
 			return now, err
 		}
 		now = earlier(now, there)
 	}
-	return s.spareMisdated(ctx, now, r.Slow), nil
+	return p.spareMisdated(ctx, now, r.Slow), nil
 }
 
 // spareMisdated returns now, or an earlier time if a purge at now would delete carts that only look old because they were written
 // while the clock was behind. renew rewrites such carts, but only if they are in memory.
-func (s *Service) spareMisdated(ctx context.Context, now time.Time, periods []rules.SlowPeriod) time.Time {
+func (p *purger) spareMisdated(ctx context.Context, now time.Time, periods []rules.SlowPeriod) time.Time {
 	limit := now
-	for _, p := range periods {
-		uncorrected := now.Add(-p.Behind)
-		safe := p.From.Time().Add(rules.TimeToLive + rules.TimeToPurge)
+	for _, slow := range periods {
+		uncorrected := now.Add(-slow.Behind)
+		safe := slow.From.Time().Add(rules.TimeToLive + rules.TimeToPurge)
 		if uncorrected.After(safe) {
 			safe = uncorrected
 		}
-		if safe.Before(limit) && s.mayStoreMisdated(ctx, p, uncorrected) {
+		if safe.Before(limit) && p.mayStoreMisdated(ctx, slow, uncorrected) {
 			limit = safe
 		}
 	}
 	if limit.Before(now) {
-		s.log.Info("the purge is held back for carts that were written while the clock was behind", "by", now.Sub(limit).Round(time.Second))
+		p.service.log.Info("the purge is held back for carts that were written while the clock was behind", "by", now.Sub(limit).Round(time.Second))
 	}
 	return limit
 }
 
 // mayStoreMisdated reports whether the store may have a cart that was last written in p, and is not due by the uncorrected clock.
-func (s *Service) mayStoreMisdated(ctx context.Context, p rules.SlowPeriod, uncorrected time.Time) bool {
+func (p *purger) mayStoreMisdated(ctx context.Context, slow rules.SlowPeriod, uncorrected time.Time) bool {
 	due := uncorrected.Add(-rules.TimeToPurge)
-	lister := s.storeCaps.lister
+	lister := p.service.storeCaps.lister
 	if lister == nil {
-		return !p.To.Time().Add(rules.TimeToLive).Before(due)
+		return !slow.To.Time().Add(rules.TimeToLive).Before(due)
 	}
-	q := store.Query{UpdatedAfter: p.From.Time().Add(-time.Millisecond), UpdatedBefore: p.To.Time().Add(time.Millisecond), NewestFirst: true, Limit: 1}
+	q := store.Query{UpdatedAfter: slow.From.Time().Add(-time.Millisecond), UpdatedBefore: slow.To.Time().Add(time.Millisecond), NewestFirst: true, Limit: 1}
 	for _, q.Kind = range []rules.Kind{rules.GuestCart, rules.CustomerCart, rules.MergedCart} {
 		newest, _, err := lister.List(ctx, q)
 		if err != nil || len(newest) > 0 && !newest[0].State.Lifetime.Expires.Time().Before(due) {

@@ -42,7 +42,7 @@ func TestALongPurgeGoesOn(t *testing.T) {
 		s := New(Options{Store: store, Elapsed: elapsed, Now: func() time.Time { return began.Add(elapsed()) }})
 		for range (patience + 12*time.Hour) / time.Hour {
 			passed.Add(int64(time.Hour))
-			s.purge()
+			s.purger.purge()
 		}
 		if err := s.Close(t.Context()); err != nil {
 			t.Fatal(err)

@@ -29,7 +29,9 @@ const (
 )
 
 // purges is the state of the purge between rounds.
-type purges struct {
+type purger struct {
+	service *Service
+
 	phase  atomic.Int64              // a round is due at this tick, modulo purgeTicks
 	asOf   atomic.Pointer[time.Time] // see PurgedAsOf
 	syncMu sync.Mutex                // held by syncTimers, and guards the next two
@@ -57,19 +59,19 @@ type storedTimer struct {
 }
 
 // byName returns the timers by their stored names.
-func (p *purges) byName() map[string]*purgeTimer {
+func (p *purger) byName() map[string]*purgeTimer {
 	return map[string]*purgeTimer{"round": &p.round, "many": &p.many, "overdue": &p.overdue}
 }
 
 // await starts t with the given gap unless it is running. It reports whether t has run for patience, and returns the larger of
 // the two gaps. If it starts t, it calls warn.
-func (s *Service) await(t *purgeTimer, gap time.Duration, warn func()) (_ time.Duration, over bool) {
-	s.purges.mu.Lock()
-	was, now := *t, s.clock.Elapsed()
+func (p *purger) await(t *purgeTimer, gap time.Duration, warn func()) (_ time.Duration, over bool) {
+	p.mu.Lock()
+	was, now := *t, p.service.clock.Elapsed()
 	if !was.running {
 		*t = purgeTimer{running: true, since: now, gap: gap}
 	}
-	s.purges.mu.Unlock()
+	p.mu.Unlock()
 	if !was.running {
 		warn()
 		return gap, false
@@ -77,7 +79,7 @@ func (s *Service) await(t *purgeTimer, gap time.Duration, warn func()) (_ time.D
 	return max(gap, was.gap), now-was.since >= int64(patience)
 }
 
-func (p *purges) stop(timers ...*purgeTimer) {
+func (p *purger) stop(timers ...*purgeTimer) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, t := range timers {
@@ -87,8 +89,8 @@ func (p *purges) stop(timers ...*purgeTimer) {
 
 // syncTimers loads the stored timers if that has not succeeded yet, and otherwise saves the current ones. It does nothing while
 // another call is in progress.
-func (s *Service) syncTimers(ctx context.Context, timers store.PurgeTimerStore, timeout time.Duration) {
-	p := &s.purges
+func (p *purger) syncTimers(ctx context.Context, timers store.PurgeTimerStore, timeout time.Duration) {
+	s := p.service
 	if !p.syncMu.TryLock() {
 		return
 	}
@@ -97,9 +99,9 @@ func (s *Service) syncTimers(ctx context.Context, timers store.PurgeTimerStore, 
 	defer cancel()
 	var err error
 	if p.loaded {
-		err = s.saveTimers(ctx, timers)
+		err = p.saveTimers(ctx, timers)
 	} else {
-		err = s.loadTimers(ctx, timers)
+		err = p.loadTimers(ctx, timers)
 		p.loaded = err == nil
 	}
 	if err != nil && !p.failed && !s.tasks.Stopping() {
@@ -108,14 +110,14 @@ func (s *Service) syncTimers(ctx context.Context, timers store.PurgeTimerStore, 
 	p.failed = err != nil
 }
 
-func (s *Service) saveTimers(ctx context.Context, timers store.PurgeTimerStore) error {
-	r, wall := s.clock.Read()
-	p, stored := &s.purges, make(map[string]storedTimer)
+func (p *purger) saveTimers(ctx context.Context, timers store.PurgeTimerStore) error {
+	r, wall := p.service.clock.Read()
+	stored := make(map[string]storedTimer)
 	p.mu.Lock()
 	if r.Suspect(p.lead) == nil { // otherwise the next process starts over, as the next round would
 		for name, t := range p.byName() {
 			if t.running {
-				stored[name] = storedTimer{Ran: min(time.Duration(s.clock.Elapsed()-t.since), patience), Time: wall.Add(-t.gap).UTC()}
+				stored[name] = storedTimer{Ran: min(time.Duration(p.service.clock.Elapsed()-t.since), patience), Time: wall.Add(-t.gap).UTC()}
 			}
 		}
 	}
@@ -127,7 +129,8 @@ func (s *Service) saveTimers(ctx context.Context, timers store.PurgeTimerStore) 
 	return timers.PutPurgeTimers(ctx, encoded)
 }
 
-func (s *Service) loadTimers(ctx context.Context, timers store.PurgeTimerStore) error {
+func (p *purger) loadTimers(ctx context.Context, timers store.PurgeTimerStore) error {
+	s := p.service
 	encoded, err := timers.PurgeTimers(ctx)
 	if err != nil || encoded == nil {
 		return err
@@ -137,10 +140,9 @@ func (s *Service) loadTimers(ctx context.Context, timers store.PurgeTimerStore) 
 		s.log.Warn("the purge's stored timers are damaged; starting them over", "error", err)
 		return nil
 	}
-	p := &s.purges
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	ticks := s.tick.Load()
+	ticks := s.janitor.tick.Load()
 	if ticks >= purgeTicks { // a round has run, so this process has better timers
 		return nil
 	}

@@ -104,7 +104,7 @@ func (r *restarts) skim(d time.Duration) {
 	synctest.Wait()
 	for range d / time.Hour {
 		r.clock.set(ahead + time.Duration(passed.Add(int64(time.Hour))))
-		s.purge()
+		s.purger.purge()
 	}
 	if err := s.Close(r.t.Context()); err != nil {
 		r.t.Fatal(err)
@@ -287,10 +287,10 @@ func TestPurgeAfterAForwardStep(t *testing.T) {
 				purgeAt := func(d time.Duration) {
 					passed.Store(int64(d))
 					r.clock.set(d)
-					s.purge()
+					s.purger.purge()
 				}
 				r.clock.set(0)
-				s.purge() // detects the step
+				s.purger.purge() // detects the step
 				purgeAt(time.Hour)
 				r.wantStored(due, misdated, "an hour after the step")
 				purgeAt(rules.TimeToLive + rules.TimeToPurge - time.Hour)

@@ -21,7 +21,7 @@ func (s *Service) Read(ctx context.Context, id rules.ID, a Access, c *rules.Cont
 // Inspect is Read, but returns a cart that is merged or has expired as it is kept.
 func (s *Service) Inspect(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*crdt.State, error) {
 	a.inspects = true
-	s.outdate(id)
+	s.loader.outdate(id)
 	return s.Read(ctx, id, a, c)
 }
 
@@ -35,7 +35,7 @@ func (s *Service) shown(state *crdt.State, a Access) *crdt.State {
 
 // read returns the resident cart, locked, whose durable state the caller may have.
 func (s *Service) read(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*resident, error) {
-	r, err := s.acquireSeen(ctx, id, a, c)
+	r, err := s.loader.acquireSeen(ctx, id, a, c)
 	if err != nil {
 		return nil, err
 	}

@@ -401,7 +401,7 @@ func checkLists(t testing.TB, s *Service) {
 		f := &s.flusher
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		return f.looking > 0 || slices.ContainsFunc(f.due, func(d dueCart) bool { return d.id == id })
+		return f.looking > 0 || slices.ContainsFunc(f.queue, func(d dueCart) bool { return d.id == id })
 	}
 	lacked := 0
 	for _, r := range residentsOf(s) {
@@ -410,9 +410,9 @@ func checkLists(t testing.TB, s *Service) {
 		case r.phase == evicted:
 		case r.dirty() && !r.listed && r.queued == notQueued && r.taken == nil:
 			t.Errorf("%v is dirty and in no list", r.id)
-		case s.lazy() && r.listed && !due(r.id):
+		case s.mode.defersSaves() && r.listed && !due(r.id):
 			t.Errorf("%v takes itself for listed", r.id)
-		case s.lazy() && r.dirty() != (r.oldest != nil):
+		case s.mode.defersSaves() && r.dirty() != (r.oldest != nil):
 			t.Errorf("%v is counted in the backlog: %v, dirty: %v", r.id, r.oldest != nil, r.dirty())
 		}
 		if r.oldest != nil && r.phase != evicted {
@@ -427,10 +427,10 @@ func checkLists(t testing.TB, s *Service) {
 			if !f.listed && !f.queued && slices.ContainsFunc(f.deltas, func(g fragment) bool { return !g.taken && f.lacks(g) }) {
 				t.Errorf("fragments of %v are in no list", id)
 			}
-			if s.lazy() && f.listed && !due(id) {
+			if s.mode.defersSaves() && f.listed && !due(id) {
 				t.Errorf("fragments of %v take themselves for listed", id)
 			}
-			if f.lacked != (s.lazy() && !f.stored()) {
+			if f.lacked != (s.mode.defersSaves() && !f.stored()) {
 				t.Errorf("fragments of %v are counted in the backlog: %v", id, f.lacked)
 			}
 			if f.lacked {
@@ -439,7 +439,7 @@ func checkLists(t testing.TB, s *Service) {
 		}
 		sh.mu.Unlock()
 	}
-	if n := s.backlog.all().Carts; n != lacked {
+	if n := s.flusher.backlog.all().Carts; n != lacked {
 		t.Errorf("%d carts are counted in the backlog, not %d", n, lacked)
 	}
 }
@@ -465,10 +465,10 @@ func wantNothingUnsaved(t testing.TB, s *Service) {
 	f := &s.flusher
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(f.due)+len(f.young)+len(f.old)+len(f.waiting)+len(f.unsure)+f.looking > 0 {
-		t.Errorf("the flusher has %d, %d, %d, %d, %d", len(f.due), len(f.young), len(f.old), len(f.waiting), len(f.unsure))
+	if len(f.queue)+len(f.young)+len(f.old)+len(f.waiting)+len(f.unsure)+f.looking > 0 {
+		t.Errorf("the flusher has %d, %d, %d, %d, %d", len(f.queue), len(f.young), len(f.old), len(f.waiting), len(f.unsure))
 	}
-	if n := s.backlog.all().Carts; n > 0 {
+	if n := s.flusher.backlog.all().Carts; n > 0 {
 		t.Errorf("%d carts are counted in the backlog", n)
 	}
 }

@@ -11,6 +11,12 @@ import (
 // what is durable, and nothing else, but where it can hold a write neither in enough of its nodes nor in its
 // database: then it asks others to hold it. What gets lost on the way, repair between the regions finds.
 
+// regions is the state of cross-region replication that is not kept per cart.
+type regions struct {
+	outbound outboundCarts
+	lags     lags
+}
+
 // outboundCarts are the carts with durable changes that the other regions have not been sent yet.
 type outboundCarts struct {
 	mu    sync.Mutex
@@ -37,13 +43,13 @@ func (x *outboundCarts) take() []*resident {
 // those that do so within outboundDelay. r.mu is locked.
 func (r *resident) sendToRegions(c *change) {
 	s := r.service
-	if !c.author || s.replicator == nil || s.replicator.Abroad() == 0 {
+	if !c.author || !s.mode.clustered() || s.replicator.Abroad() == 0 {
 		return
 	}
 	switch {
 	case r.outbound == nil:
 		r.outbound = c.delta
-		if s.outboundCarts.add(r) {
+		if s.regions.outbound.add(r) {
 			s.tasks.Go(s.sendOutbound)
 		}
 	case r.outbound.Adjoins(c.delta):
@@ -61,7 +67,7 @@ func (s *Service) sendOutbound() {
 	if !s.tasks.Sleep(outboundDelay) {
 		return
 	}
-	for _, r := range s.outboundCarts.take() {
+	for _, r := range s.regions.outbound.take() {
 		r.mu.Lock()
 		r.flushOutbound()
 		r.mu.Unlock()
@@ -94,7 +100,7 @@ func (c *change) askRegions() {
 
 // regionsReachable reports whether processes of other regions are there to hold a write.
 func (s *Service) regionsReachable() bool {
-	return s.replicator != nil && s.replicator.Abroad() >= s.tolerate
+	return s.mode.clustered() && s.replicator.Abroad() >= s.tolerate
 }
 
 // Arrive takes a payload that came from another region, as Deliver does. One that is durable there is so here, too; any
@@ -106,7 +112,7 @@ func (s *Service) Arrive(region string, durable bool, id [16]byte, payload []byt
 	}
 	// An event that sets no expiry, such as a repricing, is backdated and says nothing about the lag.
 	if updated := d.Lifetime.Updated; updated != 0 && d.Lifetime.Expires != 0 {
-		s.lags.of(region).observe(max(0, s.clock.Wall().Sub(updated.Time())), s.clock.Elapsed())
+		s.regions.lags.of(region).observe(max(0, s.clock.Wall().Sub(updated.Time())), s.clock.Elapsed())
 	}
 	return s.take(0, id, d, payload, durable)
 }

@@ -36,7 +36,7 @@ func (s *Service) EachVersion(from [16]byte, yield func(id [16]byte, version uin
 // acquireForRepair returns the resident cart of id, locked, loaded from the store where it has to be, or nil where
 // there is no such cart, or only a part of it that nothing can be done with. It sets right what the index says.
 func (s *Service) acquireForRepair(ctx context.Context, id rules.ID) (*resident, error) {
-	r, err := s.acquire(ctx, id, false)
+	r, err := s.loader.acquire(ctx, id, false)
 	switch {
 	case errors.Is(err, rules.ErrNotFound):
 		s.shard(id).forgetVersion(id)

@@ -7,12 +7,19 @@ import (
 	"cartd/crdt"
 )
 
+// pricing holds the [Options] that determine prices.
+type pricing struct {
+	catalogue     func() *rules.Catalogue // never nil, but may return nil
+	keepPrices    bool
+	legacyPricing bool
+}
+
 // checkoutCatalog returns the catalog that checkouts are compared with, or nil if there is none.
 func (s *Service) checkoutCatalog() *rules.Catalogue {
-	if s.keepPrices {
+	if s.pricing.keepPrices {
 		return nil
 	}
-	return s.catalogue()
+	return s.pricing.catalogue()
 }
 
 // CheckPrices compares an offer made from state with the current catalog.

@@ -37,26 +37,27 @@ func (r *resident) isCurrent() bool {
 func (r *resident) behind() bool { return !extentOf(r.latest).includes(r.stored) }
 
 // refresh has a resident cart joined with what the store and the peers have of it. r.mu is locked.
-func (s *Service) refresh(r *resident) { s.refreshBy(r, nil) }
+func (l *loader) refresh(r *resident) { l.refreshBy(r, nil) }
 
 // refreshBy is refresh where the store has been asked already, unless l is nil.
-func (s *Service) refreshBy(r *resident, l *lookup) {
-	if s.replicator == nil || r.freshness == refreshing || s.tasks.Stopping() {
+func (l *loader) refreshBy(r *resident, pending *lookup) {
+	s := l.service
+	if !s.mode.clustered() || r.freshness == refreshing || s.tasks.Stopping() {
 		return
 	}
 	r.freshness = refreshing // and so it stays resident
 	was := r.stored
-	if l != nil {
+	if pending != nil {
 		was = extent{} // nothing was known to be stored then
 	}
 	s.tasks.Go(func() {
-		if l == nil {
-			if l = s.lookUp(s.tasks.Context(), r.id, true); !sched.Closed(l.done) {
-				s.refreshFromPeers(r)
+		if pending == nil {
+			if pending = l.lookUp(s.tasks.Context(), r.id, true); !sched.Closed(pending.done) {
+				l.refreshFromPeers(r)
 			}
 		}
-		stored, err := s.answer(l)
-		states, _ := s.ask(r.id, false)
+		stored, err := l.answer(pending)
+		states, _ := l.ask(r.id, false)
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.freshness = freshnessAfter(err)
@@ -64,12 +65,12 @@ func (s *Service) refreshBy(r *resident, l *lookup) {
 		case err == nil:
 			r.learn(extentOf(stored), was)
 			// In a file of this node's own is also what is not safe of the cart in memory.
-			s.joinState(r, stored, s.acknowledges() || len(r.unsafe) == 0 && s.trusted(r.id))
+			s.joinState(r, stored, s.mode.commitIsSafe() || len(r.unsafe) == 0 && s.trusted(r.id))
 		case r.freshness == current: // there is nothing, or nothing that can be read
 			r.learn(extent{}, was)
 		}
 		if freshnessAfter(err) == current || len(states) > 0 {
-			r.read = s.tick.Load() + 1
+			r.read = s.janitor.tick.Load() + 1
 		}
 		for _, state := range states {
 			s.joinState(r, state, true)
@@ -79,13 +80,13 @@ func (s *Service) refreshBy(r *resident, l *lookup) {
 }
 
 // refreshFromPeers joins a cart that is being refreshed with what the peers have of it, for those who would wait for a slow store.
-func (s *Service) refreshFromPeers(r *resident) {
-	states, _ := s.ask(r.id, false)
+func (l *loader) refreshFromPeers(r *resident) {
+	states, _ := l.ask(r.id, false)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, state := range states {
-		s.joinState(r, state, true)
-		r.read = s.tick.Load() + 1
+		l.service.joinState(r, state, true)
+		r.read = l.service.janitor.tick.Load() + 1
 	}
 	r.broadcast()
 }
@@ -109,7 +110,7 @@ func freshnessAfter(err error) freshness {
 // where a store that nodes share was taken back to an earlier state. Then the rest is saved again. r.mu is locked.
 func (r *resident) learn(stored, was extent) {
 	saving := r.taken != nil || !was.includes(r.stored) // or has saved since: the store may have been asked before
-	if r.service.shared && !saving {
+	if r.service.mode.sharesStore() && !saving {
 		r.stored = stored
 	} else {
 		r.stored = r.stored.join(stored)
@@ -119,12 +120,13 @@ func (r *resident) learn(stored, was extent) {
 // update has a visitor joined with what the store and the peers have of it, unless that was done within a tick. Where
 // neither can be asked, a cart that is kept is shown as it is, for its owners may be away as well. r.mu is locked on the
 // way in and out, but not while it waits.
-func (s *Service) update(ctx context.Context, r *resident) error {
-	least := s.tick.Load()
+func (l *loader) update(ctx context.Context, r *resident) error {
+	s := l.service
+	least := s.janitor.tick.Load()
 	if r.read < least {
 		over, stop := s.scheduler.After(loadWait)
 		defer stop()
-		s.refresh(r)
+		l.refresh(r)
 		r.await(ctx, over, func() bool { return r.freshness != refreshing || r.read >= least })
 	}
 	sh := s.shard(r.id)
@@ -143,8 +145,8 @@ func (s *Service) update(ctx context.Context, r *resident) error {
 
 // outdate has a visitor updated by the next request, however lately it was. That is for requests about several carts, which no
 // one owner can answer.
-func (s *Service) outdate(id rules.ID) {
-	if r, visitor := s.shard(id).find(id); visitor {
+func (l *loader) outdate(id rules.ID) {
+	if r, visitor := l.service.shard(id).find(id); visitor {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.read = -1

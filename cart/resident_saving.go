@@ -48,13 +48,13 @@ func (r *resident) Take(batch []store.Change) []store.Change {
 	if !r.dirty() && !r.confirming {
 		return batch
 	}
-	if r.service.lazy() && terms != required && len(r.unsafe) == 0 {
-		r.service.list(r) // its peers have come round
+	if r.service.mode.defersSaves() && terms != required && len(r.unsafe) == 0 {
+		r.service.flusher.list(r) // its peers have come round
 		return batch
 	}
 	c := store.Change{ID: r.id, Delta: r.unsaved, State: r.latest, New: !r.stored.any(), Span: r.write}
 	r.unsaved, r.taken, r.write = nil, r.latest, nil
-	if r.service.lazy() {
+	if r.service.mode.defersSaves() {
 		r.takenAt = r.service.clock.Elapsed()
 	}
 	return append(batch, c)
@@ -69,10 +69,10 @@ func (r *resident) Rejected(why error) (apart bool) {
 	r.service.tellRefused(r.id, r.rejected, why)
 	r.taken, apart = nil, r.queued == notQueued
 	r.queued, r.rejected = required, true
-	if !r.service.shared {
+	if !r.service.mode.sharesStore() {
 		r.unsaved = &crdt.Delta{State: *r.latest}
 	}
-	if r.service.replicator == nil {
+	if !r.service.mode.clustered() {
 		for _, c := range r.unsafe {
 			c.close()
 		}
@@ -91,7 +91,7 @@ func (r *resident) Saved() {
 	r.accepted()
 	if r.unjoined { // now they may be
 		r.unjoined = false
-		r.service.refresh(r)
+		r.service.loader.refresh(r)
 	}
 	r.settle(r.takenAt)
 	r.service.announce(r)
@@ -109,7 +109,7 @@ func (r *resident) accepted() {
 
 // settle draws the conclusions from what the store now has, to which it was given at a time. r.mu is locked.
 func (r *resident) settle(since int64) {
-	if r.service.acknowledges() {
+	if r.service.mode.commitIsSafe() {
 		for _, c := range r.unsafe {
 			// Only the author acknowledges a change to a client.
 			c.safe = c.safe || r.stored.covers(c.state) && (!c.author || r.confirmStored(c.state))
@@ -121,12 +121,12 @@ func (r *resident) settle(since int64) {
 	}
 	r.broadcast()
 	switch {
-	case !r.service.lazy():
+	case !r.service.mode.defersSaves():
 	case r.dirty():
 		if r.oldest == nil || r.stored.covers(r.oldest) {
 			r.lack(since)
 		}
-		r.service.list(r)
+		r.service.flusher.list(r)
 	default:
 		r.lackNothing()
 		r.write = nil // another node has saved it
@@ -138,14 +138,14 @@ func (r *resident) settle(since int64) {
 func (r *resident) lack(since int64) {
 	r.lackNothing()
 	r.oldest, r.oldestAt = r.latest, since
-	r.service.backlog.add(since)
+	r.service.flusher.backlog.add(since)
 }
 
 // backdate notes that what the store lacks of the latest state it has lacked since an earlier time, when the cart was
 // not resident. r.mu is locked.
 func (r *resident) backdate(since int64) {
 	if r.oldest != nil && since < r.oldestAt {
-		r.service.backlog.move(r.oldestAt, since)
+		r.service.flusher.backlog.move(r.oldestAt, since)
 		r.oldestAt = since
 	}
 }
@@ -154,7 +154,7 @@ func (r *resident) backdate(since int64) {
 func (r *resident) lackNothing() {
 	if r.oldest != nil {
 		r.oldest, r.savedIn = nil, r.service.retention.now()
-		r.service.backlog.remove(r.oldestAt)
+		r.service.flusher.backlog.remove(r.oldestAt)
 	}
 }
 
@@ -169,9 +169,9 @@ func (s *Service) save(r *resident, terms urgency) {
 // changed accounts for the step of a residence from a state to its latest by a delta, and has it saved in
 // time. r.mu is locked.
 func (s *Service) changed(r *resident, from *crdt.State, d *crdt.Delta) {
-	s.resized(r)
+	s.memory.resized(r)
 	s.reindex(r, from, r.latest)
-	if !s.shared {
+	if !s.mode.sharesStore() {
 		switch {
 		case r.unsaved == nil:
 		case r.unsaved.Adjoins(d):
@@ -181,7 +181,7 @@ func (s *Service) changed(r *resident, from *crdt.State, d *crdt.Delta) {
 		}
 		r.unsaved = d
 	}
-	if !s.lazy() {
+	if !s.mode.defersSaves() {
 		s.save(r, tentative)
 		return
 	}
@@ -192,5 +192,5 @@ func (s *Service) changed(r *resident, from *crdt.State, d *crdt.Delta) {
 	if r.oldest == nil {
 		r.lack(s.clock.Elapsed())
 	}
-	s.list(r)
+	s.flusher.list(r)
 }

@@ -84,7 +84,7 @@ func (r *resident) reveal(state *crdt.State) {
 	r.durable = state
 	if r.rendering != nil {
 		r.rendering = nil
-		r.service.resized(r)
+		r.service.memory.resized(r)
 	}
 	r.service.shard(r.id).tell(r.id)
 }
@@ -93,7 +93,7 @@ func (r *resident) reveal(state *crdt.State) {
 func (r *resident) conceal() {
 	c := &change{state: r.latest, events: extentOf(r.latest)}
 	r.push(c)
-	r.service.watch(c)
+	r.service.flusher.watch(c)
 	r.resend()
 }
 

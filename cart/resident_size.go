@@ -41,9 +41,9 @@ func sizeOfRegisters(registers crdt.Registers) int {
 }
 
 // resized accounts for what a residence now takes. r.mu is locked.
-func (s *Service) resized(r *resident) {
+func (m *memory) resized(r *resident) {
 	size := r.measure()
-	s.memory.Add(size - r.size)
+	m.used.Add(size - r.size)
 	r.size = size
 }
 

@@ -101,7 +101,7 @@ func TestAuthorKeepsTheCart(t *testing.T) {
 		c := create(t, s)
 		letGo := c.occupy()
 		time.Sleep(3 * idleTicks * tick) // fake time
-		if s.shard(c.id).awake(c.id) == nil || s.evictOne(s.shard(c.id)) {
+		if s.shard(c.id).awake(c.id) == nil || s.memory.evictOne(s.shard(c.id)) {
 			t.Error("the cart was taken from under its author")
 		}
 		letGo()

@@ -52,7 +52,7 @@ func (sh *shard) rest(r *resident) {
 	c.note(r, tenure)
 	sh.detach(r)
 	slot.resting.Put(r.id, c)
-	sh.service.memory.Add(c.size())
+	sh.service.memory.used.Add(c.size())
 }
 
 // resting returns a cart that rests, or nil. The shard is locked, and the bytes are good until it is not.
@@ -78,7 +78,7 @@ func (sh *shard) wake(id rules.ID) *resident {
 		sh.attach(r, c.tenure() != sh.slot(id).tenure)
 		sh.mu.Unlock()
 		decoded := r.decode(c)
-		sh.service.resized(r)
+		sh.service.memory.resized(r)
 		sh.mu.Lock()
 		if !decoded {
 			sh.remove(r) // the store has it
@@ -128,6 +128,6 @@ func (sh *shard) removeResting(id rules.ID, c restingCart) {
 	}
 	sh.slot(id).resting.Delete(id)
 	sh.lapse(id)
-	sh.service.memory.Add(-c.size())
-	sh.service.residents.Add(-1)
+	sh.service.memory.used.Add(-c.size())
+	sh.service.memory.residents.Add(-1)
 }

@@ -20,15 +20,15 @@ func rests(s *Service, id rules.ID) bool {
 }
 
 func restAll(s *Service) {
-	s.tick.Add(idleTicks)
-	s.restIdle(0, shards)
+	s.janitor.tick.Add(idleTicks)
+	s.janitor.restIdle(0, shards)
 }
 
 // putToRest makes a state a resting cart.
 func putToRest(tb testing.TB, s *Service, id rules.ID, state *crdt.State) {
 	r := &resident{id: id, replica: newReplicaID(), service: s, sequence: sequence{latest: state, durable: state}}
 	r.stored = extentOf(state)
-	if err := s.admit(s.shard(id), r); err != nil {
+	if err := s.loader.admit(s.shard(id), r); err != nil {
 		tb.Fatal(err)
 	}
 	defer r.mu.Unlock()
@@ -60,14 +60,14 @@ func TestRestingCartsAreEvictedFirstAndInOrder(t *testing.T) {
 	state := create(t, start(t, Options{})).read()
 	var ids []rules.ID
 	for i := range 40 {
-		s.tick.Add(1)
+		s.janitor.tick.Add(1)
 		ids = append(ids, slots.Into(rules.NewID(), i*7%slotsPerShard))
 		putToRest(t, s, ids[i], state)
 	}
 	sh := &s.shards[0]
 	sh.get(ids[0])
 	for i, id := range append(ids[1:], ids[0]) {
-		if !s.evictOne(sh) || sh.peek(id) != nil {
+		if !s.memory.evictOne(sh) || sh.peek(id) != nil {
 			t.Fatalf("eviction %d has not taken its cart", i)
 		}
 	}
@@ -82,10 +82,10 @@ func TestACrowdRestsEarly(t *testing.T) {
 			create(t, s)
 		}
 		synctest.Wait()
-		s.tick.Add(crowdedTicks)
+		s.janitor.tick.Add(crowdedTicks)
 		used.read()
 		for _, most := range []int{10, 4, 0} {
-			if s.thinOut(int64(most)); len(residentsOf(s)) != max(most, 1) || rests(s, used.id) {
+			if s.janitor.thinOut(int64(most)); len(residentsOf(s)) != max(most, 1) || rests(s, used.id) {
 				t.Errorf("%d are awake for at most %d; the one in use rests: %v", len(residentsOf(s)), most, rests(s, used.id))
 			}
 		}

@@ -37,6 +37,8 @@ type Retained struct {
 
 // retention is what the shards share for that.
 type retention struct {
+	service *Service
+
 	lag   time.Duration // 0: nothing is retained
 	limit int64         // in bytes
 

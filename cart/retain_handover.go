@@ -31,14 +31,14 @@ const (
 // relinquish makes sure that the standbys or other nodes have the retained writes. It hands them over even if the database
 // lists no standby, because a standby that reads the archive or has lost its connection is not listed. If that fails and the
 // database may already have lost the writes, relinquish marks them as unsaved and returns true.
-func (s *Service) relinquish(ctx context.Context) (unsaved bool) {
-	t := &s.retention
+func (t *retention) relinquish(ctx context.Context) (unsaved bool) {
+	s := t.service
 	switch {
-	case t.lag == 0, s.awaitStandbys(ctx, standbyMoment), s.handOver(ctx), s.awaitStandbys(ctx, min(t.lag, standbyPatience)):
+	case t.lag == 0, t.awaitStandbys(ctx, standbyMoment), t.handOver(ctx), t.awaitStandbys(ctx, min(t.lag, standbyPatience)):
 		return false
 	case !s.mayHaveGoneBack(t.resaved.Load()):
 		level := slog.LevelInfo // routine for the last node of a database without standbys
-		if s.replicator != nil && s.replicator.Peers() > 0 || s.hasStandbys() {
+		if s.mode.clustered() && s.replicator.Peers() > 0 || t.hasStandbys() {
 			level = slog.LevelWarn
 		}
 		s.log.Log(ctx, level, "dropping retained writes: no standby or other node is known to have them; a failover within --database-lag may lose them")
@@ -51,17 +51,18 @@ func (s *Service) relinquish(ctx context.Context) (unsaved bool) {
 }
 
 // hasStandbys reports whether the database lists a standby.
-func (s *Service) hasStandbys() bool {
-	standbys := s.storeCaps.standbys
+func (t *retention) hasStandbys() bool {
+	standbys := t.service.storeCaps.standbys
 	if standbys == nil {
 		return false
 	}
-	z, err := standbys.Replication(s.tasks.Context())
+	z, err := standbys.Replication(t.service.tasks.Context())
 	return err == nil && z.Standbys
 }
 
 // awaitStandbys reports whether all standbys have within a while what the database has now, and that has lost nothing.
-func (s *Service) awaitStandbys(ctx context.Context, most time.Duration) bool {
+func (t *retention) awaitStandbys(ctx context.Context, most time.Duration) bool {
+	s := t.service
 	standbys := s.storeCaps.standbys
 	if standbys == nil {
 		return false
@@ -69,7 +70,7 @@ func (s *Service) awaitStandbys(ctx context.Context, most time.Duration) bool {
 	ctx, cancel := s.scheduler.WithTimeout(ctx, most)
 	defer cancel()
 	z, err := standbys.Replication(ctx)
-	for goal := z.Written; err == nil && z.Copied > 0 && s.storeCaps.Incarnation() == s.retention.resaved.Load(); z, err = standbys.Replication(ctx) {
+	for goal := z.Written; err == nil && z.Copied > 0 && s.storeCaps.Incarnation() == t.resaved.Load(); z, err = standbys.Replication(ctx) {
 		if z.Copied >= goal {
 			return true
 		}
@@ -82,23 +83,23 @@ func (s *Service) awaitStandbys(ctx context.Context, most time.Duration) bool {
 
 // handOver sends what was saved lately to the owners, who save and retain it like any change. It reports whether each
 // part is with one of them.
-func (s *Service) handOver(ctx context.Context) bool {
+func (t *retention) handOver(ctx context.Context) bool {
 	var window []*parcel
 	size, all := 0, true
-	for i := range s.shards {
-		for _, c := range s.shards[i].savedLately() {
+	for i := range t.service.shards {
+		for _, c := range t.service.shards[i].savedLately() {
 			p := &parcel{id: c.ID, payload: crdt.AppendDelta(nil, c.Delta)}
 			if window, size = append(window, p), size+len(p.payload); size < handoverWindow {
 				continue
 			}
-			left := s.sendParcels(ctx, window)
+			left := t.sendParcels(ctx, window)
 			if left == len(window) {
 				return false
 			}
 			window, size, all = nil, 0, all && left == 0
 		}
 	}
-	return s.sendParcels(ctx, window) == 0 && all
+	return t.sendParcels(ctx, window) == 0 && all
 }
 
 // parcel is a payload that is being handed over.
@@ -109,9 +110,10 @@ type parcel struct {
 }
 
 // sendParcels returns how many of them no other node takes.
-func (s *Service) sendParcels(ctx context.Context, open []*parcel) (left int) {
+func (t *retention) sendParcels(ctx context.Context, open []*parcel) (left int) {
+	s := t.service
 	var sent int64
-	for heard := s.clock.Elapsed(); len(open) > 0 && s.replicator != nil && s.replicator.Peers() > 0; {
+	for heard := s.clock.Elapsed(); len(open) > 0 && s.mode.clustered() && s.replicator.Peers() > 0; {
 		if now := s.clock.Elapsed(); sent == 0 || now-max(sent, heard) >= int64(handoverAgain) {
 			sent = now
 			for _, p := range open {

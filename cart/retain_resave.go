@@ -13,19 +13,18 @@ import (
 // This file lets the lag pass for what is retained, and saves that again where the database may have gone back.
 
 // startRetaining has changes retained for a lag, if there is any.
-func (s *Service) startRetaining(lag time.Duration) {
+func (t *retention) startRetaining(lag time.Duration) {
 	if lag <= 0 {
 		return
 	}
-	t := &s.retention
-	t.lag, t.limit = lag, max(s.budget/retainedShare, minRetained)
+	t.lag, t.limit = lag, max(t.service.memory.budget/retainedShare, minRetained)
 	t.present.Store(1)
-	s.tasks.Go(s.retaining)
+	t.service.tasks.Go(t.retaining)
 }
 
 // retaining watches the database until Close. Time in which that is away does not count: no standby catches up then.
-func (s *Service) retaining() {
-	t := &s.retention
+func (t *retention) retaining() {
+	s := t.service
 	var passed time.Duration // of the period
 	var dropped int64        // before it
 	away, dropping := false, false
@@ -35,7 +34,7 @@ func (s *Service) retaining() {
 			continue
 		}
 		if incarnation := s.storeCaps.Incarnation(); incarnation != t.resaved.Load() || away && incarnation == 0 {
-			s.resave()
+			t.resave()
 			t.resaved.Store(incarnation)
 		}
 		away = false
@@ -56,13 +55,14 @@ func (s *Service) retaining() {
 }
 
 // resave gives the store all that was saved within the lag, a shard at a time so that requests find room, and waits until it has that.
-func (s *Service) resave() {
+func (t *retention) resave() {
+	s := t.service
 	const mostPerShard = int64(time.Second)
 	carts := 0
 	for i := range s.shards {
 		n := s.shards[i].resave()
 		carts += n
-		for begin := s.clock.Elapsed(); n > 0 && s.crowded() && s.clock.Elapsed()-begin < mostPerShard; {
+		for begin := s.clock.Elapsed(); n > 0 && t.crowded() && s.clock.Elapsed()-begin < mostPerShard; {
 			if !s.tasks.Sleep(flushTick) {
 				return
 			}
@@ -73,12 +73,12 @@ func (s *Service) resave() {
 	}
 	s.log.Info("the database may have gone back: what was saved lately is saved again", "carts", carts)
 	for end := s.clock.Elapsed(); !s.storedUpTo(end) && s.tasks.Sleep(minPause); {
-		s.flushDue(math.MaxInt64)
+		s.flusher.flushDue(math.MaxInt64)
 	}
 }
 
-func (s *Service) crowded() bool {
-	return s.committer.Backlog().Carts >= commit.MaxBatch || !s.makeRoom()
+func (t *retention) crowded() bool {
+	return t.service.committer.Backlog().Carts >= commit.MaxBatch || !t.service.memory.makeRoom()
 }
 
 // resave has the store given what was saved lately of the shard, and returns of how many carts.
@@ -113,7 +113,7 @@ func (sh *shard) resaveResident(id rules.ID) bool {
 		return false
 	}
 	r.stored = extent{}
-	if !s.shared {
+	if !s.mode.sharesStore() {
 		r.unsaved = &crdt.Delta{State: *r.latest}
 	}
 	s.save(r, required)
@@ -138,7 +138,7 @@ func (sh *shard) unsaveRetained() (ids []rules.ID) {
 			g := &f.deltas[i]
 			before := g.size()
 			g.saved, g.savedIn = false, 0
-			sh.service.memory.Add(g.size() - before)
+			sh.service.memory.used.Add(g.size() - before)
 		}
 		f.lack()
 		ids = append(ids, id)

@@ -67,7 +67,7 @@ func pushOut(t *testing.T, s *Service, id rules.ID) {
 	t.Helper()
 	synctest.Wait()
 	for sh := s.shard(id); sh.get(id) != nil; {
-		if !s.evictOne(sh) {
+		if !s.memory.evictOne(sh) {
 			t.Fatal("the cart cannot be evicted")
 		}
 	}

@@ -17,7 +17,7 @@ import (
 
 // trusted reports whether what the store has of a cart is safe, where the cart is not in memory.
 func (s *Service) trusted(id rules.ID) bool {
-	if s.acknowledges() {
+	if s.mode.commitIsSafe() {
 		return true
 	}
 	sh := s.shard(id)
@@ -37,10 +37,10 @@ func (sh *shard) isSound(id rules.ID) bool {
 // vouch makes the slots sound that this node owns, if so many others as may fail have been found to have all that it has.
 func (s *Service) vouch() {
 	// A node that comes in between is not in sync at first.
-	if s.acknowledges() || !s.replicator.Synced() || !s.reachable() || !s.replicator.Synced() {
+	if s.mode.commitIsSafe() || !s.replicator.Synced() || !s.reachable() || !s.replicator.Synced() {
 		return
 	}
-	s.vouched.Store(true) // before a slot is gained that this does not see
+	s.ownership.vouched.Store(true) // before a slot is gained that this does not see
 	for i := range s.shards {
 		sh := &s.shards[i]
 		sh.mu.Lock()
@@ -77,14 +77,15 @@ type unsure struct {
 // reassure finds out whether what other nodes made is safe, where they have not told that it is: they may be gone. It
 // sends the other holders the whole cart, whose acknowledgement is one of all changes. When no node came or went it lets a
 // tick pass for the word of the author, and leaves carts in memory to the flusher. The janitor calls it.
-func (s *Service) reassure() {
-	if s.replicator == nil {
+func (j *janitor) reassure() {
+	s := j.service
+	if !s.mode.clustered() {
 		return
 	}
-	was := s.unsure
-	s.unsure = unsure{s.replicator.Peers(), s.unsureFragments()}
-	carts := slices.Clone(s.unsure.carts)
-	if s.unsure.peers != was.peers {
+	was := j.unsure
+	j.unsure = unsure{s.replicator.Peers(), j.unsureFragments()}
+	carts := slices.Clone(j.unsure.carts)
+	if j.unsure.peers != was.peers {
 		s.flusher.resendUnsure()
 	} else {
 		carts = slices.DeleteFunc(carts, func(id rules.ID) bool {
@@ -93,14 +94,15 @@ func (s *Service) reassure() {
 		})
 	}
 	if len(carts) > 0 {
-		s.tasks.Go(func() { s.admitUnsure(carts) })
+		s.tasks.Go(func() { j.admitUnsure(carts) })
 	}
 }
 
 func compareIDs(a, b rules.ID) int { return bytes.Compare(a[:], b[:]) }
 
 // unsureFragments returns the carts that are not in memory, and of which fragments are not known to be safe.
-func (s *Service) unsureFragments() (ids []rules.ID) {
+func (j *janitor) unsureFragments() (ids []rules.ID) {
+	s := j.service
 	if s.tolerate == 1 {
 		return nil // who sent them has them, too
 	}
@@ -119,13 +121,14 @@ func (s *Service) unsureFragments() (ids []rules.ID) {
 }
 
 // admitUnsure makes carts resident: the others are asked then whether they have them, too.
-func (s *Service) admitUnsure(ids []rules.ID) {
+func (j *janitor) admitUnsure(ids []rules.ID) {
+	s := j.service
 	for i, id := range ids {
 		if i%catchUps == catchUps-1 && !s.tasks.Sleep(catchUpPause) {
 			return
 		}
 		s.tasks.Go(func() {
-			if r, err := s.acquire(s.tasks.Context(), id, false); err == nil { // else nobody can be shown it either
+			if r, err := s.loader.acquire(s.tasks.Context(), id, false); err == nil { // else nobody can be shown it either
 				r.mu.Unlock()
 			}
 		})
@@ -167,17 +170,10 @@ func (r *resident) sentBy(peer uint64, d *crdt.Delta) {
 	r.advance()
 }
 
-// lazy reports whether the database gets a write only later, because nodes hold it meanwhile.
-func (s *Service) lazy() bool { return s.replicator != nil && s.shared }
-
-// acknowledges reports whether a commit makes a write safe: not where a file can die with its node while
-// others are there to hold the write.
-func (s *Service) acknowledges() bool { return s.replicator == nil || s.shared }
-
 // reachable reports whether enough nodes are there to hold a write.
-func (s *Service) reachable() bool { return s.replicator != nil && s.replicator.Peers() >= s.tolerate }
+func (s *Service) reachable() bool { return s.mode.clustered() && s.replicator.Peers() >= s.tolerate }
 
 // saves reports whether the store makes writes safe, and has done so just now.
 func (s *Service) saves() bool {
-	return s.shared && s.committer.Unavailable() == nil && s.clock.Elapsed()-s.counters.lastCommit.Load() < int64(giveUpAfter)
+	return s.mode.sharesStore() && s.committer.Unavailable() == nil && s.clock.Elapsed()-s.counters.lastCommit.Load() < int64(giveUpAfter)
 }

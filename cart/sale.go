@@ -40,7 +40,7 @@ func (s *Service) clearSale(ctx context.Context, id rules.ID, sold rules.Claim) 
 
 // Erased reports whether this node has a cart as erased, be that durable or not. It asks no peer.
 func (s *Service) Erased(ctx context.Context, id rules.ID) (bool, error) {
-	r, err := s.acquire(ctx, id, false)
+	r, err := s.loader.acquire(ctx, id, false)
 	if errors.Is(err, rules.ErrNotFound) {
 		return false, nil
 	} else if err != nil {
@@ -53,7 +53,7 @@ func (s *Service) Erased(ctx context.Context, id rules.ID) (bool, error) {
 // StoredErasures returns the erased ones among the next carts of the store, and after which to go on: the zero ID at the end.
 func (s *Service) StoredErasures(ctx context.Context, after rules.ID) (erased []rules.ID, next rules.ID, err error) {
 	const most = 1024
-	page, full, err := s.erasurePager.read(ctx, s, after, rules.LastID, most)
+	page, full, err := s.indexer.erasurePager.read(ctx, s, after, rules.LastID, most)
 	for _, v := range page {
 		if v.Version == erasedVersion(v.ID) {
 			erased = append(erased, v.ID)

@@ -25,9 +25,10 @@ const (
 )
 
 // scrubbing scrubs a store until the Service is closed.
-func (s *Service) scrubbing(scrubber store.Scrubber) {
+func (j *janitor) scrubbing(scrubber store.Scrubber) {
+	s := j.service
 	for failing, wait := false, scrubSoon; s.tasks.Sleep(wait); {
-		err := errors.Join(s.inquireAll(), scrubber.Scrub(s.tasks.Context()))
+		err := errors.Join(j.inquireAll(), scrubber.Scrub(s.tasks.Context()))
 		switch {
 		case s.tasks.Stopping():
 		case err != nil && !failing:
@@ -42,8 +43,9 @@ func (s *Service) scrubbing(scrubber store.Scrubber) {
 }
 
 // inquireAll asks about all carts that are in a file of this node's own, and that others own.
-func (s *Service) inquireAll() error {
-	if s.replicator == nil || s.shared || s.ownsAll() {
+func (j *janitor) inquireAll() error {
+	s := j.service
+	if !s.mode.clustered() || s.mode.sharesStore() || s.ownsAll() {
 		return nil
 	}
 	if lister := s.storeCaps.incomplete; lister != nil {
@@ -80,7 +82,7 @@ func (s *Service) ownsAll() bool {
 
 // inquire asks the owners of a cart for its erasure. An owner gets that without asking.
 func (s *Service) inquire(id rules.ID) {
-	if s.replicator != nil && !s.shard(id).owns(id) {
+	if s.mode.clustered() && !s.shard(id).owns(id) {
 		s.replicator.Mark(id, watermark{}.encode())
 	}
 }

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"cartd/cart/internal/clock"
@@ -62,135 +60,156 @@ type Options struct {
 	GuestErased func(ctx context.Context, guest rules.ID) error
 }
 
-// Service keeps the carts of one node. Its methods may be called from many goroutines.
+// Service keeps the carts of one node. It is safe for concurrent use.
 type Service struct {
-	store      store.Store
-	shared     bool
-	replicator Replicator
-	tolerate   int
-	limits     rules.Limits
-	catalogue  func() *rules.Catalogue
-	log        *slog.Logger
-	scheduler  Scheduler
-
-	storeCaps      storeCapabilities
-	replicatorCaps replicatorCapabilities
-
-	keepPrices    bool
-	legacyPricing bool
-
+	// Configuration.
+	mode          mode
+	tolerate      int
+	limits        rules.Limits
+	pricing       pricing
 	wire          func() uint64
 	contextSize   int
 	ticketSecrets func() [][]byte
 
+	// Dependencies.
+	store          store.Store
+	storeCaps      storeCapabilities
+	replicator     Replicator // nil unless mode is clustered
+	replicatorCaps replicatorCapabilities
+	scheduler      sched.Scheduler
+	clock          *clock.Clock
+	log            *slog.Logger
+
+	// Parts.
+	shards    [shards]shard
+	ownership ownership
+	memory    memory
+	loader    loader
+	committer *commit.Committer
+	flusher   flusher
+	indexer   indexer
+	retention retention
+	regions   regions
+	janitor   janitor
+	purger    purger
 	customers *customer.Manager
-
-	shards        [shards]shard
-	committer     *commit.Committer
-	counters      counters
-	flusher       flusher
-	backlog       ages // of the carts of which a store that nodes share lacks something
-	losses        losses
-	recovery      recovery
-	retention     retention
-	incomplete    incomplete
-	outboundCarts outboundCarts
-	lags          lags
-	placed        atomic.Bool // it is known which slots are own
-	vouched       atomic.Bool // they were sound since this node gained some last
-	gains         sched.Signal
-	awaiting      atomic.Int64 // requests that wait for a cart that is not here
-
-	budget    int64
-	memory    atomic.Int64 // estimate of what resident carts take
-	residents atomic.Int64
-	awake     atomic.Int64 // those of them that do not rest
-	evicting  sync.Mutex
-	hand      int    // the shard that is searched next; guarded by evicting
-	barren    search // the last that found nothing to evict; guarded by evicting
-
-	clock   *clock.Clock
-	renewed int
-	tick    atomic.Int64
-	purges  purges
-	purged  atomic.Bool // this node's own file was, since the index was compared with it
-	unsure  unsure      // at the last one
-	tasks   *sched.Group
-
-	erasurePager versionPager // for StoredErasures
-
+	counters  counters
+	tasks     *sched.Group
 }
 
-// New returns a Service that runs until Close.
+// New starts a Service. It runs until [Service.Close].
 func New(o Options) *Service {
 	s := &Service{
-		store:      o.Store,
-		shared:     o.Shared,
-		replicator: o.Replicator,
-		tolerate:   cmp.Or(o.Tolerate, 1),
-		limits:     cmp.Or(o.Limits, rules.DefaultLimits),
-		catalogue:  o.Catalogue,
-		log:        o.Logger,
-		scheduler:  o.Scheduler,
-		budget:     cmp.Or(o.Memory, 1<<30),
-
-		storeCaps:      resolveStore(o.Store),
-		replicatorCaps: resolveReplicator(o.Replicator),
-
-		keepPrices:    o.KeepPrices,
-		legacyPricing: o.LegacyPricing,
-
+		mode:          modeOf(o),
+		tolerate:      cmp.Or(o.Tolerate, 1),
+		limits:        cmp.Or(o.Limits, rules.DefaultLimits),
+		pricing:       pricing{o.Catalogue, o.KeepPrices, o.LegacyPricing},
 		wire:          o.Wire,
 		contextSize:   cmp.Or(o.ContextSize, rules.DefaultContextSize),
 		ticketSecrets: o.TicketSecrets,
-	}
-	if s.log == nil {
-		s.log = slog.New(slog.DiscardHandler)
+
+		store:          o.Store,
+		storeCaps:      resolveStore(o.Store),
+		replicator:     o.Replicator,
+		replicatorCaps: resolveReplicator(o.Replicator),
+		scheduler:      o.Scheduler,
+		log:            cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
 	}
 	if s.scheduler == nil {
 		s.scheduler = sched.Runtime{}
 	}
-	s.tasks = sched.NewGroup(s.scheduler)
-	if s.catalogue == nil {
-		s.catalogue = func() *rules.Catalogue { return nil }
+	if s.pricing.catalogue == nil {
+		s.pricing.catalogue = func() *rules.Catalogue { return nil }
 	}
-	var skew clock.SkewFunc
-	if o.Replicator != nil {
-		skew = o.Replicator.ClockSkew
-	}
-	s.clock = clock.New(o.Now, o.Elapsed, skew)
-	s.purges.lead = s.clock.Lead()
-	s.placed.Store(!o.Placed)
-	for i := range s.shards {
-		sh := &s.shards[i]
-		sh.service = s
-		if !o.Placed || o.Replicator == nil {
-			sh.own = allOfShard
-		}
-		sh.carts, sh.loads, sh.fragments = make(map[rules.ID]*resident), make(map[rules.ID]*load), make(map[rules.ID]*fragments)
-		sh.followed = make(map[rules.ID]*news)
-		if s.replicator != nil {
-			sh.visitors = make(map[rules.ID]*resident)
-		}
-	}
-	s.customers = customer.New(customer.Options{
-		Carts: customerCarts{s}, Store: s.store, Lister: s.storeCaps.lister, SharedStore: s.shared,
-		Clock: s.clock, Tasks: s.tasks, Logger: s.log, Timeout: 2 * loadWait,
-		AllKnow: s.AllKnow, Key: o.CustomerKey, GuestErased: o.GuestErased,
-	})
-	s.committer = commit.New(commit.Options{
-		Store: s.store, Scheduler: s.scheduler, Elapsed: s.clock.Elapsed, Size: sizeOfChange, OnCommit: s.counters.countCommit,
-	})
+	s.assemble(o)
+
 	s.scheduler.Go(s.committer.Run)
-	s.startRetaining(o.DatabaseLag)
-	s.tasks.Go(s.janitor)
-	if s.replicator != nil {
+	s.retention.startRetaining(o.DatabaseLag)
+	s.tasks.Go(s.janitor.runJanitor)
+	if s.mode.clustered() {
 		s.flusher.pause = minPause
-		s.tasks.Go(s.flushing)
-		s.tasks.Go(s.seeding)
+		s.tasks.Go(s.flusher.flushing)
+		s.tasks.Go(s.indexer.seeding)
 	}
 	return s
 }
+
+// assemble initializes the parts of s without starting them.
+func (s *Service) assemble(o Options) {
+	var skew clock.SkewFunc
+	if s.mode.clustered() {
+		skew = s.replicator.ClockSkew
+	}
+	s.clock = clock.New(o.Now, o.Elapsed, skew)
+	s.tasks = sched.NewGroup(s.scheduler)
+
+	for i := range s.shards {
+		s.shards[i].init(s, !o.Placed || !s.mode.clustered())
+	}
+	s.ownership.placed.Store(!o.Placed)
+	s.memory = memory{service: s, budget: cmp.Or(o.Memory, 1<<30)}
+	s.loader = loader{service: s}
+	s.flusher = flusher{service: s}
+	s.indexer = indexer{service: s}
+	s.retention = retention{service: s}
+	s.janitor = janitor{service: s}
+	s.purger = purger{service: s, lead: s.clock.Lead()}
+	s.committer = commit.New(commit.Options{
+		Store:     s.store,
+		Scheduler: s.scheduler,
+		Elapsed:   s.clock.Elapsed,
+		Size:      sizeOfChange,
+		OnCommit:  s.counters.countCommit,
+	})
+	s.customers = customer.New(customer.Options{
+		Carts:       customerCarts{s},
+		Store:       s.store,
+		Lister:      s.storeCaps.lister,
+		SharedStore: s.mode.sharesStore(),
+		Clock:       s.clock,
+		Tasks:       s.tasks,
+		Logger:      s.log,
+		Timeout:     2 * loadWait,
+		AllKnow:     s.AllKnow,
+		Key:         o.CustomerKey,
+		GuestErased: o.GuestErased,
+	})
+}
+
+// mode is the kind of deployment that a Service is part of.
+type mode uint8
+
+const (
+	standaloneLocal  mode = iota // no peers, and a store of its own
+	standaloneShared             // no peers, but other nodes may write to the store
+	clusterShared                // peers that share one database
+	clusterLocal                 // peers that each have a store of their own
+)
+
+func modeOf(o Options) mode {
+	switch {
+	case o.Replicator == nil && o.Shared:
+		return standaloneShared
+	case o.Replicator == nil:
+		return standaloneLocal
+	case o.Shared:
+		return clusterShared
+	}
+	return clusterLocal
+}
+
+// clustered reports whether there is a [Replicator].
+func (m mode) clustered() bool { return m == clusterShared || m == clusterLocal }
+
+// sharesStore reports whether other nodes write to the store.
+func (m mode) sharesStore() bool { return m == standaloneShared || m == clusterShared }
+
+// defersSaves reports whether changes are normally saved after they are acknowledged, because peers hold them meanwhile.
+func (m mode) defersSaves() bool { return m == clusterShared }
+
+// commitIsSafe reports whether a commit makes a change safe. In a cluster a local store does not count, because it can
+// be lost together with its node.
+func (m mode) commitIsSafe() bool { return m != clusterLocal }
 
 // Close commits what was accepted and releases the store. Of what a database lacks and enough nodes hold
 // it writes nothing: that is what Flush is for. No other method may be running or be called afterwards.
@@ -217,7 +236,7 @@ func (s *Service) Ready() error {
 		return s.Err()
 	case s.reachable(), s.regionsReachable():
 		return nil
-	case !s.acknowledges():
+	case !s.mode.commitIsSafe():
 		return errAlone
 	}
 	return s.committer.Unavailable()

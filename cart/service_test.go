@@ -245,8 +245,8 @@ func TestAWriteProlongsTheLife(t *testing.T) {
 
 func TestServicesDefaults(t *testing.T) {
 	s := start(t, Options{})
-	if s.Limits() != rules.DefaultLimits || s.Ready() != nil || s.Err() != nil || s.budget != 1<<30 {
-		t.Errorf("limits %+v, ready %v, err %v, budget %d", s.Limits(), s.Ready(), s.Err(), s.budget)
+	if s.Limits() != rules.DefaultLimits || s.Ready() != nil || s.Err() != nil || s.memory.budget != 1<<30 {
+		t.Errorf("limits %+v, ready %v, err %v, budget %d", s.Limits(), s.Ready(), s.Err(), s.memory.budget)
 	}
 	select {
 	case <-s.Failed():

@@ -46,6 +46,21 @@ type slot struct {
 
 const shards = 256
 
+// init prepares an empty shard, which owns either all its slots or none.
+func (sh *shard) init(s *Service, ownsAll bool) {
+	sh.service = s
+	if ownsAll {
+		sh.own = allOfShard
+	}
+	sh.carts = make(map[rules.ID]*resident)
+	sh.loads = make(map[rules.ID]*load)
+	sh.fragments = make(map[rules.ID]*fragments)
+	sh.followed = make(map[rules.ID]*news)
+	if s.mode.clustered() {
+		sh.visitors = make(map[rules.ID]*resident)
+	}
+}
+
 func (s *Service) shard(id rules.ID) *shard { return &s.shards[id[0]] }
 
 func (sh *shard) slot(id rules.ID) *slot { return &sh.slots[slotInShard(id)] }
@@ -98,7 +113,7 @@ func (sh *shard) owns(id rules.ID) bool {
 // attach makes a cart one of those that are awake. The shard is locked.
 func (sh *shard) attach(r *resident, visitor bool) {
 	sh.carts[r.id] = r
-	sh.service.awake.Add(1)
+	sh.service.memory.awake.Add(1)
 	sh.most = max(sh.most, len(sh.carts))
 	if visitor {
 		sh.visitors[r.id] = r
@@ -113,8 +128,8 @@ func (sh *shard) detach(r *resident) {
 	}
 	delete(sh.carts, r.id)
 	delete(sh.visitors, r.id)
-	sh.service.awake.Add(-1)
-	sh.service.memory.Add(-r.size)
+	sh.service.memory.awake.Add(-1)
+	sh.service.memory.used.Add(-r.size)
 }
 
 // remove makes a cart not resident. It is locked, and so is the shard.
@@ -122,7 +137,7 @@ func (sh *shard) remove(r *resident) {
 	sh.retainResident(r)
 	sh.detach(r)
 	sh.lapse(r.id)
-	sh.service.residents.Add(-1)
+	sh.service.memory.residents.Add(-1)
 }
 
 // residents returns the carts that are awake, none of them locked.

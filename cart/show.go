@@ -71,7 +71,7 @@ func (r *resident) render(state *crdt.State, render func(rules.ID, *crdt.State) 
 	defer r.mu.Unlock()
 	if r.durable == state && r.phase != evicted {
 		r.rendering, r.summarized = rendering, summarized
-		r.service.resized(r)
+		r.service.memory.resized(r)
 	}
 	return rendering
 }
@@ -104,7 +104,7 @@ func (r *resident) keepTally() *rules.Tally {
 	}
 	if r.display.tally == nil {
 		r.display.tally = new(rules.Tally)
-		r.service.resized(r)
+		r.service.memory.resized(r)
 	}
 	return r.display.tally
 }

@@ -3,7 +3,9 @@ package cart
 import (
 	"maps"
 	"math"
+	"sync/atomic"
 
+	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/internal/base/slots"
 )
@@ -14,12 +16,19 @@ import (
 // lacks. A resident cart that this node does not own is a visitor: nobody tells it of its changes. So is one that was
 // resident when its slot was gained.
 
+// ownership is the part of the slot assignment that is not kept per shard.
+type ownership struct {
+	placed  atomic.Bool  // the node knows which slots it owns
+	vouched atomic.Bool  // all owned slots have been verified since the node last gained any
+	gains   sched.Signal // notified when slots need to be read from the store
+}
+
 // Keep tells which slots this node owns, and which it keeps for a handover: the bit slot%64 of the word slot/64.
 // Those that it gains are indexed soon, and [Service.Seeded] then. Of those that are neither it lets go
 // what is in memory and in the index, once the store has it; nothing is deleted from the store. One call is made at
 // a time. A node that is alone keeps all.
 func (s *Service) Keep(own, handover [slots.Count / 64]uint64) {
-	if s.replicator == nil {
+	if !s.mode.clustered() {
 		return
 	}
 	gained := false
@@ -29,10 +38,10 @@ func (s *Service) Keep(own, handover [slots.Count / 64]uint64) {
 			gained = true
 		}
 	}
-	s.placed.Store(true)
+	s.ownership.placed.Store(true)
 	if gained {
-		s.vouched.Store(false)
-		s.gains.Notify()
+		s.ownership.vouched.Store(false)
+		s.ownership.gains.Notify()
 	}
 }
 
@@ -50,7 +59,7 @@ func (s *Service) Seeded() [slots.Count / 64]uint64 {
 
 // Indexed reports whether these are all that this node owns, and it knows which it does.
 func (s *Service) Indexed() bool {
-	if s.replicator == nil || !s.placed.Load() {
+	if !s.mode.clustered() || !s.ownership.placed.Load() {
 		return false
 	}
 	for i := range s.shards {

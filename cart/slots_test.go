@@ -686,9 +686,9 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 					s.Keep(half(), half())
 					peers.keeping.Unlock()
 				default:
-					s.tick.Add(idleTicks)
-					s.restIdle(0, shards)
-					s.makeRoom()
+					s.janitor.tick.Add(idleTicks)
+					s.janitor.restIdle(0, shards)
+					s.memory.makeRoom()
 				}
 				time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond)
 			}

@@ -43,8 +43,8 @@ type Stats struct {
 // Stats reads the service.
 func (s *Service) Stats() Stats {
 	z := Stats{
-		Resident: s.residents.Load(),
-		Memory:   s.memory.Load(),
+		Resident: s.memory.residents.Load(),
+		Memory:   s.memory.used.Load(),
 		Evicted:  s.counters.evictions.Load(),
 		Hedges:   s.counters.hedges.Load(),
 		Refused: Refused{
@@ -55,7 +55,7 @@ func (s *Service) Stats() Stats {
 		},
 		Repeated:    s.counters.duplicates.Load(),
 		AskedAbroad: s.counters.remoteHolds.Load(),
-		Abroad:      s.lags.read(s.clock.Elapsed()),
+		Abroad:      s.regions.lags.read(s.clock.Elapsed()),
 
 		AckedByPeers:    s.counters.writes.peers.Load(),
 		AckedByDatabase: s.counters.writes.database.Load(),
@@ -63,9 +63,9 @@ func (s *Service) Stats() Stats {
 		FlushPause:      s.flusher.pauses(),
 		Commits:         s.counters.commitLatency.read(),
 		Retained:        s.retention.read(),
-		Recovering:      s.recovering(),
-		Incomplete:      s.incomplete.damaged(),
-		UnderReplicated: s.underReplicated(),
+		Recovering:      s.indexer.recovering(),
+		Incomplete:      s.loader.incomplete.damaged(),
+		UnderReplicated: s.flusher.underReplicated(),
 	}
 	unsaved := s.unsaved()
 	z.Unsaved = unsaved.Carts
@@ -83,8 +83,8 @@ func (s *Service) Stats() Stats {
 
 // unsaved returns what the store lacks.
 func (s *Service) unsaved() commit.Backlog {
-	if s.lazy() {
-		return s.backlog.all()
+	if s.mode.defersSaves() {
+		return s.flusher.backlog.all()
 	}
 	return s.committer.Backlog()
 }

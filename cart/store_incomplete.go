@@ -61,23 +61,24 @@ func (c *incomplete) damaged() (n int) {
 var errNowhere = errors.New("no other node has them")
 
 // searchIncomplete asks all other nodes for the incomplete carts, and tells of those that none has.
-func (s *Service) searchIncomplete() {
-	if !s.incomplete.searching.TryLock() {
+func (l *loader) searchIncomplete() {
+	s := l.service
+	if !l.incomplete.searching.TryLock() {
 		return
 	}
-	defer s.incomplete.searching.Unlock()
-	for i, id := range s.incomplete.all() {
+	defer l.incomplete.searching.Unlock()
+	for i, id := range l.incomplete.all() {
 		if i%catchUps == catchUps-1 && !s.tasks.Sleep(catchUpPause) {
 			return
 		}
-		r, err := s.acquire(s.tasks.Context(), id, true)
+		r, err := l.acquire(s.tasks.Context(), id, true)
 		switch {
 		case err == nil:
 			r.mu.Unlock()
-			s.incomplete.remove(id)
+			l.incomplete.remove(id)
 		case errors.Is(err, rules.ErrNotFound):
-			s.incomplete.remove(id)
-		case errors.Is(err, errNowhere) && s.expectsNothing() && s.incomplete.add(id, 1) == inVain:
+			l.incomplete.remove(id)
+		case errors.Is(err, errNowhere) && s.expectsNothing() && l.incomplete.add(id, 1) == inVain:
 			s.log.Error("a stored cart is damaged", "cart", id.String(), "error", err)
 		}
 	}

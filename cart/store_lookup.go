@@ -26,49 +26,50 @@ type lookup struct {
 }
 
 // lookUp asks the store for a cart, and waits for the answer: where peers may stand in for a database, for slowAfter at most.
-func (s *Service) lookUp(ctx context.Context, id rules.ID, peers bool) *lookup {
-	l := &lookup{done: make(chan struct{})}
+func (l *loader) lookUp(ctx context.Context, id rules.ID, peers bool) *lookup {
+	s := l.service
+	pending := &lookup{done: make(chan struct{})}
 	load := func() {
 		ctx, cancel := s.scheduler.WithTimeout(ctx, loadTimeout)
 		defer cancel()
-		l.state, l.err = s.store.Load(ctx, id)
-		close(l.done)
+		pending.state, pending.err = s.store.Load(ctx, id)
+		close(pending.done)
 	}
-	if !peers || !s.shared {
+	if !peers || !s.mode.sharesStore() {
 		load()
-		return l
+		return pending
 	}
 	s.tasks.Go(load)
 	slow, stop := s.scheduler.After(slowAfter)
 	defer stop()
-	s.scheduler.Wait(l.done, slow, nil)
-	return l
+	s.scheduler.Wait(pending.done, slow, nil)
+	return pending
 }
 
 // answer waits for what the store says.
-func (s *Service) answer(l *lookup) (*crdt.State, error) {
-	s.scheduler.Wait(l.done, nil, nil)
-	return l.state, l.err
+func (l *loader) answer(pending *lookup) (*crdt.State, error) {
+	l.service.scheduler.Wait(pending.done, nil, nil)
+	return pending.state, pending.err
 }
 
 // firstAnswer returns what the store says, or errSlow with what the peers have, where that makes a cart and comes first.
-func (s *Service) firstAnswer(l *lookup, id rules.ID) (stored *crdt.State, peers []*crdt.State, err error) {
-	if !sched.Closed(l.done) {
-		peers, _ = s.ask(id, false)
-		if whole, _ := s.shard(id).beginning(id); (len(peers) > 0 || whole != nil) && !sched.Closed(l.done) {
+func (l *loader) firstAnswer(pending *lookup, id rules.ID) (stored *crdt.State, peers []*crdt.State, err error) {
+	if !sched.Closed(pending.done) {
+		peers, _ = l.ask(id, false)
+		if whole, _ := l.service.shard(id).beginning(id); (len(peers) > 0 || whole != nil) && !sched.Closed(pending.done) {
 			return nil, peers, errSlow
 		}
 	}
-	stored, err = s.answer(l)
+	stored, err = l.answer(pending)
 	return stored, peers, err
 }
 
 // ruleOut returns ErrNotFound for a cart that nobody has, unless the store may have lost it: a client that is told that there is
 // none forgets it for good.
-func (s *Service) ruleOut(ctx context.Context, id rules.ID) error {
-	ctx, cancel := s.scheduler.WithTimeout(ctx, loadTimeout)
+func (l *loader) ruleOut(ctx context.Context, id rules.ID) error {
+	ctx, cancel := l.service.scheduler.WithTimeout(ctx, loadTimeout)
 	defer cancel()
-	switch err := s.storeCaps.RuleOut(ctx, id); {
+	switch err := l.service.storeCaps.RuleOut(ctx, id); {
 	case err == nil:
 		return rules.ErrNotFound
 	case errors.Is(err, store.ErrEmptied):

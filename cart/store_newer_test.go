@@ -66,7 +66,7 @@ func TestNewerCart(t *testing.T) {
 				if !extentOf(db.state(x.id)).covers(x.states[2]) {
 					t.Error("what a peer sent is not saved")
 				}
-				if sh := s.shard(x.id); sh.get(x.id) != nil && !s.evictOne(sh) {
+				if sh := s.shard(x.id); sh.get(x.id) != nil && !s.memory.evictOne(sh) {
 					t.Error("it stays in memory")
 				}
 			})

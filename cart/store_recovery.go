@@ -16,28 +16,30 @@ type recovery struct {
 }
 
 // compared notes that all carts were compared with an incarnation of the store, and which differed.
-func (s *Service) compared(incarnation int64, differed []*resident) {
-	c := &s.recovery
+func (x *indexer) compared(incarnation int64, differed []*resident) {
+	c := &x.recovery
 	if !c.whole.CompareAndSwap(0, incarnation) && incarnation != c.compared {
-		c.reading, c.read = differed, s.clock.Elapsed()
+		c.reading, c.read = differed, x.service.clock.Elapsed()
 	}
 	c.compared = incarnation
 }
 
 // followRecovery ends a recovery when all is saved that it found lacking.
-func (s *Service) followRecovery() {
-	c := &s.recovery
+func (x *indexer) followRecovery() {
+	c := &x.recovery
 	if len(c.reading) > 0 {
 		c.reading = slices.DeleteFunc(c.reading, (*resident).isCurrent)
-		c.read = s.clock.Elapsed()
+		c.read = x.service.clock.Elapsed()
 	}
-	if len(c.reading) == 0 && s.backlog.upTo(c.read).Carts == 0 {
+	if len(c.reading) == 0 && x.service.flusher.backlog.upTo(c.read).Carts == 0 {
 		c.reading = nil
 		c.whole.Store(c.compared)
 	}
 }
 
-func (s *Service) recovering() bool {
-	outdated := func(incarnation int64) bool { return incarnation != 0 && incarnation != s.storeCaps.Incarnation() }
-	return outdated(s.recovery.whole.Load()) || outdated(s.retention.resaved.Load())
+func (x *indexer) recovering() bool {
+	outdated := func(incarnation int64) bool {
+		return incarnation != 0 && incarnation != x.service.storeCaps.Incarnation()
+	}
+	return outdated(x.recovery.whole.Load()) || outdated(x.service.retention.resaved.Load())
 }

@@ -108,9 +108,9 @@ func TestStress(t *testing.T) {
 							return err
 						})
 					default:
-						s.tick.Add(idleTicks)
-						s.restIdle(0, shards)
-						s.makeRoom()
+						s.janitor.tick.Add(idleTicks)
+						s.janitor.restIdle(0, shards)
+						s.memory.makeRoom()
 					}
 				}
 			})

@@ -27,13 +27,14 @@ const maxAwaiting = 128
 
 // awaitCart is acquire, but where a client has a token or a context of a cart that is not here, it waits for it: it may be on
 // its way from another region. A customer waits for one that another node is just making.
-func (s *Service) awaitCart(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*resident, error) {
+func (l *loader) awaitCart(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*resident, error) {
+	s := l.service
 	expected := !c.Empty() || a.Token != nil
-	if !expected && a.Customer == "" && !a.inspects || s.replicator == nil {
-		return s.acquire(ctx, id, true)
+	if !expected && a.Customer == "" && !a.inspects || !s.mode.clustered() {
+		return l.acquire(ctx, id, true)
 	}
 	if s.shard(id).get(id) != nil {
-		if r, err := s.acquire(ctx, id, true); !errors.Is(err, rules.ErrNotFound) {
+		if r, err := l.acquire(ctx, id, true); !errors.Is(err, rules.ErrNotFound) {
 			return r, err
 		}
 	}
@@ -42,7 +43,7 @@ func (s *Service) awaitCart(ctx context.Context, id rules.ID, a Access, c *rules
 	f := s.newFollower(id)
 	defer f.Close()
 	for {
-		r, err := s.acquire(ctx, id, true)
+		r, err := l.acquire(ctx, id, true)
 		switch {
 		case !expected && (errors.Is(err, rules.ErrNotFound) || a.Customer != "" && mayBegin(err)):
 			return nil, rules.ErrNotFound
@@ -52,11 +53,11 @@ func (s *Service) awaitCart(ctx context.Context, id rules.ID, a Access, c *rules
 		case !errors.Is(err, &rules.Error{Reason: rules.Unavailable}), errors.Is(err, store.ErrNewer):
 			return r, err
 		}
-		crowded := s.awaiting.Add(1) > maxAwaiting
+		crowded := l.awaiting.Add(1) > maxAwaiting
 		if !crowded {
 			s.scheduler.Wait(f.next, over, ctx.Done())
 		}
-		s.awaiting.Add(-1)
+		l.awaiting.Add(-1)
 		if crowded || sched.Closed(over) || ctx.Err() != nil {
 			return nil, err
 		}
@@ -65,14 +66,14 @@ func (s *Service) awaitCart(ctx context.Context, id rules.ID, a Access, c *rules
 }
 
 // acquireSeen is acquire for a client that has seen the cart, or not where c is nil.
-func (s *Service) acquireSeen(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*resident, error) {
-	r, err := s.awaitCart(ctx, id, a, c)
+func (l *loader) acquireSeen(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*resident, error) {
+	r, err := l.awaitCart(ctx, id, a, c)
 	if err == nil && r.isNewer() {
 		r.mu.Unlock()
 		r, err = nil, errNewerCart
 	}
 	if err != nil {
-		s.opens(a, new(crdt.State), s.clock.Moment().Time)
+		l.service.opens(a, new(crdt.State), l.service.clock.Moment().Time)
 	}
 	return r, err
 }
@@ -96,7 +97,7 @@ func (s *Service) awaitContext(ctx context.Context, r *resident, c *rules.Contex
 		if ctx.Err() != nil {
 			break
 		}
-		s.refresh(r)
+		s.loader.refresh(r)
 	}
 	return errContextUnavailable
 }
@@ -108,7 +109,7 @@ var errContextUnavailable = &rules.Error{Reason: rules.ContextUnavailable, Detai
 func (s *Service) awaitSafe(ctx context.Context, r *resident, c *change, want store.Durability) error {
 	defer r.endWait(r.startWait(ctx), c)
 	var stalled <-chan struct{} // the hedger gives up where there are peers
-	if s.replicator == nil || want.NeedsDatabase() {
+	if !s.mode.clustered() || want.NeedsDatabase() {
 		stalled = s.committer.Stalled()
 	}
 	r.mu.Unlock()
@@ -142,15 +143,15 @@ func (s *Service) awaitDurable(ctx context.Context, r *resident, want store.Dura
 func (s *Service) awaitLatest(ctx context.Context, r *resident, want store.Durability) (store.Reached, bool) {
 	target := r.latest
 	stall := s.committer.Stalled()
-	if s.replicator != nil && !want.NeedsDatabase() { // the store may take longer, as for a write
+	if s.mode.clustered() && !want.NeedsDatabase() { // the store may take longer, as for a write
 		over, stop := s.scheduler.After(giveUpAfter)
 		defer stop()
 		stall = over
 	}
-	if want.NeedsDatabase() && s.replicator != nil && r.dirty() {
+	if want.NeedsDatabase() && s.mode.clustered() && r.dirty() {
 		s.save(r, required)
 	}
-	needsStore := want.NeedsDatabase() || s.replicator == nil
+	needsStore := want.NeedsDatabase() || !s.mode.clustered()
 	durable := func() bool {
 		return r.durable != nil && extentOf(r.durable).covers(target) && (!needsStore || r.confirmStored(target))
 	}

@@ -53,11 +53,11 @@ func decodeWatermark(b []byte) (m watermark, err error) {
 
 // announce tells the other owners how far the cart is safe. r.mu is locked.
 func (s *Service) announce(r *resident) {
-	if s.replicator == nil {
+	if !s.mode.clustered() {
 		return
 	}
 	var m watermark
-	if s.shared {
+	if s.mode.sharesStore() {
 		m.stored = r.stored
 	}
 	if s.tolerate > 1 && r.durable != nil {
@@ -75,7 +75,7 @@ func (r *resident) applyWatermark(m watermark) {
 	if r.phase == evicted {
 		return
 	}
-	if r.service.shared && (m.stored.erased || r.stored.vv.Descends(m.base)) {
+	if r.service.mode.sharesStore() && (m.stored.erased || r.stored.vv.Descends(m.base)) {
 		r.stored = r.stored.join(m.stored)
 	}
 	r.confirm(m.durable)
