@@ -25,10 +25,10 @@ type Access struct {
 }
 
 // ownAccess is that of the Service itself.
-var ownAccess = Access{Trusted: true, inspects: true}
+var internalAccess = Access{Trusted: true, inspects: true}
 
 // opens reports whether what a caller shows is good for a cart.
-func (s *Service) opens(a Access, state *crdt.State, now time.Time) bool {
+func (s *Service) grants(a Access, state *crdt.State, now time.Time) bool {
 	if a.Customer != "" {
 		if customer, _ := rules.CustomerOf(state); customer == a.Customer {
 			return true
@@ -41,15 +41,15 @@ func (s *Service) opens(a Access, state *crdt.State, now time.Time) bool {
 }
 
 // admits refuses a cart that is not the caller's, and only tells whose it is that it is merged or has expired.
-func (s *Service) admits(state *crdt.State, a Access) error {
+func (s *Service) authorize(state *crdt.State, a Access) error {
 	now, kind := s.clock.Moment(), rules.KindOf(state)
-	switch opens := s.opens(a, state, now.Time); { // for an erased one, too: see hide
+	switch granted := s.grants(a, state, now.Time); { // for an erased one, too: see hide
 	case state.Erased && (a.Token != nil || a.Customer != ""): // nothing is left to tell whose it was
 		return errGone
 	case kind == rules.MergedCart && !a.inspects && !now.Purged(state):
 		into, _ := rules.MergedInto(state)
-		return mergedError{into, opens}
-	case !opens:
+		return mergedError{into, granted}
+	case !granted:
 		return errHidden
 	case kind == rules.CustomerCart && a.Customer != "":
 		_, err := s.customers.Key()
@@ -64,14 +64,14 @@ func (s *Service) admits(state *crdt.State, a Access) error {
 
 // admitsWrite is admits for who is about to observe the latest state, but that the cart was erased
 // is told only once that is durable: nobody may take a cart for gone that can come back.
-func (s *Service) admitsWrite(ctx context.Context, r *resident, a Access) error {
+func (s *Service) authorizeWriteLocked(ctx context.Context, r *resident, a Access) error {
 	if !r.latest.Erased || r.durable == nil || r.durable.Erased {
-		return s.admits(r.latest, a)
+		return s.authorize(r.latest, a)
 	}
-	if err := s.admits(r.durable, a); err != nil {
+	if err := s.authorize(r.durable, a); err != nil {
 		return err
 	}
-	if !s.awaitDurable(ctx, r, store.Default) {
+	if !s.awaitDurableLocked(ctx, r, store.Default) {
 		return errNotDurable
 	}
 	return rules.ErrNotFound
@@ -85,33 +85,33 @@ var (
 
 // mergedError is one of them, too.
 type mergedError struct {
-	into  rules.ID
-	opens bool // what the caller shows is good for the guest's cart
+	into    rules.ID
+	granted bool // what the caller shows is good for the guest's cart
 }
 
 func (mergedError) Error() string { return "cart: it was merged" }
 
 // disclose returns what a caller may know of a cart that is merged or erased, or else the refusal as it is.
-func (s *Service) disclose(ctx context.Context, id rules.ID, a Access, refusal error) error {
-	merged, isMerged := errors.AsType[mergedError](refusal)
+func (s *Service) visibleError(ctx context.Context, id rules.ID, a Access, denial error) error {
+	merged, isMerged := errors.AsType[mergedError](denial)
 	if isMerged {
 		id = merged.into
 	}
-	hers := false
-	if a.Customer != "" && (isMerged || errors.Is(refusal, errGone)) {
+	owned := false
+	if a.Customer != "" && (isMerged || errors.Is(denial, errGone)) {
 		_, err := s.customers.CurrencyOf(ctx, a.Customer, id)
-		if hers = err == nil; !hers && !errors.Is(err, rules.ErrNotFound) {
+		if owned = err == nil; !owned && !errors.Is(err, rules.ErrNotFound) {
 			return err
 		}
 	}
 	switch {
-	case !isMerged && hers:
+	case !isMerged && owned:
 		return customer.ErrErased
 	case !isMerged:
-		return refusal
-	case hers, merged.opens && a.Customer == "":
+		return denial
+	case owned, merged.granted && a.Customer == "":
 		return customer.MergedError(merged.into)
-	case merged.opens:
+	case merged.granted:
 		return customer.MergedError(rules.ID{})
 	}
 	return errHidden
@@ -123,8 +123,8 @@ func (s *Service) disclose(ctx context.Context, id rules.ID, a Access, refusal e
 //
 // In a region, who has seen a cart that is not here is asked to come back for it. Who may have had one that is gone is told so
 // instead.
-func (s *Service) hide(ctx context.Context, id rules.ID, a Access, c *rules.Context, err error) error {
-	err = s.disclose(ctx, id, a, err)
+func (s *Service) maskAsNotFound(ctx context.Context, id rules.ID, a Access, c *rules.Context, err error) error {
+	err = s.visibleError(ctx, id, a, err)
 	switch gone := errors.Is(err, errGone); {
 	case gone && c != nil && s.mode.clustered():
 		return rules.ErrNotFound

@@ -10,7 +10,7 @@ import (
 )
 
 // ages counts the carts of which the store lacks something, by when it began to.
-type ages struct {
+type ageHistogram struct {
 	mu    sync.Mutex
 	carts map[int64]int // by that time, in elapsed ageSteps
 }
@@ -18,7 +18,7 @@ type ages struct {
 // ageStep is how exact that is: a reading takes as long as there are steps.
 const ageStep = int64(100 * time.Millisecond)
 
-func (a *ages) add(since int64) {
+func (a *ageHistogram) add(since int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.carts == nil {
@@ -27,7 +27,7 @@ func (a *ages) add(since int64) {
 	a.carts[since/ageStep]++
 }
 
-func (a *ages) remove(since int64) {
+func (a *ageHistogram) remove(since int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if step := since / ageStep; a.carts[step] == 1 {
@@ -37,16 +37,16 @@ func (a *ages) remove(since int64) {
 	}
 }
 
-func (a *ages) move(from, to int64) {
+func (a *ageHistogram) move(from, to int64) {
 	a.remove(from)
 	a.add(to)
 }
 
 // all returns what is counted.
-func (a *ages) all() commit.Backlog { return a.upTo(math.MaxInt64) }
+func (a *ageHistogram) all() commit.Backlog { return a.upTo(math.MaxInt64) }
 
 // upTo returns what is counted of which the store lacks something since a time, or longer.
-func (a *ages) upTo(since int64) (b commit.Backlog) {
+func (a *ageHistogram) upTo(since int64) (b commit.Backlog) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for step, carts := range a.carts {
@@ -58,20 +58,20 @@ func (a *ages) upTo(since int64) (b commit.Backlog) {
 }
 
 // tellRefused logs, once, that the store refuses a cart; known says that this was told.
-func (s *Service) tellRefused(id rules.ID, known bool, why error) {
-	if !known {
-		s.log.Error("the store refuses a cart, which stays in memory and is offered to it again", "cart", id.String(), "error", why)
+func (s *Service) logRejected(id rules.ID, logged bool, cause error) {
+	if !logged {
+		s.log.Error("the store refuses a cart, which stays in memory and is offered to it again", "cart", id.String(), "error", cause)
 	}
 }
 
-func (s *Service) tellTaken(id rules.ID) {
+func (s *Service) logAccepted(id rules.ID) {
 	s.log.Info("the store takes a cart that it refused before", "cart", id.String())
 }
 
 // losses are the peers that went away, and may have taken along what few other nodes hold.
 type losses struct {
-	mu sync.Mutex
-	of map[uint64]loss // by the start id
+	mu       sync.Mutex
+	byHolder map[uint64]loss // by the start id
 }
 
 type loss struct {
@@ -80,25 +80,25 @@ type loss struct {
 }
 
 // add notes a loss, and forgets those that nothing is left of that the store lacks.
-func (l *losses) add(holder uint64, lost loss, left commit.Backlog) {
+func (l *losses) add(holder uint64, lost loss, unsaved commit.Backlog) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for h, earlier := range l.of {
-		if left.Carts == 0 || earlier.at < left.Since {
-			delete(l.of, h)
+	for h, earlier := range l.byHolder {
+		if unsaved.Carts == 0 || earlier.at < unsaved.Since {
+			delete(l.byHolder, h)
 		}
 	}
-	if l.of == nil {
-		l.of = make(map[uint64]loss)
+	if l.byHolder == nil {
+		l.byHolder = make(map[uint64]loss)
 	}
-	l.of[holder] = lost
+	l.byHolder[holder] = lost
 }
 
 // last returns the last loss of those that are not alive again; the zero one if there is none.
 func (l *losses) last(alive func(holder uint64) bool) (last loss) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for h, lost := range l.of {
+	for h, lost := range l.byHolder {
 		if !alive(h) && lost.at > last.at {
 			last = lost
 		}
@@ -107,7 +107,7 @@ func (l *losses) last(alive func(holder uint64) bool) (last loss) {
 }
 
 // madeGood reports whether another process has taken the place of a lost one, and was given what the database lacks.
-func (f *flusher) madeGood(lost loss) bool {
+func (f *flusher) replaced(lost loss) bool {
 	peers := f.service.replicatorCaps.coverage
 	return peers != nil && peers.CoveredPeers() >= lost.peers
 }
@@ -121,31 +121,31 @@ func (f *flusher) underReplicated() int {
 	if !s.mode.clustered() {
 		return 0
 	}
-	doubtful := int64(math.MinInt64) // what the database lacks since then, or longer
+	cutoff := int64(math.MinInt64) // what the database lacks since then, or longer
 	if s.mode.defersSaves() {
-		if lost := f.losses.last(s.replicator.Alive); !f.madeGood(lost) {
-			doubtful = lost.at
+		if lost := f.losses.last(s.replicator.Alive); !f.replaced(lost) {
+			cutoff = lost.at
 		}
-		if !s.reachable() {
-			doubtful = math.MaxInt64
+		if !s.quorumReachable() {
+			cutoff = math.MaxInt64
 		}
-		doubtful = min(doubtful, s.clock.Elapsed()-int64(giveUpAfter))
+		cutoff = min(cutoff, s.clock.Elapsed()-int64(giveUpAfter))
 	}
 	carts := make(map[*resident]bool)
 	for _, h := range f.overdue() {
 		r := h.c.resident
 		r.mu.Lock()
-		if !h.c.durable && (r.oldest == nil || r.oldestAt/ageStep > doubtful/ageStep) {
+		if !h.c.durable && (r.oldest == nil || r.oldestAt/ageStep > cutoff/ageStep) {
 			carts[r] = true
 		}
 		r.mu.Unlock()
 	}
-	return len(carts) + f.backlog.upTo(doubtful).Carts
+	return len(carts) + f.backlog.upTo(cutoff).Carts
 }
 
 // overdue returns the changes that were not safe in time when they were looked at last.
-func (f *flusher) overdue() []hedge {
+func (f *flusher) overdue() []watched {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return append(append([]hedge(nil), f.waiting...), f.unsure...)
+	return append(append([]watched(nil), f.extended...), f.abandoned...)
 }

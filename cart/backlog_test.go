@@ -25,8 +25,8 @@ func wantBacklog(t *testing.T, s *Service, unsaved int, oldest time.Duration, un
 }
 
 // full makes commits fail for want of room until release is called.
-func (f *fakeStore) full(why string) (release func()) {
-	f.hookCommit(func(context.Context, []store.Change) error { return fmt.Errorf("%w: %s", store.ErrUnavailable, why) })
+func (f *fakeStore) full(cause string) (release func()) {
+	f.hookCommit(func(context.Context, []store.Change) error { return fmt.Errorf("%w: %s", store.ErrUnavailable, cause) })
 	return func() { f.hookCommit(nil) }
 }
 

@@ -198,7 +198,7 @@ func measureCarts(t testing.TB, n int, requests func(i int) []Request) (written,
 	for i := range clients {
 		clients[i].read()
 	}
-	s.janitor.restIdle(0, shards) // compacts
+	s.janitor.tendIdle(0, shards) // compacts
 	woken = measure()
 	runtime.KeepAlive(clients)
 	return written, resting, woken

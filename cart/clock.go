@@ -8,7 +8,7 @@ import (
 
 // renew writes to the carts that were last written to while the clock was days behind, so that they live for as long as they
 // would have. It is called once a tick.
-func (j *janitor) renew() {
+func (j *janitor) renewMisdated() {
 	s := j.service
 	r, _ := s.clock.Read()
 	if r.Steps == j.renewed || r.Offset != 0 {
@@ -17,7 +17,7 @@ func (j *janitor) renew() {
 	j.renewed = r.Steps
 	s.tasks.Go(func() {
 		for i := range s.shards {
-			for _, id := range s.shards[i].residentIDs(func(restingCart) bool { return true }) {
+			for _, id := range s.shards[i].residentIDs(func(idleCart) bool { return true }) {
 				if s.tasks.Stopping() {
 					return
 				}
@@ -25,7 +25,7 @@ func (j *janitor) renew() {
 					continue
 				}
 				ctx, cancel := s.scheduler.WithTimeout(s.tasks.Context(), loadWait)
-				err := s.touch(ctx, id, ownAccess)
+				err := s.touch(ctx, id, internalAccess)
 				cancel()
 				if err != nil {
 					s.log.Warn("a cart was made while the clock was behind, and seems older than it is", "cart", id.String(), "error", err)

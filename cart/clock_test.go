@@ -38,7 +38,7 @@ func TestTimePassesWhileClocksAreSet(t *testing.T) {
 				}
 				time.Sleep(10 * time.Second)
 				synctest.Wait()
-				if n := len(s.flusher.young); n > 0 {
+				if n := len(s.flusher.beforeHedge); n > 0 {
 					t.Errorf("%d changes that have long been safe are still in memory", n)
 				}
 				if stored := linesOf(db.state(busy.id)); stored != "B=300" {

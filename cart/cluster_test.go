@@ -139,7 +139,7 @@ func TestOwnFile(t *testing.T) {
 		}
 		// The marks of a peer tell of its own file.
 		s.Mark(9, c.id, watermark{stored: extent{vv: crdt.VV{{Replica: 5, Seq: 9}}}}.encode())
-		if r := s.shard(c.id).get(c.id); r.behind() {
+		if r := s.shard(c.id).get(c.id); r.behindLocked() {
 			t.Error("a peer's file counts as a database")
 		}
 	})
@@ -160,14 +160,14 @@ func TestWritesAreSentAgain(t *testing.T) {
 			wantReason(t, (<-write).err, rules.NotDurable)
 		}
 		c.want("A=1")
-		time.Sleep(reassureAfter + 3*flushTick)
+		time.Sleep(resendAfter + 3*flushTick)
 		synctest.Wait()
 		if len(peers.sent) != 3 || !bytes.Equal(peers.sent[2].delta, whole(s.shard(c.id).get(c.id).latest)) {
 			t.Fatalf("%d payloads were sent", len(peers.sent))
 		}
 		peers.acknowledge(2)
 		c.want("A=3")
-		time.Sleep(2 * reassureAfter)
+		time.Sleep(2 * resendAfter)
 		synctest.Wait()
 		if len(peers.sent) != 3 {
 			t.Error("what is safe was sent again")
@@ -259,7 +259,7 @@ func TestRefusedPayloads(t *testing.T) {
 			t.Fatal(err)
 		}
 		deliver(t, s, c.id, payload(d))
-		if r := s.shard(c.id).get(c.id); r.dirty() {
+		if r := s.shard(c.id).get(c.id); r.dirtyLocked() {
 			t.Error("a duplicate makes a cart dirty")
 		}
 	})
@@ -321,15 +321,15 @@ func TestHoldersAreCountedAgain(t *testing.T) {
 		s := start(t, Options{Replicator: peers, Tolerate: 2})
 		r := &resident{id: rules.NewID(), replica: 5, service: s, sequence: sequence{latest: new(crdt.State)}}
 		c := &change{state: r.latest}
-		r.push(c)
-		r.heldBy(c, 1)
+		r.pushLocked(c)
+		r.acknowledge(c, 1)
 		peers.gone = 1
-		r.heldBy(c, 2)
+		r.acknowledge(c, 2)
 		if c.safe {
 			t.Error("a holder that is gone counts")
 		}
 		peers.gone = 0
-		r.heldBy(c, 2)
+		r.acknowledge(c, 2)
 		if !c.durable {
 			t.Error("a holder that is back does not count")
 		}
@@ -498,7 +498,7 @@ func TestWhatOnlyTheDatabaseHas(t *testing.T) {
 			db.put(c.id, other.apply(db.state(c.id), addN("B", 1)))
 		}
 		used.want("A=2")
-		time.Sleep(seedAgain + tick)
+		time.Sleep(scanEvery + tick)
 		synctest.Wait()
 		used.want("A=2 B=1")
 		idle.want("A=2 B=1")

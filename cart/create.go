@@ -16,31 +16,31 @@ import (
 // the steps, which are those of who has the access.
 func (s *Service) Create(ctx context.Context, a Access, currency string, steps []rules.Step, want store.Durability) (rules.ID, rules.Token, Result, error) {
 	fail := func(err error) (rules.ID, rules.Token, Result, error) {
-		s.answered(store.Reached{}, err)
+		s.countWrite(store.Reached{}, err)
 		return rules.ID{}, rules.Token{}, Result{}, err
 	}
 	if err := s.limits.CheckNewCart(currency, steps); err != nil {
 		return fail(err)
 	}
-	if err := cmp.Or(s.clock.CheckWritable(), s.writable(want)); err != nil {
+	if err := cmp.Or(s.clock.CheckWritable(), s.checkWritable(want)); err != nil {
 		return fail(err)
 	}
 	id, token := s.newID(), rules.NewToken()
 	r := &resident{id: id, replica: newReplicaID(), service: s, sequence: sequence{latest: new(crdt.State)}}
-	made, err := s.editor(r.replica, a).Create(ctx, currency, token, steps)
+	outcome, err := s.editor(r.replica, a).Create(ctx, currency, token, steps)
 	if err != nil {
 		return fail(err)
 	}
-	if err := s.loader.admit(s.shard(id), r); err != nil {
+	if err := s.loader.insert(s.shard(id), r); err != nil {
 		return fail(err)
 	}
 	defer r.mu.Unlock()
-	c := s.push(r, made.Delta, r.latest, made.State, want)
-	if err := s.awaitSafe(ctx, r, c, want); err != nil {
+	c := s.appendLocked(r, outcome.Delta, r.latest, outcome.State, want)
+	if err := s.awaitChangeLocked(ctx, r, c, want); err != nil {
 		return fail(err)
 	}
-	result := Result{State: c.state, Steps: made.Steps, Reached: r.reached(c)}
-	s.answered(result.Reached, nil)
+	result := Result{State: c.state, Steps: outcome.Steps, Reached: r.reachedLocked(c)}
+	s.countWrite(result.Reached, nil)
 	return id, token, result, nil
 }
 

@@ -59,7 +59,7 @@ type MergeResult struct {
 func (s *Service) Merge(ctx context.Context, q MergeRequest) (MergeResult, error) {
 	result, err := s.customers.Merge(ctx, customer.MergeRequest(q))
 	if !q.DryRun {
-		s.answered(result.Reached, err)
+		s.countWrite(result.Reached, err)
 	}
 	return MergeResult(result), err
 }
@@ -100,17 +100,17 @@ func (c customerCarts) Amend(ctx context.Context, id rules.ID, want store.Durabi
 }
 
 func (c customerCarts) WriteAs(ctx context.Context, customer string, id rules.ID, want store.Durability, edit customer.Edit) (*crdt.State, store.Reached, error) {
-	result, err := c.s.writeOrBegin(ctx, &Request{Cart: id, Access: Access{Customer: customer}, Durability: want}, edit)
+	result, err := c.s.writeOrCreate(ctx, &Request{Cart: id, Access: Access{Customer: customer}, Durability: want}, edit)
 	return result.State, result.Reached, err
 }
 
 func (c customerCarts) CreateTombstone(ctx context.Context, id rules.ID, want store.Durability) (bool, store.Reached, error) {
-	result, err := c.s.begin(ctx, id, &beginning{replica: newReplicaID(), delta: &crdt.Delta{State: crdt.State{Erased: true}}, want: want})
+	result, err := c.s.createAt(ctx, id, &firstChange{replica: newReplicaID(), delta: &crdt.Delta{State: crdt.State{Erased: true}}, want: want})
 	return result.State != nil, result.Reached, err
 }
 
 func (c customerCarts) Erase(ctx context.Context, id rules.ID, want store.Durability) (store.Reached, error) {
-	reached, err := c.s.erase(ctx, &Request{Cart: id, Access: ownAccess, Durability: want})
+	reached, err := c.s.erase(ctx, &Request{Cart: id, Access: internalAccess, Durability: want})
 	if errors.Is(err, errGone) || errors.Is(err, rules.ErrNotFound) {
 		return reached, nil
 	}
@@ -132,7 +132,7 @@ func (c customerCarts) LoadMerged(ctx context.Context, id rules.ID, loaded func(
 	if r.durable == nil || rules.KindOf(r.durable) != rules.MergedCart || c.s.clock.Moment().Purged(r.durable) {
 		return nil, nil
 	}
-	c.s.shard(id).noteMerged(id, r.durable)
+	c.s.shard(id).watchMerged(id, r.durable)
 	return r.durable, nil
 }
 
@@ -141,11 +141,11 @@ func (c customerCarts) WatchMerged(id rules.ID, state *crdt.State) (owned bool) 
 	if !sh.owns(id) {
 		return false
 	}
-	sh.noteMerged(id, state)
+	sh.watchMerged(id, state)
 	return true
 }
 
-func (c customerCarts) HasFragments(id rules.ID) bool { return c.s.shard(id).keeps(id) }
+func (c customerCarts) HasFragments(id rules.ID) bool { return c.s.shard(id).hasFragments(id) }
 
 func (c customerCarts) Rank(id rules.ID) int {
 	if !c.s.mode.clustered() {
@@ -158,17 +158,17 @@ func (c customerCarts) CaughtUp() bool {
 	if regions := c.s.replicatorCaps.catchUp; regions != nil {
 		return regions.CaughtUp()
 	}
-	return !c.s.mode.clustered() || c.s.expectsNothing()
+	return !c.s.mode.clustered() || c.s.heardFromAll()
 }
 
 func (c customerCarts) SlotsGained() (next <-chan struct{}, placed bool) {
-	next = c.s.ownership.gains.Next()
+	next = c.s.ownership.gained.Next()
 	return next, c.s.ownership.placed.Load()
 }
 
 // peekFor is peek where the id may be one of a customer's: see mayBegin.
 func (s *Service) peek(ctx context.Context, customer string, id rules.ID) (*crdt.State, error) {
-	s.loader.outdate(id)
+	s.loader.invalidate(id)
 	r, err := s.loader.awaitCart(ctx, id, Access{Customer: customer, inspects: true}, nil)
 	if errors.Is(err, rules.ErrNotFound) {
 		return nil, nil
@@ -176,17 +176,17 @@ func (s *Service) peek(ctx context.Context, customer string, id rules.ID) (*crdt
 		return nil, err
 	}
 	defer r.mu.Unlock()
-	if r.durable == nil && !s.awaitDurable(ctx, r, store.Default) {
-		return nil, errNotSafe
+	if r.durable == nil && !s.awaitDurableLocked(ctx, r, store.Default) {
+		return nil, errNotVisible
 	}
 	return r.durable, nil
 }
 
 // blank returns what stands for a cart that was refused only because the caller, a customer, has not written to it yet. Else it
 // returns the refusal.
-func (s *Service) blank(ctx context.Context, id rules.ID, a Access, refusal error) (*crdt.State, error) {
-	if a.Customer == "" || !errors.Is(refusal, rules.ErrNotFound) {
-		return nil, refusal
+func (s *Service) blankCart(ctx context.Context, id rules.ID, a Access, denial error) (*crdt.State, error) {
+	if a.Customer == "" || !errors.Is(denial, rules.ErrNotFound) {
+		return nil, denial
 	}
 	currency, err := s.customers.CurrencyOf(ctx, a.Customer, id)
 	if err != nil {
@@ -196,7 +196,7 @@ func (s *Service) blank(ctx context.Context, id rules.ID, a Access, refusal erro
 }
 
 // noteMerged remembers that a cart is merged: a change that comes for it while it is not in memory does not tell.
-func (sh *shard) noteMerged(id rules.ID, state *crdt.State) {
+func (sh *shard) watchMerged(id rules.ID, state *crdt.State) {
 	if !sh.service.mode.clustered() {
 		return
 	}

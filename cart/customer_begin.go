@@ -12,7 +12,7 @@ import (
 
 // beginning is the first change of a cart whose id is given, so that others may make it at the same time. It is pushed by the load that
 // finds no such cart: nothing can be saved of it here between the two.
-type beginning struct {
+type firstChange struct {
 	replica crdt.ReplicaID
 	delta   *crdt.Delta
 	want    store.Durability
@@ -23,12 +23,14 @@ var errNoTrace = errors.New("cart: neither the store nor any node that answered 
 
 // mayBegin reports whether a load has failed so that a customer's cart counts as not made yet. That need not be sure, or one node
 // that hangs would stop all first logins: two beginnings join, and no client forgets her id.
-func mayBegin(err error) bool { return errors.Is(err, rules.ErrNotFound) || errors.Is(err, errNoTrace) }
+func mayCreate(err error) bool {
+	return errors.Is(err, rules.ErrNotFound) || errors.Is(err, errNoTrace)
+}
 
 // begin makes a cart by its first change, and waits until that is durable. Where there is such a cart it does nothing, and the
 // result has no state.
-func (s *Service) begin(ctx context.Context, id rules.ID, first *beginning) (Result, error) {
-	if err := s.writable(first.want); err != nil {
+func (s *Service) createAt(ctx context.Context, id rules.ID, first *firstChange) (Result, error) {
+	if err := s.checkWritable(first.want); err != nil {
 		return Result{}, err
 	}
 	r, err := s.loader.load(ctx, s.shard(id), id, s.mode.clustered(), first)
@@ -37,35 +39,35 @@ func (s *Service) begin(ctx context.Context, id rules.ID, first *beginning) (Res
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err := s.awaitSafe(ctx, r, first.change, first.want); err != nil {
+	if err := s.awaitChangeLocked(ctx, r, first.change, first.want); err != nil {
 		return Result{}, err
 	}
-	return Result{State: first.change.state, Reached: r.reached(first.change)}, nil
+	return Result{State: first.change.state, Reached: r.reachedLocked(first.change)}, nil
 }
 
 // admitNew makes a cart resident that there was not, and pushes its first change.
-func (l *loader) admitNew(sh *shard, id rules.ID, first *beginning) (*resident, error) {
+func (l *loader) insertNew(sh *shard, id rules.ID, first *firstChange) (*resident, error) {
 	s := l.service
 	r := &resident{id: id, replica: first.replica, service: s, sequence: sequence{latest: new(crdt.State)}}
-	r.read = s.janitor.tick.Load() + 1
-	if err := l.admit(sh, r); err != nil {
+	r.refreshedAt = s.janitor.tick.Load() + 1
+	if err := l.insert(sh, r); err != nil {
 		return nil, err
 	}
 	defer r.mu.Unlock()
 	if !r.latest.Erased { // by what has just come
 		s.customers.NoteKeyUsed()
-		first.change = s.push(r, first.delta, nil, nil, first.want)
+		first.change = s.appendLocked(r, first.delta, nil, nil, first.want)
 	}
 	return r, nil
 }
 
 // writeOrBegin is write for a client: it makes a customer's cart that there is not yet, and hides others.
-func (s *Service) writeOrBegin(ctx context.Context, q *Request, edit editing) (Result, error) {
+func (s *Service) writeOrCreate(ctx context.Context, q *Request, edit editFunc) (Result, error) {
 	result, err := s.write(ctx, q, edit)
 	if err == nil {
 		return result, nil
 	}
-	blank, err := s.blank(ctx, q.Cart, q.Access, s.hide(ctx, q.Cart, q.Access, q.Context, err))
+	blank, err := s.blankCart(ctx, q.Cart, q.Access, s.maskAsNotFound(ctx, q.Cart, q.Access, q.Context, err))
 	if err != nil {
 		return Result{}, err
 	}
@@ -73,20 +75,20 @@ func (s *Service) writeOrBegin(ctx context.Context, q *Request, edit editing) (R
 		return result, err
 	}
 	result, err = s.write(ctx, q, edit) // another request has made it
-	return result, s.hide(ctx, q.Cart, q.Access, q.Context, err)
+	return result, s.maskAsNotFound(ctx, q.Cart, q.Access, q.Context, err)
 }
 
-func (s *Service) writeFirst(ctx context.Context, q *Request, blank *crdt.State, edit editing) (Result, error) {
+func (s *Service) writeFirst(ctx context.Context, q *Request, blank *crdt.State, edit editFunc) (Result, error) {
 	by := s.editor(newReplicaID(), q.Access)
-	made, err := edit(by, blank)
+	outcome, err := edit(by, blank)
 	if err := cmp.Or(err, s.clock.CheckWritable()); err != nil {
 		return Result{}, err
 	}
-	if made.Delta == nil {
-		return Result{State: blank, Steps: made.Steps, Reached: store.Reached{Database: s.mode.commitIsSafe(), Holders: 1 + s.tolerate}}, nil
+	if outcome.Delta == nil {
+		return Result{State: blank, Steps: outcome.Steps, Reached: store.Reached{Database: s.mode.commitIsSafe(), Holders: 1 + s.tolerate}}, nil
 	}
-	result, err := s.begin(ctx, q.Cart, &beginning{replica: by.Replica, delta: made.Delta, want: q.Durability})
-	result.Steps = made.Steps
+	result, err := s.createAt(ctx, q.Cart, &firstChange{replica: by.Replica, delta: outcome.Delta, want: q.Durability})
+	result.Steps = outcome.Steps
 	return result, err
 }
 

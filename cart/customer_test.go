@@ -24,7 +24,7 @@ func (f onePage) List(_ context.Context, q store.Query) (carts []store.Listed, _
 	defer f.mu.Unlock()
 	for id, state := range f.carts {
 		if rules.KindOf(state) == q.Kind {
-			carts = append(carts, store.Listed{id, state})
+			carts = append(carts, store.Listed{ID: id, State: state})
 		}
 	}
 	return carts, nil, nil
@@ -227,8 +227,8 @@ func TestWhenHerCartIsSwept(t *testing.T) {
 	}{
 		"too early":           {[]time.Duration{due - time.Hour}, false},
 		"in time":             {[]time.Duration{due + time.Hour}, true},
-		"the clock may leap":  {[]time.Duration{2 * due, patience / 2}, false},
-		"nobody has objected": {[]time.Duration{2 * due, patience}, true},
+		"the clock may leap":  {[]time.Duration{2 * due, largePurgeDelay / 2}, false},
+		"nobody has objected": {[]time.Duration{2 * due, largePurgeDelay}, true},
 	} {
 		now, db := newClock(), newFakeStore()
 		s, id := serveAnn(t, db, Options{Now: now.Now, Elapsed: now.elapsed})

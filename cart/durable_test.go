@@ -258,7 +258,7 @@ func TestAcknowledgementsOfHolders(t *testing.T) {
 		c.want("A=3")
 
 		// What only holders have keeps the cart in memory.
-		if r := c.s.shard(c.id).get(c.id); r.clean() || !r.dirty() {
+		if r := c.s.shard(c.id).get(c.id); r.cleanLocked() || !r.dirtyLocked() {
 			t.Error("the cart is clean before the commit")
 		}
 		release()
@@ -268,7 +268,7 @@ func TestAcknowledgementsOfHolders(t *testing.T) {
 		peers.acknowledge(0) // late
 		peers.acknowledge(4)
 		time.Sleep(time.Second)
-		if r := c.s.shard(c.id).get(c.id); !r.clean() {
+		if r := c.s.shard(c.id).get(c.id); !r.cleanLocked() {
 			t.Error("the cart is dirty after the commit")
 		}
 		if len(peers.sent) != 5 {

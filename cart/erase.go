@@ -14,7 +14,7 @@ import (
 // cleared instead: see [Service.EraseCustomer].
 func (s *Service) Erase(ctx context.Context, q *Request) (store.Reached, error) {
 	reached, err := s.erase(ctx, q)
-	if errors.Is(err, errCustomers) || q.Access.Customer != "" && (errors.Is(err, rules.ErrNotFound) || errors.Is(err, errHidden)) {
+	if errors.Is(err, errCustomerCart) || q.Access.Customer != "" && (errors.Is(err, rules.ErrNotFound) || errors.Is(err, errHidden)) {
 		clearing := *q
 		clearing.Steps = []rules.Step{{Command: rules.Reset{}}}
 		result, err := s.Execute(ctx, &clearing)
@@ -23,15 +23,15 @@ func (s *Service) Erase(ctx context.Context, q *Request) (store.Reached, error) 
 	if err == nil {
 		s.awaitPeers(ctx, q.Cart)
 	}
-	err = s.hide(ctx, q.Cart, q.Access, q.Context, err)
-	s.answered(reached, err)
+	err = s.maskAsNotFound(ctx, q.Cart, q.Access, q.Context, err)
+	s.countWrite(reached, err)
 	return reached, err
 }
 
-var errCustomers = errors.New("cart: it is a customer's")
+var errCustomerCart = errors.New("cart: it is a customer's")
 
 // peersWait is how long an erasure that is safe waits for the rest of the region.
-const peersWait = 100 * time.Millisecond
+const erasureWait = 100 * time.Millisecond
 
 // awaitPeers gives the other owners time to learn of an erasure, which no context can tell them of. Links keep their order:
 // who has answered a question has taken what was sent before it.
@@ -39,64 +39,64 @@ func (s *Service) awaitPeers(ctx context.Context, id rules.ID) {
 	if !s.mode.clustered() {
 		return
 	}
-	over, stop := s.scheduler.After(peersWait)
+	over, stop := s.scheduler.After(erasureWait)
 	defer stop()
-	answered := make(chan struct{})
-	s.replicator.Fetch(id, false, func([][]byte, bool) { close(answered) })
-	s.scheduler.Wait(answered, over, ctx.Done())
+	done := make(chan struct{})
+	s.replicator.Fetch(id, false, func([][]byte, bool) { close(done) })
+	s.scheduler.Wait(done, over, ctx.Done())
 }
 
 func (s *Service) erase(ctx context.Context, q *Request) (store.Reached, error) {
-	r, err := s.loader.acquireSeen(ctx, q.Cart, q.Access, q.Context)
+	r, err := s.loader.acquireFor(ctx, q.Cart, q.Access, q.Context)
 	if err != nil {
 		return store.Reached{}, err
 	}
 	defer r.mu.Unlock()
-	if err := s.admitsWrite(ctx, r, q.Access); err != nil && !errors.Is(err, &rules.Error{Reason: rules.Expired}) {
+	if err := s.authorizeWriteLocked(ctx, r, q.Access); err != nil && !errors.Is(err, &rules.Error{Reason: rules.Expired}) {
 		// This may be the retry of an erasure that was not as durable as is wanted. The wait tells that there was such a cart, so it
 		// is only for who may know: see hide.
 		mayKnow := q.Access.Trusted && q.Access.Customer == "" || q.Access.Token != nil && !q.Context.Empty() && s.mode.clustered()
 		if !r.latest.Erased || !mayKnow || q.Durability == store.Default && !q.Access.inspects && s.mode.clustered() {
 			return store.Reached{}, err
 		}
-		if reached, ok := s.awaitLatest(ctx, r, q.Durability); ok {
+		if reached, ok := s.awaitLatestLocked(ctx, r, q.Durability); ok {
 			return reached, err
 		}
 		return store.Reached{}, errNotDurable
 	}
 	if !q.Access.inspects && rules.KindOf(r.latest) == rules.CustomerCart {
-		return store.Reached{}, errCustomers
+		return store.Reached{}, errCustomerCart
 	}
-	if err := s.awaitContext(ctx, r, q.Context, func() *crdt.State { return r.latest }); err != nil {
+	if err := s.awaitContextLocked(ctx, r, q.Context, func() *crdt.State { return r.latest }); err != nil {
 		return store.Reached{}, err
 	}
 	var c *change
-	err = r.inTurn(ctx, func() error {
+	err = r.writeExclusivelyLocked(ctx, func() error {
 		if r.latest.Erased {
 			return rules.ErrNotFound
 		}
 		if err := rules.Unmet(r.latest, q.commands()); err != nil {
 			return err
 		}
-		if err := s.writable(q.Durability); err != nil {
+		if err := s.checkWritable(q.Durability); err != nil {
 			return err
 		}
 		if r.rejected { // the store may take that of it
 			s.committer.RetryQuarantined()
 		}
 		erased := crdt.State{Erased: true}
-		c = s.push(r, &crdt.Delta{State: erased}, r.latest, &erased, q.Durability)
+		c = s.appendLocked(r, &crdt.Delta{State: erased}, r.latest, &erased, q.Durability)
 		return nil
 	})
 	switch {
 	case errors.Is(err, &rules.Error{Reason: rules.NotDurable}):
 		return store.Reached{}, err
 	case c != nil:
-		if err := s.awaitSafe(ctx, r, c, q.Durability); err != nil {
+		if err := s.awaitChangeLocked(ctx, r, c, q.Durability); err != nil {
 			return store.Reached{}, err
 		}
-		return r.reached(c), nil
-	case !s.awaitDurable(ctx, r, q.Durability): // what the refusal tells of
+		return r.reachedLocked(c), nil
+	case !s.awaitDurableLocked(ctx, r, q.Durability): // what the refusal tells of
 		return store.Reached{}, errNotDurable
 	}
 	return store.Reached{}, err

@@ -20,7 +20,7 @@ func (p laggingPeers) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool)) {
 
 // An erasure is answered when all peers have it, but waits for none that hangs. Nor does its shopper, to be told that it is gone.
 func TestErasureWaitsForPeers(t *testing.T) {
-	for _, lag := range []time.Duration{peersWait / 2, time.Second} {
+	for _, lag := range []time.Duration{erasureWait / 2, time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			o := peered(newFakeStore(), nil)
 			o.Replicator = laggingPeers{&promptPeers{fakeReplicator: newFakeReplicator()}, lag}
@@ -32,7 +32,7 @@ func TestErasureWaitsForPeers(t *testing.T) {
 			}
 			_, err := c.s.Read(t.Context(), c.id, c.access(), seen)
 			wantReason(t, err, rules.NotFound)
-			if took := time.Since(began); took != min(lag, peersWait) {
+			if took := time.Since(began); took != min(lag, erasureWait) {
 				t.Errorf("%v with a peer that lags by %v", took, lag)
 			}
 		})

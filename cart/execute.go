@@ -14,7 +14,7 @@ import (
 // Error of reason NotDurable it may have been applied: the retry under the same key counts once.
 func (s *Service) Execute(ctx context.Context, q *Request) (Result, error) {
 	result, err := s.execute(ctx, q)
-	s.answered(result.Reached, err)
+	s.countWrite(result.Reached, err)
 	return result, err
 }
 
@@ -22,7 +22,7 @@ func (s *Service) execute(ctx context.Context, q *Request) (Result, error) {
 	if err := s.limits.CheckBatch(q.Steps); err != nil {
 		return Result{}, err
 	}
-	return s.writeOrBegin(ctx, q, func(by rules.Editor, from *crdt.State) (rules.Outcome, error) {
+	return s.writeOrCreate(ctx, q, func(by rules.Editor, from *crdt.State) (rules.Outcome, error) {
 		return by.Apply(ctx, from, q.commands())
 	})
 }
@@ -32,12 +32,12 @@ func (s *Service) execute(ctx context.Context, q *Request) (Result, error) {
 func (s *Service) amend(ctx context.Context, id rules.ID, want store.Durability,
 	edit func(rules.Editor, *crdt.State) (*crdt.Delta, error),
 ) (*crdt.State, store.Reached, error) {
-	q := Request{Cart: id, Access: ownAccess, Durability: want}
-	result, err := s.write(ctx, &q, func(by rules.Editor, from *crdt.State) (made rules.Outcome, err error) {
-		if made.Delta, err = edit(by, from); err == nil && made.Delta != nil {
-			made.State, err = from.Apply(made.Delta)
+	q := Request{Cart: id, Access: internalAccess, Durability: want}
+	result, err := s.write(ctx, &q, func(by rules.Editor, from *crdt.State) (outcome rules.Outcome, err error) {
+		if outcome.Delta, err = edit(by, from); err == nil && outcome.Delta != nil {
+			outcome.State, err = from.Apply(outcome.Delta)
 		}
-		return made, err
+		return outcome, err
 	})
 	if errors.Is(err, errGone) {
 		err = rules.ErrNotFound
@@ -46,39 +46,39 @@ func (s *Service) amend(ctx context.Context, id rules.ID, want store.Durability,
 }
 
 // editing makes the next state of a cart.
-type editing func(by rules.Editor, from *crdt.State) (rules.Outcome, error)
+type editFunc func(by rules.Editor, from *crdt.State) (rules.Outcome, error)
 
 // write has the cart of a request edited in its turn, and returns once that is durable, or was refused.
-func (s *Service) write(ctx context.Context, q *Request, edit editing) (Result, error) {
-	r, err := s.loader.acquireSeen(ctx, q.Cart, q.Access, q.Context)
+func (s *Service) write(ctx context.Context, q *Request, edit editFunc) (Result, error) {
+	r, err := s.loader.acquireFor(ctx, q.Cart, q.Access, q.Context)
 	if err != nil {
 		return Result{}, err
 	}
 	defer r.mu.Unlock()
-	if err := s.admitsWrite(ctx, r, q.Access); err != nil {
+	if err := s.authorizeWriteLocked(ctx, r, q.Access); err != nil {
 		return Result{}, err
 	}
-	if err := s.awaitContext(ctx, r, q.Context, func() *crdt.State { return r.latest }); err != nil {
+	if err := s.awaitContextLocked(ctx, r, q.Context, func() *crdt.State { return r.latest }); err != nil {
 		return Result{}, err
 	}
 	if r.latest.Erased { // while it waited
-		return Result{}, s.admitsWrite(ctx, r, q.Access)
+		return Result{}, s.authorizeWriteLocked(ctx, r, q.Access)
 	}
 	var result Result
 	var ch *change
-	err = r.inTurn(ctx, func() error {
+	err = r.writeExclusivelyLocked(ctx, func() error {
 		from := r.latest
 		if from.Erased {
 			return rules.ErrNotFound
 		}
-		made, err := s.author(r, q.Access, edit)
-		if result.Steps, result.Replayed = made.Steps, made.Replayed; err != nil || made.Delta == nil {
+		outcome, err := s.editLocked(r, q.Access, edit)
+		if result.Steps, result.Replayed = outcome.Steps, outcome.Replayed; err != nil || outcome.Delta == nil {
 			return err
 		}
-		if err := cmp.Or(s.clock.CheckWritable(), r.writable(q.Durability)); err != nil {
+		if err := cmp.Or(s.clock.CheckWritable(), r.checkWritableLocked(q.Durability)); err != nil {
 			return err
 		}
-		ch = s.push(r, made.Delta, from, made.State, q.Durability)
+		ch = s.appendLocked(r, outcome.Delta, from, outcome.State, q.Durability)
 		if result.Before, result.State = from, ch.state; ch.state.Erased { // by a peer, while it was made
 			ch = nil
 			return rules.ErrNotFound
@@ -89,14 +89,14 @@ func (s *Service) write(ctx context.Context, q *Request, edit editing) (Result, 
 	case err != nil && errors.Is(err, &rules.Error{Reason: rules.NotDurable}):
 		return Result{}, err
 	case ch != nil:
-		if err := s.awaitSafe(ctx, r, ch, q.Durability); err != nil {
+		if err := s.awaitChangeLocked(ctx, r, ch, q.Durability); err != nil {
 			return Result{}, err
 		}
-		result.Reached = r.reached(ch)
+		result.Reached = r.reachedLocked(ch)
 		return result, nil
 	}
 	// A refusal or a replay tells of what it observed, so that has to be durable first.
-	reached, durable := s.awaitLatest(ctx, r, q.Durability)
+	reached, durable := s.awaitLatestLocked(ctx, r, q.Durability)
 	switch {
 	case !durable:
 		return Result{}, errNotDurable
@@ -105,13 +105,13 @@ func (s *Service) write(ctx context.Context, q *Request, edit editing) (Result, 
 	case r.durable.Erased:
 		return Result{}, rules.ErrNotFound
 	}
-	result.State, result.Reached = s.shown(r.durable, q.Access), reached
+	result.State, result.Reached = s.visibleState(r.durable, q.Access), reached
 	result.Before = result.State
 	return result, nil
 }
 
 // author applies a request in its turn. r.mu is locked on the way in and out, but not meanwhile.
-func (s *Service) author(r *resident, a Access, edit editing) (rules.Outcome, error) {
+func (s *Service) editLocked(r *resident, a Access, edit editFunc) (rules.Outcome, error) {
 	from := r.latest
 	r.mu.Unlock()
 	defer r.mu.Lock()
@@ -120,7 +120,7 @@ func (s *Service) author(r *resident, a Access, edit editing) (rules.Outcome, er
 
 func (s *Service) editor(replica crdt.ReplicaID, a Access) rules.Editor {
 	return rules.Editor{
-		Replica: replica, Limits: s.limits, Catalogue: s.pricing.catalogue(), Trusted: a.Trusted, LegacyPricing: s.pricing.legacyPricing,
+		Replica: replica, Limits: s.limits, Catalogue: s.pricing.catalog(), Trusted: a.Trusted, LegacyPricing: s.pricing.legacyPricing,
 		Clock: s.clock.Wall, Now: s.clock.Moment(), ContextSize: s.contextSize, Wire: s.wire,
 	}
 }
@@ -130,7 +130,7 @@ var errNotDurable = &rules.Error{Reason: rules.NotDurable, Detail: "the write is
 
 // writable refuses a write that neither peers nor the store would take as is wanted, before anything is
 // changed.
-func (s *Service) writable(want store.Durability) error {
+func (s *Service) checkWritable(want store.Durability) error {
 	err := s.Ready()
 	if err == nil && want.NeedsDatabase() {
 		err = s.committer.Unavailable()
@@ -142,19 +142,19 @@ func (s *Service) writable(want store.Durability) error {
 }
 
 // writable refuses a write to a cart that the store refuses too, where the store would have to hold it. r.mu is locked.
-func (r *resident) writable(want store.Durability) error {
+func (r *resident) checkWritableLocked(want store.Durability) error {
 	s := r.service
-	if r.rejected && (want.NeedsDatabase() || !s.reachable() && !s.regionsReachable()) {
+	if r.rejected && (want.NeedsDatabase() || !s.quorumReachable() && !s.regionsReachable()) {
 		return &rules.Error{Reason: rules.NotDurable, Detail: "the store refuses what is in this cart: nothing was changed"}
 	}
-	return s.writable(want)
+	return s.checkWritable(want)
 }
 
 // push makes a delta the next change of a residence and sends it on its way. It led from a state to another
 // when it was made; what peers sent meanwhile is concurrent to it. r.mu is locked.
-func (s *Service) push(r *resident, d *crdt.Delta, made, state *crdt.State, want store.Durability) *change {
+func (s *Service) appendLocked(r *resident, d *crdt.Delta, base, state *crdt.State, want store.Durability) *change {
 	from := r.latest
-	if from != made {
+	if from != base {
 		var err error
 		if state, err = from.Apply(d); err != nil {
 			panic(err) // its author had what it needs, and a state only grows
@@ -164,31 +164,31 @@ func (s *Service) push(r *resident, d *crdt.Delta, made, state *crdt.State, want
 	if state == from { // erased
 		return c
 	}
-	r.push(c)
-	s.changed(r, from, d)
+	r.pushLocked(c)
+	s.recordChangeLocked(r, from, d)
 	if s.mode.clustered() {
 		if want.NeedsDatabase() {
-			s.save(r, required)
-		} else if s.mode.sharesStore() && !s.reachable() {
-			s.save(r, tentative)
+			s.saveLocked(r, required)
+		} else if s.mode.sharesStore() && !s.quorumReachable() {
+			s.saveLocked(r, tentative)
 		}
 		s.flusher.watch(c)
-		if !s.reachable() && !s.saves() {
-			c.askRegions()
+		if !s.quorumReachable() && !s.databaseCommitting() {
+			c.askRegionsLocked()
 		}
-		s.replicator.Replicate(r.id, crdt.AppendDelta(make([]byte, 0, 96), d), func(holder uint64) { r.heldBy(c, holder) })
+		s.replicator.Replicate(r.id, crdt.AppendDelta(make([]byte, 0, 96), d), func(holder uint64) { r.acknowledge(c, holder) })
 	}
 	return c
 }
 
 // reached tells how safe a change is. r.mu is locked.
-func (r *resident) reached(c *change) store.Reached {
-	return r.reachedBy(c.state, len(c.holders), int(c.regions))
+func (r *resident) reachedLocked(c *change) store.Reached {
+	return r.reachedByLocked(c.state, len(c.holders), int(c.regions))
 }
 
 // reachedBy tells how safe a durable state is that so many peers and regions are known to hold. r.mu is locked.
-func (r *resident) reachedBy(state *crdt.State, peers, regions int) store.Reached {
-	if r.service.mode.commitIsSafe() && r.storedDurably(state) {
+func (r *resident) reachedByLocked(state *crdt.State, peers, regions int) store.Reached {
+	if r.service.mode.commitIsSafe() && r.storedDurablyLocked(state) {
 		return store.Reached{Database: true, Regions: regions}
 	}
 	return store.Reached{Holders: 1 + max(peers, r.service.tolerate), Regions: regions}

@@ -17,7 +17,7 @@ func (e extent) covers(s *crdt.State) bool { return e.includes(extentOf(s)) }
 func (e extent) includes(o extent) bool { return e.erased || !o.erased && e.vv.Descends(o.vv) }
 
 // any reports whether e has anything.
-func (e extent) any() bool { return e.erased || len(e.vv) > 0 }
+func (e extent) nonEmpty() bool { return e.erased || len(e.vv) > 0 }
 
 func (e extent) join(o extent) extent {
 	if e.erased || o.erased {
@@ -35,12 +35,12 @@ type span struct {
 func spanOf(d *crdt.Delta) span { return span{d.Base, extentOf(&d.State)} }
 
 // bare returns a delta with these events and nothing else.
-func (s span) bare() *crdt.Delta {
+func (s span) emptyDelta() *crdt.Delta {
 	return &crdt.Delta{State: crdt.State{VV: s.end.vv, Erased: s.end.erased}, Base: s.base}
 }
 
 // merge returns the span of the merge of two deltas.
-func (s span) merge(o span) span { return spanOf(crdt.Merge(s.bare(), o.bare())) }
+func (s span) merge(o span) span { return spanOf(crdt.Merge(s.emptyDelta(), o.emptyDelta())) }
 
 // mergeable reports whether each of two deltas has what the other needs of it, and needs nothing else that the
 // other does not: then their merge loses nothing, and can be joined wherever either of them can. Of others
@@ -50,6 +50,6 @@ func (s span) mergeable(o span) bool {
 }
 
 // joins reports whether a delta can be joined to a state.
-func joins(state *crdt.State, d span) bool {
+func canJoin(state *crdt.State, d span) bool {
 	return state.Erased || d.end.erased || state.VV.Descends(d.base)
 }

@@ -68,10 +68,10 @@ func (f *fakeStore) Commit(ctx context.Context, changes []store.Change) error {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	refusal := store.RefusedError{make(map[rules.ID]error)}
+	refusal := store.RefusedError{Carts: make(map[rules.ID]error)}
 	for _, c := range changes {
-		if why := f.refuses[c.ID]; why != nil {
-			refusal.Carts[c.ID] = why
+		if cause := f.refuses[c.ID]; cause != nil {
+			refusal.Carts[c.ID] = cause
 			continue
 		}
 		s := f.carts[c.ID]
@@ -93,10 +93,10 @@ func (f *fakeStore) Commit(ctx context.Context, changes []store.Change) error {
 			g.append(crdt.AppendDelta(nil, d), spanOf(d))
 			whole.deltas = append(whole.deltas, g)
 		}
-		if s, _ = whole.joinTo(s); s.Erased || len(s.VV) > 0 {
+		if s, _ = whole.joinToLocked(s); s.Erased || len(s.VV) > 0 {
 			f.carts[c.ID] = s
 		}
-		f.apart[c.ID] = slices.DeleteFunc(f.apart[c.ID], func(d *crdt.Delta) bool { return joins(s, spanOf(d)) })
+		f.apart[c.ID] = slices.DeleteFunc(f.apart[c.ID], func(d *crdt.Delta) bool { return canJoin(s, spanOf(d)) })
 	}
 	if len(refusal.Carts) > 0 {
 		return refusal
@@ -105,13 +105,13 @@ func (f *fakeStore) Commit(ctx context.Context, changes []store.Change) error {
 }
 
 // refuse makes the store refuse a cart, whatever comes of it; nil ends that.
-func (f *fakeStore) refuse(id rules.ID, why error) {
+func (f *fakeStore) refuse(id rules.ID, cause error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.refuses == nil {
 		f.refuses = make(map[rules.ID]error)
 	}
-	f.refuses[id] = why
+	f.refuses[id] = cause
 }
 
 func (f *fakeStore) Purge(_ context.Context, before crdt.Timestamp) (int, error) {

@@ -18,7 +18,7 @@ func (f *fakeStore) Versions(_ context.Context, after, last rules.ID, limit int)
 	var all []store.StoredVersion
 	for id, s := range f.carts {
 		if bytes.Compare(id[:], after[:]) > 0 && bytes.Compare(id[:], last[:]) <= 0 {
-			all = append(all, store.StoredVersion{id, store.VersionHash(id, s)})
+			all = append(all, store.StoredVersion{ID: id, Version: store.VersionHash(id, s)})
 		}
 	}
 	slices.SortFunc(all, func(a, b store.StoredVersion) int { return bytes.Compare(a.ID[:], b.ID[:]) })

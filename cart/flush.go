@@ -18,18 +18,18 @@ const (
 	maxPause = 5 * time.Second
 
 	// The pause grows while commits take more than a twentieth of the time, and shrinks below half of that.
-	flushShare = 0.05
+	maxCommitShare = 0.05
 
 	// gather is how much earlier than it is due a cart is saved, to share a commit with one that is.
-	gather = 50 * time.Millisecond
+	flushEarly = 50 * time.Millisecond
 
 	// The first owner of a cart writes it. The next ones do so where it did not: later by a pause
 	// and so much, each.
-	nextOwner = 500 * time.Millisecond
+	ownerStagger = 500 * time.Millisecond
 	// When a holder is lost, all flush at once, one owner so long after the other.
-	afterLoss = 250 * time.Millisecond
+	lossStagger = 250 * time.Millisecond
 	// hurryAgain is how long the memory budget waits for the last hurry.
-	hurryAgain = 50 * time.Millisecond
+	minExpediteInterval = 50 * time.Millisecond
 
 	flushTick = 5 * time.Millisecond
 )
@@ -37,31 +37,31 @@ const (
 // flusher decides when the database, which the nodes of a region share, gets what they hold.
 type flusher struct {
 	service *Service
-	backlog ages
+	backlog ageHistogram
 	losses  losses
 
-	mu      sync.Mutex
-	queue   dueHeap
-	looking int    // entries that were taken off due and are being looked at
-	listed  uint64 // entries so far
-	hurried int64  // what the store lacks since then or longer is urgent
-	pause   time.Duration
-	judged  int64 // when pause was last looked at, and how long commits had taken by then
-	busy    int64
-	resting chan struct{} // closed when there is something to look at; nil while there is
+	mu          sync.Mutex
+	queue       dueHeap
+	inspecting  int    // entries that were taken off due and are being looked at
+	scheduled   uint64 // entries so far
+	expeditedAt int64  // what the store lacks since then or longer is urgent
+	pause       time.Duration
+	adaptedAt   int64 // when pause was last looked at, and how long commits had taken by then
+	busy        int64
+	wake        chan struct{} // closed when there is something to look at; nil while there is
 
 	// Changes that were not safe when they were looked at last, in the order of that: not yet, when it was
 	// time to hedge them, when it was time to spread them, when it was time to give them up, since.
-	young, late, old, unsure []hedge
-	waiting                  []hedge // past their time, but the database commits
+	beforeHedge, beforeSpread, beforeGiveUp, abandoned []watched
+	extended                                           []watched // past their time, but the database commits
 }
 
 // dueCart is a cart to look at: it may have been saved by then.
 type dueCart struct {
-	at     int64 // in elapsed nanoseconds
-	number uint64
-	id     rules.ID
-	since  int64 // when the store began to lack something
+	at       int64 // in elapsed nanoseconds
+	sequence uint64
+	id       rules.ID
+	since    int64 // when the store began to lack something
 }
 
 type dueHeap []dueCart
@@ -70,7 +70,7 @@ func (h dueHeap) Len() int      { return len(h) }
 func (h dueHeap) Swap(i, k int) { h[i], h[k] = h[k], h[i] }
 func (h *dueHeap) Push(x any)   { *h = append(*h, x.(dueCart)) }
 func (h dueHeap) Less(i, k int) bool {
-	return cmp.Or(cmp.Compare(h[i].at, h[k].at), cmp.Compare(h[i].number, h[k].number)) < 0
+	return cmp.Or(cmp.Compare(h[i].at, h[k].at), cmp.Compare(h[i].sequence, h[k].sequence)) < 0
 }
 
 func (h *dueHeap) Pop() any {
@@ -81,21 +81,21 @@ func (h *dueHeap) Pop() any {
 }
 
 // list has the flusher look at a cart when it is due. r.mu is locked.
-func (f *flusher) list(r *resident) {
-	if f.service.mode.defersSaves() && !r.listed && r.queued == notQueued && r.taken == nil {
-		r.listed = true
-		f.add(f.due(r.id, r.oldestAt))
+func (f *flusher) scheduleLocked(r *resident) {
+	if f.service.mode.defersSaves() && !r.scheduled && r.queued == notQueued && r.taken == nil {
+		r.scheduled = true
+		f.add(f.dueEntry(r.id, r.oldestAt))
 	}
 }
 
 // due tells when this node saves what the store lacks of a cart since a time.
-func (f *flusher) due(id rules.ID, since int64) dueCart {
+func (f *flusher) dueEntry(id rules.ID, since int64) dueCart {
 	rank := int64(f.service.replicator.Rank(id))
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	at := since + int64(f.pause)*(rank+1) + int64(nextOwner)*rank
-	if since <= f.hurried {
-		at = min(at, f.hurried+int64(afterLoss)*rank)
+	at := since + int64(f.pause)*(rank+1) + int64(ownerStagger)*rank
+	if since <= f.expeditedAt {
+		at = min(at, f.expeditedAt+int64(lossStagger)*rank)
 	}
 	return dueCart{at: at, id: id, since: since}
 }
@@ -103,28 +103,28 @@ func (f *flusher) due(id rules.ID, since int64) dueCart {
 func (f *flusher) add(d dueCart) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.rouse()
-	f.listed++
-	d.number = f.listed
+	f.wakeLocked()
+	f.scheduled++
+	d.sequence = f.scheduled
 	heap.Push(&f.queue, d)
 }
 
 // rest returns how long it takes until there may be something to do, and a channel that is closed when there is before that.
-func (f *flusher) rest() (d time.Duration, roused <-chan struct{}) {
+func (f *flusher) sleepTime() (d time.Duration, wake <-chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(f.queue)+len(f.young)+len(f.late)+len(f.old)+len(f.unsure)+len(f.waiting) > 0 {
+	if len(f.queue)+len(f.beforeHedge)+len(f.beforeSpread)+len(f.beforeGiveUp)+len(f.abandoned)+len(f.extended) > 0 {
 		return flushTick, nil
 	}
-	f.resting = make(chan struct{})
-	return minPause, f.resting
+	f.wake = make(chan struct{})
+	return minPause, f.wake
 }
 
 // rouse ends a rest. f.mu is locked.
-func (f *flusher) rouse() {
-	if f.resting != nil {
-		close(f.resting)
-		f.resting = nil
+func (f *flusher) wakeLocked() {
+	if f.wake != nil {
+		close(f.wake)
+		f.wake = nil
 	}
 }
 
@@ -142,53 +142,53 @@ func (f *flusher) next(now int64) (d dueCart, ok bool) {
 	if len(f.queue) == 0 || f.queue[0].at > now {
 		return d, false
 	}
-	f.looking++
+	f.inspecting++
 	return heap.Pop(&f.queue).(dueCart), true
 }
 
-func (f *flusher) looked() {
+func (f *flusher) inspected() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.looking--
+	f.inspecting--
 }
 
 // pauses returns how long a write is left to the nodes alone.
-func (f *flusher) pauses() time.Duration {
+func (f *flusher) currentPause() time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.pause
 }
 
 // idle reports whether nothing is listed or being looked at, and how much was listed so far.
-func (f *flusher) idle() (idle bool, listed uint64) {
+func (f *flusher) idle() (idle bool, scheduled uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return len(f.queue) == 0 && f.looking == 0, f.listed
+	return len(f.queue) == 0 && f.inspecting == 0, f.scheduled
 }
 
 // relaxed reports whether the last hurry was some time ago.
-func (f *flusher) relaxed(now int64) bool {
+func (f *flusher) mayExpedite(now int64) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return now-f.hurried >= int64(hurryAgain)
+	return now-f.expeditedAt >= int64(minExpediteInterval)
 }
 
 // flushing flushes and hedges until Close.
-func (f *flusher) flushing() {
+func (f *flusher) run() {
 	s := f.service
 	for {
-		rest, roused := f.rest()
-		if !s.tasks.SleepUnless(roused, rest) {
+		delay, wake := f.sleepTime()
+		if !s.tasks.SleepUnless(wake, delay) {
 			return
 		}
-		if !s.ownership.vouched.Load() {
-			s.vouch()
+		if !s.ownership.verified.Load() {
+			s.markVerified()
 		}
 		now := s.clock.Elapsed()
-		f.hedge(now)
-		f.adapt(now, s.committer.Busy(now))
+		f.escalate(now)
+		f.adaptPause(now, s.committer.Busy(now))
 		if f.isDue(now) {
-			f.flushDue(now + int64(gather))
+			f.flushDue(now + int64(flushEarly))
 		}
 	}
 }
@@ -204,60 +204,60 @@ func (f *flusher) flushDue(now int64) {
 		if r := sh.awake(d.id); r != nil {
 			f.flushResident(r, d, now)
 		}
-		sh.flush(d.id)
-		f.looked()
+		sh.flushFragments(d.id)
+		f.inspected()
 	}
 }
 
 func (f *flusher) flushResident(r *resident, d dueCart, now int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.listed = false
+	r.scheduled = false
 	switch {
-	case r.phase == evicted || !r.dirty():
-	case r.oldestAt > d.since && f.due(r.id, r.oldestAt).at > now:
-		f.list(r) // what was unsaved then has been saved by somebody
+	case r.phase == evicted || !r.dirtyLocked():
+	case r.oldestAt > d.since && f.dueEntry(r.id, r.oldestAt).at > now:
+		f.scheduleLocked(r) // what was unsaved then has been saved by somebody
 	default:
-		f.service.save(r, required)
+		f.service.saveLocked(r, required)
 	}
 }
 
 // adapt makes the pause longer or shorter.
-func (f *flusher) adapt(now, busy int64) {
+func (f *flusher) adaptPause(now, busy int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if now-f.judged < int64(minPause) {
+	if now-f.adaptedAt < int64(minPause) {
 		return
 	}
-	share := float64(busy-f.busy) / float64(now-f.judged)
-	f.judged, f.busy = now, busy
+	share := float64(busy-f.busy) / float64(now-f.adaptedAt)
+	f.adaptedAt, f.busy = now, busy
 	switch {
-	case share > flushShare:
+	case share > maxCommitShare:
 		f.pause = min(maxPause, f.pause*5/4)
-	case share < flushShare/2:
+	case share < maxCommitShare/2:
 		f.pause = max(minPause, f.pause*4/5)
 	}
 }
 
 // hurry has everything saved at once, first by the first owners.
-func (f *flusher) hurry() {
+func (f *flusher) expedite() {
 	now := f.service.clock.Elapsed()
 	f.mu.Lock()
-	f.hurried = now
+	f.expeditedAt = now
 	due := f.queue
 	f.queue = nil
-	f.looking++ // at so many that writes must not wait for it
+	f.inspecting++ // at so many that writes must not wait for it
 	f.mu.Unlock()
 	for i := range due {
 		d := &due[i]
-		d.at = min(d.at, now+int64(f.service.replicator.Rank(d.id))*int64(afterLoss))
+		d.at = min(d.at, now+int64(f.service.replicator.Rank(d.id))*int64(lossStagger))
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.queue = append(due, f.queue...)
 	heap.Init(&f.queue)
-	f.looking--
-	f.rouse() // who looked meanwhile saw none of them
+	f.inspecting--
+	f.wakeLocked() // who looked meanwhile saw none of them
 }
 
 // ErrLeft is what Flush returns when the store lacks what enough other nodes hold.
@@ -295,7 +295,7 @@ func (f *flusher) flushAll(ctx context.Context, mayLeave bool) error {
 			return errors.Join(err, s.Err())
 		}
 		waited := s.clock.Elapsed() - max(began, s.counters.lastCommit.Load())
-		if mayLeave && waited > int64(giveUpAfter) && s.replicator.HandedOver() && !s.keepsGaps() {
+		if mayLeave && waited > int64(giveUpAfter) && s.replicator.HandedOver() && !s.hasUnsavedGaps() {
 			return ErrLeft
 		}
 	}
@@ -307,6 +307,6 @@ func (f *flusher) flushAll(ctx context.Context, mayLeave bool) error {
 func (s *Service) Lost(holder uint64) {
 	if s.mode.defersSaves() {
 		s.flusher.losses.add(holder, loss{s.clock.Elapsed(), max(s.tolerate, s.replicator.Peers()+1)}, s.flusher.backlog.all())
-		s.flusher.hurry()
+		s.flusher.expedite()
 	}
 }

@@ -49,7 +49,7 @@ func TestOwnersSaveInTurn(t *testing.T) {
 			if db.state(other.id) != nil {
 				t.Error("what a peer saved was saved again")
 			}
-			if r := s.shard(other.id).get(other.id); !r.clean() {
+			if r := s.shard(other.id).get(other.id); !r.cleanLocked() {
 				t.Error("what a peer saved is dirty")
 			}
 			time.Sleep(5 * time.Second)
@@ -68,7 +68,7 @@ func TestCartsShareACommit(t *testing.T) {
 		s := start(t, peered(db, peers))
 		for range 10 {
 			written(t, s, peers)
-			time.Sleep(gather / 10)
+			time.Sleep(flushEarly / 10)
 		}
 		time.Sleep(minPause)
 		synctest.Wait()
@@ -90,15 +90,15 @@ func TestMarksThatSayLess(t *testing.T) {
 		r := s.shard(c.id).get(c.id)
 		state := c.read()
 		s.Mark(9, c.id, watermark{base: state.VV[:1], stored: extentOf(state)}.encode())
-		if !r.dirty() {
+		if !r.dirtyLocked() {
 			t.Error("a watermark with a base that is not stored counts")
 		}
 		s.Mark(9, c.id, watermark{stored: extent{vv: state.VV[:1]}}.encode())
-		if !r.dirty() {
+		if !r.dirtyLocked() {
 			t.Error("a watermark of a part counts for all")
 		}
 		s.Mark(9, c.id, watermark{base: state.VV[:1], stored: extentOf(state)}.encode())
-		if r.dirty() {
+		if r.dirtyLocked() {
 			t.Error("a watermark that adjoins what is stored does not count")
 		}
 		checkLists(t, s)
@@ -119,14 +119,14 @@ func TestChangesDuringACommit(t *testing.T) {
 		release()
 		synctest.Wait()
 		r := s.shard(c.id).get(c.id)
-		if got := linesOf(db.state(c.id)); got != "A=2" || !r.dirty() {
-			t.Errorf("the store has %q, dirty %v", got, r.dirty())
+		if got := linesOf(db.state(c.id)); got != "A=2" || !r.dirtyLocked() {
+			t.Errorf("the store has %q, dirty %v", got, r.dirtyLocked())
 		}
 		checkLists(t, s)
 		time.Sleep(minPause + 2*flushTick)
 		synctest.Wait()
-		if got := linesOf(db.state(c.id)); got != "A=3" || r.dirty() {
-			t.Errorf("the store has %q, dirty %v", got, r.dirty())
+		if got := linesOf(db.state(c.id)); got != "A=3" || r.dirtyLocked() {
+			t.Errorf("the store has %q, dirty %v", got, r.dirtyLocked())
 		}
 	})
 }
@@ -146,7 +146,7 @@ func TestALostHolderMakesHaste(t *testing.T) {
 		entered, release := db.blockCommits()
 		r := s.shard(busy.id).get(busy.id)
 		r.mu.Lock()
-		s.save(r, required)
+		s.saveLocked(r, required)
 		r.mu.Unlock()
 		<-entered
 		n := len(peers.sent)
@@ -156,7 +156,7 @@ func TestALostHolderMakesHaste(t *testing.T) {
 		s.Lost(9)
 		release()
 		checkLists(t, s)
-		time.Sleep(afterLoss - flushTick)
+		time.Sleep(lossStagger - flushTick)
 		synctest.Wait()
 		if db.state(c.id) != nil {
 			t.Error("the second owner saved before its time")
@@ -245,9 +245,9 @@ func TestPause(t *testing.T) {
 		step := func(share float64) time.Duration {
 			f := &s.flusher
 			f.mu.Lock()
-			now, busy := f.judged+int64(minPause), f.busy+int64(share*float64(minPause))
+			now, busy := f.adaptedAt+int64(minPause), f.busy+int64(share*float64(minPause))
 			f.mu.Unlock()
-			s.flusher.adapt(now, busy)
+			s.flusher.adaptPause(now, busy)
 			return s.Stats().FlushPause
 		}
 		if got := step(0); got != minPause {
@@ -282,7 +282,7 @@ func TestChangesAreLetGo(t *testing.T) {
 		time.Sleep(hedgeAfter + 2*flushTick)
 		synctest.Wait()
 		f := &s.flusher
-		if len(f.young)+len(f.old)+len(f.waiting)+len(f.unsure) > 0 {
+		if len(f.beforeHedge)+len(f.beforeGiveUp)+len(f.extended)+len(f.abandoned) > 0 {
 			t.Error("a change that is safe is still watched")
 		}
 		entered, release := db.blockCommits()

@@ -11,12 +11,12 @@ import (
 
 // news is where those wait who follow a cart. They are told that there is some, and read the cart then: who is slow misses
 // what was in between, and who waits keeps no cart in memory. It is guarded by the shard's lock.
-type news struct {
+type notifier struct {
 	followers int
 	next      chan struct{} // closed when there is some; nil where nobody waits
 }
 
-func (n *news) tell() {
+func (n *notifier) notifyLocked() {
 	if n != nil && n.next != nil {
 		close(n.next)
 		n.next = nil
@@ -24,25 +24,25 @@ func (n *news) tell() {
 }
 
 // tell tells those who follow a cart that there may be a newer state of it.
-func (sh *shard) tell(id rules.ID) {
+func (sh *shard) notify(id rules.ID) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	sh.followed[id].tell()
+	sh.followed[id].notifyLocked()
 }
 
 // Follower hands out the durable states of a cart, each newer than the one before. It is for one goroutine.
 type Follower struct {
-	service  *Service
-	id       rules.ID
-	seen     crdt.VV        // of the last state
-	lifetime crdt.Lifetime  // likewise
-	dormant  bool           // likewise: a customer's that is shown empty
-	access   Access         // by which the next one is read
-	ahead    *rules.Context // what the client has seen, until a state includes it
-	news     *news
-	next     <-chan struct{} // closed when there may be something that was not there when the cart was last read
-	told     bool            // this node is told of all changes, or was then
-	unread   bool            // there may be such a thing, and the cart was not read since
+	service    *Service
+	id         rules.ID
+	seen       crdt.VV        // of the last state
+	lifetime   crdt.Lifetime  // likewise
+	dormant    bool           // likewise: a customer's that is shown empty
+	access     Access         // by which the next one is read
+	awaited    *rules.Context // what the client has seen, until a state includes it
+	notifier   *notifier
+	next       <-chan struct{} // closed when there may be something that was not there when the cart was last read
+	subscribed bool            // this node is told of all changes, or was then
+	unread     bool            // there may be such a thing, and the cart was not read since
 }
 
 // Follow returns the durable state of a cart, as [Service.Read] does, and a Follower for those that come after it,
@@ -55,7 +55,7 @@ func (s *Service) Follow(ctx context.Context, id rules.ID, a Access, c *rules.Co
 		f.Close()
 		return nil, nil, err
 	}
-	if f.note(state); len(state.VV) == 0 { // only she can read what there is not yet
+	if f.remember(state); len(state.VV) == 0 { // only she can read what there is not yet
 		f.access.Customer = a.Customer
 	}
 	return f, state, nil
@@ -71,15 +71,15 @@ func (s *Service) Resume(ctx context.Context, id rules.ID, a Access, c *rules.Co
 	if !s.mode.clustered() || !errors.Is(err, errContextUnavailable) {
 		return f, state, err
 	}
-	if f, _, refusal := s.Follow(ctx, id, a, nil); refusal == nil {
-		f.ahead, f.unread = c, true
+	if f, _, readErr := s.Follow(ctx, id, a, nil); readErr == nil {
+		f.awaited, f.unread = c, true
 		return f, nil, nil
 	}
 	if a.Ticket == nil || !a.Ticket.current(s.clock.Moment().Time) {
 		return nil, nil, err
 	}
 	f = s.newFollower(id)
-	f.told = false
+	f.subscribed = false
 	return f, nil, nil
 }
 
@@ -89,13 +89,13 @@ func (s *Service) newFollower(id rules.ID) *Follower {
 	sh.mu.Lock()
 	n := sh.followed[id]
 	if n == nil {
-		n = new(news)
+		n = new(notifier)
 		sh.followed[id] = n
 	}
 	n.followers++
 	sh.mu.Unlock()
-	f := &Follower{service: s, id: id, news: n, access: Access{Trusted: true}}
-	f.listen()
+	f := &Follower{service: s, id: id, notifier: n, access: Access{Trusted: true}}
+	f.subscribe()
 	return f
 }
 
@@ -104,30 +104,30 @@ func (f *Follower) Close() {
 	sh := f.service.shard(f.id)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	if f.news.followers--; f.news.followers == 0 {
+	if f.notifier.followers--; f.notifier.followers == 0 {
 		delete(sh.followed, f.id)
 	}
 }
 
 // listen has the follower told of what comes from now on.
-func (f *Follower) listen() {
+func (f *Follower) subscribe() {
 	sh := f.service.shard(f.id)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	if f.news.next == nil {
-		f.news.next = make(chan struct{})
+	if f.notifier.next == nil {
+		f.notifier.next = make(chan struct{})
 	}
-	f.next, f.told = f.news.next, sh.own.has(f.id)
+	f.next, f.subscribed = f.notifier.next, sh.own.has(f.id)
 }
 
-func (f *Follower) note(s *crdt.State) {
+func (f *Follower) remember(s *crdt.State) {
 	f.seen, f.lifetime, f.dormant = s.VV, s.Lifetime, rules.StandsIn(s)
 }
 
 // overdue reports whether the cart has expired since, unless it was written to.
-func (f *Follower) overdue() bool { return !f.dormant && f.service.clock.Moment().Expired(f.lifetime) }
+func (f *Follower) expired() bool { return !f.dormant && f.service.clock.Moment().Expired(f.lifetime) }
 
-var errElsewhere = &rules.Error{Reason: rules.Unavailable, Detail: "other nodes are told of the changes of the cart"}
+var errNotOwner = &rules.Error{Reason: rules.Unavailable, Detail: "other nodes are told of the changes of the cart"}
 
 // Next waits for a state that is newer than the last one, and returns nil when ctx is done before. An [Error] ends the
 // following: the cart has expired, which is noticed when Next is called, or was merged or erased, or this node is not told of its
@@ -135,16 +135,16 @@ var errElsewhere = &rules.Error{Reason: rules.Unavailable, Detail: "other nodes 
 func (f *Follower) Next(ctx context.Context) (*crdt.State, error) {
 	s := f.service
 	for {
-		if !f.told {
-			return nil, errElsewhere
+		if !f.subscribed {
+			return nil, errNotOwner
 		}
-		if !f.unread && !f.overdue() {
+		if !f.unread && !f.expired() {
 			s.scheduler.Wait(f.next, ctx.Done(), nil)
 			if !sched.Closed(f.next) {
 				return nil, nil
 			}
 		}
-		if f.listen(); !f.told {
+		if f.subscribe(); !f.subscribed {
 			continue
 		}
 		f.unread = true
@@ -156,9 +156,9 @@ func (f *Follower) Next(ctx context.Context) (*crdt.State, error) {
 			return nil, err
 		}
 		f.unread = false
-		fresh := f.ahead != nil || !f.seen.Descends(state.VV) || f.dormant != rules.StandsIn(state)
-		if f.note(state); fresh && f.ahead.SeenBy(state) {
-			f.ahead = nil
+		fresh := f.awaited != nil || !f.seen.Descends(state.VV) || f.dormant != rules.StandsIn(state)
+		if f.remember(state); fresh && f.awaited.SeenBy(state) {
+			f.awaited = nil
 			return state, nil
 		}
 	}

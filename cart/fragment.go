@@ -13,16 +13,16 @@ import (
 // fragments are deltas of a cart that is not resident, or that it cannot be joined with yet. They count as
 // held: nothing of them is let go before the store has it. Guarded by the shard's lock.
 type fragments struct {
-	id       rules.ID
-	shard    *shard
-	deltas   []fragment
-	taken    []*crdt.Delta // what the committer is saving
-	queued   bool          // the committer will take them
-	listed   bool          // the flusher will look at them
-	rejected bool          // the store refuses them
-	lacked   bool          // the store, which nodes share, lacks something of them
-	since    int64         // when the first of that came, in elapsed nanoseconds
-	takenAt  int64         // when taken was, likewise
+	id        rules.ID
+	shard     *shard
+	deltas    []fragment
+	taken     []*crdt.Delta // what the committer is saving
+	queued    bool          // the committer will take them
+	scheduled bool          // the flusher will look at them
+	rejected  bool          // the store refuses them
+	unsaved   bool          // the store, which nodes share, lacks something of them
+	since     int64         // when the first of that came, in elapsed nanoseconds
+	takenAt   int64         // when taken was, likewise
 }
 
 // fragment is a delta, as what it is to be merged from: most are saved by another node and let go before anybody
@@ -82,13 +82,13 @@ func (g *fragment) delta() (merged *crdt.Delta) {
 }
 
 // covers reports whether all of a delta is known already.
-func (f *fragments) covers(d *crdt.Delta) bool {
+func (f *fragments) coversLocked(d *crdt.Delta) bool {
 	return slices.ContainsFunc(f.deltas, func(g fragment) bool { return g.end.erased || d.Within(g.base, g.end.vv) })
 }
 
 // add keeps the encoding of a delta, together with those that it can be merged with. What the committer is saving
 // stays as it is.
-func (f *fragments) add(encoded []byte, events span, safe bool, sender uint64) {
+func (f *fragments) addLocked(encoded []byte, events span, safe bool, sender uint64) {
 	s := f.shard.service
 	i := slices.IndexFunc(f.deltas, func(g fragment) bool {
 		return g.safe == safe && (safe || g.sender == sender) && !g.taken && !g.saved && len(g.encoded) < maxMerged && g.mergeable(events)
@@ -104,7 +104,7 @@ func (f *fragments) add(encoded []byte, events span, safe bool, sender uint64) {
 }
 
 // remove lets go the fragments for which gone is true, and the rest of f with the last of them.
-func (f *fragments) remove(gone func(g *fragment) bool) {
+func (f *fragments) removeLocked(gone func(g *fragment) bool) {
 	s := f.shard.service
 	kept := f.deltas[:0]
 	for i := range f.deltas {
@@ -116,30 +116,30 @@ func (f *fragments) remove(gone func(g *fragment) bool) {
 	}
 	clear(f.deltas[len(kept):])
 	f.deltas = kept
-	if f.lacked && f.stored() {
-		f.lacked = false
+	if f.unsaved && f.allSavedLocked() {
+		f.unsaved = false
 		s.flusher.backlog.remove(f.since)
 	}
 	if len(kept) == 0 && f.shard.fragments[f.id] == f {
 		delete(f.shard.fragments, f.id)
-		f.shard.lapse(f.id)
+		f.shard.unindexIfDroppedLocked(f.id)
 		s.memory.used.Add(-sizeFragments)
 	}
 }
 
 // release retains the fragments that the store has, unless their cart is being loaded, and lets them go. The shard is locked.
-func (f *fragments) release() {
+func (f *fragments) releaseSavedLocked() {
 	loading := f.shard.loads[f.id] != nil
-	f.remove(func(g *fragment) bool {
+	f.removeLocked(func(g *fragment) bool {
 		if g.saved && !loading {
-			f.shard.retain(f.id, g)
+			f.shard.retainLocked(f.id, g)
 		}
 		return g.saved && !loading
 	})
 }
 
 // fragmentsFor returns the fragments of a cart, for who adds one. The shard is locked.
-func (sh *shard) fragmentsFor(id rules.ID) *fragments {
+func (sh *shard) fragmentsForLocked(id rules.ID) *fragments {
 	f := sh.fragments[id]
 	if f == nil {
 		f = &fragments{id: id, shard: sh}
@@ -150,70 +150,70 @@ func (sh *shard) fragmentsFor(id rules.ID) *fragments {
 }
 
 // keep holds a delta, which a payload is the encoding of, as a fragment. Its sender is a peer, or 0. The shard is locked.
-func (sh *shard) keep(id rules.ID, d *crdt.Delta, payload []byte, safe bool, sender uint64) {
+func (sh *shard) addFragmentLocked(id rules.ID, d *crdt.Delta, payload []byte, safe bool, sender uint64) {
 	s := sh.service
-	f := sh.fragmentsFor(id)
-	if f.covers(d) {
+	f := sh.fragmentsForLocked(id)
+	if f.coversLocked(d) {
 		s.counters.duplicates.Add(1)
 		return
 	}
-	f.add(payload, spanOf(d), safe, sender)
-	f.lack()
-	sh.touch(id)
-	sh.followed[id].tell()
+	f.addLocked(payload, spanOf(d), safe, sender)
+	f.markUnsavedLocked()
+	sh.touchLocked(id)
+	sh.followed[id].notifyLocked()
 	if sh.merged[id] != 0 {
 		s.customers.Changed(id)
 	}
 	s.customers.Observe(id, &d.State)
 	switch {
-	case sh.holds(id): // whose version is that of its state
+	case sh.isResidentLocked(id): // whose version is that of its state
 	case d.Erased:
-		sh.setVersion(id, store.VersionHash(id, &d.State))
+		sh.setVersionLocked(id, store.VersionHash(id, &d.State))
 	default:
 		// What came before and has been saved since must not be taken out again: then nodes would be equal
 		// to those that never had it.
-		if span := spanHash(id, d); len(d.Base) > 0 || sh.version(id) != span {
-			sh.shiftVersion(id, span)
+		if span := spanHash(id, d); len(d.Base) > 0 || sh.versionLocked(id) != span {
+			sh.shiftVersionLocked(id, span)
 		}
 	}
-	f.list()
+	f.scheduleLocked()
 }
 
 // applyWatermark takes what a peer knows of their safety. The shard is locked.
-func (f *fragments) applyWatermark(m watermark) {
+func (f *fragments) applyWatermarkLocked(m watermark) {
 	s := f.shard.service
 	for i := range f.deltas {
 		g := &f.deltas[i]
-		g.safe = g.safe || m.durable.any() && m.durable.includes(g.end)
+		g.safe = g.safe || m.durable.nonEmpty() && m.durable.includes(g.end)
 	}
-	if s.mode.sharesStore() && m.stored.any() {
+	if s.mode.sharesStore() && m.stored.nonEmpty() {
 		for i := range f.deltas {
 			g := &f.deltas[i]
-			g.saved = g.saved || m.stored.erased || g.bare().Within(m.base, m.stored.vv)
+			g.saved = g.saved || m.stored.erased || g.emptyDelta().Within(m.base, m.stored.vv)
 		}
-		f.release()
+		f.releaseSavedLocked()
 	}
-	f.list()
+	f.scheduleLocked()
 }
 
 // loaded ends a load of a cart, and lets go what was kept for it. The shard is locked.
-func (sh *shard) loaded(id rules.ID) {
+func (sh *shard) finishLoadLocked(id rules.ID) {
 	delete(sh.loads, id)
 	if f := sh.fragments[id]; f != nil {
-		f.release()
+		f.releaseSavedLocked()
 	}
 }
 
 // takeFragments hands over the fragments of a cart that can be joined to a state of it, and since when the store lacks
 // some of them. The shard is locked.
-func (sh *shard) takeFragments(id rules.ID, state *crdt.State) (fit []fragment, since int64) {
+func (sh *shard) takeFragmentsLocked(id rules.ID, state *crdt.State) (fit []fragment, since int64) {
 	f := sh.fragments[id]
 	if f == nil {
 		return nil, 0
 	}
 	since = f.since
-	f.remove(func(g *fragment) bool {
-		fits := joins(state, g.span)
+	f.removeLocked(func(g *fragment) bool {
+		fits := canJoin(state, g.span)
 		if fits {
 			fit = append(fit, *g)
 		}
@@ -223,41 +223,41 @@ func (sh *shard) takeFragments(id rules.ID, state *crdt.State) (fit []fragment, 
 }
 
 // joinFragments joins a resident cart with the fragments that fit by now. r.mu is locked.
-func (s *Service) joinFragments(r *resident) {
+func (s *Service) joinFragmentsLocked(r *resident) {
 	sh := s.shard(r.id)
 	for {
 		sh.mu.Lock()
-		fit, since := sh.takeFragments(r.id, r.latest)
+		fit, since := sh.takeFragmentsLocked(r.id, r.latest)
 		sh.mu.Unlock()
 		if len(fit) == 0 {
 			return
 		}
-		unsure := false
+		unconfirmed := false
 		for _, f := range fit {
 			if f.savedIn == 0 || !extentOf(r.latest).includes(f.end) { // what was retained is hardly ever news
-				_ = s.joinOne(r, f.delta(), f.safe, f.sender) // it fits
+				_ = s.joinOneLocked(r, f.delta(), f.safe, f.sender) // it fits
 			}
 			r.savedIn = max(r.savedIn, f.savedOr(s.retention.now()))
-			unsure = unsure || !f.safe
+			unconfirmed = unconfirmed || !f.safe
 		}
-		r.backdate(since)
-		if unsure && len(r.unsafe) > 0 {
-			r.resend() // who could tell that it is safe may be gone
+		r.backdateLocked(since)
+		if unconfirmed && len(r.pending) > 0 {
+			r.resendLocked() // who could tell that it is safe may be gone
 		}
 	}
 }
 
-var errPart = errors.New("cart: this node has a part of the cart, and cannot reach the rest")
+var errPartial = errors.New("cart: this node has a part of the cart, and cannot reach the rest")
 
 // keeps reports whether the shard has fragments of a cart.
-func (sh *shard) keeps(id rules.ID) bool {
+func (sh *shard) hasFragments(id rules.ID) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	return sh.fragments[id] != nil
 }
 
 // keepsBeyond reports whether the shard has fragments of a cart that an extent does not include.
-func (sh *shard) keepsBeyond(id rules.ID, e extent) bool {
+func (sh *shard) hasFragmentsBeyond(id rules.ID, e extent) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	f := sh.fragments[id]
@@ -266,14 +266,14 @@ func (sh *shard) keepsBeyond(id rules.ID, e extent) bool {
 
 // beginning returns what the fragments of a cart make of it, if they begin with its first event and leave no
 // gap: where the store has nothing of it, they are the whole cart. Else it returns nil.
-func (sh *shard) beginning(id rules.ID) (whole *crdt.State, safe bool) {
+func (sh *shard) assemble(id rules.ID) (whole *crdt.State, safe bool) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	f := sh.fragments[id]
 	if f == nil {
 		return nil, false
 	}
-	whole, gap := f.joinTo(new(crdt.State))
+	whole, gap := f.joinToLocked(new(crdt.State))
 	if gap || !whole.Erased && whole.Lifetime.Created == 0 {
 		return nil, false
 	}
@@ -281,25 +281,25 @@ func (sh *shard) beginning(id rules.ID) (whole *crdt.State, safe bool) {
 }
 
 // keepsGap reports whether some of the fragments of a cart cannot be joined with what is stored of it.
-func (sh *shard) keepsGap(id rules.ID, stored *crdt.State) bool {
+func (sh *shard) hasGap(id rules.ID, stored *crdt.State) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	f := sh.fragments[id]
 	if f == nil {
 		return false
 	}
-	_, gap := f.joinTo(stored)
+	_, gap := f.joinToLocked(stored)
 	return gap
 }
 
 // keepsGaps reports whether there are fragments of resident carts that the store lacks: they need what this node does
 // not have, and no version that others compare with tells of them.
-func (s *Service) keepsGaps() bool {
+func (s *Service) hasUnsavedGaps() bool {
 	for i := range s.shards {
 		sh := &s.shards[i]
 		sh.mu.Lock()
 		for id, f := range sh.fragments {
-			if sh.holds(id) && !f.stored() {
+			if sh.isResidentLocked(id) && !f.allSavedLocked() {
 				sh.mu.Unlock()
 				return true
 			}
@@ -310,12 +310,12 @@ func (s *Service) keepsGaps() bool {
 }
 
 // joinTo joins the fragments that can be joined to a state, and tells whether others are left.
-func (f *fragments) joinTo(s *crdt.State) (state *crdt.State, gap bool) {
+func (f *fragments) joinToLocked(s *crdt.State) (state *crdt.State, gap bool) {
 	left := slices.Clone(f.deltas)
 	for n := -1; n != len(left); {
 		n = len(left)
 		left = slices.DeleteFunc(left, func(g fragment) bool {
-			fits := joins(s, g.span)
+			fits := canJoin(s, g.span)
 			if fits {
 				s, _ = s.Apply(g.delta())
 			}

@@ -8,30 +8,30 @@ import (
 )
 
 // stored reports whether the store has all of them that it is to have.
-func (f *fragments) stored() bool { return !slices.ContainsFunc(f.deltas, f.lacks) }
+func (f *fragments) allSavedLocked() bool { return !slices.ContainsFunc(f.deltas, f.needsSaving) }
 
 // lacks reports whether the store is to have a fragment and does not: a file of this node's own gets nothing that is not
 // safe of carts that are not in memory, for it could not tell it apart.
-func (f *fragments) lacks(g fragment) bool {
+func (f *fragments) needsSaving(g fragment) bool {
 	return !g.saved && (g.safe || f.shard.service.mode.commitIsSafe())
 }
 
 // lack notes that the store lacks something of them.
-func (f *fragments) lack() {
-	if s := f.shard.service; s.mode.defersSaves() && !f.lacked {
-		f.lacked, f.since = true, s.clock.Elapsed()
+func (f *fragments) markUnsavedLocked() {
+	if s := f.shard.service; s.mode.defersSaves() && !f.unsaved {
+		f.unsaved, f.since = true, s.clock.Elapsed()
 		s.flusher.backlog.add(f.since)
 	}
 }
 
 // list has the fragments saved in time. The shard is locked.
-func (f *fragments) list() {
+func (f *fragments) scheduleLocked() {
 	s := f.shard.service
 	switch {
-	case f.queued || f.listed || f.stored():
+	case f.queued || f.scheduled || f.allSavedLocked():
 	case s.mode.defersSaves():
-		f.listed = true
-		s.flusher.add(s.flusher.due(f.id, max(f.since, f.takenAt)))
+		f.scheduled = true
+		s.flusher.add(s.flusher.dueEntry(f.id, max(f.since, f.takenAt)))
 	default:
 		f.queued = true
 		s.committer.Enqueue(f)
@@ -39,14 +39,14 @@ func (f *fragments) list() {
 }
 
 // flush has the committer take the fragments of a cart, if it has any.
-func (sh *shard) flush(id rules.ID) {
+func (sh *shard) flushFragments(id rules.ID) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	f := sh.fragments[id]
 	if f == nil {
 		return
 	}
-	f.listed = false
+	f.scheduled = false
 	if !f.queued {
 		f.queued = true
 		sh.service.committer.Enqueue(f)
@@ -56,17 +56,17 @@ func (sh *shard) flush(id rules.ID) {
 func (f *fragments) CartID() rules.ID { return f.id }
 
 // refused keeps what was taken as it was before.
-func (f *fragments) Rejected(why error) (apart bool) {
+func (f *fragments) Rejected(cause error) (quarantine bool) {
 	f.shard.mu.Lock()
 	defer f.shard.mu.Unlock()
-	f.shard.service.tellRefused(f.id, f.rejected, why)
-	apart = !f.queued
+	f.shard.service.logRejected(f.id, f.rejected, cause)
+	quarantine = !f.queued
 	f.queued, f.rejected = true, true
 	for i := range f.deltas {
 		f.deltas[i].taken = false
 	}
 	clear(f.taken)
-	return apart
+	return quarantine
 }
 
 func (f *fragments) Take(batch []store.Change) []store.Change {
@@ -77,7 +77,7 @@ func (f *fragments) Take(batch []store.Change) []store.Change {
 	f.taken = f.taken[:0]
 	for i := range f.deltas {
 		g := &f.deltas[i]
-		if !f.lacks(*g) {
+		if !f.needsSaving(*g) {
 			continue
 		}
 		g.taken = true
@@ -95,18 +95,18 @@ func (f *fragments) Saved() {
 	sh.mu.Lock()
 	if f.rejected {
 		f.rejected = false
-		s.tellTaken(f.id)
+		s.logAccepted(f.id)
 	}
 	for i := range f.deltas {
 		g := &f.deltas[i]
 		g.saved, g.taken = g.saved || g.taken, false
 	}
-	f.release()
-	if f.lacked { // by what came since
+	f.releaseSavedLocked()
+	if f.unsaved { // by what came since
 		s.flusher.backlog.move(f.since, f.takenAt)
 		f.since = f.takenAt
 	}
-	f.list()
+	f.scheduleLocked()
 	r := sh.carts[f.id]
 	sh.mu.Unlock()
 	for _, d := range f.taken {

@@ -18,11 +18,11 @@ const (
 	giveUpOnPeers = 2 * time.Second
 	// reassureAfter is when the peers get the whole cart, because of a write that is still not known to be
 	// safe: the news may be lost, or who acknowledged it.
-	reassureAfter = 5 * time.Second
+	resendAfter = 5 * time.Second
 )
 
 // hedge is a change that is to be safe in time.
-type hedge struct {
+type watched struct {
 	at int64 // when it was made
 	c  *change
 }
@@ -32,53 +32,53 @@ type hedge struct {
 func (f *flusher) watch(c *change) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.rouse()
-	f.young = append(f.young, hedge{f.service.clock.Elapsed(), c})
+	f.wakeLocked()
+	f.beforeHedge = append(f.beforeHedge, watched{f.service.clock.Elapsed(), c})
 }
 
 // hedge sends changes that are late elsewhere, gives up those that are too late, and sends the peers
 // again what is still not safe.
-func (f *flusher) hedge(now int64) {
+func (f *flusher) escalate(now int64) {
 	f.mu.Lock()
-	young := cut(&f.young, now-int64(hedgeAfter))
-	hanging := cut(&f.late, now-int64(spreadAfter))
-	overdue := append(f.waiting, cut(&f.old, now-int64(giveUpAfter))...)
-	f.waiting = nil
-	unsure := cut(&f.unsure, now-int64(reassureAfter))
+	toHedge := takeUntil(&f.beforeHedge, now-int64(hedgeAfter))
+	toSpread := takeUntil(&f.beforeSpread, now-int64(spreadAfter))
+	toGiveUp := append(f.extended, takeUntil(&f.beforeGiveUp, now-int64(giveUpAfter))...)
+	f.extended = nil
+	toResend := takeUntil(&f.abandoned, now-int64(resendAfter))
 	f.mu.Unlock()
 
-	var late, old, waiting, lost []hedge
-	for _, h := range young {
+	var beforeSpread, beforeGiveUp, extended, abandoned []watched
+	for _, h := range toHedge {
 		if h.c.hedge() {
-			late = append(late, h)
+			beforeSpread = append(beforeSpread, h)
 		}
 	}
-	for _, h := range hanging {
-		if h.c.spreadOut() {
-			old = append(old, h)
+	for _, h := range toSpread {
+		if h.c.spreadToNonOwners() {
+			beforeGiveUp = append(beforeGiveUp, h)
 		}
 	}
-	for _, h := range overdue {
-		switch unsafe, again := h.c.giveUp(h.at, now); {
+	for _, h := range toGiveUp {
+		switch pending, again := h.c.giveUp(h.at, now); {
 		case again:
-			waiting = append(waiting, h)
-		case unsafe:
-			lost = append(lost, hedge{now, h.c})
+			extended = append(extended, h)
+		case pending:
+			abandoned = append(abandoned, watched{now, h.c})
 		}
 	}
-	for _, h := range unsure {
-		if h.c.reassure() {
-			lost = append(lost, hedge{now, h.c})
+	for _, h := range toResend {
+		if h.c.resendIfPending() {
+			abandoned = append(abandoned, watched{now, h.c})
 		}
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.late = append(f.late, late...)
-	f.old, f.waiting, f.unsure = append(f.old, old...), append(f.waiting, waiting...), append(f.unsure, lost...)
+	f.beforeSpread = append(f.beforeSpread, beforeSpread...)
+	f.beforeGiveUp, f.extended, f.abandoned = append(f.beforeGiveUp, beforeGiveUp...), append(f.extended, extended...), append(f.abandoned, abandoned...)
 }
 
 // cut takes off all hedges up to a time.
-func cut(from *[]hedge, upTo int64) []hedge {
+func takeUntil(from *[]watched, upTo int64) []watched {
 	n := 0
 	for n < len(*from) && (*from)[n].at <= upTo {
 		n++
@@ -105,13 +105,13 @@ func (c *change) hedge() bool {
 	}
 	if c.author && s.mode.sharesStore() {
 		s.counters.hedges.Add(1)
-		s.save(r, tentative)
+		s.saveLocked(r, tentative)
 	}
-	if c.author && !c.safe && !s.saves() {
-		c.askRegions()
+	if c.author && !c.safe && !s.databaseCommitting() {
+		c.askRegionsLocked()
 	}
-	if c.author && c.safe && s.reachable() {
-		r.resend()
+	if c.author && c.safe && s.quorumReachable() {
+		r.resendLocked()
 	}
 	return true
 }
@@ -119,7 +119,7 @@ func (c *change) hedge() bool {
 // spreadOut has nodes hold what is not safe of a cart that do not own it, for the sake of a change that its owners do not
 // acknowledge, nor the database. They get the whole cart: of one that they have a part of they could not tell later that it is
 // safe. It reports whether the change is not durable yet.
-func (c *change) spreadOut() bool {
+func (c *change) spreadToNonOwners() bool {
 	r := c.resident
 	s := r.service
 	r.mu.Lock()
@@ -127,9 +127,9 @@ func (c *change) spreadOut() bool {
 	if c.durable {
 		return false
 	}
-	if c.author && !c.safe && !c.spread && !s.saves() {
-		payload, held := r.whole()
-		for _, other := range r.unsafe {
+	if c.author && !c.safe && !c.spread && !s.databaseCommitting() {
+		payload, held := r.wholeLocked()
+		for _, other := range r.pending {
 			other.spread = true
 		}
 		s.replicator.Spread(r.id, payload, held)
@@ -139,27 +139,27 @@ func (c *change) spreadOut() bool {
 
 // giveUp lets go who waits for a change, made at a time, that is not going to be safe. A database that
 // commits is waited for, and for a while so are peers: then it is to be looked at again.
-func (c *change) giveUp(made, now int64) (unsafe, again bool) {
+func (c *change) giveUp(createdAt, now int64) (pending, again bool) {
 	r := c.resident
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	commits := r.service.mode.sharesStore() && !r.rejected && now-r.service.counters.lastCommit.Load() < int64(giveUpAfter)
-	if !c.durable && c.author && !commits {
-		c.askRegions()
+	committing := r.service.mode.sharesStore() && !r.rejected && now-r.service.counters.lastCommit.Load() < int64(giveUpAfter)
+	if !c.durable && c.author && !committing {
+		c.askRegionsLocked()
 	}
-	peers := now-made < int64(giveUpOnPeers) && (r.service.reachable() || c.asked)
-	if !c.durable && c.author && (commits || peers) {
+	peers := now-createdAt < int64(giveUpOnPeers) && (r.service.quorumReachable() || c.asked)
+	if !c.durable && c.author && (committing || peers) {
 		return true, true
 	}
-	unsafe = !c.durable
-	c.close()
-	r.overtake()
-	return unsafe, false
+	pending = !c.durable
+	c.closeLocked()
+	r.overtakeLocked()
+	return pending, false
 }
 
 // reassure sends the peers the whole cart, or other regions where this one cannot hold it, if the change is the first
 // that is not safe, and reports whether it is not safe.
-func (c *change) reassure() bool {
+func (c *change) resendIfPending() bool {
 	r := c.resident
 	s := r.service
 	r.mu.Lock()
@@ -167,21 +167,21 @@ func (c *change) reassure() bool {
 	if c.durable {
 		return false
 	}
-	if r.unsafe[0] != c {
+	if r.pending[0] != c {
 		return true
 	}
 	switch {
-	case s.reachable() || !c.author:
-		r.resend()
-	case !s.saves():
+	case s.quorumReachable() || !c.author:
+		r.resendLocked()
+	case !s.databaseCommitting():
 		c.asked = false // what was asked, or the answer, may be lost
-		c.askRegions()
+		c.askRegionsLocked()
 	}
 	return true
 }
 
 // resend sends the peers the whole cart, whose acknowledgement is one of all changes. r.mu is locked.
-func (r *resident) resend() {
-	payload, held := r.whole()
+func (r *resident) resendLocked() {
+	payload, held := r.wholeLocked()
 	r.service.replicator.Replicate(r.id, payload, held)
 }

@@ -18,27 +18,27 @@ import (
 // differ that need not, and repair, which loads the cart, sets it right.
 
 // version returns the version of a cart, or 0 if it is not in the index. The shard is locked.
-func (sh *shard) version(id rules.ID) uint64 {
+func (sh *shard) versionLocked(id rules.ID) uint64 {
 	version, _ := sh.slot(id).versions.Get(id)
-	return sh.present(id, version)
+	return sh.currentVersionLocked(id, version)
 }
 
 // present returns the version of a cart of which versions has another one as long as the cart is awake. The shard is
 // locked.
-func (sh *shard) present(id rules.ID, version uint64) uint64 {
+func (sh *shard) currentVersionLocked(id rules.ID, version uint64) uint64 {
 	if r := sh.carts[id]; r != nil {
-		version ^= r.shifted
+		version ^= r.versionShift
 	}
 	return version
 }
 
 // setVersion notes the version of a cart. The shard is locked.
-func (sh *shard) setVersion(id rules.ID, version uint64) {
-	sh.shiftVersion(id, sh.version(id)^version)
+func (sh *shard) setVersionLocked(id rules.ID, version uint64) {
+	sh.shiftVersionLocked(id, sh.versionLocked(id)^version)
 }
 
 // shiftVersion notes a difference between the version of a cart and the one before. The shard is locked.
-func (sh *shard) shiftVersion(id rules.ID, difference uint64) {
+func (sh *shard) shiftVersionLocked(id rules.ID, difference uint64) {
 	if !sh.service.mode.clustered() {
 		return // a node that is alone compares nothing
 	}
@@ -49,14 +49,14 @@ func (sh *shard) shiftVersion(id rules.ID, difference uint64) {
 }
 
 // unindex takes a cart out of the index. The shard is locked.
-func (sh *shard) unindex(id rules.ID) {
-	sh.digests[slotInShard(id)] ^= sh.version(id)
+func (sh *shard) unindexLocked(id rules.ID) {
+	sh.digests[slotInShard(id)] ^= sh.versionLocked(id)
 	sh.slot(id).versions.Delete(id)
-	delete(sh.doubtful, id)
+	delete(sh.suspects, id)
 }
 
 // indexes reports whether a cart is in the index, which it is while it is stored, as far as this node knows.
-func (sh *shard) indexes(id rules.ID) bool {
+func (sh *shard) isIndexed(id rules.ID) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	_, known := sh.slot(id).versions.Get(id)
@@ -67,27 +67,27 @@ func (sh *shard) indexes(id rules.ID) bool {
 func (sh *shard) forgetVersion(id rules.ID) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	if !sh.inMemory(id) {
-		sh.unindex(id)
+	if !sh.inMemoryLocked(id) {
+		sh.unindexLocked(id)
 	}
 }
 
 // reindex notes that a resident cart has moved from one state to another. r.mu is locked.
-func (s *Service) reindex(r *resident, from, to *crdt.State) {
+func (s *Service) reindexLocked(r *resident, from, to *crdt.State) {
 	if !s.mode.clustered() {
 		return
 	}
 	sh := s.shard(r.id)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	sh.touch(r.id)
+	sh.touchLocked(r.id)
 	if from == nil || from.Erased || to.Erased {
-		sh.setVersion(r.id, store.VersionHash(r.id, to))
+		sh.setVersionLocked(r.id, store.VersionHash(r.id, to))
 		return
 	}
 	difference := stepHash(r.id, from.VV, to.VV)
 	sh.digests[slotInShard(r.id)] ^= difference
-	r.shifted ^= difference
+	r.versionShift ^= difference
 }
 
 // stepHash is the difference between the versions of two vectors, of which the second descends from the
@@ -123,25 +123,25 @@ func spanHash(id rules.ID, d *crdt.Delta) (sum uint64) {
 }
 
 // versionsFrom returns what the index has of the slot of from, sorted by id and beginning at from.
-func (sh *shard) versionsFrom(from rules.ID) (z []store.StoredVersion) {
+func (sh *shard) versionsFrom(from rules.ID) (versions []store.StoredVersion) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	for id, version := range sh.versionsIn(slotBit(from)) {
+	for id, version := range sh.versionsInLocked(slotBit(from)) {
 		if bytes.Compare(id[:], from[:]) >= 0 {
-			z = append(z, store.StoredVersion{id, version})
+			versions = append(versions, store.StoredVersion{ID: id, Version: version})
 		}
 	}
-	slices.SortFunc(z, func(a, b store.StoredVersion) int { return bytes.Compare(a.ID[:], b.ID[:]) })
-	return z
+	slices.SortFunc(versions, func(a, b store.StoredVersion) int { return bytes.Compare(a.ID[:], b.ID[:]) })
+	return versions
 }
 
 // versionsIn yields what the index has of some slots. Meanwhile versions may change, but no cart enter or leave the index. The
 // shard is locked.
-func (sh *shard) versionsIn(some shardSlots) iter.Seq2[rules.ID, uint64] {
+func (sh *shard) versionsInLocked(some shardSlots) iter.Seq2[rules.ID, uint64] {
 	return func(yield func(rules.ID, uint64) bool) {
 		for i := range some.all() {
 			for id, version := range sh.slots[i].versions.All() {
-				if !yield(id, sh.present(id, version)) {
+				if !yield(id, sh.currentVersionLocked(id, version)) {
 					return
 				}
 			}

@@ -25,9 +25,9 @@ type versionPager struct {
 
 // read returns the next page of [Store.Versions]. If the page is full, more versions may follow. An error halves the size
 // of later pages, and a fast, full page doubles it.
-func (p *versionPager) read(ctx context.Context, s *Service, after, last rules.ID, most int) (page []store.StoredVersion, full bool, err error) {
+func (p *versionPager) read(ctx context.Context, s *Service, after, last rules.ID, maxRows int) (page []store.StoredVersion, full bool, err error) {
 	shrinks, began := p.shrinks.Load(), s.clock.Elapsed()
-	limit := most >> shrinks
+	limit := maxRows >> shrinks
 	page, err = s.store.Versions(ctx, after, last, limit)
 	if err != nil {
 		p.shrinks.Store(min(shrinks+1, maxPageShrinks))

@@ -21,7 +21,7 @@ func TestPurgedCartsLeaveTheIndex(t *testing.T) {
 			s.purger.purge()
 			synctest.Wait()
 		}
-		if stored, indexed := db.state(old.id) != nil, s.shard(old.id).indexes(old.id); stored || indexed {
+		if stored, indexed := db.state(old.id) != nil, s.shard(old.id).isIndexed(old.id); stored || indexed {
 			t.Errorf("stored: %v, in the index: %v", stored, indexed)
 		}
 	})

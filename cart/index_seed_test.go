@@ -50,7 +50,7 @@ func startOnSlowDisk(t *testing.T) (*Service, *slowDisk) {
 		db.put(rules.NewID(), state)
 	}
 	s := start(t, peered(db, newFakeReplicator()))
-	time.Sleep(seedProbe)
+	time.Sleep(probeEvery)
 	return s, db
 }
 
@@ -64,12 +64,12 @@ func TestTimeoutsShrinkThePagesOfVersions(t *testing.T) {
 			t.Fatalf("still recovering after %d timeouts", db.timeouts.Load())
 		}
 		timeouts := db.timeouts.Load()
-		time.Sleep(2 * seedAgain)
+		time.Sleep(2 * scanEvery)
 		if more := db.timeouts.Load() - timeouts; more > 0 {
 			t.Errorf("later passes had %d timeouts", more)
 		}
 		db.perRow.Store(0)
-		time.Sleep(3 * seedAgain)
+		time.Sleep(3 * scanEvery)
 		if got := db.limit.Load(); got != maxVersionPage {
 			t.Errorf("pages have %d rows on a fast disk, want %d", got, maxVersionPage)
 		}
@@ -84,7 +84,7 @@ func TestTimeoutDoesNotVoidAPass(t *testing.T) {
 		db.incarnation.Add(1)
 		time.Sleep(20 * time.Second)
 		pages := db.pages.Load()
-		time.Sleep(seedAgain / 2)
+		time.Sleep(scanEvery / 2)
 		if more := db.pages.Load() - pages; s.Stats().Recovering || more > 0 || db.timeouts.Load() == 0 {
 			t.Errorf("recovering: %t; %d more pages were read, after %d timeouts", s.Stats().Recovering, more, db.timeouts.Load())
 		}
@@ -104,7 +104,7 @@ func TestFailoverVoidsAPass(t *testing.T) {
 		db.pages.Store(0)
 		db.every.Store(2)
 		for db.timeouts.Load() == 0 {
-			time.Sleep(seedProbe)
+			time.Sleep(probeEvery)
 		}
 		db.every.Store(0)
 		db.goBack(x.id, nil)

@@ -115,7 +115,7 @@ func scatter(t *testing.T, random *rand.Rand, s *Service, foreigners []foreign) 
 			time.Sleep(time.Duration(random.IntN(600)) * time.Millisecond)
 		case 3:
 			s.janitor.tick.Add(idleTicks)
-			s.janitor.restIdle(0, shards)
+			s.janitor.tendIdle(0, shards)
 		}
 		checkIndex(t, s)
 	}
@@ -135,7 +135,7 @@ func TestAFileHasMoreThanAPeerSent(t *testing.T) {
 		deliver(t, s, x.id, whole(x.states[1]))
 		synctest.Wait() // that is saved
 		db.setAway(false)
-		time.Sleep(2 * seedRetry)
+		time.Sleep(2 * scanRetry)
 		s.EachVersion(x.id, func(id [16]byte, version uint64) bool {
 			if want := store.VersionHash(x.id, x.states[3]); id == x.id && version != want {
 				t.Errorf("the index has %x, the file %x", version, want)
@@ -189,7 +189,7 @@ func TestCartsThatArePurgedLeaveTheIndex(t *testing.T) {
 		x.client(t, s).want("A=1")
 		clock.advance(rules.TimeToLive + rules.TimeToPurge + time.Second)
 		s.purger.purge() // finds that all have expired
-		clock.advance(patience)
+		clock.advance(largePurgeDelay)
 		s.purger.purge()
 		if len(db.carts) > 0 || *s.Digests() == [shards * slotsPerShard]uint64{} {
 			t.Fatalf("%d carts are stored", len(db.carts))
@@ -272,7 +272,7 @@ func TestADatabaseThatWentBack(t *testing.T) {
 				}
 			}
 		}
-		time.Sleep(2*seedAgain + 10*time.Second)
+		time.Sleep(2*scanEvery + 10*time.Second)
 		synctest.Wait()
 		for i, n := range [carts]int{3, 1, 0} {
 			for _, x := range []foreign{used[i], resting[i]} {
@@ -312,9 +312,9 @@ func TestWhatIsPurgedIsNotSavedAgain(t *testing.T) {
 		}
 		clock.advance(rules.TimeToLive + rules.TimeToPurge + time.Second)
 		s.purger.purge() // finds that all have expired
-		clock.advance(patience)
+		clock.advance(largePurgeDelay)
 		s.purger.purge()
-		time.Sleep(seedAgain + 10*time.Second)
+		time.Sleep(scanEvery + 10*time.Second)
 		synctest.Wait()
 		if len(db.carts) > 0 || s.Stats().Resident > 0 || *s.Digests() != [shards * slotsPerShard]uint64{} {
 			t.Errorf("%d carts are stored, %d resident", len(db.carts), s.Stats().Resident)
@@ -334,7 +334,7 @@ func TestADatabaseThatWasAway(t *testing.T) {
 			t.Fatal(err)
 		}
 		db.setAway(true)
-		time.Sleep(2 * seedProbe)
+		time.Sleep(2 * probeEvery)
 		db.goBack(x.id, x.states[1])
 		db.setAway(false)
 		time.Sleep(10 * time.Second)
@@ -372,16 +372,16 @@ func TestAnotherIncarnationIsComparedAtOnce(t *testing.T) {
 			db.goBack(x.id, nil)
 			db.incarnation.Store(incarnation)
 			began := time.Now()
-			for db.state(x.id) == nil && time.Since(began) < 2*seedAgain {
+			for db.state(x.id) == nil && time.Since(began) < 2*scanEvery {
 				time.Sleep(flushTick)
 			}
 			if took := time.Since(began); took < least || took > most {
 				t.Errorf("%s: saved again after %v", what, took)
 			}
 		}
-		time.Sleep(seedAgain / 2)
-		backAfter("another incarnation", 2, 0, 2*seedProbe)
-		backAfter("the same one", 2, seedAgain/2, seedAgain+2*seedProbe)
+		time.Sleep(scanEvery / 2)
+		backAfter("another incarnation", 2, 0, 2*probeEvery)
+		backAfter("the same one", 2, scanEvery/2, scanEvery+2*probeEvery)
 	})
 }
 
@@ -399,7 +399,7 @@ func TestADirtyCartOfADatabaseThatWentBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		db.goBack(x.id, x.states[1])
-		time.Sleep(seedAgain - time.Second)
+		time.Sleep(scanEvery - time.Second)
 		deliver(t, s, x.id, whole(x.states[3]))
 		time.Sleep(time.Second + 100*time.Millisecond)
 		synctest.Wait()
@@ -428,7 +428,7 @@ func TestACartInDoubtStays(t *testing.T) {
 		}
 		db.goBack(x.id, x.states[1])
 		db.hookLoad(func(context.Context, rules.ID) error { return context.DeadlineExceeded })
-		time.Sleep(2*seedAgain + 10*time.Second)
+		time.Sleep(2*scanEvery + 10*time.Second)
 		for range 3 {
 			s.memory.evictOne(s.shard(x.id))
 		}

@@ -14,10 +14,10 @@ const (
 	purgeTicks = 3600
 	// While more than a crowd of carts are awake, as when a crawler reads each once, they rest after crowdedTicks: they would
 	// take gigabytes, and each collection seconds.
-	crowd        = 50_000
-	crowdedTicks = 2
+	maxAwake         = 50_000
+	crowdedIdleTicks = 2
 	// refusedTicks is how often what the store refuses is offered to it again.
-	refusedTicks = 10
+	quarantineTicks = 10
 )
 
 // janitor runs the periodic maintenance of a Service. Its ticks are also the coarse clock by which carts age.
@@ -26,16 +26,16 @@ type janitor struct {
 	tick    atomic.Int64
 
 	// Only the janitor's loop uses these.
-	unsure  unsure
-	renewed int // the [clock.Reading.Steps] that carts were last renewed for
+	unconfirmed unconfirmed
+	renewed     int // the [clock.Reading.Steps] that carts were last renewed for
 }
 
 // janitor puts carts to rest that are not in use, purges those that expired long ago, and has the store scrubbed.
-func (j *janitor) runJanitor() {
+func (j *janitor) run() {
 	s := j.service
 	const perTick = (shards + idleTicks - 1) / idleTicks
 	if scrubber := s.storeCaps.scrubber; scrubber != nil {
-		s.tasks.Go(func() { j.scrubbing(scrubber) })
+		s.tasks.Go(func() { j.runScrubs(scrubber) })
 	}
 	if s.storeCaps.lister != nil {
 		s.tasks.Go(s.customers.Review)
@@ -53,12 +53,12 @@ func (j *janitor) runJanitor() {
 		for i := range s.shards {
 			s.shards[i].age(now)
 		}
-		j.reassure()
-		j.renew()
-		j.thinOut(crowd)
-		s.memory.makeRoom() // carts grow where they are, and when they wake
-		j.restIdle(int(now%idleTicks)*perTick, perTick)
-		if now%refusedTicks == 0 {
+		j.reconfirm()
+		j.renewMisdated()
+		j.limitAwake(maxAwake)
+		s.memory.trim() // carts grow where they are, and when they wake
+		j.tendIdle(int(now%idleTicks)*perTick, perTick)
+		if now%quarantineTicks == 0 {
 			s.committer.RetryQuarantined()
 		}
 		if now%searchTicks == 0 {
@@ -81,36 +81,36 @@ const (
 
 // restIdle puts the carts of some shards to rest that were not used for idleTicks, and refreshes those that the store has more of,
 // or may have.
-func (j *janitor) restIdle(first, n int) {
-	j.tend(first, n, func(r *resident) {
-		if r.behind() || r.freshness == unread {
-			j.service.loader.refresh(r)
+func (j *janitor) tendIdle(first, n int) {
+	j.visitAwake(first, n, func(r *resident) {
+		if r.behindLocked() || r.freshness == unread {
+			j.service.loader.refreshLocked(r)
 		}
-		j.restAfter(r, idleTicks)
+		j.idleAfterLocked(r, idleTicks)
 	})
 }
 
 // thinOut puts carts to rest early, until no more than so many are awake.
-func (j *janitor) thinOut(most int64) {
-	if j.service.memory.awake.Load() <= most {
+func (j *janitor) limitAwake(limit int64) {
+	if j.service.memory.awake.Load() <= limit {
 		return
 	}
-	j.tend(0, shards, func(r *resident) {
-		if j.service.memory.awake.Load() > most {
-			j.restAfter(r, crowdedTicks)
+	j.visitAwake(0, shards, func(r *resident) {
+		if j.service.memory.awake.Load() > limit {
+			j.idleAfterLocked(r, crowdedIdleTicks)
 		}
 	})
 }
 
 // restAfter puts a cart to rest if it can, and was not used for so many ticks. r.mu is locked.
-func (j *janitor) restAfter(r *resident, ticks int64) {
-	if j.tick.Load()-r.used >= ticks && r.clean() && !r.behind() {
-		j.service.shard(r.id).rest(r)
+func (j *janitor) idleAfterLocked(r *resident, ticks int64) {
+	if j.tick.Load()-r.used >= ticks && r.cleanLocked() && !r.behindLocked() {
+		j.service.shard(r.id).makeIdleLocked(r)
 	}
 }
 
 // tend visits the carts of some shards that are awake and can be locked at once, and compacts those that rest.
-func (j *janitor) tend(first, n int, visit func(*resident)) {
+func (j *janitor) visitAwake(first, n int, visit func(*resident)) {
 	s := j.service
 	began := s.clock.Elapsed()
 	pace := func() {

@@ -39,12 +39,12 @@ func (l *latencies) observe(d time.Duration) {
 }
 
 func (l *latencies) read() Latencies {
-	z := Latencies{Sum: time.Duration(l.sum.Load())}
+	snapshot := Latencies{Sum: time.Duration(l.sum.Load())}
 	for i := range l.classes {
-		z.Count += l.classes[i].Load()
+		snapshot.Count += l.classes[i].Load()
 		if i < len(latencyBounds) {
-			z.Classes = append(z.Classes, LatencyClass{latencyBounds[i], z.Count})
+			snapshot.Classes = append(snapshot.Classes, LatencyClass{latencyBounds[i], snapshot.Count})
 		}
 	}
-	return z
+	return snapshot
 }

@@ -115,7 +115,7 @@ func (s *Service) find(ctx context.Context, f *filter) ([]store.Listed, error) {
 	case f.Local || !s.mode.clustered():
 		return f.read(ctx, lister)
 	}
-	if err := s.storesAll(); err != nil {
+	if err := s.checkStoreComplete(); err != nil {
 		return nil, err
 	}
 	carts, err := f.read(ctx, lister)
@@ -158,7 +158,7 @@ func (f *filter) read(ctx context.Context, lister store.Lister) (all []store.Lis
 		for enough, more := len(all)+q.Limit, true; more && len(all) < enough; more = q.After != nil {
 			var carts []store.Listed
 			if carts, q.After, err = lister.List(ctx, q); err != nil {
-				return nil, unlisted(err)
+				return nil, listError(err)
 			}
 			all = append(all, slices.DeleteFunc(carts, f.rejects)...)
 		}
@@ -166,7 +166,7 @@ func (f *filter) read(ctx context.Context, lister store.Lister) (all []store.Lis
 	return f.first(all), nil
 }
 
-func unlisted(err error) error {
+func listError(err error) error {
 	if errors.Is(err, store.ErrUnlisted) {
 		return &rules.Error{Reason: rules.Unavailable, Detail: err.Error(), Err: store.ErrUnlisted}
 	}

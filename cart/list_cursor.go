@@ -51,7 +51,7 @@ func (c cursors) parse(text string) (*store.Position, error) {
 	}
 	var b [cursorSize]byte
 	_, err := base64.RawURLEncoding.Decode(b[:], []byte(text))
-	p := store.Position{int64(binary.BigEndian.Uint64(b[:])), rules.ID(b[8:positionSize])}
+	p := store.Position{Updated: int64(binary.BigEndian.Uint64(b[:])), ID: rules.ID(b[8:positionSize])}
 	if err != nil || c.at(p) != text {
 		return nil, ErrCursor
 	}

@@ -16,7 +16,7 @@ import (
 const listWait = 1500 * time.Millisecond
 
 // storesAll returns why a list of this node's store would lack carts, or nil.
-func (s *Service) storesAll() error {
+func (s *Service) checkStoreComplete() error {
 	switch {
 	case s.storeCaps.Emptied():
 		return &rules.Error{Reason: rules.Unavailable, Detail: "the database is being restored", Err: store.ErrEmptied}
@@ -48,14 +48,14 @@ func (s *Service) mayBeStale(f *filter, carts []store.Listed) bool {
 // does not, they get the time that they take unless they are busy.
 func (s *Service) awaitStored(ctx context.Context) error {
 	begin := s.clock.Elapsed()
-	var least time.Duration
+	var minWait time.Duration
 	if !s.ownsAll() {
-		least = 2 * minPause
+		minWait = 2 * minPause
 	}
 	for {
 		s.flusher.flushDue(math.MaxInt64) // each time: a cart that was being saved is not due before that is done
 		waited := time.Duration(s.clock.Elapsed() - begin)
-		if waited >= least && s.storedUpTo(begin) {
+		if waited >= minWait && s.storedUpTo(begin) {
 			return nil
 		}
 		if waited > listWait || ctx.Err() != nil || !s.tasks.Sleep(flushTick) {

@@ -22,7 +22,7 @@ func (f *pagedStore) List(_ context.Context, q store.Query) (carts []store.Liste
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for id, state := range f.carts {
-		c, at := store.Listed{id, state}, state.Lifetime.Updated.Time()
+		c, at := store.Listed{ID: id, State: state}, state.Lifetime.Updated.Time()
 		if !state.Erased && rules.KindOf(state) == q.Kind && at.After(q.UpdatedAfter) &&
 			(q.UpdatedBefore.IsZero() || at.Before(q.UpdatedBefore)) && (q.After == nil || q.After.Compare(c.Position()) < 0) {
 			carts = append(carts, c)
@@ -70,7 +70,7 @@ func TestList(t *testing.T) {
 		clock.advance(70 * day)
 		expired := create(t, s).id
 		clock.advance(time.Millisecond)
-		active, made := create(t, s).id, clock.Now()
+		active, outcome := create(t, s).id, clock.Now()
 		clock.advance(day)
 		merged := create(t, s, addN("B", 1))
 		if _, err := s.Merge(t.Context(), MergeRequest{Customer: "ann", Guest: merged.id, Token: &merged.token}); err != nil {
@@ -85,9 +85,9 @@ func TestList(t *testing.T) {
 		wantFound(t, s, Search{}, dormant, expired, active, merged.id, hers)
 		wantFound(t, s, Search{Stage: StageExpired}, dormant, expired)
 		wantFound(t, s, Search{Stage: StageMerged}, merged.id)
-		wantFound(t, s, Search{UpdatedAfter: made, UpdatedBefore: clock.Now()}, merged.id)
+		wantFound(t, s, Search{UpdatedAfter: outcome, UpdatedBefore: clock.Now()}, merged.id)
 		wantFound(t, s, Search{Customer: "ann"}, dormant, merged.id, hers)
-		wantFound(t, s, Search{Customer: "ann", Stage: StageActive, UpdatedAfter: made}, hers)
+		wantFound(t, s, Search{Customer: "ann", Stage: StageActive, UpdatedAfter: outcome}, hers)
 		wantFound(t, s, Search{Customer: "bob"})
 
 		page, _ := s.List(t.Context(), Search{Customer: "ann", Limit: 1})
@@ -95,8 +95,8 @@ func TestList(t *testing.T) {
 			{Cursor: page.Next},
 			{Cursor: page.Next, Customer: "bob"},
 			{Cursor: page.Next, Customer: "ann", Stage: StageActive},
-			{Cursor: page.Next, Customer: "ann", UpdatedAfter: made},
-			{Cursor: page.Next, Customer: "ann", UpdatedBefore: made},
+			{Cursor: page.Next, Customer: "ann", UpdatedAfter: outcome},
+			{Cursor: page.Next, Customer: "ann", UpdatedBefore: outcome},
 			{Cursor: "B" + page.Next[1:], Customer: "ann"},
 			{Cursor: page.Next + "A", Customer: "ann"},
 		} {
@@ -121,7 +121,7 @@ func TestListHasWhatOnlyNodesHold(t *testing.T) {
 		wantFound(t, s, Search{Local: true}, old.id)
 		wantFound(t, s, Search{}, old.id, fresh.id)
 
-		deliver(t, s, old.id, erasure())
+		deliver(t, s, old.id, tombstonePayload())
 		wantFound(t, s, Search{UpdatedBefore: time.Now().Add(-time.Minute)})
 
 		db.failCommits(store.ErrUnavailable)

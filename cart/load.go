@@ -23,26 +23,26 @@ type loader struct {
 
 // load is a cart on its way into memory, for all who want it.
 type load struct {
-	asks     bool          // the peers too
-	done     chan struct{} // closed when the rest is set
-	resident *resident
-	err      error
+	asksPeers bool          // the peers too
+	done      chan struct{} // closed when the rest is set
+	resident  *resident
+	err       error
 }
 
 // acquire returns the resident cart of id, awake and locked. It loads the cart where it is not
 // resident; many that want it at once cause one load. ask has the peers asked where the store does not
 // have it, cannot tell, or may not have all that they have, and has a visitor updated.
-func (l *loader) acquire(ctx context.Context, id rules.ID, ask bool) (*resident, error) {
+func (l *loader) acquire(ctx context.Context, id rules.ID, askPeers bool) (*resident, error) {
 	s := l.service
 	sh := s.shard(id)
 	for {
-		r, visitor := sh.find(id)
+		r, nonOwned := sh.find(id)
 		if r == nil {
 			var err error
-			if r, err = l.load(ctx, sh, id, ask && s.mode.clustered(), nil); err != nil {
+			if r, err = l.load(ctx, sh, id, askPeers && s.mode.clustered(), nil); err != nil {
 				return nil, err
 			}
-			_, visitor = sh.find(id)
+			_, nonOwned = sh.find(id)
 		}
 		r.mu.Lock()
 		if r.phase == evicted {
@@ -50,8 +50,8 @@ func (l *loader) acquire(ctx context.Context, id rules.ID, ask bool) (*resident,
 			continue
 		}
 		r.used = s.janitor.tick.Load()
-		if ask && visitor {
-			if err := l.update(ctx, r); err != nil {
+		if askPeers && nonOwned {
+			if err := l.updateNonOwnedLocked(ctx, r); err != nil {
 				r.mu.Unlock()
 				return nil, err
 			}
@@ -62,27 +62,27 @@ func (l *loader) acquire(ctx context.Context, id rules.ID, ask bool) (*resident,
 
 // load returns the resident cart of id, once it is, or gives up after loadWait. The load is nobody's:
 // it goes on when the request that asked for it first ends. A cart that there is not is made by first, unless that is nil.
-func (l *loader) load(ctx context.Context, sh *shard, id rules.ID, ask bool, first *beginning) (*resident, error) {
+func (l *loader) load(ctx context.Context, sh *shard, id rules.ID, askPeers bool, first *firstChange) (*resident, error) {
 	s := l.service
 	over, stop := s.scheduler.After(loadWait)
 	defer stop()
 	for {
 		sh.mu.Lock()
-		if r := sh.wake(id); r != nil {
+		if r := sh.wakeLocked(id); r != nil {
 			sh.mu.Unlock()
 			return r, nil
 		}
 		pending := sh.loads[id]
 		if pending == nil {
-			pending = &load{asks: ask, done: make(chan struct{})}
+			pending = &load{asksPeers: askPeers, done: make(chan struct{})}
 			sh.loads[id] = pending
 			s.tasks.Go(func() {
-				pending.resident, pending.err = l.fetch(trace.ContextWithSpan(s.tasks.Context(), trace.SpanFromContext(ctx)), sh, id, ask)
-				if first != nil && mayBegin(pending.err) {
-					pending.resident, pending.err = l.admitNew(sh, id, first)
+				pending.resident, pending.err = l.fetch(trace.ContextWithSpan(s.tasks.Context(), trace.SpanFromContext(ctx)), sh, id, askPeers)
+				if first != nil && mayCreate(pending.err) {
+					pending.resident, pending.err = l.insertNew(sh, id, first)
 				}
 				sh.mu.Lock()
-				sh.loaded(id)
+				sh.finishLoadLocked(id)
 				sh.mu.Unlock()
 				close(pending.done)
 			})
@@ -94,9 +94,9 @@ func (l *loader) load(ctx context.Context, sh *shard, id rules.ID, ask bool, fir
 			return nil, errNotDurable
 		case !sched.Closed(pending.done):
 			return nil, &rules.Error{Reason: rules.Unavailable, Detail: "the cart was not loaded in time", Err: ctx.Err()}
-		case pending.err != nil && ask && !pending.asks:
+		case pending.err != nil && askPeers && !pending.asksPeers:
 			continue // the peers may have it
-		case first != nil && mayBegin(pending.err):
+		case first != nil && mayCreate(pending.err):
 			continue // it was the load of another request
 		}
 		return pending.resident, pending.err
@@ -110,9 +110,9 @@ func (l *loader) fetch(ctx context.Context, sh *shard, id rules.ID, askPeers boo
 	f := l.readStore(ctx, sh, id, askPeers)
 	r := &resident{id: id, replica: newReplicaID(), service: s, sequence: sequence{latest: new(crdt.State)}}
 	owned := sh.owns(id)
-	trusted := s.trusted(id)
+	trusted := s.storeTrusted(id)
 	if f.err != nil {
-		whole, _ := sh.beginning(id)
+		whole, _ := sh.assemble(id)
 		f.inFragments = whole != nil
 	}
 	if askPeers {
@@ -120,16 +120,16 @@ func (l *loader) fetch(ctx context.Context, sh *shard, id rules.ID, askPeers boo
 	}
 	f.build(r, trusted)
 	if f.err != nil && r.durable == nil && !f.inFragments {
-		return nil, l.missing(ctx, id, f.err, askPeers, f.allResponded)
+		return nil, l.loadError(ctx, id, f.err, askPeers, f.allResponded)
 	}
 	if askPeers {
-		r.read = s.janitor.tick.Load() + 1
+		r.refreshedAt = s.janitor.tick.Load() + 1
 	}
-	if err := l.admit(sh, r); err != nil {
+	if err := l.insert(sh, r); err != nil {
 		return nil, err
 	}
 	if errors.Is(f.err, errSlow) {
-		l.refreshBy(r, f.lookup)
+		l.refreshWithLocked(r, f.lookup)
 	}
 	r.mu.Unlock()
 	return r, nil
@@ -150,13 +150,13 @@ type found struct {
 // instead.
 func (l *loader) readStore(ctx context.Context, sh *shard, id rules.ID, askPeers bool) found {
 	f := found{lookup: l.lookUp(ctx, id, askPeers), allResponded: true}
-	f.stored, f.peers, f.err = l.firstAnswer(f.lookup, id)
+	f.stored, f.peers, f.err = l.firstResult(f.lookup, id)
 	if freshnessAfter(f.err) == current { // without the stored state, retained changes may be out of date
 		sh.lendRetained(id)
 	}
 	if f.err == nil && !f.stored.Erased && f.stored.Lifetime.Created == 0 {
 		// A peer saved later changes before any node saved the first one.
-		f.partial, f.stored, f.err = f.stored, nil, errPart
+		f.partial, f.stored, f.err = f.stored, nil, errPartial
 	}
 	return f
 }
@@ -166,17 +166,17 @@ func (l *loader) readStore(ctx context.Context, sh *shard, id rules.ID, askPeers
 func (l *loader) consultPeers(f *found, sh *shard, id rules.ID, owned bool) {
 	absent := errors.Is(f.err, rules.ErrNotFound)
 	switch {
-	case f.err == nil && owned && l.service.replicator.Synced() && !sh.keepsGap(id, f.stored):
+	case f.err == nil && owned && l.service.replicator.Synced() && !sh.hasGap(id, f.stored):
 		return
 	case errors.Is(f.err, errSlow), absent && f.inFragments:
 		return
 	}
-	f.peers, f.allResponded = l.ask(id, false)
+	f.peers, f.allResponded = l.fetchFromPeers(id, false)
 	if len(f.peers) > 0 || f.inFragments {
 		return
 	}
 	if f.partial != nil || errors.Is(f.err, store.ErrIncomplete) || absent && l.mayHaveLost(id) {
-		f.peers, f.allResponded = l.ask(id, true)
+		f.peers, f.allResponded = l.fetchFromPeers(id, true)
 	}
 }
 
@@ -211,29 +211,29 @@ func (f *found) build(r *resident, trusted bool) {
 // mayHaveLost reports whether this region may have had a cart that the store does not find.
 func (l *loader) mayHaveLost(id rules.ID) bool {
 	sh := l.service.shard(id)
-	return sh.keeps(id) || sh.indexes(id) || l.service.storeCaps.Emptied()
+	return sh.hasFragments(id) || sh.isIndexed(id) || l.service.storeCaps.Emptied()
 }
 
 // missing returns the refusal of a cart for which the store has an error, and that no peer gave, if they were asked.
-func (l *loader) missing(ctx context.Context, id rules.ID, err error, asked, allAnswered bool) error {
+func (l *loader) loadError(ctx context.Context, id rules.ID, err error, asked, allResponded bool) error {
 	s := l.service
 	switch absent := errors.Is(err, rules.ErrNotFound); {
-	case absent && !allAnswered:
-		refusal := &rules.Error{Reason: rules.Unavailable, Detail: "nodes that may have the cart did not answer, or cannot tell"}
+	case absent && !allResponded:
+		unavailable := &rules.Error{Reason: rules.Unavailable, Detail: "nodes that may have the cart did not answer, or cannot tell"}
 		if (s.mode.sharesStore() || s.shard(id).owns(id)) && !l.mayHaveLost(id) {
-			refusal.Err = errNoTrace
+			unavailable.Err = errNoTrace
 		}
-		return refusal
-	case absent && s.shard(id).keeps(id), errors.Is(err, errPart):
-		return &rules.Error{Reason: rules.Unavailable, Detail: "the cart cannot be put together", Err: errPart}
+		return unavailable
+	case absent && s.shard(id).hasFragments(id), errors.Is(err, errPartial):
+		return &rules.Error{Reason: rules.Unavailable, Detail: "the cart cannot be put together", Err: errPartial}
 	case absent && !asked && s.mode.clustered(): // for repair, which brings what the store has lost
 		return rules.ErrNotFound
 	case absent:
 		return l.ruleOut(ctx, id)
 	case errors.Is(err, store.ErrIncomplete) && s.mode.clustered():
 		l.incomplete.add(id, 0)
-		if asked && allAnswered {
-			err = fmt.Errorf("%w, and %w", err, errNowhere)
+		if asked && allResponded {
+			err = fmt.Errorf("%w, and %w", err, errNoNodeHasBase)
 		}
 		return &rules.Error{Reason: rules.Unavailable, Detail: "the cart cannot be put together", Err: err}
 	case errors.Is(err, store.ErrNewer):
@@ -246,32 +246,32 @@ func (l *loader) missing(ctx context.Context, id rules.ID, err error, asked, all
 
 // admit makes a cart resident, if there is room for it, and locks it before anybody can evict it. It is
 // joined with the fragments that came before it.
-func (l *loader) admit(sh *shard, r *resident) error {
+func (l *loader) insert(sh *shard, r *resident) error {
 	s := l.service
-	if !s.memory.makeRoom() {
+	if !s.memory.trim() {
 		return &rules.Error{Reason: rules.ServiceOverCapacity, Detail: "the node holds as many unsaved carts as its memory allows"}
 	}
 	r.mu.Lock()
 	r.used = s.janitor.tick.Load()
 	s.memory.residents.Add(1)
 	sh.mu.Lock()
-	sh.attach(r, !sh.own.has(r.id))
-	indexed, version := sh.version(r.id), store.VersionHash(r.id, r.latest)
+	sh.attachLocked(r, !sh.own.has(r.id))
+	indexed, version := sh.versionLocked(r.id), store.VersionHash(r.id, r.latest)
 	stale := indexed != 0 && indexed != version && sh.fragments[r.id] == nil
-	sh.setVersion(r.id, version)
-	sh.followed[r.id].tell() // it may be newer than what was here before
+	sh.setVersionLocked(r.id, version)
+	sh.followed[r.id].notifyLocked() // it may be newer than what was here before
 	sh.mu.Unlock()
 	if stale { // the store has said that it has another version
-		l.refresh(r)
+		l.refreshLocked(r)
 	}
-	s.memory.resized(r)
-	if !s.mode.commitIsSafe() && r.durable != r.latest && extentOf(r.latest).any() {
-		r.conceal()
+	s.memory.resizeLocked(r)
+	if !s.mode.commitIsSafe() && r.durable != r.latest && extentOf(r.latest).nonEmpty() {
+		r.concealLocked()
 	}
-	if r.durable != nil && r.dirty() { // what a peer had and the store did not
-		s.changed(r, nil, &crdt.Delta{State: *r.latest})
+	if r.durable != nil && r.dirtyLocked() { // what a peer had and the store did not
+		s.recordChangeLocked(r, nil, &crdt.Delta{State: *r.latest})
 	}
-	s.joinFragments(r)
+	s.joinFragmentsLocked(r)
 	s.customers.Observe(r.id, r.latest)
 	return nil
 }

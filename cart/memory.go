@@ -13,7 +13,7 @@ const evictionSample = 8
 
 // search is when a search for carts to evict was made: nothing has changed much since if there was
 // neither a tick of the janitor, counted from 1, nor a commit.
-type search struct{ tick, commits int64 }
+type evictionEpoch struct{ tick, commits int64 }
 
 // memory accounts for the carts in memory, and evicts clean ones to stay within the budget.
 type memory struct {
@@ -23,22 +23,22 @@ type memory struct {
 	residents atomic.Int64
 	awake     atomic.Int64 // resident carts that are not idle
 
-	mu     sync.Mutex // held while evicting; guards the fields below
-	hand   int        // the shard to search next
-	barren search     // the last search that found nothing to evict
+	mu          sync.Mutex    // held while evicting; guards the fields below
+	hand        int           // the shard to search next
+	lastFailure evictionEpoch // the last search that found nothing to evict
 }
 
 // makeRoom evicts clean carts until the budget is kept. It reports whether it could: dirty carts
 // stay.
-func (m *memory) makeRoom() bool {
+func (m *memory) trim() bool {
 	s := m.service
 	if m.used.Load() <= m.budget {
 		return true
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now := search{s.janitor.tick.Load() + 1, s.counters.commits.Load()}
-	if m.barren == now && m.used.Load() > m.budget {
+	now := evictionEpoch{s.janitor.tick.Load() + 1, s.counters.commits.Load()}
+	if m.lastFailure == now && m.used.Load() > m.budget {
 		return false // to look at all carts again for each request would cost more than it brings
 	}
 	for misses := 0; m.used.Load() > m.budget; {
@@ -47,9 +47,9 @@ func (m *memory) makeRoom() bool {
 		if m.evictOne(sh) {
 			misses = 0
 		} else if misses++; misses == shards {
-			m.barren = now
-			if s.mode.defersSaves() && s.flusher.relaxed(s.clock.Elapsed()) {
-				s.flusher.hurry() // what is saved can be evicted
+			m.lastFailure = now
+			if s.mode.defersSaves() && s.flusher.mayExpedite(s.clock.Elapsed()) {
+				s.flusher.expedite() // what is saved can be evicted
 			}
 			return false
 		}
@@ -61,7 +61,7 @@ func (m *memory) makeRoom() bool {
 func (m *memory) evictOne(sh *shard) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	if !sh.evictResting() && !sh.evictAwake() {
+	if !sh.evictIdleLocked() && !sh.evictAwakeLocked() {
 		return false
 	}
 	m.service.counters.evictions.Add(1)
@@ -69,22 +69,22 @@ func (m *memory) evictOne(sh *shard) bool {
 }
 
 // evictResting evicts the least recently used of the carts that have rested longest in their slots. The shard is locked.
-func (sh *shard) evictResting() bool {
-	var victim restingCart
+func (sh *shard) evictIdleLocked() bool {
+	var victim idleCart
 	var victimID rules.ID
 	for i := range sh.slots {
-		if id, c, ok := sh.slots[i].resting.Oldest(); ok && (victim == nil || restingCart(c).used() < victim.used()) {
+		if id, c, ok := sh.slots[i].idle.Oldest(); ok && (victim == nil || idleCart(c).used() < victim.used()) {
 			victim, victimID = c, id
 		}
 	}
 	if victim != nil {
-		sh.removeResting(victimID, victim)
+		sh.removeIdleLocked(victimID, victim)
 	}
 	return victim != nil
 }
 
 // evictAwake evicts the least recently used of a sample of clean carts. The shard is locked.
-func (sh *shard) evictAwake() bool {
+func (sh *shard) evictAwakeLocked() bool {
 	var victim *resident
 	n := 0
 	for _, r := range sh.carts { // in random order
@@ -95,7 +95,7 @@ func (sh *shard) evictAwake() bool {
 			continue // in use
 		}
 		n++
-		if r.clean() && (victim == nil || r.used < victim.used) {
+		if r.cleanLocked() && (victim == nil || r.used < victim.used) {
 			if victim != nil {
 				victim.mu.Unlock()
 			}
@@ -107,7 +107,7 @@ func (sh *shard) evictAwake() bool {
 	if victim == nil {
 		return false
 	}
-	sh.remove(victim)
+	sh.removeLocked(victim)
 	victim.mu.Unlock()
 	return true
 }

@@ -35,8 +35,8 @@ func checkMemory(t testing.TB, s *Service) {
 		r.mu.Lock()
 		residents++
 		memory += r.size
-		if r.phase == evicted || s.shard(r.id).get(r.id) != r || r.size != r.measure() {
-			t.Errorf("the cart %v: gone %v, size %d, measured %d", r.id, r.phase == evicted, r.size, r.measure())
+		if r.phase == evicted || s.shard(r.id).get(r.id) != r || r.size != r.measureLocked() {
+			t.Errorf("the cart %v: gone %v, size %d, measured %d", r.id, r.phase == evicted, r.size, r.measureLocked())
 		}
 		r.mu.Unlock()
 	}
@@ -44,10 +44,10 @@ func checkMemory(t testing.TB, s *Service) {
 		sh := &s.shards[i]
 		sh.mu.Lock()
 		for k := range sh.slots {
-			for id, c := range sh.slots[k].resting.All() {
+			for id, c := range sh.slots[k].idle.All() {
 				residents++
-				memory += restingCart(c).size()
-				if sh.carts[id] != nil || !sh.kept().has(id) {
+				memory += idleCart(c).size()
+				if sh.carts[id] != nil || !sh.keptLocked().has(id) {
 					t.Errorf("%v rests, and is awake as well or of a slot that is not kept", rules.ID(id))
 				}
 			}
@@ -141,7 +141,7 @@ func TestEvictionTakesTheLeastRecentlyUsed(t *testing.T) {
 	var residents []*resident
 	for i := range evictionSample {
 		r := &resident{id: rules.ID{0, byte(i)}, sequence: sequence{latest: new(crdt.State), durable: new(crdt.State)}}
-		if err := s.loader.admit(sh, r); err != nil {
+		if err := s.loader.insert(sh, r); err != nil {
 			t.Fatal(err)
 		}
 		r.used = int64((i * 5) % evictionSample)
@@ -219,15 +219,15 @@ func TestARequestKeepsTheCartItWaitsFor(t *testing.T) {
 		synctest.Wait()
 		r := s.shard(c.id).get(c.id)
 		r.used = -100
-		s.janitor.restIdle(0, shards)
-		if s.memory.makeRoom() || r.phase == evicted {
+		s.janitor.tendIdle(0, shards)
+		if s.memory.trim() || r.phase == evicted {
 			t.Fatal("a cart that a request waits for was evicted or rests")
 		}
 		c.do(addN("A", 1))
 		if err := <-answers; err != nil {
 			t.Fatal(err)
 		}
-		if !s.memory.makeRoom() || r.phase != evicted {
+		if !s.memory.trim() || r.phase != evicted {
 			t.Fatal("a cart that nobody waits for stays")
 		}
 		checkMemory(t, s)
@@ -374,7 +374,7 @@ func TestEvictionWhileCartsAreAdmitted(t *testing.T) {
 				for i := range s.shards {
 					s.memory.evictOne(&s.shards[i])
 				}
-				s.janitor.restIdle(0, shards)
+				s.janitor.tendIdle(0, shards)
 			}
 		}
 	}()
@@ -406,20 +406,20 @@ func TestRendering(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, Options{})
 		c := create(t, s, addN("A", 1))
-		made := 0
+		outcome := 0
 		render := func(id rules.ID, state *crdt.State) Rendering {
 			if id != c.id {
 				t.Errorf("the cart %v", id)
 			}
-			made++
+			outcome++
 			return shows(strings.Repeat("x", 1000*int(quantityOf(state, "A"))))
 		}
 		want := func(quantity, times int) {
 			t.Helper()
 			for range 2 {
 				z, err := s.Render(t.Context(), c.id, c.access(), nil, render)
-				if err != nil || z.Size() != 1000*quantity || made != times {
-					t.Errorf("%v, size %d, made %d times", err, z.Size(), made)
+				if err != nil || z.Size() != 1000*quantity || outcome != times {
+					t.Errorf("%v, size %d, made %d times", err, z.Size(), outcome)
 				}
 			}
 			checkMemory(t, s)

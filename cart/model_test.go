@@ -347,7 +347,7 @@ func TestServiceAgainstAModel(t *testing.T) {
 			"pack": func(*rapid.T) {
 				s := m.nodes[m.at]
 				s.janitor.tick.Add(idleTicks)
-				s.janitor.restIdle(0, shards)
+				s.janitor.tendIdle(0, shards)
 			},
 			"restart": func(t *rapid.T) {
 				m.stop(t, m.at)

@@ -28,7 +28,7 @@ func (s *Service) EachUnsaved(from [16]byte, yield func(id [16]byte, version uin
 
 // unsavedFrom returns the versions of the carts of the slot of from of which the store lacks something, sorted by id
 // and beginning at from.
-func (sh *shard) unsavedFrom(from rules.ID) (z []store.StoredVersion) {
+func (sh *shard) unsavedFrom(from rules.ID) (unsaved []store.StoredVersion) {
 	maybe := make(map[rules.ID]*resident) // nil where there are fragments that the store lacks
 	versions := make(map[rules.ID]uint64)
 	wanted := func(id rules.ID) bool {
@@ -37,29 +37,29 @@ func (sh *shard) unsavedFrom(from rules.ID) (z []store.StoredVersion) {
 	sh.mu.Lock()
 	for id, r := range sh.carts {
 		if wanted(id) {
-			maybe[id], versions[id] = r, sh.version(id)
+			maybe[id], versions[id] = r, sh.versionLocked(id)
 		}
 	}
 	for id, f := range sh.fragments {
-		if wanted(id) && !f.stored() {
-			maybe[id], versions[id] = nil, sh.version(id)
+		if wanted(id) && !f.allSavedLocked() {
+			maybe[id], versions[id] = nil, sh.versionLocked(id)
 		}
 	}
 	sh.mu.Unlock()
 	for id, r := range maybe {
-		if r == nil || r.isDirty() {
-			z = append(z, store.StoredVersion{id, versions[id]})
+		if r == nil || r.dirty() {
+			unsaved = append(unsaved, store.StoredVersion{ID: id, Version: versions[id]})
 		}
 	}
-	slices.SortFunc(z, func(a, b store.StoredVersion) int { return bytes.Compare(a.ID[:], b.ID[:]) })
-	return z
+	slices.SortFunc(unsaved, func(a, b store.StoredVersion) int { return bytes.Compare(a.ID[:], b.ID[:]) })
+	return unsaved
 }
 
 // isDirty reports whether the store lacks anything of the cart.
-func (r *resident) isDirty() bool {
+func (r *resident) dirty() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.dirty()
+	return r.dirtyLocked()
 }
 
 // Unsaved returns what this node has of a cart and the store lacks, as payloads, or more. It loads nothing, but from a
@@ -72,11 +72,11 @@ func (s *Service) Unsaved(ctx context.Context, id [16]byte) (payloads [][]byte, 
 		}
 		return payloads, err
 	}
-	return s.shard(id).lacking(id), nil
+	return s.shard(id).unsavedPayloads(id), nil
 }
 
 // parts returns the cart of id if it is awake, and those of its fragments that the store lacks.
-func (sh *shard) parts(id rules.ID) (r *resident, parts []fragment) {
+func (sh *shard) unsavedParts(id rules.ID) (r *resident, parts []fragment) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	if f := sh.fragments[id]; f != nil {

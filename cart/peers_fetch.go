@@ -26,21 +26,21 @@ func (s *Service) Recall(id [16]byte) (payload []byte, known bool) {
 	case !s.mode.sharesStore():
 		return nil, false // what is in memory may need what is in the file
 	default:
-		whole, safe := sh.beginning(id)
+		whole, safe := sh.assemble(id)
 		if !safe {
 			whole = new(crdt.State)
 		}
-		return recalled(whole), safe || sh.keeps(id) || sh.retains(id) || s.storeCaps.Emptied()
+		return statePayload(whole), safe || sh.hasFragments(id) || sh.retains(id) || s.storeCaps.Emptied()
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return recalled(r.durable), true
+	return statePayload(r.durable), true
 }
 
 // Reload returns what Recall does of a cart that is not in memory, from a file of this node's own. That may take long, so it
 // is done by the function that Reload returns: nil where there is no such file, or no such cart in it.
 func (s *Service) Reload(id [16]byte) (load func(context.Context) (payload []byte, known bool)) {
-	if s.mode.sharesStore() || s.shard(id).isWithout(id) {
+	if s.mode.sharesStore() || s.shard(id).certainlyLacks(id) {
 		return nil
 	}
 	return func(ctx context.Context) (payload []byte, known bool) {
@@ -48,23 +48,23 @@ func (s *Service) Reload(id [16]byte) (load func(context.Context) (payload []byt
 		defer cancel()
 		r, err := s.loader.acquire(ctx, id, false)
 		if err != nil {
-			return recalled(nil), !errors.Is(err, rules.ErrNotFound)
+			return statePayload(nil), !errors.Is(err, rules.ErrNotFound)
 		}
 		defer r.mu.Unlock()
-		return recalled(r.durable), true
+		return statePayload(r.durable), true
 	}
 }
 
 // isWithout reports whether there surely is nothing of a cart: not in the file either, by the index.
-func (sh *shard) isWithout(id rules.ID) bool {
+func (sh *shard) certainlyLacks(id rules.ID) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	_, indexed := sh.slot(id).versions.Get(id)
-	return sh.seeded.has(id) && !indexed && !sh.inMemory(id)
+	return sh.indexed.has(id) && !indexed && !sh.inMemoryLocked(id)
 }
 
 // recalled returns a state as a payload; nil is the empty one.
-func recalled(s *crdt.State) []byte {
+func statePayload(s *crdt.State) []byte {
 	if s == nil {
 		s = new(crdt.State)
 	}
@@ -73,28 +73,28 @@ func recalled(s *crdt.State) []byte {
 
 // ask returns what the peers have in memory of a cart, and whether that is all. Other regions are asked as well where
 // this one is lacking something of it.
-func (l *loader) ask(id rules.ID, lacking bool) (states []*crdt.State, complete bool) {
+func (l *loader) fetchFromPeers(id rules.ID, remote bool) (states []*crdt.State, complete bool) {
 	s := l.service
-	var answer struct {
+	var reply struct {
 		payloads [][]byte
 		complete bool
 	}
-	answered := make(chan struct{})
-	s.replicator.Fetch(id, lacking, func(payloads [][]byte, complete bool) {
-		answer.payloads, answer.complete = payloads, complete
-		close(answered)
+	done := make(chan struct{})
+	s.replicator.Fetch(id, remote, func(payloads [][]byte, complete bool) {
+		reply.payloads, reply.complete = payloads, complete
+		close(done)
 	})
-	s.scheduler.Wait(answered, s.tasks.Context().Done(), nil)
-	if !sched.Closed(answered) {
+	s.scheduler.Wait(done, s.tasks.Context().Done(), nil)
+	if !sched.Closed(done) {
 		return nil, false
 	}
-	for _, p := range answer.payloads {
+	for _, p := range reply.payloads {
 		d, err := crdt.DecodeDelta(p)
 		switch {
 		case err != nil || len(d.Base) > 0:
 			s.counters.rejected.malformed.Add(1)
-		case !extentOf(&d.State).any():
-			answer.complete = false
+		case !extentOf(&d.State).nonEmpty():
+			reply.complete = false
 		case d.Newest() > crdt.TimestampAt(s.clock.Wall().Add(maxAhead)):
 			s.counters.rejected.tooNew.Add(1)
 		case s.clock.Moment().Purged(&d.State):
@@ -105,5 +105,5 @@ func (l *loader) ask(id rules.ID, lacking bool) (states []*crdt.State, complete 
 			}
 		}
 	}
-	return states, answer.complete
+	return states, reply.complete
 }

@@ -27,15 +27,15 @@ type Refused struct {
 // returns held when this node has what is in it and will not lose it while it runs. Otherwise the
 // payload was refused, or, when lacks, needs what this node lacks: a whole state would be held.
 func (s *Service) Deliver(peer uint64, id [16]byte, payload []byte) (held, lacks bool) {
-	d := s.admissible(payload)
+	d := s.decodePeerDelta(payload)
 	if d == nil {
 		return false, false
 	}
-	return s.take(peer, id, d, payload, false)
+	return s.receive(peer, id, d, payload, false)
 }
 
 // admissible decodes a payload, unless it is to be refused.
-func (s *Service) admissible(payload []byte) *crdt.Delta {
+func (s *Service) decodePeerDelta(payload []byte) *crdt.Delta {
 	d, err := crdt.DecodeDelta(payload)
 	switch {
 	case err != nil:
@@ -44,7 +44,7 @@ func (s *Service) admissible(payload []byte) *crdt.Delta {
 		s.counters.rejected.tooNew.Add(1)
 	case s.clock.Moment().Purged(&d.State):
 		s.counters.rejected.expired.Add(1)
-	case !s.memory.makeRoom() && s.memory.used.Load() > s.memory.budget+s.memory.budget/8:
+	case !s.memory.trim() && s.memory.used.Load() > s.memory.budget+s.memory.budget/8:
 		s.counters.rejected.overMemory.Add(1)
 	default:
 		return d
@@ -54,16 +54,16 @@ func (s *Service) admissible(payload []byte) *crdt.Delta {
 
 // take joins a delta from elsewhere, where it is durable or not, or keeps its payload as a fragment. Its sender is a peer,
 // or 0.
-func (s *Service) take(peer uint64, id rules.ID, d *crdt.Delta, payload []byte, durable bool) (held, lacks bool) {
+func (s *Service) receive(peer uint64, id rules.ID, d *crdt.Delta, payload []byte, durable bool) (held, lacks bool) {
 	// Its sender holds it, and this node does now.
 	safe := durable || s.tolerate <= 1
-	s.trusted(id) // while the sender is there
+	s.storeTrusted(id) // while the sender is there
 	for {
 		sh := s.shard(id)
 		sh.mu.Lock()
-		r := sh.wake(id)
+		r := sh.wakeLocked(id)
 		if r == nil {
-			sh.keep(id, d, payload, safe, peer)
+			sh.addFragmentLocked(id, d, payload, safe, peer)
 			sh.mu.Unlock()
 			return true, false
 		}
@@ -73,13 +73,13 @@ func (s *Service) take(peer uint64, id rules.ID, d *crdt.Delta, payload []byte, 
 			r.mu.Unlock()
 			continue
 		}
-		err := s.join(r, d, safe, peer)
+		err := s.joinLocked(r, d, safe, peer)
 		if err == nil {
-			r.sentBy(peer, d)
+			r.creditSenderLocked(peer, d)
 			r.savedIn = s.retention.now() // if the store has it already
 		}
 		if err == nil && durable {
-			r.confirm(extentOf(&d.State))
+			r.confirmLocked(extentOf(&d.State))
 		}
 		r.mu.Unlock()
 		switch {
@@ -97,11 +97,11 @@ func (s *Service) take(peer uint64, id rules.ID, d *crdt.Delta, payload []byte, 
 }
 
 // join joins a delta from elsewhere, of a peer or of 0, into a resident cart. r.mu is locked.
-func (s *Service) join(r *resident, d *crdt.Delta, safe bool, sender uint64) error {
-	if err := s.joinOne(r, d, safe, sender); err != nil {
+func (s *Service) joinLocked(r *resident, d *crdt.Delta, safe bool, sender uint64) error {
+	if err := s.joinOneLocked(r, d, safe, sender); err != nil {
 		return err
 	}
-	s.joinFragments(r)
+	s.joinFragmentsLocked(r)
 	return nil
 }
 
@@ -109,7 +109,7 @@ func (s *Service) join(r *resident, d *crdt.Delta, safe bool, sender uint64) err
 var errForged = errors.New("cart: a delta with events of this residence that it did not make, or of too many")
 
 // joinOne is join, but for the fragments that it makes fit. r.mu is locked.
-func (s *Service) joinOne(r *resident, d *crdt.Delta, safe bool, sender uint64) error {
+func (s *Service) joinOneLocked(r *resident, d *crdt.Delta, safe bool, sender uint64) error {
 	if !r.latest.Erased && d.VV.Get(r.replica) > r.latest.VV.Get(r.replica) {
 		return errForged
 	}
@@ -128,11 +128,11 @@ func (s *Service) joinOne(r *resident, d *crdt.Delta, safe bool, sender uint64) 
 	if sender != 0 && !safe {
 		c.holders = []uint64{sender}
 	}
-	r.push(c)
+	r.pushLocked(c)
 	if !s.mode.sharesStore() && len(d.Base) == 0 { // maybe a state, which may not reach to what the store has
 		d = &crdt.Delta{State: *state}
 	}
-	s.changed(r, from, d)
+	s.recordChangeLocked(r, from, d)
 	if !safe {
 		s.flusher.watch(c)
 	}

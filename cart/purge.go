@@ -16,8 +16,8 @@ import (
 // An hour's purge deletes what was last written to in one hour of five weeks ago. Where it would be more than one cart of
 // usualShare, it waits for patience: then clocks have agreed for so long, and somebody could read of it.
 const (
-	usualShare = 10
-	patience   = 24 * time.Hour
+	largePurgeRatio = 10
+	largePurgeDelay = 24 * time.Hour
 )
 
 // purge deletes the carts that expired long ago. One call is made at a time.
@@ -31,7 +31,7 @@ func (p *purger) purge() {
 	}
 	gap := p.nextRound()
 	if err != nil {
-		p.stop(&p.many, &p.overdue)
+		p.stopTimers(&p.large, &p.overdue)
 		s.log.Warn("no expired carts are purged for now", "error", err)
 		return
 	}
@@ -55,17 +55,17 @@ func (p *purger) purge() {
 		s.log.Info("purged expired carts", "carts", n)
 	}
 	if err == nil && gap > clock.MaxStep { // carts that became due in the gap need a wait of their own
-		p.stop(&p.many)
+		p.stopTimers(&p.large)
 	}
 	if !s.mode.sharesStore() {
 		s.indexer.purged.Store(true)
-		s.ownership.gains.Notify()
+		s.ownership.gained.Notify()
 	}
 	p.forgetMerged(cutoff())
 	guard := customer.Safeguard{
-		Delay: patience,
-		Await: func(gap time.Duration, warn func()) (time.Duration, bool) { return p.await(&p.overdue, gap, warn) },
-		Reset: func() { p.stop(&p.overdue) },
+		Delay: largePurgeDelay,
+		Await: func(gap time.Duration, warn func()) (time.Duration, bool) { return p.awaitTimer(&p.overdue, gap, warn) },
+		Reset: func() { p.stopTimers(&p.overdue) },
 	}
 	if n, err = s.customers.Sweep(ctx, now, gap, guard); err != nil {
 		s.log.Warn("customers' carts that expired are emptied later", "error", err)
@@ -94,11 +94,11 @@ func (p *purger) nextRound() (gap time.Duration) {
 // mayPurge reports whether that many expired carts may be purged now, and returns the gap to subtract from the current time.
 // After the wait its timer keeps running, so a purge that needs several rounds waits only once.
 func (p *purger) mayPurge(expired, all int, gap time.Duration) (time.Duration, bool) {
-	if expired*usualShare <= all {
-		p.stop(&p.many)
+	if expired*largePurgeRatio <= all {
+		p.stopTimers(&p.large)
 		return gap, true
 	}
-	return p.await(&p.many, gap, func() {
+	return p.awaitTimer(&p.large, gap, func() {
 		p.service.log.Warn("unusually many carts have expired: they are purged in a day, unless a clock is found to be wrong", "expired", expired, "all", all)
 	})
 }
@@ -110,7 +110,7 @@ func (p *purger) agreedTime(ctx context.Context) (time.Time, error) {
 	p.mu.Lock()
 	err := r.Suspect(p.lead)
 	if p.lead = r.Lead; err != nil { // in one step, so that saveTimers cannot store them as valid
-		p.round, p.many, p.overdue = purgeTimer{}, purgeTimer{}, purgeTimer{}
+		p.round, p.large, p.overdue = purgeTimer{}, purgeTimer{}, purgeTimer{}
 	}
 	p.mu.Unlock()
 	if err != nil {

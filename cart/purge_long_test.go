@@ -40,7 +40,7 @@ func TestALongPurgeGoesOn(t *testing.T) {
 		began := time.Now()
 		elapsed := func() time.Duration { return time.Duration(passed.Load()) }
 		s := New(Options{Store: store, Elapsed: elapsed, Now: func() time.Time { return began.Add(elapsed()) }})
-		for range (patience + 12*time.Hour) / time.Hour {
+		for range (largePurgeDelay + 12*time.Hour) / time.Hour {
 			passed.Add(int64(time.Hour))
 			s.purger.purge()
 		}

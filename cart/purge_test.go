@@ -28,12 +28,12 @@ func TestAWrongClockPurgesNothing(t *testing.T) {
 		"set right within the hour":   {func(f *fakeStore) store.Store { return f }, nil, 10 * time.Minute, true},
 		"the database knows better":   {func(f *fakeStore) store.Store { return timed{f} }, nil, purgeTicks * tick * 3 / 2, true},
 		"the other nodes know better": {func(f *fakeStore) store.Store { return f }, func(f *fakeReplicator) { f.skew = func() (time.Duration, bool) { return -time.Hour, true } }, purgeTicks * tick * 3 / 2, true},
-		"somebody reads the log":      {func(f *fakeStore) store.Store { return f }, nil, patience / 2, true},
-		"the store cannot count":      {func(f *fakeStore) store.Store { return struct{ store.Store }{f} }, nil, patience / 2, false},
-		"nobody knows":                {func(f *fakeStore) store.Store { return f }, nil, patience + 3*time.Hour, false},
+		"somebody reads the log":      {func(f *fakeStore) store.Store { return f }, nil, largePurgeDelay / 2, true},
+		"the store cannot count":      {func(f *fakeStore) store.Store { return struct{ store.Store }{f} }, nil, largePurgeDelay / 2, false},
+		"nobody knows":                {func(f *fakeStore) store.Store { return f }, nil, largePurgeDelay + 3*time.Hour, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if testutil.Race && test.lasts >= patience/2 {
+			if testutil.Race && test.lasts >= largePurgeDelay/2 {
 				t.Skip("takes minutes under the race detector, which sees the same rounds in TestLargePurgeWithDailyRestarts")
 			}
 			synctest.Test(t, func(t *testing.T) {

@@ -41,7 +41,7 @@ type purger struct {
 	mu      sync.Mutex // guards the rest; never held during I/O
 	lead    int64      // of the wall clock over elapsed time, at the last round
 	round   purgeTimer // since the last round, or since startup
-	many    purgeTimer // since unusually many carts were found expired
+	large   purgeTimer // since unusually many carts were found expired
 	overdue purgeTimer // since customers' carts were found long overdue for the sweep
 }
 
@@ -60,12 +60,12 @@ type storedTimer struct {
 
 // byName returns the timers by their stored names.
 func (p *purger) byName() map[string]*purgeTimer {
-	return map[string]*purgeTimer{"round": &p.round, "many": &p.many, "overdue": &p.overdue}
+	return map[string]*purgeTimer{"round": &p.round, "many": &p.large, "overdue": &p.overdue}
 }
 
 // await starts t with the given gap unless it is running. It reports whether t has run for patience, and returns the larger of
 // the two gaps. If it starts t, it calls warn.
-func (p *purger) await(t *purgeTimer, gap time.Duration, warn func()) (_ time.Duration, over bool) {
+func (p *purger) awaitTimer(t *purgeTimer, gap time.Duration, warn func()) (_ time.Duration, over bool) {
 	p.mu.Lock()
 	was, now := *t, p.service.clock.Elapsed()
 	if !was.running {
@@ -76,10 +76,10 @@ func (p *purger) await(t *purgeTimer, gap time.Duration, warn func()) (_ time.Du
 		warn()
 		return gap, false
 	}
-	return max(gap, was.gap), now-was.since >= int64(patience)
+	return max(gap, was.gap), now-was.since >= int64(largePurgeDelay)
 }
 
-func (p *purger) stop(timers ...*purgeTimer) {
+func (p *purger) stopTimers(timers ...*purgeTimer) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, t := range timers {
@@ -117,7 +117,7 @@ func (p *purger) saveTimers(ctx context.Context, timers store.PurgeTimerStore) e
 	if r.Suspect(p.lead) == nil { // otherwise the next process starts over, as the next round would
 		for name, t := range p.byName() {
 			if t.running {
-				stored[name] = storedTimer{Ran: min(time.Duration(p.service.clock.Elapsed()-t.since), patience), Time: wall.Add(-t.gap).UTC()}
+				stored[name] = storedTimer{Ran: min(time.Duration(p.service.clock.Elapsed()-t.since), largePurgeDelay), Time: wall.Add(-t.gap).UTC()}
 			}
 		}
 	}
@@ -153,7 +153,7 @@ func (p *purger) loadTimers(ctx context.Context, timers store.PurgeTimerStore) e
 		if !ok || saved.Ran < 0 || gap < -clock.MaxStep { // a clock that went back was or is wrong
 			continue
 		}
-		*t = purgeTimer{running: true, since: now - int64(min(saved.Ran, patience)), gap: max(gap, 0)}
+		*t = purgeTimer{running: true, since: now - int64(min(saved.Ran, largePurgeDelay)), gap: max(gap, 0)}
 		if t == &p.round {
 			p.phase.Store(ticks + max(purgeTicks-int64(saved.Ran/tick), settleTicks))
 		}

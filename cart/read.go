@@ -12,21 +12,21 @@ import (
 func (s *Service) Read(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*crdt.State, error) {
 	r, err := s.read(ctx, id, a, c)
 	if err != nil {
-		return s.blank(ctx, id, a, s.hide(ctx, id, a, c, err))
+		return s.blankCart(ctx, id, a, s.maskAsNotFound(ctx, id, a, c, err))
 	}
 	defer r.mu.Unlock()
-	return s.shown(r.durable, a), nil
+	return s.visibleState(r.durable, a), nil
 }
 
 // Inspect is Read, but returns a cart that is merged or has expired as it is kept.
 func (s *Service) Inspect(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*crdt.State, error) {
 	a.inspects = true
-	s.loader.outdate(id)
+	s.loader.invalidate(id)
 	return s.Read(ctx, id, a, c)
 }
 
 // shown returns what a caller sees of a cart.
-func (s *Service) shown(state *crdt.State, a Access) *crdt.State {
+func (s *Service) visibleState(state *crdt.State, a Access) *crdt.State {
 	if _, ok := rules.CustomerOf(state); !ok || a.inspects {
 		return state
 	}
@@ -35,35 +35,35 @@ func (s *Service) shown(state *crdt.State, a Access) *crdt.State {
 
 // read returns the resident cart, locked, whose durable state the caller may have.
 func (s *Service) read(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*resident, error) {
-	r, err := s.loader.acquireSeen(ctx, id, a, c)
+	r, err := s.loader.acquireFor(ctx, id, a, c)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.readable(ctx, r, a, c); err != nil {
+	if err := s.awaitReadableLocked(ctx, r, a, c); err != nil {
 		r.mu.Unlock()
 		return nil, err
 	}
 	return r, nil
 }
 
-var errNotSafe = &rules.Error{Reason: rules.Unavailable, Detail: "the cart is not safe yet, as far as this node knows"}
+var errNotVisible = &rules.Error{Reason: rules.Unavailable, Detail: "the cart is not safe yet, as far as this node knows"}
 
 // readable waits until there is a durable state that includes what c tells of, and returns why the caller cannot have it, or
 // nil. r.mu is locked on the way in and out, but not while it waits.
-func (s *Service) readable(ctx context.Context, r *resident, a Access, c *rules.Context) error {
+func (s *Service) awaitReadableLocked(ctx context.Context, r *resident, a Access, c *rules.Context) error {
 	durable := func() *crdt.State { return r.durable }
 	if r.durable == nil {
-		if c.Empty() && (len(r.unsafe) == 0 || r.unsafe[0].author) {
+		if c.Empty() && (len(r.pending) == 0 || r.pending[0].author) {
 			return rules.ErrNotFound // not created yet, as far as anybody was told
 		}
-		if s.awaitContext(ctx, r, nil, durable) != nil {
-			return errNotSafe
+		if s.awaitContextLocked(ctx, r, nil, durable) != nil {
+			return errNotVisible
 		}
 	}
-	if err := s.admits(r.durable, a); err != nil {
+	if err := s.authorize(r.durable, a); err != nil {
 		return err
 	}
-	if err := s.awaitContext(ctx, r, c, durable); err != nil {
+	if err := s.awaitContextLocked(ctx, r, c, durable); err != nil {
 		return err
 	}
 	if r.durable.Erased {
@@ -74,10 +74,10 @@ func (s *Service) readable(ctx context.Context, r *resident, a Access, c *rules.
 
 // AppendContext appends the context of a client that was shown v, in a form that all nodes read.
 func (s *Service) AppendContext(b []byte, v *rules.View) []byte {
-	return v.AppendShortContext(b, s.contextSize, s.summarizes(v.State()))
+	return v.AppendShortContext(b, s.contextSize, s.usesCheckpoints(v.State()))
 }
 
 // summarizes reports whether the context of a state may name checkpoints at present.
-func (s *Service) summarizes(state *crdt.State) bool {
+func (s *Service) usesCheckpoints(state *crdt.State) bool {
 	return rules.HasCheckpoints(state) && s.AllKnow(rules.WireCheckpoints)
 }

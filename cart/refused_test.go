@@ -38,7 +38,7 @@ func TestARefusedCartOfANodeThatIsAlone(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		db.refuse(c.id, nil)
-		time.Sleep(refusedTicks * tick)
+		time.Sleep(quarantineTicks * tick)
 		synctest.Wait()
 		c.want("A=2")
 		wantReplayed(t, c.keyed("k", addN("A", 1)), true)
@@ -77,7 +77,7 @@ func TestARefusedCartIsApartOnce(t *testing.T) {
 		release()
 		<-first
 		<-second
-		time.Sleep(10 * refusedTicks * tick)
+		time.Sleep(10 * quarantineTicks * tick)
 		synctest.Wait()
 		if n := s.committer.Backlog().Carts; n != 1 {
 			t.Errorf("%d times", n)
@@ -130,7 +130,7 @@ func TestARefusedCartOfARegion(t *testing.T) {
 			t.Errorf("others have it: %v", err)
 		}
 		db.refuse(c.id, nil)
-		time.Sleep(2 * refusedTicks * tick)
+		time.Sleep(2 * quarantineTicks * tick)
 		synctest.Wait()
 		if got := linesOf(db.state(c.id)); got != "A=4" {
 			t.Errorf("the database has %q", got)
@@ -202,7 +202,7 @@ func TestManyRefusedCarts(t *testing.T) {
 		}
 		other := create(t, s)
 		for range 5 {
-			time.Sleep(refusedTicks * tick)
+			time.Sleep(quarantineTicks * tick)
 			other.do(addN("A", 1))
 		}
 	})

@@ -360,7 +360,7 @@ func checkIndex(t testing.TB, s *Service) {
 	t.Helper()
 	var ids []rules.ID
 	for i := range s.shards {
-		ids = append(ids, s.shards[i].residentIDs(func(restingCart) bool { return true })...)
+		ids = append(ids, s.shards[i].residentIDs(func(idleCart) bool { return true })...)
 	}
 	for _, id := range ids {
 		r := s.shard(id).peek(id)
@@ -370,7 +370,7 @@ func checkIndex(t testing.TB, s *Service) {
 		r.mu.Lock()
 		sh := s.shard(r.id)
 		sh.mu.Lock()
-		if r.phase != evicted && sh.version(r.id) != store.VersionHash(r.id, r.latest) {
+		if r.phase != evicted && sh.versionLocked(r.id) != store.VersionHash(r.id, r.latest) {
 			t.Errorf("the index has another version of %v than there is", r.id)
 		}
 		sh.mu.Unlock()
@@ -380,9 +380,9 @@ func checkIndex(t testing.TB, s *Service) {
 		sh := &s.shards[i]
 		sh.mu.Lock()
 		var digests [slotsPerShard]uint64
-		for id, version := range sh.versionsIn(allOfShard) {
+		for id, version := range sh.versionsInLocked(allOfShard) {
 			digests[slotInShard(id)] ^= version
-			if !sh.kept().has(id) && !sh.inMemory(id) {
+			if !sh.keptLocked().has(id) && !sh.inMemoryLocked(id) {
 				t.Errorf("the index has %v, of which nothing is in memory, in a slot that is not kept", id)
 			}
 		}
@@ -401,19 +401,19 @@ func checkLists(t testing.TB, s *Service) {
 		f := &s.flusher
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		return f.looking > 0 || slices.ContainsFunc(f.queue, func(d dueCart) bool { return d.id == id })
+		return f.inspecting > 0 || slices.ContainsFunc(f.queue, func(d dueCart) bool { return d.id == id })
 	}
 	lacked := 0
 	for _, r := range residentsOf(s) {
 		r.mu.Lock()
 		switch {
 		case r.phase == evicted:
-		case r.dirty() && !r.listed && r.queued == notQueued && r.taken == nil:
+		case r.dirtyLocked() && !r.scheduled && r.queued == notQueued && r.taken == nil:
 			t.Errorf("%v is dirty and in no list", r.id)
-		case s.mode.defersSaves() && r.listed && !due(r.id):
+		case s.mode.defersSaves() && r.scheduled && !due(r.id):
 			t.Errorf("%v takes itself for listed", r.id)
-		case s.mode.defersSaves() && r.dirty() != (r.oldest != nil):
-			t.Errorf("%v is counted in the backlog: %v, dirty: %v", r.id, r.oldest != nil, r.dirty())
+		case s.mode.defersSaves() && r.dirtyLocked() != (r.oldest != nil):
+			t.Errorf("%v is counted in the backlog: %v, dirty: %v", r.id, r.oldest != nil, r.dirtyLocked())
 		}
 		if r.oldest != nil && r.phase != evicted {
 			lacked++
@@ -424,16 +424,16 @@ func checkLists(t testing.TB, s *Service) {
 		sh := &s.shards[i]
 		sh.mu.Lock()
 		for id, f := range sh.fragments {
-			if !f.listed && !f.queued && slices.ContainsFunc(f.deltas, func(g fragment) bool { return !g.taken && f.lacks(g) }) {
+			if !f.scheduled && !f.queued && slices.ContainsFunc(f.deltas, func(g fragment) bool { return !g.taken && f.needsSaving(g) }) {
 				t.Errorf("fragments of %v are in no list", id)
 			}
-			if s.mode.defersSaves() && f.listed && !due(id) {
+			if s.mode.defersSaves() && f.scheduled && !due(id) {
 				t.Errorf("fragments of %v take themselves for listed", id)
 			}
-			if f.lacked != (s.mode.defersSaves() && !f.stored()) {
-				t.Errorf("fragments of %v are counted in the backlog: %v", id, f.lacked)
+			if f.unsaved != (s.mode.defersSaves() && !f.allSavedLocked()) {
+				t.Errorf("fragments of %v are counted in the backlog: %v", id, f.unsaved)
 			}
-			if f.lacked {
+			if f.unsaved {
 				lacked++
 			}
 		}
@@ -449,8 +449,8 @@ func wantNothingUnsaved(t testing.TB, s *Service) {
 	t.Helper()
 	for _, r := range residentsOf(s) {
 		r.mu.Lock()
-		if !r.clean() {
-			t.Errorf("%v is not clean: %d unsafe, dirty %v", r.id, len(r.unsafe), r.dirty())
+		if !r.cleanLocked() {
+			t.Errorf("%v is not clean: %d unsafe, dirty %v", r.id, len(r.pending), r.dirtyLocked())
 		}
 		r.mu.Unlock()
 	}
@@ -465,8 +465,8 @@ func wantNothingUnsaved(t testing.TB, s *Service) {
 	f := &s.flusher
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(f.queue)+len(f.young)+len(f.old)+len(f.waiting)+len(f.unsure)+f.looking > 0 {
-		t.Errorf("the flusher has %d, %d, %d, %d, %d", len(f.queue), len(f.young), len(f.old), len(f.waiting), len(f.unsure))
+	if len(f.queue)+len(f.beforeHedge)+len(f.beforeGiveUp)+len(f.extended)+len(f.abandoned)+f.inspecting > 0 {
+		t.Errorf("the flusher has %d, %d, %d, %d, %d", len(f.queue), len(f.beforeHedge), len(f.beforeGiveUp), len(f.extended), len(f.abandoned))
 	}
 	if n := s.flusher.backlog.all().Carts; n > 0 {
 		t.Errorf("%d carts are counted in the backlog", n)

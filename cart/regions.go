@@ -41,7 +41,7 @@ func (x *outboundCarts) take() []*resident {
 
 // sendToRegions has a change that this node made, and that has just become durable, sent to the other regions, together with
 // those that do so within outboundDelay. r.mu is locked.
-func (r *resident) sendToRegions(c *change) {
+func (r *resident) sendToRegionsLocked(c *change) {
 	s := r.service
 	if !c.author || !s.mode.clustered() || s.replicator.Abroad() == 0 {
 		return
@@ -69,13 +69,13 @@ func (s *Service) sendOutbound() {
 	}
 	for _, r := range s.regions.outbound.take() {
 		r.mu.Lock()
-		r.flushOutbound()
+		r.flushOutboundLocked()
 		r.mu.Unlock()
 	}
 }
 
 // flushOutbound sends the other regions what waits for them. r.mu is locked.
-func (r *resident) flushOutbound() {
+func (r *resident) flushOutboundLocked() {
 	if r.outbound != nil {
 		r.service.replicator.Cross(r.id, crdt.AppendDelta(nil, r.outbound), true, nil)
 		r.outbound = nil
@@ -84,14 +84,14 @@ func (r *resident) flushOutbound() {
 
 // askRegions asks the other regions to hold what is not safe of a cart, for the sake of a change that this one holds
 // neither in enough nodes nor in its database. r.mu is locked.
-func (c *change) askRegions() {
+func (c *change) askRegionsLocked() {
 	r := c.resident
 	s := r.service
 	if c.asked || !s.regionsReachable() {
 		return
 	}
-	payload, held := r.whole()
-	for _, other := range r.unsafe {
+	payload, held := r.wholeLocked()
+	for _, other := range r.pending {
 		other.asked = true
 	}
 	s.counters.remoteHolds.Add(1)
@@ -106,7 +106,7 @@ func (s *Service) regionsReachable() bool {
 // Arrive takes a payload that came from another region, as Deliver does. One that is durable there is so here, too; any
 // other is to be held because its author's region cannot.
 func (s *Service) Arrive(region string, durable bool, id [16]byte, payload []byte) (held, lacks bool) {
-	d := s.admissible(payload)
+	d := s.decodePeerDelta(payload)
 	if d == nil {
 		return false, false
 	}
@@ -114,5 +114,5 @@ func (s *Service) Arrive(region string, durable bool, id [16]byte, payload []byt
 	if updated := d.Lifetime.Updated; updated != 0 && d.Lifetime.Expires != 0 {
 		s.regions.lags.of(region).observe(max(0, s.clock.Wall().Sub(updated.Time())), s.clock.Elapsed())
 	}
-	return s.take(0, id, d, payload, durable)
+	return s.receive(0, id, d, payload, durable)
 }

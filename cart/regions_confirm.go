@@ -37,7 +37,7 @@ func (s *Service) EffectiveDurability(configured store.Durability) store.Durabil
 
 // awaitRegions waits until as many regions as are wanted hold a state that is durable here, and returns how many do: 0 where
 // want names none. r.mu is locked on the way in and out, but not while it waits.
-func (s *Service) awaitRegions(ctx context.Context, r *resident, state *crdt.State, want store.Durability) (regions int, enough bool) {
+func (s *Service) awaitRegionsLocked(ctx context.Context, r *resident, state *crdt.State, want store.Durability) (regions int, enough bool) {
 	need, all := want.Regions(), 1
 	if need == 0 {
 		return 0, true
@@ -58,19 +58,19 @@ func (s *Service) awaitRegions(ctx context.Context, r *resident, state *crdt.Sta
 		defer r.mu.Unlock()
 		if !slices.Contains(others, region) {
 			others = append(others, region)
-			r.broadcast()
+			r.broadcastLocked()
 		}
 	}
 	for try := 0; try < confirmTries && !enough && ctx.Err() == nil; try++ {
 		// An owner that has not loaded the cart follows its version by the deltas. A state that is not where they end would have
 		// repair load it.
-		r.flushOutbound()
+		r.flushOutboundLocked()
 		if r.durable != nil && extentOf(r.durable).covers(state) {
 			state = r.durable
 		}
-		remote.CrossAndConfirm(r.id, recalled(state), held)
+		remote.CrossAndConfirm(r.id, statePayload(state), held)
 		over, stop := s.scheduler.After(confirmWait)
-		enough = r.await(ctx, over, func() bool { return 1+len(others) >= need })
+		enough = r.awaitLocked(ctx, over, func() bool { return 1+len(others) >= need })
 		stop()
 	}
 	return 1 + len(others), enough

@@ -16,21 +16,21 @@ type Lag struct {
 type lag struct {
 	latencies
 
-	mu       sync.Mutex
-	window   int64            // the number of the present window of time
-	greatest [2]time.Duration // in that window, and in the one before
+	mu     sync.Mutex
+	window int64            // the number of the present window of time
+	peak   [2]time.Duration // in that window, and in the one before
 }
 
 const lagWindow = 10 * time.Second
 
 // at lets time pass. The mutex is locked.
-func (l *lag) at(now int64) {
+func (l *lag) advanceLocked(now int64) {
 	window := now / int64(lagWindow)
 	switch {
 	case window == l.window+1:
-		l.greatest = [2]time.Duration{0, l.greatest[0]}
+		l.peak = [2]time.Duration{0, l.peak[0]}
 	case window > l.window:
-		l.greatest = [2]time.Duration{}
+		l.peak = [2]time.Duration{}
 	}
 	l.window = max(l.window, window)
 }
@@ -39,15 +39,15 @@ func (l *lag) observe(d time.Duration, now int64) {
 	l.latencies.observe(d)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.at(now)
-	l.greatest[0] = max(l.greatest[0], d)
+	l.advanceLocked(now)
+	l.peak[0] = max(l.peak[0], d)
 }
 
 func (l *lag) read(now int64) Lag {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.at(now)
-	return Lag{l.latencies.read(), max(l.greatest[0], l.greatest[1])}
+	l.advanceLocked(now)
+	return Lag{l.latencies.read(), max(l.peak[0], l.peak[1])}
 }
 
 // lags are those of the regions.
@@ -62,26 +62,26 @@ const maxRegions = 64
 func (l *lags) of(region string) *lag {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	z := l.by[region]
-	if z == nil {
-		z = new(lag)
+	regionLag := l.by[region]
+	if regionLag == nil {
+		regionLag = new(lag)
 		if len(l.by) < maxRegions {
 			if l.by == nil {
 				l.by = make(map[string]*lag)
 			}
-			l.by[region] = z
+			l.by[region] = regionLag
 		}
 	}
-	return z
+	return regionLag
 }
 
 func (l *lags) read(now int64) map[string]Lag {
 	l.mu.Lock()
 	by := maps.Clone(l.by)
 	l.mu.Unlock()
-	z := make(map[string]Lag, len(by))
+	byRegion := make(map[string]Lag, len(by))
 	for region, lag := range by {
-		z[region] = lag.read(now)
+		byRegion[region] = lag.read(now)
 	}
-	return z
+	return byRegion
 }

@@ -67,7 +67,7 @@ func TestDurableChangesCross(t *testing.T) {
 		if got := joined(t, before, taken[0].delta); store.VersionHash(c.id, got) != store.VersionHash(c.id, after) {
 			t.Errorf("the other regions have %s of %s", linesOf(got), linesOf(after))
 		}
-		if size, state := len(taken[0].delta), len(recalled(after)); size >= state {
+		if size, state := len(taken[0].delta), len(statePayload(after)); size >= state {
 			t.Errorf("%d bytes for two adds, and the cart has %d", size, state)
 		}
 	})
@@ -149,7 +149,7 @@ func TestOtherRegionsAreAskedAgain(t *testing.T) {
 		if asked := peers.take(); len(asked) != 1 {
 			t.Fatalf("%+v", asked)
 		}
-		time.Sleep(reassureAfter + time.Second)
+		time.Sleep(resendAfter + time.Second)
 		asked := peers.take()
 		if len(asked) != 1 || asked[0].durable || asked[0].held == nil {
 			t.Fatalf("asked again: %+v", asked)

@@ -13,14 +13,14 @@ import (
 
 // Digests returns a digest of each slot: of two nodes, equal slots have equal digests.
 func (s *Service) Digests() *[slots.Count]uint64 {
-	z := new([slots.Count]uint64)
+	digests := new([slots.Count]uint64)
 	for i := range s.shards {
 		sh := &s.shards[i]
 		sh.mu.Lock()
-		copy(z[i*slotsPerShard:], sh.digests[:])
+		copy(digests[i*slotsPerShard:], sh.digests[:])
 		sh.mu.Unlock()
 	}
-	return z
+	return digests
 }
 
 // EachVersion calls yield with each cart of the slot of from and its version, sorted by id and beginning at
@@ -41,14 +41,14 @@ func (s *Service) acquireForRepair(ctx context.Context, id rules.ID) (*resident,
 	case errors.Is(err, rules.ErrNotFound):
 		s.shard(id).forgetVersion(id)
 		return nil, nil
-	case errors.Is(err, errPart), errors.Is(err, store.ErrDamaged): // a whole state makes it a cart again
+	case errors.Is(err, errPartial), errors.Is(err, store.ErrDamaged): // a whole state makes it a cart again
 		return nil, nil
 	case errors.Is(err, store.ErrNewer): // what peers have is kept beside it, and repair goes on
 		return nil, nil
 	case err != nil:
 		return nil, err
 	case s.clock.Moment().Purged(r.latest):
-		s.drop(r)
+		s.dropLocked(r)
 		r.mu.Unlock()
 		return nil, nil
 	}
@@ -56,13 +56,13 @@ func (s *Service) acquireForRepair(ctx context.Context, id rules.ID) (*resident,
 }
 
 // drop lets go a cart that every node deletes. r.mu is locked.
-func (s *Service) drop(r *resident) {
-	if !r.clean() {
+func (s *Service) dropLocked(r *resident) {
+	if !r.cleanLocked() {
 		return
 	}
 	sh := s.shard(r.id)
 	sh.mu.Lock()
-	sh.remove(r)
+	sh.removeLocked(r)
 	sh.mu.Unlock()
 	sh.forgetVersion(r.id)
 }
@@ -94,8 +94,8 @@ func (s *Service) Compare(ctx context.Context, id [16]byte, vector []byte) (ahea
 	switch {
 	case err != nil:
 		return false, false, err
-	case s.shard(id).keepsBeyond(id, extentOf(other)):
-		return false, true, errPart
+	case s.shard(id).hasFragmentsBeyond(id, extentOf(other)):
+		return false, true, errPartial
 	case r == nil:
 		return false, true, nil
 	}
@@ -110,7 +110,7 @@ func (s *Service) State(ctx context.Context, id [16]byte) (payload []byte, held 
 		return nil, nil, err
 	}
 	defer r.mu.Unlock()
-	payload, held = r.whole()
+	payload, held = r.wholeLocked()
 	return payload, held, nil
 }
 
@@ -125,18 +125,18 @@ func (s *Service) Durable(ctx context.Context, id [16]byte) (payload []byte, err
 	if r.durable == nil {
 		return nil, nil
 	}
-	return recalled(r.durable), nil
+	return statePayload(r.durable), nil
 }
 
 // whole returns the latest state as a payload, and what to call when a peer holds it. r.mu is locked.
-func (r *resident) whole() (payload []byte, held func(holder uint64)) {
-	unsafe := slices.Clone(r.unsafe)
+func (r *resident) wholeLocked() (payload []byte, held func(holder uint64)) {
+	pending := slices.Clone(r.pending)
 	return crdt.AppendDelta(nil, &crdt.Delta{State: *r.latest}), func(holder uint64) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		for _, c := range unsafe {
-			r.credit(c, holder)
+		for _, c := range pending {
+			r.addHolderLocked(c, holder)
 		}
-		r.advance()
+		r.advanceLocked()
 	}
 }

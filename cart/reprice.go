@@ -9,7 +9,7 @@ import (
 
 // pricing holds the [Options] that determine prices.
 type pricing struct {
-	catalogue     func() *rules.Catalogue // never nil, but may return nil
+	catalog       func() *rules.Catalogue // never nil, but may return nil
 	keepPrices    bool
 	legacyPricing bool
 }
@@ -19,7 +19,7 @@ func (s *Service) checkoutCatalog() *rules.Catalogue {
 	if s.pricing.keepPrices {
 		return nil
 	}
-	return s.pricing.catalogue()
+	return s.pricing.catalog()
 }
 
 // CheckPrices compares an offer made from state with the current catalog.
@@ -35,16 +35,16 @@ func (s *Service) Reprice(ctx context.Context, id rules.ID, a Access, state *crd
 	if len(check.Outdated) == 0 {
 		return state, check, nil
 	}
-	result, err := s.write(ctx, &Request{Cart: id, Access: a}, func(by rules.Editor, from *crdt.State) (made rules.Outcome, err error) {
+	result, err := s.write(ctx, &Request{Cart: id, Access: a}, func(by rules.Editor, from *crdt.State) (outcome rules.Outcome, err error) {
 		by.Catalogue = catalog // the file may have been reloaded since
 		check = catalog.CheckCart(by.Now.Show(from), by.Now.Time)
-		if made.Delta = by.Reprice(from); made.Delta != nil {
-			made.State, err = from.Apply(made.Delta)
+		if outcome.Delta = by.Reprice(from); outcome.Delta != nil {
+			outcome.State, err = from.Apply(outcome.Delta)
 		}
-		return made, err
+		return outcome, err
 	})
 	if err != nil {
-		return nil, rules.PriceCheck{}, s.hide(ctx, id, a, nil, err)
+		return nil, rules.PriceCheck{}, s.maskAsNotFound(ctx, id, a, nil, err)
 	}
-	return s.shown(result.State, a), check, nil
+	return s.visibleState(result.State, a), check, nil
 }

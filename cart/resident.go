@@ -14,23 +14,23 @@ import (
 type resident struct {
 	mu sync.Mutex // guards everything but id, replica and service
 
-	phase      phase
-	summarized bool      // the context in rendering may name checkpoints
-	used       int64     // when it was last used, in ticks of the janitor
-	rendering  Rendering // of durable, where a reader made one
+	phase        phase
+	checkpointed bool      // the context in rendering may name checkpoints
+	used         int64     // when it was last used, in ticks of the janitor
+	rendering    Rendering // of durable, where a reader made one
 
 	sequence
 	saving
 	syncing
 
-	id      rules.ID
-	replica crdt.ReplicaID
-	service *Service
-	shifted uint64 // the difference between its version and the one that the shard has, whose lock guards it
-	size    int64  // estimate of its memory, in bytes
+	id           rules.ID
+	replica      crdt.ReplicaID
+	service      *Service
+	versionShift uint64 // the difference between its version and the one that the shard has, whose lock guards it
+	size         int64  // estimate of its memory, in bytes
 
-	authors []chan struct{} // closed, in this order, when it is the turn of who waits for it
-	moved   chan struct{}   // closed when latest, durable or stored moves; nil where nobody waits
+	writers []chan struct{} // closed, in this order, when it is the turn of who waits for it
+	changed chan struct{}   // closed when latest, durable or stored moves; nil where nobody waits
 	waiting int             // requests that wait in await: the cart is in use
 }
 
@@ -39,32 +39,32 @@ type phase uint8
 
 const (
 	available phase = iota
-	authoring       // a request is about to make the next state: no other may
+	writing         // a request is about to make the next state: no other may
 	evicted         // or gone to rest: look the cart up again
 )
 
-func (r *resident) broadcast() {
-	if r.moved != nil {
-		close(r.moved)
-		r.moved = nil
+func (r *resident) broadcastLocked() {
+	if r.changed != nil {
+		close(r.changed)
+		r.changed = nil
 	}
 }
 
 // await waits until the residence is ready, and reports whether it is when ctx is done or
 // giveUp closed. r.mu is locked on the way in and out, but not while it waits.
-func (r *resident) await(ctx context.Context, giveUp <-chan struct{}, ready func() bool) bool {
+func (r *resident) awaitLocked(ctx context.Context, giveUp <-chan struct{}, ready func() bool) bool {
 	r.waiting++
 	defer func() { r.waiting-- }()
 	for over := false; !ready(); {
 		if over {
 			return false
 		}
-		if r.moved == nil {
-			r.moved = make(chan struct{})
+		if r.changed == nil {
+			r.changed = make(chan struct{})
 		}
-		moved := r.moved
+		changed := r.changed
 		r.mu.Unlock()
-		r.service.scheduler.Wait(moved, giveUp, ctx.Done())
+		r.service.scheduler.Wait(changed, giveUp, ctx.Done())
 		over = sched.Closed(giveUp) || ctx.Err() != nil
 		r.mu.Lock()
 	}
@@ -73,7 +73,7 @@ func (r *resident) await(ctx context.Context, giveUp <-chan struct{}, ready func
 
 // clean reports whether the cart is durable as it is, the store is known to have it, and nobody is at it. r.mu is
 // locked.
-func (r *resident) clean() bool {
-	return len(r.unsafe) == 0 && r.waiting == 0 && r.phase != authoring && r.queued == notQueued && r.taken == nil &&
-		r.freshness == current && !r.differs && !r.dirty()
+func (r *resident) cleanLocked() bool {
+	return len(r.pending) == 0 && r.waiting == 0 && r.phase != writing && r.queued == notQueued && r.taken == nil &&
+		r.freshness == current && !r.pinned && !r.dirtyLocked()
 }

@@ -3,19 +3,19 @@ package cart
 import "cartd/crdt"
 
 // storedDurably reports whether the store is known to hold state durably. r.mu must be locked.
-func (r *resident) storedDurably(state *crdt.State) bool {
+func (r *resident) storedDurablyLocked(state *crdt.State) bool {
 	return r.stored.covers(state) && (r.committed.covers(state) || !r.service.storeCaps.Synchronous())
 }
 
 // confirmStored is like storedDurably, but also requests a commit if state was only read from the store, or a peer reported it as
 // stored. r.mu must be locked.
-func (r *resident) confirmStored(state *crdt.State) bool {
-	if r.storedDurably(state) {
+func (r *resident) confirmStoredLocked(state *crdt.State) bool {
+	if r.storedDurablyLocked(state) {
 		return true
 	}
 	if r.stored.covers(state) && r.taken == nil && !r.confirming {
 		r.confirming = true
-		r.service.save(r, required)
+		r.service.saveLocked(r, required)
 	}
 	return false
 }

@@ -12,10 +12,10 @@ import (
 
 // syncing is what a resident cart knows of what store and peers have beyond it.
 type syncing struct {
-	read      int64 // when it last was what they have, in ticks from 1; 0 where nobody asked the peers
-	freshness freshness
-	differs   bool // the index says that the store has another version, maybe less than it had
-	unjoined  bool // the store has parts that could not be joined with anything yet
+	refreshedAt int64 // when it last was what they have, in ticks from 1; 0 where nobody asked the peers
+	freshness   freshness
+	pinned      bool // the index says that the store has another version, maybe less than it had
+	unjoined    bool // the store has parts that could not be joined with anything yet
 }
 
 // freshness tells whether the store has said what it has of a cart.
@@ -34,13 +34,13 @@ func (r *resident) isCurrent() bool {
 }
 
 // behind reports whether the store has what the residence lacks. r.mu is locked.
-func (r *resident) behind() bool { return !extentOf(r.latest).includes(r.stored) }
+func (r *resident) behindLocked() bool { return !extentOf(r.latest).includes(r.stored) }
 
 // refresh has a resident cart joined with what the store and the peers have of it. r.mu is locked.
-func (l *loader) refresh(r *resident) { l.refreshBy(r, nil) }
+func (l *loader) refreshLocked(r *resident) { l.refreshWithLocked(r, nil) }
 
 // refreshBy is refresh where the store has been asked already, unless l is nil.
-func (l *loader) refreshBy(r *resident, pending *lookup) {
+func (l *loader) refreshWithLocked(r *resident, pending *lookup) {
 	s := l.service
 	if !s.mode.clustered() || r.freshness == refreshing || s.tasks.Stopping() {
 		return
@@ -56,44 +56,44 @@ func (l *loader) refreshBy(r *resident, pending *lookup) {
 				l.refreshFromPeers(r)
 			}
 		}
-		stored, err := l.answer(pending)
-		states, _ := l.ask(r.id, false)
+		stored, err := l.awaitLookup(pending)
+		states, _ := l.fetchFromPeers(r.id, false)
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.freshness = freshnessAfter(err)
 		switch {
 		case err == nil:
-			r.learn(extentOf(stored), was)
+			r.setStoredLocked(extentOf(stored), was)
 			// In a file of this node's own is also what is not safe of the cart in memory.
-			s.joinState(r, stored, s.mode.commitIsSafe() || len(r.unsafe) == 0 && s.trusted(r.id))
+			s.joinStateLocked(r, stored, s.mode.commitIsSafe() || len(r.pending) == 0 && s.storeTrusted(r.id))
 		case r.freshness == current: // there is nothing, or nothing that can be read
-			r.learn(extent{}, was)
+			r.setStoredLocked(extent{}, was)
 		}
 		if freshnessAfter(err) == current || len(states) > 0 {
-			r.read = s.janitor.tick.Load() + 1
+			r.refreshedAt = s.janitor.tick.Load() + 1
 		}
 		for _, state := range states {
-			s.joinState(r, state, true)
+			s.joinStateLocked(r, state, true)
 		}
-		r.settle(s.clock.Elapsed())
+		r.settleLocked(s.clock.Elapsed())
 	})
 }
 
 // refreshFromPeers joins a cart that is being refreshed with what the peers have of it, for those who would wait for a slow store.
 func (l *loader) refreshFromPeers(r *resident) {
-	states, _ := l.ask(r.id, false)
+	states, _ := l.fetchFromPeers(r.id, false)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, state := range states {
-		l.service.joinState(r, state, true)
-		r.read = l.service.janitor.tick.Load() + 1
+		l.service.joinStateLocked(r, state, true)
+		r.refreshedAt = l.service.janitor.tick.Load() + 1
 	}
-	r.broadcast()
+	r.broadcastLocked()
 }
 
 // joinState joins a whole state from elsewhere into a resident cart. r.mu is locked.
-func (s *Service) joinState(r *resident, state *crdt.State, safe bool) {
-	if err := s.join(r, &crdt.Delta{State: *state}, safe, 0); err != nil {
+func (s *Service) joinStateLocked(r *resident, state *crdt.State, safe bool) {
+	if err := s.joinLocked(r, &crdt.Delta{State: *state}, safe, 0); err != nil {
 		s.log.Error("a cart cannot be joined with what is stored of it", "cart", r.id.String(), "error", err)
 	}
 }
@@ -108,7 +108,7 @@ func freshnessAfter(err error) freshness {
 
 // learn takes what the store has of the cart, as it said when it was known to have had something: perhaps less,
 // where a store that nodes share was taken back to an earlier state. Then the rest is saved again. r.mu is locked.
-func (r *resident) learn(stored, was extent) {
+func (r *resident) setStoredLocked(stored, was extent) {
 	saving := r.taken != nil || !was.includes(r.stored) // or has saved since: the store may have been asked before
 	if r.service.mode.sharesStore() && !saving {
 		r.stored = stored
@@ -120,24 +120,24 @@ func (r *resident) learn(stored, was extent) {
 // update has a visitor joined with what the store and the peers have of it, unless that was done within a tick. Where
 // neither can be asked, a cart that is kept is shown as it is, for its owners may be away as well. r.mu is locked on the
 // way in and out, but not while it waits.
-func (l *loader) update(ctx context.Context, r *resident) error {
+func (l *loader) updateNonOwnedLocked(ctx context.Context, r *resident) error {
 	s := l.service
-	least := s.janitor.tick.Load()
-	if r.read < least {
+	minTick := s.janitor.tick.Load()
+	if r.refreshedAt < minTick {
 		over, stop := s.scheduler.After(loadWait)
 		defer stop()
-		l.refresh(r)
-		r.await(ctx, over, func() bool { return r.freshness != refreshing || r.read >= least })
+		l.refreshLocked(r)
+		r.awaitLocked(ctx, over, func() bool { return r.freshness != refreshing || r.refreshedAt >= minTick })
 	}
 	sh := s.shard(r.id)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	switch {
-	case r.read >= least:
+	case r.refreshedAt >= minTick:
 		if sh.own.has(r.id) { // now it is told of all that comes
-			delete(sh.visitors, r.id)
+			delete(sh.nonOwned, r.id)
 		}
-	case !sh.kept().has(r.id):
+	case !sh.keptLocked().has(r.id):
 		return &rules.Error{Reason: rules.Unavailable, Detail: "the cart is other nodes', and what it is now cannot be read", Err: ctx.Err()}
 	}
 	return nil
@@ -145,10 +145,10 @@ func (l *loader) update(ctx context.Context, r *resident) error {
 
 // outdate has a visitor updated by the next request, however lately it was. That is for requests about several carts, which no
 // one owner can answer.
-func (l *loader) outdate(id rules.ID) {
-	if r, visitor := l.service.shard(id).find(id); visitor {
+func (l *loader) invalidate(id rules.ID) {
+	if r, nonOwned := l.service.shard(id).find(id); nonOwned {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.read = -1
+		r.refreshedAt = -1
 	}
 }

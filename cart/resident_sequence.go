@@ -14,7 +14,7 @@ type sequence struct {
 	// readers see: the newest state in this residence's sequence whose events are all safe, and nil
 	// before the first one is.
 	latest, durable *crdt.State
-	unsafe          []*change   // the changes between durable and latest, oldest first
+	pending         []*change   // the changes between durable and latest, oldest first
 	outbound        *crdt.Delta // the durable changes that other regions are to be sent
 	overtaken       bool        // durable has changes that are safe, and lacks others before them that are not
 	display         display
@@ -26,13 +26,13 @@ type change struct {
 	state    *crdt.State   // that it led to
 	delta    *crdt.Delta   // the step to it; nil where it is the whole cart
 	events   extent        // what its delta reaches up to
-	alone    [1]*change    // room for the list of unsafe changes, which is most often this one
+	inline   [1]*change    // room for the list of unsafe changes, which is most often this one
 	author   bool          // this node made it
 	holders  []uint64      // other nodes that have it
 	safe     bool          // so many have it, or the store
 	durable  bool          // it is safe, and all before it are
-	shown    bool          // it is, and something before it is not
-	found    bool          // this node has found out itself that it is safe
+	overtook bool          // it is, and something before it is not
+	verified bool          // this node has found out itself that it is safe
 	done     chan struct{} // closed when it is durable, or when nobody makes it so in time; nil where nobody waits
 	closed   bool          // done is
 	asked    bool          // other regions were asked to hold it
@@ -41,24 +41,24 @@ type change struct {
 }
 
 // push appends a change to the residence's sequence. r.mu is locked.
-func (r *resident) push(c *change) {
+func (r *resident) pushLocked(c *change) {
 	c.resident = r
 	r.latest = c.state
-	if c.safe && len(r.unsafe) == 0 {
-		r.show(c)
+	if c.safe && len(r.pending) == 0 {
+		r.markDurableLocked(c)
 	} else {
-		if r.unsafe == nil {
-			r.unsafe = c.alone[:0]
+		if r.pending == nil {
+			r.pending = c.inline[:0]
 		}
-		r.unsafe = append(r.unsafe, c)
-		r.overtake()
+		r.pending = append(r.pending, c)
+		r.overtakeLocked()
 	}
-	r.broadcast()
+	r.broadcastLocked()
 }
 
 // show notes that a change is durable, and all before it. What has come without the beginning of the cart yet is a part of
 // it, which nobody is shown. r.mu is locked.
-func (r *resident) show(c *change) {
+func (r *resident) markDurableLocked(c *change) {
 	c.durable = true
 	state := c.state
 	switch {
@@ -68,12 +68,12 @@ func (r *resident) show(c *change) {
 		state = crdt.Join(r.durable, state)
 	}
 	if state.Erased || state.Lifetime.Created != 0 {
-		r.reveal(state)
+		r.publishLocked(state)
 	}
 }
 
 // reveal has readers see a state. r.mu is locked.
-func (r *resident) reveal(state *crdt.State) {
+func (r *resident) publishLocked(state *crdt.State) {
 	if state.Erased && r.durable != nil {
 		for _, guest := range rules.Guests(r.durable, time.Time{}) { // who erased it may not have known of all
 			r.service.customers.Changed(guest)
@@ -84,76 +84,76 @@ func (r *resident) reveal(state *crdt.State) {
 	r.durable = state
 	if r.rendering != nil {
 		r.rendering = nil
-		r.service.memory.resized(r)
+		r.service.memory.resizeLocked(r)
 	}
-	r.service.shard(r.id).tell(r.id)
+	r.service.shard(r.id).notify(r.id)
 }
 
 // conceal keeps the latest state from readers until enough other nodes are known to have it. r.mu is locked.
-func (r *resident) conceal() {
+func (r *resident) concealLocked() {
 	c := &change{state: r.latest, events: extentOf(r.latest)}
-	r.push(c)
+	r.pushLocked(c)
 	r.service.flusher.watch(c)
-	r.resend()
+	r.resendLocked()
 }
 
 // heldBy tells that a peer has the change.
-func (r *resident) heldBy(c *change, holder uint64) {
+func (r *resident) acknowledge(c *change, holder uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.credit(c, holder)
-	r.advance()
+	r.addHolderLocked(c, holder)
+	r.advanceLocked()
 }
 
 // credit counts a holder of a change. r.mu is locked.
-func (r *resident) credit(c *change, holder uint64) {
+func (r *resident) addHolderLocked(c *change, holder uint64) {
 	if c.safe {
 		return
 	}
 	if !slices.Contains(c.holders, holder) {
 		c.holders = append(c.holders, holder)
 	}
-	c.safe = r.service.enough(c.holders, c.author)
-	c.found = c.safe
+	c.safe = r.service.enoughAcks(c.holders, c.author)
+	c.verified = c.safe
 }
 
 // confirm notes that what others hold is safe. r.mu is locked.
-func (r *resident) confirm(durable extent) {
-	for _, c := range r.unsafe {
-		c.safe = c.safe || durable.any() && durable.includes(c.events)
+func (r *resident) confirmLocked(durable extent) {
+	for _, c := range r.pending {
+		c.safe = c.safe || durable.nonEmpty() && durable.includes(c.events)
 	}
-	r.advance()
+	r.advanceLocked()
 }
 
 // advance moves durable over the changes that are safe without a gap. r.mu is locked.
-func (r *resident) advance() {
-	n, news := 0, false
-	for n < len(r.unsafe) && r.unsafe[n].safe {
-		c := r.unsafe[n]
-		r.show(c)
-		c.close()
-		r.sendToRegions(c)
-		news = news || c.author || c.found
+func (r *resident) advanceLocked() {
+	n, announce := 0, false
+	for n < len(r.pending) && r.pending[n].safe {
+		c := r.pending[n]
+		r.markDurableLocked(c)
+		c.closeLocked()
+		r.sendToRegionsLocked(c)
+		announce = announce || c.author || c.verified
 		n++
 	}
 	if n == 0 {
-		r.overtake()
+		r.overtakeLocked()
 		return
 	}
-	if n == len(r.unsafe) {
-		r.unsafe = nil
+	if n == len(r.pending) {
+		r.pending = nil
 	} else {
-		r.unsafe = r.unsafe[n:]
-		r.overtake()
+		r.pending = r.pending[n:]
+		r.overtakeLocked()
 	}
-	r.broadcast()
-	if news && r.service.tolerate > 1 {
-		r.service.announce(r)
+	r.broadcastLocked()
+	if announce && r.service.tolerate > 1 {
+		r.service.announceLocked(r)
 	}
 }
 
 // close lets go who waits for the change. r.mu is locked.
-func (c *change) close() {
+func (c *change) closeLocked() {
 	if !c.closed {
 		c.closed = true
 		if c.done != nil {
@@ -164,20 +164,20 @@ func (c *change) close() {
 
 // overtake shows what others made and is safe, though something before it in this residence is not, and may never be: who
 // could tell is gone. It builds on nothing of that. r.mu is locked.
-func (r *resident) overtake() {
-	if r.durable == nil || len(r.unsafe) == 0 || !r.unsafe[0].closed {
+func (r *resident) overtakeLocked() {
+	if r.durable == nil || len(r.pending) == 0 || !r.pending[0].closed {
 		return
 	}
-	for _, c := range r.unsafe[1:] {
-		if !c.safe || c.shown || c.author || c.delta == nil || !joins(r.durable, spanOf(c.delta)) {
+	for _, c := range r.pending[1:] {
+		if !c.safe || c.overtook || c.author || c.delta == nil || !canJoin(r.durable, spanOf(c.delta)) {
 			continue
 		}
 		state, err := r.durable.Apply(c.delta)
 		if err != nil {
 			continue // it needs what is not safe
 		}
-		c.shown, r.overtaken = true, true
-		r.reveal(state)
-		r.broadcast()
+		c.overtook, r.overtaken = true, true
+		r.publishLocked(state)
+		r.broadcastLocked()
 	}
 }

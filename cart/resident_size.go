@@ -18,8 +18,8 @@ const (
 )
 
 // measure estimates the memory of the residence. r.mu is locked.
-func (r *resident) measure() int64 {
-	size := sizeResident + sizeOfState(r.latest) + r.display.size(r.latest)
+func (r *resident) measureLocked() int64 {
+	size := sizeResident + sizeOfState(r.latest) + r.display.sizeLocked(r.latest)
 	if r.rendering != nil {
 		size += int64(r.rendering.Size())
 	}
@@ -41,8 +41,8 @@ func sizeOfRegisters(registers crdt.Registers) int {
 }
 
 // resized accounts for what a residence now takes. r.mu is locked.
-func (m *memory) resized(r *resident) {
-	size := r.measure()
+func (m *memory) resizeLocked(r *resident) {
+	size := r.measureLocked()
 	m.used.Add(size - r.size)
 	r.size = size
 }

@@ -79,7 +79,7 @@ func TestTurns(t *testing.T) {
 		c := create(t, start(t, Options{}))
 		letGo := c.occupy()
 		var waiting []<-chan answer
-		for i := range maxAuthors {
+		for i := range maxWriters {
 			waiting = append(waiting, c.begin("", setN("A", int64(i+1))))
 		}
 		c.refused(rules.NotDurable, addN("A", 1))

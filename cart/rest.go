@@ -13,20 +13,20 @@ import (
 // goes on under the same replica id when it wakes.
 
 // restingCart is what its residence has to remember, followed by the encoding of its state.
-type restingCart []byte
+type idleCart []byte
 
-const restingHeader = 21
+const idleHeader = 21
 
-func (c restingCart) replica() crdt.ReplicaID     { return crdt.ReplicaID(binary.LittleEndian.Uint64(c)) }
-func (c restingCart) used() int64                 { return int64(binary.LittleEndian.Uint32(c[8:])) }
-func (c restingCart) savedIn() period             { return period(binary.LittleEndian.Uint32(c[12:])) }
-func (c restingCart) tenure() uint32              { return binary.LittleEndian.Uint32(c[16:]) }
-func (c restingCart) unjoined() bool              { return c[20] != 0 }
-func (c restingCart) state() (*crdt.State, error) { return crdt.DecodeState(c[restingHeader:]) }
-func (c restingCart) size() int64                 { return int64(offheap.Overhead + len(c)) }
+func (c idleCart) replica() crdt.ReplicaID     { return crdt.ReplicaID(binary.LittleEndian.Uint64(c)) }
+func (c idleCart) used() int64                 { return int64(binary.LittleEndian.Uint32(c[8:])) }
+func (c idleCart) savedIn() period             { return period(binary.LittleEndian.Uint32(c[12:])) }
+func (c idleCart) tenure() uint32              { return binary.LittleEndian.Uint32(c[16:]) }
+func (c idleCart) unjoined() bool              { return c[20] != 0 }
+func (c idleCart) state() (*crdt.State, error) { return crdt.DecodeState(c[idleHeader:]) }
+func (c idleCart) size() int64                 { return int64(offheap.Overhead + len(c)) }
 
 // note fills the header in. The tenure is the last of its slot in which the cart was told of all changes. r.mu is locked.
-func (c restingCart) note(r *resident, tenure uint32) {
+func (c idleCart) setHeaderLocked(r *resident, tenure uint32) {
 	binary.LittleEndian.PutUint64(c, uint64(r.replica))
 	binary.LittleEndian.PutUint32(c[8:], uint32(r.used))
 	binary.LittleEndian.PutUint32(c[12:], uint32(r.savedIn))
@@ -37,51 +37,51 @@ func (c restingCart) note(r *resident, tenure uint32) {
 }
 
 // rest puts a clean cart to rest, unless it is about to be evicted because its slot is not kept. r.mu is locked.
-func (sh *shard) rest(r *resident) {
-	c := restingCart(crdt.AppendState(make([]byte, restingHeader, 512), r.latest))
+func (sh *shard) makeIdleLocked(r *resident) {
+	c := idleCart(crdt.AppendState(make([]byte, idleHeader, 512), r.latest))
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	if !sh.kept().has(r.id) {
+	if !sh.keptLocked().has(r.id) {
 		return
 	}
 	slot := sh.slot(r.id)
 	tenure := slot.tenure
-	if sh.visitors[r.id] != nil {
+	if sh.nonOwned[r.id] != nil {
 		tenure--
 	}
-	c.note(r, tenure)
-	sh.detach(r)
-	slot.resting.Put(r.id, c)
+	c.setHeaderLocked(r, tenure)
+	sh.detachLocked(r)
+	slot.idle.Put(r.id, c)
 	sh.service.memory.used.Add(c.size())
 }
 
 // resting returns a cart that rests, or nil. The shard is locked, and the bytes are good until it is not.
-func (sh *shard) resting(id rules.ID) restingCart {
-	c, _ := sh.slot(id).resting.Get(id)
+func (sh *shard) idleLocked(id rules.ID) idleCart {
+	c, _ := sh.slot(id).idle.Get(id)
 	return c
 }
 
 // wake returns the resident cart of id, or nil, and wakes it if it rests. The shard is locked on the way in and out, but not
 // while the cart is decoded, which takes a while for a large one.
-func (sh *shard) wake(id rules.ID) *resident {
+func (sh *shard) wakeLocked(id rules.ID) *resident {
 	for {
 		if r := sh.carts[id]; r != nil {
 			return r
 		}
-		c := slices.Clone(sh.resting(id))
+		c := slices.Clone(sh.idleLocked(id))
 		if c == nil {
 			return nil
 		}
 		r := sh.residentOf(id, c)
 		r.mu.Lock()
-		sh.slot(id).resting.Delete(id)
-		sh.attach(r, c.tenure() != sh.slot(id).tenure)
+		sh.slot(id).idle.Delete(id)
+		sh.attachLocked(r, c.tenure() != sh.slot(id).tenure)
 		sh.mu.Unlock()
-		decoded := r.decode(c)
-		sh.service.memory.resized(r)
+		decoded := r.decodeLocked(c)
+		sh.service.memory.resizeLocked(r)
 		sh.mu.Lock()
 		if !decoded {
-			sh.remove(r) // the store has it
+			sh.removeLocked(r) // the store has it
 		}
 		r.mu.Unlock()
 	}
@@ -90,10 +90,10 @@ func (sh *shard) wake(id rules.ID) *resident {
 // peek returns the resident cart of id to be looked at, or nil. Of one that rests it returns a copy.
 func (sh *shard) peek(id rules.ID) *resident {
 	sh.mu.Lock()
-	r, c := sh.carts[id], slices.Clone(sh.resting(id))
+	r, c := sh.carts[id], slices.Clone(sh.idleLocked(id))
 	sh.mu.Unlock()
 	if c != nil {
-		if r = sh.residentOf(id, c); !r.decode(c) {
+		if r = sh.residentOf(id, c); !r.decodeLocked(c) {
 			return nil
 		}
 	}
@@ -101,14 +101,14 @@ func (sh *shard) peek(id rules.ID) *resident {
 }
 
 // residentOf returns the residence of a cart that rests, without its state.
-func (sh *shard) residentOf(id rules.ID, c restingCart) *resident {
+func (sh *shard) residentOf(id rules.ID, c idleCart) *resident {
 	r := &resident{id: id, replica: c.replica(), service: sh.service, used: c.used(), size: c.size()}
 	r.savedIn, r.unjoined = c.savedIn(), c.unjoined()
 	return r
 }
 
 // decode gives a residence the state with which it went to rest, and reports whether it could. r.mu is locked.
-func (r *resident) decode(c restingCart) bool {
+func (r *resident) decodeLocked(c idleCart) bool {
 	state, err := c.state()
 	if err != nil {
 		r.service.log.Error("a cart in memory cannot be read", "cart", r.id.String(), "error", err)
@@ -120,14 +120,14 @@ func (r *resident) decode(c restingCart) bool {
 }
 
 // removeResting makes a cart that rests not resident. The shard is locked.
-func (sh *shard) removeResting(id rules.ID, c restingCart) {
+func (sh *shard) removeIdleLocked(id rules.ID, c idleCart) {
 	if sh.service.retention.recent(c.savedIn()) {
-		if r := sh.residentOf(id, c); r.decode(slices.Clone(c)) {
-			sh.retainResident(r)
+		if r := sh.residentOf(id, c); r.decodeLocked(slices.Clone(c)) {
+			sh.retainResidentLocked(r)
 		}
 	}
-	sh.slot(id).resting.Delete(id)
-	sh.lapse(id)
+	sh.slot(id).idle.Delete(id)
+	sh.unindexIfDroppedLocked(id)
 	sh.service.memory.used.Add(-c.size())
 	sh.service.memory.residents.Add(-1)
 }

@@ -16,23 +16,23 @@ func rests(s *Service, id rules.ID) bool {
 	sh := s.shard(id)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	return sh.resting(id) != nil
+	return sh.idleLocked(id) != nil
 }
 
 func restAll(s *Service) {
 	s.janitor.tick.Add(idleTicks)
-	s.janitor.restIdle(0, shards)
+	s.janitor.tendIdle(0, shards)
 }
 
 // putToRest makes a state a resting cart.
 func putToRest(tb testing.TB, s *Service, id rules.ID, state *crdt.State) {
 	r := &resident{id: id, replica: newReplicaID(), service: s, sequence: sequence{latest: state, durable: state}}
 	r.stored = extentOf(state)
-	if err := s.loader.admit(s.shard(id), r); err != nil {
+	if err := s.loader.insert(s.shard(id), r); err != nil {
 		tb.Fatal(err)
 	}
 	defer r.mu.Unlock()
-	s.shard(id).rest(r)
+	s.shard(id).makeIdleLocked(r)
 }
 
 func TestRestingCartsAreNoObjectsOnTheHeap(t *testing.T) {
@@ -82,10 +82,10 @@ func TestACrowdRestsEarly(t *testing.T) {
 			create(t, s)
 		}
 		synctest.Wait()
-		s.janitor.tick.Add(crowdedTicks)
+		s.janitor.tick.Add(crowdedIdleTicks)
 		used.read()
 		for _, most := range []int{10, 4, 0} {
-			if s.janitor.thinOut(int64(most)); len(residentsOf(s)) != max(most, 1) || rests(s, used.id) {
+			if s.janitor.limitAwake(int64(most)); len(residentsOf(s)) != max(most, 1) || rests(s, used.id) {
 				t.Errorf("%d are awake for at most %d; the one in use rests: %v", len(residentsOf(s)), most, rests(s, used.id))
 			}
 		}
@@ -99,7 +99,7 @@ func TestARestingCartThatCannotBeReadIsLoadedAgain(t *testing.T) {
 	restAll(s)
 	sh := s.shard(c.id)
 	sh.mu.Lock()
-	clear(sh.resting(c.id)[restingHeader:])
+	clear(sh.idleLocked(c.id)[idleHeader:])
 	sh.mu.Unlock()
 	c.want("A=1")
 	checkMemory(t, s)
@@ -125,11 +125,11 @@ func TestARestingCartCatchesUpAfterItsSlotWasAway(t *testing.T) {
 		}
 		x.client(t, s).want("A=2")
 		restAll(s)
-		if _, visitor := sh.find(x.id); visitor {
+		if _, nonOwned := sh.find(x.id); nonOwned {
 			t.Error("it is still a visitor")
 		}
 		restAll(s)
-		if sh.assign(0, 0); s.Stats().Resident != 0 || sh.indexes(x.id) {
+		if sh.assign(0, 0); s.Stats().Resident != 0 || sh.isIndexed(x.id) {
 			t.Error("it stays though its slot is gone")
 		}
 		checkMemory(t, s)

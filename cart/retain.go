@@ -42,12 +42,12 @@ type retention struct {
 	lag   time.Duration // 0: nothing is retained
 	limit int64         // in bytes
 
-	present  atomic.Int32 // the period; 0 without a lag
+	current  atomic.Int32 // the period; 0 without a lag
 	resaved  atomic.Int64 // the incarnation of the store that has all that is retained
 	counters struct{ carts, bytes, dropped, resaved atomic.Int64 }
 }
 
-func (t *retention) now() period { return period(t.present.Load()) }
+func (t *retention) now() period { return period(t.current.Load()) }
 
 // recent reports whether a standby may lack what was saved in a period.
 func (t *retention) recent(saved period) bool { return saved > 0 && t.now()-saved < generations }
@@ -64,10 +64,10 @@ type generation struct {
 }
 
 // retain keeps a fragment that the store has. The shard is locked.
-func (sh *shard) retain(id rules.ID, f *fragment) {
+func (sh *shard) retainLocked(id rules.ID, f *fragment) {
 	t := &sh.service.retention
 	if f.end.erased {
-		sh.forgetRetained(id)
+		sh.forgetRetainedLocked(id)
 	}
 	saved := f.savedOr(t.now())
 	if !t.recent(saved) {
@@ -75,7 +75,7 @@ func (sh *shard) retain(id rules.ID, f *fragment) {
 	}
 	g := &sh.retained[saved%generations]
 	if g.saved != saved {
-		t.empty(g)
+		t.clearLocked(g)
 		*g = generation{saved, make(map[rules.ID][][]byte)}
 	}
 	runs := g.carts[id]
@@ -85,7 +85,7 @@ func (sh *shard) retain(id rules.ID, f *fragment) {
 	}
 	g.carts[id] = append(runs, f.encoded)
 	if t.counters.bytes.Add(int64(sizeRun+cap(f.encoded))) > t.limit {
-		sh.shed()
+		sh.shedLocked()
 	}
 }
 
@@ -98,7 +98,7 @@ func (g *fragment) savedOr(now period) period {
 }
 
 // shed lets go the oldest of what the shard retains, until the limit is kept. The shard is locked.
-func (sh *shard) shed() {
+func (sh *shard) shedLocked() {
 	t := &sh.service.retention
 	for i := range period(generations) {
 		g := &sh.retained[(t.now()+1+i)%generations]
@@ -106,23 +106,23 @@ func (sh *shard) shed() {
 			if t.counters.bytes.Load() <= t.limit {
 				return
 			}
-			t.remove(g, id)
+			t.removeLocked(g, id)
 			t.counters.dropped.Add(1)
 		}
 	}
 }
 
 // retainResident keeps the state of a clean cart that leaves memory, if it was saved lately. It is locked, and so is the shard.
-func (sh *shard) retainResident(r *resident) {
-	if d := r.recentState(); d != nil {
+func (sh *shard) retainResidentLocked(r *resident) {
+	if d := r.recentStateLocked(); d != nil {
 		f := fragment{savedIn: r.savedIn}
 		f.append(crdt.AppendDelta(nil, d), spanOf(d))
-		sh.retain(r.id, &f)
+		sh.retainLocked(r.id, &f)
 	}
 }
 
 // recentState returns all of a cart that was saved lately, and else nil. r.mu is locked.
-func (r *resident) recentState() *crdt.Delta {
+func (r *resident) recentStateLocked() *crdt.Delta {
 	if r.savedIn == 0 || !r.service.retention.recent(r.savedIn) {
 		return nil
 	}
@@ -131,11 +131,11 @@ func (r *resident) recentState() *crdt.Delta {
 
 // recentIDs returns the ids of the resident carts that may have been saved lately.
 func (sh *shard) recentIDs() []rules.ID {
-	return sh.residentIDs(func(c restingCart) bool { return sh.service.retention.recent(c.savedIn()) })
+	return sh.residentIDs(func(c idleCart) bool { return sh.service.retention.recent(c.savedIn()) })
 }
 
 // remove takes a cart out of a generation, and returns its runs.
-func (t *retention) remove(g *generation, id rules.ID) (runs [][]byte) {
+func (t *retention) removeLocked(g *generation, id rules.ID) (runs [][]byte) {
 	if runs = g.carts[id]; runs == nil {
 		return nil
 	}
@@ -149,17 +149,17 @@ func (t *retention) remove(g *generation, id rules.ID) (runs [][]byte) {
 	return runs
 }
 
-func (t *retention) empty(g *generation) {
+func (t *retention) clearLocked(g *generation) {
 	for id := range g.carts {
-		t.remove(g, id)
+		t.removeLocked(g, id)
 	}
 	*g = generation{}
 }
 
 // forgetRetained lets go the content of a cart that was erased. The shard is locked.
-func (sh *shard) forgetRetained(id rules.ID) {
+func (sh *shard) forgetRetainedLocked(id rules.ID) {
 	for i := range sh.retained {
-		sh.service.retention.remove(&sh.retained[i], id)
+		sh.service.retention.removeLocked(&sh.retained[i], id)
 	}
 }
 
@@ -170,7 +170,7 @@ func (sh *shard) expireRetained() {
 	t := &sh.service.retention
 	for i := range sh.retained {
 		if g := &sh.retained[i]; !t.recent(g.saved) {
-			t.empty(g)
+			t.clearLocked(g)
 		}
 	}
 }
@@ -191,19 +191,19 @@ func (sh *shard) retains(id rules.ID) bool {
 func (sh *shard) lendRetained(id rules.ID) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	sh.reinstate(id)
+	sh.reinstateLocked(id)
 }
 
 // reinstate makes saved fragments of what is retained of a cart. The index has counted them before. The shard is locked.
-func (sh *shard) reinstate(id rules.ID) {
+func (sh *shard) reinstateLocked(id rules.ID) {
 	s := sh.service
 	for i := range sh.retained {
 		g := &sh.retained[i]
-		for _, run := range s.retention.remove(g, id) {
+		for _, run := range s.retention.removeLocked(g, id) {
 			part := fragment{encoded: run, safe: true, saved: true, savedIn: g.saved}
 			part.span = spanOf(part.delta())
-			f := sh.fragmentsFor(id)
-			if !f.lacked {
+			f := sh.fragmentsForLocked(id)
+			if !f.unsaved {
 				f.since = s.clock.Elapsed() // should the store turn out to lack it
 			}
 			f.deltas = append(f.deltas, part)

@@ -17,14 +17,14 @@ import (
 
 const (
 	// How long a stop waits for the standbys: before it hands over to other nodes, and where there are none.
-	standbyMoment   = time.Second
-	standbyPatience = 10 * time.Second
-	standbyPoll     = 100 * time.Millisecond
+	shortStandbyWait = time.Second
+	longStandbyWait  = 10 * time.Second
+	standbyPoll      = 100 * time.Millisecond
 
 	// So many bytes go to other nodes at a time. What they refuse, as they do until they have saved enough to have room, is
 	// sent again, until they have taken nothing for handoverWait.
 	handoverWindow = 256 << 10
-	handoverAgain  = 250 * time.Millisecond
+	handoverResend = 250 * time.Millisecond
 	handoverWait   = 5 * time.Second
 )
 
@@ -34,9 +34,9 @@ const (
 func (t *retention) relinquish(ctx context.Context) (unsaved bool) {
 	s := t.service
 	switch {
-	case t.lag == 0, t.awaitStandbys(ctx, standbyMoment), t.handOver(ctx), t.awaitStandbys(ctx, min(t.lag, standbyPatience)):
+	case t.lag == 0, t.awaitStandbys(ctx, shortStandbyWait), t.handOver(ctx), t.awaitStandbys(ctx, min(t.lag, longStandbyWait)):
 		return false
-	case !s.mayHaveGoneBack(t.resaved.Load()):
+	case !s.mayHaveRolledBack(t.resaved.Load()):
 		level := slog.LevelInfo // routine for the last node of a database without standbys
 		if s.mode.clustered() && s.replicator.Peers() > 0 || t.hasStandbys() {
 			level = slog.LevelWarn
@@ -56,22 +56,22 @@ func (t *retention) hasStandbys() bool {
 	if standbys == nil {
 		return false
 	}
-	z, err := standbys.Replication(t.service.tasks.Context())
-	return err == nil && z.Standbys
+	status, err := standbys.Replication(t.service.tasks.Context())
+	return err == nil && status.Standbys
 }
 
 // awaitStandbys reports whether all standbys have within a while what the database has now, and that has lost nothing.
-func (t *retention) awaitStandbys(ctx context.Context, most time.Duration) bool {
+func (t *retention) awaitStandbys(ctx context.Context, timeout time.Duration) bool {
 	s := t.service
 	standbys := s.storeCaps.standbys
 	if standbys == nil {
 		return false
 	}
-	ctx, cancel := s.scheduler.WithTimeout(ctx, most)
+	ctx, cancel := s.scheduler.WithTimeout(ctx, timeout)
 	defer cancel()
-	z, err := standbys.Replication(ctx)
-	for goal := z.Written; err == nil && z.Copied > 0 && s.storeCaps.Incarnation() == t.resaved.Load(); z, err = standbys.Replication(ctx) {
-		if z.Copied >= goal {
+	status, err := standbys.Replication(ctx)
+	for goal := status.Written; err == nil && status.Copied > 0 && s.storeCaps.Incarnation() == t.resaved.Load(); status, err = standbys.Replication(ctx) {
+		if status.Copied >= goal {
 			return true
 		}
 		if !s.tasks.Sleep(standbyPoll) {
@@ -87,7 +87,7 @@ func (t *retention) handOver(ctx context.Context) bool {
 	var window []*parcel
 	size, all := 0, true
 	for i := range t.service.shards {
-		for _, c := range t.service.shards[i].savedLately() {
+		for _, c := range t.service.shards[i].recentChanges() {
 			p := &parcel{id: c.ID, payload: crdt.AppendDelta(nil, c.Delta)}
 			if window, size = append(window, p), size+len(p.payload); size < handoverWindow {
 				continue
@@ -110,36 +110,36 @@ type parcel struct {
 }
 
 // sendParcels returns how many of them no other node takes.
-func (t *retention) sendParcels(ctx context.Context, open []*parcel) (left int) {
+func (t *retention) sendParcels(ctx context.Context, unconfirmed []*parcel) (left int) {
 	s := t.service
 	var sent int64
-	for heard := s.clock.Elapsed(); len(open) > 0 && s.mode.clustered() && s.replicator.Peers() > 0; {
-		if now := s.clock.Elapsed(); sent == 0 || now-max(sent, heard) >= int64(handoverAgain) {
+	for lastProgress := s.clock.Elapsed(); len(unconfirmed) > 0 && s.mode.clustered() && s.replicator.Peers() > 0; {
+		if now := s.clock.Elapsed(); sent == 0 || now-max(sent, lastProgress) >= int64(handoverResend) {
 			sent = now
-			for _, p := range open {
+			for _, p := range unconfirmed {
 				s.replicator.Replicate(p.id, p.payload, func(uint64) { p.held.Store(true) })
 			}
 		}
-		if ctx.Err() != nil || s.clock.Elapsed()-heard > int64(handoverWait) || !s.tasks.Sleep(flushTick) {
+		if ctx.Err() != nil || s.clock.Elapsed()-lastProgress > int64(handoverWait) || !s.tasks.Sleep(flushTick) {
 			break
 		}
-		before := len(open)
-		if open = slices.DeleteFunc(open, func(p *parcel) bool { return p.held.Load() }); len(open) < before {
-			heard = s.clock.Elapsed()
+		before := len(unconfirmed)
+		if unconfirmed = slices.DeleteFunc(unconfirmed, func(p *parcel) bool { return p.held.Load() }); len(unconfirmed) < before {
+			lastProgress = s.clock.Elapsed()
 		}
 	}
-	return len(open)
+	return len(unconfirmed)
 }
 
 // savedLately returns that of the shard as deltas, the older ones of a cart first.
-func (sh *shard) savedLately() (all []store.Change) {
+func (sh *shard) recentChanges() (all []store.Change) {
 	for _, id := range sh.recentIDs() {
 		r := sh.peek(id)
 		if r == nil {
 			continue // it is among the retained now
 		}
 		r.mu.Lock()
-		if d := r.recentState(); d != nil {
+		if d := r.recentStateLocked(); d != nil {
 			all = append(all, store.Change{ID: r.id, Delta: d})
 		}
 		r.mu.Unlock()

@@ -13,36 +13,36 @@ import (
 // This file lets the lag pass for what is retained, and saves that again where the database may have gone back.
 
 // startRetaining has changes retained for a lag, if there is any.
-func (t *retention) startRetaining(lag time.Duration) {
+func (t *retention) start(lag time.Duration) {
 	if lag <= 0 {
 		return
 	}
 	t.lag, t.limit = lag, max(t.service.memory.budget/retainedShare, minRetained)
-	t.present.Store(1)
-	t.service.tasks.Go(t.retaining)
+	t.current.Store(1)
+	t.service.tasks.Go(t.run)
 }
 
 // retaining watches the database until Close. Time in which that is away does not count: no standby catches up then.
-func (t *retention) retaining() {
+func (t *retention) run() {
 	s := t.service
 	var passed time.Duration // of the period
 	var dropped int64        // before it
-	away, dropping := false, false
-	for running := true; running; running = s.tasks.Sleep(seedProbe) {
-		if s.storeAway() {
-			away = true
+	unreachable, dropping := false, false
+	for running := true; running; running = s.tasks.Sleep(probeEvery) {
+		if s.storeUnreachable() {
+			unreachable = true
 			continue
 		}
-		if incarnation := s.storeCaps.Incarnation(); incarnation != t.resaved.Load() || away && incarnation == 0 {
+		if incarnation := s.storeCaps.Incarnation(); incarnation != t.resaved.Load() || unreachable && incarnation == 0 {
 			t.resave()
 			t.resaved.Store(incarnation)
 		}
-		away = false
-		if passed += seedProbe; passed < t.lag/periodsPerLag {
+		unreachable = false
+		if passed += probeEvery; passed < t.lag/periodsPerLag {
 			continue
 		}
 		passed = 0
-		t.present.Add(1)
+		t.current.Add(1)
 		for i := range s.shards {
 			s.shards[i].expireRetained()
 		}
@@ -57,12 +57,12 @@ func (t *retention) retaining() {
 // resave gives the store all that was saved within the lag, a shard at a time so that requests find room, and waits until it has that.
 func (t *retention) resave() {
 	s := t.service
-	const mostPerShard = int64(time.Second)
+	const maxWaitPerShard = int64(time.Second)
 	carts := 0
 	for i := range s.shards {
 		n := s.shards[i].resave()
 		carts += n
-		for begin := s.clock.Elapsed(); n > 0 && t.crowded() && s.clock.Elapsed()-begin < mostPerShard; {
+		for begin := s.clock.Elapsed(); n > 0 && t.overloaded() && s.clock.Elapsed()-begin < maxWaitPerShard; {
 			if !s.tasks.Sleep(flushTick) {
 				return
 			}
@@ -77,8 +77,8 @@ func (t *retention) resave() {
 	}
 }
 
-func (t *retention) crowded() bool {
-	return t.service.committer.Backlog().Carts >= commit.MaxBatch || !t.service.memory.makeRoom()
+func (t *retention) overloaded() bool {
+	return t.service.committer.Backlog().Carts >= commit.MaxBatch || !t.service.memory.trim()
 }
 
 // resave has the store given what was saved lately of the shard, and returns of how many carts.
@@ -89,9 +89,9 @@ func (sh *shard) resave() (carts int) {
 		}
 	}
 	for _, id := range sh.unsaveRetained() {
-		sh.flush(id)
+		sh.flushFragments(id)
 		if r := sh.lock(id); r != nil { // it came from peers while the database was away
-			sh.service.joinFragments(r)
+			sh.service.joinFragmentsLocked(r)
 			r.mu.Unlock()
 			sh.resaveResident(id)
 		}
@@ -116,8 +116,8 @@ func (sh *shard) resaveResident(id rules.ID) bool {
 	if !s.mode.sharesStore() {
 		r.unsaved = &crdt.Delta{State: *r.latest}
 	}
-	s.save(r, required)
-	r.settle(s.clock.Elapsed())
+	s.saveLocked(r, required)
+	r.settleLocked(s.clock.Elapsed())
 	return true
 }
 
@@ -127,7 +127,7 @@ func (sh *shard) unsaveRetained() (ids []rules.ID) {
 	defer sh.mu.Unlock()
 	for i := range sh.retained {
 		for id := range sh.retained[i].carts {
-			sh.reinstate(id)
+			sh.reinstateLocked(id)
 		}
 	}
 	for id, f := range sh.fragments {
@@ -140,7 +140,7 @@ func (sh *shard) unsaveRetained() (ids []rules.ID) {
 			g.saved, g.savedIn = false, 0
 			sh.service.memory.used.Add(g.size() - before)
 		}
-		f.lack()
+		f.markUnsavedLocked()
 		ids = append(ids, id)
 	}
 	return ids

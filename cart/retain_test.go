@@ -130,9 +130,9 @@ func TestRetainedByAllOwners(t *testing.T) {
 		db := newLagging()
 		s := db.node(t, newFakeReplicator())
 		kept, erased := savedByAnother(t, s, db), savedByAnother(t, s, db)
-		deliver(t, s, erased.id, erasure())
+		deliver(t, s, erased.id, tombstonePayload())
 		time.Sleep(20 * time.Second)
-		for _, c := range s.shard(erased.id).savedLately() {
+		for _, c := range s.shard(erased.id).recentChanges() {
 			if c.ID == erased.id && !c.Delta.Erased {
 				t.Error("the content of an erased cart is retained")
 			}
@@ -226,7 +226,7 @@ func TestRetainedByTheLastNode(t *testing.T) {
 		if err := s.Flush(ctx); err == nil {
 			t.Error("the node takes all for saved")
 		}
-		if got := linesOf(joined(t, new(crdt.State), s.shard(x.id).lacking(x.id)...)); got != "A=2" {
+		if got := linesOf(joined(t, new(crdt.State), s.shard(x.id).unsavedPayloads(x.id)...)); got != "A=2" {
 			t.Errorf("it leaves %q", got)
 		}
 	})
@@ -259,7 +259,7 @@ func TestLastNodeLogsThatItDropsRetainedWrites(t *testing.T) {
 		takes  time.Duration
 		level  string
 	}{
-		"lagging standby":    {false, 0, standbyMoment + standbyPatience, "level=WARN"},
+		"lagging standby":    {false, 0, shortStandbyWait + longStandbyWait, "level=WARN"},
 		"no visible standby": {true, 0, 0, "level=INFO"},
 		"nothing retained":   {true, 2 * time.Minute, 0, ""},
 	} {

@@ -52,8 +52,8 @@ func (s *Service) Erased(ctx context.Context, id rules.ID) (bool, error) {
 
 // StoredErasures returns the erased ones among the next carts of the store, and after which to go on: the zero ID at the end.
 func (s *Service) StoredErasures(ctx context.Context, after rules.ID) (erased []rules.ID, next rules.ID, err error) {
-	const most = 1024
-	page, full, err := s.indexer.erasurePager.read(ctx, s, after, rules.LastID, most)
+	const pageSize = 1024
+	page, full, err := s.indexer.erasurePager.read(ctx, s, after, rules.LastID, pageSize)
 	for _, v := range page {
 		if v.Version == erasedVersion(v.ID) {
 			erased = append(erased, v.ID)

@@ -20,15 +20,15 @@ const (
 	// scrubSoon is after the start, when the node knows its peers, and after a failure.
 	scrubSoon = time.Minute
 	// So many stored carts are gone through at once, with a pause after them.
-	inquiries    = 1024
-	inquiryPause = 50 * time.Millisecond
+	erasureQueryPage  = 1024
+	erasureQueryPause = 50 * time.Millisecond
 )
 
 // scrubbing scrubs a store until the Service is closed.
-func (j *janitor) scrubbing(scrubber store.Scrubber) {
+func (j *janitor) runScrubs(scrubber store.Scrubber) {
 	s := j.service
 	for failing, wait := false, scrubSoon; s.tasks.Sleep(wait); {
-		err := errors.Join(j.inquireAll(), scrubber.Scrub(s.tasks.Context()))
+		err := errors.Join(j.queryErasures(), scrubber.Scrub(s.tasks.Context()))
 		switch {
 		case s.tasks.Stopping():
 		case err != nil && !failing:
@@ -43,27 +43,27 @@ func (j *janitor) scrubbing(scrubber store.Scrubber) {
 }
 
 // inquireAll asks about all carts that are in a file of this node's own, and that others own.
-func (j *janitor) inquireAll() error {
+func (j *janitor) queryErasures() error {
 	s := j.service
 	if !s.mode.clustered() || s.mode.sharesStore() || s.ownsAll() {
 		return nil
 	}
 	if lister := s.storeCaps.incomplete; lister != nil {
 		for _, id := range lister.Incomplete() {
-			s.inquire(id)
+			s.queryErasure(id)
 		}
 	}
 	for after := (rules.ID{}); ; {
-		page, err := s.store.Versions(s.tasks.Context(), after, rules.LastID, inquiries)
+		page, err := s.store.Versions(s.tasks.Context(), after, rules.LastID, erasureQueryPage)
 		if err != nil {
 			return err
 		}
 		for _, v := range page {
 			if after = v.ID; v.Version != erasedVersion(v.ID) {
-				s.inquire(v.ID)
+				s.queryErasure(v.ID)
 			}
 		}
-		if !s.tasks.Sleep(inquiryPause) || len(page) < inquiries {
+		if !s.tasks.Sleep(erasureQueryPause) || len(page) < erasureQueryPage {
 			return nil
 		}
 	}
@@ -81,19 +81,19 @@ func (s *Service) ownsAll() bool {
 }
 
 // inquire asks the owners of a cart for its erasure. An owner gets that without asking.
-func (s *Service) inquire(id rules.ID) {
+func (s *Service) queryErasure(id rules.ID) {
 	if s.mode.clustered() && !s.shard(id).owns(id) {
 		s.replicator.Mark(id, watermark{}.encode())
 	}
 }
 
 // asks reports whether a watermark is such a question.
-func (m watermark) asks() bool { return !m.stored.any() && !m.durable.any() }
+func (m watermark) isErasureQuery() bool { return !m.stored.nonEmpty() && !m.durable.nonEmpty() }
 
 // tellErased answers a peer that has asked.
-func (s *Service) tellErased(peer uint64, id rules.ID) {
+func (s *Service) replyIfErased(peer uint64, id rules.ID) {
 	if r := s.replicatorCaps.offerer; r != nil && s.shard(id).isErased(id) {
-		r.Offer(peer, id, erasure())
+		r.Offer(peer, id, tombstonePayload())
 	}
 }
 
@@ -101,9 +101,9 @@ func (s *Service) tellErased(peer uint64, id rules.ID) {
 // asks the owners, so that a later call may know. It loads nothing.
 func (s *Service) Erasure(id [16]byte) (payload []byte) {
 	if s.shard(id).isErased(id) {
-		return erasure()
+		return tombstonePayload()
 	}
-	s.inquire(id)
+	s.queryErasure(id)
 	return nil
 }
 
@@ -111,9 +111,11 @@ func (s *Service) Erasure(id [16]byte) (payload []byte) {
 func (sh *shard) isErased(id rules.ID) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	return sh.version(id) == erasedVersion(id)
+	return sh.versionLocked(id) == erasedVersion(id)
 }
 
 func erasedVersion(id rules.ID) uint64 { return store.VersionHash(id, &crdt.State{Erased: true}) }
 
-func erasure() []byte { return crdt.AppendDelta(nil, &crdt.Delta{State: crdt.State{Erased: true}}) }
+func tombstonePayload() []byte {
+	return crdt.AppendDelta(nil, &crdt.Delta{State: crdt.State{Erased: true}})
+}

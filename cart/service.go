@@ -118,24 +118,24 @@ func New(o Options) *Service {
 	if s.scheduler == nil {
 		s.scheduler = sched.Runtime{}
 	}
-	if s.pricing.catalogue == nil {
-		s.pricing.catalogue = func() *rules.Catalogue { return nil }
+	if s.pricing.catalog == nil {
+		s.pricing.catalog = func() *rules.Catalogue { return nil }
 	}
-	s.assemble(o)
+	s.initParts(o)
 
 	s.scheduler.Go(s.committer.Run)
-	s.retention.startRetaining(o.DatabaseLag)
-	s.tasks.Go(s.janitor.runJanitor)
+	s.retention.start(o.DatabaseLag)
+	s.tasks.Go(s.janitor.run)
 	if s.mode.clustered() {
 		s.flusher.pause = minPause
-		s.tasks.Go(s.flusher.flushing)
-		s.tasks.Go(s.indexer.seeding)
+		s.tasks.Go(s.flusher.run)
+		s.tasks.Go(s.indexer.run)
 	}
 	return s
 }
 
 // assemble initializes the parts of s without starting them.
-func (s *Service) assemble(o Options) {
+func (s *Service) initParts(o Options) {
 	var skew clock.SkewFunc
 	if s.mode.clustered() {
 		skew = s.replicator.ClockSkew
@@ -234,15 +234,15 @@ func (s *Service) Ready() error {
 	switch {
 	case s.Err() != nil:
 		return s.Err()
-	case s.reachable(), s.regionsReachable():
+	case s.quorumReachable(), s.regionsReachable():
 		return nil
 	case !s.mode.commitIsSafe():
-		return errAlone
+		return errNoQuorum
 	}
 	return s.committer.Unavailable()
 }
 
-var errAlone = errors.New("cart: too few nodes are there to hold a write")
+var errNoQuorum = errors.New("cart: too few nodes are there to hold a write")
 
 // Stalled returns why the store takes no commit at present, or nil. The node may be ready all the same.
 func (s *Service) Stalled() error { return s.committer.Unavailable() }

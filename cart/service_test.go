@@ -216,7 +216,7 @@ func TestExpiry(t *testing.T) {
 		if db.state(old.id) == nil {
 			t.Error("nobody was told that all carts have expired")
 		}
-		now.advance(patience)
+		now.advance(largePurgeDelay)
 		time.Sleep(purgeTicks * tick)
 		if db.state(c.id) != nil || db.state(old.id) != nil {
 			t.Error("not purged after another hour")

@@ -25,14 +25,14 @@ type display struct {
 func (s *Service) Render(ctx context.Context, id rules.ID, a Access, c *rules.Context, render func(rules.ID, *crdt.State) Rendering) (Rendering, error) {
 	r, err := s.read(ctx, id, a, c)
 	if err != nil {
-		blank, err := s.blank(ctx, id, a, s.hide(ctx, id, a, c, err))
+		blank, err := s.blankCart(ctx, id, a, s.maskAsNotFound(ctx, id, a, c, err))
 		if err != nil {
 			return nil, err
 		}
 		return render(id, blank), nil
 	}
-	state := s.shown(r.durable, a)
-	kept := r.renderingOf(state)
+	state := s.visibleState(r.durable, a)
+	kept := r.renderingOfLocked(state)
 	r.mu.Unlock()
 	if kept != nil {
 		return kept, nil
@@ -49,8 +49,8 @@ func (s *Service) RenderState(id rules.ID, state *crdt.State, render func(rules.
 }
 
 // renderingOf returns the rendering that is kept of a state, or nil. r.mu is locked.
-func (r *resident) renderingOf(state *crdt.State) Rendering {
-	if state != r.durable || r.summarized != r.service.summarizes(state) {
+func (r *resident) renderingOfLocked(state *crdt.State) Rendering {
+	if state != r.durable || r.checkpointed != r.service.usesCheckpoints(state) {
 		return nil
 	}
 	return r.rendering
@@ -61,7 +61,7 @@ func (r *resident) render(state *crdt.State, render func(rules.ID, *crdt.State) 
 	r.display.mu.Lock()
 	defer r.display.mu.Unlock()
 	r.mu.Lock()
-	rendering, summarized := r.renderingOf(state), r.service.summarizes(state)
+	rendering, checkpointed := r.renderingOfLocked(state), r.service.usesCheckpoints(state)
 	r.mu.Unlock()
 	if rendering != nil {
 		return rendering
@@ -70,8 +70,8 @@ func (r *resident) render(state *crdt.State, render func(rules.ID, *crdt.State) 
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.durable == state && r.phase != evicted {
-		r.rendering, r.summarized = rendering, summarized
-		r.service.memory.resized(r)
+		r.rendering, r.checkpointed = rendering, checkpointed
+		r.service.memory.resizeLocked(r)
 	}
 	return rendering
 }
@@ -104,13 +104,13 @@ func (r *resident) keepTally() *rules.Tally {
 	}
 	if r.display.tally == nil {
 		r.display.tally = new(rules.Tally)
-		r.service.memory.resized(r)
+		r.service.memory.resizeLocked(r)
 	}
 	return r.display.tally
 }
 
 // size estimates the memory that is kept for a cart in some state, in bytes. The cart's lock is held.
-func (d *display) size(state *crdt.State) int64 {
+func (d *display) sizeLocked(state *crdt.State) int64 {
 	if d.tally == nil {
 		return 0
 	}

@@ -16,9 +16,9 @@ func TestOneRenderingForAll(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var made atomic.Int64
+	var outcome atomic.Int64
 	render := func(rules.ID, *crdt.State) Rendering {
-		made.Add(1)
+		outcome.Add(1)
 		runtime.Gosched() // others come meanwhile
 		return headerRendering("")
 	}
@@ -31,7 +31,7 @@ func TestOneRenderingForAll(t *testing.T) {
 			}
 		})
 	}
-	if asking.Wait(); made.Load() != 1 {
-		t.Errorf("%d renderings of one state", made.Load())
+	if asking.Wait(); outcome.Load() != 1 {
+		t.Errorf("%d renderings of one state", outcome.Load())
 	}
 }

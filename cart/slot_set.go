@@ -23,13 +23,13 @@ type shardSlots uint16
 
 const allOfShard = ^shardSlots(0)
 
-func (z shardSlots) has(id rules.ID) bool { return z&slotBit(id) != 0 }
+func (set shardSlots) has(id rules.ID) bool { return set&slotBit(id) != 0 }
 
 // all yields the numbers of the slots within their shard.
-func (z shardSlots) all() iter.Seq[int] {
+func (set shardSlots) all() iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for i := range slotsPerShard {
-			if z>>i&1 != 0 && !yield(i) {
+			if set>>i&1 != 0 && !yield(i) {
 				return
 			}
 		}
@@ -41,25 +41,25 @@ type slotSet [slots.Count / 64]uint64
 
 const shardsPerWord = 64 / slotsPerShard
 
-func (z *slotSet) has(slot int) bool { return z[slot/64]>>(slot%64)&1 != 0 }
+func (set *slotSet) has(slot int) bool { return set[slot/64]>>(slot%64)&1 != 0 }
 
-func (z *slotSet) ofShard(i int) shardSlots {
-	return shardSlots(z[i/shardsPerWord] >> (i % shardsPerWord * slotsPerShard))
+func (set *slotSet) ofShard(i int) shardSlots {
+	return shardSlots(set[i/shardsPerWord] >> (i % shardsPerWord * slotsPerShard))
 }
 
-func (z *slotSet) addShard(i int, of shardSlots) {
-	z[i/shardsPerWord] |= uint64(of) << (i % shardsPerWord * slotsPerShard)
+func (set *slotSet) addShard(i int, of shardSlots) {
+	set[i/shardsPerWord] |= uint64(of) << (i % shardsPerWord * slotsPerShard)
 }
 
 // run returns the first and the last slot of the next run in the set, from one on. It goes over gaps of at most so
 // many slots. Where there is none, first is slots.
-func (z *slotSet) run(from, gap int) (first, last int) {
-	for first = from; first < slots.Count && !z.has(first); {
+func (set *slotSet) run(from, gap int) (first, last int) {
+	for first = from; first < slots.Count && !set.has(first); {
 		first++
 	}
 	last = first
 	for i := first + 1; i < slots.Count && i <= last+gap+1; i++ {
-		if z.has(i) {
+		if set.has(i) {
 			last = i
 		}
 	}

@@ -18,9 +18,9 @@ import (
 
 // ownership is the part of the slot assignment that is not kept per shard.
 type ownership struct {
-	placed  atomic.Bool  // the node knows which slots it owns
-	vouched atomic.Bool  // all owned slots have been verified since the node last gained any
-	gains   sched.Signal // notified when slots need to be read from the store
+	placed   atomic.Bool  // the node knows which slots it owns
+	verified atomic.Bool  // all owned slots have been verified since the node last gained any
+	gained   sched.Signal // notified when slots need to be read from the store
 }
 
 // Keep tells which slots this node owns, and which it keeps for a handover: the bit slot%64 of the word slot/64.
@@ -40,21 +40,21 @@ func (s *Service) Keep(own, handover [slots.Count / 64]uint64) {
 	}
 	s.ownership.placed.Store(true)
 	if gained {
-		s.ownership.vouched.Store(false)
-		s.ownership.gains.Notify()
+		s.ownership.verified.Store(false)
+		s.ownership.gained.Notify()
 	}
 }
 
 // Seeded returns the slots that this node owns of which Digests and EachVersion tell of every cart that is stored.
 func (s *Service) Seeded() [slots.Count / 64]uint64 {
-	var z slotSet
+	var seeded slotSet
 	for i := range s.shards {
 		sh := &s.shards[i]
 		sh.mu.Lock()
-		z.addShard(i, sh.seeded)
+		seeded.addShard(i, sh.indexed)
 		sh.mu.Unlock()
 	}
-	return z
+	return seeded
 }
 
 // Indexed reports whether these are all that this node owns, and it knows which it does.
@@ -65,7 +65,7 @@ func (s *Service) Indexed() bool {
 	for i := range s.shards {
 		sh := &s.shards[i]
 		sh.mu.Lock()
-		missing := sh.own &^ sh.seeded
+		missing := sh.own &^ sh.indexed
 		sh.mu.Unlock()
 		if missing != 0 {
 			return false
@@ -75,13 +75,13 @@ func (s *Service) Indexed() bool {
 }
 
 // kept returns the slots of which the shard lets go nothing. The shard is locked.
-func (sh *shard) kept() shardSlots { return sh.own | sh.handover | sh.recent[0] | sh.recent[1] }
+func (sh *shard) keptLocked() shardSlots { return sh.own | sh.handover | sh.recent[0] | sh.recent[1] }
 
 // assign tells which slots are own, and which are kept for a handover. It reports whether some are own that were not.
 func (sh *shard) assign(own, handover shardSlots) (gained bool) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	before := sh.kept()
+	before := sh.keptLocked()
 	gained = own&^sh.own != 0
 	if changed := own ^ sh.own; changed != 0 {
 		for i := range changed.all() {
@@ -89,71 +89,71 @@ func (sh *shard) assign(own, handover shardSlots) (gained bool) {
 		}
 		for id, r := range sh.carts {
 			if changed.has(id) {
-				sh.visitors[id] = r
+				sh.nonOwned[id] = r
 			}
 		}
 		for id, n := range sh.followed {
 			if changed.has(id) {
-				n.tell()
+				n.notifyLocked()
 			}
 		}
 	}
 	sh.own, sh.handover = own, handover
-	sh.reading &= own
-	sh.seeded &= own
-	sh.sound &= own
-	sh.release(before&^sh.kept(), math.MaxInt64)
+	sh.scanning &= own
+	sh.indexed &= own
+	sh.verified &= own
+	sh.releaseLocked(before&^sh.keptLocked(), math.MaxInt64)
 	return gained
 }
 
 // touch notes that something came for a cart that others own. The shard is locked.
-func (sh *shard) touch(id rules.ID) { sh.recent[0] |= slotBit(id) &^ sh.own }
+func (sh *shard) touchLocked(id rules.ID) { sh.recent[0] |= slotBit(id) &^ sh.own }
 
 // age lets a tick of the janitor pass for the slots that are not own.
 func (sh *shard) age(now int64) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	before := sh.kept()
+	before := sh.keptLocked()
 	sh.recent = [2]shardSlots{0, sh.recent[0]}
-	sh.release(before&^sh.kept(), now-1)
-	sh.evictVisitors(now - 1)
+	sh.releaseLocked(before&^sh.keptLocked(), now-1)
+	sh.evictNonOwnedLocked(now - 1)
 }
 
 // release lets go of some slots. What is not clean, or was used since a tick, stays for now, in the index as well. The
 // shard is locked.
-func (sh *shard) release(gone shardSlots, since int64) {
+func (sh *shard) releaseLocked(gone shardSlots, since int64) {
 	if gone == 0 {
 		return
 	}
-	sh.evictVisitors(since)
+	sh.evictNonOwnedLocked(since)
 	for i := range gone.all() {
-		for id, c := range sh.slots[i].resting.All() {
-			sh.removeResting(id, c)
+		for id, c := range sh.slots[i].idle.All() {
+			sh.removeIdleLocked(id, c)
 		}
 	}
-	for id := range maps.Collect(sh.versionsIn(gone)) {
-		sh.lapse(id)
+	for id := range maps.Collect(sh.versionsInLocked(gone)) {
+		sh.unindexIfDroppedLocked(id)
 	}
 }
 
 // evictVisitors evicts the carts that are clean, whose slots are not kept, and that were not used since a tick. The
 // shard is locked.
-func (sh *shard) evictVisitors(since int64) {
-	kept := sh.kept()
-	for id, r := range sh.visitors {
+func (sh *shard) evictNonOwnedLocked(since int64) {
+	kept := sh.keptLocked()
+	for id, r := range sh.nonOwned {
 		if kept.has(id) || !r.mu.TryLock() {
 			continue
 		}
-		if r.clean() && r.used < since {
-			sh.remove(r)
+		if r.cleanLocked() && r.used < since {
+			sh.removeLocked(r)
 		}
 		r.mu.Unlock()
 	}
 }
 
 // lapse takes a cart out of the index that has left memory, if its slot is not kept. The shard is locked.
-func (sh *shard) lapse(id rules.ID) {
-	if !sh.kept().has(id) && !sh.inMemory(id) {
-		sh.unindex(id)
+func (sh *shard) unindexIfDroppedLocked(id rules.ID) {
+	if !sh.keptLocked().has(id) && !sh.inMemoryLocked(id) {
+		sh.unindexLocked(id)
 	}
 }

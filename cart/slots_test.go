@@ -389,7 +389,7 @@ func TestPlaced(t *testing.T) {
 		o := peered(db, newFakeReplicator())
 		o.Placed = true
 		s := start(t, o)
-		time.Sleep(2*seedAgain + seedAgain/4)
+		time.Sleep(2*scanEvery + scanEvery/4)
 		if s.Indexed() || s.Seeded() != noSlots || *s.Digests() != [slots.Count]uint64{} || db.told() > 0 {
 			t.Errorf("%d versions were read before it was known of what", db.told())
 		}
@@ -399,7 +399,7 @@ func TestPlaced(t *testing.T) {
 			t.Error("the slots are not indexed")
 		}
 		rows := db.told()
-		time.Sleep(seedAgain / 2)
+		time.Sleep(scanEvery / 2)
 		if db.told() != rows {
 			t.Error("they were read again before it was time")
 		}
@@ -488,7 +488,7 @@ func TestADatabaseThatWentBackInSomeSlots(t *testing.T) {
 			db.goBack(x.id, x.states[1])
 		}
 		db.setAway(true)
-		time.Sleep(2 * seedProbe)
+		time.Sleep(2 * probeEvery)
 		db.setAway(false)
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
@@ -687,8 +687,8 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 					peers.keeping.Unlock()
 				default:
 					s.janitor.tick.Add(idleTicks)
-					s.janitor.restIdle(0, shards)
-					s.memory.makeRoom()
+					s.janitor.tendIdle(0, shards)
+					s.memory.trim()
 				}
 				time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond)
 			}

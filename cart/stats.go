@@ -42,7 +42,7 @@ type Stats struct {
 
 // Stats reads the service.
 func (s *Service) Stats() Stats {
-	z := Stats{
+	stats := Stats{
 		Resident: s.memory.residents.Load(),
 		Memory:   s.memory.used.Load(),
 		Evicted:  s.counters.evictions.Load(),
@@ -60,7 +60,7 @@ func (s *Service) Stats() Stats {
 		AckedByPeers:    s.counters.writes.peers.Load(),
 		AckedByDatabase: s.counters.writes.database.Load(),
 		NotDurable:      s.counters.writes.notDurable.Load(),
-		FlushPause:      s.flusher.pauses(),
+		FlushPause:      s.flusher.currentPause(),
 		Commits:         s.counters.commitLatency.read(),
 		Retained:        s.retention.read(),
 		Recovering:      s.indexer.recovering(),
@@ -68,17 +68,17 @@ func (s *Service) Stats() Stats {
 		UnderReplicated: s.flusher.underReplicated(),
 	}
 	unsaved := s.unsaved()
-	z.Unsaved = unsaved.Carts
+	stats.Unsaved = unsaved.Carts
 	if unsaved.Carts > 0 {
-		z.OldestUnsaved = time.Duration(max(0, s.clock.Elapsed()-unsaved.Since))
+		stats.OldestUnsaved = time.Duration(max(0, s.clock.Elapsed()-unsaved.Since))
 	}
-	if since, why := s.committer.StalledSince(); why != nil {
-		z.StalledSince, z.StalledBy = s.clock.Wall().Add(-time.Duration(s.clock.Elapsed()-since)), why
+	if since, cause := s.committer.StalledSince(); cause != nil {
+		stats.StalledSince, stats.StalledBy = s.clock.Wall().Add(-time.Duration(s.clock.Elapsed()-since)), cause
 	}
-	if refusal := s.committer.Rejections(); len(refusal.Carts) > 0 {
-		z.RefusedCarts, z.RefusedBy = len(refusal.Carts), refusal.Example()
+	if rejections := s.committer.Rejections(); len(rejections.Carts) > 0 {
+		stats.RefusedCarts, stats.RefusedBy = len(rejections.Carts), rejections.Example()
 	}
-	return z
+	return stats
 }
 
 // unsaved returns what the store lacks.
@@ -90,7 +90,7 @@ func (s *Service) unsaved() commit.Backlog {
 }
 
 // answered counts the answer to a write.
-func (s *Service) answered(reached store.Reached, err error) {
+func (s *Service) countWrite(reached store.Reached, err error) {
 	switch {
 	case err == nil && reached.Database:
 		s.counters.writes.database.Add(1)

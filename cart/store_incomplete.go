@@ -13,8 +13,8 @@ import (
 // moment, and for longer after a crash: changes come in any order. It is damage only where nobody has the rest.
 
 const (
-	searchTicks = 10 // of the janitor, between two searches
-	inVain      = 2  // searches after which a cart is damaged: during the first its beginning may be on the way
+	searchTicks       = 10 // of the janitor, between two searches
+	maxFailedSearches = 2  // searches after which a cart is damaged: during the first its beginning may be on the way
 )
 
 // incomplete are the carts that were found so.
@@ -51,14 +51,14 @@ func (c *incomplete) damaged() (n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, searches := range c.searches {
-		if searches >= inVain {
+		if searches >= maxFailedSearches {
 			n++
 		}
 	}
 	return n
 }
 
-var errNowhere = errors.New("no other node has them")
+var errNoNodeHasBase = errors.New("no other node has them")
 
 // searchIncomplete asks all other nodes for the incomplete carts, and tells of those that none has.
 func (l *loader) searchIncomplete() {
@@ -68,7 +68,7 @@ func (l *loader) searchIncomplete() {
 	}
 	defer l.incomplete.searching.Unlock()
 	for i, id := range l.incomplete.all() {
-		if i%catchUps == catchUps-1 && !s.tasks.Sleep(catchUpPause) {
+		if i%refreshBatch == refreshBatch-1 && !s.tasks.Sleep(refreshPause) {
 			return
 		}
 		r, err := l.acquire(s.tasks.Context(), id, true)
@@ -78,14 +78,14 @@ func (l *loader) searchIncomplete() {
 			l.incomplete.remove(id)
 		case errors.Is(err, rules.ErrNotFound):
 			l.incomplete.remove(id)
-		case errors.Is(err, errNowhere) && s.expectsNothing() && l.incomplete.add(id, 1) == inVain:
+		case errors.Is(err, errNoNodeHasBase) && s.heardFromAll() && l.incomplete.add(id, 1) == maxFailedSearches:
 			s.log.Error("a stored cart is damaged", "cart", id.String(), "error", err)
 		}
 	}
 }
 
 // expectsNothing reports whether all have been heard that could bring what this node lacks.
-func (s *Service) expectsNothing() bool {
+func (s *Service) heardFromAll() bool {
 	regions := s.replicatorCaps.reach
-	return s.reachable() && s.replicator.Synced() && !s.storeCaps.Emptied() && (regions == nil || regions.ReachesAll())
+	return s.quorumReachable() && s.replicator.Synced() && !s.storeCaps.Emptied() && (regions == nil || regions.ReachesAll())
 }

@@ -47,20 +47,20 @@ func (l *loader) lookUp(ctx context.Context, id rules.ID, peers bool) *lookup {
 }
 
 // answer waits for what the store says.
-func (l *loader) answer(pending *lookup) (*crdt.State, error) {
+func (l *loader) awaitLookup(pending *lookup) (*crdt.State, error) {
 	l.service.scheduler.Wait(pending.done, nil, nil)
 	return pending.state, pending.err
 }
 
 // firstAnswer returns what the store says, or errSlow with what the peers have, where that makes a cart and comes first.
-func (l *loader) firstAnswer(pending *lookup, id rules.ID) (stored *crdt.State, peers []*crdt.State, err error) {
+func (l *loader) firstResult(pending *lookup, id rules.ID) (stored *crdt.State, peers []*crdt.State, err error) {
 	if !sched.Closed(pending.done) {
-		peers, _ = l.ask(id, false)
-		if whole, _ := l.service.shard(id).beginning(id); (len(peers) > 0 || whole != nil) && !sched.Closed(pending.done) {
+		peers, _ = l.fetchFromPeers(id, false)
+		if whole, _ := l.service.shard(id).assemble(id); (len(peers) > 0 || whole != nil) && !sched.Closed(pending.done) {
 			return nil, peers, errSlow
 		}
 	}
-	stored, err = l.answer(pending)
+	stored, err = l.awaitLookup(pending)
 	return stored, peers, err
 }
 

@@ -158,7 +158,7 @@ func TestRecoveryEndsWhenAllIsSaved(t *testing.T) {
 		release := db.full("not yet")
 		db.restarts.Add(1)
 		want(0, true)
-		want(2*seedAgain, true)
+		want(2*scanEvery, true)
 		release()
 		want(10*time.Second, false)
 		if db.state(c.id) == nil {
@@ -193,7 +193,7 @@ func TestIncompleteCartIsDamagedOnlyWhereNobodyHasIt(t *testing.T) {
 		s := start(t, Options{Store: db, Replicator: peers})
 		wantDamaged := func(want int) {
 			t.Helper()
-			time.Sleep((inVain + 1) * searchTicks * tick)
+			time.Sleep((maxFailedSearches + 1) * searchTicks * tick)
 			if got := s.Stats().Incomplete; got != want {
 				t.Errorf("%d carts are damaged, not %d", got, want)
 			}

@@ -11,6 +11,6 @@ import (
 var errNewerCart = &rules.Error{Reason: rules.Unavailable, Detail: "the cart was stored by a newer release than this node runs", Err: store.ErrNewer}
 
 // isNewer reports whether the store has found a cart in memory to be newer. Of an erased one no part is missing. r.mu is locked.
-func (r *resident) isNewer() bool {
+func (r *resident) isNewerLocked() bool {
 	return !r.latest.Erased && r.service.storeCaps.Newer(r.id)
 }

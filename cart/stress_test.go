@@ -109,8 +109,8 @@ func TestStress(t *testing.T) {
 						})
 					default:
 						s.janitor.tick.Add(idleTicks)
-						s.janitor.restIdle(0, shards)
-						s.memory.makeRoom()
+						s.janitor.tendIdle(0, shards)
+						s.memory.trim()
 					}
 				}
 			})

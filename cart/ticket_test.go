@@ -16,11 +16,11 @@ func TestTicket(t *testing.T) {
 		store := newFakeStore()
 		s := start(t, Options{Store: store})
 		c, other := create(t, s, addN("A", 1)), create(t, s)
-		made, err := s.Ticket(t.Context(), c.id, c.access(), nil)
+		outcome, err := s.Ticket(t.Context(), c.id, c.access(), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := made.Expires(); got.Before(time.Now().Add(TicketTime-time.Second)) || got.After(time.Now().Add(TicketTime)) {
+		if got := outcome.Expires(); got.Before(time.Now().Add(TicketTime-time.Second)) || got.After(time.Now().Add(TicketTime)) {
 			t.Errorf("it ends at %v", got)
 		}
 		opens := func(s *Service, id rules.ID, text string) bool {
@@ -36,7 +36,7 @@ func TestTicket(t *testing.T) {
 			f.Close()
 			return true
 		}
-		text := made.String()
+		text := outcome.String()
 		if !opens(s, c.id, text) || !opens(start(t, Options{Store: store}), c.id, text) {
 			t.Error("it does not open its cart")
 		}
@@ -55,7 +55,7 @@ func TestTicket(t *testing.T) {
 			}
 		}
 
-		a := Access{Ticket: &made}
+		a := Access{Ticket: &outcome}
 		_, err = s.Read(t.Context(), c.id, a, nil)
 		wantReason(t, err, rules.NotFound)
 		_, err = s.Execute(t.Context(), &Request{Cart: c.id, Access: a, Steps: stepsOf([]rules.Command{addN("A", 1)})})

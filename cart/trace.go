@@ -10,25 +10,25 @@ import (
 
 // startWait begins the span in which a write waits until it is durable. The commit that brings it to the store comes below
 // it, maybe after it. r.mu is locked.
-func (r *resident) startWait(ctx context.Context) trace.Span {
+func (r *resident) startWaitSpanLocked(ctx context.Context) trace.Span {
 	span := trace.SpanFromContext(ctx)
 	if !span.IsRecording() {
 		return span
 	}
 	_, span = span.TracerProvider().Tracer("cartd/cart").Start(ctx, "await durability")
-	if r.write == nil {
-		r.write = span
+	if r.span == nil {
+		r.span = span
 	}
 	return span
 }
 
 // endWait ends it, and tells what holds the write. r.mu is locked.
-func (r *resident) endWait(span trace.Span, c *change) {
+func (r *resident) endWaitSpanLocked(span trace.Span, c *change) {
 	if !span.IsRecording() {
 		return
 	}
 	if c.durable {
-		reached := r.reached(c)
+		reached := r.reachedLocked(c)
 		span.SetAttributes(attribute.Bool("cartd.database", reached.Database), attribute.Int("cartd.holders", reached.Holders))
 	} else {
 		span.SetStatus(codes.Error, errNotDurable.Detail)

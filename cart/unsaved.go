@@ -24,7 +24,7 @@ func (s *Service) EachLacking(yield func(id [16]byte, payload []byte) bool) {
 		}
 		sh.mu.Unlock()
 		for _, id := range ids {
-			for _, payload := range sh.lacking(id) {
+			for _, payload := range sh.unsavedPayloads(id) {
 				if !yield(id, payload) {
 					return
 				}
@@ -34,12 +34,12 @@ func (s *Service) EachLacking(yield func(id [16]byte, payload []byte) bool) {
 }
 
 // lacking returns what the store lacks of a cart, as payloads, or more.
-func (sh *shard) lacking(id rules.ID) (payloads [][]byte) {
-	r, parts := sh.parts(id)
+func (sh *shard) unsavedPayloads(id rules.ID) (payloads [][]byte) {
+	r, parts := sh.unsavedParts(id)
 	if r != nil {
 		r.mu.Lock()
-		if r.dirty() {
-			payload, _ := r.whole()
+		if r.dirtyLocked() {
+			payload, _ := r.wholeLocked()
 			payloads = append(payloads, payload)
 		}
 		r.mu.Unlock()
@@ -60,17 +60,17 @@ func (s *Service) TakeUp(id [16]byte, payload []byte) error {
 	if err != nil {
 		return fmt.Errorf("%w: %v: a change cannot be decoded: %w", store.ErrNewer, rules.ID(id), err)
 	}
-	if _, lacks := s.take(0, id, d, payload, true); lacks {
+	if _, lacks := s.receive(0, id, d, payload, true); lacks {
 		sh := s.shard(id)
 		sh.mu.Lock()
 		defer sh.mu.Unlock()
-		sh.keep(id, d, payload, true, 0)
+		sh.addFragmentLocked(id, d, payload, true, 0)
 	}
 	return nil
 }
 
 // Saved reports whether the store has all that this node has of a cart.
 func (s *Service) Saved(id [16]byte) bool {
-	r, parts := s.shard(id).parts(id)
-	return len(parts) == 0 && (r == nil || !r.isDirty())
+	r, parts := s.shard(id).unsavedParts(id)
+	return len(parts) == 0 && (r == nil || !r.dirty())
 }

@@ -45,7 +45,7 @@ func (l *loader) awaitCart(ctx context.Context, id rules.ID, a Access, c *rules.
 	for {
 		r, err := l.acquire(ctx, id, true)
 		switch {
-		case !expected && (errors.Is(err, rules.ErrNotFound) || a.Customer != "" && mayBegin(err)):
+		case !expected && (errors.Is(err, rules.ErrNotFound) || a.Customer != "" && mayCreate(err)):
 			return nil, rules.ErrNotFound
 		case errors.Is(err, rules.ErrNotFound) && c.Empty():
 		case errors.Is(err, rules.ErrNotFound):
@@ -61,34 +61,34 @@ func (l *loader) awaitCart(ctx context.Context, id rules.ID, a Access, c *rules.
 		if crowded || sched.Closed(over) || ctx.Err() != nil {
 			return nil, err
 		}
-		f.listen()
+		f.subscribe()
 	}
 }
 
 // acquireSeen is acquire for a client that has seen the cart, or not where c is nil.
-func (l *loader) acquireSeen(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*resident, error) {
+func (l *loader) acquireFor(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*resident, error) {
 	r, err := l.awaitCart(ctx, id, a, c)
-	if err == nil && r.isNewer() {
+	if err == nil && r.isNewerLocked() {
 		r.mu.Unlock()
 		r, err = nil, errNewerCart
 	}
 	if err != nil {
-		l.service.opens(a, new(crdt.State), l.service.clock.Moment().Time)
+		l.service.grants(a, new(crdt.State), l.service.clock.Moment().Time)
 	}
 	return r, err
 }
 
 // awaitContext waits until the state that at returns includes what the client has seen.
-func (s *Service) awaitContext(ctx context.Context, r *resident, c *rules.Context, at func() *crdt.State) error {
+func (s *Service) awaitContextLocked(ctx context.Context, r *resident, c *rules.Context, at func() *crdt.State) error {
 	ready := func() bool { state := at(); return state != nil && (state.Erased || c.SeenBy(state)) }
 	if ready() {
 		return nil
 	}
 	for waited := time.Duration(0); waited < contextWait; waited += refreshAfter {
 		over, stop := s.scheduler.After(refreshAfter)
-		seen := r.await(ctx, over, ready)
+		seen := r.awaitLocked(ctx, over, ready)
 		stop()
-		if r.isNewer() {
+		if r.isNewerLocked() {
 			return errNewerCart
 		}
 		if seen {
@@ -97,7 +97,7 @@ func (s *Service) awaitContext(ctx context.Context, r *resident, c *rules.Contex
 		if ctx.Err() != nil {
 			break
 		}
-		s.loader.refresh(r)
+		s.loader.refreshLocked(r)
 	}
 	return errContextUnavailable
 }
@@ -106,8 +106,8 @@ var errContextUnavailable = &rules.Error{Reason: rules.ContextUnavailable, Detai
 
 // awaitSafe waits until a change that was pushed is durable, and as durable as is wanted. r.mu is locked on
 // the way in and out, but not while it waits.
-func (s *Service) awaitSafe(ctx context.Context, r *resident, c *change, want store.Durability) error {
-	defer r.endWait(r.startWait(ctx), c)
+func (s *Service) awaitChangeLocked(ctx context.Context, r *resident, c *change, want store.Durability) error {
+	defer r.endWaitSpanLocked(r.startWaitSpanLocked(ctx), c)
 	var stalled <-chan struct{} // the hedger gives up where there are peers
 	if !s.mode.clustered() || want.NeedsDatabase() {
 		stalled = s.committer.Stalled()
@@ -118,14 +118,14 @@ func (s *Service) awaitSafe(ctx context.Context, r *resident, c *change, want st
 	if !c.durable {
 		return errNotDurable
 	}
-	regions, enough := s.awaitRegions(ctx, r, c.state, want) // the database commits meanwhile
+	regions, enough := s.awaitRegionsLocked(ctx, r, c.state, want) // the database commits meanwhile
 	if !enough {
 		return errTooFewRegions
 	}
 	c.regions = uint8(regions)
 	if want.NeedsDatabase() {
-		r.await(ctx, s.committer.Stalled(), func() bool { return r.rejected || r.confirmStored(c.state) })
-		if !r.storedDurably(c.state) {
+		r.awaitLocked(ctx, s.committer.Stalled(), func() bool { return r.rejected || r.confirmStoredLocked(c.state) })
+		if !r.storedDurablyLocked(c.state) {
 			return errNotDurable
 		}
 	}
@@ -134,13 +134,13 @@ func (s *Service) awaitSafe(ctx context.Context, r *resident, c *change, want st
 
 // awaitDurable waits until the latest state of a residence is durable, and as durable as is wanted, or one
 // that came after it. r.mu is locked on the way in and out, but not while it waits.
-func (s *Service) awaitDurable(ctx context.Context, r *resident, want store.Durability) bool {
-	_, durable := s.awaitLatest(ctx, r, want)
+func (s *Service) awaitDurableLocked(ctx context.Context, r *resident, want store.Durability) bool {
+	_, durable := s.awaitLatestLocked(ctx, r, want)
 	return durable
 }
 
 // awaitLatest is awaitDurable, and also tells what that state has reached.
-func (s *Service) awaitLatest(ctx context.Context, r *resident, want store.Durability) (store.Reached, bool) {
+func (s *Service) awaitLatestLocked(ctx context.Context, r *resident, want store.Durability) (store.Reached, bool) {
 	target := r.latest
 	stall := s.committer.Stalled()
 	if s.mode.clustered() && !want.NeedsDatabase() { // the store may take longer, as for a write
@@ -148,18 +148,18 @@ func (s *Service) awaitLatest(ctx context.Context, r *resident, want store.Durab
 		defer stop()
 		stall = over
 	}
-	if want.NeedsDatabase() && s.mode.clustered() && r.dirty() {
-		s.save(r, required)
+	if want.NeedsDatabase() && s.mode.clustered() && r.dirtyLocked() {
+		s.saveLocked(r, required)
 	}
 	needsStore := want.NeedsDatabase() || !s.mode.clustered()
 	durable := func() bool {
-		return r.durable != nil && extentOf(r.durable).covers(target) && (!needsStore || r.confirmStored(target))
+		return r.durable != nil && extentOf(r.durable).covers(target) && (!needsStore || r.confirmStoredLocked(target))
 	}
-	refused := func() bool { return r.rejected && needsStore }
-	r.await(ctx, stall, func() bool { return durable() || refused() })
+	rejected := func() bool { return r.rejected && needsStore }
+	r.awaitLocked(ctx, stall, func() bool { return durable() || rejected() })
 	if !durable() {
 		return store.Reached{}, false
 	}
-	regions, enough := s.awaitRegions(ctx, r, target, want)
-	return r.reachedBy(target, 0, regions), enough
+	regions, enough := s.awaitRegionsLocked(ctx, r, target, want)
+	return r.reachedByLocked(target, 0, regions), enough
 }

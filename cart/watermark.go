@@ -52,7 +52,7 @@ func decodeWatermark(b []byte) (m watermark, err error) {
 }
 
 // announce tells the other owners how far the cart is safe. r.mu is locked.
-func (s *Service) announce(r *resident) {
+func (s *Service) announceLocked(r *resident) {
 	if !s.mode.clustered() {
 		return
 	}
@@ -63,7 +63,7 @@ func (s *Service) announce(r *resident) {
 	if s.tolerate > 1 && r.durable != nil {
 		m.durable = extentOf(r.durable)
 	}
-	if m.stored.any() || m.durable.any() {
+	if m.stored.nonEmpty() || m.durable.nonEmpty() {
 		s.replicator.Mark(r.id, m.encode())
 	}
 }
@@ -78,8 +78,8 @@ func (r *resident) applyWatermark(m watermark) {
 	if r.service.mode.sharesStore() && (m.stored.erased || r.stored.vv.Descends(m.base)) {
 		r.stored = r.stored.join(m.stored)
 	}
-	r.confirm(m.durable)
-	r.settle(r.service.clock.Elapsed())
+	r.confirmLocked(m.durable)
+	r.settleLocked(r.service.clock.Elapsed())
 }
 
 // Mark takes what a peer knows of the safety of a cart, or answers its question whether that was erased.
@@ -89,15 +89,15 @@ func (s *Service) Mark(peer uint64, id [16]byte, encoded []byte) {
 		s.counters.rejected.malformed.Add(1)
 		return
 	}
-	if m.asks() {
-		s.tellErased(peer, id)
+	if m.isErasureQuery() {
+		s.replyIfErased(peer, id)
 		return
 	}
 	sh := s.shard(id)
 	sh.mu.Lock()
 	r := sh.carts[id]
 	if f := sh.fragments[id]; f != nil {
-		f.applyWatermark(m)
+		f.applyWatermarkLocked(m)
 	}
 	sh.mu.Unlock()
 	if r != nil {

@@ -33,15 +33,15 @@ func (e RefusedError) Error() string {
 
 // example tells of one of the carts which it is, and why.
 func (e RefusedError) Example() error {
-	for id, why := range e.Carts {
-		return fmt.Errorf("%v: %w", id, why)
+	for id, cause := range e.Carts {
+		return fmt.Errorf("%v: %w", id, cause)
 	}
 	return nil
 }
 
 func (e RefusedError) Unwrap() (all []error) {
-	for _, why := range e.Carts {
-		all = append(all, why)
+	for _, cause := range e.Carts {
+		all = append(all, cause)
 	}
 	return all
 }
