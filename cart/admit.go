@@ -12,22 +12,23 @@ import (
 	"cartd/crdt"
 )
 
-// Access is what a caller shows to be let at a cart.
+// Access holds a caller's credentials for a cart.
 type Access struct {
 	Token   *rules.Token
-	Ticket  *Ticket // opens the cart to Follow alone
-	Trusted bool    // may have any cart, whatever the token, and add what no catalogue has
-	// Customer opens her carts, also one that there is not yet. Who is Trusted and names one may have no others.
+	Ticket  *Ticket // grants access only to Follow and Resume
+	Trusted bool    // grants access to any cart without a token, and may add products that are not in the catalog
+	// Customer grants access to that customer's carts, including one that does not exist yet. If Customer is set,
+	// Trusted no longer grants access to other carts.
 	Customer string
 
 	follows  bool
-	inspects bool // may have it when it is merged or has expired
+	inspects bool // may also access a merged or expired cart
 }
 
-// ownAccess is that of the Service itself.
+// internalAccess is used for the Service's own reads and writes.
 var internalAccess = Access{Trusted: true, inspects: true}
 
-// opens reports whether what a caller shows is good for a cart.
+// grants reports whether the credentials in a are valid for the cart.
 func (s *Service) grants(a Access, state *crdt.State, now time.Time) bool {
 	if a.Customer != "" {
 		if customer, _ := rules.CustomerOf(state); customer == a.Customer {
@@ -40,11 +41,12 @@ func (s *Service) grants(a Access, state *crdt.State, now time.Time) bool {
 		a.follows && a.Ticket != nil && a.Ticket.current(now) && a.Ticket.signedBy(s.ticketKeys(state))
 }
 
-// admits refuses a cart that is not the caller's, and only tells whose it is that it is merged or has expired.
+// authorize returns an error if the caller may not use the cart. Only a caller with valid credentials may learn that it
+// is merged or expired, so pass the error through maskAsNotFound.
 func (s *Service) authorize(state *crdt.State, a Access) error {
 	now, kind := s.clock.Moment(), rules.KindOf(state)
-	switch granted := s.grants(a, state, now.Time); { // for an erased one, too: see hide
-	case state.Erased && (a.Token != nil || a.Customer != ""): // nothing is left to tell whose it was
+	switch granted := s.grants(a, state, now.Time); { // checked even for a tombstone, so that the timing is the same
+	case state.Erased && (a.Token != nil || a.Customer != ""): // a tombstone does not record its owner
 		return errGone
 	case kind == rules.MergedCart && !a.inspects && !now.Purged(state):
 		into, _ := rules.MergedInto(state)
@@ -62,8 +64,9 @@ func (s *Service) authorize(state *crdt.State, a Access) error {
 	return nil
 }
 
-// admitsWrite is admits for who is about to observe the latest state, but that the cart was erased
-// is told only once that is durable: nobody may take a cart for gone that can come back.
+// authorizeWriteLocked is like authorize, for a caller that is about to observe r.latest. It reports an erasure only
+// once that is durable, because a client must not discard a cart that could still come back. It may release r.mu while
+// it waits.
 func (s *Service) authorizeWriteLocked(ctx context.Context, r *resident, a Access) error {
 	if !r.latest.Erased || r.durable == nil || r.durable.Erased {
 		return s.authorize(r.latest, a)
@@ -77,21 +80,22 @@ func (s *Service) authorizeWriteLocked(ctx context.Context, r *resident, a Acces
 	return rules.ErrNotFound
 }
 
-// These are the refusals of a cart that is in memory. Callers get what hide makes of them.
+// These errors deny access to a cart that exists. They never reach a caller: maskAsNotFound translates them.
 var (
 	errHidden = errors.New("cart: there is one, and the caller is not to know")
 	errGone   = errors.New("cart: it was erased, or expired long ago")
 )
 
-// mergedError is one of them, too.
+// mergedError denies access to a merged guest cart. Like errHidden, it never reaches a caller.
 type mergedError struct {
 	into    rules.ID
-	granted bool // what the caller shows is good for the guest's cart
+	granted bool // the caller's credentials are valid for the guest cart
 }
 
 func (mergedError) Error() string { return "cart: it was merged" }
 
-// disclose returns what a caller may know of a cart that is merged or erased, or else the refusal as it is.
+// visibleError translates a denial for a merged or erased cart into the error that this caller is allowed to see. It
+// returns other errors unchanged.
 func (s *Service) visibleError(ctx context.Context, id rules.ID, a Access, denial error) error {
 	merged, isMerged := errors.AsType[mergedError](denial)
 	if isMerged {
@@ -117,12 +121,12 @@ func (s *Service) visibleError(ctx context.Context, id rules.ID, a Access, denia
 	return errHidden
 }
 
-// hide makes the refusal of a cart that is in memory that of one that there is not, in all that could tell them apart:
-// how long it takes, and what it is while the store or other nodes do not answer. So it looks for a cart that there is
-// not. What the caller has shown is compared for an unknown cart, too, by acquireSeen.
+// maskAsNotFound makes an authorization failure indistinguishable from a missing cart, both in latency and in behavior
+// during outages. It does so by looking up a random id in the same slot. Conversely, acquireFor checks credentials even
+// for a missing cart.
 //
-// In a region, who has seen a cart that is not here is asked to come back for it. Who may have had one that is gone is told so
-// instead.
+// In a cluster, a client that sends a context for an unknown cart is asked to retry. If the cart is known to be erased
+// or purged, that client gets not-found instead.
 func (s *Service) maskAsNotFound(ctx context.Context, id rules.ID, a Access, c *rules.Context, err error) error {
 	err = s.visibleError(ctx, id, a, err)
 	switch gone := errors.Is(err, errGone); {
@@ -132,7 +136,7 @@ func (s *Service) maskAsNotFound(ctx context.Context, id rules.ID, a Access, c *
 		return err
 	}
 	absent := rules.NewID()
-	copy(absent[:], id[:2]) // the same nodes are asked
+	copy(absent[:], id[:2]) // the same slot, so that the same nodes are asked
 	r, err := s.loader.awaitCart(ctx, absent, a, c)
 	if err == nil {
 		r.mu.Unlock()

@@ -9,13 +9,14 @@ import (
 	"cartd/cart/rules"
 )
 
-// ages counts the carts of which the store lacks something, by when it began to.
+// ageHistogram counts dirty carts by the time at which they became dirty.
 type ageHistogram struct {
 	mu    sync.Mutex
-	carts map[int64]int // by that time, in elapsed ageSteps
+	carts map[int64]int // keyed by elapsed time divided by ageStep
 }
 
-// ageStep is how exact that is: a reading takes as long as there are steps.
+// ageStep is the resolution of an ageHistogram. A coarse step keeps the number of buckets small, since a query visits
+// all of them.
 const ageStep = int64(100 * time.Millisecond)
 
 func (a *ageHistogram) add(since int64) {
@@ -42,10 +43,10 @@ func (a *ageHistogram) move(from, to int64) {
 	a.add(to)
 }
 
-// all returns what is counted.
+// all summarizes all counted carts.
 func (a *ageHistogram) all() commit.Backlog { return a.upTo(math.MaxInt64) }
 
-// upTo returns what is counted of which the store lacks something since a time, or longer.
+// upTo summarizes the carts that became dirty at or before the elapsed time since.
 func (a *ageHistogram) upTo(since int64) (b commit.Backlog) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -57,7 +58,7 @@ func (a *ageHistogram) upTo(since int64) (b commit.Backlog) {
 	return b
 }
 
-// tellRefused logs, once, that the store refuses a cart; known says that this was told.
+// logRejected logs that the store rejected a cart, unless that was already logged.
 func (s *Service) logRejected(id rules.ID, logged bool, cause error) {
 	if !logged {
 		s.log.Error("the store refuses a cart, which stays in memory and is offered to it again", "cart", id.String(), "error", cause)
@@ -68,18 +69,18 @@ func (s *Service) logAccepted(id rules.ID) {
 	s.log.Info("the store takes a cart that it refused before", "cart", id.String())
 }
 
-// losses are the peers that went away, and may have taken along what few other nodes hold.
+// losses records departed peers, each of which may have been one of the few holders of unsaved changes.
 type losses struct {
 	mu       sync.Mutex
-	byHolder map[uint64]loss // by the start id
+	byHolder map[uint64]loss // keyed by start id
 }
 
 type loss struct {
 	at    int64 // in elapsed nanoseconds
-	peers int   // that there were before: it is made good when as many have what the database lacks
+	peers int   // the peer count before the loss; the peer is replaced once that many have all unsaved changes
 }
 
-// add notes a loss, and forgets those that nothing is left of that the store lacks.
+// add records a loss. It forgets earlier losses that predate all changes that are still unsaved.
 func (l *losses) add(holder uint64, lost loss, unsaved commit.Backlog) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -94,7 +95,7 @@ func (l *losses) add(holder uint64, lost loss, unsaved commit.Backlog) {
 	l.byHolder[holder] = lost
 }
 
-// last returns the last loss of those that are not alive again; the zero one if there is none.
+// last returns the latest loss of a peer that has not come back, or the zero loss.
 func (l *losses) last(alive func(holder uint64) bool) (last loss) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -106,22 +107,24 @@ func (l *losses) last(alive func(holder uint64) bool) (last loss) {
 	return last
 }
 
-// madeGood reports whether another process has taken the place of a lost one, and was given what the database lacks.
+// replaced reports whether another process has taken a lost peer's place and received all unsaved changes.
 func (f *flusher) replaced(lost loss) bool {
 	peers := f.service.replicatorCaps.coverage
 	return peers != nil && peers.CoveredPeers() >= lost.peers
 }
 
-// underReplicated returns how many carts have a write that the database lacks and that, as far as this node knows,
-// too few live nodes hold: for longer than it takes to acknowledge or refuse a write. That is so of all that the
-// database lacks while too few nodes are there, of what a lost node may have held until it is replaced, and of writes
-// that were refused because nobody acknowledged them.
+// underReplicated returns the number of carts with an unsaved change that too few live nodes are known to hold. Changes
+// count only once they are older than giveUpAfter. There are three cases:
+//
+//   - All unsaved changes, while no write quorum is reachable.
+//   - Changes that a lost peer may have held, until that peer is replaced.
+//   - Writes that failed because no peer acknowledged them.
 func (f *flusher) underReplicated() int {
 	s := f.service
 	if !s.mode.clustered() {
 		return 0
 	}
-	cutoff := int64(math.MinInt64) // what the database lacks since then, or longer
+	cutoff := int64(math.MinInt64) // carts that were already dirty at this time are under-replicated
 	if s.mode.defersSaves() {
 		if lost := f.losses.last(s.replicator.Alive); !f.replaced(lost) {
 			cutoff = lost.at
@@ -143,7 +146,7 @@ func (f *flusher) underReplicated() int {
 	return len(carts) + f.backlog.upTo(cutoff).Carts
 }
 
-// overdue returns the changes that were not safe in time when they were looked at last.
+// overdue returns the watched changes that were still pending when giveUpAfter had passed.
 func (f *flusher) overdue() []watched {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -6,8 +6,8 @@ import (
 	"cartd/cart/rules"
 )
 
-// renew writes to the carts that were last written to while the clock was days behind, so that they live for as long as they
-// would have. It is called once a tick.
+// renewMisdated touches the resident carts that were last written while the wall clock was days behind, so that they
+// get their full lifetime. It does nothing unless the clock was stepped forward since the last call.
 func (j *janitor) renewMisdated() {
 	s := j.service
 	r, _ := s.clock.Read()
@@ -35,7 +35,8 @@ func (j *janitor) renewMisdated() {
 	})
 }
 
-// writtenIn reports whether this residence wrote the cart last in one of the periods.
+// writtenIn reports whether this replica has written to the cart, and the cart's last write falls into one of the
+// periods.
 func (r *resident) writtenIn(periods []rules.SlowPeriod) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -12,8 +12,8 @@ import (
 	"cartd/internal/base/slots"
 )
 
-// Create makes a cart and returns its id, the token that opens it, and its durable state after
-// the steps, which are those of who has the access.
+// Create creates a guest cart and applies steps to it with the privileges of a. It returns the cart's id, its access
+// token and its durable state.
 func (s *Service) Create(ctx context.Context, a Access, currency string, steps []rules.Step, want store.Durability) (rules.ID, rules.Token, Result, error) {
 	fail := func(err error) (rules.ID, rules.Token, Result, error) {
 		s.countWrite(store.Reached{}, err)
@@ -44,7 +44,7 @@ func (s *Service) Create(ctx context.Context, a Access, currency string, steps [
 	return id, token, result, nil
 }
 
-// newID draws the id of a cart of which this node is the first owner, if it is that of any.
+// newID returns a random cart id. If possible it chooses one whose first owner is this node.
 func (s *Service) newID() rules.ID {
 	id := rules.NewID()
 	if s.mode.clustered() {

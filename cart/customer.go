@@ -166,7 +166,8 @@ func (c customerCarts) SlotsGained() (next <-chan struct{}, placed bool) {
 	return next, c.s.ownership.placed.Load()
 }
 
-// peekFor is peek where the id may be one of a customer's: see mayBegin.
+// peek returns the durable state of any cart without an access check, or nil if the cart does not exist. A non-empty
+// customer relaxes the test for absence; see mayCreate.
 func (s *Service) peek(ctx context.Context, customer string, id rules.ID) (*crdt.State, error) {
 	s.loader.invalidate(id)
 	r, err := s.loader.awaitCart(ctx, id, Access{Customer: customer, inspects: true}, nil)
@@ -182,8 +183,8 @@ func (s *Service) peek(ctx context.Context, customer string, id rules.ID) (*crdt
 	return r.durable, nil
 }
 
-// blank returns what stands for a cart that was refused only because the caller, a customer, has not written to it yet. Else it
-// returns the refusal.
+// blankCart returns an empty stand-in state if denial is a not-found error for the calling customer's own cart, which
+// is created only by its first write. Otherwise it returns denial.
 func (s *Service) blankCart(ctx context.Context, id rules.ID, a Access, denial error) (*crdt.State, error) {
 	if a.Customer == "" || !errors.Is(denial, rules.ErrNotFound) {
 		return nil, denial
@@ -195,7 +196,8 @@ func (s *Service) blankCart(ctx context.Context, id rules.ID, a Access, denial e
 	return rules.Blank(a.Customer, currency, s.clock.Moment().Time), nil
 }
 
-// noteMerged remembers that a cart is merged: a change that comes for it while it is not in memory does not tell.
+// watchMerged records that a cart is merged. A delta that arrives while the cart is not in memory does not reveal this,
+// but must still trigger a repair.
 func (sh *shard) watchMerged(id rules.ID, state *crdt.State) {
 	if !sh.service.mode.clustered() {
 		return
@@ -208,7 +210,7 @@ func (sh *shard) watchMerged(id rules.ID, state *crdt.State) {
 	sh.merged[id] = state.Lifetime.Expires
 }
 
-// forgetMerged forgets the merged carts that are purged.
+// forgetMerged stops watching the merged carts that have been purged.
 func (p *purger) forgetMerged(expiredBefore crdt.Timestamp) {
 	for i := range p.service.shards {
 		sh := &p.service.shards[i]

@@ -10,25 +10,27 @@ import (
 	"cartd/crdt"
 )
 
-// beginning is the first change of a cart whose id is given, so that others may make it at the same time. It is pushed by the load that
-// finds no such cart: nothing can be saved of it here between the two.
+// firstChange creates a cart with a derived id, which other requests and nodes may create concurrently. The load that
+// finds no such cart applies it, so that this node cannot save any part of the cart between the lookup and the
+// creation.
 type firstChange struct {
 	replica crdt.ReplicaID
 	delta   *crdt.Delta
 	want    store.Durability
-	change  *change // set by the load that has pushed it
+	change  *change // set by the load that applied it
 }
 
 var errNoTrace = errors.New("cart: neither the store nor any node that answered knows of it")
 
-// mayBegin reports whether a load has failed so that a customer's cart counts as not made yet. That need not be sure, or one node
-// that hangs would stop all first logins: two beginnings join, and no client forgets her id.
+// mayCreate reports whether a load's error allows a customer's cart to be treated as not created yet. Absence need not
+// be certain, or a single hung node would block all first logins. A wrong guess is harmless: two first changes join,
+// and the client can always derive the id again.
 func mayCreate(err error) bool {
 	return errors.Is(err, rules.ErrNotFound) || errors.Is(err, errNoTrace)
 }
 
-// begin makes a cart by its first change, and waits until that is durable. Where there is such a cart it does nothing, and the
-// result has no state.
+// createAt creates the cart id from its first change, and waits until that is durable. If the cart already exists, it
+// does nothing and returns a Result without a state.
 func (s *Service) createAt(ctx context.Context, id rules.ID, first *firstChange) (Result, error) {
 	if err := s.checkWritable(first.want); err != nil {
 		return Result{}, err
@@ -45,7 +47,7 @@ func (s *Service) createAt(ctx context.Context, id rules.ID, first *firstChange)
 	return Result{State: first.change.state, Reached: r.reachedLocked(first.change)}, nil
 }
 
-// admitNew makes a cart resident that there was not, and pushes its first change.
+// insertNew makes a new cart resident and applies its first change.
 func (l *loader) insertNew(sh *shard, id rules.ID, first *firstChange) (*resident, error) {
 	s := l.service
 	r := &resident{id: id, replica: first.replica, service: s, sequence: sequence{latest: new(crdt.State)}}
@@ -54,14 +56,15 @@ func (l *loader) insertNew(sh *shard, id rules.ID, first *firstChange) (*residen
 		return nil, err
 	}
 	defer r.mu.Unlock()
-	if !r.latest.Erased { // by what has just come
+	if !r.latest.Erased { // a tombstone may have arrived during the load
 		s.customers.NoteKeyUsed()
 		first.change = s.appendLocked(r, first.delta, nil, nil, first.want)
 	}
 	return r, nil
 }
 
-// writeOrBegin is write for a client: it makes a customer's cart that there is not yet, and hides others.
+// writeOrCreate is write on behalf of a client. It creates a customer's cart at its first write, and masks
+// authorization failures.
 func (s *Service) writeOrCreate(ctx context.Context, q *Request, edit editFunc) (Result, error) {
 	result, err := s.write(ctx, q, edit)
 	if err == nil {
@@ -74,7 +77,7 @@ func (s *Service) writeOrCreate(ctx context.Context, q *Request, edit editFunc) 
 	if result, err = s.writeFirst(ctx, q, blank, edit); err != nil || result.State != nil {
 		return result, err
 	}
-	result, err = s.write(ctx, q, edit) // another request has made it
+	result, err = s.write(ctx, q, edit) // a concurrent request created the cart
 	return result, s.maskAsNotFound(ctx, q.Cart, q.Access, q.Context, err)
 }
 
@@ -92,7 +95,7 @@ func (s *Service) writeFirst(ctx context.Context, q *Request, blank *crdt.State,
 	return result, err
 }
 
-// touch writes to a cart and changes nothing.
+// touch extends a cart's lifetime without changing its contents.
 func (s *Service) touch(ctx context.Context, id rules.ID, a Access) error {
 	_, err := s.execute(ctx, &Request{Cart: id, Access: a, Steps: []rules.Step{{Command: rules.Touch{}}}})
 	return err

@@ -1,78 +1,85 @@
-// Package cart is the service that keeps the carts of one node: in memory, safe with peers, saved in a store. What a command does
-// to a cart is in package rules. It knows no network, no SQL and no HTTP: what it needs of them are the interfaces
-// [Store] and [Replicator].
+// Package cart implements the cart service of one node. A [Service] keeps carts in memory, decides when a write is
+// durable, and saves it. It uses storage only through [store.Store] and other nodes only through [Replicator]. Package
+// [rules] defines the effect of each command.
 //
-// # The life of a write
+// The names that this package once declared for carts, commands and stores, such as ID and Store, remain as aliases.
+// New code should import them from packages rules and store.
 //
-// A caller hands [Service.Execute] a [Request]: commands for one cart, what its client has seen of
-// the cart ([Context]), and perhaps a key that names the request across retries.
+// # Writes
 //
-//   - The cart becomes resident, if it is not: loaded from the store, once for all who want it, and
-//     given a replica id that was never used before.
-//   - The request waits for its turn: of those that change one cart, one at a time makes the next
-//     state, while commits and readers go on.
-//   - The commands observe the cart's latest state. Those that were executed before are skipped.
-//     Every other becomes an event (crdt.Event), and the events together one delta and the next
-//     latest state. One refused command refuses them all, and nothing has happened.
-//   - The change becomes durable once it and all before it are safe: on a node that is alone, when the store
-//     has it. Execute then returns the state that it led to.
+// [Service.Execute] applies a [Request] in these steps:
 //
-// The way ends at those who follow the cart ([Service.Follow]): they are told that there is news, whoever made the
-// change, and read the newest state.
+//  1. It loads the cart unless it is resident. Concurrent requests share one load. Each load gets a new replica id.
+//  2. It authorizes the caller, and waits until the cart includes the client's context.
+//  3. It takes the cart's write lock. Reads and commits continue meanwhile.
+//  4. It applies the commands to the cart's latest state, skipping any that were already executed. They yield one
+//     delta. If one command is rejected, nothing changes.
+//  5. It waits until that change is durable, and returns the resulting state.
 //
-// Readers are shown durable states only, and a refusal or a replay waits until what it observed is durable, so
-// nobody learns of a write that can still be lost.
+// Readers and followers ([Service.Follow]) see only durable states. A rejection or a replay also waits until the state
+// that it observed is durable, so no client learns of a write that can still be lost.
 //
-// A node that is alone hands its store whatever waits when the last commit is done, as one commit. A store
-// without room fails the writes that wait, with [NotDurable], and refuses the next ones before they change
-// anything; what it could not take is offered again until it can. After any other failure it is unknown what
-// is on disk: the Service acknowledges nothing any more and closes [Service.Failed].
+// On a standalone node, a write is safe once a group commit has saved it. While the store is unavailable, waiting
+// writes fail with [rules.NotDurable], new ones are rejected before they change anything, and the commit is retried.
+// After any other store error the Service stops acknowledging writes and closes [Service.Failed].
 //
-// # In a region
+// # Clusters
 //
-// With a [Replicator] other nodes hold the same carts, and a write is safe when [Options.Tolerate] of them have
-// it besides its author, whatever becomes of the database meanwhile:
+// With a [Replicator], a write is safe once [Options.Tolerate] peers hold it, even if the database is down.
 //
-//   - The delta goes to the peers. Each joins it, or keeps it as a fragment where it does not have the cart in
-//     memory, and lets nothing of it go before the store has it ([Service.Deliver]).
-//   - After 20 ms without enough of them the change goes to the database, whose commit makes it safe as well.
-//     After 450 ms without either the caller is told [NotDurable]; the change stays, and may become safe.
-//     While enough peers are linked that takes 2 s.
-//   - The database gets what is safe later: from the first owner of a cart after a pause of 250 ms to 5 s, from
-//     the next ones where that did not, from all at once when a holder is lost. Who saved a cart tells the
-//     others so ([Service.Mark]).
-//   - What gets lost on the way is repaired: nodes compare digests of what they have, and send each other whole
-//     states ([Service.Digests], [Service.Vector], [Service.Compare], [Service.State]).
-//   - A cart is in one of 4096 slots, by its id. [Service.Keep] tells which of them this node owns, and compares with
-//     the store; what it has of others it lets go once that is safe.
+//   - The delta goes to the cart's owners ([Service.Deliver]). Each joins it, or keeps it as a fragment if the cart is
+//     not in memory, and holds it until it is saved.
+//   - Without a write quorum after 20 ms, the change is also committed to the database, which makes it safe too. After
+//     450 ms without either, or 2 s if enough peers are linked, the request fails with [rules.NotDurable]. The change
+//     stays pending, and may still become safe.
+//   - The first owner saves safe changes after 250 ms to 5 s, and sends the others a watermark ([Service.Mark]). They
+//     save the cart if it does not, and immediately if a holder is lost.
+//   - Anti-entropy recovers lost messages. Nodes compare digests and exchange whole states ([Service.Digests],
+//     [Service.Vector], [Service.Compare], [Service.State]).
+//   - Each cart belongs to one of 4,096 slots. [Service.Keep] sets the slots that this node owns.
 //
-// Nodes that each keep a file of their own save at once, and that acknowledges nothing: [Options.Shared]. What of a file
-// is safe a node knows after it was compared with enough others, and goes on knowing when they are gone.
+// If each node has a local store ([Options.Shared] is false), changes are saved immediately, but only peers can make
+// them safe. After a restart, a node serves stored carts only once it is in sync with a write quorum.
 //
-// # The states of a resident cart
+// # Memory and expiry
 //
-// It is in one state of each of three types. They move independently, since requests, the committer and peers work on a cart at once.
+// A cart that is not in use becomes idle: only its encoding is kept, outside the Go heap. Above [Options.Memory], the
+// least recently used clean carts are evicted. If carts with unsaved changes alone exceed the budget, requests for other
+// carts fail with [rules.ServiceOverCapacity].
 //
-//	phase      available ── a request takes the turn ──▶ authoring ── nobody waits for it ──▶ available
-//	           available ── clean, and not needed ─────▶ evicted, or at rest
+// Requests for an expired cart fail with [rules.Expired]. It is deleted [rules.TimeToPurge] later.
 //
-//	urgency    notQueued ── peers are late or too few ─▶ tentative
-//	           either ───── due, asked for or rejected ▶ required
-//	           any ──────── the committer takes it ────▶ notQueued
+// # States of a resident cart
 //
-//	freshness  current ──── it may lack something ─────▶ refreshing ── the store answers ───▶ current
-//	           unread ───── the janitor asks again ────▶ refreshing ── it does not ─────────▶ unread
+// A resident cart has three independent state machines, because requests, the committer and peers work on it
+// concurrently:
 //
-// A cart is dirty while the store lacks anything of it. It is clean when it is available, notQueued and current, all of it is
-// durable and stored, and nobody waits for it.
+//	phase      available ── a request takes the write lock ─▶ writing ── the last writer leaves ─▶ available
+//	           available ── clean and unused ───────────────▶ evicted (or idle)
 //
-// # Memory
+//	urgency    notQueued ── peers are slow or too few ──────▶ tentative
+//	           either ───── due, requested or rejected ─────▶ required
+//	           any ──────── the committer takes it ─────────▶ notQueued
 //
-// A cart that was not used for a while rests, as its encoding outside of the heap. Beyond the memory budget the
-// carts that were not used for longest are evicted, but never one that is dirty: if those alone
-// exceed the budget, requests for other carts are refused with [ServiceOverCapacity].
+//	freshness  current ──── it may lack changes ────────────▶ refreshing ── the store responds ──▶ current
+//	           unread ───── the janitor retries ────────────▶ refreshing ── the store fails ─────▶ unread
 //
-// # Time
+// A cart is dirty while it has unsaved changes. It is clean if it is available, notQueued and current, all its changes
+// are durable and saved, and no request is waiting for it.
 //
-// An expired cart is refused with [Expired]. [TimeToPurge] later it is deleted.
+// # Lock order
+//
+// A goroutine takes locks only in this order:
+//
+//  1. memory.mu (eviction), or a cart's display.mu (rendering)
+//  2. resident.mu
+//  3. shard.mu
+//  4. the locks of the flusher, the committer, the clock, the customer manager and the Replicator
+//
+// A goroutine that holds a shard's lock may lock a resident only with TryLock, or if it has not published the resident
+// yet. A cart's write lock is a queue within the resident, not a mutex.
+//
+// A function whose name ends in Locked needs a lock held. Unless its comment says otherwise, that is the shard's lock
+// for methods of shard and fragments, and the resident's lock for any other function that operates on a resident or
+// one of its changes.
 package cart

@@ -10,8 +10,8 @@ import (
 	"cartd/crdt"
 )
 
-// Erase deletes a cart for good: what is known of it anywhere goes when it learns of this. A customer's cart is
-// cleared instead: see [Service.EraseCustomer].
+// Erase permanently replaces a guest cart with a tombstone. Every node that receives the tombstone discards its copy of
+// the cart. A customer's cart is only cleared; use [Service.EraseCustomer] to erase it.
 func (s *Service) Erase(ctx context.Context, q *Request) (store.Reached, error) {
 	reached, err := s.erase(ctx, q)
 	if errors.Is(err, errCustomerCart) || q.Access.Customer != "" && (errors.Is(err, rules.ErrNotFound) || errors.Is(err, errHidden)) {
@@ -30,11 +30,11 @@ func (s *Service) Erase(ctx context.Context, q *Request) (store.Reached, error) 
 
 var errCustomerCart = errors.New("cart: it is a customer's")
 
-// peersWait is how long an erasure that is safe waits for the rest of the region.
+// erasureWait limits how long a durable erasure waits to reach the cart's other owners.
 const erasureWait = 100 * time.Millisecond
 
-// awaitPeers gives the other owners time to learn of an erasure, which no context can tell them of. Links keep their order:
-// who has answered a question has taken what was sent before it.
+// awaitPeers waits until the other owners have received an erasure. A client cannot wait for that itself, because a
+// tombstone has no context. Links are ordered, so a peer that answers a fetch has processed everything sent before it.
 func (s *Service) awaitPeers(ctx context.Context, id rules.ID) {
 	if !s.mode.clustered() {
 		return
@@ -53,8 +53,8 @@ func (s *Service) erase(ctx context.Context, q *Request) (store.Reached, error) 
 	}
 	defer r.mu.Unlock()
 	if err := s.authorizeWriteLocked(ctx, r, q.Access); err != nil && !errors.Is(err, &rules.Error{Reason: rules.Expired}) {
-		// This may be the retry of an erasure that was not as durable as is wanted. The wait tells that there was such a cart, so it
-		// is only for who may know: see hide.
+		// This may be the retry of an erasure that did not reach the requested durability. Waiting reveals that the
+		// cart existed, so only callers who may know that wait; see maskAsNotFound.
 		mayKnow := q.Access.Trusted && q.Access.Customer == "" || q.Access.Token != nil && !q.Context.Empty() && s.mode.clustered()
 		if !r.latest.Erased || !mayKnow || q.Durability == store.Default && !q.Access.inspects && s.mode.clustered() {
 			return store.Reached{}, err
@@ -81,7 +81,7 @@ func (s *Service) erase(ctx context.Context, q *Request) (store.Reached, error) 
 		if err := s.checkWritable(q.Durability); err != nil {
 			return err
 		}
-		if r.rejected { // the store may take that of it
+		if r.rejected { // the store may accept the tombstone, although it rejected the contents
 			s.committer.RetryQuarantined()
 		}
 		erased := crdt.State{Erased: true}
@@ -96,7 +96,7 @@ func (s *Service) erase(ctx context.Context, q *Request) (store.Reached, error) 
 			return store.Reached{}, err
 		}
 		return r.reachedLocked(c), nil
-	case !s.awaitDurableLocked(ctx, r, q.Durability): // what the refusal tells of
+	case !s.awaitDurableLocked(ctx, r, q.Durability): // an error must not reveal a state that can still be lost
 		return store.Reached{}, errNotDurable
 	}
 	return store.Reached{}, err

@@ -10,8 +10,10 @@ import (
 	"cartd/crdt"
 )
 
-// Execute applies a request and returns once what it did is durable, or was refused. After an
-// Error of reason NotDurable it may have been applied: the retry under the same key counts once.
+// Execute applies a request, and returns when its effect is durable or it has been rejected.
+//
+// After an error with reason [rules.NotDurable], the request may still take effect. Retry it with the same Key, so that
+// it counts once.
 func (s *Service) Execute(ctx context.Context, q *Request) (Result, error) {
 	result, err := s.execute(ctx, q)
 	s.countWrite(result.Reached, err)
@@ -27,8 +29,8 @@ func (s *Service) execute(ctx context.Context, q *Request) (Result, error) {
 	})
 }
 
-// amend makes an event of the Service's own in any cart that is not erased. edit returns nil where
-// there is nothing to do.
+// amend writes to any cart that is not erased, without an access check. If edit returns a nil delta, nothing is
+// written. For an erased or purged cart, amend returns [rules.ErrNotFound].
 func (s *Service) amend(ctx context.Context, id rules.ID, want store.Durability,
 	edit func(rules.Editor, *crdt.State) (*crdt.Delta, error),
 ) (*crdt.State, store.Reached, error) {
@@ -45,10 +47,11 @@ func (s *Service) amend(ctx context.Context, id rules.ID, want store.Durability,
 	return result.State, result.Reached, err
 }
 
-// editing makes the next state of a cart.
+// editFunc computes the next state of a cart.
 type editFunc func(by rules.Editor, from *crdt.State) (rules.Outcome, error)
 
-// write has the cart of a request edited in its turn, and returns once that is durable, or was refused.
+// write is the path of every write to an existing cart. It loads the cart, authorizes the caller, waits for the
+// caller's context, calls edit under the cart's write lock, and waits until the result is durable.
 func (s *Service) write(ctx context.Context, q *Request, edit editFunc) (Result, error) {
 	r, err := s.loader.acquireFor(ctx, q.Cart, q.Access, q.Context)
 	if err != nil {
@@ -61,7 +64,7 @@ func (s *Service) write(ctx context.Context, q *Request, edit editFunc) (Result,
 	if err := s.awaitContextLocked(ctx, r, q.Context, func() *crdt.State { return r.latest }); err != nil {
 		return Result{}, err
 	}
-	if r.latest.Erased { // while it waited
+	if r.latest.Erased { // during the wait
 		return Result{}, s.authorizeWriteLocked(ctx, r, q.Access)
 	}
 	var result Result
@@ -79,7 +82,7 @@ func (s *Service) write(ctx context.Context, q *Request, edit editFunc) (Result,
 			return err
 		}
 		ch = s.appendLocked(r, outcome.Delta, from, outcome.State, q.Durability)
-		if result.Before, result.State = from, ch.state; ch.state.Erased { // by a peer, while it was made
+		if result.Before, result.State = from, ch.state; ch.state.Erased { // a peer's tombstone arrived during the edit
 			ch = nil
 			return rules.ErrNotFound
 		}
@@ -95,7 +98,7 @@ func (s *Service) write(ctx context.Context, q *Request, edit editFunc) (Result,
 		result.Reached = r.reachedLocked(ch)
 		return result, nil
 	}
-	// A refusal or a replay tells of what it observed, so that has to be durable first.
+	// A rejection or a replay reveals the state that it observed, so that state must be durable first.
 	reached, durable := s.awaitLatestLocked(ctx, r, q.Durability)
 	switch {
 	case !durable:
@@ -110,7 +113,8 @@ func (s *Service) write(ctx context.Context, q *Request, edit editFunc) (Result,
 	return result, nil
 }
 
-// author applies a request in its turn. r.mu is locked on the way in and out, but not meanwhile.
+// editLocked calls edit on r.latest. It releases r.mu during the call, so that reads, commits and peers' deltas can
+// proceed. The caller must also hold the write lock.
 func (s *Service) editLocked(r *resident, a Access, edit editFunc) (rules.Outcome, error) {
 	from := r.latest
 	r.mu.Unlock()
@@ -128,8 +132,8 @@ func (s *Service) editor(replica crdt.ReplicaID, a Access) rules.Editor {
 var errNotDurable = &rules.Error{Reason: rules.NotDurable, Detail: "the write is not safe yet and may still take effect: " +
 	"repeat it under the same Idempotency-Key"}
 
-// writable refuses a write that neither peers nor the store would take as is wanted, before anything is
-// changed.
+// checkWritable returns an error if neither peers nor the store could currently give a write the wanted durability.
+// Call it before changing anything.
 func (s *Service) checkWritable(want store.Durability) error {
 	err := s.Ready()
 	if err == nil && want.NeedsDatabase() {
@@ -141,7 +145,8 @@ func (s *Service) checkWritable(want store.Durability) error {
 	return nil
 }
 
-// writable refuses a write to a cart that the store refuses too, where the store would have to hold it. r.mu is locked.
+// checkWritableLocked is like Service.checkWritable. It also fails if the cart is quarantined and only the store could
+// make the write safe.
 func (r *resident) checkWritableLocked(want store.Durability) error {
 	s := r.service
 	if r.rejected && (want.NeedsDatabase() || !s.quorumReachable() && !s.regionsReachable()) {
@@ -150,18 +155,18 @@ func (r *resident) checkWritableLocked(want store.Durability) error {
 	return s.checkWritable(want)
 }
 
-// push makes a delta the next change of a residence and sends it on its way. It led from a state to another
-// when it was made; what peers sent meanwhile is concurrent to it. r.mu is locked.
+// appendLocked adds the local delta d to r's pending changes, and starts saving and replicating it. Applying d to base
+// gave state. If a peer's delta has arrived since, d is applied again to r.latest.
 func (s *Service) appendLocked(r *resident, d *crdt.Delta, base, state *crdt.State, want store.Durability) *change {
 	from := r.latest
 	if from != base {
 		var err error
 		if state, err = from.Apply(d); err != nil {
-			panic(err) // its author had what it needs, and a state only grows
+			panic(err) // d was made from a state that r.latest includes
 		}
 	}
 	c := &change{state: state, delta: d, events: extentOf(&d.State), author: true, done: make(chan struct{})}
-	if state == from { // erased
+	if state == from { // a tombstone absorbs every delta
 		return c
 	}
 	r.pushLocked(c)
@@ -181,12 +186,13 @@ func (s *Service) appendLocked(r *resident, d *crdt.Delta, base, state *crdt.Sta
 	return c
 }
 
-// reached tells how safe a change is. r.mu is locked.
+// reachedLocked returns the durability that c has reached.
 func (r *resident) reachedLocked(c *change) store.Reached {
 	return r.reachedByLocked(c.state, len(c.holders), int(c.regions))
 }
 
-// reachedBy tells how safe a durable state is that so many peers and regions are known to hold. r.mu is locked.
+// reachedByLocked returns the durability of a durable state that the given numbers of peers and regions are known to
+// hold.
 func (r *resident) reachedByLocked(state *crdt.State, peers, regions int) store.Reached {
 	if r.service.mode.commitIsSafe() && r.storedDurablyLocked(state) {
 		return store.Reached{Database: true, Regions: regions}

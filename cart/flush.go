@@ -11,30 +11,32 @@ import (
 	"cartd/cart/rules"
 )
 
-// How long the database may lack what enough nodes hold: between minPause, when it has little to do, and
-// maxPause, so that a busy cart is written once for many changes.
+// The flush pause is how long a change that is safe in memory may stay unsaved. It grows from minPause to maxPause with
+// the database's load, so that one commit covers many changes to a busy cart.
 const (
 	minPause = 250 * time.Millisecond
 	maxPause = 5 * time.Second
 
-	// The pause grows while commits take more than a twentieth of the time, and shrinks below half of that.
+	// The pause grows while commits take more than maxCommitShare of the time, and shrinks while they take less than
+	// half of that.
 	maxCommitShare = 0.05
 
-	// gather is how much earlier than it is due a cart is saved, to share a commit with one that is.
+	// flushEarly is how far ahead of schedule a cart may be saved, in order to share a commit with one that is due.
 	flushEarly = 50 * time.Millisecond
 
-	// The first owner of a cart writes it. The next ones do so where it did not: later by a pause
-	// and so much, each.
+	// A cart's first owner saves it. Each further owner waits one more pause plus ownerStagger, and saves the cart only
+	// if it is still dirty.
 	ownerStagger = 500 * time.Millisecond
-	// When a holder is lost, all flush at once, one owner so long after the other.
+	// After a holder is lost, the owners flush without a pause, lossStagger apart.
 	lossStagger = 250 * time.Millisecond
-	// hurryAgain is how long the memory budget waits for the last hurry.
+	// minExpediteInterval limits how often memory pressure may expedite the flushes.
 	minExpediteInterval = 50 * time.Millisecond
 
 	flushTick = 5 * time.Millisecond
 )
 
-// flusher decides when the database, which the nodes of a region share, gets what they hold.
+// flusher decides when a cluster's shared database gets the changes that peers hold in memory. Its loop also escalates
+// changes that do not become safe in time; see watch.
 type flusher struct {
 	service *Service
 	backlog ageHistogram
@@ -42,26 +44,26 @@ type flusher struct {
 
 	mu          sync.Mutex
 	queue       dueHeap
-	inspecting  int    // entries that were taken off due and are being looked at
-	scheduled   uint64 // entries so far
-	expeditedAt int64  // what the store lacks since then or longer is urgent
+	inspecting  int    // entries that have left the queue and are being processed
+	scheduled   uint64 // the number of entries ever added
+	expeditedAt int64  // carts that were already dirty at this time skip the pause
 	pause       time.Duration
-	adaptedAt   int64 // when pause was last looked at, and how long commits had taken by then
+	adaptedAt   int64 // when the pause was last adapted; busy is the committer's busy time then
 	busy        int64
-	wake        chan struct{} // closed when there is something to look at; nil while there is
+	wake        chan struct{} // closed to wake the loop; nil while it has work
 
-	// Changes that were not safe when they were looked at last, in the order of that: not yet, when it was
-	// time to hedge them, when it was time to spread them, when it was time to give them up, since.
+	// The watched changes, oldest first, grouped by their next escalation step. Abandoned ones are no longer awaited by
+	// a request, but are still resent.
 	beforeHedge, beforeSpread, beforeGiveUp, abandoned []watched
-	extended                                           []watched // past their time, but the database commits
+	extended                                           []watched // past giveUpAfter, but the database or the peers may still acknowledge them
 }
 
-// dueCart is a cart to look at: it may have been saved by then.
+// dueCart is an entry in the flusher's queue. Another node may have saved the cart by the time it is due.
 type dueCart struct {
 	at       int64 // in elapsed nanoseconds
 	sequence uint64
 	id       rules.ID
-	since    int64 // when the store began to lack something
+	since    int64 // when the cart became dirty
 }
 
 type dueHeap []dueCart
@@ -80,7 +82,7 @@ func (h *dueHeap) Pop() any {
 	return d
 }
 
-// list has the flusher look at a cart when it is due. r.mu is locked.
+// scheduleLocked queues r for a flush, unless it is already queued or being saved. The caller must hold r.mu.
 func (f *flusher) scheduleLocked(r *resident) {
 	if f.service.mode.defersSaves() && !r.scheduled && r.queued == notQueued && r.taken == nil {
 		r.scheduled = true
@@ -88,7 +90,8 @@ func (f *flusher) scheduleLocked(r *resident) {
 	}
 }
 
-// due tells when this node saves what the store lacks of a cart since a time.
+// dueEntry returns the queue entry for a cart that became dirty at since. The delay depends on this node's rank among
+// the cart's owners.
 func (f *flusher) dueEntry(id rules.ID, since int64) dueCart {
 	rank := int64(f.service.replicator.Rank(id))
 	f.mu.Lock()
@@ -109,7 +112,7 @@ func (f *flusher) add(d dueCart) {
 	heap.Push(&f.queue, d)
 }
 
-// rest returns how long it takes until there may be something to do, and a channel that is closed when there is before that.
+// sleepTime returns how long the loop may sleep, and a channel that is closed if work arrives earlier.
 func (f *flusher) sleepTime() (d time.Duration, wake <-chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -120,7 +123,7 @@ func (f *flusher) sleepTime() (d time.Duration, wake <-chan struct{}) {
 	return minPause, f.wake
 }
 
-// rouse ends a rest. f.mu is locked.
+// wakeLocked ends the loop's sleep. The caller must hold f.mu.
 func (f *flusher) wakeLocked() {
 	if f.wake != nil {
 		close(f.wake)
@@ -128,14 +131,13 @@ func (f *flusher) wakeLocked() {
 	}
 }
 
-// isDue reports whether any cart is due.
 func (f *flusher) isDue(now int64) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return len(f.queue) > 0 && f.queue[0].at <= now
 }
 
-// next takes a cart that is due off the list, for who calls looked when that is done.
+// next dequeues a cart that is due. The caller must call inspected after processing it.
 func (f *flusher) next(now int64) (d dueCart, ok bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -152,28 +154,28 @@ func (f *flusher) inspected() {
 	f.inspecting--
 }
 
-// pauses returns how long a write is left to the nodes alone.
+// currentPause returns the flush pause.
 func (f *flusher) currentPause() time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.pause
 }
 
-// idle reports whether nothing is listed or being looked at, and how much was listed so far.
+// idle reports whether no entry is queued or being processed. It also returns the number of entries ever added.
 func (f *flusher) idle() (idle bool, scheduled uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return len(f.queue) == 0 && f.inspecting == 0, f.scheduled
 }
 
-// relaxed reports whether the last hurry was some time ago.
+// mayExpedite reports whether minExpediteInterval has passed since the last call to expedite.
 func (f *flusher) mayExpedite(now int64) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return now-f.expeditedAt >= int64(minExpediteInterval)
 }
 
-// flushing flushes and hedges until Close.
+// run flushes due carts and escalates pending changes until the Service is closed.
 func (f *flusher) run() {
 	s := f.service
 	for {
@@ -193,7 +195,7 @@ func (f *flusher) run() {
 	}
 }
 
-// flushDue saves what is due by now.
+// flushDue passes all carts that are due at now to the committer.
 func (f *flusher) flushDue(now int64) {
 	for {
 		d, ok := f.next(now)
@@ -216,13 +218,13 @@ func (f *flusher) flushResident(r *resident, d dueCart, now int64) {
 	switch {
 	case r.phase == evicted || !r.dirtyLocked():
 	case r.oldestAt > d.since && f.dueEntry(r.id, r.oldestAt).at > now:
-		f.scheduleLocked(r) // what was unsaved then has been saved by somebody
+		f.scheduleLocked(r) // the change that this entry was for has been saved; a later one is not due yet
 	default:
 		f.service.saveLocked(r, required)
 	}
 }
 
-// adapt makes the pause longer or shorter.
+// adaptPause adjusts the flush pause to the share of time spent in commits. busy is the committer's total busy time.
 func (f *flusher) adaptPause(now, busy int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -239,14 +241,14 @@ func (f *flusher) adaptPause(now, busy int64) {
 	}
 }
 
-// hurry has everything saved at once, first by the first owners.
+// expedite makes all dirty carts due without a pause, in the order of their owners' ranks.
 func (f *flusher) expedite() {
 	now := f.service.clock.Elapsed()
 	f.mu.Lock()
 	f.expeditedAt = now
 	due := f.queue
 	f.queue = nil
-	f.inspecting++ // at so many that writes must not wait for it
+	f.inspecting++ // the queue can be long, so it is updated without the lock that writes need
 	f.mu.Unlock()
 	for i := range due {
 		d := &due[i]
@@ -257,17 +259,18 @@ func (f *flusher) expedite() {
 	f.queue = append(due, f.queue...)
 	heap.Init(&f.queue)
 	f.inspecting--
-	f.wakeLocked() // who looked meanwhile saw none of them
+	f.wakeLocked() // the loop may have seen an empty queue meanwhile
 }
 
-// ErrLeft is what Flush returns when the store lacks what enough other nodes hold.
+// ErrLeft is returned by [Service.Flush] if some changes remain unsaved but enough other nodes hold them.
 var ErrLeft = errors.New("cart: the store lacks writes, which are left to the other nodes")
 
-// Flush saves everything that the store lacks. It returns when that is done, or with what ctx says; with ErrLeft
-// when the store has taken nothing for a while, or failed, and so many other nodes have all there is that none needs this
-// one. A node that is alone leaves it to Close.
+// Flush prepares the node to stop by saving all unsaved changes. It returns when that is done or ctx ends. If the store
+// has not committed for a while, or has failed, and enough other nodes hold everything, it returns [ErrLeft]. On a
+// standalone node, saving is left to [Service.Close].
 //
-// It is for a node that stops: what was saved within [Options.DatabaseLag] goes to other nodes, unless the standbys have it.
+// Flush also hands the changes saved within [Options.DatabaseLag] to other nodes, unless the database's standbys have
+// them.
 func (s *Service) Flush(ctx context.Context) error {
 	err := s.flusher.flushAll(ctx, true)
 	if s.retention.relinquish(ctx) {
@@ -276,7 +279,8 @@ func (s *Service) Flush(ctx context.Context) error {
 	return err
 }
 
-// flushAll waits until the store has everything, or other nodes do if it may be left to them.
+// flushAll waits until all changes are saved. If mayLeave is set and the store makes no progress, it returns ErrLeft
+// once peers hold them all.
 func (f *flusher) flushAll(ctx context.Context, mayLeave bool) error {
 	s := f.service
 	began := s.clock.Elapsed()
@@ -285,7 +289,7 @@ func (f *flusher) flushAll(ctx context.Context, mayLeave bool) error {
 		idle, before := f.idle()
 		if idle && s.committer.Drained() {
 			if _, after := f.idle(); after == before {
-				break // nothing was on its way from one to the other
+				break // no cart moved between the flusher and the committer during the check
 			}
 		}
 		over, stop := s.scheduler.After(flushTick)
@@ -302,8 +306,8 @@ func (f *flusher) flushAll(ctx context.Context, mayLeave bool) error {
 	return nil
 }
 
-// Lost tells that a peer went away, and with it what it held, or that it is about to: what the database lacks
-// is saved at once.
+// Lost reports that the peer with the given start id has failed or is about to stop. It may have held unsaved changes,
+// so they are all saved without the usual pause.
 func (s *Service) Lost(holder uint64) {
 	if s.mode.defersSaves() {
 		s.flusher.losses.add(holder, loss{s.clock.Elapsed(), max(s.tolerate, s.replicator.Peers()+1)}, s.flusher.backlog.all())

@@ -9,11 +9,11 @@ import (
 	"cartd/crdt"
 )
 
-// news is where those wait who follow a cart. They are told that there is some, and read the cart then: who is slow misses
-// what was in between, and who waits keeps no cart in memory. It is guarded by the shard's lock.
+// notifier wakes the followers of a cart, which then read it themselves. A slow follower thus skips intermediate
+// states, and a waiting one does not keep the cart in memory. The shard's lock guards it.
 type notifier struct {
 	followers int
-	next      chan struct{} // closed when there is some; nil where nobody waits
+	next      chan struct{} // closed at the next change; nil if no follower is waiting
 }
 
 func (n *notifier) notifyLocked() {
@@ -23,30 +23,29 @@ func (n *notifier) notifyLocked() {
 	}
 }
 
-// tell tells those who follow a cart that there may be a newer state of it.
+// notify wakes the followers of a cart, because it may have a newer state.
 func (sh *shard) notify(id rules.ID) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	sh.followed[id].notifyLocked()
 }
 
-// Follower hands out the durable states of a cart, each newer than the one before. It is for one goroutine.
+// Follower yields successively newer durable states of a cart. It is not safe for concurrent use.
 type Follower struct {
 	service    *Service
 	id         rules.ID
-	seen       crdt.VV        // of the last state
-	lifetime   crdt.Lifetime  // likewise
-	dormant    bool           // likewise: a customer's that is shown empty
-	access     Access         // by which the next one is read
-	awaited    *rules.Context // what the client has seen, until a state includes it
+	seen       crdt.VV        // of the last state read
+	lifetime   crdt.Lifetime  // of the last state read
+	dormant    bool           // the last state was the empty stand-in for a customer's cart
+	access     Access         // for reading the next state
+	awaited    *rules.Context // the client's context, until a state includes it
 	notifier   *notifier
-	next       <-chan struct{} // closed when there may be something that was not there when the cart was last read
-	subscribed bool            // this node is told of all changes, or was then
-	unread     bool            // there may be such a thing, and the cart was not read since
+	next       <-chan struct{} // closed when the cart may have changed since the last read
+	subscribed bool            // this node owned the cart at the last check, and so receives all its changes
+	unread     bool            // a notification has been consumed, but the cart has not been read since
 }
 
-// Follow returns the durable state of a cart, as [Service.Read] does, and a Follower for those that come after it,
-// which is to be closed.
+// Follow is like [Service.Read], but also returns a Follower for the cart's later states. The caller must close it.
 func (s *Service) Follow(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*Follower, *crdt.State, error) {
 	f := s.newFollower(id)
 	a.follows = true
@@ -55,17 +54,17 @@ func (s *Service) Follow(ctx context.Context, id rules.ID, a Access, c *rules.Co
 		f.Close()
 		return nil, nil, err
 	}
-	if f.remember(state); len(state.VV) == 0 { // only she can read what there is not yet
+	if f.remember(state); len(state.VV) == 0 { // only the customer can read a cart that does not exist yet
 		f.access.Customer = a.Customer
 	}
 	return f, state, nil
 }
 
-// Resume is Follow for a client that would not come again. Where other nodes have yet to bring what it has seen, there is no
-// state, and the Follower begins with the first that includes it.
+// Resume is like [Service.Follow], for a client that would not reconnect after an error. If this node has not caught up
+// with c, Resume returns no state, and the Follower starts with the first state that includes c.
 //
-// A cart that is not here at all cannot be told from one that is not the caller's. The Follower of either ends at once, for as
-// long as the caller's ticket lasts.
+// An unknown cart must look the same as one that the caller may not access. In both cases, as long as the caller's
+// ticket is current, Resume returns a Follower that ends immediately.
 func (s *Service) Resume(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*Follower, *crdt.State, error) {
 	f, state, err := s.Follow(ctx, id, a, c)
 	if !s.mode.clustered() || !errors.Is(err, errContextUnavailable) {
@@ -83,7 +82,7 @@ func (s *Service) Resume(ctx context.Context, id rules.ID, a Access, c *rules.Co
 	return f, nil, nil
 }
 
-// newFollower returns one that is told of news from now on, whether there is such a cart or not.
+// newFollower subscribes to the changes of a cart, which need not exist yet.
 func (s *Service) newFollower(id rules.ID) *Follower {
 	sh := s.shard(id)
 	sh.mu.Lock()
@@ -99,7 +98,7 @@ func (s *Service) newFollower(id rules.ID) *Follower {
 	return f
 }
 
-// Close ends the following.
+// Close unsubscribes the Follower.
 func (f *Follower) Close() {
 	sh := f.service.shard(f.id)
 	sh.mu.Lock()
@@ -109,7 +108,7 @@ func (f *Follower) Close() {
 	}
 }
 
-// listen has the follower told of what comes from now on.
+// subscribe sets f.next to a channel that the cart's next change closes.
 func (f *Follower) subscribe() {
 	sh := f.service.shard(f.id)
 	sh.mu.Lock()
@@ -124,14 +123,16 @@ func (f *Follower) remember(s *crdt.State) {
 	f.seen, f.lifetime, f.dormant = s.VV, s.Lifetime, rules.StandsIn(s)
 }
 
-// overdue reports whether the cart has expired since, unless it was written to.
+// expired reports whether the last state read has expired by now.
 func (f *Follower) expired() bool { return !f.dormant && f.service.clock.Moment().Expired(f.lifetime) }
 
 var errNotOwner = &rules.Error{Reason: rules.Unavailable, Detail: "other nodes are told of the changes of the cart"}
 
-// Next waits for a state that is newer than the last one, and returns nil when ctx is done before. An [Error] ends the
-// following: the cart has expired, which is noticed when Next is called, or was merged or erased, or this node is not told of its
-// changes any more.
+// Next waits for a state that is newer than the previous one. If ctx ends first, it returns nil, nil and may be called
+// again.
+//
+// An error ends the subscription: the cart was merged or erased, it has expired, or this node no longer owns it. Expiry
+// is checked only when Next is called.
 func (f *Follower) Next(ctx context.Context) (*crdt.State, error) {
 	s := f.service
 	for {
@@ -151,7 +152,7 @@ func (f *Follower) Next(ctx context.Context) (*crdt.State, error) {
 		state, err := s.Read(ctx, f.id, f.access, rules.ContextOf(f.seen))
 		switch {
 		case err != nil && ctx.Err() != nil:
-			return nil, nil // the next call reads it
+			return nil, nil // f.unread makes the next call read the cart
 		case err != nil:
 			return nil, err
 		}

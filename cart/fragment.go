@@ -10,37 +10,39 @@ import (
 	"cartd/crdt"
 )
 
-// fragments are deltas of a cart that is not resident, or that it cannot be joined with yet. They count as
-// held: nothing of them is let go before the store has it. Guarded by the shard's lock.
+// fragments holds the deltas of one cart that cannot be joined into it yet, because the cart is not resident or lacks
+// their base. This node counts as their holder, so it keeps them until they are saved. The shard's lock guards all
+// fields.
 type fragments struct {
 	id        rules.ID
 	shard     *shard
 	deltas    []fragment
-	taken     []*crdt.Delta // what the committer is saving
-	queued    bool          // the committer will take them
-	scheduled bool          // the flusher will look at them
-	rejected  bool          // the store refuses them
-	unsaved   bool          // the store, which nodes share, lacks something of them
-	since     int64         // when the first of that came, in elapsed nanoseconds
-	takenAt   int64         // when taken was, likewise
+	taken     []*crdt.Delta // the deltas in the current commit
+	queued    bool          // in the committer's queue
+	scheduled bool          // in the flusher's queue
+	rejected  bool          // quarantined by the committer
+	unsaved   bool          // counted in the flusher's backlog
+	since     int64         // when the oldest unsaved delta arrived, in elapsed nanoseconds
+	takenAt   int64         // when the committer last took deltas, in elapsed nanoseconds
 }
 
-// fragment is a delta, as what it is to be merged from: most are saved by another node and let go before anybody
-// needs more of them than which events they have.
+// fragment is a run of encoded deltas that can be merged into one. Merging is deferred, because most fragments are
+// saved by another node and dropped before more than their span is needed.
 type fragment struct {
 	span
-	encoded []byte // deltas, each after its length in 4 bytes
-	sender  uint64 // the peer that it came from, or 0
-	safe    bool   // enough nodes hold it
-	taken   bool   // the committer is saving it
-	saved   bool   // the store has it, but who is loading the cart may have asked the store before
-	savedIn period // when it got it, where the fragment was retained
+	encoded []byte // the deltas, each prefixed with its 4-byte length
+	sender  uint64 // the start id of the peer that sent it, or 0
+	safe    bool   // a write quorum holds it
+	taken   bool   // it is in the current commit
+	saved   bool   // the store has it; it is kept while a load that may have read the store earlier is in progress
+	savedIn period // when it was saved, if it comes from the retained changes; otherwise 0
 }
 
 const (
-	sizeFragments = 160 // and their place in the shard
+	sizeFragments = 160 // including the shard's map entry
 	sizeFragment  = 96
-	// maxMerged bounds what other deltas are merged with: who needs that has to go through it for each of them.
+	// maxMerged is the size at which a fragment stops growing, because decoding it takes one merge for each delta in
+	// it.
 	maxMerged = 16 << 10 // bytes
 )
 
@@ -53,7 +55,7 @@ func (g *fragment) size() int64 {
 	return int64(sizeFragment + sizeDot*(len(g.base)+len(g.end.vv)) + cap(g.encoded))
 }
 
-// append adds a delta, which is its encoding and has the events of o.
+// append adds the encoding of a delta whose span is o.
 func (g *fragment) append(encoded []byte, o span) {
 	if g.encoded == nil {
 		g.span = o
@@ -65,13 +67,13 @@ func (g *fragment) append(encoded []byte, o span) {
 	g.encoded = append(g.encoded, encoded...)
 }
 
-// delta returns the merged delta.
+// delta decodes the fragment and merges it into one delta.
 func (g *fragment) delta() (merged *crdt.Delta) {
 	for b := g.encoded; len(b) > 0; {
 		n := 4 + binary.BigEndian.Uint32(b)
 		d, err := crdt.DecodeDelta(b[4:n])
 		if err != nil {
-			panic(err) // it was decoded when it came
+			panic(err) // it was decoded successfully on arrival
 		}
 		if merged != nil {
 			d = crdt.Merge(merged, d)
@@ -81,13 +83,13 @@ func (g *fragment) delta() (merged *crdt.Delta) {
 	return merged
 }
 
-// covers reports whether all of a delta is known already.
+// coversLocked reports whether one of the fragments already contains all of d.
 func (f *fragments) coversLocked(d *crdt.Delta) bool {
 	return slices.ContainsFunc(f.deltas, func(g fragment) bool { return g.end.erased || d.Within(g.base, g.end.vv) })
 }
 
-// add keeps the encoding of a delta, together with those that it can be merged with. What the committer is saving
-// stays as it is.
+// addLocked appends an encoded delta to a compatible fragment, or starts a new one. Fragments that are saved or being
+// saved are never extended.
 func (f *fragments) addLocked(encoded []byte, events span, safe bool, sender uint64) {
 	s := f.shard.service
 	i := slices.IndexFunc(f.deltas, func(g fragment) bool {
@@ -103,7 +105,7 @@ func (f *fragments) addLocked(encoded []byte, events span, safe bool, sender uin
 	s.memory.used.Add(f.deltas[i].size())
 }
 
-// remove lets go the fragments for which gone is true, and the rest of f with the last of them.
+// removeLocked drops the fragments for which gone returns true. If none is left, it also removes f from its shard.
 func (f *fragments) removeLocked(gone func(g *fragment) bool) {
 	s := f.shard.service
 	kept := f.deltas[:0]
@@ -127,7 +129,7 @@ func (f *fragments) removeLocked(gone func(g *fragment) bool) {
 	}
 }
 
-// release retains the fragments that the store has, unless their cart is being loaded, and lets them go. The shard is locked.
+// releaseSavedLocked moves the saved fragments to the retained changes, unless their cart is being loaded.
 func (f *fragments) releaseSavedLocked() {
 	loading := f.shard.loads[f.id] != nil
 	f.removeLocked(func(g *fragment) bool {
@@ -138,7 +140,8 @@ func (f *fragments) releaseSavedLocked() {
 	})
 }
 
-// fragmentsFor returns the fragments of a cart, for who adds one. The shard is locked.
+// fragmentsForLocked returns the fragments of a cart, creating the entry if necessary. The caller must add a fragment
+// to it.
 func (sh *shard) fragmentsForLocked(id rules.ID) *fragments {
 	f := sh.fragments[id]
 	if f == nil {
@@ -149,7 +152,8 @@ func (sh *shard) fragmentsForLocked(id rules.ID) *fragments {
 	return f
 }
 
-// keep holds a delta, which a payload is the encoding of, as a fragment. Its sender is a peer, or 0. The shard is locked.
+// addFragmentLocked keeps the delta d, whose encoding is payload, as a fragment. It updates the index and schedules a
+// save. sender is the start id of a peer, or 0.
 func (sh *shard) addFragmentLocked(id rules.ID, d *crdt.Delta, payload []byte, safe bool, sender uint64) {
 	s := sh.service
 	f := sh.fragmentsForLocked(id)
@@ -166,12 +170,12 @@ func (sh *shard) addFragmentLocked(id rules.ID, d *crdt.Delta, payload []byte, s
 	}
 	s.customers.Observe(id, &d.State)
 	switch {
-	case sh.isResidentLocked(id): // whose version is that of its state
+	case sh.isResidentLocked(id): // the index already has the version of its state
 	case d.Erased:
 		sh.setVersionLocked(id, store.VersionHash(id, &d.State))
 	default:
-		// What came before and has been saved since must not be taken out again: then nodes would be equal
-		// to those that never had it.
+		// Versions are combined by XOR, so counting a redelivered first delta again would cancel it. This node would
+		// then look equal to one that never had the cart.
 		if span := spanHash(id, d); len(d.Base) > 0 || sh.versionLocked(id) != span {
 			sh.shiftVersionLocked(id, span)
 		}
@@ -179,7 +183,7 @@ func (sh *shard) addFragmentLocked(id rules.ID, d *crdt.Delta, payload []byte, s
 	f.scheduleLocked()
 }
 
-// applyWatermark takes what a peer knows of their safety. The shard is locked.
+// applyWatermarkLocked marks the fragments that m covers as safe or saved.
 func (f *fragments) applyWatermarkLocked(m watermark) {
 	s := f.shard.service
 	for i := range f.deltas {
@@ -196,7 +200,7 @@ func (f *fragments) applyWatermarkLocked(m watermark) {
 	f.scheduleLocked()
 }
 
-// loaded ends a load of a cart, and lets go what was kept for it. The shard is locked.
+// finishLoadLocked ends the load of a cart, and releases the saved fragments that were kept for it.
 func (sh *shard) finishLoadLocked(id rules.ID) {
 	delete(sh.loads, id)
 	if f := sh.fragments[id]; f != nil {
@@ -204,8 +208,8 @@ func (sh *shard) finishLoadLocked(id rules.ID) {
 	}
 }
 
-// takeFragments hands over the fragments of a cart that can be joined to a state of it, and since when the store lacks
-// some of them. The shard is locked.
+// takeFragmentsLocked removes and returns the fragments that can be joined into state. It also returns when the oldest
+// unsaved fragment arrived.
 func (sh *shard) takeFragmentsLocked(id rules.ID, state *crdt.State) (fit []fragment, since int64) {
 	f := sh.fragments[id]
 	if f == nil {
@@ -222,7 +226,8 @@ func (sh *shard) takeFragmentsLocked(id rules.ID, state *crdt.State) (fit []frag
 	return fit, since
 }
 
-// joinFragments joins a resident cart with the fragments that fit by now. r.mu is locked.
+// joinFragmentsLocked joins all fragments into r whose base it now has. The caller must hold r.mu, but not the shard's
+// lock.
 func (s *Service) joinFragmentsLocked(r *resident) {
 	sh := s.shard(r.id)
 	for {
@@ -234,29 +239,29 @@ func (s *Service) joinFragmentsLocked(r *resident) {
 		}
 		unconfirmed := false
 		for _, f := range fit {
-			if f.savedIn == 0 || !extentOf(r.latest).includes(f.end) { // what was retained is hardly ever news
-				_ = s.joinOneLocked(r, f.delta(), f.safe, f.sender) // it fits
+			if f.savedIn == 0 || !extentOf(r.latest).includes(f.end) { // retained changes are almost always included already
+				_ = s.joinOneLocked(r, f.delta(), f.safe, f.sender) // r has its base
 			}
 			r.savedIn = max(r.savedIn, f.savedOr(s.retention.now()))
 			unconfirmed = unconfirmed || !f.safe
 		}
 		r.backdateLocked(since)
 		if unconfirmed && len(r.pending) > 0 {
-			r.resendLocked() // who could tell that it is safe may be gone
+			r.resendLocked() // the author, which would confirm it, may have died
 		}
 	}
 }
 
 var errPartial = errors.New("cart: this node has a part of the cart, and cannot reach the rest")
 
-// keeps reports whether the shard has fragments of a cart.
+// hasFragments reports whether the shard has fragments of a cart.
 func (sh *shard) hasFragments(id rules.ID) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	return sh.fragments[id] != nil
 }
 
-// keepsBeyond reports whether the shard has fragments of a cart that an extent does not include.
+// hasFragmentsBeyond reports whether a fragment of the cart has events outside e.
 func (sh *shard) hasFragmentsBeyond(id rules.ID, e extent) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -264,8 +269,9 @@ func (sh *shard) hasFragmentsBeyond(id rules.ID, e extent) bool {
 	return f != nil && slices.ContainsFunc(f.deltas, func(g fragment) bool { return !e.includes(g.end) })
 }
 
-// beginning returns what the fragments of a cart make of it, if they begin with its first event and leave no
-// gap: where the store has nothing of it, they are the whole cart. Else it returns nil.
+// assemble joins the fragments of a cart into a state, and reports whether all of them are safe. It returns nil unless
+// they start with the cart's first event and leave no gap. If the store does not have the cart, the result is the whole
+// cart.
 func (sh *shard) assemble(id rules.ID) (whole *crdt.State, safe bool) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -280,7 +286,7 @@ func (sh *shard) assemble(id rules.ID) (whole *crdt.State, safe bool) {
 	return whole, !slices.ContainsFunc(f.deltas, func(g fragment) bool { return !g.safe })
 }
 
-// keepsGap reports whether some of the fragments of a cart cannot be joined with what is stored of it.
+// hasGap reports whether some fragment of a cart cannot be joined into its stored state.
 func (sh *shard) hasGap(id rules.ID, stored *crdt.State) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -292,8 +298,8 @@ func (sh *shard) hasGap(id rules.ID, stored *crdt.State) bool {
 	return gap
 }
 
-// keepsGaps reports whether there are fragments of resident carts that the store lacks: they need what this node does
-// not have, and no version that others compare with tells of them.
+// hasUnsavedGaps reports whether a resident cart has unsaved fragments. Their base is missing, and the index does not
+// cover them, so anti-entropy cannot prove that a peer holds them.
 func (s *Service) hasUnsavedGaps() bool {
 	for i := range s.shards {
 		sh := &s.shards[i]
@@ -309,7 +315,7 @@ func (s *Service) hasUnsavedGaps() bool {
 	return false
 }
 
-// joinTo joins the fragments that can be joined to a state, and tells whether others are left.
+// joinToLocked joins as many fragments as possible into s, and reports whether any remain.
 func (f *fragments) joinToLocked(s *crdt.State) (state *crdt.State, gap bool) {
 	left := slices.Clone(f.deltas)
 	for n := -1; n != len(left); {

@@ -7,16 +7,16 @@ import (
 	"cartd/cart/store"
 )
 
-// stored reports whether the store has all of them that it is to have.
+// allSavedLocked reports whether no fragment needs saving.
 func (f *fragments) allSavedLocked() bool { return !slices.ContainsFunc(f.deltas, f.needsSaving) }
 
-// lacks reports whether the store is to have a fragment and does not: a file of this node's own gets nothing that is not
-// safe of carts that are not in memory, for it could not tell it apart.
+// needsSaving reports whether g is unsaved and may be saved. In a cluster, a local store gets only safe fragments,
+// because a later load could not distinguish the unsafe ones.
 func (f *fragments) needsSaving(g fragment) bool {
 	return !g.saved && (g.safe || f.shard.service.mode.commitIsSafe())
 }
 
-// lack notes that the store lacks something of them.
+// markUnsavedLocked counts the cart in the flusher's backlog.
 func (f *fragments) markUnsavedLocked() {
 	if s := f.shard.service; s.mode.defersSaves() && !f.unsaved {
 		f.unsaved, f.since = true, s.clock.Elapsed()
@@ -24,7 +24,8 @@ func (f *fragments) markUnsavedLocked() {
 	}
 }
 
-// list has the fragments saved in time. The shard is locked.
+// scheduleLocked arranges for the unsaved fragments to be saved: by the flusher if saves are deferred, otherwise
+// immediately.
 func (f *fragments) scheduleLocked() {
 	s := f.shard.service
 	switch {
@@ -38,7 +39,7 @@ func (f *fragments) scheduleLocked() {
 	}
 }
 
-// flush has the committer take the fragments of a cart, if it has any.
+// flushFragments passes a cart's fragments, if any, to the committer.
 func (sh *shard) flushFragments(id rules.ID) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -55,7 +56,7 @@ func (sh *shard) flushFragments(id rules.ID) {
 
 func (f *fragments) CartID() rules.ID { return f.id }
 
-// refused keeps what was taken as it was before.
+// Rejected implements [commit.Item]. The taken fragments become unsaved again.
 func (f *fragments) Rejected(cause error) (quarantine bool) {
 	f.shard.mu.Lock()
 	defer f.shard.mu.Unlock()
@@ -88,7 +89,7 @@ func (f *fragments) Take(batch []store.Change) []store.Change {
 	return batch
 }
 
-// saved lets go what was taken, unless the cart is being loaded.
+// Saved implements [commit.Item]. It releases the taken fragments and announces that they are saved.
 func (f *fragments) Saved() {
 	sh := f.shard
 	s := sh.service
@@ -102,7 +103,7 @@ func (f *fragments) Saved() {
 		g.saved, g.taken = g.saved || g.taken, false
 	}
 	f.releaseSavedLocked()
-	if f.unsaved { // by what came since
+	if f.unsaved { // deltas arrived during the commit
 		s.flusher.backlog.move(f.since, f.takenAt)
 		f.since = f.takenAt
 	}
@@ -111,7 +112,7 @@ func (f *fragments) Saved() {
 	sh.mu.Unlock()
 	for _, d := range f.taken {
 		m := watermark{base: d.Base, stored: extentOf(&d.State)}
-		if r != nil { // it became resident in the meantime
+		if r != nil { // the cart was loaded during the commit
 			r.applyWatermark(m)
 		}
 		if s.mode.defersSaves() {

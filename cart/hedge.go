@@ -4,31 +4,31 @@ import (
 	"time"
 )
 
-// What is done when, for a write that is not safe.
+// The escalation steps for a change that does not become safe, measured from its creation.
 const (
-	// hedgeAfter is when a write that the peers have not acknowledged goes to the database.
+	// hedgeAfter is when a write that peers have not acknowledged is also committed to the database.
 	hedgeAfter = 20 * time.Millisecond
-	// spreadAfter is when others get the whole cart in the place of owners that hang. Owners that are only busy answer before:
-	// else it would be more to do for all, the busier they are.
+	// spreadAfter is when non-owners get the whole cart, in place of owners that hang. It is long enough for merely
+	// busy owners to respond; otherwise load would cause more load.
 	spreadAfter = 250 * time.Millisecond
-	// giveUpAfter is when a write is refused that neither peers nor database have acknowledged: while enough
-	// peers are there, which may be slow, as late as giveUpOnPeers. Packet loss can stall the links and the connection
-	// to the database at once for longer than giveUpAfter (make chaos NEMESIS=loss).
+	// giveUpAfter is when a write fails that neither peers nor the database have acknowledged. While a write quorum is
+	// linked, the limit is giveUpOnPeers instead: packet loss can stall the links and the database connection together
+	// for longer than giveUpAfter (make chaos NEMESIS=loss).
 	giveUpAfter   = 450 * time.Millisecond
 	giveUpOnPeers = 2 * time.Second
-	// reassureAfter is when the peers get the whole cart, because of a write that is still not known to be
-	// safe: the news may be lost, or who acknowledged it.
+	// resendAfter is the interval at which a cart with an abandoned change is resent to the peers. An acknowledgement,
+	// or the peer that sent it, may have been lost.
 	resendAfter = 5 * time.Second
 )
 
-// hedge is a change that is to be safe in time.
+// watched is a pending change in one of the flusher's escalation lists.
 type watched struct {
-	at int64 // when it was made
+	at int64 // when it was created, or last abandoned or resent
 	c  *change
 }
 
-// watch has something done for a change that is not safe in time: one that this node made goes to the
-// database, and is given up if that does not help.
+// watch starts the escalation of c. Unless it becomes durable first, a local change is hedged, then spread to
+// non-owners, and then abandoned. Any change that stays pending is resent periodically.
 func (f *flusher) watch(c *change) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -36,8 +36,7 @@ func (f *flusher) watch(c *change) {
 	f.beforeHedge = append(f.beforeHedge, watched{f.service.clock.Elapsed(), c})
 }
 
-// hedge sends changes that are late elsewhere, gives up those that are too late, and sends the peers
-// again what is still not safe.
+// escalate performs the next step for each watched change whose time has come.
 func (f *flusher) escalate(now int64) {
 	f.mu.Lock()
 	toHedge := takeUntil(&f.beforeHedge, now-int64(hedgeAfter))
@@ -77,7 +76,7 @@ func (f *flusher) escalate(now int64) {
 	f.beforeGiveUp, f.extended, f.abandoned = append(f.beforeGiveUp, beforeGiveUp...), append(f.extended, extended...), append(f.abandoned, abandoned...)
 }
 
-// cut takes off all hedges up to a time.
+// takeUntil removes and returns the leading entries of *from whose time is not after upTo.
 func takeUntil(from *[]watched, upTo int64) []watched {
 	n := 0
 	for n < len(*from) && (*from)[n].at <= upTo {
@@ -93,8 +92,9 @@ func takeUntil(from *[]watched, upTo int64) []watched {
 	return taken
 }
 
-// hedge has the database save a change that this node made, or other regions hold it while that does not. It reports whether
-// the change is not durable yet. Where it is only what came before that is not known to be safe, the peers get the whole cart.
+// hedge commits a local change to the shared database, and asks remote regions to hold it if the database is not
+// committing. If the change is safe but an earlier one is not, it resends the whole cart instead. It reports whether
+// the change is still pending.
 func (c *change) hedge() bool {
 	r := c.resident
 	s := r.service
@@ -116,9 +116,9 @@ func (c *change) hedge() bool {
 	return true
 }
 
-// spreadOut has nodes hold what is not safe of a cart that do not own it, for the sake of a change that its owners do not
-// acknowledge, nor the database. They get the whole cart: of one that they have a part of they could not tell later that it is
-// safe. It reports whether the change is not durable yet.
+// spreadToNonOwners asks non-owners to hold a local change that neither the owners nor the database have acknowledged.
+// They get the whole cart, because they could not later establish that a mere fragment is safe. It reports whether the
+// change is still pending.
 func (c *change) spreadToNonOwners() bool {
 	r := c.resident
 	s := r.service
@@ -137,8 +137,8 @@ func (c *change) spreadToNonOwners() bool {
 	return true
 }
 
-// giveUp lets go who waits for a change, made at a time, that is not going to be safe. A database that
-// commits is waited for, and for a while so are peers: then it is to be looked at again.
+// giveUp fails the request that waits for c, and reports whether c is still pending. It returns again instead if c may
+// yet become safe: while the database is committing, or until giveUpOnPeers while enough peers or regions can be asked.
 func (c *change) giveUp(createdAt, now int64) (pending, again bool) {
 	r := c.resident
 	r.mu.Lock()
@@ -157,8 +157,8 @@ func (c *change) giveUp(createdAt, now int64) (pending, again bool) {
 	return pending, false
 }
 
-// reassure sends the peers the whole cart, or other regions where this one cannot hold it, if the change is the first
-// that is not safe, and reports whether it is not safe.
+// resendIfPending reports whether c is still pending. If c is the cart's oldest pending change, it also resends the
+// whole cart: to the peers, or to remote regions if this region cannot hold it.
 func (c *change) resendIfPending() bool {
 	r := c.resident
 	s := r.service
@@ -174,13 +174,13 @@ func (c *change) resendIfPending() bool {
 	case s.quorumReachable() || !c.author:
 		r.resendLocked()
 	case !s.databaseCommitting():
-		c.asked = false // what was asked, or the answer, may be lost
+		c.asked = false // the request or its receipt may have been lost
 		c.askRegionsLocked()
 	}
 	return true
 }
 
-// resend sends the peers the whole cart, whose acknowledgement is one of all changes. r.mu is locked.
+// resendLocked sends the whole cart to the peers. One acknowledgement then covers all pending changes.
 func (r *resident) resendLocked() {
 	payload, held := r.wholeLocked()
 	r.service.replicator.Replicate(r.id, payload, held)

@@ -10,21 +10,20 @@ import (
 	"cartd/crdt"
 )
 
-// The index tells of every cart in the slots that this node keeps, resident or not, which version it has of it, by
-// [VersionHash]. A digest for each slot, which is the XOR of the versions in it, is what two nodes compare.
+// The index maps every cart in this node's slots, resident or not, to its [store.VersionHash]. A slot's digest is the
+// XOR of its versions, and anti-entropy compares digests.
 //
-// Of a cart that is not resident the version is the one that was stored, with the fragments
-// that came since: it may be wrong where a fragment did not begin where the store ended. Then digests
-// differ that need not, and repair, which loads the cart, sets it right.
+// The version of a cart that is not resident is its stored version, adjusted by the fragments that arrived since. That
+// is wrong if a fragment does not start where the stored state ends. The digests then differ needlessly, and repair
+// corrects the index by loading the cart.
 
-// version returns the version of a cart, or 0 if it is not in the index. The shard is locked.
+// versionLocked returns the indexed version of a cart, or 0 if it is not indexed.
 func (sh *shard) versionLocked(id rules.ID) uint64 {
 	version, _ := sh.slot(id).versions.Get(id)
 	return sh.currentVersionLocked(id, version)
 }
 
-// present returns the version of a cart of which versions has another one as long as the cart is awake. The shard is
-// locked.
+// currentVersionLocked corrects a version from the off-heap table, which is not updated while its cart is awake.
 func (sh *shard) currentVersionLocked(id rules.ID, version uint64) uint64 {
 	if r := sh.carts[id]; r != nil {
 		version ^= r.versionShift
@@ -32,15 +31,14 @@ func (sh *shard) currentVersionLocked(id rules.ID, version uint64) uint64 {
 	return version
 }
 
-// setVersion notes the version of a cart. The shard is locked.
 func (sh *shard) setVersionLocked(id rules.ID, version uint64) {
 	sh.shiftVersionLocked(id, sh.versionLocked(id)^version)
 }
 
-// shiftVersion notes a difference between the version of a cart and the one before. The shard is locked.
+// shiftVersionLocked XORs difference into the cart's version and its slot's digest.
 func (sh *shard) shiftVersionLocked(id rules.ID, difference uint64) {
 	if !sh.service.mode.clustered() {
-		return // a node that is alone compares nothing
+		return // a standalone node needs no index
 	}
 	sh.digests[slotInShard(id)] ^= difference
 	versions := &sh.slot(id).versions
@@ -48,14 +46,13 @@ func (sh *shard) shiftVersionLocked(id rules.ID, difference uint64) {
 	versions.Set(id, version^difference)
 }
 
-// unindex takes a cart out of the index. The shard is locked.
 func (sh *shard) unindexLocked(id rules.ID) {
 	sh.digests[slotInShard(id)] ^= sh.versionLocked(id)
 	sh.slot(id).versions.Delete(id)
 	delete(sh.suspects, id)
 }
 
-// indexes reports whether a cart is in the index, which it is while it is stored, as far as this node knows.
+// isIndexed reports whether a cart is in the index, which means that this node believes it to exist.
 func (sh *shard) isIndexed(id rules.ID) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -63,7 +60,7 @@ func (sh *shard) isIndexed(id rules.ID) bool {
 	return known
 }
 
-// forgetVersion takes a cart out of the index that is not stored, if nothing is known of it here.
+// forgetVersion removes a cart that the store does not have from the index, unless it is in memory.
 func (sh *shard) forgetVersion(id rules.ID) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -72,7 +69,8 @@ func (sh *shard) forgetVersion(id rules.ID) {
 	}
 }
 
-// reindex notes that a resident cart has moved from one state to another. r.mu is locked.
+// reindexLocked updates the index after r has changed from one state to another. from is nil if the previous state is
+// unknown. The caller must hold r.mu, but not the shard's lock.
 func (s *Service) reindexLocked(r *resident, from, to *crdt.State) {
 	if !s.mode.clustered() {
 		return
@@ -90,8 +88,7 @@ func (s *Service) reindexLocked(r *resident, from, to *crdt.State) {
 	r.versionShift ^= difference
 }
 
-// stepHash is the difference between the versions of two vectors, of which the second descends from the
-// first.
+// stepHash returns the XOR of the version hashes of two vectors. to must descend from from.
 func stepHash(id rules.ID, from, to crdt.VV) (sum uint64) {
 	for i, k := 0, 0; k < len(to); k++ {
 		switch {
@@ -107,7 +104,7 @@ func stepHash(id rules.ID, from, to crdt.VV) (sum uint64) {
 	return sum
 }
 
-// spanHash is the difference that a delta makes to the version of a cart that had just its base.
+// spanHash returns the XOR of a cart's version hashes before and after d, assuming that the cart had exactly d's base.
 func spanHash(id rules.ID, d *crdt.Delta) (sum uint64) {
 	for i, e := range d.VV {
 		base := d.Base.Get(e.Replica)
@@ -122,7 +119,7 @@ func spanHash(id rules.ID, d *crdt.Delta) (sum uint64) {
 	return sum
 }
 
-// versionsFrom returns what the index has of the slot of from, sorted by id and beginning at from.
+// versionsFrom returns the indexed versions in the slot of from, in id order and starting at from.
 func (sh *shard) versionsFrom(from rules.ID) (versions []store.StoredVersion) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -135,8 +132,8 @@ func (sh *shard) versionsFrom(from rules.ID) (versions []store.StoredVersion) {
 	return versions
 }
 
-// versionsIn yields what the index has of some slots. Meanwhile versions may change, but no cart enter or leave the index. The
-// shard is locked.
+// versionsInLocked iterates over the indexed versions in some slots. The loop may change versions, but must not add or
+// remove carts.
 func (sh *shard) versionsInLocked(some shardSlots) iter.Seq2[rules.ID, uint64] {
 	return func(yield func(rules.ID, uint64) bool) {
 		for i := range some.all() {

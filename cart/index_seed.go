@@ -13,18 +13,17 @@ import (
 )
 
 const (
-	// seedOver is how many carts of other nodes' slots are rather read than left out: a query more takes as long, and
-	// longer over a network.
+	// maxSkippedCarts is how many carts of other nodes' slots a scan reads and discards to avoid a further query. A
+	// query costs about as much, and more over a network.
 	maxSkippedCarts = 64
 	scanRetry       = time.Second
-	// seedAgain is how long it may take until a node learns of what only the database has: what a node
-	// committed that could reach nobody else, and died. And of what the database has no more, because it was
-	// taken back to an earlier state.
+	// scanEvery is the interval between full scans of a shared store. A scan finds changes that only the database has,
+	// because their author was partitioned and then died. It also finds changes that the database lost in a rollback.
 	scanEvery = time.Minute
-	// seedProbe is how often it asks the store whether it is there, so as not to wait for that long when it was
-	// not: an operator takes a database away to take it back.
+	// probeEvery is the interval at which the store is probed between scans. An outage triggers a scan at once, because
+	// restoring a backup requires one.
 	probeEvery = time.Second
-	// catchUps is how many carts are read anew at once for that, and catchUpPause how long after the last ones.
+	// Background work reloads refreshBatch carts at a time, with refreshPause between batches.
 	refreshBatch = 64
 	refreshPause = 50 * time.Millisecond
 )
@@ -37,13 +36,13 @@ type indexer struct {
 	erasurePager versionPager // for [Service.StoredErasures]
 }
 
-// seeding reads the versions of what is stored in the slots that this node owns: of those that it gains, and, where
-// other nodes write to the store, of all again and again. A file of its own it reads again after each purge.
+// run scans the stored versions of newly gained slots until the Service is closed. It rescans all owned slots
+// periodically if the store is shared, and after each purge if it is local.
 func (x *indexer) run() {
 	s := x.service
 	var incarnation int64
 	pager := new(versionPager)
-	probesLeft := 0 // probes, before all are read again
+	probesLeft := 0 // until the next full scan
 	for !s.tasks.Stopping() {
 		gained := s.ownership.gained.Next()
 		all := x.purged.Swap(false) || probesLeft == 0
@@ -52,7 +51,7 @@ func (x *indexer) run() {
 		}
 		c := comparison{service: s, stored: make(map[rules.ID]uint64)}
 		invalid := x.scan(all, incarnation, pager, &c)
-		first := incarnation == 0 // it was not read from before
+		first := incarnation == 0 // the store had not been contacted before this scan
 		if first {
 			incarnation = s.storeCaps.Incarnation()
 		}
@@ -82,29 +81,29 @@ func (x *indexer) run() {
 	}
 }
 
-// mayHaveGoneBack reports whether the store is away, or not in the incarnation that it was in: it may be at an earlier
-// state.
+// mayHaveRolledBack reports whether the store is unreachable or has left the given incarnation. In both cases it may
+// have lost commits.
 func (s *Service) mayHaveRolledBack(incarnation int64) bool {
 	return s.storeUnreachable() || s.storeCaps.Incarnation() != incarnation
 }
 
-// storeAway asks the store whether it is there, which also brings its incarnation up to date.
+// storeUnreachable probes the store, which also refreshes its incarnation.
 func (s *Service) storeUnreachable() bool {
 	_, err := s.store.Versions(s.tasks.Context(), rules.LastID, rules.LastID, 1)
 	return err != nil
 }
 
-// seed reads the versions of what is stored in the slots that this node owns, all of them or those that it has not
-// read since it does, and compares them with the index. Failed queries are retried. They void the pass only if the
-// store may have gone back meanwhile: its incarnation is unknown, or has changed, which ends the pass early.
+// scan reads the stored versions of the owned slots, and compares them with the index. Unless all is set, it reads only
+// the slots that are not indexed yet. Failed queries are retried. They make the scan invalid only if the store may have
+// been rolled back meanwhile: its incarnation is unknown, or has changed, which ends the scan early.
 func (x *indexer) scan(all bool, incarnation int64, pager *versionPager, c *comparison) (invalid bool) {
 	s := x.service
 	failed := false
 	wanted := x.slotsToScan(all)
-	read, carts := 0, 0 // slots, and what was in them
+	read, carts := 0, 0 // the slots scanned so far, and the carts in them
 	after := rules.ID{}
 	for from := 0; ; {
-		gap := slots.Count // until it is known how many carts a slot has
+		gap := slots.Count // until the number of carts per slot is known
 		if read > 0 {
 			gap = maxSkippedCarts * read / max(1, carts)
 		}
@@ -139,7 +138,7 @@ func (x *indexer) scan(all bool, incarnation int64, pager *versionPager, c *comp
 		}
 		if after, from = lastOf(last), last+1; full {
 			after = page[len(page)-1].ID
-			from = slots.Of(after) // which may have more
+			from = slots.Of(after) // this slot may have more carts
 		}
 		read, carts = read+slots.Of(after)-first+1, carts+len(page)
 	}
@@ -147,7 +146,7 @@ func (x *indexer) scan(all bool, incarnation int64, pager *versionPager, c *comp
 	return failed && incarnation == 0
 }
 
-// toRead returns the slots that are to be read now, of which the shards know it.
+// slotsToScan returns the slots for the next scan, and marks them as being scanned in their shards.
 func (x *indexer) slotsToScan(all bool) (wanted slotSet) {
 	for i := range x.service.shards {
 		sh := &x.service.shards[i]
@@ -161,16 +160,16 @@ func (x *indexer) slotsToScan(all bool) (wanted slotSet) {
 	return wanted
 }
 
-// comparison goes through the shards, with what is stored of the carts of each.
+// comparison compares the result of a scan with the index, one shard at a time.
 type comparison struct {
 	service   *Service
-	next      int // the shard that stored is of
+	next      int // the shard whose versions are being collected in stored
 	stored    map[rules.ID]uint64
-	refreshed int         // at so many carts that differed
-	differed  []*resident // those of them that may still have to be read
+	refreshed int         // the number of carts reconciled so far
+	differed  []*resident // the reconciled carts whose refresh may not have finished
 }
 
-// upTo compares the shards before one, and returns false when the Service is closed meanwhile.
+// upTo compares all remaining shards before the given one. It returns false if the Service is closed meanwhile.
 func (c *comparison) upTo(shard int) bool {
 	for ; c.next < shard; c.next++ {
 		sh := &c.service.shards[c.next]
@@ -188,27 +187,28 @@ func (c *comparison) upTo(shard int) bool {
 	return true
 }
 
-// catchUp looks after a cart that differs, and returns false when the Service is closed meanwhile.
+// reconcile starts reconciling one cart, and pauses after each batch. It returns false if the Service is closed
+// meanwhile.
 func (c *comparison) reconcile(d difference) bool {
 	c.service.indexer.reconcile(d.resident, d.first)
 	c.differed = append(c.differed, d.resident)
 	if c.refreshed++; c.refreshed%refreshBatch != 0 {
 		return true
 	}
-	c.differed = slices.DeleteFunc(c.differed, (*resident).isCurrent) // or all would stay on the heap
+	c.differed = slices.DeleteFunc(c.differed, (*resident).isCurrent) // so that the finished ones can be garbage collected
 	return c.service.tasks.Sleep(refreshPause)
 }
 
-// difference is a cart in memory of which the store has another version, or nothing.
+// difference is a resident cart that the store lacks or has in another version.
 type difference struct {
 	id       rules.ID
-	resident *resident // once it is awake
-	first    bool      // it is stored, and its slot was not read before
+	resident *resident // set once the cart is pinned
+	first    bool      // the cart is stored, and this is the first scan of its slot
 }
 
-// compare sets right what the index says of carts that are not in memory, and returns those that are and of
-// which the store has another version, or nothing. Other nodes write to a shared store, and it may be taken
-// back to an earlier state. It is about the slots that were read and are still own.
+// compare checks the index against the stored versions, for the slots that were scanned and are still owned. It
+// corrects the entries of carts that are not in memory, and returns the resident carts that differ. With a shared
+// store, differences arise from other nodes' commits and from rollbacks.
 func (sh *shard) compare(stored map[rules.ID]uint64, shared bool) (differ []difference) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -235,17 +235,17 @@ func (sh *shard) compare(stored map[rules.ID]uint64, shared bool) (differ []diff
 				suspects[id] = was
 			}
 		case found && is == version:
-		case !shared && found != first.has(id): // a file's news is what it has at first, and later what was purged
+		case !shared && found != first.has(id): // a local store differs only by its contents at the first scan, and by purges later
 		case sh.isResidentLocked(id):
 			differ = append(differ, difference{id: id, first: found && first.has(id)})
-		case !shared && found: // a peer's came before it was read: what both make, a load tells
+		case !shared && found: // a peer's delta arrived before the scan; the next load computes the combined version
 			sh.setVersionLocked(id, is)
-		case sh.fragments[id] != nil || sh.loads[id] != nil: // it may be on its way to the store
+		case sh.fragments[id] != nil || sh.loads[id] != nil: // a commit or load may be in progress
 		case version == store.VersionHash(id, &crdt.State{Erased: true}):
 			erased := &crdt.Delta{State: crdt.State{Erased: true}}
 			sh.addFragmentLocked(id, erased, crdt.AppendDelta(nil, erased), true, 0)
 		case !again || was != version:
-			suspects[id] = version // but it may have come to the store while that was read
+			suspects[id] = version // it may have been committed during the scan, so wait for the next one
 		case found:
 			sh.setVersionLocked(id, is)
 		default:
@@ -259,7 +259,7 @@ func (sh *shard) compare(stored map[rules.ID]uint64, shared bool) (differ []diff
 	return differ
 }
 
-// doubt returns the resident cart of id, or nil, and keeps it awake until catchUp has looked after it.
+// pin returns a resident cart, or nil. The cart stays awake until indexer.reconcile has handled it.
 func (sh *shard) pin(id rules.ID) *resident {
 	r := sh.lock(id)
 	if r != nil {
@@ -269,9 +269,9 @@ func (sh *shard) pin(id rules.ID) *resident {
 	return r
 }
 
-// catchUp has a cart joined with what is stored of it, which nobody else may have: it was committed by a node
-// that has died since. Or it is the store that lacks what it once had. A cart that is dirty differs from what
-// is stored anyway, but at first, when it came from a peer.
+// reconcile handles a resident cart whose stored version differs. Either the store has changes from a node that has
+// died since, or it has lost changes. A dirty cart differs anyway and is not refreshed, except in the first scan of its
+// slot, when it came from a peer rather than from the store.
 func (x *indexer) reconcile(r *resident, first bool) {
 	s := x.service
 	r.mu.Lock()
@@ -280,9 +280,9 @@ func (x *indexer) reconcile(r *resident, first bool) {
 	switch {
 	case !first && r.dirtyLocked():
 		if s.mode.sharesStore() {
-			r.stored = extent{} // it may have less than it had: all of the cart is saved, whatever others save of it
+			r.stored = extent{} // the store may have lost changes, so save the whole cart regardless of other nodes' watermarks
 		}
-	case s.clock.Moment().Purged(r.latest): // from the store as well
+	case s.clock.Moment().Purged(r.latest): // the store has purged it too
 		s.dropLocked(r)
 	default:
 		s.loader.refreshLocked(r)

@@ -7,16 +7,16 @@ import (
 )
 
 const (
-	// tick is the janitor's: in idleTicks it goes through all shards and puts those carts to rest that were not used
-	// for as long, and it purges every purgeTicks.
+	// tick is the janitor's interval. It visits every shard once in idleTicks, and makes the carts idle that were
+	// unused for that long. It starts a purge every purgeTicks.
 	tick       = time.Second
 	idleTicks  = 10
 	purgeTicks = 3600
-	// While more than a crowd of carts are awake, as when a crawler reads each once, they rest after crowdedTicks: they would
-	// take gigabytes, and each collection seconds.
+	// While more than maxAwake carts are awake, as when a crawler reads each cart once, carts become idle after only
+	// crowdedIdleTicks. They would otherwise take gigabytes of heap, and each garbage collection would take seconds.
 	maxAwake         = 50_000
 	crowdedIdleTicks = 2
-	// refusedTicks is how often what the store refuses is offered to it again.
+	// quarantineTicks is the interval at which quarantined carts are retried.
 	quarantineTicks = 10
 )
 
@@ -30,7 +30,7 @@ type janitor struct {
 	renewed     int // the [clock.Reading.Steps] that carts were last renewed for
 }
 
-// janitor puts carts to rest that are not in use, purges those that expired long ago, and has the store scrubbed.
+// run starts the scrub and the review of merged carts, and then does the work of each tick until the Service is closed.
 func (j *janitor) run() {
 	s := j.service
 	const perTick = (shards + idleTicks - 1) / idleTicks
@@ -56,7 +56,7 @@ func (j *janitor) run() {
 		j.reconfirm()
 		j.renewMisdated()
 		j.limitAwake(maxAwake)
-		s.memory.trim() // carts grow where they are, and when they wake
+		s.memory.trim() // carts also grow without a load: by changes, and by waking
 		j.tendIdle(int(now%idleTicks)*perTick, perTick)
 		if now%quarantineTicks == 0 {
 			s.committer.RetryQuarantined()
@@ -73,14 +73,14 @@ func (j *janitor) run() {
 	}
 }
 
-// The janitor works and pauses by turns: many carts in one go would take the processors from requests.
+// The janitor pauses for janitorPause after each janitorWork, so that it does not starve requests of CPU time.
 const (
 	janitorWork  = 500 * time.Microsecond
 	janitorPause = time.Millisecond
 )
 
-// restIdle puts the carts of some shards to rest that were not used for idleTicks, and refreshes those that the store has more of,
-// or may have.
+// tendIdle visits n shards starting at first. It refreshes the carts that may lag behind the store, and makes the
+// unused ones idle.
 func (j *janitor) tendIdle(first, n int) {
 	j.visitAwake(first, n, func(r *resident) {
 		if r.behindLocked() || r.freshness == unread {
@@ -90,7 +90,7 @@ func (j *janitor) tendIdle(first, n int) {
 	})
 }
 
-// thinOut puts carts to rest early, until no more than so many are awake.
+// limitAwake makes carts idle early, until at most limit are awake.
 func (j *janitor) limitAwake(limit int64) {
 	if j.service.memory.awake.Load() <= limit {
 		return
@@ -102,14 +102,15 @@ func (j *janitor) limitAwake(limit int64) {
 	})
 }
 
-// restAfter puts a cart to rest if it can, and was not used for so many ticks. r.mu is locked.
+// idleAfterLocked makes r idle if it is clean and has been unused for the given number of ticks.
 func (j *janitor) idleAfterLocked(r *resident, ticks int64) {
 	if j.tick.Load()-r.used >= ticks && r.cleanLocked() && !r.behindLocked() {
 		j.service.shard(r.id).makeIdleLocked(r)
 	}
 }
 
-// tend visits the carts of some shards that are awake and can be locked at once, and compacts those that rest.
+// visitAwake calls visit, with the cart's lock held, for the awake carts of n shards starting at first. It skips carts
+// that are locked. It also compacts the idle carts of these shards.
 func (j *janitor) visitAwake(first, n int, visit func(*resident)) {
 	s := j.service
 	began := s.clock.Elapsed()

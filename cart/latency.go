@@ -6,27 +6,27 @@ import (
 	"time"
 )
 
-// latencyBounds are the upper bounds of the classes that latencies are counted in. What is longer is in none.
+// latencyBounds are the upper bounds of the histogram's buckets. Longer latencies count only toward the total.
 var latencyBounds = [...]time.Duration{
 	time.Millisecond, 2500 * time.Microsecond, 5 * time.Millisecond, 10 * time.Millisecond, 25 * time.Millisecond,
 	50 * time.Millisecond, 100 * time.Millisecond, 250 * time.Millisecond, 500 * time.Millisecond,
 	time.Second, 2500 * time.Millisecond, 5 * time.Second,
 }
 
-// Latencies is a histogram.
+// Latencies is a snapshot of a latency histogram.
 type Latencies struct {
 	Count   int64
 	Sum     time.Duration
 	Classes []LatencyClass // in ascending order
 }
 
-// LatencyClass tells how many of the latencies were so long or shorter.
+// LatencyClass is a cumulative histogram bucket: Count latencies were at most UpTo.
 type LatencyClass struct {
 	UpTo  time.Duration
 	Count int64
 }
 
-// latencies counts latencies.
+// latencies is a histogram that is safe for concurrent use.
 type latencies struct {
 	classes [len(latencyBounds) + 1]atomic.Int64
 	sum     atomic.Int64

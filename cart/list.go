@@ -13,17 +13,17 @@ import (
 	"cartd/crdt"
 )
 
-// Stage is where in its life a cart is.
+// Stage is the lifecycle stage of a cart.
 type Stage string
 
-// The stages of a cart that is not erased. A merged one stays so until it is deleted.
+// The stages of a cart that is not erased. A merged cart stays merged until it is purged.
 const (
 	StageActive  Stage = "active"
 	StageMerged  Stage = "merged"
 	StageExpired Stage = "expired"
 )
 
-// kindsAt has the kinds of carts that can be at a stage, or at any.
+// kindsAt lists the kinds of carts that each stage can contain. The empty stage stands for any.
 var kindsAt = map[Stage][]rules.Kind{
 	"":           {rules.GuestCart, rules.CustomerCart, rules.MergedCart},
 	StageActive:  {rules.GuestCart, rules.CustomerCart},
@@ -31,7 +31,7 @@ var kindsAt = map[Stage][]rules.Kind{
 	StageMerged:  {rules.MergedCart},
 }
 
-// StageOf returns the stage that a cart is at now.
+// StageOf returns the current stage of a cart.
 func (s *Service) StageOf(state *crdt.State) Stage { return stageOf(state, s.clock.Moment()) }
 
 func stageOf(state *crdt.State, now rules.Moment) Stage {
@@ -44,37 +44,38 @@ func stageOf(state *crdt.State, now rules.Moment) Stage {
 	return StageActive
 }
 
-// MaxPage is the most carts that a page may have.
+// MaxPage is the largest [Search.Limit].
 const MaxPage = 200
 
 const defaultPage = 100
 
-// Search asks for a page of carts. What is zero leaves none out.
+// Search selects a page of carts. A zero field does not filter.
 type Search struct {
-	Customer                    string // her carts, and the guests' that went into them
+	Customer                    string // only this customer's carts, and the guest carts merged into them
 	Stage                       Stage
 	UpdatedAfter, UpdatedBefore time.Time // both exclusive
-	Cursor                      string    // Next of the page before, of the same search
-	Limit                       int       // 100 where zero; it may change from page to page
-	// Local says that what the store of this node has at present will do, as it does for work that all nodes repeat.
+	Cursor                      string    // [Page.Next] of the previous page of the same search
+	Limit                       int       // 100 if zero; it may change between pages
+	// Local accepts the current contents of this node's store, even if they are incomplete or slightly stale. That
+	// suits background work that every node repeats.
 	Local bool
 }
 
-// Found is a cart in a page, as it is stored.
+// Found is a cart in a [Page], with its stored state.
 type Found struct {
 	ID    rules.ID
 	State *crdt.State
 	Stage Stage
 }
 
-// Page is a part of what a search finds.
+// Page is one page of search results.
 type Page struct {
 	Carts []Found
-	Next  string // empty at the end
+	Next  string // the cursor of the next page; empty on the last one
 }
 
-// List returns carts by their last write, the longest untouched first. Who follows the cursors gets a cart that is not written
-// meanwhile exactly once; one that is may come again. Errors are [ErrCursor], or an [Error].
+// List returns carts in the order of their last write, oldest first. Following the cursors yields each cart exactly
+// once, unless it is written meanwhile, in which case it may appear again. An error is [ErrCursor] or a [*rules.Error].
 func (s *Service) List(ctx context.Context, q Search) (page Page, err error) {
 	switch q.Limit = cmp.Or(q.Limit, defaultPage); {
 	case q.Limit < 1 || q.Limit > MaxPage:
@@ -103,7 +104,7 @@ func (s *Service) List(ctx context.Context, q Search) (page Page, err error) {
 	return page, nil
 }
 
-// find returns the carts of a page, and one more where there is another page.
+// find returns the carts of a page, plus one more if there is a next page.
 func (s *Service) find(ctx context.Context, f *filter) ([]store.Listed, error) {
 	lister := s.storeCaps.lister
 	switch {
@@ -128,7 +129,7 @@ func (s *Service) find(ctx context.Context, f *filter) ([]store.Listed, error) {
 	return f.read(ctx, lister)
 }
 
-// filter is a search at a moment, from a position on.
+// filter is a Search with a fixed current time and a decoded cursor.
 type filter struct {
 	Search
 	now   rules.Moment
@@ -137,7 +138,7 @@ type filter struct {
 
 func (f *filter) rejects(c store.Listed) bool {
 	updated := c.State.Lifetime.Updated.Time()
-	return c.State.Lifetime.Created == 0 || // a part, whose beginning is still with other nodes
+	return c.State.Lifetime.Created == 0 || // a partial cart whose first event is not saved yet
 		f.now.Purged(c.State) ||
 		f.Stage != "" && f.Stage != stageOf(c.State, f.now) ||
 		!updated.After(f.UpdatedAfter) ||
@@ -145,13 +146,13 @@ func (f *filter) rejects(c store.Listed) bool {
 		f.after != nil && c.Position().Compare(*f.after) <= 0
 }
 
-// first puts carts in order, and returns those of the page and one more.
+// first sorts carts, and returns at most one more than fit on the page.
 func (f *filter) first(carts []store.Listed) []store.Listed {
 	slices.SortFunc(carts, func(a, b store.Listed) int { return a.Position().Compare(b.Position()) })
 	return carts[:min(len(carts), f.Limit+1)]
 }
 
-// read merges the lists of all kinds.
+// read lists each matching kind of cart from the store, and merges the results.
 func (f *filter) read(ctx context.Context, lister store.Lister) (all []store.Listed, err error) {
 	for _, kind := range kindsAt[f.Stage] {
 		q := f.query(kind)
@@ -173,8 +174,8 @@ func listError(err error) error {
 	return &rules.Error{Reason: rules.Unavailable, Detail: "the list of carts cannot be read", Err: err}
 }
 
-// query returns what to ask a store for. A cart expires a fixed time after its last write, so a stage is a span of time too, and
-// no page has to go through the carts of another one.
+// query returns the store query for one kind of cart. A cart expires a fixed time after its last write, so a stage
+// corresponds to a time range, and the store need not scan carts of other stages.
 func (f *filter) query(kind rules.Kind) store.Query {
 	const rounding = 2 * time.Millisecond
 	q := store.Query{Kind: kind, UpdatedAfter: f.UpdatedAfter, UpdatedBefore: f.UpdatedBefore, After: f.after, Limit: f.Limit + 1}
@@ -186,7 +187,7 @@ func (f *filter) query(kind rules.Kind) store.Query {
 	if f.Stage == StageActive {
 		oldest = expiring
 	}
-	if from := oldest.Add(-rounding); from.After(q.UpdatedAfter) && len(f.now.Slow) == 0 { // else some seem older than they are
+	if from := oldest.Add(-rounding); from.After(q.UpdatedAfter) && len(f.now.Slow) == 0 { // after a slow clock, some carts look older than they are
 		q.UpdatedAfter = from
 	}
 	if to := expiring.Add(rounding); f.Stage == StageExpired && (q.UpdatedBefore.IsZero() || to.Before(q.UpdatedBefore)) {

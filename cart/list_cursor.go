@@ -11,20 +11,20 @@ import (
 	"cartd/cart/store"
 )
 
-// ErrCursor says that a cursor is none that a page of the same search had.
+// ErrCursor is returned for a cursor that did not come from a page of the same search.
 var ErrCursor = errors.New("cart: the cursor is malformed, or of another search")
 
-// A cursor is a position, and a checksum of that and of its search. Any node takes it.
+// A cursor is a position, followed by a checksum of the position and the search. It is valid at every node.
 const (
 	positionSize = 8 + len(rules.ID{})
 	cursorSize   = positionSize + 9
 )
 
-// cursors makes and reads those of a search.
+// cursors encodes and decodes the cursors of one search.
 type cursors struct{ search string }
 
 func (s *Service) cursorsOf(q Search) (cursors, error) {
-	var customer rules.ID // cursors end up in logs, so not even a guess of her id can be checked against one
+	var customer rules.ID // keyed, because cursors end up in logs and must not confirm a guessed customer id
 	if q.Customer != "" {
 		key, err := s.customers.KeyFor(q.Customer)
 		if err != nil {
@@ -41,7 +41,7 @@ func (c cursors) at(p store.Position) string {
 	return base64.RawURLEncoding.EncodeToString(append(b, sum[:cursorSize-positionSize]...))
 }
 
-// parse returns nil for no cursor.
+// parse decodes a cursor. It returns nil for the empty string.
 func (c cursors) parse(text string) (*store.Position, error) {
 	if text == "" {
 		return nil, nil

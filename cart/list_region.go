@@ -10,12 +10,11 @@ import (
 	"cartd/cart/store"
 )
 
-// This file is for lists in a region, where a write is acknowledged before a store has it.
-
-// listWait is how long a list waits for the store to have what was acknowledged.
+// listWait limits how long a list waits for acknowledged writes to be saved. In a cluster, writes are acknowledged
+// before the store has them.
 const listWait = 1500 * time.Millisecond
 
-// storesAll returns why a list of this node's store would lack carts, or nil.
+// checkStoreComplete returns an error if this node's store may lack some of the region's carts.
 func (s *Service) checkStoreComplete() error {
 	switch {
 	case s.storeCaps.Emptied():
@@ -30,7 +29,7 @@ func (s *Service) checkStoreComplete() error {
 	return nil
 }
 
-// mayBeStale reports whether writes that are on their way to the store could belong in a page, or change one of its carts.
+// mayBeStale reports whether unsaved writes could add a cart to the page or change one that is on it.
 func (s *Service) mayBeStale(f *filter, carts []store.Listed) bool {
 	end := f.UpdatedBefore
 	if len(carts) > f.Limit {
@@ -44,8 +43,8 @@ func (s *Service) mayBeStale(f *filter, carts []store.Listed) bool {
 		slices.ContainsFunc(carts, func(c store.Listed) bool { return !s.Saved(c.ID) })
 }
 
-// awaitStored has the store given what this node holds. Other nodes cannot be told to do so: where they own carts that this one
-// does not, they get the time that they take unless they are busy.
+// awaitStored flushes this node's unsaved changes and waits until they are saved. It cannot make other nodes flush. If
+// they own carts that this node does not, it waits as long as they need under low load.
 func (s *Service) awaitStored(ctx context.Context) error {
 	begin := s.clock.Elapsed()
 	var minWait time.Duration
@@ -53,7 +52,7 @@ func (s *Service) awaitStored(ctx context.Context) error {
 		minWait = 2 * minPause
 	}
 	for {
-		s.flusher.flushDue(math.MaxInt64) // each time: a cart that was being saved is not due before that is done
+		s.flusher.flushDue(math.MaxInt64) // in every iteration, because a cart that is being saved is rescheduled only afterward
 		waited := time.Duration(s.clock.Elapsed() - begin)
 		if waited >= minWait && s.storedUpTo(begin) {
 			return nil
@@ -64,7 +63,8 @@ func (s *Service) awaitStored(ctx context.Context) error {
 	}
 }
 
-// storedUpTo reports whether the store has what this node held at a time, but for the carts that it refuses.
+// storedUpTo reports whether all changes that this node held at the elapsed time at are saved, apart from quarantined
+// carts.
 func (s *Service) storedUpTo(at int64) bool {
 	b := s.committer.Backlog()
 	if s.mode.defersSaves() {

@@ -21,17 +21,16 @@ type loader struct {
 	awaiting   atomic.Int64 // requests that are waiting for an unknown cart
 }
 
-// load is a cart on its way into memory, for all who want it.
+// load is a load in progress. All requests for the cart share it.
 type load struct {
-	asksPeers bool          // the peers too
-	done      chan struct{} // closed when the rest is set
+	asksPeers bool          // it consults peers as well as the store
+	done      chan struct{} // closed once resident and err are set
 	resident  *resident
 	err       error
 }
 
-// acquire returns the resident cart of id, awake and locked. It loads the cart where it is not
-// resident; many that want it at once cause one load. ask has the peers asked where the store does not
-// have it, cannot tell, or may not have all that they have, and has a visitor updated.
+// acquire returns a resident cart, awake and locked, and loads it first if necessary. With askPeers, it consults peers
+// if the store lacks the cart, fails or may be out of date, and it refreshes a non-owned copy.
 func (l *loader) acquire(ctx context.Context, id rules.ID, askPeers bool) (*resident, error) {
 	s := l.service
 	sh := s.shard(id)
@@ -60,8 +59,8 @@ func (l *loader) acquire(ctx context.Context, id rules.ID, askPeers bool) (*resi
 	}
 }
 
-// load returns the resident cart of id, once it is, or gives up after loadWait. The load is nobody's:
-// it goes on when the request that asked for it first ends. A cart that there is not is made by first, unless that is nil.
+// load starts or joins the load of a cart, and waits at most loadWait for it. The load runs in the background, so it
+// continues if the request that started it ends. If the cart does not exist and first is not nil, first creates it.
 func (l *loader) load(ctx context.Context, sh *shard, id rules.ID, askPeers bool, first *firstChange) (*resident, error) {
 	s := l.service
 	over, stop := s.scheduler.After(loadWait)
@@ -95,9 +94,9 @@ func (l *loader) load(ctx context.Context, sh *shard, id rules.ID, askPeers bool
 		case !sched.Closed(pending.done):
 			return nil, &rules.Error{Reason: rules.Unavailable, Detail: "the cart was not loaded in time", Err: ctx.Err()}
 		case pending.err != nil && askPeers && !pending.asksPeers:
-			continue // the peers may have it
+			continue // that load did not consult the peers
 		case first != nil && mayCreate(pending.err):
-			continue // it was the load of another request
+			continue // that load belonged to another request
 		}
 		return pending.resident, pending.err
 	}
@@ -139,7 +138,7 @@ func (l *loader) fetch(ctx context.Context, sh *shard, id rules.ID, askPeers boo
 type found struct {
 	lookup       *lookup
 	stored       *crdt.State   // nil unless err is nil
-	err          error         // from the store, or errSlow or errPart
+	err          error         // from the store, or errSlow or errPartial
 	partial      *crdt.State   // the stored state, if it lacks the cart's first event
 	inFragments  bool          // the store has no usable state, but this node's fragments add up to the whole cart
 	peers        []*crdt.State // durable states from other nodes
@@ -208,13 +207,14 @@ func (f *found) build(r *resident, trusted bool) {
 	}
 }
 
-// mayHaveLost reports whether this region may have had a cart that the store does not find.
+// mayHaveLost reports whether there is evidence that this region once had a cart that the store does not find.
 func (l *loader) mayHaveLost(id rules.ID) bool {
 	sh := l.service.shard(id)
 	return sh.hasFragments(id) || sh.isIndexed(id) || l.service.storeCaps.Emptied()
 }
 
-// missing returns the refusal of a cart for which the store has an error, and that no peer gave, if they were asked.
+// loadError returns the caller's error for a cart that could not be loaded. err is the store's error, asked reports
+// whether peers were consulted, and allResponded whether all of them gave a definite response.
 func (l *loader) loadError(ctx context.Context, id rules.ID, err error, asked, allResponded bool) error {
 	s := l.service
 	switch absent := errors.Is(err, rules.ErrNotFound); {
@@ -226,7 +226,7 @@ func (l *loader) loadError(ctx context.Context, id rules.ID, err error, asked, a
 		return unavailable
 	case absent && s.shard(id).hasFragments(id), errors.Is(err, errPartial):
 		return &rules.Error{Reason: rules.Unavailable, Detail: "the cart cannot be put together", Err: errPartial}
-	case absent && !asked && s.mode.clustered(): // for repair, which brings what the store has lost
+	case absent && !asked && s.mode.clustered(): // the caller is anti-entropy, which will restore a lost cart
 		return rules.ErrNotFound
 	case absent:
 		return l.ruleOut(ctx, id)
@@ -244,8 +244,8 @@ func (l *loader) loadError(ctx context.Context, id rules.ID, err error, asked, a
 	return &rules.Error{Reason: rules.Unavailable, Detail: "the cart cannot be loaded", Err: err}
 }
 
-// admit makes a cart resident, if there is room for it, and locks it before anybody can evict it. It is
-// joined with the fragments that came before it.
+// insert makes r resident and joins its fragments into it. It fails if the memory budget is exhausted. On success it
+// returns with r.mu held, so that r cannot be evicted before the caller uses it.
 func (l *loader) insert(sh *shard, r *resident) error {
 	s := l.service
 	if !s.memory.trim() {
@@ -259,16 +259,16 @@ func (l *loader) insert(sh *shard, r *resident) error {
 	indexed, version := sh.versionLocked(r.id), store.VersionHash(r.id, r.latest)
 	stale := indexed != 0 && indexed != version && sh.fragments[r.id] == nil
 	sh.setVersionLocked(r.id, version)
-	sh.followed[r.id].notifyLocked() // it may be newer than what was here before
+	sh.followed[r.id].notifyLocked() // this state may be newer than the one that followers last saw
 	sh.mu.Unlock()
-	if stale { // the store has said that it has another version
+	if stale { // a scan has seen another version in the store
 		l.refreshLocked(r)
 	}
 	s.memory.resizeLocked(r)
 	if !s.mode.commitIsSafe() && r.durable != r.latest && extentOf(r.latest).nonEmpty() {
 		r.concealLocked()
 	}
-	if r.durable != nil && r.dirtyLocked() { // what a peer had and the store did not
+	if r.durable != nil && r.dirtyLocked() { // a peer had changes that the store lacks
 		s.recordChangeLocked(r, nil, &crdt.Delta{State: *r.latest})
 	}
 	s.joinFragmentsLocked(r)

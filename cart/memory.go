@@ -7,12 +7,12 @@ import (
 	"cartd/cart/rules"
 )
 
-// evictionSample is how many carts of a shard are looked at to find one that was not used for
-// long: the choice is nearly that of a full LRU. [Redis, "Key eviction"]
+// evictionSample is how many of a shard's carts are sampled to choose a victim. This approximates LRU closely. [Redis,
+// "Key eviction"]
 const evictionSample = 8
 
-// search is when a search for carts to evict was made: nothing has changed much since if there was
-// neither a tick of the janitor, counted from 1, nor a commit.
+// evictionEpoch identifies a period without a janitor tick or a commit. Few carts become evictable within one. tick
+// starts at 1, so the zero value matches no period.
 type evictionEpoch struct{ tick, commits int64 }
 
 // memory accounts for the carts in memory, and evicts clean ones to stay within the budget.
@@ -28,8 +28,8 @@ type memory struct {
 	lastFailure evictionEpoch // the last search that found nothing to evict
 }
 
-// makeRoom evicts clean carts until the budget is kept. It reports whether it could: dirty carts
-// stay.
+// trim evicts clean carts until memory is within the budget, and reports whether it succeeded. Dirty carts are never
+// evicted.
 func (m *memory) trim() bool {
 	s := m.service
 	if m.used.Load() <= m.budget {
@@ -39,7 +39,7 @@ func (m *memory) trim() bool {
 	defer m.mu.Unlock()
 	now := evictionEpoch{s.janitor.tick.Load() + 1, s.counters.commits.Load()}
 	if m.lastFailure == now && m.used.Load() > m.budget {
-		return false // to look at all carts again for each request would cost more than it brings
+		return false // searching all shards again for every request would be too expensive
 	}
 	for misses := 0; m.used.Load() > m.budget; {
 		sh := &s.shards[m.hand]
@@ -49,7 +49,7 @@ func (m *memory) trim() bool {
 		} else if misses++; misses == shards {
 			m.lastFailure = now
 			if s.mode.defersSaves() && s.flusher.mayExpedite(s.clock.Elapsed()) {
-				s.flusher.expedite() // what is saved can be evicted
+				s.flusher.expedite() // saved carts can be evicted
 			}
 			return false
 		}
@@ -57,7 +57,7 @@ func (m *memory) trim() bool {
 	return true
 }
 
-// evictOne evicts a cart of the shard, if there is a clean one.
+// evictOne evicts one clean cart from sh, preferring idle ones, and reports whether it found one.
 func (m *memory) evictOne(sh *shard) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -68,7 +68,8 @@ func (m *memory) evictOne(sh *shard) bool {
 	return true
 }
 
-// evictResting evicts the least recently used of the carts that have rested longest in their slots. The shard is locked.
+// evictIdleLocked evicts an idle cart. It takes the oldest entry of each slot's log, and evicts the least recently used
+// of those.
 func (sh *shard) evictIdleLocked() bool {
 	var victim idleCart
 	var victimID rules.ID
@@ -83,11 +84,11 @@ func (sh *shard) evictIdleLocked() bool {
 	return victim != nil
 }
 
-// evictAwake evicts the least recently used of a sample of clean carts. The shard is locked.
+// evictAwakeLocked evicts the least recently used clean cart in a sample of the awake ones.
 func (sh *shard) evictAwakeLocked() bool {
 	var victim *resident
 	n := 0
-	for _, r := range sh.carts { // in random order
+	for _, r := range sh.carts { // map order provides the random sample
 		if n >= evictionSample && victim != nil {
 			break
 		}

@@ -9,11 +9,9 @@ import (
 	"cartd/cart/store"
 )
 
-// This file is for a database that cannot be read. A node that starts then does not know what is stored, and
-// will read it later; of what the others hold beside, they give it without having to load a cart.
-
-// EachUnsaved is [Service.EachVersion] for the carts of which the store lacks something. A store that nodes do not
-// share can go with its node: there it is for all.
+// EachUnsaved is like [Service.EachVersion], but yields only carts with unsaved changes. A node that starts during a
+// database outage needs these from its peers, and reads the rest later. With local stores it yields all carts, since a
+// local store can be lost with its node.
 func (s *Service) EachUnsaved(from [16]byte, yield func(id [16]byte, version uint64) bool) {
 	if !s.mode.sharesStore() {
 		s.EachVersion(from, yield)
@@ -26,10 +24,9 @@ func (s *Service) EachUnsaved(from [16]byte, yield func(id [16]byte, version uin
 	}
 }
 
-// unsavedFrom returns the versions of the carts of the slot of from of which the store lacks something, sorted by id
-// and beginning at from.
+// unsavedFrom returns the versions of the dirty carts in the slot of from, in id order and starting at from.
 func (sh *shard) unsavedFrom(from rules.ID) (unsaved []store.StoredVersion) {
-	maybe := make(map[rules.ID]*resident) // nil where there are fragments that the store lacks
+	maybe := make(map[rules.ID]*resident) // nil for a cart with unsaved fragments
 	versions := make(map[rules.ID]uint64)
 	wanted := func(id rules.ID) bool {
 		return slotInShard(id) == slotInShard(from) && bytes.Compare(id[:], from[:]) >= 0
@@ -55,15 +52,15 @@ func (sh *shard) unsavedFrom(from rules.ID) (unsaved []store.StoredVersion) {
 	return unsaved
 }
 
-// isDirty reports whether the store lacks anything of the cart.
+// dirty is like dirtyLocked, but takes the lock.
 func (r *resident) dirty() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.dirtyLocked()
 }
 
-// Unsaved returns what this node has of a cart and the store lacks, as payloads, or more. It loads nothing, but from a
-// store that nodes do not share.
+// Unsaved returns payloads that include all of this node's unsaved changes to a cart. It does not load from a shared
+// store, so it works during a database outage.
 func (s *Service) Unsaved(ctx context.Context, id [16]byte) (payloads [][]byte, err error) {
 	if !s.mode.sharesStore() {
 		payload, _, err := s.State(ctx, id)
@@ -75,7 +72,7 @@ func (s *Service) Unsaved(ctx context.Context, id [16]byte) (payloads [][]byte, 
 	return s.shard(id).unsavedPayloads(id), nil
 }
 
-// parts returns the cart of id if it is awake, and those of its fragments that the store lacks.
+// unsavedParts returns the cart if it is awake, and its unsaved fragments.
 func (sh *shard) unsavedParts(id rules.ID) (r *resident, parts []fragment) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()

@@ -10,21 +10,21 @@ import (
 	"cartd/crdt"
 )
 
-// This file asks other nodes for a cart, and answers those that look for one.
-
-// recallWait is how long this node's own file is waited for.
+// recallWait limits how long a peer's fetch waits for the local store.
 const recallWait = 100 * time.Millisecond
 
-// Recall returns the durable state of a cart, as a payload, if it is in memory. An empty state says that there is more,
-// which is not durable or not the whole cart, as far as this node knows; or that there may be, since the database was emptied,
-// which the other node may not know.
+// Recall answers a peer's fetch from memory. It returns the cart's durable state as a payload, and whether this node
+// knows anything about the cart.
+//
+// An empty state means that the cart may exist but cannot be provided: this node has only pending changes or a part of
+// it, or knows that the database was emptied.
 func (s *Service) Recall(id [16]byte) (payload []byte, known bool) {
 	sh := s.shard(id)
 	r := sh.peek(id)
 	switch {
 	case r != nil:
 	case !s.mode.sharesStore():
-		return nil, false // what is in memory may need what is in the file
+		return nil, false // fragments may depend on the local store; see Reload
 	default:
 		whole, safe := sh.assemble(id)
 		if !safe {
@@ -37,8 +37,8 @@ func (s *Service) Recall(id [16]byte) (payload []byte, known bool) {
 	return statePayload(r.durable), true
 }
 
-// Reload returns what Recall does of a cart that is not in memory, from a file of this node's own. That may take long, so it
-// is done by the function that Reload returns: nil where there is no such file, or no such cart in it.
+// Reload returns a function that is like [Service.Recall], but loads the cart from the local store and may therefore
+// block. It returns nil if the store is shared, or is known not to have the cart.
 func (s *Service) Reload(id [16]byte) (load func(context.Context) (payload []byte, known bool)) {
 	if s.mode.sharesStore() || s.shard(id).certainlyLacks(id) {
 		return nil
@@ -55,7 +55,7 @@ func (s *Service) Reload(id [16]byte) (load func(context.Context) (payload []byt
 	}
 }
 
-// isWithout reports whether there surely is nothing of a cart: not in the file either, by the index.
+// certainlyLacks reports whether a cart is neither in memory nor, according to a complete index, in the store.
 func (sh *shard) certainlyLacks(id rules.ID) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -63,7 +63,7 @@ func (sh *shard) certainlyLacks(id rules.ID) bool {
 	return sh.indexed.has(id) && !indexed && !sh.inMemoryLocked(id)
 }
 
-// recalled returns a state as a payload; nil is the empty one.
+// statePayload encodes a state as a payload. A nil state is encoded as the empty one.
 func statePayload(s *crdt.State) []byte {
 	if s == nil {
 		s = new(crdt.State)
@@ -71,8 +71,8 @@ func statePayload(s *crdt.State) []byte {
 	return crdt.AppendDelta(nil, &crdt.Delta{State: *s})
 }
 
-// ask returns what the peers have in memory of a cart, and whether that is all. Other regions are asked as well where
-// this one is lacking something of it.
+// fetchFromPeers returns the peers' durable states of a cart, and whether every peer gave a definite response. If
+// remote is set, it asks remote regions too.
 func (l *loader) fetchFromPeers(id rules.ID, remote bool) (states []*crdt.State, complete bool) {
 	s := l.service
 	var reply struct {

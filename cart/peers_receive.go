@@ -8,24 +8,25 @@ import (
 	"cartd/crdt"
 )
 
-// A payload is an encoded delta; a whole state is one that needs nothing.
-
-// maxAhead is how far in the future a timestamp may be. Who joins a greater one goes on from there, and so does everybody
-// else [Kulkarni et al. 2014, section 3.3]: also when the clock it came from is right again. So what is ahead by what a clock
-// can be is taken, as a refusal would part nodes for as long. Who is off makes no events, and the rest no clock says.
+// maxAhead is how far in the future a peer's timestamp may be. A hybrid logical clock continues from the largest
+// timestamp that it has joined, even after the faulty clock is corrected [Kulkarni et al. 2014, section 3.3]. Rejecting
+// a timestamp would therefore split the cluster until that time arrives, so the limit excludes only values that no real
+// clock produces. A node whose clock is known to be wrong creates no events anyway.
 const maxAhead = 100 * 365 * 24 * time.Hour
 
-// Refused counts payloads that peers sent and this node did not take.
+// Refused counts the payloads from peers that this node rejected, by reason.
 type Refused struct {
-	Malformed  int64 // they are not what a node sends
-	TooNew     int64 // a timestamp is a century ahead
-	OverMemory int64 // the node has no room for more that is unsaved
-	Expired    int64 // the cart is one that is deleted, or about to be
+	Malformed  int64 // not decodable, or impossible for a correct node to send
+	TooNew     int64 // a timestamp is more than a century ahead
+	OverMemory int64 // unsaved changes have exhausted the memory budget
+	Expired    int64 // the cart is purged or due to be purged
 }
 
-// Deliver joins a payload that a peer sent, or keeps it as a fragment where the cart is not resident. It
-// returns held when this node has what is in it and will not lose it while it runs. Otherwise the
-// payload was refused, or, when lacks, needs what this node lacks: a whole state would be held.
+// Deliver joins a peer's payload into its cart, or keeps it as a fragment if the cart is not resident. A payload is an
+// encoded delta, and a whole state is a delta with an empty base.
+//
+// held reports that this node now has the changes, and keeps them until they are saved. lacks reports that the delta's
+// base is missing, so the peer should send the whole state. If both are false, the payload was rejected.
 func (s *Service) Deliver(peer uint64, id [16]byte, payload []byte) (held, lacks bool) {
 	d := s.decodePeerDelta(payload)
 	if d == nil {
@@ -34,7 +35,7 @@ func (s *Service) Deliver(peer uint64, id [16]byte, payload []byte) (held, lacks
 	return s.receive(peer, id, d, payload, false)
 }
 
-// admissible decodes a payload, unless it is to be refused.
+// decodePeerDelta decodes and validates a payload. If it rejects the payload, it counts the reason and returns nil.
 func (s *Service) decodePeerDelta(payload []byte) *crdt.Delta {
 	d, err := crdt.DecodeDelta(payload)
 	switch {
@@ -52,12 +53,12 @@ func (s *Service) decodePeerDelta(payload []byte) *crdt.Delta {
 	return nil
 }
 
-// take joins a delta from elsewhere, where it is durable or not, or keeps its payload as a fragment. Its sender is a peer,
-// or 0.
+// receive implements Deliver for the decoded delta d. durable reports that d is already known to be durable. peer is
+// the sender's start id, or 0 if the sender is not a node of this region.
 func (s *Service) receive(peer uint64, id rules.ID, d *crdt.Delta, payload []byte, durable bool) (held, lacks bool) {
-	// Its sender holds it, and this node does now.
+	// With a tolerance of 1, the sender and this node form a write quorum.
 	safe := durable || s.tolerate <= 1
-	s.storeTrusted(id) // while the sender is there
+	s.storeTrusted(id) // verify the local store while the sender is still linked
 	for {
 		sh := s.shard(id)
 		sh.mu.Lock()
@@ -76,7 +77,7 @@ func (s *Service) receive(peer uint64, id rules.ID, d *crdt.Delta, payload []byt
 		err := s.joinLocked(r, d, safe, peer)
 		if err == nil {
 			r.creditSenderLocked(peer, d)
-			r.savedIn = s.retention.now() // if the store has it already
+			r.savedIn = s.retention.now() // in case the store already has it
 		}
 		if err == nil && durable {
 			r.confirmLocked(extentOf(&d.State))
@@ -96,7 +97,8 @@ func (s *Service) receive(peer uint64, id rules.ID, d *crdt.Delta, payload []byt
 	}
 }
 
-// join joins a delta from elsewhere, of a peer or of 0, into a resident cart. r.mu is locked.
+// joinLocked joins a delta that this replica did not create into r, followed by any fragments that depended on it.
+// sender is a peer's start id, or 0.
 func (s *Service) joinLocked(r *resident, d *crdt.Delta, safe bool, sender uint64) error {
 	if err := s.joinOneLocked(r, d, safe, sender); err != nil {
 		return err
@@ -105,10 +107,10 @@ func (s *Service) joinLocked(r *resident, d *crdt.Delta, safe bool, sender uint6
 	return nil
 }
 
-// errForged says that a payload has what nobody can have sent.
+// errForged is the error for a delta that no correct node can have sent.
 var errForged = errors.New("cart: a delta with events of this residence that it did not make, or of too many")
 
-// joinOne is join, but for the fragments that it makes fit. r.mu is locked.
+// joinOneLocked is like joinLocked, but leaves the fragments alone.
 func (s *Service) joinOneLocked(r *resident, d *crdt.Delta, safe bool, sender uint64) error {
 	if !r.latest.Erased && d.VV.Get(r.replica) > r.latest.VV.Get(r.replica) {
 		return errForged
@@ -121,7 +123,7 @@ func (s *Service) joinOneLocked(r *resident, d *crdt.Delta, safe bool, sender ui
 	case state == from:
 		s.counters.duplicates.Add(1)
 		return nil
-	case len(state.VV) > crdt.MaxReplicas: // nobody could decode it
+	case len(state.VV) > crdt.MaxReplicas: // no node could decode the result
 		return errForged
 	}
 	c := &change{state: state, delta: d, events: extentOf(&d.State), safe: safe}
@@ -129,7 +131,7 @@ func (s *Service) joinOneLocked(r *resident, d *crdt.Delta, safe bool, sender ui
 		c.holders = []uint64{sender}
 	}
 	r.pushLocked(c)
-	if !s.mode.sharesStore() && len(d.Base) == 0 { // maybe a state, which may not reach to what the store has
+	if !s.mode.sharesStore() && len(d.Base) == 0 { // a peer's whole state may lack events that the store has, so save the joined one
 		d = &crdt.Delta{State: *state}
 	}
 	s.recordChangeLocked(r, from, d)

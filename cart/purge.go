@@ -11,16 +11,16 @@ import (
 	"cartd/crdt"
 )
 
-// This file deletes carts for their age. A wrong clock would delete them all, so no clock is trusted by itself.
-
-// An hour's purge deletes what was last written to in one hour of five weeks ago. Where it would be more than one cart of
-// usualShare, it waits for patience: then clocks have agreed for so long, and somebody could read of it.
+// An hourly purge normally deletes one hour's worth of carts. If it would delete more than one in largePurgeRatio, it
+// first waits for largePurgeDelay. By then the clocks have agreed for that long, and an operator has had time to see
+// the warning.
 const (
 	largePurgeRatio = 10
 	largePurgeDelay = 24 * time.Hour
 )
 
-// purge deletes the carts that expired long ago. One call is made at a time.
+// purge runs one round: it deletes the carts that expired long ago, and sweeps expired customer carts. Calls must not
+// overlap.
 func (p *purger) purge() {
 	s := p.service
 	ctx, cancel := s.scheduler.WithTimeout(s.tasks.Context(), time.Minute)
@@ -74,8 +74,8 @@ func (p *purger) purge() {
 	}
 }
 
-// PurgedAsOf returns the time that the last purge took for the present, after all its checks against wrong clocks. It reports
-// false if this process has not purged yet.
+// PurgedAsOf returns the time that the last purge used as the current time, after all its safeguards against wrong
+// clocks. It returns false if this process has not purged yet.
 func (s *Service) PurgedAsOf() (time.Time, bool) {
 	if asOf := s.purger.asOf.Load(); asOf != nil {
 		return *asOf, true
@@ -103,13 +103,14 @@ func (p *purger) mayPurge(expired, all int, gap time.Duration) (time.Duration, b
 	})
 }
 
-// agreedTime returns a time that is surely past: by the clocks of this node, of most of the others, and of the store where it
-// has one. It returns an error where they do not agree, or this one was set since the last call.
+// agreedTime returns a time that has certainly passed, according to this node, a majority of the other nodes, and the
+// store if it has a clock. It returns an error if this node is outvoted, or if its clock was stepped since the last
+// call.
 func (p *purger) agreedTime(ctx context.Context) (time.Time, error) {
 	r, now := p.service.clock.Read()
 	p.mu.Lock()
 	err := r.Suspect(p.lead)
-	if p.lead = r.Lead; err != nil { // in one step, so that saveTimers cannot store them as valid
+	if p.lead = r.Lead; err != nil { // under the same lock, so that saveTimers cannot store the timers as valid
 		p.round, p.large, p.overdue = purgeTimer{}, purgeTimer{}, purgeTimer{}
 	}
 	p.mu.Unlock()
@@ -127,8 +128,8 @@ func (p *purger) agreedTime(ctx context.Context) (time.Time, error) {
 	return p.spareMisdated(ctx, now, r.Slow), nil
 }
 
-// spareMisdated returns now, or an earlier time if a purge at now would delete carts that only look old because they were written
-// while the clock was behind. renew rewrites such carts, but only if they are in memory.
+// spareMisdated returns now, or an earlier time if a purge at now would delete carts that only look old because they
+// were written while the clock was behind. The janitor renews such carts, but only if they are in memory.
 func (p *purger) spareMisdated(ctx context.Context, now time.Time, periods []rules.SlowPeriod) time.Time {
 	limit := now
 	for _, slow := range periods {
@@ -147,7 +148,8 @@ func (p *purger) spareMisdated(ctx context.Context, now time.Time, periods []rul
 	return limit
 }
 
-// mayStoreMisdated reports whether the store may have a cart that was last written in p, and is not due by the uncorrected clock.
+// mayStoreMisdated reports whether the store may have a cart that was last written during slow, and that is not due by
+// the uncorrected clock.
 func (p *purger) mayStoreMisdated(ctx context.Context, slow rules.SlowPeriod, uncorrected time.Time) bool {
 	due := uncorrected.Add(-rules.TimeToPurge)
 	lister := p.service.storeCaps.lister

@@ -11,15 +11,6 @@ import (
 	"cartd/cart/store"
 )
 
-// This file keeps the purge's timers in the store, so that restarts do not postpone the purge forever.
-//
-// The timers are safeguards against a wrong wall clock, so they count uptime on the monotonic clock. A new process continues
-// from the stored count. It cannot tell downtime from a clock that jumped while no process ran, so it records that interval as
-// the timer's gap. When the timer ends, the purge subtracts the gap from the current time. A cart is thus deleted only by a time
-// that some process has watched for the timer's whole duration.
-//
-// Nodes that share a store each run their own timers and overwrite the stored ones. Any node's timers are valid for a new node.
-
 const (
 	saveTimersTicks   = 60
 	timersTimeout     = 10 * time.Second
@@ -28,7 +19,16 @@ const (
 	settleTicks = max(1, purgeTicks/120)
 )
 
-// purges is the state of the purge between rounds.
+// purger deletes carts that expired long ago. A wrong clock could make it delete all carts, so it trusts no single
+// clock, and delays unusually large purges.
+//
+// Its timers count uptime on the monotonic clock, and are kept in the store so that restarts do not postpone the purge
+// forever. A new process continues from the stored count. It cannot distinguish downtime from a clock that jumped while
+// no process ran, so it records that interval as the timer's gap. When the timer ends, the purge subtracts the gap from
+// the current time. A cart is thus deleted only by a time that some process has watched for the timer's whole duration.
+//
+// Nodes that share a store each run their own timers and overwrite the stored ones. Any node's timers are valid for a
+// new node.
 type purger struct {
 	service *Service
 
@@ -39,10 +39,10 @@ type purger struct {
 	failed bool                      // the last sync failed
 
 	mu      sync.Mutex // guards the rest; never held during I/O
-	lead    int64      // of the wall clock over elapsed time, at the last round
+	lead    int64      // the clock's lead at the last round
 	round   purgeTimer // since the last round, or since startup
 	large   purgeTimer // since unusually many carts were found expired
-	overdue purgeTimer // since customers' carts were found long overdue for the sweep
+	overdue purgeTimer // since customer carts were found long overdue for the sweep
 }
 
 // purgeTimer measures uptime across processes. The zero value is stopped.
@@ -63,8 +63,8 @@ func (p *purger) byName() map[string]*purgeTimer {
 	return map[string]*purgeTimer{"round": &p.round, "many": &p.large, "overdue": &p.overdue}
 }
 
-// await starts t with the given gap unless it is running. It reports whether t has run for patience, and returns the larger of
-// the two gaps. If it starts t, it calls warn.
+// awaitTimer starts t with the given gap unless it is running, and calls warn if it starts it. It reports whether t has
+// run for largePurgeDelay, and returns the larger of the two gaps.
 func (p *purger) awaitTimer(t *purgeTimer, gap time.Duration, warn func()) (_ time.Duration, over bool) {
 	p.mu.Lock()
 	was, now := *t, p.service.clock.Elapsed()

@@ -7,8 +7,8 @@ import (
 	"cartd/crdt"
 )
 
-// Read returns the durable state of a cart, which includes what c tells of. It waits for a load of the cart
-// and for the context, both of which have bounds of their own.
+// Read returns a durable state of a cart that includes the context c, which may be nil. It may wait for the cart to
+// load and for this node to catch up with c. Both waits are bounded even if ctx is not.
 func (s *Service) Read(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*crdt.State, error) {
 	r, err := s.read(ctx, id, a, c)
 	if err != nil {
@@ -18,14 +18,15 @@ func (s *Service) Read(ctx context.Context, id rules.ID, a Access, c *rules.Cont
 	return s.visibleState(r.durable, a), nil
 }
 
-// Inspect is Read, but returns a cart that is merged or has expired as it is kept.
+// Inspect is like [Service.Read], but also returns merged and expired carts, and does not hide the expired lines of a
+// customer cart.
 func (s *Service) Inspect(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*crdt.State, error) {
 	a.inspects = true
 	s.loader.invalidate(id)
 	return s.Read(ctx, id, a, c)
 }
 
-// shown returns what a caller sees of a cart.
+// visibleState returns state as the caller sees it, which hides the expired lines of a customer cart.
 func (s *Service) visibleState(state *crdt.State, a Access) *crdt.State {
 	if _, ok := rules.CustomerOf(state); !ok || a.inspects {
 		return state
@@ -33,7 +34,7 @@ func (s *Service) visibleState(state *crdt.State, a Access) *crdt.State {
 	return s.clock.Moment().Show(state)
 }
 
-// read returns the resident cart, locked, whose durable state the caller may have.
+// read returns a resident cart, locked, whose durable state includes c and may be shown to the caller.
 func (s *Service) read(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*resident, error) {
 	r, err := s.loader.acquireFor(ctx, id, a, c)
 	if err != nil {
@@ -48,13 +49,13 @@ func (s *Service) read(ctx context.Context, id rules.ID, a Access, c *rules.Cont
 
 var errNotVisible = &rules.Error{Reason: rules.Unavailable, Detail: "the cart is not safe yet, as far as this node knows"}
 
-// readable waits until there is a durable state that includes what c tells of, and returns why the caller cannot have it, or
-// nil. r.mu is locked on the way in and out, but not while it waits.
+// awaitReadableLocked waits until r has a durable state that includes c, and authorizes the caller for it. It releases
+// r.mu while it waits.
 func (s *Service) awaitReadableLocked(ctx context.Context, r *resident, a Access, c *rules.Context) error {
 	durable := func() *crdt.State { return r.durable }
 	if r.durable == nil {
 		if c.Empty() && (len(r.pending) == 0 || r.pending[0].author) {
-			return rules.ErrNotFound // not created yet, as far as anybody was told
+			return rules.ErrNotFound // its creation has not been acknowledged to any client
 		}
 		if s.awaitContextLocked(ctx, r, nil, durable) != nil {
 			return errNotVisible
@@ -72,12 +73,12 @@ func (s *Service) awaitReadableLocked(ctx context.Context, r *resident, a Access
 	return nil
 }
 
-// AppendContext appends the context of a client that was shown v, in a form that all nodes read.
+// AppendContext appends the encoded context of v to b, in a format that all nodes can read.
 func (s *Service) AppendContext(b []byte, v *rules.View) []byte {
 	return v.AppendShortContext(b, s.contextSize, s.usesCheckpoints(v.State()))
 }
 
-// summarizes reports whether the context of a state may name checkpoints at present.
+// usesCheckpoints reports whether the context of state may currently refer to checkpoints.
 func (s *Service) usesCheckpoints(state *crdt.State) bool {
 	return rules.HasCheckpoints(state) && s.AllKnow(rules.WireCheckpoints)
 }

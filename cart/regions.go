@@ -7,23 +7,22 @@ import (
 	"cartd/crdt"
 )
 
-// This file is for a cluster of several regions, each with a database of its own. A region tells the others
-// what is durable, and nothing else, but where it can hold a write neither in enough of its nodes nor in its
-// database: then it asks others to hold it. What gets lost on the way, repair between the regions finds.
-
 // regions is the state of cross-region replication that is not kept per cart.
+//
+// Each region has its own database, and normally sends the others only durable changes. It sends a pending change only
+// if neither its own nodes nor its database can make it safe. Anti-entropy between the regions recovers lost messages.
 type regions struct {
 	outbound outboundCarts
 	lags     lags
 }
 
-// outboundCarts are the carts with durable changes that the other regions have not been sent yet.
+// outboundCarts lists the carts with durable changes that have not been sent to remote regions yet.
 type outboundCarts struct {
 	mu    sync.Mutex
 	carts []*resident
 }
 
-// add adds a cart, and reports whether it is the first one.
+// add appends a cart, and reports whether the list was empty.
 func (x *outboundCarts) add(r *resident) (first bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -39,8 +38,8 @@ func (x *outboundCarts) take() []*resident {
 	return taken
 }
 
-// sendToRegions has a change that this node made, and that has just become durable, sent to the other regions, together with
-// those that do so within outboundDelay. r.mu is locked.
+// sendToRegionsLocked queues a local change that has just become durable for the remote regions. Changes to a cart
+// within outboundDelay are merged into one delta.
 func (r *resident) sendToRegionsLocked(c *change) {
 	s := r.service
 	if !c.author || !s.mode.clustered() || s.replicator.Abroad() == 0 {
@@ -54,15 +53,15 @@ func (r *resident) sendToRegionsLocked(c *change) {
 		}
 	case r.outbound.Adjoins(c.delta):
 		r.outbound = crdt.Merge(r.outbound, c.delta)
-	default: // a state tells of what is gone by what it covers: a merge would not any more
+	default: // a delta implies removals by the range that it covers, so deltas with a gap cannot be merged
 		r.outbound = &crdt.Delta{State: *c.state}
 	}
 }
 
-// outboundDelay is how long a durable change waits for others of its cart.
+// outboundDelay is how long a durable change waits for further changes to the same cart.
 const outboundDelay = 2 * time.Millisecond
 
-// sendOutbound sends what has become durable, and does so in the next moment, to the other regions.
+// sendOutbound waits for outboundDelay, and then sends all queued changes to the remote regions.
 func (s *Service) sendOutbound() {
 	if !s.tasks.Sleep(outboundDelay) {
 		return
@@ -74,7 +73,7 @@ func (s *Service) sendOutbound() {
 	}
 }
 
-// flushOutbound sends the other regions what waits for them. r.mu is locked.
+// flushOutboundLocked sends r's queued changes to the remote regions.
 func (r *resident) flushOutboundLocked() {
 	if r.outbound != nil {
 		r.service.replicator.Cross(r.id, crdt.AppendDelta(nil, r.outbound), true, nil)
@@ -82,8 +81,8 @@ func (r *resident) flushOutboundLocked() {
 	}
 }
 
-// askRegions asks the other regions to hold what is not safe of a cart, for the sake of a change that this one holds
-// neither in enough nodes nor in its database. r.mu is locked.
+// askRegionsLocked asks remote regions to hold the cart's pending changes, because neither this region's nodes nor its
+// database have made c safe. It asks only once per change.
 func (c *change) askRegionsLocked() {
 	r := c.resident
 	s := r.service
@@ -98,13 +97,13 @@ func (c *change) askRegionsLocked() {
 	s.replicator.Cross(r.id, payload, false, held)
 }
 
-// regionsReachable reports whether processes of other regions are there to hold a write.
+// regionsReachable reports whether enough nodes of remote regions are reachable to form a write quorum.
 func (s *Service) regionsReachable() bool {
 	return s.mode.clustered() && s.replicator.Abroad() >= s.tolerate
 }
 
-// Arrive takes a payload that came from another region, as Deliver does. One that is durable there is so here, too; any
-// other is to be held because its author's region cannot.
+// Arrive is like [Service.Deliver], for a payload from a remote region. If durable is set, the changes count as durable
+// here too. Otherwise this node is asked to hold them because their own region cannot.
 func (s *Service) Arrive(region string, durable bool, id [16]byte, payload []byte) (held, lacks bool) {
 	d := s.decodePeerDelta(payload)
 	if d == nil {

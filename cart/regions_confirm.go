@@ -10,10 +10,8 @@ import (
 	"cartd/crdt"
 )
 
-// A write that is to outlive its region waits until others confirm it. They get the whole cart for that. A delta would not do:
-// a node holds one without knowing whether its region has what it builds on, and finding out would take a second round trip.
-
-// The cart is sent so often, and waited for so long each time: it may be lost with a bridge.
+// A write that must survive the loss of its region is sent up to confirmTries times, confirmWait apart, because a
+// failing bridge may drop it.
 const (
 	confirmTries = 2
 	confirmWait  = 600 * time.Millisecond
@@ -35,8 +33,11 @@ func (s *Service) EffectiveDurability(configured store.Durability) store.Durabil
 	return configured&store.Database | store.InRegions(min(need, max(remaining, need-forgotten)))
 }
 
-// awaitRegions waits until as many regions as are wanted hold a state that is durable here, and returns how many do: 0 where
-// want names none. r.mu is locked on the way in and out, but not while it waits.
+// awaitRegionsLocked waits until as many regions as want requires hold a state that is durable here. It returns how
+// many do, or 0 if want names no regions. It releases r.mu while it waits.
+//
+// It sends the whole cart. A node would hold a delta without knowing whether its region has the base, and checking that
+// would take a second round trip.
 func (s *Service) awaitRegionsLocked(ctx context.Context, r *resident, state *crdt.State, want store.Durability) (regions int, enough bool) {
 	need, all := want.Regions(), 1
 	if need == 0 {
@@ -62,8 +63,8 @@ func (s *Service) awaitRegionsLocked(ctx context.Context, r *resident, state *cr
 		}
 	}
 	for try := 0; try < confirmTries && !enough && ctx.Err() == nil; try++ {
-		// An owner that has not loaded the cart follows its version by the deltas. A state that is not where they end would have
-		// repair load it.
+		// A remote owner that has not loaded the cart tracks its version from the deltas. If the state did not end
+		// where they end, the version would be wrong, and anti-entropy would load the cart needlessly.
 		r.flushOutboundLocked()
 		if r.durable != nil && extentOf(r.durable).covers(state) {
 			state = r.durable

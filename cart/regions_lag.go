@@ -6,24 +6,25 @@ import (
 	"time"
 )
 
-// Lag tells how old what arrived from a region was, by the clocks of those who wrote it.
+// Lag is the replication lag from one remote region: the age of its changes on arrival, measured from their authors'
+// timestamps.
 type Lag struct {
-	Latencies               // since the start
-	Recent    time.Duration // the greatest of the last 10 to 20 s; 0 if nothing came
+	Latencies               // since startup
+	Recent    time.Duration // the maximum over the last 10 to 20 s, or 0 if nothing arrived
 }
 
-// lag is what Lag tells.
+// lag measures one region's Lag.
 type lag struct {
 	latencies
 
 	mu     sync.Mutex
-	window int64            // the number of the present window of time
-	peak   [2]time.Duration // in that window, and in the one before
+	window int64            // elapsed time divided by lagWindow
+	peak   [2]time.Duration // the maximum in the current window and in the previous one
 }
 
 const lagWindow = 10 * time.Second
 
-// at lets time pass. The mutex is locked.
+// advanceLocked moves to the window that contains now. The caller must hold l.mu.
 func (l *lag) advanceLocked(now int64) {
 	window := now / int64(lagWindow)
 	switch {
@@ -50,13 +51,13 @@ func (l *lag) read(now int64) Lag {
 	return Lag{l.latencies.read(), max(l.peak[0], l.peak[1])}
 }
 
-// lags are those of the regions.
+// lags holds the lag of each remote region.
 type lags struct {
 	mu sync.Mutex
 	by map[string]*lag
 }
 
-// maxRegions bounds the regions that are told apart.
+// maxRegions limits the number of regions whose lag is recorded.
 const maxRegions = 64
 
 func (l *lags) of(region string) *lag {

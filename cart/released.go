@@ -6,9 +6,11 @@ import (
 	"cartd/crdt"
 )
 
-// The types of package rules, under the names that they were released with.
+// The aliases in this file keep released programs compiling. Code in this module imports the names from their packages.
+
+// Types that have moved to package rules, where they are documented.
 //
-//nolint:revive // each is described there
+//nolint:revive // each is documented under its new name
 type (
 	State         = rules.State
 	OperationID   = rules.OperationID
@@ -43,7 +45,7 @@ type (
 	MetadataEdit  = rules.MetadataEdit
 )
 
-// Its constants.
+// Constants that have moved to package rules.
 const (
 	NotFound            = rules.NotFound
 	LineNotFound        = rules.LineNotFound
@@ -84,7 +86,7 @@ const (
 	RetryWindow = rules.RetryWindow
 )
 
-// Its variables.
+// Variables that have moved to package rules.
 var (
 	DefaultLimits  = rules.DefaultLimits
 	LastID         = rules.LastID

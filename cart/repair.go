@@ -11,7 +11,7 @@ import (
 	"cartd/internal/base/slots"
 )
 
-// Digests returns a digest of each slot: of two nodes, equal slots have equal digests.
+// Digests returns the digest of each slot. Two nodes that have the same carts in a slot have the same digest.
 func (s *Service) Digests() *[slots.Count]uint64 {
 	digests := new([slots.Count]uint64)
 	for i := range s.shards {
@@ -23,8 +23,8 @@ func (s *Service) Digests() *[slots.Count]uint64 {
 	return digests
 }
 
-// EachVersion calls yield with each cart of the slot of from and its version, sorted by id and beginning at
-// from, until it returns false.
+// EachVersion calls yield for each cart in the slot of from, in id order and starting at from, until yield returns
+// false.
 func (s *Service) EachVersion(from [16]byte, yield func(id [16]byte, version uint64) bool) {
 	for _, v := range s.shard(from).versionsFrom(from) {
 		if !yield(v.ID, v.Version) {
@@ -33,17 +33,17 @@ func (s *Service) EachVersion(from [16]byte, yield func(id [16]byte, version uin
 	}
 }
 
-// acquireForRepair returns the resident cart of id, locked, loaded from the store where it has to be, or nil where
-// there is no such cart, or only a part of it that nothing can be done with. It sets right what the index says.
+// acquireForRepair returns a resident cart, locked, and loads it from the store if necessary. It returns nil without an
+// error if there is no usable cart, and removes a missing or purged cart from the index.
 func (s *Service) acquireForRepair(ctx context.Context, id rules.ID) (*resident, error) {
 	r, err := s.loader.acquire(ctx, id, false)
 	switch {
 	case errors.Is(err, rules.ErrNotFound):
 		s.shard(id).forgetVersion(id)
 		return nil, nil
-	case errors.Is(err, errPartial), errors.Is(err, store.ErrDamaged): // a whole state makes it a cart again
+	case errors.Is(err, errPartial), errors.Is(err, store.ErrDamaged): // a peer's whole state will replace it
 		return nil, nil
-	case errors.Is(err, store.ErrNewer): // what peers have is kept beside it, and repair goes on
+	case errors.Is(err, store.ErrNewer): // the store keeps peers' changes beside it, so repair can continue
 		return nil, nil
 	case err != nil:
 		return nil, err
@@ -55,7 +55,7 @@ func (s *Service) acquireForRepair(ctx context.Context, id rules.ID) (*resident,
 	return r, nil
 }
 
-// drop lets go a cart that every node deletes. r.mu is locked.
+// dropLocked removes a purged cart from memory and from the index, if it is clean. The caller must hold r.mu.
 func (s *Service) dropLocked(r *resident) {
 	if !r.cleanLocked() {
 		return
@@ -67,8 +67,7 @@ func (s *Service) dropLocked(r *resident) {
 	sh.forgetVersion(r.id)
 }
 
-// Vector returns the encoded version vector of a cart, which it may load; known is false where there is no
-// such cart.
+// Vector returns the encoded version vector of a cart, and whether the cart exists. It may load the cart.
 func (s *Service) Vector(ctx context.Context, id [16]byte) (vector []byte, known bool, err error) {
 	r, err := s.acquireForRepair(ctx, id)
 	if r == nil {
@@ -78,9 +77,9 @@ func (s *Service) Vector(ctx context.Context, id [16]byte) (vector []byte, known
 	return crdt.AppendState(nil, &crdt.State{VV: r.latest.VV, Erased: r.latest.Erased}), true, nil
 }
 
-// Compare tells whether this node has something of a cart that a version vector lacks, and the other way
-// round. It may load the cart. An error with behind says that this node has fragments that the vector lacks, and
-// cannot join them with what else it has.
+// Compare compares a cart with a peer's encoded version vector, and may load the cart. ahead reports that this node has
+// events that the peer lacks, and behind the reverse. An error together with behind means that this node has fragments
+// that the peer lacks, but cannot join them into a state to send.
 func (s *Service) Compare(ctx context.Context, id [16]byte, vector []byte) (ahead, behind bool, err error) {
 	other, err := crdt.DecodeState(vector)
 	if err != nil {
@@ -102,8 +101,8 @@ func (s *Service) Compare(ctx context.Context, id [16]byte, vector []byte) (ahea
 	return !extentOf(other).covers(r.latest), !extentOf(r.latest).covers(other), nil
 }
 
-// State returns the whole latest state of a cart, as a payload, and what to call when a peer holds it,
-// with its start id. It may load the cart. A nil payload says that there is no such cart.
+// State returns the latest state of a cart as a payload, or nil if the cart does not exist. It may load the cart. Call
+// held with the start id of each peer that acknowledges the payload.
 func (s *Service) State(ctx context.Context, id [16]byte) (payload []byte, held func(holder uint64), err error) {
 	r, err := s.acquireForRepair(ctx, id)
 	if r == nil {
@@ -114,8 +113,7 @@ func (s *Service) State(ctx context.Context, id [16]byte) (payload []byte, held 
 	return payload, held, nil
 }
 
-// Durable returns the whole durable state of a cart, as a payload. It may load the cart. A nil payload says that there
-// is no such cart, as far as others are to know.
+// Durable returns the durable state of a cart as a payload, or nil if there is none. It may load the cart.
 func (s *Service) Durable(ctx context.Context, id [16]byte) (payload []byte, err error) {
 	r, err := s.acquireForRepair(ctx, id)
 	if r == nil {
@@ -128,7 +126,8 @@ func (s *Service) Durable(ctx context.Context, id [16]byte) (payload []byte, err
 	return statePayload(r.durable), nil
 }
 
-// whole returns the latest state as a payload, and what to call when a peer holds it. r.mu is locked.
+// wholeLocked returns r.latest as a payload, and a callback that counts a peer as a holder of all changes that are
+// pending now.
 func (r *resident) wholeLocked() (payload []byte, held func(holder uint64)) {
 	pending := slices.Clone(r.pending)
 	return crdt.AppendDelta(nil, &crdt.Delta{State: *r.latest}), func(holder uint64) {

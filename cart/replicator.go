@@ -2,58 +2,56 @@ package cart
 
 import "time"
 
-// Replicator keeps the other holders of a cart up to date. What it moves is opaque to it. Its methods
-// return at once, and what they are given to call back is called later, from any goroutine.
+// Replicator sends changes to the other nodes, and reports on the cluster. Payloads are opaque to it. Its methods must
+// not block, and must call their callbacks asynchronously, from any goroutine.
 //
-// For what operators are told it may have two more. CoveredPeers() int returns how many peers were given all that the database
-// lacks, and ReachesAll() bool reports whether every other region can be asked. With Offer(peer uint64, id [16]byte, delta []byte),
-// which sends to one peer, an erasure also reaches former owners. With Regions() int and CrossAndConfirm, a write can wait for
-// other regions. RegionCounts() (remaining, forgotten int) enables [Service.EffectiveDurability].
+// Further capabilities are optional; [FullReplicator] lists them.
 type Replicator interface {
-	// Replicate sends a delta, which must not be changed afterwards, to the other owners of a cart. It
-	// calls held for each of them that has acknowledged it, with the start id of that process.
+	// Replicate sends a delta to the other owners of a cart. It calls held with the start id of each one that
+	// acknowledges it. The caller must not modify delta afterward.
 	Replicate(id [16]byte, delta []byte, held func(holder uint64))
 
-	// Spread sends a whole cart to nodes that do not own it, in the place of owners that do not answer: as many as may
-	// fail at once. They keep it for the owners. It calls held as Replicate does.
+	// Spread sends a whole state to as many non-owners as may fail at once, in place of owners that do not respond.
+	// They keep it for the owners, as in hinted handoff. It calls held like Replicate.
 	Spread(id [16]byte, state []byte, held func(holder uint64))
 
-	// Mark tells the other owners what this node knows of the safety of a cart.
+	// Mark sends a watermark to the other owners of a cart. A watermark says up to which version the cart is saved or
+	// durable.
 	Mark(id [16]byte, mark []byte)
 
-	// Cross sends a change of a cart to its owners in the other regions: one that is durable here, or one that this
-	// region cannot hold. It calls held, if not nil, with the start id of each process there that has it.
+	// Cross sends a delta to the cart's owners in the remote regions. The delta is either durable here, or this region
+	// cannot make it safe. If held is not nil, Cross calls it with the start id of each remote node that has the delta.
 	Cross(id [16]byte, delta []byte, durable bool, held func(holder uint64))
 
-	// Abroad returns how many processes of other regions are there to hold a change at present.
+	// Abroad returns how many nodes of remote regions can currently hold a change.
 	Abroad() int
 
-	// Peers returns how many other nodes are there to hold a change at present.
+	// Peers returns how many other nodes of this region can currently hold a change.
 	Peers() int
 
-	// HandedOver reports whether enough other nodes have all that this one has: it is needed no more.
+	// HandedOver reports whether enough other nodes have everything that this node has, so that it may stop.
 	HandedOver() bool
 
-	// ClockSkew returns by how much the clocks of the other nodes differ from this node's, and whether it is this one that
-	// is wrong: then the offset is how far the right time is ahead of it.
+	// ClockSkew returns how far the other nodes' clocks are ahead of this node's. bad reports that they outvote this
+	// node, so that offset is the correction for its clock.
 	ClockSkew() (offset time.Duration, bad bool)
 
-	// Alive reports whether a holder is still there.
+	// Alive reports whether the node with the given start id is still running.
 	Alive(holder uint64) bool
 
-	// Home returns a slot that this node is the first to own, drawn at random, or -1 where there is none: the first
-	// twelve bits of the id of a cart that is to be made here.
+	// Home returns a random slot whose first owner is this node, or -1 if there is none. The slot becomes the first
+	// twelve bits of a new cart's id.
 	Home() int
 
-	// Rank returns the place of this node among the owners of a cart: 0 is the first.
+	// Rank returns this node's position among the owners of a cart, starting at 0.
 	Rank(id [16]byte) int
 
-	// Synced reports whether this node knows of nothing that it may lack.
+	// Synced reports whether this node has no reason to believe that it is missing changes.
 	Synced() bool
 
-	// Fetch asks the other nodes for what they have in memory of a cart. It calls answer once, with the
-	// whole, durable states that they have; complete tells whether all have answered. With lacking, which says that the
-	// nodes of this region have a part of it at most, those of others are asked, too.
+	// Fetch asks the other nodes for their durable states of a cart. It calls answer once with the payloads, and with
+	// whether all nodes responded. lacking means that this region has at most a part of the cart, so remote regions are
+	// asked too.
 	Fetch(id [16]byte, lacking bool, answer func(payloads [][]byte, complete bool))
 }
 

@@ -36,7 +36,7 @@ func (s *Service) Reprice(ctx context.Context, id rules.ID, a Access, state *crd
 		return state, check, nil
 	}
 	result, err := s.write(ctx, &Request{Cart: id, Access: a}, func(by rules.Editor, from *crdt.State) (outcome rules.Outcome, err error) {
-		by.Catalogue = catalog // the file may have been reloaded since
+		by.Catalogue = catalog // the products file may have been reloaded since
 		check = catalog.CheckCart(by.Now.Show(from), by.Now.Time)
 		if outcome.Delta = by.Reprice(from); outcome.Delta != nil {
 			outcome.State, err = from.Apply(outcome.Delta)

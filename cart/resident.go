@@ -9,15 +9,15 @@ import (
 	"cartd/crdt"
 )
 
-// resident is a cart in memory that is awake, under a replica id of its own for as long as it stays. What every request
-// needs comes first: most carts are not in the processor's cache.
+// resident is an awake cart in memory. It is one replica of the cart, and keeps its replica id until it is evicted. The
+// fields that every request uses come first, because most carts are not in the CPU cache.
 type resident struct {
-	mu sync.Mutex // guards everything but id, replica and service
+	mu sync.Mutex // guards all fields except id, replica, service and versionShift
 
 	phase        phase
-	checkpointed bool      // the context in rendering may name checkpoints
-	used         int64     // when it was last used, in ticks of the janitor
-	rendering    Rendering // of durable, where a reader made one
+	checkpointed bool      // the context in rendering may refer to checkpoints
+	used         int64     // the janitor tick of the last use
+	rendering    Rendering // cached for the durable state, or nil
 
 	sequence
 	saving
@@ -26,21 +26,21 @@ type resident struct {
 	id           rules.ID
 	replica      crdt.ReplicaID
 	service      *Service
-	versionShift uint64 // the difference between its version and the one that the shard has, whose lock guards it
-	size         int64  // estimate of its memory, in bytes
+	versionShift uint64 // XOR of the cart's version and the one in the shard's table; guarded by the shard's lock
+	size         int64  // estimated bytes of memory
 
-	writers []chan struct{} // closed, in this order, when it is the turn of who waits for it
-	changed chan struct{}   // closed when latest, durable or stored moves; nil where nobody waits
-	waiting int             // requests that wait in await: the cart is in use
+	writers []chan struct{} // the queue for the write lock; closing a channel grants it
+	changed chan struct{}   // closed when latest, durable or stored changes; nil if there are no waiters
+	waiting int             // the number of requests in awaitLocked; they keep the cart from being evicted
 }
 
-// phase tells who may change a resident cart. The package's doc has the drawing of this state and the others.
+// phase says whether a resident cart may be written. The package documentation shows its transitions.
 type phase uint8
 
 const (
 	available phase = iota
-	writing         // a request is about to make the next state: no other may
-	evicted         // or gone to rest: look the cart up again
+	writing         // a request holds the write lock
+	evicted         // evicted or made idle; look the cart up again
 )
 
 func (r *resident) broadcastLocked() {
@@ -50,8 +50,8 @@ func (r *resident) broadcastLocked() {
 	}
 }
 
-// await waits until the residence is ready, and reports whether it is when ctx is done or
-// giveUp closed. r.mu is locked on the way in and out, but not while it waits.
+// awaitLocked waits until ready returns true, ctx ends or giveUp is closed, and returns the last result of ready. It
+// releases r.mu while it waits, and holds it while it calls ready.
 func (r *resident) awaitLocked(ctx context.Context, giveUp <-chan struct{}, ready func() bool) bool {
 	r.waiting++
 	defer func() { r.waiting-- }()
@@ -71,8 +71,8 @@ func (r *resident) awaitLocked(ctx context.Context, giveUp <-chan struct{}, read
 	return true
 }
 
-// clean reports whether the cart is durable as it is, the store is known to have it, and nobody is at it. r.mu is
-// locked.
+// cleanLocked reports whether r can be evicted: all its changes are durable and saved, and no request or background
+// task is using it.
 func (r *resident) cleanLocked() bool {
 	return len(r.pending) == 0 && r.waiting == 0 && r.phase != writing && r.queued == notQueued && r.taken == nil &&
 		r.freshness == current && !r.pinned && !r.dirtyLocked()

@@ -10,21 +10,21 @@ import (
 	"cartd/crdt"
 )
 
-// syncing is what a resident cart knows of what store and peers have beyond it.
+// syncing tracks whether the store or the peers may have changes that a resident cart lacks.
 type syncing struct {
-	refreshedAt int64 // when it last was what they have, in ticks from 1; 0 where nobody asked the peers
+	refreshedAt int64 // the janitor tick of the last refresh, plus 1; at most 0 if the peers have not been consulted
 	freshness   freshness
-	pinned      bool // the index says that the store has another version, maybe less than it had
-	unjoined    bool // the store has parts that could not be joined with anything yet
+	pinned      bool // a scan found another version in the store, and the indexer has not handled it yet
+	unjoined    bool // the store has parts of the cart that it could not join yet
 }
 
-// freshness tells whether the store has said what it has of a cart.
+// freshness says whether a resident cart includes its stored state.
 type freshness uint8
 
 const (
 	current    freshness = iota
-	unread               // it did not: that may be more
-	refreshing           // it and the peers are being asked
+	unread               // the store could not be read, and may have more
+	refreshing           // the store and the peers are being read
 )
 
 func (r *resident) isCurrent() bool {
@@ -33,22 +33,23 @@ func (r *resident) isCurrent() bool {
 	return r.freshness == current
 }
 
-// behind reports whether the store has what the residence lacks. r.mu is locked.
+// behindLocked reports whether the store is known to have events that r lacks.
 func (r *resident) behindLocked() bool { return !extentOf(r.latest).includes(r.stored) }
 
-// refresh has a resident cart joined with what the store and the peers have of it. r.mu is locked.
+// refreshLocked starts joining the stored state and the peers' states into r, in the background. It does nothing on a
+// standalone node.
 func (l *loader) refreshLocked(r *resident) { l.refreshWithLocked(r, nil) }
 
-// refreshBy is refresh where the store has been asked already, unless l is nil.
+// refreshWithLocked is like refreshLocked, but uses the store lookup that is already pending, if that is not nil.
 func (l *loader) refreshWithLocked(r *resident, pending *lookup) {
 	s := l.service
 	if !s.mode.clustered() || r.freshness == refreshing || s.tasks.Stopping() {
 		return
 	}
-	r.freshness = refreshing // and so it stays resident
+	r.freshness = refreshing // this also prevents eviction
 	was := r.stored
 	if pending != nil {
-		was = extent{} // nothing was known to be stored then
+		was = extent{} // nothing was known to be saved when that lookup started
 	}
 	s.tasks.Go(func() {
 		if pending == nil {
@@ -64,9 +65,9 @@ func (l *loader) refreshWithLocked(r *resident, pending *lookup) {
 		switch {
 		case err == nil:
 			r.setStoredLocked(extentOf(stored), was)
-			// In a file of this node's own is also what is not safe of the cart in memory.
+			// A local store also contains the cart's pending changes, so its state is not necessarily safe.
 			s.joinStateLocked(r, stored, s.mode.commitIsSafe() || len(r.pending) == 0 && s.storeTrusted(r.id))
-		case r.freshness == current: // there is nothing, or nothing that can be read
+		case r.freshness == current: // the stored cart is missing or unreadable
 			r.setStoredLocked(extent{}, was)
 		}
 		if freshnessAfter(err) == current || len(states) > 0 {
@@ -79,7 +80,8 @@ func (l *loader) refreshWithLocked(r *resident, pending *lookup) {
 	})
 }
 
-// refreshFromPeers joins a cart that is being refreshed with what the peers have of it, for those who would wait for a slow store.
+// refreshFromPeers joins the peers' states into a cart that is being refreshed, so that requests need not wait for a
+// slow store.
 func (l *loader) refreshFromPeers(r *resident) {
 	states, _ := l.fetchFromPeers(r.id, false)
 	r.mu.Lock()
@@ -91,14 +93,15 @@ func (l *loader) refreshFromPeers(r *resident) {
 	r.broadcastLocked()
 }
 
-// joinState joins a whole state from elsewhere into a resident cart. r.mu is locked.
+// joinStateLocked joins a whole state from the store or a peer into r, and logs a failure.
 func (s *Service) joinStateLocked(r *resident, state *crdt.State, safe bool) {
 	if err := s.joinLocked(r, &crdt.Delta{State: *state}, safe, 0); err != nil {
 		s.log.Error("a cart cannot be joined with what is stored of it", "cart", r.id.String(), "error", err)
 	}
 }
 
-// freshnessAfter tells whether it is known what the store has, after a load that failed or did not.
+// freshnessAfter returns the freshness of a cart after Store.Load returned err. A missing, damaged or newer cart is a
+// definite result.
 func freshnessAfter(err error) freshness {
 	if err == nil || errors.Is(err, rules.ErrNotFound) || errors.Is(err, store.ErrDamaged) || errors.Is(err, store.ErrNewer) {
 		return current
@@ -106,10 +109,10 @@ func freshnessAfter(err error) freshness {
 	return unread
 }
 
-// learn takes what the store has of the cart, as it said when it was known to have had something: perhaps less,
-// where a store that nodes share was taken back to an earlier state. Then the rest is saved again. r.mu is locked.
+// setStoredLocked records the extent that a read of the store returned. was is r.stored from before the read. If a
+// shared store has less than that, it was rolled back, and the cart becomes dirty so that it is saved again.
 func (r *resident) setStoredLocked(stored, was extent) {
-	saving := r.taken != nil || !was.includes(r.stored) // or has saved since: the store may have been asked before
+	saving := r.taken != nil || !was.includes(r.stored) // a concurrent commit may have ended after the read
 	if r.service.mode.sharesStore() && !saving {
 		r.stored = stored
 	} else {
@@ -117,9 +120,9 @@ func (r *resident) setStoredLocked(stored, was extent) {
 	}
 }
 
-// update has a visitor joined with what the store and the peers have of it, unless that was done within a tick. Where
-// neither can be asked, a cart that is kept is shown as it is, for its owners may be away as well. r.mu is locked on the
-// way in and out, but not while it waits.
+// updateNonOwnedLocked refreshes a non-owned copy, unless that was done within the last tick. If neither the store nor
+// the peers respond, a cart in a kept slot is served as it is, because its owners may be down too. For other carts it
+// returns an error. It releases r.mu while it waits.
 func (l *loader) updateNonOwnedLocked(ctx context.Context, r *resident) error {
 	s := l.service
 	minTick := s.janitor.tick.Load()
@@ -134,7 +137,7 @@ func (l *loader) updateNonOwnedLocked(ctx context.Context, r *resident) error {
 	defer sh.mu.Unlock()
 	switch {
 	case r.refreshedAt >= minTick:
-		if sh.own.has(r.id) { // now it is told of all that comes
+		if sh.own.has(r.id) { // from now on this node receives all its changes
 			delete(sh.nonOwned, r.id)
 		}
 	case !sh.keptLocked().has(r.id):
@@ -143,8 +146,8 @@ func (l *loader) updateNonOwnedLocked(ctx context.Context, r *resident) error {
 	return nil
 }
 
-// outdate has a visitor updated by the next request, however lately it was. That is for requests about several carts, which no
-// one owner can answer.
+// invalidate makes the next request refresh a non-owned copy, however recent it is. Requests that span several carts
+// need this, because they cannot be forwarded to a single owner.
 func (l *loader) invalidate(id rules.ID) {
 	if r, nonOwned := l.service.shard(id).find(id); nonOwned {
 		r.mu.Lock()

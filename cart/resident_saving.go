@@ -8,38 +8,40 @@ import (
 	"cartd/crdt"
 )
 
-// saving is the way of a resident cart to the store. It may be at several stations at once, with changes of different ages.
+// saving tracks the progress of a resident cart's changes to the store. Changes of different ages can be in the
+// flusher's queue, the committer's queue and a commit at the same time.
 type saving struct {
-	stored   extent      // what the store is known to have; the cart is dirty where that is not all
-	unsaved  *crdt.Delta // the changes since the last take, for a store that wants deltas
-	taken    *crdt.State // what the committer is saving
-	takenAt  int64       // since when
-	oldest   *crdt.State // the first state that the store did not have, and since when
-	oldestAt int64       // in elapsed nanoseconds
-	span     trace.Span  // the first write that is traced and that the store lacks, or nil
+	stored   extent      // the events that the store is known to have
+	unsaved  *crdt.Delta // the changes since the last Take; only for a local store, which wants deltas
+	taken    *crdt.State // the state in the current commit, or nil
+	takenAt  int64       // when it was taken, in elapsed nanoseconds
+	oldest   *crdt.State // the oldest unsaved state; only if saves are deferred
+	oldestAt int64       // when that state was created, in elapsed nanoseconds
+	span     trace.Span  // the span of the oldest traced write that is unsaved, or nil
 
 	committed  extent // saved by this node's own commits
-	confirming bool   // commit the cart even if it is not dirty; see confirmStored
+	confirming bool   // commit the cart even if it is not dirty; see confirmStoredLocked
 
 	queued    urgency
-	scheduled bool   // the flusher will look at it
-	rejected  bool   // the store refuses what is in it
-	savedIn   period // when the store last got something of it
+	scheduled bool   // in the flusher's queue
+	rejected  bool   // quarantined by the committer
+	savedIn   period // when the cart was last saved
 }
 
-// urgency tells whether a cart is in the committer's queue, and on what terms. Until it is taken, that only rises.
+// urgency says whether a cart is in the committer's queue, and whether its commit may be skipped. It only increases
+// until the cart is taken.
 type urgency uint8
 
 const (
 	notQueued urgency = iota
-	tentative         // a database is spared it where enough nodes hold it by then
+	tentative         // a shared database may skip the commit if peers have made the changes safe by then
 	required
 )
 
-// dirty reports whether the store lacks anything. r.mu is locked.
+// dirtyLocked reports whether r has unsaved changes.
 func (r *resident) dirtyLocked() bool { return !r.stored.covers(r.latest) }
 
-// take gives the committer what the store lacks.
+// Take implements [commit.Item].
 func (r *resident) Take(batch []store.Change) []store.Change {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -49,7 +51,7 @@ func (r *resident) Take(batch []store.Change) []store.Change {
 		return batch
 	}
 	if r.service.mode.defersSaves() && level != required && len(r.pending) == 0 {
-		r.service.flusher.scheduleLocked(r) // its peers have come round
+		r.service.flusher.scheduleLocked(r) // the peers have acknowledged it after all
 		return batch
 	}
 	c := store.Change{ID: r.id, Delta: r.unsaved, State: r.latest, New: !r.stored.nonEmpty(), Span: r.span}
@@ -62,7 +64,7 @@ func (r *resident) Take(batch []store.Change) []store.Change {
 
 func (r *resident) CartID() rules.ID { return r.id }
 
-// refused tells that the store refuses what was taken, and lets go who waits for that.
+// Rejected implements [commit.Item]. It fails the requests that depend on the commit.
 func (r *resident) Rejected(cause error) (quarantine bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -81,7 +83,8 @@ func (r *resident) Rejected(cause error) (quarantine bool) {
 	return quarantine
 }
 
-// saved tells that the store has what was taken.
+// Saved implements [commit.Item]. It unblocks the requests that wait for the commit, and announces it to the other
+// owners.
 func (r *resident) Saved() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -89,7 +92,7 @@ func (r *resident) Saved() {
 	r.committed, r.confirming = extentOf(r.taken), false
 	r.taken, r.savedIn = nil, r.service.retention.now()
 	r.clearRejectedLocked()
-	if r.unjoined { // now they may be
+	if r.unjoined { // the store may now be able to join its parts
 		r.unjoined = false
 		r.service.loader.refreshLocked(r)
 	}
@@ -97,8 +100,7 @@ func (r *resident) Saved() {
 	r.service.announceLocked(r)
 }
 
-// accepted notes that the store does not refuse the cart any more, and has the committer keep it apart no longer. r.mu is
-// locked.
+// clearRejectedLocked ends r's quarantine, if it is quarantined.
 func (r *resident) clearRejectedLocked() {
 	if r.rejected {
 		r.rejected = false
@@ -107,7 +109,8 @@ func (r *resident) clearRejectedLocked() {
 	}
 }
 
-// settle draws the conclusions from what the store now has, to which it was given at a time. r.mu is locked.
+// settleLocked updates r after r.stored has changed. It marks the saved changes as safe, wakes the waiters, and
+// schedules another flush if r is still dirty. since is the time from which the remaining changes count as unsaved.
 func (r *resident) settleLocked(since int64) {
 	if r.service.mode.commitIsSafe() {
 		for _, c := range r.pending {
@@ -133,16 +136,15 @@ func (r *resident) settleLocked(since int64) {
 	}
 }
 
-// lack notes that the store, which nodes share, lacks the latest state and has all before it, since a time.
-// r.mu is locked.
+// markUnsavedLocked records r.latest as the oldest unsaved state, and counts r in the flusher's backlog as of since.
 func (r *resident) markUnsavedLocked(since int64) {
 	r.markSavedLocked()
 	r.oldest, r.oldestAt = r.latest, since
 	r.service.flusher.backlog.add(since)
 }
 
-// backdate notes that what the store lacks of the latest state it has lacked since an earlier time, when the cart was
-// not resident. r.mu is locked.
+// backdateLocked moves the time at which r became dirty back to since. It accounts for fragments that arrived before
+// the cart was loaded.
 func (r *resident) backdateLocked(since int64) {
 	if r.oldest != nil && since < r.oldestAt {
 		r.service.flusher.backlog.move(r.oldestAt, since)
@@ -150,7 +152,7 @@ func (r *resident) backdateLocked(since int64) {
 	}
 }
 
-// lackNothing notes that the store has everything. r.mu is locked.
+// markSavedLocked removes r from the flusher's backlog.
 func (r *resident) markSavedLocked() {
 	if r.oldest != nil {
 		r.oldest, r.savedIn = nil, r.service.retention.now()
@@ -158,7 +160,7 @@ func (r *resident) markSavedLocked() {
 	}
 }
 
-// save has the committer take what the store lacks of a cart. r.mu is locked.
+// saveLocked puts r in the committer's queue, or raises its urgency if it is queued already.
 func (s *Service) saveLocked(r *resident, level urgency) {
 	if r.queued == notQueued {
 		s.committer.Enqueue(r)
@@ -166,8 +168,8 @@ func (s *Service) saveLocked(r *resident, level urgency) {
 	r.queued = max(r.queued, level)
 }
 
-// changed accounts for the step of a residence from a state to its latest by a delta, and has it saved in
-// time. r.mu is locked.
+// recordChangeLocked does the bookkeeping after d has taken r from the state from to r.latest. It updates the memory
+// estimate and the index, and then queues a commit, or schedules a flush if saves are deferred.
 func (s *Service) recordChangeLocked(r *resident, from *crdt.State, d *crdt.Delta) {
 	s.memory.resizeLocked(r)
 	s.reindexLocked(r, from, r.latest)
@@ -176,7 +178,7 @@ func (s *Service) recordChangeLocked(r *resident, from *crdt.State, d *crdt.Delt
 		case r.unsaved == nil:
 		case r.unsaved.Adjoins(d):
 			d = crdt.Merge(r.unsaved, d)
-		default: // a state tells of what is gone by what it covers: a merge would not any more
+		default: // a delta implies removals by the range that it covers, so deltas with a gap cannot be merged
 			d = &crdt.Delta{State: *r.latest}
 		}
 		r.unsaved = d
@@ -185,7 +187,7 @@ func (s *Service) recordChangeLocked(r *resident, from *crdt.State, d *crdt.Delt
 		s.saveLocked(r, tentative)
 		return
 	}
-	if !r.dirtyLocked() { // a watermark said so before the change came
+	if !r.dirtyLocked() { // a watermark reported the change as saved before it arrived
 		r.settleLocked(s.clock.Elapsed())
 		return
 	}

@@ -8,39 +8,38 @@ import (
 	"cartd/crdt"
 )
 
-// sequence is the states that a resident cart goes through.
+// sequence holds the states of a resident cart, and the changes between them.
 type sequence struct {
-	// latest is what commands observe: everything that this residence knows. durable is what
-	// readers see: the newest state in this residence's sequence whose events are all safe, and nil
-	// before the first one is.
+	// latest includes every change that this replica knows, and commands are applied to it. durable is the newest state
+	// whose changes are all safe, and is the only one that readers see. It is nil until the first change is safe.
 	latest, durable *crdt.State
 	pending         []*change   // the changes between durable and latest, oldest first
-	outbound        *crdt.Delta // the durable changes that other regions are to be sent
-	overtaken       bool        // durable has changes that are safe, and lacks others before them that are not
+	outbound        *crdt.Delta // durable changes that have not been sent to remote regions yet
+	overtaken       bool        // durable includes safe changes that follow a pending one; see overtakeLocked
 	display         display
 }
 
-// change is a step in the sequence of a residence, on its way to being safe.
+// change is one step in a resident cart's sequence, with its progress toward durability. The resident's lock guards it.
 type change struct {
 	resident *resident
-	state    *crdt.State   // that it led to
-	delta    *crdt.Delta   // the step to it; nil where it is the whole cart
-	events   extent        // what its delta reaches up to
-	inline   [1]*change    // room for the list of unsafe changes, which is most often this one
-	author   bool          // this node made it
-	holders  []uint64      // other nodes that have it
-	safe     bool          // so many have it, or the store
-	durable  bool          // it is safe, and all before it are
-	overtook bool          // it is, and something before it is not
-	verified bool          // this node has found out itself that it is safe
-	done     chan struct{} // closed when it is durable, or when nobody makes it so in time; nil where nobody waits
-	closed   bool          // done is
-	asked    bool          // other regions were asked to hold it
-	spread   bool          // nodes were that do not own the cart
-	regions  uint8         // that hold it, where its author waited for them
+	state    *crdt.State   // the state after the change
+	delta    *crdt.Delta   // nil if the change is the cart's whole state
+	events   extent        // the extent of its delta
+	inline   [1]*change    // backing array for resident.pending, which usually holds only this change
+	author   bool          // this node created it
+	holders  []uint64      // the start ids of the peers that have it
+	safe     bool          // a write quorum or a surviving store has it
+	durable  bool          // it and all earlier changes are safe
+	overtook bool          // it is visible although an earlier change is pending
+	verified bool          // this node counted the quorum itself, rather than learning of it from a watermark
+	done     chan struct{} // closed when it is durable or abandoned; nil if no request waits for it
+	closed   bool          // it is durable or abandoned
+	asked    bool          // remote regions were asked to hold it
+	spread   bool          // non-owners were asked to hold it
+	regions  uint8         // how many regions hold it, if its author waited for them
 }
 
-// push appends a change to the residence's sequence. r.mu is locked.
+// pushLocked appends c to r's sequence and makes its state the latest.
 func (r *resident) pushLocked(c *change) {
 	c.resident = r
 	r.latest = c.state
@@ -56,8 +55,8 @@ func (r *resident) pushLocked(c *change) {
 	r.broadcastLocked()
 }
 
-// show notes that a change is durable, and all before it. What has come without the beginning of the cart yet is a part of
-// it, which nobody is shown. r.mu is locked.
+// markDurableLocked marks c as durable and publishes its state. All earlier changes must be durable. A partial state,
+// which lacks the cart's first event, is not published.
 func (r *resident) markDurableLocked(c *change) {
 	c.durable = true
 	state := c.state
@@ -72,10 +71,10 @@ func (r *resident) markDurableLocked(c *change) {
 	}
 }
 
-// reveal has readers see a state. r.mu is locked.
+// publishLocked makes state the one that readers see, and notifies the cart's followers.
 func (r *resident) publishLocked(state *crdt.State) {
 	if state.Erased && r.durable != nil {
-		for _, guest := range rules.Guests(r.durable, time.Time{}) { // who erased it may not have known of all
+		for _, guest := range rules.Guests(r.durable, time.Time{}) { // the erasing node may not have known all merged guest carts
 			r.service.customers.Changed(guest)
 		}
 		r.display.tally = nil
@@ -89,7 +88,8 @@ func (r *resident) publishLocked(state *crdt.State) {
 	r.service.shard(r.id).notify(r.id)
 }
 
-// conceal keeps the latest state from readers until enough other nodes are known to have it. r.mu is locked.
+// concealLocked hides r.latest from readers until a write quorum is known to hold it. It is for a state from a local
+// store that is not verified.
 func (r *resident) concealLocked() {
 	c := &change{state: r.latest, events: extentOf(r.latest)}
 	r.pushLocked(c)
@@ -97,7 +97,7 @@ func (r *resident) concealLocked() {
 	r.resendLocked()
 }
 
-// heldBy tells that a peer has the change.
+// acknowledge records that the peer with the start id holder has c.
 func (r *resident) acknowledge(c *change, holder uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -105,7 +105,7 @@ func (r *resident) acknowledge(c *change, holder uint64) {
 	r.advanceLocked()
 }
 
-// credit counts a holder of a change. r.mu is locked.
+// addHolderLocked counts a holder of c, and marks c as safe if that completes a write quorum.
 func (r *resident) addHolderLocked(c *change, holder uint64) {
 	if c.safe {
 		return
@@ -117,7 +117,7 @@ func (r *resident) addHolderLocked(c *change, holder uint64) {
 	c.verified = c.safe
 }
 
-// confirm notes that what others hold is safe. r.mu is locked.
+// confirmLocked marks the pending changes within durable as safe, because another node has reported them as durable.
 func (r *resident) confirmLocked(durable extent) {
 	for _, c := range r.pending {
 		c.safe = c.safe || durable.nonEmpty() && durable.includes(c.events)
@@ -125,7 +125,7 @@ func (r *resident) confirmLocked(durable extent) {
 	r.advanceLocked()
 }
 
-// advance moves durable over the changes that are safe without a gap. r.mu is locked.
+// advanceLocked makes the leading safe changes of r.pending durable, and unblocks their requests.
 func (r *resident) advanceLocked() {
 	n, announce := 0, false
 	for n < len(r.pending) && r.pending[n].safe {
@@ -152,7 +152,7 @@ func (r *resident) advanceLocked() {
 	}
 }
 
-// close lets go who waits for the change. r.mu is locked.
+// closeLocked unblocks the request that waits for c.
 func (c *change) closeLocked() {
 	if !c.closed {
 		c.closed = true
@@ -162,8 +162,8 @@ func (c *change) closeLocked() {
 	}
 }
 
-// overtake shows what others made and is safe, though something before it in this residence is not, and may never be: who
-// could tell is gone. It builds on nothing of that. r.mu is locked.
+// overtakeLocked publishes safe changes from other nodes that follow an abandoned change and do not depend on it.
+// Otherwise a change whose author died before confirming it could hide them forever.
 func (r *resident) overtakeLocked() {
 	if r.durable == nil || len(r.pending) == 0 || !r.pending[0].closed {
 		return
@@ -174,7 +174,7 @@ func (r *resident) overtakeLocked() {
 		}
 		state, err := r.durable.Apply(c.delta)
 		if err != nil {
-			continue // it needs what is not safe
+			continue // it depends on a pending change
 		}
 		c.overtook, r.overtaken = true, true
 		r.publishLocked(state)

@@ -5,11 +5,11 @@ import (
 	"cartd/crdt"
 )
 
-// Estimates of memory, in bytes. TestEstimatesOfMemory compares them with what is measured.
+// Memory estimates in bytes. TestEstimatesOfMemory compares them with measurements.
 const (
-	sizeResident = 290 // and its place in the shard
+	sizeResident = 290 // including the shard's map entry
 	sizeState    = 336
-	sizeDot      = 16 // of the version vector
+	sizeDot      = 16 // one entry of a version vector
 	sizeLine     = 100
 	sizeEntry    = 48
 	sizeRegister = 84
@@ -17,7 +17,7 @@ const (
 	sizeRecord   = 56
 )
 
-// measure estimates the memory of the residence. r.mu is locked.
+// measureLocked estimates the memory of r in bytes.
 func (r *resident) measureLocked() int64 {
 	size := sizeResident + sizeOfState(r.latest) + r.display.sizeLocked(r.latest)
 	if r.rendering != nil {
@@ -40,7 +40,7 @@ func sizeOfRegisters(registers crdt.Registers) int {
 	return sizeRegister*len(registers) + registers.Text()
 }
 
-// resized accounts for what a residence now takes. r.mu is locked.
+// resizeLocked updates r's size estimate and the total. The caller must hold r.mu.
 func (m *memory) resizeLocked(r *resident) {
 	size := r.measureLocked()
 	m.used.Add(size - r.size)

@@ -8,12 +8,14 @@ import (
 	"cartd/cart/rules"
 )
 
-// maxAuthors bounds how many requests wait for their turn at one cart.
+// maxWriters limits how many requests may queue for one cart's write lock.
 const maxWriters = 256
 
-// inTurn calls author when nobody else makes the next state of the residence, or returns an error
-// when that is not before ctx is done. r.mu is locked on the way in and out and when author is called,
-// which may let it go: what commits and reads the cart does not wait for its author.
+// writeExclusivelyLocked calls write while holding r's write lock, which is granted in FIFO order. It returns
+// [rules.ErrBusy] if the queue is full or ctx ends first.
+//
+// The write lock is separate from r.mu, so that write can release r.mu during a slow edit without letting another
+// writer in. r.mu is released while waiting, and held when write is called.
 func (r *resident) writeExclusivelyLocked(ctx context.Context, write func() error) error {
 	if err := r.beginWriteLocked(ctx); err != nil {
 		return err

@@ -9,10 +9,8 @@ import (
 	"cartd/internal/base/offheap"
 )
 
-// A clean cart that nobody uses rests: all that is left of it is a string of bytes outside of the heap. It is still resident, and
-// goes on under the same replica id when it wakes.
-
-// restingCart is what its residence has to remember, followed by the encoding of its state.
+// idleCart is the off-heap form of a clean cart that is not in use: a header, followed by the encoded state. An idle
+// cart is still resident, and keeps its replica id when it wakes.
 type idleCart []byte
 
 const idleHeader = 21
@@ -25,7 +23,8 @@ func (c idleCart) unjoined() bool              { return c[20] != 0 }
 func (c idleCart) state() (*crdt.State, error) { return crdt.DecodeState(c[idleHeader:]) }
 func (c idleCart) size() int64                 { return int64(offheap.Overhead + len(c)) }
 
-// note fills the header in. The tenure is the last of its slot in which the cart was told of all changes. r.mu is locked.
+// setHeaderLocked fills in the header from r. tenure is the last tenure of the slot during which the cart received all
+// changes. The caller must hold r.mu.
 func (c idleCart) setHeaderLocked(r *resident, tenure uint32) {
 	binary.LittleEndian.PutUint64(c, uint64(r.replica))
 	binary.LittleEndian.PutUint32(c[8:], uint32(r.used))
@@ -36,7 +35,8 @@ func (c idleCart) setHeaderLocked(r *resident, tenure uint32) {
 	}
 }
 
-// rest puts a clean cart to rest, unless it is about to be evicted because its slot is not kept. r.mu is locked.
+// makeIdleLocked moves the clean cart r off the heap. It does nothing if r's slot is not kept, because r will be
+// evicted soon. The caller must hold r.mu, but not the shard's lock.
 func (sh *shard) makeIdleLocked(r *resident) {
 	c := idleCart(crdt.AppendState(make([]byte, idleHeader, 512), r.latest))
 	sh.mu.Lock()
@@ -55,14 +55,14 @@ func (sh *shard) makeIdleLocked(r *resident) {
 	sh.service.memory.used.Add(c.size())
 }
 
-// resting returns a cart that rests, or nil. The shard is locked, and the bytes are good until it is not.
+// idleLocked returns an idle cart, or nil. The bytes are valid only while the shard's lock is held.
 func (sh *shard) idleLocked(id rules.ID) idleCart {
 	c, _ := sh.slot(id).idle.Get(id)
 	return c
 }
 
-// wake returns the resident cart of id, or nil, and wakes it if it rests. The shard is locked on the way in and out, but not
-// while the cart is decoded, which takes a while for a large one.
+// wakeLocked returns a resident cart, waking it if it is idle, or nil. It releases the shard's lock while it decodes
+// the cart, which is slow for a large one.
 func (sh *shard) wakeLocked(id rules.ID) *resident {
 	for {
 		if r := sh.carts[id]; r != nil {
@@ -81,13 +81,13 @@ func (sh *shard) wakeLocked(id rules.ID) *resident {
 		sh.service.memory.resizeLocked(r)
 		sh.mu.Lock()
 		if !decoded {
-			sh.removeLocked(r) // the store has it
+			sh.removeLocked(r) // it was clean, so it can be reloaded from the store
 		}
 		r.mu.Unlock()
 	}
 }
 
-// peek returns the resident cart of id to be looked at, or nil. Of one that rests it returns a copy.
+// peek returns a resident cart for reading, or nil. For an idle cart it returns a temporary copy, and does not wake it.
 func (sh *shard) peek(id rules.ID) *resident {
 	sh.mu.Lock()
 	r, c := sh.carts[id], slices.Clone(sh.idleLocked(id))
@@ -100,14 +100,15 @@ func (sh *shard) peek(id rules.ID) *resident {
 	return r
 }
 
-// residentOf returns the residence of a cart that rests, without its state.
+// residentOf returns a resident with the header fields of c, but no state.
 func (sh *shard) residentOf(id rules.ID, c idleCart) *resident {
 	r := &resident{id: id, replica: c.replica(), service: sh.service, used: c.used(), size: c.size()}
 	r.savedIn, r.unjoined = c.savedIn(), c.unjoined()
 	return r
 }
 
-// decode gives a residence the state with which it went to rest, and reports whether it could. r.mu is locked.
+// decodeLocked restores r's state from c, and reports whether it succeeded. The caller must hold r.mu, or the only
+// reference to r.
 func (r *resident) decodeLocked(c idleCart) bool {
 	state, err := c.state()
 	if err != nil {
@@ -119,7 +120,7 @@ func (r *resident) decodeLocked(c idleCart) bool {
 	return true
 }
 
-// removeResting makes a cart that rests not resident. The shard is locked.
+// removeIdleLocked evicts an idle cart, and retains its state if it was saved recently.
 func (sh *shard) removeIdleLocked(id rules.ID, c idleCart) {
 	if sh.service.retention.recent(c.savedIn()) {
 		if r := sh.residentOf(id, c); r.decodeLocked(slices.Clone(c)) {

@@ -8,48 +8,50 @@ import (
 	"cartd/crdt"
 )
 
-// A database that fails over to an asynchronous standby loses its last commits. So whoever held a change retains it for
-// [Options.DatabaseLag] after it was saved, also where its cart leaves memory or never was there. The next load of the cart takes
-// it in again, and so shows it whatever has become of the database.
-
-// period counts the eighths of the lag in which the database was seen to be the same, from 1. 0 was long ago.
+// period measures time for retention, in eighths of the database lag, starting at 1. It advances only while the
+// database is reachable. Zero means long ago.
 type period int32
 
 const (
 	periodsPerLag = 8
-	// generations are those of a lag, and the two in which it begins and ends.
+	// generations covers one lag, plus the partial periods at its start and end.
 	generations = periodsPerLag + 2
 
-	// What is retained may take a quarter of the memory for carts, beside that, and at least minRetained.
+	// Retained changes may use 1/retainedShare of the memory budget in addition to it, but at least minRetained.
 	retainedShare = 4
 	minRetained   = 32 << 20
-	sizeRetained  = 64 // the place of a cart in a generation
-	sizeRun       = 32 // of a run of changes there
+	sizeRetained  = 64 // a cart's entry in a generation
+	sizeRun       = 32 // one run of deltas in that entry
 )
 
-// Retained tells of what is kept for a failover of the database, beside the carts in memory.
+// Retained describes the saved changes that a node keeps in case the database fails over, apart from its resident
+// carts.
 type Retained struct {
-	Carts   int   // one that changed at different times may count for each
-	Bytes   int64 // estimate of what they take
-	Dropped int64 // carts that were let go before the lag was over, for want of memory, since the start
-	Resaved int64 // carts that were given to the database again, since the start
+	Carts   int   // a cart that changed at different times may count several times
+	Bytes   int64 // estimated memory
+	Dropped int64 // carts dropped early for lack of memory, since startup
+	Resaved int64 // carts saved again after a possible rollback, since startup
 }
 
-// retention is what the shards share for that.
+// retention protects saved changes against a failover to an asynchronous standby, which loses the last commits.
+//
+// Every holder of a change retains it for [Options.DatabaseLag] after it was saved, even if the cart is evicted or was
+// never loaded. The next load of the cart joins the retained changes, so they stay visible. If the database may have
+// been rolled back, they are saved again. The changes themselves are kept in the shards.
 type retention struct {
 	service *Service
 
-	lag   time.Duration // 0: nothing is retained
+	lag   time.Duration // 0 disables retention
 	limit int64         // in bytes
 
-	current  atomic.Int32 // the period; 0 without a lag
-	resaved  atomic.Int64 // the incarnation of the store that has all that is retained
+	current  atomic.Int32 // the current period; 0 if retention is disabled
+	resaved  atomic.Int64 // the incarnation of the store that is known to have all retained changes
 	counters struct{ carts, bytes, dropped, resaved atomic.Int64 }
 }
 
 func (t *retention) now() period { return period(t.current.Load()) }
 
-// recent reports whether a standby may lack what was saved in a period.
+// recent reports whether a standby may still lack changes that were saved in the given period.
 func (t *retention) recent(saved period) bool { return saved > 0 && t.now()-saved < generations }
 
 func (t *retention) read() Retained {
@@ -57,13 +59,14 @@ func (t *retention) read() Retained {
 	return Retained{int(c.carts.Load()), c.bytes.Load(), c.dropped.Load(), c.resaved.Load()}
 }
 
-// generation is what a shard retains of one period: for each cart runs of changes, encoded as in a fragment.
+// generation holds a shard's retained changes from one period. Each cart has a list of runs, encoded like
+// fragment.encoded.
 type generation struct {
 	saved period
 	carts map[rules.ID][][]byte
 }
 
-// retain keeps a fragment that the store has. The shard is locked.
+// retainLocked retains a saved fragment. A tombstone replaces the cart's earlier retained changes.
 func (sh *shard) retainLocked(id rules.ID, f *fragment) {
 	t := &sh.service.retention
 	if f.end.erased {
@@ -89,7 +92,7 @@ func (sh *shard) retainLocked(id rules.ID, f *fragment) {
 	}
 }
 
-// savedOr returns when a fragment was saved if it was retained before, and else the given period.
+// savedOr returns the period in which g was saved if it comes from the retained changes, and now otherwise.
 func (g *fragment) savedOr(now period) period {
 	if g.savedIn != 0 {
 		return g.savedIn
@@ -97,7 +100,7 @@ func (g *fragment) savedOr(now period) period {
 	return now
 }
 
-// shed lets go the oldest of what the shard retains, until the limit is kept. The shard is locked.
+// shedLocked drops the shard's oldest retained changes until the total is within the limit.
 func (sh *shard) shedLocked() {
 	t := &sh.service.retention
 	for i := range period(generations) {
@@ -112,7 +115,8 @@ func (sh *shard) shedLocked() {
 	}
 }
 
-// retainResident keeps the state of a clean cart that leaves memory, if it was saved lately. It is locked, and so is the shard.
+// retainResidentLocked retains the state of a clean cart that is being evicted, if it was saved recently. The caller
+// must hold r.mu and the shard's lock.
 func (sh *shard) retainResidentLocked(r *resident) {
 	if d := r.recentStateLocked(); d != nil {
 		f := fragment{savedIn: r.savedIn}
@@ -121,7 +125,7 @@ func (sh *shard) retainResidentLocked(r *resident) {
 	}
 }
 
-// recentState returns all of a cart that was saved lately, and else nil. r.mu is locked.
+// recentStateLocked returns r's whole state as a delta if r was saved recently, and nil otherwise.
 func (r *resident) recentStateLocked() *crdt.Delta {
 	if r.savedIn == 0 || !r.service.retention.recent(r.savedIn) {
 		return nil
@@ -129,12 +133,12 @@ func (r *resident) recentStateLocked() *crdt.Delta {
 	return &crdt.Delta{State: *r.latest}
 }
 
-// recentIDs returns the ids of the resident carts that may have been saved lately.
+// recentIDs returns the ids of the resident carts that may have been saved recently.
 func (sh *shard) recentIDs() []rules.ID {
 	return sh.residentIDs(func(c idleCart) bool { return sh.service.retention.recent(c.savedIn()) })
 }
 
-// remove takes a cart out of a generation, and returns its runs.
+// removeLocked removes a cart from g and returns its runs. The caller must hold the lock of g's shard.
 func (t *retention) removeLocked(g *generation, id rules.ID) (runs [][]byte) {
 	if runs = g.carts[id]; runs == nil {
 		return nil
@@ -156,14 +160,14 @@ func (t *retention) clearLocked(g *generation) {
 	*g = generation{}
 }
 
-// forgetRetained lets go the content of a cart that was erased. The shard is locked.
+// forgetRetainedLocked drops all retained changes of a cart, because it was erased.
 func (sh *shard) forgetRetainedLocked(id rules.ID) {
 	for i := range sh.retained {
 		sh.service.retention.removeLocked(&sh.retained[i], id)
 	}
 }
 
-// expireRetained lets go what has outlasted the lag.
+// expireRetained drops the changes that have been retained for the whole lag.
 func (sh *shard) expireRetained() {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -175,7 +179,7 @@ func (sh *shard) expireRetained() {
 	}
 }
 
-// retains reports whether the shard retains something of a cart.
+// retains reports whether the shard has retained changes of a cart.
 func (sh *shard) retains(id rules.ID) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -187,14 +191,16 @@ func (sh *shard) retains(id rules.ID) bool {
 	return false
 }
 
-// lendRetained has what is retained of a cart joined by the load that is under way. What that leaves is retained again.
+// lendRetained turns a cart's retained changes into fragments, so that the load in progress joins them. Any that it
+// does not join are retained again afterward.
 func (sh *shard) lendRetained(id rules.ID) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	sh.reinstateLocked(id)
 }
 
-// reinstate makes saved fragments of what is retained of a cart. The index has counted them before. The shard is locked.
+// reinstateLocked turns a cart's retained changes into saved fragments. It leaves the index alone, which has counted
+// them already.
 func (sh *shard) reinstateLocked(id rules.ID) {
 	s := sh.service
 	for i := range sh.retained {
@@ -204,7 +210,7 @@ func (sh *shard) reinstateLocked(id rules.ID) {
 			part.span = spanOf(part.delta())
 			f := sh.fragmentsForLocked(id)
 			if !f.unsaved {
-				f.since = s.clock.Elapsed() // should the store turn out to lack it
+				f.since = s.clock.Elapsed() // in case the store turns out to have lost it
 			}
 			f.deltas = append(f.deltas, part)
 		}

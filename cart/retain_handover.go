@@ -12,25 +12,26 @@ import (
 	"cartd/crdt"
 )
 
-// This file is for a node that stops within the lag. Nodes that started after a change was saved know nothing of it, so a rolling
-// restart would leave it to the database alone.
-
 const (
-	// How long a stop waits for the standbys: before it hands over to other nodes, and where there are none.
+	// A stopping node waits shortStandbyWait for the standbys before it hands its retained changes to peers. If that
+	// fails, it waits up to longStandbyWait more.
 	shortStandbyWait = time.Second
 	longStandbyWait  = 10 * time.Second
 	standbyPoll      = 100 * time.Millisecond
 
-	// So many bytes go to other nodes at a time. What they refuse, as they do until they have saved enough to have room, is
-	// sent again, until they have taken nothing for handoverWait.
+	// A handover sends handoverWindow bytes at a time. Peers reject payloads until they have saved enough to have
+	// capacity, so unconfirmed ones are resent every handoverResend. It fails after handoverWait without progress.
 	handoverWindow = 256 << 10
 	handoverResend = 250 * time.Millisecond
 	handoverWait   = 5 * time.Second
 )
 
-// relinquish makes sure that the standbys or other nodes have the retained writes. It hands them over even if the database
-// lists no standby, because a standby that reads the archive or has lost its connection is not listed. If that fails and the
-// database may already have lost the writes, relinquish marks them as unsaved and returns true.
+// relinquish makes sure that the standbys or other nodes have the retained changes of a stopping node. Nodes that
+// started later do not have them, so a rolling restart would otherwise leave the primary with the only copy.
+//
+// It hands them over even if the database lists no standby, because a standby that reads the archive or has lost its
+// connection is not listed. If that fails and the database may already have lost the changes, relinquish marks them as
+// unsaved and returns true.
 func (t *retention) relinquish(ctx context.Context) (unsaved bool) {
 	s := t.service
 	switch {
@@ -60,7 +61,8 @@ func (t *retention) hasStandbys() bool {
 	return err == nil && status.Standbys
 }
 
-// awaitStandbys reports whether all standbys have within a while what the database has now, and that has lost nothing.
+// awaitStandbys waits until all standbys have reached the primary's current position. It returns false after timeout,
+// if their position is unknown, or if the database may have been rolled back.
 func (t *retention) awaitStandbys(ctx context.Context, timeout time.Duration) bool {
 	s := t.service
 	standbys := s.storeCaps.standbys
@@ -81,8 +83,8 @@ func (t *retention) awaitStandbys(ctx context.Context, timeout time.Duration) bo
 	return false
 }
 
-// handOver sends what was saved lately to the owners, who save and retain it like any change. It reports whether each
-// part is with one of them.
+// handOver sends the recently saved changes to their owners, which save and retain them like any other change. It
+// reports whether each was acknowledged by at least one owner.
 func (t *retention) handOver(ctx context.Context) bool {
 	var window []*parcel
 	size, all := 0, true
@@ -102,14 +104,14 @@ func (t *retention) handOver(ctx context.Context) bool {
 	return t.sendParcels(ctx, window) == 0 && all
 }
 
-// parcel is a payload that is being handed over.
+// parcel is one payload of a handover.
 type parcel struct {
 	id      rules.ID
 	payload []byte
 	held    atomic.Bool
 }
 
-// sendParcels returns how many of them no other node takes.
+// sendParcels sends parcels until all are acknowledged or the peers stop making progress. It returns how many are left.
 func (t *retention) sendParcels(ctx context.Context, unconfirmed []*parcel) (left int) {
 	s := t.service
 	var sent int64
@@ -131,12 +133,13 @@ func (t *retention) sendParcels(ctx context.Context, unconfirmed []*parcel) (lef
 	return len(unconfirmed)
 }
 
-// savedLately returns that of the shard as deltas, the older ones of a cart first.
+// recentChanges returns the shard's recently saved changes as deltas. The retained deltas of a cart are in order,
+// oldest first.
 func (sh *shard) recentChanges() (all []store.Change) {
 	for _, id := range sh.recentIDs() {
 		r := sh.peek(id)
 		if r == nil {
-			continue // it is among the retained now
+			continue // it was just evicted, so the retained changes include it
 		}
 		r.mu.Lock()
 		if d := r.recentStateLocked(); d != nil {

@@ -10,9 +10,7 @@ import (
 	"cartd/crdt"
 )
 
-// This file lets the lag pass for what is retained, and saves that again where the database may have gone back.
-
-// startRetaining has changes retained for a lag, if there is any.
+// start enables retention, unless lag is zero.
 func (t *retention) start(lag time.Duration) {
 	if lag <= 0 {
 		return
@@ -22,11 +20,12 @@ func (t *retention) start(lag time.Duration) {
 	t.service.tasks.Go(t.run)
 }
 
-// retaining watches the database until Close. Time in which that is away does not count: no standby catches up then.
+// run advances the period and expires retained changes until the Service is closed. It resaves them whenever the
+// database may have been rolled back. Outages do not count toward the lag, because no standby catches up during one.
 func (t *retention) run() {
 	s := t.service
-	var passed time.Duration // of the period
-	var dropped int64        // before it
+	var passed time.Duration // in the current period
+	var dropped int64        // the total at the start of the current period
 	unreachable, dropping := false, false
 	for running := true; running; running = s.tasks.Sleep(probeEvery) {
 		if s.storeUnreachable() {
@@ -54,7 +53,8 @@ func (t *retention) run() {
 	}
 }
 
-// resave gives the store all that was saved within the lag, a shard at a time so that requests find room, and waits until it has that.
+// resave saves all changes from within the lag again, and waits until they are committed. It proceeds shard by shard,
+// and pauses under overload so that requests still find capacity.
 func (t *retention) resave() {
 	s := t.service
 	const maxWaitPerShard = int64(time.Second)
@@ -81,16 +81,16 @@ func (t *retention) overloaded() bool {
 	return t.service.committer.Backlog().Carts >= commit.MaxBatch || !t.service.memory.trim()
 }
 
-// resave has the store given what was saved lately of the shard, and returns of how many carts.
+// resave queues the shard's recently saved changes for another commit, and returns the number of carts.
 func (sh *shard) resave() (carts int) {
-	for _, id := range sh.recentIDs() { // first, so that one which is evicted meanwhile is among the retained
+	for _, id := range sh.recentIDs() { // these first, so that the second loop finds any that are evicted meanwhile
 		if sh.resaveResident(id) {
 			carts++
 		}
 	}
 	for _, id := range sh.unsaveRetained() {
 		sh.flushFragments(id)
-		if r := sh.lock(id); r != nil { // it came from peers while the database was away
+		if r := sh.lock(id); r != nil { // it was loaded from peers during the database outage
 			sh.service.joinFragmentsLocked(r)
 			r.mu.Unlock()
 			sh.resaveResident(id)
@@ -101,7 +101,7 @@ func (sh *shard) resave() (carts int) {
 	return carts
 }
 
-// resaveResident has all of a cart saved, and reports whether it was saved lately: else it does nothing.
+// resaveResident queues a commit of a resident cart's whole state if it was saved recently, and reports whether it did.
 func (sh *shard) resaveResident(id rules.ID) bool {
 	r := sh.lock(id)
 	if r == nil {
@@ -121,7 +121,8 @@ func (sh *shard) resaveResident(id rules.ID) bool {
 	return true
 }
 
-// unsaveRetained turns all that is retained into fragments that the store lacks, and returns of which carts.
+// unsaveRetained turns all retained changes and saved fragments into unsaved fragments, and returns the ids of their
+// carts.
 func (sh *shard) unsaveRetained() (ids []rules.ID) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()

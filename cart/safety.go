@@ -8,14 +8,11 @@ import (
 	"cartd/crdt"
 )
 
-// This file is how a node knows of what it holds that enough others do. Who could tell may be gone when somebody
-// asks, so it notes that as soon as it can, and what was safe once stays so.
+// storeTrusted reports whether the stored state of a cart that is not in memory is known to be safe.
 //
-// In a file of this node's own may also be what nobody else has: a write that was refused. A slot is sound when the file
-// has nothing of that kind, but of carts that are in memory, which they do not leave before all of them is safe. A file is
-// not sound when a process opens it, and becomes so when the node has been compared with enough others.
-
-// trusted reports whether what the store has of a cart is safe, where the cart is not in memory.
+// In a cluster, a local store may contain a failed write that no other node has. A slot is therefore unverified at
+// startup, and is verified once anti-entropy has shown that enough peers have everything in it. It then stays verified,
+// even if those peers die, because carts with pending changes never leave memory.
 func (s *Service) storeTrusted(id rules.ID) bool {
 	if s.mode.commitIsSafe() {
 		return true
@@ -34,13 +31,13 @@ func (sh *shard) isVerified(id rules.ID) bool {
 	return sh.verified.has(id)
 }
 
-// vouch makes the slots sound that this node owns, if so many others as may fail have been found to have all that it has.
+// markVerified marks all owned slots as verified if this node is in sync with a write quorum.
 func (s *Service) markVerified() {
-	// A node that comes in between is not in sync at first.
+	// Synced is checked twice, because a peer that links between the first two checks is not in sync yet.
 	if s.mode.commitIsSafe() || !s.replicator.Synced() || !s.quorumReachable() || !s.replicator.Synced() {
 		return
 	}
-	s.ownership.verified.Store(true) // before a slot is gained that this does not see
+	s.ownership.verified.Store(true) // first, so that a slot gained during the loop resets it
 	for i := range s.shards {
 		sh := &s.shards[i]
 		sh.mu.Lock()
@@ -49,15 +46,15 @@ func (s *Service) markVerified() {
 	}
 }
 
-// enough reports whether a write is safe that these nodes hold, besides this one, which is its author or not. Where too
-// few nodes are left to hold it, others count that held it when they died: they are those that were allowed to fail. But
-// nothing is acknowledged for that.
+// enoughAcks reports whether the given peers, together with this node, form a write quorum for a change. Holders must
+// be alive. If too few peers remain, a non-author also counts dead holders, as the failures that were to be tolerated.
+// The author never does, so no client is acknowledged on that basis.
 func (s *Service) enoughAcks(holders []uint64, author bool) bool {
 	if len(holders) < s.tolerate {
 		return false
 	}
 	if s.tolerate == 1 {
-		return true // the one has just acknowledged it
+		return true // the one holder has just acknowledged it, so it is alive
 	}
 	alive := 0
 	for _, h := range holders {
@@ -68,15 +65,16 @@ func (s *Service) enoughAcks(holders []uint64, author bool) bool {
 	return alive >= s.tolerate || !author && !s.quorumReachable()
 }
 
-// unsure is what the last tick of the janitor found that is not known to be safe.
+// unconfirmed is the janitor's record, from its last tick, of the peer count and the carts with fragments that are not
+// known to be safe.
 type unconfirmed struct {
 	peers int
-	carts []rules.ID // with fragments, by id
+	carts []rules.ID // sorted
 }
 
-// reassure finds out whether what other nodes made is safe, where they have not told that it is: they may be gone. It
-// sends the other holders the whole cart, whose acknowledgement is one of all changes. When no node came or went it lets a
-// tick pass for the word of the author, and leaves carts in memory to the flusher. The janitor calls it.
+// reconfirm establishes the durability of peers' changes whose author has not confirmed it and may have died. It loads
+// their carts, which sends the whole state to the other holders; an acknowledgement then covers all changes. If the
+// number of peers is unchanged, it first gives the author one tick, and leaves resident carts to the flusher.
 func (j *janitor) reconfirm() {
 	s := j.service
 	if !s.mode.clustered() {
@@ -100,11 +98,12 @@ func (j *janitor) reconfirm() {
 
 func compareIDs(a, b rules.ID) int { return bytes.Compare(a[:], b[:]) }
 
-// unsureFragments returns the carts that are not in memory, and of which fragments are not known to be safe.
+// unconfirmedFragments returns the sorted ids of the carts that are not resident and have fragments that are neither
+// safe nor saved.
 func (j *janitor) unconfirmedFragments() (ids []rules.ID) {
 	s := j.service
 	if s.tolerate == 1 {
-		return nil // who sent them has them, too
+		return nil // the sender and this node are a quorum
 	}
 	for i := range s.shards {
 		sh := &s.shards[i]
@@ -120,7 +119,8 @@ func (j *janitor) unconfirmedFragments() (ids []rules.ID) {
 	return ids
 }
 
-// admitUnsure makes carts resident: the others are asked then whether they have them, too.
+// loadUnconfirmed loads carts in batches. Joining their unconfirmed fragments makes this node ask the peers to
+// acknowledge them.
 func (j *janitor) loadUnconfirmed(ids []rules.ID) {
 	s := j.service
 	for i, id := range ids {
@@ -128,14 +128,14 @@ func (j *janitor) loadUnconfirmed(ids []rules.ID) {
 			return
 		}
 		s.tasks.Go(func() {
-			if r, err := s.loader.acquire(s.tasks.Context(), id, false); err == nil { // else nobody can be shown it either
+			if r, err := s.loader.acquire(s.tasks.Context(), id, false); err == nil { // if the load fails, no reader can see the cart either
 				r.mu.Unlock()
 			}
 		})
 	}
 }
 
-// resendUnsure sends the peers the carts with changes that other nodes made and that are not known to be safe.
+// resendUnconfirmed resends every resident cart that has a pending change from another node.
 func (f *flusher) resendUnconfirmed() {
 	f.mu.Lock()
 	changes := slices.Concat(f.beforeHedge, f.beforeSpread, f.beforeGiveUp, f.extended, f.abandoned)
@@ -155,8 +155,8 @@ func (f *flusher) resendUnconfirmed() {
 	}
 }
 
-// sentBy counts who sent a whole state as a holder of all that is in it. Of what another delta builds on that says nothing:
-// it may have been passed on. r.mu is locked.
+// creditSenderLocked counts the sender of a whole state as a holder of all pending changes in it. A delta with a base
+// proves nothing about that base, because the sender may only have relayed it.
 func (r *resident) creditSenderLocked(peer uint64, d *crdt.Delta) {
 	if peer == 0 || len(r.pending) == 0 || len(d.Base) > 0 || !r.service.replicator.Alive(peer) {
 		return
@@ -170,12 +170,13 @@ func (r *resident) creditSenderLocked(peer uint64, d *crdt.Delta) {
 	r.advanceLocked()
 }
 
-// reachable reports whether enough nodes are there to hold a write.
+// quorumReachable reports whether enough peers are linked to form a write quorum.
 func (s *Service) quorumReachable() bool {
 	return s.mode.clustered() && s.replicator.Peers() >= s.tolerate
 }
 
-// saves reports whether the store makes writes safe, and has done so just now.
+// databaseCommitting reports whether the store is shared and has committed within the last giveUpAfter, so that a hedge
+// is likely to succeed.
 func (s *Service) databaseCommitting() bool {
 	return s.mode.sharesStore() && s.committer.Unavailable() == nil && s.clock.Elapsed()-s.counters.lastCommit.Load() < int64(giveUpAfter)
 }

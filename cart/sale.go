@@ -9,23 +9,22 @@ import (
 	"cartd/crdt"
 )
 
-// This file has what package checkout needs of a Service, beside what clients do.
-
-// ClearSale takes what was sold out of a cart, and out of the one that it was merged into. It does not wait for entries that have
-// not arrived here: then it is not done, and has to be called again, at any node.
+// ClearSale removes the sold entries from a cart, and from the customer cart that it was merged into, if any. It does
+// not wait for entries that have not reached this node. In that case done is false, and the call must be repeated, at
+// any node.
 func (s *Service) ClearSale(ctx context.Context, id rules.ID, sold rules.Claim) (done bool, err error) {
 	state, done, err := s.clearSale(ctx, id, sold)
 	if state == nil {
 		return done, err
 	}
-	// What the customer's cart lacks of the guest's comes to it together with the clearing.
+	// Guest entries that the customer cart does not have yet will arrive there already cleared.
 	if into, merged := rules.MergedInto(state); merged {
 		_, _, err = s.clearSale(ctx, into, sold)
 	}
 	return done && err == nil, err
 }
 
-// clearSale clears one cart, and returns it if it is there.
+// clearSale clears one cart. It returns a nil state if the cart is missing, erased or purged.
 func (s *Service) clearSale(ctx context.Context, id rules.ID, sold rules.Claim) (state *crdt.State, done bool, err error) {
 	state, _, err = s.amend(ctx, id, store.Default, func(by rules.Editor, state *crdt.State) (*crdt.Delta, error) {
 		done = sold.Context().SeenBy(state)
@@ -38,7 +37,8 @@ func (s *Service) clearSale(ctx context.Context, id rules.ID, sold rules.Claim) 
 	return state, done && err == nil, err
 }
 
-// Erased reports whether this node has a cart as erased, be that durable or not. It asks no peer.
+// Erased reports whether this node has a tombstone for a cart, even one that is not durable yet. It does not consult
+// peers.
 func (s *Service) Erased(ctx context.Context, id rules.ID) (bool, error) {
 	r, err := s.loader.acquire(ctx, id, false)
 	if errors.Is(err, rules.ErrNotFound) {
@@ -50,7 +50,8 @@ func (s *Service) Erased(ctx context.Context, id rules.ID) (bool, error) {
 	return r.latest.Erased, nil
 }
 
-// StoredErasures returns the erased ones among the next carts of the store, and after which to go on: the zero ID at the end.
+// StoredErasures scans the next page of stored carts with ids above after, and returns the erased ones. Pass next to
+// the following call; it is the zero ID after the last page.
 func (s *Service) StoredErasures(ctx context.Context, after rules.ID) (erased []rules.ID, next rules.ID, err error) {
 	const pageSize = 1024
 	page, full, err := s.indexer.erasurePager.read(ctx, s, after, rules.LastID, pageSize)
@@ -65,8 +66,8 @@ func (s *Service) StoredErasures(ctx context.Context, after rules.ID) (erased []
 	return erased, next, err
 }
 
-// Moment returns the present time, corrected by what other nodes say of this one's clock.
+// Moment returns the current time, corrected by the other nodes' clocks.
 func (s *Service) Moment() rules.Moment { return s.clock.Moment() }
 
-// Scheduler returns the one that the Service runs on.
+// Scheduler returns the scheduler that the Service runs on.
 func (s *Service) Scheduler() Scheduler { return s.scheduler }

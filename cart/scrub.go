@@ -9,22 +9,17 @@ import (
 	"cartd/crdt"
 )
 
-// This file sees to it that the content of erased and purged carts leaves the store, within an hour.
-//
-// An erasure goes to the owners of a cart. A node that owned it earlier, or stood in for an owner, still has it in its file. It
-// does not delete such a copy, which after a crash may have writes that no owner has. It asks the owners, by a watermark that tells
-// nothing; they look into their index, and answer with the erasure if there is one. What is lost on the way is asked again.
-
 const (
 	scrubEvery = 15 * time.Minute
-	// scrubSoon is after the start, when the node knows its peers, and after a failure.
+	// scrubSoon is the delay before the first scrub, by which time the node knows its peers, and before a retry.
 	scrubSoon = time.Minute
-	// So many stored carts are gone through at once, with a pause after them.
+	// queryErasures pauses for erasureQueryPause after each page of erasureQueryPage stored carts.
 	erasureQueryPage  = 1024
 	erasureQueryPause = 50 * time.Millisecond
 )
 
-// scrubbing scrubs a store until the Service is closed.
+// runScrubs scrubs the store periodically until the Service is closed, so that the contents of erased and purged carts
+// leave it within an hour.
 func (j *janitor) runScrubs(scrubber store.Scrubber) {
 	s := j.service
 	for failing, wait := false, scrubSoon; s.tasks.Sleep(wait); {
@@ -42,7 +37,11 @@ func (j *janitor) runScrubs(scrubber store.Scrubber) {
 	}
 }
 
-// inquireAll asks about all carts that are in a file of this node's own, and that others own.
+// queryErasures asks the owners of every non-owned cart in the local store whether it was erased.
+//
+// A tombstone goes only to a cart's owners, but a former owner or a stand-in still has the cart in its store. It cannot
+// simply delete that copy, which after a crash may contain writes that no owner has. Lost queries and replies are
+// repeated at the next scrub.
 func (j *janitor) queryErasures() error {
 	s := j.service
 	if !s.mode.clustered() || s.mode.sharesStore() || s.ownsAll() {
@@ -80,25 +79,26 @@ func (s *Service) ownsAll() bool {
 	return own == allOfShard
 }
 
-// inquire asks the owners of a cart for its erasure. An owner gets that without asking.
+// queryErasure asks the owners of a cart to send its tombstone, if there is one. An owner does not ask, because it
+// receives the tombstone anyway.
 func (s *Service) queryErasure(id rules.ID) {
 	if s.mode.clustered() && !s.shard(id).owns(id) {
 		s.replicator.Mark(id, watermark{}.encode())
 	}
 }
 
-// asks reports whether a watermark is such a question.
+// isErasureQuery reports whether m is empty, which is how an erasure query is encoded.
 func (m watermark) isErasureQuery() bool { return !m.stored.nonEmpty() && !m.durable.nonEmpty() }
 
-// tellErased answers a peer that has asked.
+// replyIfErased answers a peer's erasure query with the tombstone, if the index shows the cart as erased.
 func (s *Service) replyIfErased(peer uint64, id rules.ID) {
 	if r := s.replicatorCaps.offerer; r != nil && s.shard(id).isErased(id) {
 		r.Offer(peer, id, tombstonePayload())
 	}
 }
 
-// Erasure returns the payload that erases a cart, if this node of a region knows that it was. Else it returns nil, and
-// asks the owners, so that a later call may know. It loads nothing.
+// Erasure returns the tombstone of a cart as a payload, if this node's index shows it as erased. Otherwise it returns
+// nil and queries the owners, so that a later call may succeed. It does not load the cart, and works only in a cluster.
 func (s *Service) Erasure(id [16]byte) (payload []byte) {
 	if s.shard(id).isErased(id) {
 		return tombstonePayload()
@@ -107,7 +107,7 @@ func (s *Service) Erasure(id [16]byte) (payload []byte) {
 	return nil
 }
 
-// isErased reports whether the index says so of a cart.
+// isErased reports whether the index shows a cart as erased.
 func (sh *shard) isErased(id rules.ID) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()

@@ -19,44 +19,48 @@ import (
 // The default uses the Go runtime; a deterministic simulation supplies its own.
 type Scheduler = sched.Scheduler
 
-// Options configure a Service. Only Store is required.
+// Options configure a [Service]. Only Store is required.
 type Options struct {
 	Store store.Store
-	// Shared says that other nodes write to the store too, and that it outlives each of them. Where there
-	// is a Replicator, only the commit to such a store acknowledges a write.
+	// Shared reports that other nodes write to Store too, and that it outlives each of them. In a cluster, only a
+	// commit to a shared store makes a write safe.
 	Shared     bool
-	Replicator Replicator   // nil where the node is alone
-	Placed     bool         // it owns the slots that Keep tells of, and before that none; else all, before that
-	Tolerate   int          // how many nodes may fail at once, where there is a Replicator; 1 where zero
-	Limits     rules.Limits // DefaultLimits where zero
-	Memory     int64        // budget for carts in bytes; 1 GiB where zero
-	// DatabaseLag is how far the store may go back when it fails over. What was saved is retained for so long, within a quarter
-	// of Memory or 32 MiB beside that, and is saved again then. Zero: not at all.
+	Replicator Replicator   // nil for a standalone node
+	Placed     bool         // own no slots until the first call to [Service.Keep], instead of all
+	Tolerate   int          // how many nodes of a cluster may fail at once; 1 if zero
+	Limits     rules.Limits // [rules.DefaultLimits] if zero
+	Memory     int64        // the budget for carts in bytes; 1 GiB if zero
+	// DatabaseLag is how much the store may lose in a failover. Saved changes are retained for this long, and saved
+	// again after a failover. They may use a quarter of Memory, or at least 32 MiB, in addition to it. Zero disables
+	// retention.
 	DatabaseLag time.Duration
-	// Catalogue returns what the shop sells at present. Who adds a product gets its price, title and image from there,
-	// as far as he does not say them himself. Where it is nil, nobody knows.
+	// Catalogue returns the current catalog, which supplies the price, title and image of an added product unless the
+	// caller sets them. It may be nil.
 	Catalogue func() *rules.Catalogue
 	// KeepPrices opens checkouts at the prices that the cart has, without consulting the catalog.
 	KeepPrices bool
 	// LegacyPricing selects the price rules of the first release; see [rules.Editor].
 	LegacyPricing bool
 
-	Now       func() time.Time     // what the clock on the wall says; time.Now where nil
-	Elapsed   func() time.Duration // how long it is since some moment, whatever becomes of Now; the monotonic clock where nil
+	Now       func() time.Time     // the wall clock; [time.Now] if nil
+	Elapsed   func() time.Duration // monotonic time since any fixed moment; the system's if nil
 	Logger    *slog.Logger
-	Scheduler Scheduler // that of the Go runtime where nil
-	// Wire returns the greatest version that all nodes of all regions announce at present. Where it is nil, they know all
-	// that this one does.
+	Scheduler Scheduler // the Go runtime if nil
+	// Wire returns the highest wire version that every node of every region currently supports. If it is nil, all nodes
+	// are assumed to support this node's version.
 	Wire func() uint64
-	// ContextSize is how many bytes the text of a context is kept within, by checkpoints; 1 KiB where zero.
+	// ContextSize is the size in bytes above which an encoded context is shortened with checkpoints. It is 1 KiB if
+	// zero.
 	ContextSize int
-	// TicketSecrets returns one secret or more, which no store has and all nodes share. Tickets are signed with the first, and
-	// taken under any. Where it is nil they are signed with what is stored of their cart, so whoever reads the store can make them.
+	// TicketSecrets returns one or more secrets that all nodes share and no store contains. Tickets are signed with the
+	// first and verified with any. If it is nil, tickets are signed with the cart's stored token hash, so read access
+	// to the store suffices to forge them.
 	TicketSecrets func() [][]byte
-	// CustomerKey returns the key of customers' carts, or why this node is to serve none at present. It is called for each request of
-	// a customer. Where it is nil there are only guests.
+	// CustomerKey returns the key for deriving customers' cart ids, or the reason that this node currently serves no
+	// customers. It is called for every customer request. If it is nil, there are only guests.
 	CustomerKey func() (*rules.CustomerKey, error)
-	// GuestErased is called before a merged cart is erased because its customer is, for what others keep of it. After an error it is called again.
+	// GuestErased is called before a merged guest cart is erased with its customer, so that related data can be erased
+	// too. After an error, it is called again later. It may be nil.
 	GuestErased func(ctx context.Context, guest rules.ID) error
 }
 
@@ -134,7 +138,7 @@ func New(o Options) *Service {
 	return s
 }
 
-// assemble initializes the parts of s without starting them.
+// initParts initializes the parts of s without starting them.
 func (s *Service) initParts(o Options) {
 	var skew clock.SkewFunc
 	if s.mode.clustered() {
@@ -211,8 +215,8 @@ func (m mode) defersSaves() bool { return m == clusterShared }
 // be lost together with its node.
 func (m mode) commitIsSafe() bool { return m != clusterLocal }
 
-// Close commits what was accepted and releases the store. Of what a database lacks and enough nodes hold
-// it writes nothing: that is what Flush is for. No other method may be running or be called afterwards.
+// Close commits the queued changes and closes the store. It does not save changes that peers have made safe; call
+// [Service.Flush] first for that. No other method may run concurrently or be called afterward.
 func (s *Service) Close(ctx context.Context) error {
 	s.tasks.Stop()
 	err := errors.Join(s.committer.Close(ctx), s.store.Close())
@@ -222,14 +226,14 @@ func (s *Service) Close(ctx context.Context) error {
 	return err
 }
 
-// Failed returns a channel that is closed when the store failed for good: from then on nothing is
-// acknowledged, and the process has to be started again. Err then tells why.
+// Failed returns a channel that is closed when the store has failed permanently. The Service then acknowledges no more
+// writes, and the process must be restarted.
 func (s *Service) Failed() <-chan struct{} { return s.committer.Failed() }
 
-// Err returns why Failed is closed.
+// Err returns the error that closed [Service.Failed], or nil.
 func (s *Service) Err() error { return s.committer.Err() }
 
-// Ready returns why the service cannot acknowledge writes at present, or nil.
+// Ready returns nil if the Service can currently acknowledge writes, and otherwise the reason that it cannot.
 func (s *Service) Ready() error {
 	switch {
 	case s.Err() != nil:
@@ -244,11 +248,12 @@ func (s *Service) Ready() error {
 
 var errNoQuorum = errors.New("cart: too few nodes are there to hold a write")
 
-// Stalled returns why the store takes no commit at present, or nil. The node may be ready all the same.
+// Stalled returns the reason that commits currently fail, or nil. A stalled node may still be ready, if peers can hold
+// its writes.
 func (s *Service) Stalled() error { return s.committer.Unavailable() }
 
-// Limits returns the limits that commands have to keep.
+// Limits returns the limits that commands must respect.
 func (s *Service) Limits() rules.Limits { return s.limits }
 
-// AllKnow reports whether all nodes of all regions know a version: see [Options.Wire].
+// AllKnow reports whether every node of every region supports a wire version; see [Options.Wire].
 func (s *Service) AllKnow(wire uint64) bool { return s.wire == nil || s.wire() >= wire }

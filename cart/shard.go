@@ -10,38 +10,38 @@ import (
 	"cartd/internal/base/offheap"
 )
 
-// shard is a part of the carts. Who has its lock only tries for that of a resident; who has a
-// resident's may take the shard's.
+// shard holds the carts whose ids start with the same byte. The package documentation gives the lock order.
 type shard struct {
 	service *Service
 
 	mu        sync.Mutex
-	carts     map[rules.ID]*resident  // those that are awake
-	peak      int                     // that carts has had since it was made
-	loads     map[rules.ID]*load      // under way
-	fragments map[rules.ID]*fragments // of carts that are not resident, and what a resident one still lacks the base of
-	suspects  map[rules.ID]uint64     // of those that are not in memory, and differed from what was stored when that was last read
+	carts     map[rules.ID]*resident  // the awake carts
+	peak      int                     // the largest size of carts since the map was allocated
+	loads     map[rules.ID]*load      // in progress
+	fragments map[rules.ID]*fragments // deltas that cannot be joined into a resident cart yet
+	suspects  map[rules.ID]uint64     // the indexed versions of carts that are not in memory and differed from the store in the last scan
 	slots     [slotsPerShard]slot
 	digests   [slotsPerShard]uint64
 	retained  [generations]generation
 
-	own      shardSlots             // of which this node gets all changes
-	handover shardSlots             // that it keeps beside these, until their owners have them
-	recent   [2]shardSlots          // others, for which something came since the last tick, and since the one before
-	scanning shardSlots             // own ones that are being read from the store
-	indexed  shardSlots             // own ones of which versions tells of all that is stored
-	verified shardSlots             // own ones of which the store has nothing that is not safe, but what is in memory
-	nonOwned map[rules.ID]*resident // those of carts that were not told of all changes
+	own      shardSlots             // this node receives all their changes
+	handover shardSlots             // kept until their owners have them
+	recent   [2]shardSlots          // non-owned slots that received a change during this tick and the previous one
+	scanning shardSlots             // owned slots in the current scan
+	indexed  shardSlots             // owned slots whose index includes all stored carts
+	verified shardSlots             // owned slots whose stored states are known to be safe; see storeTrusted
+	nonOwned map[rules.ID]*resident // the awake carts that may have missed changes
 
-	followed map[rules.ID]*notifier      // carts that somebody follows
-	merged   map[rules.ID]crdt.Timestamp // guests' carts that went into customers', and when they expire
+	followed map[rules.ID]*notifier      // the carts that have followers
+	merged   map[rules.ID]crdt.Timestamp // merged guest carts and their expiry; see watchMerged
 }
 
-// slot is what a shard has of a slot outside of the heap. Each is small enough to be copied while requests wait.
+// slot holds a shard's off-heap data for one slot. It is partitioned by slot so that copying it delays requests only
+// briefly.
 type slot struct {
-	idle     offheap.Log   // of restingCart; empty unless the slot is kept
-	versions offheap.Table // of every cart that is known of; empty in a node that is alone
-	tenure   uint32        // how often this node has gained or lost the slot
+	idle     offheap.Log   // idleCart values; empty unless the slot is kept
+	versions offheap.Table // the index; empty on a standalone node
+	tenure   uint32        // incremented whenever this node gains or loses the slot
 }
 
 const shards = 256
@@ -65,24 +65,24 @@ func (s *Service) shard(id rules.ID) *shard { return &s.shards[id[0]] }
 
 func (sh *shard) slot(id rules.ID) *slot { return &sh.slots[slotInShard(id)] }
 
-// holds reports whether a cart is resident, awake or not. The shard is locked.
+// isResidentLocked reports whether a cart is awake or idle.
 func (sh *shard) isResidentLocked(id rules.ID) bool {
 	return sh.carts[id] != nil || sh.idleLocked(id) != nil
 }
 
-// inMemory reports whether a cart is resident or has fragments. The shard is locked.
+// inMemoryLocked reports whether a cart is resident or has fragments.
 func (sh *shard) inMemoryLocked(id rules.ID) bool {
 	return sh.isResidentLocked(id) || sh.fragments[id] != nil
 }
 
-// awake returns the resident cart of id unless it rests, or nil.
+// awake returns a cart if it is awake, and nil otherwise.
 func (sh *shard) awake(id rules.ID) *resident {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	return sh.carts[id]
 }
 
-// lock wakes the resident cart of id and returns it locked, or nil.
+// lock wakes a resident cart and returns it locked. It returns nil if the cart is not resident.
 func (sh *shard) lock(id rules.ID) *resident {
 	for r := sh.get(id); r != nil; r = sh.get(id) {
 		r.mu.Lock()
@@ -99,7 +99,7 @@ func (sh *shard) get(id rules.ID) *resident {
 	return r
 }
 
-// find wakes the resident cart of id and returns it, or nil, and whether it is a visitor.
+// find wakes a resident cart and returns it, or nil. It also reports whether the cart is a non-owned copy.
 func (sh *shard) find(id rules.ID) (r *resident, nonOwned bool) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -107,14 +107,14 @@ func (sh *shard) find(id rules.ID) (r *resident, nonOwned bool) {
 	return r, sh.nonOwned[id] != nil
 }
 
-// owns reports whether this node owns a cart.
+// owns reports whether this node owns a cart's slot.
 func (sh *shard) owns(id rules.ID) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	return sh.own.has(id)
 }
 
-// attach makes a cart one of those that are awake. The shard is locked.
+// attachLocked adds r to the awake carts.
 func (sh *shard) attachLocked(r *resident, nonOwned bool) {
 	sh.carts[r.id] = r
 	sh.service.memory.awake.Add(1)
@@ -124,7 +124,8 @@ func (sh *shard) attachLocked(r *resident, nonOwned bool) {
 	}
 }
 
-// detach undoes attach. The cart is locked, and so is the shard.
+// detachLocked removes r from the awake carts, and writes its version back to the index. The caller must hold r.mu and
+// the shard's lock.
 func (sh *shard) detachLocked(r *resident) {
 	r.phase = evicted
 	if r.versionShift != 0 {
@@ -136,7 +137,7 @@ func (sh *shard) detachLocked(r *resident) {
 	sh.service.memory.used.Add(-r.size)
 }
 
-// remove makes a cart not resident. It is locked, and so is the shard.
+// removeLocked evicts the awake cart r. The caller must hold r.mu and the shard's lock.
 func (sh *shard) removeLocked(r *resident) {
 	sh.retainResidentLocked(r)
 	sh.detachLocked(r)
@@ -144,14 +145,14 @@ func (sh *shard) removeLocked(r *resident) {
 	sh.service.memory.residents.Add(-1)
 }
 
-// residents returns the carts that are awake, none of them locked.
+// residents returns a snapshot of the awake carts, without locking them.
 func (sh *shard) residents() []*resident {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	return slices.AppendSeq(make([]*resident, 0, len(sh.carts)), maps.Values(sh.carts))
 }
 
-// residentIDs returns the ids of the carts that are awake, and of some that rest.
+// residentIDs returns the ids of all awake carts, and of the idle carts for which wanted returns true.
 func (sh *shard) residentIDs(wanted func(idleCart) bool) []rules.ID {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -166,7 +167,8 @@ func (sh *shard) residentIDs(wanted func(idleCart) bool) []rules.ID {
 	return ids
 }
 
-// compact gives back some of the memory of carts that have moved, and reports whether there may be more.
+// compact does one step of reclaiming the memory of carts that woke or were evicted. It reports whether there may be
+// more to do.
 func (sh *shard) compact() (more bool) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -175,13 +177,13 @@ func (sh *shard) compact() (more bool) {
 			return true
 		}
 	}
-	if len(sh.carts)*8 < sh.peak { // a map does not shrink, and the collector reads all of it
+	if len(sh.carts)*8 < sh.peak { // a Go map never shrinks, and the garbage collector scans all of it
 		sh.carts, sh.peak = maps.Collect(maps.All(sh.carts)), len(sh.carts)
 	}
 	return false
 }
 
-// close gives back the memory that the collector does not know of.
+// close frees the shard's off-heap memory.
 func (sh *shard) close() {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()

@@ -8,20 +8,21 @@ import (
 	"cartd/crdt"
 )
 
-// Rendering is what a caller makes of a state to show it. It is kept with the cart and may be handed out to many.
+// Rendering is a caller's representation of a state, such as its JSON. It is cached with the cart and shared between
+// requests, so it must be immutable.
 type Rendering interface {
-	Size() int // in memory, in bytes
+	Size() int // bytes of memory
 }
 
-// display is where a resident cart is prepared to be shown. That takes a while for a long one, so it has a lock of its own,
-// which is taken before the cart's.
+// display serializes the rendering of a resident cart. Rendering a long cart is slow, so it has its own lock, which is
+// taken before the resident's.
 type display struct {
 	mu    sync.Mutex
-	tally *rules.Tally // where a client has asked for a change alone; the cart's lock guards the pointer
+	tally *rules.Tally // nil until the first ReadChange; the resident's lock guards the pointer
 }
 
-// Render is Read for who wants the rendering of the state, not the state: it calls render only where the cart has changed
-// since, or was not asked for in a while.
+// Render is like [Service.Read], but returns a rendering of the state. It calls render only if there is no cached
+// rendering, because the cart has changed or was idle.
 func (s *Service) Render(ctx context.Context, id rules.ID, a Access, c *rules.Context, render func(rules.ID, *crdt.State) Rendering) (Rendering, error) {
 	r, err := s.read(ctx, id, a, c)
 	if err != nil {
@@ -40,7 +41,7 @@ func (s *Service) Render(ctx context.Context, id rules.ID, a Access, c *rules.Co
 	return r.render(state, render), nil
 }
 
-// RenderState is Render for a state that the caller has been handed.
+// RenderState is like [Service.Render], for a state that the caller already has.
 func (s *Service) RenderState(id rules.ID, state *crdt.State, render func(rules.ID, *crdt.State) Rendering) Rendering {
 	if r := s.shard(id).get(id); r != nil {
 		return r.render(state, render)
@@ -48,7 +49,7 @@ func (s *Service) RenderState(id rules.ID, state *crdt.State, render func(rules.
 	return render(id, state)
 }
 
-// renderingOf returns the rendering that is kept of a state, or nil. r.mu is locked.
+// renderingOfLocked returns the cached rendering of state, or nil.
 func (r *resident) renderingOfLocked(state *crdt.State) Rendering {
 	if state != r.durable || r.checkpointed != r.service.usesCheckpoints(state) {
 		return nil
@@ -56,7 +57,8 @@ func (r *resident) renderingOfLocked(state *crdt.State) Rendering {
 	return r.rendering
 }
 
-// render returns the rendering of a state. Of many who ask for the durable one at once, the first makes it.
+// render returns the rendering of state, and caches it if state is the durable one. Concurrent callers wait for the
+// first instead of rendering it again.
 func (r *resident) render(state *crdt.State, render func(rules.ID, *crdt.State) Rendering) Rendering {
 	r.display.mu.Lock()
 	defer r.display.mu.Unlock()
@@ -76,8 +78,8 @@ func (r *resident) render(state *crdt.State, render func(rules.ID, *crdt.State) 
 	return rendering
 }
 
-// ReadChange fills v with a cart after a change, without the lines that are as they were before it. A client that tells what
-// it has seen, and has not seen just that earlier state, could not make up the rest: then v has all lines, as where before is nil.
+// ReadChange fills v with the state after, omitting the lines that are unchanged since before. It includes all lines if
+// before is nil, or if seen is given and is not exactly before, because the client could not reconstruct the rest.
 func (s *Service) ReadChange(v *rules.View, id rules.ID, before, after *crdt.State, seen *rules.Context) {
 	r := s.shard(id).get(id)
 	if r == nil || before == nil || !r.readChange(v, before, after, seen) {
@@ -109,7 +111,7 @@ func (r *resident) keepTally() *rules.Tally {
 	return r.display.tally
 }
 
-// size estimates the memory that is kept for a cart in some state, in bytes. The cart's lock is held.
+// sizeLocked estimates the tally's bytes of memory for state. The caller must hold the resident's lock.
 func (d *display) sizeLocked(state *crdt.State) int64 {
 	if d.tally == nil {
 		return 0

@@ -7,25 +7,25 @@ import (
 	"cartd/internal/base/slots"
 )
 
-// slotsPerShard is how many slots the carts of a shard are in: a shard is the first eight bits of the id,
-// a slot the first twelve.
+// slotsPerShard is the number of slots in a shard. The first 8 bits of a cart id select its shard, and the first 12 its
+// slot.
 const slotsPerShard = slots.Count / shards
 
 func slotInShard(id rules.ID) int { return slots.Of(id) % slotsPerShard }
 
 func slotBit(id rules.ID) shardSlots { return 1 << slotInShard(id) }
 
-// lastOf returns the greatest id of a slot.
+// lastOf returns the largest id in a slot.
 func lastOf(slot int) rules.ID { return slots.Into(rules.LastID, slot) }
 
-// shardSlots is a set of slots of a shard, a bit each.
+// shardSlots is a bit set of the slots of one shard.
 type shardSlots uint16
 
 const allOfShard = ^shardSlots(0)
 
 func (set shardSlots) has(id rules.ID) bool { return set&slotBit(id) != 0 }
 
-// all yields the numbers of the slots within their shard.
+// all iterates over the set's slots, numbered within their shard.
 func (set shardSlots) all() iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for i := range slotsPerShard {
@@ -36,7 +36,7 @@ func (set shardSlots) all() iter.Seq[int] {
 	}
 }
 
-// slotSet is a set of slots.
+// slotSet is a bit set of all slots.
 type slotSet [slots.Count / 64]uint64
 
 const shardsPerWord = 64 / slotsPerShard
@@ -51,8 +51,8 @@ func (set *slotSet) addShard(i int, of shardSlots) {
 	set[i/shardsPerWord] |= uint64(of) << (i % shardsPerWord * slotsPerShard)
 }
 
-// run returns the first and the last slot of the next run in the set, from one on. It goes over gaps of at most so
-// many slots. Where there is none, first is slots.
+// run returns the first and last slot of the next run in the set, starting at from. A run may contain gaps of up to gap
+// slots. If there is none, first is slots.Count.
 func (set *slotSet) run(from, gap int) (first, last int) {
 	for first = from; first < slots.Count && !set.has(first); {
 		first++

@@ -10,23 +10,25 @@ import (
 	"cartd/internal/base/slots"
 )
 
-// This file is for a region with more nodes than a cart has owners. A node indexes the slots that it owns
-// and is told of their changes. It keeps what it has of those that it is handing over, and for a while of any that
-// something came for: who replicates tells only later that they are to be handed over. Of the rest it keeps what the store
-// lacks. A resident cart that this node does not own is a visitor: nobody tells it of its changes. So is one that was
-// resident when its slot was gained.
-
 // ownership is the part of the slot assignment that is not kept per shard.
+//
+// A node indexes the slots that it owns, and receives all their changes. It also keeps the slots that it is handing
+// over. It briefly keeps any slot that received a change, because the replicator starts that handover only later. Of
+// all other slots it keeps only unsaved changes.
+//
+// A resident cart in a slot that the node does not own is a non-owned copy, and must be refreshed before use. So is a
+// cart that was already resident when its slot was gained.
 type ownership struct {
 	placed   atomic.Bool  // the node knows which slots it owns
 	verified atomic.Bool  // all owned slots have been verified since the node last gained any
 	gained   sched.Signal // notified when slots need to be read from the store
 }
 
-// Keep tells which slots this node owns, and which it keeps for a handover: the bit slot%64 of the word slot/64.
-// Those that it gains are indexed soon, and [Service.Seeded] then. Of those that are neither it lets go
-// what is in memory and in the index, once the store has it; nothing is deleted from the store. One call is made at
-// a time. A node that is alone keeps all.
+// Keep sets the slots that this node owns, and those that it keeps for a handover. Slot n is bit n%64 of word n/64.
+//
+// Gained slots are indexed in the background, and then appear in [Service.Seeded]. Carts in other slots leave memory
+// and the index once they are saved, but are not deleted from the store. Calls must not overlap. A standalone node
+// ignores them and keeps all slots.
 func (s *Service) Keep(own, handover [slots.Count / 64]uint64) {
 	if !s.mode.clustered() {
 		return
@@ -45,7 +47,8 @@ func (s *Service) Keep(own, handover [slots.Count / 64]uint64) {
 	}
 }
 
-// Seeded returns the slots that this node owns of which Digests and EachVersion tell of every cart that is stored.
+// Seeded returns the owned slots that are fully indexed, so that [Service.Digests] and [Service.EachVersion] cover all
+// their stored carts.
 func (s *Service) Seeded() [slots.Count / 64]uint64 {
 	var seeded slotSet
 	for i := range s.shards {
@@ -57,7 +60,7 @@ func (s *Service) Seeded() [slots.Count / 64]uint64 {
 	return seeded
 }
 
-// Indexed reports whether these are all that this node owns, and it knows which it does.
+// Indexed reports whether this node knows which slots it owns, and has indexed all of them.
 func (s *Service) Indexed() bool {
 	if !s.mode.clustered() || !s.ownership.placed.Load() {
 		return false
@@ -74,10 +77,10 @@ func (s *Service) Indexed() bool {
 	return true
 }
 
-// kept returns the slots of which the shard lets go nothing. The shard is locked.
+// keptLocked returns the slots whose carts may stay in memory and in the index.
 func (sh *shard) keptLocked() shardSlots { return sh.own | sh.handover | sh.recent[0] | sh.recent[1] }
 
-// assign tells which slots are own, and which are kept for a handover. It reports whether some are own that were not.
+// assign sets the shard's owned and handover slots, and reports whether it gained any.
 func (sh *shard) assign(own, handover shardSlots) (gained bool) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -85,7 +88,7 @@ func (sh *shard) assign(own, handover shardSlots) (gained bool) {
 	gained = own&^sh.own != 0
 	if changed := own ^ sh.own; changed != 0 {
 		for i := range changed.all() {
-			sh.slots[i].tenure++ // those that rest wake as visitors
+			sh.slots[i].tenure++ // idle carts will wake as non-owned copies
 		}
 		for id, r := range sh.carts {
 			if changed.has(id) {
@@ -106,10 +109,11 @@ func (sh *shard) assign(own, handover shardSlots) (gained bool) {
 	return gained
 }
 
-// touch notes that something came for a cart that others own. The shard is locked.
+// touchLocked records that a cart has changed, which keeps its slot for two ticks if it is not owned.
 func (sh *shard) touchLocked(id rules.ID) { sh.recent[0] |= slotBit(id) &^ sh.own }
 
-// age lets a tick of the janitor pass for the slots that are not own.
+// age runs once per janitor tick. It releases the non-owned slots without recent changes, and evicts unused non-owned
+// copies.
 func (sh *shard) age(now int64) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -119,8 +123,8 @@ func (sh *shard) age(now int64) {
 	sh.evictNonOwnedLocked(now - 1)
 }
 
-// release lets go of some slots. What is not clean, or was used since a tick, stays for now, in the index as well. The
-// shard is locked.
+// releaseLocked evicts and unindexes the carts of the slots in gone. Carts that are not clean, or were used at or after
+// the tick since, stay for now.
 func (sh *shard) releaseLocked(gone shardSlots, since int64) {
 	if gone == 0 {
 		return
@@ -136,8 +140,7 @@ func (sh *shard) releaseLocked(gone shardSlots, since int64) {
 	}
 }
 
-// evictVisitors evicts the carts that are clean, whose slots are not kept, and that were not used since a tick. The
-// shard is locked.
+// evictNonOwnedLocked evicts the clean carts outside the kept slots that were last used before the tick since.
 func (sh *shard) evictNonOwnedLocked(since int64) {
 	kept := sh.keptLocked()
 	for id, r := range sh.nonOwned {
@@ -151,7 +154,7 @@ func (sh *shard) evictNonOwnedLocked(since int64) {
 	}
 }
 
-// lapse takes a cart out of the index that has left memory, if its slot is not kept. The shard is locked.
+// unindexIfDroppedLocked removes a cart from the index if it is no longer in memory and its slot is not kept.
 func (sh *shard) unindexIfDroppedLocked(id rules.ID) {
 	if !sh.keptLocked().has(id) && !sh.inMemoryLocked(id) {
 		sh.unindexLocked(id)

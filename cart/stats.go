@@ -10,37 +10,37 @@ import (
 	"cartd/cart/store"
 )
 
-// Stats is a reading of a Service.
+// Stats is a snapshot of a Service's gauges and counters. Counters start at zero when the Service is created.
 type Stats struct {
-	Resident int64 // carts
-	Memory   int64 // estimate of what they take, in bytes
-	Evicted  int64 // carts, since the start
+	Resident int64 // carts in memory
+	Memory   int64 // their estimated size in bytes
+	Evicted  int64 // carts evicted
 
-	Unsaved         int           // carts of which the store lacks something
-	OldestUnsaved   time.Duration // since the first of that
-	UnderReplicated int           // carts with writes that too few nodes are known to hold, and not the store
-	FlushPause      time.Duration // for which a write is left to the nodes alone, when all goes well
-	StalledSince    time.Time     // when the store began to take nothing; zero while it does
-	StalledBy       error         // why
-	RefusedCarts    int           // of which the store refuses something, though it takes the rest
-	RefusedBy       error         // why, of one of them
-	Recovering      bool          // the store may have gone back in time, and has not been given all that it lacks
-	Incomplete      int           // stored carts that lack their beginning, which no other node has either
-	Commits         Latencies     // that succeeded, since the start
+	Unsaved         int           // carts with unsaved changes
+	OldestUnsaved   time.Duration // the age of the oldest unsaved change
+	UnderReplicated int           // carts with unsaved changes that too few nodes are known to hold
+	FlushPause      time.Duration // how long a safe change normally stays unsaved
+	StalledSince    time.Time     // when commits began to fail; zero while they succeed
+	StalledBy       error         // the cause
+	RefusedCarts    int           // quarantined carts, which the store rejects while it accepts others
+	RefusedBy       error         // the cause for one of them
+	Recovering      bool          // the store may have been rolled back, and the lost changes are not all saved again yet
+	Incomplete      int           // stored carts whose first changes are missing on every node
+	Commits         Latencies     // the durations of successful commits
 
 	Retained Retained
-	Abroad   map[string]Lag // by region
+	Abroad   map[string]Lag // the replication lag from each remote region
 
-	AckedByPeers    int64   // writes that were acknowledged because enough nodes held them, since the start
-	AckedByDatabase int64   // because the store, which may be a file, had them
-	NotDurable      int64   // writes that were refused with NotDurable, since the start
-	Hedges          int64   // writes that went to the database because nodes were late, since the start
-	Refused         Refused // payloads of peers, since the start
-	AskedAbroad     int64   // times that other regions were asked to hold a cart, since the start
-	Repeated        int64   // payloads of peers that told nothing new, since the start
+	AckedByPeers    int64   // writes acknowledged by a write quorum
+	AckedByDatabase int64   // writes acknowledged by a commit to the store, shared or local
+	NotDurable      int64   // writes that failed with [rules.NotDurable]
+	Hedges          int64   // writes committed to the database because peers were slow
+	Refused         Refused // rejected payloads from peers
+	AskedAbroad     int64   // requests to remote regions to hold a cart
+	Repeated        int64   // payloads from peers that contained nothing new
 }
 
-// Stats reads the service.
+// Stats returns the current statistics.
 func (s *Service) Stats() Stats {
 	stats := Stats{
 		Resident: s.memory.residents.Load(),
@@ -81,7 +81,7 @@ func (s *Service) Stats() Stats {
 	return stats
 }
 
-// unsaved returns what the store lacks.
+// unsaved summarizes the carts with unsaved changes.
 func (s *Service) unsaved() commit.Backlog {
 	if s.mode.defersSaves() {
 		return s.flusher.backlog.all()
@@ -89,7 +89,7 @@ func (s *Service) unsaved() commit.Backlog {
 	return s.committer.Backlog()
 }
 
-// answered counts the answer to a write.
+// countWrite counts the outcome of a client's write.
 func (s *Service) countWrite(reached store.Reached, err error) {
 	switch {
 	case err == nil && reached.Database:

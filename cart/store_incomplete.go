@@ -9,20 +9,19 @@ import (
 	"cartd/cart/rules"
 )
 
-// This file is for carts of which the store has changes, and not the beginning. In a region that is usual for a
-// moment, and for longer after a crash: changes come in any order. It is damage only where nobody has the rest.
-
 const (
-	searchTicks       = 10 // of the janitor, between two searches
-	maxFailedSearches = 2  // searches after which a cart is damaged: during the first its beginning may be on the way
+	searchTicks       = 10 // janitor ticks between two searches for incomplete carts
+	maxFailedSearches = 2  // then a cart counts as damaged; during the first search its base may still be in flight
 )
 
-// incomplete are the carts that were found so.
+// incomplete tracks the stored carts that have deltas but not their base. Changes are saved in any order, so in a
+// cluster this is normal for a moment, and for longer after a crash. Such a cart is damaged only if no node has the
+// rest.
 type incomplete struct {
 	searching sync.Mutex
 
 	mu       sync.Mutex
-	searches map[rules.ID]int // that all have answered, in vain
+	searches map[rules.ID]int // failed searches in which all nodes responded
 }
 
 func (c *incomplete) add(id rules.ID, searches int) (total int) {
@@ -60,7 +59,8 @@ func (c *incomplete) damaged() (n int) {
 
 var errNoNodeHasBase = errors.New("no other node has them")
 
-// searchIncomplete asks all other nodes for the incomplete carts, and tells of those that none has.
+// searchIncomplete asks all other nodes for each incomplete cart, and logs a cart as damaged if none has it. It does
+// nothing while another search is running.
 func (l *loader) searchIncomplete() {
 	s := l.service
 	if !l.incomplete.searching.TryLock() {
@@ -84,7 +84,7 @@ func (l *loader) searchIncomplete() {
 	}
 }
 
-// expectsNothing reports whether all have been heard that could bring what this node lacks.
+// heardFromAll reports whether this node is in sync with every node and region that could have changes it lacks.
 func (s *Service) heardFromAll() bool {
 	regions := s.replicatorCaps.reach
 	return s.quorumReachable() && s.replicator.Synced() && !s.storeCaps.Emptied() && (regions == nil || regions.ReachesAll())

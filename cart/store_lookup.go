@@ -11,21 +11,20 @@ import (
 	"cartd/crdt"
 )
 
-// This file asks the store for a cart, which may be slow to answer, or have lost all it had.
-
-// slowAfter is how long a database is waited for before the peers are asked in its place.
+// slowAfter is how long a load waits for a shared database before it also asks the peers.
 const slowAfter = 100 * time.Millisecond
 
 var errSlow = errors.New("cart: the store has not answered yet")
 
-// lookup is a question to the store for a cart.
+// lookup is a call to Store.Load that may still be in progress.
 type lookup struct {
-	done  chan struct{} // closed when the rest is set
+	done  chan struct{} // closed once state and err are set
 	state *crdt.State
 	err   error
 }
 
-// lookUp asks the store for a cart, and waits for the answer: where peers may stand in for a database, for slowAfter at most.
+// lookUp reads a cart from the store. If peers is set and the store is shared, it returns after slowAfter even if the
+// read is still in progress.
 func (l *loader) lookUp(ctx context.Context, id rules.ID, peers bool) *lookup {
 	s := l.service
 	pending := &lookup{done: make(chan struct{})}
@@ -46,13 +45,14 @@ func (l *loader) lookUp(ctx context.Context, id rules.ID, peers bool) *lookup {
 	return pending
 }
 
-// answer waits for what the store says.
+// awaitLookup waits for the result of a lookup.
 func (l *loader) awaitLookup(pending *lookup) (*crdt.State, error) {
 	l.service.scheduler.Wait(pending.done, nil, nil)
 	return pending.state, pending.err
 }
 
-// firstAnswer returns what the store says, or errSlow with what the peers have, where that makes a cart and comes first.
+// firstResult returns the result of a lookup. If that is still in progress, it asks the peers meanwhile. If their
+// states or this node's fragments provide the cart first, it returns the peers' states and errSlow.
 func (l *loader) firstResult(pending *lookup, id rules.ID) (stored *crdt.State, peers []*crdt.State, err error) {
 	if !sched.Closed(pending.done) {
 		peers, _ = l.fetchFromPeers(id, false)
@@ -64,8 +64,8 @@ func (l *loader) firstResult(pending *lookup, id rules.ID) (stored *crdt.State, 
 	return stored, peers, err
 }
 
-// ruleOut returns ErrNotFound for a cart that nobody has, unless the store may have lost it: a client that is told that there is
-// none forgets it for good.
+// ruleOut returns ErrNotFound for a cart that no node has, unless the store may have lost it by being emptied. That
+// case gets a retryable error, because a client discards a cart for good after a not-found.
 func (l *loader) ruleOut(ctx context.Context, id rules.ID) error {
 	ctx, cancel := l.service.scheduler.WithTimeout(ctx, loadTimeout)
 	defer cancel()

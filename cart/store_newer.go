@@ -5,12 +5,13 @@ import (
 	"cartd/cart/store"
 )
 
-// This file is for carts that a later release has stored in a form that this one cannot decode. A node holds and saves
-// what it gets of them, but shows them to no client: a part would be missing.
+// errNewerCart is the error for a cart that a later release stored in a format that this one cannot decode. The node
+// still holds and saves changes to it, but shows it to no client, because part of it would be missing.
 
 var errNewerCart = &rules.Error{Reason: rules.Unavailable, Detail: "the cart was stored by a newer release than this node runs", Err: store.ErrNewer}
 
-// isNewer reports whether the store has found a cart in memory to be newer. Of an erased one no part is missing. r.mu is locked.
+// isNewerLocked reports whether the store has a version of r that only a later release can decode. A tombstone is
+// complete regardless.
 func (r *resident) isNewerLocked() bool {
 	return !r.latest.Erased && r.service.storeCaps.Newer(r.id)
 }

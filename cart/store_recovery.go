@@ -5,17 +5,18 @@ import (
 	"sync/atomic"
 )
 
-// recovery tells operators when a database that may have gone back in time has again what this node holds: until then the node
-// is not to be stopped. All but whole belongs to seeding.
+// recovery tracks whether a database that may have been rolled back has regained all of this node's changes. Operators
+// must not stop the node before then. Only the indexer's loop uses the fields other than recovered.
 type recovery struct {
-	recovered atomic.Int64 // the incarnation of the store that is known to have it; 0 before the first comparison
+	recovered atomic.Int64 // the incarnation that is known to have all changes; 0 before the first scan
 
-	compared    int64       // the incarnation that was compared last
-	refreshing  []*resident // carts that differed then, and have not been read again
-	refreshedAt int64       // when the last of them was, in elapsed nanoseconds
+	compared    int64       // the incarnation of the last full scan
+	refreshing  []*resident // carts that differed in that scan and are still being refreshed
+	refreshedAt int64       // when the last of those refreshes ended, in elapsed nanoseconds
 }
 
-// compared notes that all carts were compared with an incarnation of the store, and which differed.
+// noteComparison records a full scan of the given incarnation, and the carts that differed. A new incarnation starts a
+// recovery.
 func (x *indexer) noteComparison(incarnation int64, differed []*resident) {
 	c := &x.recovery
 	if !c.recovered.CompareAndSwap(0, incarnation) && incarnation != c.compared {
@@ -24,7 +25,7 @@ func (x *indexer) noteComparison(incarnation int64, differed []*resident) {
 	c.compared = incarnation
 }
 
-// followRecovery ends a recovery when all is saved that it found lacking.
+// advanceRecovery ends a recovery once all carts that differed have been refreshed and saved.
 func (x *indexer) advanceRecovery() {
 	c := &x.recovery
 	if len(c.refreshing) > 0 {

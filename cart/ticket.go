@@ -14,19 +14,20 @@ import (
 	"cartd/crdt"
 )
 
-// TicketTime is for how long a ticket opens a cart to a new follower.
+// TicketTime is how long a ticket can be used to start following a cart.
 const TicketTime = time.Minute
 
-// ticketSkew is how far the clock of the node that made a ticket may be ahead.
+// ticketSkew is how far the clock of the issuing node may be ahead.
 const ticketSkew = time.Minute
 
-// wireTicketSecrets is the version that nodes announce from which on they know [Options.TicketSecrets].
+// wireTicketSecrets is the first wire version that supports [Options.TicketSecrets].
 const wireTicketSecrets = 2
 
-// Ticket lets its bearer follow one cart, for where a token cannot be sent or would be seen: in an URL.
+// Ticket is a short-lived credential for following one cart. It is meant for URLs, where the cart's token would be
+// exposed.
 type Ticket struct {
 	cart    rules.ID
-	expires uint32 // in seconds of Unix time
+	expires uint32 // Unix time in seconds
 	mac     [sha256.Size]byte
 }
 
@@ -34,8 +35,8 @@ const ticketSize = 4 + sha256.Size
 
 var ticketText = base64.RawURLEncoding.Strict()
 
-// Ticket returns a ticket for a cart to who may read it. It makes a customer's cart that there is not yet, for
-// a ticket does not tell whose that would be.
+// Ticket issues a ticket to a caller that may read the cart. If it is a customer's cart that does not exist yet, Ticket
+// creates it, because a ticket does not identify the customer.
 func (s *Service) Ticket(ctx context.Context, id rules.ID, a Access, c *rules.Context) (t Ticket, err error) {
 	state, err := s.Read(ctx, id, a, c)
 	if err == nil && len(state.VV) == 0 {
@@ -49,7 +50,7 @@ func (s *Service) Ticket(ctx context.Context, id rules.ID, a Access, c *rules.Co
 	return t, nil
 }
 
-// ParseTicket reads the text form of a ticket for a cart.
+// ParseTicket decodes the result of [Ticket.String] for the cart id. It does not verify the signature.
 func ParseTicket(id rules.ID, text string) (Ticket, error) {
 	var raw [ticketSize]byte
 	if len(text) != ticketText.EncodedLen(ticketSize) {
@@ -66,10 +67,10 @@ func (t Ticket) String() string {
 	return ticketText.EncodeToString(append(raw, t.mac[:]...))
 }
 
-// Expires is when the ticket ends.
+// Expires returns the time at which the ticket becomes invalid.
 func (t Ticket) Expires() time.Time { return time.Unix(int64(t.expires), 0).UTC() }
 
-// sign returns what proves that a node made the ticket. [RFC 2104]
+// sign returns the HMAC of the ticket's cart id and expiry. [RFC 2104]
 func (t Ticket) sign(key []byte) (mac [sha256.Size]byte) {
 	h := hmac.New(sha256.New, key)
 	h.Write([]byte("cartd: follow"))
@@ -79,8 +80,8 @@ func (t Ticket) sign(key []byte) (mac [sha256.Size]byte) {
 	return mac
 }
 
-// ticketKeys returns the keys that tickets for a cart are taken under; they are made with the first. Nodes of the first
-// release know only the hash of the cart's token, which every backup has: that counts for as long as one of them is there.
+// ticketKeys returns the keys that verify a cart's tickets. The first also signs them. Nodes of the first release know
+// only the cart's token hash, which every backup contains, so that key is used only while such a node is a member.
 func (s *Service) ticketKeys(state *crdt.State) [][]byte {
 	hash, ok := rules.TokenHash(state)
 	var secrets [][]byte
@@ -90,18 +91,18 @@ func (s *Service) ticketKeys(state *crdt.State) [][]byte {
 		}
 	}
 	if !ok {
-		hash = rand.Text() // anybody could sign with an empty key
+		hash = rand.Text() // an empty key would let anyone sign
 	}
 	return append([][]byte{[]byte(hash)}, secrets...)
 }
 
-// current reports whether t has not ended, and ends no later than one that a node has just made.
+// current reports whether t has not expired, and does not expire later than a newly issued ticket could.
 func (t Ticket) current(now time.Time) bool {
 	left := t.Expires().Sub(now)
 	return left > 0 && left <= TicketTime+ticketSkew
 }
 
-// signedBy reports whether t was made with one of the keys.
+// signedBy reports whether one of the keys signed t.
 func (t Ticket) signedBy(keys [][]byte) bool {
 	return slices.ContainsFunc(keys, func(key []byte) bool {
 		mac := t.sign(key)

@@ -8,8 +8,8 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// startWait begins the span in which a write waits until it is durable. The commit that brings it to the store comes below
-// it, maybe after it. r.mu is locked.
+// startWaitSpanLocked starts the span for a write's wait for durability, if the request is traced. The commit that
+// saves the write becomes its child, and may start after it has ended.
 func (r *resident) startWaitSpanLocked(ctx context.Context) trace.Span {
 	span := trace.SpanFromContext(ctx)
 	if !span.IsRecording() {
@@ -22,7 +22,7 @@ func (r *resident) startWaitSpanLocked(ctx context.Context) trace.Span {
 	return span
 }
 
-// endWait ends it, and tells what holds the write. r.mu is locked.
+// endWaitSpanLocked ends the span, and records the durability that c has reached.
 func (r *resident) endWaitSpanLocked(span trace.Span, c *change) {
 	if !span.IsRecording() {
 		return

@@ -10,8 +10,8 @@ import (
 	"cartd/crdt"
 )
 
-// EachLacking calls yield with what this node holds and its store lacks, as payloads, until it returns false. What comes
-// meanwhile may be left out.
+// EachLacking calls yield with payloads that include all of this node's unsaved changes, until yield returns false.
+// Changes that arrive during the call may be omitted.
 func (s *Service) EachLacking(yield func(id [16]byte, payload []byte) bool) {
 	for i := range s.shards {
 		sh := &s.shards[i]
@@ -33,7 +33,7 @@ func (s *Service) EachLacking(yield func(id [16]byte, payload []byte) bool) {
 	}
 }
 
-// lacking returns what the store lacks of a cart, as payloads, or more.
+// unsavedPayloads returns payloads that include all unsaved changes of a cart.
 func (sh *shard) unsavedPayloads(id rules.ID) (payloads [][]byte) {
 	r, parts := sh.unsavedParts(id)
 	if r != nil {
@@ -50,11 +50,11 @@ func (sh *shard) unsavedPayloads(id rules.ID) (payloads [][]byte) {
 	return payloads
 }
 
-// TakeUp joins a payload that a node held when it ended, and that its store lacked: this node holds it then, and has it
-// saved. Whoever was told of it may read it. So it does with what seems to have expired long ago: at the start nobody can
-// tell yet whether the clock is right, and a purge deletes it where it is.
+// TakeUp restores a payload from the spill file, in which the previous process left its unsaved changes. The changes
+// count as durable, because clients may have seen them, and are saved in due course. TakeUp accepts even carts that
+// appear long expired: the clock is unverified at startup, and a purge deletes them if it was right.
 //
-// The payload has passed a checksum, so errors wrap [ErrNewer].
+// The payload must have passed a checksum, so a decoding error wraps [store.ErrNewer].
 func (s *Service) TakeUp(id [16]byte, payload []byte) error {
 	d, err := crdt.DecodeDelta(payload)
 	if err != nil {
@@ -69,7 +69,7 @@ func (s *Service) TakeUp(id [16]byte, payload []byte) error {
 	return nil
 }
 
-// Saved reports whether the store has all that this node has of a cart.
+// Saved reports whether this node has no unsaved changes of a cart.
 func (s *Service) Saved(id [16]byte) bool {
 	r, parts := s.shard(id).unsavedParts(id)
 	return len(parts) == 0 && (r == nil || !r.dirty())

@@ -12,21 +12,23 @@ import (
 )
 
 const (
-	// contextWait is how long a request waits for this node to see what the client has seen.
+	// contextWait limits how long a request waits for this node to catch up with the client's context.
 	contextWait = 250 * time.Millisecond
-	// refreshAfter is when it asks the store and the other nodes for that, and again.
+	// refreshAfter is the interval at which the cart is refreshed from the store and the peers during that wait.
 	refreshAfter = 50 * time.Millisecond
-	// loadWait is how long a request waits for a load, whatever delays that. What the store says, it says
-	// within loadTimeout, which is before that.
+	// loadWait limits how long a request waits for a load. The store's own limit, loadTimeout, is shorter so that the
+	// request gets the store's error.
 	loadWait    = 2 * time.Second
 	loadTimeout = loadWait - 100*time.Millisecond
 )
 
-// maxAwaiting bounds the requests that wait for a cart that is not here, which anybody can ask for. Others are answered at once.
+// maxAwaiting limits how many requests may wait for an unknown cart at once, because any client can cause that wait.
+// Further requests fail immediately.
 const maxAwaiting = 128
 
-// awaitCart is acquire, but where a client has a token or a context of a cart that is not here, it waits for it: it may be on
-// its way from another region. A customer waits for one that another node is just making.
+// awaitCart is like acquire, but in a cluster it waits up to contextWait for an unknown cart if the client has a token
+// or context for it. The cart may be in flight from another region. A customer's request also waits for a cart that
+// another node is just creating.
 func (l *loader) awaitCart(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*resident, error) {
 	s := l.service
 	expected := !c.Empty() || a.Token != nil
@@ -49,7 +51,7 @@ func (l *loader) awaitCart(ctx context.Context, id rules.ID, a Access, c *rules.
 			return nil, rules.ErrNotFound
 		case errors.Is(err, rules.ErrNotFound) && c.Empty():
 		case errors.Is(err, rules.ErrNotFound):
-			err = errContextUnavailable // it is somewhere else, maybe with nodes that this one never met
+			err = errContextUnavailable // the context proves that it exists, possibly on nodes that this one has never met
 		case !errors.Is(err, &rules.Error{Reason: rules.Unavailable}), errors.Is(err, store.ErrNewer):
 			return r, err
 		}
@@ -65,7 +67,8 @@ func (l *loader) awaitCart(ctx context.Context, id rules.ID, a Access, c *rules.
 	}
 }
 
-// acquireSeen is acquire for a client that has seen the cart, or not where c is nil.
+// acquireFor returns a resident cart, locked, for a client with the given credentials and context. It does not
+// authorize the client, but checks the credentials of a failed lookup anyway, so that its timing matches a denial.
 func (l *loader) acquireFor(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*resident, error) {
 	r, err := l.awaitCart(ctx, id, a, c)
 	if err == nil && r.isNewerLocked() {
@@ -78,7 +81,8 @@ func (l *loader) acquireFor(ctx context.Context, id rules.ID, a Access, c *rules
 	return r, err
 }
 
-// awaitContext waits until the state that at returns includes what the client has seen.
+// awaitContextLocked waits until the state returned by at includes c, refreshing the cart meanwhile. It releases r.mu
+// while it waits.
 func (s *Service) awaitContextLocked(ctx context.Context, r *resident, c *rules.Context, at func() *crdt.State) error {
 	ready := func() bool { state := at(); return state != nil && (state.Erased || c.SeenBy(state)) }
 	if ready() {
@@ -104,11 +108,10 @@ func (s *Service) awaitContextLocked(ctx context.Context, r *resident, c *rules.
 
 var errContextUnavailable = &rules.Error{Reason: rules.ContextUnavailable, Detail: "this node has not seen what Cart-Context tells of; another one may have"}
 
-// awaitSafe waits until a change that was pushed is durable, and as durable as is wanted. r.mu is locked on
-// the way in and out, but not while it waits.
+// awaitChangeLocked waits until the local change c is durable and has reached want. It releases r.mu while it waits.
 func (s *Service) awaitChangeLocked(ctx context.Context, r *resident, c *change, want store.Durability) error {
 	defer r.endWaitSpanLocked(r.startWaitSpanLocked(ctx), c)
-	var stalled <-chan struct{} // the hedger gives up where there are peers
+	var stalled <-chan struct{} // with peers, the flusher gives up instead
 	if !s.mode.clustered() || want.NeedsDatabase() {
 		stalled = s.committer.Stalled()
 	}
@@ -118,7 +121,7 @@ func (s *Service) awaitChangeLocked(ctx context.Context, r *resident, c *change,
 	if !c.durable {
 		return errNotDurable
 	}
-	regions, enough := s.awaitRegionsLocked(ctx, r, c.state, want) // the database commits meanwhile
+	regions, enough := s.awaitRegionsLocked(ctx, r, c.state, want) // the database commit proceeds concurrently
 	if !enough {
 		return errTooFewRegions
 	}
@@ -132,18 +135,18 @@ func (s *Service) awaitChangeLocked(ctx context.Context, r *resident, c *change,
 	return nil
 }
 
-// awaitDurable waits until the latest state of a residence is durable, and as durable as is wanted, or one
-// that came after it. r.mu is locked on the way in and out, but not while it waits.
+// awaitDurableLocked waits until r.latest, or a later state, is durable and has reached want. It reports whether that
+// happened in time, and releases r.mu while it waits.
 func (s *Service) awaitDurableLocked(ctx context.Context, r *resident, want store.Durability) bool {
 	_, durable := s.awaitLatestLocked(ctx, r, want)
 	return durable
 }
 
-// awaitLatest is awaitDurable, and also tells what that state has reached.
+// awaitLatestLocked is like awaitDurableLocked, but also returns the durability reached.
 func (s *Service) awaitLatestLocked(ctx context.Context, r *resident, want store.Durability) (store.Reached, bool) {
 	target := r.latest
 	stall := s.committer.Stalled()
-	if s.mode.clustered() && !want.NeedsDatabase() { // the store may take longer, as for a write
+	if s.mode.clustered() && !want.NeedsDatabase() { // peers may make it durable even while the store is stalled
 		over, stop := s.scheduler.After(giveUpAfter)
 		defer stop()
 		stall = over

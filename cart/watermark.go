@@ -7,16 +7,16 @@ import (
 	"cartd/crdt"
 )
 
-// watermark is what a node tells the others of the safety of a cart.
+// watermark is a node's message to the other owners about how much of a cart is saved and durable.
 type watermark struct {
-	base    crdt.VV // the database has what is in (base, stored]
+	base    crdt.VV // the database has the events in stored that are not in base
 	stored  extent
-	durable extent // so many nodes hold this, that the author shows it to readers
+	durable extent // the events that the sender shows to readers
 }
 
 var errWatermark = errors.New("cart: malformed mark")
 
-// encode returns the encodings of two deltas without content, each after its length.
+// encode returns m as two length-prefixed deltas without content.
 func (m watermark) encode() []byte {
 	b := make([]byte, 0, 64)
 	for _, d := range [...]crdt.Delta{
@@ -51,7 +51,7 @@ func decodeWatermark(b []byte) (m watermark, err error) {
 	return watermark{parts[0].Base, extentOf(&parts[0].State), extentOf(&parts[1].State)}, nil
 }
 
-// announce tells the other owners how far the cart is safe. r.mu is locked.
+// announceLocked sends r's watermark to the other owners, if it has anything that they need.
 func (s *Service) announceLocked(r *resident) {
 	if !s.mode.clustered() {
 		return
@@ -68,7 +68,7 @@ func (s *Service) announceLocked(r *resident) {
 	}
 }
 
-// applyWatermark draws the conclusions from what a node knows of the cart.
+// applyWatermark marks the changes that m covers as saved or safe.
 func (r *resident) applyWatermark(m watermark) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -82,7 +82,8 @@ func (r *resident) applyWatermark(m watermark) {
 	r.settleLocked(r.service.clock.Elapsed())
 }
 
-// Mark takes what a peer knows of the safety of a cart, or answers its question whether that was erased.
+// Mark handles a peer's watermark for a cart. An empty watermark asks whether the cart was erased, and is answered with
+// the tombstone if so.
 func (s *Service) Mark(peer uint64, id [16]byte, encoded []byte) {
 	m, err := decodeWatermark(encoded)
 	if err != nil {

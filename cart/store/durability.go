@@ -6,33 +6,33 @@ import (
 	"strings"
 )
 
-// Durability is how safe a write has to be before it is acknowledged: within its region, and in how many regions. The two
-// combine with |, as in Database|InRegions(2).
+// Durability is the level that a write must reach before it is acknowledged. It has a local part and a number of
+// regions, which combine with |, as in Database|InRegions(2).
 type Durability int
 
-// The durabilities that a request may ask for, besides [InRegions].
+// The durability levels, apart from [InRegions].
 const (
-	Default  Durability = iota // one node more holds it than may fail, or the database has it
-	Database                   // the database has it
+	Default  Durability = iota // a write quorum or the database has the write
+	Database                   // the database has the write
 
-	AllRegions Durability = -1 << 1 // every region that is not forgotten holds it
+	AllRegions Durability = -1 << 1 // every region that is not forgotten holds the write
 )
 
-// maxNamedRegions is the greatest number that a request may name.
+// maxNamedRegions is the largest number of regions that a request may ask for.
 const maxNamedRegions = 64
 
-// InRegions asks that n regions, this one included, hold a write and all that it builds on.
+// InRegions requires that n regions, including this one, hold a write and all changes that it depends on.
 func InRegions(n int) Durability { return Durability(n << 1) }
 
-// Regions returns how many regions d names: 0 for none, and -1 for all.
+// Regions returns how many regions d requires: 0 if it does not specify any, and -1 for all.
 func (d Durability) Regions() int { return int(d >> 1) }
 
-// database reports whether d asks for a commit in this region.
+// NeedsDatabase reports whether d requires a commit in this region.
 func (d Durability) NeedsDatabase() bool { return d&Database != 0 }
 
 var errDurability = fmt.Errorf(`a durability is default, database, regions=N (1 to %d, or all), or "database; regions=N"`, maxNamedRegions)
 
-// ParseDurability reads what [Durability.String] writes.
+// ParseDurability parses the format of [Durability.String].
 func ParseDurability(s string) (Durability, error) {
 	switch s {
 	case "default":
@@ -54,7 +54,7 @@ func ParseDurability(s string) (Durability, error) {
 	return local | InRegions(n), nil
 }
 
-// String returns d as a request's Cart-Durability has it.
+// String returns d in the format of a request's Cart-Durability header.
 func (d Durability) String() string {
 	switch {
 	case d == Default:
@@ -69,14 +69,14 @@ func (d Durability) String() string {
 	return "regions=" + strconv.Itoa(d.Regions())
 }
 
-// Reached is how safe a write is.
+// Reached is the durability that a write has reached.
 type Reached struct {
-	Database bool // the database has it
-	Holders  int  // else so many nodes do, the author included
-	Regions  int  // so many regions hold it, this one included; 0 where that was not asked for
+	Database bool // the database has the write
+	Holders  int  // otherwise, how many nodes hold it, including its author
+	Regions  int  // how many regions hold it, including this one; 0 unless the request asked for regions
 }
 
-// String returns r as an answer's Cart-Durability has it.
+// String returns r in the format of a response's Cart-Durability header.
 func (r Reached) String() string {
 	s := "database"
 	if !r.Database {

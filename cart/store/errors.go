@@ -8,30 +8,31 @@ import (
 )
 
 var (
-	// ErrDamaged says that what is stored of a cart fails its checksum.
+	// ErrDamaged means that a stored cart fails its checksum.
 	ErrDamaged = errors.New("cart: the stored cart is damaged")
-	// ErrIncomplete is the ErrDamaged of a cart of which changes are stored, and not what they build on.
+	// ErrIncomplete means that the store has deltas of a cart but not their base. It wraps ErrDamaged.
 	ErrIncomplete = fmt.Errorf("%w", ErrDamaged)
-	// ErrNewer says that what is stored passes its checksum and cannot be decoded: a later release wrote it.
+	// ErrNewer means that stored data passes its checksum but cannot be decoded, so a later release must have written
+	// it.
 	ErrNewer = errors.New("cart: what is stored is newer than this program")
-	// ErrEmptied says that a store has lost all carts, and has not been restored.
+	// ErrEmptied means that the store has lost all its carts and has not been restored yet.
 	ErrEmptied = errors.New("cart: the store was emptied")
-	// ErrUnavailable says that a store takes no commit at present, for want of room or because it cannot be
-	// reached, and that the same commit may be tried again.
+	// ErrUnavailable means that the store is full or unreachable, and that the same commit may be retried.
 	ErrUnavailable = errors.New("cart: the store has no room")
 )
 
-// RefusedError says that a store took a commit but for some carts: it refuses them for what is in them, or because somebody
-// keeps them locked there, each also when it comes alone. They may be tried again, for that can be mended in the store.
+// RefusedError means that the store committed all changes except those of some carts. It rejects each of these even on
+// its own, because of its contents or because another session has locked its row. They may be retried, since an
+// operator can fix the cause.
 type RefusedError struct {
-	Carts map[rules.ID]error // why, of each
+	Carts map[rules.ID]error // the cause for each rejected cart
 }
 
 func (e RefusedError) Error() string {
 	return fmt.Sprintf("cart: the store refuses what is in %d carts: %v", len(e.Carts), e.Example())
 }
 
-// example tells of one of the carts which it is, and why.
+// Example returns the id and cause of an arbitrary rejected cart, or nil if there is none.
 func (e RefusedError) Example() error {
 	for id, cause := range e.Carts {
 		return fmt.Errorf("%v: %w", id, cause)

@@ -11,30 +11,31 @@ import (
 	"cartd/crdt"
 )
 
-// Lister is a [Store] that lists carts by their last write. Without one there is no list for the back office, no customer's cart is
-// deleted, and a late write to a merged cart may be overlooked after a crash.
+// Lister is a [Store] that can list carts by the time of their last write. Without it, the API cannot list carts,
+// customer carts are never purged, and a late write to a merged cart may be missed after a crash.
 type Lister interface {
-	// List returns a page of the carts that are not erased, by their positions, and where the next one begins: nil at the end.
-	// Only the last page is short. All that was committed before counts, but for changes that cannot be joined yet; damaged and
-	// newer carts are left out. Errors wrap [ErrUnlisted] where the store works and has no list.
+	// List returns a page of the carts that are not erased, ordered by [Position], and the position to continue after,
+	// which is nil at the end. Only the last page may be short. The result reflects all earlier commits, except for
+	// deltas that cannot be joined yet, and omits damaged and newer carts. If the store works but has no index for
+	// lists, the error wraps [ErrUnlisted].
 	List(ctx context.Context, q Query) (carts []Listed, next *Position, err error)
 }
 
-// ErrUnlisted says that a store lacks the index for lists. What wraps it tells an operator why.
+// ErrUnlisted means that the store lacks the index for listing carts. The error that wraps it explains why.
 var ErrUnlisted = errors.New("carts cannot be listed")
 
-// Query asks for a page of carts.
+// Query selects a page of carts.
 type Query struct {
 	Kind                        rules.Kind
-	UpdatedAfter, UpdatedBefore time.Time // exclusive; zero: any
+	UpdatedAfter, UpdatedBefore time.Time // exclusive bounds; zero means unbounded
 	NewestFirst                 bool
-	After                       *Position // nil: from the beginning
+	After                       *Position // nil for the first page
 	Limit                       int
 }
 
-// Position is a place in a list of carts.
+// Position is the sort key of a cart in a list.
 type Position struct {
-	Updated int64 // in milliseconds of Unix time
+	Updated int64 // the time of the last write, in Unix milliseconds
 	ID      rules.ID
 }
 
@@ -46,13 +47,13 @@ func (p Position) Compare(o Position) int {
 	return bytes.Compare(p.ID[:], o.ID[:])
 }
 
-// Listed is a cart in a list.
+// Listed is a cart with its stored state.
 type Listed struct {
 	ID    rules.ID
 	State *crdt.State
 }
 
-// Position returns where it is.
+// Position returns the cart's sort key.
 func (c Listed) Position() Position {
 	return Position{c.State.Lifetime.Updated.Time().UnixMilli(), c.ID}
 }

@@ -9,18 +9,18 @@ import (
 	"cartd/crdt"
 )
 
-// StoredVersion is the version of a cart as a store has it.
+// StoredVersion identifies the stored state of a cart.
 type StoredVersion struct {
 	ID      rules.ID
-	Version uint64 // VersionHash of its state
+	Version uint64 // the state's [VersionHash]
 }
 
-// VersionHash hashes the id and the version vector of a cart, which together tell all of its
-// content. Carts that are erased are equal whatever their vectors were.
+// VersionHash hashes a cart's id and version vector, which together determine its contents. Nodes compare these hashes
+// and stores keep them, so the function must never change.
 //
-// It is the XOR over the entries of the vector of xxHash64 of the id, the replica and the sequence
-// number, as 8 bytes each, little-endian, so that a vector with one entry more, or with another in
-// its place, need not be hashed anew. Of an erased cart it is xxHash64 of the id and "erased".
+// The hash is the XOR, over the vector's entries, of the xxHash64 of the id, the replica id and the sequence number,
+// the last two as 8 little-endian bytes each. It can thus be updated one entry at a time. The hash of a tombstone is
+// the xxHash64 of the id and "erased", whatever its vector was.
 func VersionHash(id rules.ID, s *crdt.State) uint64 {
 	if s.Erased {
 		var b [len(id) + len(erasedMark)]byte
@@ -32,7 +32,7 @@ func VersionHash(id rules.ID, s *crdt.State) uint64 {
 
 const erasedMark = "erased"
 
-// VectorHash is VersionHash of a cart that is not erased.
+// VectorHash returns the [VersionHash] of a cart that has the vector vv and is not erased.
 func VectorHash(id rules.ID, vv crdt.VV) (sum uint64) {
 	var b [len(id) + 16]byte
 	copy(b[:], id[:])
