@@ -3,7 +3,6 @@ package cart
 import (
 	"context"
 	"errors"
-	"maps"
 
 	"cartd/cart/internal/customer"
 	"cartd/cart/rules"
@@ -166,36 +165,6 @@ func (c customerCarts) SlotsGained() (next <-chan struct{}, placed bool) {
 	return next, c.s.ownership.placed.Load()
 }
 
-// peek returns the durable state of any cart without an access check, or nil if the cart does not exist. A non-empty
-// customer relaxes the test for absence; see mayCreate.
-func (s *Service) peek(ctx context.Context, customer string, id rules.ID) (*crdt.State, error) {
-	s.loader.invalidate(id)
-	r, err := s.loader.awaitCart(ctx, id, Access{Customer: customer, inspects: true}, nil)
-	if errors.Is(err, rules.ErrNotFound) {
-		return nil, nil
-	} else if err != nil {
-		return nil, err
-	}
-	defer r.mu.Unlock()
-	if r.durable == nil && !s.awaitDurableLocked(ctx, r, store.Default) {
-		return nil, errNotVisible
-	}
-	return r.durable, nil
-}
-
-// blankCart returns an empty stand-in state if denial is a not-found error for the calling customer's own cart, which
-// is created only by its first write. Otherwise it returns denial.
-func (s *Service) blankCart(ctx context.Context, id rules.ID, a Access, denial error) (*crdt.State, error) {
-	if a.Customer == "" || !errors.Is(denial, rules.ErrNotFound) {
-		return nil, denial
-	}
-	currency, err := s.customers.CurrencyOf(ctx, a.Customer, id)
-	if err != nil {
-		return nil, err
-	}
-	return rules.Blank(a.Customer, currency, s.clock.Moment().Time), nil
-}
-
 // watchMerged records that a cart is merged. A delta that arrives while the cart is not in memory does not reveal this,
 // but must still trigger a repair.
 func (sh *shard) watchMerged(id rules.ID, state *crdt.State) {
@@ -208,14 +177,4 @@ func (sh *shard) watchMerged(id rules.ID, state *crdt.State) {
 		sh.merged = make(map[rules.ID]crdt.Timestamp)
 	}
 	sh.merged[id] = state.Lifetime.Expires
-}
-
-// forgetMerged stops watching the merged carts that have been purged.
-func (p *purger) forgetMerged(expiredBefore crdt.Timestamp) {
-	for i := range p.service.shards {
-		sh := &p.service.shards[i]
-		sh.mu.Lock()
-		maps.DeleteFunc(sh.merged, func(_ rules.ID, expires crdt.Timestamp) bool { return expires < expiredBefore })
-		sh.mu.Unlock()
-	}
 }

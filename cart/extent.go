@@ -1,8 +1,6 @@
 package cart
 
-import (
-	"cartd/crdt"
-)
+import "cartd/crdt"
 
 // extent is a set of events, given by a version vector. The extent of a tombstone includes all events.
 type extent struct {

@@ -3,8 +3,12 @@ package cart
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -194,4 +198,114 @@ func (f *filter) query(kind rules.Kind) store.Query {
 		q.UpdatedBefore = to
 	}
 	return q
+}
+
+// ErrCursor is returned for a cursor that did not come from a page of the same search.
+var ErrCursor = errors.New("cart: the cursor is malformed, or of another search")
+
+// A cursor is a position, followed by a checksum of the position and the search. It is valid at every node.
+const (
+	positionSize = 8 + len(rules.ID{})
+	cursorSize   = positionSize + 9
+)
+
+// cursors encodes and decodes the cursors of one search.
+type cursors struct{ search string }
+
+func (s *Service) cursorsOf(q Search) (cursors, error) {
+	var customer rules.ID // keyed, because cursors end up in logs and must not confirm a guessed customer id
+	if q.Customer != "" {
+		key, err := s.customers.KeyFor(q.Customer)
+		if err != nil {
+			return cursors{}, err
+		}
+		customer = key.CartID(q.Customer, "", 0)
+	}
+	return cursors{fmt.Sprintln(customer, q.Stage, q.UpdatedAfter.UTC(), q.UpdatedBefore.UTC())}, nil
+}
+
+func (c cursors) at(p store.Position) string {
+	b := append(binary.BigEndian.AppendUint64(nil, uint64(p.Updated)), p.ID[:]...)
+	sum := sha256.Sum256(append([]byte(c.search), b...))
+	return base64.RawURLEncoding.EncodeToString(append(b, sum[:cursorSize-positionSize]...))
+}
+
+// parse decodes a cursor. It returns nil for the empty string.
+func (c cursors) parse(text string) (*store.Position, error) {
+	if text == "" {
+		return nil, nil
+	}
+	if len(text) != base64.RawURLEncoding.EncodedLen(cursorSize) {
+		return nil, ErrCursor
+	}
+	var b [cursorSize]byte
+	_, err := base64.RawURLEncoding.Decode(b[:], []byte(text))
+	p := store.Position{Updated: int64(binary.BigEndian.Uint64(b[:])), ID: rules.ID(b[8:positionSize])}
+	if err != nil || c.at(p) != text {
+		return nil, ErrCursor
+	}
+	return &p, nil
+}
+
+// listWait limits how long a list waits for acknowledged writes to be saved. In a cluster, writes are acknowledged
+// before the store has them.
+const listWait = 1500 * time.Millisecond
+
+// checkStoreComplete returns an error if this node's store may lack some of the region's carts.
+func (s *Service) checkStoreComplete() error {
+	switch {
+	case s.storeCaps.Emptied():
+		return &rules.Error{Reason: rules.Unavailable, Detail: "the database is being restored", Err: store.ErrEmptied}
+	case s.mode.sharesStore():
+	case !s.ownsAll():
+		return &rules.Error{Reason: rules.Unavailable, Err: store.ErrUnlisted, Detail: "the file of this node has only a part of the carts: " +
+			"a list of all needs a database for the region, or as many replicas as there are nodes"}
+	case !s.replicator.Synced():
+		return &rules.Error{Reason: rules.Unavailable, Detail: "this node is still getting carts from the others"}
+	}
+	return nil
+}
+
+// mayBeStale reports whether unsaved writes could add a cart to the page or change one that is on it.
+func (s *Service) mayBeStale(f *filter, carts []store.Listed) bool {
+	end := f.UpdatedBefore
+	if len(carts) > f.Limit {
+		end = carts[f.Limit].State.Lifetime.Updated.Time()
+	}
+	recent := maxPause
+	if b := s.unsaved(); b.Carts > 0 {
+		recent += time.Duration(s.clock.Elapsed() - b.Since)
+	}
+	return f.Stage != StageExpired && (end.IsZero() || f.now.Sub(end) < recent) ||
+		slices.ContainsFunc(carts, func(c store.Listed) bool { return !s.Saved(c.ID) })
+}
+
+// awaitStored flushes this node's unsaved changes and waits until they are saved. It cannot make other nodes flush. If
+// they own carts that this node does not, it waits as long as they need under low load.
+func (s *Service) awaitStored(ctx context.Context) error {
+	begin := s.clock.Elapsed()
+	var minWait time.Duration
+	if !s.ownsAll() {
+		minWait = 2 * minPause
+	}
+	for {
+		s.flusher.flushDue(math.MaxInt64) // in every iteration, because a cart that is being saved is rescheduled only afterward
+		waited := time.Duration(s.clock.Elapsed() - begin)
+		if waited >= minWait && s.storedUpTo(begin) {
+			return nil
+		}
+		if waited > listWait || ctx.Err() != nil || !s.tasks.Sleep(flushTick) {
+			return &rules.Error{Reason: rules.Unavailable, Detail: "the store lacks the latest writes", Err: ctx.Err()}
+		}
+	}
+}
+
+// storedUpTo reports whether all changes that this node held at the elapsed time at are saved, apart from quarantined
+// carts.
+func (s *Service) storedUpTo(at int64) bool {
+	b := s.committer.Backlog()
+	if s.mode.defersSaves() {
+		b = s.flusher.backlog.upTo(at)
+	}
+	return b.Since > at || b.Carts <= len(s.committer.Rejections().Carts)
 }

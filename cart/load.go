@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"go.opentelemetry.io/otel/trace"
 
@@ -21,12 +22,63 @@ type loader struct {
 	awaiting   atomic.Int64 // requests that are waiting for an unknown cart
 }
 
-// load is a load in progress. All requests for the cart share it.
-type load struct {
-	asksPeers bool          // it consults peers as well as the store
-	done      chan struct{} // closed once resident and err are set
-	resident  *resident
-	err       error
+// acquireFor returns a resident cart, locked, for a client with the given credentials and context. It does not
+// authorize the client, but checks the credentials of a failed lookup anyway, so that its timing matches a denial.
+func (l *loader) acquireFor(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*resident, error) {
+	r, err := l.awaitCart(ctx, id, a, c)
+	if err == nil && r.isNewerLocked() {
+		r.mu.Unlock()
+		r, err = nil, errNewerCart
+	}
+	if err != nil {
+		l.service.grants(a, new(crdt.State), l.service.clock.Moment().Time)
+	}
+	return r, err
+}
+
+// maxAwaiting limits how many requests may wait for an unknown cart at once, because any client can cause that wait.
+// Further requests fail immediately.
+const maxAwaiting = 128
+
+// awaitCart is like acquire, but in a cluster it waits up to contextWait for an unknown cart if the client has a token
+// or context for it. The cart may be in flight from another region. A customer's request also waits for a cart that
+// another node is just creating.
+func (l *loader) awaitCart(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*resident, error) {
+	s := l.service
+	expected := !c.Empty() || a.Token != nil
+	if !expected && a.Customer == "" && !a.inspects || !s.mode.clustered() {
+		return l.acquire(ctx, id, true)
+	}
+	if s.shard(id).get(id) != nil {
+		if r, err := l.acquire(ctx, id, true); !errors.Is(err, rules.ErrNotFound) {
+			return r, err
+		}
+	}
+	over, stop := s.scheduler.After(contextWait)
+	defer stop()
+	f := s.newFollower(id)
+	defer f.Close()
+	for {
+		r, err := l.acquire(ctx, id, true)
+		switch {
+		case !expected && (errors.Is(err, rules.ErrNotFound) || a.Customer != "" && mayCreate(err)):
+			return nil, rules.ErrNotFound
+		case errors.Is(err, rules.ErrNotFound) && c.Empty():
+		case errors.Is(err, rules.ErrNotFound):
+			err = errContextUnavailable // the context proves that it exists, possibly on nodes that this one has never met
+		case !errors.Is(err, &rules.Error{Reason: rules.Unavailable}), errors.Is(err, store.ErrNewer):
+			return r, err
+		}
+		crowded := l.awaiting.Add(1) > maxAwaiting
+		if !crowded {
+			s.scheduler.Wait(f.next, over, ctx.Done())
+		}
+		l.awaiting.Add(-1)
+		if crowded || sched.Closed(over) || ctx.Err() != nil {
+			return nil, err
+		}
+		f.subscribe()
+	}
 }
 
 // acquire returns a resident cart, awake and locked, and loads it first if necessary. With askPeers, it consults peers
@@ -57,6 +109,14 @@ func (l *loader) acquire(ctx context.Context, id rules.ID, askPeers bool) (*resi
 		}
 		return r, nil
 	}
+}
+
+// load is a load in progress. All requests for the cart share it.
+type load struct {
+	asksPeers bool          // it consults peers as well as the store
+	done      chan struct{} // closed once resident and err are set
+	resident  *resident
+	err       error
 }
 
 // load starts or joins the load of a cart, and waits at most loadWait for it. The load runs in the background, so it
@@ -274,4 +334,120 @@ func (l *loader) insert(sh *shard, r *resident) error {
 	s.joinFragmentsLocked(r)
 	s.customers.Observe(r.id, r.latest)
 	return nil
+}
+
+// slowAfter is how long a load waits for a shared database before it also asks the peers.
+const slowAfter = 100 * time.Millisecond
+
+var errSlow = errors.New("cart: the store has not answered yet")
+
+// lookup is a call to Store.Load that may still be in progress.
+type lookup struct {
+	done  chan struct{} // closed once state and err are set
+	state *crdt.State
+	err   error
+}
+
+// lookUp reads a cart from the store. If peers is set and the store is shared, it returns after slowAfter even if the
+// read is still in progress.
+func (l *loader) lookUp(ctx context.Context, id rules.ID, peers bool) *lookup {
+	s := l.service
+	pending := &lookup{done: make(chan struct{})}
+	load := func() {
+		ctx, cancel := s.scheduler.WithTimeout(ctx, loadTimeout)
+		defer cancel()
+		pending.state, pending.err = s.store.Load(ctx, id)
+		close(pending.done)
+	}
+	if !peers || !s.mode.sharesStore() {
+		load()
+		return pending
+	}
+	s.tasks.Go(load)
+	slow, stop := s.scheduler.After(slowAfter)
+	defer stop()
+	s.scheduler.Wait(pending.done, slow, nil)
+	return pending
+}
+
+// awaitLookup waits for the result of a lookup.
+func (l *loader) awaitLookup(pending *lookup) (*crdt.State, error) {
+	l.service.scheduler.Wait(pending.done, nil, nil)
+	return pending.state, pending.err
+}
+
+// firstResult returns the result of a lookup. If that is still in progress, it asks the peers meanwhile. If their
+// states or this node's fragments provide the cart first, it returns the peers' states and errSlow.
+func (l *loader) firstResult(pending *lookup, id rules.ID) (stored *crdt.State, peers []*crdt.State, err error) {
+	if !sched.Closed(pending.done) {
+		peers, _ = l.fetchFromPeers(id, false)
+		if whole, _ := l.service.shard(id).assemble(id); (len(peers) > 0 || whole != nil) && !sched.Closed(pending.done) {
+			return nil, peers, errSlow
+		}
+	}
+	stored, err = l.awaitLookup(pending)
+	return stored, peers, err
+}
+
+// ruleOut returns ErrNotFound for a cart that no node has, unless the store may have lost it by being emptied. That
+// case gets a retryable error, because a client discards a cart for good after a not-found.
+func (l *loader) ruleOut(ctx context.Context, id rules.ID) error {
+	ctx, cancel := l.service.scheduler.WithTimeout(ctx, loadTimeout)
+	defer cancel()
+	switch err := l.service.storeCaps.RuleOut(ctx, id); {
+	case err == nil:
+		return rules.ErrNotFound
+	case errors.Is(err, store.ErrEmptied):
+		return &rules.Error{Reason: rules.Unavailable, Detail: "the database is being restored, and the cart may come with that", Err: err}
+	default:
+		return &rules.Error{Reason: rules.Unavailable, Detail: "the cart cannot be loaded", Err: err}
+	}
+}
+
+// fetchFromPeers returns the peers' durable states of a cart, and whether every peer gave a definite response. If
+// remote is set, it asks remote regions too.
+func (l *loader) fetchFromPeers(id rules.ID, remote bool) (states []*crdt.State, complete bool) {
+	s := l.service
+	var reply struct {
+		payloads [][]byte
+		complete bool
+	}
+	done := make(chan struct{})
+	s.replicator.Fetch(id, remote, func(payloads [][]byte, complete bool) {
+		reply.payloads, reply.complete = payloads, complete
+		close(done)
+	})
+	s.scheduler.Wait(done, s.tasks.Context().Done(), nil)
+	if !sched.Closed(done) {
+		return nil, false
+	}
+	for _, p := range reply.payloads {
+		d, err := crdt.DecodeDelta(p)
+		switch {
+		case err != nil || len(d.Base) > 0:
+			s.counters.rejected.malformed.Add(1)
+		case !extentOf(&d.State).nonEmpty():
+			reply.complete = false
+		case d.Newest() > crdt.TimestampAt(s.clock.Wall().Add(maxAhead)):
+			s.counters.rejected.tooNew.Add(1)
+		case s.clock.Moment().Purged(&d.State):
+			s.counters.rejected.expired.Add(1)
+		default:
+			if state, err := new(crdt.State).Apply(d); err == nil {
+				states = append(states, state)
+			}
+		}
+	}
+	return states, reply.complete
+}
+
+// errNewerCart is the error for a cart that a later release stored in a format that this one cannot decode. The node
+// still holds and saves changes to it, but shows it to no client, because part of it would be missing.
+
+var errNewerCart = &rules.Error{Reason: rules.Unavailable, Detail: "the cart was stored by a newer release than this node runs", Err: store.ErrNewer}
+
+// isNewerLocked reports whether the store has a version of r that only a later release can decode. A tombstone is
+// complete regardless.
+func (r *resident) isNewerLocked() bool {
+	return !r.latest.Erased && r.service.storeCaps.Newer(r.id)
 }

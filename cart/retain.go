@@ -1,12 +1,34 @@
 package cart
 
 import (
+	"context"
+	"log/slog"
+	"math"
+	"slices"
 	"sync/atomic"
 	"time"
 
+	"cartd/cart/internal/commit"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
+
+// retention protects saved changes against a failover to an asynchronous standby, which loses the last commits.
+//
+// Every holder of a change retains it for [Options.DatabaseLag] after it was saved, even if the cart is evicted or was
+// never loaded. The next load of the cart joins the retained changes, so they stay visible. If the database may have
+// been rolled back, they are saved again. The changes themselves are kept in the shards.
+type retention struct {
+	service *Service
+
+	lag   time.Duration // 0 disables retention
+	limit int64         // in bytes
+
+	current  atomic.Int32 // the current period; 0 if retention is disabled
+	resaved  atomic.Int64 // the incarnation of the store that is known to have all retained changes
+	counters struct{ carts, bytes, dropped, resaved atomic.Int64 }
+}
 
 // period measures time for retention, in eighths of the database lag, starting at 1. It advances only while the
 // database is reachable. Zero means long ago.
@@ -31,22 +53,6 @@ type Retained struct {
 	Bytes   int64 // estimated memory
 	Dropped int64 // carts dropped early for lack of memory, since startup
 	Resaved int64 // carts saved again after a possible rollback, since startup
-}
-
-// retention protects saved changes against a failover to an asynchronous standby, which loses the last commits.
-//
-// Every holder of a change retains it for [Options.DatabaseLag] after it was saved, even if the cart is evicted or was
-// never loaded. The next load of the cart joins the retained changes, so they stay visible. If the database may have
-// been rolled back, they are saved again. The changes themselves are kept in the shards.
-type retention struct {
-	service *Service
-
-	lag   time.Duration // 0 disables retention
-	limit int64         // in bytes
-
-	current  atomic.Int32 // the current period; 0 if retention is disabled
-	resaved  atomic.Int64 // the incarnation of the store that is known to have all retained changes
-	counters struct{ carts, bytes, dropped, resaved atomic.Int64 }
 }
 
 func (t *retention) now() period { return period(t.current.Load()) }
@@ -215,4 +221,289 @@ func (sh *shard) reinstateLocked(id rules.ID) {
 			f.deltas = append(f.deltas, part)
 		}
 	}
+}
+
+// start enables retention, unless lag is zero.
+func (t *retention) start(lag time.Duration) {
+	if lag <= 0 {
+		return
+	}
+	t.lag, t.limit = lag, max(t.service.memory.budget/retainedShare, minRetained)
+	t.current.Store(1)
+	t.service.tasks.Go(t.run)
+}
+
+// run advances the period and expires retained changes until the Service is closed. It resaves them whenever the
+// database may have been rolled back. Outages do not count toward the lag, because no standby catches up during one.
+func (t *retention) run() {
+	s := t.service
+	var passed time.Duration // in the current period
+	var dropped int64        // the total at the start of the current period
+	unreachable, dropping := false, false
+	for running := true; running; running = s.tasks.Sleep(probeEvery) {
+		if s.storeUnreachable() {
+			unreachable = true
+			continue
+		}
+		if incarnation := s.storeCaps.Incarnation(); incarnation != t.resaved.Load() || unreachable && incarnation == 0 {
+			t.resave()
+			t.resaved.Store(incarnation)
+		}
+		unreachable = false
+		if passed += probeEvery; passed < t.lag/periodsPerLag {
+			continue
+		}
+		passed = 0
+		t.current.Add(1)
+		for i := range s.shards {
+			s.shards[i].expireRetained()
+		}
+		more := t.counters.dropped.Load() - dropped
+		if more > 0 && !dropping {
+			s.log.Warn("saved carts are let go before the lag of the database is over, for want of memory", "carts", more, "limit", t.limit)
+		}
+		dropped, dropping = dropped+more, more > 0
+	}
+}
+
+// resave saves all changes from within the lag again, and waits until they are committed. It proceeds shard by shard,
+// and pauses under overload so that requests still find capacity.
+func (t *retention) resave() {
+	s := t.service
+	const maxWaitPerShard = int64(time.Second)
+	carts := 0
+	for i := range s.shards {
+		n := s.shards[i].resave()
+		carts += n
+		for begin := s.clock.Elapsed(); n > 0 && t.overloaded() && s.clock.Elapsed()-begin < maxWaitPerShard; {
+			if !s.tasks.Sleep(flushTick) {
+				return
+			}
+		}
+	}
+	if carts == 0 {
+		return
+	}
+	s.log.Info("the database may have gone back: what was saved lately is saved again", "carts", carts)
+	for end := s.clock.Elapsed(); !s.storedUpTo(end) && s.tasks.Sleep(minPause); {
+		s.flusher.flushDue(math.MaxInt64)
+	}
+}
+
+func (t *retention) overloaded() bool {
+	return t.service.committer.Backlog().Carts >= commit.MaxBatch || !t.service.memory.trim()
+}
+
+// resave queues the shard's recently saved changes for another commit, and returns the number of carts.
+func (sh *shard) resave() (carts int) {
+	for _, id := range sh.recentIDs() { // these first, so that the second loop finds any that are evicted meanwhile
+		if sh.resaveResident(id) {
+			carts++
+		}
+	}
+	for _, id := range sh.unsaveRetained() {
+		sh.flushFragments(id)
+		if r := sh.lock(id); r != nil { // it was loaded from peers during the database outage
+			sh.service.joinFragmentsLocked(r)
+			r.mu.Unlock()
+			sh.resaveResident(id)
+		}
+		carts++
+	}
+	sh.service.retention.counters.resaved.Add(int64(carts))
+	return carts
+}
+
+// resaveResident queues a commit of a resident cart's whole state if it was saved recently, and reports whether it did.
+func (sh *shard) resaveResident(id rules.ID) bool {
+	r := sh.lock(id)
+	if r == nil {
+		return false
+	}
+	defer r.mu.Unlock()
+	s := r.service
+	if !s.retention.recent(r.savedIn) {
+		return false
+	}
+	r.stored = extent{}
+	if !s.mode.sharesStore() {
+		r.unsaved = &crdt.Delta{State: *r.latest}
+	}
+	s.saveLocked(r, required)
+	r.settleLocked(s.clock.Elapsed())
+	return true
+}
+
+// unsaveRetained turns all retained changes and saved fragments into unsaved fragments, and returns the ids of their
+// carts.
+func (sh *shard) unsaveRetained() (ids []rules.ID) {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	for i := range sh.retained {
+		for id := range sh.retained[i].carts {
+			sh.reinstateLocked(id)
+		}
+	}
+	for id, f := range sh.fragments {
+		if !slices.ContainsFunc(f.deltas, func(g fragment) bool { return g.saved }) {
+			continue
+		}
+		for i := range f.deltas {
+			g := &f.deltas[i]
+			before := g.size()
+			g.saved, g.savedIn = false, 0
+			sh.service.memory.used.Add(g.size() - before)
+		}
+		f.markUnsavedLocked()
+		ids = append(ids, id)
+	}
+	return ids
+}
+
+const (
+	// A stopping node waits shortStandbyWait for the standbys before it hands its retained changes to peers. If that
+	// fails, it waits up to longStandbyWait more.
+	shortStandbyWait = time.Second
+	longStandbyWait  = 10 * time.Second
+	standbyPoll      = 100 * time.Millisecond
+
+	// A handover sends handoverWindow bytes at a time. Peers reject payloads until they have saved enough to have
+	// capacity, so unconfirmed ones are resent every handoverResend. It fails after handoverWait without progress.
+	handoverWindow = 256 << 10
+	handoverResend = 250 * time.Millisecond
+	handoverWait   = 5 * time.Second
+)
+
+// relinquish makes sure that the standbys or other nodes have the retained changes of a stopping node. Nodes that
+// started later do not have them, so a rolling restart would otherwise leave the primary with the only copy.
+//
+// It hands them over even if the database lists no standby, because a standby that reads the archive or has lost its
+// connection is not listed. If that fails and the database may already have lost the changes, relinquish marks them as
+// unsaved and returns true.
+func (t *retention) relinquish(ctx context.Context) (unsaved bool) {
+	s := t.service
+	switch {
+	case t.lag == 0, t.awaitStandbys(ctx, shortStandbyWait), t.handOver(ctx), t.awaitStandbys(ctx, min(t.lag, longStandbyWait)):
+		return false
+	case !s.mayHaveRolledBack(t.resaved.Load()):
+		level := slog.LevelInfo // routine for the last node of a database without standbys
+		if s.mode.clustered() && s.replicator.Peers() > 0 || t.hasStandbys() {
+			level = slog.LevelWarn
+		}
+		s.log.Log(ctx, level, "dropping retained writes: no standby or other node is known to have them; a failover within --database-lag may lose them")
+		return false
+	}
+	for i := range s.shards {
+		s.shards[i].resave()
+	}
+	return true
+}
+
+// hasStandbys reports whether the database lists a standby.
+func (t *retention) hasStandbys() bool {
+	standbys := t.service.storeCaps.standbys
+	if standbys == nil {
+		return false
+	}
+	status, err := standbys.Replication(t.service.tasks.Context())
+	return err == nil && status.Standbys
+}
+
+// awaitStandbys waits until all standbys have reached the primary's current position. It returns false after timeout,
+// if their position is unknown, or if the database may have been rolled back.
+func (t *retention) awaitStandbys(ctx context.Context, timeout time.Duration) bool {
+	s := t.service
+	standbys := s.storeCaps.standbys
+	if standbys == nil {
+		return false
+	}
+	ctx, cancel := s.scheduler.WithTimeout(ctx, timeout)
+	defer cancel()
+	status, err := standbys.Replication(ctx)
+	for goal := status.Written; err == nil && status.Copied > 0 && s.storeCaps.Incarnation() == t.resaved.Load(); status, err = standbys.Replication(ctx) {
+		if status.Copied >= goal {
+			return true
+		}
+		if !s.tasks.Sleep(standbyPoll) {
+			break
+		}
+	}
+	return false
+}
+
+// handOver sends the recently saved changes to their owners, which save and retain them like any other change. It
+// reports whether each was acknowledged by at least one owner.
+func (t *retention) handOver(ctx context.Context) bool {
+	var window []*parcel
+	size, all := 0, true
+	for i := range t.service.shards {
+		for _, c := range t.service.shards[i].recentChanges() {
+			p := &parcel{id: c.ID, payload: crdt.AppendDelta(nil, c.Delta)}
+			if window, size = append(window, p), size+len(p.payload); size < handoverWindow {
+				continue
+			}
+			left := t.sendParcels(ctx, window)
+			if left == len(window) {
+				return false
+			}
+			window, size, all = nil, 0, all && left == 0
+		}
+	}
+	return t.sendParcels(ctx, window) == 0 && all
+}
+
+// parcel is one payload of a handover.
+type parcel struct {
+	id      rules.ID
+	payload []byte
+	held    atomic.Bool
+}
+
+// sendParcels sends parcels until all are acknowledged or the peers stop making progress. It returns how many are left.
+func (t *retention) sendParcels(ctx context.Context, unconfirmed []*parcel) (left int) {
+	s := t.service
+	var sent int64
+	for lastProgress := s.clock.Elapsed(); len(unconfirmed) > 0 && s.mode.clustered() && s.replicator.Peers() > 0; {
+		if now := s.clock.Elapsed(); sent == 0 || now-max(sent, lastProgress) >= int64(handoverResend) {
+			sent = now
+			for _, p := range unconfirmed {
+				s.replicator.Replicate(p.id, p.payload, func(uint64) { p.held.Store(true) })
+			}
+		}
+		if ctx.Err() != nil || s.clock.Elapsed()-lastProgress > int64(handoverWait) || !s.tasks.Sleep(flushTick) {
+			break
+		}
+		before := len(unconfirmed)
+		if unconfirmed = slices.DeleteFunc(unconfirmed, func(p *parcel) bool { return p.held.Load() }); len(unconfirmed) < before {
+			lastProgress = s.clock.Elapsed()
+		}
+	}
+	return len(unconfirmed)
+}
+
+// recentChanges returns the shard's recently saved changes as deltas. The retained deltas of a cart are in order,
+// oldest first.
+func (sh *shard) recentChanges() (all []store.Change) {
+	for _, id := range sh.recentIDs() {
+		r := sh.peek(id)
+		if r == nil {
+			continue // it was just evicted, so the retained changes include it
+		}
+		r.mu.Lock()
+		if d := r.recentStateLocked(); d != nil {
+			all = append(all, store.Change{ID: r.id, Delta: d})
+		}
+		r.mu.Unlock()
+	}
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	oldest := sh.service.retention.now() + 1
+	for i := range period(generations) {
+		for id, runs := range sh.retained[(oldest+i)%generations].carts {
+			for _, run := range runs {
+				all = append(all, store.Change{ID: id, Delta: (&fragment{encoded: run}).delta()})
+			}
+		}
+	}
+	return all
 }

@@ -68,17 +68,6 @@ func (j *janitor) queryErasures() error {
 	}
 }
 
-func (s *Service) ownsAll() bool {
-	own := allOfShard
-	for i := range s.shards {
-		sh := &s.shards[i]
-		sh.mu.Lock()
-		own &= sh.own
-		sh.mu.Unlock()
-	}
-	return own == allOfShard
-}
-
 // queryErasure asks the owners of a cart to send its tombstone, if there is one. An owner does not ask, because it
 // receives the tombstone anyway.
 func (s *Service) queryErasure(id rules.ID) {

@@ -1,6 +1,8 @@
 package cart
 
 import (
+	"context"
+	"encoding/binary"
 	"errors"
 	"time"
 
@@ -139,4 +141,164 @@ func (s *Service) joinOneLocked(r *resident, d *crdt.Delta, safe bool, sender ui
 		s.flusher.watch(c)
 	}
 	return nil
+}
+
+// recallWait limits how long a peer's fetch waits for the local store.
+const recallWait = 100 * time.Millisecond
+
+// Recall answers a peer's fetch from memory. It returns the cart's durable state as a payload, and whether this node
+// knows anything about the cart.
+//
+// An empty state means that the cart may exist but cannot be provided: this node has only pending changes or a part of
+// it, or knows that the database was emptied.
+func (s *Service) Recall(id [16]byte) (payload []byte, known bool) {
+	sh := s.shard(id)
+	r := sh.peek(id)
+	switch {
+	case r != nil:
+	case !s.mode.sharesStore():
+		return nil, false // fragments may depend on the local store; see Reload
+	default:
+		whole, safe := sh.assemble(id)
+		if !safe {
+			whole = new(crdt.State)
+		}
+		return statePayload(whole), safe || sh.hasFragments(id) || sh.retains(id) || s.storeCaps.Emptied()
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return statePayload(r.durable), true
+}
+
+// Reload returns a function that is like [Service.Recall], but loads the cart from the local store and may therefore
+// block. It returns nil if the store is shared, or is known not to have the cart.
+func (s *Service) Reload(id [16]byte) (load func(context.Context) (payload []byte, known bool)) {
+	if s.mode.sharesStore() || s.shard(id).certainlyLacks(id) {
+		return nil
+	}
+	return func(ctx context.Context) (payload []byte, known bool) {
+		ctx, cancel := s.scheduler.WithTimeout(ctx, recallWait)
+		defer cancel()
+		r, err := s.loader.acquire(ctx, id, false)
+		if err != nil {
+			return statePayload(nil), !errors.Is(err, rules.ErrNotFound)
+		}
+		defer r.mu.Unlock()
+		return statePayload(r.durable), true
+	}
+}
+
+// certainlyLacks reports whether a cart is neither in memory nor, according to a complete index, in the store.
+func (sh *shard) certainlyLacks(id rules.ID) bool {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	_, indexed := sh.slot(id).versions.Get(id)
+	return sh.indexed.has(id) && !indexed && !sh.inMemoryLocked(id)
+}
+
+// statePayload encodes a state as a payload. A nil state is encoded as the empty one.
+func statePayload(s *crdt.State) []byte {
+	if s == nil {
+		s = new(crdt.State)
+	}
+	return crdt.AppendDelta(nil, &crdt.Delta{State: *s})
+}
+
+// watermark is a node's message to the other owners about how much of a cart is saved and durable.
+type watermark struct {
+	base    crdt.VV // the database has the events in stored that are not in base
+	stored  extent
+	durable extent // the events that the sender shows to readers
+}
+
+var errWatermark = errors.New("cart: malformed mark")
+
+// encode returns m as two length-prefixed deltas without content.
+func (m watermark) encode() []byte {
+	b := make([]byte, 0, 64)
+	for _, d := range [...]crdt.Delta{
+		{State: crdt.State{VV: m.stored.vv, Erased: m.stored.erased}, Base: m.base},
+		{State: crdt.State{VV: m.durable.vv, Erased: m.durable.erased}},
+	} {
+		at := len(b)
+		b = crdt.AppendDelta(append(b, 0, 0, 0, 0), &d)
+		binary.BigEndian.PutUint32(b[at:], uint32(len(b)-at-4))
+	}
+	return b
+}
+
+func decodeWatermark(b []byte) (m watermark, err error) {
+	var parts [2]*crdt.Delta
+	for i := range parts {
+		if len(b) < 4 {
+			return m, errWatermark
+		}
+		n := binary.BigEndian.Uint32(b)
+		if b = b[4:]; uint64(n) > uint64(len(b)) {
+			return m, errWatermark
+		}
+		if parts[i], err = crdt.DecodeDelta(b[:n]); err != nil {
+			return m, err
+		}
+		b = b[n:]
+	}
+	if len(b) > 0 {
+		return m, errWatermark
+	}
+	return watermark{parts[0].Base, extentOf(&parts[0].State), extentOf(&parts[1].State)}, nil
+}
+
+// announceLocked sends r's watermark to the other owners, if it has anything that they need.
+func (s *Service) announceLocked(r *resident) {
+	if !s.mode.clustered() {
+		return
+	}
+	var m watermark
+	if s.mode.sharesStore() {
+		m.stored = r.stored
+	}
+	if s.tolerate > 1 && r.durable != nil {
+		m.durable = extentOf(r.durable)
+	}
+	if m.stored.nonEmpty() || m.durable.nonEmpty() {
+		s.replicator.Mark(r.id, m.encode())
+	}
+}
+
+// applyWatermark marks the changes that m covers as saved or safe.
+func (r *resident) applyWatermark(m watermark) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.phase == evicted {
+		return
+	}
+	if r.service.mode.sharesStore() && (m.stored.erased || r.stored.vv.Descends(m.base)) {
+		r.stored = r.stored.join(m.stored)
+	}
+	r.confirmLocked(m.durable)
+	r.settleLocked(r.service.clock.Elapsed())
+}
+
+// Mark handles a peer's watermark for a cart. An empty watermark asks whether the cart was erased, and is answered with
+// the tombstone if so.
+func (s *Service) Mark(peer uint64, id [16]byte, encoded []byte) {
+	m, err := decodeWatermark(encoded)
+	if err != nil {
+		s.counters.rejected.malformed.Add(1)
+		return
+	}
+	if m.isErasureQuery() {
+		s.replyIfErased(peer, id)
+		return
+	}
+	sh := s.shard(id)
+	sh.mu.Lock()
+	r := sh.carts[id]
+	if f := sh.fragments[id]; f != nil {
+		f.applyWatermarkLocked(m)
+	}
+	sh.mu.Unlock()
+	if r != nil {
+		r.applyWatermark(m)
+	}
 }

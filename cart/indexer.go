@@ -1,6 +1,7 @@
 package cart
 
 import (
+	"context"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -11,6 +12,14 @@ import (
 	"cartd/crdt"
 	"cartd/internal/base/slots"
 )
+
+// indexer fills the version index from the store, and keeps comparing the two to detect changes that bypassed this node.
+type indexer struct {
+	service      *Service
+	recovery     recovery
+	purged       atomic.Bool  // the local store was purged since the last full comparison
+	erasurePager versionPager // for [Service.StoredErasures]
+}
 
 const (
 	// maxSkippedCarts is how many carts of other nodes' slots a scan reads and discards to avoid a further query. A
@@ -27,14 +36,6 @@ const (
 	refreshBatch = 64
 	refreshPause = 50 * time.Millisecond
 )
-
-// indexer fills the version index from the store, and keeps comparing the two to detect changes that bypassed this node.
-type indexer struct {
-	service      *Service
-	recovery     recovery
-	purged       atomic.Bool  // the local store was purged since the last full comparison
-	erasurePager versionPager // for [Service.StoredErasures]
-}
 
 // run scans the stored versions of newly gained slots until the Service is closed. It rescans all owned slots
 // periodically if the store is shared, and after each purge if it is local.
@@ -287,4 +288,75 @@ func (x *indexer) reconcile(r *resident, first bool) {
 	default:
 		s.loader.refreshLocked(r)
 	}
+}
+
+const (
+	maxVersionPage = 4096 // rows
+	maxPageShrinks = 8    // down to 1/256 of the largest size
+
+	// fastPage is well below the database's statement timeout, so a page that took less time can be doubled.
+	fastPage = 250 * time.Millisecond
+)
+
+// versionPager reads stored versions in pages that the store can return in time. Each row may cost a random disk read, so
+// a size that suits a warm cache can exceed the statement timeout with a cold one. The zero value is ready to use.
+type versionPager struct {
+	shrinks atomic.Int32 // how often the largest page size is halved
+}
+
+// read returns the next page of [Store.Versions]. If the page is full, more versions may follow. An error halves the size
+// of later pages, and a fast, full page doubles it.
+func (p *versionPager) read(ctx context.Context, s *Service, after, last rules.ID, maxRows int) (page []store.StoredVersion, full bool, err error) {
+	shrinks, began := p.shrinks.Load(), s.clock.Elapsed()
+	limit := maxRows >> shrinks
+	page, err = s.store.Versions(ctx, after, last, limit)
+	if err != nil {
+		p.shrinks.Store(min(shrinks+1, maxPageShrinks))
+		return nil, false, err
+	}
+	full = len(page) == limit
+	if full && s.clock.Elapsed()-began < int64(fastPage) {
+		p.shrinks.Store(max(shrinks-1, 0))
+	}
+	return page, full, nil
+}
+
+// recovery tracks whether a database that may have been rolled back has regained all of this node's changes. Operators
+// must not stop the node before then. Only the indexer's loop uses the fields other than recovered.
+type recovery struct {
+	recovered atomic.Int64 // the incarnation that is known to have all changes; 0 before the first scan
+
+	compared    int64       // the incarnation of the last full scan
+	refreshing  []*resident // carts that differed in that scan and are still being refreshed
+	refreshedAt int64       // when the last of those refreshes ended, in elapsed nanoseconds
+}
+
+// noteComparison records a full scan of the given incarnation, and the carts that differed. A new incarnation starts a
+// recovery.
+func (x *indexer) noteComparison(incarnation int64, differed []*resident) {
+	c := &x.recovery
+	if !c.recovered.CompareAndSwap(0, incarnation) && incarnation != c.compared {
+		c.refreshing, c.refreshedAt = differed, x.service.clock.Elapsed()
+	}
+	c.compared = incarnation
+}
+
+// advanceRecovery ends a recovery once all carts that differed have been refreshed and saved.
+func (x *indexer) advanceRecovery() {
+	c := &x.recovery
+	if len(c.refreshing) > 0 {
+		c.refreshing = slices.DeleteFunc(c.refreshing, (*resident).isCurrent)
+		c.refreshedAt = x.service.clock.Elapsed()
+	}
+	if len(c.refreshing) == 0 && x.service.flusher.backlog.upTo(c.refreshedAt).Carts == 0 {
+		c.refreshing = nil
+		c.recovered.Store(c.compared)
+	}
+}
+
+func (x *indexer) recovering() bool {
+	outdated := func(incarnation int64) bool {
+		return incarnation != 0 && incarnation != x.service.storeCaps.Incarnation()
+	}
+	return outdated(x.recovery.recovered.Load()) || outdated(x.service.retention.resaved.Load())
 }

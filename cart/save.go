@@ -41,6 +41,50 @@ const (
 // dirtyLocked reports whether r has unsaved changes.
 func (r *resident) dirtyLocked() bool { return !r.stored.covers(r.latest) }
 
+// dirty is like dirtyLocked, but takes the lock.
+func (r *resident) dirty() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.dirtyLocked()
+}
+
+// recordChangeLocked does the bookkeeping after d has taken r from the state from to r.latest. It updates the memory
+// estimate and the index, and then queues a commit, or schedules a flush if saves are deferred.
+func (s *Service) recordChangeLocked(r *resident, from *crdt.State, d *crdt.Delta) {
+	s.memory.resizeLocked(r)
+	s.reindexLocked(r, from, r.latest)
+	if !s.mode.sharesStore() {
+		switch {
+		case r.unsaved == nil:
+		case r.unsaved.Adjoins(d):
+			d = crdt.Merge(r.unsaved, d)
+		default: // a delta implies removals by the range that it covers, so deltas with a gap cannot be merged
+			d = &crdt.Delta{State: *r.latest}
+		}
+		r.unsaved = d
+	}
+	if !s.mode.defersSaves() {
+		s.saveLocked(r, tentative)
+		return
+	}
+	if !r.dirtyLocked() { // a watermark reported the change as saved before it arrived
+		r.settleLocked(s.clock.Elapsed())
+		return
+	}
+	if r.oldest == nil {
+		r.markUnsavedLocked(s.clock.Elapsed())
+	}
+	s.flusher.scheduleLocked(r)
+}
+
+// saveLocked puts r in the committer's queue, or raises its urgency if it is queued already.
+func (s *Service) saveLocked(r *resident, level urgency) {
+	if r.queued == notQueued {
+		s.committer.Enqueue(r)
+	}
+	r.queued = max(r.queued, level)
+}
+
 // Take implements [commit.Item].
 func (r *resident) Take(batch []store.Change) []store.Change {
 	r.mu.Lock()
@@ -160,39 +204,21 @@ func (r *resident) markSavedLocked() {
 	}
 }
 
-// saveLocked puts r in the committer's queue, or raises its urgency if it is queued already.
-func (s *Service) saveLocked(r *resident, level urgency) {
-	if r.queued == notQueued {
-		s.committer.Enqueue(r)
-	}
-	r.queued = max(r.queued, level)
+// storedDurablyLocked reports whether the store is known to hold state durably. With a synchronous standby, only this
+// node's own commit proves that.
+func (r *resident) storedDurablyLocked(state *crdt.State) bool {
+	return r.stored.covers(state) && (r.committed.covers(state) || !r.service.storeCaps.Synchronous())
 }
 
-// recordChangeLocked does the bookkeeping after d has taken r from the state from to r.latest. It updates the memory
-// estimate and the index, and then queues a commit, or schedules a flush if saves are deferred.
-func (s *Service) recordChangeLocked(r *resident, from *crdt.State, d *crdt.Delta) {
-	s.memory.resizeLocked(r)
-	s.reindexLocked(r, from, r.latest)
-	if !s.mode.sharesStore() {
-		switch {
-		case r.unsaved == nil:
-		case r.unsaved.Adjoins(d):
-			d = crdt.Merge(r.unsaved, d)
-		default: // a delta implies removals by the range that it covers, so deltas with a gap cannot be merged
-			d = &crdt.Delta{State: *r.latest}
-		}
-		r.unsaved = d
+// confirmStoredLocked is like storedDurablyLocked, but also requests a commit if state was only read from the store, or
+// a peer reported it as saved.
+func (r *resident) confirmStoredLocked(state *crdt.State) bool {
+	if r.storedDurablyLocked(state) {
+		return true
 	}
-	if !s.mode.defersSaves() {
-		s.saveLocked(r, tentative)
-		return
+	if r.stored.covers(state) && r.taken == nil && !r.confirming {
+		r.confirming = true
+		r.service.saveLocked(r, required)
 	}
-	if !r.dirtyLocked() { // a watermark reported the change as saved before it arrived
-		r.settleLocked(s.clock.Elapsed())
-		return
-	}
-	if r.oldest == nil {
-		r.markUnsavedLocked(s.clock.Elapsed())
-	}
-	s.flusher.scheduleLocked(r)
+	return false
 }

@@ -160,3 +160,14 @@ func (sh *shard) unindexIfDroppedLocked(id rules.ID) {
 		sh.unindexLocked(id)
 	}
 }
+
+func (s *Service) ownsAll() bool {
+	own := allOfShard
+	for i := range s.shards {
+		sh := &s.shards[i]
+		sh.mu.Lock()
+		own &= sh.own
+		sh.mu.Unlock()
+	}
+	return own == allOfShard
+}
