@@ -82,8 +82,8 @@ func (s *Service) authorizeWriteLocked(ctx context.Context, r *resident, a Acces
 
 // These errors deny access to a cart that exists. They never reach a caller: maskAsNotFound translates them.
 var (
-	errHidden = errors.New("cart: there is one, and the caller is not to know")
-	errGone   = errors.New("cart: it was erased, or expired long ago")
+	errHidden = errors.New("cart: access denied")
+	errGone   = errors.New("cart: erased or purged")
 )
 
 // mergedError denies access to a merged guest cart. Like errHidden, it never reaches a caller.
@@ -92,7 +92,7 @@ type mergedError struct {
 	granted bool // the caller's credentials are valid for the guest cart
 }
 
-func (mergedError) Error() string { return "cart: it was merged" }
+func (mergedError) Error() string { return "cart: merged into a customer cart" }
 
 // visibleError translates a denial for a merged or erased cart into the error that this caller is allowed to see. It
 // returns other errors unchanged.

@@ -66,12 +66,12 @@ func (a *ageHistogram) upTo(since int64) (b commit.Backlog) {
 // logRejected logs that the store rejected a cart, unless that was already logged.
 func (s *Service) logRejected(id rules.ID, logged bool, cause error) {
 	if !logged {
-		s.log.Error("the store refuses a cart, which stays in memory and is offered to it again", "cart", id.String(), "error", cause)
+		s.log.Error("the store rejects a cart; keeping it in memory and retrying until the cause is fixed", "cart", id.String(), "error", cause)
 	}
 }
 
 func (s *Service) logAccepted(id rules.ID) {
-	s.log.Info("the store takes a cart that it refused before", "cart", id.String())
+	s.log.Info("the store has accepted a cart that it rejected before", "cart", id.String())
 }
 
 // losses records departed peers, each of which may have been one of the few holders of unsaved changes.
@@ -206,7 +206,7 @@ func (sh *shard) unsavedPayloads(id rules.ID) (payloads [][]byte) {
 func (s *Service) TakeUp(id [16]byte, payload []byte) error {
 	d, err := crdt.DecodeDelta(payload)
 	if err != nil {
-		return fmt.Errorf("%w: %v: a change cannot be decoded: %w", store.ErrNewer, rules.ID(id), err)
+		return fmt.Errorf("%w: cannot decode a change of cart %v: %w", store.ErrNewer, rules.ID(id), err)
 	}
 	if _, lacks := s.receive(0, id, d, payload, true); lacks {
 		sh := s.shard(id)

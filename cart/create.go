@@ -72,7 +72,7 @@ type firstChange struct {
 	change  *change // set by the load that applied it
 }
 
-var errNoTrace = errors.New("cart: neither the store nor any node that answered knows of it")
+var errNoTrace = errors.New("cart: unknown to the store and to all nodes that responded")
 
 // mayCreate reports whether a load's error allows a customer's cart to be treated as not created yet. Absence need not
 // be certain, or a single hung node would block all first logins. A wrong guess is harmless: two first changes join,

@@ -28,7 +28,7 @@ func (s *Service) Erase(ctx context.Context, q *Request) (store.Reached, error) 
 	return reached, err
 }
 
-var errCustomerCart = errors.New("cart: it is a customer's")
+var errCustomerCart = errors.New("cart: belongs to a customer")
 
 // erasureWait limits how long a durable erasure waits to reach the cart's other owners.
 const erasureWait = 100 * time.Millisecond

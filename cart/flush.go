@@ -263,7 +263,7 @@ func (f *flusher) expedite() {
 }
 
 // ErrLeft is returned by [Service.Flush] if some changes remain unsaved but enough other nodes hold them.
-var ErrLeft = errors.New("cart: the store lacks writes, which are left to the other nodes")
+var ErrLeft = errors.New("cart: some writes are not saved; other nodes hold them and will save them")
 
 // Flush prepares the node to stop by saving all unsaved changes. It returns when that is done or ctx ends. If the store
 // has not committed for a while, or has failed, and enough other nodes hold everything, it returns [ErrLeft]. On a

@@ -126,7 +126,7 @@ func (f *Follower) remember(s *crdt.State) {
 // expired reports whether the last state read has expired by now.
 func (f *Follower) expired() bool { return !f.dormant && f.service.clock.Moment().Expired(f.lifetime) }
 
-var errNotOwner = &rules.Error{Reason: rules.Unavailable, Detail: "other nodes are told of the changes of the cart"}
+var errNotOwner = &rules.Error{Reason: rules.Unavailable, Detail: "this node no longer receives the cart's changes; reconnect"}
 
 // Next waits for a state that is newer than the previous one. If ctx ends first, it returns nil, nil and may be called
 // again.

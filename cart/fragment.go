@@ -252,7 +252,7 @@ func (s *Service) joinFragmentsLocked(r *resident) {
 	}
 }
 
-var errPartial = errors.New("cart: this node has a part of the cart, and cannot reach the rest")
+var errPartial = errors.New("cart: this node has only part of the cart and cannot fetch the rest")
 
 // hasFragments reports whether the shard has fragments of a cart.
 func (sh *shard) hasFragments(id rules.ID) bool {

@@ -121,7 +121,7 @@ func (x *indexer) scan(all bool, incarnation int64, pager *versionPager, c *comp
 		}
 		if err != nil {
 			if !failed {
-				s.log.Warn("reading the versions of the stored carts", "error", err)
+				s.log.Warn("cannot read the versions of the stored carts; retrying", "error", err)
 			}
 			failed = true
 			if !s.tasks.Sleep(scanRetry) {

@@ -162,7 +162,7 @@ func (j *janitor) renewMisdated() {
 				err := s.touch(ctx, id, internalAccess)
 				cancel()
 				if err != nil {
-					s.log.Warn("a cart was made while the clock was behind, and seems older than it is", "cart", id.String(), "error", err)
+					s.log.Warn("cannot renew a cart that was written while the clock was behind; it may expire early", "cart", id.String(), "error", err)
 				}
 			}
 		}

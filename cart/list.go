@@ -83,9 +83,9 @@ type Page struct {
 func (s *Service) List(ctx context.Context, q Search) (page Page, err error) {
 	switch q.Limit = cmp.Or(q.Limit, defaultPage); {
 	case q.Limit < 1 || q.Limit > MaxPage:
-		return page, &rules.Error{Reason: rules.Invalid, Detail: fmt.Sprintf("a page has 1 to %d carts", MaxPage)}
+		return page, &rules.Error{Reason: rules.Invalid, Detail: fmt.Sprintf("the page size must be between 1 and %d", MaxPage)}
 	case kindsAt[q.Stage] == nil:
-		return page, &rules.Error{Reason: rules.Invalid, Detail: "the state of a cart is active, merged or expired"}
+		return page, &rules.Error{Reason: rules.Invalid, Detail: "the state must be active, merged or expired"}
 	}
 	f := filter{Search: q, now: s.clock.Moment()}
 	cursors, err := s.cursorsOf(q)
@@ -116,7 +116,7 @@ func (s *Service) find(ctx context.Context, f *filter) ([]store.Listed, error) {
 		carts, err := s.CartsOf(ctx, f.Customer)
 		return f.first(slices.DeleteFunc(carts, f.rejects)), err
 	case lister == nil:
-		return nil, &rules.Error{Reason: rules.Unavailable, Detail: "the store lists no carts", Err: store.ErrUnlisted}
+		return nil, &rules.Error{Reason: rules.Unavailable, Detail: "this store does not support listing carts", Err: store.ErrUnlisted}
 	case f.Local || !s.mode.clustered():
 		return f.read(ctx, lister)
 	}
@@ -175,7 +175,7 @@ func listError(err error) error {
 	if errors.Is(err, store.ErrUnlisted) {
 		return &rules.Error{Reason: rules.Unavailable, Detail: err.Error(), Err: store.ErrUnlisted}
 	}
-	return &rules.Error{Reason: rules.Unavailable, Detail: "the list of carts cannot be read", Err: err}
+	return &rules.Error{Reason: rules.Unavailable, Detail: "cannot read the list of carts from the store; retry", Err: err}
 }
 
 // query returns the store query for one kind of cart. A cart expires a fixed time after its last write, so a stage
@@ -201,7 +201,7 @@ func (f *filter) query(kind rules.Kind) store.Query {
 }
 
 // ErrCursor is returned for a cursor that did not come from a page of the same search.
-var ErrCursor = errors.New("cart: the cursor is malformed, or of another search")
+var ErrCursor = errors.New("cart: the cursor is malformed or belongs to another search")
 
 // A cursor is a position, followed by a checksum of the position and the search. It is valid at every node.
 const (
@@ -255,13 +255,13 @@ const listWait = 1500 * time.Millisecond
 func (s *Service) checkStoreComplete() error {
 	switch {
 	case s.storeCaps.Emptied():
-		return &rules.Error{Reason: rules.Unavailable, Detail: "the database is being restored", Err: store.ErrEmptied}
+		return &rules.Error{Reason: rules.Unavailable, Detail: "the database was emptied and is not restored yet; retry later", Err: store.ErrEmptied}
 	case s.mode.sharesStore():
 	case !s.ownsAll():
-		return &rules.Error{Reason: rules.Unavailable, Err: store.ErrUnlisted, Detail: "the file of this node has only a part of the carts: " +
-			"a list of all needs a database for the region, or as many replicas as there are nodes"}
+		return &rules.Error{Reason: rules.Unavailable, Err: store.ErrUnlisted, Detail: "this node's local store has only some of the carts; " +
+			"listing requires a shared database, or --replicas equal to the number of nodes"}
 	case !s.replicator.Synced():
-		return &rules.Error{Reason: rules.Unavailable, Detail: "this node is still getting carts from the others"}
+		return &rules.Error{Reason: rules.Unavailable, Detail: "this node is still receiving carts from its peers; retry later"}
 	}
 	return nil
 }
@@ -295,7 +295,7 @@ func (s *Service) awaitStored(ctx context.Context) error {
 			return nil
 		}
 		if waited > listWait || ctx.Err() != nil || !s.tasks.Sleep(flushTick) {
-			return &rules.Error{Reason: rules.Unavailable, Detail: "the store lacks the latest writes", Err: ctx.Err()}
+			return &rules.Error{Reason: rules.Unavailable, Detail: "the latest writes are not saved yet, so the list would be stale; retry", Err: ctx.Err()}
 		}
 	}
 }

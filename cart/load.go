@@ -152,7 +152,7 @@ func (l *loader) load(ctx context.Context, sh *shard, id rules.ID, askPeers bool
 		case !sched.Closed(pending.done) && first != nil:
 			return nil, errNotDurable
 		case !sched.Closed(pending.done):
-			return nil, &rules.Error{Reason: rules.Unavailable, Detail: "the cart was not loaded in time", Err: ctx.Err()}
+			return nil, &rules.Error{Reason: rules.Unavailable, Detail: "timed out loading the cart; retry", Err: ctx.Err()}
 		case pending.err != nil && askPeers && !pending.asksPeers:
 			continue // that load did not consult the peers
 		case first != nil && mayCreate(pending.err):
@@ -279,13 +279,13 @@ func (l *loader) loadError(ctx context.Context, id rules.ID, err error, asked, a
 	s := l.service
 	switch absent := errors.Is(err, rules.ErrNotFound); {
 	case absent && !allResponded:
-		unavailable := &rules.Error{Reason: rules.Unavailable, Detail: "nodes that may have the cart did not answer, or cannot tell"}
+		unavailable := &rules.Error{Reason: rules.Unavailable, Detail: "nodes that may have the cart gave no definite response; retry"}
 		if (s.mode.sharesStore() || s.shard(id).owns(id)) && !l.mayHaveLost(id) {
 			unavailable.Err = errNoTrace
 		}
 		return unavailable
 	case absent && s.shard(id).hasFragments(id), errors.Is(err, errPartial):
-		return &rules.Error{Reason: rules.Unavailable, Detail: "the cart cannot be put together", Err: errPartial}
+		return &rules.Error{Reason: rules.Unavailable, Detail: "only part of the cart is available at this node; retry", Err: errPartial}
 	case absent && !asked && s.mode.clustered(): // the caller is anti-entropy, which will restore a lost cart
 		return rules.ErrNotFound
 	case absent:
@@ -295,13 +295,13 @@ func (l *loader) loadError(ctx context.Context, id rules.ID, err error, asked, a
 		if asked && allResponded {
 			err = fmt.Errorf("%w, and %w", err, errNoNodeHasBase)
 		}
-		return &rules.Error{Reason: rules.Unavailable, Detail: "the cart cannot be put together", Err: err}
+		return &rules.Error{Reason: rules.Unavailable, Detail: "only part of the cart is available at this node; retry", Err: err}
 	case errors.Is(err, store.ErrNewer):
 		return errNewerCart
 	case errors.Is(err, store.ErrDamaged):
-		return &rules.Error{Reason: rules.Unavailable, Detail: "what is stored of the cart is damaged", Err: err}
+		return &rules.Error{Reason: rules.Unavailable, Detail: "the stored cart is damaged and must be restored from a backup", Err: err}
 	}
-	return &rules.Error{Reason: rules.Unavailable, Detail: "the cart cannot be loaded", Err: err}
+	return &rules.Error{Reason: rules.Unavailable, Detail: "cannot load the cart from the store; retry", Err: err}
 }
 
 // insert makes r resident and joins its fragments into it. It fails if the memory budget is exhausted. On success it
@@ -309,7 +309,7 @@ func (l *loader) loadError(ctx context.Context, id rules.ID, err error, asked, a
 func (l *loader) insert(sh *shard, r *resident) error {
 	s := l.service
 	if !s.memory.trim() {
-		return &rules.Error{Reason: rules.ServiceOverCapacity, Detail: "the node holds as many unsaved carts as its memory allows"}
+		return &rules.Error{Reason: rules.ServiceOverCapacity, Detail: "unsaved carts have exhausted this node's memory budget; retry later"}
 	}
 	r.mu.Lock()
 	r.used = s.janitor.tick.Load()
@@ -339,7 +339,7 @@ func (l *loader) insert(sh *shard, r *resident) error {
 // slowAfter is how long a load waits for a shared database before it also asks the peers.
 const slowAfter = 100 * time.Millisecond
 
-var errSlow = errors.New("cart: the store has not answered yet")
+var errSlow = errors.New("cart: the store has not responded yet")
 
 // lookup is a call to Store.Load that may still be in progress.
 type lookup struct {
@@ -398,9 +398,9 @@ func (l *loader) ruleOut(ctx context.Context, id rules.ID) error {
 	case err == nil:
 		return rules.ErrNotFound
 	case errors.Is(err, store.ErrEmptied):
-		return &rules.Error{Reason: rules.Unavailable, Detail: "the database is being restored, and the cart may come with that", Err: err}
+		return &rules.Error{Reason: rules.Unavailable, Detail: "the database was emptied, and the cart may return when it is restored; retry later", Err: err}
 	default:
-		return &rules.Error{Reason: rules.Unavailable, Detail: "the cart cannot be loaded", Err: err}
+		return &rules.Error{Reason: rules.Unavailable, Detail: "cannot load the cart from the store; retry", Err: err}
 	}
 }
 
@@ -444,7 +444,7 @@ func (l *loader) fetchFromPeers(id rules.ID, remote bool) (states []*crdt.State,
 // errNewerCart is the error for a cart that a later release stored in a format that this one cannot decode. The node
 // still holds and saves changes to it, but shows it to no client, because part of it would be missing.
 
-var errNewerCart = &rules.Error{Reason: rules.Unavailable, Detail: "the cart was stored by a newer release than this node runs", Err: store.ErrNewer}
+var errNewerCart = &rules.Error{Reason: rules.Unavailable, Detail: "the cart was stored by a newer release; retry at an upgraded node", Err: store.ErrNewer}
 
 // isNewerLocked reports whether the store has a version of r that only a later release can decode. A tombstone is
 // complete regardless.

@@ -92,7 +92,7 @@ func (s *Service) receive(peer uint64, id rules.ID, d *crdt.Delta, payload []byt
 			s.counters.rejected.malformed.Add(1)
 			return false, false
 		case err != nil:
-			s.log.Error("a change cannot be joined with its cart", "cart", id.String(), "error", err)
+			s.log.Error("cannot join a received change into its cart; rejecting the change", "cart", id.String(), "error", err)
 			return false, false
 		}
 		return true, false
@@ -110,7 +110,7 @@ func (s *Service) joinLocked(r *resident, d *crdt.Delta, safe bool, sender uint6
 }
 
 // errForged is the error for a delta that no correct node can have sent.
-var errForged = errors.New("cart: a delta with events of this residence that it did not make, or of too many")
+var errForged = errors.New("cart: the delta has events of this replica that it did not create, or too many replicas")
 
 // joinOneLocked is like joinLocked, but leaves the fragments alone.
 func (s *Service) joinOneLocked(r *resident, d *crdt.Delta, safe bool, sender uint64) error {
@@ -211,7 +211,7 @@ type watermark struct {
 	durable extent // the events that the sender shows to readers
 }
 
-var errWatermark = errors.New("cart: malformed mark")
+var errWatermark = errors.New("cart: malformed watermark")
 
 // encode returns m as two length-prefixed deltas without content.
 func (m watermark) encode() []byte {

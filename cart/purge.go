@@ -62,7 +62,7 @@ func (p *purger) purge() {
 	gap := p.nextRound()
 	if err != nil {
 		p.stopTimers(&p.large, &p.overdue)
-		s.log.Warn("no expired carts are purged for now", "error", err)
+		s.log.Warn("skipping the purge of expired carts because the current time cannot be verified; retrying in an hour", "error", err)
 		return
 	}
 	cutoff := func() crdt.Timestamp { return crdt.TimestampAt(now.Add(-gap).Add(-rules.TimeToPurge)) }
@@ -80,7 +80,7 @@ func (p *purger) purge() {
 		n, err = s.store.Purge(ctx, cutoff())
 	}
 	if err != nil {
-		s.log.Error("purge of expired carts", "error", err)
+		s.log.Error("cannot purge expired carts; retrying in an hour", "error", err)
 	} else if n > 0 {
 		s.log.Info("purged expired carts", "carts", n)
 	}
@@ -98,9 +98,9 @@ func (p *purger) purge() {
 		Reset: func() { p.stopTimers(&p.overdue) },
 	}
 	if n, err = s.customers.Sweep(ctx, now, gap, guard); err != nil {
-		s.log.Warn("customers' carts that expired are emptied later", "error", err)
+		s.log.Warn("cannot empty some expired customer carts; retrying at the next purge", "error", err)
 	} else if n > 0 {
-		s.log.Info("emptied customers' carts that expired", "carts", n)
+		s.log.Info("emptied expired customer carts", "carts", n)
 	}
 }
 
@@ -129,7 +129,7 @@ func (p *purger) mayPurge(expired, all int, gap time.Duration) (time.Duration, b
 		return gap, true
 	}
 	return p.awaitTimer(&p.large, gap, func() {
-		p.service.log.Warn("unusually many carts have expired: they are purged in a day, unless a clock is found to be wrong", "expired", expired, "all", all)
+		p.service.log.Warn("unusually many carts have expired; delaying their purge by a day, so check the clocks", "expired", expired, "all", all)
 	})
 }
 
@@ -173,7 +173,7 @@ func (p *purger) spareMisdated(ctx context.Context, now time.Time, periods []rul
 		}
 	}
 	if limit.Before(now) {
-		p.service.log.Info("the purge is held back for carts that were written while the clock was behind", "by", now.Sub(limit).Round(time.Second))
+		p.service.log.Info("delaying the purge to spare carts that were written while the clock was behind", "by", now.Sub(limit).Round(time.Second))
 	}
 	return limit
 }

@@ -50,7 +50,7 @@ func (s *Service) read(ctx context.Context, id rules.ID, a Access, c *rules.Cont
 	return r, nil
 }
 
-var errNotVisible = &rules.Error{Reason: rules.Unavailable, Detail: "the cart is not safe yet, as far as this node knows"}
+var errNotVisible = &rules.Error{Reason: rules.Unavailable, Detail: "this node cannot confirm yet that the cart is durable; retry"}
 
 // awaitReadableLocked waits until r has a durable state that includes c, and authorizes the caller for it. It releases
 // r.mu while it waits.

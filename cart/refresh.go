@@ -99,7 +99,7 @@ func (l *loader) refreshFromPeers(r *resident) {
 // joinStateLocked joins a whole state from the store or a peer into r, and logs a failure.
 func (s *Service) joinStateLocked(r *resident, state *crdt.State, safe bool) {
 	if err := s.joinLocked(r, &crdt.Delta{State: *state}, safe, 0); err != nil {
-		s.log.Error("a cart cannot be joined with what is stored of it", "cart", r.id.String(), "error", err)
+		s.log.Error("cannot join a stored or fetched state into its cart; keeping the state in memory", "cart", r.id.String(), "error", err)
 	}
 }
 
@@ -144,7 +144,7 @@ func (l *loader) updateNonOwnedLocked(ctx context.Context, r *resident) error {
 			delete(sh.nonOwned, r.id)
 		}
 	case !sh.keptLocked().has(r.id):
-		return &rules.Error{Reason: rules.Unavailable, Detail: "the cart is other nodes', and what it is now cannot be read", Err: ctx.Err()}
+		return &rules.Error{Reason: rules.Unavailable, Detail: "cannot read the cart from its owners; retry", Err: ctx.Err()}
 	}
 	return nil
 }
@@ -207,7 +207,7 @@ func (c *incomplete) damaged() (n int) {
 	return n
 }
 
-var errNoNodeHasBase = errors.New("no other node has them")
+var errNoNodeHasBase = errors.New("no other node has the missing changes")
 
 // searchIncomplete asks all other nodes for each incomplete cart, and logs a cart as damaged if none has it. It does
 // nothing while another search is running.
@@ -229,7 +229,7 @@ func (l *loader) searchIncomplete() {
 		case errors.Is(err, rules.ErrNotFound):
 			l.incomplete.remove(id)
 		case errors.Is(err, errNoNodeHasBase) && s.heardFromAll() && l.incomplete.add(id, 1) == maxFailedSearches:
-			s.log.Error("a stored cart is damaged", "cart", id.String(), "error", err)
+			s.log.Error("a stored cart is damaged; restore it from a backup", "cart", id.String(), "error", err)
 		}
 	}
 }

@@ -188,8 +188,8 @@ func (s *Service) awaitRegionsLocked(ctx context.Context, r *resident, state *cr
 	return 1 + len(others), enough
 }
 
-var errTooFewRegions = &rules.Error{Reason: rules.NotDurable, Detail: "the write has taken effect, but fewer regions hold it than were asked for: " +
-	"repeat it under the same Idempotency-Key"}
+var errTooFewRegions = &rules.Error{Reason: rules.NotDurable, Detail: "the write has taken effect, but fewer regions hold it than requested; " +
+	"retry it with the same Idempotency-Key"}
 
 // Lag is the replication lag from one remote region: the age of its changes on arrival, measured from their authors'
 // timestamps.

@@ -260,7 +260,7 @@ func (t *retention) run() {
 		}
 		more := t.counters.dropped.Load() - dropped
 		if more > 0 && !dropping {
-			s.log.Warn("saved carts are let go before the lag of the database is over, for want of memory", "carts", more, "limit", t.limit)
+			s.log.Warn("failover buffer full; dropping writes younger than --database-lag (raise --memory to keep them)", "carts", more, "limit", t.limit)
 		}
 		dropped, dropping = dropped+more, more > 0
 	}
@@ -284,7 +284,7 @@ func (t *retention) resave() {
 	if carts == 0 {
 		return
 	}
-	s.log.Info("the database may have gone back: what was saved lately is saved again", "carts", carts)
+	s.log.Info("the database may have been rolled back; saving recent writes again", "carts", carts)
 	for end := s.clock.Elapsed(); !s.storedUpTo(end) && s.tasks.Sleep(minPause); {
 		s.flusher.flushDue(math.MaxInt64)
 	}

@@ -27,9 +27,9 @@ func (j *janitor) runScrubs(scrubber store.Scrubber) {
 		switch {
 		case s.tasks.Stopping():
 		case err != nil && !failing:
-			s.log.Warn("what is left of erased carts stays in the store for now", "error", err)
+			s.log.Warn("cannot scrub the remnants of erased carts from the store; retrying every minute", "error", err)
 		case err == nil && failing:
-			s.log.Info("what was left of erased carts is gone from the store")
+			s.log.Info("scrubbing has recovered; the remnants of erased carts are gone from the store")
 		}
 		if failing, wait = err != nil, scrubEvery; failing {
 			wait = scrubSoon

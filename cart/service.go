@@ -246,7 +246,7 @@ func (s *Service) Ready() error {
 	return s.committer.Unavailable()
 }
 
-var errNoQuorum = errors.New("cart: too few nodes are there to hold a write")
+var errNoQuorum = errors.New("cart: too few peers are reachable for a write quorum")
 
 // Stalled returns the reason that commits currently fail, or nil. A stalled node may still be ready, if peers can hold
 // its writes.

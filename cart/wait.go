@@ -45,7 +45,7 @@ func (s *Service) awaitContextLocked(ctx context.Context, r *resident, c *rules.
 	return errContextUnavailable
 }
 
-var errContextUnavailable = &rules.Error{Reason: rules.ContextUnavailable, Detail: "this node has not seen what Cart-Context tells of; another one may have"}
+var errContextUnavailable = &rules.Error{Reason: rules.ContextUnavailable, Detail: "this node has not caught up with the Cart-Context yet; retry, possibly at another node"}
 
 // awaitDurableLocked waits until r.latest, or a later state, is durable and has reached want. It reports whether that
 // happened in time, and releases r.mu while it waits.

@@ -215,7 +215,7 @@ func (s *Service) editor(replica crdt.ReplicaID, a Access) rules.Editor {
 func (r *resident) checkWritableLocked(want store.Durability) error {
 	s := r.service
 	if r.rejected && (want.NeedsDatabase() || !s.quorumReachable() && !s.regionsReachable()) {
-		return &rules.Error{Reason: rules.NotDurable, Detail: "the store refuses what is in this cart: nothing was changed"}
+		return &rules.Error{Reason: rules.NotDurable, Detail: "the store rejects this cart's contents; nothing was changed, and an operator must fix the cause"}
 	}
 	return s.checkWritable(want)
 }
@@ -228,7 +228,7 @@ func (s *Service) checkWritable(want store.Durability) error {
 		err = s.committer.Unavailable()
 	}
 	if err != nil {
-		return &rules.Error{Reason: rules.NotDurable, Detail: "the store takes no writes at present: nothing was changed", Err: err}
+		return &rules.Error{Reason: rules.NotDurable, Detail: "this node cannot make writes durable right now; nothing was changed, so retry later", Err: err}
 	}
 	return nil
 }
@@ -264,8 +264,8 @@ func (s *Service) appendLocked(r *resident, d *crdt.Delta, base, state *crdt.Sta
 	return c
 }
 
-var errNotDurable = &rules.Error{Reason: rules.NotDurable, Detail: "the write is not safe yet and may still take effect: " +
-	"repeat it under the same Idempotency-Key"}
+var errNotDurable = &rules.Error{Reason: rules.NotDurable, Detail: "the write is not durable yet but may still take effect; " +
+	"retry it with the same Idempotency-Key"}
 
 // awaitChangeLocked waits until the local change c is durable and has reached want. It releases r.mu while it waits.
 func (s *Service) awaitChangeLocked(ctx context.Context, r *resident, c *change, want store.Durability) error {

@@ -30,7 +30,7 @@ func (d Durability) Regions() int { return int(d >> 1) }
 // NeedsDatabase reports whether d requires a commit in this region.
 func (d Durability) NeedsDatabase() bool { return d&Database != 0 }
 
-var errDurability = fmt.Errorf(`a durability is default, database, regions=N (1 to %d, or all), or "database; regions=N"`, maxNamedRegions)
+var errDurability = fmt.Errorf(`durability must be default, database, regions=N (1 to %d, or all), or "database; regions=N"`, maxNamedRegions)
 
 // ParseDurability parses the format of [Durability.String].
 func ParseDurability(s string) (Durability, error) {

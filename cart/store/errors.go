@@ -14,11 +14,11 @@ var (
 	ErrIncomplete = fmt.Errorf("%w", ErrDamaged)
 	// ErrNewer means that stored data passes its checksum but cannot be decoded, so a later release must have written
 	// it.
-	ErrNewer = errors.New("cart: what is stored is newer than this program")
+	ErrNewer = errors.New("cart: the stored data was written by a newer release")
 	// ErrEmptied means that the store has lost all its carts and has not been restored yet.
 	ErrEmptied = errors.New("cart: the store was emptied")
 	// ErrUnavailable means that the store is full or unreachable, and that the same commit may be retried.
-	ErrUnavailable = errors.New("cart: the store has no room")
+	ErrUnavailable = errors.New("cart: store unavailable")
 )
 
 // RefusedError means that the store committed all changes except those of some carts. It rejects each of these even on
@@ -29,7 +29,7 @@ type RefusedError struct {
 }
 
 func (e RefusedError) Error() string {
-	return fmt.Sprintf("cart: the store refuses what is in %d carts: %v", len(e.Carts), e.Example())
+	return fmt.Sprintf("cart: the store rejects %d carts: %v", len(e.Carts), e.Example())
 }
 
 // Example returns the id and cause of an arbitrary rejected cart, or nil if there is none.

@@ -95,7 +95,7 @@ func (c *Clock) Moment() rules.Moment {
 // misdated. Call it before changing anything.
 func (c *Clock) CheckWritable() error {
 	if r, _ := c.Read(); r.Offset != 0 {
-		return &rules.Error{Reason: rules.NotDurable, Detail: fmt.Sprintf("the clock of this node is off by %v, as the other ones say: nothing was changed", r.Offset.Abs().Round(time.Second))}
+		return &rules.Error{Reason: rules.NotDurable, Detail: fmt.Sprintf("this node's clock is off by %v according to the other nodes; nothing was changed, so retry at another node", r.Offset.Abs().Round(time.Second))}
 	}
 	return nil
 }

@@ -55,9 +55,9 @@ var errSuspect = errors.New("cart: the clock may be wrong")
 func (r *Reading) Suspect(lead int64) error {
 	switch step := time.Duration(r.Lead - lead); {
 	case r.Offset != 0:
-		return fmt.Errorf("%w: the other ones say that it is %v off", errSuspect, r.Offset.Abs().Round(time.Second))
+		return fmt.Errorf("%w: it is off by %v according to the other nodes", errSuspect, r.Offset.Abs().Round(time.Second))
 	case step.Abs() > MaxStep:
-		return fmt.Errorf("%w: it was set by %v", errSuspect, step.Round(time.Second))
+		return fmt.Errorf("%w: it was stepped by %v", errSuspect, step.Round(time.Second))
 	}
 	return nil
 }

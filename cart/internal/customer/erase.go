@@ -91,7 +91,7 @@ func (m *Manager) eraseAll(ctx context.Context, ids []rules.ID, want store.Durab
 	return sched.Map(m.scheduler(), limit, ids, func(id rules.ID) (erasure, error) { return m.eraseCart(ctx, id, want) })
 }
 
-var errNotVisible = &rules.Error{Reason: rules.Unavailable, Detail: "the cart is not safe yet, as far as this node knows"}
+var errNotVisible = &rules.Error{Reason: rules.Unavailable, Detail: "this node cannot confirm yet that the cart is durable; retry"}
 
 // eraseCart erases a customer cart and its guest carts. If the cart does not exist, it only leaves a tombstone.
 func (m *Manager) eraseCart(ctx context.Context, id rules.ID, want store.Durability) (erasure, error) {

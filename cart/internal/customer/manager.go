@@ -89,11 +89,11 @@ type Manager struct {
 func New(o Options) *Manager { return &Manager{o: o} }
 
 // ErrErased is the error for a cart that was erased with its customer.
-var ErrErased = &rules.Error{Reason: rules.CustomerErased, Detail: "the customer was erased, and this cart with her"}
+var ErrErased = &rules.Error{Reason: rules.CustomerErased, Detail: "the cart was erased with its customer"}
 
 var (
-	errNoKey          = &rules.Error{Reason: rules.CustomersUnavailable, Detail: "this node has no key for customers' carts"}
-	errUpgradePending = &rules.Error{Reason: rules.UpgradePending, Detail: "not all nodes know customers yet: nothing was changed"}
+	errNoKey          = &rules.Error{Reason: rules.CustomersUnavailable, Detail: "this node has no customer key, so it serves only guests"}
+	errUpgradePending = &rules.Error{Reason: rules.UpgradePending, Detail: "some nodes do not support customers yet; nothing was changed, so retry after the upgrade"}
 )
 
 // Key returns the key for deriving cart ids, or the reason that this node serves no customers.
@@ -103,7 +103,7 @@ func (m *Manager) Key() (*rules.CustomerKey, error) {
 	}
 	switch key, err := m.o.Key(); {
 	case err != nil:
-		return nil, &rules.Error{Reason: rules.CustomersUnavailable, Detail: "this node serves no customers at present", Err: err}
+		return nil, &rules.Error{Reason: rules.CustomersUnavailable, Detail: "this node cannot use its customer key right now; retry later", Err: err}
 	case key == nil:
 		return nil, errNoKey
 	default:

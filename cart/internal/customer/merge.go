@@ -71,7 +71,7 @@ func (m *Manager) checkMerge(ctx context.Context, q *MergeRequest) (guest *crdt.
 		return nil, into, err
 	}
 	if rules.KindOf(guest) == rules.CustomerCart {
-		return nil, into, &rules.Error{Reason: rules.Invalid, Pointer: "/cart_id", Detail: "only a guest's cart can be merged"}
+		return nil, into, &rules.Error{Reason: rules.Invalid, Pointer: "/cart_id", Detail: "only a guest cart can be merged"}
 	}
 	if into, err = m.CartID(ctx, q.Customer, rules.CurrencyOf(guest)); err != nil {
 		return nil, into, err
@@ -110,11 +110,11 @@ func (m *Manager) markMerged(ctx context.Context, guest, into rules.ID, want sto
 	if err == nil || errors.Is(err, rules.ErrNotFound) { // the guest cart was erased meanwhile
 		return nil
 	}
-	return &rules.Error{Reason: rules.NotDurable, Detail: "the carts are merged, but the guest's is not closed yet: repeat the request", Err: err}
+	return &rules.Error{Reason: rules.NotDurable, Detail: "the carts are merged, but the guest cart is not closed yet; retry the request", Err: err}
 }
 
 // MergedError returns the error for a request to a merged guest cart. Pass the zero id if the caller may not learn
 // which cart it was merged into.
 func MergedError(into rules.ID) error {
-	return &rules.Error{Reason: rules.Merged, Detail: "the cart went into a customer's at her login", MergedInto: into}
+	return &rules.Error{Reason: rules.Merged, Detail: "the cart was merged into a customer's cart", MergedInto: into}
 }

@@ -62,7 +62,7 @@ func (m *Manager) Sweep(ctx context.Context, now time.Time, gap time.Duration, g
 }
 
 func (m *Manager) warnOverdue() {
-	m.o.Logger.Warn("customers' carts have expired longer ago than is usual: they are emptied in a day, unless a clock is found to be wrong")
+	m.o.Logger.Warn("customer carts expired unusually long ago; delaying their sweep by a day, so check the clocks")
 }
 
 func needsSweep(state *crdt.State, expiredBefore time.Time) bool {
@@ -83,7 +83,7 @@ func (m *Manager) sweepPage(ctx context.Context, page []store.Listed, due time.T
 	})
 	errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil || errors.Is(err, rules.ErrNotFound) })
 	if len(errs) > 0 {
-		m.o.Logger.Warn("customers' carts that expired are emptied later", "carts", len(errs), "error", errs[0])
+		m.o.Logger.Warn("cannot empty some expired customer carts; retrying at the next purge", "carts", len(errs), "error", errs[0])
 	}
 	return len(page) - len(errs)
 }
