@@ -558,7 +558,7 @@ func TestReadingStrewnSlots(t *testing.T) {
 				var want [slots.Count]uint64
 				var versions []store.StoredVersion
 				for i := range tc.carts {
-					v := store.StoredVersion{rules.NewID(), uint64(i + 1)}
+					v := store.StoredVersion{ID: rules.NewID(), Version: uint64(i + 1)}
 					versions = append(versions, v)
 					if own.has(slots.Of(v.ID)) {
 						want[slots.Of(v.ID)] ^= v.Version
