@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"cartd/gossip/replication"
 )
 
 // memberlist calls the methods below with its locks held: they do nothing that could wait for it.
@@ -88,6 +90,9 @@ func (m *members) NotifyLeave(n *memberlist.Node) {
 	}
 	delete(m.others, n.Name)
 	m.rejoin.Lost(other.GossipAddr, time.Now()) // who left in order may come back, too, with seeds that name nobody any more
+	if other.State == replication.Draining {
+		m.rejoin.stopQuickRetries(other.GossipAddr) // it was stopping, so a partition is unlikely
+	}
 	m.o.Logger.Info("gossip: member left or failed", "peer", other.Name, "region", other.Region, "zone", other.Zone)
 	m.signal()
 }

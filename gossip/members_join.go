@@ -47,15 +47,35 @@ func (m *members) joinAt(addr string) attempt {
 		return unanswered
 	}
 	_, err := list.Join([]string{addr})
+	if err == nil && m.isStillDead(addr) {
+		// memberlist ignores a node that it has declared dead until the node refutes that. The node learned of its death from
+		// the first push/pull, but only after it had sent its reply. A second one fetches the refutation.
+		_, err = list.Join([]string{addr})
+	}
 	switch {
 	case err == nil:
 		return answered
 	case strings.Contains(err.Error(), errKeyRefused.Error()): // memberlist keeps the text alone
 		m.o.Logger.Warn("gossip: the cluster key of this node is refused", "by", addr)
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.rejoin.stopQuickRetries(addr) // this is no partition, and each retry would log the warning again
 		return keyRefused
 	}
 	m.o.Logger.Debug("gossip: join", "addr", addr, "error", err)
 	return unanswered
+}
+
+// isStillDead reports whether addr was lost recently and memberlist has not announced a process there since.
+func (m *members) isStillDead(addr string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for other := range m.eachAnnounced {
+		if other.GossipAddr == addr {
+			return false
+		}
+	}
+	return m.rejoin.hasQuickRetries(addr)
 }
 
 // resolve returns the addresses of host:port.
@@ -129,34 +149,54 @@ func (m *members) joinToo(addrs []string) {
 	m.rejoin.Name(addrs)
 }
 
-// rejoinUntil joins whom Rejoin names, and tells of this process again, until the context ends.
+// rejoinUntil joins the addresses that are due, and repeats this process's last announcement, until ctx is done.
+//
+// A join can hang on a dead address, so the loop never waits for one. Each address has at most one join in flight. Regular
+// rounds run joinsAtOnce joins at a time. Quick retries, of which there are at most maxLost, bypass that limit so that dead
+// seeds cannot delay them.
 func (m *members) rejoinUntil(ctx context.Context) {
 	var joins sync.WaitGroup
 	defer joins.Wait()
-	turns := make(chan struct{}, joinsAtOnce)
-	for {
-		m.mu.Lock()
-		now := time.Now()
-		due := m.rejoin.Due(now)
-		again := !m.again.IsZero() && !now.Before(m.again)
-		if again {
-			m.again = time.Time{}
-		}
-		m.mu.Unlock()
-		if again {
-			joins.Go(m.announce)
-		}
-		for _, addr := range due {
+	slots := make(chan struct{}, joinsAtOnce)
+	var inFlight sync.Map // by address
+	join := func(addr string) {
+		defer inFlight.Delete(addr)
+		m.join(ctx, addr)
+	}
+	joinInOrder := func(addrs []string) {
+		for _, addr := range addrs {
 			select {
-			case turns <- struct{}{}:
+			case slots <- struct{}{}:
 			case <-ctx.Done():
 				return
 			}
 			joins.Go(func() {
-				defer func() { <-turns }()
-				m.join(ctx, addr)
+				defer func() { <-slots }()
+				join(addr)
 			})
 		}
+	}
+	for {
+		m.mu.Lock()
+		now := time.Now()
+		var round []string
+		for _, addr := range m.rejoin.Due(now) {
+			switch _, busy := inFlight.LoadOrStore(addr, true); {
+			case busy:
+			case m.rejoin.hasQuickRetries(addr):
+				joins.Go(func() { join(addr) })
+			default:
+				round = append(round, addr)
+			}
+		}
+		if len(round) > 0 {
+			joins.Go(func() { joinInOrder(round) })
+		}
+		if !m.again.IsZero() && !now.Before(m.again) {
+			m.again = time.Time{}
+			joins.Go(m.announce)
+		}
+		m.mu.Unlock()
 		if !sleep(ctx, 200*time.Millisecond) {
 			return
 		}

@@ -62,6 +62,48 @@ func TestRejoinRounds(t *testing.T) {
 	}
 }
 
+func TestRejoinQuickRetries(t *testing.T) {
+	const addr, deadSeed = "10.0.0.2:7946", "10.0.0.9:7946"
+	r := testRejoin(deadSeed)
+	r.Alive(addr)
+	r.Due(day)
+	r.Lost(addr, day)
+	var quick []time.Duration // attempts outside the regular rounds, which include the seed
+	var last time.Duration
+	regular := 0
+	for elapsed := time.Duration(0); elapsed < 10*time.Minute; elapsed += 10 * time.Millisecond {
+		switch due := r.Due(day.Add(elapsed)); {
+		case due == nil:
+			continue
+		case slices.Equal(due, []string{addr}):
+			quick = append(quick, elapsed)
+		case slices.Equal(due, []string{deadSeed, addr}):
+			regular++
+		default:
+			t.Fatalf("after %v: got %v", elapsed, due)
+		}
+		if gap := elapsed - last; gap > 17*time.Second || last < time.Minute && gap > 1110*time.Millisecond {
+			t.Errorf("no attempt between %v and %v", last, elapsed)
+		}
+		last = elapsed
+	}
+	if n := len(quick); n < 58 || n > 70 || quick[0] != 0 || quick[n-1] < 72*time.Second || quick[n-1] > 77*time.Second {
+		t.Errorf("got quick retries at %v, want one per second for a minute, then 2, 4 and 8 s apart", quick)
+	}
+	if regular < 36 || regular > 44 {
+		t.Errorf("got %d regular rounds in 10 minutes, want about 40", regular)
+	}
+
+	now := day.Add(time.Hour)
+	r.Due(now)
+	r.Alive(addr)
+	r.Lost(addr, now)
+	expect(t, "due after a second loss", r.Due(now), []string{addr})
+	r.stopQuickRetries(addr)
+	expect(t, "due without quick retries", r.Due(now.Add(5*time.Second)), nil)
+	expect(t, "due in the next round", r.Due(now.Add(time.Minute)), []string{deadSeed, addr})
+}
+
 func TestRejoinForgetsAfterADay(t *testing.T) {
 	r := testRejoin()
 	r.Alive("10.0.0.2:7946")
@@ -105,8 +147,8 @@ func TestRejoinNamedSeeds(t *testing.T) {
 	r.Alive("10.0.0.3:7946")
 	r.Lost("10.0.0.3:7946", now)
 	r.Name([]string{"10.0.0.3:7946", "10.0.0.4:7946"})
-	if got := r.Due(now); got != nil {
-		t.Errorf("not alone, and before its turn: %v", got)
+	if got, want := r.Due(now), []string{"10.0.0.3:7946"}; !slices.Equal(got, want) {
+		t.Errorf("with a live member, before the next round: got %v, want only the lost address %v", got, want)
 	}
 	if got, want := r.Due(now.Add(time.Minute)), []string{"10.0.0.3:7946", "10.0.0.4:7946"}; !slices.Equal(got, want) {
 		t.Errorf("missing: %v", got)

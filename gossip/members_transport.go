@@ -223,8 +223,12 @@ func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, e
 	return s, nil
 }
 
-// DialAddressTimeout opens a stream.
+// DialAddressTimeout opens a stream. Only a join dials an address without a node name. It gives up after dialTime instead of
+// memberlist's 10 or 30 s, because the kernel's SYN backoff would otherwise hide a healed partition for seconds.
 func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
+	if a.Name == "" {
+		timeout = min(timeout, dialTime)
+	}
 	return t.DialTimeout(a.Addr, timeout)
 }
 
