@@ -6,6 +6,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"cartd/internal/base/retry"
 )
 
 // proofTime is how long a connection may take to prove that it has the cluster key.
@@ -13,31 +15,17 @@ const proofTime = 5 * time.Second
 
 // acceptAll hands each connection of a listener to f, until the context ends and the listener is closed.
 func acceptAll(ctx context.Context, listener net.Listener, f func(net.Conn)) {
-	const most = time.Second
-	pause := 5 * time.Millisecond
+	backoff := retry.Backoff{Min: 5 * time.Millisecond, Max: time.Second}
 	for {
 		conn, err := listener.Accept()
 		if err == nil {
 			f(conn)
-			pause = 5 * time.Millisecond
+			backoff.Reset()
 			continue
 		}
-		if !sleep(ctx, pause) { // out of file descriptors, perhaps: it may get better
+		if !retry.Sleep(ctx, backoff.Next()) { // out of file descriptors, perhaps: it may get better
 			return
 		}
-		pause = min(2*pause, most)
-	}
-}
-
-// sleep returns false when the context ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"cartd/gossip/replication"
+	"cartd/internal/base/retry"
 )
 
 // traffic is a stream of words that nodes take, all for one cart.
@@ -34,7 +35,7 @@ func startTraffic(t testing.TB, nodes ...testNode) *traffic {
 	t.Cleanup(tr.stop)
 	for i, n := range nodes {
 		running.Go(func() {
-			for j := 0; sleep(ctx, time.Millisecond); j++ {
+			for j := 0; retry.Sleep(ctx, time.Millisecond); j++ {
 				payload := fmt.Appendf(nil, "%d-%d\n", i, j)
 				n.words.add(cartID(1), payload)
 				tr.words.Add(1)
@@ -50,7 +51,7 @@ func alwaysLinked(t testing.TB, peers int, nodes ...testNode) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() {
-		for sleep(ctx, 20*time.Microsecond) {
+		for retry.Sleep(ctx, 20*time.Microsecond) {
 			for _, n := range nodes {
 				if got := n.core.Peers(); got < peers {
 					t.Errorf("%s has %d peers", n.addr(), got)

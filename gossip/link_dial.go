@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartd/gossip/replication"
+	"cartd/internal/base/retry"
 )
 
 // steady is how long a link has been up when the next attempt to dial comes soon again.
@@ -57,7 +58,7 @@ func (d *dials) keep(ctx context.Context, peers []replication.Member) {
 
 // run dials a peer again and again while it is announced.
 func (d *dials) run(ctx context.Context, start uint64) {
-	pause := minRedial
+	backoff := retry.Backoff{Min: minRedial, Max: maxRedial}
 	for {
 		peer, announced := d.next(start)
 		if !announced || ctx.Err() != nil {
@@ -70,13 +71,12 @@ func (d *dials) run(ctx context.Context, start uint64) {
 		}
 		fresh := time.Since(began) >= steady
 		if fresh {
-			pause = minRedial
+			backoff.Reset()
 		}
 		d.note(start, err, fresh)
-		if !sleep(ctx, pause/2+rand.N(pause)) {
+		if delay := backoff.Next(); !retry.Sleep(ctx, delay/2+rand.N(delay)) {
 			return
 		}
-		pause = min(2*pause, maxRedial)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"cartd/gossip/replication"
 	"cartd/internal/base/pack"
+	"cartd/internal/base/retry"
 
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
 )
@@ -45,15 +46,17 @@ func (m *members) addCandidate(other replication.Member) {
 	ctx, stop := context.WithCancel(m.transport.ctx)
 	m.candidates[other.Name] = &candidate{other, stop}
 	m.challenges.Go(func() {
-		for pause := minRedial; ; pause = min(2*pause, maxChallengePause) {
+		backoff := retry.Backoff{Min: minRedial, Max: maxChallengePause}
+		for {
 			err := m.transport.challenge(other)
 			if err == nil {
 				break
 			}
-			if !sleep(ctx, pause) {
+			delay := backoff.Next()
+			if !retry.Sleep(ctx, delay) {
 				return
 			}
-			if pause == 4*minRedial { // once, and not for a hiccup
+			if delay == 4*minRedial { // once, and not for a hiccup
 				m.o.Logger.Info("gossip: an announced node does not answer, and is no member until it does", "peer", other.Name, "error", err)
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"cartd/gossip/replication"
+	"cartd/internal/base/retry"
 )
 
 // attempt is how the last join at an address went.
@@ -197,7 +198,7 @@ func (m *members) rejoinUntil(ctx context.Context) {
 			joins.Go(m.announce)
 		}
 		m.mu.Unlock()
-		if !sleep(ctx, 200*time.Millisecond) {
+		if !retry.Sleep(ctx, 200*time.Millisecond) {
 			return
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"cartd/gossip/replication"
+	"cartd/internal/base/retry"
 
 	"github.com/hashicorp/memberlist"
 )
@@ -89,7 +90,7 @@ func (t *transport) receive() {
 		n, from, err := t.udp.ReadFromUDPAddrPort(b)
 		at := time.Now()
 		if err != nil {
-			if !sleep(t.ctx, 5*time.Millisecond) {
+			if !retry.Sleep(t.ctx, 5*time.Millisecond) {
 				return
 			}
 			continue

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartd/gossip/replication"
+	"cartd/internal/base/retry"
 )
 
 // ListenError says that a port cannot be opened.
@@ -226,7 +227,7 @@ const (
 // tick moves the core's clock and closes the links that it finds dead.
 func (n *Node) tick(ctx context.Context) {
 	pause := tickAlone
-	for sleep(ctx, pause) {
+	for retry.Sleep(ctx, pause) {
 		for _, peer := range n.core.Tick() {
 			n.links.close(peer, errStale)
 		}
