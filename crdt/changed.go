@@ -9,7 +9,7 @@ import (
 // them: nil where one has none. Lines that the two share in memory are passed over unread, unless they may count differently.
 func ChangedLines(a, b *State) iter.Seq2[*Line, *Line] {
 	return func(yield func(*Line, *Line) bool) {
-		alike := countAlike(a, b)
+		alike := sameCountingRules(a, b)
 		for left, right := a.Lines, b.Lines; ; {
 			if alike {
 				n := sharedLines(left, right)
@@ -37,7 +37,7 @@ func ChangedLines(a, b *State) iter.Seq2[*Line, *Line] {
 }
 
 // countAlike reports whether any line has the same quantity in both states.
-func countAlike(a, b *State) bool {
+func sameCountingRules(a, b *State) bool {
 	return slices.Equal(a.muted, b.muted) && slices.Equal(a.Registers.WithPrefix(OriginPrefix), b.Registers.WithPrefix(OriginPrefix))
 }
 

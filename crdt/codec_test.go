@@ -21,7 +21,7 @@ import (
 // bytes again.
 func TestCodec(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		h := lived(t)
+		h := randomHistory(t)
 		for _, at := range h.names {
 			s := h.states[at]
 			z := h.decodeState(AppendState(nil, s))
@@ -59,7 +59,7 @@ func sameContent(a, b *State) bool {
 
 // TestMsgpack: states and deltas are one value among others in a msgpack stream.
 func TestMsgpack(t *testing.T) {
-	s := everythingState(t)
+	s := richState(t)
 	d := Event{Replica: 1, At: s.Lifetime.Updated + 1}.Clear(s)
 	type message struct {
 		Before int
@@ -87,7 +87,7 @@ func TestMsgpack(t *testing.T) {
 }
 
 // everythingState has content of every kind.
-func everythingState(t testing.TB) *State {
+func richState(t testing.TB) *State {
 	s := cartOfTen(t)
 	at := func() Event { return Event{Replica: 7, At: s.Lifetime.Updated + 1} }
 	operation := func(id byte) Event {
@@ -110,8 +110,8 @@ func everythingState(t testing.TB) *State {
 }
 
 // everythingDelta has content of every kind.
-func everythingDelta(t testing.TB) *Delta {
-	s := everythingState(t)
+func richDelta(t testing.TB) *Delta {
+	s := richState(t)
 	e := Event{Replica: 7, At: s.Lifetime.Updated + 1, Operation: OperationID{9}}
 	d := e.Assign(s, "SKU-0005", 2)
 	e.Write(d, "note", "x", false)
@@ -127,7 +127,7 @@ func everythingDelta(t testing.TB) *Delta {
 
 // TestTruncated: no part of an encoding is one, nor is one with something after it.
 func TestTruncated(t *testing.T) {
-	s, d := AppendState(nil, everythingState(t)), AppendDelta(nil, everythingDelta(t))
+	s, d := AppendState(nil, richState(t)), AppendDelta(nil, richDelta(t))
 	for i := range s {
 		if _, err := DecodeState(s[:i]); !errors.Is(err, ErrMalformed) {
 			t.Errorf("the first %d bytes of a state: %v", i, err)
@@ -173,7 +173,7 @@ func wire(values ...any) []byte {
 
 // TestHostile decodes what no encoder wrote. Nothing of it may be taken, and none may make the
 // decoder allocate much more than its own length.
-func TestHostile(t *testing.T) {
+func TestMalformed(t *testing.T) {
 	const huge = uint64(math.MaxUint64)
 	const (
 		members    = int(flagMembers)

@@ -109,7 +109,7 @@ func (r *decoder) dot() Dot {
 }
 
 // own refuses a dot that is below the base of a delta: its entry has no place in it.
-func (r *decoder) own(d Dot) Dot {
+func (r *decoder) aboveBase(d Dot) Dot {
 	if d.Seq <= r.base.Get(d.Replica) {
 		r.Failf("an entry of an event below the base")
 	}
@@ -126,7 +126,7 @@ func (r *decoder) time(relativeTo Timestamp) Timestamp {
 }
 
 // known returns a timestamp that is there because it is not zero.
-func (r *decoder) known(t Timestamp) Timestamp {
+func (r *decoder) nonzero(t Timestamp) Timestamp {
 	if t == 0 {
 		r.Failf("a timestamp of zero")
 	}
@@ -158,10 +158,10 @@ func (r *decoder) delta(kind uint64) *Delta {
 	updated := Timestamp(r.Uint())
 	d.Lifetime.Updated = updated
 	if flags&flagCreated != 0 {
-		d.Lifetime.Created = r.known(r.time(updated))
+		d.Lifetime.Created = r.nonzero(r.time(updated))
 	}
 	if flags&flagExpires != 0 {
-		d.Lifetime.Expires = r.known(r.time(updated))
+		d.Lifetime.Expires = r.nonzero(r.time(updated))
 	}
 	r.lines(d)
 	if flags&flagMembers != 0 {
@@ -169,25 +169,25 @@ func (r *decoder) delta(kind uint64) *Delta {
 	}
 	if flags&flagRegisters != 0 {
 		d.Registers = r.registers(updated)
-		r.filled(len(d.Registers))
+		r.requireNonEmpty(len(d.Registers))
 	}
 	if flags&flagOperations != 0 {
 		r.operations(d)
 	}
 	if flags&flagCancelled != 0 {
 		d.Cancelled = r.dots()
-		r.filled(len(d.Cancelled))
+		r.requireNonEmpty(len(d.Cancelled))
 	}
 	if flags&flagForgotten != 0 {
 		d.Forgotten = r.dots()
-		r.filled(len(d.Forgotten))
+		r.requireNonEmpty(len(d.Forgotten))
 	}
-	r.consistent(d)
+	r.checkConsistent(d)
 	return d
 }
 
 // filled refuses a section that is there without need.
-func (r *decoder) filled(n int) {
+func (r *decoder) requireNonEmpty(n int) {
 	if n == 0 {
 		r.Failf("an empty section")
 	}
@@ -195,25 +195,25 @@ func (r *decoder) filled(n int) {
 
 // consistent refuses a delta that both has and cancels an entry: of two such deltas, the order in
 // which they are joined would matter.
-func (r *decoder) consistent(d *Delta) {
+func (r *decoder) checkConsistent(d *Delta) {
 	if len(d.Cancelled) > 0 {
 		for _, l := range d.Lines {
 			for i := range l.Counter {
-				r.absent(l.Counter[i].Dot, d.Cancelled)
+				r.requireAbsent(l.Counter[i].Dot, d.Cancelled)
 			}
 		}
 		for i := range d.Members {
-			r.absent(d.Members[i].Dot, d.Cancelled)
+			r.requireAbsent(d.Members[i].Dot, d.Cancelled)
 		}
 	}
 	if len(d.Forgotten) > 0 {
 		for i := range d.Operations {
-			r.absent(d.Operations[i].Dot, d.Forgotten)
+			r.requireAbsent(d.Operations[i].Dot, d.Forgotten)
 		}
 	}
 }
 
-func (r *decoder) absent(d Dot, from Dots) {
+func (r *decoder) requireAbsent(d Dot, from Dots) {
 	if from.Has(d) {
 		r.Failf("event %d of %#x is both there and gone", d.Seq, uint64(d.Replica))
 	}
@@ -269,7 +269,7 @@ func (r *decoder) line(l *Line, updated Timestamp) {
 	l.Key = r.string()
 	first := updated
 	if !r.Nil() {
-		first = r.known(r.time(updated))
+		first = r.nonzero(r.time(updated))
 		l.First = first
 	}
 	l.Registers = r.registers(first)
@@ -278,11 +278,11 @@ func (r *decoder) line(l *Line, updated Timestamp) {
 
 func (r *decoder) members(d *Delta) {
 	d.Members = make(Set, r.Count(3))
-	r.filled(len(d.Members))
+	r.requireNonEmpty(len(d.Members))
 	for i := range d.Members {
 		m := &d.Members[i]
 		m.Value = r.string()
-		m.Dot = r.own(r.dot())
+		m.Dot = r.aboveBase(r.dot())
 		if i > 0 && d.Members[i-1].Dot.Compare(m.Dot) >= 0 {
 			r.Failf("members out of order")
 		}
@@ -345,7 +345,7 @@ func (r *decoder) counter(first Timestamp) Counter {
 }
 
 func (r *decoder) assignment(index uint64, first Timestamp) Entry {
-	e := Entry{Dot: r.own(r.dotAt(index, r.Uint())), N: r.Int(), At: r.time(first), Kind: Assignment}
+	e := Entry{Dot: r.aboveBase(r.dotAt(index, r.Uint())), N: r.Int(), At: r.time(first), Kind: Assignment}
 	if e.N < 1 {
 		r.Failf("an assignment of %d", e.N)
 	}
@@ -368,7 +368,7 @@ func (r *decoder) increments(c Counter, index uint64) Counter {
 		if seq += difference; seq < difference {
 			r.Failf("an event out of range")
 		}
-		c = append(c, Entry{Dot: r.own(r.dotAt(index, seq)), N: r.Int()})
+		c = append(c, Entry{Dot: r.aboveBase(r.dotAt(index, seq)), N: r.Int()})
 		if r.Err() != nil {
 			return nil
 		}
@@ -378,13 +378,13 @@ func (r *decoder) increments(c Counter, index uint64) Counter {
 
 func (r *decoder) operations(d *Delta) {
 	d.Operations = make(Operations, r.Count(19))
-	r.filled(len(d.Operations))
+	r.requireNonEmpty(len(d.Operations))
 	for i := range d.Operations {
 		o := &d.Operations[i]
 		r.ID(o.ID[:])
 		index := r.Uint()
 		o.Spent = index&1 != 0
-		o.Dot = r.own(r.dotAt(index>>1, r.Uint()))
+		o.Dot = r.aboveBase(r.dotAt(index>>1, r.Uint()))
 		o.At = r.time(d.Lifetime.Updated)
 		if i > 0 && d.Operations[i-1].compare(*o) >= 0 {
 			r.Failf("operations out of order")

@@ -42,7 +42,7 @@ func (d *Delta) addLine(before, after *Line) {
 func byDot[E dotted](a, b E) int { return a.dot().Compare(b.dot()) }
 
 // subtract returns what only after has of two sorted lists, and appends to gone the dots of what only before has.
-func subtract[S ~[]E, E dotted](before, after S, compare func(a, b E) int, gone Dots) (added S, _ Dots) {
+func subtract[S ~[]E, E dotted](before, after S, compare func(a, b E) int, removed Dots) (added S, _ Dots) {
 	for _, e := range before {
 		for len(after) > 0 && compare(after[0], e) < 0 {
 			added, after = append(added, after[0]), after[1:]
@@ -50,10 +50,10 @@ func subtract[S ~[]E, E dotted](before, after S, compare func(a, b E) int, gone 
 		if len(after) > 0 && compare(after[0], e) == 0 {
 			after = after[1:]
 		} else {
-			gone = append(gone, e.dot())
+			removed = append(removed, e.dot())
 		}
 	}
-	return append(added, after...), gone
+	return append(added, after...), removed
 }
 
 func (r Registers) writtenSince(before Registers) (written Registers) {

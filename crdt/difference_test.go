@@ -9,7 +9,7 @@ import (
 // Before + difference = after, also on the wire, and at who has more than before.
 func TestDifferenceLaw(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		h := lived(t)
+		h := randomHistory(t)
 		before := h.drawState(t, "before")
 		after, more := Join(before, h.drawState(t, "joined")), Join(before, h.drawState(t, "more"))
 		d, err := DecodeDelta(AppendDelta(nil, Difference(before, after)))

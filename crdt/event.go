@@ -40,7 +40,7 @@ func (e Event) begin(s *State) (*Delta, Dot) {
 
 // needAll makes a delta need everything that its author had: for events that cancel, or whose
 // effect was measured by what was there.
-func (d *Delta) needAll(s *State, dot Dot) {
+func (d *Delta) requireAll(s *State, dot Dot) {
 	d.Base = s.VV
 	d.VV = s.VV.With(dot)
 }
@@ -61,7 +61,7 @@ func (d *Delta) put(key string, at Timestamp, entry Entry) {
 
 func (d *Delta) cancel(s *State, dot Dot, cancelled Dots) {
 	if len(cancelled) > 0 {
-		d.needAll(s, dot)
+		d.requireAll(s, dot)
 		slices.SortFunc(cancelled, Dot.Compare)
 		d.Cancelled = cancelled
 	}
@@ -109,7 +109,7 @@ func (e Event) Decrement(s *State, key string, n int64) *Delta {
 		return e.Remove(s, key)
 	}
 	d, dot := e.begin(s)
-	d.needAll(s, dot)
+	d.requireAll(s, dot)
 	if q > 0 {
 		d.put(key, e.At, Entry{Dot: dot, N: -min(n, q)})
 	}
@@ -137,7 +137,7 @@ func (e Event) Clear(s *State) *Delta {
 // Cancel cancels entries and members by their dots, which it sorts and keeps. It needs all of s, also where there are none.
 func (e Event) Cancel(s *State, dots Dots) *Delta {
 	d, dot := e.begin(s)
-	d.needAll(s, dot)
+	d.requireAll(s, dot)
 	slices.SortFunc(dots, Dot.Compare)
 	d.Cancelled = dots
 	return d
@@ -192,7 +192,7 @@ func (e Event) Touch(s *State) *Delta {
 }
 
 // Observe makes the event d, which e made on s, need all of s: no state holds the event without that.
-func (e Event) Observe(s *State, d *Delta) { d.needAll(s, Dot{e.Replica, d.VV.Get(e.Replica)}) }
+func (e Event) Observe(s *State, d *Delta) { d.requireAll(s, Dot{e.Replica, d.VV.Get(e.Replica)}) }
 
 // Quantity returns the quantity of a line, counted over what the author observed alone.
 func (e Event) Quantity(s *State, key string) int64 {
@@ -256,7 +256,7 @@ func (e Event) ForgetWhere(s *State, d *Delta, old func(Operation) bool) {
 	if !slices.ContainsFunc(s.Operations, func(o Operation) bool { return o.Spent && old(o) }) {
 		return
 	}
-	var forgotten, cancelled Dots
+	var forgotten, canceled Dots
 	for o := s.Operations; len(o) > 0; {
 		group := o[:o.aliases()]
 		o = o[len(group):]
@@ -268,7 +268,7 @@ func (e Event) ForgetWhere(s *State, d *Delta, old func(Operation) bool) {
 		for _, a := range group {
 			forgotten = append(forgotten, a.Dot)
 			if !a.Spent {
-				cancelled = append(cancelled, a.Dot)
+				canceled = append(canceled, a.Dot)
 			}
 		}
 	}
@@ -276,8 +276,8 @@ func (e Event) ForgetWhere(s *State, d *Delta, old func(Operation) bool) {
 		return
 	}
 	slices.SortFunc(forgotten, Dot.Compare)
-	slices.SortFunc(cancelled, Dot.Compare)
+	slices.SortFunc(canceled, Dot.Compare)
 	e.Observe(s, d)
 	d.Forgotten = forgotten
-	d.Cancelled = Dots(nil).union(d.Cancelled, cancelled)
+	d.Cancelled = Dots(nil).union(d.Cancelled, canceled)
 }

@@ -10,7 +10,7 @@ import (
 // FuzzDecodeState: whatever decodes as a state is in canonical form, takes memory in proportion to
 // its encoding, and behaves as a state.
 func FuzzDecodeState(f *testing.F) {
-	full := everythingState(f)
+	full := richState(f)
 	for _, s := range []*State{{}, {Erased: true}, cartOfTen(f), full} {
 		f.Add(AppendState(nil, s))
 	}
@@ -45,8 +45,8 @@ func FuzzDecodeState(f *testing.F) {
 
 // FuzzDecodeDelta: the same for deltas, with what they do to states and to each other.
 func FuzzDecodeDelta(f *testing.F) {
-	full := everythingState(f)
-	other := everythingDelta(f)
+	full := richState(f)
+	other := richDelta(f)
 	for _, d := range []*Delta{{}, {State: State{Erased: true}}, knownAdd(full), other, Event{Replica: 7}.Clear(full)} {
 		f.Add(AppendDelta(nil, d))
 	}

@@ -214,7 +214,7 @@ func (h *history) send(t *rapid.T, events []string, ordered bool) {
 		t.Fatalf("%s refused %v", to, events)
 	}
 	if joined {
-		h.model.take(events, to)
+		h.model.makeVisible(events, to)
 	}
 }
 

@@ -29,11 +29,11 @@ type Lifetime struct {
 }
 
 func (l Lifetime) join(o Lifetime) Lifetime {
-	return Lifetime{leastKnown(l.Created, o.Created), max(l.Updated, o.Updated), max(l.Expires, o.Expires)}
+	return Lifetime{minNonzero(l.Created, o.Created), max(l.Updated, o.Updated), max(l.Expires, o.Expires)}
 }
 
 // leastKnown is the join of a min-register in which 0 stands for unknown.
-func leastKnown(a, b Timestamp) Timestamp {
+func minNonzero(a, b Timestamp) Timestamp {
 	if a == 0 || b != 0 && b < a {
 		return b
 	}

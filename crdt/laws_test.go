@@ -10,7 +10,7 @@ import (
 )
 
 // lived lets a random history happen and returns it.
-func lived(t *rapid.T) *history {
+func randomHistory(t *rapid.T) *history {
 	h := newHistory(t)
 	t.Repeat(h.actions(func(*rapid.T) {}))
 	return h
@@ -75,7 +75,7 @@ func equal(a, b *State) bool { return bytes.Equal(AppendState(nil, a), AppendSta
 // Apply are the same algorithm.
 func TestJoinLaws(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		h := lived(t)
+		h := randomHistory(t)
 		var j Joiner
 		for range 5 {
 			a, b, c := h.drawState(t, "a"), h.drawState(t, "b"), h.drawState(t, "c")
@@ -118,7 +118,7 @@ func TestJoinLaws(t *testing.T) {
 // can be joined, the outcome is the join of the states of their authors.
 func TestDeltasInAnyOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		h := lived(t)
+		h := randomHistory(t)
 		want := &State{}
 		for _, s := range h.authored {
 			want = Join(want, s)
@@ -171,7 +171,7 @@ func settle(t tester, s *State, deltas []*Delta) (*State, []*Delta) {
 // merge is commutative.
 func TestMergeLaws(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		h := lived(t)
+		h := randomHistory(t)
 		for range 5 {
 			s, d := h.drawState(t, "s"), h.drawDeltas(t, 3)
 			if rapid.Bool().Draw(t, "stretch") {

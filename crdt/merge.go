@@ -7,10 +7,10 @@ import (
 
 // asState makes the result of a merge with a state a state, without what only a delta has. like
 // shares most of its lines.
-func (d *Delta) asState(like *State) *State {
+func (d *Delta) asState(prev *State) *State {
 	s := d.State
 	if !s.Erased { // else nothing is left to derive from, however much like has
-		s.derive(like)
+		s.derive(prev)
 	}
 	return &s
 }
@@ -51,11 +51,11 @@ type merger struct {
 	lines          *arena
 }
 
-func (m *merger) needed(d Dot) bool { return len(m.base) > 0 && m.base.Has(d) }
+func (m *merger) belowBase(d Dot) bool { return len(m.base) > 0 && m.base.Has(d) }
 
-func (m *merger) keepA(d Dot) bool { return !(m.bKills && m.b.kills(d)) && !m.needed(d) }
+func (m *merger) keepA(d Dot) bool { return !(m.bKills && m.b.kills(d)) && !m.belowBase(d) }
 
-func (m *merger) keepB(d Dot) bool { return !(m.aKills && m.a.kills(d)) && !m.needed(d) }
+func (m *merger) keepB(d Dot) bool { return !(m.aKills && m.a.kills(d)) && !m.belowBase(d) }
 
 // dotted is what lives under the dot of its event.
 type dotted interface{ dot() Dot }
@@ -102,7 +102,7 @@ func (m *merger) mergeLines(z []*Line) []*Line {
 			continue
 		}
 		switch c := strings.Compare(a[0].Key, b[0].Key); {
-		case c < 0 && m.aAsIs():
+		case c < 0 && m.canShareA():
 			n, _ := findLine(a, b[0].Key)
 			z, a = append(z, a[:n]...), a[n:]
 		case c < 0:
@@ -131,7 +131,7 @@ func (m *merger) mergeLine(a, b *Line) *Line {
 	}
 	z := m.lines.new()
 	z.Key = a.Key
-	z.First = leastKnown(a.First, b.First)
+	z.First = minNonzero(a.First, b.First)
 	z.Counter = mergeDotted(m, slices.Grow(z.Counter[:0], len(a.Counter)+len(b.Counter)), a.Counter, b.Counter)
 	z.Registers = m.mergeRegisters(z.Registers[:0], a.Registers, b.Registers)
 	return z
@@ -183,10 +183,10 @@ func (m *merger) keepLine(l *Line, kills bool, keep func(Dot) bool) *Line {
 }
 
 // aAsIs reports whether what only a holds stays as it is and may be shared with the result.
-func (m *merger) aAsIs() bool { return m.lines == nil && !m.bKills && len(m.base) == 0 }
+func (m *merger) canShareA() bool { return m.lines == nil && !m.bKills && len(m.base) == 0 }
 
 func (m *merger) mergeMembers(z Set) Set {
-	if len(m.b.Members) == 0 && m.aAsIs() {
+	if len(m.b.Members) == 0 && m.canShareA() {
 		return m.a.Members
 	}
 	return mergeDotted(m, z, m.a.Members, m.b.Members)
@@ -201,7 +201,7 @@ func (m *merger) mergeRegisters(z, a, b Registers) Registers {
 
 func (m *merger) mergeOperations(z Operations) Operations {
 	a, b := m.a.Operations, m.b.Operations
-	if len(m.a.Forgotten) == 0 && len(m.b.Forgotten) == 0 && m.aAsIs() {
+	if len(m.a.Forgotten) == 0 && len(m.b.Forgotten) == 0 && m.canShareA() {
 		return insertOperations(a, b)
 	}
 	for len(a) > 0 || len(b) > 0 {
@@ -224,7 +224,7 @@ func (m *merger) mergeOperations(z Operations) Operations {
 			o.Spent = a[0].Spent || b[0].Spent
 			a, b = a[1:], b[1:]
 		}
-		if keep && !m.needed(o.Dot) && !m.a.Forgotten.Has(o.Dot) && !m.b.Forgotten.Has(o.Dot) {
+		if keep && !m.belowBase(o.Dot) && !m.a.Forgotten.Has(o.Dot) && !m.b.Forgotten.Has(o.Dot) {
 			o.Spent = o.Spent || m.a.Cancelled.Has(o.Dot) || m.b.Cancelled.Has(o.Dot)
 			z = append(z, o)
 		}

@@ -21,7 +21,7 @@ func TestModel(t *testing.T) {
 
 // happened is one event with all that its author knew. It is never compressed, cancelled or
 // changed: what it means follows from who sees it.
-type happened struct {
+type modelEvent struct {
 	kind      string
 	dot       Dot
 	at        Timestamp
@@ -38,10 +38,10 @@ type happened struct {
 	forgets  events // whose operation records it drops, and whose entries it cancels
 }
 
-type events map[*happened]bool
+type events map[*modelEvent]bool
 
 // cancels reports whether e cancels the entry or member of x.
-func (e *happened) cancels(x *happened) bool {
+func (e *modelEvent) cancels(x *modelEvent) bool {
 	if e.forgets[x] {
 		return true
 	}
@@ -58,7 +58,7 @@ func (e *happened) cancels(x *happened) bool {
 }
 
 // dead reports whether a visible event cancelled x, or x never made an entry.
-func (v events) dead(x *happened) bool {
+func (v events) dead(x *modelEvent) bool {
 	if x.n == 0 {
 		return true
 	}
@@ -70,7 +70,7 @@ func (v events) dead(x *happened) bool {
 	return false
 }
 
-func (v events) forgotten(x *happened) bool {
+func (v events) forgotten(x *modelEvent) bool {
 	for e := range v {
 		if e.forgets[x] {
 			return true
@@ -80,11 +80,11 @@ func (v events) forgotten(x *happened) bool {
 }
 
 // aliases returns the visible events of one operation that were not forgotten.
-func (v events) aliases(operation string) []*happened {
+func (v events) aliases(operation string) []*modelEvent {
 	if operation == "" {
 		return nil
 	}
-	var aliases []*happened
+	var aliases []*modelEvent
 	for x := range v {
 		if x.operation == operation && !v.forgotten(x) {
 			aliases = append(aliases, x)
@@ -94,7 +94,7 @@ func (v events) aliases(operation string) []*happened {
 }
 
 // counts reports whether x is live and stands for its operation, among the observed aliases.
-func (v events) counts(x *happened, observed events) bool {
+func (v events) counts(x *modelEvent, observed events) bool {
 	if v.dead(x) {
 		return false
 	}
@@ -109,7 +109,7 @@ func (v events) counts(x *happened, observed events) bool {
 // raw returns the quantity of a line over the observed events, which may be below zero.
 func (v events) raw(line string, observed events) int64 {
 	var sum int64
-	var assigned *happened
+	var assigned *modelEvent
 	for x := range observed {
 		switch {
 		case x.line != line || x.kind == "insert" || !v.counts(x, observed):
@@ -130,12 +130,12 @@ func (v events) raw(line string, observed events) int64 {
 type model struct {
 	ids      map[string]ReplicaID
 	visible  map[string]events
-	happened map[string]*happened // by name
+	happened map[string]*modelEvent // by name
 	contexts map[string]events
 }
 
 func newModel(ids map[string]ReplicaID) *model {
-	m := &model{maps.Clone(ids), map[string]events{}, map[string]*happened{}, map[string]events{}}
+	m := &model{maps.Clone(ids), map[string]events{}, map[string]*modelEvent{}, map[string]events{}}
 	for name := range ids {
 		m.visible[name] = events{}
 	}
@@ -147,13 +147,13 @@ func (m *model) command(c command) (Dot, bool) {
 	if len(v.aliases(c.Operation)) > 0 {
 		return Dot{}, false
 	}
-	e := &happened{
+	e := &modelEvent{
 		kind: c.Do, dot: Dot{id, m.vv(c.At)[id] + 1}, at: c.TS,
 		line: c.Line, value: c.value, operation: c.Operation, writes: c.writes, lifetime: c.lifetime,
 		seen: maps.Clone(v), observed: maps.Clone(v), forgets: events{},
 	}
 	if c.Context != "" {
-		maps.DeleteFunc(e.observed, func(x *happened, _ bool) bool {
+		maps.DeleteFunc(e.observed, func(x *modelEvent, _ bool) bool {
 			return !m.contexts[c.Context][x] && !slices.Contains(c.also, x.dot)
 		})
 	}
@@ -163,7 +163,7 @@ func (m *model) command(c command) (Dot, bool) {
 	}
 	// What is dead already makes no difference where all of seen is there. An event that cancels
 	// nothing is joined without that, and must cancel nothing there either.
-	maps.DeleteFunc(e.observed, func(x *happened, _ bool) bool { return v.dead(x) })
+	maps.DeleteFunc(e.observed, func(x *modelEvent, _ bool) bool { return v.dead(x) })
 	switch c.Do {
 	case "add":
 		e.n = c.N
@@ -186,7 +186,7 @@ func (m *model) command(c command) (Dot, bool) {
 		}
 		aliases := v.aliases(x.operation)
 		e.forgets[x] = slices.ContainsFunc(aliases, v.dead) &&
-			!slices.ContainsFunc(aliases, func(a *happened) bool { return a.at >= c.forget })
+			!slices.ContainsFunc(aliases, func(a *modelEvent) bool { return a.at >= c.forget })
 	}
 	v[e] = true
 	m.happened[c.Event] = e
@@ -216,12 +216,12 @@ func (m *model) deliver(names []string, to string) bool {
 	if !m.joins(names, to) {
 		return false
 	}
-	m.take(names, to)
+	m.makeVisible(names, to)
 	return true
 }
 
 // take makes events visible, whether or not what their authors had seen is.
-func (m *model) take(names []string, to string) {
+func (m *model) makeVisible(names []string, to string) {
 	for _, name := range names {
 		m.visible[to][m.happened[name]] = true
 	}
@@ -254,7 +254,7 @@ func (m *model) vv(at string) map[ReplicaID]uint64 {
 
 func (m *model) encoding(at string) string {
 	dots := slices.Collect(maps.Keys(m.visible[at]))
-	slices.SortFunc(dots, func(x, y *happened) int { return x.dot.Compare(y.dot) })
+	slices.SortFunc(dots, func(x, y *modelEvent) int { return x.dot.Compare(y.dot) })
 	var b strings.Builder
 	for _, x := range dots {
 		fmt.Fprintf(&b, "%p ", x)
@@ -277,7 +277,7 @@ func (m *model) members(at string) map[string]bool {
 
 // registers returns the value that each register shows, "line/name" → value.
 func (m *model) registers(at string) map[string]string {
-	shown, by := map[string]string{}, map[string]*happened{}
+	shown, by := map[string]string{}, map[string]*modelEvent{}
 	for x := range m.visible[at] {
 		for _, w := range x.writes {
 			key := w.line + "/" + w.name

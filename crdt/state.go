@@ -49,15 +49,15 @@ func (s *State) Weight() Weight {
 	if s.weight != (Weight{}) {
 		return s.weight
 	}
-	return s.weightLike(&State{})
+	return s.weightFrom(&State{})
 }
 
 // weightLike returns the weight, beginning with that of like: most lines are the same ones.
-func (s *State) weightLike(like *State) Weight {
+func (s *State) weightFrom(prev *State) Weight {
 	var w Weight
-	before := like.Lines
+	before := prev.Lines
 	if len(before) > 0 {
-		w = like.Weight()
+		w = prev.Weight()
 	}
 	for lines := s.Lines; len(lines) > 0; lines = lines[1:] {
 		n := sharedLines(lines, before)
@@ -103,25 +103,25 @@ func (s *State) InDebt(l *Line) bool { return s.sum(l.Counter, s.Counts) < 0 }
 
 // derive computes what State keeps beside its content; like is a state that most of it may be
 // shared with, or nil.
-func (s *State) derive(like *State) {
-	if like == nil {
-		like = &State{}
+func (s *State) derive(prev *State) {
+	if prev == nil {
+		prev = &State{}
 	}
-	if sameSlice(s.Operations, like.Operations) {
-		s.muted = like.muted
+	if sameSlice(s.Operations, prev.Operations) {
+		s.muted = prev.muted
 	} else {
 		s.muted = s.Operations.muted(func(Dot) bool { return true })
 	}
-	if samePlaces(s.Lines, like.Lines) {
-		s.order = like.order
+	if sameDisplayOrder(s.Lines, prev.Lines) {
+		s.order = prev.order
 	} else {
-		s.order = s.orderLike(like)
+		s.order = s.orderFrom(prev)
 	}
-	s.weight = s.weightLike(like)
+	s.weight = s.weightFrom(prev)
 }
 
 // samePlaces reports whether a and b are the same lines, shown in the same order.
-func samePlaces(a, b []*Line) bool {
+func sameDisplayOrder(a, b []*Line) bool {
 	if len(a) != len(b) {
 		return false
 	}
@@ -135,23 +135,23 @@ func samePlaces(a, b []*Line) bool {
 
 // orderLike sorts the lines, beginning with the order that they had in like: a line that is new is
 // most often the last, and nothing remains to be done.
-func (s *State) orderLike(like *State) []int32 {
-	moved := make([]int32, len(like.Lines)) // index in like -> index here
-	order := make([]int32, len(like.order), len(s.Lines))
-	unsure := max(len(order)-1, 0) // from where on order may be wrong
+func (s *State) orderFrom(prev *State) []int32 {
+	moved := make([]int32, len(prev.Lines)) // index in like -> index here
+	order := make([]int32, len(prev.order), len(s.Lines))
+	checkFrom := max(len(order)-1, 0) // from where on order may be wrong
 	k := 0
 	for i, l := range s.Lines {
-		if k == len(like.Lines) || l != like.Lines[k] && l.Key != like.Lines[k].Key { // no line ever goes
+		if k == len(prev.Lines) || l != prev.Lines[k] && l.Key != prev.Lines[k].Key { // no line ever goes
 			order = append(order, int32(i))
 			continue
 		}
-		if l != like.Lines[k] && l.First != like.Lines[k].First {
-			unsure = 0
+		if l != prev.Lines[k] && l.First != prev.Lines[k].First {
+			checkFrom = 0
 		}
 		moved[k] = int32(i)
 		k++
 	}
-	for at, i := range like.order {
+	for at, i := range prev.order {
 		order[at] = moved[i]
 	}
 	compare := func(i, k int32) int {
@@ -161,7 +161,7 @@ func (s *State) orderLike(like *State) []int32 {
 		}
 		return cmp.Compare(i, k)
 	}
-	if !slices.IsSortedFunc(order[unsure:], compare) {
+	if !slices.IsSortedFunc(order[checkFrom:], compare) {
 		slices.SortFunc(order, compare)
 	}
 	return order

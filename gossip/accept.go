@@ -11,7 +11,7 @@ import (
 )
 
 // proofTime is how long a connection may take to prove that it has the cluster key.
-const proofTime = 5 * time.Second
+const handshakeTimeout = 5 * time.Second
 
 // acceptAll hands each connection of a listener to f, until the context ends and the listener is closed.
 func acceptAll(ctx context.Context, listener net.Listener, f func(net.Conn)) {
@@ -29,37 +29,37 @@ func acceptAll(ctx context.Context, listener net.Listener, f func(net.Conn)) {
 	}
 }
 
-var errCrowd = errors.New("too many connections that prove nothing")
+var errTooManyConns = errors.New("too many connections that prove nothing")
 
 // halfOpen has the connections that have proved nothing yet, a bounded number of them. Where there are
 // too many, the one that has been at it for longest gives way: the newest is as likely as any to be a
 // peer, and a peer needs milliseconds.
 type halfOpen struct {
-	most    int
-	refused func(net.Conn) // called for a connection that gave way
+	limit   int
+	onEvict func(net.Conn) // called for a connection that gave way
 
 	mu    sync.Mutex
 	conns []net.Conn // in the order of their coming
 }
 
 // enter adds a connection.
-func (c *halfOpen) enter(conn net.Conn) {
+func (c *halfOpen) add(conn net.Conn) {
 	var oldest net.Conn
 	c.mu.Lock()
-	if len(c.conns) >= c.most {
+	if len(c.conns) >= c.limit {
 		oldest = c.conns[0]
 		c.conns = append(c.conns[:0], c.conns[1:]...)
 	}
 	c.conns = append(c.conns, conn)
 	c.mu.Unlock()
 	if oldest != nil {
-		c.refused(oldest)
+		c.onEvict(oldest)
 		_ = oldest.Close()
 	}
 }
 
 // leave removes a connection, and returns false for one that had to give way before.
-func (c *halfOpen) leave(conn net.Conn) bool {
+func (c *halfOpen) remove(conn net.Conn) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for i, other := range c.conns {

@@ -43,7 +43,7 @@ func TestChurn(t *testing.T) {
 				r.Shuffle(len(ips), func(i, j int) { ips[i], ips[j] = ips[j], ips[i] })
 				network.cut(ips[:cut], ips[cut:])
 			case 1:
-				network.mend(ips, ips)
+				network.heal(ips, ips)
 			case 2:
 				if n, up := nodes[ip]; up && len(nodes) > 2 {
 					delete(nodes, ip)
@@ -69,7 +69,7 @@ func TestChurn(t *testing.T) {
 			}
 			time.Sleep(time.Duration(r.IntN(longestPause)) * time.Second)
 		}
-		network.mend(ips, ips)
+		network.heal(ips, ips)
 		time.Sleep(rejoinEvery + 15*time.Second)
 		var up []testNode
 		for _, ip := range ips {

@@ -13,8 +13,8 @@ import (
 // proved itself so are closed. Other links stay until one that is made with the keys in use takes over. It returns when one
 // of the others knows of the keys, or after a second.
 func (n *Node) SetKeys(keys Keyring) error {
-	n.keys.Lock()
-	defer n.keys.Unlock()
+	n.keysMu.Lock()
+	defer n.keysMu.Unlock()
 	if len(keys.keys) == 0 {
 		return fmt.Errorf("gossip: %w", errNoKey)
 	}
@@ -28,7 +28,9 @@ func (n *Node) SetKeys(keys Keyring) error {
 	}
 	n.links.setCredentials(id)
 	n.requests.keysChanged()
-	n.inPools(func(pool *members) { pool.tell(func(self *replication.Member) { self.Keys = keys.Fingerprints() }) })
+	n.inPools(func(pool *members) {
+		pool.updateSelf(func(self *replication.Member) { self.Keys = keys.Fingerprints() })
+	})
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("gossip: %w", err)
 	}
@@ -39,23 +41,23 @@ func (n *Node) SetKeys(keys Keyring) error {
 // uses.
 func (n *Node) outdated(l *link) bool {
 	id := n.links.credentials()
-	if l.ours != id.inUse {
+	if l.localKey != id.inUse {
 		return true
 	}
 	peer, err := n.find(l.peer)
-	return err == nil && len(peer.Keys) > 0 && peer.Keys[0] != l.proven && id.has(peer.Keys[0])
+	return err == nil && len(peer.Keys) > 0 && peer.Keys[0] != l.peerKey && id.has(peer.Keys[0])
 }
 
 // takeOver runs a fresh link in place of one that runs, and returns which of the two does then.
-func (n *Node) takeOver(l *link, ended chan struct{}, fresh *link) (*link, chan struct{}) {
-	began := n.runDialled(fresh)
+func (n *Node) switchLink(l *link, ended chan struct{}, fresh *link) (*link, chan struct{}) {
+	began := n.runDialed(fresh)
 	select {
 	case <-ended:
 	case <-began: // it came to nothing
 		return l, ended
 	}
 	select {
-	case <-fresh.heard: // the peer uses it, too
+	case <-fresh.firstFrame: // the peer uses it, too
 	case <-fresh.closed:
 	}
 	_ = l.conn.NetConn().Close()
@@ -100,8 +102,8 @@ func (ls *links) setCredentials(id *credentials) {
 	ls.id = id
 	ls.mu.Unlock()
 	for _, l := range ls.all() {
-		if !id.has(l.proven) {
-			l.close(errRemoved)
+		if !id.has(l.peerKey) {
+			l.close(errKeyRemoved)
 		}
 	}
 	ls.keysChanged()
@@ -110,6 +112,6 @@ func (ls *links) setCredentials(id *credentials) {
 // keysChanged tells the links that other keys may be in use, here or there.
 func (ls *links) keysChanged() {
 	for _, l := range ls.all() {
-		poke(l.keys)
+		poke(l.keysChanged)
 	}
 }

@@ -7,6 +7,6 @@ import (
 )
 
 // TestTimesOfRotationPage: the times that docs/rotation.md promises are those of the code.
-func TestTimesOfRotationPage(t *testing.T) {
+func TestRotationDocMatchesCode(t *testing.T) {
 	handbook.Read(t, "../docs/rotation.md").Says(t, "What to expect", "find each other within "+handbook.Duration(rejoinEvery))
 }

@@ -168,23 +168,23 @@ func TestRemovedKeyEndsItsLinks(t *testing.T) {
 	await(t, "three nodes", func() bool { return linked(a, b, late) })
 	with := func(n testNode) *link { return a.links.all()[n.Status().Self.Start] }
 	kept, lost := with(b), with(late)
-	if kept.proven != fresh.Fingerprint() || lost.proven != testKey.Fingerprint() {
-		t.Fatalf("proven with %v and %v", kept.proven, lost.proven)
+	if kept.peerKey != fresh.Fingerprint() || lost.peerKey != testKey.Fingerprint() {
+		t.Fatalf("proven with %v and %v", kept.peerKey, lost.peerKey)
 	}
 	if err := a.SetKeys(ring(fresh)); err != nil {
 		t.Fatal(err)
 	}
 	select {
 	case <-lost.done:
-		if !errors.Is(lost.why, errRemoved) {
-			t.Errorf("closed for %v", lost.why)
+		if !errors.Is(lost.closeErr, errKeyRemoved) {
+			t.Errorf("closed for %v", lost.closeErr)
 		}
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		t.Error("the link under the removed key is up")
 	}
 	await(t, "the late one is refused", func() bool {
-		refused := a.Status().Refused
-		return refused[string(linkCertificate)] > 0 && refused[string(gossipKey)] > 0
+		rejected := a.Status().Refused
+		return rejected[string(linkCertificate)] > 0 && rejected[string(gossipKey)] > 0
 	})
 	if with(late) != nil || with(b) != kept {
 		t.Error("not the right ones are linked")
@@ -192,7 +192,7 @@ func TestRemovedKeyEndsItsLinks(t *testing.T) {
 	if err := late.SetKeys(ring(fresh)); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the late one has the key", func() bool { return with(late) != nil && with(late).proven == fresh.Fingerprint() })
+	await(t, "the late one has the key", func() bool { return with(late) != nil && with(late).peerKey == fresh.Fingerprint() })
 }
 
 // A key that the peer lacks takes no link away: the one that there is stays until the peer has the key.
@@ -221,7 +221,7 @@ func TestKeyUsedTooEarly(t *testing.T) {
 	}
 	await(t, "another link", func() bool {
 		l := with()
-		return l != nil && l != before && l.ours == fresh.Fingerprint()
+		return l != nil && l != before && l.localKey == fresh.Fingerprint()
 	})
 	stop()
 }
@@ -236,7 +236,7 @@ func TestKeyRemovedDuringHandshake(t *testing.T) {
 	}
 	defer conn.Close()
 	c := newCaller(t, testKey, 7)
-	tls := c.lax(conn)
+	tls := c.insecureClient(conn)
 	if err := tls.Handshake(); err != nil {
 		t.Fatal(err)
 	}
@@ -244,13 +244,13 @@ func TestKeyRemovedDuringHandshake(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, _ = exchangeHello(tls, c.hello)
-	hear(tls)
+	readUntilClosed(tls)
 	if a.core.Peers() != 0 {
 		t.Error("a link")
 	}
 }
 
-func TestSetKeysRefusesNone(t *testing.T) {
+func TestSetKeysRejectsEmptyKeyring(t *testing.T) {
 	a := start(t, Options{})
 	if err := a.SetKeys(Keyring{}); !errors.Is(err, errNoKey) {
 		t.Errorf("%v", err)
@@ -301,7 +301,7 @@ func TestKeysChangeUnderTraffic(t *testing.T) {
 
 // memberlist reads the keys that its ring returned without a lock: they stay as they are while the ring changes.
 // The first one is always that in use.
-func TestKeysAreReadWhileTheyChange(t *testing.T) {
+func TestKeysCanBeReadDuringChange(t *testing.T) {
 	k := keysOf(MaxKeys)
 	m, err := newMembers(Options{Keys: ring(k...)}, nil)
 	if err != nil {

@@ -25,7 +25,7 @@ func TestKeyText(t *testing.T) {
 	}
 }
 
-func TestParseKeyRefuses(t *testing.T) {
+func TestParseKeyErrors(t *testing.T) {
 	text := GenerateKey().Text()
 	for name, bad := range map[string]string{
 		"empty":       "",

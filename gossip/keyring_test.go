@@ -66,7 +66,7 @@ func TestKeyringDoesNotChange(t *testing.T) {
 	}
 }
 
-func TestKeyringRefuses(t *testing.T) {
+func TestKeyringErrors(t *testing.T) {
 	k := keysOf(MaxKeys + 1)
 	text := func(keys ...Key) (s string) {
 		for _, k := range keys {
@@ -145,7 +145,7 @@ func TestGateFollowsTheKeys(t *testing.T) {
 			if !slices.Contains(want, key) {
 				expected = errKey
 			}
-			if err := g.checkPacket(labelled("cartd", seal(key, []byte("ping"), []byte("cartd")))); !errors.Is(err, expected) {
+			if err := g.checkPacket(labeled("cartd", seal(key, []byte("ping"), []byte("cartd")))); !errors.Is(err, expected) {
 				t.Errorf("a datagram of key %d: %v", i, err)
 			}
 			if _, err := g.readStream(bytes.NewReader(streamOf(key, "cartd", []byte("ping")))); !errors.Is(err, expected) {

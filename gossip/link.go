@@ -15,21 +15,21 @@ import (
 )
 
 const (
-	frameHeader = 4               // bytes: the length of the body, big endian
-	readAhead   = 16 << 10        // bytes: a record of TLS has no more
-	writeTime   = 3 * time.Second // a peer that does not read for so long is as good as dead
-	maxRedial   = time.Second     // the pauses between attempts to dial double from minRedial to maxRedial
-	minRedial   = 100 * time.Millisecond
+	frameHeader  = 4               // bytes: the length of the body, big endian
+	readAhead    = 16 << 10        // bytes: a record of TLS has no more
+	writeTimeout = 3 * time.Second // a peer that does not read for so long is as good as dead
+	maxRedial    = time.Second     // the pauses between attempts to dial double from minRedial to maxRedial
+	minRedial    = 100 * time.Millisecond
 )
 
 // Why a link is closed.
 var (
-	errStale    = errors.New("nothing heard for too long")
-	errReplaced = errors.New("the peer has come with a new connection")
-	errStopped  = errors.New("this node stops")
-	errRenewed  = errors.New("the link gave way to one that was made with the keys in use")
-	errRemoved  = errors.New("the peer proved itself with a key that was removed")
-	errFrame    = errors.New("a frame of a length that no frame has")
+	errStale      = errors.New("nothing heard for too long")
+	errReplaced   = errors.New("the peer has come with a new connection")
+	errStopped    = errors.New("this node stops")
+	errRenewed    = errors.New("the link gave way to one that was made with the keys in use")
+	errKeyRemoved = errors.New("the peer proved itself with a key that was removed")
+	errFrame      = errors.New("a frame of a length that no frame has")
 )
 
 // link is a connection with a peer after the hellos: two goroutines that carry frames between it and
@@ -42,33 +42,33 @@ type link struct {
 	core   *replication.Core
 	since  time.Time
 
-	proven Fingerprint // of the key that the peer proved itself with
-	ours   Fingerprint // of the one that this process did with
+	peerKey  Fingerprint // of the key that the peer proved itself with
+	localKey Fingerprint // of the one that this process did with
 
-	wake   chan struct{} // receives when the core may have a frame
-	keys   chan struct{} // receives when other keys may be in use, here or there
-	heard  chan struct{} // closed when the first frame came
-	closed chan struct{} // closed when why is set
-	done   chan struct{} // closed when the core has been told Down
-	once   sync.Once
-	why    error
+	wake        chan struct{} // receives when the core may have a frame
+	keysChanged chan struct{} // receives when other keys may be in use, here or there
+	firstFrame  chan struct{} // closed when the first frame came
+	closed      chan struct{} // closed when why is set
+	done        chan struct{} // closed when the core has been told Down
+	once        sync.Once
+	closeErr    error
 }
 
-func newLink(in introduction, conn *tls.Conn, core *replication.Core) *link {
+func newLink(in handshakeResult, conn *tls.Conn, core *replication.Core) *link {
 	return &link{
-		peer:   in.peer,
-		remote: in.remote,
-		wire:   in.wire,
-		proven: in.proven,
-		ours:   in.ours,
-		conn:   conn,
-		core:   core,
-		since:  time.Now(),
-		wake:   make(chan struct{}, 1),
-		keys:   make(chan struct{}, 1),
-		heard:  make(chan struct{}),
-		closed: make(chan struct{}),
-		done:   make(chan struct{}),
+		peer:        in.peer,
+		remote:      in.remote,
+		wire:        in.wire,
+		peerKey:     in.peerKey,
+		localKey:    in.localKey,
+		conn:        conn,
+		core:        core,
+		since:       time.Now(),
+		wake:        make(chan struct{}, 1),
+		keysChanged: make(chan struct{}, 1),
+		firstFrame:  make(chan struct{}),
+		closed:      make(chan struct{}),
+		done:        make(chan struct{}),
 	}
 }
 
@@ -85,19 +85,19 @@ func (l *link) run() error {
 	writer.Go(func() { l.close(l.write()) })
 	l.close(l.read())
 	writer.Wait()
-	if !errors.Is(l.why, errRenewed) {
-		l.core.Down(l.peer.Start, l.why)
+	if !errors.Is(l.closeErr, errRenewed) {
+		l.core.Down(l.peer.Start, l.closeErr)
 	}
-	return l.why
+	return l.closeErr
 }
 
 // close ends both goroutines; the first reason counts. A connection that gives way is left open: to the peer, who may
 // not have made the other one its own yet, its end would be that of the link.
-func (l *link) close(why error) {
+func (l *link) close(cause error) {
 	l.once.Do(func() {
-		l.why = why
+		l.closeErr = cause
 		close(l.closed)
-		if errors.Is(why, errRenewed) {
+		if errors.Is(cause, errRenewed) {
 			_ = l.conn.NetConn().SetDeadline(time.Unix(1, 0)) // it fails where the connection is closed
 			return
 		}
@@ -117,8 +117,8 @@ func poke(c chan struct{}) {
 
 // write sends what the core has, a frame a call.
 func (l *link) write() error {
-	again := time.NewTimer(0)
-	defer again.Stop()
+	timer := time.NewTimer(0)
+	defer timer.Stop()
 	b := make([]byte, frameHeader, 4<<10)
 	for {
 		frame, pause := l.core.Next(l.peer.Start, b[:frameHeader])
@@ -132,15 +132,15 @@ func (l *link) write() error {
 		}
 		var later <-chan time.Time
 		if pause > 0 {
-			again.Reset(pause)
-			later = again.C
+			timer.Reset(pause)
+			later = timer.C
 		}
 		select {
 		case <-l.wake:
 			runtime.Gosched() // who can run now may have more for the frame
 		case <-later:
 		case <-l.closed:
-			return l.why
+			return l.closeErr
 		}
 	}
 }
@@ -148,7 +148,7 @@ func (l *link) write() error {
 // send writes a frame. To another region that takes as long as it takes: the core finds a link that does not move.
 func (l *link) send(frame []byte) error {
 	if !l.remote {
-		if err := l.conn.SetWriteDeadline(time.Now().Add(writeTime)); err != nil {
+		if err := l.conn.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
 			return err
 		}
 	}
@@ -183,18 +183,18 @@ func (l *link) read() error {
 			return err
 		}
 		if first {
-			close(l.heard)
+			close(l.firstFrame)
 		}
 		if err := l.core.Receive(l.peer.Start, b); err != nil {
-			return fmt.Errorf("%w: %w", errRefusedFrame, err)
+			return fmt.Errorf("%w: %w", errRejectedFrame, err)
 		}
 	}
 }
 
-var errRefusedFrame = errors.New("a frame that the core refuses")
+var errRejectedFrame = errors.New("a frame that the core refuses")
 
 // readFrame returns the body of the next frame in b, or in a larger buffer.
-func readFrame(r io.Reader, b []byte, most int) ([]byte, error) {
+func readFrame(r io.Reader, b []byte, limit int) ([]byte, error) {
 	if cap(b) < frameHeader {
 		b = make([]byte, frameHeader, 4<<10)
 	}
@@ -202,11 +202,11 @@ func readFrame(r io.Reader, b []byte, most int) ([]byte, error) {
 		return b, err
 	}
 	n := binary.BigEndian.Uint32(b[:frameHeader])
-	if n == 0 || n > uint32(most) {
-		return b, fmt.Errorf("%w: %d bytes, of %d at most", errFrame, n, most)
+	if n == 0 || n > uint32(limit) {
+		return b, fmt.Errorf("%w: %d bytes, of %d at most", errFrame, n, limit)
 	}
 	if cap(b) < int(n) {
-		b = make([]byte, n, min(2*int(n), most))
+		b = make([]byte, n, min(2*int(n), limit))
 	}
 	b = b[:n]
 	if _, err := io.ReadFull(r, b); err != nil {

@@ -21,17 +21,17 @@ func BenchmarkLink(b *testing.B) {
 			to := start(b, Options{Carts: holder{newWords()}, Join: []string{from.addr()}})
 			await(b, "a link", func() bool { return linked(from, to) })
 			payload := make([]byte, 100)
-			turns := make(chan struct{}, window)
-			held := func(uint64) { <-turns }
+			slots := make(chan struct{}, window)
+			held := func(uint64) { <-slots }
 			before := cpu()
 			n := 0
 			for b.Loop() {
-				turns <- struct{}{}
+				slots <- struct{}{}
 				from.core.Replicate(cartID(n%1000), payload, held)
 				n++
 			}
 			for range window { // until the last one is held
-				turns <- struct{}{}
+				slots <- struct{}{}
 			}
 			b.ReportMetric(float64(n)/b.Elapsed().Seconds(), "deltas/s")
 			b.ReportMetric(float64((cpu()-before).Nanoseconds())/float64(n), "cpu-ns/delta")

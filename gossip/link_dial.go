@@ -12,7 +12,7 @@ import (
 )
 
 // steady is how long a link has been up when the next attempt to dial comes soon again.
-const steady = 5 * time.Second
+const stableAfter = 5 * time.Second
 
 // dials are the attempts to keep up a link with each member of a greater start id: of two processes,
 // the one with the smaller one dials.
@@ -40,7 +40,7 @@ func newDials(connect func(context.Context, replication.Member) error, logger *s
 
 // keep makes peers those that there have to be links with, until the context ends. A link that is up
 // with another one is left alone: its own silence will end it.
-func (d *dials) keep(ctx context.Context, peers []replication.Member) {
+func (d *dials) setPeers(ctx context.Context, peers []replication.Member) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, p := range d.peers {
@@ -69,11 +69,11 @@ func (d *dials) run(ctx context.Context, start uint64) {
 		if ctx.Err() != nil {
 			return
 		}
-		fresh := time.Since(began) >= steady
-		if fresh {
+		wasStable := time.Since(began) >= stableAfter
+		if wasStable {
 			backoff.Reset()
 		}
-		d.note(start, err, fresh)
+		d.recordFailure(start, err, wasStable)
 		if delay := backoff.Next(); !retry.Sleep(ctx, delay/2+rand.N(delay)) {
 			return
 		}
@@ -91,10 +91,10 @@ func (d *dials) next(start uint64) (peer replication.Member, announced bool) {
 }
 
 // note takes why a connection could not be made, or ended; a fresh one after it had been steady.
-func (d *dials) note(start uint64, err error, fresh bool) {
+func (d *dials) recordFailure(start uint64, err error, wasStable bool) {
 	d.mu.Lock()
 	p := d.peers[start]
-	if fresh {
+	if wasStable {
 		p.failures = 0
 	}
 	p.failures++
@@ -107,7 +107,7 @@ func (d *dials) note(start uint64, err error, fresh bool) {
 }
 
 // last returns how often the last attempts to dial a peer failed, and why.
-func (d *dials) last(start uint64) (failures uint64, err error) {
+func (d *dials) lastFailure(start uint64) (failures uint64, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if p := d.peers[start]; p != nil {
@@ -134,19 +134,19 @@ func (n *Node) dial(ctx context.Context, peer replication.Member) error {
 		return err
 	}
 	defer func() { _ = l.conn.NetConn().Close() }()
-	ended := n.runDialled(l)
+	ended := n.runDialed(l)
 	pause := time.After(maxRedial) // between two attempts: what a peer says of its keys may come later than its link
 	for {
 		select {
 		case <-ended:
-			return l.why
-		case <-l.keys:
+			return l.closeErr
+		case <-l.keysChanged:
 		case <-pause:
 			pause = nil
 		}
 		if pause == nil && n.outdated(l) {
 			if fresh, err := n.connect(ctx, peer); err == nil {
-				l, ended = n.takeOver(l, ended, fresh)
+				l, ended = n.switchLink(l, ended, fresh)
 			}
 			pause = time.After(maxRedial)
 		}
@@ -155,15 +155,15 @@ func (n *Node) dial(ctx context.Context, peer replication.Member) error {
 
 // connect returns a link with a member, which is to be run.
 func (n *Node) connect(ctx context.Context, peer replication.Member) (*link, error) {
-	conn, err := dialWithin(ctx, n.o.Network, peer.LinkAddr, dialTime)
+	conn, err := dialWithin(ctx, n.o.Network, peer.LinkAddr, dialTimeout)
 	if err != nil {
 		return nil, err
 	}
-	return n.links.dialled(ctx, conn, n.hello(), peer.Start)
+	return n.links.handshakeDialed(ctx, conn, n.hello(), peer.Start)
 }
 
 // runDialled runs a link until ended is closed.
-func (n *Node) runDialled(l *link) (ended chan struct{}) {
+func (n *Node) runDialed(l *link) (ended chan struct{}) {
 	ended = make(chan struct{})
 	go func() {
 		defer close(ended)

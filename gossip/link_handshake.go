@@ -16,24 +16,24 @@ import (
 const maxHalfOpen = 128
 
 // introduction is what two processes learn of each other before there is a link.
-type introduction struct {
-	peer         replication.Member
-	remote       bool
-	wire         uint64
-	proven, ours Fingerprint
+type handshakeResult struct {
+	peer              replication.Member
+	remote            bool
+	wire              uint64
+	peerKey, localKey Fingerprint
 }
 
 // dialled returns a link on a connection with the process of start id peer, which is to be run.
-func (ls *links) dialled(ctx context.Context, raw net.Conn, ours hello, peer uint64) (*link, error) {
+func (ls *links) handshakeDialed(ctx context.Context, raw net.Conn, ours hello, peer uint64) (*link, error) {
 	id := ls.credentials()
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
-	conn, err := id.prove(ctx, tls.Client(raw, id.client(peer, linkProtocol)))
-	var in introduction
+	conn, err := id.handshake(ctx, tls.Client(raw, id.client(peer, linkProtocol)))
+	var in handshakeResult
 	if err == nil {
-		in, err = ls.introduce(conn, ours)
+		in, err = ls.exchangeHellos(conn, ours)
 	}
 	if err != nil && ctx.Err() == nil {
-		ls.refuse(raw, err)
+		ls.reject(raw, err)
 	}
 	if !stop() || err != nil {
 		_ = raw.Close()
@@ -43,23 +43,23 @@ func (ls *links) dialled(ctx context.Context, raw net.Conn, ours hello, peer uin
 }
 
 // accepted runs a link on a connection that came, if it is a peer's, or has carry use it for requests.
-func (ls *links) accepted(ctx context.Context, raw net.Conn, ours hello, carry func(secured) error) {
+func (ls *links) serveAccepted(ctx context.Context, raw net.Conn, ours hello, serveRequests func(authConn) error) {
 	defer func() { _ = raw.Close() }()
 	id := ls.credentials()
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
-	conn, err := id.prove(ctx, tls.Server(raw, id.server()))
+	conn, err := id.handshake(ctx, tls.Server(raw, id.server()))
 	forRequests := err == nil && conn.protocol == requestProtocol
-	var in introduction
+	var in handshakeResult
 	if err == nil && !forRequests {
-		in, err = ls.introduce(conn, ours)
+		in, err = ls.exchangeHellos(conn, ours)
 	}
-	if !ls.halfOpen.leave(raw) {
+	if !ls.halfOpen.remove(raw) {
 		return // closed, and counted
 	}
 	if forRequests {
 		defer stop()
-		if err := carry(conn); err != nil && ctx.Err() == nil {
-			ls.refuse(raw, err)
+		if err := serveRequests(conn); err != nil && ctx.Err() == nil {
+			ls.reject(raw, err)
 		}
 		return
 	}
@@ -67,13 +67,13 @@ func (ls *links) accepted(ctx context.Context, raw net.Conn, ours hello, carry f
 		err = fmt.Errorf("%w: %s is to be dialled from here", errIdentity, in.peer.Name)
 	}
 	if err != nil && ctx.Err() == nil {
-		ls.refuse(raw, err)
+		ls.reject(raw, err)
 	}
 	if !stop() || err != nil {
 		return
 	}
 	err = ls.run(newLink(in, conn.Conn, ls.core))
-	if errors.Is(err, errRenewed) && raw.SetDeadline(time.Now().Add(proofTime)) == nil {
+	if errors.Is(err, errRenewed) && raw.SetDeadline(time.Now().Add(handshakeTimeout)) == nil {
 		stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
 		defer stop()
 		_, _ = io.Copy(io.Discard, raw) // until the peer closes it
@@ -81,7 +81,7 @@ func (ls *links) accepted(ctx context.Context, raw net.Conn, ours hello, carry f
 }
 
 // introduce exchanges hellos, in what is left of proofTime.
-func (ls *links) introduce(conn secured, ours hello) (in introduction, err error) {
+func (ls *links) exchangeHellos(conn authConn, ours hello) (in handshakeResult, err error) {
 	h, err := exchangeHello(conn, ours)
 	if err != nil {
 		return in, err
@@ -89,8 +89,8 @@ func (ls *links) introduce(conn secured, ours hello) (in introduction, err error
 	if conn.peer != h.Start {
 		return in, fmt.Errorf("%w: %s says that it is %s", errIdentity, formatStart(conn.peer), h.Name)
 	}
-	in.proven, in.ours, in.remote = conn.proven, conn.ours, h.Region != ours.Region
-	if in.wire, err = ours.agree(h); err != nil {
+	in.peerKey, in.localKey, in.remote = conn.peerKey, conn.localKey, h.Region != ours.Region
+	if in.wire, err = ours.negotiate(h); err != nil {
 		return in, err
 	}
 	if in.peer, err = ls.find(h.Member); err != nil {
@@ -100,7 +100,7 @@ func (ls *links) introduce(conn secured, ours hello) (in introduction, err error
 }
 
 // refuse counts a connection that came to nothing, unless that is as it has to be.
-func (ls *links) refuse(conn net.Conn, err error) {
+func (ls *links) reject(conn net.Conn, err error) {
 	if errors.Is(err, errBridge) {
 		return
 	}
@@ -113,11 +113,11 @@ func (ls *links) refuse(conn net.Conn, err error) {
 	switch {
 	case errors.Is(err, errProtocol):
 		why = linkProtocols
-	case errors.Is(err, errStranger):
+	case errors.Is(err, errUnknownPeer):
 		why = linkStranger
-	case errors.Is(err, errCrowd):
+	case errors.Is(err, errTooManyConns):
 		why = linkCrowd
-	case errors.Is(err, errStopped), errors.Is(err, errRemoved):
+	case errors.Is(err, errStopped), errors.Is(err, errKeyRemoved):
 		return
 	case errors.Is(err, errIdentity):
 		why = linkIdentity
@@ -139,5 +139,5 @@ func (ls *links) refuse(conn net.Conn, err error) {
 	case errors.Is(err, errHandshake):
 		why = linkHandshake
 	}
-	ls.refused.add(why, conn.RemoteAddr().String(), err)
+	ls.rejections.add(why, conn.RemoteAddr().String(), err)
 }

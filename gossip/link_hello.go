@@ -83,7 +83,7 @@ func exchangeHello(conn io.ReadWriter, ours hello) (theirs hello, err error) {
 
 // agree returns the version of the frames that both understand, the highest, unless one refuses the other. Of two
 // regions, bridges alone have links.
-func (h hello) agree(theirs hello) (wire uint64, err error) {
+func (h hello) negotiate(theirs hello) (wire uint64, err error) {
 	wire = min(h.MaxWire, theirs.MaxWire)
 	switch {
 	case theirs.label != h.label:

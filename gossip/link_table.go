@@ -12,11 +12,11 @@ import (
 
 // links are the links of a node: at most one a peer.
 type links struct {
-	refused  *refusals
-	logger   *slog.Logger
-	core     *replication.Core
-	find     func(replication.Member) (replication.Member, error) // adds to a hello what memberlist knows
-	halfOpen halfOpen
+	rejections *rejections
+	logger     *slog.Logger
+	core       *replication.Core
+	find       func(replication.Member) (replication.Member, error) // adds to a hello what memberlist knows
+	halfOpen   halfOpen
 
 	mu      sync.Mutex
 	id      *credentials
@@ -24,10 +24,10 @@ type links struct {
 	stopped bool
 }
 
-func newLinks(id *credentials, core *replication.Core, find func(replication.Member) (replication.Member, error), refused *refusals, logger *slog.Logger) *links {
-	ls := &links{id: id, refused: refused, logger: logger, core: core, find: find, up: make(map[uint64]*link)}
-	ls.halfOpen = halfOpen{most: maxHalfOpen, refused: func(conn net.Conn) {
-		refused.add(linkCrowd, conn.RemoteAddr().String(), errCrowd)
+func newLinks(id *credentials, core *replication.Core, find func(replication.Member) (replication.Member, error), rejected *rejections, logger *slog.Logger) *links {
+	ls := &links{id: id, rejections: rejected, logger: logger, core: core, find: find, up: make(map[uint64]*link)}
+	ls.halfOpen = halfOpen{limit: maxHalfOpen, onEvict: func(conn net.Conn) {
+		rejected.add(linkCrowd, conn.RemoteAddr().String(), errTooManyConns)
 	}}
 	return ls
 }
@@ -43,12 +43,12 @@ func (ls *links) credentials() *credentials {
 // gives way: the peer knows better whether it is of any use. If that was made with other keys, it need not be of
 // none, and for the core there is a link all the time.
 func (ls *links) run(l *link) error {
-	gaveWay := false
+	renewed := false
 	for {
-		before, err := ls.enter(l)
+		before, err := ls.register(l)
 		if err != nil {
 			l.close(err)
-			if gaveWay {
+			if renewed {
 				ls.core.Down(l.peer.Start, err)
 			}
 			return err
@@ -56,13 +56,13 @@ func (ls *links) run(l *link) error {
 		if before == nil {
 			break
 		}
-		if before.ours != l.ours || before.proven != l.proven {
+		if before.localKey != l.localKey || before.peerKey != l.peerKey {
 			before.close(errRenewed)
 		} else {
 			before.close(errReplaced)
 		}
 		<-before.done
-		gaveWay = gaveWay || errors.Is(before.why, errRenewed)
+		renewed = renewed || errors.Is(before.closeErr, errRenewed)
 		ls.remove(before)
 	}
 	ls.logger.Info("gossip: link up", "peer", l.peer.Name, "wire", l.wire)
@@ -71,26 +71,26 @@ func (ls *links) run(l *link) error {
 	ls.logger.Info("gossip: link down", "peer", l.peer.Name, "error", err)
 	switch {
 	case errors.Is(err, errReplaced):
-		ls.refused.add(linkReplaced, l.peer.Name, err)
+		ls.rejections.add(linkReplaced, l.peer.Name, err)
 	case errors.Is(err, errFrame):
-		ls.refused.add(frameSize, l.peer.Name, err)
+		ls.rejections.add(frameSize, l.peer.Name, err)
 	case errors.Is(err, errTruncated):
-		ls.refused.add(frameTruncated, l.peer.Name, err)
-	case errors.Is(err, errRefusedFrame):
-		ls.refused.add(frameMalformed, l.peer.Name, err)
+		ls.rejections.add(frameTruncated, l.peer.Name, err)
+	case errors.Is(err, errRejectedFrame):
+		ls.rejections.add(frameMalformed, l.peer.Name, err)
 	}
 	return err
 }
 
 // enter makes the link that of its peer, unless there is another one, which it returns, or there is to be none.
-func (ls *links) enter(l *link) (before *link, err error) {
+func (ls *links) register(l *link) (before *link, err error) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	switch {
 	case ls.stopped:
 		return nil, errStopped
-	case !ls.id.has(l.proven): // it was removed during the handshake
-		return nil, errRemoved
+	case !ls.id.has(l.peerKey): // it was removed during the handshake
+		return nil, errKeyRemoved
 	}
 	before = ls.up[l.peer.Start]
 	if before == nil {
@@ -128,12 +128,12 @@ func (ls *links) peer(start uint64) (replication.Member, bool) {
 }
 
 // close closes the link of a peer.
-func (ls *links) close(peer uint64, why error) {
+func (ls *links) close(peer uint64, cause error) {
 	ls.mu.Lock()
 	l := ls.up[peer]
 	ls.mu.Unlock()
 	if l != nil {
-		l.close(why)
+		l.close(cause)
 	}
 }
 

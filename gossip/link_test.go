@@ -37,10 +37,10 @@ func newCaller(t testing.TB, key Key, start uint64) caller {
 }
 
 // lax shakes hands with whoever answers, for a link.
-func (c caller) lax(conn net.Conn) *tls.Conn { return c.offering(conn, linkProtocol) }
+func (c caller) insecureClient(conn net.Conn) *tls.Conn { return c.clientOffering(conn, linkProtocol) }
 
 // offering shakes hands with whoever answers, for one of some protocols.
-func (c caller) offering(conn net.Conn, protocols ...string) *tls.Conn {
+func (c caller) clientOffering(conn net.Conn, protocols ...string) *tls.Conn {
 	config := c.config(protocols...)
 	config.InsecureSkipVerify = true
 	return tls.Client(conn, config)
@@ -48,18 +48,18 @@ func (c caller) offering(conn net.Conn, protocols ...string) *tls.Conn {
 
 // greet shakes hands and exchanges hellos.
 func (c caller) greet(conn net.Conn) *tls.Conn {
-	tls := c.lax(conn)
+	tls := c.insecureClient(conn)
 	_, _ = exchangeHello(tls, c.hello)
 	return tls
 }
 
 // A caller who is refused meets errors, which are of no interest.
 
-func say(w io.Writer, b []byte) { _, _ = w.Write(b) }
+func writeIgnoringError(w io.Writer, b []byte) { _, _ = w.Write(b) }
 
-func hear(r io.Reader) { _, _ = io.Copy(io.Discard, r) }
+func readUntilClosed(r io.Reader) { _, _ = io.Copy(io.Discard, r) }
 
-func shake(conn *tls.Conn) { _ = conn.Handshake() }
+func tryHandshake(conn *tls.Conn) { _ = conn.Handshake() }
 
 // frameOf returns a frame of a body.
 func frameOf(body []byte) []byte {
@@ -74,50 +74,50 @@ func TestBadInputAtTheLinkPort(t *testing.T) {
 		do   func(t *testing.T, conn net.Conn)
 	}{
 		{"plaintext", linkPlaintext, func(_ *testing.T, conn net.Conn) {
-			say(conn, []byte("GET / HTTP/1.1\r\nHost: cartd\r\n\r\n"))
+			writeIgnoringError(conn, []byte("GET / HTTP/1.1\r\nHost: cartd\r\n\r\n"))
 		}},
 		{"a frame in plaintext", linkPlaintext, func(t *testing.T, conn net.Conn) {
-			say(conn, frameOf(appendHello(nil, good(t).hello)))
+			writeIgnoringError(conn, frameOf(appendHello(nil, good(t).hello)))
 		}},
 		{"TLS 1.2", linkHandshake, func(t *testing.T, conn net.Conn) {
 			config := good(t).config(linkProtocol)
 			config.InsecureSkipVerify, config.MinVersion, config.MaxVersion = true, tls.VersionTLS12, tls.VersionTLS12
-			shake(tls.Client(conn, config))
+			tryHandshake(tls.Client(conn, config))
 		}},
 		{"no certificate", linkHandshake, func(_ *testing.T, conn net.Conn) {
-			hear(tls.Client(conn, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{requestProtocol}}))
+			readUntilClosed(tls.Client(conn, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{requestProtocol}}))
 		}},
-		{"no protocol", linkProtocols, func(t *testing.T, conn net.Conn) { hear(good(t).offering(conn)) }},
-		{"another protocol", linkProtocols, func(t *testing.T, conn net.Conn) { hear(good(t).offering(conn, "cartd-link/9", "h2")) }},
+		{"no protocol", linkProtocols, func(t *testing.T, conn net.Conn) { readUntilClosed(good(t).clientOffering(conn)) }},
+		{"another protocol", linkProtocols, func(t *testing.T, conn net.Conn) { readUntilClosed(good(t).clientOffering(conn, "cartd-link/9", "h2")) }},
 		{"requests of a stranger", linkStranger, func(t *testing.T, conn net.Conn) {
-			hear(good(t).offering(conn, requestProtocol))
+			readUntilClosed(good(t).clientOffering(conn, requestProtocol))
 		}},
 		{"requests under another key", linkCertificate, func(t *testing.T, conn net.Conn) {
-			hear(newCaller(t, GenerateKey(), 7).offering(conn, requestProtocol))
+			readUntilClosed(newCaller(t, GenerateKey(), 7).clientOffering(conn, requestProtocol))
 		}},
 		{"certificate of another key", linkCertificate, func(t *testing.T, conn net.Conn) {
 			newCaller(t, GenerateKey(), 7).greet(conn)
 		}},
 		{"trust in another key", linkCertificate, func(t *testing.T, conn net.Conn) {
-			shake(tls.Client(conn, newCaller(t, GenerateKey(), 7).client(1<<63, linkProtocol)))
+			tryHandshake(tls.Client(conn, newCaller(t, GenerateKey(), 7).client(1<<63, linkProtocol)))
 		}},
-		{"nothing", linkSilent, func(_ *testing.T, conn net.Conn) { hear(conn) }},
+		{"nothing", linkSilent, func(_ *testing.T, conn net.Conn) { readUntilClosed(conn) }},
 		{"end", linkSilent, func(*testing.T, net.Conn) {}},
 		{"half a handshake", linkSilent, func(_ *testing.T, conn net.Conn) {
-			say(conn, []byte{22, 3, 1, 2, 0, 1})
-			hear(conn)
+			writeIgnoringError(conn, []byte{22, 3, 1, 2, 0, 1})
+			readUntilClosed(conn)
 		}},
-		{"no hello", linkSilent, func(t *testing.T, conn net.Conn) { hear(good(t).lax(conn)) }},
+		{"no hello", linkSilent, func(t *testing.T, conn net.Conn) { readUntilClosed(good(t).insecureClient(conn)) }},
 		{"half a hello", linkSilent, func(t *testing.T, conn net.Conn) {
-			tls := good(t).lax(conn)
-			say(tls, []byte{0, 0, 0, 99, 1})
-			hear(tls)
+			tls := good(t).insecureClient(conn)
+			writeIgnoringError(tls, []byte{0, 0, 0, 99, 1})
+			readUntilClosed(tls)
 		}},
 		{"a long hello", linkHello, func(t *testing.T, conn net.Conn) {
-			say(good(t).lax(conn), []byte{0, 0, 0xff, 0xff})
+			writeIgnoringError(good(t).insecureClient(conn), []byte{0, 0, 0xff, 0xff})
 		}},
 		{"garbage for a hello", linkHello, func(t *testing.T, conn net.Conn) {
-			say(good(t).lax(conn), frameOf([]byte("garbage")))
+			writeIgnoringError(good(t).insecureClient(conn), frameOf([]byte("garbage")))
 		}},
 		{"another label", linkLabel, func(t *testing.T, conn net.Conn) {
 			c := good(t)
@@ -143,22 +143,22 @@ func TestBadInputAtTheLinkPort(t *testing.T) {
 			newCaller(t, testKey, 1<<64-1).greet(conn)
 		}},
 		{"oversized frame", frameSize, func(t *testing.T, conn net.Conn) {
-			say(good(t).greet(conn), binary.BigEndian.AppendUint32(nil, replication.MaxFrame+1))
+			writeIgnoringError(good(t).greet(conn), binary.BigEndian.AppendUint32(nil, replication.MaxFrame+1))
 		}},
 		{"the largest length", frameSize, func(t *testing.T, conn net.Conn) {
-			say(good(t).greet(conn), []byte{0xff, 0xff, 0xff, 0xff})
+			writeIgnoringError(good(t).greet(conn), []byte{0xff, 0xff, 0xff, 0xff})
 		}},
 		{"empty frame", frameSize, func(t *testing.T, conn net.Conn) {
-			say(good(t).greet(conn), []byte{0, 0, 0, 0})
+			writeIgnoringError(good(t).greet(conn), []byte{0, 0, 0, 0})
 		}},
 		{"truncated frame", frameTruncated, func(t *testing.T, conn net.Conn) {
-			say(good(t).greet(conn), []byte{0, 0, 0, 9, 1})
+			writeIgnoringError(good(t).greet(conn), []byte{0, 0, 0, 9, 1})
 		}},
 		{"garbage for a frame", frameMalformed, func(t *testing.T, conn net.Conn) {
-			say(good(t).greet(conn), frameOf([]byte("garbage")))
+			writeIgnoringError(good(t).greet(conn), frameOf([]byte("garbage")))
 		}},
 		{"a frame cut short", frameMalformed, func(t *testing.T, conn net.Conn) {
-			say(good(t).greet(conn), frameOf([]byte{1}))
+			writeIgnoringError(good(t).greet(conn), frameOf([]byte{1}))
 		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -177,7 +177,7 @@ func TestBadInputAtTheLinkPort(t *testing.T) {
 				}
 				began := time.Now()
 				tt.do(t, conn)
-				if d := time.Since(began); d > proofTime {
+				if d := time.Since(began); d > handshakeTimeout {
 					t.Errorf("it took %v", d)
 				}
 				synctest.Wait()
@@ -225,7 +225,7 @@ func TestNewConnectionReplacesTheOld(t *testing.T) {
 }
 
 // A thousand connections that say nothing, at both ports, keep no peer out.
-func TestCrowd(t *testing.T) {
+func TestIdleConnectionFlood(t *testing.T) {
 	a := start(t, Options{Member: replication.Member{Start: 1 << 63}})
 	before := heap()
 	const many = 1000
@@ -239,8 +239,8 @@ func TestCrowd(t *testing.T) {
 		}
 	}
 	await(t, "all but the last ones go", func() bool {
-		refused := a.Status().Refused
-		return refused[string(linkCrowd)] == many-maxHalfOpen && refused[string(gossipCrowd)] == many-maxStreams
+		rejected := a.Status().Refused
+		return rejected[string(linkCrowd)] == many-maxHalfOpen && rejected[string(gossipCrowd)] == many-maxStreams
 	})
 	if n := runtime.NumGoroutine(); n > maxHalfOpen+maxStreams+100 {
 		t.Errorf("%d goroutines", n)
@@ -251,7 +251,7 @@ func TestCrowd(t *testing.T) {
 	began := time.Now()
 	b := start(t, Options{Member: replication.Member{Start: 1}, Join: []string{a.addr()}})
 	await(t, "a peer comes in", func() bool { return linked(a, b) })
-	if d := time.Since(began); d > proofTime {
+	if d := time.Since(began); d > handshakeTimeout {
 		t.Errorf("a peer came in after %v only", d)
 	}
 }
@@ -293,7 +293,7 @@ func TestRightKeyWrongProcess(t *testing.T) {
 		server, client := newCaller(t, testKey, 8), newCaller(t, testKey, 7)
 		go func() {
 			defer there.Close()
-			shake(tls.Server(there, server.server()))
+			tryHandshake(tls.Server(there, server.server()))
 		}()
 		defer here.Close()
 		err = tls.Client(here, client.client(9, linkProtocol)).Handshake()

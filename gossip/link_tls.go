@@ -157,37 +157,37 @@ func (id *credentials) config(protocols ...string) *tls.Config {
 }
 
 // secured is a connection whose sides have proved who they are.
-type secured struct {
+type authConn struct {
 	*tls.Conn
-	protocol     string
-	peer         uint64      // start id
-	proven, ours Fingerprint // of the keys that the peer and this process proved themselves with
+	protocol          string
+	peer              uint64      // start id
+	peerKey, localKey Fingerprint // of the keys that the peer and this process proved themselves with
 }
 
 // prove shakes hands on a connection that these credentials secure, within proofTime, which goes on after that.
-func (id *credentials) prove(ctx context.Context, conn *tls.Conn) (secured, error) {
-	if err := conn.SetDeadline(time.Now().Add(proofTime)); err != nil {
-		return secured{}, err
+func (id *credentials) handshake(ctx context.Context, conn *tls.Conn) (authConn, error) {
+	if err := conn.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
+		return authConn{}, err
 	}
 	if err := conn.HandshakeContext(ctx); err != nil {
-		return secured{}, fmt.Errorf("%w: %w", errHandshake, err)
+		return authConn{}, fmt.Errorf("%w: %w", errHandshake, err)
 	}
 	state := conn.ConnectionState()
-	c := secured{Conn: conn, protocol: state.NegotiatedProtocol, ours: id.inUse}
+	c := authConn{Conn: conn, protocol: state.NegotiatedProtocol, localKey: id.inUse}
 	if c.protocol == "" {
-		return secured{}, errProtocol
+		return authConn{}, errProtocol
 	}
 	var err error
 	if c.peer, err = startOf(state); err != nil {
-		return secured{}, err
+		return authConn{}, err
 	}
-	c.proven, err = id.provenBy(state)
+	c.peerKey, err = id.peerKey(state)
 	return c, err
 }
 
 // provenBy returns the fingerprint of the key whose authority signed the leaf of the peer, on a connection that
 // these credentials verified.
-func (id *credentials) provenBy(s tls.ConnectionState) (Fingerprint, error) {
+func (id *credentials) peerKey(s tls.ConnectionState) (Fingerprint, error) {
 	for _, chain := range s.VerifiedChains {
 		for _, a := range id.authorities {
 			if chain[len(chain)-1].Equal(a.root) {

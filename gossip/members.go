@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	joinsAtOnce = 16
-	tellFor     = time.Second     // how long a node waits until it has told somebody that it changed, or leaves
-	tellAgain   = 2 * time.Second // after it has told: memberlist loses an update when others of its size come at a bad moment
+	maxConcurrentJoins = 16
+	broadcastTimeout   = time.Second     // how long a node waits until it has told somebody that it changed, or leaves
+	reannounceAfter    = 2 * time.Second // after it has told: memberlist loses an update when others of its size come at a bad moment
 
 	// wanPushPull is how often a node compares what it knows of all regions with another one, for who is a bridge is to be
 	// known soon where both tellings were lost.
@@ -29,29 +29,29 @@ const (
 
 // members are the processes of a pool, the region or all regions, as memberlist knows them.
 type members struct {
-	o       Options // those of the pool
-	refused *refusals
-	changed chan struct{} // receives when this process or others may have changed
-	gate    *gate
-	ring    *memberlist.Keyring
+	o          Options // those of the pool
+	rejections *rejections
+	changed    chan struct{} // receives when this process or others may have changed
+	gate       *gate
+	ring       *memberlist.Keyring
 
 	transport *transport // nil before open
 
-	mu         sync.Mutex
-	self       replication.Member
-	others     map[string]replication.Member // those alive, by name
-	candidates map[string]*candidate         // those said to be, by name: see members_challenge.go
-	rejoin     *Rejoin
-	seeds      map[string]map[string]attempt // of each that was tried, by the addresses that it stands for
-	list       *memberlist.Memberlist        // nil before start and after stop
-	again      time.Time                     // when this process is to tell of itself again; zero if it is not
-	stopped    bool                          // it leaves, or has left
+	mu           sync.Mutex
+	self         replication.Member
+	others       map[string]replication.Member // those alive, by name
+	candidates   map[string]*candidate         // those said to be, by name: see members_challenge.go
+	rejoin       *Rejoin
+	seeds        map[string]map[string]joinResult // of each that was tried, by the addresses that it stands for
+	list         *memberlist.Memberlist           // nil before start and after stop
+	reannounceAt time.Time                        // when this process is to tell of itself again; zero if it is not
+	stopped      bool                             // it leaves, or has left
 
-	challenges sync.WaitGroup
-	telling    chan struct{} // has one while this process tells of itself
+	challenges   sync.WaitGroup
+	broadcasting chan struct{} // has one while this process tells of itself
 }
 
-func newMembers(o Options, refused *refusals) (*members, error) {
+func newMembers(o Options, rejected *rejections) (*members, error) {
 	gate, err := newGate(o.Keys, o.Label)
 	if err != nil {
 		return nil, err
@@ -59,22 +59,22 @@ func newMembers(o Options, refused *refusals) (*members, error) {
 	secrets := o.Keys.gossipSecrets()
 	ring, err := memberlist.NewKeyring(secrets, secrets[0])
 	return &members{
-		o:          o,
-		refused:    refused,
-		changed:    make(chan struct{}, 1),
-		telling:    make(chan struct{}, 1),
-		gate:       gate,
-		ring:       ring,
-		self:       o.Member,
-		others:     make(map[string]replication.Member),
-		candidates: make(map[string]*candidate),
-		seeds:      make(map[string]map[string]attempt),
+		o:            o,
+		rejections:   rejected,
+		changed:      make(chan struct{}, 1),
+		broadcasting: make(chan struct{}, 1),
+		gate:         gate,
+		ring:         ring,
+		self:         o.Member,
+		others:       make(map[string]replication.Member),
+		candidates:   make(map[string]*candidate),
+		seeds:        make(map[string]map[string]joinResult),
 	}, err
 }
 
 // open opens the gossip port, behind the gate, and returns the address that others reach it at.
 func (m *members) open(ctx context.Context) (addr netip.AddrPort, err error) {
-	if m.transport, err = openTransport(ctx, m.o, m.gate, m.refused, m.state); err != nil {
+	if m.transport, err = openTransport(ctx, m.o, m.gate, m.rejections, m.state); err != nil {
 		return addr, err
 	}
 	return m.transport.address, nil
@@ -89,14 +89,14 @@ func (m *members) state() replication.MemberState {
 
 // port names the gossip port, as ListenError does.
 func (m *members) port() string {
-	if m.o.everyRegion {
+	if m.o.wanPool {
 		return "wan"
 	}
 	return "gossip"
 }
 
 // place says where this process is, and what it is called.
-func (m *members) place(link, gossip netip.AddrPort, name string) error {
+func (m *members) setAddrs(link, gossip netip.AddrPort, name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.self.LinkAddr, m.self.GossipAddr, m.self.Name = link.String(), gossip.String(), name
@@ -104,7 +104,7 @@ func (m *members) place(link, gossip netip.AddrPort, name string) error {
 }
 
 // placeWAN says where this process is in the pool of all regions.
-func (m *members) placeWAN(gossip netip.AddrPort) error {
+func (m *members) setWANAddr(gossip netip.AddrPort) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.self.WANAddr = netip.AddrPortFrom(gossip.Addr().Unmap().WithZone(""), gossip.Port()).String()
@@ -114,7 +114,7 @@ func (m *members) placeWAN(gossip netip.AddrPort) error {
 // start starts memberlist on the gossip port.
 func (m *members) start() error {
 	c := memberlist.DefaultLANConfig()
-	if m.o.everyRegion {
+	if m.o.wanPool {
 		c = memberlist.DefaultWANConfig()
 		c.PushPullInterval = wanPushPull
 	}
@@ -140,20 +140,20 @@ func (m *members) start() error {
 
 // leave tells the others that this process goes, and returns when one of them knows, or after a second.
 func (m *members) leave(ctx context.Context) error {
-	patience := tellFor
+	timeout := broadcastTimeout
 	if deadline, ok := ctx.Deadline(); ok {
-		patience = min(patience, time.Until(deadline))
+		timeout = min(timeout, time.Until(deadline))
 	}
-	m.telling <- struct{}{}
-	defer func() { <-m.telling }()
+	m.broadcasting <- struct{}{}
+	defer func() { <-m.broadcasting }()
 	m.mu.Lock()
 	list := m.list
 	m.stopped = true
 	m.mu.Unlock()
-	if list == nil || patience <= 0 {
+	if list == nil || timeout <= 0 {
 		return ctx.Err()
 	}
-	return list.Leave(patience)
+	return list.Leave(timeout)
 }
 
 // stop stops memberlist and closes the gossip port.
@@ -176,14 +176,14 @@ func (m *members) stop() error {
 
 // setState changes the state of this process and returns when another one knows, or after a second.
 func (m *members) setState(state replication.MemberState) {
-	m.tell(func(self *replication.Member) { self.State = state })
+	m.updateSelf(func(self *replication.Member) { self.State = state })
 }
 
 // tell changes what this process tells of itself and returns when another one knows, or after a second.
-func (m *members) tell(change func(self *replication.Member)) {
+func (m *members) updateSelf(change func(self *replication.Member)) {
 	m.mu.Lock()
 	change(&m.self)
-	m.again = time.Now().Add(tellAgain)
+	m.reannounceAt = time.Now().Add(reannounceAfter)
 	m.mu.Unlock()
 	m.signal()
 	m.announce()
@@ -191,15 +191,15 @@ func (m *members) tell(change func(self *replication.Member)) {
 
 // announce tells of this process and returns when another one knows, or after a second.
 func (m *members) announce() {
-	m.telling <- struct{}{}
-	defer func() { <-m.telling }()
+	m.broadcasting <- struct{}{}
+	defer func() { <-m.broadcasting }()
 	m.mu.Lock()
 	list, stopped := m.list, m.stopped
 	m.mu.Unlock()
 	if list == nil || stopped {
 		return
 	}
-	if err := list.UpdateNode(tellFor); err != nil {
+	if err := list.UpdateNode(broadcastTimeout); err != nil {
 		m.o.Logger.Debug("gossip: nobody knows of the change yet", "error", err) // the next push/pull tells
 	}
 }
@@ -219,10 +219,10 @@ func (m *members) all() (self replication.Member, others []replication.Member) {
 func (m *members) find(other replication.Member) (replication.Member, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if err := m.conflict(other); err != nil {
+	if err := m.conflictLocked(other); err != nil {
 		return replication.Member{}, err
 	}
-	m.admit(other.Name)
+	m.promoteLocked(other.Name)
 	known, found := m.others[other.Name]
 	switch {
 	case !found:
@@ -237,7 +237,7 @@ func (m *members) find(other replication.Member) (replication.Member, error) {
 func (m *members) byStart(start uint64) (replication.Member, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for o := range m.eachAnnounced {
+	for o := range m.eachAnnouncedLocked {
 		if o.Start == start {
 			return o, true
 		}
@@ -246,12 +246,12 @@ func (m *members) byStart(start uint64) (replication.Member, bool) {
 }
 
 // conflict returns errConflict if another process has the start id. The mutex is held.
-func (m *members) conflict(other replication.Member) error {
+func (m *members) conflictLocked(other replication.Member) error {
 	taken := ""
 	if m.self.Start == other.Start {
 		taken = m.self.Name
 	}
-	for o := range m.eachAnnounced {
+	for o := range m.eachAnnouncedLocked {
 		if o.Start == other.Start {
 			taken = o.Name
 		}

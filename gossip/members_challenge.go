@@ -31,9 +31,9 @@ const (
 )
 
 // maxChallengePause bounds the pauses between challenges, which double from minRedial on.
-const maxChallengePause = 2 * time.Second
+const maxChallengeDelay = 2 * time.Second
 
-var errStaleAnswer = errors.New("not the answer to this challenge")
+var errStaleReply = errors.New("not the answer to this challenge")
 
 // candidate is a process that memberlist takes for alive, and that has not proved it yet.
 type candidate struct {
@@ -42,11 +42,11 @@ type candidate struct {
 }
 
 // addCandidate challenges a process until it is admitted or dropped. The mutex is held.
-func (m *members) addCandidate(other replication.Member) {
+func (m *members) addCandidateLocked(other replication.Member) {
 	ctx, stop := context.WithCancel(m.transport.ctx)
 	m.candidates[other.Name] = &candidate{other, stop}
 	m.challenges.Go(func() {
-		backoff := retry.Backoff{Min: minRedial, Max: maxChallengePause}
+		backoff := retry.Backoff{Min: minRedial, Max: maxChallengeDelay}
 		for {
 			err := m.transport.challenge(other)
 			if err == nil {
@@ -62,12 +62,12 @@ func (m *members) addCandidate(other replication.Member) {
 		}
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.admit(other.Name)
+		m.promoteLocked(other.Name)
 	})
 }
 
 // dropCandidate removes the candidate of a name and returns it, or nil. The mutex is held.
-func (m *members) dropCandidate(name string) *candidate {
+func (m *members) dropCandidateLocked(name string) *candidate {
 	c := m.candidates[name]
 	if c != nil {
 		c.stop()
@@ -78,8 +78,8 @@ func (m *members) dropCandidate(name string) *candidate {
 }
 
 // admit makes a member of the candidate of a name, if there is one. The mutex is held.
-func (m *members) admit(name string) {
-	if c := m.dropCandidate(name); c != nil {
+func (m *members) promoteLocked(name string) {
+	if c := m.dropCandidateLocked(name); c != nil {
 		m.others[name] = c.Member
 		m.rejoin.Alive(c.GossipAddr)
 		m.o.Logger.Info("gossip: member joined", "peer", name, "region", c.Region, "zone", c.Zone)
@@ -90,11 +90,11 @@ func (m *members) admit(name string) {
 func (m *members) announced() []replication.Member {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return slices.Collect(m.eachAnnounced)
+	return slices.Collect(m.eachAnnouncedLocked)
 }
 
 // eachAnnounced yields the same. The mutex is held.
-func (m *members) eachAnnounced(yield func(replication.Member) bool) {
+func (m *members) eachAnnouncedLocked(yield func(replication.Member) bool) {
 	for _, other := range m.others {
 		if !yield(other) {
 			return
@@ -109,12 +109,12 @@ func (m *members) eachAnnounced(yield func(replication.Member) bool) {
 
 // challenge returns nil if a process answers at its gossip port now.
 func (t *transport) challenge(other replication.Member) error {
-	conn, err := t.DialTimeout(other.GossipAddr, dialTime)
+	conn, err := t.DialTimeout(other.GossipAddr, dialTimeout)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = conn.Close() }()
-	if err := conn.SetDeadline(time.Now().Add(proofTime)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
 		return err
 	}
 	var nonce [4]byte
@@ -126,9 +126,9 @@ func (t *transport) challenge(other replication.Member) error {
 	if _, err := conn.Write(t.gate.sealStream(ping)); err != nil {
 		return err
 	}
-	answer, err := t.gate.readAnswer(conn)
-	if err == nil && (answer[0] != ackTag || !bytes.Contains(answer, number)) {
-		return errStaleAnswer
+	reply, err := t.gate.readReply(conn)
+	if err == nil && (reply[0] != ackTag || !bytes.Contains(reply, number)) {
+		return errStaleReply
 	}
 	return err
 }

@@ -26,15 +26,15 @@ type recording struct {
 // recordedStream is a connection that keeps what it carries.
 type recordedStream struct {
 	net.Conn
-	to           netip.AddrPort
-	sent, answer lockedBuffer
+	to          netip.AddrPort
+	sent, reply lockedBuffer
 }
 
 func (s *recordedStream) Write(b []byte) (int, error) {
 	return io.MultiWriter(&s.sent, s.Conn).Write(b)
 }
 
-func (s *recordedStream) Read(b []byte) (int, error) { return io.TeeReader(s.Conn, &s.answer).Read(b) }
+func (s *recordedStream) Read(b []byte) (int, error) { return io.TeeReader(s.Conn, &s.reply).Read(b) }
 
 // recordedHost is a host whose gossip is recorded.
 type recordedHost struct {
@@ -72,7 +72,7 @@ func (p recordedPackets) WriteToUDPAddrPort(b []byte, to netip.AddrPort) (int, e
 }
 
 // soFar returns a copy that does not grow.
-func (r *recording) soFar() *recording {
+func (r *recording) snapshot() *recording {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return &recording{packets: slices.Clone(r.packets), streams: slices.Clone(r.streams)}
@@ -94,14 +94,14 @@ func (r *recording) replay(t *testing.T, from *memoryHost, to string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		say(conn, []byte(s.sent.String()))
-		hear(conn)
+		writeIgnoringError(conn, []byte(s.sent.String()))
+		readUntilClosed(conn)
 		conn.Close()
 	}
 }
 
 // standIn listens at the gossip port of a host, and gives the answers that were recorded there in turn.
-func (r *recording) standIn(t *testing.T, host *memoryHost) {
+func (r *recording) impersonate(t *testing.T, host *memoryHost) {
 	t.Helper()
 	listener, err := host.Listen(t.Context(), "0.0.0.0:7946")
 	if err != nil {
@@ -111,8 +111,8 @@ func (r *recording) standIn(t *testing.T, host *memoryHost) {
 	streams := slices.DeleteFunc(slices.Clone(r.streams), func(s *recordedStream) bool { return s.to.String() != listener.Addr().String() })
 	turn := 0
 	go acceptAll(t.Context(), listener, func(conn net.Conn) {
-		say(conn, []byte(streams[turn%len(streams)].answer.String()))
-		hear(conn)
+		writeIgnoringError(conn, []byte(streams[turn%len(streams)].reply.String()))
+		readUntilClosed(conn)
 		conn.Close()
 		turn++
 	})
@@ -129,7 +129,7 @@ func (r *recording) start(t *testing.T, host *memoryHost, region, seed string) t
 }
 
 // Recorded gossip brings back neither a node nor a region, whether the node that hears it has seen them die or not.
-func TestReplayBringsNobodyBack(t *testing.T) {
+func TestReplayDoesNotReviveMembers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) })
@@ -141,14 +141,14 @@ func TestReplayBringsNobodyBack(t *testing.T) {
 		}
 		remote := tape.start(t, network.host("10.0.2.1"), "us", "10.0.2.1")
 		awaitBridges(t, nodes, []testNode{remote})
-		recorded := tape.soFar()
+		recorded := tape.snapshot()
 		survivor := nodes[0]
 		_, _, _ = nodes[1].Close(), nodes[2].Stop(t.Context()), remote.Close()
-		time.Sleep(apart)
+		time.Sleep(longPartition)
 		successor := tape.start(t, network.host(hosts[2]), "eu", hosts[0])
 		time.Sleep(5 * time.Second)
 
-		recorded.standIn(t, network.host(hosts[1]))
+		recorded.impersonate(t, network.host(hosts[1]))
 		recorded.replay(t, network.host("10.0.0.9"), hosts[0])
 		recorded.replay(t, network.host("10.0.0.9"), hosts[2])
 		if survivor.members.list.NumMembers() == 2 || successor.wan.pool.list.NumMembers() == 2 {
@@ -180,12 +180,12 @@ func TestReplayHarmsNoLiveNode(t *testing.T) {
 		nodes[2].SetState(replication.Draining)
 		network.cut(hosts[:2], hosts[2:])
 		time.Sleep(20 * time.Second)
-		recorded := tape.soFar()
-		network.mend(hosts, hosts)
+		recorded := tape.snapshot()
+		network.heal(hosts, hosts)
 		for _, n := range nodes {
 			n.SetState(replication.Active)
 		}
-		time.Sleep(converge)
+		time.Sleep(convergeTime)
 		for _, ip := range hosts {
 			recorded.replay(t, network.host("10.0.0.9"), ip)
 			for _, n := range nodes {
@@ -225,8 +225,8 @@ func TestCandidateThatAnswersLate(t *testing.T) {
 		if _, away := newcomer.Uncovered(); away != 1 || len(newcomer.Status().Members) != 2 {
 			t.Errorf("%d away, %+v", away, newcomer.Status().Members)
 		}
-		network.mend(hosts[2:], []string{"10.0.0.4"})
-		time.Sleep(maxChallengePause + time.Second)
+		network.heal(hosts[2:], []string{"10.0.0.4"})
+		time.Sleep(maxChallengeDelay + time.Second)
 		if !linked(append(nodes, newcomer)...) {
 			t.Error("still apart")
 		}

@@ -34,18 +34,18 @@ func (m *members) MergeRemoteState([]byte, bool) {}
 func (m *members) NotifyAlive(n *memberlist.Node) error {
 	other, err := decodeMetadata(n.Name, n.Address(), n.Meta)
 	if err != nil {
-		m.refused.add(gossipMember, n.Address(), err)
+		m.rejections.add(gossipMember, n.Address(), err)
 		return err
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if other.Region != m.self.Region && !m.o.everyRegion {
+	if other.Region != m.self.Region && !m.o.wanPool {
 		err = fmt.Errorf("%w: %q, and here it is %q", errRegion, other.Region, m.self.Region)
-		m.refused.add(gossipRegion, n.Address(), err)
+		m.rejections.add(gossipRegion, n.Address(), err)
 		return err
 	}
-	if err = m.conflict(other); err != nil {
-		m.refused.add(gossipConflict, n.Address(), err)
+	if err = m.conflictLocked(other); err != nil {
+		m.rejections.add(gossipConflict, n.Address(), err)
 	}
 	return err
 }
@@ -53,16 +53,16 @@ func (m *members) NotifyAlive(n *memberlist.Node) error {
 // NotifyConflict counts a process that comes with the name of another one.
 func (m *members) NotifyConflict(existing, other *memberlist.Node) {
 	err := fmt.Errorf("%w: %s is at %s and at %s", errConflict, existing.Name, existing.Address(), other.Address())
-	m.refused.add(gossipConflict, other.Address(), err)
+	m.rejections.add(gossipConflict, other.Address(), err)
 }
 
 // NotifyJoin takes in a process.
-func (m *members) NotifyJoin(n *memberlist.Node) { m.learn(n) }
+func (m *members) NotifyJoin(n *memberlist.Node) { m.update(n) }
 
 // NotifyUpdate takes in what changed of a process.
-func (m *members) NotifyUpdate(n *memberlist.Node) { m.learn(n) }
+func (m *members) NotifyUpdate(n *memberlist.Node) { m.update(n) }
 
-func (m *members) learn(n *memberlist.Node) {
+func (m *members) update(n *memberlist.Node) {
 	other, err := decodeMetadata(n.Name, n.Address(), n.Meta)
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -74,7 +74,7 @@ func (m *members) learn(n *memberlist.Node) {
 	} else if c := m.candidates[other.Name]; c != nil {
 		c.Member = other
 	} else {
-		m.addCandidate(other)
+		m.addCandidateLocked(other)
 	}
 	m.signal()
 }
@@ -83,7 +83,7 @@ func (m *members) learn(n *memberlist.Node) {
 func (m *members) NotifyLeave(n *memberlist.Node) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.dropCandidate(n.Name)
+	m.dropCandidateLocked(n.Name)
 	other, known := m.others[n.Name]
 	if !known {
 		return

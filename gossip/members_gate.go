@@ -67,7 +67,7 @@ func (g *gate) setKeys(keys Keyring) error {
 }
 
 // refusalOf returns the reason for an error of the gate, or of reading.
-func refusalOf(err error) reason {
+func reasonFor(err error) reason {
 	switch {
 	case errors.Is(err, errLabel):
 		return gossipLabel
@@ -86,14 +86,14 @@ func refusalOf(err error) reason {
 // checkPacket returns what is wrong with a datagram, which it does not change.
 func (g *gate) checkPacket(packet []byte) error {
 	head := 2 + len(g.label)
-	if len(packet) < head || !g.labels(packet[:head]) {
+	if len(packet) < head || !g.hasLabel(packet[:head]) {
 		return errLabel
 	}
 	return g.check(packet[head:], packet[2:head])
 }
 
 // labels reports whether a message may begin with head.
-func (g *gate) labels(head []byte) bool {
+func (g *gate) hasLabel(head []byte) bool {
 	return head[0] == labelTag && int(head[1]) == len(g.label) && string(head[2:]) == g.label
 }
 
@@ -133,7 +133,7 @@ func (g *gate) readStream(r io.Reader) ([]byte, error) {
 	if err := readMore(&b, r, label); err != nil {
 		return nil, err
 	}
-	if !g.labels(b.Bytes()) {
+	if !g.hasLabel(b.Bytes()) {
 		return nil, errLabel
 	}
 	if err := readMore(&b, r, 1); err != nil {
@@ -174,7 +174,7 @@ func (g *gate) sealStream(message []byte) []byte {
 }
 
 // readAnswer returns the message that answers a stream, decrypted. It is not empty.
-func (g *gate) readAnswer(r io.Reader) ([]byte, error) {
+func (g *gate) readReply(r io.Reader) ([]byte, error) {
 	stream, err := g.readStream(io.MultiReader(bytes.NewReader(g.labelHeader()), r))
 	if err != nil {
 		return nil, err

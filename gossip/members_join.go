@@ -15,12 +15,12 @@ import (
 )
 
 // attempt is how the last join at an address went.
-type attempt uint8
+type joinResult uint8
 
 const (
-	unanswered attempt = iota // or not made, since a process there was known
-	answered
-	keyRefused
+	joinFailed joinResult = iota // or not made, since a process there was known
+	joinSucceeded
+	joinKeyRejected
 )
 
 // join joins what stands behind an address, which may be a name of many, but for those that are alive.
@@ -29,7 +29,7 @@ func (m *members) join(ctx context.Context, addr string) {
 	if err != nil {
 		m.o.Logger.Warn("gossip: address to join", "addr", addr, "error", err)
 	}
-	attempts := make(map[string]attempt, len(resolved))
+	attempts := make(map[string]joinResult, len(resolved))
 	for _, r := range resolved {
 		attempts[r.String()] = m.joinAt(r.String())
 	}
@@ -40,12 +40,12 @@ func (m *members) join(ctx context.Context, addr string) {
 	}
 }
 
-func (m *members) joinAt(addr string) attempt {
+func (m *members) joinAt(addr string) joinResult {
 	m.mu.Lock()
 	missing, list := m.rejoin.Missing(addr), m.list
 	m.mu.Unlock()
 	if !missing || list == nil {
-		return unanswered
+		return joinFailed
 	}
 	_, err := list.Join([]string{addr})
 	if err == nil && m.isStillDead(addr) {
@@ -55,23 +55,23 @@ func (m *members) joinAt(addr string) attempt {
 	}
 	switch {
 	case err == nil:
-		return answered
-	case strings.Contains(err.Error(), errKeyRefused.Error()): // memberlist keeps the text alone
+		return joinSucceeded
+	case strings.Contains(err.Error(), errKeyRejected.Error()): // memberlist keeps the text alone
 		m.o.Logger.Warn("gossip: the cluster key of this node is refused", "by", addr)
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.rejoin.stopQuickRetries(addr) // this is no partition, and each retry would log the warning again
-		return keyRefused
+		return joinKeyRejected
 	}
 	m.o.Logger.Debug("gossip: join", "addr", addr, "error", err)
-	return unanswered
+	return joinFailed
 }
 
 // isStillDead reports whether addr was lost recently and memberlist has not announced a process there since.
 func (m *members) isStillDead(addr string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for other := range m.eachAnnounced {
+	for other := range m.eachAnnouncedLocked {
 		if other.GossipAddr == addr {
 			return false
 		}
@@ -112,7 +112,7 @@ func (n *Node) RefusedBy() (addrs []string) {
 	}
 	for _, attempts := range m.seeds {
 		for addr, a := range attempts {
-			if a == keyRefused && m.rejoin.Missing(addr) {
+			if a == joinKeyRejected && m.rejoin.Missing(addr) {
 				addrs = append(addrs, addr)
 			}
 		}
@@ -125,12 +125,12 @@ func (n *Node) RefusedBy() (addrs []string) {
 func (m *members) staleSeeds() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	attempts := make(map[string]attempt)
+	attempts := make(map[string]joinResult)
 	for _, seed := range m.o.Join {
 		if m.seeds[seed] == nil && m.rejoin.Missing(seed) {
 			return false
 		}
-		attempts[seed] = unanswered
+		attempts[seed] = joinFailed
 		maps.Copy(attempts, m.seeds[seed])
 	}
 	for _, other := range m.others {
@@ -140,11 +140,11 @@ func (m *members) staleSeeds() bool {
 		delete(attempts, other.GossipAddr)
 	}
 	// Who answers and is no member stands before some, as a load balancer does.
-	return len(m.o.Join) > 0 && !slices.Contains(slices.Collect(maps.Values(attempts)), answered)
+	return len(m.o.Join) > 0 && !slices.Contains(slices.Collect(maps.Values(attempts)), joinSucceeded)
 }
 
 // joinToo makes the addresses those to join beside those of the options.
-func (m *members) joinToo(addrs []string) {
+func (m *members) setExtraSeeds(addrs []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.rejoin.Name(addrs)
@@ -158,7 +158,7 @@ func (m *members) joinToo(addrs []string) {
 func (m *members) rejoinUntil(ctx context.Context) {
 	var joins sync.WaitGroup
 	defer joins.Wait()
-	slots := make(chan struct{}, joinsAtOnce)
+	slots := make(chan struct{}, maxConcurrentJoins)
 	var inFlight sync.Map // by address
 	join := func(addr string) {
 		defer inFlight.Delete(addr)
@@ -193,8 +193,8 @@ func (m *members) rejoinUntil(ctx context.Context) {
 		if len(round) > 0 {
 			joins.Go(func() { joinInOrder(round) })
 		}
-		if !m.again.IsZero() && !now.Before(m.again) {
-			m.again = time.Time{}
+		if !m.reannounceAt.IsZero() && !now.Before(m.reannounceAt) {
+			m.reannounceAt = time.Time{}
 			joins.Go(m.announce)
 		}
 		m.mu.Unlock()

@@ -18,14 +18,14 @@ func TestRegionWithStaleSeedsIsRestarted(t *testing.T) {
 		network := newMemoryNetwork()
 		startAt := func(host, region string, join, joinWAN []string) testNode {
 			n := start(t, Options{Network: network.host(host), Member: replication.Member{Region: region}, Join: join, WANListen: "0.0.0.0:7948", JoinWAN: joinWAN})
-			time.Sleep(converge)
+			time.Sleep(convergeTime)
 			return n
 		}
 		stop := func(n testNode) {
 			n.SetState(replication.Draining)
 			time.Sleep(2 * time.Second)
 			_ = n.Stop(t.Context())
-			time.Sleep(5 * converge)
+			time.Sleep(5 * convergeTime)
 		}
 		seeds := []string{"10.0.1.1:7948", "10.0.2.1:7948"}
 		first, us := startAt("10.0.1.1", "eu", nil, nil), startAt("10.0.2.1", "us", nil, seeds)
@@ -41,7 +41,7 @@ func TestRegionWithStaleSeedsIsRestarted(t *testing.T) {
 	})
 }
 
-func TestNodesWithARemovedKeyAreTold(t *testing.T) {
+func TestRemovedKeyIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for a probe that is under way
 		network, removed := newMemoryNetwork(), GenerateKey()
@@ -51,7 +51,7 @@ func TestNodesWithARemovedKeyAreTold(t *testing.T) {
 		}
 		good := startAt("10.0.0.1", testKey, replication.Active)
 		late := []testNode{startAt("10.0.0.2", removed, replication.Joining), startAt("10.0.0.3", removed, replication.Joining)}
-		for _, wait := range []time.Duration{time.Second, converge} {
+		for _, wait := range []time.Duration{time.Second, convergeTime} {
 			time.Sleep(wait)
 			expect(t, "the node that serves is refused by", good.RefusedBy(), nil)
 			for _, n := range late {
@@ -68,14 +68,14 @@ func TestNodesWithARemovedKeyAreTold(t *testing.T) {
 }
 
 // Bridges that see both regions of one name need not wait until these have noticed.
-func TestNameThatIsTakenTwice(t *testing.T) {
+func TestDuplicateRegionName(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	synctest.Test(t, func(t *testing.T) {
 		network := newMemoryNetwork()
 		us := bridges(startRegions(t, network, "eu", "us")[1])
 		expectDivided := func(want bool) {
 			t.Helper()
-			time.Sleep(converge)
+			time.Sleep(convergeTime)
 			for _, n := range us {
 				expect(t, "divided", slices.ContainsFunc(n.Status().Core.Regions, func(r replication.RegionStatus) bool { return r.Divided }), want)
 			}

@@ -13,13 +13,13 @@ import (
 // The bytes that a field of a member has at most, so that the metadata of a member fit into the 512
 // that memberlist carries.
 const (
-	maxMetadata = 512
-	maxPlace    = replication.MaxPlace // a region, a zone
-	maxLinkAddr = 64                   // an address and a port
-	maxAPIAddr  = 270                  // a DNS name and a port, maybe https://
-	maxName     = 96                   // a gossip address and a start id
-	maxPrints   = MaxKeys * len(Fingerprint{})
-	maxWANAddr  = 18 // an address without a zone, and a port, in binary
+	maxMetadata         = 512
+	maxPlace            = replication.MaxPlace // a region, a zone
+	maxLinkAddr         = 64                   // an address and a port
+	maxAPIAddr          = 270                  // a DNS name and a port, maybe https://
+	maxName             = 96                   // a gossip address and a start id
+	maxFingerprintBytes = MaxKeys * len(Fingerprint{})
+	maxWANAddr          = 18 // an address without a zone, and a port, in binary
 )
 
 // The number of fields of metadata. A later version may add some at the end.
@@ -103,8 +103,8 @@ func decodeMetadata(name, gossipAddr string, b []byte) (replication.Member, erro
 }
 
 // readAddr reads an address of so many bytes at most, or none.
-func readAddr(r *pack.Reader, most int) string {
-	b := r.Bytes(most)
+func readAddr(r *pack.Reader, limit int) string {
+	b := r.Bytes(limit)
 	if len(b) == 0 {
 		return ""
 	}
@@ -118,7 +118,7 @@ func readAddr(r *pack.Reader, most int) string {
 
 // readFingerprints reads those of the keys of a member.
 func readFingerprints(r *pack.Reader) (prints []Fingerprint) {
-	b := r.Bytes(maxPrints)
+	b := r.Bytes(maxFingerprintBytes)
 	if len(b)%len(Fingerprint{}) != 0 {
 		r.Failf("fingerprints of %d bytes", len(b))
 		return nil

@@ -82,13 +82,13 @@ func TestMetadataOfEarlierVersions(t *testing.T) {
 	}
 }
 
-func TestMetadataRefusesFingerprints(t *testing.T) {
+func TestMetadataRejectsBadFingerprints(t *testing.T) {
 	m := testMember()
 	m.Keys = nil
 	m.WANAddr, m.Bridge = "", false
 	b := encodeMetadata(m)
 	b = b[:len(b)-5]
-	for n, valid := range map[int]bool{0: true, 1: false, 4: true, 5: false, maxPrints: true, maxPrints + 1: false, maxPrints + 4: false} {
+	for n, valid := range map[int]bool{0: true, 1: false, 4: true, 5: false, maxFingerprintBytes: true, maxFingerprintBytes + 1: false, maxFingerprintBytes + 4: false} {
 		prints := pack.AppendBytes(b[:len(b):len(b)], make([]byte, n))
 		_, err := decodeMetadata(m.Name, m.GossipAddr, appendAddr(pack.AppendUint(prints, 0), ""))
 		if valid && err != nil || !valid && !errors.Is(err, replication.ErrMalformed) {
@@ -98,7 +98,7 @@ func TestMetadataRefusesFingerprints(t *testing.T) {
 }
 
 // A WAN address is one that memberlist can tell of, or none.
-func TestMetadataRefusesWANAddresses(t *testing.T) {
+func TestMetadataRejectsBadWANAddresses(t *testing.T) {
 	m := testMember()
 	m.WANAddr = ""
 	b := encodeMetadata(m)
@@ -166,7 +166,7 @@ func TestHello(t *testing.T) {
 	}
 }
 
-func TestHelloAgrees(t *testing.T) {
+func TestHelloNegotiation(t *testing.T) {
 	wires := func(low, high uint64) hello {
 		return hello{label: "l", Member: replication.Member{Region: "r", MinWire: low, MaxWire: high}}
 	}
@@ -193,15 +193,15 @@ func TestHelloAgrees(t *testing.T) {
 		{bridge(other("l", "s")), 0, errBridge},
 		{bridge(wires(2, 4)), 4, nil},
 	} {
-		if wire, err := wires(2, 4).agree(tt.theirs); wire != tt.wire || !errors.Is(err, tt.err) {
+		if wire, err := wires(2, 4).negotiate(tt.theirs); wire != tt.wire || !errors.Is(err, tt.err) {
 			t.Errorf("%+v: %d, %v", tt.theirs, wire, err)
 		}
 	}
 	ours := bridge(wires(2, 4))
-	if wire, err := ours.agree(bridge(other("l", "s"))); wire != 4 || err != nil {
+	if wire, err := ours.negotiate(bridge(other("l", "s"))); wire != 4 || err != nil {
 		t.Errorf("bridges of two regions: %d, %v", wire, err)
 	}
-	if _, err := ours.agree(other("l", "s")); !errors.Is(err, errBridge) {
+	if _, err := ours.negotiate(other("l", "s")); !errors.Is(err, errBridge) {
 		t.Errorf("a bridge and another region's node: %v", err)
 	}
 }

@@ -50,15 +50,15 @@ func TestRejoinRounds(t *testing.T) {
 	}
 	r.Alive("10.0.0.3:7946")
 	at = rounds(r, day.Add(time.Hour), 10*time.Minute)
-	apart := make(map[time.Duration]bool)
+	intervals := make(map[time.Duration]bool)
 	for i := 1; i < len(at); i++ {
 		d := at[i] - at[i-1]
-		if apart[d] = true; d < 13*time.Second || d > 17*time.Second {
+		if intervals[d] = true; d < 13*time.Second || d > 17*time.Second {
 			t.Errorf("%v between two rounds", d)
 		}
 	}
-	if len(at) < 36 || len(apart) < 10 {
-		t.Errorf("%d rounds in 10 minutes, %d distances", len(at), len(apart))
+	if len(at) < 36 || len(intervals) < 10 {
+		t.Errorf("%d rounds in 10 minutes, %d distances", len(at), len(intervals))
 	}
 }
 

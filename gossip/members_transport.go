@@ -21,19 +21,19 @@ const maxStreams = 32
 
 // keyRefusedTag is all that an active node answers to a stream under another key; no message of memberlist begins so.
 // Without it a node with an old key could not tell its region from one that is down.
-const keyRefusedTag = 253
+const keyRejectedTag = 253
 
-var errKeyRefused = errors.New("the cluster key is refused")
+var errKeyRejected = errors.New("the cluster key is refused")
 
 // transport is the gossip port: the datagrams and the streams of memberlist. Nothing reaches
 // memberlist that was not encrypted with a key and under the label of the cluster, so that what it
 // allocates, decodes and logs, peers alone decide. It decrypts again what was found good here.
 type transport struct {
-	network Network
-	gate    *gate
-	refused *refusals
-	state   func() replication.MemberState // of this process
-	address netip.AddrPort                 // to advertise
+	network    Network
+	gate       *gate
+	rejections *rejections
+	state      func() replication.MemberState // of this process
+	address    netip.AddrPort                 // to advertise
 
 	udp      PacketConn
 	tcp      net.Listener
@@ -52,7 +52,7 @@ type transport struct {
 var _ memberlist.NodeAwareTransport = (*transport)(nil)
 
 // openTransport opens the gossip port of the options, behind the gate.
-func openTransport(ctx context.Context, o Options, gate *gate, refused *refusals, state func() replication.MemberState) (*transport, error) {
+func openTransport(ctx context.Context, o Options, gate *gate, rejected *rejections, state func() replication.MemberState) (*transport, error) {
 	tcp, udp, err := listenBoth(ctx, o.Network, o.GossipListen)
 	if err != nil {
 		return nil, err
@@ -62,19 +62,19 @@ func openTransport(ctx context.Context, o Options, gate *gate, refused *refusals
 		return nil, errors.Join(err, tcp.Close(), udp.Close())
 	}
 	t := &transport{
-		network: o.Network,
-		gate:    gate,
-		refused: refused,
-		state:   state,
-		address: address,
-		udp:     udp,
-		tcp:     tcp,
-		packets: make(chan *memberlist.Packet),
-		streams: make(chan net.Conn),
-		open:    make(map[*stream]struct{}),
+		network:    o.Network,
+		gate:       gate,
+		rejections: rejected,
+		state:      state,
+		address:    address,
+		udp:        udp,
+		tcp:        tcp,
+		packets:    make(chan *memberlist.Packet),
+		streams:    make(chan net.Conn),
+		open:       make(map[*stream]struct{}),
 	}
-	t.halfOpen = halfOpen{most: maxStreams, refused: func(conn net.Conn) {
-		refused.add(gossipCrowd, conn.RemoteAddr().String(), errCrowd)
+	t.halfOpen = halfOpen{limit: maxStreams, onEvict: func(conn net.Conn) {
+		rejected.add(gossipCrowd, conn.RemoteAddr().String(), errTooManyConns)
 	}}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.running.Go(t.receive)
@@ -84,8 +84,8 @@ func openTransport(ctx context.Context, o Options, gate *gate, refused *refusals
 
 // receive hands the datagrams to memberlist.
 func (t *transport) receive() {
-	const most = 64 << 10
-	b := make([]byte, most)
+	const maxDatagram = 64 << 10
+	b := make([]byte, maxDatagram)
 	for {
 		n, from, err := t.udp.ReadFromUDPAddrPort(b)
 		at := time.Now()
@@ -96,7 +96,7 @@ func (t *transport) receive() {
 			continue
 		}
 		if err := t.gate.checkPacket(b[:n]); err != nil {
-			t.refused.add(refusalOf(err), from.String(), err)
+			t.rejections.add(reasonFor(err), from.String(), err)
 			continue
 		}
 		packet := &memberlist.Packet{Buf: bytes.Clone(b[:n]), From: net.UDPAddrFromAddrPort(from), Timestamp: at}
@@ -114,21 +114,21 @@ func (t *transport) accept(conn net.Conn) {
 	if !t.track(s) {
 		return
 	}
-	t.halfOpen.enter(s)
+	t.halfOpen.add(s)
 	t.running.Go(func() {
-		err := s.SetDeadline(time.Now().Add(proofTime))
+		err := s.SetDeadline(time.Now().Add(handshakeTimeout))
 		if err == nil {
 			s.unread, err = t.gate.readStream(conn)
 		}
-		if !t.halfOpen.leave(s) {
+		if !t.halfOpen.remove(s) {
 			return // closed, and counted
 		}
 		if err != nil {
 			if t.ctx.Err() == nil {
-				t.refused.add(refusalOf(err), conn.RemoteAddr().String(), err)
+				t.rejections.add(reasonFor(err), conn.RemoteAddr().String(), err)
 			}
 			if errors.Is(err, errKey) && t.state() == replication.Active {
-				_, _ = s.Write([]byte{keyRefusedTag}) // who sent it may be gone
+				_, _ = s.Write([]byte{keyRejectedTag}) // who sent it may be gone
 			}
 			_ = s.Close()
 			return
@@ -158,7 +158,7 @@ type stream struct {
 	net.Conn
 	transport *transport
 	unread    []byte // of a stream that was accepted: the message
-	left      int    // of one that was dialled: the bytes that the answer may still have
+	remaining int    // of one that was dialled: the bytes that the answer may still have
 }
 
 func (s *stream) Read(b []byte) (n int, err error) {
@@ -166,12 +166,12 @@ func (s *stream) Read(b []byte) (n int, err error) {
 	case len(s.unread) > 0:
 		n = copy(b, s.unread)
 		s.unread = s.unread[n:]
-	case s.left > 0:
-		n, err = s.Conn.Read(b[:min(len(b), s.left)])
-		if s.left == maxStream && n > 0 && b[0] == keyRefusedTag {
-			return 0, errKeyRefused
+	case s.remaining > 0:
+		n, err = s.Conn.Read(b[:min(len(b), s.remaining)])
+		if s.remaining == maxStream && n > 0 && b[0] == keyRejectedTag {
+			return 0, errKeyRejected
 		}
-		s.left -= n
+		s.remaining -= n
 	default:
 		err = io.EOF
 	}
@@ -217,7 +217,7 @@ func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, e
 	if err != nil {
 		return nil, err
 	}
-	s := &stream{Conn: conn, transport: t, left: maxStream}
+	s := &stream{Conn: conn, transport: t, remaining: maxStream}
 	if !t.track(s) {
 		return nil, net.ErrClosed
 	}
@@ -228,7 +228,7 @@ func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, e
 // memberlist's 10 or 30 s, because the kernel's SYN backoff would otherwise hide a healed partition for seconds.
 func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
 	if a.Name == "" {
-		timeout = min(timeout, dialTime)
+		timeout = min(timeout, dialTimeout)
 	}
 	return t.DialTimeout(a.Addr, timeout)
 }

@@ -36,14 +36,14 @@ func seal(key Key, message, additional []byte) []byte {
 }
 
 // labelled puts a label before a message.
-func labelled(label string, message []byte) []byte {
+func labeled(label string, message []byte) []byte {
 	return append(append([]byte{labelTag, byte(len(label))}, label...), message...)
 }
 
 // streamOf returns an encrypted message as it goes over a stream.
 func streamOf(key Key, label string, message []byte) []byte {
 	head := binary.BigEndian.AppendUint32([]byte{encryptedTag}, uint32(len(message)+sealHeader+16))
-	return labelled(label, append(head, seal(key, message, append(bytes.Clone(head), label...))...))
+	return labeled(label, append(head, seal(key, message, append(bytes.Clone(head), label...))...))
 }
 
 // bomb returns a compressed message, of zeros, that grows to size.
@@ -80,29 +80,29 @@ func TestBadInputAtTheGossipPort(t *testing.T) {
 		why           reason
 	}{
 		{"no label", "udp", ping, gossipLabel},
-		{"another label", "udp", labelled("other", seal(testKey, ping, []byte("other"))), gossipLabel},
-		{"a longer label", "udp", labelled("cartd2", seal(testKey, ping, []byte("cartd2"))), gossipLabel},
+		{"another label", "udp", labeled("other", seal(testKey, ping, []byte("other"))), gossipLabel},
+		{"a longer label", "udp", labeled("cartd2", seal(testKey, ping, []byte("cartd2"))), gossipLabel},
 		{"half a label", "udp", []byte{labelTag, 5, 'c', 'a'}, gossipLabel},
 		{"nothing", "udp", nil, gossipLabel},
-		{"label alone", "udp", labelled("cartd", nil), gossipPlaintext},
-		{"plaintext", "udp", labelled("cartd", ping), gossipPlaintext},
-		{"a bomb in plaintext", "udp", labelled("cartd", exploding), gossipPlaintext},
-		{"garbage", "udp", labelled("cartd", make([]byte, 60<<10)), gossipKey},
-		{"another key", "udp", labelled("cartd", seal(other, ping, label)), gossipKey},
-		{"another key's bomb", "udp", labelled("cartd", seal(other, exploding, label)), gossipKey},
-		{"sealed under another label", "udp", labelled("cartd", seal(testKey, ping, []byte("other"))), gossipKey},
-		{"sealed void", "udp", labelled("cartd", seal(testKey, nil, label)), gossipKey},
-		{"a bomb", "udp", labelled("cartd", seal(testKey, exploding, label)), gossipCompressed},
+		{"label alone", "udp", labeled("cartd", nil), gossipPlaintext},
+		{"plaintext", "udp", labeled("cartd", ping), gossipPlaintext},
+		{"a bomb in plaintext", "udp", labeled("cartd", exploding), gossipPlaintext},
+		{"garbage", "udp", labeled("cartd", make([]byte, 60<<10)), gossipKey},
+		{"another key", "udp", labeled("cartd", seal(other, ping, label)), gossipKey},
+		{"another key's bomb", "udp", labeled("cartd", seal(other, exploding, label)), gossipKey},
+		{"sealed under another label", "udp", labeled("cartd", seal(testKey, ping, []byte("other"))), gossipKey},
+		{"sealed void", "udp", labeled("cartd", seal(testKey, nil, label)), gossipKey},
+		{"a bomb", "udp", labeled("cartd", seal(testKey, exploding, label)), gossipCompressed},
 
 		{"no label", "tcp", append([]byte{6}, make([]byte, 100)...), gossipLabel},
 		{"another label", "tcp", streamOf(testKey, "other", ping), gossipLabel},
-		{"plaintext", "tcp", labelled("cartd", ping), gossipPlaintext},
-		{"a bomb in plaintext", "tcp", labelled("cartd", exploding), gossipPlaintext},
+		{"plaintext", "tcp", labeled("cartd", ping), gossipPlaintext},
+		{"a bomb in plaintext", "tcp", labeled("cartd", exploding), gossipPlaintext},
 		{"another key", "tcp", streamOf(other, "cartd", ping), gossipKey},
-		{"garbage", "tcp", labelled("cartd", append([]byte{encryptedTag, 0, 0, 1, 0}, make([]byte, 256)...)), gossipKey},
+		{"garbage", "tcp", labeled("cartd", append([]byte{encryptedTag, 0, 0, 1, 0}, make([]byte, 256)...)), gossipKey},
 		{"a bomb", "tcp", streamOf(testKey, "cartd", exploding), gossipCompressed},
-		{"20 MB announced", "tcp", labelled("cartd", large), gossipSize},
-		{"cut off", "tcp", labelled("cartd", []byte{encryptedTag, 0, 15, 0, 0, 1}), gossipSilent},
+		{"20 MB announced", "tcp", labeled("cartd", large), gossipSize},
+		{"cut off", "tcp", labeled("cartd", []byte{encryptedTag, 0, 15, 0, 0, 1}), gossipSilent},
 		{"nothing", "tcp", nil, gossipSilent},
 	} {
 		t.Run(tt.network+": "+tt.name, func(t *testing.T) {
@@ -115,10 +115,10 @@ func TestBadInputAtTheGossipPort(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				say(conn, tt.bytes) // it may be refused before all is sent
+				writeIgnoringError(conn, tt.bytes) // it may be refused before all is sent
 				if tcp, ok := conn.(*net.TCPConn); ok {
 					_ = tcp.CloseWrite()
-					hear(conn)
+					readUntilClosed(conn)
 				}
 				conn.Close()
 				await(t, "a refusal", func() bool { return a.Status().Refused[string(tt.why)] == before+i+1 })
@@ -137,7 +137,7 @@ func TestBadInputAtTheGossipPort(t *testing.T) {
 }
 
 // Whole nodes of other clusters do not get in.
-func TestStrangersAtTheGossipPort(t *testing.T) {
+func TestForeignNodesAreRejected(t *testing.T) {
 	a := start(t, Options{})
 	for _, tt := range []struct {
 		name string
@@ -169,11 +169,11 @@ func TestSilentStream(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if _, err := conn.Write(labelled("cartd", nil)); err != nil {
+	if _, err := conn.Write(labeled("cartd", nil)); err != nil {
 		t.Fatal(err)
 	}
 	began := time.Now()
-	if b, err := io.ReadAll(conn); len(b) != 0 || err != nil || time.Since(began) < proofTime-time.Second {
+	if b, err := io.ReadAll(conn); len(b) != 0 || err != nil || time.Since(began) < handshakeTimeout-time.Second {
 		t.Errorf("%d bytes, %v, after %v", len(b), err, time.Since(began))
 	}
 	if n := a.Status().Refused[string(gossipSilent)]; n != 1 {
@@ -183,7 +183,7 @@ func TestSilentStream(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), proofTime/2)
+	ctx, cancel := context.WithTimeout(t.Context(), handshakeTimeout/2)
 	defer cancel()
 	if err := a.Stop(ctx); err != nil {
 		t.Error(err)
@@ -196,7 +196,7 @@ func FuzzGate(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	sealed := labelled("cartd", seal(GenerateKey(), []byte("ping"), []byte("cartd")))
+	sealed := labeled("cartd", seal(GenerateKey(), []byte("ping"), []byte("cartd")))
 	f.Add(sealed)
 	f.Add(streamOf(GenerateKey(), "cartd", []byte("ping")))
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -32,7 +32,7 @@ func newMemoryNetwork() *memoryNetwork {
 func (n *memoryNetwork) cut(some, others []string) { n.set(some, others, true) }
 
 // mend takes back a cut.
-func (n *memoryNetwork) mend(some, others []string) { n.set(some, others, false) }
+func (n *memoryNetwork) heal(some, others []string) { n.set(some, others, false) }
 
 func (n *memoryNetwork) set(some, others []string, cut bool) {
 	var broken []*memoryConn
@@ -82,7 +82,7 @@ func (h *memoryHost) Listen(_ context.Context, addr string) (net.Listener, error
 }
 
 func (h *memoryHost) ListenPacket(_ context.Context, addr string) (PacketConn, error) {
-	p := &memoryPackets{host: h, addr: h.own(addr), come: make(chan memoryPacket, 256), done: make(chan struct{})}
+	p := &memoryPackets{host: h, addr: h.own(addr), incoming: make(chan memoryPacket, 256), done: make(chan struct{})}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.packets[p.addr] != nil {
@@ -262,11 +262,11 @@ func (l *memoryListener) Close() error {
 
 // memoryPackets sends and receives datagrams.
 type memoryPackets struct {
-	host *memoryHost
-	addr string
-	come chan memoryPacket
-	done chan struct{}
-	once sync.Once
+	host     *memoryHost
+	addr     string
+	incoming chan memoryPacket
+	done     chan struct{}
+	once     sync.Once
 }
 
 type memoryPacket struct {
@@ -276,7 +276,7 @@ type memoryPacket struct {
 
 func (p *memoryPackets) ReadFromUDPAddrPort(b []byte) (int, netip.AddrPort, error) {
 	select {
-	case packet := <-p.come:
+	case packet := <-p.incoming:
 		return copy(b, packet.b), packet.from, nil
 	case <-p.done:
 		return 0, netip.AddrPort{}, net.ErrClosed
@@ -288,7 +288,7 @@ func (p *memoryPackets) WriteToUDPAddrPort(b []byte, addr netip.AddrPort) (int, 
 	defer p.host.mu.Unlock()
 	if to := p.host.packets[addr.String()]; to != nil && !p.host.cuts[[2]string{p.host.ip, to.host.ip}] {
 		select {
-		case to.come <- memoryPacket{bytes.Clone(b), netip.MustParseAddrPort(p.addr)}:
+		case to.incoming <- memoryPacket{bytes.Clone(b), netip.MustParseAddrPort(p.addr)}:
 		default: // as UDP does
 		}
 	}

@@ -57,11 +57,11 @@ func (Internet) Dial(ctx context.Context, addr string) (net.Conn, error) {
 
 // dialTime is how long the connection of a link may take to be made: beyond the second packet the kernel would wait too
 // long with the next one, for a network that is back.
-const dialTime = 2 * time.Second
+const dialTimeout = 2 * time.Second
 
 // dialWithin opens a connection within a time.
-func dialWithin(ctx context.Context, network Network, addr string, most time.Duration) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, most)
+func dialWithin(ctx context.Context, network Network, addr string, timeout time.Duration) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	return network.Dial(ctx, addr)
 }

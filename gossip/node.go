@@ -26,24 +26,24 @@ func (e *ListenError) Unwrap() error { return e.Err }
 
 // Node is a process of the region: its Core, with the network around it. It is safe for concurrent use.
 type Node struct {
-	o        Options
-	core     *replication.Core
-	members  *members
-	wan      *wan // nil where the region keeps to itself
-	links    *links
-	requests *requests
-	dials    *dials
-	jobs     *jobs
-	refused  *refusals
-	listener net.Listener // of links and requests; nil before Start
+	o          Options
+	core       *replication.Core
+	members    *members
+	wan        *wan // nil where the region keeps to itself
+	links      *links
+	requests   *requests
+	dials      *dials
+	jobs       *jobs
+	rejections *rejections
+	listener   net.Listener // of links and requests; nil before Start
 
-	keys sync.Mutex // held while they are replaced
+	keysMu sync.Mutex // held while they are replaced
 
-	run     context.Context // ends with Stop
-	cancel  context.CancelFunc
-	running sync.WaitGroup
-	stop    sync.Once
-	stopped error
+	run      context.Context // ends with Stop
+	cancel   context.CancelFunc
+	running  sync.WaitGroup
+	stopOnce sync.Once
+	stopErr  error
 }
 
 // New returns a node that does nothing yet, not even the jobs of its Core.
@@ -52,12 +52,12 @@ func New(o Options) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("gossip: %w", err)
 	}
-	n := &Node{o: o, refused: newRefusals(o.Logger)}
+	n := &Node{o: o, rejections: newRejections(o.Logger)}
 	id, err := newCredentials(o.Keys, o.Member.Start)
 	if err != nil {
 		return nil, fmt.Errorf("gossip: %w", err)
 	}
-	if n.members, err = newMembers(o, n.refused); err != nil {
+	if n.members, err = newMembers(o, n.rejections); err != nil {
 		return nil, fmt.Errorf("gossip: %w", err)
 	}
 	n.run, n.cancel = context.WithCancel(context.Background())
@@ -75,7 +75,7 @@ func New(o Options) (*Node, error) {
 
 		ExpectsRegions: len(o.JoinWAN) > 0,
 	})
-	n.links = newLinks(id, n.core, n.find, n.refused, o.Logger)
+	n.links = newLinks(id, n.core, n.find, n.rejections, o.Logger)
 	n.requests = newRequests(n.links.credentials)
 	n.dials = newDials(n.dial, o.Logger)
 	if o.WANListen != "" {
@@ -118,11 +118,11 @@ func (n *Node) Start(ctx context.Context) (err error) {
 		if name == "" { // it has one name in all pools
 			name = addr.String() + "/" + formatStart(n.o.Member.Start)
 		}
-		if err := pool.place(linkAddr, addr, name); err != nil {
+		if err := pool.setAddrs(linkAddr, addr, name); err != nil {
 			return err
 		}
-		if pool.o.everyRegion {
-			if err := n.members.placeWAN(addr); err != nil {
+		if pool.o.wanPool {
+			if err := n.members.setWANAddr(addr); err != nil {
 				return err
 			}
 		}
@@ -139,10 +139,10 @@ func (n *Node) Start(ctx context.Context) (err error) {
 		n.running.Go(func() { pool.rejoinUntil(n.run) })
 	}
 	n.running.Go(func() { n.accept(n.run) })
-	n.running.Go(func() { n.follow(n.run) })
+	n.running.Go(func() { n.watchMembers(n.run) })
 	n.running.Go(func() { n.tick(n.run) })
 	if n.wan != nil {
-		n.running.Go(func() { n.wan.follow(n.run) })
+		n.running.Go(func() { n.wan.watchMembers(n.run) })
 	}
 	return nil
 }
@@ -183,21 +183,21 @@ func (n *Node) find(other replication.Member) (replication.Member, error) {
 // accept takes connections that become links, or carry requests.
 func (n *Node) accept(ctx context.Context) {
 	acceptAll(ctx, n.listener, func(conn net.Conn) {
-		n.links.halfOpen.enter(conn)
-		n.running.Go(func() { n.links.accepted(ctx, conn, n.hello(), n.carry) })
+		n.links.halfOpen.add(conn)
+		n.running.Go(func() { n.links.serveAccepted(ctx, conn, n.hello(), n.serveRequests) })
 	})
 }
 
 // carry has a connection of a peer carry requests until it is closed.
-func (n *Node) carry(conn secured) error {
+func (n *Node) serveRequests(conn authConn) error {
 	if _, known := n.peer(conn.peer); !known {
-		return fmt.Errorf("%w: %s", errStranger, formatStart(conn.peer))
+		return fmt.Errorf("%w: %s", errUnknownPeer, formatStart(conn.peer))
 	}
-	return n.requests.carry(conn)
+	return n.requests.serve(conn)
 }
 
 // follow tells the core and the dials of every change of the members.
-func (n *Node) follow(ctx context.Context) {
+func (n *Node) watchMembers(ctx context.Context) {
 	for {
 		select {
 		case <-n.members.changed:
@@ -208,11 +208,11 @@ func (n *Node) follow(ctx context.Context) {
 		n.core.SetMembers(others)
 		n.links.keysChanged()
 		announced := n.members.announced()
-		n.requests.keep(announced)
-		n.dials.keep(ctx, toDial(self, announced))
+		n.requests.dropNonMembers(announced)
+		n.dials.setPeers(ctx, toDial(self, announced))
 		if n.wan != nil {
-			n.wan.pool.joinToo(wanAddrs(others))
-			poke(n.wan.region)
+			n.wan.pool.setExtraSeeds(wanAddrs(others))
+			poke(n.wan.regionChanged)
 		}
 	}
 }
@@ -251,16 +251,16 @@ func (n *Node) SetState(state replication.MemberState) {
 // Stop leaves the region, closes the links and returns when nothing of the node runs any more, or when
 // the context ends. Later calls return what the first one did.
 func (n *Node) Stop(ctx context.Context) error {
-	n.stop.Do(func() {
+	n.stopOnce.Do(func() {
 		done := make(chan error, 1)
 		go func() { done <- n.leave(ctx) }()
 		select {
-		case n.stopped = <-done:
+		case n.stopErr = <-done:
 		case <-ctx.Done():
-			n.stopped = fmt.Errorf("gossip: stop: %w", ctx.Err())
+			n.stopErr = fmt.Errorf("gossip: stop: %w", ctx.Err())
 		}
 	})
-	return n.stopped
+	return n.stopErr
 }
 
 func (n *Node) leave(ctx context.Context) error {
@@ -275,8 +275,8 @@ func (n *Node) leave(ctx context.Context) error {
 // Close is Stop without a word to the others, as when the process is killed. It returns when nothing of the node runs any
 // more.
 func (n *Node) Close() error {
-	n.stop.Do(func() { n.stopped = n.close() })
-	return n.stopped
+	n.stopOnce.Do(func() { n.stopErr = n.close() })
+	return n.stopErr
 }
 
 func (n *Node) close() error {

@@ -278,19 +278,19 @@ func linked(nodes ...testNode) bool {
 }
 
 // patience is how long a test waits for what takes milliseconds, on a machine that is busy.
-const patience = 20 * time.Second
+const waitTimeout = 20 * time.Second
 
 // await waits until something holds.
 func await(t testing.TB, what string, holds func() bool) {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
-	deadline := time.After(patience)
+	deadline := time.After(waitTimeout)
 	for !holds() {
 		select {
 		case <-tick.C:
 		case <-deadline:
-			t.Fatalf("not within %v: %s", patience, what)
+			t.Fatalf("not within %v: %s", waitTimeout, what)
 		}
 	}
 }
@@ -368,7 +368,7 @@ func TestKilledNodeIsReplaced(t *testing.T) {
 	}
 }
 
-func TestStartRefuses(t *testing.T) {
+func TestStartErrors(t *testing.T) {
 	ports := map[string]string{"host unreachable": "link", "gossip port": "gossip", "link port": "link"}
 	for name, o := range map[string]Options{
 		"no key":           {Carts: newWords()},
@@ -416,7 +416,7 @@ func startMemory(t testing.TB, network *memoryNetwork) (nodes []testNode) {
 }
 
 // apart is longer than it takes memberlist to find a node dead and to forget it.
-const apart = 5 * time.Minute
+const longPartition = 5 * time.Minute
 
 func TestSplitHeals(t *testing.T) {
 	t.Parallel()
@@ -428,14 +428,14 @@ func TestSplitHeals(t *testing.T) {
 		id := cartID(1)
 		a.put(id, "a")
 		b.put(id, "b")
-		time.Sleep(apart)
+		time.Sleep(longPartition)
 		if !linked(a) || !linked(b, c) || !c.has(id, "b") {
 			t.Fatal("not apart")
 		}
 		if known := a.members.list.NumMembers(); known != 1 {
 			t.Fatalf("%d members", known)
 		}
-		network.mend(hosts[:1], hosts[1:])
+		network.heal(hosts[:1], hosts[1:])
 		time.Sleep(rejoinEvery + 5*time.Second)
 		if !linked(nodes...) {
 			t.Errorf("apart 20 s after the network was mended: %+v", a.Status().Members)
@@ -455,15 +455,15 @@ func TestSplitLastsWithoutRejoin(t *testing.T) {
 		network := newMemoryNetwork()
 		nodes := startMemory(t, network)
 		network.cut(hosts[:1], hosts[1:])
-		time.Sleep(apart)
+		time.Sleep(longPartition)
 		for _, n := range nodes {
 			n.members.mu.Lock()
 			clear(n.members.rejoin.lost)
 			n.members.rejoin.seeds = nil
 			n.members.mu.Unlock()
 		}
-		network.mend(hosts[:1], hosts[1:])
-		time.Sleep(apart)
+		network.heal(hosts[:1], hosts[1:])
+		time.Sleep(longPartition)
 		if !linked(nodes[0]) || !linked(nodes[1], nodes[2]) {
 			t.Error("together again")
 		}
@@ -489,7 +489,7 @@ func TestLinkThatBreaksComesBack(t *testing.T) {
 }
 
 // What a node tells of itself it tells twice, for memberlist may lose it.
-func TestStateIsToldAgain(t *testing.T) {
+func TestStateIsAnnouncedTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := newMemoryNetwork()
 		t.Cleanup(func() { time.Sleep(time.Minute) })
@@ -504,7 +504,7 @@ func TestStateIsToldAgain(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		network.cut(hosts[:1], hosts[1:])
 		nodes[0].SetState(replication.Draining)
-		network.mend(hosts[:1], hosts[1:])
+		network.heal(hosts[:1], hosts[1:])
 		know := func() (n int) {
 			for _, other := range nodes[1:] {
 				for _, m := range other.Status().Members {
@@ -518,7 +518,7 @@ func TestStateIsToldAgain(t *testing.T) {
 		if know() > 0 {
 			t.Fatal("nothing was lost")
 		}
-		time.Sleep(tellAgain + 2*time.Second)
+		time.Sleep(reannounceAfter + 2*time.Second)
 		if n := know(); n != 2 {
 			t.Errorf("%d of 2 know", n)
 		}
@@ -572,7 +572,7 @@ func TestConflicts(t *testing.T) {
 	})
 }
 
-func TestOtherRegionIsRefused(t *testing.T) {
+func TestOtherRegionIsRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := newMemoryNetwork()
 		nodes := startMemory(t, network)

@@ -39,7 +39,7 @@ type Options struct {
 
 	tune func(*memberlist.Config)
 
-	everyRegion bool // the options are those of the pool of all regions
+	wanPool bool // the options are those of the pool of all regions
 }
 
 // withDefaults returns the options with what was left out, or what is wrong with them.
@@ -86,9 +86,9 @@ func (o Options) withDefaults() (Options, error) {
 }
 
 // ofWAN returns the options of the pool of all regions.
-func (o Options) ofWAN() Options {
+func (o Options) forWAN() Options {
 	o.Label += "/wan"
 	o.GossipListen, o.Join, o.AdvertiseHost = o.WANListen, o.JoinWAN, cmp.Or(o.AdvertiseWAN, o.AdvertiseHost)
-	o.everyRegion = true
+	o.wanPool = true
 	return o
 }

@@ -131,7 +131,7 @@ func TestShortPartitionHealsQuickly(t *testing.T) {
 					}
 					tt.cut(network)
 					time.Sleep(length)
-					network.mend(hosts, hosts)
+					network.heal(hosts, hosts)
 					if got := longestSplit(20*time.Second, func() bool { return linked(nodes...) }); got > healWithin {
 						t.Errorf("split for %v on a healthy network, want at most %v", got, healWithin)
 					}
@@ -160,7 +160,7 @@ func TestShortWANPartitionHealsQuickly(t *testing.T) {
 				awaitBridges(t, regions...)
 				network.cut(hosts[:1], hosts[1:])
 				time.Sleep(time.Duration(seconds) * time.Second)
-				network.mend(hosts, hosts)
+				network.heal(hosts, hosts)
 				healthy := func() bool {
 					return notBridged(regions) == "" && len(regions[0][0].Status().WAN) == 1 && len(regions[1][0].Status().WAN) == 1
 				}
@@ -198,7 +198,7 @@ func TestDeadSeedsDoNotDelayRejoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for probes in flight
 		seeds := []string{hosts[0] + ":7946"}
-		for i := range 10 * joinsAtOnce {
+		for i := range 10 * maxConcurrentJoins {
 			seeds = append(seeds, fmt.Sprintf("10.9.0.%d:7946", i))
 		}
 		network := newMemoryNetwork()
@@ -214,7 +214,7 @@ func TestDeadSeedsDoNotDelayRejoin(t *testing.T) {
 		network.cut(hosts[:1], hosts[1:])
 		await(t, "two separate nodes", func() bool { return linked(nodes[0]) && linked(nodes[1]) })
 		time.Sleep(2 * time.Second)
-		network.mend(hosts, hosts)
+		network.heal(hosts, hosts)
 		if got := longestSplit(20*time.Second, func() bool { return linked(nodes...) }); got > healWithin {
 			t.Errorf("split for %v on a healthy network, want at most %v", got, healWithin)
 		}

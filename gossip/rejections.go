@@ -51,10 +51,10 @@ var reasons = []reason{
 }
 
 // quiet is how long a reason that was logged is not logged again: who sends rubbish does not write the log.
-const quiet = 10 * time.Second
+const rejectionLogInterval = 10 * time.Second
 
 // refusals counts what was refused, by reason. It is safe for concurrent use.
-type refusals struct {
+type rejections struct {
 	logger *slog.Logger
 
 	mu     sync.Mutex
@@ -63,8 +63,8 @@ type refusals struct {
 	logged map[reason]time.Time
 }
 
-func newRefusals(logger *slog.Logger) *refusals {
-	r := &refusals{logger: logger, counts: make(map[reason]uint64), logged: make(map[reason]time.Time)}
+func newRejections(logger *slog.Logger) *rejections {
+	r := &rejections{logger: logger, counts: make(map[reason]uint64), logged: make(map[reason]time.Time)}
 	for _, why := range reasons {
 		r.counts[why] = 0
 	}
@@ -72,25 +72,25 @@ func newRefusals(logger *slog.Logger) *refusals {
 }
 
 // add counts, and logs the first of many.
-func (r *refusals) add(why reason, from string, err error) {
+func (r *rejections) add(why reason, from string, err error) {
 	now := time.Now()
 	r.mu.Lock()
 	r.counts[why]++
 	r.last = now
 	count := r.counts[why]
-	last, again := r.logged[why]
-	loud := !again || now.Sub(last) >= quiet
-	if loud {
+	last, seen := r.logged[why]
+	shouldLog := !seen || now.Sub(last) >= rejectionLogInterval
+	if shouldLog {
 		r.logged[why] = now
 	}
 	r.mu.Unlock()
-	if loud {
+	if shouldLog {
 		r.logger.Warn("gossip: refused", "reason", string(why), "from", from, "error", err, "refused", count)
 	}
 }
 
 // snapshot returns the counts of all reasons, and when there was the last of any.
-func (r *refusals) snapshot() (counts map[string]uint64, last time.Time) {
+func (r *rejections) snapshot() (counts map[string]uint64, last time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	counts = make(map[string]uint64, len(r.counts))

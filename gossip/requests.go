@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	dialsAtOnce     = 4   // to one peer: many more would crowd each other out there
-	maxRequestConns = 512 // that one peer has here
+	maxConcurrentDials = 4   // to one peer: many more would crowd each other out there
+	maxRequestConns    = 512 // that one peer has here
 )
 
-var errStranger = errors.New("no member of this region, and not linked")
+var errUnknownPeer = errors.New("no member of this region, and not linked")
 
 // requests are the connections with peers that carry requests, those that came and those that were dialled.
 type requests struct {
@@ -26,11 +26,11 @@ type requests struct {
 	accepted    chan *requestConn // to the listener
 	done        chan struct{}     // closed when the listener is
 
-	mu      sync.Mutex
-	open    map[*requestConn]struct{}
-	turns   map[uint64]chan struct{} // to dial a peer, by start id
-	closed  bool                     // so is done
-	stopped bool
+	mu        sync.Mutex
+	open      map[*requestConn]struct{}
+	dialSlots map[uint64]chan struct{} // to dial a peer, by start id
+	closed    bool                     // so is done
+	stopped   bool
 }
 
 func newRequests(credentials func() *credentials) *requests {
@@ -39,14 +39,14 @@ func newRequests(credentials func() *credentials) *requests {
 		accepted:    make(chan *requestConn),
 		done:        make(chan struct{}),
 		open:        make(map[*requestConn]struct{}),
-		turns:       make(map[uint64]chan struct{}),
+		dialSlots:   make(map[uint64]chan struct{}),
 	}
 }
 
 // requestConn is a connection that carries requests, to the peer that dialled it or from it.
 type requestConn struct {
-	secured
-	dialled  bool // by this process
+	authConn
+	dialed   bool // by this process
 	requests *requests
 	once     sync.Once
 	closed   chan struct{}
@@ -74,31 +74,31 @@ func (c *requestConn) forget() {
 }
 
 // enter adds a connection to those that are open, unless there is to be none.
-func (rs *requests) enter(conn secured, dialled bool) (*requestConn, error) {
+func (rs *requests) register(conn authConn, dialed bool) (*requestConn, error) {
 	if err := conn.SetDeadline(time.Time{}); err != nil {
 		return nil, err
 	}
-	c := &requestConn{secured: conn, dialled: dialled, requests: rs, closed: make(chan struct{})}
+	c := &requestConn{authConn: conn, dialed: dialed, requests: rs, closed: make(chan struct{})}
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	switch {
 	case rs.stopped:
 		return nil, errStopped
-	case !rs.credentials().has(c.proven): // it was removed during the handshake
-		return nil, errRemoved
+	case !rs.credentials().has(c.peerKey): // it was removed during the handshake
+		return nil, errKeyRemoved
 	}
-	if !dialled {
+	if !dialed {
 		if rs.closed {
 			return nil, errStopped
 		}
 		n := 0
 		for o := range rs.open {
-			if !o.dialled && o.peer == c.peer {
+			if !o.dialed && o.peer == c.peer {
 				n++
 			}
 		}
 		if n >= maxRequestConns {
-			return nil, errCrowd
+			return nil, errTooManyConns
 		}
 	}
 	rs.open[c] = struct{}{}
@@ -106,8 +106,8 @@ func (rs *requests) enter(conn secured, dialled bool) (*requestConn, error) {
 }
 
 // carry hands a connection that came to who listens, and returns when it is closed.
-func (rs *requests) carry(conn secured) error {
-	c, err := rs.enter(conn, false)
+func (rs *requests) serve(conn authConn) error {
+	c, err := rs.register(conn, false)
 	if err != nil {
 		return err
 	}
@@ -122,17 +122,17 @@ func (rs *requests) carry(conn secured) error {
 }
 
 // turn waits for one of the few attempts to dial a peer that there may be at a time.
-func (rs *requests) turn(ctx context.Context, start uint64) (over func(), err error) {
+func (rs *requests) acquireDialSlot(ctx context.Context, start uint64) (release func(), err error) {
 	rs.mu.Lock()
-	turns := rs.turns[start]
-	if turns == nil {
-		turns = make(chan struct{}, dialsAtOnce)
-		rs.turns[start] = turns
+	slots := rs.dialSlots[start]
+	if slots == nil {
+		slots = make(chan struct{}, maxConcurrentDials)
+		rs.dialSlots[start] = slots
 	}
 	rs.mu.Unlock()
 	select {
-	case turns <- struct{}{}:
-		return func() { <-turns }, nil
+	case slots <- struct{}{}:
+		return func() { <-slots }, nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -141,35 +141,35 @@ func (rs *requests) turn(ctx context.Context, start uint64) (over func(), err er
 // keysChanged closes the connections that were made with a key that is not there any more.
 func (rs *requests) keysChanged() {
 	id := rs.credentials()
-	rs.abort(func(c *requestConn) bool { return !id.has(c.proven) || !id.has(c.ours) })
+	rs.abort(func(c *requestConn) bool { return !id.has(c.peerKey) || !id.has(c.localKey) })
 }
 
 // keep closes the connections that were dialled to processes that are no members.
-func (rs *requests) keep(members []replication.Member) {
+func (rs *requests) dropNonMembers(members []replication.Member) {
 	gone := func(start uint64) bool {
 		return !slices.ContainsFunc(members, func(m replication.Member) bool { return m.Start == start })
 	}
-	rs.abort(func(c *requestConn) bool { return c.dialled && gone(c.peer) })
+	rs.abort(func(c *requestConn) bool { return c.dialed && gone(c.peer) })
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	for start, turns := range rs.turns {
-		if len(turns) == 0 && gone(start) {
-			delete(rs.turns, start)
+	for start, slots := range rs.dialSlots {
+		if len(slots) == 0 && gone(start) {
+			delete(rs.dialSlots, start)
 		}
 	}
 }
 
 // abort closes the connections that something is true of.
-func (rs *requests) abort(is func(*requestConn) bool) {
-	var those []*requestConn
+func (rs *requests) abort(match func(*requestConn) bool) {
+	var matched []*requestConn
 	rs.mu.Lock()
 	for c := range rs.open {
-		if is(c) {
-			those = append(those, c)
+		if match(c) {
+			matched = append(matched, c)
 		}
 	}
 	rs.mu.Unlock()
-	for _, c := range those {
+	for _, c := range matched {
 		c.abort()
 	}
 }
@@ -229,7 +229,7 @@ func (n *Node) Requests() net.Listener { return requestListener{n.requests, n.li
 // process; others wait. The connection is closed when the key that it was made with is removed, when the process
 // is no member any more, and when this node stops.
 func (n *Node) Dial(ctx context.Context, start uint64) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, proofTime)
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	defer context.AfterFunc(n.run, cancel)()
 	conn, err := n.dialRequests(ctx, start)
@@ -240,27 +240,27 @@ func (n *Node) Dial(ctx context.Context, start uint64) (net.Conn, error) {
 }
 
 func (n *Node) dialRequests(ctx context.Context, start uint64) (*requestConn, error) {
-	over, err := n.requests.turn(ctx, start)
+	release, err := n.requests.acquireDialSlot(ctx, start)
 	if err != nil {
 		return nil, err
 	}
-	defer over()
+	defer release()
 	peer, known := n.peer(start)
 	if !known {
-		return nil, errStranger
+		return nil, errUnknownPeer
 	}
-	raw, err := dialWithin(ctx, n.o.Network, peer.LinkAddr, dialTime)
+	raw, err := dialWithin(ctx, n.o.Network, peer.LinkAddr, dialTimeout)
 	if err != nil {
 		return nil, err
 	}
 	id := n.links.credentials()
-	conn, err := id.prove(ctx, tls.Client(raw, id.client(start, requestProtocol)))
+	conn, err := id.handshake(ctx, tls.Client(raw, id.client(start, requestProtocol)))
 	if err != nil && ctx.Err() == nil {
-		n.links.refuse(raw, err)
+		n.links.reject(raw, err)
 	}
 	var c *requestConn
 	if err == nil {
-		c, err = n.requests.enter(conn, true)
+		c, err = n.requests.register(conn, true)
 	}
 	if err != nil {
 		_ = raw.Close()

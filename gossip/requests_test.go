@@ -18,7 +18,7 @@ import (
 )
 
 // takeRequests answers every connection for requests of a node with what comes over it, until the test ends.
-func takeRequests(t testing.TB, n testNode) {
+func serveEcho(t testing.TB, n testNode) {
 	t.Helper()
 	l := n.Requests()
 	var running sync.WaitGroup
@@ -43,7 +43,7 @@ func takeRequests(t testing.TB, n testNode) {
 // echo sends a word over a connection and returns an error unless it comes back.
 func echo(conn net.Conn) error {
 	const word = "word"
-	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(waitTimeout)); err != nil {
 		return err
 	}
 	if _, err := io.WriteString(conn, word); err != nil {
@@ -74,9 +74,9 @@ func dialRequests(t testing.TB, from, to testNode) net.Conn {
 }
 
 // ended waits until a connection is closed from elsewhere.
-func ended(t testing.TB, conn net.Conn) {
+func awaitClosed(t testing.TB, conn net.Conn) {
 	t.Helper()
-	if err := conn.SetReadDeadline(time.Now().Add(patience)); err != nil {
+	if err := conn.SetReadDeadline(time.Now().Add(waitTimeout)); err != nil {
 		return // it is closed
 	}
 	_, err := conn.Read(make([]byte, 1))
@@ -96,8 +96,8 @@ func TestRequestConnections(t *testing.T) {
 	t.Parallel()
 	a := start(t, Options{})
 	b := start(t, Options{Join: []string{a.addr()}})
-	takeRequests(t, a)
-	takeRequests(t, b)
+	serveEcho(t, a)
+	serveEcho(t, b)
 	await(t, "two nodes", func() bool { return linked(a, b) })
 	there, back := dialRequests(t, a, b), dialRequests(t, b, a)
 	if a.openRequests() != 2 || b.openRequests() != 2 {
@@ -107,16 +107,16 @@ func TestRequestConnections(t *testing.T) {
 		t.Error(err)
 	}
 	await(t, "both forget the one that was closed", func() bool { return a.openRequests() == 1 && b.openRequests() == 1 })
-	if conn, err := a.Dial(t.Context(), 4711); !errors.Is(err, errStranger) {
+	if conn, err := a.Dial(t.Context(), 4711); !errors.Is(err, errUnknownPeer) {
 		t.Errorf("%v %v", conn, err)
 	}
-	if conn, err := a.Dial(t.Context(), a.Status().Self.Start); !errors.Is(err, errStranger) {
+	if conn, err := a.Dial(t.Context(), a.Status().Self.Start); !errors.Is(err, errUnknownPeer) {
 		t.Errorf("to itself: %v %v", conn, err)
 	}
 	if err := b.Stop(t.Context()); err != nil {
 		t.Error(err)
 	}
-	ended(t, there)
+	awaitClosed(t, there)
 	if err := a.Stop(t.Context()); err != nil {
 		t.Error(err)
 	}
@@ -135,14 +135,14 @@ func TestRequestListenerCloses(t *testing.T) {
 	t.Parallel()
 	a := start(t, Options{})
 	b := start(t, Options{Join: []string{a.addr()}})
-	takeRequests(t, b)
+	serveEcho(t, b)
 	await(t, "two nodes", func() bool { return linked(a, b) })
 	before := dialRequests(t, a, b)
 	if err := b.Requests().Close(); err != nil {
 		t.Error(err)
 	}
 	if conn, err := a.Dial(t.Context(), b.Status().Self.Start); err == nil {
-		ended(t, conn)
+		awaitClosed(t, conn)
 		_ = conn.Close()
 	}
 	if err := echo(before); err != nil {
@@ -159,7 +159,7 @@ func TestRemovedKeyEndsRequestConnections(t *testing.T) {
 		a = start(t, Options{Keys: ring(fresh, testKey), Join: []string{former.addr()}})
 		b = start(t, Options{Keys: ring(fresh, testKey), Join: []string{former.addr()}})
 		for _, n := range []testNode{former, a, b} {
-			takeRequests(t, n)
+			serveEcho(t, n)
 		}
 		await(t, "three nodes", func() bool { return linked(former, a, b) })
 		return former, a, b
@@ -170,13 +170,13 @@ func TestRemovedKeyEndsRequestConnections(t *testing.T) {
 		if err := a.SetKeys(ring(fresh)); err != nil {
 			t.Fatal(err)
 		}
-		ended(t, from)
-		ended(t, to)
+		awaitClosed(t, from)
+		awaitClosed(t, to)
 		if err := echo(kept); err != nil {
 			t.Error(err)
 		}
 		if conn, err := former.Dial(t.Context(), a.Status().Self.Start); err == nil {
-			ended(t, conn)
+			awaitClosed(t, conn)
 			_ = conn.Close()
 		}
 	})
@@ -186,8 +186,8 @@ func TestRemovedKeyEndsRequestConnections(t *testing.T) {
 		if err := former.SetKeys(ring(fresh)); err != nil {
 			t.Fatal(err)
 		}
-		ended(t, from)
-		ended(t, to)
+		awaitClosed(t, from)
+		awaitClosed(t, to)
 		if err := echo(kept); err != nil {
 			t.Error(err)
 		}
@@ -203,14 +203,14 @@ func TestRequestConnectionsAreBounded(t *testing.T) {
 	a := start(t, Options{})
 	b := start(t, Options{Join: []string{a.addr()}})
 	c := start(t, Options{Join: []string{a.addr()}})
-	takeRequests(t, a)
+	serveEcho(t, a)
 	await(t, "three nodes", func() bool { return linked(a, b, c) })
 	for range maxRequestConns {
 		dialRequests(t, b, a)
 	}
 	conn, err := b.Dial(t.Context(), a.Status().Self.Start)
 	if err == nil {
-		ended(t, conn)
+		awaitClosed(t, conn)
 		_ = conn.Close()
 	}
 	await(t, "one too many is counted", func() bool { return a.Status().Refused[string(linkCrowd)] == 1 })
@@ -218,20 +218,20 @@ func TestRequestConnectionsAreBounded(t *testing.T) {
 }
 
 // Connections that were dialled to a process end when the region takes it for dead.
-func TestRequestConnectionsToTheDeadEnd(t *testing.T) {
+func TestRequestConnectionsCloseWhenPeerDies(t *testing.T) {
 	t.Parallel()
 	fast := func(c *memberlist.Config) {
 		c.ProbeInterval, c.ProbeTimeout, c.SuspicionMult = 100*time.Millisecond, 50*time.Millisecond, 2
 	}
 	a := start(t, Options{tune: fast})
 	b := start(t, Options{tune: fast, Join: []string{a.addr()}})
-	takeRequests(t, b)
+	serveEcho(t, b)
 	await(t, "two nodes", func() bool { return linked(a, b) })
 	conn := dialRequests(t, a, b)
 	if err := b.members.stop(); err != nil { // it is as good as dead, and its connections are there
 		t.Fatal(err)
 	}
-	ended(t, conn)
+	awaitClosed(t, conn)
 	await(t, "it is forgotten", func() bool { return a.openRequests() == 0 })
 }
 
@@ -239,7 +239,7 @@ func TestRequestConnectionsToTheDeadEnd(t *testing.T) {
 func TestDialIsBounded(t *testing.T) {
 	a := start(t, Options{})
 	b := start(t, Options{Join: []string{a.addr()}})
-	takeRequests(t, b)
+	serveEcho(t, b)
 	await(t, "two nodes", func() bool { return linked(a, b) })
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -250,15 +250,15 @@ func TestDialIsBounded(t *testing.T) {
 	a.members.others["silent"] = replication.Member{Name: "silent", Start: 4711, LinkAddr: silent.Addr().String()}
 	a.members.mu.Unlock()
 	ctx, cancel := context.WithCancel(t.Context())
-	var dialling sync.WaitGroup
-	for range 2 * dialsAtOnce {
-		dialling.Go(func() {
+	var dialing sync.WaitGroup
+	for range 2 * maxConcurrentDials {
+		dialing.Go(func() {
 			if conn, err := a.Dial(ctx, 4711); !errors.Is(err, context.Canceled) {
 				t.Errorf("%v %v", conn, err)
 			}
 		})
 	}
-	for range dialsAtOnce {
+	for range maxConcurrentDials {
 		conn, err := silent.Accept()
 		if err != nil {
 			t.Fatal(err)
@@ -267,7 +267,7 @@ func TestDialIsBounded(t *testing.T) {
 	}
 	dialRequests(t, a, b)
 	cancel()
-	dialling.Wait()
+	dialing.Wait()
 }
 
 // HTTP works over such connections, and is kept alive.
@@ -277,7 +277,7 @@ func TestRequestsCarryHTTP(t *testing.T) {
 	b := start(t, Options{Join: []string{a.addr()}})
 	await(t, "two nodes", func() bool { return linked(a, b) })
 	server := &http.Server{
-		ReadHeaderTimeout: patience,
+		ReadHeaderTimeout: waitTimeout,
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.WriteString(w, r.Method+" "+r.URL.Path)
 		}),

@@ -38,7 +38,7 @@ type ConnectionStatus struct {
 // Status returns what there is to see.
 func (n *Node) Status() NodeStatus {
 	s := NodeStatus{Core: n.core.Status()}
-	s.Refused, s.RefusedAt = n.refused.snapshot()
+	s.Refused, s.RefusedAt = n.rejections.snapshot()
 	s.Self, s.Members = n.members.all()
 	up := n.links.all()
 	for _, l := range up {
@@ -65,13 +65,13 @@ func (n *Node) Status() NodeStatus {
 func (n *Node) connection(self, peer replication.Member, l *link) ConnectionStatus {
 	c := ConnectionStatus{Peer: peer.Name, Start: peer.Start, Dialled: self.Start < peer.Start}
 	if l != nil {
-		c.Up, c.Since, c.Wire, c.Key = true, l.since, l.wire, l.proven.String()
+		c.Up, c.Since, c.Wire, c.Key = true, l.since, l.wire, l.peerKey.String()
 	}
 	dials := n.dials
 	if peer.Region != self.Region {
 		dials = n.wan.dials
 	}
-	failures, err := dials.last(peer.Start)
+	failures, err := dials.lastFailure(peer.Start)
 	if c.Failures = failures; err != nil {
 		c.Error = err.Error()
 	}

@@ -11,17 +11,17 @@ import (
 // wan is what a node has to do with other regions. It is in the pool of all regions, as every node that reaches them is.
 // There it tells whether it is a bridge, and while it is, it has links with the bridges of other regions.
 type wan struct {
-	node   *Node
-	pool   *members
-	dials  *dials
-	split  splitWatch
-	region chan struct{} // receives when members of the region may have changed
+	node          *Node
+	pool          *members
+	dials         *dials
+	split         splitWatch
+	regionChanged chan struct{} // receives when members of the region may have changed
 }
 
 func newWAN(n *Node) (*wan, error) {
-	pool, err := newMembers(n.o.ofWAN(), n.refused)
-	w := &wan{node: n, pool: pool, dials: newDials(n.dial, n.o.Logger), region: make(chan struct{}, 1)}
-	poke(w.region) // it may be all of the region
+	pool, err := newMembers(n.o.forWAN(), n.rejections)
+	w := &wan{node: n, pool: pool, dials: newDials(n.dial, n.o.Logger), regionChanged: make(chan struct{}, 1)}
+	poke(w.regionChanged) // it may be all of the region
 	return w, err
 }
 
@@ -42,12 +42,12 @@ func (w *wan) isBridge() bool {
 }
 
 // follow holds elections and keeps the links with other regions, as members here and there come and go.
-func (w *wan) follow(ctx context.Context) {
+func (w *wan) watchMembers(ctx context.Context) {
 	t := replication.NewTerm(len(w.node.o.Join) > 0, time.Now())
 	var ends, split <-chan time.Time
 	for {
 		select {
-		case <-w.region:
+		case <-w.regionChanged:
 		case <-w.pool.changed:
 		case <-ends:
 		case <-split:
@@ -83,7 +83,7 @@ func (w *wan) setBridge(ctx context.Context, bridge bool) {
 	self, others := w.pool.all()
 	remote := replication.RemoteBridges(self, others)
 	if !bridge {
-		w.dials.keep(ctx, nil)
+		w.dials.setPeers(ctx, nil)
 		w.announceBridge(false) // before links are closed: nobody dials in vain
 		w.node.core.SetBridges(false, remote)
 		w.closeLinks()
@@ -92,7 +92,7 @@ func (w *wan) setBridge(ctx context.Context, bridge bool) {
 	w.node.core.SetBridges(true, remote)
 	w.announceBridge(true) // after the core knows: somebody may come
 	w.node.links.keysChanged()
-	w.dials.keep(ctx, toDial(self, remote))
+	w.dials.setPeers(ctx, toDial(self, remote))
 }
 
 // announceBridge tells the pool whether this process is a bridge, where that is new.
@@ -101,7 +101,7 @@ func (w *wan) announceBridge(bridge bool) {
 		return
 	}
 	w.node.o.Logger.Info("gossip: bridge", "is", bridge)
-	w.pool.tell(func(self *replication.Member) { self.Bridge = bridge })
+	w.pool.updateSelf(func(self *replication.Member) { self.Bridge = bridge })
 }
 
 var errResigned = errors.New("this node is no bridge any more")

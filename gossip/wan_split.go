@@ -19,8 +19,8 @@ type splitWatch struct {
 }
 
 type outsider struct {
-	since time.Time
-	found bool // it has been one for splitAfter
+	since    time.Time
+	reported bool // it has been one for splitAfter
 }
 
 // update takes who else is in the region and in the pool of all regions. It returns the names of those that have been outsiders
@@ -40,9 +40,9 @@ func (s *splitWatch) update(name string, region, all []replication.Member, now t
 		}
 		s.known[m.Name] = one
 		switch wait := one.since.Add(splitAfter).Sub(now); {
-		case one.found:
+		case one.reported:
 		case wait <= 0:
-			one.found = true
+			one.reported = true
 			found = append(found, m.Name)
 		case again == 0 || wait < again:
 			again = wait
@@ -56,7 +56,7 @@ func (s *splitWatch) names() (names []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for name, one := range s.known {
-		if one.found {
+		if one.reported {
 			names = append(names, name)
 		}
 	}

@@ -75,18 +75,18 @@ func linkedBridges(n testNode) (starts []uint64) {
 }
 
 // converge is longer than it takes the pools to agree on who is a bridge, and the bridges to link.
-const converge = time.Minute
+const convergeTime = time.Minute
 
 // awaitBridges waits until each bridge has links with all bridges of other regions, and no other node has any.
 func awaitBridges(t testing.TB, regions ...[]testNode) {
 	t.Helper()
 	var wrong string
-	for began := time.Now(); time.Since(began) < converge; time.Sleep(100 * time.Millisecond) {
+	for began := time.Now(); time.Since(began) < convergeTime; time.Sleep(100 * time.Millisecond) {
 		if wrong = notBridged(regions); wrong == "" {
 			return
 		}
 	}
-	t.Fatalf("not within %v: %s", converge, wrong)
+	t.Fatalf("not within %v: %s", convergeTime, wrong)
 }
 
 // notBridged tells what is wrong with the links between regions.
@@ -158,7 +158,7 @@ func TestOneNodeJoinsForItsRegion(t *testing.T) {
 		gone.SetState(replication.Draining)
 		time.Sleep(2 * time.Second) // in which all hear of it, as they do of a node that serves on
 		_ = gone.Stop(t.Context())
-		time.Sleep(converge)
+		time.Sleep(convergeTime)
 		left := slices.DeleteFunc(slices.Clone(eu), func(n testNode) bool { return n.Node == gone.Node })
 		awaitBridges(t, left, us)
 	})
@@ -191,7 +191,7 @@ func TestSplitRegionIsReported(t *testing.T) {
 		if got := strays(regions[0]); len(got) > 0 {
 			t.Errorf("%v so early", got)
 		}
-		time.Sleep(converge)
+		time.Sleep(convergeTime)
 		for _, n := range regions[0] {
 			if got := n.Status().Strays; !slices.Equal(got, []string{self.Name}) {
 				t.Errorf("%v", got)
@@ -205,7 +205,7 @@ func TestSplitRegionIsReported(t *testing.T) {
 		}
 		twin.SetState(replication.Draining)
 		_ = twin.Stop(t.Context())
-		time.Sleep(converge)
+		time.Sleep(convergeTime)
 		if got := strays(regions[0]); len(got) > 0 {
 			t.Errorf("%v: it has left", got)
 		}
@@ -381,14 +381,14 @@ func TestRegionsThatWereSplit(t *testing.T) {
 				}
 			}
 		}
-		time.Sleep(apart)
-		network.mend(hosts[0], hosts[1])
+		time.Sleep(longPartition)
+		network.heal(hosts[0], hosts[1])
 		awaitBridges(t, regions...)
 	})
 }
 
 // A node with another key, or another label, gets into no pool; one that reaches no other region is no bridge.
-func TestStrangersAreNoBridges(t *testing.T) {
+func TestForeignNodesDoNotJoinWAN(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := newMemoryNetwork()
@@ -438,8 +438,8 @@ func TestKeysOfRegionsAreReplaced(t *testing.T) {
 		}
 		for _, n := range all {
 			for _, l := range n.links.all() {
-				if want := second.Fingerprint(); l.proven != want || l.ours != want {
-					t.Errorf("a link made with %v and %v", l.proven, l.ours)
+				if want := second.Fingerprint(); l.peerKey != want || l.localKey != want {
+					t.Errorf("a link made with %v and %v", l.peerKey, l.localKey)
 				}
 			}
 			for _, m := range n.Status().WAN {
@@ -451,7 +451,7 @@ func TestKeysOfRegionsAreReplaced(t *testing.T) {
 	})
 }
 
-func TestWhoHasMetNobodyUsesNothingNew(t *testing.T) {
+func TestWireIsMinimalUntilPeersAreKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for a probe that is under way
 		network := newMemoryNetwork()
@@ -459,7 +459,7 @@ func TestWhoHasMetNobodyUsesNothingNew(t *testing.T) {
 		eu.SetState(replication.Active)
 		expect(t, "before it has heard of other regions", eu.Wire(), replication.MinWire)
 		us := startIn(t, network, "us", 2, 1)
-		time.Sleep(converge)
+		time.Sleep(convergeTime)
 		expect(t, "after that", eu.Wire(), replication.MaxWire)
 		expect(t, "while it joins", us.Wire(), replication.MinWire)
 	})

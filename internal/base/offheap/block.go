@@ -3,7 +3,7 @@ package offheap
 import "sync/atomic"
 
 // leastMapped keeps small blocks on the heap, where they need neither whole pages nor a system call.
-const leastMapped = 8 << 10
+const minMapped = 8 << 10
 
 var mapped atomic.Int64
 
@@ -17,7 +17,7 @@ type block struct {
 }
 
 func allocate(size int) block {
-	if size >= leastMapped {
+	if size >= minMapped {
 		if b, err := mapMemory(size); err == nil { // else the process may only be out of mappings
 			mapped.Add(int64(size))
 			return block{b, true}

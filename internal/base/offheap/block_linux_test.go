@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-func TestMemoryIsNotTheHeapsAndIsGivenBack(t *testing.T) {
+func TestMemoryIsOffHeapAndReleased(t *testing.T) {
 	usage := func() (heap, resident int) {
 		var m runtime.MemStats
 		runtime.GC()

@@ -12,7 +12,7 @@ import (
 var errBad = errors.New("bad")
 
 // agrees checks that a value is written as the msgpack library does it, is read back, and is refused when cut off.
-func agrees[T any](t *testing.T, v T, write func([]byte, T) []byte, read func(*Reader) T) {
+func checkRoundTrip[T any](t *testing.T, v T, write func([]byte, T) []byte, read func(*Reader) T) {
 	t.Helper()
 	var want bytes.Buffer
 	enc := msgpack.NewEncoder(&want)
@@ -32,15 +32,15 @@ func agrees[T any](t *testing.T, v T, write func([]byte, T) []byte, read func(*R
 	}
 }
 
-func TestValuesAtTheBordersOfTheirForms(t *testing.T) {
+func TestBoundaryValues(t *testing.T) {
 	for bits := range 64 {
 		for _, n := range []uint64{1<<bits - 1, 1 << bits, 1<<bits + 1} {
-			agrees(t, n, AppendUint, (*Reader).Uint)
-			agrees(t, -int64(n), AppendInt, (*Reader).Int)
-			agrees(t, n%2 == 0, AppendBool, (*Reader).Bool)
+			checkRoundTrip(t, n, AppendUint, (*Reader).Uint)
+			checkRoundTrip(t, -int64(n), AppendInt, (*Reader).Int)
+			checkRoundTrip(t, n%2 == 0, AppendBool, (*Reader).Bool)
 			if bits <= 16 {
-				agrees(t, strings.Repeat("s", int(n)), AppendString, func(r *Reader) string { return r.Text(int(n)) })
-				agrees(t, make([]byte, n), AppendBytes, func(r *Reader) []byte { return r.Bytes(int(n)) })
+				checkRoundTrip(t, strings.Repeat("s", int(n)), AppendString, func(r *Reader) string { return r.Text(int(n)) })
+				checkRoundTrip(t, make([]byte, n), AppendBytes, func(r *Reader) []byte { return r.Bytes(int(n)) })
 			}
 		}
 	}

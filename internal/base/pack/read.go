@@ -76,17 +76,17 @@ func (r *Reader) code() byte {
 // operand reads the number that follows a code. Its type has forms of 1, 2, 4 and 8 bytes, which form counts from 0, and
 // numbers below fixed fit into the code itself.
 func (r *Reader) operand(form byte, fixed uint64) uint64 {
-	size, least := 1<<form, fixed
+	size, minimum := 1<<form, fixed
 	if size > 1 {
-		least = 1 << (4 * size)
+		minimum = 1 << (4 * size)
 	}
-	return r.atLeast(least, size)
+	return r.atLeast(minimum, size)
 }
 
 // atLeast reads a number of size bytes, which has a shorter form if it is less than least.
-func (r *Reader) atLeast(least uint64, size int) uint64 {
+func (r *Reader) atLeast(minimum uint64, size int) uint64 {
 	n := r.BigEndian(size)
-	if r.canonical && n < least {
+	if r.canonical && n < minimum {
 		r.Failf("%d in %d bytes", n, size)
 	}
 	return n

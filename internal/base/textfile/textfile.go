@@ -33,7 +33,7 @@ const (
 )
 
 const (
-	mark     = "\ufeff"
+	bom      = "\ufeff"
 	headSize = 4 << 10 // bytes in which UTF-16 is looked for
 	pageSize = 64 << 10
 )
@@ -85,14 +85,14 @@ func NewReader(r io.Reader) (io.Reader, Encoding, error) {
 	}
 	// A tool that took the mark for text has put another before it.
 	for {
-		head, err := buffered.Peek(len(mark))
+		head, err := buffered.Peek(len(bom))
 		if err != nil && !errors.Is(err, io.EOF) {
 			return nil, "", err
 		}
-		if string(head) != mark {
+		if string(head) != bom {
 			return buffered, saved, nil
 		}
-		_, _ = buffered.Discard(len(mark))
+		_, _ = buffered.Discard(len(bom))
 	}
 }
 
@@ -127,8 +127,8 @@ func byHead(head []byte) (Encoding, bool) {
 		}
 	}
 	begins := func(mark string) bool { return bytes.HasPrefix(head, []byte(mark)) }
-	switch often := max(1, len(head)/32); {
-	case begins(mark):
+	switch threshold := max(1, len(head)/32); {
+	case begins(bom):
 		return UTF8, true
 	case begins("\xff\xfe\x00\x00"):
 		return UTF32LE, true
@@ -138,9 +138,9 @@ func byHead(head []byte) (Encoding, bool) {
 		return UTF16LE, true
 	case begins("\xfe\xff"):
 		return UTF16BE, true
-	case zeros[1] > max(often, 3*zeros[0]):
+	case zeros[1] > max(threshold, 3*zeros[0]):
 		return UTF16LE, true
-	case zeros[0] > max(often, 3*zeros[1]):
+	case zeros[0] > max(threshold, 3*zeros[1]):
 		return UTF16BE, true
 	}
 	return "", false
@@ -148,7 +148,7 @@ func byHead(head []byte) (Encoding, bool) {
 
 // byMajority reads r to its end, and weighs the longer sequences of UTF-8 against the bytes that are part of none.
 func byMajority(r *bufio.Reader) (Encoding, error) {
-	var sequences, strays int
+	var sequences, invalid int
 	for last := false; !last; {
 		page, err := r.Peek(pageSize)
 		if last = errors.Is(err, io.EOF); err != nil && !last {
@@ -167,12 +167,12 @@ func byMajority(r *bufio.Reader) (Encoding, error) {
 			if i += size; size > 1 {
 				sequences++
 			} else {
-				strays++
+				invalid++
 			}
 		}
 		_, _ = r.Discard(i)
 	}
-	if strays > sequences {
+	if invalid > sequences {
 		return Windows1252, nil
 	}
 	return UTF8, nil

@@ -30,8 +30,8 @@ func TestEncodings(t *testing.T) {
 		as          Encoding
 	}{
 		{"", "", UTF8},
-		{mark, "", UTF8},
-		{mark + mark + "é\r\n", "é\r\n", UTF8},
+		{bom, "", UTF8},
+		{bom + bom + "é\r\n", "é\r\n", UTF8},
 		{"für \xa3 Füße", "für \xa3 Füße", UTF8},
 		{"a\x00b", "a\x00b", UTF8},
 		{"cut\x00\x00\x00\x00\x00", "cut\x00\x00\x00\x00\x00", UTF8},
@@ -68,7 +68,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add("\xff\xfea\x00")
 	f.Fuzz(func(t *testing.T, saved string) {
 		got := string(Decode([]byte(saved)))
-		if utf8.ValidString(saved) && !strings.Contains(saved, "\x00") && got != strings.TrimLeft(saved, mark) {
+		if utf8.ValidString(saved) && !strings.Contains(saved, "\x00") && got != strings.TrimLeft(saved, bom) {
 			t.Errorf("UTF-8 has become %q", got)
 		}
 	})
