@@ -87,7 +87,7 @@ func TestAdjoiningDeltasMergeWithoutLoss(t *testing.T) {
 		deltas := chain(t)
 		a, b := merged(t, deltas), merged(t, deltas)
 		if a.Adjoins(b) != b.Adjoins(a) {
-			t.Fatal("one adjoins the other, but not the other way round")
+			t.Fatal("Adjoins is not symmetric")
 		}
 		if !a.Adjoins(b) {
 			return
@@ -110,7 +110,7 @@ func TestAdjoiningDeltasMergeWithoutLoss(t *testing.T) {
 		}
 		at, err := receiver.Apply(m)
 		if err != nil {
-			t.Fatalf("both can be joined to %v, but not their merge (%v, %v]", receiver.VV, m.Base, m.VV)
+			t.Fatalf("both deltas apply to %v, but their merge (%v, %v] does not", receiver.VV, m.Base, m.VV)
 		}
 		if !equalStates(at, both) {
 			t.Fatalf("the merge leads to %+v, both deltas to %+v", at, both)
@@ -141,14 +141,14 @@ func TestDeltasWithAGapDoNotAdjoin(t *testing.T) {
 		a, b *Delta
 		want bool
 	}{
-		{"neighbours", d[0], d[1], true},
+		{"neighbors", d[0], d[1], true},
 		{"a gap", d[0], d[2], false},
 		{"the same", d[1], d[1], true},
 		{"one within the other", Merge(d[0], d[1]), d[0], true},
 		{"erased", erased, d[2], true},
 	} {
 		if c.a.Adjoins(c.b) != c.want || c.b.Adjoins(c.a) != c.want {
-			t.Errorf("%s: %v, want %v", c.name, c.a.Adjoins(c.b), c.want)
+			t.Errorf("%s: got %v, want %v", c.name, c.a.Adjoins(c.b), c.want)
 		}
 	}
 }
@@ -169,12 +169,12 @@ func TestWithin(t *testing.T) {
 		}
 		if want {
 			if s, fit := applyAll(new(State), deltas...); !fit || !d.Within(nil, s.VV) {
-				t.Fatal("not within all there is")
+				t.Fatal("the delta is not within the whole history")
 			}
 		}
 	})
 	if (&Delta{State: State{Erased: true}}).Within(nil, VV{{Replica: 1, Seq: 1}}) {
-		t.Error("an erasure is within events")
+		t.Error("Within is true for a tombstone")
 	}
 }
 
@@ -195,7 +195,7 @@ func TestNewest(t *testing.T) {
 			Event{Replica: 1, At: late}.WriteLine(d, "A", "n", "v", false)
 			return d
 		},
-		"the place of a line": func() *Delta { d := Event{Replica: 1, At: at}.Add(s, "A", 1); d.Lines[0].First = late; return d },
+		"the first timestamp of a line": func() *Delta { d := Event{Replica: 1, At: at}.Add(s, "A", 1); d.Lines[0].First = late; return d },
 		"an assignment": func() *Delta {
 			d := Event{Replica: 1, At: at}.Assign(s, "A", 1)
 			d.Lines[0].Counter[0].At = late
@@ -208,7 +208,7 @@ func TestNewest(t *testing.T) {
 		},
 	} {
 		if got := make().Newest(); got != late {
-			t.Errorf("%s: %d, want %d", name, got, late)
+			t.Errorf("%s: got %d, want %d", name, got, late)
 		}
 	}
 }

@@ -75,7 +75,7 @@ func TestJoinAllocatesNothing(t *testing.T) {
 	a, b := diverged(t, 5)
 	var j Joiner
 	if n := testing.AllocsPerRun(100, func() { j.Join(a, b) }); n > 0 {
-		t.Errorf("%v allocations a join", n)
+		t.Errorf("got %v allocations per join, want 0", n)
 	}
 }
 

@@ -77,11 +77,11 @@ func TestMsgpack(t *testing.T) {
 	}
 	if got.Before != 1 || got.After != "end" || !equal(got.State, s) ||
 		!bytes.Equal(AppendDelta(nil, got.Delta), AppendDelta(nil, d)) {
-		t.Errorf("became %+v", got)
+		t.Errorf("the round trip returned %+v", got)
 	}
 	for i := range b {
 		if err := msgpack.Unmarshal(b[:i], &got); err == nil {
-			t.Errorf("the first %d bytes decode", i)
+			t.Errorf("the first %d bytes decode without an error", i)
 		}
 	}
 }
@@ -120,7 +120,7 @@ func richDelta(t testing.TB) *Delta {
 	e = Event{Replica: 7, At: e.At + 1}
 	d = Merge(d, e.Insert(must(t, s, d), "code"))
 	if len(d.Cancelled) == 0 || len(d.Forgotten) == 0 || len(d.Members) == 0 || len(d.Operations) == 0 {
-		t.Fatalf("%+v does not have everything", d)
+		t.Fatalf("%+v is missing a kind of content", d)
 	}
 	return d
 }
@@ -191,31 +191,31 @@ func TestMalformed(t *testing.T) {
 		return append(wire(wireVersion, flags, 1, 1, 1, 5, 9), wire(rest...)...)
 	}
 	for name, b := range map[string][]byte{
-		"nothing":                nil,
-		"version 0":              wire(0, 0, 0, 0, 0),
-		"version 2":              wire(2, 0, 0, 0, 0),
-		"unknown flag":           wire(wireVersion, int(flagsKnown)+1, 0, 0, 0),
-		"all flags":              wire(wireVersion, huge, 0, 0, 0),
-		"cancelled in a state":   state(int(flagCancelled), 0, 1, 0, 1, 1),
-		"erased with more":       wire(wireVersion, int(flagErased|flagMembers)),
-		"something after erased": wire(wireVersion, int(flagErased), 0),
-		"nil for a number":       wire(nil, 0, 0, 0, 0),
-		"nil for flags":          wire(wireVersion, nil, 0, 0, 0),
-		"nil for a count":        wire(wireVersion, 0, nil, 0, 0),
-		"nil for a seq":          wire(wireVersion, 0, 1, 1, nil, 0, 0),
-		"nil for a time":         wire(wireVersion, 0, 0, nil, 0),
-		"nil for n":              state(0, 1, "A", nil, 0, 1, 0, 1, 1, nil),
-		"negative for a number":  wire(wireVersion, 0, -1, 0, 0),
-		"float for a number":     wire(wireVersion, 0, []byte{msgpcode.Double, 0, 0, 0, 0, 0, 0, 0, 0}, 0, 0),
-		"a number in two bytes":  wire(wireVersion, 0, []byte{msgpcode.Uint8, 0}, 0, 0),
-		"a number in nine bytes": wire([]byte{msgpcode.Uint64, 0, 0, 0, 0, 0, 0, 0, wireVersion}, 0, 0, 0, 0),
-		"a signed one":           state(0, 1, "A", nil, 0, 1, 0, 1, 1, []byte{msgpcode.Int8, 5}),
-		"a long negative":        state(0, 1, "A", nil, 0, 1, 0, 1, 1, []byte{msgpcode.Int16, 0xff, 0xf0}),
-		"a long string":          state(0, 1, []byte{msgpcode.Str8, 1, 'A'}, nil, 0, 0),
-		"bytes for a string":     state(0, 1, []byte{msgpcode.Bin8, 1, 'A'}, nil, 0, 0),
+		"nothing":                   nil,
+		"version 0":                 wire(0, 0, 0, 0, 0),
+		"version 2":                 wire(2, 0, 0, 0, 0),
+		"unknown flag":              wire(wireVersion, int(flagsKnown)+1, 0, 0, 0),
+		"all flags":                 wire(wireVersion, huge, 0, 0, 0),
+		"cancelled in a state":      state(int(flagCancelled), 0, 1, 0, 1, 1),
+		"erased with more":          wire(wireVersion, int(flagErased|flagMembers)),
+		"something after erased":    wire(wireVersion, int(flagErased), 0),
+		"nil for a number":          wire(nil, 0, 0, 0, 0),
+		"nil for flags":             wire(wireVersion, nil, 0, 0, 0),
+		"nil for a count":           wire(wireVersion, 0, nil, 0, 0),
+		"nil for a seq":             wire(wireVersion, 0, 1, 1, nil, 0, 0),
+		"nil for a time":            wire(wireVersion, 0, 0, nil, 0),
+		"nil for n":                 state(0, 1, "A", nil, 0, 1, 0, 1, 1, nil),
+		"negative for a number":     wire(wireVersion, 0, -1, 0, 0),
+		"float for a number":        wire(wireVersion, 0, []byte{msgpcode.Double, 0, 0, 0, 0, 0, 0, 0, 0}, 0, 0),
+		"a number in two bytes":     wire(wireVersion, 0, []byte{msgpcode.Uint8, 0}, 0, 0),
+		"a number in nine bytes":    wire([]byte{msgpcode.Uint64, 0, 0, 0, 0, 0, 0, 0, wireVersion}, 0, 0, 0, 0),
+		"signed form of a positive": state(0, 1, "A", nil, 0, 1, 0, 1, 1, []byte{msgpcode.Int8, 5}),
+		"a long negative":           state(0, 1, "A", nil, 0, 1, 0, 1, 1, []byte{msgpcode.Int16, 0xff, 0xf0}),
+		"a long string":             state(0, 1, []byte{msgpcode.Str8, 1, 'A'}, nil, 0, 0),
+		"bytes for a string":        state(0, 1, []byte{msgpcode.Bin8, 1, 'A'}, nil, 0, 0),
 
 		"huge vector":          wire(wireVersion, 0, huge, 0, 0),
-		"vector of its bytes":  wire(wireVersion, 0, 200, make([]byte, 400)),
+		"vector of zeros":      wire(wireVersion, 0, 200, make([]byte, 400)),
 		"long vector":          wire(wireVersion, 0, MaxReplicas+1, bytes.Repeat([]byte{1}, 2*MaxReplicas+2)),
 		"huge lines":           state(0, huge),
 		"lines of 2^31":        state(0, 1<<31),
@@ -252,8 +252,8 @@ func TestMalformed(t *testing.T) {
 		"expires zero":                 wire(wireVersion, int(flagExpires), 0, 0, 0, 0, 0),
 		"entries out of order":         state(0, 1, "A", nil, 0, 2, 2, 1, 1, 1, 0, 1, 1, 1),
 		"an entry twice":               state(0, 1, "A", nil, 0, 1, 0, 2, 1, 1, 0, 1),
-		"a run in two":                 state(0, 1, "A", nil, 0, 2, 0, 1, 1, 1, 0, 1, 2, 1),
-		"a run of nothing":             state(0, 1, "A", nil, 0, 1, 0, 0, 0, 0),
+		"a split run":                  state(0, 1, "A", nil, 0, 2, 0, 1, 1, 1, 0, 1, 2, 1),
+		"an empty run":                 state(0, 1, "A", nil, 0, 1, 0, 0, 0, 0),
 		"an assignment of zero":        state(0, 1, "A", nil, 0, 1, 1, 1, 0, 0, 0),
 		"unknown replica":              state(0, 1, "A", nil, 0, 1, 4, 1, 1, 1),
 		"unknown event":                state(0, 1, "A", nil, 0, 1, 0, 1, 4, 1),
@@ -278,10 +278,10 @@ func TestMalformed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			allocated := allocates(func() {
 				if s, err := DecodeState(b); !errors.Is(err, ErrMalformed) {
-					t.Errorf("decodes to %+v, %v", s, err)
+					t.Errorf("got %+v, %v; want ErrMalformed", s, err)
 				}
 				if d, err := DecodeDelta(b); !errors.Is(err, ErrMalformed) {
-					t.Errorf("decodes to %+v, %v", d, err)
+					t.Errorf("got %+v, %v; want ErrMalformed", d, err)
 				}
 			})
 			limit := 8<<10 + 64*uint64(len(b))
@@ -289,7 +289,7 @@ func TestMalformed(t *testing.T) {
 				limit += 2 * MaxDots * uint64(unsafe.Sizeof(Dot{})) // twice with the race detector
 			}
 			if allocated > limit {
-				t.Errorf("allocated %d bytes for %d", allocated, len(b))
+				t.Errorf("allocated %d bytes for an input of %d", allocated, len(b))
 			}
 		})
 	}

@@ -88,7 +88,7 @@ func (r *decoder) name() string {
 // replica returns the last event of the replica at index.
 func (r *decoder) replica(index uint64) Dot {
 	if index >= uint64(len(r.vv)) {
-		r.Failf("replica %d of %d", index, len(r.vv))
+		r.Failf("replica index %d is outside a version vector of length %d", index, len(r.vv))
 		return Dot{}
 	}
 	return r.vv[index]
@@ -98,7 +98,7 @@ func (r *decoder) replica(index uint64) Dot {
 func (r *decoder) dotAt(index, seq uint64) Dot {
 	e := r.replica(index)
 	if seq == 0 || seq > e.Seq {
-		r.Failf("event %d of %d", seq, e.Seq)
+		r.Failf("sequence number %d is outside 1 to %d", seq, e.Seq)
 	}
 	return Dot{e.Replica, seq}
 }
@@ -111,7 +111,7 @@ func (r *decoder) dot() Dot {
 // own refuses a dot that is below the base of a delta: its entry has no place in it.
 func (r *decoder) aboveBase(d Dot) Dot {
 	if d.Seq <= r.base.Get(d.Replica) {
-		r.Failf("an entry of an event below the base")
+		r.Failf("entry of an event below the delta's base")
 	}
 	return d
 }
@@ -120,7 +120,7 @@ func (r *decoder) time(relativeTo Timestamp) Timestamp {
 	ms := r.Int() + int64(relativeTo>>logicalBits)
 	counter := r.Uint()
 	if ms < 0 || ms >= 1<<(64-logicalBits) || counter >= 1<<logicalBits {
-		r.Failf("a timestamp out of range")
+		r.Failf("timestamp out of range")
 	}
 	return Timestamp(ms)<<logicalBits | Timestamp(counter)
 }
@@ -128,7 +128,7 @@ func (r *decoder) time(relativeTo Timestamp) Timestamp {
 // known returns a timestamp that is there because it is not zero.
 func (r *decoder) nonzero(t Timestamp) Timestamp {
 	if t == 0 {
-		r.Failf("a timestamp of zero")
+		r.Failf("zero timestamp")
 	}
 	return t
 }
@@ -136,7 +136,7 @@ func (r *decoder) nonzero(t Timestamp) Timestamp {
 func (r *decoder) delta(kind uint64) *Delta {
 	d := new(Delta)
 	if v := r.Uint(); v != wireVersion {
-		r.Failf("version %d", v)
+		r.Failf("unsupported version %d", v)
 		return d
 	}
 	flags := r.Uint()
@@ -148,7 +148,7 @@ func (r *decoder) delta(kind uint64) *Delta {
 		allowed = kind | flagErased
 	}
 	if flags&flagDelta != kind || flags&^allowed != 0 {
-		r.Failf("flags %#x", flags)
+		r.Failf("invalid flags %#x", flags)
 		return d
 	}
 	if d.Erased = flags&flagErased != 0; d.Erased {
@@ -189,7 +189,7 @@ func (r *decoder) delta(kind uint64) *Delta {
 // filled refuses a section that is there without need.
 func (r *decoder) requireNonEmpty(n int) {
 	if n == 0 {
-		r.Failf("an empty section")
+		r.Failf("empty section")
 	}
 }
 
@@ -215,14 +215,14 @@ func (r *decoder) checkConsistent(d *Delta) {
 
 func (r *decoder) requireAbsent(d Dot, from Dots) {
 	if from.Has(d) {
-		r.Failf("event %d of %#x is both there and gone", d.Seq, uint64(d.Replica))
+		r.Failf("event %d of replica %#x is both present and removed", d.Seq, uint64(d.Replica))
 	}
 }
 
 func (r *decoder) vector(d *Delta, kind uint64) {
 	n := r.Count(2)
 	if n > MaxReplicas {
-		r.Failf("a version vector of %d", n)
+		r.Failf("version vector too long (%d entries)", n)
 		return
 	}
 	d.VV = make(VV, n)
@@ -235,7 +235,7 @@ func (r *decoder) vector(d *Delta, kind uint64) {
 		}
 		e.Seq = base + r.Uint()
 		if e.Seq == 0 || e.Seq < base || i > 0 && d.VV[i-1].Replica >= e.Replica {
-			r.Failf("not a version vector")
+			r.Failf("invalid version vector")
 			return
 		}
 		if base > 0 {
@@ -338,7 +338,7 @@ func (r *decoder) counter(first Timestamp) Counter {
 			r.Failf("entries out of order")
 		}
 		if c[i].N > MaxN || c[i].N < -MaxN {
-			r.Failf("a quantity of %d", c[i].N)
+			r.Failf("quantity %d out of range", c[i].N)
 		}
 	}
 	return c
@@ -347,7 +347,7 @@ func (r *decoder) counter(first Timestamp) Counter {
 func (r *decoder) assignment(index uint64, first Timestamp) Entry {
 	e := Entry{Dot: r.aboveBase(r.dotAt(index, r.Uint())), N: r.Int(), At: r.time(first), Kind: Assignment}
 	if e.N < 1 {
-		r.Failf("an assignment of %d", e.N)
+		r.Failf("assignment of %d is not positive", e.N)
 	}
 	return e
 }
@@ -356,17 +356,17 @@ func (r *decoder) assignment(index uint64, first Timestamp) Entry {
 func (r *decoder) increments(c Counter, index uint64) Counter {
 	n, replica := r.Count(2), r.replica(index).Replica
 	if n == 0 {
-		r.Failf("an empty run")
+		r.Failf("empty run of increments")
 	}
 	if last := len(c) - 1; last >= 0 && c[last].Kind == Increment && c[last].Dot.Replica == replica {
-		r.Failf("a run in two parts")
+		r.Failf("adjacent runs of increments from one replica")
 	}
 	c = slices.Grow(c, n)
 	seq := uint64(0)
 	for range n {
 		difference := r.Uint()
 		if seq += difference; seq < difference {
-			r.Failf("an event out of range")
+			r.Failf("sequence number overflows")
 		}
 		c = append(c, Entry{Dot: r.aboveBase(r.dotAt(index, seq)), N: r.Int()})
 		if r.Err() != nil {
@@ -405,7 +405,7 @@ func (r *decoder) dots() Dots {
 			r.Failf("runs of dots out of order")
 		}
 		if n == 0 || n > uint64(MaxDots-len(z)) || n-1 > r.vv.Get(d.Replica)-d.Seq {
-			r.Failf("a run of %d dots", n)
+			r.Failf("invalid run of %d dots", n)
 		}
 		if r.Err() != nil {
 			return nil

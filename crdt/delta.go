@@ -6,7 +6,7 @@ import (
 
 // ErrGap is returned for a delta that needs events which the state does not hold. The full state
 // of the delta's author always joins.
-var ErrGap = errors.New("crdt: the delta needs events that the state does not hold")
+var ErrGap = errors.New("crdt: the delta depends on events that are missing from the state")
 
 // Delta is what the events in the interval (Base, VV] did: the entries that are live by these
 // events alone, the registers they wrote, and the dots that they cancelled and forgot. It says

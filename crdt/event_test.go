@@ -90,7 +90,7 @@ func TestWrite(t *testing.T) {
 		t.Errorf("registers %+v", l.Registers)
 	}
 	if _, ok := l.Registers.Get("image"); ok || s.Line("B") != nil || s.Members.Has("x") {
-		t.Error("something is there that nobody wrote")
+		t.Error("found a register, line or member that was never written")
 	}
 }
 
@@ -106,7 +106,7 @@ func TestTimestamp(t *testing.T) {
 		"before 1970":      {TimestampAt(time.Unix(-1, 0)), 0},
 	} {
 		if c.got != c.want {
-			t.Errorf("%s: %d, want %d", name, c.got, c.want)
+			t.Errorf("%s: got %d, want %d", name, c.got, c.want)
 		}
 	}
 	if got := (at + 7).Time(); !got.Equal(now.Truncate(time.Millisecond)) {
@@ -119,7 +119,7 @@ func TestTimestamp(t *testing.T) {
 func TestUnsupportedDot(t *testing.T) {
 	defer func() {
 		if recover() == nil {
-			t.Error("encoded")
+			t.Error("AppendState did not panic")
 		}
 	}()
 	AppendState(nil, &State{Members: Set{{Dot{1, 1}, "x"}}})

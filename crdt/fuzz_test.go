@@ -69,7 +69,7 @@ func FuzzDecodeDelta(f *testing.F) {
 		for _, s := range []*State{{}, {Erased: true}, full} {
 			once := tryApply(t, s, d)
 			if again := tryApply(t, s, twice); !equal(once, again) {
-				t.Fatal("merged with itself a delta does something else")
+				t.Fatal("merging a delta with itself changed its effect")
 			}
 			tryApply(t, s, Merge(d, other))
 			tryApply(t, s, Merge(other, d))

@@ -211,7 +211,7 @@ func (h *history) send(t *rapid.T, events []string, ordered bool) {
 	joined := h.deliver(events, to)
 	t.Logf("%s joins %v: %t", to, events, joined)
 	if !joined && (ordered || len(events) == 1) && h.model.joins(events, to) {
-		t.Fatalf("%s refused %v", to, events)
+		t.Fatalf("%s rejected %v", to, events)
 	}
 	if joined {
 		h.model.makeVisible(events, to)

@@ -184,7 +184,7 @@ func TestMergeLaws(t *testing.T) {
 				}
 			}
 			if ab, ba := Merge(d[0], d[1]), Merge(d[1], d[0]); !bytes.Equal(AppendDelta(nil, ab), AppendDelta(nil, ba)) {
-				t.Fatalf("%+v is not %+v", ab, ba)
+				t.Fatalf("Merge is not commutative: %+v and %+v", ab, ba)
 			}
 			eventually, left := settle(t, s, d)
 			for i, merged := range []*Delta{
@@ -196,13 +196,13 @@ func TestMergeLaws(t *testing.T) {
 				joined, mergedErr := s.Apply(merged)
 				switch {
 				case err == nil && mergedErr != nil && i < 2:
-					t.Fatalf("the parts join in turn, but merged they need %v", merged.Base)
+					t.Fatalf("the parts apply in order, but their merge needs %v", merged.Base)
 				case mergedErr == nil && len(left) > 0:
-					t.Fatalf("merged they join, but a part needs %v", left[0].Base)
+					t.Fatalf("the merge applies, but a part needs %v", left[0].Base)
 				case mergedErr == nil && !equal(joined, eventually):
-					t.Fatal("a merged delta does something else than its parts")
+					t.Fatal("a merged delta has a different effect than its parts")
 				case mergedErr == nil && err == nil && !equal(joined, parts):
-					t.Fatal("a merged delta does something else than its parts in turn")
+					t.Fatal("a merged delta has a different effect than its parts in order")
 				}
 			}
 		}
@@ -278,10 +278,10 @@ func TestForget(t *testing.T) {
 	issue(&r1, Event{Replica: 1, At: 30}.Remove(r1, "A"))
 	apply(&r1, deltas...)
 	if got := r1.Operations.Of(id); len(got) != 2 || !got[0].Spent || got[1].Spent {
-		t.Fatalf("records %+v, want a spent one and a live twin", got)
+		t.Fatalf("records %+v, want one spent and one live alias", got)
 	}
 	if n := r1.Quantity(r1.Line("A")); n != 0 || len(r1.Line("A").Counter) != 1 {
-		t.Fatalf("shows %d of %v, want a twin that does not count", n, r1.Line("A").Counter)
+		t.Fatalf("shows %d of %v, want one alias that does not count", n, r1.Line("A").Counter)
 	}
 
 	// The twin is not older: nothing is forgotten yet.
@@ -303,7 +303,7 @@ func TestForget(t *testing.T) {
 	apply(&r1, Merge(Merge(deltas[0], deltas[1]), deltas[2]))
 	r1 = Join(r1, r2)
 	if !equal(r1, before) {
-		t.Fatal("old deltas brought something back")
+		t.Fatal("old deltas restored forgotten records or entries")
 	}
 	apply(&r3, deltas[1], Merge(Merge(deltas[0], deltas[2]), deltas[3]), deltas[0])
 	apply(&r2, deltas[0], deltas[2])

@@ -31,7 +31,7 @@ func TestWrongRules(t *testing.T) {
 		variants[v.name] = true
 		t.Run(v.name, func(t *testing.T) {
 			if err := oneAdd.run(v.new(oneAdd.ids()), visible); err != nil {
-				t.Fatalf("does not even add: %v", err)
+				t.Fatalf("the mutant fails a plain add: %v", err)
 			}
 			cases := kills[v.name]
 			if v.unnamed {
@@ -53,7 +53,7 @@ func TestWrongRules(t *testing.T) {
 				}
 			}
 			if caught == 0 {
-				t.Error("not caught")
+				t.Error("no script catches the mutant")
 			}
 		})
 	}

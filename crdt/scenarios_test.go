@@ -43,7 +43,7 @@ var truths = []struct {
 	{"decrement ‖ decrement", "r1 add A 5; r1 > r2; r1 decrement A 1; r2 decrement A 2", shows{"A": 2}},
 	{"decrement ‖ remove", "r1 add A 5; r1 > r2; r1 decrement A 1; r2 remove A", shows{}},
 	{
-		"decrement ‖ remove hides what was added at once",
+		"decrement ‖ remove hides a concurrent add",
 		"r1 add A 5; r1 > r2; r1 decrement A 1; r2 remove A; r2 add A 3",
 		shows{"A": 2},
 	},
@@ -78,19 +78,19 @@ var truths = []struct {
 		"r1 set A 5 operation=p; r1 set A 7; r2 set A 5 operation=p",
 		shows{"A": 7},
 	},
-	{"the greater twin was removed", "r1 add A 1 operation=p; r2 add A 1 operation=p; r2 > r3; r3 remove A", shows{}},
+	{"the greater alias was removed", "r1 add A 1 operation=p; r2 add A 1 operation=p; r2 > r3; r3 remove A", shows{}},
 	{
 		"retry of a decrement",
 		"r1 add A 4; r1 > r2; r1 decrement A 1 operation=p; r2 decrement A 1 operation=p",
 		shows{"A": 3},
 	},
 	{
-		"decrement of the twin that the client saw",
+		"decrement of the alias that the client saw",
 		"r2 add A 3 operation=p; r2 read t; r1 add A 3 operation=p; r1 > r2; r2 decrement A 1 context=t",
 		shows{"A": 2},
 	},
 	{
-		"a twin is no debt",
+		"an alias causes no debt",
 		"r1 add A 4; r1 > r2; r1 decrement A 3 operation=p; r2 decrement A 3 operation=p; r1 > r2; r2 add A 1",
 		shows{"A": 2},
 	},

@@ -108,7 +108,7 @@ const (
 )
 
 // errScript marks an error in the script itself, for which no machine is to blame.
-var errScript = errors.New("not a script")
+var errScript = errors.New("invalid script")
 
 // run plays a script and returns the first deviation.
 func (s *script) run(m machine, level checks) error {
@@ -211,18 +211,18 @@ func (r *runner) send(s *step) error {
 	if joined { // what was joined has nothing more to say
 		before = r.encoding(s.To)
 		if !r.deliver(s.Events, s.To) {
-			return errors.New("refused when delivered again")
+			return errors.New("rejected when delivered again")
 		}
 	}
 	if before != r.encoding(s.To) {
-		return errors.New("a delta that was refused or delivered again changed the state")
+		return errors.New("a rejected or repeated delta changed the state")
 	}
 	return nil
 }
 
 func (r *runner) expect(at string, want *expectation) error {
 	if want.Lines == nil || want.VV == nil {
-		return fmt.Errorf("%w: nothing expected of lines or vv", errScript)
+		return fmt.Errorf("%w: the expectation has no lines or no vv", errScript)
 	}
 	if got := r.shown(at); !maps.Equal(got, want.Lines) {
 		return fmt.Errorf("%s shows %v, want %v", at, got, want.Lines)

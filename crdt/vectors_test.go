@@ -155,7 +155,7 @@ func (p *production) command(c command) (Dot, bool) {
 	}
 	next, err := s.Apply(d)
 	if err != nil {
-		p.t.Fatalf("%s refuses its own delta: %v", c.At, err)
+		p.t.Fatalf("%s rejects its own delta: %v", c.At, err)
 	}
 	p.states[c.At] = next
 	p.deltas[c.Event] = AppendDelta(nil, d)

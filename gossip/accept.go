@@ -29,7 +29,7 @@ func acceptAll(ctx context.Context, listener net.Listener, f func(net.Conn)) {
 	}
 }
 
-var errTooManyConns = errors.New("too many connections that prove nothing")
+var errTooManyConns = errors.New("too many connections")
 
 // halfOpen has the connections that have proved nothing yet, a bounded number of them. Where there are
 // too many, the one that has been at it for longest gives way: the newest is as likely as any to be a

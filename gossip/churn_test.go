@@ -84,7 +84,7 @@ func TestChurn(t *testing.T) {
 		}
 		all := up[0].words.all(id)
 		if slices.ContainsFunc(up, func(n testNode) bool { return string(n.words.all(id)) != string(all) }) {
-			t.Error("not equal")
+			t.Error("the nodes' carts differ after the network healed")
 		}
 	})
 }

@@ -86,11 +86,11 @@ func TestConcurrentUse(t *testing.T) {
 		all.Wait()
 		for _, m := range machines[2:] {
 			if *m.carts.Digests() != *machines[1].carts.Digests() {
-				t.Errorf("%d and 1 differ", m.start)
+				t.Errorf("the digests of nodes %d and 1 differ", m.start)
 			}
 		}
 		if n := held.Load(); n == 0 || n > nodes*2*changes*(nodes-1) {
-			t.Errorf("%d deltas are said to be held", n)
+			t.Errorf("got %d acknowledgements, want between 1 and one per delta and peer", n)
 		}
 	})
 }

@@ -31,7 +31,7 @@ func TestJobs(t *testing.T) {
 		synctest.Wait()
 		mu.Lock()
 		if len(ran) > 0 {
-			t.Errorf("%v before the start", ran)
+			t.Errorf("jobs ran before start: %v", ran)
 		}
 		mu.Unlock()
 		j.start()
@@ -39,7 +39,7 @@ func TestJobs(t *testing.T) {
 		mu.Lock()
 		for peer := range uint64(2) {
 			if got := ran[peer+1]; !slices.Equal(got, []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}) {
-				t.Errorf("peer %d: %v while another one's job blocks", peer+1, got)
+				t.Errorf("peer %d ran %v while another peer's job blocked, want all ten in order", peer+1, got)
 			}
 		}
 		mu.Unlock()
@@ -48,9 +48,9 @@ func TestJobs(t *testing.T) {
 		cancel()
 		j.wait()
 		if after := time.Since(began); len(ran[0]) != 5 || after != 5*time.Second {
-			t.Errorf("%v ran and %v passed", ran[0], after)
+			t.Errorf("ran %v in %v, want 5 jobs in 5s", ran[0], after)
 		}
-		j.spawn(1, func(context.Context) { t.Error("a job ran after the end") })
+		j.spawn(1, func(context.Context) { t.Error("a job ran after the context was canceled") })
 		synctest.Wait()
 	})
 }

@@ -16,7 +16,7 @@ import (
 type Key struct{ secret [32]byte }
 
 // ErrKey is wrapped by the errors of ParseKey, which never show any of the key.
-var ErrKey = errors.New("not a cluster key: it has to be 32 random bytes in base64, 44 characters")
+var ErrKey = errors.New("not a cluster key (expected 32 random bytes in base64, 44 characters)")
 
 // GenerateKey draws a key.
 func GenerateKey() (k Key) {
@@ -36,7 +36,7 @@ func ParseKey(text string) (k Key, err error) {
 		return Key{}, fmt.Errorf("%w: %w", ErrKey, err)
 	}
 	if len(b) != len(k.secret) {
-		return Key{}, fmt.Errorf("%w: it is %d bytes", ErrKey, len(b))
+		return Key{}, fmt.Errorf("%w: it decodes to %d bytes", ErrKey, len(b))
 	}
 	copy(k.secret[:], b)
 	if k.guessable() {

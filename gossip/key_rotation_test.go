@@ -75,7 +75,7 @@ func setKeys(t testing.TB, keys Keyring, nodes ...testNode) {
 			t.Fatal(err)
 		}
 	}
-	await(t, "all know of the keys", func() bool {
+	await(t, "all nodes know the new keys", func() bool {
 		return !slices.ContainsFunc(nodes, func(n testNode) bool {
 			self, others := n.members.all()
 			return slices.ContainsFunc(append(others, self), func(m replication.Member) bool { return !slices.Equal(m.Keys, keys.Fingerprints()) })
@@ -97,7 +97,7 @@ func TestRotation(t *testing.T) {
 	more := func() {
 		t.Helper()
 		before := tr.held.Load()
-		await(t, "words are held", func() bool { return tr.held.Load() > before+100 })
+		await(t, "more words are acknowledged", func() bool { return tr.held.Load() > before+100 })
 	}
 	more()
 
@@ -105,7 +105,7 @@ func TestRotation(t *testing.T) {
 	fresh := GenerateKey()
 	proven := func(key Key) {
 		t.Helper()
-		await(t, "all links are proven with "+key.Fingerprint().String(), func() bool {
+		await(t, "all links use key "+key.Fingerprint().String(), func() bool {
 			return !slices.ContainsFunc(nodes, func(n testNode) bool {
 				connections := n.Status().Connections
 				return len(connections) != 2 || slices.ContainsFunc(connections, func(c ConnectionStatus) bool {
@@ -124,7 +124,7 @@ func TestRotation(t *testing.T) {
 	setKeys(t, ring(fresh), nodes...)
 	for peer, l := range a.links.all() {
 		if links[peer] != l {
-			t.Error("a link was closed that the old key had no part in")
+			t.Error("removing the old key closed a link that did not use it")
 		}
 	}
 	more()
@@ -134,27 +134,27 @@ func TestRotation(t *testing.T) {
 	await(t, "every word is held by both peers", func() bool { return tr.held.Load() == 2*tr.words.Load() })
 	for _, n := range nodes {
 		if got := strings.Count(string(n.words.all(cartID(1))), "\n"); int64(got) != tr.words.Load() {
-			t.Errorf("%s has %d words, not %d", n.addr(), got, tr.words.Load())
+			t.Errorf("%s has %d words, want %d", n.addr(), got, tr.words.Load())
 		}
 		for why, count := range n.Status().Refused {
 			if count != 0 {
-				t.Errorf("%d refused: %s", count, why)
+				t.Errorf("got %d rejections for %s, want 0", count, why)
 			}
 		}
 	}
 	t.Logf("%d words", tr.words.Load())
 
 	former := start(t, Options{Join: []string{a.addr()}, Keys: ring(testKey)})
-	await(t, "the old key is refused at the gossip port", func() bool { return a.Status().Refused[string(gossipKey)] > 0 })
+	await(t, "the old key is rejected at the gossip port", func() bool { return a.Status().Refused[string(gossipKey)] > 0 })
 	conn, err := net.Dial("tcp", a.Status().Self.LinkAddr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
 	newCaller(t, testKey, 1).greet(conn)
-	await(t, "the old key is refused at the link port", func() bool { return a.Status().Refused[string(linkCertificate)] > 0 })
+	await(t, "the old key is rejected at the link port", func() bool { return a.Status().Refused[string(linkCertificate)] > 0 })
 	if !linked(nodes...) || !linked(former) {
-		t.Error("a node with the old key is in")
+		t.Error("a node with the removed key joined the cluster")
 	}
 }
 
@@ -169,7 +169,7 @@ func TestRemovedKeyEndsItsLinks(t *testing.T) {
 	with := func(n testNode) *link { return a.links.all()[n.Status().Self.Start] }
 	kept, lost := with(b), with(late)
 	if kept.peerKey != fresh.Fingerprint() || lost.peerKey != testKey.Fingerprint() {
-		t.Fatalf("proven with %v and %v", kept.peerKey, lost.peerKey)
+		t.Fatalf("the peers authenticated with %v and %v, want the new and the old key", kept.peerKey, lost.peerKey)
 	}
 	if err := a.SetKeys(ring(fresh)); err != nil {
 		t.Fatal(err)
@@ -177,22 +177,22 @@ func TestRemovedKeyEndsItsLinks(t *testing.T) {
 	select {
 	case <-lost.done:
 		if !errors.Is(lost.closeErr, errKeyRemoved) {
-			t.Errorf("closed for %v", lost.closeErr)
+			t.Errorf("link closed with %v, want errKeyRemoved", lost.closeErr)
 		}
 	case <-time.After(waitTimeout):
-		t.Error("the link under the removed key is up")
+		t.Error("the link that uses the removed key is still up")
 	}
-	await(t, "the late one is refused", func() bool {
+	await(t, "the node with the removed key is rejected", func() bool {
 		rejected := a.Status().Refused
 		return rejected[string(linkCertificate)] > 0 && rejected[string(gossipKey)] > 0
 	})
 	if with(late) != nil || with(b) != kept {
-		t.Error("not the right ones are linked")
+		t.Error("want no link to the node with the removed key, and the original link to the other")
 	}
 	if err := late.SetKeys(ring(fresh)); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the late one has the key", func() bool { return with(late) != nil && with(late).peerKey == fresh.Fingerprint() })
+	await(t, "the late node links with the new key", func() bool { return with(late) != nil && with(late).peerKey == fresh.Fingerprint() })
 }
 
 // A key that the peer lacks takes no link away: the one that there is stays until the peer has the key.
@@ -208,18 +208,18 @@ func TestKeyUsedTooEarly(t *testing.T) {
 	if err := a.SetKeys(ring(fresh, testKey)); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the new key is refused", func() bool {
+	await(t, "the new key is rejected", func() bool {
 		return a.Status().Refused[string(linkCertificate)] > 0 && b.Status().Refused[string(gossipKey)] > 0
 	})
 	if with() != before {
-		t.Error("another link")
+		t.Error("the link was replaced before the peer had the key")
 	}
 	a.put(cartID(1), "on the old link")
-	await(t, "a change", func() bool { return b.has(cartID(1), "on the old link") })
+	await(t, "the change arrives", func() bool { return b.has(cartID(1), "on the old link") })
 	if err := b.SetKeys(ring(testKey, fresh)); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "another link", func() bool {
+	await(t, "a new link with the new key", func() bool {
 		l := with()
 		return l != nil && l != before && l.localKey == fresh.Fingerprint()
 	})
@@ -246,7 +246,7 @@ func TestKeyRemovedDuringHandshake(t *testing.T) {
 	_, _ = exchangeHello(tls, c.hello)
 	readUntilClosed(tls)
 	if a.core.Peers() != 0 {
-		t.Error("a link")
+		t.Error("got a link that uses the removed key")
 	}
 }
 
@@ -290,11 +290,11 @@ func TestKeysChangeUnderTraffic(t *testing.T) {
 	tr.stop()
 	await(t, "every word is held by the peer", func() bool { return tr.held.Load() == tr.words.Load() })
 	if !slices.Equal(a.words.all(cartID(1)), b.words.all(cartID(1))) {
-		t.Error("they differ")
+		t.Error("the nodes' carts differ")
 	}
 	for _, why := range []reason{gossipKey, linkCertificate} {
 		if n := a.Status().Refused[string(why)] + b.Status().Refused[string(why)]; n != 0 {
-			t.Errorf("%d refused: %s", n, why)
+			t.Errorf("got %d rejections for %s, want 0", n, why)
 		}
 	}
 }
@@ -314,11 +314,11 @@ func TestKeysCanBeReadDuringChange(t *testing.T) {
 		for ctx.Err() == nil {
 			secrets := m.ring.GetKeys()
 			if !slices.Equal(secrets[0], first) {
-				t.Error("another key is in use")
+				t.Error("the first key changed")
 			}
 			for _, secret := range secrets {
 				if len(secret) != len(first) {
-					t.Error("no key")
+					t.Error("got a key of the wrong length")
 				}
 			}
 		}
@@ -330,7 +330,7 @@ func TestKeysCanBeReadDuringChange(t *testing.T) {
 			}
 			got := m.ring.GetKeys()
 			if len(got) != len(keys.keys) {
-				t.Fatalf("%d keys, not %d", len(got), len(keys.keys))
+				t.Fatalf("got %d keys, want %d", len(got), len(keys.keys))
 			}
 		}
 	}

@@ -13,7 +13,7 @@ func TestKeyText(t *testing.T) {
 	k := GenerateKey()
 	text := k.Text()
 	if len(text) != 44 {
-		t.Fatalf("%d characters", len(text))
+		t.Fatalf("got %d characters, want 44", len(text))
 	}
 	for _, variant := range []string{text, text + "\n", "  " + text} {
 		if got, err := ParseKey(variant); err != nil || got != k {
@@ -54,7 +54,7 @@ func TestKeyIsNotShown(t *testing.T) {
 	slog.New(slog.NewTextHandler(&log, nil)).Info("start", "key", k, "options", struct{ Key Key }{k})
 	fmt.Fprintf(&log, "%v %+v %#v %s", k, struct{ Key Key }{k}, k, k)
 	if shown := log.String(); strings.Contains(shown, k.Text()) || strings.Contains(shown, fmt.Sprint(k.secret[0])+" "+fmt.Sprint(k.secret[1])) {
-		t.Errorf("shown: %s", shown)
+		t.Errorf("the output contains the key: %s", shown)
 	}
 }
 
@@ -62,12 +62,12 @@ func TestKeyUsesDiffer(t *testing.T) {
 	k := GenerateKey()
 	gossip, authority := k.derive(gossipUse), k.derive(authorityUse)
 	if bytes.Equal(gossip, authority) || bytes.Equal(gossip, k.secret[:]) || bytes.Equal(authority, k.secret[:]) {
-		t.Error("two uses of one secret")
+		t.Error("two uses share a secret")
 	}
 	if len(gossip) != 32 || len(authority) != 32 {
-		t.Errorf("%d and %d bytes", len(gossip), len(authority))
+		t.Errorf("got %d and %d bytes, want 32 each", len(gossip), len(authority))
 	}
 	if !bytes.Equal(gossip, k.derive(gossipUse)) {
-		t.Error("not the same twice")
+		t.Error("derive is not deterministic")
 	}
 }

@@ -28,14 +28,14 @@ func NewKeyring(keys ...Key) (Keyring, error) {
 		return Keyring{}, errNoKey
 	}
 	if len(keys) > MaxKeys {
-		return Keyring{}, fmt.Errorf("%d keys, of %d at most", len(keys), MaxKeys)
+		return Keyring{}, fmt.Errorf("too many cluster keys: got %d, the limit is %d", len(keys), MaxKeys)
 	}
 	for i, k := range keys {
 		if k.guessable() {
 			return Keyring{}, fmt.Errorf("%w: all of its bytes are equal", ErrKey)
 		}
 		if indexOfKey(keys[:i], k.Fingerprint()) >= 0 {
-			return Keyring{}, fmt.Errorf("the key %v twice", k.Fingerprint())
+			return Keyring{}, fmt.Errorf("duplicate cluster key %v", k.Fingerprint())
 		}
 	}
 	return Keyring{slices.Clone(keys)}, nil
@@ -62,7 +62,7 @@ func ParseKeyring(text string) (Keyring, error) {
 			return Keyring{}, fmt.Errorf("line %d repeats the key of line %d", number, lines[i])
 		}
 		if len(keys) == MaxKeys {
-			return Keyring{}, fmt.Errorf("line %d is one key too many: %d are the most", number, MaxKeys)
+			return Keyring{}, fmt.Errorf("line %d is one key too many: the limit is %d", number, MaxKeys)
 		}
 		keys, lines = append(keys, k), append(lines, number)
 	}
@@ -119,7 +119,7 @@ func (k Key) Fingerprint() Fingerprint { return Fingerprint(k.derive(fingerprint
 func ParseFingerprint(text string) (f Fingerprint, err error) {
 	b, err := hex.DecodeString(text)
 	if err != nil || len(b) != len(f) {
-		return Fingerprint{}, fmt.Errorf("%q is not the fingerprint of a key: 8 hexadecimal digits", text)
+		return Fingerprint{}, fmt.Errorf("%q is not a key fingerprint (expected 8 hexadecimal digits)", text)
 	}
 	return Fingerprint(b), nil
 }

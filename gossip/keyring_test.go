@@ -30,7 +30,7 @@ func TestKeyringLaws(t *testing.T) {
 		var text strings.Builder
 		for i, k := range keys {
 			if r.Fingerprints()[i] != k.Fingerprint() || !r.Has(k.Fingerprint()) {
-				t.Errorf("key %d is not where it was", i)
+				t.Errorf("key %d is missing or out of order", i)
 			}
 			text.WriteString(rapid.SampledFrom([]string{"", "\n", "# note\n", " \r\n\t#\r\n"}).Draw(t, "between"))
 			text.WriteString(rapid.SampledFrom([]string{"", " ", "\t"}).Draw(t, "before"))
@@ -40,16 +40,16 @@ func TestKeyringLaws(t *testing.T) {
 			}
 		}
 		if got, err := ParseKeyring(text.String()); err != nil || !got.Equal(r) {
-			t.Errorf("%v: of %q", err, text.String())
+			t.Errorf("got error %v or a different ring for %q", err, text.String())
 		}
 		other := slices.Clone(keys)
 		slices.Reverse(other)
 		if reversed, err := NewKeyring(other...); err != nil || reversed.Equal(r) != (len(keys) == 1) {
-			t.Errorf("the order does not count: %v", err)
+			t.Errorf("Equal ignores the order of keys (error: %v)", err)
 		}
 		for _, k := range all[len(r.keys):] {
 			if r.Has(k.Fingerprint()) != slices.Contains(keys, k) {
-				t.Error("a key that it was not made of")
+				t.Error("Has disagrees with the ring's keys")
 			}
 		}
 	})
@@ -62,7 +62,7 @@ func TestKeyringDoesNotChange(t *testing.T) {
 	keys[0] = GenerateKey()
 	r.Fingerprints()[0] = Fingerprint{}
 	if !r.Equal(ring(first, keys[1])) {
-		t.Error("changed from outside")
+		t.Error("the ring shares memory with its caller")
 	}
 }
 
@@ -81,7 +81,7 @@ func TestKeyringErrors(t *testing.T) {
 		"a note on the line": {text(k[0])[:44] + " # in use\n", "line 1 is not a cluster key"},
 		"two on one line":    {k[0].Text() + " " + k[1].Text(), "line 1 is not a cluster key"},
 		"guessable":          {text(k[0], Key{}), "line 2 is not a cluster key"},
-		"too many":           {"\n" + text(k...), "line 6 is one key too many: 4 are the most"},
+		"too many":           {"\n" + text(k...), "line 6 is one key too many: the limit is 4"},
 		"twice":              {text(k[0], k[1]) + "\n" + text(k[0]), "line 4 repeats the key of line 1"},
 	} {
 		_, err := ParseKeyring(tt.text)
@@ -99,7 +99,7 @@ func TestKeyringErrors(t *testing.T) {
 		"none": nil, "too many": k, "twice": {k[0], k[1], k[0]}, "guessable": {k[0], {}},
 	} {
 		if _, err := NewKeyring(keys...); err == nil {
-			t.Errorf("%s: taken", name)
+			t.Errorf("%s: accepted, want an error", name)
 		}
 	}
 }
@@ -114,19 +114,19 @@ func TestFingerprint(t *testing.T) {
 		t.Errorf("%v, %v", got, err)
 	}
 	if other, err := ParseKey(k.Text()); err != nil || other.Fingerprint() != f {
-		t.Errorf("one key has two: %v", err)
+		t.Errorf("the fingerprint changed after parsing (error: %v)", err)
 	}
 	if GenerateKey().Fingerprint() == f {
-		t.Error("two keys have one")
+		t.Error("two keys have the same fingerprint")
 	}
 	for _, use := range []string{gossipUse, authorityUse} {
 		if bytes.Contains(k.derive(use), f[:]) {
-			t.Error("it tells of a secret")
+			t.Error("the fingerprint is part of a derived secret")
 		}
 	}
 	for _, bad := range []string{"", "3f2a", "3f2a91bcd", "3f2a91bg", "3f2a91bc00"} {
 		if _, err := ParseFingerprint(bad); err == nil {
-			t.Errorf("%q: taken", bad)
+			t.Errorf("%q: accepted, want an error", bad)
 		}
 	}
 }

@@ -24,12 +24,12 @@ const (
 
 // Why a link is closed.
 var (
-	errStale      = errors.New("nothing heard for too long")
-	errReplaced   = errors.New("the peer has come with a new connection")
-	errStopped    = errors.New("this node stops")
-	errRenewed    = errors.New("the link gave way to one that was made with the keys in use")
-	errKeyRemoved = errors.New("the peer proved itself with a key that was removed")
-	errFrame      = errors.New("a frame of a length that no frame has")
+	errStale      = errors.New("timed out waiting for data from the peer")
+	errReplaced   = errors.New("replaced by a new connection from the peer")
+	errStopped    = errors.New("this node is stopping")
+	errRenewed    = errors.New("replaced by a link that uses the current cluster keys")
+	errKeyRemoved = errors.New("the peer authenticated with a cluster key that has been removed")
+	errFrame      = errors.New("invalid frame length")
 )
 
 // link is a connection with a peer after the hellos: two goroutines that carry frames between it and
@@ -191,7 +191,7 @@ func (l *link) read() error {
 	}
 }
 
-var errRejectedFrame = errors.New("a frame that the core refuses")
+var errRejectedFrame = errors.New("invalid frame")
 
 // readFrame returns the body of the next frame in b, or in a larger buffer.
 func readFrame(r io.Reader, b []byte, limit int) ([]byte, error) {
@@ -203,7 +203,7 @@ func readFrame(r io.Reader, b []byte, limit int) ([]byte, error) {
 	}
 	n := binary.BigEndian.Uint32(b[:frameHeader])
 	if n == 0 || n > uint32(limit) {
-		return b, fmt.Errorf("%w: %d bytes, of %d at most", errFrame, n, limit)
+		return b, fmt.Errorf("%w: %d bytes, the limit is %d", errFrame, n, limit)
 	}
 	if cap(b) < int(n) {
 		b = make([]byte, n, min(2*int(n), limit))
@@ -215,4 +215,4 @@ func readFrame(r io.Reader, b []byte, limit int) ([]byte, error) {
 	return b, nil
 }
 
-var errTruncated = errors.New("a frame that was cut off")
+var errTruncated = errors.New("truncated frame")

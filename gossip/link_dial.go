@@ -102,7 +102,7 @@ func (d *dials) recordFailure(start uint64, err error, wasStable bool) {
 	name, failures := p.Name, p.failures
 	d.mu.Unlock()
 	if failures == 1 {
-		d.logger.Info("gossip: dialling", "peer", name, "error", err)
+		d.logger.Info("gossip: no link to peer; redialing", "peer", name, "error", err)
 	}
 }
 

@@ -64,7 +64,7 @@ func (ls *links) serveAccepted(ctx context.Context, raw net.Conn, ours hello, se
 		return
 	}
 	if err == nil && in.peer.Start >= ours.Start {
-		err = fmt.Errorf("%w: %s is to be dialled from here", errIdentity, in.peer.Name)
+		err = fmt.Errorf("%w: %s dialed this node, but the node with the smaller start id must dial", errIdentity, in.peer.Name)
 	}
 	if err != nil && ctx.Err() == nil {
 		ls.reject(raw, err)
@@ -87,7 +87,7 @@ func (ls *links) exchangeHellos(conn authConn, ours hello) (in handshakeResult, 
 		return in, err
 	}
 	if conn.peer != h.Start {
-		return in, fmt.Errorf("%w: %s says that it is %s", errIdentity, formatStart(conn.peer), h.Name)
+		return in, fmt.Errorf("%w: the certificate has start id %s, but the hello names %s", errIdentity, formatStart(conn.peer), h.Name)
 	}
 	in.peerKey, in.localKey, in.remote = conn.peerKey, conn.localKey, h.Region != ours.Region
 	if in.wire, err = ours.negotiate(h); err != nil {

@@ -25,10 +25,10 @@ const (
 
 // What a hello is refused for.
 var (
-	errLabel  = errors.New("another label")
-	errRegion = errors.New("another region")
-	errBridge = errors.New("another region, and one of the two is no bridge") // now: who is one, some hear late
-	errWire   = errors.New("no common version of the frames")
+	errLabel  = errors.New("gossip label mismatch")
+	errRegion = errors.New("region mismatch")
+	errBridge = errors.New("a link between regions needs a bridge at both ends") // now: who is one, some hear late
+	errWire   = errors.New("no common wire version")
 )
 
 func appendHello(b []byte, h hello) []byte {
@@ -49,7 +49,7 @@ func decodeHello(b []byte) (hello, error) {
 	r := pack.NewReader(b, replication.ErrMalformed)
 	fields := r.Array(1)
 	if fields < minHelloFields {
-		r.Failf("a hello of %d fields", fields)
+		r.Failf("hello has only %d fields", fields)
 	}
 	h := hello{Member: replication.Member{MinWire: r.Uint(), MaxWire: r.Uint()}}
 	h.label = r.Text(maxLabel)
@@ -87,13 +87,13 @@ func (h hello) negotiate(theirs hello) (wire uint64, err error) {
 	wire = min(h.MaxWire, theirs.MaxWire)
 	switch {
 	case theirs.label != h.label:
-		return 0, fmt.Errorf("%w: %q, and here it is %q", errLabel, theirs.label, h.label)
+		return 0, fmt.Errorf("%w: the peer has %q, this node has %q", errLabel, theirs.label, h.label)
 	case theirs.Region != h.Region && h.Bridge != theirs.Bridge:
-		return 0, fmt.Errorf("%w: %q, and here it is %q", errBridge, theirs.Region, h.Region)
+		return 0, fmt.Errorf("%w: the peer is in %q, this node is in %q", errBridge, theirs.Region, h.Region)
 	case theirs.Region != h.Region && !h.Bridge:
-		return 0, fmt.Errorf("%w: %q, and here it is %q", errRegion, theirs.Region, h.Region)
+		return 0, fmt.Errorf("%w: the peer is in %q, this node is in %q", errRegion, theirs.Region, h.Region)
 	case wire < max(h.MinWire, theirs.MinWire):
-		return 0, fmt.Errorf("%w: %d to %d there, %d to %d here", errWire,
+		return 0, fmt.Errorf("%w: the peer supports %d to %d, this node %d to %d", errWire,
 			theirs.MinWire, theirs.MaxWire, h.MinWire, h.MaxWire)
 	}
 	return wire, nil

@@ -89,7 +89,7 @@ func TestBadInputAtTheLinkPort(t *testing.T) {
 		}},
 		{"no protocol", linkProtocols, func(t *testing.T, conn net.Conn) { readUntilClosed(good(t).clientOffering(conn)) }},
 		{"another protocol", linkProtocols, func(t *testing.T, conn net.Conn) { readUntilClosed(good(t).clientOffering(conn, "cartd-link/9", "h2")) }},
-		{"requests of a stranger", linkStranger, func(t *testing.T, conn net.Conn) {
+		{"requests from a non-member", linkStranger, func(t *testing.T, conn net.Conn) {
 			readUntilClosed(good(t).clientOffering(conn, requestProtocol))
 		}},
 		{"requests under another key", linkCertificate, func(t *testing.T, conn net.Conn) {
@@ -134,12 +134,12 @@ func TestBadInputAtTheLinkPort(t *testing.T) {
 			c.MinWire, c.MaxWire = replication.MaxWire+1, replication.MaxWire+9
 			c.greet(conn)
 		}},
-		{"another's start id", linkIdentity, func(t *testing.T, conn net.Conn) {
+		{"start id of another process", linkIdentity, func(t *testing.T, conn net.Conn) {
 			c := good(t)
 			c.hello = newCaller(t, testKey, 8).hello
 			c.greet(conn)
 		}},
-		{"one that is to be dialled", linkIdentity, func(t *testing.T, conn net.Conn) {
+		{"dialer with the greater start id", linkIdentity, func(t *testing.T, conn net.Conn) {
 			newCaller(t, testKey, 1<<64-1).greet(conn)
 		}},
 		{"oversized frame", frameSize, func(t *testing.T, conn net.Conn) {
@@ -169,7 +169,7 @@ func TestBadInputAtTheLinkPort(t *testing.T) {
 				other := start(t, Options{Network: network.host(hosts[1]), Join: []string{target.addr()}})
 				time.Sleep(5 * time.Second)
 				if !linked(target, other) {
-					t.Fatal("no cluster")
+					t.Fatal("the nodes did not form a cluster")
 				}
 				conn, err := network.host("10.0.0.9").Dial(t.Context(), target.Status().Self.LinkAddr)
 				if err != nil {
@@ -178,18 +178,18 @@ func TestBadInputAtTheLinkPort(t *testing.T) {
 				began := time.Now()
 				tt.do(t, conn)
 				if d := time.Since(began); d > handshakeTimeout {
-					t.Errorf("it took %v", d)
+					t.Errorf("rejection took %v, want at most the handshake timeout", d)
 				}
 				synctest.Wait()
 				conn.Close()
 				time.Sleep(time.Second)
 				for why, n := range target.Status().Refused {
 					if want := map[bool]uint64{true: 1}[why == string(tt.why)]; n != want {
-						t.Errorf("%s: %d", why, n)
+						t.Errorf("%s: unexpected count %d", why, n)
 					}
 				}
 				if !linked(target, other) {
-					t.Error("the cluster suffers")
+					t.Error("the bad input broke the cluster's links")
 				}
 			})
 		})
@@ -212,14 +212,14 @@ func TestNewConnectionReplacesTheOld(t *testing.T) {
 			last = newCaller(t, testKey, 7).greet(conn)
 			synctest.Wait()
 			if n := target.core.Peers(); n != 1 {
-				t.Fatalf("%d peers", n)
+				t.Fatalf("got %d peers, want 1", n)
 			}
 		}
 		if n := target.Status().Refused[string(linkReplaced)]; n != 2 {
-			t.Errorf("%d replaced", n)
+			t.Errorf("got %d replaced links, want 2", n)
 		}
 		if _, err := readFrame(last, nil, replication.MaxFrame); err != nil {
-			t.Errorf("the last one: %v", err)
+			t.Errorf("reading from the newest connection: %v", err)
 		}
 	})
 }
@@ -238,7 +238,7 @@ func TestIdleConnectionFlood(t *testing.T) {
 			defer conn.Close()
 		}
 	}
-	await(t, "all but the last ones go", func() bool {
+	await(t, "all but the newest connections are evicted", func() bool {
 		rejected := a.Status().Refused
 		return rejected[string(linkCrowd)] == many-maxHalfOpen && rejected[string(gossipCrowd)] == many-maxStreams
 	})
@@ -250,9 +250,9 @@ func TestIdleConnectionFlood(t *testing.T) {
 	}
 	began := time.Now()
 	b := start(t, Options{Member: replication.Member{Start: 1}, Join: []string{a.addr()}})
-	await(t, "a peer comes in", func() bool { return linked(a, b) })
+	await(t, "a peer links", func() bool { return linked(a, b) })
 	if d := time.Since(began); d > handshakeTimeout {
-		t.Errorf("a peer came in after %v only", d)
+		t.Errorf("linking took %v, want at most the handshake timeout", d)
 	}
 }
 
@@ -276,7 +276,7 @@ func TestPeerThatDoesNotRead(t *testing.T) {
 	newCaller(t, testKey, 7).greet(conn)
 	await(t, "a link", func() bool { return a.core.Peers() == 1 })
 	for i := range 100 {
-		a.core.Replicate(cartID(i), make([]byte, 100<<10), func(uint64) { t.Error("held") })
+		a.core.Replicate(cartID(i), make([]byte, 100<<10), func(uint64) { t.Error("a peer that does not read acknowledged a payload") })
 	}
 	await(t, "the end of the link", func() bool { return a.core.Peers() == 0 })
 }
@@ -297,7 +297,7 @@ func TestRightKeyWrongProcess(t *testing.T) {
 		}()
 		defer here.Close()
 		err = tls.Client(here, client.client(9, linkProtocol)).Handshake()
-		if want := fmt.Sprintf("%s answers for %s", formatStart(8), formatStart(9)); !errors.Is(err, errIdentity) || !containsText(err, want) {
+		if want := fmt.Sprintf("got start id %s, want %s", formatStart(8), formatStart(9)); !errors.Is(err, errIdentity) || !containsText(err, want) {
 			t.Errorf("%v", err)
 		}
 	})
@@ -320,5 +320,5 @@ func TestFrameThatTrickles(t *testing.T) {
 		expect(t, "stale links", len(core.Tick()), 0)
 	}
 	now = now.Add(deadAfter)
-	expect(t, "stale links when nothing comes", len(core.Tick()), 1)
+	expect(t, "stale links after silence", len(core.Tick()), 1)
 }

@@ -51,9 +51,9 @@ const (
 )
 
 var (
-	errHandshake = errors.New("TLS handshake")
-	errProtocol  = errors.New("no protocol that is spoken here")
-	errIdentity  = errors.New("not the process that it should be")
+	errHandshake = errors.New("TLS handshake failed")
+	errProtocol  = errors.New("no supported ALPN protocol")
+	errIdentity  = errors.New("unexpected peer identity")
 )
 
 func newCredentials(keys Keyring, start uint64) (*credentials, error) {
@@ -121,7 +121,7 @@ func (id *credentials) server() *tls.Config {
 	c.SessionTicketsDisabled = true
 	c.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		if !slices.ContainsFunc(hello.SupportedProtos, func(p string) bool { return slices.Contains(c.NextProtos, p) }) {
-			return nil, fmt.Errorf("%w, of %d offered", errProtocol, len(hello.SupportedProtos))
+			return nil, fmt.Errorf("%w among the %d offered", errProtocol, len(hello.SupportedProtos))
 		}
 		return nil, nil
 	}
@@ -140,7 +140,7 @@ func (id *credentials) client(peer uint64, protocol string) *tls.Config {
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		start, err := startOf(s)
 		if err == nil && start != peer {
-			err = fmt.Errorf("%w: %s answers for %s", errIdentity, formatStart(start), formatStart(peer))
+			err = fmt.Errorf("%w: got start id %s, want %s", errIdentity, formatStart(start), formatStart(peer))
 		}
 		return err
 	}
@@ -195,7 +195,7 @@ func (id *credentials) peerKey(s tls.ConnectionState) (Fingerprint, error) {
 			}
 		}
 	}
-	return Fingerprint{}, fmt.Errorf("%w: no authority of it is known", errIdentity)
+	return Fingerprint{}, fmt.Errorf("%w: its certificate was not issued by a known cluster key", errIdentity)
 }
 
 // has reports whether the key of a fingerprint is among those that prove something.

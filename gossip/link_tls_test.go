@@ -28,10 +28,10 @@ func TestCredentialsDoNotExpire(t *testing.T) {
 		}
 	}
 	if !a.pool.Equal(b.pool) {
-		t.Error("two authorities of one key")
+		t.Error("one key yields two different authorities")
 	}
 	if a.pool.Equal(newCaller(t, GenerateKey(), 1).pool) {
-		t.Error("one authority of two keys")
+		t.Error("two keys yield the same authority")
 	}
 	if bytes.Contains(a.leaf.Certificate[0], testKey.secret[:]) {
 		t.Error("the key is in the certificate")

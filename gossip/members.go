@@ -200,7 +200,7 @@ func (m *members) announce() {
 		return
 	}
 	if err := list.UpdateNode(broadcastTimeout); err != nil {
-		m.o.Logger.Debug("gossip: nobody knows of the change yet", "error", err) // the next push/pull tells
+		m.o.Logger.Debug("gossip: state change not broadcast yet; the next push/pull will carry it", "error", err) // the next push/pull tells
 	}
 }
 
@@ -228,7 +228,7 @@ func (m *members) find(other replication.Member) (replication.Member, error) {
 	case !found:
 		return other, nil
 	case known.Region != other.Region:
-		return replication.Member{}, fmt.Errorf("%w: %s is in region %q and in %q", errConflict, other.Name, known.Region, other.Region)
+		return replication.Member{}, fmt.Errorf("%w: %s claims both region %q and region %q", errConflict, other.Name, known.Region, other.Region)
 	}
 	return known, nil
 }
@@ -262,6 +262,6 @@ func (m *members) conflictLocked(other replication.Member) error {
 	return fmt.Errorf("%w: %s and %s", errConflict, taken, other.Name)
 }
 
-var errConflict = errors.New("two processes have one start id: they are copies of one machine, perhaps, with the state of its random numbers")
+var errConflict = errors.New("two processes have the same start id (was a running machine cloned? restart one of them)")
 
 func (m *members) signal() { poke(m.changed) }

@@ -33,7 +33,7 @@ const (
 // maxChallengePause bounds the pauses between challenges, which double from minRedial on.
 const maxChallengeDelay = 2 * time.Second
 
-var errStaleReply = errors.New("not the answer to this challenge")
+var errStaleReply = errors.New("the reply does not match the challenge")
 
 // candidate is a process that memberlist takes for alive, and that has not proved it yet.
 type candidate struct {
@@ -57,7 +57,7 @@ func (m *members) addCandidateLocked(other replication.Member) {
 				return
 			}
 			if delay == 4*minRedial { // once, and not for a hiccup
-				m.o.Logger.Info("gossip: an announced node does not answer, and is no member until it does", "peer", other.Name, "error", err)
+				m.o.Logger.Info("gossip: announced node does not respond on its gossip port; it is not a member until it does", "peer", other.Name, "error", err)
 			}
 		}
 		m.mu.Lock()

@@ -152,7 +152,7 @@ func TestReplayDoesNotReviveMembers(t *testing.T) {
 		recorded.replay(t, network.host("10.0.0.9"), hosts[0])
 		recorded.replay(t, network.host("10.0.0.9"), hosts[2])
 		if survivor.members.list.NumMembers() == 2 || successor.wan.pool.list.NumMembers() == 2 {
-			t.Fatal("memberlist did not believe the recording")
+			t.Fatal("memberlist ignored the recording, so the test proves nothing")
 		}
 		for range 100 {
 			time.Sleep(200 * time.Millisecond)
@@ -228,7 +228,7 @@ func TestCandidateThatAnswersLate(t *testing.T) {
 		network.heal(hosts[2:], []string{"10.0.0.4"})
 		time.Sleep(maxChallengeDelay + time.Second)
 		if !linked(append(nodes, newcomer)...) {
-			t.Error("still apart")
+			t.Error("the newcomer is not linked after the network healed")
 		}
 	})
 }

@@ -40,7 +40,7 @@ func (m *members) NotifyAlive(n *memberlist.Node) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if other.Region != m.self.Region && !m.o.wanPool {
-		err = fmt.Errorf("%w: %q, and here it is %q", errRegion, other.Region, m.self.Region)
+		err = fmt.Errorf("%w: the peer is in %q, this node is in %q", errRegion, other.Region, m.self.Region)
 		m.rejections.add(gossipRegion, n.Address(), err)
 		return err
 	}
@@ -52,7 +52,7 @@ func (m *members) NotifyAlive(n *memberlist.Node) error {
 
 // NotifyConflict counts a process that comes with the name of another one.
 func (m *members) NotifyConflict(existing, other *memberlist.Node) {
-	err := fmt.Errorf("%w: %s is at %s and at %s", errConflict, existing.Name, existing.Address(), other.Address())
+	err := fmt.Errorf("%w: %s is announced at both %s and %s", errConflict, existing.Name, existing.Address(), other.Address())
 	m.rejections.add(gossipConflict, other.Address(), err)
 }
 

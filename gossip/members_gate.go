@@ -31,9 +31,9 @@ const (
 // What the gate refuses a message for.
 var (
 	errPlaintext  = errors.New("not encrypted")
-	errKey        = errors.New("encrypted with another key")
-	errSize       = errors.New("too long")
-	errCompressed = errors.New("compressed")
+	errKey        = errors.New("encrypted with an unknown cluster key")
+	errSize       = errors.New("message too long")
+	errCompressed = errors.New("unexpected compressed message")
 )
 
 // gate knows what memberlist's messages have to look like: encrypted with a key of this node and under the
@@ -147,7 +147,7 @@ func (g *gate) readStream(r io.Reader) ([]byte, error) {
 	}
 	n := binary.BigEndian.Uint32(b.Bytes()[label+1:])
 	if n > maxStream {
-		return nil, fmt.Errorf("%w: %d bytes, of %d at most", errSize, n, maxStream)
+		return nil, fmt.Errorf("%w: %d bytes, the limit is %d", errSize, n, maxStream)
 	}
 	if err := readMore(&b, r, int(n)); err != nil {
 		return nil, err

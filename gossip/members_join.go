@@ -27,7 +27,7 @@ const (
 func (m *members) join(ctx context.Context, addr string) {
 	resolved, err := resolve(ctx, addr)
 	if err != nil {
-		m.o.Logger.Warn("gossip: address to join", "addr", addr, "error", err)
+		m.o.Logger.Warn("gossip: cannot resolve a join address; will retry", "addr", addr, "error", err)
 	}
 	attempts := make(map[string]joinResult, len(resolved))
 	for _, r := range resolved {
@@ -57,13 +57,13 @@ func (m *members) joinAt(addr string) joinResult {
 	case err == nil:
 		return joinSucceeded
 	case strings.Contains(err.Error(), errKeyRejected.Error()): // memberlist keeps the text alone
-		m.o.Logger.Warn("gossip: the cluster key of this node is refused", "by", addr)
+		m.o.Logger.Warn("gossip: another node rejected this node's cluster key; give all nodes the same keys", "by", addr)
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.rejoin.stopQuickRetries(addr) // this is no partition, and each retry would log the warning again
 		return joinKeyRejected
 	}
-	m.o.Logger.Debug("gossip: join", "addr", addr, "error", err)
+	m.o.Logger.Debug("gossip: join failed; will retry", "addr", addr, "error", err)
 	return joinFailed
 }
 

@@ -53,17 +53,17 @@ func TestRemovedKeyIsReported(t *testing.T) {
 		late := []testNode{startAt("10.0.0.2", removed, replication.Joining), startAt("10.0.0.3", removed, replication.Joining)}
 		for _, wait := range []time.Duration{time.Second, convergeTime} {
 			time.Sleep(wait)
-			expect(t, "the node that serves is refused by", good.RefusedBy(), nil)
+			expect(t, "RefusedBy of the active node", good.RefusedBy(), nil)
 			for _, n := range late {
-				expect(t, "refused by", n.RefusedBy(), seeds[:1])
+				expect(t, "RefusedBy with a removed key", n.RefusedBy(), seeds[:1])
 			}
 		}
-		expect(t, "the right key", late[0].SetKeys(ring(testKey)), nil)
+		expect(t, "SetKeys error", late[0].SetKeys(ring(testKey)), nil)
 		time.Sleep(2 * rejoinEvery)
-		expect(t, "with the right key, refused by", late[0].RefusedBy(), nil)
+		expect(t, "RefusedBy with the right key", late[0].RefusedBy(), nil)
 		_ = good.Close()
 		time.Sleep(2 * rejoinEvery)
-		expect(t, "when nobody else serves, refused by", late[1].RefusedBy(), nil)
+		expect(t, "RefusedBy without active nodes", late[1].RefusedBy(), nil)
 	})
 }
 

@@ -69,12 +69,12 @@ func appendAddr(b []byte, addr string) []byte {
 // version added are ignored.
 func decodeMetadata(name, gossipAddr string, b []byte) (replication.Member, error) {
 	if len(b) > maxMetadata {
-		return replication.Member{}, fmt.Errorf("%w: %d bytes of metadata", replication.ErrMalformed, len(b))
+		return replication.Member{}, fmt.Errorf("%w: metadata too long (%d bytes)", replication.ErrMalformed, len(b))
 	}
 	r := pack.NewReader(b, replication.ErrMalformed)
 	fields := r.Array(1)
 	if fields < minMetadataFields {
-		r.Failf("metadata of %d fields", fields)
+		r.Failf("metadata has only %d fields", fields)
 	}
 	m := replication.Member{
 		Name:       name,
@@ -110,7 +110,7 @@ func readAddr(r *pack.Reader, limit int) string {
 	}
 	var a netip.AddrPort
 	if err := a.UnmarshalBinary(b); err != nil {
-		r.Failf("an address: %v", err)
+		r.Failf("invalid address: %v", err)
 		return ""
 	}
 	return a.String()
@@ -120,7 +120,7 @@ func readAddr(r *pack.Reader, limit int) string {
 func readFingerprints(r *pack.Reader) (prints []Fingerprint) {
 	b := r.Bytes(maxFingerprintBytes)
 	if len(b)%len(Fingerprint{}) != 0 {
-		r.Failf("fingerprints of %d bytes", len(b))
+		r.Failf("invalid length of key fingerprints (%d bytes)", len(b))
 		return nil
 	}
 	for f := range slices.Chunk(b, len(Fingerprint{})) {
@@ -134,23 +134,23 @@ func checkMember(m replication.Member) error {
 	_, err := netip.ParseAddrPort(m.LinkAddr)
 	switch {
 	case m.Start == 0:
-		return fmt.Errorf("%w: no start id", replication.ErrMalformed)
+		return fmt.Errorf("%w: missing start id", replication.ErrMalformed)
 	case len(m.Name) > maxName || !strings.HasSuffix(m.Name, "/"+formatStart(m.Start)):
-		return fmt.Errorf("%w: the name %.*q of start id %s", replication.ErrMalformed, maxName, m.Name, formatStart(m.Start))
+		return fmt.Errorf("%w: name %.*q is too long or does not match start id %s", replication.ErrMalformed, maxName, m.Name, formatStart(m.Start))
 	case len(m.Region) > maxPlace, len(m.Zone) > maxPlace:
-		return fmt.Errorf("%w: a region or zone of more than %d bytes", replication.ErrMalformed, maxPlace)
+		return fmt.Errorf("%w: region or zone is longer than %d bytes", replication.ErrMalformed, maxPlace)
 	case len(m.APIAddr) > maxAPIAddr:
-		return fmt.Errorf("%w: an API address of more than %d bytes", replication.ErrMalformed, maxAPIAddr)
+		return fmt.Errorf("%w: API address is longer than %d bytes", replication.ErrMalformed, maxAPIAddr)
 	case err != nil || len(m.LinkAddr) > maxLinkAddr:
-		return fmt.Errorf("%w: the link address %.*q", replication.ErrMalformed, maxLinkAddr, m.LinkAddr)
+		return fmt.Errorf("%w: invalid link address %.*q", replication.ErrMalformed, maxLinkAddr, m.LinkAddr)
 	case m.WANAddr != "" && !isWANAddr(m.WANAddr):
-		return fmt.Errorf("%w: the WAN address %.*q", replication.ErrMalformed, maxLinkAddr, m.WANAddr)
+		return fmt.Errorf("%w: invalid WAN address %.*q", replication.ErrMalformed, maxLinkAddr, m.WANAddr)
 	case m.State == 0:
-		return fmt.Errorf("%w: no state", replication.ErrMalformed)
+		return fmt.Errorf("%w: missing member state", replication.ErrMalformed)
 	case len(m.Keys) > MaxKeys:
-		return fmt.Errorf("%w: %d keys", replication.ErrMalformed, len(m.Keys))
+		return fmt.Errorf("%w: too many keys (%d)", replication.ErrMalformed, len(m.Keys))
 	case m.MinWire == 0 || m.MinWire > m.MaxWire:
-		return fmt.Errorf("%w: wire versions %d to %d", replication.ErrMalformed, m.MinWire, m.MaxWire)
+		return fmt.Errorf("%w: invalid wire version range %d to %d", replication.ErrMalformed, m.MinWire, m.MaxWire)
 	}
 	return nil
 }

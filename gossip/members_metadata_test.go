@@ -36,7 +36,7 @@ func TestMetadata(t *testing.T) {
 	m := testMember()
 	b := encodeMetadata(m)
 	if len(b) > maxMetadata {
-		t.Fatalf("%d bytes", len(b))
+		t.Fatalf("got %d bytes, more than maxMetadata", len(b))
 	}
 	if got, err := decodeMetadata(m.Name, m.GossipAddr, b); err != nil || !reflect.DeepEqual(got, m) {
 		t.Errorf("%v\n%+v\n%+v", err, got, m)
@@ -113,23 +113,23 @@ func TestMetadataRejectsBadWANAddresses(t *testing.T) {
 
 func TestMemberCheck(t *testing.T) {
 	for name, spoil := range map[string]func(*replication.Member){
-		"no start id":    func(m *replication.Member) { m.Start = 0 },
-		"another's name": func(m *replication.Member) { m.Start-- },
-		"name":           func(m *replication.Member) { m.Name = strings.Repeat("n", maxName) + m.Name },
-		"region":         func(m *replication.Member) { m.Region += "r" },
-		"zone":           func(m *replication.Member) { m.Zone += "z" },
-		"no state":       func(m *replication.Member) { m.State = 0 },
-		"no link":        func(m *replication.Member) { m.LinkAddr = "" },
-		"link by name":   func(m *replication.Member) { m.LinkAddr = "localhost:1" },
-		"API":            func(m *replication.Member) { m.APIAddr += "a" },
-		"WAN by name":    func(m *replication.Member) { m.WANAddr = "localhost:1" },
-		"WAN zone":       func(m *replication.Member) { m.WANAddr = "[fe80::1%eth0]:1" },
-		"WAN mapped":     func(m *replication.Member) { m.WANAddr = "[::ffff:10.0.0.1]:1" },
-		"WAN nowhere":    func(m *replication.Member) { m.WANAddr = "0.0.0.0:1" },
-		"WAN port":       func(m *replication.Member) { m.WANAddr = "10.0.0.1:0" },
-		"keys":           func(m *replication.Member) { m.Keys = append(m.Keys, Fingerprint{5}) },
-		"no wire":        func(m *replication.Member) { m.MinWire = 0 },
-		"wires":          func(m *replication.Member) { m.MinWire, m.MaxWire = 2, 1 },
+		"no start id":                func(m *replication.Member) { m.Start = 0 },
+		"name with another start id": func(m *replication.Member) { m.Start-- },
+		"name":                       func(m *replication.Member) { m.Name = strings.Repeat("n", maxName) + m.Name },
+		"region":                     func(m *replication.Member) { m.Region += "r" },
+		"zone":                       func(m *replication.Member) { m.Zone += "z" },
+		"no state":                   func(m *replication.Member) { m.State = 0 },
+		"no link":                    func(m *replication.Member) { m.LinkAddr = "" },
+		"link by name":               func(m *replication.Member) { m.LinkAddr = "localhost:1" },
+		"API":                        func(m *replication.Member) { m.APIAddr += "a" },
+		"WAN by name":                func(m *replication.Member) { m.WANAddr = "localhost:1" },
+		"WAN zone":                   func(m *replication.Member) { m.WANAddr = "[fe80::1%eth0]:1" },
+		"WAN mapped":                 func(m *replication.Member) { m.WANAddr = "[::ffff:10.0.0.1]:1" },
+		"WAN unspecified":            func(m *replication.Member) { m.WANAddr = "0.0.0.0:1" },
+		"WAN port":                   func(m *replication.Member) { m.WANAddr = "10.0.0.1:0" },
+		"keys":                       func(m *replication.Member) { m.Keys = append(m.Keys, Fingerprint{5}) },
+		"no wire":                    func(m *replication.Member) { m.MinWire = 0 },
+		"wires":                      func(m *replication.Member) { m.MinWire, m.MaxWire = 2, 1 },
 	} {
 		m := testMember()
 		spoil(&m)
@@ -145,7 +145,7 @@ func TestHello(t *testing.T) {
 	h := hello{label: strings.Repeat("l", maxLabel), Member: m}
 	b := appendHello(nil, h)
 	if len(b) > maxHello {
-		t.Fatalf("%d bytes", len(b))
+		t.Fatalf("got %d bytes, more than maxHello", len(b))
 	}
 	if got, err := decodeHello(b); err != nil || !reflect.DeepEqual(got, h) {
 		t.Errorf("%v\n%+v\n%+v", err, got, h)
@@ -157,12 +157,12 @@ func TestHello(t *testing.T) {
 	}
 	b[0]++
 	if got, err := decodeHello(pack.AppendUint(b, 7)); err != nil || !reflect.DeepEqual(got, h) {
-		t.Errorf("of a later version: %v\n%+v", err, got)
+		t.Errorf("later version: %v\n%+v", err, got)
 	}
 	b[0] -= 2
 	h.Bridge = false
 	if got, err := decodeHello(b[:len(b)-1]); err != nil || !reflect.DeepEqual(got, h) {
-		t.Errorf("of an earlier version: %v\n%+v", err, got)
+		t.Errorf("earlier version: %v\n%+v", err, got)
 	}
 }
 

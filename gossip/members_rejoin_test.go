@@ -17,11 +17,11 @@ var day = time.Date(2026, 5, 4, 3, 2, 1, 0, time.UTC)
 func TestRejoinSeeds(t *testing.T) {
 	r := testRejoin("10.0.0.1:7946", "10.0.0.2:7946", "10.0.0.3:7946", "cartd.example:7946")
 	if got, want := r.Due(day), []string{"10.0.0.2:7946", "10.0.0.3:7946", "cartd.example:7946"}; !slices.Equal(got, want) {
-		t.Errorf("at first %v", got)
+		t.Errorf("first round: got %v", got)
 	}
 	r.Alive("10.0.0.2:7946")
 	if got := r.Due(day.Add(time.Millisecond)); got != nil {
-		t.Errorf("at once %v", got)
+		t.Errorf("right after a round: got %v, want none", got)
 	}
 	if got, want := r.Due(day.Add(time.Minute)), []string{"10.0.0.3:7946", "cartd.example:7946"}; !slices.Equal(got, want) {
 		t.Errorf("one alive: %v", got)
@@ -46,7 +46,7 @@ func TestRejoinRounds(t *testing.T) {
 	r := testRejoin("10.0.0.2:7946")
 	at := rounds(r, day, time.Minute)
 	if len(at) < 6 || at[1] > 1200*time.Millisecond || at[2]-at[1] > 2300*time.Millisecond {
-		t.Errorf("alone: %v", at)
+		t.Errorf("without members: got rounds at %v, want intervals that double from 1s", at)
 	}
 	r.Alive("10.0.0.3:7946")
 	at = rounds(r, day.Add(time.Hour), 10*time.Minute)
@@ -54,11 +54,11 @@ func TestRejoinRounds(t *testing.T) {
 	for i := 1; i < len(at); i++ {
 		d := at[i] - at[i-1]
 		if intervals[d] = true; d < 13*time.Second || d > 17*time.Second {
-			t.Errorf("%v between two rounds", d)
+			t.Errorf("got %v between two rounds, want about 15s", d)
 		}
 	}
 	if len(at) < 36 || len(intervals) < 10 {
-		t.Errorf("%d rounds in 10 minutes, %d distances", len(at), len(intervals))
+		t.Errorf("got %d rounds in 10 minutes with %d distinct intervals, want at least 36 and 10", len(at), len(intervals))
 	}
 }
 
@@ -137,11 +137,11 @@ func TestRejoinNamedSeeds(t *testing.T) {
 	r.Name([]string{"10.0.0.2:7946", "10.0.0.3:7946"})
 	now := day.Add(time.Minute)
 	if got, want := r.Due(now), []string{"10.0.0.2:7946", "10.0.0.3:7946"}; !slices.Equal(got, want) {
-		t.Errorf("at once %v", got)
+		t.Errorf("after naming a new seed: got %v, want both seeds", got)
 	}
 	r.Name([]string{"10.0.0.3:7946"})
 	if got := r.Due(now); got != nil {
-		t.Errorf("again %v", got)
+		t.Errorf("after naming a known seed: got %v, want none", got)
 	}
 	r.Alive("10.0.0.2:7946")
 	r.Alive("10.0.0.3:7946")
@@ -151,11 +151,11 @@ func TestRejoinNamedSeeds(t *testing.T) {
 		t.Errorf("with a live member, before the next round: got %v, want only the lost address %v", got, want)
 	}
 	if got, want := r.Due(now.Add(time.Minute)), []string{"10.0.0.3:7946", "10.0.0.4:7946"}; !slices.Equal(got, want) {
-		t.Errorf("missing: %v", got)
+		t.Errorf("next round: got %v, want the missing seeds", got)
 	}
 	r.Name(nil)
 	if got, want := r.Due(now.Add(time.Hour)), []string{"10.0.0.3:7946"}; !slices.Equal(got, want) { // it was lost
-		t.Errorf("none is named: %v", got)
+		t.Errorf("without named seeds: got %v, want the lost address", got)
 	}
 }
 
@@ -166,11 +166,11 @@ func TestRejoinReplacement(t *testing.T) {
 	r.Alive("10.0.0.2:7946")
 	r.Lost("10.0.0.2:7946", day)
 	if r.Missing("10.0.0.2:7946") || r.Due(day) != nil {
-		t.Error("missing while one is there")
+		t.Error("the address is missing although a member is alive there")
 	}
 	r.Lost("10.0.0.2:7946", day)
 	if !r.Missing("10.0.0.2:7946") {
-		t.Error("not missing")
+		t.Error("the address is not missing after its last member was lost")
 	}
 	if got := r.Due(day.Add(time.Minute)); !slices.Equal(got, []string{"10.0.0.2:7946"}) {
 		t.Errorf("%v", got)
@@ -178,9 +178,9 @@ func TestRejoinReplacement(t *testing.T) {
 	r.Alive("10.0.0.2:7946")
 	r.Left("10.0.0.2:7946")
 	if !r.Missing("10.0.0.2:7946") || r.Due(day.Add(time.Hour)) != nil {
-		t.Error("calls one that has left")
+		t.Error("an address is due although its member left")
 	}
 	if r.Missing("10.0.0.1:7946") {
-		t.Error("misses itself")
+		t.Error("the process's own address is missing")
 	}
 }

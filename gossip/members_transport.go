@@ -23,7 +23,7 @@ const maxStreams = 32
 // Without it a node with an old key could not tell its region from one that is down.
 const keyRejectedTag = 253
 
-var errKeyRejected = errors.New("the cluster key is refused")
+var errKeyRejected = errors.New("the peer rejected the cluster key")
 
 // transport is the gossip port: the datagrams and the streams of memberlist. Nothing reaches
 // memberlist that was not encrypted with a key and under the label of the cluster, so that what it

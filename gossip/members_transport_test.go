@@ -91,7 +91,7 @@ func TestBadInputAtTheGossipPort(t *testing.T) {
 		{"another key", "udp", labeled("cartd", seal(other, ping, label)), gossipKey},
 		{"another key's bomb", "udp", labeled("cartd", seal(other, exploding, label)), gossipKey},
 		{"sealed under another label", "udp", labeled("cartd", seal(testKey, ping, []byte("other"))), gossipKey},
-		{"sealed void", "udp", labeled("cartd", seal(testKey, nil, label)), gossipKey},
+		{"empty sealed message", "udp", labeled("cartd", seal(testKey, nil, label)), gossipKey},
 		{"a bomb", "udp", labeled("cartd", seal(testKey, exploding, label)), gossipCompressed},
 
 		{"no label", "tcp", append([]byte{6}, make([]byte, 100)...), gossipLabel},
@@ -121,16 +121,16 @@ func TestBadInputAtTheGossipPort(t *testing.T) {
 					readUntilClosed(conn)
 				}
 				conn.Close()
-				await(t, "a refusal", func() bool { return a.Status().Refused[string(tt.why)] == before+i+1 })
+				await(t, "a rejection", func() bool { return a.Status().Refused[string(tt.why)] == before+i+1 })
 			}
 			runtime.ReadMemStats(&m1)
 			if each := (m1.TotalAlloc - m0.TotalAlloc) / times; each > 2<<20 {
-				t.Errorf("%d bytes were allocated for %d", each, len(tt.bytes))
+				t.Errorf("allocated %d bytes for an input of %d", each, len(tt.bytes))
 			}
 		})
 	}
 	if !linked(a, b) {
-		t.Error("the cluster suffers")
+		t.Error("the bad input broke the cluster's links")
 	}
 	c := start(t, Options{Join: []string{a.addr()}})
 	await(t, "a third node", func() bool { return linked(a, b, c) })
@@ -177,7 +177,7 @@ func TestSilentStream(t *testing.T) {
 		t.Errorf("%d bytes, %v, after %v", len(b), err, time.Since(began))
 	}
 	if n := a.Status().Refused[string(gossipSilent)]; n != 1 {
-		t.Errorf("%d refused", n)
+		t.Errorf("got %d rejections, want 1", n)
 	}
 	if conn, err = net.Dial("tcp", a.addr()); err != nil {
 		t.Fatal(err)
@@ -202,13 +202,13 @@ func FuzzGate(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		before := bytes.Clone(b)
 		if g.checkPacket(b) == nil {
-			t.Error("a forged datagram")
+			t.Error("the gate accepted a forged datagram")
 		}
 		if _, err := g.readStream(bytes.NewReader(b)); err == nil {
-			t.Error("a forged stream")
+			t.Error("the gate accepted a forged stream")
 		}
 		if !bytes.Equal(b, before) {
-			t.Error("changed")
+			t.Error("the gate modified its input")
 		}
 	})
 }

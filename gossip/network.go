@@ -103,10 +103,10 @@ func advertise(ctx context.Context, bound net.Addr, host string) (netip.AddrPort
 	if host != "" {
 		addrs, err := resolve(ctx, net.JoinHostPort(host, fmt.Sprint(b.Port())))
 		if err != nil {
-			return netip.AddrPort{}, fmt.Errorf("the host to advertise: %w", err)
+			return netip.AddrPort{}, fmt.Errorf("cannot resolve the host to advertise: %w", err)
 		}
 		if addrs[0].Addr().IsUnspecified() {
-			return netip.AddrPort{}, fmt.Errorf("the host to advertise: nobody can reach %s", host)
+			return netip.AddrPort{}, fmt.Errorf("cannot advertise %s: peers cannot dial an unspecified address", host)
 		}
 		return addrs[0], nil
 	}
@@ -136,7 +136,7 @@ func privateAddr() (found netip.Addr, err error) {
 		}
 	}
 	if !found.IsValid() {
-		return found, errors.New("this machine has no private address: say which host to advertise")
+		return found, errors.New("this machine has no private IP address; specify the host to advertise")
 	}
 	return found, nil
 }

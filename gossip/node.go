@@ -19,7 +19,9 @@ type ListenError struct {
 	Err  error
 }
 
-func (e *ListenError) Error() string { return fmt.Sprintf("gossip: the %s port: %v", e.Port, e.Err) }
+func (e *ListenError) Error() string {
+	return fmt.Sprintf("gossip: cannot open the %s port: %v", e.Port, e.Err)
+}
 
 // Unwrap returns Err.
 func (e *ListenError) Unwrap() error { return e.Err }
@@ -266,7 +268,7 @@ func (n *Node) Stop(ctx context.Context) error {
 func (n *Node) leave(ctx context.Context) error {
 	n.inPools(func(pool *members) {
 		if err := pool.leave(ctx); err != nil {
-			n.o.Logger.Warn("gossip: left without a word", "error", err) // the others will find out
+			n.o.Logger.Warn("gossip: could not announce this node's departure; peers will detect it as a failure", "error", err) // the others will find out
 		}
 	})
 	return n.close()

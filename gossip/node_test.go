@@ -161,7 +161,7 @@ func cartID(n int) [16]byte {
 func expect[T any](t testing.TB, what string, got, want T) {
 	t.Helper()
 	if fmt.Sprint(got) != fmt.Sprint(want) {
-		t.Errorf("%s: %v, want %v", what, got, want)
+		t.Errorf("%s: got %v, want %v", what, got, want)
 	}
 }
 
@@ -290,7 +290,7 @@ func await(t testing.TB, what string, holds func() bool) {
 		select {
 		case <-tick.C:
 		case <-deadline:
-			t.Fatalf("not within %v: %s", waitTimeout, what)
+			t.Fatalf("timed out after %v waiting for: %s", waitTimeout, what)
 		}
 	}
 }
@@ -320,7 +320,7 @@ func TestNodesOnLoopback(t *testing.T) {
 	a.core.Replicate(id, []byte("3\n"), func(holder uint64) { held <- holder })
 	want := []uint64{b.Status().Self.Start, c.Status().Self.Start}
 	if got := []uint64{<-held, <-held}; !slices.Equal(got, want) && !slices.Equal(got, []uint64{want[1], want[0]}) {
-		t.Errorf("held by %x, not %x", got, want)
+		t.Errorf("held by %x, want %x", got, want)
 	}
 
 	if err := c.Stop(t.Context()); err != nil {
@@ -333,7 +333,7 @@ func TestNodesOnLoopback(t *testing.T) {
 	}
 	for why, count := range status.Refused {
 		if count != 0 {
-			t.Errorf("%d refused: %s", count, why)
+			t.Errorf("got %d rejections for %s, want 0", count, why)
 		}
 	}
 }
@@ -360,11 +360,11 @@ func TestKilledNodeIsReplaced(t *testing.T) {
 		t.Fatalf("%+v came back as %+v", former, self)
 	}
 	await(t, "the new process in place of the old one", func() bool { return linked(a, again) })
-	await(t, "what it missed", func() bool { return again.has(id, "while it is away") })
+	await(t, "the missed change", func() bool { return again.has(id, "while it is away") })
 	a.words.mu.Lock()
 	defer a.words.mu.Unlock()
 	if !slices.Contains(a.words.lost, former.Start) {
-		t.Errorf("lost %x", a.words.lost)
+		t.Errorf("lost peers %x do not include the killed process", a.words.lost)
 	}
 }
 
@@ -410,7 +410,7 @@ func startMemory(t testing.TB, network *memoryNetwork) (nodes []testNode) {
 	}
 	time.Sleep(5 * time.Second)
 	if !linked(nodes...) {
-		t.Fatal("no cluster")
+		t.Fatal("the nodes did not form a cluster")
 	}
 	return nodes
 }
@@ -430,15 +430,15 @@ func TestSplitHeals(t *testing.T) {
 		b.put(id, "b")
 		time.Sleep(longPartition)
 		if !linked(a) || !linked(b, c) || !c.has(id, "b") {
-			t.Fatal("not apart")
+			t.Fatal("the partition did not split the cluster as expected")
 		}
 		if known := a.members.list.NumMembers(); known != 1 {
-			t.Fatalf("%d members", known)
+			t.Fatalf("got %d members, want 1", known)
 		}
 		network.heal(hosts[:1], hosts[1:])
 		time.Sleep(rejoinEvery + 5*time.Second)
 		if !linked(nodes...) {
-			t.Errorf("apart 20 s after the network was mended: %+v", a.Status().Members)
+			t.Errorf("still split 20 s after the network healed: %+v", a.Status().Members)
 		}
 		for _, n := range nodes {
 			if !n.has(id, "a", "b") {
@@ -465,7 +465,7 @@ func TestSplitLastsWithoutRejoin(t *testing.T) {
 		network.heal(hosts[:1], hosts[1:])
 		time.Sleep(longPartition)
 		if !linked(nodes[0]) || !linked(nodes[1], nodes[2]) {
-			t.Error("together again")
+			t.Error("the cluster healed without the rejoin loop")
 		}
 	})
 }
@@ -516,11 +516,11 @@ func TestStateIsAnnouncedTwice(t *testing.T) {
 			return n
 		}
 		if know() > 0 {
-			t.Fatal("nothing was lost")
+			t.Fatal("the first announcement got through the partition")
 		}
 		time.Sleep(reannounceAfter + 2*time.Second)
 		if n := know(); n != 2 {
-			t.Errorf("%d of 2 know", n)
+			t.Errorf("%d peers know the new state, want 2", n)
 		}
 	})
 }
@@ -561,13 +561,13 @@ func TestConflicts(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second)
 		if !linked(nodes...) {
-			t.Error("the cluster suffers")
+			t.Error("the conflict broke the cluster's links")
 		}
 		if twin.core.Peers() != 0 {
-			t.Error("the copy has a link")
+			t.Error("the clone has a link")
 		}
 		if n := nodes[0].Status().Refused[string(gossipConflict)]; n < 2 {
-			t.Errorf("%d conflicts", n)
+			t.Errorf("got %d conflicts, want at least 2", n)
 		}
 	})
 }
@@ -581,10 +581,10 @@ func TestOtherRegionIsRejected(t *testing.T) {
 		})
 		time.Sleep(10 * time.Second)
 		if !linked(nodes...) || !linked(stranger) {
-			t.Error("regions are mixed")
+			t.Error("a node of another region joined")
 		}
 		if nodes[0].Status().Refused[string(gossipRegion)] == 0 {
-			t.Error("not counted")
+			t.Error("the rejection was not counted")
 		}
 	})
 }
@@ -626,7 +626,7 @@ func TestStopIsBounded(t *testing.T) {
 			t.Errorf("%v after %v", err, time.Since(began))
 		}
 		if err := nodes[0].Stop(t.Context()); err != nil {
-			t.Errorf("again: %v", err)
+			t.Errorf("second Stop: %v", err)
 		}
 	})
 }

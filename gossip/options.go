@@ -71,15 +71,15 @@ func (o Options) withDefaults() (Options, error) {
 	o.Member.Keys = o.Keys.Fingerprints()
 	switch {
 	case len(o.Keys.keys) == 0:
-		return o, fmt.Errorf("%w: a node that can be joined needs one", errNoKey)
+		return o, fmt.Errorf("%w: a cluster node needs a cluster key", errNoKey)
 	case len(o.Label) > maxLabel:
-		return o, fmt.Errorf("a label of more than %d bytes", maxLabel)
+		return o, fmt.Errorf("label is longer than %d bytes", maxLabel)
 	case o.Carts == nil:
-		return o, errors.New("no carts")
+		return o, errors.New("missing Options.Carts")
 	}
 	for _, addr := range slices.Concat(o.Join, o.JoinWAN) {
 		if _, _, err := net.SplitHostPort(addr); err != nil {
-			return o, fmt.Errorf("an address to join: %w", err)
+			return o, fmt.Errorf("invalid join address: %w", err)
 		}
 	}
 	return o, nil

@@ -85,7 +85,7 @@ func (r *rejections) add(why reason, from string, err error) {
 	}
 	r.mu.Unlock()
 	if shouldLog {
-		r.logger.Warn("gossip: refused", "reason", string(why), "from", from, "error", err, "refused", count)
+		r.logger.Warn("gossip: rejected a connection or message", "reason", string(why), "from", from, "error", err, "refused", count)
 	}
 }
 

@@ -18,7 +18,7 @@ const (
 	maxRequestConns    = 512 // that one peer has here
 )
 
-var errUnknownPeer = errors.New("no member of this region, and not linked")
+var errUnknownPeer = errors.New("the process is neither a member of this region nor a linked peer")
 
 // requests are the connections with peers that carry requests, those that came and those that were dialled.
 type requests struct {

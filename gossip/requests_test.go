@@ -101,12 +101,12 @@ func TestRequestConnections(t *testing.T) {
 	await(t, "two nodes", func() bool { return linked(a, b) })
 	there, back := dialRequests(t, a, b), dialRequests(t, b, a)
 	if a.openRequests() != 2 || b.openRequests() != 2 {
-		t.Errorf("%d and %d open", a.openRequests(), b.openRequests())
+		t.Errorf("got %d and %d open connections, want 2 each", a.openRequests(), b.openRequests())
 	}
 	if err := back.Close(); err != nil {
 		t.Error(err)
 	}
-	await(t, "both forget the one that was closed", func() bool { return a.openRequests() == 1 && b.openRequests() == 1 })
+	await(t, "both nodes drop the closed connection", func() bool { return a.openRequests() == 1 && b.openRequests() == 1 })
 	if conn, err := a.Dial(t.Context(), 4711); !errors.Is(err, errUnknownPeer) {
 		t.Errorf("%v %v", conn, err)
 	}
@@ -121,11 +121,11 @@ func TestRequestConnections(t *testing.T) {
 		t.Error(err)
 	}
 	if conn, err := a.Dial(t.Context(), b.Status().Self.Start); err == nil {
-		t.Errorf("%v, after Stop", conn)
+		t.Errorf("Dial after Stop returned %v, want an error", conn)
 	}
 	for why, count := range a.Status().Refused {
 		if count != 0 {
-			t.Errorf("%d refused: %s", count, why)
+			t.Errorf("got %d rejections for %s, want 0", count, why)
 		}
 	}
 }
@@ -164,7 +164,7 @@ func TestRemovedKeyEndsRequestConnections(t *testing.T) {
 		await(t, "three nodes", func() bool { return linked(former, a, b) })
 		return former, a, b
 	}
-	t.Run("the peer's", func(t *testing.T) {
+	t.Run("key of the peer", func(t *testing.T) {
 		former, a, b := nodes(t)
 		from, to, kept := dialRequests(t, former, a), dialRequests(t, a, former), dialRequests(t, b, a)
 		if err := a.SetKeys(ring(fresh)); err != nil {
@@ -180,7 +180,7 @@ func TestRemovedKeyEndsRequestConnections(t *testing.T) {
 			_ = conn.Close()
 		}
 	})
-	t.Run("one's own", func(t *testing.T) {
+	t.Run("key of this node", func(t *testing.T) {
 		former, a, b := nodes(t)
 		from, to, kept := dialRequests(t, former, a), dialRequests(t, a, former), dialRequests(t, b, a)
 		if err := former.SetKeys(ring(fresh)); err != nil {
@@ -192,7 +192,7 @@ func TestRemovedKeyEndsRequestConnections(t *testing.T) {
 			t.Error(err)
 		}
 		if err := echo(dialRequests(t, former, a)); err != nil {
-			t.Errorf("with the key that is left: %v", err)
+			t.Errorf("with the remaining key: %v", err)
 		}
 	})
 }
@@ -213,7 +213,7 @@ func TestRequestConnectionsAreBounded(t *testing.T) {
 		awaitClosed(t, conn)
 		_ = conn.Close()
 	}
-	await(t, "one too many is counted", func() bool { return a.Status().Refused[string(linkCrowd)] == 1 })
+	await(t, "the excess connection is counted", func() bool { return a.Status().Refused[string(linkCrowd)] == 1 })
 	dialRequests(t, c, a)
 }
 
@@ -232,7 +232,7 @@ func TestRequestConnectionsCloseWhenPeerDies(t *testing.T) {
 		t.Fatal(err)
 	}
 	awaitClosed(t, conn)
-	await(t, "it is forgotten", func() bool { return a.openRequests() == 0 })
+	await(t, "the connection is dropped", func() bool { return a.openRequests() == 0 })
 }
 
 // A peer that takes the connection and says nothing holds up its own dials alone.
@@ -305,7 +305,7 @@ func TestRequestsCarryHTTP(t *testing.T) {
 		}
 	}
 	if a.openRequests() != 1 || b.openRequests() != 1 {
-		t.Errorf("%d and %d connections", a.openRequests(), b.openRequests())
+		t.Errorf("got %d and %d connections, want 1 each", a.openRequests(), b.openRequests())
 	}
 	transport.CloseIdleConnections()
 	if err := server.Shutdown(t.Context()); err != nil {

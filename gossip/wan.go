@@ -69,7 +69,7 @@ func (w *wan) watchForSplit(region []replication.Member) <-chan time.Time {
 	_, all := w.pool.all()
 	found, again := w.split.update(w.node.o.Member.Region, region, all, time.Now())
 	for _, name := range found {
-		w.node.o.Logger.Warn("gossip: in the pool of all regions as one of this region, and not in that of the region", "peer", name)
+		w.node.o.Logger.Warn("gossip: WAN member claims this region but is not a local member; check for a split region or a duplicate region name", "peer", name)
 	}
 	if again == 0 {
 		return nil
@@ -100,11 +100,11 @@ func (w *wan) announceBridge(bridge bool) {
 	if bridge == w.isBridge() {
 		return
 	}
-	w.node.o.Logger.Info("gossip: bridge", "is", bridge)
+	w.node.o.Logger.Info("gossip: bridge role changed", "is", bridge)
 	w.pool.updateSelf(func(self *replication.Member) { self.Bridge = bridge })
 }
 
-var errResigned = errors.New("this node is no bridge any more")
+var errResigned = errors.New("this node is no longer a bridge")
 
 // closeLinks closes the links with other regions. None comes up after it, for the core refuses it.
 func (w *wan) closeLinks() {

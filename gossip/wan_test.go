@@ -38,7 +38,7 @@ func startRegions(t testing.TB, network *memoryNetwork, regions ...string) (node
 	awaitBridges(t, nodes...)
 	for i, region := range nodes {
 		if !linked(region...) {
-			t.Fatalf("%s is no region", regions[i])
+			t.Fatalf("the nodes of %s are not linked", regions[i])
 		}
 	}
 	return nodes
@@ -86,7 +86,7 @@ func awaitBridges(t testing.TB, regions ...[]testNode) {
 			return
 		}
 	}
-	t.Fatalf("not within %v: %s", convergeTime, wrong)
+	t.Fatalf("the bridges did not link within %v: %s", convergeTime, wrong)
 }
 
 // notBridged tells what is wrong with the links between regions.
@@ -110,7 +110,7 @@ func notBridged(regions [][]testNode) string {
 				want = nil
 			}
 			if got := linkedBridges(n); !slices.Equal(got, want) {
-				return fmt.Sprintf("%s, a bridge: %v, is linked with the remote %x, not with %x", n.Status().Self.Name, is, got, want)
+				return fmt.Sprintf("%s (bridge: %v) has links to remote bridges %x, want %x", n.Status().Self.Name, is, got, want)
 			}
 		}
 	}
@@ -148,7 +148,7 @@ func TestOneNodeJoinsForItsRegion(t *testing.T) {
 		time.Sleep(2 * resignAfter) // of those that were the first to be there
 		awaitBridges(t, eu, us)
 		if joins.wan.isBridge() {
-			t.Error("the node that joins is a bridge")
+			t.Error("the node with JoinWAN is a bridge")
 		}
 
 		gone := eu[0]
@@ -181,7 +181,7 @@ func TestSplitRegionIsReported(t *testing.T) {
 		for range 2 * splitAfter / time.Second {
 			time.Sleep(time.Second)
 			if got := strays(slices.Concat(regions[0], us)); len(got) > 0 {
-				t.Fatalf("%v: one of them died", got)
+				t.Fatalf("got strays %v after a node died, want none", got)
 			}
 		}
 
@@ -189,7 +189,7 @@ func TestSplitRegionIsReported(t *testing.T) {
 		self, _ := twin.members.all()
 		time.Sleep(splitAfter - time.Second)
 		if got := strays(regions[0]); len(got) > 0 {
-			t.Errorf("%v so early", got)
+			t.Errorf("got strays %v before splitAfter, want none", got)
 		}
 		time.Sleep(convergeTime)
 		for _, n := range regions[0] {
@@ -198,16 +198,16 @@ func TestSplitRegionIsReported(t *testing.T) {
 			}
 		}
 		if got := twin.Status().Strays; len(got) != 3 {
-			t.Errorf("there: %v", got)
+			t.Errorf("the duplicate region reports strays %v, want 3", got)
 		}
 		if got := strays(us); len(got) > 0 {
-			t.Errorf("remote: %v", got)
+			t.Errorf("a remote region reports strays %v, want none", got)
 		}
 		twin.SetState(replication.Draining)
 		_ = twin.Stop(t.Context())
 		time.Sleep(convergeTime)
 		if got := strays(regions[0]); len(got) > 0 {
-			t.Errorf("%v: it has left", got)
+			t.Errorf("got strays %v after the duplicate left, want none", got)
 		}
 	})
 }
@@ -221,7 +221,7 @@ func TestAdvertiseWAN(t *testing.T) {
 		here, _ := n.members.all()
 		there, _ := n.wan.pool.all()
 		if here.LinkAddr != "10.0.1.1:7947" || there.LinkAddr != "192.0.2.7:7947" {
-			t.Errorf("its region is told of %s, and the others of %s", here.LinkAddr, there.LinkAddr)
+			t.Errorf("got link address %s locally and %s on the WAN", here.LinkAddr, there.LinkAddr)
 		}
 	})
 }
@@ -240,7 +240,7 @@ func TestBridges(t *testing.T) {
 				}
 				for _, start := range linkedBridges(n) {
 					if !core.Alive(start) {
-						t.Error("a remote bridge is not there")
+						t.Error("a linked remote bridge is not alive")
 					}
 				}
 				s := n.Status()
@@ -254,7 +254,7 @@ func TestBridges(t *testing.T) {
 				}
 				for why, count := range s.Refused {
 					if count != 0 {
-						t.Errorf("%d refused: %s", count, why)
+						t.Errorf("got %d rejections for %s, want 0", count, why)
 					}
 				}
 			}
@@ -265,7 +265,7 @@ func TestBridges(t *testing.T) {
 		for i, region := range regions {
 			for _, n := range region {
 				if n.words.all(id) == nil {
-					t.Errorf("region %d: a node has not got the cart", i)
+					t.Errorf("region %d: a node did not receive the cart", i)
 				}
 			}
 		}
@@ -290,7 +290,7 @@ func TestBridgeIsReplaced(t *testing.T) {
 		}
 		for _, n := range bridges(eu) {
 			if !n.Status().Core.Regions[0].Reachable {
-				t.Error("the other region is lost")
+				t.Error("the other region is unreachable")
 			}
 		}
 		time.Sleep(2 * forgetAfter)
@@ -317,7 +317,7 @@ func TestJoinersAsBridges(t *testing.T) {
 			}
 		}
 		if got := len(newcomer.Status().Members); got != 3 {
-			t.Errorf("%d other members", got)
+			t.Errorf("got %d other members, want 3", got)
 		}
 
 		mars := []testNode{startIn(t, network, "mars", 3, 2), startIn(t, network, "mars", 3, 3)} // none is where they join
@@ -342,16 +342,16 @@ func TestBridgeResigns(t *testing.T) {
 			time.Sleep(100 * time.Millisecond)
 			for _, n := range bridges(us) {
 				if !n.Status().Core.Regions[0].Reachable {
-					t.Fatal("the region was out of reach")
+					t.Fatal("the region was unreachable during the handover")
 				}
 			}
 		}
 		if leaving.wan.isBridge() || len(bridges(eu)) != 2 {
-			t.Errorf("%d bridges", len(bridges(eu)))
+			t.Errorf("got %d bridges, want 2 without the draining node", len(bridges(eu)))
 		}
 		awaitBridges(t, slices.DeleteFunc(slices.Clone(eu), func(n testNode) bool { return n.Node == leaving.Node }), us)
 		if got := linkedBridges(leaving); len(got) > 0 {
-			t.Errorf("links with %x", got)
+			t.Errorf("the former bridge still has links to %x", got)
 		}
 		leaving.SetState(replication.Active)
 		time.Sleep(2 * resignAfter)
@@ -373,11 +373,11 @@ func TestRegionsThatWereSplit(t *testing.T) {
 		}
 		for _, region := range regions {
 			if !linked(region...) {
-				t.Error("a region fell apart")
+				t.Error("a WAN partition broke a region's own links")
 			}
 			for _, n := range bridges(region) {
 				if reachable(n) {
-					t.Error("the other region can be reached")
+					t.Error("the other region is reachable during the partition")
 				}
 			}
 		}
@@ -457,10 +457,10 @@ func TestWireIsMinimalUntilPeersAreKnown(t *testing.T) {
 		network := newMemoryNetwork()
 		eu := startIn(t, network, "eu", 1, 1)
 		eu.SetState(replication.Active)
-		expect(t, "before it has heard of other regions", eu.Wire(), replication.MinWire)
+		expect(t, "before it knows other regions", eu.Wire(), replication.MinWire)
 		us := startIn(t, network, "us", 2, 1)
 		time.Sleep(convergeTime)
-		expect(t, "after that", eu.Wire(), replication.MaxWire)
+		expect(t, "after it knows other regions", eu.Wire(), replication.MaxWire)
 		expect(t, "while it joins", us.Wire(), replication.MinWire)
 	})
 }

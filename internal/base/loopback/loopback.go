@@ -26,7 +26,7 @@ func (h Hosts) Check() error {
 	for _, host := range h {
 		name := canonical(host)
 		if _, err := netip.ParseAddr(name); err != nil && !hostName.MatchString(name) {
-			return fmt.Errorf("%q, not a name like shop.test or an address", host)
+			return fmt.Errorf("%q, which is neither a host name like shop.test nor an IP address", host)
 		}
 	}
 	return nil
@@ -43,8 +43,8 @@ func (h Hosts) Only(next http.Handler) http.Handler {
 		w.Header().Set("Cache-Control", "no-store")
 		w.WriteHeader(http.StatusMisdirectedRequest)
 		_ = json.NewEncoder(w).Encode(map[string]any{ // who asked may be gone
-			"type": "/problems/forbidden", "title": "This is for this machine alone", "status": http.StatusMisdirectedRequest,
-			"detail": "Ask for localhost or 127.0.0.1, or start cartd with this host as --dev-host.", "instance": r.URL.Path,
+			"type": "/problems/forbidden", "title": "Host not allowed", "status": http.StatusMisdirectedRequest,
+			"detail": "Use localhost or 127.0.0.1, or start cartd with this host as --dev-host.", "instance": r.URL.Path,
 		})
 	})
 }

@@ -25,7 +25,7 @@ func TestOnly(t *testing.T) {
 			w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil)
 			r.Host = host
 			if handler.ServeHTTP(w, r); w.Code != want {
-				t.Errorf("%q: %d, not %d", host, w.Code, want)
+				t.Errorf("%q: got %d, want %d", host, w.Code, want)
 			}
 		}
 	}
@@ -34,7 +34,7 @@ func TestOnly(t *testing.T) {
 func TestCheck(t *testing.T) {
 	for _, host := range []string{"", "*", "*.shop.test", "http://shop.test", "http://shop.test:80", "shop.test/cart", "shop test"} {
 		if (Hosts{host}).Check() == nil {
-			t.Errorf("%q is taken", host)
+			t.Errorf("%q: accepted, want an error", host)
 		}
 	}
 }
@@ -54,7 +54,7 @@ func TestCrossOrigin(t *testing.T) {
 	} {
 		r := httptest.NewRequest("GET", "http://localhost:8081/", nil)
 		if r.Header.Set(header[0], header[1]); CrossOrigin(r) != want {
-			t.Errorf("%v: not %t", header, want)
+			t.Errorf("%v: want %t", header, want)
 		}
 	}
 }

@@ -15,7 +15,7 @@ func CheckURL(raw string) error {
 	}
 	host := canonical(u.Host)
 	if a, _ := netip.ParseAddr(host); u.Scheme == "http" && host != "localhost" && !a.IsLoopback() {
-		return errors.New("neither https nor on the loopback")
+		return errors.New("neither an https URL nor a loopback URL")
 	}
 	return nil
 }

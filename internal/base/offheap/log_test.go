@@ -33,7 +33,7 @@ func TestLogIsAnOrderedMap(t *testing.T) {
 					forget(key)
 					log.Delete(key)
 					if _, ok := log.Get(key); ok {
-						t.Fatalf("%x is still there", key)
+						t.Fatalf("%x is present after Delete", key)
 					}
 				}
 			},
@@ -57,7 +57,7 @@ func TestLogIsAnOrderedMap(t *testing.T) {
 				var keys []Key
 				for key, value := range log.All() {
 					if got, _ := log.Get(key); !bytes.Equal(value, values[key]) || !bytes.Equal(got, value) {
-						t.Fatalf("%x has another value", key)
+						t.Fatalf("%x has the wrong value", key)
 					}
 					keys = append(keys, key)
 				}

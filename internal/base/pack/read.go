@@ -40,14 +40,14 @@ func (r *Reader) Failf(format string, args ...any) {
 // End fails if there is something left.
 func (r *Reader) End() {
 	if len(r.b) > 0 {
-		r.Failf("%d bytes after the end", len(r.b))
+		r.Failf("%d trailing bytes", len(r.b))
 	}
 }
 
 // Take returns the next n raw bytes, or nil.
 func (r *Reader) Take(n int) []byte {
 	if n > len(r.b) {
-		r.Failf("cut off")
+		r.Failf("unexpected end of data")
 		return nil
 	}
 	b := r.b[:n]
@@ -65,7 +65,7 @@ func (r *Reader) BigEndian(size int) (n uint64) {
 
 func (r *Reader) code() byte {
 	if len(r.b) == 0 {
-		r.Failf("cut off")
+		r.Failf("unexpected end of data")
 		return 0
 	}
 	c := r.b[0]
@@ -87,7 +87,7 @@ func (r *Reader) operand(form byte, fixed uint64) uint64 {
 func (r *Reader) atLeast(minimum uint64, size int) uint64 {
 	n := r.BigEndian(size)
 	if r.canonical && n < minimum {
-		r.Failf("%d in %d bytes", n, size)
+		r.Failf("non-canonical encoding of %d in %d bytes", n, size)
 	}
 	return n
 }
@@ -101,7 +101,7 @@ func (r *Reader) Uint() uint64 {
 	case c >= msgpcode.Uint8 && c <= msgpcode.Uint64:
 		return r.operand(c-msgpcode.Uint8, uint64(msgpcode.PosFixedNumHigh)+1)
 	}
-	r.Failf("%#x for an unsigned number", c)
+	r.Failf("got type code %#x, want an unsigned integer", c)
 	return 0
 }
 
@@ -110,7 +110,7 @@ func (r *Reader) Int() int64 {
 	if len(r.b) == 0 || r.b[0] < msgpcode.Int8 || r.b[0] > msgpcode.Int64 && r.b[0] < msgpcode.NegFixedNumLow {
 		n := r.Uint()
 		if n > 1<<63-1 {
-			r.Failf("a number of %d", n)
+			r.Failf("%d overflows int64", n)
 			return 0
 		}
 		return int64(n)
@@ -123,7 +123,7 @@ func (r *Reader) Int() int64 {
 	unused := 64 - 8*size
 	n := int64(r.BigEndian(size)<<unused) >> unused
 	if r.canonical && (size == 1 && n >= -32 || size > 1 && n >= -1<<(4*size-1)) {
-		r.Failf("%d in %d bytes", n, size)
+		r.Failf("non-canonical encoding of %d in %d bytes", n, size)
 	}
 	return n
 }
@@ -132,7 +132,7 @@ func (r *Reader) Int() int64 {
 func (r *Reader) Bool() bool {
 	c := r.code()
 	if c != msgpcode.True && c != msgpcode.False {
-		r.Failf("%#x for a boolean", c)
+		r.Failf("got type code %#x, want a boolean", c)
 	}
 	return c == msgpcode.True
 }
@@ -158,7 +158,7 @@ func (r *Reader) Array(size int) int {
 	case c == msgpcode.Array32:
 		n = r.atLeast(1<<16, 4)
 	default:
-		r.Failf("%#x for a list", c)
+		r.Failf("got type code %#x, want an array", c)
 	}
 	return r.fitting(n, size)
 }
@@ -168,7 +168,7 @@ func (r *Reader) Count(size int) int { return r.fitting(r.Uint(), size) }
 
 func (r *Reader) fitting(n uint64, size int) int {
 	if n > uint64(len(r.b)/size) {
-		r.Failf("a list of %d in %d bytes", n, len(r.b))
+		r.Failf("%d elements cannot fit in the remaining %d bytes", n, len(r.b))
 		return 0
 	}
 	return int(n)
@@ -178,7 +178,7 @@ func (r *Reader) fitting(n uint64, size int) int {
 func (r *Reader) Bytes(limit int) []byte {
 	c := r.code()
 	if c < msgpcode.Bin8 || c > msgpcode.Bin32 {
-		r.Failf("%#x for bytes", c)
+		r.Failf("got type code %#x, want a byte string", c)
 		return nil
 	}
 	return r.limited(r.operand(c-msgpcode.Bin8, 0), limit)
@@ -196,14 +196,14 @@ func (r *Reader) TextBytes(limit int) []byte {
 	case c >= msgpcode.Str8 && c <= msgpcode.Str32:
 		n = r.operand(c-msgpcode.Str8, 32)
 	default:
-		r.Failf("%#x for a string", c)
+		r.Failf("got type code %#x, want a string", c)
 	}
 	return r.limited(n, limit)
 }
 
 func (r *Reader) limited(n uint64, limit int) []byte {
 	if n > uint64(limit) {
-		r.Failf("%d bytes, of %d at most", n, limit)
+		r.Failf("value of %d bytes exceeds the limit of %d", n, limit)
 		return nil
 	}
 	return r.Take(int(n))
@@ -212,6 +212,6 @@ func (r *Reader) limited(n uint64, limit int) []byte {
 // ID fills id with a byte string of just that length.
 func (r *Reader) ID(id []byte) {
 	if n := copy(id, r.Bytes(len(id))); n != len(id) {
-		r.Failf("an id of %d bytes", n)
+		r.Failf("id has the wrong length (%d bytes)", n)
 	}
 }

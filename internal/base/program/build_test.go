@@ -8,7 +8,7 @@ import (
 
 func TestBuildOf(t *testing.T) {
 	if revision != "" {
-		t.Skip("make module has named the commit")
+		t.Skip("make module has set the revision")
 	}
 	checkout := &debug.BuildInfo{
 		Main:     debug.Module{Version: "v0.2.0"},

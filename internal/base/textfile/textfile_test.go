@@ -69,7 +69,7 @@ func FuzzDecode(f *testing.F) {
 	f.Fuzz(func(t *testing.T, saved string) {
 		got := string(Decode([]byte(saved)))
 		if utf8.ValidString(saved) && !strings.Contains(saved, "\x00") && got != strings.TrimLeft(saved, bom) {
-			t.Errorf("UTF-8 has become %q", got)
+			t.Errorf("valid UTF-8 was changed to %q", got)
 		}
 	})
 }
