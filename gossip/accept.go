@@ -10,10 +10,10 @@ import (
 	"cartd/internal/base/retry"
 )
 
-// proofTime is how long a connection may take to prove that it has the cluster key.
+// handshakeTimeout is how long a new connection has to prove that its peer knows a cluster key.
 const handshakeTimeout = 5 * time.Second
 
-// acceptAll hands each connection of a listener to f, until the context ends and the listener is closed.
+// acceptAll calls f for each connection accepted from listener. It returns once ctx is done and the listener is closed.
 func acceptAll(ctx context.Context, listener net.Listener, f func(net.Conn)) {
 	backoff := retry.Backoff{Min: 5 * time.Millisecond, Max: time.Second}
 	for {
@@ -23,7 +23,7 @@ func acceptAll(ctx context.Context, listener net.Listener, f func(net.Conn)) {
 			backoff.Reset()
 			continue
 		}
-		if !retry.Sleep(ctx, backoff.Next()) { // out of file descriptors, perhaps: it may get better
+		if !retry.Sleep(ctx, backoff.Next()) { // the error may be temporary, such as running out of file descriptors
 			return
 		}
 	}
@@ -31,18 +31,17 @@ func acceptAll(ctx context.Context, listener net.Listener, f func(net.Conn)) {
 
 var errTooManyConns = errors.New("too many connections")
 
-// halfOpen has the connections that have proved nothing yet, a bounded number of them. Where there are
-// too many, the one that has been at it for longest gives way: the newest is as likely as any to be a
-// peer, and a peer needs milliseconds.
+// halfOpen is a bounded set of connections that have not authenticated yet. When it is full, the oldest connection is
+// evicted: a real peer authenticates within milliseconds, so the newest one is as likely as any to be a peer.
 type halfOpen struct {
 	limit   int
-	onEvict func(net.Conn) // called for a connection that gave way
+	onEvict func(net.Conn) // called for an evicted connection
 
 	mu    sync.Mutex
-	conns []net.Conn // in the order of their coming
+	conns []net.Conn // oldest first
 }
 
-// enter adds a connection.
+// add inserts conn. If the set is full, it evicts and closes the oldest connection.
 func (c *halfOpen) add(conn net.Conn) {
 	var oldest net.Conn
 	c.mu.Lock()
@@ -58,7 +57,7 @@ func (c *halfOpen) add(conn net.Conn) {
 	}
 }
 
-// leave removes a connection, and returns false for one that had to give way before.
+// remove deletes conn from the set. It returns false if conn has already been evicted.
 func (c *halfOpen) remove(conn net.Conn) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

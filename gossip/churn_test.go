@@ -12,7 +12,7 @@ import (
 	"cartd/internal/testutil"
 )
 
-// Whatever was cut, killed and started, nodes that can reach each other are one region soon after.
+// After random partitions, crashes and restarts, the nodes form one region again soon after the network heals.
 func TestChurn(t *testing.T) {
 	t.Parallel()
 	seed := rand.Uint64()

@@ -14,7 +14,7 @@ import (
 	"cartd/gossip/replication"
 )
 
-// machine runs a Core with goroutines, as Node does.
+// machine drives a Core from several goroutines, as Node does.
 type machine struct {
 	*replication.Core
 	changes atomic.Int64
@@ -25,8 +25,8 @@ type machine struct {
 	in      map[uint64]chan []byte
 }
 
-// A Core is used from many goroutines at once, with links that come and go. This is here for the race detector, which leaves
-// out package replication: its tests have one goroutine each.
+// TestConcurrentUse calls a Core from many goroutines while links go up and down. It exists for the race detector,
+// which skips package replication because the tests there are single-threaded.
 func TestConcurrentUse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const nodes, changes = 3, 300
@@ -74,7 +74,7 @@ func TestConcurrentUse(t *testing.T) {
 				}
 			}
 		}
-		writers.Go(func() { // a link that comes and goes; what is under way on it is lost
+		writers.Go(func() { // a flapping link, which loses the frames in flight
 			for range 10 {
 				time.Sleep(3 * time.Millisecond)
 				reconnect(t, machines[1], machines[2])
@@ -187,7 +187,7 @@ func (m *machine) runReader(ctx context.Context, from uint64) {
 	for {
 		select {
 		case frame := <-m.in[from]:
-			_ = m.Receive(from, frame) // one of a former link may come late: an error, or soon a stale link
+			_ = m.Receive(from, frame) // a late frame from an earlier link causes an error or a stale link
 		case <-ctx.Done():
 			return
 		}

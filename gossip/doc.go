@@ -1,27 +1,31 @@
-// Package gossip connects the nodes of a cluster: it finds out who is there, keeps a link with each peer, and drives a
-// [replication.Core] with what comes of that. Sockets, keys, timers and goroutines are here. What is sent to whom is not: that
-// is package replication, and this one never looks into a frame or a cart.
+// Package gossip connects the nodes of a cluster. It tracks membership, keeps an authenticated link to each peer, and
+// drives a [replication.Core] with the resulting events.
 //
-// A [Node] does its I/O through a [Network], which is the Internet unless somebody puts another one in its place.
+// This package owns the sockets, keys, timers and goroutines. Package replication decides what to send to which peer;
+// frames and carts are opaque here.
 //
-// # Membership (members*.go)
+// Create a [Node] with [New], open its ports with [Node.Start], and leave the cluster with [Node.Stop]. A Node does all
+// I/O through a [Network]. The default is [Internet].
 //
-// The nodes of a region are a pool of memberlist. A gate lets only what is encrypted with a key of the [Keyring] reach it.
-// A process that it announces is a member once it has proved that it is alive now. Seeds and lost members are joined again
-// and again, so that partitions heal.
+// # Membership
 //
-// # Links (link*.go)
+// The nodes of a region form a memberlist pool. Only messages encrypted with a key of the [Keyring] reach memberlist.
+// Because gossip can be replayed, an announced process becomes a member only after it has proved that it is alive now.
+// Seeds and lost members are rejoined on the schedule of [Rejoin], so that partitions heal.
 //
-// Two peers have one TLS connection, which the one with the smaller start id dials. Each proves its key and its start id,
-// and they exchange hellos. Then one goroutine writes what [replication.Core.Next] returns, and another hands what it reads to
-// [replication.Core.Receive].
+// # Links
 //
-// # Requests (requests.go)
+// Each pair of peers shares one mutual TLS connection, which the peer with the smaller start id dials. Both sides prove
+// their key and start id, and exchange a hello frame. Then one goroutine writes the frames that [replication.Core.Next]
+// returns, and another passes incoming frames to [replication.Core.Receive].
 //
-// A request that is forwarded to an owner takes a connection of its own kind at the link port: [Node.Dial] opens one, and
-// [Node.Requests] hands out those that came.
+// # Forwarded requests
 //
-// # Regions (wan*.go)
+// Requests that are forwarded to a cart's owner use separate connections to the link port. [Node.Dial] opens such a
+// connection, and the listener returned by [Node.Requests] accepts it.
 //
-// The nodes of all regions are a second pool. There the bridges of each region find those of the others, and link with them.
+// # Regions
+//
+// The nodes of all regions form a second memberlist pool, the WAN pool. The bridges of each region use it to find the
+// bridges of remote regions and link to them.
 package gossip

@@ -5,23 +5,23 @@ import (
 	"sync"
 )
 
-// jobs runs what may block, such as a look into the database, for each peer in order and one at a time.
-// The jobs of one peer do not wait for those of another.
+// jobs runs work that may block, such as database reads. The jobs of one peer run one at a time, in order. They never
+// wait for the jobs of another peer.
 type jobs struct {
-	ctx     context.Context // of the jobs
+	ctx     context.Context // passed to each job
 	running sync.WaitGroup
 
 	mu      sync.Mutex
 	started bool
-	queues  map[uint64][]func(context.Context) // not empty, or of a peer that has a goroutine
+	queues  map[uint64][]func(context.Context) // by peer; an entry exists while jobs are queued or running
 }
 
-// newJobs returns jobs that wait for start and stop when the context ends.
+// newJobs returns a job runner that runs nothing before start is called or after ctx is done.
 func newJobs(ctx context.Context) *jobs {
 	return &jobs{ctx: ctx, queues: make(map[uint64][]func(context.Context))}
 }
 
-// spawn adds a job to those of a peer.
+// spawn appends job to the peer's queue. It drops the job if the runner's context is done.
 func (j *jobs) spawn(peer uint64, job func(context.Context)) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -35,7 +35,7 @@ func (j *jobs) spawn(peer uint64, job func(context.Context)) {
 	}
 }
 
-// start runs the jobs that there are, and from now on all others.
+// start begins running the queued jobs. Later jobs run as they are spawned.
 func (j *jobs) start() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -45,7 +45,7 @@ func (j *jobs) start() {
 	}
 }
 
-// run runs the jobs of a peer until there are none.
+// run runs the peer's jobs until its queue is empty.
 func (j *jobs) run(peer uint64) {
 	for job := j.next(peer); job != nil; job = j.next(peer) {
 		job(j.ctx)
@@ -65,9 +65,9 @@ func (j *jobs) next(peer uint64) (job func(context.Context)) {
 	return job
 }
 
-// wait returns when no job runs any more. The context of the jobs has to have ended before.
+// wait blocks until no job is running. The runner's context must already be done.
 func (j *jobs) wait() {
-	j.mu.Lock()   // after this, spawn adds nothing
-	j.mu.Unlock() //nolint:staticcheck // see above
+	j.mu.Lock()   // waits out a concurrent spawn; later calls see the canceled context
+	j.mu.Unlock() //nolint:staticcheck // the empty critical section is a barrier
 	j.running.Wait()
 }

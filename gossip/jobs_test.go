@@ -20,7 +20,7 @@ func TestJobs(t *testing.T) {
 			for peer := range uint64(3) {
 				j.spawn(peer, func(context.Context) {
 					if peer == 0 {
-						time.Sleep(time.Second) // as a look into the database may take
+						time.Sleep(time.Second) // like a slow database read
 					}
 					mu.Lock()
 					defer mu.Unlock()

@@ -11,21 +11,20 @@ import (
 	"strings"
 )
 
-// Key is the secret that the nodes of a cluster share. It is never used itself: each use derives a
-// key of its own from it (HKDF-SHA256, RFC 5869).
+// Key is the secret shared by the nodes of a cluster. It is never used directly: a separate key is derived for each
+// purpose with HKDF-SHA256 (RFC 5869).
 type Key struct{ secret [32]byte }
 
-// ErrKey is wrapped by the errors of ParseKey, which never show any of the key.
+// ErrKey is wrapped by all errors from [ParseKey]. These errors never contain any part of the key.
 var ErrKey = errors.New("not a cluster key (expected 32 random bytes in base64, 44 characters)")
 
-// GenerateKey draws a key.
+// GenerateKey returns a new random key.
 func GenerateKey() (k Key) {
 	rand.Read(k.secret[:])
 	return k
 }
 
-// ParseKey is the inverse of Text. White space around the text does no harm, nor does the byte order mark of a file
-// that it was taken from.
+// ParseKey parses a key in the format of [Key.Text]. It ignores surrounding white space and a leading byte order mark.
 func ParseKey(text string) (k Key, err error) {
 	text = strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
 	if text == "" {
@@ -45,7 +44,7 @@ func ParseKey(text string) (k Key, err error) {
 	return k, nil
 }
 
-// guessable reports whether all bytes are equal, as they are in the zero Key.
+// guessable reports whether all bytes of k are equal, as in the zero Key.
 func (k Key) guessable() bool {
 	for _, b := range k.secret {
 		if b != k.secret[0] {
@@ -58,16 +57,16 @@ func (k Key) guessable() bool {
 // Text returns the key in standard base64, 44 characters.
 func (k Key) Text() string { return base64.StdEncoding.EncodeToString(k.secret[:]) }
 
-// String does not tell the key, so that no log does.
+// String returns a placeholder, so that the key cannot leak into logs. Use [Key.Text] to get the key.
 func (k Key) String() string { return "[cluster key]" }
 
-// GoString is String.
+// GoString returns the same placeholder as [Key.String].
 func (k Key) GoString() string { return k.String() }
 
-// LogValue is String.
+// LogValue implements [slog.LogValuer]. It returns the same placeholder as [Key.String].
 func (k Key) LogValue() slog.Value { return slog.StringValue(k.String()) }
 
-// What the key is used for.
+// HKDF info strings, one for each purpose of a key.
 const (
 	gossipUse      = "cartd gossip v1"
 	authorityUse   = "cartd link authority v1"
@@ -75,11 +74,11 @@ const (
 	ticketUse      = "cartd event tickets v1"
 )
 
-// derive returns the 32 bytes of a use.
+// derive returns the 32-byte subkey for the given purpose.
 func (k Key) derive(use string) []byte {
 	b, err := hkdf.Key(sha256.New, k.secret[:], nil, use, 32)
 	if err != nil {
-		panic(err) // it fails for lengths that SHA-256 cannot give
+		panic(err) // HKDF fails only for lengths that SHA-256 cannot produce
 	}
 	return b
 }

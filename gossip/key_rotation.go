@@ -8,10 +8,12 @@ import (
 	"cartd/gossip/replication"
 )
 
-// SetKeys replaces the keys of the node. From then on it encrypts and proves itself with the first of them, and
-// refuses what others did with a key that is not among them: links, and connections for requests, whose peer
-// proved itself so are closed. Other links stay until one that is made with the keys in use takes over. It returns when one
-// of the others knows of the keys, or after a second.
+// SetKeys replaces the node's keyring. The node then encrypts and authenticates with the first key, and accepts only
+// the given keys.
+//
+// Links and request connections whose peer authenticated with a removed key are closed. Other links stay up until a
+// link made with the current keys replaces them. SetKeys returns once the change has been broadcast to another member,
+// or after a second.
 func (n *Node) SetKeys(keys Keyring) error {
 	n.keysMu.Lock()
 	defer n.keysMu.Unlock()
@@ -37,8 +39,8 @@ func (n *Node) SetKeys(keys Keyring) error {
 	return nil
 }
 
-// outdated reports whether a link was made with another key than this process uses now, or than the peer says that it
-// uses.
+// outdated reports whether l should be replaced because either side now uses a different key than l was made with. A
+// change on the peer's side counts only if this node has the peer's new key.
 func (n *Node) outdated(l *link) bool {
 	id := n.links.credentials()
 	if l.localKey != id.inUse {
@@ -48,29 +50,30 @@ func (n *Node) outdated(l *link) bool {
 	return err == nil && len(peer.Keys) > 0 && peer.Keys[0] != l.peerKey && id.has(peer.Keys[0])
 }
 
-// takeOver runs a fresh link in place of one that runs, and returns which of the two does then.
+// switchLink starts the link fresh to replace the running link l, whose end is signaled by ended. It returns the link
+// that is running afterward, and the channel that signals that link's end.
 func (n *Node) switchLink(l *link, ended chan struct{}, fresh *link) (*link, chan struct{}) {
 	began := n.runDialed(fresh)
 	select {
 	case <-ended:
-	case <-began: // it came to nothing
+	case <-began: // fresh ended without replacing l
 		return l, ended
 	}
 	select {
-	case <-fresh.firstFrame: // the peer uses it, too
+	case <-fresh.firstFrame: // the peer has switched too
 	case <-fresh.closed:
 	}
 	_ = l.conn.NetConn().Close()
 	return fresh, began
 }
 
-// replaceKeys makes keys those that the pool is secured with. What passes the gate, memberlist can read: it has a new
-// key before the gate does, and an old one for longer.
+// replaceKeys switches the pool to keys. memberlist must be able to decrypt everything that passes the gate, so it gets
+// new keys before the gate does and drops old keys after it.
 func (m *members) replaceKeys(keys Keyring) error {
 	return errors.Join(m.addKeys(keys), m.gate.setKeys(keys), m.setKeys(keys))
 }
 
-// addKeys makes memberlist take what keys encrypted, beside what it has taken before.
+// addKeys adds keys to those that memberlist accepts.
 func (m *members) addKeys(keys Keyring) error {
 	var errs []error
 	for _, secret := range keys.gossipSecrets() {
@@ -79,11 +82,11 @@ func (m *members) addKeys(keys Keyring) error {
 	return errors.Join(errs...)
 }
 
-// setKeys makes memberlist encrypt with the first key, and take what all of keys encrypted and nothing else. They were
-// added before.
+// setKeys makes memberlist encrypt with the first of keys and accept only keys. The caller must have called addKeys
+// first.
 //
-// RemoveKey writes to the list that a reader of the ring may have at hand, unless it removes the last one: so
-// all but the first go, from the end, and those that stay are added again.
+// memberlist's RemoveKey modifies a slice that concurrent readers may hold, unless it removes the last key. So setKeys
+// removes all keys but the first, starting from the end, and then adds the wanted ones back.
 func (m *members) setKeys(keys Keyring) error {
 	secrets := keys.gossipSecrets()
 	errs := []error{m.ring.UseKey(secrets[0])}
@@ -95,8 +98,7 @@ func (m *members) setKeys(keys Keyring) error {
 	return errors.Join(append(errs, m.addKeys(keys))...)
 }
 
-// setCredentials replaces the credentials, and closes the links whose peer proved itself with a key that is
-// not there any more.
+// setCredentials replaces the credentials and closes the links whose peer authenticated with a removed key.
 func (ls *links) setCredentials(id *credentials) {
 	ls.mu.Lock()
 	ls.id = id
@@ -109,7 +111,7 @@ func (ls *links) setCredentials(id *credentials) {
 	ls.keysChanged()
 }
 
-// keysChanged tells the links that other keys may be in use, here or there.
+// keysChanged notifies all links that this node or a peer may have switched keys.
 func (ls *links) keysChanged() {
 	for _, l := range ls.all() {
 		poke(l.keysChanged)

@@ -6,7 +6,7 @@ import (
 	"cartd/internal/testutil/handbook"
 )
 
-// TestTimesOfRotationPage: the times that docs/rotation.md promises are those of the code.
+// TestRotationDocMatchesCode checks that the rejoin interval in docs/rotation.md matches the code.
 func TestRotationDocMatchesCode(t *testing.T) {
 	handbook.Read(t, "../docs/rotation.md").Says(t, "What to expect", "find each other within "+handbook.Duration(rejoinEvery))
 }

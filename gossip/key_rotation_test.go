@@ -17,11 +17,11 @@ import (
 	"cartd/internal/base/retry"
 )
 
-// traffic is a stream of words that nodes take, all for one cart.
+// traffic is a background load that makes nodes add words to one cart.
 type traffic struct {
-	stop  func() // and wait
+	stop  func() // stops the load and waits for it
 	words atomic.Int64
-	held  atomic.Int64 // by a peer
+	held  atomic.Int64 // acknowledgements from peers
 }
 
 func startTraffic(t testing.TB, nodes ...testNode) *traffic {
@@ -46,7 +46,7 @@ func startTraffic(t testing.TB, nodes ...testNode) *traffic {
 	return tr
 }
 
-// alwaysLinked fails the test when a node has fewer than so many peers, until the function that it returns is called.
+// alwaysLinked fails the test if any node has fewer than the given number of peers before stop is called.
 func alwaysLinked(t testing.TB, peers int, nodes ...testNode) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
@@ -67,7 +67,7 @@ func alwaysLinked(t testing.TB, peers int, nodes ...testNode) (stop func()) {
 	return stop
 }
 
-// setKeys gives nodes a ring one after the other, and waits until they all tell so and are linked.
+// setKeys sets the keyring on each node in turn, and waits until all nodes have announced it and are linked.
 func setKeys(t testing.TB, keys Keyring, nodes ...testNode) {
 	t.Helper()
 	for _, n := range nodes {
@@ -84,8 +84,8 @@ func setKeys(t testing.TB, keys Keyring, nodes ...testNode) {
 	await(t, "all are linked", func() bool { return linked(nodes...) })
 }
 
-// A key is rotated under traffic: the nodes are linked all the time, every word reaches every node from the one that
-// took it, nothing is refused, and in the end the old key is good for nothing.
+// TestRotation rotates a key under load. The nodes must stay linked, each word must reach every node directly from its
+// author, and nothing may be rejected. Afterward the old key must be useless.
 func TestRotation(t *testing.T) {
 	t.Parallel()
 	a := start(t, Options{})
@@ -158,7 +158,8 @@ func TestRotation(t *testing.T) {
 	}
 }
 
-// Who only proved to have a key that was removed is out at once, and stays out; the others stay.
+// Removing a key immediately closes the links of peers that authenticated with it, and keeps those peers out. Other
+// links stay up.
 func TestRemovedKeyEndsItsLinks(t *testing.T) {
 	t.Parallel()
 	fresh := GenerateKey()
@@ -195,11 +196,11 @@ func TestRemovedKeyEndsItsLinks(t *testing.T) {
 	await(t, "the late node links with the new key", func() bool { return with(late) != nil && with(late).peerKey == fresh.Fingerprint() })
 }
 
-// A key that the peer lacks takes no link away: the one that there is stays until the peer has the key.
+// Switching to a key that the peer does not have yet keeps the existing link up until the peer gets the key.
 func TestKeyUsedTooEarly(t *testing.T) {
 	t.Parallel()
 	fresh := GenerateKey()
-	a := start(t, Options{Keys: ring(testKey, fresh), Member: replication.Member{Start: 7}}) // which dials
+	a := start(t, Options{Keys: ring(testKey, fresh), Member: replication.Member{Start: 7}}) // the dialing side
 	b := start(t, Options{Member: replication.Member{Start: 1 << 63}, Join: []string{a.addr()}})
 	await(t, "two nodes", func() bool { return linked(a, b) })
 	with := func() *link { return a.links.all()[b.Status().Self.Start] }
@@ -226,7 +227,7 @@ func TestKeyUsedTooEarly(t *testing.T) {
 	stop()
 }
 
-// A handshake that began before its key was removed makes no link after that.
+// A handshake does not produce a link if its key is removed before the hello.
 func TestKeyRemovedDuringHandshake(t *testing.T) {
 	fresh := GenerateKey()
 	a := start(t, Options{Keys: ring(fresh, testKey), Member: replication.Member{Start: 1 << 63}})
@@ -260,7 +261,7 @@ func TestSetKeysRejectsEmptyKeyring(t *testing.T) {
 	}
 }
 
-// Two keys are used by turns and others come and go while words do: every word gets through.
+// Every word is delivered while the nodes alternate between two keys and add and remove others.
 func TestKeysChangeUnderTraffic(t *testing.T) {
 	t.Parallel()
 	seed := rand.Uint64()
@@ -299,8 +300,8 @@ func TestKeysChangeUnderTraffic(t *testing.T) {
 	}
 }
 
-// memberlist reads the keys that its ring returned without a lock: they stay as they are while the ring changes.
-// The first one is always that in use.
+// memberlist reads the slice from GetKeys without a lock, so changing the ring must not modify that slice. The key in
+// use must always come first.
 func TestKeysCanBeReadDuringChange(t *testing.T) {
 	k := keysOf(MaxKeys)
 	m, err := newMembers(Options{Keys: ring(k...)}, nil)

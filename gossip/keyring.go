@@ -10,19 +10,19 @@ import (
 	"cartd/gossip/replication"
 )
 
-// MaxKeys is the number of keys that a Keyring has at most: the fingerprints of all of them have to fit
-// into the metadata of a member.
+// MaxKeys is the maximum number of keys in a [Keyring]. Their fingerprints must all fit into a member's metadata.
 const MaxKeys = 4
 
-// Keyring is 1 to MaxKeys cluster keys, each of them once. A node encrypts and proves itself with the
-// first one, which is in use, and takes what others did with any of them. So the nodes of a cluster
-// understand each other as long as every node has the keys that the others use: a key is changed
-// without a pause when all nodes have it before one uses it, and none uses it before one gives it up.
+// Keyring is an ordered list of 1 to [MaxKeys] distinct cluster keys. A node encrypts and authenticates with the first
+// key, the key in use, and accepts any of them.
 //
-// A Keyring does not change. The zero Keyring has no key, and no node takes it.
+// Nodes can communicate as long as each has the keys that the others use. To rotate a key without interruption, add the
+// new key to all nodes before any uses it, and remove the old key only after all have stopped using it.
+//
+// A Keyring is immutable. The zero Keyring is empty, and a node rejects it.
 type Keyring struct{ keys []Key }
 
-// NewKeyring returns the ring of keys, the one in use first.
+// NewKeyring returns a keyring of the given keys. The first is the key in use.
 func NewKeyring(keys ...Key) (Keyring, error) {
 	if len(keys) == 0 {
 		return Keyring{}, errNoKey
@@ -43,11 +43,12 @@ func NewKeyring(keys ...Key) (Keyring, error) {
 
 var errNoKey = errors.New("no key")
 
-// ParseKeyring reads keys as Key.Text returns them, one a line, the one in use first. Blank lines, lines
-// that begin with #, and white space around a key do no harm. An error tells the line, and nothing of the keys.
+// ParseKeyring parses one key per line, in the format of [Key.Text]. The first is the key in use. It ignores blank
+// lines, lines that start with #, and white space around a key. Errors give the line number and never contain key
+// material.
 func ParseKeyring(text string) (Keyring, error) {
 	var keys []Key
-	var lines []int // where they are
+	var lines []int // line number of each key
 	number := 0
 	for line := range strings.Lines(text) {
 		number++
@@ -69,18 +70,18 @@ func ParseKeyring(text string) (Keyring, error) {
 	return NewKeyring(keys...)
 }
 
-// IsKeyLine reports whether ParseKeyring takes a line for a key.
+// IsKeyLine reports whether [ParseKeyring] treats line as a key, rather than as a comment or a blank line.
 func IsKeyLine(line string) bool {
 	line = strings.TrimSpace(line)
 	return line != "" && line[0] != '#'
 }
 
-// indexOfKey returns the index of the key of a fingerprint, or -1.
+// indexOfKey returns the index of the key with fingerprint f, or -1.
 func indexOfKey(keys []Key, f Fingerprint) int {
 	return slices.IndexFunc(keys, func(k Key) bool { return k.Fingerprint() == f })
 }
 
-// Fingerprints returns those of the keys, of the one in use first.
+// Fingerprints returns the fingerprints of the keys, starting with the key in use.
 func (r Keyring) Fingerprints() []Fingerprint {
 	prints := make([]Fingerprint, len(r.keys))
 	for i, k := range r.keys {
@@ -89,16 +90,17 @@ func (r Keyring) Fingerprints() []Fingerprint {
 	return prints
 }
 
-// Has reports whether the ring has the key of a fingerprint.
+// Has reports whether r contains the key with fingerprint f.
 func (r Keyring) Has(f Fingerprint) bool { return indexOfKey(r.keys, f) >= 0 }
 
 // Equal reports whether both rings have the same keys in the same order.
 func (r Keyring) Equal(other Keyring) bool { return slices.Equal(r.keys, other.keys) }
 
-// gossipSecrets returns what memberlist encrypts with, of each key.
+// gossipSecrets returns the memberlist encryption key derived from each cluster key.
 func (r Keyring) gossipSecrets() [][]byte { return r.derive(gossipUse) }
 
-// TicketSecrets returns what tickets for the events of carts are signed with, of each key. They tell nothing of the keys.
+// TicketSecrets returns one secret per key for signing the tickets of event streams. The secrets reveal nothing about
+// the keys.
 func (r Keyring) TicketSecrets() [][]byte { return r.derive(ticketUse) }
 
 func (r Keyring) derive(use string) [][]byte {
@@ -109,13 +111,13 @@ func (r Keyring) derive(use string) [][]byte {
 	return secrets
 }
 
-// Fingerprint is the name of a key, for people. It is derived from the key and tells nothing of it.
+// Fingerprint is a short hash that identifies a key to operators without revealing it.
 type Fingerprint = replication.Fingerprint
 
-// Fingerprint returns the name of the key.
+// Fingerprint returns the key's fingerprint.
 func (k Key) Fingerprint() Fingerprint { return Fingerprint(k.derive(fingerprintUse)[:4]) }
 
-// ParseFingerprint is the inverse of String.
+// ParseFingerprint parses a fingerprint from the 8 hexadecimal digits that its String method returns.
 func ParseFingerprint(text string) (f Fingerprint, err error) {
 	b, err := hex.DecodeString(text)
 	if err != nil || len(b) != len(f) {

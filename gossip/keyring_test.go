@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// keysOf returns so many keys.
+// keysOf returns n random keys.
 func keysOf(n int) (keys []Key) {
 	for range n {
 		keys = append(keys, GenerateKey())
@@ -18,7 +18,7 @@ func keysOf(n int) (keys []Key) {
 	return keys
 }
 
-// A ring has the keys that it was made of, in order, and is what its text says, however that is spaced.
+// A ring keeps its keys in order, and parses from text regardless of white space and comments.
 func TestKeyringLaws(t *testing.T) {
 	all := keysOf(MaxKeys)
 	rapid.Check(t, func(t *rapid.T) {
@@ -131,7 +131,7 @@ func TestFingerprint(t *testing.T) {
 	}
 }
 
-// The gate lets pass what any of its keys sealed, and nothing that a former one did.
+// The gate accepts messages encrypted with any current key, and rejects those encrypted with a removed key.
 func TestGateFollowsTheKeys(t *testing.T) {
 	k := keysOf(3)
 	g, err := newGate(ring(k[0], k[1]), "cartd")

@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	frameHeader  = 4               // bytes: the length of the body, big endian
-	readAhead    = 16 << 10        // bytes: a record of TLS has no more
-	writeTimeout = 3 * time.Second // a peer that does not read for so long is as good as dead
-	maxRedial    = time.Second     // the pauses between attempts to dial double from minRedial to maxRedial
+	frameHeader  = 4               // bytes; holds the body's length, big endian
+	readAhead    = 16 << 10        // bytes; the maximum size of a TLS record
+	writeTimeout = 3 * time.Second // a peer that reads nothing for this long is treated as dead
+	maxRedial    = time.Second     // the delay between dials doubles from minRedial to maxRedial
 	minRedial    = 100 * time.Millisecond
 )
 
-// Why a link is closed.
+// Reasons for closing a link.
 var (
 	errStale      = errors.New("timed out waiting for data from the peer")
 	errReplaced   = errors.New("replaced by a new connection from the peer")
@@ -32,24 +32,24 @@ var (
 	errFrame      = errors.New("invalid frame length")
 )
 
-// link is a connection with a peer after the hellos: two goroutines that carry frames between it and
-// the core.
+// link is an authenticated connection to a peer, after the hellos have been exchanged. A reader and a writer goroutine
+// move frames between the connection and the core.
 type link struct {
 	peer   replication.Member
-	remote bool // the peer is of another region
+	remote bool // the peer is in a remote region
 	wire   uint64
 	conn   *tls.Conn
 	core   *replication.Core
 	since  time.Time
 
-	peerKey  Fingerprint // of the key that the peer proved itself with
-	localKey Fingerprint // of the one that this process did with
+	peerKey  Fingerprint // the key that the peer authenticated with
+	localKey Fingerprint // the key that this process authenticated with
 
-	wake        chan struct{} // receives when the core may have a frame
-	keysChanged chan struct{} // receives when other keys may be in use, here or there
-	firstFrame  chan struct{} // closed when the first frame came
-	closed      chan struct{} // closed when why is set
-	done        chan struct{} // closed when the core has been told Down
+	wake        chan struct{} // signaled when the core may have a frame to send
+	keysChanged chan struct{} // signaled when either side may have switched keys
+	firstFrame  chan struct{} // closed when the first frame has arrived
+	closed      chan struct{} // closed once closeErr is set
+	done        chan struct{} // closed when run has returned
 	once        sync.Once
 	closeErr    error
 }
@@ -72,13 +72,13 @@ func newLink(in handshakeResult, conn *tls.Conn, core *replication.Core) *link {
 	}
 }
 
-// run carries frames until the link is closed, and returns why it was. Where another link takes over, that one
-// tells the core.
+// run transfers frames until the link is closed, and returns the cause. It reports the link to the core as up and then
+// as down. After a replacement for key rotation it skips the second report, because the new link takes over.
 func (l *link) run() error {
 	defer close(l.done)
 	if err := l.core.Up(l.peer, l.wire); err != nil {
 		l.close(err)
-		l.core.Down(l.peer.Start, err) // it may have taken over
+		l.core.Down(l.peer.Start, err) // the link that this one replaced did not report Down
 		return err
 	}
 	var writer sync.WaitGroup
@@ -91,21 +91,21 @@ func (l *link) run() error {
 	return l.closeErr
 }
 
-// close ends both goroutines; the first reason counts. A connection that gives way is left open: to the peer, who may
-// not have made the other one its own yet, its end would be that of the link.
+// close stops the reader and the writer. Only the first cause is recorded. If the link is replaced for key rotation,
+// the connection stays open: the peer may not have switched yet, and would treat a closed connection as a lost link.
 func (l *link) close(cause error) {
 	l.once.Do(func() {
 		l.closeErr = cause
 		close(l.closed)
 		if errors.Is(cause, errRenewed) {
-			_ = l.conn.NetConn().SetDeadline(time.Unix(1, 0)) // it fails where the connection is closed
+			_ = l.conn.NetConn().SetDeadline(time.Unix(1, 0)) // fails only if the connection is already closed
 			return
 		}
-		l.conn.NetConn().Close() //nolint:errcheck // and no TLS alert: it would wait for a peer that does not read
+		l.conn.NetConn().Close() //nolint:errcheck // bypasses the TLS alert, which could block on a peer that does not read
 	})
 }
 
-// poke lets the writer ask the core for a frame.
+// poke wakes the writer, so that it asks the core for a frame.
 func (l *link) poke() { poke(l.wake) }
 
 func poke(c chan struct{}) {
@@ -115,7 +115,7 @@ func poke(c chan struct{}) {
 	}
 }
 
-// write sends what the core has, a frame a call.
+// write sends the core's frames to the peer, with one Write per frame, until the link fails or is closed.
 func (l *link) write() error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -137,7 +137,7 @@ func (l *link) write() error {
 		}
 		select {
 		case <-l.wake:
-			runtime.Gosched() // who can run now may have more for the frame
+			runtime.Gosched() // let runnable goroutines add to the frame first
 		case <-later:
 		case <-l.closed:
 			return l.closeErr
@@ -145,7 +145,7 @@ func (l *link) write() error {
 	}
 }
 
-// send writes a frame. To another region that takes as long as it takes: the core finds a link that does not move.
+// send writes one frame. Writes to a remote region have no deadline, because the core detects a stalled link itself.
 func (l *link) send(frame []byte) error {
 	if !l.remote {
 		if err := l.conn.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
@@ -156,7 +156,8 @@ func (l *link) send(frame []byte) error {
 	return err
 }
 
-// progressReader reads the frames of a link, and tells the core of those that come bit by bit.
+// progressReader wraps a link's reader and reports partial reads to the core, so that a slowly arriving frame does not
+// look like silence.
 type progressReader struct {
 	r    io.Reader
 	link *link
@@ -170,7 +171,7 @@ func (t progressReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// read hands each frame to the core.
+// read passes each incoming frame to the core until the link fails.
 func (l *link) read() error {
 	var r io.Reader = bufio.NewReaderSize(l.conn, readAhead)
 	if l.remote {
@@ -193,7 +194,7 @@ func (l *link) read() error {
 
 var errRejectedFrame = errors.New("invalid frame")
 
-// readFrame returns the body of the next frame in b, or in a larger buffer.
+// readFrame reads a frame of at most limit bytes and returns its body. It reuses b if b is large enough.
 func readFrame(r io.Reader, b []byte, limit int) ([]byte, error) {
 	if cap(b) < frameHeader {
 		b = make([]byte, frameHeader, 4<<10)

@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// holder holds everything and keeps nothing.
+// holder acknowledges every payload without storing it.
 type holder struct{ *words }
 
 func (holder) Deliver(uint64, [16]byte, []byte) (held, lacks bool) { return true, false }
 
-// BenchmarkLink measures deltas of 100 bytes that a peer on loopback acknowledges, so many of them under
-// way at a time, and the CPU that both nodes take for one.
+// BenchmarkLink replicates 100-byte deltas to a peer on loopback, with a given number in flight. It reports the
+// throughput and the CPU time of both nodes per delta.
 func BenchmarkLink(b *testing.B) {
 	for _, window := range []int{1, 16, 256, 4096} {
 		b.Run(fmt.Sprintf("window=%d", window), func(b *testing.B) {
@@ -30,7 +30,7 @@ func BenchmarkLink(b *testing.B) {
 				from.core.Replicate(cartID(n%1000), payload, held)
 				n++
 			}
-			for range window { // until the last one is held
+			for range window { // wait for the last acknowledgement
 				slots <- struct{}{}
 			}
 			b.ReportMetric(float64(n)/b.Elapsed().Seconds(), "deltas/s")
@@ -39,7 +39,7 @@ func BenchmarkLink(b *testing.B) {
 	}
 }
 
-// cpu returns the CPU time that this process took.
+// cpu returns the CPU time that this process has used.
 func cpu() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

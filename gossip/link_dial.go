@@ -11,35 +11,35 @@ import (
 	"cartd/internal/base/retry"
 )
 
-// steady is how long a link has been up when the next attempt to dial comes soon again.
+// stableAfter is how long a link must stay up to reset the redial backoff and the failure count.
 const stableAfter = 5 * time.Second
 
-// dials are the attempts to keep up a link with each member of a greater start id: of two processes,
-// the one with the smaller one dials.
+// dials keeps a link open to each member with a greater start id, and redials after failures. Of two processes, the one
+// with the smaller start id dials.
 type dials struct {
-	// connect dials a member, runs the link and returns why it ended.
+	// connect dials a member, runs the link, and returns the error that ended it.
 	connect func(ctx context.Context, peer replication.Member) error
 	logger  *slog.Logger
 	running sync.WaitGroup
 
 	mu    sync.Mutex
-	peers map[uint64]*dial // those that have a goroutine
+	peers map[uint64]*dial // by start id; each has a dialing goroutine
 }
 
-// dial is the state of one peer.
+// dial is the dialing state of one peer.
 type dial struct {
 	replication.Member
-	announced bool   // the member is still there
-	failures  uint64 // since the last link that was steady
-	err       error  // of the last attempt
+	announced bool   // memberlist still lists the peer
+	failures  uint64 // since the last stable link
+	err       error  // error of the last attempt
 }
 
 func newDials(connect func(context.Context, replication.Member) error, logger *slog.Logger) *dials {
 	return &dials{connect: connect, logger: logger, peers: make(map[uint64]*dial)}
 }
 
-// keep makes peers those that there have to be links with, until the context ends. A link that is up
-// with another one is left alone: its own silence will end it.
+// setPeers sets the peers to keep links to, until ctx is done. An existing link to any other peer is not closed; it
+// times out if that peer goes silent.
 func (d *dials) setPeers(ctx context.Context, peers []replication.Member) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -56,7 +56,7 @@ func (d *dials) setPeers(ctx context.Context, peers []replication.Member) {
 	}
 }
 
-// run dials a peer again and again while it is announced.
+// run dials a peer, and redials it with jittered backoff for as long as the peer is announced.
 func (d *dials) run(ctx context.Context, start uint64) {
 	backoff := retry.Backoff{Min: minRedial, Max: maxRedial}
 	for {
@@ -90,7 +90,8 @@ func (d *dials) next(start uint64) (peer replication.Member, announced bool) {
 	return p.Member, p.announced
 }
 
-// note takes why a connection could not be made, or ended; a fresh one after it had been steady.
+// recordFailure records that a dial failed or a link ended with err. If the link was stable, the count starts over.
+// Only the first failure in a row is logged.
 func (d *dials) recordFailure(start uint64, err error, wasStable bool) {
 	d.mu.Lock()
 	p := d.peers[start]
@@ -106,7 +107,7 @@ func (d *dials) recordFailure(start uint64, err error, wasStable bool) {
 	}
 }
 
-// last returns how often the last attempts to dial a peer failed, and why.
+// lastFailure returns the number of consecutive failures to link to a peer, and the latest error.
 func (d *dials) lastFailure(start uint64) (failures uint64, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -116,7 +117,7 @@ func (d *dials) lastFailure(start uint64) (failures uint64, err error) {
 	return failures, err
 }
 
-// toDial returns those of the others that this process dials, and not they this one.
+// toDial returns the members that self must dial: those with a greater start id.
 func toDial(self replication.Member, others []replication.Member) (greater []replication.Member) {
 	for _, o := range others {
 		if o.Start > self.Start {
@@ -126,8 +127,8 @@ func toDial(self replication.Member, others []replication.Member) (greater []rep
 	return greater
 }
 
-// dial opens a link with a member, runs it and returns why it ended. When other keys are in use than those that
-// the link was made with, it makes another one, which takes over.
+// dial opens a link to peer, runs it, and returns the error that ended it. If either side switches keys, dial replaces
+// the link with one that uses the current keys.
 func (n *Node) dial(ctx context.Context, peer replication.Member) error {
 	l, err := n.connect(ctx, peer)
 	if err != nil {
@@ -135,7 +136,7 @@ func (n *Node) dial(ctx context.Context, peer replication.Member) error {
 	}
 	defer func() { _ = l.conn.NetConn().Close() }()
 	ended := n.runDialed(l)
-	pause := time.After(maxRedial) // between two attempts: what a peer says of its keys may come later than its link
+	pause := time.After(maxRedial) // limits replacements; a peer's key announcement may arrive after its link
 	for {
 		select {
 		case <-ended:
@@ -153,7 +154,7 @@ func (n *Node) dial(ctx context.Context, peer replication.Member) error {
 	}
 }
 
-// connect returns a link with a member, which is to be run.
+// connect dials peer and completes the handshake. The caller must run the returned link.
 func (n *Node) connect(ctx context.Context, peer replication.Member) (*link, error) {
 	conn, err := dialWithin(ctx, n.o.Network, peer.LinkAddr, dialTimeout)
 	if err != nil {
@@ -162,12 +163,12 @@ func (n *Node) connect(ctx context.Context, peer replication.Member) (*link, err
 	return n.links.handshakeDialed(ctx, conn, n.hello(), peer.Start)
 }
 
-// runDialled runs a link until ended is closed.
+// runDialed runs l in a goroutine. The returned channel is closed when the link has ended.
 func (n *Node) runDialed(l *link) (ended chan struct{}) {
 	ended = make(chan struct{})
 	go func() {
 		defer close(ended)
-		_ = n.links.run(l) // it is why the link was closed
+		_ = n.links.run(l) // the error is also in l.closeErr
 	}()
 	return ended
 }

@@ -12,10 +12,11 @@ import (
 	"cartd/gossip/replication"
 )
 
-// maxHalfOpen is the number of connections that may be before their hello at a time.
+// maxHalfOpen is the maximum number of accepted connections at the link port that have not completed their handshake
+// and hello.
 const maxHalfOpen = 128
 
-// introduction is what two processes learn of each other before there is a link.
+// handshakeResult holds the facts about a peer that the TLS handshake and the hello establish.
 type handshakeResult struct {
 	peer              replication.Member
 	remote            bool
@@ -23,7 +24,8 @@ type handshakeResult struct {
 	peerKey, localKey Fingerprint
 }
 
-// dialled returns a link on a connection with the process of start id peer, which is to be run.
+// handshakeDialed authenticates an outgoing connection to the process with start id peer and exchanges hellos. The
+// caller must run the returned link. On failure, raw is closed.
 func (ls *links) handshakeDialed(ctx context.Context, raw net.Conn, ours hello, peer uint64) (*link, error) {
 	id := ls.credentials()
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
@@ -42,7 +44,8 @@ func (ls *links) handshakeDialed(ctx context.Context, raw net.Conn, ours hello, 
 	return newLink(in, conn.Conn, ls.core), nil
 }
 
-// accepted runs a link on a connection that came, if it is a peer's, or has carry use it for requests.
+// serveAccepted authenticates an incoming connection. Depending on the negotiated protocol, it then runs a link on the
+// connection or passes it to serveRequests.
 func (ls *links) serveAccepted(ctx context.Context, raw net.Conn, ours hello, serveRequests func(authConn) error) {
 	defer func() { _ = raw.Close() }()
 	id := ls.credentials()
@@ -54,7 +57,7 @@ func (ls *links) serveAccepted(ctx context.Context, raw net.Conn, ours hello, se
 		in, err = ls.exchangeHellos(conn, ours)
 	}
 	if !ls.halfOpen.remove(raw) {
-		return // closed, and counted
+		return // evicted: already closed and counted
 	}
 	if forRequests {
 		defer stop()
@@ -76,11 +79,12 @@ func (ls *links) serveAccepted(ctx context.Context, raw net.Conn, ours hello, se
 	if errors.Is(err, errRenewed) && raw.SetDeadline(time.Now().Add(handshakeTimeout)) == nil {
 		stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
 		defer stop()
-		_, _ = io.Copy(io.Discard, raw) // until the peer closes it
+		_, _ = io.Copy(io.Discard, raw) // wait until the peer has switched and closes the connection
 	}
 }
 
-// introduce exchanges hellos, in what is left of proofTime.
+// exchangeHellos exchanges hellos and validates the peer's. It runs under the deadline of the TLS handshake, and clears
+// that deadline on success.
 func (ls *links) exchangeHellos(conn authConn, ours hello) (in handshakeResult, err error) {
 	h, err := exchangeHello(conn, ours)
 	if err != nil {
@@ -99,7 +103,8 @@ func (ls *links) exchangeHellos(conn authConn, ours hello) (in handshakeResult, 
 	return in, conn.SetDeadline(time.Time{})
 }
 
-// refuse counts a connection that came to nothing, unless that is as it has to be.
+// reject classifies and counts a failed connection. It ignores expected failures: shutdown, a key removal, and
+// disagreement about which nodes are bridges.
 func (ls *links) reject(conn net.Conn, err error) {
 	if errors.Is(err, errBridge) {
 		return
@@ -108,7 +113,7 @@ func (ls *links) reject(conn net.Conn, err error) {
 		record tls.RecordHeaderError
 		verify *tls.CertificateVerificationError
 		op     *net.OpError
-		why    = linkSilent // it ended, or its time did
+		why    = linkSilent // the connection was closed or timed out
 	)
 	switch {
 	case errors.Is(err, errProtocol):
@@ -134,7 +139,7 @@ func (ls *links) reject(conn net.Conn, err error) {
 	case errors.As(err, &record):
 		why = linkPlaintext
 	case errors.As(err, &verify), errors.As(err, &op) && op.Op == "remote error":
-		why = linkCertificate // one side or the other does not take it
+		why = linkCertificate // either side rejected the other's certificate
 	case op != nil, errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.ErrClosedPipe):
 	case errors.Is(err, errHandshake):
 		why = linkHandshake

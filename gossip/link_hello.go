@@ -10,7 +10,7 @@ import (
 	"cartd/internal/base/pack"
 )
 
-// hello is what each side of a link says first, as a frame of its own.
+// hello is the first frame that each side sends on a link.
 type hello struct {
 	label string
 	replication.Member
@@ -18,16 +18,16 @@ type hello struct {
 
 const (
 	maxHello       = 1 << 10 // bytes
-	helloFields    = 9       // a later version may add some at the end
-	minHelloFields = 8       // before there were bridges
+	helloFields    = 9       // later versions may append fields
+	minHelloFields = 8       // the format before the bridge flag was added
 	maxLabel       = 64      // bytes
 )
 
-// What a hello is refused for.
+// Reasons for rejecting a hello.
 var (
 	errLabel  = errors.New("gossip label mismatch")
 	errRegion = errors.New("region mismatch")
-	errBridge = errors.New("a link between regions needs a bridge at both ends") // now: who is one, some hear late
+	errBridge = errors.New("a link between regions needs a bridge at both ends") // transient: some nodes learn of a bridge change late
 	errWire   = errors.New("no common wire version")
 )
 
@@ -44,7 +44,7 @@ func appendHello(b []byte, h hello) []byte {
 	return pack.AppendBool(b, h.Bridge)
 }
 
-// decodeHello returns the hello. Fields that a later version added are ignored.
+// decodeHello decodes and validates a hello. It ignores fields added by later versions.
 func decodeHello(b []byte) (hello, error) {
 	r := pack.NewReader(b, replication.ErrMalformed)
 	fields := r.Array(1)
@@ -64,11 +64,11 @@ func decodeHello(b []byte) (hello, error) {
 	if r.Err() != nil {
 		return hello{}, r.Err()
 	}
-	h.State = replication.Joining // memberlist tells more
+	h.State = replication.Joining // the actual state comes from memberlist
 	return h, checkMember(h.Member)
 }
 
-// exchangeHello sends ours and returns theirs.
+// exchangeHello sends this node's hello and reads the peer's.
 func exchangeHello(conn io.ReadWriter, ours hello) (theirs hello, err error) {
 	b := appendHello(make([]byte, frameHeader, maxHello), ours)
 	binary.BigEndian.PutUint32(b, uint32(len(b)-frameHeader))
@@ -81,8 +81,8 @@ func exchangeHello(conn io.ReadWriter, ours hello) (theirs hello, err error) {
 	return decodeHello(b)
 }
 
-// agree returns the version of the frames that both understand, the highest, unless one refuses the other. Of two
-// regions, bridges alone have links.
+// negotiate returns the highest wire version that both sides support. It fails if there is none, if the labels differ,
+// or if the regions differ and the two nodes are not both bridges.
 func (h hello) negotiate(theirs hello) (wire uint64, err error) {
 	wire = min(h.MaxWire, theirs.MaxWire)
 	switch {

@@ -10,12 +10,12 @@ import (
 	"cartd/gossip/replication"
 )
 
-// links are the links of a node: at most one a peer.
+// links is the table of a node's links. It holds at most one link per peer.
 type links struct {
 	rejections *rejections
 	logger     *slog.Logger
 	core       *replication.Core
-	find       func(replication.Member) (replication.Member, error) // adds to a hello what memberlist knows
+	find       func(replication.Member) (replication.Member, error) // completes a hello with memberlist's data
 	halfOpen   halfOpen
 
 	mu      sync.Mutex
@@ -32,16 +32,17 @@ func newLinks(id *credentials, core *replication.Core, find func(replication.Mem
 	return ls
 }
 
-// credentials returns what a connection that begins now is secured with.
+// credentials returns the credentials to use for new connections.
 func (ls *links) credentials() *credentials {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	return ls.id
 }
 
-// run makes the link that of its peer, runs it and returns why it ended. A link that the peer had before
-// gives way: the peer knows better whether it is of any use. If that was made with other keys, it need not be of
-// none, and for the core there is a link all the time.
+// run registers l as the link to its peer, runs it, and returns the error that ended it.
+//
+// An existing link to that peer is closed first, because a peer that reconnects knows best whether its old link still
+// works. If the old link was made with other keys, this is a key rotation, and the core sees no interruption.
 func (ls *links) run(l *link) error {
 	renewed := false
 	for {
@@ -82,14 +83,15 @@ func (ls *links) run(l *link) error {
 	return err
 }
 
-// enter makes the link that of its peer, unless there is another one, which it returns, or there is to be none.
+// register makes l the link to its peer. If the peer already has a link, register changes nothing and returns that
+// link. It fails if the node has stopped or the peer's key has been removed.
 func (ls *links) register(l *link) (before *link, err error) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	switch {
 	case ls.stopped:
 		return nil, errStopped
-	case !ls.id.has(l.peerKey): // it was removed during the handshake
+	case !ls.id.has(l.peerKey): // the key was removed during the handshake
 		return nil, errKeyRemoved
 	}
 	before = ls.up[l.peer.Start]
@@ -107,7 +109,7 @@ func (ls *links) remove(l *link) {
 	}
 }
 
-// poke wakes the writer of a peer.
+// poke wakes the writer of the link to peer, if there is one.
 func (ls *links) poke(peer uint64) {
 	ls.mu.Lock()
 	l := ls.up[peer]
@@ -117,7 +119,7 @@ func (ls *links) poke(peer uint64) {
 	}
 }
 
-// peer returns the process of a start id, if it is linked.
+// peer returns the linked peer with the given start id.
 func (ls *links) peer(start uint64) (replication.Member, bool) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -127,7 +129,7 @@ func (ls *links) peer(start uint64) (replication.Member, bool) {
 	return replication.Member{}, false
 }
 
-// close closes the link of a peer.
+// close closes the link to peer, if there is one.
 func (ls *links) close(peer uint64, cause error) {
 	ls.mu.Lock()
 	l := ls.up[peer]
@@ -137,7 +139,7 @@ func (ls *links) close(peer uint64, cause error) {
 	}
 }
 
-// stop closes all links; no link comes up after it.
+// stop closes all links and prevents new ones.
 func (ls *links) stop() {
 	ls.mu.Lock()
 	ls.stopped = true
@@ -151,7 +153,7 @@ func (ls *links) stop() {
 	}
 }
 
-// all returns the links by the start id of the peer.
+// all returns a snapshot of the links, keyed by the peer's start id.
 func (ls *links) all() map[uint64]*link {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()

@@ -18,13 +18,14 @@ import (
 	"cartd/gossip/replication"
 )
 
-// caller is somebody who dials a link port.
+// caller is a hand-driven client of a link port.
 type caller struct {
 	*credentials
 	hello
 }
 
-// newCaller returns the caller of a start id with the key, label, region and wire versions of tests.
+// newCaller returns a caller with the given key and start id, and the label, region and wire versions of the test
+// nodes.
 func newCaller(t testing.TB, key Key, start uint64) caller {
 	id, err := newCredentials(ring(key), start)
 	if err != nil {
@@ -36,24 +37,24 @@ func newCaller(t testing.TB, key Key, start uint64) caller {
 	}}}
 }
 
-// lax shakes hands with whoever answers, for a link.
+// insecureClient returns a TLS client for the link protocol that does not verify the server.
 func (c caller) insecureClient(conn net.Conn) *tls.Conn { return c.clientOffering(conn, linkProtocol) }
 
-// offering shakes hands with whoever answers, for one of some protocols.
+// clientOffering returns a TLS client that offers the given protocols and does not verify the server.
 func (c caller) clientOffering(conn net.Conn, protocols ...string) *tls.Conn {
 	config := c.config(protocols...)
 	config.InsecureSkipVerify = true
 	return tls.Client(conn, config)
 }
 
-// greet shakes hands and exchanges hellos.
+// greet completes the TLS handshake and exchanges hellos, ignoring errors.
 func (c caller) greet(conn net.Conn) *tls.Conn {
 	tls := c.insecureClient(conn)
 	_, _ = exchangeHello(tls, c.hello)
 	return tls
 }
 
-// A caller who is refused meets errors, which are of no interest.
+// These helpers ignore errors, because a rejected caller is expected to get them.
 
 func writeIgnoringError(w io.Writer, b []byte) { _, _ = w.Write(b) }
 
@@ -61,7 +62,7 @@ func readUntilClosed(r io.Reader) { _, _ = io.Copy(io.Discard, r) }
 
 func tryHandshake(conn *tls.Conn) { _ = conn.Handshake() }
 
-// frameOf returns a frame of a body.
+// frameOf prefixes body with a frame header.
 func frameOf(body []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(nil, uint32(len(body))), body...)
 }
@@ -196,7 +197,7 @@ func TestBadInputAtTheLinkPort(t *testing.T) {
 	}
 }
 
-// Who has the key may come again before the old connection is found dead.
+// An authenticated peer may reconnect before its old connection has timed out.
 func TestNewConnectionReplacesTheOld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) })
@@ -224,7 +225,7 @@ func TestNewConnectionReplacesTheOld(t *testing.T) {
 	})
 }
 
-// A thousand connections that say nothing, at both ports, keep no peer out.
+// A thousand idle connections at each port do not keep a real peer out.
 func TestIdleConnectionFlood(t *testing.T) {
 	a := start(t, Options{Member: replication.Member{Start: 1 << 63}})
 	before := heap()
@@ -256,7 +257,7 @@ func TestIdleConnectionFlood(t *testing.T) {
 	}
 }
 
-// heap returns the bytes in use.
+// heap returns the bytes of heap and stack in use.
 func heap() uint64 {
 	var m runtime.MemStats
 	runtime.GC()
@@ -264,7 +265,7 @@ func heap() uint64 {
 	return m.HeapInuse + m.StackInuse
 }
 
-// A peer that does not read holds neither a goroutine nor the node's Stop.
+// A peer that does not read neither leaks a goroutine nor blocks Stop.
 func TestPeerThatDoesNotRead(t *testing.T) {
 	t.Parallel()
 	a := start(t, Options{Member: replication.Member{Start: 1 << 63}})
@@ -303,7 +304,7 @@ func TestRightKeyWrongProcess(t *testing.T) {
 	})
 }
 
-// A frame may take longer than a link may be silent.
+// A link is not stale while a frame is still arriving, even if that takes longer than the silence timeout.
 func TestFrameThatTrickles(t *testing.T) {
 	now, bridge := time.Now(), replication.Member{Start: 2, Region: "us", Bridge: true}
 	core := replication.NewCore(replication.CoreOptions{

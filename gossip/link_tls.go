@@ -16,27 +16,30 @@ import (
 	"time"
 )
 
-// credentials are what a process proves on its links: that it has a cluster key, and its start id.
+// credentials are the TLS material with which a process proves its start id and its knowledge of a cluster key.
 //
-// A cluster key gives every node that has it the same certificate authority. A process issues itself a
-// leaf that carries its start id, signed by the authority of the key in use, and takes the leaf of any
-// other process that the authority of one of its keys signed. The certificates never expire: who has
-// the key can issue another one at any time, and a clock that is wrong must not part a node from the others.
+// Every node derives the same certificate authority from a cluster key. A process issues itself a leaf certificate with
+// its start id, signed by the authority of the key in use. It accepts any leaf signed by the authority of one of its
+// keys.
+//
+// The certificates never expire. Anyone with the key could issue a new one anyway, and a wrong clock must not cut a
+// node off.
 type credentials struct {
 	leaf        tls.Certificate
-	inUse       Fingerprint // of the key whose authority signed the leaf
+	inUse       Fingerprint // the key whose authority signed leaf
 	authorities []authority
-	pool        *x509.CertPool // of the authorities
+	pool        *x509.CertPool // root certificates of the authorities
 }
 
-// authority is the certificate authority of a key.
+// authority is the certificate authority derived from one cluster key.
 type authority struct {
 	key    Fingerprint
 	root   *x509.Certificate
 	signer ed25519.PrivateKey
 }
 
-// serverName is the one name in every leaf; which process it is, the start id tells.
+// serverName is the DNS name in every leaf certificate. Processes are identified by the start id in the common name
+// instead.
 const serverName = "cartd"
 
 var (
@@ -44,10 +47,10 @@ var (
 	notAfter  = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC) // no expiration: RFC 5280, 4.1.2.5
 )
 
-// What a connection at the link port is for, as its sides agree in the handshake [RFC 7301].
+// ALPN protocols (RFC 7301), which select the purpose of a connection to the link port.
 const (
 	linkProtocol    = "cartd-link/1"   // hellos, then frames
-	requestProtocol = "cartd-http/1.1" // HTTP/1.1, or HTTP/2 if it begins so [RFC 9113, 3.3]
+	requestProtocol = "cartd-http/1.1" // HTTP/1.1, or HTTP/2 with prior knowledge (RFC 9113, 3.3)
 )
 
 var (
@@ -95,7 +98,7 @@ func newAuthority(key Key) (authority, error) {
 	return authority{key.Fingerprint(), root, signer}, err
 }
 
-// issue returns a leaf for the process of a start id.
+// issue returns a new leaf certificate for the process with the given start id.
 func (a authority) issue(start uint64) (tls.Certificate, error) {
 	public, key, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
@@ -113,7 +116,7 @@ func (a authority) issue(start uint64) (tls.Certificate, error) {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, err
 }
 
-// server returns what a connection that was accepted is secured with.
+// server returns the TLS configuration for accepted connections.
 func (id *credentials) server() *tls.Config {
 	c := id.config(linkProtocol, requestProtocol)
 	c.ClientAuth = tls.RequireAndVerifyClientCert
@@ -132,7 +135,7 @@ func (id *credentials) server() *tls.Config {
 	return c
 }
 
-// client returns what a connection to the process of start id peer is secured with.
+// client returns the TLS configuration for dialing the process with start id peer.
 func (id *credentials) client(peer uint64, protocol string) *tls.Config {
 	c := id.config(protocol)
 	c.RootCAs = id.pool
@@ -152,19 +155,20 @@ func (id *credentials) config(protocols ...string) *tls.Config {
 		NextProtos:                  protocols,
 		Certificates:                []tls.Certificate{id.leaf},
 		MinVersion:                  tls.VersionTLS13,
-		DynamicRecordSizingDisabled: true, // a frame is of use when all of it is there
+		DynamicRecordSizingDisabled: true, // small records do not help, since only complete frames are processed
 	}
 }
 
-// secured is a connection whose sides have proved who they are.
+// authConn is a TLS connection whose two sides have authenticated each other.
 type authConn struct {
 	*tls.Conn
 	protocol          string
 	peer              uint64      // start id
-	peerKey, localKey Fingerprint // of the keys that the peer and this process proved themselves with
+	peerKey, localKey Fingerprint // the keys that the peer and this process authenticated with
 }
 
-// prove shakes hands on a connection that these credentials secure, within proofTime, which goes on after that.
+// handshake completes the TLS handshake on conn, which must be configured from id. It sets a deadline of
+// handshakeTimeout and leaves it in place for the caller.
 func (id *credentials) handshake(ctx context.Context, conn *tls.Conn) (authConn, error) {
 	if err := conn.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
 		return authConn{}, err
@@ -185,8 +189,8 @@ func (id *credentials) handshake(ctx context.Context, conn *tls.Conn) (authConn,
 	return c, err
 }
 
-// provenBy returns the fingerprint of the key whose authority signed the leaf of the peer, on a connection that
-// these credentials verified.
+// peerKey returns the fingerprint of the key whose authority signed the peer's certificate. The connection must have
+// been verified with id.
 func (id *credentials) peerKey(s tls.ConnectionState) (Fingerprint, error) {
 	for _, chain := range s.VerifiedChains {
 		for _, a := range id.authorities {
@@ -198,12 +202,12 @@ func (id *credentials) peerKey(s tls.ConnectionState) (Fingerprint, error) {
 	return Fingerprint{}, fmt.Errorf("%w: its certificate was not issued by a known cluster key", errIdentity)
 }
 
-// has reports whether the key of a fingerprint is among those that prove something.
+// has reports whether id accepts the key with fingerprint f.
 func (id *credentials) has(f Fingerprint) bool {
 	return slices.ContainsFunc(id.authorities, func(a authority) bool { return a.key == f })
 }
 
-// startOf returns the start id in the leaf of a verified connection.
+// startOf returns the start id in the peer's verified certificate.
 func startOf(s tls.ConnectionState) (uint64, error) {
 	if len(s.VerifiedChains) == 0 {
 		return 0, fmt.Errorf("%w: no verified certificate", errIdentity)
@@ -216,5 +220,5 @@ func startOf(s tls.ConnectionState) (uint64, error) {
 	return start, nil
 }
 
-// formatStart returns a start id as it stands in names, certificates and logs.
+// formatStart formats a start id for use in member names, certificates and logs.
 func formatStart(start uint64) string { return fmt.Sprintf("%016x", start) }

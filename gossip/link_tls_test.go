@@ -10,7 +10,7 @@ import (
 
 func containsText(err error, text string) bool { return strings.Contains(err.Error(), text) }
 
-// Two processes that derive the authority from one key trust each other whatever their clocks say.
+// Two processes with the same key accept each other's certificates regardless of their clocks.
 func TestCredentialsDoNotExpire(t *testing.T) {
 	a, b := newCaller(t, testKey, 1), newCaller(t, testKey, 2)
 	leaf, err := x509.ParseCertificate(a.leaf.Certificate[0])

@@ -8,7 +8,7 @@ import (
 
 func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m,
-		// memberlist does not wait for a probe that is under way; it ends by itself.
+		// memberlist's Shutdown does not wait for probes in flight, which end on their own.
 		goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode"),
 	)
 }

@@ -19,19 +19,19 @@ import (
 
 const (
 	maxConcurrentJoins = 16
-	broadcastTimeout   = time.Second     // how long a node waits until it has told somebody that it changed, or leaves
-	reannounceAfter    = 2 * time.Second // after it has told: memberlist loses an update when others of its size come at a bad moment
+	broadcastTimeout   = time.Second     // how long to wait for the broadcast of an update or a departure
+	reannounceAfter    = 2 * time.Second // memberlist can drop an update that races with others of the same size
 
-	// wanPushPull is how often a node compares what it knows of all regions with another one, for who is a bridge is to be
-	// known soon where both tellings were lost.
+	// wanPushPull is the interval of full state exchanges in the WAN pool. It is short so that a bridge change spreads
+	// soon even if both of its announcements were lost.
 	wanPushPull = 15 * time.Second
 )
 
-// members are the processes of a pool, the region or all regions, as memberlist knows them.
+// members tracks the processes in one memberlist pool: either the region's pool or the WAN pool.
 type members struct {
-	o          Options // those of the pool
+	o          Options // options of this pool
 	rejections *rejections
-	changed    chan struct{} // receives when this process or others may have changed
+	changed    chan struct{} // signaled when this process or another member may have changed
 	gate       *gate
 	ring       *memberlist.Keyring
 
@@ -39,16 +39,16 @@ type members struct {
 
 	mu           sync.Mutex
 	self         replication.Member
-	others       map[string]replication.Member // those alive, by name
-	candidates   map[string]*candidate         // those said to be, by name: see members_challenge.go
+	others       map[string]replication.Member // live members, by name
+	candidates   map[string]*candidate         // announced but not yet verified, by name
 	rejoin       *Rejoin
-	seeds        map[string]map[string]joinResult // of each that was tried, by the addresses that it stands for
+	seeds        map[string]map[string]joinResult // last join results, by seed and then by resolved address
 	list         *memberlist.Memberlist           // nil before start and after stop
-	reannounceAt time.Time                        // when this process is to tell of itself again; zero if it is not
-	stopped      bool                             // it leaves, or has left
+	reannounceAt time.Time                        // when to repeat the last announcement; zero if none is pending
+	stopped      bool                             // this process is leaving or has left
 
 	challenges   sync.WaitGroup
-	broadcasting chan struct{} // has one while this process tells of itself
+	broadcasting chan struct{} // semaphore, held while this process broadcasts an update or its departure
 }
 
 func newMembers(o Options, rejected *rejections) (*members, error) {
@@ -72,7 +72,7 @@ func newMembers(o Options, rejected *rejections) (*members, error) {
 	}, err
 }
 
-// open opens the gossip port, behind the gate, and returns the address that others reach it at.
+// open opens the gossip port and returns the address to advertise for it.
 func (m *members) open(ctx context.Context) (addr netip.AddrPort, err error) {
 	if m.transport, err = openTransport(ctx, m.o, m.gate, m.rejections, m.state); err != nil {
 		return addr, err
@@ -80,14 +80,14 @@ func (m *members) open(ctx context.Context) (addr netip.AddrPort, err error) {
 	return m.transport.address, nil
 }
 
-// state returns that of this process.
+// state returns the member state of this process.
 func (m *members) state() replication.MemberState {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.self.State
 }
 
-// port names the gossip port, as ListenError does.
+// port returns the name of the pool's gossip port for [ListenError].
 func (m *members) port() string {
 	if m.o.wanPool {
 		return "wan"
@@ -95,7 +95,7 @@ func (m *members) port() string {
 	return "gossip"
 }
 
-// place says where this process is, and what it is called.
+// setAddrs sets the link address, gossip address and name of this process, and validates its metadata.
 func (m *members) setAddrs(link, gossip netip.AddrPort, name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -103,7 +103,7 @@ func (m *members) setAddrs(link, gossip netip.AddrPort, name string) error {
 	return checkMember(m.self)
 }
 
-// placeWAN says where this process is in the pool of all regions.
+// setWANAddr sets the address of this process in the WAN pool, and validates its metadata.
 func (m *members) setWANAddr(gossip netip.AddrPort) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -138,7 +138,7 @@ func (m *members) start() error {
 	return err
 }
 
-// leave tells the others that this process goes, and returns when one of them knows, or after a second.
+// leave announces that this process is leaving. It waits until the message has been broadcast, for at most a second.
 func (m *members) leave(ctx context.Context) error {
 	timeout := broadcastTimeout
 	if deadline, ok := ctx.Deadline(); ok {
@@ -167,19 +167,20 @@ func (m *members) stop() error {
 	defer m.challenges.Wait()
 	switch {
 	case list != nil:
-		return list.Shutdown() // which closes the port
+		return list.Shutdown() // also closes the port
 	case m.transport != nil:
 		return m.transport.Shutdown()
 	}
 	return nil
 }
 
-// setState changes the state of this process and returns when another one knows, or after a second.
+// setState changes the member state of this process and waits up to a second for the broadcast.
 func (m *members) setState(state replication.MemberState) {
 	m.updateSelf(func(self *replication.Member) { self.State = state })
 }
 
-// tell changes what this process tells of itself and returns when another one knows, or after a second.
+// updateSelf applies change to the metadata of this process and waits up to a second for the broadcast. The
+// announcement is repeated after reannounceAfter.
 func (m *members) updateSelf(change func(self *replication.Member)) {
 	m.mu.Lock()
 	change(&m.self)
@@ -189,7 +190,7 @@ func (m *members) updateSelf(change func(self *replication.Member)) {
 	m.announce()
 }
 
-// announce tells of this process and returns when another one knows, or after a second.
+// announce broadcasts the metadata of this process and waits up to a second for the broadcast to finish.
 func (m *members) announce() {
 	m.broadcasting <- struct{}{}
 	defer func() { <-m.broadcasting }()
@@ -200,11 +201,11 @@ func (m *members) announce() {
 		return
 	}
 	if err := list.UpdateNode(broadcastTimeout); err != nil {
-		m.o.Logger.Debug("gossip: state change not broadcast yet; the next push/pull will carry it", "error", err) // the next push/pull tells
+		m.o.Logger.Debug("gossip: state change not broadcast yet; the next push/pull will carry it", "error", err)
 	}
 }
 
-// all returns this process and the others, sorted by name.
+// all returns this process, and the other members sorted by name.
 func (m *members) all() (self replication.Member, others []replication.Member) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -215,7 +216,9 @@ func (m *members) all() (self replication.Member, others []replication.Member) {
 	return m.self, others
 }
 
-// find returns what is known of a process that has introduced itself on a link, and is alive therefore, or errConflict.
+// find returns the pool's record of a process that has sent a hello, or other itself if there is no record. The hello
+// proves that the process is alive, so a candidate is promoted to a member. find returns errConflict if the hello
+// contradicts a known member.
 func (m *members) find(other replication.Member) (replication.Member, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -233,7 +236,7 @@ func (m *members) find(other replication.Member) (replication.Member, error) {
 	return known, nil
 }
 
-// byStart returns the other process of a start id, if it is said to be alive.
+// byStart returns the member or candidate with the given start id.
 func (m *members) byStart(start uint64) (replication.Member, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -245,7 +248,8 @@ func (m *members) byStart(start uint64) (replication.Member, bool) {
 	return replication.Member{}, false
 }
 
-// conflict returns errConflict if another process has the start id. The mutex is held.
+// conflictLocked returns errConflict if a process with a different name has the same start id as other. m.mu must be
+// held.
 func (m *members) conflictLocked(other replication.Member) error {
 	taken := ""
 	if m.self.Start == other.Start {

@@ -16,32 +16,33 @@ import (
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
 )
 
-// A message of memberlist proves that its author had the key, but not when: a recording of one announces processes that
-// died long ago. Neither their names nor their age tell, since the same names come back after a partition and clocks may be
-// wrong. So an announced process is only a candidate until it has given this one a sign of life that cannot have been
-// recorded: the handshake of a link, or the answer to a challenge.
+// A memberlist message proves that its sender had the key, but not when it was sent. A replayed recording can therefore
+// announce processes that died long ago. Names and timestamps cannot expose a replay, because the same names return
+// after a partition and clocks may be wrong. So an announced process is only a candidate until it gives a sign of life
+// that cannot have been recorded: a link handshake, or the reply to a challenge.
 //
-// A challenge is memberlist's own ping, with a random number in place of a serial one. Every release answers it, under its
-// own name alone, and so do processes that this one has no link with, such as most of those in remote regions.
+// A challenge is an ordinary memberlist ping with a random nonce as its sequence number. Every release replies to it,
+// and only if the ping carries its own name. It also works for processes that have no link to this one, such as most
+// nodes in remote regions.
 
-// The first bytes of memberlist's ping and of its answer.
+// The message types of memberlist's ping and ack.
 const (
 	pingTag = 0
 	ackTag  = 2
 )
 
-// maxChallengePause bounds the pauses between challenges, which double from minRedial on.
+// maxChallengeDelay caps the delay between challenges, which doubles from minRedial.
 const maxChallengeDelay = 2 * time.Second
 
 var errStaleReply = errors.New("the reply does not match the challenge")
 
-// candidate is a process that memberlist takes for alive, and that has not proved it yet.
+// candidate is a process that memberlist reports as alive, but that has not proved it yet.
 type candidate struct {
 	replication.Member
-	stop context.CancelFunc // ends its challenges
+	stop context.CancelFunc // stops the challenges
 }
 
-// addCandidate challenges a process until it is admitted or dropped. The mutex is held.
+// addCandidateLocked adds other as a candidate and challenges it until it is promoted or dropped. m.mu must be held.
 func (m *members) addCandidateLocked(other replication.Member) {
 	ctx, stop := context.WithCancel(m.transport.ctx)
 	m.candidates[other.Name] = &candidate{other, stop}
@@ -56,7 +57,7 @@ func (m *members) addCandidateLocked(other replication.Member) {
 			if !retry.Sleep(ctx, delay) {
 				return
 			}
-			if delay == 4*minRedial { // once, and not for a hiccup
+			if delay == 4*minRedial { // log once, and not for a brief failure
 				m.o.Logger.Info("gossip: announced node does not respond on its gossip port; it is not a member until it does", "peer", other.Name, "error", err)
 			}
 		}
@@ -66,7 +67,7 @@ func (m *members) addCandidateLocked(other replication.Member) {
 	})
 }
 
-// dropCandidate removes the candidate of a name and returns it, or nil. The mutex is held.
+// dropCandidateLocked removes and returns the named candidate, or returns nil if there is none. m.mu must be held.
 func (m *members) dropCandidateLocked(name string) *candidate {
 	c := m.candidates[name]
 	if c != nil {
@@ -77,7 +78,7 @@ func (m *members) dropCandidateLocked(name string) *candidate {
 	return c
 }
 
-// admit makes a member of the candidate of a name, if there is one. The mutex is held.
+// promoteLocked turns the named candidate, if there is one, into a member. m.mu must be held.
 func (m *members) promoteLocked(name string) {
 	if c := m.dropCandidateLocked(name); c != nil {
 		m.others[name] = c.Member
@@ -93,7 +94,7 @@ func (m *members) announced() []replication.Member {
 	return slices.Collect(m.eachAnnouncedLocked)
 }
 
-// eachAnnounced yields the same. The mutex is held.
+// eachAnnouncedLocked yields the other members and then the candidates. m.mu must be held.
 func (m *members) eachAnnouncedLocked(yield func(replication.Member) bool) {
 	for _, other := range m.others {
 		if !yield(other) {
@@ -107,7 +108,8 @@ func (m *members) eachAnnouncedLocked(yield func(replication.Member) bool) {
 	}
 }
 
-// challenge returns nil if a process answers at its gossip port now.
+// challenge pings other's gossip port with a random nonce. It returns nil if the reply echoes the nonce, which proves
+// that the process is alive now.
 func (t *transport) challenge(other replication.Member) error {
 	conn, err := t.DialTimeout(other.GossipAddr, dialTimeout)
 	if err != nil {
@@ -119,7 +121,7 @@ func (t *transport) challenge(other replication.Member) error {
 	}
 	var nonce [4]byte
 	rand.Read(nonce[:])
-	nonce[0] |= 0x80 // beyond the serial numbers
+	nonce[0] |= 0x80 // stay clear of memberlist's own sequence numbers
 	number := pack.AppendUint(pack.AppendString(nil, "SeqNo"), uint64(binary.BigEndian.Uint32(nonce[:])))
 	ping := append([]byte{pingTag, msgpcode.FixedMapLow | 2}, number...)
 	ping = pack.AppendString(pack.AppendString(ping, "Node"), other.Name)
@@ -133,10 +135,11 @@ func (t *transport) challenge(other replication.Member) error {
 	return err
 }
 
-// Uncovered is [replication.Core.Uncovered], with the active candidates among those that are away: a node that joins had
-// better wait a little for one that is dead than miss what a live one holds.
+// Uncovered is like [replication.Core.Uncovered], but also counts as away the active nodes that are announced and have
+// not yet proved that they are alive. It is safer for a joining node to wait briefly for a dead node than to miss the
+// unsaved changes of a live one.
 func (n *Node) Uncovered() (linked, away int) {
-	candidates := n.members.activeCandidates() // first, since they become members
+	candidates := n.members.activeCandidates() // read first, so that a candidate promoted meanwhile is not missed
 	linked, away = n.core.Uncovered()
 	return linked, away + candidates
 }

@@ -16,14 +16,14 @@ import (
 	"cartd/gossip/replication"
 )
 
-// recording is what went between the gossip ports of a network in memory.
+// recording holds the gossip traffic captured on a memoryNetwork.
 type recording struct {
 	mu      sync.Mutex
-	packets []memoryPacket // from is where they went
+	packets []memoryPacket // the from field holds the destination
 	streams []*recordedStream
 }
 
-// recordedStream is a connection that keeps what it carries.
+// recordedStream is a connection that records the bytes in both directions.
 type recordedStream struct {
 	net.Conn
 	to          netip.AddrPort
@@ -71,14 +71,14 @@ func (p recordedPackets) WriteToUDPAddrPort(b []byte, to netip.AddrPort) (int, e
 	return p.PacketConn.WriteToUDPAddrPort(b, to)
 }
 
-// soFar returns a copy that does not grow.
+// snapshot returns a copy of the recording so far.
 func (r *recording) snapshot() *recording {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return &recording{packets: slices.Clone(r.packets), streams: slices.Clone(r.streams)}
 }
 
-// replay sends every message again, to the same port of a host.
+// replay resends every recorded message to its original port on the host to.
 func (r *recording) replay(t *testing.T, from *memoryHost, to string) {
 	t.Helper()
 	at := func(was netip.AddrPort) netip.AddrPort {
@@ -100,7 +100,8 @@ func (r *recording) replay(t *testing.T, from *memoryHost, to string) {
 	}
 }
 
-// standIn listens at the gossip port of a host, and gives the answers that were recorded there in turn.
+// impersonate listens on host's gossip port and responds to each connection with the next reply that was recorded at
+// that address.
 func (r *recording) impersonate(t *testing.T, host *memoryHost) {
 	t.Helper()
 	listener, err := host.Listen(t.Context(), "0.0.0.0:7946")
@@ -128,7 +129,7 @@ func (r *recording) start(t *testing.T, host *memoryHost, region, seed string) t
 	})
 }
 
-// Recorded gossip brings back neither a node nor a region, whether the node that hears it has seen them die or not.
+// Replayed gossip revives neither a node nor a region, whether or not the receiver saw them die.
 func TestReplayDoesNotReviveMembers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -166,7 +167,7 @@ func TestReplayDoesNotReviveMembers(t *testing.T) {
 	})
 }
 
-// What was once said of a node that runs, that it is suspect, dead or draining, is not believed again.
+// Replayed claims that a live node is suspect, dead or draining have no effect.
 func TestReplayHarmsNoLiveNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -197,7 +198,7 @@ func TestReplayHarmsNoLiveNode(t *testing.T) {
 	})
 }
 
-// A node whose link port cannot be reached is a member, so that operators are told what is wrong with it.
+// A node with an unreachable link port is still a member, so that operators can see the problem in the status.
 func TestMemberNeedsNoLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) })
@@ -214,7 +215,7 @@ func TestMemberNeedsNoLink(t *testing.T) {
 	})
 }
 
-// A node that only others can reach is waited for, and is a member as soon as it answers.
+// A node that only others can reach counts as away, and becomes a member as soon as it responds.
 func TestCandidateThatAnswersLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := newMemoryNetwork()

@@ -9,28 +9,29 @@ import (
 	"cartd/gossip/replication"
 )
 
-// memberlist calls the methods below with its locks held: they do nothing that could wait for it.
+// memberlist calls the methods in this file while holding its locks, so they must not wait for memberlist.
 
-// NodeMeta returns the metadata of this process.
+// NodeMeta implements [memberlist.Delegate]. It returns the encoded metadata of this process.
 func (m *members) NodeMeta(int) []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return encodeMetadata(m.self)
 }
 
-// NotifyMsg ignores messages: there are links for them. So do the next three methods.
+// NotifyMsg implements [memberlist.Delegate]. It does nothing, because application data travels over links.
 func (m *members) NotifyMsg([]byte) {}
 
-// GetBroadcasts has none.
+// GetBroadcasts implements [memberlist.Delegate]. There are no application broadcasts.
 func (m *members) GetBroadcasts(int, int) [][]byte { return nil }
 
-// LocalState has none.
+// LocalState implements [memberlist.Delegate]. There is no application state to exchange.
 func (m *members) LocalState(bool) []byte { return nil }
 
-// MergeRemoteState ignores it.
+// MergeRemoteState implements [memberlist.Delegate]. It does nothing.
 func (m *members) MergeRemoteState([]byte, bool) {}
 
-// NotifyAlive refuses what is no member of this pool. It is asked about this process too.
+// NotifyAlive implements [memberlist.AliveDelegate]. It rejects a node with invalid metadata, the wrong region or a
+// duplicate start id. memberlist also calls it for this process.
 func (m *members) NotifyAlive(n *memberlist.Node) error {
 	other, err := decodeMetadata(n.Name, n.Address(), n.Meta)
 	if err != nil {
@@ -50,16 +51,16 @@ func (m *members) NotifyAlive(n *memberlist.Node) error {
 	return err
 }
 
-// NotifyConflict counts a process that comes with the name of another one.
+// NotifyConflict implements [memberlist.ConflictDelegate]. It counts a process that claims the name of another.
 func (m *members) NotifyConflict(existing, other *memberlist.Node) {
 	err := fmt.Errorf("%w: %s is announced at both %s and %s", errConflict, existing.Name, existing.Address(), other.Address())
 	m.rejections.add(gossipConflict, other.Address(), err)
 }
 
-// NotifyJoin takes in a process.
+// NotifyJoin implements [memberlist.EventDelegate]. It adds the process as a candidate.
 func (m *members) NotifyJoin(n *memberlist.Node) { m.update(n) }
 
-// NotifyUpdate takes in what changed of a process.
+// NotifyUpdate implements [memberlist.EventDelegate]. It records the new metadata of the process.
 func (m *members) NotifyUpdate(n *memberlist.Node) { m.update(n) }
 
 func (m *members) update(n *memberlist.Node) {
@@ -79,7 +80,7 @@ func (m *members) update(n *memberlist.Node) {
 	m.signal()
 }
 
-// NotifyLeave removes a process that left or is taken for dead.
+// NotifyLeave implements [memberlist.EventDelegate]. It removes a process that left or was declared dead.
 func (m *members) NotifyLeave(n *memberlist.Node) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -89,7 +90,7 @@ func (m *members) NotifyLeave(n *memberlist.Node) {
 		return
 	}
 	delete(m.others, n.Name)
-	m.rejoin.Lost(other.GossipAddr, time.Now()) // who left in order may come back, too, with seeds that name nobody any more
+	m.rejoin.Lost(other.GossipAddr, time.Now()) // even after a clean exit: it may restart with seeds that are all gone
 	if other.State == replication.Draining {
 		m.rejoin.stopQuickRetries(other.GossipAddr) // it was stopping, so a partition is unlikely
 	}

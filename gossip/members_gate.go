@@ -12,23 +12,24 @@ import (
 	"sync/atomic"
 )
 
-// maxStream is the bytes of a message on a stream of memberlist: the states of some 1,500 members.
+// maxStream is the maximum size in bytes of a message on a memberlist stream. It fits the states of about 1,500
+// members.
 const maxStream = 1 << 20
 
-// What memberlist puts before its messages.
+// Tags and header sizes of memberlist's wire format.
 const (
-	labelTag      = 244 // then the length of the label, a byte, and the label
-	encryptedTag  = 10  // on a stream: then the length of what is encrypted, 4 bytes
+	labelTag      = 244 // followed by a length byte and the label
+	encryptedTag  = 10  // on a stream; followed by the 4-byte length of the ciphertext
 	streamHeader  = 5
-	sealHeader    = 13 // the version of the encryption, at most maxSeal, and the nonce
-	sealTag       = 16 // at the end of what is encrypted
+	sealHeader    = 13 // the encryption version (at most maxSeal) and the nonce
+	sealTag       = 16 // the authentication tag that ends the ciphertext
 	maxSeal       = 1
-	compressedTag = 9  // what no node of this cluster sends: 30 KB can become 40 MB
-	checkedTag    = 12 // then a checksum, 4 bytes, and a message
+	compressedTag = 9  // never sent by cartd, and unsafe: 30 KB can expand to 40 MB
+	checkedTag    = 12 // followed by a 4-byte checksum and a message
 	checkedHeader = 5
 )
 
-// What the gate refuses a message for.
+// Reasons for which the gate rejects a message.
 var (
 	errPlaintext  = errors.New("not encrypted")
 	errKey        = errors.New("encrypted with an unknown cluster key")
@@ -36,11 +37,11 @@ var (
 	errCompressed = errors.New("unexpected compressed message")
 )
 
-// gate knows what memberlist's messages have to look like: encrypted with a key of this node and under the
-// label of the cluster.
+// gate validates messages before memberlist sees them. A message must carry the cluster's label and be encrypted with
+// one of this node's keys.
 type gate struct {
 	label string
-	keys  atomic.Pointer[[]cipher.AEAD] // the one in use first
+	keys  atomic.Pointer[[]cipher.AEAD] // the key in use comes first
 }
 
 func newGate(keys Keyring, label string) (*gate, error) {
@@ -48,7 +49,7 @@ func newGate(keys Keyring, label string) (*gate, error) {
 	return g, g.setKeys(keys)
 }
 
-// setKeys makes keys those that let a message pass.
+// setKeys replaces the keys that the gate accepts.
 func (g *gate) setKeys(keys Keyring) error {
 	var aeads []cipher.AEAD
 	for _, secret := range keys.gossipSecrets() {
@@ -66,7 +67,7 @@ func (g *gate) setKeys(keys Keyring) error {
 	return nil
 }
 
-// refusalOf returns the reason for an error of the gate, or of reading.
+// reasonFor maps an error from the gate, or from reading a stream, to a rejection reason.
 func reasonFor(err error) reason {
 	switch {
 	case errors.Is(err, errLabel):
@@ -83,7 +84,7 @@ func reasonFor(err error) reason {
 	return gossipSilent
 }
 
-// checkPacket returns what is wrong with a datagram, which it does not change.
+// checkPacket validates a datagram without modifying it.
 func (g *gate) checkPacket(packet []byte) error {
 	head := 2 + len(g.label)
 	if len(packet) < head || !g.hasLabel(packet[:head]) {
@@ -92,19 +93,20 @@ func (g *gate) checkPacket(packet []byte) error {
 	return g.check(packet[head:], packet[2:head])
 }
 
-// labels reports whether a message may begin with head.
+// hasLabel reports whether head is the label header of this cluster.
 func (g *gate) hasLabel(head []byte) bool {
 	return head[0] == labelTag && int(head[1]) == len(g.label) && string(head[2:]) == g.label
 }
 
-// check returns what is wrong with what memberlist sealed.
+// check verifies that sealed decrypts with one of the keys and is not compressed. additional is the AEAD's additional
+// data.
 func (g *gate) check(sealed, additional []byte) error {
 	if len(sealed) < sealHeader+sealTag || sealed[0] > maxSeal {
 		return errPlaintext
 	}
 	message := g.open(sealed, additional)
 	switch {
-	case len(message) == 0: // memberlist looks at the first byte unasked
+	case len(message) == 0: // memberlist reads the first byte without checking the length
 		return errKey
 	case message[0] == checkedTag && len(message) > checkedHeader:
 		message = message[checkedHeader:]
@@ -115,7 +117,7 @@ func (g *gate) check(sealed, additional []byte) error {
 	return nil
 }
 
-// open returns the message that one of the keys sealed, or nothing.
+// open decrypts sealed with the first key that fits. It returns nil if none does.
 func (g *gate) open(sealed, additional []byte) []byte {
 	for _, aead := range *g.keys.Load() {
 		if message, err := aead.Open(nil, sealed[1:sealHeader], sealed[sealHeader:], additional); err == nil {
@@ -125,8 +127,8 @@ func (g *gate) open(sealed, additional []byte) []byte {
 	return nil
 }
 
-// readStream returns the label and the message of a stream as they came, when they are good. What has
-// come, not what was announced, takes memory.
+// readStream reads and validates a stream's label and first message, and returns them still encrypted. Memory use grows
+// with the bytes actually received, not with the length that the sender declares.
 func (g *gate) readStream(r io.Reader) ([]byte, error) {
 	var b bytes.Buffer
 	label := 2 + len(g.label)
@@ -155,16 +157,16 @@ func (g *gate) readStream(r io.Reader) ([]byte, error) {
 	return b.Bytes(), g.check(g.splitStream(b.Bytes()))
 }
 
-// splitStream returns what is sealed of a stream, and the additional data that the seal covers.
+// splitStream splits a stream into its ciphertext and the AEAD's additional data.
 func (g *gate) splitStream(stream []byte) (sealed, additional []byte) {
 	stream = stream[2+len(g.label):]
 	return stream[streamHeader:], append(bytes.Clone(stream[:streamHeader]), g.label...)
 }
 
-// labelHeader returns what a stream begins with. Its answer does not.
+// labelHeader returns the header that starts a stream. The reply on a stream has no such header.
 func (g *gate) labelHeader() []byte { return append([]byte{labelTag, byte(len(g.label))}, g.label...) }
 
-// sealStream returns a stream with one message, as memberlist would send it.
+// sealStream encrypts message and frames it as a stream, as memberlist would.
 func (g *gate) sealStream(message []byte) []byte {
 	b := binary.BigEndian.AppendUint32(append(g.labelHeader(), encryptedTag), uint32(sealHeader+len(message)+sealTag))
 	_, additional := g.splitStream(b)
@@ -173,14 +175,14 @@ func (g *gate) sealStream(message []byte) []byte {
 	return (*g.keys.Load())[0].Seal(append(b, header[:]...), header[1:], message, additional)
 }
 
-// readAnswer returns the message that answers a stream, decrypted. It is not empty.
+// readReply reads and decrypts the reply on a stream that this node opened. On success the result is not empty.
 func (g *gate) readReply(r io.Reader) ([]byte, error) {
 	stream, err := g.readStream(io.MultiReader(bytes.NewReader(g.labelHeader()), r))
 	if err != nil {
 		return nil, err
 	}
 	message := g.open(g.splitStream(stream))
-	if len(message) == 0 { // the key was removed just now
+	if len(message) == 0 { // the key was removed since readStream checked it
 		return nil, errKey
 	}
 	return message, nil

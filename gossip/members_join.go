@@ -14,16 +14,17 @@ import (
 	"cartd/internal/base/retry"
 )
 
-// attempt is how the last join at an address went.
+// joinResult is the outcome of the last attempt to join an address.
 type joinResult uint8
 
 const (
-	joinFailed joinResult = iota // or not made, since a process there was known
+	joinFailed joinResult = iota // or skipped, because a member is alive there
 	joinSucceeded
 	joinKeyRejected
 )
 
-// join joins what stands behind an address, which may be a name of many, but for those that are alive.
+// join resolves addr, which may yield several addresses, and joins each one that has no live member. If addr is a seed,
+// it records the results.
 func (m *members) join(ctx context.Context, addr string) {
 	resolved, err := resolve(ctx, addr)
 	if err != nil {
@@ -56,7 +57,7 @@ func (m *members) joinAt(addr string) joinResult {
 	switch {
 	case err == nil:
 		return joinSucceeded
-	case strings.Contains(err.Error(), errKeyRejected.Error()): // memberlist keeps the text alone
+	case strings.Contains(err.Error(), errKeyRejected.Error()): // memberlist does not wrap errors, so only the text survives
 		m.o.Logger.Warn("gossip: another node rejected this node's cluster key; give all nodes the same keys", "by", addr)
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -79,7 +80,7 @@ func (m *members) isStillDead(addr string) bool {
 	return m.rejoin.hasQuickRetries(addr)
 }
 
-// resolve returns the addresses of host:port.
+// resolve returns the IP addresses and port for addr, which has the form host:port.
 func resolve(ctx context.Context, addr string) (resolved []netip.AddrPort, err error) {
 	if a, err := netip.ParseAddrPort(addr); err == nil {
 		return []netip.AddrPort{a}, nil
@@ -99,8 +100,9 @@ func resolve(ctx context.Context, addr string) (resolved []netip.AddrPort, err e
 	return resolved, err
 }
 
-// RefusedBy returns where active nodes of [Options.Join] refuse the key of this one, unless it has met an active one that
-// takes it. Such a node would serve apart from its region.
+// RefusedBy returns the addresses from [Options.Join] at which an active node rejected this node's key. It returns nil
+// if this node has an active member as a peer. A rejected node should not serve, because it would be cut off from its
+// region.
 func (n *Node) RefusedBy() (addrs []string) {
 	m := n.members
 	m.mu.Lock()
@@ -121,7 +123,7 @@ func (n *Node) RefusedBy() (addrs []string) {
 	return slices.Compact(addrs)
 }
 
-// staleSeeds reports whether all seeds were tried, and none leads to another region.
+// staleSeeds reports whether every seed has been tried and none of them leads to a remote region.
 func (m *members) staleSeeds() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -139,11 +141,12 @@ func (m *members) staleSeeds() bool {
 		}
 		delete(attempts, other.GossipAddr)
 	}
-	// Who answers and is no member stands before some, as a load balancer does.
+	// An address that responds but is not a member's own may be a load balancer in front of members, so it is not
+	// stale.
 	return len(m.o.Join) > 0 && !slices.Contains(slices.Collect(maps.Values(attempts)), joinSucceeded)
 }
 
-// joinToo makes the addresses those to join beside those of the options.
+// setExtraSeeds sets the addresses to join in addition to the configured seeds.
 func (m *members) setExtraSeeds(addrs []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

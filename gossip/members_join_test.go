@@ -10,11 +10,11 @@ import (
 	"cartd/internal/testutil"
 )
 
-// A region whose seeds name nobody any more is told so, and is found again after it was stopped in order.
+// A region reports that its seeds are stale, and is still found again after a clean stop and restart.
 func TestRegionWithStaleSeedsIsRestarted(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	synctest.Test(t, func(t *testing.T) {
-		t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for a probe that is under way
+		t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for probes in flight
 		network := newMemoryNetwork()
 		startAt := func(host, region string, join, joinWAN []string) testNode {
 			n := start(t, Options{Network: network.host(host), Member: replication.Member{Region: region}, Join: join, WANListen: "0.0.0.0:7948", JoinWAN: joinWAN})
@@ -43,7 +43,7 @@ func TestRegionWithStaleSeedsIsRestarted(t *testing.T) {
 
 func TestRemovedKeyIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for a probe that is under way
+		t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for probes in flight
 		network, removed := newMemoryNetwork(), GenerateKey()
 		seeds := []string{"10.0.0.1:7946", "10.0.0.2:7946", "10.0.0.3:7946", "10.0.0.4:7946"}
 		startAt := func(host string, key Key, state replication.MemberState) testNode {
@@ -67,7 +67,7 @@ func TestRemovedKeyIsReported(t *testing.T) {
 	})
 }
 
-// Bridges that see both regions of one name need not wait until these have noticed.
+// Bridges that see two regions with the same name report that without waiting for those regions to notice.
 func TestDuplicateRegionName(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	synctest.Test(t, func(t *testing.T) {

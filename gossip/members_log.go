@@ -6,8 +6,8 @@ import (
 	"log/slog"
 )
 
-// gossipLog takes the lines that memberlist logs. What it calls an error, a node that is down or a
-// datagram that was lost, it has to cope with by itself: at most a warning.
+// gossipLog forwards memberlist's log lines to slog at a lower level. memberlist's errors, such as a node that is down
+// or a lost datagram, are conditions that it handles itself, so they become warnings.
 type gossipLog struct{ logger *slog.Logger }
 
 func (l gossipLog) Write(line []byte) (int, error) {
@@ -17,7 +17,7 @@ func (l gossipLog) Write(line []byte) (int, error) {
 		level  slog.Level
 	}{
 		{"[DEBUG] ", slog.LevelDebug},
-		{"[INFO] ", slog.LevelDebug}, // members says the same in its own words
+		{"[INFO] ", slog.LevelDebug}, // members logs the same events itself
 		{"[WARN] ", slog.LevelInfo},
 		{"[ERR] ", slog.LevelWarn},
 		{"[ERROR] ", slog.LevelWarn},

@@ -10,28 +10,27 @@ import (
 	"cartd/internal/base/pack"
 )
 
-// The bytes that a field of a member has at most, so that the metadata of a member fit into the 512
-// that memberlist carries.
+// Maximum sizes in bytes of a member's fields. They keep the metadata within memberlist's limit of 512 bytes.
 const (
 	maxMetadata         = 512
-	maxPlace            = replication.MaxPlace // a region, a zone
-	maxLinkAddr         = 64                   // an address and a port
-	maxAPIAddr          = 270                  // a DNS name and a port, maybe https://
-	maxName             = 96                   // a gossip address and a start id
+	maxPlace            = replication.MaxPlace // region or zone
+	maxLinkAddr         = 64                   // IP address and port
+	maxAPIAddr          = 270                  // DNS name and port, optionally with https://
+	maxName             = 96                   // gossip address and start id
 	maxFingerprintBytes = MaxKeys * len(Fingerprint{})
-	maxWANAddr          = 18 // an address without a zone, and a port, in binary
+	maxWANAddr          = 18 // binary IP address without a zone, and port
 )
 
-// The number of fields of metadata. A later version may add some at the end.
+// The number of metadata fields. Later versions may append more.
 const (
 	metadataFields    = 11
-	minMetadataFields = 8 // before there were the fingerprints of keys, and then roles and the WAN address
+	minMetadataFields = 8 // the format before key fingerprints, roles and the WAN address were added
 )
 
-// roleBridge is a role of a member, which are one field.
+// roleBridge is the bit in the roles field that marks a bridge.
 const roleBridge = 1
 
-// encodeMetadata returns what memberlist carries of a member beside its name and its gossip address.
+// encodeMetadata encodes m for memberlist. It omits the name and gossip address, which memberlist carries itself.
 func encodeMetadata(m replication.Member) []byte {
 	b := pack.AppendArray(nil, metadataFields)
 	b = pack.AppendUint(b, m.Start)
@@ -55,18 +54,18 @@ func encodeMetadata(m replication.Member) []byte {
 	return appendAddr(b, m.WANAddr)
 }
 
-// appendAddr appends an address in binary, and one that is none as empty.
+// appendAddr appends addr in binary form, or an empty byte string if addr is not a valid IP address and port.
 func appendAddr(b []byte, addr string) []byte {
 	a, err := netip.ParseAddrPort(addr)
 	if err != nil {
 		return pack.AppendBytes(b, nil)
 	}
-	binary, _ := a.MarshalBinary() // it never fails
+	binary, _ := a.MarshalBinary() // never fails
 	return pack.AppendBytes(b, binary)
 }
 
-// decodeMetadata returns the member that has the name and the gossip address. Fields that a later
-// version added are ignored.
+// decodeMetadata decodes and validates the metadata b of the member with the given name and gossip address. It ignores
+// fields added by later versions.
 func decodeMetadata(name, gossipAddr string, b []byte) (replication.Member, error) {
 	if len(b) > maxMetadata {
 		return replication.Member{}, fmt.Errorf("%w: metadata too long (%d bytes)", replication.ErrMalformed, len(b))
@@ -92,7 +91,7 @@ func decodeMetadata(name, gossipAddr string, b []byte) (replication.Member, erro
 		m.Keys = readFingerprints(&r)
 	}
 	if fields >= metadataFields {
-		roles := r.Uint() // a later version may have more of them
+		roles := r.Uint() // later versions may set more bits
 		m.Bridge = roles&roleBridge != 0
 		m.WANAddr = readAddr(&r, maxWANAddr)
 	}
@@ -102,7 +101,7 @@ func decodeMetadata(name, gossipAddr string, b []byte) (replication.Member, erro
 	return m, checkMember(m)
 }
 
-// readAddr reads an address of so many bytes at most, or none.
+// readAddr reads a binary address of at most limit bytes. It returns "" if the address is empty or invalid.
 func readAddr(r *pack.Reader, limit int) string {
 	b := r.Bytes(limit)
 	if len(b) == 0 {
@@ -116,7 +115,7 @@ func readAddr(r *pack.Reader, limit int) string {
 	return a.String()
 }
 
-// readFingerprints reads those of the keys of a member.
+// readFingerprints reads the fingerprints of a member's keys.
 func readFingerprints(r *pack.Reader) (prints []Fingerprint) {
 	b := r.Bytes(maxFingerprintBytes)
 	if len(b)%len(Fingerprint{}) != 0 {
@@ -129,7 +128,7 @@ func readFingerprints(r *pack.Reader) (prints []Fingerprint) {
 	return prints
 }
 
-// checkMember returns what is wrong with a member.
+// checkMember validates m's fields. Its errors wrap [replication.ErrMalformed].
 func checkMember(m replication.Member) error {
 	_, err := netip.ParseAddrPort(m.LinkAddr)
 	switch {
@@ -155,15 +154,15 @@ func checkMember(m replication.Member) error {
 	return nil
 }
 
-// isWANAddr reports whether the address is one that memberlist tells of a member as it is here: it knows no zones, and IPv4
-// in one way only.
+// isWANAddr reports whether addr is dialable and in the form that memberlist would report: without an IPv6 zone, and
+// not an IPv4-mapped address.
 func isWANAddr(addr string) bool {
 	a, err := netip.ParseAddrPort(addr)
 	return err == nil && a.Port() != 0 && !a.Addr().IsUnspecified() && a.Addr() == a.Addr().Unmap().WithZone("")
 }
 
-// memberState returns the state n, or none where it is not one that a byte can hold. States that this
-// version does not know are kept.
+// memberState converts n to a member state, or returns 0 if n does not fit into a byte. It preserves states that this
+// version does not know.
 func memberState(n uint64) replication.MemberState {
 	if n > 0xff {
 		return 0

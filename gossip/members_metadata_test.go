@@ -11,7 +11,7 @@ import (
 	"cartd/internal/base/pack"
 )
 
-// testMember returns a member that is as large as one can be.
+// testMember returns a member whose fields all have their maximum size.
 func testMember() replication.Member {
 	const start = 1<<64 - 1
 	gossip := "[2001:db8:1111:2222:3333:4444:5555:6666]:65535"
@@ -20,7 +20,7 @@ func testMember() replication.Member {
 		Name:       gossip + "/" + formatStart(start),
 		Region:     strings.Repeat("r", maxPlace),
 		Zone:       strings.Repeat("z", maxPlace),
-		State:      0xff, // of a later version
+		State:      0xff, // a state from a later version
 		LinkAddr:   "[2001:db8:1111:2222:3333:4444:5555:6666%interface0abcdef]:65534",
 		GossipAddr: gossip,
 		APIAddr:    strings.Repeat("a", maxAPIAddr),
@@ -55,27 +55,27 @@ func TestMetadataOfLaterVersions(t *testing.T) {
 	m := testMember()
 	m.APIAddr = ""
 	b := encodeMetadata(m)
-	b[0]++              // one field more
-	b[len(b)-1] |= 0x70 // more roles
+	b[0]++              // one extra field
+	b[len(b)-1] |= 0x70 // unknown roles
 	b = pack.AppendString(b, "what this version does not know")
 	if got, err := decodeMetadata(m.Name, m.GossipAddr, b); err != nil || !reflect.DeepEqual(got, m) {
 		t.Errorf("%v\n%+v", err, got)
 	}
 }
 
-// A process of a version that told nothing of its roles, or of its keys either, is a member all the same.
+// Metadata from versions without roles, or without key fingerprints either, is still accepted.
 func TestMetadataOfEarlierVersions(t *testing.T) {
 	m := testMember()
 	m.WANAddr, m.Bridge = "", false
 	b := encodeMetadata(m)
-	b = b[:len(b)-3] // with the empty address
+	b = b[:len(b)-3] // drop the roles and the empty WAN address
 	b[0] -= 2
 	if got, err := decodeMetadata(m.Name, m.GossipAddr, b); err != nil || !reflect.DeepEqual(got, m) {
 		t.Errorf("without roles: %v\n%+v", err, got)
 	}
 	m.Keys = nil
 	b = encodeMetadata(m)
-	b = b[:len(b)-5] // without the empty list, too
+	b = b[:len(b)-5] // also drop the empty fingerprint list
 	b[0] -= 3
 	if got, err := decodeMetadata(m.Name, m.GossipAddr, b); err != nil || !reflect.DeepEqual(got, m) {
 		t.Errorf("without keys: %v\n%+v", err, got)
@@ -97,7 +97,7 @@ func TestMetadataRejectsBadFingerprints(t *testing.T) {
 	}
 }
 
-// A WAN address is one that memberlist can tell of, or none.
+// A WAN address must be empty, or a plain IPv4 or IPv6 address with a port.
 func TestMetadataRejectsBadWANAddresses(t *testing.T) {
 	m := testMember()
 	m.WANAddr = ""

@@ -32,7 +32,7 @@ func TestRejoinSeeds(t *testing.T) {
 	}
 }
 
-// rounds returns the times at which something is due.
+// rounds polls r for the duration d and returns the offsets at which any address was due.
 func rounds(r *Rejoin, from time.Time, d time.Duration) (at []time.Duration) {
 	for after := time.Duration(0); after < d; after += 10 * time.Millisecond {
 		if r.Due(from.Add(after)) != nil {
@@ -129,7 +129,7 @@ func TestRejoinIsBounded(t *testing.T) {
 	}
 }
 
-// Seeds that are named count until others are named; one who is alone is eager for a new one.
+// Named seeds apply until the next call of Name. A process without members joins a new seed immediately.
 func TestRejoinNamedSeeds(t *testing.T) {
 	r := testRejoin("10.0.0.2:7946")
 	r.Due(day)
@@ -154,12 +154,12 @@ func TestRejoinNamedSeeds(t *testing.T) {
 		t.Errorf("next round: got %v, want the missing seeds", got)
 	}
 	r.Name(nil)
-	if got, want := r.Due(now.Add(time.Hour)), []string{"10.0.0.3:7946"}; !slices.Equal(got, want) { // it was lost
+	if got, want := r.Due(now.Add(time.Hour)), []string{"10.0.0.3:7946"}; !slices.Equal(got, want) { // still due as a lost address
 		t.Errorf("without named seeds: got %v, want the lost address", got)
 	}
 }
 
-// A process that comes back at its address is met before the former one is found dead.
+// A process that restarts at the same address becomes a member before its predecessor is declared dead.
 func TestRejoinReplacement(t *testing.T) {
 	r := testRejoin()
 	r.Alive("10.0.0.2:7946")

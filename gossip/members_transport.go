@@ -16,24 +16,24 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// maxStreams is the number of streams that may be at their first message.
+// maxStreams is the maximum number of accepted streams whose first message has not been validated yet.
 const maxStreams = 32
 
-// keyRefusedTag is all that an active node answers to a stream under another key; no message of memberlist begins so.
-// Without it a node with an old key could not tell its region from one that is down.
+// keyRejectedTag is the one-byte reply of an active node to a stream encrypted with an unknown key. No memberlist
+// message starts with it. It lets a node with an old key distinguish rejection from an outage of its region.
 const keyRejectedTag = 253
 
 var errKeyRejected = errors.New("the peer rejected the cluster key")
 
-// transport is the gossip port: the datagrams and the streams of memberlist. Nothing reaches
-// memberlist that was not encrypted with a key and under the label of the cluster, so that what it
-// allocates, decodes and logs, peers alone decide. It decrypts again what was found good here.
+// transport implements memberlist's transport on the gossip port. It passes on only the datagrams and streams that the
+// gate accepts, so only authenticated peers can make memberlist allocate, decode or log. memberlist then decrypts each
+// message a second time.
 type transport struct {
 	network    Network
 	gate       *gate
 	rejections *rejections
-	state      func() replication.MemberState // of this process
-	address    netip.AddrPort                 // to advertise
+	state      func() replication.MemberState // returns the state of this process
+	address    netip.AddrPort                 // advertised address
 
 	udp      PacketConn
 	tcp      net.Listener
@@ -41,7 +41,7 @@ type transport struct {
 	streams  chan net.Conn
 	halfOpen halfOpen
 
-	ctx     context.Context // ends with Shutdown
+	ctx     context.Context // canceled by Shutdown
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
@@ -51,7 +51,7 @@ type transport struct {
 
 var _ memberlist.NodeAwareTransport = (*transport)(nil)
 
-// openTransport opens the gossip port of the options, behind the gate.
+// openTransport opens the gossip port at o.GossipListen and starts receiving on it.
 func openTransport(ctx context.Context, o Options, gate *gate, rejected *rejections, state func() replication.MemberState) (*transport, error) {
 	tcp, udp, err := listenBoth(ctx, o.Network, o.GossipListen)
 	if err != nil {
@@ -82,7 +82,7 @@ func openTransport(ctx context.Context, o Options, gate *gate, rejected *rejecti
 	return t, nil
 }
 
-// receive hands the datagrams to memberlist.
+// receive passes valid datagrams to memberlist until Shutdown.
 func (t *transport) receive() {
 	const maxDatagram = 64 << 10
 	b := make([]byte, maxDatagram)
@@ -108,7 +108,8 @@ func (t *transport) receive() {
 	}
 }
 
-// accept hands a stream to memberlist, once its first message is there and good. A stream has one message each way.
+// accept validates the first message of an incoming stream in the background, and then passes the stream to memberlist.
+// A stream carries one message in each direction.
 func (t *transport) accept(conn net.Conn) {
 	s := &stream{Conn: conn, transport: t}
 	if !t.track(s) {
@@ -121,14 +122,14 @@ func (t *transport) accept(conn net.Conn) {
 			s.unread, err = t.gate.readStream(conn)
 		}
 		if !t.halfOpen.remove(s) {
-			return // closed, and counted
+			return // evicted: already closed and counted
 		}
 		if err != nil {
 			if t.ctx.Err() == nil {
 				t.rejections.add(reasonFor(err), conn.RemoteAddr().String(), err)
 			}
 			if errors.Is(err, errKey) && t.state() == replication.Active {
-				_, _ = s.Write([]byte{keyRejectedTag}) // who sent it may be gone
+				_, _ = s.Write([]byte{keyRejectedTag}) // best effort; the sender may be gone
 			}
 			_ = s.Close()
 			return
@@ -141,7 +142,7 @@ func (t *transport) accept(conn net.Conn) {
 	})
 }
 
-// track adds a stream to those that Shutdown closes, or closes it after Shutdown.
+// track registers s so that Shutdown closes it. After Shutdown, it closes s and returns false.
 func (t *transport) track(s *stream) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -153,12 +154,12 @@ func (t *transport) track(s *stream) bool {
 	return true
 }
 
-// stream is a stream of memberlist. One message is read from it.
+// stream is a memberlist TCP connection that limits reading to one message.
 type stream struct {
 	net.Conn
 	transport *transport
-	unread    []byte // of a stream that was accepted: the message
-	remaining int    // of one that was dialled: the bytes that the answer may still have
+	unread    []byte // accepted streams: the unread part of the validated message
+	remaining int    // dialed streams: how many more bytes the reply may have
 }
 
 func (s *stream) Read(b []byte) (n int, err error) {
@@ -185,7 +186,7 @@ func (s *stream) Close() error {
 	return s.Conn.Close()
 }
 
-// FinalAdvertiseAddr returns the address that others reach this port at. It was settled before.
+// FinalAdvertiseAddr returns the advertised address, which openTransport has already determined.
 func (t *transport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 	return t.address.Addr().Unmap().AsSlice(), int(t.address.Port()), nil
 }
@@ -205,10 +206,10 @@ func (t *transport) WriteToAddress(b []byte, a memberlist.Address) (time.Time, e
 	return t.WriteTo(b, a.Addr)
 }
 
-// PacketCh returns the datagrams that came.
+// PacketCh returns the channel of validated incoming datagrams.
 func (t *transport) PacketCh() <-chan *memberlist.Packet { return t.packets }
 
-// StreamCh returns the streams that came.
+// StreamCh returns the channel of validated incoming streams.
 func (t *transport) StreamCh() <-chan net.Conn { return t.streams }
 
 // DialTimeout opens a stream.
@@ -233,7 +234,7 @@ func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Durati
 	return t.DialTimeout(a.Addr, timeout)
 }
 
-// Shutdown closes the port and every stream, and returns when nothing of the transport runs any more.
+// Shutdown closes the port and all streams, and waits for the transport's goroutines to exit.
 func (t *transport) Shutdown() error {
 	t.cancel()
 	err := errors.Join(t.tcp.Close(), t.udp.Close())

@@ -35,18 +35,18 @@ func seal(key Key, message, additional []byte) []byte {
 	return aead.Seal(append([]byte{1}, nonce...), nonce, message, additional)
 }
 
-// labelled puts a label before a message.
+// labeled prefixes message with a label header.
 func labeled(label string, message []byte) []byte {
 	return append(append([]byte{labelTag, byte(len(label))}, label...), message...)
 }
 
-// streamOf returns an encrypted message as it goes over a stream.
+// streamOf returns message encrypted and framed as a memberlist stream.
 func streamOf(key Key, label string, message []byte) []byte {
 	head := binary.BigEndian.AppendUint32([]byte{encryptedTag}, uint32(len(message)+sealHeader+16))
 	return labeled(label, append(head, seal(key, message, append(bytes.Clone(head), label...))...))
 }
 
-// bomb returns a compressed message, of zeros, that grows to size.
+// bomb returns a compressed message that expands to size bytes of zeros.
 func bomb(size int) []byte {
 	var b bytes.Buffer
 	w := lzw.NewWriter(&b, lzw.LSB, 8)
@@ -69,7 +69,7 @@ func TestBadInputAtTheGossipPort(t *testing.T) {
 	b := start(t, Options{Join: []string{a.addr()}})
 	await(t, "two nodes", func() bool { return linked(a, b) })
 
-	ping := []byte("\x00\x82\xa5SeqNo\x01\xa4Node\xa0") // what memberlist would answer
+	ping := []byte("\x00\x82\xa5SeqNo\x01\xa4Node\xa0") // a valid memberlist ping
 	exploding := bomb(39 << 20)
 	other := GenerateKey()
 	label := []byte("cartd")
@@ -115,7 +115,7 @@ func TestBadInputAtTheGossipPort(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				writeIgnoringError(conn, tt.bytes) // it may be refused before all is sent
+				writeIgnoringError(conn, tt.bytes) // the node may close the connection before the write ends
 				if tcp, ok := conn.(*net.TCPConn); ok {
 					_ = tcp.CloseWrite()
 					readUntilClosed(conn)
@@ -136,7 +136,7 @@ func TestBadInputAtTheGossipPort(t *testing.T) {
 	await(t, "a third node", func() bool { return linked(a, b, c) })
 }
 
-// Whole nodes of other clusters do not get in.
+// Real nodes with another key, another label or no encryption cannot join.
 func TestForeignNodesAreRejected(t *testing.T) {
 	a := start(t, Options{})
 	for _, tt := range []struct {
@@ -160,7 +160,7 @@ func TestForeignNodesAreRejected(t *testing.T) {
 	}
 }
 
-// A stream that says nothing is given up, and does not hold the end of the node.
+// An idle stream times out and does not delay Stop.
 func TestSilentStream(t *testing.T) {
 	t.Parallel()
 	a := start(t, Options{})
@@ -190,7 +190,7 @@ func TestSilentStream(t *testing.T) {
 	}
 }
 
-// Whoever lacks the key gets nothing past the gate, and into no panic.
+// Without the key, no input passes the gate or makes it panic.
 func FuzzGate(f *testing.F) {
 	g, err := newGate(ring(testKey, GenerateKey()), "cartd")
 	if err != nil {

@@ -10,12 +10,12 @@ import (
 	"time"
 )
 
-// memoryNetwork is a network in memory that can be cut. It works inside a synctest bubble.
+// memoryNetwork is an in-memory network that can be partitioned. It works inside a synctest bubble.
 type memoryNetwork struct {
 	mu        sync.Mutex
 	listeners map[string]*memoryListener // by host:port
 	packets   map[string]*memoryPackets  // by host:port
-	cuts      map[[2]string]bool         // from host to host
+	cuts      map[[2]string]bool         // keyed by source and destination host
 	conns     map[*memoryConn]struct{}
 }
 
@@ -28,10 +28,10 @@ func newMemoryNetwork() *memoryNetwork {
 	}
 }
 
-// cut parts each of some hosts from each of others: what is under way is lost, connections break.
+// cut partitions the hosts in some from those in others. Their connections break, and data in flight is lost.
 func (n *memoryNetwork) cut(some, others []string) { n.set(some, others, true) }
 
-// mend takes back a cut.
+// heal undoes a cut.
 func (n *memoryNetwork) heal(some, others []string) { n.set(some, others, false) }
 
 func (n *memoryNetwork) set(some, others []string, cut bool) {
@@ -53,7 +53,7 @@ func (n *memoryNetwork) set(some, others []string, cut bool) {
 	}
 }
 
-// host is the network as one machine sees it.
+// host returns the Network of the machine with the given IP address.
 func (n *memoryNetwork) host(ip string) *memoryHost { return &memoryHost{n, ip} }
 
 type memoryHost struct {
@@ -63,7 +63,7 @@ type memoryHost struct {
 
 var _ Network = (*memoryHost)(nil)
 
-// own returns the address of a port of the host.
+// own returns addr with its IP address replaced by the host's.
 func (h *memoryHost) own(addr string) string {
 	return netip.AddrPortFrom(netip.MustParseAddr(h.ip), netip.MustParseAddrPort(addr).Port()).String()
 }
@@ -102,7 +102,7 @@ func (h *memoryHost) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return h.connect(ctx, l.host.ip, l.conns, l.done)
 }
 
-// connect gives one end of a new connection to accept and returns the other.
+// connect creates a connection, sends one end to accept, and returns the other.
 func (h *memoryHost) connect(ctx context.Context, to string, accept chan net.Conn, done chan struct{}) (net.Conn, error) {
 	a, b := net.Pipe()
 	near, far := h.wrap(a, h.ip, to), h.wrap(b, to, h.ip)
@@ -117,7 +117,7 @@ func (h *memoryHost) connect(ctx context.Context, to string, accept chan net.Con
 		select {
 		case accept <- far:
 			select {
-			case <-done: // perhaps after the last conn was taken from accept
+			case <-done: // the listener may have closed after its own drain
 				drain(accept)
 			default:
 			}
@@ -133,7 +133,7 @@ func (h *memoryHost) connect(ctx context.Context, to string, accept chan net.Con
 	return nil, err
 }
 
-// drain closes the connections that nobody will accept any more.
+// drain closes the connections that are still queued on a closed listener.
 func drain(accept <-chan net.Conn) {
 	for {
 		select {
@@ -145,7 +145,7 @@ func drain(accept <-chan net.Conn) {
 	}
 }
 
-// memoryConn is one end of a connection. Unlike that of net.Pipe, its Write does not wait for the reader.
+// memoryConn is one end of a connection. Unlike with net.Pipe, Write does not wait for the reader.
 type memoryConn struct {
 	net.Conn
 	network  *memoryNetwork
@@ -183,7 +183,7 @@ func (c *memoryConn) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// carry writes what is pending, also what was when the connection was closed, and closes the pipe.
+// carry copies buffered writes to the pipe. After Close, it flushes the buffer and closes the pipe.
 func (c *memoryConn) carry() {
 	defer c.Conn.Close()
 	for open := true; open; {
@@ -215,11 +215,11 @@ func (c *memoryConn) Close() error {
 	c.network.mu.Lock()
 	delete(c.network.conns, c)
 	c.network.mu.Unlock()
-	write := c.Conn.SetWriteDeadline(time.Now().Add(time.Second)) // the reader may not be there
+	write := c.Conn.SetWriteDeadline(time.Now().Add(time.Second)) // the peer may never read
 	return errors.Join(write, c.Conn.SetReadDeadline(time.Unix(1, 0)))
 }
 
-// sever closes the connection and loses what is pending.
+// sever closes the connection and discards buffered writes.
 func (c *memoryConn) sever() {
 	c.Conn.Close()
 	c.Close()
@@ -289,7 +289,7 @@ func (p *memoryPackets) WriteToUDPAddrPort(b []byte, addr netip.AddrPort) (int, 
 	if to := p.host.packets[addr.String()]; to != nil && !p.host.cuts[[2]string{p.host.ip, to.host.ip}] {
 		select {
 		case to.incoming <- memoryPacket{bytes.Clone(b), netip.MustParseAddrPort(p.addr)}:
-		default: // as UDP does
+		default: // drop the datagram, as UDP would
 		}
 	}
 	return len(b), nil

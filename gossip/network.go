@@ -9,10 +9,13 @@ import (
 	"time"
 )
 
-// Network is what a node does its I/O through: the Internet, or one in its place that can be slowed down and cut. Addresses
-// are host:port. A context is that of the call, and not of what it returns.
+// Network is the interface through which a [Node] does all I/O. Tests and demos can replace the default, [Internet],
+// with a network that can be slowed or partitioned.
+//
+// Addresses have the form host:port. A context limits only the call, not the lifetime of the returned listener or
+// connection.
 type Network interface {
-	// Listen listens for connections; port 0 is any.
+	// Listen listens for connections. Port 0 selects a free port.
 	Listen(ctx context.Context, addr string) (net.Listener, error)
 	// ListenPacket listens for datagrams.
 	ListenPacket(ctx context.Context, addr string) (PacketConn, error)
@@ -20,7 +23,7 @@ type Network interface {
 	Dial(ctx context.Context, addr string) (net.Conn, error)
 }
 
-// PacketConn sends and receives datagrams, as a *net.UDPConn does.
+// PacketConn sends and receives datagrams. [*net.UDPConn] implements it.
 type PacketConn interface {
 	ReadFromUDPAddrPort(b []byte) (n int, from netip.AddrPort, err error)
 	WriteToUDPAddrPort(b []byte, to netip.AddrPort) (int, error)
@@ -28,16 +31,16 @@ type PacketConn interface {
 	Close() error
 }
 
-// Internet is the network that there is: TCP and UDP.
+// Internet is the [Network] of the operating system's TCP and UDP sockets.
 type Internet struct{}
 
-// Listen listens for TCP.
+// Listen listens for TCP connections.
 func (Internet) Listen(ctx context.Context, addr string) (net.Listener, error) {
 	var c net.ListenConfig
 	return c.Listen(ctx, "tcp", addr)
 }
 
-// ListenPacket listens for UDP.
+// ListenPacket listens for UDP datagrams.
 func (Internet) ListenPacket(ctx context.Context, addr string) (PacketConn, error) {
 	var c net.ListenConfig
 	conn, err := c.ListenPacket(ctx, "udp", addr)
@@ -45,29 +48,29 @@ func (Internet) ListenPacket(ctx context.Context, addr string) (PacketConn, erro
 		return nil, err
 	}
 	udp := conn.(*net.UDPConn)
-	_ = udp.SetReadBuffer(2 << 20) // as much as the system grants
+	_ = udp.SetReadBuffer(2 << 20) // best effort; the system may grant less
 	return udp, nil
 }
 
-// Dial opens a connection of TCP.
+// Dial opens a TCP connection.
 func (Internet) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	var d net.Dialer
 	return d.DialContext(ctx, "tcp", addr)
 }
 
-// dialTime is how long the connection of a link may take to be made: beyond the second packet the kernel would wait too
-// long with the next one, for a network that is back.
+// dialTimeout limits the time to establish a TCP connection. After the second SYN the kernel's backoff grows so long
+// that a new dial notices a recovered network sooner.
 const dialTimeout = 2 * time.Second
 
-// dialWithin opens a connection within a time.
+// dialWithin dials addr with a timeout.
 func dialWithin(ctx context.Context, network Network, addr string, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	return network.Dial(ctx, addr)
 }
 
-// listenBoth listens on one port of TCP and UDP. Where it may be any, one that is free for the one may be
-// taken for the other.
+// listenBoth listens on the same port for TCP and UDP. For port 0 it retries, because the free TCP port that it got may
+// be in use for UDP.
 func listenBoth(ctx context.Context, network Network, addr string) (net.Listener, PacketConn, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -86,15 +89,15 @@ func listenBoth(ctx context.Context, network Network, addr string) (net.Listener
 		if err == nil {
 			return streams, packets, nil
 		}
-		_ = streams.Close() // it has done nothing yet
+		_ = streams.Close() // never used
 		if port != "0" || try == 10 {
 			return nil, nil, err
 		}
 	}
 }
 
-// advertise returns the address that others reach a listener at: that of the host, which may be empty;
-// the address that it is bound to; or where that is any, the first private one of this machine.
+// advertise returns the address at which peers can reach a listener. The port is that of bound. The IP address is
+// host's if host is set, otherwise bound's, or this machine's first private address if bound is a wildcard.
 func advertise(ctx context.Context, bound net.Addr, host string) (netip.AddrPort, error) {
 	b, err := netip.ParseAddrPort(bound.String())
 	if err != nil {
@@ -117,7 +120,7 @@ func advertise(ctx context.Context, bound net.Addr, host string) (netip.AddrPort
 	return netip.AddrPortFrom(ip, b.Port()), err
 }
 
-// privateAddr returns the first private address of this machine, of IPv4 where there is one.
+// privateAddr returns this machine's first private address, preferring IPv4.
 func privateAddr() (found netip.Addr, err error) {
 	addrs, err := net.InterfaceAddrs()
 	if err != nil {

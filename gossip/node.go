@@ -13,9 +13,9 @@ import (
 	"cartd/internal/base/retry"
 )
 
-// ListenError says that a port cannot be opened.
+// ListenError is returned by [Node.Start] if a port cannot be opened.
 type ListenError struct {
-	Port string // gossip, link or wan
+	Port string // "gossip", "link" or "wan"
 	Err  error
 }
 
@@ -26,29 +26,30 @@ func (e *ListenError) Error() string {
 // Unwrap returns Err.
 func (e *ListenError) Unwrap() error { return e.Err }
 
-// Node is a process of the region: its Core, with the network around it. It is safe for concurrent use.
+// Node is one process of a region. It connects a [replication.Core] to the network. It is safe for concurrent use.
 type Node struct {
 	o          Options
 	core       *replication.Core
 	members    *members
-	wan        *wan // nil where the region keeps to itself
+	wan        *wan // nil without cross-region replication
 	links      *links
 	requests   *requests
 	dials      *dials
 	jobs       *jobs
 	rejections *rejections
-	listener   net.Listener // of links and requests; nil before Start
+	listener   net.Listener // the link port; nil before Start
 
-	keysMu sync.Mutex // held while they are replaced
+	keysMu sync.Mutex // serializes SetKeys
 
-	run      context.Context // ends with Stop
+	run      context.Context // canceled by Stop or Close
 	cancel   context.CancelFunc
 	running  sync.WaitGroup
 	stopOnce sync.Once
 	stopErr  error
 }
 
-// New returns a node that does nothing yet, not even the jobs of its Core.
+// New returns a node with the given options. Nothing runs before [Node.Start], not even the background jobs of its
+// Core.
 func New(o Options) (*Node, error) {
 	o, err := o.withDefaults()
 	if err != nil {
@@ -88,9 +89,10 @@ func New(o Options) (*Node, error) {
 	return n, nil
 }
 
-// Start opens the ports. It returns when others can reach this process; whom it can reach, it meets in
-// the background. The context is that of the start. It is called once; a node that did not start needs
-// no Stop.
+// Start opens the node's ports and returns once peers can reach it. The node joins the cluster in the background. ctx
+// limits only the startup.
+//
+// Start must be called at most once. If it fails, there is no need to call [Node.Stop].
 func (n *Node) Start(ctx context.Context) (err error) {
 	defer func() {
 		if err == nil {
@@ -98,10 +100,10 @@ func (n *Node) Start(ctx context.Context) (err error) {
 		}
 		n.cancel()
 		if n.listener != nil {
-			_ = n.listener.Close() // it has done nothing yet
+			_ = n.listener.Close() // never used
 		}
 		for _, pool := range n.pools() {
-			_ = pool.stop() // nor have they
+			_ = pool.stop() // the startup error matters more
 		}
 	}()
 	if n.listener, err = n.o.Network.Listen(ctx, n.o.LinkListen); err != nil {
@@ -117,7 +119,7 @@ func (n *Node) Start(ctx context.Context) (err error) {
 		if err != nil {
 			return &ListenError{pool.port(), err}
 		}
-		if name == "" { // it has one name in all pools
+		if name == "" { // a process has the same name in both pools
 			name = addr.String() + "/" + formatStart(n.o.Member.Start)
 		}
 		if err := pool.setAddrs(linkAddr, addr, name); err != nil {
@@ -149,7 +151,7 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	return nil
 }
 
-// pools returns the pools that this process is in, that of the region first.
+// pools returns the region's pool, followed by the WAN pool if there is one.
 func (n *Node) pools() []*members {
 	if n.wan == nil {
 		return []*members{n.members}
@@ -157,7 +159,7 @@ func (n *Node) pools() []*members {
 	return []*members{n.members, n.wan.pool}
 }
 
-// inPools does something in all pools at the same time.
+// inPools calls do for each pool concurrently, and waits for all calls.
 func (n *Node) inPools(do func(pool *members)) {
 	var all sync.WaitGroup
 	for _, pool := range n.pools() {
@@ -166,14 +168,15 @@ func (n *Node) inPools(do func(pool *members)) {
 	all.Wait()
 }
 
-// hello returns what this process says first on a link.
+// hello returns the hello frame that this process currently sends on new links.
 func (n *Node) hello() hello {
 	self, _ := n.members.all()
 	self.Bridge = n.wan != nil && n.wan.isBridge()
 	return hello{label: n.o.Label, Member: self}
 }
 
-// find returns what is known of a process that has introduced itself, or errConflict.
+// find returns the member record for a process that has sent a hello, using the WAN pool if the process is in a remote
+// region. It returns errConflict if the hello contradicts a known member.
 func (n *Node) find(other replication.Member) (replication.Member, error) {
 	known, err := n.members.find(other)
 	if err != nil || n.wan == nil || other.Region == n.o.Member.Region {
@@ -182,7 +185,7 @@ func (n *Node) find(other replication.Member) (replication.Member, error) {
 	return n.wan.pool.find(other)
 }
 
-// accept takes connections that become links, or carry requests.
+// accept serves the link port, which receives both links and request connections.
 func (n *Node) accept(ctx context.Context) {
 	acceptAll(ctx, n.listener, func(conn net.Conn) {
 		n.links.halfOpen.add(conn)
@@ -190,7 +193,8 @@ func (n *Node) accept(ctx context.Context) {
 	})
 }
 
-// carry has a connection of a peer carry requests until it is closed.
+// serveRequests passes a request connection to the request listener and blocks until the connection is closed. It
+// rejects unknown peers.
 func (n *Node) serveRequests(conn authConn) error {
 	if _, known := n.peer(conn.peer); !known {
 		return fmt.Errorf("%w: %s", errUnknownPeer, formatStart(conn.peer))
@@ -198,7 +202,8 @@ func (n *Node) serveRequests(conn authConn) error {
 	return n.requests.serve(conn)
 }
 
-// follow tells the core and the dials of every change of the members.
+// watchMembers propagates each membership change of the region to the core, the connections and the WAN pool, until ctx
+// is done.
 func (n *Node) watchMembers(ctx context.Context) {
 	for {
 		select {
@@ -219,14 +224,13 @@ func (n *Node) watchMembers(ctx context.Context) {
 	}
 }
 
-// How often the core's clock ticks. What needs the finer one, a request to peers that is to be given
-// up, needs a link.
+// Intervals of the core's tick. Only the timeouts of requests to peers need the shorter one, and these require a link.
 const (
 	tickLinked = 25 * time.Millisecond
 	tickAlone  = 50 * time.Millisecond
 )
 
-// tick moves the core's clock and closes the links that it finds dead.
+// tick advances the core's timers and closes the links that the core reports as stale, until ctx is done.
 func (n *Node) tick(ctx context.Context) {
 	pause := tickAlone
 	for retry.Sleep(ctx, pause) {
@@ -243,15 +247,15 @@ func (n *Node) tick(ctx context.Context) {
 // Core returns the state machine that the node drives.
 func (n *Node) Core() *replication.Core { return n.core }
 
-// SetState tells the others what state this process is in. It returns when one of them knows, or after
-// a second; the rest hear of it from each other.
+// SetState announces the state of this process to the cluster. It returns once the change has been broadcast to another
+// member, or after a second. The remaining members learn of it through gossip.
 func (n *Node) SetState(state replication.MemberState) {
 	n.core.SetDraining(state == replication.Draining)
 	n.inPools(func(pool *members) { pool.setState(state) })
 }
 
-// Stop leaves the region, closes the links and returns when nothing of the node runs any more, or when
-// the context ends. Later calls return what the first one did.
+// Stop announces that the node is leaving, closes its links, and waits until its goroutines have exited or ctx is done.
+// Later calls return the result of the first.
 func (n *Node) Stop(ctx context.Context) error {
 	n.stopOnce.Do(func() {
 		done := make(chan error, 1)
@@ -268,14 +272,14 @@ func (n *Node) Stop(ctx context.Context) error {
 func (n *Node) leave(ctx context.Context) error {
 	n.inPools(func(pool *members) {
 		if err := pool.leave(ctx); err != nil {
-			n.o.Logger.Warn("gossip: could not announce this node's departure; peers will detect it as a failure", "error", err) // the others will find out
+			n.o.Logger.Warn("gossip: could not announce this node's departure; peers will detect it as a failure", "error", err)
 		}
 	})
 	return n.close()
 }
 
-// Close is Stop without a word to the others, as when the process is killed. It returns when nothing of the node runs any
-// more.
+// Close is like [Node.Stop], but does not announce the departure, so peers see a crash. It waits until the node's
+// goroutines have exited.
 func (n *Node) Close() error {
 	n.stopOnce.Do(func() { n.stopErr = n.close() })
 	return n.stopErr
@@ -301,8 +305,9 @@ func (n *Node) close() error {
 	return err
 }
 
-// Wire is [replication.Core.Wire], but MinWire until this node has joined, and knows or recalls another region where it was
-// told of any: before that it does not know who is there.
+// Wire is like [replication.Core.Wire], but returns [replication.MinWire] while the node does not yet know its peers'
+// versions. That is the case until it has joined its region and, if [Options.JoinWAN] is set, knows or remembers a
+// remote region.
 func (n *Node) Wire() uint64 {
 	if n.members.state() == replication.Joining || n.core.AwaitsRegions() {
 		return replication.MinWire
@@ -310,10 +315,10 @@ func (n *Node) Wire() uint64 {
 	return n.core.Wire()
 }
 
-// Announce is [replication.Core.Announce]. It may be called before Start.
+// Announce calls [replication.Core.Announce]. It may be called before [Node.Start].
 func (n *Node) Announce(topic, value string) error { return n.core.Announce(topic, value) }
 
-// Announcements is [replication.Core.Announcements], but never complete before this node has joined.
+// Announcements is like [replication.Core.Announcements], but complete is always false while the node is joining.
 func (n *Node) Announcements(topic string) (others []replication.Announcement, complete bool) {
 	joined := n.members.state() != replication.Joining
 	others, complete = n.core.Announcements(topic)

@@ -24,7 +24,7 @@ import (
 	"cartd/internal/testutil"
 )
 
-// words are carts that are sets of words. A payload is words, a line each.
+// words is a fake replication.Carts in which each cart is a set of words. A payload has one word per line.
 type words struct {
 	mu    sync.Mutex
 	carts map[[16]byte]map[string]bool
@@ -152,7 +152,7 @@ func (w *words) Lost(peer uint64) {
 	w.lost = append(w.lost, peer)
 }
 
-// cartID returns the nth of some ids that are spread over the slots.
+// cartID returns the nth id of a fixed sequence that is spread over the slots.
 func cartID(n int) [16]byte {
 	sum := sha256.Sum256(fmt.Append(nil, n))
 	return [16]byte(sum[:])
@@ -174,7 +174,7 @@ type testNode struct {
 // testKey is the cluster key of all tests.
 var testKey = GenerateKey()
 
-// ring returns the ring of keys.
+// ring returns a Keyring of keys, and panics if they are invalid.
 func ring(keys ...Key) Keyring {
 	r, err := NewKeyring(keys...)
 	if err != nil {
@@ -183,7 +183,7 @@ func ring(keys ...Key) Keyring {
 	return r
 }
 
-// start starts a node, which stops with the test. It is active, and owns everything, unless the options say otherwise.
+// start starts a node that stops when the test ends. By default the node is active and owns all slots.
 func start(t testing.TB, o Options) testNode {
 	t.Helper()
 	w := newWords()
@@ -217,7 +217,7 @@ func start(t testing.TB, o Options) testNode {
 	return testNode{n, w}
 }
 
-// testLogger returns a logger whose lines a test shows that failed.
+// testLogger returns a logger whose output is printed only if the test fails.
 func testLogger(t testing.TB) *slog.Logger {
 	b := new(lockedBuffer)
 	t.Cleanup(func() {
@@ -247,20 +247,20 @@ func (b *lockedBuffer) String() string {
 
 func (n testNode) addr() string { return n.Status().Self.GossipAddr }
 
-// put has a node take a word for a cart and replicate it.
+// put adds word to a cart on n and replicates the change.
 func (n testNode) put(id [16]byte, word string) {
 	payload := []byte(word + "\n")
 	n.words.add(id, payload)
 	n.core.Replicate(id, payload, func(uint64) {})
 }
 
-// has reports whether a node has all words of a cart, and no other.
+// has reports whether the cart on n consists of exactly the given words.
 func (n testNode) has(id [16]byte, words ...string) bool {
 	slices.Sort(words)
 	return string(n.words.all(id)) == strings.Join(words, "\n")+"\n"
 }
 
-// linked reports whether a node has links with all of others, both ways, and with nobody else.
+// linked reports whether each of the nodes has exactly the others as its members and linked peers.
 func linked(nodes ...testNode) bool {
 	for _, n := range nodes {
 		_, others := n.members.all()
@@ -277,10 +277,10 @@ func linked(nodes ...testNode) bool {
 	return true
 }
 
-// patience is how long a test waits for what takes milliseconds, on a machine that is busy.
+// waitTimeout limits waits that normally take milliseconds. It is generous because the machine may be busy.
 const waitTimeout = 20 * time.Second
 
-// await waits until something holds.
+// await polls holds until it returns true, and fails the test after waitTimeout.
 func await(t testing.TB, what string, holds func() bool) {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)
@@ -338,7 +338,7 @@ func TestNodesOnLoopback(t *testing.T) {
 	}
 }
 
-// A process that is killed says nothing; one that starts at its addresses is another one.
+// A killed process does not announce its departure. Its replacement at the same addresses is a different member.
 func TestKilledNodeIsReplaced(t *testing.T) {
 	fast := func(c *memberlist.Config) {
 		c.ProbeInterval, c.ProbeTimeout, c.SuspicionMult = 100*time.Millisecond, 50*time.Millisecond, 2
@@ -399,12 +399,12 @@ func TestStartErrors(t *testing.T) {
 	}
 }
 
-// hosts are the machines of a cluster in memory.
+// hosts are the IP addresses of an in-memory cluster.
 var hosts = []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}
 
-// startMemory starts a node for each host, on a network in memory, and waits until they are linked.
+// startMemory starts a node on each of hosts and waits until all are linked.
 func startMemory(t testing.TB, network *memoryNetwork) (nodes []testNode) {
-	t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for a probe that is under way
+	t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for probes in flight
 	for _, ip := range hosts {
 		nodes = append(nodes, start(t, Options{Network: network.host(ip), Join: []string{hosts[0] + ":7946"}}))
 	}
@@ -415,7 +415,7 @@ func startMemory(t testing.TB, network *memoryNetwork) (nodes []testNode) {
 	return nodes
 }
 
-// apart is longer than it takes memberlist to find a node dead and to forget it.
+// longPartition is long enough for memberlist to declare a node dead and then forget it.
 const longPartition = 5 * time.Minute
 
 func TestSplitHeals(t *testing.T) {
@@ -448,7 +448,7 @@ func TestSplitHeals(t *testing.T) {
 	})
 }
 
-// Nothing but the rejoin loop makes them whole.
+// Without the rejoin loop, a long partition never heals.
 func TestSplitLastsWithoutRejoin(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -470,7 +470,7 @@ func TestSplitLastsWithoutRejoin(t *testing.T) {
 	})
 }
 
-// A peer that falls silent while its connection stays up is as good as gone.
+// A link that is closed as stale is redialed within a second.
 func TestLinkThatBreaksComesBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := startMemory(t, newMemoryNetwork())
@@ -488,7 +488,7 @@ func TestLinkThatBreaksComesBack(t *testing.T) {
 	})
 }
 
-// What a node tells of itself it tells twice, for memberlist may lose it.
+// A node announces a state change twice, because memberlist may lose the first announcement.
 func TestStateIsAnnouncedTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := newMemoryNetwork()
@@ -497,7 +497,7 @@ func TestStateIsAnnouncedTwice(t *testing.T) {
 		for _, ip := range hosts {
 			nodes = append(nodes, start(t, Options{
 				Network: network.host(ip), Join: []string{hosts[0] + ":7946"},
-				// Nothing else tells of a node.
+				// Disable the other ways in which the state could spread.
 				tune: func(c *memberlist.Config) { c.ProbeInterval, c.PushPullInterval = time.Hour, time.Hour },
 			}))
 		}
@@ -531,11 +531,11 @@ func TestConflicts(t *testing.T) {
 		nodes := startMemory(t, network)
 		self := nodes[1].Status().Self
 
-		// The copy of a machine: the same start id at another address.
+		// A cloned machine: the same start id at another address.
 		twin := start(t, Options{
 			Network: network.host("10.0.0.9"), Member: replication.Member{Start: self.Start}, Join: []string{hosts[0] + ":7946"},
 		})
-		// A process that takes the name of another one.
+		// A process that claims the name of another.
 		m, err := newMembers(Options{
 			Member: self, Keys: ring(testKey), Label: "cartd", Network: network.host("10.0.0.8"), GossipListen: "0.0.0.0:7946",
 		}, nil)
@@ -589,7 +589,7 @@ func TestOtherRegionIsRejected(t *testing.T) {
 	})
 }
 
-// A node that has not started, or has stopped, is there to be looked at.
+// Status and SetState work before Start and after Stop.
 func TestStatusAtAnyTime(t *testing.T) {
 	n, err := New(Options{Keys: ring(testKey), Carts: newWords(), Member: replication.Member{Zone: "a"}})
 	if err != nil {

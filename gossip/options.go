@@ -15,34 +15,34 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// Options are what a node needs.
+// Options configures a [Node]. Keys and Carts are required.
 type Options struct {
-	// Member is this process: Region, Zone, State (by default Joining) and APIAddr. Start is drawn
-	// where it is 0, and the rest is filled in.
+	// Member describes this process. Set Region, Zone, APIAddr and State, which defaults to Joining. If Start is 0, a
+	// random start id is used. The node fills in the other fields.
 	Member replication.Member
 
 	Keys          Keyring
-	Label         string   // of the cluster: nodes of another one are refused. Default: cartd; 64 bytes at most
-	GossipListen  string   // host:port of memberlist, UDP and TCP; port 0 is any
-	LinkListen    string   // host:port of the links; port 0 is any
-	AdvertiseHost string   // that others reach this process at. Default: that of the listeners, or the first private address
-	Join          []string // host:port of gossip ports of others
-	WANListen     string   // host:port of the memberlist of all regions, UDP and TCP. Default: none; the region keeps to itself
-	JoinWAN       []string // host:port of such ports of others, beside those in the region
-	AdvertiseWAN  string   // host that other regions reach this process at, links too. Default: AdvertiseHost
+	Label         string   // cluster name of at most 64 bytes; nodes with another are rejected (default "cartd")
+	GossipListen  string   // host:port for memberlist, UDP and TCP; port 0 selects a free port
+	LinkListen    string   // host:port for links; port 0 selects a free port
+	AdvertiseHost string   // host that peers dial (default: the listeners' address, or the first private address)
+	Join          []string // seeds: host:port of other nodes' gossip ports
+	WANListen     string   // host:port for the WAN pool, UDP and TCP (default: no cross-region replication)
+	JoinWAN       []string // host:port of other nodes' WAN ports; those of this region are found automatically
+	AdvertiseWAN  string   // host that remote regions dial, for gossip and links (default AdvertiseHost)
 
-	Replicas int // owners of a cart in the region. Default: 3
-	Tolerate int // how many nodes may fail at once. Default: 1
+	Replicas int // number of owners of each cart in the region (default 3)
+	Tolerate int // number of nodes that may fail at once (default 1)
 	Carts    replication.Carts
-	Network  Network // Default: Internet
+	Network  Network // default Internet
 	Logger   *slog.Logger
 
 	tune func(*memberlist.Config)
 
-	wanPool bool // the options are those of the pool of all regions
+	wanPool bool // these options configure the WAN pool
 }
 
-// withDefaults returns the options with what was left out, or what is wrong with them.
+// withDefaults fills in the defaults and validates the options.
 func (o Options) withDefaults() (Options, error) {
 	if o.Label == "" {
 		o.Label = "cartd"
@@ -85,7 +85,7 @@ func (o Options) withDefaults() (Options, error) {
 	return o, nil
 }
 
-// ofWAN returns the options of the pool of all regions.
+// forWAN derives the options of the WAN pool from the node's options.
 func (o Options) forWAN() Options {
 	o.Label += "/wan"
 	o.GossipListen, o.Join, o.AdvertiseHost = o.WANListen, o.JoinWAN, cmp.Or(o.AdvertiseWAN, o.AdvertiseHost)

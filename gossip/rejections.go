@@ -6,42 +6,42 @@ import (
 	"time"
 )
 
-// reason is what something from the network was refused for, as metrics and logs name it.
+// reason says why network input was rejected. Its values appear in metrics and logs.
 type reason string
 
-// At the gossip port.
+// Reasons at the gossip port.
 const (
-	gossipLabel      reason = "gossip-label"      // no label, or that of another cluster
+	gossipLabel      reason = "gossip-label"      // missing label, or that of another cluster
 	gossipPlaintext  reason = "gossip-plaintext"  // not encrypted
-	gossipKey        reason = "gossip-key"        // encrypted with another key, or changed on the way
-	gossipCompressed reason = "gossip-compressed" // compressed, as no node sends it
-	gossipSize       reason = "gossip-size"       // a stream that announces more than a stream may have
-	gossipSilent     reason = "gossip-silent"     // a stream whose message did not come in time, or was cut off
-	gossipCrowd      reason = "gossip-crowd"      // a stream that gave way to newer ones before it had proved anything
-	gossipMember     reason = "gossip-member"     // a member whose metadata make no sense
-	gossipRegion     reason = "gossip-region"     // a member of another region
-	gossipConflict   reason = "gossip-conflict"   // a member whose name or start id another one has
+	gossipKey        reason = "gossip-key"        // encrypted with an unknown key, or corrupted in transit
+	gossipCompressed reason = "gossip-compressed" // compressed, which cartd never sends
+	gossipSize       reason = "gossip-size"       // a stream declares a length above maxStream
+	gossipSilent     reason = "gossip-silent"     // a stream's message timed out or was truncated
+	gossipCrowd      reason = "gossip-crowd"      // an unauthenticated stream was evicted by newer ones
+	gossipMember     reason = "gossip-member"     // a member has invalid metadata
+	gossipRegion     reason = "gossip-region"     // a member is in another region
+	gossipConflict   reason = "gossip-conflict"   // a member has a duplicate name or start id
 )
 
-// At the link port, and of processes that were dialled.
+// Reasons at the link port and on dialed connections.
 const (
-	linkPlaintext   reason = "link-plaintext"   // no TLS
-	linkCertificate reason = "link-certificate" // a certificate that the cluster key did not issue
-	linkProtocols   reason = "link-protocol"    // no protocol that is spoken here, or none at all
-	linkHandshake   reason = "link-handshake"   // a TLS handshake that failed otherwise
-	linkSilent      reason = "link-silent"      // no handshake, or no hello, in time
-	linkCrowd       reason = "link-crowd"       // a connection that gave way to newer ones before it had proved anything
-	linkHello       reason = "link-hello"       // a hello that makes no sense
-	linkIdentity    reason = "link-identity"    // not the process that it says, or that was dialled
-	linkStranger    reason = "link-stranger"    // a connection for requests from who is no member here
-	linkConflict    reason = "link-conflict"    // a process whose start id another one has
-	linkLabel       reason = "link-label"       // a hello with the label of another cluster
-	linkRegion      reason = "link-region"      // a hello from another region
-	linkWire        reason = "link-wire"        // no common version of the frames
-	linkReplaced    reason = "link-replaced"    // a link whose peer came with a new one
-	frameSize       reason = "frame-size"       // a frame that is longer than frames may be, or empty
-	frameTruncated  reason = "frame-truncated"  // a frame that was cut off
-	frameMalformed  reason = "frame-malformed"  // a frame that the core refused
+	linkPlaintext   reason = "link-plaintext"   // not TLS
+	linkCertificate reason = "link-certificate" // the certificate was not issued by a known cluster key
+	linkProtocols   reason = "link-protocol"    // missing or unsupported ALPN protocol
+	linkHandshake   reason = "link-handshake"   // any other TLS handshake failure
+	linkSilent      reason = "link-silent"      // the handshake or hello timed out
+	linkCrowd       reason = "link-crowd"       // an unauthenticated connection was evicted, or a peer has too many
+	linkHello       reason = "link-hello"       // malformed hello
+	linkIdentity    reason = "link-identity"    // the peer is not the process that it claims to be, or that was dialed
+	linkStranger    reason = "link-stranger"    // a request connection from a non-member
+	linkConflict    reason = "link-conflict"    // duplicate start id
+	linkLabel       reason = "link-label"       // the hello has the label of another cluster
+	linkRegion      reason = "link-region"      // the hello is from another region
+	linkWire        reason = "link-wire"        // no common wire version
+	linkReplaced    reason = "link-replaced"    // the peer replaced its link with a new one
+	frameSize       reason = "frame-size"       // empty or oversized frame
+	frameTruncated  reason = "frame-truncated"  // truncated frame
+	frameMalformed  reason = "frame-malformed"  // the core rejected a frame
 )
 
 var reasons = []reason{
@@ -50,16 +50,17 @@ var reasons = []reason{
 	linkLabel, linkRegion, linkWire, linkReplaced, frameSize, frameTruncated, frameMalformed,
 }
 
-// quiet is how long a reason that was logged is not logged again: who sends rubbish does not write the log.
+// rejectionLogInterval is the minimum time between log lines for the same reason, so that a sender of garbage cannot
+// flood the log.
 const rejectionLogInterval = 10 * time.Second
 
-// refusals counts what was refused, by reason. It is safe for concurrent use.
+// rejections counts rejected network input by reason. It is safe for concurrent use.
 type rejections struct {
 	logger *slog.Logger
 
 	mu     sync.Mutex
 	counts map[reason]uint64
-	last   time.Time // of any
+	last   time.Time // time of the latest rejection
 	logged map[reason]time.Time
 }
 
@@ -71,7 +72,7 @@ func newRejections(logger *slog.Logger) *rejections {
 	return r
 }
 
-// add counts, and logs the first of many.
+// add counts a rejection. It also logs it, at most once per rejectionLogInterval for each reason.
 func (r *rejections) add(why reason, from string, err error) {
 	now := time.Now()
 	r.mu.Lock()
@@ -89,7 +90,7 @@ func (r *rejections) add(why reason, from string, err error) {
 	}
 }
 
-// snapshot returns the counts of all reasons, and when there was the last of any.
+// snapshot returns the count for each reason and the time of the latest rejection.
 func (r *rejections) snapshot() (counts map[string]uint64, last time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -14,22 +14,22 @@ import (
 )
 
 const (
-	maxConcurrentDials = 4   // to one peer: many more would crowd each other out there
-	maxRequestConns    = 512 // that one peer has here
+	maxConcurrentDials = 4   // per peer; many more would evict each other from its half-open set
+	maxRequestConns    = 512 // incoming connections per peer
 )
 
 var errUnknownPeer = errors.New("the process is neither a member of this region nor a linked peer")
 
-// requests are the connections with peers that carry requests, those that came and those that were dialled.
+// requests tracks the incoming and outgoing connections that carry forwarded requests.
 type requests struct {
 	credentials func() *credentials
-	accepted    chan *requestConn // to the listener
-	done        chan struct{}     // closed when the listener is
+	accepted    chan *requestConn // hands connections to the listener
+	done        chan struct{}     // closed when the listener is closed
 
 	mu        sync.Mutex
 	open      map[*requestConn]struct{}
-	dialSlots map[uint64]chan struct{} // to dial a peer, by start id
-	closed    bool                     // so is done
+	dialSlots map[uint64]chan struct{} // semaphores that limit concurrent dials, by start id
+	closed    bool                     // done has been closed
 	stopped   bool
 }
 
@@ -43,25 +43,25 @@ func newRequests(credentials func() *credentials) *requests {
 	}
 }
 
-// requestConn is a connection that carries requests, to the peer that dialled it or from it.
+// requestConn is an incoming or outgoing connection for forwarded requests.
 type requestConn struct {
 	authConn
-	dialed   bool // by this process
+	dialed   bool // opened by this process
 	requests *requests
 	once     sync.Once
 	closed   chan struct{}
 }
 
-// Close ends the connection.
+// Close unregisters and closes the connection.
 func (c *requestConn) Close() error {
 	c.forget()
 	return c.Conn.Close()
 }
 
-// abort is Close without a TLS alert, which would wait for a peer that does not read.
+// abort is like Close, but sends no TLS alert, which could block on a peer that does not read.
 func (c *requestConn) abort() {
 	c.forget()
-	_ = c.NetConn().Close() // whoever uses it finds out
+	_ = c.NetConn().Close() // the connection's user gets an error of its own
 }
 
 func (c *requestConn) forget() {
@@ -73,7 +73,8 @@ func (c *requestConn) forget() {
 	})
 }
 
-// enter adds a connection to those that are open, unless there is to be none.
+// register adds conn to the open connections and clears its deadline. It fails if the node has stopped or the peer's
+// key has been removed. An incoming connection also fails if the listener is closed or the peer has too many.
 func (rs *requests) register(conn authConn, dialed bool) (*requestConn, error) {
 	if err := conn.SetDeadline(time.Time{}); err != nil {
 		return nil, err
@@ -84,7 +85,7 @@ func (rs *requests) register(conn authConn, dialed bool) (*requestConn, error) {
 	switch {
 	case rs.stopped:
 		return nil, errStopped
-	case !rs.credentials().has(c.peerKey): // it was removed during the handshake
+	case !rs.credentials().has(c.peerKey): // the key was removed during the handshake
 		return nil, errKeyRemoved
 	}
 	if !dialed {
@@ -105,7 +106,7 @@ func (rs *requests) register(conn authConn, dialed bool) (*requestConn, error) {
 	return c, nil
 }
 
-// carry hands a connection that came to who listens, and returns when it is closed.
+// serve hands an incoming connection to the listener and blocks until the connection is closed.
 func (rs *requests) serve(conn authConn) error {
 	c, err := rs.register(conn, false)
 	if err != nil {
@@ -121,7 +122,8 @@ func (rs *requests) serve(conn authConn) error {
 	return nil
 }
 
-// turn waits for one of the few attempts to dial a peer that there may be at a time.
+// acquireDialSlot waits until fewer than maxConcurrentDials dials to the peer are in progress. The caller must call
+// release after its dial.
 func (rs *requests) acquireDialSlot(ctx context.Context, start uint64) (release func(), err error) {
 	rs.mu.Lock()
 	slots := rs.dialSlots[start]
@@ -138,13 +140,14 @@ func (rs *requests) acquireDialSlot(ctx context.Context, start uint64) (release 
 	}
 }
 
-// keysChanged closes the connections that were made with a key that is not there any more.
+// keysChanged closes the connections on which either side authenticated with a removed key.
 func (rs *requests) keysChanged() {
 	id := rs.credentials()
 	rs.abort(func(c *requestConn) bool { return !id.has(c.peerKey) || !id.has(c.localKey) })
 }
 
-// keep closes the connections that were dialled to processes that are no members.
+// dropNonMembers closes the outgoing connections to processes that are not in members, and drops their idle dial
+// semaphores.
 func (rs *requests) dropNonMembers(members []replication.Member) {
 	gone := func(start uint64) bool {
 		return !slices.ContainsFunc(members, func(m replication.Member) bool { return m.Start == start })
@@ -159,7 +162,7 @@ func (rs *requests) dropNonMembers(members []replication.Member) {
 	}
 }
 
-// abort closes the connections that something is true of.
+// abort closes every connection for which match returns true.
 func (rs *requests) abort(match func(*requestConn) bool) {
 	var matched []*requestConn
 	rs.mu.Lock()
@@ -174,7 +177,7 @@ func (rs *requests) abort(match func(*requestConn) bool) {
 	}
 }
 
-// stop closes all connections; there are none after it.
+// stop closes the listener and all connections, and prevents new ones.
 func (rs *requests) stop() {
 	rs.closeListener()
 	rs.mu.Lock()
@@ -192,13 +195,13 @@ func (rs *requests) closeListener() {
 	}
 }
 
-// RequestConn is a connection that the listener of [Node.Requests] has accepted.
+// RequestConn is a connection accepted by the listener that [Node.Requests] returns.
 type RequestConn struct {
 	net.Conn
-	Peer uint64 // the start id that the other side has proved
+	Peer uint64 // authenticated start id of the peer
 }
 
-// requestListener hands out the connections that came.
+// requestListener is the [net.Listener] for incoming request connections.
 type requestListener struct {
 	*requests
 	addr net.Addr
@@ -207,7 +210,7 @@ type requestListener struct {
 func (l requestListener) Accept() (net.Conn, error) {
 	select {
 	case conn := <-l.accepted:
-		return RequestConn{conn, conn.peer}, nil // a server that sees TLS looks for HTTP/2 in its protocol, and nowhere else
+		return RequestConn{conn, conn.peer}, nil // hide TLS, or net/http would detect HTTP/2 only through ALPN
 	case <-l.done:
 		return nil, net.ErrClosed
 	}
@@ -220,14 +223,18 @@ func (l requestListener) Close() error {
 
 func (l requestListener) Addr() net.Addr { return l.addr }
 
-// Requests returns the listener whose connections are those of peers that carry requests: processes of the region that
-// have proved themselves with a cluster key. They are closed when that key is removed, and when the node stops. It is
-// called after Start. When the listener is closed, the node refuses such connections.
+// Requests returns the listener for connections that peers open with [Node.Dial]. Each peer is a process of the region
+// that has authenticated with a cluster key. Its connections are closed when that key is removed or the node stops.
+// Once the listener is closed, the node rejects new request connections.
+//
+// Requests must be called after [Node.Start].
 func (n *Node) Requests() net.Listener { return requestListener{n.requests, n.listener.Addr()} }
 
-// Dial opens a connection that carries requests to the process of a start id, within 5 s. Four at a time are dialled to a
-// process; others wait. The connection is closed when the key that it was made with is removed, when the process
-// is no member any more, and when this node stops.
+// Dial opens a connection for forwarded requests to the process with the given start id. It times out after 5 s. At
+// most four dials to one process run at a time; further calls wait.
+//
+// The connection is closed when the key that it was made with is removed, the process stops being a member, or this
+// node stops.
 func (n *Node) Dial(ctx context.Context, start uint64) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
@@ -269,7 +276,7 @@ func (n *Node) dialRequests(ctx context.Context, start uint64) (*requestConn, er
 	return c, nil
 }
 
-// peer returns the process of a start id, if it is a member or linked.
+// peer returns the process with the given start id, if it is announced in the region or has a link to this node.
 func (n *Node) peer(start uint64) (replication.Member, bool) {
 	if m, known := n.members.byStart(start); known {
 		return m, true

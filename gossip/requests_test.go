@@ -17,7 +17,7 @@ import (
 	"cartd/internal/testutil"
 )
 
-// takeRequests answers every connection for requests of a node with what comes over it, until the test ends.
+// serveEcho echoes the data on each of n's incoming request connections until the test ends.
 func serveEcho(t testing.TB, n testNode) {
 	t.Helper()
 	l := n.Requests()
@@ -59,7 +59,7 @@ func echo(conn net.Conn) error {
 	return nil
 }
 
-// dialRequests opens a connection for requests that works.
+// dialRequests opens a request connection and checks that it echoes.
 func dialRequests(t testing.TB, from, to testNode) net.Conn {
 	t.Helper()
 	conn, err := from.Dial(t.Context(), to.Status().Self.Start)
@@ -73,11 +73,11 @@ func dialRequests(t testing.TB, from, to testNode) net.Conn {
 	return conn
 }
 
-// ended waits until a connection is closed from elsewhere.
+// awaitClosed waits until either node closes conn.
 func awaitClosed(t testing.TB, conn net.Conn) {
 	t.Helper()
 	if err := conn.SetReadDeadline(time.Now().Add(waitTimeout)); err != nil {
-		return // it is closed
+		return // already closed
 	}
 	_, err := conn.Read(make([]byte, 1))
 	if timeout := net.Error(nil); err == nil || errors.As(err, &timeout) && timeout.Timeout() {
@@ -91,7 +91,7 @@ func (n testNode) openRequests() int {
 	return len(n.requests.open)
 }
 
-// Connections for requests go both ways between nodes that are linked by one, and end with either side.
+// Either of two linked nodes can open request connections, which end when either node stops.
 func TestRequestConnections(t *testing.T) {
 	t.Parallel()
 	a := start(t, Options{})
@@ -130,7 +130,7 @@ func TestRequestConnections(t *testing.T) {
 	}
 }
 
-// A listener that is closed takes none any more; those that it has handed out stay.
+// A closed listener accepts no new connections, but those already accepted stay open.
 func TestRequestListenerCloses(t *testing.T) {
 	t.Parallel()
 	a := start(t, Options{})
@@ -150,7 +150,7 @@ func TestRequestListenerCloses(t *testing.T) {
 	}
 }
 
-// A connection that was made with a key that is removed is closed by both sides, whoever's key it was; others stay.
+// Removing a key closes the connections on which either side authenticated with it. Other connections stay open.
 func TestRemovedKeyEndsRequestConnections(t *testing.T) {
 	t.Parallel()
 	fresh := GenerateKey()
@@ -197,7 +197,7 @@ func TestRemovedKeyEndsRequestConnections(t *testing.T) {
 	})
 }
 
-// A peer has so many connections and no more; that does nothing to those of another.
+// The connection limit applies to each peer separately.
 func TestRequestConnectionsAreBounded(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	a := start(t, Options{})
@@ -217,7 +217,7 @@ func TestRequestConnectionsAreBounded(t *testing.T) {
 	dialRequests(t, c, a)
 }
 
-// Connections that were dialled to a process end when the region takes it for dead.
+// Outgoing connections are closed when their peer is declared dead.
 func TestRequestConnectionsCloseWhenPeerDies(t *testing.T) {
 	t.Parallel()
 	fast := func(c *memberlist.Config) {
@@ -228,14 +228,14 @@ func TestRequestConnectionsCloseWhenPeerDies(t *testing.T) {
 	serveEcho(t, b)
 	await(t, "two nodes", func() bool { return linked(a, b) })
 	conn := dialRequests(t, a, b)
-	if err := b.members.stop(); err != nil { // it is as good as dead, and its connections are there
+	if err := b.members.stop(); err != nil { // b looks dead, but its connections stay open
 		t.Fatal(err)
 	}
 	awaitClosed(t, conn)
 	await(t, "the connection is dropped", func() bool { return a.openRequests() == 0 })
 }
 
-// A peer that takes the connection and says nothing holds up its own dials alone.
+// A peer that accepts connections and never responds delays only the dials to itself.
 func TestDialIsBounded(t *testing.T) {
 	a := start(t, Options{})
 	b := start(t, Options{Join: []string{a.addr()}})
@@ -270,7 +270,7 @@ func TestDialIsBounded(t *testing.T) {
 	dialing.Wait()
 }
 
-// HTTP works over such connections, and is kept alive.
+// HTTP works over request connections, with keep-alive.
 func TestRequestsCarryHTTP(t *testing.T) {
 	t.Parallel()
 	a := start(t, Options{})

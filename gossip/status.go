@@ -8,34 +8,34 @@ import (
 	"cartd/gossip/replication"
 )
 
-// NodeStatus is what there is to see of a node.
+// NodeStatus is a snapshot of a node's membership, connections and replication state.
 type NodeStatus struct {
 	Self        replication.Member   `json:"self"`
-	Members     []replication.Member `json:"members"`             // the others of the region, as far as memberlist takes them for alive
-	WANAddr     string               `json:"wan_addr,omitempty"`  // host:port of the memberlist of all regions; empty without
-	WAN         []replication.Member `json:"wan,omitempty"`       // the others there, with their addresses there
-	Strays      []string             `json:"strays,omitempty"`    // names of those there that say they are of this region, and have not been in it for 3 minutes
-	StaleSeeds  bool                 `json:"stale_seeds"`         // no node of another region answers at the addresses of JoinWAN
-	Connections []ConnectionStatus   `json:"connections"`         // by start id of the peer
-	Refused     map[string]uint64    `json:"refused"`             // what came from the network and was refused, by reason
-	RefusedAt   time.Time            `json:"refused_at,omitzero"` // the last of it
+	Members     []replication.Member `json:"members"`             // the other live members of the region
+	WANAddr     string               `json:"wan_addr,omitempty"`  // this node's host:port in the WAN pool, if any
+	WAN         []replication.Member `json:"wan,omitempty"`       // the other members of the WAN pool, with their WAN addresses
+	Strays      []string             `json:"strays,omitempty"`    // names of WAN members that have claimed this region for 3 minutes without being its members
+	StaleSeeds  bool                 `json:"stale_seeds"`         // no node of a remote region responds at any JoinWAN address
+	Connections []ConnectionStatus   `json:"connections"`         // sorted by the peer's start id
+	Refused     map[string]uint64    `json:"refused"`             // counts of rejected network input, by reason
+	RefusedAt   time.Time            `json:"refused_at,omitzero"` // time of the latest rejection
 	Core        replication.Status   `json:"core"`
 }
 
-// ConnectionStatus is the connection with a peer, up or not.
+// ConnectionStatus describes the link to one peer, whether it is up or down.
 type ConnectionStatus struct {
-	Peer     string    `json:"peer"` // its name
+	Peer     string    `json:"peer"` // the peer's member name
 	Start    uint64    `json:"start,string"`
 	Up       bool      `json:"up"`
-	Since    time.Time `json:"since,omitzero"` // when it came up
-	Wire     uint64    `json:"wire,omitempty"` // the version of the frames
-	Key      string    `json:"key,omitempty"`  // fingerprint of the key that the peer proved itself with
-	Dialled  bool      `json:"dialled"`        // this process dials, and not the peer
-	Failures uint64    `json:"failures"`       // in dialling, since the last connection that was steady
+	Since    time.Time `json:"since,omitzero"` // when the link came up
+	Wire     uint64    `json:"wire,omitempty"` // negotiated wire version
+	Key      string    `json:"key,omitempty"`  // fingerprint of the key that the peer authenticated with
+	Dialled  bool      `json:"dialled"`        // this process is the side that dials
+	Failures uint64    `json:"failures"`       // failed dials and dropped links since the last stable link
 	Error    string    `json:"error,omitempty"`
 }
 
-// Status returns what there is to see.
+// Status returns a snapshot of the node's state. It may be called before [Node.Start] and after [Node.Stop].
 func (n *Node) Status() NodeStatus {
 	s := NodeStatus{Core: n.core.Status()}
 	s.Refused, s.RefusedAt = n.rejections.snapshot()

@@ -2,7 +2,8 @@ package gossip
 
 import "cartd/internal/base/dualjson"
 
-// The first release encoded the status types by their tags, and the second had no tags. These methods serve the programs of both.
+// The first release encoded the status types by their JSON tags, and the second release had no tags. These methods keep
+// programs written for either release working.
 
 // MarshalJSON writes each field under both its tag and its Go name.
 func (s NodeStatus) MarshalJSON() ([]byte, error) {

@@ -8,7 +8,7 @@ import (
 	"cartd/gossip"
 )
 
-// The same status, as each release wrote it. Some fields of every status type are set.
+// statusJSON is the same status as each release encoded it. It sets some fields of every status type.
 var statusJSON = map[string]string{
 	"835a449": `{"wan_addr":"10.0.0.1:7948","connections":[{"peer":"b","start":"18446744073709551615"}],"core":{
 		"refused_crossings":2,"placement":{"taken_over":3},"links":[{"start":"7","needs_sync":true,"lag_ns":5}],

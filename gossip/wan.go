@@ -8,24 +8,24 @@ import (
 	"cartd/gossip/replication"
 )
 
-// wan is what a node has to do with other regions. It is in the pool of all regions, as every node that reaches them is.
-// There it tells whether it is a bridge, and while it is, it has links with the bridges of other regions.
+// wan connects a node to remote regions. Every node with a WAN address joins the WAN pool and announces there whether
+// it is a bridge. While it is a bridge, it keeps links to the bridges of remote regions.
 type wan struct {
 	node          *Node
 	pool          *members
 	dials         *dials
 	split         splitWatch
-	regionChanged chan struct{} // receives when members of the region may have changed
+	regionChanged chan struct{} // signaled when the region's members may have changed
 }
 
 func newWAN(n *Node) (*wan, error) {
 	pool, err := newMembers(n.o.forWAN(), n.rejections)
 	w := &wan{node: n, pool: pool, dials: newDials(n.dial, n.o.Logger), regionChanged: make(chan struct{}, 1)}
-	poke(w.regionChanged) // it may be all of the region
+	poke(w.regionChanged) // hold a first election even if no other node ever joins
 	return w, err
 }
 
-// wanAddrs returns where those of the members of the region who are in the pool of all regions are to be joined there.
+// wanAddrs returns the WAN addresses of the members that have one.
 func wanAddrs(region []replication.Member) (addrs []string) {
 	for _, m := range region {
 		if m.WANAddr != "" {
@@ -35,13 +35,14 @@ func wanAddrs(region []replication.Member) (addrs []string) {
 	return addrs
 }
 
-// isBridge reports whether this process says that it is one.
+// isBridge reports whether this process currently announces itself as a bridge.
 func (w *wan) isBridge() bool {
 	self, _ := w.pool.all()
 	return self.Bridge
 }
 
-// follow holds elections and keeps the links with other regions, as members here and there come and go.
+// watchMembers reruns the bridge election and updates the links to remote regions whenever either pool changes, until
+// ctx is done.
 func (w *wan) watchMembers(ctx context.Context) {
 	t := replication.NewTerm(len(w.node.o.Join) > 0, time.Now())
 	var ends, split <-chan time.Time
@@ -64,7 +65,8 @@ func (w *wan) watchMembers(ctx context.Context) {
 	}
 }
 
-// watchForSplit warns of outsiders, given the others of the region, and returns what receives when it is time to do so again.
+// watchForSplit logs a warning for each newly reported outsider. region lists the other members of this region. The
+// returned channel fires when the next check is due, and is nil if none is.
 func (w *wan) watchForSplit(region []replication.Member) <-chan time.Time {
 	_, all := w.pool.all()
 	found, again := w.split.update(w.node.o.Member.Region, region, all, time.Now())
@@ -77,25 +79,25 @@ func (w *wan) watchForSplit(region []replication.Member) <-chan time.Time {
 	return time.After(again)
 }
 
-// setBridge makes this process a bridge or no bridge, which it may be already, and links it with the bridges of other regions
-// that are known now.
+// setBridge sets whether this process is a bridge. A bridge dials the currently known remote bridges; any other node
+// closes its links to them. The call is repeated even if the role has not changed.
 func (w *wan) setBridge(ctx context.Context, bridge bool) {
 	self, others := w.pool.all()
 	remote := replication.RemoteBridges(self, others)
 	if !bridge {
 		w.dials.setPeers(ctx, nil)
-		w.announceBridge(false) // before links are closed: nobody dials in vain
+		w.announceBridge(false) // before closing the links, so that remote bridges do not redial
 		w.node.core.SetBridges(false, remote)
 		w.closeLinks()
 		return
 	}
 	w.node.core.SetBridges(true, remote)
-	w.announceBridge(true) // after the core knows: somebody may come
+	w.announceBridge(true) // after updating the core, because remote bridges may dial at once
 	w.node.links.keysChanged()
 	w.dials.setPeers(ctx, toDial(self, remote))
 }
 
-// announceBridge tells the pool whether this process is a bridge, where that is new.
+// announceBridge announces the bridge role in the WAN pool if the role has changed.
 func (w *wan) announceBridge(bridge bool) {
 	if bridge == w.isBridge() {
 		return
@@ -106,7 +108,7 @@ func (w *wan) announceBridge(bridge bool) {
 
 var errResigned = errors.New("this node is no longer a bridge")
 
-// closeLinks closes the links with other regions. None comes up after it, for the core refuses it.
+// closeLinks closes the links to remote regions. The caller has already made the core reject new ones.
 func (w *wan) closeLinks() {
 	for start, l := range w.node.links.all() {
 		if l.peer.Region != w.node.o.Member.Region {

@@ -8,11 +8,12 @@ import (
 	"cartd/gossip/replication"
 )
 
-// splitAfter is longer than the pool of all regions takes to find a process dead that its region misses.
+// splitAfter is how long a process must be an outsider before it is reported. It exceeds the time that the WAN pool
+// needs to detect a failure, so a node that simply died is not reported.
 const splitAfter = 3 * time.Minute
 
-// splitWatch finds outsiders: processes in the pool of all regions that say that they are of this region, and are not in
-// its pool: those of another region of the same name, or of the other half of this one.
+// splitWatch detects outsiders: WAN members that claim this region but are not in the region's own pool. They belong
+// either to another region with the same name, or to the other half of a split region.
 type splitWatch struct {
 	mu    sync.Mutex
 	known map[string]*outsider // by name
@@ -20,11 +21,12 @@ type splitWatch struct {
 
 type outsider struct {
 	since    time.Time
-	reported bool // it has been one for splitAfter
+	reported bool // it has been an outsider for splitAfter
 }
 
-// update takes who else is in the region and in the pool of all regions. It returns the names of those that have been outsiders
-// for splitAfter now, and when it is to be called again, unless that is 0.
+// update compares the other members of the region called name with all members of the WAN pool. It returns the names of
+// the processes that have just reached splitAfter as outsiders, and the delay until the next call is needed, or 0 if
+// none is.
 func (s *splitWatch) update(name string, region, all []replication.Member, now time.Time) (found []string, again time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -51,7 +53,7 @@ func (s *splitWatch) update(name string, region, all []replication.Member, now t
 	return found, again
 }
 
-// names returns those of the outsiders that were found, sorted.
+// names returns the sorted names of the reported outsiders.
 func (s *splitWatch) names() (names []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

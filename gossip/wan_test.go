@@ -11,7 +11,7 @@ import (
 	"cartd/internal/testutil"
 )
 
-// What these tests expect of package replication.
+// Copies of the private constants of package replication that these tests depend on.
 const (
 	maxBridges  = 2
 	resignAfter = 3 * time.Second
@@ -19,10 +19,10 @@ const (
 	forgetAfter = time.Minute
 )
 
-// startRegions starts three active nodes in each of some regions, on a network in memory, and waits until bridges
-// are linked. The nodes of a region are those at 10.0.N.1 to 3, N from 1.
+// startRegions starts three active nodes per region on network and waits until the bridges are linked. The nodes of the
+// Nth region, counted from 1, are at 10.0.N.1 to 10.0.N.3.
 func startRegions(t testing.TB, network *memoryNetwork, regions ...string) (nodes [][]testNode) {
-	t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for a probe that is under way
+	t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for probes in flight
 	for i, region := range regions {
 		nodes = append(nodes, nil)
 		for j := range 3 {
@@ -34,7 +34,7 @@ func startRegions(t testing.TB, network *memoryNetwork, regions ...string) (node
 			n.SetState(replication.Active)
 		}
 	}
-	time.Sleep(2 * resignAfter) // of those that were the first to be active
+	time.Sleep(2 * resignAfter) // let the first nodes to become active resign as bridges
 	awaitBridges(t, nodes...)
 	for i, region := range nodes {
 		if !linked(region...) {
@@ -44,24 +44,25 @@ func startRegions(t testing.TB, network *memoryNetwork, regions ...string) (node
 	return nodes
 }
 
-// startIn starts a node of a region at 10.0.N.host, which joins. It knows one node of each of two regions.
+// startIn starts a joining node of region at 10.0.number.host. Its WAN seeds are one node in each of the first two
+// regions.
 func startIn(t testing.TB, network *memoryNetwork, region string, number, host int) testNode {
 	t.Helper()
 	return start(t, Options{
 		Network: network.host(fmt.Sprintf("10.0.%d.%d", number, host)),
 		Member:  replication.Member{Region: region, State: replication.Joining},
 		Join:    []string{fmt.Sprintf("10.0.%d.1:7946", number)},
-		// Of the other regions, too, a node that need not be a bridge.
+		// The WAN seeds need not be bridges.
 		WANListen: "0.0.0.0:7948", JoinWAN: []string{"10.0.1.1:7948", "10.0.2.3:7948"},
 	})
 }
 
-// bridges returns the nodes of a region that say that they are bridges.
+// bridges returns the nodes of region that announce themselves as bridges.
 func bridges(region []testNode) []testNode {
 	return slices.DeleteFunc(slices.Clone(region), func(n testNode) bool { return !n.wan.isBridge() })
 }
 
-// linkedBridges returns the start ids of the bridges that a node has links with.
+// linkedBridges returns the sorted start ids of the remote bridges that n has links to.
 func linkedBridges(n testNode) (starts []uint64) {
 	for _, r := range n.Status().Core.Regions {
 		for _, l := range r.Bridges {
@@ -74,10 +75,10 @@ func linkedBridges(n testNode) (starts []uint64) {
 	return starts
 }
 
-// converge is longer than it takes the pools to agree on who is a bridge, and the bridges to link.
+// convergeTime is long enough for the pools to agree on the bridges, and for the bridges to link.
 const convergeTime = time.Minute
 
-// awaitBridges waits until each bridge has links with all bridges of other regions, and no other node has any.
+// awaitBridges waits until each bridge is linked to all remote bridges, and no other node is linked to any.
 func awaitBridges(t testing.TB, regions ...[]testNode) {
 	t.Helper()
 	var wrong string
@@ -89,7 +90,7 @@ func awaitBridges(t testing.TB, regions ...[]testNode) {
 	t.Fatalf("the bridges did not link within %v: %s", convergeTime, wrong)
 }
 
-// notBridged tells what is wrong with the links between regions.
+// notBridged describes the first problem with the links between regions, or returns "" if there is none.
 func notBridged(regions [][]testNode) string {
 	for i, region := range regions {
 		var remote []uint64
@@ -117,10 +118,10 @@ func notBridged(regions [][]testNode) string {
 	return ""
 }
 
-// One node of a region that joins others brings all of it into the pool of all regions, be it elected or not.
+// One node with JoinWAN brings its whole region into the WAN pool, even if it is not a bridge.
 func TestOneNodeJoinsForItsRegion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for a probe that is under way
+		t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for probes in flight
 		network := newMemoryNetwork()
 		startIn := func(region string, number, host int, joinWAN ...string) testNode {
 			return start(t, Options{
@@ -145,7 +146,7 @@ func TestOneNodeJoinsForItsRegion(t *testing.T) {
 			joins = startIn("eu", 1, host+1, "10.0.2.1:7948")
 			eu = append(eu, joins)
 		}
-		time.Sleep(2 * resignAfter) // of those that were the first to be there
+		time.Sleep(2 * resignAfter) // let the first nodes to start resign as bridges
 		awaitBridges(t, eu, us)
 		if joins.wan.isBridge() {
 			t.Error("the node with JoinWAN is a bridge")
@@ -156,7 +157,7 @@ func TestOneNodeJoinsForItsRegion(t *testing.T) {
 			gone = eu[1]
 		}
 		gone.SetState(replication.Draining)
-		time.Sleep(2 * time.Second) // in which all hear of it, as they do of a node that serves on
+		time.Sleep(2 * time.Second) // the drain time, during which all members learn of the new state
 		_ = gone.Stop(t.Context())
 		time.Sleep(convergeTime)
 		left := slices.DeleteFunc(slices.Clone(eu), func(n testNode) bool { return n.Node == gone.Node })
@@ -164,7 +165,7 @@ func TestOneNodeJoinsForItsRegion(t *testing.T) {
 	})
 }
 
-// Two regions of one name, each of which would ignore the other one, are told of. A node that died is not.
+// Two regions with the same name, which would ignore each other, are reported. A node that died is not.
 func TestSplitRegionIsReported(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -212,7 +213,7 @@ func TestSplitRegionIsReported(t *testing.T) {
 	})
 }
 
-// TestAdvertiseWAN: a process tells other regions of a host that its own does not hear of.
+// TestAdvertiseWAN checks that a process can advertise one host to its own region and another to remote regions.
 func TestAdvertiseWAN(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := start(t, Options{
@@ -230,10 +231,11 @@ func TestBridges(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		regions := startRegions(t, newMemoryNetwork(), "eu", "us", "ap")
-		time.Sleep(2 * forgetAfter) // until those that are none have heard who is a bridge, and forgotten who was
+		time.Sleep(2 * forgetAfter) // until the other nodes know the current bridges and have forgotten former ones
 		for _, region := range regions {
 			for _, n := range region {
-				// A remote bridge owns nothing here, and counts as a holder only for who asks for a remote one.
+				// A remote bridge owns no slots in this region, and counts as a holder only if a write asks for a
+				// remote one.
 				core := n.core
 				if core.Peers() != 2 || len(core.Status().Links) != 2 || !core.Synced() {
 					t.Errorf("%d peers, %+v", core.Peers(), core.Status().Links)
@@ -273,7 +275,7 @@ func TestBridges(t *testing.T) {
 	})
 }
 
-// When a bridge dies, another node takes its place, and nothing is told to the carts of other regions.
+// When a bridge dies, another node replaces it, and remote regions do not report it to their carts as a lost holder.
 func TestBridgeIsReplaced(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -302,8 +304,8 @@ func TestBridgeIsReplaced(t *testing.T) {
 	})
 }
 
-// A node that joins is no bridge where others are, not even before it has met them. Where there are none, it is one: so it
-// gets what other regions have before it is active.
+// A joining node does not become a bridge if its region has active nodes, even before it has met them. Otherwise it
+// does, so that it can fetch the carts of remote regions before it becomes active.
 func TestJoinersAsBridges(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -320,7 +322,7 @@ func TestJoinersAsBridges(t *testing.T) {
 			t.Errorf("got %d other members, want 3", got)
 		}
 
-		mars := []testNode{startIn(t, network, "mars", 3, 2), startIn(t, network, "mars", 3, 3)} // none is where they join
+		mars := []testNode{startIn(t, network, "mars", 3, 2), startIn(t, network, "mars", 3, 3)} // their seed does not exist
 		awaitBridges(t, append(regions, mars)...)
 		for _, n := range mars {
 			if s := n.Status(); s.Self.State != replication.Joining || !s.Core.Regions[0].Reachable {
@@ -330,7 +332,7 @@ func TestJoinersAsBridges(t *testing.T) {
 	})
 }
 
-// A bridge that drains gives way before it goes: there are links all the time.
+// A draining bridge hands over its role before it stops, so the regions stay linked throughout.
 func TestBridgeResigns(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -359,7 +361,7 @@ func TestBridgeResigns(t *testing.T) {
 	})
 }
 
-// Regions that were cut off from each other find each other again, and know all the time whether they can be reached.
+// Partitioned regions report each other as unreachable, and link again after the partition heals.
 func TestRegionsThatWereSplit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -387,7 +389,7 @@ func TestRegionsThatWereSplit(t *testing.T) {
 	})
 }
 
-// A node with another key, or another label, gets into no pool; one that reaches no other region is no bridge.
+// A node with another key or label cannot join the WAN pool. A node without a WAN address never becomes a bridge.
 func TestForeignNodesDoNotJoinWAN(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -420,7 +422,7 @@ func TestForeignNodesDoNotJoinWAN(t *testing.T) {
 	})
 }
 
-// The keys of the pool of all regions are replaced with those of the region.
+// SetKeys also replaces the keys of the WAN pool.
 func TestKeysOfRegionsAreReplaced(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -453,7 +455,7 @@ func TestKeysOfRegionsAreReplaced(t *testing.T) {
 
 func TestWireIsMinimalUntilPeersAreKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for a probe that is under way
+		t.Cleanup(func() { time.Sleep(time.Minute) }) // memberlist does not wait for probes in flight
 		network := newMemoryNetwork()
 		eu := startIn(t, network, "eu", 1, 1)
 		eu.SetState(replication.Active)
