@@ -7,8 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// chain is a history of one state by a few authors who see each other's events in part, as the deltas of
-// its events.
+// chain draws a history of three authors who see some of each other's events, and returns the delta of each event.
 func chain(t *rapid.T) (deltas []*Delta) {
 	const authors = 3
 	states := [authors]*State{{}, {}, {}}
@@ -45,7 +44,7 @@ func chain(t *rapid.T) (deltas []*Delta) {
 	return deltas
 }
 
-// applyAll applies deltas in whatever order they fit, and reports whether all did.
+// applyAll applies the deltas in any order that avoids gaps, and reports whether all could be applied.
 func applyAll(s *State, deltas ...*Delta) (*State, bool) {
 	for len(deltas) > 0 {
 		var left []*Delta
@@ -65,7 +64,7 @@ func applyAll(s *State, deltas ...*Delta) (*State, bool) {
 	return s, true
 }
 
-// merged draws a delta of several events that adjoin, as those who keep deltas merge them.
+// merged draws several adjoining deltas and merges them, as a holder of deltas would.
 func merged(t *rapid.T, deltas []*Delta) *Delta {
 	d := deltas[rapid.IntRange(0, len(deltas)-1).Draw(t, "first")]
 	for range rapid.IntRange(0, 4).Draw(t, "merges") {
@@ -80,8 +79,8 @@ func equalStates(a, b *State) bool {
 	return bytes.Equal(AppendState(nil, a), AppendState(nil, b))
 }
 
-// Whoever can join two deltas that adjoin, in some order, can join their merge, and has the same then. The
-// merge holds the events of both, and no others.
+// If two adjoining deltas apply to a state in some order, their merge applies too and gives the same result. The merge
+// covers exactly the events of both.
 func TestAdjoiningDeltasMergeWithoutLoss(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		deltas := chain(t)
@@ -99,7 +98,7 @@ func TestAdjoiningDeltasMergeWithoutLoss(t *testing.T) {
 			}
 		}
 		receiver := new(State)
-		for _, d := range deltas { // some of them, as far as they fit
+		for _, d := range deltas { // apply a random subset, skipping those with gaps
 			if rapid.Bool().Draw(t, "received") {
 				receiver, _ = applyAll(receiver, d)
 			}
@@ -118,7 +117,7 @@ func TestAdjoiningDeltasMergeWithoutLoss(t *testing.T) {
 	})
 }
 
-// A merge across a gap would cover less than both did: those are told apart.
+// Merging across a gap would lose events, so Adjoins must be false for such deltas.
 func TestDeltasWithAGapDoNotAdjoin(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		deltas := chain(t)
@@ -153,7 +152,7 @@ func TestDeltasWithAGapDoNotAdjoin(t *testing.T) {
 	}
 }
 
-// A delta is within an interval iff a state that has the interval has nothing new to learn of it.
+// A delta is within an interval exactly if the interval contains each of its events.
 func TestWithin(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		deltas := chain(t)
@@ -178,7 +177,7 @@ func TestWithin(t *testing.T) {
 	}
 }
 
-// Newest is the greatest timestamp anywhere in a delta.
+// Newest finds the greatest timestamp in every part of a delta.
 func TestNewest(t *testing.T) {
 	s := new(State)
 	const at, late = 100, 1000
@@ -213,7 +212,7 @@ func TestNewest(t *testing.T) {
 	}
 }
 
-// A join of vectors is the least vector that descends from both.
+// The join of two vectors is the smallest vector that descends from both.
 func TestJoinOfVectors(t *testing.T) {
 	vector := rapid.Custom(func(t *rapid.T) VV {
 		var v VV

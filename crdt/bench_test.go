@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// cartOfTen returns a state of ten adds to lines with 8-byte keys and a price each.
+// cartOfTen returns a state with ten lines, each with an 8-byte key, one add and a price.
 func cartOfTen(t testing.TB) *State {
 	s := &State{}
 	for i := range 10 {
@@ -14,7 +14,7 @@ func cartOfTen(t testing.TB) *State {
 	return s
 }
 
-// benchmarkTime is a timestamp of our days, in which all of the encoding's bytes are used.
+// benchmarkTime is a present-day timestamp, so that it encodes to a realistic length.
 const benchmarkTime Timestamp = 1_750_000_000_000 << logicalBits
 
 func pricedAdd(s *State, r ReplicaID, key string) *Delta {
@@ -33,8 +33,8 @@ func must(t testing.TB, s *State, d *Delta) *State {
 	return s
 }
 
-// diverged returns two carts of ten lines. In each, adds with a price of their own changed as many of
-// the lines as given, and none that the other changed.
+// diverged returns two versions of a ten-line cart. Each has priced adds on the given number of lines, and no line is
+// changed in both.
 func diverged(t testing.TB, lines int) (a, b *State) {
 	s := cartOfTen(t)
 	a, b = s, s
@@ -42,7 +42,7 @@ func diverged(t testing.TB, lines int) (a, b *State) {
 		a = must(t, a, pricedAdd(a, 0x1f83d9abfb41bd6b, fmt.Sprintf("SKU-%04d", i)))
 		b = must(t, b, pricedAdd(b, 0x5be0cd19137e2179, fmt.Sprintf("SKU-%04d", 9-i)))
 	}
-	return decoded(t, a), decoded(t, b) // sharing nothing, as they come off the wire
+	return decoded(t, a), decoded(t, b) // share no memory, like states received from the network
 }
 
 func decoded(t testing.TB, s *State) *State {
@@ -54,12 +54,12 @@ func decoded(t testing.TB, s *State) *State {
 	return s
 }
 
-// knownAdd is the delta of one add to a line that the cart has, without registers.
+// knownAdd returns the delta of one add to an existing line, without register writes.
 func knownAdd(s *State) *Delta {
 	return Event{Replica: 0x9e3779b97f4a7c15, At: s.Lifetime.Updated + 40<<logicalBits}.Add(s, "SKU-0003", 1)
 }
 
-// TestSizes holds the encodings to what they have to fit.
+// TestSizes checks the size budgets of the encodings.
 func TestSizes(t *testing.T) {
 	s := cartOfTen(t)
 	if n := len(AppendDelta(nil, knownAdd(s))); n > 64 {
@@ -70,7 +70,7 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-// TestJoinAllocatesNothing: a Joiner that is used again joins in place.
+// TestJoinAllocatesNothing checks that a reused Joiner does not allocate.
 func TestJoinAllocatesNothing(t *testing.T) {
 	a, b := diverged(t, 5)
 	var j Joiner
@@ -79,7 +79,7 @@ func TestJoinAllocatesNothing(t *testing.T) {
 	}
 }
 
-// BenchmarkJoin joins in place two carts of ten lines with prices, of which some or all differ.
+// BenchmarkJoin uses a Joiner on two carts of ten priced lines, of which some or all differ.
 func BenchmarkJoin(b *testing.B) {
 	for _, lines := range []int{1, 5} {
 		b.Run(fmt.Sprintf("differ=%d", 2*lines), func(b *testing.B) {

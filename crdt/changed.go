@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// ChangedLines iterates over the lines that differ between two states, in their events or their quantity, as a and as b has
-// them: nil where one has none. Lines that the two share in memory are passed over unread, unless they may count differently.
+// ChangedLines returns an iterator over the lines whose events or quantities differ between a and b. It yields each
+// line as it is in a and in b, with nil for a state that does not have it. Lines that the states share in memory are
+// skipped without comparison, unless aliases or origins could change their quantities.
 func ChangedLines(a, b *State) iter.Seq2[*Line, *Line] {
 	return func(yield func(*Line, *Line) bool) {
 		alike := sameCountingRules(a, b)
@@ -36,14 +37,15 @@ func ChangedLines(a, b *State) iter.Seq2[*Line, *Line] {
 	}
 }
 
-// countAlike reports whether any line has the same quantity in both states.
+// sameCountingRules reports whether a and b have the same muted aliases and origins, so that a shared line has the same
+// quantity in both.
 func sameCountingRules(a, b *State) bool {
 	return slices.Equal(a.muted, b.muted) && slices.Equal(a.Registers.WithPrefix(OriginPrefix), b.Registers.WithPrefix(OriginPrefix))
 }
 
-// sharedLines returns how many lines at the beginning of a and b are the same in memory.
+// sharedLines returns the length of the longest prefix in which a and b hold identical pointers.
 func sharedLines(a, b []*Line) (n int) {
-	const block = 32 // arrays are compared many bytes at a time
+	const block = 32 // comparing arrays is faster than comparing pointers one by one
 	both := min(len(a), len(b))
 	for n+block <= both && *(*[block]*Line)(a[n:]) == *(*[block]*Line)(b[n:]) {
 		n += block

@@ -9,15 +9,16 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// The wire format, a sequence of msgpack values:
+// wireVersion is the version of the encoding, which is a sequence of msgpack values:
 //
-//	version, flags, vector, times, lines, [members], [registers], [operations], [cancelled], [forgotten]
+//	version, flags, vector, times, lines, [members], [registers], [operations], [canceled], [forgotten]
 //
-// An erased state is version and flags alone. Sections in brackets are there iff their flag is,
-// which is iff they are not empty. Dots are (index into the vector, seq). Timestamps but that of
-// the last update are relative, as (milliseconds, counter). Increments of one replica on one line
-// are a run: the index once, then (difference of seq, n) each. Everything is sorted, so equal
-// states are equal bytes.
+// A tombstone has only the version and flags. A section in brackets is present, and its flag set, exactly if it is not
+// empty.
+//
+// A dot is encoded as (index into the vector, seq). All timestamps except that of the last update are relative, as
+// (milliseconds, counter). Consecutive increments by one replica on one line form a run: the index once, then (seq
+// difference, n) for each. Everything is sorted, so equal states have equal encodings.
 const wireVersion = 1
 
 const (
@@ -33,15 +34,15 @@ const (
 	flagsKnown = 1<<iota - 1
 )
 
-// Bounds on what is decoded.
+// Limits that the decoder enforces.
 const (
-	MaxString   = 8 << 10 // bytes of a key, name or value
-	MaxN        = 1 << 32 // the absolute value of an entry's n
-	MaxDots     = 1 << 20 // dots that one delta cancels or forgets
-	MaxReplicas = 1 << 16 // entries of a version vector
+	MaxString   = 8 << 10 // bytes in a key, name or value
+	MaxN        = 1 << 32 // absolute value of an entry's N
+	MaxDots     = 1 << 20 // dots that one delta cancels, and dots that it forgets
+	MaxReplicas = 1 << 16 // entries in a version vector
 )
 
-// ErrMalformed is returned for bytes that are not the encoding of a state or a delta.
+// ErrMalformed is wrapped by the errors for input that is not a valid encoding of a state or delta.
 var ErrMalformed = errors.New("crdt: malformed encoding")
 
 var (
@@ -51,31 +52,31 @@ var (
 	_ msgpack.CustomDecoder = (*Delta)(nil)
 )
 
-// EncodeMsgpack writes the canonical encoding of s as one value, a byte string.
+// EncodeMsgpack implements [msgpack.CustomEncoder]. It writes the canonical encoding of s as a single byte string.
 func (s *State) EncodeMsgpack(enc *msgpack.Encoder) error {
 	return enc.EncodeBytes(AppendState(nil, s))
 }
 
-// EncodeMsgpack writes the canonical encoding of d as one value, a byte string.
+// EncodeMsgpack implements [msgpack.CustomEncoder]. It writes the canonical encoding of d as a single byte string.
 func (d *Delta) EncodeMsgpack(enc *msgpack.Encoder) error {
 	return enc.EncodeBytes(AppendDelta(nil, d))
 }
 
-// AppendState appends the canonical encoding of s to b.
+// AppendState appends the canonical encoding of s to b and returns the extended buffer.
 func AppendState(b []byte, s *State) []byte {
 	w := encoder{b: b}
 	w.delta(&Delta{State: *s}, 0)
 	return w.b
 }
 
-// AppendDelta appends the canonical encoding of d to b.
+// AppendDelta appends the canonical encoding of d to b and returns the extended buffer.
 func AppendDelta(b []byte, d *Delta) []byte {
 	w := encoder{b: b}
 	w.delta(d, flagDelta)
 	return w.b
 }
 
-// encoder appends to b, with dots as indexes into vv.
+// encoder appends to b. It encodes replica ids as indexes into vv.
 type encoder struct {
 	b  []byte
 	vv VV
@@ -87,7 +88,8 @@ func (w *encoder) len(n int)       { w.b = pack.AppendUint(w.b, uint64(n)) }
 func (w *encoder) string(s string) { w.b = pack.AppendString(w.b, s) }
 func (w *encoder) nil()            { w.b = pack.AppendNil(w.b) }
 
-// index returns the place of r in the version vector, which holds every event that left a trace.
+// index returns the position of r in the version vector. It panics if r is missing, because the vector must cover every
+// event that the content refers to.
 func (w *encoder) index(r ReplicaID) uint64 {
 	i, known := w.vv.find(r)
 	if !known {
@@ -173,7 +175,7 @@ func (w *encoder) delta(d *Delta, flags uint64) {
 	}
 }
 
-// line writes key, first timestamp or nil where it is unknown, registers and counter.
+// line writes l's key, its first timestamp (nil if unknown), its registers and its counter.
 func (w *encoder) line(l *Line, updated Timestamp) {
 	w.string(l.Key)
 	first := l.First
@@ -202,7 +204,7 @@ func (w *encoder) registers(registers Registers, relativeTo Timestamp) {
 	}
 }
 
-// run returns how many of the first entries of c are increments of one replica, or 1 for an
+// run returns the length of the run at the start of c: the number of consecutive increments by one replica, or 1 for an
 // assignment.
 func (c Counter) run() int {
 	n := 1
@@ -212,8 +214,8 @@ func (c Counter) run() int {
 	return n
 }
 
-// counter writes the number of runs, and for each 2·index + kind; then of increments how many and
-// (difference of seq, n) each, of an assignment seq, n and timestamp.
+// counter writes the number of runs in c, and then each run. A run starts with 2·index + kind. Increments continue with
+// their count and a (seq difference, n) pair for each. An assignment continues with seq, n and timestamp.
 func (w *encoder) counter(c Counter, first Timestamp) {
 	runs := 0
 	for rest := c; len(rest) > 0; rest = rest[rest.run():] {
@@ -240,7 +242,7 @@ func (w *encoder) counter(c Counter, first Timestamp) {
 	}
 }
 
-// operations writes id, 2·index + spent, seq and timestamp of each.
+// operations writes the number of records, and then the id, 2·index + spent, seq and timestamp of each.
 func (w *encoder) operations(operations Operations, updated Timestamp) {
 	w.len(len(operations))
 	for i := range operations {
@@ -256,7 +258,7 @@ func (w *encoder) operations(operations Operations, updated Timestamp) {
 	}
 }
 
-// run returns how many of the first dots follow each other.
+// run returns the number of dots at the start of s that are consecutive events of one replica.
 func (s Dots) run() int {
 	n := 1
 	for n < len(s) && s[n].Replica == s[0].Replica && s[n].Seq == s[0].Seq+uint64(n) {
@@ -265,7 +267,7 @@ func (s Dots) run() int {
 	return n
 }
 
-// dots writes the number of runs, and dot and length of each.
+// dots writes the number of runs of consecutive dots, and then the first dot and the length of each run.
 func (w *encoder) dots(dots Dots) {
 	runs := 0
 	for rest := dots; len(rest) > 0; rest = rest[rest.run():] {

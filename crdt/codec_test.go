@@ -17,7 +17,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestCodec: what was encoded decodes to itself, derived content included, and encodes to the same
+// TestCodec checks that states and deltas survive a round trip, including their derived fields, and encode to the same
 // bytes again.
 func TestCodec(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
@@ -46,7 +46,7 @@ func TestCodec(t *testing.T) {
 	})
 }
 
-// sameContent compares content field by field; empty and nil are the same.
+// sameContent compares two states field by field, treating nil and empty slices as equal.
 func sameContent(a, b *State) bool {
 	return slices.Equal(a.VV, b.VV) && slices.Equal(a.Members, b.Members) &&
 		slices.Equal(a.Registers, b.Registers) && slices.Equal(a.Operations, b.Operations) &&
@@ -57,7 +57,7 @@ func sameContent(a, b *State) bool {
 		})
 }
 
-// TestMsgpack: states and deltas are one value among others in a msgpack stream.
+// TestMsgpack checks that states and deltas can be embedded in a larger msgpack message.
 func TestMsgpack(t *testing.T) {
 	s := richState(t)
 	d := Event{Replica: 1, At: s.Lifetime.Updated + 1}.Clear(s)
@@ -86,7 +86,7 @@ func TestMsgpack(t *testing.T) {
 	}
 }
 
-// everythingState has content of every kind.
+// richState returns a state with every kind of content.
 func richState(t testing.TB) *State {
 	s := cartOfTen(t)
 	at := func() Event { return Event{Replica: 7, At: s.Lifetime.Updated + 1} }
@@ -109,7 +109,7 @@ func richState(t testing.TB) *State {
 	return must(t, s, d)
 }
 
-// everythingDelta has content of every kind.
+// richDelta returns a delta with every kind of content.
 func richDelta(t testing.TB) *Delta {
 	s := richState(t)
 	e := Event{Replica: 7, At: s.Lifetime.Updated + 1, Operation: OperationID{9}}
@@ -125,7 +125,7 @@ func richDelta(t testing.TB) *Delta {
 	return d
 }
 
-// TestTruncated: no part of an encoding is one, nor is one with something after it.
+// TestTruncated checks that the decoder rejects every proper prefix of an encoding, and trailing bytes.
 func TestTruncated(t *testing.T) {
 	s, d := AppendState(nil, richState(t)), AppendDelta(nil, richDelta(t))
 	for i := range s {
@@ -149,7 +149,7 @@ func TestTruncated(t *testing.T) {
 	}
 }
 
-// wire builds an encoding by hand: numbers, strings, nil and raw bytes.
+// wire builds an encoding by hand from numbers, strings, nil and raw bytes.
 func wire(values ...any) []byte {
 	var b []byte
 	for _, v := range values {
@@ -171,8 +171,7 @@ func wire(values ...any) []byte {
 	return b
 }
 
-// TestHostile decodes what no encoder wrote. Nothing of it may be taken, and none may make the
-// decoder allocate much more than its own length.
+// TestMalformed checks that the decoder rejects invalid input without allocating much more than the input's length.
 func TestMalformed(t *testing.T) {
 	const huge = uint64(math.MaxUint64)
 	const (
@@ -285,15 +284,15 @@ func TestMalformed(t *testing.T) {
 				}
 			})
 			limit := 8<<10 + 64*uint64(len(b))
-			if name == "many runs" { // of MaxDots, before the one that is too much
-				limit += 2 * MaxDots * uint64(unsafe.Sizeof(Dot{})) // twice with the race detector
+			if name == "many runs" { // MaxDots dots are decoded before the limit is exceeded
+				limit += 2 * MaxDots * uint64(unsafe.Sizeof(Dot{})) // doubled for the race detector
 			}
 			if allocated > limit {
 				t.Errorf("allocated %d bytes for an input of %d", allocated, len(b))
 			}
 		})
 	}
-	// The helpers make what decodes: it is the oddity of each case that is refused.
+	// Check that the helpers can build valid input, so that each case above fails because of its own defect.
 	for name, b := range map[string][]byte{
 		"state": state(members|registers|operations, 1, "A", nil, 0, 2, 0, 1, 1, 1, 2, 1, 1, 1,
 			1, "a", 0, 2, 1, "b", "", 0, 1, 0, 0, 1, id, 0, 3, 0, 0),

@@ -2,20 +2,20 @@ package crdt
 
 import "slices"
 
-// Kind is what an entry does to its line.
+// Kind says whether an [Entry] adds to a line's quantity or sets it.
 type Kind uint8
 
 // The kinds of entries.
 const (
 	Increment  Kind = iota // adds N, which may be negative
-	Assignment             // sets N ≥ 1; of several assignments of one origin that of the greatest (At, Dot) counts
+	Assignment             // sets N ≥ 1; among those of one origin, the greatest (At, Dot) wins
 )
 
-// Entry is the effect of one event on one line, for as long as no event that observed it cancels it.
+// Entry is the quantity that one event put on one line. It is live until an event that observed it cancels it.
 type Entry struct {
 	Dot  Dot
 	N    int64
-	At   Timestamp // of an assignment; 0 for an increment
+	At   Timestamp // time of an assignment; 0 for an increment
 	Kind Kind
 }
 
@@ -23,17 +23,17 @@ func (e Entry) dot() Dot { return e.Dot }
 
 func (e Entry) stamp() Stamp { return Stamp{e.At, e.Dot} }
 
-// Counter is the live entries of one line, sorted by dot. Nothing is summed away: an increment can
-// be cancelled only under the dot under which it was observed.
+// Counter holds the live entries of one line, sorted by dot. Entries are never folded into a sum, because an event can
+// cancel an increment only by the dot under which it observed it.
 type Counter []Entry
 
-// Has reports whether the entry of d is live.
+// Has reports whether c contains the entry with dot d.
 func (c Counter) Has(d Dot) bool {
 	_, found := slices.BinarySearchFunc(c, Entry{Dot: d}, byDot)
 	return found
 }
 
-// AppendDots appends the dots of all entries.
+// AppendDots appends the dots of all entries to dots and returns the extended slice.
 func (c Counter) AppendDots(dots Dots) Dots {
 	for i := range c {
 		dots = append(dots, c[i].Dot)
@@ -41,8 +41,8 @@ func (c Counter) AppendDots(dots Dots) Dots {
 	return dots
 }
 
-// sum returns the assignment that counts, for each origin, plus all increments that do. The sum of concurrent
-// decrements can be below zero.
+// sum adds up the increments in c and the winning assignment of each origin, skipping the entries for which counts
+// returns false. Concurrent decrements can make the result negative.
 func (s *State) sum(c Counter, counts func(Dot) bool) int64 {
 	var sum int64
 	var assigned *Entry
@@ -68,16 +68,16 @@ func (s *State) sum(c Counter, counts func(Dot) bool) int64 {
 	return sum
 }
 
-// Line is a counter with a name, a place and registers of its own. A line that was removed keeps
-// Key, First and Registers.
+// Line is a named [Counter] with its own registers and a position in the display order. A removed line stays in the
+// state with its Key, First and Registers.
 type Line struct {
 	Key       string
-	First     Timestamp // of the first event that put an entry here (min-register)
+	First     Timestamp // time of the earliest event that put an entry here; joins by minimum
 	Counter   Counter
 	Registers Registers
 }
 
-// findLine returns the index of key in lines, or where it belongs.
+// findLine returns the index of key in the sorted lines, or its insertion point, and whether it was found.
 func findLine(lines []*Line, key string) (int, bool) {
 	return slices.BinarySearchFunc(lines, key, func(l *Line, key string) int {
 		switch {

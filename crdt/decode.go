@@ -8,21 +8,21 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// DecodeState decodes the encoding of a state. What is decoded encodes to the same bytes again.
-// Every length is bounded by the bytes that are there, or by MaxDots, before anything is allocated.
-// Errors wrap ErrMalformed.
+// DecodeState decodes a state written by [AppendState]. It accepts only the canonical encoding, so the result encodes
+// to the same bytes. Every length is checked against the remaining input or [MaxDots] before memory is allocated.
+// Errors wrap [ErrMalformed].
 func DecodeState(b []byte) (*State, error) {
 	r := decoder{Reader: pack.NewCanonicalReader(b, ErrMalformed)}
 	d := r.delta(0)
 	if r.End(); r.Err() != nil {
 		return nil, r.Err()
 	}
-	s := d.State // without what only a delta has
+	s := d.State // drop the fields that only deltas have
 	s.derive(nil)
 	return &s, nil
 }
 
-// DecodeDelta decodes the encoding of a delta, under the same rules as DecodeState.
+// DecodeDelta decodes a delta written by [AppendDelta], under the same rules as [DecodeState].
 func DecodeDelta(b []byte) (*Delta, error) {
 	r := decoder{Reader: pack.NewCanonicalReader(b, ErrMalformed)}
 	d := r.delta(flagDelta)
@@ -32,7 +32,7 @@ func DecodeDelta(b []byte) (*Delta, error) {
 	return d, nil
 }
 
-// DecodeMsgpack reads what EncodeMsgpack wrote.
+// DecodeMsgpack implements [msgpack.CustomDecoder]. It reads a value written by [State.EncodeMsgpack].
 func (s *State) DecodeMsgpack(dec *msgpack.Decoder) error {
 	b, err := dec.DecodeBytes()
 	if err != nil {
@@ -45,7 +45,7 @@ func (s *State) DecodeMsgpack(dec *msgpack.Decoder) error {
 	return err
 }
 
-// DecodeMsgpack reads what EncodeMsgpack wrote.
+// DecodeMsgpack implements [msgpack.CustomDecoder]. It reads a value written by [Delta.EncodeMsgpack].
 func (d *Delta) DecodeMsgpack(dec *msgpack.Decoder) error {
 	b, err := dec.DecodeBytes()
 	if err != nil {
@@ -58,19 +58,20 @@ func (d *Delta) DecodeMsgpack(dec *msgpack.Decoder) error {
 	return err
 }
 
-// decoder reads what encoder wrote.
+// decoder reads and validates the output of encoder.
 type decoder struct {
 	pack.Reader
 	base, vv VV
-	names    []string // of registers, each once: lines have the same ones
+	names    []string // interned register names, which repeat from line to line
 }
 
 func (r *decoder) string() string { return r.Text(MaxString) }
 
-// sharedNames bounds the names that each one is compared with: a state may have thousands that come once.
+// sharedNames limits the number of interned register names. They are searched linearly, and a state may have thousands
+// of unique names.
 const sharedNames = 32
 
-// name reads the name of a register.
+// name reads a register name, and reuses an earlier string if the name repeats.
 func (r *decoder) name() string {
 	b := r.TextBytes(MaxString)
 	for _, name := range r.names {
@@ -85,7 +86,7 @@ func (r *decoder) name() string {
 	return name
 }
 
-// replica returns the last event of the replica at index.
+// replica returns the version vector entry at index, and fails if index is out of range.
 func (r *decoder) replica(index uint64) Dot {
 	if index >= uint64(len(r.vv)) {
 		r.Failf("replica index %d is outside a version vector of length %d", index, len(r.vv))
@@ -94,7 +95,7 @@ func (r *decoder) replica(index uint64) Dot {
 	return r.vv[index]
 }
 
-// dotAt returns the dot (index, seq) of an event that the vector holds.
+// dotAt returns the dot of event seq of the replica at index. It fails unless the version vector includes that event.
 func (r *decoder) dotAt(index, seq uint64) Dot {
 	e := r.replica(index)
 	if seq == 0 || seq > e.Seq {
@@ -108,7 +109,8 @@ func (r *decoder) dot() Dot {
 	return r.dotAt(index, r.Uint())
 }
 
-// own refuses a dot that is below the base of a delta: its entry has no place in it.
+// aboveBase returns d, and fails if d is included in the delta's base. A delta may contain entries only for its own
+// events.
 func (r *decoder) aboveBase(d Dot) Dot {
 	if d.Seq <= r.base.Get(d.Replica) {
 		r.Failf("entry of an event below the delta's base")
@@ -125,7 +127,7 @@ func (r *decoder) time(relativeTo Timestamp) Timestamp {
 	return Timestamp(ms)<<logicalBits | Timestamp(counter)
 }
 
-// known returns a timestamp that is there because it is not zero.
+// nonzero returns t, and fails if t is zero. The canonical encoding omits zero timestamps.
 func (r *decoder) nonzero(t Timestamp) Timestamp {
 	if t == 0 {
 		r.Failf("zero timestamp")
@@ -186,15 +188,15 @@ func (r *decoder) delta(kind uint64) *Delta {
 	return d
 }
 
-// filled refuses a section that is there without need.
+// requireNonEmpty fails if a section's length n is zero. The canonical encoding omits empty sections.
 func (r *decoder) requireNonEmpty(n int) {
 	if n == 0 {
 		r.Failf("empty section")
 	}
 }
 
-// consistent refuses a delta that both has and cancels an entry: of two such deltas, the order in
-// which they are joined would matter.
+// checkConsistent fails if d both contains and cancels an entry or member, or both contains and forgets an operation
+// record. Joining two such deltas would depend on their order.
 func (r *decoder) checkConsistent(d *Delta) {
 	if len(d.Cancelled) > 0 {
 		for _, l := range d.Lines {
@@ -395,7 +397,8 @@ func (r *decoder) operations(d *Delta) {
 	}
 }
 
-// dots reads the one list whose size its bytes do not bound, as it consists of runs: MaxDots does.
+// dots reads a run-length encoded set of dots. It is the only list whose size is not bounded by the input's length, so
+// MaxDots limits it.
 func (r *decoder) dots() Dots {
 	var z Dots
 	for range r.Count(3) {

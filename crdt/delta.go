@@ -4,31 +4,32 @@ import (
 	"errors"
 )
 
-// ErrGap is returned for a delta that needs events which the state does not hold. The full state
-// of the delta's author always joins.
+// ErrGap is returned by [State.Apply] if the state is missing events that the delta depends on. To recover, join the
+// full state of the delta's author, which always succeeds.
 var ErrGap = errors.New("crdt: the delta depends on events that are missing from the state")
 
-// Delta is what the events in the interval (Base, VV] did: the entries that are live by these
-// events alone, the registers they wrote, and the dots that they cancelled and forgot. It says
-// nothing of what its author knew besides. A full state is the delta with an empty base.
-// [Almeida, Shoker, Baquero 2018, "Delta state replicated data types"]
+// Delta holds the effects of the events in the interval (Base, VV]: the entries that they added and did not cancel, the
+// registers that they wrote, and the dots that they canceled or forgot. It contains nothing else from its author's
+// state. A full state is a delta with an empty base.
+//
+// See Almeida, Shoker and Baquero, "Delta state replicated data types" (2018).
 type Delta struct {
 	State          // VV is the end of the interval
-	Base      VV   // what a state must hold for the delta to be joined
-	Cancelled Dots // of entries and members, below Base or within the interval
-	Forgotten Dots // of operation records
+	Base      VV   // the events that a state must include before the delta can be applied
+	Cancelled Dots // canceled entries and members, from Base or from the interval
+	Forgotten Dots // dropped operation records
 }
 
-// covers reports whether d is one of the delta's events.
+// covers reports whether dot is in d's interval.
 func (d *Delta) covers(dot Dot) bool {
 	return dot.Seq <= d.VV.Get(dot.Replica) && dot.Seq > d.Base.Get(dot.Replica)
 }
 
-// kills reports whether an entry that only the other side of a merge has is dead by d: cancelled,
-// or covered and not here.
+// kills reports whether d removes the entry with the given dot, which only the other side of a merge contains. It does
+// so if it cancels the dot, or if it covers the dot and yet has no such entry.
 func (d *Delta) kills(dot Dot) bool { return d.covers(dot) || d.Cancelled.Has(dot) }
 
-// mayKill reports whether d can kill anything that a holds.
+// mayKill reports whether d could remove any entry of a. If not, a merge can skip checking a's entries one by one.
 func (d *Delta) mayKill(a *Delta) bool {
 	if len(d.Cancelled) > 0 {
 		return true
@@ -42,17 +43,15 @@ func (d *Delta) mayKill(a *Delta) bool {
 	return false
 }
 
-// Join returns the least state that holds what a and b hold. It is commutative, associative and
-// idempotent.
+// Join returns the smallest state that includes all events of a and b. It is commutative, associative and idempotent.
 func Join(a, b *State) *State {
 	var z Delta
 	z.merge(&Delta{State: *a}, &Delta{State: *b}, nil)
 	return z.asState(a)
 }
 
-// Apply joins a delta into s. Applying a delta again changes nothing, and of several deltas the
-// order does not matter, except that a delta which needs what s does not hold is refused with
-// ErrGap. It returns s itself where d holds nothing new.
+// Apply returns the join of s and d, or s itself if d contains no new events. It returns [ErrGap] if s does not include
+// d's base. Apart from that, deltas can be applied in any order and any number of times with the same result.
 func (s *State) Apply(d *Delta) (*State, error) {
 	if s.Erased {
 		return s, nil
@@ -70,8 +69,9 @@ func (s *State) Apply(d *Delta) (*State, error) {
 	return z.asState(s), nil
 }
 
-// Adjoins reports whether d and o leave no gap between their events of any replica. Then their merge
-// loses nothing: it can be joined wherever both can, in some order, and does the same.
+// Adjoins reports whether the intervals of d and o touch or overlap for every replica that they have in common. If so,
+// [Merge] loses nothing: the merged delta applies to any state to which both apply in some order, and has the same
+// effect.
 func (d *Delta) Adjoins(o *Delta) bool {
 	if d.Erased || o.Erased {
 		return true
@@ -94,7 +94,7 @@ func (d *Delta) Adjoins(o *Delta) bool {
 	return true
 }
 
-// Within reports whether d has no event but those in the interval (base, end].
+// Within reports whether all of d's events are in the interval (base, end]. It returns false for a tombstone.
 func (d *Delta) Within(base, end VV) bool {
 	needed := cursor(d.Base)
 	for _, e := range d.VV {
@@ -105,7 +105,8 @@ func (d *Delta) Within(base, end VV) bool {
 	return !d.Erased
 }
 
-// Newest returns the greatest timestamp in d. Who joins it goes on from there.
+// Newest returns the greatest timestamp in d, not counting the expiry. A replica that applies d should advance its
+// clock to this value.
 func (d *Delta) Newest() Timestamp {
 	newest := max(d.Lifetime.Created, d.Lifetime.Updated)
 	registers := func(r Registers) {
@@ -127,22 +128,22 @@ func (d *Delta) Newest() Timestamp {
 	return newest
 }
 
-// Merge returns one delta for several: joining it does what joining a and then b does. It is a
-// function of a and b alone, never of their author's present state.
+// Merge combines two deltas. Applying the result has the same effect as applying a and then b. The result depends only
+// on a and b, never on the current state of their authors.
 func Merge(a, b *Delta) *Delta {
 	z := new(Delta)
 	z.merge(a, b, nil)
 	return z
 }
 
-// Joiner joins states in storage that it uses again. The zero Joiner is ready to use.
+// Joiner joins states into storage that it reuses, to avoid allocations. The zero value is ready to use.
 type Joiner struct {
 	a, b, z Delta
 	lines   arena
 }
 
-// Join is like the function Join, but the result is valid only until the next call, shares lines
-// with a and b, and has no order for display.
+// Join is like the function [Join], but the result is valid only until the next call, shares lines with a and b, and
+// does not support [State.Ordered].
 func (j *Joiner) Join(a, b *State) *State {
 	j.lines.used = 0
 	j.a, j.b = Delta{State: *a}, Delta{State: *b}

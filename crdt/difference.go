@@ -2,7 +2,8 @@ package crdt
 
 import "slices"
 
-// Difference returns the delta that leads from a state to a later one: before + difference = after. Its base is what before holds.
+// Difference returns the delta that turns before into after, which must include all events of before. The delta's base
+// is before's version vector.
 func Difference(before, after *State) *Delta {
 	if after.Erased {
 		return &Delta{State: State{Erased: true}}
@@ -23,7 +24,7 @@ func Difference(before, after *State) *Delta {
 	return d
 }
 
-// addLine adds to a difference what has become of a line. before is nil for one that is new.
+// addLine adds the changes between two versions of a line to d. before is nil for a new line.
 func (d *Delta) addLine(before, after *Line) {
 	if before == nil {
 		d.Lines = append(d.Lines, after)
@@ -41,7 +42,8 @@ func (d *Delta) addLine(before, after *Line) {
 
 func byDot[E dotted](a, b E) int { return a.dot().Compare(b.dot()) }
 
-// subtract returns what only after has of two sorted lists, and appends to gone the dots of what only before has.
+// subtract compares two sorted lists. It returns the elements that are only in after, and appends to removed the dots
+// of those that are only in before.
 func subtract[S ~[]E, E dotted](before, after S, compare func(a, b E) int, removed Dots) (added S, _ Dots) {
 	for _, e := range before {
 		for len(after) > 0 && compare(after[0], e) < 0 {
@@ -61,7 +63,7 @@ func (r Registers) writtenSince(before Registers) (written Registers) {
 		if len(before) == 0 || before[0].Name != w.Name || before[0].Stamp != w.Stamp {
 			written = append(written, w)
 		}
-		if len(before) > 0 && before[0].Name == w.Name { // no register ever goes
+		if len(before) > 0 && before[0].Name == w.Name { // after has every register of before, since none is ever dropped
 			before = before[1:]
 		}
 	}

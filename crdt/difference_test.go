@@ -6,7 +6,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Before + difference = after, also on the wire, and at who has more than before.
+// Applying Difference(before, after) equals joining after. This also holds after encoding, and for a receiver that is
+// ahead of before.
 func TestDifferenceLaw(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := randomHistory(t)

@@ -1,38 +1,41 @@
-// Package crdt is a small library of delta-state CRDTs: what several replicas may change at once,
-// without asking each other, and merge into one outcome.
+// Package crdt implements delta-state CRDTs (conflict-free replicated data types). Replicas change a [State]
+// concurrently, without coordination, and converge once they have received the same events.
 //
-// It knows no I/O, no clock and no logger: everything in it is a pure function of values. A
-// [State] is made of lattices, one a file:
+// The package does no I/O and reads no clock; callers pass in timestamps and replica ids. A State combines these
+// lattices:
 //
-//   - [VV], the version vector: which events the state contains.
-//   - [Line], a [Counter] of entries: increments and assignments, each under the dot of its event.
-//   - [Set], an add-wins set.
-//   - [Registers], last writer wins.
-//   - [Operations], which command every event executed, so that a retry counts once.
-//   - [Lifetime], a minimum and two maxima.
+//   - [VV], a version vector, identifies the events in the state.
+//   - [Line] holds a [Counter] of increments and assignments.
+//   - [Set] is an add-wins observed-remove set (OR-set).
+//   - [Registers] are last-writer-wins values.
+//   - [Operations] record which command each event executed, so that a retry counts once.
+//   - [Lifetime] holds the times of creation, last update and expiry.
 //
-// # The way of an event
+// # Making and replicating changes
 //
-// A command becomes an [Event] at one replica: it observes a state, takes the next [Dot] of its
-// replica, and makes a [Delta], which says what this event did. [State.Apply] joins the delta, at
-// its author like anywhere else. [Merge] makes one delta of several on their way to one
-// destination. [Join] joins full states, which heals whatever got lost. All three are one
-// algorithm: a state is a delta with an empty base.
+// The methods of [Event] take a state and return a [Delta] that describes one change. [State.Apply] applies the delta,
+// at its author and at every other replica. [Merge] combines deltas that are bound for the same destination. [Join]
+// combines full states, which repairs any loss of deltas. All three use the same algorithm, because a state is a delta
+// with an empty base.
 //
-// # Laws
+// # Guarantees
 //
-// Join is commutative, associative and idempotent, so replicas that hold the same events are
-// equal, whatever the order and the number of times in which they learned of them. A version
-// vector is exactly a set of events: equal vectors mean equal states, and equal bytes in the
-// canonical encoding. A delta is joined only by who holds its base, so there is no dot cloud.
+// Join is commutative, associative and idempotent. Replicas that have the same events are therefore equal, regardless
+// of the order in which the events arrived or how often.
 //
-// # Glossary
+// A delta applies only to a state that includes its base, so a replica's events never have gaps and no dot cloud is
+// needed. A version vector thus identifies a set of events exactly: states with equal vectors are equal, and have the
+// same canonical encoding.
 //
-//	replica    one residence of a state in one process
-//	event      an accepted command; a removal is one too
-//	dot        the name of an event: (replica id, sequence number)
-//	entry      what an event put on a line, alive until an event that observed it cancels it
-//	operation  a command with an id of its own; events with one id are its aliases
-//	origin     the other state that a replica's events were joined in from
-//	context    the version vector that a command's author had observed
+// # Terms
+//
+//   - A replica is one load of a state into one process. Each load gets a new [ReplicaID].
+//   - An event is a command that a replica has accepted. A removal is an event too.
+//   - A dot is an event's name: its replica id and sequence number.
+//   - An entry is the quantity that one event put on a line. It is live until an event that observed it cancels it.
+//   - An operation is a command with an idempotency key. Events that executed the same operation at different replicas
+//     are aliases.
+//   - A context is the version vector that a command's client had seen.
+//   - An origin names the other state from which a replica's events were joined in.
+//   - A tombstone is an erased state. Joining it with anything gives the tombstone.
 package crdt

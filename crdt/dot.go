@@ -5,12 +5,11 @@ import (
 	"slices"
 )
 
-// ReplicaID names one residence of a state in one process. It is drawn at random whenever a state
-// becomes resident, by creation or by a load, and never reused: a replica that forgot its memory
-// and went on under its old id would mint a dot twice.
+// ReplicaID identifies one load of a state into one process. Draw a new random id whenever a state is created or
+// loaded, and never reuse one: a replica that lost its memory and kept its id would issue the same dot twice.
 type ReplicaID uint64
 
-// Dot names one event: the Seq-th event of Replica, counted from 1 without gaps.
+// Dot identifies an event by its replica and sequence number. Sequence numbers start at 1 and have no gaps.
 type Dot struct {
 	Replica ReplicaID
 	Seq     uint64
@@ -44,7 +43,7 @@ func (s Dots) Has(d Dot) bool {
 	return false
 }
 
-// With returns s with d in it. It may change s.
+// With returns the set s with d added. It may modify the underlying array of s.
 func (s Dots) With(d Dot) Dots {
 	i, found := slices.BinarySearchFunc(s, d, Dot.Compare)
 	if found {
@@ -53,7 +52,7 @@ func (s Dots) With(d Dot) Dots {
 	return slices.Insert(s, i, d)
 }
 
-// union appends the union of a and b to z.
+// union appends the sorted union of a and b to s.
 func (s Dots) union(a, b Dots) Dots {
 	for len(a) > 0 && len(b) > 0 {
 		switch c := a[0].Compare(b[0]); {

@@ -2,24 +2,25 @@ package crdt
 
 import "slices"
 
-// Event describes the event that a command is about to become: who makes it, when, and what its
-// author had observed. Its methods are the delta-mutators; each returns the delta of the one event
-// that it makes and leaves s as it is.
+// Event describes an event that is about to be created: its replica, its time, and the earlier events that it observes.
+//
+// Its methods are the delta-mutators. Those that return a [Delta] create one event and do not modify the state; use
+// [State.Apply] for that. Those that take a Delta add further effects to a delta that the same Event created.
 type Event struct {
 	Replica   ReplicaID
-	At        Timestamp   // greater than every timestamp in the state
-	Operation OperationID // zero: none
-	Context   VV          // what the author had observed; see Narrowed
-	Narrowed  bool        // whether only Context and Also were observed, or else the whole state
-	Also      Dots        // observed beyond Context: the earlier commands of the same request
+	At        Timestamp   // must be greater than every timestamp in the state
+	Operation OperationID // the command's idempotency key; zero if it has none
+	Context   VV          // the events that the client had seen; used only if Narrowed is set
+	Narrowed  bool        // observe only Context and Also, instead of the whole state
+	Also      Dots        // events observed in addition to Context: earlier commands of the same request
 }
 
 func (e Event) observed(d Dot) bool {
 	return !e.Narrowed || e.Context.Has(d) || len(e.Also) > 0 && e.Also.Has(d)
 }
 
-// begin returns the delta of an event that has no effect yet. It needs only its author's earlier
-// events.
+// begin returns the delta and the dot of a new event that has no effects yet. The delta's base is only the replica's
+// own earlier events.
 func (e Event) begin(s *State) (*Delta, Dot) {
 	dot := s.VV.Next(e.Replica)
 	begun := &struct { // one allocation
@@ -38,14 +39,14 @@ func (e Event) begin(s *State) (*Delta, Dot) {
 	return d, dot
 }
 
-// needAll makes a delta need everything that its author had: for events that cancel, or whose
-// effect was measured by what was there.
+// requireAll makes d, the delta of the event dot, depend on all events in s. This is necessary if the event cancels
+// entries or its effect was computed from s.
 func (d *Delta) requireAll(s *State, dot Dot) {
 	d.Base = s.VV
 	d.VV = s.VV.With(dot)
 }
 
-// put makes entry the delta's entry on the line of key.
+// put sets entry as d's only entry, on the line with the given key, and marks d's operation record as live.
 func (d *Delta) put(key string, at Timestamp, entry Entry) {
 	put := &struct { // one allocation
 		line  Line
@@ -67,7 +68,7 @@ func (d *Delta) cancel(s *State, dot Dot, cancelled Dots) {
 	}
 }
 
-// observedOf returns the dots of key's line that the author observed.
+// observedOf returns the dots of the entries that e observes on the line with the given key.
 func (e Event) observedOf(s *State, key string) Dots {
 	var dots Dots
 	if l := s.Line(key); l != nil {
@@ -80,8 +81,8 @@ func (e Event) observedOf(s *State, key string) Dots {
 	return dots
 }
 
-// Add adds n ≥ 1 to a line. Where concurrent decrements left the line below zero it cancels all of
-// it first: a debt never swallows a later add.
+// Add returns a delta that adds n ≥ 1 to a line. If concurrent decrements have left the line below zero, the delta also
+// cancels all its entries, so that the debt does not swallow the new units.
 func (e Event) Add(s *State, key string, n int64) *Delta {
 	d, dot := e.begin(s)
 	d.put(key, e.At, Entry{Dot: dot, N: n})
@@ -91,7 +92,7 @@ func (e Event) Add(s *State, key string, n int64) *Delta {
 	return d
 }
 
-// Assign sets a line to n ≥ 1 and cancels what the author observed of it.
+// Assign returns a delta that sets a line to n ≥ 1 and cancels the line's observed entries.
 func (e Event) Assign(s *State, key string, n int64) *Delta {
 	d, dot := e.begin(s)
 	d.put(key, e.At, Entry{Dot: dot, N: n, At: e.At, Kind: Assignment})
@@ -99,9 +100,11 @@ func (e Event) Assign(s *State, key string, n int64) *Delta {
 	return d
 }
 
-// Decrement takes n ≥ 1 off a line, of which the author observed a quantity q. Where n ≥ q it
-// removes the line; under an operation id it never does, because its alias might have met another
-// quantity, but takes off min(n, q).
+// Decrement returns a delta that subtracts n ≥ 1 from a line. If n is at least the observed quantity q, it removes the
+// line instead.
+//
+// With an operation id it never removes the line, but subtracts min(n, q), because an alias at another replica may have
+// observed a different quantity.
 func (e Event) Decrement(s *State, key string, n int64) *Delta {
 	q := e.Quantity(s, key)
 	aliased := e.Operation != (OperationID{})
@@ -116,14 +119,14 @@ func (e Event) Decrement(s *State, key string, n int64) *Delta {
 	return d
 }
 
-// Remove cancels what the author observed of a line.
+// Remove returns a delta that cancels the observed entries of a line.
 func (e Event) Remove(s *State, key string) *Delta {
 	d, dot := e.begin(s)
 	d.cancel(s, dot, e.observedOf(s, key))
 	return d
 }
 
-// Clear cancels what the author observed of all lines.
+// Clear returns a delta that cancels the observed entries of all lines.
 func (e Event) Clear(s *State) *Delta {
 	d, dot := e.begin(s)
 	var dots Dots
@@ -134,7 +137,8 @@ func (e Event) Clear(s *State) *Delta {
 	return d
 }
 
-// Cancel cancels entries and members by their dots, which it sorts and keeps. It needs all of s, also where there are none.
+// Cancel returns a delta that cancels the entries and members with the given dots. It sorts dots in place and retains
+// the slice. The delta depends on all of s, even if dots is empty.
 func (e Event) Cancel(s *State, dots Dots) *Delta {
 	d, dot := e.begin(s)
 	d.requireAll(s, dot)
@@ -143,7 +147,8 @@ func (e Event) Cancel(s *State, dots Dots) *Delta {
 	return d
 }
 
-// Reset cancels what the author observed of all lines and of the set, and retracts what it observed of some registers of the state.
+// Reset returns a delta that cancels all observed entries and set members. It also retracts each observed state-level
+// register for which retracts returns true.
 func (e Event) Reset(s *State, retracts func(Register) bool) *Delta {
 	var live Dots
 	for _, l := range s.Lines {
@@ -161,7 +166,7 @@ func (e Event) Reset(s *State, retracts func(Register) bool) *Delta {
 	return d
 }
 
-// Insert puts value into the set, in place of the members of that value that the author observed.
+// Insert returns a delta that adds value to the set and cancels the observed members with the same value.
 func (e Event) Insert(s *State, value string) *Delta {
 	d := e.Discard(s, value)
 	dot := s.VV.Next(e.Replica)
@@ -172,7 +177,7 @@ func (e Event) Insert(s *State, value string) *Delta {
 	return d
 }
 
-// Discard removes value from the set, as far as the author observed it.
+// Discard returns a delta that cancels the observed set members with the given value.
 func (e Event) Discard(s *State, value string) *Delta {
 	d, dot := e.begin(s)
 	var dots Dots
@@ -185,16 +190,16 @@ func (e Event) Discard(s *State, value string) *Delta {
 	return d
 }
 
-// Touch returns an event without an entry, to which registers can be added.
+// Touch returns the delta of an event without an entry. Use it to write only registers.
 func (e Event) Touch(s *State) *Delta {
 	d, _ := e.begin(s)
 	return d
 }
 
-// Observe makes the event d, which e made on s, need all of s: no state holds the event without that.
+// Observe makes d, which e created from s, depend on all events in s. No state can then include d's event without them.
 func (e Event) Observe(s *State, d *Delta) { d.requireAll(s, Dot{e.Replica, d.VV.Get(e.Replica)}) }
 
-// Quantity returns the quantity of a line, counted over what the author observed alone.
+// Quantity returns the quantity of a line, counting only the entries that e observes.
 func (e Event) Quantity(s *State, key string) int64 {
 	l := s.Line(key)
 	if l == nil {
@@ -207,12 +212,12 @@ func (e Event) Quantity(s *State, key string) int64 {
 	return max(0, s.sum(l.Counter, func(d Dot) bool { return e.observed(d) && !muted.Has(d) }))
 }
 
-// Write makes the event d, which e made, write a register of the state, or delete it.
+// Write adds a write or deletion of a state-level register to d, which e must have created.
 func (e Event) Write(d *Delta, name, value string, deleted bool) {
 	d.Registers = d.Registers.put(e.register(d, name, value, deleted))
 }
 
-// WriteLine makes the event d, which e made, write a register of the line of key, or delete it.
+// WriteLine adds a write or deletion of a line's register to d, which e must have created.
 func (e Event) WriteLine(d *Delta, key, name, value string, deleted bool) {
 	i, ok := findLine(d.Lines, key)
 	if !ok {
@@ -222,8 +227,8 @@ func (e Event) WriteLine(d *Delta, key, name, value string, deleted bool) {
 	l.Registers = l.Registers.put(e.register(d, name, value, deleted))
 }
 
-// RetractLine makes the event d, which e made, delete a write to a register of the line of key, and no later one: the deletion
-// is dated right after it, so what others wrote meanwhile stays.
+// RetractLine adds to d a deletion of the register write seen on the line with the given key. The deletion is
+// timestamped just after that write, so later concurrent writes survive. e must have created d.
 func (e Event) RetractLine(d *Delta, key string, seen Register) {
 	if !seen.Deleted {
 		e.At = seen.Stamp.At + 1
@@ -231,7 +236,7 @@ func (e Event) RetractLine(d *Delta, key string, seen Register) {
 	}
 }
 
-// Retract is [Event.RetractLine] for a register of the state.
+// Retract is like [Event.RetractLine] for a state-level register.
 func (e Event) Retract(d *Delta, seen Register) {
 	if !seen.Deleted {
 		e.At = seen.Stamp.At + 1
@@ -244,14 +249,14 @@ func (e Event) register(d *Delta, name, value string, deleted bool) Register {
 	return Register{Name: name, Value: value, Deleted: deleted, Stamp: Stamp{e.At, dot}}
 }
 
-// Forget makes the event d, which e made on s, forget the operations all of whose records are
-// spent or have a spent alias and are older than before. Their live aliases, which do not count,
-// are cancelled, so that none begins to.
+// Forget makes d, which e created from s, drop the records of old operations. An operation is dropped if at least one
+// of its records is spent and all are older than before. Its live aliases are canceled, because they would otherwise
+// start to count.
 func (e Event) Forget(s *State, d *Delta, before Timestamp) {
 	e.ForgetWhere(s, d, func(o Operation) bool { return o.At < before })
 }
 
-// ForgetWhere is Forget for the operations of which old holds for all records.
+// ForgetWhere is like [Event.Forget], but an operation is old if old returns true for all its records.
 func (e Event) ForgetWhere(s *State, d *Delta, old func(Operation) bool) {
 	if !slices.ContainsFunc(s.Operations, func(o Operation) bool { return o.Spent && old(o) }) {
 		return

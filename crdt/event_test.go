@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// TestBase: an event that neither cancels nor takes off needs its author's earlier events alone, so
-// that it joins where other authors' events have not arrived. All others need what their author had.
+// TestBase checks the base of each kind of delta. An event that neither cancels nor subtracts depends only on its
+// replica's earlier events, so it applies even if other replicas' events are missing. Any other event depends on its
+// author's whole state.
 func TestBase(t *testing.T) {
 	s := &State{}
 	s = must(t, s, Event{Replica: 1, At: 1}.Add(s, "A", 5))
@@ -49,7 +50,7 @@ func TestBase(t *testing.T) {
 	}
 }
 
-// TestVV: a version vector is a map, short or long.
+// TestVV checks that version vectors of any length behave like maps.
 func TestVV(t *testing.T) {
 	for n := range 40 {
 		var v VV
@@ -72,7 +73,7 @@ func TestVV(t *testing.T) {
 	}
 }
 
-// TestWrite: the last write of a register in one event is the one that counts.
+// TestWrite checks that the last write wins if one event writes a register twice.
 func TestWrite(t *testing.T) {
 	e := Event{Replica: 1, At: 1}
 	d := e.Touch(&State{})
@@ -94,7 +95,7 @@ func TestWrite(t *testing.T) {
 	}
 }
 
-// TestTimestamp: a clock that went on is followed, one that went back is not.
+// TestTimestamp checks that timestamps follow the clock forward, but never backward.
 func TestTimestamp(t *testing.T) {
 	now := time.Date(2026, 1, 2, 3, 4, 5, 6_999_999, time.UTC)
 	at := TimestampAt(now)
@@ -114,8 +115,8 @@ func TestTimestamp(t *testing.T) {
 	}
 }
 
-// TestUnsupportedDot: a delta with an event outside its version vector is a bug of who made it, and
-// must not become bytes that nobody can read.
+// TestUnsupportedDot checks that encoding panics on a dot outside the version vector. That is a bug in the caller, and
+// must not produce undecodable bytes.
 func TestUnsupportedDot(t *testing.T) {
 	defer func() {
 		if recover() == nil {

@@ -7,8 +7,8 @@ import (
 	"unsafe"
 )
 
-// FuzzDecodeState: whatever decodes as a state is in canonical form, takes memory in proportion to
-// its encoding, and behaves as a state.
+// FuzzDecodeState checks that any input that decodes is canonical, uses memory in proportion to its length, and behaves
+// like a valid state.
 func FuzzDecodeState(f *testing.F) {
 	full := richState(f)
 	for _, s := range []*State{{}, {Erased: true}, cartOfTen(f), full} {
@@ -43,7 +43,7 @@ func FuzzDecodeState(f *testing.F) {
 	})
 }
 
-// FuzzDecodeDelta: the same for deltas, with what they do to states and to each other.
+// FuzzDecodeDelta is like FuzzDecodeState for deltas. It also applies and merges them.
 func FuzzDecodeDelta(f *testing.F) {
 	full := richState(f)
 	other := richDelta(f)
@@ -78,7 +78,8 @@ func FuzzDecodeDelta(f *testing.F) {
 	})
 }
 
-// tryApply applies d and checks what came out of it.
+// tryApply applies d to s and checks that the result is encodable and that applying d again changes nothing. On a gap
+// it returns s.
 func tryApply(t *testing.T, s *State, d *Delta) *State {
 	t.Helper()
 	z, err := s.Apply(d)
@@ -95,7 +96,8 @@ func tryApply(t *testing.T, s *State, d *Delta) *State {
 	return z
 }
 
-// tryJoin joins two states, in both orders where no event is claimed by both with different content.
+// tryJoin checks that the join of a and b is encodable. It checks convergence only if they share no replica, because
+// fuzzed states may give one dot different contents.
 func tryJoin(t *testing.T, a, b *State) {
 	t.Helper()
 	ab, ba := Join(a, b), Join(b, a)
@@ -110,7 +112,7 @@ func tryJoin(t *testing.T, a, b *State) {
 	}
 }
 
-// footprint returns how many bytes the slices and strings of d take.
+// footprint returns the number of bytes in d's slices and strings.
 func footprint(d *Delta) int {
 	size := sizeOf(d.VV) + sizeOf(d.Base) + sizeOf(d.Lines) + sizeOf(d.order) + sizeOf(d.muted) +
 		sizeOf(d.Operations) + sizeOf(d.Cancelled) + sizeOf(d.Forgotten) + sizeOf(d.Members)

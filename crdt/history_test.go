@@ -12,8 +12,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestMain makes random tests somewhat longer than they are by default. Flags on the command line
-// still decide: -rapid.checks, -rapid.steps, and -rapid.seed to see a failure again.
+// TestMain makes the random tests run longer than rapid's defaults. The flags -rapid.checks and -rapid.steps override
+// this, and -rapid.seed replays a failure.
 func TestMain(m *testing.M) {
 	for name, value := range map[string]string{"rapid.checks": "200", "rapid.steps": "40"} {
 		if err := flag.Set(name, value); err != nil {
@@ -23,9 +23,9 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// TestHistories lets random histories happen to the production code and to the model: commands at
-// several replicas, retries elsewhere, contexts, deltas lost, repeated, reordered and merged, full
-// states, memory loss. Both have to agree after every step, and to converge.
+// TestHistories runs random histories on both the production code and the model. They include commands at several
+// replicas, retries, contexts, joins of full states, memory loss, and deltas that are lost, repeated, reordered or
+// merged. Both implementations must agree after every step, and must converge.
 func TestHistories(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := newHistory(t)
@@ -40,14 +40,14 @@ func TestHistories(t *testing.T) {
 	})
 }
 
-// history is what happened so far.
+// history drives the production code and the model in lockstep, and records their events.
 type history struct {
 	*production
 	model    *model
-	names    []string // of the replicas and of a store
+	names    []string // the replicas and one store
 	replicas []string
-	log      []string // the events, in the order in which they happened
-	authored []*State // the state of the author after each
+	log      []string // event names, in order of creation
+	authored []*State // the author's state after each event
 	contexts []string
 	retries  map[string]command // by operation
 	fresh    ReplicaID
@@ -68,7 +68,7 @@ func newHistory(t *rapid.T) *history {
 	return h
 }
 
-// actions returns what can happen, and what is checked after each.
+// actions returns the steps for rapid's state machine. check runs after each step.
 func (h *history) actions(check func(*rapid.T)) map[string]func(*rapid.T) {
 	actions := map[string]func(*rapid.T){
 		"":       check,
@@ -114,7 +114,7 @@ func oneOf(t *rapid.T, label string, values ...string) string {
 	return rapid.SampledFrom(values).Draw(t, label)
 }
 
-// drawCommand draws what the command's client says of it.
+// drawCommand draws the fields of a command that its client chooses.
 func (h *history) drawCommand(t *rapid.T, do string) command {
 	c := command{
 		Do:        do,
@@ -138,7 +138,7 @@ func (h *history) drawCommand(t *rapid.T, do string) command {
 	return c
 }
 
-// execute executes c somewhere, under a context or not, by a clock that may be wrong.
+// execute runs c at a random replica, with a random clock and sometimes a context.
 func (h *history) execute(t *rapid.T, c command) {
 	c.At = h.drawReplica(t)
 	c.Event = fmt.Sprintf("e%d", len(h.log)+1)
@@ -181,8 +181,7 @@ func (h *history) drawRead(t *rapid.T) {
 	h.contexts = append(h.contexts, as)
 }
 
-// drawOutbox sends what a peer's outbox merged: events in the order in which they happened, with
-// holes where a delta was lost.
+// drawOutbox sends a merged delta as a peer's outbox would: consecutive events in order, sometimes with one lost.
 func (h *history) drawOutbox(t *rapid.T) {
 	if len(h.log) == 0 {
 		t.Skip()
@@ -196,7 +195,7 @@ func (h *history) drawOutbox(t *rapid.T) {
 	h.send(t, events, true)
 }
 
-// drawDelta sends any events in any order.
+// drawDelta sends a merge of random events in random order.
 func (h *history) drawDelta(t *rapid.T) {
 	if len(h.log) == 0 {
 		t.Skip()
@@ -204,8 +203,9 @@ func (h *history) drawDelta(t *rapid.T) {
 	h.send(t, rapid.SliceOfN(rapid.SampledFrom(h.log), 1, 3).Draw(t, "events"), false)
 }
 
-// send delivers a delta. The production code may need less than the model, where an event cancels
-// nothing, but no more: unless the events were merged out of order.
+// send delivers the merged delta of events to a random replica. The production code may accept a delta that the model
+// rejects, because events that cancel nothing have a smaller base. It must not reject one that the model accepts,
+// unless the events were merged out of order.
 func (h *history) send(t *rapid.T, events []string, ordered bool) {
 	to := h.drawName(t, "to")
 	joined := h.deliver(events, to)
@@ -233,7 +233,7 @@ func (h *history) converge() {
 	}
 }
 
-// check compares the production code with the model, and replicas that hold the same events.
+// check compares the production code with the model, and checks that replicas with the same events are equal.
 func (h *history) check(t *rapid.T) {
 	for i, at := range h.names {
 		s := h.states[at]
@@ -277,7 +277,7 @@ func members(s *State) map[string]bool {
 	return members
 }
 
-// written returns the registers that show a value, "line/name" → value.
+// written returns the values of all registers that are not deleted, keyed by "line/name".
 func written(s *State) map[string]string {
 	registers := map[string]string{}
 	add := func(line string, rs Registers) {

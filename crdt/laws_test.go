@@ -9,14 +9,14 @@ import (
 	"pgregory.net/rapid"
 )
 
-// lived lets a random history happen and returns it.
+// randomHistory runs a random history and returns it.
 func randomHistory(t *rapid.T) *history {
 	h := newHistory(t)
 	t.Repeat(h.actions(func(*rapid.T) {}))
 	return h
 }
 
-// drawState draws a state out of a history: what a replica holds or held, or, at times, an erased one.
+// drawState draws a current or past state of a replica, or occasionally a tombstone.
 func (h *history) drawState(t *rapid.T, label string) *State {
 	states := slices.Clone(h.authored)
 	for _, name := range h.names {
@@ -25,8 +25,8 @@ func (h *history) drawState(t *rapid.T, label string) *State {
 	return rapid.SampledFrom(append(states, &State{Erased: true})).Draw(t, label)
 }
 
-// drawStretch draws a stretch of a history: what was known before it, and the deltas of three parts
-// of it, in order.
+// drawStretch draws three consecutive parts of the history. It returns the state before them and the merged delta of
+// each part.
 func (h *history) drawStretch(t *rapid.T) (before *State, parts []*Delta) {
 	if len(h.log) < 3 {
 		t.Skip("no deltas")
@@ -48,7 +48,7 @@ func (h *history) drawStretch(t *rapid.T) (before *State, parts []*Delta) {
 	return before, parts
 }
 
-// drawDeltas draws deltas of a history, at times an erased one among them.
+// drawDeltas draws n merged deltas from the history. Occasionally one is a tombstone.
 func (h *history) drawDeltas(t *rapid.T, n int) []*Delta {
 	if len(h.log) == 0 {
 		t.Skip("no deltas")
@@ -71,8 +71,8 @@ func (h *history) drawDeltas(t *rapid.T, n int) []*Delta {
 
 func equal(a, b *State) bool { return bytes.Equal(AppendState(nil, a), AppendState(nil, b)) }
 
-// TestJoinLaws: Join is commutative, associative and idempotent, an upper bound, and Joiner and
-// Apply are the same algorithm.
+// TestJoinLaws checks that Join is commutative, associative, idempotent and an upper bound, and that Joiner and Apply
+// agree with it.
 func TestJoinLaws(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := randomHistory(t)
@@ -114,8 +114,8 @@ func TestJoinLaws(t *testing.T) {
 	})
 }
 
-// TestDeltasInAnyOrder: whatever the order in which the deltas of a history arrive, as soon as they
-// can be joined, the outcome is the join of the states of their authors.
+// TestDeltasInAnyOrder applies a history's deltas in random order, retrying after gaps. The result must equal the join
+// of their authors' states.
 func TestDeltasInAnyOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := randomHistory(t)
@@ -130,7 +130,7 @@ func TestDeltasInAnyOrder(t *testing.T) {
 	})
 }
 
-// everyDelta returns all deltas of a history, in a random order and some of them twice.
+// everyDelta returns all deltas of the history in random order, some of them twice.
 func (h *history) everyDelta(t *rapid.T) []*Delta {
 	var deltas []*Delta
 	if len(h.log) == 0 {
@@ -144,7 +144,8 @@ func (h *history) everyDelta(t *rapid.T) []*Delta {
 	return deltas
 }
 
-// settle applies deltas until no more of them can be. It returns those that are left.
+// settle applies deltas until none of the remaining ones applies. It returns the resulting state and the remaining
+// deltas.
 func settle(t tester, s *State, deltas []*Delta) (*State, []*Delta) {
 	for {
 		var refused []*Delta
@@ -167,8 +168,8 @@ func settle(t tester, s *State, deltas []*Delta) (*State, []*Delta) {
 	}
 }
 
-// TestMergeLaws: to join a merged delta is to join its parts, however they were merged, and to
-// merge is commutative.
+// TestMergeLaws checks that Merge is commutative, and that applying a merged delta equals applying its parts, however
+// they were grouped.
 func TestMergeLaws(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := randomHistory(t)
@@ -209,7 +210,7 @@ func TestMergeLaws(t *testing.T) {
 	})
 }
 
-// TestErased: an erased state is absorbing and has nothing left.
+// TestErased checks that a tombstone absorbs every join and has no content.
 func TestErased(t *testing.T) {
 	full, err := (&State{}).Apply(Event{Replica: 1, At: 1}.Add(&State{}, "A", 1))
 	if err != nil {
@@ -251,8 +252,8 @@ func TestErased(t *testing.T) {
 	}
 }
 
-// TestForget: records leave with an event, take their live twins along, and do not come back with
-// what is delivered late.
+// TestForget checks that forgetting an operation drops its records and cancels its live aliases, and that late deltas
+// do not bring them back.
 func TestForget(t *testing.T) {
 	id := OperationID{7}
 	r1, r2, r3 := &State{}, &State{}, &State{}
@@ -272,7 +273,7 @@ func TestForget(t *testing.T) {
 		apply(s, d)
 		deltas = append(deltas, d)
 	}
-	// Two replicas execute one operation, and one of them removes its outcome.
+	// Two replicas execute the same operation, and one of them removes the line.
 	issue(&r1, Event{Replica: 1, At: 10, Operation: id}.Add(r1, "A", 1))
 	issue(&r2, Event{Replica: 2, At: 20, Operation: id}.Add(r2, "A", 1))
 	issue(&r1, Event{Replica: 1, At: 30}.Remove(r1, "A"))
@@ -284,7 +285,7 @@ func TestForget(t *testing.T) {
 		t.Fatalf("shows %d of %v, want one alias that does not count", n, r1.Line("A").Counter)
 	}
 
-	// The twin is not older: nothing is forgotten yet.
+	// The second alias is not older than the cutoff, so nothing is forgotten yet.
 	e := Event{Replica: 1, At: 40}
 	young := e.Add(r1, "B", 1)
 	if e.Forget(r1, young, 20); len(young.Forgotten) > 0 {
@@ -297,7 +298,7 @@ func TestForget(t *testing.T) {
 		t.Fatalf("%+v and %+v are left", r1.Operations, r1.Line("A").Counter)
 	}
 
-	// What was lost and repeated arrives in any order, merged or not.
+	// Lost and repeated deltas arrive in any order, some of them merged.
 	before := r1
 	apply(&r1, deltas...)
 	apply(&r1, Merge(Merge(deltas[0], deltas[1]), deltas[2]))
@@ -312,7 +313,7 @@ func TestForget(t *testing.T) {
 		t.Fatalf("did not converge:\n%+v\n%+v\n%+v", r1, r2, r3)
 	}
 
-	// An alias that nobody who forgot knew of counts anew: the documented limit.
+	// An alias that was unknown when the operation was forgotten counts again. This is a documented limit.
 	late, err := (&State{}).Apply(Event{Replica: 9, At: 15, Operation: id}.Add(&State{}, "A", 1))
 	if err != nil {
 		t.Fatal(err)

@@ -5,17 +5,17 @@ import (
 	"strings"
 )
 
-// asState makes the result of a merge with a state a state, without what only a delta has. like
-// shares most of its lines.
+// asState converts a merge result to a State and computes its derived fields. prev is an input of the merge, whose
+// derived fields are reused as far as possible.
 func (d *Delta) asState(prev *State) *State {
 	s := d.State
-	if !s.Erased { // else nothing is left to derive from, however much like has
+	if !s.Erased { // a tombstone has no lines, so prev's derived fields do not apply
 		s.derive(prev)
 	}
 	return &s
 }
 
-// merge sets z to the merge of a and b, in z's storage. Lines come from the arena.
+// merge sets z to the merge of a and b, reusing z's slices. New lines come from the arena lines, which may be nil.
 func (z *Delta) merge(a, b *Delta, lines *arena) {
 	if a.Erased || b.Erased {
 		*z = Delta{State: State{Erased: true}}
@@ -39,14 +39,14 @@ func (z *Delta) merge(a, b *Delta, lines *arena) {
 	z.Erased = false
 }
 
-// merger merges the content of two deltas, with
+// merger merges the contents of two deltas. With A and B as their sets of live dots, the result keeps
 //
 //	live = (A∩B) ∪ {d ∈ A: B does not kill d} ∪ {d ∈ B: A does not kill d}
 //
-// above base, the base of the result.
+// except for the dots in base, which is the base of the result.
 type merger struct {
 	a, b           *Delta
-	aKills, bKills bool // whether the side can kill anything of the other
+	aKills, bKills bool // whether that side may remove entries of the other
 	base           VV
 	lines          *arena
 }
@@ -57,14 +57,14 @@ func (m *merger) keepA(d Dot) bool { return !(m.bKills && m.b.kills(d)) && !m.be
 
 func (m *merger) keepB(d Dot) bool { return !(m.aKills && m.a.kills(d)) && !m.belowBase(d) }
 
-// dotted is what lives under the dot of its event.
+// dotted is an entry, set member or operation record, each of which is identified by the dot of its event.
 type dotted interface{ dot() Dot }
 
 func mergeDotted[S ~[]E, E dotted](m *merger, z, a, b S) S {
 	for len(a) > 0 && len(b) > 0 {
 		x, y := a[0].dot(), b[0].dot()
 		switch {
-		case x == y: // in both intervals, which then touch: not below the base of the result
+		case x == y: // both intervals contain it, so they overlap and it is above the result's base
 			z, a, b = append(z, a[0]), a[1:], b[1:]
 		case x.Compare(y) < 0:
 			if m.keepA(x) {
@@ -137,8 +137,8 @@ func (m *merger) mergeLine(a, b *Line) *Line {
 	return z
 }
 
-// same reports whether l and o, of one key, hold the same events. Entries of one dot are equal, and
-// so are writes of one register with one stamp: nothing else has to be looked at.
+// same reports whether l and o, which have the same key, contain the same events. Comparing dots and stamps is enough,
+// because a dot determines its entry, and a name and stamp determine a register write.
 func (l *Line) same(o *Line) bool {
 	if l.First != o.First || len(l.Counter) != len(o.Counter) || len(l.Registers) != len(o.Registers) {
 		return false
@@ -156,7 +156,8 @@ func (l *Line) same(o *Line) bool {
 	return true
 }
 
-// keepLine returns l, which only one side has, without what the other kills.
+// keepLine filters a line that only one side of the merge has, keeping the entries for which keep returns true. kills
+// says whether the other side may remove any. If all are kept, it returns l itself.
 func (m *merger) keepLine(l *Line, kills bool, keep func(Dot) bool) *Line {
 	if !kills && len(m.base) == 0 {
 		return l
@@ -182,7 +183,8 @@ func (m *merger) keepLine(l *Line, kills bool, keep func(Dot) bool) *Line {
 	return z
 }
 
-// aAsIs reports whether what only a holds stays as it is and may be shared with the result.
+// canShareA reports whether the content that only a has survives unchanged, and its slices may be shared with the
+// result.
 func (m *merger) canShareA() bool { return m.lines == nil && !m.bKills && len(m.base) == 0 }
 
 func (m *merger) mergeMembers(z Set) Set {
@@ -232,8 +234,8 @@ func (m *merger) mergeOperations(z Operations) Operations {
 	return z
 }
 
-// insertOperations is mergeOperations where all of a stays as it is and nothing is forgotten: no event of
-// b is in a, so the few records of b find their places among the many of a.
+// insertOperations is the fast path of mergeOperations for when all of a survives and nothing is forgotten. No event of
+// b is in a then, so it inserts the few records of b into the many of a by binary search.
 func insertOperations(a, b Operations) Operations {
 	if len(b) == 0 {
 		return a
@@ -247,7 +249,7 @@ func insertOperations(a, b Operations) Operations {
 	return append(z, a...)
 }
 
-// arena hands out lines whose storage is used again after a reset of used. A nil arena allocates.
+// arena is a pool of lines, which are reused after used is reset to 0. A nil arena allocates each line.
 type arena struct {
 	lines []*Line
 	used  int

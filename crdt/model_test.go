@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestModel plays the conformance vectors on the model.
+// TestModel runs the conformance vectors on the model.
 func TestModel(t *testing.T) {
 	for file, scripts := range vectors(t) {
 		for _, s := range scripts {
@@ -19,23 +19,23 @@ func TestModel(t *testing.T) {
 	}
 }
 
-// happened is one event with all that its author knew. It is never compressed, cancelled or
-// changed: what it means follows from who sees it.
+// modelEvent is one event together with everything that its author knew. It is never compacted or modified. Its effect
+// at a replica follows from the set of events visible there.
 type modelEvent struct {
 	kind      string
 	dot       Dot
 	at        Timestamp
 	line      string
-	n         int64 // of the entry; 0: there is none
+	n         int64 // quantity of its entry; 0 if it has none
 	value     string
 	operation string
 	writes    []write
 	lifetime  Lifetime
 
-	seen     events // what its author had
-	observed events // what its author's client had observed of that, and was live
-	clears   bool   // whether it cancels what it observed of its line, value or everything
-	forgets  events // whose operation records it drops, and whose entries it cancels
+	seen     events // the events in its author's state
+	observed events // the live events in seen that the client had observed
+	clears   bool   // it cancels the observed events of its line, its value or all lines
+	forgets  events // the events whose operation records it drops and whose entries it cancels
 }
 
 type events map[*modelEvent]bool
@@ -57,7 +57,7 @@ func (e *modelEvent) cancels(x *modelEvent) bool {
 	return x.kind != "insert" && x.line == e.line
 }
 
-// dead reports whether a visible event cancelled x, or x never made an entry.
+// dead reports whether an event in v canceled x, or x never created an entry.
 func (v events) dead(x *modelEvent) bool {
 	if x.n == 0 {
 		return true
@@ -93,7 +93,7 @@ func (v events) aliases(operation string) []*modelEvent {
 	return aliases
 }
 
-// counts reports whether x is live and stands for its operation, among the observed aliases.
+// counts reports whether x is live and is the alias that takes effect among the observed ones.
 func (v events) counts(x *modelEvent, observed events) bool {
 	if v.dead(x) {
 		return false
@@ -106,7 +106,7 @@ func (v events) counts(x *modelEvent, observed events) bool {
 	return true
 }
 
-// raw returns the quantity of a line over the observed events, which may be below zero.
+// raw returns the sum of a line over the observed events. It may be negative.
 func (v events) raw(line string, observed events) int64 {
 	var sum int64
 	var assigned *modelEvent
@@ -125,8 +125,8 @@ func (v events) raw(line string, observed events) int64 {
 	return sum
 }
 
-// model is an observed-remove state by visibility of events alone, as the rules are written. It
-// has no dot store and no deltas: a replica is the set of events that it has.
+// model is a reference implementation that follows the merge rules literally. It has no dot store and no deltas: a
+// replica is just the set of events visible to it.
 type model struct {
 	ids      map[string]ReplicaID
 	visible  map[string]events
@@ -161,8 +161,8 @@ func (m *model) command(c command) (Dot, bool) {
 	if c.Do == "add" && v.raw(c.Line, v) < 0 {
 		e.clears, e.observed = true, maps.Clone(v)
 	}
-	// What is dead already makes no difference where all of seen is there. An event that cancels
-	// nothing is joined without that, and must cancel nothing there either.
+	// Drop the events that are already dead. This makes no difference at a replica that has all of seen. But an event
+	// that cancels nothing can be applied without seen, and must cancel nothing there either.
 	maps.DeleteFunc(e.observed, func(x *modelEvent, _ bool) bool { return v.dead(x) })
 	switch c.Do {
 	case "add":
@@ -195,8 +195,8 @@ func (m *model) command(c command) (Dot, bool) {
 
 func (m *model) read(at, as string) { m.contexts[as] = maps.Clone(m.visible[at]) }
 
-// joins reports whether a delta of these events has to be joined: all that their authors had seen
-// apart from the events themselves is there.
+// joins reports whether the replica to must accept a delta of the named events. It must if every event that their
+// authors had seen is either visible there or in the delta.
 func (m *model) joins(names []string, to string) bool {
 	together := maps.Clone(m.visible[to])
 	for _, name := range names {
@@ -220,7 +220,7 @@ func (m *model) deliver(names []string, to string) bool {
 	return true
 }
 
-// take makes events visible, whether or not what their authors had seen is.
+// makeVisible adds the named events to a replica without checking their dependencies.
 func (m *model) makeVisible(names []string, to string) {
 	for _, name := range names {
 		m.visible[to][m.happened[name]] = true
@@ -262,7 +262,7 @@ func (m *model) encoding(at string) string {
 	return b.String()
 }
 
-// The rest is what the vectors do not ask for.
+// The remaining methods cover state that the conformance vectors do not check.
 
 // members returns the values in the set.
 func (m *model) members(at string) map[string]bool {
@@ -275,7 +275,7 @@ func (m *model) members(at string) map[string]bool {
 	return members
 }
 
-// registers returns the value that each register shows, "line/name" → value.
+// registers returns the values of all registers that are not deleted, keyed by "line/name".
 func (m *model) registers(at string) map[string]string {
 	shown, by := map[string]string{}, map[string]*modelEvent{}
 	for x := range m.visible[at] {
@@ -295,7 +295,7 @@ func (m *model) registers(at string) map[string]string {
 	return shown
 }
 
-// firsts returns for each line that was ever touched when it got its first entry, or 0.
+// firsts returns the time of the first entry of each line, or 0 for a line that has only registers.
 func (m *model) firsts(at string) map[string]Timestamp {
 	firsts := map[string]Timestamp{}
 	for x := range m.visible[at] {
@@ -313,7 +313,7 @@ func (m *model) firsts(at string) map[string]Timestamp {
 	return firsts
 }
 
-// operations returns the dots with an operation record, and whether it is spent.
+// operations maps the dot of each operation record to whether the record is spent.
 func (m *model) operations(at string) map[Dot]bool {
 	operations := map[Dot]bool{}
 	for x := range m.visible[at] {

@@ -8,13 +8,13 @@ import (
 	"testing"
 )
 
-// TestWrongRules plays the vectors on machines with one wrong rule each. The vectors have to catch
-// every one of them by what a shopper sees, which is a wrong quantity or replicas that hold the
-// same events and show different ones.
+// TestWrongRules runs the vectors on mutants, which are machines with one wrong rule each. The vectors must catch every
+// mutant by an effect that a shopper could see: a wrong quantity, or different quantities at replicas with the same
+// events.
 //
-// One of these rules shows in the version vector alone, remove-without-dot: full states converge
-// without dots of removals. But two replicas with equal version vectors then show different
-// quantities, so repair, which compares version vectors, never exchanges their states.
+// The mutant remove-without-dot needs the second check. Its full states converge even though removals have no dots. But
+// replicas with equal version vectors then show different quantities, and repair, which compares version vectors, would
+// never exchange their states.
 func TestWrongRules(t *testing.T) {
 	kills := map[string][]script{}
 	all := slices.Collect(truthTable())
@@ -64,8 +64,8 @@ func TestWrongRules(t *testing.T) {
 	}
 }
 
-// TestAbstractMachine plays the vectors on the abstract machine without a wrong rule, so that what
-// the vectors catch is the rule, not the machine.
+// TestAbstractMachine runs the vectors on the unmutated abstract machine. This shows that the mutants fail because of
+// their wrong rules, and not because of the machine.
 func TestAbstractMachine(t *testing.T) {
 	for file, scripts := range vectors(t) {
 		for _, s := range scripts {
@@ -79,9 +79,9 @@ func TestAbstractMachine(t *testing.T) {
 var oneAdd = scenario("r1 add A 2; r1 > r2", map[string]int64{"A": 2})
 
 var wrongRules = []struct {
-	name    string // as the vectors name it
+	name    string // the name used in the vectors
 	new     func(ids map[string]ReplicaID) machine
-	unnamed bool // no vector names it: any of them or of the truth table has to catch it
+	unnamed bool // no vector names it, so any vector or truth table case may catch it
 }{
 	{name: "lww-quantity", new: newLWW},
 	{name: "max-merge", new: newMaxMerge},
@@ -99,40 +99,40 @@ var wrongRules = []struct {
 	{name: "merged-live-now", new: newAbstract(rules{liveNow: true})},
 	{name: "alias-smallest-live", new: newAbstract(rules{smallestLive: true})},
 	{name: "alias-decrement-becomes-remove", new: newAbstract(rules{decrementRemoves: true})},
-	// The vector that names it has an alias without an entry only where a decrement may be a removal.
+	// The vector for this mutant produces an alias without an entry only if a decrement can become a removal.
 	{name: "alias-without-entry-ignored", new: newAbstract(rules{entrylessIgnored: true, decrementRemoves: true})},
 	{name: "alias-without-entry-ignored-alone", new: newAbstract(rules{entrylessIgnored: true}), unnamed: true},
 }
 
-// rules are wrong rules of the abstract machine.
+// rules selects the wrong rules of an abstract machine.
 type rules struct {
-	foldFrom         int  // an add that finds as many own increments live folds them into its own; 0: never
+	foldFrom         int  // an add absorbs its replica's live increments if there are this many; 0 disables
 	setAsDifference  bool // a set is an increment by the difference
-	unclamped        bool // a decrement takes off more than there is, and no add clears the debt
-	debtStays        bool // no add clears a debt
-	removeWithoutDot bool // a removal is no event
-	reuseID          bool // a replica that lost its memory goes on under its old id
-	maxCompressed    bool // the version vector is the greatest dot seen; deltas need nothing
-	withoutBase      bool // deltas need only their authors' own earlier events
-	baseOfFirst      bool // a merged delta needs what its first one does
-	liveNow          bool // a merged delta carries what is live at its authors now
-	smallestLive     bool // of several aliases the smallest live one counts, though one is spent
-	decrementRemoves bool // a decrement under an id may become a removal
+	unclamped        bool // a decrement can exceed the quantity, and adds do not clear the debt
+	debtStays        bool // adds do not clear a debt
+	removeWithoutDot bool // a removal is not an event
+	reuseID          bool // a replica keeps its id after losing its memory
+	maxCompressed    bool // the version vector is the greatest dot seen, and deltas have no base
+	withoutBase      bool // a delta's base is only its author's own earlier events
+	baseOfFirst      bool // a merged delta has the base of its first part
+	liveNow          bool // a merged delta carries the entries that are currently live at its authors
+	smallestLive     bool // the smallest live alias counts even if another alias is spent
+	decrementRemoves bool // a decrement with an operation id can become a removal
 	entrylessIgnored bool // an alias without an entry does not spend its operation
 }
 
-// abstract is an observed-remove store of dots with maps for everything: slow, without a codec,
-// and short enough to turn its rules one by one.
+// abstract is an observed-remove dot store built from plain maps. It is slow and has no codec, but is simple enough to
+// mutate one rule at a time.
 type abstract struct {
 	rules
 	ids      map[string]ReplicaID
 	states   map[string]*dotDelta // with an empty base
 	deltas   map[string]*dotDelta // by event
-	authors  map[string]string    // of events
+	authors  map[string]string    // by event
 	contexts map[string]map[ReplicaID]uint64
 }
 
-// dotDelta is what happened in the interval (base, vv]; with an empty base it is a state.
+// dotDelta holds the effects of the events in the interval (base, vv]. With an empty base it is a state.
 type dotDelta struct {
 	base, vv  map[ReplicaID]uint64
 	entries   map[Dot]dotEntry
@@ -178,12 +178,12 @@ func newAbstract(r rules) func(map[string]ReplicaID) machine {
 	}
 }
 
-// kills reports whether an entry that d does not have is dead by d.
+// kills reports whether d removes the entry x, which d does not contain.
 func (d *dotDelta) kills(x Dot) bool {
 	return d.cancelled[x] || x.Seq > d.base[x.Replica] && x.Seq <= d.vv[x.Replica]
 }
 
-// take adds to z what a has and b does not kill, above z's base.
+// take copies to d the content of a that is above d's base and that b does not kill.
 func (d *dotDelta) take(a, b *dotDelta) {
 	for x, e := range a.entries {
 		if _, both := b.entries[x]; (both || !b.kills(x)) && x.Seq > d.base[x.Replica] {
@@ -219,7 +219,7 @@ func (m *abstract) merge(a, b *dotDelta) *dotDelta {
 	return z
 }
 
-// joined returns the state s with d.
+// joined returns the join of the state s and the delta d.
 func (m *abstract) joined(s, d *dotDelta) *dotDelta {
 	z := m.merge(s, d)
 	clear(z.base)
@@ -322,7 +322,8 @@ func (m *abstract) command(c command) (Dot, bool) {
 	return dot, true
 }
 
-// fold cancels the replica's own increments in d and returns their sum, if there are enough.
+// fold makes d cancel the replica's own increments on line and returns their sum, if there are at least foldFrom of
+// them.
 func (m *abstract) fold(s, d *dotDelta, id ReplicaID, line string) (sum int64) {
 	own := map[Dot]bool{}
 	for x, e := range s.entries {
@@ -338,7 +339,7 @@ func (m *abstract) fold(s, d *dotDelta, id ReplicaID, line string) (sum int64) {
 	return sum
 }
 
-// counts reports whether x stands for its operation.
+// counts reports whether x is the alias that takes effect for its operation.
 func (d *dotDelta) counts(r rules, x Dot, observed func(Dot) bool) bool {
 	operation := d.executed[x].operation
 	for a, e := range d.executed {
@@ -353,7 +354,7 @@ func (d *dotDelta) counts(r rules, x Dot, observed func(Dot) bool) bool {
 	return true
 }
 
-// raw returns the quantity of a line, which may be below zero.
+// raw returns the sum of a line, which may be negative.
 func (d *dotDelta) raw(r rules, line string, observed func(Dot) bool) int64 {
 	var sum int64
 	var winner Stamp
@@ -398,8 +399,8 @@ func (m *abstract) encoding(at string) string { // fmt sorts maps
 	return fmt.Sprint(s.vv, s.entries, s.executed)
 }
 
-// values is a machine whose states are values to be merged, lines by name. Its deltas are its
-// states; it has version vectors only so that they can be compared.
+// values is a machine that keeps one mergeable value per line. Its deltas are full states. It tracks version vectors
+// only so that the runner can compare them.
 type values[L any] struct {
 	ids      map[string]ReplicaID
 	states   map[string]map[string]L
@@ -407,7 +408,7 @@ type values[L any] struct {
 	vvs      map[string]map[ReplicaID]uint64
 	deltaVVs map[string]map[ReplicaID]uint64
 	quantity func(L) int64
-	change   func(l L, by int64, s Stamp) L // by: added to the quantity
+	change   func(l L, by int64, s Stamp) L // adds by to the quantity
 	merge    func(a, b L) L
 }
 
@@ -495,7 +496,7 @@ func (m *values[L]) read(string, string)               {}
 func (m *values[L]) vv(at string) map[ReplicaID]uint64 { return m.vvs[at] }
 func (m *values[L]) encoding(at string) string         { return fmt.Sprint(m.states[at], m.vvs[at]) }
 
-// newLWW makes a machine whose quantities are last-writer-wins registers.
+// newLWW returns a machine whose quantities are last-writer-wins registers.
 func newLWW(ids map[string]ReplicaID) machine {
 	type quantity struct {
 		n     int64
@@ -512,7 +513,7 @@ func newLWW(ids map[string]ReplicaID) machine {
 		})
 }
 
-// newMaxMerge makes a machine that merges two carts as their union, with the greater quantity.
+// newMaxMerge returns a machine that merges carts by keeping the greater quantity of each line.
 func newMaxMerge(ids map[string]ReplicaID) machine {
 	return newValues(ids,
 		func(n int64) int64 { return n },
@@ -520,7 +521,7 @@ func newMaxMerge(ids map[string]ReplicaID) machine {
 		func(a, b int64) int64 { return max(a, b) })
 }
 
-// newPNCounter makes a machine with one PN-counter a line, in which a removal subtracts.
+// newPNCounter returns a machine with one PN-counter per line, in which a removal subtracts the quantity.
 func newPNCounter(ids map[string]ReplicaID) machine {
 	type counts struct{ p, n int64 }
 	type counter map[ReplicaID]counts

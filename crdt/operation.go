@@ -5,16 +5,16 @@ import (
 	"slices"
 )
 
-// OperationID names a command across its retries. Zero is none.
+// OperationID identifies a command across its retries. The zero value means that the command has no id.
 type OperationID [16]byte
 
-// Operation records that the event Dot executed ID at the time At. It is live while the event's
-// entry is, and spent once that entry was cancelled or where there never was one. A dot that the
-// version vector holds and that has no record has been forgotten, or never had an id. Join: the
-// greatest of unseen < live < spent < forgotten.
+// Operation records that the event Dot executed the command ID at time At. The record is live while the event's entry
+// is live. It is spent if the entry was canceled or the event created none. An event in the version vector that has no
+// record either had no id or has been forgotten. A join keeps the greatest status in the order unseen < live < spent <
+// forgotten.
 //
-// Events with one id are aliases of one operation: a retry that reached another replica. If any of
-// them is spent none counts, else only that with the smallest dot does.
+// Events with the same ID are aliases, which arise when a retry reaches another replica. If any alias is spent, none
+// counts. Otherwise only the alias with the smallest dot counts.
 type Operation struct {
 	ID    OperationID
 	Dot   Dot
@@ -34,7 +34,7 @@ func (o Operation) compare(p Operation) int {
 // Operations is a list of records sorted by id, then by dot.
 type Operations []Operation
 
-// Of returns the records of one id: the aliases of one operation.
+// Of returns the records with the given id, which are the aliases of one operation.
 func (o Operations) Of(id OperationID) Operations { return o.WithPrefix(id[:]) }
 
 // WithPrefix returns the records whose id starts with prefix.
@@ -49,7 +49,7 @@ func (o Operations) WithPrefix(prefix []byte) Operations {
 	return o[i : i+n]
 }
 
-// Aliased returns the records that share their id with another one.
+// Aliased returns the records that share their id with another record.
 func (o Operations) Aliased() (aliased Operations) {
 	for n := 0; len(o) > 0; o = o[n:] {
 		if n = o.aliases(); n > 1 {
@@ -59,7 +59,7 @@ func (o Operations) Aliased() (aliased Operations) {
 	return aliased
 }
 
-// aliases returns how many of the first records share their id.
+// aliases returns the number of records at the start of o that have the same id.
 func (o Operations) aliases() int {
 	n := 0
 	for n < len(o) && o[n].ID == o[0].ID {
@@ -68,9 +68,8 @@ func (o Operations) aliases() int {
 	return n
 }
 
-// muted returns the dots of live records that do not count because of an alias, sorted. Where the
-// author of a command observed only what context holds, a spent alias counts from the whole state
-// and the smallest dot is that under the context.
+// muted returns the sorted dots of the observed live records that do not count because of an alias. A spent alias mutes
+// the others even if it is not observed. Otherwise the observed alias with the smallest dot counts.
 func (o Operations) muted(observed func(Dot) bool) Dots {
 	var muted Dots
 	for len(o) > 1 {

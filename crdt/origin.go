@@ -5,10 +5,12 @@ import (
 	"encoding/hex"
 )
 
-// Replica ids are never used twice, so a state can be joined into one that it is no replica of. Assignments to the one did not
-// mean to replace those to the other: so the state that is joined into notes, in registers, where each replica came from.
+// Replica ids are never reused, so one state can be joined into an unrelated one, as in a login merge. Assignments made
+// in one of them were not meant to replace those made in the other. The receiving state therefore records the origin of
+// each foreign replica in a register, and assignments compete only within an origin.
 
-// OriginPrefix begins the names of the registers that have origins. The replica id follows, in 16 hexadecimal digits.
+// OriginPrefix is the name prefix of the registers that record origins. The replica id follows it as 16 hexadecimal
+// digits.
 const OriginPrefix = "o."
 
 func originName(r ReplicaID) (name [len(OriginPrefix) + 16]byte) {
@@ -18,20 +20,22 @@ func originName(r ReplicaID) (name [len(OriginPrefix) + 16]byte) {
 	return name
 }
 
-// Adopt makes the event d, which e made, note the origin of a replica. No state may get events of that replica without d.
+// Adopt adds to d, which e must have created, a record that replica r comes from origin. The caller must ensure that no
+// state receives r's events without d.
 func (e Event) Adopt(d *Delta, r ReplicaID, origin string) {
 	name := originName(r)
 	e.Write(d, string(name[:]), origin, false)
 }
 
-// Origin returns where a replica came from, or "" for one of the state's own.
+// Origin returns the recorded origin of replica r, or "" if r is one of the state's own replicas.
 func (s *State) Origin(r ReplicaID) string {
 	name := originName(r)
 	origin, _ := s.Registers.Get(string(name[:]))
 	return origin
 }
 
-// Adoption returns the stamp of the event that noted the origin of a replica, or false for one of the state's own.
+// Adoption returns the stamp of the event that recorded the origin of replica r. It returns false if r is one of the
+// state's own replicas.
 func (s *State) Adoption(r ReplicaID) (Stamp, bool) {
 	name := originName(r)
 	if note := s.Registers.Find(string(name[:])); note != nil {
@@ -40,7 +44,7 @@ func (s *State) Adoption(r ReplicaID) (Stamp, bool) {
 	return Stamp{}, false
 }
 
-// Adopter returns the replica that noted the origin of another, or r itself if that is one of the state's own.
+// Adopter returns the replica that recorded the origin of r, or r itself if it is one of the state's own replicas.
 func (s *State) Adopter(r ReplicaID) ReplicaID {
 	if adoption, ok := s.Adoption(r); ok {
 		return adoption.Dot.Replica
@@ -48,13 +52,13 @@ func (s *State) Adopter(r ReplicaID) ReplicaID {
 	return r
 }
 
-// Superseded reports whether an entry of l is an assignment in whose place a later one of the same origin counts.
+// Superseded reports whether e, an entry of l, is an assignment that loses to a later assignment of the same origin.
 func (s *State) Superseded(l *Line, e Entry) bool {
 	last, ok := s.lastAssignments(l.Counter, s.Counts)[s.Origin(e.Dot.Replica)]
 	return ok && e.Kind == Assignment && last.stamp().Compare(e.stamp()) > 0
 }
 
-// lastAssignments returns the assignment that counts for each origin.
+// lastAssignments returns the winning assignment of each origin, among the entries for which counts returns true.
 func (s *State) lastAssignments(c Counter, counts func(Dot) bool) map[string]Entry {
 	last := make(map[string]Entry)
 	for _, e := range c {

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Stamp is the place of a register write in the total order of writes: by timestamp, then by dot.
+// Stamp is the position of a register write in the total order of writes, which is by timestamp and then by dot.
 type Stamp struct {
 	At  Timestamp
 	Dot Dot
@@ -21,9 +21,10 @@ func (s Stamp) Compare(t Stamp) int {
 	return s.Dot.Compare(t.Dot)
 }
 
-// Register is a named last-writer-wins register. Join: the write with the greater stamp. A deleted
-// register stays, without a value, so that an older write does not come back.
-// [Johnson & Thomas 1975, RFC 677]
+// Register is a named last-writer-wins register. A join keeps the write with the greater stamp. A deleted register
+// stays in the state without a value, so that an older write cannot reappear.
+//
+// See Johnson and Thomas, RFC 677 (1975).
 type Register struct {
 	Name    string
 	Value   string
@@ -31,10 +32,11 @@ type Register struct {
 	Stamp   Stamp
 }
 
-// Registers are sorted by name, each name once. Join: by name.
+// Registers is a list of registers with unique names, sorted by name. Registers with the same name are joined with each
+// other.
 type Registers []Register
 
-// Get returns the value of the register name, and whether it was written and not deleted since.
+// Get returns the value of the named register. It returns false if the register was never written or is deleted.
 func (r Registers) Get(name string) (string, bool) {
 	if w := r.Find(name); w != nil {
 		return w.Value, !w.Deleted
@@ -42,9 +44,9 @@ func (r Registers) Get(name string) (string, bool) {
 	return "", false
 }
 
-// Find returns the last write of the register name, which may have deleted it, or nil.
+// Find returns the latest write of the named register, which may be a deletion, or nil if there is none.
 func (r Registers) Find(name string) *Register {
-	for len(r) > 8 { // fewer are looked through faster
+	for len(r) > 8 { // a linear scan is faster for short lists
 		if half := len(r) / 2; name < r[half].Name {
 			r = r[:half]
 		} else {
@@ -65,7 +67,7 @@ func (r Registers) WithPrefix(prefix string) Registers {
 	return r[:sort.Search(len(r), func(i int) bool { return !strings.HasPrefix(r[i].Name, prefix) })]
 }
 
-// Text returns the bytes of the names and values.
+// Text returns the total length in bytes of the names and values.
 func (r Registers) Text() (n int) {
 	for i := range r {
 		n += len(r[i].Name) + len(r[i].Value)
@@ -73,7 +75,7 @@ func (r Registers) Text() (n int) {
 	return n
 }
 
-// put adds a write to a delta under construction; a later write of the same name replaces it.
+// put adds w to the registers of a delta under construction, replacing any earlier write with the same name.
 func (r Registers) put(w Register) Registers {
 	i := 0
 	for i < len(r) && r[i].Name < w.Name {
@@ -84,7 +86,7 @@ func (r Registers) put(w Register) Registers {
 		return r
 	}
 	if r == nil {
-		r = make(Registers, 0, 2) // few come alone
+		r = make(Registers, 0, 2) // most events write more than one register
 	}
 	r = append(r, Register{})
 	copy(r[i+1:], r[i:])

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestTruthTable plays the truth table on the production code and on the model.
+// TestTruthTable runs the truth table on the production code and on the model.
 func TestTruthTable(t *testing.T) {
 	for s := range truthTable() {
 		t.Run(s.Name, func(t *testing.T) {
@@ -24,7 +24,8 @@ func TestTruthTable(t *testing.T) {
 
 type shows map[string]int64
 
-// truths is what replicas show that changed one cart at once and then exchanged their states.
+// truths lists concurrent changes to one cart, and the quantities that all replicas must show after exchanging their
+// states.
 var truths = []struct {
 	name, script string
 	shows        shows
@@ -124,11 +125,11 @@ func truthTable() iter.Seq[script] {
 	}
 }
 
-// scenario makes a script of replicas r1, r2 and r3 from lines like
+// scenario builds a script for the replicas r1, r2 and r3 from text such as
 //
 //	r1 add A 2 operation=p; r1 > r2; r2 read t; r2 remove A context=t; r2 restart 11
 //
-// and of what all show at the end.
+// shown holds the quantities that all replicas must show at the end.
 func scenario(text string, shown map[string]int64) *script {
 	s := &script{
 		Replicas: map[string]ReplicaID{"r1": 1, "r2": 2, "r3": 3},

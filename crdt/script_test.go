@@ -7,16 +7,14 @@ import (
 	"slices"
 )
 
-// machine is an implementation of one state at several named replicas, which scripts drive. The
-// production code is one, the model of model_test.go another, and the wrong rules of wrong_test.go
-// are the rest.
+// machine is an implementation of one state at several named replicas, driven by scripts. The production code, the
+// model in model_test.go and the mutants in mutants_test.go implement it.
 type machine interface {
-	// command executes c, or reports that its replica knows the operation.
+	// command executes c. It returns false if the replica already knows c's operation.
 	command(c command) (dot Dot, executed bool)
-	// read remembers what a replica holds now as a context.
+	// read saves the current version of the replica at as a context named as.
 	read(at, as string)
-	// deliver merges the deltas of events into one, in this order, and joins it unless it needs
-	// what the receiver does not hold.
+	// deliver merges the deltas of events in order and applies the result, unless the receiver is missing its base.
 	deliver(events []string, to string) (joined bool)
 	join(from, to string)
 	restart(at string, id ReplicaID)
@@ -24,7 +22,7 @@ type machine interface {
 	// shown returns the lines with a quantity above zero.
 	shown(at string) map[string]int64
 	vv(at string) map[ReplicaID]uint64
-	// encoding returns equal strings for equal replicas only.
+	// encoding returns a string that is equal for two replicas only if their states are equal.
 	encoding(at string) string
 }
 
@@ -39,15 +37,15 @@ type command struct {
 	Operation string
 	Event     string // names the event and its delta
 
-	// What the vectors have no words for, see history_test.go.
-	value    string // of insert and discard
+	// The remaining fields do not occur in the vectors; history_test.go sets them.
+	value    string // for insert and discard
 	writes   []write
 	lifetime Lifetime  // without Updated
-	forget   Timestamp // operation records that are older
-	also     Dots      // observed beyond the context
+	forget   Timestamp // forget the operation records older than this
+	also     Dots      // observed in addition to the context
 }
 
-// write is a register write, of the state where line is empty.
+// write is a register write. An empty line means a state-level register.
 type write struct {
 	line, name, value string
 	deleted           bool
@@ -88,7 +86,7 @@ func (s *script) names() []string {
 	return names
 }
 
-// ids returns the replica ids of a script; stores, which issue no commands, have none.
+// ids returns the replica ids by name. Stores issue no commands, so their id is 0.
 func (s *script) ids() map[string]ReplicaID {
 	ids := maps.Clone(s.Replicas)
 	for _, name := range s.Stores {
@@ -97,20 +95,20 @@ func (s *script) ids() map[string]ReplicaID {
 	return ids
 }
 
-// checks says what of a script is compared.
+// checks selects which results of a script are compared.
 type checks int
 
 const (
 	everything checks = iota
-	// visible leaves out dots, version vectors, refusals and encodings: what a shopper sees has to be
-	// right, and the same wherever the version vectors are.
+	// visible ignores dots, version vectors, rejected deltas and encodings. It checks only that the quantities are
+	// right, and are equal at replicas with equal version vectors.
 	visible
 )
 
-// errScript marks an error in the script itself, for which no machine is to blame.
+// errScript marks an error in the script itself, as opposed to a failure of the machine.
 var errScript = errors.New("invalid script")
 
-// run plays a script and returns the first deviation.
+// run runs the script on m and returns the first mismatch.
 func (s *script) run(m machine, level checks) error {
 	r := runner{machine: m, names: s.names(), level: level, ts: 1 << 32}
 	if s.Final == nil || len(s.Replicas) == 0 || len(s.Steps) == 0 {
@@ -143,7 +141,7 @@ type runner struct {
 	machine
 	names []string
 	level checks
-	ts    Timestamp // of the last event that came without one
+	ts    Timestamp // last timestamp generated for an event that had none
 }
 
 func (r *runner) step(s *step) error {
@@ -208,7 +206,7 @@ func (r *runner) send(s *step) error {
 	if joined != *s.Joins {
 		return fmt.Errorf("joined: %t", joined)
 	}
-	if joined { // what was joined has nothing more to say
+	if joined { // delivering it again must change nothing
 		before = r.encoding(s.To)
 		if !r.deliver(s.Events, s.To) {
 			return errors.New("rejected when delivered again")
@@ -233,8 +231,8 @@ func (r *runner) expect(at string, want *expectation) error {
 	return nil
 }
 
-// invariants checks what holds after every step: equal version vectors mean equal states, and a
-// state joined with itself stays as it is.
+// invariants checks, after every step, that equal version vectors imply equal states and that joining a state with
+// itself changes nothing.
 func (r *runner) invariants() error {
 	for i, a := range r.names {
 		for _, b := range r.names[:i] {

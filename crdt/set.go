@@ -1,6 +1,6 @@
 package crdt
 
-// Member says that one event put Value into the set.
+// Member records that the event Dot added Value to a [Set].
 type Member struct {
 	Dot   Dot
 	Value string
@@ -8,12 +8,14 @@ type Member struct {
 
 func (m Member) dot() Dot { return m.Dot }
 
-// Set is an add-wins observed-remove set: the live members, sorted by dot. A value is in the set
-// as long as one member that counts ([State.Counts]) has it. Removing a value cancels the members that
-// its author observed; one that was put concurrently stays. [Bieniusa et al. 2012, arXiv:1210.3368]
+// Set is an add-wins observed-remove set (OR-set). It holds the live members, sorted by dot. A value is in the set
+// while at least one member with that value counts; see [State.Counts]. A removal cancels only the members that it
+// observed, so a concurrent addition survives.
+//
+// See Bieniusa et al., arXiv:1210.3368 (2012).
 type Set []Member
 
-// Has reports whether a member has value, be it one that an alias keeps from counting.
+// Has reports whether any member has the given value, including members that do not count because of an alias.
 func (s Set) Has(value string) bool {
 	for i := range s {
 		if s[i].Value == value {

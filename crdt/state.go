@@ -6,12 +6,12 @@ import (
 	"slices"
 )
 
-// State is one replica's knowledge: the lines, a set, registers, operation records and the version
-// vector of the events that it contains. Equal version vectors mean equal states, and equal bytes
-// in their encoding.
+// State is the whole CRDT value at one replica: lines, a set, registers, operation records, and the version vector of
+// the events that produced them. States with equal version vectors are equal and have the same encoding. The zero value
+// is an empty state.
 //
-// A State is immutable: commands and joins make a new one, which shares what did not change. Its
-// fields are for reading.
+// A State is immutable, and callers must not modify its fields. Applying a delta or joining returns a new State that
+// shares the unchanged parts.
 type State struct {
 	VV         VV
 	Lines      []*Line // sorted by key
@@ -19,17 +19,17 @@ type State struct {
 	Registers  Registers
 	Operations Operations
 	Lifetime   Lifetime
-	Erased     bool // absorbing: joined with anything it stays, and nothing else is left
+	Erased     bool // marks a tombstone, which has no other content and absorbs every join
 
-	muted  Dots    // live entries that an alias keeps from counting; derived from Operations
-	order  []int32 // indexes of Lines by (First, Key); derived
-	weight Weight  // of Lines; derived, or zero
+	muted  Dots    // derived from Operations: live entries that do not count because of an alias
+	order  []int32 // derived: indexes into Lines, sorted by (First, Key)
+	weight Weight  // derived: size of Lines; zero if not computed
 }
 
-// Weight is how much there is on lines.
+// Weight measures the size of a state's lines.
 type Weight struct {
 	Entries, Registers int
-	Text               int // bytes of keys, and of the names and values of registers
+	Text               int // bytes of line keys, register names and register values
 }
 
 func (w Weight) plus(v Weight) Weight {
@@ -44,7 +44,7 @@ func (l *Line) weight() Weight {
 	return Weight{len(l.Counter), len(l.Registers), len(l.Key) + l.Registers.Text()}
 }
 
-// Weight returns how much there is on the lines of s.
+// Weight returns the total size of the lines of s.
 func (s *State) Weight() Weight {
 	if s.weight != (Weight{}) {
 		return s.weight
@@ -52,7 +52,7 @@ func (s *State) Weight() Weight {
 	return s.weightFrom(&State{})
 }
 
-// weightLike returns the weight, beginning with that of like: most lines are the same ones.
+// weightFrom computes the weight of s incrementally from that of prev, an earlier state that shares most of its lines.
 func (s *State) weightFrom(prev *State) Weight {
 	var w Weight
 	before := prev.Lines
@@ -64,7 +64,7 @@ func (s *State) weightFrom(prev *State) Weight {
 		if lines, before = lines[n:], before[n:]; len(lines) == 0 {
 			break
 		}
-		if len(before) > 0 && lines[0].Key == before[0].Key { // no line ever goes
+		if len(before) > 0 && lines[0].Key == before[0].Key { // s has every line of prev, since none is ever dropped
 			w, before = w.minus(before[0].weight()), before[1:]
 		}
 		w = w.plus(lines[0].weight())
@@ -72,7 +72,7 @@ func (s *State) weightFrom(prev *State) Weight {
 	return w
 }
 
-// Line returns the line of key, or nil.
+// Line returns the line with the given key, or nil if there is none.
 func (s *State) Line(key string) *Line {
 	if i, ok := findLine(s.Lines, key); ok {
 		return s.Lines[i]
@@ -80,8 +80,8 @@ func (s *State) Line(key string) *Line {
 	return nil
 }
 
-// Ordered returns the lines in the order in which they were first added, ties by key, removed ones
-// included.
+// Ordered returns an iterator over the lines in the order in which they were first added, with ties broken by key. It
+// includes removed lines.
 func (s *State) Ordered() iter.Seq[*Line] {
 	return func(yield func(*Line) bool) {
 		for _, i := range s.order {
@@ -92,17 +92,19 @@ func (s *State) Ordered() iter.Seq[*Line] {
 	}
 }
 
-// Counts reports whether the live entry or member of d counts: no alias of its operation is in the way.
+// Counts reports whether the live entry or member with dot d takes effect. It does not if an alias of its operation is
+// spent or has a smaller dot.
 func (s *State) Counts(d Dot) bool { return len(s.muted) == 0 || !s.muted.Has(d) }
 
-// Quantity returns the quantity of l, a line of s. The line is present iff that is above zero.
+// Quantity returns the quantity of l, which must be a line of s. The result is never negative, and is 0 if the line is
+// absent.
 func (s *State) Quantity(l *Line) int64 { return max(0, s.sum(l.Counter, s.Counts)) }
 
-// InDebt reports whether concurrent decrements have left l, a line of s, below zero.
+// InDebt reports whether concurrent decrements have made the sum of l negative. l must be a line of s.
 func (s *State) InDebt(l *Line) bool { return s.sum(l.Counter, s.Counts) < 0 }
 
-// derive computes what State keeps beside its content; like is a state that most of it may be
-// shared with, or nil.
+// derive computes the derived fields of s. prev is an earlier state whose derived fields are reused as far as possible,
+// or nil.
 func (s *State) derive(prev *State) {
 	if prev == nil {
 		prev = &State{}
@@ -120,7 +122,7 @@ func (s *State) derive(prev *State) {
 	s.weight = s.weightFrom(prev)
 }
 
-// samePlaces reports whether a and b are the same lines, shown in the same order.
+// sameDisplayOrder reports whether a and b have the same keys and First timestamps, and so the same display order.
 func sameDisplayOrder(a, b []*Line) bool {
 	if len(a) != len(b) {
 		return false
@@ -133,15 +135,15 @@ func sameDisplayOrder(a, b []*Line) bool {
 	return true
 }
 
-// orderLike sorts the lines, beginning with the order that they had in like: a line that is new is
-// most often the last, and nothing remains to be done.
+// orderFrom computes the display order of s, starting from that of the earlier state prev. A new line usually belongs
+// at the end, in which case no sorting is needed.
 func (s *State) orderFrom(prev *State) []int32 {
-	moved := make([]int32, len(prev.Lines)) // index in like -> index here
+	moved := make([]int32, len(prev.Lines)) // maps an index in prev.Lines to one in s.Lines
 	order := make([]int32, len(prev.order), len(s.Lines))
-	checkFrom := max(len(order)-1, 0) // from where on order may be wrong
+	checkFrom := max(len(order)-1, 0) // order is known to be sorted before this index
 	k := 0
 	for i, l := range s.Lines {
-		if k == len(prev.Lines) || l != prev.Lines[k] && l.Key != prev.Lines[k].Key { // no line ever goes
+		if k == len(prev.Lines) || l != prev.Lines[k] && l.Key != prev.Lines[k].Key { // a new line, since none is ever dropped
 			order = append(order, int32(i))
 			continue
 		}
@@ -167,7 +169,7 @@ func (s *State) orderFrom(prev *State) []int32 {
 	return order
 }
 
-// sameSlice reports whether a and b are one slice, or both empty.
+// sameSlice reports whether a and b have the same length and backing memory, or are both empty.
 func sameSlice[E any](a, b []E) bool {
 	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
 }

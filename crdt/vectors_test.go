@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// TestVectors plays the conformance vectors on the production code.
+// TestVectors runs the conformance vectors on the production code.
 func TestVectors(t *testing.T) {
 	for file, scripts := range vectors(t) {
 		t.Run(file, func(t *testing.T) {
@@ -25,7 +25,7 @@ func TestVectors(t *testing.T) {
 	}
 }
 
-// TestVectorsFolder checks that neither an empty folder nor a step that nobody knows passes.
+// TestVectorsFolder checks that an empty directory and an unknown step are errors.
 func TestVectorsFolder(t *testing.T) {
 	dir := t.TempDir()
 	for content, want := range map[string]error{
@@ -53,8 +53,8 @@ func TestVectorsFolder(t *testing.T) {
 
 var errNoVectors = errors.New("no vectors")
 
-// vectors returns the scripts by file, of the folder CARTD_VECTORS, or else of the vectors in the
-// shared folder. Without a folder the test is skipped.
+// vectors returns the scripts by file name. It reads the directory CARTD_VECTORS, or a default location if that is
+// unset. It skips the test if the default does not exist.
 func vectors(t *testing.T) map[string][]script {
 	dir, given := os.LookupEnv("CARTD_VECTORS")
 	if !given {
@@ -102,13 +102,14 @@ func readVectors(dir string) (map[string][]script, error) {
 	return files, nil
 }
 
-// tester is what testing.T and rapid.T have in common.
+// tester is the common subset of testing.T and rapid.T.
 type tester interface {
 	Helper()
 	Fatalf(format string, args ...any)
 }
 
-// production is the production code as a machine. Whatever travels passes through the codec.
+// production adapts the production code to the machine interface. Every delta and state that it transfers goes through
+// the codec.
 type production struct {
 	t        tester
 	ids      map[string]ReplicaID
@@ -125,7 +126,7 @@ func newProduction(t tester, ids map[string]ReplicaID) *production {
 	return p
 }
 
-// operationID makes an id of a name.
+// operationID converts a name to an OperationID.
 func operationID(name string) (id OperationID) {
 	copy(id[:], name)
 	return id

@@ -1,13 +1,14 @@
 package crdt
 
-// VV is a version vector: for each replica the sequence number of the last of its events that is
-// known, sorted by replica id. Sequence numbers have no gaps, so a VV is exactly a set of events,
-// and there is no dot cloud. A VV is immutable once shared. [Parker et al. 1983, "Detection of
-// Mutual Inconsistency in Distributed Systems"]
+// VV is a version vector. It holds the latest known event of each replica, sorted by replica id. Sequence numbers have
+// no gaps, so a VV identifies a set of events exactly, without a dot cloud. A VV must not be modified once it is
+// shared.
+//
+// See Parker et al., "Detection of Mutual Inconsistency in Distributed Systems" (1983).
 type VV []Dot
 
-// find returns the index of r in v, or where it belongs. A handful of entries is walked, which is
-// shorter than a binary search.
+// find returns the index of r in v, or its insertion point, and whether it was found. It switches from binary search to
+// a linear scan for the last few entries, which is faster.
 func (v VV) find(r ReplicaID) (int, bool) {
 	i := 0
 	for end := len(v); end-i > 8; {
@@ -23,7 +24,7 @@ func (v VV) find(r ReplicaID) (int, bool) {
 	return i, i < len(v) && v[i].Replica == r
 }
 
-// Get returns the number of events of r that v holds.
+// Get returns the number of r's events that v includes.
 func (v VV) Get(r ReplicaID) uint64 {
 	if i, ok := v.find(r); ok {
 		return v[i].Seq
@@ -31,11 +32,11 @@ func (v VV) Get(r ReplicaID) uint64 {
 	return 0
 }
 
-// cursor is the rest of a vector that is asked for replicas in ascending order. Long vectors of one cart are nearly the
-// same, so the next entry is most often the one that is asked for.
+// cursor is the unread part of a version vector, for looking up replicas in ascending order. The long vectors of one
+// cart are nearly identical, so the wanted replica is usually the next entry.
 type cursor VV
 
-// get is VV.Get.
+// get is like [VV.Get], and advances the cursor past r.
 func (c *cursor) get(r ReplicaID) (seq uint64) {
 	v := VV(*c)
 	i, found := 0, len(v) > 0 && v[0].Replica == r
@@ -50,10 +51,10 @@ func (c *cursor) get(r ReplicaID) (seq uint64) {
 	return seq
 }
 
-// Has reports whether v holds the event d.
+// Has reports whether v includes the event d.
 func (v VV) Has(d Dot) bool { return v.Get(d.Replica) >= d.Seq }
 
-// Descends reports whether v holds every event of o: o ≤ v.
+// Descends reports whether v includes every event of o, that is, whether o ≤ v.
 func (v VV) Descends(o VV) bool {
 	if sameSlice(v, o) {
 		return true
@@ -67,7 +68,7 @@ func (v VV) Descends(o VV) bool {
 	return true
 }
 
-// Join returns the events that v or o holds.
+// Join returns the union of the events in v and o. The result may be v or o itself.
 func (v VV) Join(o VV) VV {
 	switch {
 	case v.Descends(o):
@@ -79,10 +80,10 @@ func (v VV) Join(o VV) VV {
 	return z
 }
 
-// Next returns the dot of the next event of r.
+// Next returns the dot for r's next event.
 func (v VV) Next(r ReplicaID) Dot { return Dot{r, v.Get(r) + 1} }
 
-// With returns a copy of v that holds the events of d.Replica up to d, and no others of it.
+// With returns a copy of v in which d is the latest event of d.Replica.
 func (v VV) With(d Dot) VV {
 	i, known := v.find(d.Replica)
 	z := append(append(make(VV, 0, len(v)+1), v[:i]...), d)
@@ -92,14 +93,15 @@ func (v VV) With(d Dot) VV {
 	return append(z, v[i:]...)
 }
 
-// span is the events of one replica that a delta covers, (base, end], where it needs base.
+// span is the interval (base, end] of one replica's events that a delta covers. The delta depends on the events up to
+// base.
 type span struct {
 	replica   ReplicaID
 	base, end uint64
 }
 
-// nextSpan takes the span of the least replica off a delta's vectors. The replicas of base are
-// among those of end.
+// nextSpan returns the span of the first replica in a delta's vectors, and the remainder of both vectors. Every replica
+// in base must also be in end.
 func nextSpan(base, end VV) (s span, restBase, restEnd VV) {
 	s = span{replica: end[0].Replica, end: end[0].Seq}
 	if len(base) > 0 && base[0].Replica == s.replica {
@@ -108,8 +110,8 @@ func nextSpan(base, end VV) (s span, restBase, restEnd VV) {
 	return s, base, end[1:]
 }
 
-// unite merges two spans of one replica. Spans that touch become one; of spans that do not, the
-// events up to the greater base are no longer covered but needed.
+// unite merges two spans of one replica. Spans that touch or overlap become their union. If there is a gap, the result
+// is the later span, so the earlier span's events become a dependency instead of content.
 func (s span) unite(t span) span {
 	u := span{s.replica, max(s.base, t.base), max(s.end, t.end)}
 	if s.base <= t.end && t.base <= s.end {
@@ -118,8 +120,8 @@ func (s span) unite(t span) span {
 	return u
 }
 
-// uniteSpans merges the intervals (aBase, aEnd] and (bBase, bEnd] per replica, into the storage of
-// zBase and zEnd.
+// uniteSpans merges the intervals (aBase, aEnd] and (bBase, bEnd] replica by replica, and appends the result to zBase
+// and zEnd.
 func uniteSpans(zBase, zEnd, aBase, aEnd, bBase, bEnd VV) (base, end VV) {
 	for len(aEnd) > 0 || len(bEnd) > 0 {
 		var s, t span

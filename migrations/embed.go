@@ -1,22 +1,23 @@
-// Package migrations holds the schemas of the stores, one folder per database, as goose migrations.
+// Package migrations embeds the database schemas as goose migrations, with one directory per database.
 package migrations
 
 import "embed"
 
-// SQLite is the schema of package cart/sqlite, in the folder sqlite.
+// SQLite holds the schema of package cart/sqlite, in the directory sqlite.
 //
 //go:embed sqlite/*.sql
 var SQLite embed.FS
 
-// Postgres is the schema of package cart/postgres, in the folder postgres.
+// Postgres holds the schema of package cart/postgres, in the directory postgres.
 //
 //go:embed postgres/*.sql
 var Postgres embed.FS
 
-// Ledger is the schemas of the checkout ledger, in the folders ledger/sqlite and ledger/postgres.
+// Ledger holds the schemas of the checkout ledger, in the directories ledger/sqlite and ledger/postgres.
 //
 //go:embed ledger
 var Ledger embed.FS
 
-// LedgerVersions is the table that counts the ledger's migrations, apart from those of carts in the same database.
+// LedgerVersions is the name of the ledger's goose version table. It is separate from that of the carts, which may be
+// in the same database.
 const LedgerVersions = "cartd_ledger_db_version"

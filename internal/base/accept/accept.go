@@ -1,4 +1,4 @@
-// Package accept tells which encodings of an answer a client takes.
+// Package accept determines which response encodings an HTTP client accepts.
 package accept
 
 import (
@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Gzip reports whether the Accept-Encoding of a request names gzip, with a weight that is not 0. [RFC 9110, 12.5.3]
+// Gzip reports whether the Accept-Encoding header in h lists gzip with a nonzero weight (RFC 9110, 12.5.3).
 func Gzip(h http.Header) bool {
 	for value := range strings.SplitSeq(strings.Join(h["Accept-Encoding"], ","), ",") {
 		name, parameter, _ := strings.Cut(strings.ToLower(value), ";")

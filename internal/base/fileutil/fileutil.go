@@ -1,9 +1,9 @@
-// Package fileutil hides how operating systems differ about files: owners, permissions, syncing and limits.
+// Package fileutil provides portable access to file ownership, permissions, syncing and limits.
 package fileutil
 
 import "io/fs"
 
-// OthersMayRead reports whether users who are neither the owner of a file nor in its group may read it.
+// OthersMayRead reports whether info describes a world-readable regular file.
 func OthersMayRead(info fs.FileInfo) bool {
 	return info.Mode().IsRegular() && info.Mode().Perm()&0o004 != 0
 }

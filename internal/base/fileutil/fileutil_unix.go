@@ -10,7 +10,7 @@ import (
 	"syscall"
 )
 
-// ChownLike makes the owner of one file that of another.
+// ChownLike gives f the same owner and group as the file that like describes.
 func ChownLike(f *os.File, like fs.FileInfo) error {
 	owner, ok := like.Sys().(*syscall.Stat_t)
 	if !ok {
@@ -19,7 +19,7 @@ func ChownLike(f *os.File, like fs.FileInfo) error {
 	return f.Chown(int(owner.Uid), int(owner.Gid))
 }
 
-// SyncDir makes what was renamed in a directory survive a loss of power.
+// SyncDir syncs a directory, so that renames in it survive a power failure.
 func SyncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {
@@ -28,17 +28,17 @@ func SyncDir(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// IsOwn reports whether something is a file, and no link, of the user that the process runs as: in a folder that all share,
-// others could put there what they like.
+// IsOwn reports whether info describes a regular file that the process's user owns. Use it in shared directories, in
+// which other users could plant files or symbolic links.
 func IsOwn(info fs.FileInfo) bool { return info.Mode().IsRegular() && Owns(info) }
 
-// Owns reports whether something belongs to the user that the process runs as.
+// Owns reports whether the process's effective user owns the file that info describes.
 func Owns(info fs.FileInfo) bool {
 	owner, ok := info.Sys().(*syscall.Stat_t)
 	return ok && int(owner.Uid) == os.Geteuid()
 }
 
-// MaxOpen returns how many files, connections included, the process may have open.
+// MaxOpen returns the process's limit on open files, which includes connections.
 func MaxOpen() int {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {

@@ -12,11 +12,12 @@ func ChownLike(*os.File, fs.FileInfo) error { return nil }
 // SyncDir does nothing: directories cannot be synced.
 func SyncDir(string) error { return nil }
 
-// IsOwn reports whether something is a file, and no link: each user has a temporary folder of his own.
+// IsOwn reports whether info describes a regular file. It does not check the owner, because each user has a private
+// temporary directory.
 func IsOwn(info fs.FileInfo) bool { return info.Mode().IsRegular() }
 
-// Owns reports whether something belongs to the user that the process runs as, which is taken for granted.
+// Owns always returns true: the process's user is assumed to own the file.
 func Owns(fs.FileInfo) bool { return true }
 
-// MaxOpen returns how many files, connections included, the process may have open: there is no limit.
+// MaxOpen returns math.MaxInt, because there is no limit on open files.
 func MaxOpen() int { return math.MaxInt }

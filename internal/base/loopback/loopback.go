@@ -1,8 +1,8 @@
-// Package loopback keeps web pages away from listeners that are meant for this machine alone.
+// Package loopback protects listeners that are meant only for the local machine from web pages.
 //
-// Listening on the loopback does not: a browser on the machine connects for any page. The page can read the answers if its
-// owner points its name at 127.0.0.1 (DNS rebinding), which [Hosts.Only] prevents. Without that it can still send requests,
-// which [CrossOrigin] recognises.
+// Binding to the loopback interface is not enough, because a local browser connects on behalf of any page. A page can
+// read the responses if its owner points its host name at 127.0.0.1 (DNS rebinding); [Hosts.Only] prevents that. Even
+// without rebinding, a page can send requests; [CrossOrigin] detects those.
 package loopback
 
 import (
@@ -16,12 +16,13 @@ import (
 	"strings"
 )
 
-// Hosts are the names and addresses that a listener answers beside those of the loopback. Ports do not count.
+// Hosts lists the host names and IP addresses that a listener serves in addition to the loopback ones. Ports are
+// ignored.
 type Hosts []string
 
 var hostName = regexp.MustCompile(`^[a-z0-9_-]+(\.[a-z0-9_-]+)*$`)
 
-// Check refuses what no request could name as its host.
+// Check returns an error if an entry is neither a valid host name nor an IP address.
 func (h Hosts) Check() error {
 	for _, host := range h {
 		name := canonical(host)
@@ -32,7 +33,7 @@ func (h Hosts) Check() error {
 	return nil
 }
 
-// Only answers 421 to requests for any other host.
+// Only wraps next so that requests get a 421 response unless their host is a loopback host or is in h.
 func (h Hosts) Only(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if h.allow(canonical(r.Host)) {
@@ -42,7 +43,7 @@ func (h Hosts) Only(next http.Handler) http.Handler {
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.Header().Set("Cache-Control", "no-store")
 		w.WriteHeader(http.StatusMisdirectedRequest)
-		_ = json.NewEncoder(w).Encode(map[string]any{ // who asked may be gone
+		_ = json.NewEncoder(w).Encode(map[string]any{ // the client may have disconnected
 			"type": "/problems/forbidden", "title": "Host not allowed", "status": http.StatusMisdirectedRequest,
 			"detail": "Use localhost or 127.0.0.1, or start cartd with this host as --dev-host.", "instance": r.URL.Path,
 		})
@@ -50,7 +51,7 @@ func (h Hosts) Only(next http.Handler) http.Handler {
 }
 
 func (h Hosts) allow(name string) bool {
-	// No browser leaves the host out, and nobody can register a name under localhost. [RFC 6761, 6.3]
+	// Browsers always send a host, and names under localhost cannot be registered (RFC 6761, 6.3).
 	if name == "" || name == "localhost" || strings.HasSuffix(name, ".localhost") {
 		return true
 	}
@@ -61,7 +62,7 @@ func (h Hosts) allow(name string) bool {
 	return err == nil && a.IsLoopback()
 }
 
-// canonical returns a host in lower case, without port, brackets and final dot.
+// canonical returns host in lower case, without its port, brackets or trailing dot.
 func canonical(host string) string {
 	if bareIPv6 := strings.Count(host, ":") > 1 && host[0] != '['; !bareIPv6 {
 		host = (&url.URL{Host: host}).Hostname()
@@ -69,13 +70,13 @@ func canonical(host string) string {
 	return strings.ToLower(strings.TrimSuffix(host, "."))
 }
 
-// CrossOrigin reports whether a browser says that a page of another origin has caused a request. Unlike
-// [http.CrossOriginProtection] it does not take GET for harmless.
+// CrossOrigin reports whether the browser's headers show that a page from another origin caused r. Unlike
+// [http.CrossOriginProtection], it does not exempt GET requests.
 func CrossOrigin(r *http.Request) bool {
 	if site := r.Header.Get("Sec-Fetch-Site"); site != "" {
 		return site != "same-origin" && site != "none"
 	}
-	for _, header := range []string{"Origin", "Referer"} { // without TLS, only the loopback's own names get the former
+	for _, header := range []string{"Origin", "Referer"} { // without TLS, browsers send Sec-Fetch-Site only to loopback hosts
 		if value := r.Header.Get(header); value != "" {
 			page, err := url.Parse(value)
 			return err != nil || page.Host != r.Host

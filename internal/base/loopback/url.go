@@ -6,8 +6,8 @@ import (
 	"net/url"
 )
 
-// CheckURL refuses a URL whose traffic others could read or forge: it has to be https, or stay on this machine. The error does
-// not show the URL, which may hold a secret.
+// CheckURL returns an error unless raw is an https URL or an http URL of a loopback host. Traffic to any other URL
+// could be read or forged. The error omits the URL, which may contain a secret.
 func CheckURL(raw string) error {
 	u, err := url.Parse(raw)
 	if err != nil || u.Hostname() == "" || u.Scheme != "https" && u.Scheme != "http" {

@@ -2,7 +2,8 @@ package offheap
 
 import "sync/atomic"
 
-// leastMapped keeps small blocks on the heap, where they need neither whole pages nor a system call.
+// minMapped is the smallest block size that is mapped. Smaller blocks stay on the heap, which needs neither whole pages
+// nor a system call.
 const minMapped = 8 << 10
 
 var mapped atomic.Int64
@@ -10,7 +11,7 @@ var mapped atomic.Int64
 // Mapped returns how many bytes the process has mapped for its tables and logs.
 func Mapped() int64 { return mapped.Load() }
 
-// block is zeroed memory. Mapped pages take none until they are written to.
+// block is a zeroed piece of memory. Mapped pages use no physical memory until they are written.
 type block struct {
 	bytes  []byte
 	mapped bool
@@ -18,7 +19,7 @@ type block struct {
 
 func allocate(size int) block {
 	if size >= minMapped {
-		if b, err := mapMemory(size); err == nil { // else the process may only be out of mappings
+		if b, err := mapMemory(size); err == nil { // on failure use the heap: the process may only have run out of mappings
 			mapped.Add(int64(size))
 			return block{b, true}
 		}

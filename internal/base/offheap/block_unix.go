@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// mapMemory avoids unix.Mmap, which lists every mapping on the heap.
+// mapMemory maps size bytes of anonymous memory. It avoids unix.Mmap, which tracks every mapping on the Go heap.
 func mapMemory(size int) ([]byte, error) {
 	p, err := unix.MmapPtr(-1, 0, nil, uintptr(size), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
 	if err != nil {
@@ -19,6 +19,6 @@ func mapMemory(size int) ([]byte, error) {
 
 func unmapMemory(b []byte) {
 	if unix.MunmapPtr(unsafe.Pointer(&b[0]), uintptr(len(b))) != nil {
-		_ = unix.Madvise(b, unix.MADV_DONTNEED) // the hole would be one mapping too many: the pages can go all the same
+		_ = unix.Madvise(b, unix.MADV_DONTNEED) // splitting the mapping would exceed the limit, but the pages can still be freed
 	}
 }

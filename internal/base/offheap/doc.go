@@ -1,10 +1,12 @@
-// Package offheap has containers for millions of entries that cost the garbage collector nothing: a [Table] of numbers and a [Log]
-// of byte strings, both by keys of 16 bytes. They hold no pointers, and beyond a few kilobytes they lie in memory that is mapped
-// from the system, so they are neither scanned nor counted when the heap is allowed to double.
+// Package offheap provides containers that hold millions of entries without garbage collection overhead: a [Table] of
+// integers and a [Log] of byte strings, both with 16-byte keys. They contain no pointers. Beyond a few kilobytes they
+// use memory mapped from the operating system, which the collector neither scans nor counts toward its heap target.
 //
-// Their zero values are empty. They are not safe for concurrent use, and their memory is given back by Clear, never by the collector.
-// They grow and shrink by copying all that they hold, so callers that mind pauses spread their keys over many.
+// The zero value of each container is empty and ready to use. The containers are not safe for concurrent use. Call
+// Clear to release their memory, because the collector never does. Resizing copies all entries, so callers that need
+// short pauses should shard their keys over many containers.
 package offheap
 
-// Key names an entry. Its hash has no secret, so that runs can be repeated: keys must not be of an adversary's choosing.
+// Key identifies an entry. Keys are hashed without a secret seed, so that runs are reproducible. An adversary must
+// therefore not be able to choose them.
 type Key = [16]byte

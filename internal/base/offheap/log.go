@@ -5,22 +5,23 @@ import (
 	"iter"
 )
 
-// Log maps keys to byte strings of less than 4 GiB, and keeps them in the order in which they were put.
+// Log maps keys to byte strings of less than 4 GiB, and keeps its entries in insertion order.
 //
-// The strings that it hands out are its own memory, which the next Put, Compact or Clear may unmap: copy what is needed for longer.
+// Returned values point into the log's memory, which the next Put, Compact or Clear may unmap. Copy a value to keep it
+// longer.
 type Log struct {
 	records    block
 	offsets    Table
-	start, end int // of the oldest record that is live, and of the last record
-	live       int // bytes
+	start, end int // offsets of the oldest live record and of the end of the last record
+	live       int // bytes in live records
 }
 
-// record is a byte that tells whether it is live, a key, the length of the value, and the value.
+// record is the encoding of one entry: a liveness byte, the key, the value's length, and the value.
 type record []byte
 
 const headerSize = 1 + len(Key{}) + 4
 
-// Overhead is about how many bytes an entry takes beside its value.
+// Overhead is the approximate number of bytes that a [Log] entry needs in addition to its value.
 const Overhead = headerSize + cellSize*7/5
 
 func (r record) live() bool    { return r[0] != 0 }
@@ -45,7 +46,7 @@ func (l *Log) Get(key Key) (value []byte, ok bool) {
 	return l.at(int(offset)).value(), true
 }
 
-// Oldest returns the entry that was put first.
+// Oldest returns the least recently put entry, or false if the log is empty.
 func (l *Log) Oldest() (key Key, value []byte, ok bool) {
 	for key, value := range l.All() {
 		return key, value, true
@@ -53,7 +54,7 @@ func (l *Log) Oldest() (key Key, value []byte, ok bool) {
 	return key, nil, false
 }
 
-// All yields the entries, oldest first. Meanwhile they may be deleted.
+// All returns an iterator over the entries, oldest first. Entries may be deleted during iteration.
 func (l *Log) All() iter.Seq2[Key, []byte] {
 	return func(yield func(Key, []byte) bool) {
 		for offset := l.start; offset < l.end; {
@@ -65,7 +66,7 @@ func (l *Log) All() iter.Seq2[Key, []byte] {
 	}
 }
 
-// Put makes a copy of value the newest entry, in place of any that the key had.
+// Put stores a copy of value as the newest entry, replacing any existing entry for key.
 func (l *Log) Put(key Key, value []byte) {
 	l.Delete(key)
 	if size := headerSize + len(value); l.end+size > len(l.records.bytes) {
@@ -74,7 +75,7 @@ func (l *Log) Put(key Key, value []byte) {
 	l.append(key, value)
 }
 
-// Delete removes a key, if it is there. It moves no value: the room is won back by a later Put or Compact.
+// Delete removes key, if present. It moves no values; a later Put or Compact reclaims the space.
 func (l *Log) Delete(key Key) {
 	offset, ok := l.offsets.Get(key)
 	if !ok {
@@ -89,7 +90,8 @@ func (l *Log) Delete(key Key) {
 	}
 }
 
-// Compact gives back the room of deleted entries if they take an eighth of what the others do, and reports whether it did.
+// Compact reclaims the space of deleted entries if it exceeds an eighth of the space of the live ones. It reports
+// whether it did so.
 func (l *Log) Compact() bool {
 	if l.end-l.live <= l.live/8 {
 		return false
@@ -98,14 +100,14 @@ func (l *Log) Compact() bool {
 	return true
 }
 
-// Clear empties the log and gives its memory back.
+// Clear empties the log and releases its memory.
 func (l *Log) Clear() {
 	l.records.free()
 	l.offsets.Clear()
 	*l = Log{}
 }
 
-// rewrite moves the live records to a block with room for some bytes more, and for a quarter of themselves.
+// rewrite copies the live records to a new block, whose spare capacity is a quarter of their size plus more bytes.
 func (l *Log) rewrite(more int) {
 	old := *l
 	*l = Log{records: allocate(l.live + l.live/4 + more), offsets: l.offsets}

@@ -8,13 +8,13 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Table maps keys to numbers, by open addressing with linear probing.
+// Table is a hash map from keys to uint64 values. It uses open addressing with linear probing.
 type Table struct {
 	cells block
 	len   int
 }
 
-// cell is a byte that tells whether it is taken, a key and its number.
+// cell is one position in the table: an occupancy byte, a key and a value.
 type cell [cellSize]byte
 
 const cellSize = 1 + len(Key{}) + 8
@@ -31,7 +31,7 @@ func (c *cell) set(key Key, value uint64) {
 // Len returns the number of keys.
 func (t *Table) Len() int { return t.len }
 
-// Get returns the number of a key, or 0 and false.
+// Get returns the value of key, or 0 and false if key is absent.
 func (t *Table) Get(key Key) (value uint64, ok bool) {
 	if t.len == 0 {
 		return 0, false
@@ -40,7 +40,7 @@ func (t *Table) Get(key Key) (value uint64, ok bool) {
 	return c.value(), c.taken()
 }
 
-// Set gives a key a number.
+// Set sets the value of key.
 func (t *Table) Set(key Key, value uint64) {
 	if _, ok := t.Get(key); !ok {
 		if t.len++; t.len*5 > t.capacity()*4 {
@@ -50,12 +50,13 @@ func (t *Table) Set(key Key, value uint64) {
 	t.cell(t.probe(&key)).set(key, value)
 }
 
-// Delete removes a key, if it is there.
+// Delete removes key, if present.
 func (t *Table) Delete(key Key) {
 	if _, ok := t.Get(key); !ok {
 		return
 	}
-	// Keys that had to pass the hole move back into it, so no tombstone is needed. [Knuth, TAOCP 6.4, Algorithm R]
+	// Move back the keys whose probe sequence crosses the hole, so that no tombstone is needed (Knuth, TAOCP 6.4,
+	// Algorithm R).
 	hole := t.probe(&key)
 	for i := t.next(hole); t.cell(i).taken(); i = t.next(i) {
 		if t.distance(t.home(t.cell(i).key()), i) >= t.distance(hole, i) {
@@ -68,7 +69,8 @@ func (t *Table) Delete(key Key) {
 	}
 }
 
-// All yields the keys and their numbers. Meanwhile numbers may be set, but no key added or deleted.
+// All returns an iterator over the keys and values. During iteration, values may be changed, but keys must not be added
+// or deleted.
 func (t *Table) All() iter.Seq2[Key, uint64] {
 	return func(yield func(Key, uint64) bool) {
 		for i := range t.capacity() {
@@ -79,13 +81,14 @@ func (t *Table) All() iter.Seq2[Key, uint64] {
 	}
 }
 
-// Clear empties the table and gives its memory back.
+// Clear empties the table and releases its memory.
 func (t *Table) Clear() {
 	t.cells.free()
 	*t = Table{}
 }
 
-// resize leaves the table two thirds full. Less would take fewer resizes, but a table's cells are all touched, and so resident.
+// resize rehashes the table to a load factor of two thirds. A lower factor would need fewer resizes but more physical
+// memory, because every page of a table gets touched.
 func (t *Table) resize() {
 	old := *t
 	t.cells = allocate((3*t.len + 1) / 2 * cellSize)
@@ -95,7 +98,7 @@ func (t *Table) resize() {
 	old.Clear()
 }
 
-// probe returns the cell of a key, or the free one in which it belongs.
+// probe returns the index of the cell that holds key, or of the free cell in which key would be inserted.
 func (t *Table) probe(key *Key) int {
 	i := t.home(key)
 	for t.cell(i).taken() && *t.cell(i).key() != *key {

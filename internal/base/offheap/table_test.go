@@ -13,7 +13,7 @@ func keyOf(n int) (key Key) {
 	return key
 }
 
-// runs draws consecutive keys, enough of them to cross between the heap and mapped memory.
+// runs generates consecutive keys, enough to move a container between the heap and mapped memory.
 var runs = rapid.Custom(func(t *rapid.T) (keys []Key) {
 	first := rapid.IntRange(0, 300).Draw(t, "first")
 	for i := range rapid.IntRange(1, 300).Draw(t, "keys") {

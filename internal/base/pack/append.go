@@ -1,6 +1,6 @@
-// Package pack writes and reads the msgpack values that states, deltas, frames and the metadata of members are made of.
-// Unlike the msgpack library it works on slices without allocating, bounds every length, and can insist on the shortest
-// form of a value, which is the one that it writes.
+// Package pack encodes and decodes the msgpack values in states, deltas, frames and member metadata. Unlike the msgpack
+// library, it works on slices without allocating and bounds every length. It always writes the shortest form of a
+// value, and can require that form when reading.
 package pack
 
 import (
@@ -80,7 +80,7 @@ func AppendBytes(b, v []byte) []byte {
 	return append(b, v...)
 }
 
-// AppendArray appends the length of an array, whose elements are to follow.
+// AppendArray appends the header of an array of n elements. The caller appends the elements.
 func AppendArray(b []byte, n int) []byte {
 	switch {
 	case n < 16:

@@ -11,7 +11,8 @@ import (
 
 var errBad = errors.New("bad")
 
-// agrees checks that a value is written as the msgpack library does it, is read back, and is refused when cut off.
+// checkRoundTrip checks that v encodes as in the msgpack library, that it decodes again, and that a truncated encoding
+// is rejected.
 func checkRoundTrip[T any](t *testing.T, v T, write func([]byte, T) []byte, read func(*Reader) T) {
 	t.Helper()
 	var want bytes.Buffer

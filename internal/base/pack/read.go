@@ -6,7 +6,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
 )
 
-// Reader takes values off a slice and keeps the first error; after one it returns zeros.
+// Reader decodes values from a byte slice. It records the first error, after which all reads return zero values.
 type Reader struct {
 	b         []byte
 	err       error
@@ -17,8 +17,8 @@ type Reader struct {
 // NewReader returns a Reader of b whose errors wrap malformed.
 func NewReader(b []byte, malformed error) Reader { return Reader{b: b, malformed: malformed} }
 
-// NewCanonicalReader returns a Reader that also refuses any form of a value but the shortest, so that equal values are
-// equal bytes, wherever the bytes come from.
+// NewCanonicalReader is like [NewReader], but the Reader rejects any value that is not in its shortest form. Equal
+// values then have equal encodings, regardless of their source.
 func NewCanonicalReader(b []byte, malformed error) Reader {
 	return Reader{b: b, malformed: malformed, canonical: true}
 }
@@ -29,7 +29,7 @@ func (r *Reader) Err() error { return r.err }
 // Rest returns the bytes that have not been read.
 func (r *Reader) Rest() []byte { return r.b }
 
-// Failf ends the reading with an error.
+// Failf records an error, unless there already is one, and discards the remaining input.
 func (r *Reader) Failf(format string, args ...any) {
 	if r.err == nil {
 		r.err = fmt.Errorf("%w: %s", r.malformed, fmt.Sprintf(format, args...))
@@ -37,14 +37,14 @@ func (r *Reader) Failf(format string, args ...any) {
 	r.b = nil
 }
 
-// End fails if there is something left.
+// End fails if any input is unread.
 func (r *Reader) End() {
 	if len(r.b) > 0 {
 		r.Failf("%d trailing bytes", len(r.b))
 	}
 }
 
-// Take returns the next n raw bytes, or nil.
+// Take returns the next n raw bytes. If fewer remain, it fails and returns nil.
 func (r *Reader) Take(n int) []byte {
 	if n > len(r.b) {
 		r.Failf("unexpected end of data")
@@ -55,7 +55,7 @@ func (r *Reader) Take(n int) []byte {
 	return b
 }
 
-// BigEndian reads an unsigned number of size raw bytes.
+// BigEndian reads size raw bytes as a big-endian unsigned integer.
 func (r *Reader) BigEndian(size int) (n uint64) {
 	for _, c := range r.Take(size) {
 		n = n<<8 | uint64(c)
@@ -73,8 +73,8 @@ func (r *Reader) code() byte {
 	return c
 }
 
-// operand reads the number that follows a code. Its type has forms of 1, 2, 4 and 8 bytes, which form counts from 0, and
-// numbers below fixed fit into the code itself.
+// operand reads the integer that follows a type code. form is 0, 1, 2 or 3 for an operand of 1, 2, 4 or 8 bytes. Values
+// below fixed fit into the code itself, so they are not canonical as an operand.
 func (r *Reader) operand(form byte, fixed uint64) uint64 {
 	size, minimum := 1<<form, fixed
 	if size > 1 {
@@ -83,7 +83,8 @@ func (r *Reader) operand(form byte, fixed uint64) uint64 {
 	return r.atLeast(minimum, size)
 }
 
-// atLeast reads a number of size bytes, which has a shorter form if it is less than least.
+// atLeast reads an integer of size bytes. A canonical Reader fails if the value is below minimum, because it then has a
+// shorter form.
 func (r *Reader) atLeast(minimum uint64, size int) uint64 {
 	n := r.BigEndian(size)
 	if r.canonical && n < minimum {
@@ -137,7 +138,7 @@ func (r *Reader) Bool() bool {
 	return c == msgpcode.True
 }
 
-// Nil reports whether a nil comes next, and skips it.
+// Nil reports whether the next value is nil, and if so consumes it.
 func (r *Reader) Nil() bool {
 	if len(r.b) == 0 || r.b[0] != msgpcode.Nil {
 		return false
@@ -146,8 +147,8 @@ func (r *Reader) Nil() bool {
 	return true
 }
 
-// Array reads the length of an array whose elements take at least size bytes each. It refuses one that the remaining
-// bytes cannot fill, so the caller may allocate by it.
+// Array reads the length of an array whose elements take at least size bytes each. It fails if the remaining input is
+// too short for that many, so the caller can safely allocate by the result.
 func (r *Reader) Array(size int) int {
 	var n uint64
 	switch c := r.code(); {
@@ -163,7 +164,7 @@ func (r *Reader) Array(size int) int {
 	return r.fitting(n, size)
 }
 
-// Count is Array for a length that was written as an unsigned number.
+// Count is like [Reader.Array] for a length that was written as an unsigned integer.
 func (r *Reader) Count(size int) int { return r.fitting(r.Uint(), size) }
 
 func (r *Reader) fitting(n uint64, size int) int {
@@ -187,7 +188,7 @@ func (r *Reader) Bytes(limit int) []byte {
 // Text reads a string of up to limit bytes.
 func (r *Reader) Text(limit int) string { return string(r.TextBytes(limit)) }
 
-// TextBytes is Text without a copy.
+// TextBytes is like [Reader.Text], but returns a slice of the input instead of a copy.
 func (r *Reader) TextBytes(limit int) []byte {
 	var n uint64
 	switch c := r.code(); {
@@ -209,7 +210,7 @@ func (r *Reader) limited(n uint64, limit int) []byte {
 	return r.Take(int(n))
 }
 
-// ID fills id with a byte string of just that length.
+// ID reads a byte string into id. It fails unless the string has exactly len(id) bytes.
 func (r *Reader) ID(id []byte) {
 	if n := copy(id, r.Bytes(len(id))); n != len(id) {
 		r.Failf("id has the wrong length (%d bytes)", n)

@@ -1,4 +1,5 @@
-// Package program has what cartd and cartload tell of themselves: which build they are, and which commands they have.
+// Package program describes the cartd and cartload programs: their build, their commands, and the environment variables
+// of their flags.
 package program
 
 import (
@@ -9,18 +10,19 @@ import (
 	"sync"
 )
 
-// Set by make dist through the linker. Since go install knows no commit, make module writes the last two into these lines.
+// make dist sets these variables through the linker. Builds by go install have no commit information, so make module
+// writes revision and date into these lines.
 var (
 	version  = ""
 	revision = ""
 	date     = ""
 )
 
-// Build says what a program was made from.
+// Build identifies the source and toolchain that a program was built from.
 type Build struct {
-	Version   string // as v0.1.0, or "(devel)"
-	Revision  string // the commit, or empty where it is not known
-	Date      string // of the commit, in RFC 3339
+	Version   string // such as v0.1.0, or "(devel)"
+	Revision  string // the commit, or empty if unknown
+	Date      string // the commit's date, in RFC 3339 format
 	GoVersion string
 }
 
@@ -46,7 +48,7 @@ func buildOf(info *debug.BuildInfo) Build {
 // Short returns the versions of the program and of Go.
 func (b Build) Short() string { return b.Version + " " + b.GoVersion }
 
-// String adds the commit and its date, where they are known.
+// String is like [Build.Short], but adds the commit and its date if they are known.
 func (b Build) String() string {
 	if b.Revision == "" {
 		return b.Short()

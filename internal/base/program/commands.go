@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// AddCommands gives a program the command version, the flag --version, and the hidden command __outline. From what that prints
-// the man pages and docs/configuration.md are written, so that no program needs a typesetter linked in.
-// noArgs is how the program refuses arguments.
+// AddCommands adds the version command, the --version flag and the hidden __outline command to root. The man pages and
+// docs/configuration.md are generated from the output of __outline, so that the programs need not link a documentation
+// generator. noArgs is the program's validator for commands without arguments.
 func AddCommands(root *cobra.Command, noArgs cobra.PositionalArgs) {
 	printVersion := func(cmd *cobra.Command, _ []string) error {
 		_, err := fmt.Fprintln(cmd.OutOrStdout(), root.Name(), ThisBuild())
@@ -23,7 +23,8 @@ func AddCommands(root *cobra.Command, noArgs cobra.PositionalArgs) {
 		&cobra.Command{Use: "version", Short: "Print the version, with its commit and date", Args: noArgs, RunE: printVersion},
 		&cobra.Command{Use: "__outline", Hidden: true, Args: noArgs, RunE: printOutline},
 	)
-	// Cobra's own flag has other words, and a template for them would keep the linker from dropping unused methods.
+	// Cobra's own --version flag prints a different text. Changing it takes a template, which would stop the linker
+	// from dropping unused methods.
 	asked, otherwise := root.Flags().Bool("version", false, "print the version, with its commit and date"), root.RunE
 	root.RunE = func(cmd *cobra.Command, args []string) error {
 		if *asked {
@@ -33,14 +34,14 @@ func AddCommands(root *cobra.Command, noArgs cobra.PositionalArgs) {
 	}
 }
 
-// Outline is what the help says of a command and of those below it.
+// Outline holds the help of a command and its subcommands.
 type Outline struct {
 	Use, Short, Long, Example string
 	Flags                     []Flag
 	Commands                  []Outline
 }
 
-// Flag describes a flag of a command. Variable is empty if it has none.
+// Flag describes a command's flag. Variable is the name of its environment variable, or empty if it has none.
 type Flag struct{ Name, Shorthand, Type, Default, Usage, Variable string }
 
 func outlineOf(cmd *cobra.Command) Outline {

@@ -1,8 +1,9 @@
-// Package textfile turns a text file, as editors, shells and spreadsheets save it, into UTF-8.
+// Package textfile converts text files saved by editors, shells and spreadsheets to UTF-8.
 //
-// A byte order mark says what the file is, and is dropped. Without one, zeros in every other byte mean UTF-16. Any
-// other file is UTF-8, unless most of what is not ASCII in it cannot be: then it is Windows-1252. So a few stray
-// bytes do not garble all the rest; they are passed on, for the parser to say where they are. Ends of lines stay.
+// A byte order mark determines the encoding, and is removed. Without one, a zero in every other byte indicates UTF-16.
+// Any other file is UTF-8, unless most of its non-ASCII content is invalid UTF-8, in which case it is Windows-1252. A
+// few invalid bytes therefore do not garble the whole file; they are passed through so that the parser can report their
+// position. Line endings are preserved.
 package textfile
 
 import (
@@ -19,10 +20,10 @@ import (
 	"golang.org/x/text/encoding/unicode/utf32"
 )
 
-// Encoding is what a file was saved as, by the name that people know.
+// Encoding is the common name of a file's character encoding.
 type Encoding string
 
-// The encodings that are told apart. UTF-32 is known by its mark only.
+// The encodings that can be detected. UTF-32 is detected only by its byte order mark.
 const (
 	UTF8        Encoding = "UTF-8"
 	UTF16LE     Encoding = "UTF-16LE"
@@ -34,7 +35,7 @@ const (
 
 const (
 	bom      = "\ufeff"
-	headSize = 4 << 10 // bytes in which UTF-16 is looked for
+	headSize = 4 << 10 // number of bytes examined to detect UTF-16
 	pageSize = 64 << 10
 )
 
@@ -46,7 +47,7 @@ var codecs = map[Encoding]encoding.Encoding{
 	Windows1252: charmap.Windows1252,
 }
 
-// ReadFile returns the text of the file at path.
+// ReadFile reads the file at path and returns its contents as UTF-8.
 func ReadFile(path string) ([]byte, error) {
 	saved, err := os.ReadFile(path)
 	if err != nil {
@@ -55,17 +56,18 @@ func ReadFile(path string) ([]byte, error) {
 	return Decode(saved), nil
 }
 
-// Decode returns the text of a file that is in memory.
+// Decode converts the file contents saved to UTF-8.
 func Decode(saved []byte) []byte {
-	// Memory can be read, and decoders put U+FFFD for what they do not understand.
+	// Neither call can fail: the input is in memory, and the decoders replace invalid input with U+FFFD.
 	r, _, _ := NewReader(bytes.NewReader(saved))
 	text, _ := io.ReadAll(r)
 	return text
 }
 
-// NewReader returns the text of r as a stream, and what it was saved as. Its errors are those of r.
+// NewReader returns a reader that converts r to UTF-8, and the detected encoding. It fails only if r does.
 //
-// The last byte may decide, so r is read twice if it can seek. If it cannot, as a pipe, all of it is kept in memory.
+// Detection may depend on the last byte, so a seekable r is read twice. Any other r, such as a pipe, is buffered in
+// memory entirely.
 func NewReader(r io.Reader) (io.Reader, Encoding, error) {
 	file, start, err := rewindable(r)
 	if err != nil {
@@ -83,7 +85,7 @@ func NewReader(r io.Reader) (io.Reader, Encoding, error) {
 	if saved != UTF8 {
 		buffered = bufio.NewReader(codecs[saved].NewDecoder().Reader(buffered))
 	}
-	// A tool that took the mark for text has put another before it.
+	// There may be several byte order marks, if a tool treated one as text and added its own.
 	for {
 		head, err := buffered.Peek(len(bom))
 		if err != nil && !errors.Is(err, io.EOF) {
@@ -96,7 +98,7 @@ func NewReader(r io.Reader) (io.Reader, Encoding, error) {
 	}
 }
 
-// rewindable returns what r has left, and the offset at which that begins.
+// rewindable returns a seekable reader of the unread part of r, and the offset at which that part starts.
 func rewindable(r io.Reader) (io.ReadSeeker, int64, error) {
 	if file, ok := r.(io.ReadSeeker); ok {
 		if start, err := file.Seek(0, io.SeekCurrent); err == nil {
@@ -118,7 +120,8 @@ func detect(r *bufio.Reader) (Encoding, error) {
 	return byMajority(r)
 }
 
-// byHead knows a file by its mark, or by the zeros that UTF-16 has beside digits, separators and Latin letters.
+// byHead detects the encoding from a byte order mark, or from the zero bytes that UTF-16 has in digits, separators and
+// Latin letters. It returns false if head shows neither.
 func byHead(head []byte) (Encoding, bool) {
 	var zeros [2]int // at even and at odd offsets
 	for i, b := range head {
@@ -146,7 +149,8 @@ func byHead(head []byte) (Encoding, bool) {
 	return "", false
 }
 
-// byMajority reads r to its end, and weighs the longer sequences of UTF-8 against the bytes that are part of none.
+// byMajority reads all of r. It returns Windows-1252 if invalid bytes outnumber valid multibyte UTF-8 sequences, and
+// UTF-8 otherwise.
 func byMajority(r *bufio.Reader) (Encoding, error) {
 	var sequences, invalid int
 	for last := false; !last; {
