@@ -63,22 +63,22 @@ func (c *Core) Announce(topic, value string) error {
 func (c *Core) Announcements(topic string) (others []Announcement, complete bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	others, complete = c.peersAnnouncements(), c.heardPeers() && !c.awaitsRegions()
-	for _, r := range c.records() {
+	others, complete = c.peerAnnouncementsLocked(), c.heardAllPeersLocked() && !c.awaitsRegionsLocked()
+	for _, r := range c.recordsLocked() {
 		others, complete = append(others, r.Announcements...), complete && r.Announced
 	}
 	return slices.DeleteFunc(others, func(a Announcement) bool { return a.Topic != topic }), complete
 }
 
 // heardPeers reports whether all that run in this region have told what they announce. The mutex is held.
-func (c *Core) heardPeers() bool {
-	return !slices.ContainsFunc(c.peers, func(p *peer) bool { return !p.bulletin.known && (p.up || p.member) && c.counts(p) })
+func (c *Core) heardAllPeersLocked() bool {
+	return !slices.ContainsFunc(c.peers, func(p *peer) bool { return !p.bulletin.known && (p.up || p.member) && c.isRelevantLocked(p) })
 }
 
 // peersAnnouncements returns those of the other processes of this region. The mutex is held.
-func (c *Core) peersAnnouncements() (all []Announcement) {
+func (c *Core) peerAnnouncementsLocked() (all []Announcement) {
 	for _, p := range c.peers {
-		if left := !p.up && p.leaves(); !left && c.counts(p) {
+		if left := !p.up && p.leaving(); !left && c.isRelevantLocked(p) {
 			all = append(all, p.bulletin.entries...)
 		}
 	}
@@ -86,7 +86,7 @@ func (c *Core) peersAnnouncements() (all []Announcement) {
 }
 
 // bulletinWith returns the bulletin of this process and of those that made the announcements. The mutex is held.
-func (c *Core) bulletinWith(all []Announcement) bulletin {
+func (c *Core) bulletinWithLocked(all []Announcement) bulletin {
 	for topic, value := range c.announced {
 		all = append(all, Announcement{Topic: topic, Value: value, Node: c.o.Self.Name, Nodes: 1})
 	}
@@ -106,24 +106,24 @@ func (c *Core) bulletinWith(all []Announcement) bulletin {
 
 // regionBulletin returns what this bridge tells of its region. One that has just started tells nothing before it has heard its
 // peers: that would replace what the others know. The mutex is held.
-func (c *Core) regionBulletin() bulletin {
-	if !c.informed && !c.heardPeers() {
+func (c *Core) regionBulletinLocked() bulletin {
+	if !c.heardPeersOnce && !c.heardAllPeersLocked() {
 		return bulletin{}
 	}
-	c.informed = len(c.peers) > 0
-	return c.bulletinWith(c.peersAnnouncements())
+	c.heardPeersOnce = len(c.peers) > 0
+	return c.bulletinWithLocked(c.peerAnnouncementsLocked())
 }
 
 // updateBulletin replaces one by news, if that is any, and has it passed on. The mutex is held.
-func (c *Core) updateBulletin(b *bulletin, news bulletin) {
-	if news.known && (!b.known || !slices.Equal(b.entries, news.entries)) {
-		*b, c.advertiseAt = news, c.o.Now()
+func (c *Core) updateBulletinLocked(b *bulletin, update bulletin) {
+	if update.known && (!b.known || !slices.Equal(b.entries, update.entries)) {
+		*b, c.advertiseAt = update, c.o.Now()
 	}
 }
 
-func appendBulletin(b []byte, z bulletin) []byte {
-	b = pack.AppendArray(b, len(z.entries))
-	for _, a := range z.entries {
+func appendBulletin(b []byte, board bulletin) []byte {
+	b = pack.AppendArray(b, len(board.entries))
+	for _, a := range board.entries {
 		b = pack.AppendBytes(pack.AppendBytes(b, []byte(a.Topic)), []byte(a.Value))
 		b = pack.AppendUint(pack.AppendBytes(b, []byte(a.Node)), uint64(a.Nodes))
 	}

@@ -10,7 +10,7 @@ import (
 func expectRegions(o *CoreOptions) { o.ExpectsRegions = true }
 
 // expectHeard fails unless all nodes but the speaker have heard everybody, and just this of the topic "key".
-func expectHeard(t *testing.T, s *scene, when string, speaker *actor, value string) {
+func expectHeard(t *testing.T, s *testCluster, when string, speaker *testNode, value string) {
 	t.Helper()
 	s.run(100 * time.Millisecond)
 	for _, a := range s.live() {
@@ -26,7 +26,7 @@ func expectHeard(t *testing.T, s *scene, when string, speaker *actor, value stri
 
 func TestAnnouncementsReachAllRegions(t *testing.T) {
 	s := connectedRegions(t, 3, "eu us")
-	a := s.plain()
+	a := s.nonBridge()
 	for _, b := range s.in("us") {
 		expect(t, "announcing", b.Announce("ledger", "7"), nil)
 	}
@@ -37,20 +37,20 @@ func TestAnnouncementsReachAllRegions(t *testing.T) {
 	heard, _ := a.Announcements("ledger")
 	expect(t, "equal ones", heard, []Announcement{{"ledger", "7", "us", "d", 3}})
 
-	s.end(a)
+	s.kill(a)
 	expectHeard(t, s, "while it may be restarting", a, "last")
 	s.run(replaceAfter)
 	expectHeard(t, s, "when it is gone for good", a, "")
 
 	a = s.in("us")[0]
 	expect(t, "announcing", a.Announce("key", "k"), nil)
-	s.turn(a, Draining)
+	s.setState(a, Draining)
 	expectHeard(t, s, "while it drains", a, "k")
-	s.end(a)
+	s.kill(a)
 	expectHeard(t, s, "when it has left", a, "")
 }
 
-func TestAnnouncementsOfALostRegionStay(t *testing.T) {
+func TestAnnouncementsOfLostRegionPersist(t *testing.T) {
 	for regions, nodes := range map[string]int{"eu us": 2, "eu us ap": 1} { // told by a peer, or by a third region
 		s := connectedRegions(t, nodes, regions)
 		a := s.in("us")[0]
@@ -70,20 +70,20 @@ func TestAnnouncementsAreIncompleteUntilAllWereHeard(t *testing.T) {
 	expectComplete := func(when string, want bool) {
 		t.Helper()
 		s.run(time.Second)
-		_, complete := s.actors[0].Announcements("key")
+		_, complete := s.nodes[0].Announcements("key")
 		expect(t, "complete "+when, complete, want)
 	}
 	s.start("eu", 1)
 	expectComplete("before any region is known", false)
 	s.add(memberIn("us", 2))
 	s.add(memberIn("us", 3))
-	s.meet()
-	s.bridge()
+	s.syncMembers()
+	s.linkBridges()
 	expectComplete("before its bridges have heard their peers", false)
 	s.connect()
 	expectComplete("when they have", true)
 	s.add(memberIn("eu", 4))
-	s.meet()
+	s.syncMembers()
 	expectComplete("beside a member without a link", false)
 	s.wire = wireAnnouncements - 1
 	s.connect()
@@ -92,7 +92,7 @@ func TestAnnouncementsAreIncompleteUntilAllWereHeard(t *testing.T) {
 
 func TestAnnouncementsAreBounded(t *testing.T) {
 	s := connected(t, 2)
-	a, longest := s.actors[0], strings.Repeat("x", maxAnnounced)
+	a, longest := s.nodes[0], strings.Repeat("x", maxAnnounced)
 	expect(t, "a long value is refused", a.Announce("key", longest+"x") != nil, true)
 	expect(t, "a long topic is refused", a.Announce(longest+"x", "v") != nil, true)
 	expect(t, "announcing", a.Announce("key", "v"), nil)

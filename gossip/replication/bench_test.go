@@ -11,9 +11,9 @@ import (
 // noCarts hold everything and keep nothing.
 type noCarts struct{ Carts }
 
-func (noCarts) Deliver(uint64, [16]byte, []byte) (held, lacks bool) { return true, false }
-func (noCarts) Seeded() (none [Slots / 64]uint64)                   { return none }
-func (noCarts) Keep(_, _ [Slots / 64]uint64)                        {}
+func (noCarts) Deliver(uint64, [16]byte, []byte) (held, needsState bool) { return true, false }
+func (noCarts) Seeded() (none [Slots / 64]uint64)                        { return none }
+func (noCarts) Keep(_, _ [Slots / 64]uint64)                             {}
 
 func benchCore(b *testing.B, self, peers int) *Core {
 	c := NewCore(CoreOptions{
@@ -61,8 +61,8 @@ func BenchmarkSend(b *testing.B) {
 		b.Run(map[int]string{1: "alone", 32: "in frames of 32"}[batch], func(b *testing.B) {
 			c := benchCore(b, 1, 2)
 			payload := make([]byte, 41)
-			said := 0
-			held := func(uint64) { said++ }
+			acks := 0
+			held := func(uint64) { acks++ }
 			var frame, ack []byte
 			var seq uint64
 			b.ReportAllocs()
@@ -80,8 +80,8 @@ func BenchmarkSend(b *testing.B) {
 					}
 				}
 			}
-			if said < 2*(b.N-batch) {
-				b.Fatalf("%d of %d are held", said, 2*b.N)
+			if acks < 2*(b.N-batch) {
+				b.Fatalf("%d of %d are held", acks, 2*b.N)
 			}
 			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(2*b.N), "ns/delta/peer")
 		})

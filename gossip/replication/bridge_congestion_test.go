@@ -13,7 +13,7 @@ import (
 const megabit = 125_000 // bytes
 
 // narrowWay is one direction of a way that links share. Its buffer has no end.
-type narrowWay struct {
+type slowPath struct {
 	rate  int // bytes a second
 	delay time.Duration
 	free  time.Time // when it has sent all that it was given
@@ -21,29 +21,29 @@ type narrowWay struct {
 }
 
 // needs returns how long so many bytes take.
-func (w *narrowWay) needs(bytes int) time.Duration {
+func (w *slowPath) transferTime(bytes int) time.Duration {
 	return time.Duration(bytes) * time.Second / time.Duration(w.rate)
 }
 
 // pass returns when a frame arrives.
-func (w *narrowWay) pass(bytes int, now time.Time) time.Time {
+func (w *slowPath) send(bytes int, now time.Time) time.Time {
 	bytes += 80 // of TLS, TCP and IP
 	if w.free.Before(now) {
 		w.free = now
 	}
-	w.free = w.free.Add(w.needs(bytes))
+	w.free = w.free.Add(w.transferTime(bytes))
 	w.bytes += bytes
 	return w.free.Add(w.delay + time.Millisecond - 1).Truncate(time.Millisecond)
 }
 
 // joining is a scene in which the region ap joins others. One way leads there from all of them, with a round trip of
 // 100 ms.
-type joining struct {
-	*scene
-	there, back narrowWay
-	ids         [][16]byte // the large ones first
-	bytes       int        // of their states
-	began       time.Time
+type joinScenario struct {
+	*testCluster
+	outbound, inbound slowPath
+	ids               [][16]byte // the large ones first
+	bytes             int        // of their states
+	began             time.Time
 }
 
 // joinSetup says what a joining is like.
@@ -57,9 +57,9 @@ type joinSetup struct {
 	joining      bool // they are not active yet, so that each leads all slots
 }
 
-func newJoining(t *testing.T, o joinSetup) *joining {
-	j := &joining{scene: newScene(t, 0), there: narrowWay{rate: o.rate, delay: 50 * time.Millisecond}}
-	j.back, j.wire, j.paddings = j.there, o.wire, map[[16]byte][]byte{}
+func newJoinScenario(t *testing.T, o joinSetup) *joinScenario {
+	j := &joinScenario{testCluster: newTestCluster(t, 0), outbound: slowPath{rate: o.rate, delay: 50 * time.Millisecond}}
+	j.inbound, j.wire, j.paddings = j.outbound, o.wire, map[[16]byte][]byte{}
 	regions := append(strings.Fields(o.regions), "ap")
 	if o.opens {
 		slices.Reverse(regions)
@@ -71,17 +71,17 @@ func newJoining(t *testing.T, o joinSetup) *joining {
 		}
 		j.add(m)
 	}
-	j.way = func(from, to *actor) *narrowWay {
+	j.pathFor = func(from, to *testNode) *slowPath {
 		switch {
 		case from.self.Region == to.self.Region:
 		case to.self.Region == "ap":
-			return &j.there
+			return &j.outbound
 		case from.self.Region == "ap":
-			return &j.back
+			return &j.inbound
 		}
 		return nil
 	}
-	j.meet()
+	j.syncMembers()
 	j.connect()
 	j.run(3 * time.Second)
 	small, large := make([]byte, 900), make([]byte, 1_000_000)
@@ -91,27 +91,27 @@ func newJoining(t *testing.T, o joinSetup) *joining {
 			j.paddings[id] = large
 		}
 		j.ids, j.bytes = append(j.ids, id), j.bytes+len(vector{}.encode())+len(j.paddings[id])
-		for _, a := range j.actors {
+		for _, a := range j.nodes {
 			if a.self.Region != "ap" {
 				a.carts.put(id, vector{1})
 			}
 		}
 	}
-	j.bridge()
+	j.linkBridges()
 	j.began = j.now
 	j.run(300 * time.Millisecond)
 	return j
 }
 
 // fill calls meanwhile until the joiners have all carts and know that, and fails unless it is within a time.
-func (j *joining) fill(within time.Duration, meanwhile func()) (took time.Duration) {
+func (j *joinScenario) fill(within time.Duration, meanwhile func()) (took time.Duration) {
 	j.t.Helper()
-	for slices.ContainsFunc(j.in("ap"), func(a *actor) bool { return !a.SyncedAbroad() }) {
+	for slices.ContainsFunc(j.in("ap"), func(a *testNode) bool { return !a.SyncedAbroad() }) {
 		meanwhile()
 		j.run(100 * time.Millisecond)
 		if took = j.now.Sub(j.began); took > within {
 			j.t.Fatalf("after %v: %d of %d carts; %d bytes were sent for %d, %d links closed",
-				took, len(j.in("ap")[0].carts.carts), len(j.ids), j.there.bytes, j.bytes, j.closings)
+				took, len(j.in("ap")[0].carts.carts), len(j.ids), j.outbound.bytes, j.bytes, j.linksClosed)
 		}
 	}
 	for _, a := range j.in("ap") {
@@ -123,20 +123,20 @@ func (j *joining) fill(within time.Duration, meanwhile func()) (took time.Durati
 }
 
 // write changes a cart, and returns how long it took until all active nodes had that, up to 5 s.
-func (j *joining) write(a *actor, id [16]byte) time.Duration {
+func (j *joinScenario) write(a *testNode, id [16]byte) time.Duration {
 	began := j.now
 	a.cross(id)
-	lacks := func(b *actor) bool {
+	behind := func(b *testNode) bool {
 		return b.self.State == Active && b.carts.carts[id][a.start] < a.carts.carts[id][a.start]
 	}
-	for slices.ContainsFunc(j.live(), lacks) && j.now.Sub(began) < 5*time.Second {
+	for slices.ContainsFunc(j.live(), behind) && j.now.Sub(began) < 5*time.Second {
 		j.run(10 * time.Millisecond)
 	}
 	return j.now.Sub(began)
 }
 
 // A region is filled in twice the time that the bytes need, and changes cross within a second meanwhile.
-func TestJoinOverNarrowWay(t *testing.T) {
+func TestJoinOverSlowLink(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	for name, o := range map[string]joinSetup{
 		"a third region":       {regions: "eu us", nodes: 3, rate: 2 * megabit, carts: 10_000, large: 10, wire: MaxWire, joining: true},
@@ -145,32 +145,32 @@ func TestJoinOverNarrowWay(t *testing.T) {
 		"very narrow":          {regions: "eu", nodes: 2, rate: megabit / 4, carts: 200, large: 2, wire: MaxWire},
 	} {
 		t.Run(name, func(t *testing.T) {
-			j := newJoining(t, o)
-			n, slowest, need := o.carts, time.Duration(0), j.there.needs(j.bytes)
+			j := newJoinScenario(t, o)
+			n, slowest, need := o.carts, time.Duration(0), j.outbound.transferTime(j.bytes)
 			took := j.fill(2*need, func() {
 				for _, a := range j.in("ap") {
 					if a.self.State == Joining && j.now.Sub(j.began) >= 10*time.Second {
-						j.turn(a, Active)
+						j.setState(a, Active)
 					}
 				}
 				n++
-				slowest = max(slowest, j.write(j.actors[n%len(j.actors)], cartID(n)))
+				slowest = max(slowest, j.write(j.nodes[n%len(j.nodes)], cartID(n)))
 			})
-			t.Logf("%v for bytes that need %v; %d bytes sent for %d; the slowest change %v", took, need, j.there.bytes, j.bytes, slowest)
+			t.Logf("%v for bytes that need %v; %d bytes sent for %d; the slowest change %v", took, need, j.outbound.bytes, j.bytes, slowest)
 			if slowest > time.Second {
 				t.Errorf("a change took %v", slowest)
 			}
-			expect(t, "links closed", j.closings, 0)
+			expect(t, "links closed", j.linksClosed, 0)
 		})
 	}
 }
 
 // What is asked for goes before repair, and asking for a large cart again and again does not fill the way.
-func TestAskingInCongestion(t *testing.T) {
-	j := newJoining(t, joinSetup{regions: "eu", nodes: 3, rate: 2 * megabit, carts: 500, large: 5, wire: MaxWire})
+func TestFetchDuringCongestion(t *testing.T) {
+	j := newJoinScenario(t, joinSetup{regions: "eu", nodes: 3, rate: 2 * megabit, carts: 500, large: 5, wire: MaxWire})
 	j.run(2 * time.Second)
 	n := 0
-	j.fill(2*j.there.needs(j.bytes), func() {
+	j.fill(2*j.outbound.transferTime(j.bytes), func() {
 		n++
 		author, asker := j.in("eu")[n%3], j.in("ap")[n%3]
 		asker.Fetch(j.ids[0], true, func([][]byte, bool) {})
@@ -187,51 +187,51 @@ func TestAskingInCongestion(t *testing.T) {
 }
 
 // A large cart that changes all the time is whole when its state has come.
-func TestBusyCartOverNarrowWay(t *testing.T) {
-	j := newJoining(t, joinSetup{regions: "eu", nodes: 1, rate: 2 * megabit, carts: 1, large: 1, wire: MaxWire})
+func TestBusyCartOverSlowLink(t *testing.T) {
+	j := newJoinScenario(t, joinSetup{regions: "eu", nodes: 1, rate: 2 * megabit, carts: 1, large: 1, wire: MaxWire})
 	a, id := j.in("eu")[0], j.ids[0]
 	j.run(2 * time.Second)
-	j.in("ap")[0].carts.refuse = func([16]byte) bool { return j.there.bytes < j.bytes }
-	j.fill(2*j.there.needs(j.bytes), func() { a.cross(id) })
+	j.in("ap")[0].carts.reject = func([16]byte) bool { return j.outbound.bytes < j.bytes }
+	j.fill(2*j.outbound.transferTime(j.bytes), func() { a.cross(id) })
 	j.expectOwned(id)
 	expect(t, "states", j.statesSent(), 1)
 }
 
 // What is lost in congestion comes all the same.
 func TestLossInCongestion(t *testing.T) {
-	for name, lose := range map[string]func(*joining){
-		"all links": func(j *joining) { j.cutRegions() },
-		"a bridge":  func(j *joining) { j.end(j.actor(j.elected("eu")[0].Start)) },
-		"silence": func(j *joining) {
-			j.carry = func(from, to *actor, frame []byte) [][]byte {
-				if j.way(from, to) == &j.there {
+	for name, lose := range map[string]func(*joinScenario){
+		"all links": func(j *joinScenario) { j.cutRegions() },
+		"a bridge":  func(j *joinScenario) { j.kill(j.node(j.elected("eu")[0].Start)) },
+		"silence": func(j *joinScenario) {
+			j.intercept = func(from, to *testNode, frame []byte) [][]byte {
+				if j.pathFor(from, to) == &j.outbound {
 					return nil
 				}
 				return [][]byte{frame}
 			}
 			j.run(deadAfter + 500*time.Millisecond)
-			expect(t, "links closed", j.closings, 4)
-			j.carry = nil
+			expect(t, "links closed", j.linksClosed, 4)
+			j.intercept = nil
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			j := newJoining(t, joinSetup{regions: "eu", nodes: 3, rate: 2 * megabit, carts: 500, large: 5, wire: MaxWire})
+			j := newJoinScenario(t, joinSetup{regions: "eu", nodes: 3, rate: 2 * megabit, carts: 500, large: 5, wire: MaxWire})
 			j.run(5 * time.Second)
 			lose(j)
-			j.bridge()
+			j.linkBridges()
 			j.run(time.Second)
-			j.fill(2*j.there.needs(j.bytes), func() {})
+			j.fill(2*j.outbound.transferTime(j.bytes), func() {})
 		})
 	}
 }
 
 // With version 1 of the frames nothing is sent that came later.
-func TestNarrowWayOfVersion1(t *testing.T) {
-	j := newJoining(t, joinSetup{regions: "eu", nodes: 2, rate: 2 * megabit, carts: 500, large: 4, wire: 1})
+func TestSlowLinkWithWireVersion1(t *testing.T) {
+	j := newJoinScenario(t, joinSetup{regions: "eu", nodes: 2, rate: 2 * megabit, carts: 500, large: 4, wire: 1})
 	j.paddings[j.ids[0]] = make([]byte, maxPiece/2)
-	assemblies := map[[2]*actor]*assembly{}
-	j.carry = func(from, to *actor, frame []byte) [][]byte {
-		r, link := newReader(frame), [2]*actor{from, to}
+	assemblies := map[[2]*testNode]*assembly{}
+	j.intercept = func(from, to *testNode, frame []byte) [][]byte {
+		r, link := newReader(frame), [2]*testNode{from, to}
 		r.header(&header{wire: 1})
 		for len(r.Rest()) > 0 {
 			var it item
@@ -248,12 +248,12 @@ func TestNarrowWayOfVersion1(t *testing.T) {
 		}
 		return [][]byte{frame}
 	}
-	j.fill(2*j.there.needs(j.bytes), func() {})
-	expect(t, "links closed", j.closings, 0)
+	j.fill(2*j.outbound.transferTime(j.bytes), func() {})
+	expect(t, "links closed", j.linksClosed, 0)
 }
 
 // On a wide way it is the rounds of repair that take the time.
-func TestJoinOverWideWay(t *testing.T) {
-	j := newJoining(t, joinSetup{regions: "eu", nodes: 3, rate: 1000 * megabit, carts: 10_000, large: 10, wire: MaxWire})
+func TestJoinOverFastLink(t *testing.T) {
+	j := newJoinScenario(t, joinSetup{regions: "eu", nodes: 3, rate: 1000 * megabit, carts: 10_000, large: 10, wire: MaxWire})
 	j.fill(2500*time.Millisecond, func() {})
 }

@@ -48,16 +48,16 @@ const resignAfter = 3 * time.Second
 // Term is the time that a process is a bridge of its region: from its election until 3 s after it is elected no more. A
 // Term is not safe for concurrent use.
 type Term struct {
-	bridge bool
-	ends   time.Time // zero while it is elected
-	meets  time.Time // until then it may not know yet who are bridges
+	bridge       bool
+	ends         time.Time // zero while it is elected
+	abstainUntil time.Time // until then it may not know yet who are bridges
 }
 
 // NewTerm returns the Term of a process that starts now, and joins others of its region, or is told of none.
 func NewTerm(joins bool, now time.Time) *Term {
 	t := &Term{}
 	if joins {
-		t.meets = now.Add(meetFor)
+		t.abstainUntil = now.Add(discoveryTimeout)
 	}
 	return t
 }
@@ -65,7 +65,7 @@ func NewTerm(joins bool, now time.Time) *Term {
 // Hold holds an election among the members of the region, self and the others, and reports whether self is a bridge. It
 // is to be called when the members may have changed, and again after a time, unless that is 0.
 func (t *Term) Hold(self Member, others []Member, now time.Time) (bridge bool, again time.Duration) {
-	if wait := t.meets.Sub(now); wait > 0 && self.State == Joining {
+	if wait := t.abstainUntil.Sub(now); wait > 0 && self.State == Joining {
 		return false, wait
 	}
 	is := func(m Member) bool { return m.Start == self.Start }

@@ -61,7 +61,7 @@ func TestElect(t *testing.T) {
 }
 
 // The election is part of the protocol: nodes of different versions have to agree on it.
-func TestElectionStaysAsItIs(t *testing.T) {
+func TestElectionIsStableAcrossReleases(t *testing.T) {
 	hash := uint64(0)
 	for i := range 256 {
 		hash = mix(hash ^ hashAddr(fmt.Sprintf("10.0.0.%d:7946", i)))
@@ -91,20 +91,20 @@ func TestElectionChangesLittle(t *testing.T) {
 			t.Fatalf("%d bridges of %d nodes that stay", len(all), staying)
 		}
 		lost := rapid.IntRange(0, len(members)-1).Draw(t, "lost")
-		rest := namesOf(elect(slices.Delete(slices.Clone(members), lost, lost+1)))
+		remaining := namesOf(elect(slices.Delete(slices.Clone(members), lost, lost+1)))
 		changed := 0
 		for _, name := range all {
-			if name != members[lost].Name && !slices.Contains(rest, name) {
-				t.Fatalf("%s is no bridge without %s: %v, and %v before", name, members[lost].Name, rest, all)
+			if name != members[lost].Name && !slices.Contains(remaining, name) {
+				t.Fatalf("%s is no bridge without %s: %v, and %v before", name, members[lost].Name, remaining, all)
 			}
 		}
-		for _, name := range rest {
+		for _, name := range remaining {
 			if !slices.Contains(all, name) {
 				changed++
 			}
 		}
 		if changed > 1 {
-			t.Fatalf("%v without %s, %v before", rest, members[lost].Name, all)
+			t.Fatalf("%v without %s, %v before", remaining, members[lost].Name, all)
 		}
 	})
 }

@@ -59,7 +59,7 @@ func decodeEnvelope(it *item) (envelope, error) {
 		r.Failf("it comes from nobody")
 	case x.process == 0 && !x.forOwners():
 		r.Failf("an item of kind %d for all owners", k)
-	case !x.item.fits() || !x.item.valid():
+	case !x.item.hasOnlyOwnFields() || !x.item.valid():
 		r.Failf("an item of kind %d, with %d, %d and %d bytes, that crosses", k, x.item.n, x.item.m, len(x.item.body))
 	}
 	return x, r.Err()
@@ -72,7 +72,7 @@ func (x *envelope) forOwners() bool { return x.item.kind == kindDelta || x.item.
 func (x *envelope) pullsBase() bool { return x.item.kind == kindPull && !x.durable }
 
 // fits reports whether an item has only those fields that its kind has.
-func (it *item) fits() bool {
+func (it *item) hasOnlyOwnFields() bool {
 	has := fieldsOf[it.kind]
 	return (has&hasID != 0 || it.id == [16]byte{}) && (has&hasN != 0 || it.n == 0) &&
 		(has&hasM != 0 || it.m == 0) && (has&hasBody != 0 || len(it.body) == 0)

@@ -6,9 +6,9 @@ import "time"
 type lane uint8
 
 const (
-	laneChanges lane = iota // and what is said of them, and questions
-	laneAnswers             // carts that somebody waits for, though not for long
-	laneRepair              // sessions, and the states that their messages must not overtake
+	laneChanges   lane = iota // and what is said of them, and questions
+	laneResponses             // carts that somebody waits for, though not for long
+	laneRepair                // sessions, and the states that their messages must not overtake
 
 	laneCount
 )
@@ -22,7 +22,7 @@ func (x *envelope) lane() lane {
 	case k == kindDelta, k == kindReceipt, k == kindFetch, x.pullsBase():
 		return laneChanges
 	case k == kindFetched, k == kindState && x.receipt == 0:
-		return laneAnswers
+		return laneResponses
 	}
 	return laneRepair
 }
@@ -63,7 +63,7 @@ func (o *outbox) pushEnvelope(x *envelope, e entry) {
 	}
 	o.enqueue(in, queued{entry: e, state: in == laneRepair && x.forOwners()})
 	// A change may build on the state that it overtakes. So it follows that, too: a busy cart would never be whole.
-	if in == laneChanges && x.item.kind == kindDelta && o.lanes.states[x.item.id] > 0 && o.room(len(e.encoded)) {
+	if in == laneChanges && x.item.kind == kindDelta && o.lanes.states[x.item.id] > 0 && o.hasCapacity(len(e.encoded)) {
 		o.enqueue(laneRepair, queued{entry: e, state: true})
 	}
 }
@@ -102,15 +102,15 @@ func (o *outbox) nextLane() (next lane, some bool) {
 	case repairs && l.repairSeq <= o.acked() && o.sentBytes >= window: // the others do not starve it
 		return laneRepair, true
 	case l.queues[laneChanges].len() > 0:
-		return laneChanges, !l.window.tight || o.sentBytes < 2*window+flushSize
-	case l.queues[laneAnswers].len() > 0:
-		return laneAnswers, !l.window.tight || o.sentBytes < window+maxPrompt
+		return laneChanges, !l.window.limited || o.sentBytes < 2*window+flushSize
+	case l.queues[laneResponses].len() > 0:
+		return laneResponses, !l.window.limited || o.sentBytes < window+maxPriorityState
 	}
 	return laneRepair, repairs && o.sentBytes < window
 }
 
 // admit makes an entry of what is next in the lanes, or of a part of it, and reports whether there was any.
-func (o *outbox) admit() bool {
+func (o *outbox) promote() bool {
 	from, some := o.nextLane()
 	if !some {
 		return false
@@ -136,10 +136,10 @@ func (o *outbox) admit() bool {
 }
 
 // dropLateAnswers removes those that nobody waits for any more, which would make all behind them late.
-func (o *outbox) dropLateAnswers(now time.Time) (dropped int) {
-	q := &o.lanes.queues[laneAnswers]
+func (o *outbox) dropLateResponses(now time.Time) (dropped int) {
+	q := &o.lanes.queues[laneResponses]
 	for ; q.len() > 0 && q.at(0).taken == 0 && now.Sub(q.at(0).at) >= fetchWaitRemote; dropped++ {
-		o.dequeue(laneAnswers)
+		o.dequeue(laneResponses)
 	}
 	return dropped
 }
@@ -157,7 +157,7 @@ func (o *outbox) dropLanes(first lane) {
 // a link, so states would come twice.
 func (o *outbox) rewindLanes() {
 	l := o.lanes
-	o.dropLanes(laneAnswers)
+	o.dropLanes(laneResponses)
 	if q := &l.queues[laneChanges]; q.len() > 0 {
 		o.bytes += q.at(0).taken
 		q.at(0).taken = 0
@@ -168,7 +168,7 @@ func (o *outbox) rewindLanes() {
 // assemblyOf returns where a part of the peer belongs. In place of a cart, one that comes from a lane names that.
 func (p *peer) assemblyOf(part *item) *assembly {
 	if p.remoteBridge {
-		return &p.reading.assemblies[lane(part.id[0])%laneCount]
+		return &p.recv.assemblies[lane(part.id[0])%laneCount]
 	}
-	return &p.reading.assemblies[0]
+	return &p.recv.assemblies[0]
 }

@@ -21,9 +21,9 @@ type pendingReceipt struct {
 	held    func(holder uint64, region string) // of a change
 	holders []uint64                           // that it was called for
 
-	peer *peer // who gets a state; nil of a change
-	link uint64
-	size int // bytes
+	peer       *peer // who gets a state; nil of a change
+	generation uint64
+	size       int // bytes
 }
 
 // receipts are those that have not expired, oldest first, without gaps in their numbers.
@@ -35,10 +35,10 @@ type receipts struct {
 }
 
 // awaitReceipt returns the number under which a receipt is to come. The mutex is held.
-func (c *Core) awaitReceipt(k *pendingReceipt) (number uint64) {
+func (c *Core) awaitReceiptLocked(k *pendingReceipt) (number uint64) {
 	t := &c.receipts
 	if t.queue.len() == maxReceipts {
-		c.expireReceipt(t.queue.pop())
+		c.expireReceiptLocked(t.queue.pop())
 	}
 	k.issued = c.o.Now()
 	t.queue.push(k)
@@ -61,16 +61,16 @@ func (t *receipts) find(number uint64) *pendingReceipt {
 
 // takeReceipt takes a receipt from a process of another region. It returns what is to be called with its start id
 // and region, or nil. The mutex is held.
-func (c *Core) takeReceipt(p *peer, it *item) (held func(holder uint64, region string)) {
+func (c *Core) handleReceiptLocked(p *peer, it *item) (held func(holder uint64, region string)) {
 	k := c.receipts.find(it.n)
 	if k == nil {
 		return nil
 	}
 	if k.peer != nil {
 		if k.peer == p {
-			c.stateConfirmed(k)
+			c.confirmStateLocked(k)
 			if it.m == 0 {
-				c.needSync(p, "it did not take a cart")
+				c.markNeedsSyncLocked(p, "it did not take a cart")
 			}
 		}
 		return nil
@@ -83,21 +83,21 @@ func (c *Core) takeReceipt(p *peer, it *item) (held func(holder uint64, region s
 }
 
 // stateConfirmed notes that a state came to whom it was sent. The mutex is held.
-func (c *Core) stateConfirmed(k *pendingReceipt) {
+func (c *Core) confirmStateLocked(k *pendingReceipt) {
 	p := k.peer
 	k.peer, k.held = nil, nil
-	if p.link != k.link {
+	if p.generation != k.generation {
 		return
 	}
 	p.inFlight -= k.size
 	if p.session != nil {
 		p.session.activeAt = c.o.Now()
 	}
-	c.startPushing(p)
+	c.startPushingLocked(p)
 }
 
 // expireReceipts drops the receipts whose time is over. The mutex is held.
-func (c *Core) expireReceipts(now time.Time) {
+func (c *Core) expireReceiptsLocked(now time.Time) {
 	t := &c.receipts
 	for t.queue.len() > 0 && now.Sub((*t.queue.at(0)).issued) >= receiptTimeout {
 		if k := t.queue.pop(); k.peer != nil {
@@ -105,19 +105,19 @@ func (c *Core) expireReceipts(now time.Time) {
 		}
 	}
 	t.late = slices.DeleteFunc(t.late, func(k *pendingReceipt) bool {
-		if p := k.peer; p != nil && p.link == k.link && p.waited(k.issued, now) < receiptTimeout {
+		if p := k.peer; p != nil && p.generation == k.generation && p.waited(k.issued, now) < receiptTimeout {
 			return false
 		}
-		c.expireReceipt(k)
+		c.expireReceiptLocked(k)
 		return true
 	})
 }
 
 // expireReceipt notes that a receipt is not waited for any more. A state of which nothing was heard is lost. The mutex is held.
-func (c *Core) expireReceipt(k *pendingReceipt) {
-	if p := k.peer; p != nil && p.link == k.link {
+func (c *Core) expireReceiptLocked(k *pendingReceipt) {
+	if p := k.peer; p != nil && p.generation == k.generation {
 		p.inFlight -= k.size
-		c.needSync(p, "nothing was heard of a state for it")
-		c.startPushing(p)
+		c.markNeedsSyncLocked(p, "nothing was heard of a state for it")
+		c.startPushingLocked(p)
 	}
 }

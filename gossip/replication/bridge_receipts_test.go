@@ -5,18 +5,18 @@ import (
 	"time"
 )
 
-func TestRegionsConfirmSideBySideInOneRoundTrip(t *testing.T) {
+func TestRegionsConfirmConcurrentlyInOneRoundTrip(t *testing.T) {
 	const carts, oneWay = 100, 40 * time.Millisecond
 	s := connectedRegions(t, 1, "eu us ap")
 	s.latency = oneWay
-	s.in("ap")[0].carts.refuse = func(id [16]byte) bool { return id == cartID(0) }
+	s.in("ap")[0].carts.reject = func(id [16]byte) bool { return id == cartID(0) }
 	confirmed := map[string]int{}
 	for n := range carts {
 		sent, state := s.now, vector{1: 2}
 		s.in("eu")[0].CrossAndConfirm(cartID(n), state.encode(), func(region string) {
 			confirmed[region]++
 			s.expectHeld(s.in(region)[0].start, cartID(n), state)
-			if took := s.now.Sub(sent); took > 2*(oneWay+gather) {
+			if took := s.now.Sub(sent); took > 2*(oneWay+batchDelay) {
 				t.Errorf("%s confirms cart %d after %v", region, n, took)
 			}
 		})
@@ -27,11 +27,11 @@ func TestRegionsConfirmSideBySideInOneRoundTrip(t *testing.T) {
 }
 
 func TestRegionsCountUntilForgotten(t *testing.T) {
-	expect(t, "alone", connected(t, 1).actors[0].Regions(), 1)
-	expect(t, "before any is heard of", connected(t, 1, expectRegions).actors[0].Regions(), 2)
+	expect(t, "alone", connected(t, 1).nodes[0].Regions(), 1)
+	expect(t, "before any is heard of", connected(t, 1, expectRegions).nodes[0].Regions(), 2)
 	s := connectedRegions(t, 1, "eu us ap")
 	s.destroy("us")
-	expect(t, "with one lost", s.actors[0].Regions(), 3)
-	expect(t, "forgetting", s.actors[0].Forget("us"), nil)
-	expect(t, "with one forgotten", s.actors[0].Regions(), 2)
+	expect(t, "with one lost", s.nodes[0].Regions(), 3)
+	expect(t, "forgetting", s.nodes[0].Forget("us"), nil)
+	expect(t, "with one forgotten", s.nodes[0].Regions(), 2)
 }

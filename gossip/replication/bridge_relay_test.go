@@ -16,18 +16,18 @@ import (
 )
 
 // connectedRegions returns a scene of regions of n nodes each, whose bridges are linked, in sync.
-func connectedRegions(t tester, n int, names string, change ...func(*CoreOptions)) *scene {
-	s := newScene(t, 0, change...)
+func connectedRegions(t tester, n int, names string, change ...func(*CoreOptions)) *testCluster {
+	s := newTestCluster(t, 0, change...)
 	for i, name := range strings.Fields(names) {
 		for j := range n {
 			s.add(memberIn(name, uint64(i*n+j+1)))
 		}
 	}
-	s.meet()
+	s.syncMembers()
 	s.connect()
-	s.bridge()
+	s.linkBridges()
 	s.run(5 * time.Second)
-	for _, a := range s.actors {
+	for _, a := range s.nodes {
 		if !a.Synced() || !a.SyncedAbroad() {
 			t.Fatalf("%s is not synced: %+v", a.name, a.Status())
 		}
@@ -42,7 +42,7 @@ func memberIn(region string, start uint64) Member {
 }
 
 // bridge elects the bridges of all regions and links them.
-func (s *scene) bridge() {
+func (s *testCluster) linkBridges() {
 	bridges := map[string][]Member{}
 	for _, a := range s.live() {
 		if _, done := bridges[a.self.Region]; !done {
@@ -64,7 +64,7 @@ func (s *scene) bridge() {
 	}
 	for _, a := range s.live() {
 		for _, b := range s.live() {
-			linked := a.linked(b.start) != nil
+			linked := a.linkedLocked(b.start) != nil
 			switch both := a.Status().Bridge && b.Status().Bridge; {
 			case a.self.Region >= b.self.Region:
 			case both && !linked:
@@ -76,7 +76,7 @@ func (s *scene) bridge() {
 	}
 }
 
-func (s *scene) elected(region string) []Member {
+func (s *testCluster) elected(region string) []Member {
 	var members []Member
 	for _, a := range s.in(region) {
 		members = append(members, a.self)
@@ -85,17 +85,17 @@ func (s *scene) elected(region string) []Member {
 }
 
 // in returns the live nodes of a region.
-func (s *scene) in(region string) []*actor {
-	return slices.DeleteFunc(s.live(), func(a *actor) bool { return a.self.Region != region })
+func (s *testCluster) in(region string) []*testNode {
+	return slices.DeleteFunc(s.live(), func(a *testNode) bool { return a.self.Region != region })
 }
 
-func (s *scene) bridges() []*actor {
-	return slices.DeleteFunc(s.live(), func(a *actor) bool { return !a.Status().Bridge })
+func (s *testCluster) bridges() []*testNode {
+	return slices.DeleteFunc(s.live(), func(a *testNode) bool { return !a.Status().Bridge })
 }
 
 // plain returns a node of the first region that is no bridge.
-func (s *scene) plain() *actor {
-	for _, a := range s.in(s.actors[0].self.Region) {
+func (s *testCluster) nonBridge() *testNode {
+	for _, a := range s.in(s.nodes[0].self.Region) {
 		if !a.Status().Bridge {
 			return a
 		}
@@ -105,10 +105,10 @@ func (s *scene) plain() *actor {
 }
 
 // cutRegions closes all links between regions.
-func (s *scene) cutRegions() {
+func (s *testCluster) cutRegions() {
 	for _, a := range s.live() {
 		for _, b := range s.live() {
-			if a.self.Region < b.self.Region && a.linked(b.start) != nil {
+			if a.self.Region < b.self.Region && a.linkedLocked(b.start) != nil {
 				s.down(a, b, "cut")
 			}
 		}
@@ -116,13 +116,13 @@ func (s *scene) cutRegions() {
 }
 
 // cross makes an event that is durable at once.
-func (a *actor) cross(id [16]byte) {
+func (a *testNode) cross(id [16]byte) {
 	a.change(id)
 	a.Cross(id, eventDelta(a.start, a.carts.carts[id][a.start]), true, nil)
 }
 
 // ownersIn returns the start ids of the owners of a cart in a region, in ascending order.
-func (s *scene) ownersIn(region string, id [16]byte) (starts []uint64) {
+func (s *testCluster) ownersIn(region string, id [16]byte) (starts []uint64) {
 	for _, a := range s.in(region) {
 		if a.ownsSlot(slots.Of(id)) {
 			starts = append(starts, a.start)
@@ -132,21 +132,21 @@ func (s *scene) ownersIn(region string, id [16]byte) (starts []uint64) {
 }
 
 // expectOwned fails unless each of some carts is there, and the same with all of its owners in all regions.
-func (s *scene) expectOwned(ids ...[16]byte) {
+func (s *testCluster) expectOwned(ids ...[16]byte) {
 	s.t.Helper()
 	for _, id := range ids {
-		if !slices.ContainsFunc(s.live(), func(a *actor) bool { return a.carts.carts[id] != vector{} }) {
+		if !slices.ContainsFunc(s.live(), func(a *testNode) bool { return a.carts.carts[id] != vector{} }) {
 			s.t.Errorf("%x is nowhere", id[:4])
 		}
 	}
-	s.expectAlike(ids)
+	s.expectOwnersAgree(ids)
 }
 
 // expectAlike fails unless each of some carts is the same with all of its owners in all regions.
-func (s *scene) expectAlike(ids [][16]byte) {
+func (s *testCluster) expectOwnersAgree(ids [][16]byte) {
 	s.t.Helper()
 	for _, id := range ids {
-		var first *actor
+		var first *testNode
 		for _, a := range s.live() {
 			switch {
 			case !a.ownsSlot(slots.Of(id)):
@@ -180,8 +180,8 @@ func trafficIn(t tester, frame []byte) (all []envelope) {
 }
 
 // spy has see called with each envelope on a link between regions.
-func (s *scene) spy(see func(from, to *actor, x envelope)) {
-	s.carry = func(from, to *actor, frame []byte) [][]byte {
+func (s *testCluster) spy(see func(from, to *testNode, x envelope)) {
+	s.intercept = func(from, to *testNode, frame []byte) [][]byte {
 		if from.self.Region != to.self.Region {
 			for _, x := range trafficIn(s.t, frame) {
 				see(from, to, x)
@@ -192,10 +192,10 @@ func (s *scene) spy(see func(from, to *actor, x envelope)) {
 }
 
 // What is durable in a region is with the owners of all others at once, and goes to each region once.
-func TestChangeCrossesOnce(t *testing.T) {
+func TestChangeIsSentToEachRegionOnce(t *testing.T) {
 	for _, names := range []string{"eu us", "eu us ap"} {
 		s := connectedRegions(t, 5, names)
-		a := s.plain()
+		a := s.nonBridge()
 		var ids [][16]byte
 		for n := 0; len(ids) < 20; n++ {
 			if id := cartID(n); a.ownsSlot(slots.Of(id)) {
@@ -203,7 +203,7 @@ func TestChangeCrossesOnce(t *testing.T) {
 			}
 		}
 		copies := map[string]int{}
-		s.spy(func(_, to *actor, x envelope) {
+		s.spy(func(_, to *testNode, x envelope) {
 			if x.item.kind == kindDelta {
 				copies[to.self.Region]++
 			}
@@ -230,12 +230,12 @@ func TestChangeCrossesOnce(t *testing.T) {
 // Who holds a change of another region says so itself.
 func TestRemoteOwnersHold(t *testing.T) {
 	s := connectedRegions(t, 5, "eu us ap")
-	a := s.plain()
+	a := s.nonBridge()
 	expect(t, "remote processes", a.Abroad(), 6)
 	for n := range 20 {
 		id := cartID(n)
 		if n%4 == 0 { // not everybody does
-			s.actor(s.ownersIn("us", id)[0]).carts.refuse = func(other [16]byte) bool { return other == id }
+			s.node(s.ownersIn("us", id)[0]).carts.reject = func(other [16]byte) bool { return other == id }
 		}
 		var holders []uint64
 		var event vector
@@ -254,14 +254,14 @@ func TestRemoteOwnersHold(t *testing.T) {
 		}
 		expect(t, "holders", holders, want)
 	}
-	for _, b := range s.actors[5:] {
-		expect(t, "asked as often as arrived", b.carts.asked, b.carts.arrived)
+	for _, b := range s.nodes[5:] {
+		expect(t, "asked as often as arrived", b.carts.nonDurable, b.carts.arrived)
 	}
 	s.run(receiptTimeout + time.Second)
 	expect(t, "receipts", a.receipts.queue.len(), 0)
 	// A draining process takes with it what it holds.
 	id := cartID(1)
-	leaver := s.actor(s.ownersIn("us", id)[0])
+	leaver := s.node(s.ownersIn("us", id)[0])
 	leaver.SetDraining(true)
 	var holders []uint64
 	a.Cross(id, eventDelta(a.start, 1), false, func(holder uint64) { holders = append(holders, holder) })
@@ -274,8 +274,8 @@ func TestRemoteOwnersHold(t *testing.T) {
 // A bridge that is asked to relay confirms nothing of what it could not deliver.
 func TestBridgeConfirmsNothing(t *testing.T) {
 	s := connectedRegions(t, 5, "eu us")
-	a, id := s.plain(), cartID(1)
-	s.carry = func(from, to *actor, frame []byte) [][]byte {
+	a, id := s.nonBridge(), cartID(1)
+	s.intercept = func(from, to *testNode, frame []byte) [][]byte {
 		if from.self.Region == "us" && to.self.Region == "us" {
 			return nil
 		}
@@ -285,18 +285,18 @@ func TestBridgeConfirmsNothing(t *testing.T) {
 	a.Cross(id, eventDelta(a.start, 1), false, func(holder uint64) { holders = append(holders, holder) })
 	s.settle()
 	for _, holder := range holders {
-		if b := s.actor(holder); !b.Status().Bridge || !b.ownsSlot(slots.Of(id)) || b.carts.carts[id][a.start] == 0 {
+		if b := s.node(holder); !b.Status().Bridge || !b.ownsSlot(slots.Of(id)) || b.carts.carts[id][a.start] == 0 {
 			t.Errorf("%s holds it", b.name)
 		}
 	}
 }
 
 // Who asks for a change to be held hears of it though the other bridge of its region hangs, whichever that is.
-func TestHeldThoughABridgeHangs(t *testing.T) {
+func TestReceiptsArriveWhileOneBridgeHangs(t *testing.T) {
 	for i := range uint64(2) {
 		s := connectedRegions(t, 2, "eu us")
-		a, hangs := s.actor(1+i), s.actor(2-i)
-		s.carry = func(from, to *actor, frame []byte) [][]byte {
+		a, hangs := s.node(1+i), s.node(2-i)
+		s.intercept = func(from, to *testNode, frame []byte) [][]byte {
 			if from == hangs || to == hangs {
 				return nil
 			}
@@ -315,9 +315,9 @@ func TestBridgeDies(t *testing.T) {
 	s := connectedRegions(t, 4, "eu us")
 	var ids [][16]byte
 	for round := range 2 {
-		bridge := s.actor(s.elected("eu")[0].Start)
+		bridge := s.node(s.elected("eu")[0].Start)
 		lost := 0
-		s.carry = func(from, to *actor, frame []byte) [][]byte {
+		s.intercept = func(from, to *testNode, frame []byte) [][]byte {
 			if from == bridge && to.self.Region != "eu" {
 				lost += len(trafficIn(t, frame))
 				return nil
@@ -328,9 +328,9 @@ func TestBridgeDies(t *testing.T) {
 			id := cartID(100*round + n)
 			ids = append(ids, id)
 			for _, region := range []string{"eu", "us"} {
-				a := s.actor(s.ownersIn(region, id)[0])
+				a := s.node(s.ownersIn(region, id)[0])
 				if a == bridge {
-					a = s.actor(s.ownersIn(region, id)[1])
+					a = s.node(s.ownersIn(region, id)[1])
 				}
 				a.cross(id)
 			}
@@ -339,21 +339,21 @@ func TestBridgeDies(t *testing.T) {
 		if lost == 0 {
 			t.Fatal("nothing was lost")
 		}
-		s.end(bridge)
-		s.carry = nil
+		s.kill(bridge)
+		s.intercept = nil
 		s.run(100 * time.Millisecond)
-		s.bridge()
+		s.linkBridges()
 		s.run(5 * time.Second)
 		s.expectOwned(ids...)
 	}
 }
 
 // What both sides changed while they were apart is equal within five seconds.
-func TestRegionsThatWereApart(t *testing.T) {
+func TestRegionsConvergeAfterPartition(t *testing.T) {
 	s := connectedRegions(t, 3, "eu us ap")
 	s.cutRegions()
 	s.run(time.Second)
-	for _, a := range s.actors {
+	for _, a := range s.nodes {
 		expect(t, "remote processes", a.Abroad(), 0)
 		for _, r := range a.Status().Regions {
 			expect(t, "reachable", r.Reachable, false)
@@ -363,14 +363,14 @@ func TestRegionsThatWereApart(t *testing.T) {
 	for n := range 1000 {
 		id := cartID(n % 700)
 		ids = append(ids, id)
-		s.actors[n%9].cross(id)
+		s.nodes[n%9].cross(id)
 	}
 	s.run(30 * time.Second)
-	s.bridge()
+	s.linkBridges()
 	s.run(5 * time.Second)
 	s.expectOwned(ids...)
 	s.expectEqual(700)
-	for _, a := range s.actors {
+	for _, a := range s.nodes {
 		expect(t, "synced", a.SyncedAbroad(), true)
 		for _, r := range a.Status().Regions {
 			if !r.Reachable || r.NeedSync > 0 || s.now.Sub(r.Since) > 5*time.Second {
@@ -381,9 +381,9 @@ func TestRegionsThatWereApart(t *testing.T) {
 }
 
 // An owner that lacks what a change builds on asks its author, before any repair.
-func TestRemoteOwnerLacksTheBase(t *testing.T) {
+func TestRemoteOwnerPullsMissingBase(t *testing.T) {
 	s := connectedRegions(t, 4, "eu us")
-	a, id := s.plain(), cartID(1)
+	a, id := s.nonBridge(), cartID(1)
 	for range 3 {
 		a.change(id)
 	}
@@ -399,20 +399,20 @@ func TestRegionComesBackEmpty(t *testing.T) {
 	var ids [][16]byte
 	for n := range carts {
 		ids = append(ids, cartID(n))
-		s.actors[n%3].cross(cartID(n))
+		s.nodes[n%3].cross(cartID(n))
 	}
 	s.run(time.Second)
 	for _, a := range s.in("us") {
-		s.end(a)
+		s.kill(a)
 	}
-	s.bridge()
+	s.linkBridges()
 	s.run(2 * time.Second)
 	for start := range uint64(3) {
 		s.add(memberIn("us", 7+start))
 	}
-	s.meet()
+	s.syncMembers()
 	s.connect()
-	s.bridge()
+	s.linkBridges()
 	s.run(5 * time.Second)
 	s.expectOwned(ids...)
 	sent := 0
@@ -428,42 +428,42 @@ func TestRegionComesBackEmpty(t *testing.T) {
 func TestJoinerIsComparedWithRemoteRegions(t *testing.T) {
 	s := connectedRegions(t, 1, "eu us")
 	for n := range 100 {
-		s.actors[0].cross(cartID(n))
+		s.nodes[0].cross(cartID(n))
 	}
 	s.run(time.Second)
 	s.cutRegions()
-	s.end(s.actors[1])
+	s.kill(s.nodes[1])
 	m := memberIn("us", 3)
 	m.State = Joining
 	a := s.add(m)
 	m.State = Active // a region of a single node elects it when it is active
-	s.meet()
+	s.syncMembers()
 	s.run(time.Second)
 	a.self = m
-	s.meet()
-	s.bridge()
+	s.syncMembers()
+	s.linkBridges()
 	s.run(5 * time.Second)
 	expect(t, "carts", len(a.carts.carts), 100)
 	expect(t, "synced", a.SyncedAbroad(), true)
 }
 
 // What changes in another region, all nodes of this one hear soon, and not only its bridges.
-func TestRosterIsPassedOn(t *testing.T) {
+func TestRosterIsRelayed(t *testing.T) {
 	s := connectedRegions(t, 3, "eu us")
 	for _, a := range s.in("us") {
 		if !a.Status().Bridge {
-			s.end(a)
+			s.kill(a)
 		}
 	}
 	s.run(100 * time.Millisecond)
-	expect(t, "processes there", s.plain().Status().Regions[0].Processes, 2)
+	expect(t, "processes there", s.nonBridge().Status().Regions[0].Processes, 2)
 }
 
 // What does not fit into the outbox of a link between regions, repair finds.
 func TestRemoteOutboxOverflows(t *testing.T) {
 	s := connectedRegions(t, 3, "eu us", func(o *CoreOptions) { o.MaxOutbox = 64 << 10 })
 	hold := true
-	s.carry = func(from, to *actor, frame []byte) [][]byte {
+	s.intercept = func(from, to *testNode, frame []byte) [][]byte {
 		if hold && from.self.Region != to.self.Region {
 			return nil
 		}
@@ -472,7 +472,7 @@ func TestRemoteOutboxOverflows(t *testing.T) {
 	var ids [][16]byte
 	for n := range 2000 {
 		ids = append(ids, cartID(n))
-		s.actors[n%3].cross(cartID(n))
+		s.nodes[n%3].cross(cartID(n))
 		if n%50 == 0 {
 			s.run(time.Millisecond)
 		}
@@ -490,7 +490,7 @@ func TestRemoteOutboxOverflows(t *testing.T) {
 	}
 	s.cutRegions()
 	hold = false
-	s.bridge()
+	s.linkBridges()
 	s.run(10 * time.Second)
 	s.expectOwned(ids...)
 }
@@ -500,9 +500,9 @@ func TestFetchAsksRemoteRegions(t *testing.T) {
 	s := connectedRegions(t, 3, "eu us")
 	id := cartID(1)
 	s.cutRegions()
-	s.actor(s.ownersIn("us", id)[0]).cross(id)
+	s.node(s.ownersIn("us", id)[0]).cross(id)
 	s.run(time.Second)
-	fetch := func(a *actor, lacking bool) (payloads int, complete bool) {
+	fetch := func(a *testNode, lacking bool) (payloads int, complete bool) {
 		answered := false
 		a.Fetch(id, lacking, func(got [][]byte, all bool) { payloads, complete, answered = len(got), all, true })
 		s.run(500 * time.Millisecond)
@@ -517,7 +517,7 @@ func TestFetchAsksRemoteRegions(t *testing.T) {
 	for _, a := range s.in("us") { // nothing is compared
 		a.carts.seeded = false
 	}
-	s.bridge()
+	s.linkBridges()
 	s.run(50 * time.Millisecond)
 	for _, a := range s.in("eu") {
 		payloads, complete := fetch(a, false)
@@ -540,56 +540,56 @@ func TestFetchAsksRemoteRegions(t *testing.T) {
 func TestForgedEnvelopes(t *testing.T) {
 	hash := regionHash
 	delta := item{kind: kindDelta, id: cartID(1), body: eventDelta(15, 1)}
-	seats := []rosterSite{{hash: 1, start: 99}}
+	sites := []rosterSite{{hash: 1, start: 99}}
 	for name, c := range map[string]struct {
 		remote bool // the sender is of another region
-		item   func(s *scene, from, to *actor) item
+		item   func(s *testCluster, from, to *testNode) item
 	}{
-		"transit": {true, func(_ *scene, from, _ *actor) item {
+		"transit": {true, func(_ *testCluster, from, _ *testNode) item {
 			return (&envelope{to: hash("ap"), from: hash("us"), origin: from.start, item: delta}).wrap()
 		}},
-		"back home": {true, func(_ *scene, from, _ *actor) item {
+		"back home": {true, func(_ *testCluster, from, _ *testNode) item {
 			return (&envelope{to: hash("us"), from: hash("eu"), origin: from.start, item: delta}).wrap()
 		}},
-		"of another region": {true, func(_ *scene, from, _ *actor) item {
+		"of another region": {true, func(_ *testCluster, from, _ *testNode) item {
 			return (&envelope{to: hash("eu"), from: hash("ap"), origin: from.start, item: delta}).wrap()
 		}},
-		"of a region that is not known": {true, func(_ *scene, from, _ *actor) item {
+		"of a region that is not known": {true, func(_ *testCluster, from, _ *testNode) item {
 			return (&envelope{to: hash("eu"), from: hash("xx"), origin: from.start, item: delta}).wrap()
 		}},
-		"to a region that is not known": {false, func(_ *scene, from, _ *actor) item {
+		"to a region that is not known": {false, func(_ *testCluster, from, _ *testNode) item {
 			return (&envelope{to: hash("xx"), from: hash("eu"), origin: from.start, item: delta}).wrap()
 		}},
-		"of another process": {false, func(_ *scene, from, _ *actor) item {
+		"of another process": {false, func(_ *testCluster, from, _ *testNode) item {
 			return (&envelope{to: hash("us"), from: hash("eu"), origin: from.start + 100, item: delta}).wrap()
 		}},
-		"out, of another region": {false, func(_ *scene, from, _ *actor) item {
+		"out, of another region": {false, func(_ *testCluster, from, _ *testNode) item {
 			return (&envelope{to: hash("us"), from: hash("ap"), origin: from.start, item: delta}).wrap()
 		}},
-		"for another process": {false, func(_ *scene, from, to *actor) item {
+		"for another process": {false, func(_ *testCluster, from, to *testNode) item {
 			return (&envelope{to: hash("eu"), process: from.start, from: hash("us"), origin: 7, item: delta}).wrap()
 		}},
-		"a word of another region": {true, func(*scene, *actor, *actor) item {
-			return (&advert{region: "ap", roster: roster{3, seats}}).item()
+		"a word of another region": {true, func(*testCluster, *testNode, *testNode) item {
+			return (&advert{region: "ap", roster: roster{3, sites}}).item()
 		}},
-		"a word of this region": {false, func(*scene, *actor, *actor) item {
-			return (&advert{region: "eu", roster: roster{3, seats}}).item()
+		"a word of this region": {false, func(*testCluster, *testNode, *testNode) item {
+			return (&advert{region: "eu", roster: roster{3, sites}}).item()
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := connectedRegions(t, 3, "eu us ap")
 			to := s.bridges()[0]
-			from := s.plain()
+			from := s.nonBridge()
 			if c.remote {
-				from = s.actor(s.elected("us")[0].Start)
+				from = s.node(s.elected("us")[0].Start)
 			}
-			before, frames := to.refusals(), s.frames
+			before, frames := to.rejections(), s.frames
 			it := c.item(s, from, to)
 			inject(t, to, from, &it)
-			expect(t, "refused", to.refusals(), before+1)
-			s.spy(func(_, _ *actor, x envelope) { t.Errorf("%+v crosses", x) })
+			expect(t, "refused", to.rejections(), before+1)
+			s.spy(func(_, _ *testNode, x envelope) { t.Errorf("%+v crosses", x) })
 			s.settle()
-			for _, a := range s.actors {
+			for _, a := range s.nodes {
 				expect(t, "carts", len(a.carts.carts), 0)
 			}
 			if n := s.frames - frames; n > 2 {
@@ -600,7 +600,7 @@ func TestForgedEnvelopes(t *testing.T) {
 }
 
 // refusals is how much of what is between regions a node has refused.
-func (a *actor) refusals() (n uint64) {
+func (a *testNode) rejections() (n uint64) {
 	s := a.Status()
 	n = s.RefusedCrossings
 	for _, r := range s.Regions {
@@ -610,9 +610,9 @@ func (a *actor) refusals() (n uint64) {
 }
 
 // inject makes a node receive an item as the next frame of another one.
-func inject(t *testing.T, to, from *actor, items ...*item) {
+func inject(t *testing.T, to, from *testNode, items ...*item) {
 	t.Helper()
-	p := to.linked(from.start)
+	p := to.linkedLocked(from.start)
 	b := appendHeader(nil, &header{seq: p.in.received + 1, ack: p.out.acked()})
 	for _, it := range items {
 		b = appendItem(b, it)
@@ -620,8 +620,8 @@ func inject(t *testing.T, to, from *actor, items ...*item) {
 	if err := to.Receive(from.start, b); err != nil {
 		t.Fatal(err)
 	}
-	from.linked(to.start).out.seq++
-	from.linked(to.start).out.frames.push(frame{})
+	from.linkedLocked(to.start).out.seq++
+	from.linkedLocked(to.start).out.frames.push(frame{})
 }
 
 // Items between regions that are malformed end the link.
@@ -638,8 +638,8 @@ func TestMalformedEnvelopes(t *testing.T) {
 		many.roster.sites = append(many.roster.sites, rosterSite{hash: i + 1, start: i + 1})
 	}
 	twice := advert{region: "us", roster: roster{3, []rosterSite{{hash: 1, start: 1}, {hash: 2, start: 1}}}}
-	nobody := advert{region: "us", roster: roster{3, []rosterSite{{zone: "a"}}}}
-	greedy := advert{region: "us", roster: roster{maxReplicas + 1, []rosterSite{{hash: 1, start: 1}}}}
+	emptySite := advert{region: "us", roster: roster{3, []rosterSite{{zone: "a"}}}}
+	tooManyOwners := advert{region: "us", roster: roster{maxReplicas + 1, []rosterSite{{hash: 1, start: 1}}}}
 	none := advert{region: "us", roster: roster{0, []rosterSite{{hash: 1, start: 1}}}}
 	long := advert{region: strings.Repeat("x", MaxPlace+1)}
 	valid := change(func(*envelope) {})
@@ -662,8 +662,8 @@ func TestMalformedEnvelopes(t *testing.T) {
 		"cut off":                  {kind: kindEnvelope, n: 1, body: valid.body[:3]},
 		"many sites":               many.item(),
 		"a process at two sites":   twice.item(),
-		"a site that is none":      nobody.item(),
-		"many owners":              greedy.item(),
+		"a site that is none":      emptySite.item(),
+		"many owners":              tooManyOwners.item(),
 		"sites without owners":     none.item(),
 		"a long name":              long.item(),
 		"a word cut off":           {kind: kindAdvert, body: twice.item().body[:6]},
@@ -675,7 +675,7 @@ func TestMalformedEnvelopes(t *testing.T) {
 	s := connectedRegions(t, 2, "eu us")
 	a, b := s.in("eu")[0], s.in("us")[0]
 	for _, it := range []item{delta, root, {kind: kindWatermark}, {kind: kindReceipt}, {kind: kindFetch}} {
-		frame := appendItem(appendHeader(nil, &header{seq: a.linked(b.start).in.received + 1}), &it)
+		frame := appendItem(appendHeader(nil, &header{seq: a.linkedLocked(b.start).in.received + 1}), &it)
 		if err := a.Receive(b.start, frame); !errors.Is(err, ErrMalformed) {
 			t.Errorf("an item of kind %d from another region: %v", it.kind, err)
 		}
@@ -686,7 +686,7 @@ func TestMalformedEnvelopes(t *testing.T) {
 func TestMemoryOfRegionsIsBounded(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	s := connectedRegions(t, 3, "eu us")
-	a := s.plain()
+	a := s.nonBridge()
 	bridge := s.bridges()[0]
 	for n := range maxRegions + 100 {
 		w := advert{region: "r" + string(binary.BigEndian.AppendUint16(nil, uint16(n))), roster: roster{3, []rosterSite{{hash: 1, start: 50}}}}
@@ -708,7 +708,7 @@ func TestMemoryOfRegionsIsBounded(t *testing.T) {
 
 // faultyRegions is a run of regions under faults that rapid draws.
 type faultyRegions struct {
-	*scene
+	*testCluster
 	r     *rapid.T
 	ids   [][16]byte
 	ended bool
@@ -720,67 +720,69 @@ func TestRegionsUnderFaults(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		names := rapid.SampledFrom([]string{"eu us", "eu us ap"}).Draw(r, "regions")
 		limit := rapid.SampledFrom([]int{0, 20 << 10}).Draw(r, "outbox")
-		z := &faultyRegions{r: r, scene: connectedRegions(r, 3, names, two, func(o *CoreOptions) { o.MaxOutbox = limit })}
+		f := &faultyRegions{r: r, testCluster: connectedRegions(r, 3, names, twoReplicas, func(o *CoreOptions) { o.MaxOutbox = limit })}
 		for range rapid.IntRange(5, 30).Draw(r, "steps") {
-			z.step()
+			f.step()
 		}
-		z.heal()
+		f.heal()
 	})
 }
 
-func (z *faultyRegions) any(what string) *actor { return rapid.SampledFrom(z.live()).Draw(z.r, what) }
+func (f *faultyRegions) any(what string) *testNode {
+	return rapid.SampledFrom(f.live()).Draw(f.r, what)
+}
 
-func (z *faultyRegions) step() {
-	switch rapid.SampledFrom([]string{"change", "change", "burst", "quiet", "cut", "mend", "flap", "elect", "end", "lose", "drain"}).Draw(z.r, "step") {
+func (f *faultyRegions) step() {
+	switch rapid.SampledFrom([]string{"change", "change", "burst", "quiet", "cut", "mend", "flap", "elect", "end", "lose", "drain"}).Draw(f.r, "step") {
 	case "change":
-		z.write(1, true)
+		f.write(1, true)
 	case "burst":
-		z.write(40, true)
+		f.write(40, true)
 	case "quiet": // its author does not tell the other regions
-		z.write(3, false)
+		f.write(3, false)
 	case "cut":
-		a, b := z.any("from"), z.any("to")
-		if a != b && a.linked(b.start) != nil {
-			z.down(a, b, "cut")
+		a, b := f.any("from"), f.any("to")
+		if a != b && a.linkedLocked(b.start) != nil {
+			f.down(a, b, "cut")
 		}
 	case "mend":
-		z.connect()
-		z.bridge()
+		f.connect()
+		f.linkBridges()
 	case "flap":
-		z.cutRegions()
-		z.bridge()
+		f.cutRegions()
+		f.linkBridges()
 	case "elect":
-		z.bridge()
+		f.linkBridges()
 	case "end":
-		if a := z.any("end"); len(z.actors) < 15 && len(z.in(a.self.Region)) > 1 {
-			z.end(a)
-			z.ended = true
-			m := memberIn(a.self.Region, uint64(len(z.actors)+1))
-			z.add(m)
-			z.meet()
+		if a := f.any("end"); len(f.nodes) < 15 && len(f.in(a.self.Region)) > 1 {
+			f.kill(a)
+			f.ended = true
+			m := memberIn(a.self.Region, uint64(len(f.nodes)+1))
+			f.add(m)
+			f.syncMembers()
 		}
 	case "lose":
-		z.carry = func(_, _ *actor, frame []byte) [][]byte {
-			if rapid.IntRange(0, 9).Draw(z.r, "lost") == 0 {
+		f.intercept = func(_, _ *testNode, frame []byte) [][]byte {
+			if rapid.IntRange(0, 9).Draw(f.r, "lost") == 0 {
 				return nil
 			}
 			return [][]byte{frame}
 		}
 	case "drain":
-		a := z.any("drain")
-		z.turn(a, Draining)
-		z.run(100 * time.Millisecond)
-		z.turn(a, Active)
+		a := f.any("drain")
+		f.setState(a, Draining)
+		f.run(100 * time.Millisecond)
+		f.setState(a, Active)
 	}
-	z.run(time.Duration(rapid.IntRange(0, 800).Draw(z.r, "ms")) * time.Millisecond)
-	z.carry = nil
+	f.run(time.Duration(rapid.IntRange(0, 800).Draw(f.r, "ms")) * time.Millisecond)
+	f.intercept = nil
 }
 
-func (z *faultyRegions) write(n int, crosses bool) {
+func (f *faultyRegions) write(n int, crosses bool) {
 	for range n {
-		a := z.any("author")
-		id := cartID(rapid.IntRange(0, 60).Draw(z.r, "cart"))
-		if z.ids = append(z.ids, id); crosses {
+		a := f.any("author")
+		id := cartID(rapid.IntRange(0, 60).Draw(f.r, "cart"))
+		if f.ids = append(f.ids, id); crosses {
 			a.cross(id)
 		} else {
 			a.change(id)
@@ -789,21 +791,21 @@ func (z *faultyRegions) write(n int, crosses bool) {
 }
 
 // heal lets the regions come to rest.
-func (z *faultyRegions) heal() {
+func (f *faultyRegions) heal() {
 	for range 2 { // links that lost frames are found stale
-		z.run(4 * time.Second)
-		z.connect()
-		z.bridge()
+		f.run(4 * time.Second)
+		f.connect()
+		f.linkBridges()
 	}
-	z.run(15 * time.Second)
-	if z.ended { // who is new has not met those that were lost: until these are out, it takes others for owners
-		z.run(replaceAfter)
+	f.run(15 * time.Second)
+	if f.ended { // who is new has not met those that were lost: until these are out, it takes others for owners
+		f.run(replaceAfter)
 	}
-	z.expectAlike(z.ids)
-	z.expectNothingHeld()
-	for _, a := range z.live() {
+	f.expectOwnersAgree(f.ids)
+	f.expectNothingHeld()
+	for _, a := range f.live() {
 		if !a.SyncedAbroad() {
-			z.t.Errorf("%s of %s is not in sync: %+v", a.name, a.self.Region, a.Status().Regions)
+			f.t.Errorf("%s of %s is not in sync: %+v", a.name, a.self.Region, a.Status().Regions)
 		}
 	}
 }
@@ -813,11 +815,11 @@ func (z *faultyRegions) heal() {
 func TestAdvertGoesFirst(t *testing.T) {
 	s := connectedRegions(t, 3, "eu us")
 	s.cutRegions()
-	for i, a := range s.actors {
+	for i, a := range s.nodes {
 		a.cross(cartID(i))
 	}
 	s.run(5 * time.Second)
-	s.bridge()
+	s.linkBridges()
 	s.settle()
 	s.tick() // bridges tell those of the other region
 	s.settle()

@@ -10,10 +10,10 @@ func TestSendWindow(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
 	// keepFull sends a window each round trip, and returns the last of these.
 	keepFull := func(rate int, empty, d time.Duration) (trip time.Duration) {
-		way := narrowWay{rate: rate}
+		path := slowPath{rate: rate}
 		for end := now.Add(d); now.Before(end); {
-			f := frame{at: now, flight: min(g.size(), maxWindow)}
-			trip = max(empty, way.needs(f.flight))
+			f := frame{at: now, inFlight: min(g.size(), maxWindow)}
+			trip = max(empty, path.transferTime(f.inFlight))
 			now = now.Add(trip)
 			g.observe(&f, now)
 		}
@@ -21,11 +21,11 @@ func TestSendWindow(t *testing.T) {
 	}
 	const empty = 100 * time.Millisecond
 	keepFull(1000*megabit, empty, 7*empty)
-	expect(t, "a wide way is not held back", g.size() >= maxWindow && !g.tight, true)
+	expect(t, "a wide way is not held back", g.size() >= maxWindow && !g.limited, true)
 	keepFull(1000*megabit, 4*empty, 3*measureFor)
 	expect(t, "nor one that became longer", g.size() >= maxWindow, true)
 	g = sendWindow{}
 	expect(t, "round trip of a narrow way", keepFull(2*megabit, empty, time.Second), empty+maxQueueing)
 	expect(t, "that became narrower", keepFull(megabit/2, empty, 2*time.Second), empty+maxQueueing)
-	expect(t, "after an hour", keepFull(megabit/2, empty, time.Hour), empty+maxQueueing+maxDetour)
+	expect(t, "after an hour", keepFull(megabit/2, empty, time.Hour), empty+maxQueueing+maxRoundTripDrift)
 }

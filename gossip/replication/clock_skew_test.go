@@ -9,18 +9,18 @@ import (
 )
 
 // expectSkew fails unless an actor says so of its clock.
-func (a *actor) expectSkew(what string, offset time.Duration, bad bool) {
-	a.scene.t.Helper()
+func (a *testNode) expectSkew(what string, offset time.Duration, bad bool) {
+	a.cluster.t.Helper()
 	gotOffset, gotBad := a.ClockSkew()
-	expect(a.scene.t, what+": offset and bad at "+a.name, []any{gotOffset, gotBad}, []any{offset, bad})
+	expect(a.cluster.t, what+": offset and bad at "+a.name, []any{gotOffset, gotBad}, []any{offset, bad})
 }
 
 // A leap of a clock shows at once, and neither it nor the next ones disturb what goes by the time that passes.
-func TestAClockThatLeaps(t *testing.T) {
+func TestClockStep(t *testing.T) {
 	s := connected(t, 3)
-	a, b := s.actors[0], s.actors[1]
+	a, b := s.nodes[0], s.nodes[1]
 	for _, ahead := range []time.Duration{time.Hour, -time.Hour, 400 * 24 * time.Hour, 0} {
-		a.ahead = ahead
+		a.clockOffset = ahead
 		a.expectSkew("after a leap", -ahead, ahead != 0)
 		a.change(cartID(1))
 		expect(t, "lag", a.link(b).Lag, 0)
@@ -29,7 +29,7 @@ func TestAClockThatLeaps(t *testing.T) {
 		expect(t, "offset as a peer sees it", b.link(a).ClockOffset, ahead)
 		a.expectSkew("later", -ahead, ahead != 0)
 	}
-	expect(t, "links closed", s.closings, 0)
+	expect(t, "links closed", s.linksClosed, 0)
 	expect(t, "round trip", a.link(b).RoundTrip, 0)
 	s.expectEqual(1)
 }
@@ -37,18 +37,18 @@ func TestAClockThatLeaps(t *testing.T) {
 // Clocks that are set one after the other agree again when the last one was, and not a beat later.
 func TestClocksAreSetTogether(t *testing.T) {
 	s := connected(t, 3)
-	s.run(beatEvery + beatEvery/10)
-	for _, a := range s.actors {
-		a.ahead = -time.Hour
-		s.run(beatEvery / 20)
+	s.run(heartbeatEvery + heartbeatEvery/10)
+	for _, a := range s.nodes {
+		a.clockOffset = -time.Hour
+		s.run(heartbeatEvery / 20)
 	}
-	s.run(beatEvery / 10)
-	for _, a := range s.actors {
+	s.run(heartbeatEvery / 10)
+	for _, a := range s.nodes {
 		a.expectSkew("soon", 0, false)
 	}
 }
 
-func TestWhoseClockIsOff(t *testing.T) {
+func TestWhichClockIsSkewed(t *testing.T) {
 	const minutes, hours, days = time.Minute, time.Hour, 24 * time.Hour
 	for _, test := range []struct {
 		name     string
@@ -74,16 +74,16 @@ func TestWhoseClockIsOff(t *testing.T) {
 		{"two of four and a database", []time.Duration{hours, 0, 0, hours}, 0, []bool{true, false, false, true}, 0},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			s := newScene(t, 0)
+			s := newTestCluster(t, 0)
 			for i, ahead := range test.ahead {
-				s.ahead = ahead
+				s.clockOffset = ahead
 				s.add(memberOf(uint64(i + 1)))
 				s.run(time.Second)
 			}
-			s.meet()
+			s.syncMembers()
 			s.connect()
 			s.run(2 * time.Second)
-			for i, a := range s.actors {
+			for i, a := range s.nodes {
 				if test.database >= 0 {
 					a.Witness(s.now.Add(test.database))
 				}
@@ -98,35 +98,35 @@ func TestWhoseClockIsOff(t *testing.T) {
 }
 
 // Of two the one whose clock was set is off, though it runs longer, until both agree again.
-func TestWhoseClockWasSet(t *testing.T) {
+func TestSteppedClockLosesTie(t *testing.T) {
 	s := connected(t, 1)
-	a := s.actors[0]
-	a.ahead = 10 * time.Second
+	a := s.nodes[0]
+	a.clockOffset = 10 * time.Second
 	s.run(time.Second)
 	b := s.add(memberOf(2))
-	s.meet()
+	s.syncMembers()
 	s.connect()
 	s.run(5 * time.Second)
-	a.ahead = 2 * time.Minute
+	a.clockOffset = 2 * time.Minute
 	a.expectSkew("set", -2*time.Minute, true)
 	s.run(2 * time.Second)
 	a.expectSkew("some time after", -2*time.Minute, true)
 	b.expectSkew("some time after", 2*time.Minute, false)
 
-	s.end(b)
+	s.kill(b)
 	s.run(time.Second)
 	a.expectSkew("alone", 0, false)
 	c := s.add(memberOf(3))
-	s.meet()
+	s.syncMembers()
 	s.connect()
 	s.run(2 * time.Second)
 	a.expectSkew("when another one came", -2*time.Minute, true)
 	c.expectSkew("when it came", 2*time.Minute, false)
 
-	a.ahead = 0
+	a.clockOffset = 0
 	s.run(2 * time.Second)
 	a.expectSkew("set right", 0, false)
-	c.ahead = time.Hour
+	c.clockOffset = time.Hour
 	s.run(2 * time.Second)
 	a.expectSkew("the other one set", time.Hour, false)
 	c.expectSkew("the other one set", -time.Hour, true)
@@ -136,18 +136,18 @@ func TestWhoseClockWasSet(t *testing.T) {
 // disagree.
 func TestTwoClocks(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s := newScene(t, 0)
+		s := newTestCluster(t, 0)
 		s.redial = true
-		latest := [2]*actor{}
+		latest := [2]*testNode{}
 		boot := func(i int) { // one process after the other
 			if latest[i] != nil {
-				s.ahead = latest[i].ahead
-				s.end(latest[i])
+				s.clockOffset = latest[i].clockOffset
+				s.kill(latest[i])
 			}
-			m := memberOf(uint64(len(s.actors) + 1))
+			m := memberOf(uint64(len(s.nodes) + 1))
 			m.GossipAddr = []string{"a:7946", "b:7946"}[i]
 			latest[i] = s.add(m)
-			s.meet()
+			s.syncMembers()
 		}
 		boot(0)
 		s.run(time.Duration(rapid.IntRange(0, 2000).Draw(t, "ms")) * time.Millisecond)
@@ -157,7 +157,7 @@ func TestTwoClocks(t *testing.T) {
 			i := rapid.IntRange(0, 1).Draw(t, "node")
 			switch rapid.SampledFrom([]string{"leap", "leap", "restart", "cut"}).Draw(t, "what") {
 			case "leap":
-				latest[i].ahead = leaps.Draw(t, "to")
+				latest[i].clockOffset = leaps.Draw(t, "to")
 			case "restart":
 				boot(i)
 			case "cut":
@@ -166,23 +166,23 @@ func TestTwoClocks(t *testing.T) {
 			s.run(time.Duration(rapid.IntRange(2000, 4000).Draw(t, "ms")) * time.Millisecond)
 			_, first := latest[0].ClockSkew()
 			_, second := latest[1].ClockSkew()
-			differ := (latest[0].ahead - latest[1].ahead).Abs() > maxSkew
+			differ := (latest[0].clockOffset - latest[1].clockOffset).Abs() > maxSkew
 			if first && second || (first || second) != differ {
-				t.Fatalf("clocks that are %v and %v ahead: off are %t, %t", latest[0].ahead, latest[1].ahead, first, second)
+				t.Fatalf("clocks that are %v and %v ahead: off are %t, %t", latest[0].clockOffset, latest[1].clockOffset, first, second)
 			}
 		}
 	})
 }
 
 // The clocks of another region are told of by the bridges that hear them, and stop nobody.
-func TestTheClockOfAnotherRegion(t *testing.T) {
+func TestRemoteRegionClockIsOnlyReported(t *testing.T) {
 	s := connectedRegions(t, 3, "eu us")
-	for _, a := range s.actors[3:] {
-		a.ahead = 10 * time.Minute
+	for _, a := range s.nodes[3:] {
+		a.clockOffset = 10 * time.Minute
 	}
 	s.run(2 * time.Second)
 	bridges := 0
-	for i, a := range s.actors {
+	for i, a := range s.nodes {
 		a.expectSkew("within its region", 0, false)
 		want := 10 * time.Minute
 		if i >= 3 {
@@ -203,9 +203,9 @@ func TestTheClockOfAnotherRegion(t *testing.T) {
 }
 
 // The database's clock counts for an hour after it was read last.
-func TestAWitnessThatIsAway(t *testing.T) {
-	s := newScene(t, 1)
-	a := s.actors[0]
+func TestDatabaseClockExpires(t *testing.T) {
+	s := newTestCluster(t, 1)
+	a := s.nodes[0]
 	a.Witness(s.now.Add(48 * time.Hour))
 	s.now = s.now.Add(time.Hour - 1)
 	a.expectSkew("soon", 48*time.Hour, true)
@@ -216,14 +216,14 @@ func TestAWitnessThatIsAway(t *testing.T) {
 // A peer of an earlier version does not tell what its clock is worth. It takes it for the wrong one, so that of this node
 // is not, whichever started first.
 func TestClocksOfTwoVersions(t *testing.T) {
-	s := newScene(t, 1)
-	s.wire, s.ahead = 1, time.Hour
+	s := newTestCluster(t, 1)
+	s.wire, s.clockOffset = 1, time.Hour
 	s.add(memberOf(2))
-	s.meet()
+	s.syncMembers()
 	s.connect()
 	s.run(2 * time.Second)
-	s.actors[0].expectSkew("the first", time.Hour, false)
-	s.actors[1].expectSkew("the second", -time.Hour, false)
+	s.nodes[0].expectSkew("the first", time.Hour, false)
+	s.nodes[1].expectSkew("the second", -time.Hour, false)
 }
 
 // However clocks differ, all nodes say the same of each, and writes are taken somewhere. Of two that have only each other
@@ -238,7 +238,7 @@ func TestClocksOfARegion(t *testing.T) {
 		for i := range nodes {
 			nodes[i] = clockView{
 				ahead: min(offsets.Draw(t, "ahead"), century), start: uint64(i + 1),
-				set: rapid.Bool().Draw(t, "set"), older: rapid.Int64Range(0, 3).Draw(t, "ran"),
+				stepped: rapid.Bool().Draw(t, "set"), uptimeLead: rapid.Int64Range(0, 3).Draw(t, "ran"),
 			}
 		}
 		if rapid.Bool().Draw(t, "database") {
@@ -249,7 +249,7 @@ func TestClocksOfARegion(t *testing.T) {
 			seen := slices.Clone(nodes)
 			for k := range seen {
 				seen[k].ahead -= nodes[i].ahead
-				seen[k].older -= nodes[i].older
+				seen[k].uptimeLead -= nodes[i].uptimeLead
 			}
 			best := referenceClock(slices.Concat(seen[i:i+1], seen[:i], seen[i+1:]))
 			var says []bool

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	beatEvery   = time.Second     // between two clocks sent to a peer
-	deadAfter   = 3 * time.Second // without a word, an acknowledgement or an echo that is due
-	forgetAfter = time.Minute     // after a process has left the region
+	heartbeatEvery = time.Second     // between two clocks sent to a peer
+	deadAfter      = 3 * time.Second // without a word, an acknowledgement or an echo that is due
+	forgetAfter    = time.Minute     // after a process has left the region
 )
 
 // CoreOptions are what a Core is made with.
@@ -73,18 +73,18 @@ type Core struct {
 	recalled  []RegionRecord    // nil where no earlier process has heard of another region
 
 	recalledForgotten []string // regions that an earlier process had forgotten
-	informed          bool     // it has heard all of its peers once
+	heardPeersOnce    bool     // it has heard all of its peers once
 
-	agreed        reading     // of this node's clock, when another one agreed with it last, or at the start
-	databaseClock reading     // of the database's clock
-	clocks        []clockView // those that were looked at last
-	off           bool        // this node's clock was, at the last tick
-	ticked        reading     // of this node's clock, when it was last found to be off, right, or set
+	agreedClock   clockReading // of this node's clock, when another one agreed with it last, or at the start
+	databaseClock clockReading // of the database's clock
+	clocks        []clockView  // those that were looked at last
+	skewed        bool         // this node's clock was, at the last tick
+	reportedClock clockReading // of this node's clock, when it was last found to be off, right, or set
 
-	forgotten Counters // of the peers that were forgotten
+	pastCounters Counters // of the peers that were forgotten
 
-	remoteHolders    atomic.Int64 // processes of other regions that are there to hold a change
-	refusedEnvelopes uint64       // that name no region that is known, or may be told of
+	remoteHolders     atomic.Int64 // processes of other regions that are there to hold a change
+	rejectedEnvelopes uint64       // that name no region that is known, or may be told of
 }
 
 // NewCore returns a Core without peers.
@@ -96,9 +96,9 @@ func NewCore(o CoreOptions) *Core {
 		o.Wall = o.Now
 	}
 	c := &Core{o: o, began: o.Now(), pulls: make(map[[16]byte]pull), announced: make(map[string]string)}
-	c.agreed = reading{clock: o.Wall().Round(0), at: c.began}
-	c.ticked = c.agreed
-	c.updatePlacement()
+	c.agreedClock = clockReading{clock: o.Wall().Round(0), at: c.began}
+	c.reportedClock = c.agreedClock
+	c.updatePlacementLocked()
 	return c
 }
 
@@ -109,9 +109,9 @@ func (c *Core) SetSelf(self Member, others bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.o.Self = self
-	c.updatePlacement()
+	c.updatePlacementLocked()
 	if others {
-		c.handover.tellAt = c.o.Now().Add(meetFor)
+		c.handover.notifyAt = c.o.Now().Add(discoveryTimeout)
 	}
 }
 
@@ -120,30 +120,30 @@ func (c *Core) SetSelf(self Member, others bool) {
 func (c *Core) Tick() (stale []uint64) {
 	c.mu.Lock()
 	now := c.o.Now()
-	c.tellOfLeap(now)
-	for _, peers := range c.linkPeers() {
+	c.reportClockChangeLocked(now)
+	for _, peers := range c.linkPeersLocked() {
 		for _, p := range peers {
 			switch {
 			case !p.up:
 			case p.stale(now):
 				stale = append(stale, p.start)
-			case !now.Before(p.beatAt):
+			case !now.Before(p.heartbeatAt):
 				c.o.Wake(p.start)
 			}
 		}
 	}
-	c.peers, c.remoteBridges = c.forgetPeers(c.peers, now), c.forgetPeers(c.remoteBridges, now)
+	c.peers, c.remoteBridges = c.forgetPeersLocked(c.peers, now), c.forgetPeersLocked(c.remoteBridges, now)
 	if out := c.placement.expires; !out.IsZero() && !now.Before(out) {
-		c.updatePlacement()
+		c.updatePlacementLocked()
 	}
-	if at := c.handover.tellAt; !at.IsZero() && !now.Before(at) {
-		c.tellCarts()
+	if at := c.handover.notifyAt; !at.IsZero() && !now.Before(at) {
+		c.notifyCartsLocked()
 	}
-	c.advertise(now)
-	c.expireReceipts(now)
-	c.startRepairs(now)
-	over := c.expiredFetches(now)
+	c.advertiseLocked(now)
+	c.expireReceiptsLocked(now)
+	c.startRepairsLocked(now)
+	finished := c.expiredFetchesLocked(now)
 	c.mu.Unlock()
-	over.call()
+	finished.notify()
 	return stale
 }

@@ -16,7 +16,7 @@ func expect[T any](t tester, what string, got, want T) {
 
 func TestChangeIsHeldByEachPeerOnce(t *testing.T) {
 	s := connected(t, 3)
-	holders := s.actors[0].change(cartID(1))
+	holders := s.nodes[0].change(cartID(1))
 	s.settle()
 	expect(t, "holders", *holders, []uint64{2, 3})
 	s.run(5 * time.Second)
@@ -27,11 +27,11 @@ func TestChangeIsHeldByEachPeerOnce(t *testing.T) {
 // What a node holds that is about to leave, counts for nothing.
 func TestDrainingPeerDoesNotCount(t *testing.T) {
 	s := connected(t, 3)
-	a := s.actors[0]
+	a := s.nodes[0]
 	expect(t, "peers", a.Peers(), 2)
 	expect(t, "handed over", a.HandedOver(), true)
 	before := a.change(cartID(1))
-	s.actors[1].SetDraining(true)
+	s.nodes[1].SetDraining(true)
 	after := a.change(cartID(1))
 	expect(t, "handed over, with changes on the way", a.HandedOver(), false)
 	s.settle()
@@ -42,14 +42,14 @@ func TestDrainingPeerDoesNotCount(t *testing.T) {
 	expect(t, "alive", []bool{a.Alive(1), a.Alive(2), a.Alive(3)}, []bool{true, false, true})
 	expect(t, "whose loss the carts were told of", a.carts.lost, []uint64{2})
 	s.expectEqual(1) // it gets everything all the same
-	s.actors[1].SetDraining(false)
+	s.nodes[1].SetDraining(false)
 	s.settle()
 	expect(t, "peers", a.Peers(), 2)
 }
 
-func TestRefusedDeltaIsFollowedByTheState(t *testing.T) {
+func TestRejectedDeltaIsFollowedByState(t *testing.T) {
 	s := connected(t, 2)
-	a, b := s.actors[0], s.actors[1]
+	a, b := s.nodes[0], s.nodes[1]
 	a.change(cartID(1))
 	s.settle()
 	b.carts.evict(cartID(1)) // evicted, say
@@ -62,9 +62,9 @@ func TestRefusedDeltaIsFollowedByTheState(t *testing.T) {
 	s.expectEqual(1)
 }
 
-func TestManyRefusedDeltasOfACartAreFollowedByOneState(t *testing.T) {
+func TestManyRejectedDeltasAreFollowedByOneState(t *testing.T) {
 	s := connected(t, 2)
-	a, b := s.actors[0], s.actors[1]
+	a, b := s.nodes[0], s.nodes[1]
 	a.carts.put(cartID(1), vector{0, 5})
 	for range 100 {
 		a.change(cartID(1))
@@ -74,45 +74,45 @@ func TestManyRefusedDeltasOfACartAreFollowedByOneState(t *testing.T) {
 	s.expectEqual(1)
 }
 
-func TestRefusedPayloadIsLeftToRepair(t *testing.T) {
+func TestRejectedPayloadIsLeftToRepair(t *testing.T) {
 	s := connected(t, 2)
-	a, b := s.actors[0], s.actors[1]
-	b.carts.refuse = func([16]byte) bool { return true }
+	a, b := s.nodes[0], s.nodes[1]
+	b.carts.reject = func([16]byte) bool { return true }
 	holders := a.change(cartID(1))
 	s.settle()
 	expect(t, "synced", a.Synced(), false)
 	s.run(3 * time.Second)
 	expect(t, "holders", *holders, []uint64(nil))
 	expect(t, "synced after the state was refused too", a.Synced(), true)
-	b.carts.refuse = nil
+	b.carts.reject = nil
 	s.run(5 * time.Second)
 	s.expectEqual(1)
 }
 
-func TestRefusalsAreNotLostWithTheirFrame(t *testing.T) {
+func TestRejectionsSurviveLostFrame(t *testing.T) {
 	s := connected(t, 2)
-	a, b := s.actors[0], s.actors[1]
-	b.carts.refuse = func(id [16]byte) bool { return id == cartID(1) }
+	a, b := s.nodes[0], s.nodes[1]
+	b.carts.reject = func(id [16]byte) bool { return id == cartID(1) }
 	drop := true
-	s.carry = func(from, _ *actor, frame []byte) [][]byte {
+	s.intercept = func(from, _ *testNode, frame []byte) [][]byte {
 		if from == b && drop {
 			return nil
 		}
 		return [][]byte{frame}
 	}
-	refused := a.change(cartID(1))
+	rejected := a.change(cartID(1))
 	s.settle() // the acknowledgement that names it is lost
 	drop = false
-	taken := a.change(cartID(2))
+	accepted := a.change(cartID(2))
 	s.run(100 * time.Millisecond)
-	expect(t, "holders of what was refused", *refused, []uint64(nil))
-	expect(t, "holders of what was not", *taken, []uint64{2})
+	expect(t, "holders of what was refused", *rejected, []uint64(nil))
+	expect(t, "holders of what was not", *accepted, []uint64{2})
 }
 
 func TestDuplicateFramesAreIgnored(t *testing.T) {
 	s := connected(t, 2)
-	s.carry = func(_, _ *actor, frame []byte) [][]byte { return [][]byte{frame, frame} }
-	a, b := s.actors[0], s.actors[1]
+	s.intercept = func(_, _ *testNode, frame []byte) [][]byte { return [][]byte{frame, frame} }
+	a, b := s.nodes[0], s.nodes[1]
 	delivered := b.carts.delivered
 	holders := a.change(cartID(1))
 	s.run(100 * time.Millisecond)
@@ -125,9 +125,9 @@ func TestDuplicateFramesAreIgnored(t *testing.T) {
 
 func TestLostFrameResetsTheLink(t *testing.T) {
 	s := connected(t, 2)
-	a, b := s.actors[0], s.actors[1]
+	a, b := s.nodes[0], s.nodes[1]
 	lose := 1
-	s.carry = func(from, _ *actor, frame []byte) [][]byte {
+	s.intercept = func(from, _ *testNode, frame []byte) [][]byte {
 		if from == a && lose > 0 {
 			lose--
 			return nil
@@ -138,14 +138,14 @@ func TestLostFrameResetsTheLink(t *testing.T) {
 	s.run(10 * time.Millisecond)
 	second := a.change(cartID(1))
 	s.run(2900 * time.Millisecond)
-	expect(t, "links closed", s.closings, 0)
+	expect(t, "links closed", s.linksClosed, 0)
 	if b.link(a).Counters.Gaps == 0 {
 		t.Error("no gap was counted")
 	}
 	expect(t, "holders", [][]uint64{*first, *second}, [][]uint64{nil, nil})
 
 	s.run(200 * time.Millisecond)
-	expect(t, "links closed", s.closings, 1)
+	expect(t, "links closed", s.linksClosed, 1)
 	expect(t, "live links", a.Peers(), 0)
 	s.connect()
 	s.run(10 * time.Millisecond)
@@ -155,12 +155,12 @@ func TestLostFrameResetsTheLink(t *testing.T) {
 
 func TestOutboxOutlivesTheLink(t *testing.T) {
 	s := connected(t, 2)
-	a, b := s.actors[0], s.actors[1]
+	a, b := s.nodes[0], s.nodes[1]
 	var holders []*[]uint64
-	s.carry = func(_, _ *actor, _ []byte) [][]byte { return nil }
+	s.intercept = func(_, _ *testNode, _ []byte) [][]byte { return nil }
 	holders = append(holders, a.change(cartID(1)))
 	s.settle()
-	s.carry = nil
+	s.intercept = nil
 	s.down(a, b, "cut")
 	expect(t, "last error", a.link(b).LastError, "cut")
 	expect(t, "b is alive", a.Alive(b.start), false)
@@ -185,23 +185,23 @@ func TestOutboxOutlivesTheLink(t *testing.T) {
 
 func TestSilentPeerIsStale(t *testing.T) {
 	s := connected(t, 2)
-	s.carry = func(from, _ *actor, frame []byte) [][]byte {
-		if from == s.actors[1] {
+	s.intercept = func(from, _ *testNode, frame []byte) [][]byte {
+		if from == s.nodes[1] {
 			return nil
 		}
 		return [][]byte{frame}
 	}
 	s.run(2900 * time.Millisecond)
-	expect(t, "links closed", s.closings, 0)
+	expect(t, "links closed", s.linksClosed, 0)
 	s.run(1200 * time.Millisecond)
-	expect(t, "links closed", s.closings, 1)
+	expect(t, "links closed", s.linksClosed, 1)
 }
 
-func TestPeerThatDoesNotHearIsStale(t *testing.T) {
+func TestOneWayLinkIsStale(t *testing.T) {
 	s := connected(t, 2)
-	mute, other := s.actors[0], s.actors[1]
+	mute, other := s.nodes[0], s.nodes[1]
 	mute.carts.seeded, other.carts.seeded = false, false // nothing but beats and echoes
-	s.carry = func(from, _ *actor, frame []byte) [][]byte {
+	s.intercept = func(from, _ *testNode, frame []byte) [][]byte {
 		if from == mute {
 			return nil
 		}
@@ -218,7 +218,7 @@ func TestPeerThatDoesNotHearIsStale(t *testing.T) {
 	t.Error("it hears, and does not notice that it is not heard")
 }
 
-func TestIdleLinkOnlyBeats(t *testing.T) {
+func TestIdleLinkCarriesLittleTraffic(t *testing.T) {
 	s := connected(t, 2)
 	frames := s.frames
 	s.run(20 * time.Second)
@@ -226,28 +226,28 @@ func TestIdleLinkOnlyBeats(t *testing.T) {
 	if n := s.frames - frames; n < 40 || n > 20*(4+6) {
 		t.Errorf("%d frames in 20 s", n)
 	}
-	expect(t, "links closed", s.closings, 0)
+	expect(t, "links closed", s.linksClosed, 0)
 }
 
 func TestClockIsEchoedAtOnce(t *testing.T) {
 	s := connected(t, 2)
-	a, b := s.actors[0], s.actors[1]
+	a, b := s.nodes[0], s.nodes[1]
 	a.carts.seeded, b.carts.seeded = false, false // nothing else is sent
 	s.run(300 * time.Millisecond)
-	s.now = s.now.Add(beatEvery)
+	s.now = s.now.Add(heartbeatEvery)
 	a.Tick()
 	frames := b.link(a).Counters.FramesSent
 	s.settle()
 	if got := b.link(a).Counters.FramesSent; got == frames {
 		t.Error("no echo")
 	}
-	expect(t, "waits for an echo", a.peer(b.start).unechoed.IsZero(), true)
+	expect(t, "waits for an echo", a.peerLocked(b.start).unechoed.IsZero(), true)
 }
 
-func TestWhoLeftIsForgotten(t *testing.T) {
+func TestDepartedPeerIsForgotten(t *testing.T) {
 	s := connected(t, 3)
-	a, c := s.actors[0], s.actors[2]
-	a.SetMembers([]Member{a.o.Self, s.actors[1].o.Self})
+	a, c := s.nodes[0], s.nodes[2]
+	a.SetMembers([]Member{a.o.Self, s.nodes[1].o.Self})
 	s.run(2 * forgetAfter)
 	expect(t, "links while the third is linked", len(a.Status().Links), 2)
 	s.down(a, c, "cut")
@@ -264,11 +264,11 @@ func TestWhoLeftIsForgotten(t *testing.T) {
 
 func TestWatermarks(t *testing.T) {
 	s := connected(t, 2)
-	a, b := s.actors[0], s.actors[1]
+	a, b := s.nodes[0], s.nodes[1]
 	a.Mark(cartID(1), []byte("one"))
 	a.Mark(cartID(2), []byte("other"))
 	a.Mark(cartID(1), []byte("two"))
-	s.run(gather - time.Millisecond)
+	s.run(batchDelay - time.Millisecond)
 	expect(t, "marks before the time", b.carts.marks, []string(nil))
 	s.run(time.Millisecond)
 	id1, id2 := cartID(1), cartID(2)
@@ -280,14 +280,14 @@ func TestWatermarks(t *testing.T) {
 	expect(t, "marks, with the next delta", len(b.carts.marks), 3)
 }
 
-func TestOwnersAloneGetAChange(t *testing.T) {
+func TestOnlyOwnersReceiveChange(t *testing.T) {
 	s := connected(t, 4, func(o *CoreOptions) { o.Replicas = 2 })
 	for n := range 20 {
-		a := s.actors[s.owners(cartID(n))[0]]
+		a := s.nodes[s.owners(cartID(n))[0]]
 		holders := a.change(cartID(n))
 		s.run(time.Second)
 		expect(t, "holders", len(*holders), 1)
-		for i, b := range s.actors {
+		for i, b := range s.nodes {
 			_, has := b.carts.carts[cartID(n)]
 			expect(t, "has it", has, slices.Contains(s.owners(cartID(n)), i))
 		}
@@ -299,7 +299,7 @@ func TestFetch(t *testing.T) {
 		payloads int
 		complete bool
 	}
-	fetch := func(a *actor, id [16]byte) *[]result {
+	fetch := func(a *testNode, id [16]byte) *[]result {
 		results := new([]result)
 		a.Fetch(id, false, func(payloads [][]byte, complete bool) {
 			*results = append(*results, result{len(payloads), complete})
@@ -308,8 +308,8 @@ func TestFetch(t *testing.T) {
 	}
 	t.Run("all answer", func(t *testing.T) {
 		s := connected(t, 3)
-		s.actors[1].carts.put(cartID(1), vector{1, 2, 3})
-		some, none := fetch(s.actors[0], cartID(1)), fetch(s.actors[0], cartID(2))
+		s.nodes[1].carts.put(cartID(1), vector{1, 2, 3})
+		some, none := fetch(s.nodes[0], cartID(1)), fetch(s.nodes[0], cartID(2))
 		expect(t, "before", *some, []result(nil))
 		s.settle()
 		expect(t, "a cart that one has", *some, []result{{1, true}})
@@ -318,28 +318,28 @@ func TestFetch(t *testing.T) {
 		expect(t, "later", *some, []result{{1, true}})
 	})
 	t.Run("alone", func(t *testing.T) {
-		s := newScene(t, 1)
-		results := fetch(s.actors[0], cartID(1))
+		s := newTestCluster(t, 1)
+		results := fetch(s.nodes[0], cartID(1))
 		expect(t, "before", *results, []result(nil))
 		s.settle()
 		expect(t, "answer", *results, []result{{0, true}})
 	})
 	t.Run("cut off", func(t *testing.T) {
-		s := newScene(t, 2) // members without a link
-		results := fetch(s.actors[0], cartID(1))
+		s := newTestCluster(t, 2) // members without a link
+		results := fetch(s.nodes[0], cartID(1))
 		s.settle()
 		expect(t, "answer", *results, []result{{0, false}})
 	})
 	t.Run("one is silent", func(t *testing.T) {
 		s := connected(t, 3)
-		s.actors[1].carts.put(cartID(1), vector{1})
-		s.carry = func(from, _ *actor, frame []byte) [][]byte {
-			if from == s.actors[2] {
+		s.nodes[1].carts.put(cartID(1), vector{1})
+		s.intercept = func(from, _ *testNode, frame []byte) [][]byte {
+			if from == s.nodes[2] {
 				return nil
 			}
 			return [][]byte{frame}
 		}
-		results := fetch(s.actors[0], cartID(1))
+		results := fetch(s.nodes[0], cartID(1))
 		s.run(fetchWait - 10*time.Millisecond)
 		expect(t, "before", *results, []result(nil))
 		s.run(20 * time.Millisecond)
@@ -347,17 +347,17 @@ func TestFetch(t *testing.T) {
 	})
 	t.Run("one goes away", func(t *testing.T) {
 		s := connected(t, 2)
-		results := fetch(s.actors[0], cartID(1))
-		s.down(s.actors[0], s.actors[1], "cut")
+		results := fetch(s.nodes[0], cartID(1))
+		s.down(s.nodes[0], s.nodes[1], "cut")
 		expect(t, "answer", *results, []result{{0, false}})
 		s.run(time.Second)
 		expect(t, "later", *results, []result{{0, false}})
 	})
 }
 
-func TestUpRefuses(t *testing.T) {
-	s := newScene(t, 2)
-	a, b := s.actors[0], s.actors[1]
+func TestUpRejectsInvalidLinks(t *testing.T) {
+	s := newTestCluster(t, 2)
+	a, b := s.nodes[0], s.nodes[1]
 	if err := a.Up(a.o.Self, MaxWire); err == nil {
 		t.Error("a link with itself")
 	}
@@ -375,8 +375,8 @@ func TestUpRefuses(t *testing.T) {
 
 func TestMalformedFrameIsAnErrorAndCounted(t *testing.T) {
 	s := connected(t, 2)
-	a, b := s.actors[0], s.actors[1]
-	good := appendHeader(nil, &header{seq: b.peer(a.start).in.received + 1})
+	a, b := s.nodes[0], s.nodes[1]
+	good := appendHeader(nil, &header{seq: b.peerLocked(a.start).in.received + 1})
 	for _, items := range [][]byte{{0}, {byte(kinds)}, {byte(kindPull)}, nil} {
 		if err := b.Receive(a.start, append(slices.Clone(good), items...)); err == nil {
 			t.Errorf("%x: no error", items)
@@ -393,10 +393,10 @@ func TestMalformedFrameIsAnErrorAndCounted(t *testing.T) {
 
 func TestFrameOfAFormerLinkChangesNothing(t *testing.T) {
 	s := connected(t, 2)
-	a, b := s.actors[0], s.actors[1]
+	a, b := s.nodes[0], s.nodes[1]
 	// While b hands the delta to its carts, the link goes down and up again.
 	once := true
-	b.carts.refuse = func([16]byte) bool {
+	b.carts.reject = func([16]byte) bool {
 		if once {
 			once = false
 			s.down(a, b, "cut")
@@ -408,7 +408,7 @@ func TestFrameOfAFormerLinkChangesNothing(t *testing.T) {
 	second := a.change(cartID(1))
 	s.run(time.Second)
 	expect(t, "holders", [][]uint64{*first, *second}, [][]uint64{{2}, {2}})
-	expect(t, "links closed", s.closings, 1)
+	expect(t, "links closed", s.linksClosed, 1)
 	s.expectEqual(1)
 }
 
@@ -416,7 +416,7 @@ func TestLongPayloadTravelsInParts(t *testing.T) {
 	s := connected(t, 2)
 	padding = make([]byte, 5<<20)
 	defer func() { padding = make([]byte, 300) }()
-	a, b := s.actors[0], s.actors[1]
+	a, b := s.nodes[0], s.nodes[1]
 	a.carts.put(cartID(1), vector{0, 7})
 	s.run(3 * time.Second)
 	s.expectEqual(1)

@@ -16,21 +16,21 @@ const (
 
 // fetch is a question to the peers, which not all have answered yet.
 type fetch struct {
-	request  uint64
-	slot     int
-	deadline time.Time
-	waiting  []uint64 // start ids of the peers that have not answered
-	payloads [][]byte
-	lost     bool // somebody who has to answer cannot be asked, or went away without an answer
-	answer   func(payloads [][]byte, complete bool)
+	request    uint64
+	slot       int
+	deadline   time.Time
+	waiting    []uint64 // start ids of the peers that have not answered
+	payloads   [][]byte
+	incomplete bool // somebody who has to answer cannot be asked, or went away without an answer
+	callback   func(payloads [][]byte, complete bool)
 }
 
 // answers are fetches that are over, and whose answer is to be called without the mutex.
-type answers []*fetch
+type finishedFetches []*fetch
 
-func (a answers) call() {
+func (a finishedFetches) notify() {
 	for _, f := range a {
-		f.answer(f.payloads, len(f.waiting) == 0 && !f.lost)
+		f.callback(f.payloads, len(f.waiting) == 0 && !f.incomplete)
 	}
 }
 
@@ -39,64 +39,64 @@ func (a answers) call() {
 // after 150 ms. It is complete if every member has answered. Where this region is lacking something of the cart, or may
 // be, who leads the cart's slot in each other region is asked, too, for 400 ms. One that cannot be reached is left
 // out, unless this region is still being filled by it.
-func (c *Core) Fetch(id [16]byte, lacking bool, answer func(payloads [][]byte, complete bool)) {
+func (c *Core) Fetch(id [16]byte, lacking bool, callback func(payloads [][]byte, complete bool)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.requests++
-	f := &fetch{request: c.requests, slot: slots.Of(id), deadline: c.o.Now().Add(fetchWait), answer: answer}
+	f := &fetch{request: c.requests, slot: slots.Of(id), deadline: c.o.Now().Add(fetchWait), callback: callback}
 	it := item{kind: kindFetch, id: id, n: f.request}
 	encoded := it.encode()
 	for _, p := range c.peers {
 		switch {
 		case p.up:
 			f.waiting = append(f.waiting, p.start)
-			c.offer(p, entry{encoded: encoded}, time.Time{})
+			c.offerLocked(p, entry{encoded: encoded}, time.Time{})
 		case p.member:
-			f.lost = true
+			f.incomplete = true
 		}
 	}
-	c.askRegions(f, it, lacking)
+	c.askRegionsLocked(f, it, lacking)
 	if len(f.waiting) == 0 {
-		c.o.Spawn(0, func(context.Context) { answers{f}.call() })
+		c.o.Spawn(0, func(context.Context) { finishedFetches{f}.notify() })
 		return
 	}
 	c.fetches = append(c.fetches, f)
 }
 
 // askRegions asks the other regions that may have what this one lacks. The mutex is held.
-func (c *Core) askRegions(f *fetch, it item, lacking bool) {
+func (c *Core) askRegionsLocked(f *fetch, it item, lacking bool) {
 	for _, r := range c.regions {
 		var leader *peer
 		if r.reachable() {
 			leader = r.placement.leader(f.slot)
 		}
-		switch needed := c.needs(f, r); {
+		switch needed := c.fetchRequiresLocked(f, r); {
 		case leader == nil || !leader.up:
-			f.lost = f.lost || needed
-		case lacking || needed || c.mayLack(leader, f.slot):
+			f.incomplete = f.incomplete || needed
+		case lacking || needed || c.mayBeBehindLocked(leader, f.slot):
 			f.waiting = append(f.waiting, leader.start)
 			f.deadline = c.o.Now().Add(fetchWaitRemote)
-			c.sendItem(leader, it)
+			c.sendItemLocked(leader, it)
 		}
 	}
 }
 
 // needs reports whether a fetch is not complete without the answer of a region. The mutex is held.
-func (c *Core) needs(f *fetch, r *region) bool {
-	unfilled := c.unfilled(r)
+func (c *Core) fetchRequiresLocked(f *fetch, r *region) bool {
+	unfilled := c.unfilledLocked(r)
 	return unfilled.has(f.slot)
 }
 
 // answerFetch answers a fetch from another region, whose database this one's carts are not in. Who cannot tell is silent:
 // an answer without a cart says that there is none.
-func (c *Core) answerFetch(ctx context.Context, p *peer, it *item) {
+func (c *Core) serveRemoteFetch(ctx context.Context, p *peer, it *item) {
 	payload, err := c.o.Carts.Durable(ctx, it.id)
 	if err != nil {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.sendItem(p, item{kind: kindFetched, id: it.id, n: it.n, m: flag(payload != nil), body: payload})
+	c.sendItemLocked(p, item{kind: kindFetched, id: it.id, n: it.n, m: flag(payload != nil), body: payload})
 }
 
 // maxReloads is how many fetches of a peer wait for a file. More are not answered in time anyway.
@@ -104,31 +104,31 @@ const maxReloads = 1024
 
 // recall answers a fetch: at once, or where the cart may be in a file in a job, since the link does not wait for a disk. The
 // mutex is not held.
-func (c *Core) recall(p *peer, id [16]byte, request uint64) {
+func (c *Core) serveFetch(p *peer, id [16]byte, request uint64) {
 	payload, known := c.o.Carts.Recall(id)
 	if !known {
 		if load := c.o.Carts.Reload(id); load != nil {
-			c.reload(p, id, request, load)
+			c.serveFetchFromDisk(p, id, request, load)
 			return
 		}
 	}
-	c.answer(p, id, request, payload, known)
+	c.sendFetchResponse(p, id, request, payload, known)
 }
 
 // reload answers a fetch with what load returns, unless it comes to that so late that nobody waits for it. The mutex is not
 // held.
-func (c *Core) reload(p *peer, id [16]byte, request uint64, load func(context.Context) ([]byte, bool)) {
+func (c *Core) serveFetchFromDisk(p *peer, id [16]byte, request uint64, load func(context.Context) ([]byte, bool)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if p.reloads == maxReloads {
 		return
 	}
 	p.reloads++
-	came, link := c.o.Now(), p.link
+	came, link := c.o.Now(), p.generation
 	c.o.Spawn(^p.start, func(ctx context.Context) {
 		if c.o.Now().Sub(came) < fetchWait && c.isCurrent(p, link) {
 			payload, known := load(ctx)
-			c.answer(p, id, request, payload, known)
+			c.sendFetchResponse(p, id, request, payload, known)
 		}
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -137,7 +137,7 @@ func (c *Core) reload(p *peer, id [16]byte, request uint64, load func(context.Co
 }
 
 // answer answers a fetch. The mutex is not held.
-func (c *Core) answer(p *peer, id [16]byte, request uint64, payload []byte, known bool) {
+func (c *Core) sendFetchResponse(p *peer, id [16]byte, request uint64, payload []byte, known bool) {
 	reply := item{kind: kindFetched, id: id, n: request}
 	if known {
 		reply.m, reply.body = 1, payload
@@ -145,11 +145,11 @@ func (c *Core) answer(p *peer, id [16]byte, request uint64, payload []byte, know
 	encoded := reply.encode()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.offer(p, entry{encoded: encoded}, time.Time{})
+	c.offerLocked(p, entry{encoded: encoded}, time.Time{})
 }
 
 // fetched takes a peer's answer and appends the fetch if it is the last one. The mutex is held.
-func (c *Core) fetched(p *peer, it *item, over answers) answers {
+func (c *Core) handleFetchedLocked(p *peer, it *item, finished finishedFetches) finishedFetches {
 	for i, f := range c.fetches {
 		if f.request != it.n || !f.stopWaitingFor(p.start) {
 			continue
@@ -159,15 +159,15 @@ func (c *Core) fetched(p *peer, it *item, over answers) answers {
 		}
 		if len(f.waiting) == 0 {
 			c.fetches = slices.Delete(c.fetches, i, i+1)
-			over = append(over, f)
+			finished = append(finished, f)
 		}
-		return over
+		return finished
 	}
 	// A large cart is late on a narrow link each time that it is asked for: the next request is to find it here.
 	if id, payload := it.id, it.body; p.region != nil && it.m == 1 && c.placement.own.has(slots.Of(id)) {
 		c.o.Spawn(0, func(context.Context) { c.o.Carts.Arrive(p.region.name, true, id, payload) })
 	}
-	return over
+	return finished
 }
 
 // stopWaitingFor takes a peer off those that are waited for, if it is one.
@@ -181,30 +181,30 @@ func (f *fetch) stopWaitingFor(start uint64) bool {
 }
 
 // dropFromFetches takes a peer that went away off all fetches and returns those that are over. The mutex is held.
-func (c *Core) dropFromFetches(p *peer) (over answers) {
+func (c *Core) dropFromFetchesLocked(p *peer) (finished finishedFetches) {
 	c.fetches = slices.DeleteFunc(c.fetches, func(f *fetch) bool {
 		if !f.stopWaitingFor(p.start) {
 			return false
 		}
-		f.lost = f.lost || p.region == nil || c.needs(f, p.region)
+		f.incomplete = f.incomplete || p.region == nil || c.fetchRequiresLocked(f, p.region)
 		if len(f.waiting) > 0 {
 			return false
 		}
-		over = append(over, f)
+		finished = append(finished, f)
 		return true
 	})
-	return over
+	return finished
 }
 
 // expiredFetches returns the fetches whose time is over. The mutex is held.
-func (c *Core) expiredFetches(now time.Time) answers {
-	var over answers
+func (c *Core) expiredFetchesLocked(now time.Time) finishedFetches {
+	var finished finishedFetches
 	c.fetches = slices.DeleteFunc(c.fetches, func(f *fetch) bool {
 		if now.Before(f.deadline) {
 			return false
 		}
-		over = append(over, f)
+		finished = append(finished, f)
 		return true
 	})
-	return over
+	return finished
 }

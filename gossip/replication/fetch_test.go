@@ -10,10 +10,10 @@ import (
 // nobody waits for any more.
 func TestFetchFromAFile(t *testing.T) {
 	s := connected(t, 2)
-	a, b := s.actors[0], s.actors[1]
+	a, b := s.nodes[0], s.nodes[1]
 	a.change(cartID(1))
 	s.settle()
-	b.carts.filed = true
+	b.carts.onDiskOnly = true
 	var answers []bool
 	fetch := func(n int) {
 		a.Fetch(cartID(n), false, func(payloads [][]byte, complete bool) {
@@ -32,7 +32,7 @@ func TestFetchFromAFile(t *testing.T) {
 	holders := a.change(cartID(3))
 	s.settle()
 	expect(t, "holders while the disk hangs", *holders, []uint64{2})
-	expect(t, "waiting", b.peer(a.start).reloads, maxReloads)
+	expect(t, "waiting", b.peerLocked(a.start).reloads, maxReloads)
 	s.run(time.Second)
 	expect(t, "answers", len(answers), 2+2*maxReloads)
 	if slices.Contains(answers[2:], true) {
@@ -41,8 +41,8 @@ func TestFetchFromAFile(t *testing.T) {
 	b.hangs, b.carts.reloads = false, 0
 	s.settle()
 	expect(t, "carts looked for that nobody waits for", b.carts.reloads, 0)
-	expect(t, "waiting", b.peer(a.start).reloads, 0)
-	expect(t, "links closed", s.closings, 0)
+	expect(t, "waiting", b.peerLocked(a.start).reloads, 0)
+	expect(t, "links closed", s.linksClosed, 0)
 	fetch(1)
 	s.settle()
 	expect(t, "the next answer", answers[len(answers)-1], true)

@@ -11,20 +11,20 @@ import (
 func TestForward(t *testing.T) {
 	s := connected(t, 7, func(o *CoreOptions) { o.Replicas = 4 })
 	id := cartID(1)
-	last := ranked(slots.Of(id), s.actors[0].placement.sites)[6]
-	a := s.actors[slices.IndexFunc(s.actors, func(a *actor) bool { return a.self.GossipAddr == last })]
+	last := ranked(slots.Of(id), s.nodes[0].placement.sites)[6]
+	a := s.nodes[slices.IndexFunc(s.nodes, func(a *testNode) bool { return a.self.GossipAddr == last })]
 	var owners []string
 	for _, i := range s.owners(id) {
-		owners = append(owners, s.actors[i].name)
+		owners = append(owners, s.nodes[i].name)
 	}
-	forward := func(a *actor, forwarded bool, answers ...string) (here bool, tried []string) {
+	forward := func(a *testNode, forwarded bool, answers ...string) (here bool, tried []string) {
 		here = a.Forward(id, forwarded, func(owner Member) bool {
 			tried = append(tried, owner.Name)
 			return slices.Contains(answers, owner.Name)
 		})
 		return here, tried
 	}
-	here, tried := forward(s.actors[s.owners(id)[1]], false)
+	here, tried := forward(s.nodes[s.owners(id)[1]], false)
 	expect(t, "at an owner", []any{here, tried}, []any{true, []string(nil)})
 	here, tried = forward(a, true)
 	expect(t, "what was passed on", []any{here, tried}, []any{true, []string(nil)})
@@ -40,54 +40,54 @@ func TestForward(t *testing.T) {
 	expect(t, "forwarded, taken over, unheeded", []uint64{st.Forwarded, st.TakenOver, st.Unheeded}, []uint64{2, 1, 4})
 	expect(t, "held", st.Held, 1)
 
-	s.turn(s.actors[s.owners(id)[0]], Draining) // it owns nothing any more
+	s.setState(s.nodes[s.owners(id)[0]], Draining) // it owns nothing any more
 	s.settle()
 	_, tried = forward(a, false, owners...)
 	expect(t, "the first drains", tried, owners[1:2])
 }
 
 // A node whose clock is off is asked by nobody, and has others answer, owners first, as long as there is one.
-func TestForwardWhereClocksAreOff(t *testing.T) {
-	s := connected(t, 5, two)
+func TestForwardWithSkewedClocks(t *testing.T) {
+	s := connected(t, 5, twoReplicas)
 	id := cartID(1)
-	first, second := s.actors[s.owners(id)[0]], s.actors[s.owners(id)[1]]
-	asks := func(a *actor, answer bool) (here bool, tried []string) {
+	first, second := s.nodes[s.owners(id)[0]], s.nodes[s.owners(id)[1]]
+	asks := func(a *testNode, answer bool) (here bool, tried []string) {
 		here = a.Forward(id, false, func(owner Member) bool {
 			tried = append(tried, owner.Name)
 			return answer
 		})
 		return here, tried
 	}
-	first.ahead = time.Hour
+	first.clockOffset = time.Hour
 	here, tried := asks(first, true)
 	expect(t, "the owner that is off, at once", []any{here, tried}, []any{false, []string{second.name}})
 	here, tried = asks(first, false)
 	expect(t, "when nobody answers", []any{here, len(tried)}, []any{true, maxTries})
 	s.run(20 * time.Millisecond) // until the next tick
-	for _, a := range s.actors {
+	for _, a := range s.nodes {
 		if a != first && a != second {
 			_, tried = asks(a, true)
 			expect(t, "another node", tried, []string{second.name})
 		}
 	}
 	expect(t, "what it owns", first.ownsSlot(slots.Of(id)), true)
-	second.ahead = -time.Hour
+	second.clockOffset = -time.Hour
 	s.run(20 * time.Millisecond)
 	here, tried = asks(first, true)
 	expect(t, "both owners are off", []any{here, len(tried)}, []any{false, 1})
 	if tried[0] == second.name {
 		t.Error("it asks an owner that is off")
 	}
-	here, _ = asks(s.stranger(id), false)
+	here, _ = asks(s.nonOwner(id), false)
 	expect(t, "another node, then", here, true)
-	first.ahead, second.ahead = 0, 0
+	first.clockOffset, second.clockOffset = 0, 0
 	here, _ = asks(first, true)
 	expect(t, "set right", here, true)
 }
 
-func TestHomeIsASlotThatTheNodeIsTheFirstOf(t *testing.T) {
+func TestHomeReturnsSlotOfFirstOwner(t *testing.T) {
 	s := connected(t, 5)
-	for _, a := range s.actors {
+	for _, a := range s.nodes {
 		homes := map[int]bool{}
 		for range 100 {
 			home := a.Home()
@@ -102,40 +102,40 @@ func TestHomeIsASlotThatTheNodeIsTheFirstOf(t *testing.T) {
 }
 
 // Changes that come to a node that does not own the cart, pinned or not, are held until the owners have them.
-func TestChangeWhereTheCartIsNotOwned(t *testing.T) {
-	s := connected(t, 5, two)
+func TestChangeAtNonOwner(t *testing.T) {
+	s := connected(t, 5, twoReplicas)
 	id := cartID(1)
-	a := s.stranger(id)
-	s.carry = func(*actor, *actor, []byte) [][]byte { return nil }
+	a := s.nonOwner(id)
+	s.intercept = func(*testNode, *testNode, []byte) [][]byte { return nil }
 	a.change(id)
 	s.settle()
 	expect(t, "held", a.Status().Placement.Held, 1)
-	s.carry = nil
+	s.intercept = nil
 	s.redial = true
 	s.run(10 * time.Second)
 	s.expectNothingHeld()
 	for _, i := range s.owners(id) {
-		expect(t, "an owner has it", s.actors[i].carts.carts[id][a.start], uint64(1))
+		expect(t, "an owner has it", s.nodes[i].carts.carts[id][a.start], uint64(1))
 	}
 }
 
 // Where an owner stands still, a node that does not own the cart holds a change in its place: not one that stands still,
 // too. It does until that owner has it.
-func TestAnOwnerThatHangs(t *testing.T) {
-	s := connected(t, 6, two)
+func TestSpareReplacesHungOwner(t *testing.T) {
+	s := connected(t, 6, twoReplicas)
 	s.redial = true
 	id := cartID(1)
-	author, hung := s.actors[s.owners(id)[0]], s.actors[s.owners(id)[1]]
-	next := author.spares(slots.Of(id))
-	other := s.actor(next[0].peer.start)
-	s.carry = func(_, to *actor, frame []byte) [][]byte {
+	author, hung := s.nodes[s.owners(id)[0]], s.nodes[s.owners(id)[1]]
+	next := author.sparesLocked(slots.Of(id))
+	other := s.node(next[0].peer.start)
+	s.intercept = func(_, to *testNode, frame []byte) [][]byte {
 		if to == hung || to == other {
 			return nil
 		}
 		return [][]byte{frame}
 	}
 	for _, p := range author.peers { // so that some of them owe an acknowledgement
-		author.offer(p, entry{encoded: (&item{kind: kindWatermark, id: id}).encode()}, time.Time{})
+		author.offerLocked(p, entry{encoded: (&item{kind: kindWatermark, id: id}).encode()}, time.Time{})
 	}
 	holders := author.change(id)
 	s.run(lateAfter)
@@ -143,8 +143,8 @@ func TestAnOwnerThatHangs(t *testing.T) {
 	author.Spread(id, eventDelta(author.start, 1), func(holder uint64) { *holders = append(*holders, holder) })
 	s.settle()
 	expect(t, "holders instead", *holders, []uint64{next[1].peer.start})
-	expect(t, "held there", s.actor((*holders)[0]).Status().Placement.Held, 1)
-	s.carry = nil
+	expect(t, "held there", s.node((*holders)[0]).Status().Placement.Held, 1)
+	s.intercept = nil
 	s.run(10 * time.Second)
 	expect(t, "the owner has it", hung.carts.carts[id][author.start], uint64(1))
 	s.expectNothingHeld()
@@ -152,15 +152,15 @@ func TestAnOwnerThatHangs(t *testing.T) {
 
 // A process that restarts after a crash owns its slots at once, but cannot serve them until it is active.
 func TestForwardSkipsJoiningOwners(t *testing.T) {
-	s := connected(t, 5, two)
+	s := connected(t, 5, twoReplicas)
 	id := cartID(1)
-	a, first, second := s.stranger(id), s.actors[s.owners(id)[0]], s.actors[s.owners(id)[1]]
-	restart := func(crashed *actor) *actor {
-		s.end(crashed)
-		m := memberOf(uint64(len(s.actors) + 1))
+	a, first, second := s.nonOwner(id), s.nodes[s.owners(id)[0]], s.nodes[s.owners(id)[1]]
+	restart := func(crashed *testNode) *testNode {
+		s.kill(crashed)
+		m := memberOf(uint64(len(s.nodes) + 1))
 		m.GossipAddr, m.State = crashed.self.GossipAddr, Joining
 		next := s.add(m)
-		s.meet()
+		s.syncMembers()
 		s.connect()
 		return next
 	}
@@ -175,13 +175,13 @@ func TestForwardSkipsJoiningOwners(t *testing.T) {
 	expect(t, "the first owner is joining", asked(), []string{second.name})
 	restart(second)
 	expect(t, "both owners are joining", asked(), []string(nil))
-	s.turn(first, Active)
+	s.setState(first, Active)
 	expect(t, "the first owner is active", asked(), []string{first.name})
 
-	a.ahead = time.Hour // with a wrong clock it asks other nodes too
-	s.turn(s.actor(a.spares(slots.Of(id))[0].peer.start), Joining)
+	a.clockOffset = time.Hour // with a wrong clock it asks other nodes too
+	s.setState(s.node(a.sparesLocked(slots.Of(id))[0].peer.start), Joining)
 	for _, name := range asked() {
-		if i := slices.IndexFunc(s.actors, func(b *actor) bool { return b.name == name }); s.actors[i].self.State == Joining {
+		if i := slices.IndexFunc(s.nodes, func(b *testNode) bool { return b.name == name }); s.nodes[i].self.State == Joining {
 			t.Errorf("asked %s, which is joining", name)
 		}
 	}

@@ -11,11 +11,11 @@ const (
 	MaxFrame   = 512 << 10 // bytes of a frame's body
 	MaxPayload = 16 << 20  // bytes of a payload
 
-	flushSize  = 64 << 10         // a frame takes no further item beyond so many bytes
-	maxPiece   = 192 << 10        // an encoded item of more bytes travels in parts
-	maxItem    = MaxPayload + 128 // bytes of an encoded item
-	maxItems   = 8192             // items of a frame
-	maxRefused = 8192             // refused items that a frame names
+	flushSize     = 64 << 10         // a frame takes no further item beyond so many bytes
+	maxPiece      = 192 << 10        // an encoded item of more bytes travels in parts
+	maxItem       = MaxPayload + 128 // bytes of an encoded item
+	maxItems      = 8192             // items of a frame
+	maxRejections = 8192             // refused items that a frame names
 )
 
 // ErrMalformed is wrapped by the error of whatever decodes bytes that are not what they have to be.
@@ -33,34 +33,34 @@ func newReader(b []byte) reader { return reader{pack.NewReader(b, ErrMalformed)}
 // held there, but those that the same header names as refused. They are named until a header of
 // ours says that the acknowledgement came, so that none is taken for held when frames are lost.
 type header struct {
-	seq     uint64 // the number of this frame; 0 if it has no items
-	ack     uint64 // the sender has taken all frames up to this one
-	acked   uint64 // the greatest ack that came to the sender
-	clock   uint64 // the sender's clock, in ms since 1970, for the receiver to echo; or 0
-	echo    uint64 // the clock of a frame that came to the sender; or 0
-	refused []refusal
+	seq        uint64 // the number of this frame; 0 if it has no items
+	ack        uint64 // the sender has taken all frames up to this one
+	acked      uint64 // the greatest ack that came to the sender
+	clock      uint64 // the sender's clock, in ms since 1970, for the receiver to echo; or 0
+	echo       uint64 // the clock of a frame that came to the sender; or 0
+	rejections []rejection
 
 	draining bool // the sender is about to leave: what it acknowledges is not held for long
 
 	// With a clock come, from version 2 on:
-	ran      uint64 // ms that the sender had run when the link came up
-	clockSet bool   // its clock was set since another one agreed with it
+	uptime       uint64 // ms that the sender had run when the link came up
+	clockStepped bool   // its clock was set since another one agreed with it
 
 	wire uint64 // the version of the frame, which it does not say itself
 }
 
 // tellsOfClock reports whether the frame has what came with version 2.
-func (h *header) tellsOfClock() bool { return h.clock != 0 && h.wire >= 2 }
+func (h *header) hasClockInfo() bool { return h.clock != 0 && h.wire >= 2 }
 
 // refusal names an item that was not held, of a frame above acked and up to ack. A header names
 // them in ascending order.
-type refusal struct {
-	seq   uint64
-	index int
-	lacks bool // the cart's whole state would be held
+type rejection struct {
+	seq        uint64
+	index      int
+	needsState bool // the cart's whole state would be held
 }
 
-func (r refusal) before(s refusal) bool {
+func (r rejection) before(s rejection) bool {
 	return r.seq < s.seq || r.seq == s.seq && r.index < s.index
 }
 
@@ -70,15 +70,15 @@ func appendHeader(b []byte, h *header) []byte {
 	b = pack.AppendUint(b, h.acked)
 	b = pack.AppendUint(b, h.clock)
 	b = pack.AppendUint(b, h.echo)
-	b = pack.AppendArray(b, len(h.refused))
-	for _, r := range h.refused {
+	b = pack.AppendArray(b, len(h.rejections))
+	for _, r := range h.rejections {
 		b = pack.AppendUint(b, r.seq)
 		b = pack.AppendUint(b, uint64(r.index))
-		b = pack.AppendBool(b, r.lacks)
+		b = pack.AppendBool(b, r.needsState)
 	}
 	b = pack.AppendBool(b, h.draining)
-	if h.tellsOfClock() {
-		b = pack.AppendBool(pack.AppendUint(b, h.ran), h.clockSet)
+	if h.hasClockInfo() {
+		b = pack.AppendBool(pack.AppendUint(b, h.uptime), h.clockStepped)
 	}
 	return b
 }
@@ -86,14 +86,14 @@ func appendHeader(b []byte, h *header) []byte {
 // header reads a header into h, whose list of refusals it uses again.
 func (r *reader) header(h *header) {
 	h.seq, h.ack, h.acked, h.clock, h.echo = r.Uint(), r.Uint(), r.Uint(), r.Uint(), r.Uint()
-	h.refused = h.refused[:0]
+	h.rejections = h.rejections[:0]
 	n := r.Array(3)
-	if n > maxRefused {
+	if n > maxRejections {
 		r.Failf("%d refused items", n)
 	}
-	last := refusal{index: -1}
+	last := rejection{index: -1}
 	for range n {
-		next := refusal{seq: r.Uint(), index: r.index(), lacks: r.Bool()}
+		next := rejection{seq: r.Uint(), index: r.index(), needsState: r.Bool()}
 		if r.Err() != nil {
 			break
 		}
@@ -101,12 +101,12 @@ func (r *reader) header(h *header) {
 			r.Failf("refused item %d of frame %d", next.index, next.seq)
 			break
 		}
-		h.refused = append(h.refused, next)
+		h.rejections = append(h.rejections, next)
 		last = next
 	}
 	h.draining = r.Bool()
-	if h.ran, h.clockSet = 0, false; h.tellsOfClock() {
-		h.ran, h.clockSet = r.Uint(), r.Bool()
+	if h.uptime, h.clockStepped = 0, false; h.hasClockInfo() {
+		h.uptime, h.clockStepped = r.Uint(), r.Bool()
 	}
 	if (h.seq == 0) != (len(r.Rest()) == 0) && r.Err() == nil {
 		r.Failf("frame %d with %d bytes of items", h.seq, len(r.Rest()))

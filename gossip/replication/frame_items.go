@@ -161,7 +161,7 @@ func (it *item) valid() bool {
 		_, _, _, err := decodeDigests(it.body)
 		return err == nil
 	case kindListing:
-		return it.m <= listingMore|listingGiven|listingUnsaved && (it.m&listingMore == 0 || len(it.body) > 0) && validListing(it.id, it.body)
+		return it.m <= listingMore|listingPushOnly|listingUnsaved && (it.m&listingMore == 0 || len(it.body) > 0) && validListing(it.id, it.body)
 	case kindListed:
 		return it.m <= listedMore|listedFailed
 	case kindFinish, kindFinished, kindReceipt:

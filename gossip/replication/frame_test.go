@@ -58,7 +58,7 @@ func oneOfEach() []item {
 		{kind: kindDigests, n: 1, body: encodeDigests(new([Slots]uint64), &allSlots, &slotSet{})},
 		{kind: kindDigests, n: 1, body: encodeDigests(new([Slots]uint64), &someSlots, &slotSet{1: 1})},
 		{kind: kindListing, id: slots.First(7), n: 1, m: 1, body: encodeListing([]Version{{slots.First(7), 1}, {successor(slots.First(7)), 2}})},
-		{kind: kindListing, id: slots.First(7), n: 1, m: listingMore | listingGiven, body: encodeListing([]Version{{slots.First(7), 1}})},
+		{kind: kindListing, id: slots.First(7), n: 1, m: listingMore | listingPushOnly, body: encodeListing([]Version{{slots.First(7), 1}})},
 		{kind: kindListed, id: id, n: 1, m: listedMore | listedFailed},
 		{kind: kindVector, id: id, body: []byte("vector")},
 		{kind: kindPull, id: id},
@@ -87,8 +87,8 @@ var (
 func testFrame() (header, []item) {
 	return header{
 		seq: 1 << 20, ack: 7, acked: 1 << 33, clock: 1_700_000_000_000, echo: 5,
-		refused:  []refusal{{seq: 6, index: 0, lacks: true}, {seq: 6, index: maxItems - 1}, {seq: 7, index: 3}},
-		draining: true, wire: MaxWire, ran: 1 << 40, clockSet: true,
+		rejections: []rejection{{seq: 6, index: 0, needsState: true}, {seq: 6, index: maxItems - 1}, {seq: 7, index: 3}},
+		draining:   true, wire: MaxWire, uptime: 1 << 40, clockStepped: true,
 	}, oneOfEach()
 }
 
@@ -151,9 +151,9 @@ func TestTruncatedFrame(t *testing.T) {
 func TestMalformedFrames(t *testing.T) {
 	id := cartID(1)
 	ordered := encodeListing([]Version{{slots.First(7), 1}, {successor(slots.First(7)), 2}})
-	many := make([]refusal, maxRefused+1)
+	many := make([]rejection, maxRejections+1)
 	for i := range many {
-		many[i] = refusal{seq: uint64(i + 1)}
+		many[i] = rejection{seq: uint64(i + 1)}
 	}
 	tests := []struct {
 		name  string
@@ -162,12 +162,12 @@ func TestMalformedFrames(t *testing.T) {
 	}{
 		{"items without a number", header{}, []item{{kind: kindPull, id: id}}},
 		{"a number without items", header{seq: 1}, nil},
-		{"refused twice", header{ack: 1, refused: []refusal{{seq: 1}, {seq: 1}}}, nil},
-		{"refused in disorder", header{ack: 2, refused: []refusal{{seq: 2}, {seq: 1}}}, nil},
-		{"refused and not acknowledged", header{ack: 1, refused: []refusal{{seq: 2}}}, nil},
-		{"refused before the first", header{ack: 1, refused: []refusal{{seq: 0}}}, nil},
-		{"refused beyond any frame", header{ack: 1, refused: []refusal{{seq: 1, index: maxItems}}}, nil},
-		{"too many refused", header{ack: 1 << 20, refused: many}, nil},
+		{"refused twice", header{ack: 1, rejections: []rejection{{seq: 1}, {seq: 1}}}, nil},
+		{"refused in disorder", header{ack: 2, rejections: []rejection{{seq: 2}, {seq: 1}}}, nil},
+		{"refused and not acknowledged", header{ack: 1, rejections: []rejection{{seq: 2}}}, nil},
+		{"refused before the first", header{ack: 1, rejections: []rejection{{seq: 0}}}, nil},
+		{"refused beyond any frame", header{ack: 1, rejections: []rejection{{seq: 1, index: maxItems}}}, nil},
+		{"too many refused", header{ack: 1 << 20, rejections: many}, nil},
 		{"a part of nothing", header{seq: 1}, []item{{kind: kindPart, n: maxPiece + 1}}},
 		{"a part of what needs none", header{seq: 1}, []item{{kind: kindPart, n: 2, body: []byte("x")}}},
 		{"a part of too much", header{seq: 1}, []item{{kind: kindPart, n: maxItem + 1, body: []byte("x")}}},
@@ -182,7 +182,7 @@ func TestMalformedFrames(t *testing.T) {
 		{"a slot beyond the last one", header{seq: 1}, []item{{kind: kindRoot, body: []byte{1, 0x10, 0, 0, 0}}}},
 		{"slots in disorder", header{seq: 1}, []item{{kind: kindRoot, body: []byte{2, 0, 2, 0, 1, 0, 0}}}},
 		{"a slot twice", header{seq: 1}, []item{{kind: kindRoot, body: []byte{2, 0, 2, 0, 2, 0, 0}}}},
-		{"fewer slots than it says", header{seq: 1}, []item{{kind: kindRoot, body: append(pack.AppendUint(nil, fewSlots), make([]byte, slotsSize+2)...)}}},
+		{"fewer slots than it says", header{seq: 1}, []item{{kind: kindRoot, body: append(pack.AppendUint(nil, bitmapThreshold), make([]byte, slotsSize+2)...)}}},
 		{"a slot in both sets", header{seq: 1}, []item{{kind: kindRoot, body: encodeSlots(&someSlots, &slotSet{0: 3}, &slotSet{})}}},
 		{"a slot that both own and the opener is unindexed of", header{seq: 1}, []item{{kind: kindRoot, body: encodeSlots(&someSlots, &slotSet{}, &slotSet{0: 3})}}},
 		{"digests of one set of slots", header{seq: 1}, []item{{kind: kindDigests, body: someSlots.append(nil)}}},
@@ -293,7 +293,7 @@ func FuzzFrame(f *testing.F) {
 		if size > len(b) {
 			t.Fatalf("%d bytes of bodies in %d bytes", size, len(b))
 		}
-		if n := cap(h.refused); n > len(b)+8 {
+		if n := cap(h.rejections); n > len(b)+8 {
 			t.Fatalf("room for %d refused items of %d bytes", n, len(b))
 		}
 		if err != nil {
@@ -393,7 +393,7 @@ func FuzzReceiveFromRemoteBridge(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		s := newScene(t, 0)
+		s := newTestCluster(t, 0)
 		a, peer := s.add(memberIn("eu", 1)), s.add(memberIn("us", 2))
 		a.SetBridges(true, []Member{peer.self})
 		if err := a.Up(peer.self, MaxWire); err != nil {
@@ -414,12 +414,12 @@ func FuzzReceiveFromRemoteBridge(f *testing.F) {
 // What a peer sends, whatever it is, never makes the Core panic.
 func FuzzReceive(f *testing.F) {
 	h, items := testFrame()
-	h.seq, h.ack, h.refused = 1, 0, nil
+	h.seq, h.ack, h.rejections = 1, 0, nil
 	items = slices.DeleteFunc(items, func(it item) bool { return len(it.body) > 1000 })
 	f.Add(encodeFrame(h, items))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		s := newScene(t, 2)
-		a, peer := s.actors[0], s.actors[1]
+		s := newTestCluster(t, 2)
+		a, peer := s.nodes[0], s.nodes[1]
 		if err := a.Up(peer.o.Self, MaxWire); err != nil {
 			t.Fatal(err)
 		}
@@ -451,9 +451,9 @@ func TestFramesAreWithinBounds(t *testing.T) {
 				n++
 			}
 		}
-		h := header{ack: 1 << 63, refused: make([]refusal, maxRefused)}
-		for i := range h.refused {
-			h.refused[i] = refusal{seq: 1<<62 + uint64(i), index: i}
+		h := header{ack: 1 << 63, rejections: make([]rejection, maxRejections)}
+		for i := range h.rejections {
+			h.rejections[i] = rejection{seq: 1<<62 + uint64(i), index: i}
 		}
 		for o.waiting() > 0 {
 			h.seq = o.seq + 1
@@ -466,7 +466,7 @@ func TestFramesAreWithinBounds(t *testing.T) {
 				r.Fatalf("%d items: %v", len(items), err)
 			}
 			n -= len(items)
-			if !o.open() && o.sentBytes < o.window() && o.waiting() > 0 {
+			if !o.canSend() && o.sentBytes < o.window() && o.waiting() > 0 {
 				r.Fatal("what waits is not sent")
 			}
 		}

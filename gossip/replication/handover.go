@@ -6,50 +6,50 @@ import (
 )
 
 // keepAfter is how long Carts are not told of slots that came or went, since more may do so.
-const keepAfter = 200 * time.Millisecond
+const keepDelay = 200 * time.Millisecond
 
 // meetFor is how long they are told of none while this node has met nobody: alone it would own all.
-const meetFor = 2 * time.Second
+const discoveryTimeout = 2 * time.Second
 
 // handover tracks the slots that this node keeps without owning them, since it may have something of them that not all
 // of their owners have.
 type handover struct {
 	slots slotSet
 
-	tellAt       time.Time // when Carts are to be told of what changed; zero if nothing did
-	telling      bool      // a job is about to
-	told         bool      // they were
-	toldOwn      slotSet
-	toldHandover slotSet
+	notifyAt         time.Time // when Carts are to be told of what changed; zero if nothing did
+	notifying        bool      // a job is about to
+	notified         bool      // they were
+	notifiedOwn      slotSet
+	notifiedHandover slotSet
 
 	gained, lost uint64 // slots that this node came to own, or ceased to, since Carts were told first
 }
 
 // setOwned makes the given slots those that this node owns. The mutex is held.
-func (c *Core) setOwned(own slotSet) {
+func (c *Core) setOwnedLocked(own slotSet) {
 	now := c.o.Now()
 	at := &c.placement
 	lost, gained := at.own.without(&own), own.without(&at.own)
 	if own != at.own {
 		at.own = own
-		if c.handover.told {
+		if c.handover.notified {
 			c.handover.gained += uint64(gained.len())
 			c.handover.lost += uint64(lost.len())
 		}
 		c.handover.slots = c.handover.slots.without(&own)
-		c.beginHandover(lost)
-		c.handover.tellAt = now.Add(keepAfter)
+		c.beginHandoverLocked(lost)
+		c.handover.notifyAt = now.Add(keepDelay)
 	}
-	for p := range c.repairPeers {
+	for p := range c.repairPeersLocked {
 		p.handedOver = p.handedOver.and(&p.owns)
-		c.updateShared(p, now)
+		c.updateSharedLocked(p, now)
 	}
-	c.endHandovers()
+	c.endHandoversLocked()
 }
 
 // updateShared finds out which slots this node and a peer own both, or lead both, where the peer is a remote one. The mutex is
 // held.
-func (c *Core) updateShared(p *peer, now time.Time) {
+func (c *Core) updateSharedLocked(p *peer, now time.Time) {
 	both := c.placement.own.and(&p.owns)
 	if p.region != nil {
 		both = c.placement.lead.and(&p.leads)
@@ -59,14 +59,14 @@ func (c *Core) updateShared(p *peer, now time.Time) {
 	switch {
 	case both.empty():
 		p.needsSync, p.compare = false, false
-	case !more.empty() && p.met:
-		c.needSync(p, "it and this node share more slots")
+	case !more.empty() && p.everLinked:
+		c.markNeedsSyncLocked(p, "it and this node share more slots")
 		p.compareSoon(c.o.Self.Start, now)
 	}
 }
 
 // beginHandover keeps slots until their owners have what this node has of them from now on. The mutex is held.
-func (c *Core) beginHandover(slots slotSet) {
+func (c *Core) beginHandoverLocked(slots slotSet) {
 	if slots.empty() {
 		return
 	}
@@ -74,28 +74,28 @@ func (c *Core) beginHandover(slots slotSet) {
 	for _, p := range c.peers {
 		p.handedOver = p.handedOver.without(&slots)
 		if p.session != nil {
-			p.session.gives = p.session.gives.without(&slots)
+			p.session.handingOver = p.session.handingOver.without(&slots)
 		}
 	}
 }
 
 // keepForOwners keeps a slot, unless this node owns it, since there is something new in it, or about to be. The
 // mutex is held.
-func (c *Core) keepForOwners(slot int) {
+func (c *Core) keepForOwnersLocked(slot int) {
 	if c.placement.own.has(slot) {
 		return
 	}
 	was := c.handover.slots.has(slot)
 	var one slotSet
 	one.add(slot)
-	c.beginHandover(one)
+	c.beginHandoverLocked(one)
 	if !was {
-		c.tellCarts()
+		c.notifyCartsLocked()
 	}
 }
 
 // toHandOver returns the slots of which a peer is to get what this node has. The mutex is held.
-func (c *Core) toHandOver(p *peer) slotSet {
+func (c *Core) toHandOverLocked(p *peer) slotSet {
 	if c.handover.slots.empty() { // as nearly always
 		return slotSet{}
 	}
@@ -105,13 +105,13 @@ func (c *Core) toHandOver(p *peer) slotSet {
 
 // endHandovers lets go of the slots that are safe with their owners. A node that drains lets go none: what is safe
 // now has to be so when it is gone. The mutex is held.
-func (c *Core) endHandovers() {
+func (c *Core) endHandoversLocked() {
 	if c.draining {
 		return
 	}
 	var safe slotSet
 	for slot := range c.handover.slots.all() {
-		if c.safeWithOwners(slot) {
+		if c.safeWithOwnersLocked(slot) {
 			safe.add(slot)
 		}
 	}
@@ -119,23 +119,23 @@ func (c *Core) endHandovers() {
 		return
 	}
 	c.handover.slots = c.handover.slots.without(&safe)
-	if c.handover.tellAt.IsZero() {
-		c.tellCarts()
+	if c.handover.notifyAt.IsZero() {
+		c.notifyCartsLocked()
 	}
 }
 
 // refusedThere notes that the peer did not take something of a slot: it was not given. The mutex is held.
-func (p *peer) refusedThere(slot int) {
+func (p *peer) noteRejectedByPeer(slot int) {
 	var one slotSet
 	one.add(slot)
-	p.handedOver, p.covered = p.handedOver.without(&one), p.covered.without(&one)
+	p.handedOver, p.unsavedSent = p.handedOver.without(&one), p.unsavedSent.without(&one)
 	if p.session != nil {
-		p.session.gives, p.session.cover = p.session.gives.without(&one), p.session.cover.without(&one)
+		p.session.handingOver, p.session.unsavedSent = p.session.handingOver.without(&one), p.session.unsavedSent.without(&one)
 	}
 }
 
 // safeWithOwners reports whether all owners of a slot in handover, and enough that are live, have what this node has of it.
-func (c *Core) safeWithOwners(slot int) bool {
+func (c *Core) safeWithOwnersLocked(slot int) bool {
 	at := &c.placement
 	live := 0
 	for _, i := range at.of(slot) {
@@ -143,7 +143,7 @@ func (c *Core) safeWithOwners(slot int) bool {
 		if !p.handedOver.has(slot) {
 			return false
 		}
-		if p.stays() {
+		if p.available() {
 			live++
 		}
 	}
@@ -151,9 +151,9 @@ func (c *Core) safeWithOwners(slot int) bool {
 }
 
 // allSafe reports whether that is so of all slots in handover. The mutex is held.
-func (c *Core) allSafe() bool {
+func (c *Core) allSafeLocked() bool {
 	for slot := range c.handover.slots.all() {
-		if !c.safeWithOwners(slot) {
+		if !c.safeWithOwnersLocked(slot) {
 			return false
 		}
 	}
@@ -161,20 +161,20 @@ func (c *Core) allSafe() bool {
 }
 
 // tellCarts tells Carts what to keep: what that is when the job runs. The mutex is held.
-func (c *Core) tellCarts() {
+func (c *Core) notifyCartsLocked() {
 	h := &c.handover
-	h.tellAt = time.Time{}
-	if h.telling {
+	h.notifyAt = time.Time{}
+	if h.notifying {
 		return
 	}
-	h.telling = true
+	h.notifying = true
 	c.o.Spawn(0, func(context.Context) {
 		c.mu.Lock()
 		own, handover := c.placement.own, h.slots
-		news := !h.told || own != h.toldOwn || handover != h.toldHandover
-		h.telling, h.told, h.toldOwn, h.toldHandover = false, true, own, handover
+		changed := !h.notified || own != h.notifiedOwn || handover != h.notifiedHandover
+		h.notifying, h.notified, h.notifiedOwn, h.notifiedHandover = false, true, own, handover
 		c.mu.Unlock()
-		if news {
+		if changed {
 			c.o.Carts.Keep(own, handover)
 		}
 	})
@@ -190,16 +190,16 @@ func (c *Core) SetDraining(draining bool) {
 		return
 	}
 	c.draining = draining
-	c.updatePlacement()
+	c.updatePlacementLocked()
 	now := c.o.Now()
 	for _, p := range c.peers {
-		p.beatAt = now
+		p.heartbeatAt = now
 		if draining {
 			p.repairAt = now
 		}
-		c.wake(p)
+		c.wakeLocked(p)
 	}
-	c.startRepairs(now)
+	c.startRepairsLocked(now)
 }
 
 // HandedOver reports whether enough peers have all that this node has, as far as it knows; once it drains, all that
@@ -209,22 +209,22 @@ func (c *Core) SetDraining(draining bool) {
 func (c *Core) HandedOver() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	abreast, idle := 0, true
+	upToDate, idle := 0, true
 	for _, p := range c.peers {
-		if !p.stays() {
+		if !p.available() {
 			continue
 		}
 		if p.pushes.len() > 0 || p.steps.len() > 0 || p.out.sent+p.out.waiting() > 0 {
 			idle = false
 			continue
 		}
-		gives, lacking := c.toHandOver(p), p.shared.without(&p.covered)
-		if p.owns == allSlots && (!p.needsSync || lacking.empty()) && gives.empty() {
-			abreast++
+		pending, unsent := c.toHandOverLocked(p), p.shared.without(&p.unsavedSent)
+		if p.owns == allSlots && (!p.needsSync || unsent.empty()) && pending.empty() {
+			upToDate++
 		}
 	}
 	if len(c.placement.sites) <= c.o.Replicas {
-		return abreast > c.o.Tolerate
+		return upToDate > c.o.Tolerate
 	}
-	return c.draining && idle && c.allSafe()
+	return c.draining && idle && c.allSafeLocked()
 }

@@ -11,11 +11,11 @@ import (
 )
 
 // two makes a cart have two owners.
-func two(o *CoreOptions) { o.Replicas = 2 }
+func twoReplicas(o *CoreOptions) { o.Replicas = 2 }
 
 // stranger returns a node that does not own a cart.
-func (s *scene) stranger(id [16]byte) *actor {
-	for i, a := range s.actors {
+func (s *testCluster) nonOwner(id [16]byte) *testNode {
+	for i, a := range s.nodes {
 		if !slices.Contains(s.owners(id), i) {
 			return a
 		}
@@ -25,29 +25,29 @@ func (s *scene) stranger(id [16]byte) *actor {
 }
 
 // spread makes n changes of as many carts, each at its first owner.
-func (s *scene) spread(n int) {
+func (s *testCluster) spread(n int) {
 	for n := range n {
-		s.actors[s.owners(cartID(n))[0]].change(cartID(n))
+		s.nodes[s.owners(cartID(n))[0]].change(cartID(n))
 	}
 	s.settle()
 }
 
 // expectPlaced fails unless each of the first n carts is with its owners, equal, and with nobody else.
-func (s *scene) expectPlaced(n int) {
+func (s *testCluster) expectPlaced(n int) {
 	s.t.Helper()
 	for n := range n {
 		id := cartID(n)
 		owners := s.owners(id)
-		want := s.actors[owners[0]].carts.carts[id]
+		want := s.nodes[owners[0]].carts.carts[id]
 		if want == (vector{}) {
-			s.t.Errorf("cart %d is not with %s, its first owner", n, s.actors[owners[0]].name)
+			s.t.Errorf("cart %d is not with %s, its first owner", n, s.nodes[owners[0]].name)
 		}
-		for i, a := range s.actors {
+		for i, a := range s.nodes {
 			v, has := a.carts.carts[id]
 			switch owns := slices.Contains(owners, i); {
 			case a.gone:
 			case owns && v != want:
-				s.t.Errorf("cart %d: %v with %s, and %v with %s", n, want, s.actors[owners[0]].name, v, a.name)
+				s.t.Errorf("cart %d: %v with %s, and %v with %s", n, want, s.nodes[owners[0]].name, v, a.name)
 			case has && !owns:
 				s.t.Errorf("cart %d is with %s, which does not own it", n, a.name)
 			}
@@ -55,43 +55,43 @@ func (s *scene) expectPlaced(n int) {
 	}
 }
 
-func (s *scene) expectNothingHeld() {
+func (s *testCluster) expectNothingHeld() {
 	s.t.Helper()
 	for _, a := range s.live() {
 		expect(s.t, "slots that "+a.name+" holds", a.Status().Placement.Held, 0)
 	}
 }
 
-func TestJoinMovesWhatItMust(t *testing.T) {
+func TestJoinMovesOnlyNecessarySlots(t *testing.T) {
 	const carts = 500
 	s := connected(t, 5)
 	s.spread(carts)
 	before := make([]slotSet, 5)
-	for i, a := range s.actors {
+	for i, a := range s.nodes {
 		before[i] = a.placement.own
 	}
 	joiner := memberOf(6)
 	joiner.State = Joining
 	a := s.add(joiner)
-	s.meet()
+	s.syncMembers()
 	s.connect()
 	s.run(3 * time.Second)
 	expect(t, "the joiner is synced", a.Synced(), true)
-	for id := range s.actors[0].carts.carts {
-		if a.ownsSlot(slots.Of(id)) && a.carts.carts[id] != s.actors[0].carts.carts[id] {
+	for id := range s.nodes[0].carts.carts {
+		if a.ownsSlot(slots.Of(id)) && a.carts.carts[id] != s.nodes[0].carts.carts[id] {
 			t.Fatalf("it is synced, and lacks %x", id)
 		}
 	}
-	for i, b := range s.actors[:5] {
+	for i, b := range s.nodes[:5] {
 		expect(t, "slots of "+b.name+" while another one joins", b.placement.own, before[i])
 	}
 
-	s.turn(a, Active)
-	for _, b := range s.actors[:5] {
+	s.setState(a, Active)
+	for _, b := range s.nodes[:5] {
 		expect(t, "the joiner needs sync", b.link(a).NeedsSync, true)
 	}
 	s.settle()
-	for _, b := range s.actors[:5] { // what they lost they keep for the time being
+	for _, b := range s.nodes[:5] { // what they lost they keep for the time being
 		if st := b.Status().Placement; st.Held == 0 || st.Held != int(st.Lost) || st.Gained != 0 || st.Sites != 6 {
 			t.Errorf("%s: %+v", b.name, st)
 		}
@@ -109,18 +109,18 @@ func TestRestartAtTheSameAddressMovesNothing(t *testing.T) {
 	const carts = 200
 	s := connected(t, 5)
 	s.spread(carts)
-	old := s.actors[4]
+	old := s.nodes[4]
 	own := old.placement.own
-	s.end(old)
+	s.kill(old)
 	s.run(10 * time.Second)
 	m := memberOf(6)
 	m.GossipAddr, m.State = old.self.GossipAddr, Joining
 	a := s.add(m)
-	s.meet()
+	s.syncMembers()
 	s.connect()
 	s.run(3 * time.Second)
 	expect(t, "the new process is synced", a.Synced(), true)
-	s.turn(a, Active)
+	s.setState(a, Active)
 	s.run(40 * time.Second)
 	expect(t, "its slots", a.placement.own, own)
 	for _, b := range s.live()[:4] {
@@ -136,7 +136,7 @@ func TestLostSiteIsReplacedAfterAWhile(t *testing.T) {
 	const carts = 200
 	s := connected(t, 5)
 	s.spread(carts)
-	s.end(s.actors[4])
+	s.kill(s.nodes[4])
 	s.run(replaceAfter - 50*time.Millisecond)
 	for _, a := range s.live() {
 		st := a.Status().Placement
@@ -158,9 +158,9 @@ func TestDrainingNodeHandsOver(t *testing.T) {
 	const carts = 300
 	s := connected(t, 5)
 	s.spread(carts)
-	a := s.actors[0]
+	a := s.nodes[0]
 	expect(t, "handed over before it drains", a.HandedOver(), false)
-	s.turn(a, Draining)
+	s.setState(a, Draining)
 	expect(t, "handed over at once", a.HandedOver(), false)
 	expect(t, "its slots", a.Status().Placement.Own, 0)
 	expect(t, "its home", a.Home(), -1)
@@ -171,25 +171,25 @@ func TestDrainingNodeHandsOver(t *testing.T) {
 		}
 	}
 	expect(t, "handed over", a.HandedOver(), true)
-	s.end(a)
+	s.kill(a)
 	s.expectPlaced(carts)
 }
 
 func TestDrainingNodeOfTwoDoesNotHandOver(t *testing.T) {
 	s := connected(t, 2)
-	s.actors[0].change(cartID(1))
-	s.turn(s.actors[0], Draining)
+	s.nodes[0].change(cartID(1))
+	s.setState(s.nodes[0], Draining)
 	s.run(5 * time.Second)
-	expect(t, "handed over to one", s.actors[0].HandedOver(), false)
-	expect(t, "slots that it keeps", s.actors[0].Status().Placement.Held, Slots)
+	expect(t, "handed over to one", s.nodes[0].HandedOver(), false)
+	expect(t, "slots that it keeps", s.nodes[0].Status().Placement.Held, Slots)
 }
 
 // A node that answers for the owners of a cart keeps it until all of them have it.
 func TestTakenOverCartGoesToItsOwners(t *testing.T) {
-	s := connected(t, 5, two)
+	s := connected(t, 5, twoReplicas)
 	id := cartID(1)
-	a, owners := s.stranger(id), s.owners(id)
-	first, second := s.actors[owners[0]], s.actors[owners[1]]
+	a, owners := s.nonOwner(id), s.owners(id)
+	first, second := s.nodes[owners[0]], s.nodes[owners[1]]
 	s.down(a, first, "cut")
 	s.down(a, second, "cut")
 	expect(t, "short", a.Status().Placement.Short > 0, true)
@@ -199,7 +199,7 @@ func TestTakenOverCartGoesToItsOwners(t *testing.T) {
 	holders := a.change(id)
 	s.settle()
 	expect(t, "holders, that own it not", len(*holders), 1)
-	spare := s.actor((*holders)[0])
+	spare := s.node((*holders)[0])
 	expect(t, "slots that the spare holds", spare.Status().Placement.Held, 1)
 	s.run(3 * time.Second)
 	expect(t, "an owner has it from the spare", first.carts.carts[id], a.carts.carts[id])
@@ -218,7 +218,7 @@ func TestTakenOverCartGoesToItsOwners(t *testing.T) {
 	expect(t, "taken over", a.Status().Placement.TakenOver, uint64(1))
 }
 
-func (s *scene) expectKeeps(a *actor, id [16]byte) {
+func (s *testCluster) expectKeeps(a *testNode, id [16]byte) {
 	s.t.Helper()
 	_, has := a.carts.carts[id]
 	expect(s.t, a.name+" keeps it", []bool{has, a.carts.held.has(slots.Of(id))}, []bool{true, true})
@@ -226,26 +226,26 @@ func (s *scene) expectKeeps(a *actor, id [16]byte) {
 
 // What a node holds is not released when too few of its owners are there, or one that is cannot take it.
 func TestHandoverDoesNotEndTooEarly(t *testing.T) {
-	prepare := func(t *testing.T, change ...func(*CoreOptions)) (s *scene, a, first, second *actor, id [16]byte) {
+	prepare := func(t *testing.T, change ...func(*CoreOptions)) (s *testCluster, a, first, second *testNode, id [16]byte) {
 		s = connected(t, 5, change...)
 		id = cartID(1)
 		owners := s.owners(id)
-		a = s.stranger(id)
+		a = s.nonOwner(id)
 		expect(t, "here", a.Forward(id, false, func(Member) bool { return false }), true)
 		a.carts.put(id, vector{15: 1})
-		return s, a, s.actors[owners[0]], s.actors[owners[1]], id
+		return s, a, s.nodes[owners[0]], s.nodes[owners[1]], id
 	}
 	t.Run("an owner refuses it", func(t *testing.T) {
-		s, a, first, _, id := prepare(t, two)
-		first.carts.refuse = func([16]byte) bool { return true }
+		s, a, first, _, id := prepare(t, twoReplicas)
+		first.carts.reject = func([16]byte) bool { return true }
 		s.run(10 * time.Second)
 		s.expectKeeps(a, id)
-		first.carts.refuse = nil
+		first.carts.reject = nil
 		s.run(3 * time.Second)
 		s.expectNothingHeld()
 	})
 	t.Run("it cannot be loaded", func(t *testing.T) {
-		s, a, first, second, id := prepare(t, two)
+		s, a, first, second, id := prepare(t, twoReplicas)
 		a.carts.stateless = true
 		s.run(10 * time.Second)
 		s.expectKeeps(a, id)
@@ -256,21 +256,21 @@ func TestHandoverDoesNotEndTooEarly(t *testing.T) {
 	})
 	t.Run("an owner was lost", func(t *testing.T) {
 		s, a, first, _, id := prepare(t) // two of three are left
-		s.end(first)
+		s.kill(first)
 		s.run(replaceAfter - time.Second)
 		s.expectKeeps(a, id) // it may come back
 		s.run(10 * time.Second)
 		s.expectNothingHeld()
 		for _, i := range s.owners(id) {
-			if !s.actors[i].gone {
-				expect(t, "an owner has it", s.actors[i].carts.carts[id], vector{15: 1})
+			if !s.nodes[i].gone {
+				expect(t, "an owner has it", s.nodes[i].carts.carts[id], vector{15: 1})
 			}
 		}
 	})
 	t.Run("an owner does not take it for its own", func(t *testing.T) {
-		s, a, other, owner, id := prepare(t, two)
+		s, a, other, owner, id := prepare(t, twoReplicas)
 		members := []Member{}
-		for _, b := range s.actors {
+		for _, b := range s.nodes {
 			if b != owner {
 				members = append(members, b.self)
 			}
@@ -293,7 +293,7 @@ func TestHandoverDoesNotEndTooEarly(t *testing.T) {
 		expect(t, "it has it", owner.carts.carts[id], vector{15: 1})
 	})
 	t.Run("the link of an owner goes down after it got it", func(t *testing.T) {
-		s, a, first, second, id := prepare(t, two)
+		s, a, first, second, id := prepare(t, twoReplicas)
 		s.down(a, first, "cut")
 		s.run(3 * time.Second)
 		s.down(a, second, "cut")
@@ -305,7 +305,7 @@ func TestHandoverDoesNotEndTooEarly(t *testing.T) {
 		s.expectNothingHeld()
 	})
 	t.Run("something new comes", func(t *testing.T) {
-		s, a, first, second, id := prepare(t, two)
+		s, a, first, second, id := prepare(t, twoReplicas)
 		s.down(a, second, "cut")
 		s.run(3 * time.Second)
 		expect(t, "the first owner has it", first.carts.carts[id], vector{15: 1})
@@ -324,22 +324,22 @@ func TestHandoverDoesNotEndTooEarly(t *testing.T) {
 }
 
 // Something that comes while a session gives is not taken for given by it.
-func TestWhatComesDuringASessionIsNotGiven(t *testing.T) {
-	s := connected(t, 5, two)
+func TestChangeDuringSessionIsNotCountedAsHandedOver(t *testing.T) {
+	s := connected(t, 5, twoReplicas)
 	id := cartID(1)
 	late := successor(id)
-	a, owner := s.stranger(id), s.actors[s.owners(id)[0]]
+	a, owner := s.nonOwner(id), s.nodes[s.owners(id)[0]]
 	a.Forward(id, false, func(Member) bool { return false })
 	a.carts.put(id, vector{15: 1})
 	came := false
-	s.carry = func(from, to *actor, frame []byte) [][]byte {
+	s.intercept = func(from, to *testNode, frame []byte) [][]byte {
 		_, items, _ := decodeFrame(frame)
 		finished := slices.ContainsFunc(items, func(it item) bool { return it.kind == kindFinished })
 		if finished && from == owner && to == a && !came {
 			came = true
 			a.carts.put(late, vector{15: 1})
 			a.mu.Lock()
-			a.keepForOwners(slots.Of(late))
+			a.keepForOwnersLocked(slots.Of(late))
 			a.mu.Unlock()
 		}
 		return [][]byte{frame}
@@ -352,19 +352,19 @@ func TestWhatComesDuringASessionIsNotGiven(t *testing.T) {
 	}
 	expect(t, "something came late", came, true)
 	for _, i := range s.owners(id) {
-		expect(t, "an owner has it when it is released", s.actors[i].carts.carts[late], vector{15: 1})
+		expect(t, "an owner has it when it is released", s.nodes[i].carts.carts[late], vector{15: 1})
 	}
 }
 
 // Who gives does not get what the owner has beside.
-func TestGiverDoesNotPull(t *testing.T) {
-	s := connected(t, 5, two)
+func TestHandoverDoesNotPull(t *testing.T) {
+	s := connected(t, 5, twoReplicas)
 	ids := oneSlot(600)
-	a := s.stranger(ids[0])
+	a := s.nonOwner(ids[0])
 	for _, i := range s.owners(ids[0]) {
 		for n, id := range ids {
 			if n%3 > 0 {
-				s.actors[i].carts.put(id, vector{14: 2})
+				s.nodes[i].carts.put(id, vector{14: 2})
 			}
 		}
 	}
@@ -384,7 +384,7 @@ func TestGiverDoesNotPull(t *testing.T) {
 	s.expectNothingHeld()
 	expect(t, "payloads that came", a.carts.delivered, delivered)
 	for _, i := range s.owners(ids[0]) {
-		owner := s.actors[i]
+		owner := s.nodes[i]
 		expect(t, "carts", len(owner.carts.carts), 420)
 		expect(t, "versions", []vector{owner.carts.carts[ids[0]], owner.carts.carts[ids[1]], owner.carts.carts[ids[2]]},
 			[]vector{{15: 1}, {14: 2, 15: 1}, {14: 2}})
@@ -399,26 +399,26 @@ func TestGiverDoesNotPull(t *testing.T) {
 
 // Who is asked about a slot that it does not own says that it cannot tell.
 func TestListingOfASlotThatIsNotOwned(t *testing.T) {
-	s := connected(t, 5, two)
+	s := connected(t, 5, twoReplicas)
 	ids := oneSlot(1)
-	a, peer := s.stranger(ids[0]), s.actors[s.owners(ids[0])[0]]
+	a, peer := s.nonOwner(ids[0]), s.nodes[s.owners(ids[0])[0]]
 	listing := item{kind: kindListing, id: ids[0], n: 1, body: encodeListing([]Version{{ids[0], 1}})}
-	a.takeRepair(t.Context(), a.peer(peer.start), &listing)
-	var said []item
-	s.carry = func(_, _ *actor, frame []byte) [][]byte {
+	a.handleRepair(t.Context(), a.peerLocked(peer.start), &listing)
+	var responses []item
+	s.intercept = func(_, _ *testNode, frame []byte) [][]byte {
 		_, items, _ := decodeFrame(frame)
-		said = append(said, items...)
+		responses = append(responses, items...)
 		return nil
 	}
 	s.settle()
-	expect(t, "answer", said, []item{{kind: kindListed, n: 1, m: listedFailed}})
+	expect(t, "answer", responses, []item{{kind: kindListed, n: 1, m: listedFailed}})
 }
 
 // A slot with more carts than a listing can be given, too.
-func TestGivingMoreThanAListing(t *testing.T) {
-	s := connected(t, 5, two)
+func TestHandoverOfSlotLargerThanListing(t *testing.T) {
+	s := connected(t, 5, twoReplicas)
 	ids := oneSlot(maxListing + 1000)
-	a := s.stranger(ids[0])
+	a := s.nonOwner(ids[0])
 	a.Forward(ids[0], false, func(Member) bool { return false })
 	for _, id := range ids {
 		a.carts.put(id, vector{15: 1})
@@ -426,16 +426,16 @@ func TestGivingMoreThanAListing(t *testing.T) {
 	s.run(10 * time.Second)
 	s.expectNothingHeld()
 	for _, i := range s.owners(ids[0]) {
-		expect(t, "carts", len(s.actors[i].carts.carts), len(ids))
+		expect(t, "carts", len(s.nodes[i].carts.carts), len(ids))
 	}
 }
 
 // A node that knows less of the region than the others is compared in what all agree on, again and again, and
 // catches up with the rest.
 func TestPartialViews(t *testing.T) {
-	s := connected(t, 5, two)
-	a := s.actors[0]
-	s.end(s.actors[4])
+	s := connected(t, 5, twoReplicas)
+	a := s.nodes[0]
+	s.kill(s.nodes[4])
 	late := s.add(memberOf(6))
 	members := []Member{late.self}
 	for _, b := range s.live() {
@@ -455,8 +455,8 @@ func TestPartialViews(t *testing.T) {
 	expect(t, "sites", []int{a.Status().Placement.Sites, late.Status().Placement.Sites}, []int{4, 5})
 	before := a.Status().Counters.Repairs
 	for n := range 300 {
-		if id := cartID(n); s.actors[1].ownsSlot(slots.Of(id)) {
-			s.actors[1].carts.put(id, vector{15: 1})
+		if id := cartID(n); s.nodes[1].ownsSlot(slots.Of(id)) {
+			s.nodes[1].carts.put(id, vector{15: 1})
 		}
 	}
 	s.run(20 * time.Second)
@@ -465,25 +465,25 @@ func TestPartialViews(t *testing.T) {
 	}
 	for n := range 300 {
 		id := cartID(n)
-		if b := s.actors[1]; a.ownsSlot(slots.Of(id)) && b.ownsSlot(slots.Of(id)) {
+		if b := s.nodes[1]; a.ownsSlot(slots.Of(id)) && b.ownsSlot(slots.Of(id)) {
 			expect(t, "a cart that both own", a.carts.carts[id], b.carts.carts[id])
 		}
 	}
-	s.meet()
+	s.syncMembers()
 	s.connect()
 	s.run(15 * time.Second)
 	s.expectNothingHeld()
 	for n := range 300 {
-		owners := slices.DeleteFunc(s.owners(cartID(n)), func(i int) bool { return s.actors[i].gone })
-		expect(t, "a cart in the end", s.actors[owners[0]].carts.carts[cartID(n)], s.actors[owners[1]].carts.carts[cartID(n)])
+		owners := slices.DeleteFunc(s.owners(cartID(n)), func(i int) bool { return s.nodes[i].gone })
+		expect(t, "a cart in the end", s.nodes[owners[0]].carts.carts[cartID(n)], s.nodes[owners[1]].carts.carts[cartID(n)])
 	}
 }
 
-func TestKeepIsToldWhenAllIsQuiet(t *testing.T) {
-	s := newScene(t, 5)
-	s.run(keepAfter - 20*time.Millisecond)
+func TestKeepIsCalledAfterPlacementSettles(t *testing.T) {
+	s := newTestCluster(t, 5)
+	s.run(keepDelay - 20*time.Millisecond)
 	keeps := func() (n []int) {
-		for _, a := range s.actors {
+		for _, a := range s.nodes {
 			n = append(n, a.carts.keeps)
 		}
 		return n
@@ -494,7 +494,7 @@ func TestKeepIsToldWhenAllIsQuiet(t *testing.T) {
 	s.connect()
 	s.run(3 * time.Second)
 	id := cartID(1)
-	a := s.stranger(id)
+	a := s.nonOwner(id)
 	n := a.carts.keeps
 	a.Forward(id, false, func(Member) bool { return false })
 	s.settle()
@@ -507,7 +507,7 @@ func TestKeepIsToldWhenAllIsQuiet(t *testing.T) {
 // faultyRegion is a run of a region under faults that rapid draws. No database is there: what was acknowledged is held by
 // the nodes alone, of which one at a time may be lost.
 type faultyRegion struct {
-	*scene
+	*testCluster
 	r     *rapid.T
 	acked map[[16]byte]vector
 	wrote map[[16]byte]vector
@@ -517,22 +517,22 @@ func TestNothingIsLostWhileSlotsMove(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		replicas := rapid.IntRange(2, 3).Draw(r, "replicas")
 		n := rapid.IntRange(4, 6).Draw(r, "nodes")
-		z := &faultyRegion{r: r, acked: map[[16]byte]vector{}, wrote: map[[16]byte]vector{}}
-		z.scene = connected(r, n, func(o *CoreOptions) { o.Replicas = replicas })
+		f := &faultyRegion{r: r, acked: map[[16]byte]vector{}, wrote: map[[16]byte]vector{}}
+		f.testCluster = connected(r, n, func(o *CoreOptions) { o.Replicas = replicas })
 		for range rapid.IntRange(1, 12).Draw(r, "steps") {
-			z.step()
-			z.run(time.Duration(rapid.IntRange(0, 1500).Draw(r, "ms")) * time.Millisecond)
+			f.step()
+			f.run(time.Duration(rapid.IntRange(0, 1500).Draw(r, "ms")) * time.Millisecond)
 		}
-		z.heal()
-		z.expectNothingHeld()
-		for id, acked := range z.acked {
-			for _, i := range z.owners(id) {
-				if a := z.actors[i]; !a.gone && !a.carts.carts[id].covers(acked) {
+		f.heal()
+		f.expectNothingHeld()
+		for id, acked := range f.acked {
+			for _, i := range f.owners(id) {
+				if a := f.nodes[i]; !a.gone && !a.carts.carts[id].covers(acked) {
 					r.Errorf("%x is %v with %s, and %v was acknowledged", id, a.carts.carts[id], a.name, acked)
 				}
 			}
 		}
-		for _, a := range z.live() {
+		for _, a := range f.live() {
 			for id := range a.carts.carts {
 				if !a.ownsSlot(slots.Of(id)) {
 					r.Errorf("%s has %x and does not own it", a.name, id)
@@ -542,96 +542,96 @@ func TestNothingIsLostWhileSlotsMove(t *testing.T) {
 	})
 }
 
-func (z *faultyRegion) any(what string) *actor {
-	live := z.live()
-	return live[rapid.IntRange(0, len(live)-1).Draw(z.r, what)]
+func (f *faultyRegion) any(what string) *testNode {
+	live := f.live()
+	return live[rapid.IntRange(0, len(live)-1).Draw(f.r, what)]
 }
 
-func (z *faultyRegion) step() {
-	switch rapid.IntRange(0, 9).Draw(z.r, "step") {
+func (f *faultyRegion) step() {
+	switch rapid.IntRange(0, 9).Draw(f.r, "step") {
 	case 0: // a node is lost, once all is well again
-		z.heal()
-		if len(z.live()) > 3 {
-			z.end(z.any("lost"))
-			z.run(time.Duration(rapid.IntRange(0, 3000).Draw(z.r, "ms")) * time.Millisecond)
-			z.write()
-			z.heal()
+		f.heal()
+		if len(f.live()) > 3 {
+			f.kill(f.any("lost"))
+			f.run(time.Duration(rapid.IntRange(0, 3000).Draw(f.r, "ms")) * time.Millisecond)
+			f.write()
+			f.heal()
 		}
 	case 1:
-		if len(z.actors) < 10 {
-			m := memberOf(uint64(len(z.actors) + 1))
-			if gone := slices.IndexFunc(z.actors, func(a *actor) bool { return a.gone && a.self.GossipAddr != "" }); gone >= 0 {
-				m.GossipAddr, z.actors[gone].self.GossipAddr = z.actors[gone].self.GossipAddr, ""
+		if len(f.nodes) < 10 {
+			m := memberOf(uint64(len(f.nodes) + 1))
+			if gone := slices.IndexFunc(f.nodes, func(a *testNode) bool { return a.gone && a.self.GossipAddr != "" }); gone >= 0 {
+				m.GossipAddr, f.nodes[gone].self.GossipAddr = f.nodes[gone].self.GossipAddr, ""
 			}
-			z.add(m)
-			z.meet()
-			z.connect()
+			f.add(m)
+			f.syncMembers()
+			f.connect()
 		}
 	case 2:
-		if a := z.any("drains"); len(z.live()) > 4 && !a.draining {
-			z.turn(a, Draining)
+		if a := f.any("drains"); len(f.live()) > 4 && !a.draining {
+			f.setState(a, Draining)
 			for range 300 {
-				z.run(10 * time.Millisecond)
+				f.run(10 * time.Millisecond)
 				if a.HandedOver() {
-					z.end(a)
+					f.kill(a)
 					return
 				}
 			}
-			z.turn(a, Active)
+			f.setState(a, Active)
 		}
 	case 3:
-		a, b := z.any("cut"), z.any("from")
-		if a != b && a.linked(b.start) != nil {
-			z.down(a, b, "cut")
+		a, b := f.any("cut"), f.any("from")
+		if a != b && a.linkedLocked(b.start) != nil {
+			f.down(a, b, "cut")
 		}
 	case 4:
-		z.connect()
+		f.connect()
 	default:
-		for range rapid.IntRange(1, 4).Draw(z.r, "writes") {
-			z.write()
+		for range rapid.IntRange(1, 4).Draw(f.r, "writes") {
+			f.write()
 		}
 	}
 }
 
 // heal lets a region come to rest.
-func (z *faultyRegion) heal() {
-	z.connect()
+func (f *faultyRegion) heal() {
+	f.connect()
 	for range (replaceAfter + 10*time.Second) / (10 * time.Millisecond) {
-		z.settle()
-		z.now = z.now.Add(10 * time.Millisecond)
-		z.tick()
+		f.settle()
+		f.now = f.now.Add(10 * time.Millisecond)
+		f.tick()
 	}
-	z.settle()
+	f.settle()
 }
 
 // write makes a change of a cart at the node that a request for it comes to.
-func (z *faultyRegion) write() {
-	a, id := z.any("at"), cartID(rapid.IntRange(0, 19).Draw(z.r, "cart"))
+func (f *faultyRegion) write() {
+	a, id := f.any("at"), cartID(rapid.IntRange(0, 19).Draw(f.r, "cart"))
 	owner := a
 	if !a.Forward(id, false, func(m Member) bool {
-		owner = z.actor(m.Start)
-		return a.linked(m.Start) != nil
+		owner = f.node(m.Start)
+		return a.linkedLocked(m.Start) != nil
 	}) {
 		owner.Forward(id, true, nil)
 	}
 	// It loads the cart: what others have of it, in place of the database.
 	v := owner.carts.carts[id]
-	for _, b := range z.live() {
+	for _, b := range f.live() {
 		for i, n := range b.carts.carts[id] {
 			v[i] = max(v[i], n)
 		}
 	}
-	if !v.covers(z.acked[id]) {
-		z.r.Errorf("%x is %v, and %v was acknowledged", id, v, z.acked[id])
+	if !v.covers(f.acked[id]) {
+		f.r.Errorf("%x is %v, and %v was acknowledged", id, v, f.acked[id])
 	}
-	wrote := z.wrote[id]
+	wrote := f.wrote[id]
 	wrote[owner.start]++
-	z.wrote[id] = wrote
+	f.wrote[id] = wrote
 	v[owner.start] = wrote[owner.start]
 	owner.carts.put(id, v)
 	owner.Replicate(id, eventDelta(owner.start, v[owner.start]), func(uint64) {
-		acked := z.acked[id]
+		acked := f.acked[id]
 		acked[owner.start] = max(acked[owner.start], wrote[owner.start])
-		z.acked[id] = acked
+		f.acked[id] = acked
 	})
 }

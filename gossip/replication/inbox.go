@@ -7,38 +7,38 @@ type inbox struct {
 
 	// refused are the items that were not held, in ascending order, of frames whose acknowledgement has
 	// not come to the peer as far as is known here.
-	refused []refusal
+	rejections []rejection
 }
 
 // take notes a frame, the one after received, and what of it was refused.
-func (in *inbox) take(seq uint64, refused []refusal) {
+func (in *inbox) record(seq uint64, rejected []rejection) {
 	in.received = seq
-	in.refused = append(in.refused, refused...)
+	in.rejections = append(in.rejections, rejected...)
 	in.ackDue = true
 }
 
 // confirm takes what the peer says of the acknowledgements that came to it.
 func (in *inbox) confirm(acked uint64) {
-	if len(in.refused) > maxRefused {
+	if len(in.rejections) > maxRejections {
 		in.ackDue = true // the last one could not cover everything
 	}
 	n := 0
-	for n < len(in.refused) && in.refused[n].seq <= acked {
+	for n < len(in.rejections) && in.rejections[n].seq <= acked {
 		n++
 	}
-	if in.refused = in.refused[n:]; len(in.refused) == 0 {
-		in.refused = nil
+	if in.rejections = in.rejections[n:]; len(in.rejections) == 0 {
+		in.rejections = nil
 	}
 }
 
 // acknowledgement returns the greatest number up to which the refused items can be named, and them.
-func (in *inbox) acknowledgement() (ack uint64, refused []refusal) {
-	if len(in.refused) <= maxRefused {
-		return in.received, in.refused
+func (in *inbox) acknowledgement() (ack uint64, rejected []rejection) {
+	if len(in.rejections) <= maxRejections {
+		return in.received, in.rejections
 	}
-	n := maxRefused
-	for in.refused[n-1].seq == in.refused[maxRefused].seq {
+	n := maxRejections
+	for in.rejections[n-1].seq == in.rejections[maxRejections].seq {
 		n--
 	}
-	return in.refused[maxRefused].seq - 1, in.refused[:n]
+	return in.rejections[maxRejections].seq - 1, in.rejections[:n]
 }

@@ -15,35 +15,35 @@ import (
 
 // outage is what is known of a peer while one of the two cannot read the database.
 type outage struct {
-	unindexed slotSet // slots that it owns and has not indexed, as it said last
-	covered   slotSet // of these and of those that this node has not indexed: it has what the database lacks and this node has
-	covers    slotSet // slots of which this node has what the database lacks and the peer has, for it refused nothing
-	taking    slotSet // what the session that is being served adds to covers
+	unindexed       slotSet // slots that it owns and has not indexed, as it said last
+	unsavedSent     slotSet // of these and of those that this node has not indexed: it has what the database lacks and this node has
+	unsavedReceived slotSet // slots of which this node has what the database lacks and the peer has, for it refused nothing
+	receiving       slotSet // what the session that is being served adds to covers
 }
 
 // uncovered returns the slots of which a peer wants what the database lacks. The mutex is held.
-func (c *Core) uncovered(p *peer) slotSet {
-	if p.unindexed.empty() || p.leaves() || p.region != nil { // another region has another database
+func (c *Core) uncoveredLocked(p *peer) slotSet {
+	if p.unindexed.empty() || p.leaving() || p.region != nil { // another region has another database
 		return slotSet{}
 	}
 	here := c.placement.own.or(&c.handover.slots)
 	here = here.and(&p.unindexed)
-	return here.without(&p.covered)
+	return here.without(&p.unsavedSent)
 }
 
 // hearUnindexed notes which of the asked slots a peer has not indexed.
-func (p *peer) hearUnindexed(asked, unindexed *slotSet) {
+func (p *peer) setUnindexed(asked, unindexed *slotSet) {
 	others := p.unindexed.without(asked)
 	p.unindexed = others.or(unindexed)
 }
 
 // refusedHere notes that this node did not take something of a slot that the peer sent.
-func (p *peer) refusedHere(slot int) {
+func (p *peer) noteRejectedLocally(slot int) {
 	var one slotSet
 	one.add(slot)
-	p.covers, p.taking = p.covers.without(&one), p.taking.without(&one)
+	p.unsavedReceived, p.receiving = p.unsavedReceived.without(&one), p.receiving.without(&one)
 	if p.session != nil {
-		p.session.took = p.session.took.without(&one)
+		p.session.received = p.session.received.without(&one)
 	}
 }
 
@@ -53,12 +53,12 @@ func (c *Core) Uncovered() (linked, away int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, p := range c.peers {
-		left := p.shared.without(&p.covers)
+		left := p.shared.without(&p.unsavedReceived)
 		switch {
-		case p.leaves():
+		case p.leaving():
 		case p.up && p.needsSync && !left.empty():
 			linked++
-		case !p.up && p.member && p.who.State == Active:
+		case !p.up && p.member && p.info.State == Active:
 			away++
 		}
 	}
@@ -68,49 +68,49 @@ func (c *Core) Uncovered() (linked, away int) {
 // takeUnindexed finds out in which slots of a session the peer gets only what the database lacks: those that it takes
 // without a comparison, since one of the two has not indexed them, and once a cart could not be loaded, all that is handed
 // over to it. The mutex is held.
-func (c *Core) takeUnindexed(p *peer, s *session, compared, taken *slotSet) {
-	about := s.shared.or(&s.give)
-	asked, unindexed, takes := about.without(&s.unindexed), taken.without(&s.unindexed), compared.or(taken)
+func (c *Core) planUnsavedLocked(p *peer, s *session, compared, uncompared *slotSet) {
+	about := s.shared.or(&s.pushOnly)
+	asked, unindexed, accepted := about.without(&s.unindexed), uncompared.without(&s.unindexed), compared.or(uncompared)
 	unindexed = unindexed.and(&asked)
-	p.hearUnindexed(&asked, &unindexed)
-	s.unsaved = about.and(taken)
-	s.cover = s.unsaved
-	s.gives = s.gives.and(&takes)
+	p.setUnindexed(&asked, &unindexed)
+	s.unsaved = about.and(uncompared)
+	s.unsavedSent = s.unsaved
+	s.handingOver = s.handingOver.and(&accepted)
 	s.shared = s.shared.and(compared)
-	s.took = s.shared
-	known := p.covered.without(&s.give)
+	s.received = s.shared
+	known := p.unsavedSent.without(&s.pushOnly)
 	for slot := range s.unsaved.all() {
 		if !known.has(slot) {
 			s.todo.push(slots.First(slot))
 		}
 	}
 	if p.unloadable {
-		s.unsaved = s.unsaved.or(&s.gives)
+		s.unsaved = s.unsaved.or(&s.handingOver)
 	}
 }
 
 // mode tells how the carts of a slot are listed.
-func (s *session) mode(slot int) (flags uint64) {
-	if s.give.has(slot) {
-		flags = listingGiven
+func (s *session) listingFlags(slot int) (flags uint64) {
+	if s.pushOnly.has(slot) {
+		flags = listingPushOnly
 	}
 	if s.unsaved.has(slot) {
-		flags = listingGiven | listingUnsaved
+		flags = listingPushOnly | listingUnsaved
 	}
 	return flags
 }
 
 // versionsFor returns the first carts of a slot, from an id on, that a session lists: limit of them at most.
 func (c *Core) versionsFor(s *session, from [16]byte, limit int) []Version {
-	if s.mode(slots.Of(from))&listingUnsaved != 0 {
-		return c.unsaved(from, limit)
+	if s.listingFlags(slots.Of(from))&listingUnsaved != 0 {
+		return c.unsavedVersions(from, limit)
 	}
 	return c.versions(from, limit)
 }
 
 // unsaved returns the first carts of a slot, from an id on, of which the database lacks something: limit of them at
 // most.
-func (c *Core) unsaved(from [16]byte, limit int) (versions []Version) {
+func (c *Core) unsavedVersions(from [16]byte, limit int) (versions []Version) {
 	c.o.Carts.EachUnsaved(from, func(id [16]byte, version uint64) bool {
 		versions = append(versions, Version{id, version})
 		return len(versions) < limit
@@ -120,7 +120,7 @@ func (c *Core) unsaved(from [16]byte, limit int) (versions []Version) {
 
 // payloads returns what is pushed of a cart: all, as one payload and with what to call when the peer
 // holds it; or what the database lacks, and held is nil.
-func (c *Core) payloads(ctx context.Context, p *peer, id [16]byte, unsaved bool) (payloads [][]byte, held func(uint64), err error) {
+func (c *Core) pushPayloads(ctx context.Context, p *peer, id [16]byte, unsaved bool) (payloads [][]byte, held func(uint64), err error) {
 	if unsaved {
 		payloads, err = c.o.Carts.Unsaved(ctx, id)
 		return payloads, nil, err
@@ -136,8 +136,8 @@ func (c *Core) payloads(ctx context.Context, p *peer, id [16]byte, unsaved bool)
 func (c *Core) Covered(start uint64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p := c.peer(start)
-	return p != nil && c.isCovered(p)
+	p := c.peerLocked(start)
+	return p != nil && c.isCoveredLocked(p)
 }
 
 // CoveredPeers returns how many peers that is so of; none while a slot has too few live owners to hold a write.
@@ -145,7 +145,7 @@ func (c *Core) CoveredPeers() (n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, p := range c.peers {
-		if c.placement.short == 0 && c.isCovered(p) {
+		if c.placement.short == 0 && c.isCoveredLocked(p) {
 			n++
 		}
 	}
@@ -153,7 +153,7 @@ func (c *Core) CoveredPeers() (n int) {
 }
 
 // isCovered is Covered. The mutex is held.
-func (c *Core) isCovered(p *peer) bool {
-	gives, lacking := c.toHandOver(p), p.shared.without(&p.covered)
-	return p.stays() && (!p.needsSync || lacking.empty()) && gives.empty()
+func (c *Core) isCoveredLocked(p *peer) bool {
+	pending, unsent := c.toHandOverLocked(p), p.shared.without(&p.unsavedSent)
+	return p.available() && (!p.needsSync || unsent.empty()) && pending.empty()
 }

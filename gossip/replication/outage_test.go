@@ -7,39 +7,39 @@ import (
 
 // outage has a node restart, at its address, while the database is away: it knows nothing of what is stored, and
 // nobody can load anything.
-func (s *scene) outage(before *actor) *actor {
-	s.end(before)
+func (s *testCluster) restartInOutage(before *testNode) *testNode {
+	s.kill(before)
 	for _, a := range s.live() {
 		a.carts.broken = true
 	}
-	m := memberOf(uint64(len(s.actors) + 1))
+	m := memberOf(uint64(len(s.nodes) + 1))
 	m.GossipAddr, m.State = before.self.GossipAddr, Joining
 	a := s.add(m)
 	a.carts.seeded, a.carts.broken = false, true
-	s.meet()
+	s.syncMembers()
 	s.connect()
 	return a
 }
 
 // expectUncovered fails unless so many peers may hold what a node lacks.
-func (a *actor) expectUncovered(linked, away int) {
-	a.scene.t.Helper()
+func (a *testNode) expectUncovered(linked, away int) {
+	a.cluster.t.Helper()
 	l, w := a.Uncovered()
-	expect(a.scene.t, "linked and away", [2]int{l, w}, [2]int{linked, away})
+	expect(a.cluster.t, "linked and away", [2]int{l, w}, [2]int{linked, away})
 }
 
-func TestNewcomerIsGivenWhatTheDatabaseLacks(t *testing.T) {
+func TestNewNodeReceivesUnsavedChanges(t *testing.T) {
 	const carts, saved = 3000, 2000
 	for _, leaves := range []bool{true, false} {
 		s := connected(t, 3)
 		s.spread(carts)
-		for _, a := range s.actors {
+		for _, a := range s.nodes {
 			a.carts.save(saved)
 		}
 		if leaves {
-			s.turn(s.actors[0], Draining)
+			s.setState(s.nodes[0], Draining)
 		}
-		a := s.outage(s.actors[0])
+		a := s.restartInOutage(s.nodes[0])
 		a.expectUncovered(2, 0)
 		s.run(3 * time.Second)
 		a.expectUncovered(0, 0)
@@ -48,28 +48,28 @@ func TestNewcomerIsGivenWhatTheDatabaseLacks(t *testing.T) {
 
 		// What comes while it is not counted on yet, it gets when it is.
 		late := cartID(carts)
-		s.actors[1].change(late)
-		s.turn(a, Active)
+		s.nodes[1].change(late)
+		s.setState(a, Active)
 		s.run(time.Second)
-		expect(t, "a late change", a.carts.carts[late], s.actors[1].carts.carts[late])
+		expect(t, "a late change", a.carts.carts[late], s.nodes[1].carts.carts[late])
 
 		// Nothing is given again while nothing changes.
-		received := a.link(s.actors[1]).Counters.BytesReceived
+		received := a.link(s.nodes[1]).Counters.BytesReceived
 		s.run(20 * time.Second)
-		if n := a.link(s.actors[1]).Counters.BytesReceived - received; n > 20*4000 {
+		if n := a.link(s.nodes[1]).Counters.BytesReceived - received; n > 20*4000 {
 			t.Errorf("%d bytes in 20 s, that tell nothing new", n)
 		}
 
 		// The next ones restart, and the newcomer counts for what it has.
-		for _, b := range s.actors[1:3] {
-			s.turn(b, Draining)
+		for _, b := range s.nodes[1:3] {
+			s.setState(b, Draining)
 			expect(t, "handed over at once", b.HandedOver(), false)
 			s.run(3 * time.Second)
 			expect(t, "handed over", b.HandedOver(), true)
-			c := s.outage(b)
+			c := s.restartInOutage(b)
 			s.run(3 * time.Second)
 			c.expectUncovered(0, 0)
-			s.turn(c, Active)
+			s.setState(c, Active)
 			s.run(time.Second)
 		}
 		for _, c := range s.live() {
@@ -90,59 +90,59 @@ func TestNewcomerIsGivenWhatTheDatabaseLacks(t *testing.T) {
 // Two nodes that were unindexed hear that the other one is not any more, though there is nothing to give.
 func TestIndexedAfterAnOutage(t *testing.T) {
 	s := connected(t, 2)
-	a, b := s.actors[0], s.actors[1]
+	a, b := s.nodes[0], s.nodes[1]
 	a.carts.seeded, b.carts.seeded = false, false
 	s.run(3 * time.Second)
 	a.carts.seeded, b.carts.seeded = true, true
-	a.needSync(a.peer(b.start), "the test says so")
-	b.needSync(b.peer(a.start), "the test says so")
+	a.markNeedsSyncLocked(a.peerLocked(b.start), "the test says so")
+	b.markNeedsSyncLocked(b.peerLocked(a.start), "the test says so")
 	s.run(5 * time.Second)
-	for _, c := range s.actors {
+	for _, c := range s.nodes {
 		expect(t, "synced", c.Synced(), true)
 	}
 }
 
 // Where carts cannot be loaded, what is held for those who know all that is stored is given without that, too.
-func TestHandsOverWhatCannotBeLoaded(t *testing.T) {
+func TestHandoverOfUnloadableCarts(t *testing.T) {
 	const carts, saved = 100, 60
 	s := connected(t, 3)
 	s.spread(carts)
-	for _, a := range s.actors {
+	for _, a := range s.nodes {
 		a.carts.save(saved)
 	}
-	a := s.actors[0]
+	a := s.nodes[0]
 	for n := range carts {
 		if n%2 == 0 {
-			s.actors[1].carts.evict(cartID(n))
+			s.nodes[1].carts.evict(cartID(n))
 		}
 	}
-	for _, b := range s.actors {
+	for _, b := range s.nodes {
 		b.carts.broken = true
 	}
-	s.turn(a, Draining)
+	s.setState(a, Draining)
 	s.run(5 * time.Second)
 	expect(t, "handed over", a.HandedOver(), true)
-	expect(t, "carts", len(s.actors[1].carts.carts), carts-saved/2)
+	expect(t, "carts", len(s.nodes[1].carts.carts), carts-saved/2)
 }
 
 // What a newcomer refuses, it is not taken to have, nor does it think so.
-func TestNewcomerThatRefusesIsNotCovered(t *testing.T) {
+func TestNewNodeThatRejectsIsNotCovered(t *testing.T) {
 	s := connected(t, 3)
 	s.spread(10)
-	a := s.outage(s.actors[0])
+	a := s.restartInOutage(s.nodes[0])
 	full := true
-	a.carts.refuse = func(id [16]byte) bool { return full && id == cartID(3) }
+	a.carts.reject = func(id [16]byte) bool { return full && id == cartID(3) }
 	s.run(3 * time.Second)
 	a.expectUncovered(2, 0)
-	s.turn(a, Active)
+	s.setState(a, Active)
 	s.run(3 * time.Second)
 	a.expectUncovered(2, 0)
-	s.turn(s.actors[1], Draining)
+	s.setState(s.nodes[1], Draining)
 	s.run(5 * time.Second)
-	expect(t, "handed over", s.actors[1].HandedOver(), false)
+	expect(t, "handed over", s.nodes[1].HandedOver(), false)
 	full = false
 	s.run(5 * time.Second)
-	expect(t, "handed over", s.actors[1].HandedOver(), true)
+	expect(t, "handed over", s.nodes[1].HandedOver(), true)
 	expect(t, "carts", len(a.carts.carts), 10)
 	a.expectUncovered(0, 0)
 }
@@ -150,10 +150,10 @@ func TestNewcomerThatRefusesIsNotCovered(t *testing.T) {
 // A change for it that is dropped makes a peer that was covered one that is not.
 func TestDroppedChangeUncovers(t *testing.T) {
 	s := connected(t, 3, func(o *CoreOptions) { o.MaxOutbox = 20 << 10 })
-	a := s.outage(s.actors[0])
-	s.turn(a, Active)
+	a := s.restartInOutage(s.nodes[0])
+	s.setState(a, Active)
 	s.run(3 * time.Second)
-	b := s.actors[1]
+	b := s.nodes[1]
 	s.down(a, b, "cut")
 	const carts = 1000
 	for n := range carts {
@@ -169,8 +169,8 @@ func TestDroppedChangeUncovers(t *testing.T) {
 func TestMemberWithoutALinkDoesNotCover(t *testing.T) {
 	s := connected(t, 3)
 	s.spread(10)
-	a := s.outage(s.actors[0])
-	s.down(a, s.actors[2], "cut")
+	a := s.restartInOutage(s.nodes[0])
+	s.down(a, s.nodes[2], "cut")
 	s.run(2 * time.Second)
 	a.expectUncovered(0, 1)
 	s.connect()

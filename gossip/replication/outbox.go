@@ -7,8 +7,8 @@ const (
 	maxWindow        = 4 << 20  // bytes in frames that are not acknowledged
 	entryOverhead    = 64       // bytes that an entry counts for, beside its encoding
 
-	nagle  = time.Millisecond      // between two frames, while there are unacknowledged ones
-	gather = 50 * time.Millisecond // that what is not urgent waits for company
+	nagleDelay = time.Millisecond      // between two frames, while there are unacknowledged ones
+	batchDelay = 50 * time.Millisecond // that what is not urgent waits for company
 )
 
 // outbox is what is on its way to one peer: encoded items, first come, first sent. It is bounded in
@@ -57,10 +57,10 @@ func (e *entry) size() int { return len(e.encoded) + entryOverhead }
 
 // frame is a frame that was sent.
 type frame struct {
-	items  int
-	bytes  int
-	flight int // bytes in frames when it was sent, with its own
-	at     time.Time
+	items    int
+	bytes    int
+	inFlight int // bytes in frames when it was sent, with its own
+	at       time.Time
 }
 
 // waiting is how many items wait.
@@ -88,7 +88,7 @@ func (o *outbox) frameSize() int {
 }
 
 // room reports whether an encoded item of so many bytes fits, in parts where it is long.
-func (o *outbox) room(encoded int) bool {
+func (o *outbox) hasCapacity(encoded int) bool {
 	pieces := 1 + encoded/maxPiece
 	return o.bytes+encoded+pieces*(itemOverhead+entryOverhead) <= o.limit
 }
@@ -96,7 +96,7 @@ func (o *outbox) room(encoded int) bool {
 // push puts an item at the end, which wants to go at the time due, and reports whether that changes what
 // ready returns.
 func (o *outbox) push(e entry, due time.Time) (wake bool) {
-	wake = o.hasten(due, e.size()) || o.lanes != nil // it goes before what waits there
+	wake = o.updateDue(due, e.size()) || o.lanes != nil // it goes before what waits there
 	o.bytes += e.size()
 	o.entries.push(e)
 	return wake
@@ -117,7 +117,7 @@ func (o *outbox) pushParts(e entry, due time.Time) {
 // pushWatermark puts an encoded watermark of a cart at the end, in place of one that still waits. It came just now.
 func (o *outbox) pushWatermark(id [16]byte, encoded []byte, now, due time.Time) (wake bool) {
 	size := len(encoded) + entryOverhead
-	wake = o.hasten(due, size)
+	wake = o.updateDue(due, size)
 	if earlier, found := o.watermarks[id]; found {
 		o.bytes -= len(earlier) + entryOverhead
 	} else {
@@ -136,7 +136,7 @@ func (o *outbox) pushWatermark(id [16]byte, encoded []byte, now, due time.Time) 
 
 // hasten notes that so many bytes more want to go at the time due, and reports whether that changes what
 // ready returns.
-func (o *outbox) hasten(due time.Time, size int) (changed bool) {
+func (o *outbox) updateDue(due time.Time, size int) (changed bool) {
 	waiting := o.bytes - o.sentBytes
 	if o.waiting() == 0 || due.Before(o.due) {
 		o.due = due
@@ -148,7 +148,7 @@ func (o *outbox) hasten(due time.Time, size int) (changed bool) {
 // ready reports whether a frame is to be made of what waits; if not, wait tells after which time
 // it is, unless something else happens; 0 if nothing else but an acknowledgement can make it so.
 func (o *outbox) ready(now time.Time) (ok bool, wait time.Duration) {
-	if !o.open() {
+	if !o.canSend() {
 		return false, 0
 	}
 	if o.bytes-o.sentBytes >= o.frameSize() {
@@ -156,13 +156,13 @@ func (o *outbox) ready(now time.Time) (ok bool, wait time.Duration) {
 	}
 	wait = o.due.Sub(now)
 	if o.frames.len() > 0 {
-		wait = max(wait, o.sentAt.Add(nagle).Sub(now))
+		wait = max(wait, o.sentAt.Add(nagleDelay).Sub(now))
 	}
 	return wait <= 0, max(0, wait)
 }
 
 // open reports whether a frame can be made of what waits, urgent or not.
-func (o *outbox) open() bool {
+func (o *outbox) canSend() bool {
 	_, inLane := o.nextLane()
 	return (inLane || o.sent < o.entries.len() || len(o.order) > 0) && o.sentBytes < o.window()
 }
@@ -172,7 +172,7 @@ func (o *outbox) fill(b []byte, now time.Time) []byte {
 	o.flushWatermarks()
 	end := len(b) + o.frameSize()
 	f := frame{at: now}
-	for f.items < maxItems && len(b) < end && (o.sent < o.entries.len() || o.admit()) {
+	for f.items < maxItems && len(b) < end && (o.sent < o.entries.len() || o.promote()) {
 		e := o.entries.at(o.sent)
 		b = append(b, e.encoded...)
 		o.sent++
@@ -180,7 +180,7 @@ func (o *outbox) fill(b []byte, now time.Time) []byte {
 		f.bytes += e.size()
 		o.sentBytes += e.size()
 	}
-	f.flight = o.sentBytes
+	f.inFlight = o.sentBytes
 	o.seq++
 	o.frames.push(f)
 	o.sentAt = now
@@ -198,8 +198,8 @@ func (o *outbox) flushWatermarks() {
 
 // ack takes the acknowledgement of a header, which may be an old one, and removes what it is about.
 // It appends what is to be called since an item is held, and the items that were refused.
-func (o *outbox) ack(h *header, held []func(uint64), refused []refused) ([]func(uint64), []refused) {
-	names := h.refused
+func (o *outbox) ack(h *header, held []func(uint64), rejected []rejectedItem) ([]func(uint64), []rejectedItem) {
+	names := h.rejections
 	for o.acked() < h.ack {
 		seq := o.acked() + 1
 		f := *o.frames.at(0)
@@ -209,7 +209,7 @@ func (o *outbox) ack(h *header, held []func(uint64), refused []refused) ([]func(
 		for i := range f.items {
 			e := o.entries.at(i)
 			if len(names) > 0 && names[0].seq == seq && names[0].index == i {
-				refused = append(refused, refusedEntry(e.encoded, names[0].lacks))
+				rejected = append(rejected, newRejectedItem(e.encoded, names[0].needsState))
 				names = names[1:]
 			} else if e.held != nil {
 				held = append(held, e.held)
@@ -221,19 +221,19 @@ func (o *outbox) ack(h *header, held []func(uint64), refused []refused) ([]func(
 		o.sentBytes -= f.bytes
 		o.bytes -= f.bytes
 	}
-	return held, refused
+	return held, rejected
 }
 
 // refused is an item that the peer did not hold.
-type refused struct {
-	kind  kind
-	id    [16]byte
-	lacks bool
+type rejectedItem struct {
+	kind       kind
+	id         [16]byte
+	needsState bool
 }
 
-func refusedEntry(encoded []byte, lacks bool) refused {
+func newRejectedItem(encoded []byte, needsState bool) rejectedItem {
 	k, id := identity(encoded)
-	return refused{kind: k, id: id, lacks: lacks}
+	return rejectedItem{kind: k, id: id, needsState: needsState}
 }
 
 // oldest returns when the oldest frame that is not acknowledged was sent.

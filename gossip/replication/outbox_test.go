@@ -51,16 +51,16 @@ func TestWhenAnOutboxIsReady(t *testing.T) {
 			{0, push(flushSize, 0), true, 0},
 		}},
 		{"not urgent: gathered", []step{
-			{0, push(100, gather), false, gather},
-			{ms, push(100, gather+ms), false, gather - ms},
-			{gather, nil, true, 0},
+			{0, push(100, batchDelay), false, batchDelay},
+			{ms, push(100, batchDelay+ms), false, batchDelay - ms},
+			{batchDelay, nil, true, 0},
 		}},
 		{"not urgent, but something urgent comes", []step{
-			{0, push(100, gather), false, gather},
+			{0, push(100, batchDelay), false, batchDelay},
 			{ms, push(100, 0), true, 0},
 		}},
 		{"not urgent, but enough for a frame", []step{
-			{0, push(flushSize, gather), true, 0},
+			{0, push(flushSize, batchDelay), true, 0},
 		}},
 		{"the window is full: an acknowledgement opens it", []step{
 			{0, push(maxWindow, 0), true, 0},
@@ -127,7 +127,7 @@ func TestOutboxAgainstItsModel(t *testing.T) {
 				n := m.next
 				m.next++
 				it := item{kind: kindDelta, id: cartID(n), body: make([]byte, rapid.SampledFrom([]int{0, 40 << 10}).Draw(r, "size"))}
-				due := noon.Add(rapid.SampledFrom([]time.Duration{0, gather}).Draw(r, "due"))
+				due := noon.Add(rapid.SampledFrom([]time.Duration{0, batchDelay}).Draw(r, "due"))
 				was, wait := m.ready(noon)
 				wake := m.push(entry{encoded: it.encode(), held: func(uint64) { m.held = append(m.held, n) }}, due)
 				if is, less := m.ready(noon); !wake && (is && !was || less < wait || wait == 0 && less > 0) {
@@ -144,7 +144,7 @@ func TestOutboxAgainstItsModel(t *testing.T) {
 				m.pushWatermark(id, it.encode(), noon, noon)
 			},
 			"fill": func(r *rapid.T) {
-				if !m.open() {
+				if !m.canSend() {
 					r.Skip("nothing waits")
 				}
 				m.fill(nil, noon)
@@ -159,13 +159,13 @@ func TestOutboxAgainstItsModel(t *testing.T) {
 			"ack": func(r *rapid.T) {
 				n := rapid.IntRange(0, len(m.frames)).Draw(r, "frames")
 				h := header{ack: m.acked() + uint64(n)}
-				var refusedAll []int
+				var wantRejected []int
 				for i, items := range m.frames[:n] {
 					for index := range items {
 						number := m.entries[index]
 						if rapid.IntRange(0, 4).Draw(r, "refuse") == 0 {
-							h.refused = append(h.refused, refusal{seq: m.acked() + uint64(i) + 1, index: index})
-							refusedAll = append(refusedAll, number)
+							h.rejections = append(h.rejections, rejection{seq: m.acked() + uint64(i) + 1, index: index})
+							wantRejected = append(wantRejected, number)
 						} else if number >= 0 {
 							m.wantsHeld = append(m.wantsHeld, number)
 						}
@@ -174,16 +174,16 @@ func TestOutboxAgainstItsModel(t *testing.T) {
 					m.sent -= items
 				}
 				m.frames = m.frames[n:]
-				held, refused := m.ack(&h, nil, nil)
+				held, rejected := m.ack(&h, nil, nil)
 				for _, f := range held {
 					f(0)
 				}
-				if len(refused) != len(refusedAll) {
-					r.Fatalf("%d are refused, not %d", len(refused), len(refusedAll))
+				if len(rejected) != len(wantRejected) {
+					r.Fatalf("%d are refused, not %d", len(rejected), len(wantRejected))
 				}
-				for i, n := range refusedAll {
-					if n >= 0 && refused[i].id != cartID(n) {
-						r.Fatalf("%x is refused, not %x", refused[i].id, cartID(n))
+				for i, n := range wantRejected {
+					if n >= 0 && rejected[i].id != cartID(n) {
+						r.Fatalf("%x is refused, not %x", rejected[i].id, cartID(n))
 					}
 				}
 			},
@@ -201,16 +201,16 @@ func TestOutboxAgainstItsModel(t *testing.T) {
 	})
 }
 
-func TestInboxNamesWhatWasRefusedUntilThatIsKnown(t *testing.T) {
+func TestInboxRepeatsRejectionsUntilConfirmed(t *testing.T) {
 	var in inbox
-	in.take(1, nil)
-	in.take(2, []refusal{{2, 0, true}, {2, 5, false}})
-	in.take(3, []refusal{{3, 1, false}})
+	in.record(1, nil)
+	in.record(2, []rejection{{2, 0, true}, {2, 5, false}})
+	in.record(3, []rejection{{3, 1, false}})
 	check := func(ack uint64, names int) {
 		t.Helper()
-		gotAck, refused := in.acknowledgement()
+		gotAck, rejected := in.acknowledgement()
 		expect(t, "ack", gotAck, ack)
-		expect(t, "refused", len(refused), names)
+		expect(t, "refused", len(rejected), names)
 	}
 	check(3, 3)
 	in.confirm(1)
@@ -223,21 +223,21 @@ func TestInboxNamesWhatWasRefusedUntilThatIsKnown(t *testing.T) {
 	check(3, 0)
 }
 
-func TestAcknowledgementCoversNoMoreThanItNames(t *testing.T) {
+func TestAckStopsAtUnlistedRejections(t *testing.T) {
 	var in inbox
 	for seq := range uint64(4) {
-		refused := make([]refusal, maxItems/2+1)
-		for i := range refused {
-			refused[i] = refusal{seq: seq + 1, index: i}
+		rejected := make([]rejection, maxItems/2+1)
+		for i := range rejected {
+			rejected[i] = rejection{seq: seq + 1, index: i}
 		}
-		in.take(seq+1, refused)
+		in.record(seq+1, rejected)
 	}
 	for acked := range uint64(4) {
 		in.ackDue = false
 		in.confirm(acked)
-		ack, refused := in.acknowledgement()
+		ack, rejected := in.acknowledgement()
 		expect(t, "ack", ack, acked+1)
-		expect(t, "refused", len(refused), maxItems/2+1)
+		expect(t, "refused", len(rejected), maxItems/2+1)
 		expect(t, "owes", in.ackDue, true)
 		if acked == 2 {
 			break

@@ -14,16 +14,16 @@ import (
 type peer struct {
 	start        uint64    // never changes, nor does remoteBridge; the mutex guards everything else
 	remoteBridge bool      // a bridge of another region
-	who          Member    // as SetMembers or SetBridges told last, or Up before that
+	info         Member    // as SetMembers or SetBridges told last, or Up before that
 	member       bool      // as SetMembers or SetBridges told last
 	left         time.Time // when it ceased to be a member, or its link went down after that
 	up           bool      // its link is
 	// draining is what the peer's last frame said: it is about to leave.
-	draining bool
-	met      bool     // its link was up once
-	link     uint64   // counts the links; what began on another one has no business here
-	wire     uint64   // the version of its frames
-	bulletin bulletin // as it told last
+	draining   bool
+	everLinked bool     // its link was up once
+	generation uint64   // counts the links; what began on another one has no business here
+	wire       uint64   // the version of its frames
+	bulletin   bulletin // as it told last
 
 	out outbox
 	in  inbox
@@ -32,20 +32,20 @@ type peer struct {
 	shared     slotSet // of these, those that this node owns, too
 	handedOver slotSet // slots in handover of which it has what this node has
 
-	heard     time.Time // when the last frame came
-	moved     time.Time // of a bridge: when it acknowledged more, or bytes came of a frame that is not whole yet
-	exchanged time.Time // when the last frame with items came or went
-	beatAt    time.Time // when the next clock is to be sent
-	clock     uint64    // the last one sent
-	clockAt   time.Time // when
-	unechoed  time.Time // when the first clock since the last echo was sent; zero if none was
-	echo      uint64    // the peer's clock that is to be echoed; 0 if none
-	roundTrip time.Duration
-	reloads   int     // fetches that wait for a file of this node's own
-	wallClock reading // of the peer's clock
-	clockSet  bool    // that was set since it agreed with another one, as the peer says
-	ran       int64   // ms that this process had run when the link came up
-	older     int64   // ms that the peer had run longer by then: it finds the same number, with the other sign
+	heard        time.Time // when the last frame came
+	progressAt   time.Time // of a bridge: when it acknowledged more, or bytes came of a frame that is not whole yet
+	exchanged    time.Time // when the last frame with items came or went
+	heartbeatAt  time.Time // when the next clock is to be sent
+	clock        uint64    // the last one sent
+	clockAt      time.Time // when
+	unechoed     time.Time // when the first clock since the last echo was sent; zero if none was
+	echo         uint64    // the peer's clock that is to be echoed; 0 if none
+	roundTrip    time.Duration
+	reloads      int          // fetches that wait for a file of this node's own
+	wallClock    clockReading // of the peer's clock
+	clockStepped bool         // that was set since it agreed with another one, as the peer says
+	uptime       int64        // ms that this process had run when the link came up
+	uptimeLead   int64        // ms that the peer had run longer by then: it finds the same number, with the other sign
 
 	repair
 	outage
@@ -56,21 +56,21 @@ type peer struct {
 	lastErr  string
 
 	// What belongs to the caller of Receive, who is one at a time; the mutex does not guard it.
-	reading struct {
-		header       header
-		assemblies   [laneCount]assembly
-		held         []func(uint64)
-		refused      []refused
-		refusals     []refusal
-		slots        []int      // of the items that Carts hold
-		states       [][16]byte // whole carts among them, held or not
-		refusedSlots []int      // slots of those that they do not, and that no whole state is to follow
+	recv struct {
+		header        header
+		assemblies    [laneCount]assembly
+		held          []func(uint64)
+		rejected      []rejectedItem
+		rejections    []rejection
+		slots         []int      // of the items that Carts hold
+		states        [][16]byte // whole carts among them, held or not
+		rejectedSlots []int      // slots of those that they do not, and that no whole state is to follow
 	}
 }
 
 // stays reports whether the peer can be counted on to hold something: its link is up, and it is not about to
 // leave.
-func (p *peer) stays() bool { return p.up && !p.draining }
+func (p *peer) available() bool { return p.up && !p.draining }
 
 // find returns where the peer of a start id is among peers, or would be.
 func find(peers []*peer, start uint64) (int, bool) {
@@ -80,7 +80,7 @@ func find(peers []*peer, start uint64) (int, bool) {
 func byStart(a, b *peer) int { return cmp.Compare(a.start, b.start) }
 
 // peer returns the peer of the region that has a start id, or nil.
-func (c *Core) peer(start uint64) *peer {
+func (c *Core) peerLocked(start uint64) *peer {
 	if i, found := find(c.peers, start); found {
 		return c.peers[i]
 	}
@@ -88,8 +88,8 @@ func (c *Core) peer(start uint64) *peer {
 }
 
 // linked returns the peer of a start id, of whatever region, if its link is up, or nil.
-func (c *Core) linked(start uint64) *peer {
-	for _, peers := range c.linkPeers() {
+func (c *Core) linkedLocked(start uint64) *peer {
+	for _, peers := range c.linkPeersLocked() {
 		if i, found := find(peers, start); found && peers[i].up {
 			return peers[i]
 		}
@@ -98,18 +98,18 @@ func (c *Core) linked(start uint64) *peer {
 }
 
 // linkPeers returns the peers of the region and the remote bridges.
-func (c *Core) linkPeers() [2][]*peer { return [2][]*peer{c.peers, c.remoteBridges} }
+func (c *Core) linkPeersLocked() [2][]*peer { return [2][]*peer{c.peers, c.remoteBridges} }
 
 // meet returns the peer of a start id, which is a new one that m tells of if it was not known.
-func (c *Core) meet(m Member) *peer {
+func (c *Core) ensurePeerLocked(m Member) *peer {
 	peers, remoteBridge := &c.peers, m.Region != c.o.Self.Region
 	if remoteBridge {
 		peers = &c.remoteBridges
-		c.meetRegion(m.Region)
+		c.ensureRegionLocked(m.Region)
 	}
 	i, found := find(*peers, m.Start)
 	if !found {
-		p := &peer{start: m.Start, remoteBridge: remoteBridge, who: m, out: outbox{limit: c.o.MaxOutbox}}
+		p := &peer{start: m.Start, remoteBridge: remoteBridge, info: m, out: outbox{limit: c.o.MaxOutbox}}
 		if remoteBridge {
 			p.out.lanes = &lanes{states: make(map[[16]byte]int)}
 		}
@@ -124,11 +124,11 @@ func (c *Core) SetMembers(members []Member) {
 	defer c.mu.Unlock()
 	for _, m := range members {
 		if m.Start != c.o.Self.Start {
-			c.meet(m).who = m
+			c.ensurePeerLocked(m).info = m
 		}
 	}
 	noteMembers(c.peers, members, c.o.Now())
-	c.updatePlacement() // a zone may have changed
+	c.updatePlacementLocked() // a zone may have changed
 }
 
 // noteMembers notes which peers are members.
@@ -150,7 +150,7 @@ func (c *Core) SetBridges(bridge bool, remoteBridges []Member) {
 	defer c.mu.Unlock()
 	c.bridge = bridge
 	for _, m := range remoteBridges {
-		c.meet(m).who = m
+		c.ensurePeerLocked(m).info = m
 	}
 	noteMembers(c.remoteBridges, remoteBridges, c.o.Now())
 }
@@ -172,76 +172,76 @@ func (c *Core) Up(m Member, wire uint64) error {
 		c.mu.Unlock()
 		return errNoBridge
 	}
-	p := c.meet(m)
+	p := c.ensurePeerLocked(m)
 	if !p.member && m.GossipAddr != "" {
-		p.who = m
+		p.info = m
 	}
-	var over answers
+	var finished finishedFetches
 	if p.up {
-		over = c.down(p, errors.New("gossip: another link came up"))
+		finished = c.linkDownLocked(p, errors.New("gossip: another link came up"))
 	}
 	now := c.o.Now()
 	p.up = true // that it drains, it goes on to do
-	p.link++
-	p.wire, p.ran = wire, now.Sub(c.began).Milliseconds()
+	p.generation++
+	p.wire, p.uptime = wire, now.Sub(c.began).Milliseconds()
 	p.in = inbox{}
-	p.heard, p.exchanged, p.beatAt, p.unechoed = now, now, now, time.Time{}
+	p.heard, p.exchanged, p.heartbeatAt, p.unechoed = now, now, now, time.Time{}
 	p.clock, p.echo = 0, 0
 	if p.remoteBridge {
 		p.out.lanes.interleaves = wire >= 2
 	} else {
-		if !p.met {
-			p.met, p.needsSync = true, true
+		if !p.everLinked {
+			p.everLinked, p.needsSync = true, true
 		}
-		c.updatePlacement()
-		if soon := now.Add(keepAfter); !c.handover.told && soon.Before(c.handover.tellAt) {
-			c.handover.tellAt = soon
+		c.updatePlacementLocked()
+		if soon := now.Add(keepDelay); !c.handover.notified && soon.Before(c.handover.notifyAt) {
+			c.handover.notifyAt = soon
 		}
 		p.compareSoon(c.o.Self.Start, now)
-		c.startRepairs(now)
-		c.startPushing(p)
+		c.startRepairsLocked(now)
+		c.startPushingLocked(p)
 	}
 	c.advertiseAt = now
 	c.o.Wake(p.start)
 	c.mu.Unlock()
-	over.call()
+	finished.notify()
 	return nil
 }
 
 // Down tells that the link with a peer is gone, and why.
-func (c *Core) Down(start uint64, why error) {
+func (c *Core) Down(start uint64, reason error) {
 	c.mu.Lock()
-	p := c.linked(start)
+	p := c.linkedLocked(start)
 	if p == nil {
 		c.mu.Unlock()
 		return
 	}
-	over := c.down(p, why)
+	finished := c.linkDownLocked(p, reason)
 	c.mu.Unlock()
-	over.call()
+	finished.notify()
 }
 
 // down returns the fetches that are over by it. The mutex is held.
-func (c *Core) down(p *peer, why error) answers {
+func (c *Core) linkDownLocked(p *peer, reason error) finishedFetches {
 	p.up = false
-	p.link++
+	p.generation++
 	p.left = c.o.Now()
-	if why != nil {
-		p.lastErr = why.Error()
+	if reason != nil {
+		p.lastErr = reason.Error()
 	}
 	p.out.rewind()
-	c.dropRoutes(p)
+	c.dropRoutesLocked(p)
 	if p.remoteBridge {
 		return nil
 	}
-	c.abandonSessions(p)
-	c.updatePlacement()
-	c.lost(p)
-	return c.dropFromFetches(p)
+	c.abandonSessionsLocked(p)
+	c.updatePlacementLocked()
+	c.reportLostLocked(p)
+	return c.dropFromFetchesLocked(p)
 }
 
 // lost tells that a peer cannot be counted on any more. The mutex is held.
-func (c *Core) lost(p *peer) {
+func (c *Core) reportLostLocked(p *peer) {
 	c.o.Spawn(p.start, func(context.Context) { c.o.Carts.Lost(p.start) })
 }
 
@@ -255,16 +255,16 @@ func (p *peer) stale(now time.Time) bool {
 	if at, found := p.out.oldest(); found && at.Before(since) {
 		since = at
 	}
-	return now.Sub(since) > deadAfter && now.Sub(p.moved) > deadAfter
+	return now.Sub(since) > deadAfter && now.Sub(p.progressAt) > deadAfter
 }
 
 // forgetPeers returns the peers but those that left long ago.
-func (c *Core) forgetPeers(peers []*peer, now time.Time) []*peer {
+func (c *Core) forgetPeersLocked(peers []*peer, now time.Time) []*peer {
 	return slices.DeleteFunc(peers, func(p *peer) bool {
 		if p.up || p.member || now.Sub(p.left) < forgetAfter {
 			return false
 		}
-		c.forgotten.add(&p.counters)
+		c.pastCounters.add(&p.counters)
 		return true
 	})
 }
@@ -274,7 +274,7 @@ func (c *Core) Peers() (n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, p := range c.peers {
-		if p.stays() {
+		if p.available() {
 			n++
 		}
 	}
@@ -286,6 +286,6 @@ func (c *Core) Peers() (n int) {
 func (c *Core) Alive(holder uint64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p := c.peer(holder)
-	return holder == c.o.Self.Start || p != nil && p.stays() || c.remoteAlive(holder)
+	p := c.peerLocked(holder)
+	return holder == c.o.Self.Start || p != nil && p.available() || c.remoteAliveLocked(holder)
 }

@@ -76,7 +76,7 @@ type placement struct {
 
 	own   slotSet       // slots that this node owns
 	lead  slotSet       // of these, those whose first live owner it is
-	place [Slots]uint16 // of this node among the live owners; for a slot that it does not own, their number
+	ranks [Slots]uint16 // of this node among the live owners; for a slot that it does not own, their number
 	homes []uint16      // slots whose first live owner this node is
 	short int           // slots with no more live owners than nodes may fail at once
 }
@@ -98,8 +98,8 @@ func (at *placement) choose(replicas int) {
 		}
 		for i := range s {
 			s[i] = mix(at.sites[i].hash ^ seed)
-			if z := zoneOf[i]; best[z] < 0 || s.beats(i, best[z]) {
-				best[z] = i
+			if f := zoneOf[i]; best[f] < 0 || s.beats(i, best[f]) {
+				best[f] = i
 			}
 		}
 		owners, n := at.of(slot), 0
@@ -159,60 +159,60 @@ func zonesOf(sites []site) (zoneOf []int, zones int) {
 type presence int
 
 const (
-	absent  presence = iota // it left, or was lost long ago
-	missing                 // it was lost just now
-	listed                  // it is a member
-	inTouch                 // its link is up
+	absent       presence = iota // it left, or was lost long ago
+	recentlyLost                 // it was lost just now
+	memberOnly                   // it is a member
+	linkUp                       // its link is up
 )
 
 func (p *peer) presence(now time.Time) presence {
 	switch {
 	case p.up:
-		return inTouch
+		return linkUp
 	case p.member:
-		return listed
+		return memberOnly
 	case now.Sub(p.left) < replaceAfter:
-		return missing
+		return recentlyLost
 	}
 	return absent
 }
 
 // leaves reports whether the peer said that it is about to leave.
-func (p *peer) leaves() bool { return p.draining || p.who.State == Draining }
+func (p *peer) leaving() bool { return p.draining || p.info.State == Draining }
 
 // currentSites returns the sites that are to own slots, by address, and when one of them that was lost is to do so
 // no more. The mutex is held.
-func (c *Core) currentSites() (sites []site, expires time.Time) {
+func (c *Core) currentSitesLocked() (sites []site, expires time.Time) {
 	now := c.o.Now()
 	if !c.draining {
 		sites = append(sites, newSite(c.o.Self, nil))
 	}
 	peers := slices.DeleteFunc(slices.Clone(c.peers), func(p *peer) bool {
-		return p.who.GossipAddr == "" || p.who.GossipAddr == c.o.Self.GossipAddr
+		return p.info.GossipAddr == "" || p.info.GossipAddr == c.o.Self.GossipAddr
 	})
 	slices.SortStableFunc(peers, func(a, b *peer) int {
-		return cmp.Or(cmp.Compare(a.who.GossipAddr, b.who.GossipAddr), cmp.Compare(flag(b.up), flag(a.up)),
+		return cmp.Or(cmp.Compare(a.info.GossipAddr, b.info.GossipAddr), cmp.Compare(flag(b.up), flag(a.up)),
 			b.heard.Compare(a.heard), cmp.Compare(b.presence(now), a.presence(now)))
 	})
 	for len(peers) > 0 {
 		n := 1
-		for n < len(peers) && peers[n].who.GossipAddr == peers[0].who.GossipAddr {
+		for n < len(peers) && peers[n].info.GossipAddr == peers[0].info.GossipAddr {
 			n++
 		}
 		// Whoever is there now stands for those that were there before, and whoever left did so for those, too: they
 		// may be members still.
 		here := peers[:n]
 		peers = peers[n:]
-		if here[0].leaves() {
+		if here[0].leaving() {
 			continue
 		}
 		here = slices.DeleteFunc(here, func(p *peer) bool { return p.presence(now) == absent })
-		active := slices.IndexFunc(here, func(p *peer) bool { return p.who.State == Active && !p.leaves() })
+		active := slices.IndexFunc(here, func(p *peer) bool { return p.info.State == Active && !p.leaving() })
 		if active < 0 {
 			continue
 		}
-		sites = append(sites, newSite(here[0].who, here[0]))
-		if p := here[active]; p.presence(now) == missing {
+		sites = append(sites, newSite(here[0].info, here[0]))
+		if p := here[active]; p.presence(now) == recentlyLost {
 			if out := p.left.Add(replaceAfter); expires.IsZero() || out.Before(expires) {
 				expires = out
 			}
@@ -224,9 +224,9 @@ func (c *Core) currentSites() (sites []site, expires time.Time) {
 
 // updatePlacement finds out anew which slots this node and the peers own, since a process came, went or changed. The
 // mutex is held.
-func (c *Core) updatePlacement() {
+func (c *Core) updatePlacementLocked() {
 	at := &c.placement
-	sites, expires := c.currentSites()
+	sites, expires := c.currentSitesLocked()
 	same := slices.EqualFunc(at.sites, sites, func(a, b site) bool { return a.addr == b.addr && a.zone == b.zone })
 	at.sites, at.expires = sites, expires
 	if !same {
@@ -249,7 +249,7 @@ func (c *Core) updatePlacement() {
 				continue
 			}
 			p.owns.add(slot)
-			if p.stays() {
+			if p.available() {
 				live++
 			}
 		}
@@ -263,9 +263,9 @@ func (c *Core) updatePlacement() {
 		if place < 0 {
 			place = live
 		}
-		at.place[slot] = uint16(place)
+		at.ranks[slot] = uint16(place)
 	}
-	c.setOwned(own)
+	c.setOwnedLocked(own)
 	c.advertiseAt = c.o.Now()
 }
 
@@ -285,15 +285,15 @@ func (c *Core) Home() int {
 func (c *Core) Rank(id [16]byte) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return int(c.placement.place[slots.Of(id)])
+	return int(c.placement.ranks[slots.Of(id)])
 }
 
 // spares returns the peers that stay and own a slot not, in the order in which they would. The mutex is held.
-func (c *Core) spares(slot int) []site {
+func (c *Core) sparesLocked(slot int) []site {
 	var spares []site
 	for _, p := range c.peers {
-		if p.stays() && !p.owns.has(slot) {
-			spares = append(spares, newSite(p.who, p))
+		if p.available() && !p.owns.has(slot) {
+			spares = append(spares, newSite(p.info, p))
 		}
 	}
 	rank(slot, spares)

@@ -49,7 +49,7 @@ func TestRankDoesNotDependOnTheOrder(t *testing.T) {
 }
 
 // The ranking is part of the protocol: nodes of different versions have to agree on it.
-func TestRankStaysAsItIs(t *testing.T) {
+func TestRankIsStableAcrossReleases(t *testing.T) {
 	var sites []site
 	for _, m := range []Member{
 		{GossipAddr: "10.0.0.1:7946", Zone: "x"},
@@ -120,7 +120,7 @@ func TestOwnersAreSpreadEvenly(t *testing.T) {
 }
 
 // A site that comes or goes moves only those slots that it wins or loses.
-func TestWhoComesMovesOnlyWhatItWins(t *testing.T) {
+func TestNewSiteMovesOnlySlotsItWins(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		n := rapid.IntRange(3, 20).Draw(r, "sites")
 		zones := rapid.SampledFrom([]int{0, 2, 3, 5}).Draw(r, "zones")
@@ -161,15 +161,15 @@ func TestNodesAgreeOnTheRanking(t *testing.T) {
 	s := connected(t, 3)
 	for n := range 100 {
 		var places []int
-		for _, a := range s.actors {
+		for _, a := range s.nodes {
 			places = append(places, a.Rank(cartID(n)))
 		}
 		slices.Sort(places)
 		expect(t, "places", places, []int{0, 1, 2})
 	}
-	s.down(s.actors[0], s.actors[2], "cut")
+	s.down(s.nodes[0], s.nodes[2], "cut")
 	for n := range 100 {
-		if place := s.actors[0].Rank(cartID(n)); place > 1 {
+		if place := s.nodes[0].Rank(cartID(n)); place > 1 {
 			t.Errorf("place %d of 2", place)
 		}
 	}

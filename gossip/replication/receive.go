@@ -13,42 +13,42 @@ import (
 var errDown = errors.New("gossip: the link is down")
 
 // maxTodo is how many bytes of a peer's questions wait for their job.
-const maxTodo = 8 << 20
+const maxQueuedBytes = 8 << 20
 
 // Receive takes a frame that a peer sent. It may be called for one frame of a peer at a time. After an
 // error the link is to be closed. The frame is not kept.
 func (c *Core) Receive(start uint64, frame []byte) error {
 	c.mu.Lock()
-	p := c.linked(start)
+	p := c.linkedLocked(start)
 	if p == nil {
 		c.mu.Unlock()
 		return errDown
 	}
 	r := newReader(frame)
-	link := p.link
-	fresh, err := c.takeHeader(p, &r, len(frame))
+	link := p.generation
+	fresh, err := c.handleHeaderLocked(p, &r, len(frame))
 	c.mu.Unlock()
 
-	for _, held := range p.reading.held {
+	for _, held := range p.recv.held {
 		held(start)
 	}
-	clear(p.reading.held)
+	clear(p.recv.held)
 	if err != nil || !fresh {
 		return err
 	}
-	todo, err := c.takeItems(p, &r)
+	todo, err := c.handleItems(p, &r)
 
 	c.mu.Lock()
-	for _, slot := range p.reading.slots {
-		c.keepForOwners(slot)
+	for _, slot := range p.recv.slots {
+		c.keepForOwnersLocked(slot)
 	}
-	for _, id := range p.reading.states {
-		c.stateReceived(p, id)
+	for _, id := range p.recv.states {
+		c.stateReceivedLocked(p, id)
 	}
-	for _, slot := range p.reading.refusedSlots {
-		p.refusedHere(slot)
+	for _, slot := range p.recv.rejectedSlots {
+		p.noteRejectedLocally(slot)
 	}
-	if p.link != link {
+	if p.generation != link {
 		c.mu.Unlock()
 		return errDown
 	}
@@ -58,12 +58,12 @@ func (c *Core) Receive(start uint64, frame []byte) error {
 		c.mu.Unlock()
 		return err
 	}
-	p.in.take(p.reading.header.seq, p.reading.refusals)
-	p.counters.Refused += uint64(len(p.reading.refusals))
-	over := c.dispatch(p, todo)
+	p.in.record(p.recv.header.seq, p.recv.rejections)
+	p.counters.Refused += uint64(len(p.recv.rejections))
+	finished := c.dispatchLocked(p, todo)
 	c.o.Wake(p.start)
 	c.mu.Unlock()
-	over.call()
+	finished.notify()
 	return nil
 }
 
@@ -71,16 +71,16 @@ func (c *Core) Receive(start uint64, frame []byte) error {
 func (c *Core) Receiving(start uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if p := c.linked(start); p != nil {
-		p.moved = c.o.Now()
+	if p := c.linkedLocked(start); p != nil {
+		p.progressAt = c.o.Now()
 	}
 }
 
 // takeHeader takes all of a frame but its items. What is to be called lies in p.reading then. It
 // reports whether the frame has items that did not come before. The mutex is held.
-func (c *Core) takeHeader(p *peer, r *reader, size int) (fresh bool, err error) {
-	h := &p.reading.header
-	p.reading.held = p.reading.held[:0]
+func (c *Core) handleHeaderLocked(p *peer, r *reader, size int) (fresh bool, err error) {
+	h := &p.recv.header
+	p.recv.held = p.recv.held[:0]
 	h.wire = p.wire
 	r.header(h)
 	if r.Err() == nil && h.ack > p.out.seq {
@@ -96,9 +96,9 @@ func (c *Core) takeHeader(p *peer, r *reader, size int) (fresh bool, err error) 
 	p.counters.FramesReceived++
 	p.counters.BytesReceived += uint64(size)
 	p.in.confirm(h.acked)
-	c.takeClock(p, h, now)
-	c.takeDraining(p, h)
-	c.takeAck(p, h)
+	c.handleClockLocked(p, h, now)
+	c.handleDrainingLocked(p, h)
+	c.handleAckLocked(p, h)
 	if p.in.ackDue || p.echo != 0 {
 		c.o.Wake(p.start)
 	}
@@ -119,7 +119,7 @@ func (c *Core) takeHeader(p *peer, r *reader, size int) (fresh bool, err error) 
 	return true, nil
 }
 
-func (c *Core) takeClock(p *peer, h *header, now time.Time) {
+func (c *Core) handleClockLocked(p *peer, h *header, now time.Time) {
 	if h.echo != 0 {
 		p.unechoed = time.Time{}
 		if h.echo == p.clock {
@@ -128,17 +128,17 @@ func (c *Core) takeClock(p *peer, h *header, now time.Time) {
 	}
 	if h.clock != 0 {
 		p.echo = h.clock
-		p.wallClock = reading{clock: time.UnixMilli(int64(h.clock)).Add(p.roundTrip / 2), at: now}
+		p.wallClock = clockReading{clock: time.UnixMilli(int64(h.clock)).Add(p.roundTrip / 2), at: now}
 		// An earlier version takes its clock for the wrong one itself, where that is in doubt.
-		p.clockSet, p.older = h.clockSet || p.wire < 2, int64(min(h.ran, maxRan))-p.ran
+		p.clockStepped, p.uptimeLead = h.clockStepped || p.wire < 2, int64(min(h.uptime, maxUptime))-p.uptime
 		if !p.remoteBridge {
-			c.compareClock(p.wallClock, now)
+			c.compareClockLocked(p.wallClock, now)
 		}
 	}
 }
 
 // takeDraining notes whether the peer is about to leave.
-func (c *Core) takeDraining(p *peer, h *header) {
+func (c *Core) handleDrainingLocked(p *peer, h *header) {
 	if p.draining == h.draining {
 		return
 	}
@@ -146,39 +146,39 @@ func (c *Core) takeDraining(p *peer, h *header) {
 	if p.remoteBridge {
 		return
 	}
-	c.updatePlacement()
+	c.updatePlacementLocked()
 	if p.draining {
-		c.lost(p)
+		c.reportLostLocked(p)
 	}
 }
 
 // takeAck takes what an acknowledgement says of the items that were sent.
-func (c *Core) takeAck(p *peer, h *header) {
+func (c *Core) handleAckLocked(p *peer, h *header) {
 	if h.ack <= p.out.acked() {
 		return
 	}
 	if p.remoteBridge {
-		c.measureLink(p, h.ack)
+		c.measureLinkLocked(p, h.ack)
 	}
-	p.reading.held, p.reading.refused = p.out.ack(h, p.reading.held, p.reading.refused[:0])
-	if !p.stays() {
-		p.reading.held = p.reading.held[:0] // what it holds, it takes with it
+	p.recv.held, p.recv.rejected = p.out.ack(h, p.recv.held, p.recv.rejected[:0])
+	if !p.available() {
+		p.recv.held = p.recv.held[:0] // what it holds, it takes with it
 	}
-	for _, r := range p.reading.refused {
+	for _, r := range p.recv.rejected {
 		p.counters.RefusedByPeer++
 		if p.remoteBridge {
-			c.noteLossVia(p)
+			c.noteLossViaLocked(p)
 			continue
 		}
 		switch {
-		case r.kind == kindDelta && r.lacks:
-			c.queuePush(p, r.id)
+		case r.kind == kindDelta && r.needsState:
+			c.queuePushLocked(p, r.id)
 		case r.kind != kindState: // which is left to a later session
-			c.needSync(p, "it refused a change")
+			c.markNeedsSyncLocked(p, "it refused a change")
 		}
-		p.refusedThere(slots.Of(r.id))
+		p.noteRejectedByPeer(slots.Of(r.id))
 	}
-	c.startPushing(p)
+	c.startPushingLocked(p)
 	if p.out.waiting() > 0 {
 		c.o.Wake(p.start)
 	}
@@ -186,9 +186,9 @@ func (c *Core) takeAck(p *peer, h *header) {
 
 // takeItems hands the items of a frame on to Carts. What of it was refused lies in p.reading then. It
 // returns the items that are left to do.
-func (c *Core) takeItems(p *peer, r *reader) (todo []item, err error) {
-	p.reading.refusals = p.reading.refusals[:0]
-	p.reading.slots, p.reading.states, p.reading.refusedSlots = p.reading.slots[:0], p.reading.states[:0], p.reading.refusedSlots[:0]
+func (c *Core) handleItems(p *peer, r *reader) (todo []item, err error) {
+	p.recv.rejections = p.recv.rejections[:0]
+	p.recv.slots, p.recv.states, p.recv.rejectedSlots = p.recv.slots[:0], p.recv.states[:0], p.recv.rejectedSlots[:0]
 	var it item
 	for index := 0; len(r.Rest()) > 0; index++ {
 		if index == maxItems {
@@ -202,7 +202,7 @@ func (c *Core) takeItems(p *peer, r *reader) (todo []item, err error) {
 		if it.kind == kindPart {
 			encoded, last, whole := p.assemblyOf(&it).add(&it)
 			if last && !whole {
-				p.refuse(index, true)
+				p.reject(index, true)
 			}
 			if encoded == nil {
 				continue
@@ -223,27 +223,27 @@ func (c *Core) takeItems(p *peer, r *reader) (todo []item, err error) {
 		}
 		switch it.kind {
 		case kindAdvert:
-			c.takeAdvert(p, &it)
+			c.handleAdvert(p, &it)
 		case kindCongestion:
-			c.takeCongestion(p, &it)
+			c.handleCongestion(p, &it)
 		case kindEnvelope:
-			c.takeEnvelope(p, &it)
+			c.handleEnvelope(p, &it)
 		case kindDelta, kindState:
 			if it.kind == kindState {
-				p.reading.states = append(p.reading.states, it.id)
+				p.recv.states = append(p.recv.states, it.id)
 			}
-			if held, lacks := c.o.Carts.Deliver(p.start, it.id, it.body); held {
-				p.reading.slots = append(p.reading.slots, slots.Of(it.id))
+			if held, needsState := c.o.Carts.Deliver(p.start, it.id, it.body); held {
+				p.recv.slots = append(p.recv.slots, slots.Of(it.id))
 			} else {
-				p.refuse(index, lacks)
-				if !lacks || it.kind == kindState {
-					p.reading.refusedSlots = append(p.reading.refusedSlots, slots.Of(it.id))
+				p.reject(index, needsState)
+				if !needsState || it.kind == kindState {
+					p.recv.rejectedSlots = append(p.recv.rejectedSlots, slots.Of(it.id))
 				}
 			}
 		case kindWatermark:
 			c.o.Carts.Mark(p.start, it.id, it.body)
 		case kindFetch:
-			c.recall(p, it.id, it.n)
+			c.serveFetch(p, it.id, it.n)
 		default:
 			it.body = bytes.Clone(it.body)
 			todo = append(todo, it)
@@ -253,52 +253,52 @@ func (c *Core) takeItems(p *peer, r *reader) (todo []item, err error) {
 }
 
 // refuse notes that an item of the frame that is being read is not held.
-func (p *peer) refuse(index int, lacks bool) {
-	p.reading.refusals = append(p.reading.refusals, refusal{p.reading.header.seq, index, lacks})
+func (p *peer) reject(index int, needsState bool) {
+	p.recv.rejections = append(p.recv.rejections, rejection{p.recv.header.seq, index, needsState})
 }
 
 // dispatch takes the answers to fetches among the items, and gives the others to a job. The mutex is held.
-func (c *Core) dispatch(p *peer, items []item) (over answers) {
+func (c *Core) dispatchLocked(p *peer, items []item) (finished finishedFetches) {
 	size := 0
-	rest := items[:0]
+	queued := items[:0]
 	for _, it := range items {
 		if it.kind == kindFetched {
-			over = c.fetched(p, &it, over)
+			finished = c.handleFetchedLocked(p, &it, finished)
 			continue
 		}
-		rest = append(rest, it)
+		queued = append(queued, it)
 		size += itemOverhead + len(it.body)
 	}
-	if len(rest) == 0 {
-		return over
+	if len(queued) == 0 {
+		return finished
 	}
-	if p.queued+size > maxTodo {
+	if p.queued+size > maxQueuedBytes {
 		p.counters.Overflows++
-		p.counters.Dropped += uint64(len(rest))
-		c.abandonSessions(p)
-		return over
+		p.counters.Dropped += uint64(len(queued))
+		c.abandonSessionsLocked(p)
+		return finished
 	}
 	p.queued += size
-	link, queue := p.link, p.start
-	if rest[0].kind == kindFetch { // from another region, so alone; it does not wait while states are loaded
+	link, queue := p.generation, p.start
+	if queued[0].kind == kindFetch { // from another region, so alone; it does not wait while states are loaded
 		queue = ^p.start
 	}
 	c.o.Spawn(queue, func(ctx context.Context) {
-		for i := range rest {
+		for i := range queued {
 			if c.isCurrent(p, link) {
-				c.takeRepair(ctx, p, &rest[i])
+				c.handleRepair(ctx, p, &queued[i])
 			}
 		}
 		c.mu.Lock()
 		p.queued -= size
 		c.mu.Unlock()
 	})
-	return over
+	return finished
 }
 
 // isCurrent reports whether a link is the present one of a peer.
 func (c *Core) isCurrent(p *peer, link uint64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return p.link == link
+	return p.generation == link
 }

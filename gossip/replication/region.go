@@ -23,8 +23,8 @@ type region struct {
 	advertised bool      // this node told its own region that it reaches it
 
 	// losses counts how often something may have been lost on this node's own links with the region.
-	losses  uint64
-	settles time.Time // until then, this node does not know whether its region lacks something of it
+	losses    uint64
+	settlesAt time.Time // until then, this node does not know whether its region lacks something of it
 
 	regionState
 	reviewAt    time.Time
@@ -62,7 +62,7 @@ func (r *region) link() *peer {
 }
 
 // region returns another region by its hash, or nil.
-func (c *Core) region(hash uint64) *region {
+func (c *Core) regionLocked(hash uint64) *region {
 	for _, r := range c.regions {
 		if r.hash == hash {
 			return r
@@ -73,8 +73,8 @@ func (c *Core) region(hash uint64) *region {
 
 // meetRegion returns another region by its name, which may be a new one. It is nil where there are so many that no
 // more are told apart. The mutex is held.
-func (c *Core) meetRegion(name string) *region {
-	if r := c.region(regionHash(name)); r != nil || !c.roomForRegion() {
+func (c *Core) ensureRegionLocked(name string) *region {
+	if r := c.regionLocked(regionHash(name)); r != nil || !c.reserveRegionLocked() {
 		return r
 	}
 	r := &region{name: name, hash: regionHash(name), since: c.o.Now()}
@@ -91,15 +91,15 @@ func (c *Core) ReachesAll() bool {
 }
 
 // missesRegions reports whether there are other regions, and this node has heard of none yet. The mutex is held.
-func (c *Core) missesRegions() bool { return c.o.ExpectsRegions && len(c.regions) == 0 }
+func (c *Core) noRegionKnownYetLocked() bool { return c.o.ExpectsRegions && len(c.regions) == 0 }
 
 // Regions returns how many there are that are not forgotten, this one included. Where others are expected, that is at least 2
 // before any was heard of, unless an earlier process had forgotten all of them.
 func (c *Core) Regions() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.missesRegions() && (c.recalled == nil || len(c.recalled) > 0) {
+	if c.noRegionKnownYetLocked() && (c.recalled == nil || len(c.recalled) > 0) {
 		return 2
 	}
-	return 1 + len(c.regions) - len(c.forgottenRegions())
+	return 1 + len(c.regions) - len(c.forgottenRegionsLocked())
 }

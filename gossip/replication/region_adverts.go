@@ -126,118 +126,118 @@ func (r roster) equal(other roster) bool {
 
 // disjoint reports whether two rosters have processes, and none in common.
 func (r roster) disjoint(other roster) bool {
-	taken := func(s rosterSite) bool { return s.start != 0 }
+	occupied := func(s rosterSite) bool { return s.start != 0 }
 	shared := func(s rosterSite) bool {
-		return taken(s) && slices.ContainsFunc(other.sites, func(o rosterSite) bool { return o.start == s.start })
+		return occupied(s) && slices.ContainsFunc(other.sites, func(o rosterSite) bool { return o.start == s.start })
 	}
-	return slices.ContainsFunc(r.sites, taken) && slices.ContainsFunc(other.sites, taken) && !slices.ContainsFunc(r.sites, shared)
+	return slices.ContainsFunc(r.sites, occupied) && slices.ContainsFunc(other.sites, occupied) && !slices.ContainsFunc(r.sites, shared)
 }
 
 // roster returns that of this node's region, as this node knows it. The mutex is held.
-func (c *Core) roster() roster {
-	z := roster{replicas: c.o.Replicas}
+func (c *Core) rosterLocked() roster {
+	result := roster{replicas: c.o.Replicas}
 	listed := make(map[uint64]bool, len(c.placement.sites))
 	for _, s := range c.placement.sites {
 		live := rosterSite{hash: s.hash, zone: s.zone}
 		switch {
 		case s.peer == nil:
 			live.start = c.o.Self.Start
-		case s.peer.stays():
+		case s.peer.available():
 			live.start = s.peer.start
 		}
 		listed[live.start] = true
-		z.sites = append(z.sites, live)
+		result.sites = append(result.sites, live)
 	}
 	for _, p := range c.peers {
-		if p.stays() && !p.leaves() && !listed[p.start] {
-			z.sites = append(z.sites, rosterSite{zone: p.who.Zone, start: p.start})
+		if p.available() && !p.leaving() && !listed[p.start] {
+			result.sites = append(result.sites, rosterSite{zone: p.info.Zone, start: p.start})
 		}
 	}
-	z.sites = z.sites[:min(len(z.sites), maxSites)]
-	return z
+	result.sites = result.sites[:min(len(result.sites), maxSites)]
+	return result
 }
 
 // advertise tells the peers of this region what this node knows of the others, and bridges of these of this one. The
 // mutex is held.
-func (c *Core) advertise(now time.Time) {
+func (c *Core) advertiseLocked(now time.Time) {
 	for _, r := range c.regions {
-		c.reviewFill(r, now)
+		c.reviewFillLocked(r, now)
 	}
 	if now.Before(c.advertiseAt) {
 		return
 	}
 	c.advertiseAt = now.Add(advertiseEvery)
 	if c.bridge {
-		w := advert{region: c.o.Self.Region, roster: c.roster(), wire: c.wireHere(), bulletin: c.regionBulletin()}
-		c.sendAdvert(c.remoteBridges, &w, func(*peer) bool { return true })
+		w := advert{region: c.o.Self.Region, roster: c.rosterLocked(), wire: c.localWireLocked(), bulletin: c.regionBulletinLocked()}
+		c.sendAdvertLocked(c.remoteBridges, &w, func(*peer) bool { return true })
 	}
 	for _, r := range c.regions {
-		c.advertiseRegion(r)
+		c.advertiseRegionLocked(r)
 	}
 	// This comes last, so that who has heard a peer knows all the regions that it does.
-	own := advert{region: c.o.Self.Region, bulletin: c.bulletinWith(nil)}
-	c.sendAdvert(c.peers, &own, func(p *peer) bool { return p.wire >= wireAnnouncements })
+	own := advert{region: c.o.Self.Region, bulletin: c.bulletinWithLocked(nil)}
+	c.sendAdvertLocked(c.peers, &own, func(p *peer) bool { return p.wire >= wireAnnouncements })
 }
 
 // advertiseRegion tells all but a region itself of it. The mutex is held.
-func (c *Core) advertiseRegion(r *region) {
+func (c *Core) advertiseRegionLocked(r *region) {
 	w := advert{region: r.name, losses: r.losses, state: r.regionState, behind: r.behind, wire: r.wire, bulletin: r.bulletin}
 	linked := r.link() != nil
 	if linked {
 		w.roster = r.routes[0].advert.roster
 	}
-	c.sendAdvert(c.peers, &w, func(p *peer) bool { return p.wire >= wireRegionState || linked || r.advertised })
+	c.sendAdvertLocked(c.peers, &w, func(p *peer) bool { return p.wire >= wireRegionState || linked || r.advertised })
 	r.advertised = linked
 	w = advert{region: r.name, state: regionState{epoch: r.epoch}, wire: r.wire, bulletin: r.bulletin}
-	c.sendAdvert(c.remoteBridges, &w, func(p *peer) bool { return p.wire >= wireRegionState && p.who.Region != r.name })
+	c.sendAdvertLocked(c.remoteBridges, &w, func(p *peer) bool { return p.wire >= wireRegionState && p.info.Region != r.name })
 }
 
 // sendAdvert tells each peer that hears it as much as that understands. The mutex is held.
-func (c *Core) sendAdvert(peers []*peer, w *advert, hears func(*peer) bool) {
+func (c *Core) sendAdvertLocked(peers []*peer, w *advert, include func(*peer) bool) {
 	var encoded [MaxWire + 1][]byte
 	for _, p := range peers {
-		if !p.up || !hears(p) {
+		if !p.up || !include(p) {
 			continue
 		}
 		if encoded[p.wire] == nil {
 			it := w.forWire(p.wire).item()
 			encoded[p.wire] = it.encode()
 		}
-		c.offer(p, entry{encoded: encoded[p.wire]}, time.Time{})
+		c.offerLocked(p, entry{encoded: encoded[p.wire]}, time.Time{})
 	}
 }
 
 // takeAdvert takes what a peer tells of a region. A bridge of another region is a route to its own alone.
-func (c *Core) takeAdvert(p *peer, it *item) {
+func (c *Core) handleAdvert(p *peer, it *item) {
 	w, _ := decodeAdvert(it) // it is valid
-	leads := len(w.roster.sites) > 0
+	isRoute := len(w.roster.sites) > 0
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if w.region == c.o.Self.Region && !p.remoteBridge && w.bulletin.known {
-		c.updateBulletin(&p.bulletin, w.bulletin)
+		c.updateBulletinLocked(&p.bulletin, w.bulletin)
 		return
 	}
 	var r *region
-	if w.region != c.o.Self.Region && (!p.remoteBridge || !leads || w.region == p.who.Region) {
-		r = c.meetRegion(w.region)
+	if w.region != c.o.Self.Region && (!p.remoteBridge || !isRoute || w.region == p.info.Region) {
+		r = c.ensureRegionLocked(w.region)
 	}
 	switch {
 	case r == nil:
-		c.refusedEnvelopes++
+		c.rejectedEnvelopes++
 		return
-	case !leads:
-		c.dropRoute(r, p)
+	case !isRoute:
+		c.dropRouteLocked(r, p)
 	case p.up:
-		c.addRoute(r, route{via: p, advert: w})
+		c.addRouteLocked(r, route{via: p, advert: w})
 	}
 	r.wire = cmp.Or(r.wire, w.wire)
 	if !r.bulletin.known {
-		c.updateBulletin(&r.bulletin, w.bulletin)
+		c.updateBulletinLocked(&r.bulletin, w.bulletin)
 	}
 	if p.remoteBridge {
-		c.mergeState(r, &regionState{epoch: w.state.epoch})
+		c.mergeStateLocked(r, &regionState{epoch: w.state.epoch})
 		return
 	}
-	c.mergeState(r, &w.state)
-	r.hearBehind(p, w.behind)
+	c.mergeStateLocked(r, &w.state)
+	r.setPeerBehind(p, w.behind)
 }

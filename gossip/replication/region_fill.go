@@ -16,7 +16,7 @@ import (
 const reviewEvery = 100 * time.Millisecond
 
 // reviewFill notes what this node has compared with a region. The mutex is held.
-func (c *Core) reviewFill(r *region, now time.Time) {
+func (c *Core) reviewFillLocked(r *region, now time.Time) {
 	if now.Before(r.reviewAt) {
 		return
 	}
@@ -33,14 +33,14 @@ func (c *Core) reviewFill(r *region, now time.Time) {
 			found.filled = found.filled.or(&p.shared)
 		}
 	}
-	c.mergeState(r, &found)
+	c.mergeStateLocked(r, &found)
 	if behind != r.behind {
 		r.behind, c.advertiseAt = behind, now
 	}
 }
 
 // hearBehind notes whether a peer of this region may lack something of another one.
-func (r *region) hearBehind(p *peer, behind bool) {
+func (r *region) setPeerBehind(p *peer, behind bool) {
 	r.peersBehind = slices.DeleteFunc(r.peersBehind, func(known *peer) bool { return known == p || !known.up })
 	if behind {
 		r.peersBehind = append(r.peersBehind, p)
@@ -49,7 +49,7 @@ func (r *region) hearBehind(p *peer, behind bool) {
 
 // unfilled returns the slots of which a region may have carts that this one never got. One that was never reached is not
 // waited for. The mutex is held.
-func (c *Core) unfilled(r *region) slotSet {
+func (c *Core) unfilledLocked(r *region) slotSet {
 	if !r.reached {
 		return slotSet{}
 	}
@@ -61,12 +61,12 @@ func (c *Core) unfilled(r *region) slotSet {
 
 // mayLack reports whether the leader of a slot in another region may have something of it that was lost on the way here. The
 // mutex is held.
-func (c *Core) mayLack(leader *peer, slot int) bool {
+func (c *Core) mayBeBehindLocked(leader *peer, slot int) bool {
 	if leader.shared.has(slot) {
 		return leader.needsSync
 	}
 	r := leader.region
-	return c.o.Now().Before(r.settles) || slices.ContainsFunc(r.peersBehind, func(p *peer) bool { return p.up && p.owns.has(slot) })
+	return c.o.Now().Before(r.settlesAt) || slices.ContainsFunc(r.peersBehind, func(p *peer) bool { return p.up && p.owns.has(slot) })
 }
 
 // CaughtUp reports whether this node lacks nothing that any other has, but for what is under way: it is linked with all members
@@ -74,13 +74,13 @@ func (c *Core) mayLack(leader *peer, slot int) bool {
 func (c *Core) CaughtUp() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	apart := func(p *peer) bool { return p.up && p.needsSync || !p.up && p.member && c.counts(p) }
-	ahead := func(r *region) bool { return !r.forgotten() && !c.caughtUpWith(r) }
-	return !c.missesRegions() && !slices.ContainsFunc(c.peers, apart) && !slices.ContainsFunc(c.regions, ahead)
+	unsynced := func(p *peer) bool { return p.up && p.needsSync || !p.up && p.member && c.isRelevantLocked(p) }
+	ahead := func(r *region) bool { return !r.forgotten() && !c.caughtUpWithLocked(r) }
+	return !c.noRegionKnownYetLocked() && !slices.ContainsFunc(c.peers, unsynced) && !slices.ContainsFunc(c.regions, ahead)
 }
 
 // caughtUpWith reports whether every slot was compared with a region since anything may have been lost. The mutex is held.
-func (c *Core) caughtUpWith(r *region) bool {
+func (c *Core) caughtUpWithLocked(r *region) bool {
 	var compared slotSet
 	for _, p := range r.remotes {
 		if p.up && !p.needsSync {
@@ -89,10 +89,10 @@ func (c *Core) caughtUpWith(r *region) bool {
 	}
 	// For the slots that peers lead there is only their word, which lags behind a loss and behind a change of leaders.
 	now := c.o.Now()
-	unsure := func(p *peer) bool {
-		return now.Sub(p.left) < settleFor || p.up && (now.Before(r.settles) || p.wire < wireRegionState || slices.Contains(r.peersBehind, p))
+	unconfirmed := func(p *peer) bool {
+		return now.Sub(p.left) < settleFor || p.up && (now.Before(r.settlesAt) || p.wire < wireRegionState || slices.Contains(r.peersBehind, p))
 	}
-	return compared == allSlots && r.filled == allSlots && !slices.ContainsFunc(c.peers, unsure)
+	return compared == allSlots && r.filled == allSlots && !slices.ContainsFunc(c.peers, unconfirmed)
 }
 
 // Filling is how far this region is in its first comparison with another one.
@@ -106,7 +106,7 @@ func (c *Core) Filling() (all []Filling) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, r := range c.regions {
-		if unfilled := c.unfilled(r); !unfilled.empty() {
+		if unfilled := c.unfilledLocked(r); !unfilled.empty() {
 			all = append(all, Filling{r.name, Slots - unfilled.len()})
 		}
 	}
@@ -116,10 +116,10 @@ func (c *Core) Filling() (all []Filling) {
 // fillProgress is how far the sessions with a remote peer have filled this node. A slot does not wait for the end of a
 // session: it is filled when all of it was listed, and what was pulled of it has come, from whichever region.
 type fillProgress struct {
-	complete slotSet               // by their digests, the peer has nothing there that this node lacks
-	listed   slotSet               // this node has pulled all that it lacks there
-	doubted  slotSet               // it cannot tell what it lacks there
-	awaited  map[[16]byte]struct{} // carts that it has pulled
+	complete  slotSet               // by their digests, the peer has nothing there that this node lacks
+	listed    slotSet               // this node has pulled all that it lacks there
+	uncertain slotSet               // it cannot tell what it lacks there
+	awaited   map[[16]byte]struct{} // carts that it has pulled
 }
 
 // noSession is the number under which the opener of a session, who alone sees the digests of both, sends the other
@@ -128,7 +128,7 @@ const noSession = 0
 
 // filledSlots returns the slots of which this node has every cart that the peer had.
 func (g *fillProgress) filledSlots() slotSet {
-	open := g.doubted
+	open := g.uncertain
 	for id := range g.awaited {
 		open.add(slots.Of(id))
 	}
@@ -141,7 +141,7 @@ func (p *peer) await(id [16]byte) {
 	switch slot := slots.Of(id); {
 	case p.region == nil || p.region.filled.has(slot):
 	case len(p.awaited) == maxPulls:
-		p.doubted.add(slot)
+		p.uncertain.add(slot)
 	case p.awaited == nil:
 		p.awaited = map[[16]byte]struct{}{id: {}}
 	default:
@@ -150,7 +150,7 @@ func (p *peer) await(id [16]byte) {
 }
 
 // filledCart notes that this node holds a whole cart from another region. The mutex is held.
-func (c *Core) filledCart(id [16]byte) {
+func (c *Core) noteCartFilledLocked(id [16]byte) {
 	for _, r := range c.regions {
 		for _, p := range r.remotes {
 			delete(p.awaited, id)
@@ -159,10 +159,10 @@ func (c *Core) filledCart(id [16]byte) {
 }
 
 // answered notes that a listing of the peer's session was answered, with flags.
-func (g *fillProgress) answered(slot int, flags uint64) {
+func (g *fillProgress) noteListed(slot int, flags uint64) {
 	switch {
 	case flags&listedFailed != 0:
-		g.doubted.add(slot)
+		g.uncertain.add(slot)
 	case flags&listedMore == 0:
 		g.listed.add(slot)
 	}

@@ -13,10 +13,10 @@ type outcome string
 const (
 	cartFound   outcome = "found"
 	cartAbsent  outcome = "there is none"
-	cartInDoubt outcome = "come again"
+	cartUnknown outcome = "come again"
 )
 
-func expectFetched(t *testing.T, s *scene, region string, id [16]byte, want outcome) {
+func expectFetched(t *testing.T, s *testCluster, region string, id [16]byte, want outcome) {
 	t.Helper()
 	for _, a := range s.in(region) {
 		var got outcome
@@ -27,7 +27,7 @@ func expectFetched(t *testing.T, s *scene, region string, id [16]byte, want outc
 			case complete:
 				got = cartAbsent
 			default:
-				got = cartInDoubt
+				got = cartUnknown
 			}
 		})
 		s.run(fetchWaitRemote + 20*time.Millisecond)
@@ -36,16 +36,16 @@ func expectFetched(t *testing.T, s *scene, region string, id [16]byte, want outc
 }
 
 // stall keeps a region from being compared with others, or lets it.
-func (s *scene) stall(region string, stalled bool) {
+func (s *testCluster) stall(region string, stalled bool) {
 	for _, a := range s.in(region) {
 		a.carts.seeded = !stalled
 	}
 }
 
 // filling returns a scene in which ap has joined eu a while ago, and has not got cart 1 yet.
-func filling(t *testing.T) *scene {
+func filling(t *testing.T) *testCluster {
 	s := connectedRegions(t, 3, "eu")
-	s.actors[0].change(cartID(1))
+	s.nodes[0].change(cartID(1))
 	s.stall("eu", true)
 	s.start("ap", 3)
 	s.run(2 * settleFor)
@@ -59,10 +59,10 @@ func TestRegionThatIsBeingFilled(t *testing.T) {
 	expectFetched(t, s, "ap", cartID(2), cartAbsent)
 
 	s.cutRegions()
-	expectFetched(t, s, "ap", cartID(1), cartInDoubt)
+	expectFetched(t, s, "ap", cartID(1), cartUnknown)
 
 	s.stall("eu", false)
-	s.bridge()
+	s.linkBridges()
 	s.run(5 * time.Second)
 	s.expectEqual(1)
 	s.destroy("eu")
@@ -77,17 +77,17 @@ func TestFillingEndsWhenItsSourceIsForgotten(t *testing.T) {
 	s := filling(t)
 	s.destroy("eu")
 	s.restart("ap")
-	expectFetched(t, s, "ap", cartID(1), cartInDoubt)
+	expectFetched(t, s, "ap", cartID(1), cartUnknown)
 	expect(t, "forgetting", s.in("ap")[0].Forget("eu"), nil)
 	expectFetched(t, s, "ap", cartID(1), cartAbsent)
 }
 
-func TestRegionWithoutItsDatabaseDeniesNoCart(t *testing.T) {
+func TestRegionWithoutDatabaseNeverReportsCartMissing(t *testing.T) {
 	s := filling(t)
 	for _, a := range s.in("eu") {
 		a.carts.broken = true
 	}
-	expectFetched(t, s, "ap", cartID(1), cartInDoubt)
+	expectFetched(t, s, "ap", cartID(1), cartUnknown)
 }
 
 func TestCartThatComesLateIsKept(t *testing.T) {
@@ -101,18 +101,18 @@ func TestCartThatComesLateIsKept(t *testing.T) {
 
 func TestRegionThatWasNeverReachedIsNotWaitedFor(t *testing.T) {
 	s := connectedRegions(t, 2, "eu")
-	s.actors[0].SetBridges(true, []Member{memberIn("us", 9)})
+	s.nodes[0].SetBridges(true, []Member{memberIn("us", 9)})
 	s.run(2 * advertiseEvery)
 	expectFetched(t, s, "eu", cartID(1), cartAbsent)
 }
 
 // After a cut all nodes ask remote regions for as long as the comparison takes, and not only those that lead it.
-func TestRegionThatCatchesUpForLong(t *testing.T) {
+func TestAllNodesFetchRemotelyDuringLongRepair(t *testing.T) {
 	s := connectedRegions(t, 3, "eu us")
 	s.cutRegions()
-	s.actors[0].change(cartID(1))
+	s.nodes[0].change(cartID(1))
 	s.stall("eu", true)
-	s.bridge()
+	s.linkBridges()
 	s.run(2 * settleFor)
 	expectFetched(t, s, "us", cartID(1), cartFound)
 }
@@ -120,7 +120,7 @@ func TestRegionThatCatchesUpForLong(t *testing.T) {
 // Slots count as their carts come, and the old regions do not wait for a joiner that has nothing.
 func TestFillingSlotBySlot(t *testing.T) {
 	for _, opens := range []bool{false, true} {
-		j := newJoining(t, joinSetup{regions: "eu us", nodes: 2, rate: 2 * megabit, carts: 2000, large: 2, wire: MaxWire, opens: opens})
+		j := newJoinScenario(t, joinSetup{regions: "eu us", nodes: 2, rate: 2 * megabit, carts: 2000, large: 2, wire: MaxWire, opens: opens})
 		j.run(3 * time.Second)
 		for _, a := range j.in("eu") {
 			expect(t, "regions that fill the old one", len(a.Filling()), 0)
@@ -142,7 +142,7 @@ func TestFillingSlotBySlot(t *testing.T) {
 	}
 }
 
-func expectCaughtUp(t *testing.T, s *scene, when string, want bool) {
+func expectCaughtUp(t *testing.T, s *testCluster, when string, want bool) {
 	t.Helper()
 	for _, a := range s.live() {
 		expect(t, a.name+" has caught up "+when, a.CaughtUp(), want)
@@ -154,11 +154,11 @@ func TestCaughtUpInOneRegion(t *testing.T) {
 	expectCaughtUp(t, connected(t, 2, expectRegions), "before it hears of other regions", false)
 	s := connected(t, 2)
 	expectCaughtUp(t, s, "in sync", true)
-	s.down(s.actors[0], s.actors[1], "cut")
+	s.down(s.nodes[0], s.nodes[1], "cut")
 	expectCaughtUp(t, s, "without its peer", false)
 }
 
-func TestCaughtUpOnlyWithAllThatOtherRegionsHad(t *testing.T) {
+func TestCaughtUpRequiresAllRemoteCarts(t *testing.T) {
 	const carts = 30
 	for _, cut := range []time.Duration{20 * time.Millisecond, 2 * settleFor} {
 		s := connectedRegions(t, 3, "eu us", expectRegions)
@@ -172,9 +172,9 @@ func TestCaughtUpOnlyWithAllThatOtherRegionsHad(t *testing.T) {
 		expectCaughtUp(t, s, "while cut off", false)
 
 		s.latency = 40 * time.Millisecond
-		s.bridge()
+		s.linkBridges()
 		for _, hangs := range []bool{true, false} { // the others depend on it for the slots that it leads
-			s.plain().hangs = hangs
+			s.nonBridge().hangs = hangs
 			for end := s.now.Add(settleFor + 5*time.Second); s.now.Before(end); s.run(10 * time.Millisecond) {
 				for _, a := range s.in("eu") {
 					if a.CaughtUp() && len(a.carts.carts) < carts {
@@ -187,7 +187,7 @@ func TestCaughtUpOnlyWithAllThatOtherRegionsHad(t *testing.T) {
 
 		s.destroy("us")
 		expectCaughtUp(t, s, "with a region that is lost", false)
-		expect(t, "forgetting", s.plain().Forget("us"), nil)
+		expect(t, "forgetting", s.nonBridge().Forget("us"), nil)
 		s.run(time.Second)
 		expectCaughtUp(t, s, "when that is forgotten", true)
 	}

@@ -9,7 +9,7 @@ import (
 
 // remoteGiveUp is how long a session with a process of another region waits for a word of it: nothing tells that an
 // item was lost on the way.
-const remoteGiveUp = 3 * time.Second
+const remoteSessionTimeout = 3 * time.Second
 
 // remote is the part of a peer that is a process of another region, which this node has no link with: what goes there
 // crosses. Sessions of repair with it are about the slots that this node leads here, and it there: whose first live
@@ -21,15 +21,15 @@ type remote struct {
 }
 
 // applyRoster finds out which processes a region has, and which of them lead which slots. The mutex is held.
-func (c *Core) applyRoster(r *region) {
+func (c *Core) applyRosterLocked(r *region) {
 	at := &r.placement
 	at.sites = at.sites[:0]
 	remotes := make([]*peer, 0, len(r.roster.sites))
 	r.holders = 0
 	for _, s := range r.roster.sites {
 		var p *peer
-		if s.start != 0 && s.start != c.o.Self.Start && c.peer(s.start) == nil {
-			p = c.meetRemote(r, s.start)
+		if s.start != 0 && s.start != c.o.Self.Start && c.peerLocked(s.start) == nil {
+			p = c.findOrNewRemoteLocked(r, s.start)
 			remotes = append(remotes, p)
 		}
 		if s.hash == 0 {
@@ -46,9 +46,9 @@ func (c *Core) applyRoster(r *region) {
 	gone := r.remotes
 	r.remotes = remotes
 	for _, p := range gone {
-		if c.remote(r, p.start) != p {
-			c.remoteDown(p)
-			c.forgotten.add(&p.counters)
+		if c.remoteLocked(r, p.start) != p {
+			c.remoteDownLocked(p)
+			c.pastCounters.add(&p.counters)
 			r.past.add(&p.counters)
 		}
 	}
@@ -66,12 +66,12 @@ func (c *Core) applyRoster(r *region) {
 			if p.up = up; up {
 				p.compareSoon(c.o.Self.Start, now)
 			} else {
-				c.remoteDown(p)
+				c.remoteDownLocked(p)
 			}
 		}
-		c.updateShared(p, now)
+		c.updateSharedLocked(p, now)
 	}
-	c.countRemoteHolders()
+	c.countRemoteHoldersLocked()
 }
 
 // leader returns the process at the first owner of a slot that has one, or nil.
@@ -85,16 +85,16 @@ func (at *placement) leader(slot int) *peer {
 }
 
 // meetRemote returns a process of a region, which may be a new one. The mutex is held.
-func (c *Core) meetRemote(r *region, start uint64) *peer {
-	if p := c.remote(r, start); p != nil {
+func (c *Core) findOrNewRemoteLocked(r *region, start uint64) *peer {
+	if p := c.remoteLocked(r, start); p != nil {
 		return p
 	}
 	who := Member{Start: start, Region: r.name, Name: fmt.Sprintf("%s/%016x", r.name, start)}
-	return &peer{start: start, who: who, met: true, remote: remote{region: r}}
+	return &peer{start: start, info: who, everLinked: true, remote: remote{region: r}}
 }
 
 // remote returns the process of a region that has a start id, or nil. The mutex is held.
-func (*Core) remote(r *region, start uint64) *peer {
+func (*Core) remoteLocked(r *region, start uint64) *peer {
 	if i, found := find(r.remotes, start); found {
 		return r.remotes[i]
 	}
@@ -102,18 +102,18 @@ func (*Core) remote(r *region, start uint64) *peer {
 }
 
 // remoteDown gives up what is going on with a process that cannot be reached any more. The mutex is held.
-func (c *Core) remoteDown(p *peer) {
+func (c *Core) remoteDownLocked(p *peer) {
 	p.up = false
-	p.link++
+	p.generation++
 	p.inFlight = 0
-	c.abandonSessions(p)
-	if over := c.dropFromFetches(p); len(over) > 0 {
-		c.o.Spawn(0, func(context.Context) { over.call() })
+	c.abandonSessionsLocked(p)
+	if finished := c.dropFromFetchesLocked(p); len(finished) > 0 {
+		c.o.Spawn(0, func(context.Context) { finished.notify() })
 	}
 }
 
 // countRemoteHolders notes how many processes of other regions are there to hold a change. The mutex is held.
-func (c *Core) countRemoteHolders() {
+func (c *Core) countRemoteHoldersLocked() {
 	n := 0
 	for _, r := range c.regions {
 		if r.reachable() {
@@ -127,9 +127,9 @@ func (c *Core) countRemoteHolders() {
 func (c *Core) Abroad() int { return int(c.remoteHolders.Load()) }
 
 // remoteAlive reports whether a process of another region is there. The mutex is held.
-func (c *Core) remoteAlive(start uint64) bool {
+func (c *Core) remoteAliveLocked(start uint64) bool {
 	return slices.ContainsFunc(c.regions, func(r *region) bool {
-		p := c.remote(r, start)
+		p := c.remoteLocked(r, start)
 		return p != nil && p.up
 	})
 }

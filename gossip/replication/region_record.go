@@ -20,7 +20,7 @@ func (c *Core) Records() []RegionRecord {
 	if len(c.regions) == 0 {
 		return nil
 	}
-	return c.records()
+	return c.recordsLocked()
 }
 
 // Recall takes the [Core.Records] of an earlier process of this region. All of them count while regions are expected and none is
@@ -35,7 +35,7 @@ func (c *Core) Recall(records []RegionRecord) {
 func (c *Core) Forgotten() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.allForgotten()
+	return c.allForgottenLocked()
 }
 
 // RecallForgotten takes the [Core.Forgotten] of an earlier process of this region. The names affect only [Core.RegionCounts],
@@ -51,20 +51,20 @@ func (c *Core) RecallForgotten(names []string) {
 func (c *Core) RegionCounts() (remaining, forgotten int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	remaining = 1 + len(c.regions) - len(c.forgottenRegions())
+	remaining = 1 + len(c.regions) - len(c.forgottenRegionsLocked())
 	for _, r := range c.recalled {
-		if c.region(regionHash(r.Region)) == nil {
+		if c.regionLocked(regionHash(r.Region)) == nil {
 			remaining++
 		}
 	}
-	return remaining, len(c.allForgotten())
+	return remaining, len(c.allForgottenLocked())
 }
 
 // allForgotten implements Forgotten. The mutex is held.
-func (c *Core) allForgotten() []string {
-	names := c.forgottenRegions()
+func (c *Core) allForgottenLocked() []string {
+	names := c.forgottenRegionsLocked()
 	for _, name := range c.recalledForgotten {
-		if c.region(regionHash(name)) == nil {
+		if c.regionLocked(regionHash(name)) == nil {
 			names = append(names, name)
 		}
 	}
@@ -76,30 +76,30 @@ func (c *Core) allForgotten() []string {
 func (c *Core) AwaitsRegions() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.awaitsRegions()
+	return c.awaitsRegionsLocked()
 }
 
-func (c *Core) awaitsRegions() bool { return c.missesRegions() && c.recalled == nil }
+func (c *Core) awaitsRegionsLocked() bool { return c.noRegionKnownYetLocked() && c.recalled == nil }
 
 // Recalled names the regions that count by their records alone.
 func (c *Core) Recalled() (names []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, r := range c.onlyRecalled() {
+	for _, r := range c.onlyRecalledLocked() {
 		names = append(names, r.Region)
 	}
 	return names
 }
 
 // records returns those of the regions that count. The mutex is held.
-func (c *Core) records() []RegionRecord {
-	all := append([]RegionRecord{}, c.onlyRecalled()...)
+func (c *Core) recordsLocked() []RegionRecord {
+	all := append([]RegionRecord{}, c.onlyRecalledLocked()...)
 	for _, r := range c.regions {
 		if r.forgotten() {
 			continue
 		}
-		record := c.recalledOf(r)
-		record.Wire = c.wireOf(r)
+		record := c.recalledRecordLocked(r)
+		record.Wire = c.regionWireLocked(r)
 		if r.bulletin.known {
 			record.Announced, record.Announcements = true, r.bulletin.entries
 		}
@@ -109,15 +109,15 @@ func (c *Core) records() []RegionRecord {
 }
 
 // onlyRecalled returns the records that count though their regions are not known. The mutex is held.
-func (c *Core) onlyRecalled() []RegionRecord {
-	if c.missesRegions() {
+func (c *Core) onlyRecalledLocked() []RegionRecord {
+	if c.noRegionKnownYetLocked() {
 		return c.recalled
 	}
 	return nil
 }
 
 // recalledOf returns the record of a region, or an empty one. The mutex is held.
-func (c *Core) recalledOf(r *region) RegionRecord {
+func (c *Core) recalledRecordLocked(r *region) RegionRecord {
 	if i := slices.IndexFunc(c.recalled, func(record RegionRecord) bool { return record.Region == r.name }); i >= 0 {
 		return c.recalled[i]
 	}

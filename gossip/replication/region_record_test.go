@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-func TestRecalledRegionCountsUntilItTells(t *testing.T) {
+func TestRecalledRegionCountsUntilItAdvertises(t *testing.T) {
 	s := connected(t, 0, expectRegions)
 	s.start("eu", 1)
-	a := s.actors[0]
-	expectTold := func(when string, wire uint64, announcements int, complete bool) {
+	a := s.nodes[0]
+	expectState := func(when string, wire uint64, announcements int, complete bool) {
 		t.Helper()
 		s.run(time.Second)
 		heard, all := a.Announcements("key")
@@ -17,9 +17,9 @@ func TestRecalledRegionCountsUntilItTells(t *testing.T) {
 	}
 	expect(t, "it waits without records", a.AwaitsRegions(), true)
 	a.Recall([]RegionRecord{{Region: "us", Wire: MinWire}})
-	expectTold("of an earlier release", MinWire, 0, false)
+	expectState("of an earlier release", MinWire, 0, false)
 	a.Recall([]RegionRecord{{"us", MaxWire, true, []Announcement{{"key", "k", "us", "b", 1}}}})
-	expectTold("of this release", MaxWire, 1, true)
+	expectState("of this release", MaxWire, 1, true)
 	expect(t, "caught up", a.CaughtUp(), false)
 	expect(t, "it has records of its own", a.Records() != nil, false)
 
@@ -27,11 +27,11 @@ func TestRecalledRegionCountsUntilItTells(t *testing.T) {
 		m.MaxWire = MaxWire
 		s.add(m)
 	}
-	s.meet()
-	s.bridge()
-	expectTold("when it is known, and has not told", MaxWire, 1, true)
+	s.syncMembers()
+	s.linkBridges()
+	expectState("when it is known, and has not told", MaxWire, 1, true)
 	s.connect()
-	expectTold("when it has", MaxWire, 0, true)
+	expectState("when it has", MaxWire, 0, true)
 }
 
 func TestForgottenRegionIsNotAwaitedAfterARestart(t *testing.T) {
@@ -45,22 +45,22 @@ func TestForgottenRegionIsNotAwaitedAfterARestart(t *testing.T) {
 
 	s := connected(t, 0, expectRegions)
 	s.start("eu", 1)
-	s.actors[0].Recall(eu.Records())
-	expect(t, "it waits", s.actors[0].AwaitsRegions(), false)
+	s.nodes[0].Recall(eu.Records())
+	expect(t, "it waits", s.nodes[0].AwaitsRegions(), false)
 }
 
 func TestRegionCounts(t *testing.T) {
-	expectCounts := func(when string, a *actor, remaining, forgotten int) {
+	expectCounts := func(when string, a *testNode, remaining, forgotten int) {
 		t.Helper()
 		r, f := a.RegionCounts()
 		expect(t, "remaining and forgotten "+when, [2]int{r, f}, [2]int{remaining, forgotten})
 	}
-	restarted := func(before *actor) (*scene, *actor) {
+	restarted := func(before *testNode) (*testCluster, *testNode) {
 		s := connected(t, 0, expectRegions)
 		s.start("eu", 1)
-		s.actors[0].Recall(before.Records())
-		s.actors[0].RecallForgotten(before.Forgotten())
-		return s, s.actors[0]
+		s.nodes[0].Recall(before.Records())
+		s.nodes[0].RecallForgotten(before.Forgotten())
+		return s, s.nodes[0]
 	}
 	before := connectedRegions(t, 1, "eu us ap")
 	eu := before.in("eu")[0]

@@ -14,46 +14,46 @@ type route struct {
 
 // byPreference orders routes, the best first: own links, and then bridges by election.
 func byPreference(a, b route) int {
-	return cmp.Or(cmp.Compare(flag(b.via.remoteBridge), flag(a.via.remoteBridge)), byElection(a.via.who, b.via.who))
+	return cmp.Or(cmp.Compare(flag(b.via.remoteBridge), flag(a.via.remoteBridge)), byElection(a.via.info, b.via.info))
 }
 
 // addRoute notes a route, which may be known. The mutex is held.
-func (c *Core) addRoute(r *region, w route) {
+func (c *Core) addRouteLocked(r *region, w route) {
 	i := slices.IndexFunc(r.routes, func(known route) bool { return known.via == w.via })
 	switch {
 	case i >= 0:
 		if r.routes[i].advert.losses != w.advert.losses {
-			c.noteLoss(r, false)
+			c.noteLossLocked(r, false)
 		}
 		r.routes[i] = w
 	case len(r.routes) == maxRoutes:
-		c.refusedEnvelopes++
+		c.rejectedEnvelopes++
 		return
 	default:
 		r.routes = append(r.routes, w)
 	}
 	slices.SortFunc(r.routes, byPreference)
-	c.selectRoute(r)
+	c.selectRouteLocked(r)
 }
 
 // dropRoute notes that a route is no more, and reports whether it was one. What was on it may be lost. The mutex is held.
-func (c *Core) dropRoute(r *region, via *peer) (was bool) {
+func (c *Core) dropRouteLocked(r *region, via *peer) (was bool) {
 	i := slices.IndexFunc(r.routes, func(w route) bool { return w.via == via })
 	if i < 0 {
 		return false
 	}
 	r.routes = slices.Delete(r.routes, i, i+1)
-	c.noteLoss(r, via.remoteBridge)
-	c.selectRoute(r)
+	c.noteLossLocked(r, via.remoteBridge)
+	c.selectRouteLocked(r)
 	return true
 }
 
 // dropRoutes drops those that a peer was on. If it was a bridge of this region, what it passed on to owners may have come to
 // some of them only. The mutex is held.
-func (c *Core) dropRoutes(via *peer) {
+func (c *Core) dropRoutesLocked(via *peer) {
 	was := false
 	for _, r := range c.regions {
-		was = c.dropRoute(r, via) || was
+		was = c.dropRouteLocked(r, via) || was
 	}
 	if !was || via.remoteBridge {
 		return
@@ -67,7 +67,7 @@ func (c *Core) dropRoutes(via *peer) {
 }
 
 // selectRoute goes by the best route there is now, and believes what that tells of the region. The mutex is held.
-func (c *Core) selectRoute(r *region) {
+func (c *Core) selectRouteLocked(r *region) {
 	now := c.o.Now()
 	var via *peer
 	if r.reachable() {
@@ -79,7 +79,7 @@ func (c *Core) selectRoute(r *region) {
 			r.since = now
 		}
 		if via != nil && r.via != nil {
-			c.noteLoss(r, false) // what goes by two routes may come in any order
+			c.noteLossLocked(r, false) // what goes by two routes may come in any order
 		}
 		r.via = via
 		c.advertiseAt = now
@@ -88,42 +88,42 @@ func (c *Core) selectRoute(r *region) {
 		if wire := max(MinWire, r.routes[0].advert.wire); wire != r.wire {
 			r.wire, c.advertiseAt = wire, now
 		}
-		c.updateBulletin(&r.bulletin, r.routes[0].advert.bulletin)
+		c.updateBulletinLocked(&r.bulletin, r.routes[0].advert.bulletin)
 	}
-	news := via != nil && !r.routes[0].advert.roster.equal(r.roster)
-	if news {
+	rosterChanged := via != nil && !r.routes[0].advert.roster.equal(r.roster)
+	if rosterChanged {
 		r.roster = r.routes[0].advert.roster
 		c.advertiseAt = now // so do those who go by way of this node
 	}
-	if news || switched {
-		c.applyRoster(r)
+	if rosterChanged || switched {
+		c.applyRosterLocked(r)
 	}
 }
 
 // noteLossVia notes that something was dropped that was to go to a peer, maybe what this node tells of regions, or what goes to
 // other regions by way of it. The mutex is held.
-func (c *Core) noteLossVia(via *peer) {
+func (c *Core) noteLossViaLocked(via *peer) {
 	if soon := c.o.Now().Add(repairEvery); soon.Before(c.advertiseAt) {
 		c.advertiseAt = soon
 	}
 	for _, r := range c.regions {
 		if r.via == via {
-			c.noteLoss(r, via.remoteBridge)
+			c.noteLossLocked(r, via.remoteBridge)
 		}
 	}
 }
 
 // noteLoss notes that something may have been lost on the way to a region: on an own link, of which the others of this
 // region are told, or elsewhere. The mutex is held.
-func (c *Core) noteLoss(r *region, own bool) {
+func (c *Core) noteLossLocked(r *region, own bool) {
 	now := c.o.Now()
-	r.settles = now.Add(settleFor)
+	r.settlesAt = now.Add(settleFor)
 	if own {
 		r.losses++
 		c.advertiseAt = now
 	}
 	for _, p := range r.remotes {
-		c.needSync(p, "something may have been lost on the way to its region")
+		c.markNeedsSyncLocked(p, "something may have been lost on the way to its region")
 		p.compareSoon(c.o.Self.Start, now)
 	}
 }

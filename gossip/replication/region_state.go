@@ -41,19 +41,19 @@ var (
 func (c *Core) Forget(name string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch r := c.region(regionHash(name)); {
+	switch r := c.regionLocked(regionHash(name)); {
 	case r == nil:
 		return ErrUnknownRegion
 	case r.reachable():
 		return ErrReachable
 	case !r.forgotten():
-		c.mergeState(r, &regionState{epoch: r.epoch + 1})
+		c.mergeStateLocked(r, &regionState{epoch: r.epoch + 1})
 	}
 	return nil
 }
 
 // mergeState joins what is known of a region with more, and has the others told where that is news. The mutex is held.
-func (c *Core) mergeState(r *region, more *regionState) {
+func (c *Core) mergeStateLocked(r *region, more *regionState) {
 	before := r.regionState
 	r.join(more)
 	if r.reachable() {
@@ -77,7 +77,7 @@ func (c *Core) mergeState(r *region, more *regionState) {
 
 // roomForRegion reports whether one more region can be told apart, if need be in the place of a forgotten one. The mutex is
 // held.
-func (c *Core) roomForRegion() bool {
+func (c *Core) reserveRegionLocked() bool {
 	if len(c.regions) < maxRegions {
 		return true
 	}
@@ -89,7 +89,7 @@ func (c *Core) roomForRegion() bool {
 }
 
 // forgottenRegions returns their names, sorted. The mutex is held.
-func (c *Core) forgottenRegions() (names []string) {
+func (c *Core) forgottenRegionsLocked() (names []string) {
 	for _, r := range c.regions {
 		if r.forgotten() {
 			names = append(names, r.name)

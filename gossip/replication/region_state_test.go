@@ -29,34 +29,34 @@ func TestRegionStatesJoin(t *testing.T) {
 }
 
 // start starts nodes of a region, and links all that is to be linked.
-func (s *scene) start(region string, nodes int) {
+func (s *testCluster) start(region string, nodes int) {
 	for range nodes {
-		s.add(memberIn(region, uint64(len(s.actors)+1)))
+		s.add(memberIn(region, uint64(len(s.nodes)+1)))
 	}
-	s.meet()
+	s.syncMembers()
 	s.connect()
-	s.bridge()
+	s.linkBridges()
 }
 
 // destroy ends all nodes of a region.
-func (s *scene) destroy(region string) {
+func (s *testCluster) destroy(region string) {
 	for _, a := range s.in(region) {
-		s.end(a)
+		s.kill(a)
 	}
-	s.bridge()
+	s.linkBridges()
 	s.run(time.Second)
 }
 
 // restart replaces the nodes of a region, one by one.
-func (s *scene) restart(region string) {
+func (s *testCluster) restart(region string) {
 	for _, a := range s.in(region) {
-		s.end(a)
+		s.kill(a)
 		s.start(region, 1)
 		s.run(time.Second)
 	}
 }
 
-func expectMissed(t *testing.T, s *scene, when string, want ...string) {
+func expectMissed(t *testing.T, s *testCluster, when string, want ...string) {
 	t.Helper()
 	for _, a := range s.live() {
 		var missed []string
@@ -66,14 +66,14 @@ func expectMissed(t *testing.T, s *scene, when string, want ...string) {
 			}
 		}
 		expect(t, "missed by "+a.name+" "+when, missed, want)
-		expect(t, "refused by "+a.name+" "+when, a.refusals(), 0)
+		expect(t, "refused by "+a.name+" "+when, a.rejections(), 0)
 	}
 }
 
-func TestRegionIsForgottenByAnOperatorAlone(t *testing.T) {
+func TestOnlyOperatorForgetsRegion(t *testing.T) {
 	s := connectedRegions(t, 2, "eu us ap")
 	for name, want := range map[string]error{"us": ErrReachable, "eu": ErrUnknownRegion, "mars": ErrUnknownRegion} {
-		if err := s.actors[0].Forget(name); !errors.Is(err, want) {
+		if err := s.nodes[0].Forget(name); !errors.Is(err, want) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -104,11 +104,11 @@ func TestForgottenRegionThatWasCutOffComesBack(t *testing.T) {
 	s := connectedRegions(t, 3, "eu us")
 	s.cutRegions()
 	s.run(time.Second)
-	expect(t, "forgetting", s.plain().Forget("us"), nil)
+	expect(t, "forgetting", s.nonBridge().Forget("us"), nil)
 	s.in("us")[0].cross(cartID(1))
 	s.in("eu")[0].cross(cartID(2))
 	s.run(time.Second)
-	s.bridge()
+	s.linkBridges()
 	s.run(5 * time.Second)
 	s.expectEqual(2)
 	for _, a := range s.live() {
@@ -118,18 +118,18 @@ func TestForgottenRegionThatWasCutOffComesBack(t *testing.T) {
 }
 
 // Nodes of the first version close a link on which a word has more than they know, and refuse one of a third region.
-func TestFirstVersionHearsOfNoRegionState(t *testing.T) {
-	s := newScene(t, 0)
+func TestWireVersion1ReceivesNoRegionState(t *testing.T) {
+	s := newTestCluster(t, 0)
 	s.wire = 1
-	words := 0
-	s.carry = func(from, to *actor, frame []byte) [][]byte {
+	adverts := 0
+	s.intercept = func(from, to *testNode, frame []byte) [][]byte {
 		r := newReader(frame)
 		for r.header(&header{wire: 1}); len(r.Rest()) > 0; {
 			var it item
 			if r.item(&it); it.kind != kindAdvert {
 				continue
 			}
-			words++
+			adverts++
 			w, _ := decodeAdvert(&it)
 			if w.state != (regionState{}) || w.behind || w.wire != 0 || w.bulletin.known ||
 				from.self.Region != to.self.Region && w.region != from.self.Region {
@@ -142,7 +142,7 @@ func TestFirstVersionHearsOfNoRegionState(t *testing.T) {
 		s.start(region, 2)
 	}
 	s.run(5 * time.Second)
-	expect(t, "there were words", words > 0, true)
+	expect(t, "there were words", adverts > 0, true)
 	for _, a := range s.live() {
 		expect(t, "filling", len(a.Filling()), 0)
 	}

@@ -35,15 +35,15 @@ import (
 // nothing is heard of it for a while, when the link goes down, or when its own outbox overflows; what comes of
 // it later does no harm.
 const (
-	repairEvery  = time.Second      // between sessions, when there is a reason for one
-	routineEvery = 10 * time.Second // between sessions, when there is none
-	repairGiveUp = 10 * time.Second // after the last message of a session
+	repairEvery         = time.Second      // between sessions, when there is a reason for one
+	routineEvery        = 10 * time.Second // between sessions, when there is none
+	localSessionTimeout = 10 * time.Second // after the last message of a session
 
-	maxRound   = 256 << 10 // bytes of listings that are not answered
-	roundSlots = 64        // listings that are not answered
-	maxListing = 4096      // carts in a listing
-	maxAnswer  = 256       // carts in the answer to a listing
-	stateRoom  = 1 << 20   // bytes in the outbox beyond which no state is added
+	maxRound       = 256 << 10 // bytes of listings that are not answered
+	roundSlots     = 64        // listings that are not answered
+	maxListing     = 4096      // carts in a listing
+	maxDifferences = 256       // carts in the answer to a listing
+	stateWindow    = 1 << 20   // bytes in the outbox beyond which no state is added
 )
 
 // repair is the part of a peer that repair is about.
@@ -55,13 +55,13 @@ type repair struct {
 	repairAt  time.Time // not before then
 	routineAt time.Time // routineEvery after this node opened the last one
 
-	session  *session  // that this node opened; or nil
-	serving  uint64    // the session of the peer that began after needsSync was set last; or 0
-	compared slotSet   // slots that it compares, of those that both own
-	served   time.Time // the last message of a session of the peer
-	skipped  bool      // that session left out carts that another peer is about to send
-	again    bool      // the one before it did
-	stateAt  time.Time // when the peer sent a whole cart last
+	session       *session  // that this node opened; or nil
+	serving       uint64    // the session of the peer that began after needsSync was set last; or 0
+	compared      slotSet   // slots that it compares, of those that both own
+	served        time.Time // the last message of a session of the peer
+	skipped       bool      // that session left out carts that another peer is about to send
+	skippedBefore bool      // the one before it did
+	stateAt       time.Time // when the peer sent a whole cart last
 
 	// pushes are carts whose state the peer is to get. A cart is in inPushes while it is there.
 	pushes   fifo[[16]byte]
@@ -88,26 +88,26 @@ func (c *Core) Synced() bool {
 
 // needSync notes that something may have been lost on the way to a peer. One that owns nothing of what this node
 // owns needs no sync. The mutex is held.
-func (c *Core) needSync(p *peer, why string) {
+func (c *Core) markNeedsSyncLocked(p *peer, reason string) {
 	needed := !p.shared.empty()
 	if needed && !p.needsSync {
-		name := p.who.Name
+		name := p.info.Name
 		c.o.Spawn(p.start, func(ctx context.Context) {
-			c.o.Logger.InfoContext(ctx, "gossip: a peer needs sync", "peer", name, "reason", why)
+			c.o.Logger.InfoContext(ctx, "gossip: a peer needs sync", "peer", name, "reason", reason)
 		})
 	}
 	p.needsSync = needed
 	p.serving = 0
-	p.covered = slotSet{}
+	p.unsavedSent = slotSet{}
 	if p.session != nil {
 		p.session.failed, p.session.gaps = true, true
 	}
 }
 
 // inSync notes that a session has dealt with every difference. The mutex is held.
-func (c *Core) inSync(p *peer) {
+func (c *Core) markInSyncLocked(p *peer) {
 	if p.needsSync {
-		name := p.who.Name
+		name := p.info.Name
 		c.o.Spawn(p.start, func(ctx context.Context) {
 			c.o.Logger.InfoContext(ctx, "gossip: in sync with a peer", "peer", name)
 		})
@@ -126,50 +126,50 @@ func (p *peer) compareSoon(self uint64, now time.Time) {
 }
 
 // startRepairs opens the sessions that are due and gives up those that are stuck. The mutex is held.
-func (c *Core) startRepairs(now time.Time) {
-	for p := range c.repairPeers {
+func (c *Core) startRepairsLocked(now time.Time) {
+	for p := range c.repairPeersLocked {
 		if p.session != nil && p.waited(p.session.activeAt, now) > p.sessionTimeout() {
-			c.closeSession(p, now)
+			c.closeSessionLocked(p, now)
 		}
-		if p.mayOpen(now) && c.wantsSession(p, now) {
-			c.openSession(p, now)
+		if p.mayOpen(now) && c.wantsSessionLocked(p, now) {
+			c.openSessionLocked(p, now)
 		}
 		if p.region != nil {
-			c.startPushing(p) // there may be room now in the outbox that it goes by
+			c.startPushingLocked(p) // there may be room now in the outbox that it goes by
 		}
 	}
 	if now.Before(c.repairAt) {
 		return
 	}
 	c.repairAt = now.Add(repairEvery)
-	c.forgetPulls(now)
-	anyway := !now.Before(c.routineAt)
+	c.forgetPullsLocked(now)
+	routine := !now.Before(c.routineAt)
 	var idle []*peer
 	for _, p := range c.peers {
-		if (anyway || now.Sub(p.exchanged) >= repairEvery) && !p.shared.empty() && p.mayOpen(now) {
+		if (routine || now.Sub(p.exchanged) >= repairEvery) && !p.shared.empty() && p.mayOpen(now) {
 			idle = append(idle, p)
 		}
 	}
 	if len(idle) == 0 {
 		return
 	}
-	if anyway {
+	if routine {
 		c.routineAt = now.Add(routineEvery)
 	}
 	// In turn, which bounds how long a difference lasts that nobody knows of.
-	c.openSession(slices.MinFunc(idle, func(a, b *peer) int { return a.routineAt.Compare(b.routineAt) }), now)
+	c.openSessionLocked(slices.MinFunc(idle, func(a, b *peer) int { return a.routineAt.Compare(b.routineAt) }), now)
 }
 
 // wantsSession reports whether there is a reason for a session with the peer. The mutex is held.
-func (c *Core) wantsSession(p *peer, now time.Time) bool {
-	if p.needsSync || p.compare || c.routineDue(p, now) {
+func (c *Core) wantsSessionLocked(p *peer, now time.Time) bool {
+	if p.needsSync || p.compare || c.routineDueLocked(p, now) {
 		return true
 	}
 	if p.region != nil { // nothing is handed over to it
 		return false
 	}
-	gives, uncovered := c.toHandOver(p), c.uncovered(p)
-	return !gives.empty() || !uncovered.empty()
+	pending, uncovered := c.toHandOverLocked(p), c.uncoveredLocked(p)
+	return !pending.empty() || !uncovered.empty()
 }
 
 // mayOpen reports whether there is a link with the peer and no session on it, and there was none just now.
@@ -181,87 +181,87 @@ func (p *peer) mayOpen(now time.Time) bool {
 // sessionTimeout is how long a session lasts after the last message of it.
 func (p *peer) sessionTimeout() time.Duration {
 	if p.region != nil {
-		return remoteGiveUp
+		return remoteSessionTimeout
 	}
-	return repairGiveUp
+	return localSessionTimeout
 }
 
 // abandonSessions gives up all sessions with a peer, since some of what belongs to them is lost; the peer is
 // told so while the link is up. The mutex is held.
-func (c *Core) abandonSessions(p *peer) {
+func (c *Core) abandonSessionsLocked(p *peer) {
 	now := c.o.Now()
 	if p.session != nil {
-		c.closeSession(p, now)
+		c.closeSessionLocked(p, now)
 	}
 	serving := p.serving
 	p.serving = 0
 	p.steps.drop(p.steps.len())
 	if p.up && serving != 0 {
-		c.sendItem(p, item{kind: kindLater, n: serving})
+		c.sendItemLocked(p, item{kind: kindLater, n: serving})
 	}
 }
 
 // takeRepair takes an item of repair, in a job.
-func (c *Core) takeRepair(ctx context.Context, p *peer, it *item) {
+func (c *Core) handleRepair(ctx context.Context, p *peer, it *item) {
 	switch it.kind {
 	case kindRoot:
-		c.answerRoot(p, it)
+		c.handleRoot(p, it)
 	case kindDigests:
-		c.takeDigests(p, it)
+		c.handleDigests(p, it)
 	case kindVector:
-		c.takeVector(ctx, p, it)
+		c.handleVector(ctx, p, it)
 	case kindFetch:
-		c.answerFetch(ctx, p, it)
+		c.serveRemoteFetch(ctx, p, it)
 	default:
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.takeControl(p, it)
+		c.handleControlLocked(p, it)
 	}
 }
 
 // takeControl takes an item of repair that needs no cart, or not yet. The mutex is held.
-func (c *Core) takeControl(p *peer, it *item) {
+func (c *Core) handleControlLocked(p *peer, it *item) {
 	switch it.kind {
 	case kindPull:
-		c.queuePush(p, it.id)
+		c.queuePushLocked(p, it.id)
 		return
 	case kindListing:
 		if p.steps.len() > roundSlots { // no session has so many
 			p.counters.Dropped++
 			return
 		}
-		c.step(p, func(ctx context.Context) { c.answerListing(ctx, p, it) })
+		c.queueStepLocked(p, func(ctx context.Context) { c.handleListing(ctx, p, it) })
 		return
 	case kindFinish:
-		c.step(p, func(context.Context) { c.answerFinish(p, it) })
+		c.queueStepLocked(p, func(context.Context) { c.handleFinish(p, it) })
 		return
 	}
-	s := c.session(p, it.n)
+	s := c.sessionLocked(p, it.n)
 	if s == nil {
 		return
 	}
 	switch it.kind {
 	case kindEqual:
 		p.counters.RepairsEqual++
-		s.took = s.shared
-		about := s.shared.or(&s.give)
-		p.hearUnindexed(&about, &slotSet{}) // it has compared all of them
-		c.completeSession(p, s.activeAt)
+		s.received = s.shared
+		about := s.shared.or(&s.pushOnly)
+		p.setUnindexed(&about, &slotSet{}) // it has compared all of them
+		c.completeSessionLocked(p, s.activeAt)
 	case kindLater:
-		c.closeSession(p, s.activeAt)
+		c.closeSessionLocked(p, s.activeAt)
 	case kindListed:
-		c.takeListed(p, s, it)
+		c.handleListedLocked(p, s, it)
 	case kindFinished:
 		s.failed = s.failed || it.m == 1
 		if !s.failed {
 			p.counters.RepairsDone++
 		}
-		c.completeSession(p, s.activeAt)
+		c.completeSessionLocked(p, s.activeAt)
 	}
 }
 
 // repairPeers calls yield with all peers that repair deals with.
-func (c *Core) repairPeers(yield func(*peer) bool) {
+func (c *Core) repairPeersLocked(yield func(*peer) bool) {
 	for _, p := range c.peers {
 		if !yield(p) {
 			return
@@ -278,6 +278,6 @@ func (c *Core) repairPeers(yield func(*peer) bool) {
 
 // routineDue reports whether a session with a remote peer is due, though there is no reason for one. One of both
 // sides opens it. The mutex is held.
-func (c *Core) routineDue(p *peer, now time.Time) bool {
+func (c *Core) routineDueLocked(p *peer, now time.Time) bool {
 	return p.region != nil && !p.shared.empty() && c.o.Self.Start < p.start && !now.Before(p.routineAt)
 }

@@ -79,8 +79,8 @@ func validListing(from [16]byte, b []byte) bool {
 
 // difference is a cart that two nodes have in different versions, or that one of them has alone.
 type difference struct {
-	id   [16]byte
-	here bool
+	id    [16]byte
+	local bool
 }
 
 // differences compares two lists of carts, each in order.
@@ -127,9 +127,9 @@ func successor(id [16]byte) [16]byte {
 
 // What a listing says beside.
 const (
-	listingMore    = 1 << iota // there are more carts in the slot
-	listingGiven               // the opener gives: it wants to hear of the listed carts only
-	listingUnsaved             // and these with what the database lacks: no vectors are wanted
+	listingMore     = 1 << iota // there are more carts in the slot
+	listingPushOnly             // the opener gives: it wants to hear of the listed carts only
+	listingUnsaved              // and these with what the database lacks: no vectors are wanted
 )
 
 // What the answer to a listing says beside.

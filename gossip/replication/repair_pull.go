@@ -13,38 +13,38 @@ import (
 // it: there a session that left out something leaves out nothing when it is repeated.
 const (
 	pullWait = 2 * time.Second  // without a whole cart of a peer, before another one is asked
-	pullFor  = 10 * time.Second // from when all are asked again
+	pullTTL  = 10 * time.Second // from when all are asked again
 	maxPulls = 1 << 16          // beyond these, carts may come twice
 )
 
 // pull is a request for a whole cart that has not come yet.
 type pull struct {
-	from *peer // who was asked
-	link uint64
-	at   time.Time
+	from       *peer // who was asked
+	generation uint64
+	at         time.Time
 }
 
 // pull asks a peer for a whole cart, unless another one is about to send it. The mutex is held.
-func (c *Core) pull(p *peer, id [16]byte) (asked bool) {
+func (c *Core) pullLocked(p *peer, id [16]byte) (asked bool) {
 	now := c.o.Now()
 	p.await(id)
 	w, found := c.pulls[id]
-	again := found && w.from == p && w.link == p.link
+	again := found && w.from == p && w.generation == p.generation
 	if found && w.pending(now) && w.excludes(p, now) {
 		return false
 	}
 	// Where the peer did not send it before, others are to have their turn.
 	if !again && (found || len(c.pulls) < maxPulls) {
-		c.pulls[id] = pull{p, p.link, now}
+		c.pulls[id] = pull{p, p.generation, now}
 	}
-	c.sendItem(p, item{kind: kindPull, id: id})
+	c.sendItemLocked(p, item{kind: kindPull, id: id})
 	return true
 }
 
 // excludes reports whether a peer is not asked while the pull is pending. On a narrow link nothing is to go twice, and
 // a peer of this region is quicker.
 func (w *pull) excludes(p *peer, now time.Time) bool {
-	if w.from.narrow(now) {
+	if w.from.slowLink(now) {
 		return p.region != nil
 	}
 	return p != w.from
@@ -56,11 +56,11 @@ func (w *pull) pending(now time.Time) bool {
 	if w.from.stateAt.After(last) {
 		last = w.from.stateAt
 	}
-	return w.from.up && w.from.link == w.link && w.from.waited(last, now) < pullWait
+	return w.from.up && w.from.generation == w.generation && w.from.waited(last, now) < pullWait
 }
 
 // stateReceived notes that a peer sent a whole cart. The mutex is held.
-func (c *Core) stateReceived(p *peer, id [16]byte) {
+func (c *Core) stateReceivedLocked(p *peer, id [16]byte) {
 	p.stateAt = c.o.Now()
 	delete(c.pulls, id)
 }
@@ -69,6 +69,6 @@ func (c *Core) stateReceived(p *peer, id [16]byte) {
 func (p *peer) compareAgain() { p.compare = !p.shared.empty() }
 
 // forgetPulls drops those that are old. The mutex is held.
-func (c *Core) forgetPulls(now time.Time) {
-	maps.DeleteFunc(c.pulls, func(_ [16]byte, w pull) bool { return w.from.waited(w.at, now) >= pullFor })
+func (c *Core) forgetPullsLocked(now time.Time) {
+	maps.DeleteFunc(c.pulls, func(_ [16]byte, w pull) bool { return w.from.waited(w.at, now) >= pullTTL })
 }

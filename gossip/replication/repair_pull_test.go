@@ -7,18 +7,18 @@ import (
 )
 
 // statesSent returns how many whole carts all nodes have sent.
-func (s *scene) statesSent() (n uint64) {
-	for _, a := range s.actors {
+func (s *testCluster) statesSent() (n uint64) {
+	for _, a := range s.nodes {
 		n += a.Status().Counters.StatesSent
 	}
 	return n
 }
 
 // expectMoves fails unless about so many whole carts were sent as had to move.
-func (s *scene) expectMoves(what string, sent uint64, had int) {
+func (s *testCluster) expectMoves(what string, sent uint64, needed int) {
 	s.t.Helper()
-	if least, most := uint64(had), uint64(had)*6/5; sent < least || sent > most {
-		s.t.Errorf("%s: %d whole carts were sent, of which %d had to move", what, sent, had)
+	if lower, upper := uint64(needed), uint64(needed)*6/5; sent < lower || sent > upper {
+		s.t.Errorf("%s: %d whole carts were sent, of which %d had to move", what, sent, needed)
 	}
 }
 
@@ -32,21 +32,21 @@ func TestCartsMoveOnce(t *testing.T) {
 			joiner := memberOf(7)
 			joiner.State = Joining
 			a := s.add(joiner)
-			s.meet()
+			s.syncMembers()
 			s.connect()
 			s.run(3 * time.Second)
 			expect(t, "the joiner is synced", a.Synced(), true)
-			s.turn(a, Active)
+			s.setState(a, Active)
 			s.run(5 * time.Second)
 			s.expectPlaced(carts)
 			s.expectNothingHeld()
 			joined, moved := s.statesSent(), len(a.carts.carts)
 			s.expectMoves("join", joined, moved)
 
-			s.turn(a, Draining)
+			s.setState(a, Draining)
 			s.run(5 * time.Second)
 			expect(t, "handed over", a.HandedOver(), true)
-			s.end(a)
+			s.kill(a)
 			s.run(time.Second)
 			s.expectPlaced(carts)
 			s.expectNothingHeld()
@@ -57,9 +57,9 @@ func TestCartsMoveOnce(t *testing.T) {
 
 // twoHave returns a scene in which two nodes have the same carts and a third one has none, and what it wants of them
 // is on the way to the first one.
-func twoHave(t *testing.T, carts int) (s *scene, a, b, c *actor) {
-	s = newScene(t, 3)
-	a, b, c = s.actors[0], s.actors[1], s.actors[2]
+func twoSources(t *testing.T, carts int) (s *testCluster, a, b, c *testNode) {
+	s = newTestCluster(t, 3)
+	a, b, c = s.nodes[0], s.nodes[1], s.nodes[2]
 	a.fill(0, carts)
 	for id, v := range a.carts.carts {
 		b.carts.put(id, v)
@@ -68,9 +68,9 @@ func twoHave(t *testing.T, carts int) (s *scene, a, b, c *actor) {
 	return s, a, b, c
 }
 
-func TestWhatOneCannotSendComesFromAnother(t *testing.T) {
+func TestPullMovesToNextPeerAfterTimeout(t *testing.T) {
 	const carts = 50
-	s, a, b, c := twoHave(t, carts)
+	s, a, b, c := twoSources(t, carts)
 	a.carts.stateless = true
 	s.connect()
 	s.run(pullWait)
@@ -82,10 +82,10 @@ func TestWhatOneCannotSendComesFromAnother(t *testing.T) {
 	expect(t, "wants", len(c.pulls), 0)
 }
 
-func TestWhatALostLinkDoesNotBringComesFromAnother(t *testing.T) {
+func TestPullMovesToNextPeerAfterLinkLoss(t *testing.T) {
 	const carts = 50
-	s, a, b, c := twoHave(t, carts)
-	s.carry = func(from, to *actor, frame []byte) [][]byte {
+	s, a, b, c := twoSources(t, carts)
+	s.intercept = func(from, to *testNode, frame []byte) [][]byte {
 		if from == a && to == c && len(c.pulls) > 0 {
 			return nil
 		}
@@ -101,9 +101,9 @@ func TestWhatALostLinkDoesNotBringComesFromAnother(t *testing.T) {
 }
 
 // A session that left out what another one was to bring leaves out nothing when it is repeated.
-func TestNewcomerIsCoveredThoughOneCannotSend(t *testing.T) {
+func TestNewNodeIsCoveredIfOnePeerCannotSend(t *testing.T) {
 	const carts = 50
-	s, a, b, c := twoHave(t, carts)
+	s, a, b, c := twoSources(t, carts)
 	c.carts.seeded, c.carts.broken = false, true
 	a.carts.stateless = true
 	s.connect()
@@ -111,20 +111,20 @@ func TestNewcomerIsCoveredThoughOneCannotSend(t *testing.T) {
 	expect(t, "carts", len(c.carts.carts), 0)
 	s.run(repairEvery + 100*time.Millisecond)
 	expect(t, "carts", len(c.carts.carts), carts)
-	left := c.peer(b.start).shared.without(&c.peer(b.start).covers)
+	left := c.peerLocked(b.start).shared.without(&c.peerLocked(b.start).unsavedReceived)
 	expect(t, "slots in which the other one does not cover it", left.len(), 0)
 }
 
 func TestPullsAreBounded(t *testing.T) {
 	s := connected(t, 3)
-	a := s.actors[0]
-	p, q := a.peer(2), a.peer(3)
+	a := s.nodes[0]
+	p, q := a.peerLocked(2), a.peerLocked(3)
 	for n := range maxPulls + 1 {
-		expect(t, "asked", a.pull(p, cartID(n)), true)
+		expect(t, "asked", a.pullLocked(p, cartID(n)), true)
 	}
 	expect(t, "wants", len(a.pulls), maxPulls)
-	expect(t, "another one is asked for a cart", a.pull(q, cartID(maxPulls-1)), false)
-	expect(t, "and for one beyond the bound", a.pull(q, cartID(maxPulls)), true)
-	s.run(pullFor + repairEvery)
+	expect(t, "another one is asked for a cart", a.pullLocked(q, cartID(maxPulls-1)), false)
+	expect(t, "and for one beyond the bound", a.pullLocked(q, cartID(maxPulls)), true)
+	s.run(pullTTL + repairEvery)
 	expect(t, "wants after a while", len(a.pulls), 0)
 }

@@ -11,12 +11,12 @@ import (
 const maxPushes = 1 << 16
 
 // queuePush notes that a peer is to get the state of a cart. The mutex is held.
-func (c *Core) queuePush(p *peer, id [16]byte) {
+func (c *Core) queuePushLocked(p *peer, id [16]byte) {
 	if _, found := p.inPushes[id]; found {
 		return
 	}
 	if len(p.inPushes) == maxPushes {
-		c.needSync(p, "it is owed too many carts")
+		c.markNeedsSyncLocked(p, "it is owed too many carts")
 		return
 	}
 	if p.inPushes == nil {
@@ -24,12 +24,12 @@ func (c *Core) queuePush(p *peer, id [16]byte) {
 	}
 	p.inPushes[id] = struct{}{}
 	p.pushes.push(id)
-	c.startPushing(p)
+	c.startPushingLocked(p)
 }
 
 // startPushing starts a job that sends the queued states, unless there is one, or no room. The mutex is held.
-func (c *Core) startPushing(p *peer) {
-	if p.up && !p.pushing && p.pushes.len() > 0 && c.roomForState(p) {
+func (c *Core) startPushingLocked(p *peer) {
+	if p.up && !p.pushing && p.pushes.len() > 0 && c.canSendStateLocked(p) {
 		p.pushing = true
 		c.o.Spawn(p.start, func(ctx context.Context) { c.pushStates(ctx, p) })
 	}
@@ -37,19 +37,19 @@ func (c *Core) startPushing(p *peer) {
 
 // roomForState reports whether so little is on its way to the peer that a state does not make others wait for long.
 // What is for another region waits at a bridge, with that of all other nodes.
-func (c *Core) roomForState(p *peer) bool {
+func (c *Core) canSendStateLocked(p *peer) bool {
 	r := p.region
 	if r == nil {
-		return p.out.bytes < min(stateRoom, p.out.limit/2)
+		return p.out.bytes < min(stateWindow, p.out.limit/2)
 	}
-	room, all := stateRoom, 0
+	room, all := stateWindow, 0
 	if p.congested(c.o.Now()) {
-		room = congestedRoom
+		room = congestedStateWindow
 	}
 	for _, q := range r.remotes {
 		all += q.inFlight
 	}
-	return r.via != nil && p.inFlight < room && all < maxWindow && c.roomForState(r.via)
+	return r.via != nil && p.inFlight < room && all < maxWindow && c.canSendStateLocked(r.via)
 }
 
 // pushStates sends the queued states while there is room.
@@ -59,18 +59,18 @@ func (c *Core) pushStates(ctx context.Context, p *peer) {
 		if !some {
 			return
 		}
-		payloads, held, err := c.payloads(ctx, p, id, unsaved)
+		payloads, held, err := c.pushPayloads(ctx, p, id, unsaved)
 		c.mu.Lock()
 		if p.session != nil {
 			p.session.activeAt = c.o.Now()
 		}
 		if err != nil {
-			c.needSync(p, "a cart for it cannot be loaded")
+			c.markNeedsSyncLocked(p, "a cart for it cannot be loaded")
 			p.unloadable = true
 			payloads = nil
 		}
 		for _, payload := range payloads {
-			c.sendState(p, item{kind: kindState, id: id, body: payload}, held)
+			c.sendStateLocked(p, item{kind: kindState, id: id, body: payload}, held)
 		}
 		c.mu.Unlock()
 	}
@@ -81,9 +81,9 @@ func (c *Core) pushStates(ctx context.Context, p *peer) {
 func (c *Core) nextPush(p *peer) (id [16]byte, unsaved, some bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !p.up || p.pushes.len() == 0 || !c.roomForState(p) {
+	if !p.up || p.pushes.len() == 0 || !c.canSendStateLocked(p) {
 		p.pushing = false
-		c.nextStep(p)
+		c.nextStepLocked(p)
 		return id, false, false
 	}
 	id = p.pushes.pop()
@@ -92,13 +92,13 @@ func (c *Core) nextPush(p *peer) (id [16]byte, unsaved, some bool) {
 }
 
 // step has something done, in a job, when no state waits to be pushed. The mutex is held.
-func (c *Core) step(p *peer, do func(context.Context)) {
+func (c *Core) queueStepLocked(p *peer, do func(context.Context)) {
 	p.steps.push(do)
-	c.nextStep(p)
+	c.nextStepLocked(p)
 }
 
 // nextStep starts the next step, if it may be taken. The mutex is held.
-func (c *Core) nextStep(p *peer) {
+func (c *Core) nextStepLocked(p *peer) {
 	if p.stepping || p.pushing || p.pushes.len() > 0 || p.steps.len() == 0 {
 		return
 	}
@@ -109,7 +109,7 @@ func (c *Core) nextStep(p *peer) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		p.stepping = false
-		c.nextStep(p)
+		c.nextStepLocked(p)
 	})
 }
 
@@ -124,13 +124,13 @@ func (c *Core) stateFor(ctx context.Context, p *peer, id [16]byte) (payload []by
 }
 
 // sendState sends a state to a peer. The mutex is held.
-func (c *Core) sendState(p *peer, it item, held func(holder uint64)) {
+func (c *Core) sendStateLocked(p *peer, it item, held func(holder uint64)) {
 	p.counters.StatesSent++
 	if p.region == nil {
-		c.send(p, entry{encoded: it.encode(), held: held}, time.Time{})
+		c.sendLocked(p, entry{encoded: it.encode(), held: held}, time.Time{})
 		return
 	}
-	k := &pendingReceipt{peer: p, link: p.link, size: len(it.body)}
+	k := &pendingReceipt{peer: p, generation: p.generation, size: len(it.body)}
 	p.inFlight += k.size
-	c.sendRemote(p, it, c.awaitReceipt(k))
+	c.sendRemoteLocked(p, it, c.awaitReceiptLocked(k))
 }

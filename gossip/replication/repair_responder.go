@@ -8,30 +8,30 @@ import (
 
 // answerRoot answers the opening of a session. Of two that are opened from both sides, the one of the
 // smaller start id goes on, and the other side opens its own again after that, if it still needs one.
-func (c *Core) answerRoot(p *peer, it *item) {
+func (c *Core) handleRoot(p *peer, it *item) {
 	seeded := slotSet(c.o.Carts.Seeded())
-	both, give, unindexed, _ := decodeSlots(it.body) // it is valid
-	about, asked := both.or(&give), both.or(&unindexed)
+	both, pushOnly, unindexed, _ := decodeSlots(it.body) // it is valid
+	about, asked := both.or(&pushOnly), both.or(&unindexed)
 	c.mu.Lock()
-	p.hearUnindexed(&asked, &unindexed)
-	takes := about.and(&c.placement.own)
+	p.setUnindexed(&asked, &unindexed)
+	accepted := about.and(&c.placement.own)
 	if p.region != nil { // which has another database
-		takes = takes.and(&seeded)
+		accepted = accepted.and(&seeded)
 	}
-	if takes.empty() || p.session != nil && c.o.Self.Start < p.start {
-		if uncovered := c.uncovered(p); !uncovered.empty() {
+	if accepted.empty() || p.session != nil && c.o.Self.Start < p.start {
+		if uncovered := c.uncoveredLocked(p); !uncovered.empty() {
 			p.repairAt = c.o.Now()
 		}
-		c.sendItem(p, item{kind: kindLater, n: it.n})
+		c.sendItemLocked(p, item{kind: kindLater, n: it.n})
 		c.mu.Unlock()
 		return
 	}
 	p.session = nil
 	p.serving, p.served = it.n, c.o.Now()
-	p.again, p.skipped = p.skipped, false
-	compared := takes.and(&seeded)
+	p.skippedBefore, p.skipped = p.skipped, false
+	compared := accepted.and(&seeded)
 	compared = compared.without(&unindexed)
-	p.compared, p.taking = compared.and(&both), takes
+	p.compared, p.receiving = compared.and(&both), accepted
 	c.mu.Unlock()
 
 	digests := c.o.Carts.Digests()
@@ -40,69 +40,69 @@ func (c *Core) answerRoot(p *peer, it *item) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if equal {
-		c.endServing(p, it.n)
-		c.sendItem(p, item{kind: kindEqual, n: it.n})
+		c.endServingLocked(p, it.n)
+		c.sendItemLocked(p, item{kind: kindEqual, n: it.n})
 		return
 	}
-	taken := takes.without(&compared)
-	c.sendItem(p, item{kind: kindDigests, n: it.n, body: encodeDigests(digests, &compared, &taken)})
+	uncompared := accepted.without(&compared)
+	c.sendItemLocked(p, item{kind: kindDigests, n: it.n, body: encodeDigests(digests, &compared, &uncompared)})
 }
 
 // answerListing says of each cart that differs what is here, or pulls it.
-func (c *Core) answerListing(ctx context.Context, p *peer, it *item) {
+func (c *Core) handleListing(ctx context.Context, p *peer, it *item) {
 	reply := item{kind: kindListed, n: it.n}
 	if !c.ownsSlot(slots.Of(it.id)) { // any more
 		reply.m = listedFailed
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.sendItem(p, reply)
+		c.sendItemLocked(p, reply)
 		return
 	}
 	theirs := decodeListing(it.body)
 	var ours []Version
-	if it.m&listingGiven != 0 {
+	if it.m&listingPushOnly != 0 {
 		ours = c.versionsOf(theirs)
 	} else {
 		// If there are more of ours than this, more than maxAnswer differ before the last one.
-		ours = c.versions(it.id, len(theirs)+maxAnswer+1)
+		ours = c.versions(it.id, len(theirs)+maxDifferences+1)
 	}
 	if it.m&listingMore != 0 {
 		reply.id, reply.m = successor(theirs[len(theirs)-1].ID), listedMore
 		ours = before(reply.id, ours)
 	}
 	differ := differences(ours, theirs)
-	if len(differ) > maxAnswer {
-		reply.id, reply.m = differ[maxAnswer].id, listedMore
-		differ = differ[:maxAnswer]
+	if len(differ) > maxDifferences {
+		reply.id, reply.m = differ[maxDifferences].id, listedMore
+		differ = differ[:maxDifferences]
 	}
-	answer := make([]item, 0, len(differ))
+	responses := make([]item, 0, len(differ))
 	for _, d := range differ {
-		d.here = d.here && it.m&listingUnsaved == 0
+		d.local = d.local && it.m&listingUnsaved == 0
 		about, err := c.describe(ctx, d)
 		if err != nil {
 			reply.m |= listedFailed
 			continue
 		}
-		answer = append(answer, about)
+		responses = append(responses, about)
 	}
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p.served = c.o.Now()
-	for _, about := range answer {
-		if about.kind == kindPull && (it.m&listingUnsaved == 0 || !p.again) {
-			p.skipped = !c.pull(p, about.id) || p.skipped
+	for _, about := range responses {
+		if about.kind == kindPull && (it.m&listingUnsaved == 0 || !p.skippedBefore) {
+			p.skipped = !c.pullLocked(p, about.id) || p.skipped
 			continue
 		}
-		c.sendItem(p, about)
+		c.sendItemLocked(p, about)
 	}
-	p.answered(slots.Of(it.id), reply.m)
-	c.sendItem(p, reply)
+	p.noteListed(slots.Of(it.id), reply.m)
+	c.sendItemLocked(p, reply)
 }
 
 // describe returns what to say of a cart that differs.
 func (c *Core) describe(ctx context.Context, d difference) (item, error) {
-	if d.here {
+	if d.local {
 		vector, known, err := c.o.Carts.Vector(ctx, d.id)
 		if err != nil || known {
 			return item{kind: kindVector, id: d.id, body: vector}, err
@@ -112,29 +112,29 @@ func (c *Core) describe(ctx context.Context, d difference) (item, error) {
 }
 
 // answerFinish ends a session of the peer.
-func (c *Core) answerFinish(p *peer, it *item) {
+func (c *Core) handleFinish(p *peer, it *item) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	failed := it.m == 1 || p.serving != it.n || p.skipped
 	if failed {
 		p.serving = 0
 	} else {
-		c.endServing(p, it.n)
+		c.endServingLocked(p, it.n)
 	}
 	if p.skipped {
 		p.compareAgain()
 	}
-	c.sendItem(p, item{kind: kindFinished, n: it.n, m: flag(failed)})
+	c.sendItemLocked(p, item{kind: kindFinished, n: it.n, m: flag(failed)})
 }
 
 // endServing ends the session of a peer, when both have what differed. The mutex is held.
-func (c *Core) endServing(p *peer, number uint64) {
+func (c *Core) endServingLocked(p *peer, number uint64) {
 	if p.serving != number {
 		return
 	}
 	p.serving = 0
-	p.covers = p.covers.or(&p.taking)
-	if rest := p.shared.without(&p.compared); rest.empty() {
-		c.inSync(p)
+	p.unsavedReceived = p.unsavedReceived.or(&p.receiving)
+	if uncompared := p.shared.without(&p.compared); uncompared.empty() {
+		c.markInSyncLocked(p)
 	}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // fill gives a node carts from..to-1, of an event each.
-func (a *actor) fill(from, to int) {
+func (a *testNode) fill(from, to int) {
 	for n := from; n < to; n++ {
 		v := a.carts.carts[cartID(n)]
 		v[a.start]++
@@ -21,23 +21,23 @@ func (a *actor) fill(from, to int) {
 }
 
 func TestLinkThatComesUpIsRepairedAtOnce(t *testing.T) {
-	s := newScene(t, 3)
-	for i, a := range s.actors {
+	s := newTestCluster(t, 3)
+	for i, a := range s.nodes {
 		a.fill(100*i, 100*i+150)
 	}
 	s.connect()
-	expect(t, "synced", s.actors[0].Synced(), false)
+	expect(t, "synced", s.nodes[0].Synced(), false)
 	s.run(100 * time.Millisecond)
 	s.run(3 * time.Second) // the sessions of three pairs at once may be in each other's way
 	s.expectEqual(350)
-	for _, a := range s.actors {
+	for _, a := range s.nodes {
 		expect(t, "synced", a.Synced(), true)
 	}
 }
 
 func TestRepairAfterACutOfALink(t *testing.T) {
 	s := connected(t, 2)
-	a, b := s.actors[0], s.actors[1]
+	a, b := s.nodes[0], s.nodes[1]
 	s.down(a, b, "cut")
 	a.fill(0, 10)
 	b.fill(5, 15)
@@ -52,13 +52,13 @@ func TestRepairAfterACutOfALink(t *testing.T) {
 
 func TestOverflowMarksThePeerAndRepairMakesItEqual(t *testing.T) {
 	s := connected(t, 2, func(o *CoreOptions) { o.MaxOutbox = 100 << 10 })
-	a, b := s.actors[0], s.actors[1]
+	a, b := s.nodes[0], s.nodes[1]
 	s.down(a, b, "cut")
-	said := 0
+	acks := 0
 	for n := range 5000 {
 		a.fill(n, n+1)
 		a.Replicate(cartID(n), eventDelta(a.start, 1), func(holder uint64) {
-			said++
+			acks++
 			s.expectHeld(holder, cartID(n), vector{1: 1})
 		})
 		if backlog := a.link(b).BacklogBytes; backlog > 100<<10 {
@@ -72,14 +72,14 @@ func TestOverflowMarksThePeerAndRepairMakesItEqual(t *testing.T) {
 	s.run(5 * time.Second)
 	s.expectEqual(5000)
 	expect(t, "synced", a.Synced(), true)
-	if said == 0 || said > 4000 {
-		t.Errorf("%d of 5000 deltas are said to be held", said)
+	if acks == 0 || acks > 4000 {
+		t.Errorf("%d of 5000 deltas are said to be held", acks)
 	}
 }
 
 func TestRepairOfThousandsOfCarts(t *testing.T) {
-	s := newScene(t, 2)
-	a, b := s.actors[0], s.actors[1]
+	s := newTestCluster(t, 2)
+	a, b := s.nodes[0], s.nodes[1]
 	a.fill(0, 20_000)
 	b.fill(15_000, 30_000)
 	s.up(a, b)
@@ -91,12 +91,12 @@ func TestRepairOfThousandsOfCarts(t *testing.T) {
 	if s.largest > MaxFrame {
 		t.Errorf("a frame of %d bytes", s.largest)
 	}
-	if s.backlog > 2*stateRoom {
+	if s.backlog > 2*stateWindow {
 		t.Errorf("a backlog of %d bytes", s.backlog)
 	}
 }
 
-func TestWhoIsSyncedHasEverything(t *testing.T) {
+func TestSyncedNodeHasAllCarts(t *testing.T) {
 	padding = make([]byte, 100<<10) // the states do not fit into an outbox at once
 	defer func() { padding = make([]byte, 300) }()
 	const n = 60
@@ -109,12 +109,12 @@ func TestWhoIsSyncedHasEverything(t *testing.T) {
 		{"both have something", n / 2, n / 4},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			s := newScene(t, 2)
-			a, b := s.actors[0], s.actors[1]
+			s := newTestCluster(t, 2)
+			a, b := s.nodes[0], s.nodes[1]
 			a.fill(0, test.here)
 			b.fill(test.from, n)
-			s.carry = func(_, _ *actor, frame []byte) [][]byte {
-				for _, x := range s.actors {
+			s.intercept = func(_, _ *testNode, frame []byte) [][]byte {
+				for _, x := range s.nodes {
 					if x.Synced() && len(x.carts.carts) < n {
 						t.Fatalf("%s is synced, with %d of %d carts", x.name, len(x.carts.carts), n)
 					}
@@ -154,8 +154,8 @@ func TestRepairOfASlotWithMoreCartsThanAListing(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s := newScene(t, 2)
-			a, b := s.actors[0], s.actors[1]
+			s := newTestCluster(t, 2)
+			a, b := s.nodes[0], s.nodes[1]
 			for i, id := range oneSlot(n) {
 				atA, atB := test.at(i)
 				if atA {
@@ -176,24 +176,24 @@ func TestRepairOfASlotWithMoreCartsThanAListing(t *testing.T) {
 
 func TestUnseededNodeIsNotCompared(t *testing.T) {
 	for _, unseeded := range []int{0, 1} {
-		s := newScene(t, 2)
-		s.actors[unseeded].carts.seeded = false
-		s.actors[1-unseeded].fill(0, 10)
-		s.actors[1-unseeded].carts.save(10)
+		s := newTestCluster(t, 2)
+		s.nodes[unseeded].carts.seeded = false
+		s.nodes[1-unseeded].fill(0, 10)
+		s.nodes[1-unseeded].carts.save(10)
 		s.connect()
 		s.run(5 * time.Second)
-		for _, a := range s.actors {
+		for _, a := range s.nodes {
 			expect(t, "synced", a.Synced(), false)
 			expect(t, "states", a.carts.states, 0)
 		}
-		holders := s.actors[0].change(cartID(100)) // all else works
+		holders := s.nodes[0].change(cartID(100)) // all else works
 		s.settle()
 		expect(t, "holders", *holders, []uint64{2})
 
-		s.actors[unseeded].carts.seeded = true
+		s.nodes[unseeded].carts.seeded = true
 		s.run(3 * time.Second)
 		s.expectEqual(11)
-		for _, a := range s.actors {
+		for _, a := range s.nodes {
 			expect(t, "synced", a.Synced(), true)
 		}
 	}
@@ -203,17 +203,17 @@ func TestUnseededNodeIsNotCompared(t *testing.T) {
 func TestSlotsThatAreNotSeededAreLeftForLater(t *testing.T) {
 	for unseeded := range 2 {
 		s := connected(t, 2)
-		a, b := s.actors[0], s.actors[1]
+		a, b := s.nodes[0], s.nodes[1]
 		s.down(a, b, "cut")
 		late := slotSet{}
 		for n := range 50 {
 			late.add(slots.Of(cartID(n)))
 		}
-		s.actors[unseeded].carts.unseeded = late
+		s.nodes[unseeded].carts.unseeded = late
 		a.fill(0, 100)
 		a.carts.save(100) // else they are given all the same
-		a.needSync(a.peer(b.start), "the test says so")
-		b.needSync(b.peer(a.start), "the test says so")
+		a.markNeedsSyncLocked(a.peerLocked(b.start), "the test says so")
+		b.markNeedsSyncLocked(b.peerLocked(a.start), "the test says so")
 		s.up(a, b)
 		s.run(5 * time.Second)
 		for n := range 100 {
@@ -222,7 +222,7 @@ func TestSlotsThatAreNotSeededAreLeftForLater(t *testing.T) {
 			}
 		}
 		expect(t, "synced", []bool{a.Synced(), b.Synced()}, []bool{false, false})
-		s.actors[unseeded].carts.unseeded = slotSet{}
+		s.nodes[unseeded].carts.unseeded = slotSet{}
 		s.run(3 * time.Second)
 		s.expectEqual(100)
 		expect(t, "synced", []bool{a.Synced(), b.Synced()}, []bool{true, true})
@@ -231,22 +231,22 @@ func TestSlotsThatAreNotSeededAreLeftForLater(t *testing.T) {
 
 func TestCartsThatCannotBeLoadedAreLeftForLater(t *testing.T) {
 	for broken := range 2 {
-		s := newScene(t, 2)
-		s.actors[broken].carts.broken = true
-		for _, a := range s.actors {
+		s := newTestCluster(t, 2)
+		s.nodes[broken].carts.broken = true
+		for _, a := range s.nodes {
 			a.fill(0, 10)
 		}
 		s.connect()
 		for range 500 {
 			s.run(10 * time.Millisecond)
-			for _, a := range s.actors {
+			for _, a := range s.nodes {
 				expect(t, "synced", a.Synced(), false)
 			}
 		}
-		s.actors[broken].carts.broken = false
+		s.nodes[broken].carts.broken = false
 		s.run(5 * time.Second)
 		s.expectEqual(10)
-		for _, a := range s.actors {
+		for _, a := range s.nodes {
 			expect(t, "synced", a.Synced(), true)
 		}
 	}
@@ -254,23 +254,23 @@ func TestCartsThatCannotBeLoadedAreLeftForLater(t *testing.T) {
 
 func TestStatesThatCannotBeLoadedAreLeftForLater(t *testing.T) {
 	for broken := range 2 {
-		s := newScene(t, 2)
-		s.actors[broken].carts.stateless = true
-		s.actors[broken].fill(0, 10)
+		s := newTestCluster(t, 2)
+		s.nodes[broken].carts.stateless = true
+		s.nodes[broken].fill(0, 10)
 		s.connect()
 		for range 500 {
 			s.run(10 * time.Millisecond)
-			for _, a := range s.actors {
+			for _, a := range s.nodes {
 				expect(t, "synced", a.Synced(), false)
 			}
 		}
-		s.actors[broken].carts.stateless = false
+		s.nodes[broken].carts.stateless = false
 		s.run(5 * time.Second)
 		s.expectEqual(10)
 	}
 }
 
-func TestOneSessionAtATimeAPeer(t *testing.T) {
+func TestOneSessionPerPeer(t *testing.T) {
 	p := &peer{up: true}
 	p.repairAt = noon
 	open := func(after time.Duration, want bool) {
@@ -281,16 +281,16 @@ func TestOneSessionAtATimeAPeer(t *testing.T) {
 	open(0, true)
 	p.serving, p.served = 1, noon
 	open(time.Second, false)
-	open(repairGiveUp+1, true) // the peer gave up
+	open(localSessionTimeout+1, true) // the peer gave up
 	p.serving, p.session = 0, &session{}
 	open(time.Second, false)
 	p.session, p.up = nil, false
 	open(time.Second, false)
 }
 
-func TestWhatNobodyToldOfIsFoundInTime(t *testing.T) {
+func TestRoutineRepairFindsUnreportedDifferences(t *testing.T) {
 	s := connected(t, 3)
-	s.actors[1].fill(0, 3)
+	s.nodes[1].fill(0, 3)
 	s.run(5 * time.Second)
 	s.expectEqual(3)
 }
@@ -298,11 +298,11 @@ func TestWhatNobodyToldOfIsFoundInTime(t *testing.T) {
 func TestRoutineSessionsTakePeersInTurn(t *testing.T) {
 	const peers = 2
 	s := connected(t, 1+peers)
-	a := s.actors[0]
+	a := s.nodes[0]
 	load := func(d time.Duration) { // no link is idle
 		const step = repairEvery / 2
 		for range d / step {
-			for _, from := range s.actors {
+			for _, from := range s.nodes {
 				from.change(cartID(0))
 			}
 			s.run(step)
@@ -310,8 +310,8 @@ func TestRoutineSessionsTakePeersInTurn(t *testing.T) {
 	}
 	load(routineEvery)
 	for range 8 {
-		before := make(map[*actor]uint64)
-		for _, b := range s.actors[1:] {
+		before := make(map[*testNode]uint64)
+		for _, b := range s.nodes[1:] {
 			before[b] = a.link(b).Counters.Repairs
 		}
 		load(peers * routineEvery)
@@ -323,7 +323,7 @@ func TestRoutineSessionsTakePeersInTurn(t *testing.T) {
 
 func TestRepairGoesOnUnderLoad(t *testing.T) {
 	s := connected(t, 2)
-	a, b := s.actors[0], s.actors[1]
+	a, b := s.nodes[0], s.nodes[1]
 	a.fill(0, 10)
 	s.run(time.Millisecond)
 	for n := range 1200 { // never idle
@@ -357,10 +357,10 @@ func TestSuccessor(t *testing.T) {
 }
 
 // random is a run of a scene under faults that rapid draws.
-func random(t *rapid.T, s *scene) {
+func runRandomFaults(t *rapid.T, s *testCluster) {
 	faults := true
 	s.redial = true
-	s.carry = func(_, _ *actor, frame []byte) [][]byte {
+	s.intercept = func(_, _ *testNode, frame []byte) [][]byte {
 		if !faults {
 			return [][]byte{frame}
 		}
@@ -372,7 +372,7 @@ func random(t *rapid.T, s *scene) {
 		}
 		return [][]byte{frame}
 	}
-	draw := func(what string) *actor { return s.actors[rapid.IntRange(0, len(s.actors)-1).Draw(t, what)] }
+	draw := func(what string) *testNode { return s.nodes[rapid.IntRange(0, len(s.nodes)-1).Draw(t, what)] }
 	cart := func() [16]byte { return cartID(rapid.IntRange(0, 9).Draw(t, "cart")) }
 	steps := rapid.IntRange(1, 60).Draw(t, "steps")
 	for range steps {
@@ -409,16 +409,16 @@ func random(t *rapid.T, s *scene) {
 		}
 	}
 	faults, s.redial = false, true
-	for _, a := range s.actors {
+	for _, a := range s.nodes {
 		a.carts.broken, a.carts.seeded = false, true
 	}
 }
 
 // reorder swaps the first frames on each way from a node.
-func reorder(a *actor) {
+func reorder(a *testNode) {
 	a.work()
 	a.write()
-	for _, b := range a.scene.actors {
+	for _, b := range a.cluster.nodes {
 		if frames := a.wire[b.start]; len(frames) > 1 {
 			frames[0], frames[1] = frames[1], frames[0]
 		}
@@ -428,14 +428,14 @@ func reorder(a *actor) {
 func TestAllAreEqualAfterFaults(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		outbox := rapid.SampledFrom([]int{0, 4 << 10}).Draw(r, "outbox")
-		s := newScene(r, 3, func(o *CoreOptions) { o.MaxOutbox = outbox })
+		s := newTestCluster(r, 3, func(o *CoreOptions) { o.MaxOutbox = outbox })
 		s.connect()
-		random(r, s)
+		runRandomFaults(r, s)
 		for range 15 { // a stale link is found after 3 s, and a stuck session after 10 s
 			s.run(time.Second)
 		}
 		s.expectEqual(-1)
-		for _, a := range s.actors {
+		for _, a := range s.nodes {
 			expect(r, "synced", a.Synced(), true)
 		}
 	})
@@ -445,9 +445,9 @@ func TestEqualInputsHaveEqualOutputs(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		seed := rapid.IntRange(1, 1<<30).Draw(r, "seed")
 		script := rapid.Custom(func(r *rapid.T) uint64 {
-			s := newScene(r, 3)
+			s := newTestCluster(r, 3)
 			s.connect()
-			random(r, s)
+			runRandomFaults(r, s)
 			s.run(3 * time.Second)
 			return s.trace
 		})

@@ -18,13 +18,13 @@ func (c *Core) Replicate(id [16]byte, delta []byte, held func(holder uint64)) {
 	slot := slots.Of(id)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.keepForOwners(slot)
-	c.toHolders(slot, func(p *peer) { c.offer(p, entry{encoded: encoded, held: held}, time.Time{}) })
+	c.keepForOwnersLocked(slot)
+	c.eachHolderLocked(slot, func(p *peer) { c.offerLocked(p, entry{encoded: encoded, held: held}, time.Time{}) })
 }
 
 // toHolders calls send with each peer that is to hold what is in a slot: its owners, live or not, and as many
 // others as it takes to have enough that are live. The mutex is held.
-func (c *Core) toHolders(slot int, send func(*peer)) {
+func (c *Core) eachHolderLocked(slot int, send func(*peer)) {
 	at := &c.placement
 	live := 0
 	for _, i := range at.of(slot) {
@@ -33,14 +33,14 @@ func (c *Core) toHolders(slot int, send func(*peer)) {
 			continue
 		}
 		send(p)
-		if p.stays() {
+		if p.available() {
 			live++
 		}
 	}
 	if live >= c.o.Tolerate {
 		return
 	}
-	for _, s := range c.spares(slot) {
+	for _, s := range c.sparesLocked(slot) {
 		if live == c.o.Tolerate {
 			break
 		}
@@ -65,10 +65,10 @@ func (c *Core) Spread(id [16]byte, state []byte, held func(holder uint64)) {
 		sent, waits := s.peer.out.oldest()
 		return flag(waits && now.Sub(sent) >= lateAfter)
 	}
-	spares := c.spares(slots.Of(id))
+	spares := c.sparesLocked(slots.Of(id))
 	slices.SortStableFunc(spares, func(a, b site) int { return cmp.Compare(late(a), late(b)) })
 	for _, s := range spares[:min(len(spares), c.o.Tolerate)] {
-		c.offer(s.peer, entry{encoded: encoded, held: held}, time.Time{})
+		c.offerLocked(s.peer, entry{encoded: encoded, held: held}, time.Time{})
 	}
 }
 
@@ -80,12 +80,12 @@ func (c *Core) Mark(id [16]byte, watermark []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := c.o.Now()
-	soon := now.Add(gather)
-	c.toHolders(slots.Of(id), func(p *peer) {
+	soon := now.Add(batchDelay)
+	c.eachHolderLocked(slots.Of(id), func(p *peer) {
 		if len(encoded) > maxPiece {
-			c.offer(p, entry{encoded: encoded}, soon)
-		} else if c.makeRoom(p, len(encoded)) && p.out.pushWatermark(id, encoded, now, soon) {
-			c.wake(p)
+			c.offerLocked(p, entry{encoded: encoded}, soon)
+		} else if c.ensureCapacityLocked(p, len(encoded)) && p.out.pushWatermark(id, encoded, now, soon) {
+			c.wakeLocked(p)
 		}
 	})
 }
@@ -96,7 +96,7 @@ func (c *Core) Offer(peer uint64, id [16]byte, delta []byte) {
 	encoded := it.encode()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if p := c.linked(peer); p != nil {
-		c.offer(p, entry{encoded: encoded}, time.Time{})
+	if p := c.linkedLocked(peer); p != nil {
+		c.offerLocked(p, entry{encoded: encoded}, time.Time{})
 	}
 }

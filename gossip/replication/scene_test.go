@@ -18,14 +18,14 @@ import (
 // scene is a few Cores whose links are queues in memory and whose clock is a number. It does what Node
 // does, in an order that depends on nothing else: it runs jobs, calls Next only after Wake or the time
 // that Next told, and carries frames unless the test loses them.
-type scene struct {
+type testCluster struct {
 	t      tester
 	now    time.Time
-	actors []*actor // by start id, from 1 on
+	nodes  []*testNode // by start id, from 1 on
 	change []func(*CoreOptions)
 
 	// carry decides on a frame: it returns what arrives instead. Nil carries everything.
-	carry func(from, to *actor, frame []byte) [][]byte
+	intercept func(from, to *testNode, frame []byte) [][]byte
 	// redial brings links up again that were found stale.
 	redial bool
 	// wire is the version of the frames.
@@ -33,17 +33,17 @@ type scene struct {
 	// paddings are those of the carts that have another one than the usual.
 	paddings map[[16]byte][]byte
 	// ahead is what the clocks of nodes are that start now.
-	ahead time.Duration
+	clockOffset time.Duration
 	// latency is how long a frame is on its way.
 	latency time.Duration
 	// way returns the one that frames from a node to another take in place of that, or nil. It may be nil.
-	way func(from, to *actor) *narrowWay
+	pathFor func(from, to *testNode) *slowPath
 
-	frames   int // carried
-	largest  int // bytes of one
-	backlog  int // bytes, the most that were on their way from one node to another
-	trace    uint64
-	closings int
+	frames      int // carried
+	largest     int // bytes of one
+	backlog     int // bytes, the most that were on their way from one node to another
+	trace       uint64
+	linksClosed int
 }
 
 // tester is a testing.T or a rapid.T.
@@ -55,19 +55,19 @@ type tester interface {
 }
 
 // actor is a node of a scene.
-type actor struct {
+type testNode struct {
 	*Core
-	name  string
-	start uint64
-	self  Member
-	gone  bool
-	hangs bool          // its jobs do
-	ahead time.Duration // what the clock on its wall is
-	scene *scene
-	carts *eventCarts
-	jobs  []job // first come, first run; those of one peer are in order like this
-	ask   map[uint64]time.Time
-	wire  map[uint64][]flight // frames on their way to a peer
+	name        string
+	start       uint64
+	self        Member
+	gone        bool
+	hangs       bool          // its jobs do
+	clockOffset time.Duration // what the clock on its wall is
+	cluster     *testCluster
+	carts       *eventCarts
+	jobs        []job // first come, first run; those of one peer are in order like this
+	wakeAt      map[uint64]time.Time
+	wire        map[uint64][]flight // frames on their way to a peer
 }
 
 // flight is a frame and when it arrives.
@@ -82,42 +82,42 @@ type job struct {
 }
 
 // newScene returns a scene of n nodes without links that are members of one region.
-func newScene(t tester, n int, change ...func(*CoreOptions)) *scene {
-	s := &scene{t: t, now: time.UnixMilli(1_700_000_000_000), change: change, wire: MaxWire}
+func newTestCluster(t tester, n int, change ...func(*CoreOptions)) *testCluster {
+	s := &testCluster{t: t, now: time.UnixMilli(1_700_000_000_000), change: change, wire: MaxWire}
 	for i := range n {
 		s.add(memberOf(uint64(i + 1)))
 	}
-	s.meet()
+	s.syncMembers()
 	return s
 }
 
 // add starts a node, which nobody has heard of yet.
-func (s *scene) add(m Member) *actor {
-	a := &actor{name: m.Name, start: m.Start, self: m, scene: s, ahead: s.ahead, ask: map[uint64]time.Time{}, wire: map[uint64][]flight{}}
-	a.carts = &eventCarts{actor: a, carts: map[[16]byte]vector{}, seeded: true}
+func (s *testCluster) add(m Member) *testNode {
+	a := &testNode{name: m.Name, start: m.Start, self: m, cluster: s, clockOffset: s.clockOffset, wakeAt: map[uint64]time.Time{}, wire: map[uint64][]flight{}}
+	a.carts = &eventCarts{node: a, carts: map[[16]byte]vector{}, seeded: true}
 	o := CoreOptions{
 		Self: m, Carts: a.carts, Replicas: 3, Tolerate: 1, Logger: slog.New(slog.DiscardHandler),
 		Now:   func() time.Time { return s.now },
-		Wall:  func() time.Time { return s.now.Add(a.ahead) },
+		Wall:  func() time.Time { return s.now.Add(a.clockOffset) },
 		Rand:  rand.New(rand.NewPCG(1, m.Start)),
 		Spawn: func(peer uint64, run func(context.Context)) { a.jobs = append(a.jobs, job{peer, run}) },
-		Wake:  func(peer uint64) { a.ask[peer] = s.now },
+		Wake:  func(peer uint64) { a.wakeAt[peer] = s.now },
 	}
 	for _, f := range s.change {
 		f(&o)
 	}
 	a.Core = NewCore(o)
-	s.actors = append(s.actors, a)
+	s.nodes = append(s.nodes, a)
 	return a
 }
 
 // live returns the nodes that are not gone.
-func (s *scene) live() []*actor {
-	return slices.DeleteFunc(slices.Clone(s.actors), func(a *actor) bool { return a.gone })
+func (s *testCluster) live() []*testNode {
+	return slices.DeleteFunc(slices.Clone(s.nodes), func(a *testNode) bool { return a.gone })
 }
 
 // meet tells all nodes of a region of each other.
-func (s *scene) meet() {
+func (s *testCluster) syncMembers() {
 	members := map[string][]Member{}
 	for _, a := range s.live() {
 		members[a.self.Region] = append(members[a.self.Region], a.self)
@@ -128,21 +128,21 @@ func (s *scene) meet() {
 }
 
 // turn makes a node tell of another state.
-func (s *scene) turn(a *actor, state MemberState) {
+func (s *testCluster) setState(a *testNode, state MemberState) {
 	a.self.State = state
 	a.SetDraining(state == Draining)
-	s.meet()
+	s.syncMembers()
 }
 
 // end ends a node, which says nothing of it.
-func (s *scene) end(a *actor) {
+func (s *testCluster) kill(a *testNode) {
 	for _, b := range s.live() {
-		if b != a && a.linked(b.start) != nil {
+		if b != a && a.linkedLocked(b.start) != nil {
 			s.down(a, b, "end")
 		}
 	}
 	a.gone, a.jobs = true, nil
-	s.meet()
+	s.syncMembers()
 }
 
 // memberOf returns the member of a scene that has a start id.
@@ -152,11 +152,11 @@ func memberOf(start uint64) Member {
 }
 
 // connected returns a scene of n nodes that are linked and in sync.
-func connected(t tester, n int, change ...func(*CoreOptions)) *scene {
-	s := newScene(t, n, change...)
+func connected(t tester, n int, change ...func(*CoreOptions)) *testCluster {
+	s := newTestCluster(t, n, change...)
 	s.connect()
 	s.run(3 * time.Second)
-	for _, a := range s.actors {
+	for _, a := range s.nodes {
 		if !a.Synced() {
 			t.Fatalf("%s is not synced: %+v", a.name, a.Status())
 		}
@@ -165,19 +165,19 @@ func connected(t tester, n int, change ...func(*CoreOptions)) *scene {
 }
 
 // connect links all pairs of a region that are not linked.
-func (s *scene) connect() {
+func (s *testCluster) connect() {
 	live := s.live()
 	for i, a := range live {
 		for _, b := range live[i+1:] {
-			if a.self.Region == b.self.Region && a.linked(b.start) == nil {
+			if a.self.Region == b.self.Region && a.linkedLocked(b.start) == nil {
 				s.up(a, b)
 			}
 		}
 	}
 }
 
-func (s *scene) up(a, b *actor) {
-	for _, pair := range [][2]*actor{{a, b}, {b, a}} {
+func (s *testCluster) up(a, b *testNode) {
+	for _, pair := range [][2]*testNode{{a, b}, {b, a}} {
 		if err := pair[0].Up(pair[1].self, s.wire); err != nil {
 			s.t.Fatalf("%v", err)
 		}
@@ -185,29 +185,29 @@ func (s *scene) up(a, b *actor) {
 }
 
 // down closes a link; what is on the way is lost.
-func (s *scene) down(a, b *actor, why string) {
-	for _, pair := range [][2]*actor{{a, b}, {b, a}} {
+func (s *testCluster) down(a, b *testNode, reason string) {
+	for _, pair := range [][2]*testNode{{a, b}, {b, a}} {
 		delete(pair[0].wire, pair[1].start)
-		delete(pair[0].ask, pair[1].start)
-		pair[0].Down(pair[1].start, errors.New(why))
+		delete(pair[0].wakeAt, pair[1].start)
+		pair[0].Down(pair[1].start, errors.New(reason))
 	}
-	s.closings++
+	s.linksClosed++
 }
 
-func (s *scene) actor(start uint64) *actor { return s.actors[start-1] }
+func (s *testCluster) node(start uint64) *testNode { return s.nodes[start-1] }
 
 // settle lets happen all that can without the passing of time.
-func (s *scene) settle() {
+func (s *testCluster) settle() {
 	for steps := 0; ; steps++ {
 		if steps == 1_000_000 {
 			s.t.Fatalf("this does not end")
 		}
 		progress := false
-		for _, a := range s.actors {
+		for _, a := range s.nodes {
 			progress = a.work() || progress
 			progress = a.write() || progress
 		}
-		for _, a := range s.actors {
+		for _, a := range s.nodes {
 			progress = a.deliver() || progress
 		}
 		if !progress {
@@ -217,7 +217,7 @@ func (s *scene) settle() {
 }
 
 // run lets time pass, in steps of a millisecond.
-func (s *scene) run(d time.Duration) {
+func (s *testCluster) run(d time.Duration) {
 	for end := s.now.Add(d); ; {
 		s.settle()
 		if !s.now.Before(end) {
@@ -231,10 +231,10 @@ func (s *scene) run(d time.Duration) {
 }
 
 // next returns the next millisecond in which something may happen, end at the latest.
-func (s *scene) next(end time.Time) time.Time {
+func (s *testCluster) next(end time.Time) time.Time {
 	soonest := s.now.Add(time.Duration(10-s.now.UnixMilli()%10) * time.Millisecond) // the next tick
-	for _, a := range s.actors {
-		for _, at := range a.ask {
+	for _, a := range s.nodes {
+		for _, at := range a.wakeAt {
 			if at = at.Add(time.Millisecond - 1).Truncate(time.Millisecond); at.After(s.now) && at.Before(soonest) {
 				soonest = at
 			}
@@ -251,11 +251,11 @@ func (s *scene) next(end time.Time) time.Time {
 	return soonest
 }
 
-func (s *scene) tick() {
+func (s *testCluster) tick() {
 	for _, a := range s.live() {
 		for _, stale := range a.Tick() {
-			if a.linked(stale) != nil {
-				s.down(a, s.actor(stale), "stale")
+			if a.linkedLocked(stale) != nil {
+				s.down(a, s.node(stale), "stale")
 			}
 		}
 	}
@@ -265,54 +265,54 @@ func (s *scene) tick() {
 }
 
 // work runs the oldest job.
-func (a *actor) work() bool {
+func (a *testNode) work() bool {
 	if len(a.jobs) == 0 || a.hangs {
 		return false
 	}
 	next := a.jobs[0]
 	a.jobs = a.jobs[1:]
-	next.run(a.scene.t.Context())
+	next.run(a.cluster.t.Context())
 	return true
 }
 
 // write asks for the frames whose time has come.
-func (a *actor) write() (wrote bool) {
-	for _, b := range a.scene.actors {
-		at, asked := a.ask[b.start]
-		if !asked || at.After(a.scene.now) {
+func (a *testNode) write() (wrote bool) {
+	for _, b := range a.cluster.nodes {
+		at, asked := a.wakeAt[b.start]
+		if !asked || at.After(a.cluster.now) {
 			continue
 		}
-		delete(a.ask, b.start)
-		if p := a.linked(b.start); p != nil {
-			a.scene.backlog = max(a.scene.backlog, p.out.bytes)
+		delete(a.wakeAt, b.start)
+		if p := a.linkedLocked(b.start); p != nil {
+			a.cluster.backlog = max(a.cluster.backlog, p.out.bytes)
 		}
 		for {
 			frame, again := a.Next(b.start, nil)
 			if again > 0 {
-				a.ask[b.start] = a.scene.now.Add(again)
+				a.wakeAt[b.start] = a.cluster.now.Add(again)
 			}
 			if len(frame) == 0 {
 				break
 			}
 			wrote = true
-			a.scene.note(a, b, frame)
-			a.wire[b.start] = append(a.wire[b.start], flight{frame, a.scene.arrival(a, b, len(frame))})
+			a.cluster.recordFrame(a, b, frame)
+			a.wire[b.start] = append(a.wire[b.start], flight{frame, a.cluster.arrival(a, b, len(frame))})
 		}
 	}
 	return wrote
 }
 
 // arrival returns when a frame arrives that is sent now.
-func (s *scene) arrival(from, to *actor, bytes int) time.Time {
-	if s.way != nil {
-		if w := s.way(from, to); w != nil {
-			return w.pass(bytes, s.now)
+func (s *testCluster) arrival(from, to *testNode, bytes int) time.Time {
+	if s.pathFor != nil {
+		if w := s.pathFor(from, to); w != nil {
+			return w.send(bytes, s.now)
 		}
 	}
 	return s.now.Add(s.latency)
 }
 
-func (s *scene) note(from, to *actor, frame []byte) {
+func (s *testCluster) recordFrame(from, to *testNode, frame []byte) {
 	s.frames++
 	s.largest = max(s.largest, len(frame))
 	s.trace = mix(s.trace ^ from.start<<8 ^ to.start)
@@ -320,20 +320,20 @@ func (s *scene) note(from, to *actor, frame []byte) {
 }
 
 // deliver hands over one frame for each link.
-func (a *actor) deliver() (delivered bool) {
-	for _, b := range a.scene.actors {
+func (a *testNode) deliver() (delivered bool) {
+	for _, b := range a.cluster.nodes {
 		frames := a.wire[b.start]
-		if len(frames) == 0 || frames[0].at.After(a.scene.now) {
+		if len(frames) == 0 || frames[0].at.After(a.cluster.now) {
 			continue
 		}
 		a.wire[b.start] = frames[1:]
 		arrive := [][]byte{frames[0].frame}
-		if a.scene.carry != nil {
-			arrive = a.scene.carry(a, b, frames[0].frame)
+		if a.cluster.intercept != nil {
+			arrive = a.cluster.intercept(a, b, frames[0].frame)
 		}
 		for _, frame := range arrive {
 			if err := b.Receive(a.start, frame); err != nil && !errors.Is(err, errDown) {
-				a.scene.t.Fatalf("%s from %s: %v", b.name, a.name, err)
+				a.cluster.t.Fatalf("%s from %s: %v", b.name, a.name, err)
 			}
 		}
 		delivered = true
@@ -342,69 +342,69 @@ func (a *actor) deliver() (delivered bool) {
 }
 
 // link returns what a shows of its link with b.
-func (a *actor) link(b *actor) LinkStatus {
+func (a *testNode) link(b *testNode) LinkStatus {
 	for _, l := range a.Status().Links {
 		if l.Start == b.start {
 			return l
 		}
 	}
-	a.scene.t.Fatalf("%s knows nothing of %s", a.name, b.name)
+	a.cluster.t.Fatalf("%s knows nothing of %s", a.name, b.name)
 	return LinkStatus{}
 }
 
 // owners returns the indices of the actors that own a cart in their own view, in the order of their ranks.
-func (s *scene) owners(id [16]byte) (owners []int) {
-	for i, a := range s.actors {
+func (s *testCluster) owners(id [16]byte) (owners []int) {
+	for i, a := range s.nodes {
 		if a.ownsSlot(slots.Of(id)) {
 			owners = append(owners, i)
 		}
 	}
-	slices.SortFunc(owners, func(i, j int) int { return s.actors[i].Rank(id) - s.actors[j].Rank(id) })
+	slices.SortFunc(owners, func(i, j int) int { return s.nodes[i].Rank(id) - s.nodes[j].Rank(id) })
 	return owners
 }
 
 // expectEqual fails unless all nodes have the same carts, n of them if n is not negative.
-func (s *scene) expectEqual(n int) {
+func (s *testCluster) expectEqual(n int) {
 	s.t.Helper()
-	first := s.actors[0].carts
+	first := s.nodes[0].carts
 	if n >= 0 && len(first.carts) != n {
-		s.t.Errorf("%s has %d carts, not %d", s.actors[0].name, len(first.carts), n)
+		s.t.Errorf("%s has %d carts, not %d", s.nodes[0].name, len(first.carts), n)
 	}
-	for _, a := range s.actors[1:] {
+	for _, a := range s.nodes[1:] {
 		if *a.carts.Digests() == *first.Digests() {
 			continue
 		}
 		for id, v := range first.carts {
 			if !bytes.Equal(v.encode(), a.carts.carts[id].encode()) {
-				s.t.Errorf("%x is %v at %s and %v at %s", id, v, s.actors[0].name, a.carts.carts[id], a.name)
+				s.t.Errorf("%x is %v at %s and %v at %s", id, v, s.nodes[0].name, a.carts.carts[id], a.name)
 				break
 			}
 		}
-		s.t.Errorf("%s has %d carts, %s %d", s.actors[0].name, len(first.carts), a.name, len(a.carts.carts))
+		s.t.Errorf("%s has %d carts, %s %d", s.nodes[0].name, len(first.carts), a.name, len(a.carts.carts))
 	}
 }
 
 // eventCarts are carts of which nothing is known but how many events of each author they have.
 type eventCarts struct {
-	actor  *actor
+	node   *testNode
 	carts  map[[16]byte]vector
 	slots  [Slots][][16]byte // their ids, in order
 	seeded bool
 	stored map[[16]byte]bool // carts of which the database lacks nothing
 
-	refuse    func(id [16]byte) bool // payloads that are refused
-	filed     bool                   // nothing is in memory
-	broken    bool                   // nothing can be loaded
-	stateless bool                   // no payload can be made of a cart
-	tolerant  bool                   // payloads and vectors that are not from a test are taken
-	marks     []string
-	lost      []uint64
-	delivered int // payloads
-	states    int // of these, whole carts
-	arrived   int // of these, from another region
-	asked     int // of these, such as are not durable there
-	vectors   int // calls of Vector
-	reloads   int // looks into the file
+	reject     func(id [16]byte) bool // payloads that are refused
+	onDiskOnly bool                   // nothing is in memory
+	broken     bool                   // nothing can be loaded
+	stateless  bool                   // no payload can be made of a cart
+	tolerant   bool                   // payloads and vectors that are not from a test are taken
+	marks      []string
+	lost       []uint64
+	delivered  int // payloads
+	states     int // of these, whole carts
+	arrived    int // of these, from another region
+	nonDurable int // of these, such as are not durable there
+	vectors    int // calls of Vector
+	reloads    int // looks into the file
 
 	keeps     int // calls of Keep
 	own, held slotSet
@@ -440,7 +440,7 @@ func (v vector) covers(w vector) bool {
 
 // change makes an event, replicates it, and returns where the start ids go that are said to hold it.
 // That they do is checked as they come.
-func (a *actor) change(id [16]byte) *[]uint64 {
+func (a *testNode) change(id [16]byte) *[]uint64 {
 	v := a.carts.carts[id]
 	v[a.start]++
 	a.carts.put(id, v)
@@ -449,15 +449,15 @@ func (a *actor) change(id [16]byte) *[]uint64 {
 	alone[a.start] = v[a.start]
 	a.Replicate(id, eventDelta(a.start, v[a.start]), func(holder uint64) {
 		*holders = append(*holders, holder)
-		a.scene.expectHeld(holder, id, alone)
+		a.cluster.expectHeld(holder, id, alone)
 	})
 	return holders
 }
 
-func (s *scene) expectHeld(holder uint64, id [16]byte, v vector) {
+func (s *testCluster) expectHeld(holder uint64, id [16]byte, v vector) {
 	s.t.Helper()
-	if !s.actor(holder).carts.carts[id].covers(v) {
-		s.t.Errorf("%x: %s is said to hold %v and has %v", id, s.actor(holder).name, v, s.actor(holder).carts.carts[id])
+	if !s.node(holder).carts.carts[id].covers(v) {
+		s.t.Errorf("%x: %s is said to hold %v and has %v", id, s.node(holder).name, v, s.node(holder).carts.carts[id])
 	}
 }
 
@@ -466,9 +466,9 @@ func eventDelta(author, n uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte{byte(author)}, n)
 }
 
-func (c *eventCarts) Deliver(_ uint64, id [16]byte, payload []byte) (held, lacks bool) {
+func (c *eventCarts) Deliver(_ uint64, id [16]byte, payload []byte) (held, needsState bool) {
 	c.delivered++
-	if c.refuse != nil && c.refuse(id) {
+	if c.reject != nil && c.reject(id) {
 		return false, false
 	}
 	if c.tolerant {
@@ -491,10 +491,10 @@ func (c *eventCarts) Deliver(_ uint64, id [16]byte, payload []byte) (held, lacks
 	return true, false
 }
 
-func (c *eventCarts) Arrive(_ string, durable bool, id [16]byte, payload []byte) (held, lacks bool) {
+func (c *eventCarts) Arrive(_ string, durable bool, id [16]byte, payload []byte) (held, needsState bool) {
 	c.arrived++
 	if !durable {
-		c.asked++
+		c.nonDurable++
 	}
 	return c.Deliver(0, id, payload)
 }
@@ -505,11 +505,11 @@ func (c *eventCarts) Mark(from uint64, id [16]byte, mark []byte) {
 
 func (c *eventCarts) Recall(id [16]byte) ([]byte, bool) {
 	v, known := c.carts[id]
-	return v.encode(), known && !c.filed
+	return v.encode(), known && !c.onDiskOnly
 }
 
 func (c *eventCarts) Reload(id [16]byte) func(context.Context) ([]byte, bool) {
-	if !c.filed {
+	if !c.onDiskOnly {
 		return nil
 	}
 	return func(context.Context) ([]byte, bool) {
@@ -648,11 +648,11 @@ func (c *eventCarts) State(_ context.Context, id [16]byte) ([]byte, func(uint64)
 	if !known {
 		return nil, nil, nil
 	}
-	pad, special := c.actor.scene.paddings[id]
+	pad, special := c.node.cluster.paddings[id]
 	if !special {
 		pad = padding
 	}
-	return append(v.encode(), pad...), func(holder uint64) { c.actor.scene.expectHeld(holder, id, v) }, nil
+	return append(v.encode(), pad...), func(holder uint64) { c.node.cluster.expectHeld(holder, id, v) }, nil
 }
 
 func (c *eventCarts) Durable(ctx context.Context, id [16]byte) ([]byte, error) {

@@ -5,43 +5,43 @@ import (
 )
 
 // offer puts an encoded item into the outbox of a peer, if there is room. The mutex is held.
-func (c *Core) offer(p *peer, e entry, due time.Time) {
-	if c.makeRoom(p, len(e.encoded)) {
-		c.send(p, e, due)
+func (c *Core) offerLocked(p *peer, e entry, due time.Time) {
+	if c.ensureCapacityLocked(p, len(e.encoded)) {
+		c.sendLocked(p, e, due)
 	}
 }
 
 // send puts an encoded item into the outbox of a peer, in parts where it is long. The mutex is held.
-func (c *Core) send(p *peer, e entry, due time.Time) {
+func (c *Core) sendLocked(p *peer, e entry, due time.Time) {
 	e.at = c.o.Now()
 	switch {
 	case len(e.encoded) > MaxPayload:
 		p.counters.Dropped++
 	case len(e.encoded) > maxPiece:
 		p.out.pushParts(e, due)
-		c.wake(p)
+		c.wakeLocked(p)
 	case p.out.push(e, due):
-		c.wake(p)
+		c.wakeLocked(p)
 	}
 }
 
 // makeRoom reports whether there is room for an encoded item of so many bytes, after it has dropped
 // what waits where there was none. What repair sends goes without: it bounds itself.
-func (c *Core) makeRoom(p *peer, encoded int) bool {
-	if p.out.room(encoded) {
+func (c *Core) ensureCapacityLocked(p *peer, encoded int) bool {
+	if p.out.hasCapacity(encoded) {
 		return true
 	}
 	p.counters.Overflows++
 	p.counters.Dropped += uint64(p.out.dropWaiting())
-	c.noteLossVia(p)
+	c.noteLossViaLocked(p)
 	if !p.remoteBridge {
-		c.abandonSessions(p)
-		c.needSync(p, "the outbox is full")
+		c.abandonSessionsLocked(p)
+		c.markNeedsSyncLocked(p, "the outbox is full")
 	}
-	return p.out.room(encoded)
+	return p.out.hasCapacity(encoded)
 }
 
-func (c *Core) wake(p *peer) {
+func (c *Core) wakeLocked(p *peer) {
 	if p.up {
 		c.o.Wake(p.start)
 	}
@@ -52,26 +52,26 @@ func (c *Core) wake(p *peer) {
 func (c *Core) Next(start uint64, b []byte) (frame []byte, again time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p := c.linked(start)
+	p := c.linkedLocked(start)
 	if p == nil {
 		return b, 0
 	}
 	now := c.o.Now()
-	beat := !now.Before(p.beatAt)
+	beat := !now.Before(p.heartbeatAt)
 	full, again := p.out.ready(now)
 	if !full && !beat && !p.in.ackDue && p.echo == 0 {
 		return b, again
 	}
-	full = p.out.open()
+	full = p.out.canSend()
 
 	h := header{wire: p.wire, acked: p.out.acked(), echo: p.echo, draining: c.draining}
-	h.ack, h.refused = p.in.acknowledgement()
+	h.ack, h.rejections = p.in.acknowledgement()
 	if full {
 		h.seq = p.out.seq + 1
 		p.exchanged = now
 	}
 	if beat {
-		h.clock, h.ran, h.clockSet = c.beat(p, now), uint64(p.ran), c.wasSet(now, c.o.Wall())
+		h.clock, h.uptime, h.clockStepped = c.heartbeatLocked(p, now), uint64(p.uptime), c.clockSteppedLocked(now, c.o.Wall())
 	}
 	p.in.ackDue, p.echo = false, 0
 
@@ -89,8 +89,8 @@ func (c *Core) Next(start uint64, b []byte) (frame []byte, again time.Duration) 
 }
 
 // beat returns the clock to be sent.
-func (c *Core) beat(p *peer, now time.Time) uint64 {
-	p.beatAt = now.Add(beatEvery)
+func (c *Core) heartbeatLocked(p *peer, now time.Time) uint64 {
+	p.heartbeatAt = now.Add(heartbeatEvery)
 	p.clock = uint64(max(1, c.o.Wall().UnixMilli()))
 	p.clockAt = now
 	if p.unechoed.IsZero() {
@@ -100,10 +100,10 @@ func (c *Core) beat(p *peer, now time.Time) uint64 {
 }
 
 // sendItem sends an item of repair. The mutex is held.
-func (c *Core) sendItem(p *peer, it item) {
+func (c *Core) sendItemLocked(p *peer, it item) {
 	if p.region != nil {
-		c.sendRemote(p, it, 0)
+		c.sendRemoteLocked(p, it, 0)
 		return
 	}
-	c.send(p, entry{encoded: it.encode()}, time.Time{})
+	c.sendLocked(p, entry{encoded: it.encode()}, time.Time{})
 }

@@ -51,11 +51,11 @@ func (s *slotSet) or(t *slotSet) (either slotSet) {
 }
 
 // without returns the slots of s that are not in t.
-func (s *slotSet) without(t *slotSet) (rest slotSet) {
-	for i := range rest {
-		rest[i] = s[i] &^ t[i]
+func (s *slotSet) without(t *slotSet) (diff slotSet) {
+	for i := range diff {
+		diff[i] = s[i] &^ t[i]
 	}
-	return rest
+	return diff
 }
 
 // all returns the slots of the set in ascending order.
@@ -72,7 +72,7 @@ func (s *slotSet) all() iter.Seq[int] {
 }
 
 // fewSlots is from how many slots on an encoded set has a bit for each slot there is, and not a number for each of its own.
-const fewSlots = slotsSize / 2
+const bitmapThreshold = slotsSize / 2
 
 // append appends the encoding of the set: how many slots it has and, unless that is none or all, which: the numbers of a
 // few, 2 bytes each, in ascending order, or a bit for each slot there is.
@@ -81,7 +81,7 @@ func (s *slotSet) append(b []byte) []byte {
 	b = pack.AppendUint(b, uint64(n))
 	switch {
 	case n == Slots:
-	case n < fewSlots:
+	case n < bitmapThreshold:
 		for slot := range s.all() {
 			b = binary.BigEndian.AppendUint16(b, uint16(slot))
 		}
@@ -101,15 +101,15 @@ func (r *reader) slots() (s slotSet) {
 		r.Failf("a set of %d slots", n)
 	case n == Slots:
 		return allSlots
-	case n < fewSlots:
-		for least := 0; n > 0 && r.Err() == nil; n-- {
+	case n < bitmapThreshold:
+		for lowest := 0; n > 0 && r.Err() == nil; n-- {
 			slot := int(r.BigEndian(2))
-			if slot < least || slot >= Slots {
+			if slot < lowest || slot >= Slots {
 				r.Failf("slot %d out of order", slot)
 				break
 			}
 			s.add(slot)
-			least = slot + 1
+			lowest = slot + 1
 		}
 	default:
 		for i := range s {

@@ -22,13 +22,13 @@ func TestSetsOfSlots(t *testing.T) {
 	check(t, slotSet{})
 	check(t, allSlots)
 	rapid.Check(t, func(t *rapid.T) {
-		most := rapid.SampledFrom([]int{3, fewSlots, Slots}).Draw(t, "most")
+		limit := rapid.SampledFrom([]int{3, bitmapThreshold, Slots}).Draw(t, "most")
 		var s slotSet
-		for _, slot := range rapid.SliceOfN(rapid.IntRange(0, Slots-1), 0, most).Draw(t, "slots") {
+		for _, slot := range rapid.SliceOfN(rapid.IntRange(0, Slots-1), 0, limit).Draw(t, "slots") {
 			s.add(slot)
 		}
 		check(t, s)
-		rest := allSlots.without(&s)
-		check(t, rest)
+		complement := allSlots.without(&s)
+		check(t, complement)
 	})
 }

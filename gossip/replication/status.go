@@ -113,8 +113,8 @@ func (c *Core) Status() Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now, wall := c.o.Now(), c.o.Wall()
-	s := Status{Links: make([]LinkStatus, 0, len(c.peers)), Bridge: c.bridge, Regions: c.regionStatus(now, wall), Counters: c.forgotten}
-	s.RefusedCrossings, s.Forgotten = c.refusedEnvelopes, c.forgottenRegions()
+	s := Status{Links: make([]LinkStatus, 0, len(c.peers)), Bridge: c.bridge, Regions: c.regionStatusLocked(now, wall), Counters: c.pastCounters}
+	s.RefusedCrossings, s.Forgotten = c.rejectedEnvelopes, c.forgottenRegionsLocked()
 	s.Placement = PlacementStatus{
 		Sites: len(c.placement.sites),
 		Own:   c.placement.own.len(),
@@ -126,15 +126,15 @@ func (c *Core) Status() Status {
 
 		Forwarded: c.forwards.forwarded,
 		TakenOver: c.forwards.takenOver,
-		Unheeded:  c.forwards.unheeded,
+		Unheeded:  c.forwards.unanswered,
 	}
 	for _, p := range c.peers {
 		s.Links = append(s.Links, p.status(now, wall))
 	}
-	for _, p := range c.outdated() {
-		s.Outdated = append(s.Outdated, p.who.Name)
+	for _, p := range c.outdatedLocked() {
+		s.Outdated = append(s.Outdated, p.info.Name)
 	}
-	for p := range c.repairPeers {
+	for p := range c.repairPeersLocked {
 		s.Counters.add(&p.counters)
 	}
 	for _, p := range c.remoteBridges {
@@ -145,10 +145,10 @@ func (c *Core) Status() Status {
 
 func (p *peer) status(now, wall time.Time) LinkStatus {
 	return LinkStatus{
-		Peer:   p.who.Name,
+		Peer:   p.info.Name,
 		Start:  p.start,
-		Region: p.who.Region,
-		Zone:   p.who.Zone,
+		Region: p.info.Region,
+		Zone:   p.info.Zone,
 
 		Up:        p.up,
 		Draining:  p.draining,
@@ -195,20 +195,20 @@ type RegionStatus struct {
 }
 
 // regionStatus returns what there is to see of the other regions, by name. The mutex is held.
-func (c *Core) regionStatus(now, wall time.Time) []RegionStatus {
+func (c *Core) regionStatusLocked(now, wall time.Time) []RegionStatus {
 	all := make([]RegionStatus, 0, len(c.regions))
 	for _, r := range c.regions {
 		if r.forgotten() {
 			continue
 		}
-		unfilled := c.unfilled(r)
+		unfilled := c.unfilledLocked(r)
 		s := RegionStatus{
 			Region: r.name, Reachable: r.reachable(), Since: r.since, Bridges: []LinkStatus{},
 			Sites: len(r.placement.sites), Processes: len(r.remotes), Crossings: r.traffic,
-			Repairs: r.past, Unfilled: unfilled.len(), Divided: r.divided(), Wire: c.wireOf(r),
+			Repairs: r.past, Unfilled: unfilled.len(), Divided: r.divided(), Wire: c.regionWireLocked(r),
 		}
 		if r.via != nil {
-			s.Via = r.via.who.Name
+			s.Via = r.via.info.Name
 		}
 		for _, p := range r.remotes {
 			s.NeedSync += int(flag(p.needsSync))
@@ -217,7 +217,7 @@ func (c *Core) regionStatus(now, wall time.Time) []RegionStatus {
 			s.Repairs.add(&p.counters)
 		}
 		for _, p := range c.remoteBridges {
-			if p.who.Region != r.name || !p.up && !p.member {
+			if p.info.Region != r.name || !p.up && !p.member {
 				continue
 			}
 			s.Bridges = append(s.Bridges, p.status(now, wall))

@@ -6,20 +6,20 @@ import (
 )
 
 // startAs starts a node of us that knows a version, at an address where that is not empty.
-func (s *scene) startAs(wire uint64, addr string) *actor {
-	m := memberIn("us", uint64(len(s.actors)+1))
+func (s *testCluster) startAs(wire uint64, addr string) *testNode {
+	m := memberIn("us", uint64(len(s.nodes)+1))
 	if m.WANAddr = ""; addr != "" { // it is no bridge
 		m.GossipAddr = addr
 	}
 	a := s.add(m)
 	s.wire = wire
-	s.meet()
+	s.syncMembers()
 	s.connect()
 	s.wire = MaxWire
 	return a
 }
 
-func expectWire(t *testing.T, s *scene, when string, want uint64) {
+func expectWire(t *testing.T, s *testCluster, when string, want uint64) {
 	t.Helper()
 	s.run(time.Second)
 	for _, a := range s.live() {
@@ -33,17 +33,17 @@ func TestOneOldNodeHoldsBackAllRegions(t *testing.T) {
 	old := s.startAs(MinWire, "")
 	expectWire(t, s, "beside an old node", MinWire)
 	expect(t, "outdated", s.in("us")[0].Status().Outdated, []string{old.name})
-	s.end(old)
+	s.kill(old)
 	expectWire(t, s, "while it may be restarting", MinWire)
 	s.startAs(MaxWire, old.self.GossipAddr)
 	expectWire(t, s, "when it is upgraded", MaxWire)
 
-	s.end(s.startAs(MinWire, ""))
+	s.kill(s.startAs(MinWire, ""))
 	s.run(replaceAfter)
 	expectWire(t, s, "when one is gone for good", MaxWire)
 }
 
-func TestLostRegionCountsAsItWas(t *testing.T) {
+func TestLostRegionKeepsItsWireVersion(t *testing.T) {
 	for _, wire := range []uint64{MinWire, MaxWire} {
 		s := connectedRegions(t, 2, "eu us")
 		s.startAs(wire, "")
