@@ -47,9 +47,9 @@ func (c *Core) Announce(topic, value string) error {
 	case value == "":
 		delete(c.announced, topic)
 	case max(len(topic), len(value)) > maxAnnounced:
-		return fmt.Errorf("gossip: an announcement of more than %d bytes", maxAnnounced)
+		return fmt.Errorf("gossip: announcement topic or value is longer than %d bytes", maxAnnounced)
 	case was == "" && len(c.announced) == maxTopics:
-		return fmt.Errorf("gossip: announcements on more than %d topics", maxTopics)
+		return fmt.Errorf("gossip: cannot announce more than %d topics", maxTopics)
 	default:
 		c.announced[topic] = value
 	}
@@ -136,7 +136,7 @@ const minAnnouncement = 4 // bytes of an encoded one
 func (r *reader) bulletin(region string) bulletin {
 	n := r.Array(minAnnouncement)
 	if n > maxSites*maxTopics {
-		r.Failf("%d announcements", n)
+		r.Failf("too many announcements: %d", n)
 		return bulletin{}
 	}
 	entries := make([]Announcement, n)

@@ -35,12 +35,12 @@ func TestAnnouncementsReachAllRegions(t *testing.T) {
 		expectHeard(t, s, "after a change", a, value)
 	}
 	heard, _ := a.Announcements("ledger")
-	expect(t, "equal ones", heard, []Announcement{{"ledger", "7", "us", "d", 3}})
+	expect(t, "identical announcements", heard, []Announcement{{"ledger", "7", "us", "d", 3}})
 
 	s.kill(a)
 	expectHeard(t, s, "while it may be restarting", a, "last")
 	s.run(replaceAfter)
-	expectHeard(t, s, "when it is gone for good", a, "")
+	expectHeard(t, s, "after it has expired", a, "")
 
 	a = s.in("us")[0]
 	expect(t, "announcing", a.Announce("key", "k"), nil)
@@ -81,24 +81,24 @@ func TestAnnouncementsAreIncompleteUntilAllWereHeard(t *testing.T) {
 	s.linkBridges()
 	expectComplete("before its bridges have heard their peers", false)
 	s.connect()
-	expectComplete("when they have", true)
+	expectComplete("after its bridges have heard their peers", true)
 	s.add(memberIn("eu", 4))
 	s.syncMembers()
-	expectComplete("beside a member without a link", false)
+	expectComplete("with an unlinked member", false)
 	s.wire = wireAnnouncements - 1
 	s.connect()
-	expectComplete("beside an earlier version", false)
+	expectComplete("with a peer of an earlier wire version", false)
 }
 
 func TestAnnouncementsAreBounded(t *testing.T) {
 	s := connected(t, 2)
 	a, longest := s.nodes[0], strings.Repeat("x", maxAnnounced)
-	expect(t, "a long value is refused", a.Announce("key", longest+"x") != nil, true)
-	expect(t, "a long topic is refused", a.Announce(longest+"x", "v") != nil, true)
+	expect(t, "long value rejected", a.Announce("key", longest+"x") != nil, true)
+	expect(t, "long topic rejected", a.Announce(longest+"x", "v") != nil, true)
 	expect(t, "announcing", a.Announce("key", "v"), nil)
 	for n := 2; n <= maxTopics+1; n++ {
-		expect(t, "refused", a.Announce(strconv.Itoa(n), "v") != nil, n > maxTopics)
+		expect(t, "rejected", a.Announce(strconv.Itoa(n), "v") != nil, n > maxTopics)
 	}
-	expect(t, "changing one", a.Announce("key", longest), nil)
+	expect(t, "changing a value", a.Announce("key", longest), nil)
 	expectHeard(t, s, "at the bounds", a, longest)
 }

@@ -81,7 +81,7 @@ func BenchmarkSend(b *testing.B) {
 				}
 			}
 			if acks < 2*(b.N-batch) {
-				b.Fatalf("%d of %d are held", acks, 2*b.N)
+				b.Fatalf("only %d of %d deltas were acknowledged", acks, 2*b.N)
 			}
 			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(2*b.N), "ns/delta/peer")
 		})

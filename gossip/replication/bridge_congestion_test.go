@@ -110,13 +110,13 @@ func (j *joinScenario) fill(within time.Duration, meanwhile func()) (took time.D
 		meanwhile()
 		j.run(100 * time.Millisecond)
 		if took = j.now.Sub(j.began); took > within {
-			j.t.Fatalf("after %v: %d of %d carts; %d bytes were sent for %d, %d links closed",
+			j.t.Fatalf("not in sync after %v: %d of %d carts; sent %d bytes for %d bytes of states; %d links closed",
 				took, len(j.in("ap")[0].carts.carts), len(j.ids), j.outbound.bytes, j.bytes, j.linksClosed)
 		}
 	}
 	for _, a := range j.in("ap") {
 		if slices.ContainsFunc(j.ids, func(id [16]byte) bool { return a.carts.carts[id] == vector{} }) {
-			j.t.Fatalf("%s is in sync with %d of %d carts", a.name, len(a.carts.carts), len(j.ids))
+			j.t.Fatalf("%s reports being in sync with only %d of %d carts", a.name, len(a.carts.carts), len(j.ids))
 		}
 	}
 	return took
@@ -139,10 +139,10 @@ func (j *joinScenario) write(a *testNode, id [16]byte) time.Duration {
 func TestJoinOverSlowLink(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	for name, o := range map[string]joinSetup{
-		"a third region":       {regions: "eu us", nodes: 3, rate: 2 * megabit, carts: 10_000, large: 10, wire: MaxWire, joining: true},
-		"which opens sessions": {regions: "eu us", nodes: 2, rate: 2 * megabit, carts: 10_000, large: 10, wire: MaxWire, opens: true, joining: true},
-		"of one node":          {regions: "eu us", nodes: 1, rate: 2 * megabit, carts: 2000, large: 4, wire: MaxWire},
-		"very narrow":          {regions: "eu", nodes: 2, rate: megabit / 4, carts: 200, large: 2, wire: MaxWire},
+		"a third region":            {regions: "eu us", nodes: 3, rate: 2 * megabit, carts: 10_000, large: 10, wire: MaxWire, joining: true},
+		"joiners open the sessions": {regions: "eu us", nodes: 2, rate: 2 * megabit, carts: 10_000, large: 10, wire: MaxWire, opens: true, joining: true},
+		"single-node regions":       {regions: "eu us", nodes: 1, rate: 2 * megabit, carts: 2000, large: 4, wire: MaxWire},
+		"very slow link":            {regions: "eu", nodes: 2, rate: megabit / 4, carts: 200, large: 2, wire: MaxWire},
 	} {
 		t.Run(name, func(t *testing.T) {
 			j := newJoinScenario(t, o)
@@ -156,9 +156,9 @@ func TestJoinOverSlowLink(t *testing.T) {
 				n++
 				slowest = max(slowest, j.write(j.nodes[n%len(j.nodes)], cartID(n)))
 			})
-			t.Logf("%v for bytes that need %v; %d bytes sent for %d; the slowest change %v", took, need, j.outbound.bytes, j.bytes, slowest)
+			t.Logf("took %v, minimum %v; sent %d bytes for %d bytes of states; slowest change took %v", took, need, j.outbound.bytes, j.bytes, slowest)
 			if slowest > time.Second {
-				t.Errorf("a change took %v", slowest)
+				t.Errorf("slowest change took %v, want at most 1s", slowest)
 			}
 			expect(t, "links closed", j.linksClosed, 0)
 		})
@@ -176,12 +176,12 @@ func TestFetchDuringCongestion(t *testing.T) {
 		asker.Fetch(j.ids[0], true, func([][]byte, bool) {})
 		asker.Fetch(j.ids[5+n], true, func(payloads [][]byte, complete bool) {
 			if len(payloads) == 0 || !complete {
-				t.Errorf("after %v a fetch is not answered", j.now.Sub(j.began))
+				t.Errorf("at %v: fetch was empty or incomplete", j.now.Sub(j.began))
 			}
 		})
 		author.change(cartID(1000 + n)) // which does not cross
 		if took := j.write(author, cartID(1000+n)); took > time.Second {
-			t.Errorf("after %v a change without its base took %v", j.now.Sub(j.began), took)
+			t.Errorf("at %v: a change without its base took %v, want at most 1s", j.now.Sub(j.began), took)
 		}
 	})
 }
@@ -236,14 +236,14 @@ func TestSlowLinkWithWireVersion1(t *testing.T) {
 		for len(r.Rest()) > 0 {
 			var it item
 			if r.item(&it); it.kind > kindReceipt || it.kind == kindPart && it.n <= maxPiece {
-				t.Fatalf("an item of kind %d, with %d", it.kind, it.n)
+				t.Fatalf("item of kind %d with n=%d is not valid in wire version 1", it.kind, it.n)
 			}
 			if it.kind != kindPart {
 				continue
 			}
 			assemblies[link] = cmp.Or(assemblies[link], new(assembly))
 			if _, last, whole := assemblies[link].add(&it); last && !whole {
-				t.Fatal("parts of two items are mixed")
+				t.Fatal("parts of two items are interleaved")
 			}
 		}
 		return [][]byte{frame}

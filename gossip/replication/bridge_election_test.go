@@ -40,22 +40,22 @@ func TestElect(t *testing.T) {
 		members []Member
 		want    []string
 	}{
-		"nobody":          {nil, nil},
-		"one":             {[]Member{at(third)}, []string{third}},
-		"two":             {[]Member{at(third), at(second)}, []string{second, third}},
-		"the best of all": {[]Member{at(third), at(second), at(first)}, []string{first, second}},
-		"joining":         {[]Member{at(first, state(Joining)), at(second), at(third)}, []string{second, third}},
-		"all joining":     {[]Member{at(first, state(Joining)), at(second, state(Joining)), at(third, state(Joining))}, []string{first, second}},
-		"all but one":     {[]Member{at(first, state(Joining)), at(second, state(Joining)), at(third)}, []string{first, third}},
-		"draining":        {[]Member{at(first), at(second, state(Draining)), at(third)}, []string{first, third}},
-		"without WAN":     {[]Member{at(first, func(m *Member) { m.WANAddr = "" }), at(third)}, []string{third}},
+		"no members":          {nil, nil},
+		"one":                 {[]Member{at(third)}, []string{third}},
+		"two":                 {[]Member{at(third), at(second)}, []string{second, third}},
+		"highest hashes win":  {[]Member{at(third), at(second), at(first)}, []string{first, second}},
+		"joining":             {[]Member{at(first, state(Joining)), at(second), at(third)}, []string{second, third}},
+		"all joining":         {[]Member{at(first, state(Joining)), at(second, state(Joining)), at(third, state(Joining))}, []string{first, second}},
+		"all but one joining": {[]Member{at(first, state(Joining)), at(second, state(Joining)), at(third)}, []string{first, third}},
+		"draining":            {[]Member{at(first), at(second, state(Draining)), at(third)}, []string{first, third}},
+		"without WAN":         {[]Member{at(first, func(m *Member) { m.WANAddr = "" }), at(third)}, []string{third}},
 		"two at one address": {
 			[]Member{at(first), at(third), at(first, twin), at(second)}, []string{first, first + "'", second},
 		},
 	} {
 		slices.Sort(tt.want)
 		if got := namesOf(elect(tt.members)); !slices.Equal(got, tt.want) {
-			t.Errorf("%s: %v, not %v", name, got, tt.want)
+			t.Errorf("%s: got %v, want %v", name, got, tt.want)
 		}
 	}
 }
@@ -67,7 +67,7 @@ func TestElectionIsStableAcrossReleases(t *testing.T) {
 		hash = mix(hash ^ hashAddr(fmt.Sprintf("10.0.0.%d:7946", i)))
 	}
 	if want := uint64(0x6486d1801fb5c959); hash != want {
-		t.Errorf("%#x, not %#x", hash, want)
+		t.Errorf("got hash %#x, want %#x", hash, want)
 	}
 }
 
@@ -88,14 +88,14 @@ func TestElectionChangesLittle(t *testing.T) {
 		}
 		staying := len(slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.State == Draining }))
 		if len(all) != min(maxBridges, staying) {
-			t.Fatalf("%d bridges of %d nodes that stay", len(all), staying)
+			t.Fatalf("got %d bridges among %d non-draining nodes", len(all), staying)
 		}
 		lost := rapid.IntRange(0, len(members)-1).Draw(t, "lost")
 		remaining := namesOf(elect(slices.Delete(slices.Clone(members), lost, lost+1)))
 		changed := 0
 		for _, name := range all {
 			if name != members[lost].Name && !slices.Contains(remaining, name) {
-				t.Fatalf("%s is no bridge without %s: %v, and %v before", name, members[lost].Name, remaining, all)
+				t.Fatalf("%s is no longer a bridge after %s left: got %v, previously %v", name, members[lost].Name, remaining, all)
 			}
 		}
 		for _, name := range remaining {
@@ -104,7 +104,7 @@ func TestElectionChangesLittle(t *testing.T) {
 			}
 		}
 		if changed > 1 {
-			t.Fatalf("%v without %s, %v before", remaining, members[lost].Name, all)
+			t.Fatalf("more than one bridge changed: got %v after %s left, previously %v", remaining, members[lost].Name, all)
 		}
 	})
 }
@@ -135,7 +135,7 @@ func TestTerm(t *testing.T) {
 	} {
 		now = begins.Add(step.after)
 		if bridge, again := at.next(step.elected, now); bridge != step.bridge || again != step.again {
-			t.Fatalf("after %d, elected %v: %v, again after %v", step.after, step.elected, bridge, again)
+			t.Fatalf("at %d, elected=%v: unexpected bridge=%v, again=%v", step.after, step.elected, bridge, again)
 		}
 	}
 }

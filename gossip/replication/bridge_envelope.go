@@ -48,19 +48,19 @@ func decodeEnvelope(it *item) (envelope, error) {
 	x := envelope{to: it.n, process: it.m, from: r.Uint(), origin: r.Uint(), receipt: r.Uint(), durable: r.Bool()}
 	k := r.Uint()
 	if k == 0 || k >= uint64(kinds) || !kind(k).relayable() {
-		r.Failf("an item of kind %d that crosses", k)
+		r.Failf("item kind %d cannot be relayed between regions", k)
 	}
 	x.item = item{kind: kind(k), id: it.id, n: r.Uint(), m: r.Uint(), body: r.Rest()}
 	switch {
 	case r.Err() != nil:
 	case x.from == x.to:
-		r.Failf("it crosses to where it comes from")
+		r.Failf("envelope has the same source and destination region")
 	case x.origin == 0:
-		r.Failf("it comes from nobody")
+		r.Failf("envelope has no sender")
 	case x.process == 0 && !x.forOwners():
-		r.Failf("an item of kind %d for all owners", k)
+		r.Failf("item kind %d cannot be addressed to all owners", k)
 	case !x.item.hasOnlyOwnFields() || !x.item.valid():
-		r.Failf("an item of kind %d, with %d, %d and %d bytes, that crosses", k, x.item.n, x.item.m, len(x.item.body))
+		r.Failf("invalid item in envelope: kind %d, n=%d, m=%d, body of %d bytes", k, x.item.n, x.item.m, len(x.item.body))
 	}
 	return x, r.Err()
 }

@@ -70,7 +70,7 @@ func (c *Core) handleReceiptLocked(p *peer, it *item) (held func(holder uint64, 
 		if k.peer == p {
 			c.confirmStateLocked(k)
 			if it.m == 0 {
-				c.markNeedsSyncLocked(p, "it did not take a cart")
+				c.markNeedsSyncLocked(p, "the peer rejected a cart")
 			}
 		}
 		return nil
@@ -117,7 +117,7 @@ func (c *Core) expireReceiptsLocked(now time.Time) {
 func (c *Core) expireReceiptLocked(k *pendingReceipt) {
 	if p := k.peer; p != nil && p.generation == k.generation {
 		p.inFlight -= k.size
-		c.markNeedsSyncLocked(p, "nothing was heard of a state for it")
+		c.markNeedsSyncLocked(p, "timed out waiting for the peer to confirm a cart")
 		c.startPushingLocked(p)
 	}
 }

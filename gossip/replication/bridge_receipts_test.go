@@ -17,7 +17,7 @@ func TestRegionsConfirmConcurrentlyInOneRoundTrip(t *testing.T) {
 			confirmed[region]++
 			s.expectHeld(s.in(region)[0].start, cartID(n), state)
 			if took := s.now.Sub(sent); took > 2*(oneWay+batchDelay) {
-				t.Errorf("%s confirms cart %d after %v", region, n, took)
+				t.Errorf("%s took too long to confirm cart %d: %v", region, n, took)
 			}
 		})
 		s.run(5 * time.Millisecond)
@@ -28,7 +28,7 @@ func TestRegionsConfirmConcurrentlyInOneRoundTrip(t *testing.T) {
 
 func TestRegionsCountUntilForgotten(t *testing.T) {
 	expect(t, "alone", connected(t, 1).nodes[0].Regions(), 1)
-	expect(t, "before any is heard of", connected(t, 1, expectRegions).nodes[0].Regions(), 2)
+	expect(t, "before any region is known", connected(t, 1, expectRegions).nodes[0].Regions(), 2)
 	s := connectedRegions(t, 1, "eu us ap")
 	s.destroy("us")
 	expect(t, "with one lost", s.nodes[0].Regions(), 3)

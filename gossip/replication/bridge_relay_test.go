@@ -100,7 +100,7 @@ func (s *testCluster) nonBridge() *testNode {
 			return a
 		}
 	}
-	s.t.Fatalf("all are bridges")
+	s.t.Fatalf("every node is a bridge")
 	return nil
 }
 
@@ -136,7 +136,7 @@ func (s *testCluster) expectOwned(ids ...[16]byte) {
 	s.t.Helper()
 	for _, id := range ids {
 		if !slices.ContainsFunc(s.live(), func(a *testNode) bool { return a.carts.carts[id] != vector{} }) {
-			s.t.Errorf("%x is nowhere", id[:4])
+			s.t.Errorf("no node has cart %x", id[:4])
 		}
 	}
 	s.expectOwnersAgree(ids)
@@ -214,16 +214,16 @@ func TestChangeIsSentToEachRegionOnce(t *testing.T) {
 		s.run(10 * time.Millisecond)
 		s.expectOwned(ids...)
 		for _, region := range strings.Fields(names)[1:] {
-			expect(t, "copies that went to "+region, copies[region], len(ids))
+			expect(t, "copies sent to "+region, copies[region], len(ids))
 			for _, b := range s.in(region) {
 				for _, id := range ids {
 					if _, has := b.carts.carts[id]; has != b.ownsSlot(slots.Of(id)) {
-						t.Errorf("%s has %x: %v", b.name, id[:4], has)
+						t.Errorf("%s has cart %x: got %v, want true only at its owners", b.name, id[:4], has)
 					}
 				}
 			}
 		}
-		expect(t, "copies that went home", copies["eu"], 0)
+		expect(t, "copies sent back to the author's region", copies["eu"], 0)
 	}
 }
 
@@ -255,7 +255,7 @@ func TestRemoteOwnersHold(t *testing.T) {
 		expect(t, "holders", holders, want)
 	}
 	for _, b := range s.nodes[5:] {
-		expect(t, "asked as often as arrived", b.carts.nonDurable, b.carts.arrived)
+		expect(t, "non-durable arrivals", b.carts.nonDurable, b.carts.arrived)
 	}
 	s.run(receiptTimeout + time.Second)
 	expect(t, "receipts", a.receipts.queue.len(), 0)
@@ -267,7 +267,7 @@ func TestRemoteOwnersHold(t *testing.T) {
 	a.Cross(id, eventDelta(a.start, 1), false, func(holder uint64) { holders = append(holders, holder) })
 	s.settle()
 	if slices.Contains(holders, leaver.start) {
-		t.Errorf("%s holds a change, and leaves", leaver.name)
+		t.Errorf("draining node %s was counted as a holder", leaver.name)
 	}
 }
 
@@ -286,7 +286,7 @@ func TestBridgeConfirmsNothing(t *testing.T) {
 	s.settle()
 	for _, holder := range holders {
 		if b := s.node(holder); !b.Status().Bridge || !b.ownsSlot(slots.Of(id)) || b.carts.carts[id][a.start] == 0 {
-			t.Errorf("%s holds it", b.name)
+			t.Errorf("%s was counted as a holder, but is not a bridge that owns and has the cart", b.name)
 		}
 	}
 }
@@ -337,7 +337,7 @@ func TestBridgeDies(t *testing.T) {
 		}
 		s.run(500 * time.Millisecond)
 		if lost == 0 {
-			t.Fatal("nothing was lost")
+			t.Fatal("no envelope was dropped, so the test proves nothing")
 		}
 		s.kill(bridge)
 		s.intercept = nil
@@ -420,7 +420,7 @@ func TestRegionComesBackEmpty(t *testing.T) {
 		sent += int(a.Status().Counters.StatesSent)
 	}
 	if sent > carts+carts/10 {
-		t.Errorf("%d states were sent, of %d carts", sent, carts)
+		t.Errorf("too many states sent: %d for %d carts", sent, carts)
 	}
 }
 
@@ -456,7 +456,7 @@ func TestRosterIsRelayed(t *testing.T) {
 		}
 	}
 	s.run(100 * time.Millisecond)
-	expect(t, "processes there", s.nonBridge().Status().Regions[0].Processes, 2)
+	expect(t, "remote processes", s.nonBridge().Status().Regions[0].Processes, 2)
 }
 
 // What does not fit into the outbox of a link between regions, repair finds.
@@ -486,7 +486,7 @@ func TestRemoteOutboxOverflows(t *testing.T) {
 		}
 	}
 	if overflows == 0 {
-		t.Fatal("nothing overflowed")
+		t.Fatal("no outbox overflowed, so the test proves nothing")
 	}
 	s.cutRegions()
 	hold = false
@@ -506,7 +506,7 @@ func TestFetchAsksRemoteRegions(t *testing.T) {
 		answered := false
 		a.Fetch(id, lacking, func(got [][]byte, all bool) { payloads, complete, answered = len(got), all, true })
 		s.run(500 * time.Millisecond)
-		expect(t, "it is answered", answered, true)
+		expect(t, "callback called", answered, true)
 		return payloads, complete
 	}
 	for _, a := range s.in("eu") { // a region serves alone
@@ -530,9 +530,9 @@ func TestFetchAsksRemoteRegions(t *testing.T) {
 	s.run(20 * time.Second)
 	for _, a := range s.in("eu") {
 		payloads, _ := fetch(a, false)
-		expect(t, "payloads, of this region alone", payloads, 2)
+		expect(t, "payloads from the local region only", payloads, 2)
 		payloads, _ = fetch(a, true)
-		expect(t, "payloads, where this region is lacking something", payloads, 3)
+		expect(t, "payloads with lacking set", payloads, 3)
 	}
 }
 
@@ -548,31 +548,31 @@ func TestForgedEnvelopes(t *testing.T) {
 		"transit": {true, func(_ *testCluster, from, _ *testNode) item {
 			return (&envelope{to: hash("ap"), from: hash("us"), origin: from.start, item: delta}).wrap()
 		}},
-		"back home": {true, func(_ *testCluster, from, _ *testNode) item {
+		"back to the sender's region": {true, func(_ *testCluster, from, _ *testNode) item {
 			return (&envelope{to: hash("us"), from: hash("eu"), origin: from.start, item: delta}).wrap()
 		}},
-		"of another region": {true, func(_ *testCluster, from, _ *testNode) item {
+		"wrong source region": {true, func(_ *testCluster, from, _ *testNode) item {
 			return (&envelope{to: hash("eu"), from: hash("ap"), origin: from.start, item: delta}).wrap()
 		}},
-		"of a region that is not known": {true, func(_ *testCluster, from, _ *testNode) item {
+		"unknown source region": {true, func(_ *testCluster, from, _ *testNode) item {
 			return (&envelope{to: hash("eu"), from: hash("xx"), origin: from.start, item: delta}).wrap()
 		}},
-		"to a region that is not known": {false, func(_ *testCluster, from, _ *testNode) item {
+		"unknown destination region": {false, func(_ *testCluster, from, _ *testNode) item {
 			return (&envelope{to: hash("xx"), from: hash("eu"), origin: from.start, item: delta}).wrap()
 		}},
-		"of another process": {false, func(_ *testCluster, from, _ *testNode) item {
+		"wrong sender": {false, func(_ *testCluster, from, _ *testNode) item {
 			return (&envelope{to: hash("us"), from: hash("eu"), origin: from.start + 100, item: delta}).wrap()
 		}},
-		"out, of another region": {false, func(_ *testCluster, from, _ *testNode) item {
+		"outbound with wrong source region": {false, func(_ *testCluster, from, _ *testNode) item {
 			return (&envelope{to: hash("us"), from: hash("ap"), origin: from.start, item: delta}).wrap()
 		}},
 		"for another process": {false, func(_ *testCluster, from, to *testNode) item {
 			return (&envelope{to: hash("eu"), process: from.start, from: hash("us"), origin: 7, item: delta}).wrap()
 		}},
-		"a word of another region": {true, func(*testCluster, *testNode, *testNode) item {
+		"route to a third region": {true, func(*testCluster, *testNode, *testNode) item {
 			return (&advert{region: "ap", roster: roster{3, sites}}).item()
 		}},
-		"a word of this region": {false, func(*testCluster, *testNode, *testNode) item {
+		"route to the local region": {false, func(*testCluster, *testNode, *testNode) item {
 			return (&advert{region: "eu", roster: roster{3, sites}}).item()
 		}},
 	} {
@@ -586,14 +586,14 @@ func TestForgedEnvelopes(t *testing.T) {
 			before, frames := to.rejections(), s.frames
 			it := c.item(s, from, to)
 			inject(t, to, from, &it)
-			expect(t, "refused", to.rejections(), before+1)
-			s.spy(func(_, _ *testNode, x envelope) { t.Errorf("%+v crosses", x) })
+			expect(t, "rejected", to.rejections(), before+1)
+			s.spy(func(_, _ *testNode, x envelope) { t.Errorf("envelope was relayed: %+v", x) })
 			s.settle()
 			for _, a := range s.nodes {
 				expect(t, "carts", len(a.carts.carts), 0)
 			}
 			if n := s.frames - frames; n > 2 {
-				t.Errorf("%d frames", n)
+				t.Errorf("got %d frames, want at most 2", n)
 			}
 		})
 	}
@@ -644,32 +644,32 @@ func TestMalformedEnvelopes(t *testing.T) {
 	long := advert{region: strings.Repeat("x", MaxPlace+1)}
 	valid := change(func(*envelope) {})
 	if !valid.valid() {
-		t.Fatal("a valid one is refused")
+		t.Fatal("valid envelope was rejected")
 	}
 	root := item{kind: kindRoot, body: encodeSlots(&allSlots, &slotSet{}, &slotSet{})}
 	for name, it := range map[string]item{
-		"to where it comes from":   change(func(x *envelope) { x.from = 1 }),
-		"of nobody":                change(func(x *envelope) { x.origin = 0 }),
-		"a mark":                   change(func(x *envelope) { x.item.kind = kindWatermark }),
-		"a crossing in a crossing": change(func(x *envelope) { x.item.kind = kindEnvelope }),
-		"a part":                   change(func(x *envelope) { x.item.kind = kindPart }),
-		"a word":                   change(func(x *envelope) { x.item = item{kind: kindAdvert} }),
-		"of no kind":               change(func(x *envelope) { x.item.kind = kinds }),
-		"a root for all":           change(func(x *envelope) { x.item = root }),
-		"a root that is none":      change(func(x *envelope) { x.process, x.item = 9, item{kind: kindRoot, body: []byte("x")} }),
-		"a delta with a number":    change(func(x *envelope) { x.item.n = 1 }),
-		"a want with a body":       change(func(x *envelope) { x.process, x.item.kind = 9, kindPull }),
-		"cut off":                  {kind: kindEnvelope, n: 1, body: valid.body[:3]},
-		"many sites":               many.item(),
-		"a process at two sites":   twice.item(),
-		"a site that is none":      emptySite.item(),
-		"many owners":              tooManyOwners.item(),
-		"sites without owners":     none.item(),
-		"a long name":              long.item(),
-		"a word cut off":           {kind: kindAdvert, body: twice.item().body[:6]},
+		"same source and destination": change(func(x *envelope) { x.from = 1 }),
+		"no sender":                   change(func(x *envelope) { x.origin = 0 }),
+		"a watermark":                 change(func(x *envelope) { x.item.kind = kindWatermark }),
+		"nested envelope":             change(func(x *envelope) { x.item.kind = kindEnvelope }),
+		"a part":                      change(func(x *envelope) { x.item.kind = kindPart }),
+		"an advert":                   change(func(x *envelope) { x.item = item{kind: kindAdvert} }),
+		"unknown kind":                change(func(x *envelope) { x.item.kind = kinds }),
+		"a root for all owners":       change(func(x *envelope) { x.item = root }),
+		"invalid root":                change(func(x *envelope) { x.process, x.item = 9, item{kind: kindRoot, body: []byte("x")} }),
+		"a delta with a number":       change(func(x *envelope) { x.item.n = 1 }),
+		"a pull with a body":          change(func(x *envelope) { x.process, x.item.kind = 9, kindPull }),
+		"truncated envelope":          {kind: kindEnvelope, n: 1, body: valid.body[:3]},
+		"too many sites":              many.item(),
+		"a process at two sites":      twice.item(),
+		"empty site":                  emptySite.item(),
+		"too many owners":             tooManyOwners.item(),
+		"sites without owners":        none.item(),
+		"a long name":                 long.item(),
+		"truncated advert":            {kind: kindAdvert, body: twice.item().body[:6]},
 	} {
 		if it.valid() {
-			t.Errorf("%s: taken", name)
+			t.Errorf("%s: accepted, want rejected", name)
 		}
 	}
 	s := connectedRegions(t, 2, "eu us")
@@ -677,7 +677,7 @@ func TestMalformedEnvelopes(t *testing.T) {
 	for _, it := range []item{delta, root, {kind: kindWatermark}, {kind: kindReceipt}, {kind: kindFetch}} {
 		frame := appendItem(appendHeader(nil, &header{seq: a.linkedLocked(b.start).in.received + 1}), &it)
 		if err := a.Receive(b.start, frame); !errors.Is(err, ErrMalformed) {
-			t.Errorf("an item of kind %d from another region: %v", it.kind, err)
+			t.Errorf("item of kind %d from another region: got %v, want ErrMalformed", it.kind, err)
 		}
 	}
 }
@@ -695,7 +695,7 @@ func TestMemoryOfRegionsIsBounded(t *testing.T) {
 	}
 	expect(t, "regions", len(a.Status().Regions), maxRegions)
 	if a.Status().RefusedCrossings < 100 {
-		t.Error("nothing is refused")
+		t.Error("excess regions were not rejected")
 	}
 	for range maxReceipts + 1000 {
 		a.Cross(cartID(1), nil, false, func(uint64) {})
@@ -844,7 +844,7 @@ func TestRemoteLinkNeedsTwoBridges(t *testing.T) {
 		Self: Member{Start: 1, Region: "eu"}, Carts: noCarts{}, Now: time.Now, Wake: func(uint64) {},
 		Spawn: func(peer uint64, _ func(context.Context)) {
 			if peer != 0 {
-				t.Errorf("a job for %d", peer)
+				t.Errorf("unexpected job for peer %d", peer)
 			}
 		},
 		Replicas: 3, Tolerate: 1,
@@ -852,26 +852,26 @@ func TestRemoteLinkNeedsTwoBridges(t *testing.T) {
 	far := Member{Start: 2, Region: "us", Name: "far", Bridge: true}
 	c.SetBridges(false, []Member{far})
 	if err := c.Up(far, MaxWire); err == nil {
-		t.Error("a node that is no bridge has a remote link")
+		t.Error("a non-bridge accepted a link to another region")
 	}
 	c.SetBridges(true, []Member{far})
 	if err := c.Up(far, MaxWire); err != nil {
 		t.Fatal(err)
 	}
 	if c.Peers() != 0 || c.Alive(2) || c.HandedOver() || len(c.Status().Links) != 0 {
-		t.Errorf("it counts: %+v", c.Status())
+		t.Errorf("remote bridge counts as a local peer: %+v", c.Status())
 	}
-	c.Replicate(cartID(1), []byte("delta"), func(uint64) { t.Error("held remotely") })
+	c.Replicate(cartID(1), []byte("delta"), func(uint64) { t.Error("remote bridge was counted as a holder") })
 	c.Mark(cartID(1), []byte("mark"))
 	frame, _ := c.Next(2, nil)
 	r := newReader(frame)
 	if r.header(&header{wire: MaxWire}); r.Err() != nil || len(r.Rest()) > 0 {
-		t.Errorf("a frame of %d bytes, %d of them items: %v", len(frame), len(r.Rest()), r.Err())
+		t.Errorf("got a frame of %d bytes with %d bytes of items and error %v, want only a header", len(frame), len(r.Rest()), r.Err())
 	}
 	b := appendHeader(nil, &header{seq: 1})
 	it := item{kind: kindDelta, id: cartID(1), body: []byte("delta")}
 	if err := c.Receive(2, appendItem(b, &it)); err == nil {
-		t.Error("a change from another region is taken")
+		t.Error("accepted a bare delta from another region")
 	}
 	if stats := c.Status().Regions; len(stats) != 1 || stats[0].Region != "us" || stats[0].Reachable || stats[0].Bridges[0].Counters.Malformed != 1 {
 		t.Errorf("%+v", stats)

@@ -21,11 +21,11 @@ func TestSendWindow(t *testing.T) {
 	}
 	const empty = 100 * time.Millisecond
 	keepFull(1000*megabit, empty, 7*empty)
-	expect(t, "a wide way is not held back", g.size() >= maxWindow && !g.limited, true)
+	expect(t, "fast link is not throttled", g.size() >= maxWindow && !g.limited, true)
 	keepFull(1000*megabit, 4*empty, 3*measureFor)
-	expect(t, "nor one that became longer", g.size() >= maxWindow, true)
+	expect(t, "fast link is not throttled after its latency grew", g.size() >= maxWindow, true)
 	g = sendWindow{}
-	expect(t, "round trip of a narrow way", keepFull(2*megabit, empty, time.Second), empty+maxQueueing)
-	expect(t, "that became narrower", keepFull(megabit/2, empty, 2*time.Second), empty+maxQueueing)
-	expect(t, "after an hour", keepFull(megabit/2, empty, time.Hour), empty+maxQueueing+maxRoundTripDrift)
+	expect(t, "round trip of a slow link", keepFull(2*megabit, empty, time.Second), empty+maxQueueing)
+	expect(t, "round trip after its bandwidth fell", keepFull(megabit/2, empty, 2*time.Second), empty+maxQueueing)
+	expect(t, "round trip after an hour", keepFull(megabit/2, empty, time.Hour), empty+maxQueueing+maxRoundTripDrift)
 }

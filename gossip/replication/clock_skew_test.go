@@ -21,7 +21,7 @@ func TestClockStep(t *testing.T) {
 	a, b := s.nodes[0], s.nodes[1]
 	for _, ahead := range []time.Duration{time.Hour, -time.Hour, 400 * 24 * time.Hour, 0} {
 		a.clockOffset = ahead
-		a.expectSkew("after a leap", -ahead, ahead != 0)
+		a.expectSkew("after a clock step", -ahead, ahead != 0)
 		a.change(cartID(1))
 		expect(t, "lag", a.link(b).Lag, 0)
 		expect(t, "offset of a peer", a.link(b).ClockOffset, -ahead)
@@ -64,7 +64,7 @@ func TestWhichClockIsSkewed(t *testing.T) {
 		{"two, the later one ahead", []time.Duration{0, hours}, -1, []bool{false, true}, 0},
 		{"two, the earlier one ahead", []time.Duration{hours, 0}, -1, []bool{false, true}, hours},
 		{"two and a database", []time.Duration{hours, 0}, 0, []bool{true, false}, 0},
-		{"two that agree, and not with the database", []time.Duration{0, 0}, 3 * days, []bool{false, false}, 0},
+		{"two that agree with each other but not the database", []time.Duration{0, 0}, 3 * days, []bool{false, false}, 0},
 		{"two and a database that all differ", []time.Duration{0, hours}, 2 * hours, []bool{false, true}, 0},
 		{"two that differ, the earlier one by days", []time.Duration{2 * days, 0}, hours, []bool{true, false}, 0},
 		{"one of three ahead", []time.Duration{2 * minutes, 0, 0}, -1, []bool{true, false, false}, 0},
@@ -88,9 +88,9 @@ func TestWhichClockIsSkewed(t *testing.T) {
 					a.Witness(s.now.Add(test.database))
 				}
 				offset, off := a.ClockSkew()
-				expect(t, a.name+" is off", off, test.off[i])
+				expect(t, a.name+" is skewed", off, test.off[i])
 				if off {
-					expect(t, "the right time", test.ahead[i]+offset, test.right)
+					expect(t, "reference clock", test.ahead[i]+offset, test.right)
 				}
 			}
 		})
@@ -120,16 +120,16 @@ func TestSteppedClockLosesTie(t *testing.T) {
 	s.syncMembers()
 	s.connect()
 	s.run(2 * time.Second)
-	a.expectSkew("when another one came", -2*time.Minute, true)
-	c.expectSkew("when it came", 2*time.Minute, false)
+	a.expectSkew("after another node joined", -2*time.Minute, true)
+	c.expectSkew("after joining", 2*time.Minute, false)
 
 	a.clockOffset = 0
 	s.run(2 * time.Second)
-	a.expectSkew("set right", 0, false)
+	a.expectSkew("after the correction", 0, false)
 	c.clockOffset = time.Hour
 	s.run(2 * time.Second)
-	a.expectSkew("the other one set", time.Hour, false)
-	c.expectSkew("the other one set", -time.Hour, true)
+	a.expectSkew("after the other clock stepped", time.Hour, false)
+	c.expectSkew("after the other clock stepped", -time.Hour, true)
 }
 
 // Whatever happens to the clocks and the processes of two nodes, one of them takes writes, and not both when they
@@ -168,7 +168,7 @@ func TestTwoClocks(t *testing.T) {
 			_, second := latest[1].ClockSkew()
 			differ := (latest[0].clockOffset - latest[1].clockOffset).Abs() > maxSkew
 			if first && second || (first || second) != differ {
-				t.Fatalf("clocks that are %v and %v ahead: off are %t, %t", latest[0].clockOffset, latest[1].clockOffset, first, second)
+				t.Fatalf("clock offsets %v and %v: got skewed %t and %t, want exactly one if they disagree, else none", latest[0].clockOffset, latest[1].clockOffset, first, second)
 			}
 		}
 	})
@@ -261,7 +261,7 @@ func TestClocksOfARegion(t *testing.T) {
 		count := 0
 		for i := range n {
 			if !slices.Equal(off[i], off[0]) {
-				t.Fatalf("the nodes say %v", off)
+				t.Fatalf("nodes disagree on which clocks are skewed: %v", off)
 			}
 			count += int(flag(off[0][i]))
 			far := 0
@@ -269,14 +269,14 @@ func TestClocksOfARegion(t *testing.T) {
 				far += int(flag(!other.agrees(nodes[i])))
 			}
 			if far == 0 && off[0][i] {
-				t.Fatalf("node %d agrees with all, and is off", i)
+				t.Fatalf("node %d agrees with all clocks but is skewed", i)
 			}
 		}
 		switch {
 		case len(nodes) == 2 && n == 2 && !nodes[0].agrees(nodes[1]) && count != 1:
-			t.Fatalf("%d of two are off", count)
+			t.Fatalf("%d of two disagreeing nodes are skewed, want 1", count)
 		case count == n && len(nodes) == n:
-			t.Fatal("all are off")
+			t.Fatal("all nodes are skewed")
 		}
 		for _, t0 := range nodes {
 			agree := slices.DeleteFunc(slices.Clone(nodes), func(t clockView) bool { return t.ahead != t0.ahead })
@@ -285,7 +285,7 @@ func TestClocksOfARegion(t *testing.T) {
 			}
 			for i := range n {
 				if off[0][i] && nodes[i].agrees(t0) {
-					t.Fatalf("node %d says what most say, and is off", i)
+					t.Fatalf("node %d agrees with the majority but is skewed", i)
 				}
 			}
 		}

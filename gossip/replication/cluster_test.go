@@ -200,7 +200,7 @@ func (s *testCluster) node(start uint64) *testNode { return s.nodes[start-1] }
 func (s *testCluster) settle() {
 	for steps := 0; ; steps++ {
 		if steps == 1_000_000 {
-			s.t.Fatalf("this does not end")
+			s.t.Fatalf("the cluster does not settle")
 		}
 		progress := false
 		for _, a := range s.nodes {
@@ -348,7 +348,7 @@ func (a *testNode) link(b *testNode) LinkStatus {
 			return l
 		}
 	}
-	a.cluster.t.Fatalf("%s knows nothing of %s", a.name, b.name)
+	a.cluster.t.Fatalf("%s has no link status for %s", a.name, b.name)
 	return LinkStatus{}
 }
 
@@ -368,7 +368,7 @@ func (s *testCluster) expectEqual(n int) {
 	s.t.Helper()
 	first := s.nodes[0].carts
 	if n >= 0 && len(first.carts) != n {
-		s.t.Errorf("%s has %d carts, not %d", s.nodes[0].name, len(first.carts), n)
+		s.t.Errorf("%s has %d carts, want %d", s.nodes[0].name, len(first.carts), n)
 	}
 	for _, a := range s.nodes[1:] {
 		if *a.carts.Digests() == *first.Digests() {
@@ -380,7 +380,7 @@ func (s *testCluster) expectEqual(n int) {
 				break
 			}
 		}
-		s.t.Errorf("%s has %d carts, %s %d", s.nodes[0].name, len(first.carts), a.name, len(a.carts.carts))
+		s.t.Errorf("digests differ: %s has %d carts, %s has %d", s.nodes[0].name, len(first.carts), a.name, len(a.carts.carts))
 	}
 }
 
@@ -457,7 +457,7 @@ func (a *testNode) change(id [16]byte) *[]uint64 {
 func (s *testCluster) expectHeld(holder uint64, id [16]byte, v vector) {
 	s.t.Helper()
 	if !s.node(holder).carts.carts[id].covers(v) {
-		s.t.Errorf("%x: %s is said to hold %v and has %v", id, s.node(holder).name, v, s.node(holder).carts.carts[id])
+		s.t.Errorf("cart %x: %s was counted as holding %v but has %v", id, s.node(holder).name, v, s.node(holder).carts.carts[id])
 	}
 }
 
@@ -615,7 +615,7 @@ func (c *eventCarts) evict(id [16]byte) {
 	c.slots[slots.Of(id)] = slices.DeleteFunc(c.slots[slots.Of(id)], func(other [16]byte) bool { return other == id })
 }
 
-var errBroken = errors.New("out of reach")
+var errBroken = errors.New("store unavailable")
 
 func (c *eventCarts) Vector(_ context.Context, id [16]byte) ([]byte, bool, error) {
 	if c.broken {

@@ -10,7 +10,7 @@ import (
 func expect[T any](t tester, what string, got, want T) {
 	t.Helper()
 	if g, w := fmt.Sprint(got), fmt.Sprint(want); g != w {
-		t.Errorf("%s: %s, want %s", what, g, w)
+		t.Errorf("%s: got %s, want %s", what, g, w)
 	}
 }
 
@@ -33,14 +33,14 @@ func TestDrainingPeerDoesNotCount(t *testing.T) {
 	before := a.change(cartID(1))
 	s.nodes[1].SetDraining(true)
 	after := a.change(cartID(1))
-	expect(t, "handed over, with changes on the way", a.HandedOver(), false)
+	expect(t, "handed over with changes in flight", a.HandedOver(), false)
 	s.settle()
-	expect(t, "holders of what was on the way when one began to drain", *before, []uint64{3})
+	expect(t, "holders of a change in flight when the drain began", *before, []uint64{3})
 	expect(t, "holders", *after, []uint64{3})
 	expect(t, "peers", a.Peers(), 1)
-	expect(t, "handed over to one", a.HandedOver(), false)
+	expect(t, "handed over to a single peer", a.HandedOver(), false)
 	expect(t, "alive", []bool{a.Alive(1), a.Alive(2), a.Alive(3)}, []bool{true, false, true})
-	expect(t, "whose loss the carts were told of", a.carts.lost, []uint64{2})
+	expect(t, "peers reported to Carts.Lost", a.carts.lost, []uint64{2})
 	s.expectEqual(1) // it gets everything all the same
 	s.nodes[1].SetDraining(false)
 	s.settle()
@@ -57,8 +57,8 @@ func TestRejectedDeltaIsFollowedByState(t *testing.T) {
 	s.settle()
 	expect(t, "holders of the delta alone", *holders, []uint64(nil))
 	expect(t, "states", b.carts.states, 1)
-	expect(t, "refused here", b.link(a).Counters.Refused, 1)
-	expect(t, "refused there", a.link(b).Counters.RefusedByPeer, 1)
+	expect(t, "rejections at the receiver", b.link(a).Counters.Refused, 1)
+	expect(t, "rejections seen by the sender", a.link(b).Counters.RefusedByPeer, 1)
 	s.expectEqual(1)
 }
 
@@ -83,7 +83,7 @@ func TestRejectedPayloadIsLeftToRepair(t *testing.T) {
 	expect(t, "synced", a.Synced(), false)
 	s.run(3 * time.Second)
 	expect(t, "holders", *holders, []uint64(nil))
-	expect(t, "synced after the state was refused too", a.Synced(), true)
+	expect(t, "synced after the state was rejected too", a.Synced(), true)
 	b.carts.reject = nil
 	s.run(5 * time.Second)
 	s.expectEqual(1)
@@ -105,8 +105,8 @@ func TestRejectionsSurviveLostFrame(t *testing.T) {
 	drop = false
 	accepted := a.change(cartID(2))
 	s.run(100 * time.Millisecond)
-	expect(t, "holders of what was refused", *rejected, []uint64(nil))
-	expect(t, "holders of what was not", *accepted, []uint64{2})
+	expect(t, "holders of the rejected change", *rejected, []uint64(nil))
+	expect(t, "holders of the accepted change", *accepted, []uint64{2})
 }
 
 func TestDuplicateFramesAreIgnored(t *testing.T) {
@@ -150,7 +150,7 @@ func TestLostFrameResetsTheLink(t *testing.T) {
 	s.connect()
 	s.run(10 * time.Millisecond)
 	expect(t, "holders", [][]uint64{*first, *second}, [][]uint64{{2}, {2}})
-	expect(t, "refused", b.link(a).Counters.Refused, 0)
+	expect(t, "rejected", b.link(a).Counters.Refused, 0)
 }
 
 func TestOutboxOutlivesTheLink(t *testing.T) {
@@ -169,7 +169,7 @@ func TestOutboxOutlivesTheLink(t *testing.T) {
 		holders = append(holders, a.change(cartID(i)))
 	}
 	s.run(time.Second)
-	expect(t, "lag of what was on its way", a.link(b).Lag >= time.Second, true)
+	expect(t, "lag includes the change that was in flight", a.link(b).Lag >= time.Second, true)
 	expect(t, "lost", a.carts.lost, []uint64{2})
 	expect(t, "backlog", a.link(b).BacklogItems, 6)
 	s.up(a, b)
@@ -177,7 +177,7 @@ func TestOutboxOutlivesTheLink(t *testing.T) {
 	for _, h := range holders {
 		expect(t, "holders", *h, []uint64{2})
 	}
-	expect(t, "refused", b.link(a).Counters.Refused, 0) // they came in order
+	expect(t, "rejected", b.link(a).Counters.Refused, 0) // they came in order
 	expect(t, "backlog", a.link(b).BacklogItems, 0)
 	expect(t, "lag", a.link(b).Lag, 0)
 	s.expectEqual(5)
@@ -215,7 +215,7 @@ func TestOneWayLinkIsStale(t *testing.T) {
 			return
 		}
 	}
-	t.Error("it hears, and does not notice that it is not heard")
+	t.Error("node did not notice that its frames are not arriving")
 }
 
 func TestIdleLinkCarriesLittleTraffic(t *testing.T) {
@@ -224,7 +224,7 @@ func TestIdleLinkCarriesLittleTraffic(t *testing.T) {
 	s.run(20 * time.Second)
 	// A beat and an echo for each side and second, and a comparison of roots each second at most.
 	if n := s.frames - frames; n < 40 || n > 20*(4+6) {
-		t.Errorf("%d frames in 20 s", n)
+		t.Errorf("got %d frames in 20 s, want 40 to 200", n)
 	}
 	expect(t, "links closed", s.linksClosed, 0)
 }
@@ -241,7 +241,7 @@ func TestClockIsEchoedAtOnce(t *testing.T) {
 	if got := b.link(a).Counters.FramesSent; got == frames {
 		t.Error("no echo")
 	}
-	expect(t, "waits for an echo", a.peerLocked(b.start).unechoed.IsZero(), true)
+	expect(t, "no echo outstanding", a.peerLocked(b.start).unechoed.IsZero(), true)
 }
 
 func TestDepartedPeerIsForgotten(t *testing.T) {
@@ -253,12 +253,12 @@ func TestDepartedPeerIsForgotten(t *testing.T) {
 	s.down(a, c, "cut")
 	a.change(cartID(1))
 	s.run(forgetAfter - time.Second)
-	expect(t, "links soon after", len(a.Status().Links), 2)
+	expect(t, "links before forgetAfter", len(a.Status().Links), 2)
 	total := a.Status().Counters.FramesSent
 	s.run(2 * time.Second)
-	expect(t, "links at last", len(a.Status().Links), 1)
+	expect(t, "links after forgetAfter", len(a.Status().Links), 1)
 	if got := a.Status().Counters.FramesSent; got < total {
-		t.Errorf("the counter of frames went back from %d to %d", total, got)
+		t.Errorf("frame counter decreased from %d to %d", total, got)
 	}
 }
 
@@ -269,7 +269,7 @@ func TestWatermarks(t *testing.T) {
 	a.Mark(cartID(2), []byte("other"))
 	a.Mark(cartID(1), []byte("two"))
 	s.run(batchDelay - time.Millisecond)
-	expect(t, "marks before the time", b.carts.marks, []string(nil))
+	expect(t, "watermarks before the batch delay", b.carts.marks, []string(nil))
 	s.run(time.Millisecond)
 	id1, id2 := cartID(1), cartID(2)
 	expect(t, "marks", b.carts.marks, []string{fmt.Sprintf("1 %x two", id1[:2]), fmt.Sprintf("1 %x other", id2[:2])})
@@ -277,7 +277,7 @@ func TestWatermarks(t *testing.T) {
 	a.Mark(cartID(1), []byte("three"))
 	a.change(cartID(1))
 	s.settle()
-	expect(t, "marks, with the next delta", len(b.carts.marks), 3)
+	expect(t, "watermarks after the next delta", len(b.carts.marks), 3)
 }
 
 func TestOnlyOwnersReceiveChange(t *testing.T) {
@@ -289,7 +289,7 @@ func TestOnlyOwnersReceiveChange(t *testing.T) {
 		expect(t, "holders", len(*holders), 1)
 		for i, b := range s.nodes {
 			_, has := b.carts.carts[cartID(n)]
-			expect(t, "has it", has, slices.Contains(s.owners(cartID(n)), i))
+			expect(t, "node has the cart", has, slices.Contains(s.owners(cartID(n)), i))
 		}
 	}
 }
@@ -306,14 +306,14 @@ func TestFetch(t *testing.T) {
 		})
 		return results
 	}
-	t.Run("all answer", func(t *testing.T) {
+	t.Run("all respond", func(t *testing.T) {
 		s := connected(t, 3)
 		s.nodes[1].carts.put(cartID(1), vector{1, 2, 3})
 		some, none := fetch(s.nodes[0], cartID(1)), fetch(s.nodes[0], cartID(2))
 		expect(t, "before", *some, []result(nil))
 		s.settle()
-		expect(t, "a cart that one has", *some, []result{{1, true}})
-		expect(t, "a cart that none has", *none, []result{{0, true}})
+		expect(t, "cart that one peer has", *some, []result{{1, true}})
+		expect(t, "cart that no peer has", *none, []result{{0, true}})
 		s.run(time.Second)
 		expect(t, "later", *some, []result{{1, true}})
 	})
@@ -322,15 +322,15 @@ func TestFetch(t *testing.T) {
 		results := fetch(s.nodes[0], cartID(1))
 		expect(t, "before", *results, []result(nil))
 		s.settle()
-		expect(t, "answer", *results, []result{{0, true}})
+		expect(t, "response", *results, []result{{0, true}})
 	})
 	t.Run("cut off", func(t *testing.T) {
 		s := newTestCluster(t, 2) // members without a link
 		results := fetch(s.nodes[0], cartID(1))
 		s.settle()
-		expect(t, "answer", *results, []result{{0, false}})
+		expect(t, "response", *results, []result{{0, false}})
 	})
-	t.Run("one is silent", func(t *testing.T) {
+	t.Run("one peer is silent", func(t *testing.T) {
 		s := connected(t, 3)
 		s.nodes[1].carts.put(cartID(1), vector{1})
 		s.intercept = func(from, _ *testNode, frame []byte) [][]byte {
@@ -343,13 +343,13 @@ func TestFetch(t *testing.T) {
 		s.run(fetchWait - 10*time.Millisecond)
 		expect(t, "before", *results, []result(nil))
 		s.run(20 * time.Millisecond)
-		expect(t, "answer", *results, []result{{1, false}})
+		expect(t, "response", *results, []result{{1, false}})
 	})
-	t.Run("one goes away", func(t *testing.T) {
+	t.Run("one peer disconnects", func(t *testing.T) {
 		s := connected(t, 2)
 		results := fetch(s.nodes[0], cartID(1))
 		s.down(s.nodes[0], s.nodes[1], "cut")
-		expect(t, "answer", *results, []result{{0, false}})
+		expect(t, "response", *results, []result{{0, false}})
 		s.run(time.Second)
 		expect(t, "later", *results, []result{{0, false}})
 	})
@@ -359,14 +359,14 @@ func TestUpRejectsInvalidLinks(t *testing.T) {
 	s := newTestCluster(t, 2)
 	a, b := s.nodes[0], s.nodes[1]
 	if err := a.Up(a.o.Self, MaxWire); err == nil {
-		t.Error("a link with itself")
+		t.Error("Up accepted a link with the node itself")
 	}
 	if err := a.Up(b.o.Self, MaxWire+1); err == nil {
-		t.Error("a version that it does not know")
+		t.Error("Up accepted an unknown wire version")
 	}
 	expect(t, "links", a.Peers(), 0)
 	if err := a.Receive(b.start, nil); err == nil {
-		t.Error("a frame without a link")
+		t.Error("Receive accepted a frame without a link")
 	}
 	frame, again := a.Next(b.start, []byte("x"))
 	expect(t, "frame", string(frame), "x")
@@ -383,7 +383,7 @@ func TestMalformedFrameIsAnErrorAndCounted(t *testing.T) {
 		}
 	}
 	if err := b.Receive(a.start, appendHeader(nil, &header{ack: 1 << 40})); err == nil {
-		t.Error("the acknowledgement of what was not sent: no error")
+		t.Error("Receive accepted an acknowledgement of an unsent frame")
 	}
 	expect(t, "malformed", b.link(a).Counters.Malformed, 5)
 	holders := a.change(cartID(1)) // nothing of it was taken
@@ -421,7 +421,7 @@ func TestLongPayloadTravelsInParts(t *testing.T) {
 	s.run(3 * time.Second)
 	s.expectEqual(1)
 	expect(t, "states", b.carts.states, 1)
-	expect(t, "refused", b.link(a).Counters.Refused, 0)
+	expect(t, "rejected", b.link(a).Counters.Refused, 0)
 	if s.largest > MaxFrame || s.largest < maxPiece {
 		t.Errorf("the largest frame has %d bytes", s.largest)
 	}

@@ -23,7 +23,7 @@ func TestFetchFromAFile(t *testing.T) {
 	fetch(1)
 	fetch(2)
 	s.settle()
-	expect(t, "answers", answers, []bool{true, false})
+	expect(t, "responses", answers, []bool{true, false})
 
 	b.hangs = true
 	for range 2 * maxReloads {
@@ -34,16 +34,16 @@ func TestFetchFromAFile(t *testing.T) {
 	expect(t, "holders while the disk hangs", *holders, []uint64{2})
 	expect(t, "waiting", b.peerLocked(a.start).reloads, maxReloads)
 	s.run(time.Second)
-	expect(t, "answers", len(answers), 2+2*maxReloads)
+	expect(t, "responses", len(answers), 2+2*maxReloads)
 	if slices.Contains(answers[2:], true) {
-		t.Error("a fetch is complete that was not answered")
+		t.Error("an unanswered fetch was reported as complete")
 	}
 	b.hangs, b.carts.reloads = false, 0
 	s.settle()
-	expect(t, "carts looked for that nobody waits for", b.carts.reloads, 0)
+	expect(t, "disk reads for expired fetches", b.carts.reloads, 0)
 	expect(t, "waiting", b.peerLocked(a.start).reloads, 0)
 	expect(t, "links closed", s.linksClosed, 0)
 	fetch(1)
 	s.settle()
-	expect(t, "the next answer", answers[len(answers)-1], true)
+	expect(t, "next fetch succeeds", answers[len(answers)-1], true)
 }

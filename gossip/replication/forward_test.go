@@ -27,23 +27,23 @@ func TestForward(t *testing.T) {
 	here, tried := forward(s.nodes[s.owners(id)[1]], false)
 	expect(t, "at an owner", []any{here, tried}, []any{true, []string(nil)})
 	here, tried = forward(a, true)
-	expect(t, "what was passed on", []any{here, tried}, []any{true, []string(nil)})
+	expect(t, "already forwarded", []any{here, tried}, []any{true, []string(nil)})
 	here, tried = forward(a, false, owners...)
-	expect(t, "all answer", []any{here, tried}, []any{false, owners[:1]})
+	expect(t, "all owners respond", []any{here, tried}, []any{false, owners[:1]})
 	here, tried = forward(a, false, owners[1])
-	expect(t, "the first does not", []any{here, tried}, []any{false, owners[:2]})
+	expect(t, "the first owner does not respond", []any{here, tried}, []any{false, owners[:2]})
 	expect(t, "held", a.Status().Placement.Held, 0)
 	here, tried = forward(a, false)
-	expect(t, "none answers", []any{here, tried}, []any{true, owners[:3]})
+	expect(t, "no owner responds", []any{here, tried}, []any{true, owners[:3]})
 
 	st := a.Status().Placement
-	expect(t, "forwarded, taken over, unheeded", []uint64{st.Forwarded, st.TakenOver, st.Unheeded}, []uint64{2, 1, 4})
+	expect(t, "forwarded, taken over, unanswered", []uint64{st.Forwarded, st.TakenOver, st.Unheeded}, []uint64{2, 1, 4})
 	expect(t, "held", st.Held, 1)
 
 	s.setState(s.nodes[s.owners(id)[0]], Draining) // it owns nothing any more
 	s.settle()
 	_, tried = forward(a, false, owners...)
-	expect(t, "the first drains", tried, owners[1:2])
+	expect(t, "the first owner drains", tried, owners[1:2])
 }
 
 // A node whose clock is off is asked by nobody, and has others answer, owners first, as long as there is one.
@@ -60,9 +60,9 @@ func TestForwardWithSkewedClocks(t *testing.T) {
 	}
 	first.clockOffset = time.Hour
 	here, tried := asks(first, true)
-	expect(t, "the owner that is off, at once", []any{here, tried}, []any{false, []string{second.name}})
+	expect(t, "at the skewed owner, immediately", []any{here, tried}, []any{false, []string{second.name}})
 	here, tried = asks(first, false)
-	expect(t, "when nobody answers", []any{here, len(tried)}, []any{true, maxTries})
+	expect(t, "no node responds", []any{here, len(tried)}, []any{true, maxTries})
 	s.run(20 * time.Millisecond) // until the next tick
 	for _, a := range s.nodes {
 		if a != first && a != second {
@@ -70,19 +70,19 @@ func TestForwardWithSkewedClocks(t *testing.T) {
 			expect(t, "another node", tried, []string{second.name})
 		}
 	}
-	expect(t, "what it owns", first.ownsSlot(slots.Of(id)), true)
+	expect(t, "the skewed node still owns the slot", first.ownsSlot(slots.Of(id)), true)
 	second.clockOffset = -time.Hour
 	s.run(20 * time.Millisecond)
 	here, tried = asks(first, true)
-	expect(t, "both owners are off", []any{here, len(tried)}, []any{false, 1})
+	expect(t, "both owners are skewed", []any{here, len(tried)}, []any{false, 1})
 	if tried[0] == second.name {
-		t.Error("it asks an owner that is off")
+		t.Error("forwarded to a skewed owner")
 	}
 	here, _ = asks(s.nonOwner(id), false)
-	expect(t, "another node, then", here, true)
+	expect(t, "a non-owner serves the request itself", here, true)
 	first.clockOffset, second.clockOffset = 0, 0
 	here, _ = asks(first, true)
-	expect(t, "set right", here, true)
+	expect(t, "after the correction", here, true)
 }
 
 func TestHomeReturnsSlotOfFirstOwner(t *testing.T) {
@@ -96,7 +96,7 @@ func TestHomeReturnsSlotOfFirstOwner(t *testing.T) {
 			expect(t, "own", a.ownsSlot(home), true)
 		}
 		if len(homes) < 50 {
-			t.Errorf("%d slots in 100 draws", len(homes))
+			t.Errorf("got %d distinct slots in 100 draws, want at least 50", len(homes))
 		}
 	}
 }
@@ -142,8 +142,8 @@ func TestSpareReplacesHungOwner(t *testing.T) {
 	expect(t, "holders", *holders, []uint64(nil))
 	author.Spread(id, eventDelta(author.start, 1), func(holder uint64) { *holders = append(*holders, holder) })
 	s.settle()
-	expect(t, "holders instead", *holders, []uint64{next[1].peer.start})
-	expect(t, "held there", s.node((*holders)[0]).Status().Placement.Held, 1)
+	expect(t, "holders after Spread", *holders, []uint64{next[1].peer.start})
+	expect(t, "slots in handover at the spare", s.node((*holders)[0]).Status().Placement.Held, 1)
 	s.intercept = nil
 	s.run(10 * time.Second)
 	expect(t, "the owner has it", hung.carts.carts[id][author.start], uint64(1))

@@ -106,14 +106,14 @@ func TestFrameRoundTrip(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !reflect.DeepEqual(gotH, h) {
-		t.Errorf("%+v, want %+v", gotH, h)
+		t.Errorf("got %+v, want %+v", gotH, h)
 	}
 	for i := range items {
 		if got[i].body == nil { // of a kind without one
 			got[i].body = items[i].body
 		}
 		if !reflect.DeepEqual(got[i], items[i]) {
-			t.Errorf("%+v, want %+v", got[i], items[i])
+			t.Errorf("got %+v, want %+v", got[i], items[i])
 		}
 	}
 }
@@ -121,14 +121,14 @@ func TestFrameRoundTrip(t *testing.T) {
 func TestSizeOfAFrameOfOneDelta(t *testing.T) {
 	delta := item{kind: kindDelta, id: cartID(1), body: make([]byte, 41)}
 	if n := len(delta.encode()); n != 1+2+16+2+41 {
-		t.Errorf("a delta of 41 bytes takes %d", n)
+		t.Errorf("41-byte delta: got %d encoded bytes, want 62", n)
 	}
 	if n := len(encodeFrame(header{seq: 100, ack: 100, acked: 100}, nil)); n != 7 {
-		t.Errorf("a header takes %d bytes", n)
+		t.Errorf("header: got %d bytes, want 7", n)
 	}
 	for _, it := range oneOfEach() {
 		if n := len(it.encode()); n > itemOverhead+len(it.body) {
-			t.Errorf("kind %d takes %d bytes beside its body", it.kind, n-len(it.body))
+			t.Errorf("kind %d has %d bytes of overhead, more than itemOverhead", it.kind, n-len(it.body))
 		}
 	}
 }
@@ -142,7 +142,7 @@ func TestTruncatedFrame(t *testing.T) {
 				continue // within a body
 			}
 			if _, _, err := decodeFrame(frame[:n]); !errors.Is(err, ErrMalformed) {
-				t.Fatalf("kind %d, %d of %d bytes: %v", items[i].kind, n, len(frame), err)
+				t.Fatalf("kind %d, %d of %d bytes: got %v, want ErrMalformed", items[i].kind, n, len(frame), err)
 			}
 		}
 	}
@@ -162,44 +162,44 @@ func TestMalformedFrames(t *testing.T) {
 	}{
 		{"items without a number", header{}, []item{{kind: kindPull, id: id}}},
 		{"a number without items", header{seq: 1}, nil},
-		{"refused twice", header{ack: 1, rejections: []rejection{{seq: 1}, {seq: 1}}}, nil},
-		{"refused in disorder", header{ack: 2, rejections: []rejection{{seq: 2}, {seq: 1}}}, nil},
-		{"refused and not acknowledged", header{ack: 1, rejections: []rejection{{seq: 2}}}, nil},
-		{"refused before the first", header{ack: 1, rejections: []rejection{{seq: 0}}}, nil},
-		{"refused beyond any frame", header{ack: 1, rejections: []rejection{{seq: 1, index: maxItems}}}, nil},
-		{"too many refused", header{ack: 1 << 20, rejections: many}, nil},
-		{"a part of nothing", header{seq: 1}, []item{{kind: kindPart, n: maxPiece + 1}}},
-		{"a part of what needs none", header{seq: 1}, []item{{kind: kindPart, n: 2, body: []byte("x")}}},
-		{"a part of too much", header{seq: 1}, []item{{kind: kindPart, n: maxItem + 1, body: []byte("x")}}},
+		{"duplicate rejection", header{ack: 1, rejections: []rejection{{seq: 1}, {seq: 1}}}, nil},
+		{"rejections out of order", header{ack: 2, rejections: []rejection{{seq: 2}, {seq: 1}}}, nil},
+		{"rejection in an unacknowledged frame", header{ack: 1, rejections: []rejection{{seq: 2}}}, nil},
+		{"rejection in frame 0", header{ack: 1, rejections: []rejection{{seq: 0}}}, nil},
+		{"rejection index too large", header{ack: 1, rejections: []rejection{{seq: 1, index: maxItems}}}, nil},
+		{"too many rejections", header{ack: 1 << 20, rejections: many}, nil},
+		{"empty part", header{seq: 1}, []item{{kind: kindPart, n: maxPiece + 1}}},
+		{"part of an item too small to split", header{seq: 1}, []item{{kind: kindPart, n: 2, body: []byte("x")}}},
+		{"part of an oversized item", header{seq: 1}, []item{{kind: kindPart, n: maxItem + 1, body: []byte("x")}}},
 		{"a part beyond the end", header{seq: 1}, []item{{kind: kindPart, n: maxPiece + 1, m: maxPiece + 1, body: []byte("x")}}},
-		{"a part far beyond", header{seq: 1}, []item{{kind: kindPart, n: maxPiece + 1, m: 1<<64 - 1, body: []byte("x")}}},
-		{"nothing fetched, with a payload", header{seq: 1}, []item{{kind: kindFetched, body: []byte("x")}}},
+		{"part offset overflows", header{seq: 1}, []item{{kind: kindPart, n: maxPiece + 1, m: 1<<64 - 1, body: []byte("x")}}},
+		{"not-found response with a payload", header{seq: 1}, []item{{kind: kindFetched, body: []byte("x")}}},
 		{"no sets of slots", header{seq: 1}, []item{{kind: kindRoot}}},
 		{"too few sets of slots", header{seq: 1}, []item{{kind: kindRoot, body: (&slotSet{}).append(someSlots.append(nil))}}},
 		{"more than three sets of slots", header{seq: 1}, []item{{kind: kindRoot, body: (&slotSet{}).append(encodeSlots(&someSlots, &slotSet{}, &slotSet{}))}}},
 		{"three sets without a slot", header{seq: 1}, []item{{kind: kindRoot, body: encodeSlots(&slotSet{}, &slotSet{}, &slotSet{})}}},
 		{"more slots than there are", header{seq: 1}, []item{{kind: kindRoot, body: pack.AppendUint(nil, Slots+1)}}},
 		{"a slot beyond the last one", header{seq: 1}, []item{{kind: kindRoot, body: []byte{1, 0x10, 0, 0, 0}}}},
-		{"slots in disorder", header{seq: 1}, []item{{kind: kindRoot, body: []byte{2, 0, 2, 0, 1, 0, 0}}}},
+		{"slots out of order", header{seq: 1}, []item{{kind: kindRoot, body: []byte{2, 0, 2, 0, 1, 0, 0}}}},
 		{"a slot twice", header{seq: 1}, []item{{kind: kindRoot, body: []byte{2, 0, 2, 0, 2, 0, 0}}}},
-		{"fewer slots than it says", header{seq: 1}, []item{{kind: kindRoot, body: append(pack.AppendUint(nil, bitmapThreshold), make([]byte, slotsSize+2)...)}}},
+		{"fewer slots than the count", header{seq: 1}, []item{{kind: kindRoot, body: append(pack.AppendUint(nil, bitmapThreshold), make([]byte, slotsSize+2)...)}}},
 		{"a slot in both sets", header{seq: 1}, []item{{kind: kindRoot, body: encodeSlots(&someSlots, &slotSet{0: 3}, &slotSet{})}}},
-		{"a slot that both own and the opener is unindexed of", header{seq: 1}, []item{{kind: kindRoot, body: encodeSlots(&someSlots, &slotSet{}, &slotSet{0: 3})}}},
+		{"a slot both shared and unindexed", header{seq: 1}, []item{{kind: kindRoot, body: encodeSlots(&someSlots, &slotSet{}, &slotSet{0: 3})}}},
 		{"digests of one set of slots", header{seq: 1}, []item{{kind: kindDigests, body: someSlots.append(nil)}}},
 		{"too few digests", header{seq: 1}, []item{{kind: kindDigests, body: (&slotSet{}).append(someSlots.append(nil))}}},
 		{"too many digests", header{seq: 1}, []item{{kind: kindDigests, body: append(encodeDigests(new([Slots]uint64), &someSlots, &slotSet{}), make([]byte, digestSize)...)}}},
-		{"half a cart listed", header{seq: 1}, []item{{kind: kindListing, id: slots.First(7), body: ordered[:listingSize+1]}}},
+		{"truncated listing entry", header{seq: 1}, []item{{kind: kindListing, id: slots.First(7), body: ordered[:listingSize+1]}}},
 		{"listed twice", header{seq: 1}, []item{{kind: kindListing, id: slots.First(7), body: append(ordered[:listingSize:listingSize], ordered...)}}},
-		{"listed before the first", header{seq: 1}, []item{{kind: kindListing, id: successor(slots.First(7)), body: ordered}}},
-		{"listed of another slot", header{seq: 1}, []item{{kind: kindListing, id: slots.First(6), body: ordered}}},
+		{"listed id before the start", header{seq: 1}, []item{{kind: kindListing, id: successor(slots.First(7)), body: ordered}}},
+		{"listed id in another slot", header{seq: 1}, []item{{kind: kindListing, id: slots.First(6), body: ordered}}},
 		{"an unknown flag of a listing", header{seq: 1}, []item{{kind: kindListing, id: slots.First(7), m: 8}}},
-		{"more than nothing listed", header{seq: 1}, []item{{kind: kindListing, id: slots.First(7), m: 1}}},
-		{"an unknown end of a listing", header{seq: 1}, []item{{kind: kindListed, m: 4}}},
+		{"empty listing with listingMore", header{seq: 1}, []item{{kind: kindListing, id: slots.First(7), m: 1}}},
+		{"unknown flag in a listing response", header{seq: 1}, []item{{kind: kindListed, m: 4}}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			if h, items, err := decodeFrame(encodeFrame(test.h, test.items)); !errors.Is(err, ErrMalformed) {
-				t.Errorf("%v, %+v %+v", err, h, items)
+				t.Errorf("got %v, want ErrMalformed; decoded %+v %+v", err, h, items)
 			}
 		})
 	}
@@ -211,10 +211,10 @@ func TestAnnouncedLengths(t *testing.T) {
 	id := cartID(1)
 	delta := append(pack.AppendBytes([]byte{byte(kindDelta)}, id[:]), 0xc6) // bin 32
 	tests := map[string][]byte{
-		"a body of 4 GiB":          append(bytes.Clone(header), binary.BigEndian.AppendUint32(bytes.Clone(delta), 1<<32-1)...),
-		"a body of 16 MiB":         append(bytes.Clone(header), binary.BigEndian.AppendUint32(bytes.Clone(delta), 16<<20)...),
-		"4 billion refused":        {1, 1, 0, 0, 0, 0xdd, 0xff, 0xff, 0xff, 0xff},
-		"a body with other length": append(bytes.Clone(header), append(bytes.Clone(delta), 0, 0, 0, 2, 'x')...),
+		"a body of 4 GiB":                append(bytes.Clone(header), binary.BigEndian.AppendUint32(bytes.Clone(delta), 1<<32-1)...),
+		"a body of 16 MiB":               append(bytes.Clone(header), binary.BigEndian.AppendUint32(bytes.Clone(delta), 16<<20)...),
+		"4 billion rejections":           {1, 1, 0, 0, 0, 0xdd, 0xff, 0xff, 0xff, 0xff},
+		"a body shorter than its length": append(bytes.Clone(header), append(bytes.Clone(delta), 0, 0, 0, 2, 'x')...),
 	}
 	for name, frame := range tests {
 		var before, after runtime.MemStats
@@ -236,7 +236,7 @@ func TestParts(t *testing.T) {
 	var pieces []item
 	parts(whole.id, encoded, func(part []byte, last bool) {
 		if len(part) > maxPiece+itemOverhead {
-			t.Errorf("a part of %d bytes", len(part))
+			t.Errorf("part is too large: %d bytes", len(part))
 		}
 		r := newReader(part)
 		var it item
@@ -252,11 +252,11 @@ func TestParts(t *testing.T) {
 		whole bool
 	}{
 		{"in order", []int{0, 1, 2, 3}, true},
-		{"begun again", []int{0, 1, 0, 1, 2, 3}, true},
+		{"restarted", []int{0, 1, 0, 1, 2, 3}, true},
 		{"one is missing", []int{0, 1, 3}, false},
 		{"the first is missing", []int{1, 2, 3}, false},
-		{"one comes twice", []int{0, 1, 1, 2, 3}, false},
-		{"the end comes again", []int{0, 1, 2, 3, 3}, false},
+		{"one is duplicated", []int{0, 1, 1, 2, 3}, false},
+		{"the last is duplicated", []int{0, 1, 2, 3, 3}, false},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -269,7 +269,7 @@ func TestParts(t *testing.T) {
 				}
 				expect(t, "whole", complete, test.whole)
 				if complete && !bytes.Equal(got, encoded) {
-					t.Error("another item")
+					t.Error("reassembled item differs from the original")
 				}
 			}
 		})
@@ -294,7 +294,7 @@ func FuzzFrame(f *testing.F) {
 			t.Fatalf("%d bytes of bodies in %d bytes", size, len(b))
 		}
 		if n := cap(h.rejections); n > len(b)+8 {
-			t.Fatalf("room for %d refused items of %d bytes", n, len(b))
+			t.Fatalf("allocated %d rejections for %d bytes of input", n, len(b))
 		}
 		if err != nil {
 			if !errors.Is(err, ErrMalformed) {
@@ -320,16 +320,16 @@ func FuzzFrame(f *testing.F) {
 func TestEnvelopesRoundTrip(t *testing.T) {
 	it := someEnvelope.wrap()
 	if x, err := decodeEnvelope(&it); err != nil || !reflect.DeepEqual(x, someEnvelope) {
-		t.Errorf("%+v, %v, want %+v", x, err, someEnvelope)
+		t.Errorf("got %+v, %v, want %+v", x, err, someEnvelope)
 	}
 	it = someRoster.item()
 	if w, err := decodeAdvert(&it); err != nil || !reflect.DeepEqual(w, someRoster) {
-		t.Errorf("%+v, %v, want %+v", w, err, someRoster)
+		t.Errorf("got %+v, %v, want %+v", w, err, someRoster)
 	}
 	delta := item{kind: kindDelta, id: cartID(1), body: make([]byte, 64)}
 	x := envelope{to: 1 << 63, from: 1 << 62, origin: 1 << 61, item: delta}
 	if more := len(x.encode()) - len(delta.encode()); more > 42 {
-		t.Errorf("a change takes %d bytes more when it crosses", more)
+		t.Errorf("envelope adds %d bytes to a change, want at most 42", more)
 	}
 }
 
@@ -371,7 +371,7 @@ func FuzzRegion(f *testing.F) {
 			return
 		}
 		if n := cap(w.roster.sites); n > len(b)/minRosterSite || n > maxSites {
-			t.Fatalf("room for %d sites of %d bytes", n, len(b))
+			t.Fatalf("allocated %d sites for %d bytes of input", n, len(b))
 		}
 		again := w.item()
 		if v, err := decodeAdvert(&again); err != nil || len(again.body) > len(b) || !reflect.DeepEqual(v, w) {
@@ -459,7 +459,7 @@ func TestFramesAreWithinBounds(t *testing.T) {
 			h.seq = o.seq + 1
 			frame := o.fill(appendHeader(nil, &h), o.due)
 			if len(frame) > MaxFrame {
-				r.Fatalf("a frame of %d bytes", len(frame))
+				r.Fatalf("frame of %d bytes exceeds MaxFrame", len(frame))
 			}
 			_, items, err := decodeFrame(frame)
 			if err != nil || len(items) == 0 {
@@ -467,7 +467,7 @@ func TestFramesAreWithinBounds(t *testing.T) {
 			}
 			n -= len(items)
 			if !o.canSend() && o.sentBytes < o.window() && o.waiting() > 0 {
-				r.Fatal("what waits is not sent")
+				r.Fatal("queued items cannot be sent although the window is open")
 			}
 		}
 		if n != 0 {

@@ -60,7 +60,7 @@ func (c *Core) updateSharedLocked(p *peer, now time.Time) {
 	case both.empty():
 		p.needsSync, p.compare = false, false
 	case !more.empty() && p.everLinked:
-		c.markNeedsSyncLocked(p, "it and this node share more slots")
+		c.markNeedsSyncLocked(p, "this node shares more slots with the peer than before")
 		p.compareSoon(c.o.Self.Start, now)
 	}
 }

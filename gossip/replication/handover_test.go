@@ -20,7 +20,7 @@ func (s *testCluster) nonOwner(id [16]byte) *testNode {
 			return a
 		}
 	}
-	s.t.Fatalf("all own %x", id)
+	s.t.Fatalf("every node owns cart %x", id)
 	return nil
 }
 
@@ -40,16 +40,16 @@ func (s *testCluster) expectPlaced(n int) {
 		owners := s.owners(id)
 		want := s.nodes[owners[0]].carts.carts[id]
 		if want == (vector{}) {
-			s.t.Errorf("cart %d is not with %s, its first owner", n, s.nodes[owners[0]].name)
+			s.t.Errorf("cart %d is missing at its first owner %s", n, s.nodes[owners[0]].name)
 		}
 		for i, a := range s.nodes {
 			v, has := a.carts.carts[id]
 			switch owns := slices.Contains(owners, i); {
 			case a.gone:
 			case owns && v != want:
-				s.t.Errorf("cart %d: %v with %s, and %v with %s", n, want, s.nodes[owners[0]].name, v, a.name)
+				s.t.Errorf("cart %d differs: %v at %s, %v at %s", n, want, s.nodes[owners[0]].name, v, a.name)
 			case has && !owns:
-				s.t.Errorf("cart %d is with %s, which does not own it", n, a.name)
+				s.t.Errorf("cart %d is at %s, which does not own it", n, a.name)
 			}
 		}
 	}
@@ -79,7 +79,7 @@ func TestJoinMovesOnlyNecessarySlots(t *testing.T) {
 	expect(t, "the joiner is synced", a.Synced(), true)
 	for id := range s.nodes[0].carts.carts {
 		if a.ownsSlot(slots.Of(id)) && a.carts.carts[id] != s.nodes[0].carts.carts[id] {
-			t.Fatalf("it is synced, and lacks %x", id)
+			t.Fatalf("joiner is synced but is missing cart %x", id)
 		}
 	}
 	for i, b := range s.nodes[:5] {
@@ -101,7 +101,7 @@ func TestJoinMovesOnlyNecessarySlots(t *testing.T) {
 	s.expectPlaced(carts)
 	moved := a.Status().Placement.Own
 	if ideal := Slots * 3 / 6; moved < ideal*9/10 || moved > ideal*11/10 {
-		t.Errorf("%d slots moved, of %d on average", moved, ideal)
+		t.Errorf("%d slots moved, want about %d", moved, ideal)
 	}
 }
 
@@ -180,7 +180,7 @@ func TestDrainingNodeOfTwoDoesNotHandOver(t *testing.T) {
 	s.nodes[0].change(cartID(1))
 	s.setState(s.nodes[0], Draining)
 	s.run(5 * time.Second)
-	expect(t, "handed over to one", s.nodes[0].HandedOver(), false)
+	expect(t, "handed over to a single peer", s.nodes[0].HandedOver(), false)
 	expect(t, "slots that it keeps", s.nodes[0].Status().Placement.Held, Slots)
 }
 
@@ -198,7 +198,7 @@ func TestTakenOverCartGoesToItsOwners(t *testing.T) {
 	expect(t, "owners that were asked", tried, 0)
 	holders := a.change(id)
 	s.settle()
-	expect(t, "holders, that own it not", len(*holders), 1)
+	expect(t, "non-owner holders", len(*holders), 1)
 	spare := s.node((*holders)[0])
 	expect(t, "slots that the spare holds", spare.Status().Placement.Held, 1)
 	s.run(3 * time.Second)
@@ -235,7 +235,7 @@ func TestHandoverDoesNotEndTooEarly(t *testing.T) {
 		a.carts.put(id, vector{15: 1})
 		return s, a, s.nodes[owners[0]], s.nodes[owners[1]], id
 	}
-	t.Run("an owner refuses it", func(t *testing.T) {
+	t.Run("an owner rejects the cart", func(t *testing.T) {
 		s, a, first, _, id := prepare(t, twoReplicas)
 		first.carts.reject = func([16]byte) bool { return true }
 		s.run(10 * time.Second)
@@ -244,7 +244,7 @@ func TestHandoverDoesNotEndTooEarly(t *testing.T) {
 		s.run(3 * time.Second)
 		s.expectNothingHeld()
 	})
-	t.Run("it cannot be loaded", func(t *testing.T) {
+	t.Run("the cart cannot be loaded", func(t *testing.T) {
 		s, a, first, second, id := prepare(t, twoReplicas)
 		a.carts.stateless = true
 		s.run(10 * time.Second)
@@ -267,7 +267,7 @@ func TestHandoverDoesNotEndTooEarly(t *testing.T) {
 			}
 		}
 	})
-	t.Run("an owner does not take it for its own", func(t *testing.T) {
+	t.Run("an owner does not consider itself one", func(t *testing.T) {
 		s, a, other, owner, id := prepare(t, twoReplicas)
 		members := []Member{}
 		for _, b := range s.nodes {
@@ -290,9 +290,9 @@ func TestHandoverDoesNotEndTooEarly(t *testing.T) {
 		owner.SetMembers(append(members, phantom))
 		s.run(3 * time.Second)
 		s.expectNothingHeld()
-		expect(t, "it has it", owner.carts.carts[id], vector{15: 1})
+		expect(t, "the owner has it", owner.carts.carts[id], vector{15: 1})
 	})
-	t.Run("the link of an owner goes down after it got it", func(t *testing.T) {
+	t.Run("an owner disconnects after receiving the cart", func(t *testing.T) {
 		s, a, first, second, id := prepare(t, twoReplicas)
 		s.down(a, first, "cut")
 		s.run(3 * time.Second)
@@ -304,7 +304,7 @@ func TestHandoverDoesNotEndTooEarly(t *testing.T) {
 		s.run(100 * time.Millisecond)
 		s.expectNothingHeld()
 	})
-	t.Run("something new comes", func(t *testing.T) {
+	t.Run("a new change arrives", func(t *testing.T) {
 		s, a, first, second, id := prepare(t, twoReplicas)
 		s.down(a, second, "cut")
 		s.run(3 * time.Second)
@@ -346,11 +346,11 @@ func TestChangeDuringSessionIsNotCountedAsHandedOver(t *testing.T) {
 	}
 	for steps := 0; a.Status().Placement.Held > 0; steps++ {
 		if steps == 10_000 {
-			t.Fatal("it is held for ever")
+			t.Fatal("the handover never ends")
 		}
 		s.run(time.Millisecond)
 	}
-	expect(t, "something came late", came, true)
+	expect(t, "a change arrived during the session", came, true)
 	for _, i := range s.owners(id) {
 		expect(t, "an owner has it when it is released", s.nodes[i].carts.carts[late], vector{15: 1})
 	}
@@ -382,17 +382,17 @@ func TestHandoverDoesNotPull(t *testing.T) {
 	delivered := a.carts.delivered
 	s.run(5 * time.Second)
 	s.expectNothingHeld()
-	expect(t, "payloads that came", a.carts.delivered, delivered)
+	expect(t, "payloads received", a.carts.delivered, delivered)
 	for _, i := range s.owners(ids[0]) {
 		owner := s.nodes[i]
 		expect(t, "carts", len(owner.carts.carts), 420)
 		expect(t, "versions", []vector{owner.carts.carts[ids[0]], owner.carts.carts[ids[1]], owner.carts.carts[ids[2]]},
 			[]vector{{15: 1}, {14: 2, 15: 1}, {14: 2}})
 		if n := owner.carts.states; n > 60 {
-			t.Errorf("%d states came, of 60 that it lacked", n)
+			t.Errorf("owner received %d states, want at most 60", n)
 		}
 		if n := owner.carts.vectors; n > 100 {
-			t.Errorf("%d vectors were loaded, for 40 carts that differ", n)
+			t.Errorf("loaded %d vectors for 40 differing carts, want at most 100", n)
 		}
 	}
 }
@@ -411,7 +411,7 @@ func TestListingOfASlotThatIsNotOwned(t *testing.T) {
 		return nil
 	}
 	s.settle()
-	expect(t, "answer", responses, []item{{kind: kindListed, n: 1, m: listedFailed}})
+	expect(t, "response", responses, []item{{kind: kindListed, n: 1, m: listedFailed}})
 }
 
 // A slot with more carts than a listing can be given, too.
@@ -461,7 +461,7 @@ func TestPartialViews(t *testing.T) {
 	}
 	s.run(20 * time.Second)
 	if n := a.Status().Counters.Repairs - before; n > 3*21 {
-		t.Errorf("%d sessions with 3 peers in 20 s", n)
+		t.Errorf("got %d sessions with 3 peers in 20 s, want at most 63", n)
 	}
 	for n := range 300 {
 		id := cartID(n)
@@ -475,7 +475,7 @@ func TestPartialViews(t *testing.T) {
 	s.expectNothingHeld()
 	for n := range 300 {
 		owners := slices.DeleteFunc(s.owners(cartID(n)), func(i int) bool { return s.nodes[i].gone })
-		expect(t, "a cart in the end", s.nodes[owners[0]].carts.carts[cartID(n)], s.nodes[owners[1]].carts.carts[cartID(n)])
+		expect(t, "cart after convergence", s.nodes[owners[0]].carts.carts[cartID(n)], s.nodes[owners[1]].carts.carts[cartID(n)])
 	}
 }
 
@@ -498,10 +498,10 @@ func TestKeepIsCalledAfterPlacementSettles(t *testing.T) {
 	n := a.carts.keeps
 	a.Forward(id, false, func(Member) bool { return false })
 	s.settle()
-	expect(t, "told at once of a slot that is pinned", a.carts.keeps, n+1)
+	expect(t, "Keep calls after a handover begins", a.carts.keeps, n+1)
 	expect(t, "held", a.carts.held.has(slots.Of(id)), true)
 	s.run(3 * time.Second)
-	expect(t, "told at once of its release", a.carts.keeps, n+2)
+	expect(t, "Keep calls after the handover ends", a.carts.keeps, n+2)
 }
 
 // faultyRegion is a run of a region under faults that rapid draws. No database is there: what was acknowledged is held by
@@ -528,14 +528,14 @@ func TestNothingIsLostWhileSlotsMove(t *testing.T) {
 		for id, acked := range f.acked {
 			for _, i := range f.owners(id) {
 				if a := f.nodes[i]; !a.gone && !a.carts.carts[id].covers(acked) {
-					r.Errorf("%x is %v with %s, and %v was acknowledged", id, a.carts.carts[id], a.name, acked)
+					r.Errorf("cart %x is %v at %s, but %v was acknowledged", id, a.carts.carts[id], a.name, acked)
 				}
 			}
 		}
 		for _, a := range f.live() {
 			for id := range a.carts.carts {
 				if !a.ownsSlot(slots.Of(id)) {
-					r.Errorf("%s has %x and does not own it", a.name, id)
+					r.Errorf("%s has cart %x but does not own it", a.name, id)
 				}
 			}
 		}
@@ -622,7 +622,7 @@ func (f *faultyRegion) write() {
 		}
 	}
 	if !v.covers(f.acked[id]) {
-		f.r.Errorf("%x is %v, and %v was acknowledged", id, v, f.acked[id])
+		f.r.Errorf("cart %x is %v, but %v was acknowledged", id, v, f.acked[id])
 	}
 	wrote := f.wrote[id]
 	wrote[owner.start]++

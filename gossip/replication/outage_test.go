@@ -25,7 +25,7 @@ func (s *testCluster) restartInOutage(before *testNode) *testNode {
 func (a *testNode) expectUncovered(linked, away int) {
 	a.cluster.t.Helper()
 	l, w := a.Uncovered()
-	expect(a.cluster.t, "linked and away", [2]int{l, w}, [2]int{linked, away})
+	expect(a.cluster.t, "uncovered peers, linked and unlinked", [2]int{l, w}, [2]int{linked, away})
 }
 
 func TestNewNodeReceivesUnsavedChanges(t *testing.T) {
@@ -57,7 +57,7 @@ func TestNewNodeReceivesUnsavedChanges(t *testing.T) {
 		received := a.link(s.nodes[1]).Counters.BytesReceived
 		s.run(20 * time.Second)
 		if n := a.link(s.nodes[1]).Counters.BytesReceived - received; n > 20*4000 {
-			t.Errorf("%d bytes in 20 s, that tell nothing new", n)
+			t.Errorf("received %d bytes in 20 s although nothing changed", n)
 		}
 
 		// The next ones restart, and the newcomer counts for what it has.
@@ -73,7 +73,7 @@ func TestNewNodeReceivesUnsavedChanges(t *testing.T) {
 			s.run(time.Second)
 		}
 		for _, c := range s.live() {
-			expect(t, "carts of a newcomer", len(c.carts.carts), carts-saved+1)
+			expect(t, "carts at a restarted node", len(c.carts.carts), carts-saved+1)
 		}
 
 		// The database is back: all is compared.

@@ -30,7 +30,7 @@ func TestWhenAnOutboxIsReady(t *testing.T) {
 		name  string
 		steps []step
 	}{
-		{"nothing waits", []step{{0, nil, false, 0}}},
+		{"empty", []step{{0, nil, false, 0}}},
 		{"idle: at once", []step{{0, push(100, 0), true, 0}}},
 		{"a frame is unacknowledged: after 1 ms", []step{
 			{0, push(100, 0), true, 0},
@@ -39,23 +39,23 @@ func TestWhenAnOutboxIsReady(t *testing.T) {
 			{ms / 2, push(100, 0), false, ms / 2},
 			{ms, nil, true, 0},
 		}},
-		{"or when it is acknowledged", []step{
+		{"a frame is unacknowledged: on its acknowledgement", []step{
 			{0, push(100, 0), true, 0},
 			{0, send, false, 0},
 			{ms / 4, push(100, 0), false, 3 * ms / 4},
 			{ms / 2, ack, true, 0},
 		}},
-		{"or when there is enough for a frame", []step{
+		{"a frame is unacknowledged: when a full frame is queued", []step{
 			{0, push(100, 0), true, 0},
 			{0, send, false, 0},
 			{0, push(flushSize, 0), true, 0},
 		}},
-		{"not urgent: gathered", []step{
+		{"not urgent: batched", []step{
 			{0, push(100, batchDelay), false, batchDelay},
 			{ms, push(100, batchDelay+ms), false, batchDelay - ms},
 			{batchDelay, nil, true, 0},
 		}},
-		{"not urgent, but something urgent comes", []step{
+		{"not urgent, followed by an urgent item", []step{
 			{0, push(100, batchDelay), false, batchDelay},
 			{ms, push(100, 0), true, 0},
 		}},
@@ -78,7 +78,7 @@ func TestWhenAnOutboxIsReady(t *testing.T) {
 					step.do(o, noon.Add(step.at))
 				}
 				if ok, wait := o.ready(noon.Add(step.at)); ok != step.ok || wait != step.wait {
-					t.Errorf("step %d: %v in %v, want %v in %v", i+1, ok, wait, step.ok, step.wait)
+					t.Errorf("step %d: got %v in %v, want %v in %v", i+1, ok, wait, step.ok, step.wait)
 				}
 			}
 		})
@@ -100,7 +100,7 @@ type outboxModel struct {
 
 func (m *outboxModel) check(t *rapid.T) {
 	if got, want := m.waiting(), len(m.entries)-m.sent+m.marks; got != want {
-		t.Fatalf("%d wait, not %d", got, want)
+		t.Fatalf("got %d waiting items, want %d", got, want)
 	}
 	bytes := 0
 	for i := range m.outbox.entries.len() {
@@ -111,10 +111,10 @@ func (m *outboxModel) check(t *rapid.T) {
 		bytes += len(mark) + entryOverhead
 	}
 	if m.bytes != bytes {
-		t.Fatalf("%d bytes are counted, and %d there", m.bytes, bytes)
+		t.Fatalf("got a byte count of %d, want %d", m.bytes, bytes)
 	}
 	if !slices.Equal(m.held, m.wantsHeld) {
-		t.Fatalf("%v are held, not %v", m.held, m.wantsHeld)
+		t.Fatalf("got held items %v, want %v", m.held, m.wantsHeld)
 	}
 }
 
@@ -145,7 +145,7 @@ func TestOutboxAgainstItsModel(t *testing.T) {
 			},
 			"fill": func(r *rapid.T) {
 				if !m.canSend() {
-					r.Skip("nothing waits")
+					r.Skip("nothing is queued")
 				}
 				m.fill(nil, noon)
 				for range m.marks {
@@ -179,11 +179,11 @@ func TestOutboxAgainstItsModel(t *testing.T) {
 					f(0)
 				}
 				if len(rejected) != len(wantRejected) {
-					r.Fatalf("%d are refused, not %d", len(rejected), len(wantRejected))
+					r.Fatalf("got %d rejected items, want %d", len(rejected), len(wantRejected))
 				}
 				for i, n := range wantRejected {
 					if n >= 0 && rejected[i].id != cartID(n) {
-						r.Fatalf("%x is refused, not %x", rejected[i].id, cartID(n))
+						r.Fatalf("got rejected cart %x, want %x", rejected[i].id, cartID(n))
 					}
 				}
 			},
@@ -210,7 +210,7 @@ func TestInboxRepeatsRejectionsUntilConfirmed(t *testing.T) {
 		t.Helper()
 		gotAck, rejected := in.acknowledgement()
 		expect(t, "ack", gotAck, ack)
-		expect(t, "refused", len(rejected), names)
+		expect(t, "rejected", len(rejected), names)
 	}
 	check(3, 3)
 	in.confirm(1)
@@ -237,8 +237,8 @@ func TestAckStopsAtUnlistedRejections(t *testing.T) {
 		in.confirm(acked)
 		ack, rejected := in.acknowledgement()
 		expect(t, "ack", ack, acked+1)
-		expect(t, "refused", len(rejected), maxItems/2+1)
-		expect(t, "owes", in.ackDue, true)
+		expect(t, "rejected", len(rejected), maxItems/2+1)
+		expect(t, "ackDue", in.ackDue, true)
 		if acked == 2 {
 			break
 		}
@@ -253,11 +253,11 @@ func TestFIFO(t *testing.T) {
 		r.Repeat(map[string]func(*rapid.T){
 			"": func(r *rapid.T) {
 				if f.len() != len(model) {
-					r.Fatalf("%d, not %d", f.len(), len(model))
+					r.Fatalf("got length %d, want %d", f.len(), len(model))
 				}
 				for i, want := range model {
 					if got := *f.at(i); got != want {
-						r.Fatalf("%d at %d, not %d", got, i, want)
+						r.Fatalf("got %d at index %d, want %d", got, i, want)
 					}
 				}
 			},

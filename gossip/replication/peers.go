@@ -155,17 +155,17 @@ func (c *Core) SetBridges(bridge bool, remoteBridges []Member) {
 	noteMembers(c.remoteBridges, remoteBridges, c.o.Now())
 }
 
-var errNoBridge = errors.New("gossip: a link with another region, and this node is no bridge")
+var errNoBridge = errors.New("gossip: cannot link with another region: this node is not a bridge")
 
 // Up tells that there is a link with a peer, which speaks a version of the frames. It carries, in order
 // if at all, what Next returns here to Receive there and the other way round, until Down is called
 // here and there; nothing of it comes after that. If the peer was up, its former link is down.
 func (c *Core) Up(m Member, wire uint64) error {
 	if m.Start == c.o.Self.Start {
-		return errors.New("gossip: a link of a node with itself")
+		return errors.New("gossip: a node cannot link with itself")
 	}
 	if wire < MinWire || wire > MaxWire {
-		return fmt.Errorf("gossip: version %d of the frames", wire)
+		return fmt.Errorf("gossip: unsupported wire version %d", wire)
 	}
 	c.mu.Lock()
 	if m.Region != c.o.Self.Region && !c.bridge {

@@ -43,7 +43,7 @@ func TestRankDoesNotDependOnTheOrder(t *testing.T) {
 	slices.Reverse(reversed)
 	for slot := range Slots {
 		if a, b := ranked(slot, sites), ranked(slot, reversed); !slices.Equal(a, b) {
-			t.Fatalf("slot %d: %v and %v", slot, a, b)
+			t.Fatalf("slot %d: ranking depends on input order: %v and %v", slot, a, b)
 		}
 	}
 }
@@ -66,7 +66,7 @@ func TestRankIsStableAcrossReleases(t *testing.T) {
 		}
 	}
 	if got, want := hash.Sum64(), uint64(0x8f7e77012f2a7931); got != want {
-		t.Errorf("%#x, not %#x", got, want)
+		t.Errorf("got hash %#x, want %#x", got, want)
 	}
 }
 
@@ -85,7 +85,7 @@ func TestOwnersAreTheFirstOfTheRanking(t *testing.T) {
 				owners = append(owners, at.sites[i].addr)
 			}
 			if want := ranked(slot, at.sites)[:min(n, replicas)]; !slices.Equal(owners, want) {
-				r.Fatalf("slot %d: %v, want %v", slot, owners, want)
+				r.Fatalf("slot %d: got %v, want %v", slot, owners, want)
 			}
 		}
 	})
@@ -100,7 +100,7 @@ func TestOwnersAreInDistinctZones(t *testing.T) {
 			zones[at.sites[i].zone] = true
 		}
 		if len(zones) != 3 {
-			t.Fatalf("slot %d: zones %v", slot, zones)
+			t.Fatalf("slot %d: got zones %v, want 3 distinct zones", slot, zones)
 		}
 	}
 }
@@ -114,7 +114,7 @@ func TestOwnersAreSpreadEvenly(t *testing.T) {
 	}
 	for i, n := range owns {
 		if mean := Slots * 3 / 8; n < mean*9/10 || n > mean*11/10 {
-			t.Errorf("%s owns %d slots, of %d on average", at.sites[i].addr, n, mean)
+			t.Errorf("%s owns %d slots, want about %d", at.sites[i].addr, n, mean)
 		}
 	}
 }
@@ -147,12 +147,12 @@ func TestNewSiteMovesOnlySlotsItWins(t *testing.T) {
 				if addr := with.sites[i].addr; addr == sites[comes].addr {
 					moved++
 				} else if !slices.Contains(before, addr) {
-					r.Fatalf("slot %d moved to %s when %s came", slot, addr, sites[comes].addr)
+					r.Fatalf("slot %d moved to %s when %s joined", slot, addr, sites[comes].addr)
 				}
 			}
 		}
 		if ideal := Slots * 3 / (n + 1); zones == 0 && moved > ideal*6/5 { // five standard deviations
-			r.Errorf("%d slots moved, of %d on average", moved, ideal)
+			r.Errorf("%d slots moved, want about %d", moved, ideal)
 		}
 	})
 }
@@ -165,12 +165,12 @@ func TestNodesAgreeOnTheRanking(t *testing.T) {
 			places = append(places, a.Rank(cartID(n)))
 		}
 		slices.Sort(places)
-		expect(t, "places", places, []int{0, 1, 2})
+		expect(t, "ranks", places, []int{0, 1, 2})
 	}
 	s.down(s.nodes[0], s.nodes[2], "cut")
 	for n := range 100 {
 		if place := s.nodes[0].Rank(cartID(n)); place > 1 {
-			t.Errorf("place %d of 2", place)
+			t.Errorf("got rank %d among 2 live owners", place)
 		}
 	}
 }

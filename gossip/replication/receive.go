@@ -174,7 +174,7 @@ func (c *Core) handleAckLocked(p *peer, h *header) {
 		case r.kind == kindDelta && r.needsState:
 			c.queuePushLocked(p, r.id)
 		case r.kind != kindState: // which is left to a later session
-			c.markNeedsSyncLocked(p, "it refused a change")
+			c.markNeedsSyncLocked(p, "the peer rejected a change")
 		}
 		p.noteRejectedByPeer(slots.Of(r.id))
 	}

@@ -89,7 +89,7 @@ func decodeAdvert(it *item) (advert, error) {
 	replicas := r.Uint()
 	n := r.Array(minRosterSite)
 	if replicas > maxReplicas || n > maxSites || n > 0 && replicas == 0 {
-		r.Failf("a roster of %d sites, %d of them for each cart", n, replicas)
+		r.Failf("invalid roster: %d sites, %d replicas", n, replicas)
 		return advert{}, r.Err()
 	}
 	w.roster = roster{replicas: int(replicas), sites: make([]rosterSite, n)}
@@ -101,13 +101,13 @@ func decodeAdvert(it *item) (advert, error) {
 			starts = append(starts, s.start)
 		}
 		if s.hash == 0 && s.start == 0 {
-			r.Failf("a site that is none")
+			r.Failf("roster site has neither an address nor a process")
 		}
 	}
 	live := len(starts)
 	slices.Sort(starts)
 	if len(slices.Compact(starts)) < live {
-		r.Failf("a process at two sites")
+		r.Failf("roster lists a process at two sites")
 	}
 	if len(r.Rest()) > 0 {
 		w.state = regionState{epoch: r.Uint(), reached: r.Bool(), filled: r.slots()}

@@ -12,8 +12,8 @@ type outcome string
 
 const (
 	cartFound   outcome = "found"
-	cartAbsent  outcome = "there is none"
-	cartUnknown outcome = "come again"
+	cartAbsent  outcome = "not found"
+	cartUnknown outcome = "unknown"
 )
 
 func expectFetched(t *testing.T, s *testCluster, region string, id [16]byte, want outcome) {
@@ -94,7 +94,7 @@ func TestCartThatComesLateIsKept(t *testing.T) {
 	s := filling(t)
 	s.latency = fetchWaitRemote
 	a := s.in("ap")[0]
-	a.Fetch(cartID(1), false, func(payloads [][]byte, _ bool) { expect(t, "in time", len(payloads), 0) })
+	a.Fetch(cartID(1), false, func(payloads [][]byte, _ bool) { expect(t, "payloads before the deadline", len(payloads), 0) })
 	s.run(8 * s.latency)
 	expect(t, "carts", len(a.carts.carts), 1)
 }
@@ -123,7 +123,7 @@ func TestFillingSlotBySlot(t *testing.T) {
 		j := newJoinScenario(t, joinSetup{regions: "eu us", nodes: 2, rate: 2 * megabit, carts: 2000, large: 2, wire: MaxWire, opens: opens})
 		j.run(3 * time.Second)
 		for _, a := range j.in("eu") {
-			expect(t, "regions that fill the old one", len(a.Filling()), 0)
+			expect(t, "regions that the old region waits for", len(a.Filling()), 0)
 		}
 		a, steps := j.in("ap")[0], map[int]bool{}
 		j.fill(time.Minute, func() {
@@ -131,13 +131,13 @@ func TestFillingSlotBySlot(t *testing.T) {
 				steps[r.filled.len()] = true
 				for _, id := range j.ids {
 					if r.filled.has(slots.Of(id)) && a.carts.carts[id] == (vector{}) {
-						t.Fatalf("slot %d is filled from %s, and lacks a cart", slots.Of(id), r.name)
+						t.Fatalf("slot %d is marked as filled from %s but is missing a cart", slots.Of(id), r.name)
 					}
 				}
 			}
 		})
 		if len(steps) < 20 {
-			t.Errorf("filled in %d steps", len(steps))
+			t.Errorf("filled in %d steps, want at least 20", len(steps))
 		}
 	}
 }
@@ -178,7 +178,7 @@ func TestCaughtUpRequiresAllRemoteCarts(t *testing.T) {
 			for end := s.now.Add(settleFor + 5*time.Second); s.now.Before(end); s.run(10 * time.Millisecond) {
 				for _, a := range s.in("eu") {
 					if a.CaughtUp() && len(a.carts.carts) < carts {
-						t.Fatalf("%s has caught up with %d carts", a.name, len(a.carts.carts))
+						t.Fatalf("%s reports being caught up with only %d carts", a.name, len(a.carts.carts))
 					}
 				}
 			}
@@ -186,9 +186,9 @@ func TestCaughtUpRequiresAllRemoteCarts(t *testing.T) {
 		expectCaughtUp(t, s, "after repair", true)
 
 		s.destroy("us")
-		expectCaughtUp(t, s, "with a region that is lost", false)
+		expectCaughtUp(t, s, "with a lost region", false)
 		expect(t, "forgetting", s.nonBridge().Forget("us"), nil)
 		s.run(time.Second)
-		expectCaughtUp(t, s, "when that is forgotten", true)
+		expectCaughtUp(t, s, "after that region is forgotten", true)
 	}
 }

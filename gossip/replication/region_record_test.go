@@ -29,9 +29,9 @@ func TestRecalledRegionCountsUntilItAdvertises(t *testing.T) {
 	}
 	s.syncMembers()
 	s.linkBridges()
-	expectState("when it is known, and has not told", MaxWire, 1, true)
+	expectState("after the region is known but has sent no bulletin", MaxWire, 1, true)
 	s.connect()
-	expectState("when it has", MaxWire, 0, true)
+	expectState("after it has sent one", MaxWire, 0, true)
 }
 
 func TestForgottenRegionIsNotAwaitedAfterARestart(t *testing.T) {
@@ -46,7 +46,7 @@ func TestForgottenRegionIsNotAwaitedAfterARestart(t *testing.T) {
 	s := connected(t, 0, expectRegions)
 	s.start("eu", 1)
 	s.nodes[0].Recall(eu.Records())
-	expect(t, "it waits", s.nodes[0].AwaitsRegions(), false)
+	expect(t, "AwaitsRegions", s.nodes[0].AwaitsRegions(), false)
 }
 
 func TestRegionCounts(t *testing.T) {

@@ -123,7 +123,7 @@ func (c *Core) noteLossLocked(r *region, own bool) {
 		c.advertiseAt = now
 	}
 	for _, p := range r.remotes {
-		c.markNeedsSyncLocked(p, "something may have been lost on the way to its region")
+		c.markNeedsSyncLocked(p, "changes sent to the peer's region may have been lost")
 		p.compareSoon(c.o.Self.Start, now)
 	}
 }

@@ -32,8 +32,8 @@ func (s *regionState) join(other *regionState) {
 
 // What Forget refuses.
 var (
-	ErrUnknownRegion = errors.New("gossip: no such region is known")
-	ErrReachable     = errors.New("gossip: the region can be reached")
+	ErrUnknownRegion = errors.New("gossip: unknown region")
+	ErrReachable     = errors.New("gossip: the region is still reachable")
 )
 
 // Forget has all nodes of all regions stop missing a region that cannot be reached, until one of them reaches it again.
@@ -66,11 +66,11 @@ func (c *Core) mergeStateLocked(r *region, more *regionState) {
 	switch is, was := r.forgotten(), before.forgotten(); {
 	case is && !was:
 		c.o.Spawn(0, func(ctx context.Context) {
-			c.o.Logger.InfoContext(ctx, "gossip: a region is forgotten", "region", r.name)
+			c.o.Logger.InfoContext(ctx, "gossip: region forgotten; no longer waiting for it", "region", r.name)
 		})
 	case was && !is:
 		c.o.Spawn(0, func(ctx context.Context) {
-			c.o.Logger.InfoContext(ctx, "gossip: a forgotten region is back", "region", r.name)
+			c.o.Logger.InfoContext(ctx, "gossip: forgotten region is reachable again", "region", r.name)
 		})
 	}
 }

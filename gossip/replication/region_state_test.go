@@ -19,11 +19,11 @@ func TestRegionStatesJoin(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		a, b, c := states.Draw(r, "a"), states.Draw(r, "b"), states.Draw(r, "c")
 		if join(a, b) != join(b, a) || join(a, a) != a || join(join(a, b), c) != join(a, join(b, c)) {
-			r.Fatal("it is no join")
+			r.Fatal("join is not commutative, idempotent and associative")
 		}
 		it := (&advert{region: "us", state: a}).item()
 		if w, err := decodeAdvert(&it); err != nil || w.state != a {
-			r.Fatalf("it does not travel: %v", err)
+			r.Fatalf("state did not survive encoding: %v", err)
 		}
 	})
 }
@@ -65,8 +65,8 @@ func expectMissed(t *testing.T, s *testCluster, when string, want ...string) {
 				missed = append(missed, r.Region)
 			}
 		}
-		expect(t, "missed by "+a.name+" "+when, missed, want)
-		expect(t, "refused by "+a.name+" "+when, a.rejections(), 0)
+		expect(t, "unreachable regions at "+a.name+" "+when, missed, want)
+		expect(t, "rejections at "+a.name+" "+when, a.rejections(), 0)
 	}
 }
 
@@ -97,7 +97,7 @@ func TestOnlyOperatorForgetsRegion(t *testing.T) {
 	s.start("us", 1)
 	s.run(time.Second)
 	s.destroy("us")
-	expectMissed(t, s, "when it was back", "us")
+	expectMissed(t, s, "after it returned and was lost again", "us")
 }
 
 func TestForgottenRegionThatWasCutOffComesBack(t *testing.T) {
@@ -133,7 +133,7 @@ func TestWireVersion1ReceivesNoRegionState(t *testing.T) {
 			w, _ := decodeAdvert(&it)
 			if w.state != (regionState{}) || w.behind || w.wire != 0 || w.bulletin.known ||
 				from.self.Region != to.self.Region && w.region != from.self.Region {
-				t.Errorf("%s tells %s too much of %s", from.name, to.name, w.region)
+				t.Errorf("%s sent %s an advert for %s that wire version 1 does not support", from.name, to.name, w.region)
 			}
 		}
 		return [][]byte{frame}
@@ -142,7 +142,7 @@ func TestWireVersion1ReceivesNoRegionState(t *testing.T) {
 		s.start(region, 2)
 	}
 	s.run(5 * time.Second)
-	expect(t, "there were words", adverts > 0, true)
+	expect(t, "adverts were sent", adverts > 0, true)
 	for _, a := range s.live() {
 		expect(t, "filling", len(a.Filling()), 0)
 	}

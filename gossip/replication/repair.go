@@ -93,7 +93,7 @@ func (c *Core) markNeedsSyncLocked(p *peer, reason string) {
 	if needed && !p.needsSync {
 		name := p.info.Name
 		c.o.Spawn(p.start, func(ctx context.Context) {
-			c.o.Logger.InfoContext(ctx, "gossip: a peer needs sync", "peer", name, "reason", reason)
+			c.o.Logger.InfoContext(ctx, "gossip: peer needs sync; scheduling repair", "peer", name, "reason", reason)
 		})
 	}
 	p.needsSync = needed
@@ -109,7 +109,7 @@ func (c *Core) markInSyncLocked(p *peer) {
 	if p.needsSync {
 		name := p.info.Name
 		c.o.Spawn(p.start, func(ctx context.Context) {
-			c.o.Logger.InfoContext(ctx, "gossip: in sync with a peer", "peer", name)
+			c.o.Logger.InfoContext(ctx, "gossip: repair complete; peer is in sync", "peer", name)
 		})
 	}
 	p.needsSync, p.compare = false, false

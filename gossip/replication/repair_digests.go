@@ -26,7 +26,7 @@ func decodeSlots(b []byte) (both, pushOnly, unindexed slotSet, err error) {
 	others := pushOnly.or(&unindexed)
 	about, twice := both.or(&others), both.and(&others)
 	if about.empty() || !twice.empty() {
-		r.Failf("a session about %d slots, %d of them twice", about.len(), twice.len())
+		r.Failf("invalid repair session: %d slots, %d of them in conflicting sets", about.len(), twice.len())
 	}
 	return both, pushOnly, unindexed, r.Err()
 }

@@ -18,7 +18,7 @@ func (s *testCluster) statesSent() (n uint64) {
 func (s *testCluster) expectMoves(what string, sent uint64, needed int) {
 	s.t.Helper()
 	if lower, upper := uint64(needed), uint64(needed)*6/5; sent < lower || sent > upper {
-		s.t.Errorf("%s: %d whole carts were sent, of which %d had to move", what, sent, needed)
+		s.t.Errorf("%s: sent %d whole carts, want about %d", what, sent, needed)
 	}
 }
 
@@ -75,11 +75,11 @@ func TestPullMovesToNextPeerAfterTimeout(t *testing.T) {
 	s.connect()
 	s.run(pullWait)
 	expect(t, "carts", len(c.carts.carts), 0)
-	expect(t, "synced with the other one", c.link(b).NeedsSync, true)
+	expect(t, "needs sync with the second source", c.link(b).NeedsSync, true)
 	s.run(pullWait)
 	expect(t, "carts", len(c.carts.carts), carts)
-	expect(t, "synced with the other one", c.link(b).NeedsSync, false)
-	expect(t, "wants", len(c.pulls), 0)
+	expect(t, "needs sync with the second source", c.link(b).NeedsSync, false)
+	expect(t, "pulls", len(c.pulls), 0)
 }
 
 func TestPullMovesToNextPeerAfterLinkLoss(t *testing.T) {
@@ -112,7 +112,7 @@ func TestNewNodeIsCoveredIfOnePeerCannotSend(t *testing.T) {
 	s.run(repairEvery + 100*time.Millisecond)
 	expect(t, "carts", len(c.carts.carts), carts)
 	left := c.peerLocked(b.start).shared.without(&c.peerLocked(b.start).unsavedReceived)
-	expect(t, "slots in which the other one does not cover it", left.len(), 0)
+	expect(t, "slots whose unsaved changes the second source has not sent", left.len(), 0)
 }
 
 func TestPullsAreBounded(t *testing.T) {
@@ -122,9 +122,9 @@ func TestPullsAreBounded(t *testing.T) {
 	for n := range maxPulls + 1 {
 		expect(t, "asked", a.pullLocked(p, cartID(n)), true)
 	}
-	expect(t, "wants", len(a.pulls), maxPulls)
-	expect(t, "another one is asked for a cart", a.pullLocked(q, cartID(maxPulls-1)), false)
-	expect(t, "and for one beyond the bound", a.pullLocked(q, cartID(maxPulls)), true)
+	expect(t, "pulls", len(a.pulls), maxPulls)
+	expect(t, "second pull of a tracked cart is sent", a.pullLocked(q, cartID(maxPulls-1)), false)
+	expect(t, "second pull of an untracked cart is sent", a.pullLocked(q, cartID(maxPulls)), true)
 	s.run(pullTTL + repairEvery)
-	expect(t, "wants after a while", len(a.pulls), 0)
+	expect(t, "pulls after pullTTL", len(a.pulls), 0)
 }

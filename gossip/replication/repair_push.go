@@ -16,7 +16,7 @@ func (c *Core) queuePushLocked(p *peer, id [16]byte) {
 		return
 	}
 	if len(p.inPushes) == maxPushes {
-		c.markNeedsSyncLocked(p, "it is owed too many carts")
+		c.markNeedsSyncLocked(p, "too many carts are queued for the peer")
 		return
 	}
 	if p.inPushes == nil {
@@ -65,7 +65,7 @@ func (c *Core) pushStates(ctx context.Context, p *peer) {
 			p.session.activeAt = c.o.Now()
 		}
 		if err != nil {
-			c.markNeedsSyncLocked(p, "a cart for it cannot be loaded")
+			c.markNeedsSyncLocked(p, "cannot load a cart to send to the peer")
 			p.unloadable = true
 			payloads = nil
 		}

@@ -62,7 +62,7 @@ func TestOverflowMarksThePeerAndRepairMakesItEqual(t *testing.T) {
 			s.expectHeld(holder, cartID(n), vector{1: 1})
 		})
 		if backlog := a.link(b).BacklogBytes; backlog > 100<<10 {
-			t.Fatalf("a backlog of %d bytes", backlog)
+			t.Fatalf("backlog of %d bytes exceeds MaxOutbox", backlog)
 		}
 	}
 	if a.link(b).Counters.Overflows == 0 || !a.link(b).NeedsSync {
@@ -73,7 +73,7 @@ func TestOverflowMarksThePeerAndRepairMakesItEqual(t *testing.T) {
 	s.expectEqual(5000)
 	expect(t, "synced", a.Synced(), true)
 	if acks == 0 || acks > 4000 {
-		t.Errorf("%d of 5000 deltas are said to be held", acks)
+		t.Errorf("%d of 5000 deltas were acknowledged, want 1 to 4000", acks)
 	}
 }
 
@@ -89,10 +89,10 @@ func TestRepairOfThousandsOfCarts(t *testing.T) {
 	expect(t, "states to a", a.carts.states, 15_000)
 	expect(t, "states to b", b.carts.states, 20_000)
 	if s.largest > MaxFrame {
-		t.Errorf("a frame of %d bytes", s.largest)
+		t.Errorf("frame of %d bytes exceeds MaxFrame", s.largest)
 	}
 	if s.backlog > 2*stateWindow {
-		t.Errorf("a backlog of %d bytes", s.backlog)
+		t.Errorf("backlog of %d bytes exceeds twice stateWindow", s.backlog)
 	}
 }
 
@@ -105,7 +105,7 @@ func TestSyncedNodeHasAllCarts(t *testing.T) {
 		here, from int // carts of the opener, and the first one of the other
 	}{
 		{"the opener has everything", n, n},
-		{"the other has everything", 0, 0},
+		{"the responder has everything", 0, 0},
 		{"both have something", n / 2, n / 4},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -116,7 +116,7 @@ func TestSyncedNodeHasAllCarts(t *testing.T) {
 			s.intercept = func(_, _ *testNode, frame []byte) [][]byte {
 				for _, x := range s.nodes {
 					if x.Synced() && len(x.carts.carts) < n {
-						t.Fatalf("%s is synced, with %d of %d carts", x.name, len(x.carts.carts), n)
+						t.Fatalf("%s is synced with only %d of %d carts", x.name, len(x.carts.carts), n)
 					}
 				}
 				return [][]byte{frame}
@@ -146,9 +146,9 @@ func TestRepairOfASlotWithMoreCartsThanAListing(t *testing.T) {
 		at       func(i int) (a, b bool)
 		sessions uint64
 	}{
-		{"all at one", func(int) (bool, bool) { return true, false }, 1},
-		{"all at the other", func(int) (bool, bool) { return false, true }, 1},
-		{"by turns", func(i int) (bool, bool) { return i%2 == 0, i%2 == 1 }, 1},
+		{"all at the opener", func(int) (bool, bool) { return true, false }, 1},
+		{"all at the responder", func(int) (bool, bool) { return false, true }, 1},
+		{"alternating", func(i int) (bool, bool) { return i%2 == 0, i%2 == 1 }, 1},
 		{"nearly equal", func(i int) (bool, bool) { return i != maxListing, i != 2*maxListing-1 }, 1},
 		{"equal", func(int) (bool, bool) { return true, true }, 1},
 	}
@@ -218,7 +218,7 @@ func TestSlotsThatAreNotSeededAreLeftForLater(t *testing.T) {
 		s.run(5 * time.Second)
 		for n := range 100 {
 			if _, has := b.carts.carts[cartID(n)]; has == late.has(slots.Of(cartID(n))) {
-				t.Errorf("cart %d, with a slot that is not seeded: %t", n, has)
+				t.Errorf("cart %d present: got %t, want true only in indexed slots", n, has)
 			}
 		}
 		expect(t, "synced", []bool{a.Synced(), b.Synced()}, []bool{false, false})
@@ -316,7 +316,7 @@ func TestRoutineSessionsTakePeersInTurn(t *testing.T) {
 		}
 		load(peers * routineEvery)
 		for b, sessions := range before {
-			expect(t, "sessions with a peer in a turn", a.link(b).Counters.Repairs-sessions, 1)
+			expect(t, "sessions per peer and round", a.link(b).Counters.Repairs-sessions, 1)
 		}
 	}
 }
@@ -332,7 +332,7 @@ func TestRepairGoesOnUnderLoad(t *testing.T) {
 		s.run(10 * time.Millisecond)
 	}
 	if len(b.carts.carts) != 110 {
-		t.Errorf("%d carts, not 110", len(b.carts.carts))
+		t.Errorf("got %d carts, want 110", len(b.carts.carts))
 	}
 }
 
@@ -342,13 +342,13 @@ func TestDifferences(t *testing.T) {
 	theirs := []Version{{id(1), 1}, {id(2), 2}, {id(3), 1}, {id(6), 1}, {id(7), 1}}
 	want := []difference{{id(2), true}, {id(3), false}, {id(4), true}, {id(7), false}}
 	if got := differences(ours, theirs); !slices.Equal(got, want) {
-		t.Errorf("%v, want %v", got, want)
+		t.Errorf("got %v, want %v", got, want)
 	}
 }
 
 func TestSuccessor(t *testing.T) {
 	expect(t, "successor", successor([16]byte{14: 1, 15: 0xff}), [16]byte{14: 2})
-	expect(t, "of the greatest", successor([16]byte{0: 0, 1: 0xff}), [16]byte{0: 0, 1: 0xff, 15: 1})
+	expect(t, "successor without a carry", successor([16]byte{0: 0, 1: 0xff}), [16]byte{0: 0, 1: 0xff, 15: 1})
 	for slot := range Slots {
 		if slots.Of(slots.First(slot)) != slot {
 			t.Fatalf("the first id of slot %d is in slot %d", slot, slots.Of(slots.First(slot)))
@@ -452,7 +452,7 @@ func TestEqualInputsHaveEqualOutputs(t *testing.T) {
 			return s.trace
 		})
 		if one, two := script.Example(seed), script.Example(seed); one != two {
-			r.Fatalf("seed %d: the frames are %x, then %x", seed, one, two)
+			r.Fatalf("seed %d: frame hashes differ between runs: %x and %x", seed, one, two)
 		}
 	})
 }

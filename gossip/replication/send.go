@@ -36,7 +36,7 @@ func (c *Core) ensureCapacityLocked(p *peer, encoded int) bool {
 	c.noteLossViaLocked(p)
 	if !p.remoteBridge {
 		c.abandonSessionsLocked(p)
-		c.markNeedsSyncLocked(p, "the outbox is full")
+		c.markNeedsSyncLocked(p, "the outbox for the peer overflowed")
 	}
 	return p.out.hasCapacity(encoded)
 }

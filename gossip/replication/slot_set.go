@@ -98,14 +98,14 @@ func (r *reader) slots() (s slotSet) {
 	n := r.Uint()
 	switch {
 	case n > Slots:
-		r.Failf("a set of %d slots", n)
+		r.Failf("slot set is too large: %d slots", n)
 	case n == Slots:
 		return allSlots
 	case n < bitmapThreshold:
 		for lowest := 0; n > 0 && r.Err() == nil; n-- {
 			slot := int(r.BigEndian(2))
 			if slot < lowest || slot >= Slots {
-				r.Failf("slot %d out of order", slot)
+				r.Failf("slot %d is out of order or out of range", slot)
 				break
 			}
 			s.add(slot)
@@ -116,7 +116,7 @@ func (r *reader) slots() (s slotSet) {
 			s[i] = r.BigEndian(8)
 		}
 		if s.len() != int(n) {
-			r.Failf("%d slots, and not %d", s.len(), n)
+			r.Failf("slot bitmap has %d slots, but its count is %d", s.len(), n)
 		}
 	}
 	return s

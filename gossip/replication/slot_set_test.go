@@ -13,7 +13,7 @@ func TestSetsOfSlots(t *testing.T) {
 		b := s.append(nil)
 		r := newReader(b)
 		if got := r.slots(); r.Err() != nil || len(r.Rest()) > 0 || got != s {
-			t.Errorf("%d slots are read as %d, with %d bytes left: %v", s.len(), got.len(), len(r.Rest()), r.Err())
+			t.Errorf("%d slots decoded as %d, with %d bytes left: %v", s.len(), got.len(), len(r.Rest()), r.Err())
 		}
 		if len(b) > slotsSize+3 {
 			t.Errorf("%d slots take %d bytes", s.len(), len(b))

@@ -31,7 +31,7 @@ func TestOneOldNodeHoldsBackAllRegions(t *testing.T) {
 	s := connectedRegions(t, 3, "eu us")
 	expectWire(t, s, "at first", MaxWire)
 	old := s.startAs(MinWire, "")
-	expectWire(t, s, "beside an old node", MinWire)
+	expectWire(t, s, "with an old node", MinWire)
 	expect(t, "outdated", s.in("us")[0].Status().Outdated, []string{old.name})
 	s.kill(old)
 	expectWire(t, s, "while it may be restarting", MinWire)
@@ -40,7 +40,7 @@ func TestOneOldNodeHoldsBackAllRegions(t *testing.T) {
 
 	s.kill(s.startAs(MinWire, ""))
 	s.run(replaceAfter)
-	expectWire(t, s, "when one is gone for good", MaxWire)
+	expectWire(t, s, "after an old node has expired", MaxWire)
 }
 
 func TestLostRegionKeepsItsWireVersion(t *testing.T) {
