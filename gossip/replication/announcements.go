@@ -8,36 +8,38 @@ import (
 	"cartd/internal/base/pack"
 )
 
-// Announcements travel in adverts. A process tells its peers its own; a bridge tells other regions those of its whole region,
-// equal ones once. There they are passed on and kept like the rest of what is known of a region.
+// Announcements travel in adverts. Each process sends its own announcements to its peers. A bridge sends those of its
+// whole region to remote regions, merging identical ones. The receiving region distributes and stores them like all
+// other information about a remote region.
 
-// wireAnnouncements is the version of the frames from which on adverts carry a bulletin.
+// wireAnnouncements is the first wire version whose adverts carry a bulletin.
 const wireAnnouncements = 3
 
-// Bounds of what a process announces.
+// Limits on the announcements of one process.
 const (
 	maxTopics    = 8
-	maxAnnounced = 64  // bytes of a topic, and of a value
+	maxAnnounced = 64  // maximum bytes in a topic or a value
 	maxNodeName  = 512 // bytes
 )
 
-// Announcement is what one or more processes of a region say on a topic.
+// Announcement is a value that one or more processes of a region publish under a topic.
 type Announcement struct {
-	Topic  string `json:"topic"` // any bytes
-	Value  string `json:"value"` // too
+	Topic  string `json:"topic"` // arbitrary bytes
+	Value  string `json:"value"` // arbitrary bytes
 	Region string `json:"region"`
-	Node   string `json:"node"`  // the first of them, by name
-	Nodes  int    `json:"nodes"` // how many they are
+	Node   string `json:"node"`  // the publishing process whose name sorts first
+	Nodes  int    `json:"nodes"` // number of publishing processes
 }
 
-// bulletin is all that a process, or a region, announces.
+// bulletin is the complete set of announcements of one process or one region.
 type bulletin struct {
-	known   bool // it has told, if only that there is nothing
+	known   bool // a bulletin has been received, even if it was empty
 	entries []Announcement
 }
 
-// Announce tells all nodes of all regions a value, in place of what this process said on the topic before; an empty one
-// withdraws that. A process has up to 8 topics; they and their values have up to 64 bytes.
+// Announce publishes value under topic to all nodes of all regions, replacing this process's previous value. An empty
+// value withdraws the announcement. Announce returns an error if the topic or value is longer than 64 bytes, or if the
+// process would have more than 8 topics.
 func (c *Core) Announce(topic, value string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -57,9 +59,12 @@ func (c *Core) Announce(topic, value string) error {
 	return nil
 }
 
-// Announcements returns what the others say on a topic: each peer, then each region. Those that were lost count as long as for
-// [Core.Wire], with what they said last. complete reports whether every member and every region was heard, which those of
-// earlier versions never are.
+// Announcements returns the values that other processes have published under topic: first those of each peer, then
+// those of each remote region. The last values of a lost peer or region are included for as long as it counts for
+// [Core.Wire].
+//
+// complete reports whether every member and every region has sent its announcements. Nodes with a wire version before 3
+// never send any, so complete is false while there is one.
 func (c *Core) Announcements(topic string) (others []Announcement, complete bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -70,12 +75,12 @@ func (c *Core) Announcements(topic string) (others []Announcement, complete bool
 	return slices.DeleteFunc(others, func(a Announcement) bool { return a.Topic != topic }), complete
 }
 
-// heardPeers reports whether all that run in this region have told what they announce. The mutex is held.
+// heardAllPeersLocked reports whether every running peer in this region has sent its bulletin.
 func (c *Core) heardAllPeersLocked() bool {
 	return !slices.ContainsFunc(c.peers, func(p *peer) bool { return !p.bulletin.known && (p.up || p.member) && c.isRelevantLocked(p) })
 }
 
-// peersAnnouncements returns those of the other processes of this region. The mutex is held.
+// peerAnnouncementsLocked returns the announcements of the other processes in this region.
 func (c *Core) peerAnnouncementsLocked() (all []Announcement) {
 	for _, p := range c.peers {
 		if left := !p.up && p.leaving(); !left && c.isRelevantLocked(p) {
@@ -85,7 +90,8 @@ func (c *Core) peerAnnouncementsLocked() (all []Announcement) {
 	return all
 }
 
-// bulletinWith returns the bulletin of this process and of those that made the announcements. The mutex is held.
+// bulletinWithLocked adds this process's announcements to all and returns the result as a sorted bulletin.
+// Announcements with the same topic and value are merged into one entry.
 func (c *Core) bulletinWithLocked(all []Announcement) bulletin {
 	for topic, value := range c.announced {
 		all = append(all, Announcement{Topic: topic, Value: value, Node: c.o.Self.Name, Nodes: 1})
@@ -104,8 +110,9 @@ func (c *Core) bulletinWithLocked(all []Announcement) bulletin {
 	return bulletin{known: true, entries: distinct}
 }
 
-// regionBulletin returns what this bridge tells of its region. One that has just started tells nothing before it has heard its
-// peers: that would replace what the others know. The mutex is held.
+// regionBulletinLocked returns the bulletin that this bridge sends to remote regions. A newly started bridge returns an
+// unknown bulletin until it has heard from all its peers, because a partial one would replace the complete one that the
+// remote regions have.
 func (c *Core) regionBulletinLocked() bulletin {
 	if !c.heardPeersOnce && !c.heardAllPeersLocked() {
 		return bulletin{}
@@ -114,7 +121,8 @@ func (c *Core) regionBulletinLocked() bulletin {
 	return c.bulletinWithLocked(c.peerAnnouncementsLocked())
 }
 
-// updateBulletin replaces one by news, if that is any, and has it passed on. The mutex is held.
+// updateBulletinLocked replaces *b with update if update is known and differs from it. It then schedules adverts to
+// propagate the change.
 func (c *Core) updateBulletinLocked(b *bulletin, update bulletin) {
 	if update.known && (!b.known || !slices.Equal(b.entries, update.entries)) {
 		*b, c.advertiseAt = update, c.o.Now()
@@ -130,9 +138,9 @@ func appendBulletin(b []byte, board bulletin) []byte {
 	return b
 }
 
-const minAnnouncement = 4 // bytes of an encoded one
+const minAnnouncement = 4 // minimum bytes in an encoded announcement
 
-// bulletin reads one that comes from a region.
+// bulletin decodes a bulletin and attributes its announcements to the given region.
 func (r *reader) bulletin(region string) bulletin {
 	n := r.Array(minAnnouncement)
 	if n > maxSites*maxTopics {

@@ -9,7 +9,8 @@ import (
 
 func expectRegions(o *CoreOptions) { o.ExpectsRegions = true }
 
-// expectHeard fails unless all nodes but the speaker have heard everybody, and just this of the topic "key".
+// expectHeard checks that every live node has complete announcements. For the topic "key", all nodes except speaker
+// must see exactly value, or nothing if value is empty.
 func expectHeard(t *testing.T, s *testCluster, when string, speaker *testNode, value string) {
 	t.Helper()
 	s.run(100 * time.Millisecond)
@@ -51,7 +52,7 @@ func TestAnnouncementsReachAllRegions(t *testing.T) {
 }
 
 func TestAnnouncementsOfLostRegionPersist(t *testing.T) {
-	for regions, nodes := range map[string]int{"eu us": 2, "eu us ap": 1} { // told by a peer, or by a third region
+	for regions, nodes := range map[string]int{"eu us": 2, "eu us ap": 1} { // restarted nodes learn it from a peer, or from a third region
 		s := connectedRegions(t, nodes, regions)
 		a := s.in("us")[0]
 		expect(t, "announcing", a.Announce("key", "k"), nil)

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// noCarts hold everything and keep nothing.
+// noCarts is a Carts stub that accepts every payload and stores nothing.
 type noCarts struct{ Carts }
 
 func (noCarts) Deliver(uint64, [16]byte, []byte) (held, needsState bool) { return true, false }
@@ -32,7 +32,7 @@ func benchCore(b *testing.B, self, peers int) *Core {
 	return c
 }
 
-// What it costs to find the owners of all slots among 24 nodes, when one of them comes or goes.
+// BenchmarkPlacement measures computing the owners of all slots among 24 nodes, as happens when a node joins or leaves.
 func BenchmarkPlacement(b *testing.B) {
 	for _, zones := range []int{0, 3} {
 		b.Run(map[int]string{0: "no zones", 3: "3 zones"}[zones], func(b *testing.B) {
@@ -55,7 +55,8 @@ func BenchmarkPlacement(b *testing.B) {
 	})
 }
 
-// What a delta of 41 bytes costs its author for each of two peers, acknowledgements included.
+// BenchmarkSend measures the author's cost per peer of sending a 41-byte delta to two peers, including their
+// acknowledgements.
 func BenchmarkSend(b *testing.B) {
 	for _, batch := range []int{1, 32} {
 		b.Run(map[int]string{1: "alone", 32: "in frames of 32"}[batch], func(b *testing.B) {
@@ -88,7 +89,7 @@ func BenchmarkSend(b *testing.B) {
 	}
 }
 
-// What a delta of 41 bytes costs the peer that takes it, the acknowledgement included.
+// BenchmarkReceive measures the cost of receiving and acknowledging a 41-byte delta.
 func BenchmarkReceive(b *testing.B) {
 	for _, batch := range []int{1, 32} {
 		b.Run(map[int]string{1: "alone", 32: "in frames of 32"}[batch], func(b *testing.B) {

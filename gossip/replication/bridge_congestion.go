@@ -5,34 +5,36 @@ import (
 	"time"
 )
 
-// The only sign that an envelope was lost is that its answer does not come. But on a narrow link it may just be waiting at a
-// bridge, behind the states before it. That bridge alone knows, and tells both regions of the congestion while its link moves.
-// Meanwhile no session is given up, no state is taken for lost, and no cart is pulled from elsewhere.
+// The only sign of a lost envelope is a missing response. On a slow link between regions, however, the envelope may
+// merely be queued at a bridge behind earlier states. Only that bridge can see the queue, so it sends congestion
+// notices to both regions for as long as the link makes progress. During congestion, repair sessions do not time out,
+// states are not considered lost, and a pulled cart is not requested from another remote peer.
 const (
-	congestedAfter        = 500 * time.Millisecond // that an envelope takes beyond the round trip of a full link
-	congestionNoticeEvery = 500 * time.Millisecond // between two notices of it
-	congestionTTL         = time.Second            // after the last notice
-	maxCongestion         = 10 * time.Minute       // that anything is waited for: congestion may never end, and hides what is lost
-	slowLinkFor           = 5 * time.Second        // after congestion, since repair comes in rounds
+	congestedAfter        = 500 * time.Millisecond // delay beyond the target round trip that counts as congestion
+	congestionNoticeEvery = 500 * time.Millisecond // minimum interval between congestion notices
+	congestionTTL         = time.Second            // how long a link counts as congested after the last notice
+	maxCongestion         = 10 * time.Minute       // longest extension of a timeout; congestion may never end, and hides losses
+	slowLinkFor           = 5 * time.Second        // how long a link counts as slow after a notice; spans the gaps between repair rounds
 
-	congestedStateWindow = 64 << 10 // takes the place of stateRoom in congestion
-	maxPriorityState     = 32 << 10 // bytes of a cart that goes ahead of repair on a narrow link
-	maxBases             = 1024     // carts that wait to be sent so to a process; more are left to repair
+	congestedStateWindow = 64 << 10 // replaces stateWindow during congestion
+	maxPriorityState     = 32 << 10 // largest cart, in bytes, that may overtake repair on a slow link
+	maxBases             = 1024     // most base carts queued for one peer; the rest are left to repair
 )
 
-// congestion is the part of a peer that is about congestion.
+// congestion is a peer's state for handling congested links between regions.
 type congestion struct {
-	congestedAt time.Time             // the last notice: on the way to a remote peer, or on the link with a bridge
-	bases       map[[16]byte]struct{} // carts that a job is about to send ahead of repair
+	congestedAt time.Time             // time of the last notice about the route to this remote peer or the link to this bridge
+	bases       map[[16]byte]struct{} // carts that sendBaseLocked has queued to be sent ahead of repair
 }
 
-// congested reports whether the link to or from a remote peer is.
+// congested reports whether the link to or from a remote peer is currently congested.
 func (p *peer) congested(now time.Time) bool { return now.Sub(p.congestedAt) < congestionTTL }
 
-// narrow reports whether it was a short while ago.
+// slowLink reports whether the link to or from a remote peer was congested within the last slowLinkFor.
 func (p *peer) slowLink(now time.Time) bool { return now.Sub(p.congestedAt) < slowLinkFor }
 
-// waited returns for how long something that is expected of the peer since a time could have come.
+// waited returns the time from since to now, for use in timeouts on responses from p. Each congestion notice restarts
+// the count, until maxCongestion has passed in total.
 func (p *peer) waited(since, now time.Time) time.Duration {
 	if p.congestedAt.After(since) && now.Sub(since) < maxCongestion {
 		since = p.congestedAt
@@ -40,7 +42,9 @@ func (p *peer) waited(since, now time.Time) time.Duration {
 	return now.Sub(since)
 }
 
-// measureLink takes what a new acknowledgement of a bridge tells of the link, before the outbox does. The mutex is held.
+// measureLinkLocked uses a new acknowledgement from the remote bridge p to update the link's send window and drop
+// expired fetch responses. If the backlog is too old, it notifies both regions of congestion. It must run before the
+// outbox processes the acknowledgement, which removes the measured frame.
 func (c *Core) measureLinkLocked(p *peer, ack uint64) {
 	now, o := c.o.Now(), &p.out
 	p.progressAt = now
@@ -53,7 +57,7 @@ func (c *Core) measureLinkLocked(p *peer, ack uint64) {
 	}
 }
 
-// takeCongestion takes a peer's notice of congestion. The mutex is not held.
+// handleCongestion processes a congestion notice from p. A remote bridge may report congestion only for its own region.
 func (c *Core) handleCongestion(p *peer, it *item) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -64,7 +68,8 @@ func (c *Core) handleCongestion(p *peer, it *item) {
 	c.noteCongestionLocked(p, it.n)
 }
 
-// noteCongestion notes that the link to a region by a peer is congested. A bridge tells its region. The mutex is held.
+// noteCongestionLocked marks all processes in the region with the given hash as congested. If via is a remote bridge,
+// this node is a bridge and also sends the notice to its own region.
 func (c *Core) noteCongestionLocked(via *peer, region uint64) {
 	r := c.regionLocked(region)
 	if r == nil {
@@ -87,7 +92,8 @@ func (c *Core) sendCongestionLocked(p *peer, region uint64) {
 	}
 }
 
-// sendBase sends a remote peer a cart of which it lacks what a change builds on, ahead of repair. The mutex is held.
+// sendBaseLocked sends a whole cart, ahead of repair traffic, to a remote peer that is missing the base of a delta. The
+// cart is loaded in a job.
 func (c *Core) sendBaseLocked(p *peer, id [16]byte) {
 	if _, found := p.bases[id]; found || len(p.bases) == maxBases {
 		return
@@ -103,7 +109,7 @@ func (c *Core) sendBaseLocked(p *peer, id [16]byte) {
 		payload, err := c.o.Carts.Durable(ctx, id)
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if err == nil && payload != nil && len(payload) <= maxPriorityState { // else repair finds it
+		if err == nil && payload != nil && len(payload) <= maxPriorityState { // otherwise the cart is left to repair
 			p.counters.StatesSent++
 			c.sendRemoteLocked(p, item{kind: kindState, id: id, body: payload}, 0)
 		}

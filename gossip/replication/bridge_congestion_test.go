@@ -12,22 +12,23 @@ import (
 
 const megabit = 125_000 // bytes
 
-// narrowWay is one direction of a way that links share. Its buffer has no end.
+// slowPath simulates one direction of a bandwidth-limited network path that several links share. Its buffer is
+// unbounded.
 type slowPath struct {
-	rate  int // bytes a second
+	rate  int // bytes per second
 	delay time.Duration
-	free  time.Time // when it has sent all that it was given
-	bytes int       // that it was given
+	free  time.Time // when all queued bytes will have been transmitted
+	bytes int       // total bytes sent
 }
 
-// needs returns how long so many bytes take.
+// transferTime returns how long the path takes to transmit the given number of bytes.
 func (w *slowPath) transferTime(bytes int) time.Duration {
 	return time.Duration(bytes) * time.Second / time.Duration(w.rate)
 }
 
-// pass returns when a frame arrives.
+// send queues a frame of the given size at now and returns its arrival time.
 func (w *slowPath) send(bytes int, now time.Time) time.Time {
-	bytes += 80 // of TLS, TCP and IP
+	bytes += 80 // overhead of TLS, TCP and IP
 	if w.free.Before(now) {
 		w.free = now
 	}
@@ -36,25 +37,25 @@ func (w *slowPath) send(bytes int, now time.Time) time.Time {
 	return w.free.Add(w.delay + time.Millisecond - 1).Truncate(time.Millisecond)
 }
 
-// joining is a scene in which the region ap joins others. One way leads there from all of them, with a round trip of
-// 100 ms.
+// joinScenario is a test cluster in which the empty region ap joins existing regions. All of them reach ap over one
+// shared path with a round trip of 100 ms.
 type joinScenario struct {
 	*testCluster
 	outbound, inbound slowPath
-	ids               [][16]byte // the large ones first
-	bytes             int        // of their states
+	ids               [][16]byte // all carts, the large ones first
+	bytes             int        // total size of the carts' states
 	began             time.Time
 }
 
-// joinSetup says what a joining is like.
+// joinSetup configures a joinScenario.
 type joinSetup struct {
 	regions      string
-	nodes        int // of each
+	nodes        int // nodes per region
 	rate         int
-	carts, large int // of these, those of 1 MB
+	carts, large int // number of carts, and how many of them are 1 MB
 	wire         uint64
-	opens        bool // the joiners open the sessions
-	joining      bool // they are not active yet, so that each leads all slots
+	opens        bool // the nodes of ap open the repair sessions
+	joining      bool // the nodes of ap are not active yet, so each leads all slots
 }
 
 func newJoinScenario(t *testing.T, o joinSetup) *joinScenario {
@@ -103,7 +104,8 @@ func newJoinScenario(t *testing.T, o joinSetup) *joinScenario {
 	return j
 }
 
-// fill calls meanwhile until the joiners have all carts and know that, and fails unless it is within a time.
+// fill advances time, calling meanwhile at each step, until all nodes of ap report being in sync. It fails the test if
+// that takes longer than within, or if a node is then missing a cart.
 func (j *joinScenario) fill(within time.Duration, meanwhile func()) (took time.Duration) {
 	j.t.Helper()
 	for slices.ContainsFunc(j.in("ap"), func(a *testNode) bool { return !a.SyncedAbroad() }) {
@@ -122,7 +124,7 @@ func (j *joinScenario) fill(within time.Duration, meanwhile func()) (took time.D
 	return took
 }
 
-// write changes a cart, and returns how long it took until all active nodes had that, up to 5 s.
+// write changes a cart at a, and returns how long the change took to reach all active nodes. It gives up after 5 s.
 func (j *joinScenario) write(a *testNode, id [16]byte) time.Duration {
 	began := j.now
 	a.cross(id)
@@ -135,7 +137,8 @@ func (j *joinScenario) write(a *testNode, id [16]byte) time.Duration {
 	return j.now.Sub(began)
 }
 
-// A region is filled in twice the time that the bytes need, and changes cross within a second meanwhile.
+// A new region is filled within twice the raw transfer time of its carts. Meanwhile, changes reach all regions within a
+// second.
 func TestJoinOverSlowLink(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	for name, o := range map[string]joinSetup{
@@ -165,7 +168,7 @@ func TestJoinOverSlowLink(t *testing.T) {
 	}
 }
 
-// What is asked for goes before repair, and asking for a large cart again and again does not fill the way.
+// Fetch responses overtake repair traffic, and repeated fetches of a large cart do not clog the link.
 func TestFetchDuringCongestion(t *testing.T) {
 	j := newJoinScenario(t, joinSetup{regions: "eu", nodes: 3, rate: 2 * megabit, carts: 500, large: 5, wire: MaxWire})
 	j.run(2 * time.Second)
@@ -179,14 +182,14 @@ func TestFetchDuringCongestion(t *testing.T) {
 				t.Errorf("at %v: fetch was empty or incomplete", j.now.Sub(j.began))
 			}
 		})
-		author.change(cartID(1000 + n)) // which does not cross
+		author.change(cartID(1000 + n)) // this change stays in its region, so the next one has no base in ap
 		if took := j.write(author, cartID(1000+n)); took > time.Second {
 			t.Errorf("at %v: a change without its base took %v, want at most 1s", j.now.Sub(j.began), took)
 		}
 	})
 }
 
-// A large cart that changes all the time is whole when its state has come.
+// A large cart that changes constantly is complete once its state has been transferred a single time.
 func TestBusyCartOverSlowLink(t *testing.T) {
 	j := newJoinScenario(t, joinSetup{regions: "eu", nodes: 1, rate: 2 * megabit, carts: 1, large: 1, wire: MaxWire})
 	a, id := j.in("eu")[0], j.ids[0]
@@ -197,7 +200,7 @@ func TestBusyCartOverSlowLink(t *testing.T) {
 	expect(t, "states", j.statesSent(), 1)
 }
 
-// What is lost in congestion comes all the same.
+// Repair recovers carts that are lost during congestion.
 func TestLossInCongestion(t *testing.T) {
 	for name, lose := range map[string]func(*joinScenario){
 		"all links": func(j *joinScenario) { j.cutRegions() },
@@ -225,7 +228,8 @@ func TestLossInCongestion(t *testing.T) {
 	}
 }
 
-// With version 1 of the frames nothing is sent that came later.
+// A link with wire version 1 carries no features of later versions: congestion notices, small parts or interleaved
+// parts.
 func TestSlowLinkWithWireVersion1(t *testing.T) {
 	j := newJoinScenario(t, joinSetup{regions: "eu", nodes: 2, rate: 2 * megabit, carts: 500, large: 4, wire: 1})
 	j.paddings[j.ids[0]] = make([]byte, maxPiece/2)
@@ -252,7 +256,7 @@ func TestSlowLinkWithWireVersion1(t *testing.T) {
 	expect(t, "links closed", j.linksClosed, 0)
 }
 
-// On a wide way it is the rounds of repair that take the time.
+// On a fast link, the time to fill a region is dominated by the round trips of repair.
 func TestJoinOverFastLink(t *testing.T) {
 	j := newJoinScenario(t, joinSetup{regions: "eu", nodes: 3, rate: 1000 * megabit, carts: 10_000, large: 10, wire: MaxWire})
 	j.fill(2500*time.Millisecond, func() {})

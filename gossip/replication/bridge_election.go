@@ -6,14 +6,17 @@ import (
 	"time"
 )
 
-// maxBridges is how many bridges a region has.
+// maxBridges is the number of bridges per region.
 const maxBridges = 2
 
-// elect returns the bridges of a region: of its members those at the best addresses, by the hash of the address.
-// What does not reach other regions, or drains, is none. One that joins is one only where active ones are missing: so
-// the first nodes of a region that comes back get what the others have before they are active. All who know the same
-// members elect the same, and the loss of one changes one at most. Two processes at one address, one of which is no
-// more, are elected both.
+// elect returns the bridges of a region: the members whose gossip addresses have the highest hashes. Members that are
+// draining or have no WAN address are not eligible.
+//
+// A joining member is elected only if there are too few active ones. This lets the first nodes of a restarting region
+// fetch carts from other regions before they become active.
+//
+// All nodes with the same member list get the same result, and losing one member changes at most one bridge. If two
+// processes share an address, because one has replaced the other, both are elected.
 func elect(members []Member) (bridges []Member) {
 	candidates := slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.WANAddr == "" || m.State == Draining })
 	slices.SortFunc(candidates, func(a, b Member) int {
@@ -32,7 +35,7 @@ func elect(members []Member) (bridges []Member) {
 	return bridges
 }
 
-// byElection orders the candidates of an election, the best first.
+// byElection orders bridge candidates from most to least preferred.
 func byElection(a, b Member) int {
 	return cmp.Or(
 		cmp.Compare(hashAddr(b.GossipAddr), hashAddr(a.GossipAddr)),
@@ -41,19 +44,20 @@ func byElection(a, b Member) int {
 	)
 }
 
-// resignAfter is how long a node stays a bridge after others were elected: they take over before it goes, and a
-// member that flaps closes no links.
+// resignAfter is how long a node remains a bridge after losing an election. The delay lets its successor connect first,
+// and keeps a flapping member from closing links.
 const resignAfter = 3 * time.Second
 
-// Term is the time that a process is a bridge of its region: from its election until 3 s after it is elected no more. A
-// Term is not safe for concurrent use.
+// Term tracks whether a process is a bridge of its region. A term begins when the process is elected and ends 3 s after
+// it is no longer elected. A Term is not safe for concurrent use.
 type Term struct {
 	bridge       bool
-	ends         time.Time // zero while it is elected
-	abstainUntil time.Time // until then it may not know yet who are bridges
+	ends         time.Time // when the term ends; zero unless the bridge has lost an election
+	abstainUntil time.Time // a joining process abstains until then, because it may not know all members yet
 }
 
-// NewTerm returns the Term of a process that starts now, and joins others of its region, or is told of none.
+// NewTerm returns the Term of a process that starts at now. joins reports whether the process is joining other members
+// of its region. If so, it abstains from elections for up to 2 s while it discovers them.
 func NewTerm(joins bool, now time.Time) *Term {
 	t := &Term{}
 	if joins {
@@ -62,8 +66,8 @@ func NewTerm(joins bool, now time.Time) *Term {
 	return t
 }
 
-// Hold holds an election among the members of the region, self and the others, and reports whether self is a bridge. It
-// is to be called when the members may have changed, and again after a time, unless that is 0.
+// Hold runs an election among self and the other members of the region, and reports whether self is a bridge. Call it
+// whenever the members may have changed. If again is not 0, also call it after that delay.
 func (t *Term) Hold(self Member, others []Member, now time.Time) (bridge bool, again time.Duration) {
 	if wait := t.abstainUntil.Sub(now); wait > 0 && self.State == Joining {
 		return false, wait
@@ -72,7 +76,7 @@ func (t *Term) Hold(self Member, others []Member, now time.Time) (bridge bool, a
 	return t.next(slices.ContainsFunc(elect(append(slices.Clone(others), self)), is), now)
 }
 
-// next takes the result of an election, which may be the one before again. See Hold.
+// next updates the term with an election result, which may repeat the previous one. It returns the same values as Hold.
 func (t *Term) next(elected bool, now time.Time) (bridge bool, again time.Duration) {
 	switch {
 	case elected:
@@ -88,8 +92,8 @@ func (t *Term) next(elected bool, now time.Time) (bridge bool, again time.Durati
 	return t.bridge, t.ends.Sub(now)
 }
 
-// RemoteBridges returns those of the other processes in the pool of all regions that are bridges of other regions than
-// self's. A bridge has links with them.
+// RemoteBridges returns the members of others that are bridges of a region other than self's. others should be the
+// members of the WAN pool. A bridge keeps a link to each returned member.
 func RemoteBridges(self Member, others []Member) []Member {
 	return slices.DeleteFunc(slices.Clone(others), func(m Member) bool { return m.Region == self.Region || !m.Bridge })
 }

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// namesOf returns the names of members, sorted.
+// namesOf returns the sorted names of the members.
 func namesOf(members []Member) (names []string) {
 	for _, m := range members {
 		names = append(names, m.Name)
@@ -60,7 +60,7 @@ func TestElect(t *testing.T) {
 	}
 }
 
-// The election is part of the protocol: nodes of different versions have to agree on it.
+// The election hash is part of the protocol, so it must be the same in all releases.
 func TestElectionIsStableAcrossReleases(t *testing.T) {
 	hash := uint64(0)
 	for i := range 256 {
@@ -71,8 +71,8 @@ func TestElectionIsStableAcrossReleases(t *testing.T) {
 	}
 }
 
-// All nodes elect the same, whatever the order in which they know each other, and one that is lost or comes changes one
-// bridge at most.
+// The election does not depend on the order of the members, and adding or removing one member changes at most one
+// bridge.
 func TestElectionChangesLittle(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		hosts := rapid.SliceOfNDistinct(rapid.IntRange(0, 255), 1, 20, rapid.ID[int]).Draw(t, "hosts")
@@ -109,7 +109,7 @@ func TestElectionChangesLittle(t *testing.T) {
 	})
 }
 
-// A bridge resigns a while after others were elected, unless it is elected again.
+// A bridge resigns resignAfter after losing an election, unless it is reelected meanwhile.
 func TestTerm(t *testing.T) {
 	var (
 		at     Term
@@ -117,7 +117,7 @@ func TestTerm(t *testing.T) {
 		begins = now
 	)
 	for _, step := range []struct {
-		after   time.Duration // since the beginning
+		after   time.Duration // time since the start of the test
 		elected bool
 		bridge  bool
 		again   time.Duration

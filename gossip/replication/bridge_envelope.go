@@ -2,18 +2,19 @@ package replication
 
 import "cartd/internal/base/pack"
 
-// envelope addresses an item to a remote region: to one process there, or to the owners of a cart.
+// envelope wraps an item for delivery to a remote region. It is addressed either to one process or to all owners of the
+// item's cart.
 type envelope struct {
-	to      uint64 // the region, by regionHash
-	process uint64 // its start id; 0 for the owners of the cart
-	from    uint64 // the region that it comes from
-	origin  uint64 // the start id of who sent it
-	receipt uint64 // the number under which a holder is to confirm it; or 0
-	durable bool   // where it comes from; see also pullsBase
-	item    item   // what goes there
+	to      uint64 // regionHash of the destination region
+	process uint64 // start id of the recipient, or 0 for all owners of the cart
+	from    uint64 // regionHash of the source region
+	origin  uint64 // start id of the sender
+	receipt uint64 // receipt number that a holder must send back, or 0 for none
+	durable bool   // the payload is durable in the source region; see also pullsBase
+	item    item   // the wrapped item
 }
 
-// relayable reports whether items of a kind go to other regions.
+// relayable reports whether items of kind k may be sent to a remote region in an envelope.
 func (k kind) relayable() bool {
 	switch k {
 	case kindWatermark, kindPart, kindAdvert, kindEnvelope, kindCongestion:
@@ -22,13 +23,13 @@ func (k kind) relayable() bool {
 	return true
 }
 
-// encode returns the encoding as an item. The id of the cart is in it once.
+// encode returns the wire encoding of the envelope. The cart id appears only once, in the outer item.
 func (x *envelope) encode() []byte {
 	it := x.wrap()
 	return it.encode()
 }
 
-// wrap returns the envelope as an item.
+// wrap converts the envelope to an item of kindEnvelope.
 func (x *envelope) wrap() item {
 	b := make([]byte, 0, 4*9+1+3*9+len(x.item.body))
 	b = pack.AppendUint(b, x.from)
@@ -42,7 +43,7 @@ func (x *envelope) wrap() item {
 	return item{kind: kindEnvelope, id: x.item.id, n: x.to, m: x.process, body: b}
 }
 
-// decodeEnvelope reads an envelope, whose body is shared with the item.
+// decodeEnvelope decodes and validates an item of kindEnvelope. The body of the wrapped item aliases it.body.
 func decodeEnvelope(it *item) (envelope, error) {
 	r := newReader(it.body)
 	x := envelope{to: it.n, process: it.m, from: r.Uint(), origin: r.Uint(), receipt: r.Uint(), durable: r.Bool()}
@@ -65,13 +66,15 @@ func decodeEnvelope(it *item) (envelope, error) {
 	return x, r.Err()
 }
 
-// forOwners reports whether it may be for all owners of the cart.
+// forOwners reports whether the envelope carries a delta or a state. Only these may be addressed to all owners of a
+// cart.
 func (x *envelope) forOwners() bool { return x.item.kind == kindDelta || x.item.kind == kindState }
 
-// pullsBase reports whether it asks for a cart that a change builds on, and is no part of a session.
+// pullsBase reports whether the envelope requests a cart because the base of a delta is missing. Such a pull has
+// durable unset, which distinguishes it from the pulls of a repair session.
 func (x *envelope) pullsBase() bool { return x.item.kind == kindPull && !x.durable }
 
-// fits reports whether an item has only those fields that its kind has.
+// hasOnlyOwnFields reports whether all fields that the item's kind does not use are zero.
 func (it *item) hasOnlyOwnFields() bool {
 	has := fieldsOf[it.kind]
 	return (has&hasID != 0 || it.id == [16]byte{}) && (has&hasN != 0 || it.n == 0) &&

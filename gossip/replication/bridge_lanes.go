@@ -2,21 +2,23 @@ package replication
 
 import "time"
 
-// lane is a queue of envelopes at a link between regions. Each keeps its order, and goes before the next one.
+// lane identifies a queue of envelopes on a link between regions. Each lane is FIFO, and a lower-numbered lane has
+// priority.
 type lane uint8
 
 const (
-	laneChanges   lane = iota // and what is said of them, and questions
-	laneResponses             // carts that somebody waits for, though not for long
-	laneRepair                // sessions, and the states that their messages must not overtake
+	laneChanges   lane = iota // deltas, receipts, fetches and pulls of a missing base
+	laneResponses             // whole carts that the receiver is waiting for with a short timeout
+	laneRepair                // repair messages, and the states that they must not overtake
 
 	laneCount
 )
 
-// minPiece is the size of an encoded item up to which it is never cut, and that of a frame on the narrowest link.
+// minPiece is the size, in bytes, up to which an encoded item is never split into parts. It is also the frame size on
+// the slowest links.
 const minPiece = 4 << 10
 
-// lane returns the lane of an envelope.
+// lane returns the lane in which the envelope is queued.
 func (x *envelope) lane() lane {
 	switch k := x.item.kind; {
 	case k == kindDelta, k == kindReceipt, k == kindFetch, x.pullsBase():
@@ -27,27 +29,27 @@ func (x *envelope) lane() lane {
 	return laneRepair
 }
 
-// lanes is the part of an outbox in which envelopes wait until the link to another region has room for them. Long ones
-// leave in parts, so that others get in between.
+// lanes holds an outbox's envelopes until the send window of the link to a remote region admits them. Large envelopes
+// are sent in parts, so that those of other lanes can be interleaved.
 type lanes struct {
 	window sendWindow
 	queues [laneCount]fifo[queued]
-	states map[[16]byte]int // how many entries of a cart have state set
+	states map[[16]byte]int // number of queued entries with state set, per cart
 
-	// interleaves says that the peer takes parts of items of any size, of one item a lane at a time. With version 1 of
-	// the frames it is one item of all lanes, of more than maxPiece.
+	// interleaves is set if the peer accepts parts of smaller items too, and reassembles one item per lane at a time.
+	// With wire version 1, only items larger than maxPiece may be split, and only one at a time across all lanes.
 	interleaves bool
-	repairSeq   uint64 // the last frame with something of laneRepair
+	repairSeq   uint64 // number of the last frame that carried data from laneRepair
 }
 
-// queued is an entry in a lane.
+// queued is an entry that waits in a lane.
 type queued struct {
 	entry
-	taken int  // bytes of it that have left, as parts
-	state bool // it is a state in laneRepair, or a change that follows one there
+	taken int  // bytes already sent as parts
+	state bool // the entry is a state in laneRepair, or a delta queued behind such a state
 }
 
-// len is how many entries wait.
+// len returns the number of entries in all lanes.
 func (l *lanes) len() (n int) {
 	for i := range l.queues {
 		n += l.queues[i].len()
@@ -55,14 +57,15 @@ func (l *lanes) len() (n int) {
 	return n
 }
 
-// pushEnvelope puts the entry of an envelope at the end of its lane.
+// pushEnvelope appends e, the encoding of x, to the lane of x.
 func (o *outbox) pushEnvelope(x *envelope, e entry) {
 	in := x.lane()
 	if !o.lanes.interleaves && len(e.encoded) > maxPiece {
 		in = laneRepair
 	}
 	o.enqueue(in, queued{entry: e, state: in == laneRepair && x.forOwners()})
-	// A change may build on the state that it overtakes. So it follows that, too: a busy cart would never be whole.
+	// This delta overtakes a queued state of its cart, and may depend on that state. Queue a second copy behind the
+	// state; otherwise the receiver would never catch up with a busy cart.
 	if in == laneChanges && x.item.kind == kindDelta && o.lanes.states[x.item.id] > 0 && o.hasCapacity(len(e.encoded)) {
 		o.enqueue(laneRepair, queued{entry: e, state: true})
 	}
@@ -77,7 +80,7 @@ func (o *outbox) enqueue(in lane, q queued) {
 	}
 }
 
-// dequeue removes the first entry of a lane.
+// dequeue removes the first entry of a lane and updates the outbox's byte count.
 func (o *outbox) dequeue(from lane) {
 	q := o.lanes.queues[from].pop()
 	o.bytes -= q.size() - q.taken
@@ -89,8 +92,9 @@ func (o *outbox) dequeue(from lane) {
 	}
 }
 
-// nextLane returns the lane whose turn it is, if the link has room for it. The first two have a greater window, so
-// that repair does not close it for them, and none on a link that has taken all it was given.
+// nextLane returns the lane to send from next, and whether it has an entry that the send window admits. laneChanges and
+// laneResponses get a larger window, so that repair traffic cannot block them. They are not limited at all if no frame
+// on the link was late recently.
 func (o *outbox) nextLane() (next lane, some bool) {
 	l := o.lanes
 	if l == nil {
@@ -99,7 +103,7 @@ func (o *outbox) nextLane() (next lane, some bool) {
 	window := l.window.size()
 	repairs := l.queues[laneRepair].len() > 0
 	switch {
-	case repairs && l.repairSeq <= o.acked() && o.sentBytes >= window: // the others do not starve it
+	case repairs && l.repairSeq <= o.acked() && o.sentBytes >= window: // keep the other lanes from starving repair
 		return laneRepair, true
 	case l.queues[laneChanges].len() > 0:
 		return laneChanges, !l.window.limited || o.sentBytes < 2*window+flushSize
@@ -109,7 +113,8 @@ func (o *outbox) nextLane() (next lane, some bool) {
 	return laneRepair, repairs && o.sentBytes < window
 }
 
-// admit makes an entry of what is next in the lanes, or of a part of it, and reports whether there was any.
+// promote moves the next envelope, or its next part, from the lanes to the outbox's entries. It returns false if the
+// lanes are empty or the send window is full.
 func (o *outbox) promote() bool {
 	from, some := o.nextLane()
 	if !some {
@@ -135,7 +140,8 @@ func (o *outbox) promote() bool {
 	return true
 }
 
-// dropLateAnswers removes those that nobody waits for any more, which would make all behind them late.
+// dropLateResponses removes entries of laneResponses whose requests have timed out, and returns their number. Sending
+// them would make the responses behind them late too.
 func (o *outbox) dropLateResponses(now time.Time) (dropped int) {
 	q := &o.lanes.queues[laneResponses]
 	for ; q.len() > 0 && q.at(0).taken == 0 && now.Sub(q.at(0).at) >= fetchWaitRemote; dropped++ {
@@ -144,7 +150,7 @@ func (o *outbox) dropLateResponses(now time.Time) (dropped int) {
 	return dropped
 }
 
-// dropLanes empties a lane and those after it.
+// dropLanes empties the lane first and all lanes of lower priority.
 func (o *outbox) dropLanes(first lane) {
 	for from := first; from < laneCount; from++ {
 		for o.lanes.queues[from].len() > 0 {
@@ -153,8 +159,8 @@ func (o *outbox) dropLanes(first lane) {
 	}
 }
 
-// rewindLanes keeps only changes for a new link, which may take another route. Regions are compared anew after the loss of
-// a link, so states would come twice.
+// rewindLanes prepares the lanes for a new link, which may take a different route. It resets the send window and keeps
+// only laneChanges. Losing a link triggers repair between the regions, so queued states would otherwise be sent twice.
 func (o *outbox) rewindLanes() {
 	l := o.lanes
 	o.dropLanes(laneResponses)
@@ -165,7 +171,8 @@ func (o *outbox) rewindLanes() {
 	l.window, l.repairSeq = sendWindow{}, 0
 }
 
-// assemblyOf returns where a part of the peer belongs. In place of a cart, one that comes from a lane names that.
+// assemblyOf returns the reassembly buffer for a part received from p. A remote bridge has one buffer per lane, and its
+// parts carry the lane number in place of a cart id.
 func (p *peer) assemblyOf(part *item) *assembly {
 	if p.remoteBridge {
 		return &p.recv.assemblies[lane(part.id[0])%laneCount]

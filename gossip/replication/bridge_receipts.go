@@ -8,33 +8,34 @@ import (
 
 const (
 	receiptTimeout = 5 * time.Second
-	maxReceipts    = 1 << 16 // the oldest are void beyond that
+	maxReceipts    = 1 << 16 // most pending receipts; beyond this, the oldest expire early
 	maxHolders     = maxRegions * maxReplicas
 )
 
-// pendingReceipt waits for processes of a remote region to confirm that they hold what an envelope brought. The
-// acknowledgement of a frame cannot say so: it comes from a bridge.
+// pendingReceipt waits for processes in remote regions to confirm that they hold an envelope's payload. A frame's
+// acknowledgement cannot confirm this, because it comes from a bridge and not from the recipient.
 type pendingReceipt struct {
 	number uint64
 	issued time.Time
 
-	held    func(holder uint64, region string) // of a change
-	holders []uint64                           // that it was called for
+	held    func(holder uint64, region string) // for a change: called once per holder
+	holders []uint64                           // start ids that held has been called with
 
-	peer       *peer // who gets a state; nil of a change
+	peer       *peer // for a state sent by repair: the recipient; nil for a change
 	generation uint64
-	size       int // bytes
+	size       int // bytes in the state
 }
 
-// receipts are those that have not expired, oldest first, without gaps in their numbers.
+// receipts tracks the pending receipts. The queue is ordered by age and has consecutive numbers, so a receipt's number
+// gives its position.
 type receipts struct {
 	queue fifo[*pendingReceipt]
-	last  uint64 // number ever given
+	last  uint64 // highest number issued
 
-	late []*pendingReceipt // of states that are delayed by congestion, by number
+	late []*pendingReceipt // receipts for states whose timeout congestion has extended, sorted by number
 }
 
-// awaitReceipt returns the number under which a receipt is to come. The mutex is held.
+// awaitReceiptLocked registers k and returns the receipt number to put in the envelope.
 func (c *Core) awaitReceiptLocked(k *pendingReceipt) (number uint64) {
 	t := &c.receipts
 	if t.queue.len() == maxReceipts {
@@ -47,7 +48,7 @@ func (c *Core) awaitReceiptLocked(k *pendingReceipt) (number uint64) {
 	return t.last
 }
 
-// find returns a receipt that has not expired, or nil.
+// find returns the pending receipt with the given number, or nil if it is unknown or has expired.
 func (t *receipts) find(number uint64) *pendingReceipt {
 	first := t.last - uint64(t.queue.len()) + 1
 	if number >= first && number <= t.last {
@@ -59,8 +60,9 @@ func (t *receipts) find(number uint64) *pendingReceipt {
 	return nil
 }
 
-// takeReceipt takes a receipt from a process of another region. It returns what is to be called with its start id
-// and region, or nil. The mutex is held.
+// handleReceiptLocked processes a receipt from the remote process p. If p is a new holder of a change, it returns the
+// change's callback, which the caller must invoke with p's start id and region after unlocking. Otherwise it returns
+// nil.
 func (c *Core) handleReceiptLocked(p *peer, it *item) (held func(holder uint64, region string)) {
 	k := c.receipts.find(it.n)
 	if k == nil {
@@ -82,7 +84,8 @@ func (c *Core) handleReceiptLocked(p *peer, it *item) (held func(holder uint64, 
 	return k.held
 }
 
-// stateConfirmed notes that a state came to whom it was sent. The mutex is held.
+// confirmStateLocked records that a state reached its recipient. This frees part of the peer's state window, so it
+// resumes pushing.
 func (c *Core) confirmStateLocked(k *pendingReceipt) {
 	p := k.peer
 	k.peer, k.held = nil, nil
@@ -96,7 +99,8 @@ func (c *Core) confirmStateLocked(k *pendingReceipt) {
 	c.startPushingLocked(p)
 }
 
-// expireReceipts drops the receipts whose time is over. The mutex is held.
+// expireReceiptsLocked drops pending receipts that are older than receiptTimeout. Congestion extends the timeout of
+// receipts for states.
 func (c *Core) expireReceiptsLocked(now time.Time) {
 	t := &c.receipts
 	for t.queue.len() > 0 && now.Sub((*t.queue.at(0)).issued) >= receiptTimeout {
@@ -113,7 +117,8 @@ func (c *Core) expireReceiptsLocked(now time.Time) {
 	})
 }
 
-// expireReceipt notes that a receipt is not waited for any more. A state of which nothing was heard is lost. The mutex is held.
+// expireReceiptLocked stops waiting for a receipt. An unconfirmed state is considered lost, so its recipient is marked
+// as needing sync.
 func (c *Core) expireReceiptLocked(k *pendingReceipt) {
 	if p := k.peer; p != nil && p.generation == k.generation {
 		p.inFlight -= k.size

@@ -7,16 +7,18 @@ import (
 	"cartd/internal/base/slots"
 )
 
-// dropEnvelope counts an item that is dropped. The mutex is held.
+// dropEnvelopeLocked counts a dropped envelope in r's statistics.
 func (c *Core) dropEnvelopeLocked(r *region) {
 	r.traffic.Dropped++
 	r.traffic.LastDropped = c.o.Now()
 }
 
-// Cross sends a change of a cart to its owners in the other regions: one that is durable here, or one that this region
-// cannot hold. It calls held, if not nil, with the start id of each process there that has told within 5 s that it
-// holds the change: once each, after Cross has returned, from any goroutine. What goes on the way to a region that
-// cannot be reached, repair finds.
+// Cross sends a change of a cart to its owners in all reachable remote regions. Either the change is durable in this
+// region, or durable is false because this region cannot form a write quorum. Unreachable regions get the change later
+// through repair.
+//
+// If held is not nil, it is called with the start id of each remote process that confirms within 5 s that it holds the
+// change. It is called once per process, after Cross has returned, from any goroutine.
 func (c *Core) Cross(id [16]byte, delta []byte, durable bool, held func(holder uint64)) {
 	var k *pendingReceipt
 	if held != nil {
@@ -25,12 +27,13 @@ func (c *Core) Cross(id [16]byte, delta []byte, durable bool, held func(holder u
 	c.sendToRegions(id, delta, durable, k)
 }
 
-// CrossAndConfirm is Cross for a whole, durable cart, but calls held with the region of each process that holds it.
+// CrossAndConfirm is like [Core.Cross], but sends a whole durable cart and calls held with the region of each process
+// that holds it.
 func (c *Core) CrossAndConfirm(id [16]byte, state []byte, held func(region string)) {
 	c.sendToRegions(id, state, true, &pendingReceipt{held: func(_ uint64, region string) { held(region) }})
 }
 
-// sendToRegions sends a change to all that can be reached, and asks for receipts unless k is nil.
+// sendToRegions sends a change to every reachable remote region. If k is not nil, it requests receipts.
 func (c *Core) sendToRegions(id [16]byte, delta []byte, durable bool, k *pendingReceipt) {
 	x := envelope{durable: durable, item: item{kind: kindDelta, id: id, body: delta}}
 	c.mu.Lock()
@@ -45,7 +48,7 @@ func (c *Core) sendToRegions(id [16]byte, delta []byte, durable bool, k *pending
 	}
 }
 
-// sendToRegion sends an envelope of this process to a region. The mutex is held.
+// sendToRegionLocked sets this process as the sender of x and sends x to the region r. It drops x if r is unreachable.
 func (c *Core) sendToRegionLocked(r *region, x *envelope) {
 	x.to, x.from, x.origin = r.hash, regionHash(c.o.Self.Region), c.o.Self.Start
 	if !r.reachable() {
@@ -58,7 +61,8 @@ func (c *Core) sendToRegionLocked(r *region, x *envelope) {
 	c.offerEnvelopeLocked(c.nextHopLocked(x, r.via), x, encoded)
 }
 
-// offerEnvelope is offer for an envelope on its way out of this region. The mutex is held.
+// offerEnvelopeLocked queues an outbound envelope for its next hop, via. If via is a remote bridge, the envelope waits
+// in a lane. As with offerLocked, a full outbox drops its backlog.
 func (c *Core) offerEnvelopeLocked(via *peer, x *envelope, encoded []byte) {
 	switch {
 	case !via.remoteBridge:
@@ -71,9 +75,9 @@ func (c *Core) offerEnvelopeLocked(via *peer, x *envelope, encoded []byte) {
 	}
 }
 
-// nextHop returns by whom an envelope goes: best, but who waits to be told that something is held, and has a link with this
-// node, is told by that. So it does not wait in vain where another bridge of its region hangs. Anything else keeps to one
-// route, for the sake of its order. The mutex is held.
+// nextHopLocked returns the peer through which to send x, which is normally best. A receipt for a remote bridge that is
+// linked with this node goes directly to that bridge, so that it arrives even if the other bridge of that region hangs.
+// All other envelopes use one route, to stay in order.
 func (c *Core) nextHopLocked(x *envelope, best *peer) *peer {
 	if x.item.kind == kindReceipt {
 		if p := c.linkedLocked(x.process); p != nil && p.remoteBridge {
@@ -83,18 +87,20 @@ func (c *Core) nextHopLocked(x *envelope, best *peer) *peer {
 	return best
 }
 
-// sendRemote sends an item to a process of another region. The mutex is held.
+// sendRemoteLocked sends an item to the remote process p, if p is reachable. A receipt number other than 0 requests a
+// receipt.
 func (c *Core) sendRemoteLocked(p *peer, it item, receipt uint64) {
-	// Such an answer would come too late, and fill the route each time that the cart is asked for.
+	// On a slow link, a large fetch response would arrive too late, and would clog the link every time the cart is
+	// requested.
 	futile := it.kind == kindFetched && len(it.body) > maxPriorityState && p.slowLink(c.o.Now())
 	if p.up && !futile {
 		c.sendToRegionLocked(p.region, &envelope{process: p.start, receipt: receipt, durable: true, item: it})
 	}
 }
 
-// takeEnvelope takes an envelope that a peer sent: for this node, or to be passed on. The mutex is not held.
+// handleEnvelope processes an envelope received from p. It delivers the envelope on this node, relays it, or both.
 func (c *Core) handleEnvelope(p *peer, it *item) {
-	x, _ := decodeEnvelope(it) // it is valid
+	x, _ := decodeEnvelope(it) // validated when the frame was read
 	c.mu.Lock()
 	r, here := c.relayLocked(p, &x, it)
 	if !here {
@@ -132,9 +138,11 @@ func (c *Core) handleEnvelope(p *peer, it *item) {
 	finished.notify()
 }
 
-// relay finds out whether an envelope is for this node, and from which region, and passes it on to others that it is
-// for. It goes from a process to a bridge of its region, from there to one of the other region, and from that to
-// whom it is for: nowhere else, so that nothing goes round. The mutex is held.
+// relayLocked relays an envelope from p to its other recipients. It returns the source region, and whether this node is
+// itself a recipient.
+//
+// An envelope may travel only from its sender to a bridge of the same region, from there to a bridge of the destination
+// region, and from there to its recipients. Any other hop is rejected, which prevents loops.
 func (c *Core) relayLocked(p *peer, x *envelope, it *item) (from *region, here bool) {
 	own := regionHash(c.o.Self.Region)
 	if x.to != own {
@@ -155,7 +163,7 @@ func (c *Core) relayLocked(p *peer, x *envelope, it *item) (from *region, here b
 	if !p.remoteBridge || x.process == c.o.Self.Start {
 		return r, true
 	}
-	c.advertiseLocked(c.o.Now()) // if there is news: who does not know yet that it can be reached takes nothing from a region
+	c.advertiseLocked(c.o.Now()) // send due adverts first: a peer drops envelopes from a region until it has a route there
 	if x.process == 0 {
 		return r, c.relayToOwnersLocked(r, slots.Of(x.item.id), entry{encoded: it.encode()})
 	}
@@ -168,7 +176,8 @@ func (c *Core) relayLocked(p *peer, x *envelope, it *item) (from *region, here b
 	return r, false
 }
 
-// relayOut passes on an envelope of a peer of this region to another one. The mutex is held.
+// relayOutLocked relays an envelope from p to a remote region over this bridge's own link. It rejects the envelope
+// unless p is in this region and is the original sender.
 func (c *Core) relayOutLocked(p *peer, x *envelope, it *item) {
 	r := c.regionLocked(x.to)
 	switch {
@@ -186,8 +195,8 @@ func (c *Core) relayOutLocked(p *peer, x *envelope, it *item) {
 	}
 }
 
-// relayToOwners sends what came from a region to the live owners of a slot, and reports whether this node is one. The
-// mutex is held.
+// relayToOwnersLocked sends an envelope that came from the region r to the other live owners of a slot. It reports
+// whether this node is an owner too.
 func (c *Core) relayToOwnersLocked(r *region, slot int, e entry) (own bool) {
 	at := &c.placement
 	live := 0
@@ -210,8 +219,9 @@ func (c *Core) relayToOwnersLocked(r *region, slot int, e entry) (own bool) {
 	return own
 }
 
-// arrive hands on to Carts what came from another region, and answers. A state, which was for this process alone, goes
-// to the other owners. The mutex is not held.
+// deliverRemote passes a payload from a remote region to Carts. It sends back a receipt if one was requested, and a
+// pull if the payload's base is missing. A state that was addressed to this process alone is also relayed to the cart's
+// other owners.
 func (c *Core) deliverRemote(p *peer, r *region, x *envelope) {
 	held, needsState := c.o.Carts.Arrive(r.name, x.durable, x.item.id, x.item.body)
 	slot := slots.Of(x.item.id)

@@ -15,7 +15,8 @@ import (
 	"cartd/internal/testutil"
 )
 
-// connectedRegions returns a scene of regions of n nodes each, whose bridges are linked, in sync.
+// connectedRegions returns a synced cluster with linked bridges and n nodes in each region. names is a space-separated
+// list of regions.
 func connectedRegions(t tester, n int, names string, change ...func(*CoreOptions)) *testCluster {
 	s := newTestCluster(t, 0, change...)
 	for i, name := range strings.Fields(names) {
@@ -41,7 +42,7 @@ func memberIn(region string, start uint64) Member {
 	return m
 }
 
-// bridge elects the bridges of all regions and links them.
+// linkBridges elects the bridges of all regions, links them, and closes the remote links of former bridges.
 func (s *testCluster) linkBridges() {
 	bridges := map[string][]Member{}
 	for _, a := range s.live() {
@@ -93,7 +94,7 @@ func (s *testCluster) bridges() []*testNode {
 	return slices.DeleteFunc(s.live(), func(a *testNode) bool { return !a.Status().Bridge })
 }
 
-// plain returns a node of the first region that is no bridge.
+// nonBridge returns a node of the first region that is not a bridge.
 func (s *testCluster) nonBridge() *testNode {
 	for _, a := range s.in(s.nodes[0].self.Region) {
 		if !a.Status().Bridge {
@@ -115,7 +116,7 @@ func (s *testCluster) cutRegions() {
 	}
 }
 
-// cross makes an event that is durable at once.
+// cross creates an event at a, replicates it locally, and sends it to the remote regions as durable.
 func (a *testNode) cross(id [16]byte) {
 	a.change(id)
 	a.Cross(id, eventDelta(a.start, a.carts.carts[id][a.start]), true, nil)
@@ -131,7 +132,7 @@ func (s *testCluster) ownersIn(region string, id [16]byte) (starts []uint64) {
 	return starts
 }
 
-// expectOwned fails unless each of some carts is there, and the same with all of its owners in all regions.
+// expectOwned checks that each cart exists, and is identical on all its owners in all regions.
 func (s *testCluster) expectOwned(ids ...[16]byte) {
 	s.t.Helper()
 	for _, id := range ids {
@@ -142,7 +143,8 @@ func (s *testCluster) expectOwned(ids ...[16]byte) {
 	s.expectOwnersAgree(ids)
 }
 
-// expectAlike fails unless each of some carts is the same with all of its owners in all regions.
+// expectOwnersAgree checks that each cart is identical on all its owners in all regions. A cart may be absent from all
+// of them.
 func (s *testCluster) expectOwnersAgree(ids [][16]byte) {
 	s.t.Helper()
 	for _, id := range ids {
@@ -179,7 +181,7 @@ func trafficIn(t tester, frame []byte) (all []envelope) {
 	return all
 }
 
-// spy has see called with each envelope on a link between regions.
+// spy arranges for see to be called with each envelope that passes between regions.
 func (s *testCluster) spy(see func(from, to *testNode, x envelope)) {
 	s.intercept = func(from, to *testNode, frame []byte) [][]byte {
 		if from.self.Region != to.self.Region {
@@ -191,7 +193,7 @@ func (s *testCluster) spy(see func(from, to *testNode, x envelope)) {
 	}
 }
 
-// What is durable in a region is with the owners of all others at once, and goes to each region once.
+// A durable change promptly reaches its owners in all other regions, and only one copy is sent to each region.
 func TestChangeIsSentToEachRegionOnce(t *testing.T) {
 	for _, names := range []string{"eu us", "eu us ap"} {
 		s := connectedRegions(t, 5, names)
@@ -227,14 +229,14 @@ func TestChangeIsSentToEachRegionOnce(t *testing.T) {
 	}
 }
 
-// Who holds a change of another region says so itself.
+// Each remote owner that holds a change sends its own receipt.
 func TestRemoteOwnersHold(t *testing.T) {
 	s := connectedRegions(t, 5, "eu us ap")
 	a := s.nonBridge()
 	expect(t, "remote processes", a.Abroad(), 6)
 	for n := range 20 {
 		id := cartID(n)
-		if n%4 == 0 { // not everybody does
+		if n%4 == 0 { // one owner rejects the change
 			s.node(s.ownersIn("us", id)[0]).carts.reject = func(other [16]byte) bool { return other == id }
 		}
 		var holders []uint64
@@ -259,7 +261,7 @@ func TestRemoteOwnersHold(t *testing.T) {
 	}
 	s.run(receiptTimeout + time.Second)
 	expect(t, "receipts", a.receipts.queue.len(), 0)
-	// A draining process takes with it what it holds.
+	// A draining process does not count as a holder.
 	id := cartID(1)
 	leaver := s.node(s.ownersIn("us", id)[0])
 	leaver.SetDraining(true)
@@ -271,7 +273,7 @@ func TestRemoteOwnersHold(t *testing.T) {
 	}
 }
 
-// A bridge that is asked to relay confirms nothing of what it could not deliver.
+// A bridge does not confirm a change on behalf of owners that never received it.
 func TestBridgeConfirmsNothing(t *testing.T) {
 	s := connectedRegions(t, 5, "eu us")
 	a, id := s.nonBridge(), cartID(1)
@@ -291,7 +293,7 @@ func TestBridgeConfirmsNothing(t *testing.T) {
 	}
 }
 
-// Who asks for a change to be held hears of it though the other bridge of its region hangs, whichever that is.
+// The author of a change gets its receipts even if the other bridge of its region hangs, whichever of the two that is.
 func TestReceiptsArriveWhileOneBridgeHangs(t *testing.T) {
 	for i := range uint64(2) {
 		s := connectedRegions(t, 2, "eu us")
@@ -310,7 +312,7 @@ func TestReceiptsArriveWhileOneBridgeHangs(t *testing.T) {
 	}
 }
 
-// When a bridge dies, what it took with it is found by repair, by way of the other one.
+// When a bridge dies, repair through the other bridge recovers the envelopes that were lost with it.
 func TestBridgeDies(t *testing.T) {
 	s := connectedRegions(t, 4, "eu us")
 	var ids [][16]byte
@@ -348,7 +350,7 @@ func TestBridgeDies(t *testing.T) {
 	}
 }
 
-// What both sides changed while they were apart is equal within five seconds.
+// Changes that regions made during a partition converge within five seconds after it heals.
 func TestRegionsConvergeAfterPartition(t *testing.T) {
 	s := connectedRegions(t, 3, "eu us ap")
 	s.cutRegions()
@@ -380,7 +382,7 @@ func TestRegionsConvergeAfterPartition(t *testing.T) {
 	}
 }
 
-// An owner that lacks what a change builds on asks its author, before any repair.
+// A remote owner that is missing a delta's base pulls the cart from the author, without waiting for repair.
 func TestRemoteOwnerPullsMissingBase(t *testing.T) {
 	s := connectedRegions(t, 4, "eu us")
 	a, id := s.nonBridge(), cartID(1)
@@ -392,7 +394,7 @@ func TestRemoteOwnerPullsMissingBase(t *testing.T) {
 	s.expectOwned(id)
 }
 
-// A region that lost everything gets it from another one.
+// A region that lost all its data is refilled from another region.
 func TestRegionComesBackEmpty(t *testing.T) {
 	const carts = 3000
 	s := connectedRegions(t, 3, "eu us")
@@ -424,7 +426,7 @@ func TestRegionComesBackEmpty(t *testing.T) {
 	}
 }
 
-// A process that owns nothing yet is compared with other regions, too.
+// A process that starts in the Joining state, and so owns no slots at first, is also repaired from remote regions.
 func TestJoinerIsComparedWithRemoteRegions(t *testing.T) {
 	s := connectedRegions(t, 1, "eu us")
 	for n := range 100 {
@@ -436,7 +438,7 @@ func TestJoinerIsComparedWithRemoteRegions(t *testing.T) {
 	m := memberIn("us", 3)
 	m.State = Joining
 	a := s.add(m)
-	m.State = Active // a region of a single node elects it when it is active
+	m.State = Active // the only node of a region is elected once it is active
 	s.syncMembers()
 	s.run(time.Second)
 	a.self = m
@@ -447,7 +449,7 @@ func TestJoinerIsComparedWithRemoteRegions(t *testing.T) {
 	expect(t, "synced", a.SyncedAbroad(), true)
 }
 
-// What changes in another region, all nodes of this one hear soon, and not only its bridges.
+// A membership change in a remote region quickly reaches all local nodes, not only the bridges.
 func TestRosterIsRelayed(t *testing.T) {
 	s := connectedRegions(t, 3, "eu us")
 	for _, a := range s.in("us") {
@@ -459,7 +461,7 @@ func TestRosterIsRelayed(t *testing.T) {
 	expect(t, "remote processes", s.nonBridge().Status().Regions[0].Processes, 2)
 }
 
-// What does not fit into the outbox of a link between regions, repair finds.
+// Repair recovers the changes that overflow the outbox of a link between regions.
 func TestRemoteOutboxOverflows(t *testing.T) {
 	s := connectedRegions(t, 3, "eu us", func(o *CoreOptions) { o.MaxOutbox = 64 << 10 })
 	hold := true
@@ -495,7 +497,7 @@ func TestRemoteOutboxOverflows(t *testing.T) {
 	s.expectOwned(ids...)
 }
 
-// A cart that this region lacks is asked for where it may be, while the regions are not in sync.
+// While regions are not in sync, a fetch also asks the remote regions that may have the cart.
 func TestFetchAsksRemoteRegions(t *testing.T) {
 	s := connectedRegions(t, 3, "eu us")
 	id := cartID(1)
@@ -509,12 +511,12 @@ func TestFetchAsksRemoteRegions(t *testing.T) {
 		expect(t, "callback called", answered, true)
 		return payloads, complete
 	}
-	for _, a := range s.in("eu") { // a region serves alone
+	for _, a := range s.in("eu") { // a region that is cut off serves on its own
 		payloads, complete := fetch(a, true)
 		expect(t, "payloads", payloads, 0)
 		expect(t, "complete", complete, true)
 	}
-	for _, a := range s.in("us") { // nothing is compared
+	for _, a := range s.in("us") { // prevent repair
 		a.carts.seeded = false
 	}
 	s.linkBridges()
@@ -536,13 +538,13 @@ func TestFetchAsksRemoteRegions(t *testing.T) {
 	}
 }
 
-// Crossings and words that nobody may send are refused and counted, and go nowhere.
+// Envelopes and adverts that their sender is not allowed to send are rejected, counted and not relayed.
 func TestForgedEnvelopes(t *testing.T) {
 	hash := regionHash
 	delta := item{kind: kindDelta, id: cartID(1), body: eventDelta(15, 1)}
 	sites := []rosterSite{{hash: 1, start: 99}}
 	for name, c := range map[string]struct {
-		remote bool // the sender is of another region
+		remote bool // the sender is in another region
 		item   func(s *testCluster, from, to *testNode) item
 	}{
 		"transit": {true, func(_ *testCluster, from, _ *testNode) item {
@@ -599,7 +601,7 @@ func TestForgedEnvelopes(t *testing.T) {
 	}
 }
 
-// refusals is how much of what is between regions a node has refused.
+// rejections returns the number of envelopes and adverts that the node has rejected.
 func (a *testNode) rejections() (n uint64) {
 	s := a.Status()
 	n = s.RefusedCrossings
@@ -609,7 +611,7 @@ func (a *testNode) rejections() (n uint64) {
 	return n
 }
 
-// inject makes a node receive an item as the next frame of another one.
+// inject delivers items to the node to, as if they were the next frame that from sent.
 func inject(t *testing.T, to, from *testNode, items ...*item) {
 	t.Helper()
 	p := to.linkedLocked(from.start)
@@ -624,7 +626,8 @@ func inject(t *testing.T, to, from *testNode, items ...*item) {
 	from.linkedLocked(to.start).out.frames.push(frame{})
 }
 
-// Items between regions that are malformed end the link.
+// Malformed envelopes and adverts are invalid, and a bare item on a link between regions is an error that closes the
+// link.
 func TestMalformedEnvelopes(t *testing.T) {
 	delta := item{kind: kindDelta, id: cartID(1), body: eventDelta(1, 1)}
 	plain := envelope{to: 1, from: 2, origin: 3, item: delta}
@@ -682,7 +685,7 @@ func TestMalformedEnvelopes(t *testing.T) {
 	}
 }
 
-// What a node remembers of other regions is bounded.
+// A node tracks a bounded number of remote regions and pending receipts.
 func TestMemoryOfRegionsIsBounded(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	s := connectedRegions(t, 3, "eu us")
@@ -706,7 +709,7 @@ func TestMemoryOfRegionsIsBounded(t *testing.T) {
 	expect(t, "receipts", a.receipts.queue.len(), 0)
 }
 
-// faultyRegions is a run of regions under faults that rapid draws.
+// faultyRegions runs a multi-region cluster under random faults that rapid draws.
 type faultyRegions struct {
 	*testCluster
 	r     *rapid.T
@@ -714,7 +717,7 @@ type faultyRegions struct {
 	ended bool
 }
 
-// Whatever was lost between regions and within them, they become equal.
+// All regions converge, regardless of which frames were lost within or between them.
 func TestRegionsUnderFaults(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	rapid.Check(t, func(r *rapid.T) {
@@ -738,7 +741,7 @@ func (f *faultyRegions) step() {
 		f.write(1, true)
 	case "burst":
 		f.write(40, true)
-	case "quiet": // its author does not tell the other regions
+	case "quiet": // the author does not send the changes to remote regions
 		f.write(3, false)
 	case "cut":
 		a, b := f.any("from"), f.any("to")
@@ -790,15 +793,15 @@ func (f *faultyRegions) write(n int, crosses bool) {
 	}
 }
 
-// heal lets the regions come to rest.
+// heal restores all links, waits, and checks that the regions have converged.
 func (f *faultyRegions) heal() {
-	for range 2 { // links that lost frames are found stale
+	for range 2 { // a link that lost frames is first closed as stale, then reopened
 		f.run(4 * time.Second)
 		f.connect()
 		f.linkBridges()
 	}
 	f.run(15 * time.Second)
-	if f.ended { // who is new has not met those that were lost: until these are out, it takes others for owners
+	if f.ended { // a new node never knew the lost sites, so it disagrees about owners until they expire
 		f.run(replaceAfter)
 	}
 	f.expectOwnersAgree(f.ids)
@@ -810,8 +813,8 @@ func (f *faultyRegions) heal() {
 	}
 }
 
-// What a bridge passes on comes after the word that its region can be reached: sessions that are opened at once are
-// not lost on a node that has not heard of it.
+// A bridge advertises a route to a region before it relays envelopes from there. Otherwise, a node that has no route
+// yet would drop repair sessions that are opened immediately.
 func TestAdvertGoesFirst(t *testing.T) {
 	s := connectedRegions(t, 3, "eu us")
 	s.cutRegions()
@@ -821,9 +824,9 @@ func TestAdvertGoesFirst(t *testing.T) {
 	s.run(5 * time.Second)
 	s.linkBridges()
 	s.settle()
-	s.tick() // bridges tell those of the other region
+	s.tick() // the bridges exchange adverts
 	s.settle()
-	for range 3 { // one region is slower
+	for range 3 { // only eu ticks, so us lags behind
 		for _, a := range s.in("eu") {
 			a.Tick()
 		}
@@ -838,7 +841,8 @@ func TestAdvertGoesFirst(t *testing.T) {
 	s.expectOwned(cartID(0), cartID(3))
 }
 
-// A bridge of its own making is refused by nodes that are none, and the other way round.
+// Only a bridge accepts a link with a remote bridge. That link carries no bare changes, and the remote bridge does not
+// count as a holder.
 func TestRemoteLinkNeedsTwoBridges(t *testing.T) {
 	c := NewCore(CoreOptions{
 		Self: Member{Start: 1, Region: "eu"}, Carts: noCarts{}, Now: time.Now, Wake: func(uint64) {},

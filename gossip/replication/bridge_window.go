@@ -3,42 +3,43 @@ package replication
 import "time"
 
 const (
-	maxQueueing = 150 * time.Millisecond // that what is in flight is to add to the round trip
-	minWindow   = 8 << 10                // bytes that any link is taken to carry
-	maxGrowth   = 4                      // of the window in a round trip: a link may let a burst pass that it does not sustain
-	windowTTL   = 10 * time.Second       // while less is sent than it allows
-	limitedFor  = time.Minute            // after a frame was late
+	maxQueueing = 150 * time.Millisecond // target for the queueing delay that data in flight adds to the round trip
+	minWindow   = 8 << 10                // smallest send window, in bytes
+	maxGrowth   = 4                      // largest growth factor per round trip; a link may pass a burst that it cannot sustain
+	windowTTL   = 10 * time.Second       // how long a capacity estimate is kept while the window is underused
+	limitedFor  = time.Minute            // how long a link counts as bandwidth-limited after a late frame
 
-	// A link may become longer, so its round trip is measured anew all the time. A queue that never empties looks the
-	// same, and would grow with each measurement: hence the bound.
+	// A link's latency can grow, so its base round trip is measured again in every period of measureFor. A queue that
+	// never empties looks like higher latency and would grow with every period, so maxRoundTripDrift bounds the
+	// increase.
 	measureFor        = 30 * time.Second
 	maxRoundTripDrift = 300 * time.Millisecond
 )
 
-// sendWindow finds out from acknowledgements how much the link to another region carries. Whatever is sent beyond that
-// waits in buffers of the network, where nothing can overtake it. As it goes by delay, links that share a path keep one
-// short queue between them.
+// sendWindow estimates, from the timing of acknowledgements, how many bytes should be in flight on a link to a remote
+// region. Any excess would wait in network buffers, where urgent items cannot overtake it. Because the estimate is
+// based on delay, links that share a network path together keep its queue short.
 type sendWindow struct {
-	capacity int // bytes that take the target round trip
+	capacity int // bytes in flight that result in the target round trip
 	at       time.Time
 
-	lateAt  time.Time // when a frame took longer than that
-	limited bool      // that is not long ago
+	lateAt  time.Time // when a frame last exceeded the target round trip
+	limited bool      // lateAt is within the last limitedFor
 
-	// The shortest round trips: of the link, of the present measurement, and of that and the one before.
+	// Minimum round trips: over the link's lifetime, in the current period, and in the current and previous periods.
 	shortest, current, recent time.Duration
-	began                     time.Time // the present measurement
+	began                     time.Time // start of the current period
 }
 
-// size is how many bytes are to be in flight.
+// size returns how many bytes may be in flight.
 func (g *sendWindow) size() int { return max(minWindow, g.capacity) }
 
-// target is the round trip of a link that is full.
+// target returns the desired round trip of a fully used link: its base round trip plus maxQueueing.
 func (g *sendWindow) target() time.Duration {
 	return min(g.recent, g.shortest+maxRoundTripDrift) + maxQueueing
 }
 
-// observe takes a frame that was acknowledged just now.
+// observe updates the estimate with the frame f, which was acknowledged at now.
 func (g *sendWindow) observe(f *frame, now time.Time) {
 	trip := max(now.Sub(f.at), time.Microsecond)
 	if g.began.IsZero() {

@@ -8,7 +8,8 @@ import (
 func TestSendWindow(t *testing.T) {
 	var g sendWindow
 	now := time.Unix(1_700_000_000, 0)
-	// keepFull sends a window each round trip, and returns the last of these.
+	// keepFull sends a full window per round trip for the duration d, and returns the last round trip. empty is the
+	// round trip of the idle path.
 	keepFull := func(rate int, empty, d time.Duration) (trip time.Duration) {
 		path := slowPath{rate: rate}
 		for end := now.Add(d); now.Before(end); {

@@ -6,34 +6,36 @@ import (
 	"time"
 )
 
-// Concurrent changes are ordered, and carts expire, by the clock, so nodes find out whose is off. A node is off if
-// most others say so, the database's clock included. Where as many say one thing as another, as of two that have only
-// each other, it is the one whose wall clock left its monotonic one, else the one that started last. It makes no events
-// and gets none passed on. Another region's clock is reported and stops nobody.
+// The wall clock orders concurrent changes and expires carts, so nodes check each other for clock skew. A node is
+// skewed if it disagrees with the majority of clocks, including the database's. In a tie, as between two nodes alone,
+// the skewed node is the one whose wall clock has stepped relative to its monotonic clock, or else the one that started
+// last. A skewed node creates no events and receives no forwarded requests. Skew relative to a remote region is only
+// reported.
 
 const (
-	maxSkew = time.Minute // that the clocks of nodes may be apart
+	maxSkew = time.Minute // largest tolerated difference between the clocks of two nodes
 
-	// A node whose clock has only the database's to be compared with goes on: in a region of one there is nobody to take
-	// its place, and it orders its events alone. But from so much on it would take carts for expired that are not.
+	// maxDatabaseSkew is the largest tolerated difference if a node can compare its clock only with the database's. It
+	// is generous because the only node of a region has no replacement and orders all events itself. With more skew
+	// than this, the node would treat live carts as expired.
 	maxDatabaseSkew = 24 * time.Hour
 
-	// databaseClockLasts is how long the database's clock counts while nobody can read it. It is known meanwhile, since the
-	// time that passes is.
+	// databaseClockTTL is how long the last reading of the database's clock stays valid. In the meantime it is
+	// extrapolated with the monotonic clock.
 	databaseClockTTL = time.Hour
 
-	century   = 100 * 365 * 24 * time.Hour // the difference of two that are as far apart fits into a Duration
+	century   = 100 * 365 * 24 * time.Hour // bounds offsets, so that the difference of two offsets fits in a Duration
 	maxUptime = uint64(century / time.Millisecond)
 )
 
-// reading is what a clock said. It is zero where it said nothing yet.
+// clockReading is a sample of a wall clock. The zero value means that the clock has not been read yet.
 type clockReading struct {
 	clock time.Time
-	at    time.Time // when, by the time that passes here
+	at    time.Time // when the sample was taken, on this node's monotonic clock
 }
 
-// ahead returns how far that clock is ahead of the one on the wall here. What it says now follows from the time that
-// passed: so a leap of the clock here shows at once.
+// ahead returns how far the sampled clock is ahead of this node's wall clock, or 0 if there is no sample. The sample is
+// extrapolated with the monotonic time now, so a step of this node's wall clock shows immediately.
 func (r clockReading) ahead(now, wall time.Time) time.Duration {
 	if r.at.IsZero() {
 		return 0
@@ -41,18 +43,19 @@ func (r clockReading) ahead(now, wall time.Time) time.Duration {
 	return max(-century, min(century, r.clock.Add(now.Sub(r.at)).Sub(wall)))
 }
 
-// clockView is a clock of the region, as this node sees it.
+// clockView describes one of the region's clocks, relative to this node.
 type clockView struct {
-	ahead      time.Duration // of this node's
-	start      uint64        // of the node; 0 for the clock of the database
-	stepped    bool          // it left the time that passes, or is far off the database's
-	uptimeLead int64         // ms that the node has run longer than this one
+	ahead      time.Duration // offset from this node's clock
+	start      uint64        // start id of the node, or 0 for the database
+	stepped    bool          // the clock has stepped, or is at least maxDatabaseSkew from the database's
+	uptimeLead int64         // how much longer that node has run than this one, in ms
 }
 
 func (t clockView) agrees(with clockView) bool { return (t.ahead - with.ahead).Abs() <= maxSkew }
 
-// referenceClock returns the clock that the others are to go by: that of the node that most clocks agree with. Every node finds
-// the same. The database's, if it is among them, is the last.
+// referenceClock returns the clock that counts as correct: that of the node with which the most clocks agree. Every
+// node gets the same result. The database's clock, if present, must be last in all. It is chosen only if no clock
+// agrees with the best node's, and that node is at least maxDatabaseSkew from the database.
 func referenceClock(all []clockView) clockView {
 	var best clockView
 	bestAgree := 0
@@ -72,13 +75,13 @@ func referenceClock(all []clockView) clockView {
 	return best
 }
 
-// times are what clocks are judged by at a moment.
+// clockCheck holds the values needed to check clocks for skew at one instant.
 type clockCheck struct {
 	now, wall time.Time
-	reference time.Duration // how far the right clock is ahead of this node's
+	reference time.Duration // how far the reference clock is ahead of this node's
 }
 
-// times returns those of now. The mutex is held.
+// checkClocksLocked returns a clockCheck for the current time.
 func (c *Core) checkClocksLocked() clockCheck {
 	t := clockCheck{now: c.o.Now(), wall: c.o.Wall()}
 	all := c.knownClocksLocked(t.now, t.wall)
@@ -88,16 +91,16 @@ func (c *Core) checkClocksLocked() clockCheck {
 	return t
 }
 
-// off reports whether this node's clock is.
+// selfSkewed reports whether this node's clock is more than maxSkew from the reference clock.
 func (t clockCheck) selfSkewed() bool { return t.reference.Abs() > maxSkew }
 
-// offAt reports whether the clock of a peer is, as far as it is known.
+// peerSkewed reports whether p's clock is known to be more than maxSkew from the reference clock.
 func (t clockCheck) peerSkewed(p *peer) bool {
 	return !p.wallClock.at.IsZero() && (p.wallClock.ahead(t.now, t.wall)-t.reference).Abs() > maxSkew
 }
 
-// knownClocks returns the clocks that are known at present, this node's first. They are valid until the next call. The
-// mutex is held.
+// knownClocksLocked returns the clocks of this node, its linked peers and the database, in that order, omitting those
+// without a valid reading. The slice is reused by the next call.
 func (c *Core) knownClocksLocked(now, wall time.Time) []clockView {
 	all := append(c.clocks[:0], clockView{start: c.o.Self.Start, stepped: c.clockSteppedLocked(now, wall)})
 	for _, p := range c.peers {
@@ -116,21 +119,24 @@ func (c *Core) knownClocksLocked(now, wall time.Time) []clockView {
 	return all
 }
 
-// wasSet reports whether the clock of this node left the time that passes, since another one agreed with it or since the
-// start. If it alone did so of two that are too far apart now, it did by more than this. The mutex is held.
+// clockSteppedLocked reports whether this node's wall clock has stepped relative to its monotonic clock since it last
+// agreed with another clock, or since startup. The threshold is maxSkew/2. Two clocks that agreed were within
+// maxSkew/2, so a step of one of them must exceed that to put them more than maxSkew apart.
 func (c *Core) clockSteppedLocked(now, wall time.Time) bool {
 	return c.agreedClock.ahead(now, wall).Abs() > maxSkew/2
 }
 
-// compareClock notes whether a clock that was just read agrees with that of this node. The mutex is held.
+// compareClockLocked compares a fresh reading of another clock with this node's clock. If they are within maxSkew/2,
+// the current time becomes the baseline for detecting clock steps.
 func (c *Core) compareClockLocked(with clockReading, now time.Time) {
 	if wall := c.o.Wall(); with.ahead(now, wall).Abs() <= maxSkew/2 {
 		c.agreedClock = clockReading{clock: wall.Round(0), at: now}
 	}
 }
 
-// tellOfLeap has the peers told at once when the clock of this node was set, or is off, or is so no more: they judge their
-// own by it, and pass requests on to it or not. The mutex is held.
+// reportClockChangeLocked schedules an immediate heartbeat to all peers if this node's clock has stepped, has become
+// skewed or has recovered. Peers use the heartbeat to check their own clocks and to decide whether to forward requests
+// to this node.
 func (c *Core) reportClockChangeLocked(now time.Time) {
 	wall, off := c.o.Wall(), c.checkClocksLocked().selfSkewed()
 	if off == c.skewed && c.reportedClock.ahead(now, wall).Abs() <= maxSkew {
@@ -142,8 +148,8 @@ func (c *Core) reportClockChangeLocked(now time.Time) {
 	}
 }
 
-// Witness takes what the clock of the database says that the nodes of the region share. It is to be told again every
-// few seconds.
+// Witness records the current time according to the region's shared database, which counts as one vote in the clock
+// skew check. Call it every few seconds.
 func (c *Core) Witness(clock time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -152,9 +158,11 @@ func (c *Core) Witness(clock time.Time) {
 	c.compareClockLocked(c.databaseClock, now)
 }
 
-// ClockSkew compares the clock of this node with those of its live peers and of the database. bad reports that it is off:
-// then the offset is how far the right one is ahead of it, more than a minute either way. Else it is the median of how far
-// the others are, and of two middle ones the smaller.
+// ClockSkew compares this node's clock with those of its live peers and the database.
+//
+// If this node's clock is skewed, bad is true and offset is how far the correct clock is ahead of it, which is more
+// than a minute in either direction. Otherwise offset is the median offset of the other clocks. For an even number of
+// clocks, it is the middle value that is closer to zero.
 func (c *Core) ClockSkew() (offset time.Duration, bad bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

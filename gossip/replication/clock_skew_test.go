@@ -8,14 +8,14 @@ import (
 	"pgregory.net/rapid"
 )
 
-// expectSkew fails unless an actor says so of its clock.
+// expectSkew checks the results of the node's ClockSkew.
 func (a *testNode) expectSkew(what string, offset time.Duration, bad bool) {
 	a.cluster.t.Helper()
 	gotOffset, gotBad := a.ClockSkew()
 	expect(a.cluster.t, what+": offset and bad at "+a.name, []any{gotOffset, gotBad}, []any{offset, bad})
 }
 
-// A leap of a clock shows at once, and neither it nor the next ones disturb what goes by the time that passes.
+// A clock step is detected immediately, and no step affects the timers, which use the monotonic clock.
 func TestClockStep(t *testing.T) {
 	s := connected(t, 3)
 	a, b := s.nodes[0], s.nodes[1]
@@ -34,7 +34,8 @@ func TestClockStep(t *testing.T) {
 	s.expectEqual(1)
 }
 
-// Clocks that are set one after the other agree again when the last one was, and not a beat later.
+// If clocks are set one after another, they agree again soon after the last one is set, without waiting for the next
+// regular heartbeat.
 func TestClocksAreSetTogether(t *testing.T) {
 	s := connected(t, 3)
 	s.run(heartbeatEvery + heartbeatEvery/10)
@@ -52,10 +53,10 @@ func TestWhichClockIsSkewed(t *testing.T) {
 	const minutes, hours, days = time.Minute, time.Hour, 24 * time.Hour
 	for _, test := range []struct {
 		name     string
-		ahead    []time.Duration // of the nodes, which start in this order
-		database time.Duration   // what its clock is ahead; none if negative
+		ahead    []time.Duration // clock offsets of the nodes, in the order in which they start
+		database time.Duration   // offset of the database's clock; negative if there is no database
 		off      []bool
-		right    time.Duration // what the right clock is ahead, where one is off
+		right    time.Duration // offset of the reference clock, if any node is skewed
 	}{
 		{"alone", []time.Duration{hours}, -1, []bool{false}, 0},
 		{"alone with a database", []time.Duration{23 * hours}, 0, []bool{false}, 0},
@@ -97,7 +98,8 @@ func TestWhichClockIsSkewed(t *testing.T) {
 	}
 }
 
-// Of two the one whose clock was set is off, though it runs longer, until both agree again.
+// Of two disagreeing nodes, the one whose clock stepped is skewed, even if it has run longer. The step is held against
+// it until the clocks agree again.
 func TestSteppedClockLosesTie(t *testing.T) {
 	s := connected(t, 1)
 	a := s.nodes[0]
@@ -132,14 +134,14 @@ func TestSteppedClockLosesTie(t *testing.T) {
 	c.expectSkew("after the other clock stepped", -time.Hour, true)
 }
 
-// Whatever happens to the clocks and the processes of two nodes, one of them takes writes, and not both when they
-// disagree.
+// Under any sequence of clock steps, restarts and cuts, at least one of two nodes accepts writes. If their clocks
+// disagree, exactly one does.
 func TestTwoClocks(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := newTestCluster(t, 0)
 		s.redial = true
 		latest := [2]*testNode{}
-		boot := func(i int) { // one process after the other
+		boot := func(i int) { // starts a process, replacing the previous one at that address
 			if latest[i] != nil {
 				s.clockOffset = latest[i].clockOffset
 				s.kill(latest[i])
@@ -174,7 +176,7 @@ func TestTwoClocks(t *testing.T) {
 	})
 }
 
-// The clocks of another region are told of by the bridges that hear them, and stop nobody.
+// Bridges report the clock offsets of remote bridges, but these offsets make no node skewed.
 func TestRemoteRegionClockIsOnlyReported(t *testing.T) {
 	s := connectedRegions(t, 3, "eu us")
 	for _, a := range s.nodes[3:] {
@@ -213,8 +215,8 @@ func TestDatabaseClockExpires(t *testing.T) {
 	a.expectSkew("late", 0, false)
 }
 
-// A peer of an earlier version does not tell what its clock is worth. It takes it for the wrong one, so that of this node
-// is not, whichever started first.
+// A peer with wire version 1 does not report whether its clock stepped, and considers its own clock wrong in a tie. The
+// other node's clock therefore counts as correct, regardless of which started first.
 func TestClocksOfTwoVersions(t *testing.T) {
 	s := newTestCluster(t, 1)
 	s.wire, s.clockOffset = 1, time.Hour
@@ -226,8 +228,8 @@ func TestClocksOfTwoVersions(t *testing.T) {
 	s.nodes[1].expectSkew("the second", -time.Hour, false)
 }
 
-// However clocks differ, all nodes say the same of each, and writes are taken somewhere. Of two that have only each other
-// exactly one is off. What most clocks say is right.
+// For any clock offsets, all nodes agree on which of them are skewed, and the majority's clock counts as correct.
+// Without a database, at least one node accepts writes, and exactly one of two disagreeing nodes is skewed.
 func TestClocksOfARegion(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(1, 6).Draw(t, "nodes")
@@ -244,7 +246,7 @@ func TestClocksOfARegion(t *testing.T) {
 		if rapid.Bool().Draw(t, "database") {
 			nodes = append(nodes, clockView{ahead: min(offsets.Draw(t, "database"), century)})
 		}
-		var off [][]bool // what each node says of each
+		var off [][]bool // off[i][j] is whether node i considers node j skewed
 		for i := range n {
 			seen := slices.Clone(nodes)
 			for k := range seen {

@@ -15,38 +15,38 @@ import (
 	"cartd/internal/base/slots"
 )
 
-// scene is a few Cores whose links are queues in memory and whose clock is a number. It does what Node
-// does, in an order that depends on nothing else: it runs jobs, calls Next only after Wake or the time
-// that Next told, and carries frames unless the test loses them.
+// testCluster connects several Cores through in-memory queues under a simulated clock. It drives them as gossip.Node
+// does, but deterministically: it runs their jobs, calls Next only after Wake or a requested delay, and delivers frames
+// unless the test drops them.
 type testCluster struct {
 	t      tester
 	now    time.Time
-	nodes  []*testNode // by start id, from 1 on
+	nodes  []*testNode // indexed by start id minus 1
 	change []func(*CoreOptions)
 
-	// carry decides on a frame: it returns what arrives instead. Nil carries everything.
+	// intercept, if not nil, is called for each frame and returns the frames to deliver in its place.
 	intercept func(from, to *testNode, frame []byte) [][]byte
-	// redial brings links up again that were found stale.
+	// redial makes every tick reconnect the closed links within each region.
 	redial bool
-	// wire is the version of the frames.
+	// wire is the wire version of new links.
 	wire uint64
-	// paddings are those of the carts that have another one than the usual.
+	// paddings overrides the default padding of individual carts.
 	paddings map[[16]byte][]byte
-	// ahead is what the clocks of nodes are that start now.
+	// clockOffset is the wall clock offset of nodes that are added from now on.
 	clockOffset time.Duration
-	// latency is how long a frame is on its way.
+	// latency is the one-way delay of a frame.
 	latency time.Duration
-	// way returns the one that frames from a node to another take in place of that, or nil. It may be nil.
+	// pathFor, if not nil, returns the slow path between two nodes, or nil to use latency instead.
 	pathFor func(from, to *testNode) *slowPath
 
-	frames      int // carried
-	largest     int // bytes of one
-	backlog     int // bytes, the most that were on their way from one node to another
+	frames      int // number of frames sent
+	largest     int // size of the largest frame in bytes
+	backlog     int // largest size of any outbox in bytes
 	trace       uint64
 	linksClosed int
 }
 
-// tester is a testing.T or a rapid.T.
+// tester is the common subset of testing.T and rapid.T.
 type tester interface {
 	Helper()
 	Context() context.Context
@@ -54,23 +54,23 @@ type tester interface {
 	Fatalf(format string, args ...any)
 }
 
-// actor is a node of a scene.
+// testNode is a node of a testCluster.
 type testNode struct {
 	*Core
 	name        string
 	start       uint64
 	self        Member
 	gone        bool
-	hangs       bool          // its jobs do
-	clockOffset time.Duration // what the clock on its wall is
+	hangs       bool          // the node runs no jobs
+	clockOffset time.Duration // how far its wall clock is ahead
 	cluster     *testCluster
 	carts       *eventCarts
-	jobs        []job // first come, first run; those of one peer are in order like this
+	jobs        []job // one FIFO queue for all peers, which keeps each peer's jobs in order
 	wakeAt      map[uint64]time.Time
-	wire        map[uint64][]flight // frames on their way to a peer
+	wire        map[uint64][]flight // frames in flight, by recipient
 }
 
-// flight is a frame and when it arrives.
+// flight is a frame in flight and its arrival time.
 type flight struct {
 	frame []byte
 	at    time.Time
@@ -81,7 +81,7 @@ type job struct {
 	run  func(context.Context)
 }
 
-// newScene returns a scene of n nodes without links that are members of one region.
+// newTestCluster returns a cluster of n nodes that are members of one region but have no links.
 func newTestCluster(t tester, n int, change ...func(*CoreOptions)) *testCluster {
 	s := &testCluster{t: t, now: time.UnixMilli(1_700_000_000_000), change: change, wire: MaxWire}
 	for i := range n {
@@ -91,7 +91,7 @@ func newTestCluster(t tester, n int, change ...func(*CoreOptions)) *testCluster 
 	return s
 }
 
-// add starts a node, which nobody has heard of yet.
+// add starts a node that no other node knows yet.
 func (s *testCluster) add(m Member) *testNode {
 	a := &testNode{name: m.Name, start: m.Start, self: m, cluster: s, clockOffset: s.clockOffset, wakeAt: map[uint64]time.Time{}, wire: map[uint64][]flight{}}
 	a.carts = &eventCarts{node: a, carts: map[[16]byte]vector{}, seeded: true}
@@ -111,12 +111,12 @@ func (s *testCluster) add(m Member) *testNode {
 	return a
 }
 
-// live returns the nodes that are not gone.
+// live returns the nodes that have not been killed.
 func (s *testCluster) live() []*testNode {
 	return slices.DeleteFunc(slices.Clone(s.nodes), func(a *testNode) bool { return a.gone })
 }
 
-// meet tells all nodes of a region of each other.
+// syncMembers gives each live node the current member list of its region.
 func (s *testCluster) syncMembers() {
 	members := map[string][]Member{}
 	for _, a := range s.live() {
@@ -127,14 +127,14 @@ func (s *testCluster) syncMembers() {
 	}
 }
 
-// turn makes a node tell of another state.
+// setState changes a node's member state and announces it to its region.
 func (s *testCluster) setState(a *testNode, state MemberState) {
 	a.self.State = state
 	a.SetDraining(state == Draining)
 	s.syncMembers()
 }
 
-// end ends a node, which says nothing of it.
+// kill stops a node without draining, closes its links and removes it from the member lists.
 func (s *testCluster) kill(a *testNode) {
 	for _, b := range s.live() {
 		if b != a && a.linkedLocked(b.start) != nil {
@@ -145,13 +145,13 @@ func (s *testCluster) kill(a *testNode) {
 	s.syncMembers()
 }
 
-// memberOf returns the member of a scene that has a start id.
+// memberOf returns an active member with the given start id, and a name and address derived from it.
 func memberOf(start uint64) Member {
 	name := string(rune('a' + start - 1))
 	return Member{Start: start, Name: name, GossipAddr: name + ":7946", State: Active}
 }
 
-// connected returns a scene of n nodes that are linked and in sync.
+// connected returns a cluster of n nodes that are linked and in sync.
 func connected(t tester, n int, change ...func(*CoreOptions)) *testCluster {
 	s := newTestCluster(t, n, change...)
 	s.connect()
@@ -164,7 +164,7 @@ func connected(t tester, n int, change ...func(*CoreOptions)) *testCluster {
 	return s
 }
 
-// connect links all pairs of a region that are not linked.
+// connect links every pair of live nodes in the same region that is not linked yet.
 func (s *testCluster) connect() {
 	live := s.live()
 	for i, a := range live {
@@ -184,7 +184,7 @@ func (s *testCluster) up(a, b *testNode) {
 	}
 }
 
-// down closes a link; what is on the way is lost.
+// down closes the link between a and b and drops its frames in flight.
 func (s *testCluster) down(a, b *testNode, reason string) {
 	for _, pair := range [][2]*testNode{{a, b}, {b, a}} {
 		delete(pair[0].wire, pair[1].start)
@@ -196,7 +196,7 @@ func (s *testCluster) down(a, b *testNode, reason string) {
 
 func (s *testCluster) node(start uint64) *testNode { return s.nodes[start-1] }
 
-// settle lets happen all that can without the passing of time.
+// settle runs jobs and exchanges frames until nothing more can happen without advancing the clock.
 func (s *testCluster) settle() {
 	for steps := 0; ; steps++ {
 		if steps == 1_000_000 {
@@ -216,7 +216,7 @@ func (s *testCluster) settle() {
 	}
 }
 
-// run lets time pass, in steps of a millisecond.
+// run advances the clock by d, with millisecond resolution and a tick every 10 ms.
 func (s *testCluster) run(d time.Duration) {
 	for end := s.now.Add(d); ; {
 		s.settle()
@@ -230,7 +230,7 @@ func (s *testCluster) run(d time.Duration) {
 	}
 }
 
-// next returns the next millisecond in which something may happen, end at the latest.
+// next returns the next millisecond in which something may happen, or end if that is earlier.
 func (s *testCluster) next(end time.Time) time.Time {
 	soonest := s.now.Add(time.Duration(10-s.now.UnixMilli()%10) * time.Millisecond) // the next tick
 	for _, a := range s.nodes {
@@ -264,7 +264,7 @@ func (s *testCluster) tick() {
 	}
 }
 
-// work runs the oldest job.
+// work runs the node's oldest job and reports whether it ran one.
 func (a *testNode) work() bool {
 	if len(a.jobs) == 0 || a.hangs {
 		return false
@@ -275,7 +275,7 @@ func (a *testNode) work() bool {
 	return true
 }
 
-// write asks for the frames whose time has come.
+// write calls Next for each peer that is due, and puts the resulting frames in flight.
 func (a *testNode) write() (wrote bool) {
 	for _, b := range a.cluster.nodes {
 		at, asked := a.wakeAt[b.start]
@@ -302,7 +302,7 @@ func (a *testNode) write() (wrote bool) {
 	return wrote
 }
 
-// arrival returns when a frame arrives that is sent now.
+// arrival returns the arrival time of a frame that is sent now.
 func (s *testCluster) arrival(from, to *testNode, bytes int) time.Time {
 	if s.pathFor != nil {
 		if w := s.pathFor(from, to); w != nil {
@@ -319,7 +319,7 @@ func (s *testCluster) recordFrame(from, to *testNode, frame []byte) {
 	s.trace = mix(s.trace ^ uint64(crc32.ChecksumIEEE(frame)))
 }
 
-// deliver hands over one frame for each link.
+// deliver delivers at most one due frame on each of the node's outgoing links.
 func (a *testNode) deliver() (delivered bool) {
 	for _, b := range a.cluster.nodes {
 		frames := a.wire[b.start]
@@ -341,7 +341,7 @@ func (a *testNode) deliver() (delivered bool) {
 	return delivered
 }
 
-// link returns what a shows of its link with b.
+// link returns a's status of its link with b.
 func (a *testNode) link(b *testNode) LinkStatus {
 	for _, l := range a.Status().Links {
 		if l.Start == b.start {
@@ -352,7 +352,7 @@ func (a *testNode) link(b *testNode) LinkStatus {
 	return LinkStatus{}
 }
 
-// owners returns the indices of the actors that own a cart in their own view, in the order of their ranks.
+// owners returns the indices of the nodes that consider themselves owners of a cart, in rank order.
 func (s *testCluster) owners(id [16]byte) (owners []int) {
 	for i, a := range s.nodes {
 		if a.ownsSlot(slots.Of(id)) {
@@ -363,7 +363,7 @@ func (s *testCluster) owners(id [16]byte) (owners []int) {
 	return owners
 }
 
-// expectEqual fails unless all nodes have the same carts, n of them if n is not negative.
+// expectEqual checks that all nodes have the same carts. Unless n is negative, there must be n of them.
 func (s *testCluster) expectEqual(n int) {
 	s.t.Helper()
 	first := s.nodes[0].carts
@@ -384,34 +384,34 @@ func (s *testCluster) expectEqual(n int) {
 	}
 }
 
-// eventCarts are carts of which nothing is known but how many events of each author they have.
+// eventCarts is a fake Carts in which a cart's state is only its number of events per author.
 type eventCarts struct {
 	node   *testNode
 	carts  map[[16]byte]vector
-	slots  [Slots][][16]byte // their ids, in order
+	slots  [Slots][][16]byte // sorted cart ids of each slot
 	seeded bool
-	stored map[[16]byte]bool // carts of which the database lacks nothing
+	stored map[[16]byte]bool // carts without unsaved changes
 
-	reject     func(id [16]byte) bool // payloads that are refused
-	onDiskOnly bool                   // nothing is in memory
-	broken     bool                   // nothing can be loaded
-	stateless  bool                   // no payload can be made of a cart
-	tolerant   bool                   // payloads and vectors that are not from a test are taken
+	reject     func(id [16]byte) bool // if not nil, selects the carts whose payloads are rejected
+	onDiskOnly bool                   // carts can be fetched only through Reload
+	broken     bool                   // loading any cart fails
+	stateless  bool                   // State, Durable and Unsaved fail
+	tolerant   bool                   // accept arbitrary payloads and vectors, for fuzzing
 	marks      []string
 	lost       []uint64
-	delivered  int // payloads
-	states     int // of these, whole carts
-	arrived    int // of these, from another region
-	nonDurable int // of these, such as are not durable there
-	vectors    int // calls of Vector
-	reloads    int // looks into the file
+	delivered  int // payloads received
+	states     int // whole carts accepted
+	arrived    int // payloads received from remote regions
+	nonDurable int // remote payloads that were not durable in their region
+	vectors    int // calls to Vector
+	reloads    int // lookups through Reload
 
-	keeps     int // calls of Keep
+	keeps     int // calls to Keep
 	own, held slotSet
 	unseeded  slotSet
 }
 
-// vector is the state of a cart: the number of events by author, in the order of the scene.
+// vector is a cart's state: the number of events of each author, indexed by start id.
 type vector [16]uint64
 
 func (v vector) encode() (b []byte) {
@@ -428,7 +428,7 @@ func decodeVector(b []byte) (v vector) {
 	return v
 }
 
-// covers reports whether v has all that w has.
+// covers reports whether v includes all events of w.
 func (v vector) covers(w vector) bool {
 	for i := range v {
 		if v[i] < w[i] {
@@ -438,8 +438,8 @@ func (v vector) covers(w vector) bool {
 	return true
 }
 
-// change makes an event, replicates it, and returns where the start ids go that are said to hold it.
-// That they do is checked as they come.
+// change creates an event and replicates it. It returns a pointer to the list of holders, which grows as
+// acknowledgements arrive. Each holder is checked to really have the event.
 func (a *testNode) change(id [16]byte) *[]uint64 {
 	v := a.carts.carts[id]
 	v[a.start]++
@@ -461,7 +461,7 @@ func (s *testCluster) expectHeld(holder uint64, id [16]byte, v vector) {
 	}
 }
 
-// eventDelta is the delta of an event: author and number, in 9 bytes. Any other payload is a state.
+// eventDelta encodes an event's author and sequence number as a 9-byte delta. A payload of any other length is a state.
 func eventDelta(author, n uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte{byte(author)}, n)
 }
@@ -519,7 +519,7 @@ func (c *eventCarts) Reload(id [16]byte) func(context.Context) ([]byte, bool) {
 	}
 }
 
-// Keep drops what is in other slots, at once.
+// Keep immediately drops all carts outside the given slots.
 func (c *eventCarts) Keep(own, held [Slots / 64]uint64) {
 	c.keeps++
 	c.own, c.held = own, held
@@ -573,12 +573,12 @@ func (c *eventCarts) EachVersion(from [16]byte, yield func(id [16]byte, version 
 
 func compareIDs(a, b [16]byte) int { return bytes.Compare(a[:], b[:]) }
 
-// EachUnsaved is EachVersion: nothing is stored but what a test says.
+// EachUnsaved yields all carts that the test has not marked as stored.
 func (c *eventCarts) EachUnsaved(from [16]byte, yield func(id [16]byte, version uint64) bool) {
 	c.EachVersion(from, func(id [16]byte, version uint64) bool { return c.stored[id] || yield(id, version) })
 }
 
-// Unsaved loads nothing, so it does not mind what is broken.
+// Unsaved loads nothing, so it works even if broken is set.
 func (c *eventCarts) Unsaved(_ context.Context, id [16]byte) (payloads [][]byte, err error) {
 	if c.stateless {
 		return nil, errBroken
@@ -589,7 +589,7 @@ func (c *eventCarts) Unsaved(_ context.Context, id [16]byte) (payloads [][]byte,
 	return payloads, nil
 }
 
-// save has the database take the first carts.
+// save marks the given number of carts, starting at cart 0, as stored in the database.
 func (c *eventCarts) save(carts int) {
 	if c.stored == nil {
 		c.stored = make(map[[16]byte]bool)
@@ -599,7 +599,7 @@ func (c *eventCarts) save(carts int) {
 	}
 }
 
-// put sets a cart.
+// put sets a cart's state.
 func (c *eventCarts) put(id [16]byte, v vector) {
 	if _, known := c.carts[id]; !known {
 		ids := c.slots[slots.Of(id)]
@@ -609,7 +609,7 @@ func (c *eventCarts) put(id [16]byte, v vector) {
 	c.carts[id] = v
 }
 
-// evict forgets a cart.
+// evict removes a cart.
 func (c *eventCarts) evict(id [16]byte) {
 	delete(c.carts, id)
 	c.slots[slots.Of(id)] = slices.DeleteFunc(c.slots[slots.Of(id)], func(other [16]byte) bool { return other == id })
@@ -637,7 +637,7 @@ func (c *eventCarts) Compare(_ context.Context, id [16]byte, other []byte) (ahea
 	return !w.covers(v), !v.covers(w), nil
 }
 
-// padding makes states larger than vectors.
+// padding is appended to states to make them larger than vectors.
 var padding = make([]byte, 300)
 
 func (c *eventCarts) State(_ context.Context, id [16]byte) ([]byte, func(uint64), error) {
@@ -662,7 +662,7 @@ func (c *eventCarts) Durable(ctx context.Context, id [16]byte) ([]byte, error) {
 
 func (c *eventCarts) Lost(peer uint64) { c.lost = append(c.lost, peer) }
 
-// cartID returns one of the ids that tests use, spread over the slots.
+// cartID returns the nth test cart id. The ids are spread over all slots.
 func cartID(n int) (id [16]byte) {
 	binary.BigEndian.PutUint64(id[:], mix(uint64(n)))
 	binary.BigEndian.PutUint64(id[8:], uint64(n))

@@ -10,84 +10,86 @@ import (
 )
 
 const (
-	heartbeatEvery = time.Second     // between two clocks sent to a peer
-	deadAfter      = 3 * time.Second // without a word, an acknowledgement or an echo that is due
-	forgetAfter    = time.Minute     // after a process has left the region
+	heartbeatEvery = time.Second     // interval between heartbeats, which carry the sender's clock
+	deadAfter      = 3 * time.Second // a link is stale if a frame, acknowledgement or echo is overdue this long
+	forgetAfter    = time.Minute     // how long a peer is remembered after it has left
 )
 
-// CoreOptions are what a Core is made with.
+// CoreOptions configures a [Core].
 type CoreOptions struct {
 	Self      Member
 	Carts     Carts
-	Replicas  int // owners of a cart in the region
-	Tolerate  int // how many nodes may fail at once
-	MaxOutbox int // bytes on their way to a peer, beside what repair sends; 64 MiB if 0
+	Replicas  int // number of owners of each cart in the region
+	Tolerate  int // number of simultaneous node failures to survive
+	MaxOutbox int // limit on the bytes queued or in flight to one peer, which repair may exceed; 0 means 64 MiB
 	Logger    *slog.Logger
 
-	ExpectsRegions bool // this node was told that there are others: it does not take its own for the only one
+	ExpectsRegions bool // remote regions are configured, so assume that some exist before any is known
 
-	Now  func() time.Time // tells how much time passes
-	Wall func() time.Time // what the clock on the wall says, which may be set at any time; Now if nil
+	Now  func() time.Time // monotonic clock
+	Wall func() time.Time // wall clock, which may step at any time; defaults to Now
 	Rand *rand.Rand
 
-	// Spawn runs a job for a peer, after Spawn has returned: the jobs of one peer in order, one at a
-	// time. They may block. Peer 0 has the jobs that are for none, and ^peer those that a peer waits for, which are not to
-	// wait for repair. The Core's mutex is held.
+	// Spawn queues a job, which must run after Spawn has returned and may block. Jobs with the same peer value must run
+	// one at a time, in order. The value 0 is used for jobs that concern no peer. The complement of a start id (^start)
+	// is used for jobs that the peer is waiting for, so that they do not queue behind repair. Spawn is called with the
+	// Core's mutex held.
 	Spawn func(peer uint64, job func(context.Context))
 
-	// Wake tells that Next may have something to send to a peer, or to say when. It returns at once and
-	// does not call the Core, whose mutex is held.
+	// Wake signals that the caller should call [Core.Next] for a peer, because a frame may be ready or its due time has
+	// changed. Wake is called with the Core's mutex held, so it must not block or call the Core.
 	Wake func(peer uint64)
 }
 
-// Core is the state of the replication with all peers of a node: frames, members and the passing of time
-// come in, frames and calls of Carts go out. All methods may be called from any goroutine, within the
-// bounds that they tell. No method calls Carts, or anything it was given, while it holds the mutex, but
-// for Spawn and Wake.
+// Core is the replication state machine of one node. Its inputs are frames, membership changes and ticks. Its outputs
+// are frames and calls to [Carts]. It is deterministic: the same calls at the same times, with jobs run at the same
+// points, give the same results.
 //
-// Equal calls at equal times, with jobs run at equal points, have equal results.
+// Its methods may be called from any goroutine, unless their documentation says otherwise. One mutex guards the state.
+// Unexported methods whose names end in Locked require that mutex, and all others must be called without it. The Core
+// never calls Carts or a completion callback while it holds the mutex, but it does call Spawn and Wake.
 type Core struct {
 	o CoreOptions
 
 	began time.Time
 
 	mu            sync.Mutex
-	peers         []*peer   // of the region, by start id
-	remoteBridges []*peer   // bridges of other regions, by start id
-	bridge        bool      // this node talks to other regions
-	regions       []*region // the others that this node has heard of, by name
-	advertiseAt   time.Time // when it is to tell of regions
+	peers         []*peer   // peers in this region, sorted by start id
+	remoteBridges []*peer   // bridges of remote regions, sorted by start id
+	bridge        bool      // this node is a bridge
+	regions       []*region // known remote regions, sorted by name
+	advertiseAt   time.Time // when to send the next adverts
 	receipts      receipts
 	placement     placement
 	handover      handover
 	forwards      forwards
 	pulls         map[[16]byte]pull
-	fetches       []*fetch // not answered, oldest first
-	requests      uint64   // fetches ever begun
-	sessions      uint64   // sessions of repair ever begun
+	fetches       []*fetch // fetches in progress, oldest first
+	requests      uint64   // number of fetches started
+	sessions      uint64   // number of repair sessions opened
 	repairAt      time.Time
 	routineAt     time.Time
-	draining      bool // this node is about to leave
+	draining      bool // this node is about to stop
 
-	announced map[string]string // by this process, by topic
-	recalled  []RegionRecord    // nil where no earlier process has heard of another region
+	announced map[string]string // this process's announcements, by topic
+	recalled  []RegionRecord    // records saved by an earlier process; nil if it knew no remote region
 
 	recalledForgotten []string // regions that an earlier process had forgotten
-	heardPeersOnce    bool     // it has heard all of its peers once
+	heardPeersOnce    bool     // this node has had bulletins from all its peers at least once
 
-	agreedClock   clockReading // of this node's clock, when another one agreed with it last, or at the start
-	databaseClock clockReading // of the database's clock
-	clocks        []clockView  // those that were looked at last
-	skewed        bool         // this node's clock was, at the last tick
-	reportedClock clockReading // of this node's clock, when it was last found to be off, right, or set
+	agreedClock   clockReading // this node's clock when it last agreed with another, or at startup
+	databaseClock clockReading // last reading of the database's clock
+	clocks        []clockView  // last result of knownClocksLocked
+	skewed        bool         // this node's clock was skewed at the last tick
+	reportedClock clockReading // this node's clock when it last stepped, became skewed or recovered
 
-	pastCounters Counters // of the peers that were forgotten
+	pastCounters Counters // sum of the counters of forgotten peers
 
-	remoteHolders     atomic.Int64 // processes of other regions that are there to hold a change
-	rejectedEnvelopes uint64       // that name no region that is known, or may be told of
+	remoteHolders     atomic.Int64 // number of reachable remote processes that can hold a change
+	rejectedEnvelopes uint64       // items rejected because their region is unknown or not allowed for the sender
 }
 
-// NewCore returns a Core without peers.
+// NewCore returns a Core that has no peers yet.
 func NewCore(o CoreOptions) *Core {
 	if o.MaxOutbox == 0 {
 		o.MaxOutbox = defaultMaxOutbox
@@ -102,9 +104,11 @@ func NewCore(o CoreOptions) *Core {
 	return c
 }
 
-// SetSelf tells what this process is, where that was not known when the Core was made, and whether there are others
-// to meet: then Carts are told of no slots before one of them is met, or a while has passed. It comes before
-// anything else.
+// SetSelf sets this process's identity, if it was not known when the Core was created. It must be called before any
+// other method.
+//
+// others reports whether other members are expected. If so, the first call to Carts.Keep is delayed until a peer is
+// linked or 2 s have passed, because a node that knows no peers would own all slots.
 func (c *Core) SetSelf(self Member, others bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -115,8 +119,8 @@ func (c *Core) SetSelf(self Member, others bool) {
 	}
 }
 
-// Tick lets time pass. It is to be called every 5 to 50 ms. It returns the peers whose link is of no use
-// any more: the caller closes these and calls Down.
+// Tick runs the Core's timers. Call it every 5 to 50 ms. It returns the start ids of peers whose links are stale. The
+// caller must close those links and call [Core.Down] for each.
 func (c *Core) Tick() (stale []uint64) {
 	c.mu.Lock()
 	now := c.o.Now()

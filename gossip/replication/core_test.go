@@ -24,7 +24,7 @@ func TestChangeIsHeldByEachPeerOnce(t *testing.T) {
 	s.expectEqual(1)
 }
 
-// What a node holds that is about to leave, counts for nothing.
+// A draining peer does not count as a holder.
 func TestDrainingPeerDoesNotCount(t *testing.T) {
 	s := connected(t, 3)
 	a := s.nodes[0]
@@ -41,7 +41,7 @@ func TestDrainingPeerDoesNotCount(t *testing.T) {
 	expect(t, "handed over to a single peer", a.HandedOver(), false)
 	expect(t, "alive", []bool{a.Alive(1), a.Alive(2), a.Alive(3)}, []bool{true, false, true})
 	expect(t, "peers reported to Carts.Lost", a.carts.lost, []uint64{2})
-	s.expectEqual(1) // it gets everything all the same
+	s.expectEqual(1) // the draining peer still receives every change
 	s.nodes[1].SetDraining(false)
 	s.settle()
 	expect(t, "peers", a.Peers(), 2)
@@ -52,7 +52,7 @@ func TestRejectedDeltaIsFollowedByState(t *testing.T) {
 	a, b := s.nodes[0], s.nodes[1]
 	a.change(cartID(1))
 	s.settle()
-	b.carts.evict(cartID(1)) // evicted, say
+	b.carts.evict(cartID(1)) // b loses the base of the next delta
 	holders := a.change(cartID(1))
 	s.settle()
 	expect(t, "holders of the delta alone", *holders, []uint64(nil))
@@ -101,7 +101,7 @@ func TestRejectionsSurviveLostFrame(t *testing.T) {
 		return [][]byte{frame}
 	}
 	rejected := a.change(cartID(1))
-	s.settle() // the acknowledgement that names it is lost
+	s.settle() // the acknowledgement that carries the rejection is lost
 	drop = false
 	accepted := a.change(cartID(2))
 	s.run(100 * time.Millisecond)
@@ -177,7 +177,7 @@ func TestOutboxOutlivesTheLink(t *testing.T) {
 	for _, h := range holders {
 		expect(t, "holders", *h, []uint64{2})
 	}
-	expect(t, "rejected", b.link(a).Counters.Refused, 0) // they came in order
+	expect(t, "rejected", b.link(a).Counters.Refused, 0) // the deltas arrived in order
 	expect(t, "backlog", a.link(b).BacklogItems, 0)
 	expect(t, "lag", a.link(b).Lag, 0)
 	s.expectEqual(5)
@@ -200,14 +200,14 @@ func TestSilentPeerIsStale(t *testing.T) {
 func TestOneWayLinkIsStale(t *testing.T) {
 	s := connected(t, 2)
 	mute, other := s.nodes[0], s.nodes[1]
-	mute.carts.seeded, other.carts.seeded = false, false // nothing but beats and echoes
+	mute.carts.seeded, other.carts.seeded = false, false // no repair, so only heartbeats and echoes are sent
 	s.intercept = func(from, _ *testNode, frame []byte) [][]byte {
 		if from == mute {
 			return nil
 		}
 		return [][]byte{frame}
 	}
-	for range 450 { // the other one finds out too, but does nothing about it
+	for range 450 { // the other node also detects the stale link, but the test ignores that
 		s.settle()
 		s.now = s.now.Add(10 * time.Millisecond)
 		other.Tick()
@@ -222,7 +222,7 @@ func TestIdleLinkCarriesLittleTraffic(t *testing.T) {
 	s := connected(t, 2)
 	frames := s.frames
 	s.run(20 * time.Second)
-	// A beat and an echo for each side and second, and a comparison of roots each second at most.
+	// Each second, each side sends a heartbeat and an echo, and at most one root comparison takes place.
 	if n := s.frames - frames; n < 40 || n > 20*(4+6) {
 		t.Errorf("got %d frames in 20 s, want 40 to 200", n)
 	}
@@ -232,7 +232,7 @@ func TestIdleLinkCarriesLittleTraffic(t *testing.T) {
 func TestClockIsEchoedAtOnce(t *testing.T) {
 	s := connected(t, 2)
 	a, b := s.nodes[0], s.nodes[1]
-	a.carts.seeded, b.carts.seeded = false, false // nothing else is sent
+	a.carts.seeded, b.carts.seeded = false, false // no repair, so nothing else is sent
 	s.run(300 * time.Millisecond)
 	s.now = s.now.Add(heartbeatEvery)
 	a.Tick()
@@ -325,7 +325,7 @@ func TestFetch(t *testing.T) {
 		expect(t, "response", *results, []result{{0, true}})
 	})
 	t.Run("cut off", func(t *testing.T) {
-		s := newTestCluster(t, 2) // members without a link
+		s := newTestCluster(t, 2) // the nodes are members but have no link
 		results := fetch(s.nodes[0], cartID(1))
 		s.settle()
 		expect(t, "response", *results, []result{{0, false}})
@@ -386,7 +386,7 @@ func TestMalformedFrameIsAnErrorAndCounted(t *testing.T) {
 		t.Error("Receive accepted an acknowledgement of an unsent frame")
 	}
 	expect(t, "malformed", b.link(a).Counters.Malformed, 5)
-	holders := a.change(cartID(1)) // nothing of it was taken
+	holders := a.change(cartID(1)) // the malformed frames left the link's state unchanged
 	s.settle()
 	expect(t, "holders", *holders, []uint64{2})
 }
@@ -394,7 +394,7 @@ func TestMalformedFrameIsAnErrorAndCounted(t *testing.T) {
 func TestFrameOfAFormerLinkChangesNothing(t *testing.T) {
 	s := connected(t, 2)
 	a, b := s.nodes[0], s.nodes[1]
-	// While b hands the delta to its carts, the link goes down and up again.
+	// The link goes down and comes up again while b is passing the delta to Carts.
 	once := true
 	b.carts.reject = func([16]byte) bool {
 		if once {

@@ -1,40 +1,49 @@
-// Package replication is the state machine that keeps the copies of carts equal: it decides what to send, to keep and to
-// repair, and with whom. Frames, ticks and members come into a [Core]; frames and calls of [Carts] go out. It moves
-// payloads keyed by cart id, and knows nothing of what is in them.
+// Package replication implements the state machine that keeps the copies of carts consistent between nodes. It decides
+// what to send, keep and repair, and with which peers. A [Core] takes frames, ticks and membership changes as input,
+// and produces frames and calls to [Carts]. It treats payloads as opaque bytes, keyed by cart id.
 //
-// It does no I/O, starts no goroutine, and has no clock and no randomness but those of its [CoreOptions]. So package gossip
-// drives it over a network, and the simulation drives the same code from a seed.
+// The package does no I/O and starts no goroutines. Its only clocks and randomness come from [CoreOptions]. Package
+// gossip can therefore drive it over a network, while the simulation drives the same code deterministically from a
+// seed.
 //
-// # The way of a change (replicate.go, send.go, receive.go)
+// # Replicating a change (replicate.go, send.go, receive.go)
 //
-//   - Replicate puts the delta of a change into the outbox of each peer that owns the cart.
-//   - Next makes one frame of what has gathered there: at once when the link is idle, otherwise at 64 KiB or after 1 ms.
-//   - At the peer, Receive hands each delta to its Carts, which hold it from then on or refuse it, and acknowledges the frame.
-//   - The acknowledgement calls back whoever replicated the change: one more process holds it.
+//   - [Core.Replicate] queues the change's delta in the outbox of each peer that owns the cart.
+//   - [Core.Next] batches the queued items into a frame: immediately if the link is idle, otherwise at 64 KiB or after
+//     1 ms.
+//   - On the peer, [Core.Receive] passes each delta to Carts, which holds or rejects it, and then acknowledges the
+//     frame.
+//   - The acknowledgement invokes the callback that was given to Replicate, so the author can count the peer toward the
+//     write quorum.
 //
-// An outbox is bounded. What overflows is dropped and left to repair, which is what makes every loss harmless.
+// Outboxes are bounded and drop their backlog when they overflow. This is safe because repair recovers anything that is
+// lost.
 //
-// # Slots (placement.go, handover.go, forward.go)
+// # Placement (placement.go, handover.go, forward.go)
 //
-// A cart is in one of [Slots] slots. A slot is owned by a few sites, which are gossip addresses: by those that win it by
-// rendezvous hashing, in distinct zones where there are any. A site is out when its process drains, or has been lost for
-// 30 s. What a node has of a slot that it does not own, it keeps until it has handed it over to all owners. Nodes may
-// disagree on who owns a slot: what was acknowledged is held by enough nodes, whoever they are.
+// Each cart belongs to one of [Slots] slots. Rendezvous hashing assigns each slot to a few owners, in distinct zones if
+// possible. Owners are sites, which are gossip addresses and outlive processes. A site loses its slots when its process
+// drains or has been lost for 30 s.
+//
+// A node that has data in a slot that it does not own keeps the data until all owners have it. This handover is a form
+// of hinted handoff. Nodes may safely disagree about a slot's owners, because any node counts toward a write quorum.
 //
 // # Repair (repair*.go, outage.go)
 //
-// Two nodes exchange a digest of each slot that both own, or that one hands over to the other; for the slots that differ,
-// the version of each cart; for the carts that differ, their version vectors; and then the states that one of them lacks.
-// During an outage of the database they exchange only what it lacks.
+// Repair is anti-entropy between two nodes. They exchange a digest of each slot that both own, or that one is handing
+// over to the other. For slots that differ, they exchange the version of each cart. For carts that differ, they
+// exchange version vectors, and finally the states that either side is missing. During a database outage, they exchange
+// only unsaved changes.
 //
 // # Remote regions (region*.go, bridge*.go)
 //
-// Each region elects two bridges, which have links with those of other regions and advertise the routes to them. What is
-// durable in a region goes, in an envelope that the bridges relay, to the owners of the cart in the others. The leader of a
-// slot, which is its first live owner, repairs it with the leader in each remote region.
+// Each region elects two bridges, which link with the bridges of other regions. Bridges send adverts, which describe a
+// region's members and the routes to it. Once a change is durable in its region, the bridges relay it in an envelope to
+// the cart's owners in each remote region. A slot's leader, which is its first live owner, repairs the slot with the
+// leader in each remote region.
 //
-// # What all nodes know (upgrade.go, announcements.go)
+// # Cluster-wide state (upgrade.go, announcements.go)
 //
-// Adverts also tell which version the members of a region know, and the few bytes that each of them announces. Both stay known
-// of a region that is cut off.
+// Adverts also carry the wire version that all members of a region support, and the small values that its members
+// announce. Nodes remember both while that region is unreachable.
 package replication

@@ -8,24 +8,24 @@ import (
 	"cartd/internal/base/slots"
 )
 
-// How long the answers to a fetch are waited for.
+// Timeouts for the responses to a fetch.
 const (
 	fetchWait       = 150 * time.Millisecond
-	fetchWaitRemote = 400 * time.Millisecond // where another region is asked, too
+	fetchWaitRemote = 400 * time.Millisecond // if a remote region is also asked
 )
 
-// fetch is a question to the peers, which not all have answered yet.
+// fetch is a request to the peers for a cart's state that is still waiting for responses.
 type fetch struct {
 	request    uint64
 	slot       int
 	deadline   time.Time
-	waiting    []uint64 // start ids of the peers that have not answered
+	waiting    []uint64 // start ids of the peers that have not responded
 	payloads   [][]byte
-	incomplete bool // somebody who has to answer cannot be asked, or went away without an answer
+	incomplete bool // a required peer was unreachable, or disconnected without responding
 	callback   func(payloads [][]byte, complete bool)
 }
 
-// answers are fetches that are over, and whose answer is to be called without the mutex.
+// finishedFetches lists fetches that have ended and whose callbacks must be invoked after the mutex is released.
 type finishedFetches []*fetch
 
 func (a finishedFetches) notify() {
@@ -34,11 +34,13 @@ func (a finishedFetches) notify() {
 	}
 }
 
-// Fetch asks all live peers for the durable state of a cart, as far as they have it in memory, and calls
-// answer with what came: once, after Fetch has returned, from any goroutine, when all have answered, or
-// after 150 ms. It is complete if every member has answered. Where this region is lacking something of the cart, or may
-// be, who leads the cart's slot in each other region is asked, too, for 400 ms. One that cannot be reached is left
-// out, unless this region is still being filled by it.
+// Fetch asks all linked peers for a cart's durable state. They respond from memory or from their local store. Fetch
+// calls callback with the payloads once all peers have responded, or after 150 ms. It does so exactly once, after Fetch
+// has returned, from any goroutine. complete reports whether every member responded.
+//
+// If lacking is true, or if this region may be behind a remote one, Fetch also asks the leader of the cart's slot in
+// that region and waits up to 400 ms. An unreachable region is skipped. That makes the result incomplete only if the
+// slot has not yet been filled from that region.
 func (c *Core) Fetch(id [16]byte, lacking bool, callback func(payloads [][]byte, complete bool)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -63,7 +65,8 @@ func (c *Core) Fetch(id [16]byte, lacking bool, callback func(payloads [][]byte,
 	c.fetches = append(c.fetches, f)
 }
 
-// askRegions asks the other regions that may have what this one lacks. The mutex is held.
+// askRegionsLocked sends the request of f to the slot's leader in each remote region that may have changes that this
+// region is missing. If lacking is true, it asks all reachable regions.
 func (c *Core) askRegionsLocked(f *fetch, it item, lacking bool) {
 	for _, r := range c.regions {
 		var leader *peer
@@ -81,14 +84,16 @@ func (c *Core) askRegionsLocked(f *fetch, it item, lacking bool) {
 	}
 }
 
-// needs reports whether a fetch is not complete without the answer of a region. The mutex is held.
+// fetchRequiresLocked reports whether f is incomplete without a response from the region r. That is so if the cart's
+// slot has not yet been filled from r.
 func (c *Core) fetchRequiresLocked(f *fetch, r *region) bool {
 	unfilled := c.unfilledLocked(r)
 	return unfilled.has(f.slot)
 }
 
-// answerFetch answers a fetch from another region, whose database this one's carts are not in. Who cannot tell is silent:
-// an answer without a cart says that there is none.
+// serveRemoteFetch responds to a fetch from a remote region. It loads the cart if necessary, because the requester
+// cannot read this region's database. If the load fails, it sends nothing, because an empty response would mean that
+// the cart does not exist.
 func (c *Core) serveRemoteFetch(ctx context.Context, p *peer, it *item) {
 	payload, err := c.o.Carts.Durable(ctx, it.id)
 	if err != nil {
@@ -99,11 +104,11 @@ func (c *Core) serveRemoteFetch(ctx context.Context, p *peer, it *item) {
 	c.sendItemLocked(p, item{kind: kindFetched, id: it.id, n: it.n, m: flag(payload != nil), body: payload})
 }
 
-// maxReloads is how many fetches of a peer wait for a file. More are not answered in time anyway.
+// maxReloads limits how many of a peer's fetches may wait for the local store. Further ones would time out anyway.
 const maxReloads = 1024
 
-// recall answers a fetch: at once, or where the cart may be in a file in a job, since the link does not wait for a disk. The
-// mutex is not held.
+// serveFetch responds to a fetch from a peer in this region. It responds immediately, unless the cart may be in the
+// local store. That lookup runs in a job, so that the link never blocks on disk I/O.
 func (c *Core) serveFetch(p *peer, id [16]byte, request uint64) {
 	payload, known := c.o.Carts.Recall(id)
 	if !known {
@@ -115,8 +120,8 @@ func (c *Core) serveFetch(p *peer, id [16]byte, request uint64) {
 	c.sendFetchResponse(p, id, request, payload, known)
 }
 
-// reload answers a fetch with what load returns, unless it comes to that so late that nobody waits for it. The mutex is not
-// held.
+// serveFetchFromDisk starts a job that responds to a fetch with the result of load. The job does nothing if the fetch
+// has timed out or the link has changed by the time it runs.
 func (c *Core) serveFetchFromDisk(p *peer, id [16]byte, request uint64, load func(context.Context) ([]byte, bool)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -136,7 +141,7 @@ func (c *Core) serveFetchFromDisk(p *peer, id [16]byte, request uint64, load fun
 	})
 }
 
-// answer answers a fetch. The mutex is not held.
+// sendFetchResponse sends p the response to its fetch request. The payload is included only if known is true.
 func (c *Core) sendFetchResponse(p *peer, id [16]byte, request uint64, payload []byte, known bool) {
 	reply := item{kind: kindFetched, id: id, n: request}
 	if known {
@@ -148,7 +153,8 @@ func (c *Core) sendFetchResponse(p *peer, id [16]byte, request uint64, payload [
 	c.offerLocked(p, entry{encoded: encoded}, time.Time{})
 }
 
-// fetched takes a peer's answer and appends the fetch if it is the last one. The mutex is held.
+// handleFetchedLocked records p's response to a fetch. If it was the last outstanding response, the fetch is appended
+// to finished, which is returned.
 func (c *Core) handleFetchedLocked(p *peer, it *item, finished finishedFetches) finishedFetches {
 	for i, f := range c.fetches {
 		if f.request != it.n || !f.stopWaitingFor(p.start) {
@@ -163,14 +169,15 @@ func (c *Core) handleFetchedLocked(p *peer, it *item, finished finishedFetches) 
 		}
 		return finished
 	}
-	// A large cart is late on a narrow link each time that it is asked for: the next request is to find it here.
+	// The fetch has already ended. On a slow link, a large cart would arrive late every time, so keep it for the next
+	// request.
 	if id, payload := it.id, it.body; p.region != nil && it.m == 1 && c.placement.own.has(slots.Of(id)) {
 		c.o.Spawn(0, func(context.Context) { c.o.Carts.Arrive(p.region.name, true, id, payload) })
 	}
 	return finished
 }
 
-// stopWaitingFor takes a peer off those that are waited for, if it is one.
+// stopWaitingFor removes a peer from f.waiting and reports whether it was there.
 func (f *fetch) stopWaitingFor(start uint64) bool {
 	i := slices.Index(f.waiting, start)
 	if i < 0 {
@@ -180,7 +187,8 @@ func (f *fetch) stopWaitingFor(start uint64) bool {
 	return true
 }
 
-// dropFromFetches takes a peer that went away off all fetches and returns those that are over. The mutex is held.
+// dropFromFetchesLocked stops all fetches from waiting for the disconnected peer p. It returns the fetches that end as
+// a result.
 func (c *Core) dropFromFetchesLocked(p *peer) (finished finishedFetches) {
 	c.fetches = slices.DeleteFunc(c.fetches, func(f *fetch) bool {
 		if !f.stopWaitingFor(p.start) {
@@ -196,7 +204,7 @@ func (c *Core) dropFromFetchesLocked(p *peer) (finished finishedFetches) {
 	return finished
 }
 
-// expiredFetches returns the fetches whose time is over. The mutex is held.
+// expiredFetchesLocked removes and returns the fetches whose deadline has passed.
 func (c *Core) expiredFetchesLocked(now time.Time) finishedFetches {
 	var finished finishedFetches
 	c.fetches = slices.DeleteFunc(c.fetches, func(f *fetch) bool {

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Who is asked for carts that may be in its file goes on taking changes while its disk hangs, and does not look for what
-// nobody waits for any more.
+// A node keeps accepting changes while fetches wait for its hung disk, and afterward skips the fetches that have timed
+// out.
 func TestFetchFromAFile(t *testing.T) {
 	s := connected(t, 2)
 	a, b := s.nodes[0], s.nodes[1]

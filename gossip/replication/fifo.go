@@ -1,8 +1,8 @@
 package replication
 
-// fifo is a queue: what was pushed first is at 0.
+// fifo is a first-in, first-out queue with random access. Index 0 is the oldest element.
 type fifo[T any] struct {
-	items []T // those before head are gone
+	items []T // elements before head have been removed
 	head  int
 }
 
@@ -19,7 +19,7 @@ func (f *fifo[T]) push(v T) {
 	f.items = append(f.items, v)
 }
 
-// drop removes the first n.
+// drop removes the n oldest elements.
 func (f *fifo[T]) drop(n int) {
 	clear(f.items[f.head : f.head+n])
 	f.head += n
@@ -32,13 +32,13 @@ func (f *fifo[T]) drop(n int) {
 	}
 }
 
-// truncate removes all but the first n.
+// truncate removes all but the n oldest elements.
 func (f *fifo[T]) truncate(n int) {
 	clear(f.items[f.head+n:])
 	f.items = f.items[:f.head+n]
 }
 
-// keep removes those that stay does not hold of.
+// keep removes the elements for which stay returns false.
 func (f *fifo[T]) keep(stay func(*T) bool) {
 	kept := f.head
 	for i := f.head; i < len(f.items); i++ {
@@ -50,7 +50,7 @@ func (f *fifo[T]) keep(stay func(*T) bool) {
 	f.truncate(kept - f.head)
 }
 
-// pop removes the first and returns it.
+// pop removes and returns the oldest element.
 func (f *fifo[T]) pop() T {
 	v := *f.at(0)
 	f.drop(1)

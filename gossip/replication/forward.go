@@ -2,23 +2,27 @@ package replication
 
 import "cartd/internal/base/slots"
 
-// maxTries is how many owners a request is passed on to, one after the other.
+// maxTries is the maximum number of owners to which one request is forwarded, one at a time.
 const maxTries = 3
 
-// forwards counts what came of requests for carts that this node does not own.
+// forwards counts the outcomes of requests for carts that this node does not own.
 type forwards struct {
-	forwarded  uint64 // an owner answered
-	takenOver  uint64 // none did, and this node answered
-	unanswered uint64 // an owner was asked and did not answer
+	forwarded  uint64 // requests that an owner served
+	takenOver  uint64 // requests that this node served because no owner responded
+	unanswered uint64 // attempts to which an owner did not respond
 }
 
-// Forward finds out who is to answer a request for a cart. Where that is this node, as it is for a request that
-// another node has passed on, here is true. Otherwise Forward calls try with one active owner after the other, the
-// best first and three at most, until one has answered. Where none has, this node answers for them, and keeps
-// what it has of the cart until they have it. A node whose clock is off is not asked, and asks others itself even for what
-// it owns: it would take carts for expired, and makes no events.
+// Forward decides which node serves a request for a cart, and reports whether it is this node.
 //
-// The parameter forwarded is deprecated: pass false, and answer a request that another node has passed on without asking.
+// If this node owns the cart, Forward returns true immediately. Otherwise it calls try with up to three active owners
+// in rank order, and returns false as soon as try reports a response. If no owner responds, Forward returns true, and
+// this node keeps the cart's changes until the owners have them.
+//
+// A node with a skewed clock creates no events and might treat live carts as expired. It is therefore never passed to
+// try, and it forwards requests even for carts that it owns.
+//
+// The parameter forwarded is deprecated. Pass false, and serve a request that was already forwarded without calling
+// Forward. If it is true, Forward always returns true.
 func (c *Core) Forward(id [16]byte, forwarded bool, try func(owner Member) (answered bool)) (here bool) {
 	owners, own := c.forwardTargets(slots.Of(id))
 	if own || forwarded {
@@ -36,12 +40,14 @@ func (c *Core) Forward(id [16]byte, forwarded bool, try func(owner Member) (answ
 	return true
 }
 
-// serves reports whether requests may be forwarded to the peer. A process that restarts after a crash owns its slots at
-// once, but until it is active it may not know the other regions, and would reject requests that a ready node accepts.
+// servesRequests reports whether requests may be forwarded to the peer. A process that restarts after a crash owns its
+// slots at once, but until it is active it may not know the other regions, and would reject requests that a ready node
+// accepts.
 func (p *peer) servesRequests() bool { return p.available() && p.info.State != Joining }
 
-// answering returns the peers that may answer for a slot, the best first: owners that serve requests, followed by other such
-// peers if this node's clock is off. Or it reports that this node is an owner, and needs none.
+// forwardTargets returns the peers to which a request in a slot may be forwarded, in order of preference. These are the
+// owners that serve requests and have a correct clock. If this node's clock is skewed, suitable non-owners follow. own
+// is true, and no peers are returned, if this node owns the slot and its clock is correct.
 func (c *Core) forwardTargets(slot int) (owners []Member, own bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -64,7 +70,8 @@ func (c *Core) forwardTargets(slot int) (owners []Member, own bool) {
 	return owners, false
 }
 
-// noteForward counts what came of passing on a request, and pins the slot where this node answers it instead.
+// recordForward counts the outcome of forwarding a request. If no owner responded, this node will serve the request, so
+// it starts a handover of the slot.
 func (c *Core) recordForward(slot int, answered bool, unanswered int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

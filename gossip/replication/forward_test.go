@@ -40,13 +40,14 @@ func TestForward(t *testing.T) {
 	expect(t, "forwarded, taken over, unanswered", []uint64{st.Forwarded, st.TakenOver, st.Unheeded}, []uint64{2, 1, 4})
 	expect(t, "held", st.Held, 1)
 
-	s.setState(s.nodes[s.owners(id)[0]], Draining) // it owns nothing any more
+	s.setState(s.nodes[s.owners(id)[0]], Draining) // a draining node owns no slots
 	s.settle()
 	_, tried = forward(a, false, owners...)
 	expect(t, "the first owner drains", tried, owners[1:2])
 }
 
-// A node whose clock is off is asked by nobody, and has others answer, owners first, as long as there is one.
+// A node with a skewed clock receives no forwarded requests. It forwards its own requests, to owners first, and serves
+// them only if no node responds.
 func TestForwardWithSkewedClocks(t *testing.T) {
 	s := connected(t, 5, twoReplicas)
 	id := cartID(1)
@@ -63,7 +64,7 @@ func TestForwardWithSkewedClocks(t *testing.T) {
 	expect(t, "at the skewed owner, immediately", []any{here, tried}, []any{false, []string{second.name}})
 	here, tried = asks(first, false)
 	expect(t, "no node responds", []any{here, len(tried)}, []any{true, maxTries})
-	s.run(20 * time.Millisecond) // until the next tick
+	s.run(20 * time.Millisecond) // the next tick notifies the peers
 	for _, a := range s.nodes {
 		if a != first && a != second {
 			_, tried = asks(a, true)
@@ -101,7 +102,7 @@ func TestHomeReturnsSlotOfFirstOwner(t *testing.T) {
 	}
 }
 
-// Changes that come to a node that does not own the cart, pinned or not, are held until the owners have them.
+// A node that does not own a cart keeps its changes until the owners have them, even if Forward was never called.
 func TestChangeAtNonOwner(t *testing.T) {
 	s := connected(t, 5, twoReplicas)
 	id := cartID(1)
@@ -119,8 +120,7 @@ func TestChangeAtNonOwner(t *testing.T) {
 	}
 }
 
-// Where an owner stands still, a node that does not own the cart holds a change in its place: not one that stands still,
-// too. It does until that owner has it.
+// If an owner hangs, Spread picks a responsive non-owner to hold the change until that owner has it.
 func TestSpareReplacesHungOwner(t *testing.T) {
 	s := connected(t, 6, twoReplicas)
 	s.redial = true
@@ -134,7 +134,7 @@ func TestSpareReplacesHungOwner(t *testing.T) {
 		}
 		return [][]byte{frame}
 	}
-	for _, p := range author.peers { // so that some of them owe an acknowledgement
+	for _, p := range author.peers { // make the hung peers overdue with an acknowledgement
 		author.offerLocked(p, entry{encoded: (&item{kind: kindWatermark, id: id}).encode()}, time.Time{})
 	}
 	holders := author.change(id)

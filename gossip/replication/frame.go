@@ -6,58 +6,58 @@ import (
 	"cartd/internal/base/pack"
 )
 
-// Bounds of what travels on a link.
+// Size limits for frames and their contents.
 const (
-	MaxFrame   = 512 << 10 // bytes of a frame's body
-	MaxPayload = 16 << 20  // bytes of a payload
+	MaxFrame   = 512 << 10 // maximum bytes in a frame's body
+	MaxPayload = 16 << 20  // maximum bytes in a payload
 
-	flushSize     = 64 << 10         // a frame takes no further item beyond so many bytes
-	maxPiece      = 192 << 10        // an encoded item of more bytes travels in parts
-	maxItem       = MaxPayload + 128 // bytes of an encoded item
-	maxItems      = 8192             // items of a frame
-	maxRejections = 8192             // refused items that a frame names
+	flushSize     = 64 << 10         // no item is added to a frame that has reached this many bytes
+	maxPiece      = 192 << 10        // an encoded item with more bytes is split into parts
+	maxItem       = MaxPayload + 128 // maximum bytes in an encoded item
+	maxItems      = 8192             // maximum items in a frame
+	maxRejections = 8192             // maximum rejections in a header
 )
 
-// ErrMalformed is wrapped by the error of whatever decodes bytes that are not what they have to be.
+// ErrMalformed is wrapped by all errors that report invalid data from a peer.
 var ErrMalformed = errors.New("gossip: malformed")
 
-// reader reads what frames are made of.
+// reader decodes the elements of a frame.
 type reader struct{ pack.Reader }
 
 func newReader(b []byte) reader { return reader{pack.NewReader(b, ErrMalformed)} }
 
-// header begins every frame. After it come the items of the frame, until its end.
+// header is the start of every frame. The rest of the frame consists of items.
 //
-// A frame with items has a number: 1 for the first after the link came up, then the next one each.
-// It is acknowledged by the ack of any later header of the other side: all items up to that frame are
-// held there, but those that the same header names as refused. They are named until a header of
-// ours says that the acknowledgement came, so that none is taken for held when frames are lost.
+// Frames with items are numbered consecutively, starting at 1 on each new link. Acknowledgements are cumulative: ack is
+// a high-water mark, and means that the peer holds all items up to that frame, except those listed in rejections. The
+// peer repeats each rejection until a header's acked field confirms that the acknowledgement arrived. A lost frame
+// therefore never makes a rejected item appear to be held.
 type header struct {
-	seq        uint64 // the number of this frame; 0 if it has no items
-	ack        uint64 // the sender has taken all frames up to this one
-	acked      uint64 // the greatest ack that came to the sender
-	clock      uint64 // the sender's clock, in ms since 1970, for the receiver to echo; or 0
-	echo       uint64 // the clock of a frame that came to the sender; or 0
+	seq        uint64 // number of this frame, or 0 if it has no items
+	ack        uint64 // the sender has processed all frames up to this number
+	acked      uint64 // highest ack that the sender has received
+	clock      uint64 // heartbeat: the sender's wall clock in Unix ms, which the receiver echoes; or 0
+	echo       uint64 // a clock value that the sender received, or 0
 	rejections []rejection
 
-	draining bool // the sender is about to leave: what it acknowledges is not held for long
+	draining bool // the sender is about to stop, so its acknowledgements do not count toward a write quorum
 
-	// With a clock come, from version 2 on:
-	uptime       uint64 // ms that the sender had run when the link came up
-	clockStepped bool   // its clock was set since another one agreed with it
+	// From wire version 2 on, these fields accompany a non-zero clock.
+	uptime       uint64 // the sender's uptime in ms when the link came up
+	clockStepped bool   // the sender's clock has stepped since it last agreed with another
 
-	wire uint64 // the version of the frame, which it does not say itself
+	wire uint64 // wire version of the link; not encoded in the frame
 }
 
-// tellsOfClock reports whether the frame has what came with version 2.
+// hasClockInfo reports whether the encoded header includes the uptime and clockStepped fields.
 func (h *header) hasClockInfo() bool { return h.clock != 0 && h.wire >= 2 }
 
-// refusal names an item that was not held, of a frame above acked and up to ack. A header names
-// them in ascending order.
+// rejection identifies an item that the receiver did not hold, by its frame number and its index in that frame. A
+// header lists rejections in ascending order, for frames up to its ack whose acknowledgement is not yet confirmed.
 type rejection struct {
 	seq        uint64
 	index      int
-	needsState bool // the cart's whole state would be held
+	needsState bool // the receiver would accept the cart's whole state
 }
 
 func (r rejection) before(s rejection) bool {
@@ -83,7 +83,7 @@ func appendHeader(b []byte, h *header) []byte {
 	return b
 }
 
-// header reads a header into h, whose list of refusals it uses again.
+// header decodes a frame header into h, reusing the memory of h.rejections. The caller must set h.wire first.
 func (r *reader) header(h *header) {
 	h.seq, h.ack, h.acked, h.clock, h.echo = r.Uint(), r.Uint(), r.Uint(), r.Uint(), r.Uint()
 	h.rejections = h.rejections[:0]
@@ -113,7 +113,7 @@ func (r *reader) header(h *header) {
 	}
 }
 
-// index reads the place of an item in its frame.
+// index decodes the index of an item within its frame.
 func (r *reader) index() int {
 	n := r.Uint()
 	if n >= maxItems {

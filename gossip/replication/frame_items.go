@@ -4,44 +4,45 @@ import (
 	"cartd/internal/base/pack"
 )
 
-// kind says what an item is.
+// kind is the type of an item.
 type kind uint8
 
-// What travels. The numbers are those on the wire.
+// The item kinds, and what the fields of item mean for each. The values are part of the wire format.
 const (
-	kindDelta     kind = iota + 1 // body: the payload of a change of the cart
+	kindDelta     kind = iota + 1 // body: the payload of a change to the cart
 	kindState                     // body: the payload of the whole cart
-	kindWatermark                 // body: what the sender knows of the safety of the cart
-	kindPart                      // body: the bytes from m on of an encoded item that has n bytes
+	kindWatermark                 // body: up to which version the cart is saved or durable
+	kindPart                      // body: the bytes at offset m of an encoded item of n bytes
 
-	kindFetch   // n: a request for the cart
-	kindFetched // n: the request; body: the payload of the whole cart, if m is 1
+	kindFetch   // requests the cart; n: request number
+	kindFetched // response to a fetch; n: request number; body: the whole cart, if m is 1
 
-	// Repair: n is the number of the session of who opened it. See repair.go.
-	kindRoot     // m: a hash over the digests of some slots; body: which, and which are unindexed at the sender, see encodeSlots
-	kindEqual    // the answer to a root: nothing differs
-	kindLater    // the answer to a root: not now
-	kindDigests  // the answer to a root: body: slots of those, and digests, see encodeDigests
-	kindListing  // body: id and version of the carts from id on, in its slot; m tells of it, see listing
-	kindListed   // the answer to a listing: m tells of it, see listed; id: where the next one begins
-	kindVector   // an answer to a listing: body: the version vector of a cart
-	kindPull     // the sender wants the whole cart
-	kindFinish   // nothing is left to list; m is 1 if not every difference was dealt with
-	kindFinished // the answer to a finish; m likewise
+	// Repair messages; see repair.go. n is the session number that the opener chose.
+	kindRoot     // opens a session; m: hash of the slots' digests; body: sets of slots, see encodeSlots
+	kindEqual    // response to a root: nothing differs
+	kindLater    // response to a root: try again later
+	kindDigests  // response to a root; body: slots and their digests, see encodeDigests
+	kindListing  // body: ids and versions of the carts in one slot, starting at id; m: listing flags
+	kindListed   // ends the response to a listing; m: listed flags; id: start of the next listing
+	kindVector   // part of the response to a listing; body: the cart's version vector
+	kindPull     // requests the cart's whole state
+	kindFinish   // the opener has no more listings; m is 1 if differences may remain
+	kindFinished // response to a finish; m is 1 if differences may remain
 
-	// Between regions. See region_adverts.go and bridge_relay.go.
-	kindAdvert     // what the sender tells of a region: m and body as advert has it
-	kindEnvelope   // id, n, m, body: something that goes to another region, as envelope has it
-	kindReceipt    // n: its number; m: 1 if the sender holds what came with it, 0 if it was refused; in envelopes only
-	kindCongestion // n: a region to or from which envelopes wait, see bridge_congestion.go; from version 2 on
+	// Messages about or between regions; see region_adverts.go and bridge_relay.go.
+	kindAdvert     // describes a region; m, body: see advert.item
+	kindEnvelope   // wraps an item for a remote region; id, n, m, body: see envelope.wrap
+	kindReceipt    // only in envelopes; n: receipt number; m: 1 if the sender holds the payload, else 0
+	kindCongestion // n: hash of the region whose link is congested; from wire version 2 on
 
-	kinds // one more than the last
+	kinds // one more than the highest kind
 )
 
-// outlivesLink reports whether an item has a meaning on the next link too.
+// outlivesLink reports whether queued or unacknowledged items of kind k are sent on the next link after a link goes
+// down.
 func (k kind) outlivesLink() bool { return k <= kindPart || k == kindEnvelope }
 
-// fields says which of its fields an item has on the wire.
+// fields is a bit set of the item fields that are encoded on the wire.
 type fields uint8
 
 const (
@@ -51,7 +52,7 @@ const (
 	hasBody
 )
 
-// fieldsOf tells the fields of the items of each kind.
+// fieldsOf maps each kind to the fields that its items have.
 var fieldsOf = [kinds]fields{
 	kindDelta:      hasID | hasBody,
 	kindState:      hasID | hasBody,
@@ -75,7 +76,7 @@ var fieldsOf = [kinds]fields{
 	kindCongestion: hasN,
 }
 
-// item is one thing that travels: its kind on the wire, then those of its fields that the kind has.
+// item is one message in a frame. It is encoded as its kind, followed by the fields that fieldsOf lists for that kind.
 type item struct {
 	kind kind
 	id   [16]byte
@@ -83,10 +84,11 @@ type item struct {
 	body []byte
 }
 
-// allowedOnLink reports whether an item may be what a peer sends, of another region or not.
+// allowedOnLink reports whether the item may appear directly in a frame, outside an envelope. Links between regions
+// carry only adverts, envelopes and congestion notices.
 func (it *item) allowedOnLink(betweenRegions bool) bool {
 	switch it.kind {
-	case kindReceipt: // in envelopes only
+	case kindReceipt: // valid only inside an envelope
 		return false
 	case kindAdvert, kindEnvelope, kindCongestion:
 		return true
@@ -94,7 +96,7 @@ func (it *item) allowedOnLink(betweenRegions bool) bool {
 	return !betweenRegions
 }
 
-// itemOverhead bounds the bytes of an encoded item without its body.
+// itemOverhead is the maximum number of bytes in an encoded item, excluding its body.
 const itemOverhead = 1 + 2 + 16 + 9 + 9 + 5
 
 func appendItem(b []byte, it *item) []byte {
@@ -115,12 +117,12 @@ func appendItem(b []byte, it *item) []byte {
 	return b
 }
 
-// encode returns an item's encoding.
+// encode returns the item's wire encoding.
 func (it *item) encode() []byte {
 	return appendItem(make([]byte, 0, itemOverhead+len(it.body)), it)
 }
 
-// item reads an item into it. Its body is shared with the bytes that are read.
+// item decodes and validates the next item into *it. The item's body aliases the reader's input.
 func (r *reader) item(it *item) {
 	*it = item{}
 	k := r.Uint()
@@ -147,7 +149,7 @@ func (r *reader) item(it *item) {
 	}
 }
 
-// valid reports whether the fields of an item fit each other.
+// valid reports whether the item's fields are well formed and consistent for its kind.
 func (it *item) valid() bool {
 	switch it.kind {
 	case kindPart:
@@ -176,7 +178,7 @@ func (it *item) valid() bool {
 	return true
 }
 
-// identity returns kind and cart of an encoded item, without decoding the rest.
+// identity returns the kind and cart id of an encoded item without decoding its other fields.
 func identity(encoded []byte) (kind, [16]byte) {
 	k := kind(encoded[0])
 	var id [16]byte

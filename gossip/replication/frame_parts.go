@@ -1,6 +1,7 @@
 package replication
 
-// parts calls yield with each part of an encoded item.
+// parts splits an encoded item into pieces of at most maxPiece bytes, and calls yield with each as an encoded kindPart
+// item.
 func parts(id [16]byte, encoded []byte, yield func(part []byte, last bool)) {
 	total := uint64(len(encoded))
 	for offset := 0; offset < len(encoded); offset += maxPiece {
@@ -10,15 +11,16 @@ func parts(id [16]byte, encoded []byte, yield func(part []byte, last bool)) {
 	}
 }
 
-// assembly puts parts together. What it holds grows with what has come, not with what was announced.
+// assembly reassembles an item from its parts. Its buffer grows with the bytes received, not with the length that the
+// sender declares.
 type assembly struct {
 	id    [16]byte
 	total uint64
 	b     []byte
 }
 
-// add takes a part. It returns the encoded item when the part was the last one; whole is false
-// then if parts before it are missing.
+// add appends a part. last reports whether it is the item's final part. If so, whole reports whether all earlier parts
+// arrived in order, and in that case encoded is the reassembled item.
 func (a *assembly) add(part *item) (encoded []byte, last, whole bool) {
 	switch {
 	case part.m == 0:

@@ -16,7 +16,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// decodeFrame returns header and items of a frame.
+// decodeFrame decodes the header and items of a frame.
 func decodeFrame(b []byte) (h header, items []item, err error) {
 	r := newReader(b)
 	h.wire = MaxWire
@@ -40,7 +40,7 @@ func encodeFrame(h header, items []item) []byte {
 
 var someSlots = slotSet{0: 1, 63: 1 << 63}
 
-// oneOfEach is an item of each kind.
+// oneOfEach returns at least one item of each kind.
 func oneOfEach() []item {
 	id := cartID(1)
 	return []item{
@@ -109,7 +109,7 @@ func TestFrameRoundTrip(t *testing.T) {
 		t.Errorf("got %+v, want %+v", gotH, h)
 	}
 	for i := range items {
-		if got[i].body == nil { // of a kind without one
+		if got[i].body == nil { // this kind has no body
 			got[i].body = items[i].body
 		}
 		if !reflect.DeepEqual(got[i], items[i]) {
@@ -139,7 +139,7 @@ func TestTruncatedFrame(t *testing.T) {
 		frame := encodeFrame(h, items[i:i+1])
 		for n := range frame {
 			if n > 200 && n%97 != 0 {
-				continue // within a body
+				continue // sample the offsets within a long body
 			}
 			if _, _, err := decodeFrame(frame[:n]); !errors.Is(err, ErrMalformed) {
 				t.Fatalf("kind %d, %d of %d bytes: got %v, want ErrMalformed", items[i].kind, n, len(frame), err)
@@ -205,11 +205,11 @@ func TestMalformedFrames(t *testing.T) {
 	}
 }
 
-// A length that is announced and does not come must not be allocated.
+// The decoder must not allocate memory for a declared length that exceeds the input.
 func TestAnnouncedLengths(t *testing.T) {
 	header := appendHeader(nil, &header{seq: 1})
 	id := cartID(1)
-	delta := append(pack.AppendBytes([]byte{byte(kindDelta)}, id[:]), 0xc6) // bin 32
+	delta := append(pack.AppendBytes([]byte{byte(kindDelta)}, id[:]), 0xc6) // MessagePack bin 32
 	tests := map[string][]byte{
 		"a body of 4 GiB":                append(bytes.Clone(header), binary.BigEndian.AppendUint32(bytes.Clone(delta), 1<<32-1)...),
 		"a body of 16 MiB":               append(bytes.Clone(header), binary.BigEndian.AppendUint32(bytes.Clone(delta), 16<<20)...),
@@ -278,7 +278,7 @@ func TestParts(t *testing.T) {
 
 func FuzzFrame(f *testing.F) {
 	h, items := testFrame()
-	items = slices.DeleteFunc(items, func(it item) bool { return len(it.body) > 1000 }) // which take long to minimise
+	items = slices.DeleteFunc(items, func(it item) bool { return len(it.body) > 1000 }) // large seeds are slow to minimize
 	f.Add(encodeFrame(h, items))
 	f.Add(encodeFrame(header{ack: 3}, nil))
 	for i := range items {
@@ -316,7 +316,7 @@ func FuzzFrame(f *testing.F) {
 	})
 }
 
-// What regions tell of themselves, and what goes between them, is read as it was written.
+// Envelopes and adverts survive encoding and decoding unchanged.
 func TestEnvelopesRoundTrip(t *testing.T) {
 	it := someEnvelope.wrap()
 	if x, err := decodeEnvelope(&it); err != nil || !reflect.DeepEqual(x, someEnvelope) {
@@ -380,7 +380,7 @@ func FuzzRegion(f *testing.F) {
 	})
 }
 
-// What a bridge of another region sends, whatever it is, never makes the Core panic.
+// No frame from a remote bridge makes the Core panic.
 func FuzzReceiveFromRemoteBridge(f *testing.F) {
 	h := header{seq: 1}
 	for _, it := range oneOfEach() {
@@ -411,7 +411,7 @@ func FuzzReceiveFromRemoteBridge(f *testing.F) {
 	})
 }
 
-// What a peer sends, whatever it is, never makes the Core panic.
+// No frame from a peer makes the Core panic.
 func FuzzReceive(f *testing.F) {
 	h, items := testFrame()
 	h.seq, h.ack, h.rejections = 1, 0, nil
@@ -427,7 +427,7 @@ func FuzzReceive(f *testing.F) {
 		if err := a.Receive(peer.start, b); err != nil && !errors.Is(err, ErrMalformed) {
 			t.Fatal(err)
 		}
-		for range 1000 { // answers are written, and lead nowhere
+		for range 1000 { // run the jobs and build responses, which are never delivered
 			if !a.work() && !a.write() {
 				break
 			}
@@ -435,7 +435,7 @@ func FuzzReceive(f *testing.F) {
 	})
 }
 
-// Frames that the Core makes are within the bounds that it asks of others.
+// The frames that an outbox builds are within the limits that the decoder enforces.
 func TestFramesAreWithinBounds(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		o := outbox{limit: defaultMaxOutbox}

@@ -5,27 +5,29 @@ import (
 	"time"
 )
 
-// keepAfter is how long Carts are not told of slots that came or went, since more may do so.
+// keepDelay is how long to wait before reporting an ownership change to Carts.Keep, since more changes may follow.
 const keepDelay = 200 * time.Millisecond
 
-// meetFor is how long they are told of none while this node has met nobody: alone it would own all.
+// discoveryTimeout is how long a starting node waits for its first peer before it reports its slots to Carts.Keep.
+// Without peers, it would own all slots.
 const discoveryTimeout = 2 * time.Second
 
-// handover tracks the slots that this node keeps without owning them, since it may have something of them that not all
-// of their owners have.
+// handover implements hinted handoff. It tracks the slots that this node does not own but must keep, because it may
+// have data that some of their owners are missing.
 type handover struct {
 	slots slotSet
 
-	notifyAt         time.Time // when Carts are to be told of what changed; zero if nothing did
-	notifying        bool      // a job is about to
-	notified         bool      // they were
+	notifyAt         time.Time // when to call Carts.Keep; zero if no call is scheduled
+	notifying        bool      // a job that calls Carts.Keep is queued
+	notified         bool      // that job has run at least once
 	notifiedOwn      slotSet
 	notifiedHandover slotSet
 
-	gained, lost uint64 // slots that this node came to own, or ceased to, since Carts were told first
+	gained, lost uint64 // number of slots gained and lost since the first call to Carts.Keep
 }
 
-// setOwned makes the given slots those that this node owns. The mutex is held.
+// setOwnedLocked sets the slots that this node owns. It starts a handover of the slots that it lost, and recomputes the
+// slots that it shares with each peer.
 func (c *Core) setOwnedLocked(own slotSet) {
 	now := c.o.Now()
 	at := &c.placement
@@ -47,8 +49,8 @@ func (c *Core) setOwnedLocked(own slotSet) {
 	c.endHandoversLocked()
 }
 
-// updateShared finds out which slots this node and a peer own both, or lead both, where the peer is a remote one. The mutex is
-// held.
+// updateSharedLocked recomputes p.shared: the slots that both this node and p own or, if p is in a remote region, that
+// both lead. If there are new shared slots, it schedules repair.
 func (c *Core) updateSharedLocked(p *peer, now time.Time) {
 	both := c.placement.own.and(&p.owns)
 	if p.region != nil {
@@ -65,7 +67,8 @@ func (c *Core) updateSharedLocked(p *peer, now time.Time) {
 	}
 }
 
-// beginHandover keeps slots until their owners have what this node has of them from now on. The mutex is held.
+// beginHandoverLocked starts or restarts the handover of slots. It discards earlier progress, so the slots are kept
+// until their owners have all the data that this node has now.
 func (c *Core) beginHandoverLocked(slots slotSet) {
 	if slots.empty() {
 		return
@@ -79,8 +82,8 @@ func (c *Core) beginHandoverLocked(slots slotSet) {
 	}
 }
 
-// keepForOwners keeps a slot, unless this node owns it, since there is something new in it, or about to be. The
-// mutex is held.
+// keepForOwnersLocked starts or restarts the handover of a slot that has, or is about to get, a new change. It does
+// nothing if this node owns the slot.
 func (c *Core) keepForOwnersLocked(slot int) {
 	if c.placement.own.has(slot) {
 		return
@@ -94,17 +97,17 @@ func (c *Core) keepForOwnersLocked(slot int) {
 	}
 }
 
-// toHandOver returns the slots of which a peer is to get what this node has. The mutex is held.
+// toHandOverLocked returns the slots in handover that p owns and has not yet received.
 func (c *Core) toHandOverLocked(p *peer) slotSet {
-	if c.handover.slots.empty() { // as nearly always
+	if c.handover.slots.empty() { // the common case
 		return slotSet{}
 	}
 	left := c.handover.slots.and(&p.owns)
 	return left.without(&p.handedOver)
 }
 
-// endHandovers lets go of the slots that are safe with their owners. A node that drains lets go none: what is safe
-// now has to be so when it is gone. The mutex is held.
+// endHandoversLocked releases the slots in handover whose data is safe with their owners. A draining node releases
+// none, because the data must still be safe at the moment when the node stops.
 func (c *Core) endHandoversLocked() {
 	if c.draining {
 		return
@@ -124,7 +127,8 @@ func (c *Core) endHandoversLocked() {
 	}
 }
 
-// refusedThere notes that the peer did not take something of a slot: it was not given. The mutex is held.
+// noteRejectedByPeer records that p rejected a payload in a slot. The slot no longer counts as handed over to p, nor
+// its unsaved changes as sent. The Core's mutex must be held.
 func (p *peer) noteRejectedByPeer(slot int) {
 	var one slotSet
 	one.add(slot)
@@ -134,7 +138,8 @@ func (p *peer) noteRejectedByPeer(slot int) {
 	}
 }
 
-// safeWithOwners reports whether all owners of a slot in handover, and enough that are live, have what this node has of it.
+// safeWithOwnersLocked reports whether a slot in handover can be released: all its owners have this node's data, and
+// more than Tolerate of them are live.
 func (c *Core) safeWithOwnersLocked(slot int) bool {
 	at := &c.placement
 	live := 0
@@ -150,7 +155,7 @@ func (c *Core) safeWithOwnersLocked(slot int) bool {
 	return live > c.o.Tolerate
 }
 
-// allSafe reports whether that is so of all slots in handover. The mutex is held.
+// allSafeLocked reports whether every slot in handover is safe with its owners.
 func (c *Core) allSafeLocked() bool {
 	for slot := range c.handover.slots.all() {
 		if !c.safeWithOwnersLocked(slot) {
@@ -160,7 +165,8 @@ func (c *Core) allSafeLocked() bool {
 	return true
 }
 
-// tellCarts tells Carts what to keep: what that is when the job runs. The mutex is held.
+// notifyCartsLocked queues a job that passes the owned slots and those in handover to Carts.Keep. The job uses the sets
+// that are current when it runs, and skips the call if they are unchanged.
 func (c *Core) notifyCartsLocked() {
 	h := &c.handover
 	h.notifyAt = time.Time{}
@@ -180,9 +186,9 @@ func (c *Core) notifyCartsLocked() {
 	})
 }
 
-// SetDraining tells whether this node is about to leave. Every frame says so, so that no peer takes an
-// acknowledgement that comes from now on for one of a holder. It owns nothing any more: what it has, it keeps until
-// the owners have it.
+// SetDraining sets whether this node is about to stop. A draining node says so in every frame, so that peers stop
+// counting its acknowledgements toward a write quorum. It owns no slots, and keeps its data until the new owners have
+// it.
 func (c *Core) SetDraining(draining bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -202,10 +208,12 @@ func (c *Core) SetDraining(draining bool) {
 	c.startRepairsLocked(now)
 }
 
-// HandedOver reports whether enough peers have all that this node has, as far as it knows; once it drains, all that
-// it had acknowledged before. Of peers that cannot read the database, and of carts that cannot be loaded, it is what
-// the database lacks. In a region where not every node owns everything, only a node that drains has handed over, when
-// it has nothing that is not safe with its owners.
+// HandedOver reports whether, as far as this node knows, enough peers have all its data. For a draining node, that
+// means everything that it acknowledged before the drain began. If a peer cannot read the database or a cart cannot be
+// loaded, only unsaved changes are required.
+//
+// If every site owns every slot, more than Tolerate peers must be up to date. In a larger region, HandedOver is true
+// only for a draining node that has nothing left to send and whose slots are all safe with their owners.
 func (c *Core) HandedOver() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -10,10 +10,10 @@ import (
 	"pgregory.net/rapid"
 )
 
-// two makes a cart have two owners.
+// twoReplicas configures two owners per cart.
 func twoReplicas(o *CoreOptions) { o.Replicas = 2 }
 
-// stranger returns a node that does not own a cart.
+// nonOwner returns a node that does not own the cart.
 func (s *testCluster) nonOwner(id [16]byte) *testNode {
 	for i, a := range s.nodes {
 		if !slices.Contains(s.owners(id), i) {
@@ -24,7 +24,7 @@ func (s *testCluster) nonOwner(id [16]byte) *testNode {
 	return nil
 }
 
-// spread makes n changes of as many carts, each at its first owner.
+// spread changes each of the first n carts once, at its first owner.
 func (s *testCluster) spread(n int) {
 	for n := range n {
 		s.nodes[s.owners(cartID(n))[0]].change(cartID(n))
@@ -32,7 +32,7 @@ func (s *testCluster) spread(n int) {
 	s.settle()
 }
 
-// expectPlaced fails unless each of the first n carts is with its owners, equal, and with nobody else.
+// expectPlaced checks that each of the first n carts is identical on all its owners and absent from all other nodes.
 func (s *testCluster) expectPlaced(n int) {
 	s.t.Helper()
 	for n := range n {
@@ -91,7 +91,7 @@ func TestJoinMovesOnlyNecessarySlots(t *testing.T) {
 		expect(t, "the joiner needs sync", b.link(a).NeedsSync, true)
 	}
 	s.settle()
-	for _, b := range s.nodes[:5] { // what they lost they keep for the time being
+	for _, b := range s.nodes[:5] { // the nodes keep the slots that they lost until the handover ends
 		if st := b.Status().Placement; st.Held == 0 || st.Held != int(st.Lost) || st.Gained != 0 || st.Sites != 6 {
 			t.Errorf("%s: %+v", b.name, st)
 		}
@@ -184,7 +184,7 @@ func TestDrainingNodeOfTwoDoesNotHandOver(t *testing.T) {
 	expect(t, "slots that it keeps", s.nodes[0].Status().Placement.Held, Slots)
 }
 
-// A node that answers for the owners of a cart keeps it until all of them have it.
+// A node that serves a request in place of a cart's owners keeps the cart until all of them have it.
 func TestTakenOverCartGoesToItsOwners(t *testing.T) {
 	s := connected(t, 5, twoReplicas)
 	id := cartID(1)
@@ -207,7 +207,7 @@ func TestTakenOverCartGoesToItsOwners(t *testing.T) {
 
 	s.up(a, first)
 	s.run(5 * time.Second)
-	s.expectKeeps(a, id) // the second owner has it from the first, as a cannot know
+	s.expectKeeps(a, id) // the second owner got the cart from the first, but a cannot know that
 	s.up(a, second)
 	s.run(5 * time.Second)
 	s.expectNothingHeld()
@@ -224,7 +224,7 @@ func (s *testCluster) expectKeeps(a *testNode, id [16]byte) {
 	expect(s.t, a.name+" keeps it", []bool{has, a.carts.held.has(slots.Of(id))}, []bool{true, true})
 }
 
-// What a node holds is not released when too few of its owners are there, or one that is cannot take it.
+// A slot in handover is not released while too few of its owners are live, or while one of them cannot accept the data.
 func TestHandoverDoesNotEndTooEarly(t *testing.T) {
 	prepare := func(t *testing.T, change ...func(*CoreOptions)) (s *testCluster, a, first, second *testNode, id [16]byte) {
 		s = connected(t, 5, change...)
@@ -255,10 +255,10 @@ func TestHandoverDoesNotEndTooEarly(t *testing.T) {
 		expect(t, "owners have it", []vector{first.carts.carts[id], second.carts.carts[id]}, []vector{{15: 1}, {15: 1}})
 	})
 	t.Run("an owner was lost", func(t *testing.T) {
-		s, a, first, _, id := prepare(t) // two of three are left
+		s, a, first, _, id := prepare(t) // three owners, so two remain
 		s.kill(first)
 		s.run(replaceAfter - time.Second)
-		s.expectKeeps(a, id) // it may come back
+		s.expectKeeps(a, id) // the lost owner may come back
 		s.run(10 * time.Second)
 		s.expectNothingHeld()
 		for _, i := range s.owners(id) {
@@ -276,14 +276,14 @@ func TestHandoverDoesNotEndTooEarly(t *testing.T) {
 			}
 		}
 		phantom := memberOf(6)
-		for owner.ownsSlot(slots.Of(id)) { // it knows of a member that the others do not know
+		for owner.ownsSlot(slots.Of(id)) { // displace the owner, in its own view only, with a phantom member
 			phantom.GossipAddr += "0"
 			owner.SetMembers(append(slices.Clone(members), phantom))
 		}
 		s.run(10 * time.Second)
 		s.expectKeeps(a, id)
 		expect(t, "the other owner has it", other.carts.carts[id], vector{15: 1})
-		owner.carts.put(id, vector{15: 1}) // which it may let go at any time
+		owner.carts.put(id, vector{15: 1}) // the node may drop this copy at any time, so it must not count
 		s.run(10 * time.Second)
 		s.expectKeeps(a, id)
 		phantom.State = Draining
@@ -299,7 +299,7 @@ func TestHandoverDoesNotEndTooEarly(t *testing.T) {
 		s.down(a, second, "cut")
 		s.up(a, first)
 		s.run(3 * time.Second)
-		s.expectKeeps(a, id) // both got it, and one is there
+		s.expectKeeps(a, id) // both owners have the cart, but only one is linked
 		s.up(a, second)
 		s.run(100 * time.Millisecond)
 		s.expectNothingHeld()
@@ -313,7 +313,7 @@ func TestHandoverDoesNotEndTooEarly(t *testing.T) {
 		a.change(id)
 		s.up(a, second)
 		s.run(3 * time.Second)
-		s.expectKeeps(a, id) // the first has not all of it
+		s.expectKeeps(a, id) // the first owner is missing the new change
 		s.up(a, first)
 		s.run(3 * time.Second)
 		s.expectNothingHeld()
@@ -323,7 +323,7 @@ func TestHandoverDoesNotEndTooEarly(t *testing.T) {
 	})
 }
 
-// Something that comes while a session gives is not taken for given by it.
+// A change that arrives during a handover session does not count as handed over by that session.
 func TestChangeDuringSessionIsNotCountedAsHandedOver(t *testing.T) {
 	s := connected(t, 5, twoReplicas)
 	id := cartID(1)
@@ -356,7 +356,7 @@ func TestChangeDuringSessionIsNotCountedAsHandedOver(t *testing.T) {
 	}
 }
 
-// Who gives does not get what the owner has beside.
+// A node that hands over a slot does not pull the owner's other carts or changes.
 func TestHandoverDoesNotPull(t *testing.T) {
 	s := connected(t, 5, twoReplicas)
 	ids := oneSlot(600)
@@ -371,11 +371,11 @@ func TestHandoverDoesNotPull(t *testing.T) {
 	a.Forward(ids[0], false, func(Member) bool { return false })
 	for n, id := range ids {
 		switch n % 30 {
-		case 0: // that no owner has
+		case 0: // no owner has this cart
 			a.carts.put(id, vector{15: 1})
-		case 1: // in which both have something
+		case 1: // each side has changes that the other is missing
 			a.carts.put(id, vector{14: 1, 15: 1})
-		case 2: // that is behind
+		case 2: // this node is behind the owners
 			a.carts.put(id, vector{14: 1})
 		}
 	}
@@ -397,7 +397,7 @@ func TestHandoverDoesNotPull(t *testing.T) {
 	}
 }
 
-// Who is asked about a slot that it does not own says that it cannot tell.
+// A node responds with listedFailed to a listing of a slot that it does not own.
 func TestListingOfASlotThatIsNotOwned(t *testing.T) {
 	s := connected(t, 5, twoReplicas)
 	ids := oneSlot(1)
@@ -414,7 +414,7 @@ func TestListingOfASlotThatIsNotOwned(t *testing.T) {
 	expect(t, "response", responses, []item{{kind: kindListed, n: 1, m: listedFailed}})
 }
 
-// A slot with more carts than a listing can be given, too.
+// A slot with more carts than fit in one listing can be handed over.
 func TestHandoverOfSlotLargerThanListing(t *testing.T) {
 	s := connected(t, 5, twoReplicas)
 	ids := oneSlot(maxListing + 1000)
@@ -430,8 +430,8 @@ func TestHandoverOfSlotLargerThanListing(t *testing.T) {
 	}
 }
 
-// A node that knows less of the region than the others is compared in what all agree on, again and again, and
-// catches up with the rest.
+// A node with an incomplete view of the members keeps repairing the slots on which it agrees with its peers, at a
+// bounded rate. It catches up on the other slots once its view is complete.
 func TestPartialViews(t *testing.T) {
 	s := connected(t, 5, twoReplicas)
 	a := s.nodes[0]
@@ -451,7 +451,7 @@ func TestPartialViews(t *testing.T) {
 			}
 		}
 	}
-	s.run(replaceAfter + 5*time.Second) // a knows of 4 sites, the others of 5
+	s.run(replaceAfter + 5*time.Second) // a now knows 4 sites, and the others know 5
 	expect(t, "sites", []int{a.Status().Placement.Sites, late.Status().Placement.Sites}, []int{4, 5})
 	before := a.Status().Counters.Repairs
 	for n := range 300 {
@@ -504,8 +504,8 @@ func TestKeepIsCalledAfterPlacementSettles(t *testing.T) {
 	expect(t, "Keep calls after the handover ends", a.carts.keeps, n+2)
 }
 
-// faultyRegion is a run of a region under faults that rapid draws. No database is there: what was acknowledged is held by
-// the nodes alone, of which one at a time may be lost.
+// faultyRegion runs one region under random faults that rapid draws. There is no database, so acknowledged changes
+// exist only on the nodes. Only one node is lost at a time.
 type faultyRegion struct {
 	*testCluster
 	r     *rapid.T
@@ -549,7 +549,7 @@ func (f *faultyRegion) any(what string) *testNode {
 
 func (f *faultyRegion) step() {
 	switch rapid.IntRange(0, 9).Draw(f.r, "step") {
-	case 0: // a node is lost, once all is well again
+	case 0: // lose a node, after the region has healed
 		f.heal()
 		if len(f.live()) > 3 {
 			f.kill(f.any("lost"))
@@ -593,7 +593,7 @@ func (f *faultyRegion) step() {
 	}
 }
 
-// heal lets a region come to rest.
+// heal restores all links and waits until lost sites have been replaced and repair has finished.
 func (f *faultyRegion) heal() {
 	f.connect()
 	for range (replaceAfter + 10*time.Second) / (10 * time.Millisecond) {
@@ -604,7 +604,7 @@ func (f *faultyRegion) heal() {
 	f.settle()
 }
 
-// write makes a change of a cart at the node that a request for it comes to.
+// write sends a request to a random node, and changes a random cart at the node that Forward selects.
 func (f *faultyRegion) write() {
 	a, id := f.any("at"), cartID(rapid.IntRange(0, 19).Draw(f.r, "cart"))
 	owner := a
@@ -614,7 +614,7 @@ func (f *faultyRegion) write() {
 	}) {
 		owner.Forward(id, true, nil)
 	}
-	// It loads the cart: what others have of it, in place of the database.
+	// Simulate loading the cart by joining the copies of all live nodes, since there is no database.
 	v := owner.carts.carts[id]
 	for _, b := range f.live() {
 		for i, n := range b.carts.carts[id] {

@@ -1,26 +1,26 @@
 package replication
 
-// inbox is what is known of the frames that a peer sent since the link came up.
+// inbox tracks the frames received from a peer on the current link.
 type inbox struct {
-	received uint64 // all frames up to this one were taken
-	ackDue   bool   // an acknowledgement is to be sent
+	received uint64 // high-water mark: all frames up to this number have been processed
+	ackDue   bool   // an acknowledgement must be sent
 
-	// refused are the items that were not held, in ascending order, of frames whose acknowledgement has
-	// not come to the peer as far as is known here.
+	// rejections lists the rejected items in ascending order. Each stays until the peer confirms that it received the
+	// acknowledgement of the item's frame.
 	rejections []rejection
 }
 
-// take notes a frame, the one after received, and what of it was refused.
+// record notes that frame seq, which must be in.received+1, has been processed with the given rejections.
 func (in *inbox) record(seq uint64, rejected []rejection) {
 	in.received = seq
 	in.rejections = append(in.rejections, rejected...)
 	in.ackDue = true
 }
 
-// confirm takes what the peer says of the acknowledgements that came to it.
+// confirm drops the rejections of frames up to acked, the highest acknowledgement that the peer has received.
 func (in *inbox) confirm(acked uint64) {
 	if len(in.rejections) > maxRejections {
-		in.ackDue = true // the last one could not cover everything
+		in.ackDue = true // the last acknowledgement could not list all rejections
 	}
 	n := 0
 	for n < len(in.rejections) && in.rejections[n].seq <= acked {
@@ -31,7 +31,8 @@ func (in *inbox) confirm(acked uint64) {
 	}
 }
 
-// acknowledgement returns the greatest number up to which the refused items can be named, and them.
+// acknowledgement returns the frame number to acknowledge and the rejections to send with it. If there are more than
+// maxRejections, it acknowledges only the frames whose rejections all fit.
 func (in *inbox) acknowledgement() (ack uint64, rejected []rejection) {
 	if len(in.rejections) <= maxRejections {
 		return in.received, in.rejections

@@ -2,48 +2,48 @@ package replication
 
 import "encoding/hex"
 
-// Member is a process of the cluster.
+// Member describes a process in the cluster.
 type Member struct {
-	Start  uint64 // the start id, drawn when the process starts: a process that comes back is another holder
-	Name   string // of the process, unique in the cluster
+	Start  uint64 // start id, chosen at random on startup, so a restarted process is a different holder
+	Name   string // process name, unique in the cluster
 	Region string
-	Zone   string // nodes of one zone fail together; empty where there are none
+	Zone   string // failure domain; empty if zones are not used
 	State  MemberState
 
-	LinkAddr   string // host:port of its link listener
-	GossipAddr string // host:port of its memberlist, in the pool that tells of it
-	APIAddr    string // host:port of its HTTP API
+	LinkAddr   string // host:port of the link listener
+	GossipAddr string // host:port of the memberlist in the pool that reported this member
+	APIAddr    string // host:port of the HTTP API
 
-	MinWire, MaxWire uint64 // versions of the frames that it understands
+	MinWire, MaxWire uint64 // range of supported wire versions
 
-	Keys []Fingerprint // of its cluster keys, of the one in use first; none of a process that does not tell
+	Keys []Fingerprint // fingerprints of the cluster keys, active key first; empty if the process does not publish them
 
-	WANAddr string // host:port of its memberlist of all regions; empty where it is in none, and in what that pool tells
-	Bridge  bool   // it talks to other regions; told in that pool and on links only
+	WANAddr string // host:port of the WAN memberlist; empty if there is none, and in members reported by the WAN pool
+	Bridge  bool   // the process is a bridge; set only in members reported by the WAN pool or by a link
 }
 
-// MemberState is where a process is in its life.
+// MemberState is a stage in a member's life cycle.
 type MemberState uint8
 
-// States of a member.
+// The states of a member.
 const (
 	Joining MemberState = iota + 1
 	Active
-	Draining // about to leave: nobody counts on what it holds
+	Draining // about to stop; no longer counts as a holder
 )
 
-// Versions that this code understands. MaxWire grows with each change that adds a route, a field, a kind of frame or a form of
-// contexts: see [Core.Wire], and docs/deployment.md#mixed-releases for what each has brought.
+// The range of wire versions that this release supports. MaxWire is raised by every change that adds a route, field,
+// frame type or context format. See [Core.Wire], and docs/deployment.md#mixed-releases for what each version added.
 const (
 	MinWire = 1
 	MaxWire = 3
 )
 
-// MaxPlace is the most bytes that the name of a region or a zone has.
+// MaxPlace is the maximum length of a region or zone name, in bytes.
 const MaxPlace = 64
 
-// Fingerprint is the name of a cluster key, for people. It tells nothing of the key.
+// Fingerprint is a short hash by which operators identify a cluster key. It does not reveal the key.
 type Fingerprint [4]byte
 
-// String returns 8 hexadecimal digits.
+// String returns the fingerprint as 8 hexadecimal digits.
 func (f Fingerprint) String() string { return hex.EncodeToString(f[:]) }

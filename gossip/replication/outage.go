@@ -6,24 +6,26 @@ import (
 	"cartd/internal/base/slots"
 )
 
-// During an outage of the database a node cannot index the slots that it gains, so it can neither compare them with others
-// nor load what they have in another version. Whoever has something of such an unindexed slot gives it only what the database
-// lacks: the rest it will read itself. With that the peer is covered, until something for it is dropped.
+// During a database outage, a node cannot index the slots that it gains. It can neither compare such an unindexed slot
+// with its peers, nor load the carts that differ. Peers therefore send it only their unsaved changes in that slot, and
+// it reads the rest from the database later. A node that has received these changes is covered, until a change for it
+// is dropped.
 //
-// A node names its unindexed slots when it opens a session, be it about nothing else, and when it answers one. It is the opener
-// who gives: so whoever hears of unindexed slots opens a session, unless the peer is covered.
+// A node reports its unindexed slots when it responds to a repair session and when it opens one, which it may do for
+// this purpose alone. Only a session's opener sends unsaved changes, so a node that learns of a peer's unindexed slots
+// opens a session, unless that peer is already covered.
 
-// outage is what is known of a peer while one of the two cannot read the database.
+// outage tracks the exchange of unsaved changes with a peer while the peer or this node cannot read the database.
 type outage struct {
-	unindexed       slotSet // slots that it owns and has not indexed, as it said last
-	unsavedSent     slotSet // of these and of those that this node has not indexed: it has what the database lacks and this node has
-	unsavedReceived slotSet // slots of which this node has what the database lacks and the peer has, for it refused nothing
-	receiving       slotSet // what the session that is being served adds to covers
+	unindexed       slotSet // slots that the peer owns but has not indexed, as it last reported
+	unsavedSent     slotSet // slots, unindexed on either side, in which the peer has all of this node's unsaved changes
+	unsavedReceived slotSet // slots in which this node has all of the peer's unsaved changes, having rejected none
+	receiving       slotSet // slots to add to unsavedReceived when the peer's current session succeeds
 }
 
-// uncovered returns the slots of which a peer wants what the database lacks. The mutex is held.
+// uncoveredLocked returns the slots that p has not indexed and whose unsaved changes this node has yet to send to p.
 func (c *Core) uncoveredLocked(p *peer) slotSet {
-	if p.unindexed.empty() || p.leaving() || p.region != nil { // another region has another database
+	if p.unindexed.empty() || p.leaving() || p.region != nil { // a remote region has its own database
 		return slotSet{}
 	}
 	here := c.placement.own.or(&c.handover.slots)
@@ -31,13 +33,14 @@ func (c *Core) uncoveredLocked(p *peer) slotSet {
 	return here.without(&p.unsavedSent)
 }
 
-// hearUnindexed notes which of the asked slots a peer has not indexed.
+// setUnindexed updates p.unindexed for the slots in asked: those in unindexed are added, and the others are removed.
 func (p *peer) setUnindexed(asked, unindexed *slotSet) {
 	others := p.unindexed.without(asked)
 	p.unindexed = others.or(unindexed)
 }
 
-// refusedHere notes that this node did not take something of a slot that the peer sent.
+// noteRejectedLocally records that this node rejected a payload from p in a slot, so it may be missing some of p's
+// unsaved changes there.
 func (p *peer) noteRejectedLocally(slot int) {
 	var one slotSet
 	one.add(slot)
@@ -47,8 +50,8 @@ func (p *peer) noteRejectedLocally(slot int) {
 	}
 }
 
-// Uncovered returns how many of the other nodes may hold what neither the database has nor this node: those with a
-// link that do not leave, and active members without one.
+// Uncovered counts the peers that may have unsaved changes that this node is missing. linked counts linked peers that
+// have not yet sent all of them, and away counts active members without a link. Draining peers are not counted.
 func (c *Core) Uncovered() (linked, away int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -65,9 +68,9 @@ func (c *Core) Uncovered() (linked, away int) {
 	return linked, away
 }
 
-// takeUnindexed finds out in which slots of a session the peer gets only what the database lacks: those that it takes
-// without a comparison, since one of the two has not indexed them, and once a cart could not be loaded, all that is handed
-// over to it. The mutex is held.
+// planUnsavedLocked updates the session s with the responder's sets of compared and uncompared slots, and selects the
+// slots in which p gets only unsaved changes. These are the uncompared slots, which one side has not indexed. After a
+// cart has failed to load, they also include all slots that are being handed over to p.
 func (c *Core) planUnsavedLocked(p *peer, s *session, compared, uncompared *slotSet) {
 	about := s.shared.or(&s.pushOnly)
 	asked, unindexed, accepted := about.without(&s.unindexed), uncompared.without(&s.unindexed), compared.or(uncompared)
@@ -89,7 +92,7 @@ func (c *Core) planUnsavedLocked(p *peer, s *session, compared, uncompared *slot
 	}
 }
 
-// mode tells how the carts of a slot are listed.
+// listingFlags returns the flags with which the session lists the carts of a slot.
 func (s *session) listingFlags(slot int) (flags uint64) {
 	if s.pushOnly.has(slot) {
 		flags = listingPushOnly
@@ -100,7 +103,8 @@ func (s *session) listingFlags(slot int) (flags uint64) {
 	return flags
 }
 
-// versionsFor returns the first carts of a slot, from an id on, that a session lists: limit of them at most.
+// versionsFor returns up to limit carts for a listing of the session s, from the slot of from and starting at that id.
+// If the session sends only unsaved changes in that slot, it returns only dirty carts.
 func (c *Core) versionsFor(s *session, from [16]byte, limit int) []Version {
 	if s.listingFlags(slots.Of(from))&listingUnsaved != 0 {
 		return c.unsavedVersions(from, limit)
@@ -108,8 +112,7 @@ func (c *Core) versionsFor(s *session, from [16]byte, limit int) []Version {
 	return c.versions(from, limit)
 }
 
-// unsaved returns the first carts of a slot, from an id on, of which the database lacks something: limit of them at
-// most.
+// unsavedVersions returns up to limit carts with unsaved changes, from the slot of from and starting at that id.
 func (c *Core) unsavedVersions(from [16]byte, limit int) (versions []Version) {
 	c.o.Carts.EachUnsaved(from, func(id [16]byte, version uint64) bool {
 		versions = append(versions, Version{id, version})
@@ -118,8 +121,8 @@ func (c *Core) unsavedVersions(from [16]byte, limit int) (versions []Version) {
 	return versions
 }
 
-// payloads returns what is pushed of a cart: all, as one payload and with what to call when the peer
-// holds it; or what the database lacks, and held is nil.
+// pushPayloads returns the payloads to push to p for a cart. If unsaved is true, they contain its unsaved changes and
+// held is nil. Otherwise the only payload is the whole state, and held, if not nil, must be called when p holds it.
 func (c *Core) pushPayloads(ctx context.Context, p *peer, id [16]byte, unsaved bool) (payloads [][]byte, held func(uint64), err error) {
 	if unsaved {
 		payloads, err = c.o.Carts.Unsaved(ctx, id)
@@ -132,7 +135,8 @@ func (c *Core) pushPayloads(ctx context.Context, p *peer, id [16]byte, unsaved b
 	return payloads, held, err
 }
 
-// Covered reports whether a peer stays, and was given what this node has for it and the database lacks.
+// Covered reports whether the peer with the given start id is linked, is not draining, and has received all of this
+// node's unsaved changes in the slots that it owns.
 func (c *Core) Covered(start uint64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -140,7 +144,8 @@ func (c *Core) Covered(start uint64) bool {
 	return p != nil && c.isCoveredLocked(p)
 }
 
-// CoveredPeers returns how many peers that is so of; none while a slot has too few live owners to hold a write.
+// CoveredPeers returns the number of peers for which [Core.Covered] is true. It returns 0 if any slot has too few live
+// owners for a write quorum.
 func (c *Core) CoveredPeers() (n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -152,7 +157,7 @@ func (c *Core) CoveredPeers() (n int) {
 	return n
 }
 
-// isCovered is Covered. The mutex is held.
+// isCoveredLocked implements Covered.
 func (c *Core) isCoveredLocked(p *peer) bool {
 	pending, unsent := c.toHandOverLocked(p), p.shared.without(&p.unsavedSent)
 	return p.available() && (!p.needsSync || unsent.empty()) && pending.empty()

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// outage has a node restart, at its address, while the database is away: it knows nothing of what is stored, and
-// nobody can load anything.
+// restartInOutage replaces a node with a new process at the same address during a database outage. The new process has
+// indexed no slots, and no node can load carts.
 func (s *testCluster) restartInOutage(before *testNode) *testNode {
 	s.kill(before)
 	for _, a := range s.live() {
@@ -21,7 +21,7 @@ func (s *testCluster) restartInOutage(before *testNode) *testNode {
 	return a
 }
 
-// expectUncovered fails unless so many peers may hold what a node lacks.
+// expectUncovered checks the results of the node's Uncovered.
 func (a *testNode) expectUncovered(linked, away int) {
 	a.cluster.t.Helper()
 	l, w := a.Uncovered()
@@ -46,21 +46,21 @@ func TestNewNodeReceivesUnsavedChanges(t *testing.T) {
 		expect(t, "carts", len(a.carts.carts), carts-saved)
 		expect(t, "synced", a.Synced(), false)
 
-		// What comes while it is not counted on yet, it gets when it is.
+		// A change that is made while the new node is still joining reaches it once it is active.
 		late := cartID(carts)
 		s.nodes[1].change(late)
 		s.setState(a, Active)
 		s.run(time.Second)
 		expect(t, "a late change", a.carts.carts[late], s.nodes[1].carts.carts[late])
 
-		// Nothing is given again while nothing changes.
+		// Unsaved changes are not sent again while nothing changes.
 		received := a.link(s.nodes[1]).Counters.BytesReceived
 		s.run(20 * time.Second)
 		if n := a.link(s.nodes[1]).Counters.BytesReceived - received; n > 20*4000 {
 			t.Errorf("received %d bytes in 20 s although nothing changed", n)
 		}
 
-		// The next ones restart, and the newcomer counts for what it has.
+		// Restart the other nodes too. The new node counts as a holder of the changes that it received.
 		for _, b := range s.nodes[1:3] {
 			s.setState(b, Draining)
 			expect(t, "handed over at once", b.HandedOver(), false)
@@ -76,7 +76,7 @@ func TestNewNodeReceivesUnsavedChanges(t *testing.T) {
 			expect(t, "carts at a restarted node", len(c.carts.carts), carts-saved+1)
 		}
 
-		// The database is back: all is compared.
+		// Once the database is back, all slots are compared.
 		for _, c := range s.live() {
 			c.carts.seeded, c.carts.broken = true, false
 		}
@@ -87,7 +87,8 @@ func TestNewNodeReceivesUnsavedChanges(t *testing.T) {
 	}
 }
 
-// Two nodes that were unindexed hear that the other one is not any more, though there is nothing to give.
+// Two nodes that both had unindexed slots each learn that the other has finished indexing, even if there are no changes
+// to send.
 func TestIndexedAfterAnOutage(t *testing.T) {
 	s := connected(t, 2)
 	a, b := s.nodes[0], s.nodes[1]
@@ -102,7 +103,7 @@ func TestIndexedAfterAnOutage(t *testing.T) {
 	}
 }
 
-// Where carts cannot be loaded, what is held for those who know all that is stored is given without that, too.
+// If carts cannot be loaded, a handover sends only unsaved changes, even to peers that have indexed their slots.
 func TestHandoverOfUnloadableCarts(t *testing.T) {
 	const carts, saved = 100, 60
 	s := connected(t, 3)
@@ -125,7 +126,7 @@ func TestHandoverOfUnloadableCarts(t *testing.T) {
 	expect(t, "carts", len(s.nodes[1].carts.carts), carts-saved/2)
 }
 
-// What a newcomer refuses, it is not taken to have, nor does it think so.
+// If a new node rejects an unsaved change, neither it nor the sender considers it covered.
 func TestNewNodeThatRejectsIsNotCovered(t *testing.T) {
 	s := connected(t, 3)
 	s.spread(10)
@@ -147,7 +148,7 @@ func TestNewNodeThatRejectsIsNotCovered(t *testing.T) {
 	a.expectUncovered(0, 0)
 }
 
-// A change for it that is dropped makes a peer that was covered one that is not.
+// A peer is no longer covered after a change for it is dropped, so it is sent the unsaved changes again.
 func TestDroppedChangeUncovers(t *testing.T) {
 	s := connected(t, 3, func(o *CoreOptions) { o.MaxOutbox = 20 << 10 })
 	a := s.restartInOutage(s.nodes[0])
@@ -165,7 +166,7 @@ func TestDroppedChangeUncovers(t *testing.T) {
 	expect(t, "carts", len(a.carts.carts), carts)
 }
 
-// A member without a link may hold something, too.
+// Uncovered counts a member without a link, because it may have unsaved changes too.
 func TestMemberWithoutALinkDoesNotCover(t *testing.T) {
 	s := connected(t, 3)
 	s.spread(10)

@@ -4,66 +4,67 @@ import "time"
 
 const (
 	defaultMaxOutbox = 64 << 20 // bytes
-	maxWindow        = 4 << 20  // bytes in frames that are not acknowledged
-	entryOverhead    = 64       // bytes that an entry counts for, beside its encoding
+	maxWindow        = 4 << 20  // maximum bytes in unacknowledged frames
+	entryOverhead    = 64       // bytes charged for each entry in addition to its encoding
 
-	nagleDelay = time.Millisecond      // between two frames, while there are unacknowledged ones
-	batchDelay = 50 * time.Millisecond // that what is not urgent waits for company
+	nagleDelay = time.Millisecond      // minimum interval between partly filled frames while any frame is unacknowledged
+	batchDelay = 50 * time.Millisecond // how long a non-urgent item waits to share a frame with others
 )
 
-// outbox is what is on its way to one peer: encoded items, first come, first sent. It is bounded in
-// bytes; who pushes looks first whether there is room.
+// outbox is the FIFO queue of encoded items for one peer. Items stay in it until they are acknowledged. Its size is
+// limited in bytes, and callers must check hasCapacity before they push.
 //
-// An outbox outlives the link. What was sent and not acknowledged when the link went down is sent
-// again on the next one, in the same order.
+// An outbox outlives its link. Items that were unacknowledged when the link went down are resent on the next link, in
+// the same order.
 //
-// On a link between regions, envelopes wait in lanes, and become entries when a frame is made. See bridge_lanes.go.
+// On a link between regions, envelopes wait in lanes and become entries only when a frame is built. See
+// bridge_lanes.go.
 type outbox struct {
-	limit int    // bytes
-	lanes *lanes // nil within a region
+	limit int    // capacity in bytes
+	lanes *lanes // nil for a link within the region
 
-	// entries are those in frames that are not acknowledged, and behind them those that wait.
+	// entries holds the items that were sent but not acknowledged, followed by the unsent ones.
 	entries fifo[entry]
-	sent    int // entries in frames
+	sent    int // number of entries that have been sent
 
-	// frames are those that are not acknowledged. Their numbers are seq-frames.len()+1 to seq.
+	// frames holds the unacknowledged frames, which are numbered from seq-frames.len()+1 to seq.
 	frames fifo[frame]
 	seq    uint64
 
-	bytes     int // that entries, watermarks and lanes count for: limit at most
-	sentBytes int // of these, in frames
+	bytes     int // total size of entries, watermarks and lanes, which counts against limit
+	sentBytes int // the part of bytes that is in unacknowledged frames
 
-	// watermarks wait apart from the entries, since a later watermark of a cart replaces an earlier one. They
-	// become entries when a frame is made. order holds their carts, first come first.
+	// watermarks holds unsent watermarks separately from the entries, so that a newer one can replace an older one for
+	// the same cart. They become entries when a frame is built. order lists their carts, oldest first.
 	watermarks  map[[16]byte][]byte
 	order       [][16]byte
-	watermarkAt time.Time // when the first of them came
+	watermarkAt time.Time // when the oldest unsent watermark was queued
 
-	due    time.Time // when the most urgent of those that wait wants to go; meaningless if none waits
-	sentAt time.Time // of the newest frame
+	due    time.Time // earliest time at which an unsent item is due; meaningless if there is none
+	sentAt time.Time // when the newest frame was sent
 }
 
-// entry is an encoded item, which may be shared with other outboxes, and what to call with the start id
-// of the peer when it holds the item; or nil.
+// entry is a queued item. Its encoding may be shared with other outboxes. If held is not nil, it is called with the
+// peer's start id once the peer holds the item.
 type entry struct {
 	encoded []byte
 	held    func(holder uint64)
-	at      time.Time // when it came
+	at      time.Time // when the item was queued
 
-	thisLinkOnly bool // it is not for the next link, whatever its kind
+	thisLinkOnly bool // drop the item when the link goes down, regardless of its kind
 }
 
 func (e *entry) size() int { return len(e.encoded) + entryOverhead }
 
-// frame is a frame that was sent.
+// frame records a frame that has been sent and not yet acknowledged.
 type frame struct {
 	items    int
 	bytes    int
-	inFlight int // bytes in frames when it was sent, with its own
+	inFlight int // unacknowledged bytes when the frame was sent, including its own
 	at       time.Time
 }
 
-// waiting is how many items wait.
+// waiting returns the number of unsent items.
 func (o *outbox) waiting() int {
 	n := o.entries.len() - o.sent + len(o.order)
 	if o.lanes != nil {
@@ -72,14 +73,14 @@ func (o *outbox) waiting() int {
 	return n
 }
 
-// acked is the number of the newest acknowledged frame.
+// acked returns the number of the newest acknowledged frame.
 func (o *outbox) acked() uint64 { return o.seq - uint64(o.frames.len()) }
 
-// window is how many bytes may be in frames.
+// window returns the maximum number of bytes that may be unacknowledged.
 func (o *outbox) window() int { return min(maxWindow, o.limit/2) }
 
-// frameSize is beyond how many bytes a frame takes no further item. A window has several, so that acknowledgements
-// keep coming.
+// frameSize returns the size at which no further item is added to a frame. Between regions it is a fraction of the send
+// window, so that several frames are in flight and acknowledgements arrive steadily.
 func (o *outbox) frameSize() int {
 	if o.lanes == nil {
 		return flushSize
@@ -87,22 +88,23 @@ func (o *outbox) frameSize() int {
 	return min(max(minPiece, o.lanes.window.size()/8), flushSize)
 }
 
-// room reports whether an encoded item of so many bytes fits, in parts where it is long.
+// hasCapacity reports whether an item of the given encoded size fits in the outbox, including the overhead of splitting
+// it into parts.
 func (o *outbox) hasCapacity(encoded int) bool {
 	pieces := 1 + encoded/maxPiece
 	return o.bytes+encoded+pieces*(itemOverhead+entryOverhead) <= o.limit
 }
 
-// push puts an item at the end, which wants to go at the time due, and reports whether that changes what
-// ready returns.
+// push appends an item that should be sent at the time due. It reports whether the result of ready may have changed, in
+// which case the caller must wake the sender.
 func (o *outbox) push(e entry, due time.Time) (wake bool) {
-	wake = o.updateDue(due, e.size()) || o.lanes != nil // it goes before what waits there
+	wake = o.updateDue(due, e.size()) || o.lanes != nil // the item overtakes envelopes that wait in the lanes
 	o.bytes += e.size()
 	o.entries.push(e)
 	return wake
 }
 
-// pushParts does the same with an item that travels in parts.
+// pushParts splits a large item into parts and appends them. The item's held callback is attached to the last part.
 func (o *outbox) pushParts(e entry, due time.Time) {
 	_, id := identity(e.encoded)
 	parts(id, e.encoded, func(part []byte, last bool) {
@@ -114,7 +116,8 @@ func (o *outbox) pushParts(e entry, due time.Time) {
 	})
 }
 
-// pushWatermark puts an encoded watermark of a cart at the end, in place of one that still waits. It came just now.
+// pushWatermark queues a cart's encoded watermark, replacing an unsent one for the same cart. It reports whether the
+// caller must wake the sender.
 func (o *outbox) pushWatermark(id [16]byte, encoded []byte, now, due time.Time) (wake bool) {
 	size := len(encoded) + entryOverhead
 	wake = o.updateDue(due, size)
@@ -134,8 +137,8 @@ func (o *outbox) pushWatermark(id [16]byte, encoded []byte, now, due time.Time) 
 	return wake
 }
 
-// hasten notes that so many bytes more want to go at the time due, and reports whether that changes what
-// ready returns.
+// updateDue accounts for an item of size bytes that is about to be queued and should be sent at the time due. It
+// reports whether the result of ready may change.
 func (o *outbox) updateDue(due time.Time, size int) (changed bool) {
 	waiting := o.bytes - o.sentBytes
 	if o.waiting() == 0 || due.Before(o.due) {
@@ -145,8 +148,8 @@ func (o *outbox) updateDue(due time.Time, size int) (changed bool) {
 	return waiting < flushSize && waiting+size >= flushSize
 }
 
-// ready reports whether a frame is to be made of what waits; if not, wait tells after which time
-// it is, unless something else happens; 0 if nothing else but an acknowledgement can make it so.
+// ready reports whether a frame should be built from the unsent items now. If not, wait is the time until one should
+// be, assuming that nothing else happens. wait is 0 if nothing is queued or the send window is full.
 func (o *outbox) ready(now time.Time) (ok bool, wait time.Duration) {
 	if !o.canSend() {
 		return false, 0
@@ -161,13 +164,14 @@ func (o *outbox) ready(now time.Time) (ok bool, wait time.Duration) {
 	return wait <= 0, max(0, wait)
 }
 
-// open reports whether a frame can be made of what waits, urgent or not.
+// canSend reports whether there are unsent items that the send window admits, whether or not they are due.
 func (o *outbox) canSend() bool {
 	_, inLane := o.nextLane()
 	return (inLane || o.sent < o.entries.len() || len(o.order) > 0) && o.sentBytes < o.window()
 }
 
-// fill appends the items of the next frame to b: one at least.
+// fill appends the items of the next frame to b and records the frame as sent. If canSend is true, it appends at least
+// one item.
 func (o *outbox) fill(b []byte, now time.Time) []byte {
 	o.flushWatermarks()
 	end := len(b) + o.frameSize()
@@ -187,7 +191,7 @@ func (o *outbox) fill(b []byte, now time.Time) []byte {
 	return b
 }
 
-// flushWatermarks turns the watermarks into entries.
+// flushWatermarks moves the unsent watermarks to the end of the entries.
 func (o *outbox) flushWatermarks() {
 	for _, id := range o.order {
 		o.entries.push(entry{encoded: o.watermarks[id], at: o.watermarkAt})
@@ -196,8 +200,8 @@ func (o *outbox) flushWatermarks() {
 	o.order = o.order[:0]
 }
 
-// ack takes the acknowledgement of a header, which may be an old one, and removes what it is about.
-// It appends what is to be called since an item is held, and the items that were refused.
+// ack removes the frames that h acknowledges. An old acknowledgement has no effect. It appends the callbacks of the
+// accepted items to held and the rejected items to rejected, and returns both slices.
 func (o *outbox) ack(h *header, held []func(uint64), rejected []rejectedItem) ([]func(uint64), []rejectedItem) {
 	names := h.rejections
 	for o.acked() < h.ack {
@@ -224,7 +228,7 @@ func (o *outbox) ack(h *header, held []func(uint64), rejected []rejectedItem) ([
 	return held, rejected
 }
 
-// refused is an item that the peer did not hold.
+// rejectedItem describes a sent item that the peer rejected.
 type rejectedItem struct {
 	kind       kind
 	id         [16]byte
@@ -236,7 +240,7 @@ func newRejectedItem(encoded []byte, needsState bool) rejectedItem {
 	return rejectedItem{kind: k, id: id, needsState: needsState}
 }
 
-// oldest returns when the oldest frame that is not acknowledged was sent.
+// oldest returns when the oldest unacknowledged frame was sent.
 func (o *outbox) oldest() (at time.Time, found bool) {
 	if o.frames.len() == 0 {
 		return time.Time{}, false
@@ -244,7 +248,7 @@ func (o *outbox) oldest() (at time.Time, found bool) {
 	return o.frames.at(0).at, true
 }
 
-// lag is the age of the oldest item that waits to be sent or acknowledged; 0 if there is none.
+// lag returns the age of the oldest unsent or unacknowledged item, or 0 if the outbox is empty.
 func (o *outbox) lag(now time.Time) time.Duration {
 	age := time.Duration(0)
 	if o.entries.len() > 0 {
@@ -263,8 +267,8 @@ func (o *outbox) lag(now time.Time) time.Duration {
 	return age
 }
 
-// rewind makes what was sent and not acknowledged wait again, ahead of the rest, for a new link. What
-// has a meaning on this link only is dropped.
+// rewind prepares the outbox for a new link. Unacknowledged items become unsent again, ahead of the other items. Items
+// that are valid only on the old link are dropped.
 func (o *outbox) rewind() {
 	o.frames.drop(o.frames.len())
 	o.seq, o.sent, o.sentBytes = 0, 0, 0
@@ -282,7 +286,7 @@ func (o *outbox) rewind() {
 	}
 }
 
-// dropWaiting removes what waits and returns how many items that were.
+// dropWaiting removes all unsent items and returns their number.
 func (o *outbox) dropWaiting() int {
 	n := o.waiting()
 	if o.lanes != nil {

@@ -10,7 +10,7 @@ import (
 
 var noon = time.UnixMilli(1_700_000_000_000)
 
-// delta returns an entry of so many bytes on the wire.
+// delta returns an entry whose encoding has n bytes.
 func delta(n int) entry { return entry{encoded: make([]byte, n)} }
 
 func TestWhenAnOutboxIsReady(t *testing.T) {
@@ -85,15 +85,15 @@ func TestWhenAnOutboxIsReady(t *testing.T) {
 	}
 }
 
-// outboxModel says what an outbox has to do: items leave in the order in which they came, and each is
-// held, refused, dropped, or still there.
+// outboxModel is a reference model of an outbox. Items are sent in the order in which they were queued, and each is
+// held, rejected, dropped or still queued.
 type outboxModel struct {
 	outbox
 	next      int
-	entries   []int // in order, sent ones first
+	entries   []int // item numbers in queue order, sent ones first
 	sent      int
-	frames    []int // items of each frame
-	held      []int // as the outbox says
+	frames    []int // number of items in each unacknowledged frame
+	held      []int // items whose held callback was invoked
 	wantsHeld []int
 	marks     int
 }
@@ -188,7 +188,7 @@ func TestOutboxAgainstItsModel(t *testing.T) {
 				}
 			},
 			"rewind": func(*rapid.T) {
-				it := item{kind: kindPull, id: cartID(0)} // has no meaning afterwards
+				it := item{kind: kindPull, id: cartID(0)} // rewind must drop this item
 				m.push(entry{encoded: it.encode()}, noon)
 				m.rewind()
 				m.sent, m.frames = 0, nil
@@ -217,7 +217,7 @@ func TestInboxRepeatsRejectionsUntilConfirmed(t *testing.T) {
 	check(3, 3)
 	in.confirm(2)
 	check(3, 1)
-	in.confirm(0) // an old frame
+	in.confirm(0) // an outdated header
 	check(3, 1)
 	in.confirm(3)
 	check(3, 0)
@@ -282,7 +282,7 @@ func TestFIFO(t *testing.T) {
 	})
 }
 
-// The lag is the age of what came first and is not acknowledged, whether it was sent or not.
+// The lag is the age of the oldest unacknowledged item, whether or not it has been sent.
 func TestLag(t *testing.T) {
 	o := outbox{limit: 1 << 20}
 	at := func(seconds int) time.Time { return noon.Add(time.Duration(seconds) * time.Second) }
@@ -296,13 +296,13 @@ func TestLag(t *testing.T) {
 	}
 	lag(0, 0)
 	o.pushWatermark(cartID(9), make([]byte, 20), at(0), at(0))
-	o.pushWatermark(cartID(9), make([]byte, 20), at(1), at(1)) // in place of the first, whose news is not told either
+	o.pushWatermark(cartID(9), make([]byte, 20), at(1), at(1)) // replaces the first watermark, but keeps its age
 	lag(1, 1)
 	push(2)
 	lag(3, 3)
 	o.fill(nil, at(3))
 	push(4)
-	lag(5, 3) // the mark was behind
+	lag(5, 3) // the watermark entered the frame behind the delta, so the delta's age counts
 	o.rewind()
 	lag(6, 4)
 	o.fill(nil, at(6))

@@ -9,43 +9,49 @@ import (
 	"time"
 )
 
-// peer is another process of the region, or a bridge of another one, from when it is a member or has a link until
-// forgetAfter after it is and has neither. Its outbox is filled all that time. Or it is a remote one, without a link.
+// peer holds this node's state for another process, which is one of the following:
+//
+//   - A process in this region.
+//   - A bridge of a remote region, with remoteBridge set.
+//   - A remote process that is reached only through envelopes, with region set.
+//
+// A peer of the first two kinds is created when it becomes a member or gets a link, and is removed once it has had
+// neither for forgetAfter. Its outbox accepts items throughout that time.
 type peer struct {
-	start        uint64    // never changes, nor does remoteBridge; the mutex guards everything else
-	remoteBridge bool      // a bridge of another region
-	info         Member    // as SetMembers or SetBridges told last, or Up before that
-	member       bool      // as SetMembers or SetBridges told last
-	left         time.Time // when it ceased to be a member, or its link went down after that
-	up           bool      // its link is
-	// draining is what the peer's last frame said: it is about to leave.
+	start        uint64    // immutable, as is remoteBridge; the Core's mutex guards all other fields except recv
+	remoteBridge bool      // the peer is a bridge of a remote region
+	info         Member    // from the last SetMembers or SetBridges, or from Up if the peer is not a member
+	member       bool      // the last SetMembers or SetBridges listed the peer
+	left         time.Time // when it last stopped being a member or lost its link
+	up           bool      // its link is up or, for a remote process, its region is reachable
+	// draining is set if the peer's last frame said that it is about to stop.
 	draining   bool
-	everLinked bool     // its link was up once
-	generation uint64   // counts the links; what began on another one has no business here
-	wire       uint64   // the version of its frames
-	bulletin   bulletin // as it told last
+	everLinked bool     // its link has been up at least once
+	generation uint64   // changes when the link comes up or goes down, to invalidate work begun on an earlier link
+	wire       uint64   // wire version of the link
+	bulletin   bulletin // its latest announcements
 
 	out outbox
 	in  inbox
 
-	owns       slotSet // slots that its site is among the owners of
-	shared     slotSet // of these, those that this node owns, too
-	handedOver slotSet // slots in handover of which it has what this node has
+	owns       slotSet // slots that its site owns
+	shared     slotSet // slots that both it and this node own or, for a remote process, lead
+	handedOver slotSet // slots in handover whose data it has received from this node
 
-	heard        time.Time // when the last frame came
-	progressAt   time.Time // of a bridge: when it acknowledged more, or bytes came of a frame that is not whole yet
-	exchanged    time.Time // when the last frame with items came or went
-	heartbeatAt  time.Time // when the next clock is to be sent
-	clock        uint64    // the last one sent
-	clockAt      time.Time // when
-	unechoed     time.Time // when the first clock since the last echo was sent; zero if none was
-	echo         uint64    // the peer's clock that is to be echoed; 0 if none
+	heard        time.Time // when the last frame arrived
+	progressAt   time.Time // remote bridge only: when it last acknowledged a new frame or sent part of one
+	exchanged    time.Time // when a frame with items was last sent or received
+	heartbeatAt  time.Time // when the next heartbeat is due
+	clock        uint64    // clock value of the last heartbeat sent
+	clockAt      time.Time // when that heartbeat was sent
+	unechoed     time.Time // when the first heartbeat since the last echo was sent; zero if there was none
+	echo         uint64    // the peer's clock value that must be echoed, or 0
 	roundTrip    time.Duration
-	reloads      int          // fetches that wait for a file of this node's own
-	wallClock    clockReading // of the peer's clock
-	clockStepped bool         // that was set since it agreed with another one, as the peer says
-	uptime       int64        // ms that this process had run when the link came up
-	uptimeLead   int64        // ms that the peer had run longer by then: it finds the same number, with the other sign
+	reloads      int          // number of its fetches that are waiting for this node's local store
+	wallClock    clockReading // last reading of the peer's clock
+	clockStepped bool         // the peer reports that its clock has stepped since it last agreed with another
+	uptime       int64        // this process's uptime in ms when the link came up
+	uptimeLead   int64        // the peer's uptime minus this process's, in ms; the peer computes the exact negative
 
 	repair
 	outage
@@ -55,31 +61,31 @@ type peer struct {
 	counters Counters
 	lastErr  string
 
-	// What belongs to the caller of Receive, who is one at a time; the mutex does not guard it.
+	// recv is scratch space for Receive. It needs no lock, because Receive handles only one frame of a peer at a time.
 	recv struct {
 		header        header
 		assemblies    [laneCount]assembly
 		held          []func(uint64)
 		rejected      []rejectedItem
 		rejections    []rejection
-		slots         []int      // of the items that Carts hold
-		states        [][16]byte // whole carts among them, held or not
-		rejectedSlots []int      // slots of those that they do not, and that no whole state is to follow
+		slots         []int      // slots of the payloads that Carts accepted
+		states        [][16]byte // ids of the whole carts received, accepted or not
+		rejectedSlots []int      // slots of the rejected payloads that no whole state will replace
 	}
 }
 
-// stays reports whether the peer can be counted on to hold something: its link is up, and it is not about to
-// leave.
+// available reports whether the peer can count as a holder: its link is up and it is not draining.
 func (p *peer) available() bool { return p.up && !p.draining }
 
-// find returns where the peer of a start id is among peers, or would be.
+// find searches the sorted peers for a start id. It returns the peer's index or insertion point, and whether it was
+// found.
 func find(peers []*peer, start uint64) (int, bool) {
 	return slices.BinarySearchFunc(peers, start, func(p *peer, start uint64) int { return cmp.Compare(p.start, start) })
 }
 
 func byStart(a, b *peer) int { return cmp.Compare(a.start, b.start) }
 
-// peer returns the peer of the region that has a start id, or nil.
+// peerLocked returns the peer in this region with the given start id, or nil.
 func (c *Core) peerLocked(start uint64) *peer {
 	if i, found := find(c.peers, start); found {
 		return c.peers[i]
@@ -87,7 +93,7 @@ func (c *Core) peerLocked(start uint64) *peer {
 	return nil
 }
 
-// linked returns the peer of a start id, of whatever region, if its link is up, or nil.
+// linkedLocked returns the local peer or remote bridge with the given start id if its link is up, or else nil.
 func (c *Core) linkedLocked(start uint64) *peer {
 	for _, peers := range c.linkPeersLocked() {
 		if i, found := find(peers, start); found && peers[i].up {
@@ -97,10 +103,11 @@ func (c *Core) linkedLocked(start uint64) *peer {
 	return nil
 }
 
-// linkPeers returns the peers of the region and the remote bridges.
+// linkPeersLocked returns all peers that can have a link with this node: those in this region, and the remote bridges.
 func (c *Core) linkPeersLocked() [2][]*peer { return [2][]*peer{c.peers, c.remoteBridges} }
 
-// meet returns the peer of a start id, which is a new one that m tells of if it was not known.
+// ensurePeerLocked returns the peer with m's start id, creating it if necessary. A member of another region is added as
+// a remote bridge.
 func (c *Core) ensurePeerLocked(m Member) *peer {
 	peers, remoteBridge := &c.peers, m.Region != c.o.Self.Region
 	if remoteBridge {
@@ -118,7 +125,7 @@ func (c *Core) ensurePeerLocked(m Member) *peer {
 	return (*peers)[i]
 }
 
-// SetMembers tells which processes of the region are alive. This one may be among them.
+// SetMembers sets the live processes of this region. The list may include this process.
 func (c *Core) SetMembers(members []Member) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -128,10 +135,11 @@ func (c *Core) SetMembers(members []Member) {
 		}
 	}
 	noteMembers(c.peers, members, c.o.Now())
-	c.updatePlacementLocked() // a zone may have changed
+	c.updatePlacementLocked() // a member's zone may have changed
 }
 
-// noteMembers notes which peers are members.
+// noteMembers sets each peer's member flag according to members, and records the departure time of peers that are no
+// longer listed.
 func noteMembers(peers []*peer, members []Member, now time.Time) {
 	for _, p := range peers {
 		is := slices.ContainsFunc(members, func(m Member) bool { return m.Start == p.start })
@@ -142,9 +150,9 @@ func noteMembers(peers []*peer, members []Member, now time.Time) {
 	}
 }
 
-// SetBridges tells whether this node is a bridge, and which bridges of other regions there are. Only a bridge has
-// links with these: the caller closes those that are up when it ceases to be one. A remote bridge owns
-// and holds nothing here; its link carries adverts and envelopes.
+// SetBridges sets whether this node is a bridge, and lists the bridges of the remote regions. Only a bridge may link
+// with them, so the caller must close those links when this node stops being one. A remote bridge neither owns slots
+// nor counts as a holder in this region. Its link carries adverts and envelopes.
 func (c *Core) SetBridges(bridge bool, remoteBridges []Member) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -157,9 +165,10 @@ func (c *Core) SetBridges(bridge bool, remoteBridges []Member) {
 
 var errNoBridge = errors.New("gossip: cannot link with another region: this node is not a bridge")
 
-// Up tells that there is a link with a peer, which speaks a version of the frames. It carries, in order
-// if at all, what Next returns here to Receive there and the other way round, until Down is called
-// here and there; nothing of it comes after that. If the peer was up, its former link is down.
+// Up reports a new link with the peer m that uses the given wire version. It replaces any existing link with that peer.
+//
+// The link must carry the frames from each side's [Core.Next] to the other side's [Core.Receive]. It may lose frames,
+// but must not reorder them or deliver any after [Core.Down] has been called.
 func (c *Core) Up(m Member, wire uint64) error {
 	if m.Start == c.o.Self.Start {
 		return errors.New("gossip: a node cannot link with itself")
@@ -181,7 +190,7 @@ func (c *Core) Up(m Member, wire uint64) error {
 		finished = c.linkDownLocked(p, errors.New("gossip: another link came up"))
 	}
 	now := c.o.Now()
-	p.up = true // that it drains, it goes on to do
+	p.up = true // p.draining is kept: a draining peer is still draining on a new link
 	p.generation++
 	p.wire, p.uptime = wire, now.Sub(c.began).Milliseconds()
 	p.in = inbox{}
@@ -208,7 +217,7 @@ func (c *Core) Up(m Member, wire uint64) error {
 	return nil
 }
 
-// Down tells that the link with a peer is gone, and why.
+// Down reports that the link with a peer has closed. The reason, which may be nil, is shown in [LinkStatus].
 func (c *Core) Down(start uint64, reason error) {
 	c.mu.Lock()
 	p := c.linkedLocked(start)
@@ -221,7 +230,8 @@ func (c *Core) Down(start uint64, reason error) {
 	finished.notify()
 }
 
-// down returns the fetches that are over by it. The mutex is held.
+// linkDownLocked handles the loss of the link with p. It returns the fetches that end as a result, which the caller
+// must notify after unlocking.
 func (c *Core) linkDownLocked(p *peer, reason error) finishedFetches {
 	p.up = false
 	p.generation++
@@ -240,13 +250,14 @@ func (c *Core) linkDownLocked(p *peer, reason error) finishedFetches {
 	return c.dropFromFetchesLocked(p)
 }
 
-// lost tells that a peer cannot be counted on any more. The mutex is held.
+// reportLostLocked queues a job that calls Carts.Lost, because p no longer counts as a holder.
 func (c *Core) reportLostLocked(p *peer) {
 	c.o.Spawn(p.start, func(context.Context) { c.o.Carts.Lost(p.start) })
 }
 
-// stale reports whether the peer owes a sign of life, in either direction, for too long. Between regions that
-// may stand behind much else, and a link that moves is alive.
+// stale reports whether the link should be closed because a frame, echo or acknowledgement from the peer is more than
+// deadAfter overdue. This detects a failure in either direction. Between regions, the response may be queued behind
+// other data, so a link that still makes progress is not stale.
 func (p *peer) stale(now time.Time) bool {
 	since := p.heard
 	if !p.unechoed.IsZero() && p.unechoed.Before(since) {
@@ -258,7 +269,8 @@ func (p *peer) stale(now time.Time) bool {
 	return now.Sub(since) > deadAfter && now.Sub(p.progressAt) > deadAfter
 }
 
-// forgetPeers returns the peers but those that left long ago.
+// forgetPeersLocked removes the peers that have been neither members nor linked for forgetAfter, and returns the
+// remaining ones.
 func (c *Core) forgetPeersLocked(peers []*peer, now time.Time) []*peer {
 	return slices.DeleteFunc(peers, func(p *peer) bool {
 		if p.up || p.member || now.Sub(p.left) < forgetAfter {
@@ -269,7 +281,7 @@ func (c *Core) forgetPeersLocked(peers []*peer, now time.Time) []*peer {
 	})
 }
 
-// Peers returns how many peers can be counted on to hold something: those with a link that do not drain.
+// Peers returns the number of peers in this region that can hold a change: those that are linked and not draining.
 func (c *Core) Peers() (n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -281,8 +293,8 @@ func (c *Core) Peers() (n int) {
 	return n
 }
 
-// Alive reports whether the process of a start id is this one, or a peer that can be counted on, or one of another
-// region that can be reached.
+// Alive reports whether the process with the start id holder still counts as a holder. That is true of this process, of
+// a linked peer that is not draining, and of a reachable process in a remote region.
 func (c *Core) Alive(holder uint64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -9,35 +9,38 @@ import (
 	"cartd/internal/base/slots"
 )
 
-// replaceAfter is how long a site keeps its slots after its process was lost without a word, so that one that
-// restarts finds them where they were.
+// replaceAfter is how long a site keeps its slots after its process disappears without draining. A process that
+// restarts within this time finds its slots unchanged.
 const replaceAfter = 30 * time.Second
 
-// site is where a process of the region runs: its gossip address. A process that restarts there owns what the one
-// before it owned.
+// site is a gossip address that can own slots. A process that restarts at the same address inherits its predecessor's
+// slots.
 type site struct {
 	addr  string
 	zone  string
-	hash  uint64 // of addr
-	score uint64 // for the slot that is being ranked
-	peer  *peer  // the process; nil if it is this one
+	hash  uint64 // hashAddr(addr)
+	score uint64 // score for the slot that rank is currently sorting by
+	peer  *peer  // the process at the site; nil for this process, or for a remote site that has none
 }
 
 func newSite(m Member, p *peer) site {
 	return site{addr: m.GossipAddr, zone: m.Zone, hash: hashAddr(m.GossipAddr), peer: p}
 }
 
-// hashAddr returns the hash of a gossip address. Those of similar addresses are unlike each other.
+// hashAddr hashes a gossip address. The result is mixed, so that similar addresses get unrelated hashes.
 func hashAddr(addr string) uint64 {
 	h := fnv.New64a()
-	_, _ = h.Write([]byte(addr)) // it never fails
+	_, _ = h.Write([]byte(addr)) // hash writes never fail
 	return mix(h.Sum64())
 }
 
-// rank orders sites by how much they are to own a slot, by rendezvous hashing: a site that comes or goes moves
-// only those slots that it wins or loses. The best of each zone go before all others, so that the first few are in
-// as many zones as there are; a site without a zone is in one of its own. Every node of a region finds the
-// same order. See Thaler and Ravishankar, A Name-Based Mapping Scheme for Rendezvous, 1996.
+// rank sorts sites by their preference for a slot, using rendezvous hashing. Adding or removing a site therefore moves
+// only the slots that it wins or loses, and every node computes the same order.
+//
+// The best site of each zone comes before all other sites, so that the owners span as many zones as possible. A site
+// without a zone counts as its own zone.
+//
+// See Thaler and Ravishankar, A Name-Based Mapping Scheme for Rendezvous, 1996.
 func rank(slot int, sites []site) {
 	for i := range sites {
 		sites[i].score = mix(sites[i].hash ^ mix(uint64(slot)))
@@ -58,8 +61,8 @@ func rank(slot int, sites []site) {
 	copy(sites[n:], others)
 }
 
-// mix is the finaliser of splitmix64, by Steele, Lea and Flood: a bijection in which every bit of the
-// argument changes about half of the bits of the result.
+// mix is the finalizer of splitmix64, by Steele, Lea and Flood. It is a bijection in which each input bit affects about
+// half of the output bits.
 func mix(x uint64) uint64 {
 	x += 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
@@ -67,29 +70,30 @@ func mix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// placement is which sites own each slot, and what of them is alive.
+// placement records which sites own each slot, and this node's position among the live owners.
 type placement struct {
-	sites   []site    // by address
-	copies  int       // owners of a slot
-	owners  []uint16  // of each slot so many indices of sites, the best first
-	expires time.Time // when a site that was lost is out; zero if none was
+	sites   []site    // sorted by address
+	copies  int       // number of owners per slot
+	owners  []uint16  // for each slot, copies indices into sites, in rank order
+	expires time.Time // earliest time at which a lost site gives up its slots; zero if none is lost
 
 	own   slotSet       // slots that this node owns
-	lead  slotSet       // of these, those whose first live owner it is
-	ranks [Slots]uint16 // of this node among the live owners; for a slot that it does not own, their number
-	homes []uint16      // slots whose first live owner this node is
-	short int           // slots with no more live owners than nodes may fail at once
+	lead  slotSet       // slots of which this node is the first live owner
+	ranks [Slots]uint16 // this node's rank among each slot's live owners; their number if it is not an owner
+	homes []uint16      // the slots in lead, as a list
+	short int           // number of slots with too few live owners for a write quorum
 }
 
-// of returns the owners of a slot, as indices of sites.
+// of returns the owners of a slot in rank order, as indices into at.sites.
 func (at *placement) of(slot int) []uint16 { return at.owners[slot*at.copies : (slot+1)*at.copies] }
 
-// choose finds the owners of all slots: the first ones in the order of rank.
+// choose computes the owners of every slot. They are the first sites in the order that rank gives, up to replicas of
+// them.
 func (at *placement) choose(replicas int) {
 	at.copies = min(replicas, len(at.sites))
 	at.owners = slices.Grow(at.owners[:0], Slots*at.copies)[:Slots*at.copies]
 	zoneOf, zones := zonesOf(at.sites)
-	best := make([]int, zones) // the site of each zone
+	best := make([]int, zones) // index of the highest-scoring site in each zone
 	s := make(scores, len(at.sites))
 	for slot := range Slots {
 		seed := mix(uint64(slot))
@@ -118,13 +122,13 @@ func (at *placement) choose(replicas int) {
 	}
 }
 
-// scores are those of sites, which are in the order of their addresses, for one slot.
+// scores holds each site's rendezvous hashing score for one slot, indexed like placement.sites.
 type scores []uint64
 
 func (s scores) beats(i, j int) bool { return s[i] > s[j] || s[i] == s[j] && i < j }
 
-// insert puts a site among the first n of best, which are in order, if there is room or it beats one of them. It
-// returns how many there are then.
+// insert adds the site index candidate to best[:n], which is sorted by descending score, and returns the new length. If
+// best is full, the lowest-scoring site is dropped, which may be the candidate.
 func (s scores) insert(best []uint16, n, candidate int) int {
 	if n < len(best) {
 		n++
@@ -139,7 +143,8 @@ func (s scores) insert(best []uint16, n, candidate int) int {
 	return n
 }
 
-// zonesOf numbers the zones of sites. A site without one is in one of its own.
+// zonesOf numbers the zones from 0, and returns each site's zone number and the number of zones. A site without a zone
+// counts as its own zone.
 func zonesOf(sites []site) (zoneOf []int, zones int) {
 	zoneOf = make([]int, len(sites))
 	numbers := make(map[string]int)
@@ -155,14 +160,14 @@ func zonesOf(sites []site) (zoneOf []int, zones int) {
 	return zoneOf, zones
 }
 
-// presence is how much there is of a process: the more, the greater.
+// presence ranks the evidence that a peer is alive. A greater value is stronger evidence.
 type presence int
 
 const (
-	absent       presence = iota // it left, or was lost long ago
-	recentlyLost                 // it was lost just now
-	memberOnly                   // it is a member
-	linkUp                       // its link is up
+	absent       presence = iota // gone for at least replaceAfter
+	recentlyLost                 // gone for less than replaceAfter
+	memberOnly                   // a member without a link
+	linkUp                       // linked
 )
 
 func (p *peer) presence(now time.Time) presence {
@@ -177,11 +182,11 @@ func (p *peer) presence(now time.Time) presence {
 	return absent
 }
 
-// leaves reports whether the peer said that it is about to leave.
+// leaving reports whether the peer has announced that it is draining, in a frame or through gossip.
 func (p *peer) leaving() bool { return p.draining || p.info.State == Draining }
 
-// currentSites returns the sites that are to own slots, by address, and when one of them that was lost is to do so
-// no more. The mutex is held.
+// currentSitesLocked returns the sites that should own slots now, sorted by address. expires is the earliest time at
+// which a lost site must be removed, or zero if none is lost.
 func (c *Core) currentSitesLocked() (sites []site, expires time.Time) {
 	now := c.o.Now()
 	if !c.draining {
@@ -199,8 +204,8 @@ func (c *Core) currentSitesLocked() (sites []site, expires time.Time) {
 		for n < len(peers) && peers[n].info.GossipAddr == peers[0].info.GossipAddr {
 			n++
 		}
-		// Whoever is there now stands for those that were there before, and whoever left did so for those, too: they
-		// may be members still.
+		// Several processes at one address may still be members. The most recent one represents the site, so if it is
+		// draining, its predecessors do not keep the site alive.
 		here := peers[:n]
 		peers = peers[n:]
 		if here[0].leaving() {
@@ -222,8 +227,8 @@ func (c *Core) currentSitesLocked() (sites []site, expires time.Time) {
 	return sites, expires
 }
 
-// updatePlacement finds out anew which slots this node and the peers own, since a process came, went or changed. The
-// mutex is held.
+// updatePlacementLocked recomputes the slots that this node and its peers own. Call it whenever a process joins, leaves
+// or changes state.
 func (c *Core) updatePlacementLocked() {
 	at := &c.placement
 	sites, expires := c.currentSitesLocked()
@@ -269,7 +274,7 @@ func (c *Core) updatePlacementLocked() {
 	c.advertiseAt = c.o.Now()
 }
 
-// Home returns a slot whose first live owner is this node, drawn at random, or -1 where there is none.
+// Home returns a random slot of which this node is the first live owner, or -1 if there is none.
 func (c *Core) Home() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -280,15 +285,15 @@ func (c *Core) Home() int {
 	return int(homes[c.o.Rand.IntN(len(homes))])
 }
 
-// Rank returns the place of this node among the live owners of a cart: 0 for the first. For a node that is none
-// it is their number.
+// Rank returns this node's position among the live owners of a cart, starting at 0. If this node is not an owner, Rank
+// returns the number of live owners.
 func (c *Core) Rank(id [16]byte) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return int(c.placement.ranks[slots.Of(id)])
 }
 
-// spares returns the peers that stay and own a slot not, in the order in which they would. The mutex is held.
+// sparesLocked returns the available peers that do not own a slot, in rendezvous hashing order for that slot.
 func (c *Core) sparesLocked(slot int) []site {
 	var spares []site
 	for _, p := range c.peers {
@@ -300,7 +305,7 @@ func (c *Core) sparesLocked(slot int) []site {
 	return spares
 }
 
-// ownsSlot reports whether this node owns a slot.
+// ownsSlot reports whether this node owns the slot.
 func (c *Core) ownsSlot(slot int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// ranked returns the addresses in the order of a slot.
+// ranked returns the sites' addresses in rank order for a slot.
 func ranked(slot int, sites []site) []string {
 	sites = slices.Clone(sites)
 	rank(slot, sites)
@@ -24,7 +24,7 @@ func addresses(sites []site) []string {
 	return addrs
 }
 
-// someSites returns sites in the order of their addresses.
+// someSites returns n sites, sorted by address and spread over the given number of zones.
 func someSites(n, zones int) []site {
 	sites := make([]site, n)
 	for i := range sites {
@@ -48,7 +48,7 @@ func TestRankDoesNotDependOnTheOrder(t *testing.T) {
 	}
 }
 
-// The ranking is part of the protocol: nodes of different versions have to agree on it.
+// The ranking is part of the protocol, so it must be the same in all releases.
 func TestRankIsStableAcrossReleases(t *testing.T) {
 	var sites []site
 	for _, m := range []Member{
@@ -119,7 +119,7 @@ func TestOwnersAreSpreadEvenly(t *testing.T) {
 	}
 }
 
-// A site that comes or goes moves only those slots that it wins or loses.
+// Adding or removing a site moves only the slots that it wins or loses.
 func TestNewSiteMovesOnlySlotsItWins(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		n := rapid.IntRange(3, 20).Draw(r, "sites")

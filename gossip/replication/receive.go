@@ -9,14 +9,14 @@ import (
 	"cartd/internal/base/slots"
 )
 
-// errDown is the answer to a frame for which there is no link.
+// errDown is returned by Receive for a frame from a peer whose link is not up.
 var errDown = errors.New("gossip: the link is down")
 
-// maxTodo is how many bytes of a peer's questions wait for their job.
+// maxQueuedBytes limits the size of a peer's repair messages and remote fetches that wait to be processed in jobs.
 const maxQueuedBytes = 8 << 20
 
-// Receive takes a frame that a peer sent. It may be called for one frame of a peer at a time. After an
-// error the link is to be closed. The frame is not kept.
+// Receive processes a frame from the peer with the given start id. Calls for the same peer must not overlap. If Receive
+// returns an error, the caller must close the link. It does not retain frame.
 func (c *Core) Receive(start uint64, frame []byte) error {
 	c.mu.Lock()
 	p := c.linkedLocked(start)
@@ -67,7 +67,8 @@ func (c *Core) Receive(start uint64, frame []byte) error {
 	return nil
 }
 
-// Receiving tells that bytes of a frame have come from a bridge of another region, and more are to come.
+// Receiving reports that part of a frame has arrived from a remote bridge. This keeps a slow link from being considered
+// stale while it transfers a large frame.
 func (c *Core) Receiving(start uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -76,8 +77,9 @@ func (c *Core) Receiving(start uint64) {
 	}
 }
 
-// takeHeader takes all of a frame but its items. What is to be called lies in p.reading then. It
-// reports whether the frame has items that did not come before. The mutex is held.
+// handleHeaderLocked decodes and processes a frame's header. It reports whether the frame is the next in sequence, so
+// that its items must be processed. It leaves the callbacks of acknowledged items in p.recv.held, for the caller to
+// invoke after unlocking.
 func (c *Core) handleHeaderLocked(p *peer, r *reader, size int) (fresh bool, err error) {
 	h := &p.recv.header
 	p.recv.held = p.recv.held[:0]
@@ -129,7 +131,7 @@ func (c *Core) handleClockLocked(p *peer, h *header, now time.Time) {
 	if h.clock != 0 {
 		p.echo = h.clock
 		p.wallClock = clockReading{clock: time.UnixMilli(int64(h.clock)).Add(p.roundTrip / 2), at: now}
-		// An earlier version takes its clock for the wrong one itself, where that is in doubt.
+		// In a tie, a node with wire version 1 considers its own clock the wrong one, so treat that clock as stepped.
 		p.clockStepped, p.uptimeLead = h.clockStepped || p.wire < 2, int64(min(h.uptime, maxUptime))-p.uptime
 		if !p.remoteBridge {
 			c.compareClockLocked(p.wallClock, now)
@@ -137,7 +139,8 @@ func (c *Core) handleClockLocked(p *peer, h *header, now time.Time) {
 	}
 }
 
-// takeDraining notes whether the peer is about to leave.
+// handleDrainingLocked applies the header's draining flag. If it has changed for a peer in this region, placement is
+// recomputed.
 func (c *Core) handleDrainingLocked(p *peer, h *header) {
 	if p.draining == h.draining {
 		return
@@ -152,7 +155,8 @@ func (c *Core) handleDrainingLocked(p *peer, h *header) {
 	}
 }
 
-// takeAck takes what an acknowledgement says of the items that were sent.
+// handleAckLocked processes a header's acknowledgement. It collects the callbacks of accepted items in p.recv.held, and
+// follows up on rejected items by pushing the whole cart or scheduling repair.
 func (c *Core) handleAckLocked(p *peer, h *header) {
 	if h.ack <= p.out.acked() {
 		return
@@ -162,7 +166,7 @@ func (c *Core) handleAckLocked(p *peer, h *header) {
 	}
 	p.recv.held, p.recv.rejected = p.out.ack(h, p.recv.held, p.recv.rejected[:0])
 	if !p.available() {
-		p.recv.held = p.recv.held[:0] // what it holds, it takes with it
+		p.recv.held = p.recv.held[:0] // a draining peer does not count as a holder
 	}
 	for _, r := range p.recv.rejected {
 		p.counters.RefusedByPeer++
@@ -173,7 +177,7 @@ func (c *Core) handleAckLocked(p *peer, h *header) {
 		switch {
 		case r.kind == kindDelta && r.needsState:
 			c.queuePushLocked(p, r.id)
-		case r.kind != kindState: // which is left to a later session
+		case r.kind != kindState: // a rejected state is left to a later session
 			c.markNeedsSyncLocked(p, "the peer rejected a change")
 		}
 		p.noteRejectedByPeer(slots.Of(r.id))
@@ -184,8 +188,8 @@ func (c *Core) handleAckLocked(p *peer, h *header) {
 	}
 }
 
-// takeItems hands the items of a frame on to Carts. What of it was refused lies in p.reading then. It
-// returns the items that are left to do.
+// handleItems decodes the items of a frame, passes payloads to Carts and records rejections in p.recv. It returns the
+// repair messages and fetch responses, which the caller must pass to dispatchLocked.
 func (c *Core) handleItems(p *peer, r *reader) (todo []item, err error) {
 	p.recv.rejections = p.recv.rejections[:0]
 	p.recv.slots, p.recv.states, p.recv.rejectedSlots = p.recv.slots[:0], p.recv.states[:0], p.recv.rejectedSlots[:0]
@@ -252,12 +256,14 @@ func (c *Core) handleItems(p *peer, r *reader) (todo []item, err error) {
 	return todo, r.Err()
 }
 
-// refuse notes that an item of the frame that is being read is not held.
+// reject records that the item at index in the current frame was rejected.
 func (p *peer) reject(index int, needsState bool) {
 	p.recv.rejections = append(p.recv.rejections, rejection{p.recv.header.seq, index, needsState})
 }
 
-// dispatch takes the answers to fetches among the items, and gives the others to a job. The mutex is held.
+// dispatchLocked processes the fetch responses among items immediately, and queues a job for the other items. If too
+// much is already queued, it drops those items and abandons the repair sessions with p. It returns the fetches that
+// have ended.
 func (c *Core) dispatchLocked(p *peer, items []item) (finished finishedFetches) {
 	size := 0
 	queued := items[:0]
@@ -280,7 +286,7 @@ func (c *Core) dispatchLocked(p *peer, items []item) (finished finishedFetches) 
 	}
 	p.queued += size
 	link, queue := p.generation, p.start
-	if queued[0].kind == kindFetch { // from another region, so alone; it does not wait while states are loaded
+	if queued[0].kind == kindFetch { // a remote fetch is dispatched alone, and must not wait for repair to load states
 		queue = ^p.start
 	}
 	c.o.Spawn(queue, func(ctx context.Context) {
@@ -296,7 +302,8 @@ func (c *Core) dispatchLocked(p *peer, items []item) (finished finishedFetches) 
 	return finished
 }
 
-// isCurrent reports whether a link is the present one of a peer.
+// isCurrent reports whether p.generation still equals link, which means that the link has not changed since that value
+// was read.
 func (c *Core) isCurrent(p *peer, link uint64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -7,53 +7,55 @@ import (
 )
 
 const (
-	advertiseEvery = 10 * time.Second // a bridge, unless something changed: a link loses no advert but where it overflows
-	settleFor      = 10 * time.Second // after a loss, until those who compare have done so
+	advertiseEvery = 10 * time.Second // interval between adverts if nothing changes; a link loses adverts only on overflow
+	settleFor      = 10 * time.Second // time allowed after a possible loss for the slots' leaders to finish repair
 
-	maxRoutes = 8 // to a region: more than there are bridges while they change
+	maxRoutes = 8 // routes per region; exceeds maxBridges because old and new bridges overlap
 )
 
-// region is another region, as this node knows it.
+// region holds this node's state for a remote region.
 type region struct {
 	name       string
 	hash       uint64
-	routes     []route   // to it, the best first; none while it cannot be reached
-	via        *peer     // of the first one, when it was looked at last; or nil
-	since      time.Time // when it became reachable, or ceased to be
-	advertised bool      // this node told its own region that it reaches it
+	routes     []route   // routes to the region, best first; empty while it is unreachable
+	via        *peer     // next hop of the selected route, or nil
+	since      time.Time // when the region last became reachable or unreachable
+	advertised bool      // this node's last advert to its peers offered a route to the region
 
-	// losses counts how often something may have been lost on this node's own links with the region.
+	// losses counts the possible losses of data on this node's own links to the region.
 	losses    uint64
-	settlesAt time.Time // until then, this node does not know whether its region lacks something of it
+	settlesAt time.Time // until then, this node assumes that its own region may be behind this one
 
 	regionState
 	reviewAt    time.Time
-	behind      bool    // this node may lack something of it, as it told its peers
-	peersBehind []*peer // those that told so
+	behind      bool    // this node may be missing changes from the region, as advertised to its peers
+	peersBehind []*peer // peers that have advertised being behind the region
 
-	roster    roster    // as the first route told last
-	wire      uint64    // likewise, or as anybody told before there was one; 0 if nobody did
-	bulletin  bulletin  // likewise
-	placement placement // the sites and the owners of slots there
-	remotes   []*peer   // the processes there, by start id
-	past      Counters  // of those that were there before
-	holders   int       // how many of them are to hold a change
+	roster    roster    // as last advertised on the selected route
+	wire      uint64    // the region's wire version, from the selected route or, before that, any advert; 0 if unknown
+	bulletin  bulletin  // the region's announcements, from the same sources as wire
+	placement placement // the region's sites and slot owners
+	remotes   []*peer   // the region's processes, sorted by start id
+	past      Counters  // sum of the counters of its former processes
+	holders   int       // number of its processes that can hold a change
 
 	traffic Crossings
 }
 
-// regionHash stands for the name of a region.
+// regionHash returns the hash that identifies a region in envelopes and congestion notices.
 func regionHash(name string) uint64 { return hashAddr(name) }
 
-// reachable reports whether there is a route.
+// reachable reports whether this node has a route to the region.
 func (r *region) reachable() bool { return len(r.routes) > 0 }
 
-// divided reports whether this node has links with bridges of the region that know nothing of each other.
+// divided reports whether this node is linked with bridges of the region whose rosters have no process in common.
+// Either the region is partitioned, or two regions use the same name.
 func (r *region) divided() bool {
 	return slices.ContainsFunc(r.routes, func(w route) bool { return w.via.remoteBridge && w.advert.roster.disjoint(r.roster) })
 }
 
-// link returns this node's own link with the region, or nil.
+// link returns the remote bridge through which this node reaches the region directly. It returns nil if the region is
+// unreachable or is reached through a local peer.
 func (r *region) link() *peer {
 	if len(r.routes) > 0 && r.routes[0].via.remoteBridge {
 		return r.routes[0].via
@@ -61,7 +63,7 @@ func (r *region) link() *peer {
 	return nil
 }
 
-// region returns another region by its hash, or nil.
+// regionLocked returns the remote region with the given hash, or nil.
 func (c *Core) regionLocked(hash uint64) *region {
 	for _, r := range c.regions {
 		if r.hash == hash {
@@ -71,8 +73,8 @@ func (c *Core) regionLocked(hash uint64) *region {
 	return nil
 }
 
-// meetRegion returns another region by its name, which may be a new one. It is nil where there are so many that no
-// more are told apart. The mutex is held.
+// ensureRegionLocked returns the remote region with the given name, adding it if necessary. It returns nil if the
+// region is new and the limit of maxRegions has been reached.
 func (c *Core) ensureRegionLocked(name string) *region {
 	if r := c.regionLocked(regionHash(name)); r != nil || !c.reserveRegionLocked() {
 		return r
@@ -83,18 +85,18 @@ func (c *Core) ensureRegionLocked(name string) *region {
 	return r
 }
 
-// ReachesAll reports whether every other region can be asked that is not forgotten.
+// ReachesAll reports whether all known remote regions are reachable, ignoring forgotten ones.
 func (c *Core) ReachesAll() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return !slices.ContainsFunc(c.regions, func(r *region) bool { return !r.forgotten() && !r.reachable() })
 }
 
-// missesRegions reports whether there are other regions, and this node has heard of none yet. The mutex is held.
+// noRegionKnownYetLocked reports whether remote regions are expected but this node has not yet learned of any.
 func (c *Core) noRegionKnownYetLocked() bool { return c.o.ExpectsRegions && len(c.regions) == 0 }
 
-// Regions returns how many there are that are not forgotten, this one included. Where others are expected, that is at least 2
-// before any was heard of, unless an earlier process had forgotten all of them.
+// Regions returns the number of regions, including this one and excluding forgotten ones. If remote regions are
+// expected but none is known yet, it returns 2, unless an earlier process had forgotten all of them.
 func (c *Core) Regions() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -8,48 +8,49 @@ import (
 	"cartd/internal/base/pack"
 )
 
-// Bounds of what is told of regions.
+// Limits on the contents of adverts.
 const (
 	maxRegions  = 64
-	maxSites    = 1024 // of a region, those of processes that own nothing included
-	maxReplicas = 64   // owners of a cart
+	maxSites    = 1024 // roster entries per region, including processes that own no slots
+	maxReplicas = 64   // owners per cart
 )
 
-// roster is what a region tells the others of itself: where its processes run, so that everybody finds out who owns
-// what there.
+// roster lists a region's sites and their processes. Other regions use it to compute which process owns each slot
+// there.
 type roster struct {
-	replicas int // owners of a cart
+	replicas int // owners per cart
 	sites    []rosterSite
 }
 
-// rosterSite is a site in a roster.
+// rosterSite is one entry of a roster.
 type rosterSite struct {
-	hash  uint64 // of its address; 0 of a process that owns nothing yet
+	hash  uint64 // hash of the site's address; 0 for a process that owns no slots yet
 	zone  string
-	start uint64 // of the process there; 0 if there is none just now
+	start uint64 // start id of the site's process; 0 if it has no live process
 }
 
-// advert is what a process tells of a region: of all others to its peers, and as a bridge of its own region to bridges of
-// others. Of their own region it tells its peers only its own bulletin.
+// advert is a message that describes a region. Every node sends its peers an advert for each remote region. A bridge
+// also sends remote bridges an advert for its own region, and partial ones for third regions. An advert to peers about
+// their own region carries only the sender's bulletin.
 type advert struct {
 	region string
-	// losses changes when something may have been lost on the way to the region.
+	// losses changes whenever data may have been lost on the sender's links to the region.
 	losses uint64
-	// roster has no sites where the region cannot be reached this way.
+	// roster has no sites if the sender does not offer a route to the region.
 	roster roster
 
-	// From wireRegionState on:
+	// The following three fields exist from wireRegionState on.
 	state  regionState
-	behind bool   // the process may lack something of the region
-	wire   uint64 // the greatest version that all its members know; 0 where that is not known
+	behind bool   // the sender may be missing changes from the region
+	wire   uint64 // highest wire version that all the region's members support; 0 if unknown
 
-	bulletin bulletin // from wireAnnouncements on
+	bulletin bulletin // exists from wireAnnouncements on
 }
 
-// wireRegionState is the version of the frames from which on adverts carry a regionState.
+// wireRegionState is the first wire version whose adverts carry a regionState.
 const wireRegionState = 2
 
-// forWire returns as much of the advert as a version of the frames has.
+// forWire returns a copy of the advert without the fields that the given wire version does not support.
 func (w *advert) forWire(wire uint64) *advert {
 	known := *w
 	if wire < wireAnnouncements {
@@ -80,9 +81,9 @@ func (w *advert) item() item {
 	return item{kind: kindAdvert, m: w.losses, body: b}
 }
 
-const minRosterSite = 3 // bytes of an encoded one
+const minRosterSite = 3 // minimum bytes in an encoded rosterSite
 
-// decodeAdvert reads what an item tells of a region. No process is in a roster twice.
+// decodeAdvert decodes and validates an item of kindAdvert. It rejects a roster that lists a process twice.
 func decodeAdvert(it *item) (advert, error) {
 	r := newReader(it.body)
 	w := advert{region: r.Text(MaxPlace), losses: it.m}
@@ -124,7 +125,7 @@ func (r roster) equal(other roster) bool {
 	return r.replicas == other.replicas && slices.Equal(r.sites, other.sites)
 }
 
-// disjoint reports whether two rosters have processes, and none in common.
+// disjoint reports whether both rosters list processes but have none in common.
 func (r roster) disjoint(other roster) bool {
 	occupied := func(s rosterSite) bool { return s.start != 0 }
 	shared := func(s rosterSite) bool {
@@ -133,7 +134,7 @@ func (r roster) disjoint(other roster) bool {
 	return slices.ContainsFunc(r.sites, occupied) && slices.ContainsFunc(other.sites, occupied) && !slices.ContainsFunc(r.sites, shared)
 }
 
-// roster returns that of this node's region, as this node knows it. The mutex is held.
+// rosterLocked builds the roster of this region from this node's view of its members.
 func (c *Core) rosterLocked() roster {
 	result := roster{replicas: c.o.Replicas}
 	listed := make(map[uint64]bool, len(c.placement.sites))
@@ -157,8 +158,8 @@ func (c *Core) rosterLocked() roster {
 	return result
 }
 
-// advertise tells the peers of this region what this node knows of the others, and bridges of these of this one. The
-// mutex is held.
+// advertiseLocked sends adverts if they are due. Peers in this region get one for each remote region, and remote
+// bridges also get one for this region.
 func (c *Core) advertiseLocked(now time.Time) {
 	for _, r := range c.regions {
 		c.reviewFillLocked(r, now)
@@ -174,12 +175,13 @@ func (c *Core) advertiseLocked(now time.Time) {
 	for _, r := range c.regions {
 		c.advertiseRegionLocked(r)
 	}
-	// This comes last, so that who has heard a peer knows all the regions that it does.
+	// Send the bulletin last, so that a peer that has received it also knows every region that this node knows.
 	own := advert{region: c.o.Self.Region, bulletin: c.bulletinWithLocked(nil)}
 	c.sendAdvertLocked(c.peers, &own, func(p *peer) bool { return p.wire >= wireAnnouncements })
 }
 
-// advertiseRegion tells all but a region itself of it. The mutex is held.
+// advertiseRegionLocked sends an advert for r to the peers in this region and to the bridges of third regions. The
+// advert offers a route only to peers, and only if this node has its own link to r.
 func (c *Core) advertiseRegionLocked(r *region) {
 	w := advert{region: r.name, losses: r.losses, state: r.regionState, behind: r.behind, wire: r.wire, bulletin: r.bulletin}
 	linked := r.link() != nil
@@ -192,7 +194,7 @@ func (c *Core) advertiseRegionLocked(r *region) {
 	c.sendAdvertLocked(c.remoteBridges, &w, func(p *peer) bool { return p.wire >= wireRegionState && p.info.Region != r.name })
 }
 
-// sendAdvert tells each peer that hears it as much as that understands. The mutex is held.
+// sendAdvertLocked sends w to each linked peer for which include returns true, encoded for that peer's wire version.
 func (c *Core) sendAdvertLocked(peers []*peer, w *advert, include func(*peer) bool) {
 	var encoded [MaxWire + 1][]byte
 	for _, p := range peers {
@@ -207,9 +209,9 @@ func (c *Core) sendAdvertLocked(peers []*peer, w *advert, include func(*peer) bo
 	}
 }
 
-// takeAdvert takes what a peer tells of a region. A bridge of another region is a route to its own alone.
+// handleAdvert processes an advert from p. A remote bridge may offer a route only to its own region.
 func (c *Core) handleAdvert(p *peer, it *item) {
-	w, _ := decodeAdvert(it) // it is valid
+	w, _ := decodeAdvert(it) // validated when the frame was read
 	isRoute := len(w.roster.sites) > 0
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -7,15 +7,17 @@ import (
 	"cartd/internal/base/slots"
 )
 
-// A region that is new, or was built again, is filled by repair, which takes as long as there are carts. Meanwhile a cart that
-// is not here may well exist. So the leader of a slot tells its region when the slot was compared with another region. Until
-// then every node asks there for a cart that it does not find, and where nobody answers it does not say that there is none.
-// A region that was filled once serves alone when it is cut off.
+// A new or rebuilt region is filled by repair, which takes time proportional to the number of carts. Until then, a cart
+// that is missing locally may still exist. The leader of each slot therefore notifies its region once the slot has been
+// compared with a remote region. Before that, a node that cannot find a cart asks the remote region, and does not
+// report the cart as nonexistent unless it gets a response. A region that has been filled once serves requests on its
+// own when it is cut off.
 
-// reviewEvery is how often a node looks how far its comparisons with a region are.
+// reviewEvery is the interval at which a node checks the progress of its repair with a remote region.
 const reviewEvery = 100 * time.Millisecond
 
-// reviewFill notes what this node has compared with a region. The mutex is held.
+// reviewFillLocked marks the slots that this node has finished comparing with r as filled, and updates r.behind. It
+// runs at most once per reviewEvery.
 func (c *Core) reviewFillLocked(r *region, now time.Time) {
 	if now.Before(r.reviewAt) {
 		return
@@ -39,7 +41,7 @@ func (c *Core) reviewFillLocked(r *region, now time.Time) {
 	}
 }
 
-// hearBehind notes whether a peer of this region may lack something of another one.
+// setPeerBehind records whether the local peer p may be missing changes from the region r.
 func (r *region) setPeerBehind(p *peer, behind bool) {
 	r.peersBehind = slices.DeleteFunc(r.peersBehind, func(known *peer) bool { return known == p || !known.up })
 	if behind {
@@ -47,20 +49,20 @@ func (r *region) setPeerBehind(p *peer, behind bool) {
 	}
 }
 
-// unfilled returns the slots of which a region may have carts that this one never got. One that was never reached is not
-// waited for. The mutex is held.
+// unfilledLocked returns the slots in which r may have carts that this region has never received. It returns none if r
+// has never been reached, so that such a region is not waited for.
 func (c *Core) unfilledLocked(r *region) slotSet {
 	if !r.reached {
 		return slotSet{}
 	}
-	if slices.ContainsFunc(c.peers, func(p *peer) bool { return p.up && p.wire < wireRegionState }) { // which does not tell of its slots
+	if slices.ContainsFunc(c.peers, func(p *peer) bool { return p.up && p.wire < wireRegionState }) { // such a peer does not report its filled slots
 		return c.placement.lead.without(&r.filled)
 	}
 	return allSlots.without(&r.filled)
 }
 
-// mayLack reports whether the leader of a slot in another region may have something of it that was lost on the way here. The
-// mutex is held.
+// mayBeBehindLocked reports whether this region may be missing changes in a slot from the region of leader, which is
+// the slot's remote leader.
 func (c *Core) mayBeBehindLocked(leader *peer, slot int) bool {
 	if leader.shared.has(slot) {
 		return leader.needsSync
@@ -69,8 +71,9 @@ func (c *Core) mayBeBehindLocked(leader *peer, slot int) bool {
 	return c.o.Now().Before(r.settlesAt) || slices.ContainsFunc(r.peersBehind, func(p *peer) bool { return p.up && p.owns.has(slot) })
 }
 
-// CaughtUp reports whether this node lacks nothing that any other has, but for what is under way: it is linked with all members
-// and with all regions that are not forgotten, and repair has brought what they had when the links came up.
+// CaughtUp reports whether this node has every change that any other node has, apart from changes in flight. That
+// requires links with all members, routes to all regions that are not forgotten, and a successful repair since those
+// links came up.
 func (c *Core) CaughtUp() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -79,7 +82,7 @@ func (c *Core) CaughtUp() bool {
 	return !c.noRegionKnownYetLocked() && !slices.ContainsFunc(c.peers, unsynced) && !slices.ContainsFunc(c.regions, ahead)
 }
 
-// caughtUpWith reports whether every slot was compared with a region since anything may have been lost. The mutex is held.
+// caughtUpWithLocked reports whether every slot has been compared with r since data may last have been lost.
 func (c *Core) caughtUpWithLocked(r *region) bool {
 	var compared slotSet
 	for _, p := range r.remotes {
@@ -87,7 +90,7 @@ func (c *Core) caughtUpWithLocked(r *region) bool {
 			compared = compared.or(&p.leads)
 		}
 	}
-	// For the slots that peers lead there is only their word, which lags behind a loss and behind a change of leaders.
+	// For slots that peers lead, this node relies on their adverts, which lag behind a loss or a change of leader.
 	now := c.o.Now()
 	unconfirmed := func(p *peer) bool {
 		return now.Sub(p.left) < settleFor || p.up && (now.Before(r.settlesAt) || p.wire < wireRegionState || slices.Contains(r.peersBehind, p))
@@ -95,13 +98,14 @@ func (c *Core) caughtUpWithLocked(r *region) bool {
 	return compared == allSlots && r.filled == allSlots && !slices.ContainsFunc(c.peers, unconfirmed)
 }
 
-// Filling is how far this region is in its first comparison with another one.
+// Filling describes the progress of this region's first comparison with a remote region.
 type Filling struct {
 	Region   string
-	Compared int // slots, of [Slots]
+	Compared int // number of slots compared so far, out of [Slots]
 }
 
-// Filling tells of the regions that this one was not wholly compared with yet, by name.
+// Filling returns the progress for each remote region with which this region has not yet compared all slots, sorted by
+// name.
 func (c *Core) Filling() (all []Filling) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -113,20 +117,21 @@ func (c *Core) Filling() (all []Filling) {
 	return all
 }
 
-// fillProgress is how far the sessions with a remote peer have filled this node. A slot does not wait for the end of a
-// session: it is filled when all of it was listed, and what was pulled of it has come, from whichever region.
+// fillProgress tracks which slots repair with a remote peer has filled on this node. A slot can be filled before its
+// session ends: it is enough that the whole slot was listed and that every pulled cart has arrived, from any region.
 type fillProgress struct {
-	complete  slotSet               // by their digests, the peer has nothing there that this node lacks
-	listed    slotSet               // this node has pulled all that it lacks there
-	uncertain slotSet               // it cannot tell what it lacks there
-	awaited   map[[16]byte]struct{} // carts that it has pulled
+	complete  slotSet               // slots whose digests show that the peer has nothing that this node is missing
+	listed    slotSet               // slots in which this node has requested every missing cart
+	uncertain slotSet               // slots in which this node cannot determine which carts are missing
+	awaited   map[[16]byte]struct{} // carts that were pulled but have not arrived
 }
 
-// noSession is the number under which the opener of a session, who alone sees the digests of both, sends the other
-// side the slots that are complete there, as those taken of a kindDigests. Earlier versions pass over it.
+// noSession is the session number of a kindDigests item that belongs to no session. Only a session's opener sees both
+// sides' digests, so it uses such an item to send the responder the slots that are already complete there, in place of
+// the uncompared slots. Earlier releases ignore the item.
 const noSession = 0
 
-// filledSlots returns the slots of which this node has every cart that the peer had.
+// filledSlots returns the slots in which this node has every cart that the peer had.
 func (g *fillProgress) filledSlots() slotSet {
 	open := g.uncertain
 	for id := range g.awaited {
@@ -136,7 +141,8 @@ func (g *fillProgress) filledSlots() slotSet {
 	return whole.or(&g.complete)
 }
 
-// await notes that this node lacks something of a cart that the peer has.
+// await records that this node needs a cart from the remote peer p, so the cart's slot is not filled until it arrives.
+// If too many carts are awaited, the slot is marked as uncertain instead.
 func (p *peer) await(id [16]byte) {
 	switch slot := slots.Of(id); {
 	case p.region == nil || p.region.filled.has(slot):
@@ -149,7 +155,8 @@ func (p *peer) await(id [16]byte) {
 	}
 }
 
-// filledCart notes that this node holds a whole cart from another region. The mutex is held.
+// noteCartFilledLocked records that a whole cart has arrived from a remote region, so it is no longer awaited from any
+// remote peer.
 func (c *Core) noteCartFilledLocked(id [16]byte) {
 	for _, r := range c.regions {
 		for _, p := range r.remotes {
@@ -158,7 +165,7 @@ func (c *Core) noteCartFilledLocked(id [16]byte) {
 	}
 }
 
-// answered notes that a listing of the peer's session was answered, with flags.
+// noteListed records that this node has responded to the peer's listing of a slot, with the given kindListed flags.
 func (g *fillProgress) noteListed(slot int, flags uint64) {
 	switch {
 	case flags&listedFailed != 0:
@@ -168,7 +175,8 @@ func (g *fillProgress) noteListed(slot int, flags uint64) {
 	}
 }
 
-// endRound notes that all listings of this node's session have been answered so far.
+// endRound updates the fill progress once all outstanding listings of this node's session s have responses. Shared
+// slots with no listings left count as listed, unless the session may have missed differences.
 func (p *peer) endRound(s *session) {
 	if p.region == nil || s.gaps {
 		return

@@ -7,7 +7,7 @@ import (
 	"cartd/internal/base/slots"
 )
 
-// outcome is what a shopper is told of a cart that the store does not have.
+// outcome is the result of looking up a cart that is not in the local region's store.
 type outcome string
 
 const (
@@ -35,14 +35,14 @@ func expectFetched(t *testing.T, s *testCluster, region string, id [16]byte, wan
 	}
 }
 
-// stall keeps a region from being compared with others, or lets it.
+// stall sets whether a region's nodes report their slots as unindexed, which prevents repair with other regions.
 func (s *testCluster) stall(region string, stalled bool) {
 	for _, a := range s.in(region) {
 		a.carts.seeded = !stalled
 	}
 }
 
-// filling returns a scene in which ap has joined eu a while ago, and has not got cart 1 yet.
+// filling returns a cluster in which ap joined eu some time ago, but repair is stalled and has not delivered cart 1.
 func filling(t *testing.T) *testCluster {
 	s := connectedRegions(t, 3, "eu")
 	s.nodes[0].change(cartID(1))
@@ -106,7 +106,7 @@ func TestRegionThatWasNeverReachedIsNotWaitedFor(t *testing.T) {
 	expectFetched(t, s, "eu", cartID(1), cartAbsent)
 }
 
-// After a cut all nodes ask remote regions for as long as the comparison takes, and not only those that lead it.
+// After a partition, all nodes fetch from remote regions until repair has finished, not only the slots' leaders.
 func TestAllNodesFetchRemotelyDuringLongRepair(t *testing.T) {
 	s := connectedRegions(t, 3, "eu us")
 	s.cutRegions()
@@ -117,7 +117,8 @@ func TestAllNodesFetchRemotelyDuringLongRepair(t *testing.T) {
 	expectFetched(t, s, "us", cartID(1), cartFound)
 }
 
-// Slots count as their carts come, and the old regions do not wait for a joiner that has nothing.
+// Slots are marked as filled one by one as their carts arrive, and existing regions do not wait to be filled from an
+// empty new one.
 func TestFillingSlotBySlot(t *testing.T) {
 	for _, opens := range []bool{false, true} {
 		j := newJoinScenario(t, joinSetup{regions: "eu us", nodes: 2, rate: 2 * megabit, carts: 2000, large: 2, wire: MaxWire, opens: opens})
@@ -173,7 +174,7 @@ func TestCaughtUpRequiresAllRemoteCarts(t *testing.T) {
 
 		s.latency = 40 * time.Millisecond
 		s.linkBridges()
-		for _, hangs := range []bool{true, false} { // the others depend on it for the slots that it leads
+		for _, hangs := range []bool{true, false} { // the other nodes rely on this one for the slots that it leads
 			s.nonBridge().hangs = hangs
 			for end := s.now.Add(settleFor + 5*time.Second); s.now.Before(end); s.run(10 * time.Millisecond) {
 				for _, a := range s.in("eu") {

@@ -7,20 +7,21 @@ import (
 	"time"
 )
 
-// remoteGiveUp is how long a session with a process of another region waits for a word of it: nothing tells that an
-// item was lost on the way.
+// remoteSessionTimeout is how long a repair session with a remote process may be silent before it is abandoned. It is
+// short because nothing else reveals that a relayed item was lost.
 const remoteSessionTimeout = 3 * time.Second
 
-// remote is the part of a peer that is a process of another region, which this node has no link with: what goes there
-// crosses. Sessions of repair with it are about the slots that this node leads here, and it there: whose first live
-// owners they are. What they bring goes to the other owners, too.
+// remote holds the state of a peer that is a process in a remote region. Such a peer has no link, and is reached
+// through envelopes. Repair with it covers the slots that both it and this node lead, each as the first live owner in
+// its region. The states that repair delivers are relayed to the other owners.
 type remote struct {
-	region   *region // nil of a peer with a link
-	leads    slotSet // slots that it leads
-	inFlight int     // bytes of the states that are on their way, of which it has not said that they came
+	region   *region // the peer's region; nil for a local peer or a remote bridge
+	leads    slotSet // slots that the peer leads in its region
+	inFlight int     // bytes of the states sent to the peer that have no receipt yet
 }
 
-// applyRoster finds out which processes a region has, and which of them lead which slots. The mutex is held.
+// applyRosterLocked rebuilds r's remote peers and placement from its roster. It recomputes the slots that each of them
+// leads, and marks them as up or down according to r's reachability.
 func (c *Core) applyRosterLocked(r *region) {
 	at := &r.placement
 	at.sites = at.sites[:0]
@@ -74,7 +75,8 @@ func (c *Core) applyRosterLocked(r *region) {
 	c.countRemoteHoldersLocked()
 }
 
-// leader returns the process at the first owner of a slot that has one, or nil.
+// leader returns the process of the slot's highest-ranked owner that has one, or nil. It is meant for a remote region's
+// placement.
 func (at *placement) leader(slot int) *peer {
 	for _, i := range at.of(slot) {
 		if p := at.sites[i].peer; p != nil {
@@ -84,7 +86,8 @@ func (at *placement) leader(slot int) *peer {
 	return nil
 }
 
-// meetRemote returns a process of a region, which may be a new one. The mutex is held.
+// findOrNewRemoteLocked returns the peer in r with the given start id, or a new peer that the caller must add to
+// r.remotes.
 func (c *Core) findOrNewRemoteLocked(r *region, start uint64) *peer {
 	if p := c.remoteLocked(r, start); p != nil {
 		return p
@@ -93,7 +96,7 @@ func (c *Core) findOrNewRemoteLocked(r *region, start uint64) *peer {
 	return &peer{start: start, info: who, everLinked: true, remote: remote{region: r}}
 }
 
-// remote returns the process of a region that has a start id, or nil. The mutex is held.
+// remoteLocked returns the peer in r with the given start id, or nil.
 func (*Core) remoteLocked(r *region, start uint64) *peer {
 	if i, found := find(r.remotes, start); found {
 		return r.remotes[i]
@@ -101,7 +104,8 @@ func (*Core) remoteLocked(r *region, start uint64) *peer {
 	return nil
 }
 
-// remoteDown gives up what is going on with a process that cannot be reached any more. The mutex is held.
+// remoteDownLocked marks a remote process as unreachable, abandons its repair sessions and stops fetches from waiting
+// for it.
 func (c *Core) remoteDownLocked(p *peer) {
 	p.up = false
 	p.generation++
@@ -112,7 +116,7 @@ func (c *Core) remoteDownLocked(p *peer) {
 	}
 }
 
-// countRemoteHolders notes how many processes of other regions are there to hold a change. The mutex is held.
+// countRemoteHoldersLocked recomputes the value that Abroad returns.
 func (c *Core) countRemoteHoldersLocked() {
 	n := 0
 	for _, r := range c.regions {
@@ -123,10 +127,10 @@ func (c *Core) countRemoteHoldersLocked() {
 	c.remoteHolders.Store(int64(n))
 }
 
-// Abroad returns how many processes of other regions are there to hold a change at present.
+// Abroad returns the number of processes in reachable remote regions that can currently hold a change.
 func (c *Core) Abroad() int { return int(c.remoteHolders.Load()) }
 
-// remoteAlive reports whether a process of another region is there. The mutex is held.
+// remoteAliveLocked reports whether start identifies a reachable process in a remote region.
 func (c *Core) remoteAliveLocked(start uint64) bool {
 	return slices.ContainsFunc(c.regions, func(r *region) bool {
 		p := c.remoteLocked(r, start)
@@ -134,8 +138,8 @@ func (c *Core) remoteAliveLocked(start uint64) bool {
 	})
 }
 
-// SyncedAbroad reports whether this node has been compared, since it may have lost something, with all the processes
-// of other regions that can be reached and that it is to be compared with.
+// SyncedAbroad reports whether this node is in sync with every reachable remote process with which it shares slots. It
+// is false from a possible loss of data until repair has succeeded.
 func (c *Core) SyncedAbroad() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

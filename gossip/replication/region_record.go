@@ -2,18 +2,21 @@ package replication
 
 import "slices"
 
-// A region that cannot be reached counts as it was, and a process that starts learns that from its peers. Where all of them start
-// at once, records from before take their place: for versions, announcements and the default durability.
+// An unreachable region keeps its last known state, and a starting process learns that state from its peers. If all
+// nodes of a region restart at once, saved records take the peers' place. They supply the wire versions, the
+// announcements, and the region count for the default durability.
 
-// RegionRecord is what another region told last. It can be kept as JSON where announcements are text.
+// RegionRecord is the last known state of a remote region. It can be stored as JSON, provided that its announcements
+// are valid UTF-8.
 type RegionRecord struct {
 	Region        string         `json:"region"`
 	Wire          uint64         `json:"wire"`
-	Announced     bool           `json:"announced"` // it has told its announcements, if only that there are none
+	Announced     bool           `json:"announced"` // the region has sent its announcements, even if there were none
 	Announcements []Announcement `json:"announcements,omitempty"`
 }
 
-// Records returns one for each other region that is not forgotten, or nil where this process has heard of none.
+// Records returns a record for each remote region that is not forgotten. It returns nil if this process has not learned
+// of any remote region.
 func (c *Core) Records() []RegionRecord {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -23,23 +26,25 @@ func (c *Core) Records() []RegionRecord {
 	return c.recordsLocked()
 }
 
-// Recall takes the [Core.Records] of an earlier process of this region. All of them count while regions are expected and none is
-// known; after that, those of the known regions, until these tell for themselves.
+// Recall restores the [Core.Records] that an earlier process of this region saved. All records apply while remote
+// regions are expected and none is known. After that, only the records of known regions apply, each until current
+// information about its region arrives.
 func (c *Core) Recall(records []RegionRecord) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.recalled = records
 }
 
-// Forgotten returns the sorted names of the forgotten regions, including recalled ones that this process has not heard of.
+// Forgotten returns the sorted names of the forgotten regions, including recalled ones that this process has not
+// learned of.
 func (c *Core) Forgotten() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.allForgottenLocked()
 }
 
-// RecallForgotten takes the [Core.Forgotten] of an earlier process of this region. The names affect only [Core.RegionCounts],
-// and each only until this process hears of that region.
+// RecallForgotten restores the [Core.Forgotten] names that an earlier process of this region saved. The names affect
+// only Forgotten and [Core.RegionCounts], and each only until this process learns of that region.
 func (c *Core) RecallForgotten(names []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -60,7 +65,7 @@ func (c *Core) RegionCounts() (remaining, forgotten int) {
 	return remaining, len(c.allForgottenLocked())
 }
 
-// allForgotten implements Forgotten. The mutex is held.
+// allForgottenLocked implements Forgotten.
 func (c *Core) allForgottenLocked() []string {
 	names := c.forgottenRegionsLocked()
 	for _, name := range c.recalledForgotten {
@@ -72,7 +77,8 @@ func (c *Core) allForgottenLocked() []string {
 	return names
 }
 
-// AwaitsRegions reports whether there are other regions, of which this node neither knows nor recalls anything.
+// AwaitsRegions reports whether remote regions are expected, but this node has neither learned of one nor recalled any
+// records.
 func (c *Core) AwaitsRegions() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -81,7 +87,7 @@ func (c *Core) AwaitsRegions() bool {
 
 func (c *Core) awaitsRegionsLocked() bool { return c.noRegionKnownYetLocked() && c.recalled == nil }
 
-// Recalled names the regions that count by their records alone.
+// Recalled returns the names of the regions that are known only from the records given to [Core.Recall].
 func (c *Core) Recalled() (names []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -91,7 +97,7 @@ func (c *Core) Recalled() (names []string) {
 	return names
 }
 
-// records returns those of the regions that count. The mutex is held.
+// recordsLocked returns a record for each remote region that is recalled or known, excluding forgotten ones.
 func (c *Core) recordsLocked() []RegionRecord {
 	all := append([]RegionRecord{}, c.onlyRecalledLocked()...)
 	for _, r := range c.regions {
@@ -108,7 +114,8 @@ func (c *Core) recordsLocked() []RegionRecord {
 	return all
 }
 
-// onlyRecalled returns the records that count though their regions are not known. The mutex is held.
+// onlyRecalledLocked returns the recalled records if remote regions are expected and none is known yet. Otherwise it
+// returns nil.
 func (c *Core) onlyRecalledLocked() []RegionRecord {
 	if c.noRegionKnownYetLocked() {
 		return c.recalled
@@ -116,7 +123,7 @@ func (c *Core) onlyRecalledLocked() []RegionRecord {
 	return nil
 }
 
-// recalledOf returns the record of a region, or an empty one. The mutex is held.
+// recalledRecordLocked returns the recalled record of r, or a record with only r's name if there is none.
 func (c *Core) recalledRecordLocked(r *region) RegionRecord {
 	if i := slices.IndexFunc(c.recalled, func(record RegionRecord) bool { return record.Region == r.name }); i >= 0 {
 		return c.recalled[i]

@@ -5,19 +5,21 @@ import (
 	"slices"
 )
 
-// route is how to get to a region: by a link of this node with a bridge there, or by a bridge of this region that has
-// one. It is there as long as the link, unless the peer says otherwise.
+// route is a path to a remote region. Its next hop, via, is either a bridge of that region or a local bridge that is
+// linked with one. A route lasts until the link with via goes down or via withdraws it.
 type route struct {
 	via    *peer
 	advert advert
 }
 
-// byPreference orders routes, the best first: own links, and then bridges by election.
+// byPreference orders routes from best to worst: this node's own links to the region first, then routes through local
+// bridges. Ties are broken in election order.
 func byPreference(a, b route) int {
 	return cmp.Or(cmp.Compare(flag(b.via.remoteBridge), flag(a.via.remoteBridge)), byElection(a.via.info, b.via.info))
 }
 
-// addRoute notes a route, which may be known. The mutex is held.
+// addRouteLocked adds a route to r, or updates the existing route with the same next hop. A changed loss counter in the
+// route's advert triggers repair.
 func (c *Core) addRouteLocked(r *region, w route) {
 	i := slices.IndexFunc(r.routes, func(known route) bool { return known.via == w.via })
 	switch {
@@ -36,7 +38,8 @@ func (c *Core) addRouteLocked(r *region, w route) {
 	c.selectRouteLocked(r)
 }
 
-// dropRoute notes that a route is no more, and reports whether it was one. What was on it may be lost. The mutex is held.
+// dropRouteLocked removes the route to r through via and reports whether there was one. Envelopes on that route may
+// have been lost, so it triggers repair.
 func (c *Core) dropRouteLocked(r *region, via *peer) (was bool) {
 	i := slices.IndexFunc(r.routes, func(w route) bool { return w.via == via })
 	if i < 0 {
@@ -48,8 +51,8 @@ func (c *Core) dropRouteLocked(r *region, via *peer) (was bool) {
 	return true
 }
 
-// dropRoutes drops those that a peer was on. If it was a bridge of this region, what it passed on to owners may have come to
-// some of them only. The mutex is held.
+// dropRoutesLocked removes all routes through via. If via was a bridge of this region, it may have relayed a change to
+// only some of the owners, so repair with all local peers is scheduled too.
 func (c *Core) dropRoutesLocked(via *peer) {
 	was := false
 	for _, r := range c.regions {
@@ -66,7 +69,8 @@ func (c *Core) dropRoutesLocked(via *peer) {
 	}
 }
 
-// selectRoute goes by the best route there is now, and believes what that tells of the region. The mutex is held.
+// selectRouteLocked switches to the best current route to r, and adopts the roster, wire version and bulletin from that
+// route's advert.
 func (c *Core) selectRouteLocked(r *region) {
 	now := c.o.Now()
 	var via *peer
@@ -79,7 +83,7 @@ func (c *Core) selectRouteLocked(r *region) {
 			r.since = now
 		}
 		if via != nil && r.via != nil {
-			c.noteLossLocked(r, false) // what goes by two routes may come in any order
+			c.noteLossLocked(r, false) // envelopes on different routes may arrive out of order
 		}
 		r.via = via
 		c.advertiseAt = now
@@ -93,15 +97,16 @@ func (c *Core) selectRouteLocked(r *region) {
 	rosterChanged := via != nil && !r.routes[0].advert.roster.equal(r.roster)
 	if rosterChanged {
 		r.roster = r.routes[0].advert.roster
-		c.advertiseAt = now // so do those who go by way of this node
+		c.advertiseAt = now // pass the roster on to the peers that route through this node
 	}
 	if rosterChanged || switched {
 		c.applyRosterLocked(r)
 	}
 }
 
-// noteLossVia notes that something was dropped that was to go to a peer, maybe what this node tells of regions, or what goes to
-// other regions by way of it. The mutex is held.
+// noteLossViaLocked records that items for the peer via were dropped or rejected. They may have included adverts, so
+// these are resent soon. They may also have included envelopes, so it triggers repair with the regions routed through
+// via.
 func (c *Core) noteLossViaLocked(via *peer) {
 	if soon := c.o.Now().Add(repairEvery); soon.Before(c.advertiseAt) {
 		c.advertiseAt = soon
@@ -113,8 +118,8 @@ func (c *Core) noteLossViaLocked(via *peer) {
 	}
 }
 
-// noteLoss notes that something may have been lost on the way to a region: on an own link, of which the others of this
-// region are told, or elsewhere. The mutex is held.
+// noteLossLocked records that envelopes for r may have been lost, and schedules repair with r's processes. If own is
+// true, the loss was on this node's own link, and it is advertised to the rest of this region.
 func (c *Core) noteLossLocked(r *region, own bool) {
 	now := c.o.Now()
 	r.settlesAt = now.Add(settleFor)

@@ -6,21 +6,22 @@ import (
 	"slices"
 )
 
-// regionState is what the nodes of a region agree on about another region. They tell each other and join what they hear, so it
-// lasts while one of them runs. Other regions are told of the epoch alone.
+// regionState is a CRDT that holds what the nodes of this region know about a remote region. They exchange it in
+// adverts and join it, so it survives as long as one of them runs. Only the epoch is shared with other regions.
 type regionState struct {
-	// epoch counts how often the region was forgotten, or reached after that: it is forgotten while that is odd. See Yu and
-	// Rostad, A Low-Cost Set CRDT Based on Causal Lengths, 2020.
+	// epoch is incremented when the region is forgotten, and again when it is next reached, so an odd value means
+	// forgotten. See Yu and Rostad, A Low-Cost Set CRDT Based on Causal Lengths, 2020.
 	epoch uint64
 
-	// Within an epoch these only grow.
-	reached bool    // by some node of this region
-	filled  slotSet // slots that were compared with it once: see region_fill.go
+	// Within one epoch, the following fields only grow.
+	reached bool    // some node of this region has reached the remote region
+	filled  slotSet // slots that have been compared with it at least once; see region_fill.go
 }
 
 func (s *regionState) forgotten() bool { return s.epoch%2 == 1 }
 
-// join is commutative, associative and idempotent.
+// join merges other into s. The higher epoch wins, and states with equal epochs are united. It is commutative,
+// associative and idempotent.
 func (s *regionState) join(other *regionState) {
 	switch {
 	case other.epoch > s.epoch:
@@ -30,14 +31,15 @@ func (s *regionState) join(other *regionState) {
 	}
 }
 
-// What Forget refuses.
+// Errors returned by [Core.Forget].
 var (
 	ErrUnknownRegion = errors.New("gossip: unknown region")
 	ErrReachable     = errors.New("gossip: the region is still reachable")
 )
 
-// Forget has all nodes of all regions stop missing a region that cannot be reached, until one of them reaches it again.
-// No timer does that: nothing tells a region that is lost from one that is cut off.
+// Forget makes all nodes of all regions stop waiting for an unreachable region, until one of them reaches it again.
+// This never happens automatically, because a destroyed region cannot be distinguished from a partitioned one. Forget
+// returns [ErrUnknownRegion] or [ErrReachable] if the region is unknown or reachable.
 func (c *Core) Forget(name string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -52,7 +54,8 @@ func (c *Core) Forget(name string) error {
 	return nil
 }
 
-// mergeState joins what is known of a region with more, and has the others told where that is news. The mutex is held.
+// mergeStateLocked joins more into r's state and schedules adverts if the state changed. A reachable region is always
+// marked as reached and not forgotten.
 func (c *Core) mergeStateLocked(r *region, more *regionState) {
 	before := r.regionState
 	r.join(more)
@@ -75,8 +78,8 @@ func (c *Core) mergeStateLocked(r *region, more *regionState) {
 	}
 }
 
-// roomForRegion reports whether one more region can be told apart, if need be in the place of a forgotten one. The mutex is
-// held.
+// reserveRegionLocked reports whether another region can be added. If there are already maxRegions, it evicts a
+// forgotten region if possible.
 func (c *Core) reserveRegionLocked() bool {
 	if len(c.regions) < maxRegions {
 		return true
@@ -88,7 +91,7 @@ func (c *Core) reserveRegionLocked() bool {
 	return i >= 0
 }
 
-// forgottenRegions returns their names, sorted. The mutex is held.
+// forgottenRegionsLocked returns the sorted names of the known regions that are forgotten.
 func (c *Core) forgottenRegionsLocked() (names []string) {
 	for _, r := range c.regions {
 		if r.forgotten() {

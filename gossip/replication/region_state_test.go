@@ -28,7 +28,7 @@ func TestRegionStatesJoin(t *testing.T) {
 	})
 }
 
-// start starts nodes of a region, and links all that is to be linked.
+// start adds nodes to a region and brings up all local links and bridge links.
 func (s *testCluster) start(region string, nodes int) {
 	for range nodes {
 		s.add(memberIn(region, uint64(len(s.nodes)+1)))
@@ -38,7 +38,7 @@ func (s *testCluster) start(region string, nodes int) {
 	s.linkBridges()
 }
 
-// destroy ends all nodes of a region.
+// destroy kills all nodes of a region.
 func (s *testCluster) destroy(region string) {
 	for _, a := range s.in(region) {
 		s.kill(a)
@@ -47,7 +47,7 @@ func (s *testCluster) destroy(region string) {
 	s.run(time.Second)
 }
 
-// restart replaces the nodes of a region, one by one.
+// restart replaces the nodes of a region one at a time.
 func (s *testCluster) restart(region string) {
 	for _, a := range s.in(region) {
 		s.kill(a)
@@ -88,7 +88,7 @@ func TestOnlyOperatorForgetsRegion(t *testing.T) {
 		expectMissed(t, s, "when it is forgotten")
 	}
 	s.restart("ap")
-	for _, a := range s.live() { // the pool of all regions takes long to find its nodes dead
+	for _, a := range s.live() { // the WAN pool is slow to detect dead nodes, so it still lists a bridge of us
 		a.SetBridges(true, []Member{memberIn("us", 3)})
 		expect(t, "forgotten", a.Status().Forgotten, []string{"us"})
 	}
@@ -117,7 +117,8 @@ func TestForgottenRegionThatWasCutOffComesBack(t *testing.T) {
 	}
 }
 
-// Nodes of the first version close a link on which a word has more than they know, and refuse one of a third region.
+// Adverts in wire version 1 carry no later fields and describe no third region. Nodes of that version close the link on
+// unknown fields, and reject adverts for a third region.
 func TestWireVersion1ReceivesNoRegionState(t *testing.T) {
 	s := newTestCluster(t, 0)
 	s.wire = 1

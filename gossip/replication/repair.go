@@ -6,88 +6,93 @@ import (
 	"time"
 )
 
-// Repair makes the carts of two nodes equal, whatever was lost between them. One node opens a session:
+// Repair is the anti-entropy protocol. It makes the carts of two nodes converge, regardless of which messages were
+// lost. One node, the opener, starts a session with the other, the responder:
 //
-//	opener                         other
+//	opener                           responder
 //	root: slots, and a hash of their digests →
-//	                             ← equal, and that was it; or later; or the digests of those it takes part with
-//	listings of slots that differ →
-//	                             ← vectors of the carts it has in another version, or alone
-//	                             ← pull of those it lacks; listed
-//	pull of the carts it is behind in →
-//	states of those it is ahead in, or that are pulled →
-//	                             ← states of those that are pulled
-//	… the next listings …
+//	                               ← equal (done), later (retry), or the digests of the accepted slots
+//	listings of the slots that differ →
+//	                               ← vectors of the carts that differ or that only it has
+//	                               ← pulls of the carts that it is missing, then listed
+//	pulls of the carts in which it is behind →
+//	states of the carts in which it is ahead, or that were pulled →
+//	                               ← states of the carts that were pulled
+//	… further rounds of listings …
 //	finish →
-//	                             ← finished
+//	                               ← finished
 //
-// Nobody takes the next step while it has a state to push, and what is on the link stays in order.
-// So who has got finish, or finished, has got all that the other had when the digests were taken, but
-// for carts that one of them could not load, or that a third node is about to send (see repair_pull.go), which
-// both items tell; and neither has more than a few hundred states under way, however many carts differ.
+// Neither side takes its next step while it has states to push, and the link preserves order. A node that receives
+// finish or finished therefore has everything that the other node had when the digests were computed. The exceptions
+// are carts that either side could not load, and carts that a third node is about to send (see repair_pull.go); a flag
+// in both messages reports these. The same rule limits each side to a few hundred outstanding states per listing,
+// however many carts differ.
 //
-// A session is about the slots that both own, and those that the opener hands over to the other. Of the latter only what
-// the opener has is compared, and nothing goes back. The other leaves out what it does not own, as far as it knows;
-// then neither takes the other for in sync, and the opener tries again. So it is where one of the two cannot tell of
-// a slot: there the opener gives what the database lacks. See outage.go.
+// A session covers the slots that both nodes own, and those that the opener is handing over to the responder. Slots in
+// handover are push-only: only the opener's carts are compared, and no states are sent back. The responder leaves out
+// slots that it does not believe it owns. In that case neither node considers the other in sync, and the opener
+// retries. The same applies to slots that either node has not indexed, in which the opener sends only its unsaved
+// changes. See outage.go.
 //
-// The other remembers nothing of a session but its number and the slots that both own. The opener gives one up when
-// nothing is heard of it for a while, when the link goes down, or when its own outbox overflows; what comes of
-// it later does no harm.
+// The responder keeps little state for a session: mainly its number and the slots that both nodes own. The opener
+// abandons a session if it times out, if the link goes down or if the opener's outbox overflows. Late messages from an
+// abandoned session are harmless.
 const (
-	repairEvery         = time.Second      // between sessions, when there is a reason for one
-	routineEvery        = 10 * time.Second // between sessions, when there is none
-	localSessionTimeout = 10 * time.Second // after the last message of a session
+	repairEvery         = time.Second      // interval between sessions while there is a reason for repair
+	routineEvery        = 10 * time.Second // interval between routine sessions, which run without a reason
+	localSessionTimeout = 10 * time.Second // how long a session within the region may be silent
 
-	maxRound       = 256 << 10 // bytes of listings that are not answered
-	roundSlots     = 64        // listings that are not answered
-	maxListing     = 4096      // carts in a listing
-	maxDifferences = 256       // carts in the answer to a listing
-	stateWindow    = 1 << 20   // bytes in the outbox beyond which no state is added
+	maxRound       = 256 << 10 // maximum bytes of listings in one round
+	roundSlots     = 64        // maximum listings in one round
+	maxListing     = 4096      // maximum carts in one listing
+	maxDifferences = 256       // maximum carts in the response to one listing
+	stateWindow    = 1 << 20   // no state is pushed while this many bytes are queued or in flight to the peer
 )
 
-// repair is the part of a peer that repair is about.
+// repair holds the state of anti-entropy with one peer.
 type repair struct {
-	// needsSync is set when something may have been lost, and cleared when a session that began
-	// later has dealt with every difference.
+	// needsSync is set when a change may have been lost. It is cleared when a session that began after that has
+	// resolved every difference.
 	needsSync bool
-	compare   bool      // a session is wanted, since the link came up
-	repairAt  time.Time // not before then
-	routineAt time.Time // routineEvery after this node opened the last one
+	compare   bool      // a session is wanted even without a known loss, for example because the link came up
+	repairAt  time.Time // earliest time to open the next session
+	routineAt time.Time // when the next routine session is due: routineEvery after this node last opened one
 
-	session       *session  // that this node opened; or nil
-	serving       uint64    // the session of the peer that began after needsSync was set last; or 0
-	compared      slotSet   // slots that it compares, of those that both own
-	served        time.Time // the last message of a session of the peer
-	skipped       bool      // that session left out carts that another peer is about to send
-	skippedBefore bool      // the one before it did
-	stateAt       time.Time // when the peer sent a whole cart last
+	session       *session  // the session that this node opened, or nil
+	serving       uint64    // number of the peer's session, if it began after needsSync was last set; or 0
+	compared      slotSet   // the shared slots that the peer's session compares
+	served        time.Time // when this node last handled a message of the peer's session
+	skipped       bool      // the peer's session skipped carts that another peer is about to send
+	skippedBefore bool      // the peer's previous session skipped such carts
+	stateAt       time.Time // when the peer last sent a whole cart
 
-	// pushes are carts whose state the peer is to get. A cart is in inPushes while it is there.
+	// pushes queues the carts whose states must be sent to the peer. inPushes holds the same ids, to prevent
+	// duplicates.
 	pushes   fifo[[16]byte]
 	inPushes map[[16]byte]struct{}
-	pushing  bool // a job is at it
+	pushing  bool // a job is sending the queued states
 
-	steps    fifo[func(context.Context)] // to be done when no state waits to be pushed
-	stepping bool                        // a job is at the last one
+	steps    fifo[func(context.Context)] // session steps that wait until pushes is empty
+	stepping bool                        // a job is running a step
 
-	// unloadable is set when a session failed since a cart cannot be loaded: what is handed over to the peer is then given
-	// without that.
+	// unloadable is set when a session failed because a cart could not be loaded. Handovers to the peer then send only
+	// unsaved changes, which need no load.
 	unloadable bool
 
-	queued int // bytes of items that wait for their job
+	queued int // bytes of received items that are waiting to be processed in a job
 }
 
-// Synced reports whether no live peer may lack, or have, what this node has, or lacks, for any other
-// reason than that it is under way.
+// Synced reports whether this node is in sync with all linked peers in its region. That means that no differences are
+// suspected, apart from changes in flight.
 func (c *Core) Synced() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return !slices.ContainsFunc(c.peers, func(p *peer) bool { return p.up && p.needsSync })
 }
 
-// needSync notes that something may have been lost on the way to a peer. One that owns nothing of what this node
-// owns needs no sync. The mutex is held.
+// markNeedsSyncLocked records that a change for p may have been lost, so that repair is required. Sessions in progress
+// no longer count, because they may have missed the change. A peer that shares no slots with this node never needs
+// sync.
 func (c *Core) markNeedsSyncLocked(p *peer, reason string) {
 	needed := !p.shared.empty()
 	if needed && !p.needsSync {
@@ -104,7 +109,7 @@ func (c *Core) markNeedsSyncLocked(p *peer, reason string) {
 	}
 }
 
-// inSync notes that a session has dealt with every difference. The mutex is held.
+// markInSyncLocked records that a repair session with p has resolved every difference.
 func (c *Core) markInSyncLocked(p *peer) {
 	if p.needsSync {
 		name := p.info.Name
@@ -116,7 +121,8 @@ func (c *Core) markInSyncLocked(p *peer) {
 	p.fillProgress = fillProgress{}
 }
 
-// compareSoon wants a session of this node, of start id self, with the peer: here at once, or there, and here later.
+// compareSoon requests a repair session with p. self is this node's start id. The node with the smaller start id opens
+// its session immediately, and the other waits for repairEvery, so that the two do not collide.
 func (p *peer) compareSoon(self uint64, now time.Time) {
 	p.compare = true
 	p.repairAt = now
@@ -125,7 +131,8 @@ func (p *peer) compareSoon(self uint64, now time.Time) {
 	}
 }
 
-// startRepairs opens the sessions that are due and gives up those that are stuck. The mutex is held.
+// startRepairsLocked abandons sessions that have timed out and opens those that are due. Once per repairEvery, it also
+// opens a routine session with one peer whose link is idle. Once per routineEvery, it considers busy peers too.
 func (c *Core) startRepairsLocked(now time.Time) {
 	for p := range c.repairPeersLocked {
 		if p.session != nil && p.waited(p.session.activeAt, now) > p.sessionTimeout() {
@@ -135,7 +142,7 @@ func (c *Core) startRepairsLocked(now time.Time) {
 			c.openSessionLocked(p, now)
 		}
 		if p.region != nil {
-			c.startPushingLocked(p) // there may be room now in the outbox that it goes by
+			c.startPushingLocked(p) // the next hop's outbox may have free capacity again
 		}
 	}
 	if now.Before(c.repairAt) {
@@ -156,29 +163,31 @@ func (c *Core) startRepairsLocked(now time.Time) {
 	if routine {
 		c.routineAt = now.Add(routineEvery)
 	}
-	// In turn, which bounds how long a difference lasts that nobody knows of.
+	// Choose peers round-robin, which bounds how long an undetected difference can last.
 	c.openSessionLocked(slices.MinFunc(idle, func(a, b *peer) int { return a.routineAt.Compare(b.routineAt) }), now)
 }
 
-// wantsSession reports whether there is a reason for a session with the peer. The mutex is held.
+// wantsSessionLocked reports whether a repair session with p is needed: after a possible loss or a request, for a
+// handover or unsaved changes, or as a routine check of a remote peer.
 func (c *Core) wantsSessionLocked(p *peer, now time.Time) bool {
 	if p.needsSync || p.compare || c.routineDueLocked(p, now) {
 		return true
 	}
-	if p.region != nil { // nothing is handed over to it
+	if p.region != nil { // slots are never handed over to a remote region
 		return false
 	}
 	pending, uncovered := c.toHandOverLocked(p), c.uncoveredLocked(p)
 	return !pending.empty() || !uncovered.empty()
 }
 
-// mayOpen reports whether there is a link with the peer and no session on it, and there was none just now.
+// mayOpen reports whether this node may open a session with p now: p is up, neither side has an active session, and
+// p.repairAt has passed.
 func (p *peer) mayOpen(now time.Time) bool {
 	serving := p.serving != 0 && p.waited(p.served, now) <= p.sessionTimeout()
 	return p.up && p.session == nil && !serving && !now.Before(p.repairAt)
 }
 
-// sessionTimeout is how long a session lasts after the last message of it.
+// sessionTimeout returns how long a session with p may be silent before it is abandoned.
 func (p *peer) sessionTimeout() time.Duration {
 	if p.region != nil {
 		return remoteSessionTimeout
@@ -186,8 +195,8 @@ func (p *peer) sessionTimeout() time.Duration {
 	return localSessionTimeout
 }
 
-// abandonSessions gives up all sessions with a peer, since some of what belongs to them is lost; the peer is
-// told so while the link is up. The mutex is held.
+// abandonSessionsLocked ends both this node's session with p and p's session with this node, because some of their
+// messages were lost. If p is still up, it is asked to retry later.
 func (c *Core) abandonSessionsLocked(p *peer) {
 	now := c.o.Now()
 	if p.session != nil {
@@ -201,7 +210,7 @@ func (c *Core) abandonSessionsLocked(p *peer) {
 	}
 }
 
-// takeRepair takes an item of repair, in a job.
+// handleRepair processes a repair message or a remote fetch from p. It runs in a job, because it may load carts.
 func (c *Core) handleRepair(ctx context.Context, p *peer, it *item) {
 	switch it.kind {
 	case kindRoot:
@@ -219,14 +228,15 @@ func (c *Core) handleRepair(ctx context.Context, p *peer, it *item) {
 	}
 }
 
-// takeControl takes an item of repair that needs no cart, or not yet. The mutex is held.
+// handleControlLocked processes the repair messages that need no immediate access to Carts. Listings, pulls and finish
+// messages are queued for later jobs.
 func (c *Core) handleControlLocked(p *peer, it *item) {
 	switch it.kind {
 	case kindPull:
 		c.queuePushLocked(p, it.id)
 		return
 	case kindListing:
-		if p.steps.len() > roundSlots { // no session has so many
+		if p.steps.len() > roundSlots { // a valid session never has this many outstanding listings
 			p.counters.Dropped++
 			return
 		}
@@ -245,7 +255,7 @@ func (c *Core) handleControlLocked(p *peer, it *item) {
 		p.counters.RepairsEqual++
 		s.received = s.shared
 		about := s.shared.or(&s.pushOnly)
-		p.setUnindexed(&about, &slotSet{}) // it has compared all of them
+		p.setUnindexed(&about, &slotSet{}) // the peer compared all these slots, so it has indexed them
 		c.completeSessionLocked(p, s.activeAt)
 	case kindLater:
 		c.closeSessionLocked(p, s.activeAt)
@@ -260,7 +270,8 @@ func (c *Core) handleControlLocked(p *peer, it *item) {
 	}
 }
 
-// repairPeers calls yield with all peers that repair deals with.
+// repairPeersLocked iterates over all peers that take part in repair: those in this region, then the processes of
+// remote regions.
 func (c *Core) repairPeersLocked(yield func(*peer) bool) {
 	for _, p := range c.peers {
 		if !yield(p) {
@@ -276,8 +287,8 @@ func (c *Core) repairPeersLocked(yield func(*peer) bool) {
 	}
 }
 
-// routineDue reports whether a session with a remote peer is due, though there is no reason for one. One of both
-// sides opens it. The mutex is held.
+// routineDueLocked reports whether this node should open a routine session with the remote peer p. Only the side with
+// the smaller start id opens these.
 func (c *Core) routineDueLocked(p *peer, now time.Time) bool {
 	return p.region != nil && !p.shared.empty() && c.o.Self.Start < p.start && !now.Before(p.routineAt)
 }

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 )
 
-// root returns a hash of the digests of slots.
+// root combines the digests of the given slots into one hash.
 func root(digests *[Slots]uint64, slots *slotSet) (hash uint64) {
 	for slot := range slots.all() {
 		hash = mix(hash ^ digests[slot])
@@ -12,13 +12,14 @@ func root(digests *[Slots]uint64, slots *slotSet) (hash uint64) {
 	return hash
 }
 
-// encodeSlots returns the body of a root: the slots that both own, those that are given, and those that the opener has
-// not indexed.
+// encodeSlots returns the body of a kindRoot item. It consists of three sets: the slots that both nodes own, the
+// push-only slots, and the slots that the opener has not indexed.
 func encodeSlots(both, pushOnly, unindexed *slotSet) []byte {
 	return unindexed.append(pushOnly.append(both.append(nil)))
 }
 
-// decodeSlots reads the body of a root. It names a slot, and none twice but those that are given and unindexed.
+// decodeSlots decodes the body of a kindRoot item. At least one set must be non-empty, and the first set must not
+// overlap the other two. A slot may be push-only and unindexed at once.
 func decodeSlots(b []byte) (both, pushOnly, unindexed slotSet, err error) {
 	r := newReader(b)
 	both, pushOnly, unindexed = r.slots(), r.slots(), r.slots()
@@ -31,8 +32,8 @@ func decodeSlots(b []byte) (both, pushOnly, unindexed slotSet, err error) {
 	return both, pushOnly, unindexed, r.Err()
 }
 
-// encodeDigests returns the body of the answer to a root: the slots that are compared, those that are taken without
-// that since one of the two has not indexed them, and the digest of each slot that is compared.
+// encodeDigests returns the body of a kindDigests item: the compared slots, the slots that the responder accepts
+// without comparison because one side has not indexed them, and the digest of each compared slot.
 func encodeDigests(digests *[Slots]uint64, compared, uncompared *slotSet) []byte {
 	b := make([]byte, 0, 2*(slotsSize+3)+digestSize*compared.len())
 	b = uncompared.append(compared.append(b))
@@ -42,7 +43,8 @@ func encodeDigests(digests *[Slots]uint64, compared, uncompared *slotSet) []byte
 	return b
 }
 
-// decodeDigests returns both sets of slots, and the encoded digests, one after the other.
+// decodeDigests decodes the body of a kindDigests item. digests holds digestSize bytes for each compared slot, in slot
+// order.
 func decodeDigests(b []byte) (compared, uncompared slotSet, digests []byte, err error) {
 	r := newReader(b)
 	compared, uncompared = r.slots(), r.slots()

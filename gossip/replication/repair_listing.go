@@ -8,9 +8,9 @@ import (
 	"cartd/internal/base/slots"
 )
 
-const listingSize = 24 // bytes for a cart in a listing: id, version
+const listingSize = 24 // bytes per cart in a listing: its id and version
 
-// versions returns the first carts of a slot, from an id on: limit of them at most.
+// versions returns the versions of up to limit carts in the slot of from, in id order and starting at from.
 func (c *Core) versions(from [16]byte, limit int) (versions []Version) {
 	c.o.Carts.EachVersion(from, func(id [16]byte, version uint64) bool {
 		versions = append(versions, Version{id, version})
@@ -19,7 +19,8 @@ func (c *Core) versions(from [16]byte, limit int) (versions []Version) {
 	return versions
 }
 
-// versionsOf returns the versions here of the carts of a listing, all of one slot.
+// versionsOf returns this node's versions of the listed carts, omitting carts that it does not have. listed must be
+// sorted by id and lie within one slot.
 func (c *Core) versionsOf(listed []Version) (versions []Version) {
 	if len(listed) == 0 {
 		return nil
@@ -36,7 +37,7 @@ func (c *Core) versionsOf(listed []Version) (versions []Version) {
 	return versions
 }
 
-// before returns the versions of the carts before an id.
+// before returns the prefix of the sorted versions whose ids are less than id.
 func before(id [16]byte, versions []Version) []Version {
 	n, _ := slices.BinarySearchFunc(versions, id, func(v Version, id [16]byte) int { return bytes.Compare(v.ID[:], id[:]) })
 	return versions[:n]
@@ -60,8 +61,8 @@ func decodeListing(b []byte) []Version {
 	return versions
 }
 
-// validListing reports whether the carts of a listing are in order, and in the slot of from, and not
-// before it.
+// validListing reports whether b encodes a listing whose ids are strictly ascending, in the slot of from, and not less
+// than from.
 func validListing(from [16]byte, b []byte) bool {
 	if len(b)%listingSize != 0 {
 		return false
@@ -77,13 +78,14 @@ func validListing(from [16]byte, b []byte) bool {
 	return true
 }
 
-// difference is a cart that two nodes have in different versions, or that one of them has alone.
+// difference identifies a cart that has different versions on two nodes, or exists on only one. local reports whether
+// this node has the cart.
 type difference struct {
 	id    [16]byte
 	local bool
 }
 
-// differences compares two lists of carts, each in order.
+// differences returns the carts that differ between two lists, which must be sorted by id.
 func differences(ours, theirs []Version) (differ []difference) {
 	for len(ours) > 0 || len(theirs) > 0 {
 		switch order := compareHeads(ours, theirs); {
@@ -103,8 +105,8 @@ func differences(ours, theirs []Version) (differ []difference) {
 	return differ
 }
 
-// compareHeads compares the first ids of two lists, one of which is not empty. The end of a list comes
-// after every id.
+// compareHeads compares the first ids of two lists, at least one of which must be non-empty. An empty list sorts after
+// every id.
 func compareHeads(a, b []Version) int {
 	switch {
 	case len(a) == 0:
@@ -115,7 +117,7 @@ func compareHeads(a, b []Version) int {
 	return bytes.Compare(a[0].ID[:], b[0].ID[:])
 }
 
-// successor returns the next id.
+// successor returns id + 1, treating id as a big-endian integer.
 func successor(id [16]byte) [16]byte {
 	for i := len(id) - 1; i >= 0; i-- {
 		if id[i]++; id[i] != 0 {
@@ -125,15 +127,15 @@ func successor(id [16]byte) [16]byte {
 	return id
 }
 
-// What a listing says beside.
+// Flags in the m field of a kindListing item.
 const (
-	listingMore     = 1 << iota // there are more carts in the slot
-	listingPushOnly             // the opener gives: it wants to hear of the listed carts only
-	listingUnsaved              // and these with what the database lacks: no vectors are wanted
+	listingMore     = 1 << iota // the slot has more carts than this listing holds
+	listingPushOnly             // compare only the listed carts; the opener wants no others
+	listingUnsaved              // the listed carts have unsaved changes; pull those that differ, and send no vectors
 )
 
-// What the answer to a listing says beside.
+// Flags in the m field of a kindListed item.
 const (
-	listedMore   = 1 << iota // it goes to the given id only
-	listedFailed             // it leaves out carts that cannot be loaded at present
+	listedMore   = 1 << iota // the response covers only carts before the item's id, where the next listing must start
+	listedFailed             // the response is incomplete: a cart cannot be loaded, or the responder does not own the slot
 )

@@ -8,22 +8,22 @@ import (
 	"cartd/internal/base/slots"
 )
 
-// session is one that this node opened.
+// session is the state of a repair session that this node opened.
 type session struct {
 	number      uint64
-	shared      slotSet        // slots that it is about, and that both own
-	pushOnly    slotSet        // the others that it is about
-	handingOver slotSet        // of these, those in handover in which nothing has changed here since it began
-	unindexed   slotSet        // slots that this node does not know all of
-	unsaved     slotSet        // those in which the peer gets only what the database lacks
-	unsavedSent slotSet        // of these, those in which it has refused nothing
-	received    slotSet        // slots that were compared, those in which this node has refused nothing
-	partial     bool           // it leaves out slots that both own
-	todo        fifo[[16]byte] // where listings of slots that differ are to begin
-	outstanding int            // listings that were sent and not answered
-	failed      bool           // not every difference was dealt with
-	gaps        bool           // nor may every one have been seen
-	activeAt    time.Time      // when something happened last
+	shared      slotSet        // slots in the session that both nodes own, which are repaired in both directions
+	pushOnly    slotSet        // the session's other slots, in which this node only sends
+	handingOver slotSet        // push-only slots in handover that have not changed here since the session began
+	unindexed   slotSet        // shared slots that this node has not indexed
+	unsaved     slotSet        // slots in which the peer gets only unsaved changes
+	unsavedSent slotSet        // slots to add to the peer's unsavedSent on success; a rejection by the peer removes its slot
+	received    slotSet        // compared slots in which this node has rejected nothing
+	partial     bool           // the session omits some slots that both nodes own
+	todo        fifo[[16]byte] // starting ids of the listings that remain to be sent
+	outstanding int            // number of listings that await a response
+	failed      bool           // some differences may be unresolved
+	gaps        bool           // some differences may not even have been detected
+	activeAt    time.Time      // time of the last activity, for the timeout
 }
 
 func (c *Core) openSessionLocked(p *peer, now time.Time) {
@@ -35,7 +35,8 @@ func (c *Core) openSessionLocked(p *peer, now time.Time) {
 	c.o.Spawn(p.start, func(context.Context) { c.sendRoot(p, s) })
 }
 
-// session returns the session of a number, if it is going on, and notes that it is active. The mutex is held.
+// sessionLocked returns this node's current session with p if it has the given number, and restarts its timeout.
+// Otherwise it returns nil.
 func (c *Core) sessionLocked(p *peer, number uint64) *session {
 	if p.session == nil || p.session.number != number {
 		return nil
@@ -44,7 +45,8 @@ func (c *Core) sessionLocked(p *peer, number uint64) *session {
 	return p.session
 }
 
-// sendRoot opens a session about what is known here.
+// sendRoot chooses the slots of the session s and sends its first message, which carries a hash of their digests. It
+// runs in a job.
 func (c *Core) sendRoot(p *peer, s *session) {
 	seeded := slotSet(c.o.Carts.Seeded())
 	about, some := c.chooseSlots(p, s, &seeded)
@@ -59,15 +61,16 @@ func (c *Core) sendRoot(p *peer, s *session) {
 	}
 }
 
-// chooseSlots finds out which slots a session is about. If there are none, and none that this node has not indexed, it is over.
-// What changes in a slot from here on is not given by it.
+// chooseSlots determines the slots that the session s covers, given the indexed slots in seeded. some is false if the
+// session has ended, or if it is closed here because there are no slots to repair or to report as unindexed. A change
+// that arrives after this call does not count as handed over by s.
 func (c *Core) chooseSlots(p *peer, s *session, seeded *slotSet) (about slotSet, some bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if p.session != s {
 		return slotSet{}, false
 	}
-	if p.region == nil { // which reads the same database
+	if p.region == nil { // only peers in this region share the database
 		s.unindexed = p.shared.without(seeded)
 	}
 	s.shared = p.shared.and(seeded)
@@ -87,10 +90,10 @@ func (c *Core) chooseSlots(p *peer, s *session, seeded *slotSet) (about slotSet,
 	return about, true
 }
 
-// takeDigests finds the slots that differ.
+// handleDigests compares the responder's digests with this node's, and starts listing the slots that differ.
 func (c *Core) handleDigests(p *peer, it *item) {
 	ours := c.o.Carts.Digests()
-	compared, uncompared, theirs, _ := decodeDigests(it.body) // it is valid
+	compared, uncompared, theirs, _ := decodeDigests(it.body) // validated when the frame was read
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if it.n == noSession {
@@ -101,13 +104,13 @@ func (c *Core) handleDigests(p *peer, it *item) {
 		return
 	}
 	if p.region != nil {
-		uncompared = slotSet{} // it has another database
+		uncompared = slotSet{} // a remote region has its own database, so unsaved changes alone would not suffice
 	}
 	if left := s.shared.without(&compared); !left.empty() {
 		s.partial = true
 	}
 	c.planUnsavedLocked(p, s, &compared, &uncompared)
-	var peerComplete slotSet // the peer
+	var peerComplete slotSet // slots in which the peer needs nothing from this node
 	for slot := range compared.all() {
 		digest := binary.BigEndian.Uint64(theirs)
 		differ := ours[slot] != digest
@@ -128,10 +131,10 @@ func (c *Core) handleDigests(p *peer, it *item) {
 	c.nextRoundLocked(p, s)
 }
 
-// nextRound sends the next listings when no state waits to be pushed. The mutex is held.
+// nextRoundLocked schedules the session's next round of listings, to be sent once all queued states have been pushed.
 func (c *Core) nextRoundLocked(p *peer, s *session) {
-	// Slots get other leaders while a session lasts, above all when nodes of a new region become active. Their carts
-	// would cross twice.
+	// A slot's leader can change during a session, especially when the nodes of a new region become active. Drop such
+	// slots, or their carts would be sent between the regions twice.
 	if still := s.shared.and(&p.shared); p.region != nil && still != s.shared {
 		s.shared, s.failed = still, true
 		s.todo.keep(func(from *[16]byte) bool { return still.has(slots.Of(*from)) })
@@ -140,7 +143,7 @@ func (c *Core) nextRoundLocked(p *peer, s *session) {
 	c.queueStepLocked(p, func(context.Context) { c.sendListings(p, s) })
 }
 
-// sendListings sends a round of listings, or finish after the last one.
+// sendListings sends one round of listings, or the finish message if none remain.
 func (c *Core) sendListings(p *peer, s *session) {
 	for size := 0; size+maxListing*listingSize <= maxRound; {
 		from, some := c.nextListing(p, s)
@@ -172,7 +175,8 @@ func (c *Core) sendListings(p *peer, s *session) {
 	}
 }
 
-// nextListing returns where the next listing begins, if this round has room for one.
+// nextListing returns the starting id of the session's next listing and counts it as outstanding. some is false if none
+// remain, the round is full or the session has ended.
 func (c *Core) nextListing(p *peer, s *session) (from [16]byte, some bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -184,14 +188,15 @@ func (c *Core) nextListing(p *peer, s *session) (from [16]byte, some bool) {
 	return s.todo.pop(), true
 }
 
-// skipListing takes back a listing that would be empty.
+// skipListing uncounts an outstanding listing that turned out to be empty and was not sent.
 func (c *Core) skipListing(s *session) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s.outstanding--
 }
 
-// takeVector finds out who has what the other lacks.
+// handleVector compares a cart's version vector from the responder with this node's copy. It pushes the cart if this
+// node is ahead, and pulls it if this node is behind.
 func (c *Core) handleVector(ctx context.Context, p *peer, it *item) {
 	ahead, behind, err := c.o.Carts.Compare(ctx, it.id, it.body)
 	c.mu.Lock()
@@ -208,7 +213,8 @@ func (c *Core) handleVector(ctx context.Context, p *peer, it *item) {
 	}
 }
 
-// takeListed takes the end of the answer to a listing. The mutex is held.
+// handleListedLocked processes the message that ends the response to a listing. After the round's last response, it
+// starts the next round.
 func (c *Core) handleListedLocked(p *peer, s *session, it *item) {
 	if it.m&listedFailed != 0 {
 		s.failed, s.gaps, p.unloadable = true, true, true
@@ -222,7 +228,9 @@ func (c *Core) handleListedLocked(p *peer, s *session, it *item) {
 	}
 }
 
-// completeSession ends the session that this node opened, when both have what differed. The mutex is held.
+// completeSessionLocked ends this node's session with p after its final message. Unless the session failed, it records
+// the completed handovers and exchanged unsaved changes. It marks p as in sync only if the session covered all shared
+// slots.
 func (c *Core) completeSessionLocked(p *peer, now time.Time) {
 	s := p.session
 	c.closeSessionLocked(p, now)
@@ -240,7 +248,8 @@ func (c *Core) completeSessionLocked(p *peer, now time.Time) {
 	}
 }
 
-// closeSession ends the session that this node opened. The mutex is held.
+// closeSessionLocked ends this node's session with p without recording a result, and delays the next one by
+// repairEvery.
 func (c *Core) closeSessionLocked(p *peer, now time.Time) {
 	p.session = nil
 	p.repairAt = now.Add(repairEvery)

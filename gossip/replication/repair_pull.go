@@ -5,26 +5,28 @@ import (
 	"time"
 )
 
-// A node that comes to own a slot is compared with its other owners, and with whoever hands it over, all at once: each of
-// them has what this node lacks. So that a cart comes once, it is pulled from one of them, and the sessions with the
-// others leave it out. These have not dealt with every difference then: they are repeated, and find most carts equal.
+// A node that gains a slot runs repair concurrently with the slot's other owners and with any node that is handing it
+// over. All of them have the missing carts. To transfer each cart only once, the node pulls it from one peer, and the
+// sessions with the others skip it. A session that skipped carts has not resolved every difference, so it is repeated,
+// and then finds most carts equal.
 //
-// Where the database cannot be read, what a peer sends is not the whole cart, and another one may have other parts of
-// it: there a session that left out something leaves out nothing when it is repeated.
+// During a database outage, peers send only their unsaved changes, and different peers may have different ones. In that
+// case, the repetition of a session that skipped carts skips none.
 const (
-	pullWait = 2 * time.Second  // without a whole cart of a peer, before another one is asked
-	pullTTL  = 10 * time.Second // from when all are asked again
-	maxPulls = 1 << 16          // beyond these, carts may come twice
+	pullWait = 2 * time.Second  // ask another peer if the first has sent no whole cart for this long
+	pullTTL  = 10 * time.Second // how long a pull is tracked; after that, any peer may be asked
+	maxPulls = 1 << 16          // maximum tracked pulls; further carts may be transferred twice
 )
 
-// pull is a request for a whole cart that has not come yet.
+// pull is an outstanding request for a whole cart.
 type pull struct {
-	from       *peer // who was asked
+	from       *peer // the peer that was asked
 	generation uint64
 	at         time.Time
 }
 
-// pull asks a peer for a whole cart, unless another one is about to send it. The mutex is held.
+// pullLocked requests a whole cart from p, unless a pending pull should deliver it already. It reports whether it sent
+// the request.
 func (c *Core) pullLocked(p *peer, id [16]byte) (asked bool) {
 	now := c.o.Now()
 	p.await(id)
@@ -33,7 +35,7 @@ func (c *Core) pullLocked(p *peer, id [16]byte) (asked bool) {
 	if found && w.pending(now) && w.excludes(p, now) {
 		return false
 	}
-	// Where the peer did not send it before, others are to have their turn.
+	// If p was asked before and did not deliver, keep the old timestamp, so that other peers can be asked too.
 	if !again && (found || len(c.pulls) < maxPulls) {
 		c.pulls[id] = pull{p, p.generation, now}
 	}
@@ -41,8 +43,9 @@ func (c *Core) pullLocked(p *peer, id [16]byte) (asked bool) {
 	return true
 }
 
-// excludes reports whether a peer is not asked while the pull is pending. On a narrow link nothing is to go twice, and
-// a peer of this region is quicker.
+// excludes reports whether the pending pull w prevents asking p for the same cart. Normally it excludes all peers
+// except the one that was asked. If that peer is behind a slow link, it instead excludes all remote peers, so that no
+// cart crosses the link twice, and allows local peers, which are faster.
 func (w *pull) excludes(p *peer, now time.Time) bool {
 	if w.from.slowLink(now) {
 		return p.region != nil
@@ -50,7 +53,8 @@ func (w *pull) excludes(p *peer, now time.Time) bool {
 	return p != w.from
 }
 
-// pending reports whether the cart may still come.
+// pending reports whether the pulled cart can still be expected: the link is unchanged, and less than pullWait has
+// passed since the request or since the peer last sent a whole cart.
 func (w *pull) pending(now time.Time) bool {
 	last := w.at
 	if w.from.stateAt.After(last) {
@@ -59,16 +63,16 @@ func (w *pull) pending(now time.Time) bool {
 	return w.from.up && w.from.generation == w.generation && w.from.waited(last, now) < pullWait
 }
 
-// stateReceived notes that a peer sent a whole cart. The mutex is held.
+// stateReceivedLocked records that p sent a whole cart, which completes any pull of that cart.
 func (c *Core) stateReceivedLocked(p *peer, id [16]byte) {
 	p.stateAt = c.o.Now()
 	delete(c.pulls, id)
 }
 
-// compareAgain wants a session since the last one left out carts. The mutex is held.
+// compareAgain requests another session with p, because the last one skipped carts. The Core's mutex must be held.
 func (p *peer) compareAgain() { p.compare = !p.shared.empty() }
 
-// forgetPulls drops those that are old. The mutex is held.
+// forgetPullsLocked stops tracking pulls that have been outstanding for pullTTL.
 func (c *Core) forgetPullsLocked(now time.Time) {
 	maps.DeleteFunc(c.pulls, func(_ [16]byte, w pull) bool { return w.from.waited(w.at, now) >= pullTTL })
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// statesSent returns how many whole carts all nodes have sent.
+// statesSent returns the total number of whole carts that all nodes have sent.
 func (s *testCluster) statesSent() (n uint64) {
 	for _, a := range s.nodes {
 		n += a.Status().Counters.StatesSent
@@ -14,7 +14,7 @@ func (s *testCluster) statesSent() (n uint64) {
 	return n
 }
 
-// expectMoves fails unless about so many whole carts were sent as had to move.
+// expectMoves checks that the number of whole carts sent is at least the number needed, and at most 20% more.
 func (s *testCluster) expectMoves(what string, sent uint64, needed int) {
 	s.t.Helper()
 	if lower, upper := uint64(needed), uint64(needed)*6/5; sent < lower || sent > upper {
@@ -55,8 +55,8 @@ func TestCartsMoveOnce(t *testing.T) {
 	}
 }
 
-// twoHave returns a scene in which two nodes have the same carts and a third one has none, and what it wants of them
-// is on the way to the first one.
+// twoSources returns three unlinked nodes, of which a and b have the same carts and c has none. Once they are linked, c
+// pulls from a first.
 func twoSources(t *testing.T, carts int) (s *testCluster, a, b, c *testNode) {
 	s = newTestCluster(t, 3)
 	a, b, c = s.nodes[0], s.nodes[1], s.nodes[2]
@@ -100,7 +100,7 @@ func TestPullMovesToNextPeerAfterLinkLoss(t *testing.T) {
 	expect(t, "synced", c.link(b).NeedsSync, false)
 }
 
-// A session that left out what another one was to bring leaves out nothing when it is repeated.
+// During an outage, a session that skipped carts because another peer was to send them skips none when it is repeated.
 func TestNewNodeIsCoveredIfOnePeerCannotSend(t *testing.T) {
 	const carts = 50
 	s, a, b, c := twoSources(t, carts)

@@ -7,10 +7,12 @@ import (
 	"cartd/internal/base/slots"
 )
 
-// maxPushes bounds the carts that wait to be pushed to a peer: more than a round of a session can be about.
+// maxPushes limits the carts that are queued to be pushed to one peer. It exceeds the number that one round of a
+// session can find.
 const maxPushes = 1 << 16
 
-// queuePush notes that a peer is to get the state of a cart. The mutex is held.
+// queuePushLocked queues a cart's state to be sent to p, unless it is already queued. If the queue is full, it marks p
+// as needing sync instead.
 func (c *Core) queuePushLocked(p *peer, id [16]byte) {
 	if _, found := p.inPushes[id]; found {
 		return
@@ -27,7 +29,8 @@ func (c *Core) queuePushLocked(p *peer, id [16]byte) {
 	c.startPushingLocked(p)
 }
 
-// startPushing starts a job that sends the queued states, unless there is one, or no room. The mutex is held.
+// startPushingLocked starts a job that sends the states queued for p. It does nothing if p is down, such a job is
+// already running, or too much data is in flight.
 func (c *Core) startPushingLocked(p *peer) {
 	if p.up && !p.pushing && p.pushes.len() > 0 && c.canSendStateLocked(p) {
 		p.pushing = true
@@ -35,8 +38,9 @@ func (c *Core) startPushingLocked(p *peer) {
 	}
 }
 
-// roomForState reports whether so little is on its way to the peer that a state does not make others wait for long.
-// What is for another region waits at a bridge, with that of all other nodes.
+// canSendStateLocked reports whether p's backlog is small enough that another state will not delay other items for
+// long. States for a remote peer share a bridge's queue with the traffic of all other nodes, so it also limits the
+// unconfirmed bytes per peer and per region.
 func (c *Core) canSendStateLocked(p *peer) bool {
 	r := p.region
 	if r == nil {
@@ -52,7 +56,7 @@ func (c *Core) canSendStateLocked(p *peer) bool {
 	return r.via != nil && p.inFlight < room && all < maxWindow && c.canSendStateLocked(r.via)
 }
 
-// pushStates sends the queued states while there is room.
+// pushStates sends the states queued for p until the queue is empty or too much data is in flight. It runs in a job.
 func (c *Core) pushStates(ctx context.Context, p *peer) {
 	for {
 		id, unsaved, some := c.nextPush(p)
@@ -76,8 +80,9 @@ func (c *Core) pushStates(ctx context.Context, p *peer) {
 	}
 }
 
-// nextPush returns a cart whose state is to be sent now, or of it what the database lacks. If there is none, the job
-// is over. What changes in the cart from here on is not pushed, unless it is queued again.
+// nextPush dequeues the next cart to push to p, and reports whether only its unsaved changes should be sent. If some is
+// false, the push job must end, and the next session step may start. The cart must be queued again for later changes to
+// be pushed.
 func (c *Core) nextPush(p *peer) (id [16]byte, unsaved, some bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -91,13 +96,13 @@ func (c *Core) nextPush(p *peer) (id [16]byte, unsaved, some bool) {
 	return id, p.session != nil && p.session.unsaved.has(slots.Of(id)), true
 }
 
-// step has something done, in a job, when no state waits to be pushed. The mutex is held.
+// queueStepLocked queues a session step, which runs in a job once no states are waiting to be pushed to p.
 func (c *Core) queueStepLocked(p *peer, do func(context.Context)) {
 	p.steps.push(do)
 	c.nextStepLocked(p)
 }
 
-// nextStep starts the next step, if it may be taken. The mutex is held.
+// nextStepLocked starts p's next queued step, unless another step is running or states remain to be pushed.
 func (c *Core) nextStepLocked(p *peer) {
 	if p.stepping || p.pushing || p.pushes.len() > 0 || p.steps.len() == 0 {
 		return
@@ -113,8 +118,8 @@ func (c *Core) nextStepLocked(p *peer) {
 	})
 }
 
-// stateFor returns the state of a cart that a peer is to get, and what to call when it holds it: a remote one gets what
-// is durable.
+// stateFor returns the state of a cart to send to p. A local peer gets the latest state, and held must be called when
+// it holds that state. A remote peer gets only the durable state, and held is nil.
 func (c *Core) stateFor(ctx context.Context, p *peer, id [16]byte) (payload []byte, held func(holder uint64), err error) {
 	if p.region == nil {
 		return c.o.Carts.State(ctx, id)
@@ -123,7 +128,8 @@ func (c *Core) stateFor(ctx context.Context, p *peer, id [16]byte) (payload []by
 	return payload, nil, err
 }
 
-// sendState sends a state to a peer. The mutex is held.
+// sendStateLocked sends a state to p. For a remote peer it requests a receipt, and counts the state as in flight until
+// the receipt arrives or expires.
 func (c *Core) sendStateLocked(p *peer, it item, held func(holder uint64)) {
 	p.counters.StatesSent++
 	if p.region == nil {

@@ -6,16 +6,16 @@ import (
 	"cartd/internal/base/slots"
 )
 
-// answerRoot answers the opening of a session. Of two that are opened from both sides, the one of the
-// smaller start id goes on, and the other side opens its own again after that, if it still needs one.
+// handleRoot responds to the first message of a session that p opened. If both nodes have opened a session, the one
+// opened by the smaller start id continues. The other node opens a new session afterward if it still needs one.
 func (c *Core) handleRoot(p *peer, it *item) {
 	seeded := slotSet(c.o.Carts.Seeded())
-	both, pushOnly, unindexed, _ := decodeSlots(it.body) // it is valid
+	both, pushOnly, unindexed, _ := decodeSlots(it.body) // validated when the frame was read
 	about, asked := both.or(&pushOnly), both.or(&unindexed)
 	c.mu.Lock()
 	p.setUnindexed(&asked, &unindexed)
 	accepted := about.and(&c.placement.own)
-	if p.region != nil { // which has another database
+	if p.region != nil { // a remote region has its own database, so accept only indexed slots
 		accepted = accepted.and(&seeded)
 	}
 	if accepted.empty() || p.session != nil && c.o.Self.Start < p.start {
@@ -48,10 +48,11 @@ func (c *Core) handleRoot(p *peer, it *item) {
 	c.sendItemLocked(p, item{kind: kindDigests, n: it.n, body: encodeDigests(digests, &compared, &uncompared)})
 }
 
-// answerListing says of each cart that differs what is here, or pulls it.
+// handleListing compares the opener's listing with this node's carts. For each cart that differs, it sends its own
+// version vector or pulls the cart. It ends the response with a kindListed item.
 func (c *Core) handleListing(ctx context.Context, p *peer, it *item) {
 	reply := item{kind: kindListed, n: it.n}
-	if !c.ownsSlot(slots.Of(it.id)) { // any more
+	if !c.ownsSlot(slots.Of(it.id)) { // ownership changed during the session
 		reply.m = listedFailed
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -63,7 +64,8 @@ func (c *Core) handleListing(ctx context.Context, p *peer, it *item) {
 	if it.m&listingPushOnly != 0 {
 		ours = c.versionsOf(theirs)
 	} else {
-		// If there are more of ours than this, more than maxAnswer differ before the last one.
+		// This limit suffices: if there are more local carts, more than maxDifferences of them differ before the limit
+		// is reached.
 		ours = c.versions(it.id, len(theirs)+maxDifferences+1)
 	}
 	if it.m&listingMore != 0 {
@@ -100,7 +102,8 @@ func (c *Core) handleListing(ctx context.Context, p *peer, it *item) {
 	c.sendItemLocked(p, reply)
 }
 
-// describe returns what to say of a cart that differs.
+// describe returns the response for a cart that differs: its version vector if d.local is set and the cart still
+// exists, or else a pull.
 func (c *Core) describe(ctx context.Context, d difference) (item, error) {
 	if d.local {
 		vector, known, err := c.o.Carts.Vector(ctx, d.id)
@@ -111,7 +114,7 @@ func (c *Core) describe(ctx context.Context, d difference) (item, error) {
 	return item{kind: kindPull, id: d.id}, nil
 }
 
-// answerFinish ends a session of the peer.
+// handleFinish ends the session that p opened, and replies whether differences may remain.
 func (c *Core) handleFinish(p *peer, it *item) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -127,7 +130,8 @@ func (c *Core) handleFinish(p *peer, it *item) {
 	c.sendItemLocked(p, item{kind: kindFinished, n: it.n, m: flag(failed)})
 }
 
-// endServing ends the session of a peer, when both have what differed. The mutex is held.
+// endServingLocked records that p's session with the given number has resolved all differences, unless the session was
+// invalidated meanwhile. It marks p as in sync if the session compared all shared slots.
 func (c *Core) endServingLocked(p *peer, number uint64) {
 	if p.serving != number {
 		return

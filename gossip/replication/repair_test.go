@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// fill gives a node carts from..to-1, of an event each.
+// fill adds one event to each of the carts from..to-1 at this node, without replicating it.
 func (a *testNode) fill(from, to int) {
 	for n := from; n < to; n++ {
 		v := a.carts.carts[cartID(n)]
@@ -28,7 +28,7 @@ func TestLinkThatComesUpIsRepairedAtOnce(t *testing.T) {
 	s.connect()
 	expect(t, "synced", s.nodes[0].Synced(), false)
 	s.run(100 * time.Millisecond)
-	s.run(3 * time.Second) // the sessions of three pairs at once may be in each other's way
+	s.run(3 * time.Second) // the three pairs' concurrent sessions may interfere with each other
 	s.expectEqual(350)
 	for _, a := range s.nodes {
 		expect(t, "synced", a.Synced(), true)
@@ -97,12 +97,12 @@ func TestRepairOfThousandsOfCarts(t *testing.T) {
 }
 
 func TestSyncedNodeHasAllCarts(t *testing.T) {
-	padding = make([]byte, 100<<10) // the states do not fit into an outbox at once
+	padding = make([]byte, 100<<10) // make the states too large to be queued all at once
 	defer func() { padding = make([]byte, 300) }()
 	const n = 60
 	for _, test := range []struct {
 		name       string
-		here, from int // carts of the opener, and the first one of the other
+		here, from int // the opener has carts 0..here-1, and the responder has from..n-1
 	}{
 		{"the opener has everything", n, n},
 		{"the responder has everything", 0, 0},
@@ -129,7 +129,7 @@ func TestSyncedNodeHasAllCarts(t *testing.T) {
 	}
 }
 
-// oneSlot returns ids that are all in one slot.
+// oneSlot returns n ascending cart ids in the same slot.
 func oneSlot(n int) [][16]byte {
 	ids := make([][16]byte, n)
 	for i := range ids {
@@ -186,7 +186,7 @@ func TestUnseededNodeIsNotCompared(t *testing.T) {
 			expect(t, "synced", a.Synced(), false)
 			expect(t, "states", a.carts.states, 0)
 		}
-		holders := s.nodes[0].change(cartID(100)) // all else works
+		holders := s.nodes[0].change(cartID(100)) // replication still works
 		s.settle()
 		expect(t, "holders", *holders, []uint64{2})
 
@@ -199,7 +199,8 @@ func TestUnseededNodeIsNotCompared(t *testing.T) {
 	}
 }
 
-// What is seeded is compared while the rest is not; the two are not in sync before all is.
+// Indexed slots are repaired while others are still unindexed, but the nodes are not in sync until all slots are
+// indexed.
 func TestSlotsThatAreNotSeededAreLeftForLater(t *testing.T) {
 	for unseeded := range 2 {
 		s := connected(t, 2)
@@ -211,7 +212,7 @@ func TestSlotsThatAreNotSeededAreLeftForLater(t *testing.T) {
 		}
 		s.nodes[unseeded].carts.unseeded = late
 		a.fill(0, 100)
-		a.carts.save(100) // else they are given all the same
+		a.carts.save(100) // unsaved carts would be sent even in unindexed slots
 		a.markNeedsSyncLocked(a.peerLocked(b.start), "the test says so")
 		b.markNeedsSyncLocked(b.peerLocked(a.start), "the test says so")
 		s.up(a, b)
@@ -281,7 +282,7 @@ func TestOneSessionPerPeer(t *testing.T) {
 	open(0, true)
 	p.serving, p.served = 1, noon
 	open(time.Second, false)
-	open(localSessionTimeout+1, true) // the peer gave up
+	open(localSessionTimeout+1, true) // the peer's session has timed out
 	p.serving, p.session = 0, &session{}
 	open(time.Second, false)
 	p.session, p.up = nil, false
@@ -299,7 +300,7 @@ func TestRoutineSessionsTakePeersInTurn(t *testing.T) {
 	const peers = 2
 	s := connected(t, 1+peers)
 	a := s.nodes[0]
-	load := func(d time.Duration) { // no link is idle
+	load := func(d time.Duration) { // keeps every link busy
 		const step = repairEvery / 2
 		for range d / step {
 			for _, from := range s.nodes {
@@ -326,7 +327,7 @@ func TestRepairGoesOnUnderLoad(t *testing.T) {
 	a, b := s.nodes[0], s.nodes[1]
 	a.fill(0, 10)
 	s.run(time.Millisecond)
-	for n := range 1200 { // never idle
+	for n := range 1200 { // keep the link busy
 		a.change(cartID(100 + n%50))
 		b.change(cartID(150 + n%50))
 		s.run(10 * time.Millisecond)
@@ -356,7 +357,7 @@ func TestSuccessor(t *testing.T) {
 	}
 }
 
-// random is a run of a scene under faults that rapid draws.
+// runRandomFaults runs random operations and faults on the cluster, and then turns the faults off.
 func runRandomFaults(t *rapid.T, s *testCluster) {
 	faults := true
 	s.redial = true
@@ -414,7 +415,7 @@ func runRandomFaults(t *rapid.T, s *testCluster) {
 	}
 }
 
-// reorder swaps the first frames on each way from a node.
+// reorder swaps the first two frames in flight on each of a node's outgoing links.
 func reorder(a *testNode) {
 	a.work()
 	a.write()
@@ -431,7 +432,7 @@ func TestAllAreEqualAfterFaults(t *testing.T) {
 		s := newTestCluster(r, 3, func(o *CoreOptions) { o.MaxOutbox = outbox })
 		s.connect()
 		runRandomFaults(r, s)
-		for range 15 { // a stale link is found after 3 s, and a stuck session after 10 s
+		for range 15 { // a stale link is detected after 3 s, and a stuck session after 10 s
 			s.run(time.Second)
 		}
 		s.expectEqual(-1)

@@ -8,10 +8,12 @@ import (
 	"cartd/internal/base/slots"
 )
 
-// Replicate sends a change of a cart on its way to the peers that own it. Where so few of these are live that
-// they are less than may fail at once, others get it in their place. It calls held, if not nil, with the start id of
-// each peer that has told that it holds the change: once each, after Replicate has returned, from any goroutine. For
-// a peer that does not get the change from here, or that is about to leave, it is not called.
+// Replicate sends a change of a cart to the peers that own it. If fewer than Tolerate of those are live, the
+// next-ranked peers get it too, so that a write quorum is still possible.
+//
+// If held is not nil, it is called with the start id of each peer that acknowledges holding the change. It is called
+// once per peer, after Replicate has returned, from any goroutine. It is not called for a draining peer, or for a peer
+// that gets the change in another way, such as repair.
 func (c *Core) Replicate(id [16]byte, delta []byte, held func(holder uint64)) {
 	it := item{kind: kindDelta, id: id, body: delta}
 	encoded := it.encode()
@@ -22,8 +24,8 @@ func (c *Core) Replicate(id [16]byte, delta []byte, held func(holder uint64)) {
 	c.eachHolderLocked(slot, func(p *peer) { c.offerLocked(p, entry{encoded: encoded, held: held}, time.Time{}) })
 }
 
-// toHolders calls send with each peer that is to hold what is in a slot: its owners, live or not, and as many
-// others as it takes to have enough that are live. The mutex is held.
+// eachHolderLocked calls send for each peer that should hold the changes of a slot: all its owners, whether live or
+// not, and enough spares to reach Tolerate live peers.
 func (c *Core) eachHolderLocked(slot int, send func(*peer)) {
 	at := &c.placement
 	live := 0
@@ -49,12 +51,12 @@ func (c *Core) eachHolderLocked(slot int, send func(*peer)) {
 	}
 }
 
-// lateAfter is how long a peer that is well takes at most to acknowledge something.
+// lateAfter is the longest time that a healthy peer is expected to take to acknowledge a frame.
 const lateAfter = 20 * time.Millisecond
 
-// Spread sends a whole cart to peers that do not own it, in the place of owners that do not answer: the next ones in the
-// order of the slot, and as many as may fail at once. Those that do not answer either come last. They keep it until the
-// owners have it. It calls held as Replicate does.
+// Spread sends a whole cart to up to Tolerate peers that do not own it, so that they can replace unresponsive owners in
+// the write quorum. It chooses them in rank order for the cart's slot, but puts peers with overdue acknowledgements
+// last. They keep the cart until its owners have it. held is called as for [Core.Replicate].
 func (c *Core) Spread(id [16]byte, state []byte, held func(holder uint64)) {
 	it := item{kind: kindDelta, id: id, body: state}
 	encoded := it.encode()
@@ -72,8 +74,8 @@ func (c *Core) Spread(id [16]byte, state []byte, held func(holder uint64)) {
 	}
 }
 
-// Mark sends a watermark of a cart to the peers that Replicate sends a change to, with what goes there next, soon at
-// the latest. A watermark that was not sent yet is replaced by a later one of its cart.
+// Mark sends a cart's watermark to the peers to which [Core.Replicate] sends its changes. The watermark goes out with
+// the next frame, and is due after 50 ms at the latest. It replaces an unsent watermark of the same cart.
 func (c *Core) Mark(id [16]byte, watermark []byte) {
 	it := item{kind: kindWatermark, id: id, body: watermark}
 	encoded := it.encode()
@@ -90,7 +92,8 @@ func (c *Core) Mark(id [16]byte, watermark []byte) {
 	})
 }
 
-// Offer sends a change of a cart to the peer of a start id, whether that owns the cart or not. Without a link it is lost.
+// Offer sends a change of a cart to the peer with the given start id, whether or not that peer owns the cart. The
+// change is dropped if the peer has no link.
 func (c *Core) Offer(peer uint64, id [16]byte, delta []byte) {
 	it := item{kind: kindDelta, id: id, body: delta}
 	encoded := it.encode()

@@ -4,14 +4,16 @@ import (
 	"time"
 )
 
-// offer puts an encoded item into the outbox of a peer, if there is room. The mutex is held.
+// offerLocked queues an encoded item for p, subject to the outbox's limit. If the outbox is full, its unsent items are
+// dropped first, and e is dropped too if it still does not fit.
 func (c *Core) offerLocked(p *peer, e entry, due time.Time) {
 	if c.ensureCapacityLocked(p, len(e.encoded)) {
 		c.sendLocked(p, e, due)
 	}
 }
 
-// send puts an encoded item into the outbox of a peer, in parts where it is long. The mutex is held.
+// sendLocked queues an encoded item for p without checking the outbox's limit. It splits an item larger than maxPiece
+// into parts, and drops one larger than MaxPayload.
 func (c *Core) sendLocked(p *peer, e entry, due time.Time) {
 	e.at = c.o.Now()
 	switch {
@@ -25,8 +27,9 @@ func (c *Core) sendLocked(p *peer, e entry, due time.Time) {
 	}
 }
 
-// makeRoom reports whether there is room for an encoded item of so many bytes, after it has dropped
-// what waits where there was none. What repair sends goes without: it bounds itself.
+// ensureCapacityLocked reports whether an item of the given encoded size fits in p's outbox. If the outbox is full, it
+// first drops all unsent items and schedules repair to recover them. Repair messages skip this check, because repair
+// limits its own traffic.
 func (c *Core) ensureCapacityLocked(p *peer, encoded int) bool {
 	if p.out.hasCapacity(encoded) {
 		return true
@@ -47,8 +50,9 @@ func (c *Core) wakeLocked(p *peer) {
 	}
 }
 
-// Next appends the next frame for a peer to b and returns both, or b as it was if there is nothing to
-// send. Where again is not 0, it wants to be called after that time even if Wake is not.
+// Next appends the next frame for the peer with the given start id to b, and returns the extended slice. If there is
+// nothing to send, it returns b unchanged. If again is not 0, the caller must call Next after that delay, even without
+// a call to Wake.
 func (c *Core) Next(start uint64, b []byte) (frame []byte, again time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -88,7 +92,8 @@ func (c *Core) Next(start uint64, b []byte) (frame []byte, again time.Duration) 
 	return b, again
 }
 
-// beat returns the clock to be sent.
+// heartbeatLocked records that a heartbeat is being sent to p, schedules the next one, and returns the clock value for
+// the header.
 func (c *Core) heartbeatLocked(p *peer, now time.Time) uint64 {
 	p.heartbeatAt = now.Add(heartbeatEvery)
 	p.clock = uint64(max(1, c.o.Wall().UnixMilli()))
@@ -99,7 +104,7 @@ func (c *Core) heartbeatLocked(p *peer, now time.Time) uint64 {
 	return p.clock
 }
 
-// sendItem sends an item of repair. The mutex is held.
+// sendItemLocked sends a repair message or fetch item to p, in an envelope if p is in a remote region.
 func (c *Core) sendItemLocked(p *peer, it item) {
 	if p.region != nil {
 		c.sendRemoteLocked(p, it, 0)

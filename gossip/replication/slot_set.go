@@ -9,11 +9,11 @@ import (
 )
 
 const (
-	slotsSize  = Slots / 8 // bytes of a bit for each slot
-	digestSize = 8         // bytes of an encoded digest
+	slotsSize  = Slots / 8 // bytes in a bitmap of all slots
+	digestSize = 8         // bytes in an encoded digest
 )
 
-// slotSet is a set of slots.
+// slotSet is a set of slots, stored as a bitmap.
 type slotSet [Slots / 64]uint64
 
 var allSlots = slotSet(func() (all [Slots / 64]uint64) {
@@ -34,7 +34,7 @@ func (s *slotSet) len() (n int) {
 	return n
 }
 
-// and returns the slots that are in both sets.
+// and returns the intersection of s and t.
 func (s *slotSet) and(t *slotSet) (both slotSet) {
 	for i := range both {
 		both[i] = s[i] & t[i]
@@ -42,7 +42,7 @@ func (s *slotSet) and(t *slotSet) (both slotSet) {
 	return both
 }
 
-// or returns the slots that are in one of the sets, or in both.
+// or returns the union of s and t.
 func (s *slotSet) or(t *slotSet) (either slotSet) {
 	for i := range either {
 		either[i] = s[i] | t[i]
@@ -58,7 +58,7 @@ func (s *slotSet) without(t *slotSet) (diff slotSet) {
 	return diff
 }
 
-// all returns the slots of the set in ascending order.
+// all iterates over the slots in s in ascending order.
 func (s *slotSet) all() iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for i, word := range s {
@@ -71,11 +71,11 @@ func (s *slotSet) all() iter.Seq[int] {
 	}
 }
 
-// fewSlots is from how many slots on an encoded set has a bit for each slot there is, and not a number for each of its own.
+// bitmapThreshold is the number of slots from which a set is encoded as a bitmap instead of a list.
 const bitmapThreshold = slotsSize / 2
 
-// append appends the encoding of the set: how many slots it has and, unless that is none or all, which: the numbers of a
-// few, 2 bytes each, in ascending order, or a bit for each slot there is.
+// append appends the encoding of s to b. It starts with the number of slots, and ends there if s is empty or full. A
+// small set follows as ascending 2-byte slot numbers, and a larger one as a bitmap.
 func (s *slotSet) append(b []byte) []byte {
 	n := s.len()
 	b = pack.AppendUint(b, uint64(n))
@@ -93,7 +93,7 @@ func (s *slotSet) append(b []byte) []byte {
 	return b
 }
 
-// slots reads a set of slots.
+// slots decodes a set that slotSet.append encoded.
 func (r *reader) slots() (s slotSet) {
 	n := r.Uint()
 	switch {

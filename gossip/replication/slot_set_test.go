@@ -6,7 +6,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A set of slots is read as it was written, and takes no more than a bit for each slot there is.
+// A slot set survives encoding and decoding, and never takes more than a bitmap and its count.
 func TestSetsOfSlots(t *testing.T) {
 	check := func(t tester, s slotSet) {
 		t.Helper()

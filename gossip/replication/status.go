@@ -5,87 +5,87 @@ import (
 	"time"
 )
 
-// Status is what there is to see of a Core.
+// Status is a snapshot of a Core's state, for monitoring.
 type Status struct {
-	Links     []LinkStatus    `json:"links"`    // with peers of the region, by start id of the peer
-	Bridge    bool            `json:"bridge"`   // this node talks to other regions
-	Regions   []RegionStatus  `json:"regions"`  // the others
-	Counters  Counters        `json:"counters"` // of all peers since the start, those that were forgotten included
+	Links     []LinkStatus    `json:"links"`    // peers in this region, sorted by start id
+	Bridge    bool            `json:"bridge"`   // this node is a bridge
+	Regions   []RegionStatus  `json:"regions"`  // remote regions, sorted by name
+	Counters  Counters        `json:"counters"` // totals since startup, including forgotten peers
 	Placement PlacementStatus `json:"placement"`
 
-	// RefusedCrossings are items from peers about regions that are not known, or that these may not tell of.
+	// RefusedCrossings counts items that were rejected because they name an unknown region, or one that the sender may
+	// not report on.
 	RefusedCrossings uint64 `json:"refused_crossings"`
-	// Forgotten are the names of regions that nobody misses any more; Regions has none of them.
+	// Forgotten lists the names of the forgotten regions, which are not included in Regions.
 	Forgotten []string `json:"forgotten"`
-	// Outdated are the names of peers that know an earlier version than this node.
+	// Outdated lists the names of the peers whose highest wire version is lower than this node's.
 	Outdated []string `json:"outdated"`
 }
 
-// PlacementStatus is what there is to see of the slots, as this node knows them, and of the requests for carts that
-// it does not own.
+// PlacementStatus describes this node's view of slot ownership, and counts the requests that it tried to forward.
 type PlacementStatus struct {
-	Sites int `json:"sites"` // that own slots
+	Sites int `json:"sites"` // sites that own slots
 	Own   int `json:"own"`   // slots that this node owns
-	Held  int `json:"held"`  // slots that it does not own, and keeps until their owners have what it has of them
-	Short int `json:"short"` // slots with no more live owners than nodes may fail at once: their writes need others
+	Held  int `json:"held"`  // slots in handover: not owned, but kept until their owners have this node's data
+	Short int `json:"short"` // slots with too few live owners for a write quorum, whose writes need other holders
 
-	Gained uint64 `json:"gained"` // slots that it came to own since its start
-	Lost   uint64 `json:"lost"`   // slots that it ceased to own
+	Gained uint64 `json:"gained"` // slots gained since startup
+	Lost   uint64 `json:"lost"`   // slots lost since startup
 
-	Forwarded uint64 `json:"forwarded"`  // requests that an owner answered
-	TakenOver uint64 `json:"taken_over"` // requests that no owner answered, so that this node did
-	Unheeded  uint64 `json:"unheeded"`   // times that an owner was asked and did not answer
+	Forwarded uint64 `json:"forwarded"`  // requests that an owner served
+	TakenOver uint64 `json:"taken_over"` // requests that this node served because no owner responded
+	Unheeded  uint64 `json:"unheeded"`   // forwarding attempts to which an owner did not respond
 }
 
-// LinkStatus is what there is to see of a peer and of the link with it.
+// LinkStatus describes a peer and the link with it.
 type LinkStatus struct {
-	Peer   string `json:"peer"` // its name
+	Peer   string `json:"peer"` // the peer's name
 	Start  uint64 `json:"start,string"`
 	Region string `json:"region,omitempty"`
 	Zone   string `json:"zone,omitempty"`
 
 	Up        bool `json:"up"`
-	Draining  bool `json:"draining"` // the peer is about to leave: what it holds does not count
+	Draining  bool `json:"draining"` // the peer is about to stop and no longer counts as a holder
 	NeedsSync bool `json:"needs_sync"`
-	Repairing bool `json:"repairing"` // a session of repair that this node opened is going on
+	Repairing bool `json:"repairing"` // a repair session that this node opened is in progress
 
 	RoundTrip   time.Duration `json:"round_trip_ns"`
-	ClockOffset time.Duration `json:"clock_offset_ns"` // of the peer's clock from this node's
+	ClockOffset time.Duration `json:"clock_offset_ns"` // how far the peer's clock is ahead of this node's
 
-	BacklogItems  int `json:"backlog_items"` // that wait to be sent, or to be acknowledged
+	BacklogItems  int `json:"backlog_items"` // unsent and unacknowledged items
 	BacklogBytes  int `json:"backlog_bytes"`
 	UnackedFrames int `json:"unacked_frames"`
 	UnackedBytes  int `json:"unacked_bytes"`
-	OwedStates    int `json:"owed_states"` // whole carts that the peer is to get
+	OwedStates    int `json:"owed_states"` // whole carts queued to be sent to the peer
 
-	Lag time.Duration `json:"lag_ns"` // age of the oldest item of the backlog; 0 if there is none
+	Lag time.Duration `json:"lag_ns"` // age of the oldest item in the backlog; 0 if it is empty
 
 	LastError string   `json:"last_error,omitempty"`
 	Counters  Counters `json:"counters"`
 }
 
-// Counters count what happened on links.
+// Counters holds cumulative statistics about the traffic with peers.
 type Counters struct {
 	FramesSent     uint64 `json:"frames_sent"`
 	BytesSent      uint64 `json:"bytes_sent"`
-	ItemsSent      uint64 `json:"items_sent"` // in these frames; those that were sent again count again
+	ItemsSent      uint64 `json:"items_sent"` // items in the frames sent, including resent ones
 	FramesReceived uint64 `json:"frames_received"`
 	BytesReceived  uint64 `json:"bytes_received"`
 
-	Duplicates uint64 `json:"duplicates"` // frames that came again
-	Gaps       uint64 `json:"gaps"`       // frames that came before one that was missing
+	Duplicates uint64 `json:"duplicates"` // frames received more than once
+	Gaps       uint64 `json:"gaps"`       // frames ignored because an earlier one was missing
 	Malformed  uint64 `json:"malformed"`  // frames that could not be decoded
 
-	Refused       uint64 `json:"refused"`         // items that came and were not held
-	RefusedByPeer uint64 `json:"refused_by_peer"` // items that were sent and not held
+	Refused       uint64 `json:"refused"`         // received items that this node rejected
+	RefusedByPeer uint64 `json:"refused_by_peer"` // sent items that the peer rejected
 
-	Overflows uint64 `json:"overflows"` // times that an outbox, or what is to be done for a peer, had no room
-	Dropped   uint64 `json:"dropped"`   // items that were not sent, or not looked at, for that reason
+	Overflows uint64 `json:"overflows"` // times that an outbox or the queue of received items was full
+	Dropped   uint64 `json:"dropped"`   // items dropped because of an overflow, their size or their age
 
-	Repairs      uint64 `json:"repairs"`       // sessions of repair that this node opened
-	RepairsEqual uint64 `json:"repairs_equal"` // of these, those that found no difference
-	RepairsDone  uint64 `json:"repairs_done"`  // of these, those that dealt with all differences
-	StatesSent   uint64 `json:"states_sent"`   // whole carts
+	Repairs      uint64 `json:"repairs"`       // repair sessions that this node opened
+	RepairsEqual uint64 `json:"repairs_equal"` // sessions that found no difference
+	RepairsDone  uint64 `json:"repairs_done"`  // sessions that found differences and resolved them all
+	StatesSent   uint64 `json:"states_sent"`   // whole carts sent
 }
 
 // add adds d to c.
@@ -108,7 +108,7 @@ func (c *Counters) add(d *Counters) {
 	c.StatesSent += d.StatesSent
 }
 
-// Status returns what there is to see.
+// Status returns a snapshot of the Core's state.
 func (c *Core) Status() Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -170,31 +170,31 @@ func (p *peer) status(now, wall time.Time) LinkStatus {
 	}
 }
 
-// RegionStatus is what there is to see of another region.
+// RegionStatus describes a remote region.
 type RegionStatus struct {
 	Region    string        `json:"region"`
-	Reachable bool          `json:"reachable"`     // there is a route to it from this node
-	Since     time.Time     `json:"since"`         // that is so, or not
-	Via       string        `json:"via,omitempty"` // the peer that the route goes by: a bridge there, or one of this region
-	RoundTrip time.Duration `json:"round_trip_ns"` // of the fastest link with it; of a bridge
-	Bridges   []LinkStatus  `json:"bridges"`       // by start id; a node that is no bridge has no link with them
+	Reachable bool          `json:"reachable"`     // this node has a route to the region
+	Since     time.Time     `json:"since"`         // when Reachable last changed
+	Via       string        `json:"via,omitempty"` // name of the next hop: a remote bridge or a local one
+	RoundTrip time.Duration `json:"round_trip_ns"` // of the fastest link with the region; 0 unless this node is a bridge
+	Bridges   []LinkStatus  `json:"bridges"`       // the region's bridges, sorted by start id; linked only if this node is a bridge
 
-	Sites      int `json:"sites"`       // that own slots there, as its bridge told last
-	Processes  int `json:"processes"`   // that run there
-	NeedSync   int `json:"need_sync"`   // of these, those that may lack, or have, what this node has, or lacks
-	Repairing  int `json:"repairing"`   // of these, those that this node is being compared with
-	OwedStates int `json:"owed_states"` // whole carts that they are to get
+	Sites      int `json:"sites"`       // sites that own slots, as last advertised
+	Processes  int `json:"processes"`   // running processes
+	NeedSync   int `json:"need_sync"`   // processes whose carts may differ from this node's
+	Repairing  int `json:"repairing"`   // processes with which this node has opened a repair session
+	OwedStates int `json:"owed_states"` // whole carts queued to be sent to the region
 
-	Unfilled int  `json:"unfilled"` // slots that were never compared with it
-	Divided  bool `json:"divided"`  // its bridges tell of different processes: it is cut in two, or two regions have its name
+	Unfilled int  `json:"unfilled"` // slots that have never been compared with the region
+	Divided  bool `json:"divided"`  // its bridges report disjoint processes: it is partitioned, or two regions share its name
 
-	Wire uint64 `json:"wire"` // the greatest version that all its members know
+	Wire uint64 `json:"wire"` // highest wire version that all its members support
 
 	Crossings Crossings `json:"crossings"`
-	Repairs   Counters  `json:"repairs"` // of the processes there, since the start
+	Repairs   Counters  `json:"repairs"` // totals for the region's processes since startup
 }
 
-// regionStatus returns what there is to see of the other regions, by name. The mutex is held.
+// regionStatusLocked returns the status of each remote region that is not forgotten, sorted by name.
 func (c *Core) regionStatusLocked(now, wall time.Time) []RegionStatus {
 	all := make([]RegionStatus, 0, len(c.regions))
 	for _, r := range c.regions {
@@ -230,13 +230,13 @@ func (c *Core) regionStatusLocked(now, wall time.Time) []RegionStatus {
 	return slices.Clip(all)
 }
 
-// Crossings count what goes between this node and another region.
+// Crossings counts the envelopes between this node and one remote region.
 type Crossings struct {
-	Sent     uint64 `json:"sent"`     // items of this node's own that went on the way
-	Received uint64 `json:"received"` // items for this node
-	Relayed  uint64 `json:"relayed"`  // items of and for others of its region, of a bridge
-	Dropped  uint64 `json:"dropped"`  // items for which there was no route, or nobody to take them
-	Refused  uint64 `json:"refused"`  // items that are not what they have to be
+	Sent     uint64 `json:"sent"`     // envelopes that this node originated
+	Received uint64 `json:"received"` // envelopes delivered to this node
+	Relayed  uint64 `json:"relayed"`  // envelopes that this node relayed from or to other nodes of its region
+	Dropped  uint64 `json:"dropped"`  // envelopes without a route or a live recipient
+	Refused  uint64 `json:"refused"`  // envelopes rejected because of an invalid sender or recipient
 	BytesOut uint64 `json:"bytes_out"`
 	BytesIn  uint64 `json:"bytes_in"`
 

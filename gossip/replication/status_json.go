@@ -2,7 +2,8 @@ package replication
 
 import "cartd/internal/base/dualjson"
 
-// The first release encoded the status types by their tags, and the second had no tags. These methods serve the programs of both.
+// The first release encoded the status types with their JSON tags, and the second had no tags. The methods in this file
+// keep programs that were written for either release working.
 
 // MarshalJSON writes each field under both its tag and its Go name.
 func (s Status) MarshalJSON() ([]byte, error) {

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Wire returns the greatest version that all members of all regions know: nothing of a later one is to be used. A region that
-// cannot be reached counts as it was, until it is forgotten.
+// Wire returns the highest wire version that all members of all regions support. Features of later versions must not be
+// used. An unreachable region counts with its last known version until it is forgotten.
 func (c *Core) Wire() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -22,7 +22,7 @@ func (c *Core) Wire() uint64 {
 	return wire
 }
 
-// wireHere returns the greatest version that all members of this region know. The mutex is held.
+// localWireLocked returns the highest wire version that all members of this region support.
 func (c *Core) localWireLocked() uint64 {
 	wire := uint64(MaxWire)
 	for _, p := range c.outdatedLocked() {
@@ -31,8 +31,8 @@ func (c *Core) localWireLocked() uint64 {
 	return wire
 }
 
-// wireOf returns the same of another region: what that has told, or before that what its bridges know, or what is recalled.
-// The mutex is held.
+// regionWireLocked returns the highest wire version that all members of r support. It uses the advertised version if
+// there is one, or else the lowest version of r's bridges, or else the recalled record. The result is at least MinWire.
 func (c *Core) regionWireLocked(r *region) uint64 {
 	wire := r.wire
 	for _, p := range c.remoteBridges {
@@ -46,7 +46,7 @@ func (c *Core) regionWireLocked(r *region) uint64 {
 	return max(wire, MinWire)
 }
 
-// outdated returns the peers that know less than this node. The mutex is held.
+// outdatedLocked returns the peers whose highest wire version is lower than this node's.
 func (c *Core) outdatedLocked() (peers []*peer) {
 	for _, p := range c.peers {
 		if p.maxWire() < MaxWire && c.isRelevantLocked(p) {
@@ -56,12 +56,13 @@ func (c *Core) outdatedLocked() (peers []*peer) {
 	return peers
 }
 
-// counts reports whether a peer is to be reckoned with. One that has just gone may be restarting as it was, and counts until
-// another process is in its place. The mutex is held.
+// isRelevantLocked reports whether p counts for the region's wire version, announcements and catch-up status. A peer
+// that has just disappeared may be restarting with the same release and settings. It therefore counts for replaceAfter,
+// or until another process at its address is linked.
 func (c *Core) isRelevantLocked(p *peer) bool {
 	replaces := func(next *peer) bool { return next.up && next.info.GossipAddr == p.info.GossipAddr }
 	return p.up || p.presence(c.o.Now()) != absent && !slices.ContainsFunc(c.peers, replaces)
 }
 
-// knows returns the greatest version that a peer does.
+// maxWire returns the highest wire version that the peer is known to support.
 func (p *peer) maxWire() uint64 { return max(MinWire, p.info.MaxWire, p.wire) }

@@ -5,10 +5,11 @@ import (
 	"time"
 )
 
-// startAs starts a node of us that knows a version, at an address where that is not empty.
+// startAs starts a node in the region us whose links use the given wire version. If addr is not empty, it is the node's
+// gossip address.
 func (s *testCluster) startAs(wire uint64, addr string) *testNode {
 	m := memberIn("us", uint64(len(s.nodes)+1))
-	if m.WANAddr = ""; addr != "" { // it is no bridge
+	if m.WANAddr = ""; addr != "" { // without a WAN address, the node cannot become a bridge
 		m.GossipAddr = addr
 	}
 	a := s.add(m)
