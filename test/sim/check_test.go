@@ -15,28 +15,28 @@ import (
 
 // checker has what is known of all carts, and looks at whatever is seen of them.
 type checker struct {
-	world    *world
-	subjects []*subject // in order of creation
-	byID     map[cart.ID]*subject
-	owed     []debt // what databases have to get back
+	world       *world
+	subjects    []*trackedCart // in order of creation
+	byID        map[cart.ID]*trackedCart
+	lostCommits []lostCommit // what databases have to get back
 }
 
 // debt is what a database had of a cart before it went back in time.
-type debt struct {
+type lostCommit struct {
 	database *database
-	subject  *subject
-	what     extent
+	subject  *trackedCart
+	extent   extent
 	retained bool // a failover lost it, and it may be in no cart in memory
 }
 
 // subject is a cart, as the simulation knows it.
-type subject struct {
+type trackedCart struct {
 	id      cart.ID
 	label   string
 	token   cart.Token
 	model   model
 	bytes   map[string]uint64 // hash of the encoding, by version vector
-	looked  map[*crdt.State]bool
+	checked map[*crdt.State]bool
 	shown   crdt.VV // what answers showed
 	acked   crdt.VV // of these, the events of writes that were acknowledged
 	erasing bool    // somebody asked for it
@@ -49,8 +49,8 @@ type subject struct {
 func (c *checker) authored(n *node, id cart.ID, q *request, d *crdt.Delta) {
 	w := c.world
 	if q.subject == nil {
-		q.subject = &subject{
-			id: id, label: fmt.Sprintf("c%d", len(c.subjects)), bytes: map[string]uint64{}, looked: map[*crdt.State]bool{},
+		q.subject = &trackedCart{
+			id: id, label: fmt.Sprintf("c%d", len(c.subjects)), bytes: map[string]uint64{}, checked: map[*crdt.State]bool{},
 		}
 		q.subject.model.replicas = map[crdt.ReplicaID][]int{}
 		c.subjects = append(c.subjects, q.subject)
@@ -127,10 +127,10 @@ func (m *model) create(by *author) {
 // state looks at a state of a cart, wherever it was seen.
 func (c *checker) state(id cart.ID, state *crdt.State, where string) {
 	s := c.byID[id]
-	if state == nil || s == nil || s.looked[state] || c.world.failed() {
+	if state == nil || s == nil || s.checked[state] || c.world.failed() {
 		return
 	}
-	s.looked[state] = true
+	s.checked[state] = true
 	w := c.world
 	if state.Erased {
 		if !s.erasing {
@@ -196,7 +196,7 @@ func (r reading) compareEntries(state *crdt.State) (checker, problem string) {
 }
 
 // compareShown compares quantities and codes with what the model says.
-func (c *checker) compareShown(s *subject, r reading, state *crdt.State, where string) {
+func (c *checker) compareShown(s *trackedCart, r reading, state *crdt.State, where string) {
 	lines, codes := map[string]int64{}, map[string]bool{}
 	for _, l := range state.Lines {
 		if q := state.Quantity(l); q > 0 {
@@ -213,14 +213,14 @@ func (c *checker) compareShown(s *subject, r reading, state *crdt.State, where s
 		return
 	}
 	checker, twins := "quantity", r
-	if twins.twins = true; same(twins) {
+	if twins.countRetries = true; same(twins) {
 		checker = "counted-twice"
 	}
 	c.world.fail(checker, "%s at %s shows %v %v, and not %v %v", s.label, where, lines, codes, r.lines(), r.codes())
 }
 
 // answered looks at what a process answered.
-func (c *checker) answered(n *node, q *request, state *crdt.State, replayed bool) {
+func (c *checker) checkResponse(n *node, q *request, state *crdt.State, replayed bool) {
 	s, w := q.subject, c.world
 	c.state(s.id, state, n.name())
 	if w.failed() {
@@ -231,7 +231,7 @@ func (c *checker) answered(n *node, q *request, state *crdt.State, replayed bool
 		w.fail("unique-dots", "%s: %v", s.label, err)
 		return
 	}
-	c.held(s, extent{visible, state.Erased}, fmt.Sprintf("what %s showed of %s", n.name(), s.label))
+	c.checkHeld(s, extent{visible, state.Erased}, fmt.Sprintf("what %s showed of %s", n.name(), s.label))
 	if !state.Erased && !visible.has(0) {
 		w.fail("part", "%s showed a part of %s, without its beginning: %v", n.name(), s.label, state.VV)
 	}
@@ -241,7 +241,7 @@ func (c *checker) answered(n *node, q *request, state *crdt.State, replayed bool
 	}
 	switch {
 	case !state.VV.Descends(q.contextVV):
-		w.fail("session", "%s showed %s a state without what it had seen:%s", n.name(), q.session, s.model.lacking(state.VV, q.contextVV))
+		w.fail("session", "%s showed %s a state without what it had seen:%s", n.name(), q.session, s.model.listMissing(state.VV, q.contextVV))
 	case q.made.Seq > 0 && !state.VV.Has(q.made):
 		w.fail("session", "%s does not see its own write at %s", q.session, n.name())
 	case replayed && q.key != "" && !slices.ContainsFunc(s.model.events, func(e event) bool {
@@ -252,17 +252,17 @@ func (c *checker) answered(n *node, q *request, state *crdt.State, replayed bool
 }
 
 // held checks that enough live processes hold something of a cart, of whatever region, or the database of one.
-func (c *checker) held(s *subject, what extent, name string) {
+func (c *checker) checkHeld(s *trackedCart, want extent, name string) {
 	w := c.world
 	retained := c.retained(s) // the came-back checker answers for this
-	if retained.covers(what) {
+	if retained.covers(want) {
 		return
 	}
-	what.events = what.events.less(retained.events)
+	want.events = want.events.less(retained.events)
 	need := max(1, w.plan.tolerate+1-len(w.exposed))
-	missing, lacking := c.heldBy(s, what, need, w.live(), w.databases())
+	missing, erasureAtRisk := c.underReplicated(s, want, need, w.live(), w.databases())
 	switch {
-	case what.erased && lacking:
+	case want.erased && erasureAtRisk:
 		w.fail("dirty-read", "%s, its end, is not held by %d live processes, nor by a database", name, need)
 	case missing.len() > 0:
 		w.fail("dirty-read", "%s is not held by %d live processes, nor by a database:%s", name, need, s.model.list(missing))
@@ -279,9 +279,9 @@ func (w *world) databases() (all []*database) {
 
 // heldBy returns what fewer than so many of some live processes hold that have not said goodbye, and none of some
 // databases does.
-func (c *checker) heldBy(s *subject, what extent, need int, live []*node, databases []*database) (missing set, lacking bool) {
+func (c *checker) underReplicated(s *trackedCart, want extent, need int, live []*node, databases []*database) (missing set, erasureAtRisk bool) {
 	w := c.world
-	missing = what.events
+	missing = want.events
 	for _, d := range databases {
 		stored, err := d.holds(s)
 		if err != nil {
@@ -292,7 +292,7 @@ func (c *checker) heldBy(s *subject, what extent, need int, live []*node, databa
 		}
 		missing = missing.less(stored.events)
 	}
-	if missing.len() == 0 && !what.erased {
+	if missing.len() == 0 && !want.erased {
 		return nil, false
 	}
 	holders, erased := map[int]int{}, 0
@@ -338,7 +338,7 @@ func (c *checker) settle() {
 			}
 		}
 	}
-	if w.plan.shared && w.whole() && !slices.ContainsFunc(w.exposed, func(dead *node) bool { return dead.machine.process == dead || !dead.machine.process.complete }) {
+	if w.plan.shared && w.healthy() && !slices.ContainsFunc(w.exposed, func(dead *node) bool { return dead.machine.process == dead || !dead.machine.process.complete }) {
 		w.count["replaced"]++
 		w.exposed = nil
 		return
@@ -349,8 +349,8 @@ func (c *checker) settle() {
 			e, _ := n.holds(s)
 			known.join(e)
 		}
-		missing, lacking := c.heldBy(s, known, w.plan.tolerate+1, live, w.databases())
-		if known.erased && lacking || !known.erased && missing.len() > 0 {
+		missing, erasureAtRisk := c.underReplicated(s, known, w.plan.tolerate+1, live, w.databases())
+		if known.erased && erasureAtRisk || !known.erased && missing.len() > 0 {
 			return
 		}
 	}
@@ -358,12 +358,12 @@ func (c *checker) settle() {
 }
 
 // inMemory reports whether as many owners in a region have something of a cart in memory as one is to survive.
-func (c *checker) inMemory(r *region, s *subject, what extent) bool {
+func (c *checker) inMemory(r *region, s *trackedCart, want extent) bool {
 	n := 0
 	for _, p := range r.owners(s.id) {
 		memory := p.memory(s.id)
 		var e extent
-		if state := memory.state(); state != nil && e.add(&s.model, nil, state.VV, state.Erased) == nil && e.covers(what) {
+		if state := memory.state(); state != nil && e.add(&s.model, nil, state.VV, state.Erased) == nil && e.covers(want) {
 			n++
 		}
 	}
@@ -372,23 +372,23 @@ func (c *checker) inMemory(r *region, s *subject, what extent) bool {
 
 // cameBack reports whether all databases have again what they had before they went back in time.
 func (c *checker) cameBack() bool {
-	c.owed = slices.DeleteFunc(c.owed, func(d debt) bool {
+	c.lostCommits = slices.DeleteFunc(c.lostCommits, func(d lostCommit) bool {
 		stored, err := d.database.holds(d.subject)
-		return err == nil && stored.covers(d.what)
+		return err == nil && stored.covers(d.extent)
 	})
-	return len(c.owed) == 0
+	return len(c.lostCommits) == 0
 }
 
 // owes reports whether a database has gone back in time with a cart.
-func (c *checker) owes(database *database, s *subject) bool {
-	return slices.ContainsFunc(c.owed, func(d debt) bool { return d.database == database && d.subject == s })
+func (c *checker) awaitsResave(database *database, s *trackedCart) bool {
+	return slices.ContainsFunc(c.lostCommits, func(d lostCommit) bool { return d.database == database && d.subject == s })
 }
 
 // look checks whatever is in memory and in the database, and that nobody has let go of what was shown.
-func (c *checker) look() {
+func (c *checker) checkAll() {
 	for _, s := range c.subjects {
 		shown, _ := s.model.eventsOf(nil, s.shown)
-		c.held(s, extent{shown, s.erased}, "what was shown of "+s.label)
+		c.checkHeld(s, extent{shown, s.erased}, "what was shown of "+s.label)
 		c.stillConfirmed(s)
 		for _, n := range c.world.live() {
 			memory := n.memory(s.id)
@@ -404,34 +404,34 @@ func (c *checker) differences(stored bool) string {
 	w := c.world
 	live := w.live()
 	for _, s := range c.subjects {
-		var all sight
-		stores := make([]sight, len(w.regions))
+		var all knowledge
+		stores := make([]knowledge, len(w.regions))
 		for i, r := range w.regions {
-			if stores[i] = r.database.sight(s.id); stored {
+			if stores[i] = r.database.knowledge(s.id); stored {
 				all.join(stores[i])
 			}
 		}
-		kept := make([]sight, len(live))
+		kept := make([]knowledge, len(live))
 		for i, n := range live {
 			memory := n.memory(s.id)
-			kept[i].take(memory.state(), memory.fragments)
+			kept[i].add(memory.state(), memory.fragments)
 			loads := n.owns(s.id) && !memory.resident
 			if loads && n.machine.file != nil {
-				kept[i].join(n.machine.file.sight(s.id))
+				kept[i].join(n.machine.file.knowledge(s.id))
 			}
 			all.join(kept[i])
 			if loads { // it would show what the database has, but cannot tell others of what it has not read
 				kept[i].join(stores[n.region().number])
 			}
 		}
-		most := all.whole()
+		newest := all.whole()
 		for i, n := range live {
 			switch has := kept[i].whole(); {
 			case !n.owns(s.id):
-			case most.Erased && !has.Erased:
+			case newest.Erased && !has.Erased:
 				return fmt.Sprintf("%s does not know that %s is erased", n.name(), s.label)
-			case !most.Erased && !has.VV.Descends(most.VV):
-				return fmt.Sprintf("%s lacks of %s%s", n.name(), s.label, s.model.lacking(has.VV, most.VV))
+			case !newest.Erased && !has.VV.Descends(newest.VV):
+				return fmt.Sprintf("%s lacks of %s%s", n.name(), s.label, s.model.listMissing(has.VV, newest.VV))
 			}
 		}
 	}
@@ -480,7 +480,7 @@ func (c *checker) versions(slot int, a, b *node) (list string) {
 }
 
 // unshown tells what a process knows and does not show to readers, or "".
-func (c *checker) unshown() string {
+func (c *checker) stillPending() string {
 	for _, s := range c.subjects {
 		for _, n := range c.world.live() {
 			memory := n.memory(s.id)
@@ -512,7 +512,7 @@ func (c *checker) unsaved() string {
 }
 
 // final compares a state that a process answered with at the end with all that was ever promised.
-func (c *checker) final(n *node, s *subject, state *crdt.State) {
+func (c *checker) final(n *node, s *trackedCart, state *crdt.State) {
 	w := c.world
 	c.state(s.id, state, n.name()+" at the end")
 	switch {
@@ -520,8 +520,8 @@ func (c *checker) final(n *node, s *subject, state *crdt.State) {
 	case s.erased:
 		w.fail("resurfaced", "%s is back at %s, and was erased", s.label, n.name())
 	case !state.VV.Descends(s.acked):
-		w.fail("lost-write", "%s at %s has lost acknowledged writes:%s", s.label, n.name(), s.model.lacking(state.VV, s.acked))
+		w.fail("lost-write", "%s at %s has lost acknowledged writes:%s", s.label, n.name(), s.model.listMissing(state.VV, s.acked))
 	case !state.VV.Descends(s.shown):
-		w.fail("dirty-read", "%s at %s has lost what was shown:%s", s.label, n.name(), s.model.lacking(state.VV, s.shown))
+		w.fail("dirty-read", "%s at %s has lost what was shown:%s", s.label, n.name(), s.model.listMissing(state.VV, s.shown))
 	}
 }

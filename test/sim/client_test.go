@@ -13,33 +13,33 @@ import (
 )
 
 // patience is how long a client waits for an answer.
-const patience = 2 * time.Second
+const clientTimeout = 2 * time.Second
 
 // prompt is how soon a write is refused that neither peers nor database can hold; waiting for a context
 // comes before that.
-const prompt, forContext = 500 * time.Millisecond, 250 * time.Millisecond
+const fastRejectTime, contextWait = 500 * time.Millisecond, 250 * time.Millisecond
 
 // slack is how much later than either an answer may come: by the scheduler's whims.
 const slack = 200 * time.Millisecond
 
 // session is a shopper: a token, perhaps a context, and the habit of trying again.
 type session struct {
-	world    *world
-	name     string
-	subject  *subject
-	home     *machine
-	echoes   bool    // it sends Cart-Context
-	hops     float64 // share of requests that go elsewhere than home
-	context  string
-	seen     crdt.VV
-	keys     int
-	refusals int // for the sake of the context, one after the other
+	world           *world
+	name            string
+	subject         *trackedCart
+	home            *machine
+	echoes          bool    // it sends Cart-Context
+	hops            float64 // share of requests that go elsewhere than home
+	context         string
+	seen            crdt.VV
+	keys            int
+	contextFailures int // for the sake of the context, one after the other
 }
 
 // request is one attempt at something.
 type request struct {
 	session   string
-	subject   *subject
+	subject   *trackedCart
 	kind      requestKind
 	steps     []command
 	key       string
@@ -98,7 +98,7 @@ func (q *request) operation(step int) string {
 }
 
 // answer is what became of an attempt.
-type answer struct {
+type response struct {
 	done     chan struct{}
 	lost     bool // nobody knows
 	err      error
@@ -110,26 +110,26 @@ type answer struct {
 }
 
 // call has a process execute a request, and returns what the client learns.
-func (w *world) call(n *node, q *request) *answer {
-	a := &answer{done: make(chan struct{})}
+func (w *world) call(n *node, q *request) *response {
+	a := &response{done: make(chan struct{})}
 	w.sleep(w.vary(w.network.latency)/2, nil)
-	if n == nil || n.dead || n.closed || n.isLost() {
+	if n == nil || n.dead || n.closed || n.hasUndetectedSkew() {
 		a.lost = true
 		return a
 	}
 	ctx, cancel := context.WithCancel(n.running)
-	deadline := w.after(patience, cancel)
+	deadline := w.after(clientTimeout, cancel)
 	// A load from a database that hangs has a bound of its own, and comes before anybody asks who could hold the write.
 	loads := n.region().database.hung && q.subject != nil && n.mayLoad(q.subject.id)
-	began, helpless := w.now, n.helpless() && !loads
+	began, cannotPersist := w.now, n.cannotPersist() && !loads
 	running := w.start(n, n.name()+" request of "+q.session, func() {
 		defer close(a.done)
 		n.serve(ctx, q, a)
 		took := w.now - began
-		if helpless && n.helpless() && reasonOf(a.err) == cart.NotDurable && took > prompt+forContext+slack {
+		if cannotPersist && n.cannotPersist() && reasonOf(a.err) == cart.NotDurable && took > fastRejectTime+contextWait+slack {
 			w.fail("liveness", "%s refused %s after %v, though nobody could hold the write", n.name(), q.session, took)
 		}
-		if took > patience+slack && !n.dead {
+		if took > clientTimeout+slack && !n.dead {
 			w.fail("liveness", "%s: %s was answered after %v: %v", n.name(), q.session, took, a.err)
 		}
 	})
@@ -138,17 +138,17 @@ func (w *world) call(n *node, q *request) *answer {
 	deadline.stopped = true
 	cancel()
 	if n.dead || w.rand.Float64() < w.plan.loseAnswers {
-		return &answer{lost: true}
+		return &response{lost: true}
 	}
 	w.sleep(w.vary(w.network.latency)/2, nil)
 	return a
 }
 
 // helpless reports whether no link and no database has been there for the process for some time.
-func (n *node) helpless() bool {
+func (n *node) cannotPersist() bool {
 	w := n.world
 	d := n.region().database
-	if n.dead || !w.plan.shared || !d.down && !d.hung || w.now-d.changed < patience {
+	if n.dead || !w.plan.shared || !d.down && !d.hung || w.now-d.changed < clientTimeout {
 		return false
 	}
 	for _, e := range n.ends {
@@ -156,11 +156,11 @@ func (n *node) helpless() bool {
 			return false
 		}
 	}
-	return w.now-n.cutOff > patience
+	return w.now-n.cutOff > clientTimeout
 }
 
 // execute runs in the activity of the request.
-func (w *world) execute(ctx context.Context, n *node, q *request, a *answer) {
+func (w *world) execute(ctx context.Context, n *node, q *request, a *response) {
 	w.count["operations"]++
 	access := cart.Access{Trusted: true}
 	steps := make([]cart.Step, len(q.steps))
@@ -201,7 +201,7 @@ func (w *world) execute(ctx context.Context, n *node, q *request, a *answer) {
 	if q.kind == toErase {
 		w.trace("%s %s acknowledged: erased", n.name(), q.session)
 		s.erased = true
-		w.check.held(s, extent{erased: true}, "what "+n.name()+" acknowledged of "+s.label)
+		w.check.checkHeld(s, extent{erased: true}, "what "+n.name()+" acknowledged of "+s.label)
 		w.check.confirmed(n, q, extent{erased: true}, result.Reached, losses)
 		return
 	}
@@ -213,7 +213,7 @@ func (w *world) execute(ctx context.Context, n *node, q *request, a *answer) {
 		w.fail("lost-write", "%s acknowledged a write that was to be in the database: %+v", n.name(), result.Reached)
 	}
 	a.context = n.contextOf(s, a.state)
-	w.check.answered(n, q, a.state, a.replayed)
+	w.check.checkResponse(n, q, a.state, a.replayed)
 	w.check.confirmed(n, q, q.written(a.state), result.Reached, losses)
 	if q.made.Seq == 0 {
 		return
@@ -224,7 +224,7 @@ func (w *world) execute(ctx context.Context, n *node, q *request, a *answer) {
 	}
 	if q.want&cart.Database != 0 {
 		stored, err := n.region().database.holds(s)
-		if err == nil && !stored.erased && !made.within(stored.events) && !w.check.owes(n.region().database, s) {
+		if err == nil && !stored.erased && !made.within(stored.events) && !w.check.awaitsResave(n.region().database, s) {
 			w.fail("lost-write", "%s acknowledged a write as stored, which the database does not have", n.name())
 		}
 	}
@@ -339,7 +339,7 @@ func (s *session) try(q *request) {
 		reason := reasonOf(a.err)
 		switch {
 		case a.err == nil && !a.lost:
-			s.refusals = 0
+			s.contextFailures = 0
 			if a.state != nil {
 				s.learn(a)
 			}
@@ -349,8 +349,8 @@ func (s *session) try(q *request) {
 				return
 			}
 		case reason == cart.ContextUnavailable:
-			if s.refusals++; s.refusals > 4 { // it goes on without, as if it were new
-				s.context, s.seen, s.refusals = "", nil, 0
+			if s.contextFailures++; s.contextFailures > 4 { // it goes on without, as if it were new
+				s.context, s.seen, s.contextFailures = "", nil, 0
 			}
 		case reason == cart.PreconditionFailed || reason == cart.NotFound || q.kind == toRead:
 			return
@@ -377,10 +377,10 @@ func (s *session) address(q *request) {
 }
 
 // learn takes note of what the session has seen.
-func (s *session) learn(a *answer) { s.context, s.seen = a.context, a.state.VV }
+func (s *session) learn(a *response) { s.context, s.seen = a.context, a.state.VV }
 
 // contextOf returns the context that a process shows a state with.
-func (n *node) contextOf(s *subject, state *cart.State) string {
+func (n *node) contextOf(s *trackedCart, state *cart.State) string {
 	var v cart.View
 	v.Read(s.id, state, cart.DefaultLimits)
 	text := string(n.service.AppendContext(nil, &v))

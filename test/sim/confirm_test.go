@@ -9,7 +9,7 @@ const oftenConfirm = "regions=2"
 
 // confirmation is a write that was acknowledged as held by several regions.
 type confirmation struct {
-	what    extent // the write and all that it builds on
+	extent  extent // the write and all that it builds on
 	regions int
 }
 
@@ -45,7 +45,7 @@ func (q *request) written(state *cart.State) (e extent) {
 }
 
 // confirmed checks a write that was acknowledged. losses is the value of world.losses when the request arrived.
-func (c *checker) confirmed(n *node, q *request, what extent, reached cart.Reached, losses int) {
+func (c *checker) confirmed(n *node, q *request, written extent, reached cart.Reached, losses int) {
 	w, s := c.world, q.subject
 	if q.want.Regions() == 0 {
 		return
@@ -57,12 +57,12 @@ func (c *checker) confirmed(n *node, q *request, what extent, reached cart.Reach
 		return
 	}
 	w.count["writes confirmed by regions"]++
-	s.confirmed = append(s.confirmed, confirmation{what, reached.Regions})
+	s.confirmed = append(s.confirmed, confirmation{written, reached.Regions})
 	c.stillConfirmed(s)
 }
 
 // stillConfirmed checks that enough regions could each restore the confirmed writes of a cart if all others were destroyed.
-func (c *checker) stillConfirmed(s *subject) {
+func (c *checker) stillConfirmed(s *trackedCart) {
 	if len(s.confirmed) == 0 {
 		return
 	}
@@ -89,7 +89,7 @@ func (c *checker) excuseLosses() {
 }
 
 // copies returns what each region has of a cart, in its database and its processes together.
-func (c *checker) copies(s *subject) []extent {
+func (c *checker) copies(s *trackedCart) []extent {
 	copies := make([]extent, len(c.world.regions))
 	for i, r := range c.world.regions {
 		copies[i], _ = r.database.holds(s) // other checkers report unknown events
@@ -98,10 +98,10 @@ func (c *checker) copies(s *subject) []extent {
 		e, _ := n.holds(s)
 		copies[n.region().number].join(e)
 	}
-	for _, d := range c.owed {
+	for _, d := range c.lostCommits {
 		for i, r := range c.world.regions {
 			if d.retained && d.subject == s && d.database == r.database {
-				copies[i].join(d.what)
+				copies[i].join(d.extent)
 			}
 		}
 	}
@@ -111,7 +111,7 @@ func (c *checker) copies(s *subject) []extent {
 // heldIn returns how many of the copies contain the write.
 func (k confirmation) heldIn(copies []extent) (n int) {
 	for _, e := range copies {
-		if e.covers(k.what) {
+		if e.covers(k.extent) {
 			n++
 		}
 	}

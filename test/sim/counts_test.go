@@ -10,7 +10,7 @@ import (
 type counts map[string]int
 
 // kinds are what has to happen in any few hundred runs.
-var kinds = []string{
+var requiredCounts = []string{
 	"operations", "acknowledged", "refused", "retries", "streams", "events", "contexts by checkpoints",
 	"crashes", "survivors", "drains", "handovers", "evictions", "forgotten",
 	"joins", "leaves", "machines lost", "moved", "held", "released", "forwards", "unanswered", "take-overs",
@@ -30,8 +30,8 @@ func (c counts) add(o counts) {
 }
 
 func (c counts) String() string {
-	parts := make([]string, len(kinds))
-	for i, kind := range kinds {
+	parts := make([]string, len(requiredCounts))
+	for i, kind := range requiredCounts {
 		parts[i] = fmt.Sprintf("%d %s", c[kind], kind)
 	}
 	return strings.Join(parts, ", ")
@@ -39,7 +39,7 @@ func (c counts) String() string {
 
 // wantAll checks that everything happened.
 func (c counts) wantAll(t *testing.T) {
-	for _, kind := range kinds {
+	for _, kind := range requiredCounts {
 		if c[kind] == 0 {
 			t.Errorf("no %s in any run: the simulation does not do what it is for", kind)
 		}

@@ -30,22 +30,22 @@ func TestCustomers(t *testing.T) {
 func (w *world) directCustomers() {
 	w.plan.clocks, w.plan.lag = false, 0
 	for _, r := range w.regions {
-		r.database.stale = 0
+		r.database.staleRate = 0
 		w.bootRegion(r)
 	}
 	w.shopping = true
 	for _, c := range slices.Repeat(w.customers, 3) {
-		w.fault(func(*world) { c.shop() })
+		w.startFault(func(*world) { c.shop() })
 	}
 	if w.plan.memory > 1<<20 && w.rand.IntN(2) == 0 { // there is room for the markers
-		w.fault(func(*world) { w.last(0, w.plan.trouble); w.customers[1].erase() })
+		w.startFault(func(*world) { w.sleepBetween(0, w.plan.trouble); w.customers[1].erase() })
 	}
-	w.fault(func(*world) { w.last(0, w.plan.trouble); w.crash() })
+	w.startFault(func(*world) { w.sleepBetween(0, w.plan.trouble); w.crash() })
 	troubles := []func(*world){(*world).partition, (*world).partition, (*world).cutOff, (*world).cutOff, (*world).flicker, (*world).reset, (*world).outage, (*world).slow}
 	restored := w.anyRegion()
 	var backup map[cart.ID][]row
-	for end := w.now + w.plan.trouble; w.now < end; w.last(0, w.plan.calm) {
-		w.fault(troubles[w.rand.IntN(len(troubles))])
+	for end := w.now + w.plan.trouble; w.now < end; w.sleepBetween(0, w.plan.calm) {
+		w.startFault(troubles[w.rand.IntN(len(troubles))])
 		if backup == nil || w.rand.IntN(3) == 0 {
 			backup = maps.Clone(restored.database.rows)
 		}
@@ -61,7 +61,7 @@ func (w *world) directCustomers() {
 	case 0:
 		w.expire()
 	case 1:
-		w.stayApart()
+		w.partitionForMonths()
 	}
 	w.count["restores"]++
 	w.haltRegions(restored)
@@ -78,7 +78,7 @@ func (w *world) bootRegion(r *region) {
 
 // haltRegions ends all processes of some regions, when they have saved what they have.
 func (w *world) haltRegions(regions ...*region) {
-	w.sleep(letGoIn, nil)
+	w.sleep(releaseTimeout, nil)
 	for _, r := range regions {
 		for _, n := range r.live() {
 			n.exit()
@@ -89,12 +89,12 @@ func (w *world) haltRegions(regions ...*region) {
 
 // audit waits until all processes show the customers what they should.
 func (w *world) audit(after string) {
-	w.until(meetAgain+placeIn, w.whole)
-	w.sleep(w.healIn(), nil)
-	end := w.now + lookIn
+	w.until(rejoinTimeout+placementTimeout, w.healthy)
+	w.sleep(w.convergeTimeout(), nil)
+	end := w.now + rescanTimeout
 	for _, n := range w.live() {
 		for _, c := range w.customers {
-			for checker, problem := c.flaw(n); problem != "" && !w.failed(); checker, problem = c.flaw(n) {
+			for checker, problem := c.checkCart(n); problem != "" && !w.failed(); checker, problem = c.checkCart(n) {
 				if w.sleep(time.Second, nil); w.now > end {
 					w.fail(checker, "after %s, %s at %s: %s", after, c.name, n.name(), problem)
 				}
@@ -112,12 +112,12 @@ func (w *world) skip(d time.Duration) {
 	for _, r := range w.regions {
 		w.bootRegion(r)
 	}
-	w.sleep(meetAgain, nil)
+	w.sleep(rejoinTimeout, nil)
 }
 
 // purgeSoon has the janitors of all processes take their first hour for over.
 func (w *world) purgeSoon() {
-	w.sleep(meetAgain, nil)
+	w.sleep(rejoinTimeout, nil)
 	for _, n := range w.live() {
 		n.ticks().Store(int64(purgeEvery/time.Second) - 2)
 	}
@@ -131,7 +131,7 @@ func (w *world) expire() {
 	for _, c := range w.customers {
 		c.guests = nil // purged
 		for _, p := range c.products {
-			*p = product{in: c.basket(), removed: true}
+			*p = product{in: c.customerCart(), removed: true}
 		}
 	}
 	w.audit("the expiry")
@@ -140,25 +140,25 @@ func (w *world) expire() {
 	w.purgeSoon()
 	ann := w.customers[0]
 	for _, d := range w.databases() {
-		if d.last(ann.basket().id).state != nil {
+		if d.last(ann.customerCart().id).state != nil {
 			w.fail("left-over", "%s has a customer's cart that expired more than a week ago", d.name)
 		}
 	}
 	w.skip(time.Hour)
-	ann.add(ann.basket())
+	ann.add(ann.customerCart())
 	w.audit("her return")
 }
 
 // stayApart has the carts live on in one region, while those that are cut off from it take them for expired.
-func (w *world) stayApart() {
+func (w *world) partitionForMonths() {
 	for _, r := range w.regions {
-		w.toOthers(r, func(other *region) { w.network.severed[r.number][other.number] = true })
+		w.eachOtherRegion(r, func(other *region) { w.network.severed[r.number][other.number] = true })
 	}
 	w.skip(rules.CustomerTimeToLive - day)
 	for _, c := range w.customers {
 		c.guests = nil
-		p, add := c.newProduct(c.basket())
-		p.unsure = !w.until(saveIn, func() bool { return c.erased || w.ask(w.regions[0].live()[0], add) == nil })
+		p, add := c.newProduct(c.customerCart())
+		p.unconfirmed = !w.until(saveTimeout, func() bool { return c.erased || w.runRequest(w.regions[0].live()[0], add) == nil })
 	}
 	w.skip(day + rules.TimeToSweep + time.Hour)
 	w.purgeSoon()
@@ -175,7 +175,7 @@ func (s listing) Expired(context.Context, crdt.Timestamp) (expired, all int, err
 
 // List returns all carts of the kind as one page.
 func (s listing) List(_ context.Context, q cart.Query) (carts []cart.Listed, _ *cart.Position, _ error) {
-	if err := s.ask(s.world.now); err != nil {
+	if err := s.oneWay(s.world.now); err != nil {
 		return nil, nil, err
 	}
 	for id := range s.rows {

@@ -17,18 +17,18 @@ type customer struct {
 	world    *world
 	name     string
 	products map[string]*product
-	guests   []*basket
+	guests   []*deviceCart
 	erased   bool
 }
 
 type product struct {
-	in      *basket
-	removed bool // that was acknowledged, or the cart has expired
-	unsure  bool // it may be there or not
+	in          *deviceCart
+	removed     bool // that was acknowledged, or the cart has expired
+	unconfirmed bool // it may be there or not
 }
 
 // basket is a cart as a device holds it.
-type basket struct {
+type deviceCart struct {
 	id     cart.ID
 	access cart.Access
 	seen   *cart.State // last
@@ -38,12 +38,12 @@ type basket struct {
 
 var customerKey = rules.CustomerKey{1}
 
-func (c *customer) basket() *basket {
-	return &basket{id: customerKey.CartID(c.name, "EUR", 0), access: cart.Access{Customer: c.name}}
+func (c *customer) customerCart() *deviceCart {
+	return &deviceCart{id: customerKey.CartID(c.name, "EUR", 0), access: cart.Access{Customer: c.name}}
 }
 
 // ask has a process do something within the time of a request.
-func (w *world) ask(n *node, do func(context.Context, *cart.Service) error) error {
+func (w *world) runRequest(n *node, do func(context.Context, *cart.Service) error) error {
 	if n == nil {
 		return errGone
 	}
@@ -51,7 +51,7 @@ func (w *world) ask(n *node, do func(context.Context, *cart.Service) error) erro
 	var err error
 	w.start(n, n.name()+" customer", func() {
 		defer close(done)
-		ctx, cancel := threads{&w.scheduler, n}.WithTimeout(n.running, patience)
+		ctx, cancel := threads{&w.scheduler, n}.WithTimeout(n.running, clientTimeout)
 		defer cancel()
 		if err = do(ctx, n.service); n.dead {
 			err = errGone
@@ -62,25 +62,25 @@ func (w *world) ask(n *node, do func(context.Context, *cart.Service) error) erro
 }
 
 // insist repeats a request at any process until its answer is final, and returns why it was refused, if it was.
-func (w *world) insist(what string, do func(context.Context, *cart.Service) error) cart.Reason {
+func (w *world) retryUntilFinal(action string, do func(context.Context, *cart.Service) error) cart.Reason {
 	for end := w.now + 3*time.Minute; !w.failed() && len(w.live()) > 0; w.sleep(200*time.Millisecond, nil) {
 		n := w.anyNode()
-		err := w.ask(n, do)
-		w.trace("%s at %s: %v", what, n.name(), err)
+		err := w.runRequest(n, do)
+		w.trace("%s at %s: %v", action, n.name(), err)
 		switch reason := reasonOf(err); {
 		case err == nil:
 			return ""
 		case reason == rules.Merged, reason == rules.CustomerErased, reason == cart.NotFound:
 			return reason
 		case w.now > end:
-			w.fail("liveness", "%s is refused for minutes: %v", what, err)
+			w.fail("liveness", "%s is refused for minutes: %v", action, err)
 		}
 	}
 	return cart.Unavailable
 }
 
 // write returns a request that executes a command under a key. A removal says what it has seen.
-func (b *basket) write(key string, command cart.Command) func(context.Context, *cart.Service) error {
+func (b *deviceCart) write(key string, command cart.Command) func(context.Context, *cart.Service) error {
 	q := &cart.Request{Cart: b.id, Access: b.access, Key: key, Steps: []cart.Step{{Command: command}}}
 	if _, removes := command.(cart.Remove); removes {
 		q.Context = rules.ContextOf(b.seen.VV)
@@ -95,52 +95,52 @@ func (b *basket) write(key string, command cart.Command) func(context.Context, *
 }
 
 // newProduct returns one that may be added to a cart from now on, and the request that does it.
-func (c *customer) newProduct(b *basket) (*product, func(context.Context, *cart.Service) error) {
+func (c *customer) newProduct(b *deviceCart) (*product, func(context.Context, *cart.Service) error) {
 	sku := fmt.Sprint(c.name, len(c.products))
-	c.products[sku] = &product{in: b, unsure: true}
+	c.products[sku] = &product{in: b, unconfirmed: true}
 	c.world.trace("%s goes to %v", sku, b.id)
 	return c.products[sku], b.write(sku, cart.Add{Line: cart.LineRef{SKU: sku}, Quantity: 1})
 }
 
-func (c *customer) add(b *basket) {
+func (c *customer) add(b *deviceCart) {
 	p, add := c.newProduct(b)
 	merged := b.merged
-	if p.unsure = c.world.insist("add", add) != ""; merged && !p.unsure {
+	if p.unconfirmed = c.world.retryUntilFinal("add", add) != ""; merged && !p.unconfirmed {
 		c.world.count["late writes"]++
 	}
 }
 
 // remove removes one of the products that the device has seen, and whose add is over.
-func (c *customer) remove(b *basket) {
+func (c *customer) remove(b *deviceCart) {
 	if b.seen == nil || len(b.seen.Lines) == 0 {
 		return
 	}
 	l := b.seen.Lines[c.world.rand.IntN(len(b.seen.Lines))]
-	if p := c.products[l.Key]; b.seen.Quantity(l) > 0 && !p.unsure && !p.removed {
-		p.unsure = true
-		p.removed = c.world.insist("remove "+l.Key, b.write("", cart.Remove{Line: cart.LineRef{SKU: l.Key}})) == ""
-		p.unsure = !p.removed
+	if p := c.products[l.Key]; b.seen.Quantity(l) > 0 && !p.unconfirmed && !p.removed {
+		p.unconfirmed = true
+		p.removed = c.world.retryUntilFinal("remove "+l.Key, b.write("", cart.Remove{Line: cart.LineRef{SKU: l.Key}})) == ""
+		p.unconfirmed = !p.removed
 	}
 }
 
-func (c *customer) arrive() {
-	c.world.insist("create", func(ctx context.Context, s *cart.Service) error {
+func (c *customer) createGuestCart() {
+	c.world.retryUntilFinal("create", func(ctx context.Context, s *cart.Service) error {
 		id, token, _, err := s.Create(ctx, cart.Access{}, "EUR", nil, cart.Default)
 		if err == nil {
-			c.guests = append(c.guests, &basket{id: id, access: cart.Access{Token: &token}})
+			c.guests = append(c.guests, &deviceCart{id: id, access: cart.Access{Token: &token}})
 		}
 		return err
 	})
 }
 
-func (c *customer) logIn(guest *basket) {
+func (c *customer) logIn(guest *deviceCart) {
 	guest.login = true
 	var into cart.ID
-	if c.world.insist("merge "+guest.id.String(), func(ctx context.Context, s *cart.Service) error {
+	if c.world.retryUntilFinal("merge "+guest.id.String(), func(ctx context.Context, s *cart.Service) error {
 		result, err := s.Merge(ctx, cart.MergeRequest{Customer: c.name, Guest: guest.id, Token: guest.access.Token})
 		into = result.Cart
 		return err
-	}) == "" && into == c.basket().id {
+	}) == "" && into == c.customerCart().id {
 		guest.merged = true
 		c.world.count["merges"]++
 	}
@@ -148,14 +148,14 @@ func (c *customer) logIn(guest *basket) {
 
 // shop is one device.
 func (c *customer) shop() {
-	w, hers := c.world, c.basket()
+	w, customerCart := c.world, c.customerCart()
 	for ; w.shopping && !w.failed(); w.sleep(time.Duration(w.rand.Int64N(int64(w.plan.pause))), w.closing) {
 		if len(c.guests) == 0 || w.rand.IntN(8) == 0 {
-			c.arrive()
+			c.createGuestCart()
 			continue
 		}
 		guest := c.guests[max(0, len(c.guests)-1-w.rand.IntN(3))]
-		b := []*basket{guest, guest, hers}[w.rand.IntN(3)]
+		b := []*deviceCart{guest, guest, customerCart}[w.rand.IntN(3)]
 		switch n := w.rand.IntN(10); {
 		case n < 5:
 			c.add(b)
@@ -168,7 +168,7 @@ func (c *customer) shop() {
 }
 
 func (c *customer) erase() {
-	c.erased = c.world.insist("erase "+c.name, func(ctx context.Context, s *cart.Service) error {
+	c.erased = c.world.retryUntilFinal("erase "+c.name, func(ctx context.Context, s *cart.Service) error {
 		_, err := s.EraseCustomer(ctx, c.name, cart.Default)
 		return err
 	}) == ""
@@ -176,29 +176,29 @@ func (c *customer) erase() {
 }
 
 // flaw tells which checker finds what wrong with her cart at a process.
-func (c *customer) flaw(n *node) (checker, problem string) {
-	hers := c.basket()
-	err := c.world.ask(n, func(ctx context.Context, s *cart.Service) (err error) {
-		hers.seen, err = s.Read(ctx, hers.id, hers.access, nil)
+func (c *customer) checkCart(n *node) (checker, problem string) {
+	customerCart := c.customerCart()
+	err := c.world.runRequest(n, func(ctx context.Context, s *cart.Service) (err error) {
+		customerCart.seen, err = s.Read(ctx, customerCart.id, customerCart.access, nil)
 		return err
 	})
 	switch {
 	case c.erased && reasonOf(err) != rules.CustomerErased:
 		return "resurfaced", fmt.Sprint("she is not erased: ", err)
 	case c.erased:
-		return "resurfaced", c.leftIn(n.store.database)
+		return "resurfaced", c.unerasedIn(n.store.database)
 	case err != nil:
 		return "liveness", err.Error()
 	}
 	for _, sku := range slices.Sorted(maps.Keys(c.products)) {
 		p, units := c.products[sku], int64(0)
-		if l := hers.seen.Line(sku); l != nil {
-			units = hers.seen.Quantity(l)
+		if l := customerCart.seen.Line(sku); l != nil {
+			units = customerCart.seen.Quantity(l)
 		}
-		switch came := p.in.merged || p.in.id == hers.id; {
+		switch came := p.in.merged || p.in.id == customerCart.id; {
 		case units > 1:
 			return "counted-twice", sku
-		case p.unsure, p.in.login && !came:
+		case p.unconfirmed, p.in.login && !came:
 		case units == 1 && (p.removed || !came):
 			return "resurfaced", sku + " is there"
 		case units == 0 && came && !p.removed:
@@ -209,7 +209,7 @@ func (c *customer) flaw(n *node) (checker, problem string) {
 }
 
 // leftIn tells what a database has of her that should be erased. It does not ask a process, which that would remind.
-func (c *customer) leftIn(d *database) string {
+func (c *customer) unerasedIn(d *database) string {
 	for _, guest := range c.guests {
 		if state := d.last(guest.id).state; guest.merged && state != nil && !state.Erased && c.world.plan.shared {
 			return fmt.Sprintf("%s has her guest's cart %v", d.name, guest.id)

@@ -15,15 +15,15 @@ import (
 
 // database is what the nodes of a region share, or the file of one of them. It joins, as all stores do.
 type database struct {
-	world   *world
-	name    string
-	rows    map[cart.ID][]row // what was committed of each cart, oldest first
-	latency time.Duration
-	down    bool          // nothing is answered but that there is no room
-	hung    bool          // nothing is answered
-	changed time.Duration // when it went down, or came up
-	unsure  float64       // share of commits that are made and whose answer is lost
-	stale   float64       // share of loads that are answered by what was there a while ago
+	world       *world
+	name        string
+	rows        map[cart.ID][]row // what was committed of each cart, oldest first
+	latency     time.Duration
+	down        bool          // nothing is answered but that there is no room
+	hung        bool          // nothing is answered
+	changed     time.Duration // when it went down, or came up
+	lostAckRate float64       // share of commits that are made and whose answer is lost
+	staleRate   float64       // share of loads that are answered by what was there a while ago
 
 	standby     standby
 	written     time.Duration // when the last commit was made
@@ -108,13 +108,13 @@ const (
 
 	// soonAfterDeath is when the last commit of a process that died is made, if it is. It is over before
 	// another process takes its place and reads what is stored: nobody looks again.
-	soonAfterDeath = 50 * time.Millisecond
+	lateCommitWindow = 50 * time.Millisecond
 )
 
 var errTimeout = errors.New("sim: the database did not answer")
 
 // ask takes the time of half a statement that began at a time, and fails where the database does.
-func (s *store) ask(began time.Duration) error {
+func (s *store) oneWay(began time.Duration) error {
 	w := s.world
 	if s.node.dead {
 		return errGone
@@ -141,19 +141,19 @@ func (s *store) ask(began time.Duration) error {
 }
 
 // away reports whether the process has found that the database does not answer, or with errors.
-func (s *store) away() bool { return s.down || s.hung && s.world.now-s.changed > timeout }
+func (s *store) unavailable() bool { return s.down || s.hung && s.world.now-s.changed > timeout }
 
 // Load is answered by what is committed when the question arrives, and sometimes by less.
 func (s *store) Load(_ context.Context, id cart.ID) (*crdt.State, error) {
 	w := s.world
 	w.count["loads"]++
 	began := w.now
-	if err := s.ask(began); err != nil {
+	if err := s.oneWay(began); err != nil {
 		w.trace("%s load %s: %v", s.node.name(), w.label(id), err)
 		return nil, err
 	}
 	read := s.last(id)
-	if w.rand.Float64() < s.stale {
+	if w.rand.Float64() < s.staleRate {
 		before := w.now - time.Duration(w.rand.Int64N(int64(maxStale)))
 		for i := len(s.rows[id]) - 1; i >= 0; i-- {
 			if read = s.rows[id][i]; read.at <= before {
@@ -166,7 +166,7 @@ func (s *store) Load(_ context.Context, id cart.ID) (*crdt.State, error) {
 			w.trace("%s load %s: stale", s.node.name(), w.label(id))
 		}
 	}
-	if err := s.ask(began); err != nil {
+	if err := s.oneWay(began); err != nil {
 		w.trace("%s load %s: %v", s.node.name(), w.label(id), err)
 		return nil, err
 	}
@@ -188,7 +188,7 @@ func (s *store) Commit(_ context.Context, changes []cart.Change) error {
 	began := w.now
 	changes = slices.Clone(changes) // what is made later is made of these
 	sent, incarnation := !s.down, s.incarnation
-	err := s.ask(began)
+	err := s.oneWay(began)
 	if err == nil {
 		s.join(changes)
 	} else if sent && w.rand.IntN(2) == 0 {
@@ -196,7 +196,7 @@ func (s *store) Commit(_ context.Context, changes []cart.Change) error {
 		w.count["unsure"]++
 		late := time.Second
 		if s.node.dead { // a database does not go on for long when its client is gone
-			late = soonAfterDeath
+			late = lateCommitWindow
 		}
 		w.after(time.Duration(w.rand.Int64N(int64(late))), func() {
 			if s.incarnation == incarnation { // else it went to the former primary
@@ -205,20 +205,20 @@ func (s *store) Commit(_ context.Context, changes []cart.Change) error {
 		})
 	}
 	if err == nil {
-		if err = s.ask(began); err != nil {
+		if err = s.oneWay(began); err != nil {
 			w.count["unsure"]++
 		}
 	}
-	if err == nil && w.rand.Float64() < s.unsure {
+	if err == nil && w.rand.Float64() < s.lostAckRate {
 		w.count["unsure"]++
 		err = fmt.Errorf("%w: the answer was lost", cart.ErrNoRoom)
 	}
 	for _, c := range changes {
-		what := c.State
-		if what == nil {
-			what = &c.Delta.State
+		state := c.State
+		if state == nil {
+			state = &c.Delta.State
 		}
-		w.trace("%s commit %s to %s: %v%s %v", s.node.name(), w.label(c.ID), s.name, w.vector(what), w.above(c), err)
+		w.trace("%s commit %s to %s: %v%s %v", s.node.name(), w.label(c.ID), s.name, w.vector(state), w.above(c), err)
 	}
 	return err
 }
@@ -247,7 +247,7 @@ func (d *database) expired(before crdt.Timestamp) (ids []cart.ID) {
 // Purge may find nothing that a shopper has seen: no run lasts as long as a cart lives.
 func (s *store) Purge(_ context.Context, before crdt.Timestamp) (int, error) {
 	w := s.world
-	if err := s.ask(w.now); err != nil {
+	if err := s.oneWay(w.now); err != nil {
 		return 0, err
 	}
 	w.count["purges"]++
@@ -264,7 +264,7 @@ func (s *store) Purge(_ context.Context, before crdt.Timestamp) (int, error) {
 
 // Expired tells what Purge would delete.
 func (s *store) Expired(_ context.Context, before crdt.Timestamp) (expired, all int, err error) {
-	if err := s.ask(s.world.now); err != nil {
+	if err := s.oneWay(s.world.now); err != nil {
 		return 0, 0, err
 	}
 	return len(s.expired(before)), len(s.rows), nil
@@ -275,7 +275,7 @@ type server struct{ *store }
 
 // Time returns what the clock there says, which is right.
 func (s server) Time(context.Context) (time.Time, error) {
-	if err := s.ask(s.world.now); err != nil {
+	if err := s.oneWay(s.world.now); err != nil {
 		return time.Time{}, err
 	}
 	return epoch.Add(s.world.now), nil
@@ -283,7 +283,7 @@ func (s server) Time(context.Context) (time.Time, error) {
 
 // Versions returns the versions of what is joined.
 func (s *store) Versions(_ context.Context, after, last cart.ID, limit int) ([]cart.StoredVersion, error) {
-	if err := s.ask(s.world.now); err != nil {
+	if err := s.oneWay(s.world.now); err != nil {
 		s.world.trace("%s versions: %v", s.node.name(), err)
 		return nil, err
 	}

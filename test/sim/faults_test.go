@@ -44,7 +44,7 @@ const oftenResize = "resize"
 const oftenLarge = "large carts"
 
 // disturb begins one fault: every second time the one that is wanted often, if there is one.
-func (w *world) disturb() {
+func (w *world) injectFault() {
 	total, all := 0, faults
 	if len(w.regions) > 1 {
 		all = slices.Concat(all, faultsOfRegions)
@@ -57,7 +57,7 @@ func (w *world) disturb() {
 	}
 	often := slices.IndexFunc(all, func(f fault) bool { return f.name == w.often })
 	if often >= 0 && w.rand.IntN(2) == 0 {
-		w.fault(all[often].run)
+		w.startFault(all[often].run)
 		return
 	}
 	for _, f := range all {
@@ -66,14 +66,14 @@ func (w *world) disturb() {
 	n := w.rand.IntN(total)
 	for _, f := range all {
 		if n -= f.weight; n < 0 {
-			w.fault(f.run)
+			w.startFault(f.run)
 			return
 		}
 	}
 }
 
 // fault has run go wrong beside the rest.
-func (w *world) fault(run func(w *world)) {
+func (w *world) startFault(run func(w *world)) {
 	w.faults++
 	w.start(nil, "fault", func() {
 		run(w)
@@ -83,7 +83,7 @@ func (w *world) fault(run func(w *world)) {
 
 // spare reports whether a machine that is used may be given up: others are not told to join there, and as many
 // are left as there were to begin with.
-func (w *world) spare(m *machine) bool {
+func (w *world) removable(m *machine) bool {
 	return m.used && !m.seed && m.region.used() > m.region.nodes
 }
 
@@ -97,14 +97,14 @@ func (r *region) resize() {
 			switch {
 			case !m.used && (m.process == nil || m.process.dead):
 				out = append(out, m)
-			case w.spare(m) && !m.process.dead && !m.process.leaving:
+			case w.removable(m) && !m.process.dead && !m.process.leaving:
 				in = append(in, m)
 			}
 		}
 		switch used := r.used(); {
 		case used == r.nodes:
 			grows = true
-		case used == r.most || w.rand.IntN(20) == 0:
+		case used == r.maxSize || w.rand.IntN(20) == 0:
 			grows = false
 		}
 		switch {
@@ -115,9 +115,9 @@ func (r *region) resize() {
 		case !grows && len(in) > 0 && w.plan.shared:
 			m := in[w.rand.IntN(len(in))]
 			m.used = false
-			w.fault(func(*world) { w.leave(m) })
+			w.startFault(func(*world) { w.leave(m) })
 		}
-		w.last(0, pace)
+		w.sleepBetween(0, pace)
 	}
 }
 
@@ -128,17 +128,17 @@ func (w *world) leave(m *machine) {
 }
 
 // last sleeps for a time between two bounds, or until everything is to be put right.
-func (w *world) last(from, to time.Duration) {
+func (w *world) sleepBetween(from, to time.Duration) {
 	w.sleep(from+time.Duration(w.rand.Int64N(int64(to-from))), w.healing)
 }
 
 // partition cuts machines off from each other, in one of four ways. There is one at a time.
 func (w *world) partition() {
-	if w.parted {
+	if w.partitioned {
 		return
 	}
-	w.parted = true
-	defer func() { w.parted = false }()
+	w.partitioned = true
+	defer func() { w.partitioned = false }()
 	cut := &w.network.blocked
 	among := w.machines
 	if w.rand.IntN(2) == 0 {
@@ -150,10 +150,10 @@ func (w *world) partition() {
 		order[i] = among[order[i]].number
 	}
 	kind := w.rand.IntN(4)
-	var what string
+	var shape string
 	switch kind {
 	case 0:
-		what = "halves"
+		shape = "halves"
 		k := 1 + w.rand.IntN(n-1)
 		for _, i := range order[:k] {
 			for _, j := range order[k:] {
@@ -161,7 +161,7 @@ func (w *world) partition() {
 			}
 		}
 	case 1:
-		what = "one way"
+		shape = "one way"
 		k := 1 + w.rand.IntN(n-1)
 		for _, i := range order[:k] {
 			for _, j := range order[k:] {
@@ -169,7 +169,7 @@ func (w *world) partition() {
 			}
 		}
 	case 2:
-		what = "ring"
+		shape = "ring"
 		for i := range order {
 			for j := range order {
 				if d := (i - j + n) % n; i != j && d != 1 && d != n-1 {
@@ -181,17 +181,17 @@ func (w *world) partition() {
 			cut[order[0]][order[2]], cut[order[2]][order[0]] = true, true
 		}
 	default:
-		what = "isolated"
+		shape = "isolated"
 		for _, j := range order[1:] {
 			cut[j][order[0]], cut[order[0]][j] = true, true
 		}
 	}
-	w.count[what]++
-	w.trace("partition: %s %v", what, order)
+	w.count[shape]++
+	w.trace("partition: %s %v", shape, order)
 	if w.rand.IntN(3) == 0 {
-		w.last(50*time.Millisecond, time.Second)
+		w.sleepBetween(50*time.Millisecond, time.Second)
 	} else {
-		w.last(time.Second, 12*time.Second)
+		w.sleepBetween(time.Second, 12*time.Second)
 	}
 	w.network.blocked = [maxMachines][maxMachines]bool{}
 	w.trace("partition is over")
@@ -207,7 +207,7 @@ func (w *world) flicker() {
 	w.network.lose, w.network.duplicate, w.network.reorder = 0.05, 0.1, 0.1
 	latency := w.network.latency
 	w.network.latency *= time.Duration(1 + w.rand.IntN(8))
-	w.last(200*time.Millisecond, 4*time.Second)
+	w.sleepBetween(200*time.Millisecond, 4*time.Second)
 	w.network.lose, w.network.duplicate, w.network.reorder, w.network.latency = 0, 0, 0, latency
 	w.trace("the network is good")
 }
@@ -223,7 +223,7 @@ func (w *world) reset() {
 				}
 			}
 		}
-		w.last(0, 200*time.Millisecond)
+		w.sleepBetween(0, 200*time.Millisecond)
 	}
 }
 
@@ -236,7 +236,7 @@ func (w *world) mayCrash() bool {
 
 // whole reports whether all is as an operator waits for before the next process is stopped: each machine that is used
 // has one that is active, and all are linked and know of nothing that others hold and they lack.
-func (w *world) whole() bool {
+func (w *world) healthy() bool {
 	return !slices.ContainsFunc(w.regions, func(r *region) bool { return !r.complete() }) && w.linked() && !slices.ContainsFunc(w.live(), func(n *node) bool {
 		linked, away := n.core.Uncovered()
 		return n.lan.heard[n.member.Start].state != replication.Active || linked > 0 || away > 0 || !n.core.SyncedAbroad()
@@ -244,27 +244,27 @@ func (w *world) whole() bool {
 }
 
 // restartIn is how long restartAll waits for a process before it brings the database back.
-const restartIn = 15 * time.Second
+const restartTimeout = 15 * time.Second
 
 // restartAll takes the database away while one process after the other dies, or is stopped, and another takes its
 // place: the next one only when the region is whole again.
 func (w *world) restartAll() {
 	r := w.anyRegion()
 	d := r.database
-	if !w.plan.shared || r.most > r.nodes || w.parted || r.stricken {
+	if !w.plan.shared || r.maxSize > r.nodes || w.partitioned || r.faulted {
 		return
 	}
-	w.parted, r.stricken = true, true
-	defer func() { w.parted, r.stricken = false, false }()
-	ready := func() bool { return w.whole() && w.mayCrash() }
-	if !w.until(restartIn, ready) || d.down || d.hung || isClosed(w.healing) {
+	w.partitioned, r.faulted = true, true
+	defer func() { w.partitioned, r.faulted = false, false }()
+	ready := func() bool { return w.healthy() && w.mayCrash() }
+	if !w.until(restartTimeout, ready) || d.down || d.hung || isClosed(w.healing) {
 		return
 	}
 	w.count["restarts of all"]++
 	w.trace("%s is down, and all processes restart", d.name)
 	d.down, d.changed = true, w.now
 	for _, m := range r.machines {
-		if !w.until(restartIn, ready) || isClosed(w.healing) || !w.restart(m) {
+		if !w.until(restartTimeout, ready) || isClosed(w.healing) || !w.restart(m) {
 			break
 		}
 	}
@@ -280,16 +280,16 @@ func (w *world) restart(m *machine) bool {
 	n, d := m.process, m.region.database
 	if w.rand.IntN(2) == 0 {
 		n.crash()
-		w.sleep(soonAfterDeath, nil)
+		w.sleep(lateCommitWindow, nil)
 	} else {
-		w.fault(func(w *world) { w.stop(n) })
-		if !w.until(restartIn, func() bool { return n.dead }) {
+		w.startFault(func(w *world) { w.stop(n) })
+		if !w.until(restartTimeout, func() bool { return n.dead }) {
 			d.down, d.changed = false, w.now
 			w.trace("%s is up, for %s cannot leave", d.name, n.name())
 			w.until(flushTimeout, func() bool { return n.dead })
 		}
 	}
-	w.last(0, time.Second)
+	w.sleepBetween(0, time.Second)
 	if m.process == n {
 		w.boot(m)
 	}
@@ -304,15 +304,15 @@ func (w *world) crash() {
 	}
 	left := n.survivors()
 	n.crash()
-	w.fault(func(w *world) { w.survive(left) })
-	if w.spare(n.machine) && w.rand.IntN(3) == 0 {
+	w.startFault(func(w *world) { w.survive(left) })
+	if w.removable(n.machine) && w.rand.IntN(3) == 0 {
 		w.count["machines lost"]++
 		w.trace("machine %d is lost", n.machine.number)
 		n.machine.used = false
 		return
 	}
-	w.sleep(soonAfterDeath, nil)
-	w.last(0, 5*time.Second)
+	w.sleep(lateCommitWindow, nil)
+	w.sleepBetween(0, 5*time.Second)
 	w.boot(n.machine)
 }
 
@@ -323,7 +323,7 @@ func (w *world) drainOne() {
 		return
 	}
 	w.stop(n)
-	w.last(50*time.Millisecond, 2*time.Second)
+	w.sleepBetween(50*time.Millisecond, 2*time.Second)
 	if n.machine.process == n {
 		w.boot(n.machine)
 	}
@@ -381,7 +381,7 @@ func (w *world) outage() {
 	w.count["outages"]++
 	w.trace("%s is down", d.name)
 	d.down, d.changed = true, w.now
-	w.last(100*time.Millisecond, 8*time.Second)
+	w.sleepBetween(100*time.Millisecond, 8*time.Second)
 	d.down, d.changed = false, w.now
 	w.trace("%s is up", d.name)
 }
@@ -395,7 +395,7 @@ func (w *world) hang() {
 	w.count["hangs"]++
 	w.trace("%s hangs", d.name)
 	d.hung, d.changed = true, w.now
-	w.last(100*time.Millisecond, 6*time.Second)
+	w.sleepBetween(100*time.Millisecond, 6*time.Second)
 	d.hung, d.changed = false, w.now
 	w.trace("%s hangs no more", d.name)
 }
@@ -412,7 +412,7 @@ func (w *world) slow() {
 		d.latency *= 6
 	}
 	w.trace("%s is slow: %v", d.name, d.latency)
-	w.last(500*time.Millisecond, 6*time.Second)
+	w.sleepBetween(500*time.Millisecond, 6*time.Second)
 	d.latency = latency
 	w.trace("%s is fast", d.name)
 }
@@ -446,7 +446,7 @@ func (w *world) goBack() {
 			continue
 		}
 		d.rows[s.id] = rows[:kept:kept]
-		w.check.owed = append(w.check.owed, debt{database: d, subject: s, what: was})
+		w.check.lostCommits = append(w.check.lostCommits, lostCommit{database: d, subject: s, extent: was})
 		w.count["gone back"]++
 		w.trace("%s goes back to %v with %s", d.name, to, s.label)
 	}
@@ -463,15 +463,15 @@ func (n *node) isSettled() bool {
 // stall stops a process for a while, as a machine does that has no memory left: nothing reaches it and
 // nothing leaves it, but its clock goes on.
 func (w *world) stall() {
-	if w.parted {
+	if w.partitioned {
 		return
 	}
 	n := w.anyNode()
 	if n == nil {
 		return
 	}
-	w.parted = true
-	defer func() { w.parted = false }()
+	w.partitioned = true
+	defer func() { w.partitioned = false }()
 	w.count["stalls"]++
 	w.trace("%s stalls", n.name())
 	for j := range w.machines {
@@ -479,7 +479,7 @@ func (w *world) stall() {
 			w.network.blocked[j][n.machine.number] = true
 		}
 	}
-	w.last(50*time.Millisecond, 2*time.Second)
+	w.sleepBetween(50*time.Millisecond, 2*time.Second)
 	w.network.blocked = [maxMachines][maxMachines]bool{}
 	w.trace("%s goes on", n.name())
 }

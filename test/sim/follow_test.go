@@ -15,7 +15,7 @@ import (
 type follower struct {
 	world   *world
 	name    string
-	subject *subject
+	subject *trackedCart
 	context *cart.Context // of the last state that it was shown
 	seen    crdt.VV       // likewise
 	gone    bool          // the cart is
@@ -70,7 +70,7 @@ func (f *follower) stream(ctx context.Context, n *node) {
 	for err == nil && state != nil && !n.dead && !w.failed() {
 		w.count["events"]++
 		w.trace("%s shows %s %s: %v", n.name(), f.name, s.label, w.vector(state))
-		w.check.answered(n, &request{session: f.name, subject: s, contextVV: f.seen}, state, false)
+		w.check.checkResponse(n, &request{session: f.name, subject: s, contextVV: f.seen}, state, false)
 		f.seen = state.VV
 		if f.context, err = cart.ParseContext(s.id, n.contextOf(s, state)); err == nil {
 			state, err = following.Next(ctx)
@@ -84,14 +84,14 @@ func (f *follower) stream(ctx context.Context, n *node) {
 }
 
 // comeIn is how long it may take until a follower knows of a write: it may just be on its way to another node.
-const comeIn = 5 * time.Second
+const streamTimeout = 5 * time.Second
 
 // endStreams checks that who follows a cart was told of everything, and ends it.
 func (w *world) endStreams(followers []*follower) {
 	for _, f := range followers {
 		s := f.subject
-		if s != nil && !w.until(comeIn, func() bool { return f.gone || s.erasing || f.seen.Descends(s.shown) }) {
-			w.fail("stale", "%s was not told of all that was shown of %s:%s", f.name, s.label, s.model.lacking(f.seen, s.shown))
+		if s != nil && !w.until(streamTimeout, func() bool { return f.gone || s.erasing || f.seen.Descends(s.shown) }) {
+			w.fail("stale", "%s was not told of all that was shown of %s:%s", f.name, s.label, s.model.listMissing(f.seen, s.shown))
 		}
 	}
 	close(w.ending)

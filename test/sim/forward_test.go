@@ -13,7 +13,7 @@ const forwardTimeout = 500 * time.Millisecond
 
 // serve has a process answer a request, or pass it on to an owner of the cart, as the HTTP forwarder does. It runs
 // in the activity of the request.
-func (n *node) serve(ctx context.Context, q *request, a *answer) {
+func (n *node) serve(ctx context.Context, q *request, a *response) {
 	w := n.world
 	if q.kind == toCreate {
 		w.execute(ctx, n, q, a)
@@ -39,7 +39,7 @@ func (n *node) serve(ctx context.Context, q *request, a *answer) {
 
 // forward passes a request on to an owner, and reports whether that has answered in time. A write without a key
 // gets one first, so that it counts once whoever executes it after that.
-func (n *node) forward(ctx context.Context, owner replication.Member, q *request, a *answer) (answered bool) {
+func (n *node) forward(ctx context.Context, owner replication.Member, q *request, a *response) (answered bool) {
 	w := n.world
 	if ctx.Err() != nil || n.dead {
 		return false
@@ -61,11 +61,11 @@ func (n *node) forward(ctx context.Context, owner replication.Member, q *request
 		if silent {
 			w.wait(over, nil, nil)
 		}
-		return n.unanswered(owner)
+		return n.noResponse(owner)
 	}
 	again := *q
 	again.hops++
-	b := &answer{done: make(chan struct{})}
+	b := &response{done: make(chan struct{})}
 	there, abandon := context.WithCancel(p.running)
 	w.start(p, p.name()+" forwarded request of "+q.session, func() {
 		defer close(b.done)
@@ -74,18 +74,18 @@ func (n *node) forward(ctx context.Context, owner replication.Member, q *request
 	w.wait(b.done, over, p.gone)
 	if !isClosed(b.done) {
 		w.after(w.delay(n, p), abandon) // the connection is closed
-		return n.unanswered(owner)
+		return n.noResponse(owner)
 	}
 	abandon()
 	if p.dead || w.rand.Float64() < w.plan.loseAnswers || !w.carry(p, n, over) {
-		return n.unanswered(owner)
+		return n.noResponse(owner)
 	}
 	a.err, a.state, a.context, a.replayed = b.err, b.state, b.context, b.replayed
 	return true
 }
 
 // unanswered notes that an owner has not answered a request.
-func (n *node) unanswered(owner replication.Member) bool {
+func (n *node) noResponse(owner replication.Member) bool {
 	n.world.count["unanswered"]++
 	n.world.trace("%s gets no answer from %s", n.name(), owner.Name)
 	return false

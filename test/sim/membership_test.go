@@ -19,27 +19,27 @@ const probeEvery = 200 * time.Millisecond
 // pool is what a process knows of the others in a membership pool: that of its region, or that of all regions.
 type pool struct {
 	node       *node
-	all        bool            // it is that of all regions
-	view       []*pool         // whom its memberlist takes for alive, in order of birth
-	candidates []*pool         // of these, those that have not answered a challenge yet
-	heard      map[uint64]word // what these said of their state, and the process itself
+	all        bool                  // it is that of all regions
+	view       []*pool               // whom its memberlist takes for alive, in order of birth
+	candidates []*pool               // of these, those that have not answered a challenge yet
+	heard      map[uint64]memberMeta // what these said of their state, and the process itself
 	seen       map[uint64]time.Duration
-	news       bool // it is not what the core was told
+	changed    bool // it is not what the core was told
 	left       bool // the process has said goodbye
 	rejoin     *gossip.Rejoin
 }
 
 // word is what a process says of itself.
-type word struct {
+type memberMeta struct {
 	state  replication.MemberState
 	bridge bool // in the pool of all regions
 	number int  // a greater one is newer
 }
 
 func newPool(n *node, all bool, join []string) *pool {
-	l := &pool{node: n, all: all, heard: make(map[uint64]word), seen: make(map[uint64]time.Duration)}
+	l := &pool{node: n, all: all, heard: make(map[uint64]memberMeta), seen: make(map[uint64]time.Duration)}
 	l.view = []*pool{l}
-	l.heard[l.start()] = word{state: replication.Joining}
+	l.heard[l.start()] = memberMeta{state: replication.Joining}
 	l.rejoin = gossip.NewRejoin(l.address(), join, rand.New(rand.NewPCG(l.start(), 0)))
 	return l
 }
@@ -64,9 +64,9 @@ func (l *pool) of(n *node) *pool {
 
 // member returns what the pool knows of a process.
 func (l *pool) member(p *pool) replication.Member {
-	said := l.heard[p.start()]
+	meta := l.heard[p.start()]
 	m := p.node.member
-	m.State, m.Bridge, m.GossipAddr = said.state, said.bridge, p.address()
+	m.State, m.Bridge, m.GossipAddr = meta.state, meta.bridge, p.address()
 	return m
 }
 
@@ -113,7 +113,7 @@ func (w *world) probeAll(live []*pool) {
 		l.probe(group)
 	}
 	for _, l := range live {
-		l.tell()
+		l.notifyCore()
 	}
 }
 
@@ -175,7 +175,7 @@ func (l *pool) exchange(p *pool, group map[*pool]int) {
 			l.heard[start], l.seen[start] = p.heard[start], w.now
 		} else if known && l.heard[start].number < p.heard[start].number && w.rand.IntN(3) > 0 {
 			l.heard[start] = p.heard[start]
-			l.news = true
+			l.changed = true
 		}
 	}
 }
@@ -203,20 +203,20 @@ func (l *pool) challenge() {
 		answers := l.node.world.reaches(l.node, p.node)
 		if answers {
 			l.rejoin.Alive(p.address())
-			l.news = true
+			l.changed = true
 		}
 		return answers
 	})
 }
 
 // tell tells the core who is alive, if that has changed, and has an election held.
-func (l *pool) tell() {
+func (l *pool) notifyCore() {
 	n := l.node
 	l.challenge()
-	if !l.news || n.dead {
+	if !l.changed || n.dead {
 		return
 	}
-	l.news = false
+	l.changed = false
 	if !l.all {
 		n.core.SetMembers(l.others())
 	}
@@ -244,8 +244,8 @@ func (l *pool) meet(address string) {
 		group := w.groups(live)
 		l.exchange(p, group)
 		p.exchange(l, group)
-		l.tell()
-		p.tell()
+		l.notifyCore()
+		p.notifyCore()
 	}
 }
 
@@ -256,17 +256,17 @@ func (l *pool) forget(p *pool) {
 		l.candidates = slices.Delete(l.candidates, i, i+1)
 		return
 	}
-	l.news = true
+	l.changed = true
 	l.rejoin.Lost(p.address(), l.node.elapsed())
 }
 
 // say changes what the process says of itself. It spreads from view to view.
-func (l *pool) say(change func(*word)) {
-	said := l.heard[l.start()]
-	said.number++
-	change(&said)
-	l.heard[l.start()] = said
-	l.news = true
+func (l *pool) updateMeta(change func(*memberMeta)) {
+	meta := l.heard[l.start()]
+	meta.number++
+	change(&meta)
+	l.heard[l.start()] = meta
+	l.changed = true
 }
 
 // announce says in which state the process is.
@@ -274,8 +274,8 @@ func (n *node) announce(state replication.MemberState) {
 	n.world.trace("%s is %s", n.name(), [...]string{"", "joining", "active", "draining"}[state])
 	n.core.SetDraining(state == replication.Draining)
 	for _, l := range n.pools() {
-		l.say(func(said *word) { said.state = state })
-		l.tell()
+		l.updateMeta(func(meta *memberMeta) { meta.state = state })
+		l.notifyCore()
 	}
 }
 
@@ -292,7 +292,7 @@ func (n *node) sayGoodbye() {
 			w.after(w.delay(n, p), func() {
 				if there := l.of(p); slices.Contains(there.view, l) {
 					there.forget(l)
-					there.tell()
+					there.notifyCore()
 				}
 			})
 		}

@@ -14,26 +14,26 @@ import (
 // memory is what a process has in memory of a cart. The simulation looks there itself, by reflection: to
 // ask the Service would load the cart.
 type memory struct {
-	resident, visitor bool
-	latest, durable   *crdt.State // nil while the cart rests
-	resting           []byte
-	fragments         []*crdt.Delta
+	resident, nonOwned bool
+	latest, durable    *crdt.State // nil while the cart rests
+	idle               []byte
+	fragments          []*crdt.Delta
 }
 
-func (n *node) memory(id cart.ID) (z memory) {
+func (n *node) memory(id cart.ID) (mem memory) {
 	key := reflect.ValueOf(id)
 	shard := reflect.ValueOf(n.service).Elem().FieldByName("shards").Index(int(id[0]))
 	if r := shard.FieldByName("carts").MapIndex(key); r.IsValid() {
 		r = r.Elem()
-		z.resident, z.visitor = true, shard.FieldByName("visitors").MapIndex(key).IsValid()
-		z.latest = (*crdt.State)(r.FieldByName("latest").UnsafePointer())
-		z.durable = (*crdt.State)(r.FieldByName("durable").UnsafePointer())
+		mem.resident, mem.nonOwned = true, shard.FieldByName("visitors").MapIndex(key).IsValid()
+		mem.latest = (*crdt.State)(r.FieldByName("latest").UnsafePointer())
+		mem.durable = (*crdt.State)(r.FieldByName("durable").UnsafePointer())
 	}
 	slot := shard.FieldByName("slots").Index(int(id[1] >> 4))
 	if c, ok := (*offheap.Log)(slot.FieldByName("resting").Addr().UnsafePointer()).Get(id); ok {
 		const tenureAt, stateAt = 16, 21 // in cart's restingCart
-		z.resident, z.resting = true, slices.Clone(c[stateAt:])
-		z.visitor = uint64(binary.LittleEndian.Uint32(c[tenureAt:])) != slot.FieldByName("tenure").Uint()
+		mem.resident, mem.idle = true, slices.Clone(c[stateAt:])
+		mem.nonOwned = uint64(binary.LittleEndian.Uint32(c[tenureAt:])) != slot.FieldByName("tenure").Uint()
 	}
 	if f := shard.FieldByName("fragments").MapIndex(key); f.IsValid() {
 		deltas := f.Elem().FieldByName("deltas")
@@ -44,17 +44,17 @@ func (n *node) memory(id cart.ID) (z memory) {
 				if err != nil {
 					panic(err)
 				}
-				z.fragments, b = append(z.fragments, d), b[n:]
+				mem.fragments, b = append(mem.fragments, d), b[n:]
 			}
 		}
 	}
-	return z
+	return mem
 }
 
 // mayLoad reports whether a request for a cart may have to wait for the store: it is not in memory, or as a visitor.
 func (n *node) mayLoad(id cart.ID) bool {
-	z := n.memory(id)
-	return !z.resident || z.visitor
+	mem := n.memory(id)
+	return !mem.resident || mem.nonOwned
 }
 
 // ticks returns how often the janitor has woken.
@@ -63,11 +63,11 @@ func (n *node) ticks() *atomic.Int64 {
 }
 
 // state returns the state of a resident cart, or nil.
-func (z *memory) state() *crdt.State {
-	if z.resting == nil {
-		return z.latest
+func (m *memory) state() *crdt.State {
+	if m.idle == nil {
+		return m.latest
 	}
-	s, err := crdt.DecodeState(z.resting)
+	s, err := crdt.DecodeState(m.idle)
 	if err != nil {
 		return nil
 	}
@@ -95,7 +95,7 @@ func (e *extent) join(o extent) { e.events, e.erased = e.events.union(o.events),
 func (e extent) covers(o extent) bool { return e.erased || !o.erased && o.events.within(e.events) }
 
 // holds returns what a process has of a cart, in memory and in its own file.
-func (n *node) holds(s *subject) (e extent, err error) {
+func (n *node) holds(s *trackedCart) (e extent, err error) {
 	memory := n.memory(s.id)
 	if state := memory.state(); state != nil {
 		err = e.add(&s.model, nil, state.VV, state.Erased)
@@ -114,7 +114,7 @@ func (n *node) holds(s *subject) (e extent, err error) {
 }
 
 // holds returns what is committed of a cart.
-func (d *database) holds(s *subject) (e extent, err error) {
+func (d *database) holds(s *trackedCart) (e extent, err error) {
 	r := d.last(s.id)
 	if r.state != nil {
 		err = e.add(&s.model, nil, r.state.VV, r.state.Erased)
@@ -128,29 +128,29 @@ func (d *database) holds(s *subject) (e extent, err error) {
 }
 
 // sight is what can be seen of a cart, from one place or from several.
-type sight struct {
+type knowledge struct {
 	vv        crdt.VV
 	erased    bool
 	fragments []*crdt.Delta
 }
 
-func (z *sight) take(state *crdt.State, fragments []*crdt.Delta) {
+func (k *knowledge) add(state *crdt.State, fragments []*crdt.Delta) {
 	if state != nil {
-		z.vv, z.erased = z.vv.Join(state.VV), z.erased || state.Erased
+		k.vv, k.erased = k.vv.Join(state.VV), k.erased || state.Erased
 	}
-	z.fragments = append(z.fragments, fragments...)
+	k.fragments = append(k.fragments, fragments...)
 }
 
-func (z *sight) join(o sight) {
-	z.take(&crdt.State{VV: o.vv, Erased: o.erased}, o.fragments)
+func (k *knowledge) join(o knowledge) {
+	k.add(&crdt.State{VV: o.vv, Erased: o.erased}, o.fragments)
 }
 
 // whole returns the version vector of what can be put together.
-func (z sight) whole() crdt.State {
-	vv, erased := z.vv, z.erased
+func (k knowledge) whole() crdt.State {
+	vv, erased := k.vv, k.erased
 	for grown := true; grown; {
 		grown = false
-		for _, d := range z.fragments {
+		for _, d := range k.fragments {
 			erased = erased || d.Erased
 			if vv.Descends(d.Base) && !vv.Descends(d.VV) {
 				vv, grown = vv.Join(d.VV), true
@@ -160,8 +160,8 @@ func (z sight) whole() crdt.State {
 	return crdt.State{VV: vv, Erased: erased}
 }
 
-func (d *database) sight(id cart.ID) (z sight) {
+func (d *database) knowledge(id cart.ID) (k knowledge) {
 	r := d.last(id)
-	z.take(r.state, r.fragments)
-	return z
+	k.add(r.state, r.fragments)
+	return k
 }

@@ -59,23 +59,23 @@ func (s set) with(i int) set {
 }
 
 func (s set) union(o set) set {
-	z := slices.Clone(s)
-	for len(z) < len(o) {
-		z = append(z, 0)
+	result := slices.Clone(s)
+	for len(result) < len(o) {
+		result = append(result, 0)
 	}
 	for i := range o {
-		z[i] |= o[i]
+		result[i] |= o[i]
 	}
-	return z
+	return result
 }
 
 // less returns what is in s and not in o.
 func (s set) less(o set) set {
-	z := slices.Clone(s)
-	for i := range min(len(z), len(o)) {
-		z[i] &^= o[i]
+	result := slices.Clone(s)
+	for i := range min(len(result), len(o)) {
+		result[i] &^= o[i]
 	}
-	return z
+	return result
 }
 
 func (s set) within(o set) bool { return s.less(o).len() == 0 }
@@ -127,7 +127,7 @@ func (m *model) list(s set) (list string) {
 }
 
 // lacking writes the events of a vector that another one does not have.
-func (m *model) lacking(has, of crdt.VV) string {
+func (m *model) listMissing(has, of crdt.VV) string {
 	all, _ := m.eventsOf(nil, of)
 	some, _ := m.eventsOf(nil, has)
 	return m.list(all.less(some))
@@ -135,11 +135,11 @@ func (m *model) lacking(has, of crdt.VV) string {
 
 // reading is what a set of events comes to.
 type reading struct {
-	m       *model
-	visible set
-	dead    set             // entries that are cancelled
-	spent   map[string]bool // operations one of whose aliases is
-	twins   bool            // ignore that a retry counts once: what a wrong implementation would show
+	m            *model
+	visible      set
+	dead         set             // entries that are cancelled
+	spent        map[string]bool // operations one of whose aliases is
+	countRetries bool            // ignore that a retry counts once: what a wrong implementation would show
 }
 
 func (m *model) read(visible set) reading {
@@ -159,7 +159,7 @@ func (r reading) counts(i int, observed set) bool {
 	if !e.entry || r.dead.has(i) {
 		return false
 	}
-	if e.operation == "" || r.twins {
+	if e.operation == "" || r.countRetries {
 		return true
 	}
 	if r.spent[e.operation] {

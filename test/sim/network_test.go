@@ -64,7 +64,7 @@ func (w *world) delay(from, to *node) time.Duration {
 }
 
 // squeeze returns when so many bytes have got through the narrowest place between two processes.
-func (w *world) squeeze(from, to *node, bytes int) time.Duration {
+func (w *world) throttle(from, to *node, bytes int) time.Duration {
 	if w.network.rate == 0 || from.region() == to.region() {
 		return w.now
 	}
@@ -103,7 +103,7 @@ func (w *world) connect(dialer, acceptor *node) {
 	near.other, far.other = far, near
 	dialer.ends[acceptor.member.Start] = near
 	w.after(w.delay(dialer, acceptor), func() {
-		if acceptor.dead || near.closed || agree(dialer, acceptor) != nil {
+		if acceptor.dead || near.closed || checkLink(dialer, acceptor) != nil {
 			near.close("refused")
 			return
 		}
@@ -122,7 +122,7 @@ func (e *end) open() {
 		return
 	}
 	w, other := n.world, e.other.node
-	if err := agree(n, other); err != nil { // by now
+	if err := checkLink(n, other); err != nil { // by now
 		e.close(err.Error())
 		return
 	}
@@ -142,7 +142,7 @@ func (e *end) open() {
 }
 
 // close closes this side. The other one learns of it by a message, or not.
-func (e *end) close(why string) {
+func (e *end) close(reason string) {
 	if e.closed {
 		return
 	}
@@ -154,8 +154,8 @@ func (e *end) close(why string) {
 	}
 	e.incoming = nil
 	if e.up && !n.dead {
-		w.trace("%s: link with %s is down: %s", n.name(), e.other.node.name(), why)
-		n.core.Down(e.other.node.member.Start, errors.New(why))
+		w.trace("%s: link with %s is down: %s", n.name(), e.other.node.name(), reason)
+		n.core.Down(e.other.node.member.Start, errors.New(reason))
 	}
 	if e.up {
 		n.cutOff = w.now
@@ -238,7 +238,7 @@ func (e *end) transmit(frame []byte) {
 	if e.other.closed {
 		return
 	}
-	at := w.squeeze(e.node, e.other.node, len(frame)) + w.delay(e.node, e.other.node)
+	at := w.throttle(e.node, e.other.node, len(frame)) + w.delay(e.node, e.other.node)
 	in := &e.other.incoming
 	if w.network.reorder > 0 && w.rand.Float64() < w.network.reorder {
 		w.count["reordered"]++

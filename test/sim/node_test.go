@@ -17,16 +17,16 @@ import (
 
 // machine is where processes run, one after the other. It has the address that others join.
 type machine struct {
-	world   *world
-	region  *region
-	number  int
-	seed    bool // others are told to join it
-	used    bool // a process runs there, or is to run again soon
-	zone    string
-	skew    time.Duration // of its clock, all the time
-	off     time.Duration // of its clock, while something is wrong with that
-	file    *database     // its own, where there is no database for all
-	process *node         // the last one
+	world      *world
+	region     *region
+	number     int
+	seed       bool // others are told to join it
+	used       bool // a process runs there, or is to run again soon
+	zone       string
+	skew       time.Duration // of its clock, all the time
+	clockError time.Duration // of its clock, while something is wrong with that
+	file       *database     // its own, where there is no database for all
+	process    *node         // the last one
 }
 
 func (m *machine) gossipAddress() string { return fmt.Sprintf("gossip-%d", m.number) }
@@ -109,8 +109,8 @@ func (r replicator) Home() int {
 // boot starts a process on a machine.
 func (w *world) boot(m *machine) {
 	w.born++
-	if w.plan.clocks && !w.misled && len(m.region.live()) > 1 && (w.often == startsOff || w.rand.IntN(3) == 0) {
-		w.startOff(m)
+	if w.plan.clocks && !w.clocksWrong && len(m.region.live()) > 1 && (w.often == faultStartSkewed || w.rand.IntN(3) == 0) {
+		w.startSkewed(m)
 	}
 	n := &node{
 		world:   w,
@@ -196,7 +196,7 @@ func (n *node) join() {
 	if n.dead || n.leaving {
 		return
 	}
-	if n.complete = w.now-began <= joinTimeout; n.store.away() && n.core.Peers() > 0 {
+	if n.complete = w.now-began <= joinTimeout; n.store.unavailable() && n.core.Peers() > 0 {
 		w.count["newcomers in an outage"]++
 	}
 	w.trace("%s has joined, %d linked, indexed %v, synced %v", n.name(), n.core.Peers(), n.service.Indexed(), n.core.Synced())
@@ -207,7 +207,7 @@ func (n *node) join() {
 // mayBeActive reports whether a process that has waited for so long may be counted on by others.
 func (n *node) mayBeActive(waited time.Duration) bool {
 	met, late := n.core.Peers() > 0 || waited > meetTimeout, waited > joinTimeout
-	if n.store.away() {
+	if n.store.unavailable() {
 		linked, away := n.core.Uncovered()
 		candidate := slices.ContainsFunc(n.lan.candidates, func(p *pool) bool { return n.lan.member(p).State == replication.Active })
 		return met && linked == 0 && (away == 0 && !candidate || late)
@@ -330,7 +330,7 @@ func (n *node) busy() bool {
 // leaves that to enough others, and closes its Service. No outage is as long as it waits for that.
 func (n *node) drain() {
 	w := n.world
-	w.until(patience+slack, func() bool { return n.dead || !n.busy() })
+	w.until(clientTimeout+slack, func() bool { return n.dead || !n.busy() })
 	if n.dead {
 		return
 	}

@@ -41,7 +41,7 @@ func (n *node) keep(own, held slotSet) {
 	w.count["held"] += pinned
 	w.count["released"] += released
 	if own != n.own {
-		w.told++
+		w.ownershipChanges++
 	}
 	n.own, n.held, n.placed = own, held, true
 }
@@ -55,11 +55,11 @@ func (r *region) owners(id cart.ID) []*node {
 func (n *node) owns(id cart.ID) bool { return has(&n.own, slots.Of(id)) }
 
 // misplaced tells where the nodes have different views of who owns what, or other ones than they should, or "".
-func (c *checker) misplaced() (why string) {
+func (c *checker) misplaced() (reason string) {
 	for _, r := range c.world.regions {
-		why = cmp.Or(why, r.misplaced())
+		reason = cmp.Or(reason, r.misplaced())
 	}
-	return why
+	return reason
 }
 
 func (r *region) misplaced() string {
@@ -129,18 +129,18 @@ func (c *checker) leftOver() string {
 }
 
 // strays tells which node does not find the first owner of a cart that has finished joining, or "".
-func (c *checker) strays() (why string) {
+func (c *checker) misrouted() (reason string) {
 	for _, s := range c.subjects {
 		for _, n := range c.world.live() {
 			n.core.Forward(s.id, false, func(owner replication.Member) bool {
 				if p := c.world.processAt(owner.LinkAddr); p == nil || p != n.firstActiveOwner(s.id) {
-					why = fmt.Sprintf("%s takes %s for the first owner of %s", n.name(), owner.Name, s.label)
+					reason = fmt.Sprintf("%s takes %s for the first owner of %s", n.name(), owner.Name, s.label)
 				}
 				return true
 			})
 		}
 	}
-	return why
+	return reason
 }
 
 // firstActiveOwner returns the best-ranked owner of a cart that this process does not believe to be joining, or nil.

@@ -12,25 +12,25 @@ import (
 
 // region is machines that share a database and a membership pool.
 type region struct {
-	name        string
-	number      int
-	nodes, most int // to begin with, and when most are there
-	machines    []*machine
-	join        []string  // gossip addresses that its processes are told to join
-	joinAll     []string  // and those in the pool of all regions
-	database    *database // unless each machine has a file
-	stricken    bool      // a fault is at all of it
+	name           string
+	number         int
+	nodes, maxSize int // to begin with, and when most are there
+	machines       []*machine
+	join           []string  // gossip addresses that its processes are told to join
+	joinAll        []string  // and those in the pool of all regions
+	database       *database // unless each machine has a file
+	faulted        bool      // a fault is at all of it
 
 	// What the other regions had stored when the database was wiped, and when that was; until it is known that the region
 	// got it before it was active.
-	bereft   []debt
-	bereftAt time.Duration
+	toRecover []lostCommit
+	wipedAt   time.Duration
 }
 
 const maxRegions = 3
 
-func (w *world) addRegion(nodes, most int) {
-	r := &region{name: fmt.Sprintf("r%d", len(w.regions)), number: len(w.regions), nodes: nodes, most: most}
+func (w *world) addRegion(nodes, maxSize int) {
+	r := &region{name: fmt.Sprintf("r%d", len(w.regions)), number: len(w.regions), nodes: nodes, maxSize: maxSize}
 	r.database = newDatabase(w, "database")
 	if r.number > 0 {
 		r.database.name += fmt.Sprintf(" %d", r.number)
@@ -39,7 +39,7 @@ func (w *world) addRegion(nodes, most int) {
 }
 
 // introduce draws which machines others are told to join.
-func (w *world) introduce() {
+func (w *world) drawSeeds() {
 	for _, r := range w.regions {
 		for _, m := range r.machines[:1+w.rand.IntN(r.nodes)] {
 			m.seed = true
@@ -104,8 +104,8 @@ func (n *node) elect() {
 			w.count["elections"]++
 		}
 		w.trace("%s is a bridge: %v", n.name(), bridge)
-		n.wan.say(func(said *word) { said.bridge = bridge })
-		n.wan.tell()
+		n.wan.updateMeta(func(meta *memberMeta) { meta.bridge = bridge })
+		n.wan.notifyCore()
 	}
 	if bridge {
 		return
@@ -133,7 +133,7 @@ func (n *node) toLink() []*pool {
 var errNoBridge = errors.New("sim: another region, and one of the two is no bridge")
 
 // agree returns why two processes can have no link, or nil: of two regions, bridges alone have one.
-func agree(a, b *node) error {
+func checkLink(a, b *node) error {
 	if a.region() != b.region() && !(a.bridge && b.bridge) {
 		return errNoBridge
 	}
@@ -142,13 +142,13 @@ func agree(a, b *node) error {
 
 // heldRemotely reports whether it takes another region to hold an event: too few processes of this one have it, and its
 // database does not.
-func (r *region) heldRemotely(s *subject, what set) bool {
-	if stored, _ := r.database.holds(s); stored.erased || what.within(stored.events) {
+func (r *region) heldRemotely(s *trackedCart, events set) bool {
+	if stored, _ := r.database.holds(s); stored.erased || events.within(stored.events) {
 		return false
 	}
 	holders := 0
 	for _, n := range r.live() {
-		if e, _ := n.holds(s); e.erased || what.within(e.events) {
+		if e, _ := n.holds(s); e.erased || events.within(e.events) {
 			holders++
 		}
 	}
@@ -156,7 +156,7 @@ func (r *region) heldRemotely(s *subject, what set) bool {
 }
 
 // toOthers calls do with every region but one.
-func (w *world) toOthers(r *region, do func(*region)) {
+func (w *world) eachOtherRegion(r *region, do func(*region)) {
 	for _, other := range w.regions {
 		if other != r {
 			do(other)
@@ -181,13 +181,13 @@ func (w *world) cutOff() {
 		w.count["regions cut one way"]++
 		w.trace("%s does not reach %s", r.name, other.name)
 	} else {
-		w.toOthers(r, func(other *region) {
+		w.eachOtherRegion(r, func(other *region) {
 			cut[r.number][other.number], cut[other.number][r.number] = true, true
 		})
 		w.count["regions cut off"]++
 		w.trace("%s is cut off", r.name)
 	}
-	w.last(50*time.Millisecond, 15*time.Second)
+	w.sleepBetween(50*time.Millisecond, 15*time.Second)
 	*cut = [maxRegions][maxRegions]bool{}
 	w.trace("the regions reach each other")
 }
@@ -197,11 +197,11 @@ func (w *world) cutOff() {
 func (w *world) strand() {
 	r := w.anyRegion()
 	d := r.database
-	if len(w.regions) == 1 || !w.plan.shared || w.parted || d.down || d.hung {
+	if len(w.regions) == 1 || !w.plan.shared || w.partitioned || d.down || d.hung {
 		return
 	}
-	w.parted = true
-	defer func() { w.parted = false }()
+	w.partitioned = true
+	defer func() { w.partitioned = false }()
 	w.trace("%s is down, and the processes of %s do not reach each other", d.name, r.name)
 	d.down, d.changed = true, w.now
 	for _, a := range r.machines {
@@ -210,10 +210,10 @@ func (w *world) strand() {
 		}
 	}
 	w.count["stranded"]++
-	w.last(500*time.Millisecond, 8*time.Second)
+	w.sleepBetween(500*time.Millisecond, 8*time.Second)
 	w.network.blocked = [maxMachines][maxMachines]bool{}
 	w.trace("the processes of %s reach each other", r.name)
-	w.last(0, 2*time.Second)
+	w.sleepBetween(0, 2*time.Second)
 	d.down, d.changed = false, w.now
 	w.trace("%s is up", d.name)
 }
@@ -222,13 +222,13 @@ func (w *world) strand() {
 // without them. It comes back with what its database has, or with nothing.
 func (w *world) loseRegion() {
 	r := w.anyRegion()
-	if len(w.regions) == 1 || !w.plan.shared || r.stricken {
+	if len(w.regions) == 1 || !w.plan.shared || r.faulted {
 		return
 	}
-	r.stricken = true
-	defer func() { r.stricken = false }()
+	r.faulted = true
+	defer func() { r.faulted = false }()
 	wiped := w.rand.IntN(2) == 0
-	if !w.until(loseIn, func() bool { return w.mayLose(r, wiped) }) || isClosed(w.healing) {
+	if !w.until(loseRegionTimeout, func() bool { return w.mayLose(r, wiped) }) || isClosed(w.healing) {
 		return
 	}
 	w.count["regions lost"]++
@@ -237,22 +237,22 @@ func (w *world) loseRegion() {
 	for _, n := range dead {
 		n.crash()
 	}
-	w.sleep(soonAfterDeath, nil)
+	w.sleep(lateCommitWindow, nil)
 	if wiped {
 		w.count["databases wiped"]++
 		w.trace("%s is wiped", r.database.name)
 		r.database.rows = make(map[cart.ID][]row)
 		w.check.excuseLosses()
-		r.bereft, r.bereftAt = nil, w.now
-		w.toOthers(r, func(other *region) {
+		r.toRecover, r.wipedAt = nil, w.now
+		w.eachOtherRegion(r, func(other *region) {
 			for _, s := range w.check.subjects {
 				if stored, err := other.database.holds(s); err == nil {
-					r.bereft = append(r.bereft, debt{database: other.database, subject: s, what: stored})
+					r.toRecover = append(r.toRecover, lostCommit{database: other.database, subject: s, extent: stored})
 				}
 			}
 		})
 	}
-	w.last(0, 8*time.Second)
+	w.sleepBetween(0, 8*time.Second)
 	for _, n := range dead {
 		if m := n.machine; m.process == n && m.used {
 			w.boot(m)
@@ -262,7 +262,7 @@ func (w *world) loseRegion() {
 }
 
 // loseIn is how long loseRegion waits for that what a region has is safe without it.
-const loseIn = 10 * time.Second
+const loseRegionTimeout = 10 * time.Second
 
 // mayLose reports whether a region may be lost, and its database with it: nothing that was shown is then.
 func (w *world) mayLose(r *region, wiped bool) bool {
@@ -270,10 +270,10 @@ func (w *world) mayLose(r *region, wiped bool) bool {
 	if len(w.exposed) > 0 || !w.check.cameBack() {
 		return false
 	}
-	var rest []*node
+	var others []*node
 	for _, n := range w.live() {
 		if n.region() != r && !n.left {
-			rest = append(rest, n)
+			others = append(others, n)
 		}
 	}
 	var stores []*database
@@ -284,8 +284,8 @@ func (w *world) mayLose(r *region, wiped bool) bool {
 	}
 	for _, s := range w.check.subjects {
 		shown, _ := s.model.eventsOf(nil, s.shown)
-		missing, lacking := w.check.heldBy(s, extent{shown, s.erased}, w.plan.tolerate+1, rest, stores)
-		if s.erased && lacking || missing.len() > 0 {
+		missing, erasureAtRisk := w.check.underReplicated(s, extent{shown, s.erased}, w.plan.tolerate+1, others, stores)
+		if s.erased && erasureAtRisk || missing.len() > 0 {
 			return false
 		}
 	}
@@ -295,13 +295,13 @@ func (w *world) mayLose(r *region, wiped bool) bool {
 // reachesAll reports whether a process knows the way to all other regions, and their processes.
 func (n *node) reachesAll() bool {
 	remote := 0
-	n.world.toOthers(n.region(), func(r *region) { remote += min(n.world.plan.replicas, len(r.live())) })
+	n.world.eachOtherRegion(n.region(), func(r *region) { remote += min(n.world.plan.replicas, len(r.live())) })
 	return n.core.Abroad() == remote
 }
 
 // hindered reports whether regions may not get what they want of each other at present.
-func (w *world) hindered() bool {
-	return w.parted || w.severed || w.network.lose > 0 ||
+func (w *world) impaired() bool {
+	return w.partitioned || w.severed || w.network.lose > 0 ||
 		slices.ContainsFunc(w.regions, func(r *region) bool { return r.database.down || r.database.hung })
 }
 
@@ -309,22 +309,22 @@ func (w *world) hindered() bool {
 // is active: if nothing hindered it.
 func (c *checker) recovered(n *node) {
 	w, r := c.world, n.region()
-	if r.bereft == nil || !n.complete || !n.reachesAll() {
+	if r.toRecover == nil || !n.complete || !n.reachesAll() {
 		return
 	}
-	if w.hinderedAt < r.bereftAt {
+	if w.impairedAt < r.wipedAt {
 		w.count["recoveries"]++
-		for _, d := range r.bereft {
+		for _, d := range r.toRecover {
 			has, _ := r.database.holds(d.subject)
 			for _, p := range r.live() {
 				e, _ := p.holds(d.subject)
 				has.join(e)
 			}
-			if !has.covers(d.what) {
+			if !has.covers(d.extent) {
 				w.fail("recovery", "%s is active, and its region, which lost everything, lacks of %s what was stored in %s",
 					n.name(), d.subject.label, d.database.name)
 			}
 		}
 	}
-	r.bereft = nil
+	r.toRecover = nil
 }

@@ -105,13 +105,13 @@ func (s *scheduler) start(owner *node, name string, f func()) *activity {
 		}()
 		f()
 	}
-	a.ready, a.at = true, s.now+s.hesitation()
+	a.ready, a.at = true, s.now+s.jitter()
 	s.activities = append(s.activities, a)
 	return a
 }
 
 // hesitation is how long something that could go on does not.
-func (s *scheduler) hesitation() time.Duration {
+func (s *scheduler) jitter() time.Duration {
 	switch n := s.rand.IntN(128); {
 	case n == 0:
 		return time.Duration(s.rand.IntN(int(30 * time.Millisecond)))
@@ -177,7 +177,7 @@ func (s *scheduler) step() {
 	next := time.Duration(1<<63 - 1)
 	for _, a := range s.activities {
 		if !a.ready && a.released() {
-			a.ready, a.at = true, s.now+s.hesitation()
+			a.ready, a.at = true, s.now+s.jitter()
 		}
 		switch {
 		case !a.ready:

@@ -57,7 +57,7 @@ func TestSomeRunHasAReplacement(t *testing.T) {
 // simulate runs SEEDS seeds from FIRST on, until FAILURES of them have failed, or just SEED. It returns what happened in them, and
 // whether that should be some of everything.
 func simulate(t *testing.T, usual uint64, prepare func(*world)) (sum counts, complete bool) {
-	first, seeds, most := number(t, "FIRST", 1), number(t, "SEEDS", testutil.Size(max(usual/20, 3), usual)), number(t, "FAILURES", 3)
+	first, seeds, maxFailures := number(t, "FIRST", 1), number(t, "SEEDS", testutil.Size(max(usual/20, 3), usual)), number(t, "FAILURES", 3)
 	var out io.Writer
 	if seed := number(t, "SEED", 0); seed > 0 {
 		first, seeds = seed, 1
@@ -69,7 +69,7 @@ func simulate(t *testing.T, usual uint64, prepare func(*world)) (sum counts, com
 	var slowest time.Duration
 	began := time.Now()
 	failed := uint64(0)
-	for seed := first; seed < first+seeds && failed < most; seed++ {
+	for seed := first; seed < first+seeds && failed < maxFailures; seed++ {
 		w := newWorld(t, seed, out)
 		prepare(w)
 		failure := w.run()

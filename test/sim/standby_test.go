@@ -37,7 +37,7 @@ func (d *database) copied() time.Duration { return max(d.standby.floor, d.world.
 
 // catchUp exempts all commits so far from later failovers. It is called when retained writes are lost in a way that the
 // guarantee excludes. The margin covers commits that are still in flight.
-func (d *database) catchUp() { d.standby.floor = d.world.now + 2*soonAfterDeath }
+func (d *database) catchUp() { d.standby.floor = d.world.now + 2*lateCommitWindow }
 
 // primary is a server that has a standby.
 type primary struct{ server }
@@ -47,14 +47,14 @@ func (p primary) Incarnation() int64 { return p.connected }
 
 // Replication reports the standby's position, if the primary lists it.
 func (p primary) Replication(context.Context) (cart.Replication, error) {
-	if err := p.ask(p.world.now); err != nil {
+	if err := p.oneWay(p.world.now); err != nil {
 		return cart.Replication{}, err
 	}
-	z := cart.Replication{Standbys: p.standby.listed, Written: 1 + int64(p.written)}
-	if z.Standbys {
-		z.Copied = 1 + int64(p.copied())
+	status := cart.Replication{Standbys: p.standby.listed, Written: 1 + int64(p.written)}
+	if status.Standbys {
+		status.Copied = 1 + int64(p.copied())
 	}
-	return z, nil
+	return status, nil
 }
 
 // dropWatcher is a node's log handler. A node that cannot hand over its retained writes, in a partition for example, may
@@ -84,7 +84,7 @@ func (w *world) failOver(r *region) {
 	copied := d.copied()
 	w.trace("%s is down, and its standby has the commits up to %v", d.name, copied)
 	d.down, d.changed = true, w.now
-	w.last(0, 3*time.Second)
+	w.sleepBetween(0, 3*time.Second)
 	copied = max(copied, d.standby.floor)
 	for _, s := range w.check.subjects {
 		rows := d.rows[s.id]
@@ -94,7 +94,7 @@ func (w *world) failOver(r *region) {
 		}
 		was, _ := d.holds(s) // the checker has seen each row
 		d.rows[s.id] = rows[:kept:kept]
-		w.check.owed = append(w.check.owed, debt{database: d, subject: s, what: was, retained: true})
+		w.check.lostCommits = append(w.check.lostCommits, lostCommit{database: d, subject: s, extent: was, retained: true})
 		w.count["carts lost in failovers"]++
 		if !w.check.inMemory(r, s, was) {
 			w.count["carts only retained"]++
@@ -103,7 +103,7 @@ func (w *world) failOver(r *region) {
 	}
 	w.count["failovers"]++
 	d.incarnation++
-	d.down, d.changed, w.hinderedAt = false, w.now, w.now
+	d.down, d.changed, w.impairedAt = false, w.now, w.now
 	w.trace("the standby of %s is promoted", d.name)
 }
 
@@ -114,14 +114,14 @@ func (w *world) lastFailover() {
 	if w.rand.IntN(2) == 0 && w.rollingRestart(r) {
 		w.count["rolling restarts"]++
 	}
-	w.until(saveIn, func() bool { return w.check.cameBack() && w.check.unsaved() == "" })
+	w.until(saveTimeout, func() bool { return w.check.cameBack() && w.check.unsaved() == "" })
 	w.failOver(r)
 }
 
 // rollingRestart stops and replaces the processes of a region one by one, and reports whether it replaced all of them.
 func (w *world) rollingRestart(r *region) bool {
 	for _, n := range r.live() {
-		if !w.until(restartIn, func() bool { return w.whole() && w.check.cameBack() }) || w.failed() {
+		if !w.until(restartTimeout, func() bool { return w.healthy() && w.check.cameBack() }) || w.failed() {
 			return false
 		}
 		n.beginStop()
@@ -132,10 +132,10 @@ func (w *world) rollingRestart(r *region) bool {
 }
 
 // retained returns what a failover took from the databases and the nodes have yet to save again.
-func (c *checker) retained(s *subject) (e extent) {
-	for _, d := range c.owed {
+func (c *checker) retained(s *trackedCart) (e extent) {
+	for _, d := range c.lostCommits {
 		if d.retained && d.subject == s {
-			e.join(d.what)
+			e.join(d.extent)
 		}
 	}
 	return e

@@ -9,11 +9,11 @@ import (
 )
 
 // readableIn is how soon after a death the others show what was acknowledged before.
-const readableIn = 2 * time.Second
+const readableWithin = 2 * time.Second
 
 // promised is what was acknowledged of a cart at some time.
-type promised struct {
-	subject *subject
+type ackedWrites struct {
+	subject *trackedCart
 	acked   crdt.VV
 }
 
@@ -28,19 +28,19 @@ func (n *node) survivors() []*node {
 // is cut off meanwhile, or cannot load, owes nothing.
 func (w *world) survive(left []*node) {
 	died := w.now
-	var all []promised
+	var all []ackedWrites
 	for _, s := range w.check.subjects {
 		if len(s.acked) > 0 {
-			all = append(all, promised{s, s.acked})
+			all = append(all, ackedWrites{s, s.acked})
 		}
 	}
-	w.sleep(readableIn, w.healing)
-	if w.now < died+readableIn {
+	w.sleep(readableWithin, w.healing)
+	if w.now < died+readableWithin {
 		return
 	}
 	for _, n := range left {
 		for _, p := range all {
-			if w.failed() || w.hinderedAt >= died-time.Second || w.hindered() || !n.reads(died) {
+			if w.failed() || w.impairedAt >= died-time.Second || w.impaired() || !n.reads(died) {
 				return
 			}
 			w.wantShown(n, p)
@@ -55,7 +55,7 @@ func (n *node) reads(since time.Duration) bool {
 }
 
 // wantShown checks that a process shows what was acknowledged of a cart, if it has that.
-func (w *world) wantShown(n *node, p promised) {
+func (w *world) wantShown(n *node, p ackedWrites) {
 	s := p.subject
 	acked, err := s.model.eventsOf(nil, p.acked)
 	has, _ := n.holds(s)
@@ -63,7 +63,7 @@ func (w *world) wantShown(n *node, p promised) {
 		return
 	}
 	w.count["survivors"]++
-	a := &answer{}
+	a := &response{}
 	done := make(chan struct{})
 	w.start(n, n.name()+" survivor", func() {
 		defer close(done)
@@ -76,6 +76,6 @@ func (w *world) wantShown(n *node, p promised) {
 	case a.err != nil:
 		w.fail("unreadable", "%s has what was acknowledged of %s, and does not show it: %v", n.name(), s.label, a.err)
 	case !a.state.VV.Descends(p.acked):
-		w.fail("unreadable", "%s has what was acknowledged of %s, and shows it without%s", n.name(), s.label, s.model.lacking(a.state.VV, p.acked))
+		w.fail("unreadable", "%s has what was acknowledged of %s, and shows it without%s", n.name(), s.label, s.model.listMissing(a.state.VV, p.acked))
 	}
 }

@@ -32,23 +32,23 @@ type world struct {
 	machines  []*machine // of all regions
 	processes []*node    // all there ever were
 	born      int
-	carts     []*subject
+	carts     []*trackedCart
 	customers []*customer // who shop in the place of sessions
 	check     checker
 
-	shopping   bool
-	closing    chan struct{} // closed when shopping is over
-	healing    chan struct{} // closed when all faults are to end
-	ending     chan struct{} // closed when nobody is to follow a cart any more
-	faults     int           // going on
-	parted     bool          // machines are cut off from each other
-	severed    bool          // regions are
-	misled     bool          // clocks are wrong
-	quiet      bool          // nothing happens for long
-	hinderedAt time.Duration // when regions may not have got what they wanted of each other, last
-	told       int           // counts what the Services are told to own
-	exposed    []*node       // the dead, while what they held is not yet held elsewhere
-	over       bool
+	shopping         bool
+	closing          chan struct{} // closed when shopping is over
+	healing          chan struct{} // closed when all faults are to end
+	ending           chan struct{} // closed when nobody is to follow a cart any more
+	faults           int           // going on
+	partitioned      bool          // machines are cut off from each other
+	severed          bool          // regions are
+	clocksWrong      bool          // clocks are wrong
+	quiet            bool          // nothing happens for long
+	impairedAt       time.Duration // when regions may not have got what they wanted of each other, last
+	ownershipChanges int           // counts what the Services are told to own
+	exposed          []*node       // the dead, while what they held is not yet held elsewhere
+	over             bool
 
 	count   counts
 	log     log
@@ -86,7 +86,7 @@ func newWorld(t *testing.T, seed uint64, out io.Writer) *world {
 	w := &world{t: t, seed: seed, often: os.Getenv("FAULT"), closing: make(chan struct{}), healing: make(chan struct{}), ending: make(chan struct{}), count: counts{}}
 	w.log.out = out
 	w.rand = mathrand.New(mathrand.NewPCG(seed, 1))
-	w.check.world, w.check.byID = w, map[cart.ID]*subject{}
+	w.check.world, w.check.byID = w, map[cart.ID]*trackedCart{}
 	w.network.latency = time.Duration(100+w.rand.IntN(3000)) * time.Microsecond
 	between := func(from, to time.Duration) time.Duration { return from + time.Duration(w.rand.Int64N(int64(to-from))) }
 	oneIn := func(n int) bool { return w.rand.IntN(n) == 0 }
@@ -103,10 +103,10 @@ func newWorld(t *testing.T, seed uint64, out io.Writer) *world {
 	if oneIn(5) {
 		p.outbox = 2000 + w.rand.IntN(20000)
 	}
-	several, least, files := oneIn(3), int(number(t, "REGIONS", 0)), number(t, "FILES", 0) > 0 || w.often == fromLong
+	several, minRegions, files := oneIn(3), int(number(t, "REGIONS", 0)), number(t, "FILES", 0) > 0 || w.often == faultLongAgo
 	p.shared = p.shared && !files
-	if least > 1 || several && least == 0 && !files {
-		w.drawRegions(max(least, 2+w.rand.IntN(maxRegions-1)))
+	if minRegions > 1 || several && minRegions == 0 && !files {
+		w.drawRegions(max(minRegions, 2+w.rand.IntN(maxRegions-1)))
 	} else {
 		w.drawRegion()
 	}
@@ -126,12 +126,12 @@ func newWorld(t *testing.T, seed uint64, out io.Writer) *world {
 	zones := oneIn(3)
 	for _, r := range w.regions {
 		if unsure {
-			r.database.unsure = 0.1
+			r.database.lostAckRate = 0.1
 		}
 		if stale {
-			r.database.stale = 0.3
+			r.database.staleRate = 0.3
 		}
-		for i := range r.most {
+		for i := range r.maxSize {
 			m := &machine{world: w, region: r, number: len(w.machines)}
 			if zones {
 				m.zone = fmt.Sprintf("z%d", i%3)
@@ -150,10 +150,10 @@ func newWorld(t *testing.T, seed uint64, out io.Writer) *world {
 	if p.shared && (seed%5 == 2 || w.often == oftenFailover) {
 		w.drawStandbys()
 	}
-	w.introduce()
+	w.drawSeeds()
 	w.trace("seed %d: %+v", seed, *p)
 	for _, r := range w.regions {
-		w.trace("%s: %d nodes, %d at most, which join %v and %v", r.name, r.nodes, r.most, r.join, r.joinAll)
+		w.trace("%s: %d nodes, %d at most, which join %v and %v", r.name, r.nodes, r.maxSize, r.join, r.joinAll)
 	}
 	return w
 }
@@ -164,17 +164,17 @@ func (w *world) drawRegion() {
 	if w.rand.IntN(3) == 0 {
 		nodes = 4 + w.rand.IntN(2)
 	}
-	most := nodes
+	maxSize := nodes
 	if w.rand.IntN(3) == 0 || w.often == oftenResize {
-		most += 1 + w.rand.IntN(maxNodes-nodes)
+		maxSize += 1 + w.rand.IntN(maxNodes-nodes)
 	}
 	if !w.plan.shared && w.rand.IntN(3) == 0 { // as cartd demo has it
-		nodes, most = 2, 2+most-nodes
+		nodes, maxSize = 2, 2+maxSize-nodes
 	}
 	if nodes == 5 && w.rand.IntN(2) == 0 {
 		w.plan.tolerate = 2
 	}
-	w.addRegion(nodes, most)
+	w.addRegion(nodes, maxSize)
 }
 
 // drawRegions draws several regions.
@@ -189,11 +189,11 @@ func (w *world) drawRegions(n int) {
 	}
 	for range n {
 		nodes := 2 + w.rand.IntN(3)
-		most := nodes
+		maxSize := nodes
 		if n < maxRegions && w.rand.IntN(4) == 0 {
-			most++
+			maxSize++
 		}
-		w.addRegion(nodes, most)
+		w.addRegion(nodes, maxSize)
 	}
 	switch w.rand.IntN(4) {
 	case 0:
@@ -206,7 +206,7 @@ func (w *world) drawRegions(n int) {
 // run runs it, and returns why it failed.
 func (w *world) run() string {
 	w.probe()
-	w.lookOften()
+	w.checkPeriodically()
 	w.start(nil, "director", func() {
 		if w.customers != nil {
 			w.directCustomers()
@@ -237,15 +237,15 @@ func (w *world) direct() {
 			w.boot(m)
 			w.sleep(time.Duration(w.rand.IntN(int(200*time.Millisecond))), nil)
 		}
-		if r.most > r.nodes {
-			w.fault(func(*world) { r.resize() })
+		if r.maxSize > r.nodes {
+			w.startFault(func(*world) { r.resize() })
 		}
 	}
 	w.shopping = true
 	shoppers, followers := w.openShop(), w.openStreams()
 	for end := w.now + w.plan.trouble; w.now < end; {
 		w.sleep(time.Duration(w.rand.Int64N(int64(w.plan.calm))), nil)
-		w.disturb()
+		w.injectFault()
 	}
 	w.trace("all is healed")
 	close(w.healing)
@@ -253,10 +253,10 @@ func (w *world) direct() {
 		w.sleep(10*time.Millisecond, nil)
 	}
 	for _, r := range w.regions {
-		r.database.unsure, r.database.stale = 0, 0
+		r.database.lostAckRate, r.database.staleRate = 0, 0
 	}
 	if w.plan.clocks {
-		w.sleep(timeIn, nil)
+		w.sleep(clockSyncTime, nil)
 	}
 	w.shopping = false
 	close(w.closing)
@@ -271,7 +271,7 @@ func (w *world) direct() {
 	if w.plan.clocks && (w.often == "purge" || w.rand.IntN(6) == 0 && w.plan.lag == 0) {
 		w.purges()
 	}
-	w.lookAtAll()
+	w.probeAllNodes()
 	w.endStreams(followers)
 	w.closeAll()
 }
@@ -303,36 +303,36 @@ func (w *world) openShop() (shoppers []chan struct{}) {
 
 // How long healing may take.
 const (
-	meetAgain = 22 * time.Second // a period of the rejoin loop and a dial
-	placed    = time.Second      // nothing has changed in who owns what
-	placeIn   = 45 * time.Second // who joins is active, and who was lost owns nothing any more
-	healIn    = 5 * time.Second  // all replicas are equal after the last link is up, and it is clear who owns them
-	makeRoom  = 10 * time.Second // where memory is short: what was refused waits for the database to have the rest
-	saveIn    = 12 * time.Second // and the database has all: as long as the third owner waits
-	letGoIn   = 25 * time.Second // and nobody keeps what is not its own: as long as who is no owner waits to save it
-	lookIn    = time.Minute      // a node looks for what the database has no more
-	timeIn    = 2 * time.Second  // nodes tell each other what their clocks say
-	noticed   = 4 * time.Second  // a link that has lost a frame is taken for dead
+	rejoinTimeout    = 22 * time.Second // a period of the rejoin loop and a dial
+	placementQuiet   = time.Second      // nothing has changed in who owns what
+	placementTimeout = 45 * time.Second // who joins is active, and who was lost owns nothing any more
+	convergeTimeout  = 5 * time.Second  // all replicas are equal after the last link is up, and it is clear who owns them
+	lowMemoryExtra   = 10 * time.Second // where memory is short: what was refused waits for the database to have the rest
+	saveTimeout      = 12 * time.Second // and the database has all: as long as the third owner waits
+	releaseTimeout   = 25 * time.Second // and nobody keeps what is not its own: as long as who is no owner waits to save it
+	rescanTimeout    = time.Minute      // a node looks for what the database has no more
+	clockSyncTime    = 2 * time.Second  // nodes tell each other what their clocks say
+	staleLinkTime    = 4 * time.Second  // a link that has lost a frame is taken for dead
 
 	// crossIn is how much longer it takes where there are several regions: a change whose author died before it sent it
 	// there is found when they are compared without a reason, and that gets lost where a bridge does not know the way
 	// back yet.
-	crossIn = 10*time.Second + 3*time.Second
+	multiRegionExtra = 10*time.Second + 3*time.Second
 )
 
 // healIn is how long the replicas may differ.
-func (w *world) healIn() time.Duration {
-	d := healIn
+func (w *world) convergeTimeout() time.Duration {
+	d := convergeTimeout
 	if w.plan.memory < 1<<20 {
-		d += makeRoom
+		d += lowMemoryExtra
 	}
-	return d + w.crossIn()
+	return d + w.multiRegionExtra()
 }
 
 // crossIn is how much longer it takes where there are several regions.
-func (w *world) crossIn() time.Duration {
+func (w *world) multiRegionExtra() time.Duration {
 	if len(w.regions) > 1 {
-		return crossIn
+		return multiRegionExtra
 	}
 	return 0
 }
@@ -340,73 +340,73 @@ func (w *world) crossIn() time.Duration {
 // converge waits until the replicas are equal.
 func (w *world) converge() {
 	if !w.plan.shared { // no database takes what such a link does not bring
-		w.sleep(noticed, nil)
+		w.sleep(staleLinkTime, nil)
 	}
-	if !w.until(meetAgain, w.linked) {
-		w.fail("convergence", "the nodes have no links %v after the last fault", meetAgain)
+	if !w.until(rejoinTimeout, w.linked) {
+		w.fail("convergence", "the nodes have no links %v after the last fault", rejoinTimeout)
 		return
 	}
 	w.trace("all links are up")
-	why, since, told := "", w.now, w.told
-	if !w.until(placeIn, func() bool {
-		if w.told != told {
-			since, told = w.now, w.told
+	reason, since, told := "", w.now, w.ownershipChanges
+	if !w.until(placementTimeout, func() bool {
+		if w.ownershipChanges != told {
+			since, told = w.now, w.ownershipChanges
 		}
-		if w.now-since < placed {
+		if w.now-since < placementQuiet {
 			return false
 		}
-		since, why = w.now, w.check.misplaced()
-		return why == ""
+		since, reason = w.now, w.check.misplaced()
+		return reason == ""
 	}) {
-		w.fail("placement", "%v after the last link came up: %s", placeIn, why)
+		w.fail("placement", "%v after the last link came up: %s", placementTimeout, reason)
 		return
 	}
 	w.trace("all agree on who owns what")
-	if why = w.check.strays(); why != "" {
-		w.fail("placement", "%s", why)
+	if reason = w.check.misrouted(); reason != "" {
+		w.fail("placement", "%s", reason)
 		return
 	}
 	if w.rand.IntN(4) == 0 { // when nobody writes, which would save the cart again
-		w.until(letGoIn, func() bool { return w.check.leftOver() == "" })
+		w.until(releaseTimeout, func() bool { return w.check.leftOver() == "" })
 		w.goBack()
 	}
-	if !w.until(lookIn+saveIn, w.check.cameBack) {
-		w.fail("came-back", "a database does not have again what it had of %d carts before it went back in time", len(w.check.owed))
+	if !w.until(rescanTimeout+saveTimeout, w.check.cameBack) {
+		w.fail("came-back", "a database does not have again what it had of %d carts before it went back in time", len(w.check.lostCommits))
 		return
 	}
 	// What a node that is gone for good has told the database alone, the others find when they look there. Where
 	// another one takes its place, that one looks at once.
 	gone := w.count["leaves"]+w.count["machines lost"] > 0
 	began := w.now
-	if !w.until(w.healIn(), func() bool { why = w.check.differences(!gone); return why == "" }) {
-		w.fail("convergence", "%v after it was clear who owns what: %s", w.healIn(), why)
+	if !w.until(w.convergeTimeout(), func() bool { reason = w.check.differences(!gone); return reason == "" }) {
+		w.fail("convergence", "%v after it was clear who owns what: %s", w.convergeTimeout(), reason)
 		return
 	}
-	if !w.until(lookIn+healIn, func() bool { why = w.check.differences(true); return why == "" }) {
-		w.fail("convergence", "%v after the nodes were equal: %s", lookIn+healIn, why)
+	if !w.until(rescanTimeout+convergeTimeout, func() bool { reason = w.check.differences(true); return reason == "" }) {
+		w.fail("convergence", "%v after the nodes were equal: %s", rescanTimeout+convergeTimeout, reason)
 		return
 	}
 	w.trace("all replicas are equal after %v", w.now-began)
 	w.slowest = max(w.slowest, w.now-began)
-	if !w.until(saveIn, func() bool { why = cmp.Or(w.check.unshown(), w.check.unsaved()); return why == "" }) {
-		w.fail("convergence", "%v after the replicas were equal: %s", saveIn, why)
+	if !w.until(saveTimeout, func() bool { reason = cmp.Or(w.check.stillPending(), w.check.unsaved()); return reason == "" }) {
+		w.fail("convergence", "%v after the replicas were equal: %s", saveTimeout, reason)
 		return
 	}
-	w.letGo()
+	w.awaitRelease()
 }
 
 // letGo waits until nobody keeps anything of a cart that is not its own.
-func (w *world) letGo() {
-	began, why := w.now, ""
-	if !w.until(letGoIn, func() bool { why = w.check.leftOver(); return why == "" }) {
-		w.fail("left-over", "%v after the owners had everything: %s", letGoIn, why)
+func (w *world) awaitRelease() {
+	began, reason := w.now, ""
+	if !w.until(releaseTimeout, func() bool { reason = w.check.leftOver(); return reason == "" }) {
+		w.fail("left-over", "%v after the owners had everything: %s", releaseTimeout, reason)
 		return
 	}
 	w.trace("nobody keeps what is not its own after %v", w.now-began)
 }
 
 // lookAtAll has every node take a write and show every cart.
-func (w *world) lookAtAll() {
+func (w *world) probeAllNodes() {
 	for _, s := range w.check.subjects {
 		for _, n := range w.live() {
 			if w.failed() {
@@ -416,9 +416,9 @@ func (w *world) lookAtAll() {
 				break
 			}
 			q := &request{session: "probe", subject: s, kind: toWrite, steps: []command{{add, "A", 1}}}
-			a := &answer{}
-			w.until(saveIn, func() bool { // where memory is short, it waits for the database
-				w.atOnce(n, q, a)
+			a := &response{}
+			w.until(saveTimeout, func() bool { // where memory is short, it waits for the database
+				w.serveDirectly(n, q, a)
 				return reasonOf(a.err) != cart.ServiceOverCapacity
 			})
 			if a.err != nil {
@@ -426,21 +426,21 @@ func (w *world) lookAtAll() {
 			}
 		}
 	}
-	why, within := "", saveIn+w.crossIn()
-	if !w.until(within, func() bool { why = cmp.Or(w.check.differences(true), w.check.unshown()); return why == "" }) {
-		w.fail("convergence", "%v after the last write: %s", within, why)
+	reason, within := "", saveTimeout+w.multiRegionExtra()
+	if !w.until(within, func() bool { reason = cmp.Or(w.check.differences(true), w.check.stillPending()); return reason == "" }) {
+		w.fail("convergence", "%v after the last write: %s", within, reason)
 		return
 	}
-	w.letGo()
+	w.awaitRelease()
 	for _, s := range w.check.subjects {
 		for _, n := range w.live() {
 			if w.failed() {
 				return
 			}
 			q := &request{session: "probe", subject: s}
-			a := &answer{}
-			w.until(saveIn, func() bool { // what it has just loaded may be older than what it holds beside
-				w.atOnce(n, q, a)
+			a := &response{}
+			w.until(saveTimeout, func() bool { // what it has just loaded may be older than what it holds beside
+				w.serveDirectly(n, q, a)
 				return a.err == nil && (a.state.Erased || a.state.VV.Descends(s.shown)) || reasonOf(a.err) == cart.NotFound
 			})
 			switch {
@@ -457,7 +457,7 @@ func (w *world) lookAtAll() {
 }
 
 // nowhere reports whether nobody has anything of a cart, which its creation may come to.
-func (w *world) nowhere(s *subject) bool {
+func (w *world) nowhere(s *trackedCart) bool {
 	for _, r := range w.regions {
 		if stored, _ := r.database.holds(s); stored.events.len() > 0 {
 			return false
@@ -472,7 +472,7 @@ func (w *world) nowhere(s *subject) bool {
 }
 
 // atOnce has a node answer a request, without a network between it and the client.
-func (w *world) atOnce(n *node, q *request, a *answer) {
+func (w *world) serveDirectly(n *node, q *request, a *response) {
 	done := make(chan struct{})
 	w.start(n, n.name()+" probe", func() {
 		defer close(done)
@@ -526,14 +526,14 @@ func (w *world) anyReady() bool {
 }
 
 // lookOften looks at all memories, again and again.
-func (w *world) lookOften() {
+func (w *world) checkPeriodically() {
 	w.after(w.pace(100*time.Millisecond), func() {
-		if w.hindered() {
-			w.hinderedAt = w.now
+		if w.impaired() {
+			w.impairedAt = w.now
 		}
-		w.check.look()
+		w.check.checkAll()
 		w.check.settle()
-		w.lookOften()
+		w.checkPeriodically()
 	})
 }
 
@@ -555,7 +555,7 @@ func (w *world) freshID() {
 
 // hasShard reports whether a cart begins with a byte: whether it is in that shard.
 func (w *world) hasShard(first byte) bool {
-	return slices.ContainsFunc(w.check.subjects, func(s *subject) bool { return s.id[0] == first })
+	return slices.ContainsFunc(w.check.subjects, func(s *trackedCart) bool { return s.id[0] == first })
 }
 
 // fail ends the run.
