@@ -66,7 +66,7 @@ func (c *checker) authored(n *node, id cart.ID, q *request, d *crdt.Delta) {
 	for _, e := range d.VV {
 		if d.Base.Get(e.Replica) < e.Seq {
 			if own.Seq > 0 {
-				w.fail("model", "%s: a request made events of two replicas", s.label)
+				w.fail("model", "%s: one request created events of two replicas", s.label)
 				return
 			}
 			own = e
@@ -74,13 +74,13 @@ func (c *checker) authored(n *node, id cart.ID, q *request, d *crdt.Delta) {
 	}
 	before := d.Base.Get(own.Replica)
 	if known := uint64(len(s.model.replicas[own.Replica])); known != before {
-		w.fail("unique-dots", "%s: %s makes event %d of replica %016x, which has %d", s.label, n.name(), before+1, uint64(own.Replica), known)
+		w.fail("unique-dots", "%s: %s created event %d of replica %016x, which already has %d events", s.label, n.name(), before+1, uint64(own.Replica), known)
 		return
 	}
 	after := n.memory(id).latest
 	seen, err := s.model.eventsOf(nil, slices.DeleteFunc(slices.Clone(after.VV), func(e crdt.Dot) bool { return e.Replica == own.Replica }))
 	if err != nil {
-		w.fail("unique-dots", "%s: %s knows %v", s.label, n.name(), err)
+		w.fail("unique-dots", "%s: %s has an unknown event: %v", s.label, n.name(), err)
 		return
 	}
 	for _, i := range s.model.replicas[own.Replica] {
@@ -109,7 +109,7 @@ func (c *checker) authored(n *node, id cart.ID, q *request, d *crdt.Delta) {
 		s.model.execute(by, step, q.operation(i), at)
 	}
 	if made := uint64(len(s.model.replicas[own.Replica])); made != own.Seq {
-		w.fail("model", "%s: %s made %d events of %v, which come to %d", s.label, n.name(), own.Seq-before, q.steps, made-before)
+		w.fail("model", "%s: %s created %d events for %v, want %d", s.label, n.name(), own.Seq-before, q.steps, made-before)
 	}
 	q.made = own
 	for i := range s.model.events[first:] {
@@ -134,14 +134,14 @@ func (c *checker) state(id cart.ID, state *crdt.State, where string) {
 	w := c.world
 	if state.Erased {
 		if !s.erasing {
-			w.fail("lost-write", "%s is erased at %s, which nobody asked for", s.label, where)
+			w.fail("lost-write", "%s is erased at %s, but no client requested that", s.label, where)
 		}
 		return
 	}
 	key := string(crdt.AppendState(nil, &crdt.State{VV: state.VV}))
 	hash := xxhash.Sum64(crdt.AppendState(nil, state))
 	if known, found := s.bytes[key]; found && known != hash {
-		w.fail("equal-bytes", "%s at %s has the events of another state, and other bytes: %v", s.label, where, state.VV)
+		w.fail("equal-bytes", "%s at %s has the same version vector as another state but a different encoding: %v", s.label, where, state.VV)
 		return
 	} else if found {
 		return
@@ -182,15 +182,15 @@ func (r reading) compareEntries(state *crdt.State) (checker, problem string) {
 		switch {
 		case problem != "":
 		case found && (!e.entry || r.dead.has(i)):
-			checker, problem = "resurfaced", fmt.Sprintf("%v is live, and was cancelled", e)
+			checker, problem = "resurfaced", fmt.Sprintf("%v is live, but was canceled", e)
 		case !found && e.entry && !r.dead.has(i):
-			checker, problem = "lost-write", fmt.Sprintf("%v has no entry, and nothing cancelled it", e)
+			checker, problem = "lost-write", fmt.Sprintf("%v has no entry, but no event canceled it", e)
 		case found && is != want:
-			checker, problem = "quantity", fmt.Sprintf("the entry of %v is %q", e, is)
+			checker, problem = "quantity", fmt.Sprintf("%v has the wrong entry %q", e, is)
 		}
 	})
 	if problem == "" && len(live) > 0 {
-		return "resurfaced", fmt.Sprintf("entries %v of events that the state does not have", live)
+		return "resurfaced", fmt.Sprintf("entries %v belong to events that are not in the state", live)
 	}
 	return checker, problem
 }
@@ -216,7 +216,7 @@ func (c *checker) compareShown(s *trackedCart, r reading, state *crdt.State, whe
 	if twins.countRetries = true; same(twins) {
 		checker = "counted-twice"
 	}
-	c.world.fail(checker, "%s at %s shows %v %v, and not %v %v", s.label, where, lines, codes, r.lines(), r.codes())
+	c.world.fail(checker, "%s at %s: got %v %v, want %v %v", s.label, where, lines, codes, r.lines(), r.codes())
 }
 
 // answered looks at what a process answered.
@@ -231,9 +231,9 @@ func (c *checker) checkResponse(n *node, q *request, state *crdt.State, replayed
 		w.fail("unique-dots", "%s: %v", s.label, err)
 		return
 	}
-	c.checkHeld(s, extent{visible, state.Erased}, fmt.Sprintf("what %s showed of %s", n.name(), s.label))
+	c.checkHeld(s, extent{visible, state.Erased}, fmt.Sprintf("the state that %s returned for %s", n.name(), s.label))
 	if !state.Erased && !visible.has(0) {
-		w.fail("part", "%s showed a part of %s, without its beginning: %v", n.name(), s.label, state.VV)
+		w.fail("part", "%s returned a state of %s without its first event: %v", n.name(), s.label, state.VV)
 	}
 	s.shown = s.shown.Join(state.VV)
 	if q.made.Seq > 0 {
@@ -241,13 +241,13 @@ func (c *checker) checkResponse(n *node, q *request, state *crdt.State, replayed
 	}
 	switch {
 	case !state.VV.Descends(q.contextVV):
-		w.fail("session", "%s showed %s a state without what it had seen:%s", n.name(), q.session, s.model.listMissing(state.VV, q.contextVV))
+		w.fail("session", "%s returned to %s a state without events that the session had seen:%s", n.name(), q.session, s.model.listMissing(state.VV, q.contextVV))
 	case q.made.Seq > 0 && !state.VV.Has(q.made):
 		w.fail("session", "%s does not see its own write at %s", q.session, n.name())
 	case replayed && q.key != "" && !slices.ContainsFunc(s.model.events, func(e event) bool {
 		return e.operation == q.operation(0) && state.VV.Has(e.dot)
 	}):
-		w.fail("lost-write", "%s said that it had executed %s before, and does not show it", n.name(), q.key)
+		w.fail("lost-write", "%s reported %s as a replay, but the returned state does not include it", n.name(), q.key)
 	}
 }
 
@@ -263,9 +263,9 @@ func (c *checker) checkHeld(s *trackedCart, want extent, name string) {
 	missing, erasureAtRisk := c.underReplicated(s, want, need, w.live(), w.databases())
 	switch {
 	case want.erased && erasureAtRisk:
-		w.fail("dirty-read", "%s, its end, is not held by %d live processes, nor by a database", name, need)
+		w.fail("dirty-read", "%s: the erasure is held neither by %d live processes nor by a database", name, need)
 	case missing.len() > 0:
-		w.fail("dirty-read", "%s is not held by %d live processes, nor by a database:%s", name, need, s.model.list(missing))
+		w.fail("dirty-read", "%s is held neither by %d live processes nor by a database:%s", name, need, s.model.list(missing))
 	}
 }
 
@@ -388,7 +388,7 @@ func (c *checker) awaitsResave(database *database, s *trackedCart) bool {
 func (c *checker) checkAll() {
 	for _, s := range c.subjects {
 		shown, _ := s.model.eventsOf(nil, s.shown)
-		c.checkHeld(s, extent{shown, s.erased}, "what was shown of "+s.label)
+		c.checkHeld(s, extent{shown, s.erased}, "the state that clients saw of "+s.label)
 		c.stillConfirmed(s)
 		for _, n := range c.world.live() {
 			memory := n.memory(s.id)
@@ -431,7 +431,7 @@ func (c *checker) differences(stored bool) string {
 			case newest.Erased && !has.Erased:
 				return fmt.Sprintf("%s does not know that %s is erased", n.name(), s.label)
 			case !newest.Erased && !has.VV.Descends(newest.VV):
-				return fmt.Sprintf("%s lacks of %s%s", n.name(), s.label, s.model.listMissing(has.VV, newest.VV))
+				return fmt.Sprintf("%s is missing events of %s:%s", n.name(), s.label, s.model.listMissing(has.VV, newest.VV))
 			}
 		}
 	}
@@ -485,7 +485,7 @@ func (c *checker) stillPending() string {
 		for _, n := range c.world.live() {
 			memory := n.memory(s.id)
 			if memory.latest != memory.durable {
-				return fmt.Sprintf("%s does not show all that it knows of %s", n.name(), s.label)
+				return fmt.Sprintf("%s still has pending changes of %s", n.name(), s.label)
 			}
 		}
 	}
@@ -504,7 +504,7 @@ func (c *checker) unsaved() string {
 			stored, _ := database.holds(s)
 			e, _ := n.holds(s)
 			if e.erased && !stored.erased || !stored.erased && !e.events.within(stored.events) {
-				return fmt.Sprintf("%s has of %s what %s lacks", n.name(), s.label, database.name)
+				return fmt.Sprintf("%s has changes of %s that are not saved in %s", n.name(), s.label, database.name)
 			}
 		}
 	}
@@ -518,10 +518,10 @@ func (c *checker) final(n *node, s *trackedCart, state *crdt.State) {
 	switch {
 	case state.Erased:
 	case s.erased:
-		w.fail("resurfaced", "%s is back at %s, and was erased", s.label, n.name())
+		w.fail("resurfaced", "%s reappeared at %s after it was erased", s.label, n.name())
 	case !state.VV.Descends(s.acked):
 		w.fail("lost-write", "%s at %s has lost acknowledged writes:%s", s.label, n.name(), s.model.listMissing(state.VV, s.acked))
 	case !state.VV.Descends(s.shown):
-		w.fail("dirty-read", "%s at %s has lost what was shown:%s", s.label, n.name(), s.model.listMissing(state.VV, s.shown))
+		w.fail("dirty-read", "%s at %s has lost events that clients saw:%s", s.label, n.name(), s.model.listMissing(state.VV, s.shown))
 	}
 }

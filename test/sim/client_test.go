@@ -127,10 +127,10 @@ func (w *world) call(n *node, q *request) *response {
 		n.serve(ctx, q, a)
 		took := w.now - began
 		if cannotPersist && n.cannotPersist() && reasonOf(a.err) == cart.NotDurable && took > fastRejectTime+contextWait+slack {
-			w.fail("liveness", "%s refused %s after %v, though nobody could hold the write", n.name(), q.session, took)
+			w.fail("liveness", "%s was too slow to reject %s (%v), although it had no peer and no database", n.name(), q.session, took)
 		}
 		if took > clientTimeout+slack && !n.dead {
-			w.fail("liveness", "%s: %s was answered after %v: %v", n.name(), q.session, took, a.err)
+			w.fail("liveness", "%s was too slow to respond to %s (%v): %v", n.name(), q.session, took, a.err)
 		}
 	})
 	running.request = q
@@ -193,7 +193,7 @@ func (w *world) execute(ctx context.Context, n *node, q *request, a *response) {
 		w.count["refused"]++
 		w.trace("%s %s refused: %v", n.name(), q.session, a.err)
 		if s != nil && !s.erasing && q.context != nil && errors.Is(a.err, cart.ErrNotFound) {
-			w.fail("session", "%s told %s, which had seen the cart, that there is none", n.name(), q.session)
+			w.fail("session", "%s returned not found to %s, which had seen the cart", n.name(), q.session)
 		}
 		return
 	}
@@ -201,7 +201,7 @@ func (w *world) execute(ctx context.Context, n *node, q *request, a *response) {
 	if q.kind == toErase {
 		w.trace("%s %s acknowledged: erased", n.name(), q.session)
 		s.erased = true
-		w.check.checkHeld(s, extent{erased: true}, "what "+n.name()+" acknowledged of "+s.label)
+		w.check.checkHeld(s, extent{erased: true}, "the request that "+n.name()+" acknowledged for "+s.label)
 		w.check.confirmed(n, q, extent{erased: true}, result.Reached, losses)
 		return
 	}
@@ -210,7 +210,7 @@ func (w *world) execute(ctx context.Context, n *node, q *request, a *response) {
 		s.token = a.token
 	}
 	if q.want&cart.Database != 0 && !result.Reached.Database {
-		w.fail("lost-write", "%s acknowledged a write that was to be in the database: %+v", n.name(), result.Reached)
+		w.fail("lost-write", "%s acknowledged a write without the requested database durability: %+v", n.name(), result.Reached)
 	}
 	a.context = n.contextOf(s, a.state)
 	w.check.checkResponse(n, q, a.state, a.replayed)
@@ -225,7 +225,7 @@ func (w *world) execute(ctx context.Context, n *node, q *request, a *response) {
 	if q.want&cart.Database != 0 {
 		stored, err := n.region().database.holds(s)
 		if err == nil && !stored.erased && !made.within(stored.events) && !w.check.awaitsResave(n.region().database, s) {
-			w.fail("lost-write", "%s acknowledged a write as stored, which the database does not have", n.name())
+			w.fail("lost-write", "%s acknowledged a write as stored, but the database does not have it", n.name())
 		}
 	}
 }
@@ -370,7 +370,7 @@ func (s *session) address(q *request) {
 	}
 	c, err := cart.ParseContext(s.subject.id, s.context)
 	if err != nil {
-		s.world.fail("session", "%s: its context is refused: %v", s.name, err)
+		s.world.fail("session", "%s: cannot parse its context: %v", s.name, err)
 		return
 	}
 	q.context, q.contextVV = c, s.seen

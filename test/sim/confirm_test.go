@@ -69,7 +69,7 @@ func (c *checker) stillConfirmed(s *trackedCart) {
 	copies := c.copies(s)
 	for _, k := range s.confirmed {
 		if n := k.heldIn(copies); n < k.regions {
-			c.world.fail("regions", "a write to %s was acknowledged with regions=%d, and %d hold it and all that it builds on", s.label, k.regions, n)
+			c.world.fail("regions", "a write to %s was acknowledged with regions=%d, but only %d regions hold it and its base", s.label, k.regions, n)
 			return
 		}
 	}

@@ -41,7 +41,7 @@ func (c counts) String() string {
 func (c counts) wantAll(t *testing.T) {
 	for _, kind := range requiredCounts {
 		if c[kind] == 0 {
-			t.Errorf("no %s in any run: the simulation does not do what it is for", kind)
+			t.Errorf("no run had %s: the simulation does not exercise this case", kind)
 		}
 	}
 }

@@ -54,7 +54,7 @@ func (w *world) directCustomers() {
 	close(w.closing)
 	close(w.healing)
 	w.until(time.Hour, func() bool { return w.faults == 0 })
-	if w.audit("the heal"); len(w.regions) == 1 || w.failed() {
+	if w.audit("all faults ended"); len(w.regions) == 1 || w.failed() {
 		return
 	}
 	switch w.seed % 4 { // not by chance: the few seeds of a default run have to have both
@@ -141,12 +141,12 @@ func (w *world) expire() {
 	ann := w.customers[0]
 	for _, d := range w.databases() {
 		if d.last(ann.customerCart().id).state != nil {
-			w.fail("left-over", "%s has a customer's cart that expired more than a week ago", d.name)
+			w.fail("left-over", "%s still has a customer's cart that expired more than a week ago", d.name)
 		}
 	}
 	w.skip(time.Hour)
 	ann.add(ann.customerCart())
-	w.audit("her return")
+	w.audit("the customer's return")
 }
 
 // stayApart has the carts live on in one region, while those that are cut off from it take them for expired.
@@ -163,7 +163,7 @@ func (w *world) partitionForMonths() {
 	w.skip(day + rules.TimeToSweep + time.Hour)
 	w.purgeSoon()
 	w.network.severed = [maxRegions][maxRegions]bool{}
-	w.audit("months apart")
+	w.audit("a partition of several months")
 }
 
 // listing is a store that is a cart.Lister, among so many other carts that no purge is unusually large.

@@ -73,7 +73,7 @@ func (w *world) retryUntilFinal(action string, do func(context.Context, *cart.Se
 		case reason == rules.Merged, reason == rules.CustomerErased, reason == cart.NotFound:
 			return reason
 		case w.now > end:
-			w.fail("liveness", "%s is refused for minutes: %v", action, err)
+			w.fail("liveness", "%s has been failing for minutes: %v", action, err)
 		}
 	}
 	return cart.Unavailable
@@ -184,7 +184,7 @@ func (c *customer) checkCart(n *node) (checker, problem string) {
 	})
 	switch {
 	case c.erased && reasonOf(err) != rules.CustomerErased:
-		return "resurfaced", fmt.Sprint("she is not erased: ", err)
+		return "resurfaced", fmt.Sprint("the customer is not erased: ", err)
 	case c.erased:
 		return "resurfaced", c.unerasedIn(n.store.database)
 	case err != nil:
@@ -200,7 +200,7 @@ func (c *customer) checkCart(n *node) (checker, problem string) {
 			return "counted-twice", sku
 		case p.unconfirmed, p.in.login && !came:
 		case units == 1 && (p.removed || !came):
-			return "resurfaced", sku + " is there"
+			return "resurfaced", sku + " is present but should not be"
 		case units == 0 && came && !p.removed:
 			return "lost-write", sku + " is missing"
 		}
@@ -212,7 +212,7 @@ func (c *customer) checkCart(n *node) (checker, problem string) {
 func (c *customer) unerasedIn(d *database) string {
 	for _, guest := range c.guests {
 		if state := d.last(guest.id).state; guest.merged && state != nil && !state.Erased && c.world.plan.shared {
-			return fmt.Sprintf("%s has her guest's cart %v", d.name, guest.id)
+			return fmt.Sprintf("%s still has the erased customer's guest cart %v", d.name, guest.id)
 		}
 	}
 	return ""

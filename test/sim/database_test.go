@@ -255,7 +255,7 @@ func (s *store) Purge(_ context.Context, before crdt.Timestamp) (int, error) {
 	for _, id := range ids {
 		s.rows[id] = append(s.rows[id], row{at: w.now})
 		if c := w.check.byID[id]; c != nil && len(c.shown) > 0 {
-			w.fail("purged", "%s deletes %s from %s, as if it were years later", s.node.name(), c.label, s.name)
+			w.fail("purged", "%s purged %s from %s before it expired", s.node.name(), c.label, s.name)
 		}
 	}
 	w.trace("%s purges %s: %d", s.node.name(), s.name, len(ids))

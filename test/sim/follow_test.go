@@ -91,7 +91,7 @@ func (w *world) endStreams(followers []*follower) {
 	for _, f := range followers {
 		s := f.subject
 		if s != nil && !w.until(streamTimeout, func() bool { return f.gone || s.erasing || f.seen.Descends(s.shown) }) {
-			w.fail("stale", "%s was not told of all that was shown of %s:%s", f.name, s.label, s.model.listMissing(f.seen, s.shown))
+			w.fail("stale", "the stream of %s missed events of %s that other clients saw:%s", f.name, s.label, s.model.listMissing(f.seen, s.shown))
 		}
 	}
 	close(w.ending)

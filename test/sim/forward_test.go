@@ -22,7 +22,7 @@ func (n *node) serve(ctx context.Context, q *request, a *response) {
 	forwarded := q.hops > 0
 	here := n.core.Forward(q.subject.id, forwarded, func(owner replication.Member) (answered bool) {
 		if forwarded {
-			w.fail("forward", "%s passes on what was passed on to it: %s of %s by %s", n.name(), q.subject.label, q.session, owner.Name)
+			w.fail("forward", "%s forwarded a request a second time: cart %s, session %s, to %s", n.name(), q.subject.label, q.session, owner.Name)
 			return true
 		}
 		return n.forward(ctx, owner, q, a)

@@ -101,7 +101,7 @@ func (m *model) eventsOf(base, end crdt.VV) (s set, err error) {
 	for _, d := range end {
 		known := m.replicas[d.Replica]
 		if uint64(len(known)) < d.Seq {
-			return nil, fmt.Errorf("event %d of replica %016x was never made", d.Seq, uint64(d.Replica))
+			return nil, fmt.Errorf("event %d of replica %016x was never created", d.Seq, uint64(d.Replica))
 		}
 		for _, i := range known[min(base.Get(d.Replica), d.Seq):d.Seq] {
 			s = s.with(i)

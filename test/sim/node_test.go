@@ -317,7 +317,7 @@ func (n *node) exit() {
 	w.drain(n) // what is left then waits for the Service to be closed
 	w.start(n, n.name()+" close", func() { _ = n.service.Close(n.running) })
 	if stuck := w.drain(n); stuck != "" {
-		w.fail("liveness", "%s: does not end when the node is closed", stuck)
+		w.fail("liveness", "%s: still running after the node was closed", stuck)
 	}
 }
 
@@ -364,7 +364,7 @@ func (w *world) authored(n *node, id cart.ID, encoded []byte) {
 	}
 	d, err := crdt.DecodeDelta(encoded)
 	if err != nil {
-		w.fail("model", "%s made a delta that cannot be decoded: %v", n.name(), err)
+		w.fail("model", "%s created a delta that cannot be decoded: %v", n.name(), err)
 		return
 	}
 	if s := w.check.byID[id]; s != nil && (d.Erased && s.erasing || !d.Erased && s.model.knows(d.VV)) {
@@ -374,7 +374,7 @@ func (w *world) authored(n *node, id cart.ID, encoded []byte) {
 	if a := w.current; a != nil && a.request != nil {
 		q = a.request
 	} else if q.subject == nil {
-		w.fail("model", "%s made a cart outside of a request", n.name())
+		w.fail("model", "%s created a cart outside a request", n.name())
 		return
 	}
 	w.check.authored(n, id, q, d)

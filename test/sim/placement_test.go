@@ -72,7 +72,7 @@ func (r *region) misplaced() string {
 		places += gained(&slotSet{}, &n.own)
 	}
 	if places != owners*replication.Slots {
-		return fmt.Sprintf("%d slots have %d owners in all", replication.Slots, places)
+		return fmt.Sprintf("%d slots have the wrong total number of owners: %d", replication.Slots, places)
 	}
 	spread := 0
 	if live[0].machine.zone != "" {
@@ -84,9 +84,9 @@ func (r *region) misplaced() string {
 			rank := n.core.Rank(cart.ID{byte(slot >> 4), byte(slot << 4)})
 			switch own := has(&n.own, slot); {
 			case own != (rank < owners):
-				return fmt.Sprintf("slot %d: %s is number %d of %d owners", slot, n.name(), rank, owners)
+				return fmt.Sprintf("slot %d: %s has rank %d with %d owners, which contradicts the slots that it keeps", slot, n.name(), rank, owners)
 			case own && ranked[rank] != nil:
-				return fmt.Sprintf("slot %d: %s and %s are both number %d", slot, ranked[rank].name(), n.name(), rank)
+				return fmt.Sprintf("slot %d: %s and %s both have rank %d", slot, ranked[rank].name(), n.name(), rank)
 			case own:
 				ranked[rank] = n
 			}
@@ -112,7 +112,7 @@ func zonesOf(nodes []*node) (zones int) {
 func (c *checker) leftOver() string {
 	for _, n := range c.world.live() {
 		if held := gained(&slotSet{}, &n.held); held > 0 {
-			return fmt.Sprintf("%s holds %d slots that it does not own", n.name(), held)
+			return fmt.Sprintf("%s still has %d slots in handover", n.name(), held)
 		}
 		for _, s := range c.subjects {
 			if memory := n.memory(s.id); !n.owns(s.id) && (memory.resident || len(memory.fragments) > 0) {
@@ -121,7 +121,7 @@ func (c *checker) leftOver() string {
 		}
 		for slot, digest := range n.service.Digests() {
 			if digest != 0 && !has(&n.own, slot) {
-				return fmt.Sprintf("%s has carts of slot %d in its index, which it does not own", n.name(), slot)
+				return fmt.Sprintf("%s still indexes carts of slot %d, which it does not own", n.name(), slot)
 			}
 		}
 	}
@@ -134,7 +134,7 @@ func (c *checker) misrouted() (reason string) {
 		for _, n := range c.world.live() {
 			n.core.Forward(s.id, false, func(owner replication.Member) bool {
 				if p := c.world.processAt(owner.LinkAddr); p == nil || p != n.firstActiveOwner(s.id) {
-					reason = fmt.Sprintf("%s takes %s for the first owner of %s", n.name(), owner.Name, s.label)
+					reason = fmt.Sprintf("%s wrongly considers %s the first owner of %s", n.name(), owner.Name, s.label)
 				}
 				return true
 			})

@@ -321,7 +321,7 @@ func (c *checker) recovered(n *node) {
 				has.join(e)
 			}
 			if !has.covers(d.extent) {
-				w.fail("recovery", "%s is active, and its region, which lost everything, lacks of %s what was stored in %s",
+				w.fail("recovery", "%s is active, but its wiped region is missing events of %s that were stored in %s",
 					n.name(), d.subject.label, d.database.name)
 			}
 		}

@@ -51,7 +51,7 @@ func TestSomeRunHasAReplacement(t *testing.T) {
 			return
 		}
 	}
-	t.Error("no run had one")
+	t.Error("no run replaced a crashed process before its writes were fully replicated again")
 }
 
 // simulate runs SEEDS seeds from FIRST on, until FAILURES of them have failed, or just SEED. It returns what happened in them, and
@@ -84,7 +84,7 @@ func simulate(t *testing.T, usual uint64, prepare func(*world)) (sum counts, com
 		}
 		t.Errorf("seed %d: %s\nreplay: SEED=%d go test ./test/sim -run %s -count=1 -v", seed, failure, seed, t.Name())
 	}
-	t.Logf("%d seeds in %v, replicas equal after %v at most: %v", seeds, time.Since(began).Round(time.Millisecond), slowest, sum)
+	t.Logf("%d seeds in %v, slowest convergence %v: %v", seeds, time.Since(began).Round(time.Millisecond), slowest, sum)
 	return sum, seeds >= usual && failed == 0 && number(t, "REGIONS", 0) == 0 && number(t, "FILES", 0) == 0
 }
 
@@ -99,7 +99,7 @@ func TestOneSeedOneTrace(t *testing.T) {
 			traces[i] = w.log.hash.Sum64()
 		}
 		if traces[0] != traces[1] {
-			t.Errorf("seed %d has two traces", seed)
+			t.Errorf("seed %d produced two different traces", seed)
 		}
 	}
 }

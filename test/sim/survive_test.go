@@ -74,8 +74,8 @@ func (w *world) wantShown(n *node, p ackedWrites) {
 	switch {
 	case n.dead || s.erasing || reasonOf(a.err) == cart.ServiceOverCapacity:
 	case a.err != nil:
-		w.fail("unreadable", "%s has what was acknowledged of %s, and does not show it: %v", n.name(), s.label, a.err)
+		w.fail("unreadable", "%s holds the acknowledged writes of %s, but reading the cart fails: %v", n.name(), s.label, a.err)
 	case !a.state.VV.Descends(p.acked):
-		w.fail("unreadable", "%s has what was acknowledged of %s, and shows it without%s", n.name(), s.label, s.model.listMissing(a.state.VV, p.acked))
+		w.fail("unreadable", "%s holds the acknowledged writes of %s, but returns a state without:%s", n.name(), s.label, s.model.listMissing(a.state.VV, p.acked))
 	}
 }

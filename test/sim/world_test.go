@@ -218,7 +218,7 @@ func (w *world) run() string {
 	for !w.over && w.failure == "" && w.panicked == "" {
 		w.step()
 		if w.steps > 5_000_000 {
-			w.fail("liveness", "the run does not end")
+			w.fail("liveness", "the run exceeded its step limit")
 		}
 	}
 	if w.panicked != "" {
@@ -343,7 +343,7 @@ func (w *world) converge() {
 		w.sleep(staleLinkTime, nil)
 	}
 	if !w.until(rejoinTimeout, w.linked) {
-		w.fail("convergence", "the nodes have no links %v after the last fault", rejoinTimeout)
+		w.fail("convergence", "some links are still down %v after the last fault", rejoinTimeout)
 		return
 	}
 	w.trace("all links are up")
@@ -371,7 +371,7 @@ func (w *world) converge() {
 		w.goBack()
 	}
 	if !w.until(rescanTimeout+saveTimeout, w.check.cameBack) {
-		w.fail("came-back", "a database does not have again what it had of %d carts before it went back in time", len(w.check.lostCommits))
+		w.fail("came-back", "%d carts were not saved again after a database rollback or failover", len(w.check.lostCommits))
 		return
 	}
 	// What a node that is gone for good has told the database alone, the others find when they look there. Where
@@ -379,17 +379,17 @@ func (w *world) converge() {
 	gone := w.count["leaves"]+w.count["machines lost"] > 0
 	began := w.now
 	if !w.until(w.convergeTimeout(), func() bool { reason = w.check.differences(!gone); return reason == "" }) {
-		w.fail("convergence", "%v after it was clear who owns what: %s", w.convergeTimeout(), reason)
+		w.fail("convergence", "%v after placement settled: %s", w.convergeTimeout(), reason)
 		return
 	}
 	if !w.until(rescanTimeout+convergeTimeout, func() bool { reason = w.check.differences(true); return reason == "" }) {
-		w.fail("convergence", "%v after the nodes were equal: %s", rescanTimeout+convergeTimeout, reason)
+		w.fail("convergence", "%v after the nodes converged: %s", rescanTimeout+convergeTimeout, reason)
 		return
 	}
 	w.trace("all replicas are equal after %v", w.now-began)
 	w.slowest = max(w.slowest, w.now-began)
 	if !w.until(saveTimeout, func() bool { reason = cmp.Or(w.check.stillPending(), w.check.unsaved()); return reason == "" }) {
-		w.fail("convergence", "%v after the replicas were equal: %s", saveTimeout, reason)
+		w.fail("convergence", "%v after the replicas converged: %s", saveTimeout, reason)
 		return
 	}
 	w.awaitRelease()
@@ -399,7 +399,7 @@ func (w *world) converge() {
 func (w *world) awaitRelease() {
 	began, reason := w.now, ""
 	if !w.until(releaseTimeout, func() bool { reason = w.check.leftOver(); return reason == "" }) {
-		w.fail("left-over", "%v after the owners had everything: %s", releaseTimeout, reason)
+		w.fail("left-over", "%v after the owners converged: %s", releaseTimeout, reason)
 		return
 	}
 	w.trace("nobody keeps what is not its own after %v", w.now-began)
@@ -422,7 +422,7 @@ func (w *world) probeAllNodes() {
 				return reasonOf(a.err) != cart.ServiceOverCapacity
 			})
 			if a.err != nil {
-				w.fail("liveness", "%s refuses a write of %s when all is well: %v", n.name(), s.label, a.err)
+				w.fail("liveness", "%s rejected a write to %s after all faults ended: %v", n.name(), s.label, a.err)
 			}
 		}
 	}
@@ -448,9 +448,9 @@ func (w *world) probeAllNodes() {
 				w.check.final(n, s, a.state)
 			case reasonOf(a.err) == cart.NotFound && (s.erasing || len(s.shown) == 0 && w.nowhere(s)):
 			case reasonOf(a.err) == cart.NotFound && len(s.shown) > 0:
-				w.fail("lost-write", "%s says that there is no %s", n.name(), s.label)
+				w.fail("lost-write", "%s returned not found for %s", n.name(), s.label)
 			default:
-				w.fail("liveness", "%s does not show %s when all is well: %v", n.name(), s.label, a.err)
+				w.fail("liveness", "%s cannot read %s after all faults ended: %v", n.name(), s.label, a.err)
 			}
 		}
 	}
@@ -511,7 +511,7 @@ func (w *world) end() {
 		left += " " + a.name
 	}
 	if left != "" {
-		w.fail("liveness", "activities are left:%s", left)
+		w.fail("liveness", "activities still running:%s", left)
 	}
 	w.failure = cmp.Or(failure, w.failure)
 }
