@@ -13,39 +13,40 @@ import (
 	"cartd/internal/base/slots"
 )
 
-// checker has what is known of all carts, and looks at whatever is seen of them.
+// checker tracks the expected contents of all carts, and checks every observed state against the invariants.
 type checker struct {
 	world       *world
-	subjects    []*trackedCart // in order of creation
+	subjects    []*trackedCart // in creation order
 	byID        map[cart.ID]*trackedCart
-	lostCommits []lostCommit // what databases have to get back
+	lostCommits []lostCommit // commits that a database has lost and that must be saved again
 }
 
-// debt is what a database had of a cart before it went back in time.
+// lostCommit records the events of a cart that a database had before a rollback, failover or wipe.
 type lostCommit struct {
 	database *database
 	subject  *trackedCart
 	extent   extent
-	retained bool // a failover lost it, and it may be in no cart in memory
+	retained bool // lost in a failover; the nodes may have it only as a retained write, not in a resident cart
 }
 
-// subject is a cart, as the simulation knows it.
+// trackedCart is the simulation's record of one cart.
 type trackedCart struct {
 	id      cart.ID
 	label   string
 	token   cart.Token
 	model   model
-	bytes   map[string]uint64 // hash of the encoding, by version vector
+	bytes   map[string]uint64 // hash of each observed state's encoding, keyed by version vector
 	checked map[*crdt.State]bool
-	shown   crdt.VV // what answers showed
-	acked   crdt.VV // of these, the events of writes that were acknowledged
-	erasing bool    // somebody asked for it
-	erased  bool    // that was acknowledged
+	shown   crdt.VV // events that any response has shown
+	acked   crdt.VV // events of acknowledged writes; a subset of shown
+	erasing bool    // an erasure was requested
+	erased  bool    // an erasure was acknowledged
 
 	confirmed []confirmation
 }
 
-// authored takes the delta that a request made on a node.
+// authored applies the request q to the cart's model, and checks that the delta d, which n created for q, has the
+// expected dots.
 func (c *checker) authored(n *node, id cart.ID, q *request, d *crdt.Delta) {
 	w := c.world
 	if q.subject == nil {
@@ -117,14 +118,15 @@ func (c *checker) authored(n *node, id cart.ID, q *request, d *crdt.Delta) {
 	}
 }
 
-// create makes the first event of a cart, which has no entry.
+// create records a cart's first event, which has no entry.
 func (m *model) create(by *author) {
 	m.events = append(m.events, event{kind: create, dot: crdt.Dot{Replica: by.replica, Seq: 1}})
 	m.replicas[by.replica] = []int{len(m.events) - 1}
 	by.seen = by.seen.with(len(m.events) - 1)
 }
 
-// state looks at a state of a cart, wherever it was seen.
+// state checks an observed state of a cart against the model. where names the place of the observation in failure
+// messages.
 func (c *checker) state(id cart.ID, state *crdt.State, where string) {
 	s := c.byID[id]
 	if state == nil || s == nil || s.checked[state] || c.world.failed() {
@@ -160,7 +162,8 @@ func (c *checker) state(id cart.ID, state *crdt.State, where string) {
 	}
 }
 
-// compareEntries compares what is live with what the model says.
+// compareEntries compares the state's live entries with the model's. If they differ, it returns the name of the failing
+// checker and a description.
 func (r reading) compareEntries(state *crdt.State) (checker, problem string) {
 	live := map[crdt.Dot]string{}
 	for _, l := range state.Lines {
@@ -195,7 +198,7 @@ func (r reading) compareEntries(state *crdt.State) (checker, problem string) {
 	return checker, problem
 }
 
-// compareShown compares quantities and codes with what the model says.
+// compareShown checks the state's quantities and discount codes against the model.
 func (c *checker) compareShown(s *trackedCart, r reading, state *crdt.State, where string) {
 	lines, codes := map[string]int64{}, map[string]bool{}
 	for _, l := range state.Lines {
@@ -219,7 +222,8 @@ func (c *checker) compareShown(s *trackedCart, r reading, state *crdt.State, whe
 	c.world.fail(checker, "%s at %s: got %v %v, want %v %v", s.label, where, lines, codes, r.lines(), r.codes())
 }
 
-// answered looks at what a process answered.
+// checkResponse checks a state that n returned for the request q: it must be safe, include the cart's first event, and
+// honor the session's guarantees.
 func (c *checker) checkResponse(n *node, q *request, state *crdt.State, replayed bool) {
 	s, w := q.subject, c.world
 	c.state(s.id, state, n.name())
@@ -251,10 +255,11 @@ func (c *checker) checkResponse(n *node, q *request, state *crdt.State, replayed
 	}
 }
 
-// held checks that enough live processes hold something of a cart, of whatever region, or the database of one.
+// checkHeld checks that the events in want are safe: a database or enough live processes in any region must hold them.
+// Each recent crash lowers the required number of processes by one.
 func (c *checker) checkHeld(s *trackedCart, want extent, name string) {
 	w := c.world
-	retained := c.retained(s) // the came-back checker answers for this
+	retained := c.retained(s) // the came-back checker covers these events
 	if retained.covers(want) {
 		return
 	}
@@ -269,7 +274,7 @@ func (c *checker) checkHeld(s *trackedCart, want extent, name string) {
 	}
 }
 
-// databases returns those of all regions.
+// databases returns the shared database of each region.
 func (w *world) databases() (all []*database) {
 	for _, r := range w.regions {
 		all = append(all, r.database)
@@ -277,8 +282,9 @@ func (w *world) databases() (all []*database) {
 	return all
 }
 
-// heldBy returns what fewer than so many of some live processes hold that have not said goodbye, and none of some
-// databases does.
+// underReplicated returns the events in want that are in none of the databases and are held by fewer than need of the
+// live processes. Processes that have announced their departure do not count. If want is erased, erasureAtRisk reports
+// the same for the erasure.
 func (c *checker) underReplicated(s *trackedCart, want extent, need int, live []*node, databases []*database) (missing set, erasureAtRisk bool) {
 	w := c.world
 	missing = want.events
@@ -322,9 +328,12 @@ func (c *checker) underReplicated(s *trackedCart, want extent, need int, live []
 	return short, erased < need
 }
 
-// settle forgets the deaths whose consequences are over: nothing that the dead sent is under way, and either
-// everything that anybody has is held as safely as if they were alive, or an operator would take them for replaced: where a
-// database has what one of those that are left may be alone with.
+// settle clears the list of recent crashes once they no longer reduce fault tolerance. No frame from a crashed process
+// may still be in flight, and one of the following must be true:
+//
+//   - Every known event is as safe as if the processes were still alive.
+//   - With a shared database, the replacements are ready and the cluster looks healthy, so an operator would proceed. A
+//     survivor may then still be the only holder of a write.
 func (c *checker) settle() {
 	w := c.world
 	if len(w.exposed) == 0 {
@@ -357,7 +366,7 @@ func (c *checker) settle() {
 	w.exposed = nil
 }
 
-// inMemory reports whether as many owners in a region have something of a cart in memory as one is to survive.
+// inMemory reports whether more than tolerate of the cart's owners in r have the events in want in a resident cart.
 func (c *checker) inMemory(r *region, s *trackedCart, want extent) bool {
 	n := 0
 	for _, p := range r.owners(s.id) {
@@ -370,7 +379,7 @@ func (c *checker) inMemory(r *region, s *trackedCart, want extent) bool {
 	return n > c.world.plan.tolerate
 }
 
-// cameBack reports whether all databases have again what they had before they went back in time.
+// cameBack reports whether all commits that databases lost have been saved again. It stops tracking those that have.
 func (c *checker) cameBack() bool {
 	c.lostCommits = slices.DeleteFunc(c.lostCommits, func(d lostCommit) bool {
 		stored, err := d.database.holds(d.subject)
@@ -379,12 +388,12 @@ func (c *checker) cameBack() bool {
 	return len(c.lostCommits) == 0
 }
 
-// owes reports whether a database has gone back in time with a cart.
+// awaitsResave reports whether the database has lost commits of the cart s that are still tracked as missing.
 func (c *checker) awaitsResave(database *database, s *trackedCart) bool {
 	return slices.ContainsFunc(c.lostCommits, func(d lostCommit) bool { return d.database == database && d.subject == s })
 }
 
-// look checks whatever is in memory and in the database, and that nobody has let go of what was shown.
+// checkAll checks the states in every node's memory, and that all events that clients have seen are still safe.
 func (c *checker) checkAll() {
 	for _, s := range c.subjects {
 		shown, _ := s.model.eventsOf(nil, s.shown)
@@ -398,8 +407,9 @@ func (c *checker) checkAll() {
 	}
 }
 
-// differences tells what keeps the owners of each cart from knowing what any process knows, or a database, or "".
-// Events that build on others which died with their author, unacknowledged, are not looked for.
+// differences describes an owner that is missing events that another process has, or returns "" if the owners have
+// converged. If stored is true, events in the databases count too. Events whose base was never acknowledged and died
+// with its author are ignored.
 func (c *checker) differences(stored bool) string {
 	w := c.world
 	live := w.live()
@@ -420,7 +430,7 @@ func (c *checker) differences(stored bool) string {
 				kept[i].join(n.machine.file.knowledge(s.id))
 			}
 			all.join(kept[i])
-			if loads { // it would show what the database has, but cannot tell others of what it has not read
+			if loads { // a read would load the database's events, but the node cannot replicate them before that
 				kept[i].join(stores[n.region().number])
 			}
 		}
@@ -438,7 +448,7 @@ func (c *checker) differences(stored bool) string {
 	return c.digestsDiffer()
 }
 
-// digestsDiffer tells of two owners of a slot whose digests of it differ, or "".
+// digestsDiffer describes two owners of a slot whose digests differ, or returns "" if there are none.
 func (c *checker) digestsDiffer() string {
 	live := c.world.live()
 	var first [replication.Slots]*node
@@ -457,7 +467,7 @@ func (c *checker) digestsDiffer() string {
 	return ""
 }
 
-// versions tells which carts of a slot have different versions in the indexes of two nodes.
+// versions lists the carts of a slot that have different versions in the indexes of a and b.
 func (c *checker) versions(slot int, a, b *node) (list string) {
 	for _, s := range c.subjects {
 		if slots.Of(s.id) != slot {
@@ -479,7 +489,8 @@ func (c *checker) versions(slot int, a, b *node) (list string) {
 	return list
 }
 
-// unshown tells what a process knows and does not show to readers, or "".
+// stillPending describes a process with changes that are not yet durable, and so are hidden from readers. It returns ""
+// if there is none.
 func (c *checker) stillPending() string {
 	for _, s := range c.subjects {
 		for _, n := range c.world.live() {
@@ -492,7 +503,7 @@ func (c *checker) stillPending() string {
 	return ""
 }
 
-// unsaved tells what the database lacks of what live processes have, or "".
+// unsaved describes a live process with changes that its store is missing, or returns "" if there is none.
 func (c *checker) unsaved() string {
 	w := c.world
 	for _, s := range c.subjects {
@@ -511,7 +522,8 @@ func (c *checker) unsaved() string {
 	return ""
 }
 
-// final compares a state that a process answered with at the end with all that was ever promised.
+// final checks that a state that n returned at the end of the run includes every acknowledged write and erasure, and
+// every event that a client has seen.
 func (c *checker) final(n *node, s *trackedCart, state *crdt.State) {
 	w := c.world
 	c.state(s.id, state, n.name()+" at the end")

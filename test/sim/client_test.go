@@ -12,31 +12,31 @@ import (
 	"cartd/crdt"
 )
 
-// patience is how long a client waits for an answer.
+// clientTimeout is how long a client waits for a response.
 const clientTimeout = 2 * time.Second
 
-// prompt is how soon a write is refused that neither peers nor database can hold; waiting for a context
-// comes before that.
+// fastRejectTime is how quickly a node must reject a write that neither its peers nor the database can hold. Before
+// that, the request may wait up to contextWait for its context.
 const fastRejectTime, contextWait = 500 * time.Millisecond, 250 * time.Millisecond
 
-// slack is how much later than either an answer may come: by the scheduler's whims.
+// slack is the extra time allowed on these deadlines for scheduling jitter.
 const slack = 200 * time.Millisecond
 
-// session is a shopper: a token, perhaps a context, and the habit of trying again.
+// session simulates a shopper who works on one cart, may send a context, and retries failed requests.
 type session struct {
 	world           *world
 	name            string
 	subject         *trackedCart
 	home            *machine
-	echoes          bool    // it sends Cart-Context
-	hops            float64 // share of requests that go elsewhere than home
+	echoes          bool    // the session sends Cart-Context
+	hops            float64 // fraction of requests sent to a random node instead of home
 	context         string
 	seen            crdt.VV
 	keys            int
-	contextFailures int // for the sake of the context, one after the other
+	contextFailures int // consecutive requests rejected because the context was unavailable
 }
 
-// request is one attempt at something.
+// request is one attempt to read, write, create or erase a cart.
 type request struct {
 	session   string
 	subject   *trackedCart
@@ -47,9 +47,9 @@ type request struct {
 	contextVV crdt.VV
 	ifMatch   []uint64
 	want      cart.Durability
-	hops      int // how often it was passed on
+	hops      int // number of times the request has been forwarded
 
-	made crdt.Dot // the last event of it, if it made one
+	made crdt.Dot // the last event that the request created, if any
 }
 
 type requestKind int
@@ -61,7 +61,7 @@ const (
 	toErase
 )
 
-// command is a command, as the model knows it.
+// command is the model's representation of a cart command.
 type command struct {
 	kind kind
 	line string
@@ -89,7 +89,8 @@ func (c command) cart() cart.Command {
 	return cart.Clear{}
 }
 
-// operation names a step of a request across its retries.
+// operation returns a name for one step of the request that stays the same across retries. It returns "" if the request
+// has no idempotency key.
 func (q *request) operation(step int) string {
 	if q.key == "" {
 		return ""
@@ -97,19 +98,20 @@ func (q *request) operation(step int) string {
 	return fmt.Sprintf("%s/%d", q.key, step)
 }
 
-// answer is what became of an attempt.
+// response is the outcome of a request.
 type response struct {
 	done     chan struct{}
-	lost     bool // nobody knows
+	lost     bool // no response arrived, so the outcome is unknown
 	err      error
 	id       cart.ID
 	token    cart.Token
 	state    *cart.State
-	context  string // of state
+	context  string // Cart-Context of state
 	replayed bool
 }
 
-// call has a process execute a request, and returns what the client learns.
+// call sends a request to n over the simulated network and returns the outcome as the client sees it. It also checks
+// the response time.
 func (w *world) call(n *node, q *request) *response {
 	a := &response{done: make(chan struct{})}
 	w.sleep(w.vary(w.network.latency)/2, nil)
@@ -119,7 +121,8 @@ func (w *world) call(n *node, q *request) *response {
 	}
 	ctx, cancel := context.WithCancel(n.running)
 	deadline := w.after(clientTimeout, cancel)
-	// A load from a database that hangs has a bound of its own, and comes before anybody asks who could hold the write.
+	// A load from a hung database has its own timeout, and happens before the node looks for holders, so fast rejection
+	// does not apply.
 	loads := n.region().database.hung && q.subject != nil && n.mayLoad(q.subject.id)
 	began, cannotPersist := w.now, n.cannotPersist() && !loads
 	running := w.start(n, n.name()+" request of "+q.session, func() {
@@ -144,7 +147,8 @@ func (w *world) call(n *node, q *request) *response {
 	return a
 }
 
-// helpless reports whether no link and no database has been there for the process for some time.
+// cannotPersist reports whether the node has had neither a link nor a working shared database for at least
+// clientTimeout.
 func (n *node) cannotPersist() bool {
 	w := n.world
 	d := n.region().database
@@ -159,7 +163,7 @@ func (n *node) cannotPersist() bool {
 	return w.now-n.cutOff > clientTimeout
 }
 
-// execute runs in the activity of the request.
+// execute runs the request q on n's Service, fills in a, and checks the result. It runs in the request's activity.
 func (w *world) execute(ctx context.Context, n *node, q *request, a *response) {
 	w.count["operations"]++
 	access := cart.Access{Trusted: true}
@@ -241,7 +245,7 @@ func reasonOf(err error) cart.Reason {
 	return cart.Reason(err.Error())
 }
 
-// shop is what a session does until the clients are to end.
+// shop sends random requests until shopping ends.
 func (s *session) shop() {
 	w := s.world
 	for s.subject == nil && w.shopping {
@@ -267,7 +271,7 @@ func (s *session) shop() {
 	}
 }
 
-// create makes the cart of the session, unless another one has made it.
+// create makes one attempt to create the session's cart, and pauses if it fails.
 func (s *session) create() {
 	w := s.world
 	q := &request{kind: toCreate, session: s.name, want: w.drawRegionsWanted()}
@@ -287,7 +291,7 @@ func (s *session) create() {
 	w.carts = append(w.carts, q.subject)
 }
 
-// write makes up a command and tries it until it is known what became of it.
+// write draws a random write request and sends it, with retries or hedging.
 func (s *session) write() {
 	w := s.world
 	q := &request{kind: toWrite, steps: []command{w.command()}}
@@ -312,7 +316,7 @@ func (s *session) write() {
 	s.try(q)
 }
 
-// hedge sends a command to two nodes at once.
+// hedge sends the same request to two nodes concurrently.
 func (s *session) hedge(q *request) {
 	w := s.world
 	twin := *q
@@ -326,7 +330,7 @@ func (s *session) hedge(q *request) {
 	w.wait(done, nil, nil)
 }
 
-// try sends a request, and again where it may not have taken effect and cannot do so twice.
+// try sends a request up to five times. A write whose outcome is unknown is retried only if it has an idempotency key.
 func (s *session) try(q *request) {
 	w := s.world
 	for attempt := range 5 {
@@ -349,7 +353,7 @@ func (s *session) try(q *request) {
 				return
 			}
 		case reason == cart.ContextUnavailable:
-			if s.contextFailures++; s.contextFailures > 4 { // it goes on without, as if it were new
+			if s.contextFailures++; s.contextFailures > 4 { // give up on the context and continue like a new session
 				s.context, s.seen, s.contextFailures = "", nil, 0
 			}
 		case reason == cart.PreconditionFailed || reason == cart.NotFound || q.kind == toRead:
@@ -362,7 +366,7 @@ func (s *session) try(q *request) {
 	}
 }
 
-// address fills in what each attempt of a session carries.
+// address adds the session's name, cart and context to a request.
 func (s *session) address(q *request) {
 	q.session, q.subject = s.name, s.subject
 	if !s.echoes || s.context == "" {
@@ -376,10 +380,10 @@ func (s *session) address(q *request) {
 	q.context, q.contextVV = c, s.seen
 }
 
-// learn takes note of what the session has seen.
+// learn records the state and context that the session saw in a response.
 func (s *session) learn(a *response) { s.context, s.seen = a.context, a.state.VV }
 
-// contextOf returns the context that a process shows a state with.
+// contextOf returns the Cart-Context that n would send with state.
 func (n *node) contextOf(s *trackedCart, state *cart.State) string {
 	var v cart.View
 	v.Read(s.id, state, cart.DefaultLimits)
@@ -390,7 +394,7 @@ func (n *node) contextOf(s *trackedCart, state *cart.State) string {
 	return text
 }
 
-// node returns where the next request goes.
+// node picks the node for the session's next request.
 func (s *session) node() *node {
 	w := s.world
 	if p := s.home.process; p != nil && !p.dead && w.rand.Float64() >= s.hops {
@@ -407,7 +411,7 @@ func (w *world) anyNode() *node {
 	return live[w.rand.IntN(len(live))]
 }
 
-// line draws one of a few lines, or where carts are large one of many, which take room.
+// line draws one of three short SKUs or, in runs with large carts, one of 300 long ones.
 func (w *world) line() string {
 	if w.plan.large {
 		return fmt.Sprintf("%0100d", w.rand.IntN(300))

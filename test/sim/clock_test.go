@@ -5,22 +5,21 @@ import (
 	"time"
 )
 
-// What this file has goes wrong with the clocks of machines. Time passes alike for all of them; a clock is what a machine
-// takes it to be.
+// Clock faults change only the machines' wall clocks. Monotonic time passes at the same rate for all machines.
 
-// wall returns what the clock of the machine says.
+// wall returns the time on the machine's wall clock.
 func (m *machine) wall() time.Time { return epoch.Add(m.world.now + m.skew + m.clockError) }
 
 var epoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
 const (
-	maxNodeSkew      = 60 * 24 * time.Hour // a clock is off by at most, where the others of the region are right
-	maxRegionSkew    = 2 * time.Hour       // and where all of the region are wrong
-	faultStartSkewed = "start off"         // what FAULT names to have processes start with a wrong clock
-	faultLongAgo     = "long ago"          // and to have a region of them where no database knows better
+	maxNodeSkew      = 60 * 24 * time.Hour // largest error of one node's clock, or of a region's clocks that are behind
+	maxRegionSkew    = 2 * time.Hour       // largest error of a region's clocks that are ahead or drifting
+	faultStartSkewed = "start off"         // FAULT value: processes start with a wrong clock
+	faultLongAgo     = "long ago"          // FAULT value: all clocks of a region are behind, without a shared database to check against
 )
 
-// faultsOfClocks are drawn as well in some of the runs.
+// faultsOfClocks are additional faults for runs with wrong clocks.
 var faultsOfClocks = []fault{
 	{"leap", 30, (*world).stepClock},
 	{"set back", 20, (*world).setBack},
@@ -28,7 +27,7 @@ var faultsOfClocks = []fault{
 	{"drift", 20, (*world).drift},
 }
 
-// isClockFault reports whether FAULT names something that goes wrong with clocks.
+// isClockFault reports whether the FAULT value name requires a run with wrong clocks.
 func isClockFault(name string) bool {
 	switch name {
 	case "leap", "set back", "drift", faultLongAgo, faultStartSkewed, "purge":
@@ -37,7 +36,8 @@ func isClockFault(name string) bool {
 	return false
 }
 
-// misset returns how far a clock is off: often by much, else by seconds as often as by days.
+// drawSkew draws a clock error of up to limit. Half of the draws are at least limit/2. The rest are log-uniform, so
+// errors of seconds are as likely as errors of days.
 func (w *world) drawSkew(limit time.Duration) time.Duration {
 	if w.rand.IntN(2) == 0 {
 		return limit/2 + time.Duration(w.rand.Int64N(int64(limit/2))).Truncate(time.Second)
@@ -45,7 +45,7 @@ func (w *world) drawSkew(limit time.Duration) time.Duration {
 	return time.Duration(math.Pow(float64(limit/time.Second), w.rand.Float64()) * float64(time.Second))
 }
 
-// either returns d ahead or behind.
+// randomSign returns d or -d with equal probability.
 func (w *world) randomSign(d time.Duration) time.Duration {
 	if w.rand.IntN(2) == 0 {
 		return -d
@@ -53,13 +53,14 @@ func (w *world) randomSign(d time.Duration) time.Duration {
 	return d
 }
 
-// set sets the clock of a machine, which is right when it is off by nothing.
+// setClockError sets how far the machine's clock is ahead of its normal time. 0 corrects the clock.
 func (m *machine) setClockError(off time.Duration) {
 	m.clockError = off
 	m.world.trace("the clock of machine %d is %v off", m.number, off)
 }
 
-// leap has the clock of a machine leap, and be right a moment later, as that of one that was suspended.
+// stepClock steps one machine's clock and corrects it shortly afterward, as can happen when a machine resumes from
+// suspension.
 func (w *world) stepClock() {
 	n := w.anyNode()
 	if n == nil || w.clocksWrong {
@@ -73,7 +74,8 @@ func (w *world) stepClock() {
 	n.machine.setClockError(0)
 }
 
-// startOff has a process start with a wrong clock, which is set right when the machine has found the time.
+// startSkewed gives a machine a wrong clock before its process starts, and corrects it later, as time synchronization
+// would.
 func (w *world) startSkewed(m *machine) {
 	w.clocksWrong = true
 	w.count["wrong starts"]++
@@ -85,13 +87,14 @@ func (w *world) startSkewed(m *machine) {
 	})
 }
 
-// setBack has all clocks of a region be ahead for a while, as where a host of machines is wrong, and be set back.
+// setBack puts all clocks of a region ahead for a while and then sets them back, as if the host of its virtual machines
+// had a wrong clock.
 func (w *world) setBack() { w.skewRegion("clocks set back", w.drawSkew(maxRegionSkew)) }
 
-// longAgo has all clocks of a region be behind for a while, as those of machines that have not found the time yet.
+// longAgo puts all clocks of a region behind for a while, as on machines that have not synchronized their time yet.
 func (w *world) longAgo() { w.skewRegion("clocks set ahead", -w.drawSkew(maxNodeSkew)) }
 
-// allWrong has all clocks of a region be equally wrong for a while, and be set right one after the other.
+// skewRegion offsets all clocks of a random region by off for a while, and then corrects them one at a time.
 func (w *world) skewRegion(kind string, off time.Duration) {
 	if w.clocksWrong {
 		return
@@ -111,7 +114,8 @@ func (w *world) skewRegion(kind string, off time.Duration) {
 	}
 }
 
-// drift has the clocks of a region go wrong by and by, all alike. Where there are others, nobody sets them right.
+// drift gradually moves all clocks of a region by the same offset. If there are several regions, the offset is never
+// corrected.
 func (w *world) drift() {
 	if w.clocksWrong {
 		return
@@ -136,16 +140,18 @@ func (w *world) drift() {
 	w.clocksWrong = false
 }
 
-// isLost reports whether the process has a wrong clock and nobody to tell it so. It is not ready then, and gets no requests.
+// hasUndetectedSkew reports whether the process has a wrong clock but no peer or database reading to compare it with.
+// Such a process is treated as not ready and receives no requests.
 func (n *node) hasUndetectedSkew() bool {
 	return n.machine.clockError != 0 && n.core.Peers() == 0 && !n.witnessed
 }
 
-// purgeEvery is how often a process purges, first when it has run for as long.
+// purgeEvery is the interval between a process's purges, and its uptime at the first one.
 const purgeEvery = time.Hour
 
-// purges lets time go by until all processes have purged what they store, with a wrong clock on one machine: since before
-// the process there started, or not. Until shortly before nobody reaches anybody, so that there is little to do.
+// purges advances time until every process has run a purge, while one machine has a wrong clock. In some runs, that
+// machine's process starts with the wrong clock. All machines are partitioned until shortly before the purge, which
+// keeps the idle hour cheap to simulate.
 func (w *world) purges() {
 	n := w.anyNode()
 	if n == nil || w.clocksWrong || w.failed() {
@@ -173,7 +179,8 @@ func (w *world) purges() {
 	w.converge()
 }
 
-// pace returns how long to wait for what is done again and again, and need not be while nothing happens for long.
+// pace returns the interval for a periodic task whose usual interval is d. It is 20 times longer during a long idle
+// period.
 func (w *world) pace(d time.Duration) time.Duration {
 	if w.quiet {
 		return 20 * d

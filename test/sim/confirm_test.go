@@ -9,7 +9,7 @@ const oftenConfirm = "regions=2"
 
 // confirmation is a write that was acknowledged as held by several regions.
 type confirmation struct {
-	extent  extent // the write and all that it builds on
+	extent  extent // the write and all its causal predecessors
 	regions int
 }
 
@@ -88,7 +88,7 @@ func (c *checker) excuseLosses() {
 	}
 }
 
-// copies returns what each region has of a cart, in its database and its processes together.
+// copies returns each region's events of a cart, from its database and its processes combined.
 func (c *checker) copies(s *trackedCart) []extent {
 	copies := make([]extent, len(c.world.regions))
 	for i, r := range c.world.regions {

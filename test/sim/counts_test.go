@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-// counts are how often what happened, in one run or in many.
+// counts holds how often each kind of occurrence happened, in one run or in total.
 type counts map[string]int
 
-// kinds are what has to happen in any few hundred runs.
+// requiredCounts lists the occurrences that any few hundred runs must include.
 var requiredCounts = []string{
 	"operations", "acknowledged", "refused", "retries", "streams", "events", "contexts by checkpoints",
 	"crashes", "survivors", "drains", "handovers", "evictions", "forgotten",
@@ -37,7 +37,7 @@ func (c counts) String() string {
 	return strings.Join(parts, ", ")
 }
 
-// wantAll checks that everything happened.
+// wantAll checks that each of the requiredCounts occurred at least once.
 func (c counts) wantAll(t *testing.T) {
 	for _, kind := range requiredCounts {
 		if c[kind] == 0 {

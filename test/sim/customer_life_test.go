@@ -14,7 +14,8 @@ import (
 	"cartd/crdt"
 )
 
-// TestCustomers is TestSimulation with logins, erasures, restores, and months that go by.
+// TestCustomers is like TestSimulation, but with logins, erasures, restores from backup, and time jumps of several
+// months.
 func TestCustomers(t *testing.T) {
 	sum, complete := simulate(t, 30, func(w *world) {
 		w.customers = []*customer{{world: w, name: "ann", products: map[string]*product{}}, {world: w, name: "bob", products: map[string]*product{}}}
@@ -26,7 +27,7 @@ func TestCustomers(t *testing.T) {
 	}
 }
 
-// directCustomers is the way of such a run.
+// directCustomers is the script of a TestCustomers run.
 func (w *world) directCustomers() {
 	w.plan.clocks, w.plan.lag = false, 0
 	for _, r := range w.regions {
@@ -37,7 +38,7 @@ func (w *world) directCustomers() {
 	for _, c := range slices.Repeat(w.customers, 3) {
 		w.startFault(func(*world) { c.shop() })
 	}
-	if w.plan.memory > 1<<20 && w.rand.IntN(2) == 0 { // there is room for the markers
+	if w.plan.memory > 1<<20 && w.rand.IntN(2) == 0 { // erase only if there is enough memory for the erasure markers
 		w.startFault(func(*world) { w.sleepBetween(0, w.plan.trouble); w.customers[1].erase() })
 	}
 	w.startFault(func(*world) { w.sleepBetween(0, w.plan.trouble); w.crash() })
@@ -57,7 +58,7 @@ func (w *world) directCustomers() {
 	if w.audit("all faults ended"); len(w.regions) == 1 || w.failed() {
 		return
 	}
-	switch w.seed % 4 { // not by chance: the few seeds of a default run have to have both
+	switch w.seed % 4 { // not random, so that the few seeds of a default run cover both cases
 	case 0:
 		w.expire()
 	case 1:
@@ -76,7 +77,7 @@ func (w *world) bootRegion(r *region) {
 	}
 }
 
-// haltRegions ends all processes of some regions, when they have saved what they have.
+// haltRegions waits long enough for all changes to be saved, and then stops every process of the given regions.
 func (w *world) haltRegions(regions ...*region) {
 	w.sleep(releaseTimeout, nil)
 	for _, r := range regions {
@@ -87,7 +88,8 @@ func (w *world) haltRegions(regions ...*region) {
 	w.sleep(time.Second, nil)
 }
 
-// audit waits until all processes show the customers what they should.
+// audit waits until every process returns the expected cart for each customer, and fails the run on a timeout. after
+// names the preceding phase in the failure message.
 func (w *world) audit(after string) {
 	w.until(rejoinTimeout+placementTimeout, w.healthy)
 	w.sleep(w.convergeTimeout(), nil)
@@ -105,7 +107,7 @@ func (w *world) audit(after string) {
 
 const day = 24 * time.Hour
 
-// skip lets time go by in which no process runs.
+// skip stops all processes, advances the time by d, and starts them again.
 func (w *world) skip(d time.Duration) {
 	w.haltRegions(w.regions...)
 	w.now += d
@@ -115,7 +117,7 @@ func (w *world) skip(d time.Duration) {
 	w.sleep(rejoinTimeout, nil)
 }
 
-// purgeSoon has the janitors of all processes take their first hour for over.
+// purgeSoon advances each janitor's tick count to just before its first purge, and waits for that purge.
 func (w *world) purgeSoon() {
 	w.sleep(rejoinTimeout, nil)
 	for _, n := range w.live() {
@@ -124,12 +126,13 @@ func (w *world) purgeSoon() {
 	w.sleep(5*time.Second, nil)
 }
 
-// expire has the carts expire and be deleted everywhere, and a customer come back.
+// expire lets the customers' carts expire and checks that every database purges them. One customer then returns and
+// shops again.
 func (w *world) expire() {
 	w.count["expiries"]++
 	w.skip(rules.CustomerTimeToLive + rules.TimeToSweep + time.Hour)
 	for _, c := range w.customers {
-		c.guests = nil // purged
+		c.guests = nil // the guest carts have been purged
 		for _, p := range c.products {
 			*p = product{in: c.customerCart(), removed: true}
 		}
@@ -149,7 +152,8 @@ func (w *world) expire() {
 	w.audit("the customer's return")
 }
 
-// stayApart has the carts live on in one region, while those that are cut off from it take them for expired.
+// partitionForMonths partitions the regions and keeps the carts alive in one of them until they have expired in the
+// others. It then heals the partition and audits the carts.
 func (w *world) partitionForMonths() {
 	for _, r := range w.regions {
 		w.eachOtherRegion(r, func(other *region) { w.network.severed[r.number][other.number] = true })
@@ -166,14 +170,15 @@ func (w *world) partitionForMonths() {
 	w.audit("a partition of several months")
 }
 
-// listing is a store that is a cart.Lister, among so many other carts that no purge is unusually large.
+// listing is a store that implements cart.Lister. It reports no expired carts, so that no purge is postponed for being
+// unusually large.
 type listing struct{ *store }
 
 func (s listing) Expired(context.Context, crdt.Timestamp) (expired, all int, err error) {
 	return 0, 1, nil
 }
 
-// List returns all carts of the kind as one page.
+// List returns all carts of the requested kind in a single page.
 func (s listing) List(_ context.Context, q cart.Query) (carts []cart.Listed, _ *cart.Position, _ error) {
 	if err := s.oneWay(s.world.now); err != nil {
 		return nil, nil, err

@@ -11,8 +11,8 @@ import (
 	"cartd/cart/rules"
 )
 
-// customer shops on several devices, as a guest and logged in. Each add is of a product of its own, so what the answers said
-// tells what her cart has to show.
+// customer simulates a shopper with several devices, who shops both as a guest and logged in. Each add uses a unique
+// product, so the responses determine what the customer's cart must contain.
 type customer struct {
 	world    *world
 	name     string
@@ -23,17 +23,17 @@ type customer struct {
 
 type product struct {
 	in          *deviceCart
-	removed     bool // that was acknowledged, or the cart has expired
-	unconfirmed bool // it may be there or not
+	removed     bool // its removal was acknowledged, or the cart has expired
+	unconfirmed bool // the outcome of its add or removal is unknown
 }
 
-// basket is a cart as a device holds it.
+// deviceCart is one device's view of a cart.
 type deviceCart struct {
 	id     cart.ID
 	access cart.Access
-	seen   *cart.State // last
-	login  bool        // of a guest's: it may be merged
-	merged bool        // that was acknowledged
+	seen   *cart.State // the last state that the device saw
+	login  bool        // a login merge of this guest cart was attempted
+	merged bool        // the merge was acknowledged
 }
 
 var customerKey = rules.CustomerKey{1}
@@ -42,7 +42,7 @@ func (c *customer) customerCart() *deviceCart {
 	return &deviceCart{id: customerKey.CartID(c.name, "EUR", 0), access: cart.Access{Customer: c.name}}
 }
 
-// ask has a process do something within the time of a request.
+// runRequest calls do with n's Service and a timeout of clientTimeout. It returns errGone if n is nil or dies.
 func (w *world) runRequest(n *node, do func(context.Context, *cart.Service) error) error {
 	if n == nil {
 		return errGone
@@ -61,7 +61,8 @@ func (w *world) runRequest(n *node, do func(context.Context, *cart.Service) erro
 	return err
 }
 
-// insist repeats a request at any process until its answer is final, and returns why it was refused, if it was.
+// retryUntilFinal retries a request at random nodes until it succeeds or is rejected permanently. It returns the reason
+// for the rejection, or "" on success. The run fails if neither happens within three minutes.
 func (w *world) retryUntilFinal(action string, do func(context.Context, *cart.Service) error) cart.Reason {
 	for end := w.now + 3*time.Minute; !w.failed() && len(w.live()) > 0; w.sleep(200*time.Millisecond, nil) {
 		n := w.anyNode()
@@ -79,7 +80,8 @@ func (w *world) retryUntilFinal(action string, do func(context.Context, *cart.Se
 	return cart.Unavailable
 }
 
-// write returns a request that executes a command under a key. A removal says what it has seen.
+// write returns a request that executes command with the given idempotency key. A removal carries the context that the
+// device last saw.
 func (b *deviceCart) write(key string, command cart.Command) func(context.Context, *cart.Service) error {
 	q := &cart.Request{Cart: b.id, Access: b.access, Key: key, Steps: []cart.Step{{Command: command}}}
 	if _, removes := command.(cart.Remove); removes {
@@ -94,7 +96,7 @@ func (b *deviceCart) write(key string, command cart.Command) func(context.Contex
 	}
 }
 
-// newProduct returns one that may be added to a cart from now on, and the request that does it.
+// newProduct registers a unique product as unconfirmed in the cart b, and returns it with the request that adds it.
 func (c *customer) newProduct(b *deviceCart) (*product, func(context.Context, *cart.Service) error) {
 	sku := fmt.Sprint(c.name, len(c.products))
 	c.products[sku] = &product{in: b, unconfirmed: true}
@@ -110,7 +112,7 @@ func (c *customer) add(b *deviceCart) {
 	}
 }
 
-// remove removes one of the products that the device has seen, and whose add is over.
+// remove picks a random line that the device has seen, and removes it if its add was acknowledged.
 func (c *customer) remove(b *deviceCart) {
 	if b.seen == nil || len(b.seen.Lines) == 0 {
 		return
@@ -146,7 +148,7 @@ func (c *customer) logIn(guest *deviceCart) {
 	}
 }
 
-// shop is one device.
+// shop simulates one of the customer's devices until shopping ends.
 func (c *customer) shop() {
 	w, customerCart := c.world, c.customerCart()
 	for ; w.shopping && !w.failed(); w.sleep(time.Duration(w.rand.Int64N(int64(w.plan.pause))), w.closing) {
@@ -175,7 +177,8 @@ func (c *customer) erase() {
 	c.world.count["erasures"]++
 }
 
-// flaw tells which checker finds what wrong with her cart at a process.
+// checkCart reads the customer's cart at n and compares it with the expected contents. If problem is not empty, checker
+// names the violated invariant.
 func (c *customer) checkCart(n *node) (checker, problem string) {
 	customerCart := c.customerCart()
 	err := c.world.runRequest(n, func(ctx context.Context, s *cart.Service) (err error) {
@@ -208,7 +211,8 @@ func (c *customer) checkCart(n *node) (checker, problem string) {
 	return "", ""
 }
 
-// leftIn tells what a database has of her that should be erased. It does not ask a process, which that would remind.
+// unerasedIn describes a merged guest cart of the erased customer that the shared database d still has, or returns "".
+// It reads the database directly, because asking a process could itself trigger the erasure.
 func (c *customer) unerasedIn(d *database) string {
 	for _, guest := range c.guests {
 		if state := d.last(guest.id).state; guest.merged && state != nil && !state.Erased && c.world.plan.shared {

@@ -13,35 +13,36 @@ import (
 	"cartd/crdt"
 )
 
-// database is what the nodes of a region share, or the file of one of them. It joins, as all stores do.
+// database models a region's shared database or one machine's local store. Like the real stores, it joins each commit
+// into the stored cart.
 type database struct {
 	world       *world
 	name        string
-	rows        map[cart.ID][]row // what was committed of each cart, oldest first
+	rows        map[cart.ID][]row // commit history of each cart, oldest first
 	latency     time.Duration
-	down        bool          // nothing is answered but that there is no room
-	hung        bool          // nothing is answered
-	changed     time.Duration // when it went down, or came up
-	lostAckRate float64       // share of commits that are made and whose answer is lost
-	staleRate   float64       // share of loads that are answered by what was there a while ago
+	down        bool          // every call fails with cart.ErrNoRoom
+	hung        bool          // every call blocks until it times out
+	changed     time.Duration // when it last failed or recovered
+	lostAckRate float64       // fraction of commits that succeed but return an error
+	staleRate   float64       // fraction of loads that return an earlier version
 
 	standby     standby
-	written     time.Duration // when the last commit was made
-	incarnation int64         // counts the servers, from 1
+	written     time.Duration // time of the last commit
+	incarnation int64         // starts at 1 and is incremented by each failover
 }
 
-// row is what is committed of a cart at one time.
+// row is a cart's stored value after one commit.
 type row struct {
 	at        time.Duration
-	state     *crdt.State   // nil where no fragment began it
-	fragments []*crdt.Delta // which cannot be joined yet
+	state     *crdt.State   // nil if the cart was purged or its first event is missing
+	fragments []*crdt.Delta // deltas that cannot be joined yet because their base is missing
 }
 
 func newDatabase(w *world, name string) *database {
 	return &database{world: w, name: name, rows: make(map[cart.ID][]row), latency: time.Millisecond, incarnation: 1}
 }
 
-// last returns what is committed of a cart.
+// last returns a cart's current row.
 func (d *database) last(id cart.ID) row {
 	rows := d.rows[id]
 	if len(rows) == 0 {
@@ -50,7 +51,7 @@ func (d *database) last(id cart.ID) row {
 	return rows[len(rows)-1]
 }
 
-// load returns the join of what a row has.
+// load returns a copy of the row's state. A row with only fragments is reported as damaged.
 func (r row) load() (*crdt.State, error) {
 	switch {
 	case r.state == nil && len(r.fragments) > 0:
@@ -61,7 +62,7 @@ func (r row) load() (*crdt.State, error) {
 	return crdt.DecodeState(crdt.AppendState(nil, r.state))
 }
 
-// join joins changes to what is committed.
+// join commits the changes by joining them into the stored carts.
 func (d *database) join(changes []cart.Change) {
 	for _, c := range changes {
 		was := d.last(c.ID)
@@ -95,25 +96,26 @@ func (d *database) join(changes []cart.Change) {
 	}
 }
 
-// store is a database as a process sees it: as a cart.Store.
+// store is one process's connection to a database. It implements cart.Store.
 type store struct {
 	*database
 	node      *node
-	connected int64 // the incarnation that last answered
+	connected int64 // incarnation of the server that last responded
 }
 
 const (
-	timeout  = 1900 * time.Millisecond // of a load or a commit
+	timeout  = 1900 * time.Millisecond // for one load or commit
 	maxStale = 2 * time.Second
 
-	// soonAfterDeath is when the last commit of a process that died is made, if it is. It is over before
-	// another process takes its place and reads what is stored: nobody looks again.
+	// lateCommitWindow is how long after a crash the process's last commit may still take effect. The window must close
+	// before a replacement process indexes the store, because that process does not read it again.
 	lateCommitWindow = 50 * time.Millisecond
 )
 
 var errTimeout = errors.New("sim: the database did not answer")
 
-// ask takes the time of half a statement that began at a time, and fails where the database does.
+// oneWay simulates one direction of the round trip of a statement that started at began. It fails if the database is
+// down, the statement times out or the process dies.
 func (s *store) oneWay(began time.Duration) error {
 	w := s.world
 	if s.node.dead {
@@ -140,10 +142,11 @@ func (s *store) oneWay(began time.Duration) error {
 	return nil
 }
 
-// away reports whether the process has found that the database does not answer, or with errors.
+// unavailable reports whether the process would have noticed by now that the database is down or hung.
 func (s *store) unavailable() bool { return s.down || s.hung && s.world.now-s.changed > timeout }
 
-// Load is answered by what is committed when the question arrives, and sometimes by less.
+// Load returns the cart as committed when the query reaches the database. A fraction of loads return an earlier
+// version.
 func (s *store) Load(_ context.Context, id cart.ID) (*crdt.State, error) {
 	w := s.world
 	w.count["loads"]++
@@ -178,7 +181,8 @@ func (s *store) Load(_ context.Context, id cart.ID) (*crdt.State, error) {
 	return state, err
 }
 
-// Commit joins. When it fails it may have joined all the same, or do so later.
+// Commit joins the changes into the database. If it returns an error, the commit may still have taken effect, or may do
+// so later.
 func (s *store) Commit(_ context.Context, changes []cart.Change) error {
 	w := s.world
 	if s.node.dead {
@@ -186,7 +190,7 @@ func (s *store) Commit(_ context.Context, changes []cart.Change) error {
 	}
 	w.count["commits"]++
 	began := w.now
-	changes = slices.Clone(changes) // what is made later is made of these
+	changes = slices.Clone(changes) // a delayed commit uses the changes after Commit has returned
 	sent, incarnation := !s.down, s.incarnation
 	err := s.oneWay(began)
 	if err == nil {
@@ -195,11 +199,11 @@ func (s *store) Commit(_ context.Context, changes []cart.Change) error {
 		w.trace("%s commit of %d: later", s.node.name(), len(changes))
 		w.count["unsure"]++
 		late := time.Second
-		if s.node.dead { // a database does not go on for long when its client is gone
+		if s.node.dead { // a database soon aborts the work of a disconnected client
 			late = lateCommitWindow
 		}
 		w.after(time.Duration(w.rand.Int64N(int64(late))), func() {
-			if s.incarnation == incarnation { // else it went to the former primary
+			if s.incarnation == incarnation { // otherwise the commit went to the former primary
 				s.join(changes)
 			}
 		})
@@ -223,7 +227,7 @@ func (s *store) Commit(_ context.Context, changes []cart.Change) error {
 	return err
 }
 
-// above tells what a fragment builds on.
+// above formats the base of a delta for the trace. It returns "" for a whole state.
 func (w *world) above(c cart.Change) string {
 	if c.State != nil {
 		return ""
@@ -231,7 +235,7 @@ func (w *world) above(c cart.Change) string {
 	return " above " + w.vector(&crdt.State{VV: c.Delta.Base})
 }
 
-// expired returns what expired before a time, and is not erased.
+// expired returns the sorted ids of the carts that expired before the given time and are not erased.
 func (d *database) expired(before crdt.Timestamp) (ids []cart.ID) {
 	for id := range d.rows {
 		if state := d.last(id).state; state != nil {
@@ -244,7 +248,8 @@ func (d *database) expired(before crdt.Timestamp) (ids []cart.ID) {
 	return ids
 }
 
-// Purge may find nothing that a shopper has seen: no run lasts as long as a cart lives.
+// Purge deletes expired carts. It fails the run if a session has seen one of them, because no such run lasts as long as
+// a cart's lifetime.
 func (s *store) Purge(_ context.Context, before crdt.Timestamp) (int, error) {
 	w := s.world
 	if err := s.oneWay(w.now); err != nil {
@@ -262,7 +267,7 @@ func (s *store) Purge(_ context.Context, before crdt.Timestamp) (int, error) {
 	return len(ids), nil
 }
 
-// Expired tells what Purge would delete.
+// Expired returns the number of carts that Purge would delete, and the total number of carts.
 func (s *store) Expired(_ context.Context, before crdt.Timestamp) (expired, all int, err error) {
 	if err := s.oneWay(s.world.now); err != nil {
 		return 0, 0, err
@@ -270,10 +275,10 @@ func (s *store) Expired(_ context.Context, before crdt.Timestamp) (expired, all 
 	return len(s.expired(before)), len(s.rows), nil
 }
 
-// server is a store that nodes share, on a machine of its own.
+// server is a shared store, which runs on its own machine and has its own clock.
 type server struct{ *store }
 
-// Time returns what the clock there says, which is right.
+// Time returns the time on the database's clock, which is always correct.
 func (s server) Time(context.Context) (time.Time, error) {
 	if err := s.oneWay(s.world.now); err != nil {
 		return time.Time{}, err
@@ -281,7 +286,7 @@ func (s server) Time(context.Context) (time.Time, error) {
 	return epoch.Add(s.world.now), nil
 }
 
-// Versions returns the versions of what is joined.
+// Versions returns the version hashes of the stored states in an id range, ignoring fragments.
 func (s *store) Versions(_ context.Context, after, last cart.ID, limit int) ([]cart.StoredVersion, error) {
 	if err := s.oneWay(s.world.now); err != nil {
 		s.world.trace("%s versions: %v", s.node.name(), err)
@@ -298,5 +303,5 @@ func (s *store) Versions(_ context.Context, after, last cart.ID, limit int) ([]c
 	return versions[:min(limit, len(versions))], nil
 }
 
-// Close has nothing to write.
+// Close does nothing.
 func (s *store) Close() error { return nil }

@@ -7,15 +7,14 @@ import (
 	"cartd/gossip/replication"
 )
 
-// fault is something that goes wrong for a while. It runs in an activity of its own and has put
-// everything right when it returns.
+// fault is a temporary failure. run executes in its own activity, and undoes the failure before it returns.
 type fault struct {
 	name   string
 	weight int
 	run    func(w *world)
 }
 
-// faults are drawn by weight. Those that a plan does not allow do nothing.
+// faults lists the basic faults, which are drawn by weight. A fault that the plan does not allow does nothing.
 var faults = []fault{
 	{"partition", 22, (*world).partition},
 	{"flicker", 8, (*world).flicker},
@@ -30,20 +29,20 @@ var faults = []fault{
 	{"restart all", 20, (*world).restartAll},
 }
 
-// faultsOfRegions are drawn as well where there are several.
+// faultsOfRegions are additional faults for runs with several regions.
 var faultsOfRegions = []fault{
 	{"cut off", 20, (*world).cutOff},
 	{"strand", 10, (*world).strand},
 	{"lose a region", 14, (*world).loseRegion},
 }
 
-// oftenResize is what FAULT names where it is no fault that disturb draws.
+// oftenResize is the FAULT value that makes a single region grow and shrink. It is not a fault that injectFault draws.
 const oftenResize = "resize"
 
-// oftenLarge is what it names to have large carts.
+// oftenLarge is the FAULT value that selects large carts.
 const oftenLarge = "large carts"
 
-// disturb begins one fault: every second time the one that is wanted often, if there is one.
+// injectFault starts one random fault. If FAULT names a fault, that one is chosen at least half of the time.
 func (w *world) injectFault() {
 	total, all := 0, faults
 	if len(w.regions) > 1 {
@@ -72,7 +71,7 @@ func (w *world) injectFault() {
 	}
 }
 
-// fault has run go wrong beside the rest.
+// startFault runs a fault in a new activity and counts it as active until it returns.
 func (w *world) startFault(run func(w *world)) {
 	w.faults++
 	w.start(nil, "fault", func() {
@@ -81,13 +80,13 @@ func (w *world) startFault(run func(w *world)) {
 	})
 }
 
-// spare reports whether a machine that is used may be given up: others are not told to join there, and as many
-// are left as there were to begin with.
+// removable reports whether a machine can be taken out of service: it is in use, it is not a seed, and its region is
+// larger than its initial size.
 func (w *world) removable(m *machine) bool {
 	return m.used && !m.seed && m.region.used() > m.region.nodes
 }
 
-// resize has nodes join until as many are there as the plan has, then leave, and so on.
+// resize repeatedly grows the region toward its maximum size and shrinks it to its initial size, until healing begins.
 func (r *region) resize() {
 	w := r.machines[0].world
 	grows, pace := true, time.Duration(100+w.rand.IntN(2000))*time.Millisecond
@@ -121,18 +120,19 @@ func (r *region) resize() {
 	}
 }
 
-// leave stops the process of a machine in good order, for good.
+// leave gracefully stops a machine's process without replacing it.
 func (w *world) leave(m *machine) {
 	w.stop(m.process)
 	w.count["leaves"]++
 }
 
-// last sleeps for a time between two bounds, or until everything is to be put right.
+// sleepBetween sleeps for a random duration between from and to, or until healing begins.
 func (w *world) sleepBetween(from, to time.Duration) {
 	w.sleep(from+time.Duration(w.rand.Int64N(int64(to-from))), w.healing)
 }
 
-// partition cuts machines off from each other, in one of four ways. There is one at a time.
+// partition temporarily splits machines in one of four shapes: two halves, a one-way cut, a ring or one isolated
+// machine. Only one partition is active at a time.
 func (w *world) partition() {
 	if w.partitioned {
 		return
@@ -177,7 +177,7 @@ func (w *world) partition() {
 				}
 			}
 		}
-		if n == 3 { // all are neighbours: a chain
+		if n == 3 { // in a ring of three, all are neighbors, so make it a chain
 			cut[order[0]][order[2]], cut[order[2]][order[0]] = true, true
 		}
 	default:
@@ -197,7 +197,7 @@ func (w *world) partition() {
 	w.trace("partition is over")
 }
 
-// flicker makes the network bad for a while: frames are lost, doubled and overtake each other.
+// flicker temporarily degrades the network: frames are delayed, lost, duplicated and reordered.
 func (w *world) flicker() {
 	if w.network.lose > 0 {
 		return
@@ -212,7 +212,7 @@ func (w *world) flicker() {
 	w.trace("the network is good")
 }
 
-// reset breaks links.
+// reset closes random links, like a connection reset.
 func (w *world) reset() {
 	for range 1 + w.rand.IntN(3) {
 		if n := w.anyNode(); n != nil {
@@ -227,15 +227,14 @@ func (w *world) reset() {
 	}
 }
 
-// mayCrash reports whether one more process may die without that more are lost at once than are
-// tolerated.
+// mayCrash reports whether another process can crash without exceeding the tolerated number of simultaneous failures.
 func (w *world) mayCrash() bool {
 	w.check.settle()
 	return len(w.exposed) < w.plan.tolerate && w.check.cameBack()
 }
 
-// whole reports whether all is as an operator waits for before the next process is stopped: each machine that is used
-// has one that is active, and all are linked and know of nothing that others hold and they lack.
+// healthy reports whether an operator would consider it safe to stop the next process. Every machine in use must have
+// an active process, all links must be up, and no process may know of changes that it is missing.
 func (w *world) healthy() bool {
 	return !slices.ContainsFunc(w.regions, func(r *region) bool { return !r.complete() }) && w.linked() && !slices.ContainsFunc(w.live(), func(n *node) bool {
 		linked, away := n.core.Uncovered()
@@ -243,11 +242,11 @@ func (w *world) healthy() bool {
 	})
 }
 
-// restartIn is how long restartAll waits for a process before it brings the database back.
+// restartTimeout is how long restartAll waits for a process before it ends the database outage.
 const restartTimeout = 15 * time.Second
 
-// restartAll takes the database away while one process after the other dies, or is stopped, and another takes its
-// place: the next one only when the region is whole again.
+// restartAll performs a rolling restart of a region during a database outage. Each process crashes or stops gracefully,
+// and the next one follows only when the cluster is healthy again.
 func (w *world) restartAll() {
 	r := w.anyRegion()
 	d := r.database
@@ -274,8 +273,8 @@ func (w *world) restartAll() {
 	}
 }
 
-// restart has the process of a machine die, or end in good order, and another one take its place. It reports whether
-// that goes without the database, which it brings back if not.
+// restart crashes or gracefully stops a machine's process during a database outage, and starts a replacement. If the
+// process cannot stop without the database, restart ends the outage. It reports whether the outage continues.
 func (w *world) restart(m *machine) bool {
 	n, d := m.process, m.region.database
 	if w.rand.IntN(2) == 0 {
@@ -296,7 +295,7 @@ func (w *world) restart(m *machine) bool {
 	return d.down
 }
 
-// crash kills a process and has another one take its place, unless the machine is lost for good.
+// crash kills a process and starts a replacement, unless the machine is lost permanently.
 func (w *world) crash() {
 	n := w.victim()
 	if n == nil || !w.mayCrash() {
@@ -316,7 +315,7 @@ func (w *world) crash() {
 	w.boot(n.machine)
 }
 
-// drainOne stops a process in good order and has another one take its place.
+// drainOne gracefully stops a random process and starts a replacement.
 func (w *world) drainOne() {
 	n := w.anyNode()
 	if n == nil || !n.region().complete() || !w.plan.shared || !w.check.cameBack() {
@@ -329,7 +328,7 @@ func (w *world) drainOne() {
 	}
 }
 
-// stop stops a process in good order, sometimes while a database goes down.
+// stop gracefully stops a process, sometimes with a concurrent database outage.
 func (w *world) stop(n *node) {
 	n.beginStop()
 	if w.rand.IntN(3) == 0 {
@@ -338,13 +337,13 @@ func (w *world) stop(n *node) {
 	n.finishStop()
 }
 
-// beginStop announces that the process is about to leave.
+// beginStop announces that the process is draining.
 func (n *node) beginStop() {
 	n.leaving = true
 	n.announce(replication.Draining)
 }
 
-// finishStop serves requests for another moment, and drains.
+// finishStop lets the process serve requests for another 300 ms, and then drains it.
 func (n *node) finishStop() {
 	n.world.sleep(300*time.Millisecond, n.gone)
 	n.closed = true
@@ -353,7 +352,7 @@ func (n *node) finishStop() {
 	}
 }
 
-// victim returns who is to die: a bridge, rather often.
+// victim picks a process to crash, with a bias toward bridges.
 func (w *world) victim() *node {
 	n := w.anyNode()
 	for range 2 {
@@ -364,7 +363,7 @@ func (w *world) victim() *node {
 	return n
 }
 
-// someDatabase returns the database of a region, or the file of a machine.
+// someDatabase returns a random region's shared database or, if there are none, a random machine's local store.
 func (w *world) someDatabase() *database {
 	if w.plan.shared {
 		return w.anyRegion().database
@@ -372,7 +371,7 @@ func (w *world) someDatabase() *database {
 	return w.machines[w.rand.IntN(len(w.machines))].file
 }
 
-// outage has the database refuse everything.
+// outage temporarily makes every call to a database fail.
 func (w *world) outage() {
 	d := w.someDatabase()
 	if d.down || d.hung {
@@ -386,7 +385,7 @@ func (w *world) outage() {
 	w.trace("%s is up", d.name)
 }
 
-// hang has the database answer nothing.
+// hang temporarily makes a database stop responding.
 func (w *world) hang() {
 	d := w.someDatabase()
 	if d.down || d.hung {
@@ -400,7 +399,7 @@ func (w *world) hang() {
 	w.trace("%s hangs no more", d.name)
 }
 
-// slow makes the database slow.
+// slow temporarily raises a database's latency.
 func (w *world) slow() {
 	d := w.someDatabase()
 	latency := d.latency
@@ -408,7 +407,7 @@ func (w *world) slow() {
 		return
 	}
 	d.latency = time.Duration(10+w.rand.IntN(150)) * time.Millisecond
-	if !w.plan.shared && w.rand.IntN(2) == 0 { // a disk that is about to die
+	if !w.plan.shared && w.rand.IntN(2) == 0 { // simulate a failing disk
 		d.latency *= 6
 	}
 	w.trace("%s is slow: %v", d.name, d.latency)
@@ -417,10 +416,11 @@ func (w *world) slow() {
 	w.trace("%s is fast", d.name)
 }
 
-// goBack takes the database back to an earlier state, as recovery to a point in time does, and a failover to a
-// standby that lags. Only carts go back of which enough processes have in memory what the database loses:
-// of others it would be lost. No process may go until the database has it again, since all take what they hold
-// for saved, until they look; nor may it leave their memory, as it does where a cart gets other owners.
+// goBack rolls a database back to an earlier time, like a point-in-time recovery or a failover to a lagging standby. It
+// rolls back only carts whose lost commits enough processes have in memory, because the others could not be recovered.
+//
+// The nodes consider these changes saved until they next compare their index with the database. Until the commits are
+// saved again, no process may therefore stop, and no cart may leave memory by moving to other owners.
 func (w *world) goBack() {
 	if !w.plan.shared || w.plan.memory < 1<<20 || !w.check.cameBack() {
 		return
@@ -433,7 +433,7 @@ func (w *world) goBack() {
 	d := r.database
 	to := w.now - time.Duration(w.rand.Int64N(int64(10*time.Second)))
 	if w.rand.IntN(2) == 0 {
-		to = 0 // before there was any cart
+		to = 0 // roll back to before the first cart
 	}
 	for _, s := range w.check.subjects {
 		rows := d.rows[s.id]
@@ -452,16 +452,16 @@ func (w *world) goBack() {
 	}
 }
 
-// isSettled reports whether all processes of its region know that the process is there to stay: soon after they hear of a
-// new one, slots get other owners.
+// isSettled reports whether every process in n's region knows that n is active. Slots change owners shortly after a
+// process learns of a new member.
 func (n *node) isSettled() bool {
 	return !slices.ContainsFunc(n.world.live(), func(other *node) bool {
 		return other.region() == n.region() && other.lan.heard[n.member.Start].state != replication.Active
 	})
 }
 
-// stall stops a process for a while, as a machine does that has no memory left: nothing reaches it and
-// nothing leaves it, but its clock goes on.
+// stall temporarily blocks all traffic to a process, so that it appears frozen, like a machine that is out of memory.
+// Its clock keeps running.
 func (w *world) stall() {
 	if w.partitioned {
 		return

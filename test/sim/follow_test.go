@@ -10,18 +10,18 @@ import (
 	"cartd/crdt"
 )
 
-// follower is who follows a cart: at one of its owners, and at any other one when that ends. It never asks by itself
-// whether there is anything new.
+// follower simulates a client of a cart's event stream. It connects to one of the cart's owners, reconnects when the
+// stream ends, and never polls.
 type follower struct {
 	world   *world
 	name    string
 	subject *trackedCart
-	context *cart.Context // of the last state that it was shown
-	seen    crdt.VV       // likewise
-	gone    bool          // the cart is
+	context *cart.Context // context of the last state received
+	seen    crdt.VV       // version vector of the last state received
+	gone    bool          // the cart has been erased
 }
 
-// openStreams has some carts followed until the end of the run.
+// openStreams starts two followers, each of which follows a random cart until the run ends.
 func (w *world) openStreams() (followers []*follower) {
 	for i := range 2 {
 		f := &follower{world: w, name: fmt.Sprintf("f%d", i)}
@@ -59,7 +59,7 @@ func (f *follower) follow() {
 	}
 }
 
-// stream runs on a node.
+// stream follows the cart on n until the stream ends, and checks each state. It runs in an activity of n.
 func (f *follower) stream(ctx context.Context, n *node) {
 	w, s := f.world, f.subject
 	w.count["streams"]++
@@ -83,10 +83,11 @@ func (f *follower) stream(ctx context.Context, n *node) {
 	f.gone = reasonOf(err) == cart.NotFound && s.erasing
 }
 
-// comeIn is how long it may take until a follower knows of a write: it may just be on its way to another node.
+// streamTimeout is how long a follower may take to see a write. It allows for a follower that is reconnecting to
+// another node.
 const streamTimeout = 5 * time.Second
 
-// endStreams checks that who follows a cart was told of everything, and ends it.
+// endStreams checks that each follower has received every event that any client has seen, and then stops the followers.
 func (w *world) endStreams(followers []*follower) {
 	for _, f := range followers {
 		s := f.subject

@@ -8,11 +8,11 @@ import (
 	"cartd/gossip/replication"
 )
 
-// forwardTimeout is how long an owner has to answer a request that another node has passed on.
+// forwardTimeout is how long an owner has to respond to a forwarded request.
 const forwardTimeout = 500 * time.Millisecond
 
-// serve has a process answer a request, or pass it on to an owner of the cart, as the HTTP forwarder does. It runs
-// in the activity of the request.
+// serve executes a request on n or forwards it to an owner of the cart, like the HTTP forwarder. It runs in the
+// request's activity.
 func (n *node) serve(ctx context.Context, q *request, a *response) {
 	w := n.world
 	if q.kind == toCreate {
@@ -37,8 +37,8 @@ func (n *node) serve(ctx context.Context, q *request, a *response) {
 	w.execute(ctx, n, q, a)
 }
 
-// forward passes a request on to an owner, and reports whether that has answered in time. A write without a key
-// gets one first, so that it counts once whoever executes it after that.
+// forward sends a request to an owner and reports whether the owner responded in time. A write without an idempotency
+// key is given one first, so that it counts once even if several nodes execute it.
 func (n *node) forward(ctx context.Context, owner replication.Member, q *request, a *response) (answered bool) {
 	w := n.world
 	if ctx.Err() != nil || n.dead {
@@ -56,7 +56,7 @@ func (n *node) forward(ctx context.Context, owner replication.Member, q *request
 
 	over := ctx.Done()
 	p := w.processAt(owner.LinkAddr)
-	silent := w.rand.IntN(4) == 0 // nobody says that nobody is there
+	silent := w.rand.IntN(4) == 0 // a failed connection times out instead of being refused
 	if !w.carry(n, p, over) || p.closed {
 		if silent {
 			w.wait(over, nil, nil)
@@ -73,7 +73,7 @@ func (n *node) forward(ctx context.Context, owner replication.Member, q *request
 	}).request = &again
 	w.wait(b.done, over, p.gone)
 	if !isClosed(b.done) {
-		w.after(w.delay(n, p), abandon) // the connection is closed
+		w.after(w.delay(n, p), abandon) // the owner sees the connection close
 		return n.noResponse(owner)
 	}
 	abandon()
@@ -84,23 +84,23 @@ func (n *node) forward(ctx context.Context, owner replication.Member, q *request
 	return true
 }
 
-// unanswered notes that an owner has not answered a request.
+// noResponse records that an owner did not respond to a forwarded request. It always returns false.
 func (n *node) noResponse(owner replication.Member) bool {
 	n.world.count["unanswered"]++
 	n.world.trace("%s gets no answer from %s", n.name(), owner.Name)
 	return false
 }
 
-// carry takes a message from a process to another, and reports whether it arrives before over is closed.
+// carry simulates sending a message between two processes, and reports whether it arrives before over is closed.
 func (w *world) carry(from, to *node, over <-chan struct{}) bool {
 	w.sleep(w.vary(w.network.latency), over)
 	for to != nil && !to.dead && !from.dead && !w.passes(from, to) && !isClosed(over) {
-		w.sleep(40*time.Millisecond, over) // TCP tries again
+		w.sleep(40*time.Millisecond, over) // TCP retransmits
 	}
 	return to != nil && !to.dead && !from.dead && !isClosed(over)
 }
 
-// processAt returns the process that listens on an address, or nil.
+// processAt returns the live process that listens on a link address, or nil.
 func (w *world) processAt(linkAddr string) *node {
 	for _, m := range w.machines {
 		if p := m.process; p != nil && p.member.LinkAddr == linkAddr && !p.dead {

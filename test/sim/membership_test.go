@@ -9,31 +9,32 @@ import (
 	"cartd/gossip/replication"
 )
 
-// Membership is a model of memberlist: processes probe each other, directly and through others; news
-// of who is alive spreads among those that can talk; who cannot be reached for a while is taken for dead
-// and forgotten. Two groups that forgot each other stay apart until somebody joins.
-// The state that a process is in spreads as who is alive does. One that was never reached directly is only a candidate.
-// Whom to join, and when, is production code: gossip.Rejoin.
+// probeEvery is the interval between rounds of the membership model, which imitates memberlist.
+//
+// Processes probe each other, directly and through others. Membership and member states spread between processes that
+// can communicate. A process that stays unreachable is declared dead and forgotten, and two groups that have forgotten
+// each other stay separate until a process joins again. A process that was never reached directly is only a candidate.
+// The production gossip.Rejoin decides which addresses to join, and when.
 const probeEvery = 200 * time.Millisecond
 
-// pool is what a process knows of the others in a membership pool: that of its region, or that of all regions.
+// pool is one process's view of a membership pool: either its region's pool or the WAN pool of all regions.
 type pool struct {
 	node       *node
-	all        bool                  // it is that of all regions
-	view       []*pool               // whom its memberlist takes for alive, in order of birth
-	candidates []*pool               // of these, those that have not answered a challenge yet
-	heard      map[uint64]memberMeta // what these said of their state, and the process itself
+	all        bool                  // this is the WAN pool
+	view       []*pool               // processes that memberlist considers alive, including this one
+	candidates []*pool               // processes in view that have not yet answered a challenge
+	heard      map[uint64]memberMeta // latest known metadata by start id, including this process's
 	seen       map[uint64]time.Duration
-	changed    bool // it is not what the core was told
-	left       bool // the process has said goodbye
+	changed    bool // the view has changed since the Core was last notified
+	left       bool // the process has announced its departure
 	rejoin     *gossip.Rejoin
 }
 
-// word is what a process says of itself.
+// memberMeta is the metadata that a process publishes about itself.
 type memberMeta struct {
 	state  replication.MemberState
-	bridge bool // in the pool of all regions
-	number int  // a greater one is newer
+	bridge bool // set only in the WAN pool
+	number int  // version; a higher one is newer
 }
 
 func newPool(n *node, all bool, join []string) *pool {
@@ -46,7 +47,7 @@ func newPool(n *node, all bool, join []string) *pool {
 
 func (l *pool) start() uint64 { return l.node.member.Start }
 
-// address returns where others reach the pool.
+// address returns the process's gossip address in this pool.
 func (l *pool) address() string {
 	if l.all {
 		return l.node.machine.wanAddress()
@@ -54,7 +55,7 @@ func (l *pool) address() string {
 	return l.node.member.GossipAddr
 }
 
-// of returns the same pool of another process.
+// of returns n's view of the same kind of pool as l.
 func (l *pool) of(n *node) *pool {
 	if l.all {
 		return n.wan
@@ -62,7 +63,7 @@ func (l *pool) of(n *node) *pool {
 	return n.lan
 }
 
-// member returns what the pool knows of a process.
+// member returns the Member for p's process, with the metadata that l has received.
 func (l *pool) member(p *pool) replication.Member {
 	meta := l.heard[p.start()]
 	m := p.node.member
@@ -70,7 +71,7 @@ func (l *pool) member(p *pool) replication.Member {
 	return m
 }
 
-// others returns those that are alive, as far as the pool knows.
+// others returns the other members that the pool considers alive, excluding candidates.
 func (l *pool) others() (others []replication.Member) {
 	for _, p := range l.view {
 		if p != l && !slices.Contains(l.candidates, p) {
@@ -80,7 +81,7 @@ func (l *pool) others() (others []replication.Member) {
 	return others
 }
 
-// pools returns those pools of a process that it is in.
+// pools returns the process's regional pool and, if it has one, its WAN pool.
 func (n *node) pools() []*pool {
 	if n.wan == nil {
 		return []*pool{n.lan}
@@ -88,7 +89,7 @@ func (n *node) pools() []*pool {
 	return []*pool{n.lan, n.wan}
 }
 
-// probe updates what all processes know, for ever.
+// probe schedules a recurring membership round for all pools.
 func (w *world) probe() {
 	w.after(w.pace(probeEvery), func() {
 		var all []*pool
@@ -117,7 +118,8 @@ func (w *world) probeAll(live []*pool) {
 	}
 }
 
-// groups numbers the groups of processes that can talk to each other, directly or not.
+// groups assigns each pool the number of its connected component: the set of processes that can communicate directly or
+// through others.
 func (w *world) groups(live []*pool) map[*pool]int {
 	group := make(map[*pool]int, len(live))
 	for i, l := range live {
@@ -137,7 +139,8 @@ func (w *world) groups(live []*pool) map[*pool]int {
 	return group
 }
 
-// probe forgets who has not been in reach for long, and exchanges views with those who are.
+// probe forgets the processes that have been unreachable for the suspicion timeout, and exchanges views with the
+// directly reachable ones.
 func (l *pool) probe(group map[*pool]int) {
 	w := l.node.world
 	suspicion := w.plan.suspicion
@@ -163,8 +166,8 @@ func (l *pool) probe(group map[*pool]int) {
 	}
 }
 
-// exchange takes over from another process's view who can be reached, be it through others, and mostly in which
-// state they are.
+// exchange merges p's view into l's. It adds unknown processes as candidates if they are reachable, directly or
+// indirectly. It adopts newer metadata with a probability of 2/3, which models the delay of gossip.
 func (l *pool) exchange(p *pool, group map[*pool]int) {
 	w := l.node.world
 	for _, x := range p.view {
@@ -180,7 +183,7 @@ func (l *pool) exchange(p *pool, group map[*pool]int) {
 	}
 }
 
-// joinOthers joins whom the rejoin loop names.
+// joinOthers periodically joins the addresses that the rejoin loop reports as due.
 func (l *pool) joinOthers() {
 	n := l.node
 	w := n.world
@@ -197,7 +200,7 @@ func (l *pool) joinOthers() {
 	})
 }
 
-// challenge makes members of the candidates that can be reached.
+// challenge promotes the directly reachable candidates to members.
 func (l *pool) challenge() {
 	l.candidates = slices.DeleteFunc(l.candidates, func(p *pool) bool {
 		answers := l.node.world.reaches(l.node, p.node)
@@ -209,7 +212,8 @@ func (l *pool) challenge() {
 	})
 }
 
-// tell tells the core who is alive, if that has changed, and has an election held.
+// notifyCore challenges the candidates. If the view has changed, it passes the region's members to the Core and runs a
+// bridge election.
 func (l *pool) notifyCore() {
 	n := l.node
 	l.challenge()
@@ -223,7 +227,7 @@ func (l *pool) notifyCore() {
 	n.elect()
 }
 
-// meet exchanges views with the process at an address, if there is one that can be reached.
+// meet exchanges views with the process at an address, if there is one and it is reachable.
 func (l *pool) meet(address string) {
 	w := l.node.world
 	for _, m := range w.machines {
@@ -249,7 +253,7 @@ func (l *pool) meet(address string) {
 	}
 }
 
-// forget takes a process that is taken for dead, or said goodbye, out of the view.
+// forget removes a dead or departed process from the view.
 func (l *pool) forget(p *pool) {
 	l.view = slices.DeleteFunc(l.view, func(x *pool) bool { return x == p })
 	if i := slices.Index(l.candidates, p); i >= 0 {
@@ -260,7 +264,7 @@ func (l *pool) forget(p *pool) {
 	l.rejoin.Lost(p.address(), l.node.elapsed())
 }
 
-// say changes what the process says of itself. It spreads from view to view.
+// updateMeta applies change to this process's metadata, which later exchanges propagate.
 func (l *pool) updateMeta(change func(*memberMeta)) {
 	meta := l.heard[l.start()]
 	meta.number++
@@ -269,7 +273,7 @@ func (l *pool) updateMeta(change func(*memberMeta)) {
 	l.changed = true
 }
 
-// announce says in which state the process is.
+// announce sets the process's member state and publishes it in its pools.
 func (n *node) announce(state replication.MemberState) {
 	n.world.trace("%s is %s", n.name(), [...]string{"", "joining", "active", "draining"}[state])
 	n.core.SetDraining(state == replication.Draining)
@@ -279,7 +283,7 @@ func (n *node) announce(state replication.MemberState) {
 	}
 }
 
-// sayGoodbye tells those who can be reached that the process is about to end.
+// sayGoodbye announces the process's departure to all reachable processes.
 func (n *node) sayGoodbye() {
 	w := n.world
 	n.left = true

@@ -11,11 +11,11 @@ import (
 	"cartd/internal/base/offheap"
 )
 
-// memory is what a process has in memory of a cart. The simulation looks there itself, by reflection: to
-// ask the Service would load the cart.
+// memory is a snapshot of one cart in a process's memory. It is read by reflection, because asking the Service would
+// load the cart.
 type memory struct {
 	resident, nonOwned bool
-	latest, durable    *crdt.State // nil while the cart rests
+	latest, durable    *crdt.State // nil while the cart is idle
 	idle               []byte
 	fragments          []*crdt.Delta
 }
@@ -31,7 +31,7 @@ func (n *node) memory(id cart.ID) (mem memory) {
 	}
 	slot := shard.FieldByName("slots").Index(int(id[1] >> 4))
 	if c, ok := (*offheap.Log)(slot.FieldByName("resting").Addr().UnsafePointer()).Get(id); ok {
-		const tenureAt, stateAt = 16, 21 // in cart's restingCart
+		const tenureAt, stateAt = 16, 21 // offsets in package cart's encoding of an idle cart
 		mem.resident, mem.idle = true, slices.Clone(c[stateAt:])
 		mem.nonOwned = uint64(binary.LittleEndian.Uint32(c[tenureAt:])) != slot.FieldByName("tenure").Uint()
 	}
@@ -51,18 +51,19 @@ func (n *node) memory(id cart.ID) (mem memory) {
 	return mem
 }
 
-// mayLoad reports whether a request for a cart may have to wait for the store: it is not in memory, or as a visitor.
+// mayLoad reports whether a request for the cart may have to wait for the store, because the cart is not resident or is
+// a non-owned copy.
 func (n *node) mayLoad(id cart.ID) bool {
 	mem := n.memory(id)
 	return !mem.resident || mem.nonOwned
 }
 
-// ticks returns how often the janitor has woken.
+// ticks returns the Service's counter of janitor ticks.
 func (n *node) ticks() *atomic.Int64 {
 	return (*atomic.Int64)(reflect.ValueOf(n.service).Elem().FieldByName("tick").Addr().UnsafePointer())
 }
 
-// state returns the state of a resident cart, or nil.
+// state returns the cart's latest state, decoding it if the cart is idle. It returns nil if the cart is not resident.
 func (m *memory) state() *crdt.State {
 	if m.idle == nil {
 		return m.latest
@@ -74,13 +75,13 @@ func (m *memory) state() *crdt.State {
 	return s
 }
 
-// extent is a set of events of a cart, or all of them where it is erased.
+// extent is a set of a cart's events. If erased is set, it counts as containing all events.
 type extent struct {
 	events set
 	erased bool
 }
 
-// add puts what a state or a delta covers into the extent.
+// add adds the events between the version vectors base and end, and an erasure if erased is true.
 func (e *extent) add(m *model, base, end crdt.VV, erased bool) error {
 	e.erased = e.erased || erased
 	more, err := m.eventsOf(base, end)
@@ -88,13 +89,13 @@ func (e *extent) add(m *model, base, end crdt.VV, erased bool) error {
 	return err
 }
 
-// join puts what o has into the extent.
+// join adds all of o to e.
 func (e *extent) join(o extent) { e.events, e.erased = e.events.union(o.events), e.erased || o.erased }
 
-// covers reports whether e has all that o has.
+// covers reports whether e contains all of o.
 func (e extent) covers(o extent) bool { return e.erased || !o.erased && o.events.within(e.events) }
 
-// holds returns what a process has of a cart, in memory and in its own file.
+// holds returns the events of a cart that the process has in memory or in its local store.
 func (n *node) holds(s *trackedCart) (e extent, err error) {
 	memory := n.memory(s.id)
 	if state := memory.state(); state != nil {
@@ -113,7 +114,7 @@ func (n *node) holds(s *trackedCart) (e extent, err error) {
 	return e, err
 }
 
-// holds returns what is committed of a cart.
+// holds returns the events of a cart that the database has committed, including those in fragments.
 func (d *database) holds(s *trackedCart) (e extent, err error) {
 	r := d.last(s.id)
 	if r.state != nil {
@@ -127,7 +128,7 @@ func (d *database) holds(s *trackedCart) (e extent, err error) {
 	return e, err
 }
 
-// sight is what can be seen of a cart, from one place or from several.
+// knowledge combines the states and fragments of a cart from one or more places.
 type knowledge struct {
 	vv        crdt.VV
 	erased    bool
@@ -145,7 +146,8 @@ func (k *knowledge) join(o knowledge) {
 	k.add(&crdt.State{VV: o.vv, Erased: o.erased}, o.fragments)
 }
 
-// whole returns the version vector of what can be put together.
+// whole returns a state that has only the version vector and erasure flag that result from joining every fragment whose
+// base is available.
 func (k knowledge) whole() crdt.State {
 	vv, erased := k.vv, k.erased
 	for grown := true; grown; {

@@ -8,27 +8,27 @@ import (
 	"cartd/crdt"
 )
 
-// model is what a cart means, as the rules are written: by which events see which. It keeps every event
-// with all that its author knew, never compressed, cancelled or changed, and has no lattice, no delta and
-// no dot store. What a replica has to show follows from the set of events that it has.
+// model is an independent reference implementation of a cart's merge rules, defined by which events observed which. It
+// keeps every event unchanged, and uses no lattice, deltas or dot store. A replica's expected contents follow from its
+// set of events alone.
 type model struct {
 	events   []event
-	replicas map[crdt.ReplicaID][]int // indexes of events, by sequence number from 1
+	replicas map[crdt.ReplicaID][]int // each replica's indexes into events, in sequence number order
 }
 
 // event is one accepted command.
 type event struct {
 	dot       crdt.Dot
 	kind      kind
-	line      string // or the discount code, where it is about one
-	n         int64  // of the entry
-	entry     bool   // it has one
+	line      string // the SKU, or the discount code for a command about a code
+	n         int64  // quantity of the entry
+	entry     bool   // the event has an entry
 	at        crdt.Timestamp
-	operation string // "" is none
-	kills     set    // the entries that it cancels
+	operation string // identifies retries of the same command; empty without an idempotency key
+	kills     set    // the entries that the event cancels
 }
 
-// kind is a kind of command.
+// kind is the type of a command.
 type kind string
 
 const (
@@ -40,12 +40,12 @@ const (
 	clean     kind = "clear"
 	putCode   kind = "code"
 	dropCode  kind = "drop-code"
-	touch     kind = "touch" // changes nothing but when the cart was written to last
+	touch     kind = "touch" // changes only the time of the cart's last write
 )
 
 func (k kind) aboutCode() bool { return k == putCode || k == dropCode }
 
-// set is a set of events, by their indexes.
+// set is a bit set of indexes into model.events.
 type set []uint64
 
 func (s set) has(i int) bool { return i/64 < len(s) && s[i/64]>>(i%64)&1 != 0 }
@@ -69,7 +69,7 @@ func (s set) union(o set) set {
 	return result
 }
 
-// less returns what is in s and not in o.
+// less returns the events of s that are not in o.
 func (s set) less(o set) set {
 	result := slices.Clone(s)
 	for i := range min(len(result), len(o)) {
@@ -87,7 +87,7 @@ func (s set) len() (n int) {
 	return n
 }
 
-// each calls f with each index.
+// each calls f with each index in ascending order.
 func (s set) each(f func(i int)) {
 	for k, word := range s {
 		for ; word != 0; word &= word - 1 {
@@ -96,7 +96,8 @@ func (s set) each(f func(i int)) {
 	}
 }
 
-// eventsOf returns the events of a version vector above another one.
+// eventsOf returns the events that are in the version vector end but not in base. It fails if end includes an event
+// that the model does not have.
 func (m *model) eventsOf(base, end crdt.VV) (s set, err error) {
 	for _, d := range end {
 		known := m.replicas[d.Replica]
@@ -110,7 +111,7 @@ func (m *model) eventsOf(base, end crdt.VV) (s set, err error) {
 	return s, nil
 }
 
-// knows reports whether all events of a version vector were made.
+// knows reports whether the model has every event of a version vector.
 func (m *model) knows(vv crdt.VV) bool {
 	for _, d := range vv {
 		if uint64(len(m.replicas[d.Replica])) < d.Seq {
@@ -120,26 +121,26 @@ func (m *model) knows(vv crdt.VV) bool {
 	return true
 }
 
-// list writes events, one a line.
+// list formats the events in s, one per line.
 func (m *model) list(s set) (list string) {
 	s.each(func(i int) { list += "\n\t" + m.events[i].String() })
 	return list
 }
 
-// lacking writes the events of a vector that another one does not have.
+// listMissing formats the events that the second version vector includes and the first does not.
 func (m *model) listMissing(has, of crdt.VV) string {
 	all, _ := m.eventsOf(nil, of)
 	some, _ := m.eventsOf(nil, has)
 	return m.list(all.less(some))
 }
 
-// reading is what a set of events comes to.
+// reading evaluates the model for one set of visible events.
 type reading struct {
 	m            *model
 	visible      set
-	dead         set             // entries that are cancelled
-	spent        map[string]bool // operations one of whose aliases is
-	countRetries bool            // ignore that a retry counts once: what a wrong implementation would show
+	dead         set             // canceled entries
+	spent        map[string]bool // operations with an execution that was canceled or has no entry
+	countRetries bool            // count each execution of an operation, as a faulty implementation would
 }
 
 func (m *model) read(visible set) reading {
@@ -153,7 +154,8 @@ func (m *model) read(visible set) reading {
 	return r
 }
 
-// counts reports whether an event stands for its operation among those observed.
+// counts reports whether the entry of event i contributes to the cart. It must be live. Of an operation's observed
+// executions, only the one with the smallest dot counts, and none does if the operation is spent.
 func (r reading) counts(i int, observed set) bool {
 	e := &r.m.events[i]
 	if !e.entry || r.dead.has(i) {
@@ -174,7 +176,7 @@ func (r reading) counts(i int, observed set) bool {
 	return first
 }
 
-// raw returns the quantity of a line over the observed events, which may be below zero.
+// raw returns a line's quantity according to the observed events. It may be negative.
 func (r reading) raw(line string, observed set) int64 {
 	var sum int64
 	var assigned *event
@@ -194,7 +196,7 @@ func (r reading) raw(line string, observed set) int64 {
 	return sum
 }
 
-// lines returns what is in the cart.
+// lines returns the quantity of each line that has a positive one.
 func (r reading) lines() map[string]int64 {
 	lines := map[string]int64{}
 	r.visible.each(func(i int) {
@@ -222,7 +224,7 @@ func (r reading) codes() map[string]bool {
 	return codes
 }
 
-// repetitions returns those of some entries that follow one of the same replica which counts.
+// repetitions returns the entries that follow an earlier, counting entry of the same replica in the given set.
 func (r reading) repetitions(entries set) (later set) {
 	entries.each(func(i int) {
 		entries.each(func(k int) {
@@ -234,22 +236,23 @@ func (r reading) repetitions(entries set) (later set) {
 	return later
 }
 
-// author is who makes an event, and what of the cart it knows.
+// author is a replica that creates events, with the events that it has seen.
 type author struct {
 	replica  crdt.ReplicaID
 	seen     set
 	narrowed bool
-	context  set // what the client has seen, where narrowed
+	context  set // the events that the client has seen, if narrowed is set
 }
 
-// execute makes the event of a command, or none, where the command does nothing or was executed before.
+// execute records the event for a command. It records none if the author has already seen the operation, or if the
+// command changes nothing and has no idempotency key.
 func (m *model) execute(by *author, c command, operation string, at func(crdt.Dot) crdt.Timestamp) {
 	if operation != "" {
 		known := false
 		by.seen.each(func(i int) {
 			if m.events[i].operation == operation {
 				known = true
-				by.context = by.context.with(i) // its outcome is observed by the steps after it
+				by.context = by.context.with(i) // later steps of the request observe the earlier execution
 			}
 		})
 		if known {
@@ -312,7 +315,7 @@ func (m *model) execute(by *author, c command, operation string, at func(crdt.Do
 	}
 	known := m.replicas[by.replica]
 	e.dot = crdt.Dot{Replica: by.replica, Seq: uint64(len(known)) + 1}
-	if e.at = at(e.dot); e.at == 0 { // a later step has cancelled it: it was after all that its author saw
+	if e.at = at(e.dot); e.at == 0 { // a later step canceled the entry, so date it after all events that its author saw
 		by.seen.each(func(i int) { e.at = max(e.at, m.events[i].at+1) })
 	}
 	i := len(m.events)

@@ -8,38 +8,38 @@ import (
 	"cartd/gossip/replication"
 )
 
-// network says who can reach whom, and how well.
+// network holds the connectivity and quality of the simulated network.
 type network struct {
-	blocked   [maxMachines][maxMachines]bool // from machine to machine
-	severed   [maxRegions][maxRegions]bool   // from region to region
-	latency   time.Duration                  // the usual one, of which a frame takes between half and double
-	far       time.Duration                  // likewise, from region to region
-	lose      float64                        // share of frames that are lost although the link stands
+	blocked   [maxMachines][maxMachines]bool // blocked directions, indexed by source and destination machine
+	severed   [maxRegions][maxRegions]bool   // blocked directions, indexed by source and destination region
+	latency   time.Duration                  // typical latency within a region; a frame takes between half and twice this
+	far       time.Duration                  // typical latency between regions
+	lose      float64                        // fraction of frames that are lost without the link closing
 	duplicate float64
 	reorder   float64
 
-	rate int                                   // bytes a second from region to region, for all links together; 0 is any
-	free [maxRegions][maxRegions]time.Duration // when such a way has carried all that it was given
+	rate int                                   // bytes per second from one region to another, shared by all links; 0 is unlimited
+	free [maxRegions][maxRegions]time.Duration // when each such path will have transmitted its queued bytes
 }
 
 const (
-	maxNodes    = 9  // of a region that is alone
-	maxMachines = 12 // of all regions
+	maxNodes    = 9  // largest size of a single region
+	maxMachines = 12 // largest total across all regions
 )
 
-// end is one side of a link.
+// end is one endpoint of a link.
 type end struct {
 	node     *node
 	other    *end
 	up       bool
 	closed   bool
-	incoming []flight // by time of arrival
+	incoming []flight // sorted by arrival time
 	arrival  *timer
 	reading  bool
 	pump     *timer
 }
 
-// flight is a frame on its way.
+// flight is a frame in flight and its arrival time.
 type flight struct {
 	at    time.Duration
 	frame []byte
@@ -50,12 +50,12 @@ func (w *world) passes(from, to *node) bool {
 		!w.network.severed[from.region().number][to.region().number]
 }
 
-// reaches reports whether both can talk to each other.
+// reaches reports whether a and b are both alive and can communicate in both directions.
 func (w *world) reaches(a, b *node) bool {
 	return !a.dead && !b.dead && w.passes(a, b) && w.passes(b, a)
 }
 
-// delay is how long a message takes from a process to another.
+// delay draws the latency of a message between two processes.
 func (w *world) delay(from, to *node) time.Duration {
 	if from.region() != to.region() {
 		return w.vary(w.network.far)
@@ -63,7 +63,8 @@ func (w *world) delay(from, to *node) time.Duration {
 	return w.vary(w.network.latency)
 }
 
-// squeeze returns when so many bytes have got through the narrowest place between two processes.
+// throttle queues bytes on the bandwidth-limited path between two processes, and returns when they will have been
+// transmitted. Without a limit, it returns the current time.
 func (w *world) throttle(from, to *node, bytes int) time.Duration {
 	if w.network.rate == 0 || from.region() == to.region() {
 		return w.now
@@ -73,7 +74,7 @@ func (w *world) throttle(from, to *node, bytes int) time.Duration {
 	return *free
 }
 
-// vary returns how long something takes this time.
+// vary draws a duration between half and twice usual, with an occasional spike of up to 60 ms more.
 func (w *world) vary(usual time.Duration) time.Duration {
 	d := usual/2 + time.Duration(w.rand.Int64N(int64(usual)*3/2))
 	if w.rand.IntN(100) == 0 {
@@ -82,7 +83,8 @@ func (w *world) vary(usual time.Duration) time.Duration {
 	return d
 }
 
-// dial begins the links that this node is to begin and does not have.
+// dial opens this node's missing links. Of each pair, the node with the smaller start id dials, with a random delay
+// between attempts.
 func (n *node) dial() {
 	w := n.world
 	for _, p := range n.toLink() {
@@ -97,7 +99,8 @@ func (n *node) dial() {
 	}
 }
 
-// connect makes a link between two processes. Both have it a little later, one after the other.
+// connect simulates the handshake of a link. It comes up at the acceptor after one network delay, and at the dialer
+// after another.
 func (w *world) connect(dialer, acceptor *node) {
 	near, far := &end{node: dialer}, &end{node: acceptor}
 	near.other, far.other = far, near
@@ -122,7 +125,7 @@ func (e *end) open() {
 		return
 	}
 	w, other := n.world, e.other.node
-	if err := checkLink(n, other); err != nil { // by now
+	if err := checkLink(n, other); err != nil { // one side may have stopped being a bridge during the handshake
 		e.close(err.Error())
 		return
 	}
@@ -130,7 +133,7 @@ func (e *end) open() {
 	w.count["links"]++
 	w.trace("%s: link with %s is up", n.name(), other.name())
 	peer := other.member
-	peer.State = replication.Joining // as a hello says
+	peer.State = replication.Joining // a real handshake also reports the peer as joining
 	if other.region() != n.region() {
 		peer.GossipAddr = other.wan.address()
 		w.count["remote links"]++
@@ -141,7 +144,8 @@ func (e *end) open() {
 	e.arrive()
 }
 
-// close closes this side. The other one learns of it by a message, or not.
+// close closes this endpoint. The other endpoint is closed after a network delay, unless a partition drops the
+// notification.
 func (e *end) close(reason string) {
 	if e.closed {
 		return
@@ -168,11 +172,11 @@ func (e *end) close(reason string) {
 	})
 }
 
-// hangUp is what becomes of the links of a process that dies: the others notice at once, when their own
-// frames are not acknowledged, or anything between. What it sent still arrives until then.
+// hangUp closes the links of a dying process. Each peer notices either after a network delay or only when the link
+// becomes stale. Until then, frames that were already sent still arrive.
 func (n *node) hangUp() {
 	w := n.world
-	silent := w.rand.IntN(4) == 0 // as a machine without power
+	silent := w.rand.IntN(4) == 0 // like a power failure, which sends no reset
 	for _, p := range w.processes {
 		e := n.ends[p.member.Start]
 		if e == nil {
@@ -190,7 +194,8 @@ func (n *node) hangUp() {
 	clear(n.ends)
 }
 
-// wake is called with the mutex of the core held.
+// wake implements CoreOptions.Wake by scheduling a send. It is called with the Core's mutex held, so it must not call
+// the Core.
 func (n *node) wake(peer uint64) {
 	e := n.ends[peer]
 	if e == nil || e.closed || n.dead {
@@ -205,7 +210,7 @@ func (n *node) wake(peer uint64) {
 	}
 }
 
-// send sends what there is to send.
+// send transmits all frames that the Core has ready, and schedules the next call if the Core asks for one.
 func (e *end) send() {
 	e.pump = nil
 	n := e.node
@@ -261,7 +266,8 @@ func (e *end) expect(f flight) {
 	e.incoming = slices.Insert(e.incoming, i, f)
 }
 
-// arrive takes what has arrived, and comes back for what has not. Taking a frame may block.
+// arrive starts an activity that reads the frames that are due, or schedules itself for later. Reading needs an
+// activity because Receive may block.
 func (e *end) arrive() {
 	n := e.node
 	w := n.world
@@ -270,14 +276,14 @@ func (e *end) arrive() {
 	case e.incoming[0].at > w.now:
 		e.comeBack(e.incoming[0].at)
 	case !w.passes(e.other.node, n):
-		e.comeBack(w.now + 40*time.Millisecond) // TCP tries again
+		e.comeBack(w.now + 40*time.Millisecond) // TCP retransmits
 	default:
 		e.reading = true
 		w.start(n, n.name()+" link", e.read)
 	}
 }
 
-// read takes the frames that have arrived.
+// read passes the frames that have arrived to the Core.
 func (e *end) read() {
 	n := e.node
 	w := n.world
@@ -311,8 +317,8 @@ func (e *end) comeBack(at time.Duration) {
 	e.arrival = t
 }
 
-// linked reports whether every two processes of a region have a link, and every two bridges of different regions, and
-// all know that.
+// linked reports whether all expected links are up at both ends: between all processes of a region, and between bridges
+// of different regions. Every process must also have routes to all other regions.
 func (w *world) linked() bool {
 	live := w.live()
 	for _, a := range live {
@@ -332,7 +338,7 @@ func (w *world) linked() bool {
 	return true
 }
 
-// live returns the processes that are not dead, in order of birth.
+// live returns the running processes in the order in which they started.
 func (w *world) live() (live []*node) {
 	for _, n := range w.processes {
 		if !n.dead {

@@ -15,54 +15,54 @@ import (
 	"cartd/gossip/replication"
 )
 
-// machine is where processes run, one after the other. It has the address that others join.
+// machine is a host that runs one process at a time and keeps its address across restarts.
 type machine struct {
 	world      *world
 	region     *region
 	number     int
-	seed       bool // others are told to join it
-	used       bool // a process runs there, or is to run again soon
+	seed       bool // its address is in the other processes' join lists
+	used       bool // a process is running on it or will be restarted soon
 	zone       string
-	skew       time.Duration // of its clock, all the time
-	clockError time.Duration // of its clock, while something is wrong with that
-	file       *database     // its own, where there is no database for all
-	process    *node         // the last one
+	skew       time.Duration // permanent small offset of its clock
+	clockError time.Duration // additional offset during a clock fault
+	file       *database     // its local store; nil if the region has a shared database
+	process    *node         // the most recent process, which may be dead
 }
 
 func (m *machine) gossipAddress() string { return fmt.Sprintf("gossip-%d", m.number) }
 func (m *machine) wanAddress() string    { return fmt.Sprintf("wan-%d", m.number) }
 
-// node is a process: a Service and a Core.
+// node is a simulated process, which consists of a Service and a Core.
 type node struct {
 	world     *world
 	machine   *machine
 	member    replication.Member
-	lan, wan  *pool // of its region, and of all regions where there are several
+	lan, wan  *pool // the regional pool, and the WAN pool if there are several regions
 	term      *replication.Term
 	bridge    bool
 	service   *cart.Service
 	core      *replication.Core
 	store     *store
 	dead      bool
-	cutOff    time.Duration // when its last link went down
-	leaving   bool          // others are told, and most clients
-	complete  bool          // it became active when it had what others have
-	inSync    time.Duration // since when as many others as may fail are linked and have what it has; 0 if they do not
-	closed    bool          // it takes no requests any more
-	left      bool          // it has said goodbye
-	gone      chan struct{} // closed when it is dead
+	cutOff    time.Duration // when one of its links last went down
+	leaving   bool          // it has announced that it is draining, and most clients avoid it
+	complete  bool          // it became active after catching up, not because of joinTimeout
+	inSync    time.Duration // since when it has been in sync with at least tolerate peers; 0 if it is not
+	closed    bool          // it no longer accepts requests
+	left      bool          // it has announced its departure
+	gone      chan struct{} // closed when the process dies
 	running   context.Context
 	cancel    context.CancelFunc
 	queues    map[uint64]*queue
-	ends      map[uint64]*end // by start id of the peer
-	own       slotSet         // what the Core has told the Service to keep, because they are its own
-	held      slotSet         // and because others may lack them
-	placed    bool            // it was told once
-	witnessed bool            // the database has told it the time
+	ends      map[uint64]*end // link endpoints, by the peer's start id
+	own       slotSet         // owned slots, from the last call to Keep
+	held      slotSet         // slots in handover, from the last call to Keep
+	placed    bool            // Keep has been called
+	witnessed bool            // it has read the database's clock
 	redial    map[uint64]time.Duration
 }
 
-// queue has the jobs for a peer, one at a time.
+// queue holds the Core's jobs for one peer, which run one at a time.
 type queue struct {
 	jobs    []func(context.Context)
 	running bool
@@ -70,32 +70,33 @@ type queue struct {
 
 func (n *node) name() string { return n.member.Name }
 
-// carts is what a Core sees of a Service, which is made after it.
+// carts adapts a Service for the Core. The indirection is needed because the Service is created after the Core.
 type carts struct {
 	*cart.Service
 	node *node
 }
 
-// Keep is called in a job of the Core.
+// Keep records the slots for the checkers and passes them to the Service. It runs in a job of the Core.
 func (c *carts) Keep(own, held slotSet) {
 	c.node.keep(own, held)
 	c.Service.Keep(own, held)
 }
 
-// replicator is what a Service sees of a Core.
+// replicator wraps the Core for the Service, so that the simulation can observe and steer its calls.
 type replicator struct {
 	*replication.Core
 	node *node
 }
 
-// Replicate is called in the activity of the request that made the delta.
+// Replicate reports the delta to the checker before it replicates it. It runs in the activity of the request that
+// created the delta.
 func (r replicator) Replicate(id [16]byte, delta []byte, held func(uint64)) {
 	r.node.world.authored(r.node, id, delta)
 	r.Core.Replicate(id, delta, held)
 }
 
-// Home returns a slot whose shard has no cart yet: what order the carts of a shard are looked at in is for the
-// Go runtime to decide.
+// Home returns a home slot whose shard has no cart yet, or -1. Go's map order makes iteration over a shard's carts
+// nondeterministic, so each cart needs its own shard.
 func (r replicator) Home() int {
 	for range 100 {
 		slot := r.Core.Home()
@@ -174,7 +175,7 @@ func (w *world) boot(m *machine) {
 	w.start(n, n.name()+" join", n.join)
 }
 
-// When a process becomes an active one, as internal/node has it.
+// Timing of a process's startup, mirroring internal/node.
 const (
 	joinTimeout = 10 * time.Second
 	meetTimeout = 2 * time.Second
@@ -182,11 +183,12 @@ const (
 	joinTick    = 20 * time.Millisecond
 )
 
-// flushTimeout is how long a process waits for the database, or for others, before it leaves all the same, likewise.
+// flushTimeout is how long a stopping process waits for the database or its peers before it exits anyway. It mirrors
+// internal/node.
 const flushTimeout = time.Minute
 
-// join makes the process an active one as soon as it has met another one, if there is any, and has what that has, and
-// what other regions have that can be reached: while the database cannot be read, of it what the database lacks.
+// join waits until the process may become active, announces that it is, and runs the recovery checker. See mayBeActive
+// for the conditions.
 func (n *node) join() {
 	w := n.world
 	began := w.now
@@ -204,7 +206,9 @@ func (n *node) join() {
 	w.check.recovered(n)
 }
 
-// mayBeActive reports whether a process that has waited for so long may be counted on by others.
+// mayBeActive reports whether a process that started waited ago may become active. It must have found a peer, if there
+// is one, and caught up with its peers and the reachable regions, or have reached joinTimeout. During a database
+// outage, it must instead have received the unsaved changes of all linked peers, without a time limit.
 func (n *node) mayBeActive(waited time.Duration) bool {
 	met, late := n.core.Peers() > 0 || waited > meetTimeout, waited > joinTimeout
 	if n.store.unavailable() {
@@ -216,10 +220,10 @@ func (n *node) mayBeActive(waited time.Duration) bool {
 	return met && remote && n.service.Indexed() && n.core.Synced() && n.core.SyncedAbroad() || late
 }
 
-// witnessEvery is how often a process asks the database for the time, as internal/node has it.
+// witnessEvery is how often a process reads the database's clock. It mirrors internal/node.
 const witnessEvery = 5 * time.Second
 
-// witness tells the core what the clock of the database says.
+// witness periodically passes the database's time to the Core, until the process dies.
 func (n *node) witness(db server) {
 	for !n.dead {
 		if clock, err := db.Time(n.running); err == nil {
@@ -230,10 +234,10 @@ func (n *node) witness(db server) {
 	}
 }
 
-// uptime is what passes, whatever becomes of the clock.
+// uptime returns the monotonic time since the run began, which clock faults do not affect.
 func (n *node) uptime() time.Duration { return n.world.now }
 
-// elapsed is uptime since the epoch.
+// elapsed returns the monotonic time as a time.Time, counted from epoch.
 func (n *node) elapsed() time.Time { return epoch.Add(n.uptime()) }
 
 func (n *node) spawn(peer uint64, job func(context.Context)) {
@@ -260,7 +264,7 @@ func (n *node) spawn(peer uint64, job func(context.Context)) {
 	})
 }
 
-// tick lets time pass for the core.
+// tick schedules recurring ticks of the Core. Each tick also closes stale links and dials missing ones.
 func (n *node) tick() {
 	w := n.world
 	w.after(w.pace(time.Duration(5+w.rand.IntN(40))*time.Millisecond), func() {
@@ -282,7 +286,7 @@ func (n *node) tick() {
 	})
 }
 
-// crash ends the process at once: nothing that it does afterwards has an effect.
+// crash kills the process immediately. Nothing that its remaining activities do has any effect.
 func (n *node) crash() {
 	w := n.world
 	w.trace("%s dies", n.name())
@@ -297,7 +301,8 @@ func (n *node) crash() {
 	}
 }
 
-// exit takes the process from the world and runs what is left of it to its end.
+// exit marks the process as dead, closes its links, collects its statistics and runs its remaining activities to
+// completion.
 func (n *node) exit() {
 	w := n.world
 	n.dead = true
@@ -314,20 +319,20 @@ func (n *node) exit() {
 	for _, q := range n.queues {
 		q.jobs = nil
 	}
-	w.drain(n) // what is left then waits for the Service to be closed
+	w.drain(n) // the activities that remain are waiting for the Service to close
 	w.start(n, n.name()+" close", func() { _ = n.service.Close(n.running) })
 	if stuck := w.drain(n); stuck != "" {
 		w.fail("liveness", "%s: still running after the node was closed", stuck)
 	}
 }
 
-// busy reports whether the process is at a request.
+// busy reports whether the process is serving a request.
 func (n *node) busy() bool {
 	return slices.ContainsFunc(n.world.activities, func(a *activity) bool { return a.owner == n && a.request != nil })
 }
 
-// drain ends the process in good order: it finishes the requests that it is at, saves what the database lacks, or
-// leaves that to enough others, and closes its Service. No outage is as long as it waits for that.
+// drain stops the process gracefully. It finishes its current requests, saves its unsaved changes or hands them to
+// enough peers, and exits. No simulated outage lasts as long as its flushTimeout.
 func (n *node) drain() {
 	w := n.world
 	w.until(clientTimeout+slack, func() bool { return n.dead || !n.busy() })
@@ -349,7 +354,7 @@ func (n *node) drain() {
 		w.count["handovers"]++
 	}
 	n.sayGoodbye()
-	w.sleep(time.Duration(w.rand.IntN(int(200*time.Millisecond))), nil) // peers that have not heard it still send
+	w.sleep(time.Duration(w.rand.IntN(int(200*time.Millisecond))), nil) // peers keep sending until they learn of the departure
 	if !n.dead {
 		n.exit()
 	}
@@ -357,7 +362,8 @@ func (n *node) drain() {
 
 var errGone = errors.New("sim: the process is dead")
 
-// authored is told of every delta that a Service makes.
+// authored is called with every delta that a Service replicates. It attributes a new delta to the current request and
+// passes it to the checker.
 func (w *world) authored(n *node, id cart.ID, encoded []byte) {
 	if n.dead || w.customers != nil {
 		return
@@ -368,7 +374,7 @@ func (w *world) authored(n *node, id cart.ID, encoded []byte) {
 		return
 	}
 	if s := w.check.byID[id]; s != nil && (d.Erased && s.erasing || !d.Erased && s.model.knows(d.VV)) {
-		return // it is sent again
+		return // the delta is being resent
 	}
 	q := &request{session: "the process itself", subject: w.check.byID[id], kind: toWrite, steps: []command{{kind: touch}}}
 	if a := w.current; a != nil && a.request != nil {

@@ -16,7 +16,7 @@ type slotSet = [replication.Slots / 64]uint64
 
 func has(s *slotSet, slot int) bool { return s[slot/64]>>(slot%64)&1 != 0 }
 
-// gained returns how many slots are in now and not in before.
+// gained returns the number of slots that are in now but not in before.
 func gained(before, now *slotSet) (n int) {
 	for i := range now {
 		n += bits.OnesCount64(now[i] &^ before[i])
@@ -24,7 +24,7 @@ func gained(before, now *slotSet) (n int) {
 	return n
 }
 
-// keep notes which slots the process is told to keep.
+// keep records the slots that the Core has passed to Keep, and counts the changes.
 func (n *node) keep(own, held slotSet) {
 	w := n.world
 	if n.dead {
@@ -46,15 +46,16 @@ func (n *node) keep(own, held slotSet) {
 	n.own, n.held, n.placed = own, held, true
 }
 
-// owners returns the processes of a region that own a cart, as far as they know.
+// owners returns the region's processes that consider themselves owners of a cart.
 func (r *region) owners(id cart.ID) []*node {
 	return slices.DeleteFunc(r.live(), func(n *node) bool { return !n.owns(id) })
 }
 
-// owns reports whether the process is an owner of a cart, as far as it knows.
+// owns reports whether the process considers itself an owner of a cart.
 func (n *node) owns(id cart.ID) bool { return has(&n.own, slots.Of(id)) }
 
-// misplaced tells where the nodes have different views of who owns what, or other ones than they should, or "".
+// misplaced describes a slot whose owners, ranks or zones are inconsistent in some region, or returns "" if there is
+// none.
 func (c *checker) misplaced() (reason string) {
 	for _, r := range c.world.regions {
 		reason = cmp.Or(reason, r.misplaced())
@@ -98,7 +99,7 @@ func (r *region) misplaced() string {
 	return ""
 }
 
-// zonesOf returns in how many zones some nodes are.
+// zonesOf returns the number of distinct zones among the nodes.
 func zonesOf(nodes []*node) (zones int) {
 	for i, n := range nodes {
 		if !slices.ContainsFunc(nodes[:i], func(p *node) bool { return p.machine.zone == n.machine.zone }) {
@@ -108,7 +109,7 @@ func zonesOf(nodes []*node) (zones int) {
 	return zones
 }
 
-// leftOver tells what a node keeps of carts that it does not own, or "".
+// leftOver describes a node that still has data in a slot that it does not own, or returns "" if there is none.
 func (c *checker) leftOver() string {
 	for _, n := range c.world.live() {
 		if held := gained(&slotSet{}, &n.held); held > 0 {
@@ -128,7 +129,8 @@ func (c *checker) leftOver() string {
 	return ""
 }
 
-// strays tells which node does not find the first owner of a cart that has finished joining, or "".
+// misrouted describes a node that would forward a request to a node other than the cart's first active owner, or
+// returns "" if there is none.
 func (c *checker) misrouted() (reason string) {
 	for _, s := range c.subjects {
 		for _, n := range c.world.live() {

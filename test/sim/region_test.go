@@ -10,19 +10,19 @@ import (
 	"cartd/gossip/replication"
 )
 
-// region is machines that share a database and a membership pool.
+// region is a group of machines that share a database and a membership pool.
 type region struct {
 	name           string
 	number         int
-	nodes, maxSize int // to begin with, and when most are there
+	nodes, maxSize int // initial and maximum number of nodes
 	machines       []*machine
-	join           []string  // gossip addresses that its processes are told to join
-	joinAll        []string  // and those in the pool of all regions
-	database       *database // unless each machine has a file
-	faulted        bool      // a fault is at all of it
+	join           []string  // seed addresses in the regional pool
+	joinAll        []string  // seed addresses in the WAN pool
+	database       *database // unused if each machine has a local store
+	faulted        bool      // a fault that affects the whole region is in progress
 
-	// What the other regions had stored when the database was wiped, and when that was; until it is known that the region
-	// got it before it was active.
+	// toRecover lists the carts that the other regions had stored at wipedAt, when this region's database was wiped. It
+	// is cleared once the recovery checker has run.
 	toRecover []lostCommit
 	wipedAt   time.Duration
 }
@@ -38,7 +38,7 @@ func (w *world) addRegion(nodes, maxSize int) {
 	w.regions = append(w.regions, r)
 }
 
-// introduce draws which machines others are told to join.
+// drawSeeds picks the seed machines of each region and builds the join lists.
 func (w *world) drawSeeds() {
 	for _, r := range w.regions {
 		for _, m := range r.machines[:1+w.rand.IntN(r.nodes)] {
@@ -62,7 +62,7 @@ func (w *world) drawSeeds() {
 
 func (n *node) region() *region { return n.machine.region }
 
-// live returns the processes of the region that are not dead, in order of birth.
+// live returns the region's running processes in the order in which they started.
 func (r *region) live() []*node {
 	if len(r.machines) == 0 {
 		return nil
@@ -70,7 +70,7 @@ func (r *region) live() []*node {
 	return slices.DeleteFunc(r.machines[0].world.live(), func(n *node) bool { return n.region() != r })
 }
 
-// used returns how many machines are used.
+// used returns the number of machines in use.
 func (r *region) used() (n int) {
 	for _, m := range r.machines {
 		if m.used {
@@ -80,12 +80,13 @@ func (r *region) used() (n int) {
 	return n
 }
 
-// complete reports whether every machine that is used has a process.
+// complete reports whether every machine in use has a running process.
 func (r *region) complete() bool {
 	return !slices.ContainsFunc(r.machines, func(m *machine) bool { return m.used && m.process.dead })
 }
 
-// elect holds an election and keeps the links with other regions, as gossip.Node does.
+// elect runs a bridge election, and closes the links to other regions if this process is not a bridge. It mirrors
+// gossip.Node.
 func (n *node) elect() {
 	w := n.world
 	if n.wan == nil || n.dead {
@@ -117,7 +118,8 @@ func (n *node) elect() {
 	}
 }
 
-// toLink returns whom the process is to have links with.
+// toLink returns the processes that n should be linked with: those in its region and, if n is a bridge, the remote
+// bridges.
 func (n *node) toLink() []*pool {
 	peers := slices.Clone(n.lan.view)
 	if n.bridge {
@@ -132,7 +134,7 @@ func (n *node) toLink() []*pool {
 
 var errNoBridge = errors.New("sim: another region, and one of the two is no bridge")
 
-// agree returns why two processes can have no link, or nil: of two regions, bridges alone have one.
+// checkLink returns an error if a and b may not be linked. Across regions, both must be bridges.
 func checkLink(a, b *node) error {
 	if a.region() != b.region() && !(a.bridge && b.bridge) {
 		return errNoBridge
@@ -140,8 +142,8 @@ func checkLink(a, b *node) error {
 	return nil
 }
 
-// heldRemotely reports whether it takes another region to hold an event: too few processes of this one have it, and its
-// database does not.
+// heldRemotely reports whether the events depend on another region for their safety: this region's database does not
+// have them, and too few of its processes do.
 func (r *region) heldRemotely(s *trackedCart, events set) bool {
 	if stored, _ := r.database.holds(s); stored.erased || events.within(stored.events) {
 		return false
@@ -155,7 +157,7 @@ func (r *region) heldRemotely(s *trackedCart, events set) bool {
 	return holders <= r.machines[0].world.plan.tolerate
 }
 
-// toOthers calls do with every region but one.
+// eachOtherRegion calls do with every region except r.
 func (w *world) eachOtherRegion(r *region, do func(*region)) {
 	for _, other := range w.regions {
 		if other != r {
@@ -166,7 +168,8 @@ func (w *world) eachOtherRegion(r *region, do func(*region)) {
 
 func (w *world) anyRegion() *region { return w.regions[w.rand.IntN(len(w.regions))] }
 
-// cutOff cuts a region off from the others, or in one direction only, from one of them. There is one such cut at a time.
+// cutOff temporarily cuts a region off from all others, or blocks one direction to one of them. Only one such cut is
+// active at a time.
 func (w *world) cutOff() {
 	if len(w.regions) == 1 || w.severed {
 		return
@@ -192,8 +195,8 @@ func (w *world) cutOff() {
 	w.trace("the regions reach each other")
 }
 
-// strand takes its database away from a region, and the processes there from each other: they have other regions to hold
-// what they take, where they are bridges.
+// strand temporarily takes down a region's database and isolates its processes from each other. Only its bridges can
+// then accept writes, by using other regions as holders.
 func (w *world) strand() {
 	r := w.anyRegion()
 	d := r.database
@@ -218,8 +221,8 @@ func (w *world) strand() {
 	w.trace("%s is up", d.name)
 }
 
-// loseRegion has all processes of a region die at once, and its database too, now and then: when what was shown is safe
-// without them. It comes back with what its database has, or with nothing.
+// loseRegion crashes all processes of a region at once, and wipes its database half of the time. It first waits until
+// every event that clients have seen would survive this. The region later restarts with whatever its database has.
 func (w *world) loseRegion() {
 	r := w.anyRegion()
 	if len(w.regions) == 1 || !w.plan.shared || r.faulted {
@@ -261,10 +264,11 @@ func (w *world) loseRegion() {
 	}
 }
 
-// loseIn is how long loseRegion waits for that what a region has is safe without it.
+// loseRegionTimeout is how long loseRegion waits for the region's data to be safe elsewhere.
 const loseRegionTimeout = 10 * time.Second
 
-// mayLose reports whether a region may be lost, and its database with it: nothing that was shown is then.
+// mayLose reports whether every event that clients have seen would stay safe without r's processes and, if wiped is
+// true, without its database.
 func (w *world) mayLose(r *region, wiped bool) bool {
 	w.check.settle()
 	if len(w.exposed) > 0 || !w.check.cameBack() {
@@ -292,21 +296,22 @@ func (w *world) mayLose(r *region, wiped bool) bool {
 	return true
 }
 
-// reachesAll reports whether a process knows the way to all other regions, and their processes.
+// reachesAll reports whether the process has routes to all other regions and knows the expected number of holders
+// there.
 func (n *node) reachesAll() bool {
 	remote := 0
 	n.world.eachOtherRegion(n.region(), func(r *region) { remote += min(n.world.plan.replicas, len(r.live())) })
 	return n.core.Abroad() == remote
 }
 
-// hindered reports whether regions may not get what they want of each other at present.
+// impaired reports whether a current network or database fault may keep nodes or regions from exchanging data.
 func (w *world) impaired() bool {
 	return w.partitioned || w.severed || w.network.lose > 0 ||
 		slices.ContainsFunc(w.regions, func(r *region) bool { return r.database.down || r.database.hung })
 }
 
-// recovered checks that a region whose database was wiped has again what the others had, when the first of its processes
-// is active: if nothing hindered it.
+// recovered runs when n becomes active. If its region's database was wiped, it checks that the region has recovered the
+// carts that the other regions had stored. The check is skipped if a fault may have impaired the recovery.
 func (c *checker) recovered(n *node) {
 	w, r := c.world, n.region()
 	if r.toRecover == nil || !n.complete || !n.reachesAll() {

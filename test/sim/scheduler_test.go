@@ -11,39 +11,40 @@ import (
 	"time"
 )
 
-// scheduler runs activities one at a time, in an order that its source of randomness decides, and has a
-// clock that goes on when none of them can.
+// scheduler runs activities one at a time, in a seeded random order. Its virtual clock advances only when no activity
+// is runnable.
 type scheduler struct {
 	rand       *rand.Rand
-	now        time.Duration // since the run began
+	now        time.Duration // virtual time since the run began
 	timers     timers
 	numbered   uint64
 	activities []*activity
 	idle       []*coroutine
-	ready      []*activity // scratch
+	ready      []*activity // scratch space for step
 	current    *activity
 	steps      int
-	panicked   string // by an activity
+	panicked   string // message and stack of an activity that panicked
 }
 
-// activity is a function that runs beside others, as a coroutine.
+// activity is a simulated goroutine, which runs on a coroutine.
 type activity struct {
 	name    string
-	owner   *node // on which it runs; nil for what is outside
+	owner   *node // the node that it runs on; nil for clients, faults and the script
 	request *request
 	runs    *coroutine
 	over    bool
 	waits   [3]<-chan struct{}
-	ready   bool          // one of waits is closed
-	at      time.Duration // when it goes on, once it is ready
+	ready   bool          // the activity is new, or one of its waits is closed
+	at      time.Duration // earliest time to resume, once ready
 }
 
-// coroutine runs activities, one after the other: a new one would have to grow its stack first.
+// coroutine runs activities one after another. Coroutines are reused, because a new one would have to grow its stack
+// first.
 type coroutine struct {
 	resume func() (struct{}, bool)
 	yield  func(struct{}) bool
 	stop   func()
-	f      func() // the next one
+	f      func() // the activity to run next
 }
 
 func newCoroutine() *coroutine {
@@ -57,7 +58,7 @@ func newCoroutine() *coroutine {
 	return c
 }
 
-// timer is something that happens at a time.
+// timer is a function call that is scheduled for a virtual time.
 type timer struct {
 	at      time.Duration
 	number  uint64
@@ -80,7 +81,7 @@ func (t *timers) Pop() any {
 	return x
 }
 
-// after has f called, outside of activities, after d.
+// after schedules f to be called after d. f runs outside any activity, so it must not block.
 func (s *scheduler) after(d time.Duration, f func()) *timer {
 	s.numbered++
 	t := &timer{at: s.now + max(0, d), number: s.numbered, f: f}
@@ -88,7 +89,7 @@ func (s *scheduler) after(d time.Duration, f func()) *timer {
 	return t
 }
 
-// start runs f as an activity of a node.
+// start starts f as a new activity of owner, which may be nil.
 func (s *scheduler) start(owner *node, name string, f func()) *activity {
 	a := &activity{name: name, owner: owner}
 	if last := len(s.idle) - 1; last >= 0 {
@@ -110,7 +111,7 @@ func (s *scheduler) start(owner *node, name string, f func()) *activity {
 	return a
 }
 
-// hesitation is how long something that could go on does not.
+// jitter draws the delay before a runnable activity resumes. It is usually 0.
 func (s *scheduler) jitter() time.Duration {
 	switch n := s.rand.IntN(128); {
 	case n == 0:
@@ -121,7 +122,7 @@ func (s *scheduler) jitter() time.Duration {
 	return 0
 }
 
-// wait returns when one of the channels is closed, to the activity that calls it.
+// wait blocks the current activity until one of the channels is closed. Any of them may be nil.
 func (s *scheduler) wait(x, y, z <-chan struct{}) {
 	a := s.current
 	a.waits = [...]<-chan struct{}{x, y, z}
@@ -132,7 +133,7 @@ func (s *scheduler) wait(x, y, z <-chan struct{}) {
 	a.runs.yield(struct{}{})
 }
 
-// sleep returns after d, or when x is closed.
+// sleep blocks the current activity for d, or until x is closed.
 func (s *scheduler) sleep(d time.Duration, x <-chan struct{}) {
 	over := make(chan struct{})
 	t := s.after(d, func() { close(over) })
@@ -140,7 +141,7 @@ func (s *scheduler) sleep(d time.Duration, x <-chan struct{}) {
 	t.stopped = true
 }
 
-// until polls a condition, and reports whether it held before d was over.
+// until polls holds every 20 ms, and reports whether it became true within d.
 func (s *scheduler) until(d time.Duration, holds func() bool) bool {
 	for end := s.now + d; ; {
 		if holds() {
@@ -157,7 +158,7 @@ func (a *activity) released() bool {
 	return isClosed(a.waits[0]) || isClosed(a.waits[1]) || isClosed(a.waits[2])
 }
 
-// isClosed reports whether a channel that nothing is sent to is closed.
+// isClosed reports whether c is closed. Values must never be sent on c.
 func isClosed(c <-chan struct{}) bool {
 	if c == nil {
 		return false
@@ -170,7 +171,8 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// step resumes an activity that can go on, or lets time pass until something happens.
+// step resumes a random runnable activity. If there is none, it advances the clock to the next activity or timer, and
+// fires that timer.
 func (s *scheduler) step() {
 	s.steps++
 	s.ready = s.ready[:0]
@@ -214,7 +216,7 @@ func (s *scheduler) run(a *activity) {
 	}
 }
 
-// release ends the coroutines that run nothing.
+// release stops the idle coroutines.
 func (s *scheduler) release() {
 	for _, c := range s.idle {
 		c.stop()
@@ -222,8 +224,8 @@ func (s *scheduler) release() {
 	s.idle = nil
 }
 
-// drain runs the activities of a node to their end, without letting time pass. It returns the name of
-// one that does not end.
+// drain runs a node's activities until all have finished or are blocked, without advancing the clock. It returns the
+// name of a blocked activity, or "" if none remains.
 func (s *scheduler) drain(owner *node) (stuck string) {
 	for {
 		var a *activity
@@ -246,7 +248,7 @@ func (s *scheduler) drain(owner *node) (stuck string) {
 
 var closed = func() chan struct{} { c := make(chan struct{}); close(c); return c }()
 
-// threads is the cart.Scheduler of a node.
+// threads implements cart.Scheduler for one node.
 type threads struct {
 	*scheduler
 	node *node

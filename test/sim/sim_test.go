@@ -14,11 +14,11 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	debug.SetGCPercent(1000) // the heap is small, and nearly all of it garbage
+	debug.SetGCPercent(1000) // the live heap is small, so collect less often
 	goleak.VerifyTestMain(m)
 }
 
-// number returns the value of an environment variable that is a number.
+// number returns the numeric value of the environment variable name, or otherwise if it is not set.
 func number(t *testing.T, name string, otherwise uint64) uint64 {
 	text, found := os.LookupEnv(name)
 	if !found {
@@ -37,11 +37,12 @@ func TestSimulation(t *testing.T) {
 	}
 }
 
-// That a process is replaced while another is still alone with a write is too rare to count on among any 200 seeds.
+// Some run must replace a crashed process while a survivor is still the only holder of a write. That is too rare to
+// expect in any 200 seeds, so this test searches for it.
 func TestSomeRunHasAReplacement(t *testing.T) {
 	t.Setenv("FAULT", "restart all")
 	t.Setenv("REGIONS", "1")
-	const first = 24 // those before it have none
+	const first = 24 // earlier seeds have no such replacement
 	for seed := uint64(first); seed < first+1000; seed++ {
 		w := newWorld(t, seed, nil)
 		if failure := w.run(); failure != "" {
@@ -54,8 +55,9 @@ func TestSomeRunHasAReplacement(t *testing.T) {
 	t.Error("no run replaced a crashed process before its writes were fully replicated again")
 }
 
-// simulate runs SEEDS seeds from FIRST on, until FAILURES of them have failed, or just SEED. It returns what happened in them, and
-// whether that should be some of everything.
+// simulate runs SEEDS seeds starting at FIRST, or only SEED, and stops after FAILURES failures. usual is the number of
+// seeds in a full-size run. It returns the summed counts, and whether the runs were numerous and varied enough that
+// every kind of occurrence is expected.
 func simulate(t *testing.T, usual uint64, prepare func(*world)) (sum counts, complete bool) {
 	first, seeds, maxFailures := number(t, "FIRST", 1), number(t, "SEEDS", testutil.Size(max(usual/20, 3), usual)), number(t, "FAILURES", 3)
 	var out io.Writer
@@ -88,7 +90,7 @@ func simulate(t *testing.T, usual uint64, prepare func(*world)) (sum counts, com
 	return sum, seeds >= usual && failed == 0 && number(t, "REGIONS", 0) == 0 && number(t, "FILES", 0) == 0
 }
 
-// TestOneSeedOneTrace runs seeds twice.
+// TestOneSeedOneTrace checks determinism: running a seed twice must produce the same trace.
 func TestOneSeedOneTrace(t *testing.T) {
 	for seed := uint64(1); seed <= 5; seed++ {
 		var traces [2]uint64

@@ -13,7 +13,7 @@ import (
 // oftenFailover is the value of FAULT that gives every run with a shared database a standby, and promotes it often.
 const oftenFailover = "fail over"
 
-// faultsOfStandbys are drawn as well in runs with --database-lag.
+// faultsOfStandbys are additional faults for runs with --database-lag.
 var faultsOfStandbys = []fault{{oftenFailover, 40, func(w *world) { w.failOver(w.anyRegion()) }}}
 
 // standby is an asynchronous standby of a region's database. Log positions are virtual times.
@@ -42,7 +42,7 @@ func (d *database) catchUp() { d.standby.floor = d.world.now + 2*lateCommitWindo
 // primary is a server that has a standby.
 type primary struct{ server }
 
-// Incarnation identifies the server that last answered this process.
+// Incarnation identifies the server that last responded to this process.
 func (p primary) Incarnation() int64 { return p.connected }
 
 // Replication reports the standby's position, if the primary lists it.
@@ -131,7 +131,7 @@ func (w *world) rollingRestart(r *region) bool {
 	return true
 }
 
-// retained returns what a failover took from the databases and the nodes have yet to save again.
+// retained returns the events of a cart that databases lost in failovers and that the nodes have yet to save again.
 func (c *checker) retained(s *trackedCart) (e extent) {
 	for _, d := range c.lostCommits {
 		if d.retained && d.subject == s {

@@ -8,24 +8,25 @@ import (
 	"cartd/crdt"
 )
 
-// readableIn is how soon after a death the others show what was acknowledged before.
+// readableWithin is how soon after a crash the survivors must serve the writes that were acknowledged before it.
 const readableWithin = 2 * time.Second
 
-// promised is what was acknowledged of a cart at some time.
+// ackedWrites is a snapshot of a cart's acknowledged writes.
 type ackedWrites struct {
 	subject *trackedCart
 	acked   crdt.VV
 }
 
-// survivors returns the others of its region that know by now what of their files is safe.
+// survivors returns the other processes in n's region that have been in sync long enough to know which contents of
+// their local stores are safe.
 func (n *node) survivors() []*node {
 	return slices.DeleteFunc(n.region().live(), func(other *node) bool {
 		return other == n || other.leaving || !other.isSettled() || other.inSync == 0 || n.world.now-other.inSync < 300*time.Millisecond
 	})
 }
 
-// survive checks, after a death, that every owner that is left and has what was acknowledged shows it, without a write. Who
-// is cut off meanwhile, or cannot load, owes nothing.
+// survive checks, after a crash, that each surviving owner serves the acknowledged writes that it holds, without
+// needing a new write. It stops checking if the network is impaired or a survivor cannot load carts.
 func (w *world) survive(left []*node) {
 	died := w.now
 	var all []ackedWrites
@@ -48,13 +49,13 @@ func (w *world) survive(left []*node) {
 	}
 }
 
-// reads reports whether the process can load carts, and could since a time.
+// reads reports whether the process can load carts, and its store has been healthy from at least a second before since.
 func (n *node) reads(since time.Duration) bool {
 	d := n.store.database
 	return !n.dead && !n.closed && !d.down && !d.hung && d.changed < since-time.Second
 }
 
-// wantShown checks that a process shows what was acknowledged of a cart, if it has that.
+// wantShown checks that a read at n returns the acknowledged writes in p, provided that n owns the cart and holds them.
 func (w *world) wantShown(n *node, p ackedWrites) {
 	s := p.subject
 	acked, err := s.model.eventsOf(nil, p.acked)

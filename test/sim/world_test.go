@@ -19,68 +19,68 @@ import (
 	"cartd/crdt"
 )
 
-// world is one run.
+// world is the complete state of one simulation run.
 type world struct {
 	scheduler
 	t     *testing.T
 	seed  uint64
 	plan  plan
-	often string // the fault that is wanted often; or none
+	often string // value of FAULT: the fault to inject often, or ""
 
 	network   network
 	regions   []*region
-	machines  []*machine // of all regions
-	processes []*node    // all there ever were
+	machines  []*machine // machines of all regions
+	processes []*node    // all processes ever started, including dead ones
 	born      int
 	carts     []*trackedCart
-	customers []*customer // who shop in the place of sessions
+	customers []*customer // if not nil, customers shop instead of sessions
 	check     checker
 
 	shopping         bool
-	closing          chan struct{} // closed when shopping is over
-	healing          chan struct{} // closed when all faults are to end
-	ending           chan struct{} // closed when nobody is to follow a cart any more
-	faults           int           // going on
-	partitioned      bool          // machines are cut off from each other
-	severed          bool          // regions are
-	clocksWrong      bool          // clocks are wrong
-	quiet            bool          // nothing happens for long
-	impairedAt       time.Duration // when regions may not have got what they wanted of each other, last
-	ownershipChanges int           // counts what the Services are told to own
-	exposed          []*node       // the dead, while what they held is not yet held elsewhere
+	closing          chan struct{} // closed when shopping ends
+	healing          chan struct{} // closed when all faults must end
+	ending           chan struct{} // closed when the followers must stop
+	faults           int           // number of active faults
+	partitioned      bool          // a fault that partitions machines is active, or restartAll is excluding one
+	severed          bool          // a fault that partitions regions is active
+	clocksWrong      bool          // a clock fault is active
+	quiet            bool          // a long idle period is being simulated; see pace
+	impairedAt       time.Duration // when a fault last impaired the network or a database
+	ownershipChanges int           // number of calls to Keep that changed a node's owned slots
+	exposed          []*node       // crashed processes whose loss still reduces fault tolerance
 	over             bool
 
 	count   counts
 	log     log
 	failure string
-	drawn   uint64        // ids that were drawn anew
-	slowest time.Duration // for the replicas to become equal
+	drawn   uint64        // number of seeds that freshID has tried
+	slowest time.Duration // longest time that the replicas took to converge
 }
 
-// plan is what a seed decides before the run.
+// plan holds the parameters that a seed determines before the run starts. The trace prints it with its field names.
 type plan struct {
-	replicas     int // owners of a cart
+	replicas     int // owners per cart
 	tolerate     int
-	shared       bool // one database for all machines of a region, or else a file for each
+	shared       bool // each region has a shared database; otherwise each machine has a local store
 	memory       int64
 	outbox       int
-	suspicion    time.Duration // before a process that cannot be reached is taken for dead
-	farSuspicion time.Duration // likewise in the pool of all regions
+	suspicion    time.Duration // how long a process may be unreachable before it is declared dead
+	farSuspicion time.Duration // the same timeout in the WAN pool
 	sessions     int
 	pause        time.Duration
-	trouble      time.Duration // how long there are faults
-	calm         time.Duration // between two faults, at most
-	erasures     int           // of 1000 requests
+	trouble      time.Duration // duration of the phase with faults
+	calm         time.Duration // longest pause between the starts of two faults
+	erasures     int           // erasures per 1000 requests
 	loseAnswers  float64
-	clocks       bool // are wrong now and then
-	large        bool // carts are: of tens of kilobytes
-	contextSize  int  // so small, in half of the runs, that carts are old after a few residences
+	clocks       bool // clock faults are enabled
+	large        bool // carts grow to tens of kilobytes
+	contextSize  int  // context size limit; in half of the runs, so small that a few loads of a cart require checkpoints
 
 	lag      time.Duration // --database-lag; 0 if the databases have no standbys
 	confirms bool          // writes ask for regions=2 or regions=all
 }
 
-// newWorld draws a plan.
+// newWorld draws the plan, regions and machines for a seed. If out is not nil, it receives the whole trace.
 func newWorld(t *testing.T, seed uint64, out io.Writer) *world {
 	cryptotest.SetGlobalRandom(t, seed)
 	w := &world{t: t, seed: seed, often: os.Getenv("FAULT"), closing: make(chan struct{}), healing: make(chan struct{}), ending: make(chan struct{}), count: counts{}}
@@ -158,7 +158,7 @@ func newWorld(t *testing.T, seed uint64, out io.Writer) *world {
 	return w
 }
 
-// drawRegion draws one region alone.
+// drawRegion draws the size of a single region.
 func (w *world) drawRegion() {
 	nodes := 3
 	if w.rand.IntN(3) == 0 {
@@ -168,7 +168,7 @@ func (w *world) drawRegion() {
 	if w.rand.IntN(3) == 0 || w.often == oftenResize {
 		maxSize += 1 + w.rand.IntN(maxNodes-nodes)
 	}
-	if !w.plan.shared && w.rand.IntN(3) == 0 { // as cartd demo has it
+	if !w.plan.shared && w.rand.IntN(3) == 0 { // two nodes with local stores, as in cartd demo
 		nodes, maxSize = 2, 2+maxSize-nodes
 	}
 	if nodes == 5 && w.rand.IntN(2) == 0 {
@@ -177,14 +177,14 @@ func (w *world) drawRegion() {
 	w.addRegion(nodes, maxSize)
 }
 
-// drawRegions draws several regions.
+// drawRegions draws n regions and the network between them.
 func (w *world) drawRegions(n int) {
 	w.network.far = time.Duration(20+w.rand.IntN(21)) * time.Millisecond
 	if w.rand.IntN(3) == 0 {
 		w.network.rate = 50_000 + w.rand.IntN(200_000)
 	}
 	w.plan.shared = true
-	if w.plan.outbox > 0 { // so much as a comparison takes, which crosses as one piece
+	if w.plan.outbox > 0 { // leave space for a repair message, which is relayed as a single item
 		w.plan.outbox += 50_000
 	}
 	for range n {
@@ -199,11 +199,11 @@ func (w *world) drawRegions(n int) {
 	case 0:
 		w.plan.tolerate = 2
 	case 1, 2:
-		w.plan.replicas = 2 // so that bridges own little
+		w.plan.replicas = 2 // fewer owners, so that bridges often relay carts that they do not own
 	}
 }
 
-// run runs it, and returns why it failed.
+// run runs the simulation and returns the first failure, or "".
 func (w *world) run() string {
 	w.probe()
 	w.checkPeriodically()
@@ -224,13 +224,14 @@ func (w *world) run() string {
 	if w.panicked != "" {
 		w.failure = w.panicked
 		w.release()
-		return w.failure // locks may be held
+		return w.failure // skip the cleanup, because the panicking activity may hold locks
 	}
 	w.end()
 	return w.failure
 }
 
-// direct is the way of a run.
+// direct is the script of a TestSimulation run: it boots the nodes, injects faults under load, heals them and checks
+// convergence.
 func (w *world) direct() {
 	for _, r := range w.regions {
 		for _, m := range r.machines[:r.nodes] {
@@ -276,7 +277,7 @@ func (w *world) direct() {
 	w.closeAll()
 }
 
-// openShop starts the sessions.
+// openShop starts the sessions, and returns a channel for each that is closed when it ends.
 func (w *world) openShop() (shoppers []chan struct{}) {
 	for i := range w.plan.sessions {
 		s := &session{
@@ -287,7 +288,7 @@ func (w *world) openShop() (shoppers []chan struct{}) {
 		shoppers = append(shoppers, done)
 		w.start(nil, s.name, func() {
 			defer close(done)
-			if i > 2 || i > 0 && w.rand.IntN(2) == 0 { // shares a cart
+			if i > 2 || i > 0 && w.rand.IntN(2) == 0 { // use another session's cart
 				for len(w.carts) == 0 && w.shopping {
 					w.sleep(50*time.Millisecond, w.closing)
 				}
@@ -301,26 +302,25 @@ func (w *world) openShop() (shoppers []chan struct{}) {
 	return shoppers
 }
 
-// How long healing may take.
+// Time limits for recovery after the faults have ended.
 const (
-	rejoinTimeout    = 22 * time.Second // a period of the rejoin loop and a dial
-	placementQuiet   = time.Second      // nothing has changed in who owns what
-	placementTimeout = 45 * time.Second // who joins is active, and who was lost owns nothing any more
-	convergeTimeout  = 5 * time.Second  // all replicas are equal after the last link is up, and it is clear who owns them
-	lowMemoryExtra   = 10 * time.Second // where memory is short: what was refused waits for the database to have the rest
-	saveTimeout      = 12 * time.Second // and the database has all: as long as the third owner waits
-	releaseTimeout   = 25 * time.Second // and nobody keeps what is not its own: as long as who is no owner waits to save it
-	rescanTimeout    = time.Minute      // a node looks for what the database has no more
-	clockSyncTime    = 2 * time.Second  // nodes tell each other what their clocks say
-	staleLinkTime    = 4 * time.Second  // a link that has lost a frame is taken for dead
+	rejoinTimeout    = 22 * time.Second // for all links to come up: one period of the rejoin loop plus a dial
+	placementQuiet   = time.Second      // how long ownership must be unchanged before it is checked
+	placementTimeout = 45 * time.Second // for joining nodes to become active and lost sites to give up their slots
+	convergeTimeout  = 5 * time.Second  // for replicas to converge, once links are up and placement has settled
+	lowMemoryExtra   = 10 * time.Second // added if memory is short: rejected changes wait until others are saved
+	saveTimeout      = 12 * time.Second // for the database to have everything: as long as the third owner waits to save
+	releaseTimeout   = 25 * time.Second // for non-owners to release their data: as long as they wait to save it
+	rescanTimeout    = time.Minute      // for a node to notice commits that the database has lost
+	clockSyncTime    = 2 * time.Second  // for nodes to exchange their clock readings
+	staleLinkTime    = 4 * time.Second  // for a link that lost a frame to be closed as stale
 
-	// crossIn is how much longer it takes where there are several regions: a change whose author died before it sent it
-	// there is found when they are compared without a reason, and that gets lost where a bridge does not know the way
-	// back yet.
+	// multiRegionExtra is added if there are several regions. A change whose author died before sending it to other
+	// regions is found only by routine repair. That session can time out once if a bridge has no return route yet.
 	multiRegionExtra = 10*time.Second + 3*time.Second
 )
 
-// healIn is how long the replicas may differ.
+// convergeTimeout returns how long the replicas may take to converge in this run.
 func (w *world) convergeTimeout() time.Duration {
 	d := convergeTimeout
 	if w.plan.memory < 1<<20 {
@@ -329,7 +329,7 @@ func (w *world) convergeTimeout() time.Duration {
 	return d + w.multiRegionExtra()
 }
 
-// crossIn is how much longer it takes where there are several regions.
+// multiRegionExtra returns the extra convergence time for a run with several regions, or 0.
 func (w *world) multiRegionExtra() time.Duration {
 	if len(w.regions) > 1 {
 		return multiRegionExtra
@@ -337,9 +337,10 @@ func (w *world) multiRegionExtra() time.Duration {
 	return 0
 }
 
-// converge waits until the replicas are equal.
+// converge waits for the links, placement, replicas and databases to converge, and fails the run if any step takes too
+// long.
 func (w *world) converge() {
-	if !w.plan.shared { // no database takes what such a link does not bring
+	if !w.plan.shared { // without a shared database, a link that lost a frame must be replaced before replicas can converge
 		w.sleep(staleLinkTime, nil)
 	}
 	if !w.until(rejoinTimeout, w.linked) {
@@ -366,7 +367,7 @@ func (w *world) converge() {
 		w.fail("placement", "%s", reason)
 		return
 	}
-	if w.rand.IntN(4) == 0 { // when nobody writes, which would save the cart again
+	if w.rand.IntN(4) == 0 { // roll back while there are no writes, which would save the carts again anyway
 		w.until(releaseTimeout, func() bool { return w.check.leftOver() == "" })
 		w.goBack()
 	}
@@ -374,8 +375,8 @@ func (w *world) converge() {
 		w.fail("came-back", "%d carts were not saved again after a database rollback or failover", len(w.check.lostCommits))
 		return
 	}
-	// What a node that is gone for good has told the database alone, the others find when they look there. Where
-	// another one takes its place, that one looks at once.
+	// If a node left permanently, changes that it saved only to the database are found by the others' periodic
+	// comparison with the database, so allow more time for them. A replacement process would read them immediately.
 	gone := w.count["leaves"]+w.count["machines lost"] > 0
 	began := w.now
 	if !w.until(w.convergeTimeout(), func() bool { reason = w.check.differences(!gone); return reason == "" }) {
@@ -395,7 +396,7 @@ func (w *world) converge() {
 	w.awaitRelease()
 }
 
-// letGo waits until nobody keeps anything of a cart that is not its own.
+// awaitRelease waits until no node has data in slots that it does not own, and fails the run on a timeout.
 func (w *world) awaitRelease() {
 	began, reason := w.now, ""
 	if !w.until(releaseTimeout, func() bool { reason = w.check.leftOver(); return reason == "" }) {
@@ -405,7 +406,8 @@ func (w *world) awaitRelease() {
 	w.trace("nobody keeps what is not its own after %v", w.now-began)
 }
 
-// lookAtAll has every node take a write and show every cart.
+// probeAllNodes writes to every cart at every node, waits for convergence, and then reads and checks every cart at
+// every node.
 func (w *world) probeAllNodes() {
 	for _, s := range w.check.subjects {
 		for _, n := range w.live() {
@@ -417,7 +419,7 @@ func (w *world) probeAllNodes() {
 			}
 			q := &request{session: "probe", subject: s, kind: toWrite, steps: []command{{add, "A", 1}}}
 			a := &response{}
-			w.until(saveTimeout, func() bool { // where memory is short, it waits for the database
+			w.until(saveTimeout, func() bool { // if memory is short, retry until carts have been saved and can be evicted
 				w.serveDirectly(n, q, a)
 				return reasonOf(a.err) != cart.ServiceOverCapacity
 			})
@@ -439,7 +441,7 @@ func (w *world) probeAllNodes() {
 			}
 			q := &request{session: "probe", subject: s}
 			a := &response{}
-			w.until(saveTimeout, func() bool { // what it has just loaded may be older than what it holds beside
+			w.until(saveTimeout, func() bool { // a newly loaded state may be older than the fragments that the node holds
 				w.serveDirectly(n, q, a)
 				return a.err == nil && (a.state.Erased || a.state.VV.Descends(s.shown)) || reasonOf(a.err) == cart.NotFound
 			})
@@ -456,7 +458,7 @@ func (w *world) probeAllNodes() {
 	}
 }
 
-// nowhere reports whether nobody has anything of a cart, which its creation may come to.
+// nowhere reports whether no database or live process has any event of a cart, which can happen if its creation failed.
 func (w *world) nowhere(s *trackedCart) bool {
 	for _, r := range w.regions {
 		if stored, _ := r.database.holds(s); stored.events.len() > 0 {
@@ -471,7 +473,7 @@ func (w *world) nowhere(s *trackedCart) bool {
 	return true
 }
 
-// atOnce has a node answer a request, without a network between it and the client.
+// serveDirectly makes n serve a request, without a simulated network between the client and n.
 func (w *world) serveDirectly(n *node, q *request, a *response) {
 	done := make(chan struct{})
 	w.start(n, n.name()+" probe", func() {
@@ -481,18 +483,18 @@ func (w *world) serveDirectly(n *node, q *request, a *response) {
 	w.wait(done, nil, nil)
 }
 
-// closeAll closes all nodes.
+// closeAll stops all live nodes.
 func (w *world) closeAll() {
 	for _, n := range w.live() {
 		n.exit()
 	}
 }
 
-// end closes what a failure left open, and checks that nobody is left waiting.
+// end stops everything that is still running, as after a failure, and checks that no activity remains blocked.
 func (w *world) end() {
 	defer w.release()
 	failure := w.failure
-	w.failure = "" // what else fails tells only of a run that has not
+	w.failure = "" // the original failure takes precedence over any during cleanup
 	w.shopping = false
 	for _, c := range []chan struct{}{w.closing, w.healing, w.ending} {
 		if !isClosed(c) {
@@ -525,7 +527,7 @@ func (w *world) anyReady() bool {
 	return false
 }
 
-// lookOften looks at all memories, again and again.
+// checkPeriodically schedules a recurring check of all nodes' memory.
 func (w *world) checkPeriodically() {
 	w.after(w.pace(100*time.Millisecond), func() {
 		if w.impaired() {
@@ -537,8 +539,8 @@ func (w *world) checkPeriodically() {
 	})
 }
 
-// freshID makes sure that the id that is drawn next begins like that of no other cart: what order the
-// carts of a shard are looked at in is for the Go runtime to decide.
+// freshID reseeds the global random source so that the next cart id falls in an unused shard. Go's map order makes
+// iteration over a shard's carts nondeterministic, so each cart needs its own shard.
 func (w *world) freshID() {
 	for {
 		w.drawn++
@@ -553,12 +555,12 @@ func (w *world) freshID() {
 	}
 }
 
-// hasShard reports whether a cart begins with a byte: whether it is in that shard.
+// hasShard reports whether any cart is in the shard with the given first id byte.
 func (w *world) hasShard(first byte) bool {
 	return slices.ContainsFunc(w.check.subjects, func(s *trackedCart) bool { return s.id[0] == first })
 }
 
-// fail ends the run.
+// fail records a violation that the named checker found, which ends the run. Only the first one is kept.
 func (w *world) fail(checker, format string, args ...any) {
 	if w.failure == "" {
 		w.failure = checker + ": " + fmt.Sprintf(format, args...)
@@ -568,9 +570,9 @@ func (w *world) fail(checker, format string, args ...any) {
 
 func (w *world) failed() bool { return w.failure != "" }
 
-// log keeps the last lines of a trace, and a hash of all.
+// log keeps the last keptLines lines of a trace, and a hash of all its lines.
 type log struct {
-	out   io.Writer // gets all lines, if not nil
+	out   io.Writer // if not nil, receives every line
 	lines []string
 	next  int
 	hash  xxhash.Digest
@@ -595,12 +597,12 @@ func (l *log) String() string {
 	return strings.Join(append(append([]string(nil), l.lines[l.next:]...), l.lines[:l.next]...), "\n")
 }
 
-// trace notes an event.
+// trace adds a line to the trace, prefixed with the virtual time in ms.
 func (w *world) trace(format string, args ...any) {
 	w.log.add(fmt.Sprintf("%10.4f ", w.now.Seconds()*1000) + fmt.Sprintf(format, args...))
 }
 
-// label names a cart.
+// label returns a cart's short name for traces, or its id if it has none.
 func (w *world) label(id cart.ID) string {
 	if s := w.check.byID[id]; s != nil {
 		return s.label
@@ -608,7 +610,7 @@ func (w *world) label(id cart.ID) string {
 	return id.String()
 }
 
-// vector writes a version vector in short.
+// vector formats a state's version vector compactly for traces.
 func (w *world) vector(s *crdt.State) string {
 	switch {
 	case s == nil:
