@@ -12,18 +12,6 @@ import (
 	"cartd/cart"
 )
 
-// What this file has tells a database that was emptied from one that is new: its landmarks are gone. Who finds that leaves a
-// note there for those who never knew them, and who accepts the database replaces it by one for those who still do.
-//
-// The note is Landmarks as JSON, in a row of fragments with an id that no cart has. That takes no right and no schema beyond
-// those of commits, and earlier releases neither read nor purge it.
-
-const (
-	putNote = `INSERT INTO fragments (id, checksum, delta) VALUES ('', 0, $1)
-		ON CONFLICT (id, checksum) DO UPDATE SET delta = excluded.delta`
-	swapNote = putNote + " WHERE fragments.delta = $2"
-)
-
 // Landmarks returns those that were seen last, which must not be changed. It asks nobody.
 func (s *Store) Landmarks() *Landmarks { return s.landmarks.Load() }
 
@@ -39,7 +27,7 @@ func (s *Store) Inspect(ctx context.Context) error {
 		if is.Emptied.IsZero() { // the rows are back
 			note = acceptance()
 		}
-		err = s.writeNote(ctx, swapNote, note, v.note)
+		err = s.writeEmptiedNote(ctx, note, replaceIfExpected, v.note)
 	}
 	if err != nil {
 		return fmt.Errorf("postgres: inspect: %w", err)
@@ -75,7 +63,7 @@ func (s *Store) RuleOut(ctx context.Context, id cart.ID) error {
 func (s *Store) Accept(ctx context.Context) (emptied bool, err error) {
 	v, err := s.survey(ctx, s.Landmarks(), nil)
 	if err == nil {
-		err = s.writeNote(ctx, putNote, acceptance())
+		err = s.writeEmptiedNote(ctx, acceptance(), replaceAlways)
 	}
 	if err != nil {
 		return false, fmt.Errorf("postgres: accept: %w", err)
@@ -154,13 +142,13 @@ func (v *survey) noted() (note Landmarks) {
 	return note
 }
 
-func (s *Store) writeNote(ctx context.Context, statement string, note *Landmarks, more ...any) error {
+// writeEmptiedNote stores a fingerprint, as JSON, in the emptied note. A node that finds the database emptied writes the old
+// fingerprint there, for nodes that never saw it. Accepting the database replaces that with an acceptance, for nodes that still
+// hold the old fingerprint.
+func (s *Store) writeEmptiedNote(ctx context.Context, note *Landmarks, condition noteCondition, args ...any) error {
 	encoded, err := json.Marshal(note)
 	if err != nil {
 		return err
 	}
-	return s.repeatable(ctx, s.writers, func(ctx context.Context) error {
-		_, err := s.writers.Exec(ctx, statement, append([]any{encoded}, more...)...)
-		return err
-	})
+	return s.writeNote(ctx, emptiedNote, encoded, condition, args...)
 }

@@ -1,0 +1,105 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"cartd/cart"
+)
+
+// noteKey identifies a note: a small value that all nodes of a database share. A note is a row of the fragments table with an
+// empty id, which no cart has, and with the key in the checksum column. It therefore needs no migration and no privileges
+// beyond those for commits, and earlier releases neither read nor purge it.
+type noteKey int
+
+// These keys are stored, so they must never change.
+const (
+	emptiedNote     noteKey = 0 // read by selectSurvey, in the same snapshot as the cart rows
+	regionsNote     noteKey = 1
+	ledgerNote      noteKey = 2
+	purgeTimersNote noteKey = 10
+)
+
+// noteCondition is the SQL condition under which writeNote replaces an existing note.
+type noteCondition string
+
+const (
+	replaceAlways      noteCondition = ""
+	replaceIfDifferent noteCondition = " WHERE fragments.delta <> excluded.delta"
+	replaceIfExpected  noteCondition = " WHERE fragments.delta = $2" // compare-and-set; takes the expected value as an argument
+)
+
+// readNote returns the note with the given key, or nil if there is none.
+func (s *Store) readNote(ctx context.Context, key noteKey) (note []byte, err error) {
+	statement := fmt.Sprintf("SELECT delta FROM fragments WHERE id = '' AND checksum = %d", key)
+	err = s.repeatable(ctx, s.readers, func(ctx context.Context) error {
+		if err := s.readers.QueryRow(ctx, statement).Scan(&note); !errors.Is(err, pgx.ErrNoRows) {
+			return err
+		}
+		return nil
+	})
+	return note, err
+}
+
+// writeNote inserts a note, or replaces the existing one if condition holds. args are the condition's arguments.
+func (s *Store) writeNote(ctx context.Context, key noteKey, note []byte, condition noteCondition, args ...any) error {
+	statement := fmt.Sprintf(`INSERT INTO fragments (id, checksum, delta) VALUES ('', %d, $1)
+		ON CONFLICT (id, checksum) DO UPDATE SET delta = excluded.delta%s`, key, condition)
+	return s.repeatable(ctx, s.writers, func(ctx context.Context) error {
+		_, err := s.writers.Exec(ctx, statement, append([]any{note}, args...)...)
+		return err
+	})
+}
+
+// RegionsNote returns the note that any node last passed to [Store.PutRegionsNote], or nil.
+func (s *Store) RegionsNote(ctx context.Context) (note []byte, err error) {
+	if note, err = s.readNote(ctx, regionsNote); err != nil {
+		return nil, fmt.Errorf("postgres: read the note on other regions: %w", err)
+	}
+	return note, nil
+}
+
+// PutRegionsNote saves the last known state of remote regions, so that it survives a restart of all nodes.
+func (s *Store) PutRegionsNote(ctx context.Context, note []byte) error {
+	if err := s.writeNote(ctx, regionsNote, note, replaceIfDifferent); err != nil {
+		return fmt.Errorf("postgres: write the note on other regions: %w", err)
+	}
+	return nil
+}
+
+// LedgerNote returns the note that any node last passed to [Store.PutLedgerNote], or nil.
+func (s *Store) LedgerNote(ctx context.Context) (note []byte, err error) {
+	if note, err = s.readNote(ctx, ledgerNote); err != nil {
+		return nil, fmt.Errorf("postgres: read the ledger note: %w", err)
+	}
+	return note, nil
+}
+
+// PutLedgerNote records which ledger the nodes of this database use.
+func (s *Store) PutLedgerNote(ctx context.Context, note []byte) error {
+	if err := s.writeNote(ctx, ledgerNote, note, replaceIfDifferent); err != nil {
+		return fmt.Errorf("postgres: write the ledger note: %w", err)
+	}
+	return nil
+}
+
+var _ cart.PurgeTimerStore = (*Store)(nil)
+
+// PurgeTimers implements [cart.PurgeTimerStore].
+func (s *Store) PurgeTimers(ctx context.Context) (timers []byte, err error) {
+	if timers, err = s.readNote(ctx, purgeTimersNote); err != nil {
+		return nil, fmt.Errorf("postgres: read the purge timers: %w", err)
+	}
+	return timers, nil
+}
+
+// PutPurgeTimers implements [cart.PurgeTimerStore].
+func (s *Store) PutPurgeTimers(ctx context.Context, timers []byte) error {
+	if err := s.writeNote(ctx, purgeTimersNote, timers, replaceAlways); err != nil {
+		return fmt.Errorf("postgres: save the purge timers: %w", err)
+	}
+	return nil
+}
