@@ -17,44 +17,44 @@ import (
 )
 
 // prompt is a Replicator whose peers hold everything at once.
-type prompt struct{}
+type instantReplicator struct{}
 
-func (prompt) Replicate(_ [16]byte, _ []byte, held func(uint64)) { go held(1) }
-func (prompt) Spread([16]byte, []byte, func(uint64))             {}
-func (prompt) ClockSkew() (time.Duration, bool)                  { return 0, false }
-func (prompt) Mark([16]byte, []byte)                             {}
-func (prompt) Cross([16]byte, []byte, bool, func(uint64))        {}
-func (prompt) Abroad() int                                       { return 0 }
-func (prompt) Peers() int                                        { return 2 }
-func (prompt) HandedOver() bool                                  { return false }
-func (prompt) Alive(uint64) bool                                 { return true }
-func (prompt) Home() int                                         { return -1 }
-func (prompt) Rank([16]byte) int                                 { return 0 }
-func (prompt) Synced() bool                                      { return true }
-func (prompt) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool)) {
+func (instantReplicator) Replicate(_ [16]byte, _ []byte, held func(uint64)) { go held(1) }
+func (instantReplicator) Spread([16]byte, []byte, func(uint64))             {}
+func (instantReplicator) ClockSkew() (time.Duration, bool)                  { return 0, false }
+func (instantReplicator) Mark([16]byte, []byte)                             {}
+func (instantReplicator) Cross([16]byte, []byte, bool, func(uint64))        {}
+func (instantReplicator) Abroad() int                                       { return 0 }
+func (instantReplicator) Peers() int                                        { return 2 }
+func (instantReplicator) HandedOver() bool                                  { return false }
+func (instantReplicator) Alive(uint64) bool                                 { return true }
+func (instantReplicator) Home() int                                         { return -1 }
+func (instantReplicator) Rank([16]byte) int                                 { return 0 }
+func (instantReplicator) Synced() bool                                      { return true }
+func (instantReplicator) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool)) {
 	go answer(nil, true)
 }
 
 // fading is a Store whose database is away for a while.
-type fading struct {
+type flakyStore struct {
 	*Store
-	away atomic.Bool
+	down atomic.Bool
 }
 
-func (f *fading) Commit(ctx context.Context, changes []cart.Change) error {
-	if f.away.Load() {
+func (f *flakyStore) Commit(ctx context.Context, changes []cart.Change) error {
+	if f.down.Load() {
 		return cart.ErrNoRoom
 	}
 	return f.Store.Commit(ctx, changes)
 }
 
 // weigher notes how many snapshots are written, and how large they are.
-type weigher struct {
+type upsertTracer struct {
 	mu                  sync.Mutex
 	statements, largest int // the latter in bytes
 }
 
-func (w *weigher) TraceQueryStart(ctx context.Context, _ *pgx.Conn, q pgx.TraceQueryStartData) context.Context {
+func (w *upsertTracer) TraceQueryStart(ctx context.Context, _ *pgx.Conn, q pgx.TraceQueryStartData) context.Context {
 	if q.SQL != upsert {
 		return ctx
 	}
@@ -69,7 +69,7 @@ func (w *weigher) TraceQueryStart(ctx context.Context, _ *pgx.Conn, q pgx.TraceQ
 	return ctx
 }
 
-func (w *weigher) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
+func (w *upsertTracer) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
 
 // TestBacklogOfLargeCarts: many large carts that wait after an outage are saved by statements that the server carries out
 // in time.
@@ -77,10 +77,10 @@ func TestBacklogOfLargeCarts(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	const carts, lines = 600, 200
-	var w weigher
-	store := &fading{Store: open(t, pgtest.New(t), Options{Tracer: &w})}
-	store.away.Store(true)
-	s := cart.New(cart.Options{Store: store, Shared: true, Replicator: prompt{}, Memory: 4 << 30})
+	var w upsertTracer
+	store := &flakyStore{Store: open(t, pgtest.New(t), Options{Tracer: &w})}
+	store.down.Store(true)
+	s := cart.New(cart.Options{Store: store, Shared: true, Replicator: instantReplicator{}, Memory: 4 << 30})
 	title, image := strings.Repeat("x", 500), "https://shop.example/"+strings.Repeat("y", 450)
 	var steps []cart.Step
 	for i := range lines {
@@ -96,14 +96,14 @@ func TestBacklogOfLargeCarts(t *testing.T) {
 	if n := s.Stats().Unsaved; n != carts {
 		t.Fatalf("%d carts wait, not %d", n, carts)
 	}
-	store.away.Store(false)
+	store.down.Store(false)
 	began := time.Now()
 	for again := time.Tick(10 * time.Millisecond); s.Stats().Unsaved > 0; {
 		<-again
 	}
 	t.Logf("all is saved after %v, by %d statements of at most %d bytes", time.Since(began).Round(time.Millisecond), w.statements, w.largest)
-	z := store.Store.Stats()
-	if z.Refused == 0 && w.statements > 2*carts*lines*1000/bytesPerStatement {
+	stats := store.Store.Stats()
+	if stats.Refused == 0 && w.statements > 2*carts*lines*1000/bytesPerStatement {
 		t.Errorf("%d statements", w.statements)
 	}
 	if w.largest > bytesPerStatement*5/4 {

@@ -25,7 +25,7 @@ import (
 
 // processor returns the processor time that this process has used, in user and kernel mode. The
 // server's is not in it.
-func processor(tb testing.TB) time.Duration {
+func cpuTime(tb testing.TB) time.Duration {
 	var r syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &r); err != nil {
 		tb.Fatal(err)
@@ -35,7 +35,7 @@ func processor(tb testing.TB) time.Duration {
 
 // serverProcessor returns the processor time that the server's processes have used, in user and
 // kernel mode, where it is on this machine and there is a /proc.
-func serverProcessor(tb testing.TB, s *Store) (used time.Duration, known bool) {
+func serverCPUTime(tb testing.TB, s *Store) (used time.Duration, known bool) {
 	rows, err := s.readers.Query(background, "SELECT pid FROM pg_stat_activity")
 	if err != nil {
 		tb.Fatal(err)
@@ -87,8 +87,8 @@ func BenchmarkCommit(b *testing.B) {
 	s := open(b, pgtest.New(b), Options{})
 	all := baskets(b, s, 10000)
 	for _, size := range []int{1, 8, 64} {
-		for _, who := range []string{"author", "stranger"} {
-			b.Run(fmt.Sprint(size, "/", who), func(b *testing.B) {
+		for _, mode := range []string{"author", "stranger"} {
+			b.Run(fmt.Sprint(size, "/", mode), func(b *testing.B) {
 				batches := make([][]cart.Change, b.N) // made before, in order not to measure the cart
 				for i := range batches {
 					for k := range size {
@@ -98,16 +98,16 @@ func BenchmarkCommit(b *testing.B) {
 				}
 				took := make([]time.Duration, 0, b.N)
 				b.ResetTimer()
-				begin := processor(b)
+				begin := cpuTime(b)
 				for _, changes := range batches {
-					if who == "stranger" {
-						s.known = memory{}
+					if mode == "stranger" {
+						s.cache = rowCache{}
 					}
 					start := time.Now()
 					commit(b, s, changes...)
 					took = append(took, time.Since(start))
 				}
-				used := processor(b) - begin
+				used := cpuTime(b) - begin
 				b.StopTimer()
 				slices.Sort(took)
 				b.ReportMetric(float64(used.Microseconds())/float64(b.N*size), "cpu-µs/add")
@@ -126,11 +126,11 @@ func BenchmarkFlush(b *testing.B) {
 	s := open(b, pgtest.New(b), Options{StatementTimeout: 10 * time.Second})
 	all := baskets(b, s, 20000)
 	for _, size := range []int{250, 1000, 4000} {
-		for _, who := range []string{"author", "stranger", "new"} {
-			b.Run(fmt.Sprint(size, "/", who), func(b *testing.B) {
+		for _, mode := range []string{"author", "stranger", "new"} {
+			b.Run(fmt.Sprint(size, "/", mode), func(b *testing.B) {
 				var used, took time.Duration
 				next := 0
-				server, known := serverProcessor(b, s)
+				server, known := serverCPUTime(b, s)
 				b.ResetTimer()
 				for range b.N {
 					b.StopTimer()
@@ -140,24 +140,24 @@ func BenchmarkFlush(b *testing.B) {
 						next++
 						changes[i] = o.add(b, "sku-00003")
 						changes[i].Delta = nil
-						if who == "new" {
+						if mode == "new" {
 							changes[i].ID, changes[i].New = cart.NewID(), true
 						}
 					}
-					if who == "stranger" {
-						s.known = memory{}
+					if mode == "stranger" {
+						s.cache = rowCache{}
 					}
 					b.StartTimer()
-					start, begin := time.Now(), processor(b)
+					start, begin := time.Now(), cpuTime(b)
 					commit(b, s, changes...)
-					took, used = took+time.Since(start), used+processor(b)-begin
+					took, used = took+time.Since(start), used+cpuTime(b)-begin
 				}
 				b.StopTimer()
 				rows := float64(b.N * size)
 				b.ReportMetric(rows/took.Seconds(), "rows/s")
 				b.ReportMetric(float64(used.Microseconds())/rows, "cpu-µs/row")
 				if known {
-					after, _ := serverProcessor(b, s)
+					after, _ := serverCPUTime(b, s)
 					b.ReportMetric(float64((after-server).Microseconds())/rows, "server-µs/row")
 				}
 			})
@@ -202,7 +202,7 @@ func BenchmarkSeeding(b *testing.B) {
 				}
 			}
 			for b.Loop() {
-				service := cart.New(cart.Options{Store: lasting{s}, Shared: true, Replicator: alone{}, Placed: true})
+				service := cart.New(cart.Options{Store: unclosableStore{s}, Shared: true, Replicator: noPeers{}, Placed: true})
 				service.Keep(own, [64]uint64{})
 				for again := time.Tick(100 * time.Microsecond); !service.Indexed(); {
 					<-again
@@ -216,14 +216,14 @@ func BenchmarkSeeding(b *testing.B) {
 }
 
 // lasting is a store that stays open when a Service on it is closed.
-type lasting struct{ *Store }
+type unclosableStore struct{ *Store }
 
-func (lasting) Close() error { return nil }
+func (unclosableStore) Close() error { return nil }
 
 // alone is a Replicator without peers.
-type alone struct{ cart.Replicator }
+type noPeers struct{ cart.Replicator }
 
-func (alone) Peers() int { return 0 }
+func (noPeers) Peers() int { return 0 }
 
 // BenchmarkPooler commits an add and loads the cart, by turns with a connection of its own and through PgBouncer.
 func BenchmarkPooler(b *testing.B) {
@@ -232,8 +232,8 @@ func BenchmarkPooler(b *testing.B) {
 	all := baskets(b, stores[0], 1000)
 	var commits, loads [2]time.Duration
 	for i := 0; b.Loop(); i++ {
-		for way, s := range stores {
-			o := all[(2*i+way)%len(all)]
+		for route, s := range stores {
+			o := all[(2*i+route)%len(all)]
 			change := o.add(b, "sku-00003")
 			start := time.Now()
 			commit(b, s, change)
@@ -241,8 +241,8 @@ func BenchmarkPooler(b *testing.B) {
 			if _, err := s.Load(b.Context(), o.id); err != nil {
 				b.Fatal(err)
 			}
-			commits[way] += committed.Sub(start)
-			loads[way] += time.Since(committed)
+			commits[route] += committed.Sub(start)
+			loads[route] += time.Since(committed)
 		}
 	}
 	b.ReportMetric(float64(commits[1])/float64(commits[0]), "commit-ratio")
@@ -285,7 +285,7 @@ func BenchmarkList(b *testing.B) {
 		}
 		commit(b, s, hourly...)
 	}
-	server, known := serverProcessor(b, s)
+	server, known := serverCPUTime(b, s)
 	var longest time.Duration
 	for i := 0; b.Loop(); i++ {
 		begin := time.Now()
@@ -297,7 +297,7 @@ func BenchmarkList(b *testing.B) {
 		}
 		longest = max(longest, time.Since(begin))
 	}
-	if after, _ := serverProcessor(b, s); known {
+	if after, _ := serverCPUTime(b, s); known {
 		b.ReportMetric((after-server).Seconds()*1000/float64(b.N), "server-ms/page")
 	}
 	b.ReportMetric(longest.Seconds()*1000, "max-ms")

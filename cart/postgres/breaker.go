@@ -14,8 +14,8 @@ import (
 
 // Pauses between two probes: the first one, and what doubling it ends at.
 const (
-	firstPause   = 100 * time.Millisecond
-	longestPause = 2 * time.Second
+	minProbeDelay = 100 * time.Millisecond
+	maxProbeDelay = 2 * time.Second
 )
 
 // breaker is open while the database cannot be reached. Then nobody waits to find that out again but
@@ -26,12 +26,12 @@ type breaker struct {
 
 	opened chan struct{} // of capacity 1, holds a value when run has to begin to probe
 
-	mu      sync.Mutex // guards the rest
-	cause   error      // why it is open, of the last probe; nil while it is closed
-	last    error      // the last cause that there was
-	turns   uint64     // how often it was opened or closed
-	outages int64      // how often it was opened
-	since   time.Time  // of the last turn
+	mu         sync.Mutex // guards the rest
+	cause      error      // why it is open, of the last probe; nil while it is closed
+	lastCause  error      // the last cause that there was
+	generation uint64     // how often it was opened or closed
+	outages    int64      // how often it was opened
+	since      time.Time  // of the last turn
 }
 
 func newBreaker(log *slog.Logger, probe func(context.Context) error) *breaker {
@@ -39,26 +39,26 @@ func newBreaker(log *slog.Logger, probe func(context.Context) error) *breaker {
 }
 
 // enter returns what to give open, or an error that wraps cart.ErrNoRoom while the breaker is open.
-func (b *breaker) enter() (turn uint64, err error) {
+func (b *breaker) enter() (generation uint64, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.cause != nil {
 		// Not wrapped: a timeout that was another's is none of the caller's.
 		return 0, fmt.Errorf("%w: the database cannot be reached: %s", cart.ErrNoRoom, b.cause.Error())
 	}
-	return b.turns, nil
+	return b.generation, nil
 }
 
 // open opens the breaker and reports whether it did. One who entered before the last turn comes too
 // late to know.
-func (b *breaker) open(turn uint64, cause error) bool {
+func (b *breaker) open(generation uint64, cause error) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.cause != nil || turn != b.turns {
+	if b.cause != nil || generation != b.generation {
 		return false
 	}
-	b.cause, b.last = cause, cause
-	b.turns++
+	b.cause, b.lastCause = cause, cause
+	b.generation++
 	b.outages++
 	b.since = time.Now()
 	b.opened <- struct{}{} // run took the one before, or else could not have closed the breaker
@@ -71,14 +71,14 @@ func (b *breaker) close() {
 	defer b.mu.Unlock()
 	b.log.Info("the database can be reached again", "after", time.Since(b.since).Round(time.Millisecond))
 	b.cause = nil
-	b.turns++
+	b.generation++
 	b.since = time.Now()
 }
 
-func (b *breaker) failed(cause error) {
+func (b *breaker) recordFailure(cause error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.cause, b.last = cause, cause
+	b.cause, b.lastCause = cause, cause
 }
 
 // reason returns why the breaker is open, or nil.
@@ -96,7 +96,7 @@ func (b *breaker) run(ctx context.Context) {
 			return
 		case <-b.opened:
 		}
-		for pause := firstPause; ; pause = min(2*pause, longestPause) {
+		for pause := minProbeDelay; ; pause = min(2*pause, maxProbeDelay) {
 			select {
 			case <-ctx.Done():
 				return
@@ -107,9 +107,9 @@ func (b *breaker) run(ctx context.Context) {
 				b.close()
 				break
 			}
-			b.failed(err)
+			b.recordFailure(err)
 			if errors.Is(err, errNoWrites) { // a failover is over soon
-				pause = min(pause, longestPause/4)
+				pause = min(pause, maxProbeDelay/4)
 			}
 		}
 	}

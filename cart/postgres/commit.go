@@ -28,7 +28,7 @@ const (
 		` + setSnapshot + ifUnchanged
 
 	// upsertLabelled is upsert for a table that has the columns for labels. For the hour see lacksLabel.
-	upsertLabelled = `INSERT INTO carts (id, revision, state, checksum, version, expires_at, expires_hour,
+	upsertLabeled = `INSERT INTO carts (id, revision, state, checksum, version, expires_at, expires_hour,
 			labelled_hour, kind, updated_at, hourly, filed_at)
 		SELECT id, revision, state, checksum, version, expires_at, expires_hour - 1,
 			coalesce(expires_hour - 1, 0), kind, updated_at, filed_at <> updated_at, filed_at
@@ -58,27 +58,27 @@ const lockRows = "SELECT id FROM carts WHERE id = ANY($1) ORDER BY id FOR UPDATE
 
 const (
 	attemptsPerCommit = 16      // against rows that change at the same time
-	maxKept           = 1 << 20 // bytes of the buffer that stays allocated between commits
+	maxBufferBytes    = 1 << 20 // bytes of the buffer that stays allocated between commits
 )
 
 // pending is what a batch has of one cart.
-type pending struct {
-	id     cart.ID
-	state  *crdt.State   // the join of what the authors knew, or nil where none told
-	deltas []*crdt.Delta // changes that came without a state
-	absent bool          // there is no row, as far as the authors knew
-	read   bool          // the row was changed by others: what is remembered of it is of no use
+type cartChanges struct {
+	id       cart.ID
+	state    *crdt.State   // the join of what the authors knew, or nil where none told
+	deltas   []*crdt.Delta // changes that came without a state
+	absent   bool          // there is no row, as far as the authors knew
+	mustRead bool          // the row was changed by others: what is remembered of it is of no use
 }
 
 // collect groups changes by cart, in the order of the ids: writers of the same rows then wait for
 // one another instead of both.
-func collect(changes []cart.Change) []*pending {
-	byID := make(map[cart.ID]*pending, len(changes))
-	all := make([]*pending, 0, len(changes))
+func groupByCart(changes []cart.Change) []*cartChanges {
+	byID := make(map[cart.ID]*cartChanges, len(changes))
+	all := make([]*cartChanges, 0, len(changes))
 	for _, c := range changes {
 		p := byID[c.ID]
 		if p == nil {
-			p = &pending{id: c.ID, absent: true}
+			p = &cartChanges{id: c.ID, absent: true}
 			byID[c.ID] = p
 			all = append(all, p)
 		}
@@ -92,7 +92,7 @@ func collect(changes []cart.Change) []*pending {
 			p.state = crdt.Join(p.state, c.State)
 		}
 	}
-	slices.SortFunc(all, func(a, b *pending) int { return bytes.Compare(a.id[:], b.id[:]) })
+	slices.SortFunc(all, func(a, b *cartChanges) int { return bytes.Compare(a.id[:], b.id[:]) })
 	return all
 }
 
@@ -107,20 +107,20 @@ func (s *Store) Commit(ctx context.Context, changes []cart.Change) error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
 	begin := time.Now()
-	found := sieve{refused: make(map[cart.ID]error)}
-	err := s.reach(ctx, func() error { return s.commitAll(ctx, collect(changes), &found) })
-	s.note(err, len(changes), time.Since(begin))
+	rejected := rejections{carts: make(map[cart.ID]error)}
+	err := s.withBreaker(ctx, func() error { return s.commitAll(ctx, groupByCart(changes), &rejected) })
+	s.recordCommit(err, len(changes), time.Since(begin))
 	switch {
 	case err != nil:
 		return fmt.Errorf("postgres: commit: %w", err)
-	case len(found.refused) > 0:
-		return fmt.Errorf("postgres: commit: %w", cart.RefusedError{Carts: found.refused})
+	case len(rejected.carts) > 0:
+		return fmt.Errorf("postgres: commit: %w", cart.RefusedError{Carts: rejected.carts})
 	}
 	return nil
 }
 
 // note counts a commit, and logs when a database that can be reached takes none and when it does again.
-func (s *Store) note(err error, changes int, took time.Duration) {
+func (s *Store) recordCommit(err error, changes int, took time.Duration) {
 	unreachable := s.Reachable() != nil // which is logged elsewhere
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -130,14 +130,14 @@ func (s *Store) note(err error, changes int, took time.Duration) {
 		s.stats.Changes += int64(changes)
 		s.stats.CommitTime += took
 		s.stats.LastBatch, s.stats.LastCommit = changes, took
-		if s.away {
+		if s.writesFailing {
 			s.log.Info("the database takes writes again")
 		}
-		s.away = false
+		s.writesFailing = false
 	case noRoom:
 		s.stats.Refused++
-		if !s.away && !unreachable {
-			s.away = true
+		if !s.writesFailing && !unreachable {
+			s.writesFailing = true
 			s.log.Warn("the database takes no writes at present", "error", err)
 		}
 	}
@@ -145,39 +145,39 @@ func (s *Store) note(err error, changes int, took time.Duration) {
 
 // commitAll commits carts, in as many statements as it takes. Those that held up others before come last, each alone. Those
 // of the last statement that took too long come first, less and less of them, until it is known which held it up.
-func (s *Store) commitAll(ctx context.Context, all []*pending, found *sieve) error {
-	var late, rest, slow []*pending
+func (s *Store) commitAll(ctx context.Context, all []*cartChanges, rejected *rejections) error {
+	var suspects, others, slow []*cartChanges
 	for _, p := range all {
 		switch {
 		case s.slow[p.id]:
 			slow = append(slow, p)
-		case s.late[p.id]:
-			late = append(late, p)
+		case s.suspects[p.id]:
+			suspects = append(suspects, p)
 		default:
-			rest = append(rest, p)
+			others = append(others, p)
 		}
 	}
-	if err := s.commitSome(ctx, late, found, false); err != nil {
+	if err := s.commitInChunks(ctx, suspects, rejected, false); err != nil {
 		return err
 	}
-	if err := s.commitSome(ctx, rest, found, true); err != nil { // after a stall, much waits
+	if err := s.commitInChunks(ctx, others, rejected, true); err != nil { // after a stall, much waits
 		return err
 	}
-	s.late = nil
-	return s.siftSlow(ctx, slow, found)
+	s.suspects = nil
+	return s.commitSlow(ctx, slow, rejected)
 }
 
 // commitSome commits carts, with growing portions for as long as the server is quick.
-func (s *Store) commitSome(ctx context.Context, some []*pending, found *sieve, growing bool) error {
+func (s *Store) commitInChunks(ctx context.Context, some []*cartChanges, rejected *rejections, growing bool) error {
 	for len(some) > 0 {
-		n := s.portion.of(some)
+		n := s.limit.fit(some)
 		begin := time.Now()
-		if err := s.sift(ctx, some[:n], found); err != nil {
+		if err := s.commitOrBisect(ctx, some[:n], rejected); err != nil {
 			return err
 		}
-		s.answered()
+		s.recordResponse()
 		if growing && time.Since(begin) < s.opts.StatementTimeout/4 {
-			s.portion = s.portion.twice()
+			s.limit = s.limit.doubled()
 		}
 		some = some[n:]
 	}
@@ -185,41 +185,41 @@ func (s *Store) commitSome(ctx context.Context, some []*pending, found *sieve, g
 }
 
 // commit writes carts until each is written, or was found to be.
-func (s *Store) commit(ctx context.Context, all []*pending) error {
-	var lost error
+func (s *Store) commit(ctx context.Context, all []*cartChanges) error {
+	var lastErr error
 	reconnected, locking := false, false
 	for range attemptsPerCommit {
-		labels := s.labels.Load()
-		var left []*pending
-		err := s.writers.cancelledWaits.guard(func() (err error) {
+		labels := s.hasLabelColumns.Load()
+		var left []*cartChanges
+		err := s.writers.canceledWaits.guard(func() (err error) {
 			left, err = s.attempt(ctx, all, locking)
 			return err
 		})
 		switch {
-		case labels && lacksColumn(err): // a table of the first release has taken the place of the one before
-			lost = err
-			s.labels.Store(false)
+		case labels && isMissingColumn(err): // a table of the first release has taken the place of the one before
+			lastErr = err
+			s.hasLabelColumns.Store(false)
 			continue
-		case err != nil && !reconnected && broken(err):
+		case err != nil && !reconnected && isBrokenConn(err):
 			// As all connections are to a server that was started again. Where it had carried out
 			// the statement, the revisions differ now.
-			reconnected, lost = true, err
+			reconnected, lastErr = true, err
 			s.writers.Reset()
 			continue
-		case conflicts(err):
-			lost = err
-			s.count(func(z *Stats) { z.Conflicts++ })
+		case isConflict(err):
+			lastErr = err
+			s.updateStats(func(stats *Stats) { stats.Conflicts++ })
 			continue
 		case err != nil:
 			return err
 		case len(left) == 0:
 			return nil
 		}
-		s.count(func(z *Stats) { z.Conflicts += int64(len(left)) })
+		s.updateStats(func(stats *Stats) { stats.Conflicts += int64(len(left)) })
 		locking = true
-		all, lost = left, fmt.Errorf("%w: the rows of %d carts keep changing", cart.ErrNoRoom, len(left))
+		all, lastErr = left, fmt.Errorf("%w: the rows of %d carts keep changing", cart.ErrNoRoom, len(left))
 	}
-	return lost
+	return lastErr
 }
 
 // querier is a pool, a connection or a transaction.
@@ -235,11 +235,11 @@ type conn interface {
 
 // attempt returns the carts whose row was changed by others in the middle of it. It locks the rows
 // where it has to, and then in a transaction.
-func (s *Store) attempt(ctx context.Context, all []*pending, locking bool) (left []*pending, err error) {
-	ctx, cancel := s.patience(ctx)
+func (s *Store) attempt(ctx context.Context, all []*cartChanges, locking bool) (left []*cartChanges, err error) {
+	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
 	if !locking {
-		return s.run(ctx, s.writers, all, func() error { return nil })
+		return s.planAndWrite(ctx, s.writers, all, func() error { return nil })
 	}
 	tx, err := s.writers.Begin(ctx)
 	if err != nil {
@@ -253,15 +253,15 @@ func (s *Store) attempt(ctx context.Context, all []*pending, locking bool) (left
 	if _, err := tx.Exec(ctx, lockRows, ids); err != nil {
 		return nil, err
 	}
-	return s.run(ctx, tx, all, func() error { return tx.Commit(ctx) })
+	return s.planAndWrite(ctx, tx, all, func() error { return tx.Commit(ctx) })
 }
 
-func (s *Store) run(ctx context.Context, c conn, all []*pending, done func() error) (left []*pending, err error) {
+func (s *Store) planAndWrite(ctx context.Context, c conn, all []*cartChanges, done func() error) (left []*cartChanges, err error) {
 	plan, err := s.plan(ctx, c, all)
 	if err != nil {
 		return nil, err
 	}
-	if cap(s.buf) > maxKept {
+	if cap(s.buf) > maxBufferBytes {
 		s.buf = nil
 	}
 	// Each statement leaves the database in order: a delta is in fragments before the row that lacks
@@ -281,26 +281,26 @@ func (s *Store) run(ctx context.Context, c conn, all []*pending, done func() err
 			left = append(left, w.p)
 		}
 	}
-	lost := make(map[cart.ID]bool)
+	conflicted := make(map[cart.ID]bool)
 	for _, p := range left {
-		p.read, lost[p.id] = true, true
+		p.mustRead, conflicted[p.id] = true, true
 	}
-	settled := slices.DeleteFunc(plan.settled, func(f settled) bool { return lost[f.id] })
-	if err := s.deleteFragments(ctx, c, settled); err != nil {
+	obsolete := slices.DeleteFunc(plan.obsolete, func(f fragmentKey) bool { return conflicted[f.id] })
+	if err := s.deleteFragments(ctx, c, obsolete); err != nil {
 		return nil, err
 	}
 	if err := done(); err != nil {
 		return nil, err
 	}
-	s.count(func(z *Stats) {
-		z.Rows += int64(len(written))
-		z.Fragments += int64(len(plan.fragments))
+	s.updateStats(func(stats *Stats) {
+		stats.Rows += int64(len(written))
+		stats.Fragments += int64(len(plan.fragments))
 	})
-	s.remember(plan.writes, written)
+	s.cacheRows(plan.writes, written)
 	return left, nil
 }
 
-func (s *Store) count(f func(*Stats)) {
+func (s *Store) updateStats(f func(*Stats)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f(&s.stats)
@@ -308,20 +308,20 @@ func (s *Store) count(f func(*Stats)) {
 
 // remember takes note of rows that are certain to be in the database: one that only may be would
 // have a revision that somebody else gives to something else.
-func (s *Store) remember(writes []write, written map[cart.ID]int64) {
+func (s *Store) cacheRows(writes []write, written map[cart.ID]int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range writes {
 		w := &writes[i]
 		revision, ok := written[w.p.id]
 		if w.replaces && ok {
-			delete(s.reported, w.p.id)
+			delete(s.damaged, w.p.id)
 			s.log.Warn("what was damaged of a stored cart was replaced", "cart", w.p.id.String())
 		}
 		if ok && !w.state.Erased { // whose vector no longer tells what it absorbs
-			s.known.put(w.p.id, known{tagOf(revision, w.checksum), w.state.VV})
+			s.cache.put(w.p.id, cachedRow{tagOf(revision, w.checksum), w.state.VV})
 		} else {
-			s.known.forget(w.p.id)
+			s.cache.forget(w.p.id)
 		}
 	}
 }
@@ -343,8 +343,8 @@ func (s *Store) write(ctx context.Context, c conn, writes []write) (written map[
 		start := len(s.buf)
 		s.buf = crdt.AppendState(s.buf, w.state)
 		ids[i], states[i] = w.p.id[:], s.buf[start:] // stays whole where buf moves
-		tags[i], labels[i] = w.before, stored.LabelOf(w.state)
-		if filed[i] = labels[i].Updated.Int64; !w.p.absent && s.hourly.admit(w.p.id, now) {
+		tags[i], labels[i] = w.expectedTag, stored.LabelOf(w.state)
+		if filed[i] = labels[i].Updated.Int64; !w.p.absent && s.hourly.tryAdd(w.p.id, now) {
 			filed[i] = startOfHour(filed[i])
 		}
 		w.checksum = int64(stored.Checksum(w.p.id, states[i]))
@@ -356,8 +356,8 @@ func (s *Store) write(ctx context.Context, c conn, writes []write) (written map[
 		}
 	}
 	kinds, times := columnsOf(labels)
-	statement, args := upsertLabelled, []any{ids, tags, states, checksums, versions, ats, hours, kinds, times, filed}
-	if !s.labels.Load() {
+	statement, args := upsertLabeled, []any{ids, tags, states, checksums, versions, ats, hours, kinds, times, filed}
+	if !s.hasLabelColumns.Load() {
 		statement, args = upsert, args[:len(args)-3]
 	}
 	rows, err := c.Query(ctx, statement, args...)
@@ -381,19 +381,19 @@ func (s *Store) write(ctx context.Context, c conn, writes []write) (written map[
 	return written, rows.Err()
 }
 
-func (s *Store) insertFragments(ctx context.Context, c conn, fragments []unsettled) error {
+func (s *Store) insertFragments(ctx context.Context, c conn, fragments []newFragment) error {
 	if len(fragments) == 0 {
 		return nil
 	}
 	var ids, deltas [][]byte
 	var checksums []int64
 	var ats []*int64
-	seen := make(map[settled]bool, len(fragments))
+	seen := make(map[fragmentKey]bool, len(fragments))
 	s.buf = s.buf[:0]
 	for _, f := range fragments {
 		start := len(s.buf)
 		s.buf = crdt.AppendDelta(s.buf, f.delta)
-		name := settled{f.id, int64(stored.Checksum(f.id, s.buf[start:]))}
+		name := fragmentKey{f.id, int64(stored.Checksum(f.id, s.buf[start:]))}
 		if seen[name] { // a statement must not write one row twice
 			continue
 		}
@@ -409,7 +409,7 @@ func (s *Store) insertFragments(ctx context.Context, c conn, fragments []unsettl
 	return err
 }
 
-func (s *Store) deleteFragments(ctx context.Context, c conn, fragments []settled) error {
+func (s *Store) deleteFragments(ctx context.Context, c conn, fragments []fragmentKey) error {
 	if len(fragments) == 0 {
 		return nil
 	}

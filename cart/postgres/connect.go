@@ -68,7 +68,7 @@ func setDefault(params map[string]string, name, value string) {
 
 // safety returns those of a server's settings that tell whether it may lose what it acknowledged.
 // Databases that have no such settings are taken at their word.
-func safety(ctx context.Context, c querier) (map[string]string, error) {
+func durabilitySettings(ctx context.Context, c querier) (map[string]string, error) {
 	rows, err := c.Query(ctx, "SELECT name, setting FROM pg_settings WHERE name IN ('fsync', 'synchronous_commit')")
 	if err != nil {
 		return nil, fmt.Errorf("read the server's settings: %w", err)
@@ -90,7 +90,7 @@ func safety(ctx context.Context, c querier) (map[string]string, error) {
 
 // checkServer refuses a server that may lose what it acknowledged.
 func (o Options) checkServer(ctx context.Context, c querier, log *slog.Logger) error {
-	all, err := safety(ctx, c)
+	all, err := durabilitySettings(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -120,11 +120,11 @@ func (s *Store) identify(ctx context.Context, c *pgx.Conn) error {
 	var database, table int64
 	err := c.QueryRow(ctx, "SELECT pg_postmaster_start_time(), oid::bigint, coalesce(to_regclass('carts')::oid::bigint, 0) "+
 		"FROM pg_database WHERE datname = current_database()").Scan(&started, &database, &table)
-	var refused *pgconn.PgError
+	var pgErr *pgconn.PgError
 	switch {
 	case err == nil:
 		s.incarnation.Store(started.UnixMicro() + database + table<<32)
-	case !errors.As(err, &refused):
+	case !errors.As(err, &pgErr):
 		return err
 	}
 	return nil
@@ -133,4 +133,4 @@ func (s *Store) identify(ctx context.Context, c *pgx.Conn) error {
 // Incarnation changes when connections are made to another server, database or table than before, or to a server that was
 // started again, as they are after a recovery to a point in time, a restored dump and a failover; and when the database is found
 // emptied. It is 0 until there was a connection.
-func (s *Store) Incarnation() int64 { return s.incarnation.Load() + s.emptyings.Load() }
+func (s *Store) Incarnation() int64 { return s.incarnation.Load() + s.timesEmptied.Load() }

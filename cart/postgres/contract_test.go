@@ -43,7 +43,7 @@ func TestContract(t *testing.T) {
 }
 
 // TestContractPooled: a connection pooler that gives each transaction another session changes nothing.
-func TestContractPooled(t *testing.T) {
+func TestContractThroughPooler(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	server := pgtest.Start(t)
@@ -63,8 +63,8 @@ type database struct{ url string }
 
 func (d database) Open(tb storetest.TB) cart.Store {
 	tb.Helper()
-	patient := postgres.Options{ConnectTimeout: time.Minute, StatementTimeout: time.Minute} // of a machine that is busy
-	s, err := postgres.Open(context.Background(), d.url, patient)
+	opts := postgres.Options{ConnectTimeout: time.Minute, StatementTimeout: time.Minute} // of a machine that is busy
+	s, err := postgres.Open(context.Background(), d.url, opts)
 	if err != nil {
 		tb.Fatalf("open: %v", err)
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // living returns the first change of a cart that has not expired.
-func living(t *testing.T) cart.Change {
+func unexpiredCart(t *testing.T) cart.Change {
 	c := newBasket().add(t, "apples")
 	c.State.Lifetime.Expires = crdt.TimestampAt(time.Now().Add(cart.TimeToLive))
 	return c
@@ -47,14 +47,14 @@ func TestEmptiedUntilAccepted(t *testing.T) {
 			url := pgtest.New(t)
 			s := open(t, url, Options{})
 			wantEmptied(t, false, s)
-			held := living(t)
+			held := unexpiredCart(t)
 			for range 2 { // to have accepted it once is not to have for ever
-				commit(t, s, held, living(t))
+				commit(t, s, held, unexpiredCart(t))
 				wantEmptied(t, false, s)
 				before := s.Landmarks()
 				execute(t, url, statement)
 				unaware := open(t, url, Options{})
-				commit(t, unaware, held, living(t))
+				commit(t, unaware, held, unexpiredCart(t))
 				wantEmptied(t, true, s, unaware)
 				if _, err := s.Purge(background, crdt.TimestampAt(time.Now())); err != nil {
 					t.Fatal(err)
@@ -72,7 +72,7 @@ func TestEmptiedUntilAccepted(t *testing.T) {
 func TestPurgedIsNotEmptied(t *testing.T) {
 	t.Parallel()
 	s := open(t, pgtest.New(t), Options{})
-	old, purged := living(t), time.Now().Add(-cart.TimeToPurge)
+	old, purged := unexpiredCart(t), time.Now().Add(-cart.TimeToPurge)
 	old.State.Lifetime.Expires = crdt.TimestampAt(purged.Add(-time.Hour))
 	commit(t, s, old)
 	wantEmptied(t, false, s)
@@ -87,7 +87,7 @@ func TestCopyIsNotEmptied(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
 	url, dump := server.Database(t, "shop"), filepath.Join(server.Dir(), "dump")
-	first := living(t)
+	first := unexpiredCart(t)
 	commit(t, open(t, url, Options{}), first)
 	execute(t, url, "CREATE ROLE clerk LOGIN; REVOKE CREATE ON SCHEMA public FROM PUBLIC; "+
 		"GRANT SELECT, INSERT, UPDATE, DELETE ON carts, fragments TO clerk; GRANT SELECT ON goose_db_version TO clerk")
@@ -99,7 +99,7 @@ func TestCopyIsNotEmptied(t *testing.T) {
 	}
 	execute(t, url, "TRUNCATE carts")
 	s := open(t, strings.Replace(url, "cartd@", "clerk@", 1), Options{})
-	commit(t, s, living(t))
+	commit(t, s, unexpiredCart(t))
 	wantEmptied(t, false, s)
 	replace()
 	wantEmptied(t, false, s)
@@ -122,7 +122,7 @@ func TestCopyIsNotEmptied(t *testing.T) {
 func landmarksOf(t *testing.T, url string) (kept *Landmarks) {
 	t.Helper()
 	s := open(t, url, Options{})
-	commit(t, s, living(t))
+	commit(t, s, unexpiredCart(t))
 	wantEmptied(t, false, s)
 	encoded, err := json.Marshal(s.Landmarks())
 	if err = errors.Join(err, json.Unmarshal(encoded, &kept), s.Close()); err != nil {
@@ -154,7 +154,7 @@ func TestForeignLandmarks(t *testing.T) {
 				test.edit(kept)
 			}
 			if !test.liveIsEmpty {
-				commit(t, live, living(t))
+				commit(t, live, unexpiredCart(t))
 			}
 			newcomer := open(t, url, Options{Landmarks: kept, Replicated: true})
 			wantEmptied(t, false, newcomer, live, newcomer)
@@ -175,7 +175,7 @@ func TestForeignLandmarks(t *testing.T) {
 }
 
 // A database that was emptied while no node ran is detected, even if a cart is saved before the first call of Inspect.
-func TestEmptiedWhileAllWereDown(t *testing.T) {
+func TestEmptiedWhileAllNodesWereDown(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		statement    string // "": a new database replaces the old one
@@ -197,10 +197,10 @@ func TestEmptiedWhileAllWereDown(t *testing.T) {
 				url = pgtest.New(t)
 			} else {
 				execute(t, url, test.statement)
-				commit(t, open(t, url, Options{}), living(t)) // a node without a data directory starts first
+				commit(t, open(t, url, Options{}), unexpiredCart(t)) // a node without a data directory starts first
 			}
 			first := open(t, url, Options{Landmarks: kept, Replicated: true})
-			commit(t, first, living(t))
+			commit(t, first, unexpiredCart(t))
 			second := open(t, url, Options{Landmarks: kept, Replicated: true})
 			wantEmptied(t, true, first, second, open(t, url, Options{}))
 			if first.Landmarks().Foreign() || second.Landmarks().Foreign() {

@@ -24,31 +24,31 @@ var (
 )
 
 // conflicts reports whether the server ended a transaction in favour of another one.
-func conflicts(err error) bool {
+func isConflict(err error) bool {
 	var e *pgconn.PgError
 	return errors.As(err, &e) && (e.Code == "40001" || e.Code == "40P01")
 }
 
 // lacksTable reports whether a table is not there: the database may be an empty one, in the place of another.
-func lacksTable(err error) bool {
+func isMissingTable(err error) bool {
 	var e *pgconn.PgError
 	return errors.As(err, &e) && e.Code == "42P01"
 }
 
-func lacksColumn(err error) bool {
+func isMissingColumn(err error) bool {
 	var e *pgconn.PgError
 	return errors.As(err, &e) && e.Code == "42703"
 }
 
 // contended reports whether a change of the schema has met somebody who has the lock, or has made the same index.
-func contended(err error) bool {
+func isSchemaContention(err error) bool {
 	var e *pgconn.PgError
-	return conflicts(err) || errors.As(err, &e) && (e.Code == "55P03" || e.Code == "42P07")
+	return isConflict(err) || errors.As(err, &e) && (e.Code == "55P03" || e.Code == "42P07")
 }
 
 // refused returns err as one that wraps cart.ErrNoRoom: the same changes may be committed again. That goes for whatever the
 // server says. Nodes may hold the only copies of what it does not take, and a person can mend it.
-func refused(err error) error {
+func retryable(err error) error {
 	if err == nil || errors.Is(err, ErrClosed) {
 		return err
 	}
@@ -57,7 +57,7 @@ func refused(err error) error {
 
 // objects reports whether the server objects to what it was asked: the failure is not one of its situation, or of the way
 // to it.
-func objects(err error) bool {
+func isRejection(err error) bool {
 	var e *pgconn.PgError
 	if !errors.As(err, &e) || errors.As(err, new(*pgconn.ConnectError)) {
 		return false
@@ -81,16 +81,16 @@ func objects(err error) bool {
 }
 
 // late reports whether the server did not do in time what it was asked, or could not for a lock.
-func late(err error) bool {
+func isTimeout(err error) bool {
 	var e *pgconn.PgError
 	if errors.As(err, &e) {
 		return e.Code == "57014" || e.Code == "55P03"
 	}
-	return silent(err)
+	return isClientTimeout(err)
 }
 
 // silent reports whether there was no answer, for which somebody would not wait any longer.
-func silent(err error) bool {
+func isClientTimeout(err error) bool {
 	var network net.Error
 	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) ||
 		pgconn.Timeout(err) || errors.As(err, &network) && network.Timeout()
@@ -98,20 +98,20 @@ func silent(err error) bool {
 
 // gone reports whether there is nobody to ask: a network or a server that is away, or comes or goes.
 // A server that refuses what it was asked is not gone, nor is one that has no more connections to give.
-func gone(err error) bool {
+func isUnreachable(err error) bool {
 	var e *pgconn.PgError
 	switch {
-	case err == nil || silent(err):
+	case err == nil || isClientTimeout(err):
 		return false
 	case errors.As(err, &e):
-		return broken(err) || e.Code == "57P03" || strings.HasPrefix(e.Code, "08")
+		return isBrokenConn(err) || e.Code == "57P03" || strings.HasPrefix(e.Code, "08")
 	}
-	return broken(err) || errors.As(err, new(*pgconn.ConnectError))
+	return isBrokenConn(err) || errors.As(err, new(*pgconn.ConnectError))
 }
 
 // refusesLogin reports whether a server is there and lets this user into this database no more. One that has no more
 // connections to give will in a moment.
-func refusesLogin(err error) bool {
+func isLoginRejected(err error) bool {
 	var e *pgconn.PgError
 	return errors.As(err, new(*pgconn.ConnectError)) && errors.As(err, &e) && e.Code != "53300"
 }
@@ -128,7 +128,7 @@ func mayBeSetUpLater(err error) bool {
 
 // broken reports whether a connection was lost. The driver wraps what the network or the server
 // said, or has closed the connection before.
-func broken(err error) bool {
+func isBrokenConn(err error) bool {
 	var e *pgconn.PgError
 	if errors.As(err, &e) {
 		return e.Code == "57P01" || e.Code == "57P02" // the server stops, or crashed
@@ -143,7 +143,7 @@ func broken(err error) bool {
 }
 
 // corrupt reports whether the server found its own files damaged.
-func corrupt(err error) bool {
+func isCorrupt(err error) bool {
 	var e *pgconn.PgError
 	return errors.As(err, &e) && (e.Code == "XX001" || e.Code == "XX002")
 }

@@ -16,7 +16,7 @@ import (
 // warnOfExposure logs where a URL leaves the connection open to others, and has it logged once when the password goes out
 // unencrypted. It refuses nothing.
 func warnOfExposure(c *pgconn.Config, log *slog.Logger) {
-	if servers := unverified(c); len(servers) > 0 {
+	if servers := unverifiedServers(c); len(servers) > 0 {
 		log.Warn("sslmode does not protect the connection to the database: whoever answers in its place gets the carts, "+
 			"and can ask for the password; put sslmode=verify-full into its URL", "servers", servers)
 	}
@@ -29,21 +29,21 @@ func warnOfExposure(c *pgconn.Config, log *slog.Logger) {
 		if _, encrypted := conn.(*tls.Conn); encrypted || conn.RemoteAddr().Network() == "unix" {
 			return conn, nil
 		}
-		tell := func() {
+		logExposure := func() {
 			log.Error("the password of the database is sent in plain text: a server without TLS has asked for it; change it, "+
 				"and put sslmode=verify-full or require_auth=scram-sha-256 into the URL", "server", conn.RemoteAddr().String())
 		}
-		return watched{conn, password, func() { once.Do(tell) }}, nil
+		return watchedConn{conn, password, func() { once.Do(logExposure) }}, nil
 	}
 }
 
 // unverified returns the servers of a URL that need not prove who they are. Left out are sockets, and the loopback with
 // sslmode=disable, which says that it is meant so.
-func unverified(c *pgconn.Config) (servers []string) {
-	for _, way := range append([]*pgconn.FallbackConfig{{Host: c.Host, Port: c.Port, TLSConfig: c.TLSConfig}}, c.Fallbacks...) {
-		network, server := pgconn.NetworkAddress(way.Host, way.Port)
-		protected := network == "unix" || way.Host == "localhost" || net.ParseIP(way.Host).IsLoopback()
-		if t := way.TLSConfig; t != nil {
+func unverifiedServers(c *pgconn.Config) (servers []string) {
+	for _, target := range append([]*pgconn.FallbackConfig{{Host: c.Host, Port: c.Port, TLSConfig: c.TLSConfig}}, c.Fallbacks...) {
+		network, server := pgconn.NetworkAddress(target.Host, target.Port)
+		protected := network == "unix" || target.Host == "localhost" || net.ParseIP(target.Host).IsLoopback()
+		if t := target.TLSConfig; t != nil {
 			protected = !t.InsecureSkipVerify || t.VerifyPeerCertificate != nil // verify-full, or verify-ca
 		}
 		if !protected && !slices.Contains(servers, server) {
@@ -54,13 +54,13 @@ func unverified(c *pgconn.Config) (servers []string) {
 }
 
 // watched is a connection that tells when a certain message is sent.
-type watched struct {
+type watchedConn struct {
 	net.Conn
 	message []byte
 	sent    func()
 }
 
-func (w watched) Write(b []byte) (int, error) {
+func (w watchedConn) Write(b []byte) (int, error) {
 	if bytes.Equal(b, w.message) {
 		w.sent()
 	}

@@ -24,7 +24,7 @@ func TestUnverified(t *testing.T) {
 		if err != nil {
 			t.Fatal(url, err)
 		}
-		if got := strings.Join(unverified(&config.ConnConfig.Config), " "); got != want {
+		if got := strings.Join(unverifiedServers(&config.ConnConfig.Config), " "); got != want {
 			t.Errorf("%s: got %q, want %q", url, got, want)
 		}
 	}

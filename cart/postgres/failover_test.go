@@ -60,7 +60,7 @@ func TestReadOnlyForAWhile(t *testing.T) {
 			}
 			await(t, "it takes writes", func() bool { return errors.Is(s.Commit(background, []cart.Change{first}), errNoWrites) })
 			connections, begin := direct.connections(), time.Now()
-			for time.Since(begin) < 2*askAgain { // as the committer does, but without a pause
+			for time.Since(begin) < 2*readOnlyRetryDelay { // as the committer does, but without a pause
 				err := s.Commit(background, []cart.Change{next})
 				wantNoWrites(t, err)
 				if !errors.Is(err, cart.ErrNoRoom) {
@@ -69,19 +69,19 @@ func TestReadOnlyForAWhile(t *testing.T) {
 				wantState(t, s, &stored)
 			}
 			// Some for loads come along, and are made twice: the first time there might be a better one.
-			if n, most := direct.connections()-connections, int(time.Since(begin)/askAgain)+5; n > most {
-				t.Errorf("%d connections in %v, more than %d", n, time.Since(begin), most)
+			if n, limit := direct.connections()-connections, int(time.Since(begin)/readOnlyRetryDelay)+5; n > limit {
+				t.Errorf("%d connections in %v, more than %d", n, time.Since(begin), limit)
 			}
 			other := open(t, change.url, Options{}) // a node that starts now
 			wantState(t, other, &stored)
 
 			execute(t, server.URL+"&default_transaction_read_only=off", "ALTER "+change.of+" RESET default_transaction_read_only")
 			execute(t, server.URL, "SELECT pg_reload_conf()")
-			commitAgain(t, s, next)
+			commitWithRetry(t, s, next)
 			wantState(t, s, b)
-			commitAgain(t, other, next)
-			if z := s.Stats(); z.Outages != 0 {
-				t.Errorf("a server that could be read was away: %v", z.LastError)
+			commitWithRetry(t, other, next)
+			if stats := s.Stats(); stats.Outages != 0 {
+				t.Errorf("a server that could be read was away: %v", stats.LastError)
 			}
 		})
 	}
@@ -121,11 +121,11 @@ func TestFailover(t *testing.T) {
 	if err := s.Commit(background, []cart.Change{next}); !errors.Is(err, cart.ErrNoRoom) {
 		t.Fatalf("got %v, want %v", err, cart.ErrNoRoom)
 	}
-	wantAway(t, s, b, next)
+	wantUnavailable(t, s, b, next)
 	await(t, "it does not say why", func() bool { return errors.Is(s.Reachable(), errNoWrites) })
 	standby.Promote(t)
 	awaitReachable(t, s)
-	commitAgain(t, s, next)
+	commitWithRetry(t, s, next)
 	wantState(t, s, b)
 	awaitReachable(t, early)
 	wantState(t, early, b)
@@ -155,7 +155,7 @@ func TestURLs(t *testing.T) {
 }
 
 // TestAskedForAny: what the URL or the environment says of the server goes first.
-func TestAskedForAny(t *testing.T) {
+func TestTargetSessionAttrs(t *testing.T) {
 	const url = "postgres://cartd@a,[fd00::2]/carts"
 	wantPrimary := func(url string, opts Options, want bool) {
 		t.Helper()

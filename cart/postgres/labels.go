@@ -17,11 +17,11 @@ const (
 	// lacksLabel holds for these rows. It is the condition of an index, so it must not name a column that every write changes.
 	// Instead a labelled row has an expires_hour that is one too early, which a purge does not mind, and a copy of it. Whoever
 	// writes without a label puts the true hour there, or lastHour for a cart that has none.
-	lacksLabel = "labelled_hour IS DISTINCT FROM coalesce(expires_hour, 0)"
-	lastHour   = "2147483647"
+	isUnlabeled = "labelled_hour IS DISTINCT FROM coalesce(expires_hour, 0)"
+	lastHour    = "2147483647"
 
 	// selectUnlabelled has an order so that the planner takes the index, in which rows lie as they do in the table.
-	selectUnlabelled = "SELECT id, state, checksum, CAST(0 AS BIGINT) FROM carts WHERE " + lacksLabel + " ORDER BY kind LIMIT (SELECT $1::BIGINT)"
+	selectUnlabeled = "SELECT id, state, checksum, CAST(0 AS BIGINT) FROM carts WHERE " + isUnlabeled + " ORDER BY kind LIMIT (SELECT $1::BIGINT)"
 
 	// updateLabels waits for no writer, and leaves revisions alone: no commit has to be tried again for it. It spells lacksLabel
 	// in a way that keeps the planner from that index.
@@ -46,7 +46,7 @@ func (s *Store) checkTable(ctx context.Context, c querier) error {
 	if err != nil {
 		return err
 	}
-	s.labels.Store(t.columns)
+	s.hasLabelColumns.Store(t.columns)
 	switch {
 	case t.ready():
 		return nil
@@ -60,26 +60,26 @@ func (s *Store) checkTable(ctx context.Context, c querier) error {
 
 // setUpLabels does as much for lists as a start has time for. Carts are kept whatever comes of it.
 func (s *Store) setUpLabels(ctx context.Context) {
-	ctx, cancel := s.patience(ctx)
+	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
 	err := s.checkTable(ctx, s.readers)
 	if errors.Is(err, stored.ErrIndexing) && extendTable(ctx, s.config, s.opts, false) == nil {
 		err = s.checkTable(ctx, s.readers)
 	}
-	s.noteUnlisted(err)
+	s.setUnlisted(err)
 }
 
 // noteUnlisted takes note of whether an outcome says that carts can be listed, and logs when that changes.
-func (s *Store) noteUnlisted(err error) {
+func (s *Store) setUnlisted(err error) {
 	if err != nil && !errors.Is(err, cart.ErrUnlisted) {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	was := s.stats.Unlisted
+	previous := s.stats.Unlisted
 	s.stats.Unlisted = err
 	switch {
-	case s.opts.ReadOnly, fmt.Sprint(was) == fmt.Sprint(err):
+	case s.opts.ReadOnly, fmt.Sprint(previous) == fmt.Sprint(err):
 	case err == nil:
 		s.log.Info("carts can be listed")
 	case errors.Is(err, stored.ErrIndexing):
@@ -90,18 +90,18 @@ func (s *Store) noteUnlisted(err error) {
 }
 
 // labelling keeps the table fit for lists until ctx is done: older nodes may write to it, and an old dump may take its place.
-func (s *Store) labelling(ctx context.Context) {
+func (s *Store) labelLoop(ctx context.Context) {
 	for last := time.Now(); ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(labelSoon/2 + rand.N(labelSoon)): // not all nodes at once
 		}
-		if s.labels.Load() && s.Stats().Unlisted == nil && time.Since(last) < labelEvery {
+		if s.hasLabelColumns.Load() && s.Stats().Unlisted == nil && time.Since(last) < labelEvery {
 			continue
 		}
 		if err := s.labelAll(ctx); ctx.Err() == nil {
-			s.noteUnlisted(err)
+			s.setUnlisted(err)
 		}
 		last = time.Now()
 	}
@@ -113,7 +113,7 @@ func (s *Store) labelAll(ctx context.Context) error {
 	}
 	for {
 		begin := time.Now()
-		rows, err := s.readSnapshots(ctx, selectUnlabelled, labelsPerStep)
+		rows, err := s.readSnapshots(ctx, selectUnlabeled, labelsPerStep)
 		if err == nil && len(rows) > 0 {
 			err = s.label(ctx, rows)
 		}
@@ -129,25 +129,25 @@ func (s *Store) labelAll(ctx context.Context) error {
 
 // indexLabels returns nil once the table has its columns and indexes.
 func (s *Store) indexLabels(ctx context.Context) error {
-	if err := s.tableFit(ctx); !errors.Is(err, stored.ErrIndexing) {
+	if err := s.checkListable(ctx); !errors.Is(err, stored.ErrIndexing) {
 		return err
 	}
 	switch err := extendTable(ctx, s.config, s.opts, true); {
-	case contended(err):
+	case isSchemaContention(err):
 		return stored.ErrIndexing
 	case err != nil:
-		s.noteUnlisted(fmt.Errorf("%w: %w", cart.ErrUnlisted, err))
+		s.setUnlisted(fmt.Errorf("%w: %w", cart.ErrUnlisted, err))
 		select { // each attempt may read all of the table
 		case <-ctx.Done():
 		case <-time.After(labelEvery):
 		}
 		return err
 	}
-	return s.tableFit(ctx)
+	return s.checkListable(ctx)
 }
 
 // tableFit is checkTable on a connection for loads.
-func (s *Store) tableFit(ctx context.Context) (unfit error) {
+func (s *Store) checkListable(ctx context.Context) (unfit error) {
 	err := s.read(ctx, func(ctx context.Context, c querier) error {
 		if unfit = s.checkTable(ctx, c); errors.Is(unfit, cart.ErrUnlisted) {
 			return nil

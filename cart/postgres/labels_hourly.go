@@ -20,7 +20,7 @@ type hourlyCarts struct {
 }
 
 // admit reports whether a cart is one of them, or has now become one.
-func (h *hourlyCarts) admit(id cart.ID, now time.Time) bool {
+func (h *hourlyCarts) tryAdd(id cart.ID, now time.Time) bool {
 	if hour := startOfHour(now.UnixMilli()); h.ids == nil || hour != h.hour {
 		*h = hourlyCarts{hour, make(map[cart.ID]struct{})}
 	}

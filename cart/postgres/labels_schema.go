@@ -24,7 +24,7 @@ type index struct{ name, on string }
 
 // labelIndexes have names that come before carts_expiry, as they then do in a dump: see [table.restoring].
 var labelIndexes = []index{
-	{"carts_awaiting_label", " ON carts (kind) WHERE " + lacksLabel},
+	{"carts_awaiting_label", " ON carts (kind) WHERE " + isUnlabeled},
 	{"carts_by_label", " ON carts (kind, hourly, filed_at, id) WHERE kind IS NOT NULL"},
 }
 
@@ -69,7 +69,7 @@ func migrateLabels(ctx context.Context, config *pgxpool.Config, opts Options) er
 		case errors.Is(err, errNotOwner):
 			opts.Logger.Warn("carts cannot be listed", "error", err)
 			return nil
-		case !contended(err) || attempt == lockAttempts:
+		case !isSchemaContention(err) || attempt == lockAttempts:
 			return err
 		}
 		select {
@@ -80,7 +80,7 @@ func migrateLabels(ctx context.Context, config *pgxpool.Config, opts Options) er
 }
 
 // extendTable adds what the table lacks. Indexes of a large table it builds only if patient: writers go on meanwhile.
-func extendTable(ctx context.Context, config *pgxpool.Config, opts Options, patient bool) error {
+func extendTable(ctx context.Context, config *pgxpool.Config, opts Options, mayWait bool) error {
 	c := config.ConnConfig.Copy()
 	settings := opts.forMigration(c)
 	conn, err := pgx.ConnectConfig(ctx, c)
@@ -99,10 +99,10 @@ func extendTable(ctx context.Context, config *pgxpool.Config, opts Options, pati
 	}
 	var left []index
 	err = pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) (err error) {
-		left, err = alterTable(ctx, tx, patient)
+		left, err = alterTable(ctx, tx, mayWait)
 		return err
 	})
-	if err != nil || !patient {
+	if err != nil || !mayWait {
 		return err
 	}
 	for _, i := range left {
@@ -114,10 +114,10 @@ func extendTable(ctx context.Context, config *pgxpool.Config, opts Options, pati
 }
 
 // alterTable does what takes a moment, and returns the indexes that would take longer.
-func alterTable(ctx context.Context, tx pgx.Tx, patient bool) (left []index, err error) {
+func alterTable(ctx context.Context, tx pgx.Tx, mayWait bool) (left []index, err error) {
 	const brief = "SET LOCAL lock_timeout = '100ms';" // for locks that writers queue behind
 	wait := brief
-	if patient {
+	if mayWait {
 		wait = "SET LOCAL lock_timeout = '3s';" // autovacuum gives way after one
 	}
 	// This lock holds up no writer. Who builds an index has it, so one that is invalid from here on was given up.

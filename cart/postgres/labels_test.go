@@ -59,9 +59,9 @@ func wantListed(t *testing.T, s *Store, kind rules.Kind, want int) {
 func TestRowsOfTheFirstRelease(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
-	s, b, hurt := open(t, url, Options{}), newBasket(), newBasket()
-	commit(t, s, b.add(t, "apples"), hurt.add(t, "pears"))
-	execute(t, url, flipByte, hurt.id[:])
+	s, b, corrupted := open(t, url, Options{}), newBasket(), newBasket()
+	commit(t, s, b.add(t, "apples"), corrupted.add(t, "pears"))
+	execute(t, url, flipByte, corrupted.id[:])
 	rewrite(t, url, b)
 	wantListed(t, s, rules.GuestCart, 0)
 	if n, err := s.Purge(background, crdt.TimestampAt(at)); n != 0 || err != nil {
@@ -79,12 +79,12 @@ func TestRowsOfTheFirstRelease(t *testing.T) {
 func TestRewriteWithinTheHour(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
-	s, guest, hers := open(t, url, Options{}), newBasket(), newBasket()
-	rewrite(t, url, hers)
+	s, guest, customer := open(t, url, Options{}), newBasket(), newBasket()
+	rewrite(t, url, customer)
 	for i := range 3 { // with a label, then without after that, and after the background has given one
-		s.labels.Store(i == 0)
+		s.hasLabelColumns.Store(i == 0)
 		after := time.Duration(1+i) * time.Minute
-		commit(t, s, guest.addAt(t, after), hers.addAt(t, after))
+		commit(t, s, guest.addAt(t, after), customer.addAt(t, after))
 		wantListed(t, s, rules.GuestCart, 1)
 		wantListed(t, s, rules.CustomerCart, 1)
 		if err := s.labelAll(background); err != nil {
@@ -101,7 +101,7 @@ func (b *basket) addAt(t *testing.T, after time.Duration) cart.Change {
 	})
 }
 
-func TestRewritesTouchNoIndex(t *testing.T) {
+func TestRewritesAreHOTUpdates(t *testing.T) {
 	t.Parallel()
 	s, b := open(t, pgtest.New(t), Options{}), newBasket()
 	tx, err := s.readers.Begin(background) // whose statistics are up to date
@@ -111,7 +111,7 @@ func TestRewritesTouchNoIndex(t *testing.T) {
 	defer func() { _ = tx.Rollback(background) }()
 	for i := range 10 {
 		change := b.addAt(t, time.Duration(1+i)*time.Minute)
-		if _, err := s.run(background, tx, collect([]cart.Change{change}), func() error { return nil }); err != nil {
+		if _, err := s.planAndWrite(background, tx, groupByCart([]cart.Change{change}), func() error { return nil }); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -124,11 +124,11 @@ func TestRewritesTouchNoIndex(t *testing.T) {
 func TestHourlyCartsAreBounded(t *testing.T) {
 	var h hourlyCarts
 	first, late := cart.NewID(), cart.NewID()
-	h.admit(first, at)
+	h.tryAdd(first, at)
 	for range maxHourly - 1 {
-		h.admit(cart.NewID(), at)
+		h.tryAdd(cart.NewID(), at)
 	}
-	if got := [...]bool{h.admit(first, at), h.admit(late, at), h.admit(late, at.Add(time.Hour))}; got != [...]bool{true, false, true} {
+	if got := [...]bool{h.tryAdd(first, at), h.tryAdd(late, at), h.tryAdd(late, at.Add(time.Hour))}; got != [...]bool{true, false, true} {
 		t.Errorf("the first, one too many, and that an hour later: %v", got)
 	}
 }
@@ -156,7 +156,7 @@ func TestListOfHourlyAndExactRows(t *testing.T) {
 	}
 }
 
-func TestLabelsOfTheEarlierForm(t *testing.T) {
+func TestLegacyLabelSchema(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
 	first := open(t, url, Options{})

@@ -40,9 +40,9 @@ type Landmark struct {
 
 // same reports whether both are one row, at whatever times.
 func (l Landmark) same(o Landmark) bool {
-	const mostWrites = 1 << 32
+	const maxWrites = 1 << 32
 	writes := l.Revision - o.Revision
-	return slices.Equal(l.ID, o.ID) && -mostWrites < writes && writes < mostWrites
+	return slices.Equal(l.ID, o.ID) && -maxWrites < writes && writes < maxWrites
 }
 
 // Like reports whether both tell the same, but for writes to the rows.
@@ -52,21 +52,21 @@ func (l *Landmarks) Like(o *Landmarks) bool {
 }
 
 // standIn reports whether one of the rows is still there.
-func (l *Landmarks) standIn(v *survey) bool {
+func (l *Landmarks) anyRowIn(v *observation) bool {
 	return slices.ContainsFunc(l.Rows, func(r Landmark) bool { return slices.ContainsFunc(v.found, r.same) })
 }
 
 // lostIn reports whether the rows are gone, and neither a purge explains that, nor that it is an earlier copy of the database.
-func (l *Landmarks) lostIn(v *survey) bool {
+func (l *Landmarks) lostIn(v *observation) bool {
 	purged := v.now.Add(-cart.TimeToPurge).UnixMilli()
 	lasting := slices.ContainsFunc(l.Rows, func(r Landmark) bool { return r.Expires == 0 || r.Expires >= purged })
 	copied := l.Made != 0 && v.Made == l.Made && v.Incarnation != l.Incarnation && len(v.Rows) > 0
-	return lasting && !copied && !l.standIn(v)
+	return lasting && !copied && !l.anyRowIn(v)
 }
 
 // mayPrecede reports whether the landmarks may be from before the surveyed database was emptied: it has the same tables or the
 // same identity, or it is a replacement that is newer and has no carts yet.
-func (l *Landmarks) mayPrecede(v *survey) bool {
+func (l *Landmarks) mayPrecede(v *observation) bool {
 	sameTables := l.Made != 0 && l.Made == v.Made
 	sameDatabase := l.Database != "" && l.Database == v.Database
 	replacement := len(v.Rows) == 0 && (v.Made == 0 || v.Made > l.Made)
@@ -74,7 +74,7 @@ func (l *Landmarks) mayPrecede(v *survey) bool {
 }
 
 // survey is a database at one point in time.
-type survey struct {
+type observation struct {
 	Landmarks
 	now   time.Time
 	found []Landmark // of the rows that were looked for
@@ -83,27 +83,27 @@ type survey struct {
 }
 
 // selectSurvey takes the first and the last rows for a sample: ids are random.
-const selectSurvey = `SELECT 'found', id, revision, coalesce(expires_at, 0) FROM carts WHERE id = ANY($1)
+const selectObservation = `SELECT 'found', id, revision, coalesce(expires_at, 0) FROM carts WHERE id = ANY($1)
 	UNION ALL (SELECT 'sample', id, revision, coalesce(expires_at, 0) FROM carts ORDER BY id LIMIT 8)
 	UNION ALL (SELECT 'sample', id, revision, coalesce(expires_at, 0) FROM carts ORDER BY id DESC LIMIT 8)
 	UNION ALL SELECT 'note', delta, 0, 0 FROM fragments WHERE id = '' AND checksum = 0
 	UNION ALL SELECT 'now', NULL, 0, (extract(epoch FROM clock_timestamp()) * 1000)::BIGINT`
 
 // survey looks for the rows that are known, and those of some more ids.
-func (s *Store) survey(ctx context.Context, known *Landmarks, ids [][]byte) (v *survey, err error) {
+func (s *Store) observe(ctx context.Context, known *Landmarks, ids [][]byte) (v *observation, err error) {
 	err = s.read(ctx, func(ctx context.Context, c querier) (err error) {
-		v, err = s.surveyOn(ctx, c, known, ids)
+		v, err = s.observeOn(ctx, c, known, ids)
 		return err
 	})
 	return v, err
 }
 
 // surveyOn is survey without the breaker and retries.
-func (s *Store) surveyOn(ctx context.Context, c querier, known *Landmarks, ids [][]byte) (*survey, error) {
+func (s *Store) observeOn(ctx context.Context, c querier, known *Landmarks, ids [][]byte) (*observation, error) {
 	for _, r := range known.Rows {
 		ids = append(ids, r.ID)
 	}
-	v, err := readSurvey(ctx, c, ids)
+	v, err := readObservation(ctx, c, ids)
 	if err != nil {
 		return nil, err
 	}
@@ -113,18 +113,18 @@ func (s *Store) surveyOn(ctx context.Context, c querier, known *Landmarks, ids [
 	if moved {
 		v.Database, err = readIdentity(ctx, c)
 	}
-	if err == nil && (moved || !known.standIn(v)) {
-		v.Made, err = readMade(ctx, c)
+	if err == nil && (moved || !known.anyRowIn(v)) {
+		v.Made, err = readCreationTime(ctx, c)
 	}
 	return v, err
 }
 
-func readSurvey(ctx context.Context, c querier, ids [][]byte) (*survey, error) {
-	rows, err := c.Query(ctx, selectSurvey, ids)
+func readObservation(ctx context.Context, c querier, ids [][]byte) (*observation, error) {
+	rows, err := c.Query(ctx, selectObservation, ids)
 	if err != nil {
 		return nil, err
 	}
-	var v survey
+	var v observation
 	var kind string
 	var data []byte
 	var revision, at int64
@@ -145,13 +145,13 @@ func readSurvey(ctx context.Context, c querier, ids [][]byte) (*survey, error) {
 }
 
 // readMade returns when the tables were made, or 0 where the database does not tell.
-func readMade(ctx context.Context, c querier) (made int64, err error) {
+func readCreationTime(ctx context.Context, c querier) (made int64, err error) {
 	rows, err := c.Query(ctx, "SELECT coalesce((extract(epoch FROM min(tstamp)) * 1000000)::BIGINT, 0) FROM goose_db_version")
 	if err == nil {
 		made, err = pgx.CollectExactlyOneRow(rows, pgx.RowTo[int64])
 	}
-	var refusal *pgconn.PgError
-	if errors.As(err, &refusal) && refusal.Code == "42501" || lacksTable(err) { // no right to read it
+	var pgErr *pgconn.PgError
+	if errors.As(err, &pgErr) && pgErr.Code == "42501" || isMissingTable(err) { // no right to read it
 		return 0, nil
 	}
 	return made, err

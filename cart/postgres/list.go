@@ -36,12 +36,12 @@ var _ cart.Lister = (*Store)(nil)
 
 // List returns a page of carts. As with Versions, fragments are not counted in.
 func (s *Store) List(ctx context.Context, q cart.Query) (carts []cart.Listed, next *cart.Position, err error) {
-	unlabelled, err := s.fewUnlabelled(ctx)
+	unlabeled, err := s.remainingUnlabeled(ctx)
 	if !errors.Is(err, stored.ErrIndexing) || s.Stats().Unlisted == nil { // else more may be known of why
-		s.noteUnlisted(err)
+		s.setUnlisted(err)
 	}
 	if err == nil {
-		carts, next, err = s.listing(ctx, q, unlabelled).Page(q)
+		carts, next, err = s.listing(ctx, q, unlabeled).Page(q)
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("postgres: list: %w", err)
@@ -50,11 +50,11 @@ func (s *Store) List(ctx context.Context, q cart.Query) (carts []cart.Listed, ne
 }
 
 // fewUnlabelled returns all rows that lack their label. Where they are many it labels some first, for a while.
-func (s *Store) fewUnlabelled(ctx context.Context) ([]snapshot, error) {
-	err := s.tableFit(ctx)
+func (s *Store) remainingUnlabeled(ctx context.Context) ([]snapshot, error) {
+	err := s.checkListable(ctx)
 	for begin := time.Now(); err == nil; {
 		var rows []snapshot
-		if rows, err = s.readSnapshots(ctx, selectUnlabelled, labelsPerStep); err != nil || len(rows) < labelsPerStep {
+		if rows, err = s.readSnapshots(ctx, selectUnlabeled, labelsPerStep); err != nil || len(rows) < labelsPerStep {
 			return rows, err
 		}
 		if s.opts.ReadOnly || time.Since(begin) > stored.LabelWait {
@@ -65,9 +65,9 @@ func (s *Store) fewUnlabelled(ctx context.Context) ([]snapshot, error) {
 	return nil, err
 }
 
-func (s *Store) listing(ctx context.Context, q cart.Query, unlabelled []snapshot) (l stored.Listing) {
+func (s *Store) listing(ctx context.Context, q cart.Query, unlabeled []snapshot) (l stored.Listing) {
 	states := make(map[cart.ID]*crdt.State)
-	for _, r := range unlabelled {
+	for _, r := range unlabeled {
 		if stored.IsOfKind(r.state, q.Kind) {
 			states[r.ID] = r.state
 			l.Unindexed = append(l.Unindexed, cart.Listed{ID: r.ID, State: r.state}.Position())
@@ -119,7 +119,7 @@ func (s *Store) scanSnapshot(from pgx.CollectableRow) (r snapshot, err error) {
 	case errors.Is(err, cart.ErrNewer):
 		s.newer.Add(s.log, r.ID, err)
 	case err != nil:
-		s.report(r.ID, err)
+		s.markDamaged(r.ID, err)
 	}
 	return r, nil
 }

@@ -6,10 +6,10 @@ import (
 )
 
 // maxKnown bounds how many carts one generation of a memory holds.
-const maxKnown = 1 << 14
+const maxCachedRows = 1 << 14
 
 // known is what a process remembers of a row that it wrote.
-type known struct {
+type cachedRow struct {
 	tag int64
 	vv  crdt.VV
 }
@@ -20,11 +20,11 @@ func tagOf(revision, checksum int64) int64 { return revision ^ checksum }
 
 // memory remembers the rows that were written last, between maxKnown and twice as many. The zero
 // memory is ready to use.
-type memory struct {
-	young, old map[cart.ID]known
+type rowCache struct {
+	young, old map[cart.ID]cachedRow
 }
 
-func (m *memory) get(id cart.ID) (known, bool) {
+func (m *rowCache) get(id cart.ID) (cachedRow, bool) {
 	k, ok := m.young[id]
 	if !ok {
 		k, ok = m.old[id]
@@ -32,14 +32,14 @@ func (m *memory) get(id cart.ID) (known, bool) {
 	return k, ok
 }
 
-func (m *memory) put(id cart.ID, k known) {
-	if m.young == nil || len(m.young) >= maxKnown {
-		m.old, m.young = m.young, make(map[cart.ID]known)
+func (m *rowCache) put(id cart.ID, k cachedRow) {
+	if m.young == nil || len(m.young) >= maxCachedRows {
+		m.old, m.young = m.young, make(map[cart.ID]cachedRow)
 	}
 	m.young[id] = k
 }
 
-func (m *memory) forget(id cart.ID) {
+func (m *rowCache) forget(id cart.ID) {
 	delete(m.young, id)
 	delete(m.old, id)
 }

@@ -45,19 +45,19 @@ func TestNewerRow(t *testing.T) {
 	later.add(t, "quinces")
 	putRow(t, url, b.id, future)
 	commit(t, s, b.add(t, "pears"))
-	if z := s.Stats(); z.Newer != 1 || z.Damaged != 0 {
-		t.Errorf("after a commit: %+v", z)
+	if stats := s.Stats(); stats.Newer != 1 || stats.Damaged != 0 {
+		t.Errorf("after a commit: %+v", stats)
 	}
 	last := b.remove(t, "apples")
 	commit(t, s, last)
 	commit(t, s, last)
-	commit(t, s, bare(b.add(t, "plums")))
+	commit(t, s, deltaOnly(b.add(t, "plums")))
 	wantNewer(t, s, b.id)
 	if n := fragments(t, s); n != 2 {
 		t.Errorf("%d fragments, not the last state and the delta", n)
 	}
-	if said := log.String(); strings.Count(said, "cart="+b.id.String()) != 1 || strings.Contains(said, "damaged") {
-		t.Errorf("the log: %s", said)
+	if logged := log.String(); strings.Count(logged, "cart="+b.id.String()) != 1 || strings.Contains(logged, "damaged") {
+		t.Errorf("the log: %s", logged)
 	}
 	putRow(t, url, b.id, crdt.AppendState(nil, later.state))
 	if s.recheck(background); s.Newer(b.id) {
@@ -67,7 +67,7 @@ func TestNewerRow(t *testing.T) {
 	wantState(t, s, b)
 }
 
-func TestNewerOutlastsCommitsAndErasure(t *testing.T) {
+func TestNewerSurvivesCommitsAndErasure(t *testing.T) {
 	t.Parallel()
 	url, inRow, inFragment := pgtest.New(t), newBasket(), newBasket()
 	s := open(t, url, Options{})

@@ -35,7 +35,7 @@ const (
 // readNote returns the note with the given key, or nil if there is none.
 func (s *Store) readNote(ctx context.Context, key noteKey) (note []byte, err error) {
 	statement := fmt.Sprintf("SELECT delta FROM fragments WHERE id = '' AND checksum = %d", key)
-	err = s.repeatable(ctx, s.readers, func(ctx context.Context) error {
+	err = s.runIdempotent(ctx, s.readers, func(ctx context.Context) error {
 		if err := s.readers.QueryRow(ctx, statement).Scan(&note); !errors.Is(err, pgx.ErrNoRows) {
 			return err
 		}
@@ -48,7 +48,7 @@ func (s *Store) readNote(ctx context.Context, key noteKey) (note []byte, err err
 func (s *Store) writeNote(ctx context.Context, key noteKey, note []byte, condition noteCondition, args ...any) error {
 	statement := fmt.Sprintf(`INSERT INTO fragments (id, checksum, delta) VALUES ('', %d, $1)
 		ON CONFLICT (id, checksum) DO UPDATE SET delta = excluded.delta%s`, key, condition)
-	return s.repeatable(ctx, s.writers, func(ctx context.Context) error {
+	return s.runIdempotent(ctx, s.writers, func(ctx context.Context) error {
 		_, err := s.writers.Exec(ctx, statement, append([]any{note}, args...)...)
 		return err
 	})

@@ -47,22 +47,22 @@ func TestBreaker(t *testing.T) {
 		done := make(chan struct{})
 		go func() { defer close(done); b.run(ctx) }()
 
-		turn, err := b.enter()
+		generation, err := b.enter()
 		if err != nil {
 			t.Fatal(err)
 		}
 		begin := time.Now()
-		if !b.open(turn, errors.New("away")) || b.open(turn, errors.New("away")) {
+		if !b.open(generation, errors.New("away")) || b.open(generation, errors.New("away")) {
 			t.Error("it does not open once")
 		}
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		last, longest := begin, firstPause
+		last, longest := begin, minProbeDelay
 		for i, at := range probed() {
 			if pause := at.Sub(last); pause < longest/2 || pause > longest {
 				t.Errorf("pause %d took %v, not from %v to %v", i, pause, longest/2, longest)
 			}
-			last, longest = at, min(2*longest, longestPause)
+			last, longest = at, min(2*longest, maxProbeDelay)
 		}
 		if n := len(probed()); n < 30 || n > 66 {
 			t.Errorf("%d probes in a minute", n)
@@ -76,9 +76,9 @@ func TestBreaker(t *testing.T) {
 		}
 
 		answers(nil)
-		time.Sleep(longestPause)
+		time.Sleep(maxProbeDelay)
 		synctest.Wait()
-		if b.open(turn, errors.New("away")) {
+		if b.open(generation, errors.New("away")) {
 			t.Error("who entered before the outage opens it again")
 		}
 		n := len(probed())
@@ -87,11 +87,11 @@ func TestBreaker(t *testing.T) {
 		if len(probed()) != n {
 			t.Error("it probes while it is closed")
 		}
-		if turn, err = b.enter(); err != nil {
+		if generation, err = b.enter(); err != nil {
 			t.Fatal(err)
 		}
 
-		b.open(turn, errors.New("away"))
+		b.open(generation, errors.New("away"))
 		cancel()
 		<-done
 	})
@@ -120,7 +120,7 @@ func TestBreakerOfStandby(t *testing.T) {
 }
 
 // wantAway checks that nothing can be had of a store, soon, and nothing is taken for missing.
-func wantAway(t *testing.T, s *Store, b *basket, next cart.Change) {
+func wantUnavailable(t *testing.T, s *Store, b *basket, next cart.Change) {
 	t.Helper()
 	for name, operation := range map[string]func() error{
 		"commit":   func() error { return s.Commit(background, []cart.Change{next}) },
@@ -171,7 +171,7 @@ func TestServerStopped(t *testing.T) {
 		t.Fatalf("got %v, want %v", err, cart.ErrNoRoom)
 	}
 	for range 3 {
-		wantAway(t, s, b, next)
+		wantUnavailable(t, s, b, next)
 	}
 	server.Restart(t)
 	awaitReachable(t, s)
@@ -180,8 +180,8 @@ func TestServerStopped(t *testing.T) {
 	if got := log.String(); strings.Count(got, "cannot be reached") != 1 || strings.Count(got, "reached again") != 1 || strings.Contains(got, "writes") {
 		t.Errorf("logged:\n%s", got)
 	}
-	if z := s.Stats(); z.Outages != 1 || z.Commits != 2 || z.Refused != 3 || z.Rows != 2 || !z.Reachable || z.LastError == nil {
-		t.Errorf("got %+v", z)
+	if stats := s.Stats(); stats.Outages != 1 || stats.Commits != 2 || stats.Refused != 3 || stats.Rows != 2 || !stats.Reachable || stats.LastError == nil {
+		t.Errorf("got %+v", stats)
 	}
 }
 
@@ -213,9 +213,9 @@ func TestSilentServer(t *testing.T) {
 	commit(t, s, b.add(t, "apples"))
 	next := b.add(t, "apples")
 	thaw := p.freeze()
-	load := func(patience time.Duration) {
+	load := func(timeout time.Duration) {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(background, patience)
+		ctx, cancel := context.WithTimeout(background, timeout)
 		defer cancel()
 		if _, err := s.Load(ctx, b.id); !errors.Is(err, cart.ErrNoRoom) || !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %v", err)
@@ -225,8 +225,8 @@ func TestSilentServer(t *testing.T) {
 	if err := s.Reachable(); err != nil {
 		t.Errorf("a hurried caller says that %v", err)
 	}
-	load(s.silence() + 100*time.Millisecond)
-	wantAway(t, s, b, next)
+	load(s.silenceLimit() + 100*time.Millisecond)
+	wantUnavailable(t, s, b, next)
 	thaw()
 	awaitReachable(t, s)
 	commit(t, s, next)
@@ -334,7 +334,7 @@ func TestUnsafeSuccessor(t *testing.T) {
 	setFsync(t, server, "on")
 	server.Stop(t)
 	server.Restart(t)
-	commitAgain(t, s, next)
+	commitWithRetry(t, s, next)
 	wantState(t, s, b)
 }
 
@@ -389,7 +389,7 @@ func TestLazy(t *testing.T) {
 	s := open(t, server.URL, Options{Lazy: true})
 	b := newBasket()
 	next := b.add(t, "apples")
-	wantAway(t, s, b, next)
+	wantUnavailable(t, s, b, next)
 	server.Restart(t)
 	awaitReachable(t, s)
 	commit(t, s, next)
@@ -407,7 +407,7 @@ func TestLazy(t *testing.T) {
 
 // TestLazyRefused: a store that was there before its database says what Open would have refused, and uses it when that is
 // mended: by then nodes hold what nobody else has.
-func TestLazyRefused(t *testing.T) {
+func TestLazyWithUnusableDatabase(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
 	for _, test := range []struct {
@@ -438,14 +438,14 @@ func TestLazyRefused(t *testing.T) {
 		}
 		b := newBasket()
 		next := b.add(t, "apples")
-		wantAway(t, s, b, next)
+		wantUnavailable(t, s, b, next)
 		if _, err := Open(background, server.URL, Options{Lazy: true}); !errors.Is(err, test.want) {
 			t.Errorf("open: got %v, want %v", err, test.want)
 		}
 		execute(t, server.URL, test.undo)
 		server.Stop(t)
 		server.Restart(t)
-		commitAgain(t, s, next)
+		commitWithRetry(t, s, next)
 		wantState(t, s, b)
 	}
 	if _, err := Open(background, strings.Replace(server.URL, "cartd@", "nobody@", 1), Options{Lazy: true}); err == nil {
@@ -463,20 +463,20 @@ func TestStats(t *testing.T) {
 	o := &basket{b.id, 8, b.state}
 	commit(t, other, o.add(t, "pears"))
 	commit(t, s, b.add(t, "plums"), newBasket().add(t, "figs")) // the row is not as it is remembered
-	z := s.Stats()
-	if z.Commits != 2 || z.Changes != 3 || z.Rows != 3 || z.Conflicts != 1 || z.LastBatch != 2 || z.Refused != 0 || z.Fragments != 0 {
-		t.Errorf("got %+v", z)
+	stats := s.Stats()
+	if stats.Commits != 2 || stats.Changes != 3 || stats.Rows != 3 || stats.Conflicts != 1 || stats.LastBatch != 2 || stats.Refused != 0 || stats.Fragments != 0 {
+		t.Errorf("got %+v", stats)
 	}
-	if z.LastCommit <= 0 || z.CommitTime <= z.LastCommit || !z.Reachable || z.Outages != 0 || z.LastError != nil {
-		t.Errorf("got %+v", z)
+	if stats.LastCommit <= 0 || stats.CommitTime <= stats.LastCommit || !stats.Reachable || stats.Outages != 0 || stats.LastError != nil {
+		t.Errorf("got %+v", stats)
 	}
-	if z.Writers.Max != writers || z.Readers.Max != 4 || z.Writers.Idle+z.Writers.Used == 0 {
-		t.Errorf("got %+v, %+v", z.Writers, z.Readers)
+	if stats.Writers.Max != writers || stats.Readers.Max != 4 || stats.Writers.Idle+stats.Writers.Used == 0 {
+		t.Errorf("got %+v, %+v", stats.Writers, stats.Readers)
 	}
 }
 
 // TestReasonComesFirst: that a server has no TLS is told only where that is why there is no connection.
-func TestReasonComesFirst(t *testing.T) {
+func TestConnectErrorStartsWithCause(t *testing.T) {
 	t.Parallel()
 	p := newProxy(t, pgtest.Start(t).URL)
 	for mode, reason := range map[string]string{"prefer": "does not exist", "require": "refused TLS"} {

@@ -20,15 +20,15 @@ import (
 // and no statement is prepared by name.
 type pool struct {
 	*pgxpool.Pool
-	primary  bool // no standby will do
-	settings settings
-	given    pgx.QueryExecMode // what the URL says, or the driver's default
-	pooled   atomic.Bool       // the last connection was made to a pooler
-	started  atomic.Int64      // when the server behind the pooler was, in microseconds of Unix time
-	refusal  atomic.Pointer[refusal]
+	primary        bool // no standby will do
+	settings       settings
+	configuredMode pgx.QueryExecMode // what the URL says, or the driver's default
+	pooled         atomic.Bool       // the last connection was made to a pooler
+	started        atomic.Int64      // when the server behind the pooler was, in microseconds of Unix time
+	lastReadOnly   atomic.Pointer[readOnlyError]
 
-	synchronous    atomic.Bool // commits wait for a standby, as last seen
-	cancelledWaits cancelledWaits
+	synchronous   atomic.Bool // commits wait for a standby, as last seen
+	canceledWaits canceledWaits
 }
 
 // newPool returns a pool of at most conns connections, which are opened on demand. A connection is used only if check
@@ -47,13 +47,13 @@ func newSizedPool(config *pgxpool.Config, opts Options, writes bool, check func(
 	c.Tracer = opts.Tracer
 	setDefault(c.RuntimeParams, "application_name", "cartd")
 	p := &pool{
-		primary:  opts.chooseServer(c, writes),
-		settings: opts.settings(c, opts.StatementTimeout),
-		given:    c.DefaultQueryExecMode,
+		primary:        opts.chooseServer(c, writes),
+		settings:       opts.settings(c, opts.StatementTimeout),
+		configuredMode: c.DefaultQueryExecMode,
 	}
-	c.OnNotice = p.cancelledWaits.onNotice
+	c.OnNotice = p.canceledWaits.onNotice
 	config.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
-		if r := p.refusal.Load(); r != nil && time.Since(r.at) < askAgain {
+		if r := p.lastReadOnly.Load(); r != nil && time.Since(r.at) < readOnlyRetryDelay {
 			return r
 		}
 		c.DefaultQueryExecMode = p.mode(p.pooled.Load())
@@ -67,7 +67,7 @@ func newSizedPool(config *pgxpool.Config, opts Options, writes bool, check func(
 		}
 		return check(ctx, c)
 	}
-	config.PrepareConn = stillWanted
+	config.PrepareConn = keepConn
 	var err error
 	if p.Pool, err = pgxpool.NewWithConfig(context.Background(), config); err != nil { // connects to nothing yet
 		return nil, err
@@ -77,10 +77,10 @@ func newSizedPool(config *pgxpool.Config, opts Options, writes bool, check func(
 
 // mode returns how statements are run: behind a pooler by none that is prepared by name.
 func (p *pool) mode(pooled bool) pgx.QueryExecMode {
-	if pooled && p.given == pgx.QueryExecModeCacheStatement {
+	if pooled && p.configuredMode == pgx.QueryExecModeCacheStatement {
 		return pgx.QueryExecModeCacheDescribe
 	}
-	return p.given
+	return p.configuredMode
 }
 
 // begin sets up a connection. It returns errOtherWay where that has to be made anew.
@@ -90,37 +90,37 @@ func (p *pool) begin(ctx context.Context, c *pgx.Conn) error {
 		return err
 	}
 	if p.pooled.Swap(!direct) == direct || c.Config().DefaultQueryExecMode != p.mode(!direct) {
-		return errOtherWay{}
+		return errPoolerChanged{}
 	}
 	return nil
 }
 
 // errOtherWay says that a connection leads to a pooler, or to a server, unlike the one before.
-type errOtherWay struct{}
+type errPoolerChanged struct{}
 
-func (errOtherWay) Error() string { return "a connection pooler has come between, or has gone" }
+func (errPoolerChanged) Error() string { return "a connection pooler has come between, or has gone" }
 
 // SafeToRetry tells the driver that nothing was sent.
-func (errOtherWay) SafeToRetry() bool { return true }
+func (errPoolerChanged) SafeToRetry() bool { return true }
 
 // connected runs f, which may make a connection, and once more where that showed that the way is another one.
-func connected[T any](p *pool, f func() (T, error)) (T, error) {
+func withConnection[T any](p *pool, f func() (T, error)) (T, error) {
 	result, err := f()
-	if errors.As(err, new(errOtherWay)) {
+	if errors.As(err, new(errPoolerChanged)) {
 		result, err = f()
 	}
 	if err == nil {
 		return result, nil
 	}
-	if errors.Is(err, errReadOnly) && !errors.As(err, new(*refusal)) {
-		p.refusal.Store(&refusal{err, time.Now()})
+	if errors.Is(err, errReadOnly) && !errors.As(err, new(*readOnlyError)) {
+		p.lastReadOnly.Store(&readOnlyError{err, time.Now()})
 	}
 	return result, explain(err)
 }
 
 // Query runs a statement as a transaction. What it wrote is durable when all rows were read without an error.
 func (p *pool) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
-	return connected(p, func() (pgx.Rows, error) {
+	return withConnection(p, func() (pgx.Rows, error) {
 		if !p.pooled.Load() {
 			return p.Pool.Query(ctx, sql, args...)
 		}
@@ -166,7 +166,7 @@ func (p *pool) Exec(ctx context.Context, sql string, args ...any) (pgconn.Comman
 
 // Begin begins a transaction of several statements.
 func (p *pool) Begin(ctx context.Context) (pgx.Tx, error) {
-	return connected(p, func() (pgx.Tx, error) {
+	return withConnection(p, func() (pgx.Tx, error) {
 		tx, err := p.Pool.Begin(ctx)
 		if err != nil || !p.pooled.Load() {
 			return tx, err
@@ -210,10 +210,10 @@ func (r *batchRows) Err() error {
 type settings struct{ names, values []string }
 
 // settings takes those out of the parameters that a connection begins with: poolers refuse most of them.
-func (o Options) settings(c *pgx.ConnConfig, most time.Duration) settings {
+func (o Options) settings(c *pgx.ConnConfig, statementLimit time.Duration) settings {
 	const timeout = "statement_timeout"
 	// The server gives up first, as long as it can be reached: then the connection stays.
-	setDefault(c.RuntimeParams, timeout, strconv.FormatInt(most.Milliseconds(), 10))
+	setDefault(c.RuntimeParams, timeout, strconv.FormatInt(statementLimit.Milliseconds(), 10))
 	s := settings{[]string{timeout}, []string{c.RuntimeParams[timeout]}}
 	delete(c.RuntimeParams, timeout)
 	s.names, s.values = append(s.names, "client_min_messages"), append(s.values, "warning") // for cancelledWaits
@@ -262,19 +262,19 @@ func explain(err error) error {
 
 type oneLine struct{ error }
 
-var shorter = strings.NewReplacer(":\n\t", ": ", "\n\t", "; ", "\n", "; ", "ValidateConnect failed: ", "")
+var lineJoiner = strings.NewReplacer(":\n\t", ": ", "\n\t", "; ", "\n", "; ", "ValidateConnect failed: ", "")
 
 // Error leaves out an attempt that tells nothing beside the next one: by default each server is tried with TLS, and then without.
 func (e oneLine) Error() string {
 	lines := slices.Compact(strings.Split(e.error.Error(), "\n"))
-	var telling []string
+	var kept []string
 	for i, line := range lines {
 		server, noTLS := strings.CutSuffix(line, "tls error: server refused TLS connection")
 		if !noTLS || !slices.ContainsFunc(lines[i+1:], func(later string) bool { return strings.HasPrefix(later, server) }) {
-			telling = append(telling, line)
+			kept = append(kept, line)
 		}
 	}
-	return shorter.Replace(strings.Join(telling, "\n"))
+	return lineJoiner.Replace(strings.Join(kept, "\n"))
 }
 
 func (e oneLine) Unwrap() error { return e.error }

@@ -67,7 +67,7 @@ func TestPooler(t *testing.T) {
 }
 
 // TestPoolerKeepsNothing: a client that gets a session of the server next finds it as if no store had been there.
-func TestPoolerKeepsNothing(t *testing.T) {
+func TestPoolerSessionStaysClean(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
 	bouncer := server.Bouncer(t, "pool_mode=transaction", "default_pool_size=1")
@@ -134,7 +134,7 @@ func TestPoolerTimeout(t *testing.T) {
 		t.Fatal(err)
 	}
 	next := b.add(t, "pears")
-	all := collect([]cart.Change{next})
+	all := groupByCart([]cart.Change{next})
 	for _, locking := range []bool{false, true} {
 		if _, err := s.attempt(background, all, locking); err == nil || !strings.Contains(err.Error(), "57014") {
 			t.Errorf("locking %v: got %v", locking, err)
@@ -231,12 +231,12 @@ func TestPoolerFailover(t *testing.T) {
 		return errors.Is(err, errNoWrites)
 	})
 	bouncer.Lead(t, primary)
-	commitAgain(t, s, b.add(t, "plums"))
+	commitWithRetry(t, s, b.add(t, "plums"))
 	wantState(t, s, b)
 }
 
 // TestPoolerRefused: what cannot work is told in one line when a store is opened, with the setting that is to be changed.
-func TestPoolerRefused(t *testing.T) {
+func TestUnsupportedPoolerSettings(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
 	for _, test := range []struct{ mode, parameters, want string }{

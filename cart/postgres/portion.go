@@ -9,12 +9,12 @@ const (
 )
 
 // portion is how much of a commit a statement gets: half of what took too long, then more again.
-type portion struct{ carts, bytes int }
+type statementLimit struct{ carts, bytes int }
 
-var fullPortion = portion{cartsPerStatement, bytesPerStatement}
+var maxStatementLimit = statementLimit{cartsPerStatement, bytesPerStatement}
 
 // of returns how many of the next carts a statement gets.
-func (p portion) of(next []*pending) int {
+func (p statementLimit) fit(next []*cartChanges) int {
 	n, size := 1, next[0].size()
 	for ; n < min(len(next), p.carts); n++ {
 		if size += next[n].size(); size > p.bytes {
@@ -25,20 +25,20 @@ func (p portion) of(next []*pending) int {
 }
 
 // halfOf returns the portion after a statement with some carts took too long.
-func halfOf(some []*pending) portion {
+func halfOf(some []*cartChanges) statementLimit {
 	size := 0
 	for _, p := range some {
 		size += p.size()
 	}
-	return portion{max(1, len(some)/2), size / 2}
+	return statementLimit{max(1, len(some)/2), size / 2}
 }
 
-func (p portion) twice() portion {
-	return portion{min(2*p.carts, cartsPerStatement), min(2*p.bytes+1, bytesPerStatement)}
+func (p statementLimit) doubled() statementLimit {
+	return statementLimit{min(2*p.carts, cartsPerStatement), min(2*p.bytes+1, bytesPerStatement)}
 }
 
 // size returns about how many bytes are written of a cart.
-func (p *pending) size() (n int) {
+func (p *cartChanges) size() (n int) {
 	if p.state != nil {
 		n = sizeOf(p.state)
 	}

@@ -55,7 +55,7 @@ func (b *basket) remove(tb testing.TB, line string) cart.Change {
 	return b.change(tb, func(e crdt.Event) *crdt.Delta { return e.Remove(b.state, line) })
 }
 
-func bare(c cart.Change) cart.Change {
+func deltaOnly(c cart.Change) cart.Change {
 	c.State = nil
 	return c
 }
@@ -121,22 +121,22 @@ func TestDamagedRow(t *testing.T) {
 	url := pgtest.New(t)
 	var log bytes.Buffer
 	s := open(t, url, Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
-	hurt, whole := newBasket(), newBasket()
-	commit(t, s, hurt.add(t, "apples"), whole.add(t, "pears"))
-	execute(t, url, flipByte, hurt.id[:])
-	wantDamaged(t, s, hurt)
-	wantDamaged(t, s, hurt)
+	corrupted, whole := newBasket(), newBasket()
+	commit(t, s, corrupted.add(t, "apples"), whole.add(t, "pears"))
+	execute(t, url, flipByte, corrupted.id[:])
+	wantDamaged(t, s, corrupted)
+	wantDamaged(t, s, corrupted)
 	wantState(t, s, whole)
 	if v, err := s.Versions(background, cart.ID{}, cart.LastID, 3); err != nil || len(v) != 2 ||
-		!slices.Contains(v, cart.StoredVersion{ID: hurt.id, Version: cart.VersionHash(hurt.id, hurt.state)}) {
+		!slices.Contains(v, cart.StoredVersion{ID: corrupted.id, Version: cart.VersionHash(corrupted.id, corrupted.state)}) {
 		t.Errorf("got %x, %v", v, err)
 	}
-	if n := strings.Count(log.String(), "cart="+hurt.id.String()); n != 1 {
+	if n := strings.Count(log.String(), "cart="+corrupted.id.String()); n != 1 {
 		t.Errorf("the damaged cart is logged %d times:\n%s", n, &log)
 	}
 
 	other := open(t, url, Options{})
-	wantDamaged(t, other, hurt)
+	wantDamaged(t, other, corrupted)
 	wantReported := func(s *Store, n int) {
 		t.Helper()
 		if got := s.Stats().Damaged; got != n {
@@ -145,10 +145,10 @@ func TestDamagedRow(t *testing.T) {
 	}
 	wantReported(other, 1)
 
-	pears := bare(hurt.add(t, "pears"))
+	pears := deltaOnly(corrupted.add(t, "pears"))
 	commit(t, s, pears, whole.add(t, "apples"))
-	commit(t, s, pears, bare(hurt.remove(t, "apples")), pears)
-	wantDamaged(t, s, hurt)
+	commit(t, s, pears, deltaOnly(corrupted.remove(t, "apples")), pears)
+	wantDamaged(t, s, corrupted)
 	wantState(t, s, whole)
 	if n := fragments(t, s); n != 2 {
 		t.Errorf("%d fragments, not 2", n)
@@ -156,15 +156,15 @@ func TestDamagedRow(t *testing.T) {
 
 	other.recheck(background)
 	wantReported(other, 1)
-	elsewhere := &basket{hurt.id, 8, hurt.state} // knows nothing of what follows here
-	commit(t, s, bare(hurt.add(t, "plums")))
+	elsewhere := &basket{corrupted.id, 8, corrupted.state} // knows nothing of what follows here
+	commit(t, s, deltaOnly(corrupted.add(t, "plums")))
 	elsewhere.add(t, "figs")
-	commit(t, s, cart.Change{ID: hurt.id, Delta: nil, State: elsewhere.state})
-	hurt.state = crdt.Join(hurt.state, elsewhere.state)
+	commit(t, s, cart.Change{ID: corrupted.id, Delta: nil, State: elsewhere.state})
+	corrupted.state = crdt.Join(corrupted.state, elsewhere.state)
 	wantReported(s, 0)
 	other.recheck(background) // what another store replaced
 	wantReported(other, 0)
-	wantState(t, s, hurt)
+	wantState(t, s, corrupted)
 	if n := fragments(t, s); n != 0 {
 		t.Errorf("%d fragments are left", n)
 	}
@@ -179,11 +179,11 @@ func TestDamagedFragment(t *testing.T) {
 	b := newBasket()
 	b.add(t, "apples")
 	remove := b.remove(t, "apples") // builds on what the database never gets
-	commit(t, s, bare(remove))
+	commit(t, s, deltaOnly(remove))
 	wantDamaged(t, s, b)
 	execute(t, url, "UPDATE fragments SET delta = delta || '\\x00'")
 	wantDamaged(t, s, b)
-	commit(t, s, bare(remove)) // the whole fragment again
+	commit(t, s, deltaOnly(remove)) // the whole fragment again
 	if n := fragments(t, s); n != 1 {
 		t.Errorf("%d fragments, not 1", n)
 	}
@@ -200,7 +200,7 @@ func TestFragmentBeforeItsBase(t *testing.T) {
 	t.Parallel()
 	s := open(t, pgtest.New(t), Options{})
 	b := newBasket()
-	add, remove := bare(b.add(t, "apples")), bare(b.remove(t, "apples"))
+	add, remove := deltaOnly(b.add(t, "apples")), deltaOnly(b.remove(t, "apples"))
 	commit(t, s, remove)
 	wantDamaged(t, s, b)
 	commit(t, s, add)
@@ -218,17 +218,17 @@ func TestPurgeOfFragments(t *testing.T) {
 	orphan := func() (b *basket, remove cart.Change) {
 		b = newBasket()
 		b.add(t, "apples")
-		return b, bare(b.remove(t, "apples"))
+		return b, deltaOnly(b.remove(t, "apples"))
 	}
 	_, old := orphan()
 	b, older := orphan()
 	b.add(t, "pears")
-	younger := bare(b.remove(t, "pears"))
+	younger := deltaOnly(b.remove(t, "pears"))
 	younger.Delta.Lifetime.Expires = crdt.TimestampAt(at.AddDate(0, 0, 60))
-	hurt := newBasket()
-	commit(t, s, old, older, younger, hurt.add(t, "apples"))
-	execute(t, url, flipByte, hurt.id[:])
-	commit(t, s, bare(hurt.add(t, "pears")))
+	corrupted := newBasket()
+	commit(t, s, old, older, younger, corrupted.add(t, "apples"))
+	execute(t, url, flipByte, corrupted.id[:])
+	commit(t, s, deltaOnly(corrupted.add(t, "pears")))
 
 	wantLeft := func(purgedAt time.Time, purged, want int) {
 		t.Helper()
@@ -254,7 +254,7 @@ func TestErasedWithFragments(t *testing.T) {
 		commit(t, s, b.add(t, "apples"), stays.add(t, "apples"))
 		for _, b := range []*basket{b, stays} {
 			b.add(t, "lost")
-			commit(t, other, bare(b.add(t, "pears")))
+			commit(t, other, deltaOnly(b.add(t, "pears")))
 		}
 		if n := fragments(t, s); n != 2 {
 			t.Fatalf("%d fragments", n)
@@ -268,14 +268,14 @@ func TestErasedWithFragments(t *testing.T) {
 }
 
 // TestLeftFragments: a fragment of an erased cart, as older versions left them, goes with the next purge.
-func TestLeftFragments(t *testing.T) {
+func TestPurgeOfErasedCartFragments(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
 	s := open(t, url, Options{})
 	b, damaged := newBasket(), newBasket()
 	for _, b := range []*basket{b, damaged} {
 		b.add(t, "lost")
-		commit(t, s, bare(b.add(t, "pears")))
+		commit(t, s, deltaOnly(b.add(t, "pears")))
 	}
 	execute(t, url, "CREATE TABLE kept AS SELECT * FROM fragments")
 	commit(t, s, cart.Change{ID: b.id, State: &crdt.State{Erased: true}}, cart.Change{ID: damaged.id, State: &crdt.State{Erased: true}})
@@ -290,7 +290,7 @@ func TestLeftFragments(t *testing.T) {
 }
 
 // TestPurgeBesideALockedRow: what somebody keeps locked is left for the next purge, and nothing else.
-func TestPurgeBesideALockedRow(t *testing.T) {
+func TestPurgeSkipsLockedRow(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
 	s := open(t, url, Options{})
@@ -317,7 +317,7 @@ func TestTime(t *testing.T) {
 }
 
 // TestMemory: what is remembered of a row saves reading it, and harms nothing where it is wrong.
-func TestMemory(t *testing.T) {
+func TestRowCache(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
 	s, other := open(t, url, Options{}), open(t, url, Options{})
@@ -346,18 +346,18 @@ func TestMemory(t *testing.T) {
 	b.state = erase.State
 	wantState(t, s, b)
 
-	var m memory
-	for range 5 * maxKnown {
-		m.put(cart.NewID(), known{})
+	var m rowCache
+	for range 5 * maxCachedRows {
+		m.put(cart.NewID(), cachedRow{})
 	}
-	if n := len(m.young) + len(m.old); n > 2*maxKnown {
+	if n := len(m.young) + len(m.old); n > 2*maxCachedRows {
 		t.Errorf("%d rows are remembered", n)
 	}
 }
 
 // TestDatabaseThatWentBack: a database that is taken back to an earlier state counts revisions anew. What
 // another store made of a row since then is not overwritten by one that remembers the same revision of it.
-func TestDatabaseThatWentBack(t *testing.T) {
+func TestRolledBackDatabase(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
 	s, other := open(t, url, Options{}), open(t, url, Options{})
@@ -402,7 +402,7 @@ func TestTwoWriters(t *testing.T) {
 					b := authors[i][(k*(i*2+1))%carts]
 					c := b.add(t, "apples")
 					if k%3 == 0 {
-						c = bare(c)
+						c = deltaOnly(c)
 					}
 					changes = append(changes, c)
 				}
@@ -437,14 +437,14 @@ func TestServerKilled(t *testing.T) {
 		}
 		server.Restart(t)
 		if err != nil {
-			commitAgain(t, s, lost)
+			commitWithRetry(t, s, lost)
 		}
 		wantState(t, s, b)
 	}
 }
 
 // commitAgain commits as the committer does: until it is told that it is done.
-func commitAgain(t *testing.T, s *Store, changes ...cart.Change) {
+func commitWithRetry(t *testing.T, s *Store, changes ...cart.Change) {
 	t.Helper()
 	deadline := time.After(20 * time.Second)
 	ticker := time.NewTicker(10 * time.Millisecond)
@@ -466,7 +466,7 @@ func commitAgain(t *testing.T, s *Store, changes ...cart.Change) {
 }
 
 // TestNoAnswer: a server that accepts and says nothing costs no more than the timeouts.
-func TestNoAnswer(t *testing.T) {
+func TestOpenTimesOut(t *testing.T) {
 	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -547,15 +547,15 @@ func TestErrorClasses(t *testing.T) {
 		"XX001": true,  // data corrupted
 		"":      true,
 	} {
-		err := refused(fmt.Errorf("write: %w", &pgconn.PgError{Code: code}))
-		if objects(err) != objection {
+		err := retryable(fmt.Errorf("write: %w", &pgconn.PgError{Code: code}))
+		if isRejection(err) != objection {
 			t.Errorf("%q: got %v", code, !objection)
 		}
 		if !errors.Is(err, cart.ErrNoRoom) {
 			t.Errorf("%q is not tried again: %v", code, err)
 		}
 	}
-	if err := refused(ErrClosed); errors.Is(err, cart.ErrNoRoom) {
+	if err := retryable(ErrClosed); errors.Is(err, cart.ErrNoRoom) {
 		t.Error("a store that was closed is tried again")
 	}
 }
@@ -581,7 +581,7 @@ func TestSchemaGone(t *testing.T) {
 		err = s.Commit(background, []cart.Change{change})
 	}
 	execute(t, url, "ALTER TABLE lost RENAME TO carts")
-	commitAgain(t, s, change)
+	commitWithRetry(t, s, change)
 	wantState(t, s, b)
 }
 
@@ -597,11 +597,11 @@ func TestEmptied(t *testing.T) {
 		server.Stop(t)
 		next := b.add(t, "pears")
 		if seen {
-			wantAway(t, s, b, next)
+			wantUnavailable(t, s, b, next)
 		}
 		server.Wipe(t)
 		server.Restart(t)
-		commitAgain(t, s, next)
+		commitWithRetry(t, s, next)
 		wantState(t, s, b)
 	}
 }
@@ -616,7 +616,7 @@ func TestServerRebuilt(t *testing.T) {
 	commit(t, s, b.add(t, "apples"))
 	next := b.add(t, "pears")
 	server.Stop(t)
-	wantAway(t, s, b, next)
+	wantUnavailable(t, s, b, next)
 	server.Wipe(t)
 	server.Restart(t)
 	deadline := time.After(20 * time.Second)
@@ -628,7 +628,7 @@ func TestServerRebuilt(t *testing.T) {
 		}
 	}
 	execute(t, server.URL, "CREATE DATABASE carts")
-	commitAgain(t, s, next)
+	commitWithRetry(t, s, next)
 	wantState(t, s, b)
 }
 
@@ -663,7 +663,7 @@ func TestIncomplete(t *testing.T) {
 	for replicated, damaged := range map[bool]int{false: 1, true: 0} {
 		s, b := open(t, pgtest.New(t), Options{Replicated: replicated}), newBasket()
 		b.add(t, "apples")
-		commit(t, s, bare(b.add(t, "pears")))
+		commit(t, s, deltaOnly(b.add(t, "pears")))
 		if _, err := s.Load(background, b.id); !errors.Is(err, cart.ErrIncomplete) || s.Stats().Damaged != damaged {
 			t.Errorf("replicated %v: %v, %d damaged", replicated, err, s.Stats().Damaged)
 		}

@@ -67,26 +67,26 @@ func (s *Store) Purge(ctx context.Context, expiredBefore crdt.Timestamp) (int, e
 
 // purge deletes by one statement what another finds, which may have more arguments, and returns how many rows.
 func (s *Store) purge(ctx context.Context, before int64, remove, find string, more ...any) (purged int, err error) {
-	staying := s.newer.All()
-	for lost, most := 0, cartsPerPurge; ; {
-		var gone []cart.ID
-		found, err := s.queryIDs(ctx, find, append([]any{before, most, bytesOf(staying)}, more...)...)
+	skipped := s.newer.All()
+	for retries, limit := 0, cartsPerPurge; ; {
+		var deleted []cart.ID
+		found, err := s.queryIDs(ctx, find, append([]any{before, limit, bytesOf(skipped)}, more...)...)
 		if err == nil && len(found) > 0 {
-			gone, err = s.purgeSome(ctx, before, remove, found)
+			deleted, err = s.purgeSome(ctx, before, remove, found)
 		}
 		switch {
 		case err == nil && len(found) == 0:
 			return purged, nil
 		case err == nil:
-			purged += len(gone)
-			staying = append(staying, slices.DeleteFunc(found, func(id cart.ID) bool { return slices.Contains(gone, id) })...)
-		case conflicts(err) && lost < attemptsPerCommit:
-			lost++
-		case corrupt(err) && len(found) == 1: // it must not keep the others
-			s.report(found[0], damaged(found[0], "its rows cannot be read: %w", err))
-			staying, most = append(staying, found[0]), cartsPerPurge
-		case (late(err) || corrupt(err)) && most > 1 && ctx.Err() == nil:
-			most /= 2
+			purged += len(deleted)
+			skipped = append(skipped, slices.DeleteFunc(found, func(id cart.ID) bool { return slices.Contains(deleted, id) })...)
+		case isConflict(err) && retries < attemptsPerCommit:
+			retries++
+		case isCorrupt(err) && len(found) == 1: // it must not keep the others
+			s.markDamaged(found[0], damaged(found[0], "its rows cannot be read: %w", err))
+			skipped, limit = append(skipped, found[0]), cartsPerPurge
+		case (isTimeout(err) || isCorrupt(err)) && limit > 1 && ctx.Err() == nil:
+			limit /= 2
 		default:
 			return purged, err
 		}
@@ -94,7 +94,7 @@ func (s *Store) purge(ctx context.Context, before int64, remove, find string, mo
 }
 
 // purgeSome reads carts, and deletes those that are not newer: what keeps such a one, this program cannot tell.
-func (s *Store) purgeSome(ctx context.Context, before int64, remove string, found []cart.ID) (gone []cart.ID, err error) {
+func (s *Store) purgeSome(ctx context.Context, before int64, remove string, found []cart.ID) (deleted []cart.ID, err error) {
 	rows, err := s.rowsOf(ctx, found...)
 	if err != nil {
 		return nil, err
@@ -102,7 +102,7 @@ func (s *Store) purgeSome(ctx context.Context, before int64, remove string, foun
 	var ids []cart.ID
 	var checksums []int64
 	for id, r := range rows {
-		if s.noteNewer(id, r) != nil || !r.expired(before) {
+		if s.trackNewer(id, r) != nil || !r.expired(before) {
 			continue
 		}
 		ids, checksums = append(ids, id), append(checksums, r.checksum)
@@ -143,9 +143,9 @@ func (s *Store) fold(ctx context.Context) error {
 		if err != nil || len(ids) == 0 {
 			return err
 		}
-		some := make([]*pending, len(ids))
+		some := make([]*cartChanges, len(ids))
 		for i, id := range ids {
-			some[i] = &pending{id: id}
+			some[i] = &cartChanges{id: id}
 		}
 		after = ids[len(ids)-1]
 		if err := s.foldSome(ctx, some); err != nil {
@@ -154,11 +154,11 @@ func (s *Store) fold(ctx context.Context) error {
 	}
 }
 
-func (s *Store) foldSome(ctx context.Context, some []*pending) error {
+func (s *Store) foldSome(ctx context.Context, some []*cartChanges) error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
-	found := sieve{refused: make(map[cart.ID]error)} // those will do next time
-	return s.reach(ctx, func() error { return s.commitAll(ctx, some, &found) })
+	rejected := rejections{carts: make(map[cart.ID]error)} // those will do next time
+	return s.withBreaker(ctx, func() error { return s.commitAll(ctx, some, &rejected) })
 }
 
 // Time returns what the clock of the database says.
@@ -178,7 +178,7 @@ func (s *Store) Time(ctx context.Context) (now time.Time, err error) {
 
 // queryIDs runs a statement that returns ids, and does no harm when it runs twice.
 func (s *Store) queryIDs(ctx context.Context, statement string, args ...any) (ids []cart.ID, err error) {
-	err = s.repeatable(ctx, s.readers, func(ctx context.Context) error {
+	err = s.runIdempotent(ctx, s.readers, func(ctx context.Context) error {
 		rows, err := s.readers.Query(ctx, statement, args...)
 		if err != nil {
 			return err

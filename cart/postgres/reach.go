@@ -14,21 +14,21 @@ func (s *Store) probe(ctx context.Context) error {
 	if err := s.setUp(ctx); err != nil {
 		return err
 	}
-	return s.restoreTables(ctx)
+	return s.recreateTables(ctx)
 }
 
 var errNoTables = errors.New("its tables are missing")
 
 // emptyFor is how long the tables of a database are missing before they are made anew: who restores a dump drops them, and
 // makes them itself a moment later.
-const emptyFor = 2 * time.Second
+const recreateDelay = 2 * time.Second
 
 // restoreTables makes the tables of a database that was set up and has none any more: an empty one took its place. What
 // the nodes hold they write there.
-func (s *Store) restoreTables(ctx context.Context) error {
-	waiting, cancel := s.patience(ctx)
+func (s *Store) recreateTables(ctx context.Context) error {
+	waiting, cancel := s.withTimeout(ctx)
 	defer cancel()
-	missing, err := s.lacksTables(waiting)
+	missing, err := s.tablesMissing(waiting)
 	if missing {
 		s.readers.Reset() // to be identified anew when there are tables
 	}
@@ -39,21 +39,21 @@ func (s *Store) restoreTables(ctx context.Context) error {
 	if s.emptySince.IsZero() {
 		s.emptySince = time.Now()
 	}
-	if time.Since(s.emptySince) < emptyFor {
+	if time.Since(s.emptySince) < recreateDelay {
 		return errNoTables
 	}
 	s.log.Error("the database is empty; its tables are made anew")
 	if _, err := migrate(ctx, s.config, s.opts); err != nil {
 		return err
 	}
-	missing, err = s.lacksTables(waiting)
+	missing, err = s.tablesMissing(waiting)
 	if missing {
 		err = fmt.Errorf("%w, though goose_db_version says that they are there", errNoTables)
 	}
 	return err
 }
 
-func (s *Store) lacksTables(ctx context.Context) (missing bool, err error) {
+func (s *Store) tablesMissing(ctx context.Context) (missing bool, err error) {
 	rows, err := s.readers.Query(ctx, "SELECT to_regclass('carts') IS NULL")
 	if err != nil {
 		return false, err
@@ -63,14 +63,14 @@ func (s *Store) lacksTables(ctx context.Context) (missing bool, err error) {
 
 // reach runs an operation, unless the database is known to be out of reach, and takes note of what
 // it learned of that. Errors wrap cart.ErrNoRoom where the same may be tried again.
-func (s *Store) reach(ctx context.Context, operation func() error) error {
+func (s *Store) withBreaker(ctx context.Context, operation func() error) error {
 	switch err := ctx.Err(); {
 	case s.closed.Load():
 		return ErrClosed
 	case err != nil:
 		return err
 	}
-	turn, err := s.breaker.enter()
+	generation, err := s.breaker.enter()
 	if err != nil {
 		return err
 	}
@@ -78,38 +78,38 @@ func (s *Store) reach(ctx context.Context, operation func() error) error {
 	err = operation()
 	switch {
 	case becameReadOnly(err):
-		s.answered()
+		s.recordResponse()
 		s.reset() // who connects anew finds the server that takes writes
 		err = fmt.Errorf("%w: %w", errNoWrites, err)
 	case errors.Is(err, errReadOnly):
-		s.answered() // it can be read
-	case gone(err), lacksTable(err), refusesLogin(err) && s.unconnected():
-		s.lost(turn, err)
-	case !silent(err):
-		s.answered()
+		s.recordResponse() // it can be read
+	case isUnreachable(err), isMissingTable(err), isLoginRejected(err) && s.noReaderConns():
+		s.openBreaker(generation, err)
+	case !isClientTimeout(err):
+		s.recordResponse()
 	// A timeout says nothing where the caller had no time, or others got their answers meanwhile.
-	case time.Since(begin) >= s.silence() && time.Since(time.Unix(0, s.heard.Load())) >= s.silence():
-		s.lost(turn, err)
+	case time.Since(begin) >= s.silenceLimit() && time.Since(time.Unix(0, s.lastResponse.Load())) >= s.silenceLimit():
+		s.openBreaker(generation, err)
 	}
-	return refused(s.why(ctx, err))
+	return retryable(s.withCause(ctx, err))
 }
 
 // unconnected reports whether no connection for loads is left. Those that were made before logins were refused go on working.
-func (s *Store) unconnected() bool {
-	z := poolStats(s.readers)
-	return z.Used+z.Idle == 0
+func (s *Store) noReaderConns() bool {
+	stats := poolStats(s.readers)
+	return stats.Used+stats.Idle == 0
 }
 
 // silence is how long nothing may be heard of a database that was asked something.
-func (s *Store) silence() time.Duration {
+func (s *Store) silenceLimit() time.Duration {
 	return min(time.Second, (s.opts.ConnectTimeout+s.opts.StatementTimeout)/2)
 }
 
-func (s *Store) answered() { s.heard.Store(time.Now().UnixNano()) }
+func (s *Store) recordResponse() { s.lastResponse.Store(time.Now().UnixNano()) }
 
 // lost opens the breaker. The connections that there are will not get better.
-func (s *Store) lost(turn uint64, err error) {
-	if !s.closed.Load() && s.breaker.open(turn, err) {
+func (s *Store) openBreaker(generation uint64, err error) {
+	if !s.closed.Load() && s.breaker.open(generation, err) {
 		s.reset()
 	}
 }
@@ -122,6 +122,6 @@ func (s *Store) reset() {
 
 // patience returns a context that ends when the answer of a statement, and the connection that it
 // may need, to the last of several hosts, are overdue.
-func (s *Store) patience(ctx context.Context) (context.Context, context.CancelFunc) {
+func (s *Store) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, time.Duration(s.hosts)*s.opts.ConnectTimeout+s.opts.StatementTimeout)
 }

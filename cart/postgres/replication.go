@@ -17,18 +17,18 @@ const selectReplication = `SELECT count(*) > 0, (pg_current_wal_flush_lsn() - '0
 	) AS standbys (copied)`
 
 // Replication tells how far the standbys of the database are.
-func (s *Store) Replication(ctx context.Context) (z cart.Replication, err error) {
+func (s *Store) Replication(ctx context.Context) (status cart.Replication, err error) {
 	if err := s.Reachable(); err != nil {
-		return z, err
+		return status, err
 	}
-	ctx, cancel := s.patience(ctx)
+	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
 	rows, err := s.readers.Query(ctx, selectReplication) // past the breaker: a server without these views is none the worse
 	if err == nil {
-		z, err = pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[cart.Replication])
+		status, err = pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[cart.Replication])
 	}
 	if err != nil {
-		return z, fmt.Errorf("postgres: ask for the standbys: %w", err)
+		return status, fmt.Errorf("postgres: ask for the standbys: %w", err)
 	}
-	return z, nil
+	return status, nil
 }

@@ -17,16 +17,18 @@ func TestReplication(t *testing.T) {
 	want := func(s *Store, what string, holds func(cart.Replication) bool) {
 		t.Helper()
 		await(t, "not told: "+what, func() bool {
-			z, err := s.Replication(background)
-			return err == nil && holds(z)
+			status, err := s.Replication(background)
+			return err == nil && holds(status)
 		})
 	}
-	want(s, "no standby", func(z cart.Replication) bool { return !z.Standbys })
+	want(s, "no standby", func(status cart.Replication) bool { return !status.Standbys })
 	standby := server.Standby(t)
-	want(s, "one that is abreast", func(z cart.Replication) bool { return z.Standbys && z.Copied >= z.Written })
-	want(clerk, "one that is somewhere", func(z cart.Replication) bool { return z.Standbys && z.Copied == 0 })
+	want(s, "one that is abreast", func(status cart.Replication) bool { return status.Standbys && status.Copied >= status.Written })
+	want(clerk, "one that is somewhere", func(status cart.Replication) bool { return status.Standbys && status.Copied == 0 })
 	standby.Stop(t)
 	execute(t, server.URL, "SELECT pg_create_physical_replication_slot('away', TRUE)")
 	commit(t, s, newBasket().add(t, "apples"))
-	want(clerk, "one that is behind", func(z cart.Replication) bool { return z.Standbys && z.Copied > 0 && z.Copied < z.Written })
+	want(clerk, "one that is behind", func(status cart.Replication) bool {
+		return status.Standbys && status.Copied > 0 && status.Copied < status.Written
+	})
 }

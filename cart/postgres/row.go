@@ -96,7 +96,7 @@ func (r row) newer() error {
 
 // load returns the join of what the database has of a cart, as far as it can be joined, and how many
 // fragments cannot be, or the error of the first part that cannot be read.
-func (r row) load(id cart.ID) (state *crdt.State, left int, err error) {
+func (r row) load(id cart.ID) (state *crdt.State, gapCount int, err error) {
 	if r.err != nil {
 		return nil, 0, r.err
 	}

@@ -18,20 +18,20 @@ func TestScrub(t *testing.T) {
 	url := pgtest.New(t)
 	s := open(t, url, Options{})
 	erasure := &crdt.Delta{State: crdt.State{Erased: true}}
-	raced, hurt, beside, kept := newBasket(), newBasket(), newBasket(), newBasket()
-	commit(t, s, raced.add(t, "secret"), hurt.add(t, "secret"), beside.add(t, "secret"))
-	execute(t, url, flipByte, hurt.id[:])
+	raced, corrupted, beside, kept := newBasket(), newBasket(), newBasket(), newBasket()
+	commit(t, s, raced.add(t, "secret"), corrupted.add(t, "secret"), beside.add(t, "secret"))
+	execute(t, url, flipByte, corrupted.id[:])
 	execute(t, url, flipByte, beside.id[:])
 	kept.add(t, "lost")
-	commit(t, s, cart.Change{ID: raced.id, Delta: erasure}, cart.Change{ID: hurt.id, Delta: erasure}, bare(kept.add(t, "pears")))
-	left := []unsettled{{raced.id, raced.add(t, "secret").Delta}, {beside.id, beside.add(t, "secret").Delta}, {beside.id, erasure}}
+	commit(t, s, cart.Change{ID: raced.id, Delta: erasure}, cart.Change{ID: corrupted.id, Delta: erasure}, deltaOnly(kept.add(t, "pears")))
+	left := []newFragment{{raced.id, raced.add(t, "secret").Delta}, {beside.id, beside.add(t, "secret").Delta}, {beside.id, erasure}}
 	if err := s.insertFragments(background, s.writers, left); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Scrub(background); err != nil {
 		t.Fatal(err)
 	}
-	for _, b := range []*basket{raced, hurt, beside} {
+	for _, b := range []*basket{raced, corrupted, beside} {
 		b.state = &erasure.State
 		wantState(t, s, b)
 	}
@@ -41,7 +41,7 @@ func TestScrub(t *testing.T) {
 }
 
 // TestErasedCustomerLeaves: nothing tells of her afterwards, or of the guest that she was.
-func TestErasedCustomerLeaves(t *testing.T) {
+func TestErasedCustomerLeavesNoTrace(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
 	s := open(t, url, Options{StatementTimeout: time.Minute})

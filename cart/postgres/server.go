@@ -21,16 +21,16 @@ var (
 )
 
 // refusal says that no server took writes a moment ago.
-type refusal struct {
+type readOnlyError struct {
 	error
 	at time.Time
 }
 
-func (r *refusal) Unwrap() error { return r.error }
+func (r *readOnlyError) Unwrap() error { return r.error }
 
 const (
-	askAgain = time.Second / 2 // how long a server that takes no writes is left alone
-	makeDo   = 5 * time.Second // how long loads use a connection to one, before they look for a better one
+	readOnlyRetryDelay   = time.Second / 2 // how long a server that takes no writes is left alone
+	readOnlyConnLifetime = 5 * time.Second // how long loads use a connection to one, before they look for a better one
 )
 
 // readOnlySince is the key of when a connection was made that loads make do with.
@@ -76,9 +76,9 @@ func asksForAny(c *pgx.ConnConfig) bool {
 }
 
 // stillWanted has loads leave a read-only server for one that takes writes.
-func stillWanted(_ context.Context, c *pgx.Conn) (bool, error) {
+func keepConn(_ context.Context, c *pgx.Conn) (bool, error) {
 	since, readOnly := c.PgConn().CustomData()[readOnlySince].(time.Time)
-	return !readOnly || time.Since(since) < makeDo, nil
+	return !readOnly || time.Since(since) < readOnlyConnLifetime, nil
 }
 
 // becameReadOnly reports whether a server refused to write that was connected to for that: it was made read-only

@@ -77,10 +77,10 @@ func (s *Sidecar) Transact(ctx context.Context, level pgx.TxIsoLevel, queue func
 	waiting, cancel := context.WithTimeout(ctx, time.Duration(len(hosts(s.config)))*s.opts.ConnectTimeout+s.timeout())
 	defer cancel()
 	err := s.transact(waiting, level, queue)
-	for conflicts(err) {
+	for isConflict(err) {
 		err = s.transact(waiting, level, queue)
 	}
-	if gone(err) || becameReadOnly(err) || silent(err) && ctx.Err() == nil {
+	if isUnreachable(err) || becameReadOnly(err) || isClientTimeout(err) && ctx.Err() == nil {
 		s.pool.Reset() // the other connections are no better
 	}
 	return err
@@ -90,7 +90,7 @@ func (s *Sidecar) Transact(ctx context.Context, level pgx.TxIsoLevel, queue func
 func (s *Sidecar) timeout() time.Duration { return s.opts.StatementTimeout + transactionSlack }
 
 func (s *Sidecar) transact(ctx context.Context, level pgx.TxIsoLevel, queue func(*pgx.Batch)) error {
-	conn, err := connected(s.pool, func() (*pgxpool.Conn, error) { return s.pool.Acquire(ctx) })
+	conn, err := withConnection(s.pool, func() (*pgxpool.Conn, error) { return s.pool.Acquire(ctx) })
 	if err != nil {
 		return err
 	}
@@ -112,7 +112,7 @@ func (s *Sidecar) transact(ctx context.Context, level pgx.TxIsoLevel, queue func
 	if conn.Conn().PgConn().TxStatus() == 'E' && !becameReadOnly(err) {
 		_, _ = conn.Exec(ctx, "ROLLBACK") // if it fails, the pool drops the connection
 	}
-	return cmp.Or(explain(err), takeCancelledWait(conn.Conn().PgConn()))
+	return cmp.Or(explain(err), takeCanceledWait(conn.Conn().PgConn()))
 }
 
 // checkPooled reads which server a pooler has led to.

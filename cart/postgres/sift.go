@@ -13,58 +13,58 @@ import (
 // sieve is what a commit has found of carts that the server does not take while it takes others: for what is in them, as
 // a constraint or a trigger of somebody's says, or a page of the table that cannot be read; or because somebody keeps
 // their rows locked.
-type sieve struct {
-	refused map[cart.ID]error // why, of each
-	takes   bool              // the server takes the statement of a commit, if not what it was given
+type rejections struct {
+	carts       map[cart.ID]error // why, of each
+	statementOK bool              // the server takes the statement of a commit, if not what it was given
 }
 
 // sift commits carts. Where some are refused for what is in them it finds out which, by halves, and commits the others.
-func (s *Store) sift(ctx context.Context, all []*pending, found *sieve) error {
+func (s *Store) commitOrBisect(ctx context.Context, all []*cartChanges, rejected *rejections) error {
 	err := s.commit(ctx, all)
 	switch {
 	case err == nil:
 		return nil
-	case late(err) && ctx.Err() == nil:
-		return s.siftLate(ctx, all, found, err)
-	case !objects(err):
+	case isTimeout(err) && ctx.Err() == nil:
+		return s.handleTimeout(ctx, all, rejected, err)
+	case !isRejection(err):
 		return err
-	case !found.takes:
-		if err := s.ask(ctx, s.takesNothing); err != nil {
+	case !rejected.statementOK:
+		if err := s.inProbeTx(ctx, s.tryEmptyUpsert); err != nil {
 			s.reset() // who connects anew notices when other tables have come in the place of these
 			return err
 		}
-		found.takes = true
-		return s.sift(ctx, all, found) // it may have been a plan that was out of date, and is made anew
+		rejected.statementOK = true
+		return s.commitOrBisect(ctx, all, rejected) // it may have been a plan that was out of date, and is made anew
 	case len(all) > 1:
 		half := len(all) / 2
-		if err := s.sift(ctx, all[:half], found); err != nil {
+		if err := s.commitOrBisect(ctx, all[:half], rejected); err != nil {
 			return err
 		}
-		return s.sift(ctx, all[half:], found)
+		return s.commitOrBisect(ctx, all[half:], rejected)
 	}
-	found.refused[all[0].id] = err
+	rejected.carts[all[0].id] = err
 	return nil
 }
 
 // siftLate goes on after a commit of carts that took too long, which err says. Where locked rows are the reason it commits the
 // others. Else it takes the server for slow, so that nobody waits for more of these, and the next statements are smaller.
-func (s *Store) siftLate(ctx context.Context, all []*pending, found *sieve, err error) error {
-	if !silent(err) {
-		free, err := s.withoutLocked(ctx, all, found)
+func (s *Store) handleTimeout(ctx context.Context, all []*cartChanges, rejected *rejections, err error) error {
+	if !isClientTimeout(err) {
+		free, err := s.withoutLocked(ctx, all, rejected)
 		switch {
 		case err != nil || len(free) == 0:
 			return err
 		case len(free) < len(all):
-			return s.sift(ctx, free, found)
+			return s.commitOrBisect(ctx, free, rejected)
 		}
 	}
 	if len(all) == 1 {
-		s.noteSlow(all[0].id)
+		s.markSlow(all[0].id)
 	} else {
-		s.portion = halfOf(all)
-		s.late = make(map[cart.ID]bool, len(all))
+		s.limit = halfOf(all)
+		s.suspects = make(map[cart.ID]bool, len(all))
 		for _, p := range all {
-			s.late[p.id] = true
+			s.suspects[p.id] = true
 		}
 	}
 	return err
@@ -72,46 +72,46 @@ func (s *Store) siftLate(ctx context.Context, all []*pending, found *sieve, err 
 
 // siftSlow commits carts that held up others before, each alone. What the server does not take in time while it takes
 // the statement is refused.
-func (s *Store) siftSlow(ctx context.Context, slow []*pending, found *sieve) error {
+func (s *Store) commitSlow(ctx context.Context, slow []*cartChanges, rejected *rejections) error {
 	if len(slow) == 0 {
 		return nil
 	}
-	free, err := s.withoutLocked(ctx, slow, found)
+	free, err := s.withoutLocked(ctx, slow, rejected)
 	if err != nil {
 		return err
 	}
-	var tooLate error
+	var timeoutErr error
 	for _, i := range rand.Perm(len(free)) {
 		id := free[i].id
-		if tooLate != nil { // which is enough to wait for, this time
-			found.refused[id] = tooLate
+		if timeoutErr != nil { // which is enough to wait for, this time
+			rejected.carts[id] = timeoutErr
 			continue
 		}
-		err := s.sift(ctx, free[i:i+1], found)
+		err := s.commitOrBisect(ctx, free[i:i+1], rejected)
 		switch {
-		case err == nil && found.refused[id] == nil:
+		case err == nil && rejected.carts[id] == nil:
 			delete(s.slow, id)
 		case err == nil:
-		case !late(err) || s.ask(ctx, s.takesNothing) != nil:
+		case !isTimeout(err) || s.inProbeTx(ctx, s.tryEmptyUpsert) != nil:
 			return err
 		default:
-			found.refused[id], tooLate = err, err
+			rejected.carts[id], timeoutErr = err, err
 		}
 	}
 	return nil
 }
 
 // noteSlow has a cart committed after others from now on.
-func (s *Store) noteSlow(id cart.ID) {
-	if len(s.slow) >= maxKnown {
+func (s *Store) markSlow(id cart.ID) {
+	if len(s.slow) >= maxCachedRows {
 		clear(s.slow)
 	}
 	s.slow[id] = true
 }
 
 // ask asks the server something, in a transaction that changes nothing and waits for no lock.
-func (s *Store) ask(ctx context.Context, question func(context.Context, pgx.Tx) error) error {
-	ctx, cancel := s.patience(ctx)
+func (s *Store) inProbeTx(ctx context.Context, query func(context.Context, pgx.Tx) error) error {
+	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
 	tx, err := s.writers.Begin(ctx)
 	if err != nil {
@@ -121,12 +121,12 @@ func (s *Store) ask(ctx context.Context, question func(context.Context, pgx.Tx) 
 	if _, err := tx.Exec(ctx, "SELECT set_config('lock_timeout', '100ms', true)"); err != nil {
 		return err
 	}
-	return question(ctx, tx)
+	return query(ctx, tx)
 }
 
 // takesNothing returns why the server refuses the statement of a commit also where that has no cart: for want of a right, or
 // because the table is not as it was, or locked. It returns nil where it takes that.
-func (s *Store) takesNothing(ctx context.Context, tx pgx.Tx) error {
+func (s *Store) tryEmptyUpsert(ctx context.Context, tx pgx.Tx) error {
 	var none []int64
 	_, err := tx.Exec(ctx, upsert, [][]byte{}, none, [][]byte{}, none, none, none, none)
 	return err
@@ -140,14 +140,14 @@ const selectLocked = `WITH free AS (SELECT id FROM carts WHERE id = ANY($1) FOR 
 	SELECT id FROM carts WHERE id = ANY($1) AND id NOT IN (SELECT id FROM free)`
 
 // withoutLocked returns those carts whose rows can be written. The others are refused. An error says that none can.
-func (s *Store) withoutLocked(ctx context.Context, all []*pending, found *sieve) (free []*pending, err error) {
+func (s *Store) withoutLocked(ctx context.Context, all []*cartChanges, rejected *rejections) (free []*cartChanges, err error) {
 	ids := make([][]byte, len(all))
 	for i, p := range all {
 		ids[i] = p.id[:]
 	}
 	locked := make(map[cart.ID]bool)
-	err = s.ask(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		if err := s.takesNothing(ctx, tx); err != nil {
+	err = s.inProbeTx(ctx, func(ctx context.Context, tx pgx.Tx) error {
+		if err := s.tryEmptyUpsert(ctx, tx); err != nil {
 			return err
 		}
 		rows, err := tx.Query(ctx, selectLocked, ids)
@@ -166,8 +166,8 @@ func (s *Store) withoutLocked(ctx context.Context, all []*pending, found *sieve)
 	}
 	for _, p := range all {
 		if locked[p.id] {
-			found.refused[p.id] = errLocked
-			s.noteSlow(p.id)
+			rejected.carts[p.id] = errLocked
+			s.markSlow(p.id)
 		} else {
 			free = append(free, p)
 		}

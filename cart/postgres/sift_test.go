@@ -40,7 +40,7 @@ func forbid(t *testing.T, url string, carts ...*basket) {
 }
 
 // TestRefusedCarts: the server refuses some carts of a batch; the others are committed, and these when it takes them.
-func TestRefusedCarts(t *testing.T) {
+func TestRejectedCarts(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
 	s := open(t, url, Options{})
@@ -48,17 +48,17 @@ func TestRefusedCarts(t *testing.T) {
 	bad := []*basket{all[0], all[350], all[351], all[699]}
 	forbid(t, url, bad...)
 	for range 2 { // the second time the others are there
-		var refusal cart.RefusedError
-		if err := s.Commit(background, changes); !errors.As(err, &refusal) || errors.Is(err, cart.ErrNoRoom) {
+		var rejection cart.RefusedError
+		if err := s.Commit(background, changes); !errors.As(err, &rejection) || errors.Is(err, cart.ErrNoRoom) {
 			t.Fatalf("got %v", err)
 		}
 		for _, b := range bad {
-			if why := refusal.Carts[b.id]; why == nil || !strings.Contains(why.Error(), "not this one") {
+			if why := rejection.Carts[b.id]; why == nil || !strings.Contains(why.Error(), "not this one") {
 				t.Errorf("%v: %v", b.id, why)
 			}
 		}
-		if len(refusal.Carts) != len(bad) {
-			t.Errorf("%d carts are refused, not %d", len(refusal.Carts), len(bad))
+		if len(rejection.Carts) != len(bad) {
+			t.Errorf("%d carts are refused, not %d", len(rejection.Carts), len(bad))
 		}
 		versions, err := s.Versions(background, cart.ID{}, cart.LastID, 1000)
 		if err != nil || len(versions) != len(all)-len(bad) {
@@ -73,18 +73,18 @@ func TestRefusedCarts(t *testing.T) {
 }
 
 // TestManyRefusedCarts: the carts that come first are refused, however many, and the others are committed.
-func TestManyRefusedCarts(t *testing.T) {
+func TestManyRejectedCarts(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
 	s := open(t, url, Options{})
 	all, changes := someCarts(t, 100)
 	slices.SortFunc(all, func(a, b *basket) int { return bytes.Compare(a.id[:], b.id[:]) })
 	forbid(t, url, all[:60]...)
-	var refusal cart.RefusedError
-	if err := s.Commit(background, changes); !errors.As(err, &refusal) || len(refusal.Carts) != 60 {
+	var rejection cart.RefusedError
+	if err := s.Commit(background, changes); !errors.As(err, &rejection) || len(rejection.Carts) != 60 {
 		t.Errorf("got %v", err)
 	}
-	if err := s.Commit(background, changes[:1]); err != nil && !errors.As(err, &refusal) {
+	if err := s.Commit(background, changes[:1]); err != nil && !errors.As(err, &rejection) {
 		t.Errorf("got %v", err)
 	}
 	for _, b := range all[60:] {
@@ -93,7 +93,7 @@ func TestManyRefusedCarts(t *testing.T) {
 }
 
 // TestServerRefuses: whatever a server answers, the same changes are taken when that is mended, by the same store.
-func TestServerRefuses(t *testing.T) {
+func TestCommitRecoversFromServerErrors(t *testing.T) {
 	t.Parallel()
 	url := pgtest.Start(t).URL
 	execute(t, url, "CREATE ROLE clerk LOGIN; CREATE ROLE heir")
@@ -114,14 +114,14 @@ func TestServerRefuses(t *testing.T) {
 			execute(t, url, test.do)
 			for _, changes := range [][]cart.Change{changes, changes[:1], changes[1:2]} {
 				err := as.Commit(background, changes)
-				var refusal cart.RefusedError
-				alone := errors.As(err, &refusal) && len(refusal.Carts) == len(changes) // who is alone may be refused for what it is
+				var rejection cart.RefusedError
+				alone := errors.As(err, &rejection) && len(rejection.Carts) == len(changes) // who is alone may be refused for what it is
 				if !errors.Is(err, cart.ErrNoRoom) && !alone || !strings.Contains(err.Error(), test.code) {
 					t.Errorf("%d carts: got %v", len(changes), err)
 				}
 			}
 			execute(t, url, test.undo)
-			commitAgain(t, as, changes...)
+			commitWithRetry(t, as, changes...)
 			for _, b := range all {
 				wantState(t, s, b)
 			}
@@ -130,7 +130,7 @@ func TestServerRefuses(t *testing.T) {
 }
 
 // TestLazyWhereNothingIsAllowed: a store may be had of a database that refuses everything for the moment.
-func TestLazyWhereNothingIsAllowed(t *testing.T) {
+func TestLazyWithoutPrivileges(t *testing.T) {
 	t.Parallel()
 	url := pgtest.Start(t).URL
 	commit(t, open(t, url, Options{}), newBasket().add(t, "apples"))
@@ -144,7 +144,7 @@ func TestLazyWhereNothingIsAllowed(t *testing.T) {
 	}
 	execute(t, url, "GRANT ALL ON SCHEMA public TO novice; GRANT ALL ON ALL TABLES IN SCHEMA public TO novice")
 	awaitReachable(t, s)
-	commitAgain(t, s, next)
+	commitWithRetry(t, s, next)
 	wantState(t, s, b)
 }
 
@@ -182,8 +182,8 @@ func TestLockedRow(t *testing.T) {
 	locked := all[300]
 	unlock := keepLocked(t, url, "SELECT * FROM carts WHERE id = $1 FOR UPDATE", locked.id[:])
 	for range 3 {
-		var refusal cart.RefusedError
-		if err := s.Commit(background, changes); !errors.As(err, &refusal) || len(refusal.Carts) != 1 || !errors.Is(refusal.Carts[locked.id], errLocked) {
+		var rejection cart.RefusedError
+		if err := s.Commit(background, changes); !errors.As(err, &rejection) || len(rejection.Carts) != 1 || !errors.Is(rejection.Carts[locked.id], errLocked) {
 			t.Fatalf("got %v", err)
 		}
 	}
@@ -192,7 +192,7 @@ func TestLockedRow(t *testing.T) {
 			wantState(t, s, b)
 		}
 	}
-	if s.portion != fullPortion {
+	if s.limit != maxStatementLimit {
 		t.Error("the server is taken for slow")
 	}
 	unlock()
@@ -204,27 +204,27 @@ func TestLockedRow(t *testing.T) {
 }
 
 // TestInsertedElsewhere: a row that nobody sees yet is waited for too.
-func TestInsertedElsewhere(t *testing.T) {
+func TestUncommittedInsertBlocksOneCart(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
 	s := open(t, url, Options{StatementTimeout: 500 * time.Millisecond})
 	all, changes := someCarts(t, 8)
 	unlock := keepLocked(t, url, "INSERT INTO carts (id, revision, state, checksum, version) VALUES ($1, 1, '', 1, 1)", all[3].id[:])
-	var refusal cart.RefusedError
+	var rejection cart.RefusedError
 	for tries := 1; ; tries++ {
 		err := s.Commit(background, changes)
-		if errors.As(err, &refusal) {
+		if errors.As(err, &rejection) {
 			break
 		}
 		if !errors.Is(err, cart.ErrNoRoom) || tries == 20 {
 			t.Fatalf("try %d: %v", tries, err)
 		}
 	}
-	if len(refusal.Carts) != 1 || refusal.Carts[all[3].id] == nil {
-		t.Errorf("got %v", refusal)
+	if len(rejection.Carts) != 1 || rejection.Carts[all[3].id] == nil {
+		t.Errorf("got %v", rejection)
 	}
 	unlock()
-	commitAgain(t, s, changes...)
+	commitWithRetry(t, s, changes...)
 	for _, b := range all {
 		wantState(t, s, b)
 	}
@@ -242,11 +242,11 @@ func TestLockedTable(t *testing.T) {
 			t.Errorf("%d carts: got %v", len(changes), err)
 		}
 	}
-	if s.portion != fullPortion {
+	if s.limit != maxStatementLimit {
 		t.Error("what is locked is taken for slow")
 	}
 	unlock()
-	commitAgain(t, s, changes...)
+	commitWithRetry(t, s, changes...)
 	for _, b := range all[:10] {
 		wantState(t, s, b)
 	}

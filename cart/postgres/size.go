@@ -31,7 +31,7 @@ func (s *Store) measure(ctx context.Context) {
 	if m := s.size.Load(); m != nil && time.Since(m.at) < measureEvery {
 		return
 	}
-	ctx, cancel := s.patience(ctx)
+	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
 	m := measurement{at: time.Now()}
 	if rows, err := s.readers.Query(ctx, selectSize); err == nil {

@@ -14,12 +14,12 @@ import (
 func TestAfterAStall(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
-	w := new(weigher)
+	w := new(upsertTracer)
 	s := open(t, url, Options{StatementTimeout: 500 * time.Millisecond, Tracer: w})
 	_, changes := someCarts(t, 4096)
 	execute(t, url, `CREATE FUNCTION stall() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(1); RETURN NEW; END $$`)
 	execute(t, url, "CREATE TRIGGER stall BEFORE INSERT OR UPDATE ON carts FOR EACH ROW EXECUTE FUNCTION stall()")
-	for s.portion.carts > 1 {
+	for s.limit.carts > 1 {
 		if err := s.Commit(background, changes); !errors.Is(err, cart.ErrNoRoom) {
 			t.Fatal(err)
 		}

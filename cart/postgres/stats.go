@@ -37,27 +37,27 @@ type Pool struct {
 // Stats returns the present numbers.
 func (s *Store) Stats() Stats {
 	s.mu.Lock()
-	z := s.stats
-	z.Damaged = len(s.reported)
+	stats := s.stats
+	stats.Damaged = len(s.damaged)
 	s.mu.Unlock()
-	z.Newer = len(s.newer.All())
+	stats.Newer = len(s.newer.All())
 	s.breaker.mu.Lock()
-	z.Reachable, z.Outages, z.LastError = s.breaker.cause == nil, s.breaker.outages, s.breaker.last
-	if !z.Reachable {
-		z.AwaySince = s.breaker.since
+	stats.Reachable, stats.Outages, stats.LastError = s.breaker.cause == nil, s.breaker.outages, s.breaker.lastCause
+	if !stats.Reachable {
+		stats.AwaySince = s.breaker.since
 	}
 	s.breaker.mu.Unlock()
-	z.Writers, z.Readers = poolStats(s.writers), poolStats(s.readers)
-	return z
+	stats.Writers, stats.Readers = poolStats(s.writers), poolStats(s.readers)
+	return stats
 }
 
 // Reachable returns why the database cannot be reached at present, or nil. It asks nobody.
 func (s *Store) Reachable() error { return s.breaker.reason() }
 
 func poolStats(p *pool) Pool {
-	z := p.Stat()
+	stats := p.Stat()
 	return Pool{
-		Used: int(z.AcquiredConns()), Idle: int(z.IdleConns()), Max: int(z.MaxConns()),
-		Waits: z.EmptyAcquireCount(), Waited: z.EmptyAcquireWaitTime(),
+		Used: int(stats.AcquiredConns()), Idle: int(stats.IdleConns()), Max: int(stats.MaxConns()),
+		Waits: stats.EmptyAcquireCount(), Waited: stats.EmptyAcquireWaitTime(),
 	}
 }

@@ -72,34 +72,34 @@ type Store struct {
 	writers *pool // for commits alone, so that no load is in their way
 	readers *pool
 
-	breaker     *breaker
-	heard       atomic.Int64 // when the database last answered, in nanoseconds of Unix time
-	incarnation atomic.Int64 // of the database that connections were made to last; 0 if it does not tell
-	isSetUp     bool         // used by Open and then by probe alone
-	emptySince  time.Time    // when probe first found that the tables are missing; zero while they are there
-	stop        context.CancelFunc
-	running     sync.WaitGroup // the goroutines that probe, look again and label
+	breaker      *breaker
+	lastResponse atomic.Int64 // when the database last answered, in nanoseconds of Unix time
+	incarnation  atomic.Int64 // of the database that connections were made to last; 0 if it does not tell
+	isSetUp      bool         // used by Open and then by probe alone
+	emptySince   time.Time    // when probe first found that the tables are missing; zero while they are there
+	stop         context.CancelFunc
+	running      sync.WaitGroup // the goroutines that probe, look again and label
 
-	landmarks atomic.Pointer[Landmarks]
-	emptyings atomic.Int64 // how often the database was found emptied
+	fingerprint  atomic.Pointer[Landmarks]
+	timesEmptied atomic.Int64 // how often the database was found emptied
 
-	labels atomic.Bool // the table has the columns for them
-	newer  stored.NewerCarts
-	size   atomic.Pointer[measurement]
+	hasLabelColumns atomic.Bool // the table has the columns for them
+	newer           stored.NewerCarts
+	size            atomic.Pointer[measurement]
 
-	writeMu sync.Mutex // held around each commit; guards the next five
-	buf     []byte     // encoded states and deltas, used again by each statement
-	portion portion
-	hourly  hourlyCarts
-	late    map[cart.ID]bool // the carts of the last statement that took too long
-	slow    map[cart.ID]bool // carts that the server did not take in time
+	writeMu  sync.Mutex // held around each commit; guards the next five
+	buf      []byte     // encoded states and deltas, used again by each statement
+	limit    statementLimit
+	hourly   hourlyCarts
+	suspects map[cart.ID]bool // the carts of the last statement that took too long
+	slow     map[cart.ID]bool // carts that the server did not take in time
 
-	mu       sync.Mutex // guards the rest; held for no I/O
-	known    memory
-	reported map[cart.ID]bool // damaged carts that were logged
-	lacking  map[cart.ID]bool // carts that were logged because changes of them were left out
-	away     bool             // the last commit found no room in a database that can be reached
-	stats    Stats
+	mu            sync.Mutex // guards the rest; held for no I/O
+	cache         rowCache
+	damaged       map[cart.ID]bool // damaged carts that were logged
+	incomplete    map[cart.ID]bool // carts that were logged because changes of them were left out
+	writesFailing bool             // the last commit found no room in a database that can be reached
+	stats         Stats
 }
 
 var _ cart.Store = (*Store)(nil)
@@ -117,16 +117,16 @@ func Open(ctx context.Context, url string, opts Options) (*Store, error) {
 	}
 	warnOfExposure(&config.ConnConfig.Config, opts.Logger)
 	s := &Store{
-		opts:     opts,
-		log:      opts.Logger,
-		config:   config,
-		hosts:    len(hosts(config)),
-		portion:  fullPortion,
-		slow:     make(map[cart.ID]bool),
-		reported: make(map[cart.ID]bool),
-		lacking:  make(map[cart.ID]bool),
+		opts:       opts,
+		log:        opts.Logger,
+		config:     config,
+		hosts:      len(hosts(config)),
+		limit:      maxStatementLimit,
+		slow:       make(map[cart.ID]bool),
+		damaged:    make(map[cart.ID]bool),
+		incomplete: make(map[cart.ID]bool),
 	}
-	s.landmarks.Store(cmp.Or(opts.Landmarks, new(Landmarks)))
+	s.fingerprint.Store(cmp.Or(opts.Landmarks, new(Landmarks)))
 	s.breaker = newBreaker(s.log, s.probe)
 	var running context.Context
 	running, s.stop = context.WithCancel(context.Background())
@@ -134,9 +134,9 @@ func Open(ctx context.Context, url string, opts Options) (*Store, error) {
 		return nil, fmt.Errorf("postgres: open: %w", errors.Join(err, s.Close()))
 	}
 	s.running.Go(func() { s.breaker.run(running) })
-	s.running.Go(func() { s.lookAgain(running) })
+	s.running.Go(func() { s.recheckLoop(running) })
 	if !opts.ReadOnly {
-		s.running.Go(func() { s.labelling(running) })
+		s.running.Go(func() { s.labelLoop(running) })
 	}
 	return s, nil
 }
@@ -162,7 +162,7 @@ func (s *Store) setUp(ctx context.Context) error {
 		return nil
 	}
 	// The settings first: a server that is refused is not written to.
-	checking, cancel := s.patience(ctx)
+	checking, cancel := s.withTimeout(ctx)
 	defer cancel()
 	if err := s.opts.checkServer(checking, s.readers, s.log); err != nil {
 		return err
@@ -193,16 +193,16 @@ func (s *Store) Close() error {
 
 // read runs a query that only reads.
 func (s *Store) read(ctx context.Context, query func(context.Context, querier) error) error {
-	return s.repeatable(ctx, s.readers, func(ctx context.Context) error { return query(ctx, s.readers) })
+	return s.runIdempotent(ctx, s.readers, func(ctx context.Context) error { return query(ctx, s.readers) })
 }
 
 // repeatable runs statements on a pool that do no harm when they run twice, as they do where their connection was broken.
-func (s *Store) repeatable(ctx context.Context, p *pool, run func(context.Context) error) error {
-	return s.reach(ctx, func() error {
-		waiting, cancel := s.patience(ctx)
+func (s *Store) runIdempotent(ctx context.Context, p *pool, run func(context.Context) error) error {
+	return s.withBreaker(ctx, func() error {
+		waiting, cancel := s.withTimeout(ctx)
 		defer cancel()
 		err := run(waiting)
-		if err != nil && broken(err) { // as all connections are to a server that was started again
+		if err != nil && isBrokenConn(err) { // as all connections are to a server that was started again
 			p.Reset()
 			err = run(waiting)
 		}
@@ -214,29 +214,29 @@ func (s *Store) repeatable(ctx context.Context, p *pool, run func(context.Contex
 // cart.ErrNoRoom where the database cannot be asked at present.
 func (s *Store) Load(ctx context.Context, id cart.ID) (*crdt.State, error) {
 	rows, err := s.rowsOf(ctx, id)
-	if corrupt(err) {
+	if isCorrupt(err) {
 		err = damaged(id, "its rows cannot be read: %w", err)
-		s.report(id, err)
+		s.markDamaged(id, err)
 	}
 	if err == nil {
-		err = s.noteNewer(id, rows[id])
+		err = s.trackNewer(id, rows[id])
 	}
 	if err != nil {
 		return nil, fmt.Errorf("postgres: load: %w", err)
 	}
-	state, left, err := rows[id].load(id)
+	state, gapCount, err := rows[id].load(id)
 	switch {
 	case errors.Is(err, cart.ErrNotFound):
-		s.unreport(id)
+		s.clearDamaged(id)
 		return nil, err
 	case s.opts.Replicated && errors.Is(err, cart.ErrIncomplete):
-		s.noteLeft(id, len(rows[id].fragments))
+		s.logGaps(id, len(rows[id].fragments))
 		return nil, fmt.Errorf("postgres: load: %w", err)
 	case err != nil:
-		s.report(id, err)
+		s.markDamaged(id, err)
 		return nil, fmt.Errorf("postgres: load: %w", err)
 	}
-	s.unreport(id)
-	s.noteLeft(id, left)
+	s.clearDamaged(id)
+	s.logGaps(id, gapCount)
 	return state, nil
 }

@@ -24,30 +24,30 @@ var errUnconfirmed = errors.New("the wait for the synchronous standby was cancel
 
 // cancelledWaits counts the commits of a pool that stopped waiting for the standby. PostgreSQL reports them as successful,
 // with only a warning.
-type cancelledWaits struct{ count atomic.Int64 }
+type canceledWaits struct{ count atomic.Int64 }
 
-func (w *cancelledWaits) onNotice(c *pgconn.PgConn, n *pgconn.Notice) {
+func (w *canceledWaits) onNotice(c *pgconn.PgConn, n *pgconn.Notice) {
 	if n.Routine == "SyncRepWaitForLSN" { // the message itself may be translated
 		w.count.Add(1)
-		c.CustomData()[waitCancelled] = true
+		c.CustomData()[waitCanceled] = true
 	}
 }
 
 // waitCancelled is the key that marks a connection on which a wait was cancelled.
-const waitCancelled = "cartd: wait cancelled"
+const waitCanceled = "cartd: wait cancelled"
 
 // takeCancelledWait returns an error if a wait was cancelled on c since the last call.
-func takeCancelledWait(c *pgconn.PgConn) error {
-	if c.CustomData()[waitCancelled] == nil {
+func takeCanceledWait(c *pgconn.PgConn) error {
+	if c.CustomData()[waitCanceled] == nil {
 		return nil
 	}
-	delete(c.CustomData(), waitCancelled)
+	delete(c.CustomData(), waitCanceled)
 	return errUnconfirmed
 }
 
 // guard runs f, which may use any connection, and fails if a wait was cancelled meanwhile. If that was another caller's wait, it
 // only costs a retry.
-func (w *cancelledWaits) guard(f func() error) error {
+func (w *canceledWaits) guard(f func() error) error {
 	before := w.count.Load()
 	err := f()
 	if err == nil && w.count.Load() != before {
@@ -61,7 +61,7 @@ func (s *Store) Synchronous() bool { return s.writers.synchronous.Load() }
 
 // unchangedRow is a row that already has the changes of a commit.
 type unchangedRow struct {
-	p   *pending
+	p   *cartChanges
 	tag int64
 }
 
@@ -70,7 +70,7 @@ const lockUnchanged = `SELECT id FROM carts WHERE id = ANY($1) AND (id, revision
 
 // confirmRows makes a commit wait for the standby even though it does not write the rows. It returns the carts whose rows
 // differ from those that were read, because of another writer or a failover.
-func confirmRows(ctx context.Context, c querier, unchanged []unchangedRow) (changed []*pending, err error) {
+func confirmRows(ctx context.Context, c querier, unchanged []unchangedRow) (changed []*cartChanges, err error) {
 	if len(unchanged) == 0 {
 		return nil, nil
 	}

@@ -16,7 +16,7 @@ import (
 func (s *Store) Newer(id cart.ID) bool { return s.newer.Has(id) }
 
 // noteNewer takes note of whether what was read of a cart is newer, and returns the error that says so, or nil.
-func (s *Store) noteNewer(id cart.ID, r row) error {
+func (s *Store) trackNewer(id cart.ID, r row) error {
 	err := r.newer()
 	if err == nil {
 		s.newer.Remove(id)
@@ -24,26 +24,26 @@ func (s *Store) noteNewer(id cart.ID, r row) error {
 	}
 	s.newer.Add(s.log, id, err)
 	if !errors.Is(r.err, cart.ErrDamaged) { // a later release may have replaced what was
-		s.unreport(id)
+		s.clearDamaged(id)
 	}
 	return err
 }
 
 // noteLeft logs that a load left changes of a cart out, once for as long as it does.
-func (s *Store) noteLeft(id cart.ID, n int) {
+func (s *Store) logGaps(id cart.ID, n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case n == 0:
-		delete(s.lacking, id)
-	case !s.lacking[id]:
-		s.lacking[id] = true
+		delete(s.incomplete, id)
+	case !s.incomplete[id]:
+		s.incomplete[id] = true
 		s.log.Warn("a stored cart lacks what some of its changes build on", "cart", id.String(), "left_out", n)
 	}
 }
 
 // why returns err, or what it is a consequence of: the store was closed, or ctx is done.
-func (s *Store) why(ctx context.Context, err error) error {
+func (s *Store) withCause(ctx context.Context, err error) error {
 	switch done := ctx.Err(); {
 	case s.closed.Load():
 		return ErrClosed
@@ -54,22 +54,22 @@ func (s *Store) why(ctx context.Context, err error) error {
 }
 
 // report logs a damaged cart, once, and makes the next commit look at what is there.
-func (s *Store) report(id cart.ID, err error) {
+func (s *Store) markDamaged(id cart.ID, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.known.forget(id)
-	if !s.reported[id] {
-		s.reported[id] = true
+	s.cache.forget(id)
+	if !s.damaged[id] {
+		s.damaged[id] = true
 		s.log.Error("a stored cart is damaged", "cart", id.String(), "error", err)
 	}
 }
 
 // unreport takes note that a cart can be read.
-func (s *Store) unreport(id cart.ID) {
+func (s *Store) clearDamaged(id cart.ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.reported[id] {
-		delete(s.reported, id)
+	if s.damaged[id] {
+		delete(s.damaged, id)
 		s.log.Info("a stored cart is not damaged any more", "cart", id.String())
 	}
 }
@@ -78,10 +78,10 @@ func (s *Store) unreport(id cart.ID) {
 // them, or a person.
 const (
 	recheckEvery = 30 * time.Second
-	recheckMost  = 100
+	maxRechecks  = 100
 )
 
-func (s *Store) lookAgain(ctx context.Context) {
+func (s *Store) recheckLoop(ctx context.Context) {
 	ticker := time.NewTicker(recheckEvery)
 	defer ticker.Stop()
 	for {
@@ -97,11 +97,11 @@ func (s *Store) lookAgain(ctx context.Context) {
 // recheck loads damaged and newer carts, which corrects what is known of them.
 func (s *Store) recheck(ctx context.Context) {
 	s.mu.Lock()
-	ids := slices.Collect(maps.Keys(s.reported))
+	ids := slices.Collect(maps.Keys(s.damaged))
 	s.mu.Unlock()
 	ids = append(ids, s.newer.All()...)
 	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
-	for _, id := range ids[:min(len(ids), recheckMost)] {
+	for _, id := range ids[:min(len(ids), maxRechecks)] {
 		_, _ = s.Load(ctx, id)
 	}
 }

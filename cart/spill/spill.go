@@ -24,7 +24,7 @@ import (
 // head names the format and its version.
 const (
 	format = "cartd unsaved "
-	head   = format + "1\n"
+	header = format + "1\n"
 )
 
 var (
@@ -44,7 +44,7 @@ type Change struct {
 // Write makes a file, which is on disk when Write returns nil, or leaves what was there. Its owner alone may read it. It
 // returns how many changes there are; without any it makes no file.
 func Write(path string, changes iter.Seq[Change]) (n int, err error) {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*"+part) // for its owner alone
+	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*"+partSuffix) // for its owner alone
 	if err != nil {
 		return 0, fmt.Errorf("spill: %w", err)
 	}
@@ -72,7 +72,7 @@ func wrap(err error) error {
 
 func write(f *os.File, changes iter.Seq[Change]) (n int, err error) {
 	w := bufio.NewWriterSize(f, 1<<20)
-	_, _ = w.WriteString(head) // an error comes back from Flush
+	_, _ = w.WriteString(header) // an error comes back from Flush
 	var number [8]byte
 	for c := range changes {
 		_, _ = w.Write(binary.BigEndian.AppendUint32(number[:0], uint32(len(c.Payload))))
@@ -91,13 +91,13 @@ func write(f *os.File, changes iter.Seq[Change]) (n int, err error) {
 }
 
 // part is how the name of a file ends that is being written.
-const part = ".part"
+const partSuffix = ".part"
 
 // IsPart reports whether a file is one that Write had not finished, by its name. What is in it is good as far as it goes.
-func IsPart(path string) bool { return strings.HasSuffix(path, part) }
+func IsPart(path string) bool { return strings.HasSuffix(path, partSuffix) }
 
 // Part returns a name for such a file.
-func Part(path string) string { return path + part }
+func Part(path string) string { return path + partSuffix }
 
 // Is reports whether a file begins as those of this package do, whatever their version.
 func Is(path string) bool {
@@ -133,11 +133,11 @@ func Read(path string) iter.Seq2[Change, error] {
 // read reads a file of a size, which bounds what is allocated.
 func read(from io.Reader, size int64, yield func(Change, error) bool) error {
 	r := bufio.NewReaderSize(from, 1<<20)
-	start := make([]byte, len(head))
+	start := make([]byte, len(header))
 	if _, err := io.ReadFull(r, start); err != nil || !strings.HasPrefix(string(start), format) {
 		return ErrFormat
 	}
-	if string(start) != head {
+	if string(start) != header {
 		return fmt.Errorf("%w: %w", ErrFormat, cart.ErrNewer)
 	}
 	for {

@@ -12,7 +12,7 @@ import (
 	"cartd/cart"
 )
 
-func some(sizes ...int) (all []Change) {
+func changesOfSizes(sizes ...int) (all []Change) {
 	for i, n := range sizes {
 		all = append(all, Change{cart.NewID(), bytes.Repeat([]byte{byte(i + 1)}, n)})
 	}
@@ -34,7 +34,7 @@ func collect(path string) (all []Change, err error) {
 
 func TestWriteAndRead(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "unsaved")
-	for _, want := range [][]Change{some(1, 300, 70_000), some(9), some(5, 5)} {
+	for _, want := range [][]Change{changesOfSizes(1, 300, 70_000), changesOfSizes(9), changesOfSizes(5, 5)} {
 		n, err := Write(path, slices.Values(want))
 		if err != nil || n != len(want) {
 			t.Fatalf("%d, %v", n, err)
@@ -61,7 +61,7 @@ func TestNothingToWrite(t *testing.T) {
 	if n, err := Write(path, slices.Values([]Change(nil))); n != 0 || err != nil {
 		t.Errorf("%d, %v", n, err)
 	}
-	if _, err := Write(filepath.Join(dir, "none", "unsaved"), slices.Values(some(1))); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := Write(filepath.Join(dir, "none", "unsaved"), slices.Values(changesOfSizes(1))); !errors.Is(err, fs.ErrNotExist) {
 		t.Error(err)
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
@@ -74,7 +74,7 @@ func TestNothingToWrite(t *testing.T) {
 
 // A file that is cut off, wherever that is, or changed says so, and gives the rest.
 func TestDamage(t *testing.T) {
-	want := some(3, 40, 1)
+	want := changesOfSizes(3, 40, 1)
 	path := filepath.Join(t.TempDir(), "unsaved")
 	if _, err := Write(path, slices.Values(want)); err != nil {
 		t.Fatal(err)
@@ -97,7 +97,7 @@ func TestDamage(t *testing.T) {
 				t.Errorf("%s at %d: got %v", name, i, got)
 			}
 		}
-		if payload := len(head) + 4 + 16; name == "changed" && i == payload && len(got) != len(want)-1 {
+		if payload := len(header) + 4 + 16; name == "changed" && i == payload && len(got) != len(want)-1 {
 			t.Errorf("%d of %d changes are left beside one that is damaged", len(got), len(want))
 		}
 	}
@@ -110,7 +110,7 @@ func TestDamage(t *testing.T) {
 }
 
 func FuzzRead(f *testing.F) {
-	f.Add([]byte(head + "\x00\x00\x00\x00"))
+	f.Add([]byte(header + "\x00\x00\x00\x00"))
 	f.Fuzz(func(t *testing.T, content []byte) {
 		read := func() (n int) {
 			err := read(bytes.NewReader(content), int64(len(content)), func(c Change, _ error) bool { n += len(c.Payload); return true })

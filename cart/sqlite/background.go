@@ -15,11 +15,11 @@ const (
 // background does what no commit waits for, until stop is closed.
 func (s *Store) background() {
 	defer close(s.done)
-	var labelling sync.WaitGroup
-	defer labelling.Wait()
+	var labeler sync.WaitGroup
+	defer labeler.Wait()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	labelling.Go(func() { s.labelling(ctx) })
+	labeler.Go(func() { s.labelLoop(ctx) })
 	ticker := time.NewTicker(min(checkEvery, s.opts.SnapshotEvery))
 	defer ticker.Stop()
 	last, stuck := time.Now(), false
@@ -54,34 +54,34 @@ func (s *Store) background() {
 }
 
 // progress tells how far the log is checkpointed.
-type progress struct {
+type checkpointProgress struct {
 	busy         int // 1 where a lock kept a checkpoint from being complete
 	frames       int // in the log, of one page each
 	checkpointed int // of them
 }
 
 // checkpoint runs a checkpoint of the given mode. roundMu is held.
-func (s *Store) checkpoint(mode string) (p progress, err error) {
+func (s *Store) checkpointLocked(mode string) (p checkpointProgress, err error) {
 	if err := s.Err(); err != nil {
 		return p, err
 	}
 	if mode == "RESTART" || mode == "TRUNCATE" { // which wait for readers
-		if err := s.behind.setTimeout(readersTimeout); err != nil {
-			return p, s.failedBehind("a checkpoint", err)
+		if err := s.writer.setTimeout(readersTimeout); err != nil {
+			return p, s.backgroundError("a checkpoint", err)
 		}
 		defer func() {
-			if e := s.behind.setTimeout(busyTimeout); err == nil && e != nil {
-				err = s.failedBehind("a checkpoint", e)
+			if e := s.writer.setTimeout(busyTimeout); err == nil && e != nil {
+				err = s.backgroundError("a checkpoint", e)
 			}
 		}()
 	}
-	err = s.behind.conn.QueryRowContext(context.Background(), "PRAGMA wal_checkpoint("+mode+")").
+	err = s.writer.conn.QueryRowContext(context.Background(), "PRAGMA wal_checkpoint("+mode+")").
 		Scan(&p.busy, &p.frames, &p.checkpointed)
-	return p, s.failedBehind("a checkpoint", err)
+	return p, s.backgroundError("a checkpoint", err)
 }
 
 // setTimeout sets how long the connection waits for locks.
-func (b *behind) setTimeout(d time.Duration) error {
+func (b *writer) setTimeout(d time.Duration) error {
 	_, err := b.conn.ExecContext(context.Background(), fmt.Sprintf("PRAGMA busy_timeout(%d)", d.Milliseconds()))
 	return err
 }
@@ -91,7 +91,7 @@ func (b *behind) setTimeout(d time.Duration) error {
 func (s *Store) boundLog() error {
 	s.roundMu.Lock()
 	defer s.roundMu.Unlock()
-	p, err := s.checkpoint("NOOP")
+	p, err := s.checkpointLocked("NOOP")
 	if err != nil || int64(p.frames-p.checkpointed)*pageSize < s.opts.LogBytes {
 		return err
 	}
@@ -99,7 +99,7 @@ func (s *Store) boundLog() error {
 	if int64(p.frames)*pageSize > 4*s.opts.LogBytes {
 		mode = "RESTART" // readers have been in the way: wait for them
 	}
-	_, err = s.checkpoint(mode)
+	_, err = s.checkpointLocked(mode)
 	return err
 }
 
@@ -108,7 +108,7 @@ func (s *Store) boundLog() error {
 func (s *Store) emptyLog() error {
 	s.roundMu.Lock()
 	defer s.roundMu.Unlock()
-	p, err := s.checkpoint("TRUNCATE")
+	p, err := s.checkpointLocked("TRUNCATE")
 	if err == nil && p.busy != 0 {
 		s.log.Info("the log stays, because another process reads it", "pages", p.frames)
 	}

@@ -52,7 +52,7 @@ func backup(ctx context.Context, dir, file string, extras Extras) (saved Saved, 
 		return saved, fmt.Errorf("there is no store: %w", err)
 	}
 	if _, err := os.Lstat(file); err == nil {
-		return saved, exists(file)
+		return saved, existsError(file)
 	}
 	// SQLite takes an empty file for the database that it is to make.
 	f, err := os.CreateTemp(filepath.Dir(file), "."+filepath.Base(file)+".*.part") // for its owner alone
@@ -73,7 +73,7 @@ func backup(ctx context.Context, dir, file string, extras Extras) (saved Saved, 
 	if err := extras.addTo(ctx, f.Name()); err != nil {
 		return saved, err
 	}
-	if saved, err = check(ctx, f.Name(), extras); errors.Is(err, cart.ErrNewer) {
+	if saved, err = checkBackup(ctx, f.Name(), extras); errors.Is(err, cart.ErrNewer) {
 		return saved, err
 	} else if err != nil {
 		return saved, fmt.Errorf("the copy is not good: %w", err)
@@ -88,14 +88,14 @@ func backup(ctx context.Context, dir, file string, extras Extras) (saved Saved, 
 	}
 	// A link, unlike a new name, replaces nothing that was made meanwhile.
 	if err := os.Link(f.Name(), file); errors.Is(err, fs.ErrExist) {
-		return saved, exists(file)
+		return saved, existsError(file)
 	} else if err != nil {
 		return saved, err
 	}
 	return saved, stored.SyncDirectory(filepath.Dir(file))
 }
 
-func exists(file string) error {
+func existsError(file string) error {
 	return fmt.Errorf("%s: %w, and is not replaced", file, fs.ErrExist)
 }
 
@@ -107,15 +107,15 @@ func vacuumInto(ctx context.Context, dir, file string) (err error) {
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
 	_, err = db.ExecContext(ctx, "VACUUM INTO ?", file)
-	if corrupt(err) {
+	if isCorrupt(err) {
 		err = fmt.Errorf("%w: %w", cart.ErrDamaged, err)
 	}
 	return err
 }
 
 // addJournal adds to a copy what its snapshots lack.
-func addJournal(ctx context.Context, file string, contents [2]content) error {
-	return completing(file, func(db *sql.DB) error {
+func addJournal(ctx context.Context, file string, contents [2]fileContent) error {
+	return withUnsyncedDB(file, func(db *sql.DB) error {
 		var covered int64
 		if err := db.QueryRowContext(ctx, "SELECT coalesce(max(seq), 0) FROM journal").Scan(&covered); err != nil {
 			return err
@@ -138,8 +138,8 @@ func addJournal(ctx context.Context, file string, contents [2]content) error {
 }
 
 // check reads all of a copy, in which a damaged or newer cart is no error.
-func check(ctx context.Context, file string, extras Extras) (saved Saved, err error) {
-	err = reading(file, func(db *sql.DB) error {
+func checkBackup(ctx context.Context, file string, extras Extras) (saved Saved, err error) {
+	err = withImmutableDB(file, func(db *sql.DB) error {
 		if err := checkFile(ctx, db, "integrity_check"); err != nil {
 			return err
 		}
@@ -152,16 +152,16 @@ func check(ctx context.Context, file string, extras Extras) (saved Saved, err er
 }
 
 // reading calls f with a database in a file that nobody changes.
-func reading(file string, f func(*sql.DB) error) error {
+func withImmutableDB(file string, f func(*sql.DB) error) error {
 	name, err := fileURI(file, url.Values{"mode": {"ro"}, "immutable": {"1"}})
 	if err != nil {
 		return err
 	}
-	return using(name, f)
+	return withDB(name, f)
 }
 
 // using calls f with a database.
-func using(name string, f func(*sql.DB) error) error {
+func withDB(name string, f func(*sql.DB) error) error {
 	db, err := sql.Open("sqlite", name)
 	if err != nil {
 		return err
@@ -262,7 +262,7 @@ func (s *Store) openBackup(ctx context.Context, file string) (err error) {
 	if err := copyFile(copied, file); err != nil {
 		return err
 	}
-	err = reading(copied, func(db *sql.DB) error { return checkFile(ctx, db, "quick_check") })
+	err = withImmutableDB(copied, func(db *sql.DB) error { return checkFile(ctx, db, "quick_check") })
 	if err != nil {
 		return err
 	}

@@ -26,24 +26,24 @@ func (x Extras) addTo(ctx context.Context, file string) error {
 	if x.CustomerKey == nil {
 		return nil
 	}
-	return completing(file, func(db *sql.DB) error {
+	return withUnsyncedDB(file, func(db *sql.DB) error {
 		_, err := db.ExecContext(ctx, "DROP TABLE IF EXISTS customer_key; CREATE TABLE customer_key AS SELECT ? AS secret", x.CustomerKey)
 		return err
 	})
 }
 
 // completing calls f with a copy that nobody uses yet.
-func completing(file string, f func(*sql.DB) error) error {
+func withUnsyncedDB(file string, f func(*sql.DB) error) error {
 	name, err := fileURI(file, url.Values{"_pragma": {"journal_mode(memory)", "synchronous(off)"}})
 	if err != nil {
 		return err
 	}
-	return using(name, f)
+	return withDB(name, f)
 }
 
 // BackedUpCustomerKey returns the customer key of a backup, or nil where it has none.
 func BackedUpCustomerKey(ctx context.Context, file string) (key []byte, err error) {
-	err = reading(file, func(db *sql.DB) error {
+	err = withImmutableDB(file, func(db *sql.DB) error {
 		var there bool
 		if err := db.QueryRowContext(ctx, "SELECT count(*) FROM sqlite_master WHERE name = 'customer_key'").Scan(&there); err != nil || !there {
 			return err

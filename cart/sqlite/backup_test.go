@@ -160,7 +160,7 @@ func TestBackupsThatFail(t *testing.T) {
 }
 
 // A store can be closed while a backup reads it, and a backup that takes long holds up no snapshot.
-func TestReadersInTheWay(t *testing.T) {
+func TestLongReaderBlocksNothing(t *testing.T) {
 	dir := t.TempDir()
 	s := openWith(t, dir, Options{SnapshotEvery: 24 * time.Hour, LogBytes: pageSize})
 	b := newBasket()
@@ -202,7 +202,7 @@ func TestReadingAJournalInUse(t *testing.T) {
 	for name, meanwhile := range map[string]func(t *testing.T, s *Store, b *basket, read []byte){
 		"it turns": func(t *testing.T, s *Store, b *basket, _ []byte) {
 			commit(t, s, b.add(t, "pears"))
-			if _, _, err := s.turnJournal(); err != nil {
+			if _, _, err := s.rotateJournal(); err != nil {
 				t.Fatal(err)
 			}
 			commit(t, s, b.add(t, "plums"))

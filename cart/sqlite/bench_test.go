@@ -40,7 +40,7 @@ func baskets(tb testing.TB, n int) ([]*basket, []cart.Change) {
 }
 
 // processor returns the processor time that the process has used, in user and kernel mode.
-func processor(tb testing.TB) time.Duration {
+func cpuTime(tb testing.TB) time.Duration {
 	var r syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &r); err != nil {
 		tb.Fatal(err)
@@ -70,13 +70,13 @@ func BenchmarkCommit(b *testing.B) {
 			}
 			took := make([]time.Duration, 0, b.N)
 			b.ResetTimer()
-			begin := processor(b)
+			begin := cpuTime(b)
 			for _, changes := range batches {
 				start := time.Now()
 				commit(b, s, changes...)
 				took = append(took, time.Since(start))
 			}
-			used := processor(b) - begin
+			used := cpuTime(b) - begin
 			b.StopTimer()
 			slices.Sort(took)
 			b.ReportMetric(float64(used.Microseconds())/float64(b.N*size), "cpu-µs/add")
@@ -104,11 +104,11 @@ func BenchmarkRound(b *testing.B) {
 			commit(b, s, chunk...)
 		}
 		b.StartTimer()
-		begin := processor(b)
+		begin := cpuTime(b)
 		if err := s.round(); err != nil {
 			b.Fatal(err)
 		}
-		used += processor(b) - begin
+		used += cpuTime(b) - begin
 	}
 	b.ReportMetric(float64(used.Microseconds())/float64(b.N*len(all)), "cpu-µs/cart")
 }
@@ -142,7 +142,7 @@ func BenchmarkOpen(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
-	if _, err := s.checkpoint("TRUNCATE"); err != nil {
+	if _, err := s.checkpointLocked("TRUNCATE"); err != nil {
 		b.Fatal(err)
 	}
 	all, changes = baskets(b, 10000)
@@ -196,8 +196,8 @@ func BenchmarkList(b *testing.B) {
 			writes = append(writes, write{id: c.ID, state: c.State})
 		}
 		err := s.betweenRounds(func() error { // in one transaction, not in those of a round
-			s.written = make(map[cart.ID]known)
-			_, err := s.write(writes)
+			s.currentRound = make(map[cart.ID]cachedRow)
+			_, err := s.writeLocked(writes)
 			return err
 		})
 		if err != nil {
@@ -209,8 +209,8 @@ func BenchmarkList(b *testing.B) {
 	begin := time.Now()
 	s = open(b, dir)
 	commit(b, s, pending...)
-	<-s.labelled
-	indexed, used := time.Since(begin), processor(b)
+	<-s.labeled
+	indexed, used := time.Since(begin), cpuTime(b)
 	var longest time.Duration
 	for i := 0; b.Loop(); i++ {
 		begin := time.Now()
@@ -222,7 +222,7 @@ func BenchmarkList(b *testing.B) {
 		}
 		longest = max(longest, time.Since(begin))
 	}
-	b.ReportMetric((processor(b)-used).Seconds()*1000/float64(b.N), "cpu-ms/page")
+	b.ReportMetric((cpuTime(b)-used).Seconds()*1000/float64(b.N), "cpu-ms/page")
 	b.ReportMetric(longest.Seconds()*1000, "max-ms")
 	b.ReportMetric(indexed.Seconds(), "index-s")
 }

@@ -31,7 +31,7 @@ func errorCode(err error) int {
 
 // refused returns err as one that wraps cart.ErrNoRoom where it is certain that SQLite committed
 // nothing and may be asked again, and nil for any other error. A failed sync is none: see refuses.
-func refused(err error) error {
+func asUnavailable(err error) error {
 	switch code := errorCode(err); code {
 	case sqlite3.SQLITE_IOERR_WRITE, // which is all that SQLite tells of a used-up quota and a read-only file system
 		sqlite3.SQLITE_IOERR_TRUNCATE,
@@ -53,20 +53,20 @@ func refused(err error) error {
 
 // refuses reports whether err is the answer of a disk that takes no writes at present. That of a failed sync never is,
 // whatever it says: the system may have dropped what it could not write.
-func refuses(err error) bool {
-	return slices.ContainsFunc(refusals, func(refusal error) bool { return errors.Is(err, refusal) })
+func isDiskUnavailable(err error) bool {
+	return slices.ContainsFunc(diskUnavailableErrors, func(target error) bool { return errors.Is(err, target) })
 }
 
 // noRoom returns the failure of a write to a file, which wraps cart.ErrNoRoom where the disk refused it.
-func noRoom(err error) error {
-	if refuses(err) {
+func wrapDiskError(err error) error {
+	if isDiskUnavailable(err) {
 		return fmt.Errorf("%w: %w", cart.ErrNoRoom, err)
 	}
 	return err
 }
 
 // corrupt reports whether SQLite found its own file structure damaged.
-func corrupt(err error) bool {
+func isCorrupt(err error) bool {
 	code := errorCode(err) & 0xff
 	return code == sqlite3.SQLITE_CORRUPT || code == sqlite3.SQLITE_NOTADB
 }
@@ -77,18 +77,18 @@ func damaged(id cart.ID, format string, args ...any) error {
 }
 
 // unreadable reports whether err is about what is stored of one cart, and not about the store.
-func unreadable(err error) bool {
+func isUnreadable(err error) bool {
 	return errors.Is(err, cart.ErrDamaged) || errors.Is(err, cart.ErrNewer)
 }
 
 // newerJournal is the error of a part of the journal that passes its checksum and cannot be decoded.
-func newerJournal(part string, why error) error {
+func newerJournalError(part string, why error) error {
 	return fmt.Errorf("%w: %s (%w) may have acknowledged changes: leave it as it is, and use the release that wrote it",
 		cart.ErrNewer, part, why)
 }
 
 // beginsNowhere is the error of a cart of which nothing can be joined.
-func beginsNowhere(id cart.ID, left []*crdt.Delta) error {
+func incompleteError(id cart.ID, left []*crdt.Delta) error {
 	return fmt.Errorf("%w: %v: %d changes in the journal build on others that are missing", cart.ErrIncomplete, id, len(left))
 }
 

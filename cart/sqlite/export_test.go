@@ -27,7 +27,7 @@ func (s *Store) Fill() (release func()) {
 }
 
 func (s *Store) limit(pages int) {
-	if _, err := s.behind.conn.ExecContext(context.Background(), fmt.Sprintf("PRAGMA max_page_count = %d", pages)); err != nil {
+	if _, err := s.writer.conn.ExecContext(context.Background(), fmt.Sprintf("PRAGMA max_page_count = %d", pages)); err != nil {
 		panic(err)
 	}
 }

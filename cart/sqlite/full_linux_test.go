@@ -45,7 +45,7 @@ func TestFullDisk(t *testing.T) {
 		if err := s.round(); err != nil && !errors.Is(err, cart.ErrNoRoom) {
 			t.Fatal(err)
 		}
-		if _, err := s.checkpoint("PASSIVE"); err != nil && !errors.Is(err, cart.ErrNoRoom) {
+		if _, err := s.checkpointLocked("PASSIVE"); err != nil && !errors.Is(err, cart.ErrNoRoom) {
 			t.Fatal(err)
 		}
 		if err := os.Remove(foreign); err != nil {

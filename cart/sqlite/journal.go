@@ -59,7 +59,7 @@ type journal struct {
 
 // openJournal opens the files in dir, which it creates where they do not exist, to go on after what they contain. Snapshots
 // cover the batches up to one.
-func openJournal(dir string, contents [2]content, covered int64) (*journal, error) {
+func openJournal(dir string, contents [2]fileContent, covered int64) (*journal, error) {
 	j := &journal{dir: dir, last: covered, spare: true}
 	for i := range j.files {
 		f, err := openFile(journalName(dir, i))
@@ -84,7 +84,7 @@ func openJournal(dir string, contents [2]content, covered int64) (*journal, erro
 }
 
 // resume goes on in the file that was written to last, if snapshots do not cover all of it.
-func (j *journal) resume(contents [2]content) error {
+func (j *journal) resume(contents [2]fileContent) error {
 	newer := 0
 	if contents[1].before > contents[0].before {
 		newer = 1
@@ -127,7 +127,7 @@ func (j *journal) append(frame []byte) error {
 	binary.LittleEndian.PutUint64(frame[8:], xxhash.Sum64(frame[16:]))
 	f := j.files[j.active]
 	if _, err := f.WriteAt(frame, j.end); err != nil {
-		return noRoom(err) // what there is of it the next one is written over
+		return wrapDiskError(err) // what there is of it the next one is written over
 	}
 	end := j.end + int64(len(frame))
 	if err := j.grow(end); err != nil {
@@ -152,10 +152,10 @@ func (j *journal) grow(end int64) error {
 		j.sizes[j.active] = end + int64(len(zeros))
 		return nil
 	}
-	if !refuses(err) {
+	if !isDiskUnavailable(err) {
 		return err
 	}
-	if err = f.Truncate(end); refuses(err) { // what is left is for others, too
+	if err = f.Truncate(end); isDiskUnavailable(err) { // what is left is for others, too
 		return nil // the frame is there, whole: its sync tells whether it counts
 	}
 	return err
@@ -163,18 +163,18 @@ func (j *journal) grow(end int64) error {
 
 // turn goes on in the other file, if that is not needed any more. This one will not be either, once there are snapshots of
 // all that was committed.
-func (j *journal) turn() error {
+func (j *journal) rotate() error {
 	if !j.spare {
 		return nil
 	}
-	if err := j.leave(); !refuses(err) {
+	if err := j.switchFile(); !isDiskUnavailable(err) {
 		return err
 	}
 	return nil // the present file may have room yet
 }
 
 // leave goes on in the other file, of which snapshots cover all, unless this one has no batch.
-func (j *journal) leave() error {
+func (j *journal) switchFile() error {
 	if j.end == headerSize {
 		return nil
 	}
@@ -207,7 +207,7 @@ func (j *journal) release(keep int64) error {
 	if j.sizes[other] <= keep {
 		return nil
 	}
-	if err := j.files[other].Truncate(0); refuses(err) {
+	if err := j.files[other].Truncate(0); isDiskUnavailable(err) {
 		return nil // it goes on taking what it does
 	} else if err != nil {
 		return err

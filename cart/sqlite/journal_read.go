@@ -15,17 +15,17 @@ import (
 )
 
 // content is what a file of the journal has.
-type content struct {
-	name    string
-	marker  uint64
-	before  int64 // the number of the batch before the first
-	last    int64 // that of the last one
-	frames  []frame
-	written []byte // the file up to the end of its last frame; nil where there is no header
-	synced  int    // bytes of it that were synced before the last frame was written
-	newer   error  // why the file is of a later format, or nil
-	damaged bool   // something that was acknowledged is not in frames
-	doubt   []byte // the file up to the end of the first frame after that
+type fileContent struct {
+	name          string
+	marker        uint64
+	before        int64 // the number of the batch before the first
+	last          int64 // that of the last one
+	frames        []frame
+	written       []byte // the file up to the end of its last frame; nil where there is no header
+	synced        int    // bytes of it that were synced before the last frame was written
+	newer         error  // why the file is of a later format, or nil
+	damaged       bool   // something that was acknowledged is not in frames
+	damagedPrefix []byte // the file up to the end of the first frame after that
 }
 
 // frame is a batch of the journal.
@@ -35,16 +35,16 @@ type frame struct {
 }
 
 // readings bounds how often the journal is read anew. It turns when snapshots begin, which takes many times as long.
-const readings = 100
+const maxReadAttempts = 100
 
 // readJournal reads the files in dir. Another process may be writing to them: what was acknowledged before is there, or
 // in snapshots that are read later.
-func readJournal(dir string) ([2]content, error) { return readFiles(dir, os.ReadFile) }
+func readJournal(dir string) ([2]fileContent, error) { return readFiles(dir, os.ReadFile) }
 
 // readFiles reads both files as they are at one time: if one was begun anew meanwhile, then once more. So it does where
 // something is damaged, unless it was before: what is written at the same time can look so.
-func readFiles(dir string, read func(name string) ([]byte, error)) (contents [2]content, err error) {
-	for range readings {
+func readFiles(dir string, read func(name string) ([]byte, error)) (contents [2]fileContent, err error) {
+	for range maxReadAttempts {
 		before, err := readHeaders(dir)
 		if err != nil {
 			return contents, err
@@ -60,17 +60,17 @@ func readFiles(dir string, read func(name string) ([]byte, error)) (contents [2]
 		} else if after != before {
 			continue
 		}
-		certain := true
+		stable := true
 		for i, b := range files {
 			c := parseJournal(b)
 			c.name = journalName(dir, i)
 			if c.newer != nil {
-				return contents, newerJournal(c.name, c.newer)
+				return contents, newerJournalError(c.name, c.newer)
 			}
-			certain = certain && (!c.damaged || bytes.Equal(c.doubt, contents[i].doubt))
+			stable = stable && (!c.damaged || bytes.Equal(c.damagedPrefix, contents[i].damagedPrefix))
 			contents[i] = c
 		}
-		if certain {
+		if stable {
 			return contents, nil
 		}
 	}
@@ -95,18 +95,18 @@ func readHeaders(dir string) (headers [2][headerSize]byte, err error) {
 }
 
 // parseJournal finds the frames of a file. Bytes between them are damage: a crash can cut off the last one alone.
-func parseJournal(b []byte) content {
+func parseJournal(b []byte) fileContent {
 	if len(b) < headerSize || [headerSize]byte(b) == [headerSize]byte{} {
-		return content{} // it was never synced
+		return fileContent{} // it was never synced
 	}
 	if binary.LittleEndian.Uint64(b[24:]) != xxhash.Sum64(b[:24]) {
-		return content{damaged: true, doubt: b[:headerSize]}
+		return fileContent{damaged: true, damagedPrefix: b[:headerSize]}
 	}
 	if binary.LittleEndian.Uint64(b) != journalMagic {
-		return content{newer: fmt.Errorf("its format is %q", b[:8])}
+		return fileContent{newer: fmt.Errorf("its format is %q", b[:8])}
 	}
 	marker, before := b[8:16], int64(binary.LittleEndian.Uint64(b[16:]))
-	c := content{marker: binary.LittleEndian.Uint64(marker), before: before, last: before, written: b[:headerSize]}
+	c := fileContent{marker: binary.LittleEndian.Uint64(marker), before: before, last: before, written: b[:headerSize]}
 	for at := headerSize; ; {
 		next := bytes.Index(b[at:], marker)
 		if next < 0 {
@@ -123,7 +123,7 @@ func parseJournal(b []byte) content {
 		}
 		at += frameOverhead + len(f.batch)
 		if !c.damaged && f.number != c.last+1 {
-			c.damaged, c.doubt = true, b[:at]
+			c.damaged, c.damagedPrefix = true, b[:at]
 		}
 		c.last, c.frames, c.written = f.number, append(c.frames, f), b[:at]
 	}
@@ -144,26 +144,26 @@ func parseFrame(b []byte) (f frame, ok bool) {
 
 // uncovered returns the batches after one up to which snapshots cover all. Errors wrap [cart.ErrDamaged] where one is
 // missing. A file that is not there was moved away because of that.
-func uncovered(contents [2]content, covered int64) (batches []frame, err error) {
+func uncovered(contents [2]fileContent, covered int64) (batches []frame, err error) {
 	files := contents[:]
 	if files[0].before > files[1].before {
-		files = []content{files[1], files[0]}
+		files = []fileContent{files[1], files[0]}
 	}
 	last := covered
 	for i, c := range files {
 		if c.written == nil && c.damaged {
-			return nil, lost(c, "its header")
+			return nil, lostBatchError(c, "its header")
 		}
 		if i == 0 || files[0].written == nil {
 			last = max(last, c.before)
 		}
 		if c.before > last {
-			return nil, lost(files[0], fmt.Sprintf("batch %d", last+1))
+			return nil, lostBatchError(files[0], fmt.Sprintf("batch %d", last+1))
 		}
 		for _, f := range c.frames {
 			switch {
 			case f.number > last+1:
-				return nil, lost(c, fmt.Sprintf("batch %d", last+1))
+				return nil, lostBatchError(c, fmt.Sprintf("batch %d", last+1))
 			case f.number == last+1:
 				batches, last = append(batches, f), f.number
 			}
@@ -172,7 +172,7 @@ func uncovered(contents [2]content, covered int64) (batches []frame, err error) 
 	return batches, nil
 }
 
-func lost(c content, what string) error {
+func lostBatchError(c fileContent, part string) error {
 	return fmt.Errorf("%w: %s in %s cannot be read; the file has acknowledged changes that are not in a snapshot yet; "+
-		"restore a backup of the directory, or, to go on without any of them, move the file away", cart.ErrDamaged, what, c.name)
+		"restore a backup of the directory, or, to go on without any of them, move the file away", cart.ErrDamaged, part, c.name)
 }

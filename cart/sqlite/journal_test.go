@@ -35,7 +35,7 @@ func newHistory(t *testing.T) history {
 		t.Fatal(err)
 	}
 	add(2)
-	if _, _, err := s.turnJournal(); err != nil {
+	if _, _, err := s.rotateJournal(); err != nil {
 		t.Fatal(err)
 	}
 	add(3)
@@ -94,7 +94,7 @@ func (h history) edit(t *testing.T, file int, change func([]byte) []byte) {
 	}
 }
 
-func TestJournalTurns(t *testing.T) {
+func TestJournalRotation(t *testing.T) {
 	h := newHistory(t)
 	older, _, _ := h.frame(t, 5)
 	newer, from, _ := h.frame(t, 6)
@@ -110,10 +110,10 @@ func TestTornBatch(t *testing.T) {
 	h := newHistory(t)
 	file, from, to := h.frame(t, 8)
 	for cut := from; cut < to; cut += 7 {
-		for _, rest := range [][]byte{nil, make([]byte, to-cut), bytes.Repeat([]byte{0xff}, to-cut)} {
+		for _, tail := range [][]byte{nil, make([]byte, to-cut), bytes.Repeat([]byte{0xff}, to-cut)} {
 			torn := history{t.TempDir(), h.baskets}
 			copyDatabase(t, torn.dir, h.dir)
-			torn.edit(t, file, func(b []byte) []byte { return append(b[:cut:cut], rest...) })
+			torn.edit(t, file, func(b []byte) []byte { return append(b[:cut:cut], tail...) })
 			s := open(t, torn.dir)
 			next := newBasket()
 			commit(t, s, next.add(t, "apples"))

@@ -22,17 +22,17 @@ const (
 		CREATE INDEX IF NOT EXISTS carts_awaiting_label ON carts (kind) WHERE labelled IS NOT checksum;`
 
 	// selectUnlabelled finds rows that never had a label in the order of the file, so that each page is written once.
-	selectUnlabelled = "SELECT rowid, id, state, checksum FROM carts INDEXED BY carts_awaiting_label WHERE labelled IS NOT checksum LIMIT ?"
-	updateLabel      = "UPDATE carts SET kind = ?, updated_at = ?, labelled = checksum WHERE rowid = ?"
+	selectUnlabeled = "SELECT rowid, id, state, checksum FROM carts INDEXED BY carts_awaiting_label WHERE labelled IS NOT checksum LIMIT ?"
+	updateLabel     = "UPDATE carts SET kind = ?, updated_at = ?, labelled = checksum WHERE rowid = ?"
 )
 
 const (
-	labelsPerStep = 512 // snapshots wait meanwhile
-	labelAgain    = 10 * time.Second
+	labelsPerStep   = 512 // snapshots wait meanwhile
+	labelRetryDelay = 10 * time.Second
 )
 
 // addLabels adds the columns, which takes no longer in a large table, and the indexes where the table is empty.
-func (b *behind) addLabels(ctx context.Context) error {
+func (b *writer) addLabels(ctx context.Context) error {
 	var added, filled bool
 	err := b.db.QueryRowContext(ctx, "SELECT count(*) FROM pragma_table_info('carts') WHERE name = 'labelled'").Scan(&added)
 	if err != nil || added {
@@ -54,60 +54,60 @@ func (b *behind) addLabels(ctx context.Context) error {
 }
 
 // labelling labels what an earlier release wrote. Commits and loads go on meanwhile.
-func (s *Store) labelling(ctx context.Context) {
+func (s *Store) labelLoop(ctx context.Context) {
 	for {
 		err := s.labelAll(ctx)
 		if err == nil {
-			close(s.labelled)
+			close(s.labeled)
 			return
 		}
 		if ctx.Err() != nil || errors.Is(err, ErrClosed) || s.Err() != nil {
 			return
 		}
-		if s.unlabelled.Swap(&err) == nil {
+		if s.labelErr.Swap(&err) == nil {
 			s.log.Warn("carts cannot be listed", "error", err)
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(labelAgain):
+		case <-time.After(labelRetryDelay):
 		}
 	}
 }
 
 func (s *Store) labelAll(ctx context.Context) error {
-	err := s.whileOpen(func() error { return s.indexLabels(ctx) })
+	err := s.whileOpen(func() error { return s.indexLabelsLocked(ctx) })
 	for n := labelsPerStep; err == nil && n == labelsPerStep; {
 		var worked time.Duration
 		err = s.whileOpen(func() (err error) {
 			begin := time.Now()
-			n, err = s.labelSome(ctx)
+			n, err = s.labelBatchLocked(ctx)
 			worked = time.Since(begin)
 			return err
 		})
-		s.rest(worked)
+		s.pause(worked)
 	}
 	return err
 }
 
 // indexLabels makes the indexes that are missing, for which it reads all of the table. roundMu is held.
-func (s *Store) indexLabels(ctx context.Context) error {
-	_, err := s.behind.conn.ExecContext(ctx, indexLabels)
-	if ctx.Err() != nil || corrupt(err) { // failing to read does not end the store
+func (s *Store) indexLabelsLocked(ctx context.Context) error {
+	_, err := s.writer.conn.ExecContext(ctx, indexLabels)
+	if ctx.Err() != nil || isCorrupt(err) { // failing to read does not end the store
 		return err
 	}
-	return s.failedBehind("indexing carts", err)
+	return s.backgroundError("indexing carts", err)
 }
 
 // labelSome labels the next rows and returns how many. roundMu is held.
-func (s *Store) labelSome(ctx context.Context) (int, error) {
-	labels, err := s.missingLabels(ctx)
+func (s *Store) labelBatchLocked(ctx context.Context) (int, error) {
+	labels, err := s.missingLabelsLocked(ctx)
 	if err != nil || len(labels) == 0 {
 		return 0, err
 	}
-	return len(labels), s.transact("labelling carts", func() error {
+	return len(labels), s.transactLocked("labelling carts", func() error {
 		for row, label := range labels {
-			if _, err := s.behind.label.Exec(label.Kind, label.Updated, row); err != nil {
+			if _, err := s.writer.label.Exec(label.Kind, label.Updated, row); err != nil {
 				return err
 			}
 		}
@@ -116,8 +116,8 @@ func (s *Store) labelSome(ctx context.Context) (int, error) {
 }
 
 // missingLabels returns the labels that the next rows are to have, by rowid.
-func (s *Store) missingLabels(ctx context.Context) (map[int64]stored.Label, error) {
-	rows, err := s.behind.conn.QueryContext(context.WithoutCancel(ctx), selectUnlabelled, labelsPerStep)
+func (s *Store) missingLabelsLocked(ctx context.Context) (map[int64]stored.Label, error) {
+	rows, err := s.writer.conn.QueryContext(context.WithoutCancel(ctx), selectUnlabeled, labelsPerStep)
 	if err != nil {
 		return nil, err
 	}
@@ -133,7 +133,7 @@ func (s *Store) missingLabels(ctx context.Context) (map[int64]stored.Label, erro
 		copy(id[:], key)
 		state, err := stored.Decode(id, "snapshot", encoded, checksum, crdt.DecodeState)
 		if err != nil {
-			s.report(id, err)
+			s.reportUnreadable(id, err)
 		}
 		labels[row] = stored.LabelOf(state)
 	}
@@ -143,13 +143,13 @@ func (s *Store) missingLabels(ctx context.Context) (map[int64]stored.Label, erro
 // awaitLabels returns nil when all rows are labelled, and after a while why they are not.
 func (s *Store) awaitLabels(ctx context.Context) error {
 	select {
-	case <-s.labelled:
+	case <-s.labeled:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-time.After(stored.LabelWait):
 	}
-	if why := s.unlabelled.Load(); why != nil {
+	if why := s.labelErr.Load(); why != nil {
 		return fmt.Errorf("%w: %w", cart.ErrUnlisted, *why)
 	}
 	return stored.ErrIndexing

@@ -57,11 +57,11 @@ func TestRowsOfTheFirstRelease(t *testing.T) {
 	t.Parallel()
 	const carts = 2 * labelsPerStep
 	dir := t.TempDir()
-	s, b, hurt := open(t, dir), newBasket(), newBasket()
-	commit(t, s, b.add(t, "apples"), hurt.add(t, "pears"))
+	s, b, corrupted := open(t, dir), newBasket(), newBasket()
+	commit(t, s, b.add(t, "apples"), corrupted.add(t, "pears"))
 	commit(t, s, spread(*b.state, carts, time.Hour)...)
 	closeStore(t, s)
-	damageSnapshot(t, dir, hurt.id)
+	damageSnapshot(t, dir, corrupted.id)
 	execute(t, dir, beforeLabels+"UPDATE journal SET seq = seq")
 	closeStore(t, open(t, dir)) // in the middle of it
 	s = open(t, dir)

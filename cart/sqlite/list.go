@@ -60,10 +60,10 @@ func (s *Store) loadListed(ctx context.Context, read *sql.Stmt, id cart.ID, e en
 	r, err := readRow(context.WithoutCancel(ctx), read, id) // the transaction ends with ctx; to watch it for each row is dear
 	switch {
 	case err == nil, errors.Is(err, cart.ErrDamaged) && e.state != nil:
-		state, _ := e.on(r.state)
+		state, _ := e.applyTo(r.state)
 		return state, nil
-	case unreadable(err):
-		s.report(id, err)
+	case isUnreadable(err):
+		s.reportUnreadable(id, err)
 		return nil, nil
 	}
 	return nil, err
@@ -73,7 +73,7 @@ func (s *Store) loadListed(ctx context.Context, read *sql.Stmt, id cart.ID, e en
 func positionsOf(pending map[cart.ID]entry, kind rules.Kind, load func(cart.ID) (*crdt.State, error)) (all []cart.Position, err error) {
 	for id, e := range pending {
 		state := e.state
-		if len(e.rest) > 0 {
+		if len(e.deltas) > 0 {
 			if state, err = load(id); err != nil {
 				return nil, err
 			}

@@ -14,7 +14,7 @@ import (
 const errDiskFull = syscall.ENOSPC
 
 // refusals are what a disk says that takes no writes at present: it is full, a quota is used up, or it is read-only.
-var refusals = []error{errDiskFull, syscall.EDQUOT, syscall.EROFS}
+var diskUnavailableErrors = []error{errDiskFull, syscall.EDQUOT, syscall.EROFS}
 
 // lockFile takes the exclusive lock on a file that it creates, and writes the process id into it.
 // The kernel releases the lock when the file is closed or the process ends, however it ends.

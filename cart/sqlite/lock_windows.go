@@ -17,7 +17,7 @@ const (
 )
 
 // refusals are what a disk says that takes no writes at present.
-var refusals = []error{errDiskFull, errHandleDiskFull, errQuotaExceeded, errWriteProtected}
+var diskUnavailableErrors = []error{errDiskFull, errHandleDiskFull, errQuotaExceeded, errWriteProtected}
 
 // lockFile opens a file that it creates so that no one else can open it for writing, and writes
 // the process id into it. The system closes it when the process ends, however it ends.

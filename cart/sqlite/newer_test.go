@@ -23,8 +23,8 @@ func wantNewer(t *testing.T, err error, name string) {
 	if !errors.Is(err, cart.ErrNewer) {
 		t.Fatalf("got %v, want %v", err, cart.ErrNewer)
 	}
-	if said := err.Error(); !strings.Contains(said, name) || strings.Contains(said, "damaged") || strings.Contains(said, "away") {
-		t.Errorf("of %s it says: %s", name, said)
+	if output := err.Error(); !strings.Contains(output, name) || strings.Contains(output, "damaged") || strings.Contains(output, "away") {
+		t.Errorf("of %s it says: %s", name, output)
 	}
 }
 
@@ -58,8 +58,8 @@ func TestNewerRows(t *testing.T) {
 			wantNewer(t, err, b.id.String())
 		}
 		page, err := s.Versions(background, cart.ID{}, cart.LastID, 10)
-		if z := s.Stats(); err != nil || len(page) != 3 || z.Newer != 3 || z.Damaged != 0 {
-			t.Errorf("versions: %v, %v; %+v", page, err, z)
+		if stats := s.Stats(); err != nil || len(page) != 3 || stats.Newer != 3 || stats.Damaged != 0 {
+			t.Errorf("versions: %v, %v; %+v", page, err, stats)
 		}
 		closeStore(t, s)
 		s = open(t, dir)

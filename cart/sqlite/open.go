@@ -49,7 +49,7 @@ func createDirectory(dir string) error {
 		return err
 	}
 	for _, d := range slices.Backward(missing) {
-		if err := errors.Join(bequeathDirectory(d), stored.SyncDirectory(filepath.Dir(d))); err != nil {
+		if err := errors.Join(inheritDirectoryOwner(d), stored.SyncDirectory(filepath.Dir(d))); err != nil {
 			return err
 		}
 	}
@@ -67,7 +67,7 @@ func writePID(f *os.File) error {
 	if err == nil {
 		err = f.Truncate(int64(len(line)))
 	}
-	if refuses(err) {
+	if isDiskUnavailable(err) {
 		return nil
 	}
 	return err

@@ -21,23 +21,23 @@ func openFile(name string) (*os.File, error) {
 	}
 	if err == nil {
 		dir := filepath.Dir(name)
-		bequeath(f, filepath.Join(dir, databaseName), dir)
+		inheritOwner(f, filepath.Join(dir, databaseName), dir)
 	}
 	return f, err
 }
 
 // bequeathDirectory gives a new directory to the owner of the one above.
-func bequeathDirectory(dir string) error {
+func inheritDirectoryOwner(dir string) error {
 	f, err := os.OpenFile(dir, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
 	if err != nil {
 		return err
 	}
-	bequeath(f, filepath.Dir(dir))
+	inheritOwner(f, filepath.Dir(dir))
 	return f.Close()
 }
 
 // bequeath gives what root has just made to the owner of the first of some others that is not root's.
-func bequeath(f *os.File, others ...string) {
+func inheritOwner(f *os.File, others ...string) {
 	if os.Geteuid() != 0 {
 		return
 	}

@@ -6,4 +6,4 @@ import "os"
 func openFile(name string) (*os.File, error) { return os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600) }
 
 // bequeathDirectory does nothing: a new directory has the rights of the one above.
-func bequeathDirectory(string) error { return nil }
+func inheritDirectoryOwner(string) error { return nil }

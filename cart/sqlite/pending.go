@@ -11,11 +11,11 @@ import (
 // entry is what was committed of a cart and may not be in its snapshot yet. It is a value: whoever
 // read it may go on with it while others replace it.
 type entry struct {
-	state *crdt.State   // what its author knew of the cart, or nil where no author told
-	rest  []*crdt.Delta // changes that no state is known to hold
+	state  *crdt.State   // what its author knew of the cart, or nil where no author told
+	deltas []*crdt.Delta // changes that no state is known to hold
 }
 
-func (e entry) empty() bool { return e.state == nil && len(e.rest) == 0 }
+func (e entry) empty() bool { return e.state == nil && len(e.deltas) == 0 }
 
 // with returns e joined with a change.
 func (e entry) with(c cart.Change) entry {
@@ -23,21 +23,21 @@ func (e entry) with(c cart.Change) entry {
 	case c.State == nil && c.Delta.Erased: // which is the whole cart, and replaces a damaged row
 		e.state = &c.Delta.State
 	case c.State == nil:
-		e.rest = gather(e.rest, c.Delta)
+		e.deltas = mergeInto(e.deltas, c.Delta)
 	case e.state == nil || stored.Descends(c.State, e.state):
 		e.state = c.State
 	default:
 		e.state = crdt.Join(e.state, c.State)
 	}
 	if e.state != nil {
-		e.state, e.rest = stored.Apply(e.state, e.rest)
+		e.state, e.deltas = stored.Apply(e.state, e.deltas)
 	}
 	return e
 }
 
 // on returns the join of e with the snapshot, which is nil for a cart without a snapshot, and the
 // changes that need events which neither holds. There is no state where nothing can be joined.
-func (e entry) on(snapshot *crdt.State) (state *crdt.State, left []*crdt.Delta) {
+func (e entry) applyTo(snapshot *crdt.State) (state *crdt.State, left []*crdt.Delta) {
 	state = snapshot
 	switch {
 	case e.state == nil:
@@ -46,7 +46,7 @@ func (e entry) on(snapshot *crdt.State) (state *crdt.State, left []*crdt.Delta) 
 	default:
 		state = crdt.Join(state, e.state)
 	}
-	return stored.Apply(state, e.rest)
+	return stored.Apply(state, e.deltas)
 }
 
 // without returns those deltas that are not among others.
@@ -62,16 +62,16 @@ func without(deltas, others []*crdt.Delta) []*crdt.Delta {
 }
 
 // gather returns deltas and d, which is merged with those that it may be merged with.
-func gather(deltas []*crdt.Delta, d *crdt.Delta) []*crdt.Delta {
-	apart := make([]*crdt.Delta, 0, len(deltas)+1)
+func mergeInto(deltas []*crdt.Delta, d *crdt.Delta) []*crdt.Delta {
+	separate := make([]*crdt.Delta, 0, len(deltas)+1)
 	for _, o := range deltas {
 		if mergeable(o, d) {
 			d = crdt.Merge(o, d)
 		} else {
-			apart = append(apart, o)
+			separate = append(separate, o)
 		}
 	}
-	return append(apart, d)
+	return append(separate, d)
 }
 
 // mergeable reports whether the merge of a and b can be joined wherever one of them can. Then it does no
@@ -93,12 +93,12 @@ func needsAll(b, a *crdt.Delta) bool {
 }
 
 // settle removes from pending what is now in the snapshot of a cart. mu is held.
-func (s *Store) settle(id cart.ID, written entry) {
+func (s *Store) settleLocked(id cart.ID, written entry) {
 	e := s.pending[id]
 	if e.state == written.state {
 		e.state = nil
 	}
-	e.rest = without(e.rest, written.rest)
+	e.deltas = without(e.deltas, written.deltas)
 	if e.empty() {
 		delete(s.pending, id)
 	} else {

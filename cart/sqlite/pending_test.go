@@ -18,7 +18,7 @@ import (
 )
 
 // bare returns a change as who does not hold the cart commits it.
-func bare(c cart.Change) cart.Change {
+func deltaOnly(c cart.Change) cart.Change {
 	c.State = nil
 	return c
 }
@@ -38,17 +38,17 @@ func wantNone(tb testing.TB, s *Store, b *basket) {
 }
 
 // TestLeftInTheJournal: what cannot be joined waits in one row of the journal, and costs nothing but that.
-func TestLeftInTheJournal(t *testing.T) {
+func TestGapStaysInJournal(t *testing.T) {
 	dir := t.TempDir()
 	var log bytes.Buffer
 	s := openWith(t, dir, Options{SnapshotEvery: 24 * time.Hour, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	b, other := newBasket(), newBasket()
 	commit(t, s, b.add(t, "apples"))
 	shown := &basket{b.id, b.state}
-	lost := bare(b.add(t, "lost"))
-	commit(t, s, bare(b.remove(t, "apples")))
+	lost := deltaOnly(b.add(t, "lost"))
+	commit(t, s, deltaOnly(b.remove(t, "apples")))
 	for i := range 5 {
-		commit(t, s, bare(b.add(t, "pears")), other.add(t, "plums"))
+		commit(t, s, deltaOnly(b.add(t, "pears")), other.add(t, "plums"))
 		round(t, s)
 		round(t, s)
 		want := Stats{JournalBatches: 1, Pending: 1, Snapshots: int64(2 + i)}
@@ -62,8 +62,8 @@ func TestLeftInTheJournal(t *testing.T) {
 	}
 	closeStore(t, s)
 	s = open(t, dir)
-	if got := s.Stats(); got.JournalBatches != 1 || len(s.pending[b.id].rest) != 1 {
-		t.Errorf("after a restart: %+v, %d deltas", got, len(s.pending[b.id].rest))
+	if got := s.Stats(); got.JournalBatches != 1 || len(s.pending[b.id].deltas) != 1 {
+		t.Errorf("after a restart: %+v, %d deltas", got, len(s.pending[b.id].deltas))
 	}
 	wantState(t, s, shown)
 	commit(t, s, lost)
@@ -76,13 +76,13 @@ func TestLeftInTheJournal(t *testing.T) {
 }
 
 // TestLeftWithoutAStart: a cart of which nothing can be joined is damaged until something can be.
-func TestLeftWithoutAStart(t *testing.T) {
+func TestCartWithoutFirstEvent(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
 	b := newBasket()
-	first, second := bare(b.add(t, "apples")), b.state
-	lost := bare(b.add(t, "lost"))
-	commit(t, s, bare(b.add(t, "pears")))
+	first, second := deltaOnly(b.add(t, "apples")), b.state
+	lost := deltaOnly(b.add(t, "lost"))
+	commit(t, s, deltaOnly(b.add(t, "pears")))
 	wantDamaged(t, s, b)
 	closeStore(t, s)
 	s = open(t, dir)
@@ -104,13 +104,13 @@ func TestLeftWithoutAStart(t *testing.T) {
 }
 
 // TestStateJoinsWhatWasLeft: a whole state brings what the changes that were left build on.
-func TestStateJoinsWhatWasLeft(t *testing.T) {
+func TestFullStateClosesGap(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
 	b := newBasket()
 	commit(t, s, b.add(t, "apples"))
 	lost := b.add(t, "lost")
-	commit(t, s, bare(b.remove(t, "apples")))
+	commit(t, s, deltaOnly(b.remove(t, "apples")))
 	round(t, s)
 	commit(t, s, cart.Change{ID: b.id, State: lost.State})
 	wantState(t, s, b)
@@ -123,7 +123,7 @@ func TestStateJoinsWhatWasLeft(t *testing.T) {
 }
 
 // TestPurgeOfWhatWasLeft: what is left of a cart goes when all of the cart expired.
-func TestPurgeOfWhatWasLeft(t *testing.T) {
+func TestPurgeOfUnjoinedDeltas(t *testing.T) {
 	dir, after := t.TempDir(), t.TempDir()
 	s := open(t, dir)
 	old, young, headless := newBasket(), newBasket(), newBasket()
@@ -131,7 +131,7 @@ func TestPurgeOfWhatWasLeft(t *testing.T) {
 	shown := &basket{young.id, young.state}
 	for _, b := range []*basket{old, young, headless} {
 		b.add(t, "lost")
-		c := bare(b.add(t, "pears"))
+		c := deltaOnly(b.add(t, "pears"))
 		if b == young {
 			c.Delta.Lifetime.Expires = crdt.TimestampAt(at.AddDate(0, 0, 60))
 		}
@@ -171,12 +171,12 @@ func drawChanges(t *rapid.T, id cart.ID) []cart.Change {
 	var authors [3]crdt.State
 	changes := make([]cart.Change, rapid.IntRange(1, 14).Draw(t, "changes"))
 	for i := range changes {
-		who := rapid.IntRange(0, len(authors)-1).Draw(t, "author")
-		s := &authors[who]
+		author := rapid.IntRange(0, len(authors)-1).Draw(t, "author")
+		s := &authors[author]
 		if from := rapid.IntRange(-3, len(authors)-1).Draw(t, "learns from"); from >= 0 {
 			s = crdt.Join(s, &authors[from])
 		}
-		e := crdt.Event{Replica: crdt.ReplicaID(who + 1), At: s.Lifetime.Updated.Next(at)}
+		e := crdt.Event{Replica: crdt.ReplicaID(author + 1), At: s.Lifetime.Updated.Next(at)}
 		line := fmt.Sprint("line ", rapid.IntRange(0, 1).Draw(t, "line"))
 		var d *crdt.Delta
 		switch rapid.IntRange(0, 3).Draw(t, "kind") {
@@ -191,7 +191,7 @@ func drawChanges(t *rapid.T, id cart.ID) []cart.Change {
 		if err != nil {
 			t.Fatal(err)
 		}
-		authors[who] = *s
+		authors[author] = *s
 		changes[i] = cart.Change{ID: id, Delta: d}
 		if rapid.IntRange(0, 9).Draw(t, "whole") == 0 {
 			changes[i] = cart.Change{ID: id, State: s}
@@ -225,7 +225,7 @@ func same(a, b *crdt.State) bool {
 }
 
 // TestMergedIsJoinedAlike: of deltas in any order, with gaps, the same can be joined after they were merged.
-func TestMergedIsJoinedAlike(t *testing.T) {
+func TestMergingPreservesJoinability(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		changes := rapid.Permutation(drawChanges(rt, cart.ID{1})).Draw(rt, "order")
 		before := joined(changes[:rapid.IntRange(0, len(changes)).Draw(rt, "before")])
@@ -241,7 +241,7 @@ func TestMergedIsJoinedAlike(t *testing.T) {
 				d = &crdt.Delta{State: *c.State}
 			}
 			f.push(d)
-			gathered = gather(gathered, d)
+			gathered = mergeInto(gathered, d)
 		}
 		want := joined(changes)
 		if got, _ := stored.Apply(nil, f.deltas()); !same(got, want) {

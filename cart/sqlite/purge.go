@@ -34,17 +34,17 @@ func (s *Store) Purge(ctx context.Context, expiredBefore crdt.Timestamp) (int, e
 		return 0, err
 	}
 	before := expiredBefore.Time().UnixMilli()
-	if err := s.forgetLeft(before); err != nil {
+	if err := s.dropExpiredGapsLocked(before); err != nil {
 		return 0, err
 	}
 	purged := 0
-	for last := (place{}); ; {
+	for last := (expiryCursor{}); ; {
 		ids, next, err := s.expired(ctx, before, last)
 		if err != nil {
 			return purged, fmt.Errorf("sqlite: purge: %w", err)
 		}
 		for chunk := range slices.Chunk(ids, cartsPerPurge) {
-			n, err := s.purge(chunk, before)
+			n, err := s.purgeLocked(chunk, before)
 			if err != nil {
 				return purged, err
 			}
@@ -59,23 +59,23 @@ func (s *Store) Purge(ctx context.Context, expiredBefore crdt.Timestamp) (int, e
 
 // forgetLeft forgets what the last round left of carts that expired before a time in milliseconds, and
 // runs another, so that it is not in the journal either.
-func (s *Store) forgetLeft(before int64) error {
+func (s *Store) dropExpiredGapsLocked(before int64) error {
 	forgotten := false
-	for _, id := range s.left {
+	for _, id := range s.unfinished {
 		s.mu.Lock()
 		e := s.pending[id]
 		s.mu.Unlock()
 		if e.state != nil { // by now
 			continue
 		}
-		r, err := readRow(context.Background(), s.behind.read, id)
+		r, err := readRow(context.Background(), s.writer.read, id)
 		switch {
-		case unreadable(err):
+		case isUnreadable(err):
 			continue
 		case err != nil:
-			return s.failedBehind("reading a snapshot", err)
+			return s.backgroundError("reading a snapshot", err)
 		}
-		if _, left := e.on(r.state); len(left) == len(e.rest) && stored.Expired(r.state, left, before) && s.forget(id, e) {
+		if _, left := e.applyTo(r.state); len(left) == len(e.deltas) && stored.Expired(r.state, left, before) && s.dropPending(id, e) {
 			forgotten = true
 		}
 	}
@@ -87,16 +87,16 @@ func (s *Store) forgetLeft(before int64) error {
 }
 
 // forget removes an entry from pending, if it is still there as it was.
-func (s *Store) forget(id cart.ID, was entry) bool {
+func (s *Store) dropPending(id cart.ID, was entry) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e := s.pending[id]
-	if e.state != was.state || !slices.Equal(e.rest, was.rest) {
+	if e.state != was.state || !slices.Equal(e.deltas, was.deltas) {
 		return false
 	}
 	delete(s.pending, id)
-	delete(s.lacking, id)
-	delete(s.reported, id)
+	delete(s.incomplete, id)
+	delete(s.damaged, id)
 	return true
 }
 
@@ -107,10 +107,10 @@ func (s *Store) isClosed() bool {
 }
 
 // place is where a cart is in the order in which carts expire.
-type place struct{ hour, row int64 }
+type expiryCursor struct{ hour, row int64 }
 
 // expired returns the next carts after a place that expired before a time in milliseconds, and the place of the last.
-func (s *Store) expired(ctx context.Context, before int64, after place) (ids []cart.ID, last place, err error) {
+func (s *Store) expired(ctx context.Context, before int64, after expiryCursor) (ids []cart.ID, last expiryCursor, err error) {
 	rows, err := s.readers.QueryContext(ctx, selectExpired, before/stored.MillisecondsPerHour, before, after.hour, after.row, cartsPerQuery)
 	if err != nil {
 		return nil, last, err
@@ -130,26 +130,26 @@ func (s *Store) expired(ctx context.Context, before int64, after place) (ids []c
 
 // purge deletes a few carts that expired before a time in milliseconds, unless they are pending or newer,
 // and returns how many.
-func (s *Store) purge(ids []cart.ID, before int64) (purged int, err error) {
+func (s *Store) purgeLocked(ids []cart.ID, before int64) (purged int, err error) {
 	var due []cart.ID
 	for _, id := range ids { // before commits have to wait: they change no rows
-		switch r, err := readRow(context.Background(), s.behind.read, id); {
+		switch r, err := readRow(context.Background(), s.writer.read, id); {
 		case errors.Is(err, cart.ErrNewer):
-			s.report(id, err)
-		case err != nil && !unreadable(err):
-			return 0, s.failedBehind("reading a snapshot", err)
+			s.reportUnreadable(id, err)
+		case err != nil && !isUnreadable(err):
+			return 0, s.backgroundError("reading a snapshot", err)
 		case stored.Expired(r.state, nil, before):
 			due = append(due, id)
 		}
 	}
 	s.commitMu.Lock()
 	defer s.commitMu.Unlock()
-	err = s.transact("purging carts", func() error {
+	err = s.transactLocked("purging carts", func() error {
 		for _, id := range due {
 			if s.Newer(id) || s.isPending(id) { // no commit comes in between
 				continue
 			}
-			result, err := s.behind.purge.Exec(id[:], before)
+			result, err := s.writer.purge.Exec(id[:], before)
 			if err != nil {
 				return err
 			}

@@ -33,10 +33,10 @@ func (s *Store) PurgeTimers(ctx context.Context) (timers []byte, err error) {
 func (s *Store) PutPurgeTimers(ctx context.Context, timers []byte) error {
 	ctx = context.WithoutCancel(ctx) // an interrupted write would count as a failure of the store
 	return s.whileOpen(func() error {
-		return s.transact("saving the purge timers", func() error {
-			_, err := s.behind.conn.ExecContext(ctx, createPurgeTimers)
+		return s.transactLocked("saving the purge timers", func() error {
+			_, err := s.writer.conn.ExecContext(ctx, createPurgeTimers)
 			if err == nil {
-				_, err = s.behind.conn.ExecContext(ctx, putPurgeTimers, timers)
+				_, err = s.writer.conn.ExecContext(ctx, putPurgeTimers, timers)
 			}
 			return err
 		}, func() {})

@@ -17,27 +17,27 @@ import (
 )
 
 // refusedFile is a file on a disk that takes the beginning of what is written to it, and then nothing.
-type refusedFile struct {
+type failingFile struct {
 	file
-	takes int
-	why   error
+	limit int
+	err   error
 }
 
-func (f refusedFile) WriteAt(b []byte, at int64) (int, error) {
-	n, err := f.file.WriteAt(b[:min(f.takes, len(b))], at)
-	return n, errors.Join(&os.PathError{Op: "write", Path: "cartd.journal-1", Err: f.why}, err)
+func (f failingFile) WriteAt(b []byte, at int64) (int, error) {
+	n, err := f.file.WriteAt(b[:min(f.limit, len(b))], at)
+	return n, errors.Join(&os.PathError{Op: "write", Path: "cartd.journal-1", Err: f.err}, err)
 }
 
-func (f refusedFile) Truncate(int64) error {
-	return &os.PathError{Op: "truncate", Path: "cartd.journal-1", Err: f.why}
+func (f failingFile) Truncate(int64) error {
+	return &os.PathError{Op: "truncate", Path: "cartd.journal-1", Err: f.err}
 }
 
 // Whatever a disk says that takes nothing for a while, and however much of a batch it took before: the commit is refused,
 // the next one is made when the disk takes it, and both a crash and a start find what was acknowledged.
-func TestRefusedCommit(t *testing.T) {
+func TestCommitToUnavailableDisk(t *testing.T) {
 	for _, why := range []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS} {
-		for _, takes := range []int{0, 1, frameOverhead, frameOverhead + 10} {
-			t.Run(fmt.Sprint(why, " after ", takes), func(t *testing.T) {
+		for _, limit := range []int{0, 1, frameOverhead, frameOverhead + 10} {
+			t.Run(fmt.Sprint(why, " after ", limit), func(t *testing.T) {
 				dir := t.TempDir()
 				s := open(t, dir)
 				defer closeStore(t, s)
@@ -45,7 +45,7 @@ func TestRefusedCommit(t *testing.T) {
 				commit(t, s, b.add(t, "apples"))
 				acknowledged := b.state
 
-				restore := s.replaceJournal(func(f file) file { return refusedFile{f, takes, why} })
+				restore := s.replaceJournal(func(f file) file { return failingFile{f, limit, why} })
 				waiting := b.add(t, strings.Repeat("pears", 100))
 				for range 2 {
 					if err := s.Commit(background, []cart.Change{waiting}); !errors.Is(err, cart.ErrNoRoom) || !errors.Is(err, why) {
@@ -72,12 +72,12 @@ func TestRefusedCommit(t *testing.T) {
 }
 
 // A failed sync is final, even if it says that there is no room: what it was to write may be gone.
-func TestRefusedSync(t *testing.T) {
+func TestFailedSyncIsFatal(t *testing.T) {
 	for _, why := range []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS} {
 		s := open(t, t.TempDir())
 		b := newBasket()
 		commit(t, s, b.add(t, "apples"))
-		restore := s.replaceJournal(func(f file) file { return unsynced{f, why} })
+		restore := s.replaceJournal(func(f file) file { return syncFailure{f, why} })
 		err := s.Commit(background, []cart.Change{b.add(t, "pears")})
 		if !errors.Is(err, why) || errors.Is(err, cart.ErrNoRoom) {
 			t.Errorf("got %v", err)
@@ -90,12 +90,12 @@ func TestRefusedSync(t *testing.T) {
 	}
 }
 
-type unsynced struct {
+type syncFailure struct {
 	file
-	why error
+	err error
 }
 
-func (f unsynced) Sync() error { return f.why }
+func (f syncFailure) Sync() error { return f.err }
 
 // ext4 makes a file system of its own, in a file, or skips the test.
 func ext4(t *testing.T) (dir, device string) {
@@ -115,8 +115,8 @@ func ext4(t *testing.T) (dir, device string) {
 		{mke2fs, "-q", "-t", "ext4", image},
 		{"mount", "-o", "loop,errors=remount-ro", image, dir},
 	} {
-		if said, err := command.Command(line[0], line[1:]...).CombinedOutput(); err != nil {
-			t.Skipf("a file system cannot be made here: %s: %v %s", line[0], err, said)
+		if output, err := command.Command(line[0], line[1:]...).CombinedOutput(); err != nil {
+			t.Skipf("a file system cannot be made here: %s: %v %s", line[0], err, output)
 		}
 	}
 	t.Cleanup(func() {
@@ -124,11 +124,11 @@ func ext4(t *testing.T) (dir, device string) {
 			t.Error(err)
 		}
 	})
-	said, err := command.Command("findmnt", "-no", "SOURCE", dir).Output()
+	output, err := command.Command("findmnt", "-no", "SOURCE", dir).Output()
 	if err != nil {
 		t.Skip("the device of a file system cannot be found here: ", err)
 	}
-	return dir, filepath.Base(strings.TrimSpace(string(said)))
+	return dir, filepath.Base(strings.TrimSpace(string(output)))
 }
 
 // A file system in which the kernel finds an error, and which it makes read-only: commits and snapshots are refused, and

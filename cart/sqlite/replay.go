@@ -18,7 +18,7 @@ type folds map[cart.ID]*fold
 
 // readTable reads the table journal, and then reports damaged rows. It returns the number of the last row: the rows stand
 // for all batches up to that.
-func (z folds) readTable(ctx context.Context, db *sql.DB) (covered int64, size tally, err error) {
+func (all folds) readTable(ctx context.Context, db *sql.DB) (covered int64, size journalSize, err error) {
 	rows, err := db.QueryContext(ctx, "SELECT seq, batch, checksum FROM journal ORDER BY seq")
 	if err != nil {
 		return 0, size, fmt.Errorf("read the journal: %w", err)
@@ -33,8 +33,8 @@ func (z folds) readTable(ctx context.Context, db *sql.DB) (covered int64, size t
 		}
 		if sum := xxhash.Sum64(batch); sum != uint64(checksum) {
 			broken = append(broken, fmt.Sprintf("row %d (%d bytes: its checksum is %016x, not %016x)", covered, len(batch), sum, uint64(checksum)))
-		} else if err := z.add(batch); err != nil {
-			return 0, size, newerJournal(fmt.Sprintf("batch %d of the journal", covered), err)
+		} else if err := all.add(batch); err != nil {
+			return 0, size, newerJournalError(fmt.Sprintf("batch %d of the journal", covered), err)
 		}
 		size.add(batch)
 	}
@@ -50,23 +50,23 @@ func (z folds) readTable(ctx context.Context, db *sql.DB) (covered int64, size t
 }
 
 // add adds the changes of a batch.
-func (z folds) add(batch []byte) error {
+func (all folds) add(batch []byte) error {
 	return decodeBatch(batch, func(c change) {
-		f := z[c.id]
+		f := all[c.id]
 		if f == nil {
 			f = new(fold)
-			z[c.id] = f
+			all[c.id] = f
 		}
 		f.push(c.delta)
 	})
 }
 
 // pending returns what there is of each cart, none of which may be in a snapshot.
-func (z folds) pending() map[cart.ID]entry {
-	pending := make(map[cart.ID]entry, len(z))
-	for id, f := range z {
-		e := entry{rest: f.deltas()}
-		if slices.ContainsFunc(e.rest, func(d *crdt.Delta) bool { return d.Erased }) {
+func (all folds) pending() map[cart.ID]entry {
+	pending := make(map[cart.ID]entry, len(all))
+	for id, f := range all {
+		e := entry{deltas: f.deltas()}
+		if slices.ContainsFunc(e.deltas, func(d *crdt.Delta) bool { return d.Erased }) {
 			e = entry{state: &crdt.State{Erased: true}}
 		}
 		pending[id] = e
@@ -78,10 +78,10 @@ func (z folds) pending() map[cart.ID]entry {
 type fold []*run
 
 // near bounds how many runs are looked at for one that a delta may be merged with.
-const near = 64
+const maxRunsSearched = 64
 
 func (f *fold) push(d *crdt.Delta) {
-	for i := len(*f) - 1; i >= max(0, len(*f)-near); i-- {
+	for i := len(*f) - 1; i >= max(0, len(*f)-maxRunsSearched); i-- {
 		if r := (*f)[i]; mergeable(r.span(), d) {
 			r.push(d)
 			return

@@ -29,7 +29,7 @@ func readRow(ctx context.Context, stmt *sql.Stmt, id cart.ID) (r row, err error)
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
 		return row{}, nil
-	case corrupt(err):
+	case isCorrupt(err):
 		return row{}, damaged(id, "its row cannot be read: %w", err)
 	case err != nil:
 		return row{}, err

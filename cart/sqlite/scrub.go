@@ -16,9 +16,9 @@ var _ cart.Scrubber = (*Store)(nil)
 // Scrub removes erased and purged carts from the journal and the write-ahead log. Commits continue meanwhile. Stale copies in
 // the unused space of database pages may remain until [Vacuum].
 func (s *Store) Scrub(context.Context) error {
-	err := s.whileOpen(s.scrubJournal)
+	err := s.whileOpen(s.scrubJournalLocked)
 	if err == nil {
-		err = s.whileOpen(s.scrubLog)
+		err = s.whileOpen(s.scrubLogLocked)
 	}
 	if err != nil {
 		return fmt.Errorf("sqlite: scrub: %w", err)
@@ -30,7 +30,7 @@ func (s *Store) Scrub(context.Context) error {
 func (s *Store) Incomplete() []cart.ID {
 	s.roundMu.Lock()
 	defer s.roundMu.Unlock()
-	return slices.Clone(s.left)
+	return slices.Clone(s.unfinished)
 }
 
 // betweenRounds runs f with roundMu held.
@@ -54,17 +54,17 @@ func (s *Store) whileOpen(f func() error) error {
 }
 
 // scrubJournal leaves nothing in the journal that was committed before. roundMu is held.
-func (s *Store) scrubJournal() error {
+func (s *Store) scrubJournalLocked() error {
 	// After a round, snapshots cover the file that is not written to. The present one may still have older batches.
-	for _, step := range []func() error{s.journal.leave, s.journal.trim} {
+	for _, step := range []func() error{s.journal.switchFile, s.journal.trim} {
 		if err := s.roundLocked(); err != nil {
 			return err
 		}
 		s.commitMu.Lock()
 		err := step()
 		s.commitMu.Unlock()
-		if refuses(err) {
-			return noRoom(err)
+		if isDiskUnavailable(err) {
+			return wrapDiskError(err)
 		} else if err != nil {
 			return s.fail("the journal", err)
 		}
@@ -73,8 +73,8 @@ func (s *Store) scrubJournal() error {
 }
 
 // scrubLog empties the log, which has pages as they were. roundMu is held.
-func (s *Store) scrubLog() error {
-	p, err := s.checkpoint("TRUNCATE")
+func (s *Store) scrubLogLocked() error {
+	p, err := s.checkpointLocked("TRUNCATE")
 	if err == nil && p.busy != 0 {
 		return errLogInUse
 	}

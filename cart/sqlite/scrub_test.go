@@ -87,7 +87,7 @@ func numbersAfterScrub(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	dir = crashed(t, dir)
 	file, rows := filepath.Join(dir, databaseName), filepath.Join(t.TempDir(), databaseName)
-	err := reading(file, func(db *sql.DB) error {
+	err := withImmutableDB(file, func(db *sql.DB) error {
 		_, err := db.Exec("VACUUM INTO ?", rows)
 		return err
 	})
@@ -142,11 +142,11 @@ func TestScrub(t *testing.T) {
 		"nothing": func(_ *shop, s *Store) *Store { return s },
 		"a crash": func(p *shop, s *Store) *Store { return open(p.t, crashed(p.t, s.journal.dir)) },
 		"a crash in a round": func(p *shop, s *Store) *Store {
-			if _, _, err := s.turnJournal(); err != nil {
+			if _, _, err := s.rotateJournal(); err != nil {
 				p.t.Fatal(err)
 			}
 			late := basket{p.carts[0].id, new(crdt.State)}
-			commit(p.t, s, bare(late.add(p.t, "<0000>")))
+			commit(p.t, s, deltaOnly(late.add(p.t, "<0000>")))
 			return open(p.t, crashed(p.t, s.journal.dir))
 		},
 		"a full disk": func(p *shop, s *Store) *Store {
@@ -217,7 +217,7 @@ func TestScrubDamaged(t *testing.T) {
 	damageSnapshot(t, dir, p.carts[0].id)
 	s = open(t, dir)
 	for _, c := range p.grow() {
-		commit(t, s, bare(c))
+		commit(t, s, deltaOnly(c))
 	}
 	round(t, s)
 	if ids := s.Incomplete(); !slices.Contains(ids, p.carts[2].id) {
@@ -231,7 +231,7 @@ func TestScrubDamaged(t *testing.T) {
 }
 
 // TestErasedCustomerLeaves: nothing tells of her afterwards, or of the guest that she was.
-func TestErasedCustomerLeaves(t *testing.T) {
+func TestErasedCustomerLeavesNoTrace(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s := open(t, dir)

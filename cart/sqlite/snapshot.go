@@ -19,7 +19,7 @@ import (
 const (
 	rowsPerTransaction  = 32 // snapshots that are written: what is synced at once, commits wait for at the disk
 	attemptsPerSnapshot = 3  // against a row that changes at the same time
-	restAfterWork       = 3  // how many times as long as it has worked a round rests
+	pauseFactor         = 3  // how many times as long as it has worked a round rests
 )
 
 const (
@@ -29,7 +29,7 @@ const (
 )
 
 // behind is the connection on which everything is written that no commit waits for.
-type behind struct {
+type writer struct {
 	db                      *sql.DB
 	conn                    *sql.Conn
 	begin, commit, rollback *sql.Stmt
@@ -42,19 +42,19 @@ type behind struct {
 }
 
 // openBehind connects and brings the schema up to date.
-func openBehind(ctx context.Context, dir string) (*behind, error) {
+func openWriter(ctx context.Context, dir string) (*writer, error) {
 	db, err := connect(dir, false, 1)
 	if err != nil {
 		return nil, err
 	}
-	b := &behind{db: db}
+	b := &writer{db: db}
 	if err := b.open(ctx); err != nil {
 		return nil, errors.Join(err, b.close())
 	}
 	return b, nil
 }
 
-func (b *behind) open(ctx context.Context) (err error) {
+func (b *writer) open(ctx context.Context) (err error) {
 	if err := migrate(ctx, b.db); err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (b *behind) open(ctx context.Context) (err error) {
 }
 
 // close closes the statements too: one that is left open would keep the connection.
-func (b *behind) close() error {
+func (b *writer) close() error {
 	var errs []error
 	for _, stmt := range b.statements {
 		errs = append(errs, stmt.Close())
@@ -100,21 +100,21 @@ func (b *behind) close() error {
 
 // transact runs f in a transaction of its own, and after it was committed done, with mu held.
 // Whatever fails is rolled back; anything but want of room also ends the store.
-func (s *Store) transact(doing string, f func() error, done func()) error {
+func (s *Store) transactLocked(doing string, f func() error, done func()) error {
 	if err := s.Err(); err != nil {
 		return err
 	}
-	_, err := s.behind.begin.Exec()
+	_, err := s.writer.begin.Exec()
 	if err == nil {
 		if err = f(); err == nil {
-			_, err = s.behind.commit.Exec()
+			_, err = s.writer.commit.Exec()
 		}
 		if err != nil {
-			_, _ = s.behind.rollback.Exec() // fails where SQLite has rolled back already
+			_, _ = s.writer.rollback.Exec() // fails where SQLite has rolled back already
 		}
 	}
 	if err != nil {
-		return s.failedBehind(doing, err)
+		return s.backgroundError(doing, err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -123,12 +123,12 @@ func (s *Store) transact(doing string, f func() error, done func()) error {
 }
 
 // failedBehind judges a failure to write that no commit is told of.
-func (s *Store) failedBehind(doing string, err error) error {
+func (s *Store) backgroundError(doing string, err error) error {
 	if err == nil {
 		return nil
 	}
-	if noRoom := refused(err); noRoom != nil {
-		return fmt.Errorf("sqlite: %s: %w", doing, noRoom)
+	if unavailable := asUnavailable(err); unavailable != nil {
+		return fmt.Errorf("sqlite: %s: %w", doing, unavailable)
 	}
 	return s.fail(doing, err)
 }
@@ -138,28 +138,28 @@ func (s *Store) round() error { return s.betweenRounds(s.roundLocked) }
 
 func (s *Store) roundLocked() error {
 	begin := time.Now()
-	end, size, err := s.turnJournal()
+	end, size, err := s.rotateJournal()
 	if err != nil || end == s.covered || size.batches == 0 {
 		return err
 	}
 	s.mu.Lock()
 	ids := slices.Collect(maps.Keys(s.pending))
 	s.mu.Unlock()
-	slices.SortFunc(ids, compare) // carts that were new in one round have their rows side by side
-	s.known, s.written = s.written, make(map[cart.ID]known)
+	slices.SortFunc(ids, compareIDs) // carts that were new in one round have their rows side by side
+	s.previousRound, s.currentRound = s.currentRound, make(map[cart.ID]cachedRow)
 
 	var left []cart.ID
 	for chunk := range slices.Chunk(ids, rowsPerTransaction) {
 		worked := time.Now()
-		some, err := s.snapshot(chunk)
+		some, err := s.snapshotLocked(chunk)
 		if err != nil {
 			return err
 		}
 		left = append(left, some...)
-		s.rest(restAfterWork * time.Since(worked))
+		s.pause(pauseFactor * time.Since(worked))
 	}
-	s.left = left
-	if err := s.cover(end, size, left); err != nil {
+	s.unfinished = left
+	if err := s.coverLocked(end, size, left); err != nil {
 		return err
 	}
 	s.mu.Lock()
@@ -170,7 +170,7 @@ func (s *Store) roundLocked() error {
 
 // rest leaves processor and disk to others for a while, if there is time for that: the journal has room, and nobody closes
 // the store.
-func (s *Store) rest(d time.Duration) {
+func (s *Store) pause(d time.Duration) {
 	s.mu.Lock()
 	full := s.unsaved.bytes >= s.opts.JournalBytes
 	s.mu.Unlock()
@@ -185,14 +185,14 @@ func (s *Store) rest(d time.Duration) {
 
 // turnJournal has commits go on in another file, if there is anything in this one that snapshots do not cover. It returns
 // the last batch so far, and what there is to be covered.
-func (s *Store) turnJournal() (end int64, size tally, err error) {
+func (s *Store) rotateJournal() (end int64, size journalSize, err error) {
 	s.commitMu.Lock()
 	defer s.commitMu.Unlock()
 	s.mu.Lock()
 	size = s.unsaved
 	s.mu.Unlock()
 	if end = s.journal.last; end != s.covered {
-		err = s.journal.turn()
+		err = s.journal.rotate()
 	}
 	if err != nil {
 		err = s.fail("the journal", err)
@@ -202,7 +202,7 @@ func (s *Store) turnJournal() (end int64, size tally, err error) {
 
 // snapshot writes the snapshots of a few carts and returns those of which something must stay in the
 // journal.
-func (s *Store) snapshot(ids []cart.ID) (left []cart.ID, err error) {
+func (s *Store) snapshotLocked(ids []cart.ID) (left []cart.ID, err error) {
 	writes := make([]write, 0, len(ids))
 	for range attemptsPerSnapshot {
 		writes = writes[:0]
@@ -213,24 +213,24 @@ func (s *Store) snapshot(ids []cart.ID) (left []cart.ID, err error) {
 			if !ok {
 				continue
 			}
-			w, err := s.prepare(id, e)
-			waits := unreadable(err)
+			w, err := s.prepareLocked(id, e)
+			waits := isUnreadable(err)
 			if err != nil && !waits {
-				return nil, s.failedBehind("reading a snapshot", err)
+				return nil, s.backgroundError("reading a snapshot", err)
 			}
 			if waits {
-				s.report(id, err)
-			} else if len(w.left) > 0 {
-				s.reportLeft(id, w.left)
+				s.reportUnreadable(id, err)
+			} else if len(w.gaps) > 0 {
+				s.logGaps(id, w.gaps)
 			}
-			if (waits || len(w.left) > 0) && !slices.Contains(left, id) { // as it may be after an attempt
+			if (waits || len(w.gaps) > 0) && !slices.Contains(left, id) { // as it may be after an attempt
 				left = append(left, id)
 			}
 			if !w.written.empty() {
 				writes = append(writes, w)
 			}
 		}
-		if ids, err = s.write(writes); err != nil || len(ids) == 0 {
+		if ids, err = s.writeLocked(writes); err != nil || len(ids) == 0 {
 			return left, err
 		}
 	}
@@ -243,7 +243,7 @@ type write struct {
 	before   row
 	state    *crdt.State
 	written  entry         // the part of the pending entry that state holds
-	left     []*crdt.Delta // the other part, which cannot be joined yet
+	gaps     []*crdt.Delta // the other part, which cannot be joined yet
 	replaces bool          // a damaged row
 
 	start, end int   // of the encoding of state in a buffer
@@ -252,7 +252,7 @@ type write struct {
 
 // known is what a round remembers of a row that it wrote, so that the next round need not read it
 // again to learn that the state of a busy cart descends from it.
-type known struct {
+type cachedRow struct {
 	revision int64
 	hour     int64 // of expiry, as in row
 	vv       crdt.VV
@@ -260,26 +260,26 @@ type known struct {
 
 // prepare joins into the snapshot of a cart what can be joined of e. A state replaces what is damaged,
 // changes wait until it is not; then it returns an error that wraps cart.ErrDamaged. Beside what is newer all waits.
-func (s *Store) prepare(id cart.ID, e entry) (write, error) {
-	if k, ok := s.known[id]; ok && len(e.rest) == 0 && (e.state.Erased || e.state.VV.Descends(k.vv)) {
+func (s *Store) prepareLocked(id cart.ID, e entry) (write, error) {
+	if k, ok := s.previousRound[id]; ok && len(e.deltas) == 0 && (e.state.Erased || e.state.VV.Descends(k.vv)) {
 		return write{id: id, before: row{revision: k.revision, hour: k.hour}, state: e.state, written: e}, nil
 	}
-	before, err := readRow(context.Background(), s.behind.read, id)
+	before, err := readRow(context.Background(), s.writer.read, id)
 	replaces := errors.Is(err, cart.ErrDamaged) && e.state != nil && before.revision != 0
 	if err != nil && !replaces {
 		return write{}, err
 	}
-	state, left := e.on(before.state)
+	state, left := e.applyTo(before.state)
 	if state == nil {
-		return write{}, beginsNowhere(id, left)
+		return write{}, incompleteError(id, left)
 	}
-	e.rest = without(e.rest, left)
-	return write{id: id, before: before, state: state, written: e, left: left, replaces: replaces}, nil
+	e.deltas = without(e.deltas, left)
+	return write{id: id, before: before, state: state, written: e, gaps: left, replaces: replaces}, nil
 }
 
 // write writes snapshots in one transaction and returns the carts whose row has changed since it
 // was read.
-func (s *Store) write(writes []write) (changed []cart.ID, err error) {
+func (s *Store) writeLocked(writes []write) (changed []cart.ID, err error) {
 	if len(writes) == 0 {
 		return nil, nil
 	}
@@ -290,10 +290,10 @@ func (s *Store) write(writes []write) (changed []cart.ID, err error) {
 		s.states = crdt.AppendState(s.states, w.state)
 		w.end = len(s.states)
 	}
-	err = s.transact("writing snapshots", func() error {
+	err = s.transactLocked("writing snapshots", func() error {
 		for i := range writes {
 			w := &writes[i]
-			written, err := s.behind.put(w, s.states[w.start:w.end])
+			written, err := s.writer.put(w, s.states[w.start:w.end])
 			if err != nil {
 				return err
 			}
@@ -305,9 +305,9 @@ func (s *Store) write(writes []write) (changed []cart.ID, err error) {
 	}, func() {
 		for i := range writes {
 			if w := &writes[i]; slices.Contains(changed, w.id) {
-				delete(s.known, w.id)
+				delete(s.previousRound, w.id)
 			} else {
-				s.noteWritten(w)
+				s.recordWrittenLocked(w)
 			}
 		}
 	})
@@ -318,24 +318,24 @@ func (s *Store) write(writes []write) (changed []cart.ID, err error) {
 }
 
 // noteWritten takes note of a snapshot that is in the database. mu is held.
-func (s *Store) noteWritten(w *write) {
-	s.settle(w.id, w.written)
+func (s *Store) recordWrittenLocked(w *write) {
+	s.settleLocked(w.id, w.written)
 	s.stats.Snapshots++
-	if len(w.left) == 0 {
-		delete(s.lacking, w.id)
+	if len(w.gaps) == 0 {
+		delete(s.incomplete, w.id)
 	}
-	if s.reported[w.id] {
-		delete(s.reported, w.id)
+	if s.damaged[w.id] {
+		delete(s.damaged, w.id)
 		s.log.Warn("a damaged cart can be loaded again", "cart", w.id.String())
 	}
 	if !w.state.Erased {
 		_, hour := expiry(w.state)
-		s.written[w.id] = known{w.revision, hour.Int64, w.state.VV}
+		s.currentRound[w.id] = cachedRow{w.revision, hour.Int64, w.state.VV}
 	}
 }
 
 // put writes one snapshot and reports whether its row was as w expects it.
-func (b *behind) put(w *write, encoded []byte) (bool, error) {
+func (b *writer) put(w *write, encoded []byte) (bool, error) {
 	if w.before.state != nil && stored.Descends(w.before.state, w.state) {
 		w.revision = w.before.revision
 		return true, nil
@@ -363,13 +363,13 @@ func (b *behind) put(w *write, encoded []byte) (bool, error) {
 
 // cover notes that snapshots have all batches up to one, but for what is pending of the carts left: a row of the table
 // journal has that, and the number of the batch.
-func (s *Store) cover(end int64, size tally, left []cart.ID) error {
+func (s *Store) coverLocked(end int64, size journalSize, left []cart.ID) error {
 	batch := s.batchOf(left)
-	err := s.transact("truncating the journal", func() error {
-		if _, err := s.behind.truncate.Exec(); err != nil {
+	err := s.transactLocked("truncating the journal", func() error {
+		if _, err := s.writer.truncate.Exec(); err != nil {
 			return err
 		}
-		_, err := s.behind.carry.Exec(end, batch, int64(xxhash.Sum64(batch)))
+		_, err := s.writer.carry.Exec(end, batch, int64(xxhash.Sum64(batch)))
 		return err
 	}, func() {
 		s.unsaved.batches -= size.batches
@@ -396,7 +396,7 @@ func (s *Store) batchOf(ids []cart.ID) []byte {
 		if e.state != nil {
 			changes = append(changes, change{id, &crdt.Delta{State: *e.state}})
 		}
-		for _, d := range e.rest {
+		for _, d := range e.deltas {
 			changes = append(changes, change{id, d})
 		}
 	}

@@ -133,41 +133,41 @@ func damageSnapshot(tb testing.TB, dir string, id cart.ID) {
 
 func TestDamagedSnapshot(t *testing.T) {
 	dir := t.TempDir()
-	hurt, whole := newBasket(), newBasket()
+	corrupted, whole := newBasket(), newBasket()
 	s := open(t, dir)
-	commit(t, s, hurt.add(t, "apples"), whole.add(t, "pears"))
+	commit(t, s, corrupted.add(t, "apples"), whole.add(t, "pears"))
 	closeStore(t, s)
-	damageSnapshot(t, dir, hurt.id)
+	damageSnapshot(t, dir, corrupted.id)
 
 	var log bytes.Buffer
 	s = openWith(t, dir, Options{SnapshotEvery: 24 * time.Hour, Logger: slog.New(slog.NewTextHandler(&log, nil))})
-	wantDamaged(t, s, hurt)
-	wantDamaged(t, s, hurt)
+	wantDamaged(t, s, corrupted)
+	wantDamaged(t, s, corrupted)
 	wantState(t, s, whole)
-	if n := strings.Count(log.String(), hurt.id.String()); n != 2 { // the attribute and the error's text
+	if n := strings.Count(log.String(), corrupted.id.String()); n != 2 { // the attribute and the error's text
 		t.Errorf("the damaged cart is logged %d/2 times:\n%s", n, &log)
 	}
 	closeStore(t, s)
-	wantDamaged(t, open(t, dir), hurt)
+	wantDamaged(t, open(t, dir), corrupted)
 }
 
 // TestDamagedSnapshotKeepsChanges: what is committed of a cart whose snapshot is damaged stays in
 // the journal, through truncations and restarts, until a whole state comes.
 func TestDamagedSnapshotKeepsChanges(t *testing.T) {
 	dir := t.TempDir()
-	hurt, whole := newBasket(), newBasket()
+	corrupted, whole := newBasket(), newBasket()
 	s := open(t, dir)
-	commit(t, s, hurt.add(t, "apples"))
+	commit(t, s, corrupted.add(t, "apples"))
 	closeStore(t, s)
-	damageSnapshot(t, dir, hurt.id)
+	damageSnapshot(t, dir, corrupted.id)
 
 	fragment := func(c cart.Change) cart.Change {
 		c.State = nil
 		return c
 	}
 	s = open(t, dir)
-	commit(t, s, fragment(hurt.add(t, "pears")), whole.add(t, "pears"))
-	commit(t, s, fragment(hurt.remove(t, "apples")))
+	commit(t, s, fragment(corrupted.add(t, "pears")), whole.add(t, "pears"))
+	commit(t, s, fragment(corrupted.remove(t, "apples")))
 	for range 3 {
 		if err := s.round(); err != nil {
 			t.Fatal(err)
@@ -175,7 +175,7 @@ func TestDamagedSnapshotKeepsChanges(t *testing.T) {
 		if got := s.Stats(); got.JournalBatches != 1 || got.Pending != 1 || got.Damaged != 1 {
 			t.Fatalf("after a round: %+v", got)
 		}
-		wantDamaged(t, s, hurt)
+		wantDamaged(t, s, corrupted)
 	}
 	seq := s.journal.last
 	commit(t, s, whole.add(t, "apples"))
@@ -185,25 +185,25 @@ func TestDamagedSnapshotKeepsChanges(t *testing.T) {
 	if got := s.Stats(); got.JournalBatches != 1 || s.journal.last <= seq {
 		t.Fatalf("after a restart: %+v, row %d", got, s.journal.last)
 	}
-	wantDamaged(t, s, hurt)
+	wantDamaged(t, s, corrupted)
 	wantState(t, s, whole)
 
 	// A backup of the row is put back: the changes since are still there.
 	closeStore(t, s)
 	repaired := t.TempDir()
 	copyDatabase(t, repaired, dir)
-	first := &basket{hurt.id, new(crdt.State)}
+	first := &basket{corrupted.id, new(crdt.State)}
 	encoded := crdt.AppendState(nil, first.add(t, "apples").State)
 	execute(t, repaired, "UPDATE carts SET state = ?, checksum = ? WHERE id = ?",
-		encoded, int64(stored.Checksum(hurt.id, encoded)), hurt.id[:])
+		encoded, int64(stored.Checksum(corrupted.id, encoded)), corrupted.id[:])
 	s = open(t, repaired)
-	wantState(t, s, hurt)
+	wantState(t, s, corrupted)
 	closeStore(t, s)
 
 	// Or another holder of the cart commits its state.
 	s = open(t, dir)
-	commit(t, s, hurt.add(t, "plums"))
-	wantState(t, s, hurt)
+	commit(t, s, corrupted.add(t, "plums"))
+	wantState(t, s, corrupted)
 	if err := s.round(); err != nil {
 		t.Fatal(err)
 	}
@@ -211,7 +211,7 @@ func TestDamagedSnapshotKeepsChanges(t *testing.T) {
 		t.Fatalf("after the repair: %+v", got)
 	}
 	closeStore(t, s)
-	wantState(t, open(t, dir), hurt)
+	wantState(t, open(t, dir), corrupted)
 }
 
 // TestDamagedWhileResident: the row of a cart that is in memory as a whole is replaced.
@@ -270,7 +270,7 @@ func TestSecondOpener(t *testing.T) {
 	wantState(t, open(t, dir), b)
 }
 
-func TestFilesAreForTheirOwner(t *testing.T) {
+func TestFilesArePrivate(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a b?c#d%41", "deeper")
 	s := open(t, dir)
 	b := newBasket()
@@ -376,16 +376,16 @@ func wantFailed(tb testing.TB, s *Store, err error) {
 	}
 }
 
-func TestFailureBehindTheCommits(t *testing.T) {
+func TestBackgroundFailure(t *testing.T) {
 	s := open(t, t.TempDir())
 	b := newBasket()
 	commit(t, s, b.add(t, "apples"))
-	exec(t, s.behind.conn, "ALTER TABLE journal RENAME TO moved")
+	exec(t, s.writer.conn, "ALTER TABLE journal RENAME TO moved")
 	err := s.round()
 	if errorCode(err) != sqlite3.SQLITE_ERROR {
 		t.Fatalf("got %v", err)
 	}
-	exec(t, s.behind.conn, "ALTER TABLE moved RENAME TO journal")
+	exec(t, s.writer.conn, "ALTER TABLE moved RENAME TO journal")
 	wantFailed(t, s, err)
 	wantState(t, s, b)
 }
@@ -397,8 +397,8 @@ func (c coded) Code() int     { return int(c) }
 
 func TestErrorClasses(t *testing.T) {
 	for _, test := range []struct {
-		err    error
-		noRoom bool
+		err         error
+		unavailable bool
 	}{
 		{coded(sqlite3.SQLITE_FULL), true},
 		{fmt.Errorf("wrapped: %w", coded(sqlite3.SQLITE_FULL)), true},
@@ -419,18 +419,18 @@ func TestErrorClasses(t *testing.T) {
 		{errors.New("no code"), false},
 	} {
 		s := &Store{failed: make(chan struct{}), log: slog.New(slog.DiscardHandler)}
-		err := s.failedBehind("a test", test.err)
-		if !errors.Is(err, test.err) || errors.Is(err, cart.ErrNoRoom) != test.noRoom {
+		err := s.backgroundError("a test", test.err)
+		if !errors.Is(err, test.err) || errors.Is(err, cart.ErrNoRoom) != test.unavailable {
 			t.Errorf("%v: got %v", test.err, err)
 		}
-		if failed := s.Err() != nil; failed == test.noRoom {
+		if failed := s.Err() != nil; failed == test.unavailable {
 			t.Errorf("%v: the store failed: %v", test.err, failed)
 		}
 	}
 }
 
 // TestNoRoomBehindTheCommits: snapshots that find no room wait, and nothing is lost.
-func TestNoRoomBehindTheCommits(t *testing.T) {
+func TestSnapshotsOnFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
 	var baskets []*basket
@@ -558,7 +558,7 @@ func await(tb testing.TB, condition func() bool) {
 	}
 }
 
-func TestSnapshotsFollow(t *testing.T) {
+func TestPeriodicSnapshots(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		s := openWith(t, dir, Options{SnapshotEvery: 10 * time.Second})
@@ -583,7 +583,7 @@ func TestSnapshotOfARowThatChanged(t *testing.T) {
 	s := open(t, t.TempDir())
 	b := newBasket()
 	commit(t, s, b.add(t, "apples"))
-	w, err := s.prepare(b.id, s.pending[b.id])
+	w, err := s.prepareLocked(b.id, s.pending[b.id])
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -595,11 +595,11 @@ func TestSnapshotOfARowThatChanged(t *testing.T) {
 	}
 	put := w
 	put.state = other
-	if ok, err := s.behind.put(&put, crdt.AppendState(nil, other)); !ok || err != nil {
+	if ok, err := s.writer.put(&put, crdt.AppendState(nil, other)); !ok || err != nil {
 		t.Fatal(ok, err)
 	}
 	for range 2 {
-		changed, err := s.write([]write{w})
+		changed, err := s.writeLocked([]write{w})
 		if err != nil || len(changed) != 1 || s.Stats().Pending != 1 {
 			t.Fatalf("got %v, %v, %+v", changed, err, s.Stats())
 		}
@@ -616,12 +616,12 @@ func TestSnapshotOfARowThatChanged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := readRow(background, s.behind.read, b.id)
+	r, err := readRow(background, s.writer.read, b.id)
 	if err != nil {
 		t.Fatal(err)
 	}
 	put = write{id: b.id, before: r, state: crdt.Join(r.state, other)}
-	if ok, err := s.behind.put(&put, crdt.AppendState(nil, put.state)); !ok || err != nil {
+	if ok, err := s.writer.put(&put, crdt.AppendState(nil, put.state)); !ok || err != nil {
 		t.Fatal(ok, err)
 	}
 	commit(t, s, b.add(t, "apples"))
@@ -685,14 +685,14 @@ func TestPurgeOfACartThatChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	before := at.AddDate(0, 0, 31).UnixMilli()
-	ids, _, err := s.expired(background, before, place{})
+	ids, _, err := s.expired(background, before, expiryCursor{})
 	if err != nil || len(ids) != 1 {
 		t.Fatal(ids, err)
 	}
 	c := b.remove(t, "apples")
 	c.State = nil
 	commit(t, s, c)
-	if n, err := s.purge(ids, before); n != 0 || err != nil {
+	if n, err := s.purgeLocked(ids, before); n != 0 || err != nil {
 		t.Fatal(n, err)
 	}
 	wantState(t, s, b)
@@ -710,7 +710,7 @@ func TestIncomplete(t *testing.T) {
 		t.Cleanup(func() { _ = s.Close() })
 		b := newBasket()
 		b.add(t, "apples")
-		commit(t, s, bare(b.add(t, "pears")))
+		commit(t, s, deltaOnly(b.add(t, "pears")))
 		if _, err := s.Load(background, b.id); !errors.Is(err, cart.ErrIncomplete) || s.Stats().Damaged != damaged {
 			t.Errorf("replicated %v: %v, %d damaged", replicated, err, s.Stats().Damaged)
 		}

@@ -25,19 +25,19 @@ func (s *Store) Stats() Stats {
 	newer := len(s.newer.All())
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	z := s.stats
-	z.JournalBatches, z.JournalBytes = s.unsaved.batches, s.unsaved.bytes
-	z.Pending, z.Damaged, z.Newer = len(s.pending), len(s.reported), newer
-	return z
+	stats := s.stats
+	stats.JournalBatches, stats.JournalBytes = s.unsaved.batches, s.unsaved.bytes
+	stats.Pending, stats.Damaged, stats.Newer = len(s.pending), len(s.damaged), newer
+	return stats
 }
 
 // tally is the size of a part of the journal.
-type tally struct {
+type journalSize struct {
 	batches int
 	bytes   int64
 }
 
-func (t *tally) add(batch []byte) {
+func (t *journalSize) add(batch []byte) {
 	if len(batch) > len(noChanges) {
 		t.batches++
 		t.bytes += int64(len(batch))

@@ -60,30 +60,30 @@ type Store struct {
 	frame    []byte // used again by each commit
 	closed   bool
 
-	roundMu sync.Mutex        // held around each round of snapshots, checkpoint and purge, before commitMu
-	behind  *behind           // the connection that they write on
-	left    []cart.ID         // carts of which the last round could not write all
-	covered int64             // the last batch that it covered, or -1 where there was none
-	known   map[cart.ID]known // rows that the last round wrote
-	written map[cart.ID]known // rows that this round has written
-	states  []byte            // used again for each transaction's snapshots
+	roundMu       sync.Mutex            // held around each round of snapshots, checkpoint and purge, before commitMu
+	writer        *writer               // the connection that they write on
+	unfinished    []cart.ID             // carts of which the last round could not write all
+	covered       int64                 // the last batch that it covered, or -1 where there was none
+	previousRound map[cart.ID]cachedRow // rows that the last round wrote
+	currentRound  map[cart.ID]cachedRow // rows that this round has written
+	states        []byte                // used again for each transaction's snapshots
 
 	readers *sql.DB
 	load    *sql.Stmt // on readers
 
 	newer stored.NewerCarts
 
-	labelled   chan struct{}         // closed when all rows are
-	unlabelled atomic.Pointer[error] // what kept them from it last
+	labeled  chan struct{}         // closed when all rows are
+	labelErr atomic.Pointer[error] // what kept them from it last
 
-	mu       sync.Mutex // guards the rest; held for no I/O, the last to be locked
-	pending  map[cart.ID]entry
-	unsaved  tally // batches that snapshots do not cover
-	stats    Stats
-	reported map[cart.ID]bool // damaged carts that were logged
-	lacking  map[cart.ID]bool // carts that were logged because changes of them were left out
-	failure  error
-	failed   chan struct{}
+	mu         sync.Mutex // guards the rest; held for no I/O, the last to be locked
+	pending    map[cart.ID]entry
+	unsaved    journalSize // batches that snapshots do not cover
+	stats      Stats
+	damaged    map[cart.ID]bool // damaged carts that were logged
+	incomplete map[cart.ID]bool // carts that were logged because changes of them were left out
+	failure    error
+	failed     chan struct{}
 
 	wake chan struct{} // tells the background that the journal passed its bound
 	stop chan struct{}
@@ -101,10 +101,10 @@ var _ cart.Store = (*Store)(nil)
 func Open(ctx context.Context, dir string, opts Options) (*Store, error) {
 	s := newStore(opts.withDefaults())
 	if err := s.open(ctx, dir); err != nil {
-		if full := refused(err); full != nil {
+		if full := asUnavailable(err); full != nil {
 			err = full
 		}
-		return nil, fmt.Errorf("sqlite: open %s: %w", dir, errors.Join(noRoom(err), s.release()))
+		return nil, fmt.Errorf("sqlite: open %s: %w", dir, errors.Join(wrapDiskError(err), s.release()))
 	}
 	go s.background()
 	return s, nil
@@ -112,17 +112,17 @@ func Open(ctx context.Context, dir string, opts Options) (*Store, error) {
 
 func newStore(opts Options) *Store {
 	return &Store{
-		opts:     opts,
-		covered:  -1,
-		log:      opts.Logger,
-		pending:  make(map[cart.ID]entry),
-		reported: make(map[cart.ID]bool),
-		lacking:  make(map[cart.ID]bool),
-		labelled: make(chan struct{}),
-		failed:   make(chan struct{}),
-		wake:     make(chan struct{}, 1),
-		stop:     make(chan struct{}),
-		done:     make(chan struct{}),
+		opts:       opts,
+		covered:    -1,
+		log:        opts.Logger,
+		pending:    make(map[cart.ID]entry),
+		damaged:    make(map[cart.ID]bool),
+		incomplete: make(map[cart.ID]bool),
+		labeled:    make(chan struct{}),
+		failed:     make(chan struct{}),
+		wake:       make(chan struct{}, 1),
+		stop:       make(chan struct{}),
+		done:       make(chan struct{}),
 	}
 }
 
@@ -133,7 +133,7 @@ func (s *Store) open(ctx context.Context, dir string) (err error) {
 	if s.lock, err = lockFile(filepath.Join(dir, lockName)); err != nil {
 		return err
 	}
-	if s.behind, err = openBehind(ctx, dir); err != nil {
+	if s.writer, err = openWriter(ctx, dir); err != nil {
 		return err
 	}
 	if s.readers, err = connect(dir, true, s.opts.Readers); err != nil {
@@ -162,7 +162,7 @@ func (s *Store) replay(ctx context.Context, dir string) error {
 	}
 	for _, f := range batches {
 		if err := found.add(f.batch); err != nil {
-			return newerJournal(fmt.Sprintf("batch %d of the journal", f.number), err)
+			return newerJournalError(fmt.Sprintf("batch %d of the journal", f.number), err)
 		}
 		size.add(f.batch)
 	}
@@ -210,8 +210,8 @@ func (s *Store) release() error {
 	if !failed {
 		closeReaders()
 	}
-	if s.behind != nil {
-		errs = append(errs, s.behind.close())
+	if s.writer != nil {
+		errs = append(errs, s.writer.close())
 	}
 	if failed {
 		closeReaders()
@@ -298,8 +298,8 @@ func (s *Store) Load(ctx context.Context, id cart.ID) (*crdt.State, error) {
 	switch {
 	case errors.Is(err, cart.ErrDamaged) && e.state != nil: // which will replace the row
 		err = nil
-	case unreadable(err):
-		s.report(id, err)
+	case isUnreadable(err):
+		s.reportUnreadable(id, err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("sqlite: load: %w", err)
@@ -310,16 +310,16 @@ func (s *Store) Load(ctx context.Context, id cart.ID) (*crdt.State, error) {
 		}
 		return r.state, nil
 	}
-	state, left := e.on(r.state)
+	state, left := e.applyTo(r.state)
 	switch {
 	case state == nil && !s.isPending(id): // any more: it was purged, or what was missing came
 		return s.Load(ctx, id)
 	case state == nil:
-		err = beginsNowhere(id, left)
-		s.report(id, err)
+		err = incompleteError(id, left)
+		s.reportUnreadable(id, err)
 		return nil, fmt.Errorf("sqlite: load: %w", err)
 	case len(left) > 0: // what they build on may come, or may have died unacknowledged with its author
-		s.reportLeft(id, left)
+		s.logGaps(id, left)
 	}
 	return state, nil
 }
@@ -328,29 +328,29 @@ func (s *Store) Load(ctx context.Context, id cart.ID) (*crdt.State, error) {
 func (s *Store) Newer(id cart.ID) bool { return s.newer.Has(id) }
 
 // report logs a damaged or newer cart, once.
-func (s *Store) report(id cart.ID, err error) {
+func (s *Store) reportUnreadable(id cart.ID, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case errors.Is(err, cart.ErrNewer):
 		s.newer.Add(s.log, id, err)
 	case s.opts.Replicated && errors.Is(err, cart.ErrIncomplete):
-		if !s.lacking[id] {
-			s.lacking[id] = true
+		if !s.incomplete[id] {
+			s.incomplete[id] = true
 			s.log.Warn("a stored cart lacks its beginning, which other nodes may have", "cart", id.String())
 		}
-	case !s.reported[id]:
-		s.reported[id] = true
+	case !s.damaged[id]:
+		s.damaged[id] = true
 		s.log.Error("a stored cart is damaged", "cart", id.String(), "error", err)
 	}
 }
 
 // reportLeft logs that changes of a cart are left out, once for as long as they are.
-func (s *Store) reportLeft(id cart.ID, left []*crdt.Delta) {
+func (s *Store) logGaps(id cart.ID, left []*crdt.Delta) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.lacking[id] {
-		s.lacking[id] = true
+	if !s.incomplete[id] {
+		s.incomplete[id] = true
 		s.log.Warn("a stored cart lacks what some of its changes build on", "cart", id.String(), "left_out", len(left))
 	}
 }

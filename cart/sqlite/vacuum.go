@@ -66,13 +66,13 @@ func measureVacuum(file string, vacuum func() error) (Vacuumed, error) {
 func (s *Store) vacuum(ctx context.Context) error {
 	return s.whileOpen(func() error {
 		// After a crash the journal may hold erasures, which must reach their rows first.
-		if err := s.scrubJournal(); err != nil {
+		if err := s.scrubJournalLocked(); err != nil {
 			return err
 		}
-		if _, err := s.behind.conn.ExecContext(ctx, "VACUUM"); err != nil {
+		if _, err := s.writer.conn.ExecContext(ctx, "VACUUM"); err != nil {
 			return err
 		}
-		return s.scrubLog()
+		return s.scrubLogLocked()
 	})
 }
 

@@ -16,9 +16,9 @@ func TestVacuum(t *testing.T) {
 		t.Run(secureDelete, func(t *testing.T) {
 			t.Parallel()
 			p, s := newShop(t, carts), open(t, t.TempDir())
-			<-s.labelled
+			<-s.labeled
 			if secureDelete == "off" {
-				exec(t, s.behind.conn, "PRAGMA secure_delete = off")
+				exec(t, s.writer.conn, "PRAGMA secure_delete = off")
 			}
 			p.fill(s)
 			commit(t, s, p.eraseHalf()...)

@@ -38,14 +38,14 @@ func (s *Store) versions(ctx context.Context, after, last cart.ID, limit int) (p
 		return nil, after, err
 	}
 	if len(rows) == limit { // then no others can be in the page
-		ids = slices.DeleteFunc(ids, func(id cart.ID) bool { return compare(id, rows[limit-1].ID) > 0 })
+		ids = slices.DeleteFunc(ids, func(id cart.ID) bool { return compareIDs(id, rows[limit-1].ID) > 0 })
 	}
-	slices.SortFunc(ids, compare)
+	slices.SortFunc(ids, compareIDs)
 	seen = after
 	for n := 0; n < limit && len(ids)+len(rows) > 0; n++ {
 		isPending, isStored := len(ids) > 0, len(rows) > 0
 		if isPending && isStored {
-			order := compare(ids[0], rows[0].ID)
+			order := compareIDs(ids[0], rows[0].ID)
 			isPending, isStored = order <= 0, order >= 0
 		}
 		var v cart.StoredVersion
@@ -58,7 +58,7 @@ func (s *Store) versions(ctx context.Context, after, last cart.ID, limit int) (p
 			switch {
 			case err == nil:
 				v.Version, isStored = cart.VersionHash(v.ID, state), true
-			case !unreadable(err) && !errors.Is(err, cart.ErrNotFound): // purged by now
+			case !isUnreadable(err) && !errors.Is(err, cart.ErrNotFound): // purged by now
 				return nil, after, err
 			}
 		}
@@ -70,14 +70,14 @@ func (s *Store) versions(ctx context.Context, after, last cart.ID, limit int) (p
 	return page, seen, nil
 }
 
-func compare(a, b cart.ID) int { return bytes.Compare(a[:], b[:]) }
+func compareIDs(a, b cart.ID) int { return bytes.Compare(a[:], b[:]) }
 
 // pendingIn returns the carts after one and up to last whose snapshot is behind.
 func (s *Store) pendingIn(after, last cart.ID) (ids []cart.ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for id := range s.pending {
-		if compare(id, after) > 0 && compare(id, last) <= 0 {
+		if compareIDs(id, after) > 0 && compareIDs(id, last) <= 0 {
 			ids = append(ids, id)
 		}
 	}

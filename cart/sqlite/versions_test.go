@@ -13,11 +13,11 @@ func TestVersionsOfDamagedCarts(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
 	want := map[cart.ID]uint64{}
-	hurt := newBasket()
-	commit(t, s, hurt.add(t, "apples"))
-	want[hurt.id] = cart.VersionHash(hurt.id, hurt.state)
+	corrupted := newBasket()
+	commit(t, s, corrupted.add(t, "apples"))
+	want[corrupted.id] = cart.VersionHash(corrupted.id, corrupted.state)
 	closeStore(t, s)
-	damageSnapshot(t, dir, hurt.id)
+	damageSnapshot(t, dir, corrupted.id)
 	s = open(t, dir)
 	for i := range 12 {
 		b := newBasket()
@@ -30,7 +30,7 @@ func TestVersionsOfDamagedCarts(t *testing.T) {
 		}
 		commit(t, s, c)
 	}
-	late := hurt.add(t, "pears")
+	late := corrupted.add(t, "pears")
 	late.State = nil
 	commit(t, s, late)
 

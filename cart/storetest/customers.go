@@ -41,7 +41,7 @@ func (a *author) beginCustomer(tb TB, at time.Time, sku string) cart.Change {
 }
 
 // shop is add at a given time.
-func (a *author) shop(tb TB, at time.Time, sku string) cart.Change {
+func (a *author) addAt(tb TB, at time.Time, sku string) cart.Change {
 	tb.Helper()
 	return a.change(tb, crdt.Event{Replica: a.replica, At: a.state.Lifetime.Updated.Next(at)}.Add(a.state, sku, 1))
 }
@@ -76,7 +76,7 @@ func wantKept(t *testing.T, db Database, s cart.Store, authors ...*author) cart.
 }
 
 // severalBeginnings makes a customer's cart in several places under one id. Each takes it for new.
-func severalBeginnings(t *testing.T, db Database) {
+func concurrentCreation(t *testing.T, db Database) {
 	s := open(t, db)
 	all := newAuthor(cart.NewID(), nil)
 	begin := func(after time.Duration, sku string) cart.Change {
@@ -89,33 +89,33 @@ func severalBeginnings(t *testing.T, db Database) {
 	s = wantKept(t, db, s, all)
 	commit(t, s, begin(0, "plums"))
 	s = wantKept(t, db, s, all)
-	commit(t, s, bare(begin(2*time.Hour, "figs")))
+	commit(t, s, deltaOnly(begin(2*time.Hour, "figs")))
 	wantKept(t, db, s, all)
 }
 
 // mergeOfManyReplicas commits the delta of a login merge, and that of a late write to the guest's cart before it.
 func mergeOfManyReplicas(t *testing.T, db Database) {
 	s := open(t, db)
-	hers, guest := newAuthor(cart.NewID(), nil), newAuthor(cart.NewID(), nil)
-	commit(t, s, hers.beginCustomer(t, start, "apples"))
+	customer, guest := newAuthor(cart.NewID(), nil), newAuthor(cart.NewID(), nil)
+	commit(t, s, customer.beginCustomer(t, start, "apples"))
 	guest.beginGuest(t, start, "figs")
 	for range 40 {
 		guest = newAuthor(guest.id, guest.state)
-		guest.shop(t, start, "apples")
+		guest.addAt(t, start, "apples")
 	}
-	made, err := hers.editor(start.Add(time.Minute)).Merge(hers.state, guest.id, guest.state)
+	made, err := customer.editor(start.Add(time.Minute)).Merge(customer.state, guest.id, guest.state)
 	if err != nil {
 		t.Fatal(err)
 	}
-	merge := hers.change(t, made.Delta)
+	merge := customer.change(t, made.Delta)
 	guest.remove(t, "figs")
-	commit(t, s, bare(hers.change(t, hers.editor(start).Rejoin(hers.state, guest.id, guest.state))))
-	commit(t, s, bare(merge), bare(hers.shop(t, start.Add(time.Hour), "pears")))
-	wantKept(t, db, s, hers)
+	commit(t, s, deltaOnly(customer.change(t, customer.editor(start).Rejoin(customer.state, guest.id, guest.state))))
+	commit(t, s, deltaOnly(merge), deltaOnly(customer.addAt(t, start.Add(time.Hour), "pears")))
+	wantKept(t, db, s, customer)
 }
 
 // markers erases a customer in all currencies. She has a cart in one, and another comes later, from a region that was cut off.
-func markers(t *testing.T, db Database) {
+func tombstones(t *testing.T, db Database) {
 	s := open(t, db)
 	var authors []*author
 	var changes []cart.Change
@@ -123,7 +123,7 @@ func markers(t *testing.T, db Database) {
 		a := newAuthor(cart.NewID(), nil)
 		c := a.erase(t)
 		if c.New = true; i%2 == 1 {
-			c = bare(c)
+			c = deltaOnly(c)
 		}
 		authors, changes = append(authors, a), append(changes, c)
 	}
@@ -150,16 +150,16 @@ func purgeOfCustomers(t *testing.T, db Database) {
 	a := newAuthor(cart.NewID(), nil)
 	commit(t, s, a.beginCustomer(t, start, "apples"))
 	missing := a.add(t, "pears", 1)
-	commit(t, s, bare(a.expire(t, a.state.Lifetime.Expires.Time())))
+	commit(t, s, deltaOnly(a.expire(t, a.state.Lifetime.Expires.Time())))
 	wantPurge(t, s, late, 0)
-	commit(t, s, bare(missing))
+	commit(t, s, deltaOnly(missing))
 	wantState(t, s, a.id, a.state)
 
 	sweep := a.change(t, a.editor(late).Sweep(a.state))
 	commit(t, s, sweep)
 	wantPurge(t, s, late.Add(-rules.TimeToSweep), 0) // it has its day to reach all regions
 	wantPurge(t, s, late, 1)
-	commit(t, s, bare(sweep))
+	commit(t, s, deltaOnly(sweep))
 	wantPurge(t, s, late, 0)
 	wantNone(t, s, a.id)
 

@@ -104,13 +104,13 @@ func list(t *testing.T, db Database) {
 	for i, a := range authors {
 		switch later := start.Add(time.Duration(i) * time.Minute); i % 6 {
 		case 0:
-			changes = append(changes, a.shop(t, later, "plums"))
+			changes = append(changes, a.addAt(t, later, "plums"))
 		case 1:
-			changes = append(changes, bare(a.change(t, a.editor(later).MarkMerged(a.state, authors[0].id))))
+			changes = append(changes, deltaOnly(a.change(t, a.editor(later).MarkMerged(a.state, authors[0].id))))
 		case 2:
 			changes = append(changes, a.erase(t))
 		case 4:
-			changes = append(changes, bare(a.shop(t, later, "figs")))
+			changes = append(changes, deltaOnly(a.addAt(t, later, "figs")))
 		}
 	}
 	commit(t, s, changes...)
@@ -123,7 +123,7 @@ func list(t *testing.T, db Database) {
 }
 
 // listBesideWriters goes through 10,000 carts while every tenth keeps changing. Each of the others comes exactly once.
-func listBesideWriters(t *testing.T, db Database) {
+func listDuringWrites(t *testing.T, db Database) {
 	s := openLister(t, db)
 	carts := 10_000 // not testutil.Size: other modules run this suite without cartd's build tags
 	if testing.Short() || testutil.Race {
@@ -149,7 +149,7 @@ func listBesideWriters(t *testing.T, db Database) {
 		for i := 0; listing.Err() == nil; i++ {
 			a := busy[i*7919%len(busy)]
 			at := a.state.Lifetime.Updated.Time().Add(time.Minute)
-			some := []cart.Change{a.shop(t, at, "apples"), newAuthor(cart.NewID(), nil).beginGuest(t, start, "pears")}
+			some := []cart.Change{a.addAt(t, at, "apples"), newAuthor(cart.NewID(), nil).beginGuest(t, start, "pears")}
 			if err := s.Commit(t.Context(), some); err != nil {
 				t.Errorf("commit: %v", err)
 				return

@@ -60,7 +60,7 @@ func Run(t *testing.T, create func(t *testing.T) Database) {
 		{"TwoHandles", twoHandles},
 		{"Fragment", fragment},
 		{"Gap", gap},
-		{"GapOfAnother", gapOfAnother},
+		{"GapFromAnotherAuthor", gapFromAnotherAuthor},
 		{"GapAtTheStart", gapAtTheStart},
 		{"WholeStates", wholeStates},
 		{"CommittedTwice", committedTwice},
@@ -69,20 +69,20 @@ func Run(t *testing.T, create func(t *testing.T) Database) {
 		{"Erased", erased},
 		{"Purge", purge},
 		{"PurgePages", purgePages},
-		{"PurgeOfWhatIsLeft", purgeOfWhatIsLeft},
+		{"PurgeOfFragments", purgeOfFragments},
 		{"PurgeTimers", purgeTimers},
 		{"Versions", versions},
 		{"List", list},
-		{"ListBesideWriters", listBesideWriters},
-		{"SeveralBeginnings", severalBeginnings},
+		{"ListDuringWrites", listDuringWrites},
+		{"ConcurrentCreation", concurrentCreation},
 		{"MergeOfManyReplicas", mergeOfManyReplicas},
-		{"Markers", markers},
+		{"Tombstones", tombstones},
 		{"PurgeOfCustomers", purgeOfCustomers},
 		{"ManyCarts", manyCarts},
 		{"LargeCart", largeCart},
 		{"ConcurrentLoads", concurrentLoads},
-		{"CancelledContext", cancelledContext},
-		{"NoRoom", noRoom},
+		{"CanceledContext", canceledContext},
+		{"FullStore", fullStore},
 		{"Closed", closed},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(t, create(t)) })
@@ -274,7 +274,7 @@ func twoHandles(t *testing.T, db Database) {
 }
 
 // bare returns a change as who does not hold the cart commits it.
-func bare(c cart.Change) cart.Change {
+func deltaOnly(c cart.Change) cart.Change {
 	c.State = nil
 	return c
 }
@@ -283,22 +283,22 @@ func bare(c cart.Change) cart.Change {
 func fragment(t *testing.T, db Database) {
 	s := open(t, db)
 	a := newAuthor(cart.NewID(), nil)
-	commit(t, s, bare(a.add(t, "apples", 1)))
+	commit(t, s, deltaOnly(a.add(t, "apples", 1)))
 	wantState(t, s, a.id, a.state)
-	commit(t, s, bare(a.add(t, "pears", 1)), bare(a.remove(t, "apples")))
+	commit(t, s, deltaOnly(a.add(t, "pears", 1)), deltaOnly(a.remove(t, "apples")))
 	wantState(t, s, a.id, a.state)
 	db.Crash(t)
 	s = open(t, db)
 	wantState(t, s, a.id, a.state)
 	commit(t, s, a.add(t, "plums", 1))
-	commit(t, s, bare(a.remove(t, "pears")))
+	commit(t, s, deltaOnly(a.remove(t, "pears")))
 	wantState(t, s, a.id, a.state)
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
 	s = open(t, db)
 	wantState(t, s, a.id, a.state)
-	commit(t, s, bare(a.add(t, "pears", 1)))
+	commit(t, s, deltaOnly(a.add(t, "pears", 1)))
 	wantState(t, s, a.id, a.state)
 }
 
@@ -306,9 +306,9 @@ func fragment(t *testing.T, db Database) {
 func gap(t *testing.T, db Database) {
 	s := open(t, db)
 	a := newAuthor(cart.NewID(), nil)
-	first, want := bare(a.add(t, "apples", 1)), a.state
-	missing := bare(a.add(t, "pears", 1))
-	later := []cart.Change{bare(a.add(t, "plums", 1)), bare(a.remove(t, "apples")), bare(a.add(t, "figs", 1))}
+	first, want := deltaOnly(a.add(t, "apples", 1)), a.state
+	missing := deltaOnly(a.add(t, "pears", 1))
+	later := []cart.Change{deltaOnly(a.add(t, "plums", 1)), deltaOnly(a.remove(t, "apples")), deltaOnly(a.add(t, "figs", 1))}
 	b, c := newAuthor(a.id, nil), newAuthor(a.id, nil)
 	reopened := func() cart.Store {
 		t.Helper()
@@ -327,7 +327,7 @@ func gap(t *testing.T, db Database) {
 	}
 	commit(t, s, first, later[0])
 	s = reopened()
-	commit(t, s, bare(b.add(t, "figs", 2)))
+	commit(t, s, deltaOnly(b.add(t, "figs", 2)))
 	want = crdt.Join(want, b.state)
 	s = reopened()
 	commit(t, s, later[1:]...)
@@ -338,22 +338,22 @@ func gap(t *testing.T, db Database) {
 	commit(t, s, missing)
 	want = crdt.Join(want, a.state)
 	s = reopened()
-	commit(t, s, bare(a.remove(t, "figs")))
+	commit(t, s, deltaOnly(a.remove(t, "figs")))
 	want = crdt.Join(want, a.state)
 	reopened()
 }
 
 // gapOfAnother commits a change that needs what another author did and nobody committed. It takes none
 // of what came before it away.
-func gapOfAnother(t *testing.T, db Database) {
+func gapFromAnotherAuthor(t *testing.T, db Database) {
 	s := open(t, db)
 	a := newAuthor(cart.NewID(), nil)
 	b := newAuthor(a.id, nil)
-	commit(t, s, bare(a.add(t, "apples", 1)))
+	commit(t, s, deltaOnly(a.add(t, "apples", 1)))
 	want := a.state
-	missing := bare(b.add(t, "pears", 1))
+	missing := deltaOnly(b.add(t, "pears", 1))
 	a.state = crdt.Join(a.state, b.state)
-	commit(t, s, bare(a.remove(t, "pears")), bare(a.add(t, "plums", 1)))
+	commit(t, s, deltaOnly(a.remove(t, "pears")), deltaOnly(a.add(t, "plums", 1)))
 	for range 2 {
 		wantState(t, s, a.id, want)
 		wantVersion(t, s, a.id, want)
@@ -371,8 +371,8 @@ func gapOfAnother(t *testing.T, db Database) {
 func gapAtTheStart(t *testing.T, db Database) {
 	s := open(t, db)
 	a := newAuthor(cart.NewID(), nil)
-	first := bare(a.add(t, "apples", 1))
-	commit(t, s, bare(a.add(t, "pears", 1)), bare(a.remove(t, "apples")))
+	first := deltaOnly(a.add(t, "apples", 1))
+	commit(t, s, deltaOnly(a.add(t, "pears", 1)), deltaOnly(a.remove(t, "apples")))
 	for range 2 {
 		if _, err := s.Load(t.Context(), a.id); !errors.Is(err, cart.ErrDamaged) {
 			t.Fatalf("load: got %v, want %v", err, cart.ErrDamaged)
@@ -579,7 +579,7 @@ func purgePages(t *testing.T, db Database) {
 
 // purgeOfWhatIsLeft purges carts of which a change is kept that builds on one which never came. It goes with its cart, and
 // at once where that is erased, or has all that was missing.
-func purgeOfWhatIsLeft(t *testing.T, db Database) {
+func purgeOfFragments(t *testing.T, db Database) {
 	s := open(t, db)
 	other := s // another node, which has the changes of this one's carts
 	if db.Shared() {
@@ -595,7 +595,7 @@ func purgeOfWhatIsLeft(t *testing.T, db Database) {
 	shown := young.state
 	for a, expires := range map[*author]time.Time{old: at, young: later, whole: at, gone: at, headless: at} {
 		a.add(t, "lost", 1)
-		commit(t, other, bare(a.expire(t, expires)))
+		commit(t, other, deltaOnly(a.expire(t, expires)))
 	}
 	commit(t, s, cart.Change{ID: whole.id, State: whole.state})
 	gone.erase(t)
@@ -805,19 +805,19 @@ func concurrentLoads(t *testing.T, db Database) {
 				}
 				id := authors[k%carts].id
 				mu.Lock()
-				least := committed[id]
+				lower := committed[id]
 				mu.Unlock()
 				got, err := s.Load(context.Background(), id)
 				if errors.Is(err, cart.ErrNotFound) {
 					got, err = new(crdt.State), nil
 				}
 				mu.Lock()
-				most := begun[id]
+				upper := begun[id]
 				mu.Unlock()
 				if err != nil {
 					t.Errorf("load: %v", err)
-				} else if !got.VV.Descends(least.VV) || !most.VV.Descends(got.VV) {
-					t.Errorf("load: got %v, want from %v to %v", got.VV, least.VV, most.VV)
+				} else if !got.VV.Descends(lower.VV) || !upper.VV.Descends(got.VV) {
+					t.Errorf("load: got %v, want from %v to %v", got.VV, lower.VV, upper.VV)
 				}
 			}
 		})
@@ -840,7 +840,7 @@ func concurrentLoads(t *testing.T, db Database) {
 	}
 }
 
-func cancelledContext(t *testing.T, db Database) {
+func canceledContext(t *testing.T, db Database) {
 	s := open(t, db)
 	a := newAuthor(cart.NewID(), nil)
 	first := a.add(t, "apples", 1)
@@ -870,7 +870,7 @@ func cancelledContext(t *testing.T, db Database) {
 	wantState(t, s, a.id, next.State)
 }
 
-func noRoom(t *testing.T, db Database) {
+func fullStore(t *testing.T, db Database) {
 	filler, ok := db.(Filler)
 	if !ok {
 		t.Skip("this database cannot be made full")

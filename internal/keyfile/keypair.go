@@ -25,7 +25,7 @@ func ReadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 	}
 	pair, err := tls.X509KeyPair(chain.text, key.text)
 	if err != nil {
-		return tls.Certificate{}, whyNoPair(chain, key, err)
+		return tls.Certificate{}, explainKeyPairError(chain, key, err)
 	}
 	return pair, nil
 }
@@ -72,7 +72,7 @@ func (f pemFile) blocks(kind string) (found []*pem.Block) {
 func (f pemFile) damaged() bool { return bytes.Count(f.text, []byte("-----BEGIN")) > len(f.blocks("")) }
 
 // lacks says what the file has in place of a kind of block, which a command of openssl writes.
-func (f pemFile) lacks(kind, command string) error {
+func (f pemFile) missingBlockError(kind, command string) error {
 	switch others := f.blocks(""); {
 	case f.binary:
 		return fmt.Errorf(`%s is binary, not PEM: convert DER with "openssl %s -inform der -in FILE", a .pfx or .p12 with "openssl pkcs12 -nodes -in FILE"`, f.name, command)
@@ -91,15 +91,15 @@ const (
 )
 
 // whyNoPair finds the cause of a refusal by crypto/tls, which has the same words for several.
-func whyNoPair(chain, key pemFile, refusal error) error {
+func explainKeyPairError(chain, key pemFile, tlsErr error) error {
 	certs, keys := chain.blocks(pemCertificate), key.blocks(pemKey)
 	switch {
 	case len(certs) == 0 && len(chain.blocks(pemKey)) > 0 && len(key.blocks(pemCertificate)) > 0:
 		return fmt.Errorf("the files are swapped: %s has the key, and %s the certificate", chain.name, key.name)
 	case len(certs) == 0 || chain.damaged():
-		return chain.lacks(pemCertificate, "x509")
+		return chain.missingBlockError(pemCertificate, "x509")
 	case len(keys) == 0:
-		return key.lacks(pemKey, "pkey")
+		return key.missingBlockError(pemKey, "pkey")
 	case strings.Contains(keys[0].Type+keys[0].Headers["Proc-Type"], "ENCRYPTED"):
 		return fmt.Errorf(`%s is encrypted with a passphrase: "openssl pkey -in FILE -out NEW" writes the key without`, key.name)
 	}
@@ -113,10 +113,10 @@ func whyNoPair(chain, key pemFile, refusal error) error {
 				chain.name, Subject(pair.Leaf), i+2)
 		}
 	}
-	if strings.Contains(refusal.Error(), "does not match") { // crypto/tls has no value for it
-		return fmt.Errorf("%w: %s is the key of another certificate than %q in %s", refusal, key.name, Subject(first), chain.name)
+	if strings.Contains(tlsErr.Error(), "does not match") { // crypto/tls has no value for it
+		return fmt.Errorf("%w: %s is the key of another certificate than %q in %s", tlsErr, key.name, Subject(first), chain.name)
 	}
-	return fmt.Errorf("%s with %s: %w", chain.name, key.name, refusal)
+	return fmt.Errorf("%s with %s: %w", chain.name, key.name, tlsErr)
 }
 
 // Subject returns what people know a certificate by.

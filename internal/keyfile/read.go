@@ -50,12 +50,12 @@ func ReadKey(name string, stdin io.Reader) (gossip.Key, error) {
 
 // ReadAPIKeys returns the keys that have a good line in a file, also where there is an error.
 func ReadAPIKeys(name string) (*api.Keys, error) {
-	text, unread := readText(name, MaxAPIKeysSize)
+	text, readErr := readText(name, MaxAPIKeysSize)
 	keys, err := api.ParseKeys(text)
 	if err != nil {
 		err = fmt.Errorf("%s: %w", name, err)
 	}
-	return keys, cmp.Or(unread, err)
+	return keys, cmp.Or(readErr, err)
 }
 
 // ReadWebhookSecrets reads those of a file. No error shows any of them.

@@ -85,7 +85,7 @@ func (l Listing) Page(q cart.Query) (carts []cart.Listed, next *cart.Position, e
 	}
 	for left := spanOf(q); left != (Span{}); {
 		var some []cart.Position
-		if some, left, err = l.first(left, q); err != nil {
+		if some, left, err = l.nextBatch(left, q); err != nil {
 			return nil, nil, err
 		}
 		for _, p := range some {
@@ -106,17 +106,17 @@ func (l Listing) Page(q cart.Query) (carts []cart.Listed, next *cart.Position, e
 }
 
 // first returns the positions at the beginning of a span, in order, and the rest of it: the zero Span at the end.
-func (l Listing) first(s Span, q cart.Query) (some []cart.Position, rest Span, err error) {
-	const fewest, most = 32, 1024
-	limit := min(max(q.Limit, fewest), most) + 1 // one more tells whether there is another page
+func (l Listing) nextBatch(s Span, q cart.Query) (some []cart.Position, remaining Span, err error) {
+	const minBatch, maxBatch = 32, 1024
+	limit := min(max(q.Limit, minBatch), maxBatch) + 1 // one more tells whether there is another page
 	if some, err = l.Indexed(s, limit); err != nil {
-		return nil, rest, err
+		return nil, remaining, err
 	}
 	if len(some) == limit {
-		rest = s.beyond(some[limit-1], q.NewestFirst)
+		remaining = s.beyond(some[limit-1], q.NewestFirst)
 	}
 	for _, p := range l.Unindexed {
-		if s.has(p) && !rest.has(p) {
+		if s.has(p) && !remaining.has(p) {
 			some = append(some, p)
 		}
 	}
@@ -124,5 +124,5 @@ func (l Listing) first(s Span, q cart.Query) (some []cart.Position, rest Span, e
 	if q.NewestFirst {
 		slices.Reverse(some)
 	}
-	return slices.Compact(some), rest, nil
+	return slices.Compact(some), remaining, nil
 }

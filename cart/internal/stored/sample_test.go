@@ -52,7 +52,7 @@ func TestEstimate(t *testing.T) {
 				tolerance = 0
 			}
 			t.Logf("%d of %d, and not %d of %d", n, all, want, test.carts)
-			if off(n, want) > tolerance || off(all, test.carts) > tolerance || err != nil {
+			if relativeError(n, want) > tolerance || relativeError(all, test.carts) > tolerance || err != nil {
 				t.Errorf("got %d of %d, %v", n, all, err)
 			}
 		})
@@ -60,6 +60,6 @@ func TestEstimate(t *testing.T) {
 }
 
 // off returns how far a number is from the truth, as a part of that.
-func off(got, want int) float64 {
+func relativeError(got, want int) float64 {
 	return float64(max(got, want)-min(got, want)) / float64(max(1, want))
 }

@@ -33,7 +33,7 @@ func Backup(ctx context.Context, dir, keyFile, file string, log *slog.Logger) (s
 	}
 	warned := false
 	extras.See = func(id cart.ID, s *cart.State) {
-		if !warned && rules.KindOf(s) == rules.CustomerCart && !made(key, id, s) {
+		if !warned && rules.KindOf(s) == rules.CustomerCart && !derivedFrom(key, id, s) {
 			warned = true
 			log.Warn("the copy has customers' carts, but not their key: give the node's --customer-key-file, or keep that file elsewhere")
 		}

@@ -12,7 +12,7 @@ import (
 // The marker of an erasure wins every join, but only under its own id. Between two customer keys it has to be carried over.
 
 // screen returns a cart of the backup as it may be joined: erased, if the store has erased its customer under another key.
-func (r *restoration) screen(ctx context.Context, c cart.Listed) (*cart.State, error) {
+func (r *restoration) applyErasure(ctx context.Context, c cart.Listed) (*cart.State, error) {
 	if rules.KindOf(c.State) != rules.CustomerCart {
 		return c.State, nil
 	}
@@ -20,9 +20,9 @@ func (r *restoration) screen(ctx context.Context, c cart.Listed) (*cart.State, e
 	case err != nil:
 		return nil, err
 	case erased:
-		return &cart.State{Erased: true}, r.forget(ctx, r.keys.backup, c)
+		return &cart.State{Erased: true}, r.eraseCustomer(ctx, r.keys.backup, c)
 	}
-	r.keys.note(c)
+	r.keys.record(c)
 	return c.State, nil
 }
 
@@ -30,30 +30,30 @@ func (r *restoration) screen(ctx context.Context, c cart.Listed) (*cart.State, e
 // later, unless she was back before that cart began.
 func (r *restoration) erasedSince(ctx context.Context, c cart.Listed) (bool, error) {
 	key := r.keys.store
-	if key == nil || made(key, c.ID, c.State) {
+	if key == nil || derivedFrom(key, c.ID, c.State) {
 		return false, nil
 	}
-	if there, err := r.stored(ctx, c.ID); err != nil || rules.Moved(there) { // an erasure would have reached it
+	if existing, err := r.stored(ctx, c.ID); err != nil || rules.Moved(existing) { // an erasure would have reached it
 		return false, err
 	}
-	present, err := r.presentCart(ctx, key, c.State)
-	if customer, _ := rules.CustomerOf(c.State); err != nil || present.ID == key.CartID(customer, rules.CurrencyOf(c.State), 0) {
+	current, err := r.currentCart(ctx, key, c.State)
+	if customer, _ := rules.CustomerOf(c.State); err != nil || current.ID == key.CartID(customer, rules.CurrencyOf(c.State), 0) {
 		return false, err
 	}
-	back := present.State.Lifetime.Created
-	return back == 0 || c.State.Lifetime.Created < back, nil
+	recreated := current.State.Lifetime.Created
+	return recreated == 0 || c.State.Lifetime.Created < recreated, nil
 }
 
 // eraseMoved erases the carts that an earlier restore has moved and the backup has erased, with those that they went into.
 func (r *restoration) eraseMoved(ctx context.Context) error {
 	for former, into := range r.movedAndErased {
-		heir, err := r.stored(ctx, into)
+		target, err := r.stored(ctx, into)
 		if err != nil {
 			return err
 		}
 		_, err = r.from.Load(ctx, into) // where the backup has that one, it speaks for itself
 		if errors.Is(err, cart.ErrNotFound) {
-			err = r.forget(ctx, r.keys.store, cart.Listed{ID: into, State: heir})
+			err = r.eraseCustomer(ctx, r.keys.store, cart.Listed{ID: into, State: target})
 		}
 		if err != nil && !errors.Is(err, cart.ErrDamaged) && !errors.Is(err, cart.ErrNewer) {
 			return err
@@ -66,9 +66,9 @@ func (r *restoration) eraseMoved(ctx context.Context) error {
 }
 
 // forget erases a customer's cart and its guests. If a key made it, her other currencies under that key get markers, too.
-func (r *restoration) forget(ctx context.Context, key *rules.CustomerKey, c cart.Listed) error {
+func (r *restoration) eraseCustomer(ctx context.Context, key *rules.CustomerKey, c cart.Listed) error {
 	ids := []cart.ID{c.ID}
-	if made(key, c.ID, c.State) {
+	if derivedFrom(key, c.ID, c.State) {
 		customer, _ := rules.CustomerOf(c.State)
 		number, _ := key.Number(c.ID, c.State)
 		ids = nil
@@ -77,7 +77,7 @@ func (r *restoration) forget(ctx context.Context, key *rules.CustomerKey, c cart
 		}
 	}
 	ids = append(ids, rules.Guests(c.State, time.Time{})...)
-	r.forgotten = append(r.forgotten, ids...)
+	r.erasedCarts = append(r.erasedCarts, ids...)
 	return r.erase(ctx, ids...)
 }
 

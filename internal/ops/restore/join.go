@@ -29,8 +29,8 @@ type restoration struct {
 	now        time.Time
 	log        *slog.Logger
 
-	keys      customerKeys
-	forgotten []cart.ID // carts whose customer was erased under another key
+	keys        customerKeys
+	erasedCarts []cart.ID // carts whose customer was erased under another key
 	// movedAndErased has where each went. They are erased last, or that would count against a cart that she has made since.
 	movedAndErased map[cart.ID]cart.ID
 
@@ -44,20 +44,20 @@ type restoration struct {
 	expired   int // so long ago that every node deletes them: left out
 	damaged   int // in the backup: left out
 	newer     int // than this program, in the backup or in the store: left out
-	refused   int // by the store, of those that were to change
+	rejected  int // by the store, of those that were to change
 	erased    int // of those that changed or did not
 	soldTwice int // checkouts
 }
 
 func (r *restoration) run(ctx context.Context) error {
-	told := time.Now()
+	lastLogged := time.Now()
 	r.movedAndErased = make(map[cart.ID]cart.ID)
 	err := eachCart(ctx, r.from, func(id cart.ID) error {
-		if time.Since(told) > reportRestoring {
-			told = time.Now()
+		if time.Since(lastLogged) > progressInterval {
+			lastLogged = time.Now()
 			r.log.Info("restoring", "read", r.read, "changed", r.changed, "unchanged", r.unchanged, "damaged", r.damaged)
 		}
-		return r.take(ctx, id)
+		return r.restoreCart(ctx, id)
 	})
 	if err != nil {
 		return err
@@ -69,7 +69,7 @@ func (r *restoration) run(ctx context.Context) error {
 }
 
 // take reads a cart of the backup, and has it put.
-func (r *restoration) take(ctx context.Context, id cart.ID) error {
+func (r *restoration) restoreCart(ctx context.Context, id cart.ID) error {
 	state, err := r.from.Load(ctx, id)
 	switch {
 	case errors.Is(err, cart.ErrNotFound): // it was purged by now
@@ -87,30 +87,30 @@ func (r *restoration) take(ctx context.Context, id cart.ID) error {
 		return err
 	}
 	r.read++
-	if state, err = r.screen(ctx, cart.Listed{ID: id, State: state}); err != nil {
+	if state, err = r.applyErasure(ctx, cart.Listed{ID: id, State: state}); err != nil {
 		return err
 	}
-	return r.put(ctx, id, state)
+	return r.joinCart(ctx, id, state)
 }
 
 // put puts what the store lacks of a cart into the batch.
-func (r *restoration) put(ctx context.Context, id cart.ID, state *crdt.State) error {
-	joined, lacks := state, true
-	switch there, err := r.into.Load(ctx, id); {
-	case err == nil && state.Erased && rules.Moved(there):
-		r.movedAndErased[id], _ = rules.MergedInto(there)
+func (r *restoration) joinCart(ctx context.Context, id cart.ID, state *crdt.State) error {
+	joined, changed := state, true
+	switch existing, err := r.into.Load(ctx, id); {
+	case err == nil && state.Erased && rules.Moved(existing):
+		r.movedAndErased[id], _ = rules.MergedInto(existing)
 		r.changed++
 		r.erased++
 		return nil
-	case err == nil && succeeds(there, state): // she has come back since, and its lines must not
+	case err == nil && succeeds(existing, state): // she has come back since, and its lines must not
 		r.expired++
 		return nil
 	case err == nil:
-		if succeeds(state, there) {
-			state = crdt.Join(r.editor().Swept(there), state)
+		if succeeds(state, existing) {
+			state = crdt.Join(r.editor().Swept(existing), state)
 		}
-		joined = crdt.Join(there, state)
-		lacks = cart.VersionHash(id, joined) != cart.VersionHash(id, there)
+		joined = crdt.Join(existing, state)
+		changed = cart.VersionHash(id, joined) != cart.VersionHash(id, existing)
 	case errors.Is(err, cart.ErrNotFound):
 	case errors.Is(err, cart.ErrNewer):
 		r.skipNewer(id, "store", err)
@@ -130,7 +130,7 @@ func (r *restoration) put(ctx context.Context, id cart.ID, state *crdt.State) er
 	case joined.Erased:
 		r.erased++
 	}
-	if !lacks {
+	if !changed {
 		r.unchanged++
 		return nil
 	}
@@ -179,11 +179,11 @@ func (r *restoration) commit(ctx context.Context) error {
 			break
 		}
 	}
-	var refusal cart.RefusedError
-	if errors.As(err, &refusal) {
+	var rejection cart.RefusedError
+	if errors.As(err, &rejection) {
 		err = nil
-		for id, why := range refusal.Carts {
-			r.refused++
+		for id, why := range rejection.Carts {
+			r.rejected++
 			r.log.Error("the store refuses a cart, which is skipped", "cart", id.String(), "error", why)
 		}
 	}
@@ -193,11 +193,11 @@ func (r *restoration) commit(ctx context.Context) error {
 }
 
 const (
-	cartsPerPage    = 1024
-	cartsPerCommit  = 256
-	bytesPerCommit  = 4 << 20
-	commitAttempts  = 12
-	reportRestoring = 10 * time.Second
+	cartsPerPage     = 1024
+	cartsPerCommit   = 256
+	bytesPerCommit   = 4 << 20
+	commitAttempts   = 12
+	progressInterval = 10 * time.Second
 )
 
 // succeeds reports whether a customer's cart began after another one of its id had expired.

@@ -12,22 +12,22 @@ import (
 )
 
 // reluctant is a store that takes a commit when it was asked some times, but for one cart.
-type reluctant struct {
+type flakyStore struct {
 	cart.Store
-	times   int
-	refuses cart.ID
-	taken   int
+	failures  int
+	rejects   cart.ID
+	committed int
 }
 
-func (r *reluctant) Commit(_ context.Context, changes []cart.Change) error {
-	if r.times > 0 {
-		r.times--
+func (r *flakyStore) Commit(_ context.Context, changes []cart.Change) error {
+	if r.failures > 0 {
+		r.failures--
 		return cart.ErrNoRoom
 	}
-	r.taken += len(changes)
+	r.committed += len(changes)
 	for _, c := range changes {
-		if c.ID == r.refuses {
-			r.taken--
+		if c.ID == r.rejects {
+			r.committed--
 			return cart.RefusedError{Carts: map[cart.ID]error{c.ID: errors.New("locked")}}
 		}
 	}
@@ -35,11 +35,11 @@ func (r *reluctant) Commit(_ context.Context, changes []cart.Change) error {
 }
 
 // A restore goes on with a database that is slow for a while, and past a cart that it refuses, which is told.
-func TestRestoreIntoAReluctantStore(t *testing.T) {
-	into := &reluctant{times: commitAttempts - 1, refuses: cart.NewID()}
+func TestRestoreRetriesAndSkipsRejectedCarts(t *testing.T) {
+	into := &flakyStore{failures: commitAttempts - 1, rejects: cart.NewID()}
 	r := restoration{into: into, log: slog.New(slog.DiscardHandler)}
 	for range 2 {
-		for _, id := range []cart.ID{cart.NewID(), into.refuses, cart.NewID()} {
+		for _, id := range []cart.ID{cart.NewID(), into.rejects, cart.NewID()} {
 			if err := r.add(t.Context(), cart.Change{ID: id, State: new(crdt.State)}, 1); err != nil {
 				t.Fatal(err)
 			}
@@ -48,10 +48,10 @@ func TestRestoreIntoAReluctantStore(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := r.complete("a backup"); into.taken != 4 || err == nil || !strings.Contains(err.Error(), "2 carts were refused") {
-		t.Errorf("%d carts were taken, %v", into.taken, err)
+	if err := r.skippedError("a backup"); into.committed != 4 || err == nil || !strings.Contains(err.Error(), "2 carts were refused") {
+		t.Errorf("%d carts were taken, %v", into.committed, err)
 	}
-	into.times = commitAttempts
+	into.failures = commitAttempts
 	if err := r.commit(t.Context()); !errors.Is(err, cart.ErrNoRoom) {
 		t.Errorf("got %v", err)
 	}

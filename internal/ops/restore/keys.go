@@ -48,16 +48,16 @@ func (t Target) customerKeys(ctx context.Context, from string) (k customerKeys, 
 }
 
 // note takes in which key made a customer's cart of the backup.
-func (k *customerKeys) note(c cart.Listed) {
-	if made(k.backup, c.ID, c.State) {
+func (k *customerKeys) record(c cart.Listed) {
+	if derivedFrom(k.backup, c.ID, c.State) {
 		k.backupUsed = true
 	} else {
-		k.unknownUsed = k.unknownUsed || !made(k.store, c.ID, c.State)
+		k.unknownUsed = k.unknownUsed || !derivedFrom(k.store, c.ID, c.State)
 	}
 }
 
 // made reports whether a key, which may be nil, made a customer's cart.
-func made(key *rules.CustomerKey, id cart.ID, s *cart.State) (ok bool) {
+func derivedFrom(key *rules.CustomerKey, id cart.ID, s *cart.State) (ok bool) {
 	if key != nil {
 		_, ok = key.Number(id, s)
 	}
@@ -77,7 +77,7 @@ func (r *restoration) chooseKey(ctx context.Context) (*rules.CustomerKey, error)
 	}
 	key := k.backup
 	err := r.eachCartOfKind(ctx, rules.CustomerCart, func(c cart.Listed) error {
-		if made(k.store, c.ID, c.State) {
+		if derivedFrom(k.store, c.ID, c.State) {
 			key = k.store
 		}
 		return nil

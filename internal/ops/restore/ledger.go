@@ -78,7 +78,7 @@ func hasCheckouts(ctx context.Context, l *sqlledger.Ledger, state checkout.State
 func (r *restoration) joinCheckouts(ctx context.Context, source, target *sqlledger.Ledger, report bool, out io.Writer) error {
 	logged := time.Now()
 	joined, err := target.JoinWithProgress(ctx, source, func(p sqlledger.JoinProgress) {
-		if time.Since(logged) > reportRestoring {
+		if time.Since(logged) > progressInterval {
 			logged = time.Now()
 			r.log.Info("restoring the ledger", "checkouts", p.Checkouts, "other_rows", p.OtherRows)
 		}
@@ -112,7 +112,7 @@ func (r *restoration) clearSold(ctx context.Context, ledger *sqlledger.Ledger, o
 	flush := func() error {
 		n, err := ledger.ClearAgain(ctx, keys)
 		keys, sales = nil, sales+n
-		if time.Since(logged) > reportRestoring {
+		if time.Since(logged) > progressInterval {
 			logged = time.Now()
 			r.log.Info("looking for sold lines", "carts", carts, "sales", sales)
 		}
@@ -139,7 +139,7 @@ func (r *restoration) clearSold(ctx context.Context, ledger *sqlledger.Ledger, o
 
 // eraseInLedger takes out of it whose the forgotten carts were.
 func (r *restoration) eraseInLedger(ctx context.Context, into Target) (err error) {
-	if len(r.forgotten) == 0 {
+	if len(r.erasedCarts) == 0 {
 		return nil
 	}
 	target, err := into.OpenLedger(ctx, r.log)
@@ -147,7 +147,7 @@ func (r *restoration) eraseInLedger(ctx context.Context, into Target) (err error
 		return err
 	}
 	defer func() { err = errors.Join(err, target.Close()) }()
-	for carts := range slices.Chunk(r.forgotten, cartsPerCommit) {
+	for carts := range slices.Chunk(r.erasedCarts, cartsPerCommit) {
 		if err := target.EraseGuests(ctx, carts, r.now); err != nil {
 			return err
 		}

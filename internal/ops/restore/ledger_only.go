@@ -65,5 +65,5 @@ func restoreLedgerOnly(ctx context.Context, from string, into Target, out io.Wri
 	if err := r.restoreLedger(ctx, from, into, out); err != nil {
 		return fmt.Errorf("the ledger: %w; the same restore can be run again", err)
 	}
-	return r.doubleSales()
+	return r.doubleSalesError()
 }

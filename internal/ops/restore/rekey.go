@@ -14,7 +14,7 @@ import (
 // rekey joins the customers' carts that another key made into those of a key, and returns how many there were.
 func (r *restoration) rekey(ctx context.Context, key *rules.CustomerKey) (moved int, err error) {
 	err = r.eachCartOfKind(ctx, rules.CustomerCart, func(c cart.Listed) error {
-		if made(key, c.ID, c.State) {
+		if derivedFrom(key, c.ID, c.State) {
 			return nil
 		}
 		moved++
@@ -25,30 +25,30 @@ func (r *restoration) rekey(ctx context.Context, key *rules.CustomerKey) (moved 
 
 // move joins a cart into its customer's present one. It stays hers until all else is committed, so a move that ends early is made again.
 func (r *restoration) move(ctx context.Context, key *rules.CustomerKey, former cart.Listed) error {
-	present, err := r.presentCart(ctx, key, former.State)
+	current, err := r.currentCart(ctx, key, former.State)
 	if err != nil {
 		return err
 	}
-	state, refused := r.editor().Swept(former.State), r.refused
-	r.batch = append(r.batch, cart.Change{ID: present.ID, State: r.editor().Inherit(present.ID, present.State, former.ID, state)})
+	state, rejected := r.editor().Swept(former.State), r.rejected
+	r.batch = append(r.batch, cart.Change{ID: current.ID, State: r.editor().Inherit(current.ID, current.State, former.ID, state)})
 	for _, id := range rules.Guests(state, time.Time{}) {
 		guest, err := r.stored(ctx, id)
 		if err != nil {
 			return err
 		}
-		if into, _ := rules.MergedInto(guest); into == former.ID && id != present.ID {
-			r.batch = append(r.batch, cart.Change{ID: id, State: r.editor().Redirect(guest, present.ID)})
+		if into, _ := rules.MergedInto(guest); into == former.ID && id != current.ID {
+			r.batch = append(r.batch, cart.Change{ID: id, State: r.editor().Redirect(guest, current.ID)})
 		}
 	}
-	if err := r.commit(ctx); err != nil || r.refused > refused {
+	if err := r.commit(ctx); err != nil || r.rejected > rejected {
 		return err
 	}
-	r.batch = append(r.batch, cart.Change{ID: former.ID, State: r.editor().Redirect(state, present.ID)})
+	r.batch = append(r.batch, cart.Change{ID: former.ID, State: r.editor().Redirect(state, current.ID)})
 	return r.commit(ctx)
 }
 
 // presentCart returns the first cart of a key that is not erased, of the customer and in the currency of another.
-func (r *restoration) presentCart(ctx context.Context, key *rules.CustomerKey, like *cart.State) (cart.Listed, error) {
+func (r *restoration) currentCart(ctx context.Context, key *rules.CustomerKey, like *cart.State) (cart.Listed, error) {
 	customer, _ := rules.CustomerOf(like)
 	for number := 0; ; number++ {
 		id := key.CartID(customer, rules.CurrencyOf(like), number)

@@ -46,17 +46,17 @@ func Run(ctx context.Context, from string, into Target, out io.Writer, log *slog
 	if err := r.settleKey(ctx, out); err != nil {
 		return fmt.Errorf("the customer key: %w; the same restore can be run again", err)
 	}
-	if err := r.complete(name); err != nil {
+	if err := r.skippedError(name); err != nil {
 		return err
 	}
 	if db, ok := target.(*postgres.Store); ok {
 		err = acceptRestored(ctx, db, out)
 	}
-	return cmp.Or(err, r.doubleSales())
+	return cmp.Or(err, r.doubleSalesError())
 }
 
 // doubleSales returns an error if the joined ledgers have sold the same units.
-func (r *restoration) doubleSales() error {
+func (r *restoration) doubleSalesError() error {
 	if r.soldTwice == 0 {
 		return nil
 	}
@@ -84,7 +84,7 @@ func restoreUnsaved(ctx context.Context, from string, into Target, out io.Writer
 		return err
 	}
 	fmt.Fprintf(out, "%s is joined into %s: %d changes that a node held when it ended\n", from, targetName, r.read)
-	return r.complete(from)
+	return r.skippedError(from)
 }
 
 // acceptRestored tells the nodes of a database that a restore has ended.
@@ -100,7 +100,7 @@ func acceptRestored(ctx context.Context, db *postgres.Store, out io.Writer) erro
 }
 
 // complete returns an error where carts were left out that should not have been.
-func (r *restoration) complete(from string) error {
+func (r *restoration) skippedError(from string) error {
 	var errs []error
 	if r.damaged > 0 {
 		errs = append(errs, fmt.Errorf("%d carts of %s are damaged and were skipped", r.damaged, from))
@@ -109,8 +109,8 @@ func (r *restoration) complete(from string) error {
 		errs = append(errs, fmt.Errorf("%d carts are newer than this program and were skipped; "+
 			"run the same restore with the release that wrote them", r.newer))
 	}
-	if r.refused > 0 {
-		errs = append(errs, fmt.Errorf("%d carts were refused and are not restored; the same restore can be run again", r.refused))
+	if r.rejected > 0 {
+		errs = append(errs, fmt.Errorf("%d carts were refused and are not restored; the same restore can be run again", r.rejected))
 	}
 	return errors.Join(errs...)
 }

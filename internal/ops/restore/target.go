@@ -33,7 +33,7 @@ func (t Target) open(ctx context.Context, log *slog.Logger) (store cart.Store, n
 		if err != nil {
 			return nil, "", err
 		}
-		return &paced{s}, t.DataDir, nil
+		return &throttledStore{s}, t.DataDir, nil
 	}
 	s, name, err := t.OpenDatabase(ctx, log)
 	if err != nil {
@@ -53,9 +53,9 @@ func (t Target) OpenDatabase(ctx context.Context, log *slog.Logger) (db *postgre
 }
 
 // paced is a file whose commits wait for snapshots that are far behind: what has none is in memory.
-type paced struct{ *sqlite.Store }
+type throttledStore struct{ *sqlite.Store }
 
-func (p *paced) Commit(ctx context.Context, changes []cart.Change) error {
+func (p *throttledStore) Commit(ctx context.Context, changes []cart.Change) error {
 	ticker := time.NewTicker(journalTick)
 	defer ticker.Stop()
 	for p.Stats().JournalBytes > maxJournal {

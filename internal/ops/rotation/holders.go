@@ -37,7 +37,7 @@ func Holders(readings []status.Reading) ([]Holder, error) {
 	}
 	holders := holdersIn(readings)
 	for _, r := range readings {
-		if why := unseen(r, readings, holders); why != "" {
+		if why := whyIncomplete(r, readings, holders); why != "" {
 			return holders, fmt.Errorf("%w: %s", ErrWait, why)
 		}
 	}
@@ -71,9 +71,9 @@ func holdersIn(readings []status.Reading) (holders []Holder) {
 }
 
 // LinkKeys returns the keys that the links of a node were proven with, those with other regions too.
-func LinkKeys(z *status.Document) (keys []string) {
-	links := slices.Clone(z.Links)
-	for _, r := range z.Regions {
+func LinkKeys(doc *status.Document) (keys []string) {
+	links := slices.Clone(doc.Links)
+	for _, r := range doc.Regions {
 		links = append(links, r.Bridges...)
 	}
 	for _, l := range links {
@@ -85,15 +85,15 @@ func LinkKeys(z *status.Document) (keys []string) {
 }
 
 // unseen says which nodes may be missing among the holders, by what one of those that were asked knows, or returns nothing.
-func unseen(r status.Reading, asked []status.Reading, holders []Holder) string {
-	z := r.Status
-	if z.Node.State == status.StateName(gossip.Joining) && len(z.Members) == 0 {
+func whyIncomplete(r status.Reading, asked []status.Reading, holders []Holder) string {
+	doc := r.Status
+	if doc.Node.State == status.StateName(gossip.Joining) && len(doc.Members) == 0 {
 		return fmt.Sprintf("the node at %s has not met its region yet", r.Address)
 	}
-	if z.WANSeeds > 0 && len(z.Regions)+len(z.ForgottenRegions) == 0 {
+	if doc.WANSeeds > 0 && len(doc.Regions)+len(doc.ForgottenRegions) == 0 {
 		return fmt.Sprintf("the node at %s has met no region of its --join-wan, and their keys are unknown", r.Address)
 	}
-	for _, region := range z.Regions {
+	for _, region := range doc.Regions {
 		seen := 0
 		for _, h := range holders {
 			if h.region == region.Region {

@@ -10,10 +10,10 @@ import (
 )
 
 // nodesThat names the nodes that something is true of, or returns nothing.
-func nodesThat(holders []Holder, is func(Holder) bool) string {
+func describeNodes(holders []Holder, match func(Holder) bool) string {
 	var names []string
 	for _, h := range holders {
-		if is(h) {
+		if match(h) {
 			names = append(names, h.Node)
 		}
 	}
@@ -27,43 +27,43 @@ func nodesThat(holders []Holder, is func(Holder) bool) string {
 }
 
 // silent names the nodes that do not tell their keys.
-func silent(holders []Holder) string {
-	return nodesThat(holders, func(h Holder) bool { return len(h.Keys) == 0 })
+func withUnknownKeys(holders []Holder) string {
+	return describeNodes(holders, func(h Holder) bool { return len(h.Keys) == 0 })
 }
 
 // lacking names the nodes that lack a key.
-func lacking(holders []Holder, key string) string {
-	return nodesThat(holders, func(h Holder) bool { return !slices.Contains(h.Keys, key) })
+func missingKey(holders []Holder, key string) string {
+	return describeNodes(holders, func(h Holder) bool { return !slices.Contains(h.Keys, key) })
 }
 
 // using names the nodes that use a key.
 func using(holders []Holder, key string) string {
-	return nodesThat(holders, func(h Holder) bool { return h.uses(key) })
+	return describeNodes(holders, func(h Holder) bool { return h.uses(key) })
 }
 
 // linkedBy names the nodes that have links which were proven with a key.
 func linkedBy(holders []Holder, key string) string {
-	return nodesThat(holders, func(h Holder) bool { return slices.Contains(h.links, key) })
+	return describeNodes(holders, func(h Holder) bool { return slices.Contains(h.links, key) })
 }
 
 // CanUse returns why a key is not to be used yet, or nil.
 func CanUse(holders []Holder, key gossip.Fingerprint) error {
-	if who := lacking(holders, key.String()); who != "" {
-		return fmt.Errorf("%v cannot be used yet: missing at %s", key, who)
+	if nodes := missingKey(holders, key.String()); nodes != "" {
+		return fmt.Errorf("%v cannot be used yet: missing at %s", key, nodes)
 	}
 	return nil
 }
 
 // CanRemove returns why a key is not to be removed yet, or nil.
 func CanRemove(holders []Holder, key gossip.Fingerprint) error {
-	if who := silent(holders); who != "" {
-		return fmt.Errorf("%v cannot be removed yet: unknown keys at %s, of a version before there were several", key, who)
+	if nodes := withUnknownKeys(holders); nodes != "" {
+		return fmt.Errorf("%v cannot be removed yet: unknown keys at %s, of a version before there were several", key, nodes)
 	}
-	if who := using(holders, key.String()); who != "" {
-		return fmt.Errorf("%v cannot be removed yet: in use at %s", key, who)
+	if nodes := using(holders, key.String()); nodes != "" {
+		return fmt.Errorf("%v cannot be removed yet: in use at %s", key, nodes)
 	}
-	if who := linkedBy(holders, key.String()); who != "" {
-		return fmt.Errorf("%v cannot be removed yet: links of %s were made with it, and are about to be replaced", key, who)
+	if nodes := linkedBy(holders, key.String()); nodes != "" {
+		return fmt.Errorf("%v cannot be removed yet: links of %s were made with it, and are about to be replaced", key, nodes)
 	}
 	return nil
 }
@@ -73,15 +73,15 @@ var ErrWait = errors.New("wait")
 
 // NextStep says in a sentence what can be done next, or returns why nothing can yet. Whether a key that all have
 // and none uses is the next one or the former one, it cannot know.
-func NextStep(holders []Holder) (says string, err error) {
-	if who := silent(holders); who != "" {
-		return "", fmt.Errorf("%w: unknown keys at %s, of a version before there were several", ErrWait, who)
+func NextStep(holders []Holder) (message string, err error) {
+	if nodes := withUnknownKeys(holders); nodes != "" {
+		return "", fmt.Errorf("%w: unknown keys at %s, of a version before there were several", ErrWait, nodes)
 	}
 	first := holders[0].Keys[0]
 	var others []string
 	for _, h := range holders {
-		if who := lacking(holders, h.Keys[0]); who != "" {
-			return "", fmt.Errorf("%w: %s uses %s, which is missing at %s: add it there", ErrWait, using(holders, h.Keys[0]), h.Keys[0], who)
+		if nodes := missingKey(holders, h.Keys[0]); nodes != "" {
+			return "", fmt.Errorf("%w: %s uses %s, which is missing at %s: add it there", ErrWait, using(holders, h.Keys[0]), h.Keys[0], nodes)
 		}
 		if !h.uses(first) {
 			return "", fmt.Errorf("%w: every node has %s and %s, %s in use at %s and %s at %s", ErrWait,
@@ -92,8 +92,8 @@ func NextStep(holders []Holder) (says string, err error) {
 	slices.Sort(others)
 	others = slices.Compact(others)
 	for _, key := range others {
-		if who := lacking(holders, key); who != "" {
-			return "", fmt.Errorf("%w: all use %s, and %s is missing at %s; it can be removed, but not used", ErrWait, first, key, who)
+		if nodes := missingKey(holders, key); nodes != "" {
+			return "", fmt.Errorf("%w: all use %s, and %s is missing at %s; it can be removed, but not used", ErrWait, first, key, nodes)
 		}
 	}
 	if len(others) == 0 {

@@ -9,7 +9,7 @@ import (
 	"cartd/gossip"
 )
 
-func TestLinksHoldAKey(t *testing.T) {
+func TestKeyOfLiveLinkCannotBeRemoved(t *testing.T) {
 	old, fresh := gossip.GenerateKey().Fingerprint(), gossip.GenerateKey().Fingerprint()
 	holder := Holder{Node: "a:1", Keys: []string{fresh.String(), old.String()}, links: []string{fresh.String(), old.String()}}
 	if err := CanRemove([]Holder{holder}, old); err == nil || !strings.Contains(err.Error(), "links of node a:1") {
@@ -24,9 +24,9 @@ func TestLinksHoldAKey(t *testing.T) {
 func TestNextStep(t *testing.T) {
 	type nodes map[string]string // the keys of each
 	for name, tt := range map[string]struct {
-		nodes nodes
-		says  string
-		wait  bool
+		nodes   nodes
+		message string
+		wait    bool
 	}{
 		"one key":          {nodes{"a:1": "old", "b:1": "old"}, "all use old, and there is no other key", false},
 		"added at one":     {nodes{"a:1": "old new", "b:1": "old"}, "new is missing at node b:1", true},
@@ -44,12 +44,12 @@ func TestNextStep(t *testing.T) {
 			holders = append(holders, Holder{Node: node, Keys: strings.Fields(keys)})
 		}
 		slices.SortFunc(holders, func(a, b Holder) int { return strings.Compare(a.Node, b.Node) })
-		says, err := NextStep(holders)
+		message, err := NextStep(holders)
 		if err != nil {
-			says = err.Error()
+			message = err.Error()
 		}
-		if !strings.Contains(says, tt.says) || errors.Is(err, ErrWait) != tt.wait || (err != nil) != tt.wait {
-			t.Errorf("%s: %s", name, says)
+		if !strings.Contains(message, tt.message) || errors.Is(err, ErrWait) != tt.wait || (err != nil) != tt.wait {
+			t.Errorf("%s: %s", name, message)
 		}
 	}
 }

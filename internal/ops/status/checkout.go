@@ -58,12 +58,12 @@ func (c *Checkout) Unserved() string {
 }
 
 // cutOff reports whether a region that counts cannot be reached.
-func (z *Document) cutOff() bool {
-	return len(z.RecalledRegions) > 0 || slices.ContainsFunc(z.Regions, func(r Region) bool { return !r.Reachable })
+func (doc *Document) hasUnreachableRegion() bool {
+	return len(doc.RecalledRegions) > 0 || slices.ContainsFunc(doc.Regions, func(r Region) bool { return !r.Reachable })
 }
 
-func (all *findings) checkout(z *Document) {
-	c := z.Checkout
+func (all *findings) checkout(doc *Document) {
+	c := doc.Checkout
 	if c == nil {
 		return
 	}
@@ -74,9 +74,9 @@ func (all *findings) checkout(z *Document) {
 		all.add(AtRisk, "ledger", "cannot be opened, and nothing is sold: %s; mend or restore the file, and start again", c.LastError)
 	case c.Refusal != "":
 		all.add(AtRisk, "ledger", "nothing is sold: %s", c.Refusal)
-	case c.LastError == "" && c.Uncompared && z.cutOff():
+	case c.LastError == "" && c.Uncompared && doc.hasUnreachableRegion():
 		all.add(AtRisk, "ledger", "nothing is sold until all regions have told their ledgers: reach them, or forget one that is lost for good")
-	case c.LastError == "", z.Store != nil && z.Store.At == c.At && !z.takes(): // that is told of the database
+	case c.LastError == "", doc.Store != nil && doc.Store.At == c.At && !doc.storeWritable(): // that is told of the database
 	default:
 		all.add(AtRisk, "ledger", "does not answer, and nothing is sold: %s", c.LastError)
 	}
@@ -90,8 +90,8 @@ func (all *findings) checkout(z *Document) {
 	if c.Uncleared > 0 {
 		all.add(OK, "sales", "whose units are still in their carts: %d", c.Uncleared)
 	}
-	if w := c.Webhooks; w.Unsent > 0 && z.since(w.OldestUnsent) > lateWebhook {
-		all.add(OK, "webhooks", "not delivered yet: %d, the oldest for %s", w.Unsent, z.age(w.OldestUnsent))
+	if w := c.Webhooks; w.Unsent > 0 && doc.since(w.OldestUnsent) > lateWebhook {
+		all.add(OK, "webhooks", "not delivered yet: %d, the oldest for %s", w.Unsent, doc.age(w.OldestUnsent))
 	}
 	if n := c.Webhooks.GivenUp; n > 0 {
 		all.add(OK, "webhooks", "given up: %d; see cartd webhooks list", n)

@@ -27,8 +27,8 @@ func (c *Customers) Unserved() string {
 	return c.Refusal
 }
 
-func (all *findings) customers(z *Document) {
-	switch c := z.Customers; {
+func (all *findings) customers(doc *Document) {
+	switch c := doc.Customers; {
 	case c == nil:
 	case c.Unserved() != "":
 		all.add(AtRisk, "customers", "are not served: %s", c.Unserved())

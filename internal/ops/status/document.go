@@ -248,9 +248,9 @@ type Disk struct {
 
 // Nodes returns how many of the region are alive. One that was restarted at once is listed twice for some seconds: to count
 // both would look like a loss afterwards.
-func (z *Document) Nodes() int {
-	addresses := map[string]bool{ShortName(z.Node.Name): true}
-	for _, m := range z.Members {
+func (doc *Document) Nodes() int {
+	addresses := map[string]bool{ShortName(doc.Node.Name): true}
+	for _, m := range doc.Members {
 		addresses[ShortName(m.Name)] = true
 	}
 	return len(addresses)
@@ -258,9 +258,9 @@ func (z *Document) Nodes() int {
 
 // ClockAbroad returns the bridge of another region whose clock is furthest from those of this one, as far as this node has a
 // link with it, and how far it is ahead of them.
-func (z *Document) ClockAbroad(r *Region) (bridge string, ahead float64) {
+func (doc *Document) ClockAbroad(r *Region) (bridge string, ahead float64) {
 	for _, l := range r.Bridges {
-		if offset := l.ClockOffset - z.Clock.Offset; l.Up && math.Abs(offset) >= math.Abs(ahead) {
+		if offset := l.ClockOffset - doc.Clock.Offset; l.Up && math.Abs(offset) >= math.Abs(ahead) {
 			bridge, ahead = l.Peer, offset
 		}
 	}

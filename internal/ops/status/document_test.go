@@ -10,7 +10,7 @@ import (
 // healthy is the status of one of three nodes with a database, of which nothing is short.
 func healthy() *Document {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	z := &Document{
+	doc := &Document{
 		Time: now, Ready: true, Linked: 2, Needed: 1,
 		Checks:  map[string]string{"serving": "ok", "store": "ok", "joining": "ok", "clock": "ok", "peers": "2 linked, 1 needed"},
 		Node:    &Member{Name: "10.0.0.1:7946/a1", StartID: "a1", Zone: "one", State: "active"},
@@ -20,25 +20,25 @@ func healthy() *Document {
 	}
 	for _, peer := range []string{"10.0.0.2:7946/b2", "10.0.0.3:7946/c3"} {
 		id := peer[len(peer)-2:]
-		z.Members = append(z.Members, Member{Name: peer, StartID: id})
-		z.Links = append(z.Links, Link{Peer: peer, StartID: id, Up: true, RoundTrip: 0.0004, BacklogItems: 3, Lag: 0.02})
+		doc.Members = append(doc.Members, Member{Name: peer, StartID: id})
+		doc.Links = append(doc.Links, Link{Peer: peer, StartID: id, Up: true, RoundTrip: 0.0004, BacklogItems: 3, Lag: 0.02})
 	}
-	return z
+	return doc
 }
 
 // regions makes a node a bridge that reaches another region, which it returns.
-func regions(z *Document) *Region {
-	z.Node.Bridge, z.Node.Region, z.WANAddress, z.Abroad = true, "eu", "10.0.0.1:7948", 3
-	z.WANMembers = []Member{{Name: "10.1.0.1:7946/d4", StartID: "d4", Region: "us", Bridge: true}}
-	z.Regions = []Region{{
-		Region: "us", Reachable: true, Since: z.Time.Add(-2 * time.Hour), Via: "10.1.0.1:7946/d4", RoundTrip: 0.08, Lag: 0.05,
-		Crossings: gossip.Crossings{Sent: 120_000, Received: 110_000, Dropped: 7, LastDropped: z.Time.Add(-time.Hour)},
+func regions(doc *Document) *Region {
+	doc.Node.Bridge, doc.Node.Region, doc.WANAddress, doc.Abroad = true, "eu", "10.0.0.1:7948", 3
+	doc.WANMembers = []Member{{Name: "10.1.0.1:7946/d4", StartID: "d4", Region: "us", Bridge: true}}
+	doc.Regions = []Region{{
+		Region: "us", Reachable: true, Since: doc.Time.Add(-2 * time.Hour), Via: "10.1.0.1:7946/d4", RoundTrip: 0.08, Lag: 0.05,
+		Crossings: gossip.Crossings{Sent: 120_000, Received: 110_000, Dropped: 7, LastDropped: doc.Time.Add(-time.Hour)},
 		Bridges: []Link{
 			{Peer: "10.1.0.1:7946/d4", StartID: "d4", Up: true, RoundTrip: 0.08},
 			{Peer: "10.1.0.2:7946/e5", StartID: "e5", LastError: "i/o timeout"},
 		},
 	}}
-	return &z.Regions[0]
+	return &doc.Regions[0]
 }
 
 // cutOff makes a region one that cannot be reached.
@@ -49,27 +49,27 @@ func cutOff(r *Region) *Region {
 }
 
 // alone makes a node one without a cluster.
-func alone(z *Document, kind string) {
-	z.Node, z.Members, z.Links, z.Linked, z.Needed = nil, nil, nil, 0, 0
-	z.Store.Kind = kind
+func standalone(doc *Document, kind string) {
+	doc.Node, doc.Members, doc.Links, doc.Linked, doc.Needed = nil, nil, nil, 0, 0
+	doc.Store.Kind = kind
 }
 
-func lose(z *Document, peers int) {
-	z.Linked -= peers
+func lose(doc *Document, peers int) {
+	doc.Linked -= peers
 	for i := range peers {
-		z.Links[i].Up, z.Links[i].LastError = false, "EOF"
+		doc.Links[i].Up, doc.Links[i].LastError = false, "EOF"
 	}
-	z.Members = z.Members[peers:]
+	doc.Members = doc.Members[peers:]
 }
 
-func away(z *Document) {
-	z.Store.Reachable, z.Store.AwaySince, z.Store.LastError = false, z.Time.Add(-2*time.Minute), "connection refused"
+func databaseDown(doc *Document) {
+	doc.Store.Reachable, doc.Store.AwaySince, doc.Store.LastError = false, doc.Time.Add(-2*time.Minute), "connection refused"
 }
 
 func TestRestartedNodeCountsOnce(t *testing.T) {
-	z := healthy()
-	z.Members = append(z.Members, Member{Name: "10.0.0.1:7946/a0"}, Member{Name: "10.0.0.2:7946/b0"})
-	if n := z.Nodes(); n != 3 {
+	doc := healthy()
+	doc.Members = append(doc.Members, Member{Name: "10.0.0.1:7946/a0"}, Member{Name: "10.0.0.2:7946/b0"})
+	if n := doc.Nodes(); n != 3 {
 		t.Errorf("%d nodes", n)
 	}
 }

@@ -6,14 +6,14 @@ import (
 )
 
 // durability judges whether enough regions are reachable for --durability.
-func (all *findings) durability(z *Document) {
-	d := z.Durability
+func (all *findings) durability(doc *Document) {
+	d := doc.Durability
 	if d == nil {
 		return
 	}
 	reached := 1
 	var lost []string
-	for _, r := range z.Regions {
+	for _, r := range doc.Regions {
 		if r.Reachable {
 			reached++
 		} else {
@@ -21,7 +21,7 @@ func (all *findings) durability(z *Document) {
 		}
 	}
 	switch {
-	case reached < d.Regions && z.Ready: // a starting node has no routes yet
+	case reached < d.Regions && doc.Ready: // a starting node has no routes yet
 		remedy := "connect another region, or restart with a lower --durability"
 		if len(lost) > 0 {
 			remedy = fmt.Sprintf("if %s is lost for good, run cartd regions forget %s", strings.Join(lost, " or "), nameOrPlaceholder(lost))

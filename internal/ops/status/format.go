@@ -44,11 +44,11 @@ func ShortName(name string) string {
 
 // FillProgress tells how far a region is filled by others.
 func FillProgress(all ...replication.Filling) string {
-	var said []string
+	var text []string
 	for _, f := range all {
-		said = append(said, fmt.Sprintf("%d of %d slots compared with %s", f.Compared, gossip.Slots, f.Region))
+		text = append(text, fmt.Sprintf("%d of %d slots compared with %s", f.Compared, gossip.Slots, f.Region))
 	}
-	return strings.Join(said, ", ")
+	return strings.Join(text, ", ")
 }
 
 // NotReady tells in one line what the checks say that are not ok.

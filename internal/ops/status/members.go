@@ -10,22 +10,22 @@ import (
 )
 
 // WriteMembers shows the nodes of a region and the links with them, as one of them sees them.
-func WriteMembers(w io.Writer, z *Document) {
-	if z.Node == nil {
+func WriteMembers(w io.Writer, doc *Document) {
+	if doc.Node == nil {
 		fmt.Fprintln(w, "This node is alone: it has no cluster key.")
 		return
 	}
 	t := newTable(w, "NAME", "REGION", "ZONE", "STATE", "API", "LINK", "ROUND TRIP", "BACKLOG", "CLOCK")
 	links := make(map[string]Link)
-	for _, l := range z.Links {
+	for _, l := range doc.Links {
 		links[l.StartID] = l
 	}
 	row := func(m Member, link ...string) {
 		t.row(append([]string{m.Name, m.Region, m.Zone, m.stateColumn(), m.APIAddress}, link...)...)
 	}
-	row(*z.Node, "this node")
-	for _, m := range z.Members {
-		m.Bridge = slices.ContainsFunc(z.WANMembers, func(known Member) bool { return known.StartID == m.StartID && known.Bridge })
+	row(*doc.Node, "this node")
+	for _, m := range doc.Members {
+		m.Bridge = slices.ContainsFunc(doc.WANMembers, func(known Member) bool { return known.StartID == m.StartID && known.Bridge })
 		l, found := links[m.StartID]
 		delete(links, m.StartID)
 		if !found {
@@ -34,12 +34,12 @@ func WriteMembers(w io.Writer, z *Document) {
 		}
 		row(m, linkColumns(l)...)
 	}
-	for _, l := range z.Links { // with processes that went away a moment ago
+	for _, l := range doc.Links { // with processes that went away a moment ago
 		if _, left := links[l.StartID]; left {
 			row(Member{Name: l.Peer, State: "gone"}, linkColumns(l)...)
 		}
 	}
-	t.show()
+	t.flush()
 }
 
 // linkColumns shows a link: LINK, ROUND TRIP, BACKLOG and CLOCK.

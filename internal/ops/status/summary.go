@@ -14,9 +14,9 @@ import (
 
 // What status prints has 100 columns and, for up to six nodes, 25 lines.
 const (
-	screen       = 98 // columns, and room for an ellipsis
-	mostLines    = 25
-	mostFindings = 9 // lines
+	screenWidth     = 98 // columns, and room for an ellipsis
+	maxLines        = 25
+	maxFindingLines = 9 // lines
 )
 
 // WriteSummary shows what nodes said, on one screen for three of them, and returns the level of the worst. Of all
@@ -26,20 +26,20 @@ func WriteSummary(w io.Writer, up, all []Reading) (l Level) {
 	for _, g := range groups {
 		l = max(l, g.Level)
 	}
-	held := up[0].Status.held()
+	quorum := up[0].Status.quorumDescription()
 	switch l {
 	case OK:
-		fmt.Fprintf(w, "ok: every acknowledged write is held by %s\n", held)
+		fmt.Fprintf(w, "ok: every acknowledged write is held by %s\n", quorum)
 	case AtRisk:
 		if slices.ContainsFunc(up, func(r Reading) bool { return r.Status.Carts != nil && r.Status.Carts.UnderReplicated > 0 }) {
-			fmt.Fprintf(w, "at risk: writes are taken, but some are not known to be held by %s:\n", held)
+			fmt.Fprintf(w, "at risk: writes are taken, but some are not known to be held by %s:\n", quorum)
 		} else {
-			fmt.Fprintf(w, "at risk: writes are taken, and held by %s, but not everything is well:\n", held)
+			fmt.Fprintf(w, "at risk: writes are taken, and held by %s, but not everything is well:\n", quorum)
 		}
 	case Failing:
 		switch {
 		case slices.ContainsFunc(groups, func(g group) bool { return g.Level == Failing && g.About != "clock" && g.About != "durability" }):
-			fmt.Fprintf(w, "failing: writes are refused with 503, for they cannot be held by %s:\n", held)
+			fmt.Fprintf(w, "failing: writes are refused with 503, for they cannot be held by %s:\n", quorum)
 		case slices.ContainsFunc(groups, func(g group) bool { return g.Level == Failing && g.About == "durability" }):
 			fmt.Fprintln(w, "failing: writes get 503, because too few regions can be reached:")
 		default:
@@ -48,19 +48,19 @@ func WriteSummary(w io.Writer, up, all []Reading) (l Level) {
 	}
 	var lines []string
 	for _, g := range groups {
-		if lines = append(lines, g.lines(len(all))...); len(lines) > mostFindings {
-			lines = append(lines[:mostFindings-1], fmt.Sprintf("  … and more, %d findings in all: see --json", len(groups)))
+		if lines = append(lines, g.lines(len(all))...); len(lines) > maxFindingLines {
+			lines = append(lines[:maxFindingLines-1], fmt.Sprintf("  … and more, %d findings in all: see --json", len(groups)))
 			break
 		}
 	}
 	fmt.Fprintln(w, strings.Join(append(lines, ""), "\n"))
 	writeNodes(w, up)
-	var rest bytes.Buffer
-	writeRegions(&rest, up)
-	writeTotals(&rest, up)
-	const around = 5 // the verdict, an empty line before each of two tables, and their headers
-	writeLinks(w, up, mostLines-around-len(lines)-len(up)-bytes.Count(rest.Bytes(), []byte("\n")))
-	_, _ = rest.WriteTo(w) // as with a table
+	var footer bytes.Buffer
+	writeRegions(&footer, up)
+	writeTotals(&footer, up)
+	const fixedLines = 5 // the verdict, an empty line before each of two tables, and their headers
+	writeLinks(w, up, maxLines-fixedLines-len(lines)-len(up)-bytes.Count(footer.Bytes(), []byte("\n")))
+	_, _ = footer.WriteTo(w) // as with a table
 	return l
 }
 
@@ -75,7 +75,7 @@ type group struct {
 func groupFindings(up, all []Reading) (groups []group) {
 	add := func(f Finding, at string) {
 		same := func(g group) bool {
-			return g.Level == f.Level && g.About == f.About && g.at != at && alike(g.Says, f.Says)
+			return g.Level == f.Level && g.About == f.About && g.at != at && similar(g.Says, f.Says)
 		}
 		if i := slices.IndexFunc(groups, same); i >= 0 {
 			groups[i].nodes++
@@ -98,7 +98,7 @@ func groupFindings(up, all []Reading) (groups []group) {
 }
 
 // alike reports whether two findings differ at most in how many, how long, or the near end of a connection.
-func alike(a, b string) bool {
+func similar(a, b string) bool {
 	number := func(word string) bool {
 		return word[0] >= '0' && word[0] <= '9' && !strings.Contains(strings.TrimRight(word, ":"), ":") // no address
 	}
@@ -122,10 +122,10 @@ func (g group) lines(asked int) []string {
 	var lines []string
 	line := fmt.Sprintf("  %-9s ", g.About)
 	for _, word := range strings.Fields(where + g.String()) { // errors may have several lines
-		if long := []rune(word); len(long) > screen-margin {
-			word = string(long[:screen-margin-1]) + "…"
+		if long := []rune(word); len(long) > screenWidth-margin {
+			word = string(long[:screenWidth-margin-1]) + "…"
 		}
-		if utf8.RuneCountInString(line)+1+utf8.RuneCountInString(word) > screen {
+		if utf8.RuneCountInString(line)+1+utf8.RuneCountInString(word) > screenWidth {
 			lines = append(lines, line)
 			line = strings.Repeat(" ", margin-1)
 		}
@@ -144,34 +144,34 @@ func writeNodes(w io.Writer, up []Reading) {
 	}
 	t := newTable(w, "NODE", place, "STATE", "READY", "LINKED", "NEED", "SLOTS", "STORE", "CARTS", "UNSAVED", "OLDEST", "IN DOUBT")
 	for _, r := range up {
-		z := r.Status
+		doc := r.Status
 		name, zone, state := r.Address, "", "alone"
-		if z.Node != nil {
-			name, zone, state = ShortName(z.Node.Name), z.Node.Zone, z.Node.stateColumn()
+		if doc.Node != nil {
+			name, zone, state = ShortName(doc.Node.Name), doc.Node.Zone, doc.Node.stateColumn()
 			if place == "REGION" {
-				zone = strings.TrimSuffix(z.Node.Region+"/"+zone, "/")
+				zone = strings.TrimSuffix(doc.Node.Region+"/"+zone, "/")
 			}
 		}
 		row := []string{name, zone, state, "no", "", "", ""}
-		if z.Ready {
+		if doc.Ready {
 			row[3] = "yes"
 		}
-		if z.Node != nil {
-			row[4], row[5] = strconv.Itoa(z.Linked), strconv.Itoa(z.Needed)
+		if doc.Node != nil {
+			row[4], row[5] = strconv.Itoa(doc.Linked), strconv.Itoa(doc.Needed)
 		}
-		if p := z.Slots; p != nil {
+		if p := doc.Slots; p != nil {
 			row[6] = strconv.Itoa(p.Own)
 			if p.Held > 0 {
 				row[6] += fmt.Sprintf("+%d", p.Held)
 			}
 		}
-		if c, s := z.Carts, z.Store; c != nil && s != nil {
+		if c, s := doc.Carts, doc.Store; c != nil && s != nil {
 			row = append(row, s.state(), strconv.FormatInt(c.Resident, 10), strconv.Itoa(c.Unsaved),
 				InWords(seconds(c.OldestUnsaved)), strconv.Itoa(s.Damaged))
 		}
 		t.row(row...)
 	}
-	t.show()
+	t.flush()
 }
 
 // state is what a store does, in a word.
@@ -188,7 +188,7 @@ func (s *Store) state() string {
 }
 
 // writeLinks shows the links in so many lines at most, those with the longest backlog if not all.
-func writeLinks(w io.Writer, up []Reading, most int) {
+func writeLinks(w io.Writer, up []Reading, limit int) {
 	type row struct {
 		from string
 		Link
@@ -201,11 +201,11 @@ func writeLinks(w io.Writer, up []Reading, most int) {
 			}
 		}
 	}
-	left := 0
-	if len(rows) > most {
-		slices.SortStableFunc(rows, func(a, b row) int { return cmp.Compare(b.trouble(), a.trouble()) })
-		left = len(rows) - max(0, most-1)
-		rows = rows[:len(rows)-left]
+	omitted := 0
+	if len(rows) > limit {
+		slices.SortStableFunc(rows, func(a, b row) int { return cmp.Compare(b.severity(), a.severity()) })
+		omitted = len(rows) - max(0, limit-1)
+		rows = rows[:len(rows)-omitted]
 	}
 	if len(rows) == 0 {
 		return
@@ -215,14 +215,14 @@ func writeLinks(w io.Writer, up []Reading, most int) {
 	for _, r := range rows {
 		t.row(append([]string{r.from, ShortName(r.Peer)}, linkColumns(r.Link)...)...)
 	}
-	t.show()
-	if left > 0 {
-		fmt.Fprintf(w, "… and %d links with less to tell\n", left)
+	t.flush()
+	if omitted > 0 {
+		fmt.Fprintf(w, "… and %d links with less to tell\n", omitted)
 	}
 }
 
 // trouble grows with how much there is to be told of a link.
-func (l *Link) trouble() float64 {
+func (l *Link) severity() float64 {
 	if !l.Up {
 		return math.Inf(1)
 	}

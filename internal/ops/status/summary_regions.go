@@ -13,85 +13,85 @@ import (
 )
 
 // way is how a region reaches another one, as the nodes say that were asked.
-type way struct {
-	nodes, reach int
-	lasts        time.Duration // that is so at all of them; by the clock of each
-	roundTrip    float64
-	lag          float64
-	links, up    int
-	crossings    gossip.Crossings
-	needSync     int
+type route struct {
+	nodes, reachable int
+	duration         time.Duration // that is so at all of them; by the clock of each
+	roundTrip        float64
+	lag              float64
+	links, up        int
+	crossings        gossip.Crossings
+	needSync         int
 }
 
 // add adds what a node says.
-func (y *way) add(z *Document, r *Region) {
-	if lasts := z.since(r.Since); y.nodes == 0 || lasts < y.lasts {
-		y.lasts = lasts
+func (rt *route) add(doc *Document, r *Region) {
+	if duration := doc.since(r.Since); rt.nodes == 0 || duration < rt.duration {
+		rt.duration = duration
 	}
-	y.nodes++
+	rt.nodes++
 	if r.Reachable {
-		y.reach++
+		rt.reachable++
 	}
-	if r.RoundTrip > 0 && (y.roundTrip == 0 || r.RoundTrip < y.roundTrip) {
-		y.roundTrip = r.RoundTrip
+	if r.RoundTrip > 0 && (rt.roundTrip == 0 || r.RoundTrip < rt.roundTrip) {
+		rt.roundTrip = r.RoundTrip
 	}
-	y.lag = max(y.lag, r.Lag)
-	if z.Node.Bridge {
-		y.links += len(r.Bridges)
-		y.up += r.Linked()
+	rt.lag = max(rt.lag, r.Lag)
+	if doc.Node.Bridge {
+		rt.links += len(r.Bridges)
+		rt.up += r.Linked()
 	}
-	y.crossings.Sent += r.Crossings.Sent
-	y.crossings.Received += r.Crossings.Received
-	y.crossings.Dropped += r.Crossings.Dropped
-	y.needSync += r.NeedSync
+	rt.crossings.Sent += r.Crossings.Sent
+	rt.crossings.Received += r.Crossings.Received
+	rt.crossings.Dropped += r.Crossings.Dropped
+	rt.needSync += r.NeedSync
 }
 
 // columns shows all but the names.
-func (y *way) columns() []string {
+func (rt *route) columns() []string {
 	is, roundTrip, lag, links := "reached", "", "", ""
-	switch y.reach {
+	switch rt.reachable {
 	case 0:
 		is = "cut off"
-	case y.nodes:
+	case rt.nodes:
 	default:
-		is = fmt.Sprintf("%d of %d", y.reach, y.nodes)
+		is = fmt.Sprintf("%d of %d", rt.reachable, rt.nodes)
 	}
-	if y.roundTrip > 0 {
-		roundTrip = InWords(seconds(y.roundTrip))
+	if rt.roundTrip > 0 {
+		roundTrip = InWords(seconds(rt.roundTrip))
 	}
-	if y.lag > 0 {
-		lag = InWords(seconds(y.lag))
+	if rt.lag > 0 {
+		lag = InWords(seconds(rt.lag))
 	}
-	if y.links > 0 {
-		links = fmt.Sprintf("%d of %d", y.up, y.links)
+	if rt.links > 0 {
+		links = fmt.Sprintf("%d of %d", rt.up, rt.links)
 	}
 	number := func(n uint64) string { return strconv.FormatUint(n, 10) }
 	return []string{
-		is, InWords(y.lasts.Truncate(time.Second)), roundTrip, lag, links,
-		number(y.crossings.Sent), number(y.crossings.Received), number(y.crossings.Dropped), strconv.Itoa(y.needSync),
+		is, InWords(rt.duration.Truncate(time.Second)), roundTrip, lag, links,
+		number(rt.crossings.Sent), number(rt.crossings.Received), number(rt.crossings.Dropped), strconv.Itoa(rt.needSync),
 	}
 }
 
 // writeRegions shows how regions reach each other: a line for each way.
 func writeRegions(w io.Writer, up []Reading) {
-	ways := make(map[string]way) // by the names of both
+	routes := make(map[string]route) // by the names of both
 	for _, r := range up {
-		z := r.Status
-		for i := range z.Regions {
-			name := z.Node.Region + " " + z.Regions[i].Region
-			y := ways[name]
-			y.add(z, &z.Regions[i])
-			ways[name] = y
+		doc := r.Status
+		for i := range doc.Regions {
+			name := doc.Node.Region + " " + doc.Regions[i].Region
+			rt := routes[name]
+			rt.add(doc, &doc.Regions[i])
+			routes[name] = rt
 		}
 	}
-	if len(ways) == 0 {
+	if len(routes) == 0 {
 		return
 	}
 	fmt.Fprintln(w)
 	t := newTable(w, "REGION", "OTHER", "IS", "FOR", "ROUND TRIP", "LAG", "LINKS", "SENT", "RECEIVED", "DROPPED", "TO SYNC")
-	for _, name := range slices.Sorted(maps.Keys(ways)) {
-		y := ways[name]
-		t.row(append(strings.Fields(name), y.columns()...)...)
+	for _, name := range slices.Sorted(maps.Keys(routes)) {
+		rt := routes[name]
+		t.row(append(strings.Fields(name), rt.columns()...)...)
 	}
-	t.show()
+	t.flush()
 }

@@ -10,13 +10,13 @@ import (
 )
 
 // For how long something was so is told by the clock of who saw it, whatever the others say and whatever it said before.
-func TestStatusByDifferentClocks(t *testing.T) {
+func TestDurationsUseEachNodesClock(t *testing.T) {
 	var up []Reading
 	for i, ahead := range []time.Duration{0, 10 * time.Minute, -10 * time.Minute} {
-		z := healthy()
-		z.Time = z.Time.Add(ahead)
-		regions(z).Since = z.Time.Add(time.Duration(-23-i) * time.Second)
-		up = append(up, Reading{Address: fmt.Sprint(i), Status: z})
+		doc := healthy()
+		doc.Time = doc.Time.Add(ahead)
+		regions(doc).Since = doc.Time.Add(time.Duration(-23-i) * time.Second)
+		up = append(up, Reading{Address: fmt.Sprint(i), Status: doc})
 	}
 	var b bytes.Buffer
 	WriteSummary(&b, up, up)
@@ -39,60 +39,60 @@ func TestStatusFitsOnAScreen(t *testing.T) {
 				t.Errorf("%s: a line of %d columns: %s", name, utf8.RuneCountInString(line), line)
 			}
 		}
-		if len(lines) > mostLines {
+		if len(lines) > maxLines {
 			t.Errorf("%s: %d lines:\n%s", name, len(lines), &b)
 		}
 		return b.String()
 	}
-	three := func(change func(i int, z *Document)) (readings []Reading) {
+	three := func(change func(i int, doc *Document)) (readings []Reading) {
 		for i := range 3 {
-			z := healthy()
-			change(i, z)
-			readings = append(readings, Reading{Address: fmt.Sprintf("10.0.0.%d:8081", i+1), Status: z})
+			doc := healthy()
+			change(i, doc)
+			readings = append(readings, Reading{Address: fmt.Sprintf("10.0.0.%d:8081", i+1), Status: doc})
 		}
 		return readings
 	}
-	if said := fit("healthy", OK, three(func(int, *Document) {})); !strings.HasPrefix(said, "ok: every acknowledged write is held by 2 nodes or the database\n\nNODE") {
-		t.Errorf("%s", said)
+	if text := fit("healthy", OK, three(func(int, *Document) {})); !strings.HasPrefix(text, "ok: every acknowledged write is held by 2 nodes or the database\n\nNODE") {
+		t.Errorf("%s", text)
 	}
-	said := fit("all is wrong", Failing, three(func(i int, z *Document) {
-		lose(z, 2)
-		away(z)
-		z.Store.LastError = strings.Repeat("no\n\tno ", 100+i)
-		z.Carts.UnderReplicated, z.Carts.OldestUnsaved, z.Store.Damaged = 7+i, 120, 3
-		z.Clock = Clock{-3600, true}
-		z.Refused.Network["gossip-key"] = 1 << 40
+	text := fit("all is wrong", Failing, three(func(i int, doc *Document) {
+		lose(doc, 2)
+		databaseDown(doc)
+		doc.Store.LastError = strings.Repeat("no\n\tno ", 100+i)
+		doc.Carts.UnderReplicated, doc.Carts.OldestUnsaved, doc.Store.Damaged = 7+i, 120, 3
+		doc.Clock = Clock{-3600, true}
+		doc.Refused.Network["gossip-key"] = 1 << 40
 	}))
-	if !strings.HasPrefix(said, "failing: writes are refused") || !strings.Contains(said, "at 3 of 3 nodes: 0 other nodes linked") {
-		t.Errorf("%s", said)
+	if !strings.HasPrefix(text, "failing: writes are refused") || !strings.Contains(text, "at 3 of 3 nodes: 0 other nodes linked") {
+		t.Errorf("%s", text)
 	}
-	fit("an error of one word", AtRisk, three(func(_ int, z *Document) { away(z); z.Store.LastError = strings.Repeat("x", 300) }))
+	fit("an error of one word", AtRisk, three(func(_ int, doc *Document) { databaseDown(doc); doc.Store.LastError = strings.Repeat("x", 300) }))
 
 	// What nodes find alike is said once, and two links are two.
-	said = fit("links", AtRisk, three(func(i int, z *Document) {
-		z.Carts.OldestUnsaved = float64(20 + i)
+	text = fit("links", AtRisk, three(func(i int, doc *Document) {
+		doc.Carts.OldestUnsaved = float64(20 + i)
 		if i < 2 {
-			z.Links[i].Up = false
+			doc.Links[i].Up = false
 		}
 	}))
 	for _, line := range []string{
 		"\n  backlog    at 3 of 3 nodes: carts not yet saved: 12, the oldest write for 20s\n",
 		"\n  link       10.0.0.1:8081: that with 10.0.0.2:7946 is down:\n", "\n  link       10.0.0.2:8081: that with 10.0.0.3:7946 is down:\n",
 	} {
-		if !strings.Contains(said, line) {
-			t.Errorf("no %q in\n%s", line, said)
+		if !strings.Contains(text, line) {
+			t.Errorf("no %q in\n%s", line, text)
 		}
 	}
 
-	few := three(func(i int, z *Document) { z.Carts.UnderReplicated = i })
-	if said := fit("under-replicated", AtRisk, few); !strings.HasPrefix(said, "at risk: writes are taken, but some are not known to be held by 2 nodes or the database:\n") {
-		t.Errorf("%s", said)
+	few := three(func(i int, doc *Document) { doc.Carts.UnderReplicated = i })
+	if text := fit("under-replicated", AtRisk, few); !strings.HasPrefix(text, "at risk: writes are taken, but some are not known to be held by 2 nodes or the database:\n") {
+		t.Errorf("%s", text)
 	}
 
 	// Of three nodes two are bridges, and one of them is cut off.
-	said = fit("regions", AtRisk, three(func(i int, z *Document) {
-		us := regions(z)
-		if z.Node.Bridge = i < 2; i == 1 {
+	text = fit("regions", AtRisk, three(func(i int, doc *Document) {
+		us := regions(doc)
+		if doc.Node.Bridge = i < 2; i == 1 {
 			cutOff(us)
 			us.Reachable, us.Via = true, "10.0.0.2:7946/b2"
 		}
@@ -101,22 +101,22 @@ func TestStatusFitsOnAScreen(t *testing.T) {
 		"\neu      us     reached  2h0m  80ms        50ms  1 of 4  360000  330000    21       0\n",
 		"\n10.0.0.1:7946  eu/one  bridge  yes ", "\n10.0.0.1:7946  eu/one  active  yes ",
 	} {
-		if !strings.Contains(said, line) {
-			t.Errorf("no %q in\n%s", line, said)
+		if !strings.Contains(text, line) {
+			t.Errorf("no %q in\n%s", line, text)
 		}
 	}
-	two := append(three(func(_ int, z *Document) { regions(z) }), three(func(i int, z *Document) {
-		eu := regions(z)
-		z.Node.Region, eu.Region, z.WANMembers[0].Region = "us", "eu", "eu"
-		z.Links[0].Lag = float64(i)
-		z.Slots, z.Forwards.Forwarded, z.Carts.AskedAbroad = &Slots{Sites: 9, Own: 1365, Held: 40}, 12, 3
+	two := append(three(func(_ int, doc *Document) { regions(doc) }), three(func(i int, doc *Document) {
+		eu := regions(doc)
+		doc.Node.Region, eu.Region, doc.WANMembers[0].Region = "us", "eu", "eu"
+		doc.Links[0].Lag = float64(i)
+		doc.Slots, doc.Forwards.Forwarded, doc.Carts.AskedAbroad = &Slots{Sites: 9, Own: 1365, Held: 40}, 12, 3
 	})...)
-	said = fit("two regions", OK, two)
+	text = fit("two regions", OK, two)
 	for _, line := range []string{
 		"\nus      eu     reached ", "; 9 asked abroad\n", "\nrequests for carts of others: 36 passed on, ", "links with less to tell\n", "3, 2s",
 	} {
-		if !strings.Contains(said, line) {
-			t.Errorf("no %q in\n%s", line, said)
+		if !strings.Contains(text, line) {
+			t.Errorf("no %q in\n%s", line, text)
 		}
 	}
 	for i, r := range two {
@@ -126,13 +126,13 @@ func TestStatusFitsOnAScreen(t *testing.T) {
 		}
 		cutOff(&r.Status.Regions[0])
 	}
-	said = fit("two regions that are cut off", AtRisk, two)
-	if !strings.Contains(said, "at 3 of 6 nodes: us cannot be reached for 2h0m, and writes do not arrive there: i/o\n") {
-		t.Errorf("%s", said)
+	text = fit("two regions that are cut off", AtRisk, two)
+	if !strings.Contains(text, "at 3 of 6 nodes: us cannot be reached for 2h0m, and writes do not arrive there: i/o\n") {
+		t.Errorf("%s", text)
 	}
 	for _, r := range two {
 		lose(r.Status, 2)
-		away(r.Status)
+		databaseDown(r.Status)
 		r.Status.Clock = Clock{-3600, true}
 		r.Status.Carts.UnderReplicated = 7
 		r.Status.Abroad = 0
@@ -141,17 +141,17 @@ func TestStatusFitsOnAScreen(t *testing.T) {
 
 	readings := three(func(int, *Document) {})
 	readings[1] = Reading{Address: "10.0.0.2:8081", Err: fmt.Errorf("10.0.0.2:8081: connection refused")}
-	if said := fit("one does not answer", AtRisk, readings); !strings.Contains(said, "\n  no answer  10.0.0.2:8081: connection refused\n") {
-		t.Errorf("%s", said)
+	if text := fit("one does not answer", AtRisk, readings); !strings.Contains(text, "\n  no answer  10.0.0.2:8081: connection refused\n") {
+		t.Errorf("%s", text)
 	}
 }
 
-func TestFindingsAreAlikeWhateverTheSocket(t *testing.T) {
+func TestSimilarIgnoresLocalPort(t *testing.T) {
 	const first = "that with 10.0.0.3:7946 is down: read tcp 10.0.0.1:57460->10.0.0.3:7947: reset"
-	if !alike(first, "that with 10.0.0.3:7946 is down: read tcp 10.0.0.2:41002->10.0.0.3:7947: reset") {
+	if !similar(first, "that with 10.0.0.3:7946 is down: read tcp 10.0.0.2:41002->10.0.0.3:7947: reset") {
 		t.Error("one lost node is two findings")
 	}
-	if alike(first, "that with 10.0.0.4:7946 is down: read tcp 10.0.0.1:57460->10.0.0.4:7947: reset") {
+	if similar(first, "that with 10.0.0.4:7946 is down: read tcp 10.0.0.1:57460->10.0.0.4:7947: reset") {
 		t.Error("two lost nodes are one finding")
 	}
 }

@@ -14,7 +14,7 @@ type table struct {
 }
 
 // show writes what the rows are. A command line has nowhere to report that its terminal is gone.
-func (t table) show() { _ = t.Flush() }
+func (t table) flush() { _ = t.Flush() }
 
 // row adds a row. What is empty or missing shows as a dash.
 func (t table) row(cells ...string) {

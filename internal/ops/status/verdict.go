@@ -35,12 +35,12 @@ func (l Level) String() string {
 
 // What operators are told of before a node is at risk by it.
 const (
-	slowBacklog   = 10 * time.Second // that the database is behind, of which up to 5 s are wanted
-	slowPeer      = 3 * time.Second  // that a peer has not acknowledged
-	noticedOffset = 5 * time.Second  // of clocks; a minute makes a node not ready
-	slowRegion    = 5 * time.Second  // that what arrives from another region is old
-	CatchUp       = time.Minute      // since another region was reached: until then it may be old
-	passes        = 10 * time.Second // what goes on for longer does not end by itself
+	slowBacklog    = 10 * time.Second // that the database is behind, of which up to 5 s are wanted
+	slowPeer       = 3 * time.Second  // that a peer has not acknowledged
+	maxClockOffset = 5 * time.Second  // of clocks; a minute makes a node not ready
+	slowRegion     = 5 * time.Second  // that what arrives from another region is old
+	CatchUp        = time.Minute      // since another region was reached: until then it may be old
+	transientLimit = 10 * time.Second // what goes on for longer does not end by itself
 )
 
 // Finding is something that an operator is to know. One that is OK needs nothing done at once.
@@ -59,26 +59,26 @@ func (f *Finding) String() string {
 }
 
 // Judge tells how a node is, by its status alone, the worst first.
-func Judge(z *Document) []Finding {
+func Judge(doc *Document) []Finding {
 	var all findings
-	all.serving(z)
-	if z.Store != nil && z.Carts != nil {
-		all.holders(z)
-		all.store(z)
-		all.backlog(z)
+	all.serving(doc)
+	if doc.Store != nil && doc.Carts != nil {
+		all.holders(doc)
+		all.store(doc)
+		all.backlog(doc)
 	}
-	all.links(z)
-	all.slots(z)
-	all.pool(z)
-	all.durability(z)
-	all.regions(z)
-	all.filling(z)
-	all.clock(z)
-	all.refusals(z)
-	all.files(z)
-	all.customers(z)
-	all.checkout(z)
-	all.upgrade(z)
+	all.links(doc)
+	all.slots(doc)
+	all.discovery(doc)
+	all.durability(doc)
+	all.regions(doc)
+	all.filling(doc)
+	all.clock(doc)
+	all.rejections(doc)
+	all.files(doc)
+	all.customers(doc)
+	all.checkout(doc)
+	all.upgrade(doc)
 	slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Compare(b.Level, a.Level) })
 	return all
 }
@@ -91,89 +91,91 @@ func (all *findings) add(l Level, about, format string, args ...any) {
 
 // shared reports whether the nodes of a region share the store: else its commit acknowledges nothing, but at a
 // node that is alone.
-func (z *Document) shared() bool { return z.Store != nil && z.Store.Kind == "postgres" }
+func (doc *Document) shared() bool { return doc.Store != nil && doc.Store.Kind == "postgres" }
 
 // lists reports whether one of the other live members is such a one.
-func (z *Document) lists(such func(Member) bool) bool {
-	return slices.ContainsFunc(z.Members, such)
+func (doc *Document) hasMember(match func(Member) bool) bool {
+	return slices.ContainsFunc(doc.Members, match)
 }
 
 // replaced reports whether a link is with a process that is gone, and another one has come in its place.
-func (z *Document) replaced(l Link) bool {
-	return !l.Up && z.lists(func(m Member) bool { return m.StartID != l.StartID && ShortName(m.Name) == ShortName(l.Peer) })
+func (doc *Document) replaced(l Link) bool {
+	return !l.Up && doc.hasMember(func(m Member) bool { return m.StartID != l.StartID && ShortName(m.Name) == ShortName(l.Peer) })
 }
 
-func (z *Document) storeName() string {
-	if z.Store != nil && z.Store.Kind != "postgres" {
+func (doc *Document) storeName() string {
+	if doc.Store != nil && doc.Store.Kind != "postgres" {
 		return "disk"
 	}
 	return "database"
 }
 
 // takes reports whether the store takes what it is given.
-func (z *Document) takes() bool { return z.Store.Reachable && z.Store.StalledSince.IsZero() }
+func (doc *Document) storeWritable() bool {
+	return doc.Store.Reachable && doc.Store.StalledSince.IsZero()
+}
 
 // held names what holds a write that is acknowledged.
-func (z *Document) held() string {
+func (doc *Document) quorumDescription() string {
 	switch {
-	case z.Node == nil && z.shared():
+	case doc.Node == nil && doc.shared():
 		return "the database"
-	case z.Node == nil:
+	case doc.Node == nil:
 		return "this node's disk"
-	case z.shared():
-		return fmt.Sprintf("%d nodes or the database", 1+z.Needed)
+	case doc.shared():
+		return fmt.Sprintf("%d nodes or the database", 1+doc.Needed)
 	}
-	return fmt.Sprintf("%d nodes", 1+z.Needed)
+	return fmt.Sprintf("%d nodes", 1+doc.Needed)
 }
 
 // age tells how long ago something was when the status was read.
-func (z *Document) age(since time.Time) string { return InWords(z.since(since)) }
+func (doc *Document) age(since time.Time) string { return InWords(doc.since(since)) }
 
 // since returns how long ago something was.
-func (z *Document) since(t time.Time) time.Duration { return max(0, z.Time.Sub(t)) }
+func (doc *Document) since(t time.Time) time.Duration { return max(0, doc.Time.Sub(t)) }
 
-func (all *findings) serving(z *Document) {
+func (all *findings) serving(doc *Document) {
 	for _, check := range []string{"serving", "joining"} {
-		if says, found := z.Checks[check]; found && says != "ok" {
-			all.add(AtRisk, check, "the node is not ready: %s", says)
+		if message, found := doc.Checks[check]; found && message != "ok" {
+			all.add(AtRisk, check, "the node is not ready: %s", message)
 		}
 	}
 }
 
 // holders judges whether a write finds who holds it.
-func (all *findings) holders(z *Document) {
-	if z.Node == nil {
+func (all *findings) holders(doc *Document) {
+	if doc.Node == nil {
 		return
 	}
-	database := z.shared() && z.takes()
+	database := doc.shared() && doc.storeWritable()
 	switch {
-	case z.Linked >= z.Needed:
+	case doc.Linked >= doc.Needed:
 	case database:
-		all.add(AtRisk, "holders", "%d other nodes linked, %d needed: only the database holds writes", z.Linked, z.Needed)
-	case z.Abroad >= z.Needed:
-		all.add(AtRisk, "holders", "%d other nodes linked, %d needed, and no database: other regions hold writes", z.Linked, z.Needed)
+		all.add(AtRisk, "holders", "%d other nodes linked, %d needed: only the database holds writes", doc.Linked, doc.Needed)
+	case doc.Abroad >= doc.Needed:
+		all.add(AtRisk, "holders", "%d other nodes linked, %d needed, and no database: other regions hold writes", doc.Linked, doc.Needed)
 	default:
-		all.add(Failing, "holders", "%d other nodes linked, %d needed, and no database: nobody can hold a write", z.Linked, z.Needed)
+		all.add(Failing, "holders", "%d other nodes linked, %d needed, and no database: nobody can hold a write", doc.Linked, doc.Needed)
 	}
 }
 
 // store judges the database, or the file.
-func (all *findings) store(z *Document) {
-	s, name, l := z.Store, z.storeName(), AtRisk
-	if max(z.Linked, z.Abroad) < z.Needed || z.Node == nil {
+func (all *findings) store(doc *Document) {
+	s, name, l := doc.Store, doc.storeName(), AtRisk
+	if max(doc.Linked, doc.Abroad) < doc.Needed || doc.Node == nil {
 		l = Failing
 	}
 	switch {
 	case !s.Reachable:
-		all.add(l, name, "away for %s: %s", z.age(s.AwaySince), s.LastError)
+		all.add(l, name, "away for %s: %s", doc.age(s.AwaySince), s.LastError)
 	case !s.StalledSince.IsZero():
-		all.add(l, name, "takes nothing for %s: %s", z.age(s.StalledSince), cause(s.StalledBy))
+		all.add(l, name, "takes nothing for %s: %s", doc.age(s.StalledSince), trimUnavailable(s.StalledBy))
 	case s.Recovering:
 		all.add(AtRisk, name, "is back, and is being given what it lacks")
 	}
 	if !s.EmptiedSince.IsZero() {
 		all.add(AtRisk, name, "was emptied %s ago: carts that no node has are answered 503 until cartd restore has ended, "+
-			"or cartd database accept", z.age(s.EmptiedSince))
+			"or cartd database accept", doc.age(s.EmptiedSince))
 	}
 	if s.RefusedCarts > 0 {
 		all.add(AtRisk, "refused", "by the %s, which takes the rest: %d carts; %s", name, s.RefusedCarts, s.RefusedBy)
@@ -181,10 +183,10 @@ func (all *findings) store(z *Document) {
 	if s.Damaged > 0 {
 		all.add(AtRisk, "in doubt", "stored carts that fail their checksum: %d; they are answered 503 where no node has them in memory", s.Damaged)
 	}
-	if s.Unlisted != "" && z.takes() {
+	if s.Unlisted != "" && doc.storeWritable() {
 		all.add(OK, "lists", "%s", s.Unlisted)
 	}
-	if n := z.Carts.Retained.Dropped; n > 0 {
+	if n := doc.Carts.Retained.Dropped; n > 0 {
 		all.add(OK, "retained", "saved carts that were let go before --database-lag was over, for want of memory: %d", n)
 	}
 	if s.Newer > 0 { // a rolling restart mends it, so it must not hold one up
@@ -193,19 +195,19 @@ func (all *findings) store(z *Document) {
 }
 
 // cause leaves out of an error of the store what every such error says.
-func cause(why string) string {
-	if _, rest, found := strings.Cut(why, cart.ErrNoRoom.Error()+": "); found {
-		return rest
+func trimUnavailable(message string) string {
+	if _, detail, found := strings.Cut(message, cart.ErrNoRoom.Error()+": "); found {
+		return detail
 	}
-	return why
+	return message
 }
 
 // backlog judges what the database lacks.
-func (all *findings) backlog(z *Document) {
-	c := z.Carts
+func (all *findings) backlog(doc *Document) {
+	c := doc.Carts
 	if c.UnderReplicated > 0 {
 		all.add(AtRisk, "backlog", "carts with writes that the database lacks and fewer than %d live nodes are known to hold: %d",
-			1+z.Needed, c.UnderReplicated)
+			1+doc.Needed, c.UnderReplicated)
 	}
 	if oldest := seconds(c.OldestUnsaved); c.Unsaved > 0 && oldest > slowBacklog {
 		all.add(AtRisk, "backlog", "carts not yet saved: %d, the oldest write for %s", c.Unsaved, InWords(oldest))
@@ -213,15 +215,15 @@ func (all *findings) backlog(z *Document) {
 }
 
 // links judges how well the peers keep up. One that is gone is a matter of the holders that are left.
-func (all *findings) links(z *Document) {
-	for _, l := range z.Links {
+func (all *findings) links(doc *Document) {
+	for _, l := range doc.Links {
 		switch lag := seconds(l.Lag); {
-		case z.replaced(l):
-		case !l.Up && z.lists(func(m Member) bool { return m.StartID == l.StartID }):
+		case doc.replaced(l):
+		case !l.Up && doc.hasMember(func(m Member) bool { return m.StartID == l.StartID }):
 			all.add(AtRisk, "link", "that with %s is down: %s", ShortName(l.Peer), l.LastError)
 		case !l.Up:
 			all.add(OK, "lost", "%s is gone: %s", ShortName(l.Peer), l.LastError)
-		case l.NeedsSync && !(l.Covered && z.shared() && !z.takes()): // else it has all that it can be given
+		case l.NeedsSync && !(l.Covered && doc.shared() && !doc.storeWritable()): // else it has all that it can be given
 			all.add(AtRisk, "link", "%s needs sync: it may lack carts, and is being compared", ShortName(l.Peer))
 		case lag > slowPeer:
 			all.add(AtRisk, "link", "%s lags by %s; changes not acknowledged: %d", ShortName(l.Peer), InWords(lag), l.BacklogItems)
@@ -229,25 +231,25 @@ func (all *findings) links(z *Document) {
 	}
 }
 
-func (all *findings) slots(z *Document) {
-	if z.Slots != nil && z.Slots.UnderReplicated > 0 && z.Linked >= z.Needed { // else all of them are
-		all.add(AtRisk, "slots", "with fewer than %d live owners: %d; their writes go to other nodes, or the database", z.Needed+1, z.Slots.UnderReplicated)
+func (all *findings) slots(doc *Document) {
+	if doc.Slots != nil && doc.Slots.UnderReplicated > 0 && doc.Linked >= doc.Needed { // else all of them are
+		all.add(AtRisk, "slots", "with fewer than %d live owners: %d; their writes go to other nodes, or the database", doc.Needed+1, doc.Slots.UnderReplicated)
 	}
 }
 
 // pool judges how regions find each other. Old seeds are mended by a rolling restart, so they must not hold one up.
-func (all *findings) pool(z *Document) {
-	if z.WANSeedsStale && z.Abroad > 0 {
+func (all *findings) discovery(doc *Document) {
+	if doc.WANSeedsStale && doc.Abroad > 0 {
 		all.add(OK, "seeds", "no node of another region answers at the addresses of --join-wan: after a restart of all nodes the regions may not meet again")
 	}
-	if len(z.Regions)+len(z.ForgottenRegions) == 0 && z.WANSeeds > 0 {
+	if len(doc.Regions)+len(doc.ForgottenRegions) == 0 && doc.WANSeeds > 0 {
 		all.add(AtRisk, "regions", "no other one is known: no node answers at the addresses of --join-wan, or none of another region")
 	}
-	if len(z.WANStrays) > 0 {
+	if len(doc.WANStrays) > 0 {
 		all.add(AtRisk, "regions", "nodes that say they are of %s, and are not linked within it, such as %s: %d; "+
-			"it is cut in two, or two regions have one name", z.Node.Region, ShortName(z.WANStrays[0]), len(z.WANStrays))
+			"it is cut in two, or two regions have one name", doc.Node.Region, ShortName(doc.WANStrays[0]), len(doc.WANStrays))
 	}
-	for _, r := range z.Regions {
+	for _, r := range doc.Regions {
 		if r.Divided {
 			all.add(AtRisk, "region", "two groups of nodes say they are %s: it is cut in two, or two regions have one name", r.Region)
 		}
@@ -255,35 +257,35 @@ func (all *findings) pool(z *Document) {
 }
 
 // filling tells how far the first comparison with each other region is.
-func (all *findings) filling(z *Document) {
-	for _, r := range z.Regions {
-		switch far := FillProgress(replication.Filling{Region: r.Region, Compared: gossip.Slots - r.Unfilled}); {
+func (all *findings) filling(doc *Document) {
+	for _, r := range doc.Regions {
+		switch progress := FillProgress(replication.Filling{Region: r.Region, Compared: gossip.Slots - r.Unfilled}); {
 		case r.Unfilled == 0:
 		case r.Reachable:
-			all.add(OK, "filling", "%s: carts that are not here are asked for there", far)
+			all.add(OK, "filling", "%s: carts that are not here are asked for there", progress)
 		default:
-			all.add(AtRisk, "filling", "%s: carts that are not here are answered 503", far)
+			all.add(AtRisk, "filling", "%s: carts that are not here are answered 503", progress)
 		}
 	}
 }
 
 // regions judges how other regions are reached, and how far behind they are.
-func (all *findings) regions(z *Document) {
-	for i := range z.Regions {
-		r := &z.Regions[i]
+func (all *findings) regions(doc *Document) {
+	for i := range doc.Regions {
+		r := &doc.Regions[i]
 		if !r.Reachable {
-			says := fmt.Sprintf("%s cannot be reached for %s, and writes do not arrive there", r.Region, z.age(r.Since))
-			*all = append(*all, Finding{AtRisk, "region", says, z.why(r)})
+			message := fmt.Sprintf("%s cannot be reached for %s, and writes do not arrive there", r.Region, doc.age(r.Since))
+			*all = append(*all, Finding{AtRisk, "region", message, doc.linkFailure(r)})
 			continue
 		}
-		if z.Node.Bridge && r.Linked() == 0 {
-			all.add(AtRisk, "region", "%s is reached by way of %s alone: %s", r.Region, ShortName(r.Via), z.why(r))
+		if doc.Node.Bridge && r.Linked() == 0 {
+			all.add(AtRisk, "region", "%s is reached by way of %s alone: %s", r.Region, ShortName(r.Via), doc.linkFailure(r))
 		}
-		if !slices.ContainsFunc(z.WANMembers, func(m Member) bool { return m.Region == r.Region }) && z.WANAddress != "" {
+		if !slices.ContainsFunc(doc.WANMembers, func(m Member) bool { return m.Region == r.Region }) && doc.WANAddress != "" {
 			all.add(AtRisk, "region", "%s is linked, and none of its nodes is heard of at the port of --wan-listen: "+
 				"nobody would learn of a new bridge", r.Region)
 		}
-		if bridge, ahead := z.ClockAbroad(r); seconds(ahead).Abs() > noticedOffset {
+		if bridge, ahead := doc.ClockAbroad(r); seconds(ahead).Abs() > maxClockOffset {
 			side := "ahead of"
 			if ahead < 0 {
 				side = "behind"
@@ -291,25 +293,25 @@ func (all *findings) regions(z *Document) {
 			all.add(AtRisk, "clock", "that of %s, in %s, is %s %s those here: it decides between what both regions write",
 				ShortName(bridge), r.Region, InWords(seconds(ahead).Abs()), side)
 		}
-		if lasts := seconds(r.NeedSyncFor); r.NeedSync > 0 && lasts > passes {
-			all.add(AtRisk, "sync", "%s is not in sync for %s: it may lack what was written here, or have what nobody here has", r.Region, InWords(lasts))
+		if duration := seconds(r.NeedSyncFor); r.NeedSync > 0 && duration > transientLimit {
+			all.add(AtRisk, "sync", "%s is not in sync for %s: it may lack what was written here, or have what nobody here has", r.Region, InWords(duration))
 		}
-		if z.since(r.Since) < CatchUp {
+		if doc.since(r.Since) < CatchUp {
 			continue
 		}
 		if lag := seconds(r.Lag); lag > slowRegion {
 			all.add(AtRisk, "lag", "what arrives from %s is up to %s old", r.Region, InWords(lag))
 		}
-		if x := r.Crossings; x.Dropped > 0 && z.since(x.LastDropped) < time.Minute {
-			all.add(AtRisk, "dropped", "on the way between here and %s, the last %s ago: %d; repair makes up for it", r.Region, z.age(x.LastDropped), x.Dropped)
+		if x := r.Crossings; x.Dropped > 0 && doc.since(x.LastDropped) < time.Minute {
+			all.add(AtRisk, "dropped", "on the way between here and %s, the last %s ago: %d; repair makes up for it", r.Region, doc.age(x.LastDropped), x.Dropped)
 		}
 	}
 }
 
 // why tells why this node has no link with another region.
-func (z *Document) why(r *Region) string {
+func (doc *Document) linkFailure(r *Region) string {
 	switch {
-	case !z.Node.Bridge:
+	case !doc.Node.Bridge:
 		return "no bridge of this region has a link with it"
 	case len(r.Bridges) == 0:
 		return "none of its nodes is a bridge"
@@ -318,25 +320,25 @@ func (z *Document) why(r *Region) string {
 }
 
 // upgrade tells who is still to be upgraded. That must not hold up the rolling restart that does it.
-func (all *findings) upgrade(z *Document) {
-	if len(z.Outdated) > 0 {
-		all.add(OK, "upgrade", "what is new waits for %s", strings.Join(z.Outdated, ", "))
+func (all *findings) upgrade(doc *Document) {
+	if len(doc.Outdated) > 0 {
+		all.add(OK, "upgrade", "what is new waits for %s", strings.Join(doc.Outdated, ", "))
 	}
 	const remedy = "if no other region will come back, restart without --join-wan"
-	switch recalled := strings.Join(z.RecalledRegions, ", "); {
-	case z.AwaitsRegions:
-		all.add(AtRisk, "waiting", "customers and checkout wait until another region is heard of, or the %s tells of one; %s", z.storeName(), remedy)
+	switch recalled := strings.Join(doc.RecalledRegions, ", "); {
+	case doc.AwaitsRegions:
+		all.add(AtRisk, "waiting", "customers and checkout wait until another region is heard of, or the %s tells of one; %s", doc.storeName(), remedy)
 	case recalled == "":
-	case z.Ready && z.Wire < gossip.MaxWire && len(z.Outdated) == 0:
+	case doc.Ready && doc.Wire < gossip.MaxWire && len(doc.Outdated) == 0:
 		all.add(AtRisk, "waiting", "what is new waits for regions that were not all upgraded when last heard of: %s; %s", recalled, remedy)
 	default:
 		all.add(OK, "recalled", "not heard of since the start: %s; versions, customer keys and ledgers there count as they were; %s", recalled, remedy)
 	}
 }
 
-func (all *findings) files(z *Document) {
-	for _, flag := range slices.Sorted(maps.Keys(z.Files)) {
-		switch f := z.Files[flag]; {
+func (all *findings) files(doc *Document) {
+	for _, flag := range slices.Sorted(maps.Keys(doc.Files)) {
+		switch f := doc.Files[flag]; {
 		case f.GoodAtStart: // a rolling restart may be what is to take it, so it must not hold one up
 			all.add(OK, "file", "--%s: %s; the node goes on with what was in it before", flag, f.Summary())
 		case f.PartlyTaken:
@@ -347,45 +349,45 @@ func (all *findings) files(z *Document) {
 	}
 }
 
-func (all *findings) clock(z *Document) {
-	switch offset := seconds(z.Clock.Offset); {
-	case z.Clock.Bad:
+func (all *findings) clock(doc *Document) {
+	switch offset := seconds(doc.Clock.Offset); {
+	case doc.Clock.Bad:
 		l := AtRisk
-		if z.Linked == 0 { // nobody makes changes in its place
+		if doc.Linked == 0 { // nobody makes changes in its place
 			l = Failing
 		}
 		all.add(l, "clock", "%s off most other nodes, more than a minute: the node is not ready, and refuses writes", InWords(offset.Abs()))
-	case offset.Abs() > noticedOffset:
+	case offset.Abs() > maxClockOffset:
 		all.add(AtRisk, "clock", "%s off the other nodes; more than a minute makes the node not ready", InWords(offset.Abs()))
 	}
 }
 
-func (all *findings) refusals(z *Document) {
-	if said := counted(z.Refused.Network); said != "" {
-		all.add(OK, "refused", "at the peer ports, the last %s ago: %s", z.age(z.Refused.NetworkLast), said)
+func (all *findings) rejections(doc *Document) {
+	if text := formatCounts(doc.Refused.Network); text != "" {
+		all.add(OK, "refused", "at the peer ports, the last %s ago: %s", doc.age(doc.Refused.NetworkLast), text)
 	}
-	goesOn := time.Duration(0)
-	for _, lasts := range z.Refused.PayloadsFor {
-		goesOn = max(goesOn, seconds(lasts))
+	longest := time.Duration(0)
+	for _, duration := range doc.Refused.PayloadsFor {
+		longest = max(longest, seconds(duration))
 	}
-	switch said := counted(z.Refused.Payloads); {
-	case goesOn > passes:
-		all.add(AtRisk, "refused", "changes from other nodes, for %s: %s; only those hold them", InWords(goesOn), said)
-	case said != "":
-		all.add(OK, "refused", "changes from other nodes: %s", said)
+	switch text := formatCounts(doc.Refused.Payloads); {
+	case longest > transientLimit:
+		all.add(AtRisk, "refused", "changes from other nodes, for %s: %s; only those hold them", InWords(longest), text)
+	case text != "":
+		all.add(OK, "refused", "changes from other nodes: %s", text)
 	}
-	if n := z.Refused.Crossings; n > 0 {
+	if n := doc.Refused.Crossings; n > 0 {
 		all.add(OK, "refused", "items between regions that their sender may not send, or of unknown regions: %d", n)
 	}
 }
 
 // counted names the reasons that anything was counted for.
-func counted[N uint64 | int64](counts map[string]N) string {
-	var said []string
+func formatCounts[N uint64 | int64](counts map[string]N) string {
+	var text []string
 	for _, reason := range slices.Sorted(maps.Keys(counts)) {
 		if n := counts[reason]; n > 0 {
-			said = append(said, fmt.Sprintf("%s %d", reason, n))
+			text = append(text, fmt.Sprintf("%s %d", reason, n))
 		}
 	}
-	return strings.Join(said, ", ")
+	return strings.Join(text, ", ")
 }
