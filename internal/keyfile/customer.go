@@ -27,7 +27,7 @@ func ReadCustomerKey(name string) (*rules.CustomerKey, error) {
 	}
 	lines := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool { return !gossip.IsKeyLine(line) })
 	if len(lines) != 1 {
-		return nil, fmt.Errorf("%s has %d lines beside comments, and a customer key is one", name, len(lines))
+		return nil, fmt.Errorf("%s has %d non-comment lines; a customer key file must have exactly one", name, len(lines))
 	}
 	key, err := gossip.ParseKey(lines[0])
 	if err != nil {

@@ -73,7 +73,7 @@ func (f *File) line(fingerprint gossip.Fingerprint) (int, error) {
 			key--
 		}
 	}
-	panic("a key that is in no line")
+	panic("keyfile: parsed key has no line")
 }
 
 // lineEnd returns what the lines of the file end with.
@@ -117,9 +117,9 @@ func (f *File) Remove(fingerprint gossip.Fingerprint) error {
 	case fingerprint != f.InUse():
 		return f.set(slices.Delete(slices.Clone(f.lines), i, i+1))
 	case len(f.Keys.Fingerprints()) == 1:
-		return fmt.Errorf("%v is the only key of %s", fingerprint, f.Path)
+		return fmt.Errorf("%v is the only key in %s", fingerprint, f.Path)
 	}
-	return fmt.Errorf("%v is in use: use another key of %s first", fingerprint, f.Path)
+	return fmt.Errorf("%v is in use; switch to another key in %s first", fingerprint, f.Path)
 }
 
 // Write replaces the file, at once and for good, by one of the same owner and permissions.

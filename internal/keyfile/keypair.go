@@ -77,11 +77,11 @@ func (f pemFile) missingBlockError(kind, command string) error {
 	case f.binary:
 		return fmt.Errorf(`%s is binary, not PEM: convert DER with "openssl %s -inform der -in FILE", a .pfx or .p12 with "openssl pkcs12 -nodes -in FILE"`, f.name, command)
 	case f.damaged():
-		return fmt.Errorf("%s is cut off or damaged: copy it again, with all lines from -----BEGIN to -----END", f.name)
+		return fmt.Errorf("%s is truncated or damaged; copy it again, with all lines from -----BEGIN to -----END", f.name)
 	case len(others) > 0:
-		return fmt.Errorf("%s has a %.40q, and no %q", f.name, others[0].Type, kind)
+		return fmt.Errorf("%s contains a %.40q block but no %q block", f.name, others[0].Type, kind)
 	}
-	return fmt.Errorf("%s is not PEM: it has no line -----BEGIN %s-----", f.name, kind)
+	return fmt.Errorf("%s is not PEM: it has no -----BEGIN %s----- line", f.name, kind)
 }
 
 // Kinds of blocks.
@@ -101,7 +101,7 @@ func explainKeyPairError(chain, key pemFile, tlsErr error) error {
 	case len(keys) == 0:
 		return key.missingBlockError(pemKey, "pkey")
 	case strings.Contains(keys[0].Type+keys[0].Headers["Proc-Type"], "ENCRYPTED"):
-		return fmt.Errorf(`%s is encrypted with a passphrase: "openssl pkey -in FILE -out NEW" writes the key without`, key.name)
+		return fmt.Errorf(`%s is encrypted with a passphrase; decrypt it with "openssl pkey -in FILE -out NEW"`, key.name)
 	}
 	first, err := x509.ParseCertificate(certs[0].Bytes)
 	if err != nil {
@@ -109,12 +109,12 @@ func explainKeyPairError(chain, key pemFile, tlsErr error) error {
 	}
 	for i, block := range certs[1:] {
 		if pair, err := tls.X509KeyPair(pem.EncodeToMemory(block), key.text); err == nil {
-			return fmt.Errorf("%s is in the wrong order: the certificate of the key, %q, is number %d; put it first, before the CA's",
+			return fmt.Errorf("%s is in the wrong order: the key's certificate, %q, is number %d; put it first, before the CA certificates",
 				chain.name, Subject(pair.Leaf), i+2)
 		}
 	}
 	if strings.Contains(tlsErr.Error(), "does not match") { // crypto/tls has no value for it
-		return fmt.Errorf("%w: %s is the key of another certificate than %q in %s", tlsErr, key.name, Subject(first), chain.name)
+		return fmt.Errorf("%w: the key in %s does not belong to the certificate %q in %s", tlsErr, key.name, Subject(first), chain.name)
 	}
 	return fmt.Errorf("%s with %s: %w", chain.name, key.name, tlsErr)
 }

@@ -12,7 +12,7 @@ import (
 	"cartd/internal/base/textfile"
 )
 
-var errNotKeys = errors.New("not a file of keys")
+var errNotKeys = errors.New("not a key file")
 
 // readText reads a file that may have keys in it, and so many bytes at most, as keyText does.
 func readText(name string, limit int64) (string, error) {
@@ -20,7 +20,7 @@ func readText(name string, limit int64) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	defer f.Close() //nolint:errcheck // it was only read
+	defer f.Close() //nolint:errcheck // read-only file
 	text, err := keyText(f, limit)
 	if errors.Is(err, errNotKeys) {
 		err = fmt.Errorf("%s: %w", name, err)
@@ -45,10 +45,10 @@ func keyText(r io.Reader, limit int64) (string, error) {
 		return "", err
 	case int64(len(saved)) > limit:
 		text := plainLines.Replace(string(textfile.Decode(saved[:limit])))
-		return text[:strings.LastIndex(text, "\n")+1], fmt.Errorf("%w: it has more than %d bytes", errNotKeys, limit)
+		return text[:strings.LastIndex(text, "\n")+1], fmt.Errorf("%w: larger than %d bytes", errNotKeys, limit)
 	case bytes.Contains(saved, []byte{0}) && narrowKey.Match(saved):
 		text := plainLines.Replace(strings.ToValidUTF8(strings.ReplaceAll(string(saved), "\x00", ""), ""))
-		return text, fmt.Errorf("%w: a part of it is UTF-16 or zeros, as after >> in another shell; write all of its lines again as UTF-8", errNotKeys)
+		return text, fmt.Errorf("%w: part of it is UTF-16 or NUL bytes, as after appending with >> in another shell; save the whole file as UTF-8", errNotKeys)
 	}
 	return plainLines.Replace(string(textfile.Decode(saved))), nil
 }

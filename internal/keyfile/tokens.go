@@ -29,10 +29,10 @@ func ReadSecret(name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close() //nolint:errcheck // it was only read
+	defer f.Close() //nolint:errcheck // read-only file
 	secret, err := io.ReadAll(io.LimitReader(f, maxKeyFile+1))
 	if len(secret) > maxKeyFile {
-		return nil, fmt.Errorf("%s has more than %d bytes", name, maxKeyFile)
+		return nil, fmt.Errorf("%s is larger than %d bytes", name, maxKeyFile)
 	}
 	return bytes.TrimRight(secret, "\r\n"), err
 }

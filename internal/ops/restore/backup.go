@@ -29,13 +29,13 @@ func Backup(ctx context.Context, dir, keyFile, file string, log *slog.Logger) (s
 	case err == nil:
 		extras.CustomerKey = key[:]
 	case keyFile != "" || !errors.Is(err, fs.ErrNotExist):
-		return sqlite.Saved{}, fmt.Errorf("the customer key: %w", err)
+		return sqlite.Saved{}, fmt.Errorf("read the customer key: %w", err)
 	}
 	warned := false
 	extras.See = func(id cart.ID, s *cart.State) {
 		if !warned && rules.KindOf(s) == rules.CustomerCart && !derivedFrom(key, id, s) {
 			warned = true
-			log.Warn("the copy has customers' carts, but not their key: give the node's --customer-key-file, or keep that file elsewhere")
+			log.Warn("the backup contains customer carts but not their key; pass the node's --customer-key-file, or back up that file separately")
 		}
 	}
 	return sqlite.BackupWith(ctx, dir, file, extras)

@@ -42,12 +42,12 @@ func TestExpiredLinesOfACustomerDoNotComeBack(t *testing.T) {
 		from, into cart.Store
 		want       int64
 	}{
-		"long ago":                 {storeWith(t, key, 1, 98), storeWith(t, key, 0, 0), 0},
-		"not yet":                  {storeWith(t, key, 1, 89), storeWith(t, key, 20, 0), 21},
-		"in the backup":            {storeWith(t, key, 1, 92), storeWith(t, key, 20, 0), 20},
-		"in the store":             {storeWith(t, key, 1, 0), storeWith(t, key, 20, 92), 1},
-		"in the cart that moves":   {storeWith(t, key, 1, 0), storeWith(t, other, 20, 92), 1},
-		"in that which it goes to": {storeWith(t, key, 1, 92), storeWith(t, other, 20, 0), 20},
+		"long ago":                          {storeWith(t, key, 1, 98), storeWith(t, key, 0, 0), 0},
+		"not yet":                           {storeWith(t, key, 1, 89), storeWith(t, key, 20, 0), 21},
+		"in the backup":                     {storeWith(t, key, 1, 92), storeWith(t, key, 20, 0), 20},
+		"in the store":                      {storeWith(t, key, 1, 0), storeWith(t, key, 20, 92), 1},
+		"in the rekeyed cart":               {storeWith(t, key, 1, 0), storeWith(t, other, 20, 92), 1},
+		"in the target of the rekeyed cart": {storeWith(t, key, 1, 92), storeWith(t, other, 20, 0), 20},
 	} {
 		r := restoration{from: test.from, into: test.into, now: time.Now(), log: slog.New(slog.DiscardHandler)}
 		if err := r.run(t.Context()); err != nil {
@@ -61,7 +61,7 @@ func TestExpiredLinesOfACustomerDoNotComeBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := (crdt.Event{}).Quantity(state, "TEE"); got != test.want {
-			t.Errorf("expired %s: %d units, want %d", name, got, test.want)
+			t.Errorf("expired %s: got %d units, want %d", name, got, test.want)
 		}
 	}
 }

@@ -77,7 +77,7 @@ func (r *restoration) restoreCart(ctx context.Context, id cart.ID) error {
 	case errors.Is(err, cart.ErrDamaged):
 		r.read++
 		r.damaged++
-		r.log.Error("a cart of the backup is damaged and is skipped", "cart", id.String(), "error", err)
+		r.log.Error("skipping a damaged cart in the backup", "cart", id.String(), "error", err)
 		return nil
 	case errors.Is(err, cart.ErrNewer):
 		r.read++
@@ -142,7 +142,7 @@ func (r *restoration) joinCart(ctx context.Context, id cart.ID, state *crdt.Stat
 // skipNewer leaves a cart to the release that wrote it.
 func (r *restoration) skipNewer(id cart.ID, where string, err error) {
 	r.newer++
-	r.log.Error("a cart is newer than this program and is skipped", "cart", id.String(), "in", where, "error", err)
+	r.log.Error("skipping a cart written by a later release", "cart", id.String(), "in", where, "error", err)
 }
 
 // add puts a change of a size into the batch, and commits that when it is full.
@@ -184,7 +184,7 @@ func (r *restoration) commit(ctx context.Context) error {
 		err = nil
 		for id, why := range rejection.Carts {
 			r.rejected++
-			r.log.Error("the store refuses a cart, which is skipped", "cart", id.String(), "error", why)
+			r.log.Error("skipping a cart that the store rejects", "cart", id.String(), "error", why)
 		}
 	}
 	clear(r.batch)

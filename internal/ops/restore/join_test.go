@@ -48,11 +48,11 @@ func TestRestoreRetriesAndSkipsRejectedCarts(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := r.skippedError("a backup"); into.committed != 4 || err == nil || !strings.Contains(err.Error(), "2 carts were refused") {
-		t.Errorf("%d carts were taken, %v", into.committed, err)
+	if err := r.skippedError("a backup"); into.committed != 4 || err == nil || !strings.Contains(err.Error(), "2 carts were rejected") {
+		t.Errorf("got %d committed carts and error %v, want 4 committed and 2 rejected", into.committed, err)
 	}
 	into.failures = commitAttempts
 	if err := r.commit(t.Context()); !errors.Is(err, cart.ErrNoRoom) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want cart.ErrNoRoom", err)
 	}
 }

@@ -31,7 +31,7 @@ func (t Target) customerKeys(ctx context.Context, from string) (k customerKeys, 
 		case len(secret) == len(rules.CustomerKey{}):
 			k.backup = (*rules.CustomerKey)(secret)
 		case secret != nil:
-			return k, fmt.Errorf("the customer key of %s is damaged", from)
+			return k, fmt.Errorf("the customer key in %s is damaged", from)
 		}
 	}
 	if k.file, k.given = t.CustomerKeyFile, t.CustomerKeyFile != ""; !k.given {
@@ -89,11 +89,11 @@ func (r *restoration) chooseKey(ctx context.Context) (*rules.CustomerKey, error)
 // again needs the former one.
 func (r *restoration) settleKey(ctx context.Context, out io.Writer) error {
 	if r.keys.unknownUsed && !r.keys.given {
-		r.log.Warn("the backup has customers' carts, but not their key: give both restore and the nodes their --customer-key-file")
+		r.log.Warn("the backup contains customer carts but not their key; pass the original --customer-key-file to both restore and the nodes")
 	}
 	if r.keys.file == "" {
 		if r.keys.backupUsed {
-			fmt.Fprintf(out, "the nodes need the backup's customer key, %s: --customer-key-file names a file to write it to\n",
+			fmt.Fprintf(out, "the nodes need the backup's customer key %s; restore with --customer-key-file to write it to a file\n",
 				keyfile.CustomerFingerprint(r.keys.backup))
 		}
 		return nil
@@ -107,7 +107,7 @@ func (r *restoration) settleKey(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	if moved > 0 {
-		fmt.Fprintf(out, "%9d of customers had another key: joined into the carts of the key %s\n", moved, keyfile.CustomerFingerprint(key))
+		fmt.Fprintf(out, "%9d customer carts had a different key and were moved to key %s\n", moved, keyfile.CustomerFingerprint(key))
 	}
 	if sameKey(key, r.keys.store) {
 		return nil
@@ -115,6 +115,6 @@ func (r *restoration) settleKey(ctx context.Context, out io.Writer) error {
 	if err := keyfile.WriteCustomerKey(r.keys.file, key); err != nil {
 		return err
 	}
-	r.log.Info("the customer key is that of the backup now", "file", r.keys.file, "key", keyfile.CustomerFingerprint(key))
+	r.log.Info("installed the backup's customer key", "file", r.keys.file, "key", keyfile.CustomerFingerprint(key))
 	return nil
 }

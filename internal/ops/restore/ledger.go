@@ -85,10 +85,10 @@ func (r *restoration) joinCheckouts(ctx context.Context, source, target *sqlledg
 	})
 	for _, id := range joined.SoldTwice { // also after an error: a second run finds these sales present
 		r.soldTwice++
-		r.log.Error("a sale of the backup has units that the ledger has sold again", "checkout", id.String())
+		r.log.Error("units of a restored sale were also sold by another checkout", "checkout", id.String())
 	}
 	if err == nil && report {
-		fmt.Fprintf(out, "%9d checkouts are joined into the ledger\n", joined.Checkouts)
+		fmt.Fprintf(out, "%9d checkouts restored into the ledger\n", joined.Checkouts)
 	}
 	return err
 }

@@ -63,7 +63,7 @@ func restoreLedgerOnly(ctx context.Context, from string, into Target, out io.Wri
 		}
 	}
 	if err := r.restoreLedger(ctx, from, into, out); err != nil {
-		return fmt.Errorf("the ledger: %w; the same restore can be run again", err)
+		return fmt.Errorf("restore the ledger: %w; it is safe to run the same restore again", err)
 	}
 	return r.doubleSalesError()
 }

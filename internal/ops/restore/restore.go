@@ -37,14 +37,14 @@ func Run(ctx context.Context, from string, into Target, out io.Writer, log *slog
 		return err
 	}
 	if err := r.run(ctx); err != nil {
-		return fmt.Errorf("after %d carts: %w; what was joined stays, and the same restore can be run again", r.read, err)
+		return fmt.Errorf("stopped after %d carts: %w; restored carts are kept, and it is safe to run the same restore again", r.read, err)
 	}
 	r.report(out, name, targetName, time.Since(begin).Round(time.Millisecond))
 	if err := errors.Join(r.restoreLedger(ctx, from, into, out), r.eraseInLedger(ctx, into)); err != nil {
-		return fmt.Errorf("the ledger: %w; the same restore can be run again", err)
+		return fmt.Errorf("restore the ledger: %w; it is safe to run the same restore again", err)
 	}
 	if err := r.settleKey(ctx, out); err != nil {
-		return fmt.Errorf("the customer key: %w; the same restore can be run again", err)
+		return fmt.Errorf("restore the customer key: %w; it is safe to run the same restore again", err)
 	}
 	if err := r.skippedError(name); err != nil {
 		return err
@@ -60,7 +60,7 @@ func (r *restoration) doubleSalesError() error {
 	if r.soldTwice == 0 {
 		return nil
 	}
-	return fmt.Errorf("all is restored, but the units of %d sales were sold twice: look at the orders of the checkouts named above", r.soldTwice)
+	return fmt.Errorf("the restore is complete, but the units of %d sales were sold twice; check the orders of the checkouts logged above", r.soldTwice)
 }
 
 // restoreUnsaved joins a file into a store that a node left of what its own lacked.
@@ -77,13 +77,13 @@ func restoreUnsaved(ctx context.Context, from string, into Target, out io.Writer
 		}
 		if err != nil {
 			err = errors.Join(err, r.commit(ctx))
-			return fmt.Errorf("after %d changes: %w; what was joined stays, and the same restore can be run again", r.read, err)
+			return fmt.Errorf("stopped after %d changes: %w; restored changes are kept, and it is safe to run the same restore again", r.read, err)
 		}
 	}
 	if err := r.commit(ctx); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "%s is joined into %s: %d changes that a node held when it ended\n", from, targetName, r.read)
+	fmt.Fprintf(out, "restored %s into %s: %d unsaved changes of a stopped node\n", from, targetName, r.read)
 	return r.skippedError(from)
 }
 
@@ -91,10 +91,10 @@ func restoreUnsaved(ctx context.Context, from string, into Target, out io.Writer
 func acceptRestored(ctx context.Context, db *postgres.Store, out io.Writer) error {
 	emptied, err := db.Accept(ctx)
 	if err != nil {
-		return fmt.Errorf("all is restored, but the nodes are not told so, which cartd database accept does: %w", err)
+		return fmt.Errorf("the restore is complete, but the nodes could not be notified (run cartd database accept): %w", err)
 	}
 	if emptied {
-		_, err = fmt.Fprintln(out, "the database counts as whole again")
+		_, err = fmt.Fprintln(out, "the database is no longer marked as emptied")
 	}
 	return err
 }
@@ -103,34 +103,34 @@ func acceptRestored(ctx context.Context, db *postgres.Store, out io.Writer) erro
 func (r *restoration) skippedError(from string) error {
 	var errs []error
 	if r.damaged > 0 {
-		errs = append(errs, fmt.Errorf("%d carts of %s are damaged and were skipped", r.damaged, from))
+		errs = append(errs, fmt.Errorf("%d carts in %s are damaged and were skipped", r.damaged, from))
 	}
 	if r.newer > 0 {
-		errs = append(errs, fmt.Errorf("%d carts are newer than this program and were skipped; "+
+		errs = append(errs, fmt.Errorf("%d carts were written by a later release and were skipped; "+
 			"run the same restore with the release that wrote them", r.newer))
 	}
 	if r.rejected > 0 {
-		errs = append(errs, fmt.Errorf("%d carts were refused and are not restored; the same restore can be run again", r.rejected))
+		errs = append(errs, fmt.Errorf("%d carts were rejected by the store and not restored; it is safe to run the same restore again", r.rejected))
 	}
 	return errors.Join(errs...)
 }
 
 // report tells what became of the carts.
 func (r *restoration) report(w io.Writer, from, into string, took time.Duration) {
-	fmt.Fprintf(w, "%s is joined into %s: %d carts in %v\n", from, into, r.read, took)
+	fmt.Fprintf(w, "restored %s into %s: %d carts in %v\n", from, into, r.read, took)
 	for _, line := range []struct {
 		n    int
 		what string
 	}{
-		{r.changed, "changed: the store lacked something of them"},
-		{r.unchanged, "unchanged: the store had all of them"},
-		{r.expired, "expired long ago: left out"},
-		{r.damaged, "damaged in the backup: left out"},
-		{r.erased, "of all are erased"},
+		{r.changed, "changed: missing or outdated in the store"},
+		{r.unchanged, "unchanged: already up to date"},
+		{r.expired, "skipped: expired long ago"},
+		{r.damaged, "skipped: damaged in the backup"},
+		{r.erased, "of the total are erased"},
 	} {
 		fmt.Fprintf(w, "%9d %s\n", line.n, line.what)
 	}
 	if r.newer > 0 {
-		fmt.Fprintf(w, "%9d newer than this program: left out\n", r.newer)
+		fmt.Fprintf(w, "%9d skipped: written by a later release\n", r.newer)
 	}
 }

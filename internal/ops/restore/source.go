@@ -17,20 +17,20 @@ import (
 func (t Target) CheckSource(from string) error {
 	if !isDatabaseURL(from) {
 		if scheme, _, ok := strings.Cut(from, "://"); ok {
-			return fmt.Errorf("what to restore is %s://…, neither a file nor a URL like postgres://user:password@host:5432/database", scheme)
+			return fmt.Errorf("cannot restore from %s://…: the source must be a file or a URL like postgres://user:password@host:5432/database", scheme)
 		}
 		if t.isOwnLedgerFile(from) {
-			return fmt.Errorf("%s is both what to restore and where to", from)
+			return fmt.Errorf("%s is both the source and the target of the restore", from)
 		}
 		return nil
 	}
 	if err := postgres.CheckURL(from); err != nil {
-		return fmt.Errorf("what to restore is %w", err)
+		return fmt.Errorf("the source is %w", err)
 	}
 	// The carts can be moved out of a database that keeps the ledger, and the ledger out of one that keeps the carts.
 	if sameDatabase(from, t.ledgerURL()) && (t.LedgerOnly || sameDatabase(from, t.DatabaseURL)) {
 		source, _ := postgres.Address(from)
-		return fmt.Errorf("%s is both what to restore and where to", source)
+		return fmt.Errorf("%s is both the source and the target of the restore", source)
 	}
 	return nil
 }
@@ -50,7 +50,7 @@ func isDatabaseURL(text string) bool {
 func openBackup(ctx context.Context, from string, log *slog.Logger) (store cart.Store, name string, err error) {
 	if !isDatabaseURL(from) {
 		if isDump(from) {
-			return nil, "", fmt.Errorf("%s was made by pg_dump: have pg_restore make a database of it, and name that instead", from)
+			return nil, "", fmt.Errorf("%s is a pg_dump archive; load it into a database with pg_restore, then restore from that database's URL", from)
 		}
 		s, err := sqlite.OpenBackup(ctx, from)
 		if err != nil {
@@ -63,7 +63,7 @@ func openBackup(ctx context.Context, from string, log *slog.Logger) (store cart.
 	}
 	s, err := postgres.Open(ctx, from, postgres.Options{ReadOnly: true, Logger: log.With("source", name)})
 	if err != nil {
-		return nil, "", fmt.Errorf("what to restore: %w", err)
+		return nil, "", fmt.Errorf("open the source: %w", err)
 	}
 	return s, name, nil
 }
@@ -74,7 +74,7 @@ func isDump(name string) bool {
 	if err != nil {
 		return false // who opens it next says why
 	}
-	defer f.Close() //nolint:errcheck // it was only read
+	defer f.Close() //nolint:errcheck // read-only file
 	const mark = "PGDMP"
 	start := make([]byte, len(mark))
 	_, err = io.ReadFull(f, start)

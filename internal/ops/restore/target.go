@@ -28,7 +28,7 @@ func (t Target) open(ctx context.Context, log *slog.Logger) (store cart.Store, n
 	if t.DatabaseURL == "" {
 		s, err := sqlite.Open(ctx, t.DataDir, sqlite.Options{Logger: log})
 		if errors.Is(err, sqlite.ErrInUse) {
-			err = fmt.Errorf("a node is running: stop it first: %w", err)
+			err = fmt.Errorf("a node is running; stop it first: %w", err)
 		}
 		if err != nil {
 			return nil, "", err

@@ -29,10 +29,10 @@ func Holders(readings []status.Reading) ([]Holder, error) {
 			return nil, r.Err
 		}
 		if r.Status.Node == nil {
-			return nil, fmt.Errorf("the node at %s has no cluster key, or has just been started", r.Address)
+			return nil, fmt.Errorf("the node at %s has no cluster key, or is still starting", r.Address)
 		}
 		if f := r.Status.Files[status.ClusterKeysFile]; f.LastError != "" {
-			return nil, fmt.Errorf("the file of cluster keys at %s is no good: %s", r.Address, f.LastError)
+			return nil, fmt.Errorf("the node at %s cannot load its cluster key file: %s", r.Address, f.LastError)
 		}
 	}
 	holders := holdersIn(readings)
@@ -88,10 +88,10 @@ func LinkKeys(doc *status.Document) (keys []string) {
 func whyIncomplete(r status.Reading, asked []status.Reading, holders []Holder) string {
 	doc := r.Status
 	if doc.Node.State == status.StateName(gossip.Joining) && len(doc.Members) == 0 {
-		return fmt.Sprintf("the node at %s has not met its region yet", r.Address)
+		return fmt.Sprintf("the node at %s has not joined its region yet", r.Address)
 	}
 	if doc.WANSeeds > 0 && len(doc.Regions)+len(doc.ForgottenRegions) == 0 {
-		return fmt.Sprintf("the node at %s has met no region of its --join-wan, and their keys are unknown", r.Address)
+		return fmt.Sprintf("the node at %s has not reached any region in its --join-wan, so their keys are unknown", r.Address)
 	}
 	for _, region := range doc.Regions {
 		seen := 0
@@ -103,9 +103,9 @@ func whyIncomplete(r status.Reading, asked []status.Reading, holders []Holder) s
 		switch {
 		case slices.ContainsFunc(asked, func(r status.Reading) bool { return r.Status.Node.Region == region.Region }): // it speaks for itself
 		case !region.Reachable:
-			return fmt.Sprintf("region %s cannot be reached, and its keys are unknown", region.Region)
+			return fmt.Sprintf("region %s is unreachable, so its keys are unknown", region.Region)
 		case seen < region.Processes:
-			return fmt.Sprintf("region %s has %d nodes, and the keys of %d are known: name one of them in --admin", region.Region, region.Processes, seen)
+			return fmt.Sprintf("region %s has %d nodes, but the keys of only %d are known; add one of its nodes to --admin", region.Region, region.Processes, seen)
 		}
 	}
 	return ""

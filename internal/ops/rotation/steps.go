@@ -57,13 +57,13 @@ func CanUse(holders []Holder, key gossip.Fingerprint) error {
 // CanRemove returns why a key is not to be removed yet, or nil.
 func CanRemove(holders []Holder, key gossip.Fingerprint) error {
 	if nodes := withUnknownKeys(holders); nodes != "" {
-		return fmt.Errorf("%v cannot be removed yet: unknown keys at %s, of a version before there were several", key, nodes)
+		return fmt.Errorf("%v cannot be removed yet: unknown keys at %s, whose release predates key rotation", key, nodes)
 	}
 	if nodes := using(holders, key.String()); nodes != "" {
 		return fmt.Errorf("%v cannot be removed yet: in use at %s", key, nodes)
 	}
 	if nodes := linkedBy(holders, key.String()); nodes != "" {
-		return fmt.Errorf("%v cannot be removed yet: links of %s were made with it, and are about to be replaced", key, nodes)
+		return fmt.Errorf("%v cannot be removed yet: links of %s still use it; retry when they have been replaced", key, nodes)
 	}
 	return nil
 }
@@ -75,16 +75,16 @@ var ErrWait = errors.New("wait")
 // and none uses is the next one or the former one, it cannot know.
 func NextStep(holders []Holder) (message string, err error) {
 	if nodes := withUnknownKeys(holders); nodes != "" {
-		return "", fmt.Errorf("%w: unknown keys at %s, of a version before there were several", ErrWait, nodes)
+		return "", fmt.Errorf("%w: unknown keys at %s, whose release predates key rotation", ErrWait, nodes)
 	}
 	first := holders[0].Keys[0]
 	var others []string
 	for _, h := range holders {
 		if nodes := missingKey(holders, h.Keys[0]); nodes != "" {
-			return "", fmt.Errorf("%w: %s uses %s, which is missing at %s: add it there", ErrWait, using(holders, h.Keys[0]), h.Keys[0], nodes)
+			return "", fmt.Errorf("%w: the active key of %s is %s, which is missing at %s; add it there", ErrWait, using(holders, h.Keys[0]), h.Keys[0], nodes)
 		}
 		if !h.uses(first) {
-			return "", fmt.Errorf("%w: every node has %s and %s, %s in use at %s and %s at %s", ErrWait,
+			return "", fmt.Errorf("%w: every node has %s and %s, but %s is in use at %s and %s at %s", ErrWait,
 				first, h.Keys[0], first, using(holders, first), h.Keys[0], using(holders, h.Keys[0]))
 		}
 		others = append(others, h.Keys[1:]...)
@@ -93,12 +93,12 @@ func NextStep(holders []Holder) (message string, err error) {
 	others = slices.Compact(others)
 	for _, key := range others {
 		if nodes := missingKey(holders, key); nodes != "" {
-			return "", fmt.Errorf("%w: all use %s, and %s is missing at %s; it can be removed, but not used", ErrWait, first, key, nodes)
+			return "", fmt.Errorf("%w: all nodes use %s, and %s is missing at %s; it can be removed, but not used", ErrWait, first, key, nodes)
 		}
 	}
 	if len(others) == 0 {
-		return fmt.Sprintf("all use %s, and there is no other key", first), nil
+		return fmt.Sprintf("all nodes use %s, and there is no other key", first), nil
 	}
 	list := strings.Join(others, " and ")
-	return fmt.Sprintf("every node has %s: it can be used now; all use %s: %s can be removed", list, first, list), nil
+	return fmt.Sprintf("every node has %s, which can now be used; all nodes use %s, so %s can also be removed", list, first, list), nil
 }

@@ -13,7 +13,7 @@ func TestKeyOfLiveLinkCannotBeRemoved(t *testing.T) {
 	old, fresh := gossip.GenerateKey().Fingerprint(), gossip.GenerateKey().Fingerprint()
 	holder := Holder{Node: "a:1", Keys: []string{fresh.String(), old.String()}, links: []string{fresh.String(), old.String()}}
 	if err := CanRemove([]Holder{holder}, old); err == nil || !strings.Contains(err.Error(), "links of node a:1") {
-		t.Errorf("a key that a link was made with can be removed: %v", err)
+		t.Errorf("CanRemove of a key that a link uses = %v, want an error that names the node", err)
 	}
 	holder.links = holder.links[:1]
 	if err := CanRemove([]Holder{holder}, old); err != nil {
@@ -28,14 +28,14 @@ func TestNextStep(t *testing.T) {
 		message string
 		wait    bool
 	}{
-		"one key":          {nodes{"a:1": "old", "b:1": "old"}, "all use old, and there is no other key", false},
+		"one key":          {nodes{"a:1": "old", "b:1": "old"}, "all nodes use old, and there is no other key", false},
 		"added at one":     {nodes{"a:1": "old new", "b:1": "old"}, "new is missing at node b:1", true},
-		"added everywhere": {nodes{"a:1": "old new", "b:1": "old new"}, "every node has new: it can be used now", false},
-		"used by one":      {nodes{"a:1": "new old", "b:1": "old new"}, "new in use at node a:1 and old at node b:1", true},
-		"used by all":      {nodes{"a:1": "new old", "b:1": "new old"}, "all use new: old can be removed", false},
+		"added everywhere": {nodes{"a:1": "old new", "b:1": "old new"}, "every node has new, which can now be used", false},
+		"used by one":      {nodes{"a:1": "new old", "b:1": "old new"}, "new is in use at node a:1 and old at node b:1", true},
+		"used by all":      {nodes{"a:1": "new old", "b:1": "new old"}, "all nodes use new, so old can also be removed", false},
 		"removed at one":   {nodes{"a:1": "new", "b:1": "new old"}, "old is missing at node a:1; it can be removed", true},
-		"used too early":   {nodes{"a:1": "new old", "b:1": "old", "c:1": "old"}, "node a:1 uses new, which is missing at nodes b:1, c:1: add it there", true},
-		"apart":            {nodes{"a:1": "new", "b:1": "old"}, "node a:1 uses new, which is missing at node b:1", true},
+		"used too early":   {nodes{"a:1": "new old", "b:1": "old", "c:1": "old"}, "the active key of node a:1 is new, which is missing at nodes b:1, c:1; add it there", true},
+		"disjoint":         {nodes{"a:1": "new", "b:1": "old"}, "the active key of node a:1 is new, which is missing at node b:1", true},
 		"three keys":       {nodes{"a:1": "x y z", "b:1": "x z y"}, "every node has y and z", false},
 		"an older node":    {nodes{"a:1": "old", "b:1": ""}, "unknown keys at node b:1", true},
 	} {
@@ -49,7 +49,7 @@ func TestNextStep(t *testing.T) {
 			message = err.Error()
 		}
 		if !strings.Contains(message, tt.message) || errors.Is(err, ErrWait) != tt.wait || (err != nil) != tt.wait {
-			t.Errorf("%s: %s", name, message)
+			t.Errorf("%s: got %q", name, message)
 		}
 	}
 }

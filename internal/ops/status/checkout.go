@@ -54,7 +54,7 @@ func (c *Checkout) Unserved() string {
 	if why := cmp.Or(c.Refusal, c.LastError); why != "" || !c.Uncompared {
 		return why
 	}
-	return "not all nodes and regions have told their ledgers yet"
+	return "not all nodes and regions have reported their ledger yet"
 }
 
 // cutOff reports whether a region that counts cannot be reached.
@@ -69,31 +69,31 @@ func (all *findings) checkout(doc *Document) {
 	}
 	switch {
 	case c.NotSetUp:
-		all.add(OK, "ledger", "there is no checkout until the owner of the database runs cartd migrate")
+		all.add(OK, "ledger", "checkout is disabled until the database owner runs cartd migrate")
 	case c.Unopened:
-		all.add(AtRisk, "ledger", "cannot be opened, and nothing is sold: %s; mend or restore the file, and start again", c.LastError)
+		all.add(AtRisk, "ledger", "cannot be opened, so checkout is unavailable: %s; repair or restore the file, then restart", c.LastError)
 	case c.Refusal != "":
-		all.add(AtRisk, "ledger", "nothing is sold: %s", c.Refusal)
+		all.add(AtRisk, "ledger", "checkout is unavailable: %s", c.Refusal)
 	case c.LastError == "" && c.Uncompared && doc.hasUnreachableRegion():
-		all.add(AtRisk, "ledger", "nothing is sold until all regions have told their ledgers: reach them, or forget one that is lost for good")
+		all.add(AtRisk, "ledger", "checkout is unavailable until all regions have reported their ledger; reconnect them, or forget a region that is permanently lost")
 	case c.LastError == "", doc.Store != nil && doc.Store.At == c.At && !doc.storeWritable(): // that is told of the database
 	default:
-		all.add(AtRisk, "ledger", "does not answer, and nothing is sold: %s", c.LastError)
+		all.add(AtRisk, "ledger", "not responding, so checkout is unavailable: %s", c.LastError)
 	}
 	if c.Incomplete != "" {
 		all.add(AtRisk, "ledger", "is incomplete: %s; run cartd restore or cartd database accept", c.Incomplete)
 	}
 	// No restart makes the rest worse, so it must not hold one up.
 	if c.SoldTwice > 0 {
-		all.add(OK, "ledger", "sales that it lost in a failover, and whose units it sold again: %d; the log names them", c.SoldTwice)
+		all.add(OK, "ledger", "sales lost in a failover whose units were sold again: %d; see the log for their ids", c.SoldTwice)
 	}
 	if c.Uncleared > 0 {
-		all.add(OK, "sales", "whose units are still in their carts: %d", c.Uncleared)
+		all.add(OK, "sales", "completed but not yet cleared from their carts: %d", c.Uncleared)
 	}
 	if w := c.Webhooks; w.Unsent > 0 && doc.since(w.OldestUnsent) > lateWebhook {
-		all.add(OK, "webhooks", "not delivered yet: %d, the oldest for %s", w.Unsent, doc.age(w.OldestUnsent))
+		all.add(OK, "webhooks", "undelivered: %d, the oldest for %s", w.Unsent, doc.age(w.OldestUnsent))
 	}
 	if n := c.Webhooks.GivenUp; n > 0 {
-		all.add(OK, "webhooks", "given up: %d; see cartd webhooks list", n)
+		all.add(OK, "webhooks", "failed permanently: %d; see cartd webhooks list", n)
 	}
 }

@@ -22,7 +22,7 @@ func (c *Customers) Unserved() string {
 	case c == nil:
 		return ""
 	case c.Refusal == "" && c.Tokens != nil && c.Tokens.Keys == 0:
-		return strings.TrimSuffix("there are no keys for their tokens: "+c.Tokens.FetchError, ": ")
+		return strings.TrimSuffix("no keys are available to verify customer tokens: "+c.Tokens.FetchError, ": ")
 	}
 	return c.Refusal
 }
@@ -31,10 +31,10 @@ func (all *findings) customers(doc *Document) {
 	switch c := doc.Customers; {
 	case c == nil:
 	case c.Unserved() != "":
-		all.add(AtRisk, "customers", "are not served: %s", c.Unserved())
+		all.add(AtRisk, "customers", "requests are rejected: %s", c.Unserved())
 	case len(c.OtherKeys) > 0:
-		all.add(AtRisk, "customers", "are not served by nodes whose customer key is not %s: %s", c.Key, strings.Join(c.OtherKeys, ", "))
+		all.add(AtRisk, "customers", "requests are rejected by nodes whose customer key is not %s: %s", c.Key, strings.Join(c.OtherKeys, ", "))
 	case c.Tokens != nil && c.Tokens.FetchError != "":
-		all.add(AtRisk, "customers", "--jwks: %s; the keys from before stay good until a restart", c.Tokens.FetchError)
+		all.add(AtRisk, "customers", "--jwks: %s; using the previous keys until the next restart", c.Tokens.FetchError)
 	}
 }

@@ -70,6 +70,6 @@ func TestRestartedNodeCountsOnce(t *testing.T) {
 	doc := healthy()
 	doc.Members = append(doc.Members, Member{Name: "10.0.0.1:7946/a0"}, Member{Name: "10.0.0.2:7946/b0"})
 	if n := doc.Nodes(); n != 3 {
-		t.Errorf("%d nodes", n)
+		t.Errorf("got %d nodes, want 3", n)
 	}
 }

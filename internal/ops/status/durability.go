@@ -24,7 +24,7 @@ func (all *findings) durability(doc *Document) {
 	case reached < d.Regions && doc.Ready: // a starting node has no routes yet
 		remedy := "connect another region, or restart with a lower --durability"
 		if len(lost) > 0 {
-			remedy = fmt.Sprintf("if %s is lost for good, run cartd regions forget %s", strings.Join(lost, " or "), nameOrPlaceholder(lost))
+			remedy = fmt.Sprintf("if %s is permanently lost, run cartd regions forget %s", strings.Join(lost, " or "), nameOrPlaceholder(lost))
 		}
 		all.add(Failing, "durability", "--durability %s needs %d regions, and this node reaches %d; %s", d.Configured, d.Regions, reached, remedy)
 	case d.Effective != d.Configured: // the operator chose this, so it must not block a rolling restart

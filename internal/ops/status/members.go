@@ -12,7 +12,7 @@ import (
 // WriteMembers shows the nodes of a region and the links with them, as one of them sees them.
 func WriteMembers(w io.Writer, doc *Document) {
 	if doc.Node == nil {
-		fmt.Fprintln(w, "This node is alone: it has no cluster key.")
+		fmt.Fprintln(w, "This node is standalone: it has no cluster key.")
 		return
 	}
 	t := newTable(w, "NAME", "REGION", "ZONE", "STATE", "API", "LINK", "ROUND TRIP", "BACKLOG", "CLOCK")

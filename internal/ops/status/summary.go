@@ -32,18 +32,18 @@ func WriteSummary(w io.Writer, up, all []Reading) (l Level) {
 		fmt.Fprintf(w, "ok: every acknowledged write is held by %s\n", quorum)
 	case AtRisk:
 		if slices.ContainsFunc(up, func(r Reading) bool { return r.Status.Carts != nil && r.Status.Carts.UnderReplicated > 0 }) {
-			fmt.Fprintf(w, "at risk: writes are taken, but some are not known to be held by %s:\n", quorum)
+			fmt.Fprintf(w, "at risk: writes are accepted, but some are not known to be held by %s:\n", quorum)
 		} else {
-			fmt.Fprintf(w, "at risk: writes are taken, and held by %s, but not everything is well:\n", quorum)
+			fmt.Fprintf(w, "at risk: writes are accepted and held by %s, but there are problems:\n", quorum)
 		}
 	case Failing:
 		switch {
 		case slices.ContainsFunc(groups, func(g group) bool { return g.Level == Failing && g.About != "clock" && g.About != "durability" }):
-			fmt.Fprintf(w, "failing: writes are refused with 503, for they cannot be held by %s:\n", quorum)
+			fmt.Fprintf(w, "failing: writes get 503, because they cannot be held by %s:\n", quorum)
 		case slices.ContainsFunc(groups, func(g group) bool { return g.Level == Failing && g.About == "durability" }):
 			fmt.Fprintln(w, "failing: writes get 503, because too few regions can be reached:")
 		default:
-			fmt.Fprintln(w, "failing: writes are refused with 503, for a clock is off:")
+			fmt.Fprintln(w, "failing: writes get 503, because a node's clock is wrong:")
 		}
 	}
 	var lines []string
@@ -142,7 +142,7 @@ func writeNodes(w io.Writer, up []Reading) {
 	if slices.ContainsFunc(up, func(r Reading) bool { return len(r.Status.Regions) > 0 }) {
 		place = "REGION"
 	}
-	t := newTable(w, "NODE", place, "STATE", "READY", "LINKED", "NEED", "SLOTS", "STORE", "CARTS", "UNSAVED", "OLDEST", "IN DOUBT")
+	t := newTable(w, "NODE", place, "STATE", "READY", "LINKED", "NEED", "SLOTS", "STORE", "CARTS", "UNSAVED", "OLDEST", "DAMAGED")
 	for _, r := range up {
 		doc := r.Status
 		name, zone, state := r.Address, "", "alone"
@@ -217,7 +217,7 @@ func writeLinks(w io.Writer, up []Reading, limit int) {
 	}
 	t.flush()
 	if omitted > 0 {
-		fmt.Fprintf(w, "… and %d links with less to tell\n", omitted)
+		fmt.Fprintf(w, "… and %d healthier links\n", omitted)
 	}
 }
 
@@ -243,14 +243,14 @@ func writeTotals(w io.Writer, up []Reading) {
 		forwards.TakenOver += r.Status.Forwards.TakenOver
 		forwards.ForOthers += r.Status.Forwards.ForOthers
 	}
-	fmt.Fprintf(w, "\nwrites since the start: %d held by nodes, %d by the %s, %d refused with 503",
+	fmt.Fprintf(w, "\nwrites since startup: %d held by nodes, %d by the %s, %d rejected with 503",
 		total.AckedByPeers, total.AckedByDatabase, up[0].Status.storeName(), total.NotDurable)
 	if total.AskedAbroad > 0 {
-		fmt.Fprintf(w, "; %d asked abroad", total.AskedAbroad)
+		fmt.Fprintf(w, "; %d cross-region", total.AskedAbroad)
 	}
 	fmt.Fprintln(w)
 	if forwards != (Forwards{}) {
-		fmt.Fprintf(w, "requests for carts of others: %d passed on, %d answered for others, %d taken over\n",
+		fmt.Fprintf(w, "forwarding: %d sent to owners, %d served for other nodes, %d served without an owner\n",
 			forwards.Forwarded, forwards.ForOthers, forwards.TakenOver)
 	}
 }

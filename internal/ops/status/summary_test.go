@@ -31,16 +31,16 @@ func TestStatusFitsOnAScreen(t *testing.T) {
 		t.Helper()
 		var b bytes.Buffer
 		if got := WriteSummary(&b, Answers(readings), readings); got != l {
-			t.Errorf("%s: %v, not %v", name, got, l)
+			t.Errorf("%s: got %v, want %v", name, got, l)
 		}
 		lines := strings.Split(strings.TrimSuffix(b.String(), "\n"), "\n")
 		for _, line := range lines {
 			if utf8.RuneCountInString(line) > 100 {
-				t.Errorf("%s: a line of %d columns: %s", name, utf8.RuneCountInString(line), line)
+				t.Errorf("%s: line is too wide (%d columns): %s", name, utf8.RuneCountInString(line), line)
 			}
 		}
 		if len(lines) > maxLines {
-			t.Errorf("%s: %d lines:\n%s", name, len(lines), &b)
+			t.Errorf("%s: too many lines (%d):\n%s", name, len(lines), &b)
 		}
 		return b.String()
 	}
@@ -55,7 +55,7 @@ func TestStatusFitsOnAScreen(t *testing.T) {
 	if text := fit("healthy", OK, three(func(int, *Document) {})); !strings.HasPrefix(text, "ok: every acknowledged write is held by 2 nodes or the database\n\nNODE") {
 		t.Errorf("%s", text)
 	}
-	text := fit("all is wrong", Failing, three(func(i int, doc *Document) {
+	text := fit("everything fails", Failing, three(func(i int, doc *Document) {
 		lose(doc, 2)
 		databaseDown(doc)
 		doc.Store.LastError = strings.Repeat("no\n\tno ", 100+i)
@@ -63,10 +63,10 @@ func TestStatusFitsOnAScreen(t *testing.T) {
 		doc.Clock = Clock{-3600, true}
 		doc.Refused.Network["gossip-key"] = 1 << 40
 	}))
-	if !strings.HasPrefix(text, "failing: writes are refused") || !strings.Contains(text, "at 3 of 3 nodes: 0 other nodes linked") {
+	if !strings.HasPrefix(text, "failing: writes get 503, because they cannot be held") || !strings.Contains(text, "at 3 of 3 nodes: 0 peers linked") {
 		t.Errorf("%s", text)
 	}
-	fit("an error of one word", AtRisk, three(func(_ int, doc *Document) { databaseDown(doc); doc.Store.LastError = strings.Repeat("x", 300) }))
+	fit("error without spaces", AtRisk, three(func(_ int, doc *Document) { databaseDown(doc); doc.Store.LastError = strings.Repeat("x", 300) }))
 
 	// What nodes find alike is said once, and two links are two.
 	text = fit("links", AtRisk, three(func(i int, doc *Document) {
@@ -76,8 +76,8 @@ func TestStatusFitsOnAScreen(t *testing.T) {
 		}
 	}))
 	for _, line := range []string{
-		"\n  backlog    at 3 of 3 nodes: carts not yet saved: 12, the oldest write for 20s\n",
-		"\n  link       10.0.0.1:8081: that with 10.0.0.2:7946 is down:\n", "\n  link       10.0.0.2:8081: that with 10.0.0.3:7946 is down:\n",
+		"\n  backlog    at 3 of 3 nodes: carts with unsaved writes: 12, the oldest for 20s\n",
+		"\n  link       10.0.0.1:8081: connection to 10.0.0.2:7946 is down:\n", "\n  link       10.0.0.2:8081: connection to 10.0.0.3:7946 is down:\n",
 	} {
 		if !strings.Contains(text, line) {
 			t.Errorf("no %q in\n%s", line, text)
@@ -85,7 +85,7 @@ func TestStatusFitsOnAScreen(t *testing.T) {
 	}
 
 	few := three(func(i int, doc *Document) { doc.Carts.UnderReplicated = i })
-	if text := fit("under-replicated", AtRisk, few); !strings.HasPrefix(text, "at risk: writes are taken, but some are not known to be held by 2 nodes or the database:\n") {
+	if text := fit("under-replicated", AtRisk, few); !strings.HasPrefix(text, "at risk: writes are accepted, but some are not known to be held by 2 nodes or the database:\n") {
 		t.Errorf("%s", text)
 	}
 
@@ -113,7 +113,7 @@ func TestStatusFitsOnAScreen(t *testing.T) {
 	})...)
 	text = fit("two regions", OK, two)
 	for _, line := range []string{
-		"\nus      eu     reached ", "; 9 asked abroad\n", "\nrequests for carts of others: 36 passed on, ", "links with less to tell\n", "3, 2s",
+		"\nus      eu     reached ", "; 9 cross-region\n", "\nforwarding: 36 sent to owners, ", "healthier links\n", "3, 2s",
 	} {
 		if !strings.Contains(text, line) {
 			t.Errorf("no %q in\n%s", line, text)
@@ -126,8 +126,8 @@ func TestStatusFitsOnAScreen(t *testing.T) {
 		}
 		cutOff(&r.Status.Regions[0])
 	}
-	text = fit("two regions that are cut off", AtRisk, two)
-	if !strings.Contains(text, "at 3 of 6 nodes: us cannot be reached for 2h0m, and writes do not arrive there: i/o\n") {
+	text = fit("two partitioned regions", AtRisk, two)
+	if !strings.Contains(text, "at 3 of 6 nodes: us unreachable for 2h0m; writes are not replicated there: i/o\n") {
 		t.Errorf("%s", text)
 	}
 	for _, r := range two {
@@ -137,21 +137,21 @@ func TestStatusFitsOnAScreen(t *testing.T) {
 		r.Status.Carts.UnderReplicated = 7
 		r.Status.Abroad = 0
 	}
-	fit("two regions, and all is wrong", Failing, two)
+	fit("two regions, everything fails", Failing, two)
 
 	readings := three(func(int, *Document) {})
 	readings[1] = Reading{Address: "10.0.0.2:8081", Err: fmt.Errorf("10.0.0.2:8081: connection refused")}
-	if text := fit("one does not answer", AtRisk, readings); !strings.Contains(text, "\n  no answer  10.0.0.2:8081: connection refused\n") {
+	if text := fit("one node does not respond", AtRisk, readings); !strings.Contains(text, "\n  no answer  10.0.0.2:8081: connection refused\n") {
 		t.Errorf("%s", text)
 	}
 }
 
 func TestSimilarIgnoresLocalPort(t *testing.T) {
-	const first = "that with 10.0.0.3:7946 is down: read tcp 10.0.0.1:57460->10.0.0.3:7947: reset"
-	if !similar(first, "that with 10.0.0.3:7946 is down: read tcp 10.0.0.2:41002->10.0.0.3:7947: reset") {
-		t.Error("one lost node is two findings")
+	const first = "connection to 10.0.0.3:7946 is down: read tcp 10.0.0.1:57460->10.0.0.3:7947: reset"
+	if !similar(first, "connection to 10.0.0.3:7946 is down: read tcp 10.0.0.2:41002->10.0.0.3:7947: reset") {
+		t.Error("findings about the same lost node are not grouped")
 	}
-	if similar(first, "that with 10.0.0.4:7946 is down: read tcp 10.0.0.1:57460->10.0.0.4:7947: reset") {
-		t.Error("two lost nodes are one finding")
+	if similar(first, "connection to 10.0.0.4:7946 is down: read tcp 10.0.0.1:57460->10.0.0.4:7947: reset") {
+		t.Error("findings about different lost nodes are grouped")
 	}
 }

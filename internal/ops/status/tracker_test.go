@@ -27,13 +27,13 @@ func TestTracker(t *testing.T) {
 		s.Observe(doc)
 		s.AddDurations(doc)
 		if doc.Regions[0].NeedSyncFor != sample.syncs || doc.Refused.PayloadsFor["too-new"] != sample.rejections {
-			t.Errorf("look %d: %v s and %v s, not %v s and %v s", i, doc.Regions[0].NeedSyncFor, doc.Refused.PayloadsFor, sample.syncs, sample.rejections)
+			t.Errorf("sample %d: got %v s and %v s, want %v s and %v s", i, doc.Regions[0].NeedSyncFor, doc.Refused.PayloadsFor, sample.syncs, sample.rejections)
 		}
 	}
 	doc := healthy()
 	doc.Time, doc.Refused.Payloads["too-new"] = now.Add(2*rejectionQuietTime), 10
 	s.Observe(doc)
 	if s.AddDurations(doc); len(doc.Refused.PayloadsFor) > 0 {
-		t.Errorf("it is over, and said to go on: %v", doc.Refused.PayloadsFor)
+		t.Errorf("rejections have stopped but are still reported: %v", doc.Refused.PayloadsFor)
 	}
 }

@@ -151,11 +151,11 @@ func (all *findings) holders(doc *Document) {
 	switch {
 	case doc.Linked >= doc.Needed:
 	case database:
-		all.add(AtRisk, "holders", "%d other nodes linked, %d needed: only the database holds writes", doc.Linked, doc.Needed)
+		all.add(AtRisk, "holders", "%d peers linked, %d needed; only the database holds writes", doc.Linked, doc.Needed)
 	case doc.Abroad >= doc.Needed:
-		all.add(AtRisk, "holders", "%d other nodes linked, %d needed, and no database: other regions hold writes", doc.Linked, doc.Needed)
+		all.add(AtRisk, "holders", "%d peers linked, %d needed, and no database; only remote regions hold writes", doc.Linked, doc.Needed)
 	default:
-		all.add(Failing, "holders", "%d other nodes linked, %d needed, and no database: nobody can hold a write", doc.Linked, doc.Needed)
+		all.add(Failing, "holders", "%d peers linked, %d needed, and no database; writes cannot be made durable", doc.Linked, doc.Needed)
 	}
 }
 
@@ -167,30 +167,30 @@ func (all *findings) store(doc *Document) {
 	}
 	switch {
 	case !s.Reachable:
-		all.add(l, name, "away for %s: %s", doc.age(s.AwaySince), s.LastError)
+		all.add(l, name, "unreachable for %s: %s", doc.age(s.AwaySince), s.LastError)
 	case !s.StalledSince.IsZero():
-		all.add(l, name, "takes nothing for %s: %s", doc.age(s.StalledSince), trimUnavailable(s.StalledBy))
+		all.add(l, name, "commits failing for %s: %s", doc.age(s.StalledSince), trimUnavailable(s.StalledBy))
 	case s.Recovering:
-		all.add(AtRisk, name, "is back, and is being given what it lacks")
+		all.add(AtRisk, name, "available again; resaving changes that it may have lost")
 	}
 	if !s.EmptiedSince.IsZero() {
-		all.add(AtRisk, name, "was emptied %s ago: carts that no node has are answered 503 until cartd restore has ended, "+
+		all.add(AtRisk, name, "was emptied %s ago; carts that are on no node get 503 until you run cartd restore "+
 			"or cartd database accept", doc.age(s.EmptiedSince))
 	}
 	if s.RefusedCarts > 0 {
-		all.add(AtRisk, "refused", "by the %s, which takes the rest: %d carts; %s", name, s.RefusedCarts, s.RefusedBy)
+		all.add(AtRisk, "rejected", "carts that the %s rejects while it accepts the others: %d; %s", name, s.RefusedCarts, s.RefusedBy)
 	}
 	if s.Damaged > 0 {
-		all.add(AtRisk, "in doubt", "stored carts that fail their checksum: %d; they are answered 503 where no node has them in memory", s.Damaged)
+		all.add(AtRisk, "damaged", "stored carts that fail their checksum: %d; they get 503 unless a node has them in memory", s.Damaged)
 	}
 	if s.Unlisted != "" && doc.storeWritable() {
 		all.add(OK, "lists", "%s", s.Unlisted)
 	}
 	if n := doc.Carts.Retained.Dropped; n > 0 {
-		all.add(OK, "retained", "saved carts that were let go before --database-lag was over, for want of memory: %d", n)
+		all.add(OK, "retained", "failover buffer full; saved carts dropped before --database-lag had passed: %d", n)
 	}
 	if s.Newer > 0 { // a rolling restart mends it, so it must not hold one up
-		all.add(OK, "newer", "stored carts that a later release wrote: %d; they are kept, and answered 503 until this node is upgraded", s.Newer)
+		all.add(OK, "newer", "stored carts written by a later release: %d; they are kept, and get 503 until this node is upgraded", s.Newer)
 	}
 }
 
@@ -206,11 +206,11 @@ func trimUnavailable(message string) string {
 func (all *findings) backlog(doc *Document) {
 	c := doc.Carts
 	if c.UnderReplicated > 0 {
-		all.add(AtRisk, "backlog", "carts with writes that the database lacks and fewer than %d live nodes are known to hold: %d",
+		all.add(AtRisk, "backlog", "carts with unsaved writes that fewer than %d live nodes are known to hold: %d",
 			1+doc.Needed, c.UnderReplicated)
 	}
 	if oldest := seconds(c.OldestUnsaved); c.Unsaved > 0 && oldest > slowBacklog {
-		all.add(AtRisk, "backlog", "carts not yet saved: %d, the oldest write for %s", c.Unsaved, InWords(oldest))
+		all.add(AtRisk, "backlog", "carts with unsaved writes: %d, the oldest for %s", c.Unsaved, InWords(oldest))
 	}
 }
 
@@ -220,38 +220,38 @@ func (all *findings) links(doc *Document) {
 		switch lag := seconds(l.Lag); {
 		case doc.replaced(l):
 		case !l.Up && doc.hasMember(func(m Member) bool { return m.StartID == l.StartID }):
-			all.add(AtRisk, "link", "that with %s is down: %s", ShortName(l.Peer), l.LastError)
+			all.add(AtRisk, "link", "connection to %s is down: %s", ShortName(l.Peer), l.LastError)
 		case !l.Up:
 			all.add(OK, "lost", "%s is gone: %s", ShortName(l.Peer), l.LastError)
 		case l.NeedsSync && !(l.Covered && doc.shared() && !doc.storeWritable()): // else it has all that it can be given
-			all.add(AtRisk, "link", "%s needs sync: it may lack carts, and is being compared", ShortName(l.Peer))
+			all.add(AtRisk, "link", "%s may be missing changes; repair is in progress", ShortName(l.Peer))
 		case lag > slowPeer:
-			all.add(AtRisk, "link", "%s lags by %s; changes not acknowledged: %d", ShortName(l.Peer), InWords(lag), l.BacklogItems)
+			all.add(AtRisk, "link", "%s lags by %s; unacknowledged changes: %d", ShortName(l.Peer), InWords(lag), l.BacklogItems)
 		}
 	}
 }
 
 func (all *findings) slots(doc *Document) {
 	if doc.Slots != nil && doc.Slots.UnderReplicated > 0 && doc.Linked >= doc.Needed { // else all of them are
-		all.add(AtRisk, "slots", "with fewer than %d live owners: %d; their writes go to other nodes, or the database", doc.Needed+1, doc.Slots.UnderReplicated)
+		all.add(AtRisk, "slots", "with fewer than %d live owners: %d; their writes go to other nodes or the database", doc.Needed+1, doc.Slots.UnderReplicated)
 	}
 }
 
 // pool judges how regions find each other. Old seeds are mended by a rolling restart, so they must not hold one up.
 func (all *findings) discovery(doc *Document) {
 	if doc.WANSeedsStale && doc.Abroad > 0 {
-		all.add(OK, "seeds", "no node of another region answers at the addresses of --join-wan: after a restart of all nodes the regions may not meet again")
+		all.add(OK, "seeds", "no remote node responds at the --join-wan addresses; update them, or the regions may not reconnect after all nodes restart")
 	}
 	if len(doc.Regions)+len(doc.ForgottenRegions) == 0 && doc.WANSeeds > 0 {
-		all.add(AtRisk, "regions", "no other one is known: no node answers at the addresses of --join-wan, or none of another region")
+		all.add(AtRisk, "regions", "no remote region is known: no node of another region responds at the --join-wan addresses")
 	}
 	if len(doc.WANStrays) > 0 {
-		all.add(AtRisk, "regions", "nodes that say they are of %s, and are not linked within it, such as %s: %d; "+
-			"it is cut in two, or two regions have one name", doc.Node.Region, ShortName(doc.WANStrays[0]), len(doc.WANStrays))
+		all.add(AtRisk, "regions", "nodes that claim region %s but are not its members, such as %s: %d; "+
+			"the region is partitioned, or two regions share a name", doc.Node.Region, ShortName(doc.WANStrays[0]), len(doc.WANStrays))
 	}
 	for _, r := range doc.Regions {
 		if r.Divided {
-			all.add(AtRisk, "region", "two groups of nodes say they are %s: it is cut in two, or two regions have one name", r.Region)
+			all.add(AtRisk, "region", "two groups of nodes claim region %s; the region is partitioned, or two regions share a name", r.Region)
 		}
 	}
 }
@@ -262,9 +262,9 @@ func (all *findings) filling(doc *Document) {
 		switch progress := FillProgress(replication.Filling{Region: r.Region, Compared: gossip.Slots - r.Unfilled}); {
 		case r.Unfilled == 0:
 		case r.Reachable:
-			all.add(OK, "filling", "%s: carts that are not here are asked for there", progress)
+			all.add(OK, "filling", "%s; missing carts are fetched from that region", progress)
 		default:
-			all.add(AtRisk, "filling", "%s: carts that are not here are answered 503", progress)
+			all.add(AtRisk, "filling", "%s; missing carts get 503 while that region is unreachable", progress)
 		}
 	}
 }
@@ -274,36 +274,36 @@ func (all *findings) regions(doc *Document) {
 	for i := range doc.Regions {
 		r := &doc.Regions[i]
 		if !r.Reachable {
-			message := fmt.Sprintf("%s cannot be reached for %s, and writes do not arrive there", r.Region, doc.age(r.Since))
+			message := fmt.Sprintf("%s unreachable for %s; writes are not replicated there", r.Region, doc.age(r.Since))
 			*all = append(*all, Finding{AtRisk, "region", message, doc.linkFailure(r)})
 			continue
 		}
 		if doc.Node.Bridge && r.Linked() == 0 {
-			all.add(AtRisk, "region", "%s is reached by way of %s alone: %s", r.Region, ShortName(r.Via), doc.linkFailure(r))
+			all.add(AtRisk, "region", "%s is reachable only through %s: %s", r.Region, ShortName(r.Via), doc.linkFailure(r))
 		}
 		if !slices.ContainsFunc(doc.WANMembers, func(m Member) bool { return m.Region == r.Region }) && doc.WANAddress != "" {
-			all.add(AtRisk, "region", "%s is linked, and none of its nodes is heard of at the port of --wan-listen: "+
-				"nobody would learn of a new bridge", r.Region)
+			all.add(AtRisk, "region", "%s is linked, but no gossip from its nodes arrives at the --wan-listen port; "+
+				"a new bridge would not be discovered", r.Region)
 		}
 		if bridge, ahead := doc.ClockAbroad(r); seconds(ahead).Abs() > maxClockOffset {
 			side := "ahead of"
 			if ahead < 0 {
 				side = "behind"
 			}
-			all.add(AtRisk, "clock", "that of %s, in %s, is %s %s those here: it decides between what both regions write",
+			all.add(AtRisk, "clock", "the clock of %s in %s is %s %s this region's; concurrent writes may be ordered wrongly",
 				ShortName(bridge), r.Region, InWords(seconds(ahead).Abs()), side)
 		}
 		if duration := seconds(r.NeedSyncFor); r.NeedSync > 0 && duration > transientLimit {
-			all.add(AtRisk, "sync", "%s is not in sync for %s: it may lack what was written here, or have what nobody here has", r.Region, InWords(duration))
+			all.add(AtRisk, "sync", "%s out of sync for %s; either region may be missing the other's writes", r.Region, InWords(duration))
 		}
 		if doc.since(r.Since) < CatchUp {
 			continue
 		}
 		if lag := seconds(r.Lag); lag > slowRegion {
-			all.add(AtRisk, "lag", "what arrives from %s is up to %s old", r.Region, InWords(lag))
+			all.add(AtRisk, "lag", "changes from %s arrive up to %s late", r.Region, InWords(lag))
 		}
 		if x := r.Crossings; x.Dropped > 0 && doc.since(x.LastDropped) < time.Minute {
-			all.add(AtRisk, "dropped", "on the way between here and %s, the last %s ago: %d; repair makes up for it", r.Region, doc.age(x.LastDropped), x.Dropped)
+			all.add(AtRisk, "dropped", "items dropped between this region and %s, most recently %s ago: %d; repair resends them", r.Region, doc.age(x.LastDropped), x.Dropped)
 		}
 	}
 }
@@ -312,7 +312,7 @@ func (all *findings) regions(doc *Document) {
 func (doc *Document) linkFailure(r *Region) string {
 	switch {
 	case !doc.Node.Bridge:
-		return "no bridge of this region has a link with it"
+		return "no bridge of this region has a link to it"
 	case len(r.Bridges) == 0:
 		return "none of its nodes is a bridge"
 	}
@@ -322,17 +322,17 @@ func (doc *Document) linkFailure(r *Region) string {
 // upgrade tells who is still to be upgraded. That must not hold up the rolling restart that does it.
 func (all *findings) upgrade(doc *Document) {
 	if len(doc.Outdated) > 0 {
-		all.add(OK, "upgrade", "what is new waits for %s", strings.Join(doc.Outdated, ", "))
+		all.add(OK, "upgrade", "new features are disabled until these are upgraded: %s", strings.Join(doc.Outdated, ", "))
 	}
 	const remedy = "if no other region will come back, restart without --join-wan"
 	switch recalled := strings.Join(doc.RecalledRegions, ", "); {
 	case doc.AwaitsRegions:
-		all.add(AtRisk, "waiting", "customers and checkout wait until another region is heard of, or the %s tells of one; %s", doc.storeName(), remedy)
+		all.add(AtRisk, "waiting", "customers and checkout are disabled until a remote region is reached or found in the %s; %s", doc.storeName(), remedy)
 	case recalled == "":
 	case doc.Ready && doc.Wire < gossip.MaxWire && len(doc.Outdated) == 0:
-		all.add(AtRisk, "waiting", "what is new waits for regions that were not all upgraded when last heard of: %s; %s", recalled, remedy)
+		all.add(AtRisk, "waiting", "new features are disabled because these regions were not fully upgraded when last seen: %s; %s", recalled, remedy)
 	default:
-		all.add(OK, "recalled", "not heard of since the start: %s; versions, customer keys and ledgers there count as they were; %s", recalled, remedy)
+		all.add(OK, "recalled", "regions not seen since startup: %s; using their last known versions, customer keys and ledgers; %s", recalled, remedy)
 	}
 }
 
@@ -340,11 +340,11 @@ func (all *findings) files(doc *Document) {
 	for _, flag := range slices.Sorted(maps.Keys(doc.Files)) {
 		switch f := doc.Files[flag]; {
 		case f.GoodAtStart: // a rolling restart may be what is to take it, so it must not hold one up
-			all.add(OK, "file", "--%s: %s; the node goes on with what was in it before", flag, f.Summary())
+			all.add(OK, "file", "--%s: %s; keeping the previous contents", flag, f.Summary())
 		case f.PartlyTaken:
-			all.add(AtRisk, "file", "--%s: %s; only its good lines are in use, and the node would not start again", flag, f.Summary())
+			all.add(AtRisk, "file", "--%s: %s; using only the valid lines, and a restart would fail", flag, f.Summary())
 		case f.LastError != "":
-			all.add(AtRisk, "file", "--%s: %s; the node goes on with what was in it before, and would not start again", flag, f.Summary())
+			all.add(AtRisk, "file", "--%s: %s; keeping the previous contents, and a restart would fail", flag, f.Summary())
 		}
 	}
 }
@@ -356,15 +356,15 @@ func (all *findings) clock(doc *Document) {
 		if doc.Linked == 0 { // nobody makes changes in its place
 			l = Failing
 		}
-		all.add(l, "clock", "%s off most other nodes, more than a minute: the node is not ready, and refuses writes", InWords(offset.Abs()))
+		all.add(l, "clock", "differs from most other nodes by %s (limit: 1 minute); the node is not ready and rejects writes", InWords(offset.Abs()))
 	case offset.Abs() > maxClockOffset:
-		all.add(AtRisk, "clock", "%s off the other nodes; more than a minute makes the node not ready", InWords(offset.Abs()))
+		all.add(AtRisk, "clock", "differs from the other nodes by %s; above 1 minute the node becomes unready", InWords(offset.Abs()))
 	}
 }
 
 func (all *findings) rejections(doc *Document) {
 	if text := formatCounts(doc.Refused.Network); text != "" {
-		all.add(OK, "refused", "at the peer ports, the last %s ago: %s", doc.age(doc.Refused.NetworkLast), text)
+		all.add(OK, "rejected", "traffic at the peer ports, most recently %s ago: %s", doc.age(doc.Refused.NetworkLast), text)
 	}
 	longest := time.Duration(0)
 	for _, duration := range doc.Refused.PayloadsFor {
@@ -372,12 +372,12 @@ func (all *findings) rejections(doc *Document) {
 	}
 	switch text := formatCounts(doc.Refused.Payloads); {
 	case longest > transientLimit:
-		all.add(AtRisk, "refused", "changes from other nodes, for %s: %s; only those hold them", InWords(longest), text)
+		all.add(AtRisk, "rejected", "changes from other nodes, for %s: %s; only those nodes hold them", InWords(longest), text)
 	case text != "":
-		all.add(OK, "refused", "changes from other nodes: %s", text)
+		all.add(OK, "rejected", "changes from other nodes: %s", text)
 	}
 	if n := doc.Refused.Crossings; n > 0 {
-		all.add(OK, "refused", "items between regions that their sender may not send, or of unknown regions: %d", n)
+		all.add(OK, "rejected", "cross-region items from an unauthorized sender or about an unknown region: %d", n)
 	}
 }
 
