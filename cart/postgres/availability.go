@@ -17,7 +17,7 @@ func (s *Store) probe(ctx context.Context) error {
 	return s.recreateTables(ctx)
 }
 
-var errNoTables = errors.New("its tables are missing")
+var errNoTables = errors.New("the cart tables are missing")
 
 // emptyFor is how long the tables of a database are missing before they are made anew: who restores a dump drops them, and
 // makes them itself a moment later.
@@ -42,13 +42,13 @@ func (s *Store) recreateTables(ctx context.Context) error {
 	if time.Since(s.emptySince) < recreateDelay {
 		return errNoTables
 	}
-	s.log.Error("the database is empty; its tables are made anew")
+	s.log.Error("the database has no cart tables; recreating them")
 	if _, err := migrate(ctx, s.config, s.opts); err != nil {
 		return err
 	}
 	missing, err = s.tablesMissing(waiting)
 	if missing {
-		err = fmt.Errorf("%w, though goose_db_version says that they are there", errNoTables)
+		err = fmt.Errorf("%w, although goose_db_version says that they were created", errNoTables)
 	}
 	return err
 }

@@ -94,20 +94,20 @@ func TestBacklogOfLargeCarts(t *testing.T) {
 		}
 	}
 	if n := s.Stats().Unsaved; n != carts {
-		t.Fatalf("%d carts wait, not %d", n, carts)
+		t.Fatalf("got %d unsaved carts, want %d", n, carts)
 	}
 	store.down.Store(false)
 	began := time.Now()
 	for again := time.Tick(10 * time.Millisecond); s.Stats().Unsaved > 0; {
 		<-again
 	}
-	t.Logf("all is saved after %v, by %d statements of at most %d bytes", time.Since(began).Round(time.Millisecond), w.statements, w.largest)
+	t.Logf("saved everything in %v with %d statements of at most %d bytes", time.Since(began).Round(time.Millisecond), w.statements, w.largest)
 	stats := store.Store.Stats()
 	if stats.Refused == 0 && w.statements > 2*carts*lines*1000/bytesPerStatement {
-		t.Errorf("%d statements", w.statements)
+		t.Errorf("too many statements: %d", w.statements)
 	}
 	if w.largest > bytesPerStatement*5/4 {
-		t.Errorf("a statement with %d bytes", w.largest)
+		t.Errorf("statement too large: %d bytes", w.largest)
 	}
 	if err := s.Close(t.Context()); err != nil {
 		t.Error(err)

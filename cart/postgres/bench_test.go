@@ -259,7 +259,7 @@ func BenchmarkLoad(b *testing.B) {
 	}
 }
 
-var listedCarts = flag.Int("list.carts", 100_000, "carts that BenchmarkList has stored")
+var listedCarts = flag.Int("list.carts", 100_000, "number of carts to store for BenchmarkList")
 
 // BenchmarkList reads pages of 100 out of many carts of five lines, of which half were written in one second and the others in
 // a month. It begins with a table of the first release: index-s is how long there is no list then.

@@ -133,7 +133,7 @@ func (s *Store) tryEmptyUpsert(ctx context.Context, tx pgx.Tx) error {
 }
 
 // errLocked is why a cart is refused whose row another transaction does not let go.
-var errLocked = errors.New("another transaction keeps its row locked")
+var errLocked = errors.New("the cart's row is locked by another transaction")
 
 // selectLocked returns those rows that somebody else keeps locked.
 const selectLocked = `WITH free AS (SELECT id FROM carts WHERE id = ANY($1) FOR NO KEY UPDATE SKIP LOCKED)

@@ -58,7 +58,7 @@ func TestRejectedCarts(t *testing.T) {
 			}
 		}
 		if len(rejection.Carts) != len(bad) {
-			t.Errorf("%d carts are refused, not %d", len(rejection.Carts), len(bad))
+			t.Errorf("got %d rejected carts, want %d", len(rejection.Carts), len(bad))
 		}
 		versions, err := s.Versions(background, cart.ID{}, cart.LastID, 1000)
 		if err != nil || len(versions) != len(all)-len(bad) {
@@ -98,12 +98,12 @@ func TestCommitRecoversFromServerErrors(t *testing.T) {
 	url := pgtest.Start(t).URL
 	execute(t, url, "CREATE ROLE clerk LOGIN; CREATE ROLE heir")
 	for name, test := range map[string]struct{ do, undo, code string }{
-		"a right is revoked":     {"REVOKE ALL ON carts FROM clerk", "GRANT ALL ON carts TO clerk", "42501"},
-		"another owner":          {"ALTER TABLE carts OWNER TO heir; REVOKE ALL ON carts FROM clerk", "GRANT ALL ON carts TO clerk", "42501"},
-		"no key":                 {"ALTER TABLE carts DROP CONSTRAINT carts_pkey", "ALTER TABLE carts ADD PRIMARY KEY (id)", "42P10"},
-		"another name":           {"ALTER TABLE carts RENAME COLUMN state TO content", "ALTER TABLE carts RENAME COLUMN content TO state", "42703"},
-		"any cart is refused":    {"ALTER TABLE carts ADD CONSTRAINT never CHECK (false) NOT VALID", "ALTER TABLE carts DROP CONSTRAINT never", "23514"},
-		"no right on the schema": {"REVOKE ALL ON SCHEMA public FROM PUBLIC, clerk", "GRANT ALL ON SCHEMA public TO clerk", "42"},
+		"privilege revoked":   {"REVOKE ALL ON carts FROM clerk", "GRANT ALL ON carts TO clerk", "42501"},
+		"another owner":       {"ALTER TABLE carts OWNER TO heir; REVOKE ALL ON carts FROM clerk", "GRANT ALL ON carts TO clerk", "42501"},
+		"no primary key":      {"ALTER TABLE carts DROP CONSTRAINT carts_pkey", "ALTER TABLE carts ADD PRIMARY KEY (id)", "42P10"},
+		"column renamed":      {"ALTER TABLE carts RENAME COLUMN state TO content", "ALTER TABLE carts RENAME COLUMN content TO state", "42703"},
+		"every cart rejected": {"ALTER TABLE carts ADD CONSTRAINT never CHECK (false) NOT VALID", "ALTER TABLE carts DROP CONSTRAINT never", "23514"},
+		"no schema privilege": {"REVOKE ALL ON SCHEMA public FROM PUBLIC, clerk", "GRANT ALL ON SCHEMA public TO clerk", "42"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := open(t, url, Options{})
@@ -193,13 +193,13 @@ func TestLockedRow(t *testing.T) {
 		}
 	}
 	if s.limit != maxStatementLimit {
-		t.Error("the server is taken for slow")
+		t.Error("a locked row lowered the statement limit")
 	}
 	unlock()
 	commit(t, s, changes...)
 	wantState(t, s, locked)
 	if len(s.slow) > 0 {
-		t.Error("a cart is still taken for one that holds up others")
+		t.Error("a cart is still marked as slow")
 	}
 }
 
@@ -243,7 +243,7 @@ func TestLockedTable(t *testing.T) {
 		}
 	}
 	if s.limit != maxStatementLimit {
-		t.Error("what is locked is taken for slow")
+		t.Error("a locked table lowered the statement limit")
 	}
 	unlock()
 	commitWithRetry(t, s, changes...)

@@ -44,7 +44,7 @@ func (b *breaker) enter() (generation uint64, err error) {
 	defer b.mu.Unlock()
 	if b.cause != nil {
 		// Not wrapped: a timeout that was another's is none of the caller's.
-		return 0, fmt.Errorf("%w: the database cannot be reached: %s", cart.ErrNoRoom, b.cause.Error())
+		return 0, fmt.Errorf("%w: cannot reach the database: %s", cart.ErrNoRoom, b.cause.Error())
 	}
 	return b.generation, nil
 }
@@ -62,14 +62,14 @@ func (b *breaker) open(generation uint64, cause error) bool {
 	b.outages++
 	b.since = time.Now()
 	b.opened <- struct{}{} // run took the one before, or else could not have closed the breaker
-	b.log.Warn("the database cannot be reached", "error", cause)
+	b.log.Warn("cannot reach the database", "error", cause)
 	return true
 }
 
 func (b *breaker) close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.log.Info("the database can be reached again", "after", time.Since(b.since).Round(time.Millisecond))
+	b.log.Info("the database is reachable again", "after", time.Since(b.since).Round(time.Millisecond))
 	b.cause = nil
 	b.generation++
 	b.since = time.Now()

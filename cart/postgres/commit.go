@@ -131,14 +131,14 @@ func (s *Store) recordCommit(err error, changes int, took time.Duration) {
 		s.stats.CommitTime += took
 		s.stats.LastBatch, s.stats.LastCommit = changes, took
 		if s.writesFailing {
-			s.log.Info("the database takes writes again")
+			s.log.Info("the database accepts writes again")
 		}
 		s.writesFailing = false
 	case noRoom:
 		s.stats.Refused++
 		if !s.writesFailing && !unreachable {
 			s.writesFailing = true
-			s.log.Warn("the database takes no writes at present", "error", err)
+			s.log.Warn("the database is reachable, but writes are failing", "error", err)
 		}
 	}
 }
@@ -217,7 +217,7 @@ func (s *Store) commit(ctx context.Context, all []*cartChanges) error {
 		}
 		s.updateStats(func(stats *Stats) { stats.Conflicts += int64(len(left)) })
 		locking = true
-		all, lastErr = left, fmt.Errorf("%w: the rows of %d carts keep changing", cart.ErrNoRoom, len(left))
+		all, lastErr = left, fmt.Errorf("%w: concurrent writers keep changing the rows of %d carts", cart.ErrNoRoom, len(left))
 	}
 	return lastErr
 }
@@ -316,7 +316,7 @@ func (s *Store) cacheRows(writes []write, written map[cart.ID]int64) {
 		revision, ok := written[w.p.id]
 		if w.replaces && ok {
 			delete(s.damaged, w.p.id)
-			s.log.Warn("what was damaged of a stored cart was replaced", "cart", w.p.id.String())
+			s.log.Warn("replaced the damaged data of a stored cart", "cart", w.p.id.String())
 		}
 		if ok && !w.state.Erased { // whose vector no longer tells what it absorbs
 			s.cache.put(w.p.id, cachedRow{tagOf(revision, w.checksum), w.state.VV})

@@ -97,12 +97,12 @@ func (o Options) checkServer(ctx context.Context, c querier, log *slog.Logger) e
 	switch {
 	case all["fsync"] != "off" || o.ReadOnly: // of which nothing is wanted to last
 	case o.FsyncElsewhere:
-		log.Warn("the database runs with fsync=off: --database-fsync-elsewhere says that its storage keeps what was committed, which cartd cannot check")
+		log.Warn("the database runs with fsync=off; trusting --database-fsync-elsewhere that its storage makes commits durable, which cartd cannot verify")
 	default:
-		return fmt.Errorf("%w; where its storage prevents that, as some managed ones do, say so by --database-fsync-elsewhere", ErrUnsafe)
+		return fmt.Errorf("%w; if its storage makes commits durable anyway, as some managed services do, set --database-fsync-elsewhere", ErrUnsafe)
 	}
 	if all["synchronous_commit"] == "off" {
-		log.Warn("the database runs with synchronous_commit=off: a crash of its server loses the last acknowledged writes")
+		log.Warn("the database runs with synchronous_commit=off; a server crash loses the most recent acknowledged writes")
 	}
 	return nil
 }

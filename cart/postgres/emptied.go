@@ -37,7 +37,7 @@ func (s *Store) Inspect(ctx context.Context) error {
 }
 
 var (
-	errJustStored = errors.New("postgres: the cart has just been stored")
+	errJustStored = errors.New("postgres: the cart was stored during the lookup")
 	errForeign    = errors.New("postgres: this node last used another database")
 )
 
@@ -103,9 +103,9 @@ func (s *Store) adopt(previous *Landmarks, v *observation) *Landmarks {
 	case !s.fingerprint.CompareAndSwap(previous, current), current.Emptied.IsZero() == previous.Emptied.IsZero():
 	case current.foreign:
 	case current.Emptied.IsZero():
-		s.log.Info("the database counts as whole again")
+		s.log.Info("the database is no longer marked as emptied")
 	default:
-		s.log.Error("the database was emptied: carts that no node has are unavailable until it is restored or accepted")
+		s.log.Error("the database was emptied; carts that are on no node are unavailable until you run cartd restore or cartd database accept")
 		s.timesEmptied.Add(1)
 		s.mu.Lock()
 		s.cache = rowCache{} // so that rows are written anew with revisions that owe nothing to those before

@@ -104,7 +104,7 @@ func TestCopyIsNotEmptied(t *testing.T) {
 	replace()
 	wantEmptied(t, false, s)
 	if err := s.RuleOut(background, first.ID); err == nil {
-		t.Error("a cart that is there is ruled out")
+		t.Error("RuleOut returned nil for a stored cart")
 	}
 
 	for _, bringBack := range []func(){
@@ -159,7 +159,7 @@ func TestForeignLandmarks(t *testing.T) {
 			newcomer := open(t, url, Options{Landmarks: kept, Replicated: true})
 			wantEmptied(t, false, newcomer, live, newcomer)
 			if !newcomer.Landmarks().Foreign() || live.Landmarks().Foreign() {
-				t.Errorf("foreign: the newcomer %t, the other %t", newcomer.Landmarks().Foreign(), live.Landmarks().Foreign())
+				t.Errorf("Foreign() = %t for the newcomer and %t for the other store, want true and false", newcomer.Landmarks().Foreign(), live.Landmarks().Foreign())
 			}
 			if err := open(t, url, Options{Landmarks: kept}).RuleOut(background, cart.NewID()); !errors.Is(err, errForeign) {
 				t.Errorf("a standalone store: got %v, want %v", err, errForeign)
@@ -204,7 +204,7 @@ func TestEmptiedWhileAllNodesWereDown(t *testing.T) {
 			second := open(t, url, Options{Landmarks: kept, Replicated: true})
 			wantEmptied(t, true, first, second, open(t, url, Options{}))
 			if first.Landmarks().Foreign() || second.Landmarks().Foreign() {
-				t.Error("the landmarks count as foreign")
+				t.Error("the fingerprint is treated as foreign")
 			}
 		})
 	}

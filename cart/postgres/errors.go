@@ -16,7 +16,7 @@ import (
 
 var (
 	// ErrNewerSchema says that the database was written by a newer version of this program.
-	ErrNewerSchema = errors.New("postgres: the database is newer than this program")
+	ErrNewerSchema = errors.New("postgres: the database was migrated by a later release")
 	// ErrUnsafe says that the server is set up to lose what it acknowledged.
 	ErrUnsafe = errors.New("postgres: the server runs with fsync=off and loses commits in a crash")
 	// ErrClosed is returned by the methods of a store that was closed.
@@ -161,7 +161,7 @@ func CheckURL(text string) error {
 
 // errURL tells nothing of a URL: where it cannot be parsed, any of its parts may be the password.
 var errURL = errors.New("not a URL like postgres://user@host:5432/database; " +
-	"in a password / ? # [ ] @ % are written as %2F, %3F, %23, %5B, %5D, %40 and %25")
+	"in a password, write / ? # [ ] @ % as %2F, %3F, %23, %5B, %5D, %40 and %25")
 
 func checkScheme(text string) error {
 	u, err := url.Parse(text)

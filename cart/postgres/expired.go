@@ -25,7 +25,7 @@ func (s *Store) Expired(ctx context.Context, expiredBefore crdt.Timestamp) (expi
 		return found, err
 	})
 	if err != nil {
-		return 0, 0, fmt.Errorf("postgres: count what expired: %w", err)
+		return 0, 0, fmt.Errorf("postgres: count expired carts: %w", err)
 	}
 	return expired, all, nil
 }

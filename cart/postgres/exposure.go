@@ -17,8 +17,8 @@ import (
 // unencrypted. It refuses nothing.
 func warnOfExposure(c *pgconn.Config, log *slog.Logger) {
 	if servers := unverifiedServers(c); len(servers) > 0 {
-		log.Warn("sslmode does not protect the connection to the database: whoever answers in its place gets the carts, "+
-			"and can ask for the password; put sslmode=verify-full into its URL", "servers", servers)
+		log.Warn("sslmode does not verify the database server: an impostor could read the carts "+
+			"and request the password; add sslmode=verify-full to the URL", "servers", servers)
 	}
 	password, err := (&pgproto3.PasswordMessage{Password: c.Password}).Encode(nil)
 	if c.Password == "" || err != nil { // then none is sent
@@ -30,8 +30,8 @@ func warnOfExposure(c *pgconn.Config, log *slog.Logger) {
 			return conn, nil
 		}
 		logExposure := func() {
-			log.Error("the password of the database is sent in plain text: a server without TLS has asked for it; change it, "+
-				"and put sslmode=verify-full or require_auth=scram-sha-256 into the URL", "server", conn.RemoteAddr().String())
+			log.Error("the database password was sent in plain text to a server without TLS; change the password, "+
+				"and add sslmode=verify-full or require_auth=scram-sha-256 to the URL", "server", conn.RemoteAddr().String())
 		}
 		return watchedConn{conn, password, func() { once.Do(logExposure) }}, nil
 	}

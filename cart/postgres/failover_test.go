@@ -14,7 +14,7 @@ import (
 // wantNoWrites checks that a server that takes no writes is called that.
 func wantNoWrites(t *testing.T, err error) {
 	t.Helper()
-	if !errors.Is(err, errNoWrites) || !strings.Contains(err.Error(), "the server takes no writes (a standby, or read-only)") {
+	if !errors.Is(err, errNoWrites) || !strings.Contains(err.Error(), "the server does not accept writes (standby or read-only)") {
 		t.Fatalf("got %v, want %v", err, errNoWrites)
 	}
 }
@@ -42,9 +42,9 @@ func TestReadOnlyForAWhile(t *testing.T) {
 	direct := newProxy(t, server.URL)
 	pooled := server.Bouncer(t, "pool_mode=transaction").URL("postgres")
 	for name, change := range map[string]struct{ url, of string }{
-		"sessions that notice":     {direct.url, "SYSTEM"},
-		"sessions that are made":   {direct.url, "DATABASE postgres"},
-		"sessions that are pooled": {pooled, "DATABASE postgres"},
+		"existing sessions": {direct.url, "SYSTEM"},
+		"new sessions":      {direct.url, "DATABASE postgres"},
+		"pooled sessions":   {pooled, "DATABASE postgres"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := open(t, change.url, Options{})
@@ -58,7 +58,7 @@ func TestReadOnlyForAWhile(t *testing.T) {
 			if change.of != "SYSTEM" {
 				execute(t, server.URL, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'cartd'")
 			}
-			await(t, "it takes writes", func() bool { return errors.Is(s.Commit(background, []cart.Change{first}), errNoWrites) })
+			await(t, "the server still accepts writes", func() bool { return errors.Is(s.Commit(background, []cart.Change{first}), errNoWrites) })
 			connections, begin := direct.connections(), time.Now()
 			for time.Since(begin) < 2*readOnlyRetryDelay { // as the committer does, but without a pause
 				err := s.Commit(background, []cart.Change{next})
@@ -70,7 +70,7 @@ func TestReadOnlyForAWhile(t *testing.T) {
 			}
 			// Some for loads come along, and are made twice: the first time there might be a better one.
 			if n, limit := direct.connections()-connections, int(time.Since(begin)/readOnlyRetryDelay)+5; n > limit {
-				t.Errorf("%d connections in %v, more than %d", n, time.Since(begin), limit)
+				t.Errorf("got %d connections in %v, want at most %d", n, time.Since(begin), limit)
 			}
 			other := open(t, change.url, Options{}) // a node that starts now
 			wantState(t, other, &stored)
@@ -81,7 +81,7 @@ func TestReadOnlyForAWhile(t *testing.T) {
 			wantState(t, s, b)
 			commitWithRetry(t, other, next)
 			if stats := s.Stats(); stats.Outages != 0 {
-				t.Errorf("a server that could be read was away: %v", stats.LastError)
+				t.Errorf("a readable server was counted as an outage: %v", stats.LastError)
 			}
 		})
 	}
@@ -102,7 +102,7 @@ func TestFailover(t *testing.T) {
 
 	// What only reads takes any server, and any other store none but the primary.
 	copied := open(t, standby.URL, Options{ReadOnly: true})
-	await(t, "the standby does not follow", func() bool {
+	await(t, "the standby did not catch up", func() bool {
 		state, err := copied.Load(background, b.id)
 		return err == nil && cart.VersionHash(b.id, state) == cart.VersionHash(b.id, b.state)
 	})
@@ -122,14 +122,14 @@ func TestFailover(t *testing.T) {
 		t.Fatalf("got %v, want %v", err, cart.ErrNoRoom)
 	}
 	wantUnavailable(t, s, b, next)
-	await(t, "it does not say why", func() bool { return errors.Is(s.Reachable(), errNoWrites) })
+	await(t, "Reachable does not return errNoWrites", func() bool { return errors.Is(s.Reachable(), errNoWrites) })
 	standby.Promote(t)
 	awaitReachable(t, s)
 	commitWithRetry(t, s, next)
 	wantState(t, s, b)
 	awaitReachable(t, early)
 	wantState(t, early, b)
-	if got := log.String(); strings.Count(got, "cannot be reached") != 1 || strings.Count(got, "reached again") != 1 {
+	if got := log.String(); strings.Count(got, "cannot reach the database") != 1 || strings.Count(got, "reachable again") != 1 {
 		t.Errorf("logged:\n%s", got)
 	}
 }

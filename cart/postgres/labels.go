@@ -38,7 +38,7 @@ const (
 	labelSoon     = 2 * time.Second // while there is no list
 )
 
-var errRestoring = errors.New("the table carts lacks its indexes: unless a dump is being restored, run cartd migrate")
+var errRestoring = errors.New("the carts table is missing its indexes; unless a dump is being restored, run cartd migrate")
 
 // checkTable returns why the table is not fit for lists, or nil: [stored.ErrIndexing] where this store can see to that.
 func (s *Store) checkTable(ctx context.Context, c querier) error {
@@ -83,7 +83,7 @@ func (s *Store) setUnlisted(err error) {
 	case err == nil:
 		s.log.Info("carts can be listed")
 	case errors.Is(err, stored.ErrIndexing):
-		s.log.Info("carts are being indexed, and cannot be listed until then")
+		s.log.Info("indexing carts; listing is unavailable until that finishes")
 	default:
 		s.log.Warn("carts cannot be listed", "error", err)
 	}

@@ -59,7 +59,7 @@ func (t table) ready() bool { return len(t.missing()) == 0 }
 // restoring reports whether a dump may be about to make the indexes, which fails where they are there.
 func (t table) restoring() bool { return !slices.Contains(t.indexes, "carts_expiry") }
 
-var errNotOwner = errors.New("the table carts lacks columns or indexes that this role may not add: run cartd migrate as its owner")
+var errNotOwner = errors.New("the carts table is missing columns or indexes that this role may not add; run cartd migrate as the table's owner")
 
 // migrateLabels is extendTable for who has time: it waits for others that have the table locked. A role that may not alter it is
 // warned and no more, since the numbered migrations that are up to date ask no rights either.

@@ -46,7 +46,7 @@ func rewrite(t *testing.T, where string, b *basket) {
 // wantListed checks how many carts of a kind there are, once there is a list.
 func wantListed(t *testing.T, s *Store, kind rules.Kind, want int) {
 	t.Helper()
-	await(t, "there is no list", func() bool {
+	await(t, "listing did not become available", func() bool {
 		carts, _, err := s.List(background, cart.Query{Kind: kind, Limit: want + 1})
 		if !errors.Is(err, cart.ErrUnlisted) && (err != nil || len(carts) != want) {
 			t.Fatalf("got %d carts of kind %d, want %d: %v", len(carts), kind, want, err)
@@ -117,7 +117,7 @@ func TestRewritesAreHOTUpdates(t *testing.T) {
 	}
 	var inPlace int
 	if err := tx.QueryRow(background, "SELECT pg_stat_get_xact_tuples_hot_updated('carts'::regclass)").Scan(&inPlace); err != nil || inPlace < 8 {
-		t.Errorf("%d of 9 updates left the indexes alone: %v", inPlace, err)
+		t.Errorf("%d of 9 updates were HOT updates, want at least 8: %v", inPlace, err)
 	}
 }
 
@@ -129,7 +129,7 @@ func TestHourlyCartsAreBounded(t *testing.T) {
 		h.tryAdd(cart.NewID(), at)
 	}
 	if got := [...]bool{h.tryAdd(first, at), h.tryAdd(late, at), h.tryAdd(late, at.Add(time.Hour))}; got != [...]bool{true, false, true} {
-		t.Errorf("the first, one too many, and that an hour later: %v", got)
+		t.Errorf("tryAdd of a known cart, a cart over the limit, and that cart an hour later = %v, want [true false true]", got)
 	}
 }
 
@@ -180,7 +180,7 @@ func TestLabelsOfALargeTable(t *testing.T) {
 		"pooled": func(t *testing.T, url string) (string, func()) {
 			execute(t, url, addLabels)
 			if pgtest.Exec(url, "CREATE UNIQUE INDEX CONCURRENTLY carts_by_label ON carts (expires_hour)") == nil {
-				t.Fatal("no invalid index is left")
+				t.Fatal("the index build succeeded, so there is no invalid index to test with")
 			}
 			return server.Bouncer(t, "pool_mode=transaction").URL("pooled"), keepLocked(t, url, "LOCK carts IN ROW EXCLUSIVE MODE")
 		},
@@ -189,7 +189,7 @@ func TestLabelsOfALargeTable(t *testing.T) {
 			as := strings.Replace(url, "cartd@", "clerk@", 1)
 			return as, func() {
 				if err := open(t, as, Options{}).Stats().Unlisted; !errors.Is(err, errNotOwner) {
-					t.Errorf("the operator is told: %v", err)
+					t.Errorf("Stats().Unlisted = %v, want errNotOwner", err)
 				}
 				if m, err := Migrate(background, url, Options{}); err != nil || m.To != 1 {
 					t.Fatalf("migrate: %+v, %v", m, err)

@@ -92,16 +92,16 @@ func migrateSchema(ctx context.Context, config *pgxpool.Config, opts Options, sc
 	}
 	current, known, err := p.GetVersions(ctx)
 	if err != nil {
-		return m, fmt.Errorf("read the version of the schema: %w", err)
+		return m, fmt.Errorf("read the schema version: %w", err)
 	}
 	m = Migration{From: current, To: max(current, known)}
 	if current > known {
-		return m, fmt.Errorf("%w: its schema has version %d, and this program knows %d", ErrNewerSchema, current, known)
+		return m, fmt.Errorf("%w: the schema version is %d, but this release supports only up to %d", ErrNewerSchema, current, known)
 	}
 	switch {
 	case current == known: // no right to change anything is needed
 	case opts.ReadOnly:
-		err = fmt.Errorf("its schema has version %d, not %d: cartd migrate brings it up to date", current, known)
+		err = fmt.Errorf("the schema version is %d, not %d; run cartd migrate to update it", current, known)
 	default:
 		_, err = p.Up(ctx)
 	}
@@ -131,7 +131,7 @@ func checkTables(ctx context.Context, db *sql.DB, versions string) error {
 	var tables int
 	err := db.QueryRowContext(ctx, "SELECT count(*) FROM information_schema.tables WHERE table_name = $1", versions).Scan(&tables)
 	if err == nil && tables == 0 {
-		err = errors.New("it is a database of something else, or empty, or its tables are another user's")
+		err = errors.New("no cartd tables found: the database is empty, belongs to another application, or its tables belong to another user")
 	}
 	return err
 }

@@ -54,14 +54,14 @@ func TestNewerRow(t *testing.T) {
 	commit(t, s, deltaOnly(b.add(t, "plums")))
 	wantNewer(t, s, b.id)
 	if n := fragments(t, s); n != 2 {
-		t.Errorf("%d fragments, not the last state and the delta", n)
+		t.Errorf("got %d fragments, want 2: the last state and the delta", n)
 	}
 	if logged := log.String(); strings.Count(logged, "cart="+b.id.String()) != 1 || strings.Contains(logged, "damaged") {
-		t.Errorf("the log: %s", logged)
+		t.Errorf("want the cart logged once and not as damaged, got: %s", logged)
 	}
 	putRow(t, url, b.id, crdt.AppendState(nil, later.state))
 	if s.recheck(background); s.Newer(b.id) {
-		t.Error("it is still taken for newer")
+		t.Error("the cart is still reported as newer")
 	}
 	b.state = crdt.Join(b.state, later.state)
 	wantState(t, s, b)

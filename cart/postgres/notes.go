@@ -57,7 +57,7 @@ func (s *Store) writeNote(ctx context.Context, key noteKey, note []byte, conditi
 // RegionsNote returns the note that any node last passed to [Store.PutRegionsNote], or nil.
 func (s *Store) RegionsNote(ctx context.Context) (note []byte, err error) {
 	if note, err = s.readNote(ctx, regionsNote); err != nil {
-		return nil, fmt.Errorf("postgres: read the note on other regions: %w", err)
+		return nil, fmt.Errorf("postgres: read the regions note: %w", err)
 	}
 	return note, nil
 }
@@ -65,7 +65,7 @@ func (s *Store) RegionsNote(ctx context.Context) (note []byte, err error) {
 // PutRegionsNote saves the last known state of remote regions, so that it survives a restart of all nodes.
 func (s *Store) PutRegionsNote(ctx context.Context, note []byte) error {
 	if err := s.writeNote(ctx, regionsNote, note, replaceIfDifferent); err != nil {
-		return fmt.Errorf("postgres: write the note on other regions: %w", err)
+		return fmt.Errorf("postgres: write the regions note: %w", err)
 	}
 	return nil
 }

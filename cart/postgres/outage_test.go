@@ -53,14 +53,14 @@ func TestBreaker(t *testing.T) {
 		}
 		begin := time.Now()
 		if !b.open(generation, errors.New("away")) || b.open(generation, errors.New("away")) {
-			t.Error("it does not open once")
+			t.Error("want the first open to succeed and the second to be ignored")
 		}
 		time.Sleep(time.Minute)
 		synctest.Wait()
 		last, longest := begin, minProbeDelay
 		for i, at := range probed() {
 			if pause := at.Sub(last); pause < longest/2 || pause > longest {
-				t.Errorf("pause %d took %v, not from %v to %v", i, pause, longest/2, longest)
+				t.Errorf("delay %d was %v, want %v to %v", i, pause, longest/2, longest)
 			}
 			last, longest = at, min(2*longest, maxProbeDelay)
 		}
@@ -79,13 +79,13 @@ func TestBreaker(t *testing.T) {
 		time.Sleep(maxProbeDelay)
 		synctest.Wait()
 		if b.open(generation, errors.New("away")) {
-			t.Error("who entered before the outage opens it again")
+			t.Error("a failure from before the outage reopened the breaker")
 		}
 		n := len(probed())
 		time.Sleep(time.Minute)
 		synctest.Wait()
 		if len(probed()) != n {
-			t.Error("it probes while it is closed")
+			t.Error("the breaker probes while closed")
 		}
 		if generation, err = b.enter(); err != nil {
 			t.Fatal(err)
@@ -134,7 +134,7 @@ func wantUnavailable(t *testing.T, s *Store, b *basket, next cart.Change) {
 			t.Errorf("%s: got %v, want %v", name, err, cart.ErrNoRoom)
 		}
 		if took := time.Since(begin); took > 100*time.Millisecond {
-			t.Errorf("%s: a refusal took %v", name, took)
+			t.Errorf("%s: took %v, want it to fail fast", name, took)
 		}
 	}
 	if s.Reachable() == nil || s.Stats().Reachable || s.Stats().LastError == nil {
@@ -177,7 +177,7 @@ func TestServerStopped(t *testing.T) {
 	awaitReachable(t, s)
 	commit(t, s, next)
 	wantState(t, s, b)
-	if got := log.String(); strings.Count(got, "cannot be reached") != 1 || strings.Count(got, "reached again") != 1 || strings.Contains(got, "writes") {
+	if got := log.String(); strings.Count(got, "cannot reach the database") != 1 || strings.Count(got, "reachable again") != 1 || strings.Contains(got, "writes") {
 		t.Errorf("logged:\n%s", got)
 	}
 	if stats := s.Stats(); stats.Outages != 1 || stats.Commits != 2 || stats.Refused != 3 || stats.Rows != 2 || !stats.Reachable || stats.LastError == nil {
@@ -223,7 +223,7 @@ func TestSilentServer(t *testing.T) {
 	}
 	load(10 * time.Millisecond)
 	if err := s.Reachable(); err != nil {
-		t.Errorf("a hurried caller says that %v", err)
+		t.Errorf("a caller's short deadline opened the breaker: %v", err)
 	}
 	load(s.silenceLimit() + 100*time.Millisecond)
 	wantUnavailable(t, s, b, next)
@@ -351,7 +351,7 @@ func TestIncarnation(t *testing.T) {
 	commit(t, s, b.add(t, "apples"))
 	wantState(t, s, b)
 	if again := s.Incarnation(); first == 0 || again != first {
-		t.Errorf("%d, and then %d", first, again)
+		t.Errorf("got incarnation %d and then %d, want equal nonzero values", first, again)
 	}
 	for _, change := range []func(){
 		func() {
@@ -384,7 +384,7 @@ func TestLazy(t *testing.T) {
 	server := pgtest.Start(t)
 	server.Stop(t)
 	if _, err := Open(background, server.URL, Options{}); err == nil {
-		t.Fatal("a database that is not there was opened")
+		t.Fatal("Open succeeded although the server is down")
 	}
 	s := open(t, server.URL, Options{Lazy: true})
 	b := newBasket()
@@ -449,7 +449,7 @@ func TestLazyWithUnusableDatabase(t *testing.T) {
 		wantState(t, s, b)
 	}
 	if _, err := Open(background, strings.Replace(server.URL, "cartd@", "nobody@", 1), Options{Lazy: true}); err == nil {
-		t.Error("a user that the server does not know")
+		t.Error("lazy Open succeeded with an unknown user")
 	}
 }
 

@@ -98,7 +98,9 @@ func (p *pool) begin(ctx context.Context, c *pgx.Conn) error {
 // errOtherWay says that a connection leads to a pooler, or to a server, unlike the one before.
 type errPoolerChanged struct{}
 
-func (errPoolerChanged) Error() string { return "a connection pooler has come between, or has gone" }
+func (errPoolerChanged) Error() string {
+	return "a connection pooler was added or removed in front of the database"
+}
 
 // SafeToRetry tells the driver that nothing was sent.
 func (errPoolerChanged) SafeToRetry() bool { return true }
@@ -229,7 +231,7 @@ const setForTransaction = `SELECT pg_is_in_recovery(), pg_postmaster_start_time(
 	FROM unnest($1::TEXT[], $2::TEXT[]) AS s (name, setting)`
 
 // errPooledStandby is what a standby says to a write.
-var errPooledStandby = &pgconn.PgError{Severity: "ERROR", Code: "25006", Message: "the connection pooler leads to a standby"}
+var errPooledStandby = &pgconn.PgError{Severity: "ERROR", Code: "25006", Message: "the connection pooler routes to a standby"}
 
 // setForSession changes nothing behind a pooler, which makes up the process id that it tells its clients.
 const setForSession = `SELECT set_config(name, setting, false) FROM unnest($1::TEXT[], $2::TEXT[]) AS s (name, setting)
@@ -255,7 +257,7 @@ func explain(err error) error {
 		return fmt.Errorf("%w: set pool_mode of the connection pooler to transaction or session", err)
 	}
 	if name, ok := strings.CutPrefix(e.Message, "unsupported startup parameter: "); ok {
-		return fmt.Errorf("%w: behind a connection pooler the URL cannot set it, but ALTER ROLE … SET %s can", err, name)
+		return fmt.Errorf("%w: behind a connection pooler, remove it from the URL and use ALTER ROLE … SET %s instead", err, name)
 	}
 	return err
 }

@@ -78,7 +78,7 @@ func TestPoolerSessionStaysClean(t *testing.T) {
 	copied := open(t, bouncer.URL("postgres"), Options{ReadOnly: true})
 	wantState(t, copied, b)
 	if err := copied.Commit(background, []cart.Change{b.add(t, "pears")}); !errors.Is(err, errNoWrites) {
-		t.Errorf("a store that only reads: got %v", err)
+		t.Errorf("Commit on a read-only store: got %v, want errNoWrites", err)
 	}
 	tx, err := s.writers.Begin(background)
 	if err != nil {
@@ -129,7 +129,7 @@ func TestPoolerTimeout(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer tx.Rollback(background) //nolint:errcheck // it is rolled back below, or the test failed
+	defer tx.Rollback(background) //nolint:errcheck // only needed if the test fails before the rollback below
 	if _, err := tx.Exec(background, "LOCK TABLE carts"); err != nil {
 		t.Fatal(err)
 	}
@@ -205,7 +205,7 @@ func TestPoolerRestarted(t *testing.T) {
 	before := s.Incarnation()
 	server.Stop(t)
 	server.Restart(t)
-	await(t, "it does not notice that the server was started again", func() bool {
+	await(t, "the store did not detect the server restart", func() bool {
 		_, err := s.Load(background, b.id)
 		return err == nil && s.Incarnation() != before
 	})
@@ -223,7 +223,7 @@ func TestPoolerFailover(t *testing.T) {
 	execute(t, standby.URL, "SELECT pg_wal_replay_pause()")
 	commit(t, s, b.add(t, "pears")) // which the standby lacks
 	bouncer.Lead(t, standby)
-	await(t, "it reads from a standby", func() bool {
+	await(t, "Load does not reject the standby", func() bool {
 		state, err := s.Load(background, b.id)
 		if err == nil && cart.VersionHash(b.id, state) != cart.VersionHash(b.id, b.state) {
 			t.Fatalf("got %+v, want %+v", state, b.state)

@@ -140,7 +140,7 @@ func TestDamagedRow(t *testing.T) {
 	wantReported := func(s *Store, n int) {
 		t.Helper()
 		if got := s.Stats().Damaged; got != n {
-			t.Errorf("%d damaged carts, not %d", got, n)
+			t.Errorf("got %d damaged carts, want %d", got, n)
 		}
 	}
 	wantReported(other, 1)
@@ -151,7 +151,7 @@ func TestDamagedRow(t *testing.T) {
 	wantDamaged(t, s, corrupted)
 	wantState(t, s, whole)
 	if n := fragments(t, s); n != 2 {
-		t.Errorf("%d fragments, not 2", n)
+		t.Errorf("got %d fragments, want 2", n)
 	}
 
 	other.recheck(background)
@@ -166,7 +166,7 @@ func TestDamagedRow(t *testing.T) {
 	wantReported(other, 0)
 	wantState(t, s, corrupted)
 	if n := fragments(t, s); n != 0 {
-		t.Errorf("%d fragments are left", n)
+		t.Errorf("got %d fragments, want 0", n)
 	}
 }
 
@@ -185,13 +185,13 @@ func TestDamagedFragment(t *testing.T) {
 	wantDamaged(t, s, b)
 	commit(t, s, deltaOnly(remove)) // the whole fragment again
 	if n := fragments(t, s); n != 1 {
-		t.Errorf("%d fragments, not 1", n)
+		t.Errorf("got %d fragments, want 1", n)
 	}
 	execute(t, url, "UPDATE fragments SET delta = delta || '\\x00'")
 	commit(t, s, b.add(t, "pears"))
 	wantState(t, s, b)
 	if n := fragments(t, s); n != 0 {
-		t.Errorf("%d fragments are left", n)
+		t.Errorf("got %d fragments, want 0", n)
 	}
 }
 
@@ -206,7 +206,7 @@ func TestFragmentBeforeItsBase(t *testing.T) {
 	commit(t, s, add)
 	wantState(t, s, b)
 	if n := fragments(t, s); n != 0 {
-		t.Errorf("%d fragments are left", n)
+		t.Errorf("got %d fragments, want 0", n)
 	}
 }
 
@@ -236,7 +236,7 @@ func TestPurgeOfFragments(t *testing.T) {
 			t.Errorf("got %d, %v, want %d", n, err, purged)
 		}
 		if n := fragments(t, s); n != want {
-			t.Errorf("%d fragments, not %d", n, want)
+			t.Errorf("got %d fragments, want %d", n, want)
 		}
 	}
 	wantLeft(at.AddDate(0, 0, 30), 0, 4)
@@ -257,11 +257,11 @@ func TestErasedWithFragments(t *testing.T) {
 			commit(t, other, deltaOnly(b.add(t, "pears")))
 		}
 		if n := fragments(t, s); n != 2 {
-			t.Fatalf("%d fragments", n)
+			t.Fatalf("got %d fragments, want 2", n)
 		}
 		commit(t, eraser, cart.Change{ID: b.id, State: &crdt.State{Erased: true}}, newBasket().add(t, "figs"))
 		if n := fragments(t, s); n != 1 {
-			t.Errorf("%d fragments are left, not that of another cart", n)
+			t.Errorf("got %d fragments, want only the other cart's", n)
 		}
 		commit(t, s, cart.Change{ID: stays.id, State: &crdt.State{Erased: true}})
 	}
@@ -285,7 +285,7 @@ func TestPurgeOfErasedCartFragments(t *testing.T) {
 		t.Errorf("got %d, %v", n, err)
 	}
 	if n := fragments(t, s); n != 0 {
-		t.Errorf("%d fragments are left", n)
+		t.Errorf("got %d fragments, want 0", n)
 	}
 }
 
@@ -351,7 +351,7 @@ func TestRowCache(t *testing.T) {
 		m.put(cart.NewID(), cachedRow{})
 	}
 	if n := len(m.young) + len(m.old); n > 2*maxCachedRows {
-		t.Errorf("%d rows are remembered", n)
+		t.Errorf("the cache has %d rows, more than its limit", n)
 	}
 }
 
@@ -475,10 +475,10 @@ func TestOpenTimesOut(t *testing.T) {
 	defer silent.Close()
 	begin := time.Now()
 	if _, err := Open(background, "postgres://cartd@"+silent.Addr().String()+"/x", Options{ConnectTimeout: 200 * time.Millisecond, StatementTimeout: 200 * time.Millisecond}); err == nil {
-		t.Fatal("a server that says nothing was opened")
+		t.Fatal("Open succeeded although the server does not respond")
 	}
 	if took := time.Since(begin); took > 5*time.Second {
-		t.Errorf("it took %v", took)
+		t.Errorf("Open took %v, want at most 5s", took)
 	}
 }
 
@@ -489,7 +489,7 @@ func TestUnsafeServer(t *testing.T) {
 		t.Fatalf("got %v, want %v", err, ErrUnsafe)
 	}
 	if err := pgtest.Exec(server.URL, "SELECT 1 FROM goose_db_version"); err == nil {
-		t.Error("the server was refused, and written to")
+		t.Error("Open wrote to a server that it rejected")
 	}
 }
 
@@ -552,11 +552,11 @@ func TestErrorClasses(t *testing.T) {
 			t.Errorf("%q: got %v", code, !objection)
 		}
 		if !errors.Is(err, cart.ErrNoRoom) {
-			t.Errorf("%q is not tried again: %v", code, err)
+			t.Errorf("%q is not retryable: %v", code, err)
 		}
 	}
 	if err := retryable(ErrClosed); errors.Is(err, cart.ErrNoRoom) {
-		t.Error("a store that was closed is tried again")
+		t.Error("ErrClosed is retryable")
 	}
 }
 

@@ -83,7 +83,7 @@ func (s *Store) purge(ctx context.Context, before int64, remove, find string, mo
 		case isConflict(err) && retries < attemptsPerCommit:
 			retries++
 		case isCorrupt(err) && len(found) == 1: // it must not keep the others
-			s.markDamaged(found[0], damaged(found[0], "its rows cannot be read: %w", err))
+			s.markDamaged(found[0], damaged(found[0], "cannot read its rows: %w", err))
 			skipped, limit = append(skipped, found[0]), cartsPerPurge
 		case (isTimeout(err) || isCorrupt(err)) && limit > 1 && ctx.Err() == nil:
 			limit /= 2
@@ -171,7 +171,7 @@ func (s *Store) Time(ctx context.Context) (now time.Time, err error) {
 		return err
 	})
 	if err != nil {
-		return now, fmt.Errorf("postgres: ask for the time: %w", err)
+		return now, fmt.Errorf("postgres: read the server's time: %w", err)
 	}
 	return now, nil
 }

@@ -28,7 +28,7 @@ func (s *Store) Replication(ctx context.Context) (status cart.Replication, err e
 		status, err = pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[cart.Replication])
 	}
 	if err != nil {
-		return status, fmt.Errorf("postgres: ask for the standbys: %w", err)
+		return status, fmt.Errorf("postgres: read the replication status: %w", err)
 	}
 	return status, nil
 }

@@ -16,19 +16,19 @@ func TestReplication(t *testing.T) {
 	clerk := open(t, strings.Replace(server.URL, "cartd@", "clerk@", 1), Options{})
 	want := func(s *Store, what string, holds func(cart.Replication) bool) {
 		t.Helper()
-		await(t, "not told: "+what, func() bool {
+		await(t, "Replication does not report: "+what, func() bool {
 			status, err := s.Replication(background)
 			return err == nil && holds(status)
 		})
 	}
 	want(s, "no standby", func(status cart.Replication) bool { return !status.Standbys })
 	standby := server.Standby(t)
-	want(s, "one that is abreast", func(status cart.Replication) bool { return status.Standbys && status.Copied >= status.Written })
-	want(clerk, "one that is somewhere", func(status cart.Replication) bool { return status.Standbys && status.Copied == 0 })
+	want(s, "a standby that has caught up", func(status cart.Replication) bool { return status.Standbys && status.Copied >= status.Written })
+	want(clerk, "a standby at an unknown position", func(status cart.Replication) bool { return status.Standbys && status.Copied == 0 })
 	standby.Stop(t)
 	execute(t, server.URL, "SELECT pg_create_physical_replication_slot('away', TRUE)")
 	commit(t, s, newBasket().add(t, "apples"))
-	want(clerk, "one that is behind", func(status cart.Replication) bool {
+	want(clerk, "a lagging standby", func(status cart.Replication) bool {
 		return status.Standbys && status.Copied > 0 && status.Copied < status.Written
 	})
 }

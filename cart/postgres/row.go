@@ -112,7 +112,7 @@ func (r row) load(id cart.ID) (state *crdt.State, gapCount int, err error) {
 	case state != nil: // what the others build on may come, or may have died unacknowledged with its author
 		return state, len(gaps), nil
 	case len(gaps) > 0:
-		return nil, 0, fmt.Errorf("%w: %v: %d fragments build on changes that are missing", cart.ErrIncomplete, id, len(gaps))
+		return nil, 0, fmt.Errorf("%w: %v: %d fragments depend on missing changes", cart.ErrIncomplete, id, len(gaps))
 	}
 	return nil, 0, cart.ErrNotFound
 }

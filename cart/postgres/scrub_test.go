@@ -36,7 +36,7 @@ func TestScrub(t *testing.T) {
 		wantState(t, s, b)
 	}
 	if n := fragments(t, s); n != 1 {
-		t.Errorf("%d fragments are left, not the one that waits", n)
+		t.Errorf("got %d fragments, want only the one with a missing base", n)
 	}
 }
 
@@ -68,10 +68,10 @@ func TestErasedCustomerLeavesNoTrace(t *testing.T) {
 		}
 	}
 	if traces() == 0 {
-		t.Fatal("she is not found before")
+		t.Fatal("the customer's data is not found before the erasure")
 	}
 	_, err := service.EraseCustomer(background, "secret-id", cart.Default)
 	if err := errors.Join(err, s.Scrub(background)); err != nil || traces() > 0 {
-		t.Errorf("%d traces are left, %v", traces(), err)
+		t.Errorf("got %d traces, %v; want none", traces(), err)
 	}
 }

@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	errNoWrites = errors.New("the server takes no writes (a standby, or read-only)")
+	errNoWrites = errors.New("the server does not accept writes (standby or read-only)")
 	// errReadOnly is errNoWrites of a server that is no standby: it has all there is, and can be read.
 	errReadOnly = fmt.Errorf("%w", errNoWrites)
 )

@@ -28,6 +28,6 @@ func TestAfterAStall(t *testing.T) {
 	w.statements = 0
 	commit(t, s, changes...)
 	if w.statements > 50 {
-		t.Errorf("%d statements", w.statements)
+		t.Errorf("got %d statements, want at most 50", w.statements)
 	}
 }

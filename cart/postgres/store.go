@@ -215,7 +215,7 @@ func (s *Store) runIdempotent(ctx context.Context, p *pool, run func(context.Con
 func (s *Store) Load(ctx context.Context, id cart.ID) (*crdt.State, error) {
 	rows, err := s.rowsOf(ctx, id)
 	if isCorrupt(err) {
-		err = damaged(id, "its rows cannot be read: %w", err)
+		err = damaged(id, "cannot read its rows: %w", err)
 		s.markDamaged(id, err)
 	}
 	if err == nil {

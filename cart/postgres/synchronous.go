@@ -20,7 +20,7 @@ import (
 // isSynchronous is the SQL condition that commits wait for a standby. Cluster managers change it at run time.
 const isSynchronous = "coalesce(current_setting('synchronous_standby_names', TRUE), '') <> ''"
 
-var errUnconfirmed = errors.New("the wait for the synchronous standby was cancelled; the commit may be on the primary only")
+var errUnconfirmed = errors.New("the wait for the synchronous standby was canceled; the commit may be on the primary only")
 
 // cancelledWaits counts the commits of a pool that stopped waiting for the standby. PostgreSQL reports them as successful,
 // with only a warning.

@@ -25,10 +25,10 @@ func TestCommitWaitsForTheStandbyEvenIfTheRowIsThere(t *testing.T) {
 
 	change := b.add(t, "pears")
 	for _, s := range []*Store{first, second, first} {
-		await(t, "the store has reconnected", func() bool { _, err := s.Load(background, b.id); return err == nil })
+		await(t, "the store did not reconnect", func() bool { _, err := s.Load(background, b.id); return err == nil })
 		result := make(chan error, 1)
 		go func() { result <- s.Commit(background, []cart.Change{change}) }()
-		await(t, "the commit has ended", func() bool {
+		await(t, "the commit did not return", func() bool {
 			execute(t, primary.URL, "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'")
 			return len(result) > 0
 		})
@@ -38,5 +38,5 @@ func TestCommitWaitsForTheStandbyEvenIfTheRowIsThere(t *testing.T) {
 		wantState(t, s, b) // visible on the primary
 	}
 	standby.Restart(t)
-	await(t, "the commit succeeds", func() bool { return second.Commit(background, []cart.Change{change}) == nil })
+	await(t, "the commit did not succeed", func() bool { return second.Commit(background, []cart.Change{change}) == nil })
 }

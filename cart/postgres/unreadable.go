@@ -38,7 +38,7 @@ func (s *Store) logGaps(id cart.ID, n int) {
 		delete(s.incomplete, id)
 	case !s.incomplete[id]:
 		s.incomplete[id] = true
-		s.log.Warn("a stored cart lacks what some of its changes build on", "cart", id.String(), "left_out", n)
+		s.log.Warn("ignoring stored changes of a cart until the changes that they depend on arrive", "cart", id.String(), "left_out", n)
 	}
 }
 
@@ -70,7 +70,7 @@ func (s *Store) clearDamaged(id cart.ID) {
 	defer s.mu.Unlock()
 	if s.damaged[id] {
 		delete(s.damaged, id)
-		s.log.Info("a stored cart is not damaged any more", "cart", id.String())
+		s.log.Info("a stored cart is no longer damaged", "cart", id.String())
 	}
 }
 

@@ -30,7 +30,7 @@ const (
 var (
 	// ErrFormat says that a file is none of this package, or was written by a newer version of this program: then
 	// the error wraps [cart.ErrNewer] too.
-	ErrFormat = errors.New("spill: not a file of unsaved writes that this program knows")
+	ErrFormat = errors.New("spill: not a spill file in a supported format")
 	// ErrDamaged says that a file is cut off, or that a part of it fails its checksum. The other parts are good.
 	ErrDamaged = errors.New("spill: the file is damaged")
 )
@@ -105,7 +105,7 @@ func Is(path string) bool {
 	if err != nil {
 		return false // who reads it says why
 	}
-	defer f.Close() //nolint:errcheck // it was only read
+	defer f.Close() //nolint:errcheck // read-only file
 	start := make([]byte, len(format))
 	_, err = io.ReadFull(f, start)
 	return err == nil && string(start) == format
@@ -119,7 +119,7 @@ func Read(path string) iter.Seq2[Change, error] {
 			yield(Change{}, wrap(err))
 			return
 		}
-		defer f.Close() //nolint:errcheck // it was only read
+		defer f.Close() //nolint:errcheck // read-only file
 		info, err := f.Stat()
 		if err == nil {
 			err = read(f, info.Size(), yield)
@@ -143,24 +143,24 @@ func read(from io.Reader, size int64, yield func(Change, error) bool) error {
 	for {
 		var number [8]byte
 		if _, err := io.ReadFull(r, number[:4]); err != nil {
-			return fmt.Errorf("%w: its end is missing: %w", ErrDamaged, err)
+			return fmt.Errorf("%w: missing end marker: %w", ErrDamaged, err)
 		}
 		length := binary.BigEndian.Uint32(number[:4])
 		switch {
 		case length == 0:
 			return nil
 		case int64(length) > size:
-			return fmt.Errorf("%w: a change of %d bytes", ErrDamaged, length)
+			return fmt.Errorf("%w: a change of %d bytes is larger than the file", ErrDamaged, length)
 		}
 		c := Change{Payload: make([]byte, length)}
 		for _, field := range [][]byte{c.ID[:], c.Payload, number[:]} {
 			if _, err := io.ReadFull(r, field); err != nil {
-				return fmt.Errorf("%w: it is cut off: %w", ErrDamaged, err)
+				return fmt.Errorf("%w: truncated: %w", ErrDamaged, err)
 			}
 		}
 		var err error
 		if binary.BigEndian.Uint64(number[:]) != stored.Checksum(c.ID, c.Payload) {
-			c, err = Change{}, fmt.Errorf("%w: a change of %v fails its checksum", ErrDamaged, c.ID)
+			c, err = Change{}, fmt.Errorf("%w: a change of cart %v fails its checksum", ErrDamaged, c.ID)
 		}
 		if !yield(c, err) {
 			return nil

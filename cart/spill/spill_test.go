@@ -37,7 +37,7 @@ func TestWriteAndRead(t *testing.T) {
 	for _, want := range [][]Change{changesOfSizes(1, 300, 70_000), changesOfSizes(9), changesOfSizes(5, 5)} {
 		n, err := Write(path, slices.Values(want))
 		if err != nil || n != len(want) {
-			t.Fatalf("%d, %v", n, err)
+			t.Fatalf("Write = %d, %v", n, err)
 		}
 		if got, err := collect(path); err != nil || !slices.EqualFunc(got, want, equal) {
 			t.Errorf("got %v, %v", got, err)
@@ -51,7 +51,7 @@ func TestWriteAndRead(t *testing.T) {
 	}
 	info, err := os.Stat(path)
 	if err != nil || info.Mode().Perm() != 0o600 || !Is(path) {
-		t.Errorf("%v, %v, %v", info.Mode(), err, Is(path))
+		t.Errorf("mode %v, error %v, Is = %v; want 0600, nil, true", info.Mode(), err, Is(path))
 	}
 }
 
@@ -59,13 +59,13 @@ func TestNothingToWrite(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "unsaved")
 	if n, err := Write(path, slices.Values([]Change(nil))); n != 0 || err != nil {
-		t.Errorf("%d, %v", n, err)
+		t.Errorf("Write = %d, %v; want 0, nil", n, err)
 	}
 	if _, err := Write(filepath.Join(dir, "none", "unsaved"), slices.Values(changesOfSizes(1))); !errors.Is(err, fs.ErrNotExist) {
 		t.Error(err)
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
-		t.Errorf("%v is left, %v", left, err)
+		t.Errorf("directory contains %v, %v; want it empty", left, err)
 	}
 	if _, err := collect(path); !errors.Is(err, fs.ErrNotExist) || Is(path) {
 		t.Error(err)
@@ -90,7 +90,7 @@ func TestDamage(t *testing.T) {
 		}
 		got, err := collect(path)
 		if !errors.Is(err, ErrDamaged) && !errors.Is(err, ErrFormat) {
-			t.Errorf("%s at %d: %v", name, i, err)
+			t.Errorf("%s at %d: got %v, want ErrDamaged or ErrFormat", name, i, err)
 		}
 		for _, c := range got {
 			if !slices.ContainsFunc(want, func(w Change) bool { return equal(c, w) }) {
@@ -98,7 +98,7 @@ func TestDamage(t *testing.T) {
 			}
 		}
 		if payload := len(header) + 4 + 16; name == "changed" && i == payload && len(got) != len(want)-1 {
-			t.Errorf("%d of %d changes are left beside one that is damaged", len(got), len(want))
+			t.Errorf("read %d of %d changes, want all but the damaged one", len(got), len(want))
 		}
 	}
 	for i := range whole {
@@ -120,7 +120,7 @@ func FuzzRead(f *testing.F) {
 			return n
 		}
 		if n := read(); n > len(content) {
-			t.Errorf("%d bytes of %d", n, len(content))
+			t.Errorf("read %d payload bytes from a file of %d", n, len(content))
 		}
 	})
 }

@@ -45,9 +45,9 @@ func (s *Store) background() {
 		}
 		switch {
 		case err != nil && !stuck:
-			s.log.Warn("snapshots or checkpoints have to wait", "error", err)
+			s.log.Warn("cannot write snapshots or checkpoints; retrying", "error", err)
 		case err == nil && stuck && due:
-			s.log.Info("snapshots and checkpoints go on")
+			s.log.Info("snapshots and checkpoints have resumed")
 		}
 		stuck = err != nil || stuck && !due
 	}
@@ -110,7 +110,7 @@ func (s *Store) emptyLog() error {
 	defer s.roundMu.Unlock()
 	p, err := s.checkpointLocked("TRUNCATE")
 	if err == nil && p.busy != 0 {
-		s.log.Info("the log stays, because another process reads it", "pages", p.frames)
+		s.log.Info("not truncating the write-ahead log, because another process is reading it", "pages", p.frames)
 	}
 	return err
 }

@@ -49,7 +49,7 @@ func BackupWith(ctx context.Context, dir, file string, extras Extras) (Saved, er
 
 func backup(ctx context.Context, dir, file string, extras Extras) (saved Saved, err error) {
 	if _, err := os.Stat(filepath.Join(dir, databaseName)); err != nil {
-		return saved, fmt.Errorf("there is no store: %w", err)
+		return saved, fmt.Errorf("no store found: %w", err)
 	}
 	if _, err := os.Lstat(file); err == nil {
 		return saved, existsError(file)
@@ -76,7 +76,7 @@ func backup(ctx context.Context, dir, file string, extras Extras) (saved Saved, 
 	if saved, err = checkBackup(ctx, f.Name(), extras); errors.Is(err, cart.ErrNewer) {
 		return saved, err
 	} else if err != nil {
-		return saved, fmt.Errorf("the copy is not good: %w", err)
+		return saved, fmt.Errorf("the copy failed verification: %w", err)
 	}
 	info, err := f.Stat()
 	if err != nil {
@@ -96,7 +96,7 @@ func backup(ctx context.Context, dir, file string, extras Extras) (saved Saved, 
 }
 
 func existsError(file string) error {
-	return fmt.Errorf("%s: %w, and is not replaced", file, fs.ErrExist)
+	return fmt.Errorf("%s: %w and is not overwritten", file, fs.ErrExist)
 }
 
 // vacuumInto writes a copy of a store's database. It reads in one transaction, which does not block commits.
@@ -176,7 +176,7 @@ func checkFile(ctx context.Context, db *sql.DB, pragma string) error {
 		return err
 	}
 	if tables == 0 {
-		return errors.New("it is a database of something else, or empty")
+		return errors.New("no cartd tables found: the database is empty or belongs to another application")
 	}
 	if _, _, _, err := schemaOf(ctx, db); err != nil {
 		return err
@@ -253,7 +253,7 @@ func OpenBackup(ctx context.Context, file string) (*Store, error) {
 
 func (s *Store) openBackup(ctx context.Context, file string) (err error) {
 	if log, err := os.Stat(file + "-wal"); err == nil && log.Size() > 0 {
-		return errors.New("its log is beside it, so it is the store of a node; a backup of that directory can be opened")
+		return errors.New("the file has a write-ahead log, so it is a node's store and not a backup; run cartd backup on its directory and use the result")
 	}
 	if s.scratch, err = os.MkdirTemp("", "cartd-backup-*"); err != nil {
 		return err

@@ -51,7 +51,7 @@ func BackedUpCustomerKey(ctx context.Context, file string) (key []byte, err erro
 		return db.QueryRowContext(ctx, "SELECT secret FROM customer_key").Scan(&key)
 	})
 	if err != nil {
-		return nil, fmt.Errorf("sqlite: the customer key of %s: %w", file, err)
+		return nil, fmt.Errorf("sqlite: read the customer key from %s: %w", file, err)
 	}
 	return key, nil
 }

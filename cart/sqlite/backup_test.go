@@ -45,10 +45,10 @@ func TestBackup(t *testing.T) {
 			t.Fatal(err, e)
 		}
 		if saved.Carts != 2 || saved.Bytes != info.Size() || len(saved.Damaged) > 0 {
-			t.Errorf("%+v, the file has %d bytes", saved, info.Size())
+			t.Errorf("got %+v, want 2 undamaged carts and the file's size, %d bytes", saved, info.Size())
 		}
 		if info.Mode() != 0o600 {
-			t.Errorf("the mode of the backup is %v", info.Mode())
+			t.Errorf("backup mode = %v, want 0600", info.Mode())
 		}
 		wantFiles(t, filepath.Dir(file), "backup")
 		_, copied := backedUp(t, dir)
@@ -70,7 +70,7 @@ func wantFiles(t *testing.T, dir string, want ...string) {
 		names = append(names, e.Name())
 	}
 	if !slices.Equal(names, want) {
-		t.Errorf("there are %v, not %v", names, want)
+		t.Errorf("got files %v, want %v", names, want)
 	}
 }
 
@@ -109,7 +109,7 @@ func TestBackupUnderWrites(t *testing.T) {
 		for i, b := range baskets {
 			got, err := copied.Load(background, b.id)
 			if err != nil || !got.VV.Descends(before[i].VV) || !b.state.VV.Descends(got.VV) {
-				t.Errorf("backup %d has %v of what was %v when it began, %v", n, got, before[i].VV, err)
+				t.Errorf("backup %d: got %v, want at least %v; error: %v", n, got, before[i].VV, err)
 			}
 		}
 	}
@@ -136,7 +136,7 @@ func TestBackupsThatFail(t *testing.T) {
 	}{
 		"no store":     {background, to, filepath.Join(to, "new"), fs.ErrNotExist},
 		"no directory": {background, dir, filepath.Join(to, "none", "new"), fs.ErrNotExist},
-		"a file":       {background, dir, taken, fs.ErrExist},
+		"file exists":  {background, dir, taken, fs.ErrExist},
 		"cancelled":    {done, dir, filepath.Join(to, "new"), context.Canceled},
 	} {
 		if _, err := Backup(test.ctx, test.dir, test.file); !errors.Is(err, test.want) {
@@ -155,7 +155,7 @@ func TestBackupsThatFail(t *testing.T) {
 	}
 	wantFiles(t, to, "taken")
 	if got, err := os.ReadFile(taken); !bytes.Equal(got, []byte("of somebody")) {
-		t.Errorf("the file that was there is %q, %v", got, err)
+		t.Errorf("the existing file was changed to %q, %v", got, err)
 	}
 }
 
@@ -200,14 +200,14 @@ func TestLongReaderBlocksNothing(t *testing.T) {
 // The journal is read as it is at one time, whatever is written to it meanwhile.
 func TestReadingAJournalInUse(t *testing.T) {
 	for name, meanwhile := range map[string]func(t *testing.T, s *Store, b *basket, read []byte){
-		"it turns": func(t *testing.T, s *Store, b *basket, _ []byte) {
+		"one rotation": func(t *testing.T, s *Store, b *basket, _ []byte) {
 			commit(t, s, b.add(t, "pears"))
 			if _, _, err := s.rotateJournal(); err != nil {
 				t.Fatal(err)
 			}
 			commit(t, s, b.add(t, "plums"))
 		},
-		"it turns twice": func(t *testing.T, s *Store, b *basket, _ []byte) {
+		"two rotations": func(t *testing.T, s *Store, b *basket, _ []byte) {
 			for range 2 {
 				commit(t, s, b.add(t, "pears"))
 				if err := s.round(); err != nil {
@@ -244,7 +244,7 @@ func TestReadingAJournalInUse(t *testing.T) {
 			}
 			batches, err := uncovered(contents, covered)
 			if err != nil || covered+int64(len(batches)) != s.journal.last {
-				t.Errorf("%d batches after %d, and the last is %d, %v", len(batches), covered, s.journal.last, err)
+				t.Errorf("got %d batches after %d, want them to end at %d; error: %v", len(batches), covered, s.journal.last, err)
 			}
 		})
 	}

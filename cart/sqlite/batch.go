@@ -48,16 +48,16 @@ func decodeBatch(b []byte, each func(change)) error {
 	}
 	count, n := binary.Uvarint(b[1:])
 	if n <= 0 || count > uint64(len(b)/batchOverhead) {
-		return fmt.Errorf("%w: a count of %d in %d bytes", errMalformedBatch, count, len(b))
+		return fmt.Errorf("%w: %d changes cannot fit in %d bytes", errMalformedBatch, count, len(b))
 	}
 	for b = b[1+n:]; count > 0; count-- {
 		if len(b) < batchOverhead {
-			return fmt.Errorf("%w: it ends early", errMalformedBatch)
+			return fmt.Errorf("%w: truncated", errMalformedBatch)
 		}
 		c := change{id: cart.ID(b[:16])}
 		length := binary.LittleEndian.Uint32(b[16:])
 		if b = b[batchOverhead:]; uint64(length) > uint64(len(b)) {
-			return fmt.Errorf("%w: a delta of %d bytes in %d", errMalformedBatch, length, len(b))
+			return fmt.Errorf("%w: delta of %d bytes, but only %d remain", errMalformedBatch, length, len(b))
 		}
 		var err error
 		if c.delta, err = crdt.DecodeDelta(b[:length]); err != nil {
@@ -67,7 +67,7 @@ func decodeBatch(b []byte, each func(change)) error {
 		each(c)
 	}
 	if len(b) > 0 {
-		return fmt.Errorf("%w: %d bytes after its end", errMalformedBatch, len(b))
+		return fmt.Errorf("%w: %d trailing bytes", errMalformedBatch, len(b))
 	}
 	return nil
 }

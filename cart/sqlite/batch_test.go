@@ -35,7 +35,7 @@ func TestBatch(t *testing.T) {
 			t.Fatalf("%d changes: got %d, %v", n, len(got), err)
 		}
 		if !bytes.Equal(encode(got), b) {
-			t.Errorf("%d changes: decoded and encoded again, they differ", n)
+			t.Errorf("%d changes: the encoding differs after a round trip", n)
 		}
 		for i := range b {
 			if err := decodeBatch(b[:i], func(change) {}); !errors.Is(err, errMalformedBatch) {
@@ -43,7 +43,7 @@ func TestBatch(t *testing.T) {
 			}
 		}
 		if err := decodeBatch(append(b, 0), func(change) {}); !errors.Is(err, errMalformedBatch) {
-			t.Errorf("a byte after the end: got %v", err)
+			t.Errorf("trailing byte: got %v, want errMalformedBatch", err)
 		}
 	}
 }
@@ -84,15 +84,15 @@ func TestFold(t *testing.T) {
 			f.push(b.add(t, "apples").Delta)
 		}
 		if len(f) > 2 { // those until the first that needs the other replica, and the others
-			t.Fatalf("%d runs after %d", len(f), i+1)
+			t.Fatalf("got %d runs after %d deltas, want at most 2", len(f), i+1)
 		}
 		if n := len(f[len(f)-1].stack); n > 7 {
-			t.Fatalf("%d deltas wait after %d", n, i+1)
+			t.Fatalf("stack has %d deltas after %d pushes, want at most 7", n, i+1)
 		}
 	}
 	deltas := f.deltas()
 	got, left := stored.Apply(before, deltas)
 	if len(left) > 0 || !bytes.Equal(crdt.AppendState(nil, got), crdt.AppendState(nil, b.state)) {
-		t.Fatalf("got %+v without %d, want %+v", got, len(left), b.state)
+		t.Fatalf("got %+v with %d unapplied deltas, want %+v", got, len(left), b.state)
 	}
 }

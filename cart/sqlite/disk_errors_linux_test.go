@@ -116,7 +116,7 @@ func ext4(t *testing.T) (dir, device string) {
 		{"mount", "-o", "loop,errors=remount-ro", image, dir},
 	} {
 		if output, err := command.Command(line[0], line[1:]...).CombinedOutput(); err != nil {
-			t.Skipf("a file system cannot be made here: %s: %v %s", line[0], err, output)
+			t.Skipf("cannot create a file system: %s: %v %s", line[0], err, output)
 		}
 	}
 	t.Cleanup(func() {
@@ -126,7 +126,7 @@ func ext4(t *testing.T) (dir, device string) {
 	})
 	output, err := command.Command("findmnt", "-no", "SOURCE", dir).Output()
 	if err != nil {
-		t.Skip("the device of a file system cannot be found here: ", err)
+		t.Skip("cannot find the file system's device: ", err)
 	}
 	return dir, filepath.Base(strings.TrimSpace(string(output)))
 }
@@ -145,7 +145,7 @@ func TestReadOnlyFileSystem(t *testing.T) {
 	commit(t, s, b.add(t, "pears"))
 	syscall.Sync() // what the connections share is clean then, and cannot be written to again
 	if err := os.WriteFile(filepath.Join("/sys/fs/ext4", device, "trigger_fs_error"), []byte("a test"), 0); err != nil {
-		t.Skip("an error of the file system cannot be made here: ", err)
+		t.Skip("cannot inject a file system error: ", err)
 	}
 	acknowledged := b.state
 	for range 2 {
@@ -166,7 +166,7 @@ func TestReadOnlyFileSystem(t *testing.T) {
 		t.Errorf("close: got %v, want %v", err, cart.ErrNoRoom)
 	}
 	if _, err := Open(background, data, Options{}); !errors.Is(err, cart.ErrNoRoom) || !errors.Is(err, syscall.EROFS) {
-		t.Errorf("a start: got %v, want %v", err, cart.ErrNoRoom)
+		t.Errorf("open: got %v, want %v", err, cart.ErrNoRoom)
 	}
 }
 
@@ -174,7 +174,7 @@ func TestReadOnlyFileSystem(t *testing.T) {
 func TestStartOnAFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=4m"); err != nil {
-		t.Skip("a small file system cannot be mounted here: ", err)
+		t.Skip("cannot mount a tmpfs: ", err)
 	}
 	t.Cleanup(func() {
 		if err := syscall.Unmount(dir, 0); err != nil {

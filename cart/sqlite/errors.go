@@ -15,7 +15,7 @@ var (
 	// ErrInUse says that another process has the directory open.
 	ErrInUse = errors.New("sqlite: the directory is in use")
 	// ErrNewerSchema says that the database was written by a newer version of this program.
-	ErrNewerSchema = errors.New("sqlite: the database is newer than this program")
+	ErrNewerSchema = errors.New("sqlite: the database was migrated by a later release")
 	// ErrClosed is returned by the methods of a store that was closed.
 	ErrClosed = errors.New("sqlite: the store is closed")
 )
@@ -83,13 +83,13 @@ func isUnreadable(err error) bool {
 
 // newerJournal is the error of a part of the journal that passes its checksum and cannot be decoded.
 func newerJournalError(part string, why error) error {
-	return fmt.Errorf("%w: %s (%w) may have acknowledged changes: leave it as it is, and use the release that wrote it",
+	return fmt.Errorf("%w: %s (%w) may contain acknowledged changes; do not modify it, and run the release that wrote it",
 		cart.ErrNewer, part, why)
 }
 
 // beginsNowhere is the error of a cart of which nothing can be joined.
 func incompleteError(id cart.ID, left []*crdt.Delta) error {
-	return fmt.Errorf("%w: %v: %d changes in the journal build on others that are missing", cart.ErrIncomplete, id, len(left))
+	return fmt.Errorf("%w: %v: %d changes in the journal depend on missing changes", cart.ErrIncomplete, id, len(left))
 }
 
 // fail ends the store with the first failure to write and returns it, this time and ever after.
@@ -97,7 +97,7 @@ func (s *Store) fail(doing string, err error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.failure == nil {
-		s.failure = fmt.Errorf("sqlite: %s failed, and nothing will be written any more: %w", doing, err)
+		s.failure = fmt.Errorf("sqlite: %s failed, and the store accepts no more writes: %w", doing, err)
 		close(s.failed)
 		s.log.Error("the store failed; the process should exit", "doing", doing, "error", err)
 	}

@@ -27,7 +27,7 @@ func (s *Store) Expired(ctx context.Context, expiredBefore crdt.Timestamp) (expi
 		return s.readSample(ctx, before, after, limit)
 	})
 	if err != nil {
-		return 0, 0, fmt.Errorf("sqlite: count what expired: %w", err)
+		return 0, 0, fmt.Errorf("sqlite: count expired carts: %w", err)
 	}
 	return expired, all, nil
 }

@@ -16,7 +16,7 @@ import (
 func TestFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=2m"); err != nil {
-		t.Skip("a small file system cannot be mounted here: ", err)
+		t.Skip("cannot mount a tmpfs: ", err)
 	}
 	defer func() {
 		if err := syscall.Unmount(dir, 0); err != nil {
@@ -67,7 +67,7 @@ func TestFullDisk(t *testing.T) {
 func TestBackupToAFullDisk(t *testing.T) {
 	full := t.TempDir()
 	if err := syscall.Mount("tmpfs", full, "tmpfs", 0, "size=64k"); err != nil {
-		t.Skip("a small file system cannot be mounted here: ", err)
+		t.Skip("cannot mount a tmpfs: ", err)
 	}
 	defer func() {
 		if err := syscall.Unmount(full, 0); err != nil {
@@ -81,7 +81,7 @@ func TestBackupToAFullDisk(t *testing.T) {
 		commit(t, s, b.add(t, fmt.Sprint("line ", i, string(bytes.Repeat([]byte{'x'}, 500)))))
 	}
 	if _, err := Backup(background, dir, filepath.Join(full, "backup")); err == nil {
-		t.Error("a backup of 100 kB has found room in 64 kB")
+		t.Error("a 100 kB backup succeeded on a 64 kB file system")
 	}
 	wantFiles(t, full)
 	closeStore(t, s)

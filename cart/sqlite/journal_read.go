@@ -74,7 +74,7 @@ func readFiles(dir string, read func(name string) ([]byte, error)) (contents [2]
 			return contents, nil
 		}
 	}
-	return contents, fmt.Errorf("the journal in %s changed each time that it was read", dir)
+	return contents, fmt.Errorf("the journal in %s changed during every attempt to read it", dir)
 }
 
 // readHeaders returns the headers of the files in dir, of zeros where there is none.
@@ -152,7 +152,7 @@ func uncovered(contents [2]fileContent, covered int64) (batches []frame, err err
 	last := covered
 	for i, c := range files {
 		if c.written == nil && c.damaged {
-			return nil, lostBatchError(c, "its header")
+			return nil, lostBatchError(c, "the header")
 		}
 		if i == 0 || files[0].written == nil {
 			last = max(last, c.before)
@@ -173,6 +173,6 @@ func uncovered(contents [2]fileContent, covered int64) (batches []frame, err err
 }
 
 func lostBatchError(c fileContent, part string) error {
-	return fmt.Errorf("%w: %s in %s cannot be read; the file has acknowledged changes that are not in a snapshot yet; "+
-		"restore a backup of the directory, or, to go on without any of them, move the file away", cart.ErrDamaged, part, c.name)
+	return fmt.Errorf("%w: cannot read %s in %s; the file contains acknowledged changes that are not in a snapshot yet; "+
+		"restore a backup of the directory, or move the file away to continue without any of its changes", cart.ErrDamaged, part, c.name)
 }

@@ -137,9 +137,9 @@ func TestDamagedJournal(t *testing.T) {
 	}{
 		"in the middle":            {batch: 7, want: "batch 7 ", without: []int{6, 7, 8}},
 		"at the beginning":         {batch: 6, want: "batch 6 ", without: []int{6, 7, 8}},
-		"at the end of the older":  {batch: 5, want: "batch 5 ", without: []int{4, 5}},
-		"the header of the newer":  {batch: 6, header: true, want: "its header ", without: []int{6, 7, 8}},
-		"the header of the older ": {batch: 4, header: true, want: "its header ", without: []int{4, 5}},
+		"end of the older file":    {batch: 5, want: "batch 5 ", without: []int{4, 5}},
+		"header of the newer file": {batch: 6, header: true, want: "the header ", without: []int{6, 7, 8}},
+		"header of the older file": {batch: 4, header: true, want: "the header ", without: []int{4, 5}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newHistory(t)

@@ -105,7 +105,7 @@ func (s *Store) labelBatchLocked(ctx context.Context) (int, error) {
 	if err != nil || len(labels) == 0 {
 		return 0, err
 	}
-	return len(labels), s.transactLocked("labelling carts", func() error {
+	return len(labels), s.transactLocked("labeling carts", func() error {
 		for row, label := range labels {
 			if _, err := s.writer.label.Exec(label.Kind, label.Updated, row); err != nil {
 				return err

@@ -24,7 +24,7 @@ func wantNewer(t *testing.T, err error, name string) {
 		t.Fatalf("got %v, want %v", err, cart.ErrNewer)
 	}
 	if output := err.Error(); !strings.Contains(output, name) || strings.Contains(output, "damaged") || strings.Contains(output, "away") {
-		t.Errorf("of %s it says: %s", name, output)
+		t.Errorf("error must name %s and must not suggest damage, got: %s", name, output)
 	}
 }
 

@@ -140,10 +140,10 @@ func schemaOf(ctx context.Context, db *sql.DB) (p *goose.Provider, current, know
 	}
 	current, known, err = p.GetVersions(ctx)
 	if err != nil {
-		return nil, 0, 0, fmt.Errorf("read the version of the schema: %w", err)
+		return nil, 0, 0, fmt.Errorf("read the schema version: %w", err)
 	}
 	if current > known {
-		err = fmt.Errorf("%w: its schema has version %d, and this program knows %d", ErrNewerSchema, current, known)
+		err = fmt.Errorf("%w: the schema version is %d, but this release supports only up to %d", ErrNewerSchema, current, known)
 	}
 	return p, current, known, err
 }

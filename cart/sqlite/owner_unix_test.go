@@ -15,14 +15,14 @@ func TestRootLeavesFilesToTheOwner(t *testing.T) {
 	const service = 12345
 	home := t.TempDir()
 	if err := os.Chown(home, service, service); err != nil {
-		t.Skip("it takes root:", err)
+		t.Skip("needs root:", err)
 	}
 	check := func(err error) {
 		t.Helper()
 		if err == nil {
 			err = filepath.Walk(home, func(path string, info fs.FileInfo, err error) error {
 				if err == nil && info.Sys().(*syscall.Stat_t).Uid != service {
-					t.Errorf("%s is root's", path)
+					t.Errorf("%s is not owned by the directory's owner", path)
 				}
 				return err
 			})

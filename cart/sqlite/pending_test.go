@@ -58,7 +58,7 @@ func TestGapStaysInJournal(t *testing.T) {
 		wantState(t, s, shown)
 	}
 	if n := strings.Count(log.String(), b.id.String()); n != 1 {
-		t.Errorf("it is logged %d times:\n%s", n, &log)
+		t.Errorf("the cart is logged %d times, want once:\n%s", n, &log)
 	}
 	closeStore(t, s)
 	s = open(t, dir)
@@ -70,7 +70,7 @@ func TestGapStaysInJournal(t *testing.T) {
 	wantState(t, s, b)
 	round(t, s)
 	if got := s.Stats(); got.JournalBatches != 0 || got.Pending != 0 {
-		t.Errorf("after the lost change came: %+v", got)
+		t.Errorf("after the missing change arrived: %+v", got)
 	}
 	wantState(t, s, b)
 }
@@ -245,10 +245,10 @@ func TestMergingPreservesJoinability(t *testing.T) {
 		}
 		want := joined(changes)
 		if got, _ := stored.Apply(nil, f.deltas()); !same(got, want) {
-			rt.Errorf("at once: got %+v, want %+v", got, want)
+			rt.Errorf("fold: got %+v, want %+v", got, want)
 		}
 		if got, _ := stored.Apply(nil, gathered); !same(got, want) {
-			rt.Errorf("one by one: got %+v, want %+v", got, want)
+			rt.Errorf("mergeInto: got %+v, want %+v", got, want)
 		}
 	})
 }

@@ -32,7 +32,7 @@ func (all folds) readTable(ctx context.Context, db *sql.DB) (covered int64, size
 			return 0, size, fmt.Errorf("read the journal: %w", err)
 		}
 		if sum := xxhash.Sum64(batch); sum != uint64(checksum) {
-			broken = append(broken, fmt.Sprintf("row %d (%d bytes: its checksum is %016x, not %016x)", covered, len(batch), sum, uint64(checksum)))
+			broken = append(broken, fmt.Sprintf("row %d (%d bytes, checksum is %016x, want %016x)", covered, len(batch), sum, uint64(checksum)))
 		} else if err := all.add(batch); err != nil {
 			return 0, size, newerJournalError(fmt.Sprintf("batch %d of the journal", covered), err)
 		}
@@ -42,9 +42,9 @@ func (all folds) readTable(ctx context.Context, db *sql.DB) (covered int64, size
 		return 0, size, fmt.Errorf("read the journal after row %d: %w; restore a backup of the directory", covered, err)
 	}
 	if len(broken) > 0 {
-		return 0, size, fmt.Errorf("%w: in the table journal: %s; each row has acknowledged changes that are not in a "+
-			"snapshot yet; restore a backup of the directory, or, to go on without these changes, delete the rows by "+
-			"hand (DELETE FROM journal WHERE seq = …)", cart.ErrDamaged, strings.Join(broken, ", "))
+		return 0, size, fmt.Errorf("%w: in the journal table: %s; these rows contain acknowledged changes that are not in a "+
+			"snapshot yet; restore a backup of the directory, or continue without these changes by deleting the rows "+
+			"manually (DELETE FROM journal WHERE seq = …)", cart.ErrDamaged, strings.Join(broken, ", "))
 	}
 	return covered, size, nil
 }

@@ -30,7 +30,7 @@ func readRow(ctx context.Context, stmt *sql.Stmt, id cart.ID) (r row, err error)
 	case errors.Is(err, sql.ErrNoRows):
 		return row{}, nil
 	case isCorrupt(err):
-		return row{}, damaged(id, "its row cannot be read: %w", err)
+		return row{}, damaged(id, "cannot read its row: %w", err)
 	case err != nil:
 		return row{}, err
 	}

@@ -66,7 +66,7 @@ func (s *Store) scrubJournalLocked() error {
 		if isDiskUnavailable(err) {
 			return wrapDiskError(err)
 		} else if err != nil {
-			return s.fail("the journal", err)
+			return s.fail("writing the journal", err)
 		}
 	}
 	return nil

@@ -109,7 +109,7 @@ func (p *shop) wantOnlyLive(dir string, found map[string]string) {
 	s := open(p.t, crashed(p.t, dir))
 	for i, b := range p.carts {
 		if file := found[fmt.Sprintf("<%04d>", i)]; (file == "") != b.state.Erased {
-			p.t.Errorf("cart %d, erased: %t, is in %q", i, b.state.Erased, file)
+			p.t.Errorf("cart %d (erased: %t) found in file %q", i, b.state.Erased, file)
 		}
 		wantState(p.t, s, b)
 	}
@@ -202,7 +202,7 @@ func TestScrubPurged(t *testing.T) {
 	closeStore(t, open(t, later))
 	for _, dir := range []string{s.journal.dir, later} {
 		if found := numbersAfterScrub(t, dir); len(found) > 0 {
-			t.Errorf("left: %v", found)
+			t.Errorf("remnants of purged carts: %v", found)
 		}
 	}
 }
@@ -221,7 +221,7 @@ func TestScrubDamaged(t *testing.T) {
 	}
 	round(t, s)
 	if ids := s.Incomplete(); !slices.Contains(ids, p.carts[2].id) {
-		t.Errorf("incomplete are %v", ids)
+		t.Errorf("Incomplete() = %v, want it to include cart 2", ids)
 	}
 	commit(t, s, p.eraseHalf()...)
 	for _, s := range []*Store{s, open(t, crashed(t, dir))} {
@@ -263,10 +263,10 @@ func TestErasedCustomerLeavesNoTrace(t *testing.T) {
 	}
 	round(t, s)
 	if traces() == 0 {
-		t.Fatal("she is not found before")
+		t.Fatal("the customer's data is not found before the erasure")
 	}
 	_, err := service.EraseCustomer(background, "secret-id", cart.Default)
 	if err := errors.Join(err, s.Scrub(background)); err != nil || traces() > 0 {
-		t.Errorf("%d traces are left, %v", traces(), err)
+		t.Errorf("got %d traces, %v; want none", traces(), err)
 	}
 }

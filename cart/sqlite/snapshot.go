@@ -78,7 +78,7 @@ func (b *writer) open(ctx context.Context) (err error) {
 		&b.truncate: "DELETE FROM journal",
 		&b.purge:    "DELETE FROM carts WHERE id = ? AND expires_at < ?",
 	} {
-		if *stmt, err = b.conn.PrepareContext(ctx, text); err != nil { //nolint:sqlclosecheck // close does
+		if *stmt, err = b.conn.PrepareContext(ctx, text); err != nil { //nolint:sqlclosecheck // closed by writer.close
 			return fmt.Errorf("prepare %q: %w", text, err)
 		}
 		b.statements = append(b.statements, *stmt)
@@ -195,7 +195,7 @@ func (s *Store) rotateJournal() (end int64, size journalSize, err error) {
 		err = s.journal.rotate()
 	}
 	if err != nil {
-		err = s.fail("the journal", err)
+		err = s.fail("writing the journal", err)
 	}
 	return end, size, err
 }
@@ -234,7 +234,7 @@ func (s *Store) snapshotLocked(ids []cart.ID) (left []cart.ID, err error) {
 			return left, err
 		}
 	}
-	return nil, fmt.Errorf("sqlite: the snapshots of %d carts keep changing", len(ids))
+	return nil, fmt.Errorf("sqlite: concurrent writers keep changing the snapshots of %d carts", len(ids))
 }
 
 // write is a snapshot to be written.
@@ -381,7 +381,7 @@ func (s *Store) coverLocked(end int64, size journalSize, left []cart.ID) error {
 	}
 	s.covered = end
 	if err := s.journal.release(2 * s.opts.JournalBytes); err != nil {
-		return s.fail("the journal", err)
+		return s.fail("writing the journal", err)
 	}
 	return nil
 }

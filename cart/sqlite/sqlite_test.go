@@ -296,7 +296,7 @@ func TestCloseLeavesOneFile(t *testing.T) {
 	closeStore(t, s)
 	for _, name := range []string{databaseName + "-wal", databaseName + "-shm"} {
 		if _, err := os.Stat(filepath.Join(dir, name)); !errors.Is(err, os.ErrNotExist) {
-			t.Errorf("%s is still there: %v", name, err)
+			t.Errorf("%s still exists: %v", name, err)
 		}
 	}
 }
@@ -372,7 +372,7 @@ func wantFailed(tb testing.TB, s *Store, err error) {
 		tb.Errorf("commit: got %v, want %v", got, err)
 	}
 	if got := s.round(); got == nil {
-		tb.Error("a failed store writes snapshots")
+		tb.Error("a snapshot round succeeded on a failed store")
 	}
 }
 
@@ -536,7 +536,7 @@ func TestRoundsUnderLoad(t *testing.T) {
 	closeStore(t, s)
 	s = open(t, dir)
 	if got := s.Stats(); got.JournalBatches != 0 || got.Pending != 0 {
-		t.Errorf("after a clean end: %+v", got)
+		t.Errorf("after a clean shutdown: %+v", got)
 	}
 	for _, b := range baskets {
 		wantState(t, s, b)
@@ -553,7 +553,7 @@ func await(tb testing.TB, condition func() bool) {
 		select {
 		case <-ticker.C:
 		case <-deadline:
-			tb.Fatal("the condition did not come true within 10 s")
+			tb.Fatal("condition not met within 10 s")
 		}
 	}
 }

@@ -337,7 +337,7 @@ func (s *Store) reportUnreadable(id cart.ID, err error) {
 	case s.opts.Replicated && errors.Is(err, cart.ErrIncomplete):
 		if !s.incomplete[id] {
 			s.incomplete[id] = true
-			s.log.Warn("a stored cart lacks its beginning, which other nodes may have", "cart", id.String())
+			s.log.Warn("a stored cart is missing its first changes; other nodes may have them", "cart", id.String())
 		}
 	case !s.damaged[id]:
 		s.damaged[id] = true
@@ -351,6 +351,6 @@ func (s *Store) logGaps(id cart.ID, left []*crdt.Delta) {
 	defer s.mu.Unlock()
 	if !s.incomplete[id] {
 		s.incomplete[id] = true
-		s.log.Warn("a stored cart lacks what some of its changes build on", "cart", id.String(), "left_out", len(left))
+		s.log.Warn("ignoring stored changes of a cart until the changes that they depend on arrive", "cart", id.String(), "left_out", len(left))
 	}
 }

@@ -17,7 +17,7 @@ func (a *author) editor(at time.Time) rules.Editor {
 func (a *author) begin(tb TB, made rules.Outcome, err error) cart.Change {
 	tb.Helper()
 	if err != nil {
-		tb.Fatalf("make a cart: %v", err)
+		tb.Fatalf("create a cart: %v", err)
 	}
 	c := a.change(tb, made.Delta)
 	c.New = true

@@ -124,7 +124,7 @@ func (h *history) commit(t *rapid.T) {
 		}
 		var err error
 		if h.committed[c.ID], err = h.committed[c.ID].Apply(c.Delta); err != nil {
-			t.Fatalf("the suite itself committed a delta that builds on one that it did not: %v", err)
+			t.Fatalf("bug in the suite: it committed a delta without its base: %v", err)
 		}
 	}
 	h.waiting = nil

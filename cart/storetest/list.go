@@ -22,7 +22,7 @@ func openLister(t *testing.T, db Database) cart.Store {
 	t.Helper()
 	s := open(t, db)
 	if _, ok := s.(cart.Lister); !ok {
-		t.Skip("this store lists no carts")
+		t.Skip("the store does not implement cart.Lister")
 	}
 	return s
 }
@@ -36,7 +36,7 @@ func listAll(tb TB, s cart.Store, q cart.Query) (all []cart.Listed) {
 			continue
 		}
 		if err != nil || len(page) > q.Limit || next != nil && len(page) < q.Limit {
-			tb.Fatalf("list %+v: got %d carts, then %v, %v", q, len(page), next, err)
+			tb.Fatalf("list %+v: got %d carts, next position %v, error %v", q, len(page), next, err)
 		}
 		if all, q.After = append(all, page...), next; next == nil {
 			return all
@@ -163,7 +163,7 @@ func listDuringWrites(t *testing.T, db Database) {
 	}
 	for id, n := range seen {
 		if n != 1 {
-			t.Fatalf("%v was listed %d times", id, n)
+			t.Fatalf("%v was listed %d times, want once", id, n)
 		}
 	}
 }

@@ -13,10 +13,10 @@ func purgeTimers(t *testing.T, db Database) {
 	s := open(t, db)
 	store, ok := s.(cart.PurgeTimerStore)
 	if !ok {
-		t.Skip("the store is no cart.PurgeTimerStore")
+		t.Skip("the store does not implement cart.PurgeTimerStore")
 	}
 	if timers, err := store.PurgeTimers(t.Context()); timers != nil || err != nil {
-		t.Fatalf("a new store has the timers %q, %v", timers, err)
+		t.Fatalf("PurgeTimers of a new store = %q, %v; want nil, nil", timers, err)
 	}
 	for _, timers := range []string{"first", "second"} {
 		if err := store.PutPurgeTimers(t.Context(), []byte(timers)); err != nil {
@@ -28,6 +28,6 @@ func purgeTimers(t *testing.T, db Database) {
 	}
 	db.Crash(t)
 	if timers, err := open(t, db).(cart.PurgeTimerStore).PurgeTimers(t.Context()); string(timers) != "second" || err != nil {
-		t.Errorf("after a crash the timers are %q, %v", timers, err)
+		t.Errorf("PurgeTimers after a crash = %q, %v; want the last saved value", timers, err)
 	}
 }

@@ -260,7 +260,7 @@ func staleAuthor(t *testing.T, db Database) {
 
 func twoHandles(t *testing.T, db Database) {
 	if !db.Shared() {
-		t.Skip("this database has one handle at a time")
+		t.Skip("the database allows only one handle at a time")
 	}
 	s, r := open(t, db), open(t, db)
 	a := newAuthor(cart.NewID(), nil)
@@ -608,7 +608,7 @@ func purgeOfFragments(t *testing.T, db Database) {
 		}
 		if counter, ok := db.(Counter); ok {
 			if n := counter.CountLeft(t, s); n != left {
-				t.Fatalf("something is left of %d carts, not of %d", n, left)
+				t.Fatalf("got %d carts with unjoined changes, want %d", n, left)
 			}
 		}
 	}
@@ -649,7 +649,7 @@ func versions(t *testing.T, db Database) {
 			}
 			for _, v := range page {
 				if bytes.Compare(v.ID[:], after[:]) <= 0 || bytes.Compare(v.ID[:], last[:]) > 0 {
-					t.Fatalf("versions: %v does not come after %v, and up to %v", v.ID, after, last)
+					t.Fatalf("versions: %v is outside the range (%v, %v]", v.ID, after, last)
 				}
 				all[v.ID], after = v.Version, v.ID
 			}
@@ -873,7 +873,7 @@ func canceledContext(t *testing.T, db Database) {
 func fullStore(t *testing.T, db Database) {
 	filler, ok := db.(Filler)
 	if !ok {
-		t.Skip("this database cannot be made full")
+		t.Skip("the database does not implement Filler")
 	}
 	s := open(t, db)
 	a := newAuthor(cart.NewID(), nil)
@@ -911,20 +911,20 @@ func closed(t *testing.T, db Database) {
 		t.Fatalf("close again: %v", err)
 	}
 	if err := s.Commit(t.Context(), []cart.Change{change}); err == nil {
-		t.Fatal("a commit to a closed store succeeds")
+		t.Fatal("Commit succeeded on a closed store")
 	}
 	if _, err := s.Load(t.Context(), a.id); err == nil || errors.Is(err, cart.ErrNotFound) {
-		t.Fatalf("a load from a closed store: %v", err)
+		t.Fatalf("Load on a closed store: got %v, want an error other than cart.ErrNotFound", err)
 	}
 	if _, err := s.Versions(t.Context(), cart.ID{}, cart.LastID, 1); err == nil {
-		t.Fatal("versions of a closed store")
+		t.Fatal("Versions succeeded on a closed store")
 	}
 	if counter, ok := s.(cart.ExpiryCounter); ok {
 		if _, _, err := counter.Expired(t.Context(), 0); err == nil {
-			t.Fatal("a closed store counts what expired")
+			t.Fatal("Expired succeeded on a closed store")
 		}
 	}
 	if _, err := s.Purge(t.Context(), 0); err == nil {
-		t.Fatal("a purge of a closed store succeeds")
+		t.Fatal("Purge succeeded on a closed store")
 	}
 }

@@ -31,7 +31,7 @@ func LabelOf(s *crdt.State) Label {
 const LabelWait = time.Second
 
 // ErrIndexing is why there is no list until they are.
-var ErrIndexing = fmt.Errorf("%w yet: those that an earlier release wrote are being indexed", cart.ErrUnlisted)
+var ErrIndexing = fmt.Errorf("%w yet: carts written by an earlier release are being indexed", cart.ErrUnlisted)
 
 // IsOfKind reports whether a state, which may be nil, belongs in the list of a kind.
 func IsOfKind(s *crdt.State, kind rules.Kind) bool {
@@ -81,7 +81,7 @@ type Listing struct {
 // Page answers a query as a [cart.Lister] does.
 func (l Listing) Page(q cart.Query) (carts []cart.Listed, next *cart.Position, err error) {
 	if q.Limit < 1 {
-		return nil, nil, fmt.Errorf("a page of %d carts", q.Limit)
+		return nil, nil, fmt.Errorf("invalid page size %d", q.Limit)
 	}
 	for left := spanOf(q); left != (Span{}); {
 		var some []cart.Position

@@ -12,11 +12,11 @@ import (
 // as it was written, and they wrap [cart.ErrNewer].
 func Decode[T any](id cart.ID, kind string, encoded []byte, checksum int64, decode func([]byte) (*T, error)) (*T, error) {
 	if sum := Checksum(id, encoded); sum != uint64(checksum) {
-		return nil, fmt.Errorf("%w: %v: the checksum of its %s is %016x, not %016x", cart.ErrDamaged, id, kind, sum, uint64(checksum))
+		return nil, fmt.Errorf("%w: %v: %s checksum is %016x, want %016x", cart.ErrDamaged, id, kind, sum, uint64(checksum))
 	}
 	decoded, err := decode(encoded)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %v: its %s cannot be decoded: %w", cart.ErrNewer, id, kind, err)
+		return nil, fmt.Errorf("%w: %v: cannot decode its %s: %w", cart.ErrNewer, id, kind, err)
 	}
 	return decoded, nil
 }
@@ -29,7 +29,7 @@ type NewerCarts struct {
 // Add adds a cart, and logs it unless it was there.
 func (n *NewerCarts) Add(log *slog.Logger, id cart.ID, cause error) {
 	if _, was := n.ids.LoadOrStore(id, nil); !was {
-		log.Warn("a stored cart is newer than this program", "cart", id.String(), "error", cause)
+		log.Warn("a stored cart was written by a later release; upgrade this node to read it", "cart", id.String(), "error", cause)
 	}
 }
 

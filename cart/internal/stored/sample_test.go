@@ -51,9 +51,9 @@ func TestEstimate(t *testing.T) {
 			if test.exact {
 				tolerance = 0
 			}
-			t.Logf("%d of %d, and not %d of %d", n, all, want, test.carts)
+			t.Logf("estimated %d of %d, actual %d of %d", n, all, want, test.carts)
 			if relativeError(n, want) > tolerance || relativeError(all, test.carts) > tolerance || err != nil {
-				t.Errorf("got %d of %d, %v", n, all, err)
+				t.Errorf("got %d of %d, %v; want an estimate within the tolerance", n, all, err)
 			}
 		})
 	}
