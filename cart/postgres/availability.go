@@ -9,7 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// probe returns nil where the database can be reached and may be used.
+// probe returns nil if the database is reachable and usable. It completes a deferred setup and recreates missing
+// tables.
 func (s *Store) probe(ctx context.Context) error {
 	if err := s.setUp(ctx); err != nil {
 		return err
@@ -19,18 +20,18 @@ func (s *Store) probe(ctx context.Context) error {
 
 var errNoTables = errors.New("the cart tables are missing")
 
-// emptyFor is how long the tables of a database are missing before they are made anew: who restores a dump drops them, and
-// makes them itself a moment later.
+// recreateDelay is how long the tables must be missing before the store recreates them. Restoring a dump drops the
+// tables and creates them again a moment later.
 const recreateDelay = 2 * time.Second
 
-// restoreTables makes the tables of a database that was set up and has none any more: an empty one took its place. What
-// the nodes hold they write there.
+// recreateTables creates the tables again if they have been missing for recreateDelay, which means that an empty
+// database has replaced the old one. The nodes then save the carts that they hold.
 func (s *Store) recreateTables(ctx context.Context) error {
 	waiting, cancel := s.withTimeout(ctx)
 	defer cancel()
 	missing, err := s.tablesMissing(waiting)
 	if missing {
-		s.readers.Reset() // to be identified anew when there are tables
+		s.readers.Reset() // so that new connections identify the new tables
 	}
 	if err != nil || !missing || s.opts.ReadOnly {
 		s.emptySince = time.Time{}
@@ -61,8 +62,8 @@ func (s *Store) tablesMissing(ctx context.Context) (missing bool, err error) {
 	return pgx.CollectExactlyOneRow(rows, pgx.RowTo[bool])
 }
 
-// reach runs an operation, unless the database is known to be out of reach, and takes note of what
-// it learned of that. Errors wrap cart.ErrNoRoom where the same may be tried again.
+// withBreaker runs operation unless the circuit breaker is open, and opens the breaker if the result shows that the
+// database is unreachable. The error wraps cart.ErrNoRoom if the operation may be retried.
 func (s *Store) withBreaker(ctx context.Context, operation func() error) error {
 	switch err := ctx.Err(); {
 	case s.closed.Load():
@@ -79,49 +80,49 @@ func (s *Store) withBreaker(ctx context.Context, operation func() error) error {
 	switch {
 	case becameReadOnly(err):
 		s.recordResponse()
-		s.reset() // who connects anew finds the server that takes writes
+		s.reset() // new connections will find the writable server
 		err = fmt.Errorf("%w: %w", errNoWrites, err)
 	case errors.Is(err, errReadOnly):
-		s.recordResponse() // it can be read
+		s.recordResponse() // reads still work
 	case isUnreachable(err), isMissingTable(err), isLoginRejected(err) && s.noReaderConns():
 		s.openBreaker(generation, err)
 	case !isClientTimeout(err):
 		s.recordResponse()
-	// A timeout says nothing where the caller had no time, or others got their answers meanwhile.
+	// A timeout indicates an outage only if the caller waited long enough and no other call got a response meanwhile.
 	case time.Since(begin) >= s.silenceLimit() && time.Since(time.Unix(0, s.lastResponse.Load())) >= s.silenceLimit():
 		s.openBreaker(generation, err)
 	}
 	return retryable(s.withCause(ctx, err))
 }
 
-// unconnected reports whether no connection for loads is left. Those that were made before logins were refused go on working.
+// noReaderConns reports whether the reader pool has no connections. Existing connections keep working after the server
+// starts to reject logins.
 func (s *Store) noReaderConns() bool {
 	stats := poolStats(s.readers)
 	return stats.Used+stats.Idle == 0
 }
 
-// silence is how long nothing may be heard of a database that was asked something.
+// silenceLimit returns how long the database may leave all requests unanswered before it counts as unreachable.
 func (s *Store) silenceLimit() time.Duration {
 	return min(time.Second, (s.opts.ConnectTimeout+s.opts.StatementTimeout)/2)
 }
 
 func (s *Store) recordResponse() { s.lastResponse.Store(time.Now().UnixNano()) }
 
-// lost opens the breaker. The connections that there are will not get better.
+// openBreaker opens the circuit breaker and discards all connections, which will not recover.
 func (s *Store) openBreaker(generation uint64, err error) {
 	if !s.closed.Load() && s.breaker.open(generation, err) {
 		s.reset()
 	}
 }
 
-// reset has every connection closed, once it is not used any more.
+// reset closes all connections. A connection that is in use is closed when it is released.
 func (s *Store) reset() {
 	s.writers.Reset()
 	s.readers.Reset()
 }
 
-// patience returns a context that ends when the answer of a statement, and the connection that it
-// may need, to the last of several hosts, are overdue.
+// withTimeout returns a context whose deadline allows for one connection attempt per host and one statement.
 func (s *Store) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, time.Duration(s.hosts)*s.opts.ConnectTimeout+s.opts.StatementTimeout)
 }

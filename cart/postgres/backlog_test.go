@@ -16,7 +16,7 @@ import (
 	"cartd/internal/testutil/pgtest"
 )
 
-// prompt is a Replicator whose peers hold everything at once.
+// instantReplicator is a Replicator whose peers acknowledge every change immediately.
 type instantReplicator struct{}
 
 func (instantReplicator) Replicate(_ [16]byte, _ []byte, held func(uint64)) { go held(1) }
@@ -35,7 +35,7 @@ func (instantReplicator) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool)) 
 	go answer(nil, true)
 }
 
-// fading is a Store whose database is away for a while.
+// flakyStore is a Store whose commits fail while down is set.
 type flakyStore struct {
 	*Store
 	down atomic.Bool
@@ -48,10 +48,10 @@ func (f *flakyStore) Commit(ctx context.Context, changes []cart.Change) error {
 	return f.Store.Commit(ctx, changes)
 }
 
-// weigher notes how many snapshots are written, and how large they are.
+// upsertTracer counts upsert statements and records the size of the largest.
 type upsertTracer struct {
 	mu                  sync.Mutex
-	statements, largest int // the latter in bytes
+	statements, largest int // largest is in bytes
 }
 
 func (w *upsertTracer) TraceQueryStart(ctx context.Context, _ *pgx.Conn, q pgx.TraceQueryStartData) context.Context {
@@ -71,8 +71,8 @@ func (w *upsertTracer) TraceQueryStart(ctx context.Context, _ *pgx.Conn, q pgx.T
 
 func (w *upsertTracer) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
 
-// TestBacklogOfLargeCarts: many large carts that wait after an outage are saved by statements that the server carries out
-// in time.
+// TestBacklogOfLargeCarts checks that a backlog of large carts after an outage is saved in statements that are small
+// enough not to time out.
 func TestBacklogOfLargeCarts(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	t.Parallel()

@@ -23,8 +23,7 @@ import (
 	"cartd/internal/testutil/pgtest"
 )
 
-// processor returns the processor time that this process has used, in user and kernel mode. The
-// server's is not in it.
+// cpuTime returns the user and system CPU time of this process, which excludes the server's.
 func cpuTime(tb testing.TB) time.Duration {
 	var r syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &r); err != nil {
@@ -33,8 +32,8 @@ func cpuTime(tb testing.TB) time.Duration {
 	return time.Duration(r.Utime.Nano() + r.Stime.Nano())
 }
 
-// serverProcessor returns the processor time that the server's processes have used, in user and
-// kernel mode, where it is on this machine and there is a /proc.
+// serverCPUTime returns the user and system CPU time of the server's processes. known is false unless the server runs
+// on this machine and /proc exists.
 func serverCPUTime(tb testing.TB, s *Store) (used time.Duration, known bool) {
 	rows, err := s.readers.Query(background, "SELECT pid FROM pg_stat_activity")
 	if err != nil {
@@ -47,7 +46,7 @@ func serverCPUTime(tb testing.TB, s *Store) (used time.Duration, known bool) {
 	for _, pid := range pids {
 		b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 		if err != nil {
-			continue // one that has ended
+			continue // the process has exited
 		}
 		fields := strings.Fields(string(b[bytes.LastIndexByte(b, ')')+1:]))
 		for _, field := range fields[11:13] { // utime and stime, in hundredths of a second
@@ -61,7 +60,7 @@ func serverCPUTime(tb testing.TB, s *Store) (used time.Duration, known bool) {
 	return used, known
 }
 
-// baskets returns carts of five lines, which are in the database.
+// baskets commits and returns n carts with five lines each.
 func baskets(tb testing.TB, s *Store, n int) []*basket {
 	all, changes := make([]*basket, n), make([]cart.Change, n)
 	for i := range all {
@@ -81,15 +80,15 @@ func baskets(tb testing.TB, s *Store, n int) []*basket {
 	return all
 }
 
-// BenchmarkCommit commits adds to 10,000 carts of five lines. cpu-µs/add is the processor time of
-// this process; "stranger" forgets what was remembered of the rows, so that each is read.
+// BenchmarkCommit commits adds to 10,000 carts of five lines. cpu-µs/add is this process's CPU time. The "stranger"
+// variant clears the row cache, so that every row is read.
 func BenchmarkCommit(b *testing.B) {
 	s := open(b, pgtest.New(b), Options{})
 	all := baskets(b, s, 10000)
 	for _, size := range []int{1, 8, 64} {
 		for _, mode := range []string{"author", "stranger"} {
 			b.Run(fmt.Sprint(size, "/", mode), func(b *testing.B) {
-				batches := make([][]cart.Change, b.N) // made before, in order not to measure the cart
+				batches := make([][]cart.Change, b.N) // built in advance, to exclude the CRDT operations
 				for i := range batches {
 					for k := range size {
 						o := all[(i*size+k)*7919%len(all)]
@@ -118,10 +117,9 @@ func BenchmarkCommit(b *testing.B) {
 	}
 }
 
-// BenchmarkFlush commits whole states of carts of five lines, of 20,000, each of which has changed
-// since it was committed. cpu-µs/row is the processor time of this process, server-µs/row that of the
-// server; "stranger" forgets what was remembered of the rows, so that each is read, and "new" commits
-// carts that are in no row.
+// BenchmarkFlush commits changed full states from a set of 20,000 carts of five lines. cpu-µs/row is this process's CPU
+// time, and server-µs/row is the server's. The "stranger" variant clears the row cache, so that every row is read. The
+// "new" variant commits carts that have no row.
 func BenchmarkFlush(b *testing.B) {
 	s := open(b, pgtest.New(b), Options{StatementTimeout: 10 * time.Second})
 	all := baskets(b, s, 20000)
@@ -187,8 +185,8 @@ func BenchmarkVersions(b *testing.B) {
 	b.ReportMetric(float64(n)/b.Elapsed().Seconds(), "carts/s")
 }
 
-// BenchmarkSeeding starts a Service on 100,000 carts, of which it indexes all, or those of slots strewn among the
-// others' as where nodes share them.
+// BenchmarkSeeding starts a Service on 100,000 stored carts. It indexes either all slots or a random subset, as when
+// nodes share the slots.
 func BenchmarkSeeding(b *testing.B) {
 	s := open(b, pgtest.New(b), Options{})
 	baskets(b, s, 100_000)
@@ -215,17 +213,17 @@ func BenchmarkSeeding(b *testing.B) {
 	}
 }
 
-// lasting is a store that stays open when a Service on it is closed.
+// unclosableStore is a store that stays open when its Service is closed.
 type unclosableStore struct{ *Store }
 
 func (unclosableStore) Close() error { return nil }
 
-// alone is a Replicator without peers.
+// noPeers is a Replicator without peers.
 type noPeers struct{ cart.Replicator }
 
 func (noPeers) Peers() int { return 0 }
 
-// BenchmarkPooler commits an add and loads the cart, by turns with a connection of its own and through PgBouncer.
+// BenchmarkPooler commits an add and loads the cart, alternating between a direct connection and PgBouncer.
 func BenchmarkPooler(b *testing.B) {
 	server := pgtest.Start(b)
 	stores := []*Store{open(b, server.URL, Options{}), open(b, server.Bouncer(b, "pool_mode=transaction").URL("postgres"), Options{})}
@@ -261,8 +259,9 @@ func BenchmarkLoad(b *testing.B) {
 
 var listedCarts = flag.Int("list.carts", 100_000, "number of carts to store for BenchmarkList")
 
-// BenchmarkList reads pages of 100 out of many carts of five lines, of which half were written in one second and the others in
-// a month. It begins with a table of the first release: index-s is how long there is no list then.
+// BenchmarkList reads pages of 100 from many carts of five lines. Half of the carts were written within one second, and
+// the others over a month. The table starts with the first release's schema, and index-s is how long listing is
+// unavailable as a result.
 func BenchmarkList(b *testing.B) {
 	spans := []time.Duration{time.Second, cart.TimeToLive}
 	url := pgtest.New(b)
@@ -279,7 +278,7 @@ func BenchmarkList(b *testing.B) {
 		<-again
 	}
 	indexed := time.Since(begin)
-	for hourly := range slices.Chunk(spread(*state, maxHourly, spans[0]), 1000) { // the most that a page has to sort for one store
+	for hourly := range slices.Chunk(spread(*state, maxHourly, spans[0]), 1000) { // the maximum that one store can make a page sort
 		for i := range hourly {
 			hourly[i].New = false
 		}
@@ -289,7 +288,7 @@ func BenchmarkList(b *testing.B) {
 	var longest time.Duration
 	for i := 0; b.Loop(); i++ {
 		begin := time.Now()
-		for kind := range rules.MergedCart + 1 { // as for a page of the back office
+		for kind := range rules.MergedCart + 1 { // as the admin page does
 			q := cart.Query{Kind: kind, After: &cart.Position{Updated: at.Add(rand.N(spans[i%2] / 2)).UnixMilli()}, Limit: 100}
 			if page, _, err := s.List(background, q); err != nil || kind == rules.GuestCart && len(page) != q.Limit {
 				b.Fatalf("got %d carts, %v", len(page), err)

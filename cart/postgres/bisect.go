@@ -10,15 +10,15 @@ import (
 	"cartd/cart"
 )
 
-// sieve is what a commit has found of carts that the server does not take while it takes others: for what is in them, as
-// a constraint or a trigger of somebody's says, or a page of the table that cannot be read; or because somebody keeps
-// their rows locked.
+// rejections collects the carts that the server rejects individually during one commit, while it accepts the rest of
+// the batch. The cause can be a constraint, a trigger, a corrupt page or a row lock.
 type rejections struct {
-	carts       map[cart.ID]error // why, of each
-	statementOK bool              // the server takes the statement of a commit, if not what it was given
+	carts       map[cart.ID]error // the server's error for each cart
+	statementOK bool              // the server has accepted an empty upsert, so errors are due to the data
 }
 
-// sift commits carts. Where some are refused for what is in them it finds out which, by halves, and commits the others.
+// commitOrBisect commits carts. If the server rejects the batch because of its data, it bisects the batch, records the
+// offending carts in rejected and commits the others.
 func (s *Store) commitOrBisect(ctx context.Context, all []*cartChanges, rejected *rejections) error {
 	err := s.commit(ctx, all)
 	switch {
@@ -30,11 +30,11 @@ func (s *Store) commitOrBisect(ctx context.Context, all []*cartChanges, rejected
 		return err
 	case !rejected.statementOK:
 		if err := s.inProbeTx(ctx, s.tryEmptyUpsert); err != nil {
-			s.reset() // who connects anew notices when other tables have come in the place of these
+			s.reset() // new connections notice if the tables were replaced
 			return err
 		}
 		rejected.statementOK = true
-		return s.commitOrBisect(ctx, all, rejected) // it may have been a plan that was out of date, and is made anew
+		return s.commitOrBisect(ctx, all, rejected) // retry, in case the cause was a stale prepared statement
 	case len(all) > 1:
 		half := len(all) / 2
 		if err := s.commitOrBisect(ctx, all[:half], rejected); err != nil {
@@ -46,8 +46,9 @@ func (s *Store) commitOrBisect(ctx context.Context, all []*cartChanges, rejected
 	return nil
 }
 
-// siftLate goes on after a commit of carts that took too long, which err says. Where locked rows are the reason it commits the
-// others. Else it takes the server for slow, so that nobody waits for more of these, and the next statements are smaller.
+// handleTimeout continues a commit whose statement timed out with err. If locked rows are the cause, it rejects these
+// carts and commits the others. Otherwise it treats the server as slow: it lowers the statement limit, or marks a
+// single cart as slow, and returns err instead of waiting for further timeouts.
 func (s *Store) handleTimeout(ctx context.Context, all []*cartChanges, rejected *rejections, err error) error {
 	if !isClientTimeout(err) {
 		free, err := s.withoutLocked(ctx, all, rejected)
@@ -70,8 +71,8 @@ func (s *Store) handleTimeout(ctx context.Context, all []*cartChanges, rejected 
 	return err
 }
 
-// siftSlow commits carts that held up others before, each alone. What the server does not take in time while it takes
-// the statement is refused.
+// commitSlow commits the carts that caused earlier timeouts, one per statement. A cart is rejected if it times out
+// while the server still accepts an empty upsert.
 func (s *Store) commitSlow(ctx context.Context, slow []*cartChanges, rejected *rejections) error {
 	if len(slow) == 0 {
 		return nil
@@ -83,7 +84,7 @@ func (s *Store) commitSlow(ctx context.Context, slow []*cartChanges, rejected *r
 	var timeoutErr error
 	for _, i := range rand.Perm(len(free)) {
 		id := free[i].id
-		if timeoutErr != nil { // which is enough to wait for, this time
+		if timeoutErr != nil { // wait for at most one timeout per commit
 			rejected.carts[id] = timeoutErr
 			continue
 		}
@@ -101,7 +102,7 @@ func (s *Store) commitSlow(ctx context.Context, slow []*cartChanges, rejected *r
 	return nil
 }
 
-// noteSlow has a cart committed after others from now on.
+// markSlow makes later commits write the cart separately, after all others.
 func (s *Store) markSlow(id cart.ID) {
 	if len(s.slow) >= maxCachedRows {
 		clear(s.slow)
@@ -109,7 +110,7 @@ func (s *Store) markSlow(id cart.ID) {
 	s.slow[id] = true
 }
 
-// ask asks the server something, in a transaction that changes nothing and waits for no lock.
+// inProbeTx runs query in a transaction that has a 100 ms lock timeout and is always rolled back.
 func (s *Store) inProbeTx(ctx context.Context, query func(context.Context, pgx.Tx) error) error {
 	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
@@ -124,22 +125,23 @@ func (s *Store) inProbeTx(ctx context.Context, query func(context.Context, pgx.T
 	return query(ctx, tx)
 }
 
-// takesNothing returns why the server refuses the statement of a commit also where that has no cart: for want of a right, or
-// because the table is not as it was, or locked. It returns nil where it takes that.
+// tryEmptyUpsert runs the upsert without any carts. An error means that the problem is not a particular cart but, for
+// example, a missing privilege, an altered table or a table lock.
 func (s *Store) tryEmptyUpsert(ctx context.Context, tx pgx.Tx) error {
 	var none []int64
 	_, err := tx.Exec(ctx, upsert, [][]byte{}, none, [][]byte{}, none, none, none, none)
 	return err
 }
 
-// errLocked is why a cart is refused whose row another transaction does not let go.
+// errLocked is the rejection reason for a cart whose row another transaction has locked.
 var errLocked = errors.New("the cart's row is locked by another transaction")
 
-// selectLocked returns those rows that somebody else keeps locked.
+// selectLocked returns the ids in $1 whose rows another transaction has locked.
 const selectLocked = `WITH free AS (SELECT id FROM carts WHERE id = ANY($1) FOR NO KEY UPDATE SKIP LOCKED)
 	SELECT id FROM carts WHERE id = ANY($1) AND id NOT IN (SELECT id FROM free)`
 
-// withoutLocked returns those carts whose rows can be written. The others are refused. An error says that none can.
+// withoutLocked returns the carts whose rows are not locked. It records the others as rejected and slow. An error means
+// that no cart can be written.
 func (s *Store) withoutLocked(ctx context.Context, all []*cartChanges, rejected *rejections) (free []*cartChanges, err error) {
 	ids := make([][]byte, len(all))
 	for i, p := range all {

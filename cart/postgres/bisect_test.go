@@ -15,7 +15,7 @@ import (
 	"cartd/internal/testutil/pgtest"
 )
 
-// someCarts returns a change each of so many carts.
+// someCarts returns n new carts and one change for each.
 func someCarts(t *testing.T, n int) (all []*basket, changes []cart.Change) {
 	t.Helper()
 	for range n {
@@ -26,7 +26,7 @@ func someCarts(t *testing.T, n int) (all []*basket, changes []cart.Change) {
 	return all, changes
 }
 
-// forbid has the server refuse what a condition says of a row, as somebody's constraint would.
+// forbid installs a trigger that rejects writes to the given carts, as an operator's constraint might.
 func forbid(t *testing.T, url string, carts ...*basket) {
 	t.Helper()
 	execute(t, url, "CREATE TABLE forbidden (id BYTEA)")
@@ -39,15 +39,16 @@ func forbid(t *testing.T, url string, carts ...*basket) {
 	execute(t, url, "CREATE TRIGGER forbid BEFORE INSERT OR UPDATE ON carts FOR EACH ROW EXECUTE FUNCTION forbid()")
 }
 
-// TestRefusedCarts: the server refuses some carts of a batch; the others are committed, and these when it takes them.
+// TestRejectedCarts checks that a batch is committed except for the carts that the server rejects, and that these can
+// be committed later.
 func TestRejectedCarts(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
 	s := open(t, url, Options{})
-	all, changes := someCarts(t, 700) // more than a statement
+	all, changes := someCarts(t, 700) // more than fit in one statement
 	bad := []*basket{all[0], all[350], all[351], all[699]}
 	forbid(t, url, bad...)
-	for range 2 { // the second time the others are there
+	for range 2 { // the second time, the other carts are already stored
 		var rejection cart.RefusedError
 		if err := s.Commit(background, changes); !errors.As(err, &rejection) || errors.Is(err, cart.ErrNoRoom) {
 			t.Fatalf("got %v", err)
@@ -72,7 +73,8 @@ func TestRejectedCarts(t *testing.T) {
 	}
 }
 
-// TestManyRefusedCarts: the carts that come first are refused, however many, and the others are committed.
+// TestManyRejectedCarts checks that the remaining carts are committed even if most of the batch, from its start, is
+// rejected.
 func TestManyRejectedCarts(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
@@ -92,7 +94,8 @@ func TestManyRejectedCarts(t *testing.T) {
 	}
 }
 
-// TestServerRefuses: whatever a server answers, the same changes are taken when that is mended, by the same store.
+// TestCommitRecoversFromServerErrors checks that the same store can commit the same changes once the cause of a server
+// error is fixed.
 func TestCommitRecoversFromServerErrors(t *testing.T) {
 	t.Parallel()
 	url := pgtest.Start(t).URL
@@ -115,7 +118,7 @@ func TestCommitRecoversFromServerErrors(t *testing.T) {
 			for _, changes := range [][]cart.Change{changes, changes[:1], changes[1:2]} {
 				err := as.Commit(background, changes)
 				var rejection cart.RefusedError
-				alone := errors.As(err, &rejection) && len(rejection.Carts) == len(changes) // who is alone may be refused for what it is
+				alone := errors.As(err, &rejection) && len(rejection.Carts) == len(changes) // the error may be attributed to the individual carts
 				if !errors.Is(err, cart.ErrNoRoom) && !alone || !strings.Contains(err.Error(), test.code) {
 					t.Errorf("%d carts: got %v", len(changes), err)
 				}
@@ -129,7 +132,8 @@ func TestCommitRecoversFromServerErrors(t *testing.T) {
 	}
 }
 
-// TestLazyWhereNothingIsAllowed: a store may be had of a database that refuses everything for the moment.
+// TestLazyWithoutPrivileges checks that a lazy store opens while its role has no privileges, and recovers when they are
+// granted.
 func TestLazyWithoutPrivileges(t *testing.T) {
 	t.Parallel()
 	url := pgtest.Start(t).URL
@@ -148,7 +152,7 @@ func TestLazyWithoutPrivileges(t *testing.T) {
 	wantState(t, s, b)
 }
 
-// keepLocked has somebody change rows in a transaction that does not end before unlock is called.
+// keepLocked runs statement in a separate transaction, which holds its locks until unlock is called.
 func keepLocked(t *testing.T, url, statement string, args ...any) (unlock func()) {
 	t.Helper()
 	conn, err := pgx.Connect(background, url)
@@ -162,14 +166,14 @@ func keepLocked(t *testing.T, url, statement string, args ...any) (unlock func()
 		t.Fatal(err)
 	}
 	unlock = sync.OnceFunc(func() {
-		_, _ = conn.Exec(background, "ROLLBACK") // when a connection ends, its locks do a moment later
+		_, _ = conn.Exec(background, "ROLLBACK") // closing the connection would release the locks only later
 		_ = conn.Close(background)
 	})
 	t.Cleanup(unlock)
 	return unlock
 }
 
-// TestLockedRow: a row that somebody keeps locked holds up no other cart, and only once.
+// TestLockedRow checks that a locked row blocks no other cart, and causes only one timeout.
 func TestLockedRow(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
@@ -203,7 +207,8 @@ func TestLockedRow(t *testing.T) {
 	}
 }
 
-// TestInsertedElsewhere: a row that nobody sees yet is waited for too.
+// TestUncommittedInsertBlocksOneCart checks that a cart is isolated if it waits for another transaction's insert, which
+// is not visible as a locked row.
 func TestUncommittedInsertBlocksOneCart(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
@@ -230,13 +235,14 @@ func TestUncommittedInsertBlocksOneCart(t *testing.T) {
 	}
 }
 
-// TestLockedTable: where no cart can be written the database has no room, and that is found out with the first statement.
+// TestLockedTable checks that a table lock fails the whole commit with cart.ErrNoRoom after the first statement,
+// without rejecting individual carts.
 func TestLockedTable(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
 	s := open(t, url, Options{StatementTimeout: time.Second})
 	all, changes := someCarts(t, 600)
-	unlock := keepLocked(t, url, "LOCK TABLE carts IN SHARE MODE") // as CREATE INDEX does
+	unlock := keepLocked(t, url, "LOCK TABLE carts IN SHARE MODE") // the lock that CREATE INDEX takes
 	for _, changes := range [][]cart.Change{changes, changes[:1], changes[:1]} {
 		if err := s.Commit(background, changes); !errors.Is(err, cart.ErrNoRoom) || errors.As(err, new(cart.RefusedError)) {
 			t.Errorf("%d carts: got %v", len(changes), err)

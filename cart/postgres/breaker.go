@@ -12,45 +12,46 @@ import (
 	"cartd/cart"
 )
 
-// Pauses between two probes: the first one, and what doubling it ends at.
+// The delay between probes starts at minProbeDelay and doubles up to maxProbeDelay.
 const (
 	minProbeDelay = 100 * time.Millisecond
 	maxProbeDelay = 2 * time.Second
 )
 
-// breaker is open while the database cannot be reached. Then nobody waits to find that out again but
-// one probe at a time, in the background.
+// breaker is a circuit breaker that is open while the database is unreachable. While it is open, callers fail
+// immediately, and a single background probe checks for recovery.
 type breaker struct {
 	log   *slog.Logger
-	probe func(context.Context) error // nil says that the database can be reached
+	probe func(context.Context) error // returns nil if the database is reachable
 
-	opened chan struct{} // of capacity 1, holds a value when run has to begin to probe
+	opened chan struct{} // capacity 1; signals run to start probing
 
-	mu         sync.Mutex // guards the rest
-	cause      error      // why it is open, of the last probe; nil while it is closed
-	lastCause  error      // the last cause that there was
-	generation uint64     // how often it was opened or closed
-	outages    int64      // how often it was opened
-	since      time.Time  // of the last turn
+	mu         sync.Mutex // guards the fields below
+	cause      error      // the latest error while open; nil while closed
+	lastCause  error      // the latest cause, kept after the breaker closes
+	generation uint64     // incremented each time the breaker opens or closes
+	outages    int64      // number of times the breaker has opened
+	since      time.Time  // when the breaker last opened or closed
 }
 
 func newBreaker(log *slog.Logger, probe func(context.Context) error) *breaker {
 	return &breaker{log: log, probe: probe, opened: make(chan struct{}, 1)}
 }
 
-// enter returns what to give open, or an error that wraps cart.ErrNoRoom while the breaker is open.
+// enter returns the current generation, which the caller passes to open if its operation fails. While the breaker is
+// open, enter returns an error that wraps cart.ErrNoRoom.
 func (b *breaker) enter() (generation uint64, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.cause != nil {
-		// Not wrapped: a timeout that was another's is none of the caller's.
+		// The cause is not wrapped, so that the caller does not mistake another call's timeout for its own.
 		return 0, fmt.Errorf("%w: cannot reach the database: %s", cart.ErrNoRoom, b.cause.Error())
 	}
 	return b.generation, nil
 }
 
-// open opens the breaker and reports whether it did. One who entered before the last turn comes too
-// late to know.
+// open opens the breaker and reports whether it did. It ignores a failure from an earlier generation, which says
+// nothing about the database's current state.
 func (b *breaker) open(generation uint64, cause error) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -61,7 +62,7 @@ func (b *breaker) open(generation uint64, cause error) bool {
 	b.generation++
 	b.outages++
 	b.since = time.Now()
-	b.opened <- struct{}{} // run took the one before, or else could not have closed the breaker
+	b.opened <- struct{}{} // never blocks: run received the previous signal before it closed the breaker
 	b.log.Warn("cannot reach the database", "error", cause)
 	return true
 }
@@ -81,14 +82,15 @@ func (b *breaker) recordFailure(cause error) {
 	b.cause, b.lastCause = cause, cause
 }
 
-// reason returns why the breaker is open, or nil.
+// reason returns the error that keeps the breaker open, or nil if it is closed.
 func (b *breaker) reason() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.cause
 }
 
-// run probes while the breaker is open, until ctx is done.
+// run probes the database whenever the breaker is open, and closes the breaker when a probe succeeds. It returns when
+// ctx is done.
 func (b *breaker) run(ctx context.Context) {
 	for {
 		select {
@@ -100,7 +102,7 @@ func (b *breaker) run(ctx context.Context) {
 			select {
 			case <-ctx.Done():
 				return
-			case <-time.After(pause/2 + rand.N(pause/2)): // not all nodes at once
+			case <-time.After(pause/2 + rand.N(pause/2)): // jitter, so that nodes do not probe in step
 			}
 			err := b.probe(ctx)
 			if err == nil {
@@ -108,7 +110,7 @@ func (b *breaker) run(ctx context.Context) {
 				break
 			}
 			b.recordFailure(err)
-			if errors.Is(err, errNoWrites) { // a failover is over soon
+			if errors.Is(err, errNoWrites) { // probe more often, because a failover ends soon
 				pause = min(pause, maxProbeDelay/4)
 			}
 		}

@@ -17,17 +17,17 @@ import (
 )
 
 const (
-	// upsert writes snapshots where the row still is what it was, or is not there. What is given as its
-	// revision is the tag of the row that is expected: a revision alone comes again, with other events, when
-	// the database is taken back to an earlier state. A row that is not there was purged, or never written:
-	// its first revision is a random number, and the tag of no row.
+	// upsert inserts snapshots, or updates them by compare-and-set. The revision argument carries the expected tag of
+	// the row (see tagOf). A revision alone is not enough, because a database that is rolled back reuses revisions for
+	// different events. If the caller expects no row, because the cart is new or was purged, it passes a random first
+	// revision, which matches no existing row's tag.
 	upsert = `INSERT INTO carts (id, revision, state, checksum, version, expires_at, expires_hour)
 		SELECT id, revision, state, checksum, version, expires_at, coalesce(expires_hour, ` + lastHour + `)
 		FROM unnest($1::BYTEA[], $2::BIGINT[], $3::BYTEA[], $4::BIGINT[], $5::BIGINT[], $6::BIGINT[], $7::BIGINT[])
 			AS w (id, revision, state, checksum, version, expires_at, expires_hour)
 		` + setSnapshot + ifUnchanged
 
-	// upsertLabelled is upsert for a table that has the columns for labels. For the hour see lacksLabel.
+	// upsertLabeled is upsert for a table that has the label columns. See isUnlabeled for why it subtracts an hour.
 	upsertLabeled = `INSERT INTO carts (id, revision, state, checksum, version, expires_at, expires_hour,
 			labelled_hour, kind, updated_at, hourly, filed_at)
 		SELECT id, revision, state, checksum, version, expires_at, expires_hour - 1,
@@ -42,7 +42,7 @@ const (
 		checksum = excluded.checksum, version = excluded.version, expires_at = excluded.expires_at, expires_hour = excluded.expires_hour`
 	ifUnchanged = " WHERE carts.revision # carts.checksum = excluded.revision RETURNING id, revision, " + isSynchronous
 
-	// insertFragments replaces a damaged fragment by a whole one of the same name.
+	// insertFragments inserts fragments. A damaged fragment with the same key is overwritten with the intact one.
 	insertFragments = `INSERT INTO fragments (id, checksum, delta, expires_at)
 		SELECT id, checksum, delta, expires_at
 		FROM unnest($1::BYTEA[], $2::BIGINT[], $3::BYTEA[], $4::BIGINT[]) AS w (id, checksum, delta, expires_at)
@@ -52,26 +52,26 @@ const (
 		(SELECT id, checksum FROM unnest($1::BYTEA[], $2::BIGINT[]) AS w (id, checksum))`
 )
 
-// lockRows keeps others from changing rows that were lost to them before: who only compares and sets
-// may lose for ever to one who need not read.
+// lockRows locks rows after a compare-and-set on them has failed. Without the lock, a writer that must read the row
+// first could lose forever against a writer that has the row cached.
 const lockRows = "SELECT id FROM carts WHERE id = ANY($1) ORDER BY id FOR UPDATE"
 
 const (
-	attemptsPerCommit = 16      // against rows that change at the same time
-	maxBufferBytes    = 1 << 20 // bytes of the buffer that stays allocated between commits
+	attemptsPerCommit = 16      // bounds the retries after concurrent updates
+	maxBufferBytes    = 1 << 20 // largest encoding buffer that is kept between commits
 )
 
-// pending is what a batch has of one cart.
+// cartChanges holds all changes of one cart in a batch.
 type cartChanges struct {
 	id       cart.ID
-	state    *crdt.State   // the join of what the authors knew, or nil where none told
-	deltas   []*crdt.Delta // changes that came without a state
-	absent   bool          // there is no row, as far as the authors knew
-	mustRead bool          // the row was changed by others: what is remembered of it is of no use
+	state    *crdt.State   // join of the changes' full states; nil if no change had one
+	deltas   []*crdt.Delta // changes that came without a full state
+	absent   bool          // every change was marked as new, so no row is expected
+	mustRead bool          // another writer changed the row, so the cached entry is stale
 }
 
-// collect groups changes by cart, in the order of the ids: writers of the same rows then wait for
-// one another instead of both.
+// groupByCart groups changes by cart and sorts them by id. Writing rows in a consistent order prevents deadlocks
+// between concurrent writers.
 func groupByCart(changes []cart.Change) []*cartChanges {
 	byID := make(map[cart.ID]*cartChanges, len(changes))
 	all := make([]*cartChanges, 0, len(changes))
@@ -96,10 +96,11 @@ func groupByCart(changes []cart.Change) []*cartChanges {
 	return all
 }
 
-// Commit joins the changes into the snapshots of their carts. An error that wraps cart.ErrNoRoom
-// says that the same changes may be committed again; unlike with a store of its own files, some of
-// them may be written by then, which does no harm. A context that is done ends a commit with such
-// an error too. A [cart.RefusedError] tells which carts the server refuses for what is in them.
+// Commit joins the changes into the snapshots of their carts.
+//
+// If the error wraps [cart.ErrNoRoom], the caller may retry the same changes. Unlike in a local store, some of them may
+// already have been written, which is harmless. A commit that is interrupted by ctx also returns such an error. A
+// [cart.RefusedError] lists the carts that the server rejected individually.
 func (s *Store) Commit(ctx context.Context, changes []cart.Change) error {
 	if err := ctx.Err(); err != nil || len(changes) == 0 {
 		return err
@@ -119,9 +120,10 @@ func (s *Store) Commit(ctx context.Context, changes []cart.Change) error {
 	return nil
 }
 
-// note counts a commit, and logs when a database that can be reached takes none and when it does again.
+// recordCommit updates the statistics after a commit. It also logs when a reachable database starts or stops failing
+// writes.
 func (s *Store) recordCommit(err error, changes int, took time.Duration) {
-	unreachable := s.Reachable() != nil // which is logged elsewhere
+	unreachable := s.Reachable() != nil // the breaker logs outages
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch noRoom := errors.Is(err, cart.ErrNoRoom); {
@@ -143,8 +145,9 @@ func (s *Store) recordCommit(err error, changes int, took time.Duration) {
 	}
 }
 
-// commitAll commits carts, in as many statements as it takes. Those that held up others before come last, each alone. Those
-// of the last statement that took too long come first, less and less of them, until it is known which held it up.
+// commitAll commits carts in as many statements as needed. The carts of the last statement that timed out go first, in
+// ever smaller statements, until the cart that causes the timeout is isolated. Carts that are known to be slow go last,
+// one per statement. The caller must hold s.writeMu.
 func (s *Store) commitAll(ctx context.Context, all []*cartChanges, rejected *rejections) error {
 	var suspects, others, slow []*cartChanges
 	for _, p := range all {
@@ -160,14 +163,15 @@ func (s *Store) commitAll(ctx context.Context, all []*cartChanges, rejected *rej
 	if err := s.commitInChunks(ctx, suspects, rejected, false); err != nil {
 		return err
 	}
-	if err := s.commitInChunks(ctx, others, rejected, true); err != nil { // after a stall, much waits
+	if err := s.commitInChunks(ctx, others, rejected, true); err != nil { // grow the statements, because a stall leaves a large backlog
 		return err
 	}
 	s.suspects = nil
 	return s.commitSlow(ctx, slow, rejected)
 }
 
-// commitSome commits carts, with growing portions for as long as the server is quick.
+// commitInChunks commits carts in statements that respect s.limit. If growing is set, the limit doubles after each fast
+// statement. The caller must hold s.writeMu.
 func (s *Store) commitInChunks(ctx context.Context, some []*cartChanges, rejected *rejections, growing bool) error {
 	for len(some) > 0 {
 		n := s.limit.fit(some)
@@ -184,7 +188,8 @@ func (s *Store) commitInChunks(ctx context.Context, some []*cartChanges, rejecte
 	return nil
 }
 
-// commit writes carts until each is written, or was found to be.
+// commit writes carts and retries after conflicts, until every cart is written or found to be up to date. It gives up
+// after attemptsPerCommit attempts. The caller must hold s.writeMu.
 func (s *Store) commit(ctx context.Context, all []*cartChanges) error {
 	var lastErr error
 	reconnected, locking := false, false
@@ -196,13 +201,13 @@ func (s *Store) commit(ctx context.Context, all []*cartChanges) error {
 			return err
 		})
 		switch {
-		case labels && isMissingColumn(err): // a table of the first release has taken the place of the one before
+		case labels && isMissingColumn(err): // the table was replaced by one with the first release's schema
 			lastErr = err
 			s.hasLabelColumns.Store(false)
 			continue
 		case err != nil && !reconnected && isBrokenConn(err):
-			// As all connections are to a server that was started again. Where it had carried out
-			// the statement, the revisions differ now.
+			// A server restart breaks all pooled connections, so reconnect once. If the server did execute the
+			// statement, the retry sees different revisions and reads the rows again.
 			reconnected, lastErr = true, err
 			s.writers.Reset()
 			continue
@@ -233,8 +238,8 @@ type conn interface {
 	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
 }
 
-// attempt returns the carts whose row was changed by others in the middle of it. It locks the rows
-// where it has to, and then in a transaction.
+// attempt tries once to write the carts, and returns those whose rows another writer changed concurrently. If locking
+// is set, it runs in a transaction that locks the rows first.
 func (s *Store) attempt(ctx context.Context, all []*cartChanges, locking bool) (left []*cartChanges, err error) {
 	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
@@ -245,7 +250,7 @@ func (s *Store) attempt(ctx context.Context, all []*cartChanges, locking bool) (
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = tx.Rollback(ctx) }() // after Commit it does nothing
+	defer func() { _ = tx.Rollback(ctx) }() // no-op after Commit
 	ids := make([][]byte, len(all))
 	for i, p := range all {
 		ids[i] = p.id[:]
@@ -264,8 +269,8 @@ func (s *Store) planAndWrite(ctx context.Context, c conn, all []*cartChanges, do
 	if cap(s.buf) > maxBufferBytes {
 		s.buf = nil
 	}
-	// Each statement leaves the database in order: a delta is in fragments before the row that lacks
-	// it is written, and leaves it when the row that has it is.
+	// The order keeps the database consistent after every statement. A delta is inserted as a fragment before a
+	// snapshot without it is written, and the fragment is deleted only after a snapshot with it is written.
 	if err := s.insertFragments(ctx, c, plan.fragments); err != nil {
 		return nil, err
 	}
@@ -306,8 +311,8 @@ func (s *Store) updateStats(f func(*Stats)) {
 	f(&s.stats)
 }
 
-// remember takes note of rows that are certain to be in the database: one that only may be would
-// have a revision that somebody else gives to something else.
+// cacheRows caches the rows that were written. The write must be known to have committed: otherwise another writer
+// could use the same revision for different content.
 func (s *Store) cacheRows(writes []write, written map[cart.ID]int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -318,7 +323,7 @@ func (s *Store) cacheRows(writes []write, written map[cart.ID]int64) {
 			delete(s.damaged, w.p.id)
 			s.log.Warn("replaced the damaged data of a stored cart", "cart", w.p.id.String())
 		}
-		if ok && !w.state.Erased { // whose vector no longer tells what it absorbs
+		if ok && !w.state.Erased { // a tombstone's version vector does not describe the states that it absorbs
 			s.cache.put(w.p.id, cachedRow{tagOf(revision, w.checksum), w.state.VV})
 		} else {
 			s.cache.forget(w.p.id)
@@ -326,7 +331,7 @@ func (s *Store) cacheRows(writes []write, written map[cart.ID]int64) {
 	}
 }
 
-// write writes snapshots and returns the new revisions of the rows that were as expected.
+// write upserts snapshots. It returns the new revisions of the rows whose compare-and-set succeeded.
 func (s *Store) write(ctx context.Context, c conn, writes []write) (written map[cart.ID]int64, err error) {
 	if len(writes) == 0 {
 		return nil, nil
@@ -342,7 +347,7 @@ func (s *Store) write(ctx context.Context, c conn, writes []write) (written map[
 		w := &writes[i]
 		start := len(s.buf)
 		s.buf = crdt.AppendState(s.buf, w.state)
-		ids[i], states[i] = w.p.id[:], s.buf[start:] // stays whole where buf moves
+		ids[i], states[i] = w.p.id[:], s.buf[start:] // stays valid if buf is reallocated
 		tags[i], labels[i] = w.expectedTag, stored.LabelOf(w.state)
 		if filed[i] = labels[i].Updated.Int64; !w.p.absent && s.hourly.tryAdd(w.p.id, now) {
 			filed[i] = startOfHour(filed[i])
@@ -394,7 +399,7 @@ func (s *Store) insertFragments(ctx context.Context, c conn, fragments []newFrag
 		start := len(s.buf)
 		s.buf = crdt.AppendDelta(s.buf, f.delta)
 		name := fragmentKey{f.id, int64(stored.Checksum(f.id, s.buf[start:]))}
-		if seen[name] { // a statement must not write one row twice
+		if seen[name] { // one statement must not upsert the same row twice
 			continue
 		}
 		seen[name] = true

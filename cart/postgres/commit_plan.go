@@ -12,22 +12,23 @@ import (
 	"cartd/crdt"
 )
 
-// write is a snapshot to be written.
+// write is a snapshot that a commit plans to write.
 type write struct {
 	p           *cartChanges
-	expectedTag int64 // the tag of the row that is there, or a first revision where there is none
-	checksum    int64 // of state; set when it is written
+	expectedTag int64 // tag of the existing row, or a random first revision if there is none
+	checksum    int64 // checksum of state; set when the row is written
 	state       *crdt.State
-	replaces    bool // something damaged
+	replaces    bool // the write replaces a damaged snapshot or fragment
 }
 
-// settled is a fragment that is part of the snapshot or of another fragment, or replaced by the snapshot.
+// fragmentKey is the primary key of a fragment. A plan lists the keys of obsolete fragments, which the snapshot or
+// another fragment includes or replaces.
 type fragmentKey struct {
 	id       cart.ID
 	checksum int64
 }
 
-// unsettled is a delta that becomes a fragment.
+// newFragment is a delta that a commit plans to store as a fragment.
 type newFragment struct {
 	id    cart.ID
 	delta *crdt.Delta
@@ -40,7 +41,8 @@ type plan struct {
 	unchanged []unchangedRow
 }
 
-// plan decides what has to be written, from what is remembered of the rows or from the rows.
+// plan decides which snapshots and fragments to write or delete. It uses the row cache if possible, and reads the
+// remaining rows from the database.
 func (s *Store) plan(ctx context.Context, c conn, all []*cartChanges) (*plan, error) {
 	pl := &plan{writes: make([]write, 0, len(all))}
 	var unknown []*cartChanges
@@ -48,7 +50,7 @@ func (s *Store) plan(ctx context.Context, c conn, all []*cartChanges) (*plan, er
 	s.mu.Lock()
 	for _, p := range all {
 		k, ok := s.cache.get(p.id)
-		// The fragments of an erased cart go with its content, so they are read.
+		// A tombstone always needs a read, because the cart's fragments must be deleted too.
 		whole := !p.mustRead && p.state != nil && !p.state.Erased && len(p.deltas) == 0
 		switch {
 		case whole && ok && p.state.VV.Descends(k.vv):
@@ -72,17 +74,17 @@ func (s *Store) plan(ctx context.Context, c conn, all []*cartChanges) (*plan, er
 		s.planCart(pl, p, rows[p.id])
 	}
 	if !s.Synchronous() {
-		pl.unchanged = nil // a row that can be read is durable
+		pl.unchanged = nil // without a synchronous standby, a visible row is already durable
 	}
 	slices.SortFunc(pl.writes, func(a, b write) int { return bytes.Compare(a.p.id[:], b.p.id[:]) })
 	return pl, nil
 }
 
-// join adds to the plan what has to be written of a cart, given what the database has of it.
+// planCart adds the writes for one cart to the plan, given the cart's stored data r.
 func (s *Store) planCart(pl *plan, p *cartChanges, r row) {
-	_ = s.trackNewer(p.id, r) // which refuses no commit
+	_ = s.trackNewer(p.id, r) // newer data does not fail a commit
 	if p.erases(r) && !errors.Is(r.err, cart.ErrNewer) {
-		p.state = &crdt.State{Erased: true} // which replaces what is damaged
+		p.state = &crdt.State{Erased: true} // a full state can replace a damaged snapshot
 	}
 	switch {
 	case errors.Is(r.err, cart.ErrNewer):
@@ -95,14 +97,14 @@ func (s *Store) planCart(pl *plan, p *cartChanges, r row) {
 	}
 }
 
-// erases reports whether one of the deltas is an erasure, or one of the fragments of a row.
+// erases reports whether any of p's deltas or r's fragments is an erasure.
 func (p *cartChanges) erases(r row) bool {
 	return slices.ContainsFunc(p.deltas, func(d *crdt.Delta) bool { return d.Erased }) ||
 		slices.ContainsFunc(r.fragments, func(f fragment) bool { return f.err == nil && f.delta.Erased })
 }
 
-// keepBeside plans fragments for all that is pending of a cart whose snapshot stays as it is. A whole state takes the place
-// of the fragments that it has outgrown, so that they do not pile up.
+// addFragments plans to store all changes of a cart as fragments, because its snapshot cannot be modified. A full state
+// replaces the fragments that it strictly includes, so that they do not accumulate.
 func (pl *plan) addFragments(p *cartChanges, r row) {
 	for _, d := range p.deltas {
 		pl.fragments = append(pl.fragments, newFragment{p.id, d})
@@ -118,7 +120,8 @@ func (pl *plan) addFragments(p *cartChanges, r row) {
 	}
 }
 
-// joinInto plans a snapshot with all that can be joined of a cart. Fragments that are newer stay.
+// addSnapshot plans to write the join of the stored snapshot, the new changes and all applicable fragments. Deltas with
+// a missing base become or remain fragments. Fragments written by a later release are left alone.
 func (pl *plan) addSnapshot(p *cartChanges, r row) {
 	state := r.state
 	switch {
@@ -163,5 +166,5 @@ func (pl *plan) addSnapshot(p *cartChanges, r row) {
 	pl.writes = append(pl.writes, write{p: p, expectedTag: before, state: state, replaces: replaces})
 }
 
-// firstRevision draws the revision of a new row.
+// firstRevision returns a random revision for a new row.
 func firstRevision() int64 { return 1<<32 + rand.Int64N(1<<62) }

@@ -22,7 +22,7 @@ func isEOF(err error) bool {
 }
 
 func parseURL(text string) (*pgxpool.Config, error) {
-	// The scheme alone: the driver takes several hosts, also [::1]:5432,[::2]:5432, of which net/url would make nothing.
+	// Check only the scheme. The driver accepts host lists such as [::1]:5432,[::2]:5432, which net/url cannot parse.
 	scheme, _, _ := strings.Cut(text, "://")
 	if err := checkScheme(scheme + "://"); err != nil {
 		return nil, err
@@ -34,8 +34,8 @@ func parseURL(text string) (*pgxpool.Config, error) {
 	return config, nil
 }
 
-// Address returns where a database is, as host:port/name, without user and password. Several hosts are separated by
-// commas.
+// Address returns the location in a database URL as host:port/name, without the user and password. Multiple hosts are
+// separated by commas.
 func Address(text string) (string, error) {
 	config, err := parseURL(text)
 	if err != nil {
@@ -44,11 +44,11 @@ func Address(text string) (string, error) {
 	return strings.Join(hosts(config), ",") + "/" + config.ConnConfig.Database, nil
 }
 
-// hosts returns those of a URL, with their ports.
+// hosts returns the distinct host:port pairs of a parsed URL.
 func hosts(config *pgxpool.Config) []string {
 	c := config.ConnConfig
 	all := []string{hostPort(c.Host, c.Port)}
-	for _, f := range c.Fallbacks { // a host is there twice where it is tried with TLS and without
+	for _, f := range c.Fallbacks { // a host appears twice if it is tried with and without TLS
 		if host := hostPort(f.Host, f.Port); !slices.Contains(all, host) {
 			all = append(all, host)
 		}
@@ -66,8 +66,8 @@ func setDefault(params map[string]string, name, value string) {
 	}
 }
 
-// safety returns those of a server's settings that tell whether it may lose what it acknowledged.
-// Databases that have no such settings are taken at their word.
+// durabilitySettings returns the server's fsync and synchronous_commit settings, which determine whether it can lose
+// acknowledged commits. A database without these settings is assumed to be durable.
 func durabilitySettings(ctx context.Context, c querier) (map[string]string, error) {
 	rows, err := c.Query(ctx, "SELECT name, setting FROM pg_settings WHERE name IN ('fsync', 'synchronous_commit')")
 	if err != nil {
@@ -88,14 +88,15 @@ func durabilitySettings(ctx context.Context, c querier) (map[string]string, erro
 	return all, nil
 }
 
-// checkServer refuses a server that may lose what it acknowledged.
+// checkServer returns an error that wraps ErrUnsafe if the server runs with fsync=off, unless the options allow that.
+// It logs a warning for synchronous_commit=off.
 func (o Options) checkServer(ctx context.Context, c querier, log *slog.Logger) error {
 	all, err := durabilitySettings(ctx, c)
 	if err != nil {
 		return err
 	}
 	switch {
-	case all["fsync"] != "off" || o.ReadOnly: // of which nothing is wanted to last
+	case all["fsync"] != "off" || o.ReadOnly: // a read-only store needs no durability
 	case o.FsyncElsewhere:
 		log.Warn("the database runs with fsync=off; trusting --database-fsync-elsewhere that its storage makes commits durable, which cartd cannot verify")
 	default:
@@ -107,14 +108,14 @@ func (o Options) checkServer(ctx context.Context, c querier, log *slog.Logger) e
 	return nil
 }
 
-// checkConnection refuses a connection for commits to a server that may lose them, as another one may
-// that took the place of the one that Open saw.
+// checkConnection runs checkServer on a new connection for commits, without logging. The server may have been replaced
+// since Open checked it.
 func (o Options) checkConnection(ctx context.Context, c *pgx.Conn) error {
 	return o.checkServer(ctx, c, slog.New(slog.DiscardHandler))
 }
 
-// identify notes which database and table it is that a connection was made to, and of which server. One that does not tell
-// is none the worse.
+// identify sets the incarnation from the server's start time and the OIDs of the database and the carts table. It runs
+// on each new reader connection. A server that rejects the query is still usable.
 func (s *Store) identify(ctx context.Context, c *pgx.Conn) error {
 	var started time.Time
 	var database, table int64
@@ -130,7 +131,8 @@ func (s *Store) identify(ctx context.Context, c *pgx.Conn) error {
 	return nil
 }
 
-// Incarnation changes when connections are made to another server, database or table than before, or to a server that was
-// started again, as they are after a recovery to a point in time, a restored dump and a failover; and when the database is found
-// emptied. It is 0 until there was a connection.
+// Incarnation returns a number that changes whenever the database may have been rolled back. It changes when the store
+// connects to a different or restarted server, or to a different database or table, as after a point-in-time recovery,
+// a restored dump or a failover. It also changes when the database is found emptied. It is 0 before the first
+// connection.
 func (s *Store) Incarnation() int64 { return s.incarnation.Load() + s.timesEmptied.Load() }

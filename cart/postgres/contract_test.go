@@ -17,7 +17,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testutil.LimitChecks(10) // a history takes most of a second
+	testutil.LimitChecks(10) // one history takes almost a second
 	pgtest.RaiseParallelism()
 	pgtest.AnnounceSkip("cart/postgres")
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
@@ -31,8 +31,8 @@ func TestMain(m *testing.M) {
 
 func TestContract(t *testing.T) {
 	t.Parallel()
-	// The histories of one test share a schema, with the carts of those before in it: to migrate
-	// one for each takes longer than all the rest.
+	// All histories of a test share one schema, including the carts of earlier histories. Migrating a new schema for
+	// each would take longer than the rest of the test.
 	schemas := make(map[*testing.T]database)
 	storetest.Run(t, func(t *testing.T) storetest.Database {
 		if _, ok := schemas[t]; !ok {
@@ -42,7 +42,7 @@ func TestContract(t *testing.T) {
 	})
 }
 
-// TestContractPooled: a connection pooler that gives each transaction another session changes nothing.
+// TestContractThroughPooler runs the contract suite through PgBouncer in transaction mode.
 func TestContractThroughPooler(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	t.Parallel()
@@ -63,7 +63,7 @@ type database struct{ url string }
 
 func (d database) Open(tb storetest.TB) cart.Store {
 	tb.Helper()
-	opts := postgres.Options{ConnectTimeout: time.Minute, StatementTimeout: time.Minute} // of a machine that is busy
+	opts := postgres.Options{ConnectTimeout: time.Minute, StatementTimeout: time.Minute} // the machine may be busy
 	s, err := postgres.Open(context.Background(), d.url, opts)
 	if err != nil {
 		tb.Fatalf("open: %v", err)
@@ -80,8 +80,7 @@ func (d database) CountLeft(tb storetest.TB, s cart.Store) int {
 	return n
 }
 
-// Crash does nothing: the process keeps nothing that was committed, and a crash of the server is a
-// test of its own.
+// Crash does nothing, because the process holds no committed data. TestServerKilled covers a crash of the server.
 func (d database) Crash(storetest.TB) {}
 
 func (d database) Shared() bool { return true }

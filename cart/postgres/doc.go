@@ -1,94 +1,96 @@
-// Package postgres keeps carts in a PostgreSQL database. It implements cart.Store.
+// Package postgres implements [cart.Store] on a PostgreSQL database.
 //
-// # The way of a commit
+// # Commits
 //
-// Commit joins the changes of each cart, joins that with what the database has of the cart, and
-// writes the snapshots of all carts of the batch in one statement, which is one transaction and one
-// round trip. The statement compares and sets: a row is written only where it has the revision
-// and the checksum that the join began from, so two processes that write one cart never overwrite each
-// other, not even where the database was taken back to an earlier state and counts revisions anew. Carts
-// whose row was changed meanwhile are locked, loaded, joined and written again, in a transaction; the
-// others are done.
+// Commit joins the changes of each cart with the cart's stored snapshot. It writes the snapshots of the whole batch in
+// one statement, which is one transaction and one round trip. The statement is a compare-and-set: it updates a row only
+// if the row still has the revision and checksum that the join started from. Two processes therefore never overwrite
+// each other's changes, even if the database was rolled back and reuses revisions. Rows that changed concurrently are
+// locked, read, joined and written again in a transaction. The other rows are already done.
 //
-// What was last written of a cart by this process is remembered, its revision and its version
-// vector, for a bounded number of carts. Where a change comes with a whole state that descends from
-// there, the row need not be read at all. A memory that is wrong costs a round trip and nothing
-// else: revision or checksum differ, and the row is loaded.
+// The store caches the revision and version vector that it last wrote, for a bounded number of carts. If a change
+// carries a full state that descends from the cached vector, the row is not read at all. A stale entry costs only a
+// round trip: the compare-and-set fails, and the row is read.
 //
-// A delta that cannot be joined, because its author did not hold the whole cart and the snapshot is
-// damaged or lacks what the delta needs, goes to the table fragments. Load joins fragments with the
-// snapshot, and the first commit that reads the cart's row and can join them moves them there.
+// A delta without a full state cannot be joined if the snapshot is damaged or does not contain the delta's base. Such a
+// delta is stored in the fragments table. Load joins fragments with the snapshot. The first commit that reads the row
+// and can join the fragments moves them into the snapshot.
 //
-// The statements run one by one, and rows are written in the order of their ids. They stay within
-// the SQL that CockroachDB and YugabyteDB share with PostgreSQL. Both are untested.
+// Statements run one at a time, and rows are written in id order. The SQL is limited to the subset that CockroachDB and
+// YugabyteDB share with PostgreSQL, but neither is tested.
 //
 // # Lists
 //
-// A row has the kind of its cart and the time of its last write as a label, under an index. For a bounded number of carts
-// that has only the hour, so that writing them again touches no index; a page sorts those of its hours. A second index has the
-// rows whose label is missing or out of date, because the first release wrote them. List sorts in a few of these; more are
-// labelled in the background. A store adds columns and indexes itself where its role may, and keeps carts without them.
+// Each row has an indexed label, which consists of the cart's kind and the time of its last write. For a bounded number
+// of carts, the index has only the hour, so that rewriting them updates no index. List sorts these hourly rows itself.
 //
-// # What goes wrong
+// A second index finds rows whose label is missing or stale because the first release wrote them. List merges a few
+// such rows into its result, and larger numbers are labeled in the background. The store adds the label columns and
+// indexes itself if its role is allowed to. It stores carts with or without them.
 //
-// The network, a server that stops, fails over or has no room, a timeout, a right or a key that is missing: whatever it is,
-// the error wraps cart.ErrNoRoom. Where the connection broke before the answer came, the statement may have been
-// carried out all the same, and with more than one statement or several attempts some carts may be
-// written and others not. The promise of cart.ErrNoRoom, that the changes may be committed again,
-// holds: a commit joins, and what is joined twice is there once. Whoever commits again
-// until Commit returns nil has what he would have had without the failure. Until then others may
-// load what nobody was told is durable; it is durable where they see it, since they read it from
-// the database.
+// # Errors
 //
-// Where the server takes the statement without carts and refuses it with them, Commit finds out by halves which carts it
-// refuses, commits the others, and returns a cart.RefusedError.
+// Every failure of the network or the server wraps [cart.ErrNoRoom]: a shutdown, a failover, a full disk, a timeout, or
+// a missing privilege or key. If the connection broke before the response arrived, the statement may still have been
+// executed. If a commit needs several statements or attempts, only some carts may have been written. Retrying is always
+// safe, because joins are idempotent: a caller that retries until Commit returns nil gets the same result as without
+// the failure. Until then, other stores may load changes that were never acknowledged. These changes are durable, since
+// they were read from the database.
 //
-// A statement that takes too long: where somebody keeps rows locked the server tells which, and these carts are refused in the
-// same way. Else the server is slow, or all of the table is locked: Commit returns at once, and the next statements have
-// half as much. A cart that is late though it comes alone is committed after all others from then on.
+// If the server accepts an empty upsert but rejects the batch, Commit bisects the batch to find the rejected carts. It
+// commits the others and returns a [cart.RefusedError].
 //
-// A damaged row: Load returns cart.ErrDamaged and the row stays as it is. Deltas of the cart become
-// fragments; a whole state of the cart, once committed, replaces the row. A damaged fragment
-// makes Load return cart.ErrDamaged too. Damaged carts are looked at again every 30 s, since another
-// process may have replaced them.
+// If a statement times out, Commit asks the server which rows are locked, and rejects these carts in the same way. If
+// none are, the server is slow or the whole table is locked. Commit then returns immediately, and the following
+// statements are half as large. A cart that times out even on its own is committed after all others from then on.
 //
-// A row or fragment that passes its checksum and cannot be decoded is newer: Load returns cart.ErrNewer, and no commit, erasure
-// or purge touches it. What is committed of a cart with such a row becomes fragments, which the later release joins.
+// # Damaged and newer data
 //
-// A database that is away: nobody waits for timeouts to find out again. What fails because no server
-// is there, or because nothing is heard of one for a second, opens a breaker: until a probe in the
-// background, after pauses that grow from 100 ms to 2 s, reaches the database again, every method
-// returns at once with an error that wraps cart.ErrNoRoom, and nothing was written. A cart is never
-// taken for missing because the database is.
+// Load returns [cart.ErrDamaged] for a damaged snapshot or fragment, and leaves it unchanged. Further deltas for a
+// damaged snapshot become fragments, and committing a full state replaces it. Damaged carts are rechecked every 30 s,
+// because another process may have replaced them.
 //
-// A database that is away when the process starts: with Options.Lazy Open returns a store whose
-// breaker is open. Its first probe that reaches the database also does what Open would have done. What
-// Open would have refused then ends the store: Failed is closed, and Err tells why.
+// A snapshot or fragment that passes its checksum but cannot be decoded is newer: a later release wrote it. Load
+// returns [cart.ErrNewer], and no commit, erasure or purge modifies it. Changes to a cart with a newer snapshot become
+// fragments, which the later release joins.
 //
-// A database without tables, where there were some, is an empty one that took the place of the one before: as after
-// an outage, its tables are made anew. Then it gets what the nodes hold.
-// Until it is there and lets them in, it is away. Tables that are missing where the schema is up to date end the store.
+// # Outages
 //
-// A database that was emptied, in that way or by TRUNCATE, is told from a new one by its [Landmarks]: see [Store.Inspect].
-// [Store.RuleOut] rules out no cart then, until [Store.Accept].
+// A circuit breaker opens when no server can be reached, or when the server has been silent for a second. While it is
+// open, every method fails immediately with an error that wraps [cart.ErrNoRoom], and writes nothing. A background
+// probe, with delays that grow from 100 ms to 2 s, closes it again. An outage is never reported as a missing cart.
 //
-// A server that takes no writes, since it is a standby after a failover or was made read-only: connections are made to
-// the first server that takes them, of several in the URL or behind one name. Where there is only a standby the
-// database is away, for what it has may be old. One that was made read-only is read on, and commits find no room; it is asked
-// for a connection that can write every 500 ms. Who is refused a write on one that could gives up all connections, so that
-// the next are made to where the URL leads by then.
+// With [Options.Lazy], Open succeeds during an outage and returns a store whose breaker is open. The first probe that
+// reaches the database performs the setup that Open skipped. If the setup fails, the breaker stays open,
+// [Store.Reachable] returns the reason, and the probe keeps trying.
 //
-// A server that runs with fsync=off may lose what it said is committed: Open refuses it, unless
-// Options.FsyncElsewhere says that its storage does not. So does
-// each new connection for commits, since another server may have taken the place of the one that Open
-// saw; these commits are tried again as if there were no room. What a server changes while a connection
-// to it lasts, an hour at most, goes unnoticed. With synchronous_commit=off it loses the last moments:
-// Open warns.
+// If the tables disappear, the store assumes that an empty database has replaced the old one. It recreates the tables,
+// and the nodes save the carts that they hold. The database counts as unreachable until it exists and accepts logins.
+// It also counts as unreachable if the tables are missing although the schema version is current.
 //
-// # Behind a connection pooler
+// A database that was emptied in this way, or by TRUNCATE, is distinguished from a new one by its fingerprint; see
+// [Landmarks] and [Store.Inspect]. [Store.RuleOut] then returns an error for every cart until [Store.Accept] is called.
 //
-// A pooler such as PgBouncer may give each transaction another session of the server, and that session to others
-// next. It is known by the process id that it makes up for its clients. Behind one nothing is left in a session: statements
-// have no names, and what they run under, the timeout first of all, is set with them, for their transaction, in one message.
-// Each answer tells what server it comes from, since the pooler may go to another one while its clients stay.
+// # Standbys and read-only servers
+//
+// The store connects to the first server that accepts writes, among the hosts in the URL or behind one name. If there
+// is only a standby, the database counts as unreachable, because a standby may have stale data. A primary that was made
+// read-only still serves reads. Commits fail with [cart.ErrNoRoom], and the store tries to get a writable connection
+// every 500 ms. If a writable connection becomes read-only, all connections are closed, so that new ones go to the
+// server that the URL leads to by then.
+//
+// # Durability settings
+//
+// A server with fsync=off can lose acknowledged commits, so Open rejects it unless [Options.FsyncElsewhere] is set.
+// Each new connection for commits repeats the check, because the server may have been replaced. Commits then fail with
+// [cart.ErrNoRoom] and can be retried. A setting that changes during the life of a connection, which is at most an
+// hour, goes unnoticed. With synchronous_commit=off, a crash loses the most recent commits, and Open logs a warning.
+//
+// # Connection poolers
+//
+// A pooler such as PgBouncer may run each transaction in a different server session, and share that session with other
+// clients. The store detects a pooler by the made-up process id that it reports. Behind a pooler, the store leaves no
+// state in the session. Statements are unnamed, and settings such as the timeout are sent in the same message as each
+// statement and last for one transaction. Each response also identifies its server, because a pooler can switch servers
+// without disconnecting its clients.
 package postgres

@@ -12,19 +12,21 @@ import (
 	"cartd/cart"
 )
 
-// Landmarks returns those that were seen last, which must not be changed. It asks nobody.
+// Landmarks returns the most recently observed fingerprint of the database, without querying it. The caller must not
+// modify the result.
 func (s *Store) Landmarks() *Landmarks { return s.fingerprint.Load() }
 
-// Emptied reports whether the database was emptied and not accepted since, as it was seen last. It asks nobody.
+// Emptied reports whether the database has been emptied and not accepted since. It uses the most recent observation and
+// does not query the database.
 func (s *Store) Emptied() bool { return !s.Landmarks().Emptied.IsZero() }
 
-// Inspect finds out whether the database was emptied since the last call, and leaves a note of it there. It is to be called
-// every second or so, and keeps [Store.Size] up to date.
+// Inspect checks whether the database has been emptied since the last call, and records the result in the database for
+// other nodes. It also refreshes [Store.Size]. Call it about once a second.
 func (s *Store) Inspect(ctx context.Context) error {
 	v, current, err := s.inspect(ctx)
 	if err == nil && current.Emptied.IsZero() != v.parsedNote().Emptied.IsZero() {
 		note := current
-		if current.Emptied.IsZero() { // the rows are back
+		if current.Emptied.IsZero() { // the rows have been restored
 			note = acceptance()
 		}
 		err = s.writeEmptiedNote(ctx, note, replaceIfExpected, v.note)
@@ -41,8 +43,8 @@ var (
 	errForeign    = errors.New("postgres: this node last used another database")
 )
 
-// RuleOut returns nil where a cart that Load did not find cannot have been lost with all others, and else cart.ErrEmptied, or
-// why that is not known.
+// RuleOut confirms that a cart which Load did not find really does not exist. It returns [cart.ErrEmptied] if the cart
+// may have been lost when the database was emptied, and another error if that cannot be determined.
 func (s *Store) RuleOut(ctx context.Context, id cart.ID) error {
 	v, current, err := s.inspect(ctx, id[:])
 	switch {
@@ -50,16 +52,17 @@ func (s *Store) RuleOut(ctx context.Context, id cart.ID) error {
 		return fmt.Errorf("postgres: inspect: %w", err)
 	case !current.Emptied.IsZero():
 		return cart.ErrEmptied
-	case current.foreign && !s.opts.Replicated: // a node of a region also serves its peers' requests, which must not fail for this
+	case current.foreign && !s.opts.Replicated: // a clustered node also serves its peers' requests, which must not fail because of this
 		return errForeign
 	case slices.ContainsFunc(v.found, func(r Landmark) bool { return slices.Equal(r.ID, id[:]) }):
-		return errJustStored // perhaps by a restore that has ended since
+		return errJustStored // for example by a restore that has just finished
 	}
 	return nil
 }
 
-// Accept tells all stores of the database that it has the carts that it is to have, also those that have not noticed yet
-// that it was emptied. It reports whether one had.
+// Accept declares the database's current contents complete. This affects all stores that use the database, including
+// those that have not yet noticed that it was emptied. Accept reports whether any store had marked the database as
+// emptied.
 func (s *Store) Accept(ctx context.Context) (emptied bool, err error) {
 	v, err := s.observe(ctx, s.Landmarks(), nil)
 	if err == nil {
@@ -73,7 +76,7 @@ func (s *Store) Accept(ctx context.Context) (emptied bool, err error) {
 
 func acceptance() *Landmarks { return &Landmarks{Accepted: rand.Text()} }
 
-// inspect surveys the database, and returns what it is known by from now on.
+// inspect observes the database, updates the store's fingerprint, and returns the observation and the new fingerprint.
 func (s *Store) inspect(ctx context.Context, ids ...[]byte) (v *observation, current *Landmarks, err error) {
 	previous := s.Landmarks()
 	if v, err = s.observe(ctx, previous, ids); err != nil {
@@ -82,8 +85,9 @@ func (s *Store) inspect(ctx context.Context, ids ...[]byte) (v *observation, cur
 	return v, s.adopt(previous, v), nil
 }
 
-// inspectFirst compares the database with [Options.Landmarks] before the first commit. Afterwards an empty replacement would
-// have carts, and look like an unrelated database. If it fails, the next inspection makes the comparison.
+// inspectFirst compares the database with [Options.Landmarks] before the first commit. After a commit, an empty
+// replacement would have carts and look like an unrelated database. If the comparison fails, the next inspection makes
+// it.
 func (s *Store) inspectFirst(ctx context.Context) {
 	previous := s.opts.Landmarks
 	if previous == nil {
@@ -96,7 +100,8 @@ func (s *Store) inspectFirst(ctx context.Context) {
 	}
 }
 
-// adopt replaces the landmarks from before a survey with those that follow from it, and returns the new ones.
+// adopt replaces the previous fingerprint with the one that follows from the observation v, and returns the new one. It
+// logs when the database becomes emptied or recovers.
 func (s *Store) adopt(previous *Landmarks, v *observation) *Landmarks {
 	current := v.nextFingerprint(previous)
 	switch {
@@ -108,13 +113,14 @@ func (s *Store) adopt(previous *Landmarks, v *observation) *Landmarks {
 		s.log.Error("the database was emptied; carts that are on no node are unavailable until you run cartd restore or cartd database accept")
 		s.timesEmptied.Add(1)
 		s.mu.Lock()
-		s.cache = rowCache{} // so that rows are written anew with revisions that owe nothing to those before
+		s.cache = rowCache{} // so that rewritten rows get fresh random revisions, unrelated to the lost rows
 		s.mu.Unlock()
 	}
 	return current
 }
 
-// judge returns the landmarks that follow those from before the survey.
+// nextFingerprint derives the new fingerprint from the previous one and this observation. It decides whether the
+// database is emptied, accepted or foreign.
 func (v *observation) nextFingerprint(previous *Landmarks) *Landmarks {
 	note, current := v.parsedNote(), v.Landmarks
 	switch {
@@ -134,7 +140,7 @@ func (v *observation) nextFingerprint(previous *Landmarks) *Landmarks {
 	return &current
 }
 
-// noted returns what the note says. One that cannot be read is none, and is replaced like any other.
+// parsedNote decodes the emptied note. An unreadable note counts as absent, and is overwritten like any other.
 func (v *observation) parsedNote() (note Landmarks) {
 	if json.Unmarshal(v.note, &note) != nil {
 		return Landmarks{}

@@ -13,14 +13,14 @@ import (
 	"cartd/internal/testutil/pgtest"
 )
 
-// living returns the first change of a cart that has not expired.
+// unexpiredCart returns the first change of a new cart that expires in the future.
 func unexpiredCart(t *testing.T) cart.Change {
 	c := newBasket().add(t, "apples")
 	c.State.Lifetime.Expires = crdt.TimestampAt(time.Now().Add(cart.TimeToLive))
 	return c
 }
 
-// wantEmptied checks what stores make of their database, once they reach it.
+// wantEmptied checks whether each store considers its database emptied. It waits for the database to be reachable.
 func wantEmptied(t *testing.T, want bool, stores ...*Store) {
 	t.Helper()
 	for i, s := range stores {
@@ -48,7 +48,7 @@ func TestEmptiedUntilAccepted(t *testing.T) {
 			s := open(t, url, Options{})
 			wantEmptied(t, false, s)
 			held := unexpiredCart(t)
-			for range 2 { // to have accepted it once is not to have for ever
+			for range 2 { // accepting the database once must not cover a second emptying
 				commit(t, s, held, unexpiredCart(t))
 				wantEmptied(t, false, s)
 				before := s.Landmarks()
@@ -82,7 +82,8 @@ func TestPurgedIsNotEmptied(t *testing.T) {
 	wantEmptied(t, false, s)
 }
 
-// TestCopyIsNotEmptied: not even one that has none of the landmarks. The user may not create tables.
+// TestCopyIsNotEmptied checks that a restored copy does not count as emptied, even if it has none of the sampled rows.
+// The store's role may not create tables.
 func TestCopyIsNotEmptied(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
@@ -118,7 +119,7 @@ func TestCopyIsNotEmptied(t *testing.T) {
 	}
 }
 
-// landmarksOf stores a cart at url, and returns the landmarks as a node would read them from its file.
+// landmarksOf stores a cart at url, and returns the fingerprint as a node would read it from its file.
 func landmarksOf(t *testing.T, url string) (kept *Landmarks) {
 	t.Helper()
 	s := open(t, url, Options{})
@@ -131,7 +132,7 @@ func landmarksOf(t *testing.T, url string) (kept *Landmarks) {
 	return kept
 }
 
-// Landmarks of another database affect only the store that was opened with them.
+// The fingerprint of a different database affects only the store that was opened with it.
 func TestForeignLandmarks(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

@@ -15,21 +15,21 @@ import (
 )
 
 var (
-	// ErrNewerSchema says that the database was written by a newer version of this program.
+	// ErrNewerSchema means that a later release has migrated the database.
 	ErrNewerSchema = errors.New("postgres: the database was migrated by a later release")
-	// ErrUnsafe says that the server is set up to lose what it acknowledged.
+	// ErrUnsafe means that the server runs with fsync=off, so that it can lose acknowledged commits.
 	ErrUnsafe = errors.New("postgres: the server runs with fsync=off and loses commits in a crash")
-	// ErrClosed is returned by the methods of a store that was closed.
+	// ErrClosed is returned by the methods of a closed store.
 	ErrClosed = errors.New("postgres: the store is closed")
 )
 
-// conflicts reports whether the server ended a transaction in favour of another one.
+// isConflict reports whether the server aborted a transaction because of a serialization failure or a deadlock.
 func isConflict(err error) bool {
 	var e *pgconn.PgError
 	return errors.As(err, &e) && (e.Code == "40001" || e.Code == "40P01")
 }
 
-// lacksTable reports whether a table is not there: the database may be an empty one, in the place of another.
+// isMissingTable reports whether err is an undefined-table error. An empty database may have replaced the old one.
 func isMissingTable(err error) bool {
 	var e *pgconn.PgError
 	return errors.As(err, &e) && e.Code == "42P01"
@@ -40,14 +40,15 @@ func isMissingColumn(err error) bool {
 	return errors.As(err, &e) && e.Code == "42703"
 }
 
-// contended reports whether a change of the schema has met somebody who has the lock, or has made the same index.
+// isSchemaContention reports whether a schema change failed because another session holds the lock or has created the
+// same index.
 func isSchemaContention(err error) bool {
 	var e *pgconn.PgError
 	return isConflict(err) || errors.As(err, &e) && (e.Code == "55P03" || e.Code == "42P07")
 }
 
-// refused returns err as one that wraps cart.ErrNoRoom: the same changes may be committed again. That goes for whatever the
-// server says. Nodes may hold the only copies of what it does not take, and a person can mend it.
+// retryable wraps err in cart.ErrNoRoom, so that the caller retries the same changes. This applies to every error
+// except ErrClosed: the nodes may hold the only copy of the changes, and an operator can fix the cause.
 func retryable(err error) error {
 	if err == nil || errors.Is(err, ErrClosed) {
 		return err
@@ -55,32 +56,32 @@ func retryable(err error) error {
 	return fmt.Errorf("%w: %w", cart.ErrNoRoom, err)
 }
 
-// objects reports whether the server objects to what it was asked: the failure is not one of its situation, or of the way
-// to it.
+// isRejection reports whether the server rejected the statement or its data, as opposed to failing because of its own
+// condition or the network.
 func isRejection(err error) bool {
 	var e *pgconn.PgError
 	if !errors.As(err, &e) || errors.As(err, new(*pgconn.ConnectError)) {
 		return false
 	}
 	switch e.Code {
-	case "25006", // read only: a standby, after a failover
-		"40001", "40P01", "40003", // serialization, deadlock, outcome unknown
-		"42P01", // no such table: they are made anew
-		"55P03", // a lock was not to be had
+	case "25006", // read-only transaction: a standby after a failover
+		"40001", "40P01", "40003", // serialization failure, deadlock, outcome unknown
+		"42P01", // undefined table; the store recreates it
+		"55P03", // lock not available
 		"57014": // statement_timeout
 		return false
 	}
 	switch class := e.Code[:min(2, len(e.Code))]; class {
-	case "08", // connection
-		"53", // disk, memory, connections
-		"57", // it stops, crashed, or starts
-		"58": // the server's system
+	case "08", // connection exception
+		"53", // out of disk space, memory or connections
+		"57", // shutting down, crashed or starting
+		"58": // operating system error
 		return false
 	}
 	return true
 }
 
-// late reports whether the server did not do in time what it was asked, or could not for a lock.
+// isTimeout reports whether a statement timed out on the server or the client, or could not get a lock.
 func isTimeout(err error) bool {
 	var e *pgconn.PgError
 	if errors.As(err, &e) {
@@ -89,15 +90,15 @@ func isTimeout(err error) bool {
 	return isClientTimeout(err)
 }
 
-// silent reports whether there was no answer, for which somebody would not wait any longer.
+// isClientTimeout reports whether the client stopped waiting for a response, because of a timeout or a cancellation.
 func isClientTimeout(err error) bool {
 	var network net.Error
 	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) ||
 		pgconn.Timeout(err) || errors.As(err, &network) && network.Timeout()
 }
 
-// gone reports whether there is nobody to ask: a network or a server that is away, or comes or goes.
-// A server that refuses what it was asked is not gone, nor is one that has no more connections to give.
+// isUnreachable reports whether the network or the server is down, or the server is starting or stopping. A server that
+// rejects a statement or has no free connections is still reachable.
 func isUnreachable(err error) bool {
 	var e *pgconn.PgError
 	switch {
@@ -109,15 +110,16 @@ func isUnreachable(err error) bool {
 	return isBrokenConn(err) || errors.As(err, new(*pgconn.ConnectError))
 }
 
-// refusesLogin reports whether a server is there and lets this user into this database no more. One that has no more
-// connections to give will in a moment.
+// isLoginRejected reports whether a running server rejected the connection for this user and database. It excludes "too
+// many connections", which is transient.
 func isLoginRejected(err error) bool {
 	var e *pgconn.PgError
 	return errors.As(err, new(*pgconn.ConnectError)) && errors.As(err, &e) && e.Code != "53300"
 }
 
-// mayBeSetUpLater reports whether a store may be had before its database can be used. It may not where the server does not
-// know the user or the database, or is not to be used: then most likely a setting is wrong.
+// mayBeSetUpLater reports whether a lazy Open may succeed despite the setup error err. It may not if the server rejects
+// the user, does not have the database, is unsafe or has a newer schema, because these errors most likely mean a
+// misconfiguration.
 func mayBeSetUpLater(err error) bool {
 	var e *pgconn.PgError
 	if errors.As(err, &e) && (strings.HasPrefix(e.Code, "28") || strings.HasPrefix(e.Code, "3D")) {
@@ -126,12 +128,12 @@ func mayBeSetUpLater(err error) bool {
 	return err != nil && !errors.Is(err, ErrUnsafe) && !errors.Is(err, ErrNewerSchema)
 }
 
-// broken reports whether a connection was lost. The driver wraps what the network or the server
-// said, or has closed the connection before.
+// isBrokenConn reports whether a connection was lost. The driver either wraps the error from the network or the server,
+// or reports that it has already closed the connection.
 func isBrokenConn(err error) bool {
 	var e *pgconn.PgError
 	if errors.As(err, &e) {
-		return e.Code == "57P01" || e.Code == "57P02" // the server stops, or crashed
+		return e.Code == "57P01" || e.Code == "57P02" // shutdown or crash
 	}
 	var scan pgx.ScanArgError
 	if errors.As(err, &scan) {
@@ -142,24 +144,24 @@ func isBrokenConn(err error) bool {
 		strings.HasSuffix(err.Error(), "conn closed")
 }
 
-// corrupt reports whether the server found its own files damaged.
+// isCorrupt reports whether the server found its own data or index files corrupted.
 func isCorrupt(err error) bool {
 	var e *pgconn.PgError
 	return errors.As(err, &e) && (e.Code == "XX001" || e.Code == "XX002")
 }
 
-// damaged is the error of a cart of which something stored cannot be read.
+// damaged returns an error that wraps cart.ErrDamaged, for a cart whose stored data cannot be read.
 func damaged(id cart.ID, format string, args ...any) error {
 	return fmt.Errorf("%w: %v: %w", cart.ErrDamaged, id, fmt.Errorf(format, args...))
 }
 
-// CheckURL refuses what is no URL of a PostgreSQL database. Its error never tells the password.
+// CheckURL returns an error if text is not a valid PostgreSQL URL. The error never contains the password.
 func CheckURL(text string) error {
 	_, err := parseURL(text)
 	return err
 }
 
-// errURL tells nothing of a URL: where it cannot be parsed, any of its parts may be the password.
+// errURL quotes no part of the URL, because any part of an unparsable URL may be the password.
 var errURL = errors.New("not a URL like postgres://user@host:5432/database; " +
 	"in a password, write / ? # [ ] @ % as %2F, %3F, %23, %5B, %5D, %40 and %25")
 

@@ -13,8 +13,8 @@ const selectSample = "SELECT id, coalesce(expires_at < $1, FALSE) FROM carts WHE
 
 var _ cart.ExpiryCounter = (*Store)(nil)
 
-// Expired returns about how many carts Purge would delete now, and how many there are. It takes as long in a table of any
-// size: of many carts it looks at some.
+// Expired estimates how many carts Purge would delete now, and how many carts there are in total. It samples large
+// tables, so its cost does not depend on the table's size.
 func (s *Store) Expired(ctx context.Context, expiredBefore crdt.Timestamp) (expired, all int, err error) {
 	before := expiredBefore.Time().UnixMilli()
 	expired, all, err = stored.Estimate(func(after cart.ID, limit int) (found stored.Sample, err error) {

@@ -13,15 +13,15 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// warnOfExposure logs where a URL leaves the connection open to others, and has it logged once when the password goes out
-// unencrypted. It refuses nothing.
+// warnOfExposure logs a warning if the URL does not verify the server's identity. It also installs a hook that logs an
+// error, once, if the password is sent unencrypted. It never rejects a connection.
 func warnOfExposure(c *pgconn.Config, log *slog.Logger) {
 	if servers := unverifiedServers(c); len(servers) > 0 {
 		log.Warn("sslmode does not verify the database server: an impostor could read the carts "+
 			"and request the password; add sslmode=verify-full to the URL", "servers", servers)
 	}
 	password, err := (&pgproto3.PasswordMessage{Password: c.Password}).Encode(nil)
-	if c.Password == "" || err != nil { // then none is sent
+	if c.Password == "" || err != nil { // no password will be sent
 		return
 	}
 	var once sync.Once
@@ -37,14 +37,14 @@ func warnOfExposure(c *pgconn.Config, log *slog.Logger) {
 	}
 }
 
-// unverified returns the servers of a URL that need not prove who they are. Left out are sockets, and the loopback with
-// sslmode=disable, which says that it is meant so.
+// unverifiedServers returns the servers in a URL whose identity is not verified. It omits Unix sockets, and loopback
+// addresses with sslmode=disable, which is taken to be deliberate.
 func unverifiedServers(c *pgconn.Config) (servers []string) {
 	for _, target := range append([]*pgconn.FallbackConfig{{Host: c.Host, Port: c.Port, TLSConfig: c.TLSConfig}}, c.Fallbacks...) {
 		network, server := pgconn.NetworkAddress(target.Host, target.Port)
 		protected := network == "unix" || target.Host == "localhost" || net.ParseIP(target.Host).IsLoopback()
 		if t := target.TLSConfig; t != nil {
-			protected = !t.InsecureSkipVerify || t.VerifyPeerCertificate != nil // verify-full, or verify-ca
+			protected = !t.InsecureSkipVerify || t.VerifyPeerCertificate != nil // verify-full or verify-ca
 		}
 		if !protected && !slices.Contains(servers, server) {
 			servers = append(servers, server)
@@ -53,7 +53,7 @@ func unverifiedServers(c *pgconn.Config) (servers []string) {
 	return servers
 }
 
-// watched is a connection that tells when a certain message is sent.
+// watchedConn is a connection that calls sent whenever message is written to it.
 type watchedConn struct {
 	net.Conn
 	message []byte

@@ -11,7 +11,7 @@ import (
 	"cartd/internal/testutil/pgtest"
 )
 
-// wantNoWrites checks that a server that takes no writes is called that.
+// wantNoWrites checks that err wraps errNoWrites and includes its message.
 func wantNoWrites(t *testing.T, err error) {
 	t.Helper()
 	if !errors.Is(err, errNoWrites) || !strings.Contains(err.Error(), "the server does not accept writes (standby or read-only)") {
@@ -19,7 +19,7 @@ func wantNoWrites(t *testing.T, err error) {
 	}
 }
 
-// await waits until a condition holds.
+// await polls until holds returns true. After 20 s, it fails the test with the message what.
 func await(t *testing.T, what string, holds func() bool) {
 	t.Helper()
 	deadline := time.After(20 * time.Second)
@@ -34,8 +34,8 @@ func await(t *testing.T, what string, holds func() bool) {
 	}
 }
 
-// TestReadOnlyForAWhile: a database that is made read-only, as providers do while its disk is nearly full, is read on. It
-// gets what waits when it takes writes again, and is not asked for that all the time.
+// TestReadOnlyForAWhile makes the database read-only, as providers do when its disk is nearly full. Reads must
+// continue, reconnection attempts must be rate-limited, and commits must succeed once it is writable again.
 func TestReadOnlyForAWhile(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
@@ -60,7 +60,7 @@ func TestReadOnlyForAWhile(t *testing.T) {
 			}
 			await(t, "the server still accepts writes", func() bool { return errors.Is(s.Commit(background, []cart.Change{first}), errNoWrites) })
 			connections, begin := direct.connections(), time.Now()
-			for time.Since(begin) < 2*readOnlyRetryDelay { // as the committer does, but without a pause
+			for time.Since(begin) < 2*readOnlyRetryDelay { // like the committer, but without backoff
 				err := s.Commit(background, []cart.Change{next})
 				wantNoWrites(t, err)
 				if !errors.Is(err, cart.ErrNoRoom) {
@@ -68,11 +68,12 @@ func TestReadOnlyForAWhile(t *testing.T) {
 				}
 				wantState(t, s, &stored)
 			}
-			// Some for loads come along, and are made twice: the first time there might be a better one.
+			// The slack allows for reader connections. The driver opens each of them twice, because it first looks for
+			// a better server.
 			if n, limit := direct.connections()-connections, int(time.Since(begin)/readOnlyRetryDelay)+5; n > limit {
 				t.Errorf("got %d connections in %v, want at most %d", n, time.Since(begin), limit)
 			}
-			other := open(t, change.url, Options{}) // a node that starts now
+			other := open(t, change.url, Options{}) // a node that starts while the database is read-only
 			wantState(t, other, &stored)
 
 			execute(t, server.URL+"&default_transaction_read_only=off", "ALTER "+change.of+" RESET default_transaction_read_only")
@@ -87,8 +88,8 @@ func TestReadOnlyForAWhile(t *testing.T) {
 	}
 }
 
-// TestFailover: a store leaves a server that is no more for one that took its place, whichever of the URL's that is, and
-// waits for it where there is only a standby.
+// TestFailover checks that a store waits while only a standby is left, and then moves to the promoted server,
+// regardless of its position in the URL.
 func TestFailover(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Start(t)
@@ -100,7 +101,7 @@ func TestFailover(t *testing.T) {
 	commit(t, s, b.add(t, "apples"))
 	wantState(t, s, b)
 
-	// What only reads takes any server, and any other store none but the primary.
+	// A read-only store accepts any server. Other stores accept only the primary.
 	copied := open(t, standby.URL, Options{ReadOnly: true})
 	await(t, "the standby did not catch up", func() bool {
 		state, err := copied.Load(background, b.id)
@@ -134,7 +135,7 @@ func TestFailover(t *testing.T) {
 	}
 }
 
-// TestURLs: several hosts and IPv6 are taken, and told without who comes there.
+// TestURLs checks that multiple hosts and IPv6 addresses are accepted, and that Address omits the credentials.
 func TestURLs(t *testing.T) {
 	for url, want := range map[string]string{
 		"postgres://cartd:sesame@db/carts":                           "db:5432/carts",
@@ -154,7 +155,8 @@ func TestURLs(t *testing.T) {
 	}
 }
 
-// TestAskedForAny: what the URL or the environment says of the server goes first.
+// TestTargetSessionAttrs checks that target_session_attrs in the URL or the environment overrides the store's choice of
+// server.
 func TestTargetSessionAttrs(t *testing.T) {
 	const url = "postgres://cartd@a,[fd00::2]/carts"
 	wantPrimary := func(url string, opts Options, want bool) {

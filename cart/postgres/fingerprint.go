@@ -13,50 +13,53 @@ import (
 	"cartd/cart"
 )
 
-// Landmarks are what a database with carts is known again by. They are read, and nothing is written for them: so every
-// database has them, and every copy of it. They can be kept as JSON.
+// Landmarks are the fingerprint of a database: the creation time of its tables and a few sampled rows. They distinguish
+// an emptied database from a new one. They are derived by reading alone, so every database and every copy of it has
+// them. They can be stored as JSON.
 type Landmarks struct {
 	Rows        []Landmark `json:"rows,omitempty"`
-	Made        int64      `json:"made,omitempty"`        // when its tables were, in microseconds of Unix time; 0 if it does not tell
-	Incarnation int64      `json:"incarnation,omitempty"` // that it was in
+	Made        int64      `json:"made,omitempty"`        // creation time of the tables in Unix microseconds; 0 if unknown
+	Incarnation int64      `json:"incarnation,omitempty"` // the database's incarnation when it was observed
 	Database    string     `json:"database,omitempty"`    // system identifier, database name and schema; empty if unknown
 
-	Emptied  time.Time `json:"emptied,omitzero"`   // when it was found emptied, by its clock: then the above are from before
-	Accepted string    `json:"accepted,omitempty"` // drawn when it was last accepted as it is
+	Emptied  time.Time `json:"emptied,omitzero"`   // when it was found emptied, by its own clock; Rows and Made then predate that
+	Accepted string    `json:"accepted,omitempty"` // random value that identifies the last call of Accept
 
 	foreign bool
 }
 
-// Foreign reports whether these are the [Options.Landmarks] and belong to another database than the store's. That lasts until
-// the database is accepted or found emptied.
+// Foreign reports whether l came from [Options.Landmarks] and belongs to a different database than the store's. This
+// lasts until the database is accepted or found emptied.
 func (l *Landmarks) Foreign() bool { return l.foreign }
 
-// Landmark is a row of a cart. First revisions are random, so one that a node wrote anew is not taken for it.
+// Landmark identifies a sampled cart row. First revisions are random, so a row that a node has recreated is not
+// mistaken for the original.
 type Landmark struct {
 	ID       []byte `json:"id"`
 	Revision int64  `json:"revision"`
-	Expires  int64  `json:"expires,omitempty"` // in milliseconds of Unix time; 0: never
+	Expires  int64  `json:"expires,omitempty"` // in Unix milliseconds; 0 means never
 }
 
-// same reports whether both are one row, at whatever times.
+// same reports whether l and o are the same row, possibly observed at different revisions.
 func (l Landmark) same(o Landmark) bool {
 	const maxWrites = 1 << 32
 	writes := l.Revision - o.Revision
 	return slices.Equal(l.ID, o.ID) && -maxWrites < writes && writes < maxWrites
 }
 
-// Like reports whether both tell the same, but for writes to the rows.
+// Like reports whether l and o are equal, ignoring updates to the sampled rows.
 func (l *Landmarks) Like(o *Landmarks) bool {
 	return l.Made == o.Made && l.Incarnation == o.Incarnation && l.Emptied.Equal(o.Emptied) && l.Accepted == o.Accepted &&
 		l.Database == o.Database && slices.EqualFunc(l.Rows, o.Rows, Landmark.same)
 }
 
-// standIn reports whether one of the rows is still there.
+// anyRowIn reports whether the observation found any of l's sampled rows.
 func (l *Landmarks) anyRowIn(v *observation) bool {
 	return slices.ContainsFunc(l.Rows, func(r Landmark) bool { return slices.ContainsFunc(v.found, r.same) })
 }
 
-// lostIn reports whether the rows are gone, and neither a purge explains that, nor that it is an earlier copy of the database.
+// lostIn reports whether all of l's sampled rows are missing from the observation without a harmless explanation. The
+// harmless explanations are that they were all due to be purged, or that the database is an earlier copy.
 func (l *Landmarks) lostIn(v *observation) bool {
 	purged := v.now.Add(-cart.TimeToPurge).UnixMilli()
 	lasting := slices.ContainsFunc(l.Rows, func(r Landmark) bool { return r.Expires == 0 || r.Expires >= purged })
@@ -64,8 +67,8 @@ func (l *Landmarks) lostIn(v *observation) bool {
 	return lasting && !copied && !l.anyRowIn(v)
 }
 
-// mayPrecede reports whether the landmarks may be from before the surveyed database was emptied: it has the same tables or the
-// same identity, or it is a replacement that is newer and has no carts yet.
+// mayPrecede reports whether l may describe the observed database before it was emptied. That is the case if the
+// database has the same tables or the same identity, or if it is a newer replacement that has no carts yet.
 func (l *Landmarks) mayPrecede(v *observation) bool {
 	sameTables := l.Made != 0 && l.Made == v.Made
 	sameDatabase := l.Database != "" && l.Database == v.Database
@@ -73,23 +76,23 @@ func (l *Landmarks) mayPrecede(v *observation) bool {
 	return sameTables || sameDatabase || replacement
 }
 
-// survey is a database at one point in time.
+// observation is the state of a database at one point in time, as far as it matters for the fingerprint.
 type observation struct {
 	Landmarks
 	now   time.Time
-	found []Landmark // of the rows that were looked for
-	note  []byte     // nil where there is none
-	first bool       // the known landmarks are from an earlier process, and have not been matched to this database
+	found []Landmark // the requested rows that exist
+	note  []byte     // the emptied note, or nil
+	first bool       // the known fingerprint is from an earlier process, and has not been matched to this database
 }
 
-// selectSurvey takes the first and the last rows for a sample: ids are random.
+// selectObservation samples the first and last rows by id, which is a random sample because ids are random.
 const selectObservation = `SELECT 'found', id, revision, coalesce(expires_at, 0) FROM carts WHERE id = ANY($1)
 	UNION ALL (SELECT 'sample', id, revision, coalesce(expires_at, 0) FROM carts ORDER BY id LIMIT 8)
 	UNION ALL (SELECT 'sample', id, revision, coalesce(expires_at, 0) FROM carts ORDER BY id DESC LIMIT 8)
 	UNION ALL SELECT 'note', delta, 0, 0 FROM fragments WHERE id = '' AND checksum = 0
 	UNION ALL SELECT 'now', NULL, 0, (extract(epoch FROM clock_timestamp()) * 1000)::BIGINT`
 
-// survey looks for the rows that are known, and those of some more ids.
+// observe samples the database, and looks up the rows of the known fingerprint and the given ids.
 func (s *Store) observe(ctx context.Context, known *Landmarks, ids [][]byte) (v *observation, err error) {
 	err = s.read(ctx, func(ctx context.Context, c querier) (err error) {
 		v, err = s.observeOn(ctx, c, known, ids)
@@ -98,7 +101,7 @@ func (s *Store) observe(ctx context.Context, known *Landmarks, ids [][]byte) (v 
 	return v, err
 }
 
-// surveyOn is survey without the breaker and retries.
+// observeOn is observe without the circuit breaker and retries.
 func (s *Store) observeOn(ctx context.Context, c querier, known *Landmarks, ids [][]byte) (*observation, error) {
 	for _, r := range known.Rows {
 		ids = append(ids, r.ID)
@@ -144,14 +147,14 @@ func readObservation(ctx context.Context, c querier, ids [][]byte) (*observation
 	return &v, err
 }
 
-// readMade returns when the tables were made, or 0 where the database does not tell.
+// readCreationTime returns when the tables were created, in Unix microseconds, or 0 if that cannot be determined.
 func readCreationTime(ctx context.Context, c querier) (made int64, err error) {
 	rows, err := c.Query(ctx, "SELECT coalesce((extract(epoch FROM min(tstamp)) * 1000000)::BIGINT, 0) FROM goose_db_version")
 	if err == nil {
 		made, err = pgx.CollectExactlyOneRow(rows, pgx.RowTo[int64])
 	}
 	var pgErr *pgconn.PgError
-	if errors.As(err, &pgErr) && pgErr.Code == "42501" || isMissingTable(err) { // no right to read it
+	if errors.As(err, &pgErr) && pgErr.Code == "42501" || isMissingTable(err) { // 42501 is insufficient_privilege
 		return 0, nil
 	}
 	return made, err

@@ -11,20 +11,22 @@ import (
 	"cartd/cart/internal/stored"
 )
 
-// This file gives a [stored.Label] to the rows that were written without: by the first release, or while the columns were missing.
+// A row has no [stored.Label] if the first release wrote it, or if the label columns were missing at the time. The
+// store labels such rows in the background.
 
 const (
-	// lacksLabel holds for these rows. It is the condition of an index, so it must not name a column that every write changes.
-	// Instead a labelled row has an expires_hour that is one too early, which a purge does not mind, and a copy of it. Whoever
-	// writes without a label puts the true hour there, or lastHour for a cart that has none.
+	// isUnlabeled is the SQL condition for a row whose label is missing or stale. It is the predicate of a partial
+	// index, so it must not use a column that every write changes. Instead, a labeled write stores an expires_hour that
+	// is one hour early, which is harmless to the purge, and copies it to labelled_hour. An unlabeled write stores the
+	// true hour, or lastHour if the cart does not expire, so that the two columns differ.
 	isUnlabeled = "labelled_hour IS DISTINCT FROM coalesce(expires_hour, 0)"
 	lastHour    = "2147483647"
 
-	// selectUnlabelled has an order so that the planner takes the index, in which rows lie as they do in the table.
+	// selectUnlabeled has an ORDER BY to make the planner use the partial index, whose rows are in table order.
 	selectUnlabeled = "SELECT id, state, checksum, CAST(0 AS BIGINT) FROM carts WHERE " + isUnlabeled + " ORDER BY kind LIMIT (SELECT $1::BIGINT)"
 
-	// updateLabels waits for no writer, and leaves revisions alone: no commit has to be tried again for it. It spells lacksLabel
-	// in a way that keeps the planner from that index.
+	// updateLabels skips locked rows and leaves revisions unchanged, so it never waits for a commit or makes one retry.
+	// It spells the isUnlabeled condition differently, to keep the planner from using the partial index.
 	updateLabels = `UPDATE carts SET kind = w.kind, updated_at = w.updated_at, hourly = FALSE, filed_at = w.updated_at,
 			expires_hour = expires_hour - 1, labelled_hour = coalesce(expires_hour - 1, 0)
 		FROM unnest($1::BYTEA[], $2::BIGINT[], $3::BIGINT[], $4::BIGINT[]) AS w (id, checksum, kind, updated_at)
@@ -35,12 +37,13 @@ const (
 const (
 	labelsPerStep = 256
 	labelEvery    = 30 * time.Second
-	labelSoon     = 2 * time.Second // while there is no list
+	labelSoon     = 2 * time.Second // interval while listing is unavailable
 )
 
 var errRestoring = errors.New("the carts table is missing its indexes; unless a dump is being restored, run cartd migrate")
 
-// checkTable returns why the table is not fit for lists, or nil: [stored.ErrIndexing] where this store can see to that.
+// checkTable returns nil if the table has the columns and indexes that List needs. It returns [stored.ErrIndexing] if
+// this store can add them, and otherwise an error that explains why it cannot.
 func (s *Store) checkTable(ctx context.Context, c querier) error {
 	t, err := readTable(ctx, c)
 	if err != nil {
@@ -58,7 +61,7 @@ func (s *Store) checkTable(ctx context.Context, c querier) error {
 	return stored.ErrIndexing
 }
 
-// setUpLabels does as much for lists as a start has time for. Carts are kept whatever comes of it.
+// setUpLabels makes the schema changes for labels that are fast enough for startup. A failure affects only listing.
 func (s *Store) setUpLabels(ctx context.Context) {
 	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
@@ -69,7 +72,8 @@ func (s *Store) setUpLabels(ctx context.Context) {
 	s.setUnlisted(err)
 }
 
-// noteUnlisted takes note of whether an outcome says that carts can be listed, and logs when that changes.
+// setUnlisted records whether carts can be listed, and logs changes. It ignores errors that do not wrap
+// cart.ErrUnlisted.
 func (s *Store) setUnlisted(err error) {
 	if err != nil && !errors.Is(err, cart.ErrUnlisted) {
 		return
@@ -89,13 +93,14 @@ func (s *Store) setUnlisted(err error) {
 	}
 }
 
-// labelling keeps the table fit for lists until ctx is done: older nodes may write to it, and an old dump may take its place.
+// labelLoop maintains the label columns, indexes and values until ctx is done. It has to keep running, because older
+// nodes may write to the table, and an old dump may replace it.
 func (s *Store) labelLoop(ctx context.Context) {
 	for last := time.Now(); ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(labelSoon/2 + rand.N(labelSoon)): // not all nodes at once
+		case <-time.After(labelSoon/2 + rand.N(labelSoon)): // jitter, so that nodes do not run in step
 		}
 		if s.hasLabelColumns.Load() && s.Stats().Unlisted == nil && time.Since(last) < labelEvery {
 			continue
@@ -120,14 +125,14 @@ func (s *Store) labelAll(ctx context.Context) error {
 		if err != nil || len(rows) < labelsPerStep {
 			return err
 		}
-		select { // half of the time is left to others
+		select { // sleep as long as the step took, to leave the database half of the time
 		case <-ctx.Done():
 		case <-time.After(time.Since(begin)):
 		}
 	}
 }
 
-// indexLabels returns nil once the table has its columns and indexes.
+// indexLabels adds any missing label columns and indexes. It returns nil once the table has them all.
 func (s *Store) indexLabels(ctx context.Context) error {
 	if err := s.checkListable(ctx); !errors.Is(err, stored.ErrIndexing) {
 		return err
@@ -137,7 +142,7 @@ func (s *Store) indexLabels(ctx context.Context) error {
 		return stored.ErrIndexing
 	case err != nil:
 		s.setUnlisted(fmt.Errorf("%w: %w", cart.ErrUnlisted, err))
-		select { // each attempt may read all of the table
+		select { // back off, because each attempt may scan the whole table
 		case <-ctx.Done():
 		case <-time.After(labelEvery):
 		}
@@ -146,7 +151,7 @@ func (s *Store) indexLabels(ctx context.Context) error {
 	return s.checkListable(ctx)
 }
 
-// tableFit is checkTable on a connection for loads.
+// checkListable runs checkTable on a reader connection.
 func (s *Store) checkListable(ctx context.Context) (unfit error) {
 	err := s.read(ctx, func(ctx context.Context, c querier) error {
 		if unfit = s.checkTable(ctx, c); errors.Is(unfit, cart.ErrUnlisted) {
@@ -160,7 +165,7 @@ func (s *Store) checkListable(ctx context.Context) (unfit error) {
 	return unfit
 }
 
-// label labels rows, as far as they still are what was read.
+// label writes the labels of the given rows, skipping those that have changed since they were read.
 func (s *Store) label(ctx context.Context, rows []snapshot) error {
 	ids, checksums := make([][]byte, len(rows)), make([]int64, len(rows))
 	labels := make([]stored.Label, len(rows))
@@ -172,7 +177,7 @@ func (s *Store) label(ctx context.Context, rows []snapshot) error {
 	return err
 }
 
-// columnsOf returns labels as the arrays of a statement.
+// columnsOf converts labels to the array arguments of a statement.
 func columnsOf(labels []stored.Label) (kinds, times []*int64) {
 	kinds, times = make([]*int64, len(labels)), make([]*int64, len(labels))
 	for i := range labels {

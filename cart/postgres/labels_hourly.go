@@ -7,19 +7,21 @@ import (
 	"cartd/cart/internal/stored"
 )
 
-// An update that changes no indexed column costs the server about half. So a row that is written again is filed under the hour of
-// its last write, in place of the exact time. A page of the list has to sort all such rows of an hour: hence there is a bound.
-
-// maxHourly is how many carts a store files so in an hour.
+// maxHourly is how many carts a store indexes by the hour alone, per hour.
+//
+// An update that changes no indexed column costs the server about half as much. A rewritten row is therefore indexed
+// under the hour of its last write instead of the exact time. List has to sort all such rows of an hour, so their
+// number is bounded.
 const maxHourly = 1 << 14
 
-// hourlyCarts are those of the present hour.
+// hourlyCarts is the set of carts that are indexed by the hour alone during the current hour.
 type hourlyCarts struct {
 	hour int64
 	ids  map[cart.ID]struct{}
 }
 
-// admit reports whether a cart is one of them, or has now become one.
+// tryAdd adds a cart to the set unless the set is full, and reports whether the cart is in it. The set is cleared every
+// hour.
 func (h *hourlyCarts) tryAdd(id cart.ID, now time.Time) bool {
 	if hour := startOfHour(now.UnixMilli()); h.ids == nil || hour != h.hour {
 		*h = hourlyCarts{hour, make(map[cart.ID]struct{})}

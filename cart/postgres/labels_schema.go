@@ -11,28 +11,28 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// This file adds the columns and indexes for labels to a table that is in use. They are in no numbered migration, since the
-// first release would refuse the database then.
-
-// addLabels adds a label's kind and updated_at, and what it is indexed by: filed_at is updated_at, or for an hourly row the start
-// of that hour. The column that it drops is of an earlier form of labels.
+// addLabels adds the label columns to a live table. kind and updated_at are the label. filed_at is the indexed time:
+// updated_at, or the start of its hour for an hourly row. The dropped column belongs to an earlier label schema.
+//
+// These columns and their indexes are not in a numbered migration, because the first release would then reject the
+// database.
 const addLabels = `ALTER TABLE carts ADD COLUMN IF NOT EXISTS kind SMALLINT, ADD COLUMN IF NOT EXISTS hourly BOOLEAN,
 	ADD COLUMN IF NOT EXISTS updated_at BIGINT, ADD COLUMN IF NOT EXISTS filed_at BIGINT,
 	ADD COLUMN IF NOT EXISTS labelled_hour BIGINT, DROP COLUMN IF EXISTS labelled`
 
 type index struct{ name, on string }
 
-// labelIndexes have names that come before carts_expiry, as they then do in a dump: see [table.restoring].
+// labelIndexes are named to sort before carts_expiry, so that a dump creates them first. See [table.restoring].
 var labelIndexes = []index{
 	{"carts_awaiting_label", " ON carts (kind) WHERE " + isUnlabeled},
 	{"carts_by_label", " ON carts (kind, hourly, filed_at, id) WHERE kind IS NOT NULL"},
 }
 
-// table is what the catalogue says of the table carts.
+// table describes the carts table according to the system catalog.
 type table struct {
-	columns bool     // it has those for labels
-	indexes []string // that can be used
-	owned   bool     // this role may alter it
+	columns bool     // the label columns exist
+	indexes []string // names of the valid indexes
+	owned   bool     // the current role may alter the table
 }
 
 const selectTable = `SELECT EXISTS (SELECT 1 FROM pg_attribute WHERE attrelid = t.oid AND attname = 'labelled_hour'),
@@ -40,7 +40,7 @@ const selectTable = `SELECT EXISTS (SELECT 1 FROM pg_attribute WHERE attrelid = 
 		pg_has_role(t.relowner, 'USAGE')
 	FROM pg_class t WHERE t.oid = to_regclass('carts')`
 
-// readTable returns the zero table where there is none.
+// readTable reads the description of the carts table. It returns the zero value if the table does not exist.
 func readTable(ctx context.Context, c querier) (t table, err error) {
 	rows, err := c.Query(ctx, selectTable)
 	if err == nil {
@@ -49,20 +49,22 @@ func readTable(ctx context.Context, c querier) (t table, err error) {
 	return t, err
 }
 
-// missing returns the indexes that are to be made. One that is there without the columns is of an earlier form.
+// missing returns the label indexes that must be built. An index that exists without the label columns belongs to an
+// earlier schema and must be rebuilt.
 func (t table) missing() []index {
 	return slices.DeleteFunc(slices.Clone(labelIndexes), func(i index) bool { return t.columns && slices.Contains(t.indexes, i.name) })
 }
 
 func (t table) ready() bool { return len(t.missing()) == 0 }
 
-// restoring reports whether a dump may be about to make the indexes, which fails where they are there.
+// restoring reports whether a dump may still be being restored. The store must not create the indexes then, because the
+// restore would fail if they already existed.
 func (t table) restoring() bool { return !slices.Contains(t.indexes, "carts_expiry") }
 
 var errNotOwner = errors.New("the carts table is missing columns or indexes that this role may not add; run cartd migrate as the table's owner")
 
-// migrateLabels is extendTable for who has time: it waits for others that have the table locked. A role that may not alter it is
-// warned and no more, since the numbered migrations that are up to date ask no rights either.
+// migrateLabels runs extendTable for Migrate, and retries while other sessions hold locks on the table. A role that may
+// not alter the table only gets a warning, because up-to-date numbered migrations need no privileges either.
 func migrateLabels(ctx context.Context, config *pgxpool.Config, opts Options) error {
 	for attempt := 1; ; attempt++ {
 		switch err := extendTable(ctx, config, opts, true); {
@@ -74,12 +76,13 @@ func migrateLabels(ctx context.Context, config *pgxpool.Config, opts Options) er
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(time.Second): // writers have the table most of the time
+		case <-time.After(time.Second): // leave the table to writers most of the time
 		}
 	}
 }
 
-// extendTable adds what the table lacks. Indexes of a large table it builds only if patient: writers go on meanwhile.
+// extendTable adds the missing label columns and indexes. It builds the indexes of a large table only if mayWait is
+// set, and then concurrently, so that writers are not blocked.
 func extendTable(ctx context.Context, config *pgxpool.Config, opts Options, mayWait bool) error {
 	c := config.ConnConfig.Copy()
 	settings := opts.forMigration(c)
@@ -87,7 +90,7 @@ func extendTable(ctx context.Context, config *pgxpool.Config, opts Options, mayW
 	if err != nil {
 		return explain(err)
 	}
-	defer func() { _ = conn.Close(ctx) }() // all that was done is committed
+	defer func() { _ = conn.Close(ctx) }() // all work is already committed
 	if _, err := settings.begin(ctx, conn); err != nil {
 		return err
 	}
@@ -113,14 +116,16 @@ func extendTable(ctx context.Context, config *pgxpool.Config, opts Options, mayW
 	return nil
 }
 
-// alterTable does what takes a moment, and returns the indexes that would take longer.
+// alterTable makes the fast schema changes in tx. It returns the indexes that must be built concurrently because the
+// table is large.
 func alterTable(ctx context.Context, tx pgx.Tx, mayWait bool) (left []index, err error) {
-	const brief = "SET LOCAL lock_timeout = '100ms';" // for locks that writers queue behind
+	const brief = "SET LOCAL lock_timeout = '100ms';" // for locks that writers would queue behind
 	wait := brief
 	if mayWait {
-		wait = "SET LOCAL lock_timeout = '3s';" // autovacuum gives way after one
+		wait = "SET LOCAL lock_timeout = '3s';" // autovacuum releases its lock after 1 s
 	}
-	// This lock holds up no writer. Who builds an index has it, so one that is invalid from here on was given up.
+	// This lock does not block writers. A concurrent index build holds it too, so any index that is still invalid once
+	// the lock is acquired has been abandoned.
 	if _, err := tx.Exec(ctx, wait+"LOCK TABLE carts IN SHARE UPDATE EXCLUSIVE MODE;"+brief); err != nil {
 		return nil, err
 	}

@@ -15,11 +15,11 @@ import (
 	"cartd/internal/testutil/pgtest"
 )
 
-// beforeLabels takes a table back to the first release.
+// beforeLabels reverts the table to the first release's schema.
 const beforeLabels = `DROP INDEX carts_by_label; DROP INDEX carts_awaiting_label;
 	ALTER TABLE carts DROP kind, DROP updated_at, DROP hourly, DROP filed_at, DROP labelled_hour;`
 
-// spread returns new carts that were written over a span of time.
+// spread returns n new carts whose update times are randomly distributed over span.
 func spread(state crdt.State, n int, span time.Duration) (changes []cart.Change) {
 	for range n {
 		state.Lifetime.Updated = crdt.TimestampAt(at.Add(rand.N(span)))
@@ -28,7 +28,7 @@ func spread(state crdt.State, n int, span time.Duration) (changes []cart.Change)
 	return changes
 }
 
-// rewrite makes a cart a customer's, and stores that as the first release would.
+// rewrite turns a cart into a customer cart, and stores it without a label, as the first release would.
 func rewrite(t *testing.T, where string, b *basket) {
 	t.Helper()
 	b.change(t, func(e crdt.Event) *crdt.Delta {
@@ -43,7 +43,7 @@ func rewrite(t *testing.T, where string, b *basket) {
 		encoded, int64(stored.Checksum(b.id, encoded)), b.id[:])
 }
 
-// wantListed checks how many carts of a kind there are, once there is a list.
+// wantListed waits until listing is available, and checks the number of carts of a kind.
 func wantListed(t *testing.T, s *Store, kind rules.Kind, want int) {
 	t.Helper()
 	await(t, "listing did not become available", func() bool {
@@ -55,7 +55,8 @@ func wantListed(t *testing.T, s *Store, kind rules.Kind, want int) {
 	})
 }
 
-// TestRowsOfTheFirstRelease: what an older node rewrites is listed as it is, and so is a table from a dump of that release.
+// TestRowsOfTheFirstRelease checks that carts are listed correctly after an older node rewrites a row, and after a dump
+// from the first release replaces the table.
 func TestRowsOfTheFirstRelease(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
@@ -74,14 +75,14 @@ func TestRowsOfTheFirstRelease(t *testing.T) {
 	wantListed(t, s, rules.GuestCart, 1)
 }
 
-// TestRewriteWithinTheHour: a write without a label is noticed although the cart expires in the same hour as before, or, being a
-// customer's, in none.
+// TestRewriteWithinTheHour checks that an unlabeled write is detected even if the expiry hour is unchanged, or if the
+// row has none because it is a customer cart.
 func TestRewriteWithinTheHour(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
 	s, guest, customer := open(t, url, Options{}), newBasket(), newBasket()
 	rewrite(t, url, customer)
-	for i := range 3 { // with a label, then without after that, and after the background has given one
+	for i := range 3 { // a labeled write, an unlabeled one, and another unlabeled one after background labeling
 		s.hasLabelColumns.Store(i == 0)
 		after := time.Duration(1+i) * time.Minute
 		commit(t, s, guest.addAt(t, after), customer.addAt(t, after))
@@ -93,7 +94,7 @@ func TestRewriteWithinTheHour(t *testing.T) {
 	}
 }
 
-// addAt adds to a cart some time into an hour.
+// addAt adds an item to the cart at the given offset into a fixed hour.
 func (b *basket) addAt(t *testing.T, after time.Duration) cart.Change {
 	return b.change(t, func(e crdt.Event) *crdt.Delta {
 		e.At = crdt.TimestampAt(at.Truncate(time.Hour).Add(after))
@@ -104,7 +105,7 @@ func (b *basket) addAt(t *testing.T, after time.Duration) cart.Change {
 func TestRewritesAreHOTUpdates(t *testing.T) {
 	t.Parallel()
 	s, b := open(t, pgtest.New(t), Options{}), newBasket()
-	tx, err := s.readers.Begin(background) // whose statistics are up to date
+	tx, err := s.readers.Begin(background) // a transaction's own statistics are always current
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -169,7 +170,8 @@ func TestLegacyLabelSchema(t *testing.T) {
 	wantListed(t, open(t, url, Options{}), rules.GuestCart, 1)
 }
 
-// TestLabelsOfALargeTable: carts are kept whatever holds up columns and indexes, and these come when it is over.
+// TestLabelsOfALargeTable blocks the creation of the label columns and indexes in several ways. Commits must work
+// meanwhile, and listing must work once the obstacle is gone.
 func TestLabelsOfALargeTable(t *testing.T) {
 	t.Parallel()
 	const carts = 2100

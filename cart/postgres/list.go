@@ -13,11 +13,11 @@ import (
 	"cartd/crdt"
 )
 
-// selectListed finds the first $6 rows of the kind $1 between two positions, of which the lower is in the hour from $7. Of hourly
-// rows it sorts those of as many hours as it takes to have $6.
+// selectListed returns the first $6 rows of kind $1 between two positions. $7 is the start of the lower position's
+// hour. For hourly rows, it sorts as many whole hours as are needed to get $6 rows.
 //
-// The limit is hidden from the planner, which then walks the index: where its statistics make it expect fewer rows than
-// that, it might fetch and sort all there are.
+// The limit is hidden in a subquery, so that the planner walks the index. If its statistics predicted fewer rows than
+// the limit, it might otherwise fetch and sort all rows.
 const (
 	selectListed = `(SELECT id, state, checksum, updated_at ` + exactRows + ` ORDER BY filed_at %[1]s, id %[1]s` + hiddenLimit + `)
 		UNION ALL SELECT id, state, checksum, updated_at ` + hourlyRows + `
@@ -34,10 +34,10 @@ var selectOldest, selectNewest = fmt.Sprintf(selectListed, "ASC"), fmt.Sprintf(s
 
 var _ cart.Lister = (*Store)(nil)
 
-// List returns a page of carts. As with Versions, fragments are not counted in.
+// List returns a page of carts. Like Versions, it ignores fragments.
 func (s *Store) List(ctx context.Context, q cart.Query) (carts []cart.Listed, next *cart.Position, err error) {
 	unlabeled, err := s.remainingUnlabeled(ctx)
-	if !errors.Is(err, stored.ErrIndexing) || s.Stats().Unlisted == nil { // else more may be known of why
+	if !errors.Is(err, stored.ErrIndexing) || s.Stats().Unlisted == nil { // do not overwrite a more specific reason
 		s.setUnlisted(err)
 	}
 	if err == nil {
@@ -49,7 +49,8 @@ func (s *Store) List(ctx context.Context, q cart.Query) (carts []cart.Listed, ne
 	return carts, next, nil
 }
 
-// fewUnlabelled returns all rows that lack their label. Where they are many it labels some first, for a while.
+// remainingUnlabeled returns all unlabeled rows. If there are labelsPerStep or more, it first labels rows for up to
+// stored.LabelWait, and returns stored.ErrIndexing if that is not enough.
 func (s *Store) remainingUnlabeled(ctx context.Context) ([]snapshot, error) {
 	err := s.checkListable(ctx)
 	for begin := time.Now(); err == nil; {
@@ -90,14 +91,14 @@ func (s *Store) listing(ctx context.Context, q cart.Query, unlabeled []snapshot)
 	return l
 }
 
-// snapshot is a row of the table carts.
+// snapshot is a row of the carts table.
 type snapshot struct {
-	cart.Position // by its label
+	cart.Position // according to the row's label
 	checksum      int64
-	state         *crdt.State // nil where it cannot be read
+	state         *crdt.State // nil if the row is damaged or newer
 }
 
-// readSnapshots runs a query for id, state, checksum and updated_at.
+// readSnapshots runs a query that returns id, state, checksum and updated_at.
 func (s *Store) readSnapshots(ctx context.Context, statement string, args ...any) (all []snapshot, err error) {
 	err = s.read(ctx, func(ctx context.Context, c querier) error {
 		rows, err := c.Query(ctx, statement, args...)

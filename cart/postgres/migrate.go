@@ -17,21 +17,21 @@ import (
 	"cartd/migrations"
 )
 
-// How long a process waits for another one that migrates: 240 attempts. The lease is what remains
-// of the lock of a process that died.
+// A process that waits for another one's migration tries to get the lock lockAttempts times, lockEvery apart. The lock
+// of a process that has died expires after lockLease.
 const (
 	lockEvery    = 250 * time.Millisecond
 	lockAttempts = 240
 	lockLease    = 10 * time.Second
 )
 
-// Migration tells what Migrate did.
+// Migration is the result of [Migrate].
 type Migration struct {
-	From, To int64 // versions of the schema
+	From, To int64 // schema versions
 }
 
-// Migrate brings the schema of a database up to date. One process does so at a time, others wait
-// for it. Errors wrap ErrNewerSchema where the schema is newer than this program.
+// Migrate brings the schema of a database up to date. Only one process migrates at a time, and others wait for it. The
+// error wraps [ErrNewerSchema] if a later release has migrated the database.
 func Migrate(ctx context.Context, url string, opts Options) (Migration, error) {
 	config, err := parseURL(url)
 	if err != nil {
@@ -57,8 +57,8 @@ func migrate(ctx context.Context, config *pgxpool.Config, opts Options) (m Migra
 	return migrateSchema(ctx, config, opts, schema, goose.DefaultTablename)
 }
 
-// migrateSchema runs on connections of its own: no timeout applies to the statements of a migration, but for one that the
-// URL sets. Behind a pooler that is not done.
+// migrateSchema applies goose migrations, and records them in the table named by versions. It uses its own connections,
+// which have no statement timeout unless the URL sets one. Behind a pooler, the timeout is not set at all.
 func migrateSchema(ctx context.Context, config *pgxpool.Config, opts Options, schema fs.FS, versions string) (m Migration, err error) {
 	c := config.ConnConfig.Copy()
 	s := opts.forMigration(c)
@@ -71,7 +71,7 @@ func migrateSchema(ctx context.Context, config *pgxpool.Config, opts Options, sc
 		return m, err
 	}
 
-	// Not PostgreSQL's advisory locks: CockroachDB takes them and does nothing.
+	// Use a lock table, because CockroachDB accepts advisory locks but ignores them.
 	locker, err := lock.NewPostgresTableLocker(
 		lock.WithTableLockTimeout(lockEvery, lockAttempts),
 		lock.WithTableLeaseDuration(lockLease),
@@ -85,7 +85,7 @@ func migrateSchema(ctx context.Context, config *pgxpool.Config, opts Options, sc
 	if err != nil {
 		return m, err
 	}
-	if opts.ReadOnly { // else goose would try to make its table
+	if opts.ReadOnly { // otherwise goose would try to create its version table
 		if err := checkTables(ctx, db, versions); err != nil {
 			return m, err
 		}
@@ -99,7 +99,7 @@ func migrateSchema(ctx context.Context, config *pgxpool.Config, opts Options, sc
 		return m, fmt.Errorf("%w: the schema version is %d, but this release supports only up to %d", ErrNewerSchema, current, known)
 	}
 	switch {
-	case current == known: // no right to change anything is needed
+	case current == known: // up to date, so no DDL privileges are needed
 	case opts.ReadOnly:
 		err = fmt.Errorf("the schema version is %d, not %d; run cartd migrate to update it", current, known)
 	default:
@@ -108,16 +108,16 @@ func migrateSchema(ctx context.Context, config *pgxpool.Config, opts Options, sc
 	return m, err
 }
 
-// forMigration sets up a connection for statements that may take long, and returns what they run under.
+// forMigration configures c for long-running statements, and returns the session settings to apply.
 func (o Options) forMigration(c *pgx.ConnConfig) settings {
 	c.ConnectTimeout = o.ConnectTimeout
-	c.DefaultQueryExecMode = pgx.QueryExecModeExec // prepares nothing by name, which a pooler would give to others
+	c.DefaultQueryExecMode = pgx.QueryExecModeExec // no named prepared statements, which a pooler would leak to other clients
 	setDefault(c.RuntimeParams, "application_name", "cartd migrate")
-	o.chooseServer(c, false) // a schema that is up to date is only read
+	o.chooseServer(c, false) // a read-only server is enough if the schema is up to date
 	return o.settings(c, 0)
 }
 
-// checkTransactions refuses a database without transactions of several statements, as it is behind some poolers.
+// checkTransactions returns an error if multi-statement transactions are unavailable, as with statement pooling.
 func checkTransactions(ctx context.Context, db *sql.DB) error {
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
@@ -126,7 +126,7 @@ func checkTransactions(ctx context.Context, db *sql.DB) error {
 	return tx.Rollback()
 }
 
-// checkTables refuses a database without a schema of this program.
+// checkTables returns an error if the database does not have the migration version table.
 func checkTables(ctx context.Context, db *sql.DB, versions string) error {
 	var tables int
 	err := db.QueryRowContext(ctx, "SELECT count(*) FROM information_schema.tables WHERE table_name = $1", versions).Scan(&tables)

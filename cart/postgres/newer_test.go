@@ -14,7 +14,7 @@ import (
 	"cartd/internal/testutil/pgtest"
 )
 
-// future is in an encoding of a later release.
+// future imitates the encoding of a later release.
 var future = []byte("\x02what a later release knows")
 
 func putRow(t *testing.T, url string, id cart.ID, encoded []byte) {
@@ -34,7 +34,8 @@ func wantNewer(t *testing.T, s *Store, id cart.ID) {
 	}
 }
 
-// A newer row stays, though the store remembers what it wrote there. What comes meanwhile is there once the row can be read.
+// TestNewerRow checks that a newer row is not overwritten, even if the store has cached its own earlier write. Changes
+// committed meanwhile must appear once the row is readable.
 func TestNewerRow(t *testing.T) {
 	t.Parallel()
 	var log bytes.Buffer

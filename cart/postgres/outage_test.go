@@ -21,7 +21,7 @@ import (
 
 var discard = slog.New(slog.DiscardHandler)
 
-// TestBreaker: while it is open it probes, with pauses that grow to a bound, and nobody enters.
+// TestBreaker checks that an open breaker rejects callers, and probes with delays that grow up to a limit.
 func TestBreaker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
@@ -97,7 +97,7 @@ func TestBreaker(t *testing.T) {
 	})
 }
 
-// TestBreakerOfStandby: a server that will soon take writes is asked each second.
+// TestBreakerOfStandby checks that a standby, which may soon be promoted, is probed at least once a second.
 func TestBreakerOfStandby(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var probes atomic.Int64
@@ -119,7 +119,8 @@ func TestBreakerOfStandby(t *testing.T) {
 	})
 }
 
-// wantAway checks that nothing can be had of a store, soon, and nothing is taken for missing.
+// wantUnavailable checks that every operation fails fast with cart.ErrNoRoom, and that no cart is reported as missing
+// or damaged.
 func wantUnavailable(t *testing.T, s *Store, b *basket, next cart.Change) {
 	t.Helper()
 	for name, operation := range map[string]func() error{
@@ -142,7 +143,7 @@ func wantUnavailable(t *testing.T, s *Store, b *basket, next cart.Change) {
 	}
 }
 
-// awaitReachable waits for a probe to find the database.
+// awaitReachable waits until a probe has reached the database.
 func awaitReachable(t *testing.T, s *Store) {
 	t.Helper()
 	deadline := time.After(20 * time.Second)
@@ -157,7 +158,7 @@ func awaitReachable(t *testing.T, s *Store) {
 	}
 }
 
-// TestServerStopped: without a server everything is refused, soon; that is logged once.
+// TestServerStopped checks that all operations fail fast while the server is down, and that the outage is logged once.
 func TestServerStopped(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
@@ -202,8 +203,8 @@ func (l *lockedBuffer) String() string {
 	return l.b.String()
 }
 
-// TestSilentServer: a database from which nothing comes back is taken for unreachable when it was
-// silent for a while, whoever ended the wait, and not because somebody had no time.
+// TestSilentServer checks that a server counts as unreachable once it has been silent for long enough, regardless of
+// which side ends the wait. A caller's short deadline must not open the breaker.
 func TestSilentServer(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
@@ -233,11 +234,11 @@ func TestSilentServer(t *testing.T) {
 	wantState(t, s, b)
 }
 
-// proxy stands between a store and its database.
+// proxy is a TCP proxy between a store and its database.
 type proxy struct {
 	url    string
 	target string
-	gate   sync.RWMutex // held for writing while the network is frozen
+	gate   sync.RWMutex // write-locked while the network is frozen
 	group  sync.WaitGroup
 	mu     sync.Mutex
 	conns  []net.Conn
@@ -283,14 +284,14 @@ func newProxy(t *testing.T, server string) *proxy {
 	return p
 }
 
-// connections returns how many there were.
+// connections returns the number of connections proxied so far.
 func (p *proxy) connections() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return len(p.conns) / 2
 }
 
-// freeze keeps back everything that is sent, until thaw is called.
+// freeze blocks all traffic until thaw is called.
 func (p *proxy) freeze() (thaw func()) {
 	p.gate.Lock()
 	return p.gate.Unlock
@@ -313,7 +314,7 @@ func (p *proxy) copy(to, from net.Conn) {
 	}
 }
 
-// TestUnsafeSuccessor: a server that loses commits and takes the place of one that does not gets none.
+// TestUnsafeSuccessor checks that commits fail if a safe server is replaced by one with fsync=off.
 func TestUnsafeSuccessor(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
@@ -338,8 +339,8 @@ func TestUnsafeSuccessor(t *testing.T) {
 	wantState(t, s, b)
 }
 
-// TestIncarnation: it changes with a server that was started again, with a database that another one took the place
-// of, and with nothing else.
+// TestIncarnation checks that the incarnation changes when the server restarts or the database is replaced, and not
+// otherwise.
 func TestIncarnation(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
@@ -378,7 +379,7 @@ func setFsync(t *testing.T, server *pgtest.Server, value string) {
 	execute(t, server.URL, "ALTER SYSTEM SET fsync = "+value)
 }
 
-// TestLazy: a store can be had before its database, and is set up with it.
+// TestLazy checks that a lazy store opens while its database is down, and completes its setup when the database starts.
 func TestLazy(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
@@ -397,7 +398,7 @@ func TestLazy(t *testing.T) {
 
 	server.Stop(t)
 	other := open(t, server.URL, Options{Lazy: true})
-	if err := other.Close(); err != nil { // while it probes
+	if err := other.Close(); err != nil { // while it is probing
 		t.Error(err)
 	}
 	if _, err := other.Load(background, b.id); !errors.Is(err, ErrClosed) {
@@ -405,8 +406,8 @@ func TestLazy(t *testing.T) {
 	}
 }
 
-// TestLazyRefused: a store that was there before its database says what Open would have refused, and uses it when that is
-// mended: by then nodes hold what nobody else has.
+// TestLazyWithUnusableDatabase checks that a lazy store reports the errors that would have made Open fail, and recovers
+// once they are fixed. It must not give up, because by then the nodes hold the only copies of some changes.
 func TestLazyWithUnusableDatabase(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
@@ -453,7 +454,6 @@ func TestLazyWithUnusableDatabase(t *testing.T) {
 	}
 }
 
-// TestStats counts what a store does.
 func TestStats(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
@@ -462,7 +462,7 @@ func TestStats(t *testing.T) {
 	commit(t, s, b.add(t, "apples"))
 	o := &basket{b.id, 8, b.state}
 	commit(t, other, o.add(t, "pears"))
-	commit(t, s, b.add(t, "plums"), newBasket().add(t, "figs")) // the row is not as it is remembered
+	commit(t, s, b.add(t, "plums"), newBasket().add(t, "figs")) // the cached row is stale
 	stats := s.Stats()
 	if stats.Commits != 2 || stats.Changes != 3 || stats.Rows != 3 || stats.Conflicts != 1 || stats.LastBatch != 2 || stats.Refused != 0 || stats.Fragments != 0 {
 		t.Errorf("got %+v", stats)
@@ -475,7 +475,8 @@ func TestStats(t *testing.T) {
 	}
 }
 
-// TestReasonComesFirst: that a server has no TLS is told only where that is why there is no connection.
+// TestConnectErrorStartsWithCause checks that a connection error starts with the server's lack of TLS only if that is
+// the cause.
 func TestConnectErrorStartsWithCause(t *testing.T) {
 	t.Parallel()
 	p := newProxy(t, pgtest.Start(t).URL)

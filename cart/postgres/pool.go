@@ -15,19 +15,19 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// pool is a pool of connections to a server, or to a connection pooler in front of it. A pooler may give each
-// transaction another session of the server, and that session to others next: there settings last for a transaction,
-// and no statement is prepared by name.
+// pool is a pool of connections to a server, or to a connection pooler in front of it. A pooler may run each
+// transaction in a different server session and share that session with other clients. Behind a pooler, settings are
+// therefore applied per transaction, and no named prepared statements are used.
 type pool struct {
 	*pgxpool.Pool
-	primary        bool // no standby will do
+	primary        bool // standbys are rejected
 	settings       settings
-	configuredMode pgx.QueryExecMode // what the URL says, or the driver's default
-	pooled         atomic.Bool       // the last connection was made to a pooler
-	started        atomic.Int64      // when the server behind the pooler was, in microseconds of Unix time
+	configuredMode pgx.QueryExecMode // from the URL, or the driver's default
+	pooled         atomic.Bool       // the latest connection goes through a pooler
+	started        atomic.Int64      // start time of the server behind the pooler, in Unix microseconds
 	lastReadOnly   atomic.Pointer[readOnlyError]
 
-	synchronous   atomic.Bool // commits wait for a standby, as last seen
+	synchronous   atomic.Bool // commits wait for a standby, as last observed
 	canceledWaits canceledWaits
 }
 
@@ -69,13 +69,13 @@ func newSizedPool(config *pgxpool.Config, opts Options, writes bool, check func(
 	}
 	config.PrepareConn = keepConn
 	var err error
-	if p.Pool, err = pgxpool.NewWithConfig(context.Background(), config); err != nil { // connects to nothing yet
+	if p.Pool, err = pgxpool.NewWithConfig(context.Background(), config); err != nil { // does not connect yet
 		return nil, err
 	}
 	return p, nil
 }
 
-// mode returns how statements are run: behind a pooler by none that is prepared by name.
+// mode returns the query execution mode. Behind a pooler, it avoids named prepared statements.
 func (p *pool) mode(pooled bool) pgx.QueryExecMode {
 	if pooled && p.configuredMode == pgx.QueryExecModeCacheStatement {
 		return pgx.QueryExecModeCacheDescribe
@@ -83,7 +83,8 @@ func (p *pool) mode(pooled bool) pgx.QueryExecMode {
 	return p.configuredMode
 }
 
-// begin sets up a connection. It returns errOtherWay where that has to be made anew.
+// begin applies the settings to a new connection and detects a pooler. It returns errPoolerChanged if the connection
+// was configured for the wrong case and must be reopened.
 func (p *pool) begin(ctx context.Context, c *pgx.Conn) error {
 	direct, err := p.settings.begin(ctx, c)
 	if err != nil {
@@ -95,17 +96,19 @@ func (p *pool) begin(ctx context.Context, c *pgx.Conn) error {
 	return nil
 }
 
-// errOtherWay says that a connection leads to a pooler, or to a server, unlike the one before.
+// errPoolerChanged means that a new connection goes through a pooler although the previous one was direct, or vice
+// versa.
 type errPoolerChanged struct{}
 
 func (errPoolerChanged) Error() string {
 	return "a connection pooler was added or removed in front of the database"
 }
 
-// SafeToRetry tells the driver that nothing was sent.
+// SafeToRetry reports to the driver that no statement was sent.
 func (errPoolerChanged) SafeToRetry() bool { return true }
 
-// connected runs f, which may make a connection, and once more where that showed that the way is another one.
+// withConnection calls f, which may open a connection, and retries once after errPoolerChanged. If the server is
+// read-only, it records that, so that the pool does not reconnect for readOnlyRetryDelay.
 func withConnection[T any](p *pool, f func() (T, error)) (T, error) {
 	result, err := f()
 	if errors.As(err, new(errPoolerChanged)) {
@@ -120,13 +123,14 @@ func withConnection[T any](p *pool, f func() (T, error)) (T, error) {
 	return result, explain(err)
 }
 
-// Query runs a statement as a transaction. What it wrote is durable when all rows were read without an error.
+// Query runs a statement in its own transaction. The statement's writes are durable once all rows have been read
+// without an error.
 func (p *pool) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
 	return withConnection(p, func() (pgx.Rows, error) {
 		if !p.pooled.Load() {
 			return p.Pool.Query(ctx, sql, args...)
 		}
-		// One message, one transaction, one answer.
+		// Send the settings and the statement as one batch, which is one transaction and one round trip.
 		var b pgx.Batch
 		b.Queue(setForTransaction, p.settings.names, p.settings.values)
 		b.Queue(sql, args...)
@@ -141,7 +145,7 @@ func (p *pool) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, er
 		default:
 			now := started.UnixMicro()
 			if before := p.started.Swap(now); before != 0 && before != now {
-				p.Reset() // without a pooler it would have broken the connections
+				p.Reset() // the server has changed, which would have broken direct connections
 			}
 		}
 		var rows pgx.Rows
@@ -149,14 +153,14 @@ func (p *pool) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, er
 			rows, err = results.Query()
 		}
 		if err != nil {
-			_ = results.Close() // it says the same
+			_ = results.Close() // returns the same error
 			return nil, err
 		}
 		return &batchRows{Rows: rows, results: results}, nil
 	})
 }
 
-// Exec runs a statement as a transaction.
+// Exec runs a statement in its own transaction.
 func (p *pool) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
 	rows, err := p.Query(ctx, sql, args...)
 	if err != nil {
@@ -166,7 +170,7 @@ func (p *pool) Exec(ctx context.Context, sql string, args ...any) (pgconn.Comman
 	return rows.CommandTag(), rows.Err()
 }
 
-// Begin begins a transaction of several statements.
+// Begin starts a multi-statement transaction.
 func (p *pool) Begin(ctx context.Context) (pgx.Tx, error) {
 	return withConnection(p, func() (pgx.Tx, error) {
 		tx, err := p.Pool.Begin(ctx)
@@ -181,11 +185,11 @@ func (p *pool) Begin(ctx context.Context) (pgx.Tx, error) {
 	})
 }
 
-// batchRows are the rows of the last statement of a batch, which ends with them.
+// batchRows wraps the rows of a batch's last statement. Closing it also closes the batch.
 type batchRows struct {
 	pgx.Rows
 	results pgx.BatchResults
-	err     error // of the end: the transaction was not committed
+	err     error // from closing the batch; if set, the transaction did not commit
 }
 
 func (r *batchRows) Next() bool {
@@ -208,43 +212,47 @@ func (r *batchRows) Err() error {
 	return r.err
 }
 
-// settings are what the statements of a store run under, by name.
+// settings holds the names and values of the server parameters that a store's statements run with.
 type settings struct{ names, values []string }
 
-// settings takes those out of the parameters that a connection begins with: poolers refuse most of them.
+// settings returns the server parameters for a store's statements. It removes the statement timeout from c's startup
+// parameters, because poolers reject most startup parameters.
 func (o Options) settings(c *pgx.ConnConfig, statementLimit time.Duration) settings {
 	const timeout = "statement_timeout"
-	// The server gives up first, as long as it can be reached: then the connection stays.
+	// The server should time out before the client does, because that keeps the connection usable.
 	setDefault(c.RuntimeParams, timeout, strconv.FormatInt(statementLimit.Milliseconds(), 10))
 	s := settings{[]string{timeout}, []string{c.RuntimeParams[timeout]}}
 	delete(c.RuntimeParams, timeout)
-	s.names, s.values = append(s.names, "client_min_messages"), append(s.values, "warning") // for cancelledWaits
-	if o.ReadOnly {                                                                         // the server refuses writes: the first is for later transactions, the second for this one
+	s.names, s.values = append(s.names, "client_min_messages"), append(s.values, "warning") // canceledWaits needs warnings
+	if o.ReadOnly {                                                                         // the first setting applies to later transactions, the second to the current one
 		s.names = append(s.names, "default_transaction_read_only", "transaction_read_only")
 		s.values = append(s.values, "on", "on")
 	}
 	return s
 }
 
-// setForTransaction also tells which server it is: a pooler may go to another one at any time.
+// setForTransaction applies the settings to the current transaction. It also identifies the server, because a pooler
+// may switch servers at any time.
 const setForTransaction = `SELECT pg_is_in_recovery(), pg_postmaster_start_time(), count(set_config(name, setting, true))
 	FROM unnest($1::TEXT[], $2::TEXT[]) AS s (name, setting)`
 
-// errPooledStandby is what a standby says to a write.
+// errPooledStandby imitates the error that a standby returns for a write.
 var errPooledStandby = &pgconn.PgError{Severity: "ERROR", Code: "25006", Message: "the connection pooler routes to a standby"}
 
-// setForSession changes nothing behind a pooler, which makes up the process id that it tells its clients.
+// setForSession applies the settings to the session, if the backend's process id is the one that the client was given.
+// A pooler makes up that id, so the statement does nothing behind one.
 const setForSession = `SELECT set_config(name, setting, false) FROM unnest($1::TEXT[], $2::TEXT[]) AS s (name, setting)
 	WHERE pg_backend_pid()::BIGINT = $3`
 
-// begin applies settings to the session of a new connection, and reports whether it has one of its own: whether
-// no pooler is between.
+// begin applies the settings to the session of a new connection. It reports whether the connection is direct, that is,
+// not through a pooler.
 func (s settings) begin(ctx context.Context, c *pgx.Conn) (direct bool, err error) {
 	tag, err := c.Exec(ctx, setForSession, pgx.QueryExecModeExec, s.names, s.values, int64(c.PgConn().PID()))
 	return tag.RowsAffected() > 0, err
 }
 
-// explain adds what to do about a pooler that refuses how it is asked, and has an error of several servers on one line.
+// explain adds a remedy to errors that an unsupported pooler configuration causes. It also formats the connection
+// errors of multiple servers as one line.
 func explain(err error) error {
 	if errors.As(err, new(*pgconn.ConnectError)) {
 		err = oneLine{err}
@@ -266,7 +274,8 @@ type oneLine struct{ error }
 
 var lineJoiner = strings.NewReplacer(":\n\t", ": ", "\n\t", "; ", "\n", "; ", "ValidateConnect failed: ", "")
 
-// Error leaves out an attempt that tells nothing beside the next one: by default each server is tried with TLS, and then without.
+// Error joins the driver's lines into one. It omits a refused TLS attempt if the same server was tried again, because
+// by default the driver tries each server with TLS and then without.
 func (e oneLine) Error() string {
 	lines := slices.Compact(strings.Split(e.error.Error(), "\n"))
 	var kept []string

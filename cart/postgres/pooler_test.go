@@ -13,16 +13,17 @@ import (
 	"cartd/internal/testutil/pgtest"
 )
 
-// poolers are PgBouncers that work as they are.
+// poolers lists PgBouncer configurations that must work without any change to the store's settings.
 var poolers = map[string][]string{
 	"transaction": {"pool_mode=transaction"},
 	"session":     {}, // all defaults
-	// What is not refused does not reach the server: the pooler has to be noticed all the same.
+	// These parameters are accepted but never reach the server. The store must detect the pooler anyway.
 	"ignoring": {"pool_mode=transaction", "ignore_startup_parameters=statement_timeout,default_transaction_read_only"},
 	"crowded":  {"pool_mode=transaction", "default_pool_size=2"},
 }
 
-// TestPooler: stores behind PgBouncer, which begin at once on an empty database, get the sessions of one another.
+// TestPooler opens several stores concurrently on an empty database behind PgBouncer, so that they share server
+// sessions.
 func TestPooler(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
@@ -66,7 +67,7 @@ func TestPooler(t *testing.T) {
 	}
 }
 
-// TestPoolerKeepsNothing: a client that gets a session of the server next finds it as if no store had been there.
+// TestPoolerSessionStaysClean checks that a store leaves no settings or prepared statements in a pooled session.
 func TestPoolerSessionStaysClean(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
@@ -99,7 +100,7 @@ func TestPoolerSessionStaysClean(t *testing.T) {
 	}
 }
 
-// TestNoPooler: on a connection of its own a store prepares statements by name, once, and sets the timeout once.
+// TestNoPooler checks that a direct connection uses named prepared statements and sets the timeout once per session.
 func TestNoPooler(t *testing.T) {
 	t.Parallel()
 	s := open(t, pgtest.New(t)+"&statement_timeout=3s", Options{Readers: 1})
@@ -114,13 +115,13 @@ func TestNoPooler(t *testing.T) {
 	}
 }
 
-// TestPoolerTimeout: somebody's lock holds commits through a pooler no longer than others, in both ways that they write,
-// and no session of the server hangs on it.
+// TestPoolerTimeout checks that the server-side statement timeout applies behind a pooler, with and without row
+// locking. Another session's lock must not leave a server session waiting.
 func TestPoolerTimeout(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
 	url := server.Bouncer(t, "pool_mode=transaction").URL("postgres")
-	// Connecting counts in, so that it is not the client who gives up.
+	// The long connect timeout extends the client's deadline, so that the server times out first.
 	s := open(t, url, Options{ConnectTimeout: time.Minute, StatementTimeout: 200 * time.Millisecond})
 	b := newBasket()
 	commit(t, s, b.add(t, "apples"))
@@ -147,11 +148,11 @@ func TestPoolerTimeout(t *testing.T) {
 	wantState(t, s, b)
 }
 
-// TestPoolerRestarted: a pooler that ends in the middle of writes, or whose server does, loses nothing.
+// TestPoolerRestarted checks that no commit is lost if the pooler or its server restarts during writes.
 func TestPoolerRestarted(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
-	// It leaves a server alone that was away for a moment, by default for 15 s.
+	// By default, PgBouncer waits 15 s before it reconnects to a server that was down.
 	bouncer := server.Bouncer(t, "pool_mode=transaction", "server_login_retry=1")
 	s := open(t, bouncer.URL("postgres"), Options{})
 	b := newBasket()
@@ -195,7 +196,7 @@ func TestPoolerRestarted(t *testing.T) {
 		}
 		next()
 		restart()
-		next() // may be of before
+		next() // this commit may predate the restart
 		next()
 		close(stop)
 		<-done
@@ -211,7 +212,8 @@ func TestPoolerRestarted(t *testing.T) {
 	})
 }
 
-// TestPoolerFailover: a pooler that goes to a standby keeps its clients, who read nothing old there.
+// TestPoolerFailover checks that the store reads no stale data if the pooler switches to a standby without
+// disconnecting its clients.
 func TestPoolerFailover(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Start(t)
@@ -221,7 +223,7 @@ func TestPoolerFailover(t *testing.T) {
 	commit(t, s, b.add(t, "apples"))
 	standby := primary.Standby(t)
 	execute(t, standby.URL, "SELECT pg_wal_replay_pause()")
-	commit(t, s, b.add(t, "pears")) // which the standby lacks
+	commit(t, s, b.add(t, "pears")) // the standby does not replay this
 	bouncer.Lead(t, standby)
 	await(t, "Load does not reject the standby", func() bool {
 		state, err := s.Load(background, b.id)
@@ -235,7 +237,8 @@ func TestPoolerFailover(t *testing.T) {
 	wantState(t, s, b)
 }
 
-// TestPoolerRefused: what cannot work is told in one line when a store is opened, with the setting that is to be changed.
+// TestUnsupportedPoolerSettings checks that Open and Migrate fail with a one-line error that names the setting to
+// change.
 func TestUnsupportedPoolerSettings(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)

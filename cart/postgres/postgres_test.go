@@ -22,7 +22,7 @@ import (
 
 var background = context.Background()
 
-// basket is a cart as one of its authors knows it.
+// basket is one replica of a cart, which generates changes for tests.
 type basket struct {
 	id      cart.ID
 	replica crdt.ReplicaID
@@ -103,7 +103,7 @@ func execute(tb testing.TB, url, statement string, args ...any) {
 	}
 }
 
-// fragments returns how many rows the table has.
+// fragments returns the number of rows in the fragments table.
 func fragments(tb testing.TB, s *Store) (n int) {
 	tb.Helper()
 	if err := s.readers.QueryRow(background, "SELECT count(*) FROM fragments").Scan(&n); err != nil {
@@ -114,8 +114,8 @@ func fragments(tb testing.TB, s *Store) (n int) {
 
 const flipByte = "UPDATE carts SET state = set_byte(state, length(state)/2, get_byte(state, length(state)/2) # 1) WHERE id = $1"
 
-// TestDamagedRow: what is damaged is told, once, and stays as it is; changes of the cart are kept
-// beside it, and a whole state replaces it.
+// TestDamagedRow checks that a damaged row is logged once and left unchanged, that deltas are stored as fragments
+// meanwhile, and that a full state replaces the row.
 func TestDamagedRow(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
@@ -156,13 +156,13 @@ func TestDamagedRow(t *testing.T) {
 
 	other.recheck(background)
 	wantReported(other, 1)
-	elsewhere := &basket{corrupted.id, 8, corrupted.state} // knows nothing of what follows here
+	elsewhere := &basket{corrupted.id, 8, corrupted.state} // does not see the next change
 	commit(t, s, deltaOnly(corrupted.add(t, "plums")))
 	elsewhere.add(t, "figs")
 	commit(t, s, cart.Change{ID: corrupted.id, Delta: nil, State: elsewhere.state})
 	corrupted.state = crdt.Join(corrupted.state, elsewhere.state)
 	wantReported(s, 0)
-	other.recheck(background) // what another store replaced
+	other.recheck(background) // notices that the first store replaced the row
 	wantReported(other, 0)
 	wantState(t, s, corrupted)
 	if n := fragments(t, s); n != 0 {
@@ -170,20 +170,19 @@ func TestDamagedRow(t *testing.T) {
 	}
 }
 
-// TestDamagedFragment: a fragment that cannot be read makes the cart damaged, until a whole state
-// replaces both.
+// TestDamagedFragment checks that an unreadable fragment makes its cart damaged until a full state replaces it.
 func TestDamagedFragment(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
 	s := open(t, url, Options{})
 	b := newBasket()
 	b.add(t, "apples")
-	remove := b.remove(t, "apples") // builds on what the database never gets
+	remove := b.remove(t, "apples") // its base is never committed
 	commit(t, s, deltaOnly(remove))
 	wantDamaged(t, s, b)
 	execute(t, url, "UPDATE fragments SET delta = delta || '\\x00'")
 	wantDamaged(t, s, b)
-	commit(t, s, deltaOnly(remove)) // the whole fragment again
+	commit(t, s, deltaOnly(remove)) // overwrites the damaged fragment
 	if n := fragments(t, s); n != 1 {
 		t.Errorf("got %d fragments, want 1", n)
 	}
@@ -195,7 +194,7 @@ func TestDamagedFragment(t *testing.T) {
 	}
 }
 
-// TestFragmentBeforeItsBase: a delta that arrives first is joined when what it needs is there.
+// TestFragmentBeforeItsBase checks that an out-of-order delta is joined once its base arrives.
 func TestFragmentBeforeItsBase(t *testing.T) {
 	t.Parallel()
 	s := open(t, pgtest.New(t), Options{})
@@ -210,7 +209,7 @@ func TestFragmentBeforeItsBase(t *testing.T) {
 	}
 }
 
-// TestPurgeOfFragments: what never became a whole cart goes when all of it expired.
+// TestPurgeOfFragments checks that a cart without a snapshot is purged once all its fragments have expired.
 func TestPurgeOfFragments(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
@@ -240,11 +239,11 @@ func TestPurgeOfFragments(t *testing.T) {
 		}
 	}
 	wantLeft(at.AddDate(0, 0, 30), 0, 4)
-	wantLeft(at.AddDate(0, 0, 31), 1, 2) // with the damaged cart goes what it has; older may be needed by younger
+	wantLeft(at.AddDate(0, 0, 31), 1, 2) // the damaged cart's fragment goes too; older stays because younger may need it
 	wantLeft(at.AddDate(0, 0, 61), 0, 0)
 }
 
-// TestErasedWithFragments: what is kept apart of a cart goes with its content, whatever is remembered of its row.
+// TestErasedWithFragments checks that erasing a cart deletes its fragments, whether or not its row is cached.
 func TestErasedWithFragments(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
@@ -267,7 +266,8 @@ func TestErasedWithFragments(t *testing.T) {
 	}
 }
 
-// TestLeftFragments: a fragment of an erased cart, as older versions left them, goes with the next purge.
+// TestPurgeOfErasedCartFragments checks that a purge deletes the fragments of erased carts, which earlier releases left
+// behind.
 func TestPurgeOfErasedCartFragments(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
@@ -289,7 +289,7 @@ func TestPurgeOfErasedCartFragments(t *testing.T) {
 	}
 }
 
-// TestPurgeBesideALockedRow: what somebody keeps locked is left for the next purge, and nothing else.
+// TestPurgeSkipsLockedRow checks that a purge leaves only the locked row for the next purge.
 func TestPurgeSkipsLockedRow(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
@@ -307,31 +307,32 @@ func TestPurgeSkipsLockedRow(t *testing.T) {
 	}
 }
 
-// TestTime: the database tells what its clock says, for nodes whose own is wrong.
+// TestTime checks that the store returns the server's time, which nodes use to detect a wrong clock.
 func TestTime(t *testing.T) {
 	s := open(t, pgtest.New(t), Options{})
-	before := time.Now().Add(-time.Minute) // on another machine it may be off by a little
+	before := time.Now().Add(-time.Minute) // a server on another machine may have some skew
 	if now, err := s.Time(background); err != nil || now.Before(before) || now.After(before.Add(5*time.Minute)) {
 		t.Errorf("got %v, %v", now, err)
 	}
 }
 
-// TestMemory: what is remembered of a row saves reading it, and harms nothing where it is wrong.
+// TestRowCache checks that commits are correct with both current and stale cache entries, and that the cache is
+// bounded.
 func TestRowCache(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
 	s, other := open(t, url, Options{}), open(t, url, Options{})
 	b := newBasket()
 	commit(t, s, b.add(t, "apples"))
-	commit(t, s, b.add(t, "apples")) // from memory
+	commit(t, s, b.add(t, "apples")) // uses the cache
 	wantState(t, s, b)
 	o := &basket{b.id, 8, new(crdt.State)}
 	commit(t, other, o.add(t, "pears"))
-	commit(t, s, b.add(t, "apples")) // the revision is another one by now
+	commit(t, s, b.add(t, "apples")) // the cached revision is stale
 	b.state = crdt.Join(b.state, o.state)
 	wantState(t, s, b)
 
-	execute(t, url, "DELETE FROM carts") // as a purge
+	execute(t, url, "DELETE FROM carts") // like a purge
 	commit(t, s, b.add(t, "plums"))
 	wantState(t, s, b)
 	execute(t, url, "DELETE FROM carts")
@@ -355,8 +356,8 @@ func TestRowCache(t *testing.T) {
 	}
 }
 
-// TestDatabaseThatWentBack: a database that is taken back to an earlier state counts revisions anew. What
-// another store made of a row since then is not overwritten by one that remembers the same revision of it.
+// TestRolledBackDatabase rolls the database back, so that revisions are reused. A store that has cached the same
+// revision must not overwrite another store's later changes.
 func TestRolledBackDatabase(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
@@ -378,8 +379,7 @@ func TestRolledBackDatabase(t *testing.T) {
 	wantState(t, s, b)
 }
 
-// TestTwoWriters: two stores write the same carts at once, and what is stored in the end is the
-// join of all.
+// TestTwoWriters checks that concurrent commits of two stores to the same carts result in the join of all changes.
 func TestTwoWriters(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
@@ -398,7 +398,7 @@ func TestTwoWriters(t *testing.T) {
 		wg.Go(func() {
 			for range rounds {
 				var changes []cart.Change
-				for k := range authors[i] { // in different orders
+				for k := range authors[i] { // each writer uses a different order
 					b := authors[i][(k*(i*2+1))%carts]
 					c := b.add(t, "apples")
 					if k%3 == 0 {
@@ -420,8 +420,8 @@ func TestTwoWriters(t *testing.T) {
 	}
 }
 
-// TestServerKilled: a crash of the server loses nothing that was committed. A process of the
-// server that outlives the crash for a moment may still take a commit, which then counts too.
+// TestServerKilled checks that a server crash loses no committed change. A backend that briefly outlives the crash may
+// still accept a commit, which must then be durable too.
 func TestServerKilled(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
@@ -443,7 +443,7 @@ func TestServerKilled(t *testing.T) {
 	}
 }
 
-// commitAgain commits as the committer does: until it is told that it is done.
+// commitWithRetry retries a commit until it succeeds, as the committer does.
 func commitWithRetry(t *testing.T, s *Store, changes ...cart.Change) {
 	t.Helper()
 	deadline := time.After(20 * time.Second)
@@ -465,7 +465,7 @@ func commitWithRetry(t *testing.T, s *Store, changes ...cart.Change) {
 	}
 }
 
-// TestNoAnswer: a server that accepts and says nothing costs no more than the timeouts.
+// TestOpenTimesOut checks that Open gives up on a server that accepts connections but never responds.
 func TestOpenTimesOut(t *testing.T) {
 	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
@@ -506,7 +506,7 @@ func TestMigrate(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
 	var wg sync.WaitGroup
-	for range 4 { // at once, on an empty schema
+	for range 4 { // concurrently, on an empty schema
 		wg.Go(func() {
 			if m, err := Migrate(background, url, Options{}); err != nil || m.To != 1 {
 				t.Errorf("got %+v, %v", m, err)
@@ -526,24 +526,24 @@ func TestMigrate(t *testing.T) {
 	}
 }
 
-// TestErrorClasses: whatever a server says, it is tried again. What it objects to may be one cart.
+// TestErrorClasses checks that every server error is retryable, and which errors may be caused by a single cart.
 func TestErrorClasses(t *testing.T) {
 	for code, objection := range map[string]bool{
 		"53100": false, // disk full
 		"53200": false, // out of memory
 		"53300": false, // too many connections
-		"57P01": false, // the server shuts down
-		"57P03": false, // it starts
+		"57P01": false, // shutting down
+		"57P03": false, // starting up
 		"57014": false, // statement timeout
 		"08006": false, // connection failure
 		"40001": false, // serialization failure
 		"40P01": false, // deadlock
-		"25006": false, // a standby
+		"25006": false, // read-only transaction
 		"58030": false, // I/O error
-		"42703": true,  // no such column
-		"42501": true,  // no such right
-		"23502": true,  // a value is missing
-		"22P02": true,  // a value is malformed
+		"42703": true,  // undefined column
+		"42501": true,  // insufficient privilege
+		"23502": true,  // not-null violation
+		"22P02": true,  // invalid text representation
 		"XX001": true,  // data corrupted
 		"":      true,
 	} {
@@ -560,7 +560,8 @@ func TestErrorClasses(t *testing.T) {
 	}
 }
 
-// TestSchemaGone: somebody dropped a table and nothing else. The store says so until it is there again.
+// TestSchemaGone checks that the store reports a missing table, while the schema version is current, until the table is
+// back.
 func TestSchemaGone(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
@@ -585,8 +586,8 @@ func TestSchemaGone(t *testing.T) {
 	wantState(t, s, b)
 }
 
-// TestEmptied: an empty database in the place of the one that was opened gets its tables anew, whether it was seen
-// that it came or not.
+// TestEmptied checks that the tables are recreated if an empty database replaces the old one, whether or not the store
+// noticed the outage.
 func TestEmptied(t *testing.T) {
 	t.Parallel()
 	for _, seen := range []bool{true, false} {
@@ -606,8 +607,7 @@ func TestEmptied(t *testing.T) {
 	}
 }
 
-// TestServerRebuilt: a store that was set up waits for its database where another server took the place of the one
-// before, and does not have it yet.
+// TestServerRebuilt checks that a running store waits for its database to be created on a replacement server.
 func TestServerRebuilt(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
@@ -632,7 +632,7 @@ func TestServerRebuilt(t *testing.T) {
 	wantState(t, s, b)
 }
 
-// TestSecrets: no error and no address tells the password.
+// TestSecrets checks that the password appears in no error and no address.
 func TestSecrets(t *testing.T) {
 	for _, url := range []string{
 		"postgres://user:sesame@127.0.0.1:1/db",
@@ -657,7 +657,7 @@ func TestSecrets(t *testing.T) {
 	}
 }
 
-// TestIncomplete: a cart without its beginning counts as damaged only where no other node can have that.
+// TestIncomplete checks that a cart without its first change counts as damaged only if the store is not replicated.
 func TestIncomplete(t *testing.T) {
 	t.Parallel()
 	for replicated, damaged := range map[bool]int{false: 1, true: 0} {

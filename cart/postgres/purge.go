@@ -14,16 +14,16 @@ import (
 )
 
 const (
-	// hasExpired holds for a row of carts that expired before $1, when the last of its fragments did too.
+	// hasExpired is the SQL condition that a cart's row and all its fragments expired before $1.
 	hasExpired = `expires_at < $1
 		AND NOT EXISTS (SELECT 1 FROM fragments WHERE fragments.id = carts.id AND fragments.expires_at >= $1)`
 
-	// selectExpired finds $2 carts that expired, by the hour $4, and are not among $3.
+	// selectExpired returns up to $2 expired carts, excluding the ids in $3. $4 is the hour of $1.
 	selectExpired = `SELECT id FROM carts WHERE expires_hour <= $4 AND ` + hasExpired + `
 		AND id NOT IN (SELECT unnest($3::BYTEA[])) ORDER BY expires_hour LIMIT $2`
 
-	// deleteExpired deletes the carts $2 with their fragments, as far as they are what was read: $3 are the checksums. A row
-	// that is locked is left for the next time.
+	// deleteExpired deletes the carts in $2 and their fragments, if their checksums are still among those in $3. It
+	// skips locked rows, which the next purge deletes.
 	deleteExpired = `WITH gone AS (
 			DELETE FROM carts WHERE expires_at < $1 AND id IN (
 				SELECT id FROM carts WHERE id = ANY($2) AND checksum = ANY($3) AND ` + hasExpired + ` FOR UPDATE SKIP LOCKED)
@@ -31,11 +31,11 @@ const (
 		), left_over AS (DELETE FROM fragments WHERE id IN (SELECT id FROM gone) AND checksum = ANY($3))
 		SELECT id FROM gone`
 
-	// orphans are the carts that have no row, and whose last fragment expired before $1.
+	// orphans selects the carts that have fragments but no snapshot, and whose last fragment expired before $1.
 	orphans = `SELECT id FROM fragments WHERE NOT EXISTS (SELECT 1 FROM carts WHERE carts.id = fragments.id)
 		GROUP BY id HAVING max(expires_at) < $1`
 
-	// selectOrphans and deleteOrphans are selectExpired and deleteExpired for these.
+	// selectOrphans and deleteOrphans are the equivalents of selectExpired and deleteExpired for orphans.
 	selectOrphans = orphans + " AND id NOT IN (SELECT unnest($3::BYTEA[])) LIMIT $2"
 	deleteOrphans = "DELETE FROM fragments WHERE checksum = ANY($3) AND id IN (" + orphans + " AND id = ANY($2)) RETURNING id"
 
@@ -47,9 +47,9 @@ const (
 	cartsPerFold  = 32
 )
 
-// Purge deletes the carts that expired in a millisecond before that of expiredBefore and returns
-// how many, also along with an error. A cart that is changed meanwhile stays, and so does one that is newer.
-// What there is of a cart that never became whole is deleted too, and not counted.
+// Purge deletes the carts that expired before expiredBefore, compared in whole milliseconds. It returns the number of
+// deleted carts, even with an error. It keeps carts that change concurrently and carts written by a later release.
+// Expired fragments without a snapshot are deleted too, but not counted.
 func (s *Store) Purge(ctx context.Context, expiredBefore crdt.Timestamp) (int, error) {
 	if err := s.fold(ctx); err != nil {
 		return 0, fmt.Errorf("postgres: purge: %w", err)
@@ -65,7 +65,8 @@ func (s *Store) Purge(ctx context.Context, expiredBefore crdt.Timestamp) (int, e
 	return purged, nil
 }
 
-// purge deletes by one statement what another finds, which may have more arguments, and returns how many rows.
+// purge repeatedly selects carts with the find statement and deletes them with the remove statement. more holds
+// additional arguments for find. It returns the number of deleted rows.
 func (s *Store) purge(ctx context.Context, before int64, remove, find string, more ...any) (purged int, err error) {
 	skipped := s.newer.All()
 	for retries, limit := 0, cartsPerPurge; ; {
@@ -82,7 +83,7 @@ func (s *Store) purge(ctx context.Context, before int64, remove, find string, mo
 			skipped = append(skipped, slices.DeleteFunc(found, func(id cart.ID) bool { return slices.Contains(deleted, id) })...)
 		case isConflict(err) && retries < attemptsPerCommit:
 			retries++
-		case isCorrupt(err) && len(found) == 1: // it must not keep the others
+		case isCorrupt(err) && len(found) == 1: // one corrupt cart must not block the purge of the others
 			s.markDamaged(found[0], damaged(found[0], "cannot read its rows: %w", err))
 			skipped, limit = append(skipped, found[0]), cartsPerPurge
 		case (isTimeout(err) || isCorrupt(err)) && limit > 1 && ctx.Err() == nil:
@@ -93,7 +94,8 @@ func (s *Store) purge(ctx context.Context, before int64, remove, find string, mo
 	}
 }
 
-// purgeSome reads carts, and deletes those that are not newer: what keeps such a one, this program cannot tell.
+// purgeSome reads the given carts and deletes those that have expired. It keeps newer carts, because this release
+// cannot determine whether they have expired.
 func (s *Store) purgeSome(ctx context.Context, before int64, remove string, found []cart.ID) (deleted []cart.ID, err error) {
 	rows, err := s.rowsOf(ctx, found...)
 	if err != nil {
@@ -113,7 +115,7 @@ func (s *Store) purgeSome(ctx context.Context, before int64, remove string, foun
 	return s.queryIDs(ctx, remove, before, bytesOf(ids), checksums)
 }
 
-// expired reports whether all that can be read of a cart expired before a time in milliseconds.
+// expired reports whether all readable parts of the cart expired before the given time in Unix milliseconds.
 func (r row) expired(before int64) bool {
 	var deltas []*crdt.Delta
 	for _, f := range r.fragments {
@@ -126,8 +128,8 @@ func (r row) expired(before int64) bool {
 
 var _ cart.Scrubber = (*Store)(nil)
 
-// Scrub deletes the fragments of erased carts: those that were written at the same time as the erasure, or that a crash or an
-// earlier release left. What the server keeps of deleted rows is up to the server.
+// Scrub deletes the fragments of erased carts. These exist if they were written concurrently with the erasure, or were
+// left by a crash or an earlier release. Removing the remnants of deleted rows is left to the server.
 func (s *Store) Scrub(ctx context.Context) error {
 	if err := s.fold(ctx); err != nil {
 		return fmt.Errorf("postgres: scrub: %w", err)
@@ -135,8 +137,9 @@ func (s *Store) Scrub(ctx context.Context) error {
 	return nil
 }
 
-// fold has every fragment in the row of its cart that can be, or that is there already. Who writes a whole cart need not look
-// for fragments, and those of an erased one must not stay.
+// fold moves every joinable fragment into its cart's snapshot, and deletes fragments that the snapshot already
+// includes. This is needed because a commit of a full state does not always read the fragments, and those of an erased
+// cart must not remain.
 func (s *Store) fold(ctx context.Context) error {
 	for after := (cart.ID{}); ; {
 		ids, err := s.queryIDs(ctx, selectFragmented, after[:], cartsPerFold)
@@ -157,11 +160,11 @@ func (s *Store) fold(ctx context.Context) error {
 func (s *Store) foldSome(ctx context.Context, some []*cartChanges) error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
-	rejected := rejections{carts: make(map[cart.ID]error)} // those will do next time
+	rejected := rejections{carts: make(map[cart.ID]error)} // ignored; the next fold retries these carts
 	return s.withBreaker(ctx, func() error { return s.commitAll(ctx, some, &rejected) })
 }
 
-// Time returns what the clock of the database says.
+// Time returns the current time according to the database server.
 func (s *Store) Time(ctx context.Context) (now time.Time, err error) {
 	err = s.read(ctx, func(ctx context.Context, c querier) error {
 		rows, err := c.Query(ctx, "SELECT clock_timestamp()")
@@ -176,7 +179,7 @@ func (s *Store) Time(ctx context.Context) (now time.Time, err error) {
 	return now, nil
 }
 
-// queryIDs runs a statement that returns ids, and does no harm when it runs twice.
+// queryIDs runs an idempotent statement that returns cart ids.
 func (s *Store) queryIDs(ctx context.Context, statement string, args ...any) (ids []cart.ID, err error) {
 	err = s.runIdempotent(ctx, s.readers, func(ctx context.Context) error {
 		rows, err := s.readers.Query(ctx, statement, args...)
@@ -186,7 +189,7 @@ func (s *Store) queryIDs(ctx context.Context, statement string, args ...any) (id
 		ids = nil
 		var id []byte
 		_, err = pgx.ForEachRow(rows, []any{&id}, func() error {
-			if len(id) == len(cart.ID{}) { // else somebody made the row by hand
+			if len(id) == len(cart.ID{}) { // skip rows that were inserted manually
 				ids = append(ids, cart.ID(id))
 			}
 			return nil

@@ -1,9 +1,9 @@
 package postgres
 
-// What this file has was released, and is kept for programs that call it.
+// These methods are part of a released API and remain for compatibility.
 
-// Failed returns a channel that is never closed: whatever a server says, a store goes on trying.
+// Failed returns a channel that is never closed, because this store retries after every server error.
 func (s *Store) Failed() <-chan struct{} { return nil }
 
-// Err returns nil.
+// Err always returns nil. See [Store.Failed].
 func (s *Store) Err() error { return nil }

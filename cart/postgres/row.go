@@ -10,28 +10,28 @@ import (
 	"cartd/crdt"
 )
 
-// selectRows reads snapshots and fragments in one statement and so from one point in time: a
-// fragment that moves into a snapshot meanwhile is seen in one of them.
+// selectRows reads snapshots and fragments in one statement, so that it sees a consistent state. A fragment that is
+// concurrently moved into a snapshot appears in one of the two.
 const selectRows = `SELECT id, revision, state, checksum, ` + isSynchronous + ` FROM carts WHERE id = ANY($1)
 	UNION ALL SELECT id, CAST(0 AS BIGINT), delta, checksum, ` + isSynchronous + ` FROM fragments WHERE id = ANY($1)`
 
-// row is what the database has of a cart.
+// row holds the stored snapshot and fragments of one cart.
 type row struct {
-	revision  int64       // 0 where there is no snapshot
-	checksum  int64       // that is stored beside the snapshot
-	state     *crdt.State // nil where there is no snapshot, or none that can be read
-	err       error       // why it cannot: it is damaged, or newer
+	revision  int64       // 0 if there is no snapshot
+	checksum  int64       // the snapshot's stored checksum
+	state     *crdt.State // nil if the snapshot is missing or unreadable
+	err       error       // set if the snapshot is damaged or newer
 	fragments []fragment
 }
 
-// fragment is a delta that is not in the snapshot.
+// fragment is a stored delta that has not been joined into the snapshot.
 type fragment struct {
-	checksum int64       // also its name
-	delta    *crdt.Delta // nil where it cannot be read
-	err      error       // why
+	checksum int64       // also part of the primary key
+	delta    *crdt.Delta // nil if unreadable
+	err      error       // set if the fragment is damaged or newer
 }
 
-// rowsOf is readRows on a connection for loads.
+// rowsOf runs readRows on a reader connection.
 func (s *Store) rowsOf(ctx context.Context, ids ...cart.ID) (rows map[cart.ID]row, err error) {
 	err = s.read(ctx, func(ctx context.Context, c querier) (err error) {
 		rows, err = s.readRows(ctx, c, bytesOf(ids))
@@ -48,8 +48,7 @@ func bytesOf(ids []cart.ID) [][]byte {
 	return all
 }
 
-// readRows reads what the database has of the given carts. Carts that it has nothing of are not in
-// the result.
+// readRows reads the snapshots and fragments of the given carts. Carts with neither are absent from the result.
 func (s *Store) readRows(ctx context.Context, c querier, ids [][]byte) (map[cart.ID]row, error) {
 	rows, err := c.Query(ctx, selectRows, ids)
 	if err != nil {
@@ -81,7 +80,7 @@ func (s *Store) readRows(ctx context.Context, c querier, ids [][]byte) (map[cart
 	return all, rows.Err()
 }
 
-// newer returns the error of the first part of a cart that is newer, or nil.
+// newer returns the error of the first snapshot or fragment that a later release wrote, or nil if there is none.
 func (r row) newer() error {
 	if errors.Is(r.err, cart.ErrNewer) {
 		return r.err
@@ -94,8 +93,8 @@ func (r row) newer() error {
 	return nil
 }
 
-// load returns the join of what the database has of a cart, as far as it can be joined, and how many
-// fragments cannot be, or the error of the first part that cannot be read.
+// load joins the snapshot with all applicable fragments. It also returns the number of fragments whose base is missing.
+// If any part is unreadable, it returns that part's error.
 func (r row) load(id cart.ID) (state *crdt.State, gapCount int, err error) {
 	if r.err != nil {
 		return nil, 0, r.err
@@ -109,7 +108,7 @@ func (r row) load(id cart.ID) (state *crdt.State, gapCount int, err error) {
 	}
 	state, gaps := stored.Apply(r.state, deltas)
 	switch {
-	case state != nil: // what the others build on may come, or may have died unacknowledged with its author
+	case state != nil: // the missing changes may still arrive, or may have been lost unacknowledged with their author
 		return state, len(gaps), nil
 	case len(gaps) > 0:
 		return nil, 0, fmt.Errorf("%w: %v: %d fragments depend on missing changes", cart.ErrIncomplete, id, len(gaps))

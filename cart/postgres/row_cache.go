@@ -5,21 +5,21 @@ import (
 	"cartd/crdt"
 )
 
-// maxKnown bounds how many carts one generation of a memory holds.
+// maxCachedRows is the capacity of one generation of a rowCache.
 const maxCachedRows = 1 << 14
 
-// known is what a process remembers of a row that it wrote.
+// cachedRow describes a row as this process last wrote it.
 type cachedRow struct {
 	tag int64
 	vv  crdt.VV
 }
 
-// tagOf returns what tells a row from what it was before, and from what others made of what it was before:
-// its revision XOR the checksum of its state.
+// tagOf returns the compare-and-set tag of a row: its revision XOR its checksum. The tag distinguishes the row from its
+// earlier versions, and from other writers' updates of those versions.
 func tagOf(revision, checksum int64) int64 { return revision ^ checksum }
 
-// memory remembers the rows that were written last, between maxKnown and twice as many. The zero
-// memory is ready to use.
+// rowCache is a two-generation cache of recently written rows. Once full, it holds between maxCachedRows and twice as
+// many. The zero value is ready to use.
 type rowCache struct {
 	young, old map[cart.ID]cachedRow
 }

@@ -11,8 +11,8 @@ import (
 	"cartd/internal/testutil/pgtest"
 )
 
-// TestScrub: nothing of an erased cart stays in a fragment that came at the same time, nor in a damaged row, whether the
-// erasure comes without a state or was left beside the row.
+// TestScrub checks that no data of an erased cart remains in a concurrently written fragment or in a damaged row. The
+// erasure is committed as a delta, or is stored as a fragment itself.
 func TestScrub(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
@@ -40,7 +40,8 @@ func TestScrub(t *testing.T) {
 	}
 }
 
-// TestErasedCustomerLeaves: nothing tells of her afterwards, or of the guest that she was.
+// TestErasedCustomerLeavesNoTrace checks that erasing a customer removes all data of the customer and the merged guest
+// carts.
 func TestErasedCustomerLeavesNoTrace(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)

@@ -16,11 +16,12 @@ import (
 
 var (
 	errNoWrites = errors.New("the server does not accept writes (standby or read-only)")
-	// errReadOnly is errNoWrites of a server that is no standby: it has all there is, and can be read.
+	// errReadOnly is errNoWrites from a read-only primary. Unlike a standby, that server has all data and can serve
+	// reads.
 	errReadOnly = fmt.Errorf("%w", errNoWrites)
 )
 
-// refusal says that no server took writes a moment ago.
+// readOnlyError records when a connection attempt last found no writable server.
 type readOnlyError struct {
 	error
 	at time.Time
@@ -29,16 +30,17 @@ type readOnlyError struct {
 func (r *readOnlyError) Unwrap() error { return r.error }
 
 const (
-	readOnlyRetryDelay   = time.Second / 2 // how long a server that takes no writes is left alone
-	readOnlyConnLifetime = 5 * time.Second // how long loads use a connection to one, before they look for a better one
+	readOnlyRetryDelay   = time.Second / 2 // time before the next attempt to connect to a read-only server for writing
+	readOnlyConnLifetime = 5 * time.Second // how long readers use a read-only server before they look for a writable one
 )
 
-// readOnlySince is the key of when a connection was made that loads make do with.
+// readOnlySince is the CustomData key for the time at which a reader connected to a read-only server.
 const readOnlySince = "cartd: read-only since"
 
-// chooseServer has connections made to the first server of those that the URL leads to that takes writes. Where none
-// does, loads make do with one that was made read-only, but not with a standby: it may lag, and a read must
-// not go back in time. What the URL asks for goes first, and a store that only reads takes any: then it reports false.
+// chooseServer configures c to connect to the first server that accepts writes. If there is none, readers fall back to
+// a read-only primary. They never use a standby, because it may lag and reads must not go back in time.
+//
+// It leaves c unchanged and returns false if the store is read-only or target_session_attrs is set.
 func (o Options) chooseServer(c *pgx.ConnConfig, writes bool) bool {
 	if o.ReadOnly || c.ValidateConnect != nil || asksForAny(c) {
 		return false
@@ -54,10 +56,11 @@ func (o Options) chooseServer(c *pgx.ConnConfig, writes bool) bool {
 			return nil
 		case !standby && !writes:
 			c.CustomData()[readOnlySince] = time.Now()
-			// On a server that is no standby this returns what the driver takes for "unless there is a better one".
+			// On a primary, this returns the error that makes the driver use the server only if it finds no better one.
 			return pgconn.ValidateConnectTargetSessionAttrsPreferStandby(ctx, c)
 		}
-		// A pooler closes a session that was left within a transaction. Others it keeps, read-only as they began.
+		// A pooler closes a session that is left inside a transaction. It would otherwise reuse this session, which
+		// stays read-only.
 		_, _ = c.Exec(ctx, "BEGIN").ReadAll()
 		if standby {
 			return errNoWrites
@@ -67,22 +70,24 @@ func (o Options) chooseServer(c *pgx.ConnConfig, writes bool) bool {
 	return true
 }
 
-// asksForAny reports whether the URL or the environment says that any server will do, as the driver does without a word.
+// asksForAny reports whether the URL or the environment explicitly sets target_session_attrs=any. The parsed
+// configuration does not show this, because it is the driver's default.
 func asksForAny(c *pgx.ConnConfig) bool {
 	const name = "target_session_attrs"
 	_, query, _ := strings.Cut(c.ConnString(), "?")
-	values, _ := url.ParseQuery(query) // the driver has parsed it
+	values, _ := url.ParseQuery(query) // the driver has already parsed it
 	return cmp.Or(values.Get(name), os.Getenv("PGTARGETSESSIONATTRS")) == "any"
 }
 
-// stillWanted has loads leave a read-only server for one that takes writes.
+// keepConn reports whether a pooled connection may be reused. Connections to a read-only server expire, so that readers
+// move to a writable one.
 func keepConn(_ context.Context, c *pgx.Conn) (bool, error) {
 	since, readOnly := c.PgConn().CustomData()[readOnlySince].(time.Time)
 	return !readOnly || time.Since(since) < readOnlyConnLifetime, nil
 }
 
-// becameReadOnly reports whether a server refused to write that was connected to for that: it was made read-only
-// meanwhile, or is a standby after a failover.
+// becameReadOnly reports whether a server rejected a write on a connection that was opened as writable. The server has
+// since been made read-only, or has become a standby in a failover.
 func becameReadOnly(err error) bool {
 	var e *pgconn.PgError
 	return errors.As(err, &e) && e.Code == "25006"

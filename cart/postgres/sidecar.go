@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// sidecarConns is how many connections a Sidecar has at most, unless its URL sets pool_max_conns.
+	// sidecarConns is the pool size of a Sidecar, unless its URL sets pool_max_conns.
 	sidecarConns = 8
 	// sidecarConnectTimeout applies unless the URL sets connect_timeout. With TLS and a password, a connection takes about
 	// eight round trips, and the server may be on another continent.
@@ -24,15 +24,16 @@ const (
 	transactionSlack = 2 * time.Second
 )
 
-// Sidecar reaches other tables than those of carts, such as the checkout ledger's, the way a Store does: at the server that takes
-// writes, through a pooler or not, and never at one that may lose commits. Its methods may be called from any goroutine.
+// Sidecar gives access to tables other than those of carts, such as the checkout ledger's. It connects like a [Store]:
+// to the writable server, directly or through a pooler, and never to a server that can lose commits. It is safe for
+// concurrent use.
 type Sidecar struct {
 	opts   Options
 	config *pgxpool.Config
 	pool   *pool
 }
 
-// NewSidecar does not wait for a connection. The caller closes it.
+// NewSidecar returns a Sidecar for the database at url, without waiting for a connection. The caller must close it.
 func NewSidecar(url string, opts Options) (*Sidecar, error) {
 	config, err := parseURL(url)
 	if err != nil {
@@ -49,7 +50,7 @@ func NewSidecar(url string, opts Options) (*Sidecar, error) {
 	}
 	config.MaxConnIdleTime = min(config.MaxConnIdleTime, time.Minute)
 	config.MinConns, config.MinIdleConns = min(config.MinConns, config.MaxConns), 0
-	config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false } // the server may be an ocean away
+	config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false } // a ping costs a round trip, and the server may be far away
 	p, err := newSizedPool(config.Copy(), opts, true, opts.checkConnection)
 	if err != nil {
 		return nil, err
@@ -57,22 +58,23 @@ func NewSidecar(url string, opts Options) (*Sidecar, error) {
 	return &Sidecar{opts, config, p}, nil
 }
 
-// Close waits for what is under way and closes all connections.
+// Close waits for running operations and closes all connections.
 func (s *Sidecar) Close() { s.pool.Close() }
 
 // MaxConns returns the size of the connection pool.
 func (s *Sidecar) MaxConns() int { return int(s.config.MaxConns) }
 
-// Migrate is like the function [Migrate], for goose migrations that are counted in the table versions.
+// Migrate is like the function [Migrate], but applies the goose migrations in schema and records them in the table
+// named by versions.
 func (s *Sidecar) Migrate(ctx context.Context, schema fs.FS, versions string) (Migration, error) {
 	return migrateSchema(ctx, s.config, s.opts, schema, versions)
 }
 
-// Misconfigured reports whether an error calls for other settings, where another would call for patience.
+// Misconfigured reports whether err indicates wrong settings, so that retrying will not help.
 func (*Sidecar) Misconfigured(err error) bool { return err != nil && !mayBeSetUpLater(err) }
 
-// Transact runs the statements that queue adds to a batch as one transaction, in one round trip. It begins anew where
-// the server ends that in favour of another one.
+// Transact runs the statements that queue adds to a batch as one transaction, in one round trip. It retries after a
+// serialization failure or a deadlock, so queue may be called more than once.
 func (s *Sidecar) Transact(ctx context.Context, level pgx.TxIsoLevel, queue func(*pgx.Batch)) error {
 	waiting, cancel := context.WithTimeout(ctx, time.Duration(len(hosts(s.config)))*s.opts.ConnectTimeout+s.timeout())
 	defer cancel()
@@ -81,7 +83,7 @@ func (s *Sidecar) Transact(ctx context.Context, level pgx.TxIsoLevel, queue func
 		err = s.transact(waiting, level, queue)
 	}
 	if isUnreachable(err) || becameReadOnly(err) || isClientTimeout(err) && ctx.Err() == nil {
-		s.pool.Reset() // the other connections are no better
+		s.pool.Reset() // the other connections have the same problem
 	}
 	return err
 }
@@ -115,7 +117,8 @@ func (s *Sidecar) transact(ctx context.Context, level pgx.TxIsoLevel, queue func
 	return cmp.Or(explain(err), takeCanceledWait(conn.Conn().PgConn()))
 }
 
-// checkPooled reads which server a pooler has led to.
+// checkPooled scans the result of setForTransaction. It rejects a standby, and resets the pool if the pooler has
+// switched servers.
 func (s *Sidecar) checkPooled(row pgx.Row) error {
 	var standby bool
 	var started time.Time
@@ -126,7 +129,7 @@ func (s *Sidecar) checkPooled(row pgx.Row) error {
 		return errPooledStandby
 	}
 	if before := s.pool.started.Swap(started.UnixMicro()); before != 0 && before != started.UnixMicro() {
-		s.pool.Reset() // new connections check its settings
+		s.pool.Reset() // new connections check the new server's settings
 	}
 	return nil
 }

@@ -17,8 +17,8 @@ type measurement struct {
 	at    time.Time
 }
 
-// Size returns the bytes of the tables and their indexes, as [Store.Inspect] found them last, or 0 where that is not known.
-// It asks nobody.
+// Size returns the size in bytes of the tables and their indexes, as last measured by [Store.Inspect], or 0 if it is
+// unknown. It does not query the database.
 func (s *Store) Size() (bytes int64) {
 	if m := s.size.Load(); m != nil {
 		return m.bytes
@@ -26,7 +26,8 @@ func (s *Store) Size() (bytes int64) {
 	return 0
 }
 
-// measure asks for the size, unless it has lately. A server that does not tell is none the worse.
+// measure refreshes the size, at most once per measureEvery. Errors are ignored, because a server that cannot report
+// the size is still usable.
 func (s *Store) measure(ctx context.Context) {
 	if m := s.size.Load(); m != nil && time.Since(m.at) < measureEvery {
 		return

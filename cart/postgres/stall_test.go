@@ -9,8 +9,8 @@ import (
 	"cartd/internal/testutil/pgtest"
 )
 
-// TestAfterAStall: a server that took so long that it was given one cart at a time gets what has piled up by few statements
-// as soon as it is well.
+// TestAfterAStall checks that the statement limit, after dropping to one cart, grows fast enough to save the backlog in
+// few statements.
 func TestAfterAStall(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)

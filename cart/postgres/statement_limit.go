@@ -2,18 +2,19 @@ package postgres
 
 import "cartd/crdt"
 
-// What a statement can write well within its timeout.
+// These limits keep a statement well within its timeout.
 const (
 	cartsPerStatement = 512
-	bytesPerStatement = 4 << 20 // with at least one cart
+	bytesPerStatement = 4 << 20 // a statement always has at least one cart
 )
 
-// portion is how much of a commit a statement gets: half of what took too long, then more again.
+// statementLimit bounds the size of one upsert statement. It is halved after a timeout, and grows again while
+// statements are fast.
 type statementLimit struct{ carts, bytes int }
 
 var maxStatementLimit = statementLimit{cartsPerStatement, bytesPerStatement}
 
-// of returns how many of the next carts a statement gets.
+// fit returns how many carts from the start of next fit in one statement. The result is at least 1.
 func (p statementLimit) fit(next []*cartChanges) int {
 	n, size := 1, next[0].size()
 	for ; n < min(len(next), p.carts); n++ {
@@ -24,7 +25,7 @@ func (p statementLimit) fit(next []*cartChanges) int {
 	return n
 }
 
-// halfOf returns the portion after a statement with some carts took too long.
+// halfOf returns the limit to use after a statement with the given carts has timed out.
 func halfOf(some []*cartChanges) statementLimit {
 	size := 0
 	for _, p := range some {
@@ -37,7 +38,7 @@ func (p statementLimit) doubled() statementLimit {
 	return statementLimit{min(2*p.carts, cartsPerStatement), min(2*p.bytes+1, bytesPerStatement)}
 }
 
-// size returns about how many bytes are written of a cart.
+// size estimates how many bytes a commit writes for the cart.
 func (p *cartChanges) size() (n int) {
 	if p.state != nil {
 		n = sizeOf(p.state)
@@ -48,9 +49,9 @@ func (p *cartChanges) size() (n int) {
 	return n
 }
 
-// sizeOf returns about how long the encoding of a state is.
+// sizeOf estimates the encoded size of a state in bytes.
 func sizeOf(s *crdt.State) int {
-	const perItem = 16 // dots, times and lengths
+	const perItem = 16 // dots, timestamps and lengths
 	w := s.Weight()
 	n := w.Text + perItem*(1+len(s.VV)+len(s.Lines)+w.Entries+w.Registers+len(s.Members)+len(s.Registers)+2*len(s.Operations))
 	for i := range s.Members {

@@ -4,37 +4,37 @@ import (
 	"time"
 )
 
-// Stats is what a store has done since Open and how it is, for metrics.
+// Stats holds a store's counters since Open and its current state, for metrics.
 type Stats struct {
-	Commits    int64         // that succeeded
-	Changes    int64         // in them
+	Commits    int64         // successful commits
+	Changes    int64         // changes in successful commits
 	Rows       int64         // snapshots written
-	Fragments  int64         // changes written that could not be joined into a snapshot
-	Conflicts  int64         // rows that others changed at the same time, so that they were written again
-	Refused    int64         // commits that may be tried again
-	CommitTime time.Duration // sum of the durations of the commits that succeeded
-	LastBatch  int           // changes in the last of them
-	LastCommit time.Duration // duration of the last of them
+	Fragments  int64         // changes stored as fragments because they could not be joined into a snapshot
+	Conflicts  int64         // rows written again because of a concurrent update
+	Refused    int64         // commits that failed with a retryable error
+	CommitTime time.Duration // total duration of successful commits
+	LastBatch  int           // changes in the last successful commit
+	LastCommit time.Duration // duration of the last successful commit
 
 	Reachable bool
 	AwaySince time.Time // when the database became unreachable; zero while it is reachable
-	Outages   int64     // how often it did
-	LastError error     // why it last was, or nil
-	Damaged   int       // carts that were found damaged and were not replaced since
-	Newer     int       // carts that were found to be newer than this program
+	Outages   int64     // number of times the database became unreachable
+	LastError error     // cause of the latest outage, or nil
+	Damaged   int       // carts found damaged and not replaced since
+	Newer     int       // carts found to be written by a later release
 	Unlisted  error     // why carts cannot be listed, or nil
 
 	Writers, Readers Pool
 }
 
-// Pool is the state of a pool of connections.
+// Pool holds the statistics of a connection pool.
 type Pool struct {
-	Used, Idle, Max int           // connections
-	Waits           int64         // how often one was waited for since Open
-	Waited          time.Duration // for how long in all
+	Used, Idle, Max int           // numbers of connections
+	Waits           int64         // times that a caller had to wait for a connection, since Open
+	Waited          time.Duration // total time spent waiting
 }
 
-// Stats returns the present numbers.
+// Stats returns the current statistics.
 func (s *Store) Stats() Stats {
 	s.mu.Lock()
 	stats := s.stats
@@ -51,7 +51,8 @@ func (s *Store) Stats() Stats {
 	return stats
 }
 
-// Reachable returns why the database cannot be reached at present, or nil. It asks nobody.
+// Reachable returns nil if the database is reachable, and otherwise the cause of the outage. It does not query the
+// database.
 func (s *Store) Reachable() error { return s.breaker.reason() }
 
 func poolStats(p *pool) Pool {

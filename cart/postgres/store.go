@@ -18,32 +18,33 @@ import (
 	"cartd/crdt"
 )
 
-// Options tune a Store. The zero Options are the defaults.
+// Options configure a [Store]. The zero value selects the defaults.
 type Options struct {
-	// Logger gets what no caller is told: damaged carts, a database that is away and back, a connection that
-	// nothing protects. Default: none.
+	// Logger receives events that are not returned to any caller, such as damaged carts, outages and unprotected
+	// connections. Default: no logging.
 	Logger *slog.Logger
-	// ConnectTimeout bounds how long a connection may take to be made. Default: 2 s.
+	// ConnectTimeout bounds the time to establish a connection. Default: 2 s.
 	ConnectTimeout time.Duration
 	// StatementTimeout bounds how long a statement may take. Default: 2 s.
 	StatementTimeout time.Duration
 	// Readers is the number of connections that Load may use at once. Default: 4.
 	Readers int
-	// Replicated says that other nodes may have the beginning of a cart of which this store has later changes alone: it is
-	// not logged or counted as damaged then. Load returns cart.ErrIncomplete for it either way.
+	// Replicated means that other nodes may have the first changes of a cart for which this store has only later ones.
+	// Such a cart is then not logged or counted as damaged. Load returns cart.ErrIncomplete for it either way.
 	Replicated bool
-	// Landmarks are what an earlier store knew the database by. Default: it is taken as it is found.
+	// Landmarks is the database fingerprint that an earlier process saved. If it is nil, the database is accepted as it
+	// is.
 	Landmarks *Landmarks
-	// Lazy makes Open return a store also where the database cannot be reached. It is as one whose
-	// database went away, and is set up when that comes back. Default: Open fails.
+	// Lazy makes Open succeed even if the database is unreachable. The store then behaves as during an outage, and
+	// completes its setup when the database becomes reachable. Default: Open fails.
 	Lazy bool
-	// ReadOnly makes Open change nothing: it fails where the schema is not up to date. Commit and Purge
-	// fail then, too. A standby will do, and a server that may lose commits.
+	// ReadOnly prevents all writes. Open fails if the schema is not up to date, and Commit and Purge always fail. A
+	// read-only store also accepts a standby, and a server that can lose commits.
 	ReadOnly bool
-	// FsyncElsewhere takes a server that runs with fsync=off: its storage keeps what was committed. Default: Open
-	// refuses it.
+	// FsyncElsewhere accepts a server that runs with fsync=off, because its storage makes commits durable by other
+	// means. Default: Open rejects such a server.
 	FsyncElsewhere bool
-	// Tracer is told of the statements of commits and loads, and of the connections for them. Default: none.
+	// Tracer traces the statements and connections of commits and loads. Default: no tracing.
 	Tracer pgx.QueryTracer
 }
 
@@ -57,58 +58,58 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Commits use one connection at a time; the others replace it while one that broke is torn down.
+// writers is the size of the pool for commits. Commits use one connection at a time; the others take over while a
+// broken one is torn down.
 const writers = 3
 
-// Store is a cart.Store in a PostgreSQL database, which it may share with other stores. Its methods
-// may be called from any goroutine.
+// Store is a [cart.Store] in a PostgreSQL database, which it may share with other stores. It is safe for concurrent
+// use.
 type Store struct {
 	opts   Options
 	log    *slog.Logger
 	config *pgxpool.Config
-	hosts  int // in the URL
+	hosts  int // number of hosts in the URL
 
 	closed  atomic.Bool
-	writers *pool // for commits alone, so that no load is in their way
+	writers *pool // separate from readers, so that loads cannot delay commits
 	readers *pool
 
 	breaker      *breaker
-	lastResponse atomic.Int64 // when the database last answered, in nanoseconds of Unix time
-	incarnation  atomic.Int64 // of the database that connections were made to last; 0 if it does not tell
-	isSetUp      bool         // used by Open and then by probe alone
-	emptySince   time.Time    // when probe first found that the tables are missing; zero while they are there
+	lastResponse atomic.Int64 // when the database last responded, in Unix nanoseconds
+	incarnation  atomic.Int64 // of the database behind the latest connection; 0 if unknown
+	isSetUp      bool         // accessed only by Open and later by probe
+	emptySince   time.Time    // when probe first found the tables missing; zero while they exist
 	stop         context.CancelFunc
-	running      sync.WaitGroup // the goroutines that probe, look again and label
+	running      sync.WaitGroup // the probe, recheck and label goroutines
 
 	fingerprint  atomic.Pointer[Landmarks]
-	timesEmptied atomic.Int64 // how often the database was found emptied
+	timesEmptied atomic.Int64 // added to the incarnation
 
-	hasLabelColumns atomic.Bool // the table has the columns for them
+	hasLabelColumns atomic.Bool
 	newer           stored.NewerCarts
 	size            atomic.Pointer[measurement]
 
-	writeMu  sync.Mutex // held around each commit; guards the next five
-	buf      []byte     // encoded states and deltas, used again by each statement
+	writeMu  sync.Mutex // held during each commit; guards the next five fields
+	buf      []byte     // reusable buffer for encoded states and deltas
 	limit    statementLimit
 	hourly   hourlyCarts
-	suspects map[cart.ID]bool // the carts of the last statement that took too long
-	slow     map[cart.ID]bool // carts that the server did not take in time
+	suspects map[cart.ID]bool // carts of the last statement that timed out
+	slow     map[cart.ID]bool // carts that timed out on their own or were locked
 
-	mu            sync.Mutex // guards the rest; held for no I/O
+	mu            sync.Mutex // guards the fields below; never held during I/O
 	cache         rowCache
-	damaged       map[cart.ID]bool // damaged carts that were logged
-	incomplete    map[cart.ID]bool // carts that were logged because changes of them were left out
-	writesFailing bool             // the last commit found no room in a database that can be reached
+	damaged       map[cart.ID]bool // damaged carts that have been logged
+	incomplete    map[cart.ID]bool // carts whose unjoinable fragments have been logged
+	writesFailing bool             // the last commit failed although the database was reachable
 	stats         Stats
 }
 
 var _ cart.Store = (*Store)(nil)
 
-// Open opens the store in the database at a URL like postgres://user:password@host:5432/database,
-// whose schema it brings up to date. Errors wrap ErrNewerSchema or ErrUnsafe where the database
-// must not be used, and never tell the password.
+// Open opens the store at a URL like postgres://user:password@host:5432/database, and brings its schema up to date. The
+// error wraps [ErrNewerSchema] or [ErrUnsafe] if the database must not be used. Errors never contain the password.
 //
-// The caller closes the store.
+// The caller must close the store.
 func Open(ctx context.Context, url string, opts Options) (*Store, error) {
 	opts = opts.withDefaults()
 	config, err := parseURL(url)
@@ -156,12 +157,12 @@ func (s *Store) open(ctx context.Context) (err error) {
 	return err
 }
 
-// setUp makes sure that the database may be used, once.
+// setUp checks the server and migrates the schema. It does nothing after its first success.
 func (s *Store) setUp(ctx context.Context) error {
 	if s.isSetUp {
 		return nil
 	}
-	// The settings first: a server that is refused is not written to.
+	// Check the settings first, so that nothing is written to an unsafe server.
 	checking, cancel := s.withTimeout(ctx)
 	defer cancel()
 	if err := s.opts.checkServer(checking, s.readers, s.log); err != nil {
@@ -171,14 +172,14 @@ func (s *Store) setUp(ctx context.Context) error {
 		return err
 	}
 	s.setUpLabels(ctx)
-	s.readers.Reset() // they were identified when there may have been no tables
+	s.readers.Reset() // these connections may have been identified before the tables existed
 	s.incarnation.Store(0)
 	s.inspectFirst(ctx)
 	s.isSetUp = true
 	return nil
 }
 
-// Close waits for what is under way and closes all connections.
+// Close waits for running operations and closes all connections.
 func (s *Store) Close() error {
 	s.closed.Store(true)
 	s.stop()
@@ -191,18 +192,19 @@ func (s *Store) Close() error {
 	return nil
 }
 
-// read runs a query that only reads.
+// read runs a read-only query on the reader pool.
 func (s *Store) read(ctx context.Context, query func(context.Context, querier) error) error {
 	return s.runIdempotent(ctx, s.readers, func(ctx context.Context) error { return query(ctx, s.readers) })
 }
 
-// repeatable runs statements on a pool that do no harm when they run twice, as they do where their connection was broken.
+// runIdempotent calls run through the circuit breaker, with a timeout. If the connection is broken, it resets p and
+// retries once, so run must be idempotent.
 func (s *Store) runIdempotent(ctx context.Context, p *pool, run func(context.Context) error) error {
 	return s.withBreaker(ctx, func() error {
 		waiting, cancel := s.withTimeout(ctx)
 		defer cancel()
 		err := run(waiting)
-		if err != nil && isBrokenConn(err) { // as all connections are to a server that was started again
+		if err != nil && isBrokenConn(err) { // a server restart breaks all pooled connections
 			p.Reset()
 			err = run(waiting)
 		}
@@ -210,8 +212,8 @@ func (s *Store) runIdempotent(ctx context.Context, p *pool, run func(context.Con
 	})
 }
 
-// Load returns the join of what was committed of a cart. A context that is done ends it. Errors wrap
-// cart.ErrNoRoom where the database cannot be asked at present.
+// Load returns the join of all committed changes of a cart. It is interrupted if ctx is done. The error wraps
+// [cart.ErrNoRoom] if the database is currently unavailable.
 func (s *Store) Load(ctx context.Context, id cart.ID) (*crdt.State, error) {
 	rows, err := s.rowsOf(ctx, id)
 	if isCorrupt(err) {

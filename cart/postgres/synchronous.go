@@ -22,8 +22,8 @@ const isSynchronous = "coalesce(current_setting('synchronous_standby_names', TRU
 
 var errUnconfirmed = errors.New("the wait for the synchronous standby was canceled; the commit may be on the primary only")
 
-// cancelledWaits counts the commits of a pool that stopped waiting for the standby. PostgreSQL reports them as successful,
-// with only a warning.
+// canceledWaits counts the commits of a pool that stopped waiting for the standby. PostgreSQL reports them as
+// successful, with only a warning.
 type canceledWaits struct{ count atomic.Int64 }
 
 func (w *canceledWaits) onNotice(c *pgconn.PgConn, n *pgconn.Notice) {
@@ -33,10 +33,10 @@ func (w *canceledWaits) onNotice(c *pgconn.PgConn, n *pgconn.Notice) {
 	}
 }
 
-// waitCancelled is the key that marks a connection on which a wait was cancelled.
+// waitCanceled is the CustomData key that marks a connection on which a wait for the standby was canceled.
 const waitCanceled = "cartd: wait cancelled"
 
-// takeCancelledWait returns an error if a wait was cancelled on c since the last call.
+// takeCanceledWait returns an error if a wait for the standby was canceled on c since the last call.
 func takeCanceledWait(c *pgconn.PgConn) error {
 	if c.CustomData()[waitCanceled] == nil {
 		return nil
@@ -45,8 +45,8 @@ func takeCanceledWait(c *pgconn.PgConn) error {
 	return errUnconfirmed
 }
 
-// guard runs f, which may use any connection, and fails if a wait was cancelled meanwhile. If that was another caller's wait, it
-// only costs a retry.
+// guard runs f, which may use any connection of the pool, and fails if a wait for the standby was canceled meanwhile.
+// If that was another caller's wait, the only cost is a retry.
 func (w *canceledWaits) guard(f func() error) error {
 	before := w.count.Load()
 	err := f()

@@ -12,10 +12,10 @@ import (
 	"cartd/cart"
 )
 
-// Newer reports whether a part of a cart was newer than this program when it was last read.
+// Newer reports whether a cart had data from a later release when it was last read.
 func (s *Store) Newer(id cart.ID) bool { return s.newer.Has(id) }
 
-// noteNewer takes note of whether what was read of a cart is newer, and returns the error that says so, or nil.
+// trackNewer records whether r contains data from a later release. If so, it returns an error that wraps cart.ErrNewer.
 func (s *Store) trackNewer(id cart.ID, r row) error {
 	err := r.newer()
 	if err == nil {
@@ -23,13 +23,14 @@ func (s *Store) trackNewer(id cart.ID, r row) error {
 		return nil
 	}
 	s.newer.Add(s.log, id, err)
-	if !errors.Is(r.err, cart.ErrDamaged) { // a later release may have replaced what was
+	if !errors.Is(r.err, cart.ErrDamaged) { // a later release may have replaced the damaged data
 		s.clearDamaged(id)
 	}
 	return err
 }
 
-// noteLeft logs that a load left changes of a cart out, once for as long as it does.
+// logGaps logs that a load ignored n fragments of a cart because their base is missing. It logs once until the gap is
+// closed.
 func (s *Store) logGaps(id cart.ID, n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -42,7 +43,8 @@ func (s *Store) logGaps(id cart.ID, n int) {
 	}
 }
 
-// why returns err, or what it is a consequence of: the store was closed, or ctx is done.
+// withCause returns ErrClosed if the store is closed, and wraps err in ctx's error if ctx is done, because err is then
+// only a consequence. Otherwise it returns err.
 func (s *Store) withCause(ctx context.Context, err error) error {
 	switch done := ctx.Err(); {
 	case s.closed.Load():
@@ -53,7 +55,7 @@ func (s *Store) withCause(ctx context.Context, err error) error {
 	return err
 }
 
-// report logs a damaged cart, once, and makes the next commit look at what is there.
+// markDamaged records a damaged cart and logs it once. It drops the cached row, so that the next commit reads the row.
 func (s *Store) markDamaged(id cart.ID, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -64,7 +66,7 @@ func (s *Store) markDamaged(id cart.ID, err error) {
 	}
 }
 
-// unreport takes note that a cart can be read.
+// clearDamaged records that a cart is no longer damaged.
 func (s *Store) clearDamaged(id cart.ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -74,8 +76,8 @@ func (s *Store) clearDamaged(id cart.ID) {
 	}
 }
 
-// Damaged and newer carts are looked at again every recheckEvery, some at a time: another node may have replaced
-// them, or a person.
+// Every recheckEvery, up to maxRechecks damaged and newer carts are loaded again, because another node or an operator
+// may have replaced them.
 const (
 	recheckEvery = 30 * time.Second
 	maxRechecks  = 100
@@ -94,7 +96,7 @@ func (s *Store) recheckLoop(ctx context.Context) {
 	}
 }
 
-// recheck loads damaged and newer carts, which corrects what is known of them.
+// recheck loads a random sample of the damaged and newer carts, which updates their status.
 func (s *Store) recheck(ctx context.Context) {
 	s.mu.Lock()
 	ids := slices.Collect(maps.Keys(s.damaged))

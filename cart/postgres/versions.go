@@ -9,8 +9,8 @@ import (
 
 const selectVersions = "SELECT id, version FROM carts WHERE id > $1 AND id <= $2 ORDER BY id LIMIT $3"
 
-// Versions returns the versions of the next carts after one and up to last, in the order of their ids. Fragments
-// are not counted in, and a cart that has nothing else is left out. A context that is done ends it.
+// Versions returns the versions of up to limit carts with ids in (after, last], in id order. It ignores fragments, and
+// so omits carts without a snapshot. It is interrupted if ctx is done.
 func (s *Store) Versions(ctx context.Context, after, last cart.ID, limit int) ([]cart.StoredVersion, error) {
 	var all []cart.StoredVersion
 	err := s.read(ctx, func(ctx context.Context, c querier) (err error) {

@@ -1,9 +1,9 @@
-// Package spill keeps in a file what a node holds and its store lacks, from when the node is told to stop until the store
-// has it, or enough other nodes do, or the next process has taken it up.
+// Package spill reads and writes spill files. A spill file holds a node's unsaved changes from the moment that the node
+// begins to stop. It is needed until the store or enough peers have the changes, or the next process has loaded them.
 //
-// A file is a head, an item for each change, and an end. An item is the length of the change in 4 bytes, the id of its cart,
-// the change as nodes send it to each other, and a checksum of both in 8; lengths and checksums are big-endian. The end is
-// an item of length 0 without the rest: without it, something is missing.
+// A file consists of a header, one record per change, and an end marker. A record is the payload's length (4 bytes),
+// the cart id, the payload in the replication encoding, and a checksum of the id and payload (8 bytes). Integers are
+// big-endian. The end marker is a length of 0 on its own. A file without it is incomplete.
 package spill
 
 import (
@@ -21,30 +21,30 @@ import (
 	"cartd/cart/internal/stored"
 )
 
-// head names the format and its version.
+// The header identifies the file format and its version.
 const (
 	format = "cartd unsaved "
 	header = format + "1\n"
 )
 
 var (
-	// ErrFormat says that a file is none of this package, or was written by a newer version of this program: then
-	// the error wraps [cart.ErrNewer] too.
+	// ErrFormat means that a file is not a spill file, or that a later release wrote it. In the latter case the error
+	// also wraps [cart.ErrNewer].
 	ErrFormat = errors.New("spill: not a spill file in a supported format")
-	// ErrDamaged says that a file is cut off, or that a part of it fails its checksum. The other parts are good.
+	// ErrDamaged means that a file is truncated or that a record fails its checksum. The other records are still valid.
 	ErrDamaged = errors.New("spill: the file is damaged")
 )
 
-// Change is one of a cart, as nodes send it to each other.
+// Change is a change to one cart. Its payload uses the replication encoding.
 type Change struct {
 	ID      cart.ID
 	Payload []byte
 }
 
-// Write makes a file, which is on disk when Write returns nil, or leaves what was there. Its owner alone may read it. It
-// returns how many changes there are; without any it makes no file.
+// Write atomically creates or replaces the file at path, and returns the number of changes written. The file is synced
+// when Write returns nil, and only its owner can read it. If there are no changes, Write leaves path untouched.
 func Write(path string, changes iter.Seq[Change]) (n int, err error) {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*"+partSuffix) // for its owner alone
+	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*"+partSuffix) // mode 0600
 	if err != nil {
 		return 0, fmt.Errorf("spill: %w", err)
 	}
@@ -72,7 +72,7 @@ func wrap(err error) error {
 
 func write(f *os.File, changes iter.Seq[Change]) (n int, err error) {
 	w := bufio.NewWriterSize(f, 1<<20)
-	_, _ = w.WriteString(header) // an error comes back from Flush
+	_, _ = w.WriteString(header) // Flush returns any error
 	var number [8]byte
 	for c := range changes {
 		_, _ = w.Write(binary.BigEndian.AppendUint32(number[:0], uint32(len(c.Payload))))
@@ -90,20 +90,20 @@ func write(f *os.File, changes iter.Seq[Change]) (n int, err error) {
 	return n, f.Sync()
 }
 
-// part is how the name of a file ends that is being written.
+// partSuffix ends the name of a file that is still being written.
 const partSuffix = ".part"
 
-// IsPart reports whether a file is one that Write had not finished, by its name. What is in it is good as far as it goes.
+// IsPart reports whether path names a file that [Write] did not finish. The complete records in such a file are valid.
 func IsPart(path string) bool { return strings.HasSuffix(path, partSuffix) }
 
-// Part returns a name for such a file.
+// Part returns a variant of path for which [IsPart] is true.
 func Part(path string) string { return path + partSuffix }
 
-// Is reports whether a file begins as those of this package do, whatever their version.
+// Is reports whether the file at path starts with a spill file header of any version.
 func Is(path string) bool {
 	f, err := os.Open(path)
 	if err != nil {
-		return false // who reads it says why
+		return false // the caller gets the error when it reads the file
 	}
 	defer f.Close() //nolint:errcheck // read-only file
 	start := make([]byte, len(format))
@@ -111,7 +111,8 @@ func Is(path string) bool {
 	return err == nil && string(start) == format
 }
 
-// Read yields the changes of a file, and an error for what is damaged of it.
+// Read returns an iterator over the changes in a file. It yields an error for each damaged record and continues. It
+// stops after any other error.
 func Read(path string) iter.Seq2[Change, error] {
 	return func(yield func(Change, error) bool) {
 		f, err := os.Open(path)
@@ -130,7 +131,7 @@ func Read(path string) iter.Seq2[Change, error] {
 	}
 }
 
-// read reads a file of a size, which bounds what is allocated.
+// read parses a spill file. size is the file's size, which bounds allocations.
 func read(from io.Reader, size int64, yield func(Change, error) bool) error {
 	r := bufio.NewReaderSize(from, 1<<20)
 	start := make([]byte, len(header))

@@ -42,7 +42,7 @@ func TestWriteAndRead(t *testing.T) {
 		if got, err := collect(path); err != nil || !slices.EqualFunc(got, want, equal) {
 			t.Errorf("got %v, %v", got, err)
 		}
-		for _, err := range Read(path) { // who has had enough gets no error
+		for _, err := range Read(path) { // stopping early must not yield an error
 			if err != nil {
 				t.Error(err)
 			}
@@ -72,7 +72,7 @@ func TestNothingToWrite(t *testing.T) {
 	}
 }
 
-// A file that is cut off, wherever that is, or changed says so, and gives the rest.
+// TestDamage truncates and corrupts a file at every byte. Read must report an error and yield only intact changes.
 func TestDamage(t *testing.T) {
 	want := changesOfSizes(3, 40, 1)
 	path := filepath.Join(t.TempDir(), "unsaved")

@@ -40,7 +40,7 @@ func (a *author) beginCustomer(tb TB, at time.Time, sku string) cart.Change {
 	return a.begin(tb, made, err)
 }
 
-// shop is add at a given time.
+// addAt adds one unit of sku at the given time.
 func (a *author) addAt(tb TB, at time.Time, sku string) cart.Change {
 	tb.Helper()
 	return a.change(tb, crdt.Event{Replica: a.replica, At: a.state.Lifetime.Updated.Next(at)}.Add(a.state, sku, 1))
@@ -54,7 +54,8 @@ func reopened(t *testing.T, db Database, s cart.Store) cart.Store {
 	return open(t, db)
 }
 
-// wantKept checks carts as they are, after a crash, and after an orderly end. It returns the store that is open then.
+// wantKept checks the authors' carts immediately, after a crash and after a clean restart. It returns the reopened
+// store.
 func wantKept(t *testing.T, db Database, s cart.Store, authors ...*author) cart.Store {
 	t.Helper()
 	check := func() {
@@ -75,7 +76,7 @@ func wantKept(t *testing.T, db Database, s cart.Store, authors ...*author) cart.
 	return s
 }
 
-// severalBeginnings makes a customer's cart in several places under one id. Each takes it for new.
+// concurrentCreation creates the same customer cart on several replicas, each of which marks its change as new.
 func concurrentCreation(t *testing.T, db Database) {
 	s := open(t, db)
 	all := newAuthor(cart.NewID(), nil)
@@ -93,7 +94,8 @@ func concurrentCreation(t *testing.T, db Database) {
 	wantKept(t, db, s, all)
 }
 
-// mergeOfManyReplicas commits the delta of a login merge, and that of a late write to the guest's cart before it.
+// mergeOfManyReplicas commits the delta of a login merge after the delta of a late write to the guest cart, that is,
+// out of order.
 func mergeOfManyReplicas(t *testing.T, db Database) {
 	s := open(t, db)
 	customer, guest := newAuthor(cart.NewID(), nil), newAuthor(cart.NewID(), nil)
@@ -114,7 +116,8 @@ func mergeOfManyReplicas(t *testing.T, db Database) {
 	wantKept(t, db, s, customer)
 }
 
-// markers erases a customer in all currencies. She has a cart in one, and another comes later, from a region that was cut off.
+// tombstones erases a customer in all currencies. The customer has a cart in one currency, and a cart in another
+// arrives later from a partitioned region.
 func tombstones(t *testing.T, db Database) {
 	s := open(t, db)
 	var authors []*author
@@ -142,8 +145,8 @@ func wantPurge(t *testing.T, s cart.Store, before time.Time, want int) {
 	}
 }
 
-// purgeOfCustomers deletes a customer's cart only after an event has emptied it, and takes a new one under its id. It is for
-// stores that list carts: others were written before there were customers.
+// purgeOfCustomers checks that a customer cart is purged only after a sweep has emptied it, and that its id can then be
+// reused. It runs only for stores that implement cart.Lister, because other stores predate customers.
 func purgeOfCustomers(t *testing.T, db Database) {
 	s := openLister(t, db)
 	late := start.AddDate(1, 0, 0)
@@ -157,7 +160,7 @@ func purgeOfCustomers(t *testing.T, db Database) {
 
 	sweep := a.change(t, a.editor(late).Sweep(a.state))
 	commit(t, s, sweep)
-	wantPurge(t, s, late.Add(-rules.TimeToSweep), 0) // it has its day to reach all regions
+	wantPurge(t, s, late.Add(-rules.TimeToSweep), 0) // the sweep gets a day to reach all regions
 	wantPurge(t, s, late, 1)
 	commit(t, s, deltaOnly(sweep))
 	wantPurge(t, s, late, 0)

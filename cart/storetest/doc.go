@@ -1,6 +1,6 @@
-// Package storetest is the contract of cart.Store as a suite of tests. The test of every adapter
-// calls Run; what an adapter can do beyond the contract, it tests itself.
+// Package storetest is a conformance suite for implementations of cart.Store. Each implementation's tests call [Run],
+// and test any behavior beyond the contract themselves.
 //
-// The law behind all of it: whatever the order of commits, loads, restarts and crashes, a load
-// returns the join of everything that was committed of the cart, in the same canonical bytes.
+// The suite checks one invariant. After any sequence of commits, loads, restarts and crashes, a load returns the join
+// of all committed changes of the cart, with the same canonical encoding.
 package storetest

@@ -10,14 +10,14 @@ import (
 	"cartd/crdt"
 )
 
-// anyHistory runs random histories against a model, which is one join per cart. rapid prints the
-// seed of a failure and takes it back in -rapid.seed.
+// anyHistory compares the store with a model under random sequences of operations. The model is the join of each cart's
+// committed changes. On failure, rapid prints a seed that -rapid.seed replays.
 func anyHistory(t *testing.T, create func(t *testing.T) Database) {
 	rapid.Check(t, func(rt *rapid.T) {
 		h := &history{db: create(t), committed: map[cart.ID]*crdt.State{}}
 		defer func() {
 			for _, s := range h.opened {
-				_ = s.Close() // of one that crashed there is nothing to expect
+				_ = s.Close() // a crashed store may fail to close
 			}
 		}()
 		h.open(rt)
@@ -35,12 +35,12 @@ func anyHistory(t *testing.T, create func(t *testing.T) Database) {
 type history struct {
 	db      Database
 	store   cart.Store
-	opened  []cart.Store // to be closed at the end
+	opened  []cart.Store // closed at the end of the test
 	ids     []cart.ID
 	authors []*author
-	waiting []cart.Change // made and not committed yet
+	waiting []cart.Change // created but not yet committed
 
-	committed map[cart.ID]*crdt.State // the join of what was committed of each cart
+	committed map[cart.ID]*crdt.State // the model: the join of each cart's committed changes
 }
 
 func (h *history) open(t *rapid.T) {
@@ -48,8 +48,8 @@ func (h *history) open(t *rapid.T) {
 	h.opened = append(h.opened, h.store)
 }
 
-// author adds an author of a new cart, or of one that there is, who knows all that was committed
-// or nothing.
+// author adds a replica of a new or an existing cart. The replica starts from either the committed state or an empty
+// one.
 func (h *history) author(t *rapid.T) {
 	if i := rapid.IntRange(-1, len(h.ids)-1).Draw(t, "cart"); i < 0 {
 		h.ids = append(h.ids, cart.NewID())
@@ -104,8 +104,8 @@ func (h *history) change(t *rapid.T) {
 	h.waiting = append(h.waiting, c)
 }
 
-// catchUp lets an author learn what was committed of the cart. It waits for what is not committed
-// yet, which a delta must not build on.
+// catchUp joins the committed state into a random author's state. It excludes other authors' uncommitted changes, which
+// a delta must not depend on.
 func (h *history) catchUp(t *rapid.T) {
 	if a := h.draw(t); h.committed[a.id] != nil {
 		a.state = crdt.Join(a.state, h.committed[a.id])
@@ -130,8 +130,8 @@ func (h *history) commit(t *rapid.T) {
 	h.waiting = nil
 }
 
-// restart opens the database anew, after the store was closed or after a crash. A crash loses what
-// is not committed: its authors are gone.
+// restart reopens the database after a clean close or a crash. A crash discards the uncommitted changes and all
+// authors.
 func (h *history) restart(t *rapid.T) {
 	if rapid.Bool().Draw(t, "crash") {
 		h.db.Crash(t)

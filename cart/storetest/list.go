@@ -17,7 +17,7 @@ import (
 
 var kinds = []rules.Kind{rules.GuestCart, rules.CustomerCart, rules.MergedCart}
 
-// openLister is open for tests of what a store need not have.
+// openLister is like open, but skips the test if the store does not implement cart.Lister.
 func openLister(t *testing.T, db Database) cart.Store {
 	t.Helper()
 	s := open(t, db)
@@ -27,7 +27,7 @@ func openLister(t *testing.T, db Database) cart.Store {
 	return s
 }
 
-// listAll goes through the pages of a query. It waits for a store that is still indexing.
+// listAll returns the carts on all pages of a query. It waits while the store is still indexing.
 func listAll(tb TB, s cart.Store, q cart.Query) (all []cart.Listed) {
 	tb.Helper()
 	for begin := time.Now(); ; {
@@ -44,7 +44,7 @@ func listAll(tb TB, s cart.Store, q cart.Query) (all []cart.Listed) {
 	}
 }
 
-// wantListed compares the answer to a query with what authors have.
+// wantListed checks the result of a query against the authors' states.
 func wantListed(tb TB, s cart.Store, q cart.Query, authors []*author) {
 	tb.Helper()
 	var want []cart.Listed
@@ -66,7 +66,8 @@ func wantListed(tb TB, s cart.Store, q cart.Query, authors []*author) {
 	}
 }
 
-// list has carts of all kinds, several to a millisecond, and moves them in time and from one kind to another.
+// list checks queries over carts of all kinds, with several carts per millisecond, while their update times and kinds
+// change.
 func list(t *testing.T, db Database) {
 	s := openLister(t, db)
 	var authors []*author
@@ -122,7 +123,8 @@ func list(t *testing.T, db Database) {
 	check()
 }
 
-// listBesideWriters goes through 10,000 carts while every tenth keeps changing. Each of the others comes exactly once.
+// listDuringWrites pages through 10,000 carts while every tenth one keeps changing. Each unchanged cart must appear
+// exactly once.
 func listDuringWrites(t *testing.T, db Database) {
 	s := openLister(t, db)
 	carts := 10_000 // not testutil.Size: other modules run this suite without cartd's build tags

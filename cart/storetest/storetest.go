@@ -14,21 +14,20 @@ import (
 	"cartd/crdt"
 )
 
-// Database is one database of an adapter, made for one test.
+// Database is an instance of the implementation's storage, created for one test.
 type Database interface {
-	// Open returns a handle on the database. The suite closes it, except before Crash.
+	// Open opens a store on the database. The suite closes the store, except before Crash.
 	Open(tb TB) cart.Store
 
-	// Crash makes the next Open return what a process would find after a crash at this moment.
-	// Handles that are open may be closed later; nothing that they do then may reach what the next
-	// Open returns, unless the database is Shared.
+	// Crash makes the next Open see the data as a process would after a crash at this moment. Stores that are already
+	// open may be closed later. Unless the database is Shared, that must not affect the data that the next Open sees.
 	Crash(tb TB)
 
-	// Shared tells whether several handles may be open at once.
+	// Shared reports whether several stores may be open on the database at once.
 	Shared() bool
 }
 
-// TB is what the suite needs of a testing.TB; a *rapid.T is one too.
+// TB is the subset of testing.TB that the suite uses. *rapid.T implements it too.
 type TB interface {
 	Helper()
 	Errorf(format string, args ...any)
@@ -36,18 +35,19 @@ type TB interface {
 	Logf(format string, args ...any)
 }
 
-// Filler is a Database that can be made full: from fill to the call of release, whatever a commit
-// needs room for is refused.
+// Filler is an optional interface of a [Database] that can simulate a full disk. After Fill, commits that need more
+// space must fail until release is called.
 type Filler interface {
 	Fill(tb TB, s cart.Store) (release func())
 }
 
-// Counter is a Database that tells how many carts a store keeps changes of that it cannot join yet, after a purge.
+// Counter is an optional interface of a [Database]. CountLeft returns the number of carts for which the store keeps
+// deltas that it cannot join yet. The suite calls it after a purge.
 type Counter interface {
 	CountLeft(tb TB, s cart.Store) int
 }
 
-// Run runs the suite. create makes an empty database, which is gone after the test.
+// Run runs the suite. create must return an empty database that is removed when the test ends.
 func Run(t *testing.T, create func(t *testing.T) Database) {
 	for _, test := range []struct {
 		name string
@@ -90,10 +90,10 @@ func Run(t *testing.T, create func(t *testing.T) Database) {
 	t.Run("AnyHistory", func(t *testing.T) { anyHistory(t, create) })
 }
 
-// start is the time at which the suite's carts begin.
+// start is the creation time of the suite's carts.
 var start = time.Date(2026, 7, 1, 12, 0, 0, 0, time.UTC)
 
-// author is a replica of one cart, which makes its changes.
+// author is a replica of one cart, which generates changes for the suite.
 type author struct {
 	id      cart.ID
 	replica crdt.ReplicaID
@@ -105,8 +105,8 @@ var replicas struct {
 	last crdt.ReplicaID
 }
 
-// newAuthor returns an author of a cart under a replica id of its own, who knows state, or nothing
-// where state is nil.
+// newAuthor returns a replica of the cart id with a unique replica id. It starts from state, or from an empty state if
+// that is nil.
 func newAuthor(id cart.ID, state *crdt.State) *author {
 	replicas.Lock()
 	defer replicas.Unlock()
@@ -121,7 +121,7 @@ func (a *author) event() crdt.Event {
 	return crdt.Event{Replica: a.replica, At: a.state.Lifetime.Updated.Next(start)}
 }
 
-// change applies a delta that the author made and returns it as a change.
+// change applies the author's own delta to its state, and returns the delta and the new state as a change.
 func (a *author) change(tb TB, d *crdt.Delta) cart.Change {
 	tb.Helper()
 	state, err := a.state.Apply(d)
@@ -157,11 +157,11 @@ func (a *author) erase(tb TB) cart.Change {
 	return a.change(tb, &crdt.Delta{State: crdt.State{Erased: true}})
 }
 
-// open opens a handle that is closed at the end of the test.
+// open opens a store that is closed when the test ends.
 func open(t *testing.T, db Database) cart.Store {
 	t.Helper()
 	s := db.Open(t)
-	t.Cleanup(func() { _ = s.Close() }) // most often again
+	t.Cleanup(func() { _ = s.Close() }) // usually already closed
 	return s
 }
 
@@ -229,7 +229,7 @@ func oneBatchManyChanges(t *testing.T, db Database) {
 	wantState(t, s, b.id, b.state)
 }
 
-// staleAuthor commits the state of an author who does not know what was committed before.
+// staleAuthor commits states from replicas that have not seen earlier commits.
 func staleAuthor(t *testing.T, db Database) {
 	s := open(t, db)
 	a := newAuthor(cart.NewID(), nil)
@@ -243,9 +243,9 @@ func staleAuthor(t *testing.T, db Database) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	s = open(t, db) // now it is stored otherwise, perhaps
+	s = open(t, db) // a restart may change how the cart is stored
 	change := c.add(t, "pears", 5)
-	change.New = true // which is wrong
+	change.New = true // deliberately wrong
 	commit(t, s, change)
 	want = crdt.Join(want, c.state)
 	wantState(t, s, a.id, want)
@@ -273,13 +273,13 @@ func twoHandles(t *testing.T, db Database) {
 	wantState(t, r, a.id, want)
 }
 
-// bare returns a change as who does not hold the cart commits it.
+// deltaOnly removes the full state from a change, as if it came from a node that does not have the cart in memory.
 func deltaOnly(c cart.Change) cart.Change {
 	c.State = nil
 	return c
 }
 
-// fragment commits changes whose author does not hold the cart.
+// fragment commits deltas without full states.
 func fragment(t *testing.T, db Database) {
 	s := open(t, db)
 	a := newAuthor(cart.NewID(), nil)
@@ -302,7 +302,7 @@ func fragment(t *testing.T, db Database) {
 	wantState(t, s, a.id, a.state)
 }
 
-// gap commits changes without one that they need. It comes later.
+// gap commits deltas whose base is missing, and later commits the missing delta.
 func gap(t *testing.T, db Database) {
 	s := open(t, db)
 	a := newAuthor(cart.NewID(), nil)
@@ -343,8 +343,8 @@ func gap(t *testing.T, db Database) {
 	reopened()
 }
 
-// gapOfAnother commits a change that needs what another author did and nobody committed. It takes none
-// of what came before it away.
+// gapFromAnotherAuthor commits a delta that depends on another author's uncommitted change. The changes before it must
+// stay visible.
 func gapFromAnotherAuthor(t *testing.T, db Database) {
 	s := open(t, db)
 	a := newAuthor(cart.NewID(), nil)
@@ -367,7 +367,7 @@ func gapFromAnotherAuthor(t *testing.T, db Database) {
 	wantState(t, open(t, db), a.id, a.state)
 }
 
-// gapAtTheStart commits changes of which none can be joined before the first comes.
+// gapAtTheStart commits deltas of which none can be joined until the cart's first change arrives.
 func gapAtTheStart(t *testing.T, db Database) {
 	s := open(t, db)
 	a := newAuthor(cart.NewID(), nil)
@@ -392,7 +392,7 @@ func gapAtTheStart(t *testing.T, db Database) {
 	wantState(t, open(t, db), a.id, a.state)
 }
 
-// wantVersion checks the version of the only cart.
+// wantVersion checks that the store has exactly one cart, with the version of state.
 func wantVersion(tb TB, s cart.Store, id cart.ID, state *crdt.State) {
 	tb.Helper()
 	want := cart.StoredVersion{ID: id, Version: cart.VersionHash(id, state)}
@@ -401,8 +401,7 @@ func wantVersion(tb TB, s cart.Store, id cart.ID, state *crdt.State) {
 	}
 }
 
-// wholeStates commits many carts at once, of which only the state is given, as who flushes what
-// others wrote does.
+// wholeStates commits large batches of full states without deltas, as a node does when it flushes other nodes' writes.
 func wholeStates(t *testing.T, db Database) {
 	s := open(t, db)
 	whole := func(c cart.Change) cart.Change {
@@ -421,7 +420,7 @@ func wholeStates(t *testing.T, db Database) {
 		switch i % 4 {
 		case 0:
 			changes = append(changes, whole(a.remove(t, "apples")))
-		case 1: // by who knows nothing
+		case 1: // from a replica with an empty state
 			b := newAuthor(a.id, nil)
 			changes = append(changes, whole(b.add(t, "pears", 1)))
 			a.state = crdt.Join(a.state, b.state)
@@ -442,7 +441,7 @@ func wholeStates(t *testing.T, db Database) {
 	s = open(t, db)
 	check()
 	last := authors[0].add(t, "plums", 1)
-	last.State = nil // builds on what came without a delta
+	last.State = nil // its base was committed only as a full state
 	commit(t, s, last)
 	wantState(t, s, authors[0].id, authors[0].state)
 	if err := s.Close(); err != nil {
@@ -537,7 +536,7 @@ func purge(t *testing.T, db Database) {
 			t.Fatalf("purge: got %d, %v, want %d", n, err, want)
 		}
 	}
-	wantPurged(1, at) // what expires at a time has not expired before it
+	wantPurged(1, at) // the bound is exclusive
 	wantNone(t, s, older.id)
 	wantState(t, s, old.id, old.state)
 	wantPurged(1, at.Add(time.Millisecond))
@@ -577,11 +576,11 @@ func purgePages(t *testing.T, db Database) {
 	wantState(t, s, changes[carts-1].ID, changes[carts-1].State)
 }
 
-// purgeOfWhatIsLeft purges carts of which a change is kept that builds on one which never came. It goes with its cart, and
-// at once where that is erased, or has all that was missing.
+// purgeOfFragments purges carts that have a delta whose base never arrived. The delta must be deleted with its cart, or
+// immediately if the cart is erased or its snapshot already includes the delta.
 func purgeOfFragments(t *testing.T, db Database) {
 	s := open(t, db)
-	other := s // another node, which has the changes of this one's carts
+	other := s // another node, which commits deltas for this node's carts
 	if db.Shared() {
 		other = open(t, db)
 	}
@@ -632,11 +631,10 @@ func purgeOfFragments(t *testing.T, db Database) {
 	wantState(t, s, gone.id, &crdt.State{Erased: true})
 }
 
-// near reports whether a number is well within a quarter of another, as an estimate from a thousand carts surely is.
+// near reports whether got is within 25% of want, a safe margin for an estimate from a thousand carts.
 func near(got, want int) bool { return max(got, want)-min(got, want) < want/4 }
 
-// versions compares what Versions returns of the whole and of ranges, page by page, with the states that were
-// committed.
+// versions pages through Versions, for all ids and for ranges, and compares the results with the committed states.
 func versions(t *testing.T, db Database) {
 	s := open(t, db)
 	listed := func(after, last cart.ID, limit int) map[cart.ID]uint64 {
@@ -707,7 +705,7 @@ func versions(t *testing.T, db Database) {
 			commit(t, s, a.remove(t, "apples"))
 		case 1:
 			commit(t, s, a.erase(t))
-		case 2: // by who does not know all of the cart
+		case 2: // from a replica that has only part of the cart
 			b := newAuthor(a.id, nil)
 			commit(t, s, b.add(t, "pears", 1))
 			a.state = crdt.Join(a.state, b.state)
@@ -779,8 +777,8 @@ func largeCart(t *testing.T, db Database) {
 	wantState(t, s, a.id, a.state)
 }
 
-// concurrentLoads loads carts while they are committed: what a load returns holds what was
-// committed before it began, and nothing that was not handed to Commit when it ended.
+// concurrentLoads loads carts during commits. A load must include every change that was committed before it began, and
+// no change that had not been passed to Commit when it returned.
 func concurrentLoads(t *testing.T, db Database) {
 	s := open(t, db)
 	const carts, rounds, loaders = 8, 40, 4

@@ -7,7 +7,7 @@ import (
 	"os"
 )
 
-// SyncDirectory makes the entries of a directory survive a crash of the machine.
+// SyncDirectory syncs a directory, so that its entries survive a crash of the machine.
 func SyncDirectory(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {

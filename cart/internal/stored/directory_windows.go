@@ -1,4 +1,4 @@
 package stored
 
-// SyncDirectory does nothing: a directory cannot be synced there.
+// SyncDirectory does nothing, because Windows cannot sync a directory.
 func SyncDirectory(string) error { return nil }

@@ -12,11 +12,12 @@ import (
 	"cartd/crdt"
 )
 
-// Label is what a row is listed by: its columns kind and updated_at. The first release knows neither, so each store has another
-// column by which it finds the rows that were written without.
+// Label holds the kind and updated_at columns, by which carts are listed. The first release does not write them, so
+// each store has a further column that identifies rows with a missing or stale label.
 type Label struct{ Kind, Updated sql.NullInt64 }
 
-// LabelOf returns the label of a snapshot: nulls where it is erased, or nil because it cannot be read.
+// LabelOf returns the label of a snapshot. Both columns are null if s is a tombstone, or if s is nil because the
+// snapshot is unreadable.
 func LabelOf(s *crdt.State) Label {
 	if s == nil || s.Erased {
 		return Label{}
@@ -27,18 +28,18 @@ func LabelOf(s *crdt.State) Label {
 	}
 }
 
-// LabelWait is how long a list waits for rows to be labelled.
+// LabelWait is how long a list request waits for rows to be labeled.
 const LabelWait = time.Second
 
-// ErrIndexing is why there is no list until they are.
+// ErrIndexing means that carts cannot be listed until all rows are labeled.
 var ErrIndexing = fmt.Errorf("%w yet: carts written by an earlier release are being indexed", cart.ErrUnlisted)
 
-// IsOfKind reports whether a state, which may be nil, belongs in the list of a kind.
+// IsOfKind reports whether s belongs in the list of the given kind. It is false for nil and for tombstones.
 func IsOfKind(s *crdt.State, kind rules.Kind) bool {
 	return s != nil && !s.Erased && rules.KindOf(s) == kind
 }
 
-// Span is the positions between two, without these.
+// Span is the range of positions strictly between Low and High.
 type Span struct{ Low, High cart.Position }
 
 func spanOf(q cart.Query) Span {
@@ -55,7 +56,7 @@ func spanOf(q cart.Query) Span {
 	return s
 }
 
-// beyond returns what is left of s after a position, or going backwards before it.
+// beyond returns the part of s after p, or before p if backwards is set.
 func (s Span) beyond(p cart.Position, backwards bool) Span {
 	switch {
 	case backwards && p.Compare(s.High) < 0:
@@ -68,17 +69,18 @@ func (s Span) beyond(p cart.Position, backwards bool) Span {
 
 func (s Span) has(p cart.Position) bool { return s.Low.Compare(p) < 0 && p.Compare(s.High) < 0 }
 
-// Listing is where a store has the carts of a query. A position counts only where the cart turns out to be there.
+// Listing gives [Listing.Page] access to a store's carts. Positions are only candidates: Page skips one if the loaded
+// cart has a different position or kind.
 type Listing struct {
-	// Indexed returns the first positions in a span that the labels tell of, in the order of the query.
+	// Indexed returns the first limit positions in s according to the label index, in the order of the query.
 	Indexed func(s Span, limit int) ([]cart.Position, error)
-	// Unindexed has the positions of carts that are ahead of their labels, in any order.
+	// Unindexed holds the positions of carts whose labels are missing or stale, in any order.
 	Unindexed []cart.Position
-	// Load returns a cart, or nil where it cannot be read.
+	// Load returns a cart, or nil if it is unreadable.
 	Load func(cart.ID) (*crdt.State, error)
 }
 
-// Page answers a query as a [cart.Lister] does.
+// Page returns one page of a query, as specified by [cart.Lister].
 func (l Listing) Page(q cart.Query) (carts []cart.Listed, next *cart.Position, err error) {
 	if q.Limit < 1 {
 		return nil, nil, fmt.Errorf("invalid page size %d", q.Limit)
@@ -105,10 +107,11 @@ func (l Listing) Page(q cart.Query) (carts []cart.Listed, next *cart.Position, e
 	return carts, nil, nil
 }
 
-// first returns the positions at the beginning of a span, in order, and the rest of it: the zero Span at the end.
+// nextBatch returns the first candidate positions in s, in the order of the query, and the remainder of s. The
+// remainder is the zero Span if there are no more positions.
 func (l Listing) nextBatch(s Span, q cart.Query) (some []cart.Position, remaining Span, err error) {
 	const minBatch, maxBatch = 32, 1024
-	limit := min(max(q.Limit, minBatch), maxBatch) + 1 // one more tells whether there is another page
+	limit := min(max(q.Limit, minBatch), maxBatch) + 1 // the extra position shows whether there is another page
 	if some, err = l.Indexed(s, limit); err != nil {
 		return nil, remaining, err
 	}

@@ -8,8 +8,9 @@ import (
 	"cartd/cart"
 )
 
-// Decode decodes a snapshot or a fragment, as what says. Errors wrap [cart.ErrDamaged] where it fails its checksum. Else it is
-// as it was written, and they wrap [cart.ErrNewer].
+// Decode verifies and decodes a snapshot or a fragment; kind names which, for error messages. The error wraps
+// [cart.ErrDamaged] if the checksum does not match. Data that matches its checksum but cannot be decoded must be from a
+// later release, so that error wraps [cart.ErrNewer].
 func Decode[T any](id cart.ID, kind string, encoded []byte, checksum int64, decode func([]byte) (*T, error)) (*T, error) {
 	if sum := Checksum(id, encoded); sum != uint64(checksum) {
 		return nil, fmt.Errorf("%w: %v: %s checksum is %016x, want %016x", cart.ErrDamaged, id, kind, sum, uint64(checksum))
@@ -21,28 +22,29 @@ func Decode[T any](id cart.ID, kind string, encoded []byte, checksum int64, deco
 	return decoded, nil
 }
 
-// NewerCarts are those that a store has found to be newer. The zero value is empty; any goroutine may use it.
+// NewerCarts is the set of carts that a store has found to be written by a later release. The zero value is an empty
+// set. It is safe for concurrent use.
 type NewerCarts struct {
-	ids sync.Map // every request reads it
+	ids sync.Map // read on every request
 }
 
-// Add adds a cart, and logs it unless it was there.
+// Add adds a cart to the set, and logs a warning if it was not already present.
 func (n *NewerCarts) Add(log *slog.Logger, id cart.ID, cause error) {
 	if _, was := n.ids.LoadOrStore(id, nil); !was {
 		log.Warn("a stored cart was written by a later release; upgrade this node to read it", "cart", id.String(), "error", cause)
 	}
 }
 
-// Remove removes a cart, if it is there.
+// Remove removes a cart from the set, if it is present.
 func (n *NewerCarts) Remove(id cart.ID) { n.ids.Delete(id) }
 
-// Has reports whether a cart is there.
+// Has reports whether a cart is in the set.
 func (n *NewerCarts) Has(id cart.ID) bool {
 	_, ok := n.ids.Load(id)
 	return ok
 }
 
-// All returns the carts.
+// All returns the ids in the set, in no particular order.
 func (n *NewerCarts) All() (ids []cart.ID) {
 	for key := range n.ids.Range {
 		if id, ok := key.(cart.ID); ok {

@@ -7,20 +7,21 @@ import (
 	"cartd/cart"
 )
 
-// Where there are more carts than are counted, so many are looked at in so many places, evenly strewn among all ids.
+// A store with fewer than countedCarts carts is counted exactly. A larger one is sampled at sampleSites evenly spaced
+// ids, with cartsPerSite carts each.
 const (
 	countedCarts = 1024
 	sampleSites  = 64
 	cartsPerSite = 32
 )
 
-// Sample is what a store found among carts that follow one another in the order of their ids.
+// Sample counts the carts in a run of consecutive ids, and how many of them have expired.
 type Sample struct {
 	carts, expired int
 	last           cart.ID
 }
 
-// Add adds the next cart.
+// Add counts a cart. Carts must be added in id order.
 func (s *Sample) Add(id []byte, expired bool) {
 	s.carts++
 	if expired {
@@ -29,9 +30,11 @@ func (s *Sample) Add(id []byte, expired bool) {
 	copy(s.last[:], id)
 }
 
-// Estimate returns about how many carts expired, and how many there are; look returns a sample of at most limit carts whose
-// ids come after one. Ids are random but for their first bits, of which a node draws some more often than others do: one
-// place would not tell of all.
+// Estimate estimates the number of expired carts and the total number of carts. The sample callback must count at most
+// limit carts whose ids follow after.
+//
+// Ids are random except for their first bits, where a node chooses some values more often than others. A single sample
+// would therefore not be representative.
 func Estimate(sample func(after cart.ID, limit int) (Sample, error)) (expired, all int, err error) {
 	s, err := sample(cart.ID{}, countedCarts)
 	if err != nil || s.carts < countedCarts {
@@ -47,7 +50,7 @@ func Estimate(sample func(after cart.ID, limit int) (Sample, error)) (expired, a
 		if s.carts == 0 {
 			continue
 		}
-		carts, part := float64(s.carts-1), idFraction(s.last)-idFraction(after) // up to the last cart, and not more
+		carts, part := float64(s.carts-1), idFraction(s.last)-idFraction(after) // the range ends at the last cart, so that cart is not counted
 		if s.carts < cartsPerSite {
 			carts, part = float64(s.carts), 1-idFraction(after)
 		}
@@ -58,5 +61,5 @@ func Estimate(sample func(after cart.ID, limit int) (Sample, error)) (expired, a
 	return int(math.Round(allExpired)), int(math.Round(allCarts)), nil
 }
 
-// share returns what part of all ids comes before one.
+// idFraction returns the fraction of the id space that precedes id.
 func idFraction(id cart.ID) float64 { return float64(binary.BigEndian.Uint64(id[:])) / math.Exp2(64) }

@@ -8,7 +8,8 @@ import (
 	"cartd/cart"
 )
 
-// TestEstimate: the estimate is near the truth, also where ids that begin alike are more frequent than others.
+// TestEstimate checks that the estimate is close to the true counts, even if some id prefixes are more frequent than
+// others.
 func TestEstimate(t *testing.T) {
 	for name, test := range map[string]struct {
 		carts  int
@@ -26,7 +27,7 @@ func TestEstimate(t *testing.T) {
 			for i := range ids {
 				ids[i] = cart.NewID()
 				if test.uneven && i%2 == 0 {
-					ids[i][0] &^= 0x10 // half of the slots have three of four carts
+					ids[i][0] &^= 0x10 // half of the slots get three quarters of the carts
 				}
 				expired[ids[i]] = i%10 < 3
 			}
@@ -59,7 +60,7 @@ func TestEstimate(t *testing.T) {
 	}
 }
 
-// off returns how far a number is from the truth, as a part of that.
+// relativeError returns the difference between got and want as a fraction of want.
 func relativeError(got, want int) float64 {
 	return float64(max(got, want)-min(got, want)) / float64(max(1, want))
 }

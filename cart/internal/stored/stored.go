@@ -1,5 +1,5 @@
-// Package stored is what the stores of carts share: the columns beside an encoded state, and how the
-// state comes about.
+// Package stored contains the code that the cart stores share. It computes the checksum, expiry and label columns,
+// decodes and joins stored data, and pages through lists.
 package stored
 
 import (
@@ -9,7 +9,8 @@ import (
 	"cartd/crdt"
 )
 
-// Checksum hashes the id too, so that what was stored of another cart is no match.
+// Checksum returns the checksum of a stored state or delta. It includes the cart id, so that data stored under the
+// wrong cart fails the check.
 func Checksum(id cart.ID, encoded []byte) uint64 {
 	var d xxhash.Digest
 	d.Reset()
@@ -18,11 +19,11 @@ func Checksum(id cart.ID, encoded []byte) uint64 {
 	return d.Sum64()
 }
 
-// Descends reports whether a holds everything that b holds.
+// Descends reports whether a includes every event of b. A tombstone descends from every state.
 func Descends(a, b *crdt.State) bool { return a.Erased || !b.Erased && a.VV.Descends(b.VV) }
 
-// Apply applies those deltas to a state that can be, in whatever order, and returns the others. Without
-// a state it begins from an empty one, and returns nil where no delta applies to that.
+// Apply applies as many deltas to state as possible, in any order, and returns the result and the deltas whose base is
+// missing. A nil state is treated as empty. The result is nil if state is nil and no delta applies.
 func Apply(state *crdt.State, deltas []*crdt.Delta) (joined *crdt.State, left []*crdt.Delta) {
 	for before := -1; len(deltas) != before; {
 		before, left = len(deltas), nil
@@ -33,7 +34,7 @@ func Apply(state *crdt.State, deltas []*crdt.Delta) (joined *crdt.State, left []
 			}
 			if next, err := base.Apply(d); err == nil {
 				state = next
-			} else { // a gap, perhaps until another was applied
+			} else { // the base is missing, but another delta may supply it
 				left = append(left, d)
 			}
 		}
