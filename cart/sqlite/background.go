@@ -8,11 +8,12 @@ import (
 )
 
 const (
-	checkEvery = time.Second // time between two looks at the size of the log
-	pageSize   = 4096        // bytes of a page, SQLite's default
+	checkEvery = time.Second // interval between checks of the write-ahead log's size
+	pageSize   = 4096        // in bytes; SQLite's default
 )
 
-// background does what no commit waits for, until stop is closed.
+// background writes snapshots, checkpoints the write-ahead log and labels old rows, until s.stop is closed or the store
+// fails.
 func (s *Store) background() {
 	defer close(s.done)
 	var labeler sync.WaitGroup
@@ -41,7 +42,7 @@ func (s *Store) background() {
 			last = time.Now()
 		}
 		if s.Err() != nil {
-			return // it has been logged
+			return // fail has logged the error
 		}
 		switch {
 		case err != nil && !stuck:
@@ -53,19 +54,19 @@ func (s *Store) background() {
 	}
 }
 
-// progress tells how far the log is checkpointed.
+// checkpointProgress is the result of PRAGMA wal_checkpoint.
 type checkpointProgress struct {
-	busy         int // 1 where a lock kept a checkpoint from being complete
-	frames       int // in the log, of one page each
-	checkpointed int // of them
+	busy         int // 1 if a lock prevented the checkpoint from completing
+	frames       int // frames in the log, of one page each
+	checkpointed int // frames that have been copied to the database
 }
 
-// checkpoint runs a checkpoint of the given mode. roundMu is held.
+// checkpointLocked checkpoints the write-ahead log in the given mode. The caller must hold s.roundMu.
 func (s *Store) checkpointLocked(mode string) (p checkpointProgress, err error) {
 	if err := s.Err(); err != nil {
 		return p, err
 	}
-	if mode == "RESTART" || mode == "TRUNCATE" { // which wait for readers
+	if mode == "RESTART" || mode == "TRUNCATE" { // these modes wait for readers
 		if err := s.writer.setTimeout(readersTimeout); err != nil {
 			return p, s.backgroundError("a checkpoint", err)
 		}
@@ -86,8 +87,8 @@ func (b *writer) setTimeout(d time.Duration) error {
 	return err
 }
 
-// boundLog checkpoints the log when it has grown past its bound. Snapshots wait meanwhile, and the next one begins the
-// log anew.
+// boundLog checkpoints the write-ahead log if more than Options.LogBytes of it await a checkpoint. Snapshots wait
+// meanwhile, and the next one restarts the log from the beginning.
 func (s *Store) boundLog() error {
 	s.roundMu.Lock()
 	defer s.roundMu.Unlock()
@@ -97,14 +98,14 @@ func (s *Store) boundLog() error {
 	}
 	mode := "PASSIVE"
 	if int64(p.frames)*pageSize > 4*s.opts.LogBytes {
-		mode = "RESTART" // readers have been in the way: wait for them
+		mode = "RESTART" // readers have kept the log from restarting, so wait for them
 	}
 	_, err = s.checkpointLocked(mode)
 	return err
 }
 
-// emptyLog checkpoints all of the log and truncates it. While another process reads the log, as a backup does,
-// it stays, and the next start goes on with it.
+// emptyLog checkpoints and truncates the write-ahead log. If another process, such as a backup, is reading the log, it
+// stays in place for the next Open.
 func (s *Store) emptyLog() error {
 	s.roundMu.Lock()
 	defer s.roundMu.Unlock()

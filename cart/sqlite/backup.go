@@ -19,26 +19,29 @@ import (
 	"cartd/crdt"
 )
 
-// Saved tells what a backup holds.
+// Saved describes the contents of a backup.
 type Saved struct {
-	Carts   int64     // erased ones included
-	Bytes   int64     // of the file
-	Damaged []cart.ID // carts that fail their checksum, as they do in the store
-	Newer   []cart.ID // carts that this program cannot decode, which are copied as they are
+	Carts   int64     // including erased carts
+	Bytes   int64     // size of the file
+	Damaged []cart.ID // carts that fail their checksum, in the store as well as in the copy
+	Newer   []cart.ID // carts written by a later release, which are copied unchanged
 }
 
-// Backup writes a copy of the store in dir, as it is at one point in time, to a file that must not be there
-// yet. The store may be in use by another process, which goes on meanwhile, or be closed. The copy is one
-// SQLite file, which its owner alone may read, and has what was committed, snapshots and journal. It
-// is checked, and synced, before it gets its name; when Backup fails or ctx is done, there is no such file.
+// Backup writes a point-in-time copy of the store in dir to file, which must not exist. The store may be closed, or in
+// use by another process, which is not interrupted. The copy is a single SQLite file that only its owner can read. It
+// contains all committed changes, from both the snapshots and the journal. It is verified and synced before it gets its
+// final name, so file does not exist if Backup fails or ctx is done.
 //
-// Errors wrap [fs.ErrNotExist] where there is no store in dir, or no directory for the file, [fs.ErrExist] where
-// the file exists, [cart.ErrNewer] where the journal is newer, and [cart.ErrDamaged] where the store is damaged beyond single carts.
+// The error wraps
+//   - [fs.ErrNotExist] if dir has no store, or file's directory does not exist,
+//   - [fs.ErrExist] if file exists,
+//   - [cart.ErrNewer] if a later release wrote the journal, or
+//   - [cart.ErrDamaged] if the damage goes beyond individual carts.
 func Backup(ctx context.Context, dir, file string) (Saved, error) {
 	return BackupWith(ctx, dir, file, Extras{})
 }
 
-// BackupWith is [Backup] with more in the copy.
+// BackupWith is like [Backup], but also adds extras to the copy.
 func BackupWith(ctx context.Context, dir, file string, extras Extras) (Saved, error) {
 	saved, err := backup(ctx, dir, file, extras)
 	if err != nil {
@@ -54,13 +57,13 @@ func backup(ctx context.Context, dir, file string, extras Extras) (saved Saved, 
 	if _, err := os.Lstat(file); err == nil {
 		return saved, existsError(file)
 	}
-	// SQLite takes an empty file for the database that it is to make.
-	f, err := os.CreateTemp(filepath.Dir(file), "."+filepath.Base(file)+".*.part") // for its owner alone
+	// VACUUM INTO accepts an existing file if it is empty.
+	f, err := os.CreateTemp(filepath.Dir(file), "."+filepath.Base(file)+".*.part") // mode 0600
 	if err != nil {
 		return saved, err
 	}
 	defer func() { err = errors.Join(err, f.Close(), os.Remove(f.Name())) }()
-	journal, err := readJournal(dir) // before the snapshots, which follow behind it
+	journal, err := readJournal(dir) // read it before the snapshots, so that no batch is missed if a round runs in between
 	if err != nil {
 		return saved, err
 	}
@@ -86,7 +89,7 @@ func backup(ctx context.Context, dir, file string, extras Extras) (saved Saved, 
 	if err := f.Sync(); err != nil {
 		return saved, err
 	}
-	// A link, unlike a new name, replaces nothing that was made meanwhile.
+	// Unlike a rename, a link does not overwrite a file that was created in the meantime.
 	if err := os.Link(f.Name(), file); errors.Is(err, fs.ErrExist) {
 		return saved, existsError(file)
 	} else if err != nil {
@@ -99,7 +102,7 @@ func existsError(file string) error {
 	return fmt.Errorf("%s: %w and is not overwritten", file, fs.ErrExist)
 }
 
-// vacuumInto writes a copy of a store's database. It reads in one transaction, which does not block commits.
+// vacuumInto copies the store's database to file. It reads in one transaction, which does not block commits.
 func vacuumInto(ctx context.Context, dir, file string) (err error) {
 	db, err := connect(dir, true, 1)
 	if err != nil {
@@ -113,7 +116,7 @@ func vacuumInto(ctx context.Context, dir, file string) (err error) {
 	return err
 }
 
-// addJournal adds to a copy what its snapshots lack.
+// addJournal inserts the batches that the copy's snapshots do not cover into the copy's journal table.
 func addJournal(ctx context.Context, file string, contents [2]fileContent) error {
 	return withUnsyncedDB(file, func(db *sql.DB) error {
 		var covered int64
@@ -137,7 +140,7 @@ func addJournal(ctx context.Context, file string, contents [2]fileContent) error
 	})
 }
 
-// check reads all of a copy, in which a damaged or newer cart is no error.
+// checkBackup reads and verifies a whole copy. Damaged and newer carts are listed in the result and are not errors.
 func checkBackup(ctx context.Context, file string, extras Extras) (saved Saved, err error) {
 	err = withImmutableDB(file, func(db *sql.DB) error {
 		if err := checkFile(ctx, db, "integrity_check"); err != nil {
@@ -151,7 +154,7 @@ func checkBackup(ctx context.Context, file string, extras Extras) (saved Saved, 
 	return saved, err
 }
 
-// reading calls f with a database in a file that nobody changes.
+// withImmutableDB opens file read-only and calls f with it. Nothing may modify the file meanwhile.
 func withImmutableDB(file string, f func(*sql.DB) error) error {
 	name, err := fileURI(file, url.Values{"mode": {"ro"}, "immutable": {"1"}})
 	if err != nil {
@@ -160,7 +163,7 @@ func withImmutableDB(file string, f func(*sql.DB) error) error {
 	return withDB(name, f)
 }
 
-// using calls f with a database.
+// withDB opens the database with the given URI, calls f with it, and closes it.
 func withDB(name string, f func(*sql.DB) error) error {
 	db, err := sql.Open("sqlite", name)
 	if err != nil {
@@ -169,7 +172,7 @@ func withDB(name string, f func(*sql.DB) error) error {
 	return errors.Join(f(db), db.Close())
 }
 
-// checkFile refuses what is no store, or damaged beyond single carts.
+// checkFile returns an error if db is not a store, has a newer schema, or fails the integrity check named by pragma.
 func checkFile(ctx context.Context, db *sql.DB, pragma string) error {
 	var tables int
 	if err := db.QueryRowContext(ctx, "SELECT count(*) FROM sqlite_master WHERE name = ?", goose.DefaultTablename).Scan(&tables); err != nil {
@@ -191,7 +194,7 @@ func checkFile(ctx context.Context, db *sql.DB, pragma string) error {
 	return nil
 }
 
-// checkCarts counts the snapshots of a copy.
+// checkCarts decodes and counts the snapshots of a copy.
 func checkCarts(ctx context.Context, db *sql.DB, saved *Saved, extras Extras) error {
 	rows, err := db.QueryContext(ctx, "SELECT id, state, checksum FROM carts")
 	if err != nil {
@@ -219,7 +222,7 @@ func checkCarts(ctx context.Context, db *sql.DB, saved *Saved, extras Extras) er
 	return rows.Err()
 }
 
-// checkJournal reads the journal of a copy, and counts the carts that have no snapshot yet.
+// checkJournal decodes the journal table of a copy, and counts the carts that have no snapshot yet.
 func checkJournal(ctx context.Context, db *sql.DB, saved *Saved, extras Extras) error {
 	found := make(folds)
 	if _, _, err := found.readTable(ctx, db); err != nil {
@@ -238,10 +241,11 @@ func checkJournal(ctx context.Context, db *sql.DB, saved *Saved, extras Extras) 
 	return nil
 }
 
-// OpenBackup opens a copy of a backup as a store, in a temporary directory that goes when the store is closed:
-// a store brings its schema up to date, and writes snapshots. The file itself is not changed.
+// OpenBackup opens a backup as a store. It works on a temporary copy, which Close removes, because a store migrates its
+// schema and writes snapshots. The backup itself is never modified.
 //
-// Errors wrap those of Open, and [cart.ErrDamaged] where the file is damaged beyond single carts.
+// It returns the same errors as [Open]. The error also wraps [cart.ErrDamaged] if the file's damage goes beyond
+// individual carts.
 func OpenBackup(ctx context.Context, file string) (*Store, error) {
 	s := newStore(Options{}.withDefaults())
 	if err := s.openBackup(ctx, file); err != nil {

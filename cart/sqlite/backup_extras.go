@@ -9,11 +9,12 @@ import (
 	"cartd/cart"
 )
 
-// Extras is what goes into a backup beside the carts, in tables that a store does not look at.
+// Extras is additional data for a backup. It goes into tables that a store ignores.
 type Extras struct {
-	CustomerKey []byte                  // nil: none
-	Add         func(file string) error // adds tables of its own to the copy; or nil
-	// See is shown the carts of the copy as they are checked, without their latest changes. It may be nil.
+	CustomerKey []byte                  // may be nil
+	Add         func(file string) error // adds further tables to the copy; may be nil
+	// See, if not nil, is called for each cart while the copy is verified. The state may lack the cart's latest
+	// changes.
 	See func(cart.ID, *cart.State)
 }
 
@@ -32,7 +33,8 @@ func (x Extras) addTo(ctx context.Context, file string) error {
 	})
 }
 
-// completing calls f with a copy that nobody uses yet.
+// withUnsyncedDB opens file for writing, without syncs or an on-disk journal, and calls f with it. It is for copies
+// that are not in use yet.
 func withUnsyncedDB(file string, f func(*sql.DB) error) error {
 	name, err := fileURI(file, url.Values{"_pragma": {"journal_mode(memory)", "synchronous(off)"}})
 	if err != nil {
@@ -41,7 +43,7 @@ func withUnsyncedDB(file string, f func(*sql.DB) error) error {
 	return withDB(name, f)
 }
 
-// BackedUpCustomerKey returns the customer key of a backup, or nil where it has none.
+// BackedUpCustomerKey returns the customer key in a backup, or nil if the backup has none.
 func BackedUpCustomerKey(ctx context.Context, file string) (key []byte, err error) {
 	err = withImmutableDB(file, func(db *sql.DB) error {
 		var there bool

@@ -26,8 +26,8 @@ func backedUp(t *testing.T, dir string) (Saved, *Store) {
 	return saved, open(t, copied)
 }
 
-// A backup has what was committed, with a snapshot or without, be the store open or closed, and nothing that
-// was committed later.
+// TestBackup checks that a backup of an open or closed store has exactly the committed changes, whether or not they are
+// in a snapshot.
 func TestBackup(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
@@ -58,7 +58,7 @@ func TestBackup(t *testing.T) {
 	}
 }
 
-// wantFiles checks what there is in a directory.
+// wantFiles checks the names of the files in dir.
 func wantFiles(t *testing.T, dir string, want ...string) {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
@@ -74,8 +74,8 @@ func wantFiles(t *testing.T, dir string, want ...string) {
 	}
 }
 
-// Backups while carts are written, with rounds of snapshots and checkpoints, each have all that was committed
-// when they began, and a history of each cart without a gap.
+// TestBackupUnderWrites takes backups during commits, snapshot rounds and checkpoints. Each backup must have all
+// changes that were committed before it began, without gaps.
 func TestBackupUnderWrites(t *testing.T) {
 	dir := t.TempDir()
 	s := openWith(t, dir, Options{SnapshotEvery: 20 * time.Millisecond, JournalBytes: 4 << 10, LogBytes: 64 << 10})
@@ -116,7 +116,7 @@ func TestBackupUnderWrites(t *testing.T) {
 	closeStore(t, s)
 }
 
-// What a backup cannot be made of, or written to, is refused, and leaves nothing behind.
+// TestBackupsThatFail checks that a backup with an unusable source or destination fails and leaves no file behind.
 func TestBackupsThatFail(t *testing.T) {
 	dir, to := t.TempDir(), t.TempDir()
 	s := open(t, dir)
@@ -159,7 +159,7 @@ func TestBackupsThatFail(t *testing.T) {
 	}
 }
 
-// A store can be closed while a backup reads it, and a backup that takes long holds up no snapshot.
+// TestLongReaderBlocksNothing checks that a long read transaction, like a backup's, blocks neither snapshots nor Close.
 func TestLongReaderBlocksNothing(t *testing.T) {
 	dir := t.TempDir()
 	s := openWith(t, dir, Options{SnapshotEvery: 24 * time.Hour, LogBytes: pageSize})
@@ -197,7 +197,7 @@ func TestLongReaderBlocksNothing(t *testing.T) {
 	wantState(t, open(t, dir), b)
 }
 
-// The journal is read as it is at one time, whatever is written to it meanwhile.
+// TestReadingAJournalInUse checks that the journal is read consistently while it is being written or rotated.
 func TestReadingAJournalInUse(t *testing.T) {
 	for name, meanwhile := range map[string]func(t *testing.T, s *Store, b *basket, read []byte){
 		"one rotation": func(t *testing.T, s *Store, b *basket, _ []byte) {

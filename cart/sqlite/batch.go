@@ -9,23 +9,23 @@ import (
 	"cartd/crdt"
 )
 
-// A batch is a version byte, the number of changes as a varint, and for each change the cart's id,
-// the length of the delta as 4 bytes (little-endian) and the delta.
+// A batch consists of a version byte, the number of changes as a varint, and the changes. A change consists of the cart
+// id, the delta's length (4 bytes, little-endian) and the delta.
 const (
 	batchVersion  = 1
-	batchOverhead = 16 + 4 // bytes of a change besides its delta
+	batchOverhead = 16 + 4 // bytes per change in addition to the delta
 )
 
-// errMalformedBatch is returned for bytes that are not a batch.
+// errMalformedBatch means that a batch cannot be decoded.
 var errMalformedBatch = errors.New("sqlite: malformed batch")
 
-// change is a delta of one cart, as the journal holds it.
+// change is a journal record: one delta of one cart.
 type change struct {
 	id    cart.ID
 	delta *crdt.Delta
 }
 
-// noChanges is a batch without any.
+// noChanges is the encoding of an empty batch.
 var noChanges = appendBatch(nil, 0)
 
 func appendBatch(b []byte, n int) []byte {
@@ -40,8 +40,8 @@ func appendChange(b []byte, id cart.ID, delta *crdt.Delta) []byte {
 	return b
 }
 
-// decodeBatch calls each with the changes of a batch in their order. It allocates no more than the
-// bytes that are there can hold. Errors wrap errMalformedBatch.
+// decodeBatch calls each for every change in a batch, in order. Its allocations are bounded by the size of b. Errors
+// wrap errMalformedBatch.
 func decodeBatch(b []byte, each func(change)) error {
 	if len(b) == 0 || b[0] != batchVersion {
 		return fmt.Errorf("%w: unknown version", errMalformedBatch)

@@ -78,12 +78,12 @@ func TestFold(t *testing.T) {
 	b.state = before
 	var f fold
 	for i := range 100 {
-		if i%7 == 6 { // which needs what the other replica did
+		if i%7 == 6 { // a removal depends on the other replica's event
 			f.push(b.remove(t, "apples").Delta)
 		} else {
 			f.push(b.add(t, "apples").Delta)
 		}
-		if len(f) > 2 { // those until the first that needs the other replica, and the others
+		if len(f) > 2 { // one run before the first such dependency, and one after
 			t.Fatalf("got %d runs after %d deltas, want at most 2", len(f), i+1)
 		}
 		if n := len(f[len(f)-1].stack); n > 7 {

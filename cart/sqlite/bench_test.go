@@ -17,7 +17,7 @@ import (
 	"cartd/crdt"
 )
 
-// baskets returns carts of five lines, and for each the change that leads there.
+// baskets returns n carts with five lines each, and the change that creates each cart.
 func baskets(tb testing.TB, n int) ([]*basket, []cart.Change) {
 	tb.Helper()
 	all, changes := make([]*basket, n), make([]cart.Change, n)
@@ -39,7 +39,7 @@ func baskets(tb testing.TB, n int) ([]*basket, []cart.Change) {
 	return all, changes
 }
 
-// processor returns the processor time that the process has used, in user and kernel mode.
+// cpuTime returns the user and system CPU time of this process.
 func cpuTime(tb testing.TB) time.Duration {
 	var r syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &r); err != nil {
@@ -48,8 +48,8 @@ func cpuTime(tb testing.TB) time.Duration {
 	return time.Duration(r.Utime.Nano() + r.Stime.Nano())
 }
 
-// BenchmarkCommit commits adds to 10,000 carts of five lines, with everything that follows behind:
-// snapshots, truncation and checkpoints. cpu-µs/add is the processor time of all of it.
+// BenchmarkCommit commits adds to 10,000 carts of five lines. cpu-µs/add includes the background work: snapshots,
+// journal truncation and checkpoints.
 func BenchmarkCommit(b *testing.B) {
 	for _, size := range []int{1, 8, 64} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {
@@ -61,7 +61,7 @@ func BenchmarkCommit(b *testing.B) {
 			if err := s.round(); err != nil {
 				b.Fatal(err)
 			}
-			batches := make([][]cart.Change, b.N) // made before, in order not to measure the cart
+			batches := make([][]cart.Change, b.N) // built in advance, to exclude the CRDT operations
 			for i := range batches {
 				for k := range size {
 					o := all[(i*size+k)*7919%len(all)]
@@ -86,7 +86,7 @@ func BenchmarkCommit(b *testing.B) {
 	}
 }
 
-// BenchmarkRound writes the snapshots of 10,000 carts that have one and truncates the journal.
+// BenchmarkRound updates 10,000 existing snapshots and truncates the journal.
 func BenchmarkRound(b *testing.B) {
 	s := open(b, b.TempDir())
 	all, changes := baskets(b, 10000)
@@ -127,7 +127,7 @@ func BenchmarkLoad(b *testing.B) {
 	}
 }
 
-// BenchmarkOpen opens a store of 1,000,000 carts after a crash, with a journal as long as it gets.
+// BenchmarkOpen opens a store of 1,000,000 carts after a crash, with a journal of maximum length.
 func BenchmarkOpen(b *testing.B) {
 	const carts = 1_000_000
 	dir := b.TempDir()
@@ -172,7 +172,7 @@ func BenchmarkOpen(b *testing.B) {
 	b.ReportMetric(float64(adds), "adds")
 }
 
-// abandon leaves the files of a store as a crash would.
+// abandon closes a store without writing anything, which leaves its files as a crash would.
 func abandon(tb testing.TB, s *Store) {
 	tb.Helper()
 	err := s.fail("nothing", errors.New("it was abandoned"))
@@ -183,8 +183,9 @@ func abandon(tb testing.TB, s *Store) {
 
 var listedCarts = flag.Int("list.carts", 100_000, "number of carts to store for BenchmarkList")
 
-// BenchmarkList reads pages of 100 out of many carts of five lines, of which half were written in one second and the others in
-// a month. It begins with a table of the first release: index-s is how long there is no list then.
+// BenchmarkList reads pages of 100 from many carts of five lines. Half of the carts were written within one second, and
+// the others over a month. The table starts with the first release's schema, and index-s is how long listing is
+// unavailable as a result.
 func BenchmarkList(b *testing.B) {
 	spans := []time.Duration{time.Second, cart.TimeToLive}
 	dir := b.TempDir()
@@ -195,7 +196,7 @@ func BenchmarkList(b *testing.B) {
 		for _, c := range spread(*all[0].state, 10_000, spans[i%2]) {
 			writes = append(writes, write{id: c.ID, state: c.State})
 		}
-		err := s.betweenRounds(func() error { // in one transaction, not in those of a round
+		err := s.betweenRounds(func() error { // one large transaction instead of a round's many small ones
 			s.currentRound = make(map[cart.ID]cachedRow)
 			_, err := s.writeLocked(writes)
 			return err
@@ -214,7 +215,7 @@ func BenchmarkList(b *testing.B) {
 	var longest time.Duration
 	for i := 0; b.Loop(); i++ {
 		begin := time.Now()
-		for kind := range rules.MergedCart + 1 { // as for a page of the back office
+		for kind := range rules.MergedCart + 1 { // as the admin page does
 			q := cart.Query{Kind: kind, After: &cart.Position{Updated: at.Add(rand.N(spans[i%2] / 2)).UnixMilli()}, Limit: 100}
 			if page, _, err := s.List(background, q); err != nil || kind == rules.GuestCart && len(page) != q.Limit {
 				b.Fatalf("got %d carts, %v", len(page), err)

@@ -25,7 +25,7 @@ func TestContract(t *testing.T) {
 	storetest.Run(t, func(t *testing.T) storetest.Database { return newDatabase(t, sqlite.Options{}) })
 }
 
-// TestContractBusy runs the suite with snapshots and checkpoints between all commits.
+// TestContractBusy runs the suite with snapshot rounds and checkpoints as frequent as possible.
 func TestContractBusy(t *testing.T) {
 	t.Parallel()
 	storetest.Run(t, func(t *testing.T) storetest.Database {
@@ -36,7 +36,7 @@ func TestContractBusy(t *testing.T) {
 type database struct {
 	root, dir string
 	opts      sqlite.Options
-	store     *sqlite.Store // the last that was opened
+	store     *sqlite.Store // the most recently opened store
 }
 
 func newDatabase(t *testing.T, opts sqlite.Options) *database {
@@ -54,7 +54,7 @@ func (d *database) Open(tb storetest.TB) cart.Store {
 	return s
 }
 
-// Crash copies the files as they are between two writes.
+// Crash copies the files while no write is in progress. The next Open uses the copy.
 func (d *database) Crash(tb storetest.TB) {
 	tb.Helper()
 	next, err := os.MkdirTemp(d.root, "")

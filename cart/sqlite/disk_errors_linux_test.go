@@ -16,7 +16,7 @@ import (
 	"cartd/cart"
 )
 
-// refusedFile is a file on a disk that takes the beginning of what is written to it, and then nothing.
+// failingFile writes at most limit bytes per call and then fails with err. Truncate always fails.
 type failingFile struct {
 	file
 	limit int
@@ -32,8 +32,8 @@ func (f failingFile) Truncate(int64) error {
 	return &os.PathError{Op: "truncate", Path: "cartd.journal-1", Err: f.err}
 }
 
-// Whatever a disk says that takes nothing for a while, and however much of a batch it took before: the commit is refused,
-// the next one is made when the disk takes it, and both a crash and a start find what was acknowledged.
+// TestCommitToUnavailableDisk fails commits with each transient disk error, after partial writes of several lengths.
+// Commits must succeed again when the disk recovers, and every acknowledged change must survive a crash.
 func TestCommitToUnavailableDisk(t *testing.T) {
 	for _, why := range []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS} {
 		for _, limit := range []int{0, 1, frameOverhead, frameOverhead + 10} {
@@ -52,7 +52,7 @@ func TestCommitToUnavailableDisk(t *testing.T) {
 						t.Fatalf("got %v, want %v", err, cart.ErrNoRoom)
 					}
 				}
-				if err := s.round(); err != nil { // the journal cannot go on in its other file
+				if err := s.round(); err != nil { // the journal cannot rotate
 					t.Fatal(err)
 				}
 				crashed := t.TempDir()
@@ -71,7 +71,8 @@ func TestCommitToUnavailableDisk(t *testing.T) {
 	}
 }
 
-// A failed sync is final, even if it says that there is no room: what it was to write may be gone.
+// TestFailedSyncIsFatal checks that a failed sync is fatal even with an error such as ENOSPC, because the unsynced data
+// may be lost.
 func TestFailedSyncIsFatal(t *testing.T) {
 	for _, why := range []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS} {
 		s := open(t, t.TempDir())
@@ -97,7 +98,7 @@ type syncFailure struct {
 
 func (f syncFailure) Sync() error { return f.err }
 
-// ext4 makes a file system of its own, in a file, or skips the test.
+// ext4 creates and mounts an ext4 file system in a loop file, or skips the test if it cannot.
 func ext4(t *testing.T) (dir, device string) {
 	t.Helper()
 	testutil.SkipUnlessLong(t)
@@ -131,8 +132,8 @@ func ext4(t *testing.T) (dir, device string) {
 	return dir, filepath.Base(strings.TrimSpace(string(output)))
 }
 
-// A file system in which the kernel finds an error, and which it makes read-only: commits and snapshots are refused, and
-// carts are read, those in memory and those in the database.
+// TestReadOnlyFileSystem makes the kernel remount the file system read-only after an error. Commits and snapshots must
+// fail with cart.ErrNoRoom, and both pending and stored carts must stay readable.
 func TestReadOnlyFileSystem(t *testing.T) {
 	dir, device := ext4(t)
 	data := filepath.Join(dir, "data")
@@ -143,7 +144,7 @@ func TestReadOnlyFileSystem(t *testing.T) {
 		t.Fatal(err)
 	}
 	commit(t, s, b.add(t, "pears"))
-	syscall.Sync() // what the connections share is clean then, and cannot be written to again
+	syscall.Sync() // leaves the shared-memory pages clean, so that the next write to them fails
 	if err := os.WriteFile(filepath.Join("/sys/fs/ext4", device, "trigger_fs_error"), []byte("a test"), 0); err != nil {
 		t.Skip("cannot inject a file system error: ", err)
 	}
@@ -170,7 +171,8 @@ func TestReadOnlyFileSystem(t *testing.T) {
 	}
 }
 
-// A node that was stopped well does not start on a full disk, and says why; one that crashed has the room that it needs.
+// TestStartOnAFullDisk checks that Open fails with cart.ErrNoRoom on a full disk after a clean shutdown. After a crash
+// it succeeds, because the files that it needs still exist.
 func TestStartOnAFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=4m"); err != nil {

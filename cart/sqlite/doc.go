@@ -1,65 +1,65 @@
-// Package sqlite keeps carts in a directory: in one SQLite file, and in a journal beside it. It implements cart.Store.
+// Package sqlite implements [cart.Store] in a local directory, with a SQLite database and a write-ahead journal of its
+// own.
 //
-// # The way of a commit
+// # Commits
 //
-// Commit encodes the deltas of a batch, whatever carts they belong to, appends them to the journal and
-// syncs it: one write and one sync, whatever the size of the batch. The states that the batch led to go to
-// a map in memory, pending. When Commit returns, everything that it must do has been done.
+// Commit encodes the deltas of a batch, for any number of carts, and appends them to the journal with one write and one
+// sync. It then records the resulting states in an in-memory map of pending carts. The changes are durable when Commit
+// returns.
 //
-// SQLite has no part in that, and so holds up no commit. The journal has two files of its own, which are
-// written over by turns: a sync of what was written before has no more to write than the batch, while one of
-// a file that grows waits for the journal of the file system, and so for what anybody else writes.
+// Commits do not use SQLite, so they never wait for it. The journal consists of two files that are overwritten in turn.
+// Syncing overwritten blocks writes only the batch. Syncing a growing file would wait for the file system's own
+// journal, and so for unrelated writes.
 //
-// Snapshots follow behind. One goroutine, started by Open and joined by Close, takes the pending
-// carts every few seconds, or when the journal passes a bound, and joins each into its row of the
-// table carts, by compare-and-set on the row's revision. Before, it has commits go on in the other file of
-// the journal; after, it notes in the table journal up to which batch the snapshots have all, which frees
-// the file. Each transaction is synced, in order. The same goroutine checkpoints SQLite's log when it passes
-// a bound.
+// # Snapshots
 //
-// Load joins the snapshot of a cart with what is pending of it, on one of a few read-only
-// connections.
+// A background goroutine, which Open starts and Close stops, runs a snapshot round every few seconds, or when the
+// journal exceeds its limit. A round first rotates the journal to its other file. It then joins each pending cart into
+// its row in the carts table, with a compare-and-set on the row's revision. Finally it records in the journal table up
+// to which batch the snapshots are complete, which frees the old file. Each transaction is synced, in order. The same
+// goroutine checkpoints SQLite's write-ahead log when that exceeds its limit.
 //
-// A change may come without a state, from a peer that sent its delta alone, and may need events that
-// died unacknowledged with their author. Such deltas stay pending, merged where that does not change
-// which of them can be joined. Load and snapshots join what can be joined, in whatever order; the rest is
-// carried along in the row of the table journal until what it needs is committed, or the cart is purged.
+// Load reads a cart's snapshot on one of a few read-only connections, and joins it with the cart's pending changes.
 //
-// Open reads the journal, first the table, then the files: the deltas of each cart are merged likewise and
-// stay pending, to be joined to the snapshot when the cart is loaded or its next snapshot is written. Open
-// does not look at the snapshots, so what it costs depends on the journal, which is bounded, and not on how
-// many carts there are.
+// A change from a peer may be a delta without a full state, and its base may have been lost unacknowledged with its
+// author. Such deltas stay pending. They are merged with each other if that does not affect which of them can be
+// joined. Loads and snapshots join all applicable deltas, in any order. The rest are carried in the journal table until
+// their base is committed or the cart is purged.
+//
+// Open replays the journal table and then the journal files. It merges each cart's deltas in the same way and leaves
+// them pending, until the cart is loaded or its next snapshot is written. Open reads no snapshots, so its cost depends
+// on the journal, which is bounded, and not on the number of carts.
 //
 // # Lists
 //
-// A row has the kind of its cart and the time of its last write as a label, under an index. List walks that, and sorts in what
-// is pending. Rows that the first release wrote are indexed and labelled after Open, in the background; List returns
-// cart.ErrUnlisted until then.
+// Each row has an indexed label, which consists of the cart's kind and the time of its last write. List walks the index
+// and merges in the pending carts. Rows that the first release wrote are indexed and labeled in the background after
+// Open. List returns [cart.ErrUnlisted] until that has finished.
 //
-// # What stays behind
+// # Remnants of deleted carts
 //
-// SQLite's secure_delete zeroes the row of an erased or purged cart. Older versions stay in the journal and in SQLite's log until
-// Scrub or Close truncates those. secure_delete misses the stale copies that b-tree balancing leaves in the unused space of a
-// page. Only [Vacuum] removes them reliably.
+// SQLite's secure_delete zeroes the row of an erased or purged cart. Older versions remain in the journal and in the
+// write-ahead log until Scrub or Close truncates them. secure_delete misses the stale copies that b-tree balancing
+// leaves in the unused space of a page. Only [Vacuum] removes them reliably.
 //
-// # What goes wrong
+// # Errors
 //
-// Disk full, quota used up, file system read-only: the commit is refused with cart.ErrNoRoom; the next one is written over
-// what there is of it. Snapshots and checkpoints that are refused are logged and tried again.
+// If the disk is full, a quota is exhausted or the file system is read-only, Commit fails with [cart.ErrNoRoom]. The
+// next commit overwrites any partial batch. Snapshots and checkpoints that fail in this way are logged and retried.
 //
-// Any other failure to write, of a commit or behind it, ends the store: after a failed fsync the
-// kernel may have dropped what it could not write, and a second fsync that succeeds would prove
-// nothing. Every later Commit returns the first failure, and the channel that Failed returns is
-// closed. The process should exit; the next one goes on with what the journal has.
+// Any other write error, in a commit or in the background, is fatal to the store. After a failed fsync the kernel may
+// have dropped the dirty pages, so a second, successful fsync would prove nothing. Every later Commit returns the first
+// error, and the channel of [Store.Failed] is closed. The process should exit, and the next one recovers from the
+// journal.
 //
-// A damaged snapshot: Load returns cart.ErrDamaged. What the journal holds of that cart is carried
-// along in the journal for as long as the row stays damaged, and a whole state of the cart, once
-// committed, replaces the row. A cart without a snapshot of whose changes none can be joined is damaged
-// too, until one can be.
+// Load returns [cart.ErrDamaged] for a damaged snapshot. The cart's deltas stay in the journal while the row is
+// damaged, and committing a full state replaces the row. A cart without a snapshot also counts as damaged as long as
+// none of its deltas can be joined.
 //
-// A damaged batch in the journal: Open refuses and names it. Only the last one may be cut off: by a crash, before
-// anybody was told that it is safe.
+// If a batch in the journal is damaged, Open fails and names the batch. Only the last batch may be truncated, because a
+// crash can interrupt it before it is acknowledged.
 //
-// What passes its checksum and cannot be decoded is newer, and the error is cart.ErrNewer. Such a snapshot is neither replaced nor
-// purged: all that is committed of its cart is carried along in the journal. With such a file or batch of the journal Open refuses.
+// Data that passes its checksum but cannot be decoded is newer: a later release wrote it. The error is then
+// [cart.ErrNewer]. A newer snapshot is never replaced or purged, and all changes to its cart stay in the journal. A
+// newer journal file or batch makes Open fail.
 package sqlite

@@ -12,15 +12,15 @@ import (
 )
 
 var (
-	// ErrInUse says that another process has the directory open.
+	// ErrInUse means that another process has the directory open.
 	ErrInUse = errors.New("sqlite: the directory is in use")
-	// ErrNewerSchema says that the database was written by a newer version of this program.
+	// ErrNewerSchema means that a later release has migrated the database.
 	ErrNewerSchema = errors.New("sqlite: the database was migrated by a later release")
-	// ErrClosed is returned by the methods of a store that was closed.
+	// ErrClosed is returned by the methods of a closed store.
 	ErrClosed = errors.New("sqlite: the store is closed")
 )
 
-// errorCode returns the extended SQLite result code of err, or 0 where it has none.
+// errorCode returns the extended SQLite result code of err, or 0 if it has none.
 func errorCode(err error) int {
 	var coded interface{ Code() int }
 	if errors.As(err, &coded) {
@@ -29,16 +29,16 @@ func errorCode(err error) int {
 	return 0
 }
 
-// refused returns err as one that wraps cart.ErrNoRoom where it is certain that SQLite committed
-// nothing and may be asked again, and nil for any other error. A failed sync is none: see refuses.
+// asUnavailable wraps a SQLite error in cart.ErrNoRoom if it is certain that nothing was committed and that a retry is
+// safe. It returns nil for all other errors, including a failed sync (see isDiskUnavailable).
 func asUnavailable(err error) error {
 	switch code := errorCode(err); code {
-	case sqlite3.SQLITE_IOERR_WRITE, // which is all that SQLite tells of a used-up quota and a read-only file system
+	case sqlite3.SQLITE_IOERR_WRITE, // SQLite's only code for an exhausted quota or a read-only file system
 		sqlite3.SQLITE_IOERR_TRUNCATE,
-		sqlite3.SQLITE_IOERR_SHMSIZE, // the file that the connections share could not grow
+		sqlite3.SQLITE_IOERR_SHMSIZE, // the shared-memory file could not grow
 		sqlite3.SQLITE_IOERR_SHMOPEN:
 		return fmt.Errorf("%w: %w", cart.ErrNoRoom, err)
-	case sqlite3.SQLITE_READONLY_DBMOVED: // what is written now would be lost
+	case sqlite3.SQLITE_READONLY_DBMOVED: // the file was moved, so further writes would be lost
 		return nil
 	default:
 		switch code & 0xff {
@@ -51,13 +51,14 @@ func asUnavailable(err error) error {
 	return nil
 }
 
-// refuses reports whether err is the answer of a disk that takes no writes at present. That of a failed sync never is,
-// whatever it says: the system may have dropped what it could not write.
+// isDiskUnavailable reports whether err means that the disk temporarily accepts no writes. It must not be applied to
+// the error of a sync. A failed sync is always fatal, because the kernel may have dropped the dirty pages.
 func isDiskUnavailable(err error) bool {
 	return slices.ContainsFunc(diskUnavailableErrors, func(target error) bool { return errors.Is(err, target) })
 }
 
-// noRoom returns the failure of a write to a file, which wraps cart.ErrNoRoom where the disk refused it.
+// wrapDiskError wraps a file write error in cart.ErrNoRoom if the disk temporarily accepts no writes. It returns other
+// errors unchanged.
 func wrapDiskError(err error) error {
 	if isDiskUnavailable(err) {
 		return fmt.Errorf("%w: %w", cart.ErrNoRoom, err)
@@ -65,34 +66,34 @@ func wrapDiskError(err error) error {
 	return err
 }
 
-// corrupt reports whether SQLite found its own file structure damaged.
+// isCorrupt reports whether SQLite found the structure of its file corrupted.
 func isCorrupt(err error) bool {
 	code := errorCode(err) & 0xff
 	return code == sqlite3.SQLITE_CORRUPT || code == sqlite3.SQLITE_NOTADB
 }
 
-// damaged is the error of a cart that cannot be read.
+// damaged returns an error that wraps cart.ErrDamaged, for a cart whose stored data cannot be read.
 func damaged(id cart.ID, format string, args ...any) error {
 	return fmt.Errorf("%w: %v: %w", cart.ErrDamaged, id, fmt.Errorf(format, args...))
 }
 
-// unreadable reports whether err is about what is stored of one cart, and not about the store.
+// isUnreadable reports whether err means that one cart is damaged or newer, as opposed to a failure of the whole store.
 func isUnreadable(err error) bool {
 	return errors.Is(err, cart.ErrDamaged) || errors.Is(err, cart.ErrNewer)
 }
 
-// newerJournal is the error of a part of the journal that passes its checksum and cannot be decoded.
+// newerJournalError returns the error for a part of the journal that passes its checksum but cannot be decoded.
 func newerJournalError(part string, why error) error {
 	return fmt.Errorf("%w: %s (%w) may contain acknowledged changes; do not modify it, and run the release that wrote it",
 		cart.ErrNewer, part, why)
 }
 
-// beginsNowhere is the error of a cart of which nothing can be joined.
+// incompleteError returns the error for a cart that has no snapshot and no joinable delta.
 func incompleteError(id cart.ID, left []*crdt.Delta) error {
 	return fmt.Errorf("%w: %v: %d changes in the journal depend on missing changes", cart.ErrIncomplete, id, len(left))
 }
 
-// fail ends the store with the first failure to write and returns it, this time and ever after.
+// fail puts the store into its permanent failed state. It returns the first failure, even on later calls.
 func (s *Store) fail(doing string, err error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -104,13 +105,13 @@ func (s *Store) fail(doing string, err error) error {
 	return s.failure
 }
 
-// Err returns why the store refuses every commit, or nil.
+// Err returns the fatal error that makes every commit fail, or nil if there has been none.
 func (s *Store) Err() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.failure
 }
 
-// Failed returns a channel that is closed when the store failed to write, for whatever reason but
-// want of room. Nothing is committed from then on, and Err tells why.
+// Failed returns a channel that is closed after a fatal write error, that is, any write error except [cart.ErrNoRoom].
+// The store then commits nothing more, and [Store.Err] returns the error.
 func (s *Store) Failed() <-chan struct{} { return s.failed }

@@ -13,13 +13,13 @@ const selectSample = "SELECT id, coalesce(expires_at < ?, FALSE) FROM carts WHER
 
 var _ cart.ExpiryCounter = (*Store)(nil)
 
-// Expired returns about how many carts Purge would delete now, and how many there are. It takes as long in a table of any
-// size: of many carts it looks at some.
+// Expired estimates how many carts Purge would delete now, and how many carts there are in total. It samples large
+// tables, so its cost does not depend on the table's size.
 func (s *Store) Expired(ctx context.Context, expiredBefore crdt.Timestamp) (expired, all int, err error) {
 	if s.isClosed() {
 		return 0, 0, ErrClosed
 	}
-	if err := s.round(); err != nil { // what no snapshot has yet is counted in
+	if err := s.round(); err != nil { // so that pending carts are counted too
 		return 0, 0, err
 	}
 	before := expiredBefore.Time().UnixMilli()

@@ -6,17 +6,17 @@ import (
 	"fmt"
 )
 
-// Freeze keeps all files as they are between commits, until the function that it returns is called.
+// Freeze blocks background writes until thaw is called, so that the files change only during commits.
 func (s *Store) Freeze() (thaw func()) {
 	s.roundMu.Lock()
 	return s.roundMu.Unlock
 }
 
-// Fill makes the journal and the database as full as a disk: nothing can be added to them until release is called.
+// Fill makes the journal and the database behave as on a full disk, until release is called.
 func (s *Store) Fill() (release func()) {
 	s.roundMu.Lock()
 	defer s.roundMu.Unlock()
-	s.limit(1) // is never less than what there are
+	s.limit(1) // SQLite raises the limit to the current size
 	restore := s.replaceJournal(func(f file) file { return fullFile{f} })
 	return func() {
 		s.roundMu.Lock()
@@ -32,7 +32,7 @@ func (s *Store) limit(pages int) {
 	}
 }
 
-// replaceJournal has commits go to other files, until restore is called.
+// replaceJournal wraps the journal's files with by, until restore is called.
 func (s *Store) replaceJournal(by func(file) file) (restore func()) {
 	s.commitMu.Lock()
 	defer s.commitMu.Unlock()
@@ -47,7 +47,7 @@ func (s *Store) replaceJournal(by func(file) file) (restore func()) {
 	}
 }
 
-// fullFile is a file on a disk that is full.
+// fullFile simulates a full disk: it writes half of the data and then fails.
 type fullFile struct{ file }
 
 func (f fullFile) WriteAt(b []byte, at int64) (int, error) {

@@ -12,7 +12,7 @@ import (
 	"cartd/cart"
 )
 
-// TestFullDisk fills a file system of 2 MB, at first with a foreign file and then with commits.
+// TestFullDisk fills a 2 MB file system, first with an unrelated file and then with commits.
 func TestFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=2m"); err != nil {
@@ -33,7 +33,7 @@ func TestFullDisk(t *testing.T) {
 		fillDisk(t, foreign)
 		stored := b.state
 		var err error
-		for i := 0; err == nil && i < 10_000; i++ { // what the journal has allocated is still there
+		for i := 0; err == nil && i < 10_000; i++ { // the journal still has preallocated space
 			stored = b.state
 			err = s.Commit(background, []cart.Change{b.add(t, fmt.Sprint("line ", i%20))})
 		}
@@ -63,7 +63,7 @@ func TestFullDisk(t *testing.T) {
 	closeStore(t, s)
 }
 
-// A backup for which there is no room fails and leaves nothing behind.
+// TestBackupToAFullDisk checks that a backup that does not fit fails and leaves no file behind.
 func TestBackupToAFullDisk(t *testing.T) {
 	full := t.TempDir()
 	if err := syscall.Mount("tmpfs", full, "tmpfs", 0, "size=64k"); err != nil {
@@ -87,7 +87,7 @@ func TestBackupToAFullDisk(t *testing.T) {
 	closeStore(t, s)
 }
 
-// fillDisk writes a file until the disk is full.
+// fillDisk writes to a file until the disk is full.
 func fillDisk(t *testing.T, name string) {
 	t.Helper()
 	f, err := os.Create(name)

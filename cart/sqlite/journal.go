@@ -14,29 +14,31 @@ import (
 	"cartd/cart/internal/stored"
 )
 
-// The journal is two files that are written by turns. A file has a header and then a frame for each batch, without gaps:
+// The journal consists of two files that are written in turn. A file has a header followed by one frame per batch,
+// without gaps:
 //
 //	header: magic, marker, number of the batch before the first, checksum of these
 //	frame:  marker, checksum of the rest, number of the batch, length of the batch, the batch
 //
-// All but the batch take 8 bytes, little-endian; the checksums are xxHash64. When a file is used again, it is written over
-// from its beginning, with a new marker. Markers are random, so that neither an old frame is taken for a new one, nor
-// text in a cart that looks like a frame. A later format has another magic, and the checksum of its header in the same place.
+// Every field except the batch is 8 bytes, little-endian. The checksums are xxHash64. A reused file is overwritten from
+// the start, with a new marker. Markers are random, so that neither a stale frame nor cart text that looks like a frame
+// is mistaken for a current frame. A later format must use a different magic, and keep the header's checksum at the
+// same offset.
 const (
 	journalMagic  = 0x314c4e5254524143 // "CARTRNL1"
 	headerSize    = 4 * 8
 	frameOverhead = 4 * 8
 )
 
-// zeros are what a file grows by, ahead of what is written to it: the sync of a file that grows waits for the file system's
-// own journal.
+// zeros is appended to a journal file to preallocate space. Syncing a file that has grown is slow, because it waits for
+// the file system's own journal.
 var zeros = make([]byte, 256<<10)
 
 func journalName(dir string, i int) string {
 	return filepath.Join(dir, fmt.Sprintf("cartd.journal-%d", i+1))
 }
 
-// file is what the journal writes to.
+// file is the part of *os.File that the journal uses.
 type file interface {
 	io.WriterAt
 	io.Closer
@@ -44,21 +46,21 @@ type file interface {
 	Sync() error
 }
 
-// journal appends batches to its files.
+// journal appends batches to the journal files.
 type journal struct {
 	dir    string
 	files  [2]file
-	sizes  [2]int64 // of these
-	active int      // the file that is written to
-	marker uint64   // of that
-	end    int64    // where its next frame begins
-	last   int64    // the number of the last batch
+	sizes  [2]int64 // file sizes in bytes
+	active int      // index of the file that is being written
+	marker uint64   // the active file's marker
+	end    int64    // offset of the next frame in the active file
+	last   int64    // number of the last batch
 
-	spare bool // snapshots cover all of the other file
+	spare bool // snapshots cover the whole inactive file, so it may be reused
 }
 
-// openJournal opens the files in dir, which it creates where they do not exist, to go on after what they contain. Snapshots
-// cover the batches up to one.
+// openJournal opens or creates the journal files in dir, and prepares to append after their contents. covered is the
+// number of the last batch that snapshots cover.
 func openJournal(dir string, contents [2]fileContent, covered int64) (*journal, error) {
 	j := &journal{dir: dir, last: covered, spare: true}
 	for i := range j.files {
@@ -83,7 +85,7 @@ func openJournal(dir string, contents [2]fileContent, covered int64) (*journal, 
 	return j, nil
 }
 
-// resume goes on in the file that was written to last, if snapshots do not cover all of it.
+// resume continues in the most recently written file. If snapshots cover all batches, it starts a fresh file instead.
 func (j *journal) resume(contents [2]fileContent) error {
 	newer := 0
 	if contents[1].before > contents[0].before {
@@ -95,14 +97,16 @@ func (j *journal) resume(contents [2]fileContent) error {
 	}
 	j.spare = contents[1-newer].last <= j.last
 	j.active, j.marker, j.end, j.last = newer, c.marker, int64(len(c.written)), c.last
-	// If the process before ended because a sync failed, the system may take for written what is not on disk.
+	// Rewrite the last frame. If the previous process exited after a failed sync, the kernel may consider pages clean
+	// that never reached the disk.
 	if _, err := j.files[newer].WriteAt(c.written[c.synced:], int64(c.synced)); err != nil {
 		return err
 	}
 	return j.files[newer].Sync()
 }
 
-// begin goes on at the beginning of a file of which nothing is needed any more. Its header is synced with the first frame.
+// begin writes a new header to a file whose contents are no longer needed, and makes it the active file. The header is
+// synced with the first frame.
 func (j *journal) begin(file int) error {
 	var marker [8]byte
 	_, _ = rand.Read(marker[:]) // never fails
@@ -112,14 +116,14 @@ func (j *journal) begin(file int) error {
 	header = binary.LittleEndian.AppendUint64(header, xxhash.Sum64(header))
 	if _, err := j.files[file].WriteAt(header, 0); err != nil {
 		j.sizes[file] = 0
-		return errors.Join(err, j.files[file].Truncate(0)) // the next start would take part of a header for damage
+		return errors.Join(err, j.files[file].Truncate(0)) // the next Open would treat a partial header as damage
 	}
 	j.active, j.marker, j.end = file, binary.LittleEndian.Uint64(marker[:]), headerSize
 	return nil
 }
 
-// append writes and syncs a frame, whose first frameOverhead bytes it fills in. Errors wrap [cart.ErrNoRoom] where it
-// may be tried again.
+// append fills in the first frameOverhead bytes of frame, and writes and syncs it. The error wraps [cart.ErrNoRoom] if
+// the caller may retry.
 func (j *journal) append(frame []byte) error {
 	binary.LittleEndian.PutUint64(frame, j.marker)
 	binary.LittleEndian.PutUint64(frame[16:], uint64(j.last+1))
@@ -127,7 +131,7 @@ func (j *journal) append(frame []byte) error {
 	binary.LittleEndian.PutUint64(frame[8:], xxhash.Sum64(frame[16:]))
 	f := j.files[j.active]
 	if _, err := f.WriteAt(frame, j.end); err != nil {
-		return wrapDiskError(err) // what there is of it the next one is written over
+		return wrapDiskError(err) // the next frame overwrites the partial one
 	}
 	end := j.end + int64(len(frame))
 	if err := j.grow(end); err != nil {
@@ -141,7 +145,7 @@ func (j *journal) append(frame []byte) error {
 	return nil
 }
 
-// grow makes room for more frames after end, if there is none and the disk has it.
+// grow preallocates space after end if the active file has none left. A full disk is not an error.
 func (j *journal) grow(end int64) error {
 	if end <= j.sizes[j.active] {
 		return nil
@@ -155,14 +159,14 @@ func (j *journal) grow(end int64) error {
 	if !isDiskUnavailable(err) {
 		return err
 	}
-	if err = f.Truncate(end); isDiskUnavailable(err) { // what is left is for others, too
-		return nil // the frame is there, whole: its sync tells whether it counts
+	if err = f.Truncate(end); isDiskUnavailable(err) { // give back the partial allocation, since other files need space too
+		return nil // the frame itself is complete, so its sync decides the outcome
 	}
 	return err
 }
 
-// turn goes on in the other file, if that is not needed any more. This one will not be either, once there are snapshots of
-// all that was committed.
+// rotate switches to the inactive file if that may be reused. The previously active file can be reused in turn once
+// snapshots cover all batches committed so far.
 func (j *journal) rotate() error {
 	if !j.spare {
 		return nil
@@ -170,10 +174,11 @@ func (j *journal) rotate() error {
 	if err := j.switchFile(); !isDiskUnavailable(err) {
 		return err
 	}
-	return nil // the present file may have room yet
+	return nil // the active file may still have preallocated space
 }
 
-// leave goes on in the other file, of which snapshots cover all, unless this one has no batch.
+// switchFile switches to the inactive file, unless the active one has no batches. Snapshots must cover the whole
+// inactive file.
 func (j *journal) switchFile() error {
 	if j.end == headerSize {
 		return nil
@@ -185,7 +190,8 @@ func (j *journal) switchFile() error {
 	return nil
 }
 
-// trim empties the other file, of which snapshots cover all, and cuts off what this one has from earlier turns.
+// trim empties the inactive file, and removes stale data from the end of the active one. Snapshots must cover the whole
+// inactive file.
 func (j *journal) trim() error {
 	j.spare = true
 	var needed [2]int64
@@ -199,8 +205,8 @@ func (j *journal) trim() error {
 	return nil
 }
 
-// release tells that snapshots cover all of the file that is not written to. What it takes on disk it keeps up to a
-// size: to write there again is faster than to grow.
+// release marks the inactive file as covered by snapshots, so that it may be reused. The file keeps its space unless it
+// is larger than keep bytes, because overwriting is faster than growing.
 func (j *journal) release(keep int64) error {
 	j.spare = true
 	other := 1 - j.active
@@ -208,7 +214,7 @@ func (j *journal) release(keep int64) error {
 		return nil
 	}
 	if err := j.files[other].Truncate(0); isDiskUnavailable(err) {
-		return nil // it goes on taking what it does
+		return nil // the file just keeps its size
 	} else if err != nil {
 		return err
 	}
@@ -216,7 +222,7 @@ func (j *journal) release(keep int64) error {
 	return nil
 }
 
-// remove removes the files, when snapshots cover all.
+// remove deletes the journal files. Snapshots must cover all batches.
 func (j *journal) remove() error {
 	var errs []error
 	for i := range j.files {

@@ -14,35 +14,36 @@ import (
 	"cartd/cart"
 )
 
-// content is what a file of the journal has.
+// fileContent is a parsed journal file.
 type fileContent struct {
 	name          string
 	marker        uint64
-	before        int64 // the number of the batch before the first
-	last          int64 // that of the last one
+	before        int64 // number of the batch before the first frame
+	last          int64 // number of the last batch
 	frames        []frame
-	written       []byte // the file up to the end of its last frame; nil where there is no header
-	synced        int    // bytes of it that were synced before the last frame was written
-	newer         error  // why the file is of a later format, or nil
-	damaged       bool   // something that was acknowledged is not in frames
-	damagedPrefix []byte // the file up to the end of the first frame after that
+	written       []byte // the file up to the end of its last frame; nil if it has no valid header
+	synced        int    // length of the prefix that was synced before the last frame was written
+	newer         error  // set if the file has a later release's format
+	damaged       bool   // an acknowledged batch is missing from frames
+	damagedPrefix []byte // the file up to the end of the first frame after the damage
 }
 
-// frame is a batch of the journal.
+// frame is a numbered batch in a journal file.
 type frame struct {
 	number int64
 	batch  []byte
 }
 
-// readings bounds how often the journal is read anew. It turns when snapshots begin, which takes many times as long.
+// maxReadAttempts bounds the attempts to read the journal consistently. The journal rotates once per snapshot round,
+// which takes much longer than a read.
 const maxReadAttempts = 100
 
-// readJournal reads the files in dir. Another process may be writing to them: what was acknowledged before is there, or
-// in snapshots that are read later.
+// readJournal reads the journal files in dir, which another process may be writing. Every batch that was acknowledged
+// before the call is either in the result or in the snapshots, provided that these are read afterwards.
 func readJournal(dir string) ([2]fileContent, error) { return readFiles(dir, os.ReadFile) }
 
-// readFiles reads both files as they are at one time: if one was begun anew meanwhile, then once more. So it does where
-// something is damaged, unless it was before: what is written at the same time can look so.
+// readFiles reads a consistent view of both journal files. It retries if a header changed during the read. It also
+// retries after finding damage until it sees the same damage twice, because a concurrent write can look like damage.
 func readFiles(dir string, read func(name string) ([]byte, error)) (contents [2]fileContent, err error) {
 	for range maxReadAttempts {
 		before, err := readHeaders(dir)
@@ -77,7 +78,7 @@ func readFiles(dir string, read func(name string) ([]byte, error)) (contents [2]
 	return contents, fmt.Errorf("the journal in %s changed during every attempt to read it", dir)
 }
 
-// readHeaders returns the headers of the files in dir, of zeros where there is none.
+// readHeaders returns the headers of the journal files in dir. A missing header is all zeros.
 func readHeaders(dir string) (headers [2][headerSize]byte, err error) {
 	for i := range headers {
 		f, err := os.Open(journalName(dir, i))
@@ -94,10 +95,10 @@ func readHeaders(dir string) (headers [2][headerSize]byte, err error) {
 	return headers, nil
 }
 
-// parseJournal finds the frames of a file. Bytes between them are damage: a crash can cut off the last one alone.
+// parseJournal parses a journal file. A gap between frames is damage, because a crash can only truncate the last frame.
 func parseJournal(b []byte) fileContent {
 	if len(b) < headerSize || [headerSize]byte(b) == [headerSize]byte{} {
-		return fileContent{} // it was never synced
+		return fileContent{} // the header was never synced
 	}
 	if binary.LittleEndian.Uint64(b[24:]) != xxhash.Sum64(b[:24]) {
 		return fileContent{damaged: true, damagedPrefix: b[:headerSize]}
@@ -129,7 +130,7 @@ func parseJournal(b []byte) fileContent {
 	}
 }
 
-// parseFrame returns the frame at the beginning of b, if it is whole.
+// parseFrame parses the frame at the start of b. ok is false if the frame is incomplete or fails its checksum.
 func parseFrame(b []byte) (f frame, ok bool) {
 	if len(b) < frameOverhead {
 		return f, false
@@ -142,8 +143,8 @@ func parseFrame(b []byte) (f frame, ok bool) {
 	return frame{int64(number), b[frameOverhead:]}, binary.LittleEndian.Uint64(b[8:]) == xxhash.Sum64(b[16:])
 }
 
-// uncovered returns the batches after one up to which snapshots cover all. Errors wrap [cart.ErrDamaged] where one is
-// missing. A file that is not there was moved away because of that.
+// uncovered returns the batches after number covered, in order. The error wraps [cart.ErrDamaged] if one is missing. A
+// missing file is not an error, because an operator moves a damaged file away to continue without it.
 func uncovered(contents [2]fileContent, covered int64) (batches []frame, err error) {
 	files := contents[:]
 	if files[0].before > files[1].before {

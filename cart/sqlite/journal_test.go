@@ -10,14 +10,14 @@ import (
 	"cartd/cart"
 )
 
-// history is a store's journal on its way through two turns, with a cart for each batch.
+// history is the directory of a crashed store whose journal has rotated twice, with one cart per batch.
 type history struct {
 	dir     string
 	baskets []*basket
 }
 
-// newHistory commits batches 1 to 3, which snapshots cover, 4 and 5, to the older file, and 6 to 8 to the newer one, where
-// 1 to 3 were, and crashes in the round that follows.
+// newHistory commits batches 1 to 3, which snapshots then cover. Batches 4 and 5 go to the older file, and 6 to 8 to
+// the newer file, which overwrites 1 to 3. The store crashes before the second round has written any snapshots.
 func newHistory(t *testing.T) history {
 	t.Helper()
 	h := history{dir: t.TempDir()}
@@ -43,7 +43,7 @@ func newHistory(t *testing.T) history {
 	return h
 }
 
-// wantAll checks that a store has the carts of all batches, but for some.
+// wantAll checks that the store has the carts of all batches, except those of the batch numbers in but.
 func (h history) wantAll(t *testing.T, but ...int) {
 	t.Helper()
 	s := open(t, h.dir)
@@ -61,7 +61,7 @@ func (h history) wantAll(t *testing.T, but ...int) {
 	}
 }
 
-// frame returns where a frame is in the files of the journal: in which of them, from and to.
+// frame returns the index of the file that contains a batch, and the byte range of its frame.
 func (h history) frame(t *testing.T, number int64) (file int, from, to int) {
 	t.Helper()
 	contents, err := readJournal(h.dir)
@@ -82,7 +82,7 @@ func (h history) frame(t *testing.T, number int64) (file int, from, to int) {
 	return 0, 0, 0
 }
 
-// edit changes a file of the journal.
+// edit replaces the contents of a journal file with the result of change.
 func (h history) edit(t *testing.T, file int, change func([]byte) []byte) {
 	t.Helper()
 	b, err := os.ReadFile(journalName(h.dir, file))
@@ -102,10 +102,11 @@ func TestJournalRotation(t *testing.T) {
 		t.Errorf("batch 5 is in file %d, batch 6 at %d of file %d", older, from, newer)
 	}
 	h.wantAll(t)
-	h.wantAll(t) // after a clean end
+	h.wantAll(t) // again, after a clean shutdown
 }
 
-// A crash can cut off the batch that is being written, at any byte. Nothing else is lost, and commits go on.
+// TestTornBatch truncates the last batch at many offsets, as a crash can. No other batch may be lost, and commits must
+// continue.
 func TestTornBatch(t *testing.T) {
 	h := newHistory(t)
 	file, from, to := h.frame(t, 8)
@@ -127,13 +128,13 @@ func TestTornBatch(t *testing.T) {
 	}
 }
 
-// Every byte of a batch that others follow counts, and so does every byte of a header.
+// TestDamagedJournal checks that a flipped bit is detected in a header or in any batch except the last.
 func TestDamagedJournal(t *testing.T) {
 	for name, test := range map[string]struct {
-		batch   int64 // whose frame is damaged, or the header before it
+		batch   int64 // the batch whose frame, or whose file's header, is damaged
 		header  bool
 		want    string
-		without []int // batches, when the file is moved away
+		without []int // batches that are lost when the file is moved away
 	}{
 		"in the middle":            {batch: 7, want: "batch 7 ", without: []int{6, 7, 8}},
 		"at the beginning":         {batch: 6, want: "batch 6 ", without: []int{6, 7, 8}},
@@ -169,7 +170,8 @@ func TestDamagedJournal(t *testing.T) {
 	}
 }
 
-// What looks like a frame in the text of a cart is none: nobody knows the marker.
+// TestForgedFrame checks that data which looks like a frame, such as a cart's text, is ignored without the file's
+// random marker.
 func TestForgedFrame(t *testing.T) {
 	h := newHistory(t)
 	file, from, to := h.frame(t, 8)

@@ -11,8 +11,8 @@ import (
 	"cartd/crdt"
 )
 
-// This file gives every row its [stored.Label]. Columns and indexes are in no numbered migration, since the first release
-// would refuse the file then.
+// These statements give every row a [stored.Label]. The columns and indexes are not in a numbered migration, because
+// the first release would then reject the file.
 
 const (
 	addLabels = `ALTER TABLE carts ADD COLUMN kind SMALLINT;
@@ -21,17 +21,18 @@ const (
 	indexLabels = `CREATE INDEX IF NOT EXISTS carts_by_label ON carts (kind, updated_at, id) WHERE kind IS NOT NULL;
 		CREATE INDEX IF NOT EXISTS carts_awaiting_label ON carts (kind) WHERE labelled IS NOT checksum;`
 
-	// selectUnlabelled finds rows that never had a label in the order of the file, so that each page is written once.
+	// selectUnlabeled returns rows that never had a label in file order, so that each page is written only once.
 	selectUnlabeled = "SELECT rowid, id, state, checksum FROM carts INDEXED BY carts_awaiting_label WHERE labelled IS NOT checksum LIMIT ?"
 	updateLabel     = "UPDATE carts SET kind = ?, updated_at = ?, labelled = checksum WHERE rowid = ?"
 )
 
 const (
-	labelsPerStep   = 512 // snapshots wait meanwhile
+	labelsPerStep   = 512 // snapshots wait during a step
 	labelRetryDelay = 10 * time.Second
 )
 
-// addLabels adds the columns, which takes no longer in a large table, and the indexes where the table is empty.
+// addLabels adds the label columns, which is fast for a table of any size. It also creates the indexes if the table is
+// empty.
 func (b *writer) addLabels(ctx context.Context) error {
 	var added, filled bool
 	err := b.db.QueryRowContext(ctx, "SELECT count(*) FROM pragma_table_info('carts') WHERE name = 'labelled'").Scan(&added)
@@ -46,14 +47,15 @@ func (b *writer) addLabels(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = tx.Rollback() }() // after Commit it does nothing
+	defer func() { _ = tx.Rollback() }() // no-op after Commit
 	if _, err := tx.ExecContext(ctx, statements); err != nil {
 		return err
 	}
 	return tx.Commit()
 }
 
-// labelling labels what an earlier release wrote. Commits and loads go on meanwhile.
+// labelLoop labels the rows that an earlier release wrote, retrying after errors, and then closes s.labeled. Commits
+// and loads continue meanwhile.
 func (s *Store) labelLoop(ctx context.Context) {
 	for {
 		err := s.labelAll(ctx)
@@ -90,16 +92,16 @@ func (s *Store) labelAll(ctx context.Context) error {
 	return err
 }
 
-// indexLabels makes the indexes that are missing, for which it reads all of the table. roundMu is held.
+// indexLabelsLocked creates any missing label indexes, which scans the whole table. The caller must hold s.roundMu.
 func (s *Store) indexLabelsLocked(ctx context.Context) error {
 	_, err := s.writer.conn.ExecContext(ctx, indexLabels)
-	if ctx.Err() != nil || isCorrupt(err) { // failing to read does not end the store
+	if ctx.Err() != nil || isCorrupt(err) { // a read error is not fatal to the store
 		return err
 	}
 	return s.backgroundError("indexing carts", err)
 }
 
-// labelSome labels the next rows and returns how many. roundMu is held.
+// labelBatchLocked labels up to labelsPerStep rows, and returns how many it labeled. The caller must hold s.roundMu.
 func (s *Store) labelBatchLocked(ctx context.Context) (int, error) {
 	labels, err := s.missingLabelsLocked(ctx)
 	if err != nil || len(labels) == 0 {
@@ -115,7 +117,7 @@ func (s *Store) labelBatchLocked(ctx context.Context) (int, error) {
 	}, func() {})
 }
 
-// missingLabels returns the labels that the next rows are to have, by rowid.
+// missingLabelsLocked computes the labels of the next unlabeled rows, by rowid. The caller must hold s.roundMu.
 func (s *Store) missingLabelsLocked(ctx context.Context) (map[int64]stored.Label, error) {
 	rows, err := s.writer.conn.QueryContext(context.WithoutCancel(ctx), selectUnlabeled, labelsPerStep)
 	if err != nil {
@@ -140,7 +142,8 @@ func (s *Store) missingLabelsLocked(ctx context.Context) (map[int64]stored.Label
 	return labels, rows.Err()
 }
 
-// awaitLabels returns nil when all rows are labelled, and after a while why they are not.
+// awaitLabels waits up to stored.LabelWait for all rows to be labeled. If they are not, it returns an error that wraps
+// cart.ErrUnlisted.
 func (s *Store) awaitLabels(ctx context.Context) error {
 	select {
 	case <-s.labeled:

@@ -12,11 +12,11 @@ import (
 	"cartd/crdt"
 )
 
-// beforeLabels takes a table back to the first release.
+// beforeLabels reverts the table to the first release's schema.
 const beforeLabels = `DROP INDEX carts_by_label; DROP INDEX carts_awaiting_label;
 	ALTER TABLE carts DROP COLUMN kind; ALTER TABLE carts DROP COLUMN updated_at; ALTER TABLE carts DROP COLUMN labelled;`
 
-// spread returns new carts that were written over a span of time.
+// spread returns n new carts whose update times are randomly distributed over span.
 func spread(state crdt.State, n int, span time.Duration) (changes []cart.Change) {
 	for range n {
 		state.Lifetime.Updated = crdt.TimestampAt(at.Add(rand.N(span)))
@@ -25,7 +25,7 @@ func spread(state crdt.State, n int, span time.Duration) (changes []cart.Change)
 	return changes
 }
 
-// rewrite makes a cart a customer's, and stores that as the first release would.
+// rewrite turns a cart into a customer cart, and stores it without a label, as the first release would.
 func rewrite(t *testing.T, where string, b *basket) {
 	t.Helper()
 	b.change(t, func(e crdt.Event) *crdt.Delta {
@@ -40,7 +40,7 @@ func rewrite(t *testing.T, where string, b *basket) {
 		encoded, int64(stored.Checksum(b.id, encoded)), b.id[:])
 }
 
-// wantListed checks how many carts of a kind there are, once there is a list.
+// wantListed waits until listing is available, and checks the number of carts of a kind.
 func wantListed(t *testing.T, s *Store, kind rules.Kind, want int) {
 	t.Helper()
 	await(t, func() bool {
@@ -52,7 +52,8 @@ func wantListed(t *testing.T, s *Store, kind rules.Kind, want int) {
 	})
 }
 
-// TestRowsOfTheFirstRelease: they are listed after an upgrade, and after that release was put back for a while.
+// TestRowsOfTheFirstRelease checks that the first release's rows are listed after an upgrade, and after a temporary
+// downgrade.
 func TestRowsOfTheFirstRelease(t *testing.T) {
 	t.Parallel()
 	const carts = 2 * labelsPerStep
@@ -63,7 +64,7 @@ func TestRowsOfTheFirstRelease(t *testing.T) {
 	closeStore(t, s)
 	damageSnapshot(t, dir, corrupted.id)
 	execute(t, dir, beforeLabels+"UPDATE journal SET seq = seq")
-	closeStore(t, open(t, dir)) // in the middle of it
+	closeStore(t, open(t, dir)) // interrupts the labeling
 	s = open(t, dir)
 	wantListed(t, s, rules.GuestCart, carts+1)
 	closeStore(t, s)

@@ -22,7 +22,8 @@ const (
 
 var _ cart.Lister = (*Store)(nil)
 
-// List returns a page of carts, with what only the journal has of them. It writes nothing, and waits for no snapshot.
+// List returns a page of carts, including changes that are only in the journal. It writes nothing and does not wait for
+// a snapshot round.
 func (s *Store) List(ctx context.Context, q cart.Query) (carts []cart.Listed, next *cart.Position, err error) {
 	if err = s.awaitLabels(ctx); err == nil {
 		carts, next, err = s.list(ctx, q)
@@ -35,13 +36,13 @@ func (s *Store) List(ctx context.Context, q cart.Query) (carts []cart.Listed, ne
 
 func (s *Store) list(ctx context.Context, q cart.Query) ([]cart.Listed, *cart.Position, error) {
 	s.mu.Lock()
-	pending := maps.Clone(s.pending) // before the rows: a snapshot may move from here to there
+	pending := maps.Clone(s.pending) // before the rows, because a round may move changes from pending to a row
 	s.mu.Unlock()
 	tx, err := s.readers.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
 	if err != nil {
 		return nil, nil, err
 	}
-	defer func() { _ = tx.Rollback() }() // it only reads
+	defer func() { _ = tx.Rollback() }() // read-only transaction
 	read := tx.StmtContext(ctx, s.load)
 	l := stored.Listing{
 		Indexed: func(span stored.Span, limit int) ([]cart.Position, error) {
@@ -55,9 +56,9 @@ func (s *Store) list(ctx context.Context, q cart.Query) ([]cart.Listed, *cart.Po
 	return l.Page(q)
 }
 
-// loadListed joins a snapshot with what is pending. It returns nil for a cart that cannot be read.
+// loadListed joins a cart's snapshot with its pending changes e. It returns nil if the cart is damaged or newer.
 func (s *Store) loadListed(ctx context.Context, read *sql.Stmt, id cart.ID, e entry) (*crdt.State, error) {
-	r, err := readRow(context.WithoutCancel(ctx), read, id) // the transaction ends with ctx; to watch it for each row is dear
+	r, err := readRow(context.WithoutCancel(ctx), read, id) // ctx already ends the transaction, and watching it per row is expensive
 	switch {
 	case err == nil, errors.Is(err, cart.ErrDamaged) && e.state != nil:
 		state, _ := e.applyTo(r.state)
@@ -69,7 +70,8 @@ func (s *Store) loadListed(ctx context.Context, read *sql.Stmt, id cart.ID, e en
 	return nil, err
 }
 
-// positionsOf returns where the pending carts of a kind are listed. Who held a whole cart knew its kind; others are loaded.
+// positionsOf returns the list positions of the pending carts of a kind. A pending full state determines the cart's
+// kind. Carts with pending deltas have to be loaded.
 func positionsOf(pending map[cart.ID]entry, kind rules.Kind, load func(cart.ID) (*crdt.State, error)) (all []cart.Position, err error) {
 	for id, e := range pending {
 		state := e.state

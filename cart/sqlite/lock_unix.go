@@ -13,11 +13,12 @@ import (
 
 const errDiskFull = syscall.ENOSPC
 
-// refusals are what a disk says that takes no writes at present: it is full, a quota is used up, or it is read-only.
+// diskUnavailableErrors are the errors of a disk that temporarily accepts no writes: it is full, over quota or
+// read-only.
 var diskUnavailableErrors = []error{errDiskFull, syscall.EDQUOT, syscall.EROFS}
 
-// lockFile takes the exclusive lock on a file that it creates, and writes the process id into it.
-// The kernel releases the lock when the file is closed or the process ends, however it ends.
+// lockFile opens or creates a file, locks it exclusively, and writes the process id to it. The kernel releases the lock
+// when the file is closed or the process exits for any reason.
 func lockFile(name string) (*os.File, error) {
 	f, err := openFile(name)
 	if err != nil {

@@ -16,11 +16,11 @@ const (
 	errQuotaExceeded      = syscall.Errno(1295)
 )
 
-// refusals are what a disk says that takes no writes at present.
+// diskUnavailableErrors are the errors of a disk that temporarily accepts no writes.
 var diskUnavailableErrors = []error{errDiskFull, errHandleDiskFull, errQuotaExceeded, errWriteProtected}
 
-// lockFile opens a file that it creates so that no one else can open it for writing, and writes
-// the process id into it. The system closes it when the process ends, however it ends.
+// lockFile opens or creates a file with exclusive write access, and writes the process id to it. The system closes the
+// file when the process exits for any reason.
 func lockFile(name string) (*os.File, error) {
 	path, err := syscall.UTF16PtrFromString(name)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"cartd/crdt"
 )
 
-// future is in an encoding of a later release, of a state or of a batch.
+// future imitates a later release's encoding of a state or a batch.
 var future = []byte("\x02what a later release knows")
 
 func wantNewer(t *testing.T, err error, name string) {
@@ -28,7 +28,8 @@ func wantNewer(t *testing.T, err error, name string) {
 	}
 }
 
-// Newer rows outlast commits, erasures and purges. What comes meanwhile is there once they can be read.
+// TestNewerRows checks that newer rows survive commits, erasures and purges. Changes committed meanwhile must appear
+// once the rows are readable.
 func TestNewerRows(t *testing.T) {
 	dir := t.TempDir()
 	put := func(id cart.ID, encoded []byte) {
@@ -82,7 +83,7 @@ func TestNewerJournal(t *testing.T) {
 		"batch 8": func(t *testing.T, h history) {
 			file, from, to := h.frame(t, 8)
 			h.edit(t, file, func(b []byte) []byte {
-				b[from+frameOverhead+len(noChanges)+batchOverhead]++ // the version of its delta
+				b[from+frameOverhead+len(noChanges)+batchOverhead]++ // the delta's version byte
 				binary.LittleEndian.PutUint64(b[from+8:], xxhash.Sum64(b[from+16:to]))
 				return b
 			})

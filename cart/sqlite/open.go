@@ -24,19 +24,19 @@ const (
 	databaseName = "cartd.db"
 	lockName     = "cartd.lock"
 
-	// busyTimeout is how long SQLite waits for a lock of another process. Connections of this package do
-	// not wait for each other.
+	// busyTimeout is how long SQLite waits for another process's lock. This package's connections do not wait for each
+	// other.
 	busyTimeout = time.Second
-	// readersTimeout is how long snapshots wait until the log can begin anew, for readers of this process: one
-	// that takes longer is a backup.
+	// readersTimeout is how long a checkpoint, and so the snapshots, wait for readers before the write-ahead log can
+	// restart. It is enough for this process's readers. A slower reader is a backup.
 	readersTimeout = 50 * time.Millisecond
 
-	writerCache = 16 << 10 // KiB of pages that a writing connection keeps
-	readerCache = 4 << 10  // KiB of pages that a reading connection keeps
+	writerCache = 16 << 10 // page cache of the writing connection, in KiB
+	readerCache = 4 << 10  // page cache of each reading connection, in KiB
 )
 
-// createDirectory makes dir and an empty database in it, which SQLite gives its permissions to the
-// files that it adds.
+// createDirectory creates dir and an empty database file in it, if they are missing. SQLite copies that file's
+// permissions to the files that it adds.
 func createDirectory(dir string) error {
 	var missing []string
 	for d := filepath.Clean(dir); filepath.Dir(d) != d; d = filepath.Dir(d) {
@@ -60,7 +60,8 @@ func createDirectory(dir string) error {
 	return f.Close()
 }
 
-// writePID writes the process id, for others to name, into a file that is locked. A disk without room for it can be read.
+// writePID writes the process id to the lock file, so that other processes can name it in their errors. It ignores a
+// full or read-only disk, which can still be read.
 func writePID(f *os.File) error {
 	line := fmt.Appendln(nil, os.Getpid())
 	_, err := f.WriteAt(line, 0)
@@ -73,7 +74,7 @@ func writePID(f *os.File) error {
 	return err
 }
 
-// dataSource is the name of the database for the driver.
+// dataSource returns the driver's data source name for the database in dir.
 func dataSource(dir string, readOnly bool) (string, error) {
 	q := url.Values{"_txlock": {"immediate"}}
 	pragma := func(name, value string) { q.Add("_pragma", name+"("+value+")") }
@@ -84,7 +85,7 @@ func dataSource(dir string, readOnly bool) (string, error) {
 	} else {
 		pragma("journal_mode", "wal")
 		pragma("synchronous", "full")
-		pragma("fullfsync", "1") // on Apple's systems, where fsync alone stops at the drive's cache
+		pragma("fullfsync", "1") // on Apple systems, a plain fsync does not flush the drive's cache
 		pragma("checkpoint_fullfsync", "1")
 		pragma("secure_delete", "on")
 		pragma("wal_autocheckpoint", "0")
@@ -93,14 +94,14 @@ func dataSource(dir string, readOnly bool) (string, error) {
 	return fileURI(filepath.Join(dir, databaseName), q)
 }
 
-// fileURI is the name of a file for SQLite, with parameters.
+// fileURI returns the SQLite URI for a file, with the parameters q.
 func fileURI(path string, q url.Values) (string, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
 		return "", err
 	}
 	if path = filepath.ToSlash(path); path[0] != '/' {
-		path = "/" + path // a drive letter
+		path = "/" + path // a Windows path with a drive letter
 	}
 	return (&url.URL{Scheme: "file", Path: path, RawQuery: q.Encode()}).String(), nil
 }
@@ -128,7 +129,8 @@ func migrate(ctx context.Context, db *sql.DB) error {
 	return err
 }
 
-// schemaOf returns the version of a database's schema, and the one that this program knows, which is not less.
+// schemaOf returns the database's current schema version and the latest version that this release knows. The error
+// wraps ErrNewerSchema if current is greater.
 func schemaOf(ctx context.Context, db *sql.DB) (p *goose.Provider, current, known int64, err error) {
 	schema, err := fs.Sub(migrations.SQLite, "sqlite")
 	if err != nil {

@@ -10,10 +10,8 @@ import (
 	"syscall"
 )
 
-// What root makes in a directory of another user's is given to that user: an operator who restores as root leaves a store that the
-// service can open. SQLite does the same for the files that it adds.
-
-// openFile opens a file of the store for reading and writing, and creates it where it is missing.
+// openFile opens a store file for reading and writing, and creates it if it is missing. See inheritOwner for the owner
+// of a new file.
 func openFile(name string) (*os.File, error) {
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
@@ -26,7 +24,7 @@ func openFile(name string) (*os.File, error) {
 	return f, err
 }
 
-// bequeathDirectory gives a new directory to the owner of the one above.
+// inheritDirectoryOwner applies inheritOwner to a new directory and its parent.
 func inheritDirectoryOwner(dir string) error {
 	f, err := os.OpenFile(dir, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
 	if err != nil {
@@ -36,7 +34,9 @@ func inheritDirectoryOwner(dir string) error {
 	return f.Close()
 }
 
-// bequeath gives what root has just made to the owner of the first of some others that is not root's.
+// inheritOwner changes the owner of the new file f to the first owner of others that is not root. It does nothing
+// unless the process runs as root. An operator who restores as root thus leaves a store that the service can open.
+// SQLite does the same for the files that it adds.
 func inheritOwner(f *os.File, others ...string) {
 	if os.Geteuid() != 0 {
 		return
@@ -44,7 +44,7 @@ func inheritOwner(f *os.File, others ...string) {
 	for _, name := range others {
 		var other syscall.Stat_t
 		if syscall.Stat(name, &other) == nil && other.Uid != 0 {
-			_ = f.Chown(int(other.Uid), int(other.Gid)) // not every root may, nor on every file system: it stays root's then
+			_ = f.Chown(int(other.Uid), int(other.Gid)) // best effort: this root user or file system may not allow chown
 			return
 		}
 	}

@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// Neither a store nor a backup leaves anything of root's in the directory of another user, at whatever moment it is killed.
+// TestRootLeavesFilesToTheOwner checks that neither a store nor a backup leaves root-owned files in another user's
+// directory, even if the process is killed before Close.
 func TestRootLeavesFilesToTheOwner(t *testing.T) {
 	const service = 12345
 	home := t.TempDir()

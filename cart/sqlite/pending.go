@@ -8,19 +8,19 @@ import (
 	"cartd/crdt"
 )
 
-// entry is what was committed of a cart and may not be in its snapshot yet. It is a value: whoever
-// read it may go on with it while others replace it.
+// entry holds the committed changes of a cart that may not be in its snapshot yet. It is immutable, so a reader can
+// keep using its copy while the map entry is replaced.
 type entry struct {
-	state  *crdt.State   // what its author knew of the cart, or nil where no author told
-	deltas []*crdt.Delta // changes that no state is known to hold
+	state  *crdt.State   // join of the committed full states; nil if there were only deltas
+	deltas []*crdt.Delta // changes that are not known to be in any state
 }
 
 func (e entry) empty() bool { return e.state == nil && len(e.deltas) == 0 }
 
-// with returns e joined with a change.
+// with returns e joined with the change c.
 func (e entry) with(c cart.Change) entry {
 	switch {
-	case c.State == nil && c.Delta.Erased: // which is the whole cart, and replaces a damaged row
+	case c.State == nil && c.Delta.Erased: // a tombstone is a full state, so it can replace a damaged row
 		e.state = &c.Delta.State
 	case c.State == nil:
 		e.deltas = mergeInto(e.deltas, c.Delta)
@@ -35,8 +35,8 @@ func (e entry) with(c cart.Change) entry {
 	return e
 }
 
-// on returns the join of e with the snapshot, which is nil for a cart without a snapshot, and the
-// changes that need events which neither holds. There is no state where nothing can be joined.
+// applyTo joins e with the cart's snapshot, which may be nil. It also returns the deltas whose base is in neither. The
+// state is nil if there is no snapshot and nothing can be joined.
 func (e entry) applyTo(snapshot *crdt.State) (state *crdt.State, left []*crdt.Delta) {
 	state = snapshot
 	switch {
@@ -49,7 +49,7 @@ func (e entry) applyTo(snapshot *crdt.State) (state *crdt.State, left []*crdt.De
 	return stored.Apply(state, e.deltas)
 }
 
-// without returns those deltas that are not among others.
+// without returns the deltas that are not in others, compared by pointer.
 func without(deltas, others []*crdt.Delta) []*crdt.Delta {
 	if len(others) == 0 {
 		return deltas
@@ -61,7 +61,7 @@ func without(deltas, others []*crdt.Delta) []*crdt.Delta {
 	return slices.DeleteFunc(slices.Clone(deltas), func(d *crdt.Delta) bool { return gone[d] })
 }
 
-// gather returns deltas and d, which is merged with those that it may be merged with.
+// mergeInto returns a copy of deltas with d added. It merges d with every delta for which mergeable holds.
 func mergeInto(deltas []*crdt.Delta, d *crdt.Delta) []*crdt.Delta {
 	separate := make([]*crdt.Delta, 0, len(deltas)+1)
 	for _, o := range deltas {
@@ -74,12 +74,13 @@ func mergeInto(deltas []*crdt.Delta, d *crdt.Delta) []*crdt.Delta {
 	return append(separate, d)
 }
 
-// mergeable reports whether the merge of a and b can be joined wherever one of them can. Then it does no
-// harm where what the other needs never comes.
+// mergeable reports whether the merge of a and b applies to every state that a or b applies to. Merging is then
+// harmless even if the base of one of them never arrives.
 func mergeable(a, b *crdt.Delta) bool { return follows(a, b) || follows(b, a) }
 
-// follows reports whether whoever can join a can then join b, and whoever can join b can join a or has
-// joined it: b needs all of it, and who holds an event holds what that needs.
+// follows reports whether two conditions hold. First, b applies to any state after a has been applied. Second, any
+// state that b applies to either accepts a or already includes it. The state includes a if b depends on all of a's
+// events, since a state with an event also has that event's dependencies.
 func follows(a, b *crdt.Delta) bool {
 	if a.Erased || b.Erased {
 		return true
@@ -87,12 +88,12 @@ func follows(a, b *crdt.Delta) bool {
 	return a.Adjoins(b) && a.VV.Descends(b.Base) && (b.VV.Descends(a.Base) || needsAll(b, a))
 }
 
-// needsAll reports whether b needs all events of a.
+// needsAll reports whether b's base includes all events of a.
 func needsAll(b, a *crdt.Delta) bool {
 	return !slices.ContainsFunc(a.VV, func(end crdt.Dot) bool { return !a.Base.Has(end) && !b.Base.Has(end) })
 }
 
-// settle removes from pending what is now in the snapshot of a cart. mu is held.
+// settleLocked removes the changes that were written to a cart's snapshot from s.pending. The caller must hold s.mu.
 func (s *Store) settleLocked(id cart.ID, written entry) {
 	e := s.pending[id]
 	if e.state == written.state {

@@ -17,7 +17,7 @@ import (
 	"cartd/crdt"
 )
 
-// bare returns a change as who does not hold the cart commits it.
+// deltaOnly removes the full state from a change, as if it came from a node that does not have the cart in memory.
 func deltaOnly(c cart.Change) cart.Change {
 	c.State = nil
 	return c
@@ -37,7 +37,8 @@ func wantNone(tb testing.TB, s *Store, b *basket) {
 	}
 }
 
-// TestLeftInTheJournal: what cannot be joined waits in one row of the journal, and costs nothing but that.
+// TestGapStaysInJournal checks that deltas with a missing base are carried in a single journal row, and cause no
+// further snapshot writes.
 func TestGapStaysInJournal(t *testing.T) {
 	dir := t.TempDir()
 	var log bytes.Buffer
@@ -75,7 +76,7 @@ func TestGapStaysInJournal(t *testing.T) {
 	wantState(t, s, b)
 }
 
-// TestLeftWithoutAStart: a cart of which nothing can be joined is damaged until something can be.
+// TestCartWithoutFirstEvent checks that a cart counts as damaged until one of its deltas can be joined.
 func TestCartWithoutFirstEvent(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
@@ -103,7 +104,7 @@ func TestCartWithoutFirstEvent(t *testing.T) {
 	wantState(t, open(t, dir), b)
 }
 
-// TestStateJoinsWhatWasLeft: a whole state brings what the changes that were left build on.
+// TestFullStateClosesGap checks that a full state supplies the missing base of pending deltas.
 func TestFullStateClosesGap(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
@@ -122,7 +123,8 @@ func TestFullStateClosesGap(t *testing.T) {
 	wantState(t, s, b)
 }
 
-// TestPurgeOfWhatWasLeft: what is left of a cart goes when all of the cart expired.
+// TestPurgeOfUnjoinedDeltas checks that unjoined deltas are purged once they and their cart's snapshot have all
+// expired.
 func TestPurgeOfUnjoinedDeltas(t *testing.T) {
 	dir, after := t.TempDir(), t.TempDir()
 	s := open(t, dir)
@@ -166,7 +168,7 @@ func TestPurgeOfUnjoinedDeltas(t *testing.T) {
 	}
 }
 
-// changes is what a few authors of one cart did, who sometimes learned of one another.
+// drawChanges generates changes to one cart by three authors, who sometimes join each other's states.
 func drawChanges(t *rapid.T, id cart.ID) []cart.Change {
 	var authors [3]crdt.State
 	changes := make([]cart.Change, rapid.IntRange(1, 14).Draw(t, "changes"))
@@ -200,10 +202,10 @@ func drawChanges(t *rapid.T, id cart.ID) []cart.Change {
 	return changes
 }
 
-// joined joins changes one by one, as far as they can be, and returns nil where none can be.
+// joined is the reference model. It applies as many changes as possible, one by one, and returns nil if none applies.
 func joined(changes []cart.Change) *crdt.State {
 	state := new(crdt.State)
-	for range changes { // each round joins one at least, or nothing more
+	for range changes { // each pass applies at least one more change, or none ever will
 		for _, c := range changes {
 			d := c.Delta
 			if d == nil {
@@ -224,7 +226,8 @@ func same(a, b *crdt.State) bool {
 	return a == nil && b == nil || a != nil && b != nil && bytes.Equal(crdt.AppendState(nil, a), crdt.AppendState(nil, b))
 }
 
-// TestMergedIsJoinedAlike: of deltas in any order, with gaps, the same can be joined after they were merged.
+// TestMergingPreservesJoinability checks that merging deltas does not change the joined state, for any order and with
+// gaps.
 func TestMergingPreservesJoinability(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		changes := rapid.Permutation(drawChanges(rt, cart.ID{1})).Draw(rt, "order")
@@ -253,8 +256,8 @@ func TestMergingPreservesJoinability(t *testing.T) {
 	})
 }
 
-// TestAnyOrder: at any time a load returns what can be joined of the changes that came, and the join of
-// all in the end.
+// TestAnyOrder commits changes in a random order. A load must always return the join of the applicable changes so far,
+// and finally the join of all.
 func TestAnyOrder(t *testing.T) {
 	root := t.TempDir()
 	rapid.Check(t, func(rt *rapid.T) {
@@ -291,7 +294,7 @@ type orders struct {
 	s    *Store
 }
 
-// open opens the store of dir, or an empty one.
+// open opens the store in h.dir, or in a new directory if h.dir is empty.
 func (h *orders) open() {
 	var err error
 	if h.dir == "" {
@@ -304,7 +307,7 @@ func (h *orders) open() {
 	}
 }
 
-// act runs a round of snapshots, a restart, a crash or nothing.
+// act randomly performs a snapshot round, a restart, a crash or nothing.
 func (h *orders) act() {
 	var err error
 	switch rapid.IntRange(0, 3).Draw(h.t, "then") {
@@ -328,7 +331,7 @@ func (h *orders) act() {
 	}
 }
 
-// check compares what is loaded, and its version, with what can be joined.
+// check compares the loaded cart and its version with want.
 func (h *orders) check(want *crdt.State) {
 	got, err := h.s.Load(background, h.id)
 	if err != nil && (want != nil || !errors.Is(err, cart.ErrDamaged)) {

@@ -12,24 +12,24 @@ import (
 )
 
 const (
-	// selectExpired goes through the index of hours, and not through all carts.
+	// selectExpired uses the index on expires_hour instead of scanning the table.
 	selectExpired = `SELECT id, expires_hour, rowid FROM carts WHERE expires_hour <= ? AND expires_at < ?
 		AND (expires_hour, rowid) > (?, ?) ORDER BY expires_hour, rowid LIMIT ?`
 	cartsPerQuery = 1024
-	cartsPerPurge = 16 // commits wait meanwhile
+	cartsPerPurge = 16 // commits wait during each transaction
 )
 
-// Purge deletes the carts that expired in a millisecond before that of expiredBefore and returns
-// how many, also along with an error. A cart that is changed meanwhile stays, whatever the change, and so does one that is
-// newer. What there is of a cart that never became whole is deleted too, and not counted.
+// Purge deletes the carts that expired before expiredBefore, compared in whole milliseconds. It returns the number of
+// deleted carts, even with an error. It keeps carts that get any change meanwhile, and carts written by a later
+// release. Expired deltas without a snapshot are deleted too, but not counted.
 func (s *Store) Purge(ctx context.Context, expiredBefore crdt.Timestamp) (int, error) {
 	s.roundMu.Lock()
 	defer s.roundMu.Unlock()
 	if s.isClosed() {
 		return 0, ErrClosed
 	}
-	// After a round, what is left of a cart in the journal is also pending, and keeps it: a cart
-	// that is deleted cannot come back from there.
+	// After a round, every cart that still has changes in the journal is pending, and pending carts are not purged. A
+	// journal replay therefore cannot resurrect a deleted cart.
 	if err := s.roundLocked(); err != nil {
 		return 0, err
 	}
@@ -57,15 +57,15 @@ func (s *Store) Purge(ctx context.Context, expiredBefore crdt.Timestamp) (int, e
 	}
 }
 
-// forgetLeft forgets what the last round left of carts that expired before a time in milliseconds, and
-// runs another, so that it is not in the journal either.
+// dropExpiredGapsLocked discards the unjoinable deltas of carts that expired before the given time in Unix
+// milliseconds. It then runs another round to remove them from the journal. The caller must hold s.roundMu.
 func (s *Store) dropExpiredGapsLocked(before int64) error {
 	forgotten := false
 	for _, id := range s.unfinished {
 		s.mu.Lock()
 		e := s.pending[id]
 		s.mu.Unlock()
-		if e.state != nil { // by now
+		if e.state != nil { // a full state has been committed since the round
 			continue
 		}
 		r, err := readRow(context.Background(), s.writer.read, id)
@@ -86,7 +86,7 @@ func (s *Store) dropExpiredGapsLocked(before int64) error {
 	return s.roundLocked()
 }
 
-// forget removes an entry from pending, if it is still there as it was.
+// dropPending removes a cart's pending entry if it still equals was, and reports whether it did.
 func (s *Store) dropPending(id cart.ID, was entry) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -106,10 +106,11 @@ func (s *Store) isClosed() bool {
 	return s.closed
 }
 
-// place is where a cart is in the order in which carts expire.
+// expiryCursor is a position in the index on expires_hour.
 type expiryCursor struct{ hour, row int64 }
 
-// expired returns the next carts after a place that expired before a time in milliseconds, and the place of the last.
+// expired returns the next page of carts that expired before the given time in Unix milliseconds, and the cursor for
+// the following page.
 func (s *Store) expired(ctx context.Context, before int64, after expiryCursor) (ids []cart.ID, last expiryCursor, err error) {
 	rows, err := s.readers.QueryContext(ctx, selectExpired, before/stored.MillisecondsPerHour, before, after.hour, after.row, cartsPerQuery)
 	if err != nil {
@@ -128,11 +129,11 @@ func (s *Store) expired(ctx context.Context, before int64, after expiryCursor) (
 	return ids, last, rows.Err()
 }
 
-// purge deletes a few carts that expired before a time in milliseconds, unless they are pending or newer,
-// and returns how many.
+// purgeLocked deletes those of ids that expired before the given time in Unix milliseconds, unless they are pending or
+// newer. It returns the number of deleted carts. The caller must hold s.roundMu.
 func (s *Store) purgeLocked(ids []cart.ID, before int64) (purged int, err error) {
 	var due []cart.ID
-	for _, id := range ids { // before commits have to wait: they change no rows
+	for _, id := range ids { // read before blocking commits, which do not change rows
 		switch r, err := readRow(context.Background(), s.writer.read, id); {
 		case errors.Is(err, cart.ErrNewer):
 			s.reportUnreadable(id, err)
@@ -146,7 +147,7 @@ func (s *Store) purgeLocked(ids []cart.ID, before int64) (purged int, err error)
 	defer s.commitMu.Unlock()
 	err = s.transactLocked("purging carts", func() error {
 		for _, id := range due {
-			if s.Newer(id) || s.isPending(id) { // no commit comes in between
+			if s.Newer(id) || s.isPending(id) { // commitMu keeps the cart from becoming pending after this check
 				continue
 			}
 			result, err := s.writer.purge.Exec(id[:], before)

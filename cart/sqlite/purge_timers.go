@@ -29,7 +29,7 @@ func (s *Store) PurgeTimers(ctx context.Context) (timers []byte, err error) {
 	return timers, nil
 }
 
-// PutPurgeTimers implements [cart.PurgeTimerStore]. It waits for a round of snapshots in progress.
+// PutPurgeTimers implements [cart.PurgeTimerStore]. It waits for a running snapshot round.
 func (s *Store) PutPurgeTimers(ctx context.Context, timers []byte) error {
 	ctx = context.WithoutCancel(ctx) // an interrupted write would count as a failure of the store
 	return s.whileOpen(func() error {

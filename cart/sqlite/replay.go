@@ -13,11 +13,11 @@ import (
 	"cartd/crdt"
 )
 
-// folds is what the journal has of each cart.
+// folds holds the journal's deltas by cart.
 type folds map[cart.ID]*fold
 
-// readTable reads the table journal, and then reports damaged rows. It returns the number of the last row: the rows stand
-// for all batches up to that.
+// readTable adds the batches in the journal table. It returns the number of the last row, up to which the table and the
+// snapshots replace the journal files. It reads all rows before it reports the damaged ones.
 func (all folds) readTable(ctx context.Context, db *sql.DB) (covered int64, size journalSize, err error) {
 	rows, err := db.QueryContext(ctx, "SELECT seq, batch, checksum FROM journal ORDER BY seq")
 	if err != nil {
@@ -49,7 +49,7 @@ func (all folds) readTable(ctx context.Context, db *sql.DB) (covered int64, size
 	return covered, size, nil
 }
 
-// add adds the changes of a batch.
+// add decodes a batch and adds its changes.
 func (all folds) add(batch []byte) error {
 	return decodeBatch(batch, func(c change) {
 		f := all[c.id]
@@ -61,7 +61,7 @@ func (all folds) add(batch []byte) error {
 	})
 }
 
-// pending returns what there is of each cart, none of which may be in a snapshot.
+// pending returns a pending entry for each cart. It assumes that none of the changes are in a snapshot yet.
 func (all folds) pending() map[cart.ID]entry {
 	pending := make(map[cart.ID]entry, len(all))
 	for id, f := range all {
@@ -74,10 +74,10 @@ func (all folds) pending() map[cart.ID]entry {
 	return pending
 }
 
-// fold merges the deltas of one cart. What may not be merged stays apart.
+// fold merges the deltas of one cart. Deltas that are not mergeable form separate runs.
 type fold []*run
 
-// near bounds how many runs are looked at for one that a delta may be merged with.
+// maxRunsSearched bounds how many of the latest runs push examines to find one that a delta can be merged into.
 const maxRunsSearched = 64
 
 func (f *fold) push(d *crdt.Delta) {
@@ -98,22 +98,22 @@ func (f *fold) deltas() []*crdt.Delta {
 	return all
 }
 
-// run is deltas that may be merged. Like the digits of a binary counter each delta in the stack stands
-// for twice as many as the next, so that n deltas that come in order cost n·log n and not n².
+// run is a sequence of mergeable deltas. As with the digits of a binary counter, each delta on the stack represents at
+// least twice as many as the next. Merging n in-order deltas therefore costs O(n log n) instead of O(n²).
 type run struct {
-	base, vv crdt.VV // of the merge of all
+	base, vv crdt.VV // base and version vector of the merged run
 	erased   bool
 	stack    []*crdt.Delta
 	n        uint
 }
 
-// span returns a delta of the events of r, without what they did.
+// span returns a delta with the base and version vector of r, but without content.
 func (r *run) span() *crdt.Delta {
 	return &crdt.Delta{State: crdt.State{VV: r.vv, Erased: r.erased}, Base: r.base}
 }
 
 func (r *run) push(d *crdt.Delta) {
-	if !r.precedes(d) { // to be merged with all, and not first with the last ones, between which there may be a gap
+	if !r.precedes(d) { // merge with the whole run, because there may be a gap between d and the latest deltas
 		d = crdt.Merge(r.delta(), d)
 		*r = run{base: d.Base, vv: d.VV, erased: d.Erased, stack: append(r.stack[:0], d), n: 1}
 		return
@@ -126,7 +126,7 @@ func (r *run) push(d *crdt.Delta) {
 	}
 }
 
-// precedes reports whether the events of d are the next after those of r.
+// precedes reports whether the events of d directly follow those of r.
 func (r *run) precedes(d *crdt.Delta) bool {
 	return !d.Erased && !slices.ContainsFunc(d.VV, func(end crdt.Dot) bool {
 		base := d.Base.Get(end.Replica)
@@ -134,7 +134,7 @@ func (r *run) precedes(d *crdt.Delta) bool {
 	})
 }
 
-// pop merges the last two deltas.
+// pop merges the top two deltas of the stack.
 func (r *run) pop() {
 	n := len(r.stack)
 	r.stack[n-2] = crdt.Merge(r.stack[n-2], r.stack[n-1])

@@ -12,15 +12,15 @@ import (
 
 const selectRow = "SELECT revision, state, checksum, expires_hour FROM carts WHERE id = ?"
 
-// row is the snapshot of a cart.
+// row is the stored snapshot of a cart.
 type row struct {
-	revision int64       // 0 where there is no row, or none that can be read
-	hour     int64       // when it expires, in hours of Unix time, or 0
-	state    *crdt.State // nil where there is no row
+	revision int64       // 0 if the row is missing or SQLite cannot read it
+	hour     int64       // expiry in hours since the Unix epoch, or 0
+	state    *crdt.State // nil if the row is missing, damaged or newer
 }
 
-// readRow reads the snapshot of a cart. Where there is none it returns the zero row; where it is
-// damaged or newer, what could be read and an error that says so.
+// readRow reads a cart's snapshot. It returns the zero row if there is none. If the snapshot is damaged or newer, it
+// returns the readable columns and an error.
 func readRow(ctx context.Context, stmt *sql.Stmt, id cart.ID) (r row, err error) {
 	var encoded []byte
 	var checksum int64
@@ -39,7 +39,7 @@ func readRow(ctx context.Context, stmt *sql.Stmt, id cart.ID) (r row, err error)
 	return r, err
 }
 
-// expiry returns when a cart expires, in milliseconds and in hours of Unix time, or nulls for never.
+// expiry returns the expires_at and expires_hour columns for a state. Both are null if the cart never expires.
 func expiry(s *crdt.State) (at, hour sql.NullInt64) {
 	ms, expires := stored.Expiry(s)
 	return sql.NullInt64{Int64: ms, Valid: expires}, sql.NullInt64{Int64: ms / stored.MillisecondsPerHour, Valid: expires}

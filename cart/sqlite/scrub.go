@@ -26,21 +26,21 @@ func (s *Store) Scrub(context.Context) error {
 	return nil
 }
 
-// Incomplete returns the carts of which the last round of snapshots kept changes apart. Versions may leave them out.
+// Incomplete returns the carts whose changes the last snapshot round could not all write. Versions may omit them.
 func (s *Store) Incomplete() []cart.ID {
 	s.roundMu.Lock()
 	defer s.roundMu.Unlock()
 	return slices.Clone(s.unfinished)
 }
 
-// betweenRounds runs f with roundMu held.
+// betweenRounds calls f with s.roundMu held.
 func (s *Store) betweenRounds(f func() error) error {
 	s.roundMu.Lock()
 	defer s.roundMu.Unlock()
 	return f()
 }
 
-// whileOpen is betweenRounds, unless the store is closed or has failed.
+// whileOpen is like betweenRounds, but returns an error instead of calling f if the store is closed or has failed.
 func (s *Store) whileOpen(f func() error) error {
 	return s.betweenRounds(func() error {
 		if s.isClosed() {
@@ -53,9 +53,10 @@ func (s *Store) whileOpen(f func() error) error {
 	})
 }
 
-// scrubJournal leaves nothing in the journal that was committed before. roundMu is held.
+// scrubJournalLocked removes all previously committed batches from the journal files. The caller must hold s.roundMu.
 func (s *Store) scrubJournalLocked() error {
-	// After a round, snapshots cover the file that is not written to. The present one may still have older batches.
+	// After a round, snapshots cover the inactive file, but the active one may still contain older batches. So switch
+	// files, run another round, and only then trim.
 	for _, step := range []func() error{s.journal.switchFile, s.journal.trim} {
 		if err := s.roundLocked(); err != nil {
 			return err
@@ -72,7 +73,7 @@ func (s *Store) scrubJournalLocked() error {
 	return nil
 }
 
-// scrubLog empties the log, which has pages as they were. roundMu is held.
+// scrubLogLocked truncates the write-ahead log, which contains old versions of pages. The caller must hold s.roundMu.
 func (s *Store) scrubLogLocked() error {
 	p, err := s.checkpointLocked("TRUNCATE")
 	if err == nil && p.busy != 0 {

@@ -17,7 +17,8 @@ import (
 	"cartd/crdt"
 )
 
-// shop is carts whose lines are nothing but their number, over and over, so that any piece of one is found.
+// shop is a set of test carts. Each cart's lines repeat the cart's number, so that any remnant of a cart can be found
+// in a file.
 type shop struct {
 	t      *testing.T
 	random *rand.Rand
@@ -32,7 +33,7 @@ func newShop(t *testing.T, carts int) *shop {
 	return p
 }
 
-// grow adds a line to each cart that is left, and several to some: their rows move, and overflow.
+// grow adds a line to each unerased cart, and several lines to some, so that rows move and use overflow pages.
 func (p *shop) grow() (changes []cart.Change) {
 	for i, b := range p.carts {
 		for n := 1 + i%7/6*p.random.IntN(16); n > 0 && !b.state.Erased; n-- {
@@ -49,7 +50,7 @@ func (p *shop) fill(s *Store) {
 	}
 }
 
-// eraseHalf erases every other cart.
+// eraseHalf erases every second cart.
 func (p *shop) eraseHalf() (changes []cart.Change) {
 	for i := 0; i < len(p.carts); i += 2 {
 		changes = append(changes, p.carts[i].erase())
@@ -62,7 +63,7 @@ func (b *basket) erase() cart.Change {
 	return cart.Change{ID: b.id, Delta: &crdt.Delta{State: *b.state}}
 }
 
-// numbersIn returns the numbers of carts that the files of a directory have, each with the name of one.
+// numbersIn searches the files in dir for cart numbers. It maps each number to the name of a file that contains it.
 func numbersIn(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	files, err := os.ReadDir(dir)
@@ -118,7 +119,7 @@ func (p *shop) wantOnlyLive(dir string, found map[string]string) {
 	}
 }
 
-// crashed returns a directory with the files of another, as they are.
+// crashed copies dir in its current state, as a crash would leave it, and returns the copy.
 func crashed(t *testing.T, dir string) string {
 	t.Helper()
 	to := t.TempDir()
@@ -135,7 +136,8 @@ func scrub(tb testing.TB, s *Store) {
 	}
 }
 
-// TestScrub: whatever comes between an erasure and the scrub, nothing is left in the rows, the journal or the log.
+// TestScrub checks that no erased data remains in the rows, the journal or the write-ahead log, regardless of any
+// failure between the erasure and the scrub.
 func TestScrub(t *testing.T) {
 	t.Parallel()
 	for name, between := range map[string]func(p *shop, s *Store) *Store{
@@ -158,7 +160,7 @@ func TestScrub(t *testing.T) {
 		},
 		"a crash on a full disk": func(p *shop, s *Store) *Store {
 			defer s.Fill()()
-			_ = s.Scrub(background) // it leaves off in a header of the journal
+			_ = s.Scrub(background) // fails while writing a journal header
 			return open(p.t, crashed(p.t, s.journal.dir))
 		},
 		"a reader": func(p *shop, s *Store) *Store {
@@ -188,7 +190,7 @@ func TestScrub(t *testing.T) {
 	}
 }
 
-// TestScrubPurged: a store that is closed has nothing of what an earlier process has purged either.
+// TestScrubPurged checks that both Scrub and Close remove purged carts, even if an earlier process purged them.
 func TestScrubPurged(t *testing.T) {
 	t.Parallel()
 	p, s := newShop(t, 20), open(t, t.TempDir())
@@ -207,7 +209,7 @@ func TestScrubPurged(t *testing.T) {
 	}
 }
 
-// TestScrubDamaged: an erasure that comes without a state takes a damaged row along, and changes that begin nowhere.
+// TestScrubDamaged checks that an erasure without a full state also removes a damaged row and unjoinable deltas.
 func TestScrubDamaged(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -230,7 +232,8 @@ func TestScrubDamaged(t *testing.T) {
 	}
 }
 
-// TestErasedCustomerLeaves: nothing tells of her afterwards, or of the guest that she was.
+// TestErasedCustomerLeavesNoTrace checks that erasing a customer removes all data of the customer and the merged guest
+// carts.
 func TestErasedCustomerLeavesNoTrace(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -12,14 +12,16 @@ import (
 	"cartd/cart/internal/stored"
 )
 
-// Sidecar is another database in a data directory, such as the checkout ledger. It is as private and as durable as that of the
-// carts, and can be scrubbed like it. It has one connection; other processes may use the file too.
+// Sidecar is an additional database in a data directory, such as the checkout ledger. It has the same permissions and
+// durability as the cart database, and can also be scrubbed. It uses one connection, and other processes may open the
+// file too.
 type Sidecar struct{ *sql.DB }
 
-// OpenSidecar opens a database, and creates it and the data directory where they are missing. The caller closes it.
+// OpenSidecar opens the database in file, and creates it and its directory if they are missing. The caller must close
+// it.
 func OpenSidecar(file string) (Sidecar, error) {
 	dir := filepath.Dir(file)
-	// Only what is missing: closing a file releases the locks that this process has on it.
+	// Do not open files that already exist: closing a file releases all of this process's locks on it.
 	if _, err := os.Stat(dir); err != nil {
 		if err := createDirectory(dir); err != nil {
 			return Sidecar{}, err
@@ -40,7 +42,8 @@ func OpenSidecar(file string) (Sidecar, error) {
 	})
 }
 
-// OpenSidecarCopy opens a backup with a sidecar's tables, or one that is to get them. The caller closes it, and syncs the file.
+// OpenSidecarCopy opens a backup to read a sidecar's tables from it or to add them. Writes are not synced, so the
+// caller must close the database and then sync the file.
 func OpenSidecarCopy(file string, readOnly bool) (Sidecar, error) {
 	if readOnly {
 		return connectSidecar(file, url.Values{"mode": {"ro"}})
@@ -62,7 +65,7 @@ func connectSidecar(file string, q url.Values) (Sidecar, error) {
 	return Sidecar{db}, nil
 }
 
-// Attach lets statements read another file, under the name of a schema.
+// Attach attaches another database file read-only, under the given schema name.
 func (s Sidecar) Attach(ctx context.Context, file, schema string) error {
 	name, err := fileURI(file, url.Values{"mode": {"ro"}})
 	if err == nil {
@@ -71,7 +74,7 @@ func (s Sidecar) Attach(ctx context.Context, file, schema string) error {
 	return err
 }
 
-// Transact runs f in a transaction, which is committed if f returns nil.
+// Transact calls f in a transaction, and commits it if f returns nil.
 func (s Sidecar) Transact(ctx context.Context, readOnly bool, f func(*sql.Tx) error) error {
 	tx, err := s.BeginTx(ctx, &sql.TxOptions{ReadOnly: readOnly})
 	if err != nil {

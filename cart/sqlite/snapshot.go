@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	rowsPerTransaction  = 32 // snapshots that are written: what is synced at once, commits wait for at the disk
-	attemptsPerSnapshot = 3  // against a row that changes at the same time
-	pauseFactor         = 3  // how many times as long as it has worked a round rests
+	rowsPerTransaction  = 32 // kept small, because commits compete with each transaction's sync for the disk
+	attemptsPerSnapshot = 3  // bounds the retries after concurrent updates of a row
+	pauseFactor         = 3  // a round pauses this many times as long as it has worked
 )
 
 const (
@@ -28,20 +28,20 @@ const (
 		expires_at = ?4, kind = ?5, updated_at = ?6`
 )
 
-// behind is the connection on which everything is written that no commit waits for.
+// writer is the SQLite connection for all background writes, with its prepared statements. Commits do not use it.
 type writer struct {
 	db                      *sql.DB
 	conn                    *sql.Conn
 	begin, commit, rollback *sql.Stmt
 	read                    *sql.Stmt
-	insert, update          *sql.Stmt // of snapshots
-	move                    *sql.Stmt // an update of a snapshot whose hour of expiry changes
-	carry, truncate         *sql.Stmt // rows of the journal
+	insert, update          *sql.Stmt // write snapshots
+	move                    *sql.Stmt // like update, but also changes expires_hour
+	carry, truncate         *sql.Stmt // insert into and empty the journal table
 	purge, label            *sql.Stmt
-	statements              []*sql.Stmt // all of these
+	statements              []*sql.Stmt // all of the above
 }
 
-// openBehind connects and brings the schema up to date.
+// openWriter connects to the database in dir and brings its schema up to date.
 func openWriter(ctx context.Context, dir string) (*writer, error) {
 	db, err := connect(dir, false, 1)
 	if err != nil {
@@ -86,7 +86,7 @@ func (b *writer) open(ctx context.Context) (err error) {
 	return nil
 }
 
-// close closes the statements too: one that is left open would keep the connection.
+// close closes the statements and the connection. An open statement would keep the connection open.
 func (b *writer) close() error {
 	var errs []error
 	for _, stmt := range b.statements {
@@ -98,8 +98,9 @@ func (b *writer) close() error {
 	return errors.Join(append(errs, b.db.Close())...)
 }
 
-// transact runs f in a transaction of its own, and after it was committed done, with mu held.
-// Whatever fails is rolled back; anything but want of room also ends the store.
+// transactLocked calls f in a transaction. After a successful commit, it calls done with s.mu held. On an error it
+// rolls back, and every error except cart.ErrNoRoom is fatal to the store. doing describes the operation for error
+// messages. The caller must hold s.roundMu.
 func (s *Store) transactLocked(doing string, f func() error, done func()) error {
 	if err := s.Err(); err != nil {
 		return err
@@ -110,7 +111,7 @@ func (s *Store) transactLocked(doing string, f func() error, done func()) error 
 			_, err = s.writer.commit.Exec()
 		}
 		if err != nil {
-			_, _ = s.writer.rollback.Exec() // fails where SQLite has rolled back already
+			_, _ = s.writer.rollback.Exec() // fails if SQLite has already rolled back
 		}
 	}
 	if err != nil {
@@ -122,7 +123,8 @@ func (s *Store) transactLocked(doing string, f func() error, done func()) error 
 	return nil
 }
 
-// failedBehind judges a failure to write that no commit is told of.
+// backgroundError classifies an error of a background operation. It wraps a retryable error in cart.ErrNoRoom, and
+// fails the store for any other.
 func (s *Store) backgroundError(doing string, err error) error {
 	if err == nil {
 		return nil
@@ -133,7 +135,8 @@ func (s *Store) backgroundError(doing string, err error) error {
 	return s.fail(doing, err)
 }
 
-// round writes a snapshot of every cart that is pending, so that nothing needs the journal up to now.
+// round runs a snapshot round: it writes the snapshots of all pending carts, so that the batches committed so far are
+// no longer needed.
 func (s *Store) round() error { return s.betweenRounds(s.roundLocked) }
 
 func (s *Store) roundLocked() error {
@@ -145,7 +148,7 @@ func (s *Store) roundLocked() error {
 	s.mu.Lock()
 	ids := slices.Collect(maps.Keys(s.pending))
 	s.mu.Unlock()
-	slices.SortFunc(ids, compareIDs) // carts that were new in one round have their rows side by side
+	slices.SortFunc(ids, compareIDs) // carts that are created in the same round get adjacent rows
 	s.previousRound, s.currentRound = s.currentRound, make(map[cart.ID]cachedRow)
 
 	var left []cart.ID
@@ -168,8 +171,8 @@ func (s *Store) roundLocked() error {
 	return nil
 }
 
-// rest leaves processor and disk to others for a while, if there is time for that: the journal has room, and nobody closes
-// the store.
+// pause sleeps for d, to leave the CPU and the disk to other work. It returns early if the journal is over its limit or
+// the store is closing.
 func (s *Store) pause(d time.Duration) {
 	s.mu.Lock()
 	full := s.unsaved.bytes >= s.opts.JournalBytes
@@ -183,8 +186,8 @@ func (s *Store) pause(d time.Duration) {
 	}
 }
 
-// turnJournal has commits go on in another file, if there is anything in this one that snapshots do not cover. It returns
-// the last batch so far, and what there is to be covered.
+// rotateJournal switches commits to the other journal file if there are batches that snapshots do not cover. It returns
+// the number of the last batch, and the size of the uncovered batches.
 func (s *Store) rotateJournal() (end int64, size journalSize, err error) {
 	s.commitMu.Lock()
 	defer s.commitMu.Unlock()
@@ -200,8 +203,8 @@ func (s *Store) rotateJournal() (end int64, size journalSize, err error) {
 	return end, size, err
 }
 
-// snapshot writes the snapshots of a few carts and returns those of which something must stay in the
-// journal.
+// snapshotLocked writes the snapshots of the given carts. It returns the carts with changes that must stay in the
+// journal. The caller must hold s.roundMu.
 func (s *Store) snapshotLocked(ids []cart.ID) (left []cart.ID, err error) {
 	writes := make([]write, 0, len(ids))
 	for range attemptsPerSnapshot {
@@ -223,7 +226,7 @@ func (s *Store) snapshotLocked(ids []cart.ID) (left []cart.ID, err error) {
 			} else if len(w.gaps) > 0 {
 				s.logGaps(id, w.gaps)
 			}
-			if (waits || len(w.gaps) > 0) && !slices.Contains(left, id) { // as it may be after an attempt
+			if (waits || len(w.gaps) > 0) && !slices.Contains(left, id) { // an earlier attempt may have added it
 				left = append(left, id)
 			}
 			if !w.written.empty() {
@@ -237,29 +240,30 @@ func (s *Store) snapshotLocked(ids []cart.ID) (left []cart.ID, err error) {
 	return nil, fmt.Errorf("sqlite: concurrent writers keep changing the snapshots of %d carts", len(ids))
 }
 
-// write is a snapshot to be written.
+// write is a snapshot that a round is about to write.
 type write struct {
 	id       cart.ID
 	before   row
 	state    *crdt.State
-	written  entry         // the part of the pending entry that state holds
-	gaps     []*crdt.Delta // the other part, which cannot be joined yet
-	replaces bool          // a damaged row
+	written  entry         // the part of the pending entry that state includes
+	gaps     []*crdt.Delta // the remaining deltas, whose base is missing
+	replaces bool          // the write replaces a damaged row
 
-	start, end int   // of the encoding of state in a buffer
-	revision   int64 // of the row after it was written
+	start, end int   // range of the encoded state in Store.states
+	revision   int64 // the row's revision after the write
 }
 
-// known is what a round remembers of a row that it wrote, so that the next round need not read it
-// again to learn that the state of a busy cart descends from it.
+// cachedRow describes a row that a round wrote. The next round uses it to verify that a busy cart's state descends from
+// the row, without reading the row again.
 type cachedRow struct {
 	revision int64
-	hour     int64 // of expiry, as in row
+	hour     int64 // expiry hour, as in row
 	vv       crdt.VV
 }
 
-// prepare joins into the snapshot of a cart what can be joined of e. A state replaces what is damaged,
-// changes wait until it is not; then it returns an error that wraps cart.ErrDamaged. Beside what is newer all waits.
+// prepareLocked joins the applicable changes of e with the cart's snapshot, and returns the resulting write. A full
+// state replaces a damaged row. Without one, the error wraps cart.ErrDamaged and the deltas stay pending. If the row is
+// newer, all changes stay pending. The caller must hold s.roundMu.
 func (s *Store) prepareLocked(id cart.ID, e entry) (write, error) {
 	if k, ok := s.previousRound[id]; ok && len(e.deltas) == 0 && (e.state.Erased || e.state.VV.Descends(k.vv)) {
 		return write{id: id, before: row{revision: k.revision, hour: k.hour}, state: e.state, written: e}, nil
@@ -277,8 +281,8 @@ func (s *Store) prepareLocked(id cart.ID, e entry) (write, error) {
 	return write{id: id, before: before, state: state, written: e, gaps: left, replaces: replaces}, nil
 }
 
-// write writes snapshots in one transaction and returns the carts whose row has changed since it
-// was read.
+// writeLocked writes snapshots in one transaction. It returns the carts whose rows have changed since they were read.
+// The caller must hold s.roundMu.
 func (s *Store) writeLocked(writes []write) (changed []cart.ID, err error) {
 	if len(writes) == 0 {
 		return nil, nil
@@ -317,7 +321,8 @@ func (s *Store) writeLocked(writes []write) (changed []cart.ID, err error) {
 	return changed, err
 }
 
-// noteWritten takes note of a snapshot that is in the database. mu is held.
+// recordWrittenLocked updates the pending changes, the statistics and the row cache after a snapshot was committed. The
+// caller must hold s.roundMu and s.mu.
 func (s *Store) recordWrittenLocked(w *write) {
 	s.settleLocked(w.id, w.written)
 	s.stats.Snapshots++
@@ -334,7 +339,7 @@ func (s *Store) recordWrittenLocked(w *write) {
 	}
 }
 
-// put writes one snapshot and reports whether its row was as w expects it.
+// put writes one snapshot with compare-and-set, and reports whether the row had the expected revision.
 func (b *writer) put(w *write, encoded []byte) (bool, error) {
 	if w.before.state != nil && stored.Descends(w.before.state, w.state) {
 		w.revision = w.before.revision
@@ -361,8 +366,9 @@ func (b *writer) put(w *write, encoded []byte) (bool, error) {
 	return n == 1, err
 }
 
-// cover notes that snapshots have all batches up to one, but for what is pending of the carts left: a row of the table
-// journal has that, and the number of the batch.
+// coverLocked records that snapshots cover all batches up to end, except for the pending changes of the carts in left.
+// It replaces the contents of the journal table with one row that holds end and these changes, and releases the
+// inactive journal file. The caller must hold s.roundMu.
 func (s *Store) coverLocked(end int64, size journalSize, left []cart.ID) error {
 	batch := s.batchOf(left)
 	err := s.transactLocked("truncating the journal", func() error {
@@ -386,7 +392,7 @@ func (s *Store) coverLocked(end int64, size journalSize, left []cart.ID) error {
 	return nil
 }
 
-// batchOf encodes what is pending of some carts.
+// batchOf encodes the pending changes of the given carts as a batch.
 func (s *Store) batchOf(ids []cart.ID) []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()

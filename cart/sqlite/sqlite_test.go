@@ -25,7 +25,7 @@ import (
 
 var background = context.Background()
 
-// basket is a cart and its only author.
+// basket is the only replica of a cart, which generates changes for tests.
 type basket struct {
 	id    cart.ID
 	state *crdt.State
@@ -57,7 +57,7 @@ func (b *basket) remove(tb testing.TB, line string) cart.Change {
 	return b.change(tb, func(e crdt.Event) *crdt.Delta { return e.Remove(b.state, line) })
 }
 
-// open opens a store that does nothing behind the test's back, and closes it after the test.
+// open opens a store without periodic snapshot rounds, and closes it when the test ends.
 func open(tb testing.TB, dir string) *Store {
 	tb.Helper()
 	return openWith(tb, dir, Options{SnapshotEvery: 24 * time.Hour})
@@ -106,7 +106,7 @@ func wantDamaged(tb testing.TB, s *Store, b *basket) {
 	}
 }
 
-// execute changes a database that no store has open.
+// execute runs a statement on a separate connection, and fails the test if it affects no row.
 func execute(tb testing.TB, dir, statement string, args ...any) {
 	tb.Helper()
 	db, err := sql.Open("sqlite", filepath.Join(dir, databaseName))
@@ -123,7 +123,7 @@ func execute(tb testing.TB, dir, statement string, args ...any) {
 	}
 }
 
-// damageSnapshot flips a byte in the middle of the snapshot of a cart.
+// damageSnapshot changes a byte in the middle of a cart's snapshot.
 func damageSnapshot(tb testing.TB, dir string, id cart.ID) {
 	tb.Helper()
 	execute(tb, dir, `UPDATE carts SET state = CAST(substr(state, 1, length(state)/2)
@@ -144,15 +144,15 @@ func TestDamagedSnapshot(t *testing.T) {
 	wantDamaged(t, s, corrupted)
 	wantDamaged(t, s, corrupted)
 	wantState(t, s, whole)
-	if n := strings.Count(log.String(), corrupted.id.String()); n != 2 { // the attribute and the error's text
+	if n := strings.Count(log.String(), corrupted.id.String()); n != 2 { // once as an attribute and once in the error
 		t.Errorf("the damaged cart is logged %d/2 times:\n%s", n, &log)
 	}
 	closeStore(t, s)
 	wantDamaged(t, open(t, dir), corrupted)
 }
 
-// TestDamagedSnapshotKeepsChanges: what is committed of a cart whose snapshot is damaged stays in
-// the journal, through truncations and restarts, until a whole state comes.
+// TestDamagedSnapshotKeepsChanges checks that the deltas of a cart with a damaged snapshot stay in the journal, across
+// rounds and restarts, until a full state is committed.
 func TestDamagedSnapshotKeepsChanges(t *testing.T) {
 	dir := t.TempDir()
 	corrupted, whole := newBasket(), newBasket()
@@ -188,7 +188,7 @@ func TestDamagedSnapshotKeepsChanges(t *testing.T) {
 	wantDamaged(t, s, corrupted)
 	wantState(t, s, whole)
 
-	// A backup of the row is put back: the changes since are still there.
+	// If the row is restored from a backup, the later changes are still there.
 	closeStore(t, s)
 	repaired := t.TempDir()
 	copyDatabase(t, repaired, dir)
@@ -200,7 +200,7 @@ func TestDamagedSnapshotKeepsChanges(t *testing.T) {
 	wantState(t, s, corrupted)
 	closeStore(t, s)
 
-	// Or another holder of the cart commits its state.
+	// Alternatively, another holder of the cart commits its full state.
 	s = open(t, dir)
 	commit(t, s, corrupted.add(t, "plums"))
 	wantState(t, s, corrupted)
@@ -214,7 +214,7 @@ func TestDamagedSnapshotKeepsChanges(t *testing.T) {
 	wantState(t, open(t, dir), corrupted)
 }
 
-// TestDamagedWhileResident: the row of a cart that is in memory as a whole is replaced.
+// TestDamagedWhileResident checks that the next commit of a resident cart replaces its damaged row.
 func TestDamagedWhileResident(t *testing.T) {
 	dir := t.TempDir()
 	b := newBasket()
@@ -286,7 +286,8 @@ func TestFilesArePrivate(t *testing.T) {
 	}
 }
 
-// TestCloseLeavesOneFile: the last connection that is closed removes the log, so none is left open.
+// TestCloseLeavesOneFile checks that Close closes every connection. SQLite removes the write-ahead log only when the
+// last one is closed.
 func TestCloseLeavesOneFile(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
@@ -301,8 +302,8 @@ func TestCloseLeavesOneFile(t *testing.T) {
 	}
 }
 
-// TestFailedCommit: after a failure that is not want of room, nothing is acknowledged, whatever
-// would happen now, and what was committed before is there after a restart.
+// TestFailedCommit checks that no commit succeeds after a fatal error, even if the disk recovers, and that earlier
+// commits survive a restart.
 func TestFailedCommit(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
@@ -336,12 +337,12 @@ func TestFailedCommit(t *testing.T) {
 		t.Errorf("the log of a store that failed was checkpointed: %v", err)
 	}
 	s = open(t, dir)
-	b.state = next.State // which is there by now: what reads the file can see it
+	b.state = next.State // the failed commit was written, though not synced, so the new store sees it
 	wantState(t, s, b)
 	commit(t, s, b.add(t, "pears"))
 }
 
-// unsyncedFile is a file whose disk fails.
+// unsyncedFile is a file whose Sync fails with EIO.
 type unsyncedFile struct{ file }
 
 func (unsyncedFile) Sync() error { return syscall.EIO }
@@ -356,7 +357,7 @@ func exec(tb testing.TB, db interface {
 	}
 }
 
-// wantFailed checks that the store has ended with err.
+// wantFailed checks that the store has failed permanently with err.
 func wantFailed(tb testing.TB, s *Store, err error) {
 	tb.Helper()
 	select {
@@ -429,7 +430,7 @@ func TestErrorClasses(t *testing.T) {
 	}
 }
 
-// TestNoRoomBehindTheCommits: snapshots that find no room wait, and nothing is lost.
+// TestSnapshotsOnFullDisk checks that a round on a full disk loses nothing and can be retried.
 func TestSnapshotsOnFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
@@ -460,7 +461,7 @@ func TestSnapshotsOnFullDisk(t *testing.T) {
 	}
 }
 
-// TestLockOfAnotherProcess: who holds the write lock for long holds up snapshots, and no commit.
+// TestLockOfAnotherProcess checks that another process's write lock blocks snapshots but not commits.
 func TestLockOfAnotherProcess(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
@@ -487,7 +488,7 @@ func TestLockOfAnotherProcess(t *testing.T) {
 	wantState(t, s, b)
 }
 
-// TestRoundsUnderLoad: commits, loads, rounds of snapshots and checkpoints at the same time.
+// TestRoundsUnderLoad runs commits, loads, snapshot rounds and checkpoints concurrently.
 func TestRoundsUnderLoad(t *testing.T) {
 	dir := t.TempDir()
 	s := openWith(t, dir, Options{SnapshotEvery: time.Millisecond, JournalBytes: 4 << 10, LogBytes: 256 << 10})
@@ -543,7 +544,7 @@ func TestRoundsUnderLoad(t *testing.T) {
 	}
 }
 
-// await waits for a condition.
+// await polls until condition returns true, and fails the test after 10 s.
 func await(tb testing.TB, condition func() bool) {
 	tb.Helper()
 	ticker := time.NewTicker(time.Millisecond)
@@ -578,7 +579,7 @@ func TestPeriodicSnapshots(t *testing.T) {
 	})
 }
 
-// TestSnapshotOfARowThatChanged: a row that was written since it was read is joined again.
+// TestSnapshotOfARowThatChanged checks that a round joins again if the row has changed since it was read.
 func TestSnapshotOfARowThatChanged(t *testing.T) {
 	s := open(t, t.TempDir())
 	b := newBasket()
@@ -610,7 +611,7 @@ func TestSnapshotOfARowThatChanged(t *testing.T) {
 	b.state = crdt.Join(b.state, other)
 	wantState(t, s, b)
 
-	// The round remembers the row that it wrote, and finds out that it is another one.
+	// The next round has the row cached, and must detect that the entry is stale.
 	e.At = e.At.Next(at)
 	other, err = other.Apply(e.Add(other, "plums", 1))
 	if err != nil {
@@ -632,7 +633,7 @@ func TestSnapshotOfARowThatChanged(t *testing.T) {
 	wantState(t, s, b)
 }
 
-// TestErasedRow: of an erased cart two bytes are kept, for good.
+// TestErasedRow checks that a tombstone takes two bytes and never expires.
 func TestErasedRow(t *testing.T) {
 	s := open(t, t.TempDir())
 	b := newBasket()
@@ -652,8 +653,7 @@ func TestErasedRow(t *testing.T) {
 	}
 }
 
-// TestRoundAfterAStaleAuthor: a state that does not descend from the row that the last round wrote
-// is joined with it.
+// TestRoundAfterAStaleAuthor checks that a state which does not descend from the cached row is joined with the row.
 func TestRoundAfterAStaleAuthor(t *testing.T) {
 	s := open(t, t.TempDir())
 	b := newBasket()
@@ -675,7 +675,7 @@ func TestRoundAfterAStaleAuthor(t *testing.T) {
 	wantState(t, s, b)
 }
 
-// TestPurgeOfACartThatChanges: a cart that is changed after it was found to have expired stays.
+// TestPurgeOfACartThatChanges checks that a cart is kept if it changes after the purge has selected it.
 func TestPurgeOfACartThatChanges(t *testing.T) {
 	dir, after := t.TempDir(), t.TempDir()
 	s := open(t, dir)
@@ -700,7 +700,7 @@ func TestPurgeOfACartThatChanges(t *testing.T) {
 	wantState(t, open(t, after), b)
 }
 
-// TestIncomplete: a cart without its beginning counts as damaged only where no other node can have that.
+// TestIncomplete checks that a cart without its first change counts as damaged only if the store is not replicated.
 func TestIncomplete(t *testing.T) {
 	for replicated, damaged := range map[bool]int{false: 1, true: 0} {
 		s, err := Open(background, t.TempDir(), Options{Replicated: replicated})

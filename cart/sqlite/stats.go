@@ -4,23 +4,23 @@ import (
 	"time"
 )
 
-// Stats is what a store has done and what it has to do, for metrics.
+// Stats holds a store's counters and its current backlog, for metrics.
 type Stats struct {
-	Commits    int64         // since Open
-	Changes    int64         // in all commits
+	Commits    int64         // commits since Open
+	Changes    int64         // changes in these commits
 	Snapshots  int64         // rows written
 	LastBatch  int           // changes in the last commit
-	LastCommit time.Duration // duration of the last commit, its sync included
-	LastRound  time.Duration // duration of the last round of snapshots
+	LastCommit time.Duration // duration of the last commit, including its sync
+	LastRound  time.Duration // duration of the last snapshot round
 
-	JournalBatches int   // of which not every cart has a snapshot yet
-	JournalBytes   int64 // of these
-	Pending        int   // carts whose snapshot is behind
-	Damaged        int   // carts that were found damaged and were not replaced since
-	Newer          int   // carts that were found to be newer than this program
+	JournalBatches int   // batches that snapshots do not fully cover
+	JournalBytes   int64 // size of these batches
+	Pending        int   // carts with changes that are not in their snapshot
+	Damaged        int   // carts found damaged and not replaced since
+	Newer          int   // carts found to be written by a later release
 }
 
-// Stats returns the present numbers.
+// Stats returns the current statistics.
 func (s *Store) Stats() Stats {
 	newer := len(s.newer.All())
 	s.mu.Lock()
@@ -31,7 +31,7 @@ func (s *Store) Stats() Stats {
 	return stats
 }
 
-// tally is the size of a part of the journal.
+// journalSize counts non-empty batches and their bytes.
 type journalSize struct {
 	batches int
 	bytes   int64

@@ -18,21 +18,23 @@ import (
 	"cartd/crdt"
 )
 
-// Options tune a Store. The zero Options are the defaults.
+// Options configure a [Store]. The zero value selects the defaults.
 type Options struct {
-	// Logger gets what no caller is told: failures behind the commits, damaged carts. Default: none.
+	// Logger receives events that are not returned to any caller, such as background errors and damaged carts. Default:
+	// no logging.
 	Logger *slog.Logger
-	// SnapshotEvery is the time between two rounds of snapshots. Default: 10 s.
+	// SnapshotEvery is the interval between snapshot rounds. Default: 10 s.
 	SnapshotEvery time.Duration
-	// JournalBytes begins a round of snapshots at once when the batches in the journal pass it; it
-	// bounds how long Open takes. Default: 16 MiB.
+	// JournalBytes is the journal size that triggers an immediate snapshot round. It bounds how long Open takes.
+	// Default: 16 MiB.
 	JournalBytes int64
-	// LogBytes begins a checkpoint when so much of the write-ahead log waits for one. Default: 64 MiB.
+	// LogBytes is the amount of uncheckpointed data in SQLite's write-ahead log that triggers a checkpoint. Default: 64
+	// MiB.
 	LogBytes int64
 	// Readers is the number of connections that Load may use at once. Default: 4.
 	Readers int
-	// Replicated says that other nodes may have the beginning of a cart of which this store has later changes alone: it is
-	// not logged or counted as damaged then. Load returns cart.ErrIncomplete for it either way.
+	// Replicated means that other nodes may have the first changes of a cart for which this store has only later ones.
+	// Such a cart is then not logged or counted as damaged. Load returns cart.ErrIncomplete for it either way.
 	Replicated bool
 }
 
@@ -45,59 +47,62 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// maxKeptBatch bounds the buffer that stays allocated between commits, in bytes.
+// maxKeptBatch is the size in bytes of the largest encoding buffer that is kept between commits.
 const maxKeptBatch = 1 << 20
 
-// Store is a cart.Store in a SQLite file. Its methods may be called from any goroutine.
+// Store is a [cart.Store] in a local SQLite database. It is safe for concurrent use.
 type Store struct {
 	opts    Options
 	log     *slog.Logger
 	lock    *os.File
-	scratch string // a directory that goes when the store is closed, or ""
+	scratch string // temporary directory that Close removes, or ""
 
-	commitMu sync.Mutex // held around each commit; guards the next three
+	commitMu sync.Mutex // held during each commit; guards the next three fields
 	journal  *journal
-	frame    []byte // used again by each commit
+	frame    []byte // reusable buffer for commits
 	closed   bool
 
-	roundMu       sync.Mutex            // held around each round of snapshots, checkpoint and purge, before commitMu
-	writer        *writer               // the connection that they write on
-	unfinished    []cart.ID             // carts of which the last round could not write all
-	covered       int64                 // the last batch that it covered, or -1 where there was none
-	previousRound map[cart.ID]cachedRow // rows that the last round wrote
-	currentRound  map[cart.ID]cachedRow // rows that this round has written
-	states        []byte                // used again for each transaction's snapshots
+	roundMu       sync.Mutex            // held during each snapshot round, checkpoint and purge; locked before commitMu
+	writer        *writer               // the connection for these operations
+	unfinished    []cart.ID             // carts with changes that the last round could not write
+	covered       int64                 // last batch that a round covered, or -1 if there has been no round
+	previousRound map[cart.ID]cachedRow // rows that the previous round wrote
+	currentRound  map[cart.ID]cachedRow // rows that the current round has written
+	states        []byte                // reusable buffer for a transaction's encoded snapshots
 
 	readers *sql.DB
-	load    *sql.Stmt // on readers
+	load    *sql.Stmt // prepared on readers
 
 	newer stored.NewerCarts
 
-	labeled  chan struct{}         // closed when all rows are
-	labelErr atomic.Pointer[error] // what kept them from it last
+	labeled  chan struct{}         // closed when all rows are labeled
+	labelErr atomic.Pointer[error] // the latest error from labeling
 
-	mu         sync.Mutex // guards the rest; held for no I/O, the last to be locked
+	mu         sync.Mutex // guards the fields below; locked last, and never held during I/O
 	pending    map[cart.ID]entry
 	unsaved    journalSize // batches that snapshots do not cover
 	stats      Stats
-	damaged    map[cart.ID]bool // damaged carts that were logged
-	incomplete map[cart.ID]bool // carts that were logged because changes of them were left out
+	damaged    map[cart.ID]bool // damaged carts that have been logged
+	incomplete map[cart.ID]bool // carts whose unjoinable deltas have been logged
 	failure    error
 	failed     chan struct{}
 
-	wake chan struct{} // tells the background that the journal passed its bound
+	wake chan struct{} // signals the background goroutine that the journal is over its limit
 	stop chan struct{}
 	done chan struct{}
 }
 
 var _ cart.Store = (*Store)(nil)
 
-// Open opens the store in dir, which it creates where it does not exist, with permissions for its
-// owner alone; what root creates goes to the owner of the directory that it is in.
-// Errors wrap ErrInUse where another process, or another Store, has it open,
-// ErrNewerSchema, cart.ErrNoRoom where the disk takes no writes, or cart.ErrDamaged or cart.ErrNewer where the journal is so.
+// Open opens the store in dir, and creates the directory if it is missing. New files are accessible only to their
+// owner. Files that root creates are given to the owner of their parent directory. The cost of Open depends on the size
+// of the journal, not on the number of carts. The caller must close the store.
 //
-// The caller closes the store. What Open costs depends on the journal, not on the number of carts.
+// The error wraps
+//   - [ErrInUse] if another process or Store has the directory open,
+//   - [ErrNewerSchema] if a later release has migrated the database,
+//   - [cart.ErrNoRoom] if the disk accepts no writes, or
+//   - [cart.ErrDamaged] or [cart.ErrNewer] if the journal is damaged or from a later release.
 func Open(ctx context.Context, dir string, opts Options) (*Store, error) {
 	s := newStore(opts.withDefaults())
 	if err := s.open(ctx, dir); err != nil {
@@ -145,7 +150,7 @@ func (s *Store) open(ctx context.Context, dir string) (err error) {
 	return s.replay(ctx, dir)
 }
 
-// replay opens the journal, and has pending what is in it.
+// replay loads the journal's changes into s.pending, and opens the journal for appending.
 func (s *Store) replay(ctx context.Context, dir string) error {
 	found := make(folds)
 	covered, size, err := found.readTable(ctx, s.readers)
@@ -171,8 +176,8 @@ func (s *Store) replay(ctx context.Context, dir string) error {
 	return err
 }
 
-// Close writes the snapshots of what is pending, checkpoints the log and releases the directory.
-// An error does not mean that anything committed was lost: the journal has it.
+// Close writes the snapshots of all pending carts, checkpoints the write-ahead log and unlocks the directory. An error
+// does not mean that committed changes were lost, because the journal still has them.
 func (s *Store) Close() error {
 	s.commitMu.Lock()
 	closed := s.closed
@@ -193,9 +198,9 @@ func (s *Store) Close() error {
 	return errors.Join(err, s.release())
 }
 
-// release closes what was opened, in an order that keeps SQLite from checkpointing the log of a
-// store that failed: the last connection to be closed would do so, unless it is a read-only one,
-// and it would read frames back that may never have reached the disk.
+// release closes all connections and files. If the store has failed, it closes the read-only connections last. SQLite
+// checkpoints when the last connection closes, unless that one is read-only, and a checkpoint would read back frames
+// that may never have reached the disk.
 func (s *Store) release() error {
 	var errs []error
 	closeReaders := func() {
@@ -228,13 +233,13 @@ func (s *Store) release() error {
 	return errors.Join(errs...)
 }
 
-// Commit appends the deltas of all changes to the journal, as one batch, and whole states where there
-// is no delta. A state is nil where its author does not hold the whole cart; a delta needs what was
-// committed before it, or earlier in the same call, and nothing else.
+// Commit appends the changes to the journal as one batch. It writes each change's delta, or its full state if it has no
+// delta. The state is nil if the node does not hold the whole cart. A delta should depend only on changes that were
+// committed before it, or earlier in the same call.
 //
-// A context that is done before the commit begins is the only other error, besides those that wrap
-// cart.ErrNoRoom, after which nothing was written and the store goes on; once begun, a commit is
-// not interrupted.
+// After an error that wraps [cart.ErrNoRoom], nothing was committed and the store remains usable. Commit returns ctx's
+// error if ctx is already done, but a commit that has begun is not interrupted. Any other error means that the store is
+// closed or has failed.
 func (s *Store) Commit(ctx context.Context, changes []cart.Change) error {
 	if err := ctx.Err(); err != nil || len(changes) == 0 {
 		return err
@@ -288,15 +293,15 @@ func (s *Store) committed(batch []byte, changes []cart.Change, took time.Duratio
 	}
 }
 
-// Load returns the join of what was committed of a cart, but for changes that need what was not. A
-// context that is done ends it.
+// Load returns the join of all committed changes of a cart, except for deltas whose base is missing. It is interrupted
+// if ctx is done.
 func (s *Store) Load(ctx context.Context, id cart.ID) (*crdt.State, error) {
 	s.mu.Lock()
-	e, isPending := s.pending[id] // before the row: a snapshot may move from here to there
+	e, isPending := s.pending[id] // before the row, because a round may move changes from pending to the row
 	s.mu.Unlock()
 	r, err := readRow(ctx, s.load, id)
 	switch {
-	case errors.Is(err, cart.ErrDamaged) && e.state != nil: // which will replace the row
+	case errors.Is(err, cart.ErrDamaged) && e.state != nil: // the pending full state will replace the row
 		err = nil
 	case isUnreadable(err):
 		s.reportUnreadable(id, err)
@@ -312,22 +317,22 @@ func (s *Store) Load(ctx context.Context, id cart.ID) (*crdt.State, error) {
 	}
 	state, left := e.applyTo(r.state)
 	switch {
-	case state == nil && !s.isPending(id): // any more: it was purged, or what was missing came
+	case state == nil && !s.isPending(id): // the cart was purged meanwhile, or its missing base arrived
 		return s.Load(ctx, id)
 	case state == nil:
 		err = incompleteError(id, left)
 		s.reportUnreadable(id, err)
 		return nil, fmt.Errorf("sqlite: load: %w", err)
-	case len(left) > 0: // what they build on may come, or may have died unacknowledged with its author
+	case len(left) > 0: // the missing changes may still arrive, or may have been lost unacknowledged with their author
 		s.logGaps(id, left)
 	}
 	return state, nil
 }
 
-// Newer reports whether the snapshot of a cart was found to be newer than this program.
+// Newer reports whether a cart's snapshot was found to be written by a later release.
 func (s *Store) Newer(id cart.ID) bool { return s.newer.Has(id) }
 
-// report logs a damaged or newer cart, once.
+// reportUnreadable records a damaged, incomplete or newer cart, and logs it once.
 func (s *Store) reportUnreadable(id cart.ID, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -345,7 +350,7 @@ func (s *Store) reportUnreadable(id cart.ID, err error) {
 	}
 }
 
-// reportLeft logs that changes of a cart are left out, once for as long as they are.
+// logGaps logs that deltas of a cart are ignored because their base is missing. It logs once until the gap is closed.
 func (s *Store) logGaps(id cart.ID, left []*crdt.Delta) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -6,7 +6,7 @@ import (
 	"syscall"
 )
 
-// journalFile syncs no times of a file, which would take another write.
+// journalFile syncs with fdatasync, which avoids an extra write for the file's timestamps.
 type journalFile struct{ *os.File }
 
 func (f journalFile) Sync() error {

@@ -12,8 +12,8 @@ import (
 
 const selectVersions = "SELECT id, version FROM carts WHERE id > ? AND id <= ? ORDER BY id LIMIT ?"
 
-// Versions returns the versions of the next carts after one and up to last, in the order of their ids. Those
-// whose snapshot is behind are loaded. A context that is done ends it.
+// Versions returns the versions of up to limit carts with ids in (after, last], in id order. Carts with pending changes
+// are loaded to compute their version. It is interrupted if ctx is done.
 func (s *Store) Versions(ctx context.Context, after, last cart.ID, limit int) ([]cart.StoredVersion, error) {
 	var all []cart.StoredVersion
 	for len(all) < limit {
@@ -29,15 +29,15 @@ func (s *Store) Versions(ctx context.Context, after, last cart.ID, limit int) ([
 	return all, nil
 }
 
-// versions returns at most limit of the next carts, and which was looked at last: those that are damaged are
-// left out.
+// versions examines up to limit carts after the given id, and returns their versions and the last id that it examined.
+// It omits unreadable carts that have no stored version.
 func (s *Store) versions(ctx context.Context, after, last cart.ID, limit int) (page []cart.StoredVersion, seen cart.ID, err error) {
-	ids := s.pendingIn(after, last) // before the rows: a snapshot may move from here to there
+	ids := s.pendingIn(after, last) // before the rows, because a round may move changes from pending to a row
 	rows, err := s.readVersions(ctx, after, last, limit)
 	if err != nil {
 		return nil, after, err
 	}
-	if len(rows) == limit { // then no others can be in the page
+	if len(rows) == limit { // the page is full, so later pending carts cannot be in it
 		ids = slices.DeleteFunc(ids, func(id cart.ID) bool { return compareIDs(id, rows[limit-1].ID) > 0 })
 	}
 	slices.SortFunc(ids, compareIDs)
@@ -58,7 +58,7 @@ func (s *Store) versions(ctx context.Context, after, last cart.ID, limit int) (p
 			switch {
 			case err == nil:
 				v.Version, isStored = cart.VersionHash(v.ID, state), true
-			case !isUnreadable(err) && !errors.Is(err, cart.ErrNotFound): // purged by now
+			case !isUnreadable(err) && !errors.Is(err, cart.ErrNotFound): // ErrNotFound means that it was purged meanwhile
 				return nil, after, err
 			}
 		}
@@ -72,7 +72,7 @@ func (s *Store) versions(ctx context.Context, after, last cart.ID, limit int) (p
 
 func compareIDs(a, b cart.ID) int { return bytes.Compare(a[:], b[:]) }
 
-// pendingIn returns the carts after one and up to last whose snapshot is behind.
+// pendingIn returns the pending carts with ids in (after, last].
 func (s *Store) pendingIn(after, last cart.ID) (ids []cart.ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

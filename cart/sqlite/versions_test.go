@@ -7,8 +7,8 @@ import (
 	"cartd/cart"
 )
 
-// TestVersionsOfDamagedCarts: a damaged snapshot counts with the version beside it, and what has none
-// neither counts nor ends a page.
+// TestVersionsOfDamagedCarts checks that a damaged snapshot is listed with its stored version. A cart without a version
+// is omitted and does not end a page early.
 func TestVersionsOfDamagedCarts(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
@@ -22,7 +22,7 @@ func TestVersionsOfDamagedCarts(t *testing.T) {
 	for i := range 12 {
 		b := newBasket()
 		c := b.add(t, "apples")
-		if i%3 > 0 { // the journal never gets what this builds on
+		if i%3 > 0 { // this delta's base is never committed
 			c = b.remove(t, "apples")
 			c.State = nil
 		} else {

@@ -16,10 +16,10 @@ import (
 	"cartd/internal/base/fileutil"
 )
 
-// OwnCustomerKey returns the file in which a node that is alone keeps the customer key that it made.
+// OwnCustomerKey returns the path of the customer key that a standalone node generates for itself.
 func OwnCustomerKey(dataDir string) string { return filepath.Join(dataDir, "cartd-customers.key") }
 
-// ReadCustomerKey reads the one key of a file, which may have comments.
+// ReadCustomerKey reads a file that contains exactly one key, and possibly comments.
 func ReadCustomerKey(name string) (*rules.CustomerKey, error) {
 	text, err := readText(name, maxKeyFile)
 	if err != nil {
@@ -37,7 +37,8 @@ func ReadCustomerKey(name string) (*rules.CustomerKey, error) {
 	return (*rules.CustomerKey)(secret), err
 }
 
-// WriteCustomerKey makes or replaces a file, at once and for good. Only its owner may read it: for root, that of its directory.
+// WriteCustomerKey atomically and durably creates or replaces a customer key file. Only its owner can read it. If the
+// process runs as root, the file gets the owner of its directory.
 func WriteCustomerKey(name string, key *rules.CustomerKey) error {
 	dir := filepath.Dir(name)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -48,7 +49,7 @@ func WriteCustomerKey(name string, key *rules.CustomerKey) error {
 		return err
 	}
 	if info, err := os.Stat(dir); err == nil && os.Geteuid() == 0 {
-		_ = fileutil.ChownLike(f, info) // not every root may
+		_ = fileutil.ChownLike(f, info) // best effort: even root may not be allowed to chown
 	}
 	_, err = fmt.Fprintln(f, base64.StdEncoding.EncodeToString(key[:]))
 	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
@@ -60,7 +61,7 @@ func WriteCustomerKey(name string, key *rules.CustomerKey) error {
 	return fileutil.SyncDir(dir)
 }
 
-// CustomerFingerprint names a key without telling it.
+// CustomerFingerprint returns a short hash that identifies a key without revealing it.
 func CustomerFingerprint(key *rules.CustomerKey) string {
 	sum := sha256.Sum256(append([]byte("cartd customer key\x00"), key[:]...))
 	return hex.EncodeToString(sum[:4])

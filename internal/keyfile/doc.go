@@ -1,3 +1,4 @@
-// Package keyfile reads files of cluster keys, API keys and TLS key pairs, however an editor or a shell has saved them, and
-// edits those of cluster keys. It touches only the files that it is told of, and no error shows a key.
+// Package keyfile reads files with cluster keys, API keys and TLS key pairs, in any encoding that an editor or a shell
+// may have used. It also edits cluster key files. It accesses only the files that the caller names, and its errors
+// never contain a key.
 package keyfile

@@ -13,16 +13,16 @@ import (
 	"cartd/internal/base/fileutil"
 )
 
-// File is a file of keys that is edited. Its comments stay, and it becomes UTF-8 without a mark, which every
-// release reads.
+// File is a cluster key file that is being edited. Edits preserve its comments. It is written as UTF-8 without a byte
+// order mark, which every release can read.
 type File struct {
-	Path  string // of the file itself, where the name was that of a symbolic link
+	Path  string // with symbolic links resolved
 	Info  fs.FileInfo
-	lines []string // with their ends
+	lines []string // including their line endings
 	Keys  gossip.Keyring
 }
 
-// Open reads a file of cluster keys in order to edit it.
+// Open reads a cluster key file for editing.
 func Open(name string) (*File, error) {
 	path, err := filepath.EvalSymlinks(name)
 	if err != nil {
@@ -46,7 +46,7 @@ func Open(name string) (*File, error) {
 	return f, nil
 }
 
-// set makes lines those of the file, if they are good.
+// set replaces the file's lines, unless they are not a valid keyring.
 func (f *File) set(lines []string) error {
 	keys, err := gossip.ParseKeyring(strings.Join(lines, ""))
 	if err != nil {
@@ -56,10 +56,10 @@ func (f *File) set(lines []string) error {
 	return nil
 }
 
-// InUse returns the fingerprint of the first key.
+// InUse returns the fingerprint of the active key, which is the first.
 func (f *File) InUse() gossip.Fingerprint { return f.Keys.Fingerprints()[0] }
 
-// line returns which of the lines is the key of a fingerprint.
+// line returns the index of the line with the given key.
 func (f *File) line(fingerprint gossip.Fingerprint) (int, error) {
 	key := slices.Index(f.Keys.Fingerprints(), fingerprint)
 	if key < 0 {
@@ -76,7 +76,7 @@ func (f *File) line(fingerprint gossip.Fingerprint) (int, error) {
 	panic("keyfile: parsed key has no line")
 }
 
-// lineEnd returns what the lines of the file end with.
+// lineEnd returns the line ending that the file uses.
 func (f *File) lineEnd() string {
 	if strings.HasSuffix(f.lines[0], "\r\n") {
 		return "\r\n"
@@ -93,7 +93,7 @@ func (f *File) Add(key gossip.Key) error {
 	return f.set(append(lines, key.Text()+f.lineEnd()))
 }
 
-// Use moves a key before the others.
+// Use makes a key the active one by moving it before the others.
 func (f *File) Use(fingerprint gossip.Fingerprint) error {
 	from, err := f.line(fingerprint)
 	if err != nil {
@@ -108,7 +108,7 @@ func (f *File) Use(fingerprint gossip.Fingerprint) error {
 	return f.set(slices.Insert(slices.Delete(lines, from, from+1), to, moved))
 }
 
-// Remove removes a key that is not in use.
+// Remove removes a key. It returns an error if that is the active key.
 func (f *File) Remove(fingerprint gossip.Fingerprint) error {
 	i, err := f.line(fingerprint)
 	switch {
@@ -122,10 +122,10 @@ func (f *File) Remove(fingerprint gossip.Fingerprint) error {
 	return fmt.Errorf("%v is in use; switch to another key in %s first", fingerprint, f.Path)
 }
 
-// Write replaces the file, at once and for good, by one of the same owner and permissions.
+// Write atomically and durably replaces the file, and preserves its owner and permissions.
 func (f *File) Write() (err error) {
 	dir := filepath.Dir(f.Path)
-	fresh, err := os.CreateTemp(dir, ".cartd-keys-*") // which nobody else may read
+	fresh, err := os.CreateTemp(dir, ".cartd-keys-*") // mode 0600
 	if err != nil {
 		return err
 	}

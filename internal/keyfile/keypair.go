@@ -13,7 +13,8 @@ import (
 	"unicode"
 )
 
-// ReadKeyPair reads a chain of certificates and the key of the first. An error says which file to mend, and how.
+// ReadKeyPair reads a certificate chain and the private key of its first certificate. Errors say which file to fix, and
+// how.
 func ReadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 	chain, err := readPEM(certFile)
 	if err != nil {
@@ -30,18 +31,19 @@ func ReadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 	return pair, nil
 }
 
-// pemFile is a file that should be PEM.
+// pemFile is a file that is expected to contain PEM.
 type pemFile struct {
 	name   string
 	text   []byte
-	binary bool // it is DER instead
+	binary bool // the file contains DER instead
 }
 
-// pemLines begins a line after CR, and between files that were joined where the first lacked its last end of line.
+// pemLines normalizes line endings. It also separates concatenated files of which the first had no final newline.
 var pemLines = strings.NewReplacer("\r\n", "\n", "\r", "\n", "----------BEGIN", "-----\n-----BEGIN")
 
-// readPEM reads a file however it was saved. A chain is often joined from files of several encodings, and a block that
-// is not understood would be left out in silence. But PEM is ASCII: without marks and zeros, all encodings are the same.
+// readPEM reads a PEM file in any text encoding. A chain is often concatenated from files with different encodings, and
+// the decoder would silently skip a block that it cannot parse. PEM is ASCII, so removing byte order marks and NUL
+// bytes makes all encodings equal.
 func readPEM(name string) (pemFile, error) {
 	saved, err := os.ReadFile(name)
 	if err != nil {
@@ -58,7 +60,7 @@ func readPEM(name string) (pemFile, error) {
 	return f, nil
 }
 
-// blocks returns those whose type ends with kind.
+// blocks returns the PEM blocks whose type ends with kind.
 func (f pemFile) blocks(kind string) (found []*pem.Block) {
 	for block, rest := pem.Decode(f.text); block != nil; block, rest = pem.Decode(rest) {
 		if strings.HasSuffix(block.Type, kind) {
@@ -68,10 +70,11 @@ func (f pemFile) blocks(kind string) (found []*pem.Block) {
 	return found
 }
 
-// damaged reports whether a block begins that cannot be read.
+// damaged reports whether the file has a BEGIN line whose block cannot be decoded.
 func (f pemFile) damaged() bool { return bytes.Count(f.text, []byte("-----BEGIN")) > len(f.blocks("")) }
 
-// lacks says what the file has in place of a kind of block, which a command of openssl writes.
+// missingBlockError describes what the file contains instead of a block of the given kind. command is the openssl
+// subcommand that converts such a block from DER.
 func (f pemFile) missingBlockError(kind, command string) error {
 	switch others := f.blocks(""); {
 	case f.binary:
@@ -84,13 +87,14 @@ func (f pemFile) missingBlockError(kind, command string) error {
 	return fmt.Errorf("%s is not PEM: it has no -----BEGIN %s----- line", f.name, kind)
 }
 
-// Kinds of blocks.
+// PEM block types.
 const (
 	pemCertificate = "CERTIFICATE"
 	pemKey         = "PRIVATE KEY"
 )
 
-// whyNoPair finds the cause of a refusal by crypto/tls, which has the same words for several.
+// explainKeyPairError finds the specific cause of an error from tls.X509KeyPair, which uses the same message for
+// several causes.
 func explainKeyPairError(chain, key pemFile, tlsErr error) error {
 	certs, keys := chain.blocks(pemCertificate), key.blocks(pemKey)
 	switch {
@@ -113,13 +117,13 @@ func explainKeyPairError(chain, key pemFile, tlsErr error) error {
 				chain.name, Subject(pair.Leaf), i+2)
 		}
 	}
-	if strings.Contains(tlsErr.Error(), "does not match") { // crypto/tls has no value for it
+	if strings.Contains(tlsErr.Error(), "does not match") { // crypto/tls has no sentinel error for this
 		return fmt.Errorf("%w: the key in %s does not belong to the certificate %q in %s", tlsErr, key.name, Subject(first), chain.name)
 	}
 	return fmt.Errorf("%s with %s: %w", chain.name, key.name, tlsErr)
 }
 
-// Subject returns what people know a certificate by.
+// Subject returns a display name for a certificate: its first DNS name, or else its subject.
 func Subject(c *x509.Certificate) string {
 	if len(c.DNSNames) > 0 {
 		return c.DNSNames[0]

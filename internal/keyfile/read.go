@@ -10,13 +10,13 @@ import (
 	"cartd/internal/webhook"
 )
 
-// maxKeyFile is the bytes of a file of keys at most: there is room for comments.
+// maxKeyFile is the maximum size of a key file in bytes. It leaves space for comments.
 const maxKeyFile = 16 << 10
 
-// MaxAPIKeysSize is the bytes of a file of API keys at most.
+// MaxAPIKeysSize is the maximum size of an API key file in bytes.
 const MaxAPIKeysSize = 256 << 10
 
-// ReadKeyring reads the keys of a file. No error shows any of them.
+// ReadKeyring reads a cluster key file. Errors never contain a key.
 func ReadKeyring(name string) (gossip.Keyring, error) {
 	text, err := readText(name, maxKeyFile)
 	if err != nil {
@@ -29,7 +29,7 @@ func ReadKeyring(name string) (gossip.Keyring, error) {
 	return keys, nil
 }
 
-// ReadKey reads the one key of a file, or of the standard input where the name is -.
+// ReadKey reads a single cluster key from a file, or from stdin if name is "-".
 func ReadKey(name string, stdin io.Reader) (gossip.Key, error) {
 	text, err := "", error(nil)
 	if name == "-" {
@@ -48,7 +48,7 @@ func ReadKey(name string, stdin io.Reader) (gossip.Key, error) {
 	return key, nil
 }
 
-// ReadAPIKeys returns the keys that have a good line in a file, also where there is an error.
+// ReadAPIKeys reads an API key file. Even if there is an error, it returns the keys on the valid lines.
 func ReadAPIKeys(name string) (*api.Keys, error) {
 	text, readErr := readText(name, MaxAPIKeysSize)
 	keys, err := api.ParseKeys(text)
@@ -58,7 +58,7 @@ func ReadAPIKeys(name string) (*api.Keys, error) {
 	return keys, cmp.Or(readErr, err)
 }
 
-// ReadWebhookSecrets reads those of a file. No error shows any of them.
+// ReadWebhookSecrets reads a file of webhook secrets. Errors never contain a secret.
 func ReadWebhookSecrets(name string) (webhook.Secrets, error) {
 	text, err := readText(name, maxKeyFile)
 	if err != nil {

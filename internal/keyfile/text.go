@@ -14,7 +14,7 @@ import (
 
 var errNotKeys = errors.New("not a key file")
 
-// readText reads a file that may have keys in it, and so many bytes at most, as keyText does.
+// readText reads a key file of at most limit bytes, and decodes it with keyText.
 func readText(name string, limit int64) (string, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -29,15 +29,17 @@ func readText(name string, limit int64) (string, error) {
 }
 
 var (
-	// narrowKey is a key or a hash with one byte a character.
+	// narrowKey matches a key or a hash in an encoding with one byte per character.
 	narrowKey = regexp.MustCompile(`[0-9A-Za-z+/]{43}`)
-	// plainLines ends every line with LF or CR LF, so that no comment swallows the keys behind it, and drops what no
-	// editor shows: marks where files were joined, spaces without width from web pages, the Ctrl-Z of Windows' copy.
+	// plainLines converts a lone CR to LF, so that a comment cannot swallow the keys after it. It also removes
+	// invisible characters: byte order marks in concatenated files, zero-width characters from web pages, and the
+	// Ctrl-Z that the Windows copy command adds.
 	plainLines = strings.NewReplacer("\r\n", "\r\n", "\r", "\n",
 		"\ufeff", "", "\u200b", "", "\u200e", "", "\u200f", "", "\u2060", "", "\x1a", "")
 )
 
-// keyText returns lines of keys in UTF-8, however they were saved. With errNotKeys it returns the lines that can be made out.
+// keyText reads at most limit bytes of a key file in any common encoding, and returns them as UTF-8. If the error wraps
+// errNotKeys, the result still has the lines that could be decoded.
 func keyText(r io.Reader, limit int64) (string, error) {
 	saved, err := io.ReadAll(io.LimitReader(r, limit+1))
 	switch {

@@ -10,20 +10,21 @@ import (
 	"cartd/internal/jwtauth"
 )
 
-// ReadKeySet reads a JWK Set, as [jwtauth.ParseKeySet] does.
+// ReadKeySet reads a JWK Set from a file, and parses it with [jwtauth.ParseKeySet].
 func ReadKeySet(name string) (*jwtauth.KeySet, error) {
 	text, err := readText(name, jwtauth.MaxKeySet)
 	if err != nil {
 		return nil, err
 	}
-	keys, err := jwtauth.ParseKeySet([]byte(strings.ReplaceAll(text, "\u00a0", " "))) // as web pages indent
+	keys, err := jwtauth.ParseKeySet([]byte(strings.ReplaceAll(text, "\u00a0", " "))) // web pages indent with no-break spaces
 	if err != nil {
 		err = fmt.Errorf("%s: %w", name, err)
 	}
 	return keys, err
 }
 
-// ReadSecret returns the bytes of a file without the line ends behind them. They need not be text, and are not decoded.
+// ReadSecret returns the contents of a file without trailing line endings. The contents may be binary, and are not
+// decoded.
 func ReadSecret(name string) ([]byte, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -37,7 +38,7 @@ func ReadSecret(name string) ([]byte, error) {
 	return bytes.TrimRight(secret, "\r\n"), err
 }
 
-// ReadSecretKey reads the secret that tokens are signed with.
+// ReadSecretKey reads the shared secret that signs customer tokens.
 func ReadSecretKey(name string) (*jwtauth.KeySet, error) {
 	secret, err := ReadSecret(name)
 	if err != nil {

@@ -16,7 +16,8 @@ import (
 	"cartd/internal/keyfile"
 )
 
-// Backup copies the carts of a data directory, its ledger and the customer key into one file. keyFile is empty for the node's own key.
+// Backup copies the carts and the ledger of a data directory, and the customer key, into one file. If keyFile is empty,
+// it uses the key in the data directory.
 func Backup(ctx context.Context, dir, keyFile, file string, log *slog.Logger) (sqlite.Saved, error) {
 	extras := sqlite.Extras{Add: func(into string) error {
 		if err := fileledger.Backup(ctx, dir, into); !errors.Is(err, sqlledger.ErrNone) {

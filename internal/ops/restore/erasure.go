@@ -9,9 +9,11 @@ import (
 	"cartd/cart/rules"
 )
 
-// The marker of an erasure wins every join, but only under its own id. Between two customer keys it has to be carried over.
-
-// screen returns a cart of the backup as it may be joined: erased, if the store has erased its customer under another key.
+// applyErasure returns the state to restore for a cart of the backup. That is a tombstone if the target has erased the
+// cart's customer under a different customer key, and otherwise the cart's own state.
+//
+// A tombstone wins every join, but only under its own cart id. Each key derives different ids, so erasures must be
+// carried over explicitly.
 func (r *restoration) applyErasure(ctx context.Context, c cart.Listed) (*cart.State, error) {
 	if rules.KindOf(c.State) != rules.CustomerCart {
 		return c.State, nil
@@ -26,14 +28,14 @@ func (r *restoration) applyErasure(ctx context.Context, c cart.Listed) (*cart.St
 	return c.State, nil
 }
 
-// erasedSince reports whether the store has erased the customer of a cart of another key. A marker has no time: it counts as
-// later, unless she was back before that cart began.
+// erasedSince reports whether c was derived from a different key and the target has erased its customer. A tombstone
+// has no timestamp, so the erasure is assumed to be later than c, unless the customer's next cart was created before c.
 func (r *restoration) erasedSince(ctx context.Context, c cart.Listed) (bool, error) {
 	key := r.keys.store
 	if key == nil || derivedFrom(key, c.ID, c.State) {
 		return false, nil
 	}
-	if existing, err := r.stored(ctx, c.ID); err != nil || rules.Moved(existing) { // an erasure would have reached it
+	if existing, err := r.stored(ctx, c.ID); err != nil || rules.Moved(existing) { // an erasure would also have erased a moved cart
 		return false, err
 	}
 	current, err := r.currentCart(ctx, key, c.State)
@@ -44,14 +46,15 @@ func (r *restoration) erasedSince(ctx context.Context, c cart.Listed) (bool, err
 	return recreated == 0 || c.State.Lifetime.Created < recreated, nil
 }
 
-// eraseMoved erases the carts that an earlier restore has moved and the backup has erased, with those that they went into.
+// eraseMoved erases the carts that an earlier restore moved to another key and that the backup has as tombstones. It
+// also erases the carts that they were moved into.
 func (r *restoration) eraseMoved(ctx context.Context) error {
 	for former, into := range r.movedAndErased {
 		target, err := r.stored(ctx, into)
 		if err != nil {
 			return err
 		}
-		_, err = r.from.Load(ctx, into) // where the backup has that one, it speaks for itself
+		_, err = r.from.Load(ctx, into) // if the backup has the target cart too, its own state decides
 		if errors.Is(err, cart.ErrNotFound) {
 			err = r.eraseCustomer(ctx, r.keys.store, cart.Listed{ID: into, State: target})
 		}
@@ -65,7 +68,8 @@ func (r *restoration) eraseMoved(ctx context.Context) error {
 	return r.commit(ctx)
 }
 
-// forget erases a customer's cart and its guests. If a key made it, her other currencies under that key get markers, too.
+// eraseCustomer erases a customer cart and its merged guest carts. If the cart's id was derived from key, it also
+// writes tombstones for the customer's other currencies under that key.
 func (r *restoration) eraseCustomer(ctx context.Context, key *rules.CustomerKey, c cart.Listed) error {
 	ids := []cart.ID{c.ID}
 	if derivedFrom(key, c.ID, c.State) {

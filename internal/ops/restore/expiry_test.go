@@ -12,7 +12,8 @@ import (
 	"cartd/crdt"
 )
 
-// storeWith returns one in which anna put units into a new cart some days ago. With no units it is empty.
+// storeWith returns a store in which the customer anna added units to a new cart the given number of days ago. The
+// store is empty if units is 0.
 func storeWith(t *testing.T, key *rules.CustomerKey, units int64, days int) cart.Store {
 	t.Helper()
 	store, err := sqlite.Open(t.Context(), t.TempDir(), sqlite.Options{})

@@ -12,10 +12,10 @@ import (
 	"cartd/crdt"
 )
 
-// join puts a change into the batch as nodes send it to each other.
+// join decodes a change from a spill file and adds it to the batch.
 func (r *restoration) join(ctx context.Context, c spill.Change) error {
 	d, err := crdt.DecodeDelta(c.Payload)
-	if err != nil { // though it has passed its checksum
+	if err != nil { // the checksum matched, so a later release must have written it
 		r.skipNewer(c.ID, "file", err)
 		return nil
 	}
@@ -23,30 +23,32 @@ func (r *restoration) join(ctx context.Context, c spill.Change) error {
 	return r.add(ctx, cart.Change{ID: c.ID, Delta: d}, len(c.Payload))
 }
 
-// restoration joins the carts of one store into another one.
+// restoration holds the state of one restore, which joins the carts of one store into another.
 type restoration struct {
 	from, into cart.Store
 	now        time.Time
 	log        *slog.Logger
 
 	keys        customerKeys
-	erasedCarts []cart.ID // carts whose customer was erased under another key
-	// movedAndErased has where each went. They are erased last, or that would count against a cart that she has made since.
+	erasedCarts []cart.ID // carts whose customer was erased under a different key
+	// movedAndErased maps each moved cart that the backup has erased to the cart that it was moved into. These carts
+	// are erased last. Otherwise their tombstones would make erasedSince erase a cart that the customer has created
+	// since.
 	movedAndErased map[cart.ID]cart.ID
 
 	batch []cart.Change
-	size  int    // of the states in it, in bytes
-	buf   []byte // an encoded state, used again
+	size  int    // encoded size of the batch in bytes
+	buf   []byte // reusable buffer for an encoded state
 
-	read      int // carts of the backup
-	changed   int // the store lacked something of them
+	read      int // carts read from the backup
+	changed   int // carts that were missing or outdated in the target
 	unchanged int
-	expired   int // so long ago that every node deletes them: left out
-	damaged   int // in the backup: left out
-	newer     int // than this program, in the backup or in the store: left out
-	rejected  int // by the store, of those that were to change
-	erased    int // of those that changed or did not
-	soldTwice int // checkouts
+	expired   int // skipped, because they are already due to be purged
+	damaged   int // skipped, because they are damaged in the backup
+	newer     int // skipped, because a later release wrote them in the backup or the target
+	rejected  int // changed carts that the target rejected
+	erased    int // tombstones among the changed and unchanged carts
+	soldTwice int // checkouts whose units were also sold by another checkout
 }
 
 func (r *restoration) run(ctx context.Context) error {
@@ -68,11 +70,11 @@ func (r *restoration) run(ctx context.Context) error {
 	return r.eraseMoved(ctx)
 }
 
-// take reads a cart of the backup, and has it put.
+// restoreCart loads a cart from the backup and joins it into the target. It counts and skips an unreadable cart.
 func (r *restoration) restoreCart(ctx context.Context, id cart.ID) error {
 	state, err := r.from.Load(ctx, id)
 	switch {
-	case errors.Is(err, cart.ErrNotFound): // it was purged by now
+	case errors.Is(err, cart.ErrNotFound): // purged since it was listed
 		return nil
 	case errors.Is(err, cart.ErrDamaged):
 		r.read++
@@ -93,7 +95,8 @@ func (r *restoration) restoreCart(ctx context.Context, id cart.ID) error {
 	return r.joinCart(ctx, id, state)
 }
 
-// put puts what the store lacks of a cart into the batch.
+// joinCart compares a cart with the target's copy, and adds it to the batch if the target is missing any of its
+// changes.
 func (r *restoration) joinCart(ctx context.Context, id cart.ID, state *crdt.State) error {
 	joined, changed := state, true
 	switch existing, err := r.into.Load(ctx, id); {
@@ -102,7 +105,7 @@ func (r *restoration) joinCart(ctx context.Context, id cart.ID, state *crdt.Stat
 		r.changed++
 		r.erased++
 		return nil
-	case err == nil && succeeds(existing, state): // she has come back since, and its lines must not
+	case err == nil && succeeds(existing, state): // the customer has a later cart, so the expired lines must not return
 		r.expired++
 		return nil
 	case err == nil:
@@ -115,7 +118,7 @@ func (r *restoration) joinCart(ctx context.Context, id cart.ID, state *crdt.Stat
 	case errors.Is(err, cart.ErrNewer):
 		r.skipNewer(id, "store", err)
 		return nil
-	case errors.Is(err, cart.ErrDamaged): // which a whole state replaces
+	case errors.Is(err, cart.ErrDamaged): // a full state replaces a damaged snapshot
 		if joined, err = r.unlessErased(ctx, id, state); err != nil {
 			return err
 		}
@@ -139,13 +142,13 @@ func (r *restoration) joinCart(ctx context.Context, id cart.ID, state *crdt.Stat
 	return r.add(ctx, cart.Change{ID: id, State: state}, len(r.buf))
 }
 
-// skipNewer leaves a cart to the release that wrote it.
+// skipNewer counts and logs a cart that only a later release can restore.
 func (r *restoration) skipNewer(id cart.ID, where string, err error) {
 	r.newer++
 	r.log.Error("skipping a cart written by a later release", "cart", id.String(), "in", where, "error", err)
 }
 
-// add puts a change of a size into the batch, and commits that when it is full.
+// add appends a change of the given encoded size to the batch, and commits the batch if it is full.
 func (r *restoration) add(ctx context.Context, c cart.Change, size int) error {
 	r.batch = append(r.batch, c)
 	if r.size += size; r.size < bytesPerCommit && len(r.batch) < cartsPerCommit {
@@ -154,10 +157,10 @@ func (r *restoration) add(ctx context.Context, c cart.Change, size int) error {
 	return r.commit(ctx)
 }
 
-// unlessErased returns the state to store of a cart that is damaged there: of one that was erased, as the version beside
-// it tells, it stays so.
+// unlessErased returns the state to write for a cart that is damaged in the target. If the row's stored version shows
+// that the cart was erased, that is a tombstone. Otherwise it is state.
 func (r *restoration) unlessErased(ctx context.Context, id cart.ID, state *crdt.State) (*crdt.State, error) {
-	before := id // the last id that comes before it
+	before := id // decremented below to the id that immediately precedes id
 	for i := len(before) - 1; i >= 0; i-- {
 		if before[i]--; before[i] != 0xff {
 			break
@@ -171,7 +174,8 @@ func (r *restoration) unlessErased(ctx context.Context, id cart.ID, state *crdt.
 	return state, err
 }
 
-// commit commits the batch. A database that took too long is given less with each attempt, until that is a single cart.
+// commit commits the batch, with retries. After each timeout, the PostgreSQL store halves its statements, down to a
+// single cart. Carts that the store rejects are logged and skipped.
 func (r *restoration) commit(ctx context.Context) error {
 	var err error
 	for range commitAttempts {
@@ -200,7 +204,7 @@ const (
 	progressInterval = 10 * time.Second
 )
 
-// succeeds reports whether a customer's cart began after another one of its id had expired.
+// succeeds reports whether later was created after earlier, a customer cart with the same id, had expired.
 func succeeds(later, earlier *crdt.State) bool {
 	return rules.KindOf(earlier) == rules.CustomerCart && later.Lifetime.Created > earlier.Lifetime.Expires
 }

@@ -11,7 +11,7 @@ import (
 	"cartd/crdt"
 )
 
-// reluctant is a store that takes a commit when it was asked some times, but for one cart.
+// flakyStore fails a given number of commits, and then accepts all carts except one.
 type flakyStore struct {
 	cart.Store
 	failures  int
@@ -34,7 +34,7 @@ func (r *flakyStore) Commit(_ context.Context, changes []cart.Change) error {
 	return nil
 }
 
-// A restore goes on with a database that is slow for a while, and past a cart that it refuses, which is told.
+// A restore must retry while the database is unavailable, and must report but continue past a rejected cart.
 func TestRestoreRetriesAndSkipsRejectedCarts(t *testing.T) {
 	into := &flakyStore{failures: commitAttempts - 1, rejects: cart.NewID()}
 	r := restoration{into: into, log: slog.New(slog.DiscardHandler)}

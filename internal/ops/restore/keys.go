@@ -14,13 +14,13 @@ import (
 	"cartd/internal/keyfile"
 )
 
-// customerKeys are the two that meet in a restore. Either is nil where it is not known.
+// customerKeys holds the customer keys of the backup and of the target. Either is nil if it is unknown.
 type customerKeys struct {
 	backup, store *rules.CustomerKey
-	file          string // that has the store's, or is to; empty where nobody named one for a database
-	given         bool   // that file is the operator's: it is made where it is missing, and never replaced
-	unknownUsed   bool   // the backup has a cart that neither made
-	backupUsed    bool   // the backup has a cart that its key made
+	file          string // where the target's key is or will be stored; empty for a database without --customer-key-file
+	given         bool   // the operator named the file; it is created if missing, but never replaced
+	unknownUsed   bool   // the backup has a cart that is derived from neither key
+	backupUsed    bool   // the backup has a cart that is derived from its own key
 }
 
 func (t Target) customerKeys(ctx context.Context, from string) (k customerKeys, err error) {
@@ -40,14 +40,14 @@ func (t Target) customerKeys(ctx context.Context, from string) (k customerKeys, 
 		}
 		k.file = keyfile.OwnCustomerKey(t.DataDir)
 	}
-	k.store, err = keyfile.ReadCustomerKey(k.file) // a node's own that is damaged is as good as lost
+	k.store, err = keyfile.ReadCustomerKey(k.file) // a damaged key in the data directory is treated as lost
 	if err != nil && k.given && (k.backup == nil || !errors.Is(err, fs.ErrNotExist)) {
 		return k, fmt.Errorf("--customer-key-file: %w", err)
 	}
 	return k, nil
 }
 
-// note takes in which key made a customer's cart of the backup.
+// record notes which key the id of a backed-up customer cart is derived from.
 func (k *customerKeys) record(c cart.Listed) {
 	if derivedFrom(k.backup, c.ID, c.State) {
 		k.backupUsed = true
@@ -56,7 +56,7 @@ func (k *customerKeys) record(c cart.Listed) {
 	}
 }
 
-// made reports whether a key, which may be nil, made a customer's cart.
+// derivedFrom reports whether a customer cart's id is derived from key. It is false if key is nil.
 func derivedFrom(key *rules.CustomerKey, id cart.ID, s *cart.State) (ok bool) {
 	if key != nil {
 		_, ok = key.Number(id, s)
@@ -66,7 +66,7 @@ func derivedFrom(key *rules.CustomerKey, id cart.ID, s *cart.State) (ok bool) {
 
 func sameKey(a, b *rules.CustomerKey) bool { return a != nil && b != nil && *a == *b }
 
-// chooseKey returns the key that nodes will run with, or nil where there is none.
+// chooseKey returns the customer key that the nodes will use after the restore, or nil if there is none.
 func (r *restoration) chooseKey(ctx context.Context) (*rules.CustomerKey, error) {
 	k := r.keys
 	switch {
@@ -85,8 +85,8 @@ func (r *restoration) chooseKey(ctx context.Context) (*rules.CustomerKey, error)
 	return key, err
 }
 
-// settleKey leaves the store with one key, and all customers' carts under its ids. The key is written last: a restore that is run
-// again needs the former one.
+// settleKey chooses one customer key, and moves all customer carts to the ids that it derives. It writes the key file
+// last, because repeating an interrupted restore needs the old key.
 func (r *restoration) settleKey(ctx context.Context, out io.Writer) error {
 	if r.keys.unknownUsed && !r.keys.given {
 		r.log.Warn("the backup contains customer carts but not their key; pass the original --customer-key-file to both restore and the nodes")

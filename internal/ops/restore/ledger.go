@@ -19,7 +19,8 @@ import (
 	"cartd/cart/rules"
 )
 
-// restoreLedger joins the ledger of a backup, if it has one, into the target's. Then it has sold lines cleared from the carts.
+// restoreLedger joins the backup's ledger, if there is one, into the target's. It then queues sold lines to be cleared
+// from the restored carts.
 func (r *restoration) restoreLedger(ctx context.Context, from string, into Target, out io.Writer) (err error) {
 	source, err := openBackedUpLedger(ctx, from)
 	if errors.Is(err, sqlledger.ErrNone) && !into.LedgerOnly {
@@ -31,8 +32,8 @@ func (r *restoration) restoreLedger(ctx context.Context, from string, into Targe
 	return r.joinLedger(ctx, source, into, out)
 }
 
-// joinLedger accepts a nil source. It creates no ledger unless there are checkouts to restore, because the shop may sell
-// nothing, and its role may lack the rights.
+// joinLedger joins source, which may be nil, into the target's ledger. It creates no ledger unless there are checkouts
+// to restore, because the shop may not use checkout, and its role may lack the privileges.
 func (r *restoration) joinLedger(ctx context.Context, source *sqlledger.Ledger, into Target, out io.Writer) (err error) {
 	needed := into.LedgerOnly
 	if source != nil && !needed {
@@ -42,7 +43,7 @@ func (r *restoration) joinLedger(ctx context.Context, source *sqlledger.Ledger, 
 	}
 	if !needed {
 		exists, err := into.hasLedger(ctx)
-		if err != nil { // the carts are restored all the same
+		if err != nil { // not fatal: the carts are restored anyway
 			r.log.Warn("cannot open the ledger, so sold lines are not cleared from the restored carts", "error", err)
 		}
 		if !exists {
@@ -83,7 +84,7 @@ func (r *restoration) joinCheckouts(ctx context.Context, source, target *sqlledg
 			r.log.Info("restoring the ledger", "checkouts", p.Checkouts, "other_rows", p.OtherRows)
 		}
 	})
-	for _, id := range joined.SoldTwice { // also after an error: a second run finds these sales present
+	for _, id := range joined.SoldTwice { // even after an error, because a second run would not report these sales again
 		r.soldTwice++
 		r.log.Error("units of a restored sale were also sold by another checkout", "checkout", id.String())
 	}
@@ -137,7 +138,7 @@ func (r *restoration) clearSold(ctx context.Context, ledger *sqlledger.Ledger, o
 	return err
 }
 
-// eraseInLedger takes out of it whose the forgotten carts were.
+// eraseInLedger removes the customer data of the carts in r.erasedCarts from the ledger.
 func (r *restoration) eraseInLedger(ctx context.Context, into Target) (err error) {
 	if len(r.erasedCarts) == 0 {
 		return nil
@@ -155,7 +156,7 @@ func (r *restoration) eraseInLedger(ctx context.Context, into Target) (err error
 	return nil
 }
 
-// ledgerTimeout bounds a transaction of a restore, which is larger than that of a sale.
+// ledgerTimeout bounds a ledger transaction during a restore, which is larger than a sale's transaction.
 const ledgerTimeout = 30 * time.Second
 
 func openBackedUpLedger(ctx context.Context, from string) (*sqlledger.Ledger, error) {
@@ -165,7 +166,7 @@ func openBackedUpLedger(ctx context.Context, from string) (*sqlledger.Ledger, er
 	return fileledger.OpenBackup(ctx, from)
 }
 
-// ledgerURL is empty for a ledger in the data directory.
+// ledgerURL returns the URL of the ledger's database, or "" if the ledger is in the data directory.
 func (t Target) ledgerURL() string { return cmp.Or(t.LedgerURL, t.DatabaseURL) }
 
 // HasSeparateLedger reports whether the ledger is in a database other than that of the carts.

@@ -11,7 +11,8 @@ import (
 	"cartd/crdt"
 )
 
-// rekey joins the customers' carts that another key made into those of a key, and returns how many there were.
+// rekey moves every customer cart that is not derived from key to the id that key derives. It returns the number of
+// moved carts.
 func (r *restoration) rekey(ctx context.Context, key *rules.CustomerKey) (moved int, err error) {
 	err = r.eachCartOfKind(ctx, rules.CustomerCart, func(c cart.Listed) error {
 		if derivedFrom(key, c.ID, c.State) {
@@ -23,7 +24,8 @@ func (r *restoration) rekey(ctx context.Context, key *rules.CustomerKey) (moved 
 	return moved, err
 }
 
-// move joins a cart into its customer's present one. It stays hers until all else is committed, so a move that ends early is made again.
+// move joins former into its customer's current cart under key, and redirects its guest carts there. It marks former as
+// moved only after these changes are committed, so that the next restore repeats an interrupted move.
 func (r *restoration) move(ctx context.Context, key *rules.CustomerKey, former cart.Listed) error {
 	current, err := r.currentCart(ctx, key, former.State)
 	if err != nil {
@@ -47,7 +49,7 @@ func (r *restoration) move(ctx context.Context, key *rules.CustomerKey, former c
 	return r.commit(ctx)
 }
 
-// presentCart returns the first cart of a key that is not erased, of the customer and in the currency of another.
+// currentCart returns the first unerased cart that key derives for the customer and currency of like.
 func (r *restoration) currentCart(ctx context.Context, key *rules.CustomerKey, like *cart.State) (cart.Listed, error) {
 	customer, _ := rules.CustomerOf(like)
 	for number := 0; ; number++ {
@@ -58,7 +60,8 @@ func (r *restoration) currentCart(ctx context.Context, key *rules.CustomerKey, l
 	}
 }
 
-// stored returns a cart of the store, or an empty state where that has none that can be used.
+// stored loads a cart from the target. It returns an empty state if the cart is missing or unreadable, or a tombstone
+// if a damaged cart was erased.
 func (r *restoration) stored(ctx context.Context, id cart.ID) (*cart.State, error) {
 	switch state, err := r.into.Load(ctx, id); {
 	case errors.Is(err, cart.ErrNotFound), errors.Is(err, cart.ErrNewer):
@@ -70,7 +73,7 @@ func (r *restoration) stored(ctx context.Context, id cart.ID) (*cart.State, erro
 	}
 }
 
-// editor returns one with a replica id of its own: carts that are joined must have none in common.
+// editor returns an editor with a fresh replica id, because carts that will be joined must not share replica ids.
 func (r *restoration) editor() rules.Editor {
 	return rules.Editor{Replica: crdt.ReplicaID(rand.Uint64() | 1), Now: rules.Moment{Time: r.now}, Clock: time.Now}
 }

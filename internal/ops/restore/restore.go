@@ -13,7 +13,8 @@ import (
 	"cartd/cart/spill"
 )
 
-// Run joins a backup, a database, a ledger or a file of unsaved writes into a store, and reports to out what became of the carts.
+// Run joins a source into the target, and writes a summary to out. The source is a backup file, a database, a ledger or
+// a spill file.
 func Run(ctx context.Context, from string, into Target, out io.Writer, log *slog.Logger) (err error) {
 	if spill.Is(from) {
 		return restoreUnsaved(ctx, from, into, out, log)
@@ -55,7 +56,7 @@ func Run(ctx context.Context, from string, into Target, out io.Writer, log *slog
 	return cmp.Or(err, r.doubleSalesError())
 }
 
-// doubleSales returns an error if the joined ledgers have sold the same units.
+// doubleSalesError returns an error if the joined ledgers have sold the same units.
 func (r *restoration) doubleSalesError() error {
 	if r.soldTwice == 0 {
 		return nil
@@ -63,7 +64,7 @@ func (r *restoration) doubleSalesError() error {
 	return fmt.Errorf("the restore is complete, but the units of %d sales were sold twice; check the orders of the checkouts logged above", r.soldTwice)
 }
 
-// restoreUnsaved joins a file into a store that a node left of what its own lacked.
+// restoreUnsaved joins a spill file, which holds a stopped node's unsaved changes, into the target.
 func restoreUnsaved(ctx context.Context, from string, into Target, out io.Writer, log *slog.Logger) (err error) {
 	target, targetName, err := into.open(ctx, log)
 	if err != nil {
@@ -87,7 +88,7 @@ func restoreUnsaved(ctx context.Context, from string, into Target, out io.Writer
 	return r.skippedError(from)
 }
 
-// acceptRestored tells the nodes of a database that a restore has ended.
+// acceptRestored marks the database as complete, so that its nodes stop treating it as emptied.
 func acceptRestored(ctx context.Context, db *postgres.Store, out io.Writer) error {
 	emptied, err := db.Accept(ctx)
 	if err != nil {
@@ -99,7 +100,7 @@ func acceptRestored(ctx context.Context, db *postgres.Store, out io.Writer) erro
 	return err
 }
 
-// complete returns an error where carts were left out that should not have been.
+// skippedError returns an error if any carts were skipped because they are damaged, newer or rejected.
 func (r *restoration) skippedError(from string) error {
 	var errs []error
 	if r.damaged > 0 {
@@ -115,7 +116,7 @@ func (r *restoration) skippedError(from string) error {
 	return errors.Join(errs...)
 }
 
-// report tells what became of the carts.
+// report writes the number of carts with each outcome to w.
 func (r *restoration) report(w io.Writer, from, into string, took time.Duration) {
 	fmt.Fprintf(w, "restored %s into %s: %d carts in %v\n", from, into, r.read, took)
 	for _, line := range []struct {

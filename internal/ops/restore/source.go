@@ -13,7 +13,7 @@ import (
 	"cartd/cart/sqlite"
 )
 
-// CheckSource refuses to read from what is no database's URL, or from where the carts are to go.
+// CheckSource returns an error if from is an invalid or unsupported URL, or is the target itself.
 func (t Target) CheckSource(from string) error {
 	if !isDatabaseURL(from) {
 		if scheme, _, ok := strings.Cut(from, "://"); ok {
@@ -46,7 +46,7 @@ func isDatabaseURL(text string) bool {
 	return strings.HasPrefix(text, "postgres://") || strings.HasPrefix(text, "postgresql://")
 }
 
-// openBackup opens a store to read from, which is not changed.
+// openBackup opens the source as a store, without modifying it. name identifies it in messages.
 func openBackup(ctx context.Context, from string, log *slog.Logger) (store cart.Store, name string, err error) {
 	if !isDatabaseURL(from) {
 		if isDump(from) {
@@ -68,11 +68,11 @@ func openBackup(ctx context.Context, from string, log *slog.Logger) (store cart.
 	return s, name, nil
 }
 
-// isDump reports whether a file begins as those that pg_dump makes for pg_restore.
+// isDump reports whether a file starts like a custom-format archive of pg_dump.
 func isDump(name string) bool {
 	f, err := os.Open(name)
 	if err != nil {
-		return false // who opens it next says why
+		return false // the caller gets the error when it opens the file
 	}
 	defer f.Close() //nolint:errcheck // read-only file
 	const mark = "PGDMP"

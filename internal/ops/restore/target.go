@@ -12,18 +12,18 @@ import (
 	"cartd/cart/sqlite"
 )
 
-// Target is the store that carts go to: the database if there is one, or else the data directory.
+// Target is the destination of a restore: the database if DatabaseURL is set, and otherwise the data directory.
 type Target struct {
 	DataDir        string
-	DatabaseURL    string // holds a password: never to be shown
-	FsyncElsewhere bool   // a server that runs with fsync=off is taken
+	DatabaseURL    string // contains a password, so it must never be printed
+	FsyncElsewhere bool   // accept a server that runs with fsync=off
 
-	LedgerURL       string // empty: the ledger is where the carts are
+	LedgerURL       string // if empty, the ledger is stored with the carts
 	LedgerOnly      bool   // ignore the carts of the source
-	CustomerKeyFile string // empty: that of the data directory, or none
+	CustomerKeyFile string // if empty, the data directory's key is used, if any
 }
 
-// open opens a store to write to.
+// open opens the target's store for writing. name identifies it in messages.
 func (t Target) open(ctx context.Context, log *slog.Logger) (store cart.Store, name string, err error) {
 	if t.DatabaseURL == "" {
 		s, err := sqlite.Open(ctx, t.DataDir, sqlite.Options{Logger: log})
@@ -42,17 +42,19 @@ func (t Target) open(ctx context.Context, log *slog.Logger) (store cart.Store, n
 	return s, name, nil
 }
 
-// OpenDatabase opens the database to write to. Its name has no password.
+// OpenDatabase opens the target's database for writing. name is its address without the password.
 func (t Target) OpenDatabase(ctx context.Context, log *slog.Logger) (db *postgres.Store, name string, err error) {
 	if name, err = postgres.Address(t.DatabaseURL); err != nil {
 		return nil, "", err
 	}
-	// What lacks its beginning there is about to get it.
+	// Replicated keeps carts without their first changes from being logged as damaged. The restore is about to supply
+	// these.
 	db, err = postgres.Open(ctx, t.DatabaseURL, postgres.Options{Logger: log, FsyncElsewhere: t.FsyncElsewhere, Replicated: true})
 	return db, name, err
 }
 
-// paced is a file whose commits wait for snapshots that are far behind: what has none is in memory.
+// throttledStore is a SQLite store whose commits wait while the journal exceeds maxJournal. This bounds memory use,
+// because changes stay in memory until they are in a snapshot.
 type throttledStore struct{ *sqlite.Store }
 
 func (p *throttledStore) Commit(ctx context.Context, changes []cart.Change) error {

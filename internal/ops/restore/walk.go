@@ -8,7 +8,7 @@ import (
 	"cartd/cart/rules"
 )
 
-// eachCart calls visit with the id of each cart of a store.
+// eachCart calls visit with the id of each cart in a store.
 func eachCart(ctx context.Context, store cart.Store, visit func(cart.ID) error) error {
 	for after := (cart.ID{}); ; {
 		page, err := store.Versions(ctx, after, cart.LastID, cartsPerPage)
@@ -27,7 +27,8 @@ func eachCart(ctx context.Context, store cart.Store, visit func(cart.ID) error) 
 	}
 }
 
-// eachCartOfKind calls visit with each of the target's carts of a kind. A store that has no index of them yet is read in full.
+// eachCartOfKind calls visit with each of the target's carts of a kind. If the store cannot list carts yet, it loads
+// them all.
 func (r *restoration) eachCartOfKind(ctx context.Context, kind rules.Kind, visit func(cart.Listed) error) error {
 	if lister, ok := r.into.(cart.Lister); ok {
 		if err := eachListed(ctx, lister, kind, visit); !errors.Is(err, cart.ErrUnlisted) {

@@ -1,5 +1,5 @@
-// Package rotation decides whether the next step in changing the cluster key is safe.
+// Package rotation decides whether the next step of a cluster key rotation is safe.
 //
-// [Holders] works out from the status of some nodes who has which keys; [CanUse], [CanRemove] and [NextStep] judge by that.
-// The package does no I/O.
+// [Holders] derives each node's keys from the status of some nodes. [CanUse], [CanRemove] and [NextStep] evaluate the
+// result. The package does no I/O.
 package rotation

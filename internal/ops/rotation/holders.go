@@ -10,19 +10,19 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// Holder is a node and the fingerprints of its keys, of the one in use first.
+// Holder is a node and the fingerprints of its cluster keys. The active key comes first.
 type Holder struct {
-	Node   string // its gossip address; of a node that only the pool of all regions tells of, as REGION/ADDRESS
+	Node   string // gossip address, or REGION/ADDRESS for a node that is known only from the WAN pool
 	region string
 	Keys   []string
-	links  []string // keys that its links were proven with, where the node was asked
+	links  []string // keys that authenticated the node's links; known only for queried nodes
 }
 
-// uses reports whether the node uses a key.
+// uses reports whether key is the node's active key.
 func (h Holder) uses(key string) bool { return len(h.Keys) > 0 && h.Keys[0] == key }
 
-// Holders returns who has which keys, in all regions. Where the readings know of nodes whose keys they cannot tell, it returns the
-// others and ErrWait.
+// Holders returns the keys of every node in all regions. If there may be nodes whose keys the readings do not show, it
+// returns the known nodes and an error that wraps [ErrWait].
 func Holders(readings []status.Reading) ([]Holder, error) {
 	for _, r := range readings {
 		if r.Err != nil {
@@ -44,7 +44,8 @@ func Holders(readings []status.Reading) ([]Holder, error) {
 	return holders, nil
 }
 
-// holdersIn returns each node that some nodes tell of, by the freshest word: its own, that of its region, that of the others.
+// holdersIn returns every node that the readings mention. It uses the freshest source for each: the node itself, then a
+// member of its region, then the WAN pool.
 func holdersIn(readings []status.Reading) (holders []Holder) {
 	known := make(map[string]bool)
 	add := func(m status.Member, node string, links []string) {
@@ -70,7 +71,8 @@ func holdersIn(readings []status.Reading) (holders []Holder) {
 	return holders
 }
 
-// LinkKeys returns the keys that the links of a node were proven with, those with other regions too.
+// LinkKeys returns the fingerprints of the keys that authenticated a node's live links, including links to remote
+// regions.
 func LinkKeys(doc *status.Document) (keys []string) {
 	links := slices.Clone(doc.Links)
 	for _, r := range doc.Regions {
@@ -84,7 +86,8 @@ func LinkKeys(doc *status.Document) (keys []string) {
 	return keys
 }
 
-// unseen says which nodes may be missing among the holders, by what one of those that were asked knows, or returns nothing.
+// whyIncomplete explains why holders may be missing some nodes, according to the reading r. It returns "" if r gives no
+// such reason.
 func whyIncomplete(r status.Reading, asked []status.Reading, holders []Holder) string {
 	doc := r.Status
 	if doc.Node.State == status.StateName(gossip.Joining) && len(doc.Members) == 0 {
@@ -101,7 +104,7 @@ func whyIncomplete(r status.Reading, asked []status.Reading, holders []Holder) s
 			}
 		}
 		switch {
-		case slices.ContainsFunc(asked, func(r status.Reading) bool { return r.Status.Node.Region == region.Region }): // it speaks for itself
+		case slices.ContainsFunc(asked, func(r status.Reading) bool { return r.Status.Node.Region == region.Region }): // a node of that region was queried directly
 		case !region.Reachable:
 			return fmt.Sprintf("region %s is unreachable, so its keys are unknown", region.Region)
 		case seen < region.Processes:

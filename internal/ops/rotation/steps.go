@@ -9,7 +9,7 @@ import (
 	"cartd/gossip"
 )
 
-// nodesThat names the nodes that something is true of, or returns nothing.
+// describeNodes formats the matching nodes as "node A" or "nodes A, B". It returns "" if none match.
 func describeNodes(holders []Holder, match func(Holder) bool) string {
 	var names []string
 	for _, h := range holders {
@@ -26,27 +26,27 @@ func describeNodes(holders []Holder, match func(Holder) bool) string {
 	return "nodes " + strings.Join(names, ", ")
 }
 
-// silent names the nodes that do not tell their keys.
+// withUnknownKeys describes the nodes that do not publish their keys.
 func withUnknownKeys(holders []Holder) string {
 	return describeNodes(holders, func(h Holder) bool { return len(h.Keys) == 0 })
 }
 
-// lacking names the nodes that lack a key.
+// missingKey describes the nodes that do not have key.
 func missingKey(holders []Holder, key string) string {
 	return describeNodes(holders, func(h Holder) bool { return !slices.Contains(h.Keys, key) })
 }
 
-// using names the nodes that use a key.
+// using describes the nodes whose active key is key.
 func using(holders []Holder, key string) string {
 	return describeNodes(holders, func(h Holder) bool { return h.uses(key) })
 }
 
-// linkedBy names the nodes that have links which were proven with a key.
+// linkedBy describes the nodes with a link that key authenticated.
 func linkedBy(holders []Holder, key string) string {
 	return describeNodes(holders, func(h Holder) bool { return slices.Contains(h.links, key) })
 }
 
-// CanUse returns why a key is not to be used yet, or nil.
+// CanUse returns nil if key can safely become the active key, and otherwise the reason why it cannot.
 func CanUse(holders []Holder, key gossip.Fingerprint) error {
 	if nodes := missingKey(holders, key.String()); nodes != "" {
 		return fmt.Errorf("%v cannot be used yet: missing at %s", key, nodes)
@@ -54,7 +54,7 @@ func CanUse(holders []Holder, key gossip.Fingerprint) error {
 	return nil
 }
 
-// CanRemove returns why a key is not to be removed yet, or nil.
+// CanRemove returns nil if key can safely be removed, and otherwise the reason why it cannot.
 func CanRemove(holders []Holder, key gossip.Fingerprint) error {
 	if nodes := withUnknownKeys(holders); nodes != "" {
 		return fmt.Errorf("%v cannot be removed yet: unknown keys at %s, whose release predates key rotation", key, nodes)
@@ -68,11 +68,12 @@ func CanRemove(holders []Holder, key gossip.Fingerprint) error {
 	return nil
 }
 
-// ErrWait says that the next step of a rotation has to wait.
+// ErrWait means that the next step of a rotation is not safe yet.
 var ErrWait = errors.New("wait")
 
-// NextStep says in a sentence what can be done next, or returns why nothing can yet. Whether a key that all have
-// and none uses is the next one or the former one, it cannot know.
+// NextStep returns a sentence that describes the possible next steps, or an error that wraps [ErrWait]. A key that all
+// nodes have and none uses may be either the new or the old key, so the sentence then offers both to use it and to
+// remove it.
 func NextStep(holders []Holder) (message string, err error) {
 	if nodes := withUnknownKeys(holders); nodes != "" {
 		return "", fmt.Errorf("%w: unknown keys at %s, whose release predates key rotation", ErrWait, nodes)

@@ -22,7 +22,7 @@ func TestKeyOfLiveLinkCannotBeRemoved(t *testing.T) {
 }
 
 func TestNextStep(t *testing.T) {
-	type nodes map[string]string // the keys of each
+	type nodes map[string]string // each node's keys, separated by spaces
 	for name, tt := range map[string]struct {
 		nodes   nodes
 		message string

@@ -6,21 +6,21 @@ import (
 	"time"
 )
 
-// lateWebhook is the age of one that has failed three times.
+// lateWebhook is the age at which an undelivered webhook is reported. By then it has failed three times.
 const lateWebhook = 10 * time.Minute
 
-// Checkout is how a node and its ledger sell.
+// Checkout is the status of a node's checkouts and its ledger.
 type Checkout struct {
 	At         string `json:"ledger_at"`
-	LedgerID   string `json:"ledger_id,omitempty"`  // once it has answered
-	LastError  string `json:"last_error,omitempty"` // while it does not
-	Unopened   bool   `json:"unopened,omitempty"`   // its file could not be opened at the start
-	NotSetUp   bool   `json:"not_set_up,omitempty"` // nobody asked for it, and the node may not make its tables
-	Refusal    string `json:"refusal,omitempty"`    // another node has another ledger
-	Uncompared bool   `json:"uncompared,omitempty"` // not all nodes have told theirs yet
+	LedgerID   string `json:"ledger_id,omitempty"`  // set once the ledger has responded
+	LastError  string `json:"last_error,omitempty"` // set while the ledger does not respond
+	Unopened   bool   `json:"unopened,omitempty"`   // the ledger's file could not be opened at startup
+	NotSetUp   bool   `json:"not_set_up,omitempty"` // no ledger is configured, and the node may not create its tables
+	Refusal    string `json:"refusal,omitempty"`    // set if another node uses a different ledger
+	Uncompared bool   `json:"uncompared,omitempty"` // not all nodes have announced their ledger yet
 	Incomplete string `json:"incomplete,omitempty"` // why unknown checkouts get 503
 
-	// At this node, since the start.
+	// Counters of this node since startup.
 	Opened       int64 `json:"opened"`
 	Completed    int64 `json:"completed"`
 	Cancelled    int64 `json:"cancelled"`
@@ -28,16 +28,16 @@ type Checkout struct {
 	Conflicts    int64 `json:"conflicts"`
 	Unavailable  int64 `json:"unavailable"`
 	Abandoned    int64 `json:"abandoned_carts"`
-	NeverCleared int64 `json:"never_cleared"` // sales whose cart was given up on
-	Reinstated   int64 `json:"reinstated"`    // sales that the ledger had lost, and was given again
-	SoldTwice    int64 `json:"sold_twice"`    // that it had lost, and whose units it sold again
+	NeverCleared int64 `json:"never_cleared"` // sales whose cart the node gave up clearing
+	Reinstated   int64 `json:"reinstated"`    // sales that the ledger had lost and the node reinserted
+	SoldTwice    int64 `json:"sold_twice"`    // sales that the ledger had lost and whose units it sold again
 
-	Uncleared int64    `json:"uncleared"` // sales whose units are still in their carts after some seconds
-	Retained  int64    `json:"retained"`  // that this node remembers for --database-lag
+	Uncleared int64    `json:"uncleared"` // sales whose units are still in their carts after a few seconds
+	Retained  int64    `json:"retained"`  // sales that this node retains for --database-lag
 	Webhooks  Webhooks `json:"webhooks"`
 }
 
-// Webhooks tells of the outbox, which all nodes share, and of this node's tries.
+// Webhooks is the status of the outbox, which all nodes share, and of this node's delivery attempts.
 type Webhooks struct {
 	Unsent       int64     `json:"unsent"`
 	OldestUnsent time.Time `json:"oldest_unsent,omitzero"`
@@ -46,7 +46,7 @@ type Webhooks struct {
 	Failed       int64     `json:"failed"`
 }
 
-// Unserved returns why checkouts are refused, or "".
+// Unserved returns the reason why checkout is unavailable, or "" if it is available or c is nil.
 func (c *Checkout) Unserved() string {
 	if c == nil {
 		return ""
@@ -57,7 +57,7 @@ func (c *Checkout) Unserved() string {
 	return "not all nodes and regions have reported their ledger yet"
 }
 
-// cutOff reports whether a region that counts cannot be reached.
+// hasUnreachableRegion reports whether any remote region that has not been forgotten is unreachable.
 func (doc *Document) hasUnreachableRegion() bool {
 	return len(doc.RecalledRegions) > 0 || slices.ContainsFunc(doc.Regions, func(r Region) bool { return !r.Reachable })
 }
@@ -76,14 +76,14 @@ func (all *findings) checkout(doc *Document) {
 		all.add(AtRisk, "ledger", "checkout is unavailable: %s", c.Refusal)
 	case c.LastError == "" && c.Uncompared && doc.hasUnreachableRegion():
 		all.add(AtRisk, "ledger", "checkout is unavailable until all regions have reported their ledger; reconnect them, or forget a region that is permanently lost")
-	case c.LastError == "", doc.Store != nil && doc.Store.At == c.At && !doc.storeWritable(): // that is told of the database
+	case c.LastError == "", doc.Store != nil && doc.Store.At == c.At && !doc.storeWritable(): // an outage of a shared database is reported by the store's finding
 	default:
 		all.add(AtRisk, "ledger", "not responding, so checkout is unavailable: %s", c.LastError)
 	}
 	if c.Incomplete != "" {
 		all.add(AtRisk, "ledger", "is incomplete: %s; run cartd restore or cartd database accept", c.Incomplete)
 	}
-	// No restart makes the rest worse, so it must not hold one up.
+	// A restart cannot make the remaining findings worse, so they are OK and do not block a rolling restart.
 	if c.SoldTwice > 0 {
 		all.add(OK, "ledger", "sales lost in a failover whose units were sold again: %d; see the log for their ids", c.SoldTwice)
 	}

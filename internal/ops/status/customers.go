@@ -2,21 +2,21 @@ package status
 
 import "strings"
 
-// Customers is how a node can serve those who log in.
+// Customers is the status of a node's support for logged-in customers.
 type Customers struct {
 	Key       string   `json:"key,omitempty"`        // fingerprint of the customer key
-	Refusal   string   `json:"refusal,omitempty"`    // why that may not be used
-	OtherKeys []string `json:"other_keys,omitempty"` // their fingerprints, each with a node that has it
-	Tokens    *Tokens  `json:"tokens,omitempty"`     // nothing where none are taken
+	Refusal   string   `json:"refusal,omitempty"`    // why that key must not be used
+	OtherKeys []string `json:"other_keys,omitempty"` // fingerprints of conflicting keys, each with a node that has it
+	Tokens    *Tokens  `json:"tokens,omitempty"`     // nil if the node accepts no customer tokens
 }
 
-// Tokens tells of the keys that customers' tokens are checked with.
+// Tokens is the status of the keys that verify customer tokens.
 type Tokens struct {
 	Keys       int    `json:"keys"`
 	FetchError string `json:"fetch_error,omitempty"` // why the last fetch of --jwks failed
 }
 
-// Unserved returns why customers are refused, or "".
+// Unserved returns the reason why customer requests are rejected, or "" if they are served or c is nil.
 func (c *Customers) Unserved() string {
 	switch {
 	case c == nil:

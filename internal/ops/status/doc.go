@@ -1,7 +1,8 @@
-// Package status is what a node says of itself, and what operators make of it.
+// Package status defines a node's status document, and evaluates and prints it for operators.
 //
-// A node fills in a [Document] and serves it at /debug/cluster. [Judge] finds what is wrong in one, and [WriteSummary] and
-// [WriteMembers] print the readings of several nodes. Other releases read the document, so its JSON only gains fields.
+// A node fills in a [Document] and serves it at /debug/cluster. [Judge] finds the problems in one document.
+// [WriteSummary] and [WriteMembers] print the documents of nodes. Other releases read the document too, so its JSON may
+// only gain fields.
 //
-// The package works on values alone: no network, file, clock or goroutine.
+// The package only computes on values: it uses no network, files, clock or goroutines.
 package status

@@ -9,62 +9,62 @@ import (
 	"cartd/gossip"
 )
 
-// Document is a reading of a node, which /debug/cluster shows and the metrics are made of. Durations are in
-// seconds.
+// Document is a snapshot of a node's status. /debug/cluster serves it, and the metrics are derived from it. Durations
+// are in seconds.
 type Document struct {
 	Version string            `json:"version"`
-	Time    time.Time         `json:"time"` // of the node, when this was read
+	Time    time.Time         `json:"time"` // the node's time when the snapshot was taken
 	Ready   bool              `json:"ready"`
 	Checks  map[string]string `json:"checks"`
 
-	// Of a node of a cluster.
-	Node     *Member         `json:"node,omitempty"` // this one
-	Members  []Member        `json:"members"`        // the others that are alive
-	Links    []Link          `json:"links"`          // with them, and with those that went away a moment ago
-	Linked   int             `json:"linked"`         // nodes that can hold a write at present, beside this one
-	Needed   int             `json:"needed"`         // of those, for a write to be acknowledged without the database
-	Counters gossip.Counters `json:"counters"`       // of all links since the start
+	// These fields apply only to a node in a cluster.
+	Node     *Member         `json:"node,omitempty"` // this node
+	Members  []Member        `json:"members"`        // the other live members of the region
+	Links    []Link          `json:"links"`          // links to members, and to peers that left recently
+	Linked   int             `json:"linked"`         // peers that can currently hold a write
+	Needed   int             `json:"needed"`         // peers needed to acknowledge a write without the database
+	Counters gossip.Counters `json:"counters"`       // totals of all links since startup
 	Clock    Clock           `json:"clock"`
 	Slots    *Slots          `json:"slots,omitempty"`
 	Forwards Forwards        `json:"forwards"`
 	Refused  Refused         `json:"refused"`
 
-	Wire     uint64   `json:"wire,omitempty"`     // the greatest version that all nodes of all regions know
-	Outdated []string `json:"outdated,omitempty"` // nodes that know less than this one, or regions that have such
+	Wire     uint64   `json:"wire,omitempty"`     // highest wire version that all nodes of all regions support
+	Outdated []string `json:"outdated,omitempty"` // nodes with a lower wire version than this one, or their regions
 
-	// Of a node that reaches other regions.
+	// These fields apply only to a node with cross-region replication.
 	WANAddress string   `json:"wan_address,omitempty"`
-	WANSeeds   int      `json:"wan_seeds,omitempty"`   // addresses of --join-wan
-	WANMembers []Member `json:"wan_members,omitempty"` // the other nodes of all regions that are alive
-	WANStrays  []string `json:"wan_strays,omitempty"`  // names of those that say they are of this region, and have not been in it for 3 minutes
-	Regions    []Region `json:"regions,omitempty"`     // the others
-	Abroad     int      `json:"abroad"`                // processes there that can hold a write at present
+	WANSeeds   int      `json:"wan_seeds,omitempty"`   // number of --join-wan addresses
+	WANMembers []Member `json:"wan_members,omitempty"` // the other live nodes of all regions
+	WANStrays  []string `json:"wan_strays,omitempty"`  // nodes that claim this region but have not been its members for 3 minutes
+	Regions    []Region `json:"regions,omitempty"`     // remote regions
+	Abroad     int      `json:"abroad"`                // remote nodes that can currently hold a write
 
-	WANSeedsStale    bool     `json:"wan_seeds_stale,omitempty"`   // no node of another region answers at the addresses of --join-wan
-	ForgottenRegions []string `json:"forgotten_regions,omitempty"` // that nobody misses any more
-	RecalledRegions  []string `json:"recalled_regions,omitempty"`  // not heard of since the start, that count as they were before it
-	AwaitsRegions    bool     `json:"awaits_regions,omitempty"`    // none is known or recalled, so nothing new is used
+	WANSeedsStale    bool     `json:"wan_seeds_stale,omitempty"`   // no remote node responds at the --join-wan addresses
+	ForgottenRegions []string `json:"forgotten_regions,omitempty"` // regions that an operator has forgotten
+	RecalledRegions  []string `json:"recalled_regions,omitempty"`  // regions not seen since startup, whose saved state still applies
+	AwaitsRegions    bool     `json:"awaits_regions,omitempty"`    // no region is known or recalled, so new features are disabled
 
 	Durability *Durability `json:"durability,omitempty"` // nil unless --durability names regions
 
-	Streams int64           `json:"streams"`         // of events, that clients have open here
-	Files   map[string]File `json:"files,omitempty"` // that are read again when they change, by their flags
+	Streams int64           `json:"streams"`         // event streams that clients have open on this node
+	Files   map[string]File `json:"files,omitempty"` // files that are reloaded when they change, by flag name
 
-	Carts *Carts `json:"carts,omitempty"` // nothing until the store is open
+	Carts *Carts `json:"carts,omitempty"` // nil until the store is open
 	Store *Store `json:"store,omitempty"`
 
-	Customers *Customers `json:"customers,omitempty"` // nothing without a customer key
-	Checkout  *Checkout  `json:"checkout,omitempty"`  // nothing without a ledger
+	Customers *Customers `json:"customers,omitempty"` // nil without a customer key
+	Checkout  *Checkout  `json:"checkout,omitempty"`  // nil without a ledger
 }
 
-// Durability is the durability of writes that name none.
+// Durability is the default durability, for writes that do not request one.
 type Durability struct {
 	Configured string `json:"configured"` // --durability
 	Effective  string `json:"effective"`  // lower if regions were forgotten
-	Regions    int    `json:"regions"`    // that must hold such a write, including this one
+	Regions    int    `json:"regions"`    // regions that must hold such a write, including this one
 }
 
-// Member is a process of the region.
+// Member describes a node as gossip reports it.
 type Member struct {
 	Name          string `json:"name"`
 	StartID       string `json:"start_id"`
@@ -77,38 +77,38 @@ type Member struct {
 	WireMin       uint64 `json:"wire_min"`
 	WireMax       uint64 `json:"wire_max"`
 
-	Keys []string `json:"keys"` // fingerprints of its cluster keys, of the one in use first
+	Keys []string `json:"keys"` // fingerprints of its cluster keys, the active one first
 
-	Bridge bool `json:"bridge,omitempty"` // it talks to other regions; said of this node, and of those of all regions
+	Bridge bool `json:"bridge,omitempty"` // it links to remote regions; set only in Document.Node and WANMembers
 }
 
-// Region is another region. Only a bridge has links with it.
+// Region is the status of a remote region. Only a bridge has direct links to it.
 type Region struct {
 	Region    string    `json:"region"`
-	Reachable bool      `json:"reachable"`          // from this node, whoever the way goes by
-	Since     time.Time `json:"since"`              // that is so, or not
-	Via       string    `json:"via,omitempty"`      // the peer that the way goes by
-	RoundTrip float64   `json:"round_trip_seconds"` // by the fastest link of this node; 0 where it has none
+	Reachable bool      `json:"reachable"`          // from this node, directly or through a bridge
+	Since     time.Time `json:"since"`              // when Reachable last changed
+	Via       string    `json:"via,omitempty"`      // the next hop toward the region
+	RoundTrip float64   `json:"round_trip_seconds"` // of this node's fastest link to the region; 0 if it has none
 	Bridges   []Link    `json:"bridges"`
 
-	Sites       int              `json:"sites"`             // that own slots there
-	Processes   int              `json:"processes"`         // that run there
-	NeedSync    int              `json:"need_sync"`         // of these, to be compared with this one, since something may have been lost
-	NeedSyncFor float64          `json:"need_sync_seconds"` // for how long there have been such
-	Repairing   int              `json:"repairing"`         // of these, being compared
+	Sites       int              `json:"sites"`             // sites that own slots in the region
+	Processes   int              `json:"processes"`         // nodes that run in the region
+	NeedSync    int              `json:"need_sync"`         // those of its nodes that need repair with this one, because changes may have been lost
+	NeedSyncFor float64          `json:"need_sync_seconds"` // how long NeedSync has been nonzero
+	Repairing   int              `json:"repairing"`         // those of its nodes with which repair is in progress
 	OwedStates  int              `json:"owed_states"`
 	Crossings   gossip.Crossings `json:"crossings"`
-	Repairs     gossip.Counters  `json:"repairs"` // with the processes there
+	Repairs     gossip.Counters  `json:"repairs"` // counters of repair with the region's nodes
 
-	Lag float64 `json:"lag_seconds"` // the greatest age of what arrived from there in the last 10 to 20 s
+	Lag float64 `json:"lag_seconds"` // maximum age of the changes that arrived from the region in the last 10 to 20 s
 
-	Unfilled int  `json:"unfilled_slots"` // that were never compared with it
-	Divided  bool `json:"divided"`        // its bridges tell of different processes
+	Unfilled int  `json:"unfilled_slots"` // slots that were never compared with the region
+	Divided  bool `json:"divided"`        // the region's bridges report different members
 
-	Lags cart.Latencies `json:"-"` // since the start
+	Lags cart.Latencies `json:"-"` // since startup
 }
 
-// Linked returns how many links of this node with the region are up.
+// Linked returns the number of this node's live links to the region.
 func (r *Region) Linked() (n int) {
 	for _, l := range r.Bridges {
 		if l.Up {
@@ -118,136 +118,137 @@ func (r *Region) Linked() (n int) {
 	return n
 }
 
-// Link is the link with a peer, up or not. The backlog is what waits to be sent or acknowledged.
+// Link is the status of the link to a peer, whether it is up or down. The backlog consists of the items that are unsent
+// or unacknowledged.
 type Link struct {
-	Peer      string    `json:"peer"` // its name
+	Peer      string    `json:"peer"` // the peer's name
 	StartID   string    `json:"start_id"`
 	Up        bool      `json:"up"`
-	Draining  bool      `json:"draining,omitempty"` // the peer is about to leave: what it holds does not count
-	Since     time.Time `json:"since,omitzero"`     // when it came up
-	Key       string    `json:"key,omitempty"`      // fingerprint of the one that the peer proved itself with
-	Dialled   bool      `json:"dialled"`            // by this node
-	Failures  uint64    `json:"dial_failures"`      // since it was up for a while
+	Draining  bool      `json:"draining,omitempty"` // the peer is stopping, so it does not count as a holder
+	Since     time.Time `json:"since,omitzero"`     // when the link came up
+	Key       string    `json:"key,omitempty"`      // fingerprint of the key that authenticated the peer
+	Dialled   bool      `json:"dialled"`            // this node opened the connection
+	Failures  uint64    `json:"dial_failures"`      // failed dials since the link was last stable
 	LastError string    `json:"last_error,omitempty"`
 
 	RoundTrip     float64 `json:"round_trip_seconds"`
 	BacklogItems  int     `json:"backlog_items"`
 	BacklogBytes  int     `json:"backlog_bytes"`
-	Lag           float64 `json:"lag_seconds"` // age of the oldest of the backlog
+	Lag           float64 `json:"lag_seconds"` // age of the oldest item in the backlog
 	UnackedFrames int     `json:"unacknowledged_frames"`
 	UnackedBytes  int     `json:"unacknowledged_bytes"`
-	OwedStates    int     `json:"owed_states"` // whole carts that the peer is to get
+	OwedStates    int     `json:"owed_states"` // full cart states waiting to be sent to the peer
 	NeedsSync     bool    `json:"needs_sync"`
-	Covered       bool    `json:"covered,omitempty"` // it was given what the database lacks
+	Covered       bool    `json:"covered,omitempty"` // the peer has been sent all unsaved changes
 	Repairing     bool    `json:"repairing"`
-	ClockOffset   float64 `json:"clock_offset_seconds"` // of the peer's clock from this node's
+	ClockOffset   float64 `json:"clock_offset_seconds"` // the peer's clock minus this node's
 
-	Counters gossip.Counters `json:"counters"` // since the peer was met
+	Counters gossip.Counters `json:"counters"` // since the peer was first seen
 }
 
-// Clock is how the clock of a node compares with those of its peers.
+// Clock compares a node's clock with those of its peers.
 type Clock struct {
-	Offset float64 `json:"offset_seconds"` // of the others' clocks, their median
-	Bad    bool    `json:"bad"`            // most of them are more than a minute off
+	Offset float64 `json:"offset_seconds"` // median offset of the other clocks
+	Bad    bool    `json:"bad"`            // most other clocks differ by more than a minute
 }
 
-// Slots is how the slots that carts are in are placed, as far as this node knows.
+// Slots is this node's view of the slot placement.
 type Slots struct {
-	Sites           int    `json:"sites"`            // addresses whose nodes own slots, those lost a moment ago included
+	Sites           int    `json:"sites"`            // sites that own slots, including recently lost ones
 	Own             int    `json:"own"`              // slots that this node owns
-	Held            int    `json:"held"`             // that it keeps until their owners have what it has of them
-	UnderReplicated int    `json:"under_replicated"` // with so few live owners that writes need another node, or the database
-	Gained          uint64 `json:"gained"`           // that it came to own, since the start
-	Lost            uint64 `json:"lost"`             // that it ceased to own, since the start
+	Held            int    `json:"held"`             // slots that it keeps for handover to their owners
+	UnderReplicated int    `json:"under_replicated"` // slots with so few live owners that writes need another node or the database
+	Gained          uint64 `json:"gained"`           // slots gained since startup
+	Lost            uint64 `json:"lost"`             // slots lost since startup
 }
 
-// Forwards counts requests for carts, since the start.
+// Forwards counts forwarded cart requests since startup.
 type Forwards struct {
-	Forwarded uint64 `json:"forwarded"`  // this node does not own the cart, and an owner answered
-	TakenOver uint64 `json:"taken_over"` // no owner answered, and this node did
-	Unheeded  uint64 `json:"unheeded"`   // times that an owner was asked and did not answer
-	ForOthers int64  `json:"for_others"` // another node passed it on, and this one answered
+	Forwarded uint64 `json:"forwarded"`  // forwarded to an owner, which responded
+	TakenOver uint64 `json:"taken_over"` // served by this node because no owner responded
+	Unheeded  uint64 `json:"unheeded"`   // attempts to which an owner did not respond
+	ForOthers int64  `json:"for_others"` // forwarded by another node and served by this one
 }
 
-// Refused counts what came from elsewhere and was not taken, by reason, since the start.
+// Refused counts the traffic from other nodes that this node has rejected since startup, by reason.
 type Refused struct {
-	Network     map[string]uint64  `json:"network"`                    // at the peer ports
-	NetworkLast time.Time          `json:"network_last,omitzero"`      // when there was the last of these
-	Payloads    map[string]int64   `json:"payloads"`                   // changes of carts, from peers
-	PayloadsFor map[string]float64 `json:"payloads_seconds,omitempty"` // for how long such refusals have gone on, where they do
-	Crossings   uint64             `json:"crossings"`                  // between regions, from peers that may not send them, or about unknown ones
+	Network     map[string]uint64  `json:"network"`                    // traffic at the peer ports
+	NetworkLast time.Time          `json:"network_last,omitzero"`      // time of the latest rejection in Network
+	Payloads    map[string]int64   `json:"payloads"`                   // cart changes from peers
+	PayloadsFor map[string]float64 `json:"payloads_seconds,omitempty"` // duration of the rejections in Payloads that are still going on
+	Crossings   uint64             `json:"crossings"`                  // cross-region items from an unauthorized sender or about an unknown region
 }
 
-// Carts counts the carts of a node, and the writes to them.
+// Carts counts a node's carts and the writes to them.
 type Carts struct {
 	Resident        int64   `json:"resident"`
 	MemoryBytes     int64   `json:"memory_bytes"`
 	Evicted         int64   `json:"evicted"`
-	Unsaved         int     `json:"unsaved"` // the store lacks something of them
+	Unsaved         int     `json:"unsaved"` // carts with unsaved changes
 	OldestUnsaved   float64 `json:"oldest_unsaved_seconds"`
-	UnderReplicated int     `json:"under_replicated"` // of these: too few nodes are known to hold what the database lacks
+	UnderReplicated int     `json:"under_replicated"` // carts whose unsaved changes too few nodes are known to hold
 	FlushPause      float64 `json:"flush_pause_seconds"`
 	Indexed         bool    `json:"indexed"`
-	Repeated        int64   `json:"repeated_payloads"` // changes from peers that told nothing new
+	Repeated        int64   `json:"repeated_payloads"` // payloads from peers that contained no new events
 
 	Retained Retained `json:"retained"`
 
-	// Writes since the start.
+	// Writes since startup.
 	AckedByPeers    int64 `json:"acknowledged_by_peers"`
 	AckedByDatabase int64 `json:"acknowledged_by_database"`
-	NotDurable      int64 `json:"refused_not_durable"` // neither held them in time
-	Hedges          int64 `json:"hedges"`              // that went to the database because peers were late
-	AskedAbroad     int64 `json:"asked_abroad"`        // times that other regions were asked to hold a cart
+	NotDurable      int64 `json:"refused_not_durable"` // rejected because neither peers nor the database held them in time
+	Hedges          int64 `json:"hedges"`              // also committed to the database because peers were slow
+	AskedAbroad     int64 `json:"asked_abroad"`        // times that remote regions were asked to hold a cart
 }
 
-// Retained is what was saved within --database-lag, and is remembered for a failover.
+// Retained counts the carts that were saved within --database-lag, and are kept in case a failover loses them.
 type Retained struct {
 	Carts   int   `json:"carts"`
 	Bytes   int64 `json:"bytes"`
-	Dropped int64 `json:"dropped"` // early, for want of memory; since the start
-	Resaved int64 `json:"resaved"` // since the start
+	Dropped int64 `json:"dropped"` // dropped early since startup, because memory was full
+	Resaved int64 `json:"resaved"` // saved again since startup
 }
 
-// Store is how the database, or the file, is doing.
+// Store is the status of the node's PostgreSQL database or SQLite file.
 type Store struct {
 	Kind         string    `json:"kind"` // postgres or sqlite
 	At           string    `json:"at"`
 	Reachable    bool      `json:"reachable"`
-	AwaySince    time.Time `json:"away_since,omitzero"` // while it cannot be reached
+	AwaySince    time.Time `json:"away_since,omitzero"` // start of the current outage, if any
 	Outages      int64     `json:"outages"`
 	LastError    string    `json:"last_error,omitempty"`
-	StalledSince time.Time `json:"stalled_since,omitzero"` // while it takes no commit, reachable or not
+	StalledSince time.Time `json:"stalled_since,omitzero"` // since when commits have been failing, even if the store is reachable
 	StalledBy    string    `json:"stalled_by,omitempty"`
-	EmptiedSince time.Time `json:"emptied_since,omitzero"` // until it is restored or accepted; by its own clock
-	Recovering   bool      `json:"recovering,omitempty"`   // it may have gone back in time, and is being given what it lacks
-	RefusedCarts int       `json:"refused_carts"`          // of which it refuses something, though it takes the rest
+	EmptiedSince time.Time `json:"emptied_since,omitzero"` // by the database's clock; zero again once it is restored or accepted
+	Recovering   bool      `json:"recovering,omitempty"`   // the store may have been rolled back, and changes are being saved again
+	RefusedCarts int       `json:"refused_carts"`          // carts that the store rejects while it accepts the others
 	RefusedBy    string    `json:"refused_by,omitempty"`
-	Unlisted     string    `json:"unlisted,omitempty"` // why its carts cannot be listed
+	Unlisted     string    `json:"unlisted,omitempty"` // why carts cannot be listed
 	Commits      int64     `json:"commits"`
-	Changes      int64     `json:"changes"`   // in the commits
-	Conflicts    int64     `json:"conflicts"` // rows that another node changed at the same time
-	Fragments    int64     `json:"fragments"` // changes kept apart because they could not be joined
+	Changes      int64     `json:"changes"`   // changes in these commits
+	Conflicts    int64     `json:"conflicts"` // rows that another node changed concurrently
+	Fragments    int64     `json:"fragments"` // changes stored separately because they could not be joined
 	LastBatch    int       `json:"last_batch"`
 	LastCommit   float64   `json:"last_commit_seconds"`
 	Damaged      int       `json:"damaged"` // carts that fail their checksum
 	Newer        int       `json:"newer"`   // carts that only a later release can decode
 	Connections  int       `json:"connections"`
-	Pending      int       `json:"pending"` // carts whose snapshot is behind the journal
+	Pending      int       `json:"pending"` // carts with changes that are in the journal but not in their snapshot
 	Journal      int64     `json:"journal_bytes"`
-	Size         int64     `json:"size_bytes,omitempty"` // of its files or tables, once that is known
-	Disk         *Disk     `json:"disk,omitempty"`       // of --data-dir
+	Size         int64     `json:"size_bytes,omitempty"` // size of the files or tables, once it is known
+	Disk         *Disk     `json:"disk,omitempty"`       // the file system of --data-dir
 
-	Latencies cart.Latencies `json:"-"` // of the commits
+	Latencies cart.Latencies `json:"-"` // commit latencies
 }
 
-// Disk is the room on a file system.
+// Disk is the size and free space of a file system.
 type Disk struct {
 	Bytes int64 `json:"bytes"`
-	Free  int64 `json:"free_bytes"` // for users other than root
+	Free  int64 `json:"free_bytes"` // available to users other than root
 }
 
-// Nodes returns how many of the region are alive. One that was restarted at once is listed twice for some seconds: to count
-// both would look like a loss afterwards.
+// Nodes returns the number of live nodes in the region. It counts addresses, because a node that restarts quickly is
+// listed twice for a few seconds. Counting both entries would later look like the loss of a node.
 func (doc *Document) Nodes() int {
 	addresses := map[string]bool{ShortName(doc.Node.Name): true}
 	for _, m := range doc.Members {
@@ -256,8 +257,8 @@ func (doc *Document) Nodes() int {
 	return len(addresses)
 }
 
-// ClockAbroad returns the bridge of another region whose clock is furthest from those of this one, as far as this node has a
-// link with it, and how far it is ahead of them.
+// ClockAbroad returns the linked bridge of the remote region r whose clock differs most from this region's clocks.
+// ahead is that difference in seconds, and is negative if the bridge's clock is behind.
 func (doc *Document) ClockAbroad(r *Region) (bridge string, ahead float64) {
 	for _, l := range r.Bridges {
 		if offset := l.ClockOffset - doc.Clock.Offset; l.Up && math.Abs(offset) >= math.Abs(ahead) {
@@ -267,7 +268,7 @@ func (doc *Document) ClockAbroad(r *Region) (bridge string, ahead float64) {
 	return bridge, ahead
 }
 
-// The files that a node reads again, named after their flags.
+// These are the keys of [Document.Files]: the flags of the files that a node reloads.
 const (
 	ClusterKeysFile   = "cluster-key-file"
 	APIKeysFile       = "api-keys-file"
@@ -279,16 +280,16 @@ const (
 	WebhookSecretFile = "webhook-secret-file"
 )
 
-// File tells how a file was read since the start.
+// File is the status of a reloaded file. Its counters begin at startup.
 type File struct {
 	Changes     int64  `json:"changes"`
-	Failures    int64  `json:"failures"`                // changes that left it no good
-	LastError   string `json:"last_error,omitempty"`    // why it is no good at present
-	GoodAtStart bool   `json:"good_at_start,omitempty"` // in spite of LastError
-	PartlyTaken bool   `json:"partly_taken,omitempty"`  // its good lines are in use, not what was in it before
+	Failures    int64  `json:"failures"`                // changes after which the file was invalid
+	LastError   string `json:"last_error,omitempty"`    // why the file is currently invalid
+	GoodAtStart bool   `json:"good_at_start,omitempty"` // a restart would accept the file despite LastError
+	PartlyTaken bool   `json:"partly_taken,omitempty"`  // its valid lines are in use instead of the previous contents
 }
 
-// Summary returns why the file is no good in one line, or "".
+// Summary returns the first line of LastError, with a pointer to the log if there are more.
 func (s File) Summary() string {
 	if first, _, more := strings.Cut(s.LastError, "\n"); more {
 		return first + " (the log has more)"

@@ -7,7 +7,7 @@ import (
 	"cartd/gossip"
 )
 
-// healthy is the status of one of three nodes with a database, of which nothing is short.
+// healthy returns the status of a node in a healthy region of three nodes and a database.
 func healthy() *Document {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	doc := &Document{
@@ -26,7 +26,7 @@ func healthy() *Document {
 	return doc
 }
 
-// regions makes a node a bridge that reaches another region, which it returns.
+// regions makes the node a bridge with a reachable remote region, and returns that region.
 func regions(doc *Document) *Region {
 	doc.Node.Bridge, doc.Node.Region, doc.WANAddress, doc.Abroad = true, "eu", "10.0.0.1:7948", 3
 	doc.WANMembers = []Member{{Name: "10.1.0.1:7946/d4", StartID: "d4", Region: "us", Bridge: true}}
@@ -41,14 +41,14 @@ func regions(doc *Document) *Region {
 	return &doc.Regions[0]
 }
 
-// cutOff makes a region one that cannot be reached.
+// cutOff makes a region unreachable.
 func cutOff(r *Region) *Region {
 	r.Reachable, r.RoundTrip, r.Via = false, 0, ""
 	r.Bridges[0].Up, r.Bridges[0].LastError = false, "i/o timeout"
 	return r
 }
 
-// alone makes a node one without a cluster.
+// standalone removes the node from its cluster, and sets the kind of its store.
 func standalone(doc *Document, kind string) {
 	doc.Node, doc.Members, doc.Links, doc.Linked, doc.Needed = nil, nil, nil, 0, 0
 	doc.Store.Kind = kind

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// durability judges whether enough regions are reachable for --durability.
+// durability checks whether enough regions are reachable for --durability.
 func (all *findings) durability(doc *Document) {
 	d := doc.Durability
 	if d == nil {

@@ -11,10 +11,10 @@ import (
 	"cartd/gossip/replication"
 )
 
-// StartID writes a start id as names and logs do.
+// StartID formats a start id as it appears in node names and logs.
 func StartID(id uint64) string { return fmt.Sprintf("%016x", id) }
 
-// StateName writes the state of a member.
+// StateName returns the name of a member state.
 func StateName(s gossip.MemberState) string {
 	switch s {
 	case gossip.Joining:
@@ -27,7 +27,7 @@ func StateName(s gossip.MemberState) string {
 	return fmt.Sprintf("unknown (%d)", s)
 }
 
-// Fingerprints writes those of keys as status and logs do.
+// Fingerprints formats key fingerprints as they appear in the status and in logs.
 func Fingerprints(prints []gossip.Fingerprint) []string {
 	texts := make([]string, len(prints))
 	for i, p := range prints {
@@ -36,13 +36,13 @@ func Fingerprints(prints []gossip.Fingerprint) []string {
 	return texts
 }
 
-// ShortName leaves the start id out of the name of a process.
+// ShortName returns a node's name without its start id.
 func ShortName(name string) string {
 	address, _, _ := strings.Cut(name, "/")
 	return address
 }
 
-// FillProgress tells how far a region is filled by others.
+// FillProgress describes how many slots have had their first comparison with each remote region.
 func FillProgress(all ...replication.Filling) string {
 	var text []string
 	for _, f := range all {
@@ -51,7 +51,7 @@ func FillProgress(all ...replication.Filling) string {
 	return strings.Join(text, ", ")
 }
 
-// NotReady tells in one line what the checks say that are not ok.
+// NotReady describes the failing readiness checks in one line.
 func NotReady(checks map[string]string) string {
 	var failing []string
 	for _, check := range slices.Sorted(maps.Keys(checks)) {
@@ -64,7 +64,7 @@ func NotReady(checks map[string]string) string {
 
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
-// InWords rounds a duration to what matters of it.
+// InWords formats a duration for display, with less precision the longer it is.
 func InWords(d time.Duration) string {
 	switch a := d.Abs(); {
 	case a < 10*time.Millisecond:
@@ -79,7 +79,7 @@ func InWords(d time.Duration) string {
 	return strings.TrimSuffix(d.Round(time.Minute).String(), "0s")
 }
 
-// offset shows how far a clock is ahead, in seconds.
+// offset formats a clock offset, given in seconds, with an explicit sign.
 func offset(s float64) string {
 	sign := ""
 	if s > 0 {

@@ -9,7 +9,7 @@ import (
 	"cartd/gossip"
 )
 
-// WriteMembers shows the nodes of a region and the links with them, as one of them sees them.
+// WriteMembers prints a table of the region's nodes and their links, as seen by the node that doc describes.
 func WriteMembers(w io.Writer, doc *Document) {
 	if doc.Node == nil {
 		fmt.Fprintln(w, "This node is standalone: it has no cluster key.")
@@ -34,7 +34,7 @@ func WriteMembers(w io.Writer, doc *Document) {
 		}
 		row(m, linkColumns(l)...)
 	}
-	for _, l := range doc.Links { // with processes that went away a moment ago
+	for _, l := range doc.Links { // remaining links are to peers that left recently
 		if _, left := links[l.StartID]; left {
 			row(Member{Name: l.Peer, State: "gone"}, linkColumns(l)...)
 		}
@@ -42,7 +42,7 @@ func WriteMembers(w io.Writer, doc *Document) {
 	t.flush()
 }
 
-// linkColumns shows a link: LINK, ROUND TRIP, BACKLOG and CLOCK.
+// linkColumns returns the LINK, ROUND TRIP, BACKLOG and CLOCK cells for a link.
 func linkColumns(l Link) []string {
 	backlog := strconv.Itoa(l.BacklogItems)
 	if l.BacklogItems > 0 {
@@ -54,7 +54,8 @@ func linkColumns(l Link) []string {
 	return []string{"up", InWords(seconds(l.RoundTrip)), backlog, offset(l.ClockOffset)}
 }
 
-// stateColumn shows the state of a process. A bridge is active, unless a region has but joining ones.
+// stateColumn returns the STATE cell, which is "bridge" for an active bridge. A bridge is active unless all nodes of
+// its region are still joining.
 func (m *Member) stateColumn() string {
 	if m.Bridge && m.State == StateName(gossip.Active) {
 		return "bridge"

@@ -5,20 +5,20 @@ import (
 	"slices"
 )
 
-// Reading is what a node said of itself, or why it said nothing.
+// Reading is the result of querying one node: its status or an error.
 type Reading struct {
 	Address string
 	Status  *Document
-	Raw     []byte // the status as it came
+	Raw     []byte // the response body as received
 	Err     error
 }
 
-// Answers are the readings of nodes that answered.
+// Answers returns the readings of the nodes that responded.
 func Answers(readings []Reading) []Reading {
 	return slices.DeleteFunc(slices.Clone(readings), func(r Reading) bool { return r.Err != nil })
 }
 
-// Failures tells of the nodes that did not answer, or returns nil.
+// Failures joins the errors of the nodes that did not respond. It returns nil if all did.
 func Failures(readings []Reading) error {
 	var errs []error
 	for _, r := range readings {

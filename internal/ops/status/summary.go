@@ -12,15 +12,16 @@ import (
 	"unicode/utf8"
 )
 
-// What status prints has 100 columns and, for up to six nodes, 25 lines.
+// The summary fits in 100 columns and, for up to six nodes, in 25 lines.
 const (
-	screenWidth     = 98 // columns, and room for an ellipsis
+	screenWidth     = 98 // columns, leaving space for an ellipsis
 	maxLines        = 25
-	maxFindingLines = 9 // lines
+	maxFindingLines = 9
 )
 
-// WriteSummary shows what nodes said, on one screen for three of them, and returns the level of the worst. Of all
-// that were asked, up are those that answered: one at least.
+// WriteSummary prints the verdict, the findings and the tables of `cartd status`, and returns the worst level of any
+// node. The output for three nodes fits on one screen. all holds the readings of all queried nodes, and up those of the
+// nodes that responded. up must not be empty.
 func WriteSummary(w io.Writer, up, all []Reading) (l Level) {
 	groups := groupFindings(up, all)
 	for _, g := range groups {
@@ -58,20 +59,21 @@ func WriteSummary(w io.Writer, up, all []Reading) (l Level) {
 	var footer bytes.Buffer
 	writeRegions(&footer, up)
 	writeTotals(&footer, up)
-	const fixedLines = 5 // the verdict, an empty line before each of two tables, and their headers
+	const fixedLines = 5 // the verdict, and an empty line and a header for each of two tables
 	writeLinks(w, up, maxLines-fixedLines-len(lines)-len(up)-bytes.Count(footer.Bytes(), []byte("\n")))
-	_, _ = footer.WriteTo(w) // as with a table
+	_, _ = footer.WriteTo(w) // errors are ignored, as in table.flush
 	return l
 }
 
-// group is what several nodes found alike. It shows what the first of them says.
+// group is a finding that one or more nodes have in similar words. It has the first node's text.
 type group struct {
 	Finding
-	at    string // the address of that one
+	at    string // address of the first node
 	nodes int
 }
 
-// groupFindings puts together what nodes found, and what they did not answer, the worst first.
+// groupFindings groups the similar findings of all nodes, adds findings for the nodes that did not respond, and sorts
+// the result worst first.
 func groupFindings(up, all []Reading) (groups []group) {
 	add := func(f Finding, at string) {
 		same := func(g group) bool {
@@ -97,10 +99,10 @@ func groupFindings(up, all []Reading) (groups []group) {
 	return groups
 }
 
-// alike reports whether two findings differ at most in how many, how long, or the near end of a connection.
+// similar reports whether two findings differ only in counts, durations or the local address of a connection.
 func similar(a, b string) bool {
 	number := func(word string) bool {
-		return word[0] >= '0' && word[0] <= '9' && !strings.Contains(strings.TrimRight(word, ":"), ":") // no address
+		return word[0] >= '0' && word[0] <= '9' && !strings.Contains(strings.TrimRight(word, ":"), ":") // addresses must match exactly
 	}
 	return slices.EqualFunc(strings.Fields(a), strings.Fields(b), func(a, b string) bool {
 		_, farA, connection := strings.Cut(a, "->")
@@ -109,7 +111,7 @@ func similar(a, b string) bool {
 	})
 }
 
-// lines shows what was found in a line or two.
+// lines formats the finding in at most two lines. asked is the number of queried nodes.
 func (g group) lines(asked int) []string {
 	where := ""
 	switch {
@@ -121,7 +123,7 @@ func (g group) lines(asked int) []string {
 	const margin = 13
 	var lines []string
 	line := fmt.Sprintf("  %-9s ", g.About)
-	for _, word := range strings.Fields(where + g.String()) { // errors may have several lines
+	for _, word := range strings.Fields(where + g.String()) { // also removes the line breaks in errors
 		if long := []rune(word); len(long) > screenWidth-margin {
 			word = string(long[:screenWidth-margin-1]) + "…"
 		}
@@ -174,7 +176,7 @@ func writeNodes(w io.Writer, up []Reading) {
 	t.flush()
 }
 
-// state is what a store does, in a word.
+// state returns the STORE cell.
 func (s *Store) state() string {
 	switch {
 	case !s.Reachable:
@@ -187,7 +189,8 @@ func (s *Store) state() string {
 	return "ok"
 }
 
-// writeLinks shows the links in so many lines at most, those with the longest backlog if not all.
+// writeLinks prints the table of links in at most limit lines, plus its header. If not all links fit, it prefers those
+// that are down or have the oldest backlog.
 func writeLinks(w io.Writer, up []Reading, limit int) {
 	type row struct {
 		from string
@@ -221,7 +224,7 @@ func writeLinks(w io.Writer, up []Reading, limit int) {
 	}
 }
 
-// trouble grows with how much there is to be told of a link.
+// severity ranks links for display. A link that is down ranks highest, and the others rank by their lag.
 func (l *Link) severity() float64 {
 	if !l.Up {
 		return math.Inf(1)

@@ -12,10 +12,10 @@ import (
 	"cartd/gossip"
 )
 
-// way is how a region reaches another one, as the nodes say that were asked.
+// route aggregates the queried nodes' reports on the connection from one region to another.
 type route struct {
 	nodes, reachable int
-	duration         time.Duration // that is so at all of them; by the clock of each
+	duration         time.Duration // shortest time since reachability changed, each by the node's own clock
 	roundTrip        float64
 	lag              float64
 	links, up        int
@@ -23,7 +23,7 @@ type route struct {
 	needSync         int
 }
 
-// add adds what a node says.
+// add includes one node's report on the remote region r.
 func (rt *route) add(doc *Document, r *Region) {
 	if duration := doc.since(r.Since); rt.nodes == 0 || duration < rt.duration {
 		rt.duration = duration
@@ -46,7 +46,7 @@ func (rt *route) add(doc *Document, r *Region) {
 	rt.needSync += r.NeedSync
 }
 
-// columns shows all but the names.
+// columns returns the cells that follow the two region names.
 func (rt *route) columns() []string {
 	is, roundTrip, lag, links := "reached", "", "", ""
 	switch rt.reachable {
@@ -72,9 +72,9 @@ func (rt *route) columns() []string {
 	}
 }
 
-// writeRegions shows how regions reach each other: a line for each way.
+// writeRegions prints the table of regions, with one line per direction.
 func writeRegions(w io.Writer, up []Reading) {
-	routes := make(map[string]route) // by the names of both
+	routes := make(map[string]route) // keyed by both region names
 	for _, r := range up {
 		doc := r.Status
 		for i := range doc.Regions {

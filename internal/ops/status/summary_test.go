@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// For how long something was so is told by the clock of who saw it, whatever the others say and whatever it said before.
+// Each duration must be computed with the clock of the node that reported it, regardless of the other nodes' clocks.
 func TestDurationsUseEachNodesClock(t *testing.T) {
 	var up []Reading
 	for i, ahead := range []time.Duration{0, 10 * time.Minute, -10 * time.Minute} {
@@ -25,7 +25,7 @@ func TestDurationsUseEachNodesClock(t *testing.T) {
 	}
 }
 
-// What status prints of three nodes fits on a screen, whatever is wrong with them.
+// The summary of three nodes must fit on one screen, regardless of their problems.
 func TestStatusFitsOnAScreen(t *testing.T) {
 	fit := func(name string, l Level, readings []Reading) string {
 		t.Helper()
@@ -68,7 +68,7 @@ func TestStatusFitsOnAScreen(t *testing.T) {
 	}
 	fit("error without spaces", AtRisk, three(func(_ int, doc *Document) { databaseDown(doc); doc.Store.LastError = strings.Repeat("x", 300) }))
 
-	// What nodes find alike is said once, and two links are two.
+	// Similar findings are printed once, but findings about different links stay separate.
 	text = fit("links", AtRisk, three(func(i int, doc *Document) {
 		doc.Carts.OldestUnsaved = float64(20 + i)
 		if i < 2 {
@@ -89,7 +89,7 @@ func TestStatusFitsOnAScreen(t *testing.T) {
 		t.Errorf("%s", text)
 	}
 
-	// Of three nodes two are bridges, and one of them is cut off.
+	// Two of the three nodes are bridges, and one bridge has lost its links.
 	text = fit("regions", AtRisk, three(func(i int, doc *Document) {
 		us := regions(doc)
 		if doc.Node.Bridge = i < 2; i == 1 {

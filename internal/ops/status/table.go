@@ -7,16 +7,16 @@ import (
 	"text/tabwriter"
 )
 
-// table is text in columns.
+// table prints aligned columns.
 type table struct {
-	*tabwriter.Writer // which holds the rows back
+	*tabwriter.Writer // buffers the rows until flush
 	columns           int
 }
 
-// show writes what the rows are. A command line has nowhere to report that its terminal is gone.
+// flush writes the buffered rows. It ignores errors, because a command cannot report that its terminal is gone.
 func (t table) flush() { _ = t.Flush() }
 
-// row adds a row. What is empty or missing shows as a dash.
+// row adds a row. Empty and missing cells are printed as a dash.
 func (t table) row(cells ...string) {
 	row := make([]string, t.columns)
 	for i := range row {

@@ -5,19 +5,16 @@ import (
 	"time"
 )
 
-// What a status shows of one moment may be as it should be, and wrong when it lasts: a region that is being compared with
-// this one, a change that is refused. So a node looks at itself every few seconds, and tells for how long that goes on.
-
 const (
-	// ObserveEvery is how often a [Tracker] is to be shown the status.
+	// ObserveEvery is the interval at which [Tracker.Observe] should be called.
 	ObserveEvery       = 5 * time.Second
-	rejectionQuietTime = time.Minute // without refusals, until they are over: what was refused comes again now and then
+	rejectionQuietTime = time.Minute // rejections count as ongoing for this long, because retries are intermittent
 )
 
-// period is a stretch of time in which something went on, from the first look that found it to the last.
+// period is the time from the first to the latest observation of a condition.
 type period struct{ first, last time.Time }
 
-// until returns the period after one more look.
+// extend returns the period with a further observation at now.
 func (s period) extend(now time.Time) period {
 	if s.first.IsZero() {
 		s.first = now
@@ -27,15 +24,17 @@ func (s period) extend(now time.Time) period {
 
 func (s period) seconds() float64 { return s.last.Sub(s.first).Seconds() }
 
-// Tracker keeps track of how long such things have gone on at a node.
+// Tracker measures how long conditions have lasted on a node. Some conditions are normal for a moment but are problems
+// if they persist, such as a region that needs repair, or rejected changes. A node therefore passes its own status to
+// the tracker every few seconds.
 type Tracker struct {
 	mu         sync.Mutex
-	syncs      map[string]period // by region: processes there need sync
-	rejections map[string]period // by reason: changes from other nodes are refused
-	lastCounts map[string]int64  // by reason: how many were, at the last look
+	syncs      map[string]period // by region: some of its nodes need repair
+	rejections map[string]period // by reason: changes from other nodes are being rejected
+	lastCounts map[string]int64  // by reason: the rejection count at the last observation
 }
 
-// Observe notes what a status shows.
+// Observe records the conditions in a status document.
 func (s *Tracker) Observe(doc *Document) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -55,7 +54,7 @@ func (s *Tracker) Observe(doc *Document) {
 	s.syncs, s.rejections, s.lastCounts = syncs, rejections, doc.Refused.Payloads
 }
 
-// AddDurations adds to a status for how long things have gone on.
+// AddDurations fills in the document's NeedSyncFor and PayloadsFor fields.
 func (s *Tracker) AddDurations(doc *Document) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// What goes on is told from the first look that found it, until it is over.
+// TestTracker checks that a condition's duration is reported from its first observation until it ends.
 func TestTracker(t *testing.T) {
 	var s Tracker
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)

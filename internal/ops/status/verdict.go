@@ -13,14 +13,14 @@ import (
 	"cartd/gossip/replication"
 )
 
-// Level is how well a node keeps the promise that no acknowledged write is lost and that writes are taken.
+// Level rates how well a node meets its guarantees: that it accepts writes, and loses none that it has acknowledged.
 type Level int
 
 // The levels, from best to worst.
 const (
-	OK      Level = iota // nothing is short
-	AtRisk               // writes are safe and taken, and the next failure may change that
-	Failing              // writes are refused
+	OK      Level = iota // no problem needs attention
+	AtRisk               // writes are accepted and safe, but the next failure may change that
+	Failing              // writes are rejected
 )
 
 func (l Level) String() string {
@@ -33,22 +33,22 @@ func (l Level) String() string {
 	return "failing"
 }
 
-// What operators are told of before a node is at risk by it.
+// These thresholds turn a measurement into a finding, so that operators learn of a problem early.
 const (
-	slowBacklog    = 10 * time.Second // that the database is behind, of which up to 5 s are wanted
-	slowPeer       = 3 * time.Second  // that a peer has not acknowledged
-	maxClockOffset = 5 * time.Second  // of clocks; a minute makes a node not ready
-	slowRegion     = 5 * time.Second  // that what arrives from another region is old
-	CatchUp        = time.Minute      // since another region was reached: until then it may be old
-	transientLimit = 10 * time.Second // what goes on for longer does not end by itself
+	slowBacklog    = 10 * time.Second // age of the oldest unsaved write; up to 5 s is intended
+	slowPeer       = 3 * time.Second  // age of the oldest change that a peer has not acknowledged
+	maxClockOffset = 5 * time.Second  // a node becomes unready only at a minute
+	slowRegion     = 5 * time.Second  // age of the changes that arrive from a remote region
+	CatchUp        = time.Minute      // after a region becomes reachable, lag is normal for this long
+	transientLimit = 10 * time.Second // a condition that lasts longer is unlikely to end by itself
 )
 
-// Finding is something that an operator is to know. One that is OK needs nothing done at once.
+// Finding is something that an operator should know about a node. A finding of level [OK] needs no immediate action.
 type Finding struct {
 	Level Level
-	About string // holders, database, …
+	About string // category, such as "holders" or "database"
 	Says  string
-	Why   string // of what nodes may find for different reasons; or empty
+	Why   string // optional cause, which may differ between nodes with the same finding
 }
 
 func (f *Finding) String() string {
@@ -58,7 +58,7 @@ func (f *Finding) String() string {
 	return f.Says + ": " + f.Why
 }
 
-// Judge tells how a node is, by its status alone, the worst first.
+// Judge returns the findings in one node's status, worst first.
 func Judge(doc *Document) []Finding {
 	var all findings
 	all.serving(doc)
@@ -89,16 +89,16 @@ func (all *findings) add(l Level, about, format string, args ...any) {
 	*all = append(*all, Finding{Level: l, About: about, Says: fmt.Sprintf(format, args...)})
 }
 
-// shared reports whether the nodes of a region share the store: else its commit acknowledges nothing, but at a
-// node that is alone.
+// shared reports whether the store is a database that the region's nodes share. A commit to a local store acknowledges
+// a write only on a standalone node.
 func (doc *Document) shared() bool { return doc.Store != nil && doc.Store.Kind == "postgres" }
 
-// lists reports whether one of the other live members is such a one.
+// hasMember reports whether any other live member matches.
 func (doc *Document) hasMember(match func(Member) bool) bool {
 	return slices.ContainsFunc(doc.Members, match)
 }
 
-// replaced reports whether a link is with a process that is gone, and another one has come in its place.
+// replaced reports whether l is down and a new process has taken over its peer's address.
 func (doc *Document) replaced(l Link) bool {
 	return !l.Up && doc.hasMember(func(m Member) bool { return m.StartID != l.StartID && ShortName(m.Name) == ShortName(l.Peer) })
 }
@@ -110,12 +110,12 @@ func (doc *Document) storeName() string {
 	return "database"
 }
 
-// takes reports whether the store takes what it is given.
+// storeWritable reports whether the store is reachable and accepts commits.
 func (doc *Document) storeWritable() bool {
 	return doc.Store.Reachable && doc.Store.StalledSince.IsZero()
 }
 
-// held names what holds a write that is acknowledged.
+// quorumDescription describes what holds an acknowledged write, such as "2 nodes or the database".
 func (doc *Document) quorumDescription() string {
 	switch {
 	case doc.Node == nil && doc.shared():
@@ -128,10 +128,10 @@ func (doc *Document) quorumDescription() string {
 	return fmt.Sprintf("%d nodes", 1+doc.Needed)
 }
 
-// age tells how long ago something was when the status was read.
+// age formats the time from since until the status was taken.
 func (doc *Document) age(since time.Time) string { return InWords(doc.since(since)) }
 
-// since returns how long ago something was.
+// since returns the time from t until the status was taken, or 0 if t is later.
 func (doc *Document) since(t time.Time) time.Duration { return max(0, doc.Time.Sub(t)) }
 
 func (all *findings) serving(doc *Document) {
@@ -142,7 +142,7 @@ func (all *findings) serving(doc *Document) {
 	}
 }
 
-// holders judges whether a write finds who holds it.
+// holders checks whether enough peers, the database or remote regions are available to hold a write.
 func (all *findings) holders(doc *Document) {
 	if doc.Node == nil {
 		return
@@ -159,7 +159,7 @@ func (all *findings) holders(doc *Document) {
 	}
 }
 
-// store judges the database, or the file.
+// store checks the health of the database or the local file.
 func (all *findings) store(doc *Document) {
 	s, name, l := doc.Store, doc.storeName(), AtRisk
 	if max(doc.Linked, doc.Abroad) < doc.Needed || doc.Node == nil {
@@ -189,12 +189,12 @@ func (all *findings) store(doc *Document) {
 	if n := doc.Carts.Retained.Dropped; n > 0 {
 		all.add(OK, "retained", "failover buffer full; saved carts dropped before --database-lag had passed: %d", n)
 	}
-	if s.Newer > 0 { // a rolling restart mends it, so it must not hold one up
+	if s.Newer > 0 { // OK, so that it does not block the rolling restart that fixes it
 		all.add(OK, "newer", "stored carts written by a later release: %d; they are kept, and get 503 until this node is upgraded", s.Newer)
 	}
 }
 
-// cause leaves out of an error of the store what every such error says.
+// trimUnavailable removes everything up to and including the generic cart.ErrNoRoom text from a store's error message.
 func trimUnavailable(message string) string {
 	if _, detail, found := strings.Cut(message, cart.ErrNoRoom.Error()+": "); found {
 		return detail
@@ -202,7 +202,7 @@ func trimUnavailable(message string) string {
 	return message
 }
 
-// backlog judges what the database lacks.
+// backlog checks the age and replication of unsaved changes.
 func (all *findings) backlog(doc *Document) {
 	c := doc.Carts
 	if c.UnderReplicated > 0 {
@@ -214,7 +214,8 @@ func (all *findings) backlog(doc *Document) {
 	}
 }
 
-// links judges how well the peers keep up. One that is gone is a matter of the holders that are left.
+// links checks whether peers are connected and keep up. A peer that has left is only informational, because the holders
+// check covers its effect.
 func (all *findings) links(doc *Document) {
 	for _, l := range doc.Links {
 		switch lag := seconds(l.Lag); {
@@ -223,7 +224,7 @@ func (all *findings) links(doc *Document) {
 			all.add(AtRisk, "link", "connection to %s is down: %s", ShortName(l.Peer), l.LastError)
 		case !l.Up:
 			all.add(OK, "lost", "%s is gone: %s", ShortName(l.Peer), l.LastError)
-		case l.NeedsSync && !(l.Covered && doc.shared() && !doc.storeWritable()): // else it has all that it can be given
+		case l.NeedsSync && !(l.Covered && doc.shared() && !doc.storeWritable()): // during a database outage, a covered peer has all that can be sent
 			all.add(AtRisk, "link", "%s may be missing changes; repair is in progress", ShortName(l.Peer))
 		case lag > slowPeer:
 			all.add(AtRisk, "link", "%s lags by %s; unacknowledged changes: %d", ShortName(l.Peer), InWords(lag), l.BacklogItems)
@@ -232,12 +233,13 @@ func (all *findings) links(doc *Document) {
 }
 
 func (all *findings) slots(doc *Document) {
-	if doc.Slots != nil && doc.Slots.UnderReplicated > 0 && doc.Linked >= doc.Needed { // else all of them are
+	if doc.Slots != nil && doc.Slots.UnderReplicated > 0 && doc.Linked >= doc.Needed { // with too few peers, the holders finding covers all slots
 		all.add(AtRisk, "slots", "with fewer than %d live owners: %d; their writes go to other nodes or the database", doc.Needed+1, doc.Slots.UnderReplicated)
 	}
 }
 
-// pool judges how regions find each other. Old seeds are mended by a rolling restart, so they must not hold one up.
+// discovery checks whether regions can find each other. Stale seeds are OK, so that they do not block the rolling
+// restart that fixes them.
 func (all *findings) discovery(doc *Document) {
 	if doc.WANSeedsStale && doc.Abroad > 0 {
 		all.add(OK, "seeds", "no remote node responds at the --join-wan addresses; update them, or the regions may not reconnect after all nodes restart")
@@ -256,7 +258,7 @@ func (all *findings) discovery(doc *Document) {
 	}
 }
 
-// filling tells how far the first comparison with each other region is.
+// filling reports the progress of the first comparison with each remote region.
 func (all *findings) filling(doc *Document) {
 	for _, r := range doc.Regions {
 		switch progress := FillProgress(replication.Filling{Region: r.Region, Compared: gossip.Slots - r.Unfilled}); {
@@ -269,7 +271,7 @@ func (all *findings) filling(doc *Document) {
 	}
 }
 
-// regions judges how other regions are reached, and how far behind they are.
+// regions checks the reachability, clock and lag of each remote region.
 func (all *findings) regions(doc *Document) {
 	for i := range doc.Regions {
 		r := &doc.Regions[i]
@@ -308,7 +310,7 @@ func (all *findings) regions(doc *Document) {
 	}
 }
 
-// why tells why this node has no link with another region.
+// linkFailure explains why this node has no link to the remote region r.
 func (doc *Document) linkFailure(r *Region) string {
 	switch {
 	case !doc.Node.Bridge:
@@ -319,7 +321,8 @@ func (doc *Document) linkFailure(r *Region) string {
 	return r.Bridges[len(r.Bridges)-1].LastError
 }
 
-// upgrade tells who is still to be upgraded. That must not hold up the rolling restart that does it.
+// upgrade reports features that are disabled until other nodes or regions are upgraded or reached. Outdated nodes are
+// OK, so that they do not block the rolling restart that upgrades them.
 func (all *findings) upgrade(doc *Document) {
 	if len(doc.Outdated) > 0 {
 		all.add(OK, "upgrade", "new features are disabled until these are upgraded: %s", strings.Join(doc.Outdated, ", "))
@@ -339,7 +342,7 @@ func (all *findings) upgrade(doc *Document) {
 func (all *findings) files(doc *Document) {
 	for _, flag := range slices.Sorted(maps.Keys(doc.Files)) {
 		switch f := doc.Files[flag]; {
-		case f.GoodAtStart: // a rolling restart may be what is to take it, so it must not hold one up
+		case f.GoodAtStart: // OK, because applying the file may need a rolling restart
 			all.add(OK, "file", "--%s: %s; keeping the previous contents", flag, f.Summary())
 		case f.PartlyTaken:
 			all.add(AtRisk, "file", "--%s: %s; using only the valid lines, and a restart would fail", flag, f.Summary())
@@ -353,7 +356,7 @@ func (all *findings) clock(doc *Document) {
 	switch offset := seconds(doc.Clock.Offset); {
 	case doc.Clock.Bad:
 		l := AtRisk
-		if doc.Linked == 0 { // nobody makes changes in its place
+		if doc.Linked == 0 { // no peer can make changes for this node
 			l = Failing
 		}
 		all.add(l, "clock", "differs from most other nodes by %s (limit: 1 minute); the node is not ready and rejects writes", InWords(offset.Abs()))
@@ -381,7 +384,7 @@ func (all *findings) rejections(doc *Document) {
 	}
 }
 
-// counted names the reasons that anything was counted for.
+// formatCounts lists the nonzero counts, sorted by reason.
 func formatCounts[N uint64 | int64](counts map[string]N) string {
 	var text []string
 	for _, reason := range slices.Sorted(maps.Keys(counts)) {

@@ -10,7 +10,7 @@ func TestJudge(t *testing.T) {
 		name   string
 		change func(doc *Document)
 		level  Level
-		want   string // what is found first
+		want   string // the first finding
 	}{
 		{"healthy", func(*Document) {}, OK, ""},
 		{"one of three nodes lost", func(doc *Document) { lose(doc, 1) }, OK, "lost: 10.0.0.2:7946 is gone: EOF"},
@@ -210,7 +210,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// worst returns the level of a node with these findings.
+// worst returns the highest level among the findings.
 func worst(all []Finding) (l Level) {
 	for _, f := range all {
 		l = max(l, f.Level)
