@@ -17,15 +17,15 @@ type rejections struct {
 	statementOK bool              // the server has accepted an empty upsert, so errors are due to the data
 }
 
-// commitOrBisect commits carts. If the server rejects the batch because of its data, it bisects the batch, records the
-// offending carts in rejected and commits the others.
-func (s *Store) commitOrBisect(ctx context.Context, all []*cartChanges, rejected *rejections) error {
-	err := s.commit(ctx, all)
+// commitOrBisectLocked commits carts. If the server rejects the batch because of its data, it bisects the batch,
+// records the offending carts in rejected and commits the others. The caller must hold s.writeMu.
+func (s *Store) commitOrBisectLocked(ctx context.Context, all []*cartChanges, rejected *rejections) error {
+	err := s.commitLocked(ctx, all)
 	switch {
 	case err == nil:
 		return nil
 	case isTimeout(err) && ctx.Err() == nil:
-		return s.handleTimeout(ctx, all, rejected, err)
+		return s.handleTimeoutLocked(ctx, all, rejected, err)
 	case !isRejection(err):
 		return err
 	case !rejected.statementOK:
@@ -34,33 +34,33 @@ func (s *Store) commitOrBisect(ctx context.Context, all []*cartChanges, rejected
 			return err
 		}
 		rejected.statementOK = true
-		return s.commitOrBisect(ctx, all, rejected) // retry, in case the cause was a stale prepared statement
+		return s.commitOrBisectLocked(ctx, all, rejected) // retry, in case the cause was a stale prepared statement
 	case len(all) > 1:
 		half := len(all) / 2
-		if err := s.commitOrBisect(ctx, all[:half], rejected); err != nil {
+		if err := s.commitOrBisectLocked(ctx, all[:half], rejected); err != nil {
 			return err
 		}
-		return s.commitOrBisect(ctx, all[half:], rejected)
+		return s.commitOrBisectLocked(ctx, all[half:], rejected)
 	}
 	rejected.carts[all[0].id] = err
 	return nil
 }
 
-// handleTimeout continues a commit whose statement timed out with err. If locked rows are the cause, it rejects these
-// carts and commits the others. Otherwise it treats the server as slow: it lowers the statement limit, or marks a
-// single cart as slow, and returns err instead of waiting for further timeouts.
-func (s *Store) handleTimeout(ctx context.Context, all []*cartChanges, rejected *rejections, err error) error {
+// handleTimeoutLocked continues a commit whose statement timed out with err. If locked rows are the cause, it rejects
+// these carts and commits the others. Otherwise it treats the server as slow: it lowers the statement limit, or marks a
+// single cart as slow, and returns err instead of waiting for further timeouts. The caller must hold s.writeMu.
+func (s *Store) handleTimeoutLocked(ctx context.Context, all []*cartChanges, rejected *rejections, err error) error {
 	if !isClientTimeout(err) {
-		free, err := s.withoutLocked(ctx, all, rejected)
+		free, err := s.skipLockedRowsLocked(ctx, all, rejected)
 		switch {
 		case err != nil || len(free) == 0:
 			return err
 		case len(free) < len(all):
-			return s.commitOrBisect(ctx, free, rejected)
+			return s.commitOrBisectLocked(ctx, free, rejected)
 		}
 	}
 	if len(all) == 1 {
-		s.markSlow(all[0].id)
+		s.markSlowLocked(all[0].id)
 	} else {
 		s.limit = halfOf(all)
 		s.suspects = make(map[cart.ID]bool, len(all))
@@ -71,13 +71,13 @@ func (s *Store) handleTimeout(ctx context.Context, all []*cartChanges, rejected 
 	return err
 }
 
-// commitSlow commits the carts that caused earlier timeouts, one per statement. A cart is rejected if it times out
-// while the server still accepts an empty upsert.
-func (s *Store) commitSlow(ctx context.Context, slow []*cartChanges, rejected *rejections) error {
+// commitSlowLocked commits the carts that caused earlier timeouts, one per statement. A cart is rejected if it times
+// out while the server still accepts an empty upsert. The caller must hold s.writeMu.
+func (s *Store) commitSlowLocked(ctx context.Context, slow []*cartChanges, rejected *rejections) error {
 	if len(slow) == 0 {
 		return nil
 	}
-	free, err := s.withoutLocked(ctx, slow, rejected)
+	free, err := s.skipLockedRowsLocked(ctx, slow, rejected)
 	if err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (s *Store) commitSlow(ctx context.Context, slow []*cartChanges, rejected *r
 			rejected.carts[id] = timeoutErr
 			continue
 		}
-		err := s.commitOrBisect(ctx, free[i:i+1], rejected)
+		err := s.commitOrBisectLocked(ctx, free[i:i+1], rejected)
 		switch {
 		case err == nil && rejected.carts[id] == nil:
 			delete(s.slow, id)
@@ -102,8 +102,8 @@ func (s *Store) commitSlow(ctx context.Context, slow []*cartChanges, rejected *r
 	return nil
 }
 
-// markSlow makes later commits write the cart separately, after all others.
-func (s *Store) markSlow(id cart.ID) {
+// markSlowLocked makes later commits write the cart separately, after all others. The caller must hold s.writeMu.
+func (s *Store) markSlowLocked(id cart.ID) {
 	if len(s.slow) >= maxCachedRows {
 		clear(s.slow)
 	}
@@ -140,9 +140,9 @@ var errLocked = errors.New("the cart's row is locked by another transaction")
 const selectLocked = `WITH free AS (SELECT id FROM carts WHERE id = ANY($1) FOR NO KEY UPDATE SKIP LOCKED)
 	SELECT id FROM carts WHERE id = ANY($1) AND id NOT IN (SELECT id FROM free)`
 
-// withoutLocked returns the carts whose rows are not locked. It records the others as rejected and slow. An error means
-// that no cart can be written.
-func (s *Store) withoutLocked(ctx context.Context, all []*cartChanges, rejected *rejections) (free []*cartChanges, err error) {
+// skipLockedRowsLocked returns the carts whose rows are not locked. It records the others as rejected and slow. An
+// error means that no cart can be written. The caller must hold s.writeMu.
+func (s *Store) skipLockedRowsLocked(ctx context.Context, all []*cartChanges, rejected *rejections) (free []*cartChanges, err error) {
 	ids := make([][]byte, len(all))
 	for i, p := range all {
 		ids[i] = p.id[:]
@@ -169,7 +169,7 @@ func (s *Store) withoutLocked(ctx context.Context, all []*cartChanges, rejected 
 	for _, p := range all {
 		if locked[p.id] {
 			rejected.carts[p.id] = errLocked
-			s.markSlow(p.id)
+			s.markSlowLocked(p.id)
 		} else {
 			free = append(free, p)
 		}

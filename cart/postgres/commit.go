@@ -109,7 +109,7 @@ func (s *Store) Commit(ctx context.Context, changes []cart.Change) error {
 	defer s.writeMu.Unlock()
 	begin := time.Now()
 	rejected := rejections{carts: make(map[cart.ID]error)}
-	err := s.withBreaker(ctx, func() error { return s.commitAll(ctx, groupByCart(changes), &rejected) })
+	err := s.withBreaker(ctx, func() error { return s.commitAllLocked(ctx, groupByCart(changes), &rejected) })
 	s.recordCommit(err, len(changes), time.Since(begin))
 	switch {
 	case err != nil:
@@ -145,10 +145,10 @@ func (s *Store) recordCommit(err error, changes int, took time.Duration) {
 	}
 }
 
-// commitAll commits carts in as many statements as needed. The carts of the last statement that timed out go first, in
-// ever smaller statements, until the cart that causes the timeout is isolated. Carts that are known to be slow go last,
-// one per statement. The caller must hold s.writeMu.
-func (s *Store) commitAll(ctx context.Context, all []*cartChanges, rejected *rejections) error {
+// commitAllLocked commits carts in as many statements as needed. The carts of the last statement that timed out go
+// first, in ever smaller statements, until the cart that causes the timeout is isolated. Carts that are known to be
+// slow go last, one per statement. The caller must hold s.writeMu.
+func (s *Store) commitAllLocked(ctx context.Context, all []*cartChanges, rejected *rejections) error {
 	var suspects, others, slow []*cartChanges
 	for _, p := range all {
 		switch {
@@ -160,23 +160,23 @@ func (s *Store) commitAll(ctx context.Context, all []*cartChanges, rejected *rej
 			others = append(others, p)
 		}
 	}
-	if err := s.commitInChunks(ctx, suspects, rejected, false); err != nil {
+	if err := s.commitInChunksLocked(ctx, suspects, rejected, false); err != nil {
 		return err
 	}
-	if err := s.commitInChunks(ctx, others, rejected, true); err != nil { // grow the statements, because a stall leaves a large backlog
+	if err := s.commitInChunksLocked(ctx, others, rejected, true); err != nil { // grow the statements, because a stall leaves a large backlog
 		return err
 	}
 	s.suspects = nil
-	return s.commitSlow(ctx, slow, rejected)
+	return s.commitSlowLocked(ctx, slow, rejected)
 }
 
-// commitInChunks commits carts in statements that respect s.limit. If growing is set, the limit doubles after each fast
-// statement. The caller must hold s.writeMu.
-func (s *Store) commitInChunks(ctx context.Context, some []*cartChanges, rejected *rejections, growing bool) error {
+// commitInChunksLocked commits carts in statements that respect s.limit. If growing is set, the limit doubles after
+// each fast statement. The caller must hold s.writeMu.
+func (s *Store) commitInChunksLocked(ctx context.Context, some []*cartChanges, rejected *rejections, growing bool) error {
 	for len(some) > 0 {
 		n := s.limit.fit(some)
 		begin := time.Now()
-		if err := s.commitOrBisect(ctx, some[:n], rejected); err != nil {
+		if err := s.commitOrBisectLocked(ctx, some[:n], rejected); err != nil {
 			return err
 		}
 		s.recordResponse()
@@ -188,16 +188,16 @@ func (s *Store) commitInChunks(ctx context.Context, some []*cartChanges, rejecte
 	return nil
 }
 
-// commit writes carts and retries after conflicts, until every cart is written or found to be up to date. It gives up
-// after attemptsPerCommit attempts. The caller must hold s.writeMu.
-func (s *Store) commit(ctx context.Context, all []*cartChanges) error {
+// commitLocked writes carts and retries after conflicts, until every cart is written or found to be up to date. It
+// gives up after attemptsPerCommit attempts. The caller must hold s.writeMu.
+func (s *Store) commitLocked(ctx context.Context, all []*cartChanges) error {
 	var lastErr error
 	reconnected, locking := false, false
 	for range attemptsPerCommit {
 		labels := s.hasLabelColumns.Load()
 		var left []*cartChanges
 		err := s.writers.canceledWaits.guard(func() (err error) {
-			left, err = s.attempt(ctx, all, locking)
+			left, err = s.attemptLocked(ctx, all, locking)
 			return err
 		})
 		switch {
@@ -238,13 +238,13 @@ type conn interface {
 	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
 }
 
-// attempt tries once to write the carts, and returns those whose rows another writer changed concurrently. If locking
-// is set, it runs in a transaction that locks the rows first.
-func (s *Store) attempt(ctx context.Context, all []*cartChanges, locking bool) (left []*cartChanges, err error) {
+// attemptLocked tries once to write the carts, and returns those whose rows another writer changed concurrently. If
+// locking is set, it runs in a transaction that locks the rows first. The caller must hold s.writeMu.
+func (s *Store) attemptLocked(ctx context.Context, all []*cartChanges, locking bool) (left []*cartChanges, err error) {
 	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
 	if !locking {
-		return s.planAndWrite(ctx, s.writers, all, func() error { return nil })
+		return s.planAndWriteLocked(ctx, s.writers, all, func() error { return nil })
 	}
 	tx, err := s.writers.Begin(ctx)
 	if err != nil {
@@ -258,10 +258,12 @@ func (s *Store) attempt(ctx context.Context, all []*cartChanges, locking bool) (
 	if _, err := tx.Exec(ctx, lockRows, ids); err != nil {
 		return nil, err
 	}
-	return s.planAndWrite(ctx, tx, all, func() error { return tx.Commit(ctx) })
+	return s.planAndWriteLocked(ctx, tx, all, func() error { return tx.Commit(ctx) })
 }
 
-func (s *Store) planAndWrite(ctx context.Context, c conn, all []*cartChanges, done func() error) (left []*cartChanges, err error) {
+// planAndWriteLocked runs the statements of one attempt on c, and calls done to commit them. It returns the carts whose
+// rows another writer changed concurrently. The caller must hold s.writeMu.
+func (s *Store) planAndWriteLocked(ctx context.Context, c conn, all []*cartChanges, done func() error) (left []*cartChanges, err error) {
 	plan, err := s.plan(ctx, c, all)
 	if err != nil {
 		return nil, err
@@ -271,10 +273,10 @@ func (s *Store) planAndWrite(ctx context.Context, c conn, all []*cartChanges, do
 	}
 	// The order keeps the database consistent after every statement. A delta is inserted as a fragment before a
 	// snapshot without it is written, and the fragment is deleted only after a snapshot with it is written.
-	if err := s.insertFragments(ctx, c, plan.fragments); err != nil {
+	if err := s.insertFragmentsLocked(ctx, c, plan.fragments); err != nil {
 		return nil, err
 	}
-	written, err := s.write(ctx, c, plan.writes)
+	written, err := s.writeLocked(ctx, c, plan.writes)
 	if err != nil {
 		return nil, err
 	}
@@ -331,8 +333,9 @@ func (s *Store) cacheRows(writes []write, written map[cart.ID]int64) {
 	}
 }
 
-// write upserts snapshots. It returns the new revisions of the rows whose compare-and-set succeeded.
-func (s *Store) write(ctx context.Context, c conn, writes []write) (written map[cart.ID]int64, err error) {
+// writeLocked upserts snapshots. It returns the new revisions of the rows whose compare-and-set succeeded. The caller
+// must hold s.writeMu.
+func (s *Store) writeLocked(ctx context.Context, c conn, writes []write) (written map[cart.ID]int64, err error) {
 	if len(writes) == 0 {
 		return nil, nil
 	}
@@ -386,7 +389,7 @@ func (s *Store) write(ctx context.Context, c conn, writes []write) (written map[
 	return written, rows.Err()
 }
 
-func (s *Store) insertFragments(ctx context.Context, c conn, fragments []newFragment) error {
+func (s *Store) insertFragmentsLocked(ctx context.Context, c conn, fragments []newFragment) error {
 	if len(fragments) == 0 {
 		return nil
 	}

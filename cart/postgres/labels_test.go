@@ -112,7 +112,7 @@ func TestRewritesAreHOTUpdates(t *testing.T) {
 	defer func() { _ = tx.Rollback(background) }()
 	for i := range 10 {
 		change := b.addAt(t, time.Duration(1+i)*time.Minute)
-		if _, err := s.planAndWrite(background, tx, groupByCart([]cart.Change{change}), func() error { return nil }); err != nil {
+		if _, err := s.planAndWriteLocked(background, tx, groupByCart([]cart.Change{change}), func() error { return nil }); err != nil {
 			t.Fatal(err)
 		}
 	}

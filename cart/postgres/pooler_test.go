@@ -137,7 +137,7 @@ func TestPoolerTimeout(t *testing.T) {
 	next := b.add(t, "pears")
 	all := groupByCart([]cart.Change{next})
 	for _, locking := range []bool{false, true} {
-		if _, err := s.attempt(background, all, locking); err == nil || !strings.Contains(err.Error(), "57014") {
+		if _, err := s.attemptLocked(background, all, locking); err == nil || !strings.Contains(err.Error(), "57014") {
 			t.Errorf("locking %v: got %v", locking, err)
 		}
 	}

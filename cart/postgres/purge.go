@@ -161,7 +161,7 @@ func (s *Store) foldSome(ctx context.Context, some []*cartChanges) error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
 	rejected := rejections{carts: make(map[cart.ID]error)} // ignored; the next fold retries these carts
-	return s.withBreaker(ctx, func() error { return s.commitAll(ctx, some, &rejected) })
+	return s.withBreaker(ctx, func() error { return s.commitAllLocked(ctx, some, &rejected) })
 }
 
 // Time returns the current time according to the database server.

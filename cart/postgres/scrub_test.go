@@ -25,7 +25,7 @@ func TestScrub(t *testing.T) {
 	kept.add(t, "lost")
 	commit(t, s, cart.Change{ID: raced.id, Delta: erasure}, cart.Change{ID: corrupted.id, Delta: erasure}, deltaOnly(kept.add(t, "pears")))
 	left := []newFragment{{raced.id, raced.add(t, "secret").Delta}, {beside.id, beside.add(t, "secret").Delta}, {beside.id, erasure}}
-	if err := s.insertFragments(background, s.writers, left); err != nil {
+	if err := s.insertFragmentsLocked(background, s.writers, left); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Scrub(background); err != nil {
