@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/internal/base/retry"
 )
 
 // The delay between probes starts at minProbeDelay and doubles up to maxProbeDelay.
@@ -98,11 +99,11 @@ func (b *breaker) run(ctx context.Context) {
 			return
 		case <-b.opened:
 		}
-		for pause := minProbeDelay; ; pause = min(2*pause, maxProbeDelay) {
-			select {
-			case <-ctx.Done():
+		backoff := retry.Backoff{Min: minProbeDelay, Max: maxProbeDelay}
+		for {
+			delay := backoff.Next()
+			if !retry.Sleep(ctx, delay/2+rand.N(delay/2)) { // jitter, so that nodes do not probe in step
 				return
-			case <-time.After(pause/2 + rand.N(pause/2)): // jitter, so that nodes do not probe in step
 			}
 			err := b.probe(ctx)
 			if err == nil {
@@ -110,8 +111,9 @@ func (b *breaker) run(ctx context.Context) {
 				break
 			}
 			b.recordFailure(err)
+			backoff.Max = maxProbeDelay
 			if errors.Is(err, errNoWrites) { // probe more often, because a failover ends soon
-				pause = min(pause, maxProbeDelay/4)
+				backoff.Max = maxProbeDelay / 2
 			}
 		}
 	}

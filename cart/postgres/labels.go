@@ -9,6 +9,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/internal/base/retry"
 )
 
 // A row has no [stored.Label] if the first release wrote it, or if the label columns were missing at the time. The
@@ -97,10 +98,8 @@ func (s *Store) setUnlisted(err error) {
 // nodes may write to the table, and an old dump may replace it.
 func (s *Store) labelLoop(ctx context.Context) {
 	for last := time.Now(); ; {
-		select {
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, labelSoon/2+rand.N(labelSoon)) { // jitter, so that nodes do not run in step
 			return
-		case <-time.After(labelSoon/2 + rand.N(labelSoon)): // jitter, so that nodes do not run in step
 		}
 		if s.hasLabelColumns.Load() && s.Stats().Unlisted == nil && time.Since(last) < labelEvery {
 			continue
@@ -125,10 +124,7 @@ func (s *Store) labelAll(ctx context.Context) error {
 		if err != nil || len(rows) < labelsPerStep {
 			return err
 		}
-		select { // sleep as long as the step took, to leave the database half of the time
-		case <-ctx.Done():
-		case <-time.After(time.Since(begin)):
-		}
+		retry.Sleep(ctx, time.Since(begin)) // sleep as long as the step took, to leave the database half of the time
 	}
 }
 
@@ -142,10 +138,7 @@ func (s *Store) indexLabels(ctx context.Context) error {
 		return stored.ErrIndexing
 	case err != nil:
 		s.setUnlisted(fmt.Errorf("%w: %w", cart.ErrUnlisted, err))
-		select { // back off, because each attempt may scan the whole table
-		case <-ctx.Done():
-		case <-time.After(labelEvery):
-		}
+		retry.Sleep(ctx, labelEvery) // back off, because each attempt may scan the whole table
 		return err
 	}
 	return s.checkListable(ctx)

@@ -9,6 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"cartd/internal/base/retry"
 )
 
 // addLabels adds the label columns to a live table. kind and updated_at are the label. filed_at is the indexed time:
@@ -74,10 +76,7 @@ func migrateLabels(ctx context.Context, config *pgxpool.Config, opts Options) er
 		case !isSchemaContention(err) || attempt == lockAttempts:
 			return err
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(time.Second): // leave the table to writers most of the time
-		}
+		retry.Sleep(ctx, time.Second) // leave the table to writers most of the time
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/internal/stored"
 	"cartd/crdt"
+	"cartd/internal/base/retry"
 )
 
 // These statements give every row a [stored.Label]. The columns and indexes are not in a numbered migration, because
@@ -69,10 +70,8 @@ func (s *Store) labelLoop(ctx context.Context) {
 		if s.labelErr.Swap(&err) == nil {
 			s.log.Warn("carts cannot be listed", "error", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, labelRetryDelay) {
 			return
-		case <-time.After(labelRetryDelay):
 		}
 	}
 }
