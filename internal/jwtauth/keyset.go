@@ -42,7 +42,7 @@ func SecretKey(secret []byte) (*KeySet, error) {
 	}
 	find := func(t *jwt.Token) (any, error) {
 		if t.Method != jwt.SigningMethodHS256 {
-			return nil, errors.New("its algorithm is not HS256")
+			return nil, errAlgorithm
 		}
 		return secret, nil
 	}

@@ -3,11 +3,9 @@ package jwtauth
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"time"
 
-	"github.com/MicahParks/jwkset"
 	"github.com/golang-jwt/jwt/v5"
 
 	"cartd/cart/rules"
@@ -17,6 +15,8 @@ const (
 	maxToken = 8 << 10     // bytes
 	leeway   = time.Minute // by which the issuer's clock may be off
 )
+
+var acceptedAlgorithms = []string{"RS256", "PS256", "ES256", "EdDSA", "HS256"}
 
 // ErrNoKeys says that no keys could be read so far, so that a token is neither good nor bad.
 var ErrNoKeys = errors.New("the keys of customers' tokens could not be read yet")
@@ -44,7 +44,7 @@ type trust struct {
 // New returns a verifier.
 func New(o Options) *Verifier {
 	v := &Verifier{parser: jwt.NewParser(
-		jwt.WithValidMethods([]string{"RS256", "PS256", "ES256", "EdDSA", "HS256"}), jwt.WithStrictDecoding(),
+		jwt.WithValidMethods(acceptedAlgorithms), jwt.WithStrictDecoding(),
 		jwt.WithIssuer(o.Issuer), jwt.WithAudience(o.Audience), jwt.WithExpirationRequired(), jwt.WithLeeway(leeway),
 	)}
 	if o.Keys != nil {
@@ -73,10 +73,10 @@ func (v *Verifier) Keys() int {
 // Verify returns whose a token is, and until when it is good. Any error but [ErrNoKeys] means that it is no good.
 func (v *Verifier) Verify(ctx context.Context, token string) (customer string, until time.Time, err error) {
 	if len(token) > maxToken {
-		return "", time.Time{}, fmt.Errorf("token has more than %d bytes", maxToken)
+		return "", time.Time{}, errTooLarge
 	}
 	g, err := v.verify(token)
-	if v.remote != nil && (errors.Is(err, ErrNoKeys) || errors.Is(err, jwkset.ErrKeyNotFound)) {
+	if v.remote != nil && (errors.Is(err, ErrNoKeys) || errors.Is(err, errUnknownKey)) {
 		v.remote.refresh(ctx)
 		g, err = v.verify(token)
 	}
@@ -102,18 +102,21 @@ func (v *Verifier) verify(token string) (grant, error) {
 func (v *Verifier) parse(token string, keys *KeySet) (grant, error) {
 	parsed, err := v.parser.Parse(token, keys.find) // into a map: a struct would take "SUB" for "sub"
 	if err != nil {
-		return grant{}, err
+		return grant{}, failedCheck(parsed, err)
 	}
 	if _, ok := parsed.Header["crit"]; ok {
-		return grant{}, errors.New("token depends on an extension") // [RFC 7515, 4.1.11]
+		return grant{}, errCritical // [RFC 7515, 4.1.11]
 	}
 	customer, err := parsed.Claims.GetSubject()
+	if err == nil && customer == "" {
+		return grant{}, errNoSubject
+	}
 	if err != nil || rules.CheckCustomer(customer) != nil {
-		return grant{}, jwt.ErrTokenInvalidSubject
+		return grant{}, errSubject
 	}
 	expires, err := parsed.Claims.GetExpirationTime()
 	if err != nil {
-		return grant{}, err
+		return grant{}, errClaimType
 	}
 	return grant{customer, expires.Add(leeway)}, nil
 }
