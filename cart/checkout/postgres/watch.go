@@ -14,6 +14,7 @@ import (
 
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/postgres"
+	"cartd/internal/base/retry"
 )
 
 const (
@@ -95,9 +96,7 @@ func (w *watched) watch(ctx context.Context) {
 		if err := w.state.Load().err; codeOf(err) == permissionDenied || codeOf(err) == duplicateTable || errors.Is(err, store.ErrNewerSchema) {
 			wait = lookRarely
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, wait) {
 			return
 		}
 		if found, err := w.look(ctx); ctx.Err() == nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	store "cartd/cart/sqlite"
+	"cartd/internal/base/retry"
 )
 
 const (
@@ -16,22 +17,17 @@ const (
 
 // keepScrubbed scrubs until ctx ends, and once more then.
 func (d *database) keepScrubbed(ctx context.Context, log *slog.Logger) {
-	for wait := scrubSoon; ; {
-		select {
-		case <-time.After(wait):
-			wait = scrubEvery
-			if err := d.scrub(ctx); err != nil && ctx.Err() == nil {
-				log.Warn("what is left of erased checkouts could not be removed from the ledger's file", "error", err)
-				wait = scrubSoon
-			}
-		case <-ctx.Done():
-			closing, cancel := context.WithTimeout(context.Background(), scrubAtClose)
-			defer cancel()
-			if err := d.scrub(closing); err != nil {
-				log.Info("the next start looks for what is left of erased checkouts", "reason", err)
-			}
-			return
+	for wait := scrubSoon; retry.Sleep(ctx, wait); {
+		wait = scrubEvery
+		if err := d.scrub(ctx); err != nil && ctx.Err() == nil {
+			log.Warn("what is left of erased checkouts could not be removed from the ledger's file", "error", err)
+			wait = scrubSoon
 		}
+	}
+	closing, cancel := context.WithTimeout(context.Background(), scrubAtClose)
+	defer cancel()
+	if err := d.scrub(closing); err != nil {
+		log.Info("the next start looks for what is left of erased checkouts", "reason", err)
 	}
 }
 
