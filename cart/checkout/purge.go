@@ -3,6 +3,8 @@ package checkout
 import (
 	"context"
 	"time"
+
+	"cartd/cart"
 )
 
 // firstPurgePause is how often a new process checks whether the carts were purged.
@@ -12,6 +14,8 @@ const firstPurgePause = 10 * time.Second
 type purger interface {
 	PurgedAsOf() (time.Time, bool)
 }
+
+var _ purger = (*cart.Service)(nil)
 
 // firstPurge returns a chore that purges once, after the carts were purged. Without it, nodes that restart within purgePause
 // would keep checkouts forever.

@@ -32,6 +32,8 @@ type Carts interface {
 	Scheduler() cart.Scheduler
 }
 
+var _ Carts = (*cart.Service)(nil)
+
 // Options configure a Service. Carts and Ledger are required.
 type Options struct {
 	Carts  Carts

@@ -35,6 +35,8 @@ type Outbox interface {
 	Settle(ctx context.Context, outcomes []sqlledger.Outcome) error
 }
 
+var _ Outbox = (*sqlledger.Ledger)(nil)
+
 // Options say what a Sender sends, and where to. Logger and Timeout are optional.
 type Options struct {
 	URL     string

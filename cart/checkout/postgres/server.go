@@ -63,6 +63,8 @@ type server struct {
 	expression  string // that tells it
 }
 
+var _ sqlledger.Database = server{}
+
 func (s server) ID() (string, error) { return s.id, nil }
 
 func (server) Close() error { return nil }

@@ -45,6 +45,11 @@ type watched struct {
 	emptySince            time.Time
 }
 
+var (
+	_ sqlledger.Database  = (*watched)(nil)
+	_ sqlledger.Confirmer = (*watched)(nil)
+)
+
 // state is the outcome of a look.
 type state struct {
 	server

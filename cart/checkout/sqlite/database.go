@@ -45,6 +45,8 @@ type database struct {
 	err error // why it is not set up yet
 }
 
+var _ sqlledger.Database = (*database)(nil)
+
 func newDatabase(db store.Sidecar) *database {
 	return &database{db: newConnection(db), stop: func() {}}
 }
