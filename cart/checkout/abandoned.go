@@ -33,12 +33,12 @@ type idleCart struct {
 // searchAbandoned goes through the carts that have become idle since the region's last search, however long ago that was. The ledger
 // takes each once, whichever nodes and regions find it.
 func (s *Service) searchAbandoned(ctx context.Context) error {
-	if err := s.selling(); err != nil { // two ledgers would both tell of it
+	if err := s.checkGate(); err != nil { // two ledgers would both tell of it
 		return err
 	}
-	now := s.surelyNow()
+	now := s.earliestNow()
 	q := cart.Search{Stage: cart.StageActive, UpdatedBefore: now.Add(-s.abandonedAfter), Local: true}
-	err := s.ask(ctx, s.timeout, func(ctx context.Context) error {
+	err := s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
 		through, err := s.ledger.Searched(ctx, s.region)
 		if through.After(s.search.through) || len(s.search.deferred) == 0 {
 			s.search.through = through
@@ -59,7 +59,7 @@ func (s *Service) searchAbandoned(ctx context.Context) error {
 }
 
 func (s *Service) searchPage(ctx context.Context, q cart.Search, now time.Time) (next string, err error) {
-	listing, cancel := s.scheduler.WithTimeout(ctx, batchWait)
+	listing, cancel := s.scheduler.WithTimeout(ctx, batchTimeout)
 	defer cancel()
 	page, err := s.carts.List(listing, q)
 	if err != nil || len(page.Carts) == 0 {
@@ -82,7 +82,7 @@ func (s *Service) searchPage(ctx context.Context, q cart.Search, now time.Time) 
 		if err != nil {
 			state = found.State
 		}
-		if !gone(err) && s.qualifies(found.ID, state, q.UpdatedBefore) {
+		if !isGone(err) && s.qualifies(found.ID, state, q.UpdatedBefore) {
 			idle = append(idle, s.idleCart(found.ID, state, now))
 		}
 	}
@@ -96,7 +96,7 @@ func (s *Service) searchPage(ctx context.Context, q cart.Search, now time.Time) 
 
 // resumeDeferred reports the deferred carts whose checkouts have ended without a sale.
 func (s *Service) resumeDeferred(ctx context.Context, before, now time.Time) error {
-	for some := range slices.Chunk(slices.Clone(s.search.deferred), batch) {
+	for some := range slices.Chunk(slices.Clone(s.search.deferred), batchSize) {
 		_, ended, err := s.splitPaying(ctx, some, now)
 		if err != nil {
 			return err
@@ -104,7 +104,7 @@ func (s *Service) resumeDeferred(ctx context.Context, before, now time.Time) err
 		var idle []idleCart
 		for _, c := range ended {
 			state, err := s.carts.Read(ctx, c.id, trusted, nil)
-			if err != nil && !gone(err) {
+			if err != nil && !isGone(err) {
 				continue // it stays deferred
 			}
 			s.search.remove(c.id)
@@ -123,8 +123,8 @@ func (s *Service) resumeDeferred(ctx context.Context, before, now time.Time) err
 	return nil
 }
 
-func gone(err error) bool {
-	return refused(err, cart.NotFound, cart.Expired, rules.Merged, rules.CustomerErased)
+func isGone(err error) bool {
+	return hasReason(err, cart.NotFound, cart.Expired, rules.Merged, rules.CustomerErased)
 }
 
 func (s *Service) view(id cart.ID, state *cart.State) *cart.View {
@@ -155,7 +155,7 @@ func (s *Service) splitPaying(ctx context.Context, carts []idleCart, now time.Ti
 	for _, c := range carts {
 		ids = append(ids, c.sources...)
 	}
-	err = s.ask(ctx, batchWait, func(ctx context.Context) (err error) {
+	err = s.callLedger(ctx, batchTimeout, func(ctx context.Context) (err error) {
 		open, err = inspector.BeingPaid(ctx, ids, now)
 		return err
 	})
@@ -198,7 +198,7 @@ func (s *Service) report(ctx context.Context, carts []idleCart, through, now tim
 		customer, _ := v.Customer()
 		search.Found = append(search.Found, AbandonedCart{Cart: c.id, Customer: customer, UpdatedAt: v.UpdatedAt(), Body: s.cartJSON(v)})
 	}
-	return s.ask(ctx, batchWait, func(ctx context.Context) error {
+	return s.callLedger(ctx, batchTimeout, func(ctx context.Context) error {
 		n, err := s.ledger.Abandon(ctx, search)
 		if err == nil {
 			s.counts.abandoned.Add(int64(n))

@@ -19,7 +19,7 @@ func (s *Service) clearSold(ctx context.Context, carts []idleCart, now time.Time
 		keys[i] = rules.SaleKeys(c.state)
 	}
 	var found Findings
-	err = s.ask(ctx, batchWait, func(ctx context.Context) (err error) {
+	err = s.callLedger(ctx, batchTimeout, func(ctx context.Context) (err error) {
 		found, err = s.ledger.Survey(ctx, Inquiry{Keys: slices.Concat(keys...), Now: now})
 		return err
 	})
@@ -28,7 +28,7 @@ func (s *Service) clearSold(ctx context.Context, carts []idleCart, now time.Time
 	}
 	salesByKey := make(map[Key]*Checkout)
 	for _, row := range found.Sales {
-		sale, err := present(row, now)
+		sale, err := checkoutAt(row, now)
 		if err != nil {
 			return nil, err
 		}

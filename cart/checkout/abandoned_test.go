@@ -20,17 +20,17 @@ func TestAbandonedCarts(t *testing.T) {
 	merged, bought, ada := r.guest(add("A", 1), giveEmail), r.guest(add("A", 1), giveEmail), customer("ada")
 	must(r.logIn(merged, ada))
 	must(r.complete(r.open(bought)))
-	quiet, left := []holder{merged, bought, r.guest(add("A", 1)), r.guest(giveEmail)}, []holder{ada}
+	quiet, left := []owner{merged, bought, r.guest(add("A", 1)), r.guest(giveEmail)}, []owner{ada}
 	for range 120 { // more than a page
 		left = append(left, r.guest(add("A", 1), giveEmail))
 	}
 	w.exchange()
-	after := func(d time.Duration, events int, of ...holder) {
+	after := func(d time.Duration, events int, of ...owner) {
 		t.Helper()
 		w.skip(d)
 		w.sleep(62 * time.Second)
 		for _, h := range of {
-			equal(t, "events", w.ledger.told(h.cart, "abandoned"), events)
+			equal(t, "events", w.ledger.countEvents(h.cart, "abandoned"), events)
 		}
 	}
 	after(day-time.Hour, 0, left...)
@@ -41,7 +41,7 @@ func TestAbandonedCarts(t *testing.T) {
 	w.skip(3 * day)
 	w.eu.boot()
 	w.us.boot()
-	w.route = only("Abandon", trip{back: never})
+	w.route = only("Abandon", trip{response: never})
 	after(0, 0, quiet...)
 	w.route = prompt
 	after(time.Minute, 0, quiet...)
@@ -71,8 +71,8 @@ func TestOpenCheckoutDefersTheReminder(t *testing.T) {
 				t.Helper()
 				w.skip(d)
 				w.sleep(2 * time.Minute)
-				told := func(h holder) int { return w.ledger.told(h.cart, "abandoned") }
-				equal(t, "reminders", [3]int{told(left), told(bought), told(idle)}, want)
+				count := func(h owner) int { return w.ledger.countEvents(h.cart, "abandoned") }
+				equal(t, "reminders", [3]int{count(left), count(bought), count(idle)}, want)
 			}
 			reminders(20*time.Minute, [3]int{0, 0, 1})
 			r.guest(add("A", 1), giveEmail) // the search moves on
@@ -104,6 +104,6 @@ func TestRestoredCartIsClearedInsteadOfReported(t *testing.T) {
 
 	w.skip(time.Hour)
 	w.sleep(2 * time.Minute)
-	equal(t, "reminders", w.ledger.told(h.cart, "abandoned"), 0)
+	equal(t, "reminders", w.ledger.countEvents(h.cart, "abandoned"), 0)
 	r.shows(h, "")
 }

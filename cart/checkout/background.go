@@ -6,40 +6,40 @@ import (
 )
 
 const (
-	pollPause  = time.Second
-	markPause  = pollPause / 2
-	purgePause = time.Hour // also before the first time: at a start the clock may still have to be set
+	pollInterval = time.Second
+	markInterval = pollInterval / 2
+	purgePause   = time.Hour // also before the first time: at a start the clock may still have to be set
 
-	batch = 500 // rows in one transaction
+	batchSize = 500 // rows in one transaction
 )
 
 // chore is something that every node does again and again.
-type chore struct {
-	name  string
-	pause time.Duration
-	do    func(context.Context) error
+type job struct {
+	name     string
+	interval time.Duration
+	do       func(context.Context) error
 }
 
 // Run does the work in the background until ctx ends. While there is none, that is one read of the ledger each second.
 func (s *Service) Run(ctx context.Context) {
-	chores := []chore{
-		{"poll", pollPause, s.poll},
-		{"mark", markPause, s.mark},
-		{"erase", pollPause, s.tellErasures},
+	jobs := []job{
+		{"poll", pollInterval, s.poll},
+		{"mark", markInterval, s.mark},
+		{"erase", pollInterval, s.flushErasures},
 		{"purge", purgePause, s.purge},
 		s.firstPurge(),
-		reviewing(s, "review erased carts", s.reviewErased), reviewing(s, "review expired carts", s.reviewExpired),
+		reviewJob(s, "review erased carts", s.reviewErased), reviewJob(s, "review expired carts", s.reviewExpired),
 	}
 	if s.abandonedAfter > 0 {
-		chores = append(chores, chore{"abandoned", min(max(s.abandonedAfter/10, time.Second), time.Minute), s.searchAbandoned})
+		jobs = append(jobs, job{"abandoned", min(max(s.abandonedAfter/10, time.Second), time.Minute), s.searchAbandoned})
 	}
-	s.together(len(chores), func(i int) { s.repeat(ctx, chores[i]) })
-	s.tellLastErasures(ctx)
+	s.runConcurrently(len(jobs), func(i int) { s.repeat(ctx, jobs[i]) })
+	s.flushErasuresAtStop(ctx)
 }
 
 // repeat does a chore until ctx ends. Of failures in a row it logs the first.
-func (s *Service) repeat(ctx context.Context, c chore) {
-	for failing := false; s.pause(ctx, c.pause); {
+func (s *Service) repeat(ctx context.Context, c job) {
+	for failing := false; s.sleep(ctx, c.interval); {
 		err := c.do(ctx)
 		if err != nil && !failing && ctx.Err() == nil {
 			s.log.Warn("work on checkouts has failed, and will be tried again", "work", c.name, "error", err)
@@ -49,7 +49,7 @@ func (s *Service) repeat(ctx context.Context, c chore) {
 }
 
 // pause waits, and reports whether ctx goes on then.
-func (s *Service) pause(ctx context.Context, d time.Duration) bool {
+func (s *Service) sleep(ctx context.Context, d time.Duration) bool {
 	over, stop := s.scheduler.After(d)
 	defer stop()
 	s.scheduler.Wait(over, ctx.Done(), nil)
@@ -57,7 +57,7 @@ func (s *Service) pause(ctx context.Context, d time.Duration) bool {
 }
 
 // together runs f n times at once, and returns when all have.
-func (s *Service) together(n int, f func(i int)) {
+func (s *Service) runConcurrently(n int, f func(i int)) {
 	done := make([]chan struct{}, n)
 	for i := range done {
 		done[i] = make(chan struct{})
@@ -73,13 +73,13 @@ func (s *Service) together(n int, f func(i int)) {
 
 // poll asks the ledger what is due, and does it.
 func (s *Service) poll(ctx context.Context) error {
-	now := s.surelyNow()
+	now := s.earliestNow()
 	due, err := s.due(ctx, now)
 	s.counts.ledgerErr.Store(new(err))
 	if err != nil {
 		return err
 	}
-	s.clearLeft(ctx, due.Uncleared)
+	s.clearOverdue(ctx, due.Uncleared)
 	if due.Expiry { // one batch, so that a backlog keeps no cart waiting
 		_, err = s.expire(ctx, now)
 	}
@@ -89,12 +89,12 @@ func (s *Service) poll(ctx context.Context) error {
 func (s *Service) due(ctx context.Context, now time.Time) (all Due, err error) {
 	for after := (ID{}); ; after = all.Uncleared[len(all.Uncleared)-1] {
 		var part Due
-		err := s.ask(ctx, s.timeout, func(ctx context.Context) (err error) {
-			part, err = s.ledger.Due(ctx, now, after, batch)
+		err := s.callLedger(ctx, s.timeout, func(ctx context.Context) (err error) {
+			part, err = s.ledger.Due(ctx, now, after, batchSize)
 			return err
 		})
 		all = Due{Uncleared: append(all.Uncleared, part.Uncleared...), Expiry: part.Expiry}
-		if err != nil || len(part.Uncleared) < batch {
+		if err != nil || len(part.Uncleared) < batchSize {
 			return all, err
 		}
 	}
@@ -103,8 +103,8 @@ func (s *Service) due(ctx context.Context, now time.Time) (all Due, err error) {
 // expire lets a batch of checkouts expire, and reports whether there may be more.
 func (s *Service) expire(ctx context.Context, now time.Time) (more bool, err error) {
 	halvings := s.expiryHalvings.Load()
-	n, limit := 0, max(batch>>halvings, 1)
-	err = s.ask(ctx, 2*s.timeout, func(ctx context.Context) error { // it takes several round trips
+	n, limit := 0, max(batchSize>>halvings, 1)
+	err = s.callLedger(ctx, 2*s.timeout, func(ctx context.Context) error { // it takes several round trips
 		n, err = s.ledger.Expire(ctx, now, limit)
 		return err
 	})

@@ -16,7 +16,7 @@ func TestIdleNodesOnlyPoll(t *testing.T) {
 	calls := w.record()
 	w.sleep(3500 * time.Millisecond)
 	equal(t, "calls of two nodes", calls.String(), strings.Repeat("Due ", 6))
-	w.route = only("Due", trip{there: never})
+	w.route = only("Due", trip{request: never})
 	w.sleep(3 * time.Second)
 	equal(t, "the last poll", reason(0, w.eu.Stats().LedgerErr), checkout.Unavailable)
 }
@@ -25,7 +25,7 @@ func TestCrashBetweenLedgerAndCart(t *testing.T) {
 	w := newShop(t)
 	h := w.eu.guest(add("A", 1))
 	id := w.eu.open(h)
-	w.route = only("Sell", trip{back: never})
+	w.route = only("Sell", trip{response: never})
 	w.after(100*time.Millisecond, w.eu.kill)
 	equal(t, "completing", reason(w.eu.complete(id)), checkout.Unavailable)
 	w.eu.boot()
@@ -35,7 +35,7 @@ func TestCrashBetweenLedgerAndCart(t *testing.T) {
 	equal(t, "marked", w.ledger.row(id).cleared, true)
 }
 
-func TestCompletionWaitsForEventsOnTheirWay(t *testing.T) {
+func TestCompletionWaitsForEventsInFlight(t *testing.T) {
 	w := newShop(t)
 	h := w.eu.guest(add("A", 1))
 	id := w.eu.open(h)
@@ -95,12 +95,12 @@ func TestExpiry(t *testing.T) {
 	r := w.eu
 	h := r.guest(add("A", 1))
 	late, tooLate := r.open(h), r.open(r.guest(add("A", 1)))
-	w.route = only("Expire", trip{there: never})
+	w.route = only("Expire", trip{request: never})
 	w.skip(time.Hour)
 	equal(t, "before the ledger says so", must(r.Get(r.ctx, late, h.access)).State, checkout.Expired)
 	w.route = prompt
 	w.sleep(4 * time.Second) // the lost call times out, and the next poll repeats it
-	equal(t, "events", w.ledger.told(late, checkout.Expired), 1)
+	equal(t, "events", w.ledger.countEvents(late, checkout.Expired), 1)
 	r.shows(h, "A=1")
 	w.skip(checkout.LatePayment - time.Minute)
 	must(r.complete(late))
@@ -109,7 +109,7 @@ func TestExpiry(t *testing.T) {
 	equal(t, "repeated after a week", reason(r.complete(late)), "")
 }
 
-func TestPurgeIgnoresAClockThatLeapt(t *testing.T) {
+func TestPurgeIgnoresClockJump(t *testing.T) {
 	w := newShop(t)
 	w.sleep(time.Second)
 	w.ahead = 2 * checkout.Retention

@@ -15,8 +15,8 @@ import (
 // row find unmarked is any node's to clear: that needs no clocks that agree.
 
 const (
-	clearers  = 16              // carts that are cleared at once
-	clearWait = 2 * time.Second // for all of one poll; those that were tried least go first
+	clearers     = 16              // carts that are cleared at once
+	clearTimeout = 2 * time.Second // for all of one poll; those that were tried least go first
 
 	// A sale is overdue after so many polls, and from then on tried only once in as many.
 	overduePolls = 4
@@ -25,7 +25,7 @@ const (
 )
 
 // clearAtOnce clears the cart of a checkout before its completion is answered, as far as that can be done.
-func (s *Service) clearAtOnce(ctx context.Context, c *Checkout) {
+func (s *Service) clearAfterSale(ctx context.Context, c *Checkout) {
 	if done, err := s.clearCart(ctx, c); done || err != nil {
 		return
 	}
@@ -63,8 +63,8 @@ func (c *cleared) take() (ids []ID) {
 
 // mark tells the ledger which carts were cleared. After an error they are cleared once more.
 func (s *Service) mark(ctx context.Context) error {
-	for ids := range slices.Chunk(s.cleared.take(), batch) {
-		if err := s.ask(ctx, s.timeout, func(ctx context.Context) error { return s.ledger.MarkCleared(ctx, ids) }); err != nil {
+	for ids := range slices.Chunk(s.cleared.take(), batchSize) {
+		if err := s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return s.ledger.MarkCleared(ctx, ids) }); err != nil {
 			return err
 		}
 	}
@@ -79,16 +79,16 @@ type uncleared struct {
 }
 
 // clearLeft clears the carts of those unmarked sales that their own nodes have left.
-func (s *Service) clearLeft(ctx context.Context, unmarked []ID) {
+func (s *Service) clearOverdue(ctx context.Context, unmarked []ID) {
 	left := s.track(unmarked)
 	if len(left) == 0 {
 		return
 	}
 	slices.SortStableFunc(left, func(a, b *uncleared) int { return cmp.Compare(a.tries, b.tries) })
-	ctx, cancel := s.scheduler.WithTimeout(ctx, clearWait)
+	ctx, cancel := s.scheduler.WithTimeout(ctx, clearTimeout)
 	defer cancel()
 	var taken atomic.Int64
-	s.together(min(clearers, len(left)), func(int) {
+	s.runConcurrently(min(clearers, len(left)), func(int) {
 		for n := int(taken.Add(1)); n <= len(left) && ctx.Err() == nil; n = int(taken.Add(1)) {
 			u := left[n-1]
 			u.tries++
@@ -128,7 +128,7 @@ func (s *Service) clearLate(ctx context.Context, u *uncleared) error {
 	}
 	done, err := s.clearCart(ctx, u.checkout)
 	// After a long downtime, other nodes get their chance first.
-	if err == nil && !done && u.tries > overduePolls && s.surelyNow().Sub(u.checkout.CompletedAt) > lostAfter {
+	if err == nil && !done && u.tries > overduePolls && s.earliestNow().Sub(u.checkout.CompletedAt) > lostAfter {
 		s.log.Warn("what a checkout sold has never reached its cart here: giving up on clearing it", "checkout", u.id.String())
 		s.counts.neverCleared.Add(1)
 		s.cleared.add(u.id)

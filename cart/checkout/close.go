@@ -8,7 +8,7 @@ import (
 )
 
 var (
-	errSecond       = &cart.Error{Reason: Conflict, Detail: "another checkout of this cart was completed since this one was opened"}
+	errAlreadySold  = &cart.Error{Reason: Conflict, Detail: "another checkout of this cart was completed since this one was opened"}
 	errCancelled    = &cart.Error{Reason: Closed, Detail: "the checkout was cancelled"}
 	errCompleted    = &cart.Error{Reason: Closed, Detail: "the checkout was completed"}
 	errAnotherOrder = &cart.Error{Reason: Closed, Detail: "the checkout was completed with another order_id"}
@@ -18,7 +18,7 @@ var (
 // Complete sells what a checkout offers, and takes it out of the cart. It is for back ends alone. It may be repeated with the
 // same order id, or with none. The sale stands even where the cart cannot be cleared at once: [Service.Run] sees to that.
 func (s *Service) Complete(ctx context.Context, id ID, a cart.Access, orderID string) (_ *Checkout, err error) {
-	defer s.counts.answered(&err)
+	defer s.counts.countOutcome(&err)
 	if !a.Trusted {
 		return nil, ErrNotFound
 	}
@@ -27,7 +27,7 @@ func (s *Service) Complete(ctx context.Context, id ID, a cart.Access, orderID st
 			return nil, err
 		}
 	}
-	if err := s.selling(); err != nil {
+	if err := s.checkGate(); err != nil {
 		return nil, err
 	}
 	ctx = WithPriority(ctx, PriorityCompletion)
@@ -43,7 +43,7 @@ func (s *Service) Complete(ctx context.Context, id ID, a cart.Access, orderID st
 	case orderID != "" && orderID != c.OrderID:
 		return nil, errAnotherOrder
 	}
-	s.clearAtOnce(ctx, c)
+	s.clearAfterSale(ctx, c)
 	return c, nil
 }
 
@@ -54,14 +54,14 @@ func (s *Service) sell(ctx context.Context, c *Checkout, orderID string) (head H
 		return Head{}, errTooLate
 	}
 	var soldBy ID
-	err = s.ask(ctx, s.timeout, func(ctx context.Context) error {
+	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
 		head, soldBy, err = s.ledger.Sell(ctx, sale)
 		return err
 	})
 	if err == nil && soldBy != (ID{}) {
-		return Head{}, &ConflictError{Err: errSecond, SoldBy: soldBy}
+		return Head{}, &ConflictError{Err: errAlreadySold, SoldBy: soldBy}
 	}
-	if row, ok := s.lookUp(ctx, c.ID, err); ok && row.State.final() {
+	if row, ok := s.readAfterFailure(ctx, c.ID, err); ok && row.State.final() {
 		head, err = row.Head, nil
 	}
 	if err == nil && head.CompletedAt.Equal(sale.Now) {
@@ -72,7 +72,7 @@ func (s *Service) sell(ctx context.Context, c *Checkout, orderID string) (head H
 
 // Cancel closes a checkout that will not be paid, for who may [Service.Get] it. It may be repeated.
 func (s *Service) Cancel(ctx context.Context, id ID, a cart.Access) (_ *Checkout, err error) {
-	defer s.counts.answered(&err)
+	defer s.counts.countOutcome(&err)
 	c, err := s.get(ctx, id, a)
 	if err == nil && !c.State.final() {
 		c.Head, err = s.cancel(ctx, id)
@@ -87,11 +87,11 @@ func (s *Service) Cancel(ctx context.Context, id ID, a cart.Access) (_ *Checkout
 }
 
 func (s *Service) cancel(ctx context.Context, id ID) (head Head, err error) {
-	err = s.ask(ctx, s.timeout, func(ctx context.Context) error {
+	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
 		head, err = s.ledger.Cancel(ctx, id, s.now())
 		return err
 	})
-	if row, ok := s.lookUp(ctx, id, err); ok && row.State.final() {
+	if row, ok := s.readAfterFailure(ctx, id, err); ok && row.State.final() {
 		head, err = row.Head, nil
 	}
 	if err == nil && head.State == Cancelled {

@@ -52,7 +52,7 @@ func guestsAmong(carts []cart.Listed) (guests []cart.ID) {
 // EraseCustomer is [cart.Service.EraseCustomer], and takes her out of the ledger too: only what was sold stays. After an error it
 // has to be repeated.
 func (s *Service) EraseCustomer(ctx context.Context, customer string, want cart.Durability) (_ cart.Reached, err error) {
-	defer s.counts.answered(&err)
+	defer s.counts.countOutcome(&err)
 	carts, err := s.carts.CartsOf(ctx, customer)
 	if err != nil {
 		return cart.Reached{}, err
@@ -76,11 +76,11 @@ func (s *Service) EraseCustomer(ctx context.Context, customer string, want cart.
 // EraseCart removes from the ledger the personal data and the uncompleted checkouts of a cart that is erased with its customer.
 func (s *Service) EraseCart(ctx context.Context, id cart.ID) error {
 	if l, ok := s.ledger.(GuestEraser); ok {
-		return s.ask(ctx, s.timeout, func(ctx context.Context) error { return l.EraseGuests(ctx, []cart.ID{id}, s.now()) })
+		return s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return l.EraseGuests(ctx, []cart.ID{id}, s.now()) })
 	}
 	return s.erase(ctx, "", []cart.ID{id})
 }
 
 func (s *Service) erase(ctx context.Context, customer string, carts []cart.ID) error {
-	return s.ask(ctx, s.timeout, func(ctx context.Context) error { return s.ledger.Erase(ctx, customer, carts, s.now()) })
+	return s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return s.ledger.Erase(ctx, customer, carts, s.now()) })
 }

@@ -15,25 +15,25 @@ const maxErasures = 100_000
 // What a crash has left there goes with the next review, or when a back end repeats the request, although that finds no cart.
 func (s *Service) Erase(ctx context.Context, q *cart.Request) (cart.Reached, error) {
 	reached, err := s.carts.Erase(ctx, q)
-	if err == nil || refused(err, cart.NotDurable) || q.Access.Trusted && refused(err, cart.NotFound) {
+	if err == nil || hasReason(err, cart.NotDurable) || q.Access.Trusted && hasReason(err, cart.NotFound) {
 		switch erased, unknown := s.carts.Erased(ctx, q.Cart); { // a customer's is only emptied
 		case unknown != nil:
-			s.leftInLedger(q.Cart, unknown.Error())
+			s.warnNotErased(q.Cart, unknown.Error())
 		case erased && !s.erasures.add(q.Cart):
-			s.leftInLedger(q.Cart, "too many erasures wait for it")
+			s.warnNotErased(q.Cart, "too many erasures wait for it")
 		}
 	}
 	return reached, err
 }
 
-func (s *Service) leftInLedger(id cart.ID, reason string) {
+func (s *Service) warnNotErased(id cart.ID, reason string) {
 	s.log.Warn("the ledger was not told of a deleted cart: repeat the DELETE with an API key", "cart", id.String(), "reason", reason)
 }
 
 // tellErasures tells the ledger of the erasures that wait. After an error the rest goes on waiting.
-func (s *Service) tellErasures(ctx context.Context) error {
-	for ids := range slices.Chunk(s.erasures.waiting(), batch) {
-		if err := s.ask(ctx, batchWait, func(ctx context.Context) error { return s.ledger.Erase(ctx, "", ids, s.now()) }); err != nil {
+func (s *Service) flushErasures(ctx context.Context) error {
+	for ids := range slices.Chunk(s.erasures.waiting(), batchSize) {
+		if err := s.callLedger(ctx, batchTimeout, func(ctx context.Context) error { return s.ledger.Erase(ctx, "", ids, s.now()) }); err != nil {
 			return err
 		}
 		s.erasures.drop(len(ids))
@@ -42,12 +42,12 @@ func (s *Service) tellErasures(ctx context.Context) error {
 }
 
 // tellLastErasures is the last try of a node that stops.
-func (s *Service) tellLastErasures(ctx context.Context) {
+func (s *Service) flushErasuresAtStop(ctx context.Context) {
 	ctx, cancel := s.scheduler.WithTimeout(context.WithoutCancel(ctx), s.timeout)
 	defer cancel()
-	if s.tellErasures(ctx) != nil {
+	if s.flushErasures(ctx) != nil {
 		for _, id := range s.erasures.waiting() {
-			s.leftInLedger(id, "it does not answer, and the node stops")
+			s.warnNotErased(id, "it does not answer, and the node stops")
 		}
 	}
 }

@@ -22,7 +22,7 @@ func TestErasureOfAGuestsCart(t *testing.T) {
 	sold := must(r.complete(r.open(h))).ID
 	unpaid, kept := r.open(r.do(h, add("B", 1))), []checkout.ID{r.open(other), r.open(ada)}
 
-	w.route = only("Erase", trip{there: never})
+	w.route = only("Erase", trip{request: never})
 	began := w.elapsed
 	equal(t, "without the ledger", r.erase(h.cart, h.access), "")
 	equal(t, "it has waited", w.elapsed-began >= time.Second, false)
@@ -41,13 +41,13 @@ func TestErasureOfAGuestsCart(t *testing.T) {
 	}
 }
 
-func TestErasureThatWasLeftIsRepeated(t *testing.T) {
+func TestRepeatedErasureReachesTheLedger(t *testing.T) {
 	var log strings.Builder
 	w := newWorld(t, 1, checkout.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	r := w.eu
 	h := r.guest(add("A", 1), giveEmail)
 	id := r.open(h)
-	w.route = only("Erase", trip{there: never})
+	w.route = only("Erase", trip{request: never})
 	equal(t, "erasing", r.erase(h.cart, h.access), "")
 	r.kill()
 	w.sleep(5 * time.Second)
@@ -66,7 +66,7 @@ func TestErasureOutlivesACrash(t *testing.T) {
 	r := w.eu
 	h, other := r.guest(add("A", 1), giveEmail), r.guest(add("A", 1), giveEmail)
 	sold, kept := must(r.complete(r.open(h))).ID, r.open(other)
-	w.route = only("Erase", trip{there: never})
+	w.route = only("Erase", trip{request: never})
 	equal(t, "erasing", r.erase(h.cart, h.access), "")
 	r.kill()
 	w.sleep(5 * time.Second)
@@ -82,7 +82,7 @@ func TestErasureOutlivesACrash(t *testing.T) {
 	must(r.complete(kept))
 }
 
-func TestErasureAfterHerCartWasDeleted(t *testing.T) {
+func TestErasureAfterCustomerCartWasPurged(t *testing.T) {
 	w := newShop(t)
 	r := w.eu
 	h := r.guest(add("A", 1), giveEmail)

@@ -31,7 +31,7 @@ func (e *ConflictError) Error() string { return e.Err.Error() }
 func (e *ConflictError) Unwrap() error { return e.Err }
 
 // refused reports whether err is a refusal for one of the reasons.
-func refused(err error, reasons ...cart.Reason) bool {
+func hasReason(err error, reasons ...cart.Reason) bool {
 	e, ok := errors.AsType[*cart.Error](err)
 	return ok && slices.Contains(reasons, e.Reason)
 }

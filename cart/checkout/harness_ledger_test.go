@@ -70,7 +70,7 @@ func (t *tables) change(r *row, state checkout.State) {
 }
 
 // told returns how often an event is in the outbox.
-func (t *tables) told(about [16]byte, state checkout.State) int {
+func (t *tables) countEvents(about [16]byte, state checkout.State) int {
 	return len(slices.DeleteFunc(slices.Clone(t.outbox), func(e event) bool { return e != event{about, state} }))
 }
 
@@ -94,11 +94,11 @@ type ledger struct {
 
 func transact[T any](ctx context.Context, l ledger, method string, f func() (T, error)) (none T, _ error) {
 	var result T
-	var refusal error
-	if err := l.send(ctx, method, func() { result, refusal = f() }); err != nil {
+	var rejection error
+	if err := l.send(ctx, method, func() { result, rejection = f() }); err != nil {
 		return none, err
 	}
-	return result, refusal
+	return result, rejection
 }
 
 // withRow runs a transaction on one row, and returns it as it is then.
@@ -311,12 +311,12 @@ func (l ledger) Attribute(ctx context.Context, customer string, guests []cart.ID
 }
 
 func (l ledger) Erase(ctx context.Context, customer string, carts []cart.ID, _ time.Time) error {
-	hers := func(r row) bool { return customer != "" && r.Customer == customer || slices.Contains(carts, r.Cart) }
+	matches := func(r row) bool { return customer != "" && r.Customer == customer || slices.Contains(carts, r.Cart) }
 	return l.send(ctx, "Erase", func() {
 		l.erased = append(l.erased, carts...)
-		l.rows = slices.DeleteFunc(l.rows, func(r row) bool { return hers(r) && r.State != checkout.Completed && customer+r.Customer != "" })
+		l.rows = slices.DeleteFunc(l.rows, func(r row) bool { return matches(r) && r.State != checkout.Completed && customer+r.Customer != "" })
 		for i, r := range l.rows {
-			if hers(r) {
+			if matches(r) {
 				l.rows[i].Customer, l.rows[i].Personal, l.rows[i].digest = "", nil, checkout.Hash{}
 			}
 		}

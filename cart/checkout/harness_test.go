@@ -32,7 +32,7 @@ type world struct {
 }
 
 // trip is how long a call takes to the ledger, and its answer back.
-type trip struct{ there, back time.Duration }
+type trip struct{ request, response time.Duration }
 
 const never = 100 * checkout.Retention
 
@@ -113,9 +113,9 @@ func (r *region) boot() {
 func (w *world) send(ctx context.Context, method string, transaction func()) error {
 	if ctx.Err() == nil {
 		t, answered := w.route(method), make(chan struct{})
-		w.after(t.there, func() {
+		w.after(t.request, func() {
 			transaction()
-			w.after(t.back, func() { close(answered) })
+			w.after(t.response, func() { close(answered) })
 		})
 		w.Wait(answered, ctx.Done(), nil)
 	}
@@ -123,7 +123,7 @@ func (w *world) send(ctx context.Context, method string, transaction func()) err
 }
 
 // tell sends a cart to another region, if that lacks some of it.
-func (r *region) tell(to *region, id cart.ID) {
+func (r *region) replicateTo(to *region, id cart.ID) {
 	if state := r.database[id]; to.ctx.Err() == nil && !includes(to.database[id], state) {
 		to.carts.Arrive(r.options.Region, true, id, crdt.AppendDelta(nil, &crdt.Delta{State: *state}))
 	}
@@ -136,13 +136,13 @@ func includes(a, b *cart.State) bool {
 // exchange has the regions tell each other of all carts.
 func (w *world) exchange() {
 	for _, id := range append(w.eu.database.ids(), w.us.database.ids()...) {
-		w.eu.tell(w.us, id)
-		w.us.tell(w.eu, id)
+		w.eu.replicateTo(w.us, id)
+		w.us.replicateTo(w.eu, id)
 	}
 }
 
 // holder is who has a cart.
-type holder struct {
+type owner struct {
 	cart   cart.ID
 	access cart.Access
 }
@@ -160,23 +160,23 @@ func set(sku string, n int64) cart.Set { return cart.Set{Line: cart.LineRef{SKU:
 
 var giveEmail = cart.Update{Email: new(new("ada@example.com"))}
 
-func (r *region) guest(commands ...cart.Command) holder {
+func (r *region) guest(commands ...cart.Command) owner {
 	id, token, _, err := r.carts.Create(r.ctx, cart.Access{}, "EUR", nil, cart.Default)
-	return r.do(holder{must(id, err), cart.Access{Token: &token}}, commands...)
+	return r.do(owner{must(id, err), cart.Access{Token: &token}}, commands...)
 }
 
-func customer(name string) holder {
-	return holder{customerKey.CartID(name, "EUR", 0), cart.Access{Customer: name}}
+func customer(name string) owner {
+	return owner{customerKey.CartID(name, "EUR", 0), cart.Access{Customer: name}}
 }
 
-func (r *region) do(h holder, commands ...cart.Command) holder {
+func (r *region) do(h owner, commands ...cart.Command) owner {
 	for _, c := range commands {
 		must(r.carts.Execute(r.ctx, &cart.Request{Cart: h.cart, Access: h.access, Steps: []cart.Step{{Command: c}}}))
 	}
 	return h
 }
 
-func (r *region) logIn(guest, as holder) (cart.MergeResult, error) {
+func (r *region) logIn(guest, as owner) (cart.MergeResult, error) {
 	return r.carts.Merge(r.ctx, cart.MergeRequest{Customer: as.access.Customer, Guest: guest.cart, Token: guest.access.Token})
 }
 
@@ -186,7 +186,7 @@ func viewOf(id cart.ID, state *cart.State) *cart.View {
 	return v
 }
 
-func (r *region) view(h holder) *cart.View {
+func (r *region) view(h owner) *cart.View {
 	return viewOf(h.cart, must(r.carts.Inspect(r.ctx, h.cart, h.access, nil)))
 }
 
@@ -195,11 +195,11 @@ func contextOf(v *cart.View) *cart.Context {
 }
 
 // look returns the request to pay what the region shows of a cart.
-func (r *region) look(h holder) checkout.OpenRequest {
+func (r *region) look(h owner) checkout.OpenRequest {
 	return checkout.OpenRequest{Cart: h.cart, Access: h.access, Context: contextOf(r.view(h))}
 }
 
-func (r *region) open(h holder) checkout.ID { return must(r.Open(r.ctx, r.look(h))).ID }
+func (r *region) open(h owner) checkout.ID { return must(r.Open(r.ctx, r.look(h))).ID }
 
 func (r *region) complete(id checkout.ID) (*checkout.Checkout, error) {
 	return r.Complete(r.ctx, id, backEnd, "")
@@ -213,7 +213,7 @@ func linesOf(v *cart.View) string {
 	return strings.Join(lines, " ")
 }
 
-func (r *region) shows(h holder, lines string) {
+func (r *region) shows(h owner, lines string) {
 	r.w.t.Helper()
 	equal(r.w.t, "the cart in "+r.options.Region, linesOf(r.view(h)), lines)
 }

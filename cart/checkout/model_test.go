@@ -58,12 +58,12 @@ func TestModel(t *testing.T) {
 	}
 }
 
-const guests, hers = 0, 1 // the two carts
+const guestCart, customerCart = 0, 1 // the two carts
 
 // place is a cart in a region.
 type place struct{ cart, region int }
 
-var places = []place{{guests, 0}, {guests, 1}, {hers, 0}, {hers, 1}}
+var places = []place{{guestCart, 0}, {guestCart, 1}, {customerCart, 0}, {customerCart, 1}}
 
 func (p place) id() cart.ID { return cart.ID{1, byte(p.cart)} }
 
@@ -102,9 +102,9 @@ type offer struct {
 
 func firstHistory() *history {
 	ctx, touch := context.Background(), rules.Request{Steps: []cart.Step{{Command: rules.Touch{}}}}
-	guest := replica{state: must(place{guests, 0}.editor(epoch).Create(ctx, "EUR", cart.Token{}, nil)).State}
-	her := replica{state: must(place{hers, 0}.editor(epoch).Apply(ctx, rules.Blank("ada", "EUR", epoch), touch)).State}
-	return &history{replicas: [2][2]replica{{guest, guest}, {her, her}}, ledger: new(tables).clone()}
+	guest := replica{state: must(place{guestCart, 0}.editor(epoch).Create(ctx, "EUR", cart.Token{}, nil)).State}
+	customerReplica := replica{state: must(place{customerCart, 0}.editor(epoch).Apply(ctx, rules.Blank("ada", "EUR", epoch), touch)).State}
+	return &history{replicas: [2][2]replica{{guest, guest}, {customerReplica, customerReplica}}, ledger: new(tables).clone()}
 }
 
 func (h *history) at(p place) *replica { return &h.replicas[p.cart][p.region] }
@@ -117,7 +117,7 @@ func (h *history) successors(b bounds) (all []*history) {
 		}
 	}
 	for _, p := range places {
-		if p.cart == guests && b.logins == 0 {
+		if p.cart == guestCart && b.logins == 0 {
 			continue
 		}
 		try("hears of the other region", p, (*history).deliver)
@@ -129,7 +129,7 @@ func (h *history) successors(b bounds) (all []*history) {
 		if len(h.offers) < b.checkouts {
 			try("open", p, (*history).open)
 		}
-		if p.cart == hers && h.logins < b.logins {
+		if p.cart == customerCart && h.logins < b.logins {
 			try("login", p, (*history).merge)
 		}
 		for i, o := range h.offers {
@@ -161,7 +161,7 @@ func (h *history) deliver(p place) bool {
 
 func (h *history) merge(p place) bool {
 	h.logins++
-	from := place{guests, p.region}
+	from := place{guestCart, p.region}
 	return h.apply(p, must(p.editor(epoch).Merge(h.at(p).state, from.id(), h.at(from).state)).Delta, h.at(from).seen)
 }
 
@@ -259,7 +259,7 @@ func (h *history) check() error {
 	want, end := h.left(gone), *h
 	end.settle()
 	for _, p := range places {
-		if got := viewOf(p.id(), end.at(p).state).TotalQuantity; got != want[p.cart] && (p.cart == hers || h.logins == 0) {
+		if got := viewOf(p.id(), end.at(p).state).TotalQuantity; got != want[p.cart] && (p.cart == customerCart || h.logins == 0) {
 			return fmt.Errorf("oracle: %+v has %b in the end, want %b", p, got, want[p.cart])
 		}
 	}
@@ -279,7 +279,7 @@ func (h *history) left(gone units) (left [2]units) {
 		}
 	}
 	if h.logins > 0 {
-		left[hers] |= left[guests]
+		left[customerCart] |= left[guestCart]
 	}
 	return left
 }
@@ -290,7 +290,7 @@ func (h *history) settle() {
 		before = h.replicas
 		for _, p := range places {
 			h.deliver(p)
-			if from := (place{guests, p.region}); p.cart == hers && h.logins > 0 {
+			if from := (place{guestCart, p.region}); p.cart == customerCart && h.logins > 0 {
 				h.apply(p, p.editor(epoch).Rejoin(h.at(p).state, from.id(), h.at(from).state), 0)
 			}
 			for _, o := range h.offers {

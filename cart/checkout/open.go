@@ -30,13 +30,13 @@ type Opened struct {
 // Open opens a checkout, or returns the one that is open for the same offer. It changes the cart only to remove sold units, or
 // to update outdated prices before it returns a [ConflictError].
 func (s *Service) Open(ctx context.Context, q OpenRequest) (_ Opened, err error) {
-	defer s.counts.answered(&err)
+	defer s.counts.countOutcome(&err)
 	opened, err := s.openOffer(ctx, q)
 	if conflict, ok := errors.AsType[*ConflictError](err); ok {
 		err = s.reprice(ctx, q, conflict)
 	}
 	if err == nil && opened.Replayed { // a key can name a checkout that another sale has overtaken since
-		err = s.findRivals(ctx, opened.Checkout)
+		err = s.setSoldBy(ctx, opened.Checkout)
 	}
 	return opened, err
 }
@@ -54,7 +54,7 @@ func (s *Service) openOffer(ctx context.Context, q OpenRequest) (Opened, error) 
 		if err != nil {
 			return s.replay(ctx, key, err)
 		}
-		found, err := s.survey(ctx, Inquiry{Key: key, Keys: c.claim.Keys, Carts: s.sources(q.Cart, state, c.CreatedAt), Now: c.CreatedAt})
+		found, err := s.query(ctx, Inquiry{Key: key, Keys: c.claim.Keys, Carts: s.sources(q.Cart, state, c.CreatedAt), Now: c.CreatedAt})
 		switch {
 		case err != nil:
 			return Opened{}, err
@@ -69,7 +69,7 @@ func (s *Service) openOffer(ctx context.Context, q OpenRequest) (Opened, error) 
 			return s.insert(ctx, c, key)
 		}
 		// The next round finds a conflict, unless all that goes was hidden by a later assignment.
-		if err := s.clearOf(ctx, q.Cart, found.Sales); err != nil {
+		if err := s.clearSales(ctx, q.Cart, found.Sales); err != nil {
 			return Opened{}, err
 		}
 	}
@@ -85,7 +85,7 @@ func (s *Service) draft(ctx context.Context, q OpenRequest) (*Checkout, *cart.St
 		return nil, nil, err
 	}
 	offer, claim, err := rules.OfferOf(state, q.Context, q.Access.Trusted)
-	if refused(err, Conflict) {
+	if hasReason(err, Conflict) {
 		err = &ConflictError{Err: err, Cart: state}
 	}
 	if err != nil {
@@ -99,8 +99,8 @@ func (s *Service) draft(ctx context.Context, q OpenRequest) (*Checkout, *cart.St
 
 // sources returns a cart, and the guests' carts in it that may still have a checkout which can be completed, sorted.
 func (s *Service) sources(id cart.ID, state *cart.State, now time.Time) []cart.ID {
-	const unheard = 24 * time.Hour // in which a region may not have known of the login
-	carts := append(rules.Guests(state, now.Add(-unheard-s.ttl-LatePayment)), id)
+	const maxPartition = 24 * time.Hour // in which a region may not have known of the login
+	carts := append(rules.Guests(state, now.Add(-maxPartition-s.ttl-LatePayment)), id)
 	slices.SortFunc(carts, compareCarts)
 	return carts
 }
@@ -108,26 +108,26 @@ func (s *Service) sources(id cart.ID, state *cart.State, now time.Time) []cart.I
 func compareCarts(a, b cart.ID) int { return bytes.Compare(a[:], b[:]) }
 
 // replay returns the opening that a key names, whatever has become of its cart since, or else the refusal.
-func (s *Service) replay(ctx context.Context, key Hash, refusal error) (Opened, error) {
-	admitted := refused(refusal, Conflict, cart.Invalid, cart.PreconditionFailed, cart.Expired, rules.Merged)
-	if key == (Hash{}) || !admitted {
-		return Opened{}, refusal
+func (s *Service) replay(ctx context.Context, key Hash, rejection error) (Opened, error) {
+	authorized := hasReason(rejection, Conflict, cart.Invalid, cart.PreconditionFailed, cart.Expired, rules.Merged)
+	if key == (Hash{}) || !authorized {
+		return Opened{}, rejection
 	}
-	switch found, err := s.survey(ctx, Inquiry{Key: key, Now: s.now()}); {
+	switch found, err := s.query(ctx, Inquiry{Key: key, Now: s.now()}); {
 	case err != nil:
 		return Opened{}, err
 	case found.Earlier == nil:
-		return Opened{}, refusal
+		return Opened{}, rejection
 	default:
 		return s.opened(*found.Earlier)
 	}
 }
 
-func (s *Service) survey(ctx context.Context, q Inquiry) (found Findings, err error) {
-	if err := s.selling(); err != nil {
+func (s *Service) query(ctx context.Context, q Inquiry) (found Findings, err error) {
+	if err := s.checkGate(); err != nil {
 		return found, err
 	}
-	err = s.ask(ctx, s.timeout, func(ctx context.Context) error {
+	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
 		found, err = s.ledger.Survey(ctx, q)
 		return err
 	})
@@ -135,9 +135,9 @@ func (s *Service) survey(ctx context.Context, q Inquiry) (found Findings, err er
 }
 
 // clearOf clears a cart of sales, which may be those of other carts that had the same entries.
-func (s *Service) clearOf(ctx context.Context, id cart.ID, sales []Row) error {
+func (s *Service) clearSales(ctx context.Context, id cart.ID, sales []Row) error {
 	for _, row := range sales {
-		sold, err := present(row, s.now())
+		sold, err := checkoutAt(row, s.now())
 		if err != nil {
 			return err
 		}
@@ -151,11 +151,11 @@ func (s *Service) clearOf(ctx context.Context, id cart.ID, sales []Row) error {
 func (s *Service) insert(ctx context.Context, c *Checkout, key Hash) (Opened, error) {
 	o := Opening{Row: c.Row(), Digest: c.digest(), Key: key}
 	var in Inserted
-	err := s.ask(ctx, s.timeout, func(ctx context.Context) (err error) {
+	err := s.callLedger(ctx, s.timeout, func(ctx context.Context) (err error) {
 		in, err = s.ledger.Insert(ctx, o)
 		return err
 	})
-	if row, ok := s.lookUp(ctx, c.ID, err); ok {
+	if row, ok := s.readAfterFailure(ctx, c.ID, err); ok {
 		in, err = Inserted{Row: row, Created: true}, nil
 	}
 	if err != nil {
@@ -177,6 +177,6 @@ func (c *Checkout) digest() Hash {
 }
 
 func (s *Service) opened(in Inserted) (Opened, error) {
-	c, err := present(in.Row, s.now())
+	c, err := checkoutAt(in.Row, s.now())
 	return Opened{Checkout: c, Created: in.Created, Replayed: in.Replayed}, err
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // firstPurgePause is how often a new process checks whether the carts were purged.
-const firstPurgePause = 10 * time.Second
+const firstPurgeInterval = 10 * time.Second
 
 // purger is implemented by [cart.Service], whose purge timers survive restarts.
 type purger interface {
@@ -19,9 +19,9 @@ var _ purger = (*cart.Service)(nil)
 
 // firstPurge returns a chore that purges once, after the carts were purged. Without it, nodes that restart within purgePause
 // would keep checkouts forever.
-func (s *Service) firstPurge() chore {
+func (s *Service) firstPurge() job {
 	carts, pending := s.carts.(purger)
-	return chore{"first purge", firstPurgePause, func(ctx context.Context) error {
+	return job{"first purge", firstPurgeInterval, func(ctx context.Context) error {
 		if !pending {
 			return nil
 		}
@@ -42,7 +42,7 @@ func (s *Service) purge(ctx context.Context) error { return s.purgeAsOf(ctx, s.p
 
 // purgeTime returns the present time without the clock's forward steps, which make no sale older.
 func (s *Service) purgeTime() time.Time {
-	now := s.surelyNow()
+	now := s.earliestNow()
 	if slow := s.carts.Moment().Slow; len(slow) > 0 {
 		now = now.Add(-slow[0].Behind)
 	}
@@ -51,8 +51,8 @@ func (s *Service) purgeTime() time.Time {
 
 func (s *Service) purgeAsOf(ctx context.Context, now time.Time) (err error) {
 	for more := true; more && err == nil; {
-		err = s.ask(ctx, batchWait, func(ctx context.Context) error {
-			more, err = s.ledger.Purge(ctx, now, batch)
+		err = s.callLedger(ctx, batchTimeout, func(ctx context.Context) error {
+			more, err = s.ledger.Purge(ctx, now, batchSize)
 			return err
 		})
 	}

@@ -6,7 +6,7 @@ import (
 	"cartd/cart/checkout"
 )
 
-func TestCheckoutThatCannotCompleteShowsItsRival(t *testing.T) {
+func TestBlockedCheckoutReportsSoldBy(t *testing.T) {
 	r := newShop(t).eu
 	h := r.guest(add("A", 1))
 	opening := r.look(h)

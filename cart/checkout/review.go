@@ -20,10 +20,10 @@ const (
 
 // reviewing returns a chore that goes through pages, from the zero position until it is back there, and then rests. After an error
 // it goes on where it was.
-func reviewing[P comparable](s *Service, name string, page func(context.Context, P) (P, error)) chore {
+func reviewJob[P comparable](s *Service, name string, page func(context.Context, P) (P, error)) job {
 	var start, at P
-	return chore{name, reviewSoon, func(ctx context.Context) error {
-		for more := true; more && s.pause(ctx, reviewPause); more = at != start {
+	return job{name, reviewSoon, func(ctx context.Context) error {
+		for more := true; more && s.sleep(ctx, reviewPause); more = at != start {
 			bounded, cancel := s.scheduler.WithTimeout(ctx, time.Minute)
 			next, err := page(bounded, at)
 			if cancel(); err != nil {
@@ -31,7 +31,7 @@ func reviewing[P comparable](s *Service, name string, page func(context.Context,
 			}
 			at = next
 		}
-		s.pause(ctx, reviewEvery)
+		s.sleep(ctx, reviewEvery)
 		return nil
 	}}
 }
@@ -45,7 +45,7 @@ func (s *Service) reviewErased(ctx context.Context, after cart.ID) (next cart.ID
 	if err != nil || len(ids) == 0 {
 		return next, err
 	}
-	return next, s.ask(ctx, batchWait, func(ctx context.Context) error { return s.ledger.Erase(ctx, "", ids, s.now()) })
+	return next, s.callLedger(ctx, batchTimeout, func(ctx context.Context) error { return s.ledger.Erase(ctx, "", ids, s.now()) })
 }
 
 // reviewExpired tells the ledger which guests a customer was, before the only cart that knows it is deleted.
@@ -64,7 +64,7 @@ func (s *Service) reviewExpired(ctx context.Context, after *cart.Position) (*car
 			continue
 		}
 		customer, _ := rules.CustomerOf(c.State)
-		if err := s.ask(ctx, batchWait, func(ctx context.Context) error { return s.ledger.Attribute(ctx, customer, guests) }); err != nil {
+		if err := s.callLedger(ctx, batchTimeout, func(ctx context.Context) error { return s.ledger.Attribute(ctx, customer, guests) }); err != nil {
 			return nil, err
 		}
 	}
@@ -73,8 +73,8 @@ func (s *Service) reviewExpired(ctx context.Context, after *cart.Position) (*car
 
 // known is [Ledger.Known] for any number of carts.
 func (s *Service) known(ctx context.Context, carts []cart.ID) (all []cart.ID, err error) {
-	for some := range slices.Chunk(carts, batch) {
-		err := s.ask(ctx, s.timeout, func(ctx context.Context) error {
+	for some := range slices.Chunk(carts, batchSize) {
+		err := s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
 			found, err := s.ledger.Known(ctx, some)
 			all = append(all, found...)
 			return err

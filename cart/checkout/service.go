@@ -87,7 +87,7 @@ func New(o Options) *Service {
 const DefaultTimeout = time.Second
 
 // batchWait is the timeout for a batch of background work.
-const batchWait = 10 * time.Second
+const batchTimeout = 10 * time.Second
 
 // Timeout returns how long a request waits for each call to the ledger.
 func (s *Service) Timeout() time.Duration { return s.timeout }
@@ -97,13 +97,13 @@ var trusted = cart.Access{Trusted: true}
 func (s *Service) now() time.Time { return s.carts.Moment().UTC().Truncate(time.Millisecond) }
 
 // surelyNow is the earliest that it may be. What cannot be undone goes by this, for a clock may have leapt.
-func (s *Service) surelyNow() time.Time {
+func (s *Service) earliestNow() time.Time {
 	m := s.carts.Moment()
 	return m.Add(m.Doubt).UTC().Truncate(time.Millisecond)
 }
 
 // ask makes one call to the ledger. What is no answer becomes an error of the reason Unavailable.
-func (s *Service) ask(ctx context.Context, wait time.Duration, call func(context.Context) error) error {
+func (s *Service) callLedger(ctx context.Context, wait time.Duration, call func(context.Context) error) error {
 	ctx, cancel := s.scheduler.WithTimeout(ctx, wait)
 	defer cancel()
 	switch err := call(ctx); {
@@ -121,7 +121,7 @@ func (s *Service) ask(ctx context.Context, wait time.Duration, call func(context
 }
 
 // selling returns why this node must not open or complete a checkout, or nil.
-func (s *Service) selling() error {
+func (s *Service) checkGate() error {
 	if s.gate == nil {
 		return nil
 	}

@@ -88,7 +88,7 @@ func TestClosingTwice(t *testing.T) {
 	equal(t, "cancelling it", reason(r.Cancel(r.ctx, id, h.access)), checkout.Closed)
 }
 
-func TestKeyNamesAnOpening(t *testing.T) {
+func TestOpenIsIdempotent(t *testing.T) {
 	w := newShop(t)
 	r := w.eu
 	h := r.guest(add("A", 1))
@@ -114,13 +114,13 @@ func TestKeyNamesAnOpening(t *testing.T) {
 	equal(t, "two days later", reason(r.Open(r.ctx, q)), rules.Merged)
 }
 
-func TestWhoMay(t *testing.T) {
+func TestAuthorization(t *testing.T) {
 	r := newShop(t).eu
 	guest, ada := r.guest(add("A", 1)), customer("ada")
 	asGuest := r.open(guest)
 	equal(t, "before the login", reason(r.Get(r.ctx, asGuest, ada.access)), checkout.NotFound)
 	must(r.logIn(guest, ada))
-	hers := r.open(ada)
+	asCustomer := r.open(ada)
 	for name, c := range map[string]struct {
 		access cart.Access
 		may    []checkout.ID
@@ -130,11 +130,11 @@ func TestWhoMay(t *testing.T) {
 		"another customer":     {access: customer("bob").access},
 		"back end for another": {access: cart.Access{Trusted: true, Customer: "bob"}},
 		"the token":            {guest.access, []checkout.ID{asGuest}},
-		"the customer":         {ada.access, []checkout.ID{asGuest, hers}},
-		"back end for her":     {cart.Access{Trusted: true, Customer: "ada"}, []checkout.ID{asGuest, hers}},
-		"back end":             {backEnd, []checkout.ID{asGuest, hers}},
+		"the customer":         {ada.access, []checkout.ID{asGuest, asCustomer}},
+		"back end for her":     {cart.Access{Trusted: true, Customer: "ada"}, []checkout.ID{asGuest, asCustomer}},
+		"back end":             {backEnd, []checkout.ID{asGuest, asCustomer}},
 	} {
-		for _, id := range []checkout.ID{asGuest, hers, {1}} {
+		for _, id := range []checkout.ID{asGuest, asCustomer, {1}} {
 			may := slices.Contains(c.may, id)
 			if _, err := r.Get(r.ctx, id, c.access); may {
 				equal(t, name+" reads", err, nil)
@@ -154,10 +154,10 @@ func TestGuestPaysAfterTheLogin(t *testing.T) {
 	ada, guest := r.do(customer("ada"), add("A", 2)), r.guest(add("A", 1), add("B", 1))
 	asGuest := r.open(guest)
 	must(r.logIn(guest, ada))
-	hers := r.open(ada)
+	asCustomer := r.open(ada)
 	must(r.complete(asGuest))
 	r.shows(ada, "A=2")
-	equal(t, "sold by", conflict(r.complete(hers)).SoldBy, asGuest)
+	equal(t, "sold by", conflict(r.complete(asCustomer)).SoldBy, asGuest)
 	for range 2 { // each takes a turn of the guest's cart
 		must(r.complete(r.open(r.do(ada, add("C", 1)))))
 	}
@@ -174,25 +174,25 @@ func TestMergedIntoTwoCustomersIsSoldOnce(t *testing.T) {
 	w.us.shows(bob, "A=1")
 }
 
-func TestLedgerWithoutAnswer(t *testing.T) {
+func TestUnresponsiveLedger(t *testing.T) {
 	w := newShop(t)
 	r := w.eu
 	h := r.guest(add("A", 1))
-	w.route = only("Insert", trip{back: never})
+	w.route = only("Insert", trip{response: never})
 	id := r.open(h)
-	w.route = only("Cancel", trip{back: never})
+	w.route = only("Cancel", trip{response: never})
 	must(r.Cancel(r.ctx, id, h.access))
 	id = r.open(h)
 
-	w.route = func(string) trip { return trip{there: never} }
+	w.route = func(string) trip { return trip{request: never} }
 	began := w.elapsed
 	equal(t, "opening", reason(r.Open(r.ctx, r.look(h))), checkout.Unavailable)
 	equal(t, "completing", reason(r.complete(id)), checkout.Unavailable)
 	equal(t, "both took", w.elapsed-began, 2*time.Second)
-	w.route = only("Sell", trip{there: never})
+	w.route = only("Sell", trip{request: never})
 	equal(t, "a commit that is lost", reason(r.complete(id)), checkout.Unavailable)
 	r.shows(h, "A=1")
-	w.route = only("Sell", trip{back: never})
+	w.route = only("Sell", trip{response: never})
 	must(r.complete(id))
 	r.shows(h, "")
 }
@@ -246,11 +246,11 @@ func TestExportAndErasure(t *testing.T) {
 	w.skip(rules.TimeToLive + 2*rules.TimeToPurge) // the guest's cart is gone
 	sold = append(sold, must(r.complete(r.open(r.do(ada, add("B", 1))))).ID)
 	unpaid, anothers := r.open(r.do(ada, add("C", 1))), r.open(r.do(customer("bob"), add("A", 1)))
-	cutOff := w.us.do(holder{customerKey.CartID("ada", "USD", 0), ada.access}, add("D", 1))
+	cutOff := w.us.do(owner{customerKey.CartID("ada", "USD", 0), ada.access}, add("D", 1))
 	exported := func() int { return len(must(r.OfCustomer(r.ctx, "ada", must(r.carts.CartsOf(r.ctx, "ada"))))) }
 	equal(t, "exported", exported(), 3)
 
-	w.route = only("Erase", trip{there: never})
+	w.route = only("Erase", trip{request: never})
 	equal(t, "without the ledger", reason(r.EraseCustomer(r.ctx, "ada", cart.Default)), checkout.Unavailable)
 	w.route = prompt
 	must(r.EraseCustomer(r.ctx, "ada", cart.Default))
@@ -280,7 +280,7 @@ func TestFormSentTwice(t *testing.T) {
 	}
 }
 
-func TestGuestsSaleLeavesHerOwnDecrement(t *testing.T) {
+func TestGuestSaleKeepsCustomerDecrement(t *testing.T) {
 	w := newShop(t)
 	ada, guest := w.us.do(customer("ada"), add("A", 3)), w.eu.guest(add("A", 1))
 	w.exchange()

@@ -29,7 +29,7 @@ const maxWrites = 30
 
 type simulation struct {
 	*world
-	guest, ada holder
+	guest, ada owner
 	loggedIn   bool // or tried to
 	cut, over  bool
 
@@ -37,7 +37,7 @@ type simulation struct {
 	sets         map[string]units
 	acknowledged units
 	removed      units // or perhaps
-	answered     map[event]bool
+	confirmed    map[event]bool
 	outcomes     map[string]int
 }
 
@@ -57,7 +57,7 @@ func TestSimulation(t *testing.T) {
 	}
 }
 
-func TestOneSeedOneLedger(t *testing.T) {
+func TestSimulationIsDeterministic(t *testing.T) {
 	var ledgers [2]*tables
 	for i := range ledgers {
 		t.Run("", func(t *testing.T) { ledgers[i] = simulate(t, 1, map[string]int{}) })
@@ -71,7 +71,7 @@ func simulate(t *testing.T, seed uint64, outcomes map[string]int) *tables {
 	outcomes["runs"]++
 	s := &simulation{
 		world: newWorld(t, seed, checkout.Options{TTL: 3 * time.Second}), ada: customer("ada"),
-		sets: map[string]units{}, answered: map[event]bool{}, outcomes: outcomes,
+		sets: map[string]units{}, confirmed: map[event]bool{}, outcomes: outcomes,
 	}
 	s.guest, s.route = s.eu.guest(), s.unreliable
 	s.exchange()
@@ -99,13 +99,13 @@ func (s *simulation) unreliable(string) trip {
 	t := trip{s.upTo(20 * time.Millisecond), s.upTo(20 * time.Millisecond)}
 	switch s.rand.IntN(24) {
 	case 0:
-		t.there = s.upTo(latest)
+		t.request = s.upTo(latest)
 	case 1:
-		t.back = s.upTo(latest)
+		t.response = s.upTo(latest)
 	case 2:
-		t.there = never
+		t.request = never
 	case 3:
-		t.back = never
+		t.response = never
 	}
 	return t
 }
@@ -124,7 +124,7 @@ func (s *simulation) disturb() {
 		case n < 4:
 			s.cut = !s.cut
 		case !s.cut:
-			s.anywhere().tell(s.anywhere(), oneOf(s, s.guest, s.ada).cart)
+			s.anywhere().replicateTo(s.anywhere(), oneOf(s, s.guest, s.ada).cart)
 		}
 	}
 }
@@ -154,12 +154,12 @@ func (s *simulation) browse() {
 }
 
 // note counts the outcome of a request, and reports whether it succeeded.
-func (s *simulation) note(request string, refusal cart.Reason) bool {
-	s.outcomes[request+" "+string(refusal)]++
-	return refusal == ""
+func (s *simulation) note(request string, rejection cart.Reason) bool {
+	s.outcomes[request+" "+string(rejection)]++
+	return rejection == ""
 }
 
-func (s *simulation) write(r *region, h holder, saw *cart.View) {
+func (s *simulation) write(r *region, h owner, saw *cart.View) {
 	sku, unit := oneOf(s, "A", "A", "A", "A", "A", "B"), units(1)<<len(s.replaces)
 	q := cart.Request{Cart: h.cart, Access: h.access, Steps: []cart.Step{{Command: add(sku, unit)}}}
 	var replaces units
@@ -185,7 +185,7 @@ func (s *simulation) write(r *region, h holder, saw *cart.View) {
 	}
 }
 
-func (s *simulation) open(r *region, h holder, saw *cart.View) {
+func (s *simulation) open(r *region, h owner, saw *cart.View) {
 	q := checkout.OpenRequest{Cart: h.cart, Access: h.access, Context: contextOf(saw), Key: oneOf(s, "", fmt.Sprint(s.rand.Int()))}
 	var first checkout.ID
 	for _, r := range oneOf(s, []*region{r}, []*region{r, s.anywhere()}) {
@@ -210,9 +210,9 @@ func (s *simulation) close(r *region, cancel bool) {
 	id := oneOf(s, rows[max(0, len(rows)-4):]...).ID
 	switch {
 	case cancel && s.note("cancel", reason(r.Cancel(r.ctx, id, backEnd))):
-		s.answered[event{id, checkout.Cancelled}] = true
+		s.confirmed[event{id, checkout.Cancelled}] = true
 	case !cancel && s.note("complete", reason(r.complete(id))):
-		s.answered[event{id, checkout.Completed}] = true
+		s.confirmed[event{id, checkout.Completed}] = true
 	}
 }
 
@@ -221,10 +221,10 @@ func (s *simulation) checkLedger() (sold units) {
 	var orders []order
 	for _, r := range s.ledger.rows {
 		for _, state := range []checkout.State{checkout.Open, checkout.Completed, checkout.Cancelled} {
-			if s.answered[event{r.ID, state}] && state != r.State {
+			if s.confirmed[event{r.ID, state}] && state != r.State {
 				s.t.Fatalf("lied: %v is %s, and was said to be %s", r.ID, r.State, state)
 			}
-			if n := s.ledger.told(r.ID, state); n > 1 || (n == 1) != (state == checkout.Open || state == r.State) {
+			if n := s.ledger.countEvents(r.ID, state); n > 1 || (n == 1) != (state == checkout.Open || state == r.State) {
 				s.t.Fatalf("outbox: %v is %s, and has %d events for %s", r.ID, r.State, n, state)
 			}
 		}
@@ -245,7 +245,7 @@ func (s *simulation) checkLedger() (sold units) {
 
 func (s *simulation) checkCarts(sold units) {
 	var left units
-	holders := []holder{s.ada}
+	holders := []owner{s.ada}
 	if !s.loggedIn {
 		holders = append(holders, s.guest)
 	}

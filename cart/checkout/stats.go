@@ -20,11 +20,11 @@ type counts struct {
 }
 
 // answered counts the outcome of a request.
-func (c *counts) answered(err *error) {
+func (c *counts) countOutcome(err *error) {
 	switch {
-	case refused(*err, Conflict):
+	case hasReason(*err, Conflict):
 		c.conflicts.Add(1)
-	case refused(*err, Unavailable):
+	case hasReason(*err, Unavailable):
 		c.unavailable.Add(1)
 	}
 }
@@ -32,13 +32,13 @@ func (c *counts) answered(err *error) {
 // Stats returns the present numbers. It does not ask the ledger.
 func (s *Service) Stats() Stats {
 	c := &s.counts
-	z := Stats{
+	stats := Stats{
 		Opened: c.opened.Load(), Completed: c.completed.Load(), Cancelled: c.cancelled.Load(), Expired: c.expired.Load(),
 		Abandoned: c.abandoned.Load(), Conflicts: c.conflicts.Load(), Unavailable: c.unavailable.Load(),
 		NeverCleared: c.neverCleared.Load(), Uncleared: c.uncleared.Load(),
 	}
 	if err := c.ledgerErr.Load(); err != nil {
-		z.LedgerErr = *err
+		stats.LedgerErr = *err
 	}
-	return z
+	return stats
 }

@@ -7,7 +7,7 @@ import (
 
 // Catalogue is what a shop sells, and for how much. Once it is in use, it does not change.
 type Catalogue struct {
-	offers           offerTable
+	table            priceTable
 	prices, products int
 }
 
@@ -40,11 +40,11 @@ func (c *Catalogue) PutOnSale(sku string, d Details, sale *Sale) error {
 	if len(f) > 0 {
 		return f[0]
 	}
-	o, known := c.offers.find(sku, d.UnitPrice.Currency)
+	o, known := c.table.find(sku, d.UnitPrice.Currency)
 	if string(o.sku) == sku {
 		return invalid("/sku", "the SKU has a price in %s already", d.UnitPrice.Currency)
 	}
-	if !c.offers.add(sku, d, prices) {
+	if !c.table.add(sku, d, prices) {
 		return invalid("/sku", "the catalogue is full")
 	}
 	c.prices++
@@ -63,7 +63,7 @@ func (c *Catalogue) Products() int { return c.products }
 // Find returns what there is to know of a product in a currency at a time, or nil, and whether there is such a product at
 // all. SKUs are compared by [CanonicalSKU]; of several that match, the one that is spelt as sku goes first.
 func (c *Catalogue) Find(sku, currency string, at time.Time) (offer *Details, known bool) {
-	o, known := c.offers.find(sku, currency)
+	o, known := c.table.find(sku, currency)
 	if o.sku == nil {
 		return nil, known
 	}
@@ -78,12 +78,12 @@ func (c *Catalogue) Find(sku, currency string, at time.Time) (offer *Details, kn
 }
 
 // tellsApart reports whether two spellings of a SKU have offers of their own, as a file of --catalog may.
-func (c *Catalogue) tellsApart(sku, canonical, currency string) bool {
+func (c *Catalogue) distinguishes(sku, canonical, currency string) bool {
 	if c == nil {
 		return false
 	}
-	a, _ := c.offers.find(sku, currency)
-	b, _ := c.offers.find(canonical, currency)
+	a, _ := c.table.find(sku, currency)
+	b, _ := c.table.find(canonical, currency)
 	return string(a.sku) == sku && string(b.sku) != sku
 }
 

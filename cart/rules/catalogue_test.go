@@ -13,7 +13,7 @@ func priced(amount int64, currency, title string) Details {
 	return Details{UnitPrice: &Money{amount, currency}, Title: &title}
 }
 
-func catalogueOf(t testing.TB, products map[string][]Details) *Catalogue {
+func catalogOf(t testing.TB, products map[string][]Details) *Catalogue {
 	t.Helper()
 	c := new(Catalogue)
 	for sku, offers := range products {
@@ -40,8 +40,8 @@ func offers(s *State) string {
 	return text
 }
 
-func TestCatalogue(t *testing.T) {
-	sold := catalogueOf(t, map[string][]Details{"A": {priced(100, "EUR", "a"), priced(90, "USD", "an a")}, "B": {priced(7, "USD", "b")}})
+func TestCatalog(t *testing.T) {
+	sold := catalogOf(t, map[string][]Details{"A": {priced(100, "EUR", "a"), priced(90, "USD", "an a")}, "B": {priced(7, "USD", "b")}})
 	c := create(t, shop{Catalogue: func() *Catalogue { return sold }}, addN("A", 1))
 	want := func(text string) {
 		t.Helper()
@@ -60,11 +60,11 @@ func TestCatalogue(t *testing.T) {
 		{addN("B", 1), WrongCurrency, "/sku"},
 		{setN("B", 1), WrongCurrency, "/sku"},
 	} {
-		if e := c.refusal(refused.reason, refused.command); e.Pointer != refused.pointer {
+		if e := c.rejection(refused.reason, refused.command); e.Pointer != refused.pointer {
 			t.Errorf("%+v: %v at %q", refused.command, e, e.Pointer)
 		}
 	}
-	if _, err := c.editor().Create(t.Context(), "EUR", Token{}, stepsOf([]Command{addN("C", 1)})); refusalOf(t, err, Invalid).Pointer != "/sku" {
+	if _, err := c.editor().Create(t.Context(), "EUR", Token{}, stepsOf([]Command{addN("C", 1)})); errorWithReason(t, err, Invalid).Pointer != "/sku" {
 		t.Error(err)
 	}
 
@@ -83,11 +83,11 @@ func TestCatalogue(t *testing.T) {
 	want("A=5 100 a;C=1  ;B=1  ;")
 
 	// The catalogue changes: lines keep their prices until they are added again, and a retry is a retry.
-	sold = catalogueOf(t, map[string][]Details{"B": {priced(8, "EUR", "b")}})
+	sold = catalogOf(t, map[string][]Details{"B": {priced(8, "EUR", "b")}})
 	wantReplayed(t, c.keyed("k", addN("A", 1)), true)
 	c.do(addN("B", 1), remove("C"))
 	want("A=5 100 a;B=2 8 b;")
-	if e := c.refusal(Invalid, Add{Line: byID("A"), Quantity: 1}); e.Pointer != "/line_item_id" {
+	if e := c.rejection(Invalid, Add{Line: byID("A"), Quantity: 1}); e.Pointer != "/line_item_id" {
 		t.Errorf("%v at %q", e, e.Pointer)
 	}
 	sold = nil
@@ -95,8 +95,8 @@ func TestCatalogue(t *testing.T) {
 	want("A=5 100 a;C=1  ;B=2 8 b;")
 }
 
-func TestCatalogueRefuses(t *testing.T) {
-	c := catalogueOf(t, map[string][]Details{"A": {priced(100, "EUR", "a")}})
+func TestCatalogRejectsInvalidProducts(t *testing.T) {
+	c := catalogOf(t, map[string][]Details{"A": {priced(100, "EUR", "a")}})
 	for pointer, put := range map[string]func() error{
 		"/sku":                 func() error { return c.Put(" ", priced(1, "EUR", "")) },
 		"/unit_price":          func() error { return c.Put("B", Details{}) },
@@ -104,18 +104,18 @@ func TestCatalogueRefuses(t *testing.T) {
 		"/unit_price/currency": func() error { return c.Put("B", priced(1, "euro", "")) },
 		"/title":               func() error { return c.Put("B", priced(1, "EUR", "a\nb")) },
 	} {
-		if e := refusalOf(t, put(), Invalid); e.Pointer != pointer {
+		if e := errorWithReason(t, put(), Invalid); e.Pointer != pointer {
 			t.Errorf("%v at %q, not %q", e, e.Pointer, pointer)
 		}
 	}
-	if e := refusalOf(t, c.Put("A", priced(2, "EUR", "")), Invalid); e.Pointer != "/sku" || c.Len() != 1 {
+	if e := errorWithReason(t, c.Put("A", priced(2, "EUR", "")), Invalid); e.Pointer != "/sku" || c.Len() != 1 {
 		t.Errorf("%v at %q, %d prices", e, e.Pointer, c.Len())
 	}
 }
 
 // A request finds its product by any spelling of the SKU, and by its own one first.
-func TestCatalogueSpellings(t *testing.T) {
-	sold := catalogueOf(t, map[string][]Details{"NE\u0301\u00a0": {priced(1, "EUR", "")}, "B": {priced(2, "EUR", "")}, "B ": {priced(3, "EUR", "")}})
+func TestCatalogSpellings(t *testing.T) {
+	sold := catalogOf(t, map[string][]Details{"NE\u0301\u00a0": {priced(1, "EUR", "")}, "B": {priced(2, "EUR", "")}, "B ": {priced(3, "EUR", "")}})
 	s := shop{Catalogue: func() *Catalogue { return sold }}
 	for sku, want := range map[string]string{
 		"NÉ": "NÉ=1 1 ;", "\u200b NÉ": "NÉ=1 1 ;", "NE\u0301\u00a0": "NÉ=1 1 ;", `="NÉ"`: "NÉ=1 1 ;", "B": "B=1 2 ;", " B": "B=1 2 ;", "B ": "B =1 3 ;",
@@ -135,7 +135,7 @@ func TestCatalogueSpellings(t *testing.T) {
 }
 
 // A sale is judged at each add.
-func TestCatalogueSale(t *testing.T) {
+func TestCatalogSale(t *testing.T) {
 	began, sold := time.Now(), new(Catalogue)
 	if err := sold.PutOnSale("A", priced(100, "EUR", "a"), &Sale{80, began.Add(time.Second), began.Add(3 * time.Second)}); err != nil {
 		t.Fatal(err)
@@ -152,7 +152,7 @@ func TestCatalogueSale(t *testing.T) {
 }
 
 // Offers of all sizes are found in whatever page, also those whose SKUs have one hash.
-func TestCataloguePages(t *testing.T) {
+func TestCatalogPages(t *testing.T) {
 	var skus []string
 	for i, byHash := 0, map[uint32]string{}; skus == nil; i++ {
 		sku := fmt.Sprint("S", i)
@@ -168,7 +168,7 @@ func TestCataloguePages(t *testing.T) {
 	for i, sku := range skus {
 		products[sku] = []Details{priced(int64(i), "EUR", strings.Repeat("x", i))}
 	}
-	sold := catalogueOf(t, products)
+	sold := catalogOf(t, products)
 	for i, sku := range skus {
 		if d, _ := sold.Find(sku+" ", "EUR", time.Time{}); d == nil || d.UnitPrice.Amount != int64(i) || len(*d.Title) != i || d.ImageURL != nil {
 			t.Errorf("%s: %+v", sku, d)

@@ -27,13 +27,13 @@ func (l Limits) CheckNewCart(currency string, steps []Step) error {
 
 // Check refuses what is out of range in steps whatever the cart. [Faults] lists what it found.
 func (l Limits) Check(steps []Step) error {
-	var refusal rejection
+	var failures stepErrors
 	for i, step := range steps {
 		for _, fault := range step.Command.check(l) {
-			refusal.add(fault, i)
+			failures.add(fault, i)
 		}
 	}
-	return refusal.err()
+	return failures.err()
 }
 
 // faults are the values of a command that are out of range, one fault for each.
@@ -108,7 +108,7 @@ func (f *faults) add(pointer, format string, args ...any) {
 }
 
 func (f *faults) text(pointer, what, text string, kind textKind, limit int) (good bool) {
-	flaw := kind.flaw(text, limit)
+	flaw := kind.violation(text, limit)
 	if flaw != "" {
 		f.add(pointer, "%s %s", what, flaw)
 	}
@@ -119,9 +119,9 @@ var pointerEscaper = strings.NewReplacer("~", "~0", "/", "~1")
 
 // pair checks a member of the object at pointer.
 func (f *faults) pair(pointer string, p Pair, maxName, maxValue int) {
-	what, flaw := "the name", identifier.flaw(p.Name, maxName)
+	what, flaw := "the name", identifier.violation(p.Name, maxName)
 	if flaw == "" {
-		what, flaw = "the value", prose.flaw(p.Value, maxValue)
+		what, flaw = "the value", prose.violation(p.Value, maxValue)
 	}
 	if flaw != "" {
 		f.add(pointer+"/"+pointerEscaper.Replace(p.Name), "%s %s", what, flaw)

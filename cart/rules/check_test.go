@@ -38,8 +38,8 @@ func TestBoundsOfFields(t *testing.T) {
 		{"set below 0", setN("A", -1), "/quantity"},
 		{"set at most", setN("A", 9999), "ok"},
 		{"set beyond", setN("A", 10000), "/quantity"},
-		{"take off 0", takeOff("A", 0), "/quantity"},
-		{"take off beyond", takeOff("A", 10000), "/quantity"},
+		{"take off 0", decrement("A", 0), "/quantity"},
+		{"take off beyond", decrement("A", 10000), "/quantity"},
 
 		{"blank sku", addN(" ", 1), "/sku"},
 		{"long sku", addN(long(128), 1), "ok"},
@@ -50,7 +50,7 @@ func TestBoundsOfFields(t *testing.T) {
 		{"sku that turns around", addN("A\u202eB", 1), "/sku"},
 		{"removal of a bad sku", Remove{bySKU("\x01")}, "/sku"},
 		{"set of a bad sku", setN("\x01", 1), "/sku"},
-		{"decrement of a bad sku", takeOff("\x01", 1), "/sku"},
+		{"decrement of a bad sku", decrement("\x01", 1), "/sku"},
 		{"description of a bad sku", Describe{Line: bySKU("\x01")}, "/sku"},
 
 		{"all options", Add{Line: bySKU("A", pairs(16)...), Quantity: 1}, "ok"},
@@ -118,7 +118,7 @@ func TestBoundsOfFields(t *testing.T) {
 				}
 				return
 			}
-			if e := refusalOf(t, err, Invalid); e.Pointer != tc.pointer {
+			if e := errorWithReason(t, err, Invalid); e.Pointer != tc.pointer {
 				t.Errorf("the error points to %q, want %q", e.Pointer, tc.pointer)
 			}
 			var step *StepError

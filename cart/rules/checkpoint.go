@@ -103,7 +103,7 @@ func summarize(s *State) (m summary) {
 		}
 	}
 	m.checkpoints = slices.DeleteFunc(m.checkpoints, func(name uint64) bool { return earlier[name] })
-	m.vv = covered.rest()
+	m.vv = covered.uncovered()
 	return m
 }
 
@@ -111,12 +111,12 @@ func summarize(s *State) (m summary) {
 // is enough for three regions that were cut off from each other, too.
 func (e *edit) checkpoint(event crdt.Event, d *crdt.Delta) {
 	const perEntry = 12 // bytes of text
-	most := e.ContextSize / 3 / perEntry
-	if most == 0 || len(e.state.VV) < most {
+	threshold := e.ContextSize / 3 / perEntry
+	if threshold == 0 || len(e.state.VV) < threshold {
 		return
 	}
 	left := summarize(e.state)
-	if len(left.checkpoints)+len(left.vv)+1 < most { // with the dot of this event
+	if len(left.checkpoints)+len(left.vv)+1 < threshold { // with the dot of this event
 		return
 	}
 	event.Observe(e.state, d)

@@ -24,8 +24,8 @@ func writtenBy(s *State, replica crdt.ReplicaID, contextSize int) *State {
 }
 
 // aged returns a state after so many residences have written it.
-func aged(s *State, residences, contextSize int) *State {
-	for range residences {
+func aged(s *State, replicas, contextSize int) *State {
+	for range replicas {
 		s = writtenBy(s, newReplicaID(), contextSize)
 	}
 	return s
@@ -50,7 +50,7 @@ func (c *client) echo(header string) *Context {
 // However regions write and meet, a context means the vector that it was made of, at every state and for ever.
 func TestSummariesAreExact(t *testing.T) {
 	first := fresh(t)
-	c := stocked(t, shop{}, first)
+	c := clientOf(t, shop{}, first)
 	rapid.Check(t, func(r *rapid.T) {
 		regions, replicas := []*State{first, first, first}, []crdt.ReplicaID{1, 2, 3}
 		var shown []*State
@@ -77,16 +77,16 @@ func TestSummariesAreExact(t *testing.T) {
 	})
 }
 
-func TestOldCartStaysLight(t *testing.T) {
+func TestOldCartKeepsAShortContext(t *testing.T) {
 	young := aged(fresh(t), 1, DefaultContextSize)
-	c, s := stocked(t, shop{}, young), young
-	for residences := range 2000 {
+	c, s := clientOf(t, shop{}, young), young
+	for replicas := range 2000 {
 		s = aged(s, 1, DefaultContextSize)
 		var v View
 		v.Read(c.id, s, DefaultLimits)
 		header, whole := c.header(s), string(v.AppendContext(nil))
 		if header == "" || len(header) > 1<<10 || whole != "" && len(whole) <= 1<<10 && header != whole {
-			t.Fatalf("after %d residences: %q", residences, header)
+			t.Fatalf("after %d residences: %q", replicas, header)
 		}
 	}
 	stored := len(crdt.AppendState(nil, s)) - len(crdt.AppendState(nil, young))
@@ -95,23 +95,23 @@ func TestOldCartStaysLight(t *testing.T) {
 		t.Error("that is more than 64 KiB")
 	}
 	apart := []*State{s, s, s}
-	for residences := range 60 {
+	for replicas := range 60 {
 		for i := range apart {
 			apart[i] = aged(apart[i], 1, DefaultContextSize)
 		}
 		if n := len(c.header(crdt.Join(apart[0], crdt.Join(apart[1], apart[2])))); n == 0 || n > 1<<10 {
-			t.Fatalf("when three regions meet after %d residences each: %d bytes", residences, n)
+			t.Fatalf("when three regions meet after %d residences each: %d bytes", replicas, n)
 		}
 	}
 }
 
 // A cart that the first release has let grow old is mended by its next write.
 func TestCartWithoutCheckpoints(t *testing.T) {
-	for residences, shown := range map[int]bool{200: true, 1500: false} {
-		old := aged(fresh(t), residences, 0)
-		c := stocked(t, shop{}, old)
+	for replicas, shown := range map[int]bool{200: true, 1500: false} {
+		old := aged(fresh(t), replicas, 0)
+		c := clientOf(t, shop{}, old)
 		if header := c.header(old); (header != "") != shown || len(header) > 3<<10 || NamesCheckpoints(header) {
-			t.Errorf("after %d residences: %q", residences, header)
+			t.Errorf("after %d residences: %q", replicas, header)
 		}
 		held := c.contextOf(old)
 		header := c.header(c.do(addN("A", 10)).State)
@@ -135,10 +135,10 @@ func TestCheckpointFitsARegister(t *testing.T) {
 
 // BenchmarkOldCart is what a write takes beside the store, with the context of the last answer.
 func BenchmarkOldCart(b *testing.B) {
-	for _, residences := range []int{1, 2000} {
-		b.Run(fmt.Sprint(residences), func(b *testing.B) {
-			s := aged(fresh(b), residences, DefaultContextSize)
-			c, replica := stocked(b, shop{}, s), newReplicaID()
+	for _, replicas := range []int{1, 2000} {
+		b.Run(fmt.Sprint(replicas), func(b *testing.B) {
+			s := aged(fresh(b), replicas, DefaultContextSize)
+			c, replica := clientOf(b, shop{}, s), newReplicaID()
 			for b.Loop() {
 				c.echo(c.header(s)).vector(s)
 				s = writtenBy(s, replica, DefaultContextSize)
@@ -148,9 +148,9 @@ func BenchmarkOldCart(b *testing.B) {
 	}
 }
 
-func TestWhoLacksACheckpointHasNotSeenIt(t *testing.T) {
+func TestStateWithoutCheckpointIsBehindContext(t *testing.T) {
 	old := aged(fresh(t), 100, 0)
-	c := stocked(t, shop{}, old)
+	c := clientOf(t, shop{}, old)
 	x := c.echo(c.header(aged(old, 1, DefaultContextSize)))
 	if x.vv = nil; x.SeenBy(old) {
 		t.Error("a cart without the checkpoint has seen it")

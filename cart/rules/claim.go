@@ -26,7 +26,7 @@ func (k SaleKey) Compare(o SaleKey) int { return bytes.Compare(k[:], o[:]) }
 func saleKeys(s *State) func(crdt.Dot) []SaleKey {
 	records := make(map[crdt.Dot]crdt.Operation)
 	for _, o := range s.Operations {
-		if !o.Spent || kindOf(o) == ofTwin {
+		if !o.Spent || kindOf(o) == kindTwin {
 			records[o.Dot] = o
 		}
 	}
@@ -37,7 +37,7 @@ func saleKeys(s *State) func(crdt.Dot) []SaleKey {
 			binary.BigEndian.PutUint64(keys[0][:], uint64(d.Replica))
 			binary.BigEndian.PutUint64(keys[0][8:], d.Seq)
 		}
-		for d.Seq++; kindOf(records[d]) == ofTwin; d.Seq++ {
+		for d.Seq++; kindOf(records[d]) == kindTwin; d.Seq++ {
 			keys = append(keys, SaleKey(records[d].ID))
 		}
 		return keys
@@ -118,9 +118,9 @@ func (by Editor) ClearSale(s *State, sold Claim) *crdt.Delta {
 	live := slices.Clone(claimed)
 	var discounted []*crdt.Line
 	for _, l := range s.Lines {
-		taken, rest := split(s, l, claimed)
-		live = append(live, decrementsOfSold(s, times, taken, rest)...)
-		if e.usesUpDiscount(sold, l, rest) {
+		taken, remaining := splitSold(s, l, claimed)
+		live = append(live, decrementsOfSold(s, times, taken, remaining)...)
+		if e.usesUpDiscount(sold, l, remaining) {
 			discounted = append(discounted, l)
 		}
 	}

@@ -9,17 +9,17 @@ import (
 // This file is about the rest of a line: the entries that a sale leaves, because its offer had not seen them.
 
 // split returns those entries of a line that count and are sold, and those that count and are not.
-func split(s *State, l *crdt.Line, claimed crdt.Dots) (sold, rest crdt.Counter) {
+func splitSold(s *State, l *crdt.Line, claimed crdt.Dots) (sold, remaining crdt.Counter) {
 	for _, e := range l.Counter {
 		switch {
 		case !s.Counts(e.Dot):
 		case claimed.Has(e.Dot):
 			sold = append(sold, e)
 		default:
-			rest = append(rest, e)
+			remaining = append(remaining, e)
 		}
 	}
-	return sold, rest
+	return sold, remaining
 }
 
 // eventTimes are the times of those events of a cart that have an operation id.
@@ -45,16 +45,16 @@ func (t eventTimes) before(a, b crdt.Dot) bool {
 
 // decrementsOfSold returns the decrements among the rest of a line that counted only sold units: left behind, they would swallow
 // later adds. In doubt the add wins, unless the decrement was made in another cart than those units.
-func decrementsOfSold(s *State, times eventTimes, sold, rest crdt.Counter) (dots crdt.Dots) {
+func decrementsOfSold(s *State, times eventTimes, sold, remaining crdt.Counter) (dots crdt.Dots) {
 	var units int64
 	origins := make(map[string]bool)
 	for _, e := range sold {
 		units += e.N
 		origins[s.Origin(e.Dot.Replica)] = true
 	}
-	adds := without(rest, func(e crdt.Entry) bool { return e.N < 0 })
+	adds := without(remaining, func(e crdt.Entry) bool { return e.N < 0 })
 	adds = slices.CompactFunc(adds, func(a, b crdt.Entry) bool { return a.Dot.Replica == b.Dot.Replica }) // the first of each
-	for _, e := range rest {
+	for _, e := range remaining {
 		if e.N > 0 || -e.N > units {
 			continue
 		}
@@ -85,15 +85,15 @@ func separateCarts(s *State, times eventTimes, decrement, add crdt.Dot) bool {
 // usesUpDiscount reports whether a sale ends the price of a line: a back end's own that is below the catalogue's, or a gift. Else
 // a shopper could set the quantity during each payment, and buy at that price for ever. The price also ends if the line is empty,
 // because a set may be in flight. It stays if only adds remain, which by default only a back end can make to such a line.
-func (e *edit) usesUpDiscount(sold Claim, l *crdt.Line, rest crdt.Counter) bool {
+func (e *edit) usesUpDiscount(sold Claim, l *crdt.Line, remaining crdt.Counter) bool {
 	if !pricedByBackEnd(l.Registers) || !sold.Terms.Has(l.Registers.Find(registerPrice).Stamp.Dot) {
 		return false
 	}
-	if len(rest) > 0 && !slices.ContainsFunc(rest, func(x crdt.Entry) bool { return x.Kind == crdt.Assignment || x.N < 0 }) {
+	if len(remaining) > 0 && !slices.ContainsFunc(remaining, func(x crdt.Entry) bool { return x.Kind == crdt.Assignment || x.N < 0 }) {
 		return false
 	}
 	price, _ := priceOf(l.Registers)
-	if offer := e.offer(l.Key); offer != nil {
+	if offer := e.catalogDetails(l.Key); offer != nil {
 		return price < offer.UnitPrice.Amount
 	}
 	return price == 0
@@ -103,7 +103,7 @@ func (e *edit) usesUpDiscount(sold Claim, l *crdt.Line, rest crdt.Counter) bool 
 // price wins.
 func (e *edit) endDiscount(d *crdt.Delta, l *crdt.Line) {
 	e.event = crdt.Event{Replica: e.Replica, At: l.Registers.Find(registerPrice).Stamp.At + 1}
-	if offer := e.offer(l.Key); offer != nil {
+	if offer := e.catalogDetails(l.Key); offer != nil {
 		e.writePrice(d, l.Key, offer.UnitPrice.Amount)
 	} else {
 		e.event.WriteLine(d, l.Key, registerPrice, "", true)

@@ -11,7 +11,7 @@ import (
 
 // tvShop sells a TV for 900, and nothing else.
 func tvShop(t *testing.T) shop {
-	sold := catalogueOf(t, map[string][]Details{"TV": {priced(900, "EUR", "tv")}})
+	sold := catalogOf(t, map[string][]Details{"TV": {priced(900, "EUR", "tv")}})
 	return shop{Catalogue: func() *Catalogue { return sold }, Now: ticking()}
 }
 
@@ -53,7 +53,7 @@ func TestSaleEndsADiscount(t *testing.T) {
 			here.backEnd(addAt(x.sku, 1, x.own))
 			here.do(setN(x.sku, 1)) // the entry that is sold is not the event that wrote the price
 			claim := here.offered(here.contextOf(here.state), 1)
-			unaware := stocked(t, here.shop, here.state)
+			unaware := clientOf(t, here.shop, here.state)
 			unaware.sell(claim)
 			unaware.state = crdt.Join(unaware.state, here.do(setN(x.sku, 1)).State)
 			if here.editor().ClearSale(here.state, claim) != nil {
@@ -77,7 +77,7 @@ func TestSaleLeavesADiscountThatWasGivenAgain(t *testing.T) {
 	c.wantPrice("TV", 1)
 
 	claim := c.offered(c.contextOf(c.state), 2)
-	elsewhere := stocked(t, c.shop, c.state)
+	elsewhere := clientOf(t, c.shop, c.state)
 	elsewhere.backEnd(addAt("TV", 3, 1)) // after it
 	c.sell(claim)
 	c.state = crdt.Join(c.state, elsewhere.state)
@@ -85,16 +85,16 @@ func TestSaleLeavesADiscountThatWasGivenAgain(t *testing.T) {
 	c.wantPrice("TV", 1)
 }
 
-func TestSaleTakesDecrementsOfWhatItSold(t *testing.T) {
+func TestSaleCancelsDecrementsOfSoldUnits(t *testing.T) {
 	for _, x := range []struct {
 		later         []Command // than the opening for 3
 		left, unknown string    // where their order can be told, and where not
 	}{
-		{[]Command{takeOff("A", 3), addN("A", 2)}, "A=2", "A=2"},
-		{[]Command{takeOff("A", 1), takeOff("A", 1), addN("A", 2)}, "A=2", "A=2"},
-		{[]Command{takeOff("A", 1), addN("A", 4), takeOff("A", 1)}, "A=3", "A=4"},
-		{[]Command{addN("A", 2), takeOff("A", 2)}, "", "A=2"},
-		{[]Command{addN("A", 10), takeOff("A", 9)}, "A=1", "A=1"},
+		{[]Command{decrement("A", 3), addN("A", 2)}, "A=2", "A=2"},
+		{[]Command{decrement("A", 1), decrement("A", 1), addN("A", 2)}, "A=2", "A=2"},
+		{[]Command{decrement("A", 1), addN("A", 4), decrement("A", 1)}, "A=3", "A=4"},
+		{[]Command{addN("A", 2), decrement("A", 2)}, "", "A=2"},
+		{[]Command{addN("A", 10), decrement("A", 9)}, "A=1", "A=1"},
 	} {
 		for _, how := range []string{"one node", "one node, keys", "several nodes, keys", "several nodes"} {
 			t.Run(how, func(t *testing.T) {
@@ -142,7 +142,7 @@ func TestSaleKeepsUnitsOfTheOtherCart(t *testing.T) {
 				do(other, "unsold", addN("A", 1))
 				do(payer, "sold", addN("A", 3))
 				claim := payer.offered(payer.contextOf(payer.state), 3)
-				do(payer, "less", takeOff("A", 1))
+				do(payer, "less", decrement("A", 1))
 				customer.merge(guest)
 				customer.want("A=3")
 				customer.sell(claim)
@@ -158,7 +158,7 @@ func TestSaleKeepsADecrementMadeAfterTheLogin(t *testing.T) {
 	customer.keyed("sold", addN("A", 3))
 	claim := customer.offered(customer.contextOf(customer.state), 3)
 	customer.merge(guest)
-	customer.keyed("less", takeOff("A", 1))
+	customer.keyed("less", decrement("A", 1))
 	customer.sell(claim)
 	customer.want("A=1")
 }

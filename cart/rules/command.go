@@ -9,7 +9,7 @@ type Command interface {
 	// check returns what is out of range whatever the cart.
 	check(limits Limits) faults
 	// about returns the line that the command is about; the zero LineRef is none.
-	about() LineRef
+	target() LineRef
 	// apply makes the delta of the event, or nil where there is nothing to do. key is that of the
 	// line it is about, or "" where there is none or its id is of no line that ever was in the
 	// cart; present is whether the line is in it.
@@ -79,18 +79,18 @@ type Update struct {
 // Touch changes nothing, but prolongs the life of a cart and records the operation id that it comes under.
 type Touch struct{}
 
-func (c Add) about() LineRef        { return c.Line }
-func (c Set) about() LineRef        { return c.Line }
-func (c Decrement) about() LineRef  { return c.Line }
-func (c Remove) about() LineRef     { return c.Line }
-func (c Clear) about() LineRef      { return LineRef{} }
-func (c Describe) about() LineRef   { return c.Line }
-func (c PutCode) about() LineRef    { return LineRef{} }
-func (c RemoveCode) about() LineRef { return LineRef{} }
-func (c Update) about() LineRef     { return LineRef{} }
+func (c Add) target() LineRef        { return c.Line }
+func (c Set) target() LineRef        { return c.Line }
+func (c Decrement) target() LineRef  { return c.Line }
+func (c Remove) target() LineRef     { return c.Line }
+func (c Clear) target() LineRef      { return LineRef{} }
+func (c Describe) target() LineRef   { return c.Line }
+func (c PutCode) target() LineRef    { return LineRef{} }
+func (c RemoveCode) target() LineRef { return LineRef{} }
+func (c Update) target() LineRef     { return LineRef{} }
 
-func (Touch) about() LineRef { return LineRef{} }
-func (Reset) about() LineRef { return LineRef{} }
+func (Touch) target() LineRef { return LineRef{} }
+func (Reset) target() LineRef { return LineRef{} }
 
 // removes reports whether a command is one of the ways to say that lines are to go.
 func removes(c Command) bool {
@@ -112,7 +112,7 @@ func (c Add) apply(e *edit, key string, present bool) (*crdt.Delta, error) {
 		return nil, errLineNotFound
 	}
 	d := e.event.Add(e.state, key, c.Quantity)
-	return d, e.stock(d, key, c.Details, present, !c.Line.Required)
+	return d, e.writeLineDetails(d, key, c.Details, present, !c.Line.Required)
 }
 
 func (c Set) apply(e *edit, key string, present bool) (*crdt.Delta, error) {
@@ -123,33 +123,33 @@ func (c Set) apply(e *edit, key string, present bool) (*crdt.Delta, error) {
 		return nil, errLineNotFound
 	}
 	d := e.event.Assign(e.state, key, c.Quantity)
-	return d, e.stock(d, key, c.Details, present, e.LegacyPricing && !c.Line.Required)
+	return d, e.writeLineDetails(d, key, c.Details, present, e.LegacyPricing && !c.Line.Required)
 }
 
 func (c Decrement) apply(e *edit, key string, present bool) (*crdt.Delta, error) {
-	if !e.worthAnEvent(present) {
+	if !e.needsEvent(present) {
 		return nil, nil
 	}
 	return e.event.Decrement(e.state, key, c.Quantity), nil
 }
 
 func (c Remove) apply(e *edit, key string, present bool) (*crdt.Delta, error) {
-	if !e.worthAnEvent(present) {
+	if !e.needsEvent(present) {
 		return nil, nil
 	}
 	return e.event.Remove(e.state, key), nil
 }
 
 func (c Clear) apply(e *edit, _ string, _ bool) (*crdt.Delta, error) {
-	if !e.worthAnEvent(countLines(e.state) > 0) {
+	if !e.needsEvent(countLines(e.state) > 0) {
 		return nil, nil
 	}
 	return e.event.Clear(e.state), nil
 }
 
 func (Reset) apply(e *edit, _ string, _ bool) (*crdt.Delta, error) {
-	d := e.event.Reset(e.state, ofShopper)
-	if !e.worthAnEvent(len(d.Cancelled)+len(d.Registers) > 0) {
+	d := e.event.Reset(e.state, isClientRegister)
+	if !e.needsEvent(len(d.Cancelled)+len(d.Registers) > 0) {
 		return nil, nil
 	}
 	return d, nil
@@ -159,7 +159,7 @@ func (c Describe) apply(e *edit, key string, _ bool) (*crdt.Delta, error) {
 	if key == "" {
 		return nil, errLineNotFound
 	}
-	if !e.worthAnEvent(!c.Details.empty()) {
+	if !e.needsEvent(!c.Details.empty()) {
 		return nil, nil
 	}
 	d := e.event.Touch(e.state)
@@ -173,13 +173,13 @@ func (c PutCode) apply(e *edit, _ string, _ bool) (*crdt.Delta, error) {
 	event.Narrowed = false
 	d := event.Insert(e.state, e.findCode(c.Code))
 	if len(e.state.Members) < maxMembers {
-		d.Cancelled = repetitions(e.state, d.Cancelled)
+		d.Cancelled = repeatedMembers(e.state, d.Cancelled)
 	}
 	return d, nil
 }
 
 // repetitions returns those of some members that follow one of the same replica which counts.
-func repetitions(s *State, members crdt.Dots) (later crdt.Dots) {
+func repeatedMembers(s *State, members crdt.Dots) (later crdt.Dots) {
 	entered := make(map[crdt.ReplicaID]bool)
 	for _, d := range members {
 		if entered[d.Replica] {
@@ -193,14 +193,14 @@ func repetitions(s *State, members crdt.Dots) (later crdt.Dots) {
 
 func (c RemoveCode) apply(e *edit, _ string, _ bool) (*crdt.Delta, error) {
 	code := e.findCode(c.Code)
-	if !e.worthAnEvent(e.state.Members.Has(code)) {
+	if !e.needsEvent(e.state.Members.Has(code)) {
 		return nil, nil
 	}
 	return e.event.Discard(e.state, code), nil
 }
 
 func (c Update) apply(e *edit, _ string, _ bool) (*crdt.Delta, error) {
-	if !e.worthAnEvent(c.Note != nil || c.Email != nil || !c.Metadata.Empty()) {
+	if !e.needsEvent(c.Note != nil || c.Email != nil || !c.Metadata.Empty()) {
 		return nil, nil
 	}
 	d := e.event.Touch(e.state)

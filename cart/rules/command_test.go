@@ -37,11 +37,11 @@ func TestCommandsOnLines(t *testing.T) {
 		{name: "set by the id of no line", do: Set{Line: byID("A"), Quantity: 9}, reason: LineNotFound},
 		{name: "set to 0 by the id of no line", do: Set{Line: byID("A")}, want: "", silent: true},
 
-		{name: "take off some", given: []Command{addN("A", 5)}, do: takeOff("A", 2), want: "A=3"},
-		{name: "take off all", given: []Command{addN("A", 5)}, do: takeOff("A", 5), want: ""},
-		{name: "take off more than there is", given: []Command{addN("A", 5)}, do: takeOff("A", 6), want: ""},
-		{name: "take off several adds and a set", given: []Command{setN("A", 2), addN("A", 2), addN("A", 2)}, do: takeOff("A", 5), want: "A=1"},
-		{name: "take off an absent line", do: takeOff("A", 1), want: "", silent: true},
+		{name: "take off some", given: []Command{addN("A", 5)}, do: decrement("A", 2), want: "A=3"},
+		{name: "take off all", given: []Command{addN("A", 5)}, do: decrement("A", 5), want: ""},
+		{name: "take off more than there is", given: []Command{addN("A", 5)}, do: decrement("A", 6), want: ""},
+		{name: "take off several adds and a set", given: []Command{setN("A", 2), addN("A", 2), addN("A", 2)}, do: decrement("A", 5), want: "A=1"},
+		{name: "take off an absent line", do: decrement("A", 1), want: "", silent: true},
 		{name: "take off by id", given: []Command{addN("A", 5)}, do: Decrement{Line: byID("A"), Quantity: 1}, want: "A=4"},
 		{name: "take off by the id of no line", do: Decrement{Line: byID("A"), Quantity: 1}, want: "", silent: true},
 
@@ -65,7 +65,7 @@ func TestCommandsOnLines(t *testing.T) {
 			c := create(t, shop{}, tc.given...)
 			before := c.read()
 			if tc.reason != "" {
-				c.refused(tc.reason, tc.do)
+				c.wantRejected(tc.reason, tc.do)
 				if after := c.read(); after != before {
 					t.Fatalf("a refused command changed the cart to %q", linesOf(after))
 				}
@@ -85,7 +85,7 @@ func TestCommandsOnLines(t *testing.T) {
 
 func TestResultsOfSteps(t *testing.T) {
 	c := create(t, shop{}, addN("A", 2))
-	r := c.do(addN("A", 1), setN("B", 4), takeOff("B", 1), remove("A"), Clear{}, remove("C"), Remove{byID("D")}, PutCode{"X"})
+	r := c.do(addN("A", 1), setN("B", 4), decrement("B", 1), remove("A"), Clear{}, remove("C"), Remove{byID("D")}, PutCode{"X"})
 	a, b := lineIDOf("A"), lineIDOf("B")
 	want := []StepResult{{a, 3, false}, {b, 4, false}, {b, 3, false}, {a, 0, false}, {}, {lineIDOf("C"), 0, false}, {}, {}}
 	if !slices.Equal(r.Steps, want) || r.Replayed {
@@ -224,7 +224,7 @@ func TestCodesDoNotPileUpUnderAStaleContext(t *testing.T) {
 	}
 }
 
-func TestCodesDoNotPileUpOverResidences(t *testing.T) {
+func TestCodesDoNotPileUpOverReplicas(t *testing.T) {
 	c := create(t, shop{})
 	for range 2 * maxMembers {
 		c.replica = newReplicaID()
@@ -238,7 +238,7 @@ func TestCodesDoNotPileUpOverResidences(t *testing.T) {
 func TestACodeEnteredAgainArrivesAfterTheFirst(t *testing.T) {
 	c := create(t, shop{})
 	behind := c.state
-	again := stocked(t, c.shop, c.do(PutCode{"X"}).State).do(PutCode{"X"})
+	again := clientOf(t, c.shop, c.do(PutCode{"X"}).State).do(PutCode{"X"})
 	if _, err := behind.Apply(again.Delta); err == nil {
 		t.Error("it is joined without")
 	}
@@ -271,7 +271,7 @@ func TestStepsObserveEarlierSteps(t *testing.T) {
 	c.do(addN("A", 1)) // unseen
 	steps := func(commands ...Command) Request { return Request{Context: stale, Steps: stepsOf(commands)} }
 
-	c.request(steps(addN("A", 5), takeOff("A", 2), addN("B", 1), remove("B")))
+	c.request(steps(addN("A", 5), decrement("A", 2), addN("B", 1), remove("B")))
 	c.want("A=4")
 	c.request(steps(setN("A", 7), addN("A", 1), setN("A", 2)))
 	c.want("A=6") // the unseen ones stay
@@ -289,13 +289,13 @@ func TestStepsObserveEarlierSteps(t *testing.T) {
 }
 
 // Concurrent decrements can take more than there is. That debt is nobody's: a later add counts.
-func TestAddAfterDebt(t *testing.T) {
+func TestAddToNegativeLine(t *testing.T) {
 	now := newClock()
 	a, b := author{t, 1, now.Now()}, author{t, 2, now.Now()}
 	token := NewToken()
 	s := a.apply(a.create(token), addN("A", 3))
-	s = crdt.Join(a.apply(s, takeOff("A", 2)), b.apply(s, takeOff("A", 2)))
-	c := stocked(t, shop{Now: now.Now}, nil)
+	s = crdt.Join(a.apply(s, decrement("A", 2)), b.apply(s, decrement("A", 2)))
+	c := clientOf(t, shop{Now: now.Now}, nil)
 	c.state = s
 	c.want("")
 	c.do(addN("A", 2))

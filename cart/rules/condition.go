@@ -31,7 +31,7 @@ func (e *edit) present(s Step) bool {
 	case RemoveCode:
 		return e.state.Members.Has(e.findCode(c.Code))
 	}
-	about := s.Command.about()
-	_, line := e.find(about)
-	return !about.Required || line != nil && e.state.Quantity(line) > 0
+	target := s.Command.target()
+	_, line := e.find(target)
+	return !target.Required || line != nil && e.state.Quantity(line) > 0
 }

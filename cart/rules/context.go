@@ -63,8 +63,8 @@ func (v *View) AppendContext(b []byte) []byte {
 }
 
 // appendContext appends nothing where it would be more than most bytes.
-func (v *View) appendContext(b []byte, m summary, most int) []byte {
-	if minDot*len(m.vv) > most {
+func (v *View) appendContext(b []byte, m summary, maxBytes int) []byte {
+	if minDot*len(m.vv) > maxBytes {
 		return b
 	}
 	raw := make([]byte, 0, 128)
@@ -74,8 +74,8 @@ func (v *View) appendContext(b []byte, m summary, most int) []byte {
 		raw = m.append(append(raw, byCheckpoint))
 	}
 	raw = binary.LittleEndian.AppendUint64(raw, v.shown())
-	raw = binary.LittleEndian.AppendUint32(raw, bind(v.ID, raw))
-	if base64.RawURLEncoding.EncodedLen(len(raw)) > most {
+	raw = binary.LittleEndian.AppendUint32(raw, bindingChecksum(v.ID, raw))
+	if base64.RawURLEncoding.EncodedLen(len(raw)) > maxBytes {
 		return b
 	}
 	return base64.RawURLEncoding.AppendEncode(b, raw)
@@ -83,13 +83,13 @@ func (v *View) appendContext(b []byte, m summary, most int) []byte {
 
 // NamesCheckpoints reports whether the text of a context is of the form that nodes before [WireCheckpoints] refuse.
 func NamesCheckpoints(text string) bool {
-	head, _ := strict.DecodeString(text[:min(len(text), 4)]) // what is malformed is of no form
+	head, _ := strictBase64.DecodeString(text[:min(len(text), 4)]) // what is malformed is of no form
 	return len(head) > 0 && head[0] == byCheckpoint
 }
 
 // bind returns a checksum of a context's bytes and of the cart that it belongs to. It tells a
 // client's mistake, not an attack: a context gives no access.
-func bind(cart ID, raw []byte) uint32 {
+func bindingChecksum(cart ID, raw []byte) uint32 {
 	var h xxhash.Digest
 	h.Reset()
 	h.Write(cart[:])
@@ -102,12 +102,12 @@ func ParseContext(cart ID, text string) (*Context, error) {
 	if len(text) > maxContext || strings.ContainsAny(text, "\r\n") { // which strict would skip
 		return nil, errContext
 	}
-	raw, err := strict.DecodeString(text)
+	raw, err := strictBase64.DecodeString(text)
 	if err != nil || len(raw) < 14 {
 		return nil, errContext
 	}
 	raw, sum := raw[:len(raw)-4], raw[len(raw)-4:]
-	if binary.LittleEndian.Uint32(sum) != bind(cart, raw) {
+	if binary.LittleEndian.Uint32(sum) != bindingChecksum(cart, raw) {
 		return nil, errContext
 	}
 	form, vector, shown := raw[0], raw[1:len(raw)-8], raw[len(raw)-8:]

@@ -45,7 +45,7 @@ func TestContextRoundTrip(t *testing.T) {
 // encodeContext makes the text of a context with any content, valid or not.
 func encodeContext(cart ID, content []byte) string {
 	raw := append(slices.Clip(content), make([]byte, 8)...) // shown
-	return base64.RawURLEncoding.EncodeToString(binary.LittleEndian.AppendUint32(raw, bind(cart, raw)))
+	return base64.RawURLEncoding.EncodeToString(binary.LittleEndian.AppendUint32(raw, bindingChecksum(cart, raw)))
 }
 
 func TestMalformedContexts(t *testing.T) {
@@ -135,7 +135,7 @@ func FuzzParseContext(f *testing.F) {
 				raw = x.append([]byte{byCheckpoint})
 			}
 			raw = binary.LittleEndian.AppendUint64(raw, x.shown)
-			raw = binary.LittleEndian.AppendUint32(raw, bind(id, raw))
+			raw = binary.LittleEndian.AppendUint32(raw, bindingChecksum(id, raw))
 			if again := base64.RawURLEncoding.EncodeToString(raw); again != text {
 				t.Fatalf("%q is another spelling of %q", text, again)
 			}
@@ -156,10 +156,10 @@ func TestCommandsAreNarrowedToTheContext(t *testing.T) {
 		{"set", []Command{addN("A", 2)}, []Command{addN("A", 3)}, setN("A", 1), "A=4"},
 		{"set over a set that was not seen", []Command{setN("A", 2)}, []Command{setN("A", 5)}, setN("A", 3), "A=3"},
 		{"set to 0", []Command{addN("A", 2)}, []Command{addN("A", 3)}, setN("A", 0), "A=3"},
-		{"take off some", []Command{addN("A", 5)}, []Command{addN("A", 3)}, takeOff("A", 2), "A=6"},
-		{"take off all that was seen", []Command{addN("A", 2)}, []Command{addN("A", 3)}, takeOff("A", 4), "A=3"},
-		{"take off what was not seen", nil, []Command{addN("A", 3)}, takeOff("A", 1), "A=3"},
-		{"take off what was removed meanwhile", []Command{addN("A", 5)}, []Command{remove("A"), addN("A", 4)}, takeOff("A", 2), "A=4"},
+		{"take off some", []Command{addN("A", 5)}, []Command{addN("A", 3)}, decrement("A", 2), "A=6"},
+		{"take off all that was seen", []Command{addN("A", 2)}, []Command{addN("A", 3)}, decrement("A", 4), "A=3"},
+		{"take off what was not seen", nil, []Command{addN("A", 3)}, decrement("A", 1), "A=3"},
+		{"take off what was removed meanwhile", []Command{addN("A", 5)}, []Command{remove("A"), addN("A", 4)}, decrement("A", 2), "A=4"},
 		{"clear", []Command{addN("A", 2), addN("B", 1)}, []Command{addN("A", 3), addN("C", 1)}, Clear{}, "A=3 C=1"},
 		{"add", []Command{addN("A", 2)}, []Command{addN("A", 3)}, addN("A", 1), "A=6"},
 	} {
@@ -192,18 +192,18 @@ func TestCommandsAreNarrowedToTheContext(t *testing.T) {
 // Decrements under a context that never moves do not make the line's memory grow for ever.
 func TestDecrementsUnderAStaleContextAreBounded(t *testing.T) {
 	now := newClock()
-	c := stocked(t, shop{Now: now.Now}, nil)
+	c := clientOf(t, shop{Now: now.Now}, nil)
 	a := author{t, 1, now.Now()}
 	c.state = a.addOnes(a.create(Token{}), maxEntries-1)
 	seen := c.contextOf(c.read())
-	q := Request{Context: seen, Steps: stepsOf([]Command{takeOff("A", 1)})}
+	q := Request{Context: seen, Steps: stepsOf([]Command{decrement("A", 1)})}
 	c.request(q)
 	_, err := c.try(q)
 	wantReason(t, err, QuantityExceeded)
 }
 
 // A context with the vector of many residences still fits its bound.
-func TestContextOfManyResidences(t *testing.T) {
+func TestContextOfManyReplicas(t *testing.T) {
 	a := author{t, 1, newClock().Now()}
 	s := a.create(Token{})
 	for i := range 300 {

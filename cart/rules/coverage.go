@@ -38,7 +38,7 @@ func (c *coverage) add(vv crdt.VV) {
 
 // vector returns what is covered.
 func (c *coverage) vector() crdt.VV {
-	if len(c.rest()) == 0 {
+	if len(c.uncovered()) == 0 {
 		return c.whole
 	}
 	vv := make(crdt.VV, 0, len(c.whole))
@@ -51,7 +51,7 @@ func (c *coverage) vector() crdt.VV {
 }
 
 // rest returns the entries of the long vector that are not covered to their end.
-func (c *coverage) rest() (vv crdt.VV) {
+func (c *coverage) uncovered() (vv crdt.VV) {
 	for i, d := range c.whole {
 		if c.seqs[i] < d.Seq {
 			vv = append(vv, d)

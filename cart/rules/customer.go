@@ -18,7 +18,7 @@ const MaxCustomer = 255
 
 // CheckCustomer refuses what cannot be the id of a customer.
 func CheckCustomer(id string) error {
-	if flaw := identifier.flaw(id, MaxCustomer); flaw != "" {
+	if flaw := identifier.violation(id, MaxCustomer); flaw != "" {
 		return invalid("", "the id of a customer %s", flaw)
 	}
 	return nil

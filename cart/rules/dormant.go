@@ -25,39 +25,39 @@ func (m Moment) Show(s *State) *State {
 	if len(s.VV) == 0 || !m.Dormant(s) {
 		return withoutLapsed(s)
 	}
-	kept := slices.DeleteFunc(slices.Clone(s.Registers), func(r crdt.Register) bool { return ofShopper(r) || r.Name >= registerSwept })
-	return &State{VV: s.VV, Lifetime: s.Lifetime, Registers: append(kept, standInMark)}
+	kept := slices.DeleteFunc(slices.Clone(s.Registers), func(r crdt.Register) bool { return isClientRegister(r) || r.Name >= registerSwept })
+	return &State{VV: s.VV, Lifetime: s.Lifetime, Registers: append(kept, placeholderMark)}
 }
 
 // standInMark is the last register of what Show makes up.
-var standInMark = crdt.Register{Name: registerSwept}
+var placeholderMark = crdt.Register{Name: registerSwept}
 
 // StandsIn reports whether s is what [Moment.Show] or [Blank] made up.
 func StandsIn(s *State) bool {
-	return len(s.Registers) > 0 && (len(s.VV) == 0 || s.Registers[len(s.Registers)-1] == standInMark)
+	return len(s.Registers) > 0 && (len(s.VV) == 0 || s.Registers[len(s.Registers)-1] == placeholderMark)
 }
 
 // ofShopper reports whether a register of a cart has what a client wrote.
-func ofShopper(r crdt.Register) bool {
+func isClientRegister(r crdt.Register) bool {
 	return r.Name == registerNote || r.Name == registerEmail || strings.HasPrefix(r.Name, prefixMetadata)
 }
 
-func (by Editor) mustWake(s *State) bool {
+func (by Editor) needsRevival(s *State) bool {
 	return by.Now.Dormant(s) || dropLapsed(s, by.Replica) != nil
 }
 
 // wake makes a cart what it is shown as, and has a write applied to that. One that changes nothing leaves it as it was.
-func (by Editor) wake(s *State, write func(*State) (Outcome, error)) (Outcome, error) {
-	var awake *State
+func (by Editor) revive(s *State, write func(*State) (Outcome, error)) (Outcome, error) {
+	var revived *State
 	switch {
 	case len(s.VV) == 0:
-		awake = after(new(State), by.begin(s.Registers...))
+		revived = applyDelta(new(State), by.begin(s.Registers...))
 	case by.Now.Dormant(s):
-		awake = after(s, by.Sweep(s))
+		revived = applyDelta(s, by.Sweep(s))
 	default:
-		awake = after(s, dropLapsed(s, by.Replica))
+		revived = applyDelta(s, dropLapsed(s, by.Replica))
 	}
-	made, err := write(awake)
+	made, err := write(revived)
 	switch {
 	case err != nil:
 	case made.Delta == nil:
@@ -71,7 +71,7 @@ func (by Editor) wake(s *State, write func(*State) (Outcome, error)) (Outcome, e
 // Sweep returns the event that empties a customer's cart which has expired. It does not prolong its life.
 func (by Editor) Sweep(s *State) *crdt.Delta {
 	event := crdt.Event{Replica: by.Replica, At: s.Lifetime.Updated + 1}
-	d := event.Reset(s, ofShopper)
+	d := event.Reset(s, isClientRegister)
 	event.Write(d, registerSwept, strconv.FormatInt(by.Now.UnixMilli(), 10), false)
 	return d
 }

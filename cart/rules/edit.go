@@ -44,14 +44,14 @@ func (e *edit) run(ctx context.Context, q *Request) (Outcome, error) {
 	if q.Context != nil {
 		event.Context, event.Narrowed = q.Context.vector(e.state), true
 	}
-	var refusal rejection
+	var failures stepErrors
 	execute := func(step int, c Command, id OperationID, kind recordKind) {
 		event.At, event.Operation, e.kind = e.state.Lifetime.Updated.Next(e.Clock()), id, kind
 		if event.Narrowed && e.delta != nil { // those before it in the request
 			event.Also = event.Also.With(crdt.Dot{Replica: e.Replica, Seq: e.state.VV.Get(e.Replica)})
 		}
 		if err := e.apply(event, c); err != nil {
-			refusal.add(err, step) // the rest is tried without it, to tell of all faults at once
+			failures.add(err, step) // the rest is tried without it, to tell of all faults at once
 		}
 	}
 	aside := e.setRecordsAside(q)
@@ -64,11 +64,11 @@ func (e *edit) run(ctx context.Context, q *Request) (Outcome, error) {
 			return Outcome{}, ErrBusy
 		}
 		at := &result.Steps[i]
-		key, _ := e.find(step.Command.about())
+		key, _ := e.find(step.Command.target())
 		if at.Replayed = len(known[i]) > 0 || ids[i] != (OperationID{}) && slices.Contains(ids[:i], ids[i]); !at.Replayed {
 			execute(i, step.Command, ids[i], q.stepKind(i))
 			for _, id := range ofGuests.twins(q, i) {
-				execute(i, Touch{}, id, ofTwin)
+				execute(i, Touch{}, id, kindTwin)
 			}
 		}
 		for _, o := range known[i] {
@@ -78,14 +78,14 @@ func (e *edit) run(ctx context.Context, q *Request) (Outcome, error) {
 			at.Line, at.Quantity = lineIDOf(key), quantityOf(e.state, key)
 		}
 	}
-	if err := refusal.err(); err != nil {
+	if err := failures.err(); err != nil {
 		return Outcome{}, err
 	}
 	if e.delta == nil {
 		return result, nil
 	}
 	if aside {
-		e.state = after(e.from, e.delta)
+		e.state = applyDelta(e.from, e.delta)
 	}
 	result.State, result.Delta = e.state, e.delta
 	return result, e.checkRecords(q)
@@ -94,9 +94,9 @@ func (e *edit) run(ctx context.Context, q *Request) (Outcome, error) {
 // apply applies a command under an event, or refuses it and changes nothing.
 func (e *edit) apply(event crdt.Event, c Command) error {
 	e.event = event
-	key, line := e.find(c.about())
+	key, line := e.find(c.target())
 	present := line != nil && e.state.Quantity(line) > 0
-	if c.about().Required && !present {
+	if c.target().Required && !present {
 		return errLineNotFound
 	}
 	delta, err := c.apply(e, key, present)
@@ -115,7 +115,7 @@ func (e *edit) apply(event crdt.Event, c Command) error {
 		e.checkpoint(event, delta)
 	}
 	before := e.state
-	e.state = after(before, delta)
+	e.state = applyDelta(before, delta)
 	if err := e.checkStep(before, c, key); err != nil {
 		e.state, e.keys = before, nil
 		return err
@@ -129,7 +129,7 @@ func (e *edit) apply(event crdt.Event, c Command) error {
 }
 
 // after returns a state after a delta that was made on it.
-func after(s *State, d *crdt.Delta) *State {
+func applyDelta(s *State, d *crdt.Delta) *State {
 	s, err := s.Apply(d)
 	if err != nil {
 		panic(err) // an author has what its own events need
@@ -139,6 +139,6 @@ func after(s *State, d *crdt.Delta) *State {
 
 // worthAnEvent reports whether a command that changes something, or does not, has to be remembered:
 // an operation that found nothing must not find something when it is retried.
-func (e *edit) worthAnEvent(changes bool) bool {
+func (e *edit) needsEvent(changes bool) bool {
 	return changes || e.event.Operation != (OperationID{})
 }

@@ -39,21 +39,21 @@ var ErrBusy = &Error{Reason: NotDurable, Detail: "more is asked of the node than
 // Apply applies the steps of a request that were not executed before, all or none. They have passed [Limits.CheckBatch].
 func (by Editor) Apply(ctx context.Context, s *State, q Request) (Outcome, error) {
 	apply := func(s *State) (Outcome, error) { return (&edit{Editor: by, state: s}).run(ctx, &q) }
-	if !by.mustWake(s) {
+	if !by.needsRevival(s) {
 		return apply(s)
 	}
 	if err := Unmet(by.Now.Show(s), q); err != nil {
 		return Outcome{}, err
 	}
 	q.IfMatch, q.IfNoneMatch = nil, nil
-	return by.wake(s, apply)
+	return by.revive(s, apply)
 }
 
 // Create makes a cart that a token opens, and applies steps to it. They have passed [Limits.CheckNewCart].
 func (by Editor) Create(ctx context.Context, currency string, token Token, steps []Step) (Outcome, error) {
 	hash := token.hash()
 	d := by.begin(crdt.Register{Name: registerCurrency, Value: currency}, crdt.Register{Name: registerToken, Value: string(hash[:])})
-	return (&edit{Editor: by, state: after(new(State), d), delta: d}).run(ctx, &Request{Steps: steps})
+	return (&edit{Editor: by, state: applyDelta(new(State), d), delta: d}).run(ctx, &Request{Steps: steps})
 }
 
 // begin returns the first event of a cart, which writes registers.

@@ -99,9 +99,9 @@ func Faults(err error) (all []*StepError) {
 }
 
 // rejection collects the faults of a request that have the reason of the first one.
-type rejection []*StepError
+type stepErrors []*StepError
 
-func (r *rejection) add(fault error, step int) {
+func (r *stepErrors) add(fault error, step int) {
 	n := len(*r)
 	if n == MaxFaults || n > 0 && !errors.Is(fault, (*r)[0].Err) {
 		return
@@ -111,7 +111,7 @@ func (r *rejection) add(fault error, step int) {
 	}
 }
 
-func (r rejection) err() error {
+func (r stepErrors) err() error {
 	if len(r) == 0 {
 		return nil
 	}

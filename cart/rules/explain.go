@@ -54,7 +54,7 @@ func Explain(s *State) (lines []ExplainedLine) {
 			line.Entries = append(line.Entries, explainEntry(s, l, e, records[e.Dot]))
 		}
 		slices.SortStableFunc(line.Entries, func(a, b ExplainedEntry) int { return a.At.Compare(b.At) })
-		line.Sentence = line.tell()
+		line.Sentence = line.describe()
 		lines = append(lines, line)
 	}
 	return lines
@@ -62,26 +62,26 @@ func Explain(s *State) (lines []ExplainedLine) {
 
 // explainEntry explains an entry, whose record is zero where it has none.
 func explainEntry(s *State, l *crdt.Line, e crdt.Entry, record crdt.Operation) ExplainedEntry {
-	z := ExplainedEntry{Set: e.Kind == crdt.Assignment, Quantity: e.N}
-	z.From, _ = OriginOf(s, e.Dot)
-	if z.Set {
-		z.At = e.At.Time()
+	result := ExplainedEntry{Set: e.Kind == crdt.Assignment, Quantity: e.N}
+	result.From, _ = OriginOf(s, e.Dot)
+	if result.Set {
+		result.At = e.At.Time()
 	} else if record.At != 0 {
-		z.At = (record.At + crdt.Timestamp(kindOf(record))).Time()
+		result.At = (record.At + crdt.Timestamp(kindOf(record))).Time()
 	}
 	switch muted := !s.Counts(e.Dot); {
 	case muted && slices.ContainsFunc(s.Operations.Of(record.ID), func(o crdt.Operation) bool { return o.Spent }):
-		z.WhyNot = whyUndone
+		result.WhyNot = whyUndone
 	case muted:
-		z.WhyNot = whyRetry
-	case z.Set && s.Superseded(l, e):
-		z.WhyNot = whySuperseded
+		result.WhyNot = whyRetry
+	case result.Set && s.Superseded(l, e):
+		result.WhyNot = whySuperseded
 	}
-	return z
+	return result
 }
 
 // tell sums up the entries of a line: what counts, cart by cart, and then what does not.
-func (l *ExplainedLine) tell() string {
+func (l *ExplainedLine) describe() string {
 	byCart, void := make(map[ID]contribution), make(map[string]int64)
 	for _, e := range l.Entries {
 		if e.WhyNot == "" {

@@ -16,14 +16,14 @@ func TestExplain(t *testing.T) {
 		return a.must(a.editor().Apply(t.Context(), empty, Request{Steps: []Step{{Command: addN("A", 2), Key: "once"}}}))
 	}
 	three := here.apply(empty, addN("A", 3))
-	hers := here.apply(Blank("ada", "EUR", now), setN("A", 2))
+	customer := here.apply(Blank("ada", "EUR", now), setN("A", 2))
 	for _, test := range []struct {
 		state    *State
 		sentence string
 		entries  []ExplainedEntry
 	}{
 		{
-			here.apply(empty, addN("B", 1), remove("B"), setN("A", 5), addN("A", 1), takeOff("A", 2)),
+			here.apply(empty, addN("B", 1), remove("B"), setN("A", 5), addN("A", 1), decrement("A", 2)),
 			"The quantity is 4: it was set to 5, 1 was added and 2 were taken off.",
 			[]ExplainedEntry{{Quantity: 1}, {Quantity: -2}, {Set: true, Quantity: 5, At: here.now}},
 		},
@@ -43,12 +43,12 @@ func TestExplain(t *testing.T) {
 			[]ExplainedEntry{{Set: true, Quantity: 7, At: here.now, WhyNot: whySuperseded}, {Set: true, Quantity: 1, At: there.now}},
 		},
 		{
-			crdt.Join(here.apply(three, takeOff("A", 2)), there.apply(three, takeOff("A", 2))),
+			crdt.Join(here.apply(three, decrement("A", 2)), there.apply(three, decrement("A", 2))),
 			"The quantity is 0: 3 were added and 4 were taken off.",
 			[]ExplainedEntry{{Quantity: 3}, {Quantity: -2}, {Quantity: -2}},
 		},
 		{
-			here.must(here.editor().Merge(hers, guest, there.apply(empty, setN("A", 3)))),
+			here.must(here.editor().Merge(customer, guest, there.apply(empty, setN("A", 3)))),
 			"The quantity is 5: it was set to 2; in the guest's cart " + guest.String() + ", it was set to 3.",
 			[]ExplainedEntry{{Set: true, Quantity: 2, At: here.now}, {Set: true, Quantity: 3, At: there.now, From: guest}},
 		},

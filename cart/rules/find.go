@@ -12,7 +12,7 @@ func (e *edit) find(r LineRef) (key string, line *crdt.Line) {
 		key = lineKey(r.SKU, r.Options)
 		// The first release stored SKUs as they came: such a line is named as it is shown.
 		if sku := lineSKU(r.SKU); sku != r.SKU && quantityOf(e.state, key) == 0 &&
-			(len(key) > MaxLineKey || !e.Catalogue.tellsApart(r.SKU, sku, CurrencyOf(e.state))) {
+			(len(key) > MaxLineKey || !e.Catalogue.distinguishes(r.SKU, sku, CurrencyOf(e.state))) {
 			key = lineKey(sku, r.Options)
 		}
 		return key, e.state.Line(key)

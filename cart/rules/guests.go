@@ -29,16 +29,16 @@ func Guests(s *State, since time.Time) (guests []ID) {
 	if len(origins) == 0 {
 		return nil
 	}
-	came, from := make(map[ID]crdt.Timestamp), crdt.TimestampAt(since)
+	mergedAt, from := make(map[ID]crdt.Timestamp), crdt.TimestampAt(since)
 	for _, r := range origins {
 		if id, ok := idOf(r.Value); ok && r.Stamp.At >= from {
-			if _, known := came[id]; !known {
+			if _, known := mergedAt[id]; !known {
 				guests = append(guests, id)
 			}
-			came[id] = max(came[id], r.Stamp.At)
+			mergedAt[id] = max(mergedAt[id], r.Stamp.At)
 		}
 	}
-	slices.SortFunc(guests, func(a, b ID) int { return cmp.Or(cmp.Compare(came[b], came[a]), bytes.Compare(a[:], b[:])) })
+	slices.SortFunc(guests, func(a, b ID) int { return cmp.Or(cmp.Compare(mergedAt[b], mergedAt[a]), bytes.Compare(a[:], b[:])) })
 	return guests
 }
 
@@ -76,7 +76,7 @@ func (all guestIDs) adopt(s *State, ids []OperationID) {
 // twins returns the ids to be recorded as spent beside a step that is executed. A guest's cart may have executed it too, at a
 // node that has not told yet: when that arrives it has a spent alias, and does not count.
 func (all guestIDs) twins(q *Request, step int) (ids []OperationID) {
-	if len(all) == 0 || q.stepKind(step) == ofDrawnKey || removes(q.Steps[step].Command) {
+	if len(all) == 0 || q.stepKind(step) == kindGeneratedKey || removes(q.Steps[step].Command) {
 		return nil
 	}
 	for _, there := range all[:min(len(all), twinGuests)] {

@@ -35,14 +35,14 @@ type client struct {
 func newReplicaID() crdt.ReplicaID { return crdt.ReplicaID(rand.Uint64()) }
 
 // stocked returns the client of a cart in some state.
-func stocked(t testing.TB, s shop, state *State) *client {
+func clientOf(t testing.TB, s shop, state *State) *client {
 	return &client{t, s, ID{1}, newReplicaID(), state}
 }
 
 // create makes a cart in EUR.
 func create(t testing.TB, s shop, commands ...Command) *client {
 	t.Helper()
-	c := stocked(t, s, nil)
+	c := clientOf(t, s, nil)
 	made, err := c.editor().Create(t.Context(), "EUR", Token{}, stepsOf(commands))
 	if err != nil {
 		t.Fatalf("Create: %v", err)
@@ -79,7 +79,7 @@ func (c *client) tryAs(e Editor, q Request) (Outcome, error) {
 		c.state = new(State)
 	}
 	sent, err := crdt.DecodeDelta(crdt.AppendDelta(nil, o.Delta))
-	if err != nil || !bytes.Equal(crdt.AppendState(nil, after(c.state, sent)), crdt.AppendState(nil, o.State)) {
+	if err != nil || !bytes.Equal(crdt.AppendState(nil, applyDelta(c.state, sent)), crdt.AppendState(nil, o.State)) {
 		c.t.Fatalf("the delta of %+v leads elsewhere: %v", q.Steps, err)
 	}
 	c.state = o.State
@@ -154,11 +154,11 @@ func (a author) addOnes(s *State, n int) *State {
 		l.Counter = append(l.Counter, crdt.Entry{Dot: crdt.Dot{Replica: a.replica, Seq: seq + 1 + uint64(i)}, N: 1})
 	}
 	d.Lines = []*crdt.Line{l}
-	z, err := s.Apply(d)
+	result, err := s.Apply(d)
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	return z
+	return result
 }
 
 func stepsOf(commands []Command) []Step {
@@ -191,16 +191,16 @@ func (c *client) request(q Request) Outcome {
 }
 
 // refused executes commands that must be refused for the reason.
-func (c *client) refused(reason Reason, commands ...Command) {
+func (c *client) wantRejected(reason Reason, commands ...Command) {
 	c.t.Helper()
-	_ = c.refusal(reason, commands...)
+	_ = c.rejection(reason, commands...)
 }
 
 // refusal is refused, and returns the Error.
-func (c *client) refusal(reason Reason, commands ...Command) *Error {
+func (c *client) rejection(reason Reason, commands ...Command) *Error {
 	c.t.Helper()
 	_, err := c.try(Request{Steps: stepsOf(commands)})
-	return refusalOf(c.t, err, reason)
+	return errorWithReason(c.t, err, reason)
 }
 
 // want compares what the cart shows.
@@ -226,11 +226,11 @@ func (c *client) contextOf(s *State) *Context {
 // wantReason checks that err is an Error of the reason.
 func wantReason(t testing.TB, err error, reason Reason) {
 	t.Helper()
-	_ = refusalOf(t, err, reason)
+	_ = errorWithReason(t, err, reason)
 }
 
 // refusalOf is wantReason, and returns the Error.
-func refusalOf(t testing.TB, err error, reason Reason) *Error {
+func errorWithReason(t testing.TB, err error, reason Reason) *Error {
 	t.Helper()
 	var e *Error
 	if !errors.As(err, &e) || e.Reason != reason {
@@ -271,7 +271,7 @@ func setN(sku string, n int64) Set { return Set{Line: bySKU(sku), Quantity: n} }
 
 func remove(sku string) Remove { return Remove{bySKU(sku)} }
 
-func takeOff(sku string, n int64) Decrement {
+func decrement(sku string, n int64) Decrement {
 	return Decrement{Line: bySKU(sku), Quantity: n}
 }
 
@@ -281,6 +281,6 @@ func selling(t testing.TB, prices map[string]int64) func() *Catalogue {
 	for sku, amount := range prices {
 		products[sku] = []Details{{UnitPrice: &Money{amount, "EUR"}}}
 	}
-	c := catalogueOf(t, products)
+	c := catalogOf(t, products)
 	return func() *Catalogue { return c }
 }

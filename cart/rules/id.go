@@ -64,13 +64,13 @@ func (id LineID) AppendText(b []byte) ([]byte, error) {
 	return base64.RawURLEncoding.AppendEncode(b, id[:]), nil
 }
 
-var strict = base64.RawURLEncoding.Strict()
+var strictBase64 = base64.RawURLEncoding.Strict()
 
 func parse16(text string) (id [16]byte, err error) {
-	if len(text) != strict.EncodedLen(len(id)) {
+	if len(text) != strictBase64.EncodedLen(len(id)) {
 		return id, ErrMalformedID
 	}
-	if n, err := strict.Decode(id[:], []byte(text)); err != nil || n != len(id) { // it skips line breaks
+	if n, err := strictBase64.Decode(id[:], []byte(text)); err != nil || n != len(id) { // it skips line breaks
 		return [16]byte{}, ErrMalformedID
 	}
 	return id, nil
@@ -88,10 +88,10 @@ func NewToken() (t Token) {
 
 // ParseToken reads the text form of a token.
 func ParseToken(text string) (t Token, err error) {
-	if len(text) != strict.EncodedLen(len(t)) {
+	if len(text) != strictBase64.EncodedLen(len(t)) {
 		return t, ErrMalformedID
 	}
-	if n, err := strict.Decode(t[:], []byte(text)); err != nil || n != len(t) {
+	if n, err := strictBase64.Decode(t[:], []byte(text)); err != nil || n != len(t) {
 		return Token{}, ErrMalformedID
 	}
 	return t, nil

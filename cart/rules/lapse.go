@@ -54,7 +54,7 @@ func dropLapsed(s *State, replica crdt.ReplicaID) *crdt.Delta {
 	if len(earlier) == 0 {
 		return nil
 	}
-	d := crdt.Event{Replica: replica, At: s.Lifetime.Updated + 1, Context: earlier, Narrowed: true}.Reset(s, ofShopper)
+	d := crdt.Event{Replica: replica, At: s.Lifetime.Updated + 1, Context: earlier, Narrowed: true}.Reset(s, isClientRegister)
 	if len(d.Cancelled)+len(d.Registers) == 0 {
 		return nil
 	}
@@ -67,7 +67,7 @@ func withoutLapsed(s *State) *State {
 	if d == nil {
 		return s
 	}
-	shown := after(s, d)
+	shown := applyDelta(s, d)
 	shown.VV = s.VV
 	return shown
 }

@@ -39,11 +39,11 @@ const (
 
 	// What ever was in a cart takes memory: a removed line keeps its registers. So much of it is taken for each line that
 	// the cart may have, and for leastLines where a shop allows fewer: its carts live as long as others, and would fill up.
-	linesEver   = 4       // lines, removed ones included
-	textPerLine = 1 << 10 // of their texts and those of the cart
-	leastLines  = 1000
+	lifetimeLinesFactor = 4       // lines, removed ones included
+	textPerLine         = 1 << 10 // of their texts and those of the cart
+	minLineBudget       = 1000
 	// customersLines is leastLines for a customer, who shops for years and cannot take a new cart.
-	customersLines = 5 * leastLines
+	customerLineBudget = 5 * minLineBudget
 	// maxEntries is how many increments and assignments may be live on a line. Each of them can
 	// still be removed on its own by who saw no more than it, so they cannot be summed up; setting
 	// the line's quantity replaces them. Each command for the line copies them.
@@ -70,16 +70,16 @@ const (
 )
 
 // linesEver returns how many lines may ever have been in a cart.
-func (l Limits) linesEver(s *State) int { return linesEver * l.room(s) }
+func (l Limits) maxLifetimeLines(s *State) int { return lifetimeLinesFactor * l.lineBudget(s) }
 
 // text returns how many bytes the texts of a cart may take, those of removed lines included.
-func (l Limits) text(s *State) int { return textPerLine * l.room(s) }
+func (l Limits) maxText(s *State) int { return textPerLine * l.lineBudget(s) }
 
-func (l Limits) room(s *State) int {
+func (l Limits) lineBudget(s *State) int {
 	if _, ok := CustomerOf(s); ok {
-		return max(customersLines, l.Lines)
+		return max(customerLineBudget, l.Lines)
 	}
-	return max(leastLines, l.Lines)
+	return max(minLineBudget, l.Lines)
 }
 
 // checkStep refuses the step from before to the present state, by a command about the line of key, if it went too far.
@@ -89,7 +89,7 @@ func (e *edit) checkStep(before *State, c Command, key string) error {
 	}
 	switch c.(type) {
 	case Add, Set:
-		return cmp.Or(e.checkSold(before, c.about(), key), e.checkLine(before, key))
+		return cmp.Or(e.checkForSale(before, c.target(), key), e.checkLine(before, key))
 	case Decrement, Describe:
 		return e.checkLine(before, key)
 	case Update:
@@ -124,8 +124,8 @@ func (e *edit) checkLine(before *State, key string) error {
 			" changes that can still be undone one by one: set the quantities of its lines to replace them"}
 	case q > 0 && held == 0 && len(e.state.Lines) > e.Limits.Lines && countLines(e.state) > e.Limits.Lines:
 		return &Error{Reason: TooManyLines, Detail: "the cart would have more than " + strconv.Itoa(e.Limits.Lines) + " lines"}
-	case len(e.state.Lines) > e.Limits.linesEver(e.state) && len(e.state.Lines) > len(before.Lines):
-		return &Error{Reason: TooManyLines, Detail: "more than " + strconv.Itoa(e.Limits.linesEver(e.state)) +
+	case len(e.state.Lines) > e.Limits.maxLifetimeLines(e.state) && len(e.state.Lines) > len(before.Lines):
+		return &Error{Reason: TooManyLines, Detail: "more than " + strconv.Itoa(e.Limits.maxLifetimeLines(e.state)) +
 			" different lines have been in the cart"}
 	}
 	if err := checkMetadataOf(was.Registers, l.Registers); err != nil {
@@ -137,7 +137,7 @@ func (e *edit) checkLine(before *State, key string) error {
 // checkText refuses the step from before to the present state if it made the texts of the cart, those of
 // removed lines included, outgrow their limit: they are in each answer, each snapshot and in memory.
 func (e *edit) checkText(before *State) error {
-	limit := e.Limits.text(e.state)
+	limit := e.Limits.maxText(e.state)
 	if n := textOf(e.state); n > limit && n > textOf(before) {
 		return &Error{Reason: TooLarge, Detail: "the texts of the cart would take " + strconv.Itoa(n) + " bytes, at most " +
 			strconv.Itoa(limit) + " are allowed"}
@@ -149,7 +149,7 @@ func (e *edit) checkText(before *State) error {
 func textOf(s *State) int {
 	n := s.Weight().Text
 	for _, r := range s.Registers {
-		if ofShopper(r) {
+		if isClientRegister(r) {
 			n += len(r.Name) + len(r.Value)
 		}
 	}
@@ -165,11 +165,11 @@ func (e *edit) checkCodes(before *State) error {
 
 // checkMetadataOf refuses registers that have more metadata than is allowed and than they had before.
 func checkMetadataOf(before, registers crdt.Registers) error {
-	entries, deleted := weighMetadata(registers)
+	entries, deleted := measureMetadata(registers)
 	if entries <= MaxMetadata && deleted <= maxDeletedNames {
 		return nil
 	}
-	if had, _ := weighMetadata(before); entries > max(MaxMetadata, had) {
+	if had, _ := measureMetadata(before); entries > max(MaxMetadata, had) {
 		return invalid("/metadata", "there would be %d entries, at most %d are allowed", entries, MaxMetadata)
 	}
 	for name := range metadataOf(registers) {
@@ -182,7 +182,7 @@ func checkMetadataOf(before, registers crdt.Registers) error {
 }
 
 // weighMetadata returns how many entries of metadata there are, and the bytes that deleted ones take.
-func weighMetadata(registers crdt.Registers) (entries, deleted int) {
+func measureMetadata(registers crdt.Registers) (entries, deleted int) {
 	for i := range registers {
 		switch r := &registers[i]; {
 		case !strings.HasPrefix(r.Name, prefixMetadata):

@@ -28,7 +28,7 @@ func TestTextLimit(t *testing.T) {
 			break
 		}
 	}
-	if n, most := textOf(c.read()), leastLines*textPerLine; n > most || n < most-MaxMetadata*(MaxMetadataValue+10) {
+	if n, limit := textOf(c.read()), minLineBudget*textPerLine; n > limit || n < limit-MaxMetadata*(MaxMetadataValue+10) {
 		t.Errorf("%d bytes were taken", n)
 	}
 	note := strings.Repeat("n", MaxNote)
@@ -57,7 +57,7 @@ func TestDeletionOfAbsentMetadata(t *testing.T) {
 func TestEntriesOfACart(t *testing.T) {
 	now := newClock()
 	s := shop{Now: now.Now, Limits: Limits{Lines: 20, Quantity: 1 << 20}}
-	c := stocked(t, s, nil)
+	c := clientOf(t, s, nil)
 	a := author{t, 1, now.Now()}
 	state := a.create(Token{})
 	const lines = 10
@@ -78,8 +78,8 @@ func TestEntriesOfACart(t *testing.T) {
 	c.state = state
 
 	c.do(addN("one more", 1))
-	c.refused(QuantityExceeded, addN("another", 1))
-	c.refused(QuantityExceeded, addN("L00", 1))
+	c.wantRejected(QuantityExceeded, addN("another", 1))
+	c.wantRejected(QuantityExceeded, addN("L00", 1))
 	c.do(setN("L01", 5))
 	c.do(addN("another", 1))
 
@@ -96,13 +96,13 @@ func TestEntriesOfACart(t *testing.T) {
 func TestReplicasOfACart(t *testing.T) {
 	now := newClock()
 	s := shop{Now: now.Now}
-	c := stocked(t, s, nil)
+	c := clientOf(t, s, nil)
 	state := *author{t, 1, now.Now()}.create(Token{})
 	for r := crdt.ReplicaID(2); len(state.VV) < maxReplicas; r++ {
 		state.VV = append(state.VV, crdt.Dot{Replica: r, Seq: 1})
 	}
 	c.state = &state
-	c.refused(TooLarge, addN("A", 1))
+	c.wantRejected(TooLarge, addN("A", 1))
 }
 
 func TestLimits(t *testing.T) {
@@ -110,26 +110,26 @@ func TestLimits(t *testing.T) {
 	t.Run("quantity", func(t *testing.T) {
 		c := create(t, small, addN("A", 9))
 		c.do(addN("A", 1))
-		if e := c.refusal(QuantityExceeded, addN("A", 1)); e.Pointer != "/quantity" {
+		if e := c.rejection(QuantityExceeded, addN("A", 1)); e.Pointer != "/quantity" {
 			t.Errorf("the error points to %q", e.Pointer)
 		}
 		c.do(setN("A", 10))
-		c.refused(QuantityExceeded, addN("A", 1))
-		c.do(takeOff("A", 1), addN("A", 1))
+		c.wantRejected(QuantityExceeded, addN("A", 1))
+		c.do(decrement("A", 1), addN("A", 1))
 		c.want("A=10")
 	})
 	t.Run("lines", func(t *testing.T) {
 		c := create(t, small, addN("A", 1), addN("B", 1))
-		c.refused(TooManyLines, addN("C", 1))
-		c.refused(TooManyLines, setN("C", 1))
+		c.wantRejected(TooManyLines, addN("C", 1))
+		c.wantRejected(TooManyLines, setN("C", 1))
 		c.do(addN("A", 1))
 		c.do(remove("B"), addN("C", 1))
-		c.refused(TooManyLines, addN("B", 1))
+		c.wantRejected(TooManyLines, addN("B", 1))
 		c.want("A=2 C=1")
 	})
 	t.Run("lines ever", func(t *testing.T) { // as many as in a shop that allows more at once
 		c := create(t, small)
-		for i := range linesEver * leastLines / (MaxOperations / 2) {
+		for i := range lifetimeLinesFactor * minLineBudget / (MaxOperations / 2) {
 			var steps []Command
 			for k := range MaxOperations / 2 {
 				sku := fmt.Sprint("L", i, "-", k)
@@ -137,8 +137,8 @@ func TestLimits(t *testing.T) {
 			}
 			c.do(steps...)
 		}
-		c.refused(TooManyLines, addN("new", 1))
-		c.refused(TooManyLines, Describe{Line: bySKU("new"), Details: Details{Title: new("x")}})
+		c.wantRejected(TooManyLines, addN("new", 1))
+		c.wantRejected(TooManyLines, Describe{Line: bySKU("new"), Details: Details{Title: new("x")}})
 		c.do(addN("L0-0", 1))
 		c.want("L0-0=1")
 	})
@@ -165,7 +165,7 @@ func TestLimits(t *testing.T) {
 			func(p MetadataPatch) Command { return Describe{byID("A"), Details{Metadata: p}} },
 		} {
 			c.do(write(edits(0, 20, new("v"))))
-			if e := c.refusal(Invalid, write(edits(20, 21, new("v")))); e.Pointer != "/metadata" {
+			if e := c.rejection(Invalid, write(edits(20, 21, new("v")))); e.Pointer != "/metadata" {
 				t.Errorf("the error points to %q", e.Pointer)
 			}
 			c.do(write(edits(0, 20, new("w"))))
@@ -186,22 +186,22 @@ func TestLimits(t *testing.T) {
 		for i := range MaxCodes {
 			c.do(PutCode{fmt.Sprint("C", i)})
 		}
-		c.refused(Invalid, PutCode{"D"})
+		c.wantRejected(Invalid, PutCode{"D"})
 		c.do(PutCode{"C0"})
 		c.do(RemoveCode{"C1"}, PutCode{"D"})
 	})
 	t.Run("currency", func(t *testing.T) {
 		c := create(t, shop{})
-		if e := c.refusal(WrongCurrency, Add{bySKU("A"), 1, Details{UnitPrice: &Money{1, "USD"}}}); e.Pointer != "/unit_price/currency" {
+		if e := c.rejection(WrongCurrency, Add{bySKU("A"), 1, Details{UnitPrice: &Money{1, "USD"}}}); e.Pointer != "/unit_price/currency" {
 			t.Errorf("the error points to %q", e.Pointer)
 		}
-		if err := DefaultLimits.CheckNewCart("EURO", nil); refusalOf(t, err, Invalid).Pointer != "/currency" {
+		if err := DefaultLimits.CheckNewCart("EURO", nil); errorWithReason(t, err, Invalid).Pointer != "/currency" {
 			t.Error(err)
 		}
 	})
 	t.Run("operations", func(t *testing.T) {
 		c := create(t, shop{})
-		c.refused(Invalid, slices.Repeat([]Command{addN("A", 1)}, 101)...)
+		c.wantRejected(Invalid, slices.Repeat([]Command{addN("A", 1)}, 101)...)
 		c.do(slices.Repeat([]Command{addN("A", 1)}, 100)...)
 		c.want("A=100")
 	})
@@ -210,14 +210,14 @@ func TestLimits(t *testing.T) {
 func TestEntriesOfALine(t *testing.T) {
 	now := newClock()
 	s := shop{Now: now.Now, Limits: Limits{Lines: 1, Quantity: 1 << 20}}
-	c := stocked(t, s, nil)
+	c := clientOf(t, s, nil)
 	a := author{t, 1, now.Now()}
 	c.state = a.addOnes(a.create(Token{}), maxEntries-1)
 
 	c.do(addN("A", 1))
 	c.want(fmt.Sprint("A=", maxEntries))
-	c.refused(QuantityExceeded, addN("A", 1))
-	c.refused(QuantityExceeded, takeOff("A", 1))
+	c.wantRejected(QuantityExceeded, addN("A", 1))
+	c.wantRejected(QuantityExceeded, decrement("A", 1))
 	c.do(setN("A", 10000))
 	c.do(addN("A", 1))
 	c.want("A=10001")
@@ -248,20 +248,20 @@ func TestLimitsAfterAMerge(t *testing.T) {
 	right = append(right, addN("X", 8), Update{Metadata: rightMeta}, Describe{bySKU("X"), Details{Metadata: rightMeta}})
 	joined := crdt.Join(a.apply(base, left...), b.apply(base, right...))
 
-	c := stocked(t, shop{Now: now.Now, Limits: Limits{Lines: 5, Quantity: 10}}, nil)
+	c := clientOf(t, shop{Now: now.Now, Limits: Limits{Lines: 5, Quantity: 10}}, nil)
 	c.state = joined
 	var v View
 	v.Read(c.id, c.read(), c.shop.Limits)
 	if len(v.Lines) != 31 || len(v.Warnings) != 3 {
 		t.Fatalf("%d lines, warnings %q", len(v.Lines), v.Warnings)
 	}
-	c.refused(QuantityExceeded, addN("X", 1))
-	c.refused(TooManyLines, addN("new", 1))
-	c.refused(Invalid, PutCode{"new"})
-	c.refused(Invalid, Update{Metadata: MetadataPatch{Edits: []MetadataEdit{{"new", new("v")}}}})
-	c.refused(Invalid, Describe{bySKU("X"), Details{Metadata: MetadataPatch{Edits: []MetadataEdit{{"new", new("v")}}}}})
+	c.wantRejected(QuantityExceeded, addN("X", 1))
+	c.wantRejected(TooManyLines, addN("new", 1))
+	c.wantRejected(Invalid, PutCode{"new"})
+	c.wantRejected(Invalid, Update{Metadata: MetadataPatch{Edits: []MetadataEdit{{"new", new("v")}}}})
+	c.wantRejected(Invalid, Describe{bySKU("X"), Details{Metadata: MetadataPatch{Edits: []MetadataEdit{{"new", new("v")}}}}})
 
-	c.do(takeOff("X", 1))
+	c.do(decrement("X", 1))
 	c.do(addN("L1", 1), setN("R1", 9))
 	c.do(PutCode{"L1"}, RemoveCode{"L2"})
 	c.do(Update{Note: new(new("x")), Metadata: MetadataPatch{Edits: []MetadataEdit{{"l1", nil}, {"l2", new("w")}}}})

@@ -20,8 +20,8 @@ func (by Editor) Merge(s *State, guestID ID, guest *State) (Outcome, error) {
 		}
 		return made, by.checkMerge(made.State)
 	}
-	if by.mustWake(s) {
-		return by.wake(s, merge)
+	if by.needsRevival(s) {
+		return by.revive(s, merge)
 	}
 	return merge(s)
 }
@@ -59,49 +59,49 @@ func (by Editor) join(s *State, guestID ID, guest *State, at crdt.Timestamp) Out
 	if Holds(s, guest) {
 		return Outcome{State: s}
 	}
-	m := merger{by: by, hers: s, guest: guest, event: crdt.Event{Replica: by.Replica, At: at}}
-	brought := m.brought()
-	joined := crdt.Join(s, brought)
-	d := m.event.Cancel(joined, m.debts(brought))
+	m := merger{by: by, customer: s, guest: guest, event: crdt.Event{Replica: by.Replica, At: at}}
+	incoming := m.incoming()
+	joined := crdt.Join(s, incoming)
+	d := m.event.Cancel(joined, m.negativeEntries(incoming))
 	prolong(s, m.event, d)
 	for _, last := range guest.VV {
 		if s.Origin(last.Replica) == "" {
 			m.event.Adopt(d, last.Replica, string(guestID[:]))
 		}
 	}
-	m.keepValues(d, brought.Registers)
-	for _, l := range brought.Lines {
+	m.keepValues(d, incoming.Registers)
+	for _, l := range incoming.Lines {
 		m.settleDetails(d, l)
 	}
 	(&edit{Editor: by, state: joined}).checkpoint(m.event, d)
-	return Outcome{State: after(joined, d), Delta: crdt.Merge(crdt.Difference(s, joined), d)}
+	return Outcome{State: applyDelta(joined, d), Delta: crdt.Merge(crdt.Difference(s, joined), d)}
 }
 
 // merger is one join of a guest's cart into a customer's.
 type merger struct {
-	by          Editor
-	hers, guest *State
-	event       crdt.Event
+	by              Editor
+	customer, guest *State
+	event           crdt.Event
 }
 
 // brought returns the guest's cart without what is its own: its token, its lifetime, and the details of lines that are gone.
-func (m *merger) brought() *State {
-	z := &State{VV: m.guest.VV, Members: m.guest.Members, Operations: m.guest.Operations, Lines: make([]*crdt.Line, 0, len(m.guest.Lines))}
+func (m *merger) incoming() *State {
+	result := &State{VV: m.guest.VV, Members: m.guest.Members, Operations: m.guest.Operations, Lines: make([]*crdt.Line, 0, len(m.guest.Lines))}
 	for _, r := range m.guest.Registers {
-		if ofShopper(r) && !deletesUnseen(m.guest, &r, m.hers.Registers.Find(r.Name)) {
-			z.Registers = append(z.Registers, r)
+		if isClientRegister(r) && !deletesUnseen(m.guest, &r, m.customer.Registers.Find(r.Name)) {
+			result.Registers = append(result.Registers, r)
 		}
 	}
 	for _, l := range m.guest.Lines {
 		switch {
 		case !slices.ContainsFunc(l.Counter, func(e crdt.Entry) bool { return m.survives(l.Key, e) }):
 		case m.guest.Quantity(l) > 0:
-			z.Lines = append(z.Lines, l)
+			result.Lines = append(result.Lines, l)
 		default:
-			z.Lines = append(z.Lines, &crdt.Line{Key: l.Key, First: l.First, Counter: l.Counter})
+			result.Lines = append(result.Lines, &crdt.Line{Key: l.Key, First: l.First, Counter: l.Counter})
 		}
 	}
-	return z
+	return result
 }
 
 // deletesUnseen reports whether a write to s would delete a value of another cart that s never had, as an empty form would.
@@ -110,27 +110,27 @@ func deletesUnseen(s *State, write, value *crdt.Register) bool {
 }
 
 // keepValues has the event d write again what such a deletion in her cart would hide of the guest's.
-func (m *merger) keepValues(d *crdt.Delta, brought crdt.Registers) {
-	for _, r := range brought {
-		if hers := m.hers.Registers.Find(r.Name); deletesUnseen(m.hers, hers, &r) {
-			m.after(*hers).Write(d, r.Name, r.Value, false)
+func (m *merger) keepValues(d *crdt.Delta, incoming crdt.Registers) {
+	for _, r := range incoming {
+		if customer := m.customer.Registers.Find(r.Name); deletesUnseen(m.customer, customer, &r) {
+			m.eventAfter(*customer).Write(d, r.Name, r.Value, false)
 		}
 	}
 }
 
 // after returns the event of the merge, dated right after a write.
-func (m *merger) after(r crdt.Register) crdt.Event {
+func (m *merger) eventAfter(r crdt.Register) crdt.Event {
 	return crdt.Event{Replica: m.event.Replica, At: r.Stamp.At + 1}
 }
 
 // survives reports whether an entry of the guest's is new to her cart, or still live there.
 func (m *merger) survives(key string, e crdt.Entry) bool {
-	l := m.hers.Line(key)
-	return !m.hers.VV.Has(e.Dot) || l != nil && l.Counter.Has(e.Dot)
+	l := m.customer.Line(key)
+	return !m.customer.VV.Has(e.Dot) || l != nil && l.Counter.Has(e.Dot)
 }
 
 // adds reports whether a line of the guest's has units that the customer's cart has not seen.
-func (m *merger) adds(l *crdt.Line) bool { return hasUnseenUnits(m.guest, l, m.hers) }
+func (m *merger) adds(l *crdt.Line) bool { return hasUnseenUnits(m.guest, l, m.customer) }
 
 // hasUnseenUnits reports whether the line l of s has units that another cart has not seen.
 func hasUnseenUnits(s *State, l *crdt.Line, other *State) bool {
@@ -139,12 +139,12 @@ func hasUnseenUnits(s *State, l *crdt.Line, other *State) bool {
 
 // debts returns the entries of the lines that concurrent decrements have left below zero in one cart: they would swallow
 // units of the other.
-func (m *merger) debts(brought *State) (debts crdt.Dots) {
-	for _, l := range brought.Lines {
+func (m *merger) negativeEntries(incoming *State) (debts crdt.Dots) {
+	for _, l := range incoming.Lines {
 		if m.guest.InDebt(l) {
 			debts = l.Counter.AppendDots(debts)
-		} else if hers := m.hers.Line(l.Key); hers != nil && m.hers.InDebt(hers) && m.adds(l) {
-			debts = hers.Counter.AppendDots(debts)
+		} else if customer := m.customer.Line(l.Key); customer != nil && m.customer.InDebt(customer) && m.adds(l) {
+			debts = customer.Counter.AppendDots(debts)
 		}
 	}
 	return debts
@@ -152,15 +152,15 @@ func (m *merger) debts(brought *State) (debts crdt.Dots) {
 
 // settleDetails has the event d set right what the last writer would make of the registers of a line that units come to.
 func (m *merger) settleDetails(d *crdt.Delta, l *crdt.Line) {
-	hers := m.hers.Line(l.Key)
+	customer := m.customer.Line(l.Key)
 	switch {
-	case hers == nil || !m.adds(l):
-	case m.hers.Quantity(hers) == 0: // it remembers its own from before it was removed
-		for _, r := range hers.Registers {
+	case customer == nil || !m.adds(l):
+	case m.customer.Quantity(customer) == 0: // it remembers its own from before it was removed
+		for _, r := range customer.Registers {
 			m.prefer(d, l, r)
 		}
 	default:
-		m.settlePrice(d, hers, l)
+		m.settlePrice(d, customer, l)
 	}
 }
 
@@ -176,7 +176,7 @@ func (m *merger) settlePrice(d *crdt.Delta, customer, guest *crdt.Line) {
 	case m.by.LegacyPricing: // shoppers may raise such a line anyway
 	case !inGuest:
 		m.dropBackEndPrice(d, customer, guest)
-	case !inCustomer && hasUnseenUnits(m.hers, customer, m.guest):
+	case !inCustomer && hasUnseenUnits(m.customer, customer, m.guest):
 		m.dropBackEndPrice(d, guest, customer)
 	}
 }
@@ -191,8 +191,8 @@ func (m *merger) dropBackEndPrice(d *crdt.Delta, backEnd, shopper *crdt.Line) {
 
 // takeCatalogPrice writes the catalog's price one tick after the prices of both lines. It reports whether the catalog has one.
 func (m *merger) takeCatalogPrice(d *crdt.Delta, a, b *crdt.Line) bool {
-	e := &edit{Editor: m.by, state: m.hers, event: crdt.Event{Replica: m.event.Replica}}
-	product := e.offer(a.Key)
+	e := &edit{Editor: m.by, state: m.customer, event: crdt.Event{Replica: m.event.Replica}}
+	product := e.catalogDetails(a.Key)
 	if product == nil {
 		return false
 	}
@@ -212,7 +212,7 @@ func (m *merger) prefer(d *crdt.Delta, l *crdt.Line, rival crdt.Register) {
 	case own == nil:
 		m.event.RetractLine(d, l.Key, rival)
 	case own.Stamp.Compare(rival.Stamp) < 0:
-		event := m.after(rival)
+		event := m.eventAfter(rival)
 		event.WriteLine(d, l.Key, own.Name, own.Value, own.Deleted)
 		if own.Name == registerPrice && pricedByBackEnd(l.Registers) {
 			event.WriteLine(d, l.Key, registerOwnPrice, "", false)
@@ -222,7 +222,7 @@ func (m *merger) prefer(d *crdt.Delta, l *crdt.Line, rival crdt.Register) {
 
 const (
 	// mergeRoom is by what factor merges may overshoot the limits of a cart. Without any bound they could make one that nobody can decode.
-	mergeRoom = 2
+	mergeOvershoot = 2
 	// maxMergedText keeps the cart within what nodes send each other in one piece, whatever the limits.
 	maxMergedText = 12 << 20
 	// maxRecentGuests bounds the carts that a key is looked up for.
@@ -231,8 +231,8 @@ const (
 
 // checkMerge refuses a login that would leave a cart far beyond its limits. The guest's cart then stays as it is.
 func (by Editor) checkMerge(s *State) error {
-	if len(s.VV) > maxReplicas || len(s.Lines) > mergeRoom*by.Limits.linesEver(s) || textOf(s) > min(mergeRoom*by.Limits.text(s), maxMergedText) ||
-		s.Weight().Entries+len(s.Members) > mergeRoom*maxCartEntries || len(s.Operations) > mergeRoom*maxStepIDs {
+	if len(s.VV) > maxReplicas || len(s.Lines) > mergeOvershoot*by.Limits.maxLifetimeLines(s) || textOf(s) > min(mergeOvershoot*by.Limits.maxText(s), maxMergedText) ||
+		s.Weight().Entries+len(s.Members) > mergeOvershoot*maxCartEntries || len(s.Operations) > mergeOvershoot*maxStepIDs {
 		return &Error{Reason: TooLarge, Detail: "the two carts together are far beyond the limits of one: nothing was merged"}
 	}
 	if len(s.VV) > maxRecentGuests && len(Guests(s, by.Now.Add(-RetryWindow))) > maxRecentGuests {

@@ -29,28 +29,28 @@ const (
 var loginCarts = [2]ID{{'g'}, {'c'}}
 
 // deeds is a set of what was done in a login, by number.
-type deeds uint64
+type actionSet uint64
 
-func (d deeds) has(i int) bool { return d>>i&1 != 0 }
+func (d actionSet) has(i int) bool { return d>>i&1 != 0 }
 
 // deed is a write or a merge, as the oracle knows it.
-type deed struct {
+type action struct {
 	cart    int
 	command Command // nil for a merge
 	key     string
 	units   int64 // of its entry; 0 for none
 	assigns bool
 	stamp   crdt.Stamp
-	cancels deeds
+	cancels actionSet
 	delta   *crdt.Delta
-	carries deeds // who joins delta has seen these
+	carries actionSet // who joins delta has seen these
 }
 
-type oracle []deed
+type oracle []action
 
 // counting returns the deeds whose entries count for who has seen some.
-func (o oracle) counting(seen deeds) (counting deeds) {
-	var dead deeds
+func (o oracle) counting(seen actionSet) (counting actionSet) {
+	var dead actionSet
 	for i, d := range o {
 		if seen.has(i) {
 			dead |= d.cancels
@@ -71,8 +71,8 @@ func (o oracle) counting(seen deeds) (counting deeds) {
 	return counting
 }
 
-func (o oracle) sum(seen deeds) (sum int64) {
-	var last [2]deed
+func (o oracle) sum(seen actionSet) (sum int64) {
+	var last [2]action
 	counting := o.counting(seen)
 	for i, d := range o {
 		switch {
@@ -87,7 +87,7 @@ func (o oracle) sum(seen deeds) (sum int64) {
 }
 
 // effect returns what a command comes to for who has seen some deeds.
-func (o oracle) effect(seen deeds, c Command, keyed bool) (d deed) {
+func (o oracle) effect(seen actionSet, c Command, keyed bool) (d action) {
 	sum := o.sum(seen)
 	switch c := c.(type) {
 	case Add:
@@ -98,7 +98,7 @@ func (o oracle) effect(seen deeds, c Command, keyed bool) (d deed) {
 		d.units, d.assigns = c.Quantity, true
 	case Decrement:
 		if keyed || c.Quantity < sum {
-			return deed{units: -min(c.Quantity, max(sum, 0))}
+			return action{units: -min(c.Quantity, max(sum, 0))}
 		}
 	}
 	d.cancels = seen
@@ -106,19 +106,19 @@ func (o oracle) effect(seen deeds, c Command, keyed bool) (d deed) {
 }
 
 // debts returns what a merge cancels: a line below zero swallows nothing of the other cart.
-func (o oracle) debts(guest, hers deeds) deeds {
+func (o oracle) debts(guest, customer actionSet) actionSet {
 	if o.sum(guest) < 0 {
 		return guest
 	}
-	var dead deeds
+	var dead actionSet
 	for i, d := range o {
 		if guest.has(i) {
 			dead |= d.cancels
 		}
 	}
 	for i, d := range o {
-		if (guest &^ hers &^ dead).has(i) && d.units > 0 && o.sum(guest) > 0 && o.sum(hers) < 0 {
-			return hers
+		if (guest &^ customer &^ dead).has(i) && d.units > 0 && o.sum(guest) > 0 && o.sum(customer) < 0 {
+			return customer
 		}
 	}
 	return 0
@@ -130,9 +130,9 @@ type mergeRule func(by Editor, hers *State, guestID ID, guest *State) (Outcome, 
 type login struct {
 	rule   mergeRule
 	states [2][2]*State // by cart and region
-	seen   [2][2]deeds
+	seen   [2][2]actionSet
 	oracle oracle
-	story  string
+	trace  string
 }
 
 func newLogin(t *testing.T, rule mergeRule) login {
@@ -145,7 +145,7 @@ func (l login) editor(cart, region int) Editor {
 	return author{replica: crdt.ReplicaID(10 + 10*cart + region), now: newClock().now.Add(time.Duration(1+len(l.oracle)) * time.Second)}.editor()
 }
 
-func (l login) did(region int, d deed, made Outcome, err error) login {
+func (l login) did(region int, d action, made Outcome, err error) login {
 	if err != nil {
 		panic(err)
 	}
@@ -167,20 +167,20 @@ func (l login) write(cart, region int, c Command, key string) login {
 	made, err := by.Apply(context.Background(), s, Request{Cart: loginCarts[cart], Key: key, Steps: []Step{{Command: c}}})
 	d := l.oracle.effect(l.seen[cart][region], c, key != "")
 	d.cart, d.command, d.key, d.stamp = cart, c, key, crdt.Stamp{At: crdt.TimestampAt(by.Clock()), Dot: s.VV.Next(by.Replica)}
-	l.story += fmt.Sprintf("\ncart %d in region %d: %T of %d under %q", cart, region, c, d.units, key)
+	l.trace += fmt.Sprintf("\ncart %d in region %d: %T of %d under %q", cart, region, c, d.units, key)
 	return l.did(region, d, made, err)
 }
 
 func (l login) merge(region int) login {
 	made, err := l.rule(l.editor(ofCustomer, region), l.states[ofCustomer][region], loginCarts[ofGuest], l.states[ofGuest][region])
-	l.story += fmt.Sprint("\nmerge in region ", region)
+	l.trace += fmt.Sprint("\nmerge in region ", region)
 	guest := l.seen[ofGuest][region]
-	l = l.did(region, deed{cart: ofCustomer, carries: guest, cancels: l.oracle.debts(guest, l.seen[ofCustomer][region])}, made, err)
+	l = l.did(region, action{cart: ofCustomer, carries: guest, cancels: l.oracle.debts(guest, l.seen[ofCustomer][region])}, made, err)
 	l.seen[ofCustomer][region] |= guest
 	return l
 }
 
-func (l login) deliver(cart, to int, d *crdt.Delta, carries deeds) login {
+func (l login) deliver(cart, to int, d *crdt.Delta, carries actionSet) login {
 	s := l.states[cart][to]
 	if StandsIn(s) {
 		s = new(State)
@@ -188,7 +188,7 @@ func (l login) deliver(cart, to int, d *crdt.Delta, carries deeds) login {
 	if s, err := s.Apply(d); err == nil && len(s.VV) > 0 {
 		l.states[cart][to] = s
 		l.seen[cart][to] |= carries
-		l.story += fmt.Sprintf("\ncart %d in region %d hears of %b", cart, to, carries)
+		l.trace += fmt.Sprintf("\ncart %d in region %d hears of %b", cart, to, carries)
 	}
 	return l
 }
@@ -204,7 +204,7 @@ func (l login) step(draw func(int) int) login {
 	case kind < 4 || len(l.oracle) == 0:
 		n := int64(1 + draw(3))
 		priced := Add{Line: bySKU("A"), Quantity: n, Details: Details{UnitPrice: &Money{int64(len(l.oracle)), "EUR"}}}
-		commands := []Command{priced, setN("A", n), takeOff("A", n), takeOff("A", 1), remove("A")}
+		commands := []Command{priced, setN("A", n), decrement("A", n), decrement("A", 1), remove("A")}
 		return l.write(cart, region, commands[draw(len(commands))], []string{"", fmt.Sprint(len(l.oracle))}[draw(2)])
 	case kind == 4:
 		return l.merge(region)
@@ -222,16 +222,16 @@ func (l login) step(draw func(int) int) login {
 }
 
 // flaw tells what is wrong now, or when everything has been delivered and merged.
-func (l login) flaw() string {
+func (l login) mismatch() string {
 	for _, l := range []login{l, l.sync(ofGuest, 0).sync(ofGuest, 1).merge(0).merge(1).sync(ofCustomer, 0).sync(ofCustomer, 1)} {
 		for cart, both := range l.states {
 			for region, s := range both {
 				if got, want := quantityOf(s, "A"), max(0, l.oracle.sum(l.seen[cart][region])); got != want {
-					return fmt.Sprintf("cart %d has %d in region %d, want %d:%s", cart, got, region, want, l.story)
+					return fmt.Sprintf("cart %d has %d in region %d, want %d:%s", cart, got, region, want, l.trace)
 				}
 			}
 			if l.seen[cart][0] == l.seen[cart][1] && !bytes.Equal(appendMade(nil, both[0]), appendMade(nil, both[1])) {
-				return "the replicas differ:" + l.story
+				return "the replicas differ:" + l.trace
 			}
 		}
 	}
@@ -248,7 +248,7 @@ func appendMade(b []byte, s *State) []byte {
 func (l login) live(steps int, draw func(int) int) (flaw string) {
 	for ; steps > 0 && flaw == ""; steps-- {
 		l = l.step(draw)
-		flaw = l.flaw()
+		flaw = l.mismatch()
 	}
 	return flaw
 }
@@ -264,11 +264,11 @@ func TestMergeHistories(t *testing.T) {
 
 // copying returns the rule that adds to her cart what steps makes of the guest's line, each key once.
 func copying(steps func(guest *State, l *crdt.Line) []Step) mergeRule {
-	return func(by Editor, hers *State, _ ID, guest *State) (Outcome, error) {
+	return func(by Editor, customer *State, _ ID, guest *State) (Outcome, error) {
 		if quantityOf(guest, "A") == 0 {
 			return Outcome{}, nil
 		}
-		made, _ := by.Apply(context.Background(), hers, Request{Steps: steps(guest, guest.Line("A"))}) // a key with another quantity is refused
+		made, _ := by.Apply(context.Background(), customer, Request{Steps: steps(guest, guest.Line("A"))}) // a key with another quantity is refused
 		return made, nil
 	}
 }
@@ -285,8 +285,8 @@ func TestMergeHistoriesFindWrongRules(t *testing.T) {
 			}
 			return steps
 		}),
-		"no origins": func(by Editor, hers *State, id ID, guest *State) (Outcome, error) {
-			made, err := by.Merge(hers, id, guest)
+		"no origins": func(by Editor, customer *State, id ID, guest *State) (Outcome, error) {
+			made, err := by.Merge(customer, id, guest)
 			if made.Delta != nil {
 				for _, s := range []*State{made.State, &made.Delta.State} {
 					s.Registers = slices.DeleteFunc(slices.Clone(s.Registers), func(r crdt.Register) bool { return strings.HasPrefix(r.Name, crdt.OriginPrefix) })
@@ -324,7 +324,7 @@ func TestMergeInEveryOrder(t *testing.T) {
 			return
 		}
 		visited[sha256.Sum256(b)] = true
-		if flaw := l.flaw(); flaw != "" {
+		if flaw := l.mismatch(); flaw != "" {
 			t.Fatal(flaw)
 		}
 		for place := range 4 {

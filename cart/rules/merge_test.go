@@ -10,12 +10,12 @@ import (
 )
 
 // beforeLogin returns the empty carts of a guest and a customer, in a shop whose clock goes on with each look at it.
-func beforeLogin(t *testing.T) (guest, hers *client, now *clock) {
+func beforeLogin(t *testing.T) (guest, customer *client, now *clock) {
 	now = newClock()
 	s := shop{Now: func() time.Time { now.advance(time.Millisecond); return now.now }}
-	guest, hers = create(t, s), stocked(t, s, Blank("ann", "EUR", now.now))
-	hers.id = ID{2}
-	return guest, hers, now
+	guest, customer = create(t, s), clientOf(t, s, Blank("ann", "EUR", now.now))
+	customer.id = ID{2}
+	return guest, customer, now
 }
 
 func (c *client) merge(guest *client) []MergedLine {
@@ -30,18 +30,18 @@ func (c *client) merge(guest *client) []MergedLine {
 }
 
 func TestMergeReport(t *testing.T) {
-	guest, hers, _ := beforeLogin(t)
-	hers.do(setN("A", 20), addN("B", 1))
+	guest, customer, _ := beforeLogin(t)
+	customer.do(setN("A", 20), addN("B", 1))
 	guest.do(setN("A", 10), addN("C", 2), addN("D", 1), remove("D"), PutCode{"X"}, Update{Note: new(new("ring"))})
-	if got, want := hers.merge(guest), []MergedLine{{lineIDOf("A"), "A", 20, 10, 30}, {lineIDOf("C"), "C", 0, 2, 2}}; !slices.Equal(got, want) {
+	if got, want := customer.merge(guest), []MergedLine{{lineIDOf("A"), "A", 20, 10, 30}, {lineIDOf("C"), "C", 0, 2, 2}}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
-	merged := hers.state
+	merged := customer.state
 	if note, _ := merged.Registers.Get(registerNote); note != "ring" || !merged.Members.Has("X") || (Token{}).Opens(merged) || merged.Line("D") != nil {
 		t.Errorf("her cart is %+v", merged)
 	}
-	guest.state = after(guest.state, guest.editor().MarkMerged(guest.state, hers.id))
-	if hers.merge(guest); hers.state != merged {
+	guest.state = applyDelta(guest.state, guest.editor().MarkMerged(guest.state, customer.id))
+	if customer.merge(guest); customer.state != merged {
 		t.Error("a merge that brings nothing is an event")
 	}
 }
@@ -67,14 +67,14 @@ func TestMergeOfDetails(t *testing.T) {
 		"two back ends: the later":    {func(a, b *client) { a.backEnd(at(9)); b.backEnd(at(8)) }, "8  true"},
 	} {
 		for _, guestFirst := range []bool{true, false} {
-			guest, hers, _ := beforeLogin(t)
+			guest, customer, _ := beforeLogin(t)
 			if guestFirst {
-				test.shop(guest, hers)
+				test.shop(guest, customer)
 			} else {
-				test.shop(hers, guest)
+				test.shop(customer, guest)
 			}
-			hers.merge(guest)
-			r := hers.state.Line("A").Registers
+			customer.merge(guest)
+			r := customer.state.Line("A").Registers
 			price, _ := priceOf(r)
 			title, _ := r.Get(registerTitle)
 			if got := fmt.Sprintf("%d %s %v", price, title, pricedByBackEnd(r)); got != test.want {
@@ -90,7 +90,7 @@ func TestLateGuestUnitsEndABackEndPrice(t *testing.T) {
 	customer.merge(guest)
 	customer.backEnd(addAt("A", 1, 1))
 	guest.do(addN("A", 499))
-	customer.state = after(customer.state, customer.editor().Rejoin(customer.state, guest.id, guest.state))
+	customer.state = applyDelta(customer.state, customer.editor().Rejoin(customer.state, guest.id, guest.state))
 	customer.want("A=501")
 	customer.wantPrice("A", 5)
 }
@@ -100,7 +100,7 @@ func TestLateBackEndPriceCoversUnitsThatItSaw(t *testing.T) {
 	guest.do(addAt("A", 2, 5))
 	customer.merge(guest)
 	guest.backEnd(addAt("A", 1, 1))
-	customer.state = after(customer.state, customer.editor().Rejoin(customer.state, guest.id, guest.state))
+	customer.state = applyDelta(customer.state, customer.editor().Rejoin(customer.state, guest.id, guest.state))
 	customer.want("A=3")
 	customer.wantPrice("A", 1)
 }
@@ -152,106 +152,111 @@ func TestMergeTakesTheCurrentCatalogPrice(t *testing.T) {
 	}
 }
 
-func TestADeletionTakesOnlyItsOwnCartsNote(t *testing.T) {
+func TestMergeIgnoresDeletionOfUnseenNote(t *testing.T) {
 	write, empty := Update{Note: new(new("ring"))}, Update{Note: new(*string)}
 	for name, test := range map[string]struct {
-		shop func(guest, hers *client)
+		shop func(guest, customer *client)
 		kept bool
 	}{
-		"an empty form of the guest's": {func(guest, hers *client) { hers.do(write); guest.do(empty) }, true},
-		"an empty form of hers":        {func(guest, hers *client) { guest.do(write); hers.do(empty) }, true},
-		"a late one of the guest's":    {func(guest, hers *client) { guest.do(write); hers.merge(guest); guest.do(empty) }, false},
-		"hers, after the login":        {func(guest, hers *client) { guest.do(write); hers.merge(guest); hers.do(empty); guest.do(Touch{}) }, false},
+		"an empty form of the guest's": {func(guest, customer *client) { customer.do(write); guest.do(empty) }, true},
+		"an empty form of hers":        {func(guest, customer *client) { guest.do(write); customer.do(empty) }, true},
+		"a late one of the guest's":    {func(guest, customer *client) { guest.do(write); customer.merge(guest); guest.do(empty) }, false},
+		"hers, after the login": {func(guest, customer *client) {
+			guest.do(write)
+			customer.merge(guest)
+			customer.do(empty)
+			guest.do(Touch{})
+		}, false},
 	} {
-		guest, hers, _ := beforeLogin(t)
-		test.shop(guest, hers)
-		hers.merge(guest)
-		if _, kept := hers.state.Registers.Get(registerNote); kept != test.kept {
+		guest, customer, _ := beforeLogin(t)
+		test.shop(guest, customer)
+		customer.merge(guest)
+		if _, kept := customer.state.Registers.Get(registerNote); kept != test.kept {
 			t.Errorf("%s: the note is kept: %v", name, kept)
 		}
 	}
 }
 
-func TestHerCartOutlastsAGuests(t *testing.T) {
-	_, hers, _ := beforeLogin(t)
-	hers.do(Touch{})
-	full := *hers.state
-	for i := range linesEver * leastLines {
+func TestCustomerCartHasLargerLineBudget(t *testing.T) {
+	_, customer, _ := beforeLogin(t)
+	customer.do(Touch{})
+	full := *customer.state
+	for i := range lifetimeLinesFactor * minLineBudget {
 		full.Lines = append(full.Lines, &crdt.Line{Key: fmt.Sprintf("%05d", i)})
 	}
-	hers.state = crdt.Join(new(State), &full)
-	hers.do(addN("A", 1))
-	hers.want("A=1")
+	customer.state = crdt.Join(new(State), &full)
+	customer.do(addN("A", 1))
+	customer.want("A=1")
 }
 
 func TestKeysAcrossTheLogin(t *testing.T) {
-	guest, hers, now := beforeLogin(t)
+	guest, customer, now := beforeLogin(t)
 	queue := Request{Key: "queue", Steps: []Step{{addN("B", 1), "1"}, {addN("B", 2), "2"}}}
 	guest.keyed("known", addN("A", 1))
 	guest.request(Request{Steps: queue.Steps[:1]})
-	hers.merge(guest)
+	customer.merge(guest)
 	guest.keyed("late", addN("C", 1))
 
-	wantReplayed(t, hers.keyed("known", addN("A", 1)), true)
-	hers.request(queue)
-	wantReplayed(t, hers.request(queue), true)
-	wantReplayed(t, hers.keyed("late", addN("C", 1)), false)
-	_, err := hers.try(Request{Key: "known", Steps: stepsOf([]Command{addN("A", 2)})})
+	wantReplayed(t, customer.keyed("known", addN("A", 1)), true)
+	customer.request(queue)
+	wantReplayed(t, customer.request(queue), true)
+	wantReplayed(t, customer.keyed("late", addN("C", 1)), false)
+	_, err := customer.try(Request{Key: "known", Steps: stepsOf([]Command{addN("A", 2)})})
 	wantReason(t, err, OperationReused)
-	hers.merge(guest)
-	hers.want("A=1 B=3 C=1")
+	customer.merge(guest)
+	customer.want("A=1 B=3 C=1")
 
 	now.advance(RetryWindow + time.Hour)
-	hers.do(Touch{}) // forgets
-	hers.want("A=1 B=3 C=1")
+	customer.do(Touch{}) // forgets
+	customer.want("A=1 B=3 C=1")
 }
 
 // This is a limit that the manual states: an id is a hash of cart and key, so a merge cannot tell that two are of one key.
 func TestARetryBeforeTheMergeCountsAgain(t *testing.T) {
-	guest, hers, _ := beforeLogin(t)
+	guest, customer, _ := beforeLogin(t)
 	guest.keyed("k", addN("A", 1))
-	hers.keyed("k", addN("A", 1))
-	hers.merge(guest)
-	hers.want("A=2")
+	customer.keyed("k", addN("A", 1))
+	customer.merge(guest)
+	customer.want("A=2")
 }
 
 func TestMergeBeyondTheLimits(t *testing.T) {
-	guest, hers, now := beforeLogin(t)
-	hers.shop.Limits = Limits{Lines: 1, Quantity: 5}
-	hers.do(addN("A", 5))
+	guest, customer, now := beforeLogin(t)
+	customer.shop.Limits = Limits{Lines: 1, Quantity: 5}
+	customer.do(addN("A", 5))
 	guest.do(addN("A", 5), addN("B", 1))
-	hers.merge(guest)
-	hers.want("A=10 B=1")
+	customer.merge(guest)
+	customer.want("A=10 B=1")
 
-	_, err := hers.editor().Merge(hers.state, guest.id, author{t, 9, now.now}.addOnes(guest.state, mergeRoom*maxCartEntries))
+	_, err := customer.editor().Merge(customer.state, guest.id, author{t, 9, now.now}.addOnes(guest.state, mergeOvershoot*maxCartEntries))
 	wantReason(t, err, TooLarge)
 }
 
 func TestContextStaysShortOverManyLogins(t *testing.T) {
-	_, hers, _ := beforeLogin(t)
+	_, customer, _ := beforeLogin(t)
 	for i := range 200 {
-		guest := create(t, hers.shop, setN("A", 1))
+		guest := create(t, customer.shop, setN("A", 1))
 		guest.id = ID{3, byte(i)}
-		hers.merge(guest)
+		customer.merge(guest)
 	}
-	hers.want("A=200")
+	customer.want("A=200")
 	var v View
-	v.Read(hers.id, hers.state, DefaultLimits)
+	v.Read(customer.id, customer.state, DefaultLimits)
 	if n := len(v.AppendShortContext(nil, DefaultContextSize, true)); n == 0 || n > DefaultContextSize {
 		t.Errorf("a context of %d bytes", n)
 	}
 }
 
 func TestDormantCart(t *testing.T) {
-	_, hers, now := beforeLogin(t)
-	hers.do(addN("A", 1), PutCode{"X"}, Update{Email: new(new("ann@example.com"))})
-	old := hers.state
-	if now.advance(CustomerTimeToLive - time.Second); hers.editor().Now.Show(old) != old {
+	_, customer, now := beforeLogin(t)
+	customer.do(addN("A", 1), PutCode{"X"}, Update{Email: new(new("ann@example.com"))})
+	old := customer.state
+	if now.advance(CustomerTimeToLive - time.Second); customer.editor().Now.Show(old) != old {
 		t.Error("it is empty before its time")
 	}
 	now.advance(3 * TimeToPurge)
-	shown := hers.editor().Now.Show(old)
-	swept := after(old, author{t, 9, now.now}.editor().Sweep(old))
+	shown := customer.editor().Now.Show(old)
+	swept := applyDelta(old, author{t, 9, now.now}.editor().Sweep(old))
 	for _, s := range []*State{shown, swept} {
 		if _, email := s.Registers.Get(registerEmail); email || linesOf(s) != "" || len(s.Members) > 0 || Version(s) == Version(old) || s.Lifetime.Expires != old.Lifetime.Expires {
 			t.Errorf("an expired cart is %+v", s)
@@ -261,10 +266,10 @@ func TestDormantCart(t *testing.T) {
 	if purged(old, time.Hour) || purged(swept, 23*time.Hour) || !purged(swept, 25*time.Hour) {
 		t.Error("it is not deleted a day after it was swept")
 	}
-	hers.request(Request{IfMatch: []uint64{Version(shown)}, Steps: stepsOf([]Command{addN("B", 1)})})
-	hers.state = crdt.Join(crdt.Join(hers.state, old), swept)
-	hers.want("B=1")
-	if hers.do(Clear{}); purged(hers.state, 2*CustomerTimeToLive) {
+	customer.request(Request{IfMatch: []uint64{Version(shown)}, Steps: stepsOf([]Command{addN("B", 1)})})
+	customer.state = crdt.Join(crdt.Join(customer.state, old), swept)
+	customer.want("B=1")
+	if customer.do(Clear{}); purged(customer.state, 2*CustomerTimeToLive) {
 		t.Error("an old sweep counts for the next expiry")
 	}
 }
@@ -278,7 +283,7 @@ func TestTwoCartsOfOneID(t *testing.T) {
 		now.advance(TimeToLive)
 		old.do(addN("B", 1))
 		now.advance(pause)
-		next := stocked(t, old.shop, Blank("ann", "EUR", now.now))
+		next := clientOf(t, old.shop, Blank("ann", "EUR", now.now))
 		guest = create(t, old.shop, addN("C", 1))
 		guest.id = ID{3}
 		next.merge(guest)
@@ -302,16 +307,16 @@ func TestCustomerCartID(t *testing.T) {
 
 // An add to the guest's cart and its retry on hers are one unit, also in regions that have not heard of each other.
 func TestARetryAcrossTheLoginIsSoldOnce(t *testing.T) {
-	guest, hers, _ := beforeLogin(t)
-	hers.merge(guest)
+	guest, customer, _ := beforeLogin(t)
+	customer.merge(guest)
 	guest.keyed("k", addN("A", 1))
-	hers.keyed("before", addN("B", 1))
-	hers.keyed("k", addN("A", 1))
-	hers.keyed("after", addN("C", 1))
+	customer.keyed("before", addN("B", 1))
+	customer.keyed("k", addN("A", 1))
+	customer.keyed("after", addN("C", 1))
 	sold := claimOf(guest.state)
-	if !slices.Contains(claimOf(hers.state).Keys, sold.Keys[0]) {
+	if !slices.Contains(claimOf(customer.state).Keys, sold.Keys[0]) {
 		t.Fatal("both can be sold")
 	}
-	hers.state = after(hers.state, hers.editor().ClearSale(hers.state, sold))
-	hers.want("B=1 C=1")
+	customer.state = applyDelta(customer.state, customer.editor().ClearSale(customer.state, sold))
+	customer.want("B=1 C=1")
 }

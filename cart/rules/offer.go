@@ -44,7 +44,7 @@ const MaxOrderID = 255
 
 // CheckOrderID refuses what cannot be the id of the order that an offer becomes.
 func CheckOrderID(id string) error {
-	if flaw := identifier.flaw(id, MaxOrderID); flaw != "" {
+	if flaw := identifier.violation(id, MaxOrderID); flaw != "" {
 		return invalid("/order_id", "the id of an order %s", flaw)
 	}
 	return nil
@@ -56,7 +56,7 @@ func OfferOf(s *State, c *Context, trusted bool) (Offer, Claim, error) {
 	if c.shown == (&View{state: s}).shown() {
 		return Offer{}, Claim{}, errNothingShown
 	}
-	seen := under(s, c.vector(s))
+	seen := restrictTo(s, c.vector(s))
 	var v View
 	v.Read(ID{}, seen, DefaultLimits)
 	if !c.shows(&v, s) || !trusted && exceedsOwnPrice(&v, s) {
@@ -67,7 +67,7 @@ func OfferOf(s *State, c *Context, trusted bool) (Offer, Claim, error) {
 
 // under returns s with only those entries and codes that are among some events. Of live aliases the smallest among these
 // counts, while a spent one counts from anywhere.
-func under(s *State, events crdt.VV) *State {
+func restrictTo(s *State, events crdt.VV) *State {
 	if events.Descends(s.VV) {
 		return s
 	}
@@ -79,7 +79,7 @@ func under(s *State, events crdt.VV) *State {
 	}
 	seen.Members = without(s.Members, func(m crdt.Member) bool { return !events.Has(m.Dot) })
 	seen.Operations = without(s.Operations, func(o crdt.Operation) bool { return !o.Spent && !events.Has(o.Dot) })
-	return after(new(State), &crdt.Delta{State: seen}) // which works out the order of lines, and what counts
+	return applyDelta(new(State), &crdt.Delta{State: seen}) // which works out the order of lines, and what counts
 }
 
 func without[S ~[]E, E any](all S, drop func(E) bool) S {

@@ -32,7 +32,7 @@ func (c *client) sell(claim Claim) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	if c.state = after(c.state, d); c.editor().ClearSale(c.state, claim) != nil {
+	if c.state = applyDelta(c.state, d); c.editor().ClearSale(c.state, claim) != nil {
 		c.t.Error("a second clearing is an event")
 	}
 }
@@ -45,7 +45,7 @@ func TestOfferAndLaterCommands(t *testing.T) {
 	}{
 		"another line":  {addN("C", 1), false, "C=1"},
 		"more":          {addAt("A", 2, 100), false, "A=2"},
-		"fewer":         {takeOff("A", 1), false, ""},
+		"fewer":         {decrement("A", 1), false, ""},
 		"a code":        {PutCode{"LATE"}, false, ""},
 		"another price": {addAt("A", 2, 90), true, "A=2"},
 		"a first price": {addAt("B", 1, 0), true, "B=1"},
@@ -110,7 +110,7 @@ func TestOfferAfterLinesChangedPlaces(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, _, _ := beforeLogin(t)
-			elsewhere := stocked(t, c.shop, c.state)
+			elsewhere := clientOf(t, c.shop, c.state)
 			for i := range x.moved {
 				elsewhere.do(addN(fmt.Sprint(x.lines-1-i), 5))
 			}
@@ -157,11 +157,11 @@ func TestOfferUnderCheckpoints(t *testing.T) {
 	c.want("B=100")
 }
 
-func TestOfferKeepsToABackEndsPrice(t *testing.T) {
+func TestOfferCannotExceedUnitsAtBackEndPrice(t *testing.T) {
 	c := create(t, shop{})
 	c.backEnd(addAt("A", 10, 1))
 	seen := c.contextOf(c.state)
-	c.backEnd(takeOff("A", 9))
+	c.backEnd(decrement("A", 9))
 	_, _, err := OfferOf(c.state, seen, false)
 	wantReason(t, err, CheckoutConflict)
 	if _, _, err := OfferOf(c.state, seen, true); err != nil {
@@ -172,10 +172,10 @@ func TestOfferKeepsToABackEndsPrice(t *testing.T) {
 func TestSaleOfARetry(t *testing.T) {
 	clock := newClock()
 	here := create(t, shop{Now: clock.Now})
-	there := stocked(t, here.shop, here.state)
+	there := clientOf(t, here.shop, here.state)
 	here.keyed("k", addN("A", 1))
 	there.keyed("k", addN("A", 1))
-	both := stocked(t, here.shop, crdt.Join(here.state, there.state))
+	both := clientOf(t, here.shop, crdt.Join(here.state, there.state))
 	claim := here.offered(here.contextOf(here.state), 1)
 	for _, saw := range []*client{here, there, both} { // whichever alias counts
 		if keys := both.offered(both.contextOf(saw.state), 1).Keys; !slices.Equal(keys, claim.Keys) {
@@ -202,7 +202,7 @@ func TestSaleTakesOnlyTheOfferedNote(t *testing.T) {
 	c.do(Update{Note: new(new("offered")), Email: new(new("ada@example.com"))})
 	claim := c.offered(seen, 1)
 	clock.advance(time.Second)
-	elsewhere := stocked(t, c.shop, c.state)
+	elsewhere := clientOf(t, c.shop, c.state)
 	elsewhere.do(Update{Note: new(new("later"))})
 	clock.advance(time.Second)
 	c.sell(claim)

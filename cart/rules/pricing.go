@@ -7,7 +7,7 @@ import (
 )
 
 // offer returns what the catalogue says now of the product of a line, or nil.
-func (e *edit) offer(key string) *Details {
+func (e *edit) catalogDetails(key string) *Details {
 	if e.Catalogue == nil {
 		return nil
 	}
@@ -18,7 +18,7 @@ func (e *edit) offer(key string) *Details {
 
 // stock has an event that puts units on a line describe it: by what the caller said, else by the catalogue. A line that is
 // there keeps its price while only its quantity changes, and takes the present offer where the product is added again.
-func (e *edit) stock(d *crdt.Delta, key string, said Details, present, added bool) error {
+func (e *edit) writeLineDetails(d *crdt.Delta, key string, explicit Details, present, added bool) error {
 	var has crdt.Registers
 	if l := e.state.Line(key); l != nil {
 		has = l.Registers
@@ -32,11 +32,11 @@ func (e *edit) stock(d *crdt.Delta, key string, said Details, present, added boo
 	}
 	amount, priced := priceOf(has)
 	if !added && priced {
-		return said.write(e, d, key)
+		return explicit.write(e, d, key)
 	}
-	offer := e.offer(key)
+	offer := e.catalogDetails(key)
 	if offer == nil {
-		return said.write(e, d, key)
+		return explicit.write(e, d, key)
 	}
 	// What the line says already is not written again: most adds are to lines that are there.
 	if !priced || amount != offer.UnitPrice.Amount || pricedByBackEnd(has) {
@@ -49,7 +49,7 @@ func (e *edit) stock(d *crdt.Delta, key string, said Details, present, added boo
 	}
 	update(registerTitle, offer.Title)
 	update(registerImage, offer.ImageURL)
-	return said.write(e, d, key)
+	return explicit.write(e, d, key)
 }
 
 // ownPrice reports whether a price that the caller says is a back end's own, and not the one that everybody gets.
@@ -57,7 +57,7 @@ func (e *edit) ownPrice(key string, price Money) bool {
 	if !e.Trusted {
 		return false
 	}
-	offer := e.offer(key)
+	offer := e.catalogDetails(key)
 	return offer == nil || *offer.UnitPrice != price
 }
 
@@ -81,7 +81,7 @@ func (e *edit) observeUncovered(c Command, d *crdt.Delta) (found bool) {
 			continue
 		}
 		if left == nil {
-			left = after(e.state, d)
+			left = applyDelta(e.state, d)
 		}
 		if quantityOf(left, l.Key) > e.state.Quantity(l) {
 			e.event.Also = slices.Clone(e.event.Also) // the next steps share it
@@ -96,7 +96,7 @@ func (e *edit) observeUncovered(c Command, d *crdt.Delta) (found bool) {
 
 // checkSold refuses a shopper the step from before to the present state if it got her more of what is not for sale to her. It
 // goes by the result: under an old context a set adds to what it has not seen.
-func (e *edit) checkSold(before *State, line LineRef, key string) error {
+func (e *edit) checkForSale(before *State, line LineRef, key string) error {
 	if e.Trusted {
 		return nil
 	}
@@ -121,7 +121,7 @@ func (e *edit) checkSold(before *State, line LineRef, key string) error {
 	}
 	sku, _ := splitKey(key)
 	currency := CurrencyOf(e.state)
-	switch offer, known := e.Catalogue.offers.find(sku, currency); {
+	switch offer, known := e.Catalogue.table.find(sku, currency); {
 	case !known:
 		return invalid(pointer, "the shop does not sell this")
 	case offer.sku == nil:

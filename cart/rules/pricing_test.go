@@ -11,13 +11,13 @@ import (
 
 var engraved = Details{UnitPrice: &Money{900, "EUR"}, Title: new("old"), ImageURL: new("https://x.test/a"), Metadata: entry("for", "Ida")}
 
-func TestRemovedLineIsAsNew(t *testing.T) {
-	sold := catalogueOf(t, map[string][]Details{"A": {priced(900, "EUR", "old")}})
+func TestReaddedLineLosesOldDetails(t *testing.T) {
+	sold := catalogOf(t, map[string][]Details{"A": {priced(900, "EUR", "old")}})
 	for _, catalogue := range []*Catalogue{nil, sold} {
 		s := shop{Catalogue: func() *Catalogue { return catalogue }}
 		for _, again := range []Command{addN("A", 1), setN("A", 1), Add{bySKU("A"), 1, Details{Title: new("new"), Metadata: entry("k", "v")}}} {
 			want := detailsOf(t, create(t, s, again).read())
-			for _, removal := range []Command{remove("A"), setN("A", 0), Set{bySKU("A"), 0, engraved}, takeOff("A", 2), Clear{}} {
+			for _, removal := range []Command{remove("A"), setN("A", 0), Set{bySKU("A"), 0, engraved}, decrement("A", 2), Clear{}} {
 				c := create(t, s)
 				c.backEnd(Add{bySKU("A"), 2, engraved})
 				c.keyed("k", removal)
@@ -29,7 +29,7 @@ func TestRemovedLineIsAsNew(t *testing.T) {
 	}
 }
 
-func TestRemovalAndWhatHappensMeanwhile(t *testing.T) {
+func TestRemovalWithConcurrentWrites(t *testing.T) {
 	began := newClock().Now()
 	first, other, late := author{t, 1, began}, author{t, 2, began.Add(time.Second)}, author{t, 3, began.Add(time.Minute)}
 	s := first.apply(first.create(Token{}), Add{bySKU("A"), 1, engraved})
@@ -55,14 +55,14 @@ func changes(n int64) []Command {
 	case n > 5:
 		return append(all, Add{Line: inPath, Quantity: n - 5})
 	case n < 5:
-		return append(all, takeOff("A", 5-n))
+		return append(all, decrement("A", 5-n))
 	}
 	return all
 }
 
 func TestQuantityChangesAtTheOldPrice(t *testing.T) {
-	was := catalogueOf(t, map[string][]Details{"A": {priced(100, "EUR", "a")}})
-	dearer := catalogueOf(t, map[string][]Details{"A": {{UnitPrice: &Money{120, "EUR"}}}})
+	was := catalogOf(t, map[string][]Details{"A": {priced(100, "EUR", "a")}})
+	dearer := catalogOf(t, map[string][]Details{"A": {{UnitPrice: &Money{120, "EUR"}}}})
 	for name, tc := range map[string]struct {
 		before, now *Catalogue
 		price       int64  // that the back end says
@@ -81,7 +81,7 @@ func TestQuantityChangesAtTheOldPrice(t *testing.T) {
 				c := create(t, shop{Catalogue: func() *Catalogue { return sold }})
 				c.backEnd(Add{bySKU("A"), 5, priced(tc.price, "EUR", "a")})
 				if sold = tc.now; want == "" {
-					c.refused(Invalid, change)
+					c.wantRejected(Invalid, change)
 					c.backEnd(change)
 				} else if got := offers(c.do(change).State); got != want {
 					t.Errorf("%+v: %s, not %s", change, got, want)
@@ -102,7 +102,7 @@ func TestQuantityChangesAtTheOldPrice(t *testing.T) {
 }
 
 func TestNoSecondGift(t *testing.T) {
-	sold := catalogueOf(t, map[string][]Details{"A": {priced(100, "EUR", "a")}})
+	sold := catalogOf(t, map[string][]Details{"A": {priced(100, "EUR", "a")}})
 	c := create(t, shop{Catalogue: func() *Catalogue { return sold }})
 	unaware := c.contextOf(c.read())
 	c.backEnd(Add{bySKU("A"), 1, priced(0, "EUR", "gift")})
@@ -115,7 +115,7 @@ func TestNoSecondGift(t *testing.T) {
 
 // Of two sets at two replicas the later one counts, and the other again once that alone is removed.
 func TestRemovalUncoversNoGifts(t *testing.T) {
-	for _, removal := range []Command{remove("A"), setN("A", 0), takeOff("A", 1), Clear{}} {
+	for _, removal := range []Command{remove("A"), setN("A", 0), decrement("A", 1), Clear{}} {
 		now := newClock()
 		c := create(t, shop{Now: now.Now})
 		elsewhere := author{t, 2, now.Now()}.apply(c.read(), setN("A", 500), addN("B", 1))
@@ -135,7 +135,7 @@ func TestLegacyPricingLetsShoppersRaiseALine(t *testing.T) {
 		for _, raise := range []Command{Set{Line: inPath, Quantity: 2}, Add{Line: inPath, Quantity: 1}} {
 			c := create(t, shop{Catalogue: catalog})
 			c.backEnd(addAt("A", 1, 150))
-			if detail := c.refusal(Invalid, raise).Detail; !strings.Contains(detail, "--legacy-pricing") {
+			if detail := c.rejection(Invalid, raise).Detail; !strings.Contains(detail, "--legacy-pricing") {
 				t.Errorf("the error does not name the setting: %s", detail)
 			}
 			c.shop.LegacyPricing = true
@@ -153,7 +153,7 @@ func TestLegacyPricingOfSet(t *testing.T) {
 			c.shop.Catalogue = selling(t, map[string]int64{"A": 120})
 			c.do(Set{Line: line, Quantity: 2})
 			c.wantPrice("A", want)
-			c.refused(Invalid, setN("UNLISTED", 1))
+			c.wantRejected(Invalid, setN("UNLISTED", 1))
 		}
 	}
 }

@@ -18,17 +18,17 @@ import (
 // however many owners it is tried at. These keys have room of their own, and are needed for minutes where anything goes wrong.
 
 // drawnKey is what the keys begin with that nodes draw.
-const drawnKey = "cartd-node-"
+const generatedKeyPrefix = "cartd-node-"
 
 // drawnWindow is how long such a key is known at least, also where there is no room: an owner that stood still may have got
 // the request, and execute it when it goes on.
-const drawnWindow = time.Hour
+const generatedKeyWindow = time.Hour
 
 // DrawKey returns a key for a request that came without one and is passed on to nodes that own its cart.
-func DrawKey() string { return drawnKey + rand.Text() }
+func DrawKey() string { return generatedKeyPrefix + rand.Text() }
 
 // KeyDrawn reports whether a node drew the key of a request, and not its client.
-func KeyDrawn(key string) bool { return strings.HasPrefix(key, drawnKey) }
+func KeyDrawn(key string) bool { return strings.HasPrefix(key, generatedKeyPrefix) }
 
 // WireRules is the version that nodes announce from which on they take text as people type it, and remember more ids of steps
 // than keys. Earlier ones would refuse every key for a cart that does.
@@ -41,10 +41,10 @@ const WireRules = 2
 type recordKind uint16
 
 const (
-	ofKey      recordKind = iota // a client's key of a request
-	ofDrawnKey                   // anything under a key that a node drew
-	ofStep                       // a step's own key, or a further step under the key of a request
-	ofTwin                       // the id that the event before would have had in a guest's cart
+	kindClientKey    recordKind = iota // a client's key of a request
+	kindGeneratedKey                   // anything under a key that a node drew
+	kindStep                           // a step's own key, or a further step under the key of a request
+	kindTwin                           // the id that the event before would have had in a guest's cart
 	recordKinds
 )
 
@@ -52,21 +52,21 @@ func kindOf(o crdt.Operation) recordKind {
 	if kind := -recordKind(o.At); kind < recordKinds {
 		return kind
 	}
-	return ofKey
+	return kindClientKey
 }
 
-func drawn(o crdt.Operation) bool { return kindOf(o) == ofDrawnKey }
+func hasGeneratedKey(o crdt.Operation) bool { return kindOf(o) == kindGeneratedKey }
 
 func (r *Request) keyKind() recordKind {
 	if KeyDrawn(r.Key) {
-		return ofDrawnKey
+		return kindGeneratedKey
 	}
-	return ofKey
+	return kindClientKey
 }
 
 func (r *Request) stepKind(i int) recordKind {
 	if r.Steps[i].Key != "" || i > 0 && !KeyDrawn(r.Key) {
-		return ofStep
+		return kindStep
 	}
 	return r.keyKind()
 }
@@ -75,7 +75,7 @@ func (r *Request) stepKind(i int) recordKind {
 // a cart stay ahead for as long as that was, and records would stay, too.
 func (e *edit) stamp(event crdt.Timestamp) crdt.Timestamp {
 	at := min(event, crdt.TimestampAt(e.Now.Add(RetryWindow)))
-	if e.kind == ofKey {
+	if e.kind == kindClientKey {
 		return at
 	}
 	return crdt.TimestampAt(at.Time()) - crdt.Timestamp(e.kind)
@@ -99,13 +99,13 @@ func (e *edit) setRecordsAside(q *Request) bool {
 // those that are further ahead than stamp makes them: of a clock that had leapt, so that nobody knows how old they are.
 func (e *edit) forget(event crdt.Event, d *crdt.Delta) {
 	ago := func(age time.Duration) crdt.Timestamp { return crdt.TimestampAt(e.Now.Add(-age)) }
-	old, enough, ahead := ago(RetryWindow), ago(drawnWindow), ago(-RetryWindow-time.Hour)
-	early := func(o crdt.Operation) bool { return o.At > ahead || drawn(o) && o.At < enough }
+	old, generatedCutoff, ahead := ago(RetryWindow), ago(generatedKeyWindow), ago(-RetryWindow-time.Hour)
+	early := func(o crdt.Operation) bool { return o.At > ahead || hasGeneratedKey(o) && o.At < generatedCutoff }
 	surplus := surplusOf(e.from.Operations, early)
 	event.ForgetWhere(e.from, d, func(o crdt.Operation) bool {
 		at := o.At + crdt.Timestamp(kindOf(o))
 		return at < old && at < crdt.TimestampAt(e.Now.since(at, RetryWindow).Add(-RetryWindow)) ||
-			early(o) && o.At <= surplus[drawn(o)]
+			early(o) && o.At <= surplus[hasGeneratedKey(o)]
 	})
 }
 
@@ -121,7 +121,7 @@ func surplusOf(records crdt.Operations, early func(crdt.Operation) bool) map[boo
 		var times []crdt.Timestamp
 		n := 0
 		for _, o := range records {
-			if drawn(o) != byNode {
+			if hasGeneratedKey(o) != byNode {
 				continue
 			}
 			if n++; o.Spent && early(o) {
@@ -142,16 +142,16 @@ func (e *edit) checkRecords(q *Request) error {
 	if n <= maxRecords || n <= 2*maxStepIDs && onlyRemoves(q.Steps) { // what these cancel is forgotten in time, and makes room
 		return nil
 	}
-	idsApart := e.Wire == nil || e.Wire() >= WireRules
-	had, has := countRecords(e.from, idsApart), countRecords(e.state, idsApart)
-	for kind, limit := range [recordKinds]int{ofKey: maxRecords, ofDrawnKey: maxRecords, ofStep: maxStepIDs} {
+	separateStepQuota := e.Wire == nil || e.Wire() >= WireRules
+	had, has := countRecords(e.from, separateStepQuota), countRecords(e.state, separateStepQuota)
+	for kind, limit := range [recordKinds]int{kindClientKey: maxRecords, kindGeneratedKey: maxRecords, kindStep: maxStepIDs} {
 		if has[kind] <= max(limit, had[kind]) {
 			continue
 		}
 		what := "keys of requests"
-		if !idsApart {
+		if !separateStepQuota {
 			what = "keys of requests and operations"
-		} else if recordKind(kind) == ofStep {
+		} else if recordKind(kind) == kindStep {
 			what = "operations"
 		}
 		return &Error{Reason: TooManyOperations, Detail: fmt.Sprintf("the cart remembers %d %s, for 48 hours at least", limit, what)}
@@ -159,13 +159,13 @@ func (e *edit) checkRecords(q *Request) error {
 	return nil
 }
 
-func countRecords(s *State, idsApart bool) (n [recordKinds]int) {
+func countRecords(s *State, separateStepQuota bool) (n [recordKinds]int) {
 	for _, o := range s.Operations {
 		n[kindOf(o)]++
 	}
-	n[ofStep], n[ofTwin] = n[ofStep]+n[ofTwin], 0
-	if !idsApart {
-		n[ofKey], n[ofStep] = n[ofKey]+n[ofStep], 0
+	n[kindStep], n[kindTwin] = n[kindStep]+n[kindTwin], 0
+	if !separateStepQuota {
+		n[kindClientKey], n[kindStep] = n[kindClientKey]+n[kindStep], 0
 	}
 	return n
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // remembering returns s with n more records of operations that nothing is left of, a millisecond apart from a time on.
-func remembering(t *testing.T, s *State, replica crdt.ReplicaID, n int, from time.Time, kind recordKind) *State {
+func withRecords(t *testing.T, s *State, replica crdt.ReplicaID, n int, from time.Time, kind recordKind) *State {
 	t.Helper()
 	d := &crdt.Delta{State: State{VV: crdt.VV{{Replica: replica, Seq: uint64(n)}}, Lifetime: s.Lifetime}}
 	for i := range n {
@@ -33,7 +33,7 @@ func remembering(t *testing.T, s *State, replica crdt.ReplicaID, n int, from tim
 }
 
 // keep returns a cart that remembers operations.
-func keep(t *testing.T, now *clock, change func(*State) *State) *client {
+func clientWithRecords(t *testing.T, now *clock, change func(*State) *State) *client {
 	t.Helper()
 	c := create(t, shop{Now: now.Now}, addN("A", 1))
 	c.state = change(c.state)
@@ -42,10 +42,10 @@ func keep(t *testing.T, now *clock, change func(*State) *State) *client {
 
 // Keys that nodes draw and those of clients have room of their own. Of the former the oldest make room after an hour, and all
 // are forgotten after 48.
-func TestDrawnKeysHaveRoomOfTheirOwn(t *testing.T) {
+func TestGeneratedKeysHaveSeparateQuota(t *testing.T) {
 	now := newClock()
-	c := keep(t, now, func(s *State) *State {
-		return remembering(t, remembering(t, s, 1, maxRecords, now.Now(), ofDrawnKey), 2, maxRecords-1, now.Now(), ofKey)
+	c := clientWithRecords(t, now, func(s *State) *State {
+		return withRecords(t, withRecords(t, s, 1, maxRecords, now.Now(), kindGeneratedKey), 2, maxRecords-1, now.Now(), kindClientKey)
 	})
 	set := func(key string) error {
 		_, err := c.try(Request{Key: key, Steps: stepsOf([]Command{setN("A", 1)})})
@@ -57,7 +57,7 @@ func TestDrawnKeysHaveRoomOfTheirOwn(t *testing.T) {
 	}
 	wantReason(t, set("another"), TooManyOperations)
 
-	now.advance(drawnWindow - time.Minute)
+	now.advance(generatedKeyWindow - time.Minute)
 	wantReason(t, set(DrawKey()), TooManyOperations)
 	now.advance(2 * time.Minute)
 	if err := set(DrawKey()); err != nil {
@@ -65,7 +65,7 @@ func TestDrawnKeysHaveRoomOfTheirOwn(t *testing.T) {
 	}
 	oldest, n := crdt.Timestamp(math.MaxUint64), 0
 	for _, o := range c.read().Operations {
-		if drawn(o) {
+		if hasGeneratedKey(o) {
 			oldest, n = min(oldest, o.At), n+1
 		}
 	}
@@ -85,12 +85,12 @@ func TestDrawnKeysHaveRoomOfTheirOwn(t *testing.T) {
 }
 
 // What a step has a key of its own for is the client's, though a node drew one for the request.
-func TestKeysOfStepsAreNotDrawn(t *testing.T) {
+func TestStepKeysDoNotCountAsGenerated(t *testing.T) {
 	c := create(t, shop{})
 	c.request(Request{Key: DrawKey(), Steps: []Step{{Command: setN("A", 1), Key: "mine"}, {Command: setN("A", 2)}}})
 	n := 0
 	for _, o := range c.read().Operations {
-		if drawn(o) {
+		if hasGeneratedKey(o) {
 			n++
 		}
 	}
@@ -101,7 +101,7 @@ func TestKeysOfStepsAreNotDrawn(t *testing.T) {
 
 // However far the events of a cart are ahead, since a clock was, an operation is forgotten when its time is over: not before,
 // and not that much later.
-func TestRecordsGoByThePresentTime(t *testing.T) {
+func TestRecordsExpireByCurrentTime(t *testing.T) {
 	for _, leap := range []time.Duration{0, time.Hour, 72 * time.Hour, 365 * 24 * time.Hour} {
 		t.Run(leap.String(), func(t *testing.T) {
 			now := newClock()
@@ -130,9 +130,11 @@ func TestRecordsGoByThePresentTime(t *testing.T) {
 }
 
 // Records of a time to come, as released nodes make them after a clock has leapt, do not keep a cart from taking keys.
-func TestRecordsOfATimeToComeMakeRoom(t *testing.T) {
+func TestFutureRecordsAreDroppedWhenFull(t *testing.T) {
 	now := newClock()
-	c := keep(t, now, func(s *State) *State { return remembering(t, s, 1, maxRecords, now.Now().AddDate(1, 0, 0), ofKey) })
+	c := clientWithRecords(t, now, func(s *State) *State {
+		return withRecords(t, s, 1, maxRecords, now.Now().AddDate(1, 0, 0), kindClientKey)
+	})
 	c.keyed("k", setN("A", 1))
 	c.do(setN("A", 2))
 	wantReplayed(t, c.keyed("k", setN("A", 1)), true)
@@ -144,8 +146,8 @@ func TestRecordsOfATimeToComeMakeRoom(t *testing.T) {
 func TestBatchTakesOneKey(t *testing.T) {
 	now := newClock()
 	batch := slices.Repeat([]Command{setN("A", 1)}, MaxOperations)
-	for kind, known := range map[recordKind]int{ofKey: maxRecords - 2, ofStep: maxStepIDs - 2*(MaxOperations-1)} {
-		c := keep(t, now, func(s *State) *State { return remembering(t, s, 1, known, now.Now(), kind) })
+	for kind, known := range map[recordKind]int{kindClientKey: maxRecords - 2, kindStep: maxStepIDs - 2*(MaxOperations-1)} {
+		c := clientWithRecords(t, now, func(s *State) *State { return withRecords(t, s, 1, known, now.Now(), kind) })
 		c.keyed("first", batch...)
 		c.keyed("last", batch...)
 		_, err := c.try(Request{Key: "more", Steps: stepsOf(batch[:2])})
@@ -180,9 +182,9 @@ func TestRecordsSetAsideChangeNothing(t *testing.T) {
 	s, twin := author{t, 1, now}.create(Token{}), Step{addN("A", 2), "twin"}
 	here, _, _ := run(s, 2, twin, Step{addN("B", 3), "single"})
 	there, _, _ := run(s, 3, twin)
-	s = remembering(t, crdt.Join(here, there), 4, 2*MaxOperations, now.Add(-RetryWindow-50*time.Millisecond), ofStep)
+	s = withRecords(t, crdt.Join(here, there), 4, 2*MaxOperations, now.Add(-RetryWindow-50*time.Millisecond), kindStep)
 	commands := rapid.SampledFrom([]Command{
-		addN("A", 1), setN("A", 4), takeOff("A", 1), takeOff("A", 9), remove("A"), addN("B", 1), takeOff("B", 2), Clear{}, PutCode{"X"}, RemoveCode{"X"},
+		addN("A", 1), setN("A", 4), decrement("A", 1), decrement("A", 9), remove("A"), addN("B", 1), decrement("B", 2), Clear{}, PutCode{"X"}, RemoveCode{"X"},
 	})
 	rapid.Check(t, func(t *rapid.T) {
 		var steps []Step
@@ -279,10 +281,10 @@ func TestCodeUnderOneKey(t *testing.T) {
 	}
 }
 
-func TestRemovalsNeedNoRoomForKeys(t *testing.T) {
+func TestRemovalsIgnoreKeyQuota(t *testing.T) {
 	now := newClock()
 	for _, removal := range []Command{remove("A"), setN("A", 0), Clear{}} {
-		c := keep(t, now, func(s *State) *State { return remembering(t, s, 1, maxRecords, now.Now(), ofKey) })
+		c := clientWithRecords(t, now, func(s *State) *State { return withRecords(t, s, 1, maxRecords, now.Now(), kindClientKey) })
 		c.keyed("k", removal)
 		c.want("")
 	}

@@ -26,7 +26,7 @@ func (by Editor) Inherit(id ID, s *State, formerID ID, former *State) *State {
 			event.Adopt(d, last.Replica, origin)
 		}
 	}
-	return by.join(after(s, d), formerID, former, event.At+1).State
+	return by.join(applyDelta(s, d), formerID, former, event.At+1).State
 }
 
 // Redirect returns a customer's or a merged cart as one that went into another.
@@ -37,7 +37,7 @@ func (by Editor) Redirect(s *State, into ID) *State {
 	if KindOf(s) == CustomerCart {
 		event.Write(d, registerCustomer, "", true)
 	}
-	return after(s, d)
+	return applyDelta(s, d)
 }
 
 // Moved reports whether a merged cart was a customer's.
@@ -48,10 +48,10 @@ func Moved(s *State) bool {
 // Swept returns a customer's cart without what has expired or lapsed.
 func (by Editor) Swept(s *State) *State {
 	if by.Now.Dormant(s) {
-		return after(s, by.Sweep(s))
+		return applyDelta(s, by.Sweep(s))
 	}
 	if d := dropLapsed(s, by.Replica); d != nil {
-		return after(s, d)
+		return applyDelta(s, d)
 	}
 	return s
 }

@@ -42,7 +42,7 @@ func (c *Catalogue) checkLine(p *PriceCheck, l LineView, currency string, at tim
 	if c == nil || pricedByBackEnd(l.line.Registers) {
 		return
 	}
-	switch product, _ := c.offers.find(l.SKU, currency); {
+	switch product, _ := c.table.find(l.SKU, currency); {
 	case product.sku == nil && l.HasPrice:
 		p.NotForSale = append(p.NotForSale, l)
 	case product.sku != nil && (!l.HasPrice || l.UnitPrice != product.prices.at(at)):
@@ -63,7 +63,7 @@ func (by Editor) Reprice(s *State) *crdt.Delta {
 	e := &edit{Editor: by, state: s}
 	event := crdt.Event{Replica: by.Replica, At: s.Lifetime.Updated + 1}
 	d := event.Touch(s)
-	spare := by.Limits.text(s) - textOf(s)
+	spare := by.Limits.maxText(s) - textOf(s)
 	for _, l := range outdated {
 		replace := func(register, value string) {
 			write := crdt.Event{Replica: by.Replica, At: 1}
@@ -80,7 +80,7 @@ func (by Editor) Reprice(s *State) *crdt.Delta {
 				spare -= growth
 			}
 		}
-		product := e.offer(l.line.Key)
+		product := e.catalogDetails(l.line.Key)
 		replace(registerPrice, strconv.FormatInt(product.UnitPrice.Amount, 10))
 		describe(registerTitle, product.Title)
 		describe(registerImage, product.ImageURL)

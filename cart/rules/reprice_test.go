@@ -22,7 +22,7 @@ func (c *client) reprice() {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	c.state = after(c.state, d)
+	c.state = applyDelta(c.state, d)
 	if newest := (&crdt.Delta{State: *c.state}).Newest(); newest > c.state.Lifetime.Updated {
 		c.t.Error("a write is dated after the cart's last change")
 	}
@@ -33,7 +33,7 @@ func (c *client) reprice() {
 
 // replicaSelling returns another replica of the cart, on a node that sells A at the given price.
 func (c *client) replicaSelling(price int64) *client {
-	other := stocked(c.t, c.shop, c.state)
+	other := clientOf(c.t, c.shop, c.state)
 	other.shop.Catalogue = selling(c.t, map[string]int64{"A": price})
 	return other
 }
@@ -91,7 +91,7 @@ func TestRepriceText(t *testing.T) {
 	for _, sku := range []string{"A", "B", "C"} {
 		c.backEnd(Add{bySKU(sku), 1, Details{Title: new("old")}})
 	}
-	now := catalogueOf(t, map[string][]Details{"A": {priced(2, "EUR", "new")}, "B": {{UnitPrice: &Money{2, "EUR"}}}, "C": {priced(1, "EUR", "new")}})
+	now := catalogOf(t, map[string][]Details{"A": {priced(2, "EUR", "new")}, "B": {{UnitPrice: &Money{2, "EUR"}}}, "C": {priced(1, "EUR", "new")}})
 	c.shop.Catalogue = func() *Catalogue { return now }
 	c.reprice()
 	if got, want := offers(c.state), "A=1 2 new;B=1 2 old;C=1 1 old;"; got != want {
@@ -106,11 +106,11 @@ func TestRepriceStaysWithinTheTextLimit(t *testing.T) {
 		c.state = author{t, c.replica, time.Now()}.apply(c.state, addN(fmt.Sprint(i), 1))
 		products[fmt.Sprint(i)] = []Details{{UnitPrice: &Money{1, "EUR"}, ImageURL: &image}}
 	}
-	now := catalogueOf(t, products)
+	now := catalogOf(t, products)
 	c.shop.Catalogue = func() *Catalogue { return now }
 	c.reprice()
 	const names = 600 * 3 // of the registers, and the prices
-	if got, limit := textOf(c.state), DefaultLimits.text(c.state); got > limit+names || got < limit-len(image) {
+	if got, limit := textOf(c.state), DefaultLimits.maxText(c.state); got > limit+names || got < limit-len(image) {
 		t.Errorf("the cart has %d bytes of text, want about %d", got, limit)
 	}
 }
@@ -121,7 +121,7 @@ func TestRepriceAndConcurrentWrites(t *testing.T) {
 		want  string
 	}{
 		"a removal":          {func(c *client) { c.do(remove("A")) }, ""},
-		"a decrement":        {func(c *client) { c.do(takeOff("A", 1)) }, "A=1 130 ;"},
+		"a decrement":        {func(c *client) { c.do(decrement("A", 1)) }, "A=1 130 ;"},
 		"a back end's price": {func(c *client) { c.backEnd(Set{bySKU("A"), 2, priced(5, "EUR", "own")}) }, "A=2 5 own;"},
 	} {
 		for _, first := range []Add{addAt("A", 2, 100), addN("A", 2)} {

@@ -59,16 +59,16 @@ func (t *Tally) ReadChange(v *View, id ID, before, after *State, limits Limits) 
 
 // sumUp is View.count for all lines at once. It does nothing where one may need a warning.
 func (t *Tally) sumUp(v *View, limits Limits) (done bool) {
-	var units, subtotal, most, dearest int64
+	var units, subtotal, maxQuantity, maxPrice int64
 	for terms := t.terms; len(terms) >= termsSize; terms = terms[termsSize:] {
 		quantity, price := amountsIn(terms)
-		units, subtotal, most, dearest = units+quantity, subtotal+quantity*price, max(most, quantity), max(dearest, price)
+		units, subtotal, maxQuantity, maxPrice = units+quantity, subtotal+quantity*price, max(maxQuantity, quantity), max(maxPrice, price)
 	}
-	_, unitsFit := multiply(most, int64(len(t.lines)))
-	if _, fits := multiply(units, dearest); !unitsFit || !fits || most > limits.Quantity {
+	_, unitsFit := multiply(maxQuantity, int64(len(t.lines)))
+	if _, fits := multiply(units, maxPrice); !unitsFit || !fits || maxQuantity > limits.Quantity {
 		return false
 	}
-	v.LineCount, v.TotalQuantity, v.Subtotal, v.MaxQuantity = len(t.lines), units, subtotal, most
+	v.LineCount, v.TotalQuantity, v.Subtotal, v.MaxQuantity = len(t.lines), units, subtotal, maxQuantity
 	return true
 }
 

@@ -24,7 +24,7 @@ func TestTallyAgreesWithView(t *testing.T) {
 			event := crdt.Event{Replica: 3, At: first.Lifetime.Updated + 1}
 			d := event.Touch(first)
 			event.Write(d, registerCustomer, "ada", false)
-			first = after(first, d)
+			first = applyDelta(first, d)
 		}
 		for i := range rapid.SampledFrom([]int{0, 2, MaxOperations + 9}).Draw(rt, "lines") {
 			first = author{t, 3, now}.apply(first, addN(fmt.Sprint(i), 1))
@@ -34,7 +34,7 @@ func TestTallyAgreesWithView(t *testing.T) {
 		for range 20 {
 			who, sku := rapid.IntRange(0, 1).Draw(rt, "who"), rapid.SampledFrom([]string{"1", "50", "5A", "B"}).Draw(rt, "sku")
 			priced := Add{Line: bySKU(sku), Quantity: 1, Details: Details{UnitPrice: &Money{7 << (59 * who), "EUR"}}}
-			commands := []Command{addN(sku, 2), nil, priced, setN(sku, 5), takeOff(sku, 1), remove(sku), Clear{}, PutCode{sku}}
+			commands := []Command{addN(sku, 2), nil, priced, setN(sku, 5), decrement(sku, 1), remove(sku), Clear{}, PutCode{sku}}
 			if i := rapid.IntRange(0, len(commands)-1).Draw(rt, "command"); commands[i] == nil {
 				latest[who] = crdt.Join(latest[who], latest[1-who])
 			} else {

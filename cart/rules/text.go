@@ -20,7 +20,7 @@ const (
 )
 
 // flaw returns what is wrong with a text, as the rest of a sentence about it, or nothing.
-func (k textKind) flaw(text string, limit int) string {
+func (k textKind) violation(text string, limit int) string {
 	switch {
 	case k == identifier && strings.TrimSpace(text) == "":
 		return "must not be blank"

@@ -23,7 +23,7 @@ func entry(name, value string) MetadataPatch {
 	return MetadataPatch{Edits: []MetadataEdit{{name, &value}}}
 }
 
-func TestTextThatPeopleReadIsKept(t *testing.T) {
+func TestDisplayTextIsPreserved(t *testing.T) {
 	for _, mark := range slices.Concat(lineBreaks, directionMarks) {
 		text := mark + "a" + mark + "b" + mark
 		add := Add{bySKU("A", Pair{"o", text}), 1, Details{Metadata: entry("m", text)}}
@@ -40,7 +40,7 @@ func TestTextThatPeopleReadIsKept(t *testing.T) {
 	}
 }
 
-func TestNamesHideNothing(t *testing.T) {
+func TestIdentifiersRejectInvisibleCharacters(t *testing.T) {
 	c := create(t, shop{})
 	for _, mark := range slices.Concat(lineBreaks, directionMarks) {
 		name := "a" + mark + "b"
@@ -51,14 +51,14 @@ func TestNamesHideNothing(t *testing.T) {
 			Update{Metadata: entry(name, "")},
 			Update{Email: new(new(name + "@x.test"))},
 		} {
-			if e := c.refusal(Invalid, command); !strings.Contains(e.Detail, fmt.Sprintf("%U", []rune(mark)[0])) {
+			if e := c.rejection(Invalid, command); !strings.Contains(e.Detail, fmt.Sprintf("%U", []rune(mark)[0])) {
 				t.Errorf("%+v: %v", command, e)
 			}
 		}
 	}
 }
 
-func TestWhatIsPastedAlongGoes(t *testing.T) {
+func TestSurroundingWhitespaceIsTrimmed(t *testing.T) {
 	for _, blank := range pasted {
 		around := func(text string) string { return blank + text + blank }
 		c := create(t, shop{}, addN("É", 1), addN(around("E\u0301"), 2), PutCode{"X"}, PutCode{around("X")},
@@ -73,7 +73,7 @@ func TestWhatIsPastedAlongGoes(t *testing.T) {
 			t.Errorf("%q: %+v is left", blank, v)
 		}
 		for _, nothing := range []Command{addN(blank, 1), setN(blank, 1), PutCode{blank}, PutCode{around("..")}} {
-			c.refused(Invalid, nothing)
+			c.wantRejected(Invalid, nothing)
 		}
 		// Ids are made of the text as it came, by every release.
 		c.keyed("k", addN(around("A"), 1))
@@ -82,13 +82,13 @@ func TestWhatIsPastedAlongGoes(t *testing.T) {
 	}
 }
 
-func TestWhatWasStoredUntrimmedCanBeNamed(t *testing.T) {
+func TestUntrimmedStoredNamesStayAddressable(t *testing.T) {
 	for _, name := range []string{"A ", "\u00a0A", "\u200b", "E\u0301", ".."} {
 		s := fresh(t)
 		event := crdt.Event{Replica: 1, At: s.Lifetime.Updated + 1}
-		s = after(s, event.Add(s, name, 3))
-		c := stocked(t, shop{}, after(s, event.Insert(s, name)))
-		c.do(addN("A", 1), PutCode{"A"}, takeOff(name, 1))
+		s = applyDelta(s, event.Add(s, name, 3))
+		c := clientOf(t, shop{}, applyDelta(s, event.Insert(s, name)))
+		c.do(addN("A", 1), PutCode{"A"}, decrement(name, 1))
 		c.want(name + "=2 A=1")
 		r := c.do(remove(name), RemoveCode{name})
 		c.want("A=1")
@@ -124,18 +124,18 @@ func TestLongestKeyCanBeDecoded(t *testing.T) {
 	if _, err := crdt.DecodeState(crdt.AppendState(nil, c.read())); err != nil {
 		t.Error(err)
 	}
-	if e := c.refusal(Invalid, Add{Line: bySKU("AB", options...), Quantity: 1}); e.Pointer != "/options" {
+	if e := c.rejection(Invalid, Add{Line: bySKU("AB", options...), Quantity: 1}); e.Pointer != "/options" {
 		t.Errorf("%v at %q", e, e.Pointer)
 	}
 }
 
-func TestAllFaultsAreTold(t *testing.T) {
-	sold := catalogueOf(t, map[string][]Details{"A": {priced(1, "EUR", "")}})
+func TestAllFaultsAreReported(t *testing.T) {
+	sold := catalogOf(t, map[string][]Details{"A": {priced(1, "EUR", "")}})
 	c := create(t, shop{Catalogue: func() *Catalogue { return sold }})
-	told := func(commands ...Command) (places []string) {
+	reported := func(commands ...Command) (places []string) {
 		_, err := c.try(Request{Steps: stepsOf(commands)})
 		for _, fault := range Faults(err) {
-			places = append(places, fmt.Sprint(fault.Step, refusalOf(t, fault, Invalid).Pointer))
+			places = append(places, fmt.Sprint(fault.Step, errorWithReason(t, fault, Invalid).Pointer))
 		}
 		return places
 	}
@@ -145,17 +145,17 @@ func TestAllFaultsAreTold(t *testing.T) {
 		},
 		"0/sku 3/sku": {addN("B", 1), addN("A", 9999), addN("A", 1), setN("C", 1)},
 	} {
-		if got := strings.Join(told(commands...), " "); got != want {
+		if got := strings.Join(reported(commands...), " "); got != want {
 			t.Errorf("%s, not %s", got, want)
 		}
 	}
-	if got := told(slices.Repeat([]Command{addN("A", 0)}, 30)...); len(got) != MaxFaults {
+	if got := reported(slices.Repeat([]Command{addN("A", 0)}, 30)...); len(got) != MaxFaults {
 		t.Errorf("%d are told", len(got))
 	}
 	c.want("")
 }
 
-func TestShortcutsChangeNoAnswer(t *testing.T) {
+func TestFastPathsMatchSlowPaths(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := rapid.StringMatching(`[ \x{a0}\x{200b}]{0,2}[a.:@-]{0,3}/?[a%?#:/ ü\[]{0,5}[ \x{feff}]{0,2}`).Draw(t, "text")
 		u, err := url.Parse("https://" + text)

@@ -63,12 +63,12 @@ var names = [fields][]string{
 
 // layout is where a file has what.
 type layout struct {
-	system   system
-	columns  [fields]int
-	headings [fields]string // as they are written; empty: there is no such column
-	unit     string         // the currency in the heading of the prices, or its sign
-	found    int            // fields
-	twice    field          // one whose heading is there twice, or none
+	system    system
+	columns   [fields]int
+	headings  [fields]string // as they are written; empty: there is no such column
+	unit      string         // the currency in the heading of the prices, or its sign
+	found     int            // fields
+	duplicate field          // one whose heading is there twice, or none
 }
 
 func (l *layout) has(f field) bool { return l.headings[f] != "" }
@@ -91,7 +91,7 @@ func layoutOf(headings []string) (l layout) {
 				l.columns[f], l.headings[f] = i, headings[i]
 				l.found++
 				if f < handle && slices.Contains(folded[i+1:], name) {
-					l.twice = f
+					l.duplicate = f
 				}
 				break
 			}

@@ -36,23 +36,23 @@ func currenciesOf(unit string) []string {
 // Where they leave it open, it is fallback.
 func (r *reader) readCurrency(f field, unit, fallback string) (code string, ok bool) {
 	var possible []string
-	for _, said := range [...]struct {
+	for _, source := range [...]struct {
 		in   field
 		unit string
 	}{{currency, r.cell(currency)}, {f, unit}, {f, r.layout.unit}} {
-		if said.unit == "" {
+		if source.unit == "" {
 			continue
 		}
-		these := currenciesOf(said.unit)
+		these := currenciesOf(source.unit)
 		if these == nil {
-			r.fault(said.in, "%q is not a currency code of ISO 4217: write one such as EUR", shortened(said.unit))
+			r.fault(source.in, "%q is not a currency code of ISO 4217: write one such as EUR", shortened(source.unit))
 			return "", false
 		}
 		if possible != nil {
 			these = slices.DeleteFunc(slices.Clone(these), func(c string) bool { return !slices.Contains(possible, c) })
 		}
 		if len(these) == 0 {
-			r.fault(said.in, "the price is said to be in %s and in %s: write one currency", possible[0], said.unit)
+			r.fault(source.in, "the price is said to be in %s and in %s: write one currency", possible[0], source.unit)
 			return "", false
 		}
 		possible = these
@@ -77,7 +77,7 @@ func decimalsOf(code string) int {
 }
 
 // show writes money as 38.00 EUR.
-func show(m rules.Money) string {
+func formatMoney(m rules.Money) string {
 	n := decimalsOf(m.Currency)
 	digits := fmt.Sprintf("%0*d", n+1, m.Amount)
 	return strings.TrimSuffix(digits[:len(digits)-n]+"."+digits[len(digits)-n:], ".") + " " + m.Currency

@@ -52,7 +52,7 @@ func (r *reader) readItems(d *xml.Decoder) error {
 			if err := r.readItem(d, e.Name.Space); err != nil {
 				return err
 			}
-			r.take()
+			r.processRow()
 		}
 	}
 	return nil

@@ -13,10 +13,10 @@ import (
 )
 
 // signs is a set of decimal signs.
-type signs uint8
+type separators uint8
 
 const (
-	point signs = 1 << iota
+	point separators = 1 << iota
 	comma
 )
 
@@ -54,7 +54,7 @@ func (r *reader) readMoney(f field, fallback string) (m rules.Money, ok bool) {
 	var err error
 	m.Amount, err = strconv.ParseInt("0"+d.whole+d.fraction+strings.Repeat("0", decimals-len(d.fraction)), 10, 64)
 	if err != nil || m.Amount > rules.MaxPrice {
-		r.fault(f, "the price is too high: write at most %s", show(rules.Money{Amount: rules.MaxPrice, Currency: m.Currency}))
+		r.fault(f, "the price is too high: write at most %s", formatMoney(rules.Money{Amount: rules.MaxPrice, Currency: m.Currency}))
 		return m, false
 	}
 	return m, true
@@ -68,10 +68,10 @@ func (r *reader) readNumber(f field, number string, decimals int) (d decimal, ok
 	case !pointFits && !commaFits:
 		return r.readScientific(f, number, decimals)
 	case !commaFits:
-		r.shows(f, point)
+		r.noteSeparator(f, point)
 		return byPoint, true
 	case !pointFits:
-		r.shows(f, comma)
+		r.noteSeparator(f, comma)
 		return byComma, true
 	case byPoint == byComma:
 		return byPoint, true
@@ -81,7 +81,7 @@ func (r *reader) readNumber(f field, number string, decimals int) (d decimal, ok
 		small, large = large, small
 	}
 	r.relied = true
-	switch shown := cmp.Or(r.signs[f], r.signs[price]); {
+	switch shown := cmp.Or(r.separators[f], r.separators[price]); {
 	case shown == point:
 		return byPoint, true
 	case shown == comma:
@@ -116,9 +116,9 @@ func (r *reader) readScientific(f field, number string, decimals int) (d decimal
 }
 
 // shows notes that a column has a decimal sign.
-func (r *reader) shows(f field, sign signs) {
-	r.revised = r.revised || r.relied && r.signs[f]&sign == 0
-	r.signs[f] |= sign
+func (r *reader) noteSeparator(f field, sign separators) {
+	r.revised = r.revised || r.relied && r.separators[f]&sign == 0
+	r.separators[f] |= sign
 }
 
 func isDigit(r rune) bool  { return '0' <= r && r <= '9' }

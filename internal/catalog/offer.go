@@ -11,13 +11,13 @@ import (
 func (r *reader) cell(f field) string { return trim(r.cells[f]) }
 
 // offer enters a product at the prices of the present row.
-func (r *reader) offer(code, name, picture string) {
+func (r *reader) addProduct(code, name, picture string) {
 	if code = r.readSKU(code); code == "" {
-		r.lacks(sku, "a SKU")
+		r.reportMissing(sku, "a SKU")
 		return
 	}
 	if r.cell(price) == "" {
-		r.lacks(price, "a price")
+		r.reportMissing(price, "a price")
 		return
 	}
 	if r.prices++; r.prices == MaxPrices+1 {
@@ -28,7 +28,7 @@ func (r *reader) offer(code, name, picture string) {
 		return
 	}
 	regular, ok := r.readMoney(price, r.Currency)
-	if !ok || r.repeats(code, regular) {
+	if !ok || r.isDuplicate(code, regular) {
 		return
 	}
 	d := rules.Details{UnitPrice: &regular}
@@ -38,23 +38,23 @@ func (r *reader) offer(code, name, picture string) {
 	if picture = r.readImage(picture); picture != "" {
 		d.ImageURL = &picture
 	}
-	if err := r.sold.PutOnSale(code, d, r.readSale(regular)); err != nil {
-		r.refused(err)
+	if err := r.catalog.PutOnSale(code, d, r.readSale(regular)); err != nil {
+		r.reportRejected(err)
 		return
 	}
 	r.report.Currencies[regular.Currency]++
-	if regular.Amount > r.dearest.Amount && decimalsOf(regular.Currency) > 0 {
-		r.dearest = regular
+	if regular.Amount > r.highest.Amount && decimalsOf(regular.Currency) > 0 {
+		r.highest = regular
 	}
 	if len(r.report.Samples) < maxSamples {
-		seen, _ := r.sold.Find(code, regular.Currency, r.Now)
+		seen, _ := r.catalog.Find(code, regular.Currency, r.Now)
 		m := *seen.UnitPrice
-		r.report.Samples = append(r.report.Samples, Sample{rules.CanonicalSKU(code), name, show(m), m.Amount, m.Currency, picture})
+		r.report.Samples = append(r.report.Samples, Sample{rules.CanonicalSKU(code), name, formatMoney(m), m.Amount, m.Currency, picture})
 	}
 }
 
 // lacks tells of a row without something that an offer needs. Shop systems allow that, and export it.
-func (r *reader) lacks(f field, what string) {
+func (r *reader) reportMissing(f field, what string) {
 	if s := r.layout.system; s == spreadsheet || s == google {
 		r.fault(f, "a product needs %s: write one, or remove the row", what)
 		return
@@ -64,16 +64,16 @@ func (r *reader) lacks(f field, what string) {
 }
 
 // repeats reports whether a row is left out because an earlier one has the same product and currency.
-func (r *reader) repeats(code string, m rules.Money) bool {
-	earlier, _ := r.sold.Find(code, m.Currency, r.Now)
+func (r *reader) isDuplicate(code string, m rules.Money) bool {
+	earlier, _ := r.catalog.Find(code, m.Currency, r.Now)
 	if earlier != nil {
-		r.doubt(sku, "the SKU has a price in %s already, %s: remove one of the rows, or give it a SKU of its own", m.Currency, show(*earlier.UnitPrice))
+		r.suspect(sku, "the SKU has a price in %s already, %s: remove one of the rows, or give it a SKU of its own", m.Currency, formatMoney(*earlier.UnitPrice))
 	}
 	return earlier != nil && !r.MinorUnits // there two spellings stay two offers
 }
 
 // refused tells what the catalogue has against a row.
-func (r *reader) refused(err error) {
+func (r *reader) reportRejected(err error) {
 	e, ok := errors.AsType[*rules.Error](err)
 	switch {
 	case !ok:

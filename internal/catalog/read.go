@@ -53,10 +53,10 @@ func ReadFile(name string, o Options) (*Report, error) {
 
 // Read reads a file of size bytes. Its errors are those of reading: what is wrong in the file, the report has.
 func Read(name string, file io.ReaderAt, size int64, o Options) (*Report, error) {
-	known := &hindsight{parents: make(map[string]parent), missed: make(map[string]bool)}
+	known := &crossRowState{parents: make(map[string]parent), missed: make(map[string]bool)}
 	pass := func(counting bool) (*reader, error) {
 		known.revised = false
-		r := &reader{Options: o, hindsight: known, report: newReport(name), sold: new(rules.Catalogue), counting: counting}
+		r := &reader{Options: o, crossRowState: known, report: newReport(name), catalog: new(rules.Catalogue), counting: counting}
 		return r, r.read(io.NewSectionReader(file, 0, size))
 	}
 	// Counting is several times as fast as reading, so a file that may have too many prices is counted first.
@@ -88,25 +88,25 @@ func (n *lineCounter) Write(b []byte) (int, error) {
 }
 
 // hindsight is what rows tell about other rows. A second reading has all of it from the start.
-type hindsight struct {
-	signs   [fields]signs     // the decimal signs that a column has shown
-	relied  bool              // a price was read, or refused, by them
-	parents map[string]parent // by what their variants call them
-	missed  map[string]bool   // parents that were asked for before their rows
-	revised bool              // a row has changed what an earlier one was read by
+type crossRowState struct {
+	separators [fields]separators // the decimal signs that a column has shown
+	relied     bool               // a price was read, or refused, by them
+	parents    map[string]parent  // by what their variants call them
+	missed     map[string]bool    // parents that were asked for before their rows
+	revised    bool               // a row has changed what an earlier one was read by
 }
 
 // reader is one reading of a file.
 type reader struct {
 	Options
-	*hindsight
-	report *Report
-	sold   *rules.Catalogue
-	layout layout
+	*crossRowState
+	report  *Report
+	catalog *rules.Catalogue
+	layout  layout
 
 	row, line int            // where the present row is; 0: at none
 	cells     [fields]string // of that row, as they are written
-	dearest   rules.Money    // of the prices in currencies with a minor unit
+	highest   rules.Money    // of the prices in currencies with a minor unit
 	counting  bool           // prices are only counted
 	prices    int            // so far, good or not
 	full      bool           // there are more than MaxPrices
@@ -153,17 +153,17 @@ func (r *reader) read(file *io.SectionReader) error {
 // finish judges the file as a whole.
 func (r *reader) finish() {
 	const cheap = 500 // minor units
-	z := r.report
+	rep := r.report
 	r.row, r.line = 0, 0
-	z.Format, z.Products, z.Prices = string(r.layout.system), r.sold.Products(), r.sold.Len()
-	if z.Prices == 0 && len(z.Faults) == 0 {
-		r.doubt(none, "it has no products that are sold: export active ones, each with a SKU and a price")
+	rep.Format, rep.Products, rep.Prices = string(r.layout.system), r.catalog.Products(), r.catalog.Len()
+	if rep.Prices == 0 && len(rep.Faults) == 0 {
+		r.suspect(none, "it has no products that are sold: export active ones, each with a SKU and a price")
 	}
-	if m := r.dearest; r.MinorUnits && m.Amount > 0 && m.Amount <= cheap {
+	if m := r.highest; r.MinorUnits && m.Amount > 0 && m.Amount <= cheap {
 		r.warn(none, "its prices look like whole money, but are read as minor units: the highest, %d, is %s; if %d %s is meant, "+
-			"give the file to --products", m.Amount, show(m), m.Amount, m.Currency)
+			"give the file to --products", m.Amount, formatMoney(m), m.Amount, m.Currency)
 	}
-	if len(z.Faults) == 0 {
-		z.Catalogue = r.sold
+	if len(rep.Faults) == 0 {
+		rep.Catalogue = r.catalog
 	}
 }

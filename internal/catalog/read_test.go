@@ -23,35 +23,35 @@ var (
 
 func read(t testing.TB, text string, o Options) *Report {
 	t.Helper()
-	z, err := Read("p.csv", strings.NewReader(text), int64(len(text)), o)
-	if err != nil || (z.Catalogue == nil) == (z.Err() == nil) {
-		t.Fatalf("%q: %+v, %v", text, z, err)
+	rep, err := Read("p.csv", strings.NewReader(text), int64(len(text)), o)
+	if err != nil || (rep.Catalogue == nil) == (rep.Err() == nil) {
+		t.Fatalf("%q: %+v, %v", text, rep, err)
 	}
-	return z
+	return rep
 }
 
 // sells wants a file to have these samples, and a warning that says warns; none where that is empty.
-func sells(t *testing.T, text string, o Options, samples, warns string) {
+func wantProducts(t *testing.T, text string, o Options, samples, warns string) {
 	t.Helper()
-	z := read(t, text, o)
+	rep := read(t, text, o)
 	var got []string
-	for _, s := range z.Samples {
+	for _, s := range rep.Samples {
 		got = append(got, strings.TrimRight(strings.Join([]string{s.SKU, s.Price, s.Title, s.ImageURL}, "|"), "|"))
 	}
-	warned := strings.Join(z.WarningLines(), "\n")
-	if z.Err() != nil || strings.Join(got, "; ") != samples || !strings.Contains(warned, warns) || (warned == "") != (warns == "") {
-		t.Errorf("%q: %q, not %q; warnings: %s; faults: %v", text, got, samples, warned, z.Err())
+	warned := strings.Join(rep.WarningLines(), "\n")
+	if rep.Err() != nil || strings.Join(got, "; ") != samples || !strings.Contains(warned, warns) || (warned == "") != (warns == "") {
+		t.Errorf("%q: %q, not %q; warnings: %s; faults: %v", text, got, samples, warned, rep.Err())
 	}
 }
 
-func refuses(t *testing.T, text string, o Options, says string) {
+func wantError(t *testing.T, text string, o Options, says string) {
 	t.Helper()
 	if err := read(t, text, o).Err(); err == nil || !strings.Contains(err.Error(), says) {
 		t.Errorf("%.200q: %v, not %q", text, err, says)
 	}
 }
 
-func TestWaysToSave(t *testing.T) {
+func TestFileFormats(t *testing.T) {
 	const plain = "sku,title,price\nA,Süß,9.50\n"
 	utf16, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(plain)
 	if err != nil {
@@ -68,7 +68,7 @@ func TestWaysToSave(t *testing.T) {
 		"sku,title,price,notes\n=\"A\",Süß,9.5,12\" wide\n",
 		"sku,title,price,image\n'A,Süß,9.5\n",
 	} {
-		sells(t, text, inEuros, "A|9.50 EUR|Süß", "")
+		wantProducts(t, text, inEuros, "A|9.50 EUR|Süß", "")
 	}
 }
 
@@ -102,7 +102,7 @@ func TestMoney(t *testing.T) {
 		"0.125 KWD":     {"0.125 KWD"},
 	} {
 		for _, s := range spellings {
-			sells(t, column(s), inEuros, "0|"+want, "")
+			wantProducts(t, column(s), inEuros, "0|"+want, "")
 		}
 	}
 	for says, spellings := range map[string][]string{
@@ -114,15 +114,15 @@ func TestMoney(t *testing.T) {
 		"--products-currency USD":   {"$5"},
 	} {
 		for _, s := range spellings {
-			refuses(t, column(s), inEuros, says)
+			wantError(t, column(s), inEuros, says)
 		}
 	}
 	// The column decides, wherever it shows its sign.
-	sells(t, column("2.450", "1,5"), inEuros, "0|2450.00 EUR; 1|1.50 EUR", "")
-	sells(t, column("1,5", "2.450"), inEuros, "0|1.50 EUR; 1|2450.00 EUR", "")
-	sells(t, column("2.450", "1.5"), inEuros, "0|2.45 EUR; 1|1.50 EUR", "")
-	refuses(t, column("1,5", "2.450", "1.5"), inEuros, "ambiguous")
-	refuses(t, column("5"), Options{}, "--products-currency EUR")
+	wantProducts(t, column("2.450", "1,5"), inEuros, "0|2450.00 EUR; 1|1.50 EUR", "")
+	wantProducts(t, column("1,5", "2.450"), inEuros, "0|1.50 EUR; 1|2450.00 EUR", "")
+	wantProducts(t, column("2.450", "1.5"), inEuros, "0|2.45 EUR; 1|1.50 EUR", "")
+	wantError(t, column("1,5", "2.450", "1.5"), inEuros, "ambiguous")
+	wantError(t, column("5"), Options{}, "--products-currency EUR")
 }
 
 func TestShopSystems(t *testing.T) {
@@ -132,18 +132,18 @@ func TestShopSystems(t *testing.T) {
 		"Handle,Title,Status,Option1 Value,Option2 Value,Variant SKU,Variant Price,Image Src,Variant Image\n",
 		"URL handle,Title,Status,Option1 value,Option2 value,SKU,Price,Product image URL,Variant image URL\n",
 	} {
-		sells(t, header+variants, inEuros, "C1|5.00 EUR|Cap - Red / S|http://s/1; C2|6.00 EUR|Cap - Red / M|http://s/1; "+
+		wantProducts(t, header+variants, inEuros, "C1|5.00 EUR|Cap - Red / S|http://s/1; C2|6.00 EUR|Cap - Red / M|http://s/1; "+
 			"C3|7.00 EUR|Cap - Tan / M|http://s/3; P|1.00 EUR|Pin", "")
 	}
-	sells(t, `ID,Type,SKU,Name,Published,Regular price,Images,Parent
+	wantProducts(t, `ID,Type,SKU,Name,Published,Regular price,Images,Parent
 1,variable,C,Cap,1,,"http://s/w,1, http://s/2",
 2,variation,C1,Cap - S,1,5,,C
 3,variation,H1,Hat - S,1,5,,id:4
 4,variable,,Hat,'-1,,,
 5,simple,,Pin,1,1,,
 `, inEuros, "C1|5.00 EUR|Cap - S|http://s/w,1", `"Pin" is not sold: give it a SKU`)
-	sells(t, "TITLE,PRICE,CURRENCY_CODE,IMAGE1,SKU\nBo&#39;s,5,GBP,,\"A,B\"\n", inEuros, "A|5.00 GBP|Bo's; B|5.00 GBP|Bo's", "one price")
-	sells(t, "Token,Item Name,Variation Name,SKU,Price,Online Sale Price,Archived\n"+
+	wantProducts(t, "TITLE,PRICE,CURRENCY_CODE,IMAGE1,SKU\nBo&#39;s,5,GBP,,\"A,B\"\n", inEuros, "A|5.00 GBP|Bo's; B|5.00 GBP|Bo's", "one price")
+	wantProducts(t, "Token,Item Name,Variation Name,SKU,Price,Online Sale Price,Archived\n"+
 		"t,Tea,Regular,A,5,4,N\nt,Tea,Large,B,6,,N\nt,Tea,Old,C,6,,Y\nt,Tip,,D,variable,,N\n", inEuros, "A|4.00 EUR|Tea; B|6.00 EUR|Tea - Large", "a fixed price")
 
 	const item = `<g:id>A</g:id><id>urn:1</id><title><![CDATA[R & B]]></title><g:price>9.00 USD</g:price>` +
@@ -152,9 +152,9 @@ func TestShopSystems(t *testing.T) {
 		`<?xml version="1.0" encoding="ISO-8859-1"?><rss xmlns:g="g"><channel><title>Shop</title><item>` + item + `</item></channel></rss>`,
 		`<feed xmlns="atom" xmlns:g="g"><entry>` + item + `</entry></feed>`,
 	} {
-		sells(t, feed, inEuros, "A|9.00 USD|R & B|https://s/1", "")
+		wantProducts(t, feed, inEuros, "A|9.00 USD|R & B|https://s/1", "")
 		for n := range len(feed) {
-			refuses(t, feed[:n], inEuros, "p.csv: ")
+			wantError(t, feed[:n], inEuros, "p.csv: ")
 		}
 	}
 }
@@ -167,22 +167,22 @@ func TestSales(t *testing.T) {
 		",,2030-06-15T13:00+0100/2030-06-15T12:00Z": "7",
 		",,2030-06-15T11:30-01:00/2031-01-01":       "9",
 	} {
-		sells(t, sale+"7,"+dates+"\n", inEuros, "A|"+want+".00 EUR", "")
+		wantProducts(t, sale+"7,"+dates+"\n", inEuros, "A|"+want+".00 EUR", "")
 	}
-	sells(t, sale+"0\n", inEuros, "A|9.00 EUR", "no sale")
-	sells(t, sale+"10\n", inEuros, "A|9.00 EUR", "more than the regular price")
-	sells(t, sale+"7,2031-01-01,2030-01-01\n", inEuros, "A|9.00 EUR", "ends before")
-	refuses(t, sale+"7,01/02/2030\n", inEuros, "not a date")
-	refuses(t, sale+"7,,,2030-01-01\n", inEuros, "not a period")
-	refuses(t, sale+"7 USD\n", inEuros, "regular price is in EUR")
+	wantProducts(t, sale+"0\n", inEuros, "A|9.00 EUR", "no sale")
+	wantProducts(t, sale+"10\n", inEuros, "A|9.00 EUR", "more than the regular price")
+	wantProducts(t, sale+"7,2031-01-01,2030-01-01\n", inEuros, "A|9.00 EUR", "ends before")
+	wantError(t, sale+"7,01/02/2030\n", inEuros, "not a date")
+	wantError(t, sale+"7,,,2030-01-01\n", inEuros, "not a period")
+	wantError(t, sale+"7 USD\n", inEuros, "regular price is in EUR")
 }
 
 func TestWarnings(t *testing.T) {
-	sells(t, own+"A,GrÃ¼n â€“ 1,9,,\n", inEuros, "A|9.00 EUR|Grün – 1", "garbled")
-	sells(t, own+"A,SÃO Spaß“,9,,\nB,\"a\u200f\r\n b\",9,,\n", inEuros, "A|9.00 EUR|SÃO Spaß“; B|9.00 EUR|a\u200f b", "")
-	sells(t, own+"A,,9,,", inEuros, "A|9.00 EUR", "no line end")
-	sells(t, own+"A,\"a,9,,\nB,2\",8,,\n", inEuros, "A|8.00 EUR|a,9,, B,2", "other rows")
-	sells(t, "sku,title,price,status\nA,,9,soon\n", inEuros, "A|9.00 EUR", "no known status")
+	wantProducts(t, own+"A,GrÃ¼n â€“ 1,9,,\n", inEuros, "A|9.00 EUR|Grün – 1", "garbled")
+	wantProducts(t, own+"A,SÃO Spaß“,9,,\nB,\"a\u200f\r\n b\",9,,\n", inEuros, "A|9.00 EUR|SÃO Spaß“; B|9.00 EUR|a\u200f b", "")
+	wantProducts(t, own+"A,,9,,", inEuros, "A|9.00 EUR", "no line end")
+	wantProducts(t, own+"A,\"a,9,,\nB,2\",8,,\n", inEuros, "A|8.00 EUR|a,9,, B,2", "other rows")
+	wantProducts(t, "sku,title,price,status\nA,,9,soon\n", inEuros, "A|9.00 EUR", "no known status")
 }
 
 func TestFaults(t *testing.T) {
@@ -208,20 +208,20 @@ func TestFaults(t *testing.T) {
 		{own + strings.Repeat(",", maxCells), "32768 cells"},
 		{own + strings.Repeat("A,a,x,,\n", 23), "\np.csv: and 3 more"},
 	} {
-		refuses(t, c[0], inEuros, c[1])
+		wantError(t, c[0], inEuros, c[1])
 	}
 }
 
 func TestBounds(t *testing.T) {
-	if z, err := Read("p.csv", nil, MaxBytes+1, inEuros); err != nil || !strings.Contains(fmt.Sprint(z.Err()), "more than 256 MiB") {
-		t.Errorf("%+v, %v", z, err)
+	if rep, err := Read("p.csv", nil, MaxBytes+1, inEuros); err != nil || !strings.Contains(fmt.Sprint(rep.Err()), "more than 256 MiB") {
+		t.Errorf("%+v, %v", rep, err)
 	}
 	many := []byte("sku,price\n")
 	for i := range int64(MaxPrices + 1) {
 		many = append(strconv.AppendInt(many, i, 10), ",1\n"...)
 	}
-	refuses(t, string(many), inEuros, "row 500002: the file has more than 500000 prices")
-	sells(t, own+strings.Repeat("\n", MaxPrices+1)+"A,,9,,\n", inEuros, "A|9.00 EUR", "")
+	wantError(t, string(many), inEuros, "row 500002: the file has more than 500000 prices")
+	wantProducts(t, own+strings.Repeat("\n", MaxPrices+1)+"A,,9,,\n", inEuros, "A|9.00 EUR", "")
 }
 
 func TestMinorUnits(t *testing.T) {
@@ -232,22 +232,22 @@ func TestMinorUnits(t *testing.T) {
 		{"#REF!,,900,EUR,\n", "#REF!|9.00 EUR", "as text"},
 		{"É,,900,EUR,\nE\u0301 ,,800,EUR,\n", "É|9.00 EUR; É|8.00 EUR", "already"},
 	} {
-		sells(t, own+c.rows, minorUnits, c.samples, c.says)
-		refuses(t, own+c.rows, inEuros, c.says)
+		wantProducts(t, own+c.rows, minorUnits, c.samples, c.says)
+		wantError(t, own+c.rows, inEuros, c.says)
 	}
-	sells(t, own+"A,,500,EUR,\nB,,900,JPY,\n", minorUnits, "A|5.00 EUR; B|900 JPY", "whole money")
-	sells(t, own+"A,,501,EUR,\n", minorUnits, "A|5.01 EUR", "")
-	refuses(t, own+"A,,9.00,EUR,\n", minorUnits, "minor units")
-	refuses(t, own+"A,,900,EUR,\nA,,800,EUR,\n", minorUnits, "already")
+	wantProducts(t, own+"A,,500,EUR,\nB,,900,JPY,\n", minorUnits, "A|5.00 EUR; B|900 JPY", "whole money")
+	wantProducts(t, own+"A,,501,EUR,\n", minorUnits, "A|5.01 EUR", "")
+	wantError(t, own+"A,,9.00,EUR,\n", minorUnits, "minor units")
+	wantError(t, own+"A,,900,EUR,\nA,,800,EUR,\n", minorUnits, "already")
 }
 
 func FuzzRead(f *testing.F) {
 	f.Add("sep=;\nHandle;SKU;Title;Price;Sale price;Sale until\nh;=\"1\";\"a\nb\";1.299,00 €;1.000;2030-01-01\n")
 	f.Add("<rss><item><g:id>A</g:id><g:price>1 USD</g:price></item></rss>")
 	f.Fuzz(func(t *testing.T, text string) {
-		z := read(t, text, inEuros)
-		for _, line := range append(z.FaultLines(), z.WarningLines()...) {
-			if strings.ContainsFunc(line, unfit) {
+		rep := read(t, text, inEuros)
+		for _, line := range append(rep.FaultLines(), rep.WarningLines()...) {
+			if strings.ContainsFunc(line, forbiddenInSKU) {
 				t.Errorf("not for a terminal: %q", line)
 			}
 		}
@@ -256,7 +256,7 @@ func FuzzRead(f *testing.F) {
 
 // FuzzStrictCatalogue: five columns of RFC 4180 in minor units, which --catalog has always taken, sell each SKU as it is
 // spelt, at its price.
-func FuzzStrictCatalogue(f *testing.F) {
+func FuzzStrictCatalog(f *testing.F) {
 	f.Add("A,\"a, \"\"b\"\"\",+1,EUR,http://s/a\r\n\nA ,,02,EUR,\n'A,Ã¼,3,EUR,\n\"=\"\"A\"\"\", ,4,EUR,\n\u200b,,5,JPY,")
 	f.Fuzz(func(t *testing.T, text string) {
 		rows, err := csv.NewReader(strings.NewReader(own + text)).ReadAll()
@@ -274,13 +274,13 @@ func FuzzStrictCatalogue(f *testing.F) {
 				return
 			}
 		}
-		z := read(t, own+text, minorUnits)
-		if err := z.Err(); err != nil {
+		rep := read(t, own+text, minorUnits)
+		if err := rep.Err(); err != nil {
 			t.Fatal(err)
 		}
 		for _, row := range rows[1:] {
 			amount, _ := strconv.ParseInt(row[2], 10, 64)
-			if d, _ := z.Catalogue.Find(row[0], row[3], time.Time{}); d == nil || d.UnitPrice.Amount != amount {
+			if d, _ := rep.Catalogue.Find(row[0], row[3], time.Time{}); d == nil || d.UnitPrice.Amount != amount {
 				t.Errorf("%q: %+v", row, d)
 			}
 		}
@@ -296,8 +296,8 @@ func BenchmarkLargestFile(b *testing.B) {
 	b.SetBytes(int64(text.Len()))
 	b.ReportAllocs()
 	for b.Loop() {
-		if z := read(b, text.String(), inEuros); z.Prices != MaxPrices {
-			b.Fatal(z.Err())
+		if rep := read(b, text.String(), inEuros); rep.Prices != MaxPrices {
+			b.Fatal(rep.Err())
 		}
 	}
 }

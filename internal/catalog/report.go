@@ -74,40 +74,40 @@ func (m Message) String() string {
 }
 
 // WarningLines returns the warnings as people read them.
-func (z *Report) WarningLines() []string { return z.lines(z.Warnings, z.MoreWarnings) }
+func (rep *Report) WarningLines() []string { return rep.lines(rep.Warnings, rep.MoreWarnings) }
 
 // FaultLines returns the faults as people read them.
-func (z *Report) FaultLines() []string { return z.lines(z.Faults, z.MoreFaults) }
+func (rep *Report) FaultLines() []string { return rep.lines(rep.Faults, rep.MoreFaults) }
 
 // Err returns the faults, a line each, or nil.
-func (z *Report) Err() error {
-	if len(z.Faults) == 0 {
+func (rep *Report) Err() error {
+	if len(rep.Faults) == 0 {
 		return nil
 	}
-	return errors.New(strings.Join(z.FaultLines(), "\n"))
+	return errors.New(strings.Join(rep.FaultLines(), "\n"))
 }
 
-func (z *Report) lines(messages []Message, more int) (lines []string) {
+func (rep *Report) lines(messages []Message, more int) (lines []string) {
 	for _, m := range messages {
-		lines = append(lines, z.File+": "+m.String())
+		lines = append(lines, rep.File+": "+m.String())
 	}
 	if more > 0 {
-		lines = append(lines, fmt.Sprintf("%s: and %d more", z.File, more))
+		lines = append(lines, fmt.Sprintf("%s: and %d more", rep.File, more))
 	}
 	return lines
 }
 
 // fault refuses the file for a field of the present row, or for none.
 func (r *reader) fault(f field, format string, args ...any) {
-	r.tell(&r.report.Faults, &r.report.MoreFaults, f, format, args...)
+	r.addMessage(&r.report.Faults, &r.report.MoreFaults, f, format, args...)
 }
 
 func (r *reader) warn(f field, format string, args ...any) {
-	r.tell(&r.report.Warnings, &r.report.MoreWarnings, f, format, args...)
+	r.addMessage(&r.report.Warnings, &r.report.MoreWarnings, f, format, args...)
 }
 
 // doubt is for what can be sold, and is hardly meant. Files of --catalog that have it have always been taken.
-func (r *reader) doubt(f field, format string, args ...any) {
+func (r *reader) suspect(f field, format string, args ...any) {
 	if r.MinorUnits {
 		r.warn(f, format, args...)
 	} else {
@@ -115,7 +115,7 @@ func (r *reader) doubt(f field, format string, args ...any) {
 	}
 }
 
-func (r *reader) tell(messages *[]Message, more *int, f field, format string, args ...any) {
+func (r *reader) addMessage(messages *[]Message, more *int, f field, format string, args ...any) {
 	if len(*messages) == maxMessages {
 		*more++
 		return

@@ -106,7 +106,7 @@ func unquote(data []byte) (text, rest []byte, closed bool) {
 // filled returns how many cells the row has up to the last one that is not blank.
 func (s *rows) filled() int {
 	n := len(s.cells)
-	for n > 0 && len(bytes.TrimFunc(s.cells[n-1], unseen)) == 0 {
+	for n > 0 && len(bytes.TrimFunc(s.cells[n-1], isInvisible)) == 0 {
 		n--
 	}
 	return n

@@ -20,7 +20,7 @@ func (r *reader) readSale(regular rules.Money) *rules.Sale {
 		r.fault(salePrice, "the regular price is in %s: write this one in %[1]s, too", regular.Currency)
 		return nil
 	case m.Amount > regular.Amount:
-		r.warn(salePrice, "this is more than the regular price, %s, and does not count: write less, or nothing", show(regular))
+		r.warn(salePrice, "this is more than the regular price, %s, and does not count: write less, or nothing", formatMoney(regular))
 		return nil
 	case m.Amount == 0 && r.layout.system != wooCommerce: // which gives it away itself
 		r.warn(salePrice, "0 is taken for no sale: write nothing, or 0 as the regular price of what is free")
@@ -46,7 +46,7 @@ func (r *reader) readSale(regular rules.Money) *rules.Sale {
 }
 
 // clocks are the ways to write a time of day, and for how long each holds.
-var clocks = []struct {
+var timeLayouts = []struct {
 	layout string
 	lasts  time.Duration
 }{
@@ -68,7 +68,7 @@ func (r *reader) readDate(f field, text string) (begins, ends time.Time) {
 	const dayFirst, monthFirst = "2/1/2006", "1/2/2006" // taken only where the other gives no other day
 	text = strings.Replace(text, "T", " ", 1)
 	for _, day := range [...]string{"2006-1-2", "2006/1/2", "2.1.2006", "2 Jan 2006", dayFirst, monthFirst} {
-		for _, c := range clocks {
+		for _, c := range timeLayouts {
 			t, err := time.Parse(day+c.layout, text)
 			if err == nil && (day != dayFirst && day != monthFirst || t.Day() > 12 || t.Day() == int(t.Month())) {
 				return t, t.Add(c.lasts)

@@ -43,13 +43,13 @@ type parent struct {
 }
 
 // take enters what the present row sells.
-func (r *reader) take() {
+func (r *reader) processRow() {
 	p := parent{title: r.cells[title], image: r.cell(image), withdrawn: r.withdrawn()}
 	skus := []string{r.cells[sku]}
 	switch r.layout.system {
 	case shopify: // only the first row of a product has its title and status
 		if name := r.cell(handle); name != "" && r.cell(title) != "" {
-			r.bequeath(name, p)
+			r.setParent(name, p)
 		} else {
 			of := r.parentOf(name)
 			p = parent{cmp.Or(r.cell(title), of.title), cmp.Or(of.image, p.image), p.withdrawn || of.withdrawn}
@@ -61,8 +61,8 @@ func (r *reader) take() {
 		p.image = firstURL(p.image)
 		switch what := strings.ToLower(r.cell(kind)); {
 		case strings.Contains(what, "variable"):
-			r.bequeath(cleanSKU(r.cells[sku]), p)
-			r.bequeath("id:"+r.cell(id), p)
+			r.setParent(cleanSKU(r.cells[sku]), p)
+			r.setParent("id:"+r.cell(id), p)
 			return
 		case strings.Contains(what, "grouped"):
 			return
@@ -78,7 +78,7 @@ func (r *reader) take() {
 		}
 	case square:
 		if strings.EqualFold(r.cell(price), "variable") {
-			r.lacks(price, "a fixed price")
+			r.reportMissing(price, "a fixed price")
 			return
 		}
 	}
@@ -87,11 +87,11 @@ func (r *reader) take() {
 		return
 	}
 	for _, code := range skus {
-		r.offer(code, r.withOptions(p.title), cmp.Or(r.cell(variantImage), p.image))
+		r.addProduct(code, r.withOptions(p.title), cmp.Or(r.cell(variantImage), p.image))
 	}
 }
 
-func (r *reader) bequeath(name string, p parent) {
+func (r *reader) setParent(name string, p parent) {
 	r.parents[name] = p
 	r.revised = r.revised || r.missed[name]
 	delete(r.missed, name)

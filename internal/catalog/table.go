@@ -64,7 +64,7 @@ func (r *reader) readTable(text io.Reader, head []byte) error {
 			}
 		}
 		if r.checkShape(s, &h) {
-			r.take()
+			r.processRow()
 		}
 	}
 	if errors.Is(s.Err(), bufio.ErrTooLong) {
@@ -85,8 +85,8 @@ func (r *reader) checkHeader(h *header) bool {
 		r.fault(none, `there is no column "sku" in %q: %s`, shortened(h.text), like)
 	case !h.has(price):
 		r.fault(none, `there is no column "price" in %q: %s`, shortened(h.text), like)
-	case h.twice != none:
-		r.fault(none, "the column %q is there twice: remove or rename the one that does not count", h.headings[h.twice])
+	case h.duplicate != none:
+		r.fault(none, "the column %q is there twice: remove or rename the one that does not count", h.headings[h.duplicate])
 	default:
 		if !h.has(title) {
 			r.warn(none, `there is no column "title" in %q, so products have no titles: name one so`, shortened(h.text))

@@ -13,14 +13,14 @@ import (
 )
 
 // unseen reports whether a character is blank or invisible.
-func unseen(r rune) bool {
+func isInvisible(r rune) bool {
 	return unicode.IsSpace(r) || r > unicode.MaxASCII && unicode.Is(unicode.Cf, r)
 }
 
 func trim(text string) string { return rules.Trim(text) }
 
 // unfit reports whether no SKU can have a character.
-func unfit(r rune) bool {
+func forbiddenInSKU(r rune) bool {
 	return unicode.IsControl(r) || r > unicode.MaxASCII && unicode.Is(unicode.Bidi_Control, r)
 }
 
@@ -38,15 +38,15 @@ func (r *reader) readSKU(written string) string {
 	code := cleanSKU(written)
 	switch {
 	case len(code) > 1 && strings.IndexByte(".,Ee", code[1]) >= 0 && scientific.MatchString(code):
-		r.doubt(sku, "a spreadsheet has made a number of this SKU, and lost digits: "+asText)
+		r.suspect(sku, "a spreadsheet has made a number of this SKU, and lost digits: "+asText)
 	case strings.HasPrefix(code, "#") && formulaError.MatchString(code):
-		r.doubt(sku, "a spreadsheet has put an error in the place of this SKU: "+asText)
+		r.suspect(sku, "a spreadsheet has put an error in the place of this SKU: "+asText)
 	case r.cell(title) == "" && (strings.EqualFold(code, "total") || strings.EqualFold(code, "sum")):
-		r.doubt(sku, "this looks like a row of totals: remove it, or give the product a title")
-	case ungarbled(code) != code:
-		r.warn(sku, "the SKU looks garbled by a wrong encoding: write %q, and open and save the file as UTF-8", shortened(ungarbled(code)))
+		r.suspect(sku, "this looks like a row of totals: remove it, or give the product a title")
+	case repairMojibake(code) != code:
+		r.warn(sku, "the SKU looks garbled by a wrong encoding: write %q, and open and save the file as UTF-8", shortened(repairMojibake(code)))
 	}
-	if r.MinorUnits && strings.TrimSpace(written) != "" && !strings.ContainsFunc(written, unfit) {
+	if r.MinorUnits && strings.TrimSpace(written) != "" && !strings.ContainsFunc(written, forbiddenInSKU) {
 		return written
 	}
 	return code
@@ -54,7 +54,7 @@ func (r *reader) readSKU(written string) string {
 
 // readTitle returns a title as one line.
 func (r *reader) readTitle(name string) string {
-	switch meant := ungarbled(name); {
+	switch meant := repairMojibake(name); {
 	case !utf8.ValidString(name):
 		return name // for the catalogue to refuse
 	case meant != name:
@@ -78,7 +78,7 @@ var garbledLetter = regexp.MustCompile(`Ã[¡-¿]`)
 
 // ungarbled returns what text was before its UTF-8 was read as Windows-1252, or text where it was not. It needs one of
 // the letters that this typically makes: „Spaß“ ends in what would be UTF-8, too.
-func ungarbled(text string) string {
+func repairMojibake(text string) string {
 	if !strings.ContainsFunc(text, func(r rune) bool { return r > unicode.MaxASCII && strings.ContainsRune("ÃÂÐÎâãð", r) }) {
 		return text
 	}

@@ -57,11 +57,11 @@ func ParseKeySet(text []byte) (*KeySet, error) {
 		return nil, err
 	}
 	set, storage, digest := new(KeySet), jwkset.NewMemoryStorage(), sha256.New()
-	var passedOver []string
+	var skipped []string
 	for i, raw := range listed {
 		key, err := parseKey(raw)
 		if err != nil {
-			passedOver = append(passedOver, fmt.Sprintf("; key %d: %v", i+1, err))
+			skipped = append(skipped, fmt.Sprintf("; key %d: %v", i+1, err))
 			continue
 		}
 		m := key.Marshal()
@@ -76,7 +76,7 @@ func ParseKeySet(text []byte) (*KeySet, error) {
 	}
 	set.find, set.digest = finder.Keyfunc, [sha256.Size]byte(digest.Sum(nil))
 	if len(set.names) == 0 {
-		return set, fmt.Errorf("it has no key for RS256, PS256, ES256 or EdDSA%.500s", strings.Join(passedOver, ""))
+		return set, fmt.Errorf("it has no key for RS256, PS256, ES256 or EdDSA%.500s", strings.Join(skipped, ""))
 	}
 	return set, nil
 }

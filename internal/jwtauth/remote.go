@@ -32,10 +32,10 @@ type Remote struct {
 	log      *slog.Logger
 	wanted   chan struct{} // wakes Run
 
-	mu      sync.Mutex
-	fetched chan struct{} // closed after the fetch that is due or under way; nil where there is none
-	asked   time.Time     // when a token last caused a fetch
-	err     error         // of the last fetch
+	mu          sync.Mutex
+	fetched     chan struct{} // closed after the fetch that is due or under way; nil where there is none
+	lastRefresh time.Time     // when a token last caused a fetch
+	err         error         // of the last fetch
 }
 
 // Follow has the verifier take its keys from a URL while [Remote.Run] runs. It is called before the first token is verified.
@@ -65,7 +65,7 @@ func (r *Remote) Run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		r.take(keys, err)
+		r.applyFetch(keys, err)
 		pause := fetchEvery
 		if r.verifier.Keys() == 0 {
 			pause = keylessEvery
@@ -109,7 +109,7 @@ func (r *Remote) fetch(ctx context.Context) (*KeySet, error) {
 }
 
 // take puts to use what a fetch brought, and lets those go on who wait for it.
-func (r *Remote) take(keys *KeySet, err error) {
+func (r *Remote) applyFetch(keys *KeySet, err error) {
 	changed := keys != nil && r.verifier.SetKeys(keys)
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -129,8 +129,8 @@ func (r *Remote) take(keys *KeySet, err error) {
 // refresh waits a moment for newer keys. Anybody can send a token with an unknown key, so that causes few fetches.
 func (r *Remote) refresh(ctx context.Context) {
 	r.mu.Lock()
-	if r.fetched == nil && r.verifier.Keys() > 0 && time.Since(r.asked) >= refetchEvery {
-		r.fetched, r.asked = make(chan struct{}), time.Now()
+	if r.fetched == nil && r.verifier.Keys() > 0 && time.Since(r.lastRefresh) >= refetchEvery {
+		r.fetched, r.lastRefresh = make(chan struct{}), time.Now()
 		select {
 		case r.wanted <- struct{}{}:
 		default:

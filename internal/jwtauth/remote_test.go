@@ -15,18 +15,18 @@ import (
 
 // provider answers fetches without a network.
 type provider struct {
-	answer  atomic.Pointer[http.HandlerFunc]
+	handler atomic.Pointer[http.HandlerFunc]
 	fetches atomic.Int64
 }
 
 func (p *provider) RoundTrip(r *http.Request) (*http.Response, error) {
 	p.fetches.Add(1)
 	w := httptest.NewRecorder()
-	(*p.answer.Load())(w, r)
+	(*p.handler.Load())(w, r)
 	return w.Result(), r.Context().Err()
 }
 
-func (p *provider) does(f http.HandlerFunc) { p.answer.Store(&f) }
+func (p *provider) setHandler(f http.HandlerFunc) { p.handler.Store(&f) }
 
 func sends(body []byte) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(body) }
@@ -34,7 +34,7 @@ func sends(body []byte) http.HandlerFunc {
 
 func following(t *testing.T, first http.HandlerFunc) (*Verifier, *provider) {
 	v, p := verifierOf(nil), new(provider)
-	p.does(first)
+	p.setHandler(first)
 	r := v.Follow("https://127.0.0.1/keys?secret", slog.New(slog.DiscardHandler))
 	r.client.Transport = p
 	go r.Run(t.Context())
@@ -49,14 +49,14 @@ func TestRemoteKeysAreRotated(t *testing.T) {
 		expect(t, v, "at the start", first, true)
 		synctest.Wait()
 
-		p.does(sends(setOf(a.jwk(), b.jwk())))
+		p.setHandler(sends(setOf(a.jwk(), b.jwk())))
 		var requests sync.WaitGroup
 		for range 10 {
 			requests.Go(func() { expect(t, v, "a new key", b.token(nil), true) })
 		}
 		requests.Wait()
 		synctest.Wait()
-		p.does(sends(setOf(a.jwk(), c.jwk())))
+		p.setHandler(sends(setOf(a.jwk(), c.jwk())))
 		expect(t, v, "another within a minute", c.token(nil), false)
 		if n := p.fetches.Load(); n != 2 {
 			t.Errorf("%d fetches", n)
@@ -65,13 +65,13 @@ func TestRemoteKeysAreRotated(t *testing.T) {
 		expect(t, v, "after a minute", c.token(nil), true)
 		expect(t, v, "a key that stayed", first, true)
 
-		p.does(sends(setOf()))
+		p.setHandler(sends(setOf()))
 		time.Sleep(time.Hour + time.Second)
 		expect(t, v, "a key that was removed", first, false)
 	})
 }
 
-func TestRemoteThatFails(t *testing.T) {
+func TestRemoteFailures(t *testing.T) {
 	a := edSigner("a")
 	for name, fails := range map[string]http.HandlerFunc{
 		"404":       http.NotFound,
@@ -92,10 +92,10 @@ func TestRemoteThatFails(t *testing.T) {
 			if _, _, err := v.Verify(t.Context(), a.token(nil)); !errors.Is(err, ErrNoKeys) {
 				t.Errorf("%s, at the start: %v", name, err)
 			}
-			p.does(sends(setOf(a.jwk())))
+			p.setHandler(sends(setOf(a.jwk())))
 			time.Sleep(fetchTimeout + keylessEvery)
 			expect(t, v, name+", and is back", a.token(nil), true)
-			p.does(fails)
+			p.setHandler(fails)
 			time.Sleep(fetchEvery + time.Minute)
 			expect(t, v, name+", later", a.token(nil), true)
 			if err := v.remote.Err(); err == nil || strings.Contains(err.Error(), "secret") {

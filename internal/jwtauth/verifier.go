@@ -31,12 +31,12 @@ type Options struct {
 // Verifier checks tokens. It is safe for concurrent use.
 type Verifier struct {
 	parser  *jwt.Parser
-	current atomic.Pointer[trust]
+	current atomic.Pointer[keyState]
 	remote  *Remote // nil where the keys are given
 }
 
 // trust is keys, and the tokens that they were found to have signed. Both are replaced as one, so no token outlives its key.
-type trust struct {
+type keyState struct {
 	keys    *KeySet
 	checked cache
 }
@@ -58,7 +58,7 @@ func (v *Verifier) SetKeys(keys *KeySet) bool {
 	if t := v.current.Load(); t != nil && t.keys.digest == keys.digest {
 		return false
 	}
-	v.current.Store(&trust{keys: keys})
+	v.current.Store(&keyState{keys: keys})
 	return true
 }
 

@@ -64,9 +64,9 @@ func verifierOf(keys *KeySet) *Verifier {
 	return New(Options{Issuer: "login", Audience: "carts", Keys: keys})
 }
 
-func expect(t *testing.T, v *Verifier, what, token string, good bool) {
+func expect(t *testing.T, v *Verifier, what, token string, valid bool) {
 	t.Helper()
-	if customer, _, err := v.Verify(t.Context(), token); (err == nil) != good || (customer == "anna") != good || errors.Is(err, ErrNoKeys) {
+	if customer, _, err := v.Verify(t.Context(), token); (err == nil) != valid || (customer == "anna") != valid || errors.Is(err, ErrNoKeys) {
 		t.Errorf("%s: %q, %v", what, customer, err)
 	}
 }
@@ -117,7 +117,7 @@ func TestVerify(t *testing.T) {
 	}
 }
 
-func TestRememberedTokenExpires(t *testing.T) {
+func TestCachedTokenExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		secret := []byte(strings.Repeat("s", minSecret))
 		v, token := verifierOf(must(SecretKey(secret))), must(Sign(secret, "login", "carts", "anna", time.Hour))
@@ -128,7 +128,7 @@ func TestRememberedTokenExpires(t *testing.T) {
 	})
 }
 
-func TestRememberedTokenGoesWithItsKey(t *testing.T) {
+func TestCachedTokenIsDroppedWithItsKey(t *testing.T) {
 	old, fresh := edSigner("old"), edSigner("fresh")
 	v, token := verifierOf(must(ParseKeySet(setOf(old.jwk())))), old.token(nil)
 	if n := testing.AllocsPerRun(10, func() { _, _, _ = v.Verify(t.Context(), token) }); n > 0 {
@@ -145,14 +145,14 @@ func TestRememberedTokenGoesWithItsKey(t *testing.T) {
 func TestCacheIsBounded(t *testing.T) {
 	var c cache
 	now, long := time.Now(), strings.Repeat("t", maxToken)
-	const most = cacheBytes / maxToken
-	for i := range most + 500 {
+	const capacity = cacheBytes / maxToken
+	for i := range capacity + 500 {
 		c.put(fmt.Sprint(i, long), grant{"anna", now.Add(time.Hour)}, now)
 	}
-	if len(c.grants) > most || len(c.grants) < most*9/10 {
-		t.Errorf("%d tokens are kept, and there is room for %d", len(c.grants), most)
+	if len(c.grants) > capacity || len(c.grants) < capacity*9/10 {
+		t.Errorf("%d tokens are kept, and there is room for %d", len(c.grants), capacity)
 	}
-	for i := range most {
+	for i := range capacity {
 		c.put(fmt.Sprint(i), grant{"anna", now.Add(3 * time.Hour)}, now.Add(2*time.Hour))
 	}
 	if c.bytes > cacheBytes/2 {
@@ -160,7 +160,7 @@ func TestCacheIsBounded(t *testing.T) {
 	}
 }
 
-func TestKeySetsThatAreRefused(t *testing.T) {
+func TestInvalidKeySets(t *testing.T) {
 	for text, want := range map[string]string{
 		``: "not a JWK Set", `{}`: "not a JWK Set", `{"keys":[]}`: "no key",
 		`-----BEGIN PUBLIC KEY-----`:                "PEM",
@@ -176,7 +176,7 @@ func TestKeySetsThatAreRefused(t *testing.T) {
 	}
 }
 
-func BenchmarkRememberedToken(b *testing.B) {
+func BenchmarkCachedToken(b *testing.B) {
 	s := signer{"rs", "RS256", rsaKey()}
 	v, token := verifierOf(must(ParseKeySet(setOf(s.jwk())))), s.token(nil)
 	for b.Loop() {

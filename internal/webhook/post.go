@@ -15,29 +15,29 @@ import (
 )
 
 const (
-	answerTimeout = 15 * time.Second
-	maxAnswer     = 64 << 10 // bytes that are read of its header, and of its body
+	responseTimeout = 15 * time.Second
+	maxResponse     = 64 << 10 // bytes that are read of its header, and of its body
 )
 
-var errNoAnswer = fmt.Errorf("no answer within %v", answerTimeout)
+var errNoResponse = fmt.Errorf("no answer within %v", responseTimeout)
 
 func newClient() *http.Client {
 	return &http.Client{
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{
 			Proxy:                  http.ProxyFromEnvironment,
-			TLSHandshakeTimeout:    answerTimeout,
+			TLSHandshakeTimeout:    responseTimeout,
 			MaxIdleConnsPerHost:    maxInFlight,
 			IdleConnTimeout:        time.Minute,
-			MaxResponseHeaderBytes: maxAnswer,
-			HTTP2:                  &http.HTTP2Config{SendPingTimeout: answerTimeout}, // else all tries share a dead connection
+			MaxResponseHeaderBytes: maxResponse,
+			HTTP2:                  &http.HTTP2Config{SendPingTimeout: responseTimeout}, // else all tries share a dead connection
 		},
 	}
 }
 
 // post sends an event once. Its errors do not show the URL, which may have a token in it.
 func (s *Sender) post(ctx context.Context, e sqlledger.Event) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, answerTimeout, errNoAnswer)
+	ctx, cancel := context.WithTimeoutCause(ctx, responseTimeout, errNoResponse)
 	defer cancel()
 	request, err := s.request(ctx, e)
 	if err != nil {
@@ -48,9 +48,9 @@ func (s *Sender) post(ctx context.Context, e sqlledger.Event) error {
 		return withoutURL(err)
 	}
 	defer response.Body.Close()
-	_, _ = io.CopyN(io.Discard, response.Body, maxAnswer) // so that the connection can be used again
+	_, _ = io.CopyN(io.Discard, response.Body, maxResponse) // so that the connection can be used again
 	if response.StatusCode/100 != 2 {
-		return refusal{response.StatusCode, response.Header.Get("Retry-After")}
+		return statusError{response.StatusCode, response.Header.Get("Retry-After")}
 	}
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // pauses lie between the ten tries of an event.
-var pauses = [...]time.Duration{
+var retryDelays = [...]time.Duration{
 	5 * time.Second, 5 * time.Minute, 30 * time.Minute,
 	2 * time.Hour, 5 * time.Hour, 10 * time.Hour, 14 * time.Hour, 20 * time.Hour, 24 * time.Hour,
 }
@@ -17,21 +17,21 @@ var pauses = [...]time.Duration{
 const maxRetryAfter = 7 * 24 * time.Hour
 
 // refusal is an answer other than 2xx.
-type refusal struct {
+type statusError struct {
 	status     int
 	retryAfter string
 }
 
-func (r refusal) Error() string { return "status " + strconv.Itoa(r.status) }
+func (r statusError) Error() string { return "status " + strconv.Itoa(r.status) }
 
 // unwanted reports whether the receiver has rejected an event for good.
-func unwanted(failure error) bool {
-	answer, _ := errors.AsType[refusal](failure)
-	return answer.status == http.StatusGone
+func isGone(failure error) bool {
+	response, _ := errors.AsType[statusError](failure)
+	return response.status == http.StatusGone
 }
 
 // pause returns how long the receiver wants to be left alone.
-func (r refusal) pause(now time.Time) time.Duration {
+func (r statusError) delay(now time.Time) time.Duration {
 	if at, err := http.ParseTime(r.retryAfter); err == nil {
 		return min(at.Sub(now), maxRetryAfter)
 	}
@@ -40,10 +40,10 @@ func (r refusal) pause(now time.Time) time.Duration {
 }
 
 // nextTry returns when an event is due that has failed so many times, or the zero time to give it up.
-func nextTry(tries int, failure error, now time.Time) time.Time {
-	answer, _ := errors.AsType[refusal](failure)
-	if tries > len(pauses) {
+func nextAttempt(tries int, failure error, now time.Time) time.Time {
+	response, _ := errors.AsType[statusError](failure)
+	if tries > len(retryDelays) {
 		return time.Time{}
 	}
-	return now.Add(max(pauses[tries-1], answer.pause(now)))
+	return now.Add(max(retryDelays[tries-1], response.delay(now)))
 }

@@ -16,7 +16,7 @@ func TestRetryAfter(t *testing.T) {
 		"Mon, 01 Jan 2029 03:00:00 GMT": 5 * time.Second,
 		"Fri, 31 Dec 9999 00:00:00 GMT": maxRetryAfter,
 	} {
-		if got := nextTry(1, refusal{http.StatusTooManyRequests, header}, now).Sub(now); got != want {
+		if got := nextAttempt(1, statusError{http.StatusTooManyRequests, header}, now).Sub(now); got != want {
 			t.Errorf("%q: after %v, want %v", header, got, want)
 		}
 	}

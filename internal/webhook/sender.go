@@ -24,7 +24,7 @@ const (
 	pollEvery     = 500 * time.Millisecond
 	outboxTimeout = 2 * time.Second
 	// lease outlasts a try, with time to note its outcome.
-	lease = 2 * answerTimeout
+	lease = 2 * responseTimeout
 	// maxFailure is how many characters of a failure are kept.
 	maxFailure = 200
 )
@@ -99,7 +99,7 @@ func (s *Sender) Run(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
-	w.tries.Wait()
+	w.attempts.Wait()
 	_ = w.settle(context.WithoutCancel(ctx)) // else their leases run out
 }
 
@@ -108,7 +108,7 @@ type window struct {
 	*Sender
 	leased    int
 	abandoned map[string]bool // the ids of the leased events of abandoned carts
-	tries     sync.WaitGroup
+	attempts  sync.WaitGroup
 	ended     chan sqlledger.Outcome
 	unsettled []sqlledger.Outcome
 	backlog   bool // more may be due
@@ -116,22 +116,22 @@ type window struct {
 
 // fill leases as many events as there is room for, and begins to send them.
 func (w *window) fill(ctx context.Context) error {
-	room := maxInFlight - w.leased
-	if room == 0 || !w.backlog {
+	free := maxInFlight - w.leased
+	if free == 0 || !w.backlog {
 		return nil
 	}
-	asking, cancel := context.WithTimeout(ctx, w.opts.Timeout)
+	leaseCtx, cancel := context.WithTimeout(ctx, w.opts.Timeout)
 	defer cancel()
 	now := time.Now()
-	events, err := w.opts.Outbox.LeaseLimited(asking, now, now.Add(lease), room, maxAbandoned-len(w.abandoned))
+	events, err := w.opts.Outbox.LeaseLimited(leaseCtx, now, now.Add(lease), free, maxAbandoned-len(w.abandoned))
 	w.leased += len(events)
 	for _, e := range events {
 		if e.Type == sqlledger.Abandoned {
 			w.abandoned[e.ID] = true
 		}
-		w.tries.Go(func() { w.ended <- w.try(ctx, e) })
+		w.attempts.Go(func() { w.ended <- w.attempt(ctx, e) })
 	}
-	w.backlog = err == nil && (len(events) == room || len(w.abandoned) == maxAbandoned)
+	w.backlog = err == nil && (len(events) == free || len(w.abandoned) == maxAbandoned)
 	return err
 }
 
@@ -156,22 +156,22 @@ func (w *window) settle(ctx context.Context) error {
 	return nil
 }
 
-func (s *Sender) try(ctx context.Context, e sqlledger.Event) sqlledger.Outcome {
+func (s *Sender) attempt(ctx context.Context, e sqlledger.Event) sqlledger.Outcome {
 	err := s.post(ctx, e)
 	o := sqlledger.Outcome{ID: e.ID, Lease: e.Due, Progress: e.Progress}
 	switch {
 	case err == nil:
 		s.delivered.Add(1)
 		o.Delivered = true
-	case unwanted(err):
+	case isGone(err):
 		s.failed.Add(1)
 		o.Delivered = true
 		s.logDropped.Do(func() { s.opts.Logger.Info("dropping a webhook that the receiver rejected with 410", "id", e.ID) })
-	case ctx.Err() != nil && !errors.As(err, new(refusal)): // not the receiver's fault
+	case ctx.Err() != nil && !errors.As(err, new(statusError)): // not the receiver's fault
 		o.Due = time.Now()
 	default:
 		o.Tries++
-		o.Due, o.Failure = nextTry(o.Tries, err, time.Now()), fmt.Sprintf("%.*v", maxFailure, err)
+		o.Due, o.Failure = nextAttempt(o.Tries, err, time.Now()), fmt.Sprintf("%.*v", maxFailure, err)
 		s.report(o)
 	}
 	return o

@@ -26,10 +26,10 @@ import (
 // world is a ledger and a receiver, on the clock of a bubble. It is the receiver's listener, and the outbox of its senders.
 type world struct {
 	ledgertest.Shop
-	ledger *sqlledger.Ledger
-	away   atomic.Bool // the ledger takes no outcomes
-	conns  chan net.Conn
-	poll   time.Duration
+	ledger     *sqlledger.Ledger
+	ledgerDown atomic.Bool // the ledger takes no outcomes
+	conns      chan net.Conn
+	poll       time.Duration
 
 	mu    sync.Mutex
 	tries map[string][]time.Time // by id
@@ -37,7 +37,7 @@ type world struct {
 
 var testSecrets = []string{secretOf(24), secretOf(64)}
 
-func inWorld(t *testing.T, answer func(w http.ResponseWriter, r *http.Request, try int), test func(*world)) {
+func inWorld(t *testing.T, respond func(w http.ResponseWriter, r *http.Request, try int), test func(*world)) {
 	synctest.Test(t, func(t *testing.T) {
 		l, err := sqlite.Open(t.Context(), t.TempDir(), sqlledger.Options{Webhooks: true})
 		if err != nil {
@@ -47,7 +47,7 @@ func inWorld(t *testing.T, answer func(w http.ResponseWriter, r *http.Request, t
 			Shop: ledgertest.Shop{TB: t, Ledger: l}, ledger: l,
 			conns: make(chan net.Conn), poll: pollEvery, tries: make(map[string][]time.Time),
 		}
-		server := http.Server{Handler: http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) { answer(out, r, w.receive(r)) })}
+		server := http.Server{Handler: http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) { respond(out, r, w.receive(r)) })}
 		go func() { w.Equal("end of the receiver", server.Serve(w), http.ErrServerClosed) }()
 		t.Cleanup(func() { w.Check(errors.Join(server.Close(), l.Close())) })
 		test(w)
@@ -70,7 +70,7 @@ func (w *world) LeaseLimited(ctx context.Context, now, until time.Time, limit, m
 }
 
 func (w *world) Settle(ctx context.Context, outcomes []sqlledger.Outcome) error {
-	if w.away.Load() {
+	if w.ledgerDown.Load() {
 		return errors.New("away")
 	}
 	return w.ledger.Settle(ctx, outcomes)
@@ -151,7 +151,7 @@ func TestReceiverIsBackAfterAnHour(t *testing.T) {
 		w.poll = 5 * time.Second
 		w.start()
 		w.start()
-		w.Equal("a receiver that hangs", w.after(time.Minute)[0].Failure, errNoAnswer.Error())
+		w.Equal("a receiver that hangs", w.after(time.Minute)[0].Failure, errNoResponse.Error())
 		w.Equal("one that cuts off", w.after(9 * time.Minute)[0].Failure, "EOF")
 		w.Equal("one that redirects", w.after(50 * time.Minute)[0].Failure, "status 307")
 		w.Equal("undelivered", len(w.after(2*time.Hour)), 0)
@@ -229,10 +229,10 @@ func TestAbandonedCartsDelayNoSale(t *testing.T) {
 func TestOutcomesWaitForTheLedger(t *testing.T) {
 	inWorld(t, func(http.ResponseWriter, *http.Request, int) {}, func(w *world) {
 		w.Open(ledgertest.Fresh(""))
-		w.away.Store(true)
+		w.ledgerDown.Store(true)
 		s, _ := w.start()
 		w.Equal("in the outbox meanwhile", len(w.after(2*lease)), 1)
-		w.away.Store(false)
+		w.ledgerDown.Store(false)
 		w.Equal("afterwards", len(w.after(pollEvery)), 0)
 		w.Equal("counts", s.Stats(), Stats{Delivered: 1})
 	})

@@ -18,13 +18,13 @@ const (
 )
 
 var (
-	errSettling = errors.New("its database failed over, and the nodes are inserting their last sales again")
-	errWentBack = errors.New("its database went back, and the last sales are being inserted again")
+	errSettling   = errors.New("its database failed over, and the nodes are inserting their last sales again")
+	errRolledBack = errors.New("its database went back, and the last sales are being inserted again")
 )
 
 // tellsTimeline reports whether promotions of a server matter and can be seen. A distributed database has many servers, and
 // never goes back.
-func (w *watched) tellsTimeline(ctx context.Context, version string) (bool, error) {
+func (w *watched) reportsTimeline(ctx context.Context, version string) (bool, error) {
 	if w.opts.Lag == 0 || w.opts.ReadOnly || strings.Contains(version, "CockroachDB") || strings.Contains(version, "-YB-") {
 		return false, nil
 	}
@@ -45,14 +45,14 @@ func (w *watched) catchUp(ctx context.Context) (server, error) {
 	}
 	ledger := sqlledger.New(s, w.opts.Options, nil)
 	if s == w.state.Load().server {
-		switch whole, err := w.retained.LatestIsIn(ctx, ledger); {
+		switch complete, err := w.retained.LatestIsIn(ctx, ledger); {
 		case err != nil:
 			return s, err
-		case whole:
+		case complete:
 			w.retained.Release(begin)
 			return s, nil
 		}
-		w.publish(s, errWentBack) // on the same server, which the guard lets pass
+		w.publish(s, errRolledBack) // on the same server, which the guard lets pass
 	}
 	if err = w.retained.Reinstate(ctx, ledger); err == nil && unsettled {
 		err = errSettling
@@ -73,9 +73,9 @@ func (w *watched) identify(ctx context.Context) (s server, unsettled bool, err e
 	)
 	s = server{db: w.db, expression: incarnation}
 	for {
-		var news bool
-		err = w.queryRow(ctx, "SELECT id, "+incarnation+", "+unnoted+", "+settling+" FROM cartd_ledger", &s.id, &s.incarnation, &news, &unsettled)
-		if err != nil || !news {
+		var timelineChanged bool
+		err = w.queryRow(ctx, "SELECT id, "+incarnation+", "+unnoted+", "+settling+" FROM cartd_ledger", &s.id, &s.incarnation, &timelineChanged, &unsettled)
+		if err != nil || !timelineChanged {
 			return s, unsettled, err
 		}
 		if err := s.Run(ctx, sqlledger.Transaction{{SQL: note}}); err != nil {

@@ -20,7 +20,7 @@ func TestFailover(t *testing.T) {
 	primary := startServer(t)
 	opts := Options{Lag: *lag}
 	earlier := open(t, primary.URL, opts)
-	paid, hers := ledgertest.Fresh("ann"), earlier.Buy(ledgertest.Fresh("eve"))
+	paid, toErase := ledgertest.Fresh("ann"), earlier.Buy(ledgertest.Fresh("eve"))
 	secondTab := paid.Rival()
 	earlier.Open(paid)
 	earlier.Open(secondTab)
@@ -31,7 +31,7 @@ func TestFailover(t *testing.T) {
 	seller.Sell(paid)
 	unknown, erased := seller.Buy(ledgertest.Fresh("bob")), seller.Buy(ledgertest.Fresh("eve"))
 	other.Erase("eve")
-	want := []checkout.Row{other.Get(hers), seller.Get(paid), seller.Get(unknown)}
+	want := []checkout.Row{other.Get(toErase), seller.Get(paid), seller.Get(unknown)}
 
 	primary.Kill(t)
 	standby.Restart(t)
@@ -49,19 +49,19 @@ func TestFailover(t *testing.T) {
 	for _, n := range []node{other, fresh, seller} {
 		n.await("checkouts go on", func() bool { return sellAgain(n) })
 	}
-	fresh.Equal("sales", []checkout.Row{fresh.Get(hers), fresh.Get(paid), fresh.Get(unknown)}, want)
+	fresh.Equal("sales", []checkout.Row{fresh.Get(toErase), fresh.Get(paid), fresh.Get(unknown)}, want)
 	fresh.WantAnonymous(erased)
 	fresh.Refuse(unknown.Rival(), unknown)
-	z := seller.stats()
-	seller.Equal("reinstated, sold twice, to be cleared", []int64{z.Reinstated, z.SoldTwice, z.Uncleared}, []int64{3, 0, 4})
+	stats := seller.stats()
+	seller.Equal("reinstated, sold twice, to be cleared", []int64{stats.Reinstated, stats.SoldTwice, stats.Uncleared}, []int64{3, 0, 4})
 }
 
 func TestFailoverAfterTheSellerEnded(t *testing.T) {
-	for _, heir := range []string{"peer", "successor"} {
-		t.Run(heir, func(t *testing.T) {
+	for _, survivor := range []string{"peer", "successor"} {
+		t.Run(survivor, func(t *testing.T) {
 			primary := startServer(t)
 			seller := open(t, primary.URL, Options{}) // retains nothing
-			paid, cancelled, hers := ledgertest.Fresh("ann"), ledgertest.Fresh("bob"), ledgertest.Fresh("eve")
+			paid, cancelled, toErase := ledgertest.Fresh("ann"), ledgertest.Fresh("bob"), ledgertest.Fresh("eve")
 			paid.Sale.Now = paid.Sale.Now.Add(-2 * time.Hour) // its clock does not matter
 			seller.Open(paid)
 			seller.Open(cancelled)
@@ -72,8 +72,8 @@ func TestFailoverAfterTheSellerEnded(t *testing.T) {
 			retains := func(want int64) {
 				start().await("it retains what the seller did", func() bool { return start().stats().Retained == want })
 			}
-			seller.Buy(hers)
-			if heir == "peer" {
+			seller.Buy(toErase)
+			if survivor == "peer" {
 				retains(1) // with her e-mail
 			}
 			seller.Sell(paid)
@@ -89,7 +89,7 @@ func TestFailoverAfterTheSellerEnded(t *testing.T) {
 			n.Equal("events: two openings, two sales and a cancellation", n.stats().Unsent, int64(5))
 			n.Equal("checkouts", []checkout.Row{n.Get(paid), n.Get(cancelled)}, want)
 			n.Refuse(paid.Rival(), paid)
-			n.WantAnonymous(hers)
+			n.WantAnonymous(toErase)
 			next := open(t, standby.URL, Options{Lag: time.Hour})
 			next.await("all is retained for the next failover", func() bool { return next.stats().Retained == 4 })
 		})

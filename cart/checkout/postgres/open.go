@@ -51,7 +51,7 @@ func Open(ctx context.Context, url string, opts Options) (*sqlledger.Ledger, err
 	}
 	w := &watched{db: db, opts: opts, retained: sqlledger.Retain(opts.Lag, opts.Logger), runner: newRunner(db.MaxConns())}
 	w.state.Store(new(state))
-	found, err := w.firstLook(ctx)
+	found, err := w.firstCheck(ctx)
 	if err != nil && !errors.Is(err, errSettling) && (!opts.Lazy || db.Misconfigured(err) || ctx.Err() != nil) {
 		db.Close()
 		return nil, fmt.Errorf("ledger: %w", err)
@@ -64,7 +64,7 @@ func Open(ctx context.Context, url string, opts Options) (*sqlledger.Ledger, err
 }
 
 // firstLook does not let a server that hangs hold up the start of a node.
-func (w *watched) firstLook(ctx context.Context) (server, error) {
+func (w *watched) firstCheck(ctx context.Context) (server, error) {
 	if w.opts.Lazy {
 		briefly, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
@@ -72,7 +72,7 @@ func (w *watched) firstLook(ctx context.Context) (server, error) {
 			return server{}, err
 		}
 	}
-	return w.look(ctx)
+	return w.check(ctx)
 }
 
 // Migrate brings the schema of a ledger up to date.

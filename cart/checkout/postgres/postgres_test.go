@@ -78,14 +78,14 @@ func (n node) await(what string, holds func() bool) {
 }
 
 // stats waits until the ledger answers.
-func (n node) stats() (z sqlledger.Stats) {
+func (n node) stats() (stats sqlledger.Stats) {
 	n.Helper()
 	n.await("the ledger answers", func() bool {
 		var err error
-		z, err = n.l.Stats(n.Context())
+		stats, err = n.l.Stats(n.Context())
 		return err == nil
 	})
-	return z
+	return stats
 }
 
 func execute(t *testing.T, url, statements string) {
@@ -130,14 +130,14 @@ func TestCompletionsDoNotDeadlock(t *testing.T) {
 
 func TestSetUp(t *testing.T) {
 	server := startServer(t, "fsync=off")
-	refused := func(opts Options, want error) {
+	wantError := func(opts Options, want error) {
 		t.Helper()
 		if _, err := Open(t.Context(), server.URL, opts); !errors.Is(err, want) {
 			t.Errorf("got %v, want %v", err, want)
 		}
 	}
-	refused(Options{}, store.ErrUnsafe)
-	refused(Options{ReadOnly: true}, sqlledger.ErrNone)
+	wantError(Options{}, store.ErrUnsafe)
+	wantError(Options{ReadOnly: true}, sqlledger.ErrNone)
 
 	execute(t, server.URL, "CREATE ROLE shop LOGIN; REVOKE CREATE ON SCHEMA public FROM PUBLIC; "+
 		"ALTER DEFAULT PRIVILEGES GRANT SELECT, INSERT, UPDATE, DELETE ON TABLES TO shop")
@@ -160,7 +160,7 @@ func TestSetUp(t *testing.T) {
 	n.Check(err)
 	n.Equal("version of the carts' schema before", m.From, int64(0))
 	execute(t, server.URL, "INSERT INTO cartd_ledger_db_version (version_id, is_applied) VALUES (999, TRUE)")
-	refused(Options{FsyncElsewhere: true}, store.ErrNewerSchema)
+	wantError(Options{FsyncElsewhere: true}, store.ErrNewerSchema)
 }
 
 func TestBesideTheTablesOfAShop(t *testing.T) {

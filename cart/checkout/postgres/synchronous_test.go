@@ -25,7 +25,7 @@ func cancelWaits(t *testing.T, url string) (stop func()) {
 	return sync.OnceFunc(func() { cancel(); running.Wait() })
 }
 
-func TestNothingIsReportedThatTheStandbyLacks(t *testing.T) {
+func TestReadsWaitForSynchronousStandby(t *testing.T) {
 	primary := startServer(t)
 	standby := primary.Standby(t)
 	n := open(t, primary.URL, Options{})

@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	lookEvery = 500 * time.Millisecond
+	checkEvery = 500 * time.Millisecond
 	// lookRarely is for a database that waits for a person, and logs each refusal.
-	lookRarely = 5 * time.Second
+	checkRarely = 5 * time.Second
 	// emptyFor is how long tables that were there are missing before they are made anew: a dump that is restored drops them first.
 	emptyFor = 2 * time.Second
 )
@@ -97,14 +97,14 @@ func (w *watched) watch(ctx context.Context) {
 				w.publish(s.server, err)
 			}
 		}
-		wait := lookEvery
+		wait := checkEvery
 		if err := w.state.Load().err; codeOf(err) == permissionDenied || codeOf(err) == duplicateTable || errors.Is(err, store.ErrNewerSchema) {
-			wait = lookRarely
+			wait = checkRarely
 		}
 		if !retry.Sleep(ctx, wait) {
 			return
 		}
-		if found, err := w.look(ctx); ctx.Err() == nil {
+		if found, err := w.check(ctx); ctx.Err() == nil {
 			w.publish(found, err)
 		}
 	}
@@ -116,19 +116,19 @@ func (w *watched) publish(s server, err error) {
 		s, err = server{}, fmt.Errorf("ledger: %w", err)
 	}
 	switch before := w.state.Swap(&state{s, err}).err; {
-	case err != nil && (before == nil || w.needsPerson(err) != w.needsPerson(before)):
+	case err != nil && (before == nil || w.needsOperator(err) != w.needsOperator(before)):
 		w.opts.Logger.Warn("the ledger cannot be used: there is no checkout meanwhile", "error", err)
 	case err == nil && before != nil:
 		w.opts.Logger.Info("the ledger can be used again", "ledger", s.id)
 	}
 }
 
-func (w *watched) needsPerson(err error) bool {
+func (w *watched) needsOperator(err error) bool {
 	return errors.Is(err, ErrNotMigrated) || w.db.Misconfigured(err)
 }
 
 // look returns the server that has the ledger, once that has all that it should.
-func (w *watched) look(ctx context.Context) (s server, err error) {
+func (w *watched) check(ctx context.Context) (s server, err error) {
 	if !w.isSetUp {
 		err = w.setUp(ctx)
 		w.isSetUp = err == nil
@@ -183,7 +183,7 @@ func (w *watched) setUp(ctx context.Context) error {
 		w.opts.Logger.Warn("the ledger's database runs with synchronous_commit=off: a crash of its server loses the last sales")
 	}
 	w.hadTables, w.emptySince = true, time.Time{}
-	w.hasTimelines, err = w.tellsTimeline(ctx, version)
+	w.hasTimelines, err = w.reportsTimeline(ctx, version)
 	return err
 }
 

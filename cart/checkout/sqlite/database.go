@@ -86,7 +86,7 @@ func (d *database) Run(ctx context.Context, t sqlledger.Transaction) (err error)
 	return nil
 }
 
-func diskRefuses(err error) bool {
+func isDiskError(err error) bool {
 	e, ok := errors.AsType[*sqlite.Error](err)
 	return ok && (e.Code()&0xff == sqlite3.SQLITE_FULL || e.Code()&0xff == sqlite3.SQLITE_IOERR)
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // A node on a full disk still has to start, and serve its carts.
-func TestOpenWithoutRoom(t *testing.T) {
+func TestOpenOnFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_FSIZE, &limit); err != nil {
@@ -24,6 +24,6 @@ func TestOpenWithoutRoom(t *testing.T) {
 	s, l := open(t, dir)
 	_, err := l.Insert(t.Context(), ledgertest.Fresh("").Opening)
 	allow(limit.Cur)
-	s.Equal("refused for want of room", diskRefuses(err), true)
+	s.Equal("refused for want of room", isDiskError(err), true)
 	s.Buy(ledgertest.Fresh(""))
 }

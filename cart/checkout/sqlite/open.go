@@ -67,7 +67,7 @@ func openFile(ctx context.Context, file string) (*database, error) {
 		d.reports = newConnection(reports)
 		err = d.setUp(ctx)
 	}
-	if err != nil && !diskRefuses(err) {
+	if err != nil && !isDiskError(err) {
 		return nil, fmt.Errorf("%s: %w", file, errors.Join(err, d.Close()))
 	}
 	return d, nil

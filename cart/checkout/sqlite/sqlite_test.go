@@ -119,11 +119,11 @@ func TestBackupWhileSelling(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	z, err := backup.Stats(t.Context())
+	stats, err := backup.Stats(t.Context())
 	s.Check(err)
 	restored, l := open(t, t.TempDir())
 	joined, err := l.Join(t.Context(), backup)
 	s.Check(errors.Join(err, backup.Close()))
-	s.Equal("events: one for each opening and each sale", z.Unsent, int64(joined.Checkouts)+z.Uncleared)
+	s.Equal("events: one for each opening and each sale", stats.Unsent, int64(joined.Checkouts)+stats.Uncleared)
 	restored.Refuse(before.Rival(), before)
 }

@@ -27,7 +27,7 @@ const (
 
 // Abandon notes carts as abandoned.
 func (l *Ledger) Abandon(ctx context.Context, s checkout.Search) (noted int, err error) {
-	const ifNews = "WHERE cart = @cart AND NOT erased AND (abandoned_at IS NULL OR abandoned_at < @updated)"
+	const ifUnreported = "WHERE cart = @cart AND NOT erased AND (abandoned_at IS NULL OR abandoned_at < @updated)"
 	byCart := func(a, b checkout.AbandonedCart) int { return bytes.Compare(a.Cart[:], b.Cart[:]) }
 	var t Transaction
 	for _, c := range slices.SortedFunc(slices.Values(s.Found), byCart) {
@@ -40,9 +40,9 @@ func (l *Ledger) Abandon(ctx context.Context, s checkout.Search) (noted int, err
 		t.add(args, lockCart)
 		if l.webhooks {
 			t.add(args, `INSERT INTO cartd_ledger_outbox (subject, type, cart, customer, body, occurred_at, due_at)
-				SELECT @subject, @type, cart, nullif(@customer, ''), @body, @now, @now FROM cartd_ledger_carts `+ifNews+" ON CONFLICT DO NOTHING")
+				SELECT @subject, @type, cart, nullif(@customer, ''), @body, @now, @now FROM cartd_ledger_carts `+ifUnreported+" ON CONFLICT DO NOTHING")
 		}
-		t.add(args, "UPDATE cartd_ledger_carts SET abandoned_at = @now "+ifNews+" RETURNING cart")
+		t.add(args, "UPDATE cartd_ledger_carts SET abandoned_at = @now "+ifUnreported+" RETURNING cart")
 	}
 	t.add(Args{"region": s.Region, "through": millis(s.Through)}, advanceSearch)
 	if err := l.db.Run(ctx, t); err != nil {

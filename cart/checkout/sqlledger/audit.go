@@ -106,9 +106,9 @@ func (c comparison) missing(now time.Time) (_ map[string]int64, unmarked bool) {
 	m, f := asMarks(c.marks.Rows), c.expected
 	missing := m.missing()
 	// An old witness may have been purged. The margin is generous, because clocks can differ.
-	wentBack := f.Witness.Created > millis(now.Add(-checkout.Retention/2)) && len(c.witness.Rows) == 0 &&
+	rolledBack := f.Witness.Created > millis(now.Add(-checkout.Retention/2)) && len(c.witness.Rows) == 0 &&
 		!m.resolved(f.ID, f.Witness.Created)
-	if unmarked = (f.ID != c.ledgerID() || wentBack) && !m.resolved(f.ID, f.Latest) && missing[f.ID] < f.Latest; unmarked {
+	if unmarked = (f.ID != c.ledgerID() || rolledBack) && !m.resolved(f.ID, f.Latest) && missing[f.ID] < f.Latest; unmarked {
 		missing[f.ID] = f.Latest
 	}
 	return missing, unmarked

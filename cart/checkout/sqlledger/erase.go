@@ -16,7 +16,7 @@ const (
 //
 // A customer's uncompleted checkouts are deleted; with deleteUnsold, so are those of guests. Otherwise a guest's checkout
 // stays, because deleting a cart must not lose an order that is being paid.
-func (t *Transaction) addForget(carts [][]byte, deleteUnsold bool) {
+func (t *Transaction) addErasure(carts [][]byte, deleteUnsold bool) {
 	const unsold = erasedIDs + " AND state <> 'completed' AND (@all OR customer IS NOT NULL)"
 	t.add(Args{"carts": carts, "all": deleteUnsold},
 		erasedIDs+" ORDER BY id FOR UPDATE",
@@ -31,23 +31,23 @@ func (t *Transaction) addForget(carts [][]byte, deleteUnsold bool) {
 // Erase removes the personal data of a customer, unless that is empty, and of carts. All of the customer's carts in the ledger
 // are marked as erased, so that neither a restore nor a failover brings the data back.
 func (l *Ledger) Erase(ctx context.Context, customer string, carts []cart.ID, now time.Time) error {
-	if l.neverMade() {
+	if l.notCreated() {
 		return nil
 	}
 	if customer != "" {
-		hers, err := l.run(ctx, Args{"customer": customer},
+		customerCarts, err := l.run(ctx, Args{"customer": customer},
 			"SELECT cart FROM cartd_ledger_checkouts WHERE customer = @customer UNION SELECT cart FROM cartd_ledger_outbox WHERE customer = @customer")
 		if err != nil {
 			return err
 		}
-		carts = append(asIDs[cart.ID](hers), carts...)
+		carts = append(asIDs[cart.ID](customerCarts), carts...)
 	}
 	return l.erase(ctx, carts, now, customer != "")
 }
 
 // EraseGuests implements [checkout.GuestEraser].
 func (l *Ledger) EraseGuests(ctx context.Context, carts []cart.ID, now time.Time) error {
-	if l.neverMade() {
+	if l.notCreated() {
 		return nil
 	}
 	return l.erase(ctx, carts, now, true)
@@ -59,7 +59,7 @@ func (l *Ledger) erase(ctx context.Context, carts []cart.ID, now time.Time, dele
 	t.add(args, `INSERT INTO cartd_ledger_carts (cart, touched_at, erased, erased_at)
 		SELECT DISTINCT value, @now, TRUE, CURRENT_TIMESTAMP FROM @carts WHERE TRUE ORDER BY value
 		ON CONFLICT (cart) DO UPDATE SET erased = TRUE, erased_at = CURRENT_TIMESTAMP, `+touch)
-	t.addForget(list(carts), deleteUnsold)
+	t.addErasure(list(carts), deleteUnsold)
 	if err := l.runConfirmed(ctx, t); err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func (l *Ledger) erase(ctx context.Context, carts []cart.ID, now time.Time, dele
 
 // Known returns those of some carts that an erasure has yet to take something of.
 func (l *Ledger) Known(ctx context.Context, carts []cart.ID) ([]cart.ID, error) {
-	if l.neverMade() {
+	if l.notCreated() {
 		return nil, nil
 	}
 	rows, err := l.run(ctx, Args{"carts": list(carts)}, `SELECT cart FROM cartd_ledger_checkouts WHERE cart IN @carts
@@ -80,11 +80,11 @@ func (l *Ledger) Known(ctx context.Context, carts []cart.ID) ([]cart.ID, error) 
 
 // Attribute makes what is known of guests' carts a customer's.
 func (l *Ledger) Attribute(ctx context.Context, customer string, guests []cart.ID) error {
-	const nobodys = " WHERE cart IN @carts AND customer IS NULL AND NOT " + ofErased
+	const unattributed = " WHERE cart IN @carts AND customer IS NULL AND NOT " + ofErased
 	_, err := l.run(ctx, Args{"customer": customer, "carts": list(guests)},
 		"SELECT cart FROM cartd_ledger_carts WHERE cart IN @carts ORDER BY cart FOR UPDATE",
-		"SELECT id FROM cartd_ledger_checkouts"+nobodys+" ORDER BY id FOR UPDATE",
-		"UPDATE cartd_ledger_checkouts SET customer = @customer"+nobodys,
-		"UPDATE cartd_ledger_outbox SET customer = @customer"+nobodys+" AND body IS NOT NULL")
+		"SELECT id FROM cartd_ledger_checkouts"+unattributed+" ORDER BY id FOR UPDATE",
+		"UPDATE cartd_ledger_checkouts SET customer = @customer"+unattributed,
+		"UPDATE cartd_ledger_outbox SET customer = @customer"+unattributed+" AND body IS NOT NULL")
 	return err
 }

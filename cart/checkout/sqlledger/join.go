@@ -125,7 +125,7 @@ func (j *join) add(ctx context.Context, checkouts []checkout.Opening) error {
 			rivals[i] = t.addJoinedSale(sale)
 		}
 	}
-	t.addForget(list(carts), false)
+	t.addErasure(list(carts), false)
 	if err := j.into.db.Run(ctx, t); err != nil {
 		return err
 	}

@@ -73,7 +73,7 @@ func (l *Ledger) copy(ctx context.Context, from *Ledger, c tableCopy, read func(
 			}
 		}
 		if len(carts) > 0 {
-			t.addForget(carts, false)
+			t.addErasure(carts, false)
 		}
 		return l.db.Run(ctx, t)
 	})

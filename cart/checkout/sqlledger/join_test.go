@@ -35,9 +35,9 @@ func TestJoinMovesAll(t *testing.T) {
 		into.Equal("joined again", into.join(from), sqlledger.Joined{})
 		into.Equal("sale", into.Get(sold), from.Get(sold))
 		into.Equal("events", into.undelivered(), from.undelivered())
-		z, err := into.l.Stats(t.Context())
+		result, err := into.l.Stats(t.Context())
 		into.Check(err)
-		into.Equal("carts to clear, for their copy may be older", z.Uncleared, int64(sales))
+		into.Equal("carts to clear, for their copy may be older", result.Uncleared, int64(sales))
 		into.Refuse(sold.Rival(), sold)
 		into.Refuse(ledgertest.NewOffer("", sold.Sale.Turns[0], ledgertest.NewID()), sold)
 		into.Equal("abandoned again", into.Abandon(open), false)
@@ -47,7 +47,7 @@ func TestJoinMovesAll(t *testing.T) {
 	})
 }
 
-func TestJoinForgetsNothing(t *testing.T) {
+func TestJoinKeepsSalesAndErasures(t *testing.T) {
 	onBoth(t, func(t *testing.T, one, other func(*testing.T) shop) {
 		into, from := one(t), other(t)
 		here, there, twice := into.Buy(ledgertest.Fresh("")), from.Buy(ledgertest.Fresh("")), from.Buy(ledgertest.Fresh(""))

@@ -48,7 +48,7 @@ func (l *Ledger) Close() error { return l.db.Close() }
 
 // neverMade reports whether the tables are yet to be made. Then nothing is known of any customer, and that is no reason
 // to refuse her export or her erasure.
-func (l *Ledger) neverMade() bool {
+func (l *Ledger) notCreated() bool {
 	_, err := l.db.ID()
 	return errors.Is(err, ErrNone)
 }
@@ -91,7 +91,7 @@ func (l *Ledger) runAndGet(ctx context.Context, t Transaction, id checkout.ID) (
 
 // List returns the checkouts that a query asks for.
 func (l *Ledger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, error) {
-	if l.neverMade() {
+	if l.notCreated() {
 		return nil, nil
 	}
 	args := Args{"cart": q.Cart[:], "customer": q.Customer, "state": string(q.State), "limit": int64(q.Limit)}
@@ -134,14 +134,14 @@ type Stats struct {
 
 // Stats counts. What is about this process is returned with an error too.
 func (l *Ledger) Stats(ctx context.Context) (Stats, error) {
-	z := l.retained.stats()
+	result := l.retained.stats()
 	rows, err := l.run(checkout.WithPriority(ctx, checkout.PriorityReport), nil, `SELECT * FROM
 		(SELECT count(*), min(occurred_at) FROM cartd_ledger_outbox WHERE due_at IS NOT NULL) AS unsent,
 		(SELECT count(*) FROM cartd_ledger_outbox WHERE due_at IS NULL) AS given_up,
 		(SELECT count(*), min(sold_at) FROM cartd_ledger_uncleared) AS uncleared`)
 	for _, r := range rows {
-		z.Unsent, z.OldestUnsent, z.GivenUp = as[int64](r[0]), asTime(r[1]), as[int64](r[2])
-		z.Uncleared, z.OldestUncleared = as[int64](r[3]), asTime(r[4])
+		result.Unsent, result.OldestUnsent, result.GivenUp = as[int64](r[0]), asTime(r[1]), as[int64](r[2])
+		result.Uncleared, result.OldestUncleared = as[int64](r[3]), asTime(r[4])
 	}
-	return z, err
+	return result, err
 }

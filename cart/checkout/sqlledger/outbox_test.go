@@ -27,7 +27,7 @@ func (s shop) undelivered() []sqlledger.Event {
 }
 
 // told returns what the events say that are due after some time.
-func (s shop) told(after time.Duration) (all []string) {
+func (s shop) dueEvents(after time.Duration) (all []string) {
 	s.Helper()
 	for _, e := range s.lease(time.Now().Add(after), 100) {
 		data, err := e.Data(func(c *checkout.Checkout) []byte {
@@ -56,7 +56,7 @@ func TestEvents(t *testing.T) {
 			s.Check(err)
 		}
 		repeat()
-		s.Equal("events", s.told(2*time.Hour), []string{
+		s.Equal("events", s.dueEvents(2*time.Hour), []string{
 			`cart.abandoned {"customer_id":"ann"}`,
 			"checkout.cancelled ann cancelled order=false email=true",
 			"checkout.completed ann completed order=true email=true",
@@ -77,7 +77,7 @@ func TestEvents(t *testing.T) {
 		s.Abandon(ledgertest.Fresh("eve"))
 		s.Erase("eve")
 		s.Equal("rows after an erasure", len(s.undelivered()), 2)
-		s.Equal("events after it", s.told(time.Hour), []string{
+		s.Equal("events after it", s.dueEvents(time.Hour), []string{
 			"checkout.completed  completed order=true email=false", "checkout.opened  open order=false email=false",
 		})
 	})
@@ -101,9 +101,9 @@ func TestLeases(t *testing.T) {
 		id := first[0].ID
 		giveUp := func(e sqlledger.Event) sqlledger.Stats {
 			s.Check(s.l.Settle(t.Context(), []sqlledger.Outcome{{ID: id, Lease: e.Due, Progress: sqlledger.Progress{Tries: 10, Failure: "a\x00\xff"}}}))
-			z, err := s.l.Stats(t.Context())
+			result, err := s.l.Stats(t.Context())
 			s.Check(err)
-			return z
+			return result
 		}
 		s.Equal("after a lease that ran out", giveUp(first[0]), sqlledger.Stats{Unsent: 1, OldestUnsent: now})
 		s.Equal("after the present one", giveUp(second[0]), sqlledger.Stats{GivenUp: 1})

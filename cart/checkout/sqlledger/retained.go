@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	maxRetained = 64 << 20 // bytes: a minute of some 900 sales a second
-	deedBytes   = 400      // beside what a deed points to
+	maxRetained   = 64 << 20 // bytes: a minute of some 900 sales a second
+	decisionBytes = 400      // beside what a deed points to
 )
 
 // Retained has sales, cancellations and erasures for as long as a standby of the database may lack them. The zero value
@@ -24,8 +24,8 @@ type Retained struct {
 	log *slog.Logger
 
 	mu                    sync.Mutex
-	deeds                 []*deed // the oldest first
-	bySubject             map[Subject]*deed
+	decisions             []*decision // the oldest first
+	bySubject             map[Subject]*decision
 	bytes                 int
 	warned                time.Time // of the lack of room
 	reinstated, soldTwice int64
@@ -38,17 +38,17 @@ type Subject struct {
 }
 
 // deed is a sale, a cancellation or an erasure.
-type deed struct {
+type decision struct {
 	Subject
 	row   checkout.Row // of a checkout
 	since time.Time
 }
 
-func (d *deed) size() int { return deedBytes + len(d.row.Goods) + len(d.row.Personal) }
+func (d *decision) size() int { return decisionBytes + len(d.row.Goods) + len(d.row.Personal) }
 
 // Retain returns what retains for lag.
 func Retain(lag time.Duration, log *slog.Logger) *Retained {
-	return &Retained{lag: lag, log: log, bySubject: make(map[Subject]*deed)}
+	return &Retained{lag: lag, log: log, bySubject: make(map[Subject]*decision)}
 }
 
 // addCheckout retains a checkout that may have become final lately. A cancelled one does not tell when, and matters for as long
@@ -57,13 +57,13 @@ func (r *Retained) addCheckout(row checkout.Row) {
 	const skew = time.Minute // between the clocks of nodes that are ready
 	if row.State == checkout.Completed && time.Since(row.CompletedAt) < r.lag+skew ||
 		row.State == checkout.Cancelled && time.Since(row.ExpiresAt) < checkout.LatePayment+skew {
-		r.add(&deed{Subject: Subject{ID: row.ID}, row: row})
+		r.add(&decision{Subject: Subject{ID: row.ID}, row: row})
 	}
 }
 
 func (r *Retained) addErasures(carts ...cart.ID) {
 	for _, id := range carts {
-		r.add(&deed{Subject: Subject{ID: id, Erased: true}})
+		r.add(&decision{Subject: Subject{ID: id, Erased: true}})
 	}
 }
 
@@ -71,12 +71,12 @@ func (r *Retained) addErasures(carts ...cart.ID) {
 func (r *Retained) Fetch(ctx context.Context, db Database, subjects []Subject) error {
 	const perQuery = 500
 	r.mu.Lock()
-	news := slices.DeleteFunc(slices.Clone(subjects), func(s Subject) bool {
+	unretained := slices.DeleteFunc(slices.Clone(subjects), func(s Subject) bool {
 		had := r.bySubject[s]
 		return had != nil && had.row.State != checkout.Cancelled
 	})
 	r.mu.Unlock()
-	for page := range slices.Chunk(news, perQuery) {
+	for page := range slices.Chunk(unretained, perQuery) {
 		ids := make([]checkout.ID, len(page))
 		for i, s := range page {
 			ids[i] = s.ID
@@ -92,14 +92,14 @@ func (r *Retained) Fetch(ctx context.Context, db Database, subjects []Subject) e
 		}
 		for _, s := range page {
 			if row, ok := rows[s]; ok || s.Erased {
-				r.add(&deed{Subject: s, row: row})
+				r.add(&decision{Subject: s, row: row})
 			}
 		}
 	}
 	return nil
 }
 
-func (r *Retained) add(d *deed) {
+func (r *Retained) add(d *decision) {
 	if r.lag == 0 {
 		return
 	}
@@ -110,30 +110,30 @@ func (r *Retained) add(d *deed) {
 	}
 	r.bySubject[d.Subject] = d
 	d.since = time.Now()
-	r.deeds = append(r.deeds, d)
-	for r.bytes += d.size(); r.bytes > maxRetained; r.dropOldest() {
+	r.decisions = append(r.decisions, d)
+	for r.bytes += d.size(); r.bytes > maxRetained; r.dropOldestLocked() {
 		if time.Since(r.warned) > time.Minute {
 			r.warned = time.Now()
-			r.log.Warn("there is no room to retain sales for all of --database-lag", "retained_for", time.Since(r.deeds[0].since).String())
+			r.log.Warn("there is no room to retain sales for all of --database-lag", "retained_for", time.Since(r.decisions[0].since).String())
 		}
 	}
 }
 
-func (r *Retained) dropOldest() {
-	r.bytes -= r.deeds[0].size()
-	if d := r.deeds[0]; r.bySubject[d.Subject] == d {
+func (r *Retained) dropOldestLocked() {
+	r.bytes -= r.decisions[0].size()
+	if d := r.decisions[0]; r.bySubject[d.Subject] == d {
 		delete(r.bySubject, d.Subject)
 	}
-	r.deeds[0] = nil
-	r.deeds = r.deeds[1:]
+	r.decisions[0] = nil
+	r.decisions = r.decisions[1:]
 }
 
 // Release lets go of what a standby had by a time at which the database had lost nothing.
-func (r *Retained) Release(whole time.Time) {
+func (r *Retained) Release(verifiedAt time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for len(r.deeds) > 0 && whole.Sub(r.deeds[0].since) > r.lag {
-		r.dropOldest()
+	for len(r.decisions) > 0 && verifiedAt.Sub(r.decisions[0].since) > r.lag {
+		r.dropOldestLocked()
 	}
 }
 
@@ -141,21 +141,21 @@ func (r *Retained) Release(whole time.Time) {
 func (r *Retained) LatestIsIn(ctx context.Context, l *Ledger) (bool, error) {
 	const sample = 16 // deeds are only roughly in the order of their commits
 	r.mu.Lock()
-	latest := slices.Clone(r.deeds[max(0, len(r.deeds)-sample):])
+	latest := slices.Clone(r.decisions[max(0, len(r.decisions)-sample):])
 	r.mu.Unlock()
-	lost, erased, err := l.lacks(ctx, latest)
+	lost, erased, err := l.findMissing(ctx, latest)
 	return len(lost)+len(erased) == 0, err
 }
 
 // Reinstate gives a ledger what it lacks. All is retained anew, for the next standby has to catch up first.
 func (r *Retained) Reinstate(ctx context.Context, l *Ledger) error {
 	r.mu.Lock()
-	deeds := slices.Clone(r.deeds)
-	for _, d := range deeds {
+	decisions := slices.Clone(r.decisions)
+	for _, d := range decisions {
 		d.since = time.Now()
 	}
 	r.mu.Unlock()
-	lost, erased, err := l.lacks(ctx, deeds)
+	lost, erased, err := l.findMissing(ctx, decisions)
 	if err != nil {
 		return err
 	}
@@ -169,15 +169,15 @@ func (r *Retained) Reinstate(ctx context.Context, l *Ledger) error {
 	// All processes have much the same. They share the work by going in different orders, and skipping what is back.
 	pages := slices.Collect(slices.Chunk(lost, pageSize))
 	for _, i := range rand.Perm(len(pages)) {
-		if err := j.addLacking(ctx, pages[i]); err != nil {
+		if err := j.addMissing(ctx, pages[i]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (j *join) addLacking(ctx context.Context, deeds []*deed) error {
-	lost, _, err := j.into.lacks(ctx, deeds)
+func (j *join) addMissing(ctx context.Context, decisions []*decision) error {
+	lost, _, err := j.into.findMissing(ctx, decisions)
 	if len(lost) == 0 {
 		return err
 	}
@@ -189,9 +189,9 @@ func (j *join) addLacking(ctx context.Context, deeds []*deed) error {
 }
 
 // lacks returns the checkouts that the ledger has in an earlier state or has lost, and the carts that it does not have as erased.
-func (l *Ledger) lacks(ctx context.Context, deeds []*deed) (lost []*deed, erased []cart.ID, err error) {
+func (l *Ledger) findMissing(ctx context.Context, decisions []*decision) (lost []*decision, erased []cart.ID, err error) {
 	const perQuery = 2000
-	for some := range slices.Chunk(deeds, perQuery) {
+	for some := range slices.Chunk(decisions, perQuery) {
 		has, err := l.states(ctx, some)
 		if err != nil {
 			return nil, nil, err
@@ -213,9 +213,9 @@ func (l *Ledger) lacks(ctx context.Context, deeds []*deed) (lost []*deed, erased
 }
 
 // states returns the states of the checkouts of some deeds, and an empty state for each of their carts that is erased.
-func (l *Ledger) states(ctx context.Context, deeds []*deed) (map[Subject]checkout.State, error) {
+func (l *Ledger) states(ctx context.Context, decisions []*decision) (map[Subject]checkout.State, error) {
 	var ids, carts [][]byte
-	for _, d := range deeds {
+	for _, d := range decisions {
 		if d.Erased {
 			carts = append(carts, d.ID[:])
 		} else {
@@ -247,5 +247,5 @@ func (r *Retained) report(j *Joined) {
 func (r *Retained) stats() Stats {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return Stats{Retained: int64(len(r.deeds)), Reinstated: r.reinstated, SoldTwice: r.soldTwice}
+	return Stats{Retained: int64(len(r.decisions)), Reinstated: r.reinstated, SoldTwice: r.soldTwice}
 }

@@ -12,13 +12,13 @@ import (
 func TestRetainedIsBounded(t *testing.T) {
 	var logged strings.Builder
 	r := Retain(time.Minute, slog.New(slog.NewTextHandler(&logged, nil)))
-	sale := checkout.Row{Head: checkout.Head{State: checkout.Completed, CompletedAt: time.Now()}, Goods: make([]byte, 1<<20-deedBytes)}
+	sale := checkout.Row{Head: checkout.Head{State: checkout.Completed, CompletedAt: time.Now()}, Goods: make([]byte, 1<<20-decisionBytes)}
 	for i := range byte(200) {
 		sale.ID[0] = i / 2 // each is seen twice
 		r.addCheckout(sale)
 	}
 	r.Release(time.Now())
-	if n := r.stats().Retained; n != 64 || r.deeds[0].ID[0] != 36 || strings.Count(logged.String(), "no room") != 1 {
+	if n := r.stats().Retained; n != 64 || r.decisions[0].ID[0] != 36 || strings.Count(logged.String(), "no room") != 1 {
 		t.Errorf("%d are retained, not the last 64 with one warning: %s", n, &logged)
 	}
 	if r.Release(time.Now().Add(2 * time.Minute)); r.bytes != 0 || len(r.bySubject) != 0 {

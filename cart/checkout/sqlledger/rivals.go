@@ -36,14 +36,14 @@ func (t *Transaction) addTaken(sales ...checkout.Sale) (result func() taken) {
 	turns := t.add(args, "SELECT cart, turn, sold_at, checkout FROM cartd_ledger_turns WHERE cart IN @carts ORDER BY cart, turn")
 	marks := t.add(nil, selectMarks)
 	return func() taken {
-		z := taken{make(map[checkout.Key]checkout.ID), make(map[cart.ID][]takenTurn), asMarks(marks.Rows)[markMerged]}
+		result := taken{make(map[checkout.Key]checkout.ID), make(map[cart.ID][]takenTurn), asMarks(marks.Rows)[markMerged]}
 		for _, r := range entries.Rows {
-			z.entries[asID(r[0])] = asID(r[1])
+			result.entries[asID(r[0])] = asID(r[1])
 		}
 		for _, r := range turns.Rows {
-			z.turns[asID(r[0])] = append(z.turns[asID(r[0])], takenTurn{as[int64](r[1]), as[int64](r[2]), asID(r[3])})
+			result.turns[asID(r[0])] = append(result.turns[asID(r[0])], takenTurn{as[int64](r[1]), as[int64](r[2]), asID(r[3])})
 		}
-		return z
+		return result
 	}
 }
 
@@ -52,20 +52,20 @@ func (t *Transaction) addTaken(sales ...checkout.Sale) (result func() taken) {
 //
 // Each ledger numbers turns by itself. After two ledgers were merged, the turn of a checkout may belong to a sale from before
 // its opening, which is no rival. Only in that case do times decide, because the clocks of nodes differ.
-func (z taken) rival(s checkout.Sale, opened time.Time) (checkout.ID, []checkout.Turn) {
+func (result taken) rival(s checkout.Sale, opened time.Time) (checkout.ID, []checkout.Turn) {
 	for _, key := range s.Keys {
-		if by, ok := z.entries[key]; ok && by != s.ID {
+		if by, ok := result.entries[key]; ok && by != s.ID {
 			return by, nil
 		}
 	}
 	free := slices.Clone(s.Turns)
 	for i, turn := range s.Turns {
-		sales := z.turns[turn.Cart]
+		sales := result.turns[turn.Cart]
 		holder := slices.IndexFunc(sales, func(t takenTurn) bool { return t.number == turn.Number && t.by != s.ID })
 		if holder < 0 {
 			continue
 		}
-		if millis(opened) > z.merged {
+		if millis(opened) > result.merged {
 			return sales[holder].by, nil
 		}
 		if later := slices.IndexFunc(sales, func(t takenTurn) bool { return t.soldAt >= millis(opened) }); later >= 0 {
@@ -88,9 +88,9 @@ func (l *Ledger) SoldBy(ctx context.Context, rows []checkout.Row) (map[checkout.
 		return nil, err
 	}
 	find := func() map[checkout.ID]checkout.ID {
-		z, rivals := result(), make(map[checkout.ID]checkout.ID)
+		result, rivals := result(), make(map[checkout.ID]checkout.ID)
 		for i, row := range rows {
-			if by, _ := z.rival(sales[i], row.CreatedAt); by != (checkout.ID{}) {
+			if by, _ := result.rival(sales[i], row.CreatedAt); by != (checkout.ID{}) {
 				rivals[row.ID] = by
 			}
 		}
