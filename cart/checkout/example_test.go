@@ -32,7 +32,7 @@ func Example() {
 	ledger, err := ledgerdb.Open(ctx, dir, sqlledger.Options{})
 	check(err)
 	carts := cart.New(cart.Options{Store: store})
-	defer func() { check(errors.Join(carts.Close(ctx), store.Close(), ledger.Close())) }()
+	defer func() { check(errors.Join(carts.Close(ctx), ledger.Close())) }()
 	checkouts := checkout.New(checkout.Options{Carts: carts, Ledger: ledger})
 	// A server would also start checkouts.Run in a goroutine.
 
