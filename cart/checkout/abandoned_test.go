@@ -48,7 +48,7 @@ func TestAbandonedCarts(t *testing.T) {
 	after(0, 1, left...)
 	before := rendered
 	after(day, 1, left...)
-	equal(t, "carts that were looked at again", rendered-before, 0)
+	equal(t, "carts rendered again", rendered-before, 0)
 
 	r.do(ada, add("C", 1))
 	after(day, 2, ada)

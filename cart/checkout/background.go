@@ -42,7 +42,7 @@ func (s *Service) repeat(ctx context.Context, c job) {
 	for failing := false; s.sleep(ctx, c.interval); {
 		err := c.do(ctx)
 		if err != nil && !failing && ctx.Err() == nil {
-			s.log.Warn("work on checkouts has failed, and will be tried again", "work", c.name, "error", err)
+			s.log.Warn("background checkout job failed; retrying", "work", c.name, "error", err)
 		}
 		failing = err != nil
 	}

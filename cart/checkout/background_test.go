@@ -87,7 +87,7 @@ func TestSaleOfACartThatIsGone(t *testing.T) {
 		equal(t, "marked", w.ledger.row(id).cleared, true)
 	}
 	equal(t, "opening", reason(r.Open(r.ctx, seen)), cart.Expired)
-	equal(t, "for the token of the expired one", must(r.Get(r.ctx, ids[0], expired.access)).State, checkout.Completed)
+	equal(t, "state read with the expired cart's token", must(r.Get(r.ctx, ids[0], expired.access)).State, checkout.Completed)
 }
 
 func TestExpiry(t *testing.T) {
@@ -97,7 +97,7 @@ func TestExpiry(t *testing.T) {
 	late, tooLate := r.open(h), r.open(r.guest(add("A", 1)))
 	w.route = only("Expire", trip{request: never})
 	w.skip(time.Hour)
-	equal(t, "before the ledger says so", must(r.Get(r.ctx, late, h.access)).State, checkout.Expired)
+	equal(t, "state before the ledger records the expiry", must(r.Get(r.ctx, late, h.access)).State, checkout.Expired)
 	w.route = prompt
 	w.sleep(4 * time.Second) // the lost call times out, and the next poll repeats it
 	equal(t, "events", w.ledger.countEvents(late, checkout.Expired), 1)

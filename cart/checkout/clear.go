@@ -93,7 +93,7 @@ func (s *Service) clearOverdue(ctx context.Context, unmarked []ID) {
 			u := left[n-1]
 			u.tries++
 			if err := s.clearLate(ctx, u); err != nil && u.tries == overduePolls {
-				s.log.Warn("a cart cannot be cleared of what was sold", "checkout", u.id.String(), "error", err)
+				s.log.Warn("cannot remove sold items from a cart; retrying", "checkout", u.id.String(), "error", err)
 			}
 		}
 	})
@@ -129,7 +129,7 @@ func (s *Service) clearLate(ctx context.Context, u *uncleared) error {
 	done, err := s.clearCart(ctx, u.checkout)
 	// After a long downtime, other nodes get their chance first.
 	if err == nil && !done && u.tries > overduePolls && s.earliestNow().Sub(u.checkout.CompletedAt) > lostAfter {
-		s.log.Warn("what a checkout sold has never reached its cart here: giving up on clearing it", "checkout", u.id.String())
+		s.log.Warn("giving up on clearing a cart: the items that its checkout sold did not reach this region within 48 hours", "checkout", u.id.String())
 		s.counts.neverCleared.Add(1)
 		s.cleared.add(u.id)
 	}

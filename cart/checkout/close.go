@@ -8,11 +8,11 @@ import (
 )
 
 var (
-	errAlreadySold  = &cart.Error{Reason: Conflict, Detail: "another checkout of this cart was completed since this one was opened"}
-	errCancelled    = &cart.Error{Reason: Closed, Detail: "the checkout was cancelled"}
-	errCompleted    = &cart.Error{Reason: Closed, Detail: "the checkout was completed"}
-	errAnotherOrder = &cart.Error{Reason: Closed, Detail: "the checkout was completed with another order_id"}
-	errTooLate      = &cart.Error{Reason: Closed, Detail: "the checkout expired more than 7 days ago"}
+	errAlreadySold  = &cart.Error{Reason: Conflict, Detail: "another checkout of this cart was completed after this one was opened, so this one cannot be completed"}
+	errCancelled    = &cart.Error{Reason: Closed, Detail: "the checkout was canceled and cannot be completed"}
+	errCompleted    = &cart.Error{Reason: Closed, Detail: "the checkout is already completed and cannot be canceled"}
+	errAnotherOrder = &cart.Error{Reason: Closed, Detail: "the checkout was already completed with a different order_id"}
+	errTooLate      = &cart.Error{Reason: Closed, Detail: "the checkout expired more than 7 days ago and can no longer be completed"}
 )
 
 // Complete sells what a checkout offers, and takes it out of the cart. It is for back ends alone. It may be repeated with the

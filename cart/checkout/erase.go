@@ -20,14 +20,14 @@ func (s *Service) Erase(ctx context.Context, q *cart.Request) (cart.Reached, err
 		case unknown != nil:
 			s.warnNotErased(q.Cart, unknown.Error())
 		case erased && !s.erasures.add(q.Cart):
-			s.warnNotErased(q.Cart, "too many erasures wait for it")
+			s.warnNotErased(q.Cart, "the erasure queue is full")
 		}
 	}
 	return reached, err
 }
 
 func (s *Service) warnNotErased(id cart.ID, reason string) {
-	s.log.Warn("the ledger was not told of a deleted cart: repeat the DELETE with an API key", "cart", id.String(), "reason", reason)
+	s.log.Warn("a deleted cart's personal data was not erased from the ledger; repeat the DELETE with an API key", "cart", id.String(), "reason", reason)
 }
 
 // tellErasures tells the ledger of the erasures that wait. After an error the rest goes on waiting.
@@ -47,7 +47,7 @@ func (s *Service) flushErasuresAtStop(ctx context.Context) {
 	defer cancel()
 	if s.flushErasures(ctx) != nil {
 		for _, id := range s.erasures.waiting() {
-			s.warnNotErased(id, "it does not answer, and the node stops")
+			s.warnNotErased(id, "the ledger was unavailable at shutdown")
 		}
 	}
 }

@@ -9,9 +9,9 @@ import (
 func TestErasuresAreBounded(t *testing.T) {
 	e := erasures{ids: make([]cart.ID, maxErasures)}
 	if e.add(cart.ID{1}) {
-		t.Error("a full queue takes more")
+		t.Error("a full queue accepted another erasure")
 	}
 	if e.drop(1); !e.add(cart.ID{1}) {
-		t.Error("an erasure that was told makes no room")
+		t.Error("dropping an erasure freed no capacity")
 	}
 }

@@ -25,10 +25,10 @@ func TestErasureOfAGuestsCart(t *testing.T) {
 	w.route = only("Erase", trip{request: never})
 	began := w.elapsed
 	equal(t, "without the ledger", r.erase(h.cart, h.access), "")
-	equal(t, "it has waited", w.elapsed-began >= time.Second, false)
-	equal(t, "with another's token", r.erase(other.cart, h.access), cart.NotFound)
-	equal(t, "for a customer who does not have it", r.erase(other.cart, cart.Access{Trusted: true, Customer: "bob"}), cart.NotFound)
-	equal(t, "a customer's", r.erase(ada.cart, backEnd), "")
+	equal(t, "the erasure waited for the ledger", w.elapsed-began >= time.Second, false)
+	equal(t, "with another cart's token", r.erase(other.cart, h.access), cart.NotFound)
+	equal(t, "for a customer who does not own the cart", r.erase(other.cart, cart.Access{Trusted: true, Customer: "bob"}), cart.NotFound)
+	equal(t, "erasing a customer cart", r.erase(ada.cart, backEnd), "")
 	w.sleep(time.Minute)
 	w.route = prompt
 	w.sleep(time.Minute)
@@ -94,7 +94,7 @@ func TestErasureAfterCustomerCartWasPurged(t *testing.T) {
 		meanwhile()
 		r.boot()
 		w.sleep(time.Minute)
-		equal(t, "checkouts in her export", len(must(r.OfCustomer(r.ctx, "ada", must(r.carts.CartsOf(r.ctx, "ada"))))), 1)
+		equal(t, "checkouts in the customer's export", len(must(r.OfCustomer(r.ctx, "ada", must(r.carts.CartsOf(r.ctx, "ada"))))), 1)
 	}
 	must(r.EraseCustomer(r.ctx, "ada", cart.Default))
 	equal(t, "the e-mail of the sale", must(r.Get(r.ctx, sold, backEnd)).Email, nil)

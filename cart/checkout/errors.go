@@ -17,7 +17,7 @@ const (
 )
 
 // ErrNotFound is the answer both for an unknown checkout and for another's.
-var ErrNotFound = &cart.Error{Reason: NotFound, Detail: "there is no such checkout"}
+var ErrNotFound = &cart.Error{Reason: NotFound, Detail: "the checkout does not exist, or these credentials do not give access to it"}
 
 // ConflictError is a refusal of the reason Conflict, with what the caller needs to go on.
 type ConflictError struct {

@@ -221,7 +221,7 @@ func (r *region) shows(h owner, lines string) {
 func equal[T comparable](t *testing.T, what string, got, want T) {
 	t.Helper()
 	if got != want {
-		t.Fatalf("%s: %v, want %v", what, got, want)
+		t.Fatalf("%s: got %v, want %v", what, got, want)
 	}
 }
 
@@ -236,7 +236,7 @@ func reason[T any](_ T, err error) cart.Reason {
 func conflict[T any](_ T, err error) *checkout.ConflictError {
 	c, ok := errors.AsType[*checkout.ConflictError](err)
 	if !ok || reason(c, err) != checkout.Conflict {
-		panic(fmt.Sprint("no conflict: ", err))
+		panic(fmt.Sprint("want a conflict, got: ", err))
 	}
 	return c
 }

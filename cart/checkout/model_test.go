@@ -120,7 +120,7 @@ func (h *history) successors(b bounds) (all []*history) {
 		if p.cart == guestCart && b.logins == 0 {
 			continue
 		}
-		try("hears of the other region", p, (*history).deliver)
+		try("receives the other region's state", p, (*history).deliver)
 		for _, kind := range b.kinds {
 			if len(h.writes) < b.writes {
 				try("write "+string(kind), p, func(h *history, p place) bool { return h.write(p, kind) })

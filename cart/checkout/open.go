@@ -43,7 +43,7 @@ func (s *Service) Open(ctx context.Context, q OpenRequest) (_ Opened, err error)
 
 func (s *Service) openOffer(ctx context.Context, q OpenRequest) (Opened, error) {
 	if q.Context == nil {
-		return Opened{}, &cart.Error{Reason: cart.MalformedContext, Detail: "a checkout needs the Cart-Context of what the shopper saw"}
+		return Opened{}, &cart.Error{Reason: cart.MalformedContext, Detail: "opening a checkout requires the Cart-Context of the cart that the shopper saw"}
 	}
 	var key Hash
 	if q.Key != "" {

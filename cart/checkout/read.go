@@ -102,7 +102,7 @@ func checkoutAt(row Row, now time.Time) (*Checkout, error) {
 	}
 	c, err := row.Checkout()
 	if err != nil {
-		return nil, &cart.Error{Reason: Unavailable, Detail: "this node cannot read what the ledger has", Err: err}
+		return nil, &cart.Error{Reason: Unavailable, Detail: "this node cannot decode the stored checkout; it is damaged or was written by a newer release", Err: err}
 	}
 	return c, nil
 }

@@ -55,7 +55,7 @@ func (r Row) Checkout() (*Checkout, error) {
 		err = decode(r.Personal, &p)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("checkout %s cannot be read: %w", r.ID, err)
+		return nil, fmt.Errorf("cannot decode checkout %s: %w", r.ID, err)
 	}
 	c := &Checkout{Head: r.Head, Offer: g.Offer, claim: g.Claim, turns: g.Turns}
 	c.Note, c.Email, c.Metadata = p.Note, p.Email, p.Metadata
@@ -78,7 +78,7 @@ func encode(v any) []byte {
 
 func decode(b []byte, v any) error {
 	if len(b) == 0 || b[0] != rowFormat {
-		return errors.New("it is damaged, or of a newer program")
+		return errors.New("the row is damaged or was written by a newer release")
 	}
 	// Going over it first shows that no length is greater than what is there.
 	if err := msgpack.NewDecoder(bytes.NewReader(b[1:])).Skip(); err != nil {

@@ -39,11 +39,11 @@ func TestRowFormat(t *testing.T) {
 		t.Errorf("read back: %+v, %v", c, err)
 	}
 	if bytes.Contains(row.Goods, []byte("ada")) {
-		t.Error("something personal is among the goods")
+		t.Error("the goods contain personal data")
 	}
 	row.Goods[0]++
 	if _, err := row.Checkout(); err == nil {
-		t.Error("a newer format is read")
+		t.Error("a row in a newer format was decoded without an error")
 	}
 }
 

@@ -114,9 +114,9 @@ func (s *Service) callLedger(ctx context.Context, wait time.Duration, call func(
 	case errors.Is(err, ErrErased):
 		return cart.ErrNotFound
 	case errors.Is(err, ErrIncomplete):
-		return &cart.Error{Reason: Unavailable, Detail: "the ledger has lost data that may concern this checkout, and awaits a restore; retry later", Err: err}
+		return &cart.Error{Reason: Unavailable, Detail: "the ledger has lost data that may include this checkout and is waiting for a restore; retry later", Err: err}
 	default:
-		return &cart.Error{Reason: Unavailable, Detail: "the ledger does not answer; the request may still take effect: repeat it", Err: err}
+		return &cart.Error{Reason: Unavailable, Detail: "the ledger is unavailable; the request may still take effect, so retry it", Err: err}
 	}
 }
 

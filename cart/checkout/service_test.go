@@ -53,10 +53,10 @@ func TestTwoTabs(t *testing.T) {
 	w.eu.do(h, add("B", 1), set("B", 0))
 	w.exchange()
 	if same := must(w.us.Open(w.us.ctx, w.us.look(h))); same.ID != first || same.Created {
-		t.Errorf("the same offer under another context: %+v", same)
+		t.Errorf("the same offer under another context: got %+v, want the first checkout", same)
 	}
 	if w.eu.open(w.eu.do(h, giveEmail)) == first {
-		t.Error("an offer with an address is the one without")
+		t.Error("adding an email address did not open a new checkout")
 	}
 	second := w.eu.open(w.eu.do(h, set("A", 20)))
 	must(w.eu.complete(first))
@@ -85,7 +85,7 @@ func TestClosingTwice(t *testing.T) {
 	}
 	r.shows(h, "A=3")
 	equal(t, "another order", reason(r.Complete(r.ctx, id, backEnd, "o-2")), checkout.Closed)
-	equal(t, "cancelling it", reason(r.Cancel(r.ctx, id, h.access)), checkout.Closed)
+	equal(t, "canceling it", reason(r.Cancel(r.ctx, id, h.access)), checkout.Closed)
 }
 
 func TestOpenIsIdempotent(t *testing.T) {
@@ -108,7 +108,7 @@ func TestOpenIsIdempotent(t *testing.T) {
 	}
 	other.Cart, other.Context = q.Cart, rules.ContextOf(nil)
 	if _, err := r.Open(r.ctx, other); err == nil {
-		t.Error("the key alone opens the checkout")
+		t.Error("the idempotency key gave access without credentials for the cart")
 	}
 	w.skip(checkout.KeyWindow)
 	equal(t, "two days later", reason(r.Open(r.ctx, q)), rules.Merged)
@@ -125,14 +125,14 @@ func TestAuthorization(t *testing.T) {
 		access cart.Access
 		may    []checkout.ID
 	}{
-		"nobody":               {},
-		"another token":        {access: r.guest().access},
-		"another customer":     {access: customer("bob").access},
-		"back end for another": {access: cart.Access{Trusted: true, Customer: "bob"}},
-		"the token":            {guest.access, []checkout.ID{asGuest}},
-		"the customer":         {ada.access, []checkout.ID{asGuest, asCustomer}},
-		"back end for her":     {cart.Access{Trusted: true, Customer: "ada"}, []checkout.ID{asGuest, asCustomer}},
-		"back end":             {backEnd, []checkout.ID{asGuest, asCustomer}},
+		"nobody":                    {},
+		"another token":             {access: r.guest().access},
+		"another customer":          {access: customer("bob").access},
+		"back end for another":      {access: cart.Access{Trusted: true, Customer: "bob"}},
+		"the token":                 {guest.access, []checkout.ID{asGuest}},
+		"the customer":              {ada.access, []checkout.ID{asGuest, asCustomer}},
+		"back end for the customer": {cart.Access{Trusted: true, Customer: "ada"}, []checkout.ID{asGuest, asCustomer}},
+		"back end":                  {backEnd, []checkout.ID{asGuest, asCustomer}},
 	} {
 		for _, id := range []checkout.ID{asGuest, asCustomer, {1}} {
 			may := slices.Contains(c.may, id)
@@ -170,7 +170,7 @@ func TestMergedIntoTwoCustomersIsSoldOnce(t *testing.T) {
 	must(w.eu.logIn(guest, ada))
 	must(w.us.logIn(guest, bob))
 	must(w.eu.complete(w.eu.open(w.eu.do(ada, set("A", 0)))))
-	equal(t, "his opening", reason(w.us.Open(w.us.ctx, w.us.look(bob))), checkout.Conflict)
+	equal(t, "the second customer's opening", reason(w.us.Open(w.us.ctx, w.us.look(bob))), checkout.Conflict)
 	w.us.shows(bob, "A=1")
 }
 
@@ -188,7 +188,7 @@ func TestUnresponsiveLedger(t *testing.T) {
 	began := w.elapsed
 	equal(t, "opening", reason(r.Open(r.ctx, r.look(h))), checkout.Unavailable)
 	equal(t, "completing", reason(r.complete(id)), checkout.Unavailable)
-	equal(t, "both took", w.elapsed-began, 2*time.Second)
+	equal(t, "time for both calls", w.elapsed-began, 2*time.Second)
 	w.route = only("Sell", trip{request: never})
 	equal(t, "a commit that is lost", reason(r.complete(id)), checkout.Unavailable)
 	r.shows(h, "A=1")
@@ -256,16 +256,16 @@ func TestExportAndErasure(t *testing.T) {
 	must(r.EraseCustomer(r.ctx, "ada", cart.Default))
 	for _, id := range sold {
 		if c := must(r.Get(r.ctx, id, backEnd)); c.Customer != "" || c.Email != nil || len(c.Lines) != 1 {
-			t.Errorf("left of a sale: %+v", c)
+			t.Errorf("got erased sale %+v, want its lines and no personal data", c)
 		}
 	}
 	equal(t, "the unpaid one", reason(r.complete(unpaid)), checkout.NotFound)
-	equal(t, "another's", must(r.complete(anothers)).Customer, "bob")
-	equal(t, "an opening where it is not known", reason(w.us.Open(w.us.ctx, w.us.look(cutOff))), cart.NotFound)
+	equal(t, "another customer's checkout", must(r.complete(anothers)).Customer, "bob")
+	equal(t, "opening in a region that has not seen the erasure", reason(w.us.Open(w.us.ctx, w.us.look(cutOff))), cart.NotFound)
 
 	ada.cart = must(r.carts.CustomerCart(r.ctx, "ada", "EUR"))
 	r.open(r.do(ada, add("E", 1)))
-	equal(t, "exported when she is back", exported(), 1)
+	equal(t, "exported after the customer returns", exported(), 1)
 }
 
 func TestFormSentTwice(t *testing.T) {

@@ -63,7 +63,7 @@ func TestSimulationIsDeterministic(t *testing.T) {
 		t.Run("", func(t *testing.T) { ledgers[i] = simulate(t, 1, map[string]int{}) })
 	}
 	if !reflect.DeepEqual(ledgers[0], ledgers[1]) {
-		t.Error("a seed has two outcomes")
+		t.Error("two runs of one seed produced different ledgers")
 	}
 }
 
@@ -192,7 +192,7 @@ func (s *simulation) open(r *region, h owner, saw *cart.View) {
 		switch o, err := r.Open(r.ctx, q); {
 		case !s.note("open", reason(o, err)):
 		case o.TotalQuantity != saw.TotalQuantity:
-			s.t.Errorf("unseen: %b is offered to who saw %b", o.TotalQuantity, saw.TotalQuantity)
+			s.t.Errorf("unseen: %b is offered to a client that saw %b", o.TotalQuantity, saw.TotalQuantity)
 		case q.Key != "" && first != (checkout.ID{}) && first != o.ID:
 			s.t.Errorf("opened-twice: a key names %v and %v", first, o.ID)
 		default:
@@ -222,7 +222,7 @@ func (s *simulation) checkLedger() (sold units) {
 	for _, r := range s.ledger.rows {
 		for _, state := range []checkout.State{checkout.Open, checkout.Completed, checkout.Cancelled} {
 			if s.confirmed[event{r.ID, state}] && state != r.State {
-				s.t.Fatalf("lied: %v is %s, and was said to be %s", r.ID, r.State, state)
+				s.t.Fatalf("lied: %v is %s, but was reported as %s", r.ID, r.State, state)
 			}
 			if n := s.ledger.countEvents(r.ID, state); n > 1 || (n == 1) != (state == checkout.Open || state == r.State) {
 				s.t.Fatalf("outbox: %v is %s, and has %d events for %s", r.ID, r.State, n, state)
@@ -264,7 +264,7 @@ func (s *simulation) checkCarts(sold units) {
 		}
 	}
 	if missing != 0 {
-		s.t.Errorf("vanished: nobody bought or removed %b", missing)
+		s.t.Errorf("vanished: %b was neither sold nor removed", missing)
 	}
 }
 

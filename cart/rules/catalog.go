@@ -24,7 +24,7 @@ func (c *Catalogue) Put(sku string, d Details) error { return c.PutOnSale(sku, d
 // PutOnSale is Put for a product that has another price during a sale, unless that is nil.
 func (c *Catalogue) PutOnSale(sku string, d Details, sale *Sale) error {
 	if d.UnitPrice == nil {
-		return invalid("/unit_price", "a price is needed")
+		return invalid("/unit_price", "a price is required")
 	}
 	var f faults
 	f.text("/sku", "the SKU", sku, identifier, MaxSKU)
@@ -42,10 +42,10 @@ func (c *Catalogue) PutOnSale(sku string, d Details, sale *Sale) error {
 	}
 	o, known := c.table.find(sku, d.UnitPrice.Currency)
 	if string(o.sku) == sku {
-		return invalid("/sku", "the SKU has a price in %s already", d.UnitPrice.Currency)
+		return invalid("/sku", "the SKU already has a price in %s", d.UnitPrice.Currency)
 	}
 	if !c.table.add(sku, d, prices) {
-		return invalid("/sku", "the catalogue is full")
+		return invalid("/sku", "the catalog is full")
 	}
 	c.prices++
 	if !known {

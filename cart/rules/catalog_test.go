@@ -46,7 +46,7 @@ func TestCatalog(t *testing.T) {
 	want := func(text string) {
 		t.Helper()
 		if got := offers(c.read()); got != text {
-			t.Errorf("the cart shows %s, not %s", got, text)
+			t.Errorf("got cart %s, want %s", got, text)
 		}
 	}
 	want("A=1 100 a;")
@@ -61,7 +61,7 @@ func TestCatalog(t *testing.T) {
 		{setN("B", 1), WrongCurrency, "/sku"},
 	} {
 		if e := c.rejection(refused.reason, refused.command); e.Pointer != refused.pointer {
-			t.Errorf("%+v: %v at %q", refused.command, e, e.Pointer)
+			t.Errorf("%+v: error %v has the wrong pointer %q", refused.command, e, e.Pointer)
 		}
 	}
 	if _, err := c.editor().Create(t.Context(), "EUR", Token{}, stepsOf([]Command{addN("C", 1)})); errorWithReason(t, err, Invalid).Pointer != "/sku" {
@@ -72,7 +72,7 @@ func TestCatalog(t *testing.T) {
 	before := c.read()
 	c.do(addN("A", 1))
 	if l, was := c.read().Line("A"), before.Line("A"); fmt.Sprint(l.Registers) != fmt.Sprint(was.Registers) {
-		t.Errorf("%v was %v", l.Registers, was.Registers)
+		t.Errorf("got registers %v, want %v", l.Registers, was.Registers)
 	}
 
 	// A back end may sell what the catalogue does not have, and what it says itself goes before the catalogue.
@@ -88,7 +88,7 @@ func TestCatalog(t *testing.T) {
 	c.do(addN("B", 1), remove("C"))
 	want("A=5 100 a;B=2 8 b;")
 	if e := c.rejection(Invalid, Add{Line: byID("A"), Quantity: 1}); e.Pointer != "/line_item_id" {
-		t.Errorf("%v at %q", e, e.Pointer)
+		t.Errorf("error %v: got pointer %q, want /line_item_id", e, e.Pointer)
 	}
 	sold = nil
 	c.do(addN("C", 1))
@@ -105,11 +105,11 @@ func TestCatalogRejectsInvalidProducts(t *testing.T) {
 		"/title":               func() error { return c.Put("B", priced(1, "EUR", "a\nb")) },
 	} {
 		if e := errorWithReason(t, put(), Invalid); e.Pointer != pointer {
-			t.Errorf("%v at %q, not %q", e, e.Pointer, pointer)
+			t.Errorf("error %v: got pointer %q, want %q", e, e.Pointer, pointer)
 		}
 	}
 	if e := errorWithReason(t, c.Put("A", priced(2, "EUR", "")), Invalid); e.Pointer != "/sku" || c.Len() != 1 {
-		t.Errorf("%v at %q, %d prices", e, e.Pointer, c.Len())
+		t.Errorf("error %v: got pointer %q and %d prices, want /sku and 1", e, e.Pointer, c.Len())
 	}
 }
 
@@ -121,16 +121,16 @@ func TestCatalogSpellings(t *testing.T) {
 		"NÉ": "NÉ=1 1 ;", "\u200b NÉ": "NÉ=1 1 ;", "NE\u0301\u00a0": "NÉ=1 1 ;", `="NÉ"`: "NÉ=1 1 ;", "B": "B=1 2 ;", " B": "B=1 2 ;", "B ": "B =1 3 ;",
 	} {
 		if got := offers(create(t, s, addN(sku, 1)).read()); got != want {
-			t.Errorf("%q, not %q", got, want)
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 	for _, other := range []string{"né", "NE", "N É"} {
 		if _, known := sold.Find(other, "EUR", time.Time{}); known {
-			t.Errorf("%q is sold", other)
+			t.Errorf("found %q, want no match", other)
 		}
 	}
 	if sold.Products() != 2 || sold.Len() != 3 {
-		t.Errorf("%d products, %d prices", sold.Products(), sold.Len())
+		t.Errorf("got %d products and %d prices, want 2 and 3", sold.Products(), sold.Len())
 	}
 }
 
@@ -145,7 +145,7 @@ func TestCatalogSale(t *testing.T) {
 	c := create(t, shop{Now: now, Catalogue: func() *Catalogue { return sold }})
 	for _, want := range []string{"A=1 100 a;", "A=2 80 a;", "A=3 80 a;", "A=4 100 a;"} {
 		if c.do(addN("A", 1)); offers(c.read()) != want {
-			t.Errorf("the cart shows %s, not %s", offers(c.read()), want)
+			t.Errorf("got cart %s, want %s", offers(c.read()), want)
 		}
 		passed.Add(1)
 	}
@@ -171,7 +171,7 @@ func TestCatalogPages(t *testing.T) {
 	sold := catalogOf(t, products)
 	for i, sku := range skus {
 		if d, _ := sold.Find(sku+" ", "EUR", time.Time{}); d == nil || d.UnitPrice.Amount != int64(i) || len(*d.Title) != i || d.ImageURL != nil {
-			t.Errorf("%s: %+v", sku, d)
+			t.Errorf("Find(%s) returned the wrong details: %+v", sku, d)
 		}
 	}
 }

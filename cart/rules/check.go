@@ -9,7 +9,7 @@ import (
 // CheckBatch is Check for the steps of one request.
 func (l Limits) CheckBatch(steps []Step) error {
 	if len(steps) > MaxOperations {
-		return invalid("", "%d operations, at most %d are allowed", len(steps), MaxOperations)
+		return invalid("", "the request has %d operations; at most %d are allowed", len(steps), MaxOperations)
 	}
 	return l.Check(steps)
 }
@@ -20,7 +20,7 @@ func (l Limits) CheckNewCart(currency string, steps []Step) error {
 		return err
 	}
 	if len(steps) > l.Lines {
-		return &Error{Reason: TooManyLines, Detail: fmt.Sprintf("the cart would have %d lines, at most %d are allowed", len(steps), l.Lines)}
+		return &Error{Reason: TooManyLines, Detail: fmt.Sprintf("the cart would have %d lines; at most %d are allowed", len(steps), l.Lines)}
 	}
 	return l.Check(steps)
 }
@@ -80,7 +80,7 @@ func (c Describe) check(Limits) (f faults) {
 
 func (c PutCode) check(Limits) (f faults) {
 	if code := Trim(c.Code); f.text("", "the code", code, identifier, MaxCode) && (code == "." || code == "..") {
-		f.add("", "the code %q could not be removed again: clients take it out of a path", code)
+		f.add("", "the code %q is not allowed, because it cannot be used in a URL path to remove it", code)
 	}
 	return f
 }
@@ -95,7 +95,7 @@ func (c Update) check(Limits) (f faults) {
 		f.text("/note", "note", **c.Note, prose, MaxNote)
 	}
 	if email := c.address(); email != "" && f.text("/email", "email", email, identifier, MaxEmail) && !isAddress(email) {
-		f.add("/email", "this is not an e-mail address")
+		f.add("/email", "the value is not a valid email address")
 	}
 	f.metadata(c.Metadata)
 	return f
@@ -130,7 +130,7 @@ func (f *faults) pair(pointer string, p Pair, maxName, maxValue int) {
 
 func (f *faults) quantity(n, low, high int64) {
 	if n < low || n > high {
-		f.add("/quantity", "a quantity of %d is not between %d and %d", n, low, high)
+		f.add("/quantity", "the quantity is %d; it must be between %d and %d", n, low, high)
 	}
 }
 
@@ -141,19 +141,19 @@ func (f *faults) line(r LineRef, spelling func(sku string) string) {
 	before, sku := len(*f), spelling(r.SKU)
 	f.text("/sku", "the SKU", sku, identifier, MaxSKU)
 	if len(r.Options) > MaxOptions {
-		f.add("/options", "%d options, at most %d are allowed", len(r.Options), MaxOptions)
+		f.add("/options", "the line has %d options; at most %d are allowed", len(r.Options), MaxOptions)
 		return
 	}
 	size, options := len(sku), sorted(r.Options)
 	for i, o := range options {
 		f.pair("/options", o, MaxOptionName, MaxOptionValue)
 		if i > 0 && o.Name == options[i-1].Name {
-			f.add("/options/"+pointerEscaper.Replace(o.Name), "the option is there twice")
+			f.add("/options/"+pointerEscaper.Replace(o.Name), "the option appears more than once")
 		}
 		size += 1 + len(o.Name) + 1 + len(o.Value) // as in lineKey
 	}
 	if size > MaxLineKey && len(*f) == before {
-		f.add("/options", "SKU and options take %d bytes together, at most %d are allowed", size, MaxLineKey)
+		f.add("/options", "the SKU and options total %d bytes; at most %d are allowed", size, MaxLineKey)
 	}
 }
 
@@ -168,14 +168,14 @@ func (f *faults) details(d Details) {
 		f.text("/title", "the title", *d.Title, oneLine, MaxTitle)
 	}
 	if d.ImageURL != nil && f.text("/image_url", "the URL", *d.ImageURL, identifier, MaxImageURL) && !isImageURL(*d.ImageURL) {
-		f.add("/image_url", "this is not an http or https URL")
+		f.add("/image_url", "the image URL must be an absolute http or https URL")
 	}
 	f.metadata(d.Metadata)
 }
 
 func (f *faults) price(pointer string, amount int64) {
 	if amount < 0 || amount > MaxPrice {
-		f.add(pointer, "a price of %d is not between 0 and %d minor units", amount, int64(MaxPrice))
+		f.add(pointer, "the price is %d; it must be between 0 and %d minor units", amount, int64(MaxPrice))
 	}
 }
 
@@ -188,6 +188,6 @@ func (f *faults) metadata(p MetadataPatch) {
 		}
 	}
 	if written > maxMetadataWrites {
-		f.add("/metadata", "%d entries, at most %d are allowed", written, MaxMetadata)
+		f.add("/metadata", "the metadata has %d entries; at most %d are allowed", written, MaxMetadata)
 	}
 }

@@ -33,13 +33,13 @@ func TestBoundsOfFields(t *testing.T) {
 	}{
 		{"quantity 0", addN("A", 0), "/quantity"},
 		{"quantity -1", addN("A", -1), "/quantity"},
-		{"quantity at most", addN("A", 9999), "ok"},
-		{"quantity beyond", addN("A", 10000), "/quantity"},
+		{"maximum quantity", addN("A", 9999), "ok"},
+		{"quantity over the limit", addN("A", 10000), "/quantity"},
 		{"set below 0", setN("A", -1), "/quantity"},
-		{"set at most", setN("A", 9999), "ok"},
-		{"set beyond", setN("A", 10000), "/quantity"},
-		{"take off 0", decrement("A", 0), "/quantity"},
-		{"take off beyond", decrement("A", 10000), "/quantity"},
+		{"set to the maximum", setN("A", 9999), "ok"},
+		{"set over the limit", setN("A", 10000), "/quantity"},
+		{"decrement by 0", decrement("A", 0), "/quantity"},
+		{"decrement over the limit", decrement("A", 10000), "/quantity"},
 
 		{"blank sku", addN(" ", 1), "/sku"},
 		{"long sku", addN(long(128), 1), "ok"},
@@ -47,14 +47,14 @@ func TestBoundsOfFields(t *testing.T) {
 		{"sku with NUL", addN("A\x00B", 1), "/sku"},
 		{"sku with a line feed", addN("A\nB", 1), "/sku"},
 		{"sku that is not UTF-8", addN("A\xff", 1), "/sku"},
-		{"sku that turns around", addN("A\u202eB", 1), "/sku"},
+		{"sku with a direction override", addN("A\u202eB", 1), "/sku"},
 		{"removal of a bad sku", Remove{bySKU("\x01")}, "/sku"},
 		{"set of a bad sku", setN("\x01", 1), "/sku"},
 		{"decrement of a bad sku", decrement("\x01", 1), "/sku"},
 		{"description of a bad sku", Describe{Line: bySKU("\x01")}, "/sku"},
 
 		{"all options", Add{Line: bySKU("A", pairs(16)...), Quantity: 1}, "ok"},
-		{"an option too many", Add{Line: bySKU("A", pairs(17)...), Quantity: 1}, "/options"},
+		{"too many options", Add{Line: bySKU("A", pairs(17)...), Quantity: 1}, "/options"},
 		{"option without a name", Add{Line: bySKU("A", Pair{"", "x"}), Quantity: 1}, "/options/"},
 		{"option without a value", Add{Line: bySKU("A", Pair{"x", ""}), Quantity: 1}, "ok"},
 		{"long option", Add{Line: bySKU("A", Pair{long(64), long(1024)}), Quantity: 1}, "ok"},
@@ -66,9 +66,9 @@ func TestBoundsOfFields(t *testing.T) {
 		{"price 0", details(Details{UnitPrice: &Money{0, "EUR"}}), "ok"},
 		{"negative price", details(Details{UnitPrice: &Money{-1, "EUR"}}), "/unit_price/amount"},
 		{"highest price", details(Details{UnitPrice: &Money{MaxPrice, "EUR"}}), "ok"},
-		{"price beyond", details(Details{UnitPrice: &Money{MaxPrice + 1, "EUR"}}), "/unit_price/amount"},
+		{"price over the limit", details(Details{UnitPrice: &Money{MaxPrice + 1, "EUR"}}), "/unit_price/amount"},
 		{"no currency", details(Details{UnitPrice: &Money{1, ""}}), "/unit_price/currency"},
-		{"currency in small letters", details(Details{UnitPrice: &Money{1, "eur"}}), "/unit_price/currency"},
+		{"lowercase currency", details(Details{UnitPrice: &Money{1, "eur"}}), "/unit_price/currency"},
 		{"unknown currency", details(Details{UnitPrice: &Money{1, "XYZ"}}), "/unit_price/currency"},
 
 		{"long title", details(Details{Title: new(long(512))}), "ok"},
@@ -79,7 +79,7 @@ func TestBoundsOfFields(t *testing.T) {
 		{"image URL without a host", details(Details{ImageURL: new("https:///x")}), "/image_url"},
 		{"relative image URL", details(Details{ImageURL: new("/x.png")}), "/image_url"},
 		{"image URL of a script", details(Details{ImageURL: new("javascript:alert(1)")}), "/image_url"},
-		{"image URL that is none", details(Details{ImageURL: new("https://%zz")}), "/image_url"},
+		{"unparsable image URL", details(Details{ImageURL: new("https://%zz")}), "/image_url"},
 		{"empty image URL", details(Details{ImageURL: new("")}), "/image_url"},
 
 		{"long metadata", details(Details{Metadata: metadata(long(64), new(long(512)))}), "ok"},
@@ -119,14 +119,14 @@ func TestBoundsOfFields(t *testing.T) {
 				return
 			}
 			if e := errorWithReason(t, err, Invalid); e.Pointer != tc.pointer {
-				t.Errorf("the error points to %q, want %q", e.Pointer, tc.pointer)
+				t.Errorf("got pointer %q, want %q", e.Pointer, tc.pointer)
 			}
 			var step *StepError
 			if !errors.As(err, &step) || step.Step != 1 {
-				t.Errorf("the error is not of step 1: %v", err)
+				t.Errorf("got error %v, want one for step 1", err)
 			}
 			if c.read() != before {
-				t.Error("a refused request changed the cart")
+				t.Error("a rejected request changed the cart")
 			}
 		})
 	}

@@ -70,7 +70,7 @@ func TestSummariesAreExact(t *testing.T) {
 			x := c.echo(string(viewOf(s).AppendShortContext(nil, 1, true)))
 			for _, at := range shown {
 				if seen := x.SeenBy(at); seen != at.VV.Descends(s.VV) || seen && !slices.Equal(x.vector(at), s.VV) {
-					r.Fatalf("%v is %v at %v, seen: %v", s.VV, x.vector(at), at.VV, seen)
+					r.Fatalf("context of %v resolved to %v at state %v; SeenBy = %v", s.VV, x.vector(at), at.VV, seen)
 				}
 			}
 		}
@@ -86,13 +86,13 @@ func TestOldCartKeepsAShortContext(t *testing.T) {
 		v.Read(c.id, s, DefaultLimits)
 		header, whole := c.header(s), string(v.AppendContext(nil))
 		if header == "" || len(header) > 1<<10 || whole != "" && len(whole) <= 1<<10 && header != whole {
-			t.Fatalf("after %d residences: %q", replicas, header)
+			t.Fatalf("unexpected context after %d replicas: %q", replicas, header)
 		}
 	}
 	stored := len(crdt.AppendState(nil, s)) - len(crdt.AppendState(nil, young))
-	t.Logf("%d bytes more in the store", stored)
+	t.Logf("the stored cart grew by %d bytes", stored)
 	if stored > 64<<10 {
-		t.Error("that is more than 64 KiB")
+		t.Error("the stored cart grew by more than 64 KiB")
 	}
 	apart := []*State{s, s, s}
 	for replicas := range 60 {
@@ -100,7 +100,7 @@ func TestOldCartKeepsAShortContext(t *testing.T) {
 			apart[i] = aged(apart[i], 1, DefaultContextSize)
 		}
 		if n := len(c.header(crdt.Join(apart[0], crdt.Join(apart[1], apart[2])))); n == 0 || n > 1<<10 {
-			t.Fatalf("when three regions meet after %d residences each: %d bytes", replicas, n)
+			t.Fatalf("three regions joined after %d replicas each: got a context of %d bytes, want 1 to 1024", replicas, n)
 		}
 	}
 }
@@ -111,12 +111,12 @@ func TestCartWithoutCheckpoints(t *testing.T) {
 		old := aged(fresh(t), replicas, 0)
 		c := clientOf(t, shop{}, old)
 		if header := c.header(old); (header != "") != shown || len(header) > 3<<10 || NamesCheckpoints(header) {
-			t.Errorf("after %d residences: %q", replicas, header)
+			t.Errorf("unexpected context after %d replicas: %q", replicas, header)
 		}
 		held := c.contextOf(old)
 		header := c.header(c.do(addN("A", 10)).State)
 		if len(header) > 100 || !NamesCheckpoints(header) {
-			t.Errorf("after a write: %q", header)
+			t.Errorf("got context %q after a write, want a short one with checkpoints", header)
 		}
 		c.do(addN("A", 100))
 		c.request(Request{Context: held, Steps: []Step{{Command: remove("A")}}})
@@ -129,7 +129,7 @@ func TestCartWithoutCheckpoints(t *testing.T) {
 func TestCheckpointFitsARegister(t *testing.T) {
 	m := summary{make([]uint64, checkpointNames), slices.Repeat(crdt.VV{{Seq: math.MaxUint64}}, checkpointDots)}
 	if n := len(m.append(nil)); n > crdt.MaxString {
-		t.Errorf("%d bytes", n)
+		t.Errorf("got %d bytes, want at most crdt.MaxString", n)
 	}
 }
 
@@ -153,6 +153,6 @@ func TestStateWithoutCheckpointIsBehindContext(t *testing.T) {
 	c := clientOf(t, shop{}, old)
 	x := c.echo(c.header(aged(old, 1, DefaultContextSize)))
 	if x.vv = nil; x.SeenBy(old) {
-		t.Error("a cart without the checkpoint has seen it")
+		t.Error("SeenBy = true for a state without the checkpoint")
 	}
 }

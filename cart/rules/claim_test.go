@@ -42,11 +42,11 @@ func TestSaleEndsADiscount(t *testing.T) {
 		sku       string
 		own, left int64
 	}{
-		"cheaper":              {"TV", 1, 900},
-		"a gift":               {"TV", 0, 900},
-		"dearer":               {"TV", 950, 950},
-		"not in the catalogue": {"PEN", 5, 5},
-		"a gift that is not":   {"PEN", 0, noPrice},
+		"cheaper":                   {"TV", 1, 900},
+		"a gift":                    {"TV", 0, 900},
+		"more expensive":            {"TV", 950, 950},
+		"not in the catalog":        {"PEN", 5, 5},
+		"a gift not in the catalog": {"PEN", 0, noPrice},
 	} {
 		t.Run(name, func(t *testing.T) {
 			here := create(t, tvShop(t))

@@ -25,7 +25,7 @@ func TestCommandsOnLines(t *testing.T) {
 		{name: "add to a removed line", given: []Command{addN("A", 2), remove("A")}, do: addN("A", 3), want: "A=3"},
 		{name: "add by id", given: []Command{addN("A", 2)}, do: Add{Line: byID("A"), Quantity: 1}, want: "A=3"},
 		{name: "add by the id of a removed line", given: []Command{addN("A", 2), remove("A")}, do: Add{Line: byID("A"), Quantity: 1}, want: "A=1"},
-		{name: "add by the id of no line", do: Add{Line: byID("A"), Quantity: 1}, reason: LineNotFound},
+		{name: "add by unknown id", do: Add{Line: byID("A"), Quantity: 1}, reason: LineNotFound},
 		{name: "add to no line", do: Add{Quantity: 1}, reason: LineNotFound},
 
 		{name: "set an absent line", do: setN("A", 2), want: "A=2"},
@@ -34,32 +34,32 @@ func TestCommandsOnLines(t *testing.T) {
 		{name: "set to 0", given: []Command{addN("A", 2), addN("B", 1)}, do: setN("A", 0), want: "B=1"},
 		{name: "set an absent line to 0", given: []Command{addN("B", 1)}, do: setN("A", 0), want: "B=1", silent: true},
 		{name: "set by id", given: []Command{addN("A", 2)}, do: Set{Line: byID("A"), Quantity: 9}, want: "A=9"},
-		{name: "set by the id of no line", do: Set{Line: byID("A"), Quantity: 9}, reason: LineNotFound},
-		{name: "set to 0 by the id of no line", do: Set{Line: byID("A")}, want: "", silent: true},
+		{name: "set by unknown id", do: Set{Line: byID("A"), Quantity: 9}, reason: LineNotFound},
+		{name: "set to 0 by unknown id", do: Set{Line: byID("A")}, want: "", silent: true},
 
-		{name: "take off some", given: []Command{addN("A", 5)}, do: decrement("A", 2), want: "A=3"},
-		{name: "take off all", given: []Command{addN("A", 5)}, do: decrement("A", 5), want: ""},
-		{name: "take off more than there is", given: []Command{addN("A", 5)}, do: decrement("A", 6), want: ""},
-		{name: "take off several adds and a set", given: []Command{setN("A", 2), addN("A", 2), addN("A", 2)}, do: decrement("A", 5), want: "A=1"},
-		{name: "take off an absent line", do: decrement("A", 1), want: "", silent: true},
-		{name: "take off by id", given: []Command{addN("A", 5)}, do: Decrement{Line: byID("A"), Quantity: 1}, want: "A=4"},
-		{name: "take off by the id of no line", do: Decrement{Line: byID("A"), Quantity: 1}, want: "", silent: true},
+		{name: "decrement some", given: []Command{addN("A", 5)}, do: decrement("A", 2), want: "A=3"},
+		{name: "decrement all", given: []Command{addN("A", 5)}, do: decrement("A", 5), want: ""},
+		{name: "decrement more than the quantity", given: []Command{addN("A", 5)}, do: decrement("A", 6), want: ""},
+		{name: "decrement several adds and a set", given: []Command{setN("A", 2), addN("A", 2), addN("A", 2)}, do: decrement("A", 5), want: "A=1"},
+		{name: "decrement an absent line", do: decrement("A", 1), want: "", silent: true},
+		{name: "decrement by id", given: []Command{addN("A", 5)}, do: Decrement{Line: byID("A"), Quantity: 1}, want: "A=4"},
+		{name: "decrement by unknown id", do: Decrement{Line: byID("A"), Quantity: 1}, want: "", silent: true},
 
 		{name: "remove", given: []Command{addN("A", 5), addN("B", 1), setN("A", 3)}, do: remove("A"), want: "B=1"},
 		{name: "remove an absent line", given: []Command{addN("B", 1)}, do: remove("A"), want: "B=1", silent: true},
 		{name: "remove by id", given: []Command{addN("A", 5)}, do: Remove{byID("A")}, want: ""},
-		{name: "remove by the id of no line", do: Remove{byID("A")}, want: "", silent: true},
+		{name: "remove by unknown id", do: Remove{byID("A")}, want: "", silent: true},
 
 		{name: "clear", given: []Command{addN("A", 5), setN("B", 1)}, do: Clear{}, want: ""},
 		{name: "clear an empty cart", do: Clear{}, want: "", silent: true},
 
-		{name: "set a line that must be there", do: Set{Line: required("A"), Quantity: 2}, reason: LineNotFound},
-		{name: "take off a line that must be there", do: Decrement{Line: required("A"), Quantity: 2}, reason: LineNotFound},
-		{name: "remove a line that must be there", given: []Command{addN("A", 1), remove("A")}, do: Remove{required("A")}, reason: LineNotFound},
-		{name: "describe a line that must be there", do: Describe{Line: required("A")}, reason: LineNotFound},
-		{name: "remove a line that must be there and is", given: []Command{addN("A", 1)}, do: Remove{required("A")}, want: ""},
+		{name: "set a missing required line", do: Set{Line: required("A"), Quantity: 2}, reason: LineNotFound},
+		{name: "decrement a missing required line", do: Decrement{Line: required("A"), Quantity: 2}, reason: LineNotFound},
+		{name: "remove a missing required line", given: []Command{addN("A", 1), remove("A")}, do: Remove{required("A")}, reason: LineNotFound},
+		{name: "describe a missing required line", do: Describe{Line: required("A")}, reason: LineNotFound},
+		{name: "remove a present required line", given: []Command{addN("A", 1)}, do: Remove{required("A")}, want: ""},
 		{name: "describe nothing", given: []Command{addN("A", 1)}, do: Describe{Line: bySKU("A")}, want: "A=1", silent: true},
-		{name: "describe the id of no line", do: Describe{Line: byID("A")}, reason: LineNotFound},
+		{name: "describe by unknown id", do: Describe{Line: byID("A")}, reason: LineNotFound},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			c := create(t, shop{}, tc.given...)
@@ -67,17 +67,17 @@ func TestCommandsOnLines(t *testing.T) {
 			if tc.reason != "" {
 				c.wantRejected(tc.reason, tc.do)
 				if after := c.read(); after != before {
-					t.Fatalf("a refused command changed the cart to %q", linesOf(after))
+					t.Fatalf("a rejected command changed the cart to %q", linesOf(after))
 				}
 				return
 			}
 			r := c.do(tc.do)
 			if got := linesOf(r.State); got != tc.want {
-				t.Fatalf("the answer shows %q, want %q", got, tc.want)
+				t.Fatalf("got cart %q, want %q", got, tc.want)
 			}
 			c.want(tc.want)
 			if silent := Version(before) == Version(r.State); silent != tc.silent {
-				t.Fatalf("without an event: %v, want %v", silent, tc.silent)
+				t.Fatalf("version unchanged: got %v, want %v", silent, tc.silent)
 			}
 		})
 	}
@@ -89,7 +89,7 @@ func TestResultsOfSteps(t *testing.T) {
 	a, b := lineIDOf("A"), lineIDOf("B")
 	want := []StepResult{{a, 3, false}, {b, 4, false}, {b, 3, false}, {a, 0, false}, {}, {lineIDOf("C"), 0, false}, {}, {}}
 	if !slices.Equal(r.Steps, want) || r.Replayed {
-		t.Fatalf("the steps' results are %+v, want %+v", r.Steps, want)
+		t.Fatalf("got step results %+v, want %+v", r.Steps, want)
 	}
 }
 
@@ -106,7 +106,7 @@ func TestOptionsAreIdentity(t *testing.T) {
 		Add{Line: bySKU("T", Pair{"engraving", ""}, Pair{"z", "1"}), Quantity: 32})
 	c.want("T(colour:red)(size:M)=3 T(size:L)=4 T=24 T(engraving:)(z:1)=32")
 	if options[0] != m {
-		t.Error("the options of the caller were sorted")
+		t.Error("the caller's options were sorted in place")
 	}
 	c.do(Remove{byID("T", red, m)})
 	c.want("T(size:L)=4 T=24 T(engraving:)(z:1)=32")
@@ -186,20 +186,20 @@ func TestUpdateOfTheCart(t *testing.T) {
 	before := c.read()
 	c.do(Update{})
 	if Version(c.read()) != Version(before) {
-		t.Error("an update of nothing made an event")
+		t.Error("an empty update created an event")
 	}
 }
 
 func TestDiscountCodes(t *testing.T) {
 	c := create(t, shop{}, PutCode{"SPRING"}, PutCode{"AUTUMN"}, PutCode{"SPRING"})
 	if got := codesOf(nil, c.read()); !slices.Equal(got, []string{"AUTUMN", "SPRING"}) {
-		t.Fatalf("the codes are %q", got)
+		t.Fatalf("got codes %q, want AUTUMN and SPRING", got)
 	}
 	c.do(RemoveCode{"SPRING"})
 	before := c.read()
 	c.do(RemoveCode{"SPRING"})
 	if after := c.read(); Version(after) != Version(before) || !slices.Equal(codesOf(nil, after), []string{"AUTUMN"}) {
-		t.Fatalf("the codes are %q", codesOf(nil, after))
+		t.Fatalf("got codes %q, want AUTUMN and no new event", codesOf(nil, after))
 	}
 }
 
@@ -208,7 +208,7 @@ func TestPutCodeWinsOverConcurrentRemoval(t *testing.T) {
 	s := a.apply(a.create(Token{}), PutCode{"X"}, PutCode{"Y"})
 	s = crdt.Join(a.apply(s, RemoveCode{"X"}, RemoveCode{"Y"}), b.apply(s, PutCode{"X"}))
 	if got := codesOf(nil, s); !slices.Equal(got, []string{"X"}) {
-		t.Fatalf("the codes are %q, want X alone", got)
+		t.Fatalf("got codes %q, want only X", got)
 	}
 }
 
@@ -220,7 +220,7 @@ func TestCodesDoNotPileUpUnderAStaleContext(t *testing.T) {
 		c.request(Request{Context: stale, Steps: stepsOf([]Command{PutCode{"X"}})})
 	}
 	if n := len(c.read().Members); n > 2 {
-		t.Fatalf("one code takes %d members", n)
+		t.Fatalf("got %d members for one code, want at most 2", n)
 	}
 }
 
@@ -229,7 +229,7 @@ func TestCodesDoNotPileUpOverReplicas(t *testing.T) {
 	for range 2 * maxMembers {
 		c.replica = newReplicaID()
 		if n := len(c.do(PutCode{"X"}).State.Members); n > maxMembers {
-			t.Fatalf("one code takes %d members", n)
+			t.Fatalf("got %d members for one code, want at most maxMembers", n)
 		}
 	}
 }
@@ -240,7 +240,7 @@ func TestACodeEnteredAgainArrivesAfterTheFirst(t *testing.T) {
 	behind := c.state
 	again := clientOf(t, c.shop, c.do(PutCode{"X"}).State).do(PutCode{"X"})
 	if _, err := behind.Apply(again.Delta); err == nil {
-		t.Error("it is joined without")
+		t.Error("the second entry of the code was applied without the first")
 	}
 }
 
@@ -251,14 +251,14 @@ func TestBatchIsAtomic(t *testing.T) {
 	wantReason(t, err, QuantityExceeded)
 	var step *StepError
 	if !errors.As(err, &step) || step.Step != 3 {
-		t.Errorf("the error is not of step 3: %v", err)
+		t.Errorf("got error %v, want one for step 3", err)
 	}
 	if c.read() != before {
-		t.Fatal("a refused batch changed the cart")
+		t.Fatal("a rejected batch changed the cart")
 	}
 	// Nor does it make its key known.
 	if r := c.keyed("k", addN("A", 1)); r.Replayed {
-		t.Error("a refused batch is replayed")
+		t.Error("the key of a rejected batch was recorded")
 	}
 	c.want("A=2")
 }
@@ -279,7 +279,7 @@ func TestStepsObserveEarlierSteps(t *testing.T) {
 	c.want("A=6")
 	c.request(steps(PutCode{"X"}, RemoveCode{"X"}))
 	if codes := codesOf(nil, c.read()); len(codes) != 0 {
-		t.Errorf("the codes are %q", codes)
+		t.Errorf("got codes %q, want none", codes)
 	}
 	// A step that was executed before is one that the next one sees.
 	first := Step{Command: addN("D", 5), Key: "first"}

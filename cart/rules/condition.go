@@ -3,9 +3,9 @@ package rules
 import "slices"
 
 var (
-	errPrecondition = &Error{Reason: PreconditionFailed, Detail: "the cart has changed since"}
-	errUnchanged    = &Error{Reason: PreconditionFailed, Detail: "the cart has not changed since"}
-	errPresent      = &Error{Reason: PreconditionFailed, Detail: "what the request is for is there already"}
+	errPrecondition = &Error{Reason: PreconditionFailed, Detail: "the cart has changed and no longer matches If-Match; read it again and retry"}
+	errUnchanged    = &Error{Reason: PreconditionFailed, Detail: "the cart's current version matches If-None-Match"}
+	errPresent      = &Error{Reason: PreconditionFailed, Detail: "If-None-Match is *, but the target of the request already exists"}
 )
 
 // Unmet returns which condition of a request a cart does not meet, or nil.

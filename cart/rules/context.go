@@ -41,7 +41,7 @@ const (
 	maxContext = 24 << 10
 )
 
-var errContext = &Error{Reason: MalformedContext, Detail: "Cart-Context is not one that this cart was shown with"}
+var errContext = &Error{Reason: MalformedContext, Detail: "Cart-Context is malformed or belongs to another cart; send the value from a response for this cart unchanged"}
 
 // AppendShortContext appends the text form of the context of a client that was shown v. Where the whole vector takes more than
 // size bytes it names checkpoints, if it may. It appends nothing where a proxy would refuse the answer for it: such a client goes on

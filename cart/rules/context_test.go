@@ -16,11 +16,11 @@ func TestContextRoundTrip(t *testing.T) {
 	s := c.read()
 	x := c.contextOf(s)
 	if !slices.Equal(x.vv, s.VV) || !x.SeenBy(s) || x.SeenBy(new(State)) {
-		t.Fatalf("the context of %v is %v", s.VV, x.vv)
+		t.Fatalf("context of %v did not round-trip: got %v", s.VV, x.vv)
 	}
 	var none *Context
 	if !none.SeenBy(new(State)) {
-		t.Error("no context is not seen")
+		t.Error("SeenBy = false for a nil context")
 	}
 	// What was shown is a part of it: lines, quantities and prices.
 	shown := map[uint64]string{x.shown: "A=1"}
@@ -32,7 +32,7 @@ func TestContextRoundTrip(t *testing.T) {
 		s := c.do(command).State
 		x := c.contextOf(s)
 		if before, ok := shown[x.shown]; ok {
-			t.Errorf("%q and %q have one checksum", before, linesOf(s))
+			t.Errorf("%q and %q have the same checksum", before, linesOf(s))
 		}
 		shown[x.shown] = linesOf(s)
 	}
@@ -57,7 +57,7 @@ func TestMalformedContexts(t *testing.T) {
 		return append(binary.LittleEndian.AppendUint64(b, replica), seq...)
 	}
 	if _, err := ParseContext(c.id, encodeContext(c.id, dot(dot([]byte{1, 2}, 1, 1), 2, 0x80, 1))); err != nil {
-		t.Fatalf("a made-up context: %v", err)
+		t.Fatalf("cannot parse a valid synthetic context: %v", err)
 	}
 	bad := map[string]string{
 		"empty":                     "",
@@ -88,17 +88,17 @@ func TestMalformedContexts(t *testing.T) {
 	for name, text := range bad {
 		x, err := ParseContext(c.id, text)
 		if !errors.Is(err, errContext) || x != nil {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got error %v, want errContext", name, err)
 		}
 	}
 	if _, err := ParseContext(NewID(), text); !errors.Is(err, errContext) {
-		t.Errorf("for another cart: %v", err)
+		t.Errorf("context of another cart: got error %v, want errContext", err)
 	}
 	// The last bits of base64 that carry nothing have one spelling, too.
 	if n := len(text); base64.RawURLEncoding.DecodedLen(n)*8 < n*6 {
 		other := text[:n-1] + string(text[n-1]+1)
 		if _, err := ParseContext(c.id, other); !errors.Is(err, errContext) {
-			t.Errorf("another spelling: %v", err)
+			t.Errorf("non-canonical base64: got error %v, want errContext", err)
 		}
 	}
 }
@@ -137,7 +137,7 @@ func FuzzParseContext(f *testing.F) {
 			raw = binary.LittleEndian.AppendUint64(raw, x.shown)
 			raw = binary.LittleEndian.AppendUint32(raw, bindingChecksum(id, raw))
 			if again := base64.RawURLEncoding.EncodeToString(raw); again != text {
-				t.Fatalf("%q is another spelling of %q", text, again)
+				t.Fatalf("accepted %q, a non-canonical form of %q", text, again)
 			}
 		}
 	})
@@ -152,14 +152,14 @@ func TestCommandsAreNarrowedToTheContext(t *testing.T) {
 		want         string
 	}{
 		{"remove", []Command{addN("A", 2)}, []Command{addN("A", 3)}, remove("A"), "A=3"},
-		{"remove what was not seen", nil, []Command{addN("A", 3)}, remove("A"), "A=3"},
+		{"remove unseen units", nil, []Command{addN("A", 3)}, remove("A"), "A=3"},
 		{"set", []Command{addN("A", 2)}, []Command{addN("A", 3)}, setN("A", 1), "A=4"},
 		{"set over a set that was not seen", []Command{setN("A", 2)}, []Command{setN("A", 5)}, setN("A", 3), "A=3"},
 		{"set to 0", []Command{addN("A", 2)}, []Command{addN("A", 3)}, setN("A", 0), "A=3"},
-		{"take off some", []Command{addN("A", 5)}, []Command{addN("A", 3)}, decrement("A", 2), "A=6"},
-		{"take off all that was seen", []Command{addN("A", 2)}, []Command{addN("A", 3)}, decrement("A", 4), "A=3"},
-		{"take off what was not seen", nil, []Command{addN("A", 3)}, decrement("A", 1), "A=3"},
-		{"take off what was removed meanwhile", []Command{addN("A", 5)}, []Command{remove("A"), addN("A", 4)}, decrement("A", 2), "A=4"},
+		{"decrement some", []Command{addN("A", 5)}, []Command{addN("A", 3)}, decrement("A", 2), "A=6"},
+		{"decrement all seen units", []Command{addN("A", 2)}, []Command{addN("A", 3)}, decrement("A", 4), "A=3"},
+		{"decrement unseen units", nil, []Command{addN("A", 3)}, decrement("A", 1), "A=3"},
+		{"decrement units removed meanwhile", []Command{addN("A", 5)}, []Command{remove("A"), addN("A", 4)}, decrement("A", 2), "A=4"},
 		{"clear", []Command{addN("A", 2), addN("B", 1)}, []Command{addN("A", 3), addN("C", 1)}, Clear{}, "A=3 C=1"},
 		{"add", []Command{addN("A", 2)}, []Command{addN("A", 3)}, addN("A", 1), "A=6"},
 	} {
@@ -184,7 +184,7 @@ func TestCommandsAreNarrowedToTheContext(t *testing.T) {
 		c.do(PutCode{"X"})
 		c.request(Request{Context: seen, Steps: stepsOf([]Command{RemoveCode{"X"}})})
 		if !c.read().Members.Has("X") {
-			t.Error("a code was removed by who had not seen it")
+			t.Error("a client removed a code that it had not seen")
 		}
 	})
 }
@@ -233,7 +233,7 @@ func TestLargeContexts(t *testing.T) {
 		text := string(v.AppendContext(nil))
 		if text == "" {
 			if replicas < 1500 {
-				t.Errorf("no context of %d replicas", replicas)
+				t.Errorf("got no context for %d replicas", replicas)
 			}
 			continue
 		}

@@ -19,7 +19,7 @@ const MaxCustomer = 255
 // CheckCustomer refuses what cannot be the id of a customer.
 func CheckCustomer(id string) error {
 	if flaw := identifier.violation(id, MaxCustomer); flaw != "" {
-		return invalid("", "the id of a customer %s", flaw)
+		return invalid("", "the customer id %s", flaw)
 	}
 	return nil
 }

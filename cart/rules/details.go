@@ -35,7 +35,7 @@ func (c Details) write(e *edit, d *crdt.Delta, key string) error {
 		if currency := CurrencyOf(e.state); c.UnitPrice.Currency != currency {
 			return &Error{
 				Reason: WrongCurrency, Pointer: "/unit_price/currency",
-				Detail: "a price in " + c.UnitPrice.Currency + " in a cart in " + currency,
+				Detail: "the price is in " + c.UnitPrice.Currency + ", but the cart's currency is " + currency,
 			}
 		}
 		e.writePrice(d, key, c.UnitPrice.Amount)

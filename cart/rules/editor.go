@@ -34,7 +34,7 @@ type Outcome struct {
 }
 
 // ErrBusy refuses a request whose time ran out before it was applied.
-var ErrBusy = &Error{Reason: NotDurable, Detail: "more is asked of the node than it keeps up with: nothing was changed"}
+var ErrBusy = &Error{Reason: NotDurable, Detail: "the node is overloaded and the request timed out; nothing was changed, so retry later"}
 
 // Apply applies the steps of a request that were not executed before, all or none. They have passed [Limits.CheckBatch].
 func (by Editor) Apply(ctx context.Context, s *State, q Request) (Outcome, error) {

@@ -66,7 +66,7 @@ func (e *Error) Is(target error) bool {
 
 // ErrNotFound is the answer for a cart that does not exist, is erased, was purged, or is not the
 // caller's: the same for all of them.
-var ErrNotFound = &Error{Reason: NotFound, Detail: "there is no such cart"}
+var ErrNotFound = &Error{Reason: NotFound, Detail: "the cart does not exist, or these credentials do not give access to it"}
 
 // invalid returns the error for a part of a request that is out of range.
 func invalid(pointer, format string, args ...any) *Error {

@@ -94,12 +94,12 @@ func (l *ExplainedLine) describe() string {
 	for _, from := range slices.SortedFunc(maps.Keys(byCart), func(a, b ID) int { return bytes.Compare(a[:], b[:]) }) {
 		clause := byCart[from].String()
 		if from != (ID{}) {
-			clause = fmt.Sprintf("in the guest's cart %s, %s", from, clause)
+			clause = fmt.Sprintf("in guest cart %s, %s", from, clause)
 		}
 		clauses = append(clauses, clause)
 	}
 	clauses = appendCount(clauses, void[whyRetry]+void[whyUndone], "retry does not count", "retries do not count")
-	clauses = appendCount(clauses, void[whySuperseded], "set gave way to a later one", "sets gave way to later ones")
+	clauses = appendCount(clauses, void[whySuperseded], "set was superseded by a later one", "sets were superseded by later ones")
 	return fmt.Sprintf("The quantity is %d: %s.", l.Quantity, strings.Join(clauses, "; "))
 }
 
@@ -124,7 +124,7 @@ func (c contribution) String() string {
 		parts = append(parts, fmt.Sprintf("it was set to %d", c.set))
 	}
 	parts = appendCount(parts, c.added, "was added", "were added")
-	parts = appendCount(parts, c.takenOff, "was taken off", "were taken off")
+	parts = appendCount(parts, c.takenOff, "was subtracted", "were subtracted")
 	if last := len(parts) - 1; last > 0 {
 		return strings.Join(parts[:last], ", ") + " and " + parts[last]
 	}

@@ -48,4 +48,4 @@ func (e *edit) lineByID(id LineID) *crdt.Line {
 	return e.state.Line(key)
 }
 
-var errLineNotFound = &Error{Reason: LineNotFound, Detail: "there is no such line in the cart"}
+var errLineNotFound = &Error{Reason: LineNotFound, Detail: "the cart has no such line item"}

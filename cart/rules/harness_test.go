@@ -80,7 +80,7 @@ func (c *client) tryAs(e Editor, q Request) (Outcome, error) {
 	}
 	sent, err := crdt.DecodeDelta(crdt.AppendDelta(nil, o.Delta))
 	if err != nil || !bytes.Equal(crdt.AppendState(nil, applyDelta(c.state, sent)), crdt.AppendState(nil, o.State)) {
-		c.t.Fatalf("the delta of %+v leads elsewhere: %v", q.Steps, err)
+		c.t.Fatalf("the delta of %+v does not reproduce the state: %v", q.Steps, err)
 	}
 	c.state = o.State
 	return o, nil
@@ -101,7 +101,7 @@ func (c *client) read() *State { return c.state }
 func wantReplayed(t *testing.T, o Outcome, replayed bool) {
 	t.Helper()
 	if o.Replayed != replayed {
-		t.Errorf("replayed: %v", o.Replayed)
+		t.Errorf("got Replayed = %v, want the opposite", o.Replayed)
 	}
 }
 
@@ -207,7 +207,7 @@ func (c *client) rejection(reason Reason, commands ...Command) *Error {
 func (c *client) want(lines string) {
 	c.t.Helper()
 	if got := linesOf(c.read()); got != lines {
-		c.t.Fatalf("the cart shows %q, want %q", got, lines)
+		c.t.Fatalf("got cart %q, want %q", got, lines)
 	}
 }
 
@@ -234,7 +234,7 @@ func errorWithReason(t testing.TB, err error, reason Reason) *Error {
 	t.Helper()
 	var e *Error
 	if !errors.As(err, &e) || e.Reason != reason {
-		t.Fatalf("the error is %v, want one of reason %s", err, reason)
+		t.Fatalf("got error %v, want reason %s", err, reason)
 	}
 	return e
 }

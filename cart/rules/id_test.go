@@ -18,22 +18,22 @@ func TestIDsHaveOneSpelling(t *testing.T) {
 	}
 	for _, appended := range []interface{ AppendText([]byte) ([]byte, error) }{id, line} {
 		if b, err := appended.AppendText([]byte("x")); err != nil || len(b) != 23 || b[0] != 'x' {
-			t.Errorf("%q %v", b, err)
+			t.Errorf("AppendText = %q, %v; want x and 22 characters", b, err)
 		}
 	}
 	text := ID{}.String()
 	for _, bad := range []string{"", text[1:], text + "A", text[:21] + "B", text[:21] + "=", "+" + text[1:], "\n" + text[1:], "\r\n" + text[2:]} {
 		if _, err := ParseID(bad); !errors.Is(err, ErrMalformedID) {
-			t.Errorf("the id %q: %v", bad, err)
+			t.Errorf("ParseID(%q): got error %v, want ErrMalformedID", bad, err)
 		}
 		if _, err := ParseLineID(bad); !errors.Is(err, ErrMalformedID) {
-			t.Errorf("the line id %q: %v", bad, err)
+			t.Errorf("ParseLineID(%q): got error %v, want ErrMalformedID", bad, err)
 		}
 	}
 	text = Token{}.String()
 	for _, bad := range []string{"", text[1:], text + "A", text[:42] + "B", "/" + text[1:], "\n" + text[1:]} {
 		if got, err := ParseToken(bad); !errors.Is(err, ErrMalformedID) || got != (Token{}) {
-			t.Errorf("the token %q: %v", bad, err)
+			t.Errorf("ParseToken(%q): got error %v, want ErrMalformedID", bad, err)
 		}
 	}
 }
@@ -50,6 +50,6 @@ func TestErrors(t *testing.T) {
 		t.Error(step)
 	}
 	if ErrNotFound.Is(err) || !ErrNotFound.Is(&Error{Reason: NotFound}) {
-		t.Error("errors are told apart by their reason")
+		t.Error("Is does not compare errors by reason")
 	}
 }

@@ -85,7 +85,7 @@ func (l Limits) lineBudget(s *State) int {
 // checkStep refuses the step from before to the present state, by a command about the line of key, if it went too far.
 func (e *edit) checkStep(before *State, c Command, key string) error {
 	if len(e.state.VV) > max(maxReplicas, len(before.VV)) {
-		return &Error{Reason: TooLarge, Detail: "more than " + strconv.Itoa(maxReplicas) + " residences have written the cart"}
+		return &Error{Reason: TooLarge, Detail: "the cart's history has more than " + strconv.Itoa(maxReplicas) + " writers (replicas), so it accepts no more changes; use a new cart"}
 	}
 	switch c.(type) {
 	case Add, Set:
@@ -114,19 +114,19 @@ func (e *edit) checkLine(before *State, key string) error {
 	q, held := e.state.Quantity(l), before.Quantity(was)
 	switch {
 	case q > e.Limits.Quantity && q > held:
-		return &Error{Reason: QuantityExceeded, Pointer: "/quantity", Detail: "the line would hold " + strconv.FormatInt(q, 10) +
-			" units, at most " + strconv.FormatInt(e.Limits.Quantity, 10) + " are allowed"}
+		return &Error{Reason: QuantityExceeded, Pointer: "/quantity", Detail: "the line would have " + strconv.FormatInt(q, 10) +
+			" units; at most " + strconv.FormatInt(e.Limits.Quantity, 10) + " are allowed"}
 	case len(l.Counter) > maxEntries && len(l.Counter) > len(was.Counter):
 		return &Error{Reason: QuantityExceeded, Pointer: "/quantity", Detail: "the line has more than " + strconv.Itoa(maxEntries) +
-			" changes that can still be undone one by one: set its quantity to replace them"}
+			" separate quantity changes; set its quantity to consolidate them"}
 	case len(l.Counter) > len(was.Counter) && e.state.Weight().Entries > maxCartEntries:
 		return &Error{Reason: QuantityExceeded, Pointer: "/quantity", Detail: "the cart has more than " + strconv.Itoa(maxCartEntries) +
-			" changes that can still be undone one by one: set the quantities of its lines to replace them"}
+			" separate quantity changes; set the quantities of its lines to consolidate them"}
 	case q > 0 && held == 0 && len(e.state.Lines) > e.Limits.Lines && countLines(e.state) > e.Limits.Lines:
 		return &Error{Reason: TooManyLines, Detail: "the cart would have more than " + strconv.Itoa(e.Limits.Lines) + " lines"}
 	case len(e.state.Lines) > e.Limits.maxLifetimeLines(e.state) && len(e.state.Lines) > len(before.Lines):
-		return &Error{Reason: TooManyLines, Detail: "more than " + strconv.Itoa(e.Limits.maxLifetimeLines(e.state)) +
-			" different lines have been in the cart"}
+		return &Error{Reason: TooManyLines, Detail: "the cart would exceed its lifetime limit of " + strconv.Itoa(e.Limits.maxLifetimeLines(e.state)) +
+			" different lines, including removed ones"}
 	}
 	if err := checkMetadataOf(was.Registers, l.Registers); err != nil {
 		return err
@@ -139,7 +139,7 @@ func (e *edit) checkLine(before *State, key string) error {
 func (e *edit) checkText(before *State) error {
 	limit := e.Limits.maxText(e.state)
 	if n := textOf(e.state); n > limit && n > textOf(before) {
-		return &Error{Reason: TooLarge, Detail: "the texts of the cart would take " + strconv.Itoa(n) + " bytes, at most " +
+		return &Error{Reason: TooLarge, Detail: "the cart's text, including that of removed lines, would total " + strconv.Itoa(n) + " bytes; at most " +
 			strconv.Itoa(limit) + " are allowed"}
 	}
 	return nil
@@ -158,7 +158,7 @@ func textOf(s *State) int {
 
 func (e *edit) checkCodes(before *State) error {
 	if n := len(codesOf(nil, e.state)); n > MaxCodes && n > len(codesOf(nil, before)) {
-		return invalid("", "the cart would have %d discount codes, at most %d are allowed", n, MaxCodes)
+		return invalid("", "the cart would have %d discount codes; at most %d are allowed", n, MaxCodes)
 	}
 	return nil
 }
@@ -170,12 +170,12 @@ func checkMetadataOf(before, registers crdt.Registers) error {
 		return nil
 	}
 	if had, _ := measureMetadata(before); entries > max(MaxMetadata, had) {
-		return invalid("/metadata", "there would be %d entries, at most %d are allowed", entries, MaxMetadata)
+		return invalid("/metadata", "the metadata would have %d entries; at most %d are allowed", entries, MaxMetadata)
 	}
 	for name := range metadataOf(registers) {
 		if deleted > maxDeletedNames && before.Find(prefixMetadata+name) == nil {
-			return &Error{Reason: TooLarge, Pointer: "/metadata", Detail: "the names of deleted metadata take more than " +
-				strconv.Itoa(maxDeletedNames) + " bytes: use one of them again"}
+			return &Error{Reason: TooLarge, Pointer: "/metadata", Detail: "the names of deleted metadata entries total more than " +
+				strconv.Itoa(maxDeletedNames) + " bytes; reuse one of them instead of a new name"}
 		}
 	}
 	return nil

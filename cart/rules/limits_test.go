@@ -29,7 +29,7 @@ func TestTextLimit(t *testing.T) {
 		}
 	}
 	if n, limit := textOf(c.read()), minLineBudget*textPerLine; n > limit || n < limit-MaxMetadata*(MaxMetadataValue+10) {
-		t.Errorf("%d bytes were taken", n)
+		t.Errorf("got %d bytes of text, want just under the limit", n)
 	}
 	note := strings.Repeat("n", MaxNote)
 	p := &note
@@ -49,7 +49,7 @@ func TestDeletionOfAbsentMetadata(t *testing.T) {
 	c.do(Update{Metadata: ghost}, Describe{Line: bySKU("A"), Details: Details{Metadata: ghost}})
 	s := c.read()
 	if len(s.Registers) != 2 || len(s.Line("A").Registers) != 0 {
-		t.Errorf("registers %v and %v", s.Registers, s.Line("A").Registers)
+		t.Errorf("got cart registers %v and line registers %v, want no deletions", s.Registers, s.Line("A").Registers)
 	}
 }
 
@@ -111,7 +111,7 @@ func TestLimits(t *testing.T) {
 		c := create(t, small, addN("A", 9))
 		c.do(addN("A", 1))
 		if e := c.rejection(QuantityExceeded, addN("A", 1)); e.Pointer != "/quantity" {
-			t.Errorf("the error points to %q", e.Pointer)
+			t.Errorf("got pointer %q, want /quantity", e.Pointer)
 		}
 		c.do(setN("A", 10))
 		c.wantRejected(QuantityExceeded, addN("A", 1))
@@ -127,7 +127,7 @@ func TestLimits(t *testing.T) {
 		c.wantRejected(TooManyLines, addN("B", 1))
 		c.want("A=2 C=1")
 	})
-	t.Run("lines ever", func(t *testing.T) { // as many as in a shop that allows more at once
+	t.Run("lifetime lines", func(t *testing.T) { // as many as in a shop that allows more at once
 		c := create(t, small)
 		for i := range lifetimeLinesFactor * minLineBudget / (MaxOperations / 2) {
 			var steps []Command
@@ -142,7 +142,7 @@ func TestLimits(t *testing.T) {
 		c.do(addN("L0-0", 1))
 		c.want("L0-0=1")
 	})
-	t.Run("texts ever", func(t *testing.T) { // likewise
+	t.Run("lifetime text", func(t *testing.T) { // likewise
 		testutil.SkipUnlessLong(t)
 		c := create(t, small)
 		url := "https://shop.example/" + strings.Repeat("x", 2000)
@@ -166,7 +166,7 @@ func TestLimits(t *testing.T) {
 		} {
 			c.do(write(edits(0, 20, new("v"))))
 			if e := c.rejection(Invalid, write(edits(20, 21, new("v")))); e.Pointer != "/metadata" {
-				t.Errorf("the error points to %q", e.Pointer)
+				t.Errorf("got pointer %q, want /metadata", e.Pointer)
 			}
 			c.do(write(edits(0, 20, new("w"))))
 			names := 0
@@ -176,7 +176,7 @@ func TestLimits(t *testing.T) {
 				_, err = c.try(Request{Steps: stepsOf([]Command{write(MetadataPatch{DropAll: true, Edits: edits(names, names+20, new("v")).Edits})})})
 			}
 			if wantReason(t, err, TooLarge); names < 10_000 || names > 12_000 {
-				t.Errorf("it is full after %d names", names)
+				t.Errorf("got the limit after %d names, want 10,000 to 12,000", names)
 			}
 			c.do(write(MetadataPatch{DropAll: true, Edits: edits(0, 20, new("v")).Edits}))
 		}
@@ -193,7 +193,7 @@ func TestLimits(t *testing.T) {
 	t.Run("currency", func(t *testing.T) {
 		c := create(t, shop{})
 		if e := c.rejection(WrongCurrency, Add{bySKU("A"), 1, Details{UnitPrice: &Money{1, "USD"}}}); e.Pointer != "/unit_price/currency" {
-			t.Errorf("the error points to %q", e.Pointer)
+			t.Errorf("got pointer %q, want /unit_price/currency", e.Pointer)
 		}
 		if err := DefaultLimits.CheckNewCart("EURO", nil); errorWithReason(t, err, Invalid).Pointer != "/currency" {
 			t.Error(err)
@@ -222,7 +222,7 @@ func TestEntriesOfALine(t *testing.T) {
 	c.do(addN("A", 1))
 	c.want("A=10001")
 	if n := len(c.read().Line("A").Counter); n != 2 {
-		t.Errorf("the line has %d entries", n)
+		t.Errorf("got %d entries, want 2", n)
 	}
 }
 
@@ -253,7 +253,7 @@ func TestLimitsAfterAMerge(t *testing.T) {
 	var v View
 	v.Read(c.id, c.read(), c.shop.Limits)
 	if len(v.Lines) != 31 || len(v.Warnings) != 3 {
-		t.Fatalf("%d lines, warnings %q", len(v.Lines), v.Warnings)
+		t.Fatalf("got %d lines and warnings %q, want 31 lines and 3 warnings", len(v.Lines), v.Warnings)
 	}
 	c.wantRejected(QuantityExceeded, addN("X", 1))
 	c.wantRejected(TooManyLines, addN("new", 1))
@@ -268,6 +268,6 @@ func TestLimitsAfterAMerge(t *testing.T) {
 	c.do(Describe{bySKU("X"), Details{Metadata: MetadataPatch{Edits: []MetadataEdit{{"l1", nil}, {"l2", new("w")}}}}})
 	c.do(setN("X", 3), addN("X", 1))
 	if got := quantityOf(c.read(), "X"); got != 4 {
-		t.Errorf("X has %d units", got)
+		t.Errorf("got %d units of X, want 4", got)
 	}
 }

@@ -233,10 +233,10 @@ const (
 func (by Editor) checkMerge(s *State) error {
 	if len(s.VV) > maxReplicas || len(s.Lines) > mergeOvershoot*by.Limits.maxLifetimeLines(s) || textOf(s) > min(mergeOvershoot*by.Limits.maxText(s), maxMergedText) ||
 		s.Weight().Entries+len(s.Members) > mergeOvershoot*maxCartEntries || len(s.Operations) > mergeOvershoot*maxStepIDs {
-		return &Error{Reason: TooLarge, Detail: "the two carts together are far beyond the limits of one: nothing was merged"}
+		return &Error{Reason: TooLarge, Detail: "the merged cart would be far over the size limits, so nothing was merged"}
 	}
 	if len(s.VV) > maxRecentGuests && len(Guests(s, by.Now.Add(-RetryWindow))) > maxRecentGuests {
-		return &Error{Reason: TooManyOperations, Detail: fmt.Sprintf("%d carts were merged into this one in 48 hours", maxRecentGuests)}
+		return &Error{Reason: TooManyOperations, Detail: fmt.Sprintf("%d carts were merged into this cart in the last 48 hours, which is the limit; retry later", maxRecentGuests)}
 	}
 	return nil
 }

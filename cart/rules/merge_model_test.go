@@ -188,7 +188,7 @@ func (l login) deliver(cart, to int, d *crdt.Delta, carries actionSet) login {
 	if s, err := s.Apply(d); err == nil && len(s.VV) > 0 {
 		l.states[cart][to] = s
 		l.seen[cart][to] |= carries
-		l.trace += fmt.Sprintf("\ncart %d in region %d hears of %b", cart, to, carries)
+		l.trace += fmt.Sprintf("\ncart %d in region %d receives %b", cart, to, carries)
 	}
 	return l
 }
@@ -275,7 +275,7 @@ func copying(steps func(guest *State, l *crdt.Line) []Step) mergeRule {
 
 func TestMergeHistoriesFindWrongRules(t *testing.T) {
 	for name, rule := range map[string]mergeRule{
-		"the right one": Editor.Merge,
+		"correct rule": Editor.Merge,
 		"copy the quantity": copying(func(guest *State, l *crdt.Line) []Step {
 			return []Step{{Command: addN("A", guest.Quantity(l)), Key: "A"}}
 		}),
@@ -299,8 +299,8 @@ func TestMergeHistoriesFindWrongRules(t *testing.T) {
 		for seed := uint64(0); seed < 300 && flaw == ""; seed++ {
 			flaw = newLogin(t, rule).live(30, rand.New(rand.NewPCG(seed, 0)).IntN)
 		}
-		if (flaw == "") != (name == "the right one") {
-			t.Errorf("%s: found %q", name, flaw)
+		if (flaw == "") != (name == "correct rule") {
+			t.Errorf("%s: got mismatch %q, want one only for a wrong rule", name, flaw)
 		}
 	}
 }

@@ -38,11 +38,11 @@ func TestMergeReport(t *testing.T) {
 	}
 	merged := customer.state
 	if note, _ := merged.Registers.Get(registerNote); note != "ring" || !merged.Members.Has("X") || (Token{}).Opens(merged) || merged.Line("D") != nil {
-		t.Errorf("her cart is %+v", merged)
+		t.Errorf("unexpected customer cart: %+v", merged)
 	}
 	guest.state = applyDelta(guest.state, guest.editor().MarkMerged(guest.state, customer.id))
 	if customer.merge(guest); customer.state != merged {
-		t.Error("a merge that brings nothing is an event")
+		t.Error("a merge without new events changed the cart")
 	}
 }
 
@@ -54,17 +54,17 @@ func TestMergeOfDetails(t *testing.T) {
 		shop func(first, second *client)
 		want string // price, title, whether it is a back end's
 	}{
-		"both have it: the later":     {func(a, b *client) { a.do(titled); b.do(at(5)) }, "5 old false"},
-		"one has removed it since":    {func(a, b *client) { a.do(at(5)); b.do(titled, remove("A")) }, "5  false"},
-		"one had removed it before":   {func(a, b *client) { a.do(titled, remove("A")); b.do(addN("A", 1)) }, "0  false"},
-		"a back end's stays its own":  {func(a, b *client) { a.backEnd(at(1)); b.do(titled, remove("A")) }, "1  true"},
-		"a back end's was removed":    {func(a, b *client) { a.do(at(5)); b.backEnd(at(1), remove("A")) }, "5  false"},
-		"a discount does not spread":  {func(a, b *client) { a.do(at(5)); b.backEnd(at(1)) }, "5  false"},
-		"a surcharge does not spread": {func(a, b *client) { a.backEnd(at(9)); b.do(at(5)) }, "5  false"},
-		"a gift makes nothing free":   {func(a, b *client) { a.backEnd(at(0)); b.do(addN("A", 99)) }, "0  false"},
-		"nor does a later surcharge":  {func(a, b *client) { a.do(at(5)); b.backEnd(at(9)) }, "5  false"},
-		"unpriced units get no price": {func(a, b *client) { a.backEnd(at(1)); b.do(addN("A", 499)) }, "0  false"},
-		"two back ends: the later":    {func(a, b *client) { a.backEnd(at(9)); b.backEnd(at(8)) }, "8  true"},
+		"in both carts, the later wins":          {func(a, b *client) { a.do(titled); b.do(at(5)) }, "5 old false"},
+		"removed later in one cart":              {func(a, b *client) { a.do(at(5)); b.do(titled, remove("A")) }, "5  false"},
+		"removed earlier in one cart":            {func(a, b *client) { a.do(titled, remove("A")); b.do(addN("A", 1)) }, "0  false"},
+		"back-end price keeps its flag":          {func(a, b *client) { a.backEnd(at(1)); b.do(titled, remove("A")) }, "1  true"},
+		"back-end line was removed":              {func(a, b *client) { a.do(at(5)); b.backEnd(at(1), remove("A")) }, "5  false"},
+		"a discount does not spread":             {func(a, b *client) { a.do(at(5)); b.backEnd(at(1)) }, "5  false"},
+		"a surcharge does not spread":            {func(a, b *client) { a.backEnd(at(9)); b.do(at(5)) }, "5  false"},
+		"a gift makes nothing free":              {func(a, b *client) { a.backEnd(at(0)); b.do(addN("A", 99)) }, "0  false"},
+		"a later surcharge does not spread":      {func(a, b *client) { a.do(at(5)); b.backEnd(at(9)) }, "5  false"},
+		"unpriced units get no price":            {func(a, b *client) { a.backEnd(at(1)); b.do(addN("A", 499)) }, "0  false"},
+		"of two back-end prices, the later wins": {func(a, b *client) { a.backEnd(at(9)); b.backEnd(at(8)) }, "8  true"},
 	} {
 		for _, guestFirst := range []bool{true, false} {
 			guest, customer, _ := beforeLogin(t)
@@ -158,10 +158,10 @@ func TestMergeIgnoresDeletionOfUnseenNote(t *testing.T) {
 		shop func(guest, customer *client)
 		kept bool
 	}{
-		"an empty form of the guest's": {func(guest, customer *client) { customer.do(write); guest.do(empty) }, true},
-		"an empty form of hers":        {func(guest, customer *client) { guest.do(write); customer.do(empty) }, true},
-		"a late one of the guest's":    {func(guest, customer *client) { guest.do(write); customer.merge(guest); guest.do(empty) }, false},
-		"hers, after the login": {func(guest, customer *client) {
+		"guest submits an empty form":    {func(guest, customer *client) { customer.do(write); guest.do(empty) }, true},
+		"customer submits an empty form": {func(guest, customer *client) { guest.do(write); customer.do(empty) }, true},
+		"guest deletes after the login":  {func(guest, customer *client) { guest.do(write); customer.merge(guest); guest.do(empty) }, false},
+		"customer deletes after the login": {func(guest, customer *client) {
 			guest.do(write)
 			customer.merge(guest)
 			customer.do(empty)
@@ -172,7 +172,7 @@ func TestMergeIgnoresDeletionOfUnseenNote(t *testing.T) {
 		test.shop(guest, customer)
 		customer.merge(guest)
 		if _, kept := customer.state.Registers.Get(registerNote); kept != test.kept {
-			t.Errorf("%s: the note is kept: %v", name, kept)
+			t.Errorf("%s: got note kept = %v, want the opposite", name, kept)
 		}
 	}
 }
@@ -243,7 +243,7 @@ func TestContextStaysShortOverManyLogins(t *testing.T) {
 	var v View
 	v.Read(customer.id, customer.state, DefaultLimits)
 	if n := len(v.AppendShortContext(nil, DefaultContextSize, true)); n == 0 || n > DefaultContextSize {
-		t.Errorf("a context of %d bytes", n)
+		t.Errorf("got a context of %d bytes, want 1 to DefaultContextSize", n)
 	}
 }
 
@@ -252,25 +252,25 @@ func TestDormantCart(t *testing.T) {
 	customer.do(addN("A", 1), PutCode{"X"}, Update{Email: new(new("ann@example.com"))})
 	old := customer.state
 	if now.advance(CustomerTimeToLive - time.Second); customer.editor().Now.Show(old) != old {
-		t.Error("it is empty before its time")
+		t.Error("the cart is shown empty before it expires")
 	}
 	now.advance(3 * TimeToPurge)
 	shown := customer.editor().Now.Show(old)
 	swept := applyDelta(old, author{t, 9, now.now}.editor().Sweep(old))
 	for _, s := range []*State{shown, swept} {
 		if _, email := s.Registers.Get(registerEmail); email || linesOf(s) != "" || len(s.Members) > 0 || Version(s) == Version(old) || s.Lifetime.Expires != old.Lifetime.Expires {
-			t.Errorf("an expired cart is %+v", s)
+			t.Errorf("got expired cart %+v, want it empty with a new version and the same expiry", s)
 		}
 	}
 	purged := func(s *State, in time.Duration) bool { return Moment{Time: now.now.Add(in)}.Purged(s) }
 	if purged(old, time.Hour) || purged(swept, 23*time.Hour) || !purged(swept, 25*time.Hour) {
-		t.Error("it is not deleted a day after it was swept")
+		t.Error("the cart is not purged exactly one day after the sweep")
 	}
 	customer.request(Request{IfMatch: []uint64{Version(shown)}, Steps: stepsOf([]Command{addN("B", 1)})})
 	customer.state = crdt.Join(crdt.Join(customer.state, old), swept)
 	customer.want("B=1")
 	if customer.do(Clear{}); purged(customer.state, 2*CustomerTimeToLive) {
-		t.Error("an old sweep counts for the next expiry")
+		t.Error("an old sweep allowed a purge after the next expiry")
 	}
 }
 
@@ -290,7 +290,7 @@ func TestTwoCartsOfOneID(t *testing.T) {
 		next.do(addN("D", 1))
 		next.state = crdt.Join(next.state, old.state)
 		if got := linesOf(next.editor().Now.Show(next.state)); got != want {
-			t.Errorf("after %v it shows %q, want %q", pause, got, want)
+			t.Errorf("after %v: got %q, want %q", pause, got, want)
 		}
 		next.do(Touch{})
 		next.want(want)
@@ -301,7 +301,7 @@ func TestCustomerCartID(t *testing.T) {
 	var key CustomerKey
 	// printf 'cart\0ann\0EUR\0%s' 0 | openssl mac -digest sha256 -macopt hexkey:00 HMAC
 	if got := fmt.Sprintf("%x", [16]byte(key.CartID("ann", "EUR", 0))); got != "2036f4753f9cdb3cca52a831a19dc83c" {
-		t.Errorf("got %s", got)
+		t.Errorf("the derived cart id changed: got %s", got)
 	}
 }
 
@@ -315,7 +315,7 @@ func TestARetryAcrossTheLoginIsSoldOnce(t *testing.T) {
 	customer.keyed("after", addN("C", 1))
 	sold := claimOf(guest.state)
 	if !slices.Contains(claimOf(customer.state).Keys, sold.Keys[0]) {
-		t.Fatal("both can be sold")
+		t.Fatal("the add and its retry share no sale key, so both can be sold")
 	}
 	customer.state = applyDelta(customer.state, customer.editor().ClearSale(customer.state, sold))
 	customer.want("B=1 C=1")

@@ -31,7 +31,7 @@ var isCurrency = func() map[string]bool {
 // Currencies returns those that carts can be in, sorted.
 func Currencies() []string { return strings.Fields(currencies) }
 
-const unknownCurrency = "%q is not a currency code of ISO 4217"
+const unknownCurrency = "%q is not a supported ISO 4217 currency code"
 
 // CheckCurrency refuses a currency that no cart can be in.
 func CheckCurrency(code string) error {

@@ -35,8 +35,8 @@ type OfferLine struct {
 const CheckoutConflict Reason = "checkout-conflict"
 
 var (
-	errNotAsShown   = &Error{Reason: CheckoutConflict, Detail: "something that was shown has been removed or sold, or costs something else"}
-	errNothingShown = &Error{Reason: Invalid, Detail: "Cart-Context shows an empty cart: there is nothing to pay for"}
+	errNotAsShown   = &Error{Reason: CheckoutConflict, Detail: "an item shown under this Cart-Context was removed, sold or repriced; review the cart and open the checkout again"}
+	errNothingShown = &Error{Reason: Invalid, Detail: "the cart was empty at this Cart-Context, so there is nothing to check out"}
 )
 
 // MaxOrderID is how many bytes the id of an order may have.
@@ -45,7 +45,7 @@ const MaxOrderID = 255
 // CheckOrderID refuses what cannot be the id of the order that an offer becomes.
 func CheckOrderID(id string) error {
 	if flaw := identifier.violation(id, MaxOrderID); flaw != "" {
-		return invalid("/order_id", "the id of an order %s", flaw)
+		return invalid("/order_id", "the order id %s", flaw)
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ func (c *client) offered(seen *Context, units int64) Claim {
 	c.t.Helper()
 	offer, claim, err := OfferOf(c.state, seen, false)
 	if err != nil || offer.TotalQuantity != units {
-		c.t.Fatalf("the offer is %+v, %v, want one of %d units", offer, err, units)
+		c.t.Fatalf("got offer %+v, %v; want %d units", offer, err, units)
 	}
 	return claim
 }
@@ -33,7 +33,7 @@ func (c *client) sell(claim Claim) {
 		c.t.Fatal(err)
 	}
 	if c.state = applyDelta(c.state, d); c.editor().ClearSale(c.state, claim) != nil {
-		c.t.Error("a second clearing is an event")
+		c.t.Error("clearing twice created a second event")
 	}
 }
 
@@ -60,16 +60,16 @@ func TestOfferAndLaterCommands(t *testing.T) {
 			if offer, _, err := OfferOf(c.state, seen, false); x.conflict {
 				wantReason(t, err, CheckoutConflict)
 			} else if offer.Subtotal != 300 || offer.TotalQuantity != 4 || fmt.Sprint(offer.Codes) != "[SEEN]" {
-				t.Errorf("the offer is %+v, %v", offer, err)
+				t.Errorf("got offer %+v, %v; want the cart as it was seen", offer, err)
 			}
 			c.sell(claim)
 			c.want(x.left)
 			if c.state.Members.Has("SEEN") || c.state.Members.Has("LATE") != (name == "a code") {
-				t.Errorf("codes: %v", c.state.Members)
+				t.Errorf("unexpected codes after the sale: %v", c.state.Members)
 			}
 			had := quantityOf(c.state, "A")
 			if got := quantityOf(c.do(addN("A", 1)).State, "A"); got != had+1 {
-				t.Errorf("%d + 1 = %d", had, got)
+				t.Errorf("adding 1 to %d gave %d", had, got)
 			}
 		})
 	}
@@ -102,11 +102,11 @@ func TestOfferAfterLinesChangedPlaces(t *testing.T) {
 		lines, moved, replicas int
 		keyed                  bool
 	}{
-		"added at one node":   {300, 200, 1, false},
-		"added under keys":    {50, 50, 50, true},
-		"neither, but few":    {7, 7, 7, false},
-		"neither, two moved":  {50, 2, 50, false},
-		"neither, one of 400": {400, 1, 400, false},
+		"added at one node":           {300, 200, 1, false},
+		"added under keys":            {50, 50, 50, true},
+		"unordered, few lines":        {7, 7, 7, false},
+		"unordered, two moved":        {50, 2, 50, false},
+		"unordered, one of 400 moved": {400, 1, 400, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, _, _ := beforeLogin(t)
@@ -165,7 +165,7 @@ func TestOfferCannotExceedUnitsAtBackEndPrice(t *testing.T) {
 	_, _, err := OfferOf(c.state, seen, false)
 	wantReason(t, err, CheckoutConflict)
 	if _, _, err := OfferOf(c.state, seen, true); err != nil {
-		t.Errorf("for a back end: %v", err)
+		t.Errorf("got error %v for a back end, want nil", err)
 	}
 }
 
@@ -179,7 +179,7 @@ func TestSaleOfARetry(t *testing.T) {
 	claim := here.offered(here.contextOf(here.state), 1)
 	for _, saw := range []*client{here, there, both} { // whichever alias counts
 		if keys := both.offered(both.contextOf(saw.state), 1).Keys; !slices.Equal(keys, claim.Keys) {
-			t.Errorf("keys: %x, want %x", keys, claim.Keys)
+			t.Errorf("got keys %x, want %x", keys, claim.Keys)
 		}
 	}
 	here.sell(claim)

@@ -13,7 +13,7 @@ func TestOperationIDs(t *testing.T) {
 		"of another body":     operationID(cart, "k", 0, 2),
 	} {
 		if before, ok := seen[id]; ok {
-			t.Errorf("%q and %q have one id", before, name)
+			t.Errorf("%q and %q have the same id", before, name)
 		}
 		seen[id] = name
 	}
@@ -26,9 +26,9 @@ func TestOperationIDs(t *testing.T) {
 	_, steps := (&Request{Cart: cart, Steps: []Step{{Command: Clear{}, Key: "k"}}}).operationIDs()
 	_, request := (&Request{Cart: cart, Key: "k", Steps: []Step{{Command: Clear{}}}}).operationIDs()
 	if steps[0] == request[0] || [operationPrefix]byte(steps[0][:]) == [operationPrefix]byte(request[0][:]) {
-		t.Error("a step's key is a request's")
+		t.Error("a step key and a request key have the same id prefix")
 	}
 	if mark, ids := (&Request{Cart: cart, Steps: []Step{{Command: Clear{}}}}).operationIDs(); ids[0] != (OperationID{}) || mark != ids[0] {
-		t.Error("an id without a key")
+		t.Error("a request without a key has an operation id")
 	}
 }

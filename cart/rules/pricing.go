@@ -123,9 +123,9 @@ func (e *edit) checkForSale(before *State, line LineRef, key string) error {
 	currency := CurrencyOf(e.state)
 	switch offer, known := e.Catalogue.table.find(sku, currency); {
 	case !known:
-		return invalid(pointer, "the shop does not sell this")
+		return invalid(pointer, "the product is not in the shop's catalog")
 	case offer.sku == nil:
-		return &Error{Reason: WrongCurrency, Pointer: pointer, Detail: "the shop does not sell this in " + currency}
+		return &Error{Reason: WrongCurrency, Pointer: pointer, Detail: "the shop's catalog has no price for the product in " + currency}
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func TestReaddedLineLosesOldDetails(t *testing.T) {
 				c.backEnd(Add{bySKU("A"), 2, engraved})
 				c.keyed("k", removal)
 				if got := detailsOf(t, c.do(again).State); got != want {
-					t.Errorf("%T, %+v: %s, not %s", removal, again, got, want)
+					t.Errorf("%T, %+v: got %s, want %s", removal, again, got, want)
 				}
 			}
 		}
@@ -37,13 +37,13 @@ func TestRemovalWithConcurrentWrites(t *testing.T) {
 
 	// This fails where a removal deletes registers.
 	if got, want := detailsOf(t, crdt.Join(removed, other.apply(s, addN("A", 1)))), detailsOf(t, s); got != want {
-		t.Errorf("a unit that was added meanwhile has %s, not %s", got, want)
+		t.Errorf("concurrently added unit: got %s, want %s", got, want)
 	}
 	// And this where the add deletes them at its own time.
 	described := other.apply(s, Describe{bySKU("A"), Details{Metadata: entry("for", "Bo")}})
 	const want = `price 0 false, title "" false, image "" false, for="Bo"`
 	if got := detailsOf(t, crdt.Join(late.apply(removed, addN("A", 1)), described)); got != want {
-		t.Errorf("%s, not %s", got, want)
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
@@ -68,11 +68,11 @@ func TestQuantityChangesAtTheOldPrice(t *testing.T) {
 		price       int64  // that the back end says
 		again       string // after a shopper adds one; empty: she gets no more
 	}{
-		"dearer":                   {was, dearer, 100, "A=6 120 ;"},
+		"more expensive":           {was, dearer, 100, "A=6 120 ;"},
 		"withdrawn":                {was, new(Catalogue), 100, ""},
 		"a gift":                   {was, was, 0, ""},
 		"a surcharge":              {was, was, 150, ""},
-		"a gift without catalogue": {nil, nil, 0, ""},
+		"a gift without a catalog": {nil, nil, 0, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			try := func(change Command, want string) {
@@ -84,7 +84,7 @@ func TestQuantityChangesAtTheOldPrice(t *testing.T) {
 					c.wantRejected(Invalid, change)
 					c.backEnd(change)
 				} else if got := offers(c.do(change).State); got != want {
-					t.Errorf("%+v: %s, not %s", change, got, want)
+					t.Errorf("%+v: got %s, want %s", change, got, want)
 				}
 			}
 			for _, n := range []int64{2, 5, 500} {

@@ -148,13 +148,13 @@ func (e *edit) checkRecords(q *Request) error {
 		if has[kind] <= max(limit, had[kind]) {
 			continue
 		}
-		what := "keys of requests"
+		what := "idempotency keys"
 		if !separateStepQuota {
-			what = "keys of requests and operations"
+			what = "idempotency keys and operation ids"
 		} else if recordKind(kind) == kindStep {
-			what = "operations"
+			what = "operation ids"
 		}
-		return &Error{Reason: TooManyOperations, Detail: fmt.Sprintf("the cart remembers %d %s, for 48 hours at least", limit, what)}
+		return &Error{Reason: TooManyOperations, Detail: fmt.Sprintf("the cart has reached its limit of %d %s, which it keeps for at least 48 hours; retry later", limit, what)}
 	}
 	return nil
 }
@@ -182,7 +182,7 @@ func executed(state *State, id OperationID, before []OperationID) (crdt.Operatio
 		return earlier != id && bytes.Equal(earlier[:operationPrefix], id[:operationPrefix])
 	}
 	if len(known) == 0 && (len(state.Operations.WithPrefix(id[:operationPrefix])) > 0 || slices.ContainsFunc(before, another)) {
-		return nil, &Error{Reason: OperationReused, Detail: "the key was used for another request"}
+		return nil, &Error{Reason: OperationReused, Detail: "the idempotency key was already used for a different request; use a new key"}
 	}
 	return known, nil
 }

@@ -71,7 +71,7 @@ func TestGeneratedKeysHaveSeparateQuota(t *testing.T) {
 	}
 	const gone = maxRecords / 10
 	if want := newClock().now.Add((gone - 1) * time.Millisecond); n != maxRecords-gone+1 || !oldest.Time().Equal(want) {
-		t.Errorf("%d are left, since %v, not %v", n, oldest.Time(), want)
+		t.Errorf("got %d records, the oldest from %v; want the oldest from %v", n, oldest.Time(), want)
 	}
 	wantReason(t, set("another"), TooManyOperations)
 
@@ -80,7 +80,7 @@ func TestGeneratedKeysHaveSeparateQuota(t *testing.T) {
 		t.Error(err)
 	}
 	if n := len(c.read().Operations); n > 2 {
-		t.Errorf("%d records after %v", n, RetryWindow)
+		t.Errorf("got %d records after %v, want at most 2", n, RetryWindow)
 	}
 }
 
@@ -123,7 +123,7 @@ func TestRecordsExpireByCurrentTime(t *testing.T) {
 			now.advance(min(leap, RetryWindow) + 2*time.Minute)
 			c.do(addN("B", 1))
 			if left := c.read().Operations; len(left) > 0 {
-				t.Errorf("%d records are left", len(left))
+				t.Errorf("got %d records, want 0", len(left))
 			}
 		})
 	}
@@ -139,7 +139,7 @@ func TestFutureRecordsAreDroppedWhenFull(t *testing.T) {
 	c.do(setN("A", 2))
 	wantReplayed(t, c.keyed("k", setN("A", 1)), true)
 	if n := len(c.read().Operations); n != maxRecords-maxRecords/10+1 {
-		t.Errorf("%d records", n)
+		t.Errorf("got %d records, want a tenth dropped and one added", n)
 	}
 }
 
@@ -154,11 +154,11 @@ func TestBatchTakesOneKey(t *testing.T) {
 		wantReason(t, err, TooManyOperations)
 		wantReplayed(t, c.keyed("first", batch...), true)
 		if n := len(c.read().Operations); n != known+2*MaxOperations {
-			t.Errorf("%d records: each step has one", n)
+			t.Errorf("got %d records, want one more for each step", n)
 		}
 		now.advance(RetryWindow + time.Hour)
 		if n := len(c.keyed("more", batch...).State.Operations); n != MaxOperations+1 {
-			t.Errorf("%d records after their time", n)
+			t.Errorf("got %d records after the retry window, want only the new ones", n)
 		}
 	}
 }
@@ -168,7 +168,7 @@ func TestReplayUnderANewKeyChangesNothing(t *testing.T) {
 	steps := []Step{{Command: addN("A", 1), Key: "a"}}
 	before := c.request(Request{Key: "1", Steps: steps}).State
 	if r := c.request(Request{Key: "2", Steps: steps}); Version(r.State) != Version(before) {
-		t.Error("it made an event")
+		t.Error("the replay created an event")
 	}
 }
 
@@ -198,7 +198,7 @@ func TestRecordsSetAsideChangeNothing(t *testing.T) {
 		}
 		got, gotResults, err := run(s, 5, steps...)
 		if err != nil || !slices.Equal(gotResults, results) || !bytes.Equal(crdt.AppendState(nil, got), crdt.AppendState(nil, want)) {
-			t.Fatalf("%s, not %s: %v", linesOf(got), linesOf(want), err)
+			t.Fatalf("got %s, want %s; error: %v", linesOf(got), linesOf(want), err)
 		}
 	})
 }
@@ -251,7 +251,7 @@ func TestRecordLimit(t *testing.T) {
 		wantReason(t, err, TooManyOperations)
 		c.do(addN("A", 1))
 		if r := c.request(Request{Steps: []Step{{Command: remove("X"), Key: "0-0"}}}); !r.Replayed {
-			t.Error("a key that is remembered is no replay")
+			t.Error("a recorded key was not replayed")
 		}
 		clock.advance(RetryWindow + time.Hour)
 		if unkeyedFirst {
@@ -274,10 +274,10 @@ func TestCodeUnderOneKey(t *testing.T) {
 	}
 	a, b := keyed(here), keyed(there)
 	if codes := codesOf(nil, crdt.Join(a, b)); len(codes) != 1 {
-		t.Errorf("put twice: %v", codes)
+		t.Errorf("got codes %v after two puts, want one", codes)
 	}
 	if codes := codesOf(nil, crdt.Join(third.apply(a, RemoveCode{"SPRING"}), b)); len(codes) != 0 {
-		t.Errorf("removed: %v", codes)
+		t.Errorf("got codes %v after the removal, want none", codes)
 	}
 }
 

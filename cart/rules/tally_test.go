@@ -55,7 +55,7 @@ func checkChange(t *rapid.T, tally *Tally, before, after *State, limits Limits) 
 	want.Read(ID{}, after, limits)
 	seen, _ := ParseContext(ID{}, string(was.AppendContext(nil)))
 	if !tally.Shows(seen, before) || tally.Shows(seen, after) != slices.Equal(before.VV, after.VV) {
-		t.Fatalf("the context of %v is taken for that of %v, or not for its own", before.VV, after.VV)
+		t.Fatalf("Shows is wrong for the context of %v at its own state or at %v", before.VV, after.VV)
 	}
 	tally.ReadChange(&got, ID{}, before, after, limits)
 	lines := slices.DeleteFunc(was.Lines, func(l LineView) bool {
@@ -65,10 +65,10 @@ func checkChange(t *rapid.T, tally *Tally, before, after *State, limits Limits) 
 		lines = slices.Insert(lines, l.Position, l)
 	}
 	if !slices.EqualFunc(lines, want.Lines, func(a, b LineView) bool { return a.terms() == b.terms() }) || got.shown() != want.shown() {
-		t.Fatalf("from %s to %s: %+v", linesOf(before), linesOf(after), got)
+		t.Fatalf("wrong partial view from %s to %s: %+v", linesOf(before), linesOf(after), got)
 	}
 	got.Lines, got.Removed, got.Partial, got.checksum = want.Lines, nil, false, 0
 	if !reflect.DeepEqual(got, want) {
-		t.Fatalf("%+v, not %+v", got, want)
+		t.Fatalf("got %+v, want %+v", got, want)
 	}
 }

@@ -25,7 +25,7 @@ func (k textKind) violation(text string, limit int) string {
 	case k == identifier && strings.TrimSpace(text) == "":
 		return "must not be blank"
 	case len(text) > limit:
-		return fmt.Sprintf("has %d bytes, at most %d are allowed", len(text), limit)
+		return fmt.Sprintf("has %d bytes; at most %d are allowed", len(text), limit)
 	case printableASCII(text):
 		return ""
 	case !utf8.ValidString(text):
@@ -34,9 +34,9 @@ func (k textKind) violation(text string, limit int) string {
 	for _, r := range text {
 		switch {
 		case unicode.IsControl(r) && (k != prose || !unicode.IsSpace(r)):
-			return fmt.Sprintf("has the control character %U", r)
+			return fmt.Sprintf("contains the control character %U", r)
 		case k == identifier && r > unicode.MaxASCII && unicode.Is(unicode.Bidi_Control, r):
-			return fmt.Sprintf("has the direction mark %U", r)
+			return fmt.Sprintf("contains the text direction mark %U", r)
 		}
 	}
 	return ""

@@ -52,7 +52,7 @@ func TestIdentifiersRejectInvisibleCharacters(t *testing.T) {
 			Update{Email: new(new(name + "@x.test"))},
 		} {
 			if e := c.rejection(Invalid, command); !strings.Contains(e.Detail, fmt.Sprintf("%U", []rune(mark)[0])) {
-				t.Errorf("%+v: %v", command, e)
+				t.Errorf("%+v: error %v does not name the character", command, e)
 			}
 		}
 	}
@@ -66,11 +66,11 @@ func TestSurroundingWhitespaceIsTrimmed(t *testing.T) {
 		c.want("É=3")
 		v := viewOf(c.read())
 		if email, _ := v.Email(); email != "a@x.test" || !slices.Equal(v.Codes, []string{"X"}) {
-			t.Errorf("%q: %q, %q", blank, email, v.Codes)
+			t.Errorf("padding %q: got email %q and codes %q, want them trimmed", blank, email, v.Codes)
 		}
 		v = viewOf(c.do(remove(around("É")), RemoveCode{around("X")}, Update{Email: new(&blank)}).State)
 		if _, ok := v.Email(); ok || len(v.Codes)+len(v.Lines) > 0 {
-			t.Errorf("%q: %+v is left", blank, v)
+			t.Errorf("padding %q: got %+v, want an empty cart", blank, v)
 		}
 		for _, nothing := range []Command{addN(blank, 1), setN(blank, 1), PutCode{blank}, PutCode{around("..")}} {
 			c.wantRejected(Invalid, nothing)
@@ -101,14 +101,14 @@ func TestUntrimmedStoredNamesStayAddressable(t *testing.T) {
 func TestAddresses(t *testing.T) {
 	for _, one := range []string{"a@x", "o'neil+shop@x.test", "a..b.@x.test", "jörg@bücher.test", `"a@b"@x.test`, "a@[IPv6:::1]"} {
 		if !isAddress(one) {
-			t.Errorf("%q is refused", one)
+			t.Errorf("isAddress(%q) = false, want true", one)
 		}
 	}
 	for _, other := range []string{
 		"a", "@x", "a@", "a@@x", "a@x,b@y", "a@x;b@y", "a@x,", "a,b@x", "a@x b", "a@x\u00a0b", "a\u200b@x", "<a@x>", "mailto:a@x", `"a"@x,"b"@y`,
 	} {
 		if isAddress(other) {
-			t.Errorf("%q is taken", other)
+			t.Errorf("isAddress(%q) = true, want false", other)
 		}
 	}
 }
@@ -125,7 +125,7 @@ func TestLongestKeyCanBeDecoded(t *testing.T) {
 		t.Error(err)
 	}
 	if e := c.rejection(Invalid, Add{Line: bySKU("AB", options...), Quantity: 1}); e.Pointer != "/options" {
-		t.Errorf("%v at %q", e, e.Pointer)
+		t.Errorf("error %v: got pointer %q, want /options", e, e.Pointer)
 	}
 }
 
@@ -146,11 +146,11 @@ func TestAllFaultsAreReported(t *testing.T) {
 		"0/sku 3/sku": {addN("B", 1), addN("A", 9999), addN("A", 1), setN("C", 1)},
 	} {
 		if got := strings.Join(reported(commands...), " "); got != want {
-			t.Errorf("%s, not %s", got, want)
+			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 	if got := reported(slices.Repeat([]Command{addN("A", 0)}, 30)...); len(got) != MaxFaults {
-		t.Errorf("%d are told", len(got))
+		t.Errorf("got %d faults, want MaxFaults", len(got))
 	}
 	c.want("")
 }

@@ -93,7 +93,7 @@ func (v *View) count(id *LineID, quantity, price int64, limits Limits) {
 		v.overflow = true
 	}
 	if quantity > limits.Quantity {
-		v.Warnings = append(v.Warnings, "the line "+id.String()+" holds more than "+strconv.FormatInt(limits.Quantity, 10)+" units")
+		v.Warnings = append(v.Warnings, "the line "+id.String()+" has more than "+strconv.FormatInt(limits.Quantity, 10)+" units")
 	}
 }
 
@@ -106,7 +106,7 @@ func (v *View) end(limits Limits) {
 		v.Warnings = append(v.Warnings, "the cart has more than "+strconv.Itoa(MaxCodes)+" discount codes")
 	}
 	if v.overflow {
-		v.Warnings = append(v.Warnings, "the subtotal leaves out lines whose amount is too large")
+		v.Warnings = append(v.Warnings, "the subtotal excludes lines whose amount is too large")
 	}
 }
 

@@ -23,19 +23,19 @@ func TestLinesComeInTheOrderOfTheirFirstAdd(t *testing.T) {
 	base := a.create(Token{})
 	s := a.apply(base, addN("Z", 1), addN("M", 1), addN("A", 1), remove("M"), setN("M", 2), addN("Z", 1))
 	if got := linesOf(s); got != "Z=2 M=2 A=1" {
-		t.Errorf("the cart shows %q", got)
+		t.Errorf("got cart %q, want Z=2 M=2 A=1", got)
 	}
 	// The nodes' clocks stand at the same: ties go by key, whoever joins.
 	left, right := a.apply(base, addN("Q", 1)), b.apply(base, addN("P", 1), addN("R", 1))
 	for _, s := range []*State{crdt.Join(left, right), crdt.Join(right, left)} {
 		if got := linesOf(s); got != "P=1 Q=1 R=1" {
-			t.Errorf("the cart shows %q", got)
+			t.Errorf("got cart %q, want P=1 Q=1 R=1", got)
 		}
 	}
 	// Details of a line that nothing was ever added to are no add.
 	s = a.apply(base, Describe{bySKU("D"), Details{Title: new("x")}}, addN("C", 1), addN("D", 1))
 	if got := linesOf(s); got != "C=1 D=1" {
-		t.Errorf("the cart shows %q", got)
+		t.Errorf("got cart %q, want C=1 D=1", got)
 	}
 }
 
@@ -46,7 +46,7 @@ func TestTotals(t *testing.T) {
 	a := author{t, 1, newClock().Now()}
 	v := viewOf(a.apply(a.create(Token{}), priced("A", 2, 250), addN("B", 3), priced("C", 1, 0), priced("D", 4, 1), remove("D")))
 	if v.TotalQuantity != 6 || v.Subtotal != 500 || v.Currency != "EUR" || len(v.Warnings) > 0 {
-		t.Errorf("total %d, subtotal %d %s, warnings %q", v.TotalQuantity, v.Subtotal, v.Currency, v.Warnings)
+		t.Errorf("got total %d, subtotal %d %s, warnings %q; want 6, 500 EUR and none", v.TotalQuantity, v.Subtotal, v.Currency, v.Warnings)
 	}
 	var got []string
 	for i := range v.Lines {
@@ -84,7 +84,7 @@ func TestWarnings(t *testing.T) {
 			t.Errorf("%+v, subtotal %d, total %d", v.Lines[0], v.Subtotal, v.TotalQuantity)
 		}
 		if len(v.Warnings) != 2 || !strings.Contains(v.Warnings[0], v.Lines[0].ID.String()) || !strings.Contains(v.Warnings[1], "subtotal") {
-			t.Errorf("warnings %q", v.Warnings)
+			t.Errorf("got warnings %q, want one for the line and one for the subtotal", v.Warnings)
 		}
 	})
 	t.Run("sum", func(t *testing.T) {
@@ -94,13 +94,13 @@ func TestWarnings(t *testing.T) {
 			t.Errorf("%+v, subtotal %d", v.Lines[0], v.Subtotal)
 		}
 		if len(v.Warnings) != 1 {
-			t.Errorf("warnings %q", v.Warnings)
+			t.Errorf("got warnings %q, want 1", v.Warnings)
 		}
 	})
 	t.Run("total quantity", func(t *testing.T) {
 		s := withQuantity(t, withQuantity(t, empty, "A", math.MaxInt64, -1), "B", 1, -1)
 		if v := viewOf(s); v.TotalQuantity != math.MaxInt64 {
-			t.Errorf("total %d", v.TotalQuantity)
+			t.Errorf("got total %d, want MaxInt64", v.TotalQuantity)
 		}
 	})
 	t.Run("limits", func(t *testing.T) {
@@ -113,15 +113,15 @@ func TestWarnings(t *testing.T) {
 		v := new(View)
 		v.Read(ID{}, s, Limits{Lines: 50, Quantity: 11})
 		if len(v.Warnings) != 2 {
-			t.Errorf("warnings %q", v.Warnings)
+			t.Errorf("got warnings %q, want 2", v.Warnings)
 		}
 		v.Read(ID{}, s, Limits{Lines: 51, Quantity: 10})
 		if len(v.Warnings) != 52 {
-			t.Errorf("%d warnings", len(v.Warnings))
+			t.Errorf("got %d warnings, want 52", len(v.Warnings))
 		}
 		v.Read(ID{}, s, DefaultLimits)
 		if len(v.Warnings) != 1 {
-			t.Errorf("warnings %q", v.Warnings)
+			t.Errorf("got warnings %q, want 1", v.Warnings)
 		}
 	})
 }
@@ -146,7 +146,7 @@ func TestViewIsReused(t *testing.T) {
 		}
 		n += int(v.Version() & 1)
 	}); allocs != 0 {
-		t.Errorf("%v allocations", allocs)
+		t.Errorf("got %v allocations, want 0", allocs)
 	}
 	v.Read(ID{2}, smaller, DefaultLimits)
 	if len(v.Lines) != 4 || !slices.Equal(v.Codes, []string{"B"}) || v.ID != (ID{2}) || v.TotalQuantity != 8 {

@@ -45,14 +45,14 @@ func (r *reader) readCurrency(f field, unit, fallback string) (code string, ok b
 		}
 		these := currenciesOf(source.unit)
 		if these == nil {
-			r.fault(source.in, "%q is not a currency code of ISO 4217: write one such as EUR", shortened(source.unit))
+			r.fault(source.in, "%q is not an ISO 4217 currency code; use a code such as EUR", shortened(source.unit))
 			return "", false
 		}
 		if possible != nil {
 			these = slices.DeleteFunc(slices.Clone(these), func(c string) bool { return !slices.Contains(possible, c) })
 		}
 		if len(these) == 0 {
-			r.fault(source.in, "the price is said to be in %s and in %s: write one currency", possible[0], source.unit)
+			r.fault(source.in, "the price is marked as both %s and %s; use one currency", possible[0], source.unit)
 			return "", false
 		}
 		possible = these
@@ -67,7 +67,7 @@ func (r *reader) readCurrency(f field, unit, fallback string) (code string, ok b
 	if possible != nil {
 		likely = possible[0]
 	}
-	r.fault(f, `the currency is not clear: write its code in a column "currency", or give it as in --products-currency %s`, cmp.Or(likely, "EUR"))
+	r.fault(f, `the currency is missing or ambiguous; add a "currency" column, or set it with a flag such as --products-currency %s`, cmp.Or(likely, "EUR"))
 	return "", false
 }
 

@@ -24,9 +24,9 @@ func (r *reader) readFeed(text io.Reader) error {
 		return err
 	case err != nil:
 		r.line, _ = d.InputPos()
-		r.fault(none, "the feed is malformed or cut off (%q): export or upload it again", shortened(err.Error()))
+		r.fault(none, "the feed is malformed or cut off (%q); export or upload it again", shortened(err.Error()))
 	case r.line == 0:
-		r.fault(none, "this is XML or HTML with no products, as <item> or <entry>: export a Google Merchant feed, or CSV")
+		r.fault(none, "the file is XML or HTML with no products (<item> or <entry> elements); export a Google Merchant feed or CSV")
 	}
 	return nil
 }
@@ -36,7 +36,7 @@ func decoded(charset string, text io.Reader) (io.Reader, error) {
 	if c := fold(charset); strings.HasPrefix(c, "utf") || slices.Contains([]string{"usascii", "iso88591", "latin1", "windows1252"}, c) {
 		return text, nil
 	}
-	return nil, fmt.Errorf("use UTF-8, not %s", charset)
+	return nil, fmt.Errorf("unsupported encoding %s; use UTF-8", charset)
 }
 
 func (r *reader) readItems(d *xml.Decoder) error {

@@ -20,15 +20,15 @@ const (
 	comma
 )
 
-const notAPrice = "this is not a price: write one that is not negative, such as 38.00 or 1.299,00 EUR"
+const notAPrice = "this is not a price; enter an amount of 0 or more, such as 38.00 or 1.299,00 EUR"
 
 // readMoney reads the price in a field. Its currency is fallback where nothing names one.
 func (r *reader) readMoney(f field, fallback string) (m rules.Money, ok bool) {
 	if r.MinorUnits {
 		amount, err := strconv.ParseInt(r.cell(f), 10, 64)
 		if err != nil || amount < 0 || amount > rules.MaxPrice {
-			r.fault(f, "this is not a whole number of minor units from 0 to %d: write 2500 for 25.00, or give the file to --products, "+
-				"which reads money as people write it", int64(rules.MaxPrice))
+			r.fault(f, "the price must be a whole number of minor units from 0 to %d; enter 2500 for 25.00, or load the file with --products, "+
+				"which accepts decimal prices", int64(rules.MaxPrice))
 			return m, false
 		}
 		code, ok := r.readCurrency(f, "", fallback)
@@ -48,13 +48,13 @@ func (r *reader) readMoney(f field, fallback string) (m rules.Money, ok bool) {
 		return m, false
 	}
 	if len(d.fraction) > decimals {
-		r.fault(f, "this is read with %d decimals, and %s has %d: round it, or write thousands without a separator", len(d.fraction), m.Currency, decimals)
+		r.fault(f, "the price has %d decimal places, but %s has %d; round it, or remove the thousands separator", len(d.fraction), m.Currency, decimals)
 		return m, false
 	}
 	var err error
 	m.Amount, err = strconv.ParseInt("0"+d.whole+d.fraction+strings.Repeat("0", decimals-len(d.fraction)), 10, 64)
 	if err != nil || m.Amount > rules.MaxPrice {
-		r.fault(f, "the price is too high: write at most %s", formatMoney(rules.Money{Amount: rules.MaxPrice, Currency: m.Currency}))
+		r.fault(f, "the price is too high; the maximum is %s", formatMoney(rules.Money{Amount: rules.MaxPrice, Currency: m.Currency}))
 		return m, false
 	}
 	return m, true
@@ -89,7 +89,7 @@ func (r *reader) readNumber(f field, number string, decimals int) (d decimal, ok
 	case decimals == 0: // nobody writes yen with three decimals
 		return large, true
 	}
-	r.fault(f, "this is ambiguous, %s or the decimal %s.%s, and the other prices do not tell which: write %[1]s, or with two or four decimals",
+	r.fault(f, "the price is ambiguous: it could be %s or the decimal %s.%s, and the other prices do not show which; enter %[1]s, or use two or four decimal places",
 		large.whole, small.whole, cmp.Or(small.fraction, "0"))
 	return d, false
 }
@@ -107,7 +107,7 @@ func (r *reader) readScientific(f field, number string, decimals int) (d decimal
 	exponent, _ := strconv.Atoi(m[3])
 	places := len(m[2]) - exponent
 	if places < decimals {
-		r.fault(f, "a spreadsheet has written this price with an exponent, and may have rounded it: format the column as a number, and export again")
+		r.fault(f, "a spreadsheet saved this price in scientific notation and may have rounded it; format the column as a number and export again")
 		return d, false
 	}
 	digits := strings.Repeat("0", max(0, -exponent)) + m[1] + m[2]

@@ -22,7 +22,7 @@ func (r *reader) addProduct(code, name, picture string) {
 	}
 	if r.prices++; r.prices == MaxPrices+1 {
 		r.full = true
-		r.fault(none, "the file has more than %d prices: leave out what is not sold", MaxPrices)
+		r.fault(none, "the file has more than %d prices; remove the products that are not for sale", MaxPrices)
 	}
 	if r.full || r.counting {
 		return
@@ -56,18 +56,18 @@ func (r *reader) addProduct(code, name, picture string) {
 // lacks tells of a row without something that an offer needs. Shop systems allow that, and export it.
 func (r *reader) reportMissing(f field, what string) {
 	if s := r.layout.system; s == spreadsheet || s == google {
-		r.fault(f, "a product needs %s: write one, or remove the row", what)
+		r.fault(f, "the product needs %s; enter one, or remove the row", what)
 		return
 	}
 	r.report.NotSold++
-	r.warn(f, "%q is not sold: give it %s in %s", shortened(r.cell(title)), what, r.layout.system)
+	r.warn(f, "%q will not be sold; give it %s in %s", shortened(r.cell(title)), what, r.layout.system)
 }
 
 // repeats reports whether a row is left out because an earlier one has the same product and currency.
 func (r *reader) isDuplicate(code string, m rules.Money) bool {
 	earlier, _ := r.catalog.Find(code, m.Currency, r.Now)
 	if earlier != nil {
-		r.suspect(sku, "the SKU has a price in %s already, %s: remove one of the rows, or give it a SKU of its own", m.Currency, formatMoney(*earlier.UnitPrice))
+		r.suspect(sku, "the SKU already has a price in %s (%s); remove one of the rows, or give each its own SKU", m.Currency, formatMoney(*earlier.UnitPrice))
 	}
 	return earlier != nil && !r.MinorUnits // there two spellings stay two offers
 }
@@ -79,11 +79,11 @@ func (r *reader) reportRejected(err error) {
 	case !ok:
 		r.fault(none, "%v", err)
 	case e.Pointer == "/image_url":
-		r.fault(r.imageField(), "%s: write one such as https://shop.example/mug.png, or nothing", e.Detail)
+		r.fault(r.imageField(), "%s; enter a URL such as https://shop.example/mug.png, or leave the cell empty", e.Detail)
 	case e.Pointer == "/title":
-		r.fault(title, "%s: write up to %d bytes of text, and save the file as UTF-8", e.Detail, rules.MaxTitle)
+		r.fault(title, "%s; use at most %d bytes of text, and save the file as UTF-8", e.Detail, rules.MaxTitle)
 	default:
-		r.fault(sku, "%s: write a SKU of its own, of up to %d visible characters", e.Detail, rules.MaxSKU)
+		r.fault(sku, "%s; use a unique SKU of at most %d visible characters", e.Detail, rules.MaxSKU)
 	}
 }
 
@@ -99,8 +99,8 @@ func (r *reader) readImage(url string) string {
 	case strings.HasPrefix(url, "//"):
 		return "https:" + url
 	case strings.HasPrefix(url, "/"):
-		r.fault(r.imageField(), "this is a relative path, as Magento exports it, not a URL: put the address of the shop's pictures "+
-			"before it, such as https://shop.example/media/catalog/product, or remove the column")
+		r.fault(r.imageField(), "the image is a relative path, as Magento exports it, not a URL; prefix it with the address of the shop's images, "+
+			"such as https://shop.example/media/catalog/product, or remove the column")
 		return ""
 	}
 	return url

@@ -114,7 +114,7 @@ type reader struct {
 
 func (r *reader) read(file *io.SectionReader) error {
 	if file.Size() > MaxBytes {
-		r.fault(none, "it has more than %d MiB: export fewer columns, above all no descriptions", MaxBytes>>20)
+		r.fault(none, "the file is larger than %d MiB; export fewer columns, and leave out descriptions in particular", MaxBytes>>20)
 		return nil
 	}
 	var magic [4]byte
@@ -123,10 +123,10 @@ func (r *reader) read(file *io.SectionReader) error {
 	}
 	switch m := string(magic[:]); {
 	case m == "PK\x03\x04" || m == "\xd0\xcf\x11\xe0":
-		r.fault(none, `this is a workbook (.xlsx, .xls, .ods) or a ZIP archive, not text: open it, and save the sheet as "CSV UTF-8"`)
+		r.fault(none, `the file is a workbook (.xlsx, .xls, .ods) or a ZIP archive, not text; open it and save the sheet as "CSV UTF-8"`)
 		return nil
 	case m[:2] == "\x1f\x8b":
-		r.fault(none, "it is compressed: unpack it with gunzip")
+		r.fault(none, "the file is compressed; unpack it with gunzip")
 		return nil
 	}
 	decoded, encoding, err := textfile.NewReader(file)
@@ -141,7 +141,7 @@ func (r *reader) read(file *io.SectionReader) error {
 	}
 	switch start := bytes.TrimSpace(head); {
 	case len(start) == 0:
-		r.fault(none, "it is empty: export or upload it again")
+		r.fault(none, "the file is empty; export or upload it again")
 		return nil
 	case start[0] == '<':
 		r.counting = false // its time goes into the XML
@@ -157,11 +157,11 @@ func (r *reader) finish() {
 	r.row, r.line = 0, 0
 	rep.Format, rep.Products, rep.Prices = string(r.layout.system), r.catalog.Products(), r.catalog.Len()
 	if rep.Prices == 0 && len(rep.Faults) == 0 {
-		r.suspect(none, "it has no products that are sold: export active ones, each with a SKU and a price")
+		r.suspect(none, "the file has no products for sale; export active products, each with a SKU and a price")
 	}
 	if m := r.highest; r.MinorUnits && m.Amount > 0 && m.Amount <= cheap {
-		r.warn(none, "its prices look like whole money, but are read as minor units: the highest, %d, is %s; if %d %s is meant, "+
-			"give the file to --products", m.Amount, formatMoney(m), m.Amount, m.Currency)
+		r.warn(none, "the prices look like whole currency units, but are read as minor units: the highest, %d, means %s; if you meant %d %s, "+
+			"load the file with --products", m.Amount, formatMoney(m), m.Amount, m.Currency)
 	}
 	if len(rep.Faults) == 0 {
 		rep.Catalogue = r.catalog

@@ -25,7 +25,7 @@ func read(t testing.TB, text string, o Options) *Report {
 	t.Helper()
 	rep, err := Read("p.csv", strings.NewReader(text), int64(len(text)), o)
 	if err != nil || (rep.Catalogue == nil) == (rep.Err() == nil) {
-		t.Fatalf("%q: %+v, %v", text, rep, err)
+		t.Fatalf("Read(%q) = %+v, %v; want either a catalog or faults", text, rep, err)
 	}
 	return rep
 }
@@ -40,14 +40,14 @@ func wantProducts(t *testing.T, text string, o Options, samples, warns string) {
 	}
 	warned := strings.Join(rep.WarningLines(), "\n")
 	if rep.Err() != nil || strings.Join(got, "; ") != samples || !strings.Contains(warned, warns) || (warned == "") != (warns == "") {
-		t.Errorf("%q: %q, not %q; warnings: %s; faults: %v", text, got, samples, warned, rep.Err())
+		t.Errorf("%q: got %q, want %q; warnings: %s; faults: %v", text, got, samples, warned, rep.Err())
 	}
 }
 
 func wantError(t *testing.T, text string, o Options, says string) {
 	t.Helper()
 	if err := read(t, text, o).Err(); err == nil || !strings.Contains(err.Error(), says) {
-		t.Errorf("%.200q: %v, not %q", text, err, says)
+		t.Errorf("%.200q: got error %v, want one containing %q", text, err, says)
 	}
 }
 
@@ -79,7 +79,7 @@ func TestRows(t *testing.T) {
 		got += fmt.Sprintf("%d %d %q %t;", s.row, s.line, s.cells, s.ended)
 	}
 	if want := `1 1 ["a" "b\"\n,"] true;2 3 [""] true;3 4 ["\"c\" d" ""] true;4 5 ["e"] false;`; got != want {
-		t.Errorf("%s, not %s", got, want)
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
@@ -141,7 +141,7 @@ func TestShopSystems(t *testing.T) {
 3,variation,H1,Hat - S,1,5,,id:4
 4,variable,,Hat,'-1,,,
 5,simple,,Pin,1,1,,
-`, inEuros, "C1|5.00 EUR|Cap - S|http://s/w,1", `"Pin" is not sold: give it a SKU`)
+`, inEuros, "C1|5.00 EUR|Cap - S|http://s/w,1", `"Pin" will not be sold; give it a SKU`)
 	wantProducts(t, "TITLE,PRICE,CURRENCY_CODE,IMAGE1,SKU\nBo&#39;s,5,GBP,,\"A,B\"\n", inEuros, "A|5.00 GBP|Bo's; B|5.00 GBP|Bo's", "one price")
 	wantProducts(t, "Token,Item Name,Variation Name,SKU,Price,Online Sale Price,Archived\n"+
 		"t,Tea,Regular,A,5,4,N\nt,Tea,Large,B,6,,N\nt,Tea,Old,C,6,,Y\nt,Tip,,D,variable,,N\n", inEuros, "A|4.00 EUR|Tea; B|6.00 EUR|Tea - Large", "a fixed price")
@@ -180,9 +180,9 @@ func TestSales(t *testing.T) {
 func TestWarnings(t *testing.T) {
 	wantProducts(t, own+"A,GrÃ¼n â€“ 1,9,,\n", inEuros, "A|9.00 EUR|Grün – 1", "garbled")
 	wantProducts(t, own+"A,SÃO Spaß“,9,,\nB,\"a\u200f\r\n b\",9,,\n", inEuros, "A|9.00 EUR|SÃO Spaß“; B|9.00 EUR|a\u200f b", "")
-	wantProducts(t, own+"A,,9,,", inEuros, "A|9.00 EUR", "no line end")
+	wantProducts(t, own+"A,,9,,", inEuros, "A|9.00 EUR", "no line break")
 	wantProducts(t, own+"A,\"a,9,,\nB,2\",8,,\n", inEuros, "A|8.00 EUR|a,9,, B,2", "other rows")
-	wantProducts(t, "sku,title,price,status\nA,,9,soon\n", inEuros, "A|9.00 EUR", "no known status")
+	wantProducts(t, "sku,title,price,status\nA,,9,soon\n", inEuros, "A|9.00 EUR", "unknown status")
 }
 
 func TestFaults(t *testing.T) {
@@ -190,12 +190,12 @@ func TestFaults(t *testing.T) {
 		{"\n", "empty"},
 		{"PK\x03\x04", "CSV UTF-8"},
 		{"<html></html>", "no products"},
-		{"List\nsku;cost\n", `row 2: there is no column "price" in "sku;cost"`},
+		{"List\nsku;cost\n", `row 2: there is no "price" column in "sku;cost"`},
 		{"sku,price,Price\n", "twice"},
 		{"ID;Name;Reference #;Price tax excluded\n", "net prices"},
 		{"sku,name,price,base_image\nA,a,1,/a/b.jpg\n", "Magento"},
 		{"sku,price,notes\nA,9,50,\n", "split a price"},
-		{"sku,price,title\nA,9,red, big\n", "4 cells, the header 3"},
+		{"sku,price,title\nA,9,red, big\n", "4 cells, but the header has 3"},
 		{own + "A,a,1\n", "3 of the header's 5"},
 		{own + "A,a,1,EUR", "cut off"},
 		{own + "A,\"a,1,EUR,\nB,\"b\",1,EUR,\n", "row 2: a quote is not closed"},
@@ -203,7 +203,7 @@ func TestFaults(t *testing.T) {
 		{own + "A,a,£1,EUR,\n", "one currency"},
 		{own + " ,a,1,,\n", "needs a SKU"},
 		{own + "A,a,,,\n", "needs a price"},
-		{own + "A,\x1b,1,,\n", `"title", value "\x1b": the title has the control character`},
+		{own + "A,\x1b,1,,\n", `"title", value "\x1b": the title contains the control character`},
 		{own + "A,a,1,,a.png\n", `"image_url", value "a.png"`},
 		{own + strings.Repeat(",", maxCells), "32768 cells"},
 		{own + strings.Repeat("A,a,x,,\n", 23), "\np.csv: and 3 more"},
@@ -213,8 +213,8 @@ func TestFaults(t *testing.T) {
 }
 
 func TestBounds(t *testing.T) {
-	if rep, err := Read("p.csv", nil, MaxBytes+1, inEuros); err != nil || !strings.Contains(fmt.Sprint(rep.Err()), "more than 256 MiB") {
-		t.Errorf("%+v, %v", rep, err)
+	if rep, err := Read("p.csv", nil, MaxBytes+1, inEuros); err != nil || !strings.Contains(fmt.Sprint(rep.Err()), "larger than 256 MiB") {
+		t.Errorf("got %+v, %v; want a fault about the file size", rep, err)
 	}
 	many := []byte("sku,price\n")
 	for i := range int64(MaxPrices + 1) {
@@ -235,7 +235,7 @@ func TestMinorUnits(t *testing.T) {
 		wantProducts(t, own+c.rows, minorUnits, c.samples, c.says)
 		wantError(t, own+c.rows, inEuros, c.says)
 	}
-	wantProducts(t, own+"A,,500,EUR,\nB,,900,JPY,\n", minorUnits, "A|5.00 EUR; B|900 JPY", "whole money")
+	wantProducts(t, own+"A,,500,EUR,\nB,,900,JPY,\n", minorUnits, "A|5.00 EUR; B|900 JPY", "whole currency units")
 	wantProducts(t, own+"A,,501,EUR,\n", minorUnits, "A|5.01 EUR", "")
 	wantError(t, own+"A,,9.00,EUR,\n", minorUnits, "minor units")
 	wantError(t, own+"A,,900,EUR,\nA,,800,EUR,\n", minorUnits, "already")
@@ -248,7 +248,7 @@ func FuzzRead(f *testing.F) {
 		rep := read(t, text, inEuros)
 		for _, line := range append(rep.FaultLines(), rep.WarningLines()...) {
 			if strings.ContainsFunc(line, forbiddenInSKU) {
-				t.Errorf("not for a terminal: %q", line)
+				t.Errorf("message contains characters that are unsafe for a terminal: %q", line)
 			}
 		}
 	})
@@ -281,7 +281,7 @@ func FuzzStrictCatalog(f *testing.F) {
 		for _, row := range rows[1:] {
 			amount, _ := strconv.ParseInt(row[2], 10, 64)
 			if d, _ := rep.Catalogue.Find(row[0], row[3], time.Time{}); d == nil || d.UnitPrice.Amount != amount {
-				t.Errorf("%q: %+v", row, d)
+				t.Errorf("row %q: got %+v, want the row's price", row, d)
 			}
 		}
 	})

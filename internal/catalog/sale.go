@@ -17,20 +17,20 @@ func (r *reader) readSale(regular rules.Money) *rules.Sale {
 	case !ok:
 		return nil
 	case m.Currency != regular.Currency:
-		r.fault(salePrice, "the regular price is in %s: write this one in %[1]s, too", regular.Currency)
+		r.fault(salePrice, "the regular price is in %s; the sale price must be in %[1]s too", regular.Currency)
 		return nil
 	case m.Amount > regular.Amount:
-		r.warn(salePrice, "this is more than the regular price, %s, and does not count: write less, or nothing", formatMoney(regular))
+		r.warn(salePrice, "the sale price is ignored because it is more than the regular price, %s; lower it, or leave the cell empty", formatMoney(regular))
 		return nil
 	case m.Amount == 0 && r.layout.system != wooCommerce: // which gives it away itself
-		r.warn(salePrice, "0 is taken for no sale: write nothing, or 0 as the regular price of what is free")
+		r.warn(salePrice, "a sale price of 0 is treated as no sale; leave the cell empty, or set the regular price to 0 if the product is free")
 		return nil
 	}
 	first, last := saleFrom, saleUntil
 	from, until := r.cell(first), r.cell(last)
 	if period := r.cell(salePeriod); period != "" {
 		if strings.Count(period, "/") != 1 {
-			r.fault(salePeriod, "this is not a period: write one such as 2026-11-27T00:00+01:00/2026-11-30T23:59+01:00")
+			r.fault(salePeriod, "this is not a period; enter a start and an end, such as 2026-11-27T00:00+01:00/2026-11-30T23:59+01:00")
 			return nil
 		}
 		first, last = salePeriod, salePeriod
@@ -40,7 +40,7 @@ func (r *reader) readSale(regular rules.Money) *rules.Sale {
 	sale.From, _ = r.readDate(first, trim(from))
 	_, sale.Until = r.readDate(last, trim(until))
 	if !sale.Until.IsZero() && !sale.From.Before(sale.Until) {
-		r.warn(last, "the sale ends before it begins, and does not count: write a later end")
+		r.warn(last, "the sale is ignored because it ends before it begins; enter a later end date")
 	}
 	return sale
 }
@@ -75,6 +75,6 @@ func (r *reader) readDate(f field, text string) (begins, ends time.Time) {
 			}
 		}
 	}
-	r.fault(f, "this is not a date whose day and month are certain: write one such as 2026-11-30 or 2026-11-30T23:59+01:00")
+	r.fault(f, "this is not a date, or its day and month are ambiguous; use a format such as 2026-11-30 or 2026-11-30T23:59+01:00")
 	return begins, ends
 }

@@ -74,7 +74,7 @@ func (r *reader) processRow() {
 	case etsy:
 		p.title = html.UnescapeString(p.title)
 		if skus = strings.Split(strings.Trim(skus[0], ", "), ","); len(skus) > 1 {
-			r.warn(sku, "all these variations get the one price that Etsy exports: give those that cost more rows of their own")
+			r.warn(sku, "Etsy exports one price for all these variations; put variations with a different price in separate rows")
 		}
 	case square:
 		if strings.EqualFold(r.cell(price), "variable") {
@@ -135,7 +135,7 @@ func (r *reader) withdrawn() bool {
 				return true
 			}
 		default:
-			r.warn(f, "this is no known status, and does not keep the product from being sold: write active, draft or archived, or rename the column")
+			r.warn(f, "unknown status, so it does not stop the product from being sold; use active, draft or archived, or rename the column")
 		}
 	}
 	return false

@@ -69,27 +69,27 @@ func (r *reader) readTable(text io.Reader, head []byte) error {
 	}
 	if errors.Is(s.Err(), bufio.ErrTooLong) {
 		r.row, r.line = s.row+1, s.lines+1
-		r.fault(none, "it has more than %d MiB or %d cells: look for a quote that is not closed", maxRow>>20, maxCells)
+		r.fault(none, "the row has more than %d MiB or %d cells; check for an unclosed quote", maxRow>>20, maxCells)
 		return nil
 	}
 	return s.Err()
 }
 
 func (r *reader) checkHeader(h *header) bool {
-	const like = "the header has to name the columns, as in sku,title,price,currency,image_url"
+	const like = "the header row must name the columns in English, for example sku,title,price,currency,image_url"
 	switch {
 	case !h.has(price) && h.has(netPrice):
-		r.fault(none, `the column %q has net prices, as PrestaShop exports them, and cartd adds no tax: add a column "price" with what `+
-			"shoppers pay, tax included, or export a Google Merchant feed", h.headings[netPrice])
+		r.fault(none, `the column %q has net prices, as PrestaShop exports them, and cartd adds no tax; add a "price" column with the amount that `+
+			"shoppers pay, including tax, or export a Google Merchant feed", h.headings[netPrice])
 	case !h.has(sku):
-		r.fault(none, `there is no column "sku" in %q: %s`, shortened(h.text), like)
+		r.fault(none, `there is no "sku" column in %q; %s`, shortened(h.text), like)
 	case !h.has(price):
-		r.fault(none, `there is no column "price" in %q: %s`, shortened(h.text), like)
+		r.fault(none, `there is no "price" column in %q; %s`, shortened(h.text), like)
 	case h.duplicate != none:
-		r.fault(none, "the column %q is there twice: remove or rename the one that does not count", h.headings[h.duplicate])
+		r.fault(none, "the column %q appears twice; remove or rename the one that should be ignored", h.headings[h.duplicate])
 	default:
 		if !h.has(title) {
-			r.warn(none, `there is no column "title" in %q, so products have no titles: name one so`, shortened(h.text))
+			r.warn(none, `there is no "title" column in %q, so products have no titles; add one, or rename a column`, shortened(h.text))
 		}
 		return true
 	}
@@ -100,21 +100,21 @@ func (r *reader) checkHeader(h *header) bool {
 func (r *reader) checkShape(s *rows, h *header) bool {
 	switch n := len(s.cells); {
 	case s.unclosed:
-		r.fault(none, "a quote is not closed in %q: close it, or upload the file again if it was cut off", shortened(s.Text()))
+		r.fault(none, "a quote is not closed in %q; close it, or upload the file again if it was cut off", shortened(s.Text()))
 	case !s.ended && n < h.named:
-		r.fault(none, "the file is cut off within its last line, %q, after %d of %d cells: upload it again", shortened(s.Text()), n, h.named)
+		r.fault(none, "the file is cut off in its last line, %q, after %d of %d cells; upload it again", shortened(s.Text()), n, h.named)
 	case n <= max(h.columns[sku], h.columns[price], h.columns[currency]):
-		r.fault(none, "%q has %d of the header's %d cells: complete the row, or remove it", shortened(s.Text()), n, h.named)
+		r.fault(none, "the row %q has only %d of the header's %d cells; complete the row, or remove it", shortened(s.Text()), n, h.named)
 	case splitsPrice(s, h, price) || splitsPrice(s, h, salePrice):
-		r.fault(none, `a comma seems to split a price in %q: put it in quotes, as in "38,50"`, shortened(s.Text()))
+		r.fault(none, `a comma seems to split a price in %q; put the price in quotes, as in "38,50"`, shortened(s.Text()))
 	case s.filled() > len(h.all):
-		r.fault(none, "%q has %d cells, the header %d: put a cell that has a %q in quotes", shortened(s.Text()), n, len(h.all), h.separator)
+		r.fault(none, "the row %q has %d cells, but the header has %d; put quotes around any cell that contains %q", shortened(s.Text()), n, len(h.all), h.separator)
 	default:
 		if t := r.cells[title]; strings.Contains(t, "\n") && strings.Count(t, string(rune(h.separator))) >= h.named-1 {
-			r.warn(title, "the title seems to have other rows in it: look for a quote that is not closed")
+			r.warn(title, "the title seems to contain other rows; check for an unclosed quote")
 		}
 		if !s.ended {
-			r.warn(none, "the last line has no line end, so the upload may be incomplete: see that %q is the last product, and whole",
+			r.warn(none, "the last line has no line break, so the upload may be incomplete; check that %q is the last product and that its row is complete",
 				shortened(r.cells[sku]))
 		}
 		return true

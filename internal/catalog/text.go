@@ -34,17 +34,17 @@ var (
 func cleanSKU(written string) string { return strings.TrimPrefix(rules.CanonicalSKU(written), "'") }
 
 func (r *reader) readSKU(written string) string {
-	const asText = "format the column as text, enter or import the SKUs anew, and export again"
+	const asText = "format the column as text, enter or import the SKUs again, and export again"
 	code := cleanSKU(written)
 	switch {
 	case len(code) > 1 && strings.IndexByte(".,Ee", code[1]) >= 0 && scientific.MatchString(code):
-		r.suspect(sku, "a spreadsheet has made a number of this SKU, and lost digits: "+asText)
+		r.suspect(sku, "a spreadsheet converted this SKU to a number and lost digits; "+asText)
 	case strings.HasPrefix(code, "#") && formulaError.MatchString(code):
-		r.suspect(sku, "a spreadsheet has put an error in the place of this SKU: "+asText)
+		r.suspect(sku, "a spreadsheet replaced this SKU with an error value; "+asText)
 	case r.cell(title) == "" && (strings.EqualFold(code, "total") || strings.EqualFold(code, "sum")):
-		r.suspect(sku, "this looks like a row of totals: remove it, or give the product a title")
+		r.suspect(sku, "this looks like a row of totals; remove it, or give the product a title")
 	case repairMojibake(code) != code:
-		r.warn(sku, "the SKU looks garbled by a wrong encoding: write %q, and open and save the file as UTF-8", shortened(repairMojibake(code)))
+		r.warn(sku, "the SKU looks garbled by a wrong encoding; change it to %q, and open and save the file as UTF-8", shortened(repairMojibake(code)))
 	}
 	if r.MinorUnits && strings.TrimSpace(written) != "" && !strings.ContainsFunc(written, forbiddenInSKU) {
 		return written
@@ -59,11 +59,11 @@ func (r *reader) readTitle(name string) string {
 		return name // for the catalogue to refuse
 	case meant != name:
 		name = meant
-		r.warn(title, "the title was garbled by a wrong encoding, and is read as %q: open and save the file as UTF-8", shortened(name))
+		r.warn(title, "the title was garbled by a wrong encoding and is read as %q; open and save the file as UTF-8", shortened(name))
 	case strings.Contains(name, "\ufffd") || strings.Contains(name, "Ã") && garbledLetter.MatchString(name):
-		r.warn(title, "the title was garbled by a wrong encoding: write it anew, and save the file as UTF-8")
+		r.warn(title, "the title was garbled by a wrong encoding; retype it, and save the file as UTF-8")
 	case strings.HasPrefix(name, "#") && formulaError.MatchString(name):
-		r.warn(title, "a spreadsheet has put an error in the place of this title: format the column as text, and write it anew")
+		r.warn(title, "a spreadsheet replaced this title with an error value; format the column as text and retype the title")
 	}
 	if strings.ContainsFunc(name, unicode.IsControl) {
 		return strings.Join(strings.Fields(name), " ")

@@ -38,7 +38,7 @@ func (k *KeySet) Names() []string { return k.names }
 // SecretKey returns the set that takes tokens signed with HS256 and a secret.
 func SecretKey(secret []byte) (*KeySet, error) {
 	if len(secret) < minSecret {
-		return nil, fmt.Errorf("the secret has %d bytes, fewer than %d", len(secret), minSecret)
+		return nil, fmt.Errorf("the secret has %d bytes; at least %d are required", len(secret), minSecret)
 	}
 	find := func(t *jwt.Token) (any, error) {
 		if t.Method != jwt.SigningMethodHS256 {
@@ -76,7 +76,7 @@ func ParseKeySet(text []byte) (*KeySet, error) {
 	}
 	set.find, set.digest = finder.Keyfunc, [sha256.Size]byte(digest.Sum(nil))
 	if len(set.names) == 0 {
-		return set, fmt.Errorf("it has no key for RS256, PS256, ES256 or EdDSA%.500s", strings.Join(skipped, ""))
+		return set, fmt.Errorf("the key set has no key for RS256, PS256, ES256 or EdDSA%.500s", strings.Join(skipped, ""))
 	}
 	return set, nil
 }
@@ -90,7 +90,7 @@ func listKeys(text []byte) ([]json.RawMessage, error) {
 	}
 	switch err := json.Unmarshal(text, &document); {
 	case err != nil && bytes.Contains(text, []byte("-----BEGIN")):
-		return nil, errors.New("PEM, " + notASet)
+		return nil, errors.New("the text is PEM, " + notASet)
 	case err != nil:
 		return nil, fmt.Errorf("%s: %w", notASet, err)
 	case document.Keys != nil:
@@ -98,7 +98,7 @@ func listKeys(text []byte) ([]json.RawMessage, error) {
 	case document.Type != "":
 		return []json.RawMessage{text}, nil
 	case document.URI != "":
-		return nil, fmt.Errorf("the configuration of an OpenID provider, whose keys are at %.200q", document.URI)
+		return nil, fmt.Errorf("this is an OpenID provider configuration, not a JWK Set; use its jwks_uri, %.200q", document.URI)
 	}
 	return nil, errors.New(notASet)
 }
@@ -111,16 +111,16 @@ func parseKey(raw json.RawMessage) (jwkset.JWK, error) {
 	}
 	signs := slices.Contains(m.KEYOPS, jwkset.KeyOpsVerify) || slices.Contains(m.KEYOPS, jwkset.KeyOpsSign)
 	if m.USE != "" && m.USE != jwkset.UseSig || len(m.KEYOPS) > 0 && !signs {
-		return jwkset.JWK{}, errors.New("it is not for signatures")
+		return jwkset.JWK{}, errors.New("the key is not for signatures")
 	}
 	algorithms := algorithmsOf(m)
 	if len(algorithms) == 0 || m.ALG != "" && !slices.Contains(algorithms, m.ALG) {
-		return jwkset.JWK{}, fmt.Errorf("kty %q, crv %q, alg %q", m.KTY, m.CRV, m.ALG)
+		return jwkset.JWK{}, fmt.Errorf("unsupported key type or algorithm: kty %q, crv %q, alg %q", m.KTY, m.CRV, m.ALG)
 	}
 	public := jwkset.JWKMarshal{KTY: m.KTY, KID: m.KID, ALG: cmp.Or(m.ALG, algorithms[0]), CRV: m.CRV, X: m.X, Y: m.Y, N: m.N, E: m.E}
 	key, err := jwkset.NewJWKFromMarshal(public, jwkset.JWKMarshalOptions{}, jwkset.JWKValidateOptions{})
 	if k, ok := key.Key().(*rsa.PublicKey); ok && k.N.BitLen() < minRSABits {
-		err = fmt.Errorf("it has %d bits, fewer than %d", k.N.BitLen(), minRSABits)
+		err = fmt.Errorf("the RSA key has %d bits; at least %d are required", k.N.BitLen(), minRSABits)
 	}
 	return key, err
 }

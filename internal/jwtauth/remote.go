@@ -53,7 +53,7 @@ func checkRedirect(next *http.Request, via []*http.Request) error {
 	case len(via) > maxRedirects:
 		return errors.New("too many redirects")
 	case via[len(via)-1].URL.Scheme == "https" && next.URL.Scheme != "https", loopback.CheckURL(next.URL.String()) != nil:
-		return errors.New("it redirects to what is not https")
+		return errors.New("redirected to a URL that is not https")
 	}
 	return nil
 }
@@ -96,14 +96,14 @@ func (r *Remote) fetch(ctx context.Context) (*KeySet, error) {
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("it answers %d", response.StatusCode)
+		return nil, fmt.Errorf("the server responded with status %d", response.StatusCode)
 	}
 	body, err := io.ReadAll(io.LimitReader(response.Body, MaxKeySet+1))
 	switch {
 	case err != nil:
 		return nil, err
 	case len(body) > MaxKeySet:
-		return nil, fmt.Errorf("it answers more than %d bytes", MaxKeySet)
+		return nil, fmt.Errorf("the response is larger than %d bytes", MaxKeySet)
 	}
 	return ParseKeySet(textfile.Decode(body))
 }
@@ -115,9 +115,9 @@ func (r *Remote) applyFetch(keys *KeySet, err error) {
 	defer r.mu.Unlock()
 	switch {
 	case err != nil && (changed || r.err == nil):
-		r.log.Error("the keys of customers' tokens cannot be fetched", "error", err, "keys_in_use", r.verifier.Keys())
+		r.log.Error("cannot fetch the JWT verification keys; retrying", "error", err, "keys_in_use", r.verifier.Keys())
 	case err == nil && (changed || r.err != nil):
-		r.log.Info("the keys of customers' tokens were fetched", "keys", keys.Names())
+		r.log.Info("fetched the JWT verification keys", "keys", keys.Names())
 	}
 	r.err = err
 	if r.fetched != nil {

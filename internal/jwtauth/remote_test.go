@@ -57,9 +57,9 @@ func TestRemoteKeysAreRotated(t *testing.T) {
 		requests.Wait()
 		synctest.Wait()
 		p.setHandler(sends(setOf(a.jwk(), c.jwk())))
-		expect(t, v, "another within a minute", c.token(nil), false)
+		expect(t, v, "second new key within a minute", c.token(nil), false)
 		if n := p.fetches.Load(); n != 2 {
-			t.Errorf("%d fetches", n)
+			t.Errorf("got %d fetches, want 2", n)
 		}
 		time.Sleep(time.Minute)
 		expect(t, v, "after a minute", c.token(nil), true)
@@ -90,16 +90,16 @@ func TestRemoteFailures(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			v, p := following(t, fails)
 			if _, _, err := v.Verify(t.Context(), a.token(nil)); !errors.Is(err, ErrNoKeys) {
-				t.Errorf("%s, at the start: %v", name, err)
+				t.Errorf("%s, at the start: got error %v, want ErrNoKeys", name, err)
 			}
 			p.setHandler(sends(setOf(a.jwk())))
 			time.Sleep(fetchTimeout + keylessEvery)
-			expect(t, v, name+", and is back", a.token(nil), true)
+			expect(t, v, name+", after recovery", a.token(nil), true)
 			p.setHandler(fails)
 			time.Sleep(fetchEvery + time.Minute)
 			expect(t, v, name+", later", a.token(nil), true)
 			if err := v.remote.Err(); err == nil || strings.Contains(err.Error(), "secret") {
-				t.Errorf("%s is told as %v", name, err)
+				t.Errorf("%s: got error %v, want one without the URL", name, err)
 			}
 		})
 	}

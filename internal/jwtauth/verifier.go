@@ -19,7 +19,7 @@ const (
 var acceptedAlgorithms = []string{"RS256", "PS256", "ES256", "EdDSA", "HS256"}
 
 // ErrNoKeys says that no keys could be read so far, so that a token is neither good nor bad.
-var ErrNoKeys = errors.New("the keys of customers' tokens could not be read yet")
+var ErrNoKeys = errors.New("the JWT verification keys have not been loaded yet")
 
 // Options say which tokens are good.
 type Options struct {

@@ -67,7 +67,7 @@ func verifierOf(keys *KeySet) *Verifier {
 func expect(t *testing.T, v *Verifier, what, token string, valid bool) {
 	t.Helper()
 	if customer, _, err := v.Verify(t.Context(), token); (err == nil) != valid || (customer == "anna") != valid || errors.Is(err, ErrNoKeys) {
-		t.Errorf("%s: %q, %v", what, customer, err)
+		t.Errorf("%s: unexpected result of Verify: customer %q, error %v", what, customer, err)
 	}
 }
 
@@ -87,13 +87,13 @@ func TestVerify(t *testing.T) {
 	}
 	for what, token := range map[string]string{
 		"empty": "", "malformed": "a.b.c",
-		"none":                   signer{"rs", "none", jwt.UnsafeAllowNoneSignatureType}.token(nil),
-		"HS256 with public key":  signer{"rs", "HS256", public}.token(nil),
-		"the same without a kid": signer{"", "HS256", public}.token(nil),
-		"another algorithm":      signer{"rs", "PS256", rsaKey()}.token(nil),
-		"a second algorithm":     signer{"any", "PS256", rsaKey()}.token(nil),
-		"unknown key":            edSigner("other").token(nil),
-		"another's kid":          signer{"ed", "EdDSA", edSigner("other").key}.token(nil),
+		"none":                             signer{"rs", "none", jwt.UnsafeAllowNoneSignatureType}.token(nil),
+		"HS256 with public key":            signer{"rs", "HS256", public}.token(nil),
+		"HS256 with public key and no kid": signer{"", "HS256", public}.token(nil),
+		"another algorithm":                signer{"rs", "PS256", rsaKey()}.token(nil),
+		"a second algorithm":               signer{"any", "PS256", rsaKey()}.token(nil),
+		"unknown key":                      edSigner("other").token(nil),
+		"kid of a different key":           signer{"ed", "EdDSA", edSigner("other").key}.token(nil),
 	} {
 		expect(t, v, what, token, false)
 	}
@@ -124,7 +124,7 @@ func TestCachedTokenExpires(t *testing.T) {
 		time.Sleep(time.Hour + leeway - time.Second)
 		expect(t, v, "within the leeway", token, true)
 		time.Sleep(time.Second)
-		expect(t, v, "after it", token, false)
+		expect(t, v, "after the leeway", token, false)
 	})
 }
 
@@ -132,14 +132,14 @@ func TestCachedTokenIsDroppedWithItsKey(t *testing.T) {
 	old, fresh := edSigner("old"), edSigner("fresh")
 	v, token := verifierOf(must(ParseKeySet(setOf(old.jwk())))), old.token(nil)
 	if n := testing.AllocsPerRun(10, func() { _, _, _ = v.Verify(t.Context(), token) }); n > 0 {
-		t.Errorf("a token that was checked before takes %v allocations", n)
+		t.Errorf("got %v allocations for a cached token, want 0", n)
 	}
 	if v.SetKeys(must(ParseKeySet([]byte(old.jwk())))) {
-		t.Error("the same key counts as a change")
+		t.Error("SetKeys reported a change for the same key")
 	}
 	expect(t, v, "before", token, true)
 	v.SetKeys(must(ParseKeySet(setOf(signer{old.id, old.alg, fresh.key}.jwk()))))
-	expect(t, v, "another key has its kid", token, false)
+	expect(t, v, "kid reassigned to another key", token, false)
 }
 
 func TestCacheIsBounded(t *testing.T) {
@@ -150,13 +150,13 @@ func TestCacheIsBounded(t *testing.T) {
 		c.put(fmt.Sprint(i, long), grant{"anna", now.Add(time.Hour)}, now)
 	}
 	if len(c.grants) > capacity || len(c.grants) < capacity*9/10 {
-		t.Errorf("%d tokens are kept, and there is room for %d", len(c.grants), capacity)
+		t.Errorf("got %d cached tokens, want slightly under %d", len(c.grants), capacity)
 	}
 	for i := range capacity {
 		c.put(fmt.Sprint(i), grant{"anna", now.Add(3 * time.Hour)}, now.Add(2*time.Hour))
 	}
 	if c.bytes > cacheBytes/2 {
-		t.Errorf("expired tokens stay: %d bytes", c.bytes)
+		t.Errorf("expired tokens were not evicted: the cache has %d bytes", c.bytes)
 	}
 }
 
@@ -171,7 +171,7 @@ func TestInvalidKeySets(t *testing.T) {
 		signer{"a", "RS512", rsaKey()}.jwk():        `alg "RS512"`,
 	} {
 		if _, err := ParseKeySet([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%.50s: %v, want %s", text, err, want)
+			t.Errorf("%.50s: got error %v, want one containing %s", text, err, want)
 		}
 	}
 }

@@ -19,7 +19,7 @@ const (
 	maxResponse     = 64 << 10 // bytes that are read of its header, and of its body
 )
 
-var errNoResponse = fmt.Errorf("no answer within %v", responseTimeout)
+var errNoResponse = fmt.Errorf("no response within %v", responseTimeout)
 
 func newClient() *http.Client {
 	return &http.Client{

@@ -17,7 +17,7 @@ func TestRetryAfter(t *testing.T) {
 		"Fri, 31 Dec 9999 00:00:00 GMT": maxRetryAfter,
 	} {
 		if got := nextAttempt(1, statusError{http.StatusTooManyRequests, header}, now).Sub(now); got != want {
-			t.Errorf("%q: after %v, want %v", header, got, want)
+			t.Errorf("Retry-After %q: got delay %v, want %v", header, got, want)
 		}
 	}
 }

@@ -34,7 +34,7 @@ func ParseSecrets(text string) (Secrets, error) {
 		}
 	}
 	if len(secrets) == 0 || len(secrets) > maxSecrets {
-		return nil, fmt.Errorf("there are %d secrets, not one or two", len(secrets))
+		return nil, fmt.Errorf("found %d secrets; one or two are required", len(secrets))
 	}
 	return secrets, nil
 }
@@ -44,9 +44,9 @@ func parseSecret(text string) ([]byte, error) {
 	secret, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(encoded, "="))
 	switch {
 	case !prefixed || err != nil:
-		return nil, errors.New(`a secret is whsec_ and base64, as from: echo "whsec_$(openssl rand -base64 32)"`)
+		return nil, errors.New(`a secret must be whsec_ followed by base64; generate one with: echo "whsec_$(openssl rand -base64 32)"`)
 	case len(secret) < minSecret:
-		return nil, fmt.Errorf("the secret has %d bytes, and needs at least %d", len(secret), minSecret)
+		return nil, fmt.Errorf("the secret has %d bytes; at least %d are required", len(secret), minSecret)
 	}
 	return secret, nil
 }

@@ -20,7 +20,7 @@ func TestParseSecrets(t *testing.T) {
 	} {
 		secrets, err := ParseSecrets(text)
 		if len(secrets) != want || (err == nil) != (want > 0) || strings.Contains(fmt.Sprint(err), a[10:20]) {
-			t.Errorf("%q: %d secrets, want %d: %v", text, len(secrets), want, err)
+			t.Errorf("%q: got %d secrets, want %d; error: %v", text, len(secrets), want, err)
 		}
 	}
 }

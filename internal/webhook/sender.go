@@ -89,7 +89,7 @@ func (s *Sender) Run(ctx context.Context) {
 			err = w.fill(ctx)
 		}
 		if err != nil && ctx.Err() == nil {
-			s.logOutbox.Do(func() { s.opts.Logger.Warn("webhooks wait for the ledger", "error", err) })
+			s.logOutbox.Do(func() { s.opts.Logger.Warn("webhook delivery paused: cannot use the ledger; retrying", "error", err) })
 		}
 		select {
 		case outcome := <-w.ended:
@@ -181,8 +181,10 @@ func (s *Sender) report(o sqlledger.Outcome) {
 	s.failed.Add(1)
 	if o.Due.IsZero() {
 		s.givenUp.Add(1)
-		s.opts.Logger.Error("a webhook is given up: cartd webhooks resend sends it again", "id", o.ID, "tries", o.Tries, "error", o.Failure)
+		s.opts.Logger.Error("giving up on a webhook after its last attempt; fix the receiver, then run cartd webhooks resend", "id", o.ID, "tries", o.Tries, "error", o.Failure)
 		return
 	}
-	s.logFailure.Do(func() { s.opts.Logger.Warn("a webhook failed and will be sent again", "id", o.ID, "error", o.Failure) })
+	s.logFailure.Do(func() {
+		s.opts.Logger.Warn("webhook delivery failed; it will be retried", "id", o.ID, "error", o.Failure)
+	})
 }

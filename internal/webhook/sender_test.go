@@ -48,7 +48,7 @@ func inWorld(t *testing.T, respond func(w http.ResponseWriter, r *http.Request, 
 			conns: make(chan net.Conn), poll: pollEvery, tries: make(map[string][]time.Time),
 		}
 		server := http.Server{Handler: http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) { respond(out, r, w.receive(r)) })}
-		go func() { w.Equal("end of the receiver", server.Serve(w), http.ErrServerClosed) }()
+		go func() { w.Equal("result of Serve", server.Serve(w), http.ErrServerClosed) }()
 		t.Cleanup(func() { w.Check(errors.Join(server.Close(), l.Close())) })
 		test(w)
 	})
@@ -151,13 +151,13 @@ func TestReceiverIsBackAfterAnHour(t *testing.T) {
 		w.poll = 5 * time.Second
 		w.start()
 		w.start()
-		w.Equal("a receiver that hangs", w.after(time.Minute)[0].Failure, errNoResponse.Error())
-		w.Equal("one that cuts off", w.after(9 * time.Minute)[0].Failure, "EOF")
-		w.Equal("one that redirects", w.after(50 * time.Minute)[0].Failure, "status 307")
+		w.Equal("failure when the receiver hangs", w.after(time.Minute)[0].Failure, errNoResponse.Error())
+		w.Equal("failure when the receiver disconnects", w.after(9 * time.Minute)[0].Failure, "EOF")
+		w.Equal("failure when the receiver redirects", w.after(50 * time.Minute)[0].Failure, "status 307")
 		w.Equal("undelivered", len(w.after(2*time.Hour)), 0)
 		w.Equal("events", len(w.tries), 3)
 		for id, tries := range w.tries {
-			w.Equal("tries of "+id, len(tries), 5)
+			w.Equal("attempts for "+id, len(tries), 5)
 		}
 	})
 }
@@ -202,9 +202,9 @@ func TestHangingDelaysNothingElse(t *testing.T) {
 		}
 		w.Equal("undelivered after one poll", len(w.after(pollEvery)), 1)
 		stop()
-		w.Equal("tries that a stop has cost", w.after(0)[0].Tries, 0)
+		w.Equal("attempts counted after a stop", w.after(0)[0].Tries, 0)
 		w.start()
-		w.Equal("undelivered when another has taken over", len(w.after(0)), 0)
+		w.Equal("undelivered after another sender took over", len(w.after(0)), 0)
 	})
 }
 
@@ -231,7 +231,7 @@ func TestOutcomesWaitForTheLedger(t *testing.T) {
 		w.Open(ledgertest.Fresh(""))
 		w.ledgerDown.Store(true)
 		s, _ := w.start()
-		w.Equal("in the outbox meanwhile", len(w.after(2*lease)), 1)
+		w.Equal("undelivered while the ledger is down", len(w.after(2*lease)), 1)
 		w.ledgerDown.Store(false)
 		w.Equal("afterwards", len(w.after(pollEvery)), 0)
 		w.Equal("counts", s.Stats(), Stats{Delivered: 1})

@@ -38,7 +38,7 @@ func opening(s Shop) {
 	s.Equal("row", s.Get(o), o.Row)
 	s.Equal("the same offer", s.Open(o.again(time.Minute)), checkout.Inserted{Row: o.Row})
 	late := o.again(checkout.DefaultTTL)
-	s.Equal("the same offer after its time", s.Open(late), checkout.Inserted{Row: late.Row, Created: true})
+	s.Equal("the same offer after expiry", s.Open(late), checkout.Inserted{Row: late.Row, Created: true})
 	s.Equal("state of the first", s.Get(o).State, checkout.Expired)
 	head, _ := s.Sell(o)
 	s.Equal("state after a late payment", head.State, checkout.Completed)
@@ -70,7 +70,7 @@ func sale(s Shop) {
 	_, err := s.Ledger.Survey(s.Context(), checkout.Inquiry{Now: time.Now()})
 	s.Check(err)
 	o := Fresh("")
-	s.Equal("turns before", s.survey(o).Turns, o.Sale.Turns)
+	s.Equal("sale numbers before the sale", s.survey(o).Turns, o.Sale.Turns)
 	s.Buy(o)
 	want, next := o.Row, checkout.Turn{Cart: o.Row.Cart, Number: 1}
 	want.State, want.OrderID, want.CompletedAt = checkout.Completed, o.Sale.OrderID, o.Sale.Now
@@ -101,12 +101,12 @@ func cancel(s Shop) {
 	o := Fresh("")
 	s.Open(o)
 	s.Equal("cancelled", s.Cancel(o), checkout.Cancelled)
-	s.Equal("cancelled twice", s.Cancel(o), checkout.Cancelled)
+	s.Equal("canceled twice", s.Cancel(o), checkout.Cancelled)
 	s.Sell(o)
 	again := s.Buy(o.again(0))
 	head, soldBy := s.Sell(o)
-	s.Equal("completion of what was cancelled", []any{head.State, soldBy}, []any{checkout.Cancelled, checkout.ID{}})
-	s.Equal("cancelling a sale", s.Cancel(again), checkout.Completed)
+	s.Equal("completing a canceled checkout", []any{head.State, soldBy}, []any{checkout.Cancelled, checkout.ID{}})
+	s.Equal("canceling a sale", s.Cancel(again), checkout.Completed)
 }
 
 func list(s Shop) {
@@ -157,13 +157,13 @@ func due(s Shop) {
 		s.Check(err)
 		s.Equal("expired", n, want)
 	}
-	s.Equal("due at last", ask(later, checkout.ID{}), checkout.Due{Uncleared: sold[:1]})
+	s.Equal("due at the end", ask(later, checkout.ID{}), checkout.Due{Uncleared: sold[:1]})
 }
 
 func abandon(s Shop) {
 	o := Fresh("ann")
 	written := o.again(time.Hour)
-	s.Equal("news", []bool{s.Abandon(o), s.Abandon(o), s.Abandon(written), s.Abandon(o)}, []bool{true, false, true, false})
+	s.Equal("newly abandoned", []bool{s.Abandon(o), s.Abandon(o), s.Abandon(written), s.Abandon(o)}, []bool{true, false, true, false})
 	for region, want := range map[string]time.Time{"eu": written.Row.CreatedAt, "us": {}} {
 		through, err := s.Ledger.Searched(s.Context(), region)
 		s.Check(err)
@@ -179,8 +179,8 @@ func erase(s Shop) {
 	s.Erase("", unknown.Row.Cart)
 	s.WantAnonymous(sold)
 	s.WantAnonymous(asGuest)
-	s.Equal("her open checkout", s.Get(open), checkout.Row{})
-	s.Equal("another's", s.Get(other).Personal, other.Row.Personal)
+	s.Equal("the customer's open checkout", s.Get(open), checkout.Row{})
+	s.Equal("personal data of another cart", s.Get(other).Personal, other.Row.Personal)
 	s.Refuse(sold.Rival(), sold)
 	_, err := s.Ledger.Insert(s.Context(), unknown.Opening)
 	s.Equal("opening of an erased cart", err, checkout.ErrErased)
@@ -200,7 +200,7 @@ func attribute(s Shop) {
 	asGuest, erased, bobs, other := s.Buy(Fresh("")), s.Buy(Fresh("")), s.Buy(Fresh("bob")), s.Buy(Fresh(""))
 	s.Erase("", erased.Row.Cart)
 	s.Check(s.Ledger.Attribute(s.Context(), "ann", []cart.ID{asGuest.Row.Cart, erased.Row.Cart, bobs.Row.Cart}))
-	s.Equal("whose they are", []string{s.Get(asGuest).Customer, s.Get(bobs).Customer, s.Get(other).Customer}, []string{"ann", "bob", ""})
+	s.Equal("customers of the checkouts", []string{s.Get(asGuest).Customer, s.Get(bobs).Customer, s.Get(other).Customer}, []string{"ann", "bob", ""})
 	s.WantAnonymous(erased)
 	s.Erase("ann")
 	s.WantAnonymous(asGuest)
@@ -218,8 +218,8 @@ func purge(s Shop) {
 	purgeAfter(checkout.Retention - time.Hour)
 	s.Equal("sales within the year", len(s.survey(once).Sales), 1)
 	purgeAfter(checkout.Retention + time.Minute)
-	s.Equal("rows after it", []checkout.Row{s.Get(once), s.Get(regular), s.Get(next)}, []checkout.Row{{}, {}, next.Row})
-	s.Equal("turn of a cart with a checkout", s.survey(next).Turns, next.Sale.Turns)
+	s.Equal("rows after the year", []checkout.Row{s.Get(once), s.Get(regular), s.Get(next)}, []checkout.Row{{}, {}, next.Row})
+	s.Equal("sale number of a cart with a checkout", s.survey(next).Turns, next.Sale.Turns)
 	s.Buy(once.again(checkout.Retention))
 }
 
@@ -246,7 +246,7 @@ func racingOpenings(s Shop) {
 		})
 		rows, err := s.Ledger.List(s.Context(), checkout.Query{Cart: o.Row.Cart, Limit: racers})
 		s.Check(err)
-		s.Equal("rows and answers", []int{len(rows), len(slices.Compact(ids[:]))}, []int{1, 1})
+		s.Equal("rows and distinct returned ids", []int{len(rows), len(slices.Compact(ids[:]))}, []int{1, 1})
 	}
 }
 
@@ -263,7 +263,7 @@ func racingSales(s Shop) {
 		race(func(i int) {
 			var head checkout.Head
 			if head, winners[i] = s.Sell(offers[i/2]); head.State == checkout.Completed {
-				s.Equal("the winner's rival", winners[i], checkout.ID{})
+				s.Equal("soldBy of the winner", winners[i], checkout.ID{})
 				winners[i] = head.ID
 				completed.Add(1)
 			}

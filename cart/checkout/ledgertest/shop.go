@@ -118,7 +118,7 @@ func (s Shop) Refuse(o, earlier Offer) {
 	s.Helper()
 	s.Open(o)
 	head, soldBy := s.Sell(o)
-	s.Equal("head of a refused sale", head, o.Row.Head)
+	s.Equal("head of a rejected sale", head, o.Row.Head)
 	s.Equal("sold by", soldBy, earlier.Row.ID)
 }
 
@@ -150,7 +150,7 @@ func (s Shop) Erase(customer string, carts ...cart.ID) {
 func (s Shop) WantAnonymous(o Offer) {
 	s.Helper()
 	if r := s.Get(o); r.State != checkout.Completed || r.Customer != "" || len(r.Personal) > 0 || !bytes.Equal(r.Goods, o.Row.Goods) {
-		s.Errorf("a sale after its erasure: %+v, %q", r.Head, r.Personal)
+		s.Errorf("got %+v with personal data %q, want an anonymous sale", r.Head, r.Personal)
 	}
 }
 

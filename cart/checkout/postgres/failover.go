@@ -18,8 +18,8 @@ const (
 )
 
 var (
-	errSettling   = errors.New("its database failed over, and the nodes are inserting their last sales again")
-	errRolledBack = errors.New("its database went back, and the last sales are being inserted again")
+	errSettling   = errors.New("the database failed over; waiting for the nodes to reinsert recent sales")
+	errRolledBack = errors.New("the database was rolled back; reinserting recent sales")
 )
 
 // tellsTimeline reports whether promotions of a server matter and can be seen. A distributed database has many servers, and
@@ -30,7 +30,7 @@ func (w *watched) reportsTimeline(ctx context.Context, version string) (bool, er
 	}
 	err := w.queryRow(ctx, "SELECT "+incarnation, nil)
 	if unsupported(err) {
-		w.opts.Logger.Warn("the ledger's database does not tell its timeline: checkout will not pause after a failover", "error", err)
+		w.opts.Logger.Warn("cannot read the ledger database's timeline; checkout will not pause after a failover", "error", err)
 		return false, nil
 	}
 	return true, err

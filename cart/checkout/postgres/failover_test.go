@@ -14,7 +14,7 @@ import (
 	store "cartd/cart/postgres"
 )
 
-var lag = flag.Duration("lag", time.Hour, "of the nodes in TestFailover, which fails with 0")
+var lag = flag.Duration("lag", time.Hour, "database lag of the nodes in TestFailover, which fails with 0")
 
 func TestFailover(t *testing.T) {
 	primary := startServer(t)
@@ -47,7 +47,7 @@ func TestFailover(t *testing.T) {
 	sellAgain(fresh) // before the seller has a way to the new primary
 	pooler.Lead(t, standby)
 	for _, n := range []node{other, fresh, seller} {
-		n.await("checkouts go on", func() bool { return sellAgain(n) })
+		n.await("checkouts resume", func() bool { return sellAgain(n) })
 	}
 	fresh.Equal("sales", []checkout.Row{fresh.Get(toErase), fresh.Get(paid), fresh.Get(unknown)}, want)
 	fresh.WantAnonymous(erased)
@@ -70,7 +70,7 @@ func TestFailoverAfterTheSellerEnded(t *testing.T) {
 
 			start := sync.OnceValue(func() node { return open(t, primary.Either(standby), Options{Lag: time.Hour}) })
 			retains := func(want int64) {
-				start().await("it retains what the seller did", func() bool { return start().stats().Retained == want })
+				start().await("the seller's changes are retained", func() bool { return start().stats().Retained == want })
 			}
 			seller.Buy(toErase)
 			if survivor == "peer" {
@@ -106,23 +106,23 @@ func TestLostCancellation(t *testing.T) {
 	}
 	n.Erase("eve")
 	execute(t, server.URL, "UPDATE cartd_ledger_checkouts SET state = 'open'")
-	n.await("it is cancelled again", func() bool { return n.stats().Reinstated == 1 })
+	n.await("the cancellation is reinstated", func() bool { return n.stats().Reinstated == 1 })
 	head, _ := n.Sell(cancelled)
 	n.Equal("state after a completion", head.State, checkout.Cancelled)
-	n.Equal("what was erased", n.Get(erased), checkout.Row{})
+	n.Equal("erased checkout", n.Get(erased), checkout.Row{})
 }
 
 func TestLossOnTheSameServer(t *testing.T) {
 	server := startServer(t)
 	brief := open(t, server.URL, Options{Lag: time.Millisecond})
 	forgotten := brief.Buy(ledgertest.Fresh(""))
-	brief.await("it is let go after the lag", func() bool { return brief.stats().Retained == 0 })
+	brief.await("the sale is released after the lag", func() bool { return brief.stats().Retained == 0 })
 	execute(t, server.URL, "UPDATE cartd_ledger_checkouts SET decided_at = decided_at - INTERVAL '2 hours'") // too old for the next node
 
 	n := open(t, server.URL, Options{Lag: time.Hour})
 	sold := n.Buy(ledgertest.Fresh(""))
 	execute(t, server.URL, fmt.Sprintf(`%s; INSERT INTO cartd_ledger_sold VALUES ('\x%x', 'another', 0)`, truncate, sold.Sale.Keys[1]))
-	n.await("what was sold twice is reported", func() bool { return n.stats().SoldTwice == 1 })
+	n.await("the double sale is reported", func() bool { return n.stats().SoldTwice == 1 })
 
 	before, err := n.l.ID(t.Context())
 	n.Check(err)
@@ -150,7 +150,7 @@ func TestGuard(t *testing.T) {
 	n.Check(err)
 	pg.Stop(t)
 	pg.Restart(t)
-	n.await("the guard refuses", func() bool {
+	n.await("the guard rejects the transaction", func() bool {
 		_, _, err := sqlledger.New(s, sqlledger.Options{}, nil).Sell(t.Context(), o.Sale)
 		return err == nil || errors.Is(err, errOtherServer)
 	})

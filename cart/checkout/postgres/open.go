@@ -17,7 +17,7 @@ import (
 )
 
 // ErrNotMigrated says that the user may not make the ledger's tables, or may not use them.
-var ErrNotMigrated = errors.New("the database's user may not make or use the tables of the ledger: run cartd migrate as one who may, and grant the rights")
+var ErrNotMigrated = errors.New("the database user cannot create or use the ledger tables; run cartd migrate as a user who can, and grant the privileges")
 
 const minStatementTimeout = 2 * time.Second
 
@@ -87,7 +87,7 @@ func Migrate(ctx context.Context, url string, log *slog.Logger) (store.Migration
 		return m, fmt.Errorf("ledger: migrate: %w", err)
 	}
 	if err := createOptionalIndex(ctx, db); err != nil && log != nil {
-		log.Warn("cannot create an optional index of the ledger; a backlog of webhooks will cost more", "error", err)
+		log.Warn("cannot create an optional ledger index; a webhook backlog will be slower to process", "error", err)
 	}
 	return m, nil
 }

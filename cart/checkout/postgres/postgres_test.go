@@ -72,7 +72,7 @@ func (n node) await(what string, holds func() bool) {
 	for deadline := time.Now().Add(time.Minute); !holds(); <-time.After(5 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			_, err := n.l.ID(n.Context())
-			n.Fatalf("waited in vain until %s: %v", what, err)
+			n.Fatalf("timed out waiting until %s: %v", what, err)
 		}
 	}
 }
@@ -80,7 +80,7 @@ func (n node) await(what string, holds func() bool) {
 // stats waits until the ledger answers.
 func (n node) stats() (stats sqlledger.Stats) {
 	n.Helper()
-	n.await("the ledger answers", func() bool {
+	n.await("the ledger responds", func() bool {
 		var err error
 		stats, err = n.l.Stats(n.Context())
 		return err == nil
@@ -143,9 +143,9 @@ func TestSetUp(t *testing.T) {
 		"ALTER DEFAULT PRIVILEGES GRANT SELECT, INSERT, UPDATE, DELETE ON TABLES TO shop")
 	server.Stop(t)
 	n := open(t, strings.Replace(server.URL, "cartd@", "shop@", 1), Options{Lazy: true, FsyncElsewhere: true, Lag: time.Minute})
-	n.Equal("an erasure fails while it is away", n.l.Erase(t.Context(), "ann", nil, time.Now()) != nil, true)
+	n.Equal("an erasure fails while the database is down", n.l.Erase(t.Context(), "ann", nil, time.Now()) != nil, true)
 	server.Restart(t)
-	n.await("it knows what it lacks", func() bool {
+	n.await("the ledger reports ErrNotMigrated", func() bool {
 		_, err := n.l.ID(t.Context())
 		return errors.Is(err, ErrNotMigrated)
 	})

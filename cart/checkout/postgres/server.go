@@ -35,7 +35,7 @@ func typeOf(value any) string {
 	case [][]byte:
 		return "BYTEA[]"
 	}
-	panic(fmt.Sprintf("a parameter of type %T", value))
+	panic(fmt.Sprintf("unsupported parameter type %T", value))
 }
 
 // The server's codes of errors.
@@ -53,7 +53,7 @@ func codeOf(err error) string {
 	return ""
 }
 
-var errOtherServer = errors.New("its database was restarted or replaced")
+var errOtherServer = errors.New("the database was restarted or replaced")
 
 // server is the ledger as a look found it: a sqlledger.Database whose transactions fail on any other.
 type server struct {

@@ -25,7 +25,7 @@ const (
 	emptyFor = 2 * time.Second
 )
 
-var errNoTables = errors.New("its tables are missing")
+var errNoTables = errors.New("the ledger tables are missing")
 
 // watched is a sqlledger.Database that follows its database through outages and failovers.
 type watched struct {
@@ -117,9 +117,9 @@ func (w *watched) publish(s server, err error) {
 	}
 	switch before := w.state.Swap(&state{s, err}).err; {
 	case err != nil && (before == nil || w.needsOperator(err) != w.needsOperator(before)):
-		w.opts.Logger.Warn("the ledger cannot be used: there is no checkout meanwhile", "error", err)
+		w.opts.Logger.Warn("ledger unavailable; checkout requests fail until it recovers", "error", err)
 	case err == nil && before != nil:
-		w.opts.Logger.Info("the ledger can be used again", "ledger", s.id)
+		w.opts.Logger.Info("ledger available again", "ledger", s.id)
 	}
 }
 
@@ -168,7 +168,7 @@ func (w *watched) setUp(ctx context.Context) error {
 		if w.emptySince = cmp.Or(w.emptySince, time.Now()); time.Since(w.emptySince) < emptyFor {
 			return errNoTables
 		}
-		w.opts.Logger.Error("the ledger's database is empty: a new ledger is made, into which cartd restore joins a backup")
+		w.opts.Logger.Error("the ledger database is empty; creating a new ledger; run cartd restore to merge a backup into it")
 	}
 	if _, err := migrate(ctx, w.db); err != nil {
 		return err
@@ -180,7 +180,7 @@ func (w *watched) setUp(ctx context.Context) error {
 		}
 	}
 	if synchronous == "off" && !w.hadTables && !w.opts.ReadOnly {
-		w.opts.Logger.Warn("the ledger's database runs with synchronous_commit=off: a crash of its server loses the last sales")
+		w.opts.Logger.Warn("the ledger database runs with synchronous_commit=off; a server crash loses the most recent sales")
 	}
 	w.hadTables, w.emptySince = true, time.Time{}
 	w.hasTimelines, err = w.reportsTimeline(ctx, version)

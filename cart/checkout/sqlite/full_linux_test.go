@@ -24,6 +24,6 @@ func TestOpenOnFullDisk(t *testing.T) {
 	s, l := open(t, dir)
 	_, err := l.Insert(t.Context(), ledgertest.Fresh("").Opening)
 	allow(limit.Cur)
-	s.Equal("refused for want of room", isDiskError(err), true)
+	s.Equal("insert fails with a disk error", isDiskError(err), true)
 	s.Buy(ledgertest.Fresh(""))
 }

@@ -95,7 +95,7 @@ func migrate(ctx context.Context, db store.Sidecar) error {
 	switch {
 	case err != nil:
 	case current > known:
-		err = fmt.Errorf("%w: the ledger's schema has version %d, and this program knows %d", store.ErrNewerSchema, current, known)
+		err = fmt.Errorf("%w: the ledger schema has version %d, but this release supports only up to %d", store.ErrNewerSchema, current, known)
 	case current < known:
 		_, err = p.Up(ctx)
 	}

@@ -20,14 +20,14 @@ func (d *database) keepScrubbed(ctx context.Context, log *slog.Logger) {
 	for wait := scrubSoon; retry.Sleep(ctx, wait); {
 		wait = scrubEvery
 		if err := d.scrub(ctx); err != nil && ctx.Err() == nil {
-			log.Warn("what is left of erased checkouts could not be removed from the ledger's file", "error", err)
+			log.Warn("cannot scrub erased checkouts from the ledger file; retrying in a minute", "error", err)
 			wait = scrubSoon
 		}
 	}
 	closing, cancel := context.WithTimeout(context.Background(), scrubAtClose)
 	defer cancel()
 	if err := d.scrub(closing); err != nil {
-		log.Info("the next start looks for what is left of erased checkouts", "reason", err)
+		log.Info("ledger scrub did not finish at shutdown; it will run after the next start", "reason", err)
 	}
 }
 

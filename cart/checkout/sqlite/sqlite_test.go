@@ -55,11 +55,11 @@ func TestIdentityAndVersion(t *testing.T) {
 	}
 	dir := filepath.Join(t.TempDir(), "a new?one")
 	if id := idOf(dir); id != idOf(dir) || id == idOf(t.TempDir()) {
-		t.Errorf("the id %q does not last, or is another's too", id)
+		t.Errorf("the ledger id %q is not stable or not unique", id)
 	}
 	execute(t, dir, "INSERT INTO cartd_ledger_db_version (version_id, is_applied) VALUES (999, TRUE)")
 	if _, err := Open(t.Context(), dir, sqlledger.Options{}); !errors.Is(err, store.ErrNewerSchema) {
-		t.Errorf("the ledger of a newer program: %v", err)
+		t.Errorf("got error %v for a newer schema, want ErrNewerSchema", err)
 	}
 }
 
@@ -96,7 +96,7 @@ func TestErasureLeavesNothingInFiles(t *testing.T) {
 		_, l = open(t, dir)
 		rows, err := l.List(t.Context(), checkout.Query{Customer: "cornelia", Limit: 99})
 		s.Check(err)
-		s.Equal("another's checkouts", len(rows), 20)
+		s.Equal("another customer's checkouts", len(rows), 20)
 	})
 }
 

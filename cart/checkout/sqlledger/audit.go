@@ -188,7 +188,7 @@ func (l *Ledger) Get(ctx context.Context, id checkout.ID) (checkout.Row, error) 
 	return row, nil
 }
 
-var errJustRestored = errors.New("the checkout has just been restored")
+var errJustRestored = errors.New("the checkout was restored during the request; retry")
 
 // explainAbsence returns the error for a checkout that a write did not find.
 func (l *Ledger) explainAbsence(ctx context.Context, id checkout.ID) error {

@@ -30,9 +30,9 @@ type Confirmer interface {
 
 var (
 	// ErrDuplicate says that a transaction was rolled back for a unique key.
-	ErrDuplicate = errors.New("a key is taken")
+	ErrDuplicate = errors.New("duplicate key")
 	// ErrNone says that there is no ledger to read from.
-	ErrNone = errors.New("there is no ledger")
+	ErrNone = errors.New("no ledger found")
 )
 
 // Args are the parameters of statements by name, each an int64, a bool, a string, a []byte (nil is NULL) or a list, [][]byte.

@@ -30,7 +30,7 @@ var stateAfter = map[EventType]checkout.State{
 }
 
 // ErrNoEvent says that an id names no event that can be sent.
-var ErrNoEvent = errors.New("there is no such event")
+var ErrNoEvent = errors.New("no such webhook event")
 
 // Event is something that the shop is to be told.
 type Event struct {

@@ -37,7 +37,7 @@ func TestJoinMovesAll(t *testing.T) {
 		into.Equal("events", into.undelivered(), from.undelivered())
 		result, err := into.l.Stats(t.Context())
 		into.Check(err)
-		into.Equal("carts to clear, for their copy may be older", result.Uncleared, int64(sales))
+		into.Equal("carts to clear, because their backup may be older", result.Uncleared, int64(sales))
 		into.Refuse(sold.Rival(), sold)
 		into.Refuse(ledgertest.NewOffer("", sold.Sale.Turns[0], ledgertest.NewID()), sold)
 		into.Equal("abandoned again", into.Abandon(open), false)
@@ -67,8 +67,8 @@ func TestJoinKeepsSalesAndErasures(t *testing.T) {
 		}
 		into.WantAnonymous(ann)
 		into.WantAnonymous(bob)
-		into.Equal("her open checkout", into.Get(unpaid), checkout.Row{})
-		into.Equal("its events are back", slices.ContainsFunc(into.undelivered(), func(e sqlledger.Event) bool { return e.Cart == unpaid.Row.Cart }), false)
+		into.Equal("the customer's open checkout", into.Get(unpaid), checkout.Row{})
+		into.Equal("events of the erased cart were restored", slices.ContainsFunc(into.undelivered(), func(e sqlledger.Event) bool { return e.Cart == unpaid.Row.Cart }), false)
 	})
 }
 

@@ -70,7 +70,7 @@ func TestEvents(t *testing.T) {
 			s.Check(s.l.Settle(t.Context(), []sqlledger.Outcome{{ID: e.ID, Delivered: true}}))
 		}
 		repeat()
-		s.Equal("events of what changed nothing", len(s.undelivered()), 0)
+		s.Equal("events from calls that changed nothing", len(s.undelivered()), 0)
 
 		s.Buy(ledgertest.Fresh("eve"))
 		s.Open(ledgertest.Fresh("eve"))
@@ -96,7 +96,7 @@ func TestLeases(t *testing.T) {
 		nodes.Wait()
 		first, second := slices.Concat(leases...), s.lease(now.Add(time.Minute), 9)
 		if len(first) != 1 || len(second) != 1 {
-			t.Fatalf("leased %v, and when that ran out %v", first, second)
+			t.Fatalf("got lease %v and, after it expired, %v; want one event each", first, second)
 		}
 		id := first[0].ID
 		giveUp := func(e sqlledger.Event) sqlledger.Stats {
@@ -105,8 +105,8 @@ func TestLeases(t *testing.T) {
 			s.Check(err)
 			return result
 		}
-		s.Equal("after a lease that ran out", giveUp(first[0]), sqlledger.Stats{Unsent: 1, OldestUnsent: now})
-		s.Equal("after the present one", giveUp(second[0]), sqlledger.Stats{GivenUp: 1})
+		s.Equal("after settling an expired lease", giveUp(first[0]), sqlledger.Stats{Unsent: 1, OldestUnsent: now})
+		s.Equal("after settling the current lease", giveUp(second[0]), sqlledger.Stats{GivenUp: 1})
 		s.Equal("leased though given up", len(s.lease(now.Add(time.Hour), 9)), 0)
 
 		s.Check(s.l.Resend(t.Context(), id, now))
@@ -138,8 +138,8 @@ func TestCheckoutEventsAreLeasedFirst(t *testing.T) {
 			return abandoned
 		}
 		s.Equal("first lease", lease(3, 3), map[bool]int{false: 2, true: 1})
-		s.Equal("without room for abandoned carts", lease(3, 0), map[bool]int{})
-		s.Equal("with some room", lease(3, 2), map[bool]int{true: 2})
+		s.Equal("with no quota for abandoned carts", lease(3, 0), map[bool]int{})
+		s.Equal("with a quota of 2", lease(3, 2), map[bool]int{true: 2})
 	})
 }
 

@@ -18,10 +18,10 @@ func TestRetainedIsBounded(t *testing.T) {
 		r.addCheckout(sale)
 	}
 	r.Release(time.Now())
-	if n := r.stats().Retained; n != 64 || r.decisions[0].ID[0] != 36 || strings.Count(logged.String(), "no room") != 1 {
-		t.Errorf("%d are retained, not the last 64 with one warning: %s", n, &logged)
+	if n := r.stats().Retained; n != 64 || r.decisions[0].ID[0] != 36 || strings.Count(logged.String(), "buffer full") != 1 {
+		t.Errorf("got %d retained sales, want the last 64 and one warning; log: %s", n, &logged)
 	}
 	if r.Release(time.Now().Add(2 * time.Minute)); r.bytes != 0 || len(r.bySubject) != 0 {
-		t.Errorf("%d bytes of %d sales are left after the lag", r.bytes, len(r.bySubject))
+		t.Errorf("got %d bytes in %d sales after the lag, want none", r.bytes, len(r.bySubject))
 	}
 }

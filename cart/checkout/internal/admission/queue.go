@@ -13,7 +13,7 @@ import (
 )
 
 // ErrBusy reports that a call got no slot early enough to finish before its deadline. The call was not started.
-var ErrBusy = errors.New("all connections to the database are busy")
+var ErrBusy = errors.New("all database connections are busy")
 
 // Queue is a semaphore whose waiters are served by [checkout.Priority], and then in order of arrival.
 type Queue struct {
